@@ -37,7 +37,7 @@ func (w *World) boot(m *machine) {
 		w.finishBoot(m)
 		return
 	}
-	w.queue.schedule(w.now, w.now+reading, event{kind: bootDone, machine: m, incarnation: m.incarnation})
+	m.schedule(w.now+reading, bootDone)
 }
 
 // finishBoot starts the handler of a machine that has read its disk, or postpones this

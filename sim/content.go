@@ -22,11 +22,10 @@ func contentOf(b []byte) content {
 	return content{[][]byte{slices.Clip(b)}, len(b)}
 }
 
-// append returns the content extended by data, and the stored copy of data, which is
-// always in one block.
-func (c content) append(data []byte) (_ content, placed []byte) {
+// append adds data, and returns its stored copy, which is always in one block.
+func (c *content) append(data []byte) (placed []byte) {
 	if len(data) == 0 {
-		return c, nil // so that there are no empty blocks
+		return nil // so that there are no empty blocks
 	}
 	last := len(c.blocks) - 1
 	if last < 0 || len(data) > cap(c.blocks[last])-len(c.blocks[last]) {
@@ -34,10 +33,11 @@ func (c content) append(data []byte) (_ content, placed []byte) {
 		c.blocks = append(c.blocks, make([]byte, 0, max(len(data), min(c.size, maxBlock), 512)))
 		last++
 	}
-	begin := len(c.blocks[last])
-	c.blocks[last] = append(c.blocks[last], data...)
+	block := &c.blocks[last]
+	begin := len(*block)
+	*block = append(*block, data...)
 	c.size += len(data)
-	return c, c.blocks[last][begin:]
+	return (*block)[begin:]
 }
 
 // cut returns the first size bytes of the content, or all if there are fewer.

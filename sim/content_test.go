@@ -28,7 +28,8 @@ func TestContentAgainstBytes(t *testing.T) {
 				size = min(size, len(newest.want))
 				newest = version{newest.content.cut(size), newest.want[:size:size]}
 			default:
-				next, placed := newest.content.append(data)
+				next := newest.content
+				placed := next.append(data)
 				require.True(t, bytes.Equal(data, placed))
 				newest = version{next, append(newest.want[:len(newest.want):len(newest.want)], data...)}
 			}

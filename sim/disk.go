@@ -162,10 +162,12 @@ func (d *disk) Append(name string, data []byte) error {
 		f.content = content{}
 		d.pending = append(d.pending, write{kind: created, file: f})
 	}
-	offset := f.content.size
-	var placed []byte
-	f.content, placed = f.content.append(data[:outcome.bytes])
-	d.pending = append(d.pending, write{appended, f, offset, placed, d.reported, f.content})
+	// The write is created in its place, because copying it would take longer than everything else here.
+	d.pending = append(d.pending, write{})
+	p := &d.pending[len(d.pending)-1]
+	p.kind, p.file, p.offset, p.after = appended, f, f.content.size, d.reported
+	p.data = f.content.append(data[:outcome.bytes])
+	p.content.blocks, p.content.size = f.content.blocks, f.content.size
 	return outcome.err
 }
 
@@ -225,7 +227,7 @@ func (d *disk) Sync() node.Sync {
 	d.last++
 	d.syncs = append(d.syncs, syncUnderWay{d.last, len(d.pending)})
 	d.idleAt = max(d.idleAt, w.now) + d.syncTime()
-	w.queue.schedule(w.now, d.idleAt, event{kind: syncDone, machine: d.machine, incarnation: d.machine.incarnation})
+	d.machine.schedule(d.idleAt, syncDone)
 	return d.last
 }
 

@@ -22,11 +22,8 @@ func (w *World) Drive(d Driver) { w.driver = d }
 
 // advance lets the driver's programs run until the next event or the given limit.
 func (w *World) advance(limit int64) {
-	next := limit
-	if slot, from := w.queue.first(); from != nowhere {
-		next = min(limit, w.queue.slab[slot].at)
-	}
-	if id, err := w.driver.Advance(w.turn, time.Duration(max(next, w.now))); err != nil {
+	next := max(w.queue.nextTime(limit), w.now)
+	if id, err := w.driver.Advance(w.turn, time.Duration(next)); err != nil {
 		w.fail(w.known(id), err, nil)
 	}
 }

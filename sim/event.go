@@ -23,6 +23,17 @@ func (e *event) before(other *event) bool {
 	return e.at < other.at || e.at == other.at && e.order < other.order
 }
 
+// schedule adds an event of the machine's current process. It returns the event in the queue, which is
+// faster than copying one into it.
+func (m *machine) schedule(at int64, kind eventKind) *event {
+	q := &m.world.queue
+	q.makeRoom()
+	slot, e := q.reserve()
+	e.kind, e.machine, e.incarnation = kind, m, m.incarnation
+	q.enqueue(m.world.now, at, slot)
+	return e
+}
+
 type eventKind uint8
 
 const (

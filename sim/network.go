@@ -77,6 +77,7 @@ func (w *World) send(l *link, message node.Message, seal uint32) {
 	draw := l.number()
 	// The event is created in its slot, because copying it would cost as much as
 	// drawing the random numbers.
+	w.queue.makeRoom()
 	slot, e := w.queue.reserve()
 	e.kind, e.duplicate, e.corrupt, e.incarnation = arrival, false, false, seal
 	e.link, e.number, e.message = l, id, message
@@ -87,14 +88,11 @@ func (w *World) send(l *link, message node.Message, seal uint32) {
 		w.transmit(l, slot, draw, size, kind)
 	case l.loses(draw):
 		w.lose(slot, Loss)
+	case w.steady:
+		w.queue.enqueueInOrder(w.now, w.now+l.distance+w.latency, slot)
 	default:
 		s := fate(draw, purposeLatency)
-		arrives := w.now + l.distance + int64(w.config.Network.Latency.sample(&s))
-		if w.steady {
-			w.queue.enqueueInOrder(w.now, arrives, slot)
-			return
-		}
-		w.queue.enqueue(w.now, arrives, slot)
+		w.queue.enqueue(w.now, w.now+l.distance+int64(w.config.Network.Latency.sample(&s)), slot)
 	}
 }
 

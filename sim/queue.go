@@ -12,8 +12,7 @@ package sim
 //   - So do messages if all take equally long.
 type queue struct {
 	later tournament
-	taken uint32       // slot of the event that was taken last
-	stale bool         // later still has that event
+	stale uint32       // the slot plus one of an event that was taken but is still in later, or zero
 	lane  ring[uint32] // slots of events in the order of their times, see enqueueInOrder
 	due   ring[uint32] // slots of events that are due now; all were scheduled after every event of this instant in later and lane
 	next  uint64       // order of the next event
@@ -67,8 +66,10 @@ func (q *queue) enqueue(now, at int64, slot uint32) {
 		e.order = q.next
 		q.next++
 	}
-	q.stale = q.stale && slot != q.taken
-	q.later.add(q.slab, slot, at)
+	if slot+1 == q.stale {
+		q.stale = 0
+	}
+	q.later.set(q.slab, slot, q.later.entrant(at, slot))
 }
 
 // enqueueInOrder is a faster enqueue for events whose times rarely decrease from one call
@@ -85,17 +86,22 @@ func (q *queue) enqueueInOrder(now, at int64, slot uint32) {
 }
 
 func (q *queue) store(e event) uint32 {
+	q.makeRoom()
 	slot, place := q.reserve()
 	*place = e
 	return slot
 }
 
-// reserve returns a slot for an event, and its place in the slab. It may still contain an old
-// event.
-func (q *queue) reserve() (uint32, *event) {
+// makeRoom makes sure that a slot is free. It is not part of reserve, so that the compiler inlines both.
+func (q *queue) makeRoom() {
 	if q.free == 0 {
 		q.extend()
 	}
+}
+
+// reserve returns a free slot for an event, and its place in the slab. It may still contain an old
+// event.
+func (q *queue) reserve() (uint32, *event) {
 	slot := q.free - 1
 	e := &q.slab[slot]
 	q.free = uint32(e.order)
@@ -118,7 +124,7 @@ func (q *queue) extend() {
 		panic("sim: more than 16 million events pending")
 	}
 	q.slab = append(q.slab, event{})
-	if len(q.slab) > len(q.later.matches) {
+	if uint64(len(q.slab)) > q.later.slots {
 		q.later.grow(q.slab)
 	}
 	q.free = uint32(len(q.slab))
@@ -127,54 +133,57 @@ func (q *queue) extend() {
 // take removes the next event and returns it with its slot, unless it is after limit. The
 // caller must release the slot.
 func (q *queue) take(limit int64) (slot uint32, e *event) {
-	slot, from := q.first()
-	if from == nowhere {
-		return 0, nil
+	q.refresh()
+	var from *ring[uint32]
+	if first, ok := q.later.first(); ok {
+		slot, e = first, &q.slab[first]
 	}
-	if e = &q.slab[slot]; e.at > limit {
-		return 0, nil
+	if !q.lane.empty() {
+		if first := *q.lane.front(); e == nil || q.slab[first].before(e) {
+			slot, e, from = first, &q.slab[first], &q.lane
+		}
 	}
-	switch from {
-	case later:
-		q.taken, q.stale = slot, true
-	case lane:
-		q.lane.pop()
-	case due:
-		q.due.pop()
+	if !q.due.empty() {
+		if first := *q.due.front(); e == nil || q.slab[first].at < e.at {
+			slot, e, from = first, &q.slab[first], &q.due
+		}
+	}
+	switch {
+	case e == nil || e.at > limit:
+		return 0, nil
+	case from != nil:
+		from.pop()
+	default:
+		q.stale = slot + 1
 	}
 	return slot, e
 }
 
-// source is a part of the queue.
-type source uint8
-
-const (
-	nowhere source = iota
-	later
-	lane
-	due
-)
-
-// first returns the slot of the next event, and where it is.
-func (q *queue) first() (slot uint32, from source) {
-	if q.stale {
-		q.stale = false
-		q.later.remove(q.slab, q.taken)
-	}
+// nextTime returns the time of the next event, or limit if that is earlier.
+func (q *queue) nextTime(limit int64) int64 {
+	q.refresh()
 	if first, ok := q.later.first(); ok {
-		slot, from = first, later
+		limit = min(limit, q.slab[first].at)
 	}
-	if !q.lane.empty() {
-		if first := *q.lane.front(); from == nowhere || q.slab[first].before(&q.slab[slot]) {
-			slot, from = first, lane
+	for _, r := range [...]*ring[uint32]{&q.lane, &q.due} {
+		if !r.empty() {
+			limit = min(limit, q.slab[*r.front()].at)
 		}
 	}
-	if !q.due.empty() {
-		if first := *q.due.front(); from == nowhere || q.slab[first].at < q.slab[slot].at {
-			slot, from = first, due
-		}
+	return limit
+}
+
+// refresh removes the event that was taken last from later, unless another one has replaced it.
+func (q *queue) refresh() {
+	if q.stale != 0 {
+		q.removeStale()
 	}
-	return slot, from
+}
+
+func (q *queue) removeStale() {
+	slot := q.stale - 1
+	q.stale = 0
+	q.later.set(q.slab, slot, q.later.vacancy(slot))
 }
 
 // pending returns the number of scheduled events.

@@ -14,7 +14,7 @@ type planned struct{ at, number int64 }
 
 // TestQueueAgainstSortedList compares the queue with a sorted list. Events are added
 // at, soon after and long after the current time, alternating with removals in all
-// ways, so that both insertions and removals fill the hole at the root.
+// ways, so that the slot of a taken event is sometimes used again, and sometimes not.
 func TestQueueAgainstSortedList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var q queue
@@ -46,6 +46,14 @@ func TestQueueAgainstSortedList(t *testing.T) {
 				require.Equal(t, want[0], planned{e.at, int64(e.number)})
 				now, want = want[0].at, want[1:]
 				q.release(slot)
+			},
+			"look": func(t *rapid.T) {
+				limit := now + rapid.Int64Range(0, 5).Draw(t, "limit")
+				next := limit
+				if len(want) > 0 {
+					next = min(limit, want[0].at)
+				}
+				require.Equal(t, next, q.nextTime(limit))
 			},
 			"": func(t *rapid.T) { require.Equal(t, len(want), q.pending()) },
 		})

@@ -60,8 +60,8 @@ func (m *machine) scheduleExpiry(name node.Timer, at int64) {
 	if !t.pending {
 		return // a change of the clock may still make it expire
 	}
-	m.world.queue.schedule(m.world.now, at,
-		event{kind: expiry, machine: m, timer: name, incarnation: t.generation})
+	e := m.schedule(at, expiry)
+	e.timer, e.incarnation = name, t.generation
 }
 
 // expire handles a timer event that is due.
@@ -92,25 +92,25 @@ func (m *machine) reschedule(name node.Timer) {
 
 // timeout calls the handler for an expired timer. It returns false if the timer was
 // stopped or moved while it waited in the inbox.
-func (w *World) timeout(m *machine, e *event) bool {
-	t := &m.timers[e.timer]
-	if t.generation != e.incarnation {
+func (w *World) timeout(m *machine, name node.Timer, generation uint32) bool {
+	t := &m.timers[name]
+	if t.generation != generation {
 		return false
 	}
 	if !t.armed || t.deadline > m.clockNow() {
-		m.reschedule(e.timer)
+		m.reschedule(name)
 		return false
 	}
 	t.armed, t.pending, t.waiting = false, false, false
 	w.stats.TimersExpired++
-	if w.record(Expired, m.id, 0, uint64(e.timer)) {
-		expired := Event{Kind: Expired, Machine: m.id, Timer: e.timer}
+	if w.record(Expired, m.id, 0, uint64(name)) {
+		expired := Event{Kind: Expired, Machine: m.id, Timer: name}
 		if namer, ok := m.handler.(node.TimerNamer); ok {
-			expired.TimerName = namer.TimerName(e.timer)
+			expired.TimerName = namer.TimerName(name)
 		}
 		w.publish(expired)
 	}
 	w.calling = m
-	m.handler.Timeout(e.timer)
+	m.handler.Timeout(name)
 	return true
 }

@@ -1,87 +1,89 @@
 package sim
 
 // tournament finds the first of many events in half the time of a heap (Knuth, The Art of
-// Computer Programming, volume 3, section 5.2.3). It is a binary tree of matches. The winner of
-// match n, which is the first of its two events, takes part in match n/2, and match 1 is the
-// final. The events of the slots meet in the last half of the matches.
+// Computer Programming, volume 3, section 5.2.3). It is a binary tree of matches. The events in
+// places 2n and 2n+1 meet, and the first of them moves on to place n, so place 1 has the winner.
+// The events of the slots start in the last half of the places.
 //
-// In a match, an event is one number: its time, and in the lowest bits its slot. If the times are
+// In a place, an event is one number: its time, and in the lowest bits its slot. If the times are
 // equal, the slab decides. A slot without an event has a time after all events, and no two of them
 // have the same.
 type tournament struct {
-	matches [][2]uint64 // as many as slots; match 0 has only the winner of the final
-	bits    uint8       // of a slot
-	latest  uint64      // the latest time of an event; later ones count as simultaneous
+	places []uint64 // twice as many as slots
+	slots  uint64   // a power of two
+	latest uint64   // the latest time of an event; later ones count as simultaneous
 }
 
-// entrant returns the number for a time and a slot.
-func (t *tournament) entrant(at uint64, slot uint32) uint64 { return at<<(t.bits&63) | uint64(slot) }
-
-// add adds the event in a slot.
-func (t *tournament) add(slab []event, slot uint32, at int64) {
-	t.set(slab, slot, t.entrant(min(uint64(at), t.latest), slot))
+// entrant returns the number for an event's time and slot.
+func (t *tournament) entrant(at int64, slot uint32) uint64 {
+	return min(uint64(at), t.latest)*t.slots + uint64(slot)
 }
-
-// remove removes the event in a slot.
-func (t *tournament) remove(slab []event, slot uint32) { t.set(slab, slot, t.vacancy(slot)) }
 
 // vacancy returns the number for a slot without an event.
-func (t *tournament) vacancy(slot uint32) uint64 { return t.entrant(t.latest+1+uint64(slot), slot) }
+func (t *tournament) vacancy(slot uint32) uint64 {
+	return (t.latest+1+uint64(slot))*t.slots + uint64(slot)
+}
 
 // set changes the number of a slot. Which matches this affects depends only on the slot, so the
 // processor never has to guess them, and begins the next event before the final.
 func (t *tournament) set(slab []event, slot uint32, e uint64) {
-	matches := t.matches
-	slots := uint64(len(matches))
-	for n := slots + uint64(slot); n > 1; n /= 2 {
-		match := &matches[n/2]
-		match[n&1] = e
-		other := match[n&1^1]
+	places, slots := t.places, t.slots
+	for n := slots + uint64(slot); ; {
+		places[n] = e
+		other := places[n^1]
+		n /= 2
 		if e^other < slots { // the same time
-			for n /= 2; n > 0; n /= 2 {
-				t.play(slab, n)
-			}
+			t.playFrom(slab, n)
 			return
 		}
-		e = min(e, other)
+		if e = min(e, other); n == 1 {
+			places[1] = e
+			return
+		}
 	}
-	matches[0][1] = e
 }
 
-// play passes the winner of a match on to the next one.
+// playFrom plays the match for a place, and all later ones.
+func (t *tournament) playFrom(slab []event, n uint64) {
+	for ; n > 0; n /= 2 {
+		t.play(slab, n)
+	}
+}
+
+// play fills a place with the winner of its match.
 func (t *tournament) play(slab []event, n uint64) {
-	slots := uint64(len(t.matches))
-	winner, loser := min(t.matches[n][0], t.matches[n][1]), max(t.matches[n][0], t.matches[n][1])
-	if winner^loser < slots && slab[loser%slots].before(&slab[winner%slots]) {
+	winner, loser := min(t.places[2*n], t.places[2*n+1]), max(t.places[2*n], t.places[2*n+1])
+	if winner^loser < t.slots && slab[t.slot(loser)].before(&slab[t.slot(winner)]) {
 		winner = loser
 	}
-	t.matches[n/2][n%2] = winner
+	t.places[n] = winner
 }
+
+// slot returns the slot in an event's number.
+func (t *tournament) slot(e uint64) uint32 { return uint32(e & (t.slots - 1)) }
 
 // first returns the slot of the first event. It returns false if there is none.
 func (t *tournament) first() (slot uint32, ok bool) {
-	if len(t.matches) == 0 || t.matches[0][1]>>(t.bits&63) > t.latest {
+	if len(t.places) < 2 {
 		return 0, false
 	}
-	return uint32(t.matches[0][1] & uint64(len(t.matches)-1)), true
+	return t.slot(t.places[1]), t.places[1] < t.vacancy(0)
 }
 
 // grow doubles the number of slots, and makes it at least 16.
 func (t *tournament) grow(slab []event) {
 	old := *t
-	t.bits = max(4, t.bits+1)
-	slots := uint64(1) << t.bits
-	t.latest = 1<<(64-t.bits) - 1 - slots
-	t.matches = make([][2]uint64, slots)
-	for n := slots; n < 2*slots; n++ {
-		t.matches[n/2][n%2] = t.vacancy(uint32(n - slots))
-	}
-	for n := slots - 1; n > 0; n-- {
-		t.play(slab, n)
-	}
-	for slot := range uint32(len(old.matches)) {
-		if n := uint32(len(old.matches)) + slot; old.matches[n/2][n%2] != old.vacancy(slot) {
-			t.add(slab, slot, slab[slot].at)
+	t.slots = max(16, 2*t.slots)
+	t.latest = (1<<64-1)/t.slots - t.slots
+	t.places = make([]uint64, 2*t.slots)
+	for slot := range uint32(t.slots) {
+		e := t.vacancy(slot)
+		if uint64(slot) < old.slots && old.places[old.slots+uint64(slot)] != old.vacancy(slot) {
+			e = t.entrant(slab[slot].at, slot)
 		}
+		t.places[t.slots+uint64(slot)] = e
+	}
+	for n := t.slots - 1; n > 0; n-- {
+		t.play(slab, n)
 	}
 }

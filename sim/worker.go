@@ -14,36 +14,40 @@ func (w *World) offer(m *machine, slot uint32) {
 
 // handle lets the worker of a machine handle an event.
 func (w *World) handle(m *machine, slot uint32) {
-	if e := &w.queue.slab[slot]; e.kind == arrival {
+	e := &w.queue.slab[slot]
+	if e.kind == arrival {
 		if !w.config.Strict || !w.changed(m, e) {
 			w.deliver(e, slot)
 		}
 		return
 	}
-	e := w.queue.slab[slot]
-	w.queue.release(slot)
-	switch e.kind {
-	case expiry:
-		if !w.timeout(m, &e) {
-			return
+	if e.kind == expiry {
+		name, generation := e.timer, e.incarnation
+		w.queue.release(slot)
+		if w.timeout(m, name, generation) {
+			w.finishCall(m)
 		}
-	case syncDone:
-		err, _ := e.message.(error)
-		if err == nil {
-			w.stats.Syncs++
-			m.disk.reported = node.Sync(e.number)
-		}
-		number := e.number
-		if err != nil {
-			number = ^number // so that the fingerprint includes the result
-		}
-		if w.record(Synced, m.id, 0, number) {
-			w.publish(Event{Kind: Synced, Machine: m.id, Err: err})
-		}
-		w.calling = m
-		m.handler.Synced(node.Sync(e.number), err)
+		return
 	}
+	sync := node.Sync(e.number)
+	err, _ := e.message.(error)
+	w.queue.release(slot)
+	w.synced(m, sync, err)
 	w.finishCall(m)
+}
+
+// synced calls the handler for a completed sync.
+func (w *World) synced(m *machine, sync node.Sync, err error) {
+	number := ^uint64(sync) // so that the fingerprint includes the result
+	if err == nil {
+		w.stats.Syncs++
+		m.disk.reported, number = sync, uint64(sync)
+	}
+	if w.record(Synced, m.id, 0, number) {
+		w.publish(Event{Kind: Synced, Machine: m.id, Err: err})
+	}
+	w.calling = m
+	m.handler.Synced(sync, err)
 }
 
 // finishCall completes each call of a handler.
@@ -79,7 +83,7 @@ func (w *World) finishLongCall(m *machine) {
 		w.finishExit(m)
 	case m.cost > 0:
 		m.busy = true
-		w.queue.schedule(w.now, w.now+m.cost, event{kind: workDone, machine: m, incarnation: m.incarnation})
+		m.schedule(w.now+m.cost, workDone)
 	}
 }
 

@@ -61,6 +61,7 @@ type World struct {
 	config   Config
 	costless bool  // whether handling a message takes no time
 	steady   bool  // whether all messages take equally long
+	latency  int64 // if so, how long
 	now      int64 // nanoseconds of virtual time
 	queue    queue
 
@@ -106,6 +107,7 @@ func New(config Config) *World {
 	w := &World{config: config}
 	w.costless = config.CPU.PerMessage.isZero() && config.CPU.PerByte == 0
 	w.steady = config.Network.Latency.body.shape == constant && config.Network.Latency.share == 0
+	w.latency = int64(config.Network.Latency.sample(new(stream)))
 	w.queue.shuffle = config.ShuffleTies
 	w.queue.ties = streamOf(config.Seed, purposeTies)
 	return w
@@ -245,8 +247,8 @@ func (w *World) recordSubject(kind Kind, subject, number uint64) (observed bool)
 
 // publish passes the event that was recorded last to its observers.
 func (w *World) publish(e Event) {
-	e.Number, e.At = w.events, w.Now()
 	w.current = e
+	w.current.Number, w.current.At = w.events, w.Now()
 	for _, o := range w.observers {
 		if o.kinds&(1<<w.current.Kind) != 0 {
 			o.observer.Observe(&w.current)

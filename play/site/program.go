@@ -28,8 +28,8 @@ var modules = []module{{"core", "quorumlab_core"}, {"full", "quorumlab_engine"}}
 
 // lean lists packages that are compiled without inlining. They are smaller, and runs hardly get slower.
 var lean = []string{
-	"quorumlab/lab", "quorumlab/linearizability", "quorumlab/play", "quorumlab/trace", "quorumlab/raft", "quorumlab/paxos", "github.com/...",
-	"fmt", "encoding/json", "reflect", "time", "os", "strconv",
+	"quorumlab/lab", "quorumlab/linearizability", "quorumlab/play", "quorumlab/trace", "quorumlab/raft", "quorumlab/paxos",
+	"quorumlab/rsm", "quorumlab/internal/...", "github.com/...", "fmt", "encoding/json", "reflect", "time", "os", "strconv",
 }
 
 // window is the distance in which the compression finds repetitions. Zstandard with the whole program in its
