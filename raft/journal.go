@@ -201,7 +201,7 @@ func (j *journal) rewrite(l *log, lost loss) { j.rewriteAfter(l.base, l, lost) }
 func (j *journal) rewriteAfter(index Index, l *log, lost loss) {
 	j.wal.Cut()
 	first := j.wal.Appended() + 1
-	encodeJournal(index, l, lost, j.append)
+	encodeJournal(index, l, lost, j.scratch, j.append)
 	j.writing = append(j.writing, extent{j.wal.Appended(), l.lastIndex()})
 	j.wal.Drop(first)
 }

@@ -161,20 +161,21 @@ func (p *persistent) voters(config Config) []node.ID {
 // records returns the journal records for the state.
 func (p *persistent) records() [][]byte {
 	var records [][]byte
-	encodeJournal(p.log.base, &p.log, p.loss, func(b []byte) { records = append(records, b) })
+	encodeJournal(p.log.base, &p.log, p.loss, nil, func(b []byte) { records = append(records, slices.Clone(b)) })
 	return records
 }
 
 // encodeJournal calls yield for each record of a journal that holds a loss and the log after
-// an index.
-func encodeJournal(after Index, l *log, lost loss, yield func(record []byte)) {
-	yield(compactionRecord{after, l.term(after)}.encode(nil))
+// an index. The records are encoded in a buffer, so each is only valid during its call.
+func encodeJournal(after Index, l *log, lost loss, buffer []byte, yield func(record []byte)) {
+	yield(compactionRecord{after, l.term(after)}.encode(buffer[:0]))
 	if lost.any() {
-		yield(lossRecord(lost).encode(nil))
+		yield(lossRecord(lost).encode(buffer[:0]))
 	}
 	for first := after + 1; first <= l.lastIndex(); {
 		entries := l.peek(first, l.lastIndex())
-		yield(entriesRecord{first, entries}.encode(nil))
+		buffer = entriesRecord{first, entries}.encode(buffer[:0])
+		yield(buffer)
 		first += Index(len(entries))
 	}
 }
