@@ -3,14 +3,53 @@ package plots
 import (
 	"bytes"
 	"fmt"
-	"strconv"
+	"image/color"
 	"strings"
+
+	"gonum.org/v1/plot/vg"
+	"gonum.org/v1/plot/vg/vgsvg"
 )
 
-// compacted makes an SVG file of gonum smaller without changing the picture, because pages contain
-// many of them. Gonum writes an element with two arcs and a style for each dot. Here, successive dots
-// of one colour become one path with round line ends, and successive lines of one style become one
-// path.
+// svgCanvas writes only the centres of opaque discs, as a line that moves without drawing. Compacted makes
+// them visible again.
+type svgCanvas struct {
+	*vgsvg.Canvas
+	ink color.Color
+}
+
+// SetColor implements vg.Canvas.
+func (c *svgCanvas) SetColor(ink color.Color) {
+	c.ink = ink
+	c.Canvas.SetColor(ink)
+}
+
+// Stroke implements vg.Canvas. It leaves out a line with only one point, which would become a disc.
+func (c *svgCanvas) Stroke(path vg.Path) {
+	if len(path) > 1 {
+		c.Canvas.Stroke(path)
+	}
+}
+
+// Fill implements vg.Canvas.
+func (c *svgCanvas) Fill(path vg.Path) {
+	centres, radius := discsOf(path)
+	if centres == nil || color.AlphaModel.Convert(c.ink) != (color.Alpha{A: 0xff}) {
+		c.Canvas.Fill(path)
+		return
+	}
+	moves := make(vg.Path, 0, len(centres))
+	for _, centre := range centres {
+		moves.Move(centre)
+	}
+	c.Push()
+	defer c.Pop()
+	c.SetLineWidth(2 * radius)
+	c.SetLineDash(nil, 0)
+	c.Canvas.Stroke(moves)
+}
+
+// compacted makes the file of an svgCanvas smaller without changing the picture, because pages contain
+// many of them. Successive lines of one style become one path.
 func compacted(svg []byte) []byte {
 	var out, path bytes.Buffer
 	style := ""
@@ -53,26 +92,14 @@ func pathElement(line []byte) (d, style string, ok bool) {
 	return d, style, ok && !strings.Contains(style, `"`)
 }
 
-// dot turns a disc into the round end of a line without length. It leaves other paths unchanged. Gonum draws a
-// disc as two arcs, starting at its right end: M4,7A1,1 0 1 1 2,7A1,1 0 1 1 4,7Z.
+// dot turns the centres of discs into lines without length, whose round ends are the discs. It leaves other
+// paths unchanged.
 func dot(d, style string) (string, string) {
-	colour, ok := strings.CutPrefix(style, "fill:")
-	if !ok || strings.Contains(colour, ";") || strings.Count(d, "A") != 2 || strings.Count(d, " 0 1 1 ") != 2 {
+	if d == "" || strings.ContainsAny(d, "LAQCZ") {
 		return d, style
 	}
-	start, arc, _ := strings.Cut(d[1:], "A")
-	x, y, _ := strings.Cut(start, ",")
-	r, _, _ := strings.Cut(arc, ",")
-	right, err := strconv.ParseFloat(x, 64)
-	radius, err2 := strconv.ParseFloat(r, 64)
-	if err != nil || err2 != nil {
-		return d, style
-	}
-	return "M" + fiveDigits(right-radius) + "," + y + "h0",
-		"fill:none;stroke:" + colour + ";stroke-width:" + fiveDigits(2*radius) + ";stroke-linecap:round"
+	return "M" + strings.ReplaceAll(d[1:], "M", "h0M") + "h0", style + ";stroke-linecap:round"
 }
-
-func fiveDigits(x float64) string { return strconv.FormatFloat(x, 'g', 5, 64) }
 
 // mergeable reports whether successive paths of a style can become one path. This works for opaque
 // lines.

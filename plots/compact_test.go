@@ -1,17 +1,21 @@
 package plots
 
 import (
+	"image/color"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"gonum.org/v1/plot/vg"
+	"gonum.org/v1/plot/vg/draw"
+	"gonum.org/v1/plot/vg/vgsvg"
 )
 
 func TestCompacted(t *testing.T) {
 	const (
-		dotAt3 = `<path d="M4,7A1,1 0 1 1 2,7A1,1 0 1 1 4,7Z" style="fill:#0072B2" />` + "\n"
-		dotAt9 = `<path d="M10,7A1,1 0 1 1 8,7A1,1 0 1 1 10,7Z" style="fill:#0072B2" />` + "\n"
+		dotAt3 = `<path d="M3,7" style="fill:none;stroke:#0072B2;stroke-width:2" />` + "\n"
+		dotAt9 = `<path d="M9,7" style="fill:none;stroke:#0072B2;stroke-width:2" />` + "\n"
 		text   = "<text x=\"1\" y=\"2\">M4,7</text>\n"
 		line   = `<path d="M1,1L5,9" style="fill:none;stroke:#000000;stroke-width:1" />` + "\n"
 		shade  = `<path d="M1,1L5,1L5,9Z" style="fill:#B8B8B8;fill-opacity:0.4" />` + "\n"
@@ -22,13 +26,33 @@ func TestCompacted(t *testing.T) {
 		"dots, a text above": {dotAt3 + text + dotAt9, `<path d="M3,7h0" style="` + round + `" />` + "\n" + text + `<path d="M9,7h0" style="` + round + `" />` + "\n"},
 		"lines":              {line + line, `<path d="M1,1L5,9M1,1L5,9" style="fill:none;stroke:#000000;stroke-width:1" />` + "\n"},
 		"shades that add up": {shade + shade, shade + shade},
-		"a translucent dot":  {strings.ReplaceAll(dotAt3, "B2", "B2;fill-opacity:0.5"), strings.ReplaceAll(dotAt3, "B2", "B2;fill-opacity:0.5")},
 		"steps":              {`<path d="M1,2L3,2L3,2L3,5L4,6" style="fill:none" />` + "\n", `<path d="M1,2H3V5L4,6" style="fill:none" />` + "\n"},
 		"a steep start":      {`<path d="M1,2L3,4M3,4L3,9" style="fill:none;s" />` + "\n", `<path d="M1,2L3,4M3,4V9" style="fill:none;s" />` + "\n"},
 		"nothing":            {"", ""},
 	} {
 		t.Run(name, func(t *testing.T) { assert.Equal(t, c.want, string(compacted([]byte(c.svg)))) })
 	}
+}
+
+func TestDiscsInSVG(t *testing.T) {
+	file := func(drawn func(c *draw.Canvas)) string {
+		canvas := &svgCanvas{vgsvg.New(20, 20), black}
+		page := draw.New(canvas)
+		drawn(&page)
+		svg, err := encoded(canvas)
+		require.NoError(t, err)
+		return string(compacted(svg))
+	}
+	disc := func(ink color.Color) string {
+		return file(func(c *draw.Canvas) {
+			c.SetLineDash([]vg.Length{1, 2}, 0)
+			c.DrawGlyph(draw.GlyphStyle{Color: ink, Radius: 1, Shape: draw.CircleGlyph{}}, vg.Point{X: 3, Y: 7})
+		})
+	}
+	assert.Contains(t, disc(blue), `<path d="M3,7h0" style="fill:none;stroke:#0072B2;stroke-width:2;stroke-linecap:round" />`)
+	assert.Contains(t, disc(color.NRGBA{A: 128}), `<path d="M4,7A1,1 `, "translucent discs must add up")
+	point := file(func(c *draw.Canvas) { c.StrokeLines(gridLine, []vg.Point{{X: 3, Y: 7}}) })
+	assert.NotContains(t, point, "<path")
 }
 
 // TestDotsAreFew bounds what a dot of a picture takes in its file.

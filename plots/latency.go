@@ -47,7 +47,7 @@ func latencyOverTime(run Run, end time.Duration, operations []Operation) *Figure
 				Y: onLatencyAxis(p.Y, operation.Latency),
 			})
 		}
-		layer(p, scatter)
+		layer(p, marked(scatter))
 		figure.explain(scatter, "%v: %s", outcome, thousands(len(all[outcome])))
 	}
 	if len(run.Operations) == 0 {

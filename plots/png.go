@@ -28,17 +28,19 @@ type pngCanvas struct {
 	ink     color.Color
 }
 
-// pictures are no longer needed. The next canvas of the same size uses one of them, because megabytes of new
-// memory take a tenth of the time.
-var pictures sync.Pool // of *image.RGBA
+// unused has the pixels of pictures that are no longer needed. The next canvas uses them again, because
+// megabytes of new memory take a tenth of the time.
+var unused sync.Pool // of *[]byte
 
 func newPNG(width, height vg.Length) *pngCanvas {
 	pixels := func(length vg.Length) int { return int(math.Round(length.Dots(dotsPerInch))) }
 	size := image.Rect(0, 0, pixels(width), pixels(height))
-	picture, _ := pictures.Get().(*image.RGBA)
-	if picture == nil || picture.Rect != size {
-		picture = image.NewRGBA(size)
+	var memory []byte
+	if old, ok := unused.Get().(*[]byte); ok {
+		memory = (*old)[:0]
 	}
+	length := 4 * size.Dx() * size.Dy()
+	picture := &image.RGBA{Pix: slices.Grow(memory, length)[:length], Stride: 4 * size.Dx(), Rect: size}
 	context := gg.NewContextForRGBA(picture)
 	context.SetLineCapButt()
 	context.InvertY()
@@ -51,26 +53,60 @@ func (c *pngCanvas) SetColor(ink color.Color) {
 	c.Canvas.SetColor(ink)
 }
 
-// Fill implements vg.Canvas. Faults shade large rectangles, in which most pixels are equal. Their edges are
-// rounded to whole pixels.
+// Fill implements vg.Canvas. It is faster than the method of Canvas for the shapes that cover most of a picture.
 func (c *pngCanvas) Fill(path vg.Path) {
-	if !isRectangle(path) {
-		c.Canvas.Fill(path)
+	if isRectangle(path) {
+		c.fillRectangle(path)
 		return
 	}
+	centres, radius := discsOf(path)
+	if centres == nil {
+		c.Canvas.Fill(path)
+	}
+	for _, centre := range centres {
+		c.fillDisc(centre, radius.Dots(dotsPerInch))
+	}
+}
+
+// fillDisc draws a disc whose edge fades out over one pixel.
+func (c *pngCanvas) fillDisc(centre vg.Point, radius float64) {
+	x, y := c.context.TransformPoint(centre.X.Dots(dotsPerInch), centre.Y.Dots(dotsPerInch))
+	area := image.Rect(int(x-radius), int(y-radius), int(x+radius)+1, int(y+radius)+1).Intersect(c.picture.Rect)
+	red, green, blue, alpha := c.ink.RGBA()
+	for row := area.Min.Y; row < area.Max.Y; row++ {
+		for column := area.Min.X; column < area.Max.X; column++ {
+			right, down := float64(column)+0.5-x, float64(row)+0.5-y
+			cover := radius + 0.5 - math.Sqrt(float64(right*right)+float64(down*down))
+			if cover <= 0 {
+				continue
+			}
+			part := uint32(256 * min(cover, 1))
+			pixel := c.picture.Pix[c.picture.PixOffset(column, row):]
+			binary.LittleEndian.PutUint32(pixel, over(red*part>>8, green*part>>8, blue*part>>8, alpha*part>>8, binary.LittleEndian.Uint32(pixel)))
+		}
+	}
+}
+
+// over returns a pixel after a colour has covered it. The colour is a result of color.Color.RGBA.
+func over(red, green, blue, alpha, pixel uint32) uint32 {
+	mixed := func(ink, below uint32) uint32 { return (ink + (0xffff-alpha)*(below&255)/255) >> 8 }
+	return mixed(red, pixel) | mixed(green, pixel>>8)<<8 | mixed(blue, pixel>>16)<<16 | 0xff<<24
+}
+
+// fillRectangle rounds the edges to whole pixels. Faults shade large rectangles, in which most pixels are equal.
+func (c *pngCanvas) fillRectangle(path vg.Path) {
 	corner := func(at vg.Point) image.Point {
 		x, y := c.context.TransformPoint(at.X.Dots(dotsPerInch), at.Y.Dots(dotsPerInch))
 		return image.Pt(int(math.Round(x)), int(math.Round(y)))
 	}
 	area := image.Rectangle{Min: corner(path[0].Pos), Max: corner(path[2].Pos)}.Canon().Intersect(c.picture.Rect)
 	red, green, blue, alpha := c.ink.RGBA()
-	mixed := func(ink, below uint32) uint32 { return (ink + (0xffff-alpha)*(below&255)/255) >> 8 }
 	var before, after uint32 // colours of the previous pixel
 	for y := area.Min.Y; y < area.Max.Y; y++ {
 		row := c.picture.Pix[c.picture.PixOffset(area.Min.X, y):][:4*area.Dx()]
 		for ; len(row) > 0; row = row[4:] {
 			if below := binary.LittleEndian.Uint32(row); below != before {
-				before, after = below, mixed(red, below)|mixed(green, below>>8)<<8|mixed(blue, below>>16)<<16|0xff<<24
+				before, after = below, over(red, green, blue, alpha, below)
 			}
 			binary.LittleEndian.PutUint32(row, after)
 		}
@@ -101,87 +137,24 @@ func (c *pngCanvas) FillString(f font.Face, at vg.Point, line string) {
 	(&letters.Drawer{Dst: c.picture, Src: image.NewUniform(c.ink), Face: face, Dot: pen}).DrawString(line)
 }
 
-// WriteTo implements io.WriterTo.
+// WriteTo implements io.WriterTo. The canvas can't be used any more after it.
 func (c *pngCanvas) WriteTo(w io.Writer) (int64, error) {
+	defer unused.Put(&c.picture.Pix)
 	var file bytes.Buffer
-	if err := (&png.Encoder{CompressionLevel: png.BestSpeed}).Encode(&file, paletted(c.picture)); err != nil {
+	if err := (&png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: &encoders}).Encode(&file, paletted(c.picture)); err != nil {
 		return 0, err
 	}
 	return file.WriteTo(w)
 }
 
-// ink is a colour of a picture.
-type ink struct {
-	colour uint32
-	pixels int
-	place  uint8 // in the palette, of the nearest colour there
-	off    int   // the squared distance to that colour
-}
+var encoders encoderPool
 
-// stroke is a row of pixels with the same colour.
-type stroke struct {
-	ink    int
-	length int
-}
+// encoderPool implements png.EncoderBufferPool.
+type encoderPool struct{ pool sync.Pool }
 
-// paletted reduces a picture to at most 256 colours. The lines, marks and texts have fewer, but their smoothed
-// edges have a thousand more. The palette gets the colour next that is furthest off, weighted by its pixels, so
-// that no reader can see a difference.
-func paletted(picture *image.RGBA) *image.Paletted {
-	inks, strokes := inksOf(picture.Pix)
-	reduced := image.NewPaletted(picture.Rect, nil)
-	for worst := &inks[0]; len(reduced.Palette) < 256 && worst.off > 0; {
-		next, place := worst.colour, uint8(len(reduced.Palette))
-		reduced.Palette = append(reduced.Palette, color.RGBA{R: uint8(next), G: uint8(next >> 8), B: uint8(next >> 16), A: uint8(next >> 24)})
-		for i := range inks {
-			each := &inks[i]
-			if off := distance(each.colour, next); off < each.off {
-				each.off, each.place = off, place
-			}
-			if each.off*each.pixels > worst.off*worst.pixels {
-				worst = each
-			}
-		}
-	}
-	at := 0
-	for _, s := range strokes {
-		place := inks[s.ink].place
-		for i := range reduced.Pix[at : at+s.length] {
-			reduced.Pix[at+i] = place
-		}
-		at += s.length
-	}
-	return reduced
-}
+func (p *encoderPool) Put(b *png.EncoderBuffer) { p.pool.Put(b) }
 
-// inksOf returns the colours of a picture, and the pixels from left to right and top to bottom.
-func inksOf(pixels []byte) (inks []ink, strokes []stroke) {
-	known := make(map[uint32]int)
-	strokes = make([]stroke, 0, len(pixels)/64) // enough for most pictures
-	for len(pixels) > 0 {
-		colour := binary.LittleEndian.Uint32(pixels)
-		end := 4
-		for end < len(pixels) && binary.LittleEndian.Uint32(pixels[end:]) == colour {
-			end += 4
-		}
-		i, seen := known[colour]
-		if !seen {
-			i = len(inks)
-			known[colour] = i
-			inks = append(inks, ink{colour: colour, off: 1 << 20})
-		}
-		inks[i].pixels += end / 4
-		strokes = append(strokes, stroke{i, end / 4})
-		pixels = pixels[end:]
-	}
-	return inks, strokes
-}
-
-// distance returns the squared distance of two colours.
-func distance(a, b uint32) (sum int) {
-	for shift := 0; shift < 32; shift += 8 {
-		d := int(a>>shift&255) - int(b>>shift&255)
-		sum += d * d
-	}
-	return sum
+func (p *encoderPool) Get() *png.EncoderBuffer {
+	b, _ := p.pool.Get().(*png.EncoderBuffer)
+	return b
 }

@@ -3,10 +3,12 @@ package plots
 import (
 	"encoding/binary"
 	"image"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"gonum.org/v1/plot/vg"
+	"gonum.org/v1/plot/vg/draw"
 
 	"quorumlab/internal/testflags"
 )
@@ -18,7 +20,7 @@ func TestPalette(t *testing.T) {
 	drawn := canvas.(*pngCanvas).picture
 	inks, _ := inksOf(drawn.Pix)
 	require.Greater(t, len(inks), 500)
-	reduced := paletted(drawn)
+	reduced := paletted(&image.RGBA{Pix: slices.Clone(drawn.Pix), Stride: drawn.Stride, Rect: drawn.Rect})
 	require.Len(t, reduced.Palette, 256)
 
 	saved := image.NewRGBA(drawn.Rect)
@@ -31,5 +33,22 @@ func TestPalette(t *testing.T) {
 		if off > 30*30 {
 			require.Fail(t, "another colour", "%v became %v", drawn.Pix[i:i+4], saved.Pix[i:i+4])
 		}
+	}
+}
+
+// TestDiscs compares discs with those that gonum draws, also where they overlap or leave the picture.
+func TestDiscs(t *testing.T) {
+	ours, gonums := newPNG(30, 20), newPNG(30, 20)
+	for _, canvas := range []vg.CanvasSizer{ours, gonums.Canvas} {
+		page := draw.New(canvas)
+		for _, at := range []vg.Point{{X: 10.3, Y: 5.8}, {X: 12, Y: 7}, {X: 0.5, Y: 19}, {X: 29, Y: 0}} {
+			page.DrawGlyph(outcomeStyles[OK].mark, at)
+		}
+	}
+	inks, _ := inksOf(ours.picture.Pix)
+	require.Greater(t, len(inks), 10, "the edges are smooth")
+	for i := 0; i < len(ours.picture.Pix); i += 4 {
+		a, b := ours.picture.Pix[i:i+4], gonums.picture.Pix[i:i+4]
+		require.Less(t, distance(binary.LittleEndian.Uint32(a), binary.LittleEndian.Uint32(b)), 50*50, "pixel %d: %v and %v", i/4, a, b)
 	}
 }

@@ -36,12 +36,7 @@ func (f *Figure) Save(path string) error {
 }
 
 func (f *Figure) png() ([]byte, error) {
-	var canvas *pngCanvas
-	defer func() { pictures.Put(canvas.picture) }()
-	return encoded(f.render(func(width, height vg.Length) vg.CanvasWriterTo {
-		canvas = newPNG(width, height)
-		return canvas
-	}))
+	return encoded(f.render(func(width, height vg.Length) vg.CanvasWriterTo { return newPNG(width, height) }))
 }
 
 // SVG draws the figure as SVG. Equal figures give equal bytes.
@@ -57,7 +52,7 @@ func (f *Figure) Inset() ([]byte, error) {
 
 func (f *Figure) svg() ([]byte, error) {
 	data, err := encoded(f.render(func(width, height vg.Length) vg.CanvasWriterTo {
-		canvas := vgsvg.New(width, height)
+		canvas := &svgCanvas{vgsvg.New(width, height), black}
 		page := draw.New(canvas)
 		fillRectangle(&page, white, 0, 0, width, height)
 		return canvas

@@ -51,7 +51,7 @@ func Report(text template.HTML) string {
 // Pack compresses data for a script element.
 func Pack(data []byte) (string, error) {
 	var b bytes.Buffer
-	z, err := gzip.NewWriterLevel(&b, gzip.BestCompression)
+	z, err := gzip.NewWriterLevel(&b, gzip.DefaultCompression)
 	if err != nil {
 		return "", err
 	}

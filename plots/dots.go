@@ -1,0 +1,55 @@
+package plots
+
+import (
+	"math"
+
+	"gonum.org/v1/plot"
+	"gonum.org/v1/plot/plotter"
+	"gonum.org/v1/plot/vg"
+	"gonum.org/v1/plot/vg/draw"
+)
+
+// dots is a scatter plot of discs. It draws all of them as one path, which the canvases of this package
+// recognise. One path for each disc would take most of a picture's time, and of its SVG file.
+type dots struct{ *plotter.Scatter }
+
+// marked returns the fastest plotter for the marks of a scatter plot.
+func marked(s *plotter.Scatter) plot.Plotter {
+	if _, discs := s.Shape.(draw.CircleGlyph); discs {
+		return dots{s}
+	}
+	return s
+}
+
+// Plot implements plot.Plotter.
+func (d dots) Plot(c draw.Canvas, p *plot.Plot) {
+	x, y := p.Transforms(&c)
+	path := make(vg.Path, 0, 3*len(d.XYs))
+	for _, point := range d.XYs {
+		if at := (vg.Point{X: x(point.X), Y: y(point.Y)}); c.Contains(at) {
+			path.Move(vg.Point{X: at.X + d.Radius, Y: at.Y})
+			path.Arc(at, d.Radius, 0, 2*math.Pi)
+			path.Close()
+		}
+	}
+	if len(path) > 0 {
+		c.SetColor(d.Color)
+		c.Fill(path)
+	}
+}
+
+// discsOf returns the centres and the radius of the discs in a path of dots or draw.CircleGlyph. It returns
+// nil for any other path.
+func discsOf(path vg.Path) (centres []vg.Point, radius vg.Length) {
+	if len(path) == 0 || len(path)%3 != 0 {
+		return nil, 0
+	}
+	radius = path[1].Radius
+	for ; len(path) > 0; path = path[3:] {
+		if arc := &path[1]; arc.Type != vg.ArcComp || arc.Angle != 2*math.Pi || arc.Radius != radius || path[2].Type != vg.CloseComp {
+			return nil, 0
+		}
+		centres = append(centres, path[1].Pos)
+	}
+	return centres, radius
+}
