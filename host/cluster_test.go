@@ -46,7 +46,8 @@ func startClients(t *testing.T, peers map[node.ID]string, clients, operations in
 	l := &load{done: make(chan linearizability.History, clients)}
 	for i := range clients {
 		s, err := Start(Config{ID: node.ID(1001 + i), Peers: peers, Log: testLog(t), Handler: func(env node.Env) node.Handler {
-			return &client{env: env, number: i, left: operations, route: rsm.NewRoute(servers, i%len(servers)), done: l.done, step: func() { l.answered.Add(1) }}
+			config := rsm.ClientConfig{Servers: servers, Timeout: 200 * time.Millisecond, Pause: 10 * time.Millisecond}
+			return &client{env: env, number: i, left: operations, session: rsm.NewClient(config, i%len(servers)), done: l.done, step: func() { l.answered.Add(1) }}
 		}})
 		require.NoError(t, err)
 		t.Cleanup(func() { assert.NoError(t, s.Stop()) })

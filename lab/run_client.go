@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
@@ -116,21 +115,9 @@ func (c *client) Receive(from node.ID, m node.Message) {
 	if !ok {
 		panic(malformed(c.env.ID(), from, fmt.Sprintf("a %T, which is not an rsm.Reply", m)))
 	}
-	s := c.byID[reply.Client]
-	if s == nil || s.state != calling || s.request.Sequence != reply.Sequence {
-		return // the operation was given up, or answered before
+	if s := c.byID[reply.Client]; s != nil && s.Awaits(from, reply) {
+		c.receive(s, from, reply)
 	}
-	outcome, output, err := s.invocation.outcome(c.env.ID(), from, reply)
-	switch {
-	case err != nil:
-		panic(err)
-	case outcome == linearizability.OutcomeUnknown:
-		c.redirected(s, from, reply.Leader)
-		return
-	case outcome == linearizability.OutcomeOK:
-		c.server = from
-	}
-	c.finish(s, outcome, output)
 }
 
 // Timeout implements node.Handler.

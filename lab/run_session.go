@@ -17,8 +17,7 @@ const (
 	tryTimeout = 100 * time.Millisecond
 	// patience is how long a client tries. Then it gives up, and the outcome is unknown.
 	patience = 2 * time.Second
-	// redirectPause is how long a client waits after a server that knows no leader. Without
-	// it, requests would go in circles at the speed of the network.
+	// redirectPause is how long a client waits after a server that knows no leader.
 	redirectPause = 20 * time.Millisecond
 )
 
@@ -26,40 +25,33 @@ const (
 // answered or given up.
 const drain = patience + 100*time.Millisecond
 
+func clientConfig(servers []node.ID, maxPause time.Duration) rsm.ClientConfig {
+	return rsm.ClientConfig{Servers: servers, Timeout: tryTimeout, Pause: redirectPause, MaxPause: maxPause}
+}
+
 // session is an rsm session of a client: one operation at a time, in numbered requests.
 type session struct {
+	rsm.Client
 	id      rsm.ClientID
 	process int // the client's number in the history
 	place   int // among the client's sessions
-	state   sessionState
 
-	request    rsm.Request
 	invocation Invocation
 	operation  int // its place in the history
 	giveUpAt   time.Duration
-	pause      time.Duration // before the next try, if no server knows a leader
-	route      rsm.Route
 }
 
 // never is when a free session is due.
 const never = time.Duration(math.MaxInt64)
-
-type sessionState uint8
-
-const (
-	free     sessionState = iota // of an open loop, to be used again
-	thinking                     // of a closed loop, between operations
-	calling
-)
 
 // open opens a session, under a new number of the history.
 func (c *client) open() *session {
 	c.opened++
 	before := slices.Index(c.servers, c.server) + len(c.servers) - 1
 	s := &session{
+		Client:  rsm.NewClient(clientConfig(c.servers, c.maxPause), before%len(c.servers)),
 		id:      sessionID(c.env.ID(), c.opened),
 		process: c.recorder.process(),
-		route:   rsm.NewRoute(c.servers, before%len(c.servers)),
 	}
 	s.place = len(c.sessions)
 	c.sessions = append(c.sessions, s)
@@ -75,13 +67,11 @@ func (c *client) call(s *session) {
 		c.release(s)
 		return
 	}
-	s.state = calling
 	c.drawn++
 	s.invocation = c.draw(c.drawn)
-	s.request = s.invocation.request(s.id, s.request.Sequence+1)
 	s.operation = c.recorder.call(s.process, s.invocation, now)
 	c.recorder.operations[s.operation].Machine, c.recorder.operations[s.operation].Number = c.number, c.drawn
-	s.giveUpAt, s.pause = c.env.Now()+patience, redirectPause
+	s.giveUpAt = c.env.Now() + patience
 	switch {
 	case c.drawn >= firstSurvey:
 		c.server = c.servers[c.drawn%len(c.servers)]
@@ -91,61 +81,67 @@ func (c *client) call(s *session) {
 	if c.patient && c.drawn < firstSurvey { // the reads of a survey would pile up during an outage
 		s.giveUpAt = math.MaxInt64
 	}
-	s.route.Begin(c.server)
-	c.try(s)
+	s.Server = c.server
+	c.take(s, s.Begin(s.invocation.request(s.id, s.Request.Sequence+1)))
 }
 
-// try sends the request to the session's server.
-func (c *client) try(s *session) {
-	c.continueAt(s, min(c.env.Now()+tryTimeout, s.giveUpAt))
-	c.env.Send(s.route.Ask(), s.request)
+// take takes a session's next step.
+func (c *client) take(s *session, next rsm.Step) {
+	c.continueAt(s, min(c.env.Now()+next.Wait, s.giveUpAt))
+	if next.To != 0 {
+		c.env.Send(next.To, s.Request)
+	}
 }
 
-// redirected takes the leader named by a server, zero if it knows none.
-func (c *client) redirected(s *session, from, leader node.ID) {
-	if from != s.route.Asked {
-		return // a late reply, or a copy
-	}
-	if leader != 0 && !slices.Contains(c.servers, leader) {
-		panic(malformed(c.env.ID(), from, fmt.Sprintf("the answer that machine %d leads, which is no server", leader)))
-	}
-	if s.route.Redirect(from, leader) {
-		c.server = leader
-		c.try(s)
+// receive handles a reply that a session awaits.
+func (c *client) receive(s *session, from node.ID, reply rsm.Reply) {
+	next, ended := s.Receive(from, reply)
+	switch {
+	case ended:
+		c.finish(s, from, reply)
 		return
+	case reply.Leader != 0 && !slices.Contains(c.servers, reply.Leader):
+		panic(malformed(c.env.ID(), from, fmt.Sprintf("the answer that machine %d leads, which is no server", reply.Leader)))
+	case next.To == 0:
+		c.nextServer(s)
+	default:
+		c.server = next.To
 	}
-	c.nextServer(s)
-	c.continueAt(s, min(c.env.Now()+s.pause, s.giveUpAt))
-	s.pause = max(s.pause, min(2*s.pause, c.maxPause))
+	c.take(s, next)
 }
 
 // nextServer turns the session to another server. The client's other sessions follow if they
 // would have asked the same one.
 func (c *client) nextServer(s *session) {
-	from := s.route.Server
-	s.route.Other()
+	from := s.Server
+	s.Turn()
 	if c.server == from {
-		c.server = s.route.Server
+		c.server = s.Server
 	}
 }
 
 // continueSession does what the session is due for: its next call, its next try, or giving up.
 func (c *client) continueSession(s *session, now time.Duration) {
 	switch {
-	case s.state == thinking:
+	case !s.Busy(): // it has been thinking
 		c.call(s)
 	case now >= s.giveUpAt:
 		c.giveUp(s)
 	default:
-		if s.route.Asked != 0 { // otherwise it has already turned to another server
-			c.nextServer(s)
-		}
-		c.try(s)
+		c.nextServer(s)
+		c.take(s, s.Timeout())
 	}
 }
 
-// finish ends an operation whose outcome is known.
-func (c *client) finish(s *session, outcome linearizability.Outcome, output any) {
+// finish ends an operation that has its answer.
+func (c *client) finish(s *session, from node.ID, reply rsm.Reply) {
+	outcome, output, err := s.invocation.outcome(c.env.ID(), from, reply)
+	if err != nil {
+		panic(err)
+	}
+	if outcome == linearizability.OutcomeOK {
+		c.server = from
+	}
 	c.recorder.end(s.operation, outcome, output)
 	c.think(s)
 }
@@ -170,7 +166,6 @@ func (c *client) think(s *session) {
 		c.release(s)
 		return
 	}
-	s.state = thinking
 	if c.load.Think > 0 {
 		c.continueAt(s, c.env.Now()+time.Duration(c.env.Rand().ExpFloat64()*float64(c.load.Think)))
 		return
@@ -179,7 +174,7 @@ func (c *client) think(s *session) {
 }
 
 // release makes a session free.
-func (c *client) release(s *session) { s.state, c.due[s.place] = free, never }
+func (c *client) release(s *session) { c.due[s.place] = never }
 
 // continueAt sets when the session is due.
 func (c *client) continueAt(s *session, at time.Duration) {

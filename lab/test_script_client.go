@@ -20,7 +20,7 @@ type ScriptClient struct {
 	env     node.Env // nil until the machine has booted
 	number  int      // 1 for C1
 	servers []node.ID
-	route   rsm.Route
+	client  rsm.Client
 
 	session  uint64
 	sequence uint64
@@ -186,8 +186,7 @@ func (c *ScriptClient) begin(r *Request) {
 	c.current, c.last = r, r
 	r.giveUpAt = c.script.Now() + patience
 	if c.env != nil {
-		c.route.Begin(c.route.Server)
-		c.try(r)
+		c.take(c.client.Begin(r.request))
 	}
 }
 
@@ -261,30 +260,11 @@ func (c *ScriptClient) boot(env node.Env) node.Handler {
 	return handler(env)
 }
 
-// try sends the request to the current server. Each try sets the timer again. A [client] has one timer
-// for many sessions, so the two share only the requests and what replies mean.
-func (c *ScriptClient) try(r *Request) {
-	c.wait(r, tryTimeout)
-	c.env.Send(c.route.Ask(), r.request)
-}
-
-// wait sets the timer for the next try, or for giving up.
-func (c *ScriptClient) wait(r *Request, d time.Duration) {
-	c.env.SetTimer(sessionTimer, max(0, min(d, r.giveUpAt-c.script.Now())))
-}
-
-// redirected takes the leader named by a server, zero if it knows none.
-func (c *ScriptClient) redirected(r *Request, from, leader node.ID) {
-	if from != c.route.Asked {
-		return // a late reply, or a copy
-	}
-	if !slices.Contains(c.servers, leader) {
-		leader = 0 // this client doesn't ask it
-	}
-	if c.route.Redirect(from, leader) {
-		c.try(r)
-	} else {
-		c.wait(r, redirectPause)
+// take takes the next step of the current request.
+func (c *ScriptClient) take(next rsm.Step) {
+	c.env.SetTimer(sessionTimer, max(0, min(next.Wait, c.current.giveUpAt-c.script.Now())))
+	if next.To != 0 {
+		c.env.Send(next.To, c.client.Request)
 	}
 }
 
@@ -306,10 +286,10 @@ type scriptHandler ScriptClient
 // Start implements node.Handler.
 func (h *scriptHandler) Start() {
 	c := (*ScriptClient)(h)
-	c.route = rsm.NewRoute(c.servers, c.env.Rand().IntN(len(c.servers)))
+	c.client = rsm.NewClient(clientConfig(c.servers, 0), c.env.Rand().IntN(len(c.servers)))
 	switch {
 	case c.current != nil:
-		c.try(c.current)
+		c.take(c.client.Begin(c.current.request))
 	case c.admin != nil:
 		c.askAll()
 	}
@@ -323,18 +303,22 @@ func (h *scriptHandler) Receive(from node.ID, m node.Message) {
 	}
 	reply, ok := m.(rsm.Reply)
 	r := c.current
-	if !ok || r == nil || reply.Client != r.request.Client || reply.Sequence != r.request.Sequence {
+	if !ok || r == nil || !c.client.Awaits(from, reply) {
+		return
+	}
+	if !slices.Contains(c.servers, reply.Leader) {
+		reply.Leader = 0 // this client doesn't ask it
+	}
+	if next, ended := c.client.Receive(from, reply); !ended {
+		c.take(next)
 		return
 	}
 	outcome, output, err := r.invocation.outcome(c.env.ID(), from, reply)
-	switch {
-	case err != nil:
+	if err != nil {
 		panic(err)
-	case outcome == linearizability.OutcomeUnknown:
-		c.redirected(r, from, reply.Leader)
-		return
-	case outcome == linearizability.OutcomeOK:
-		c.route.Server, r.answer = from, reply.Result
+	}
+	if outcome == linearizability.OutcomeOK {
+		r.answer = reply.Result
 	}
 	c.end(outcome, output)
 }
@@ -353,8 +337,7 @@ func (h *scriptHandler) Timeout(node.Timer) {
 		c.end(linearizability.OutcomeUnknown, nil)
 		return
 	}
-	c.route.Other()
-	c.try(r)
+	c.take(c.client.Timeout())
 }
 
 // Synced implements node.Handler.

@@ -40,9 +40,7 @@ type Session struct {
 	env      node.Env
 	config   ClientConfig
 	timer    node.Timer
-	busy     bool
-	request  rsm.Request
-	route    rsm.Route
+	client   rsm.Client
 	since    time.Duration // when the command was first sent in this session
 	patience time.Duration // how long to wait before opening a new session
 }
@@ -53,64 +51,56 @@ func NewSession(env node.Env, config ClientConfig, timer node.Timer) *Session {
 }
 
 // Busy reports whether a command is in progress.
-func (s *Session) Busy() bool { return s.busy }
+func (s *Session) Busy() bool { return s.client.Busy() }
 
 // Ask sends a command. No other command may be in progress.
 func (s *Session) Ask(c Command) {
-	if s.request.Client == 0 {
-		s.request.Client = rsm.ClientID(s.env.Rand().Uint64() | 1)
-		s.route = rsm.NewRoute(s.config.Servers, s.env.Rand().IntN(len(s.config.Servers)))
+	last := s.client.Request
+	if last.Client == 0 {
+		last.Client = s.newID()
+		config := rsm.ClientConfig{Servers: s.config.Servers, Timeout: s.config.TryTimeout, Pause: s.config.Pause, AskAgain: true}
+		s.client = rsm.NewClient(config, s.env.Rand().IntN(len(config.Servers)))
 	}
-	s.request.Sequence++
-	s.request.Command, s.request.ReadOnly = Encode(c), c.ReadOnly()
-	s.busy, s.since, s.patience = true, s.env.Now(), s.config.Reconnect
-	s.route.Begin(s.route.Server)
-	s.try()
+	s.since, s.patience = s.env.Now(), s.config.Reconnect
+	s.take(s.client.Begin(rsm.Request{Client: last.Client, Sequence: last.Sequence + 1, Command: Encode(c), ReadOnly: c.ReadOnly()}))
 }
+
+func (s *Session) newID() rsm.ClientID { return rsm.ClientID(s.env.Rand().Uint64() | 1) }
 
 // Receive handles a server's reply. If it answers the current command, Receive returns
 // the answer.
 func (s *Session) Receive(from node.ID, r rsm.Reply) (answer []byte, ok bool) {
-	if !s.busy || r.Client != s.request.Client || r.Sequence != s.request.Sequence {
+	if !s.client.Awaits(from, r) {
 		return nil, false
 	}
-	switch r.Status {
-	case rsm.OK:
-		s.route.Server = from
-		answer = r.Result
-	case rsm.Refused:
-		answer = errorAnswer(&Error{Code: ErrRefused})
-	default:
-		switch {
-		case from != s.route.Asked: // a late reply, or a copy
-		case s.route.Redirect(from, r.Leader):
-			s.try()
-		default:
-			s.env.SetTimer(s.timer, s.config.Pause)
-		}
+	if next, ended := s.client.Receive(from, r); !ended {
+		s.take(next)
 		return nil, false
 	}
-	s.busy = false
 	s.env.StopTimer(s.timer)
-	return answer, true
+	if r.Status != rsm.OK {
+		return errorAnswer(&Error{Code: ErrRefused}), true
+	}
+	return r.Result, true
 }
 
 // Timeout must be called when the session's timer has expired. It tries another server.
 func (s *Session) Timeout() {
-	if !s.busy {
+	if !s.Busy() {
 		return
 	}
 	if s.patience > 0 && s.env.Now()-s.since >= s.patience {
 		// Each new session waits twice as long. Otherwise a client would never get an
 		// answer from a service that is slower than the client's patience.
-		s.request.Client, s.request.Sequence = rsm.ClientID(s.env.Rand().Uint64()|1), 1
+		s.client.Request.Client, s.client.Request.Sequence = s.newID(), 1
 		s.since, s.patience = s.env.Now(), 2*s.patience
 	}
-	s.route.Next()
-	s.try()
+	s.take(s.client.Timeout())
 }
 
-func (s *Session) try() {
-	s.env.Send(s.route.Ask(), s.request)
-	s.env.SetTimer(s.timer, s.config.TryTimeout)
+func (s *Session) take(next rsm.Step) {
+	if next.To != 0 {
+		s.env.Send(next.To, s.client.Request)
+	}
+	s.env.SetTimer(s.timer, next.Wait)
 }

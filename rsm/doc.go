@@ -16,7 +16,8 @@
 // keeps the newest answer to each client, and a repeated request gets that answer
 // (Ongaro's dissertation, §6.3). A client may therefore have only one outstanding
 // request per session. For concurrent requests it opens more sessions, each with a new
-// ClientID. Requests without a session or a sequence number are refused.
+// ClientID. Requests without a session or a sequence number are refused. A [Client]
+// repeats the requests of one session, and finds the leader for them.
 //
 // Sessions never expire. Each one costs its newest answer and about 50 bytes, in memory
 // and in every snapshot of each replica, for the lifetime of the cluster. Clients
