@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// FuzzReadResults: what can be read of a file of results can be summed up, and printed.
+// FuzzReadResults: any results that can be read can also be summarised and printed.
 func FuzzReadResults(f *testing.F) {
 	head := resultsHead{Format: resultsFormat, Version: resultsVersion, Scenario: "steady", Protocol: "raft"}
 	first, err := json.Marshal(head)

@@ -11,13 +11,12 @@ import (
 	"quorumlab/sim"
 )
 
-// faultBytes is how many bytes of a fuzzer's input make one fault: its kind, its
-// beginning, its length, and what else is drawn of it.
+// faultBytes is the number of input bytes for one fault: its kind, start, length and other random
+// choices.
 const faultBytes = 1 + 2 + 2 + 8
 
-// scheduleOf reads a schedule out of bytes, so that to change a few of them is to
-// change one fault, and to cut them off is to leave faults out. All faults end
-// before a majority is healed.
+// scheduleOf decodes a schedule. Changing a few bytes changes one fault, and removing bytes removes
+// faults. All faults end before a majority is healed.
 func scheduleOf(input []byte) sim.Schedule {
 	const lastStart, healed = 4000, 7 * time.Second
 	var schedule sim.Schedule
@@ -36,10 +35,9 @@ func scheduleOf(input []byte) sim.Schedule {
 	return append(schedule, sim.Heal{Instant: sim.At(healed), Target: sim.Majority + "+" + sim.Clients})
 }
 
-// FuzzSchedule lets Go's fuzzer look for a schedule that breaks a protocol. It is
-// led by coverage: a schedule that makes a server do what none made it do before is
-// kept and varied. Go's fuzzer spends up to a minute on making each such input
-// smaller, which is not worth it here.
+// FuzzSchedule lets Go's fuzzer look for a schedule that breaks a protocol. The fuzzer keeps and
+// varies each schedule that reaches new code. It spends up to a minute on shrinking each such input,
+// which is not worth it here.
 //
 //	go test ./lab -run '^$' -fuzz FuzzSchedule -fuzztime 10m -fuzzminimizetime 1x
 func FuzzSchedule(f *testing.F) {

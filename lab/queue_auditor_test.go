@@ -8,7 +8,8 @@ import (
 	"quorumlab/mq"
 )
 
-// TestAuditorAsksSourcesFirst: when a queue is found empty, no dead letters are to come to it.
+// TestAuditorAsksSourcesFirst: when the auditor finds a queue empty, no more dead letters can reach
+// it.
 func TestAuditorAsksSourcesFirst(t *testing.T) {
 	var declarations []mq.Command
 	for _, q := range [][2]string{{"c", ""}, {"b", "c"}, {"a", "b"}, {"d", "c"}} {

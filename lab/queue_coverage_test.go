@@ -13,8 +13,8 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// TestTheSwarmUsesAllOfTheQueue: every command is applied in some run, and refused
-// for every reason that there is but those which clients cannot come to.
+// TestTheSwarmUsesAllOfTheQueue: some run applies each command, and some run gets each error that
+// clients can cause.
 func TestTheSwarmUsesAllOfTheQueue(t *testing.T) {
 	testflags.OnlySlow(t) // only many seeds reach all refusals
 	s, err := ByName("queue-swarm")
@@ -53,13 +53,13 @@ func TestTheSwarmUsesAllOfTheQueue(t *testing.T) {
 		switch {
 		case !testflags.Slow():
 		case code == mq.ErrMalformed || code == mq.ErrRefused || code == mq.ErrTooLarge:
-			// Clients ask for nothing that is malformed, or too long for links that are slow.
+			// Clients send nothing that is malformed, or too long for slow links.
 			assert.Zero(t, refused[code], "%v", code)
 		default:
 			assert.Positive(t, refused[code], "%v", code)
 		}
 	}
-	// What has a judge of its own is used by others than walkers.
+	// Features with their own checker are also used by clients that are not walkers.
 	for _, kind := range []string{"Extend", "Purge", "DeleteQueue", "Unbind", "Leave", "Return", "Reject", "Heartbeat", "Commit"} {
 		assert.Positive(t, alone[kind], kind)
 	}

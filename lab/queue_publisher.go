@@ -154,7 +154,7 @@ func (p *publisher) awaitMessage() {
 	}
 }
 
-// make makes a message, unless the time for that is over.
+// make creates a message, unless the time for publishing is over.
 func (p *publisher) make() {
 	if p.driver.draining() {
 		return

@@ -18,8 +18,8 @@ import (
 	"quorumlab/sim"
 )
 
-// TestQueuesWithoutConsensusLose puts the same clients and faults in front of services
-// that confirm what they may forget. The judges must say so.
+// TestQueuesWithoutConsensusLose runs the same clients and faults against services that may forget
+// confirmed messages. The checkers must report this.
 func TestQueuesWithoutConsensusLose(t *testing.T) {
 	testflags.Long(t)
 	second := time.Second
@@ -58,7 +58,7 @@ func TestQueuesWithoutConsensusLose(t *testing.T) {
 	}
 }
 
-// TestBackupLosesInTheSwarm: what consensus never does in any run.
+// TestBackupLosesInTheSwarm: a primary with a backup loses messages, which consensus never does.
 func TestBackupLosesInTheSwarm(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("queue-swarm")
@@ -70,7 +70,7 @@ func TestBackupLosesInTheSwarm(t *testing.T) {
 	assert.NotZero(t, found["Lost Message"], "%v", found)
 }
 
-// forgetful is a queue that expires leases by a clock of its own replica.
+// forgetful is a queue in which each replica expires leases by its own clock.
 type forgetful struct {
 	*mq.Machine
 	replica node.ID
@@ -82,7 +82,7 @@ func (f forgetful) Apply(command []byte) []byte {
 	return f.Machine.Apply(f.Machine.Stamp(command, 1, time.Duration(*f.applied)*time.Duration(f.replica)*time.Millisecond))
 }
 
-// TestReplicasThatDifferAreFound has each replica apply commands at times of its own.
+// TestReplicasThatDifferAreFound lets each replica apply commands with its own timestamps.
 func TestReplicasThatDifferAreFound(t *testing.T) {
 	testflags.Long(t)
 	s, err := lab.ByName("queue-steady")
@@ -103,7 +103,7 @@ func TestReplicasThatDifferAreFound(t *testing.T) {
 	assert.NotEqual(t, lab.StateEquality, lab.Run(s.OutsideOnly(), planted, 1).Failure.Invariant)
 }
 
-// rejecting is a queue in which what is returned is given up: on all replicas alike.
+// rejecting is a queue that rejects returned messages, in the same way on all replicas.
 type rejecting struct{ *mq.Machine }
 
 func (r rejecting) Apply(command []byte) []byte {
@@ -141,8 +141,8 @@ func TestQueueSwarmReplays(t *testing.T) {
 	}
 }
 
-// TestQueueSwarmWithFewerClients: a run that is made small loses clients, those at the end
-// first, and is judged all the same.
+// TestQueueSwarmWithFewerClients: shrinking removes clients, the last ones first, and the run is still
+// checked.
 func TestQueueSwarmWithFewerClients(t *testing.T) {
 	testflags.Long(t)
 	s, err := lab.ByName("queue-swarm")
@@ -191,7 +191,7 @@ func TestQueueSwarmSet(t *testing.T) {
 	}
 }
 
-// TestMessageRecord looks at what is kept for pictures.
+// TestMessageRecord checks the data that pictures need.
 func TestMessageRecord(t *testing.T) {
 	testflags.Long(t)
 	s, err := lab.ByName("queue-steady")

@@ -42,8 +42,8 @@ func TestWindow(t *testing.T) {
 	assert.Error(t, Window{Length: -1}.Validate())
 }
 
-// TestCloseUpFollowsLogs applies what a close-up tells of logs and compares it with what
-// the servers hold at the end.
+// TestCloseUpFollowsLogs applies the log changes of a close-up, and compares the result with the
+// servers' final logs.
 func TestCloseUpFollowsLogs(t *testing.T) {
 	testflags.Long(t)
 	for _, p := range Protocols() {

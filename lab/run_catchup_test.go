@@ -14,9 +14,8 @@ import (
 	"quorumlab/sim"
 )
 
-// copier is a service of one's own, which says nothing of itself. S1 serves, and sends
-// numbered copies to the others. One that has missed a copy asks for nothing: it is left
-// behind, and clients never notice.
+// copier is a user's service that doesn't describe itself. S1 serves, and sends numbered copies to
+// the others. A server that has missed a copy never catches up, and clients don't notice.
 type copier struct {
 	env      node.Env
 	executor *rsm.Executor

@@ -38,7 +38,7 @@ func (s *stale) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// Whatever wrong ideas of the leader the other servers have, clients find it.
+// Clients find the leader, even if the other servers name a wrong one.
 func TestClientsGoRoundAllServers(t *testing.T) {
 	testflags.Long(t)
 	const servers = 6

@@ -29,8 +29,8 @@ func protocolsOf(i int) []lab.Protocol {
 	return all[i%len(all):][:1]
 }
 
-// brief is a scenario whose runs are cut off, for tests that ask whether a run is a
-// function of its seed, and not how it ends.
+// brief is a scenario with shortened runs. It is for tests of determinism, which ignore how a run
+// ends.
 func brief(s lab.Scenario, longest time.Duration) lab.Scenario {
 	s.Duration = min(s.Duration, longest)
 	if vary := s.Vary; vary != nil {
@@ -39,8 +39,8 @@ func brief(s lab.Scenario, longest time.Duration) lab.Scenario {
 	return s
 }
 
-// TestLockstep proves that each scenario on each protocol is a function of its
-// seed: two runs side by side, compared event by event and message by message.
+// TestLockstep checks that each scenario is deterministic on each protocol. It compares two runs event
+// by event and message by message.
 func TestLockstep(t *testing.T) {
 	testflags.Long(t)
 	for i, s := range lab.Catalogue() {
@@ -54,8 +54,8 @@ func TestLockstep(t *testing.T) {
 	}
 }
 
-// TestLockstepNoticesMapOrder plants what makes most programs nondeterministic:
-// a server that goes through a map to decide in which order it does things.
+// TestLockstepNoticesMapOrder plants the usual cause of nondeterminism: a server that acts in the
+// order of a map.
 func TestLockstepNoticesMapOrder(t *testing.T) {
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
@@ -99,8 +99,8 @@ func (u *unordered) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// TestFingerprintAcrossProcesses compares fingerprints of this process with those of one
-// that has another number of threads.
+// TestFingerprintAcrossProcesses compares fingerprints with those of a process that has another number
+// of threads.
 func TestFingerprintAcrossProcesses(t *testing.T) {
 	testflags.OnlySlow(t)
 	here := fingerprints(t)

@@ -48,7 +48,7 @@ func (u *unruly) Receive(from node.ID, m node.Message) {
 // must not hold up any other call for so long.
 const hangs = time.Second
 
-// underTest is what [Test] makes of a server with a misdeed.
+// underTest returns the scenario that [Test] runs for a misbehaving server.
 func underTest(t *testing.T, misdeed func(u *unruly, from node.ID, r rsm.Request)) (Scenario, Protocol) {
 	t.Helper()
 	s, err := Scenario{

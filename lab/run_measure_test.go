@@ -11,7 +11,7 @@ import (
 	"quorumlab/sim"
 )
 
-// TestMeasure: a run that is only counted is the run that is judged.
+// TestMeasure: a run is the same with and without checks.
 func TestMeasure(t *testing.T) {
 	testflags.Long(t)
 	s, err := lab.ByName("steady")

@@ -15,8 +15,8 @@ import (
 	"quorumlab/sim"
 )
 
-// healed is a scenario in which one server crashes, all is healed after a second, and an
-// administrator insists.
+// healed is a scenario in which one server crashes and everything is healed after a second. Then the
+// membership-change probe runs.
 func healed() lab.Scenario {
 	return lab.Scenario{
 		Name: "healed", Servers: 3, Spares: 1, Workload: lab.KeyValueWorkload(1, false),
@@ -33,7 +33,7 @@ func healed() lab.Scenario {
 	}
 }
 
-// altered is Raft whose servers send each other, and are told, what is left of it.
+// altered is Raft whose servers send and receive only the messages that the functions allow.
 func altered(sends func(to node.ID, m node.Message) bool, told func(m node.Message) bool) lab.Protocol {
 	p := lab.Raft
 	p.Invariants = nil

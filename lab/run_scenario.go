@@ -31,7 +31,7 @@ type Scenario struct {
 	Settings Settings
 	// Transfers is the mean time between requests to hand over leadership; zero is never.
 	Transfers time.Duration
-	// TransfersUntil is when these requests end; zero is not before the run does.
+	// TransfersUntil is when these requests end. Zero means at the end of the run.
 	TransfersUntil time.Duration
 	// Changes says how the membership changes; the zero value is never.
 	Changes Changes
@@ -59,11 +59,9 @@ type Scenario struct {
 	// Vary, if set, returns the scenario of a run from its seed. Of this scenario, only the name,
 	// the texts and SafetyOnly are then used.
 	Vary func(seed uint64) Scenario
-	// Config, if it is not nil, is what the scenario was made from, in a form that
-	// can be printed as JSON.
+	// Config is the configuration that the scenario was made from, or nil. It can be printed as JSON.
 	Config any
-	// Flags is what to add to the command line that runs the scenario, to get this
-	// one: a space and a flag, or empty.
+	// Flags is added to the command line that repeats this scenario. It is a space and a flag, or empty.
 	//
 	// Deprecated: use RepeatedBy.
 	Flags string
@@ -109,11 +107,10 @@ type harness struct {
 	control     *control // correct code that runs the same scenario, or nil
 }
 
-// EnoughRuns is how many runs a scenario needs to keep its promises.
+// EnoughRuns is the number of runs in which a scenario reaches all its promised situations.
 const EnoughRuns = 50
 
-// Missed returns which of the promised situations are not among the marks of a
-// batch of runs.
+// Missed returns the promised situations that a batch of runs has not marked.
 func (s Scenario) Missed(protocol string, marks map[string]int) []string {
 	var missed []string
 	for _, mark := range s.Promises[protocol] {
@@ -124,7 +121,7 @@ func (s Scenario) Missed(protocol string, marks map[string]int) []string {
 	return missed
 }
 
-// DefaultSettle is far above what an election takes.
+// DefaultSettle is much longer than an election.
 const DefaultSettle = 3 * time.Second
 
 // of returns the scenario of the run with the given seed.
@@ -144,8 +141,8 @@ func (s Scenario) faultsOf(seed uint64) sim.Schedule {
 	return s.Faults(rand.New(rand.NewPCG(seed, 0)), s.Servers)
 }
 
-// WithFaults is the scenario with another schedule. It lasts long enough for all
-// faults to end and the service to settle.
+// WithFaults returns the scenario with another schedule. It lasts until all faults have ended and the
+// service has had time to recover.
 func (s Scenario) WithFaults(schedule sim.Schedule) Scenario {
 	if vary := s.Vary; vary != nil {
 		s.Vary = func(seed uint64) Scenario { return vary(seed).WithFaults(schedule) }
@@ -171,8 +168,8 @@ func (s Scenario) Check(seed uint64) error {
 	return s.check(seed)
 }
 
-// WithScheduleFile is the scenario with the faults of a file, see sim.Schedule.
-// Whether the machines that it names exist may depend on the seed, see Check.
+// WithScheduleFile returns the scenario with the faults of a file, see sim.Schedule. Whether the
+// file's machines exist may depend on the seed, see Check.
 func (s Scenario) WithScheduleFile(path string) (Scenario, error) {
 	file, err := os.Open(path)
 	if err != nil {

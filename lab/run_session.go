@@ -44,7 +44,7 @@ type session struct {
 // never is when a free session is due.
 const never = time.Duration(math.MaxInt64)
 
-// open opens a session, under a new number of the history.
+// open opens a session, which is a new client in the history.
 func (c *client) open() *session {
 	c.opened++
 	before := slices.Index(c.servers, c.server) + len(c.servers) - 1

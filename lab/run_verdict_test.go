@@ -15,7 +15,7 @@ import (
 	"quorumlab/sim"
 )
 
-// refuser is a server that carries nothing out, and says so.
+// refuser is a server that refuses every command.
 type refuser struct{ env node.Env }
 
 func (refuser) Start()                  {}
@@ -28,7 +28,7 @@ func (s refuser) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// TestWhoRefusesAllDoesNotServe: an answer is no service yet.
+// TestWhoRefusesAllDoesNotServe: refusals don't count as service.
 func TestWhoRefusesAllDoesNotServe(t *testing.T) {
 	steady, err := lab.ByName("steady")
 	require.NoError(t, err)

@@ -17,8 +17,7 @@ import (
 	_ "quorumlab/report" // draws the pictures that -artifacts asks for
 )
 
-// A run makes much garbage and keeps little: to collect it less often is an eighth of
-// the time.
+// A run makes much garbage and keeps little. Collecting it less often saves an eighth of the time.
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400)
 	os.Exit(m.Run())

@@ -162,7 +162,7 @@ func (c *insyncDriver) blame(rule, format string, arguments ...any) {
 	c.note(outsideError{rule, fmt.Sprintf(format, arguments...)})
 }
 
-// outsideError is a rule that clients saw broken.
+// outsideError is a violation that clients saw.
 type outsideError struct{ rule, what string }
 
 func (e outsideError) Error() string { return e.rule + ": " + e.what }

@@ -33,8 +33,8 @@ func TestDuels(t *testing.T) {
 	}
 }
 
-// Where disks lie, acceptors forget what they have promised and accepted. The judge sees
-// it, and without him clients are told different values.
+// If disks lie, acceptors forget what they have promised and accepted. The invariants find this.
+// Without them, clients get different values.
 func TestDuelsOfForgetfulAcceptors(t *testing.T) {
 	lying := func(s lab.Scenario) lab.Scenario {
 		vary := s.Vary

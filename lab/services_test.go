@@ -29,7 +29,7 @@ func TestServices(t *testing.T) {
 	}
 }
 
-// TestServicesReplay: a run of theirs is frozen, and run again.
+// TestServicesReplay: a run of each service can be frozen and replayed.
 func TestServicesReplay(t *testing.T) {
 	testflags.Long(t)
 	for _, p := range []lab.Protocol{lab.InSync, lab.MQTT} {
@@ -41,7 +41,7 @@ func TestServicesReplay(t *testing.T) {
 	}
 }
 
-// TestSuits: clients speak the language of what they are run on.
+// TestSuits: a scenario runs only on services that understand its clients.
 func TestSuits(t *testing.T) {
 	steady, err := lab.ByName("steady")
 	require.NoError(t, err)

@@ -8,8 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestMinimize: whatever is needed of a list is what is left, when all of it is
-// needed together; and otherwise nothing can be left out of what is left.
+// TestMinimize: if a set of elements is needed together, exactly this set remains. Otherwise, no
+// remaining element can be removed.
 func TestMinimize(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		all := make([]int, rapid.IntRange(0, 100).Draw(t, "length"))
@@ -38,7 +38,7 @@ func TestMinimize(t *testing.T) {
 	})
 }
 
-// TestMinimizeGivesUp: when nothing is tried any more the list is left as it was.
+// TestMinimizeGivesUp: the list stays unchanged if no more tries are allowed.
 func TestMinimizeGivesUp(t *testing.T) {
 	assert.Equal(t, []int{1, 2, 3}, minimize([]int{1, 2, 3}, func([][]int) int { return -1 }))
 	assert.Empty(t, minimize([]int{1, 2, 3}, func(c [][]int) int { return len(c) - 1 }))

@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-// complainer is a judge with two complaints at once.
+// complainer is a checker that reports two violations at once.
 type complainer struct{ err error }
 
 func (c complainer) Check(node.ID, node.Handler) error { return c.err }
@@ -38,8 +38,7 @@ func TestOnly(t *testing.T) {
 	}
 }
 
-// TestHunt: the seed that is found does not depend on how many are tried at once, and
-// the bounds hold.
+// TestHunt: the seed that is found doesn't depend on the number of workers, and the limits hold.
 func TestHunt(t *testing.T) {
 	s, err := ByName("steady")
 	require.NoError(t, err)
@@ -62,8 +61,8 @@ func TestHunt(t *testing.T) {
 	assert.Nil(t, h.Caught)
 }
 
-// TestHuntAsksAgain: who draws chance of its own, or changes what it has sent, is caught,
-// unless something else is wanted.
+// TestHuntAsksAgain: a hunt reports a handler that uses its own randomness or modifies sent messages,
+// unless it looks for another failure.
 func TestHuntAsksAgain(t *testing.T) {
 	testflags.Long(t)
 	for want, misdeed := range map[string]func(u *unruly, from node.ID, r rsm.Request){

@@ -97,11 +97,11 @@ func TestPreconditionsOfAHeal(t *testing.T) {
 		{"a quorum", fixed, sim.Schedule{rot, heal("S2+S3")}, true},
 		{"a quorum with a damaged server", fixed, sim.Schedule{rot, heal("S1+S2")}, false},
 		{"too few", fixed, sim.Schedule{heal("S1")}, false},
-		{"members who are spares", spare, sim.Schedule{heal("S3+S4+S5")}, false},
+		{"members that are spares", spare, sim.Schedule{heal("S3+S4+S5")}, false},
 		{"all", changing, sim.Schedule{crash(s, 0), heal(sim.All)}, true},
 		{"all but the lost", changing, sim.Schedule{lost("S2"), heal("S1+S3")}, true},
-		{"who is left out is not lost", changing, sim.Schedule{heal("S1+S3")}, false},
-		{"who is left out may depose leaders", unguarded, sim.Schedule{heal("S1+S3")}, false},
+		{"an unhealed server is not lost", changing, sim.Schedule{heal("S1+S3")}, false},
+		{"an unhealed server may depose leaders", unguarded, sim.Schedule{heal("S1+S3")}, false},
 		{"lost, but not expected back", changing, sim.Schedule{lost("S3"), heal("S1+S2")}, false},
 		{"a fault that ends after it", fixed, sim.Schedule{crash(9*s, 11*s), heal(sim.Majority)}, false},
 		{"a fault that begins after it", fixed, sim.Schedule{crash(11*s, 0), heal(sim.Majority)}, false},
@@ -111,11 +111,11 @@ func TestPreconditionsOfAHeal(t *testing.T) {
 	} {
 		live, inside := Class{Judge: Live}, Class{Judge: Inside}
 		assert.Equal(t, c.want, len(live.metBy(c.scenario, c.schedule)) == len(preconditions), c.name)
-		assert.Len(t, inside.metBy(c.scenario, c.schedule), 1, "%s: who promises nothing wrong owes no time", c.name)
+		assert.Len(t, inside.metBy(c.scenario, c.schedule), 1, "%s: a violated invariant needs no time to recover", c.name)
 	}
 }
 
-// TestRolesFilled: where a setting brings a role that no client has, a queue is not drained.
+// TestRolesFilled: if a setting adds a role that no client has, a queue is not drained.
 func TestRolesFilled(t *testing.T) {
 	testflags.Long(t)
 	s, err := QueueSwarmScenario(map[string]string{

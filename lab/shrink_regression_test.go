@@ -65,8 +65,8 @@ func TestRegressions(t *testing.T) {
 	}
 }
 
-// TestFrozenRegressions keeps runs that failed as they were, fault by fault, whatever
-// the swarm comes to draw.
+// TestFrozenRegressions keeps failed runs with all their faults, so that changes of the swarm don't
+// affect them.
 func TestFrozenRegressions(t *testing.T) {
 	testflags.Long(t)
 	for _, c := range []struct {

@@ -16,8 +16,7 @@ import (
 	"quorumlab/sim"
 )
 
-// TestFrozenRunsAreTheSame: a run that was made explicit, written and read is the
-// run that it was.
+// TestFrozenRunsAreTheSame: a run is the same after it was frozen, written and read.
 func TestFrozenRunsAreTheSame(t *testing.T) {
 	testflags.Long(t)
 	for _, name := range []string{"swarm", "rolling-restart"} {
@@ -44,8 +43,8 @@ func TestFrozenRunsAreTheSame(t *testing.T) {
 	}
 }
 
-// TestFrozenRunsOfASchedule: what is due of a run with the faults of a file is due of it when
-// it is replayed, whatever its theme would have brought.
+// TestFrozenRunsOfASchedule: a run with the faults of a file must meet the same requirements in a
+// replay, whatever its profile is.
 func TestFrozenRunsOfASchedule(t *testing.T) {
 	swarm, err := lab.SwarmScenario(map[string]string{"theme": "deaf", "servers": "3", "duration": "1s"})
 	require.NoError(t, err)
@@ -58,8 +57,8 @@ func TestFrozenRunsOfASchedule(t *testing.T) {
 	assert.Empty(t, again.Violation)
 }
 
-// TestCallsAreTheSame: operations that are given their times are the same
-// operations, and those that are left out leave the others as they were.
+// TestCallsAreTheSame: operations stay the same if their times are listed, and removing some doesn't
+// change the others.
 func TestCallsAreTheSame(t *testing.T) {
 	s, err := lab.ByName("lossy")
 	require.NoError(t, err)
@@ -157,8 +156,8 @@ func TestReadReplay(t *testing.T) {
 	assert.ErrorIs(t, err, os.ErrNotExist)
 }
 
-// FuzzReadReplay needs -fuzzminimizetime 1x: Go's fuzzer would spend its time on making a
-// long file shorter.
+// FuzzReadReplay needs -fuzzminimizetime 1x. Otherwise Go's fuzzer spends its time on shrinking a long
+// file.
 func FuzzReadReplay(f *testing.F) {
 	s, err := lab.SwarmScenario(map[string]string{"duration": "500ms", "recovery": "500ms"})
 	require.NoError(f, err)

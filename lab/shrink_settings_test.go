@@ -11,9 +11,8 @@ import (
 	"quorumlab/internal/testflags"
 )
 
-// TestPlainIsValid: whatever is drawn, the plainest setting of every field is one that
-// the swarm takes. A field that is added later and may not be zero needs a word in
-// plainest.
+// TestPlainIsValid: the swarm accepts the plainest value of every field, in any configuration. A new
+// field that may not be zero needs an entry in plainest.
 func TestPlainIsValid(t *testing.T) {
 	for seed := range testflags.Amount[uint64](5, 50, 50) {
 		c := DrawSwarm(seed)

@@ -18,7 +18,7 @@ import (
 	"quorumlab/sim"
 )
 
-// primaryBackup is an implementation that does not survive much.
+// primaryBackup is an implementation that tolerates few faults.
 var primaryBackup = lab.Protocol{
 	Name: "naive",
 	Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {

@@ -19,7 +19,7 @@ import (
 	"quorumlab/sim"
 )
 
-// drawn is a swarm of a seed with its schedule.
+// drawn is the configuration and the schedule of a seed.
 func drawn(t *testing.T, seed uint64) (lab.Scenario, lab.Swarm, sim.Schedule) {
 	s, err := lab.ByName("swarm")
 	require.NoError(t, err)
@@ -27,7 +27,7 @@ func drawn(t *testing.T, seed uint64) (lab.Scenario, lab.Swarm, sim.Schedule) {
 	return s, s.Config.(lab.Swarm), s.Faults(rand.New(rand.NewPCG(seed, 0)), s.Servers)
 }
 
-// A swarm damages no more than the protocols promise to bear.
+// A swarm damages no more than the protocols promise to tolerate.
 func TestSwarmStaysWithinItsBudget(t *testing.T) {
 	testflags.Long(t)
 	kinds, healed := map[string]int{}, map[string]int{}
@@ -119,7 +119,7 @@ func server(target sim.Target) (id node.ID) {
 	return id
 }
 
-// listening is a server that grants every change of the membership, and keeps it.
+// listening is a server that accepts and records every membership change.
 type listening struct {
 	env   node.Env
 	asked *[]rsm.ChangeMembership
@@ -135,8 +135,8 @@ func (l listening) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// The administrator asks for changes of all sorts, but for none that leaves too few
-// servers on which one can rely, or takes in a machine that is lost.
+// The administrator asks for all kinds of changes. None of them leaves too few reliable servers, or
+// adds a lost machine.
 func TestAdministratorKeepsAQuorum(t *testing.T) {
 	testflags.Long(t)
 	for _, oneByOne := range []bool{false, true} {

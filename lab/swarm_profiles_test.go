@@ -106,8 +106,8 @@ func TestMigration(t *testing.T) {
 	assert.GreaterOrEqual(t, r.Marks[string(paxos.MembersChanged)], len(s.of(1).Changes.moves))
 }
 
-// TestPriorities: at any time a machine has at most one priority for messages of a type,
-// and changes of one leave the others as they were.
+// TestPriorities: a machine has at most one priority for a message type at a time, and changing one
+// doesn't change the others.
 func TestPriorities(t *testing.T) {
 	draw := func(seed uint64, changes int) sim.Schedule {
 		return priorities(rand.New(rand.NewPCG(seed, 1)), 3, changes, 10*time.Second)
@@ -137,7 +137,7 @@ func TestPriorities(t *testing.T) {
 	assert.Greater(t, lowest, 50)
 }
 
-// TestInPieces: what is the same is the same memory, and together they are the snapshot.
+// TestInPieces: equal pieces share their memory, and all pieces together are the snapshot.
 func TestInPieces(t *testing.T) {
 	inner := rsm.NewKeyValue()
 	m := &inPieces{StateMachine: inner}

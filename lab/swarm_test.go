@@ -145,8 +145,8 @@ func TestSwarmConflicts(t *testing.T) {
 	}
 }
 
-// TestLongBusyRuns: who cannot work finds everything that it was sent meanwhile, which in
-// the theme busy is more than a long run could work off in time.
+// TestLongBusyRuns: a paused server later handles all messages that it got meanwhile. In a long run of
+// the profile busy, this could take too long.
 func TestLongBusyRuns(t *testing.T) {
 	for _, c := range []struct {
 		duration string
@@ -167,8 +167,7 @@ func TestLongBusyRuns(t *testing.T) {
 	require.NotZero(t, s.Vary(1).Config.(lab.Swarm).Pause, "what is set stays")
 }
 
-// TestSwarmFieldsAreIndependent: to switch one fault off leaves all others as they
-// were drawn.
+// TestSwarmFieldsAreIndependent: switching one fault off doesn't change the others.
 func TestSwarmFieldsAreIndependent(t *testing.T) {
 	testflags.Long(t)
 	faults := func(set map[string]string) (kept []string) {
@@ -187,9 +186,9 @@ func TestSwarmFieldsAreIndependent(t *testing.T) {
 	assert.NotEmpty(t, with)
 }
 
-// TestWhatLasts: to the end of a run last only faults that silence servers or links, and
-// what is wrong with clocks and disks; not those that make a server bad which is followed
-// all the same. Profiles that heal no server have faults of their own.
+// TestWhatLasts: only faults of clocks and disks, and faults that silence servers or links, last until
+// the end of a run. Faults that leave a bad leader in place don't. Profiles that heal no server have
+// their own faults.
 func TestWhatLasts(t *testing.T) {
 	testflags.Long(t)
 	lasting := map[string]bool{}
@@ -306,7 +305,7 @@ func TestWithScheduleFile(t *testing.T) {
 	assert.ErrorIs(t, err, os.ErrNotExist)
 }
 
-// TestScheduleReplays: the faults of a run, taken from its file, make the same run.
+// TestScheduleReplays: the schedule file of a run gives the same run.
 func TestScheduleReplays(t *testing.T) {
 	testflags.Long(t)
 	s, err := lab.ByName("swarm")

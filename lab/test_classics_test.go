@@ -50,7 +50,7 @@ var (
 	counting = lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}
 )
 
-// TestClassicsOfElections: who leads, and what an old leader may do.
+// TestClassicsOfElections: which server leads, and what an old leader may do.
 func TestClassicsOfElections(t *testing.T) {
 	play(t, []classic{
 		{"a leader is elected", five, func(t *testing.T, s *lab.Script) {

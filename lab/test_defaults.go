@@ -115,8 +115,8 @@ func (s Scenario) swarming() (Scenario, error) {
 	return s, nil
 }
 
-// longEnough is the scenario with time enough, after the faults that it draws from a
-// seed, to see whether the service comes back.
+// longEnough returns the scenario with enough time for the service to recover after the faults of a
+// seed.
 func (s Scenario) longEnough(seed uint64) Scenario {
 	if s.Vary != nil {
 		return s

@@ -79,8 +79,8 @@ func (m *mute) Receive(node.ID, node.Message) { m.asked++ }
 func (m *mute) Timeout(node.Timer)            {}
 func (m *mute) Synced(node.Sync, error)       {}
 
-// TestSafetyOnly: the service need not come back, be it in the swarm, where
-// the scenario is drawn, or when the run is repeated from a file.
+// TestSafetyOnly: the service need not recover. This also holds for scenarios that the swarm draws,
+// and for replay files.
 func TestSafetyOnly(t *testing.T) {
 	for _, faults := range []func(*rand.Rand, int) sim.Schedule{nil, func(*rand.Rand, int) sim.Schedule { return nil }} {
 		for _, safety := range []bool{false, true} {
@@ -100,7 +100,7 @@ func TestSafetyOnly(t *testing.T) {
 	}
 }
 
-// TestLongEnough: faults late in a run of Test leave time to see what comes of them.
+// TestLongEnough: a run of Test continues after late faults, to show their effects.
 func TestLongEnough(t *testing.T) {
 	s, err := Scenario{
 		Server: func(env node.Env) node.Handler { return mq.NewAlone(env, rsm.NewKeyValue()) }, Servers: 1, Duration: time.Second,
@@ -146,8 +146,7 @@ func TestCompletedRefuses(t *testing.T) {
 	assert.Equal(t, 3*time.Second+drawn.Settle+patience, drawn.Duration)
 }
 
-// TestFewAsk: where answers are judged by a search, the swarm asks for less, unless it is
-// told what to ask for.
+// TestFewAsk: if the history needs a search, the swarm uses less load, unless the load is set.
 func TestFewAsk(t *testing.T) {
 	own := KeyValueWorkload(1, false)
 	own.Model = linearizability.Own("mine", 0, func(state int, _ string) (int, string) { return state, "" }, nil)
@@ -165,8 +164,8 @@ func TestFewAsk(t *testing.T) {
 	}
 }
 
-// TestStateOf: a server without a String method is described by what differs between
-// runs that differ, and in a line.
+// TestStateOf: a server without a String method is described in one line, which shows what differs
+// between runs.
 func TestStateOf(t *testing.T) {
 	m := &mute{name: "a", asked: 3, since: time.Second, log: make([]rsm.Request, 900), peer: &mute{}}
 	assert.Equal(t, `name="a" asked=3 since=1s len(log)=900`, stateOf(m))

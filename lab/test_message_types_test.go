@@ -21,7 +21,7 @@ type (
 	welcome[T any] [1]T
 )
 
-// greeter speaks words of its own: some at any time, some when it boots.
+// greeter sends its own types of messages: some at any time, and some when it boots.
 type greeter struct {
 	env     node.Env
 	servers []node.ID
@@ -132,8 +132,8 @@ func (s spinner) Receive(node.ID, node.Message) {}
 func (s spinner) Timeout(node.Timer)            { s.env.SetTimer(0, 0) }
 func (s spinner) Synced(node.Sync, error)       {}
 
-// TestTimePasses, or the run ends: of an implementation of one's own, with faults of one's
-// own, and also where it is only watched for the names of its messages.
+// TestTimePasses: virtual time advances, or the run ends. This holds for a user's implementation and
+// faults, and for the run that only collects message names.
 func TestTimePasses(t *testing.T) {
 	testflags.Long(t)
 	p := Protocol{Name: "spinner", Server: func([]node.ID, func() rsm.StateMachine, Settings) node.Factory {

@@ -15,9 +15,9 @@ import (
 	"quorumlab/sim"
 )
 
-// TestSteadyRoundTripIsFourDelays: with constant one-way delay d, no loss and no
-// cost of CPU or disk, an operation under a steady leader takes client, leader,
-// majority, leader, client: 4d, to the nanosecond, whatever the cluster's size.
+// TestSteadyRoundTripIsFourDelays: an operation goes from client to leader to majority and back. With
+// a constant delay d, no loss, and no cost of CPU or disk, this takes exactly 4d in a cluster of any
+// size.
 func TestSteadyRoundTripIsFourDelays(t *testing.T) {
 	const d = 7 * time.Millisecond
 	for _, p := range lab.Protocols() {

@@ -11,7 +11,7 @@ import (
 	"quorumlab/sim"
 )
 
-// named is a test that has a name and a folder, as testing.T has.
+// named is a test with a name and a folder, like testing.T.
 type named struct {
 	told
 	dir string
@@ -20,7 +20,7 @@ type named struct {
 func (n *named) Name() string        { return "TestMine/deep" }
 func (n *named) ArtifactDir() string { return n.dir }
 
-// TestScriptTells what a failure report tells: all that is needed to see what went wrong.
+// TestScriptTells: a failure report has everything that is needed to see what went wrong.
 func TestScriptTells(t *testing.T) {
 	heard := &named{dir: t.TempDir()}
 	s := lab.NewScript(heard, lab.Backup, 2)

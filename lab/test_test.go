@@ -17,8 +17,7 @@ import (
 	"quorumlab/sim"
 )
 
-// TestTest puts package raft under the swarm as a user does with an implementation
-// of their own.
+// TestTest runs the swarm on package raft, as users do with their own implementations.
 func TestTest(t *testing.T) {
 	lab.Test(t, lab.Scenario{
 		Servers: 3,
@@ -29,8 +28,8 @@ func TestTest(t *testing.T) {
 	})
 }
 
-// TestTestWithAll uses what else there is: several protocols, faults of a nemesis, a
-// workload, a duration.
+// TestTestWithAll uses the other options: several protocols, faults of a nemesis, a workload and a
+// duration.
 func TestTestWithAll(t *testing.T) {
 	testflags.Long(t)
 	lab.Test(t, lab.Scenario{
@@ -68,7 +67,7 @@ func TestZeroFields(t *testing.T) {
 	assert.PanicsWithValue(t, `scenarios: the protocol "x" has no Server`, func() { lab.Run(lab.Scenario{}, lab.Protocol{Name: "x"}, 1) })
 }
 
-// TestOwnWorkload: a workload of one's own in the swarm is that of the frozen run too.
+// TestOwnWorkload: a frozen run of the swarm keeps the user's workload.
 func TestOwnWorkload(t *testing.T) {
 	var frozen []lab.Replay
 	s := lab.Scenario{

@@ -59,7 +59,7 @@ func TestNormalisationKeepsTheVerdict(t *testing.T) {
 	}
 }
 
-// The past of a linearizable history is linearizable, at every moment.
+// Every prefix of a linearizable history is linearizable.
 func TestPastIsSound(t *testing.T) {
 	for _, w := range workloads() {
 		t.Run(w.model.String(), func(t *testing.T) {

@@ -206,7 +206,7 @@ func (c Config) validateReads() error {
 	case c.Reads > ReadLease:
 		return invalid("Reads", "is %d: it has to be ReadLog, ReadQuorum or ReadLease", c.Reads)
 	case c.Reads == ReadLease && !c.KeepLeader:
-		return invalid("Reads", "is ReadLease: it needs KeepLeader, without which others may come to lead during a lease")
+		return invalid("Reads", "is ReadLease: it needs KeepLeader, or another server may become leader during a lease")
 	case c.Reads == ReadLease && !(c.ClockDriftBound >= 1):
 		return invalid("ClockDriftBound", "is %v: it has to be at least 1", c.ClockDriftBound)
 	}

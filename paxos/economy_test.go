@@ -13,7 +13,7 @@ import (
 	"quorumlab/sim"
 )
 
-// burden keeps a number of commands of 16 bytes outstanding at a server.
+// burden is a client that keeps a number of commands of 16 bytes outstanding at a server.
 type burden struct {
 	env         node.Env
 	to          node.ID

@@ -85,7 +85,7 @@ func (s *group) serve(leader node.ID, r rsm.Request, with ...node.ID) {
 	require.Equal(s.t, r.Client, chosen.Request.Client)
 }
 
-// chosen is what a server knows to be.
+// chosen returns up to which slot a server knows the chosen values.
 func (s *group) chosen(id node.ID) Slot { return s.servers[id].server.Chosen() }
 
 // beat fires a leader's heartbeat timer.

@@ -148,7 +148,7 @@ func (v *Invariants) checkMeeting(m *machine, ballot Ballot) error {
 			return nil
 		}
 		if h.chosen && h.find(h.ballot).durableAt&promised == 0 {
-			return violation(quorumsMeet, m, "%v is led by promises of others than those who have chosen a value in slot %d, in %v",
+			return violation(quorumsMeet, m, "the servers that promised %v include none of those that chose a value in slot %d, in %v",
 				ballot, slot, h.ballot)
 		}
 	}

@@ -257,7 +257,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			g.lease(1, b(1, 1))
 			g.event(1, func(s *Server) { s.reads = []read{{round: 1}} })
 		}, readsOwnRound},
-		"a read that goes by a round of members who were replaced": {func(g *stage) {
+		"a read that relies on a round of replaced members": {func(g *stage) {
 			g.config.Reads = ReadQuorum
 			g.lease(1, b(1, 1))
 			g.event(1, func(s *Server) { s.reads = []read{{round: 2}} })
@@ -288,7 +288,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 				s.heartbeats.at = 20 * time.Millisecond
 			})
 		}, leaseInTime},
-		"a lease of one who has asked another to take over": {func(g *stage) {
+		"a lease of a leader that has asked another server to take over": {func(g *stage) {
 			g.config.Reads = ReadLease
 			g.lease(1, b(1, 1))
 			g.event(1, func(s *Server) { s.heartbeats.offered = true })

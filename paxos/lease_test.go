@@ -130,7 +130,7 @@ func TestReadsAreRepeatedWhenMembersChange(t *testing.T) {
 	require.Contains(t, l.sent, "1001 "+rsm.Reply{Client: 9, Sequence: 1, Result: counted(5)}.String())
 }
 
-// counted is the answer of a counter that stands at a value.
+// counted returns the answer of a counter with the given value.
 func counted(value int64) []byte {
 	c := rsm.NewCounter()
 	c.Apply(rsm.Add(value))

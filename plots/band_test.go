@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// tenSeconds is a canvas of a point per hundredth of a second, and its plot.
+// tenSeconds returns a plot and its canvas, which has one point for each 10 ms.
 func tenSeconds() (*draw.Canvas, *plot.Plot) {
 	p := newPlot("", "")
 	timeAxis(&p.X, 10*time.Second)

@@ -41,7 +41,7 @@ func TestAxisEnds(t *testing.T) {
 	}
 }
 
-// TestNothingIsLeftOutSilently counts what has no place on an axis.
+// TestNothingIsLeftOutSilently: a chart counts the points that don't fit on its axes.
 func TestNothingIsLeftOutSilently(t *testing.T) {
 	curve := Curve{Name: "a", Points: []Point{{1, 1}, {5, 1}, {math.NaN(), 1}, {2, math.Inf(1)}}}
 	f := Charts("title", Chart{X: Axis{Min: 0, Max: 3}, Curves: []Curve{curve}})
@@ -55,7 +55,7 @@ func TestChartsExplainEachNameOnce(t *testing.T) {
 	assert.Len(t, Charts("", chart, chart).legend, 2)
 }
 
-// TestChartsCanBeDrawn draws what is odd: nothing, one point, all styles.
+// TestChartsCanBeDrawn draws unusual charts: no points, one point, and all styles.
 func TestChartsCanBeDrawn(t *testing.T) {
 	testflags.Long(t)
 	points := []Point{{1, 10}, {2, 20}, {4, 5}}

@@ -112,12 +112,12 @@ func TestRateOfAShortLastBin(t *testing.T) {
 		}
 		return operations
 	}
-	// 2.6 s in bins of 1 s: the last bin is 0.6 s long, and not seen as a drop.
+	// 2.6 s in bins of 1 s: the last bin is 0.6 s long, and must not look like a drop.
 	counted := countInBins(at(0, 500, 1000, 1999, 2000, 2300, 2600), time.Second, 2600*time.Millisecond)
 	require.Equal(t, []int{2, 2, 3}, counted.counts)
 	require.Equal(t, 2.0, counted.rate(0))
 	require.InDelta(t, 3/0.6, counted.rate(2), 1e-9)
-	// 2.4 s: a bin of 0.4 s would be too short; the one before it takes it in.
+	// 2.4 s: a bin of 0.4 s would be too short, so it joins the previous one.
 	counted = countInBins(at(0, 1500, 2300), time.Second, 2400*time.Millisecond)
 	require.Equal(t, []int{1, 2}, counted.counts)
 	require.InDelta(t, 2/1.4, counted.rate(1), 1e-9)

@@ -85,7 +85,7 @@ func TestDiagram(t *testing.T) {
 	assert.Equal(t, 1, classes["path.crashed"]-1)
 }
 
-// TestDiagramKeepsToItsWindow draws what begins before and ends after.
+// TestDiagramKeepsToItsWindow draws things that begin before the window or end after it.
 func TestDiagramKeepsToItsWindow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		at := func(name string) time.Duration {

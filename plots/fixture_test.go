@@ -15,8 +15,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// leaderCrash is a run of count operations within 20 s whose leader is down from
-// 6 s to 8 s: what is asked meanwhile waits, fails, or is given up on.
+// leaderCrash is a run of count operations in 20 s. Its leader is down from 6 s to 8 s, and operations
+// in this time wait, fail or time out.
 func leaderCrash(name string, count int) Run {
 	const seed = 42
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -61,8 +61,7 @@ func generatedOperations(t *rapid.T, least, most int) []Operation {
 	}), least, most).Draw(t, "operations")
 }
 
-// texts draws a figure as SVG, which must be well-formed, and returns what is
-// written on it, a line for each piece.
+// texts draws a figure as SVG, which must be well-formed, and returns its texts, one per line.
 func texts(t *testing.T, figure *Figure) string {
 	t.Helper()
 	data, err := figure.svg()

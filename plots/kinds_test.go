@@ -17,7 +17,7 @@ import (
 	"quorumlab/internal/golden"
 )
 
-// insideFigures are the pictures of what goes on inside a cluster, of made-up data.
+// insideFigures are the pictures of a cluster's internal state, with invented data.
 func insideFigures() map[string]*Figure {
 	run := leaderCrash("Raft", 400)
 	second := time.Second
@@ -96,7 +96,7 @@ func TestNoTickIsANegativeZero(t *testing.T) {
 	assert.NotContains(t, texts(t, insideFigures()["boxes"]), "-0\n")
 }
 
-// TestEmptyInsideFigures draws nothing, which has to be said.
+// TestEmptyInsideFigures: a picture without data says so.
 func TestEmptyInsideFigures(t *testing.T) {
 	for want, figure := range map[string]*Figure{
 		"no operations": LatencyQuantiles(Run{}),

@@ -62,7 +62,7 @@ func (c *coordinator) serve(ctx context.Context) error {
 	return nil
 }
 
-// mostPoints limits the points. When there are so many, every second one is dropped and the time between
+// mostPoints limits the points. At this number, every second one is dropped and the time between
 // new ones doubles.
 const mostPoints = 1000
 

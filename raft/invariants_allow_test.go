@@ -87,7 +87,7 @@ func TestInvariantsAcceptWhatIsAllowed(t *testing.T) {
 			r.role = Leader
 			return 3
 		}},
-		{"who hears no leader any more gives a pre-vote", func(s *scene) node.ID {
+		{"a server that hears no leader grants a pre-vote", func(s *scene) node.ID {
 			s.preVote(3)
 			s.letDown(2)
 			s.stand(3, 3)

@@ -367,7 +367,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			s.servers[3].term, s.servers[3].votedFor = 3, 2
 			return 3
 		}},
-		{"a vote of one who does not know what damage took", leaderCompleteness, func(s *scene) node.ID {
+		{"a vote of a server that does not know what it has lost", leaderCompleteness, func(s *scene) node.ID {
 			s.servers[2].term, s.servers[2].votedFor = 3, 2
 			require.NoError(s.t, s.check(2))
 			r := s.reboot(3)
@@ -461,7 +461,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			r.reads.waiting = []waitingRead{{round: 1}}
 			return 1
 		}},
-		{"a round answered by who has not heard of it", readsOwnRound, func(s *scene) node.ID {
+		{"a round answered by a server that has not heard of it", readsOwnRound, func(s *scene) node.ID {
 			r := s.servers[1]
 			r.config.Reads, r.reads.round = ReadIndex, 1
 			require.NoError(s.t, s.check(1))
@@ -511,7 +511,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			r.config.Reads, r.reads.leaseUntil = ReadLease, time.Second
 			return 1
 		}},
-		{"a lease of one who told another to stand", leaseInTime, func(s *scene) node.ID {
+		{"a lease of a leader that told another server to run for election", leaseInTime, func(s *scene) node.ID {
 			s.servers[1].transfer = transfer{to: 2, told: true}
 			require.NoError(s.t, s.check(1))
 			s.lease()

@@ -45,9 +45,8 @@ const (
 	patience = 300 * time.Millisecond
 )
 
-// underPartition runs a cluster of n whose leader is brought to be the given one,
-// cuts all links between servers but the given ones, and looks what happens. What
-// is to go wrong before is done when the leader is in office.
+// underPartition runs a cluster of n servers, makes the given one its leader, and cuts all links
+// between servers except the given ones. Earlier faults happen once that server leads.
 func underPartition(t *testing.T, r rules, n int, leader node.ID, kept []link, before ...sim.Fault) observed {
 	t.Helper()
 	return underPartitionOf(t, 7, r, n, leader, kept, before...)

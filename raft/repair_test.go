@@ -78,7 +78,7 @@ func TestServerUnderRepairTakesNoPartInElections(t *testing.T) {
 	f.sync()
 	require.Equal(t, Follower, f.Role())
 	require.Empty(t, f.take())
-	require.Contains(t, f.env.notes, any(MarkUnrepaired), "it tells those who watch what it waits for")
+	require.Contains(t, f.env.notes, any(MarkUnrepaired), "it tells observers what it waits for")
 	require.Contains(t, f.String(), "repairing")
 }
 

@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-// round is one call of all peers, and the answer to it.
+// round is a request to all peers, with its answers.
 type round struct{ number int }
 
 // caller calls all of its peers repeatedly and records how long it waits for a quorum

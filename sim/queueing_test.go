@@ -125,7 +125,7 @@ func serve(t *testing.T, config sim.Config, rate float64, jobs int) queueing {
 	return q
 }
 
-// mean of a time of each job, in milliseconds.
+// mean returns the mean of a time over all jobs, in milliseconds.
 func (q queueing) mean(of func(s stay) time.Duration) float64 {
 	var sum time.Duration
 	for _, s := range q.stays {

@@ -281,7 +281,7 @@ func TestShapeInTheTrace(t *testing.T) {
 	halves := func(clients bool) []string {
 		return reach(t, 3, 4, 15*ms, Shape{Span: span, Name: Halves, Clients: clients})
 	}
-	// missing returns what is in everything but not in links.
+	// missing returns the links that are in everything but not in links.
 	missing := func(links []string) (cut []string) {
 		for _, link := range everything {
 			if !slices.Contains(links, link) {

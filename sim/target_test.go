@@ -11,8 +11,7 @@ import (
 	"quorumlab/node"
 )
 
-// targetWorld has running servers, of which the given one leads (zero: none), and
-// two clients.
+// targetWorld has two clients and running servers. The given server leads, or none if it is zero.
 func targetWorld(t require.TestingT, servers int, leader node.ID) *World {
 	w := New(Config{Seed: 1})
 	terms := make([]uint64, servers)
@@ -67,8 +66,8 @@ func TestTargetThatNeedsNoDraw(t *testing.T) {
 	}
 }
 
-// TestTargetSizes: a minority is as many as can be missing, a majority as many as
-// must be there.
+// TestTargetSizes: a minority is the most servers that may be missing, and a majority is the fewest
+// that are needed.
 func TestTargetSizes(t *testing.T) {
 	tests := []struct{ servers, minority, majority int }{
 		{1, 0, 1}, {2, 0, 2}, {3, 1, 2}, {4, 1, 3}, {5, 2, 3}, {6, 2, 4}, {7, 3, 4},
@@ -93,7 +92,7 @@ func TestTargetSizes(t *testing.T) {
 	}
 }
 
-// TestTargetDraws: all choices come up, and about equally often.
+// TestTargetDraws: all choices happen, about equally often.
 func TestTargetDraws(t *testing.T) {
 	testflags.Long(t)
 	tests := []struct {
@@ -132,7 +131,7 @@ func TestTargetDraws(t *testing.T) {
 	}
 }
 
-// TestTargetIsSettledWhenTheFaultBegins, by who leads then and not later.
+// TestTargetIsSettledWhenTheFaultBegins: a later change of the leader doesn't change the target.
 func TestTargetIsSettledWhenTheFaultBegins(t *testing.T) {
 	w := targetWorld(t, 3, 2)
 	w.Inject(Schedule{Crash{Between(10*ms, 30*ms), Leader}, Crash{Between(20*ms, 40*ms), Leader}})

@@ -91,7 +91,7 @@ func endsFirst(o traceObject) int {
 	return 1
 }
 
-// exactly reads microseconds with three decimals, as nanoseconds.
+// exactly converts microseconds with three decimals to nanoseconds.
 func exactly(t require.TestingT, number json.Number) time.Duration {
 	whole, fraction, found := strings.Cut(number.String(), ".")
 	require.True(t, found && len(fraction) == 3, "%s", number)

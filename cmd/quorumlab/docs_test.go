@@ -126,9 +126,8 @@ func canRun(c docs.Command) bool {
 	return quick.MatchString(strings.Join(c.Words, " "))
 }
 
-// TestDocumentedRuns runs the quick ones among the documented commands, one after the
-// other in a folder of its own, and compares the pictures that they make with those that
-// the pages show. With -update it replaces these.
+// TestDocumentedRuns runs the quick commands of the docs, one after the other in an empty folder. It
+// compares their pictures with those in the docs, or replaces these with -update.
 func TestDocumentedRuns(t *testing.T) {
 	if !testflags.Slow() && !*update {
 		t.Skip("runs some 60 commands")
@@ -186,8 +185,8 @@ func (s shownPicture) compare(t *testing.T, line string) {
 		"%s is not what %q makes; go test ./cmd/quorumlab -run TestDocumentedRuns -update replaces it: look at it then", s.kept, line)
 }
 
-// picture says, in a comment, which file is the picture that follows, and by which command;
-// if it does not, then by the first of the page that writes files.
+// picture matches a comment that names the file of the next picture, and the command that writes it.
+// The default is the page's first command that writes files.
 var picture = regexp.MustCompile(`(?m)^<!-- picture: (out/\S+?)(?:, (.+))? -->\n!\[.+\]\((\S+)\)$`)
 
 // picturesShown are the pictures that pages show.

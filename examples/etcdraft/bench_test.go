@@ -17,13 +17,11 @@ import (
 	"quorumlab/sim"
 )
 
-// BenchmarkCommands has package raft and etcd's commit commands of 16 bytes, in the
-// same simulator, with the same client, turn by turn, and reports for both how many
-// they commit per second of CPU time, and the ratio; allocations and messages per
-// command beside it. Of each the best turn counts. The CPU time is that of the whole
-// process: protocol, simulator, client and garbage collection. Servers that only send
-// the necessary messages and apply the commands take turns with them. They show how
-// high the ratio could be with any protocol instead of package raft.
+// BenchmarkCommands lets package raft and etcd's commit commands of 16 bytes. They take turns, with
+// the same simulator and client. It reports commands per CPU second in the best turn of each, their
+// ratio, and allocations and messages per command. The CPU time includes protocol, simulator, client
+// and garbage collection. Servers that only send the necessary messages and apply the commands also
+// take turns. They show how high the ratio could be with any protocol instead of package raft.
 //
 // There is no disk: what is written goes nowhere, and a sync ends at once. Requests
 // come in five ways:
@@ -171,8 +169,7 @@ const oneWay = time.Millisecond
 // of some milliseconds.
 const turnLength = 300 * time.Millisecond
 
-// cluster is one that serves a client who keeps a number of commands outstanding,
-// and what was measured of it.
+// cluster is a cluster with its measurements. Its client keeps a number of commands outstanding.
 type cluster struct {
 	world    *sim.World
 	client   *loader

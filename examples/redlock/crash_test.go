@@ -10,8 +10,8 @@ import (
 	"quorumlab/programs"
 )
 
-// TestCrashes fails: a server that restarts has forgotten who holds the lock, so two clients can hold
-// it at once. Redis' description of the algorithm says so too. Clients hold the lock for a second.
+// TestCrashes fails: a server that restarts forgets its locks, so two clients can hold the same lock.
+// Redis' description of the algorithm says so too. Clients hold the lock for a second.
 func TestCrashes(t *testing.T) {
 	holder := lab.Load{Sessions: 1, Think: time.Second}
 	programs.Test(t, programs.Cluster{

@@ -118,7 +118,7 @@ func (s *Server) broadcast(m node.Message) {
 	}
 }
 
-// rest is called when the server has reason to be content with its view.
+// rest is called when the server sees that its view works.
 func (s *Server) rest() {
 	s.silent, s.suspects, s.patience = 0, false, leastPatience+s.env.Rand().IntN(2*leastPatience)
 	clear(s.proposals)

@@ -13,7 +13,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// comparisonReport is what the command leaves of a comparison.
+// comparisonReport runs the command compare, and returns the path of its page.
 func comparisonReport(t *testing.T, arguments ...string) string {
 	t.Helper()
 	dir := t.TempDir()

@@ -49,8 +49,8 @@ func TestFile(t *testing.T) {
 	assert.Equal(t, "x.json", File("x.json"))
 }
 
-// TestProgram: what go run has built is gone when it has ended, or has a name that nobody
-// wants to type.
+// TestProgram: a program that go run has built is deleted afterwards, or has a name that is too
+// long to type.
 func TestProgram(t *testing.T) {
 	path := built().Path
 	for name, want := range map[string][]string{

@@ -28,7 +28,7 @@
     violation: (pen, x, y) => { pen.line([[x, y - 9], [x + 8, y + 6], [x - 8, y + 6]], { fill: play.colour("bad") }); pen.text(x, y + 4, "!", { fill: play.colour("paper"), size: 11, bold: true, align: "middle" }); },
   };
 
-  // The strip shows who leads when, and the marks. It changes only with the run.
+  // The strip shows which server leads when, and the marks. It changes only with the run.
   let drawn = "";
   function drawStrip() {
     const canvas = play.find("#marks"), { clientWidth: width, clientHeight: height } = canvas.parentElement, [start, end] = play.range();

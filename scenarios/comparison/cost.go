@@ -11,7 +11,7 @@ import (
 	"quorumlab/plots"
 )
 
-// What a command costs, on the way and in all.
+// The cost of a command: on its path, and in total.
 var cost = Aspect{
 	Name:  "cost",
 	Title: "What a command costs",

@@ -40,7 +40,7 @@ var distance = Aspect{
 	draw:    drawDistance,
 }
 
-// cloud are the round trips between Virginia, California, Oregon, Ireland and Japan.
+// cloud has the round trips between Virginia, California, Oregon, Ireland and Japan.
 var cloud = []sim.RoundTrip{
 	{A: "VA", B: "CA", Time: 86 * time.Millisecond}, {A: "VA", B: "OR", Time: 65 * time.Millisecond},
 	{A: "VA", B: "IR", Time: 80 * time.Millisecond}, {A: "VA", B: "JP", Time: 156 * time.Millisecond},

@@ -21,7 +21,7 @@ func (s stuck) Timeout(node.Timer)            {}
 func (s stuck) Synced(node.Sync, error)       {}
 func (s stuck) Receive(node.ID, node.Message) { <-s.never }
 
-// TestHandlerThatDoesNotReturn: its run is left behind, and the other parts are not tried.
+// TestHandlerThatDoesNotReturn: its run is abandoned, and the other parts are skipped.
 func TestHandlerThatDoesNotReturn(t *testing.T) {
 	never := make(chan int)
 	defer close(never)

@@ -33,7 +33,7 @@ type clusterConfig struct {
 
 var errNoAnswer = errors.New("a request is not answered")
 
-// never is longer than any world of an experiment lasts.
+// never is longer than any run of an experiment.
 const never = 1000 * time.Hour
 
 var raftProtocol = protocol{

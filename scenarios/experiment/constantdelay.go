@@ -89,8 +89,8 @@ func parseConstantDelay(name string) (c Case, err error) {
 	return c, nil
 }
 
-// messageRows counts messages: each peer is asked and answers once, and is told at once
-// what was chosen only if commitments are eager.
+// messageRows counts messages. Each peer gets one request and sends one answer. With eager commits, it
+// is also told at once what was chosen.
 func (e counted) messageRows(s Sample) []Row {
 	peers, told := float64(len(e.cluster.servers)-1), 0.0
 	if e.cluster.eagerCommit {
@@ -113,20 +113,19 @@ func diskRows(s Sample) []Row {
 	}
 }
 
-// counted is a cluster in which everything can be counted.
+// counted returns a cluster in which everything can be counted.
 type counted struct {
 	protocol protocol
 	cluster  clusterConfig
 }
 
-// only makes the case of a single exact number.
+// only returns a case with a single exact number.
 func (e counted) only(c *Case, measure func(seed uint64, values []float64) error, metric string, published float64) {
 	c.measure = measure
 	c.rows = func(s Sample) []Row { return []Row{exactly(metric, s.Mean(0), published)} }
 }
 
-// steady asks for commands and measures the later ones, which all have to take
-// equally long.
+// steady sends commands and measures the later ones, which must all take equally long.
 func (e counted) steady(seed uint64, values []float64) error {
 	w := e.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, e.cluster)
 	a := asker{server: 1, lead: e.protocol.lead, settle: time.Second, count: 100}
@@ -138,7 +137,7 @@ func (e counted) steady(seed uint64, values []float64) error {
 	return nil
 }
 
-// phase1 asks a cluster that has never had a leader.
+// phase1 sends a command to a cluster that has never had a leader.
 func (e counted) phase1(seed uint64, values []float64) error {
 	w := e.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, e.cluster)
 	a := asker{server: 1, count: 1}
@@ -150,7 +149,7 @@ func (e counted) phase1(seed uint64, values []float64) error {
 	return nil
 }
 
-// messages counts the messages among servers from after the first command on.
+// messages counts the messages between servers after the first command.
 func (e counted) messages(seed uint64, values []float64) error {
 	const commands = 100
 	w := e.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, e.cluster)
@@ -182,8 +181,8 @@ func (e counted) messages(seed uint64, values []float64) error {
 	return nil
 }
 
-// disk asks a leader that writes in parallel with its followers, and one that
-// writes before it asks them.
+// disk measures a leader that writes in parallel with its followers, and one that writes before it
+// sends.
 func (e counted) disk(seed uint64, values []float64) error {
 	for i, serial := range []bool{false, true} {
 		w := sim.New(sim.Config{

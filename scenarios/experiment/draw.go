@@ -31,8 +31,8 @@ func (r *Result) value(which, metric string) (float64, bool) {
 // fraction is the vertical axis of a distribution.
 var fraction = plots.Axis{Label: "fraction of trials", Min: 0, Max: 1}
 
-// drawPartial draws a matrix of rules and shapes for each election timeout, and length
-// if that is given.
+// drawPartial draws a matrix of rules and shapes for each election timeout, and for each length if one
+// is given.
 func drawPartial(r *Result) []Picture {
 	var times, shapes, rules []string
 	for _, c := range r.cases {

@@ -115,8 +115,7 @@ func drawWAN(r *Result) []Picture {
 	return []Picture{{"raft-wan-election", f}}
 }
 
-// drawSplit draws the probability of a split vote over latency, with the closed
-// form drawn through.
+// drawSplit draws the probability of a split vote over latency, with the closed form as a line.
 func drawSplit(r *Result) []Picture {
 	chart := plots.Chart{
 		X: plots.Axis{Label: "latency, as a fraction of the range of election timeouts", Min: 0, Max: 0.5},

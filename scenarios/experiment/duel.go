@@ -166,7 +166,7 @@ func drawDuel(r *Result) []Picture {
 		with.chart(fmt.Sprintf("random pauses of up to 40 d, from seed %d: in the end one has the time", seed), seed))}}
 }
 
-// duelShown is how long a picture is, in units of d.
+// duelShown is the time that a picture shows, in units of d.
 const duelShown = 90
 
 // instructive finds a seed in which some attempts are refused before one succeeds, and which fits

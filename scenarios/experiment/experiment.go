@@ -34,9 +34,8 @@ type Case struct {
 	batch int // trials that one world makes; zero means 1
 	width int // numbers of each trial; zero means 1
 	limit int // maximum number of trials; zero means no limit
-	// measure makes one batch of trials and puts what it measured into values,
-	// width numbers for each trial. It is a function of the seed, and may be called
-	// from several goroutines at once.
+	// measure runs one batch of trials and puts the results into values, width numbers for each trial. It
+	// depends only on the seed, and may be called from several goroutines at once.
 	measure func(seed uint64, values []float64) error
 	// rows summarises all trials.
 	rows func(s Sample) []Row
@@ -62,7 +61,7 @@ func record(w *sim.World, events *[]sim.Event, kinds ...sim.Kind) {
 	}), kinds...)
 }
 
-// Case returns the case of a name, which need not be one of Cases.
+// Case returns the case with a name, which need not be one of Cases.
 func (e Experiment) Case(name string) (Case, error) {
 	c, err := e.parse(name)
 	switch {

@@ -16,7 +16,7 @@ import (
 	"quorumlab/scenarios/experiment"
 )
 
-// run makes an experiment with the seed 1.
+// run runs an experiment with seed 1.
 func run(t *testing.T, name string, o experiment.Options) *experiment.Result {
 	t.Helper()
 	e, err := experiment.ByName(name)
@@ -27,18 +27,17 @@ func run(t *testing.T, name string, o experiment.Options) *experiment.Result {
 	return r
 }
 
-// TestPublished holds every experiment to its source, with fewer trials than the
-// command makes. How many are enough follows from the tolerance, which has to be
-// some standard errors wide:
+// TestPublished compares every experiment with its source, in fewer trials than the command runs.
+// The tolerance must be several standard errors wide, which determines the number of trials:
 //
-//   - a probability p within 0.01 takes 9 p(1-p) 10⁴ trials for three of them;
-//   - a median within 5 % of distributions that spread by a third takes a thousand, and a
-//     mean within 3 % of one with a deviation of 80 % takes six thousand;
-//   - a mean of waits within 3 % takes a million, because they are correlated, but at
-//     half load less than half of that.
+//   - A probability p within 0.01 needs 9 p(1-p) 10⁴ trials for three standard errors.
+//   - A median within 5 % needs a thousand if the distribution spreads by a third. A mean
+//     within 3 % needs six thousand if the deviation is 80 %.
+//   - A mean of waits within 3 % needs a million, because they are correlated. At half load,
+//     it needs less than half of that.
 //
-// The 95th percentile of 150-155 takes ten thousand: the true value is 19.5 % above the
-// published one, of the 20 % allowed, and has a standard error of half a per cent then.
+// The 95th percentile of 150-155 needs ten thousand. Its standard error is then 0.5 %, and the
+// true value is 19.5 % above the published one, where 20 % are allowed.
 func TestPublished(t *testing.T) {
 	for i, c := range []struct {
 		name   string
@@ -108,7 +107,7 @@ func TestPublished(t *testing.T) {
 func partial(timeout string) (cases []string) {
 	e, _ := experiment.ByName("partial-connectivity")
 	for _, name := range e.Cases {
-		// With 5 s a minute is short, and plain Raft may not have come far in it.
+		// With a timeout of 5 s, plain Raft may make little progress in a minute.
 		short := strings.HasSuffix(name, "/raft/5s") || strings.HasSuffix(name, "/raft-no-op/5s")
 		if strings.HasSuffix(name, "/"+timeout) && !short {
 			cases = append(cases, name)
@@ -258,7 +257,7 @@ func TestCaseNames(t *testing.T) {
 	assert.ErrorContains(t, err, "raft-figure-16")
 }
 
-// TestJSON holds the object that scripts rely on.
+// TestJSON checks the object that scripts rely on.
 func TestJSON(t *testing.T) {
 	r := run(t, "raft-figure-16", experiment.Options{Cases: []string{"12-24", "20-60"}, Trials: 50})
 	encoded, err := json.Marshal(r)
@@ -292,8 +291,8 @@ func keys(object map[string]any) (names []string) {
 	return names
 }
 
-// TestEqualTimeoutsOfOnesOwn are not held to what was published of others, and a result
-// that is out says if it is of too few trials.
+// TestEqualTimeoutsOfOnesOwn: a user's timeouts are not compared with published results for others. A
+// result outside its tolerance says if it has too few trials.
 func TestEqualTimeoutsOfOnesOwn(t *testing.T) {
 	testflags.Long(t)
 	r := run(t, "raft-figure-16", experiment.Options{Cases: []string{"20-20", "150-150,n=3"}, Trials: 1})
@@ -308,7 +307,7 @@ func TestEqualTimeoutsOfOnesOwn(t *testing.T) {
 	assert.Contains(t, b.String(), "the tolerances are for 30000 trials, not for 1")
 }
 
-// TestSave draws every experiment: twice, to the same bytes, and with room for all texts.
+// TestSave draws every experiment twice. The files must be equal, and all texts must fit.
 func TestSave(t *testing.T) {
 	testflags.Long(t)
 	dirs := []string{t.TempDir(), t.TempDir()}
@@ -316,7 +315,7 @@ func TestSave(t *testing.T) {
 	if !testflags.Slow() {
 		all = all[:1]
 	}
-	// So few that the numbers are out of tolerance: they have to be drawn all the same.
+	// With so few trials, the numbers are outside their tolerance. They must still be drawn.
 	var results []*experiment.Result
 	for _, e := range all {
 		var first []string
@@ -354,7 +353,7 @@ func TestSave(t *testing.T) {
 	assert.NotRegexp(t, `src="[^d]`, string(page), "the page contains its pictures")
 }
 
-// TestPicturesOfCasesOfOnesOwn shows what was measured, and within the axes.
+// TestPicturesOfCasesOfOnesOwn: pictures of a user's cases show the measurements within their axes.
 func TestPicturesOfCasesOfOnesOwn(t *testing.T) {
 	testflags.Long(t)
 	for _, c := range []struct {

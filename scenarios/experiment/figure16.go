@@ -235,7 +235,7 @@ func (*doomedLeader) Receive(node.ID, node.Message) {}
 // Synced implements node.Handler.
 func (*doomedLeader) Synced(node.Sync, error) {}
 
-// survivor counts the servers that have heard from a leader of a later term than 1.
+// survivor counts the servers that have heard from a leader of a term after 1.
 type survivor struct {
 	*raft.Server
 	term  raft.Term // of the last leader that was heard

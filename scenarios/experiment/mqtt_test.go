@@ -42,8 +42,8 @@ func (s sink) Receive(_ node.ID, m node.Message) { s.hop.Receive(m) }
 func (sink) Timeout(node.Timer)                  {}
 func (sink) Synced(node.Sync, error)             {}
 
-// deliver publishes a message at a level under faults, and returns what is sent between
-// broker and subscriber, and how often the subscriber has got it.
+// deliver publishes a message at a level under faults. It returns the packets between broker and
+// subscriber, and how often the subscriber got the message.
 func deliver(t *testing.T, qos mqtt.QoS, faults sim.Schedule) (sent []string, got int) {
 	w := sim.New(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
 	w.AddServer(func(env node.Env) node.Handler {

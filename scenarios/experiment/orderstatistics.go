@@ -62,7 +62,7 @@ func (o orderStatistic) integrate(from, to float64) float64 {
 	return sum * h / 3
 }
 
-// The distributions of a round trip in units of the mean leg, or of its longest.
+// The distributions of a round trip, in units of the mean or the longest one-way delay.
 func exponentialCDF(t float64) float64 { return 1 - math.Exp(-max(t, 0)) }
 
 func uniformCDF(t float64) float64 { return min(max(t, 0), 1) }

@@ -54,7 +54,7 @@ func TestQuantileIsNearestRank(t *testing.T) {
 	assert.Zero(t, quantile(nil, 0.5))
 }
 
-// TestRowsCanBeOut makes sure that a verdict is not always ok.
+// TestRowsCanBeOut checks that a verdict is not always ok.
 func TestRowsCanBeOut(t *testing.T) {
 	for _, out := range []Row{
 		within("", 1.2, 1, 0.1), near("", 106, 100, 0.05), exactly("", 4.000001, 4), exactly("", math.NaN(), 4),

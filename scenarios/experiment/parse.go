@@ -33,7 +33,7 @@ func parseCount(field, text string, least, most int) (int, error) {
 	return n, nil
 }
 
-// parseRange reads two whole numbers joined by a dash, of either length.
+// parseRange reads two whole numbers joined by a hyphen or a dash.
 func parseRange(text string) (low, high int, err error) {
 	first, second, found := strings.Cut(strings.ReplaceAll(text, "–", "-"), "-")
 	low, errLow := strconv.Atoi(first)

@@ -214,7 +214,7 @@ type sender struct {
 	constant bool // length
 }
 
-// packet is a message of a length.
+// packet is a message with a given length.
 type packet int
 
 // packetBytes is the mean length. It is so large that rounding to whole bytes doesn't matter.

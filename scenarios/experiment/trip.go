@@ -9,7 +9,7 @@ import (
 	"quorumlab/sim"
 )
 
-// trip is how long a message, or a message and its answer, is under way.
+// trip is the time that a message takes, or a message and its answer.
 type trip struct {
 	distribution sim.Distribution // of one leg, or of the round trip, in milliseconds
 	legs         bool

@@ -8,7 +8,7 @@ import (
 	"quorumlab/mq"
 )
 
-// parseVisibility reads a timeout, and perhaps another to which it is changed.
+// parseVisibility reads a timeout, and optionally a second one that replaces it.
 func parseVisibility(name string) (r rule, err error) {
 	names := []string{"visibility-timeout"}
 	if strings.Contains(name, ",") {
@@ -35,8 +35,8 @@ func parseVisibility(name string) (r rule, err error) {
 	return visibilityTimeout(timeout, change, at), err
 }
 
-// visibilityTimeout receives a message with a timeout, zero for the queue's default, and
-// changes it a while later unless the change is negative.
+// visibilityTimeout receives a message with a timeout, zero for the queue's default. A while later it
+// changes the timeout, unless the change is negative.
 func visibilityTimeout(timeout, change, at time.Duration) rule {
 	expected, metric := timeout, "visible again after (s)"
 	if timeout == 0 {
@@ -74,7 +74,7 @@ var visibilityBounds = rule{
 	},
 	func(values []float64) error {
 		seconds := func(n int) time.Duration { return time.Duration(n) * time.Second }
-		// largest finds by halving the largest number of seconds that is taken.
+		// largest finds the largest accepted number of seconds, by bisection.
 		largest := func(taken func(timeout time.Duration) bool) float64 {
 			low, high := -1, 1_000_000
 			for high-low > 1 {

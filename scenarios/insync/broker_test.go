@@ -67,7 +67,7 @@ func newPartition(t *testing.T, change func(c *Config)) *partition {
 
 func (p *partition) until(at time.Duration) { require.NoError(p.t, p.Run(at)) }
 
-// ask sends a request to a broker at a time, and returns what was answered a while
+// ask sends a request to a broker at a given time, and returns the answers that have arrived a while
 // later.
 func (p *partition) ask(at time.Duration, broker node.ID, m node.Message, while time.Duration) []node.Message {
 	p.take()
@@ -78,7 +78,7 @@ func (p *partition) ask(at time.Duration, broker node.ID, m node.Message, while 
 
 func (p *partition) broker(id node.ID) *Broker { return p.Handler(id).(*Broker) }
 
-// TestAcks: who is told what, with followers and without.
+// TestAcks checks the answers to each setting, with and without followers.
 func TestAcks(t *testing.T) {
 	none, stored := []node.Message(nil), []node.Message{Produced{Attempt: 1}}
 	for _, c := range []struct {
@@ -111,7 +111,7 @@ func TestAcks(t *testing.T) {
 	}
 }
 
-// TestTooFew: with too few in sync nothing is stored, until they are back.
+// TestTooFew: nothing is stored while too few replicas are in sync.
 func TestTooFew(t *testing.T) {
 	p := newPartition(t, func(c *Config) { c.MinInSync = 2 })
 	p.Inject(sim.Schedule{sim.Crash{Span: sim.Between(100*time.Millisecond, time.Second), Target: "S2+S3"}})
@@ -140,8 +140,7 @@ func TestWatermarkWaits(t *testing.T) {
 	assert.Equal(t, []string{"value 1"}, p.ask(p.Now(), 1, Poll{}, 20*time.Millisecond)[0].(Polled).Values)
 }
 
-// TestNumbered: what is sent again under its number is stored once, also by the next
-// leader.
+// TestNumbered: a record that is sent again with its number is stored once, also by the next leader.
 func TestNumbered(t *testing.T) {
 	p := newPartition(t, func(*Config) {})
 	again := p.produce(AcksAll, 1)
@@ -155,7 +154,7 @@ func TestNumbered(t *testing.T) {
 	assert.Equal(t, []node.Message{Produced{Attempt: 1, Offset: 1}}, p.ask(p.Now(), 2, again, 50*time.Millisecond))
 }
 
-// TestDivergence: what only an old leader has gives way to what the new one has.
+// TestDivergence: the new leader's records replace those that only the old leader has.
 func TestDivergence(t *testing.T) {
 	p := newPartition(t, func(*Config) {})
 	p.Inject(sim.Schedule{sim.Partition{Span: sim.Between(100*time.Millisecond, time.Second), Side: "S1", Other: "S2+S3+C1"}})
@@ -202,7 +201,7 @@ func TestElection(t *testing.T) {
 	}
 }
 
-// TestRestart: a leader that is back at once is not taken for the one that went.
+// TestRestart: a leader that restarts at once counts as a new process.
 func TestRestart(t *testing.T) {
 	p := newPartition(t, func(*Config) {})
 	p.Inject(sim.Schedule{sim.Crash{Span: sim.Between(100*time.Millisecond, 101*time.Millisecond), Target: "S1"}})
@@ -213,8 +212,7 @@ func TestRestart(t *testing.T) {
 	assert.Contains(t, p.broker(2).partition.InSync, node.ID(1), "it has caught up")
 }
 
-// TestRetention: records are given up, and followers that come late begin where the
-// leader's log does.
+// TestRetention: old records are removed, and late followers begin at the start of the leader's log.
 func TestRetention(t *testing.T) {
 	p := newPartition(t, func(c *Config) { c.Retain = 10 })
 	p.Inject(sim.Schedule{sim.Crash{Span: sim.Between(100*time.Millisecond, 600*time.Millisecond), Target: "S3"}})

@@ -11,8 +11,8 @@ import (
 	"quorumlab/sim"
 )
 
-// TestInvariants breaks one thing in the state of a partition that has committed three
-// records, and looks whether the judge names it.
+// TestInvariants breaks one thing in a partition that has committed three records, and checks that the
+// invariants name it.
 func TestInvariants(t *testing.T) {
 	for _, c := range []struct {
 		breaks string
@@ -94,7 +94,7 @@ func (p *partition) appends(id node.ID, r Record) {
 	l.durable = l.end()
 }
 
-// judge shows all brokers to the judge.
+// judge checks the invariants on all brokers.
 func (p *partition) judge() error {
 	for id := node.ID(1); id <= 3; id++ {
 		if err := p.invariants.Check(id, p.broker(id)); err != nil {
@@ -104,8 +104,8 @@ func (p *partition) judge() error {
 	return nil
 }
 
-// TestLateAnswer: what a follower was told when its log ended elsewhere must not cut off what
-// it has been given since, and has said it has.
+// TestLateAnswer: a late answer to a follower must not remove records that the follower has received
+// and acknowledged since.
 func TestLateAnswer(t *testing.T) {
 	p := newPartition(t, func(*Config) {})
 	for number := range uint64(3) {
@@ -119,8 +119,8 @@ func TestLateAnswer(t *testing.T) {
 	assert.EqualValues(t, 1, follower.log.end(), "an answer to its last question")
 }
 
-// TestEarlierLife: a leader that is back before anybody has missed it does not take what its
-// last life is told for its own: its log may have become shorter.
+// TestEarlierLife: a leader that restarts unnoticed ignores messages for its earlier process, because
+// its log may now be shorter.
 func TestEarlierLife(t *testing.T) {
 	p := newPartition(t, func(*Config) {})
 	p.Inject(sim.Schedule{sim.Crash{Span: sim.Between(119*time.Millisecond, 120*time.Millisecond), Target: "S1"}})

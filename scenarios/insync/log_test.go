@@ -10,7 +10,7 @@ import (
 	"quorumlab/internal/fakedisk"
 )
 
-// logOf is a log of records of some epochs, of two producers in turn.
+// logOf returns a log with records of the given epochs, from two producers in turn.
 func logOf(t *testing.T, epochs ...uint64) *log {
 	l, err := openLog(new(fakedisk.Disk))
 	require.NoError(t, err)
@@ -67,8 +67,7 @@ func TestFind(t *testing.T) {
 	}
 }
 
-// TestTornRecord: a record that a crash has torn ends the log, and what is written
-// then takes its place.
+// TestTornRecord: the log ends before a record that a crash has torn, and the next record replaces it.
 func TestTornRecord(t *testing.T) {
 	l := logOf(t, 1, 1, 2)
 	for cut := l.ends[1] + 1; cut < l.ends[2]; cut++ {
@@ -87,8 +86,7 @@ func TestTornRecord(t *testing.T) {
 	}
 }
 
-// TestDurable: whatever is done to a log, a crash leaves all that counts as durable,
-// and nothing that was not there.
+// TestDurable: after any operations, a crash keeps everything that is durable, and adds nothing.
 func TestDurable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		disk := new(fakedisk.Disk)

@@ -8,8 +8,8 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// A service gives a message to two consumers at once: a recorder between it and the
-// second consumer repeats the answer that the first one had.
+// A service gives a message to two consumers at once. To cause this, a recorder repeats the first
+// consumer's answer to the second.
 func Example() {
 	declare := mq.DeclareQueue{Queue: "work", Options: mq.QueueOptions{Lease: time.Minute}}
 	publish := mq.Publish{Key: "work", Messages: [][]byte{[]byte("letter")}}

@@ -11,8 +11,8 @@ import (
 	"quorumlab/mq"
 )
 
-// saw is a history of a message queue as its clients saw it, to be judged. What happened
-// at number n happened at n milliseconds.
+// saw is the history of a message queue as its clients saw it. Event number n happened at n
+// milliseconds.
 type saw struct {
 	Evidence
 	declared []mq.Command
@@ -49,7 +49,7 @@ const (
 	refusal = linearizability.OutcomeFailed
 )
 
-// during is from one number to another, or for ever if that is zero.
+// during is the interval between two event numbers. It never ends if the second is zero.
 func during(call, end int64) interval {
 	return interval{call, end, time.Duration(call) * time.Millisecond, time.Duration(end) * time.Millisecond}
 }
@@ -59,8 +59,8 @@ func sent(value string, call, end int64, outcome linearizability.Outcome) *enque
 	return &enqueue{interval: during(call, end), machine: 1, queue: workQueue, key: workQueue, value: value, number: mq.Number{Producer: 1, Sequence: uint64(call)}, outcome: outcome, copies: -1}
 }
 
-// got is a delivery from the work queue, which took as long as a number, at the service's
-// time of its beginning. Leases are of ten.
+// got is a delivery from the work queue. It lasts for one event number, and has the service's time at
+// its start. Leases last for ten.
 func got(message uint64, attempt uint32, value string, call int64) delivery {
 	return delivery{
 		interval: during(call, call+1), machine: 2, queue: workQueue, lease: mq.Lease{Message: message, Attempt: attempt},
@@ -69,7 +69,7 @@ func got(message uint64, attempt uint32, value string, call int64) delivery {
 	}
 }
 
-// asking is the question that deliveries were answers to.
+// asking is the request that deliveries answer.
 func asking(ds ...delivery) receive {
 	r := receive{interval: ds[0].interval, queue: ds[0].queue, max: len(ds), known: true, now: ds[0].now}
 	for _, d := range ds {
@@ -78,15 +78,15 @@ func asking(ds ...delivery) receive {
 	return r
 }
 
-// empty is a question to the work queue that had no message for an answer.
+// empty is a request to the work queue that returned no message.
 func empty(call int64) receive {
 	return receive{interval: during(call, call+1), queue: workQueue, max: 1, known: true, now: time.Duration(call) * time.Millisecond}
 }
 
-// unheard is a question to the work queue without an answer.
+// unheard is a request to the work queue without an answer.
 func unheard(call int64) receive { return receive{interval: during(call, 0), queue: workQueue, max: 1} }
 
-// said is what was said of a delivery, and granted.
+// said is a successful command about a delivery.
 func said(d delivery, how mq.Settlement, call int64) settlement {
 	return settlement{interval: during(call, call+1), machine: d.machine, queue: d.queue, lease: d.lease, how: how, known: true}
 }
@@ -98,14 +98,14 @@ func (s settlement) unanswered() settlement {
 	return s
 }
 
-// extended is a lease that was given another timeout, at the service's time of the call.
+// extended is a lease that got a new timeout, at the service's time of the call.
 func extended(d delivery, timeout time.Duration, call int64) settlement {
 	s := said(d, mq.Extending, call)
 	s.timeout, s.now = timeout, time.Duration(call)*time.Millisecond
 	return s
 }
 
-// letter is a message as it came from the queue for dead letters.
+// letter is a message from the dead-letter queue.
 func letter(message, number uint64, value string, reason mq.Reason, died uint32, call int64) delivery {
 	d := got(message, 1, value, call)
 	d.queue, d.number, d.reason, d.died = deadQueue, number, reason, died
@@ -132,19 +132,19 @@ func work(o mq.QueueOptions) []mq.Command {
 	return []mq.Command{mq.DeclareQueue{Queue: workQueue, Options: o}}
 }
 
-// workAndDead declares the queue for dead letters too.
+// workAndDead also declares the dead-letter queue.
 func workAndDead(o mq.QueueOptions) []mq.Command {
 	o.DeadLetters = deadQueue
 	return append([]mq.Command{mq.DeclareQueue{Queue: deadQueue, Options: mq.QueueOptions{Lease: 10 * time.Millisecond, DeliveryLimit: mq.NoDeliveryLimit}}}, work(o)...)
 }
 
-// told is what a queue says of itself.
+// told is the statistics that a queue reports.
 func told(queue string, s mq.QueueStatistics) Audit {
 	return Audit{Queues: map[string]mq.QueueStatistics{queue: s}}
 }
 
-// ruleTest is a history that breaks one rule, and one that differs as little as can be
-// and breaks none. Want may name several rules if one cannot be broken alone.
+// ruleTest has a history that breaks one rule, and a very similar one that breaks none. Want may name
+// several rules if one can't be broken alone.
 type ruleTest struct {
 	name   string
 	want   []string
@@ -163,7 +163,7 @@ func runRuleTests(t *testing.T, tests []ruleTest) {
 
 func rule(names ...string) []string { return slices.Sorted(slices.Values(names)) }
 
-// tell puts together what was sent and got.
+// tell builds a history from what was sent and received.
 func tell(o []mq.Command, parts ...any) saw {
 	s := saw{declared: o}
 	s.Transcript = new(Transcript)

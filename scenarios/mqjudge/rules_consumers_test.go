@@ -8,7 +8,7 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// TestConsumerRules has the rules of what stands between a client and the service.
+// TestConsumerRules tests the rules for the client library between a program and the service.
 func TestConsumerRules(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	a, first := sent("a", 1, 2, ok), got(1, 1, "a", 3)
@@ -40,7 +40,7 @@ func TestConsumerRules(t *testing.T) {
 	})
 }
 
-// TestReaderRules: who reads a log leaves nothing out.
+// TestReaderRules: a reader of a log skips no record.
 func TestReaderRules(t *testing.T) {
 	declare := mq.DeclareLog{Log: eventLog, Options: mq.LogOptions{RetainCount: 4}}
 	l := mq.New()
@@ -60,8 +60,7 @@ func TestReaderRules(t *testing.T) {
 	})
 }
 
-// TestNumbers: who numbers what it sends stays with a number until it is told that another
-// message was stored under it.
+// TestNumbers: a producer keeps a message's number until the service says that another message has it.
 func TestNumbers(t *testing.T) {
 	service := mq.New()
 	declare := mq.DeclareQueue{Queue: workQueue}
@@ -80,7 +79,7 @@ func TestNumbers(t *testing.T) {
 	})
 }
 
-// TestOwnersAreTold: what clients tell their owners is what they were answered.
+// TestOwnersAreTold: clients pass the service's answers on to their programs unchanged.
 func TestOwnersAreTold(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	m := mq.New()
@@ -134,7 +133,7 @@ func TestOwnersAreTold(t *testing.T) {
 	})
 }
 
-// TestCommandsAsMeant: what clients ask for is what they were made for, or say.
+// TestCommandsAsMeant: clients send the commands that their configuration or their program asks for.
 func TestCommandsAsMeant(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	m := mq.New()
@@ -190,7 +189,7 @@ func TestCommandsAsMeant(t *testing.T) {
 	})
 }
 
-// TestSentAsGiven: producers send what they were given, in order, until they know that it is stored.
+// TestSentAsGiven: producers send their messages in order, until they know that these are stored.
 func TestSentAsGiven(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	m := mq.New()

@@ -43,7 +43,7 @@ func TestRouting(t *testing.T) {
 	})
 }
 
-// TestCounts has the rules of what the service says of itself.
+// TestCounts tests the rules for the service's statistics.
 func TestCounts(t *testing.T) {
 	a := sent("a", 1, 2, ok)
 	first := got(1, 1, "a", 3)
@@ -105,8 +105,7 @@ func TestCounts(t *testing.T) {
 	})
 }
 
-// logged is a record that was sent to the first partition, and given an offset unless
-// that is negative.
+// logged is a record that was sent to the first partition. It got the offset unless that is negative.
 func logged(value string, call, end, offset int64, outcome linearizability.Outcome) *send {
 	e := sent(value, call, end, outcome)
 	e.queue, e.key = eventLog, ""
@@ -128,7 +127,7 @@ func logDeclared(o mq.LogOptions) []mq.Command {
 	return []mq.Command{mq.DeclareLog{Log: eventLog, Options: o}}
 }
 
-// TestLogRules has the errors of logs, by the names they have elsewhere.
+// TestLogRules tests the errors of logs, under their usual names.
 func TestLogRules(t *testing.T) {
 	plain := logDeclared(mq.LogOptions{})
 	a, b, c := logged("a", 1, 2, 0, ok), logged("b", 3, 4, 1, ok), logged("c", 5, 6, 2, ok)
@@ -151,7 +150,7 @@ func TestLogRules(t *testing.T) {
 	})
 }
 
-// TestRetentionRules has those of what logs keep.
+// TestRetentionRules tests the rules for what logs keep.
 func TestRetentionRules(t *testing.T) {
 	two, aging := mq.LogOptions{RetainCount: 2}, mq.LogOptions{RetainAge: 2 * ms}
 	a, b, c, d := logged("a", 1, 2, 0, ok), logged("b", 3, 4, 1, ok), logged("c", 5, 6, 2, ok), logged("d", 20, 21, 3, ok)
@@ -179,8 +178,7 @@ func answeredBy(m *mq.Machine, call int64, c mq.Command) Asked {
 	return Asked{Machine: 1, Command: c, Call: i.call, End: i.end, Called: i.called, Ended: i.ended, Answer: m.Apply(mq.Encode(c))}
 }
 
-// TestGroupRules has the promises of groups. Machines that know nothing of each other
-// break them.
+// TestGroupRules tests the promises of groups. Independent state machines break them.
 func TestGroupRules(t *testing.T) {
 	plain := logDeclared(mq.LogOptions{})
 	one, other, third := mq.New(), mq.New(), mq.New()
@@ -247,7 +245,7 @@ func TestUnsent(t *testing.T) {
 	})
 }
 
-// TestOneMessage: a message that its producer numbers is one, under whatever number it is sent.
+// TestOneMessage: a numbered message counts as one message, even if it is sent with several numbers.
 func TestOneMessage(t *testing.T) {
 	queue, log := mq.DeclareQueue{Queue: workQueue}, mq.DeclareLog{Log: eventLog}
 	judged := func(producer mq.ProducerID, sequences ...uint64) (broken []string) {

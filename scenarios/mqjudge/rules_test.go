@@ -9,10 +9,10 @@ import (
 
 const ms = time.Millisecond
 
-// wrongClocks is that something befell servers' clocks.
+// wrongClocks means that a fault has affected the servers' clocks.
 func wrongClocks(c *Case) { c.ClocksFail = true }
 
-// TestMessagesAreAccountedFor has the rules of which messages come out.
+// TestMessagesAreAccountedFor tests the rules for which messages are delivered.
 func TestMessagesAreAccountedFor(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	a := sent("a", 1, 2, ok)
@@ -62,7 +62,7 @@ func TestMessagesAreAccountedFor(t *testing.T) {
 	})
 }
 
-// TestLeases has the rules of who has a message, and for how long.
+// TestLeases tests the rules for which consumer has a message, and for how long.
 func TestLeases(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	a := sent("a", 1, 2, ok)
@@ -92,7 +92,7 @@ func TestLeases(t *testing.T) {
 	})
 }
 
-// TestSettling has the rules of what consumers are told about their leases.
+// TestSettling tests the rules for answers about leases.
 func TestSettling(t *testing.T) {
 	plain, bounded := work(mq.QueueOptions{}), work(mq.QueueOptions{TTL: time.Hour})
 	a := sent("a", 1, 2, ok)
@@ -141,7 +141,7 @@ func declared(o mq.QueueOptions) []mq.Command {
 	return []mq.Command{mq.DeclareQueue{Queue: workQueue, Options: o}}
 }
 
-// TestDeadLetterRules has those of how messages die.
+// TestDeadLetterRules tests the rules for dead letters.
 func TestDeadLetterRules(t *testing.T) {
 	limited := workAndDead(mq.QueueOptions{DeliveryLimit: 1})
 	plain := workAndDead(mq.QueueOptions{})
@@ -173,7 +173,7 @@ func TestDeadLetterRules(t *testing.T) {
 	})
 }
 
-// TestOrderRules has those of which message is the next.
+// TestOrderRules tests the rules for the order of deliveries.
 func TestOrderRules(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	a, b := sent("a", 1, 2, ok), sent("b", 3, 4, ok)
@@ -228,7 +228,7 @@ func TestOrderRules(t *testing.T) {
 
 func atPosition(e *enqueue, position int) *enqueue { e.position = position; return e }
 
-// TestTimeGoesOn: answers tell of a time that only grows.
+// TestTimeGoesOn: the time in answers never decreases.
 func TestTimeGoesOn(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	at := func(now int, r receive) receive { r.now = time.Duration(now) * ms; return r }

@@ -32,7 +32,7 @@ func TestMatches(t *testing.T) {
 	}
 }
 
-// The rules don't judge what they don't know.
+// The rules report nothing about unknown things.
 func TestUnfamiliarFeatures(t *testing.T) {
 	judge := func(declared, asked mq.Command) Findings {
 		c := Case{Transcript: new(Transcript), Topology: NewTopology([]mq.Command{declared})}

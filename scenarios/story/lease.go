@@ -34,7 +34,7 @@ var staleLease = Story{
 	Bugs: []string{"lease-ignores-drift"},
 }
 
-// leaseTries is from how many seeds a stale read is looked for.
+// leaseTries is the number of seeds in which to look for a stale read.
 const leaseTries = 5
 
 // playLease looks for a stale read in several runs. The clock of the old leader may be slow.

@@ -8,8 +8,8 @@ import (
 	"quorumlab/scenarios/experiment"
 )
 
-// measured is the play of an act that an experiment shows: its rows are the facts, and
-// it has shown what it promises if none is out of its tolerance.
+// measured plays an act with an experiment. The rows are the facts. The act succeeds if all of them
+// are within their tolerance.
 func measured(name string, trials int, cases ...string) func(seed uint64) (Outcome, error) {
 	return func(seed uint64) (Outcome, error) {
 		e, err := experiment.ByName(name)

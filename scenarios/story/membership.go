@@ -79,8 +79,7 @@ func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 	return s.outcome, nil
 }
 
-// membershipFaults have S1's change reach S5 only; then nothing of S1's reaches anybody
-// until it comes back.
+// membershipFaults let S1's change reach only S5. Then all messages of S1 are lost until it returns.
 func membershipFaults(silent, back time.Duration, reachesS4 bool) sim.Schedule {
 	faults := sim.Schedule{
 		sim.Filter{Span: sim.Between(8*time.Millisecond, silent), Types: "AppendEntries", From: "S1", To: "S2+S3+S4", Drop: 1},
@@ -94,8 +93,7 @@ func membershipFaults(silent, back time.Duration, reachesS4 bool) sim.Schedule {
 		sim.Partition{Span: sim.Between(back, time.Second), Side: "S2+S3", Other: "S1+S4+S5"})
 }
 
-// committedBy returns up to where any server knows the log to be committed, and the term
-// of the entry there.
+// committedBy returns the highest commit index of any server, and the term of that entry.
 func committedBy(w *sim.World, servers int) (index raft.Index, term raft.Term) {
 	for id := node.ID(1); int(id) <= servers; id++ {
 		if s, ok := w.Handler(id).(*raft.Server); ok && s.CommitIndex() > index {

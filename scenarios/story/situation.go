@@ -29,7 +29,7 @@ func inPlayer(name string) lab.Scenario {
 	return s
 }
 
-// elections are what came of the leadership while something was wrong and after.
+// elections describes how the leadership changed during and after a fault.
 type elections struct {
 	changes int // of leader, from a moment on
 	terms   uint64
@@ -44,9 +44,8 @@ func electing(m node.Message) bool {
 	return ok && (r.Content().Candidacy || r.Content().Vote)
 }
 
-// disturbed runs a cluster with a fault that begins and ends when told, and counts what
-// becomes of the leadership from a moment on. The fault is made when it begins, for it
-// may depend on who leads.
+// disturbed runs a cluster with a fault between two moments, and counts elections from a third moment
+// on. The fault is made when it begins, because it may depend on the leader.
 func disturbed(p lab.Protocol, s lab.Scenario, seed uint64, from, until, count time.Duration, fault func(leader node.ID) sim.Fault) (elections, []Scene, error) {
 	var (
 		scenes []Scene
@@ -91,7 +90,7 @@ func disturbed(p lab.Protocol, s lab.Scenario, seed uint64, from, until, count t
 	return e, scenes, nil
 }
 
-// highestTerm is the highest term, or round of a ballot, that a server is in.
+// highestTerm returns the highest term of any server, or the highest round of a ballot.
 func highestTerm(w *sim.World, servers int) (highest uint64) {
 	for id := node.ID(1); int(id) <= servers; id++ {
 		if l, ok := w.Handler(id).(node.Leader); ok {

@@ -13,7 +13,7 @@ import (
 	"quorumlab/sim"
 )
 
-// stage is a scripted world whose events are written down as scenes.
+// stage is a scripted world that records its events as scenes.
 type stage struct {
 	*sim.World
 	outcome  Outcome
@@ -32,7 +32,7 @@ func newStage(seed uint64) *stage {
 	return s
 }
 
-// note writes down what the world says of itself.
+// note records an event of the world.
 func (s *stage) note(e *sim.Event) {
 	switch e.Kind {
 	case sim.Noted:
@@ -46,7 +46,7 @@ func (s *stage) note(e *sim.Event) {
 	}
 }
 
-// inWords says what a fault does, and of a filter no more than that it drops.
+// inWords describes a fault. For a filter, it says only that messages are dropped.
 func inWords(fault any) any {
 	if f, ok := fault.(sim.Filter); ok && f.Drop == 1 {
 		return fmt.Sprintf("%s from %s to %s is lost, %v", f.Types, f.From, f.To, f.Span)
@@ -59,7 +59,7 @@ func (s *stage) say(format string, arguments ...any) {
 	s.outcome.Scenes = append(s.outcome.Scenes, Scene{s.Now(), fmt.Sprintf(format, arguments...)})
 }
 
-// direct has messages sent at given moments.
+// direct sends messages at the given moments.
 func (s *stage) direct(cues ...cue) {
 	s.director = &director{stage: s, cues: cues}
 	s.AddClient(func(env node.Env) node.Handler { s.director.env = env; return s.director })
@@ -73,12 +73,12 @@ type cue struct {
 	says    string // what it means
 }
 
-// stand has a server stand for election at once, as if its patience had ended.
+// stand makes a server run for election at once, as after a timeout.
 func stand(at time.Duration, to node.ID, term raft.Term) cue {
 	return cue{at, to, raft.TimeoutNow{Term: term}, sim.Name(to) + "'s patience ends"}
 }
 
-// change asks a server for a change of the members.
+// change asks a server to change the membership.
 func change(at time.Duration, to node.ID, id uint64, members ...node.ID) cue {
 	var names []string
 	for _, m := range members {
@@ -123,7 +123,7 @@ func (d *director) Receive(from node.ID, m node.Message) {
 // Synced implements node.Handler.
 func (*director) Synced(node.Sync, error) {}
 
-// judged has the invariants of Raft's paper looked at all the time.
+// judged checks the invariants of Raft's paper after every event.
 func (s *stage) judged() {
 	judge := raft.NewInvariants()
 	s.Watch(func(id node.ID, h node.Handler) error {
@@ -134,7 +134,7 @@ func (s *stage) judged() {
 	})
 }
 
-// finish runs to a moment and returns the outcome, with all messages as an account.
+// finish runs until a moment and returns the outcome, with all messages.
 func (s *stage) finish(until time.Duration) error {
 	err := s.Run(until)
 	s.outcome.Account = lab.SpaceTime(s.events)

@@ -22,7 +22,7 @@ type Story struct {
 	Question string   // to think about
 
 	Acts []Act
-	// Bugs are the planted bugs that show the wrong rule where it is no setting.
+	// Bugs are the planted bugs that show the wrong rule, if no setting does.
 	Bugs []string
 	// Steps are examples of the player that show the story message by message.
 	Steps []string
@@ -33,20 +33,19 @@ type Story struct {
 // Act is a run that shows a rule at work.
 type Act struct {
 	Name string // the rule
-	// Wrong says that it is the wrong rule, which shows the bug.
+	// Wrong means that the act uses the wrong rule, and shows the bug.
 	Wrong   bool
 	Promise string // what it shows
 	play    func(seed uint64) (Outcome, error)
 }
 
-// Outcome is what came of an act. It is a function of the act and the seed.
+// Outcome is the result of an act. It depends only on the act and the seed.
 type Outcome struct {
 	Scenes []Scene
 	Facts  []Fact
-	// Account is for those who want to see more: messages, or what clients saw. It
-	// may be empty.
+	// Account has more details: messages, or what clients saw. It may be empty.
 	Account string
-	// Shown reports whether what the act promises was seen.
+	// Shown reports whether the act showed what it promises.
 	Shown bool
 }
 
@@ -56,7 +55,7 @@ type Scene struct {
 	What string
 }
 
-// Fact is a number, or a word, that came out.
+// Fact is a result: a number or a word.
 type Fact struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`
@@ -97,7 +96,7 @@ func ByName(name string) (Story, error) {
 	return Story{}, fmt.Errorf("story: %q is unknown; %s", name, names.Suggest(name, known))
 }
 
-// Commands are what to type to see the wrong rule where it is a planted bug.
+// Commands returns the commands that show the wrong rule, if it is a planted bug.
 func (s Story) Commands() (all []string) {
 	for _, bug := range s.Bugs {
 		all = append(all, shell.Quorumlab("bugs", bug, "--out", "out"))
