@@ -8,6 +8,7 @@ import (
 
 	"quorumlab/internal/cputime"
 	"quorumlab/internal/testflags"
+	"quorumlab/internal/wal"
 	"quorumlab/node"
 	"quorumlab/raft"
 	"quorumlab/rsm"
@@ -40,8 +41,9 @@ func five(b *testing.B, judged bool) (*sim.World, *raft.Invariants) {
 
 // BenchmarkServing measures how many simulated seconds one second of CPU time runs.
 // There are five servers and ten clients, each with a hundred operations per second.
-// The first of the benchmarks also checks the invariants. The last one shows what the
-// simulator takes: its servers have no protocol. An iteration is a simulated second.
+// The first of the benchmarks also checks the invariants. The last two have servers without
+// a protocol. They show what any protocol needs to store and apply the commands, and what the
+// simulator alone takes. An iteration is a simulated second.
 //
 //	go test ./raft -run '^$' -bench Serving -benchtime 1000x
 func BenchmarkServing(b *testing.B) {
@@ -54,13 +56,17 @@ func BenchmarkServing(b *testing.B) {
 		w, _ := five(b, false)
 		serve(b, w, w.Leader())
 	})
-	b.Run("simulator", func(b *testing.B) {
-		w := sim.New(nearby)
-		for range 5 {
-			w.AddServer(func(env node.Env) node.Handler { return &hollow{env: env} })
+	without := func(server node.Factory) func(*testing.B) {
+		return func(b *testing.B) {
+			w := sim.New(nearby)
+			for range 5 {
+				w.AddServer(server)
+			}
+			serve(b, w, 1)
 		}
-		serve(b, w, 1)
-	})
+	}
+	b.Run("least", without(func(env node.Env) node.Handler { return &storing{hollow: hollow{env: env}} }))
+	b.Run("simulator", without(func(env node.Env) node.Handler { return &hollow{env: env} }))
 }
 
 // serve lets the clients work.
@@ -119,6 +125,48 @@ func (h *hollow) Synced(node.Sync, error) { h.env.Send(h.from, h.answer) }
 func (h *hollow) write() {
 	h.env.Disk().Append("log", make([]byte, 48))
 	h.env.Disk().Sync()
+}
+
+// storing is a hollow server that also applies each command, and writes it with a checksum.
+type storing struct {
+	hollow
+	log      *wal.Log
+	sessions *rsm.Sessions
+	request  rsm.Request // the newest
+	record   []byte
+}
+
+func (s *storing) Start() {
+	s.log, _, _ = wal.Open(s.env, "log")
+	s.sessions = rsm.NewSessions(rsm.NewKeyValue())
+}
+
+func (s *storing) Receive(from node.ID, m node.Message) {
+	switch m := m.(type) {
+	case rsm.Request:
+		s.from, s.request = from, m
+		s.env.SetTimer(0, 0)
+	case raft.AppendEntries:
+		s.store(&m.Entries[0].Request, from, raft.AppendEntriesReply{Success: true})
+	}
+}
+
+func (s *storing) Timeout(node.Timer) {
+	var m node.Message = raft.AppendEntries{Entries: []raft.Entry{{Request: s.request}}}
+	for id := range node.ID(4) {
+		s.env.Send(id+2, m)
+	}
+	s.store(&s.request, s.from, rsm.Reply{Status: rsm.OK})
+}
+
+func (s *storing) Synced(sync node.Sync, err error) { s.log.Synced(sync, err) }
+
+func (s *storing) store(r *rsm.Request, from node.ID, answer node.Message) {
+	s.record = r.AppendTo(s.record[:0])
+	s.log.Append(s.record)
+	s.log.Send(from, answer)
+	s.log.Flush()
+	s.sessions.Apply(*r)
 }
 
 // pacer is a client with ten sessions, which take turns and send a hundred requests per
