@@ -60,6 +60,8 @@ const (
 //
 // Test repeats some runs to check that the implementation is deterministic and doesn't modify
 // messages after sending them. A handler that doesn't return or fills the memory ends the test.
+// After three failed runs with more than half a million messages each, Test skips the other seeds,
+// unless -seeds or -results is set.
 //
 // Flags: -seed N runs this seed. -seeds N runs N seeds, starting with -seed or 1. -for 10m runs seeds
 // for ten minutes, for each protocol of each test, or until ten have failed. A tenth of this time is for
@@ -119,7 +121,7 @@ func Test(t *testing.T, s Scenario) {
 					})
 				}
 			})
-			if explores && !found.givenUp.Load() {
+			if explores && !found.givenUp.Load() && !found.enough() {
 				t.Run(exploreName, func(t *testing.T) {
 					t.Helper()
 					s.explore(t, p, len(seeds), testflags.For/exploreShare)
@@ -167,6 +169,10 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 	t.Helper()
 	if others.givenUp.Load() {
 		t.Skip("another seed has ended the test")
+		return nil
+	}
+	if others.enough() {
+		t.Skip("other seeds have failed, and each took very long; set -seeds to run all")
 		return nil
 	}
 	if replay == nil {

@@ -50,6 +50,16 @@ type findings struct {
 
 	givenUp atomic.Bool  // a handler did not return or filled the memory
 	told    atomic.Int64 // failing seeds
+	flooded atomic.Int64 // failing seeds with more than floodMessages
+}
+
+// floodMessages is a hundred times as many as a usual run sends.
+const floodMessages = 500_000
+
+// enough reports whether further seeds would only delay the report. If messages multiply, each run
+// takes seconds, and nearly all of them fail.
+func (f *findings) enough() bool {
+	return f.flooded.Load() >= toldSeeds && !testflags.Given("seeds") && testflags.Results == ""
 }
 
 // add adds a run that has ended, or nil.
@@ -73,6 +83,9 @@ func (f *findings) add(r *Result) {
 	f.asked = f.asked || len(r.Operations) > 0
 	f.answered = f.answered || r.Scenario.Workload.driver != nil || slices.ContainsFunc(r.Operations, func(o Operation) bool { return o.Outcome == linearizability.OutcomeOK })
 	if r.Verdict == linearizability.VerdictViolation {
+		if r.Stats.MessagesSent > floodMessages {
+			f.flooded.Add(1)
+		}
 		f.failures = append(f.failures, r)
 		sorting.By(f.failures, compareFailures)
 		f.failures = f.failures[:min(len(f.failures), triedSeeds)]

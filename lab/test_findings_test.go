@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testflags"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 	"quorumlab/node"
@@ -176,3 +177,25 @@ func TestStateOf(t *testing.T) {
 type talkative struct{ *mute }
 
 func (talkative) String() string { return string(make([]rune, 5000)) }
+
+// TestEnoughFailures: only runs that fail and send very many messages make Test skip the other seeds.
+func TestEnoughFailures(t *testing.T) {
+	if testflags.Given("seeds") || testflags.Results != "" {
+		t.Skip("these flags ask for all seeds")
+	}
+	var f findings
+	add := func(verdict linearizability.Verdict, messages int) {
+		r := &Result{Verdict: verdict}
+		r.Stats.MessagesSent = messages
+		f.add(r)
+	}
+	for range toldSeeds {
+		add(linearizability.VerdictOK, 10*floodMessages)
+		add(linearizability.VerdictViolation, floodMessages)
+	}
+	for range toldSeeds {
+		assert.False(t, f.enough())
+		add(linearizability.VerdictViolation, floodMessages+1)
+	}
+	assert.True(t, f.enough())
+}
