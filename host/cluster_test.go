@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testflags"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/paxos"
@@ -94,6 +95,7 @@ func listen(t *testing.T, address string) (l net.Listener) {
 // TestCluster runs the protocols on real connections and files. One server stops while
 // clients work, and returns with its folder.
 func TestCluster(t *testing.T) {
+	testflags.Long(t)
 	for name, protocol := range protocols {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

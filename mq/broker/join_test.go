@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/host"
+	"quorumlab/internal/testflags"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 	"quorumlab/node"
@@ -16,6 +17,7 @@ import (
 // A new server takes the place of one whose disk is lost. Then the queue survives the loss of
 // another one.
 func TestJoin(t *testing.T) {
+	testflags.Long(t)
 	for _, protocol := range broker.Protocols() {
 		t.Run(protocol, func(t *testing.T) {
 			t.Parallel()
