@@ -70,6 +70,9 @@ func (s *Session) newID() rsm.ClientID { return rsm.ClientID(s.env.Rand().Uint64
 // Receive handles a server's reply. If it answers the current command, Receive returns
 // the answer.
 func (s *Session) Receive(from node.ID, r rsm.Reply) (answer []byte, ok bool) {
+	if r.Status != rsm.OK && r.Status != rsm.Refused {
+		r.Status = rsm.NotLeader // an unknown status doesn't say whether the command was applied
+	}
 	if !s.client.Awaits(from, r) {
 		return nil, false
 	}

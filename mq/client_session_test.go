@@ -1,0 +1,35 @@
+package mq_test
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/mq"
+	"quorumlab/node"
+	"quorumlab/rsm"
+)
+
+// sendingEnv keeps the last request that a session has sent.
+type sendingEnv struct {
+	node.Env
+	sent rsm.Request
+}
+
+func (e *sendingEnv) Rand() *rand.Rand                   { return rand.New(rand.NewPCG(1, 2)) }
+func (e *sendingEnv) Now() time.Duration                 { return 0 }
+func (e *sendingEnv) Send(_ node.ID, m node.Message)     { e.sent = m.(rsm.Request) }
+func (e *sendingEnv) SetTimer(node.Timer, time.Duration) {}
+func (e *sendingEnv) StopTimer(node.Timer)               {}
+
+// A reply with an unknown status is not a refusal: the command may have been applied.
+func TestSessionRepeatsAfterUnknownStatus(t *testing.T) {
+	env := &sendingEnv{}
+	s := mq.NewSession(env, mq.ClientConfig{Servers: []node.ID{1}}, 0)
+	s.Ask(mq.DeclareQueue{Queue: "queue"})
+	_, answered := s.Receive(1, rsm.Reply{Client: env.sent.Client, Sequence: env.sent.Sequence, Status: 99})
+	require.False(t, answered)
+	require.True(t, s.Busy())
+}
