@@ -33,12 +33,11 @@ func keeps(t *testing.T, list string, current []string) {
 	}
 	promised := strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' })
 	if *update {
-		promised = append(promised, current...)
-		slices.Sort(promised)
-		require.NoError(t, os.WriteFile(path, []byte(strings.Join(slices.Compact(promised), "\n")+"\n"), 0o644))
+		promised = slices.Compact(slices.Sorted(slices.Values(append(promised, current...))))
+		require.NoError(t, os.WriteFile(path, []byte(strings.Join(promised, "\n")+"\n"), 0o644))
 	}
 	for _, line := range promised {
-		assert.Contains(t, current, line, "a released version had this, and programs may use it")
+		assert.True(t, slices.Contains(current, line), "%q is missing: a released version had it, and programs may use it", line)
 	}
 }
 

@@ -7,37 +7,753 @@ package api
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"embed"
 	"encoding/json"
 	"html/template"
 	"io"
+	"io/fs"
 	"iter"
+	"log/slog"
 	rand "math/rand/v2"
+	"net"
+	"net/http"
 	"os/exec"
-	"testing"
-	"time"
-
+	"quorumlab"
+	"quorumlab/host"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
+	"quorumlab/linearizability/etcd"
+	"quorumlab/linearizability/histories"
 	"quorumlab/mq"
+	"quorumlab/mq/amqp"
+	"quorumlab/mq/broker"
+	"quorumlab/mq/front"
+	"quorumlab/mq/mqtt"
 	"quorumlab/mq/reference"
+	"quorumlab/mq/table"
 	"quorumlab/node"
 	"quorumlab/paxos"
 	"quorumlab/paxos/synod"
+	"quorumlab/play"
+	"quorumlab/play/page"
+	"quorumlab/play/site"
 	"quorumlab/plots"
+	"quorumlab/plots/data"
+	"quorumlab/programs"
+	"quorumlab/programs/toolchain"
 	"quorumlab/raft"
 	"quorumlab/report"
 	"quorumlab/rsm"
+	"quorumlab/scenarios"
 	"quorumlab/scenarios/comparison"
 	"quorumlab/scenarios/conformance"
 	"quorumlab/scenarios/experiment"
 	"quorumlab/scenarios/explore"
 	"quorumlab/scenarios/insync"
 	"quorumlab/scenarios/mqjudge"
-	"quorumlab/scenarios/mqtt"
+	scenariosmqtt "quorumlab/scenarios/mqtt"
 	"quorumlab/scenarios/planted"
 	"quorumlab/scenarios/story"
 	"quorumlab/sim"
+	"quorumlab/trace"
+	"quorumlab/trace/tracetest"
+	"quorumlab/transactions"
+	"testing"
+	"time"
 )
+
+// Package quorumlab.
+var _ func(string) error = quorumlab.Copy
+var _ *embed.FS = &quorumlab.Exercises
+var _ func(fs.FS) (string, error) = quorumlab.Hash
+var _ *func() string = &quorumlab.ID
+var _ *embed.FS = &quorumlab.Source
+var _ func(string) (string, error) = quorumlab.Unpack
+
+// Package quorumlab/host.
+func _(v *host.Config) (host.Config, *node.ID, *string, *node.Factory, *net.Listener, *map[node.ID]string, **host.Neighbours, **tls.Config, *[]node.Message, **slog.Logger) {
+	return host.Config{ID: v.ID, Dir: v.Dir, Handler: v.Handler, Listener: v.Listener, Peers: v.Peers, Neighbours: v.Neighbours, TLS: v.TLS, Messages: v.Messages, Log: v.Log}, &v.ID, &v.Dir, &v.Handler, &v.Listener, &v.Peers, &v.Neighbours, &v.TLS, &v.Messages, &v.Log
+}
+
+var _ func(string) (net.Listener, error) = host.Listen
+var _ func(tls.Certificate, *x509.CertPool) *tls.Config = host.MutualTLS
+
+func _(v *host.Neighbours) host.Neighbours {
+	return host.Neighbours{}
+}
+func _(v *host.Server) host.Server {
+	return host.Server{}
+}
+
+var _ map[host.Server]bool
+var _ func(*host.Server, func(h node.Handler)) bool = (*host.Server).Do
+var _ func(*host.Server) <-chan struct{} = (*host.Server).Done
+var _ func(*host.Server) error = (*host.Server).Err
+var _ func(*host.Server, func(h node.Handler)) = (*host.Server).Post
+var _ func(*host.Server) error = (*host.Server).Stop
+var _ func(host.Config) (*host.Server, error) = host.Start
+
+// Package quorumlab/lab.
+func _(v *lab.Affected) (lab.Affected, *sim.Fault, *[]node.ID, *[][2]node.ID) {
+	return lab.Affected{Fault: v.Fault, Servers: v.Servers, Links: v.Links}, &v.Fault, &v.Servers, &v.Links
+}
+
+var _ func() []lab.Protocol = lab.AllProtocols
+var _ *lab.Protocol = &lab.Alone
+var _ = map[bool]lab.Theme{false: "", lab.Answered == "answered": lab.Answered} // a duplicate key means another value
+func _(v *lab.Artifact) (lab.Artifact, *string, *func(path string) error) {
+	return lab.Artifact{Name: v.Name, Write: v.Write}, &v.Name, &v.Write
+}
+
+// lab.Ask has constraints, and is not checked.
+func _(v lab.Asker) interface {
+	Do([]byte) []byte
+	Read([]byte) []byte
+} {
+	return v
+}
+func _(v interface {
+	Do([]byte) []byte
+	Read([]byte) []byte
+}) lab.Asker {
+	return v
+}
+
+var _ *lab.Protocol = &lab.Backup
+
+func _(v *lab.Batch) (lab.Batch, *uint64, *int, *time.Duration, *int, *int, *string, *string) {
+	return lab.Batch{First: v.First, Count: v.Count, For: v.For, Shard: v.Shard, Shards: v.Shards, Results: v.Results, Program: v.Program}, &v.First, &v.Count, &v.For, &v.Shard, &v.Shards, &v.Results, &v.Program
+}
+
+var _ map[lab.Batch]bool
+var _ func(lab.Batch) int = lab.Batch.Size
+var _ func(lab.Batch) error = lab.Batch.Validate
+
+func _(v *lab.Budget) (lab.Budget, *int, *float64) {
+	return lab.Budget{Runs: v.Runs, CPUSeconds: v.CPUSeconds}, &v.Runs, &v.CPUSeconds
+}
+
+var _ map[lab.Budget]bool
+var _ = map[bool]lab.Theme{false: "", lab.Busy == "busy": lab.Busy} // a duplicate key means another value
+var _ func(string) (lab.Scenario, error) = lab.ByName
+
+func _(v *lab.Call) (lab.Call, *time.Duration, *int) {
+	return lab.Call{At: v.At, Number: v.Number}, &v.At, &v.Number
+}
+
+var _ map[lab.Call]bool
+
+const _ time.Duration = lab.CallLimit
+
+var _ func() []lab.Scenario = lab.Catalogue
+
+func _(v *lab.Cause) (lab.Cause, *lab.CauseFinding, *lab.CauseJump, **lab.CauseJump, *[]lab.CausePoint, *int) {
+	return lab.Cause{Finding: v.Finding, CauseJump: v.CauseJump, Also: v.Also, Curve: v.Curve, Runs: v.Runs}, &v.Finding, &v.CauseJump, &v.Also, &v.Curve, &v.Runs
+}
+
+var _ func(lab.Cause) time.Duration = lab.Cause.Position
+var _ func(*lab.Cause) string = (*lab.Cause).Rates
+var _ func(*lab.Cause) string = (*lab.Cause).When
+var _ = (*lab.CauseFinding)((*string)(nil))
+var _ map[lab.CauseFinding]bool
+var _ = map[bool]lab.CauseFinding{false: "", lab.CauseFound == "found": lab.CauseFound} // a duplicate key means another value
+func _(v *lab.CauseJump) (lab.CauseJump, *time.Duration, *time.Duration, *[]string, *lab.Rate, *lab.Rate) {
+	return lab.CauseJump{At: v.At, Until: v.Until, What: v.What, Before: v.Before, After: v.After}, &v.At, &v.Until, &v.What, &v.Before, &v.After
+}
+
+var _ func(lab.CauseJump) time.Duration = lab.CauseJump.Position
+
+func _(v *lab.CausePoint) (lab.CausePoint, *time.Duration, *lab.Rate) {
+	return lab.CausePoint{At: v.At, Rate: v.Rate}, &v.At, &v.Rate
+}
+
+var _ map[lab.CausePoint]bool
+var _ func(lab.CausePoint, float64) int = lab.CausePoint.CleanFor
+var _ func(lab.CausePoint, int) (float64, int) = lab.CausePoint.Fixed
+var _ func(lab.CausePoint) string = lab.CausePoint.String
+
+func _(v *lab.Changes) (lab.Changes, *time.Duration, *[]node.ID, *time.Duration, *bool) {
+	return lab.Changes{Every: v.Every, Frail: v.Frail, Until: v.Until, Insist: v.Insist}, &v.Every, &v.Frail, &v.Until, &v.Insist
+}
+func _(v *lab.Class) (lab.Class, *lab.Judge, *string) {
+	return lab.Class{Judge: v.Judge, Invariant: v.Invariant}, &v.Judge, &v.Invariant
+}
+
+var _ map[lab.Class]bool
+var _ func(lab.Class) string = lab.Class.String
+
+func _(v *lab.CloseUp) (lab.CloseUp, *[]sim.Event, *[]string, *map[uint64]time.Duration, *[]lab.ServerState, *[]lab.ServerState, *[]lab.EntryChange, *[]string, *node.Legend, *[]lab.Affected, *int) {
+	return lab.CloseUp{Events: v.Events, Timers: v.Timers, SentAt: v.SentAt, Base: v.Base, States: v.States, Entries: v.Entries, Messages: v.Messages, Legend: v.Legend, Affected: v.Affected, Servers: v.Servers}, &v.Events, &v.Timers, &v.SentAt, &v.Base, &v.States, &v.Entries, &v.Messages, &v.Legend, &v.Affected, &v.Servers
+}
+
+var _ func(*lab.CloseUp, *sim.Event) = (*lab.CloseUp).Observe
+var _ func(*lab.CloseUp, node.Message) string = (*lab.CloseUp).RequestText
+var _ func(...lab.Nemesis) lab.Nemesis = lab.Compose
+var _ = map[bool]lab.QueueContract{false: "", lab.ContractAtLeastOnce == "": lab.ContractAtLeastOnce}                         // a duplicate key means another value
+var _ = map[bool]lab.QueueContract{false: "", lab.ContractAtMostOnce == "at-most-once": lab.ContractAtMostOnce}               // a duplicate key means another value
+var _ = map[bool]lab.QueueContract{false: "", lab.ContractEffectivelyOnce == "effectively-once": lab.ContractEffectivelyOnce} // a duplicate key means another value
+var _ func() lab.Workload = lab.CounterWorkload
+var _ = map[bool]lab.Theme{false: "", lab.Damage == "damage": lab.Damage}                            // a duplicate key means another value
+var _ = map[bool]string{false: "", lab.DamageHasACause == "Damage Has a Cause": lab.DamageHasACause} // a duplicate key means another value
+var _ = map[bool]lab.Theme{false: "", lab.Deaf == "deaf": lab.Deaf}                                  // a duplicate key means another value
+var _ *lab.Budget = &lab.DefaultBudget
+
+const _ time.Duration = lab.DefaultSettle
+
+var _ = map[bool]lab.Theme{false: "", lab.Deposed == "deposed": lab.Deposed}          // a duplicate key means another value
+var _ = map[bool]string{false: "", lab.Determinism == "Determinism": lab.Determinism} // a duplicate key means another value
+var _ func(uint64) lab.QueueSwarm = lab.DrawQueueSwarm
+var _ func(uint64) lab.Swarm = lab.DrawSwarm
+var _ func(func(w *lab.Sweep, s lab.Scenario, p lab.Protocol, command string) []lab.Artifact) = lab.DrawSweepsWith
+var _ func(func(r *lab.Result) ([]byte, error)) = lab.DrawViolationsWith
+var _ func(func(r *lab.Result, w lab.Window) []lab.Artifact) = lab.DrawWith
+var _ = map[bool]lab.Theme{false: "", lab.Elections == "elections": lab.Elections} // a duplicate key means another value
+const _ = lab.EnoughRuns
+
+func _(v *lab.Entry) (lab.Entry, *uint64, *string, *string) {
+	return lab.Entry{Mark: v.Mark, Term: v.Term, Text: v.Text}, &v.Mark, &v.Term, &v.Text
+}
+
+var _ map[lab.Entry]bool
+
+func _(v *lab.EntryChange) (lab.EntryChange, *int, *int, *uint64, *lab.Entry) {
+	return lab.EntryChange{Event: v.Event, Server: v.Server, Place: v.Place, Entry: v.Entry}, &v.Event, &v.Server, &v.Place, &v.Entry
+}
+
+var _ map[lab.EntryChange]bool
+var _ = map[bool]lab.ExchangeKind{false: "", lab.ExchangeDirect == "": lab.ExchangeDirect}       // a duplicate key means another value
+var _ = map[bool]lab.ExchangeKind{false: "", lab.ExchangeFanout == "fanout": lab.ExchangeFanout} // a duplicate key means another value
+var _ = (*lab.ExchangeKind)((*string)(nil))
+var _ map[lab.ExchangeKind]bool
+var _ = map[bool]lab.ExchangeKind{false: "", lab.ExchangeMQTT == "mqtt": lab.ExchangeMQTT}    // a duplicate key means another value
+var _ = map[bool]lab.ExchangeKind{false: "", lab.ExchangeTopic == "topic": lab.ExchangeTopic} // a duplicate key means another value
+var _ func(*testing.T, lab.Scenario) = lab.Explore
+var _ = map[bool]lab.CauseFinding{false: "", lab.FailsAnyway == "anyway": lab.FailsAnyway} // a duplicate key means another value
+func _(v *lab.FailureKind) (lab.FailureKind, *string, *lab.Class, *lab.Rate, *[]uint64, *lab.Summary) {
+	return lab.FailureKind{Verdict: v.Verdict, Class: v.Class, Rate: v.Rate, Seeds: v.Seeds, Smallest: v.Smallest}, &v.Verdict, &v.Class, &v.Rate, &v.Seeds, &v.Smallest
+}
+
+var _ func(lab.FailureKind, float64) int = lab.FailureKind.CleanFor
+var _ func(lab.FailureKind, int) (float64, int) = lab.FailureKind.Fixed
+var _ func(lab.FailureKind) string = lab.FailureKind.String
+var _ func(context.Context, lab.Replay, lab.Scenario, lab.Protocol, int) (*lab.Cause, error) = lab.FindCause
+
+func _(v *lab.Follower) (lab.Follower, *string, *string, *time.Duration, *int, *bool, *float64, *time.Duration) {
+	return lab.Follower{Log: v.Log, Group: v.Group, SessionTimeout: v.SessionTimeout, Max: v.Max, CommitFirst: v.CommitFirst, Leave: v.Leave, Reconnect: v.Reconnect}, &v.Log, &v.Group, &v.SessionTimeout, &v.Max, &v.CommitFirst, &v.Leave, &v.Reconnect
+}
+
+var _ map[lab.Follower]bool
+var _ = map[bool]lab.Theme{false: "", lab.Forgotten == "forgotten": lab.Forgotten} // a duplicate key means another value
+func _(v *lab.Guarantees) (lab.Guarantees, *bool, *int, *bool, *bool, *bool, *bool, *bool) {
+	return lab.Guarantees{SafetyOnly: v.SafetyOnly, MaxDown: v.MaxDown, NoDisk: v.NoDisk, NoLeader: v.NoLeader, ChangesMembers: v.ChangesMembers, RepairsDisks: v.RepairsDisks, MayForget: v.MayForget}, &v.SafetyOnly, &v.MaxDown, &v.NoDisk, &v.NoLeader, &v.ChangesMembers, &v.RepairsDisks, &v.MayForget
+}
+
+var _ map[lab.Guarantees]bool
+var _ func(lab.Guarantees, int) int = lab.Guarantees.MostDown
+var _ = map[bool]lab.CauseFinding{false: "", lab.HardlyAgain == "hardly again": lab.HardlyAgain} // a duplicate key means another value
+var _ = map[bool]lab.Theme{false: "", lab.Holes == "holes": lab.Holes}                           // a duplicate key means another value
+var _ func(context.Context, lab.Scenario, []lab.Protocol, uint64, lab.Budget, func(lab.Class) bool) lab.Hunted = lab.Hunt
+var _ func(context.Context, lab.Scenario, []lab.Protocol, uint64, lab.Budget, func(lab.Class) bool, func(lab.Hunted)) lab.Hunted = lab.HuntWatched
+
+func _(v *lab.Hunted) (lab.Hunted, **lab.Result, *int, *float64) {
+	return lab.Hunted{Caught: v.Caught, Seeds: v.Seeds, CPUSeconds: v.CPUSeconds}, &v.Caught, &v.Seeds, &v.CPUSeconds
+}
+
+var _ map[lab.Hunted]bool
+var _ *lab.Protocol = &lab.InSync
+var _ = map[bool]lab.Judge{false: "", lab.Inside == "inside": lab.Inside} // a duplicate key means another value
+func _(v lab.Invariants) interface {
+	Check(node.ID, node.Handler) error
+	CheckAll() error
+} {
+	return v
+}
+func _(v interface {
+	Check(node.ID, node.Handler) error
+	CheckAll() error
+}) lab.Invariants {
+	return v
+}
+func _(v *lab.Invocation) (lab.Invocation, *string, *linearizability.Input, *[]byte, *bool, *func(result []byte) (any, error)) {
+	return lab.Invocation{Key: v.Key, Input: v.Input, Command: v.Command, ReadOnly: v.ReadOnly, Output: v.Output}, &v.Key, &v.Input, &v.Command, &v.ReadOnly, &v.Output
+}
+
+var _ = (*lab.Judge)((*string)(nil))
+var _ map[lab.Judge]bool
+var _ func(int, bool) lab.Workload = lab.KeyValueWorkload
+var _ = map[bool]lab.QueueKind{false: "", lab.KindExchange == "exchange": lab.KindExchange} // a duplicate key means another value
+var _ = map[bool]lab.QueueKind{false: "", lab.KindLog == "log": lab.KindLog}                // a duplicate key means another value
+var _ = map[bool]lab.QueueKind{false: "", lab.KindQueue == "": lab.KindQueue}               // a duplicate key means another value
+var _ = map[bool]lab.Theme{false: "", lab.Late == "late": lab.Late}                         // a duplicate key means another value
+func _(v *lab.LatencyMs) (lab.LatencyMs, *float64, *float64, *float64, *float64) {
+	return lab.LatencyMs{P50: v.P50, P95: v.P95, P99: v.P99, Max: v.Max}, &v.P50, &v.P95, &v.P99, &v.Max
+}
+
+var _ map[lab.LatencyMs]bool
+var _ = map[bool]string{false: "", lab.LeadersLane == "leaders": lab.LeadersLane} // a duplicate key means another value
+func _(v *lab.Leadership) (lab.Leadership, *time.Duration, *node.ID, *uint64) {
+	return lab.Leadership{At: v.At, Leader: v.Leader, Term: v.Term}, &v.At, &v.Leader, &v.Term
+}
+
+var _ map[lab.Leadership]bool
+var _ = map[bool]lab.Theme{false: "", lab.Leases == "leases": lab.Leases} // a duplicate key means another value
+const _ = lab.LeastCauseRuns
+
+var _ = (*lab.Length)((*int64)(nil))
+var _ map[lab.Length]bool
+var _ func(lab.Length) ([]byte, error) = lab.Length.MarshalText
+var _ func(lab.Length) string = lab.Length.String
+var _ func(*lab.Length, []byte) error = (*lab.Length).UnmarshalText
+var _ func(sim.Schedule) string = lab.LinkFaults
+var _ = map[bool]lab.Judge{false: "", lab.Live == "live": lab.Live} // a duplicate key means another value
+func _(v *lab.Load) (lab.Load, *int, *time.Duration, *float64, *[]lab.Call) {
+	return lab.Load{Sessions: v.Sessions, Think: v.Think, Rate: v.Rate, Calls: v.Calls}, &v.Sessions, &v.Think, &v.Rate, &v.Calls
+}
+
+var _ *lab.Protocol = &lab.MQTT
+var _ func(lab.Scenario, lab.Protocol, uint64, func(w *sim.World)) (*lab.Result, error) = lab.Measure
+var _ = map[bool]lab.Theme{false: "", lab.Members == "members": lab.Members} // a duplicate key means another value
+var _ func(...string) ([]*lab.Merged, error) = lab.MergeResults
+
+func _(v *lab.Merged) (lab.Merged, **lab.Sweep, *string, *string, *[]lab.FailureKind, *lab.Rate, *[]string, *int, *[]uint64) {
+	return lab.Merged{Sweep: v.Sweep, Flags: v.Flags, Commit: v.Commit, Kinds: v.Kinds, Failing: v.Failing, NotReached: v.NotReached, Repeated: v.Repeated, Differing: v.Differing}, &v.Sweep, &v.Flags, &v.Commit, &v.Kinds, &v.Failing, &v.NotReached, &v.Repeated, &v.Differing
+}
+
+var _ func(*lab.Merged, uint64) bool = (*lab.Merged).Has
+var _ func(lab.Merged, lab.Scenario, string) ([]lab.OpenFailure, error) = lab.Merged.SinceFailures
+var _ func(lab.Merged) []lab.Spread = lab.Merged.Spreads
+var _ func(lab.Merged) linearizability.Verdict = lab.Merged.Verdict
+var _ func(lab.Merged, string, lab.Scenario, lab.Protocol) ([]string, error) = lab.Merged.WritePictures
+
+func _(v *lab.Merger) lab.Merger {
+	return lab.Merger{}
+}
+
+var _ func(*lab.Merger, io.Reader) error = (*lab.Merger).Add
+var _ func(*lab.Merger) []*lab.Merged = (*lab.Merger).Sweeps
+
+func _(v *lab.MessageCounts) (lab.MessageCounts, *int, *int, *int, *int) {
+	return lab.MessageCounts{Sent: v.Sent, Delivered: v.Delivered, Dropped: v.Dropped, Duplicated: v.Duplicated}, &v.Sent, &v.Delivered, &v.Dropped, &v.Duplicated
+}
+
+var _ map[lab.MessageCounts]bool
+var _ func(node.Message) string = lab.MessageName
+var _ func(node.Message) string = lab.MessageText
+
+func _(v *lab.Messaging) (lab.Messaging, *[]mq.Command, *[]lab.Role, *time.Duration, *uint64) {
+	return lab.Messaging{Declarations: v.Declarations, Roles: v.Roles, Drain: v.Drain, HashEvery: v.HashEvery}, &v.Declarations, &v.Roles, &v.Drain, &v.HashEvery
+}
+
+var _ func(lab.Messaging) lab.Workload = lab.Messaging.Workload
+var _ = map[bool]lab.Theme{false: "", lab.Migration == "migration": lab.Migration} // a duplicate key means another value
+const _ = lab.Minority
+
+var _ = (*lab.Nemesis)((*func(seed uint64, until time.Duration) sim.Schedule)(nil))
+var _ func(lab.Nemesis, time.Duration) func(r *rand.Rand, servers int) sim.Schedule = lab.Nemesis.Faults
+var _ func(lab.T, lab.Protocol, int) *lab.Script = lab.NewScript
+var _ func(lab.Scenario, lab.Protocol, uint64) *lab.Tape = lab.NewTape
+var _ = map[bool]lab.CauseFinding{false: "", lab.NoJump == "no jump": lab.NoJump} // a duplicate key means another value
+var _ = map[bool]string{false: "", lab.NoPanic == "No Panic": lab.NoPanic}        // a duplicate key means another value
+const _ = lab.NoServer
+
+var _ = map[bool]lab.Theme{false: "", lab.NoTheme == "": lab.NoTheme} // a duplicate key means another value
+func _(v *lab.Often) (lab.Often, *time.Duration, *time.Duration) {
+	return lab.Often{Every: v.Every, For: v.For}, &v.Every, &v.For
+}
+
+var _ map[lab.Often]bool
+var _ func(lab.Often) ([]byte, error) = lab.Often.MarshalText
+var _ func(lab.Often) string = lab.Often.String
+var _ func(*lab.Often, []byte) error = (*lab.Often).UnmarshalText
+var _ = map[bool]string{false: "", lab.OneLeaderPerTerm == "One Leader per Term": lab.OneLeaderPerTerm} // a duplicate key means another value
+func _(v *lab.OpenFailure) (lab.OpenFailure, *string, *string, *string, *string, *string, *lab.Class, *lab.Rate, *uint64, *string, *int, *string, *uint64) {
+	return lab.OpenFailure{Test: v.Test, Scenario: v.Scenario, Protocol: v.Protocol, Flags: v.Flags, Verdict: v.Verdict, Class: v.Class, Rate: v.Rate, Seed: v.Seed, Commit: v.Commit, Clean: v.Clean, Program: v.Program, Highest: v.Highest}, &v.Test, &v.Scenario, &v.Protocol, &v.Flags, &v.Verdict, &v.Class, &v.Rate, &v.Seed, &v.Commit, &v.Clean, &v.Program, &v.Highest
+}
+
+var _ map[lab.OpenFailure]bool
+var _ func(lab.OpenFailure, float64) int = lab.OpenFailure.CleanFor
+var _ func(lab.OpenFailure, int) (float64, int) = lab.OpenFailure.Fixed
+var _ func(lab.OpenFailure) bool = lab.OpenFailure.IsFixed
+var _ func(lab.OpenFailure) string = lab.OpenFailure.Kind
+var _ func(lab.OpenFailure) string = lab.OpenFailure.Progress
+
+func _(v *lab.Operation) (lab.Operation, *linearizability.Operation, *time.Duration, *time.Duration, *time.Duration, *int, *int) {
+	return lab.Operation{Operation: v.Operation, Called: v.Called, Made: v.Made, Ended: v.Ended, Machine: v.Machine, Number: v.Number}, &v.Operation, &v.Called, &v.Made, &v.Ended, &v.Machine, &v.Number
+}
+
+var _ map[lab.Operation]bool
+var _ func(*lab.Operation) string = (*lab.Operation).Answer
+var _ func(lab.Operation) time.Duration = lab.Operation.Latency
+var _ func(lab.Operation) string = lab.Operation.String
+var _ func(lab.Operation) string = lab.Operation.Text
+
+func _(v *lab.OperationCounts) (lab.OperationCounts, *int, *int, *int) {
+	return lab.OperationCounts{OK: v.OK, Failed: v.Failed, Unknown: v.Unknown}, &v.OK, &v.Failed, &v.Unknown
+}
+
+var _ map[lab.OperationCounts]bool
+var _ = (*lab.Operations)((*func(r *rand.Rand, number int) lab.Invocation)(nil))
+
+func _(v *lab.Operator) (lab.Operator, *[]mq.Command) {
+	return lab.Operator{Commands: v.Commands}, &v.Commands
+}
+
+var _ = map[bool]lab.Judge{false: "", lab.Outside == "outside": lab.Outside} // a duplicate key means another value
+var _ = map[bool]lab.Theme{false: "", lab.Overlap == "overlap": lab.Overlap} // a duplicate key means another value
+func _(v *lab.Overview) (lab.Overview, *[]time.Duration, *[][]lab.Turn, *[]lab.Sample, *map[string]int, *map[string]int, *int) {
+	return lab.Overview{Times: v.Times, Tracks: v.Tracks, Samples: v.Samples, Sent: v.Sent, Lost: v.Lost, Servers: v.Servers}, &v.Times, &v.Tracks, &v.Samples, &v.Sent, &v.Lost, &v.Servers
+}
+
+var _ func(*lab.Overview) []string = (*lab.Overview).MessageTypes
+var _ func(*lab.Overview, *sim.Event) = (*lab.Overview).Observe
+var _ *lab.Protocol = &lab.Paxos
+var _ func() lab.Scenario = lab.Playground
+var _ func(linearizability.Outcome) data.Outcome = lab.PlotOutcome
+
+func _(v lab.Programs) interface {
+	Client(node.Env, node.Factory) node.Handler
+	Close()
+	Down(node.ID) string
+	Server(node.Env) node.Handler
+} {
+	return v
+}
+func _(v interface {
+	Client(node.Env, node.Factory) node.Handler
+	Close()
+	Down(node.ID) string
+	Server(node.Env) node.Handler
+}) lab.Programs {
+	return v
+}
+func _(v *lab.Protocol) (lab.Protocol, *string, *string, *string, *func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory, *func() lab.Invariants, *lab.Guarantees, *[]string, *func(w *sim.World, r lab.Replay) lab.Programs, *string, *bool, *bool, *bool) {
+	return lab.Protocol{Name: v.Name, Family: v.Family, Title: v.Title, Server: v.Server, Invariants: v.Invariants, Guarantees: v.Guarantees, Messages: v.Messages, Programs: v.Programs, Scenario: v.Scenario, Reconfigures: v.Reconfigures, Repairs: v.Repairs, Forgets: v.Forgets}, &v.Name, &v.Family, &v.Title, &v.Server, &v.Invariants, &v.Guarantees, &v.Messages, &v.Programs, &v.Scenario, &v.Reconfigures, &v.Repairs, &v.Forgets
+}
+
+var _ func(lab.Protocol) lab.Guarantees = lab.Protocol.Promises
+var _ func(lab.Protocol, lab.Scenario) lab.Protocol = lab.Protocol.WithMessages
+var _ func(string) (lab.Protocol, error) = lab.ProtocolByName
+var _ func() []lab.Protocol = lab.Protocols
+var _ func(lab.Scenario, lab.Protocol, uint64) error = lab.Prove
+
+func _(v *lab.Publisher) (lab.Publisher, *mq.ProducerConfig, *float64) {
+	return lab.Publisher{ProducerConfig: v.ProducerConfig, Poison: v.Poison}, &v.ProducerConfig, &v.Poison
+}
+
+var _ = (*lab.QueueContract)((*string)(nil))
+var _ map[lab.QueueContract]bool
+
+func _(v *lab.QueueCounts) (lab.QueueCounts, *int, *int, *int, *int, *int, *int, **lab.LatencyMs, *int, *int, *int, *int, *map[string]int, *int, *int, *int) {
+	return lab.QueueCounts{Confirmed: v.Confirmed, Delivered: v.Delivered, NeverDelivered: v.NeverDelivered, Duplicated: v.Duplicated, Reordered: v.Reordered, Redelivered: v.Redelivered, RedeliveredAfterMs: v.RedeliveredAfterMs, WorkedTwice: v.WorkedTwice, WorksAtOnce: v.WorksAtOnce, Refused: v.Refused, DeadLetters: v.DeadLetters, DeadLettersBy: v.DeadLettersBy, GoodDeadLetters: v.GoodDeadLetters, MaxDepth: v.MaxDepth, MaxLag: v.MaxLag}, &v.Confirmed, &v.Delivered, &v.NeverDelivered, &v.Duplicated, &v.Reordered, &v.Redelivered, &v.RedeliveredAfterMs, &v.WorkedTwice, &v.WorksAtOnce, &v.Refused, &v.DeadLetters, &v.DeadLettersBy, &v.GoodDeadLetters, &v.MaxDepth, &v.MaxLag
+}
+
+var _ func(*lab.QueueCounts) string = (*lab.QueueCounts).String
+var _ = (*lab.QueueKind)((*string)(nil))
+var _ map[lab.QueueKind]bool
+
+func _(v *lab.QueueSwarm) (lab.QueueSwarm, *lab.Swarm, *lab.QueueKind, *int, *int, *bool, *int, *lab.Length, *lab.QueueContract, *lab.Length, *uint32, *bool, *lab.Length, *uint64, *bool, *lab.ExchangeKind, *bool, *float64, *float64, *float64, *float64, *bool, *int, *int, *bool, *float64, *float64, *lab.Length, *float64, *float64, *float64, *int, *uint64, *lab.Length, *int, *float64, *lab.Length, *bool, *uint64, *lab.Often, *lab.Often, *lab.Often, *bool) {
+	return lab.QueueSwarm{Swarm: v.Swarm, Kind: v.Kind, Publishers: v.Publishers, Batch: v.Batch, Unnamed: v.Unnamed, Holds: v.Holds, Patience: v.Patience, Contract: v.Contract, Lease: v.Lease, DeliveryLimit: v.DeliveryLimit, NoDeadLetters: v.NoDeadLetters, TTL: v.TTL, MaxLength: v.MaxLength, RejectPublish: v.RejectPublish, Exchange: v.Exchange, Unroutable: v.Unroutable, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Poison: v.Poison, CrashOnPoison: v.CrashOnPoison, Remember: v.Remember, OtherQueues: v.OtherQueues, OwnLeases: v.OwnLeases, Extend: v.Extend, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Purge: v.Purge, Delete: v.Delete, Rebind: v.Rebind, Walkers: v.Walkers, RetainCount: v.RetainCount, RetainAge: v.RetainAge, OtherGroups: v.OtherGroups, Leave: v.Leave, Member: v.Member, CommitFirst: v.CommitFirst, HashEvery: v.HashEvery, ClientCrash: v.ClientCrash, ClientPause: v.ClientPause, ClientCut: v.ClientCut, HonestClocks: v.HonestClocks}, &v.Swarm, &v.Kind, &v.Publishers, &v.Batch, &v.Unnamed, &v.Holds, &v.Patience, &v.Contract, &v.Lease, &v.DeliveryLimit, &v.NoDeadLetters, &v.TTL, &v.MaxLength, &v.RejectPublish, &v.Exchange, &v.Unroutable, &v.Return, &v.Reject, &v.Forget, &v.Poison, &v.CrashOnPoison, &v.Remember, &v.OtherQueues, &v.OwnLeases, &v.Extend, &v.Postpone, &v.PostponeBy, &v.Purge, &v.Delete, &v.Rebind, &v.Walkers, &v.RetainCount, &v.RetainAge, &v.OtherGroups, &v.Leave, &v.Member, &v.CommitFirst, &v.HashEvery, &v.ClientCrash, &v.ClientPause, &v.ClientCut, &v.HonestClocks
+}
+
+var _ map[lab.QueueSwarm]bool
+var _ func(*lab.QueueSwarm, string, string) error = (*lab.QueueSwarm).Set
+var _ func(lab.QueueSwarm) error = lab.QueueSwarm.Validate
+var _ func(map[string]string) (lab.Scenario, error) = lab.QueueSwarmScenario
+var _ *lab.Protocol = &lab.Raft
+
+func _(v *lab.Rate) (lab.Rate, *int, *int, *float64, *float64) {
+	return lab.Rate{Times: v.Times, Runs: v.Runs, Low: v.Low, High: v.High}, &v.Times, &v.Runs, &v.Low, &v.High
+}
+
+var _ map[lab.Rate]bool
+var _ func(lab.Rate, float64) int = lab.Rate.CleanFor
+var _ func(lab.Rate, int) (float64, int) = lab.Rate.Fixed
+var _ func(lab.Rate) string = lab.Rate.String
+var _ func(int, int) lab.Rate = lab.RateOf
+var _ = map[bool]lab.Reads{false: "", lab.ReadLease == "lease": lab.ReadLease}    // a duplicate key means another value
+var _ = map[bool]lab.Reads{false: "", lab.ReadLog == "log": lab.ReadLog}          // a duplicate key means another value
+var _ = map[bool]lab.Reads{false: "", lab.ReadQuorum == "quorum": lab.ReadQuorum} // a duplicate key means another value
+var _ func(io.Reader) (lab.Replay, error) = lab.ReadReplay
+var _ func(string) (lab.Replay, error) = lab.ReadReplayFile
+var _ func(string, lab.Scenario, lab.Protocol) (*lab.Sweep, error) = lab.ReadResults
+var _ = (*lab.Reads)((*string)(nil))
+var _ map[lab.Reads]bool
+
+func _(v *lab.Receiver) (lab.Receiver, *string, *time.Duration, *float64, *float64, *float64, *float64, *time.Duration, *float64, *time.Duration, *int, *time.Duration, *bool) {
+	return lab.Receiver{Queue: v.Queue, Lease: v.Lease, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Extend: v.Extend, Reconnect: v.Reconnect, Remember: v.Remember, Poll: v.Poll, CrashOnPoison: v.CrashOnPoison}, &v.Queue, &v.Lease, &v.Return, &v.Reject, &v.Forget, &v.Postpone, &v.PostponeBy, &v.Extend, &v.Reconnect, &v.Remember, &v.Poll, &v.CrashOnPoison
+}
+
+var _ map[lab.Receiver]bool
+var _ func(lab.Scenario, lab.Protocol, uint64) (*lab.Result, *lab.CloseUp) = lab.Record
+var _ = map[bool]lab.Theme{false: "", lab.Reigns == "reigns": lab.Reigns} // a duplicate key means another value
+var _ func(string, lab.Often, float64, func(r *rand.Rand, span sim.Span) sim.Fault) lab.Nemesis = lab.Repeat
+
+func _(v *lab.Replay) (lab.Replay, *string, *string, *string, *uint64, *int, *[]lab.Load, *time.Duration, *sim.Schedule, *bool, *string, *lab.Class, *string, *string) {
+	return lab.Replay{Scenario: v.Scenario, Protocol: v.Protocol, Bug: v.Bug, Seed: v.Seed, Config: v.Config, Servers: v.Servers, Clients: v.Clients, Duration: v.Duration, Schedule: v.Schedule, OutsideOnly: v.OutsideOnly, Only: v.Only, Failure: v.Failure, Violation: v.Violation, Fingerprint: v.Fingerprint}, &v.Scenario, &v.Protocol, &v.Bug, &v.Seed, &v.Servers, &v.Clients, &v.Duration, &v.Schedule, &v.OutsideOnly, &v.Only, &v.Failure, &v.Violation, &v.Fingerprint
+}
+
+var _ func(lab.Replay) ([]byte, error) = lab.Replay.MarshalJSON
+var _ func(lab.Replay, lab.Scenario, lab.Protocol) error = lab.Replay.Mirror
+var _ func(lab.Replay, lab.Scenario, lab.Protocol) bool = lab.Replay.Passes
+var _ func(lab.Replay, lab.Scenario, lab.Protocol) *lab.Result = lab.Replay.Run
+var _ func(lab.Replay, string) error = lab.Replay.WriteFile
+var _ = map[bool]string{false: "", lab.ReplicasAgree == "Replicas Agree": lab.ReplicasAgree} // a duplicate key means another value
+func _(v *lab.Request) lab.Request {
+	return lab.Request{}
+}
+
+var _ func(*lab.Request) []byte = (*lab.Request).Answer
+var _ func(*lab.Request) bool = (*lab.Request).Answered
+var _ func(*lab.Request) string = (*lab.Request).Value
+var _ func(*lab.Request) bool = (*lab.Request).Wait
+
+func _(v *lab.Result) (lab.Result, *lab.Scenario, *lab.Protocol, *uint64, *linearizability.Verdict, *string, *lab.Class, *uint64, *time.Duration, *[]lab.Operation, **mqjudge.Record, *[]lab.Leadership, *sim.Schedule, *sim.Stats, *map[string]int, *[]string, *linearizability.Report) {
+	return lab.Result{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, Verdict: v.Verdict, Violation: v.Violation, Failure: v.Failure, Fingerprint: v.Fingerprint, Length: v.Length, Operations: v.Operations, Messages: v.Messages, Leaders: v.Leaders, Faults: v.Faults, Stats: v.Stats, Marks: v.Marks, States: v.States, Report: v.Report}, &v.Scenario, &v.Protocol, &v.Seed, &v.Verdict, &v.Violation, &v.Failure, &v.Fingerprint, &v.Length, &v.Operations, &v.Messages, &v.Leaders, &v.Faults, &v.Stats, &v.Marks, &v.States, &v.Report
+}
+
+var _ func(*lab.Result) string = (*lab.Result).Account
+var _ func(*lab.Result) []linearizability.Annotation = (*lab.Result).Annotations
+var _ func(*lab.Result, time.Duration, time.Duration, []time.Duration) lab.Stretch = (*lab.Result).Between
+var _ func(*lab.Result) []node.Invariant = (*lab.Result).CheckedInvariants
+var _ func(*lab.Result, uint64, uint64) *lab.CloseUp = (*lab.Result).CloseUp
+var _ func(*lab.Result) string = (*lab.Result).Command
+var _ func(*lab.Result) string = (*lab.Result).CommandMark
+var _ func(*lab.Result) string = (*lab.Result).Configuration
+var _ func(*lab.Result) time.Duration = (*lab.Result).FailedAt
+var _ func(*lab.Result, sim.Fault) (time.Duration, time.Duration) = (*lab.Result).FaultSpan
+var _ func(*lab.Result) lab.Replay = (*lab.Result).Freeze
+var _ func(*lab.Result) linearizability.History = (*lab.Result).History
+var _ func(*lab.Result) int = (*lab.Result).LeaderChanges
+var _ func(*lab.Result) string = (*lab.Result).Link
+var _ func(*lab.Result) time.Duration = (*lab.Result).LongestGap
+var _ func(*lab.Result) float64 = (*lab.Result).MessagesPerOperation
+var _ func(*lab.Result) *lab.Overview = (*lab.Result).Overview
+var _ func(*lab.Result) []string = (*lab.Result).PanicCalls
+var _ func(*lab.Result) string = (*lab.Result).PlayCommand
+var _ func(*lab.Result) data.Run = (*lab.Result).Plot
+var _ func(*lab.Result) bool = (*lab.Result).Seeded
+var _ func(*lab.Result) *lab.Cause = (*lab.Result).ShortCause
+var _ func(*lab.Result) string = (*lab.Result).SpaceTimeName
+var _ func(*lab.Result, lab.Window, []time.Duration, int) lab.Stretch = (*lab.Result).Stretch
+var _ func(*lab.Result) lab.Summary = (*lab.Result).Summary
+var _ func(*lab.Result, lab.Stretch, int) string = (*lab.Result).WindowNote
+var _ func(*lab.Result, string) ([]string, error) = (*lab.Result).WriteArtifacts
+var _ func(*lab.Result, string, lab.Window) ([]string, error) = (*lab.Result).WriteArtifactsOf
+var _ func(*lab.Result, string, lab.Window) error = (*lab.Result).WriteReport
+var _ func(*lab.Result, string) ([]string, error) = (*lab.Result).WriteTraces
+var _ = map[bool]string{false: "", lab.RightAnswer == "Right Answer": lab.RightAnswer} // a duplicate key means another value
+func _(v lab.Role) interface{} {
+	return v
+}
+
+var _ func(lab.Scenario, lab.Protocol, uint64) *lab.Result = lab.Run
+var _ func(context.Context, lab.Scenario, lab.Protocol, lab.Batch, func(*lab.Sweep)) (*lab.Sweep, error) = lab.RunBatch
+var _ func(context.Context, lab.Scenario, lab.Protocol, uint64, int, func(*lab.Sweep)) *lab.Sweep = lab.RunSeeds
+var _ func(lab.Scenario, lab.Protocol, uint64) (*lab.Result, *lab.Overview) = lab.RunWithOverview
+
+func _(v *lab.Sample) (lab.Sample, *time.Duration, *[]lab.View, *[]time.Duration) {
+	return lab.Sample{At: v.At, Views: v.Views, Clocks: v.Clocks}, &v.At, &v.Views, &v.Clocks
+}
+func _(v *lab.Scenario) (lab.Scenario, *string, *string, *string, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *func(r *rand.Rand, servers int) sim.Schedule, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *lab.Guarantees, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
+	return lab.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Faults: v.Faults, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Due: v.Due, SafetyOnly: v.SafetyOnly, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Guarantees: v.Guarantees, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Faults, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Due, &v.SafetyOnly, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Guarantees, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
+}
+
+var _ func(lab.Scenario, uint64) error = lab.Scenario.Check
+var _ func(lab.Scenario, time.Duration, func(s lab.Scenario)) error = lab.Scenario.Guarded
+var _ func(lab.Scenario, string, map[string]int) []string = lab.Scenario.Missed
+var _ func(lab.Scenario, string) lab.Scenario = lab.Scenario.Only
+var _ func(lab.Scenario) lab.Scenario = lab.Scenario.OutsideOnly
+var _ func(lab.Scenario, string) lab.Scenario = lab.Scenario.RepeatedBy
+var _ func(lab.Scenario, string) lab.Scenario = lab.Scenario.Replayed
+var _ func(lab.Scenario, lab.T) *lab.Script = lab.Scenario.Script
+var _ func(lab.Scenario, lab.Protocol) error = lab.Scenario.Suits
+var _ func(lab.Scenario, func(lab.Replay) (bool, error)) lab.Scenario = lab.Scenario.WithControl
+var _ func(lab.Scenario, sim.Schedule) lab.Scenario = lab.Scenario.WithFaults
+var _ func(lab.Scenario, uint64, sim.Schedule) (lab.Scenario, error) = lab.Scenario.WithMoreFaults
+var _ func(lab.Scenario, string) (lab.Scenario, error) = lab.Scenario.WithScheduleFile
+var _ func(lab.Scenario, int) lab.Scenario = lab.Scenario.WithSeeds
+
+func _(v *lab.Script) lab.Script {
+	return lab.Script{}
+}
+
+var _ func(*lab.Script, node.ID) [][]byte = (*lab.Script).Applied
+var _ func(*lab.Script, sim.Fault) func() = (*lab.Script).Begin
+var _ func(*lab.Script, ...node.ID) = (*lab.Script).ChangeMembership
+var _ func(*lab.Script, ...node.ID) *lab.ScriptClient = (*lab.Script).Client
+var _ func(*lab.Script, sim.Target) = (*lab.Script).Crash
+var _ func(*lab.Script) = (*lab.Script).CrashLeader
+var _ func(*lab.Script, sim.Target) = (*lab.Script).Cut
+var _ func(*lab.Script, sim.Target, sim.Target) = (*lab.Script).CutOneWay
+var _ func(*lab.Script, []byte) []byte = (*lab.Script).Do
+var _ func(*lab.Script) []node.ID = (*lab.Script).Followers
+var _ func(*lab.Script, string) string = (*lab.Script).Get
+var _ func(*lab.Script) = (*lab.Script).Heal
+var _ func(*lab.Script, sim.Fault) = (*lab.Script).Inject
+var _ func(*lab.Script) node.ID = (*lab.Script).Leader
+var _ func(*lab.Script) time.Duration = (*lab.Script).Now
+var _ func(*lab.Script, sim.Target, sim.Target) = (*lab.Script).Partition
+var _ func(*lab.Script, sim.Target) = (*lab.Script).Pause
+var _ func(*lab.Script, string, string) = (*lab.Script).Put
+var _ func(*lab.Script, []byte) []byte = (*lab.Script).Read
+var _ func(*lab.Script, sim.Target) = (*lab.Script).Reconnect
+var _ func(*lab.Script, sim.Target) = (*lab.Script).Restart
+var _ func(*lab.Script, sim.Target) = (*lab.Script).Resume
+var _ func(*lab.Script, []byte) *lab.Request = (*lab.Script).Start
+var _ func(*lab.Script, node.ID) string = (*lab.Script).State
+var _ func(*lab.Script, node.ID) = (*lab.Script).TransferLeadership
+var _ func(*lab.Script, string) (string, bool) = (*lab.Script).TryGet
+var _ func(*lab.Script, string, string) bool = (*lab.Script).TryPut
+var _ func(*lab.Script, time.Duration) = (*lab.Script).Wait
+var _ func(*lab.Script, ...node.ID) node.ID = (*lab.Script).WaitForLeader
+var _ func(*lab.Script, ...node.ID) = (*lab.Script).WaitForSameState
+
+func _(v *lab.ScriptClient) lab.ScriptClient {
+	return lab.ScriptClient{}
+}
+
+var _ func(*lab.ScriptClient, []byte) []byte = (*lab.ScriptClient).Do
+var _ func(*lab.ScriptClient, string) string = (*lab.ScriptClient).Get
+var _ func(*lab.ScriptClient, string, string) = (*lab.ScriptClient).Put
+var _ func(*lab.ScriptClient, []byte) []byte = (*lab.ScriptClient).Read
+var _ func(*lab.ScriptClient) *lab.Request = (*lab.ScriptClient).Repeat
+var _ func(*lab.ScriptClient, []byte) *lab.Request = (*lab.ScriptClient).Start
+var _ func(*lab.ScriptClient, []byte) *lab.Request = (*lab.ScriptClient).StartRead
+var _ func(*lab.ScriptClient, string) (string, bool) = (*lab.ScriptClient).TryGet
+var _ func(*lab.ScriptClient, string, string) bool = (*lab.ScriptClient).TryPut
+
+func _(v *lab.ServerState) (lab.ServerState, *int, *int, *lab.View, *string, *string) {
+	return lab.ServerState{Event: v.Event, Server: v.Server, View: v.View, Text: v.Text, Extra: v.Extra}, &v.Event, &v.Server, &v.View, &v.Text, &v.Extra
+}
+
+var _ map[lab.ServerState]bool
+var _ func() []lab.Scenario = lab.ServiceScenarios
+var _ func() []lab.Protocol = lab.Services
+
+func _(v *lab.Settings) (lab.Settings, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool, *bool) {
+	return lab.Settings{SnapshotEvery: v.SnapshotEvery, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums, Named: v.Named}, &v.SnapshotEvery, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums, &v.Named
+}
+
+var _ map[lab.Settings]bool
+var _ func(context.Context, lab.Replay, lab.Scenario, lab.Protocol, lab.Budget, func(lab.Shrinking)) (lab.Replay, lab.Shrinking, error) = lab.Shrink
+
+func _(v *lab.Shrinking) (lab.Shrinking, *string, *int, *float64, *int, *int, *int, *int, *lab.Replay, *string, *bool, *string) {
+	return lab.Shrinking{Stage: v.Stage, Runs: v.Runs, CPUSeconds: v.CPUSeconds, Faults: v.Faults, Servers: v.Servers, Clients: v.Clients, Operations: v.Operations, Best: v.Best, Control: v.Control, Passes: v.Passes, Trigger: v.Trigger}, &v.Stage, &v.Runs, &v.CPUSeconds, &v.Faults, &v.Servers, &v.Clients, &v.Operations, &v.Best, &v.Control, &v.Passes, &v.Trigger
+}
+
+var _ func(lab.Shrinking) []string = lab.Shrinking.Checked
+var _ func([]sim.Event) string = lab.SpaceTime
+
+func _(v *lab.Spread) (lab.Spread, *string, *[]float64) {
+	return lab.Spread{Name: v.Name, Sorted: v.Sorted}, &v.Name, &v.Sorted
+}
+
+var _ = map[bool]lab.Theme{false: "", lab.Stale == "stale": lab.Stale}                       // a duplicate key means another value
+var _ = map[bool]string{false: "", lab.StateEquality == "State Equality": lab.StateEquality} // a duplicate key means another value
+var _ = map[bool]lab.Theme{false: "", lab.Stops == "stops": lab.Stops}                       // a duplicate key means another value
+var _ func() []lab.Scenario = lab.Stories
+
+func _(v *lab.Stretch) (lab.Stretch, *uint64, *uint64, *time.Duration, *time.Duration, *time.Duration, *string, *string) {
+	return lab.Stretch{First: v.First, Last: v.Last, Start: v.Start, End: v.End, Focus: v.Focus, Label: v.Label, Note: v.Note}, &v.First, &v.Last, &v.Start, &v.End, &v.Focus, &v.Label, &v.Note
+}
+
+var _ map[lab.Stretch]bool
+
+func _(v *lab.Summary) (lab.Summary, *string, *string, *uint64, *string, *string, *string, *string, *string, *float64, *lab.OperationCounts, *lab.LatencyMs, *int, *float64, *lab.MessageCounts, *int, *int, *int, *[]string, *sim.Schedule, *any, *map[string]int, *int, **lab.QueueCounts) {
+	return lab.Summary{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, Verdict: v.Verdict, Violation: v.Violation, Judge: v.Judge, Invariant: v.Invariant, Fingerprint: v.Fingerprint, VirtualSeconds: v.VirtualSeconds, Operations: v.Operations, LatencyMs: v.LatencyMs, LeaderChanges: v.LeaderChanges, LongestGapMs: v.LongestGapMs, Messages: v.Messages, Crashes: v.Crashes, Exits: v.Exits, UnsyncedBytesLost: v.UnsyncedBytesLost, Artifacts: v.Artifacts, Faults: v.Faults, Config: v.Config, Marks: v.Marks, Retried: v.Retried, Queue: v.Queue}, &v.Scenario, &v.Protocol, &v.Seed, &v.Verdict, &v.Violation, &v.Judge, &v.Invariant, &v.Fingerprint, &v.VirtualSeconds, &v.Operations, &v.LatencyMs, &v.LeaderChanges, &v.LongestGapMs, &v.Messages, &v.Crashes, &v.Exits, &v.UnsyncedBytesLost, &v.Artifacts, &v.Faults, &v.Config, &v.Marks, &v.Retried, &v.Queue
+}
+
+var _ = map[bool]lab.Theme{false: "", lab.Survey == "survey": lab.Survey} // a duplicate key means another value
+func _(v *lab.Swarm) (lab.Swarm, *int, *int, *float64, *int, *sim.Duration, *bool, *bool, *bool, *bool, *sim.Duration, *bool, *lab.Theme, *lab.Settings, *sim.Duration, *sim.Duration, *int, *int, *sim.Duration, *sim.Duration, *sim.Duration, *sim.Distribution, *float64, *float64, *float64, *float64, *int64, *sim.Distribution, *sim.Distribution, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often) {
+	return lab.Swarm{Servers: v.Servers, Clients: v.Clients, OpenRate: v.OpenRate, Keys: v.Keys, Think: v.Think, CompareAndSet: v.CompareAndSet, Counter: v.Counter, Roam: v.Roam, Patient: v.Patient, MaxPause: v.MaxPause, Pieces: v.Pieces, Theme: v.Theme, Settings: v.Settings, Transfers: v.Transfers, Changes: v.Changes, Spares: v.Spares, Priorities: v.Priorities, Duration: v.Duration, Recovery: v.Recovery, Calm: v.Calm, Latency: v.Latency, Loss: v.Loss, Duplication: v.Duplication, Reordering: v.Reordering, Corruption: v.Corruption, Bandwidth: v.Bandwidth, Sync: v.Sync, CPU: v.CPU, ShuffleTies: v.ShuffleTies, Crash: v.Crash, CrashAll: v.CrashAll, Pause: v.Pause, SlowCPU: v.SlowCPU, Partition: v.Partition, OneWay: v.OneWay, CutClients: v.CutClients, Disturbance: v.Disturbance, ClockSkew: v.ClockSkew, ClockDrift: v.ClockDrift, ClockJump: v.ClockJump, ClockStrobe: v.ClockStrobe, Drift: v.Drift, Shape: v.Shape, Flapping: v.Flapping, Clog: v.Clog, SlowNetwork: v.SlowNetwork, LowBandwidth: v.LowBandwidth, Downfall: v.Downfall, Echo: v.Echo, ByType: v.ByType, Restart: v.Restart, SlowDisk: v.SlowDisk, DiskErrors: v.DiskErrors, FailedSync: v.FailedSync, FullDisk: v.FullDisk, BitRot: v.BitRot, LostWrite: v.LostWrite, MisdirectedWrite: v.MisdirectedWrite, StaleFile: v.StaleFile, LyingDisk: v.LyingDisk, Wipe: v.Wipe}, &v.Servers, &v.Clients, &v.OpenRate, &v.Keys, &v.Think, &v.CompareAndSet, &v.Counter, &v.Roam, &v.Patient, &v.MaxPause, &v.Pieces, &v.Theme, &v.Settings, &v.Transfers, &v.Changes, &v.Spares, &v.Priorities, &v.Duration, &v.Recovery, &v.Calm, &v.Latency, &v.Loss, &v.Duplication, &v.Reordering, &v.Corruption, &v.Bandwidth, &v.Sync, &v.CPU, &v.ShuffleTies, &v.Crash, &v.CrashAll, &v.Pause, &v.SlowCPU, &v.Partition, &v.OneWay, &v.CutClients, &v.Disturbance, &v.ClockSkew, &v.ClockDrift, &v.ClockJump, &v.ClockStrobe, &v.Drift, &v.Shape, &v.Flapping, &v.Clog, &v.SlowNetwork, &v.LowBandwidth, &v.Downfall, &v.Echo, &v.ByType, &v.Restart, &v.SlowDisk, &v.DiskErrors, &v.FailedSync, &v.FullDisk, &v.BitRot, &v.LostWrite, &v.MisdirectedWrite, &v.StaleFile, &v.LyingDisk, &v.Wipe
+}
+
+var _ map[lab.Swarm]bool
+var _ func(*lab.Swarm, string, string) error = (*lab.Swarm).Set
+var _ func(lab.Swarm) error = lab.Swarm.Validate
+var _ func(map[string]string) (lab.Scenario, error) = lab.SwarmScenario
+
+func _(v *lab.Sweep) (lab.Sweep, *string, *string, *uint64, *int, *int, *int, *int, *[]uint64, *[]lab.Summary, *map[string]int, *float64, *lab.OperationCounts, *int, *lab.MessageCounts, *int, *int, *int, **lab.QueueCounts, *int, *float64, *string, *[]string) {
+	return lab.Sweep{Scenario: v.Scenario, Protocol: v.Protocol, FirstSeed: v.FirstSeed, Seeds: v.Seeds, OK: v.OK, Violations: v.Violations, Unknown: v.Unknown, FailedSeeds: v.FailedSeeds, Failures: v.Failures, Marks: v.Marks, VirtualSeconds: v.VirtualSeconds, Operations: v.Operations, LeaderChanges: v.LeaderChanges, Messages: v.Messages, Crashes: v.Crashes, Exits: v.Exits, Retried: v.Retried, Queue: v.Queue, UnsyncedBytesLost: v.UnsyncedBytesLost, LongestGapMs: v.LongestGapMs, WrittenBy: v.WrittenBy, Artifacts: v.Artifacts}, &v.Scenario, &v.Protocol, &v.FirstSeed, &v.Seeds, &v.OK, &v.Violations, &v.Unknown, &v.FailedSeeds, &v.Failures, &v.Marks, &v.VirtualSeconds, &v.Operations, &v.LeaderChanges, &v.Messages, &v.Crashes, &v.Exits, &v.Retried, &v.Queue, &v.UnsyncedBytesLost, &v.LongestGapMs, &v.WrittenBy, &v.Artifacts
+}
+
+var _ func(*lab.Sweep, lab.Scenario, string) ([]lab.OpenFailure, error) = (*lab.Sweep).SinceFailures
+var _ func(*lab.Sweep) []lab.Spread = (*lab.Sweep).Spreads
+var _ func(*lab.Sweep) linearizability.Verdict = (*lab.Sweep).Verdict
+var _ func(*lab.Sweep, string, lab.Scenario, lab.Protocol) ([]string, error) = (*lab.Sweep).WritePictures
+var _ = map[bool]lab.Theme{false: "", lab.Syncs == "syncs": lab.Syncs} // a duplicate key means another value
+var _ *lab.Protocol = &lab.Synod
+
+func _(v lab.T) interface {
+	Cleanup(func())
+	Errorf(string, ...any)
+	Fatalf(string, ...any)
+	Helper()
+} {
+	return v
+}
+func _(v interface {
+	Cleanup(func())
+	Errorf(string, ...any)
+	Fatalf(string, ...any)
+	Helper()
+}) lab.T {
+	return v
+}
+func _(v *lab.Tape) (lab.Tape, **lab.CloseUp) {
+	return lab.Tape{CloseUp: v.CloseUp}, &v.CloseUp
+}
+
+var _ map[lab.Tape]bool
+var _ func(*lab.Tape, lab.Scenario) bool = (*lab.Tape).AddFaults
+var _ func(*lab.Tape) time.Duration = (*lab.Tape).Now
+var _ func(lab.Tape, *sim.Event) = lab.Tape.Observe
+var _ func(*lab.Tape) bool = (*lab.Tape).Over
+var _ func(*lab.Tape, time.Duration, int) = (*lab.Tape).Record
+var _ func(lab.Tape, node.Message) string = lab.Tape.RequestText
+var _ func(*lab.Tape) *lab.Result = (*lab.Tape).Result
+
+// lab.Tell has constraints, and is not checked.
+var _ func(*testing.T, lab.Scenario) = lab.Test
+var _ = (*lab.Theme)((*string)(nil))
+var _ map[lab.Theme]bool
+var _ func(int) lab.Workload = lab.TransactionWorkload
+var _ func() lab.Scenario = lab.Transactions
+
+func _(v *lab.Turn) (lab.Turn, *time.Duration, *lab.View) {
+	return lab.Turn{At: v.At, View: v.View}, &v.At, &v.View
+}
+
+var _ map[lab.Turn]bool
+var _ = map[bool]lab.Theme{false: "", lab.Turnover == "turnover": lab.Turnover} // a duplicate key means another value
+var _ func(string, []*lab.Merged) ([]lab.OpenFailure, []lab.OpenFailure, error) = lab.UpdateOpenFailures
+
+func _(v *lab.View) (lab.View, *bool, *node.Role, *string, *uint64, *string, *uint64, *uint64, *uint64, *uint64) {
+	return lab.View{Up: v.Up, Kind: v.Kind, Role: v.Role, Reign: v.Reign, Term: v.Term, First: v.First, Last: v.Last, Committed: v.Committed, Applied: v.Applied}, &v.Up, &v.Kind, &v.Role, &v.Reign, &v.Term, &v.First, &v.Last, &v.Committed, &v.Applied
+}
+
+var _ map[lab.View]bool
+var _ func(lab.View) string = lab.View.Label
+var _ = map[bool]lab.Theme{false: "", lab.Votes == "votes": lab.Votes} // a duplicate key means another value
+func _(v *lab.Walker) lab.Walker {
+	return lab.Walker{}
+}
+
+var _ map[lab.Walker]bool
+
+func _(v *lab.Window) (lab.Window, *time.Duration, *time.Duration) {
+	return lab.Window{At: v.At, Length: v.Length}, &v.At, &v.Length
+}
+
+var _ map[lab.Window]bool
+var _ func(lab.Window) string = lab.Window.Flags
+var _ func(lab.Window) error = lab.Window.Validate
+
+func _(v *lab.Workload) (lab.Workload, *string, *func() rsm.StateMachine, *linearizability.Model, *func() lab.Operations) {
+	return lab.Workload{Name: v.Name, Machine: v.Machine, Model: v.Model, Client: v.Client}, &v.Name, &v.Machine, &v.Model, &v.Client
+}
 
 // Package quorumlab/linearizability.
 func _(v *linearizability.Acknowledge) (linearizability.Acknowledge, *string) {
@@ -66,6 +782,13 @@ func _(v *linearizability.Annotation) (linearizability.Annotation, *string, *str
 }
 
 var _ map[linearizability.Annotation]bool
+
+func _(v *linearizability.Append) (linearizability.Append, *string) {
+	return linearizability.Append{Value: v.Value}, &v.Value
+}
+
+var _ map[linearizability.Append]bool
+var _ func(linearizability.Append) string = linearizability.Append.String
 var _ func(linearizability.Model, linearizability.History, time.Duration) (linearizability.Report, error) = linearizability.Check
 var _ func(linearizability.History, linearizability.DeliveryRules) (linearizability.Deliveries, error) = linearizability.CheckDeliveries
 var _ func(linearizability.History) (linearizability.LogCheck, error) = linearizability.CheckLog
@@ -79,6 +802,16 @@ func _(v *linearizability.Command) (linearizability.Command, *string) {
 
 var _ map[linearizability.Command]bool
 var _ func(linearizability.Command) string = linearizability.Command.String
+
+func _(v *linearizability.Compact) linearizability.Compact {
+	return linearizability.Compact{}
+}
+
+var _ func(*linearizability.Compact) iter.Seq[linearizability.Operation] = (*linearizability.Compact).All
+var _ func(*linearizability.Compact, linearizability.Model, time.Duration) (linearizability.Report, error) = (*linearizability.Compact).Check
+var _ func(*linearizability.Compact, string) bool = (*linearizability.Compact).Has
+var _ func(*linearizability.Compact) int = (*linearizability.Compact).Len
+var _ func(*linearizability.Compact) int = (*linearizability.Compact).Unknown
 
 func _(v *linearizability.CompareAndSwap) (linearizability.CompareAndSwap, *any, *any) {
 	return linearizability.CompareAndSwap{Old: v.Old, New: v.New}, &v.Old, &v.New
@@ -143,6 +876,13 @@ func _(v *linearizability.Expire) (linearizability.Expire, *string) {
 
 var _ map[linearizability.Expire]bool
 var _ func(linearizability.Expire) string = linearizability.Expire.String
+
+func _(v *linearizability.Explanation) (linearizability.Explanation, *linearizability.Operation, *[]string, *[]linearizability.Operation, *bool) {
+	return linearizability.Explanation{Wrong: v.Wrong, Instead: v.Instead, Because: v.Because, Unseen: v.Unseen}, &v.Wrong, &v.Instead, &v.Because, &v.Unseen
+}
+
+var _ func(linearizability.Explanation, linearizability.History) linearizability.Explanation = linearizability.Explanation.InLog
+var _ func(linearizability.Explanation) string = linearizability.Explanation.String
 var _ = (*linearizability.History)((*[]linearizability.Operation)(nil))
 
 func _(v linearizability.Input) interface{ String() string } {
@@ -222,12 +962,21 @@ var _ map[linearizability.Poll]bool
 var _ func(linearizability.Poll) string = linearizability.Poll.String
 var _ func() linearizability.Model = linearizability.Queue
 
+func _(v *linearizability.Quick) (linearizability.Quick, *bool, *int, *int, *bool) {
+	return linearizability.Quick{Linearizable: v.Linearizable, Operations: v.Operations, Unknown: v.Unknown, Keyed: v.Keyed}, &v.Linearizable, &v.Operations, &v.Unknown, &v.Keyed
+}
+
+var _ map[linearizability.Quick]bool
+var _ func(io.Reader) linearizability.Quick = linearizability.QuickCheck
+
 func _(v *linearizability.Read) linearizability.Read {
 	return linearizability.Read{}
 }
 
 var _ map[linearizability.Read]bool
 var _ func(linearizability.Read) string = linearizability.Read.String
+var _ func(io.Reader) ([]linearizability.Annotation, error) = linearizability.ReadAnnotations
+var _ func(io.Reader) *linearizability.Compact = linearizability.ReadCompact
 var _ func(io.Reader) (linearizability.History, error) = linearizability.ReadHistory
 
 func _(v *linearizability.Receive) linearizability.Receive {
@@ -262,11 +1011,14 @@ func _(v *linearizability.Remove) (linearizability.Remove, *string) {
 var _ map[linearizability.Remove]bool
 var _ func(linearizability.Remove) string = linearizability.Remove.String
 
-func _(v *linearizability.Report) (linearizability.Report, *linearizability.Verdict, *bool, *linearizability.Judge, *bool, *string, *linearizability.History, *bool, *[]linearizability.StaleRead, *[]int) {
-	return linearizability.Report{Verdict: v.Verdict, Sequential: v.Sequential, Judge: v.Judge, Unconfirmed: v.Unconfirmed, Key: v.Key, Core: v.Core, Renumbered: v.Renumbered, Stale: v.Stale, Order: v.Order}, &v.Verdict, &v.Sequential, &v.Judge, &v.Unconfirmed, &v.Key, &v.Core, &v.Renumbered, &v.Stale, &v.Order
+func _(v *linearizability.Report) (linearizability.Report, *linearizability.Verdict, *bool, *linearizability.Judge, *bool, *string, *linearizability.History, *bool, *[]linearizability.StaleRead, *[]int, *map[int]string, *map[int64]string) {
+	return linearizability.Report{Verdict: v.Verdict, Sequential: v.Sequential, Judge: v.Judge, Unconfirmed: v.Unconfirmed, Key: v.Key, Core: v.Core, Renumbered: v.Renumbered, Stale: v.Stale, Order: v.Order, Names: v.Names, Times: v.Times}, &v.Verdict, &v.Sequential, &v.Judge, &v.Unconfirmed, &v.Key, &v.Core, &v.Renumbered, &v.Stale, &v.Order, &v.Names, &v.Times
 }
 
+var _ func(linearizability.Report, int) string = linearizability.Report.Client
+var _ func(*linearizability.Report) linearizability.Explanation = (*linearizability.Report).Explain
 var _ func(linearizability.Report) string = linearizability.Report.String
+var _ func(linearizability.Report, int64) string = linearizability.Report.Time
 var _ func(linearizability.Report, io.Writer, ...linearizability.Annotation) error = linearizability.Report.WriteHTML
 
 func _(v *linearizability.Send) (linearizability.Send, *string) {
@@ -284,6 +1036,7 @@ func _(v *linearizability.StaleRead) (linearizability.StaleRead, *linearizabilit
 var _ map[linearizability.StaleRead]bool
 var _ func(linearizability.StaleRead) string = linearizability.StaleRead.String
 var _ func(linearizability.History) ([]linearizability.StaleRead, error) = linearizability.StaleReads
+var _ func() linearizability.Model = linearizability.Text
 
 func _(v *linearizability.TotalQueue) (linearizability.TotalQueue, *int, *int, *int, *[]linearizability.Message, *[]linearizability.Message, *[]linearizability.Message, *[]linearizability.Message) {
 	return linearizability.TotalQueue{Attempted: v.Attempted, Acknowledged: v.Acknowledged, Dequeued: v.Dequeued, Lost: v.Lost, Unexpected: v.Unexpected, Duplicated: v.Duplicated, Recovered: v.Recovered}, &v.Attempted, &v.Acknowledged, &v.Dequeued, &v.Lost, &v.Unexpected, &v.Duplicated, &v.Recovered
@@ -310,6 +1063,59 @@ func _(v *linearizability.Write) (linearizability.Write, *any) {
 var _ map[linearizability.Write]bool
 var _ func(linearizability.Write) string = linearizability.Write.String
 var _ func(io.Writer, linearizability.History) error = linearizability.WriteHistory
+
+// Package quorumlab/linearizability/etcd.
+func _(v *etcd.History) etcd.History {
+	return etcd.History{}
+}
+
+var _ func(*etcd.History, io.Reader, string) error = (*etcd.History).Add
+var _ func(*etcd.History) etcd.Report = (*etcd.History).Check
+var _ func(*etcd.History) int = (*etcd.History).Len
+var _ func(*etcd.History) int = (*etcd.History).Unknown
+
+func _(v *etcd.Report) (etcd.Report, *linearizability.Verdict, *string) {
+	return etcd.Report{Verdict: v.Verdict, Reason: v.Reason}, &v.Verdict, &v.Reason
+}
+
+var _ map[etcd.Report]bool
+
+// Package quorumlab/linearizability/histories.
+var _ func(*etcd.History, io.Reader, string) error = histories.AddEtcd
+
+func _(v *histories.File) (histories.File, *linearizability.History, *transactions.History, *[]int, *[]linearizability.Annotation, *[]histories.Initial, *map[int]string) {
+	return histories.File{History: v.History, Transactions: v.Transactions, Lines: v.Lines, Annotations: v.Annotations, Initial: v.Initial, Names: v.Names}, &v.History, &v.Transactions, &v.Lines, &v.Annotations, &v.Initial, &v.Names
+}
+
+var _ func(histories.File, error) error = histories.File.AtLine
+var _ func(*histories.File, string, []histories.Initial) (int, error) = (*histories.File).Begin
+var _ func(*histories.File, []histories.Initial) error = (*histories.File).BeginTransactions
+var _ func(histories.File, string) []histories.Suggestion = histories.File.Suggestions
+var _ func(*histories.File) = (*histories.File).ToText
+var _ func(*histories.File) ([]histories.Initial, string) = (*histories.File).UnwrittenValues
+
+func _(v *histories.Initial) (histories.Initial, *string, *bool, *any) {
+	return histories.Initial{Key: v.Key, AllKeys: v.AllKeys, State: v.State}, &v.Key, &v.AllKeys, &v.State
+}
+
+var _ map[histories.Initial]bool
+
+func _(v *histories.Options) (histories.Options, *map[string]string) {
+	return histories.Options{Operations: v.Operations}, &v.Operations
+}
+
+var _ func(string) ([]histories.Initial, error) = histories.ParseInitial
+var _ func(io.Reader) linearizability.Quick = histories.QuickCheck
+var _ func(io.Reader, histories.Options) (histories.File, error) = histories.Read
+var _ func(io.Reader) *linearizability.Compact = histories.ReadCompact
+var _ func(io.Reader, string) (histories.File, error) = histories.ReadTransactions
+
+func _(v *histories.Suggestion) (histories.Suggestion, *linearizability.History, *string, *[]string) {
+	return histories.Suggestion{History: v.History, If: v.If, Flag: v.Flag}, &v.History, &v.If, &v.Flag
+}
+
+var _ func([]histories.Initial) (*int64, error) = histories.Total
+var _ func(io.Reader) string = histories.TransactionModel
 
 // Package quorumlab/mq.
 func _(v *mq.Acknowledge) (mq.Acknowledge, *string, *mq.ConsumerID, *[]mq.Lease) {
@@ -353,8 +1159,10 @@ func _(v *mq.Backup) mq.Backup {
 }
 
 var _ func(*mq.Backup) (uint64, bool) = (*mq.Backup).Leads
+var _ func(*mq.Backup) node.Legend = (*mq.Backup).Legend
 var _ func(*mq.Backup, node.ID, node.Message) = (*mq.Backup).Receive
 var _ func(*mq.Backup) = (*mq.Backup).Start
+var _ func(*mq.Backup) string = (*mq.Backup).String
 var _ func(*mq.Backup, node.Sync, error) = (*mq.Backup).Synced
 var _ func(*mq.Backup, node.Timer) = (*mq.Backup).Timeout
 
@@ -364,8 +1172,19 @@ func _(v *mq.BackupConfig) (mq.BackupConfig, *[2]node.ID, *time.Duration, *time.
 
 var _ map[mq.BackupConfig]bool
 
-func _(v *mq.Bind) (mq.Bind, *string, *string, *string) {
-	return mq.Bind{Exchange: v.Exchange, Queue: v.Queue, Pattern: v.Pattern}, &v.Exchange, &v.Queue, &v.Pattern
+func _(v *mq.Batch) mq.Batch {
+	return mq.Batch{}
+}
+
+var _ func(*mq.Batch, mq.Command) = (*mq.Batch).Add
+var _ func(mq.Batch) []mq.Command = mq.Batch.Commands
+var _ func(mq.Batch) bool = mq.Batch.ReadOnly
+var _ func(mq.Batch, []byte) ([][]byte, error) = mq.Batch.Result
+var _ func(mq.Batch) int = mq.Batch.Size
+var _ func(*mq.Batch, int) = (*mq.Batch).Skip
+
+func _(v *mq.Bind) (mq.Bind, *string, *string, *string, *bool) {
+	return mq.Bind{Exchange: v.Exchange, Queue: v.Queue, Pattern: v.Pattern, ToExchange: v.ToExchange}, &v.Exchange, &v.Queue, &v.Pattern, &v.ToExchange
 }
 
 var _ map[mq.Bind]bool
@@ -434,8 +1253,11 @@ func _(v *mq.Death) (mq.Death, *string, *uint64, *mq.Reason, *uint32) {
 
 var _ map[mq.Death]bool
 
-func _(v *mq.DeclareExchange) (mq.DeclareExchange, *string, *mq.ExchangeType) {
-	return mq.DeclareExchange{Exchange: v.Exchange, Type: v.Type}, &v.Exchange, &v.Type
+func _(v *mq.DeathCount) (mq.DeathCount, *string, *mq.Reason, *uint64, *time.Duration, *string, *string, *[]string) {
+	return mq.DeathCount{Queue: v.Queue, Reason: v.Reason, Count: v.Count, First: v.First, Exchange: v.Exchange, Key: v.Key, Copies: v.Copies}, &v.Queue, &v.Reason, &v.Count, &v.First, &v.Exchange, &v.Key, &v.Copies
+}
+func _(v *mq.DeclareExchange) (mq.DeclareExchange, *string, *mq.ExchangeType, *mq.ExchangeOptions) {
+	return mq.DeclareExchange{Exchange: v.Exchange, Type: v.Type, Options: v.Options}, &v.Exchange, &v.Type, &v.Options
 }
 
 var _ map[mq.DeclareExchange]bool
@@ -466,11 +1288,13 @@ var _ map[mq.Declared]bool
 var _ func([]byte) (mq.Command, error) = mq.Decode
 
 const _ = mq.DefaultDeliveryLimit
+
+var _ = map[bool]string{false: "", mq.DefaultExchange == "amq.default": mq.DefaultExchange} // a duplicate key means another value
 const _ time.Duration = mq.DefaultLease
 const _ time.Duration = mq.DefaultSessionTimeout
 
-func _(v *mq.DeleteExchange) (mq.DeleteExchange, *string) {
-	return mq.DeleteExchange{Exchange: v.Exchange}, &v.Exchange
+func _(v *mq.DeleteExchange) (mq.DeleteExchange, *string, *bool) {
+	return mq.DeleteExchange{Exchange: v.Exchange, IfUnused: v.IfUnused}, &v.Exchange, &v.IfUnused
 }
 
 var _ map[mq.DeleteExchange]bool
@@ -485,19 +1309,27 @@ var _ map[mq.DeleteLog]bool
 var _ func(mq.DeleteLog) bool = mq.DeleteLog.ReadOnly
 var _ func(mq.DeleteLog, []byte) error = mq.DeleteLog.Result
 
-func _(v *mq.DeleteQueue) (mq.DeleteQueue, *string) {
-	return mq.DeleteQueue{Queue: v.Queue}, &v.Queue
+func _(v *mq.DeleteQueue) (mq.DeleteQueue, *string, *bool, *bool, *mq.ConsumerID) {
+	return mq.DeleteQueue{Queue: v.Queue, IfUnused: v.IfUnused, IfEmpty: v.IfEmpty, Owner: v.Owner}, &v.Queue, &v.IfUnused, &v.IfEmpty, &v.Owner
 }
 
 var _ map[mq.DeleteQueue]bool
 var _ func(mq.DeleteQueue) bool = mq.DeleteQueue.ReadOnly
 var _ func(mq.DeleteQueue, []byte) (mq.Removed, error) = mq.DeleteQueue.Result
 
-func _(v *mq.Delivery) (mq.Delivery, *mq.Lease, *time.Duration, *string, *[]byte, **mq.Death) {
-	return mq.Delivery{Lease: v.Lease, Published: v.Published, Key: v.Key, Body: v.Body, Death: v.Death}, &v.Lease, &v.Published, &v.Key, &v.Body, &v.Death
+func _(v *mq.Delivery) (mq.Delivery, *mq.Lease, *time.Duration, *string, *[]byte, **mq.Death, *string, *[]byte, *[]mq.DeathCount) {
+	return mq.Delivery{Lease: v.Lease, Published: v.Published, Key: v.Key, Body: v.Body, Death: v.Death, Exchange: v.Exchange, Properties: v.Properties, Deaths: v.Deaths}, &v.Lease, &v.Published, &v.Key, &v.Body, &v.Death, &v.Exchange, &v.Properties, &v.Deaths
 }
 
 var _ func(mq.Delivery) bool = mq.Delivery.Redelivered
+
+func _(v *mq.DescribeExchange) (mq.DescribeExchange, *string) {
+	return mq.DescribeExchange{Exchange: v.Exchange}, &v.Exchange
+}
+
+var _ map[mq.DescribeExchange]bool
+var _ func(mq.DescribeExchange) bool = mq.DescribeExchange.ReadOnly
+var _ func(mq.DescribeExchange, []byte) (mq.ExchangeState, error) = mq.DescribeExchange.Result
 
 func _(v *mq.DescribeGroup) (mq.DescribeGroup, *string, *string) {
 	return mq.DescribeGroup{Log: v.Log, Group: v.Group}, &v.Log, &v.Group
@@ -533,11 +1365,13 @@ const _ mq.Code = mq.ErrBadName
 const _ mq.Code = mq.ErrBadOption
 const _ mq.Code = mq.ErrBadPattern
 const _ mq.Code = mq.ErrInUse
+const _ mq.Code = mq.ErrInternal
 const _ mq.Code = mq.ErrLeaseExpired
 const _ mq.Code = mq.ErrMalformed
 const _ mq.Code = mq.ErrMismatch
 const _ mq.Code = mq.ErrNoLeases
 const _ mq.Code = mq.ErrNotAssigned
+const _ mq.Code = mq.ErrNotEmpty
 const _ mq.Code = mq.ErrNotHolder
 const _ mq.Code = mq.ErrOffsetOutOfRange
 const _ mq.Code = mq.ErrProducerRequired
@@ -551,6 +1385,7 @@ const _ mq.Code = mq.ErrTooLarge
 const _ mq.Code = mq.ErrTooMany
 const _ mq.Code = mq.ErrUnknownBinding
 const _ mq.Code = mq.ErrUnknownExchange
+const _ mq.Code = mq.ErrUnknownGateway
 const _ mq.Code = mq.ErrUnknownLease
 const _ mq.Code = mq.ErrUnknownMember
 const _ mq.Code = mq.ErrUnknownPartition
@@ -565,8 +1400,21 @@ func _(v *mq.Error) (mq.Error, *mq.Code, *string) {
 var _ map[mq.Error]bool
 var _ func(*mq.Error) string = (*mq.Error).Error
 var _ func(*mq.Error) error = (*mq.Error).Unwrap
+
+func _(v *mq.ExchangeOptions) (mq.ExchangeOptions, *string, *bool, *bool, *string) {
+	return mq.ExchangeOptions{Alternate: v.Alternate, AutoDelete: v.AutoDelete, Internal: v.Internal, Arguments: v.Arguments}, &v.Alternate, &v.AutoDelete, &v.Internal, &v.Arguments
+}
+
+var _ map[mq.ExchangeOptions]bool
+
+func _(v *mq.ExchangeState) (mq.ExchangeState, *mq.ExchangeType, *mq.ExchangeOptions) {
+	return mq.ExchangeState{Type: v.Type, Options: v.Options}, &v.Type, &v.Options
+}
+
+var _ map[mq.ExchangeState]bool
 var _ = (*mq.ExchangeType)((*uint8)(nil))
 var _ map[mq.ExchangeType]bool
+var _ func(mq.ExchangeType, string, string) bool = mq.ExchangeType.Matches
 var _ func(mq.ExchangeType) string = mq.ExchangeType.String
 
 func _(v *mq.Extend) (mq.Extend, *string, *mq.ConsumerID, *[]mq.Lease, *time.Duration) {
@@ -596,9 +1444,32 @@ var _ func(mq.Fetch, []byte) (mq.Fetched, error) = mq.Fetch.Result
 func _(v *mq.Fetched) (mq.Fetched, *mq.Range, *[]mq.Record) {
 	return mq.Fetched{Range: v.Range, Records: v.Records}, &v.Range, &v.Records
 }
+func _(v *mq.FindValues) (mq.FindValues, *string, *string) {
+	return mq.FindValues{Filter: v.Filter, After: v.After}, &v.Filter, &v.After
+}
+
+var _ map[mq.FindValues]bool
+var _ func(mq.FindValues) bool = mq.FindValues.ReadOnly
+var _ func(mq.FindValues, []byte) (mq.FoundValues, error) = mq.FindValues.Result
+
+func _(v *mq.FoundValues) (mq.FoundValues, *[]mq.NamedValue, *bool) {
+	return mq.FoundValues{Values: v.Values, More: v.More}, &v.Values, &v.More
+}
+
+var _ = (*mq.GatewayID)((*uint32)(nil))
+var _ map[mq.GatewayID]bool
+var _ func(mq.GatewayID, uint32) mq.ConsumerID = mq.GatewayID.Consumer
+
 func _(v *mq.GroupState) (mq.GroupState, *uint64, *[]mq.ConsumerID, *[]mq.PartitionOffset) {
 	return mq.GroupState{Generation: v.Generation, Members: v.Members, Partitions: v.Partitions}, &v.Generation, &v.Members, &v.Partitions
 }
+
+var _ = map[bool]string{false: "", mq.HeaderBCC == "BCC": mq.HeaderBCC} // a duplicate key means another value
+var _ = map[bool]string{false: "", mq.HeaderCC == "CC": mq.HeaderCC}    // a duplicate key means another value
+const _ mq.ExchangeType = mq.Headers
+
+var _ func([]byte) []table.Field = mq.HeadersOf
+
 func _(v *mq.Heartbeat) (mq.Heartbeat, *string, *string, *mq.ConsumerID, *uint64) {
 	return mq.Heartbeat{Log: v.Log, Group: v.Group, Member: v.Member, Generation: v.Generation}, &v.Log, &v.Group, &v.Member, &v.Generation
 }
@@ -620,6 +1491,20 @@ var _ func(mq.Join, []byte) (mq.Joined, error) = mq.Join.Result
 func _(v *mq.Joined) (mq.Joined, *uint64, *[]mq.PartitionOffset) {
 	return mq.Joined{Generation: v.Generation, Partitions: v.Partitions}, &v.Generation, &v.Partitions
 }
+func _(v *mq.KeepAlive) (mq.KeepAlive, *mq.GatewayID, *time.Duration) {
+	return mq.KeepAlive{Gateway: v.Gateway, Timeout: v.Timeout}, &v.Gateway, &v.Timeout
+}
+
+var _ map[mq.KeepAlive]bool
+var _ func(mq.KeepAlive) bool = mq.KeepAlive.ReadOnly
+var _ func(mq.KeepAlive, []byte) (mq.KeptAlive, error) = mq.KeepAlive.Result
+
+func _(v *mq.KeptAlive) (mq.KeptAlive, *mq.GatewayID) {
+	return mq.KeptAlive{Gateway: v.Gateway}, &v.Gateway
+}
+
+var _ map[mq.KeptAlive]bool
+
 func _(v *mq.Lease) (mq.Lease, *uint64, *uint32) {
 	return mq.Lease{Message: v.Message, Attempt: v.Attempt}, &v.Message, &v.Attempt
 }
@@ -651,7 +1536,10 @@ func _(v *mq.Machine) mq.Machine {
 }
 
 var _ func(*mq.Machine, []byte) []byte = (*mq.Machine).Apply
+var _ func(*mq.Machine, []byte) string = (*mq.Machine).DescribeCommand
+var _ func(*mq.Machine) (time.Duration, bool) = (*mq.Machine).Due
 var _ func(*mq.Machine) uint64 = (*mq.Machine).Hash
+var _ func(*mq.Machine, func(queue string)) = (*mq.Machine).Notify
 var _ func(*mq.Machine) time.Duration = (*mq.Machine).Now
 var _ func(*mq.Machine, []byte) []byte = (*mq.Machine).Read
 var _ func(*mq.Machine, []byte) error = (*mq.Machine).Restore
@@ -660,12 +1548,20 @@ var _ func(*mq.Machine) [][]byte = (*mq.Machine).SnapshotPieces
 var _ func(*mq.Machine, []byte, uint64, time.Duration) []byte = (*mq.Machine).Stamp
 var _ func(*mq.Machine) string = (*mq.Machine).String
 
+const _ = mq.MaxAnswerBytes
 const _ = mq.MaxBatch
+const _ = mq.MaxBatchAnswer
+const _ time.Duration = mq.MaxGatewayTimeout
 const _ time.Duration = mq.MaxLease
 const _ = mq.MaxMessageBytes
 const _ = mq.MaxNameBytes
 const _ = mq.MaxPartitions
+const _ = mq.MaxPropertyBytes
 const _ time.Duration = mq.MaxSessionTimeout
+
+func _(v *mq.NamedValue) (mq.NamedValue, *string, *[]byte) {
+	return mq.NamedValue{Name: v.Name, Value: v.Value}, &v.Name, &v.Value
+}
 
 var _ func() *mq.Machine = mq.New
 var _ func(node.Env, rsm.StateMachine) *mq.Alone = mq.NewAlone
@@ -702,8 +1598,8 @@ var _ func(*mq.Producer, node.ID, node.Message) bool = (*mq.Producer).Receive
 var _ func(*mq.Producer) = (*mq.Producer).Start
 var _ func(*mq.Producer, node.Timer) bool = (*mq.Producer).Timeout
 
-func _(v *mq.ProducerConfig) (mq.ProducerConfig, *mq.ClientConfig, *mq.ProducerID, *uint64, *string, *string, *bool, *string, *uint32, *int, *time.Duration, *node.Timer) {
-	return mq.ProducerConfig{ClientConfig: v.ClientConfig, Producer: v.Producer, Last: v.Last, Exchange: v.Exchange, Key: v.Key, Mandatory: v.Mandatory, Log: v.Log, Partition: v.Partition, Batch: v.Batch, FullPause: v.FullPause, Timer: v.Timer}, &v.ClientConfig, &v.Producer, &v.Last, &v.Exchange, &v.Key, &v.Mandatory, &v.Log, &v.Partition, &v.Batch, &v.FullPause, &v.Timer
+func _(v *mq.ProducerConfig) (mq.ProducerConfig, *mq.ClientConfig, *mq.ProducerID, *uint64, *string, *string, *bool, *time.Duration, *uint8, *string, *uint32, *int, *time.Duration, *node.Timer) {
+	return mq.ProducerConfig{ClientConfig: v.ClientConfig, Producer: v.Producer, Last: v.Last, Exchange: v.Exchange, Key: v.Key, Mandatory: v.Mandatory, TTL: v.TTL, Priority: v.Priority, Log: v.Log, Partition: v.Partition, Batch: v.Batch, FullPause: v.FullPause, Timer: v.Timer}, &v.ClientConfig, &v.Producer, &v.Last, &v.Exchange, &v.Key, &v.Mandatory, &v.TTL, &v.Priority, &v.Log, &v.Partition, &v.Batch, &v.FullPause, &v.Timer
 }
 func _(v *mq.ProducerEvents) (mq.ProducerEvents, *func(n mq.Number, messages [][]byte), *func(n mq.Number, messages [][]byte, c mq.Confirmation), *func(n mq.Number, messages [][]byte, err error), *func()) {
 	return mq.ProducerEvents{Sent: v.Sent, Confirmed: v.Confirmed, Refused: v.Refused, Resumed: v.Resumed}, &v.Sent, &v.Confirmed, &v.Refused, &v.Resumed
@@ -720,8 +1616,8 @@ func _(v *mq.ProducerState) (mq.ProducerState, *uint64) {
 
 var _ map[mq.ProducerState]bool
 
-func _(v *mq.Publish) (mq.Publish, *string, *string, *bool, *mq.Number, *[][]byte) {
-	return mq.Publish{Exchange: v.Exchange, Key: v.Key, Mandatory: v.Mandatory, Number: v.Number, Messages: v.Messages}, &v.Exchange, &v.Key, &v.Mandatory, &v.Number, &v.Messages
+func _(v *mq.Publish) (mq.Publish, *string, *string, *bool, *mq.Number, *[][]byte, *[]byte, *time.Duration, *uint8) {
+	return mq.Publish{Exchange: v.Exchange, Key: v.Key, Mandatory: v.Mandatory, Number: v.Number, Messages: v.Messages, Properties: v.Properties, TTL: v.TTL, Priority: v.Priority}, &v.Exchange, &v.Key, &v.Mandatory, &v.Number, &v.Messages, &v.Properties, &v.TTL, &v.Priority
 }
 
 var _ func(mq.Publish) bool = mq.Publish.ReadOnly
@@ -741,14 +1637,14 @@ var _ map[mq.Purge]bool
 var _ func(mq.Purge) bool = mq.Purge.ReadOnly
 var _ func(mq.Purge, []byte) (mq.Removed, error) = mq.Purge.Result
 
-func _(v *mq.QueueOptions) (mq.QueueOptions, *mq.Contract, *time.Duration, *uint32, *string, *time.Duration, *uint64, *mq.Overflow) {
-	return mq.QueueOptions{Contract: v.Contract, Lease: v.Lease, DeliveryLimit: v.DeliveryLimit, DeadLetters: v.DeadLetters, TTL: v.TTL, MaxLength: v.MaxLength, Overflow: v.Overflow}, &v.Contract, &v.Lease, &v.DeliveryLimit, &v.DeadLetters, &v.TTL, &v.MaxLength, &v.Overflow
+func _(v *mq.QueueOptions) (mq.QueueOptions, *mq.Contract, *time.Duration, *uint32, *string, *time.Duration, *uint64, *mq.Overflow, *string, *string, *uint64, *uint8, *time.Duration, *bool, *bool, *mq.ConsumerID, *string) {
+	return mq.QueueOptions{Contract: v.Contract, Lease: v.Lease, DeliveryLimit: v.DeliveryLimit, DeadLetters: v.DeadLetters, TTL: v.TTL, MaxLength: v.MaxLength, Overflow: v.Overflow, DeadLetterExchange: v.DeadLetterExchange, DeadLetterKey: v.DeadLetterKey, MaxBytes: v.MaxBytes, MaxPriority: v.MaxPriority, Expires: v.Expires, AutoDelete: v.AutoDelete, SingleActive: v.SingleActive, Owner: v.Owner, Arguments: v.Arguments}, &v.Contract, &v.Lease, &v.DeliveryLimit, &v.DeadLetters, &v.TTL, &v.MaxLength, &v.Overflow, &v.DeadLetterExchange, &v.DeadLetterKey, &v.MaxBytes, &v.MaxPriority, &v.Expires, &v.AutoDelete, &v.SingleActive, &v.Owner, &v.Arguments
 }
 
 var _ map[mq.QueueOptions]bool
 
-func _(v *mq.QueueStatistics) (mq.QueueStatistics, *mq.QueueOptions, *uint64, *uint64, *mq.Counters) {
-	return mq.QueueStatistics{Options: v.Options, Ready: v.Ready, Leased: v.Leased, Counters: v.Counters}, &v.Options, &v.Ready, &v.Leased, &v.Counters
+func _(v *mq.QueueStatistics) (mq.QueueStatistics, *mq.QueueOptions, *uint64, *uint64, *mq.Counters, *uint64) {
+	return mq.QueueStatistics{Options: v.Options, Ready: v.Ready, Leased: v.Leased, Counters: v.Counters, Subscriptions: v.Subscriptions}, &v.Options, &v.Ready, &v.Leased, &v.Counters, &v.Subscriptions
 }
 
 var _ map[mq.QueueStatistics]bool
@@ -767,8 +1663,8 @@ const _ mq.Reason = mq.ReasonLength
 const _ mq.Reason = mq.ReasonRejected
 const _ mq.Reason = mq.ReasonTTL
 
-func _(v *mq.Receive) (mq.Receive, *string, *mq.ConsumerID, *int, *time.Duration) {
-	return mq.Receive{Queue: v.Queue, Consumer: v.Consumer, Max: v.Max, Lease: v.Lease}, &v.Queue, &v.Consumer, &v.Max, &v.Lease
+func _(v *mq.Receive) (mq.Receive, *string, *mq.ConsumerID, *int, *time.Duration, *bool) {
+	return mq.Receive{Queue: v.Queue, Consumer: v.Consumer, Max: v.Max, Lease: v.Lease, Remove: v.Remove}, &v.Queue, &v.Consumer, &v.Max, &v.Lease, &v.Remove
 }
 
 var _ map[mq.Receive]bool
@@ -820,6 +1716,13 @@ var _ func(*mq.Session, mq.Command) = (*mq.Session).Ask
 var _ func(*mq.Session) bool = (*mq.Session).Busy
 var _ func(*mq.Session, node.ID, rsm.Reply) ([]byte, bool) = (*mq.Session).Receive
 var _ func(*mq.Session) = (*mq.Session).Timeout
+
+func _(v *mq.SetValue) (mq.SetValue, *string, *[]byte) {
+	return mq.SetValue{Name: v.Name, Value: v.Value}, &v.Name, &v.Value
+}
+
+var _ func(mq.SetValue) bool = mq.SetValue.ReadOnly
+var _ func(mq.SetValue, []byte) error = mq.SetValue.Result
 var _ = (*mq.Settlement)((*uint8)(nil))
 var _ map[mq.Settlement]bool
 
@@ -840,16 +1743,32 @@ var _ map[mq.Statistics]bool
 var _ func(mq.Statistics) bool = mq.Statistics.ReadOnly
 var _ func(mq.Statistics, []byte) (mq.QueueStatistics, error) = mq.Statistics.Result
 
+func _(v *mq.Subscribe) (mq.Subscribe, *string, *mq.ConsumerID, *bool) {
+	return mq.Subscribe{Queue: v.Queue, Consumer: v.Consumer, Exclusive: v.Exclusive}, &v.Queue, &v.Consumer, &v.Exclusive
+}
+
+var _ map[mq.Subscribe]bool
+var _ func(mq.Subscribe) bool = mq.Subscribe.ReadOnly
+var _ func(mq.Subscribe, []byte) error = mq.Subscribe.Result
+
 const _ node.Timer = mq.TakeOverTimer
 const _ mq.ExchangeType = mq.Topic
 
-func _(v *mq.Unbind) (mq.Unbind, *string, *string, *string) {
-	return mq.Unbind{Exchange: v.Exchange, Queue: v.Queue, Pattern: v.Pattern}, &v.Exchange, &v.Queue, &v.Pattern
+func _(v *mq.Unbind) (mq.Unbind, *string, *string, *string, *bool) {
+	return mq.Unbind{Exchange: v.Exchange, Queue: v.Queue, Pattern: v.Pattern, ToExchange: v.ToExchange}, &v.Exchange, &v.Queue, &v.Pattern, &v.ToExchange
 }
 
 var _ map[mq.Unbind]bool
 var _ func(mq.Unbind) bool = mq.Unbind.ReadOnly
 var _ func(mq.Unbind, []byte) error = mq.Unbind.Result
+
+func _(v *mq.Unsubscribe) (mq.Unsubscribe, *string, *mq.ConsumerID) {
+	return mq.Unsubscribe{Queue: v.Queue, Consumer: v.Consumer}, &v.Queue, &v.Consumer
+}
+
+var _ map[mq.Unsubscribe]bool
+var _ func(mq.Unsubscribe) bool = mq.Unsubscribe.ReadOnly
+var _ func(mq.Unsubscribe, []byte) error = mq.Unsubscribe.Result
 
 func _(v *mq.Update) (mq.Update, *uint64, *uint64, *[]rsm.Request) {
 	return mq.Update{View: v.View, First: v.First, Requests: v.Requests}, &v.View, &v.First, &v.Requests
@@ -865,6 +1784,144 @@ func _(v *mq.UpdateReply) (mq.UpdateReply, *uint64, *uint64, *bool) {
 var _ map[mq.UpdateReply]bool
 var _ func(mq.UpdateReply) int = mq.UpdateReply.Size
 var _ func(mq.UpdateReply) string = mq.UpdateReply.String
+var _ func([]byte, ...string) []byte = mq.WithoutHeaders
+
+// Package quorumlab/mq/amqp.
+var _ *error = &amqp.ErrServerClosed
+
+func _(v amqp.Queue) interface {
+	Do(mq.Command, func(answer []byte, err error))
+	Watch(string, func()) func()
+} {
+	return v
+}
+func _(v interface {
+	Do(mq.Command, func(answer []byte, err error))
+	Watch(string, func()) func()
+}) amqp.Queue {
+	return v
+}
+func _(v *amqp.Server) (amqp.Server, *amqp.Queue, *map[string]string, **slog.Logger) {
+	return amqp.Server{Queue: v.Queue, Users: v.Users, Log: v.Log}, &v.Queue, &v.Users, &v.Log
+}
+
+var _ func(*amqp.Server) error = (*amqp.Server).Close
+var _ func(*amqp.Server, net.Listener) error = (*amqp.Server).Serve
+var _ func(*amqp.Server, context.Context) error = (*amqp.Server).Shutdown
+
+// Package main.
+
+// Package quorumlab/mq/broker.
+func _(v *broker.Config) (broker.Config, *node.ID, *string, *net.Listener, *map[node.ID]string, *[]node.ID, *string, *string, **tls.Config, **host.Neighbours, **slog.Logger) {
+	return broker.Config{ID: v.ID, Dir: v.Dir, Listener: v.Listener, Peers: v.Peers, Members: v.Members, Protocol: v.Protocol, Cluster: v.Cluster, TLS: v.TLS, Neighbours: v.Neighbours, Log: v.Log}, &v.ID, &v.Dir, &v.Listener, &v.Peers, &v.Members, &v.Protocol, &v.Cluster, &v.TLS, &v.Neighbours, &v.Log
+}
+
+var _ *error = &broker.ErrStopped
+var _ func(context.Context, node.ID, map[node.ID]string, *tls.Config) (broker.Identity, error) = broker.Identify
+
+func _(v *broker.Identity) (broker.Identity, *string, *string) {
+	return broker.Identity{Cluster: v.Cluster, Protocol: v.Protocol}, &v.Cluster, &v.Protocol
+}
+
+var _ map[broker.Identity]bool
+var _ func(context.Context, node.ID, node.ID, map[node.ID]string, *tls.Config) error = broker.Join
+
+func _(v *broker.Memory) broker.Memory {
+	return broker.Memory{}
+}
+
+var _ func(*broker.Memory, mq.Command, func(answer []byte, err error)) = (*broker.Memory).Do
+var _ func(*broker.Memory, string, func()) func() = (*broker.Memory).Watch
+var _ func() *broker.Memory = broker.NewMemory
+var _ func() []string = broker.Protocols
+
+func _(v *broker.Server) broker.Server {
+	return broker.Server{}
+}
+
+var _ func(*broker.Server, mq.Command, func(answer []byte, err error)) = (*broker.Server).Do
+var _ func(*broker.Server) <-chan struct{} = (*broker.Server).Done
+var _ func(*broker.Server) error = (*broker.Server).Err
+var _ func(*broker.Server) bool = (*broker.Server).Leads
+var _ func(*broker.Server) error = (*broker.Server).Stop
+var _ func(*broker.Server, string, func()) func() = (*broker.Server).Watch
+var _ func(broker.Config) (*broker.Server, error) = broker.Start
+
+// Package quorumlab/mq/front.
+var _ func(front.Queue, front.Question[string]) (string, error) = front.Ask[string]
+var _ func(front.Queue, front.Question[string]) func() (string, error) = front.Begin[string]
+
+func _(v *front.Door[string]) front.Door[string] {
+	return front.Door[string]{}
+}
+
+var _ func(*front.Door[string]) (string, error) = (*front.Door[string]).Close
+var _ func(*front.Door[string]) string = (*front.Door[string]).Gateway
+var _ func(*front.Door[string], string, func() string) = (*front.Door[string]).Replace
+var _ func(*front.Door[string], net.Listener, *slog.Logger, func() string, func(g string, client net.Conn)) error = (*front.Door[string]).Serve
+var _ *error = &front.ErrClosed
+
+func _(v *front.Gateway) (front.Gateway, *front.Queue, *mq.GatewayID, *chan struct{}, *chan struct{}) {
+	return front.Gateway{Queue: v.Queue, ID: v.ID, Started: v.Started, Stopped: v.Stopped}, &v.Queue, &v.ID, &v.Started, &v.Stopped
+}
+
+var _ map[front.Gateway]bool
+var _ func(*front.Gateway) bool = (*front.Gateway).Await
+var _ func(front.Gateway, mq.Command, func(answer []byte, err error)) = front.Gateway.Do
+var _ func(*front.Gateway) = (*front.Gateway).Leave
+var _ func(*front.Gateway, func() error, func(bool)) error = (*front.Gateway).Run
+var _ func(*front.Gateway) = (*front.Gateway).Stop
+var _ func(front.Gateway, string, func()) func() = front.Gateway.Watch
+
+const _ time.Duration = front.GatewayTimeout
+
+var _ func(front.Queue) *front.Gateway = front.NewGateway
+
+func _(v front.Question[string]) interface {
+	ReadOnly() bool
+	Result([]byte) (string, error)
+} {
+	return v
+}
+func _(v front.Queue) interface {
+	Do(mq.Command, func(answer []byte, err error))
+	Watch(string, func()) func()
+} {
+	return v
+}
+func _(v interface {
+	Do(mq.Command, func(answer []byte, err error))
+	Watch(string, func()) func()
+}) front.Queue {
+	return v
+}
+
+var _ func(front.Queue, interface {
+	Result(answer []byte) error
+	mq.Command
+}) error = front.Tell
+
+// Package quorumlab/mq/mqtt.
+var _ *error = &mqtt.ErrServerClosed
+
+func _(v mqtt.Queue) interface {
+	Do(mq.Command, func(answer []byte, err error))
+	Watch(string, func()) func()
+} {
+	return v
+}
+func _(v interface {
+	Do(mq.Command, func(answer []byte, err error))
+	Watch(string, func()) func()
+}) mqtt.Queue {
+	return v
+}
+func _(v *mqtt.Server) (mqtt.Server, *mqtt.Queue, *map[string]string, **slog.Logger) {
+	return mqtt.Server{Queue: v.Queue, Users: v.Users, Log: v.Log}, &v.Queue, &v.Users, &v.Log
+}
+
+var _ func(*mqtt.Server, net.Listener) error = (*mqtt.Server).Serve
+var _ func(*mqtt.Server, context.Context) error = (*mqtt.Server).Shutdown
 
 // Package quorumlab/mq/reference.
 func _(v *reference.Machine) reference.Machine {
@@ -879,7 +1936,77 @@ var _ func(*reference.Machine, uint64, time.Duration) = (*reference.Machine).Tic
 var _ func(mq.Command, []byte) any = reference.Result
 var _ func(any) string = reference.Text
 
+// Package quorumlab/mq/table.
+var _ func([]byte, ...table.Field) []byte = table.Append
+var _ func(...table.Value) table.Value = table.Array
+var _ func(bool) table.Value = table.Bool
+var _ func([]byte) ([]table.Field, []byte, bool) = table.Cut
+
+func _(v *table.Field) (table.Field, *string, *table.Value) {
+	return table.Field{Name: v.Name, Value: v.Value}, &v.Name, &v.Value
+}
+
+var _ func(table.Field) ([]table.Value, bool) = table.Field.Array
+var _ func(table.Field) (bool, bool) = table.Field.Bool
+var _ func(table.Field) (int64, bool) = table.Field.Int
+var _ func(table.Field) string = table.Field.String
+var _ func(table.Field) ([]table.Field, bool) = table.Field.Table
+var _ func(table.Field) (string, bool) = table.Field.Text
+var _ func(table.Field) string = table.Field.TypeName
+var _ func(table.Field) bool = table.Field.Void
+var _ func([]table.Field, string) (table.Value, bool) = table.Find
+var _ func(int64) table.Value = table.Int
+var _ func([]byte) ([]table.Field, bool) = table.Parse
+var _ func([]byte) ([]byte, bool) = table.Skip
+var _ func(...table.Field) table.Value = table.Table
+var _ func(string) table.Value = table.Text
+var _ func(time.Time) table.Value = table.Time
+
+func _(v *table.Value) (table.Value, *byte, *[]byte) {
+	return table.Value{Type: v.Type, Raw: v.Raw}, &v.Type, &v.Raw
+}
+
+var _ func(table.Value) ([]table.Value, bool) = table.Value.Array
+var _ func(table.Value) (bool, bool) = table.Value.Bool
+var _ func(table.Value) (int64, bool) = table.Value.Int
+var _ func(table.Value) string = table.Value.String
+var _ func(table.Value) ([]table.Field, bool) = table.Value.Table
+var _ func(table.Value) (string, bool) = table.Value.Text
+var _ func(table.Value) string = table.Value.TypeName
+var _ func(table.Value) bool = table.Value.Void
+
 // Package quorumlab/node.
+const _ node.Purpose = node.Alive
+const _ node.Purpose = node.AskVote
+const _ node.Role = node.CandidateRole
+const _ node.Purpose = node.CatchUp
+const _ node.Purpose = node.CaughtUp
+const _ node.Purpose = node.Commit
+
+func _(v *node.Content) (node.Content, *int, *bool, *bool, *bool, *bool) {
+	return node.Content{Entries: v.Entries, Heartbeat: v.Heartbeat, Rejection: v.Rejection, Candidacy: v.Candidacy, Vote: v.Vote}, &v.Entries, &v.Heartbeat, &v.Rejection, &v.Candidacy, &v.Vote
+}
+
+var _ map[node.Content]bool
+
+func _(v node.ContentReporter) interface{ Content() node.Content } {
+	return v
+}
+func _(v interface{ Content() node.Content }) node.ContentReporter {
+	return v
+}
+func _(v node.DamageReporter) interface{ Damaged() bool } {
+	return v
+}
+func _(v interface{ Damaged() bool }) node.DamageReporter {
+	return v
+}
+func _(v node.DisconnectHandler) interface{ Disconnected(node.ID) } {
+	return v
+}
+func _(v interface{ Disconnected(node.ID) }) node.DisconnectHandler {
+	return v
+}
 func _(v node.Disk) interface {
 	Append(string, []byte) error
 	List() ([]string, error)
@@ -933,6 +2060,17 @@ var _ *error = &node.ErrIO
 var _ *error = &node.ErrNoSpace
 var _ = (*node.Factory)((*func(env node.Env) node.Handler)(nil))
 
+func _(v *node.FaultTargets) (node.FaultTargets, *[8]string, *[]string) {
+	return node.FaultTargets{Messages: v.Messages, Files: v.Files}, &v.Messages, &v.Files
+}
+func _(v *node.Field) (node.Field, *string, *string, *bool) {
+	return node.Field{Name: v.Name, Title: v.Title, Server: v.Server}, &v.Name, &v.Title, &v.Server
+}
+
+var _ map[node.Field]bool
+
+const _ node.Role = node.FollowerRole
+
 func _(v node.Handler) interface {
 	Receive(node.ID, node.Message)
 	Start()
@@ -953,10 +2091,46 @@ func _(v interface {
 var _ = (*node.ID)((*int32)(nil))
 var _ map[node.ID]bool
 
+func _(v *node.Invariant) (node.Invariant, *string, *string) {
+	return node.Invariant{Name: v.Name, Text: v.Text}, &v.Name, &v.Text
+}
+
+var _ map[node.Invariant]bool
+
+func _(v node.InvariantLister) interface{ Invariants() []node.Invariant } {
+	return v
+}
+func _(v interface{ Invariants() []node.Invariant }) node.InvariantLister {
+	return v
+}
 func _(v node.Leader) interface{ Leads() (uint64, bool) } {
 	return v
 }
 func _(v interface{ Leads() (uint64, bool) }) node.Leader {
+	return v
+}
+
+const _ node.Role = node.LeaderRole
+
+func _(v *node.Legend) (node.Legend, *[]string, *[]node.Field) {
+	return node.Legend{Replies: v.Replies, Fields: v.Fields}, &v.Replies, &v.Fields
+}
+func _(v node.LegendReporter) interface{ Legend() node.Legend } {
+	return v
+}
+func _(v interface{ Legend() node.Legend }) node.LegendReporter {
+	return v
+}
+func _(v *node.LogEntry) (node.LogEntry, *uint64, *string, *string, *string, *string) {
+	return node.LogEntry{Term: v.Term, TermName: v.TermName, Text: v.Text, Command: v.Command, Name: v.Name}, &v.Term, &v.TermName, &v.Text, &v.Command, &v.Name
+}
+
+var _ map[node.LogEntry]bool
+
+func _(v node.LogReporter) interface{ LogEntry(uint64) node.LogEntry } {
+	return v
+}
+func _(v interface{ LogEntry(uint64) node.LogEntry }) node.LogReporter {
 	return v
 }
 
@@ -969,10 +2143,45 @@ func _(v node.Message) interface{} {
 func _(v interface{}) node.Message {
 	return v
 }
+func _(v node.MessageLister) interface{ MessageTypes() []string } {
+	return v
+}
+func _(v interface{ MessageTypes() []string }) node.MessageLister {
+	return v
+}
+
+const _ node.Role = node.NoRole
+
+var _ = (*node.Purpose)((*int)(nil))
+var _ map[node.Purpose]bool
+
+func _(v node.PurposeLister) interface{ MessagePurposes() [8]string } {
+	return v
+}
+func _(v interface{ MessagePurposes() [8]string }) node.PurposeLister {
+	return v
+}
+
+const _ node.Purpose = node.Purposes
+const _ node.Purpose = node.Replicate
+const _ node.Purpose = node.Replicated
+
+var _ = (*node.Role)((*uint8)(nil))
+var _ map[node.Role]bool
+
 func _(v node.Sizer) interface{ Size() int } {
 	return v
 }
 func _(v interface{ Size() int }) node.Sizer {
+	return v
+}
+func _(v *node.Status) (node.Status, *node.Role, *string, *uint64, *string, *uint64, *uint64, *uint64, *uint64, *[]node.ID) {
+	return node.Status{Role: v.Role, RoleName: v.RoleName, Term: v.Term, TermName: v.TermName, First: v.First, Last: v.Last, Committed: v.Committed, Applied: v.Applied, Members: v.Members}, &v.Role, &v.RoleName, &v.Term, &v.TermName, &v.First, &v.Last, &v.Committed, &v.Applied, &v.Members
+}
+func _(v node.StatusReporter) interface{ Status() node.Status } {
+	return v
+}
+func _(v interface{ Status() node.Status }) node.StatusReporter {
 	return v
 }
 
@@ -981,6 +2190,12 @@ var _ map[node.Sync]bool
 var _ = (*node.Timer)((*uint8)(nil))
 var _ map[node.Timer]bool
 
+func _(v node.TimerNamer) interface{ TimerName(node.Timer) string } {
+	return v
+}
+func _(v interface{ TimerName(node.Timer) string }) node.TimerNamer {
+	return v
+}
 func _(v *node.Violation) (node.Violation, *string, *string) {
 	return node.Violation{Invariant: v.Invariant, Detail: v.Detail}, &v.Invariant, &v.Detail
 }
@@ -988,11 +2203,21 @@ func _(v *node.Violation) (node.Violation, *string, *string) {
 var _ map[node.Violation]bool
 var _ func(*node.Violation) string = (*node.Violation).Error
 
+const _ node.Purpose = node.Vote
+
+func _(v node.Voter) interface{ Votes() bool } {
+	return v
+}
+func _(v interface{ Votes() bool }) node.Voter {
+	return v
+}
+
 // Package quorumlab/paxos.
 func _(v *paxos.Accept) (paxos.Accept, *paxos.Ballot, *paxos.Slot, *[]rsm.Request, *paxos.Slot, *paxos.Slot, *uint64) {
 	return paxos.Accept{Ballot: v.Ballot, First: v.First, Requests: v.Requests, Chosen: v.Chosen, Since: v.Since, Round: v.Round}, &v.Ballot, &v.First, &v.Requests, &v.Chosen, &v.Since, &v.Round
 }
 
+var _ func(paxos.Accept) node.Content = paxos.Accept.Content
 var _ func(paxos.Accept) int = paxos.Accept.Size
 var _ func(paxos.Accept) string = paxos.Accept.String
 
@@ -1044,8 +2269,8 @@ func _(v *paxos.ClusterError) (paxos.ClusterError, *string, *string, *string) {
 var _ map[paxos.ClusterError]bool
 var _ func(*paxos.ClusterError) string = (*paxos.ClusterError).Error
 
-func _(v *paxos.Config) (paxos.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *bool, *paxos.ReadMode, *float64, *int, *int, *int, *bool, *int, *int, *int, *bool, *bool, *bool, *int, *int, *paxos.Reconfiguration, *int, *string) {
-	return paxos.Config{Servers: v.Servers, LeaderTimeoutMin: v.LeaderTimeoutMin, LeaderTimeoutMax: v.LeaderTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, MaxPatience: v.MaxPatience, KeepLeader: v.KeepLeader, CheckQuorum: v.CheckQuorum, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, Phase1Quorum: v.Phase1Quorum, Phase2Quorum: v.Phase2Quorum, Window: v.Window, EagerCommit: v.EagerCommit, SnapshotSlots: v.SnapshotSlots, SnapshotKeep: v.SnapshotKeep, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, Pipelining: v.Pipelining, ParallelWrite: v.ParallelWrite, MaxInFlightSlots: v.MaxInFlightSlots, MaxCommandBytes: v.MaxCommandBytes, Reconfiguration: v.Reconfiguration, LearningRounds: v.LearningRounds, Cluster: v.Cluster}, &v.Servers, &v.LeaderTimeoutMin, &v.LeaderTimeoutMax, &v.HeartbeatInterval, &v.MaxPatience, &v.KeepLeader, &v.CheckQuorum, &v.Reads, &v.ClockDriftBound, &v.Phase1Quorum, &v.Phase2Quorum, &v.Window, &v.EagerCommit, &v.SnapshotSlots, &v.SnapshotKeep, &v.SnapshotChunkBytes, &v.Batching, &v.Pipelining, &v.ParallelWrite, &v.MaxInFlightSlots, &v.MaxCommandBytes, &v.Reconfiguration, &v.LearningRounds, &v.Cluster
+func _(v *paxos.Config) (paxos.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *bool, *bool, *paxos.ReadMode, *float64, *int, *int, *int, *bool, *int, *int, *int, *int, *bool, *bool, *bool, *int, *int, *paxos.Reconfiguration, *int, *string) {
+	return paxos.Config{Servers: v.Servers, LeaderTimeoutMin: v.LeaderTimeoutMin, LeaderTimeoutMax: v.LeaderTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, MaxPatience: v.MaxPatience, KeepLeader: v.KeepLeader, AskFirst: v.AskFirst, CheckQuorum: v.CheckQuorum, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, Phase1Quorum: v.Phase1Quorum, Phase2Quorum: v.Phase2Quorum, Window: v.Window, EagerCommit: v.EagerCommit, SnapshotSlots: v.SnapshotSlots, SnapshotKeep: v.SnapshotKeep, SnapshotBytes: v.SnapshotBytes, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, Pipelining: v.Pipelining, ParallelWrite: v.ParallelWrite, MaxInFlightSlots: v.MaxInFlightSlots, MaxCommandBytes: v.MaxCommandBytes, Reconfiguration: v.Reconfiguration, LearningRounds: v.LearningRounds, Cluster: v.Cluster}, &v.Servers, &v.LeaderTimeoutMin, &v.LeaderTimeoutMax, &v.HeartbeatInterval, &v.MaxPatience, &v.KeepLeader, &v.AskFirst, &v.CheckQuorum, &v.Reads, &v.ClockDriftBound, &v.Phase1Quorum, &v.Phase2Quorum, &v.Window, &v.EagerCommit, &v.SnapshotSlots, &v.SnapshotKeep, &v.SnapshotBytes, &v.SnapshotChunkBytes, &v.Batching, &v.Pipelining, &v.ParallelWrite, &v.MaxInFlightSlots, &v.MaxCommandBytes, &v.Reconfiguration, &v.LearningRounds, &v.Cluster
 }
 
 var _ func(paxos.Config) error = paxos.Config.Validate
@@ -1067,6 +2292,7 @@ var _ func(paxos.Decision) string = paxos.Decision.String
 var _ func([]node.ID) paxos.Config = paxos.DefaultConfig
 var _ = map[bool]node.Mark{false: "", paxos.Duel == "paxos: a candidate is overtaken by another": paxos.Duel} // a duplicate key means another value
 var _ *error = &paxos.ErrCorrupt
+var _ func() node.FaultTargets = paxos.FaultTargets
 
 func _(v *paxos.FillRequest) (paxos.FillRequest, *paxos.Slot) {
 	return paxos.FillRequest{Through: v.Through}, &v.Through
@@ -1091,6 +2317,7 @@ func _(v *paxos.Heartbeat) (paxos.Heartbeat, *paxos.Ballot, *paxos.Slot, *paxos.
 }
 
 var _ map[paxos.Heartbeat]bool
+var _ func(paxos.Heartbeat) node.Content = paxos.Heartbeat.Content
 var _ func(paxos.Heartbeat) int = paxos.Heartbeat.Size
 var _ func(paxos.Heartbeat) string = paxos.Heartbeat.String
 
@@ -1111,6 +2338,7 @@ func _(v *paxos.Invariants) paxos.Invariants {
 
 var _ func(*paxos.Invariants, node.ID, *paxos.Server) error = (*paxos.Invariants).Check
 var _ func(*paxos.Invariants) error = (*paxos.Invariants).CheckAll
+var _ func(*paxos.Invariants) []node.Invariant = (*paxos.Invariants).Invariants
 
 func _(v *paxos.Known) (paxos.Known, *paxos.Slot, *bool) {
 	return paxos.Known{Chosen: v.Chosen, Answered: v.Answered}, &v.Chosen, &v.Answered
@@ -1119,7 +2347,7 @@ func _(v *paxos.Known) (paxos.Known, *paxos.Slot, *bool) {
 var _ map[paxos.Known]bool
 var _ func(paxos.Known) int = paxos.Known.Size
 var _ func(paxos.Known) string = paxos.Known.String
-
+var _ = map[bool]node.Mark{false: "", paxos.LateAccepted == "paxos: an acceptance of a leader's former ballot arrives": paxos.LateAccepted} // a duplicate key means another value
 const _ node.Timer = paxos.LeaderTimer
 
 var _ = map[bool]node.Mark{false: "", paxos.LeaseExpired == "paxos: a read finds the lease expired": paxos.LeaseExpired} // a duplicate key means another value
@@ -1138,14 +2366,16 @@ func _(v *paxos.Missing) (paxos.Missing, *paxos.Ballot, *paxos.Slot, *paxos.Slot
 }
 
 var _ map[paxos.Missing]bool
+var _ func(paxos.Missing) node.Content = paxos.Missing.Content
 var _ func(paxos.Missing) int = paxos.Missing.Size
 var _ func(paxos.Missing) string = paxos.Missing.String
 
-func _(v *paxos.Nack) (paxos.Nack, *paxos.Ballot, *paxos.Ballot) {
-	return paxos.Nack{Ballot: v.Ballot, Promised: v.Promised}, &v.Ballot, &v.Promised
+func _(v *paxos.Nack) (paxos.Nack, *paxos.Ballot, *paxos.Ballot, *bool) {
+	return paxos.Nack{Ballot: v.Ballot, Promised: v.Promised, Trial: v.Trial}, &v.Ballot, &v.Promised, &v.Trial
 }
 
 var _ map[paxos.Nack]bool
+var _ func(paxos.Nack) node.Content = paxos.Nack.Content
 var _ func(paxos.Nack) int = paxos.Nack.Size
 var _ func(paxos.Nack) string = paxos.Nack.String
 var _ func(node.Env, paxos.Config, rsm.StateMachine) *paxos.Server = paxos.New
@@ -1164,11 +2394,12 @@ func _(v *paxos.Preempted) (paxos.Preempted, *paxos.Ballot, *paxos.Ballot) {
 var _ map[paxos.Preempted]bool
 var _ func(paxos.Preempted) string = paxos.Preempted.String
 
-func _(v *paxos.Prepare) (paxos.Prepare, *paxos.Ballot, *paxos.Slot, *paxos.Ballot) {
-	return paxos.Prepare{Ballot: v.Ballot, First: v.First, HandedOver: v.HandedOver}, &v.Ballot, &v.First, &v.HandedOver
+func _(v *paxos.Prepare) (paxos.Prepare, *paxos.Ballot, *paxos.Slot, *paxos.Ballot, *bool) {
+	return paxos.Prepare{Ballot: v.Ballot, First: v.First, HandedOver: v.HandedOver, Trial: v.Trial}, &v.Ballot, &v.First, &v.HandedOver, &v.Trial
 }
 
 var _ map[paxos.Prepare]bool
+var _ func(paxos.Prepare) node.Content = paxos.Prepare.Content
 var _ func(paxos.Prepare) int = paxos.Prepare.Size
 var _ func(paxos.Prepare) string = paxos.Prepare.String
 
@@ -1179,12 +2410,14 @@ func _(v *paxos.Preparing) (paxos.Preparing, *paxos.Ballot) {
 var _ map[paxos.Preparing]bool
 var _ func(paxos.Preparing) string = paxos.Preparing.String
 
-func _(v *paxos.Promise) (paxos.Promise, *paxos.Ballot, *paxos.Slot, *[]paxos.Proposal, *paxos.Slot) {
-	return paxos.Promise{Ballot: v.Ballot, Chosen: v.Chosen, Accepted: v.Accepted, Since: v.Since}, &v.Ballot, &v.Chosen, &v.Accepted, &v.Since
+func _(v *paxos.Promise) (paxos.Promise, *paxos.Ballot, *paxos.Slot, *[]paxos.Proposal, *paxos.Slot, *bool) {
+	return paxos.Promise{Ballot: v.Ballot, Chosen: v.Chosen, Accepted: v.Accepted, Since: v.Since, Trial: v.Trial}, &v.Ballot, &v.Chosen, &v.Accepted, &v.Since, &v.Trial
 }
 
+var _ func(paxos.Promise) node.Content = paxos.Promise.Content
 var _ func(paxos.Promise) int = paxos.Promise.Size
 var _ func(paxos.Promise) string = paxos.Promise.String
+var _ func(paxos.Promise) bool = paxos.Promise.Votes
 
 func _(v *paxos.Proposal) (paxos.Proposal, *paxos.Slot, *paxos.Ballot, *rsm.Request) {
 	return paxos.Proposal{Slot: v.Slot, Ballot: v.Ballot, Request: v.Request}, &v.Slot, &v.Ballot, &v.Request
@@ -1211,19 +2444,26 @@ var _ func(*paxos.Server) (paxos.Slot, uint64) = (*paxos.Server).Applied
 var _ func(*paxos.Server, paxos.Slot) paxos.Proposal = (*paxos.Server).At
 var _ func(*paxos.Server) paxos.Slot = (*paxos.Server).Chosen
 var _ func(*paxos.Server) bool = (*paxos.Server).Damaged
+var _ func(*paxos.Server, node.ID) = (*paxos.Server).Disconnected
 var _ func(*paxos.Server) paxos.Slot = (*paxos.Server).First
 var _ func(*paxos.Server) paxos.Slot = (*paxos.Server).Last
+var _ func(*paxos.Server) node.ID = (*paxos.Server).Leader
 var _ func(*paxos.Server) (uint64, bool) = (*paxos.Server).Leads
+var _ func(*paxos.Server) node.Legend = (*paxos.Server).Legend
+var _ func(*paxos.Server, uint64) node.LogEntry = (*paxos.Server).LogEntry
 var _ func(*paxos.Server) []paxos.Membership = (*paxos.Server).Memberships
+var _ func(*paxos.Server) []string = (*paxos.Server).MessageTypes
 var _ func(*paxos.Server) bool = (*paxos.Server).Preparing
 var _ func(*paxos.Server) paxos.Ballot = (*paxos.Server).Promised
 var _ func(*paxos.Server, node.ID, node.Message) = (*paxos.Server).Receive
 var _ func(*paxos.Server) (paxos.Slot, []byte) = (*paxos.Server).Snapshot
 var _ func(*paxos.Server) = (*paxos.Server).Start
 var _ func(*paxos.Server) paxos.State = (*paxos.Server).State
+var _ func(*paxos.Server) node.Status = (*paxos.Server).Status
 var _ func(*paxos.Server) string = (*paxos.Server).String
 var _ func(*paxos.Server, node.Sync, error) = (*paxos.Server).Synced
 var _ func(*paxos.Server, node.Timer) = (*paxos.Server).Timeout
+var _ func(*paxos.Server, node.Timer) string = (*paxos.Server).TimerName
 var _ = (*paxos.Slot)((*uint64)(nil))
 var _ map[paxos.Slot]bool
 
@@ -1254,6 +2494,7 @@ func _(v *paxos.SteppedDown) (paxos.SteppedDown, *paxos.Ballot) {
 
 var _ map[paxos.SteppedDown]bool
 var _ func(paxos.SteppedDown) string = paxos.SteppedDown.String
+var _ *embed.FS = &paxos.Traces
 
 const _ node.Timer = paxos.TransferTimer
 
@@ -1298,6 +2539,7 @@ func _(v *synod.Config) (synod.Config, *[]node.ID, *[]node.ID, *[]node.ID, *time
 }
 
 var _ func(synod.Config) error = synod.Config.Validate
+var _ func() node.FaultTargets = synod.FaultTargets
 
 func _(v *synod.Invariants) synod.Invariants {
 	return synod.Invariants{}
@@ -1305,6 +2547,7 @@ func _(v *synod.Invariants) synod.Invariants {
 
 var _ func(*synod.Invariants, node.ID, node.Handler) error = (*synod.Invariants).Check
 var _ func(*synod.Invariants) synod.Proposal = (*synod.Invariants).Chosen
+var _ func(*synod.Invariants) []node.Invariant = (*synod.Invariants).Invariants
 var _ func(*synod.Invariants, synod.Value) = (*synod.Invariants).Proposes
 var _ func(*synod.Invariants, node.ID, node.Message) error = (*synod.Invariants).Sent
 
@@ -1318,6 +2561,8 @@ var _ func(*synod.Learner) = (*synod.Learner).Start
 var _ func(*synod.Learner) string = (*synod.Learner).String
 var _ func(*synod.Learner, node.Sync, error) = (*synod.Learner).Synced
 var _ func(*synod.Learner, node.Timer) = (*synod.Learner).Timeout
+var _ func(*synod.Learner, node.Timer) string = (*synod.Learner).TimerName
+var _ func() node.Legend = synod.Legend
 
 func _(v *synod.Nack) (synod.Nack, *synod.Number, *synod.Number) {
 	return synod.Nack{Number: v.Number, Promised: v.Promised}, &v.Number, &v.Promised
@@ -1346,6 +2591,7 @@ func _(v *synod.Promise) (synod.Promise, *synod.Number, *synod.Proposal) {
 
 var _ map[synod.Promise]bool
 var _ func(synod.Promise) string = synod.Promise.String
+var _ func(synod.Promise) bool = synod.Promise.Votes
 
 func _(v *synod.Proposal) (synod.Proposal, *synod.Number, *synod.Value) {
 	return synod.Proposal{Number: v.Number, Value: v.Value}, &v.Number, &v.Value
@@ -1364,10 +2610,180 @@ var _ func(*synod.Proposer) = (*synod.Proposer).Start
 var _ func(*synod.Proposer) string = (*synod.Proposer).String
 var _ func(*synod.Proposer, node.Sync, error) = (*synod.Proposer).Synced
 var _ func(*synod.Proposer, node.Timer) = (*synod.Proposer).Timeout
+var _ func(*synod.Proposer, node.Timer) string = (*synod.Proposer).TimerName
+var _ *embed.FS = &synod.Traces
 var _ = (*synod.Value)((*string)(nil))
 var _ map[synod.Value]bool
 
+// Package quorumlab/play.
+func _(v *play.Action) (play.Action, *string, *string, *string, *[]play.Field) {
+	return play.Action{Kind: v.Kind, Label: v.Label, Target: v.Target, Fields: v.Fields}, &v.Kind, &v.Label, &v.Target, &v.Fields
+}
+func _(v *play.Broken) (play.Broken, *string, *time.Duration, *uint64) {
+	return play.Broken{Name: v.Name, At: v.At, Event: v.Event}, &v.Name, &v.At, &v.Event
+}
+
+var _ map[play.Broken]bool
+
+func _(v *play.Catalogue) (play.Catalogue, *[]play.Scenario, *[]play.Protocol, *[]play.Action) {
+	return play.Catalogue{Scenarios: v.Scenarios, Protocols: v.Protocols, Actions: v.Actions}, &v.Scenarios, &v.Protocols, &v.Actions
+}
+
+var _ func(string) error = play.CheckPosition
+
+func _(v *play.Command) (play.Command, *string, *string) {
+	return play.Command{Do: v.Do, Comment: v.Comment}, &v.Do, &v.Comment
+}
+
+var _ map[play.Command]bool
+var _ func(...*play.Run) string = play.CommandFor
+var _ = (*play.Commit)((*[4]uint64)(nil))
+var _ map[play.Commit]bool
+
+func _(v *play.Detail) (play.Detail, *uint64, *uint64, *[]play.Event, *map[uint64]time.Duration, *[]lab.ServerState, *[]lab.ServerState, *[]lab.EntryChange, *[]play.Operation) {
+	return play.Detail{First: v.First, Last: v.Last, Events: v.Events, SentAt: v.SentAt, Base: v.Base, States: v.States, Entries: v.Entries, Operations: v.Operations}, &v.First, &v.Last, &v.Events, &v.SentAt, &v.Base, &v.States, &v.Entries, &v.Operations
+}
+func _(v *play.Engine) (play.Engine, *[]trace.Protocol) {
+	return play.Engine{Protocols: v.Protocols}, &v.Protocols
+}
+
+var _ func(*play.Engine, string, []byte) ([]byte, error) = (*play.Engine).Call
+
+func _(v *play.Event) (play.Event, *time.Duration, *string, *int, *int, *uint64, *string, *string) {
+	return play.Event{At: v.At, Kind: v.Kind, Machine: v.Machine, Peer: v.Peer, ID: v.ID, Name: v.Name, Text: v.Text}, &v.At, &v.Kind, &v.Machine, &v.Peer, &v.ID, &v.Name, &v.Text
+}
+
+var _ map[play.Event]bool
+
+func _(v *play.Fault) (play.Fault, *int, *string, *string, *string, *time.Duration, *time.Duration, *[]int, *[][2]int, *bool, *sim.Part) {
+	return play.Fault{Index: v.Index, Kind: v.Kind, Label: v.Label, Text: v.Text, Start: v.Start, End: v.End, Servers: v.Servers, Links: v.Links, Own: v.Own, Repairs: v.Repairs}, &v.Index, &v.Kind, &v.Label, &v.Text, &v.Start, &v.End, &v.Servers, &v.Links, &v.Own, &v.Repairs
+}
+func _(v *play.Field) (play.Field, *string, *string, *string, *string) {
+	return play.Field{Name: v.Name, Label: v.Label, Type: v.Type, Value: v.Value}, &v.Name, &v.Label, &v.Type, &v.Value
+}
+
+var _ map[play.Field]bool
+
+func _(v *play.Link) (play.Link, *string, *string, *uint64, *string, *sim.Schedule) {
+	return play.Link{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, At: v.At, Faults: v.Faults}, &v.Scenario, &v.Protocol, &v.Seed, &v.At, &v.Faults
+}
+
+var _ func(play.Link) string = play.Link.Command
+var _ func(play.Link) (*play.Run, error) = play.Link.Record
+var _ func(play.Link) (lab.Scenario, lab.Protocol, error) = play.Link.Setting
+var _ func(play.Link) string = play.Link.String
+
+func _(v *play.Mark) (play.Mark, *time.Duration, *uint64, *string, *int, *string, *string) {
+	return play.Mark{At: v.At, Event: v.Event, Kind: v.Kind, Server: v.Server, Text: v.Text, Name: v.Name}, &v.At, &v.Event, &v.Kind, &v.Server, &v.Text, &v.Name
+}
+
+var _ map[play.Mark]bool
+
+func _(v *play.Moment) (play.Moment, *int, *string, *string) {
+	return play.Moment{Command: v.Command, Do: v.Do, Results: v.Results}, &v.Command, &v.Do, &v.Results
+}
+
+var _ map[play.Moment]bool
+
+func _(v *play.Operation) (play.Operation, *int, *time.Duration, *time.Duration, *string, *string, *string) {
+	return play.Operation{Client: v.Client, Call: v.Call, End: v.End, Text: v.Text, Outcome: v.Outcome, Reply: v.Reply}, &v.Client, &v.Call, &v.End, &v.Text, &v.Outcome, &v.Reply
+}
+
+var _ map[play.Operation]bool
+var _ func(string) (play.Link, error) = play.ParseLink
+var _ func(*lab.Result, []time.Duration, uint64, uint64, time.Duration) *play.Run = play.Part
+
+func _(v *play.Position) (play.Position, *time.Duration, *uint64) {
+	return play.Position{At: v.At, Event: v.Event}, &v.At, &v.Event
+}
+
+var _ map[play.Position]bool
+
+func _(v *play.Progress) (play.Progress, **play.Recording, *bool) {
+	return play.Progress{Recording: v.Recording, More: v.More}, &v.Recording, &v.More
+}
+
+var _ map[play.Progress]bool
+
+func _(v *play.Protocol) (play.Protocol, *string, *string, *string) {
+	return play.Protocol{Name: v.Name, Family: v.Family, Title: v.Title}, &v.Name, &v.Family, &v.Title
+}
+
+var _ map[play.Protocol]bool
+var _ func(lab.Scenario, lab.Protocol, uint64) *play.Run = play.Record
+
+func _(v *play.Recording) (play.Recording, *string, *string, *string, *string, *string, *string, *string, *string, *string, *string, *string, *time.Duration, *time.Duration, *uint64, *[]string, *[]string, *[]string, *node.Legend, *[]play.Fault, *[]play.Mark, *[]play.Commit, *[][]play.Turn, *[]node.Invariant, **play.Broken, *play.Position, *bool, *string, *time.Duration, *uint64, *[]time.Duration) {
+	return play.Recording{Link: v.Link, Scenario: v.Scenario, Protocol: v.Protocol, Family: v.Family, Seed: v.Seed, Title: v.Title, About: v.About, Fingerprint: v.Fingerprint, Verdict: v.Verdict, Failure: v.Failure, Why: v.Why, FailedAt: v.FailedAt, Length: v.Length, Events: v.Events, Servers: v.Servers, Clients: v.Clients, Messages: v.Messages, Legend: v.Legend, Faults: v.Faults, Marks: v.Marks, Commits: v.Commits, Roles: v.Roles, Invariants: v.Invariants, Broken: v.Broken, Position: v.Position, Live: v.Live, Play: v.Play, Recorded: v.Recorded, Chunk: v.Chunk, Times: v.Times}, &v.Link, &v.Scenario, &v.Protocol, &v.Family, &v.Seed, &v.Title, &v.About, &v.Fingerprint, &v.Verdict, &v.Failure, &v.Why, &v.FailedAt, &v.Length, &v.Events, &v.Servers, &v.Clients, &v.Messages, &v.Legend, &v.Faults, &v.Marks, &v.Commits, &v.Roles, &v.Invariants, &v.Broken, &v.Position, &v.Live, &v.Play, &v.Recorded, &v.Chunk, &v.Times
+}
+func _(v *play.Run) (play.Run, *play.Recording) {
+	return play.Run{Recording: v.Recording}, &v.Recording
+}
+
+var _ func(*play.Run, uint64, uint64) play.Detail = (*play.Run).Detail
+var _ func(*play.Run) []play.Detail = (*play.Run).Details
+var _ func(*play.Run, string) (play.Position, error) = (*play.Run).Find
+var _ func(*play.Run, time.Duration, time.Duration) []play.Operation = (*play.Run).Operations
+
+func _(v *play.Saved) (play.Saved, *string, *string, *string) {
+	return play.Saved{Name: v.Name, Text: v.Text, Command: v.Command}, &v.Name, &v.Text, &v.Command
+}
+
+var _ map[play.Saved]bool
+
+func _(v *play.Scenario) (play.Scenario, *string, *string, *string, *string, *int, *[]string) {
+	return play.Scenario{Name: v.Name, Group: v.Group, Title: v.Title, About: v.About, Servers: v.Servers, Protocols: v.Protocols}, &v.Name, &v.Group, &v.Title, &v.About, &v.Servers, &v.Protocols
+}
+
+var _ func(string) (string, error) = play.StepLink
+var _ func(trace.Protocol, string, int, string) (play.Steps, error) = play.StepThrough
+
+func _(v *play.Steps) (play.Steps, *string, *string, *int, *[]play.Command, *[]play.Moment, *int, *trace.View) {
+	return play.Steps{Protocol: v.Protocol, Trace: v.Trace, Differs: v.Differs, Commands: v.Commands, Moments: v.Moments, At: v.At, View: v.View}, &v.Protocol, &v.Trace, &v.Differs, &v.Commands, &v.Moments, &v.At, &v.View
+}
+
+var _ func(string, []string) string = play.StepsTo
+
+func _(v *play.Turn) (play.Turn, *time.Duration, *bool, *node.Role, *string, *string) {
+	return play.Turn{At: v.At, Up: v.Up, Role: v.Role, RoleName: v.RoleName, Term: v.Term}, &v.At, &v.Up, &v.Role, &v.RoleName, &v.Term
+}
+
+var _ map[play.Turn]bool
+
+func _(v *play.Unknown) play.Unknown {
+	return play.Unknown{}
+}
+
+var _ map[play.Unknown]bool
+var _ func(play.Unknown) string = play.Unknown.Error
+var _ = map[bool]string{false: "", play.Versus == "~vs~": play.Versus} // a duplicate key means another value
+
+// Package quorumlab/play/page.
+var _ func(string, template.HTML, ...page.Recording) ([]byte, error) = page.File
+var _ *embed.FS = &page.Files
+var _ func(any) ([]byte, error) = page.History
+var _ func([]byte) (string, error) = page.Pack
+var _ *func() (string, string) = &page.Player
+
+func _(v *page.Recording) (page.Recording, *string, *[]byte) {
+	return page.Recording{Name: v.Name, Data: v.Data}, &v.Name, &v.Data
+}
+
+var _ func(template.HTML) string = page.Report
+
+// Package quorumlab/play/site.
+var _ func(...trace.Protocol) http.Handler = site.Handler
+var _ func(fs.FS, ...trace.Protocol) http.Handler = site.HandlerOf
+var _ func([]byte) http.Handler = site.Recording
+var _ func(context.Context, string) error = site.Write
+
 // Package quorumlab/plots.
+func _(v *plots.Animation) (plots.Animation, *string, *string, *string, *time.Duration, *time.Duration, *[]plots.Lifeline, *[]plots.Arrow, *[]plots.Band, *[]string, *time.Duration, *string, *[]string) {
+	return plots.Animation{ID: v.ID, Title: v.Title, Caption: v.Caption, Start: v.Start, End: v.End, Lifelines: v.Lifelines, Arrows: v.Arrows, Faults: v.Faults, Types: v.Types, Focus: v.Focus, FocusLabel: v.FocusLabel, Notes: v.Notes}, &v.ID, &v.Title, &v.Caption, &v.Start, &v.End, &v.Lifelines, &v.Arrows, &v.Faults, &v.Types, &v.Focus, &v.FocusLabel, &v.Notes
+}
+
+var _ func(plots.Animation) []byte = plots.Animation.SVG
+var _ func(plots.Animation, string) error = plots.Animation.Save
+
 const _ plots.Fate = plots.Arrives
 
 func _(v *plots.Arrow) (plots.Arrow, *int, *int, *time.Duration, *time.Duration, *string, *string, *plots.Fate, *string, *int) {
@@ -1432,7 +2848,7 @@ const _ plots.CurveStyle = plots.Dots
 const _ plots.CurveStyle = plots.Dotted
 const _ plots.Part = plots.Down
 const _ plots.Shade = plots.Empty
-const _ plots.Outcome = plots.Failed
+const _ data.Outcome = plots.Failed
 
 var _ = (*plots.Fate)((*uint8)(nil))
 var _ map[plots.Fate]bool
@@ -1441,6 +2857,7 @@ func _(v *plots.Figure) (plots.Figure, *string, *string) {
 	return plots.Figure{Title: v.Title, Caption: v.Caption}, &v.Title, &v.Caption
 }
 
+var _ func(*plots.Figure) ([]byte, error) = (*plots.Figure).Inset
 var _ func(*plots.Figure) ([]byte, error) = (*plots.Figure).SVG
 var _ func(*plots.Figure, string) error = (*plots.Figure).Save
 
@@ -1474,6 +2891,7 @@ var _ func(plots.Timeline) *plots.Figure = plots.Intervals
 
 const _ plots.Shade = plots.Kinds
 
+var _ func(...plots.Run) []*plots.Figure = plots.LatenciesOverTime
 var _ func(...plots.Run) *plots.Figure = plots.LatencyDistribution
 var _ func(plots.Run) *plots.Figure = plots.LatencyOverTime
 var _ func(plots.Run) *plots.Figure = plots.LatencyQuantiles
@@ -1517,9 +2935,9 @@ var _ func(plots.Run, ...plots.MessageCount) *plots.Figure = plots.MessageCounts
 
 const _ plots.Shade = plots.Middling
 const _ plots.IncidentKind = plots.Noted
-const _ plots.Outcome = plots.OK
+const _ data.Outcome = plots.OK
 
-func _(v *plots.Operation) (plots.Operation, *time.Duration, *time.Duration, *plots.Outcome) {
+func _(v *plots.Operation) (plots.Operation, *time.Duration, *time.Duration, *data.Outcome) {
 	return plots.Operation{Call: v.Call, Latency: v.Latency, Outcome: v.Outcome}, &v.Call, &v.Latency, &v.Outcome
 }
 
@@ -1548,7 +2966,7 @@ const _ plots.CurveStyle = plots.Rings
 
 var _ func(plots.Run, ...plots.Lifeline) *plots.Figure = plots.Roles
 
-func _(v *plots.Run) (plots.Run, *string, *time.Duration, *[]plots.Operation, *[]plots.Band, *[]time.Duration) {
+func _(v *plots.Run) (plots.Run, *string, *time.Duration, *[]data.Operation, *[]data.Band, *[]time.Duration) {
 	return plots.Run{Name: v.Name, Length: v.Length, Operations: v.Operations, Faults: v.Faults, LeaderChanges: v.LeaderChanges}, &v.Name, &v.Length, &v.Operations, &v.Faults, &v.LeaderChanges
 }
 
@@ -1592,13 +3010,135 @@ func _(v *plots.Timeline) (plots.Timeline, *string, *[]plots.Interval, *[]string
 
 const _ plots.IncidentKind = plots.TimerExpired
 const _ plots.Fate = plots.UnderWay
-const _ plots.Outcome = plots.Unknown
+const _ data.Outcome = plots.Unknown
+
+// Package quorumlab/plots/data.
+func _(v *data.Band) (data.Band, *time.Duration, *time.Duration, *string) {
+	return data.Band{Start: v.Start, End: v.End, Label: v.Label}, &v.Start, &v.End, &v.Label
+}
+
+var _ map[data.Band]bool
+
+const _ data.Outcome = data.Failed
+const _ data.Outcome = data.OK
+
+func _(v *data.Operation) (data.Operation, *time.Duration, *time.Duration, *data.Outcome) {
+	return data.Operation{Call: v.Call, Latency: v.Latency, Outcome: v.Outcome}, &v.Call, &v.Latency, &v.Outcome
+}
+
+var _ map[data.Operation]bool
+var _ = (*data.Outcome)((*uint8)(nil))
+var _ map[data.Outcome]bool
+var _ func(data.Outcome) string = data.Outcome.String
+
+func _(v *data.Run) (data.Run, *string, *time.Duration, *[]data.Operation, *[]data.Band, *[]time.Duration) {
+	return data.Run{Name: v.Name, Length: v.Length, Operations: v.Operations, Faults: v.Faults, LeaderChanges: v.LeaderChanges}, &v.Name, &v.Length, &v.Operations, &v.Faults, &v.LeaderChanges
+}
+
+const _ data.Outcome = data.Unknown
+
+// Package quorumlab/programs.
+func _(v *programs.Accept) (programs.Accept, *uint64) {
+	return programs.Accept{To: v.To}, &v.To
+}
+
+var _ map[programs.Accept]bool
+var _ func(programs.Accept) int = programs.Accept.Size
+
+func _(v *programs.Ack) (programs.Ack, *uint64, *uint64) {
+	return programs.Ack{To: v.To, Next: v.Next}, &v.To, &v.Next
+}
+
+var _ map[programs.Ack]bool
+var _ func(programs.Ack) int = programs.Ack.Size
+
+func _(v *programs.Cluster) (programs.Cluster, *int, *func(m *programs.Machine) error, *func(m *programs.Machine) func(programs.Operation) (answer any, err error), *lab.Workload, *[]lab.Load, *func(r *rand.Rand, servers int) sim.Schedule, *time.Duration, *time.Duration, *bool, *bool, *int, *sim.Config) {
+	return programs.Cluster{Servers: v.Servers, Main: v.Main, Client: v.Client, Workload: v.Workload, Clients: v.Clients, Faults: v.Faults, Duration: v.Duration, Settle: v.Settle, SafetyOnly: v.SafetyOnly, KeepWrites: v.KeepWrites, Seeds: v.Seeds, World: v.World}, &v.Servers, &v.Main, &v.Client, &v.Workload, &v.Clients, &v.Faults, &v.Duration, &v.Settle, &v.SafetyOnly, &v.KeepWrites, &v.Seeds, &v.World
+}
+func _(v *programs.Connect) (programs.Connect, *uint64, *uint16, *uint16) {
+	return programs.Connect{To: v.To, Port: v.Port, FromPort: v.FromPort}, &v.To, &v.Port, &v.FromPort
+}
+
+var _ map[programs.Connect]bool
+var _ func(programs.Connect) string = programs.Connect.Brief
+var _ func(programs.Connect) int = programs.Connect.Size
+var _ func(programs.Connect) string = programs.Connect.String
+var _ func(*rand.Rand, int) sim.Schedule = programs.Crashes
+
+func _(v *programs.Data) (programs.Data, *uint64, *uint64, *[]byte, *bool) {
+	return programs.Data{To: v.To, Number: v.Number, Bytes: v.Bytes, Last: v.Last}, &v.To, &v.Number, &v.Bytes, &v.Last
+}
+
+var _ func(programs.Data) string = programs.Data.Brief
+var _ func(programs.Data) int = programs.Data.Size
+var _ func(programs.Data) string = programs.Data.String
+
+func _(v *programs.Datagram) (programs.Datagram, *uint16, *uint16, *[]byte) {
+	return programs.Datagram{Port: v.Port, FromPort: v.FromPort, Bytes: v.Bytes}, &v.Port, &v.FromPort, &v.Bytes
+}
+
+var _ func(programs.Datagram) string = programs.Datagram.Brief
+var _ func(programs.Datagram) int = programs.Datagram.Size
+var _ func(programs.Datagram) string = programs.Datagram.String
+var _ func(*rand.Rand, int) sim.Schedule = programs.Faults
+var _ func() lab.Workload = programs.Lock
+var _ func() lab.Workload = programs.Log
+
+func _(v *programs.Machine) programs.Machine {
+	return programs.Machine{}
+}
+
+var _ func(*programs.Machine) string = (*programs.Machine).Address
+var _ func(*programs.Machine, int, int) string = (*programs.Machine).Endpoint
+var _ func(*programs.Machine) string = (*programs.Machine).Folder
+var _ func(*programs.Machine, uint64, bool) = (*programs.Machine).Leads
+var _ func(*programs.Machine) string = (*programs.Machine).Name
+var _ func(*programs.Machine) int = (*programs.Machine).Number
+var _ func(*programs.Machine) []string = (*programs.Machine).Servers
+var _ func(error) error = programs.NoEffect
+
+func _(v *programs.Operation) (programs.Operation, *string, *linearizability.Input) {
+	return programs.Operation{Key: v.Key, Input: v.Input}, &v.Key, &v.Input
+}
+
+var _ map[programs.Operation]bool
+var _ func(programs.Operation) string = programs.Operation.String
+var _ func(*rand.Rand, int) sim.Schedule = programs.Partitions
+
+func _(v *programs.Probe) (programs.Probe, *uint64) {
+	return programs.Probe{To: v.To}, &v.To
+}
+
+var _ map[programs.Probe]bool
+var _ func(programs.Probe) int = programs.Probe.Size
+var _ func() lab.Workload = programs.Queue
+var _ func() lab.Workload = programs.Register
+
+func _(v *programs.Reset) (programs.Reset, *uint64) {
+	return programs.Reset{To: v.To}, &v.To
+}
+
+var _ map[programs.Reset]bool
+var _ func(programs.Reset) int = programs.Reset.Size
+var _ func(*testing.T, programs.Cluster) = programs.Test
+
+// Package quorumlab/programs/toolchain.
+var _ = map[bool]string{false: "", toolchain.Experiment == "norandomizedheapbase64": toolchain.Experiment} // a duplicate key means another value
+func _(v *toolchain.Go) (toolchain.Go, *string, *string) {
+	return toolchain.Go{Root: v.Root, Version: v.Version}, &v.Root, &v.Version
+}
+
+var _ map[toolchain.Go]bool
+var _ func(toolchain.Go, string) (string, error) = toolchain.Go.Overlay
+var _ func() (toolchain.Go, error) = toolchain.Installed
+var _ = map[bool]string{false: "", toolchain.Tag == "quorumlab": toolchain.Tag} // a duplicate key means another value
 
 // Package quorumlab/raft.
 func _(v *raft.AppendEntries) (raft.AppendEntries, *raft.Term, *raft.Index, *raft.Term, *[]raft.Entry, *raft.Index, *uint64) {
 	return raft.AppendEntries{Term: v.Term, PrevLogIndex: v.PrevLogIndex, PrevLogTerm: v.PrevLogTerm, Entries: v.Entries, LeaderCommit: v.LeaderCommit, Round: v.Round}, &v.Term, &v.PrevLogIndex, &v.PrevLogTerm, &v.Entries, &v.LeaderCommit, &v.Round
 }
 
+var _ func(raft.AppendEntries) node.Content = raft.AppendEntries.Content
 var _ func(raft.AppendEntries) int = raft.AppendEntries.Size
 var _ func(raft.AppendEntries) string = raft.AppendEntries.String
 
@@ -1607,6 +3147,7 @@ func _(v *raft.AppendEntriesReply) (raft.AppendEntriesReply, *raft.Term, *raft.I
 }
 
 var _ map[raft.AppendEntriesReply]bool
+var _ func(raft.AppendEntriesReply) node.Content = raft.AppendEntriesReply.Content
 var _ func(raft.AppendEntriesReply) int = raft.AppendEntriesReply.Size
 var _ func(raft.AppendEntriesReply) string = raft.AppendEntriesReply.String
 
@@ -1657,8 +3198,8 @@ var _ map[raft.Committed]bool
 var _ func(raft.Committed) int = raft.Committed.Size
 var _ func(raft.Committed) string = raft.Committed.String
 
-func _(v *raft.Config) (raft.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *time.Duration, *time.Duration, *bool, *raft.ReadMode, *float64, *int, *int, *int, *bool, *bool, *bool, *bool, *bool, *bool, *int, *int, *bool, *int, *string) {
-	return raft.Config{Servers: v.Servers, ElectionTimeoutMin: v.ElectionTimeoutMin, ElectionTimeoutMax: v.ElectionTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, PreVote: v.PreVote, CheckQuorum: v.CheckQuorum, CandidateTimeoutMin: v.CandidateTimeoutMin, CandidateTimeoutMax: v.CandidateTimeoutMax, CandidateBackoff: v.CandidateBackoff, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, SnapshotEntries: v.SnapshotEntries, SnapshotKeep: v.SnapshotKeep, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, Pipelining: v.Pipelining, ParallelWrite: v.ParallelWrite, FastBackup: v.FastBackup, SkipNoOp: v.SkipNoOp, EagerCommit: v.EagerCommit, MaxInFlightEntries: v.MaxInFlightEntries, MaxCommandBytes: v.MaxCommandBytes, JointConsensus: v.JointConsensus, LearningRounds: v.LearningRounds, Cluster: v.Cluster}, &v.Servers, &v.ElectionTimeoutMin, &v.ElectionTimeoutMax, &v.HeartbeatInterval, &v.PreVote, &v.CheckQuorum, &v.CandidateTimeoutMin, &v.CandidateTimeoutMax, &v.CandidateBackoff, &v.Reads, &v.ClockDriftBound, &v.SnapshotEntries, &v.SnapshotKeep, &v.SnapshotChunkBytes, &v.Batching, &v.Pipelining, &v.ParallelWrite, &v.FastBackup, &v.SkipNoOp, &v.EagerCommit, &v.MaxInFlightEntries, &v.MaxCommandBytes, &v.JointConsensus, &v.LearningRounds, &v.Cluster
+func _(v *raft.Config) (raft.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *time.Duration, *time.Duration, *bool, *raft.ReadMode, *float64, *int, *int, *int, *int, *bool, *bool, *bool, *bool, *bool, *bool, *int, *int, *bool, *int, *string) {
+	return raft.Config{Servers: v.Servers, ElectionTimeoutMin: v.ElectionTimeoutMin, ElectionTimeoutMax: v.ElectionTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, PreVote: v.PreVote, CheckQuorum: v.CheckQuorum, CandidateTimeoutMin: v.CandidateTimeoutMin, CandidateTimeoutMax: v.CandidateTimeoutMax, CandidateBackoff: v.CandidateBackoff, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, SnapshotEntries: v.SnapshotEntries, SnapshotKeep: v.SnapshotKeep, SnapshotBytes: v.SnapshotBytes, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, Pipelining: v.Pipelining, ParallelWrite: v.ParallelWrite, FastBackup: v.FastBackup, SkipNoOp: v.SkipNoOp, EagerCommit: v.EagerCommit, MaxInFlightEntries: v.MaxInFlightEntries, MaxCommandBytes: v.MaxCommandBytes, JointConsensus: v.JointConsensus, LearningRounds: v.LearningRounds, Cluster: v.Cluster}, &v.Servers, &v.ElectionTimeoutMin, &v.ElectionTimeoutMax, &v.HeartbeatInterval, &v.PreVote, &v.CheckQuorum, &v.CandidateTimeoutMin, &v.CandidateTimeoutMax, &v.CandidateBackoff, &v.Reads, &v.ClockDriftBound, &v.SnapshotEntries, &v.SnapshotKeep, &v.SnapshotBytes, &v.SnapshotChunkBytes, &v.Batching, &v.Pipelining, &v.ParallelWrite, &v.FastBackup, &v.SkipNoOp, &v.EagerCommit, &v.MaxInFlightEntries, &v.MaxCommandBytes, &v.JointConsensus, &v.LearningRounds, &v.Cluster
 }
 
 var _ func(raft.Config) error = raft.Config.Validate
@@ -1687,6 +3228,7 @@ func _(v *raft.Entry) (raft.Entry, *raft.Term, *rsm.Request, **raft.Configuratio
 var _ func(raft.Entry) int = raft.Entry.Size
 var _ func(raft.Entry) string = raft.Entry.String
 var _ *error = &raft.ErrDamaged
+var _ func() node.FaultTargets = raft.FaultTargets
 
 const _ node.Timer = raft.FlushTimer
 const _ raft.Role = raft.Follower
@@ -1716,6 +3258,7 @@ func _(v *raft.Invariants) raft.Invariants {
 
 var _ func(*raft.Invariants, node.ID, *raft.Server) error = (*raft.Invariants).Check
 var _ func(*raft.Invariants) error = (*raft.Invariants).CheckAll
+var _ func(*raft.Invariants) []node.Invariant = (*raft.Invariants).Invariants
 
 const _ raft.Role = raft.Leader
 
@@ -1723,6 +3266,7 @@ var _ = map[bool]node.Mark{false: "", raft.MarkConfigurationRolledBack == "raft:
 var _ = map[bool]node.Mark{false: "", raft.MarkDamaged == "raft: damage found": raft.MarkDamaged}                                                 // a duplicate key means another value
 var _ = map[bool]node.Mark{false: "", raft.MarkLeaderWithoutQuorum == "raft: leader without a quorum stepped down": raft.MarkLeaderWithoutQuorum} // a duplicate key means another value
 var _ = map[bool]node.Mark{false: "", raft.MarkLeaseExpired == "raft: lease expired": raft.MarkLeaseExpired}                                      // a duplicate key means another value
+var _ = map[bool]node.Mark{false: "", raft.MarkLossReported == "raft: a leader reports lost entries to a follower": raft.MarkLossReported}        // a duplicate key means another value
 var _ = map[bool]node.Mark{false: "", raft.MarkMembershipChanged == "raft: membership changed": raft.MarkMembershipChanged}                       // a duplicate key means another value
 var _ = map[bool]node.Mark{false: "", raft.MarkRepaired == "raft: repaired after damage": raft.MarkRepaired}                                      // a duplicate key means another value
 var _ = map[bool]node.Mark{false: "", raft.MarkSnapshotInstalled == "raft: snapshot installed": raft.MarkSnapshotInstalled}                       // a duplicate key means another value
@@ -1748,6 +3292,7 @@ func _(v *raft.PreVote) (raft.PreVote, *raft.Term, *raft.Index, *raft.Term) {
 }
 
 var _ map[raft.PreVote]bool
+var _ func(raft.PreVote) node.Content = raft.PreVote.Content
 var _ func(raft.PreVote) int = raft.PreVote.Size
 var _ func(raft.PreVote) string = raft.PreVote.String
 
@@ -1756,6 +3301,7 @@ func _(v *raft.PreVoteReply) (raft.PreVoteReply, *raft.Term, *bool, *raft.Term) 
 }
 
 var _ map[raft.PreVoteReply]bool
+var _ func(raft.PreVoteReply) node.Content = raft.PreVoteReply.Content
 var _ func(raft.PreVoteReply) int = raft.PreVoteReply.Size
 var _ func(raft.PreVoteReply) string = raft.PreVoteReply.String
 
@@ -1772,6 +3318,7 @@ func _(v *raft.RequestVote) (raft.RequestVote, *raft.Term, *raft.Index, *raft.Te
 }
 
 var _ map[raft.RequestVote]bool
+var _ func(raft.RequestVote) node.Content = raft.RequestVote.Content
 var _ func(raft.RequestVote) int = raft.RequestVote.Size
 var _ func(raft.RequestVote) string = raft.RequestVote.String
 
@@ -1780,8 +3327,10 @@ func _(v *raft.RequestVoteReply) (raft.RequestVoteReply, *raft.Term, *bool) {
 }
 
 var _ map[raft.RequestVoteReply]bool
+var _ func(raft.RequestVoteReply) node.Content = raft.RequestVoteReply.Content
 var _ func(raft.RequestVoteReply) int = raft.RequestVoteReply.Size
 var _ func(raft.RequestVoteReply) string = raft.RequestVoteReply.String
+var _ func(raft.RequestVoteReply) bool = raft.RequestVoteReply.Votes
 var _ = (*raft.Role)((*uint8)(nil))
 var _ map[raft.Role]bool
 var _ func(raft.Role) string = raft.Role.String
@@ -1792,20 +3341,29 @@ func _(v *raft.Server) raft.Server {
 
 var _ func(*raft.Server) raft.Index = (*raft.Server).CommitIndex
 var _ func(*raft.Server) raft.Configuration = (*raft.Server).Configuration
+var _ func(*raft.Server) bool = (*raft.Server).Damaged
+var _ func(*raft.Server, node.ID) = (*raft.Server).Disconnected
 var _ func(*raft.Server, raft.Index) raft.Entry = (*raft.Server).Entry
 var _ func(*raft.Server) raft.Index = (*raft.Server).FirstIndex
+var _ func(*raft.Server, node.ID, rsm.ChangeMembership) = (*raft.Server).ForceMembership
 var _ func(*raft.Server) raft.Index = (*raft.Server).LastApplied
 var _ func(*raft.Server) raft.Index = (*raft.Server).LastIndex
+var _ func(*raft.Server) node.ID = (*raft.Server).Leader
 var _ func(*raft.Server) (uint64, bool) = (*raft.Server).Leads
+var _ func(*raft.Server) node.Legend = (*raft.Server).Legend
+var _ func(*raft.Server, uint64) node.LogEntry = (*raft.Server).LogEntry
+var _ func(*raft.Server) []string = (*raft.Server).MessageTypes
 var _ func(*raft.Server, node.ID, node.Message) = (*raft.Server).Receive
 var _ func(*raft.Server) bool = (*raft.Server).Repairing
 var _ func(*raft.Server) raft.Role = (*raft.Server).Role
 var _ func(*raft.Server) = (*raft.Server).Start
 var _ func(*raft.Server) raft.State = (*raft.Server).State
+var _ func(*raft.Server) node.Status = (*raft.Server).Status
 var _ func(*raft.Server) string = (*raft.Server).String
 var _ func(*raft.Server, node.Sync, error) = (*raft.Server).Synced
 var _ func(*raft.Server) raft.Term = (*raft.Server).Term
 var _ func(*raft.Server, node.Timer) = (*raft.Server).Timeout
+var _ func(*raft.Server, node.Timer) string = (*raft.Server).TimerName
 
 func _(v *raft.SnapshotRefused) (raft.SnapshotRefused, *node.ID, *error) {
 	return raft.SnapshotRefused{From: v.From, Reason: v.Reason}, &v.From, &v.Reason
@@ -1839,10 +3397,47 @@ func _(v *raft.TimeoutNow) (raft.TimeoutNow, *raft.Term) {
 var _ map[raft.TimeoutNow]bool
 var _ func(raft.TimeoutNow) int = raft.TimeoutNow.Size
 var _ func(raft.TimeoutNow) string = raft.TimeoutNow.String
+var _ *embed.FS = &raft.Traces
 
 const _ node.Timer = raft.TransferTimer
 
 var _ func(node.Env, raft.Term, ...raft.Entry) error = raft.WriteLog
+
+// Package quorumlab/report.
+var _ func([]lab.Scenario, uint64, int, string, func(done int, all int)) (*report.Comparison, error) = report.Compare
+
+func _(v *report.Comparison) (report.Comparison, *uint64, *[]report.Pair) {
+	return report.Comparison{Seed: v.Seed, Pairs: v.Pairs}, &v.Seed, &v.Pairs
+}
+
+var _ func(*report.Comparison) linearizability.Verdict = (*report.Comparison).Verdict
+var _ func(linearizability.History, linearizability.Report, []linearizability.Annotation) *plots.Figure = report.DrawViolation
+var _ func() report.PageFrame = report.Frame
+var _ func(linearizability.Report, linearizability.Explanation, string, []linearizability.Annotation) ([]byte, error) = report.HistoryPage
+var _ func([]byte) template.URL = report.Inline
+
+func _(v *report.Inset) (report.Inset, *string, *template.URL, *string) {
+	return report.Inset{Title: v.Title, Data: v.Data, Caption: v.Caption}, &v.Title, &v.Data, &v.Caption
+}
+
+var _ map[report.Inset]bool
+
+func _(v *report.Page) (report.Page, *string, **template.Template, *any) {
+	return report.Page{Title: v.Title, Template: v.Template, Data: v.Data}, &v.Title, &v.Template, &v.Data
+}
+
+var _ map[report.Page]bool
+var _ func(report.Page, ...string) error = report.Page.Save
+
+func _(v *report.PageFrame) (report.PageFrame, *template.CSS, *template.JS, *string) {
+	return report.PageFrame{Style: v.Style, Script: v.Script, Policy: v.Policy}, &v.Style, &v.Script, &v.Policy
+}
+
+var _ map[report.PageFrame]bool
+
+func _(v *report.Pair) (report.Pair, *lab.Scenario, *[]*lab.Result, *[]string, *[]report.Inset, *template.HTML) {
+	return report.Pair{Scenario: v.Scenario, Results: v.Results, Pictures: v.Pictures, Insets: v.Insets, Playback: v.Playback}, &v.Scenario, &v.Results, &v.Pictures, &v.Insets, &v.Playback
+}
 
 // Package quorumlab/rsm.
 var _ func(int64) []byte = rsm.Add
@@ -1861,8 +3456,32 @@ func _(v *rsm.ChangeMembership) (rsm.ChangeMembership, *uint64, *[]node.ID) {
 
 var _ func(rsm.ChangeMembership) int = rsm.ChangeMembership.Size
 var _ func(rsm.ChangeMembership) string = rsm.ChangeMembership.String
+
+func _(v *rsm.Client) (rsm.Client, *rsm.Request, *node.ID) {
+	return rsm.Client{Request: v.Request, Server: v.Server}, &v.Request, &v.Server
+}
+
+var _ func(*rsm.Client, node.ID, rsm.Reply) bool = (*rsm.Client).Awaits
+var _ func(*rsm.Client, rsm.Request) rsm.Step = (*rsm.Client).Begin
+var _ func(*rsm.Client) bool = (*rsm.Client).Busy
+var _ func(*rsm.Client, node.ID, rsm.Reply) (rsm.Step, bool) = (*rsm.Client).Receive
+var _ func(*rsm.Client) rsm.Step = (*rsm.Client).Timeout
+var _ func(*rsm.Client) = (*rsm.Client).Turn
+
+func _(v *rsm.ClientConfig) (rsm.ClientConfig, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *bool) {
+	return rsm.ClientConfig{Servers: v.Servers, Timeout: v.Timeout, Pause: v.Pause, MaxPause: v.MaxPause, AskAgain: v.AskAgain}, &v.Servers, &v.Timeout, &v.Pause, &v.MaxPause, &v.AskAgain
+}
+
 var _ = (*rsm.ClientID)((*uint64)(nil))
 var _ map[rsm.ClientID]bool
+
+func _(v rsm.CommandDescriber) interface{ DescribeCommand([]byte) string } {
+	return v
+}
+func _(v interface{ DescribeCommand([]byte) string }) rsm.CommandDescriber {
+	return v
+}
+
 var _ func(string, string, string) []byte = rsm.CompareAndSet
 var _ func(string, string) []byte = rsm.CompareAndSetRegister
 
@@ -1872,6 +3491,7 @@ func _(v *rsm.Counter) rsm.Counter {
 
 var _ map[rsm.Counter]bool
 var _ func(*rsm.Counter, []byte) []byte = (*rsm.Counter).Apply
+var _ func(*rsm.Counter, []byte) string = (*rsm.Counter).DescribeCommand
 var _ func(*rsm.Counter, []byte) []byte = (*rsm.Counter).Read
 var _ func(*rsm.Counter, []byte) error = (*rsm.Counter).Restore
 var _ func(*rsm.Counter) []byte = (*rsm.Counter).Snapshot
@@ -1924,6 +3544,7 @@ func _(v *rsm.KeyValue) rsm.KeyValue {
 }
 
 var _ func(*rsm.KeyValue, []byte) []byte = (*rsm.KeyValue).Apply
+var _ func(*rsm.KeyValue, []byte) string = (*rsm.KeyValue).DescribeCommand
 var _ func(*rsm.KeyValue, []byte) []byte = (*rsm.KeyValue).Read
 var _ func(*rsm.KeyValue, []byte) error = (*rsm.KeyValue).Restore
 var _ func(*rsm.KeyValue) []byte = (*rsm.KeyValue).Snapshot
@@ -1934,6 +3555,7 @@ func _(v *rsm.KeyValueResult) (rsm.KeyValueResult, *bool, *string, *bool) {
 }
 
 var _ map[rsm.KeyValueResult]bool
+var _ func(rsm.ClientConfig, int) rsm.Client = rsm.NewClient
 var _ func() *rsm.Counter = rsm.NewCounter
 var _ func([]byte) *rsm.Decoder = rsm.NewDecoder
 var _ func(node.Env, rsm.StateMachine) *rsm.Executor = rsm.NewExecutor
@@ -2037,6 +3659,12 @@ var _ = (*rsm.Status)((*uint8)(nil))
 var _ map[rsm.Status]bool
 var _ func(rsm.Status) string = rsm.Status.String
 
+func _(v *rsm.Step) (rsm.Step, *node.ID, *time.Duration) {
+	return rsm.Step{To: v.To, Wait: v.Wait}, &v.To, &v.Wait
+}
+
+var _ map[rsm.Step]bool
+
 func _(v *rsm.TransferLeadership) (rsm.TransferLeadership, *node.ID) {
 	return rsm.TransferLeadership{To: v.To}, &v.To
 }
@@ -2047,92 +3675,92 @@ var _ func(rsm.TransferLeadership) string = rsm.TransferLeadership.String
 var _ func(string) []byte = rsm.WriteRegister
 
 // Package quorumlab/scenarios.
-var _ *lab.Protocol = &lab.Alone
-var _ *lab.Protocol = &lab.Backup
+var _ *lab.Protocol = &scenarios.Alone
+var _ *lab.Protocol = &scenarios.Backup
 
-func _(v *lab.Batch) (lab.Batch, *uint64, *int, *int, *int, *string) {
-	return lab.Batch{First: v.First, Count: v.Count, Shard: v.Shard, Shards: v.Shards, Results: v.Results}, &v.First, &v.Count, &v.Shard, &v.Shards, &v.Results
+func _(v *scenarios.Batch) (scenarios.Batch, *uint64, *int, *time.Duration, *int, *int, *string, *string) {
+	return scenarios.Batch{First: v.First, Count: v.Count, For: v.For, Shard: v.Shard, Shards: v.Shards, Results: v.Results, Program: v.Program}, &v.First, &v.Count, &v.For, &v.Shard, &v.Shards, &v.Results, &v.Program
 }
 
-var _ map[lab.Batch]bool
-var _ func(lab.Batch) int = lab.Batch.Size
-var _ func(lab.Batch) error = lab.Batch.Validate
+var _ map[scenarios.Batch]bool
+var _ func(scenarios.Batch) int = scenarios.Batch.Size
+var _ func(scenarios.Batch) error = scenarios.Batch.Validate
 
-func _(v *lab.Budget) (lab.Budget, *int, *float64) {
-	return lab.Budget{Runs: v.Runs, CPUSeconds: v.CPUSeconds}, &v.Runs, &v.CPUSeconds
+func _(v *scenarios.Budget) (scenarios.Budget, *int, *float64) {
+	return scenarios.Budget{Runs: v.Runs, CPUSeconds: v.CPUSeconds}, &v.Runs, &v.CPUSeconds
 }
 
-var _ map[lab.Budget]bool
-var _ = map[bool]lab.Theme{false: "", lab.Busy == "busy": lab.Busy} // a duplicate key means another value
-var _ func(string) (lab.Scenario, error) = lab.ByName
+var _ map[scenarios.Budget]bool
+var _ = map[bool]lab.Theme{false: "", scenarios.Busy == "busy": scenarios.Busy} // a duplicate key means another value
+var _ func(string) (scenarios.Scenario, error) = scenarios.ByName
 
-func _(v *lab.Call) (lab.Call, *time.Duration, *int) {
-	return lab.Call{At: v.At, Number: v.Number}, &v.At, &v.Number
+func _(v *scenarios.Call) (scenarios.Call, *time.Duration, *int) {
+	return scenarios.Call{At: v.At, Number: v.Number}, &v.At, &v.Number
 }
 
-var _ map[lab.Call]bool
-var _ func() []lab.Scenario = lab.Catalogue
+var _ map[scenarios.Call]bool
+var _ func() []scenarios.Scenario = scenarios.Catalogue
 
-func _(v *lab.Changes) (lab.Changes, *time.Duration, *[]node.ID, *time.Duration, *bool) {
-	return lab.Changes{Every: v.Every, Frail: v.Frail, Until: v.Until, Insist: v.Insist}, &v.Every, &v.Frail, &v.Until, &v.Insist
+func _(v *scenarios.Changes) (scenarios.Changes, *time.Duration, *[]node.ID, *time.Duration, *bool) {
+	return scenarios.Changes{Every: v.Every, Frail: v.Frail, Until: v.Until, Insist: v.Insist}, &v.Every, &v.Frail, &v.Until, &v.Insist
 }
-func _(v *lab.Class) (lab.Class, *lab.Judge, *string) {
-	return lab.Class{Judge: v.Judge, Invariant: v.Invariant}, &v.Judge, &v.Invariant
-}
-
-var _ map[lab.Class]bool
-var _ func(lab.Class) string = lab.Class.String
-var _ func([]lab.Scenario, uint64, int, string, func(done int, all int)) (*report.Comparison, error) = report.Compare
-
-func _(v *report.Comparison) (report.Comparison, *uint64, *[]report.Pair) {
-	return report.Comparison{Seed: v.Seed, Pairs: v.Pairs}, &v.Seed, &v.Pairs
+func _(v *scenarios.Class) (scenarios.Class, *lab.Judge, *string) {
+	return scenarios.Class{Judge: v.Judge, Invariant: v.Invariant}, &v.Judge, &v.Invariant
 }
 
-var _ func(*report.Comparison) linearizability.Verdict = (*report.Comparison).Verdict
-var _ func(...lab.Nemesis) lab.Nemesis = lab.Compose
-var _ = map[bool]lab.QueueContract{false: "", lab.ContractAtLeastOnce == "": lab.ContractAtLeastOnce}                         // a duplicate key means another value
-var _ = map[bool]lab.QueueContract{false: "", lab.ContractAtMostOnce == "at-most-once": lab.ContractAtMostOnce}               // a duplicate key means another value
-var _ = map[bool]lab.QueueContract{false: "", lab.ContractEffectivelyOnce == "effectively-once": lab.ContractEffectivelyOnce} // a duplicate key means another value
-var _ func() lab.Workload = lab.CounterWorkload
-var _ = map[bool]lab.Theme{false: "", lab.Damage == "damage": lab.Damage} // a duplicate key means another value
-var _ = map[bool]lab.Theme{false: "", lab.Deaf == "deaf": lab.Deaf}       // a duplicate key means another value
-var _ *lab.Budget = &lab.DefaultBudget
+var _ map[scenarios.Class]bool
+var _ func(scenarios.Class) string = scenarios.Class.String
+var _ func([]scenarios.Scenario, uint64, int, string, func(done int, all int)) (*scenarios.Comparison, error) = scenarios.Compare
 
-const _ time.Duration = lab.DefaultSettle
-
-var _ = map[bool]lab.Theme{false: "", lab.Deposed == "deposed": lab.Deposed}          // a duplicate key means another value
-var _ = map[bool]string{false: "", lab.Determinism == "Determinism": lab.Determinism} // a duplicate key means another value
-var _ func(uint64) lab.QueueSwarm = lab.DrawQueueSwarm
-var _ func(uint64) lab.Swarm = lab.DrawSwarm
-var _ func(linearizability.History, linearizability.Report, []linearizability.Annotation) *plots.Figure = report.DrawViolation
-var _ = map[bool]lab.Theme{false: "", lab.Elections == "elections": lab.Elections} // a duplicate key means another value
-const _ = lab.EnoughRuns
-
-var _ = map[bool]lab.ExchangeKind{false: "", lab.ExchangeDirect == "": lab.ExchangeDirect}       // a duplicate key means another value
-var _ = map[bool]lab.ExchangeKind{false: "", lab.ExchangeFanout == "fanout": lab.ExchangeFanout} // a duplicate key means another value
-var _ = (*lab.ExchangeKind)((*string)(nil))
-var _ map[lab.ExchangeKind]bool
-var _ = map[bool]lab.ExchangeKind{false: "", lab.ExchangeMQTT == "mqtt": lab.ExchangeMQTT}    // a duplicate key means another value
-var _ = map[bool]lab.ExchangeKind{false: "", lab.ExchangeTopic == "topic": lab.ExchangeTopic} // a duplicate key means another value
-func _(v *lab.Follower) (lab.Follower, *string, *string, *time.Duration, *int, *bool, *float64, *time.Duration) {
-	return lab.Follower{Log: v.Log, Group: v.Group, SessionTimeout: v.SessionTimeout, Max: v.Max, CommitFirst: v.CommitFirst, Leave: v.Leave, Reconnect: v.Reconnect}, &v.Log, &v.Group, &v.SessionTimeout, &v.Max, &v.CommitFirst, &v.Leave, &v.Reconnect
+func _(v *scenarios.Comparison) (scenarios.Comparison, *uint64, *[]report.Pair) {
+	return scenarios.Comparison{Seed: v.Seed, Pairs: v.Pairs}, &v.Seed, &v.Pairs
 }
 
-var _ map[lab.Follower]bool
-var _ func() report.PageFrame = report.Frame
-var _ = map[bool]lab.Theme{false: "", lab.Holes == "holes": lab.Holes} // a duplicate key means another value
-var _ func(context.Context, lab.Scenario, []lab.Protocol, uint64, lab.Budget, func(lab.Class) bool) lab.Hunted = lab.Hunt
-var _ func(context.Context, lab.Scenario, []lab.Protocol, uint64, lab.Budget, func(lab.Class) bool, func(lab.Hunted)) lab.Hunted = lab.HuntWatched
+var _ func(*scenarios.Comparison) linearizability.Verdict = (*scenarios.Comparison).Verdict
+var _ func(...scenarios.Nemesis) scenarios.Nemesis = scenarios.Compose
+var _ = map[bool]lab.QueueContract{false: "", scenarios.ContractAtLeastOnce == "": scenarios.ContractAtLeastOnce}                         // a duplicate key means another value
+var _ = map[bool]lab.QueueContract{false: "", scenarios.ContractAtMostOnce == "at-most-once": scenarios.ContractAtMostOnce}               // a duplicate key means another value
+var _ = map[bool]lab.QueueContract{false: "", scenarios.ContractEffectivelyOnce == "effectively-once": scenarios.ContractEffectivelyOnce} // a duplicate key means another value
+var _ func() scenarios.Workload = scenarios.CounterWorkload
+var _ = map[bool]lab.Theme{false: "", scenarios.Damage == "damage": scenarios.Damage} // a duplicate key means another value
+var _ = map[bool]lab.Theme{false: "", scenarios.Deaf == "deaf": scenarios.Deaf}       // a duplicate key means another value
+var _ *lab.Budget = &scenarios.DefaultBudget
 
-func _(v *lab.Hunted) (lab.Hunted, **lab.Result, *int, *float64) {
-	return lab.Hunted{Caught: v.Caught, Seeds: v.Seeds, CPUSeconds: v.CPUSeconds}, &v.Caught, &v.Seeds, &v.CPUSeconds
+const _ time.Duration = scenarios.DefaultSettle
+
+var _ = map[bool]lab.Theme{false: "", scenarios.Deposed == "deposed": scenarios.Deposed}          // a duplicate key means another value
+var _ = map[bool]string{false: "", scenarios.Determinism == "Determinism": scenarios.Determinism} // a duplicate key means another value
+var _ func(uint64) scenarios.QueueSwarm = scenarios.DrawQueueSwarm
+var _ func(uint64) scenarios.Swarm = scenarios.DrawSwarm
+var _ func(linearizability.History, linearizability.Report, []linearizability.Annotation) *plots.Figure = scenarios.DrawViolation
+var _ = map[bool]lab.Theme{false: "", scenarios.Elections == "elections": scenarios.Elections} // a duplicate key means another value
+const _ = scenarios.EnoughRuns
+
+var _ = map[bool]lab.ExchangeKind{false: "", scenarios.ExchangeDirect == "": scenarios.ExchangeDirect}       // a duplicate key means another value
+var _ = map[bool]lab.ExchangeKind{false: "", scenarios.ExchangeFanout == "fanout": scenarios.ExchangeFanout} // a duplicate key means another value
+var _ = (*scenarios.ExchangeKind)((*string)(nil))
+var _ map[scenarios.ExchangeKind]bool
+var _ = map[bool]lab.ExchangeKind{false: "", scenarios.ExchangeMQTT == "mqtt": scenarios.ExchangeMQTT}    // a duplicate key means another value
+var _ = map[bool]lab.ExchangeKind{false: "", scenarios.ExchangeTopic == "topic": scenarios.ExchangeTopic} // a duplicate key means another value
+func _(v *scenarios.Follower) (scenarios.Follower, *string, *string, *time.Duration, *int, *bool, *float64, *time.Duration) {
+	return scenarios.Follower{Log: v.Log, Group: v.Group, SessionTimeout: v.SessionTimeout, Max: v.Max, CommitFirst: v.CommitFirst, Leave: v.Leave, Reconnect: v.Reconnect}, &v.Log, &v.Group, &v.SessionTimeout, &v.Max, &v.CommitFirst, &v.Leave, &v.Reconnect
 }
 
-var _ map[lab.Hunted]bool
-var _ *lab.Protocol = &lab.InSync
-var _ func([]byte) template.URL = report.Inline
-var _ = map[bool]lab.Judge{false: "", lab.Inside == "inside": lab.Inside} // a duplicate key means another value
-func _(v lab.Invariants) interface {
+var _ map[scenarios.Follower]bool
+var _ func() scenarios.PageFrame = scenarios.Frame
+var _ = map[bool]lab.Theme{false: "", scenarios.Holes == "holes": scenarios.Holes} // a duplicate key means another value
+var _ func(context.Context, scenarios.Scenario, []scenarios.Protocol, uint64, scenarios.Budget, func(scenarios.Class) bool) scenarios.Hunted = scenarios.Hunt
+var _ func(context.Context, scenarios.Scenario, []scenarios.Protocol, uint64, scenarios.Budget, func(scenarios.Class) bool, func(scenarios.Hunted)) scenarios.Hunted = scenarios.HuntWatched
+
+func _(v *scenarios.Hunted) (scenarios.Hunted, **lab.Result, *int, *float64) {
+	return scenarios.Hunted{Caught: v.Caught, Seeds: v.Seeds, CPUSeconds: v.CPUSeconds}, &v.Caught, &v.Seeds, &v.CPUSeconds
+}
+
+var _ map[scenarios.Hunted]bool
+var _ *lab.Protocol = &scenarios.InSync
+var _ func([]byte) template.URL = scenarios.Inline
+var _ = map[bool]lab.Judge{false: "", scenarios.Inside == "inside": scenarios.Inside} // a duplicate key means another value
+func _(v scenarios.Invariants) interface {
 	Check(node.ID, node.Handler) error
 	CheckAll() error
 } {
@@ -2141,247 +3769,294 @@ func _(v lab.Invariants) interface {
 func _(v interface {
 	Check(node.ID, node.Handler) error
 	CheckAll() error
-}) lab.Invariants {
+}) scenarios.Invariants {
 	return v
 }
-func _(v *lab.Invocation) (lab.Invocation, *string, *linearizability.Input, *[]byte, *bool, *func(result []byte) (any, error)) {
-	return lab.Invocation{Key: v.Key, Input: v.Input, Command: v.Command, ReadOnly: v.ReadOnly, Output: v.Output}, &v.Key, &v.Input, &v.Command, &v.ReadOnly, &v.Output
+func _(v *scenarios.Invocation) (scenarios.Invocation, *string, *linearizability.Input, *[]byte, *bool, *func(result []byte) (any, error)) {
+	return scenarios.Invocation{Key: v.Key, Input: v.Input, Command: v.Command, ReadOnly: v.ReadOnly, Output: v.Output}, &v.Key, &v.Input, &v.Command, &v.ReadOnly, &v.Output
 }
 
-var _ = (*lab.Judge)((*string)(nil))
-var _ map[lab.Judge]bool
-var _ func(int, bool) lab.Workload = lab.KeyValueWorkload
-var _ = map[bool]lab.QueueKind{false: "", lab.KindExchange == "exchange": lab.KindExchange} // a duplicate key means another value
-var _ = map[bool]lab.QueueKind{false: "", lab.KindLog == "log": lab.KindLog}                // a duplicate key means another value
-var _ = map[bool]lab.QueueKind{false: "", lab.KindQueue == "": lab.KindQueue}               // a duplicate key means another value
-func _(v *lab.LatencyMs) (lab.LatencyMs, *float64, *float64, *float64, *float64) {
-	return lab.LatencyMs{P50: v.P50, P95: v.P95, P99: v.P99, Max: v.Max}, &v.P50, &v.P95, &v.P99, &v.Max
+var _ = (*scenarios.Judge)((*string)(nil))
+var _ map[scenarios.Judge]bool
+var _ func(int, bool) scenarios.Workload = scenarios.KeyValueWorkload
+var _ = map[bool]lab.QueueKind{false: "", scenarios.KindExchange == "exchange": scenarios.KindExchange} // a duplicate key means another value
+var _ = map[bool]lab.QueueKind{false: "", scenarios.KindLog == "log": scenarios.KindLog}                // a duplicate key means another value
+var _ = map[bool]lab.QueueKind{false: "", scenarios.KindQueue == "": scenarios.KindQueue}               // a duplicate key means another value
+func _(v *scenarios.LatencyMs) (scenarios.LatencyMs, *float64, *float64, *float64, *float64) {
+	return scenarios.LatencyMs{P50: v.P50, P95: v.P95, P99: v.P99, Max: v.Max}, &v.P50, &v.P95, &v.P99, &v.Max
 }
 
-var _ map[lab.LatencyMs]bool
+var _ map[scenarios.LatencyMs]bool
 
-func _(v *lab.Leadership) (lab.Leadership, *time.Duration, *node.ID, *uint64) {
-	return lab.Leadership{At: v.At, Leader: v.Leader, Term: v.Term}, &v.At, &v.Leader, &v.Term
+func _(v *scenarios.Leadership) (scenarios.Leadership, *time.Duration, *node.ID, *uint64) {
+	return scenarios.Leadership{At: v.At, Leader: v.Leader, Term: v.Term}, &v.At, &v.Leader, &v.Term
 }
 
-var _ map[lab.Leadership]bool
-var _ = map[bool]lab.Theme{false: "", lab.Leases == "leases": lab.Leases} // a duplicate key means another value
-var _ = (*lab.Length)((*int64)(nil))
-var _ map[lab.Length]bool
-var _ func(lab.Length) ([]byte, error) = lab.Length.MarshalText
-var _ func(lab.Length) string = lab.Length.String
-var _ func(*lab.Length, []byte) error = (*lab.Length).UnmarshalText
-var _ = map[bool]lab.Judge{false: "", lab.Live == "live": lab.Live} // a duplicate key means another value
-func _(v *lab.Load) (lab.Load, *int, *time.Duration, *float64, *[]lab.Call) {
-	return lab.Load{Sessions: v.Sessions, Think: v.Think, Rate: v.Rate, Calls: v.Calls}, &v.Sessions, &v.Think, &v.Rate, &v.Calls
+var _ map[scenarios.Leadership]bool
+var _ = map[bool]lab.Theme{false: "", scenarios.Leases == "leases": scenarios.Leases} // a duplicate key means another value
+var _ = (*scenarios.Length)((*int64)(nil))
+var _ map[scenarios.Length]bool
+var _ func(scenarios.Length) ([]byte, error) = scenarios.Length.MarshalText
+var _ func(scenarios.Length) string = scenarios.Length.String
+var _ func(*scenarios.Length, []byte) error = (*scenarios.Length).UnmarshalText
+var _ = map[bool]lab.Judge{false: "", scenarios.Live == "live": scenarios.Live} // a duplicate key means another value
+func _(v *scenarios.Load) (scenarios.Load, *int, *time.Duration, *float64, *[]lab.Call) {
+	return scenarios.Load{Sessions: v.Sessions, Think: v.Think, Rate: v.Rate, Calls: v.Calls}, &v.Sessions, &v.Think, &v.Rate, &v.Calls
 }
 
-var _ *lab.Protocol = &lab.MQTT
-var _ func(lab.Scenario, lab.Protocol, uint64, func(w *sim.World)) (*lab.Result, error) = lab.Measure
-var _ = map[bool]lab.Theme{false: "", lab.Members == "members": lab.Members} // a duplicate key means another value
-func _(v *lab.MessageCounts) (lab.MessageCounts, *int, *int, *int, *int) {
-	return lab.MessageCounts{Sent: v.Sent, Delivered: v.Delivered, Dropped: v.Dropped, Duplicated: v.Duplicated}, &v.Sent, &v.Delivered, &v.Dropped, &v.Duplicated
+var _ *lab.Protocol = &scenarios.MQTT
+var _ func(scenarios.Scenario, scenarios.Protocol, uint64, func(w *sim.World)) (*scenarios.Result, error) = scenarios.Measure
+var _ = map[bool]lab.Theme{false: "", scenarios.Members == "members": scenarios.Members} // a duplicate key means another value
+func _(v *scenarios.MessageCounts) (scenarios.MessageCounts, *int, *int, *int, *int) {
+	return scenarios.MessageCounts{Sent: v.Sent, Delivered: v.Delivered, Dropped: v.Dropped, Duplicated: v.Duplicated}, &v.Sent, &v.Delivered, &v.Dropped, &v.Duplicated
 }
 
-var _ map[lab.MessageCounts]bool
+var _ map[scenarios.MessageCounts]bool
 
-func _(v *lab.Messaging) (lab.Messaging, *[]mq.Command, *[]lab.Role, *time.Duration, *uint64) {
-	return lab.Messaging{Declarations: v.Declarations, Roles: v.Roles, Drain: v.Drain, HashEvery: v.HashEvery}, &v.Declarations, &v.Roles, &v.Drain, &v.HashEvery
+func _(v *scenarios.Messaging) (scenarios.Messaging, *[]mq.Command, *[]lab.Role, *time.Duration, *uint64) {
+	return scenarios.Messaging{Declarations: v.Declarations, Roles: v.Roles, Drain: v.Drain, HashEvery: v.HashEvery}, &v.Declarations, &v.Roles, &v.Drain, &v.HashEvery
 }
 
-var _ func(lab.Messaging) lab.Workload = lab.Messaging.Workload
-var _ = (*lab.Nemesis)((*func(seed uint64, until time.Duration) sim.Schedule)(nil))
-var _ func(lab.Nemesis, time.Duration) func(r *rand.Rand, servers int) sim.Schedule = lab.Nemesis.Faults
-var _ func(lab.T, lab.Protocol, int) *lab.Script = lab.NewScript
-var _ = map[bool]lab.Theme{false: "", lab.NoTheme == "": lab.NoTheme} // a duplicate key means another value
-func _(v *lab.Often) (lab.Often, *time.Duration, *time.Duration) {
-	return lab.Often{Every: v.Every, For: v.For}, &v.Every, &v.For
+var _ func(scenarios.Messaging) lab.Workload = scenarios.Messaging.Workload
+var _ = (*scenarios.Nemesis)((*func(seed uint64, until time.Duration) sim.Schedule)(nil))
+var _ func(scenarios.Nemesis, time.Duration) func(r *rand.Rand, servers int) sim.Schedule = scenarios.Nemesis.Faults
+var _ func(scenarios.T, scenarios.Protocol, int) *scenarios.Script = scenarios.NewScript
+var _ = map[bool]lab.Theme{false: "", scenarios.NoTheme == "": scenarios.NoTheme} // a duplicate key means another value
+func _(v *scenarios.Often) (scenarios.Often, *time.Duration, *time.Duration) {
+	return scenarios.Often{Every: v.Every, For: v.For}, &v.Every, &v.For
 }
 
-var _ map[lab.Often]bool
-var _ func(lab.Often) ([]byte, error) = lab.Often.MarshalText
-var _ func(lab.Often) string = lab.Often.String
-var _ func(*lab.Often, []byte) error = (*lab.Often).UnmarshalText
+var _ map[scenarios.Often]bool
+var _ func(scenarios.Often) ([]byte, error) = scenarios.Often.MarshalText
+var _ func(scenarios.Often) string = scenarios.Often.String
+var _ func(*scenarios.Often, []byte) error = (*scenarios.Often).UnmarshalText
 
-func _(v *lab.Operation) (lab.Operation, *linearizability.Operation, *time.Duration, *time.Duration, *time.Duration, *int, *int) {
-	return lab.Operation{Operation: v.Operation, Called: v.Called, Made: v.Made, Ended: v.Ended, Machine: v.Machine, Number: v.Number}, &v.Operation, &v.Called, &v.Made, &v.Ended, &v.Machine, &v.Number
+func _(v *scenarios.Operation) (scenarios.Operation, *linearizability.Operation, *time.Duration, *time.Duration, *time.Duration, *int, *int) {
+	return scenarios.Operation{Operation: v.Operation, Called: v.Called, Made: v.Made, Ended: v.Ended, Machine: v.Machine, Number: v.Number}, &v.Operation, &v.Called, &v.Made, &v.Ended, &v.Machine, &v.Number
 }
 
-var _ map[lab.Operation]bool
-var _ func(*lab.Operation) string = (*lab.Operation).Answer
-var _ func(lab.Operation) time.Duration = lab.Operation.Latency
-var _ func(lab.Operation) string = lab.Operation.String
+var _ map[scenarios.Operation]bool
+var _ func(*scenarios.Operation) string = (*scenarios.Operation).Answer
+var _ func(scenarios.Operation) time.Duration = scenarios.Operation.Latency
+var _ func(scenarios.Operation) string = scenarios.Operation.String
+var _ func(scenarios.Operation) string = scenarios.Operation.Text
 
-func _(v *lab.OperationCounts) (lab.OperationCounts, *int, *int, *int) {
-	return lab.OperationCounts{OK: v.OK, Failed: v.Failed, Unknown: v.Unknown}, &v.OK, &v.Failed, &v.Unknown
+func _(v *scenarios.OperationCounts) (scenarios.OperationCounts, *int, *int, *int) {
+	return scenarios.OperationCounts{OK: v.OK, Failed: v.Failed, Unknown: v.Unknown}, &v.OK, &v.Failed, &v.Unknown
 }
 
-var _ map[lab.OperationCounts]bool
-var _ = (*lab.Operations)((*func(r *rand.Rand, number int) lab.Invocation)(nil))
+var _ map[scenarios.OperationCounts]bool
+var _ = (*scenarios.Operations)((*func(r *rand.Rand, number int) lab.Invocation)(nil))
 
-func _(v *lab.Operator) (lab.Operator, *[]mq.Command) {
-	return lab.Operator{Commands: v.Commands}, &v.Commands
+func _(v *scenarios.Operator) (scenarios.Operator, *[]mq.Command) {
+	return scenarios.Operator{Commands: v.Commands}, &v.Commands
 }
 
-var _ = map[bool]lab.Judge{false: "", lab.Outside == "outside": lab.Outside} // a duplicate key means another value
-func _(v *report.PageFrame) (report.PageFrame, *template.CSS, *template.JS, *string) {
-	return report.PageFrame{Style: v.Style, Script: v.Script, Policy: v.Policy}, &v.Style, &v.Script, &v.Policy
+var _ = map[bool]lab.Judge{false: "", scenarios.Outside == "outside": scenarios.Outside} // a duplicate key means another value
+func _(v *scenarios.PageFrame) (scenarios.PageFrame, *template.CSS, *template.JS, *string) {
+	return scenarios.PageFrame{Style: v.Style, Script: v.Script, Policy: v.Policy}, &v.Style, &v.Script, &v.Policy
 }
 
-var _ map[report.PageFrame]bool
+var _ map[scenarios.PageFrame]bool
 
-func _(v *report.Pair) (report.Pair, *lab.Scenario, *[]*lab.Result, *[]string, *template.HTML) {
-	return report.Pair{Scenario: v.Scenario, Results: v.Results, Pictures: v.Pictures, Playback: v.Playback}, &v.Scenario, &v.Results, &v.Pictures, &v.Playback
+func _(v *scenarios.Pair) (scenarios.Pair, *lab.Scenario, *[]*lab.Result, *[]string, *[]report.Inset, *template.HTML) {
+	return scenarios.Pair{Scenario: v.Scenario, Results: v.Results, Pictures: v.Pictures, Insets: v.Insets, Playback: v.Playback}, &v.Scenario, &v.Results, &v.Pictures, &v.Insets, &v.Playback
 }
 
-var _ *lab.Protocol = &lab.Paxos
+var _ *lab.Protocol = &scenarios.Paxos
 
-func _(v *lab.Protocol) (lab.Protocol, *string, *string, *string, *func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory, *func() lab.Invariants, *bool, *bool, *[]string, *bool, *string) {
-	return lab.Protocol{Name: v.Name, Family: v.Family, Title: v.Title, Server: v.Server, Invariants: v.Invariants, Reconfigures: v.Reconfigures, Repairs: v.Repairs, Messages: v.Messages, Forgets: v.Forgets, Scenario: v.Scenario}, &v.Name, &v.Family, &v.Title, &v.Server, &v.Invariants, &v.Reconfigures, &v.Repairs, &v.Messages, &v.Forgets, &v.Scenario
+func _(v *scenarios.Protocol) (scenarios.Protocol, *string, *string, *string, *func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory, *func() lab.Invariants, *lab.Guarantees, *[]string, *func(w *sim.World, r lab.Replay) lab.Programs, *string, *bool, *bool, *bool) {
+	return scenarios.Protocol{Name: v.Name, Family: v.Family, Title: v.Title, Server: v.Server, Invariants: v.Invariants, Guarantees: v.Guarantees, Messages: v.Messages, Programs: v.Programs, Scenario: v.Scenario, Reconfigures: v.Reconfigures, Repairs: v.Repairs, Forgets: v.Forgets}, &v.Name, &v.Family, &v.Title, &v.Server, &v.Invariants, &v.Guarantees, &v.Messages, &v.Programs, &v.Scenario, &v.Reconfigures, &v.Repairs, &v.Forgets
 }
 
-var _ func(lab.Protocol, lab.Scenario) lab.Protocol = lab.Protocol.WithMessages
-var _ func(string) (lab.Protocol, error) = lab.ProtocolByName
-var _ func() []lab.Protocol = lab.Protocols
-var _ func(lab.Scenario, lab.Protocol, uint64) error = lab.Prove
+var _ func(scenarios.Protocol) lab.Guarantees = scenarios.Protocol.Promises
+var _ func(scenarios.Protocol, lab.Scenario) lab.Protocol = scenarios.Protocol.WithMessages
+var _ func(string) (scenarios.Protocol, error) = scenarios.ProtocolByName
+var _ func() []scenarios.Protocol = scenarios.Protocols
+var _ func(scenarios.Scenario, scenarios.Protocol, uint64) error = scenarios.Prove
 
-func _(v *lab.Publisher) (lab.Publisher, *mq.ProducerConfig, *float64) {
-	return lab.Publisher{ProducerConfig: v.ProducerConfig, Poison: v.Poison}, &v.ProducerConfig, &v.Poison
+func _(v *scenarios.Publisher) (scenarios.Publisher, *mq.ProducerConfig, *float64) {
+	return scenarios.Publisher{ProducerConfig: v.ProducerConfig, Poison: v.Poison}, &v.ProducerConfig, &v.Poison
 }
 
-var _ = (*lab.QueueContract)((*string)(nil))
-var _ map[lab.QueueContract]bool
-var _ = (*lab.QueueKind)((*string)(nil))
-var _ map[lab.QueueKind]bool
+var _ = (*scenarios.QueueContract)((*string)(nil))
+var _ map[scenarios.QueueContract]bool
+var _ = (*scenarios.QueueKind)((*string)(nil))
+var _ map[scenarios.QueueKind]bool
 
-func _(v *lab.QueueSwarm) (lab.QueueSwarm, *lab.Swarm, *lab.QueueKind, *int, *int, *bool, *int, *lab.Length, *lab.QueueContract, *lab.Length, *uint32, *bool, *lab.Length, *uint64, *bool, *lab.ExchangeKind, *bool, *float64, *float64, *float64, *float64, *bool, *int, *int, *bool, *float64, *float64, *lab.Length, *float64, *float64, *float64, *int, *uint64, *lab.Length, *int, *float64, *lab.Length, *bool, *uint64, *lab.Often, *lab.Often, *lab.Often, *bool) {
-	return lab.QueueSwarm{Swarm: v.Swarm, Kind: v.Kind, Publishers: v.Publishers, Batch: v.Batch, Unnamed: v.Unnamed, Holds: v.Holds, Patience: v.Patience, Contract: v.Contract, Lease: v.Lease, DeliveryLimit: v.DeliveryLimit, NoDeadLetters: v.NoDeadLetters, TTL: v.TTL, MaxLength: v.MaxLength, RejectPublish: v.RejectPublish, Exchange: v.Exchange, Unroutable: v.Unroutable, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Poison: v.Poison, CrashOnPoison: v.CrashOnPoison, Remember: v.Remember, OtherQueues: v.OtherQueues, OwnLeases: v.OwnLeases, Extend: v.Extend, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Purge: v.Purge, Delete: v.Delete, Rebind: v.Rebind, Walkers: v.Walkers, RetainCount: v.RetainCount, RetainAge: v.RetainAge, OtherGroups: v.OtherGroups, Leave: v.Leave, Member: v.Member, CommitFirst: v.CommitFirst, HashEvery: v.HashEvery, ClientCrash: v.ClientCrash, ClientPause: v.ClientPause, ClientCut: v.ClientCut, HonestClocks: v.HonestClocks}, &v.Swarm, &v.Kind, &v.Publishers, &v.Batch, &v.Unnamed, &v.Holds, &v.Patience, &v.Contract, &v.Lease, &v.DeliveryLimit, &v.NoDeadLetters, &v.TTL, &v.MaxLength, &v.RejectPublish, &v.Exchange, &v.Unroutable, &v.Return, &v.Reject, &v.Forget, &v.Poison, &v.CrashOnPoison, &v.Remember, &v.OtherQueues, &v.OwnLeases, &v.Extend, &v.Postpone, &v.PostponeBy, &v.Purge, &v.Delete, &v.Rebind, &v.Walkers, &v.RetainCount, &v.RetainAge, &v.OtherGroups, &v.Leave, &v.Member, &v.CommitFirst, &v.HashEvery, &v.ClientCrash, &v.ClientPause, &v.ClientCut, &v.HonestClocks
+func _(v *scenarios.QueueSwarm) (scenarios.QueueSwarm, *lab.Swarm, *lab.QueueKind, *int, *int, *bool, *int, *lab.Length, *lab.QueueContract, *lab.Length, *uint32, *bool, *lab.Length, *uint64, *bool, *lab.ExchangeKind, *bool, *float64, *float64, *float64, *float64, *bool, *int, *int, *bool, *float64, *float64, *lab.Length, *float64, *float64, *float64, *int, *uint64, *lab.Length, *int, *float64, *lab.Length, *bool, *uint64, *lab.Often, *lab.Often, *lab.Often, *bool) {
+	return scenarios.QueueSwarm{Swarm: v.Swarm, Kind: v.Kind, Publishers: v.Publishers, Batch: v.Batch, Unnamed: v.Unnamed, Holds: v.Holds, Patience: v.Patience, Contract: v.Contract, Lease: v.Lease, DeliveryLimit: v.DeliveryLimit, NoDeadLetters: v.NoDeadLetters, TTL: v.TTL, MaxLength: v.MaxLength, RejectPublish: v.RejectPublish, Exchange: v.Exchange, Unroutable: v.Unroutable, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Poison: v.Poison, CrashOnPoison: v.CrashOnPoison, Remember: v.Remember, OtherQueues: v.OtherQueues, OwnLeases: v.OwnLeases, Extend: v.Extend, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Purge: v.Purge, Delete: v.Delete, Rebind: v.Rebind, Walkers: v.Walkers, RetainCount: v.RetainCount, RetainAge: v.RetainAge, OtherGroups: v.OtherGroups, Leave: v.Leave, Member: v.Member, CommitFirst: v.CommitFirst, HashEvery: v.HashEvery, ClientCrash: v.ClientCrash, ClientPause: v.ClientPause, ClientCut: v.ClientCut, HonestClocks: v.HonestClocks}, &v.Swarm, &v.Kind, &v.Publishers, &v.Batch, &v.Unnamed, &v.Holds, &v.Patience, &v.Contract, &v.Lease, &v.DeliveryLimit, &v.NoDeadLetters, &v.TTL, &v.MaxLength, &v.RejectPublish, &v.Exchange, &v.Unroutable, &v.Return, &v.Reject, &v.Forget, &v.Poison, &v.CrashOnPoison, &v.Remember, &v.OtherQueues, &v.OwnLeases, &v.Extend, &v.Postpone, &v.PostponeBy, &v.Purge, &v.Delete, &v.Rebind, &v.Walkers, &v.RetainCount, &v.RetainAge, &v.OtherGroups, &v.Leave, &v.Member, &v.CommitFirst, &v.HashEvery, &v.ClientCrash, &v.ClientPause, &v.ClientCut, &v.HonestClocks
 }
 
-var _ map[lab.QueueSwarm]bool
-var _ func(*lab.QueueSwarm, string, string) error = (*lab.QueueSwarm).Set
-var _ func(lab.QueueSwarm) error = lab.QueueSwarm.Validate
-var _ func(map[string]string) (lab.Scenario, error) = lab.QueueSwarmScenario
-var _ *lab.Protocol = &lab.Raft
-var _ = map[bool]lab.Reads{false: "", lab.ReadLease == "lease": lab.ReadLease}    // a duplicate key means another value
-var _ = map[bool]lab.Reads{false: "", lab.ReadLog == "log": lab.ReadLog}          // a duplicate key means another value
-var _ = map[bool]lab.Reads{false: "", lab.ReadQuorum == "quorum": lab.ReadQuorum} // a duplicate key means another value
-var _ func(io.Reader) (lab.Replay, error) = lab.ReadReplay
-var _ func(string) (lab.Replay, error) = lab.ReadReplayFile
-var _ = (*lab.Reads)((*string)(nil))
-var _ map[lab.Reads]bool
+var _ map[scenarios.QueueSwarm]bool
+var _ func(*scenarios.QueueSwarm, string, string) error = (*scenarios.QueueSwarm).Set
+var _ func(scenarios.QueueSwarm) error = scenarios.QueueSwarm.Validate
+var _ func(map[string]string) (scenarios.Scenario, error) = scenarios.QueueSwarmScenario
+var _ *lab.Protocol = &scenarios.Raft
+var _ = map[bool]lab.Reads{false: "", scenarios.ReadLease == "lease": scenarios.ReadLease}    // a duplicate key means another value
+var _ = map[bool]lab.Reads{false: "", scenarios.ReadLog == "log": scenarios.ReadLog}          // a duplicate key means another value
+var _ = map[bool]lab.Reads{false: "", scenarios.ReadQuorum == "quorum": scenarios.ReadQuorum} // a duplicate key means another value
+var _ func(io.Reader) (scenarios.Replay, error) = scenarios.ReadReplay
+var _ func(string) (scenarios.Replay, error) = scenarios.ReadReplayFile
+var _ = (*scenarios.Reads)((*string)(nil))
+var _ map[scenarios.Reads]bool
 
-func _(v *lab.Receiver) (lab.Receiver, *string, *time.Duration, *float64, *float64, *float64, *float64, *time.Duration, *float64, *time.Duration, *int, *time.Duration, *bool) {
-	return lab.Receiver{Queue: v.Queue, Lease: v.Lease, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Extend: v.Extend, Reconnect: v.Reconnect, Remember: v.Remember, Poll: v.Poll, CrashOnPoison: v.CrashOnPoison}, &v.Queue, &v.Lease, &v.Return, &v.Reject, &v.Forget, &v.Postpone, &v.PostponeBy, &v.Extend, &v.Reconnect, &v.Remember, &v.Poll, &v.CrashOnPoison
+func _(v *scenarios.Receiver) (scenarios.Receiver, *string, *time.Duration, *float64, *float64, *float64, *float64, *time.Duration, *float64, *time.Duration, *int, *time.Duration, *bool) {
+	return scenarios.Receiver{Queue: v.Queue, Lease: v.Lease, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Extend: v.Extend, Reconnect: v.Reconnect, Remember: v.Remember, Poll: v.Poll, CrashOnPoison: v.CrashOnPoison}, &v.Queue, &v.Lease, &v.Return, &v.Reject, &v.Forget, &v.Postpone, &v.PostponeBy, &v.Extend, &v.Reconnect, &v.Remember, &v.Poll, &v.CrashOnPoison
 }
 
-var _ map[lab.Receiver]bool
-var _ = map[bool]lab.Theme{false: "", lab.Reigns == "reigns": lab.Reigns} // a duplicate key means another value
-var _ func(string, lab.Often, float64, func(r *rand.Rand, span sim.Span) sim.Fault) lab.Nemesis = lab.Repeat
+var _ map[scenarios.Receiver]bool
+var _ = map[bool]lab.Theme{false: "", scenarios.Reigns == "reigns": scenarios.Reigns} // a duplicate key means another value
+var _ func(string, scenarios.Often, float64, func(r *rand.Rand, span sim.Span) sim.Fault) scenarios.Nemesis = scenarios.Repeat
 
-func _(v *lab.Replay) (lab.Replay, *string, *string, *string, *uint64, *int, *[]lab.Load, *time.Duration, *sim.Schedule, *bool, *string, *lab.Class, *string, *string) {
-	return lab.Replay{Scenario: v.Scenario, Protocol: v.Protocol, Bug: v.Bug, Seed: v.Seed, Config: v.Config, Servers: v.Servers, Clients: v.Clients, Duration: v.Duration, Schedule: v.Schedule, OutsideOnly: v.OutsideOnly, Only: v.Only, Failure: v.Failure, Violation: v.Violation, Fingerprint: v.Fingerprint}, &v.Scenario, &v.Protocol, &v.Bug, &v.Seed, &v.Servers, &v.Clients, &v.Duration, &v.Schedule, &v.OutsideOnly, &v.Only, &v.Failure, &v.Violation, &v.Fingerprint
+func _(v *scenarios.Replay) (scenarios.Replay, *string, *string, *string, *uint64, *int, *[]lab.Load, *time.Duration, *sim.Schedule, *bool, *string, *lab.Class, *string, *string) {
+	return scenarios.Replay{Scenario: v.Scenario, Protocol: v.Protocol, Bug: v.Bug, Seed: v.Seed, Config: v.Config, Servers: v.Servers, Clients: v.Clients, Duration: v.Duration, Schedule: v.Schedule, OutsideOnly: v.OutsideOnly, Only: v.Only, Failure: v.Failure, Violation: v.Violation, Fingerprint: v.Fingerprint}, &v.Scenario, &v.Protocol, &v.Bug, &v.Seed, &v.Servers, &v.Clients, &v.Duration, &v.Schedule, &v.OutsideOnly, &v.Only, &v.Failure, &v.Violation, &v.Fingerprint
 }
 
-var _ func(lab.Replay) ([]byte, error) = lab.Replay.MarshalJSON
-var _ func(lab.Replay, lab.Scenario, lab.Protocol) *lab.Result = lab.Replay.Run
-var _ func(lab.Replay, string) error = lab.Replay.WriteFile
+var _ func(scenarios.Replay) ([]byte, error) = scenarios.Replay.MarshalJSON
+var _ func(scenarios.Replay, lab.Scenario, lab.Protocol) error = scenarios.Replay.Mirror
+var _ func(scenarios.Replay, lab.Scenario, lab.Protocol) bool = scenarios.Replay.Passes
+var _ func(scenarios.Replay, lab.Scenario, lab.Protocol) *lab.Result = scenarios.Replay.Run
+var _ func(scenarios.Replay, string) error = scenarios.Replay.WriteFile
 
-func _(v *lab.Result) (lab.Result, *lab.Scenario, *lab.Protocol, *uint64, *linearizability.Verdict, *string, *lab.Class, *uint64, *time.Duration, *[]lab.Operation, **mqjudge.Record, *[]lab.Leadership, *sim.Schedule, *sim.Stats, *map[string]int, *[]string, *linearizability.Report) {
-	return lab.Result{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, Verdict: v.Verdict, Violation: v.Violation, Failure: v.Failure, Fingerprint: v.Fingerprint, Length: v.Length, Operations: v.Operations, Messages: v.Messages, Leaders: v.Leaders, Faults: v.Faults, Stats: v.Stats, Marks: v.Marks, States: v.States, Report: v.Report}, &v.Scenario, &v.Protocol, &v.Seed, &v.Verdict, &v.Violation, &v.Failure, &v.Fingerprint, &v.Length, &v.Operations, &v.Messages, &v.Leaders, &v.Faults, &v.Stats, &v.Marks, &v.States, &v.Report
+func _(v *scenarios.Result) (scenarios.Result, *lab.Scenario, *lab.Protocol, *uint64, *linearizability.Verdict, *string, *lab.Class, *uint64, *time.Duration, *[]lab.Operation, **mqjudge.Record, *[]lab.Leadership, *sim.Schedule, *sim.Stats, *map[string]int, *[]string, *linearizability.Report) {
+	return scenarios.Result{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, Verdict: v.Verdict, Violation: v.Violation, Failure: v.Failure, Fingerprint: v.Fingerprint, Length: v.Length, Operations: v.Operations, Messages: v.Messages, Leaders: v.Leaders, Faults: v.Faults, Stats: v.Stats, Marks: v.Marks, States: v.States, Report: v.Report}, &v.Scenario, &v.Protocol, &v.Seed, &v.Verdict, &v.Violation, &v.Failure, &v.Fingerprint, &v.Length, &v.Operations, &v.Messages, &v.Leaders, &v.Faults, &v.Stats, &v.Marks, &v.States, &v.Report
 }
 
-var _ func(*lab.Result) string = (*lab.Result).Account
-var _ func(*lab.Result) string = (*lab.Result).Command
-var _ func(*lab.Result) lab.Replay = (*lab.Result).Freeze
-var _ func(*lab.Result) int = (*lab.Result).LeaderChanges
-var _ func(*lab.Result) time.Duration = (*lab.Result).LongestGap
-var _ func(*lab.Result) float64 = (*lab.Result).MessagesPerOperation
-var _ func(*lab.Result) plots.Run = (*lab.Result).Plot
-var _ func(*lab.Result) string = (*lab.Result).SpaceTimeName
-var _ func(*lab.Result) lab.Summary = (*lab.Result).Summary
-var _ func(*lab.Result, string) ([]string, error) = (*lab.Result).WriteArtifacts
-var _ func(*lab.Result, string, lab.Window) ([]string, error) = (*lab.Result).WriteArtifactsOf
-var _ func(*lab.Result, string, lab.Window) error = (*lab.Result).WriteReport
-var _ func(*lab.Result, string) ([]string, error) = (*lab.Result).WriteTraces
-var _ = map[bool]string{false: "", lab.RightAnswer == "Right Answer": lab.RightAnswer} // a duplicate key means another value
-func _(v lab.Role) interface{} {
+var _ func(*scenarios.Result) string = (*scenarios.Result).Account
+var _ func(*scenarios.Result) []linearizability.Annotation = (*scenarios.Result).Annotations
+var _ func(*scenarios.Result, time.Duration, time.Duration, []time.Duration) lab.Stretch = (*scenarios.Result).Between
+var _ func(*scenarios.Result) []node.Invariant = (*scenarios.Result).CheckedInvariants
+var _ func(*scenarios.Result, uint64, uint64) *lab.CloseUp = (*scenarios.Result).CloseUp
+var _ func(*scenarios.Result) string = (*scenarios.Result).Command
+var _ func(*scenarios.Result) string = (*scenarios.Result).CommandMark
+var _ func(*scenarios.Result) string = (*scenarios.Result).Configuration
+var _ func(*scenarios.Result) time.Duration = (*scenarios.Result).FailedAt
+var _ func(*scenarios.Result, sim.Fault) (time.Duration, time.Duration) = (*scenarios.Result).FaultSpan
+var _ func(*scenarios.Result) lab.Replay = (*scenarios.Result).Freeze
+var _ func(*scenarios.Result) linearizability.History = (*scenarios.Result).History
+var _ func(*scenarios.Result) int = (*scenarios.Result).LeaderChanges
+var _ func(*scenarios.Result) string = (*scenarios.Result).Link
+var _ func(*scenarios.Result) time.Duration = (*scenarios.Result).LongestGap
+var _ func(*scenarios.Result) float64 = (*scenarios.Result).MessagesPerOperation
+var _ func(*scenarios.Result) *lab.Overview = (*scenarios.Result).Overview
+var _ func(*scenarios.Result) []string = (*scenarios.Result).PanicCalls
+var _ func(*scenarios.Result) string = (*scenarios.Result).PlayCommand
+var _ func(*scenarios.Result) data.Run = (*scenarios.Result).Plot
+var _ func(*scenarios.Result) bool = (*scenarios.Result).Seeded
+var _ func(*scenarios.Result) *lab.Cause = (*scenarios.Result).ShortCause
+var _ func(*scenarios.Result) string = (*scenarios.Result).SpaceTimeName
+var _ func(*scenarios.Result, lab.Window, []time.Duration, int) lab.Stretch = (*scenarios.Result).Stretch
+var _ func(*scenarios.Result) lab.Summary = (*scenarios.Result).Summary
+var _ func(*scenarios.Result, lab.Stretch, int) string = (*scenarios.Result).WindowNote
+var _ func(*scenarios.Result, string) ([]string, error) = (*scenarios.Result).WriteArtifacts
+var _ func(*scenarios.Result, string, lab.Window) ([]string, error) = (*scenarios.Result).WriteArtifactsOf
+var _ func(*scenarios.Result, string, lab.Window) error = (*scenarios.Result).WriteReport
+var _ func(*scenarios.Result, string) ([]string, error) = (*scenarios.Result).WriteTraces
+var _ = map[bool]string{false: "", scenarios.RightAnswer == "Right Answer": scenarios.RightAnswer} // a duplicate key means another value
+func _(v scenarios.Role) interface{} {
 	return v
 }
 
-var _ func(lab.Scenario, lab.Protocol, uint64) *lab.Result = lab.Run
-var _ func(context.Context, lab.Scenario, lab.Protocol, lab.Batch, func(*lab.Sweep)) (*lab.Sweep, error) = lab.RunBatch
-var _ func(context.Context, lab.Scenario, lab.Protocol, uint64, int, func(*lab.Sweep)) *lab.Sweep = lab.RunSeeds
+var _ func(scenarios.Scenario, scenarios.Protocol, uint64) *scenarios.Result = scenarios.Run
+var _ func(context.Context, scenarios.Scenario, scenarios.Protocol, scenarios.Batch, func(*scenarios.Sweep)) (*scenarios.Sweep, error) = scenarios.RunBatch
+var _ func(context.Context, scenarios.Scenario, scenarios.Protocol, uint64, int, func(*scenarios.Sweep)) *scenarios.Sweep = scenarios.RunSeeds
 
-func _(v *lab.Scenario) (lab.Scenario, *string, *string, *string, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *func(r *rand.Rand, servers int) sim.Schedule, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
-	return lab.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Faults: v.Faults, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Due: v.Due, SafetyOnly: v.SafetyOnly, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Faults, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Due, &v.SafetyOnly, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
+func _(v *scenarios.Scenario) (scenarios.Scenario, *string, *string, *string, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *func(r *rand.Rand, servers int) sim.Schedule, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *lab.Guarantees, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
+	return scenarios.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Faults: v.Faults, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Due: v.Due, SafetyOnly: v.SafetyOnly, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Guarantees: v.Guarantees, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Faults, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Due, &v.SafetyOnly, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Guarantees, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
 }
 
-var _ func(lab.Scenario, uint64) error = lab.Scenario.Check
-var _ func(lab.Scenario, time.Duration, func(s lab.Scenario)) error = lab.Scenario.Guarded
-var _ func(lab.Scenario, string, map[string]int) []string = lab.Scenario.Missed
-var _ func(lab.Scenario, string) lab.Scenario = lab.Scenario.Only
-var _ func(lab.Scenario) lab.Scenario = lab.Scenario.OutsideOnly
-var _ func(lab.Scenario, string) lab.Scenario = lab.Scenario.Replayed
-var _ func(lab.Scenario, lab.Protocol) error = lab.Scenario.Suits
-var _ func(lab.Scenario, sim.Schedule) lab.Scenario = lab.Scenario.WithFaults
-var _ func(lab.Scenario, string) (lab.Scenario, error) = lab.Scenario.WithScheduleFile
+var _ func(scenarios.Scenario, uint64) error = scenarios.Scenario.Check
+var _ func(scenarios.Scenario, time.Duration, func(s lab.Scenario)) error = scenarios.Scenario.Guarded
+var _ func(scenarios.Scenario, string, map[string]int) []string = scenarios.Scenario.Missed
+var _ func(scenarios.Scenario, string) lab.Scenario = scenarios.Scenario.Only
+var _ func(scenarios.Scenario) lab.Scenario = scenarios.Scenario.OutsideOnly
+var _ func(scenarios.Scenario, string) lab.Scenario = scenarios.Scenario.RepeatedBy
+var _ func(scenarios.Scenario, string) lab.Scenario = scenarios.Scenario.Replayed
+var _ func(scenarios.Scenario, lab.T) *lab.Script = scenarios.Scenario.Script
+var _ func(scenarios.Scenario, lab.Protocol) error = scenarios.Scenario.Suits
+var _ func(scenarios.Scenario, func(lab.Replay) (bool, error)) lab.Scenario = scenarios.Scenario.WithControl
+var _ func(scenarios.Scenario, sim.Schedule) lab.Scenario = scenarios.Scenario.WithFaults
+var _ func(scenarios.Scenario, uint64, sim.Schedule) (lab.Scenario, error) = scenarios.Scenario.WithMoreFaults
+var _ func(scenarios.Scenario, string) (lab.Scenario, error) = scenarios.Scenario.WithScheduleFile
+var _ func(scenarios.Scenario, int) lab.Scenario = scenarios.Scenario.WithSeeds
 
-func _(v *lab.Script) lab.Script {
-	return lab.Script{}
+func _(v *scenarios.Script) scenarios.Script {
+	return scenarios.Script{}
 }
 
-var _ func(*lab.Script, sim.Target) = (*lab.Script).Crash
-var _ func(*lab.Script) = (*lab.Script).CrashLeader
-var _ func(*lab.Script, sim.Target) = (*lab.Script).Cut
-var _ func(*lab.Script, string) string = (*lab.Script).Get
-var _ func(*lab.Script) = (*lab.Script).Heal
-var _ func(*lab.Script, sim.Fault) = (*lab.Script).Inject
-var _ func(*lab.Script) node.ID = (*lab.Script).Leader
-var _ func(*lab.Script) time.Duration = (*lab.Script).Now
-var _ func(*lab.Script, string, string) = (*lab.Script).Put
-var _ func(*lab.Script, string) (string, bool) = (*lab.Script).TryGet
-var _ func(*lab.Script, string, string) bool = (*lab.Script).TryPut
-var _ func(*lab.Script, time.Duration) = (*lab.Script).Wait
-var _ func() []lab.Scenario = lab.ServiceScenarios
-var _ func() []lab.Protocol = lab.Services
+var _ func(*scenarios.Script, node.ID) [][]byte = (*scenarios.Script).Applied
+var _ func(*scenarios.Script, sim.Fault) func() = (*scenarios.Script).Begin
+var _ func(*scenarios.Script, ...node.ID) = (*scenarios.Script).ChangeMembership
+var _ func(*scenarios.Script, ...node.ID) *lab.ScriptClient = (*scenarios.Script).Client
+var _ func(*scenarios.Script, sim.Target) = (*scenarios.Script).Crash
+var _ func(*scenarios.Script) = (*scenarios.Script).CrashLeader
+var _ func(*scenarios.Script, sim.Target) = (*scenarios.Script).Cut
+var _ func(*scenarios.Script, sim.Target, sim.Target) = (*scenarios.Script).CutOneWay
+var _ func(*scenarios.Script, []byte) []byte = (*scenarios.Script).Do
+var _ func(*scenarios.Script) []node.ID = (*scenarios.Script).Followers
+var _ func(*scenarios.Script, string) string = (*scenarios.Script).Get
+var _ func(*scenarios.Script) = (*scenarios.Script).Heal
+var _ func(*scenarios.Script, sim.Fault) = (*scenarios.Script).Inject
+var _ func(*scenarios.Script) node.ID = (*scenarios.Script).Leader
+var _ func(*scenarios.Script) time.Duration = (*scenarios.Script).Now
+var _ func(*scenarios.Script, sim.Target, sim.Target) = (*scenarios.Script).Partition
+var _ func(*scenarios.Script, sim.Target) = (*scenarios.Script).Pause
+var _ func(*scenarios.Script, string, string) = (*scenarios.Script).Put
+var _ func(*scenarios.Script, []byte) []byte = (*scenarios.Script).Read
+var _ func(*scenarios.Script, sim.Target) = (*scenarios.Script).Reconnect
+var _ func(*scenarios.Script, sim.Target) = (*scenarios.Script).Restart
+var _ func(*scenarios.Script, sim.Target) = (*scenarios.Script).Resume
+var _ func(*scenarios.Script, []byte) *lab.Request = (*scenarios.Script).Start
+var _ func(*scenarios.Script, node.ID) string = (*scenarios.Script).State
+var _ func(*scenarios.Script, node.ID) = (*scenarios.Script).TransferLeadership
+var _ func(*scenarios.Script, string) (string, bool) = (*scenarios.Script).TryGet
+var _ func(*scenarios.Script, string, string) bool = (*scenarios.Script).TryPut
+var _ func(*scenarios.Script, time.Duration) = (*scenarios.Script).Wait
+var _ func(*scenarios.Script, ...node.ID) node.ID = (*scenarios.Script).WaitForLeader
+var _ func(*scenarios.Script, ...node.ID) = (*scenarios.Script).WaitForSameState
+var _ func() []scenarios.Scenario = scenarios.ServiceScenarios
+var _ func() []scenarios.Protocol = scenarios.Services
 
-func _(v *lab.Settings) (lab.Settings, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool) {
-	return lab.Settings{SnapshotEvery: v.SnapshotEvery, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums}, &v.SnapshotEvery, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums
+func _(v *scenarios.Settings) (scenarios.Settings, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool, *bool) {
+	return scenarios.Settings{SnapshotEvery: v.SnapshotEvery, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums, Named: v.Named}, &v.SnapshotEvery, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums, &v.Named
 }
 
-var _ map[lab.Settings]bool
-var _ func(context.Context, lab.Replay, lab.Scenario, lab.Protocol, lab.Budget, func(lab.Shrinking)) (lab.Replay, lab.Shrinking, error) = lab.Shrink
+var _ map[scenarios.Settings]bool
+var _ func(context.Context, scenarios.Replay, scenarios.Scenario, scenarios.Protocol, scenarios.Budget, func(scenarios.Shrinking)) (scenarios.Replay, scenarios.Shrinking, error) = scenarios.Shrink
 
-func _(v *lab.Shrinking) (lab.Shrinking, *string, *int, *float64, *int, *int, *int, *int, *lab.Replay) {
-	return lab.Shrinking{Stage: v.Stage, Runs: v.Runs, CPUSeconds: v.CPUSeconds, Faults: v.Faults, Servers: v.Servers, Clients: v.Clients, Operations: v.Operations, Best: v.Best}, &v.Stage, &v.Runs, &v.CPUSeconds, &v.Faults, &v.Servers, &v.Clients, &v.Operations, &v.Best
+func _(v *scenarios.Shrinking) (scenarios.Shrinking, *string, *int, *float64, *int, *int, *int, *int, *lab.Replay, *string, *bool, *string) {
+	return scenarios.Shrinking{Stage: v.Stage, Runs: v.Runs, CPUSeconds: v.CPUSeconds, Faults: v.Faults, Servers: v.Servers, Clients: v.Clients, Operations: v.Operations, Best: v.Best, Control: v.Control, Passes: v.Passes, Trigger: v.Trigger}, &v.Stage, &v.Runs, &v.CPUSeconds, &v.Faults, &v.Servers, &v.Clients, &v.Operations, &v.Best, &v.Control, &v.Passes, &v.Trigger
 }
 
-var _ func([]sim.Event) string = lab.SpaceTime
-var _ = map[bool]string{false: "", lab.StateEquality == "State Equality": lab.StateEquality} // a duplicate key means another value
-var _ = map[bool]lab.Theme{false: "", lab.Stops == "stops": lab.Stops}                       // a duplicate key means another value
-func _(v *lab.Summary) (lab.Summary, *string, *string, *uint64, *string, *string, *string, *string, *string, *float64, *lab.OperationCounts, *lab.LatencyMs, *int, *float64, *lab.MessageCounts, *int, *int, *[]string, *sim.Schedule, *any, *map[string]int) {
-	return lab.Summary{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, Verdict: v.Verdict, Violation: v.Violation, Judge: v.Judge, Invariant: v.Invariant, Fingerprint: v.Fingerprint, VirtualSeconds: v.VirtualSeconds, Operations: v.Operations, LatencyMs: v.LatencyMs, LeaderChanges: v.LeaderChanges, LongestGapMs: v.LongestGapMs, Messages: v.Messages, Crashes: v.Crashes, UnsyncedBytesLost: v.UnsyncedBytesLost, Artifacts: v.Artifacts, Faults: v.Faults, Config: v.Config, Marks: v.Marks}, &v.Scenario, &v.Protocol, &v.Seed, &v.Verdict, &v.Violation, &v.Judge, &v.Invariant, &v.Fingerprint, &v.VirtualSeconds, &v.Operations, &v.LatencyMs, &v.LeaderChanges, &v.LongestGapMs, &v.Messages, &v.Crashes, &v.UnsyncedBytesLost, &v.Artifacts, &v.Faults, &v.Config, &v.Marks
+var _ func(scenarios.Shrinking) []string = scenarios.Shrinking.Checked
+var _ func([]sim.Event) string = scenarios.SpaceTime
+var _ = map[bool]string{false: "", scenarios.StateEquality == "State Equality": scenarios.StateEquality} // a duplicate key means another value
+var _ = map[bool]lab.Theme{false: "", scenarios.Stops == "stops": scenarios.Stops}                       // a duplicate key means another value
+func _(v *scenarios.Summary) (scenarios.Summary, *string, *string, *uint64, *string, *string, *string, *string, *string, *float64, *lab.OperationCounts, *lab.LatencyMs, *int, *float64, *lab.MessageCounts, *int, *int, *int, *[]string, *sim.Schedule, *any, *map[string]int, *int, **lab.QueueCounts) {
+	return scenarios.Summary{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, Verdict: v.Verdict, Violation: v.Violation, Judge: v.Judge, Invariant: v.Invariant, Fingerprint: v.Fingerprint, VirtualSeconds: v.VirtualSeconds, Operations: v.Operations, LatencyMs: v.LatencyMs, LeaderChanges: v.LeaderChanges, LongestGapMs: v.LongestGapMs, Messages: v.Messages, Crashes: v.Crashes, Exits: v.Exits, UnsyncedBytesLost: v.UnsyncedBytesLost, Artifacts: v.Artifacts, Faults: v.Faults, Config: v.Config, Marks: v.Marks, Retried: v.Retried, Queue: v.Queue}, &v.Scenario, &v.Protocol, &v.Seed, &v.Verdict, &v.Violation, &v.Judge, &v.Invariant, &v.Fingerprint, &v.VirtualSeconds, &v.Operations, &v.LatencyMs, &v.LeaderChanges, &v.LongestGapMs, &v.Messages, &v.Crashes, &v.Exits, &v.UnsyncedBytesLost, &v.Artifacts, &v.Faults, &v.Config, &v.Marks, &v.Retried, &v.Queue
 }
-func _(v *lab.Swarm) (lab.Swarm, *int, *int, *float64, *int, *sim.Duration, *bool, *bool, *bool, *bool, *lab.Theme, *lab.Settings, *sim.Duration, *sim.Duration, *int, *int, *sim.Duration, *sim.Duration, *sim.Distribution, *float64, *float64, *float64, *float64, *int64, *sim.Distribution, *sim.Distribution, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often) {
-	return lab.Swarm{Servers: v.Servers, Clients: v.Clients, OpenRate: v.OpenRate, Keys: v.Keys, Think: v.Think, CompareAndSet: v.CompareAndSet, Counter: v.Counter, Roam: v.Roam, Pieces: v.Pieces, Theme: v.Theme, Settings: v.Settings, Transfers: v.Transfers, Changes: v.Changes, Spares: v.Spares, Priorities: v.Priorities, Duration: v.Duration, Recovery: v.Recovery, Latency: v.Latency, Loss: v.Loss, Duplication: v.Duplication, Reordering: v.Reordering, Corruption: v.Corruption, Bandwidth: v.Bandwidth, Sync: v.Sync, CPU: v.CPU, ShuffleTies: v.ShuffleTies, Crash: v.Crash, CrashAll: v.CrashAll, Pause: v.Pause, SlowCPU: v.SlowCPU, Partition: v.Partition, OneWay: v.OneWay, CutClients: v.CutClients, Disturbance: v.Disturbance, ClockSkew: v.ClockSkew, ClockDrift: v.ClockDrift, ClockJump: v.ClockJump, ClockStrobe: v.ClockStrobe, Drift: v.Drift, Shape: v.Shape, Flapping: v.Flapping, Clog: v.Clog, SlowNetwork: v.SlowNetwork, LowBandwidth: v.LowBandwidth, Downfall: v.Downfall, Echo: v.Echo, ByType: v.ByType, Restart: v.Restart, SlowDisk: v.SlowDisk, DiskErrors: v.DiskErrors, FailedSync: v.FailedSync, FullDisk: v.FullDisk, BitRot: v.BitRot, LostWrite: v.LostWrite, MisdirectedWrite: v.MisdirectedWrite, LyingDisk: v.LyingDisk, Wipe: v.Wipe}, &v.Servers, &v.Clients, &v.OpenRate, &v.Keys, &v.Think, &v.CompareAndSet, &v.Counter, &v.Roam, &v.Pieces, &v.Theme, &v.Settings, &v.Transfers, &v.Changes, &v.Spares, &v.Priorities, &v.Duration, &v.Recovery, &v.Latency, &v.Loss, &v.Duplication, &v.Reordering, &v.Corruption, &v.Bandwidth, &v.Sync, &v.CPU, &v.ShuffleTies, &v.Crash, &v.CrashAll, &v.Pause, &v.SlowCPU, &v.Partition, &v.OneWay, &v.CutClients, &v.Disturbance, &v.ClockSkew, &v.ClockDrift, &v.ClockJump, &v.ClockStrobe, &v.Drift, &v.Shape, &v.Flapping, &v.Clog, &v.SlowNetwork, &v.LowBandwidth, &v.Downfall, &v.Echo, &v.ByType, &v.Restart, &v.SlowDisk, &v.DiskErrors, &v.FailedSync, &v.FullDisk, &v.BitRot, &v.LostWrite, &v.MisdirectedWrite, &v.LyingDisk, &v.Wipe
-}
-
-var _ map[lab.Swarm]bool
-var _ func(*lab.Swarm, string, string) error = (*lab.Swarm).Set
-var _ func(lab.Swarm) error = lab.Swarm.Validate
-var _ func(map[string]string) (lab.Scenario, error) = lab.SwarmScenario
-
-func _(v *lab.Sweep) (lab.Sweep, *string, *string, *uint64, *int, *int, *int, *int, *[]uint64, *[]lab.Summary, *map[string]int, *float64, *lab.OperationCounts, *int, *lab.MessageCounts, *int, *int, *float64, *[]string) {
-	return lab.Sweep{Scenario: v.Scenario, Protocol: v.Protocol, FirstSeed: v.FirstSeed, Seeds: v.Seeds, OK: v.OK, Violations: v.Violations, Unknown: v.Unknown, FailedSeeds: v.FailedSeeds, Failures: v.Failures, Marks: v.Marks, VirtualSeconds: v.VirtualSeconds, Operations: v.Operations, LeaderChanges: v.LeaderChanges, Messages: v.Messages, Crashes: v.Crashes, UnsyncedBytesLost: v.UnsyncedBytesLost, LongestGapMs: v.LongestGapMs, Artifacts: v.Artifacts}, &v.Scenario, &v.Protocol, &v.FirstSeed, &v.Seeds, &v.OK, &v.Violations, &v.Unknown, &v.FailedSeeds, &v.Failures, &v.Marks, &v.VirtualSeconds, &v.Operations, &v.LeaderChanges, &v.Messages, &v.Crashes, &v.UnsyncedBytesLost, &v.LongestGapMs, &v.Artifacts
+func _(v *scenarios.Swarm) (scenarios.Swarm, *int, *int, *float64, *int, *sim.Duration, *bool, *bool, *bool, *bool, *sim.Duration, *bool, *lab.Theme, *lab.Settings, *sim.Duration, *sim.Duration, *int, *int, *sim.Duration, *sim.Duration, *sim.Duration, *sim.Distribution, *float64, *float64, *float64, *float64, *int64, *sim.Distribution, *sim.Distribution, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often) {
+	return scenarios.Swarm{Servers: v.Servers, Clients: v.Clients, OpenRate: v.OpenRate, Keys: v.Keys, Think: v.Think, CompareAndSet: v.CompareAndSet, Counter: v.Counter, Roam: v.Roam, Patient: v.Patient, MaxPause: v.MaxPause, Pieces: v.Pieces, Theme: v.Theme, Settings: v.Settings, Transfers: v.Transfers, Changes: v.Changes, Spares: v.Spares, Priorities: v.Priorities, Duration: v.Duration, Recovery: v.Recovery, Calm: v.Calm, Latency: v.Latency, Loss: v.Loss, Duplication: v.Duplication, Reordering: v.Reordering, Corruption: v.Corruption, Bandwidth: v.Bandwidth, Sync: v.Sync, CPU: v.CPU, ShuffleTies: v.ShuffleTies, Crash: v.Crash, CrashAll: v.CrashAll, Pause: v.Pause, SlowCPU: v.SlowCPU, Partition: v.Partition, OneWay: v.OneWay, CutClients: v.CutClients, Disturbance: v.Disturbance, ClockSkew: v.ClockSkew, ClockDrift: v.ClockDrift, ClockJump: v.ClockJump, ClockStrobe: v.ClockStrobe, Drift: v.Drift, Shape: v.Shape, Flapping: v.Flapping, Clog: v.Clog, SlowNetwork: v.SlowNetwork, LowBandwidth: v.LowBandwidth, Downfall: v.Downfall, Echo: v.Echo, ByType: v.ByType, Restart: v.Restart, SlowDisk: v.SlowDisk, DiskErrors: v.DiskErrors, FailedSync: v.FailedSync, FullDisk: v.FullDisk, BitRot: v.BitRot, LostWrite: v.LostWrite, MisdirectedWrite: v.MisdirectedWrite, StaleFile: v.StaleFile, LyingDisk: v.LyingDisk, Wipe: v.Wipe}, &v.Servers, &v.Clients, &v.OpenRate, &v.Keys, &v.Think, &v.CompareAndSet, &v.Counter, &v.Roam, &v.Patient, &v.MaxPause, &v.Pieces, &v.Theme, &v.Settings, &v.Transfers, &v.Changes, &v.Spares, &v.Priorities, &v.Duration, &v.Recovery, &v.Calm, &v.Latency, &v.Loss, &v.Duplication, &v.Reordering, &v.Corruption, &v.Bandwidth, &v.Sync, &v.CPU, &v.ShuffleTies, &v.Crash, &v.CrashAll, &v.Pause, &v.SlowCPU, &v.Partition, &v.OneWay, &v.CutClients, &v.Disturbance, &v.ClockSkew, &v.ClockDrift, &v.ClockJump, &v.ClockStrobe, &v.Drift, &v.Shape, &v.Flapping, &v.Clog, &v.SlowNetwork, &v.LowBandwidth, &v.Downfall, &v.Echo, &v.ByType, &v.Restart, &v.SlowDisk, &v.DiskErrors, &v.FailedSync, &v.FullDisk, &v.BitRot, &v.LostWrite, &v.MisdirectedWrite, &v.StaleFile, &v.LyingDisk, &v.Wipe
 }
 
-var _ func(*lab.Sweep) linearizability.Verdict = (*lab.Sweep).Verdict
-var _ func(*lab.Sweep, string, lab.Scenario, lab.Protocol) ([]string, error) = (*lab.Sweep).WritePictures
-var _ = map[bool]lab.Theme{false: "", lab.Syncs == "syncs": lab.Syncs} // a duplicate key means another value
-var _ *lab.Protocol = &lab.Synod
+var _ map[scenarios.Swarm]bool
+var _ func(*scenarios.Swarm, string, string) error = (*scenarios.Swarm).Set
+var _ func(scenarios.Swarm) error = scenarios.Swarm.Validate
+var _ func(map[string]string) (scenarios.Scenario, error) = scenarios.SwarmScenario
 
-func _(v lab.T) interface {
+func _(v *scenarios.Sweep) (scenarios.Sweep, *string, *string, *uint64, *int, *int, *int, *int, *[]uint64, *[]lab.Summary, *map[string]int, *float64, *lab.OperationCounts, *int, *lab.MessageCounts, *int, *int, *int, **lab.QueueCounts, *int, *float64, *string, *[]string) {
+	return scenarios.Sweep{Scenario: v.Scenario, Protocol: v.Protocol, FirstSeed: v.FirstSeed, Seeds: v.Seeds, OK: v.OK, Violations: v.Violations, Unknown: v.Unknown, FailedSeeds: v.FailedSeeds, Failures: v.Failures, Marks: v.Marks, VirtualSeconds: v.VirtualSeconds, Operations: v.Operations, LeaderChanges: v.LeaderChanges, Messages: v.Messages, Crashes: v.Crashes, Exits: v.Exits, Retried: v.Retried, Queue: v.Queue, UnsyncedBytesLost: v.UnsyncedBytesLost, LongestGapMs: v.LongestGapMs, WrittenBy: v.WrittenBy, Artifacts: v.Artifacts}, &v.Scenario, &v.Protocol, &v.FirstSeed, &v.Seeds, &v.OK, &v.Violations, &v.Unknown, &v.FailedSeeds, &v.Failures, &v.Marks, &v.VirtualSeconds, &v.Operations, &v.LeaderChanges, &v.Messages, &v.Crashes, &v.Exits, &v.Retried, &v.Queue, &v.UnsyncedBytesLost, &v.LongestGapMs, &v.WrittenBy, &v.Artifacts
+}
+
+var _ func(*scenarios.Sweep, lab.Scenario, string) ([]lab.OpenFailure, error) = (*scenarios.Sweep).SinceFailures
+var _ func(*scenarios.Sweep) []lab.Spread = (*scenarios.Sweep).Spreads
+var _ func(*scenarios.Sweep) linearizability.Verdict = (*scenarios.Sweep).Verdict
+var _ func(*scenarios.Sweep, string, lab.Scenario, lab.Protocol) ([]string, error) = (*scenarios.Sweep).WritePictures
+var _ = map[bool]lab.Theme{false: "", scenarios.Syncs == "syncs": scenarios.Syncs} // a duplicate key means another value
+var _ *lab.Protocol = &scenarios.Synod
+
+func _(v scenarios.T) interface {
 	Cleanup(func())
 	Errorf(string, ...any)
 	Fatalf(string, ...any)
@@ -2394,29 +4069,30 @@ func _(v interface {
 	Errorf(string, ...any)
 	Fatalf(string, ...any)
 	Helper()
-}) lab.T {
+}) scenarios.T {
 	return v
 }
 
-var _ func(*testing.T, lab.Scenario) = lab.Test
-var _ = (*lab.Theme)((*string)(nil))
-var _ map[lab.Theme]bool
+var _ func(*testing.T, scenarios.Scenario) = scenarios.Test
+var _ = (*scenarios.Theme)((*string)(nil))
+var _ map[scenarios.Theme]bool
 
-func _(v *lab.Walker) lab.Walker {
-	return lab.Walker{}
+func _(v *scenarios.Walker) scenarios.Walker {
+	return scenarios.Walker{}
 }
 
-var _ map[lab.Walker]bool
+var _ map[scenarios.Walker]bool
 
-func _(v *lab.Window) (lab.Window, *time.Duration, *time.Duration) {
-	return lab.Window{At: v.At, Length: v.Length}, &v.At, &v.Length
+func _(v *scenarios.Window) (scenarios.Window, *time.Duration, *time.Duration) {
+	return scenarios.Window{At: v.At, Length: v.Length}, &v.At, &v.Length
 }
 
-var _ map[lab.Window]bool
-var _ func(lab.Window) error = lab.Window.Validate
+var _ map[scenarios.Window]bool
+var _ func(scenarios.Window) string = scenarios.Window.Flags
+var _ func(scenarios.Window) error = scenarios.Window.Validate
 
-func _(v *lab.Workload) (lab.Workload, *string, *func() rsm.StateMachine, *linearizability.Model, *func() lab.Operations) {
-	return lab.Workload{Name: v.Name, Machine: v.Machine, Model: v.Model, Client: v.Client}, &v.Name, &v.Machine, &v.Model, &v.Client
+func _(v *scenarios.Workload) (scenarios.Workload, *string, *func() rsm.StateMachine, *linearizability.Model, *func() lab.Operations) {
+	return scenarios.Workload{Name: v.Name, Machine: v.Machine, Model: v.Model, Client: v.Client}, &v.Name, &v.Machine, &v.Model, &v.Client
 }
 
 // Package quorumlab/scenarios/comparison.
@@ -2427,8 +4103,14 @@ func _(v *comparison.Aspect) (comparison.Aspect, *string, *string, *string, *[]s
 var _ func() []comparison.Aspect = comparison.Aspects
 var _ func(string) (comparison.Aspect, error) = comparison.ByName
 
-func _(v *comparison.Metric) (comparison.Metric, *string, *string, *bool) {
-	return comparison.Metric{Name: v.Name, Unit: v.Unit, Median: v.Median}, &v.Name, &v.Unit, &v.Median
+func _(v *comparison.Finding) (comparison.Finding, **comparison.Table, *int, *string, *string, *[2]string, *[2]int, *string) {
+	return comparison.Finding{Table: v.Table, Better: v.Better, When: v.When, What: v.What, Values: v.Values, Shares: v.Shares, Why: v.Why}, &v.Table, &v.Better, &v.When, &v.What, &v.Values, &v.Shares, &v.Why
+}
+
+var _ map[comparison.Finding]bool
+
+func _(v *comparison.Metric) (comparison.Metric, *string, *string, *bool, *string) {
+	return comparison.Metric{Name: v.Name, Unit: v.Unit, Median: v.Median, Label: v.Label}, &v.Name, &v.Unit, &v.Median, &v.Label
 }
 
 var _ map[comparison.Metric]bool
@@ -2448,6 +4130,8 @@ func _(v *comparison.Report) (comparison.Report, *uint64, *[]*comparison.Table) 
 	return comparison.Report{Seed: v.Seed, Tables: v.Tables}, &v.Seed, &v.Tables
 }
 
+var _ func(*comparison.Report) []comparison.Finding = (*comparison.Report).Findings
+var _ func(*comparison.Report, io.Writer) error = (*comparison.Report).WriteSummary
 var _ func(*comparison.Report, io.Writer) error = (*comparison.Report).WriteText
 
 func _(v *comparison.Row) (comparison.Row, *string, *string, *string, *float64, *float64, *int) {
@@ -2466,6 +4150,7 @@ var _ func(*comparison.Table) [][]string = (*comparison.Table).Cells
 var _ func(*comparison.Table) []string = (*comparison.Table).Columns
 var _ func(*comparison.Table, uint64) string = (*comparison.Table).Command
 var _ func(*comparison.Table, string, uint64) ([]string, error) = (*comparison.Table).Draw
+var _ func(*comparison.Table) []comparison.Finding = (*comparison.Table).Findings
 var _ func(*comparison.Table) string = (*comparison.Table).Headline
 var _ func(*comparison.Table) ([]byte, error) = (*comparison.Table).MarshalJSON
 var _ func(*comparison.Table, string, string, int) float64 = (*comparison.Table).Mean
@@ -2504,6 +4189,9 @@ var _ func(string) (experiment.Experiment, error) = experiment.ByName
 func _(v *experiment.Case) (experiment.Case, *string) {
 	return experiment.Case{Name: v.Name}, &v.Name
 }
+
+var _ func(experiment.Case, uint64) ([]sim.Event, error) = experiment.Case.Trace
+
 func _(v *experiment.Experiment) (experiment.Experiment, *string, *string, *string, *string, *int, *[]string, *string) {
 	return experiment.Experiment{Name: v.Name, Title: v.Title, Source: v.Source, Story: v.Story, Trials: v.Trials, Cases: v.Cases, Family: v.Family}, &v.Name, &v.Title, &v.Source, &v.Story, &v.Trials, &v.Cases, &v.Family
 }
@@ -2554,8 +4242,20 @@ var _ func(string, []*experiment.Result) error = experiment.WritePage
 func _(v *explore.Bounds) (explore.Bounds, *int, *int, *func(explore.Progress)) {
 	return explore.Bounds{Depth: v.Depth, States: v.States, Progress: v.Progress}, &v.Depth, &v.States, &v.Progress
 }
-func _(v *explore.Fact) (explore.Fact, *string, *string, *explore.System) {
-	return explore.Fact{Name: v.Name, Claim: v.Claim, System: v.System}, &v.Name, &v.Claim, &v.System
+func _(v explore.Client) interface {
+	Notes() []string
+	Requests() []explore.Request
+} {
+	return v
+}
+func _(v interface {
+	Notes() []string
+	Requests() []explore.Request
+}) explore.Client {
+	return v
+}
+func _(v *explore.Fact) (explore.Fact, *string, *string, *explore.System, *string) {
+	return explore.Fact{Name: v.Name, Claim: v.Claim, System: v.System, Trace: v.Trace}, &v.Name, &v.Claim, &v.System, &v.Trace
 }
 
 var _ func() []explore.Fact = explore.Facts
@@ -2578,6 +4278,36 @@ func _(v *explore.Letter) (explore.Letter, *node.ID, *node.ID, *node.Message) {
 
 var _ map[explore.Letter]bool
 var _ func(explore.Letter) string = explore.Letter.String
+
+func _(v explore.Machine) interface {
+	Disk() node.Disk
+	Exit(error)
+	ID() node.ID
+	Judge() explore.Judge
+	Note(any)
+	Now() time.Duration
+	Rand() *rand.Rand
+	Send(node.ID, node.Message)
+	SetTimer(node.Timer, time.Duration)
+	StopTimer(node.Timer)
+} {
+	return v
+}
+func _(v interface {
+	Disk() node.Disk
+	Exit(error)
+	ID() node.ID
+	Judge() explore.Judge
+	Note(any)
+	Now() time.Duration
+	Rand() *rand.Rand
+	Send(node.ID, node.Message)
+	SetTimer(node.Timer, time.Duration)
+	StopTimer(node.Timer)
+}) explore.Machine {
+	return v
+}
+
 var _ func(int, int, int, int) explore.System = explore.Paxos
 
 func _(v *explore.Progress) (explore.Progress, *int, *float64, *int) {
@@ -2586,12 +4316,18 @@ func _(v *explore.Progress) (explore.Progress, *int, *float64, *int) {
 
 var _ map[explore.Progress]bool
 var _ func(int, int, int, int) explore.System = explore.Raft
+var _ func(explore.System, []explore.Step, sim.Observer) = explore.Replay
 
-func _(v *explore.Report) (explore.Report, *int, *int, *bool, *error, *[]string) {
-	return explore.Report{States: v.States, Depth: v.Depth, Exhausted: v.Exhausted, Failure: v.Failure, Schedule: v.Schedule}, &v.States, &v.Depth, &v.Exhausted, &v.Failure, &v.Schedule
+func _(v *explore.Report) (explore.Report, *int, *int, *bool, *error, *[]string, *[]explore.Step, *[]string) {
+	return explore.Report{States: v.States, Depth: v.Depth, Exhausted: v.Exhausted, Failure: v.Failure, Schedule: v.Schedule, Steps: v.Steps, Commands: v.Commands}, &v.States, &v.Depth, &v.Exhausted, &v.Failure, &v.Schedule, &v.Steps, &v.Commands
 }
 
 var _ func(explore.Report) string = explore.Report.String
+
+func _(v *explore.Request) (explore.Request, *node.ID, *node.Message, *func() string) {
+	return explore.Request{From: v.From, Message: v.Message, Text: v.Text}, &v.From, &v.Message, &v.Text
+}
+
 var _ func(explore.System, explore.Bounds) explore.Report = explore.Search
 
 func _(v *explore.Step) explore.Step {
@@ -2599,10 +4335,13 @@ func _(v *explore.Step) explore.Step {
 }
 
 var _ map[explore.Step]bool
+
+const _ time.Duration = explore.StepLength
+
 var _ func(int, int, int, int) explore.System = explore.Synod
 
-func _(v *explore.System) (explore.System, *[]node.Factory, *[]explore.Letter, *func() explore.Judge, *int, *int, *int, *bool) {
-	return explore.System{Machines: v.Machines, Letters: v.Letters, Judge: v.Judge, Timeouts: v.Timeouts, Crashes: v.Crashes, Duplicates: v.Duplicates, SlowDisks: v.SlowDisks}, &v.Machines, &v.Letters, &v.Judge, &v.Timeouts, &v.Crashes, &v.Duplicates, &v.SlowDisks
+func _(v *explore.System) (explore.System, *[]node.Factory, *[]explore.Letter, *func() explore.Judge, *int, *int, *int, *bool, *func(explore.Letter) bool, *bool, *bool, *bool) {
+	return explore.System{Machines: v.Machines, Letters: v.Letters, Judge: v.Judge, Timeouts: v.Timeouts, Crashes: v.Crashes, Duplicates: v.Duplicates, SlowDisks: v.SlowDisks, Immediate: v.Immediate, Exchanges: v.Exchanges, Connected: v.Connected, Punctual: v.Punctual}, &v.Machines, &v.Letters, &v.Judge, &v.Timeouts, &v.Crashes, &v.Duplicates, &v.SlowDisks, &v.Immediate, &v.Exchanges, &v.Connected, &v.Punctual
 }
 
 var _ func(explore.System, uint64, int, int) explore.Report = explore.Walk
@@ -2620,6 +4359,7 @@ func _(v *insync.Broker) insync.Broker {
 }
 
 var _ func(*insync.Broker) (uint64, bool) = (*insync.Broker).Leads
+var _ func(*insync.Broker) node.Legend = (*insync.Broker).Legend
 var _ func(*insync.Broker, node.ID, node.Message) = (*insync.Broker).Receive
 var _ func(*insync.Broker) = (*insync.Broker).Start
 var _ func(*insync.Broker, node.Sync, error) = (*insync.Broker).Synced
@@ -2828,8 +4568,8 @@ var _ func(*mqjudge.Operation) string = (*mqjudge.Operation).Answer
 var _ func(mqjudge.Operation) string = mqjudge.Operation.String
 var _ func(mqjudge.Case) *mqjudge.Evidence = mqjudge.Read
 
-func _(v *mqjudge.Record) (mqjudge.Record, *[]mqjudge.Trace, *[]time.Duration, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Work, *int, *int, *int, *int, *int, *int, *int) {
-	return mqjudge.Record{Messages: v.Messages, Redelivered: v.Redelivered, Depth: v.Depth, Redeliveries: v.Redeliveries, Lag: v.Lag, Worked: v.Worked, Confirmed: v.Confirmed, Delivered: v.Delivered, Lost: v.Lost, Duplicated: v.Duplicated, Reordered: v.Reordered, Dead: v.Dead, Refused: v.Refused}, &v.Messages, &v.Redelivered, &v.Depth, &v.Redeliveries, &v.Lag, &v.Worked, &v.Confirmed, &v.Delivered, &v.Lost, &v.Duplicated, &v.Reordered, &v.Dead, &v.Refused
+func _(v *mqjudge.Record) (mqjudge.Record, *[]mqjudge.Trace, *[]time.Duration, *[]time.Duration, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Work, *int, *int, *int, *int, *int, *int, *int, *int) {
+	return mqjudge.Record{Messages: v.Messages, Redelivered: v.Redelivered, RedeliveredAfter: v.RedeliveredAfter, Depth: v.Depth, Redeliveries: v.Redeliveries, Lag: v.Lag, DeadLetters: v.DeadLetters, Worked: v.Worked, Confirmed: v.Confirmed, Delivered: v.Delivered, Lost: v.Lost, Duplicated: v.Duplicated, Reordered: v.Reordered, Dead: v.Dead, Refused: v.Refused, DeadGood: v.DeadGood}, &v.Messages, &v.Redelivered, &v.RedeliveredAfter, &v.Depth, &v.Redeliveries, &v.Lag, &v.DeadLetters, &v.Worked, &v.Confirmed, &v.Delivered, &v.Lost, &v.Duplicated, &v.Reordered, &v.Dead, &v.Refused, &v.DeadGood
 }
 
 var _ func(*mqjudge.Record) int = (*mqjudge.Record).WorkedTwice
@@ -2862,8 +4602,8 @@ var _ map[mqjudge.Told]bool
 func _(v *mqjudge.Topology) (mqjudge.Topology, *map[string]mq.QueueOptions, *map[string]mq.LogOptions) {
 	return mqjudge.Topology{Queues: v.Queues, Logs: v.Logs}, &v.Queues, &v.Logs
 }
-func _(v *mqjudge.Trace) (mqjudge.Trace, *string, *string, *int, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *int, *bool) {
-	return mqjudge.Trace{Queue: v.Queue, Value: v.Value, Machine: v.Machine, Made: v.Made, Sent: v.Sent, Confirmed: v.Confirmed, Delivered: v.Delivered, Settled: v.Settled, Deliveries: v.Deliveries, Dead: v.Dead}, &v.Queue, &v.Value, &v.Machine, &v.Made, &v.Sent, &v.Confirmed, &v.Delivered, &v.Settled, &v.Deliveries, &v.Dead
+func _(v *mqjudge.Trace) (mqjudge.Trace, *string, *string, *int, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *mq.Reason, *bool) {
+	return mqjudge.Trace{Queue: v.Queue, Value: v.Value, Machine: v.Machine, Made: v.Made, Sent: v.Sent, Confirmed: v.Confirmed, Delivered: v.Delivered, Settled: v.Settled, Deliveries: v.Deliveries, Dead: v.Dead, Reason: v.Reason, Poison: v.Poison}, &v.Queue, &v.Value, &v.Machine, &v.Made, &v.Sent, &v.Confirmed, &v.Delivered, &v.Settled, &v.Deliveries, &v.Dead, &v.Reason, &v.Poison
 }
 
 var _ map[mqjudge.Trace]bool
@@ -2883,64 +4623,64 @@ func _(v *mqjudge.Work) (mqjudge.Work, *int, *string, *string, *string, *time.Du
 var _ map[mqjudge.Work]bool
 
 // Package quorumlab/scenarios/mqtt.
-func _(v *mqtt.Broker) mqtt.Broker {
-	return mqtt.Broker{}
+func _(v *scenariosmqtt.Broker) scenariosmqtt.Broker {
+	return scenariosmqtt.Broker{}
 }
 
-var _ func(*mqtt.Broker, node.ID, node.Message) = (*mqtt.Broker).Receive
-var _ func(*mqtt.Broker) = (*mqtt.Broker).Start
-var _ func(*mqtt.Broker, node.Sync, error) = (*mqtt.Broker).Synced
-var _ func(*mqtt.Broker, node.Timer) = (*mqtt.Broker).Timeout
-var _ func(node.Env, node.ID, []node.ID, mqtt.QoS, time.Duration) *mqtt.Broker = mqtt.NewBroker
-var _ func(node.Env, node.ID, func(p mqtt.Publish)) *mqtt.Receiver = mqtt.NewReceiver
-var _ func(node.Env, node.ID, time.Duration) *mqtt.Sender = mqtt.NewSender
+var _ func(*scenariosmqtt.Broker, node.ID, node.Message) = (*scenariosmqtt.Broker).Receive
+var _ func(*scenariosmqtt.Broker) = (*scenariosmqtt.Broker).Start
+var _ func(*scenariosmqtt.Broker, node.Sync, error) = (*scenariosmqtt.Broker).Synced
+var _ func(*scenariosmqtt.Broker, node.Timer) = (*scenariosmqtt.Broker).Timeout
+var _ func(node.Env, node.ID, []node.ID, scenariosmqtt.QoS, time.Duration) *scenariosmqtt.Broker = scenariosmqtt.NewBroker
+var _ func(node.Env, node.ID, func(p scenariosmqtt.Publish)) *scenariosmqtt.Receiver = scenariosmqtt.NewReceiver
+var _ func(node.Env, node.ID, time.Duration) *scenariosmqtt.Sender = scenariosmqtt.NewSender
 
-func _(v *mqtt.Puback) (mqtt.Puback, *uint16) {
-	return mqtt.Puback{Packet: v.Packet}, &v.Packet
+func _(v *scenariosmqtt.Puback) (scenariosmqtt.Puback, *uint16) {
+	return scenariosmqtt.Puback{Packet: v.Packet}, &v.Packet
 }
 
-var _ map[mqtt.Puback]bool
+var _ map[scenariosmqtt.Puback]bool
 
-func _(v *mqtt.Pubcomp) (mqtt.Pubcomp, *uint16) {
-	return mqtt.Pubcomp{Packet: v.Packet}, &v.Packet
+func _(v *scenariosmqtt.Pubcomp) (scenariosmqtt.Pubcomp, *uint16) {
+	return scenariosmqtt.Pubcomp{Packet: v.Packet}, &v.Packet
 }
 
-var _ map[mqtt.Pubcomp]bool
+var _ map[scenariosmqtt.Pubcomp]bool
 
-func _(v *mqtt.Publish) (mqtt.Publish, *uint16, *mqtt.QoS, *bool, *string) {
-	return mqtt.Publish{Packet: v.Packet, QoS: v.QoS, Dup: v.Dup, Payload: v.Payload}, &v.Packet, &v.QoS, &v.Dup, &v.Payload
+func _(v *scenariosmqtt.Publish) (scenariosmqtt.Publish, *uint16, *scenariosmqtt.QoS, *bool, *string) {
+	return scenariosmqtt.Publish{Packet: v.Packet, QoS: v.QoS, Dup: v.Dup, Payload: v.Payload}, &v.Packet, &v.QoS, &v.Dup, &v.Payload
 }
 
-var _ map[mqtt.Publish]bool
+var _ map[scenariosmqtt.Publish]bool
 
-func _(v *mqtt.Pubrec) (mqtt.Pubrec, *uint16) {
-	return mqtt.Pubrec{Packet: v.Packet}, &v.Packet
+func _(v *scenariosmqtt.Pubrec) (scenariosmqtt.Pubrec, *uint16) {
+	return scenariosmqtt.Pubrec{Packet: v.Packet}, &v.Packet
 }
 
-var _ map[mqtt.Pubrec]bool
+var _ map[scenariosmqtt.Pubrec]bool
 
-func _(v *mqtt.Pubrel) (mqtt.Pubrel, *uint16) {
-	return mqtt.Pubrel{Packet: v.Packet}, &v.Packet
+func _(v *scenariosmqtt.Pubrel) (scenariosmqtt.Pubrel, *uint16) {
+	return scenariosmqtt.Pubrel{Packet: v.Packet}, &v.Packet
 }
 
-var _ map[mqtt.Pubrel]bool
-var _ = (*mqtt.QoS)((*uint8)(nil))
-var _ map[mqtt.QoS]bool
+var _ map[scenariosmqtt.Pubrel]bool
+var _ = (*scenariosmqtt.QoS)((*uint8)(nil))
+var _ map[scenariosmqtt.QoS]bool
 
-func _(v *mqtt.Receiver) mqtt.Receiver {
-	return mqtt.Receiver{}
+func _(v *scenariosmqtt.Receiver) scenariosmqtt.Receiver {
+	return scenariosmqtt.Receiver{}
 }
 
-var _ func(*mqtt.Receiver, node.Message) = (*mqtt.Receiver).Receive
+var _ func(*scenariosmqtt.Receiver, node.Message) = (*scenariosmqtt.Receiver).Receive
 
-func _(v *mqtt.Sender) mqtt.Sender {
-	return mqtt.Sender{}
+func _(v *scenariosmqtt.Sender) scenariosmqtt.Sender {
+	return scenariosmqtt.Sender{}
 }
 
-var _ func(*mqtt.Sender) int = (*mqtt.Sender).InFlight
-var _ func(*mqtt.Sender, string, mqtt.QoS) = (*mqtt.Sender).Publish
-var _ func(*mqtt.Sender, node.Message) = (*mqtt.Sender).Receive
-var _ func(*mqtt.Sender) = (*mqtt.Sender).Resend
+var _ func(*scenariosmqtt.Sender) int = (*scenariosmqtt.Sender).InFlight
+var _ func(*scenariosmqtt.Sender, string, scenariosmqtt.QoS) = (*scenariosmqtt.Sender).Publish
+var _ func(*scenariosmqtt.Sender, node.Message) = (*scenariosmqtt.Sender).Receive
+var _ func(*scenariosmqtt.Sender) = (*scenariosmqtt.Sender).Resend
 
 // Package quorumlab/scenarios/planted.
 var _ func() ([]planted.Bug, error) = planted.All
@@ -2951,10 +4691,12 @@ func _(v *planted.Bug) (planted.Bug, *string, *string, *string, *string, *string
 
 var _ func(planted.Bug, string) (map[string][]byte, error) = planted.Bug.Apply
 var _ func(planted.Bug, context.Context, string, string) (string, error) = planted.Bug.Build
+var _ func(planted.Bug) []string = planted.Bug.Scenarios
 var _ func(context.Context, string, ...string) *exec.Cmd = planted.Command
 var _ func(string, string) (planted.Bug, error) = planted.Parse
 var _ func(string) ([]planted.Bug, error) = planted.ReadDir
 var _ func() (string, error) = planted.Source
+var _ func(string) (string, error) = planted.Unpack
 
 // Package quorumlab/scenarios/story.
 func _(v *story.Act) (story.Act, *string, *bool, *string) {
@@ -2980,11 +4722,12 @@ func _(v *story.Scene) (story.Scene, *time.Duration, *string) {
 
 var _ map[story.Scene]bool
 
-func _(v *story.Story) (story.Story, *string, *string, *string, *string, *string, *[]string, *string, *[]story.Act, *[]string) {
-	return story.Story{Name: v.Name, Title: v.Title, Watch: v.Watch, Happens: v.Happens, Why: v.Why, Read: v.Read, Question: v.Question, Acts: v.Acts, Bugs: v.Bugs}, &v.Name, &v.Title, &v.Watch, &v.Happens, &v.Why, &v.Read, &v.Question, &v.Acts, &v.Bugs
+func _(v *story.Story) (story.Story, *string, *string, *string, *string, *string, *[]string, *string, *[]story.Act, *[]string, *[]string, *[]string) {
+	return story.Story{Name: v.Name, Title: v.Title, Watch: v.Watch, Happens: v.Happens, Why: v.Why, Read: v.Read, Question: v.Question, Acts: v.Acts, Bugs: v.Bugs, Steps: v.Steps, Runs: v.Runs}, &v.Name, &v.Title, &v.Watch, &v.Happens, &v.Why, &v.Read, &v.Question, &v.Acts, &v.Bugs, &v.Steps, &v.Runs
 }
 
 var _ func(story.Story) []string = story.Story.Commands
+var _ func(story.Story) []string = story.Story.Players
 var _ func(story.Story, uint64) (*story.Telling, error) = story.Tell
 
 func _(v *story.Telling) (story.Telling, *story.Story, *uint64, *[]story.Outcome) {
@@ -2996,6 +4739,15 @@ var _ func(*story.Telling) bool = (*story.Telling).Shown
 var _ func(*story.Telling, io.Writer, bool) error = (*story.Telling).WriteText
 
 // Package quorumlab/sim.
+func _(v *sim.Added) (sim.Added, *sim.Instant) {
+	return sim.Added{Instant: v.Instant}, &v.Instant
+}
+
+var _ map[sim.Added]bool
+var _ func(sim.Added) string = sim.Added.Kind
+var _ func(sim.Added) string = sim.Added.Label
+var _ func(sim.Added) string = sim.Added.String
+var _ func(sim.Added) (time.Duration, time.Duration) = sim.Added.Window
 var _ = map[bool]sim.Target{false: "", sim.All == "all": sim.All}       // a duplicate key means another value
 var _ = map[bool]sim.Target{false: "", sim.AnyOne == "one": sim.AnyOne} // a duplicate key means another value
 var _ func(time.Duration) sim.Instant = sim.At
@@ -3130,6 +4882,12 @@ var _ func(sim.DiskErrors) string = sim.DiskErrors.Label
 var _ func(sim.DiskErrors) string = sim.DiskErrors.String
 var _ func(sim.DiskErrors) (time.Duration, time.Duration) = sim.DiskErrors.Window
 
+func _(v *sim.DiskState) (sim.DiskState, *bool, *float64, *float64, *bool, *bool, *bool) {
+	return sim.DiskState{Full: v.Full, ReadError: v.ReadError, WriteError: v.WriteError, SyncsForget: v.SyncsForget, SyncsLie: v.SyncsLie, Wiped: v.Wiped}, &v.Full, &v.ReadError, &v.WriteError, &v.SyncsForget, &v.SyncsLie, &v.Wiped
+}
+
+var _ map[sim.DiskState]bool
+
 func _(v *sim.DiskTiming) (sim.DiskTiming, *sim.Distribution, *int, *int) {
 	return sim.DiskTiming{Sync: v.Sync, ReadRate: v.ReadRate, SectorSize: v.SectorSize}, &v.Sync, &v.ReadRate, &v.SectorSize
 }
@@ -3173,6 +4931,17 @@ var _ func(sim.Downfall) string = sim.Downfall.Label
 var _ func(sim.Downfall) string = sim.Downfall.String
 var _ func(sim.Downfall) (time.Duration, time.Duration) = sim.Downfall.Window
 
+func _(v sim.Driver) interface {
+	Advance(uint64, time.Duration) (node.ID, error)
+} {
+	return v
+}
+func _(v interface {
+	Advance(uint64, time.Duration) (node.ID, error)
+}) sim.Driver {
+	return v
+}
+
 const _ sim.Kind = sim.Dropped
 
 var _ = (*sim.Duration)((*int64)(nil))
@@ -3191,8 +4960,8 @@ var _ func(sim.Echo) string = sim.Echo.Label
 var _ func(sim.Echo) string = sim.Echo.String
 var _ func(sim.Echo) (time.Duration, time.Duration) = sim.Echo.Window
 
-func _(v *sim.Event) (sim.Event, *uint64, *time.Duration, *sim.Kind, *node.ID, *node.ID, *node.Message, *uint64, *bool, *sim.Reason, *node.Timer, *error, *any) {
-	return sim.Event{Number: v.Number, At: v.At, Kind: v.Kind, Machine: v.Machine, Peer: v.Peer, Message: v.Message, MessageID: v.MessageID, Duplicate: v.Duplicate, Reason: v.Reason, Timer: v.Timer, Err: v.Err, Note: v.Note}, &v.Number, &v.At, &v.Kind, &v.Machine, &v.Peer, &v.Message, &v.MessageID, &v.Duplicate, &v.Reason, &v.Timer, &v.Err, &v.Note
+func _(v *sim.Event) (sim.Event, *uint64, *time.Duration, *sim.Kind, *node.ID, *node.ID, *node.Message, *uint64, *bool, *sim.Reason, *node.Timer, *string, *error, *any) {
+	return sim.Event{Number: v.Number, At: v.At, Kind: v.Kind, Machine: v.Machine, Peer: v.Peer, Message: v.Message, MessageID: v.MessageID, Duplicate: v.Duplicate, Reason: v.Reason, Timer: v.Timer, TimerName: v.TimerName, Err: v.Err, Note: v.Note}, &v.Number, &v.At, &v.Kind, &v.Machine, &v.Peer, &v.Message, &v.MessageID, &v.Duplicate, &v.Reason, &v.Timer, &v.TimerName, &v.Err, &v.Note
 }
 
 var _ map[sim.Event]bool
@@ -3201,6 +4970,15 @@ var _ func(*sim.Event) string = (*sim.Event).String
 const _ sim.Kind = sim.Exited
 const _ sim.Kind = sim.Expired
 
+func _(v *sim.Expiry) (sim.Expiry, *sim.Instant, *sim.Target, *string) {
+	return sim.Expiry{Instant: v.Instant, Target: v.Target, Timer: v.Timer}, &v.Instant, &v.Target, &v.Timer
+}
+
+var _ map[sim.Expiry]bool
+var _ func(sim.Expiry) string = sim.Expiry.Kind
+var _ func(sim.Expiry) string = sim.Expiry.Label
+var _ func(sim.Expiry) string = sim.Expiry.String
+var _ func(sim.Expiry) (time.Duration, time.Duration) = sim.Expiry.Window
 var _ func(time.Duration) sim.Distribution = sim.Exponential
 
 func _(v *sim.FailedSync) (sim.FailedSync, *sim.Span, *sim.Target) {
@@ -3233,6 +5011,8 @@ func _(v sim.Fault) interface {
 const _ sim.Kind = sim.FaultBegan
 const _ sim.Kind = sim.FaultEnded
 
+var _ func(sim.Fault) string = sim.FaultText
+
 func _(v *sim.Filter) (sim.Filter, *sim.Span, *string, *sim.Target, *sim.Target, *float64, *sim.Distribution) {
 	return sim.Filter{Span: v.Span, Types: v.Types, From: v.From, To: v.To, Drop: v.Drop, Delay: v.Delay}, &v.Span, &v.Types, &v.From, &v.To, &v.Drop, &v.Delay
 }
@@ -3254,6 +5034,7 @@ var _ func(sim.Flapping) string = sim.Flapping.Kind
 var _ func(sim.Flapping) string = sim.Flapping.Label
 var _ func(sim.Flapping) string = sim.Flapping.String
 var _ func(sim.Flapping) (time.Duration, time.Duration) = sim.Flapping.Window
+var _ = map[bool]sim.Target{false: "", sim.Follower == "follower": sim.Follower}    // a duplicate key means another value
 var _ = map[bool]sim.Target{false: "", sim.Followers == "followers": sim.Followers} // a duplicate key means another value
 func _(v *sim.FullDisk) (sim.FullDisk, *sim.Span, *sim.Target) {
 	return sim.FullDisk{Span: v.Span, Target: v.Target}, &v.Span, &v.Target
@@ -3318,6 +5099,7 @@ var _ func(node.ID) sim.Target = sim.Machine
 
 const _ sim.Reason = sim.MachineDown
 
+var _ func(...node.ID) sim.Target = sim.Machines
 var _ = map[bool]sim.ShapeName{false: "", sim.MajoritiesRing == "majorities-ring": sim.MajoritiesRing} // a duplicate key means another value
 var _ = map[bool]sim.Target{false: "", sim.Majority == "majority": sim.Majority}                       // a duplicate key means another value
 var _ = map[bool]sim.Target{false: "", sim.Minority == "minority": sim.Minority}                       // a duplicate key means another value
@@ -3361,6 +5143,13 @@ var _ = map[bool]sim.Direction{false: "", sim.Outward == "outward": sim.Outward}
 const _ sim.Reason = sim.Overflow
 
 var _ func(time.Duration, float64) sim.Distribution = sim.Pareto
+var _ func(string) (sim.Fault, error) = sim.ParseFault
+var _ = (*sim.Part)((*string)(nil))
+var _ map[sim.Part]bool
+var _ = map[bool]sim.Part{false: "", sim.PartClock == "clock": sim.PartClock}                    // a duplicate key means another value
+var _ = map[bool]sim.Part{false: "", sim.PartDisk == "disk": sim.PartDisk}                       // a duplicate key means another value
+var _ = map[bool]sim.Part{false: "", sim.PartLinks == "links": sim.PartLinks}                    // a duplicate key means another value
+var _ = map[bool]sim.Part{false: "", sim.PartPower == "power": sim.PartPower}                    // a duplicate key means another value
 var _ = map[bool]sim.ShapeName{false: "", sim.PartialPairs == "partial-pairs": sim.PartialPairs} // a duplicate key means another value
 func _(v *sim.Partition) (sim.Partition, *sim.Span, *sim.Target, *sim.Target, *sim.Direction) {
 	return sim.Partition{Span: v.Span, Side: v.Side, Other: v.Other, Direction: v.Direction}, &v.Span, &v.Side, &v.Other, &v.Direction
@@ -3394,6 +5183,16 @@ var _ func(io.Reader) (sim.Schedule, error) = sim.ReadSchedule
 var _ = (*sim.Reason)((*uint8)(nil))
 var _ map[sim.Reason]bool
 var _ func(sim.Reason) string = sim.Reason.String
+
+func _(v *sim.Recovery) (sim.Recovery, *sim.Instant, *sim.Target, *sim.Part, *sim.Target) {
+	return sim.Recovery{Instant: v.Instant, Target: v.Target, Of: v.Of, To: v.To}, &v.Instant, &v.Target, &v.Of, &v.To
+}
+
+var _ map[sim.Recovery]bool
+var _ func(sim.Recovery) string = sim.Recovery.Kind
+var _ func(sim.Recovery) string = sim.Recovery.Label
+var _ func(sim.Recovery) string = sim.Recovery.String
+var _ func(sim.Recovery) (time.Duration, time.Duration) = sim.Recovery.Window
 
 func _(v *sim.Regions) (sim.Regions, *[]string, *[]string, *[]sim.RoundTrip) {
 	return sim.Regions{Servers: v.Servers, Clients: v.Clients, RoundTrips: v.RoundTrips}, &v.Servers, &v.Clients, &v.RoundTrips
@@ -3487,6 +5286,16 @@ var _ map[sim.Span]bool
 var _ func(sim.Span) string = sim.Span.String
 var _ func(sim.Span) (time.Duration, time.Duration) = sim.Span.Window
 
+func _(v *sim.StaleFile) (sim.StaleFile, *sim.Span, *sim.Target, *string) {
+	return sim.StaleFile{Span: v.Span, Target: v.Target, File: v.File}, &v.Span, &v.Target, &v.File
+}
+
+var _ map[sim.StaleFile]bool
+var _ func(sim.StaleFile) string = sim.StaleFile.Kind
+var _ func(sim.StaleFile) string = sim.StaleFile.Label
+var _ func(sim.StaleFile) string = sim.StaleFile.String
+var _ func(sim.StaleFile) (time.Duration, time.Duration) = sim.StaleFile.Window
+
 const _ sim.Kind = sim.Started
 
 func _(v *sim.Stats) (sim.Stats, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int) {
@@ -3499,6 +5308,10 @@ const _ sim.Kind = sim.Synced
 
 var _ = (*sim.Target)((*string)(nil))
 var _ map[sim.Target]bool
+var _ func(sim.Target, sim.Target) bool = sim.Target.Includes
+var _ func(sim.Target) ([]node.ID, bool) = sim.Target.Machines
+var _ func(sim.Target) iter.Seq[sim.Target] = sim.Target.Parts
+var _ func(sim.Fault) sim.Target = sim.TargetOf
 
 func _(v *sim.TraceWriter) sim.TraceWriter {
 	return sim.TraceWriter{}
@@ -3526,24 +5339,179 @@ func _(v *sim.World) sim.World {
 
 var _ func(*sim.World, node.Factory) node.ID = (*sim.World).AddClient
 var _ func(*sim.World, node.Factory) node.ID = (*sim.World).AddServer
+var _ func(*sim.World, sim.Fault) ([]node.ID, [][2]node.ID) = (*sim.World).Affected
 var _ func(*sim.World, time.Duration, func()) = (*sim.World).At
 var _ func(*sim.World, sim.Fault) func() = (*sim.World).Begin
+var _ func(*sim.World, uint64, sim.Schedule) = (*sim.World).Branch
 var _ func(*sim.World, node.ID) time.Duration = (*sim.World).ClockError
 var _ func(*sim.World, node.ID) = (*sim.World).Crash
 var _ func(*sim.World, node.ID) iter.Seq[map[string][]byte] = (*sim.World).CrashStates
+var _ func(*sim.World, node.ID) bool = (*sim.World).DiskDamaged
+var _ func(*sim.World, node.ID) sim.DiskState = (*sim.World).DiskState
+var _ func(*sim.World, sim.Driver) = (*sim.World).Drive
 var _ func(*sim.World) uint64 = (*sim.World).Events
 var _ func(*sim.World) uint64 = (*sim.World).Fingerprint
 var _ func(*sim.World, node.ID) node.Handler = (*sim.World).Handler
 var _ func(*sim.World, node.ID) bool = (*sim.World).Healed
 var _ func(*sim.World, sim.Schedule) = (*sim.World).Inject
+var _ func(*sim.World, sim.Schedule) = (*sim.World).InjectMore
 var _ func(*sim.World) node.ID = (*sim.World).Leader
 var _ func(*sim.World, node.ID, map[string][]byte) = (*sim.World).LoadDisk
 var _ func(*sim.World) map[string]int = (*sim.World).Marks
 var _ func(*sim.World) time.Duration = (*sim.World).Now
 var _ func(*sim.World, sim.Observer, ...sim.Kind) = (*sim.World).Observe
+var _ func(*sim.World) *sim.Failure = (*sim.World).Panicked
+var _ func(*sim.World, node.ID) bool = (*sim.World).Paused
 var _ func(*sim.World) int = (*sim.World).Pending
 var _ func(*sim.World, node.ID) = (*sim.World).Restart
 var _ func(*sim.World, time.Duration) error = (*sim.World).Run
 var _ func(*sim.World) sim.Stats = (*sim.World).Stats
 var _ func(*sim.World) bool = (*sim.World).Step
+var _ func(*sim.World, sim.Fault, sim.Target) []node.ID = (*sim.World).Targets
+var _ func(*sim.World, node.ID) (int, int) = (*sim.World).Waiting
 var _ func(*sim.World, func(id node.ID, h node.Handler) error) = (*sim.World).Watch
+
+// Package quorumlab/trace.
+func _(v *trace.Action) (trace.Action, *int, *string, *string, *string) {
+	return trace.Action{Server: v.Server, Kind: v.Kind, Label: v.Label, Do: v.Do}, &v.Server, &v.Kind, &v.Label, &v.Do
+}
+
+var _ map[trace.Action]bool
+
+func _(v *trace.Cluster) (trace.Cluster, *node.Factory, *func(id node.ID, h node.Handler) error, *func(from node.ID, m node.Message) error, *[]node.Invariant) {
+	return trace.Cluster{Server: v.Server, Called: v.Called, Sent: v.Sent, Invariants: v.Invariants}, &v.Server, &v.Called, &v.Sent, &v.Invariants
+}
+func _(v *trace.Entry) (trace.Entry, *string, *string) {
+	return trace.Entry{Term: v.Term, Text: v.Text}, &v.Term, &v.Text
+}
+
+var _ map[trace.Entry]bool
+
+func _(v *trace.Example) (trace.Example, *string, *string, *string, *string) {
+	return trace.Example{Protocol: v.Protocol, Name: v.Name, About: v.About, Text: v.Text}, &v.Protocol, &v.Name, &v.About, &v.Text
+}
+
+var _ map[trace.Example]bool
+var _ func() []trace.Example = trace.Examples
+
+func _(v *trace.Message) (trace.Message, *int, *node.ID, *node.ID, *node.Message) {
+	return trace.Message{Number: v.Number, From: v.From, To: v.To, Message: v.Message}, &v.Number, &v.From, &v.To, &v.Message
+}
+
+var _ map[trace.Message]bool
+var _ func(trace.Message) string = trace.Message.String
+var _ func(trace.Protocol) *trace.World = trace.New
+var _ func(string) (trace.Script, error) = trace.Parse
+
+func _(v *trace.Part) (trace.Part, *string, *string) {
+	return trace.Part{Do: v.Do, Results: v.Results}, &v.Do, &v.Results
+}
+
+var _ map[trace.Part]bool
+var _ *trace.Protocol = &trace.Paxos
+
+func _(v *trace.Protocol) (trace.Protocol, *string, *string, *int, *func(members []node.ID, settings map[string]string) (trace.Cluster, error), *[]trace.Setting, *bool, *[]trace.TimerCommand, *node.TimerNamer, *[]node.Timer, *func(h node.Handler) string, *string, *func(env node.Env, term uint64, entries []string) error, *func(h node.Handler, from node.ID, m rsm.ChangeMembership)) {
+	return trace.Protocol{Name: v.Name, Title: v.Title, Servers: v.Servers, Cluster: v.Cluster, Settings: v.Settings, NoClients: v.NoClients, Timers: v.Timers, TimerNames: v.TimerNames, Held: v.Held, State: v.State, Log: v.Log, WriteLog: v.WriteLog, Force: v.Force}, &v.Name, &v.Title, &v.Servers, &v.Cluster, &v.Settings, &v.NoClients, &v.Timers, &v.TimerNames, &v.Held, &v.State, &v.Log, &v.WriteLog, &v.Force
+}
+
+var _ func(trace.Protocol) string = trace.Protocol.Usage
+var _ *trace.Protocol = &trace.Raft
+
+func _(v *trace.Script) (trace.Script, *[]trace.Step, *string) {
+	return trace.Script{Steps: v.Steps, After: v.After}, &v.Steps, &v.After
+}
+
+var _ func(*trace.Script, *trace.World) error = (*trace.Script).Run
+var _ func(trace.Script) string = trace.Script.String
+
+func _(v *trace.Server) (trace.Server, *string, *bool, *bool, *string, *string, *string, *uint64, *string, *uint64, *uint64, *uint64, *[]trace.Entry) {
+	return trace.Server{Name: v.Name, Up: v.Up, Cut: v.Cut, Text: v.Text, Role: v.Role, RoleName: v.RoleName, Term: v.Term, TermName: v.TermName, First: v.First, Committed: v.Committed, Applied: v.Applied, Entries: v.Entries}, &v.Name, &v.Up, &v.Cut, &v.Text, &v.Role, &v.RoleName, &v.Term, &v.TermName, &v.First, &v.Committed, &v.Applied, &v.Entries
+}
+func _(v *trace.Setting) (trace.Setting, *string, *string) {
+	return trace.Setting{Form: v.Form, About: v.About}, &v.Form, &v.About
+}
+
+var _ map[trace.Setting]bool
+
+func _(v *trace.Step) (trace.Step, *string, *string, *string, *int) {
+	return trace.Step{Before: v.Before, Command: v.Command, Results: v.Results, Line: v.Line}, &v.Before, &v.Command, &v.Results, &v.Line
+}
+
+var _ map[trace.Step]bool
+var _ func(trace.Step) string = trace.Step.Text
+var _ *trace.Protocol = &trace.Synod
+
+func _(v *trace.TimerCommand) (trace.TimerCommand, *string, *node.Timer) {
+	return trace.TimerCommand{Command: v.Command, Timer: v.Timer}, &v.Command, &v.Timer
+}
+
+var _ map[trace.TimerCommand]bool
+
+func _(v *trace.UnderWay) (trace.UnderWay, *int, *int, *int, *string, *string, *string, *string, *string, *string) {
+	return trace.UnderWay{Number: v.Number, From: v.From, To: v.To, Type: v.Type, Text: v.Text, Blocked: v.Blocked, Do: v.Do, Drop: v.Drop, Duplicate: v.Duplicate}, &v.Number, &v.From, &v.To, &v.Type, &v.Text, &v.Blocked, &v.Do, &v.Drop, &v.Duplicate
+}
+
+var _ map[trace.UnderWay]bool
+
+func _(v *trace.View) (trace.View, *[]trace.Server, *[]trace.UnderWay, *[]trace.Action, *[]trace.Action, *[]node.Invariant, *string) {
+	return trace.View{Servers: v.Servers, Messages: v.Messages, Timers: v.Timers, Actions: v.Actions, Invariants: v.Invariants, Broken: v.Broken}, &v.Servers, &v.Messages, &v.Timers, &v.Actions, &v.Invariants, &v.Broken
+}
+func _(v *trace.World) trace.World {
+	return trace.World{}
+}
+
+var _ func(*trace.World) error = (*trace.World).Broken
+var _ func(*trace.World, string) (string, error) = (*trace.World).Do
+var _ func(*trace.World) []trace.Message = (*trace.World).Messages
+var _ func(*trace.World) trace.View = (*trace.World).View
+var _ func(*trace.World, func(trace.Part)) = (*trace.World).Watch
+
+// Package quorumlab/trace/tracetest.
+var _ func(*testing.T, trace.Protocol, string) = tracetest.Run
+
+// Package quorumlab/transactions.
+func _(v *transactions.Anomaly) (transactions.Anomaly, *string, *string, *[]int, *[]string, *[]string) {
+	return transactions.Anomaly{Name: v.Name, Also: v.Also, Transactions: v.Transactions, Reasons: v.Reasons, Edges: v.Edges}, &v.Name, &v.Also, &v.Transactions, &v.Reasons, &v.Edges
+}
+
+const _ transactions.Kind = transactions.Append
+
+var _ func(transactions.History, transactions.Level, time.Duration) (transactions.Report, error) = transactions.Check
+var _ func(transactions.History, *int64) (transactions.Report, error) = transactions.CheckBank
+var _ = (*transactions.History)((*[]transactions.Transaction)(nil))
+var _ = (*transactions.Kind)((*uint8)(nil))
+var _ map[transactions.Kind]bool
+
+func _(v *transactions.Level) transactions.Level {
+	return transactions.Level{}
+}
+
+var _ map[transactions.Level]bool
+var _ func(transactions.Level) string = transactions.Level.String
+var _ func(string) (transactions.Level, error) = transactions.ParseLevel
+
+const _ transactions.Kind = transactions.Read
+const _ transactions.Kind = transactions.ReadList
+
+func _(v *transactions.Report) (transactions.Report, *linearizability.Verdict, *transactions.Level, *[]transactions.Anomaly, *[]int) {
+	return transactions.Report{Verdict: v.Verdict, Level: v.Level, Anomalies: v.Anomalies, Lines: v.Lines}, &v.Verdict, &v.Level, &v.Anomalies, &v.Lines
+}
+
+var _ func(transactions.Report, transactions.Anomaly) string = transactions.Report.Describe
+var _ func(transactions.Report, int) string = transactions.Report.Row
+var _ func(transactions.Report, transactions.Anomaly) string = transactions.Report.SVG
+var _ func(transactions.Report) string = transactions.Report.String
+
+func _(v *transactions.Step) (transactions.Step, *transactions.Kind, *string, *string, *[]string) {
+	return transactions.Step{Kind: v.Kind, Key: v.Key, Value: v.Value, Seen: v.Seen}, &v.Kind, &v.Key, &v.Value, &v.Seen
+}
+
+var _ func(transactions.Step) string = transactions.Step.String
+
+func _(v *transactions.Transaction) (transactions.Transaction, *int, *[]transactions.Step, *int64, *int64, *linearizability.Outcome) {
+	return transactions.Transaction{Client: v.Client, Steps: v.Steps, Call: v.Call, Return: v.Return, Outcome: v.Outcome}, &v.Client, &v.Steps, &v.Call, &v.Return, &v.Outcome
+}
+
+var _ func(*transactions.Transaction) string = (*transactions.Transaction).String
+
+const _ transactions.Kind = transactions.Write
