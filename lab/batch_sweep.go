@@ -1,5 +1,3 @@
-//go:build !quorumlab_core && !quorumlab_engine
-
 package lab
 
 import (
@@ -11,7 +9,6 @@ import (
 	"slices"
 	"sync"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/linearizability"
 )
 
@@ -133,7 +130,7 @@ func (w *Sweep) add(s Summary) {
 		w.kinds.add(s)
 		w.FailedSeeds = insertSorted(w.FailedSeeds, s.Seed)
 		w.Failures = append(w.Failures, s)
-		sorting.By(w.Failures, func(a, b Summary) int { return cmp.Compare(a.Seed, b.Seed) })
+		slices.SortFunc(w.Failures, func(a, b Summary) int { return cmp.Compare(a.Seed, b.Seed) })
 		w.Failures = w.Failures[:min(len(w.Failures), maxFailures)]
 	}
 	w.scatter.add(s)

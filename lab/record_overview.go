@@ -2,9 +2,9 @@ package lab
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -133,7 +133,7 @@ func (o *Overview) MessageTypes() []string {
 	for name := range o.Sent {
 		types = append(types, name)
 	}
-	sorting.By(types, func(a, b string) int {
+	slices.SortFunc(types, func(a, b string) int {
 		return cmp.Or(cmp.Compare(o.Sent[b], o.Sent[a]), cmp.Compare(a, b))
 	})
 	return types

@@ -4,7 +4,6 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"quorumlab/internal/engine"
 	"quorumlab/sim"
 )
 
@@ -89,7 +88,7 @@ func (s Scenario) within(p Protocol) Scenario {
 		if g.NoDisk {
 			schedule = slices.DeleteFunc(slices.Clone(schedule), isDiskFault)
 		}
-		if most := g.MostDown(servers); !engine.Core && most < servers { // Raft and Paxos have no limit
+		if most := g.MostDown(servers); most < servers {
 			schedule = healAll(limitDown(schedule, most, servers, r), machines)
 		}
 		return schedule

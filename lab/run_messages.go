@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"quorumlab/internal/engine"
 	"quorumlab/node"
 	"quorumlab/paxos"
 	"quorumlab/raft"
@@ -16,7 +15,7 @@ import (
 // protocol that have the same purpose. If the protocol doesn't say what its messages are for, the seed
 // decides which of them are affected together.
 func (p Protocol) withOwnMessages(schedule sim.Schedule, seed uint64) sim.Schedule {
-	if engine.Core || len(p.Messages) == 0 {
+	if len(p.Messages) == 0 {
 		return schedule
 	}
 	if p.purposes != [node.Purposes]string{} {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -143,7 +142,7 @@ func fewDown(schedule sim.Schedule, most, servers int) bool {
 		_, heal := f.(sim.Heal)
 		onlyCrashes = onlyCrashes && (crash || heal)
 	}
-	sorting.By(all.named, cmp.Compare)
+	slices.SortFunc(all.named, cmp.Compare)
 	all.named = slices.Compact(all.named)
 	if all.count() <= most {
 		return true

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/linearizability"
 	"quorumlab/scenarios/mqjudge"
 	"quorumlab/sim"
@@ -49,7 +48,7 @@ func (r *Result) LongestGap() time.Duration {
 			ends = append(ends, o.Ended)
 		}
 	}
-	sorting.By(ends, cmp.Compare)
+	slices.SortFunc(ends, cmp.Compare)
 	var last, longest time.Duration
 	for _, at := range append(ends, min(r.Scenario.Duration, r.Length)) {
 		longest = max(longest, at-last)

@@ -1,5 +1,3 @@
-//go:build !quorumlab_core
-
 package lab
 
 // Catalogue lists the scenarios that every protocol can run, simple ones first.

@@ -1,5 +1,3 @@
-//go:build !quorumlab_core
-
 package lab
 
 // Mirror makes a run in the process of its programs, with the same world, and without checks. The

@@ -1,5 +1,3 @@
-//go:build !quorumlab_core && !quorumlab_engine
-
 package lab
 
 import (

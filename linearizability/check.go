@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
-
-	"quorumlab/internal/engine"
-	"quorumlab/internal/sorting"
 )
 
 // Check checks whether a history is linearizable according to a model. The timeout
@@ -37,8 +35,6 @@ func (m Model) check(h operations, timeout time.Duration) (Report, error) {
 		switch {
 		case err != nil:
 			return Report{}, err
-		case engine.Core && found.verdict != VerdictOK: // the whole engine searches and explains
-			return Report{Verdict: found.verdict, Judge: JudgeMonitor, model: m}, nil
 		case found.verdict == VerdictViolation:
 			report, err := m.blame(p, found, clock)
 			if err == nil && m.registers {
@@ -52,7 +48,7 @@ func (m Model) check(h operations, timeout time.Duration) (Report, error) {
 			}
 		}
 	}
-	if engine.Core || len(unsettled) == 0 && (m.monitor != nil || h.len() > 0) {
+	if len(unsettled) == 0 && (m.monitor != nil || h.len() > 0) {
 		return Report{Verdict: VerdictOK, Judge: JudgeMonitor, model: m}, nil
 	}
 	return m.searchAll(unsettled, clock, timeout), nil
@@ -74,7 +70,7 @@ func (m Model) checkArguments(h History, timeout time.Duration) error {
 
 // searchAll uses Porcupine for the parts that no monitor can decide.
 func (m Model) searchAll(objects []searched, clock budget, timeout time.Duration) Report {
-	sorting.StableBy(objects, func(a, b searched) int { return cmp.Compare(len(a.history), len(b.history)) })
+	slices.SortStableFunc(objects, func(a, b searched) int { return cmp.Compare(len(a.history), len(b.history)) })
 	verdict, blamed := decideAll(objects, clock, m.decide)
 	report := Report{Verdict: verdict, Judge: JudgePorcupine, Key: blamed.key, model: m, recorded: int(blamed.len())}
 	if verdict == VerdictViolation {

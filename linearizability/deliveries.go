@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"quorumlab/internal/sorting"
 )
 
 // DeliveryRules are the promises of a leased queue.
@@ -79,7 +77,7 @@ func CheckDeliveries(h History, rules DeliveryRules) (Deliveries, error) {
 		l.enter(op, rules)
 	}
 	var d Deliveries
-	sorting.By(l.messages, compareMessages)
+	slices.SortFunc(l.messages, compareMessages)
 	for _, m := range l.messages {
 		received, ended := l.received[m], l.ended[m]
 		d.Revived = append(d.Revived, revived(received, ended)...)

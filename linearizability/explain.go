@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"quorumlab/internal/sorting"
 )
 
 // Explanation says which answer of a violation is wrong, and why.
@@ -61,7 +59,7 @@ func (r *Report) Explain() Explanation {
 			answered = append(answered, i)
 		}
 	}
-	sorting.StableBy(answered, func(a, b int) int { return cmp.Compare(r.Core[b].Return, r.Core[a].Return) })
+	slices.SortStableFunc(answered, func(a, b int) int { return cmp.Compare(r.Core[b].Return, r.Core[a].Return) })
 	candidates := r.candidates()
 	if len(r.Core) > largeCore {
 		answered = answered[:min(len(answered), 1)]
@@ -109,7 +107,7 @@ func (r *Report) before(op *Operation) []int {
 			all = append(all, i)
 		}
 	}
-	sorting.StableBy(all, func(a, b int) int { return cmp.Compare(r.Core[b].Return, r.Core[a].Return) })
+	slices.SortStableFunc(all, func(a, b int) int { return cmp.Compare(r.Core[b].Return, r.Core[a].Return) })
 	return all[:min(len(all), largeCore)]
 }
 

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-
-	"quorumlab/internal/sorting"
 )
 
 // queueMonitor is the monitor of a queue in which no value is enqueued twice.
@@ -187,8 +185,8 @@ func (q *fifo) matchOpen() Verdict {
 			q.kept = append(q.kept, int32(v))
 		}
 	}
-	sorting.By(q.kept, func(a, b int32) int { return cmp.Compare(q.entries[a].put.to, q.entries[b].put.to) })
-	sorting.By(q.open, func(a, b int32) int { return cmp.Compare(q.when(a).Call, q.when(b).Call) })
+	slices.SortFunc(q.kept, func(a, b int32) int { return cmp.Compare(q.entries[a].put.to, q.entries[b].put.to) })
+	slices.SortFunc(q.open, func(a, b int32) int { return cmp.Compare(q.when(a).Call, q.when(b).Call) })
 	for i := range min(len(q.kept), len(q.open)) {
 		e := &q.entries[q.kept[i]]
 		e.dequeue = q.open[i]

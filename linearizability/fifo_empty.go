@@ -2,9 +2,8 @@ package linearizability
 
 import (
 	"cmp"
+	"slices"
 	"sort"
-
-	"quorumlab/internal/sorting"
 )
 
 // placeEmpty finds an unblocked moment for each empty answer and creates an entry for
@@ -47,7 +46,7 @@ func (q *fifo) blocked() []span {
 			all = append(all, span{e.put.to, e.take.from})
 		}
 	}
-	sorting.By(all, func(a, b span) int { return cmp.Compare(a.from, b.from) })
+	slices.SortFunc(all, func(a, b span) int { return cmp.Compare(a.from, b.from) })
 	merged := all[:0]
 	for _, s := range all {
 		if n := len(merged); n > 0 && s.from < merged[n-1].to {
@@ -71,7 +70,7 @@ func (q *fifo) coreOfEmpty(i int32, values int) []int32 {
 			blockers = append(blockers, int32(v))
 		}
 	}
-	sorting.By(blockers, func(a, b int32) int { return cmp.Compare(q.entries[a].put.to, q.entries[b].put.to) })
+	slices.SortFunc(blockers, func(a, b int32) int { return cmp.Compare(q.entries[a].put.to, q.entries[b].put.to) })
 	// To get the shortest chain, choose among the possible next values the one that
 	// stays in the queue longest, or the first one that stays long enough.
 	reached := op.Call

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"quorumlab/internal/sorting"
 )
 
 // ErrCertificate is the error of [Check] if a monitor's proof fails. It means that this
@@ -59,7 +57,7 @@ func (p part) contains(core History) bool {
 // pick copies the chosen operations, each of them once, sorted by call.
 func (p part) pick(chosen []int32) History {
 	chosen = slices.Clone(chosen)
-	sorting.By(chosen, cmp.Compare)
+	slices.SortFunc(chosen, cmp.Compare)
 	h := make(History, 0, len(chosen))
 	for _, i := range slices.Compact(chosen) {
 		h = append(h, p.at(i))
@@ -69,7 +67,7 @@ func (p part) pick(chosen []int32) History {
 }
 
 func (h History) sortByCall() {
-	sorting.StableBy(h, func(a, b Operation) int {
+	slices.SortStableFunc(h, func(a, b Operation) int {
 		return cmp.Or(cmp.Compare(a.Call, b.Call), cmp.Compare(a.Client, b.Client))
 	})
 }
@@ -123,7 +121,7 @@ func (m Model) parts(h operations) []part {
 		parts[number].places = append(parts[number].places, int32(i))
 	}
 	// Objects with the same key stay in the order in which they appear.
-	sorting.StableBy(parts, func(a, b part) int {
+	slices.SortStableFunc(parts, func(a, b part) int {
 		return cmp.Or(cmp.Compare(a.len(), b.len()), cmp.Compare(a.key, b.key))
 	})
 	return parts

@@ -3,9 +3,8 @@ package linearizability
 import (
 	"cmp"
 	"math"
+	"slices"
 	"sort"
-
-	"quorumlab/internal/sorting"
 )
 
 // observations describe what the operations on one register reveal about its writes. A
@@ -139,7 +138,7 @@ func (s intervals) greatestCallOfEarly() func(before int64) int64 {
 }
 
 func (s intervals) sortByReturn() {
-	sorting.By(s, func(a, b [2]int64) int { return cmp.Compare(a[1], b[1]) })
+	slices.SortFunc(s, func(a, b [2]int64) int { return cmp.Compare(a[1], b[1]) })
 }
 
 // unnoticed represents all values that no operation in a history can distinguish.

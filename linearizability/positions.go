@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-
-	"quorumlab/internal/sorting"
 )
 
 // positions checks objects whose operations take numbered positions, in order, starting
@@ -121,7 +119,7 @@ func (s *positions) solve() (moments []int64, why *clash) {
 			s.gaps = append(s.gaps, int32(k))
 		}
 	}
-	sorting.StableBy(s.waiting, func(a, b int32) int { return cmp.Compare(s.when(a).Call, s.when(b).Call) })
+	slices.SortStableFunc(s.waiting, func(a, b int32) int { return cmp.Compare(s.when(a).Call, s.when(b).Call) })
 	s.fillers = make([]int32, 0, min(len(s.waiting), len(s.gaps)))
 	t := timing{positions: s, moments: make([]int64, len(s.taker)), moment: math.MinInt64, latest: -1, called: soonest{part: s.part}}
 	earliest := s.earliestUppers()
@@ -219,7 +217,7 @@ func (s *positions) order(moments []int64) []int32 {
 		}
 		return max(s.when(v.op).Call, moments[v.after])
 	}
-	sorting.By(s.visits, func(a, b visit) int {
+	slices.SortFunc(s.visits, func(a, b visit) int {
 		return cmp.Or(cmp.Compare(when(a), when(b)), cmp.Compare(a.slot, b.slot), cmp.Compare(a.op, b.op))
 	})
 	order := make([]int32, 0, len(s.taker)+len(s.visits))

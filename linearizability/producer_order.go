@@ -2,8 +2,7 @@ package linearizability
 
 import (
 	"cmp"
-
-	"quorumlab/internal/sorting"
+	"slices"
 )
 
 // CheckProducerOrder finds values that one client enqueued in order and that were
@@ -32,7 +31,7 @@ func CheckProducerOrder(h History) ([][2]Operation, error) {
 	for i := range h {
 		order.note(&h[i])
 	}
-	sorting.StableBy(order.byClient, func(a, b *Operation) int {
+	slices.SortStableFunc(order.byClient, func(a, b *Operation) int {
 		return cmp.Or(cmp.Compare(a.Client, b.Client), cmp.Compare(a.Call, b.Call), cmp.Compare(a.goesOn(), b.goesOn()))
 	})
 	var wrong [][2]Operation

@@ -2,8 +2,7 @@ package linearizability
 
 import (
 	"cmp"
-
-	"quorumlab/internal/sorting"
+	"slices"
 )
 
 // timed is an index with a time for sorting.
@@ -34,7 +33,7 @@ func (s *byTime) sort(n int, at func(number int32) int64) []int32 {
 		differs = 0
 	}
 	if n < 256 {
-		sorting.StableBy(items, func(a, b timed) int { return cmp.Compare(a.at, b.at) })
+		slices.SortStableFunc(items, func(a, b timed) int { return cmp.Compare(a.at, b.at) })
 	} else {
 		const bits = 11
 		for shift := 0; shift < 64; shift += bits {

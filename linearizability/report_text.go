@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"quorumlab/internal/engine"
-	"quorumlab/internal/sorting"
 	"quorumlab/internal/table"
 )
 
@@ -21,9 +19,6 @@ const maxRows = 40
 // "order" numbers the operations in the longest order that explains them. The text
 // below the table says why no other operation can follow.
 func (r Report) String() string {
-	if engine.Core { // the whole engine explains violations
-		return r.Verdict.String()
-	}
 	var text strings.Builder
 	text.WriteString(r.Verdict.String())
 	if r.Key != "" {
@@ -70,7 +65,7 @@ func (r Report) writeStale(text *strings.Builder) {
 		return 1
 	}
 	stalest := slices.Clone(r.Stale)
-	sorting.StableBy(stalest, func(a, b StaleRead) int {
+	slices.SortStableFunc(stalest, func(a, b StaleRead) int {
 		return cmp.Or(cmp.Compare(inCore(a), inCore(b)), cmp.Compare(b.Behind, a.Behind), cmp.Compare(b.Late, a.Late))
 	})
 	fmt.Fprintf(text, "Stale reads: %d\n", len(stalest))

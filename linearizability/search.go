@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
-
-	"quorumlab/internal/sorting"
 )
 
 // step is an operation in the search, and the input of a porcupine.Operation. It also
@@ -169,7 +167,7 @@ func steps(h History, inputs []Input) []step {
 		}
 		classes++
 		byCall := slices.Clone(class)
-		sorting.StableBy(byCall, func(a, b int) int { return cmp.Compare(h[a].Call, h[b].Call) })
+		slices.SortStableFunc(byCall, func(a, b int) int { return cmp.Compare(h[a].Call, h[b].Call) })
 		for rank, j := range byCall {
 			steps[j].class, steps[j].rank = classes, rank
 		}
@@ -202,5 +200,5 @@ func (h History) end() int64 {
 
 // sortPlaces sorts indices of operations by call.
 func (h History) sortPlaces(places []int) {
-	sorting.StableBy(places, func(a, b int) int { return cmp.Compare(h[a].Call, h[b].Call) })
+	slices.SortStableFunc(places, func(a, b int) int { return cmp.Compare(h[a].Call, h[b].Call) })
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"time"
-
-	"quorumlab/internal/sorting"
 )
 
 // CheckSequential checks whether a history is sequentially consistent (Lamport, "How to
@@ -102,7 +100,7 @@ func (h History) byClient() [][]int {
 		clients[c] = append(clients[c], i)
 	}
 	for _, operations := range clients {
-		sorting.StableBy(operations, func(a, b int) int {
+		slices.SortStableFunc(operations, func(a, b int) int {
 			return cmp.Or(cmp.Compare(h[a].Call, h[b].Call), cmp.Compare(h[a].goesOn(), h[b].goesOn()))
 		})
 	}

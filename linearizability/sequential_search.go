@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/internal/watchdog"
 )
 
@@ -123,7 +122,7 @@ func (s *sequential) byCall() []int {
 			clients = append(clients, c)
 		}
 	}
-	sorting.StableBy(clients, func(a, b int) int { return cmp.Compare(s.head(a).Call, s.head(b).Call) })
+	slices.SortStableFunc(clients, func(a, b int) int { return cmp.Compare(s.head(a).Call, s.head(b).Call) })
 	return clients
 }
 

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-
-	"quorumlab/internal/sorting"
 )
 
 // StaleRead is a read of a register or key that returned a value which had certainly
@@ -54,7 +52,7 @@ func StaleReads(h History) ([]StaleRead, error) {
 	for _, p := range m.parts(h) {
 		stale = append(stale, p.staleReads()...)
 	}
-	sorting.StableBy(stale, func(a, b StaleRead) int { return cmp.Compare(a.Read.Call, b.Read.Call) })
+	slices.SortStableFunc(stale, func(a, b StaleRead) int { return cmp.Compare(a.Read.Call, b.Read.Call) })
 	return stale, nil
 }
 
@@ -74,7 +72,7 @@ type writersOf []writer
 
 // prepare sorts the writes by call and sets the latest end so far.
 func (w writersOf) prepare() {
-	sorting.By(w, func(a, b writer) int { return cmp.Compare(a.call, b.call) })
+	slices.SortFunc(w, func(a, b writer) int { return cmp.Compare(a.call, b.call) })
 	for i := 1; i < len(w); i++ {
 		w[i].end = max(w[i].end, w[i-1].end)
 	}
@@ -130,8 +128,8 @@ func (p part) staleReads() []StaleRead {
 // so far, it counts those that were called after a given time, and finds the first of
 // them to return.
 func (p part) answer(queries []query, writes []int32) []StaleRead {
-	sorting.By(writes, func(a, b int32) int { return cmp.Compare(p.when(a).Return, p.when(b).Return) })
-	sorting.By(queries, func(a, b query) int { return cmp.Compare(a.before, b.before) })
+	slices.SortFunc(writes, func(a, b int32) int { return cmp.Compare(p.when(a).Return, p.when(b).Return) })
+	slices.SortFunc(queries, func(a, b query) int { return cmp.Compare(a.before, b.before) })
 	calls := make([]int64, len(writes))
 	for k, i := range writes {
 		calls[k] = p.when(i).Call

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-
-	"quorumlab/internal/sorting"
 )
 
 // sweep searches for a linearization of one object, event by event in the order of
@@ -121,7 +119,7 @@ func (s *sweep) events() []event {
 			events = append(events, event{s.h[i].Return, true, int32(i)})
 		}
 	}
-	sorting.StableBy(events, func(a, b event) int {
+	slices.SortStableFunc(events, func(a, b event) int {
 		late := func(e event) int {
 			if e.isReturn {
 				return 1

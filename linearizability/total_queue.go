@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"quorumlab/internal/sorting"
 )
 
 // TotalQueue accounts for the values of a queue, whatever their order. Jepsen calls
@@ -73,7 +71,7 @@ func CheckTotalQueue(h History) (TotalQueue, error) {
 		list(&total.Recovered, min(a.dequeued, a.attempted)-a.acknowledged)
 	}
 	for _, messages := range [][]Message{total.Lost, total.Unexpected, total.Duplicated, total.Recovered} {
-		sorting.By(messages, compareMessages)
+		slices.SortFunc(messages, compareMessages)
 	}
 	return total, nil
 }

@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"unicode/utf8"
-
-	"quorumlab/internal/sorting"
 )
 
 // validate checks the conditions that hold for every model: each operation must be well
@@ -145,7 +144,7 @@ func (h History) validateClients(place string) error {
 	for i := range order {
 		order[i] = i
 	}
-	sorting.StableBy(order, func(a, b int) int {
+	slices.SortStableFunc(order, func(a, b int) int {
 		return cmp.Or(cmp.Compare(h[a].Client, h[b].Client), cmp.Compare(h[a].Call, h[b].Call), cmp.Compare(h[a].goesOn(), h[b].goesOn()))
 	})
 	before := -1 // the client's previous answered operation

@@ -3,8 +3,7 @@ package linearizability
 import (
 	"cmp"
 	"math"
-
-	"quorumlab/internal/sorting"
+	"slices"
 )
 
 // none means no operation, cluster or position.
@@ -261,7 +260,7 @@ func (z *zones) formBlocks() Verdict {
 // sortBlocks sorts the blocks, or finds two that contradict each other. The block of
 // the initial value comes first, because that value existed before all writes.
 func (z *zones) sortBlocks() Verdict {
-	sorting.By(z.blocks[1:], func(a, b block) int {
+	slices.SortFunc(z.blocks[1:], func(a, b block) int {
 		return cmp.Or(cmp.Compare(min(a.f, a.s), min(b.f, b.s)), cmp.Compare(a.forward(), b.forward()))
 	})
 	latest := 0

@@ -5,8 +5,6 @@ import (
 	"math"
 	"slices"
 	"sort"
-
-	"quorumlab/internal/sorting"
 )
 
 // fitMisses inserts the misses into an order of the other operations, each into the
@@ -35,8 +33,8 @@ func (z *zones) fitMisses(order []int32) ([]int32, bool) {
 	held := z.gapsByCluster(order)
 
 	byCall, byReturn := slices.Clone(z.misses), slices.Clone(z.misses)
-	sorting.StableBy(byCall, func(a, b int32) int { return cmp.Compare(z.when(a).Call, z.when(b).Call) })
-	sorting.StableBy(byReturn, func(a, b int32) int { return cmp.Compare(z.when(a).Return, z.when(b).Return) })
+	slices.SortStableFunc(byCall, func(a, b int32) int { return cmp.Compare(z.when(a).Call, z.when(b).Call) })
+	slices.SortStableFunc(byReturn, func(a, b int32) int { return cmp.Compare(z.when(a).Return, z.when(b).Return) })
 	gapOf := make(map[int32]int, len(z.misses))
 	earliest := 0 // no gap before that of a miss that had already returned
 	for _, i := range byCall {
@@ -56,7 +54,7 @@ func (z *zones) fitMisses(order []int32) ([]int32, bool) {
 		}
 		gapOf[i] = gap
 	}
-	sorting.StableBy(byCall, func(a, b int32) int { return cmp.Compare(gapOf[a], gapOf[b]) })
+	slices.SortStableFunc(byCall, func(a, b int32) int { return cmp.Compare(gapOf[a], gapOf[b]) })
 	merged := make([]int32, 0, n+len(byCall))
 	for p := range n + 1 {
 		for len(byCall) > 0 && gapOf[byCall[0]] == p {

@@ -2,8 +2,7 @@ package linearizability
 
 import (
 	"cmp"
-
-	"quorumlab/internal/sorting"
+	"slices"
 )
 
 // order returns the operations except the misses: sorted by block, then by cluster,
@@ -41,7 +40,7 @@ func (z *zones) readsByCluster() func(c int32) []int32 {
 	byCall := func(a, b int32) int { return cmp.Compare(z.when(a).Call, z.when(b).Call) }
 	return func(c int32) []int32 {
 		of := reads[ends[c]-z.clusters[c].count : ends[c]]
-		sorting.StableBy(of, byCall)
+		slices.SortStableFunc(of, byCall)
 		return of
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/lab"
 	"quorumlab/sim"
 )
@@ -77,7 +76,7 @@ func (e *Engine) tape(l Link) (*lab.Tape, error) {
 
 // sortAhead puts the recordings that have come furthest first.
 func (e *Engine) sortAhead() {
-	sorting.By(e.ahead, func(a, b prepared) int { return int(b.tape.Now() - a.tape.Now()) })
+	slices.SortFunc(e.ahead, func(a, b prepared) int { return int(b.tape.Now() - a.tape.Now()) })
 }
 
 // leadsTo reports whether the run of a link is the same up to now.

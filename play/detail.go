@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/lab"
 	"quorumlab/sim"
 )
@@ -121,7 +120,7 @@ func (r *Run) addEntries(d *Detail, begin, end int) {
 			d.Entries = append(d.Entries, e)
 		}
 	}
-	sorting.By(d.Entries, func(a, b lab.EntryChange) int {
+	slices.SortFunc(d.Entries, func(a, b lab.EntryChange) int {
 		return cmp.Or(cmp.Compare(a.Server, b.Server), cmp.Compare(a.Place, b.Place))
 	})
 	for _, e := range r.whole.Entries {

@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"quorumlab/internal/sorting"
 )
 
 // An encoder writes the JSON that encoding/json would, for the kinds of values that the page gets. Pages wait
@@ -105,7 +104,7 @@ func fieldsOf(t reflect.Type) (fields []field) {
 // addMap writes a map whose keys are numbers.
 func (e *encoder) addMap(v reflect.Value) {
 	keys := v.MapKeys()
-	sorting.By(keys, func(a, b reflect.Value) int { return cmp.Compare(a.Uint(), b.Uint()) })
+	slices.SortFunc(keys, func(a, b reflect.Value) int { return cmp.Compare(a.Uint(), b.Uint()) })
 	e.text = append(e.text, '{')
 	for i, key := range keys {
 		e.separate(i)

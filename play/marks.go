@@ -3,10 +3,10 @@ package play
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -109,7 +109,7 @@ func marksOf(r *Run) []Mark {
 	if r.Broken != nil {
 		marks = append(marks, Mark{At: r.Broken.At, Event: r.Broken.Event, Kind: "violation", Server: -1, Text: r.Failure})
 	}
-	sorting.StableBy(marks, func(a, b Mark) int { return cmp.Compare(a.Event, b.Event) })
+	slices.SortStableFunc(marks, func(a, b Mark) int { return cmp.Compare(a.Event, b.Event) })
 	count := make(map[string]int)
 	for i, m := range marks {
 		if r.before > 0 && m.Kind != "violation" {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"quorumlab/internal/engine"
-	"quorumlab/internal/sorting"
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/sim"
@@ -225,7 +224,7 @@ func (r *Run) addFaults(own int) {
 			r.order = append(r.order, i)
 		}
 	}
-	sorting.StableBy(r.order, func(a, b int) int {
+	slices.SortStableFunc(r.order, func(a, b int) int {
 		one, _ := faults[a].Window()
 		two, _ := faults[b].Window()
 		return int(one - two)

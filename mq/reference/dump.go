@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"quorumlab/internal/sorting"
 )
 
 // String writes the whole state, in the same form as the tests of package mq do for the
@@ -15,7 +13,7 @@ import (
 func (r *Machine) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "time %v gateways %v\n", r.now, r.gateways)
-	sorting.By(r.queues, func(a, b *queue) int { return cmp.Compare(a.name, b.name) })
+	slices.SortFunc(r.queues, func(a, b *queue) int { return cmp.Compare(a.name, b.name) })
 	for _, q := range r.queues {
 		fmt.Fprintf(&b, "queue %s %+v %+v next %d", q.name, q.options, q.counters, q.next)
 		fmt.Fprintf(&b, " used %v by %v\n", q.used, q.subscriptions)
@@ -42,7 +40,7 @@ func (r *Machine) String() string {
 			}
 			b.WriteByte('\n')
 		}
-		sorting.By(l.groups, func(a, b *group) int { return cmp.Compare(a.name, b.name) })
+		slices.SortFunc(l.groups, func(a, b *group) int { return cmp.Compare(a.name, b.name) })
 		for _, g := range l.groups {
 			fmt.Fprintf(&b, "group %s generation %d:", g.name, g.generation)
 			for _, m := range g.members {
@@ -54,10 +52,10 @@ func (r *Machine) String() string {
 			b.WriteByte('\n')
 		}
 	}
-	sorting.By(r.exchanges, func(a, b *exchange) int { return cmp.Compare(a.name, b.name) })
+	slices.SortFunc(r.exchanges, func(a, b *exchange) int { return cmp.Compare(a.name, b.name) })
 	for _, x := range r.exchanges {
 		fmt.Fprintf(&b, "exchange %s %v %+v:", x.name, x.kind, x.options)
-		sorting.By(x.bindings, func(a, b [2]string) int { return slices.Compare(a[:], b[:]) })
+		slices.SortFunc(x.bindings, func(a, b [2]string) int { return slices.Compare(a[:], b[:]) })
 		for _, t := range x.bindings {
 			fmt.Fprintf(&b, " %q to %q", t[0], t[1])
 		}

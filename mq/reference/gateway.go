@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/mq"
 )
 
@@ -57,7 +56,7 @@ func (r *Machine) keepAlive(c mq.KeepAlive) any {
 
 func (r *Machine) endGateway(id mq.GatewayID) {
 	r.gateways = slices.DeleteFunc(r.gateways, func(g gateway) bool { return g.id == id })
-	sorting.By(r.queues, func(a, b *queue) int { return strings.Compare(a.name, b.name) })
+	slices.SortFunc(r.queues, func(a, b *queue) int { return strings.Compare(a.name, b.name) })
 	for _, q := range r.queues {
 		for _, m := range slices.Clone(q.messages) {
 			if m.held && gatewayOf(m.consumer) == id {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/mq"
 )
 
@@ -71,7 +70,7 @@ func (r *Machine) join(c mq.Join) any {
 		g.members[at] = joining
 	} else {
 		g.members = append(g.members, joining)
-		sorting.By(g.members, func(a, b member) int { return cmp.Compare(a.id, b.id) })
+		slices.SortFunc(g.members, func(a, b member) int { return cmp.Compare(a.id, b.id) })
 		r.rebalance(g)
 	}
 	joined := mq.Joined{Generation: g.generation}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/mq"
 )
 
@@ -99,7 +98,7 @@ func (r *Machine) declareLog(c mq.DeclareLog) any {
 		l.partitions = append(l.partitions, &partition{})
 	}
 	r.logs = append(r.logs, l)
-	sorting.By(r.logs, func(a, b *log) int { return cmp.Compare(a.name, b.name) })
+	slices.SortFunc(r.logs, func(a, b *log) int { return cmp.Compare(a.name, b.name) })
 	return mq.Declared{Created: true}
 }
 
@@ -185,7 +184,7 @@ func (r *Machine) expireLog(l *log) {
 			p.start++
 		}
 	}
-	sorting.By(l.groups, func(a, b *group) int { return cmp.Compare(a.name, b.name) })
+	slices.SortFunc(l.groups, func(a, b *group) int { return cmp.Compare(a.name, b.name) })
 	for _, g := range l.groups {
 		r.expireMembers(g)
 	}

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/mq"
 )
 
@@ -40,7 +39,7 @@ func (r *Machine) Tick(term uint64, now time.Duration) {
 			r.endGateway(g.id)
 		}
 	}
-	sorting.By(r.queues, func(a, b *queue) int { return strings.Compare(a.name, b.name) })
+	slices.SortFunc(r.queues, func(a, b *queue) int { return strings.Compare(a.name, b.name) })
 	for _, q := range r.queues {
 		r.expireQueue(q)
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/mq"
 )
 
@@ -69,7 +68,7 @@ func (j checker) prefetch() {
 	}
 	for _, machine := range slices.Sorted(maps.Keys(changes)) {
 		list := changes[machine]
-		sorting.By(list, func(a, b change) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.by, b.by)) })
+		slices.SortFunc(list, func(a, b change) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.by, b.by)) })
 		held := 0
 		for _, c := range list {
 			if held += c.by; held > j.Holds[machine] {

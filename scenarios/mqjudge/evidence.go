@@ -2,9 +2,9 @@ package mqjudge
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 )
@@ -200,11 +200,11 @@ func (m *Evidence) byMessage() (names []queueMessage, all map[queueMessage][]del
 		}
 		all[name] = append(all[name], d)
 	}
-	sorting.By(names, func(a, b queueMessage) int {
+	slices.SortFunc(names, func(a, b queueMessage) int {
 		return cmp.Or(cmp.Compare(a.queue, b.queue), cmp.Compare(a.number, b.number))
 	})
 	for _, list := range all {
-		sorting.StableBy(list, func(a, b delivery) int { return cmp.Compare(a.lease.Attempt, b.lease.Attempt) })
+		slices.SortStableFunc(list, func(a, b delivery) int { return cmp.Compare(a.lease.Attempt, b.lease.Attempt) })
 	}
 	return names, all
 }

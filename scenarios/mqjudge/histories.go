@@ -3,8 +3,8 @@ package mqjudge
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 )
@@ -184,7 +184,7 @@ func (m *Evidence) order() linearizability.History {
 		}
 	}
 	// A producer sends one batch after the other, whatever the numbers of its attempts.
-	sorting.StableBy(h, func(a, b linearizability.Operation) int {
+	slices.SortStableFunc(h, func(a, b linearizability.Operation) int {
 		return cmp.Or(cmp.Compare(a.Call, b.Call), cmp.Compare(a.Client, b.Client))
 	})
 	return h

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 )
@@ -48,7 +47,7 @@ type step struct {
 func series(all map[string][]step) (list []Series) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		steps := all[name]
-		sorting.StableBy(steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
+		slices.SortStableFunc(steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
 		s := Series{Name: name}
 		sum := 0
 		for _, step := range steps {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/mq"
 )
 
@@ -100,7 +99,7 @@ func (j checker) lengths() {
 	}
 	for _, queue := range slices.Sorted(maps.Keys(changes)) {
 		o, list := j.Topology.Queues[queue], changes[queue]
-		sorting.StableBy(list, func(a, b change) int { return cmp.Compare(a.at, b.at) })
+		slices.SortStableFunc(list, func(a, b change) int { return cmp.Compare(a.at, b.at) })
 		messages, bytes := 0, 0
 		for _, c := range list {
 			messages, bytes = messages+c.messages, bytes+c.bytes

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 )
@@ -44,7 +43,7 @@ func (m *Evidence) Operations() []Operation {
 			l.add(f.interval, f.machine, partitionKey(f.log, f.partition), linearizability.Poll{Offset: int64(r.Offset)}, linearizability.OutcomeOK, string(r.Body))
 		}
 	}
-	sorting.StableBy(l.all, func(a, b Operation) int { return cmp.Compare(a.Call, b.Call) })
+	slices.SortStableFunc(l.all, func(a, b Operation) int { return cmp.Compare(a.Call, b.Call) })
 	numberClients(l.all)
 	return l.all
 }

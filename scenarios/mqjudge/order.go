@@ -6,7 +6,6 @@ import (
 	"sort"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/linearizability"
 )
 
@@ -75,12 +74,12 @@ func (j checker) inOrder() {
 	byNow := make(map[string][]placed)
 	for queue, list := range all {
 		byNow[queue] = slices.Clone(list)
-		sorting.StableBy(list, func(a, b placed) int { return cmp.Compare(a.delivery.call, b.delivery.call) })
-		sorting.StableBy(byNow[queue], func(a, b placed) int { return cmp.Compare(a.now, b.now) })
+		slices.SortStableFunc(list, func(a, b placed) int { return cmp.Compare(a.delivery.call, b.delivery.call) })
+		slices.SortStableFunc(byNow[queue], func(a, b placed) int { return cmp.Compare(a.now, b.now) })
 	}
 	for _, name := range names {
 		list := lists[name]
-		sorting.StableBy(list, func(a, b delivery) int { return cmp.Compare(a.call, b.call) })
+		slices.SortStableFunc(list, func(a, b delivery) int { return cmp.Compare(a.call, b.call) })
 		for i, d := range list {
 			var since int64  // since when it was certainly ready, in the order of events at clients
 			over := unending // the same in the service's time

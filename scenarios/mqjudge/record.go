@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"time"
-
-	"quorumlab/internal/sorting"
 )
 
 // Record is what became of the messages of a run, as plain data.
@@ -139,7 +137,7 @@ func reordered(all []Trace) int {
 	}
 	count := 0
 	for _, list := range byMaker {
-		sorting.StableBy(list, func(a, b Trace) int { return cmp.Compare(a.Made, b.Made) })
+		slices.SortStableFunc(list, func(a, b Trace) int { return cmp.Compare(a.Made, b.Made) })
 		earliest := time.Duration(1<<63 - 1)
 		for _, t := range slices.Backward(list) {
 			if t.Delivered > earliest {

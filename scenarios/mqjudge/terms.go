@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/sorting"
 	"quorumlab/mq"
 )
 
@@ -31,8 +30,8 @@ func (j checker) time() {
 		}
 	}
 	byEnd = slices.Clone(byCall)
-	sorting.By(byCall, func(a, b reading) int { return cmp.Compare(a.call, b.call) })
-	sorting.By(byEnd, func(a, b reading) int { return cmp.Compare(a.end, b.end) })
+	slices.SortFunc(byCall, func(a, b reading) int { return cmp.Compare(a.call, b.call) })
+	slices.SortFunc(byEnd, func(a, b reading) int { return cmp.Compare(a.end, b.end) })
 	var latest reading // of the commands that had been answered
 	for _, r := range byCall {
 		for ; len(byEnd) > 0 && byEnd[0].end < r.call; byEnd = byEnd[1:] {
