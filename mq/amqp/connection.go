@@ -2,11 +2,14 @@ package amqp
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
+	"log/slog"
 	"net"
 	"time"
 
 	"quorumlab/mq"
+	"quorumlab/mq/internal/frontend"
 )
 
 // connection is a client's connection. One goroutine reads it. Answers and messages are
@@ -17,7 +20,6 @@ type connection struct {
 	net     net.Conn
 	frames  frames
 	reader  reader
-	done    chan struct{} // closed when the connection has ended
 
 	user      string
 	owner     mq.ConsumerID // owns the connection's exclusive queues
@@ -42,7 +44,7 @@ type capabilities struct {
 
 func newConnection(s *Server, conn net.Conn) *connection {
 	c := &connection{
-		server: s, net: conn, done: make(chan struct{}), channels: map[uint16]*channel{}, exclusive: map[string]bool{},
+		server: s, net: conn, channels: map[uint16]*channel{}, exclusive: map[string]bool{},
 		frames: frames{from: bufio.NewReader(conn), limit: maxFrame}, limit: frameMinSize,
 	}
 	c.output.init(conn)
@@ -51,7 +53,6 @@ func newConnection(s *Server, conn net.Conn) *connection {
 
 // serve handles the connection until it ends.
 func (c *connection) serve() {
-	defer close(c.done)
 	err := c.open()
 	if err == nil {
 		err = c.handle()
@@ -63,12 +64,12 @@ func (c *connection) serve() {
 	}
 	c.mu.Unlock()
 	if e := (*exception)(nil); errors.As(err, &e) {
-		c.server.log().Debug("AMQP: closing a connection", "client", c.net.RemoteAddr(), "reason", e)
+		cmp.Or(c.server.Log, slog.Default()).Debug("AMQP: closing a connection", "client", c.net.RemoteAddr(), "reason", e)
 		c.closeWith(e)
 	}
 	c.output.close()
 	if c.gateway != nil {
-		c.gateway.leave(c)
+		c.gateway.Unregister(c)
 	}
 }
 
@@ -169,10 +170,18 @@ func (c *connection) release() {
 	}
 	clear(c.channels)
 	for name := range c.exclusive {
-		c.gateway.do(mq.DeleteQueue{Queue: name, Owner: c.owner}, nil)
+		c.gateway.Submit(mq.DeleteQueue{Queue: name, Owner: c.owner}, nil)
 	}
 	clear(c.exclusive)
 }
+
+// endings has what clients are told when the server ends their connections.
+var endings = map[frontend.Reason]*exception{
+	frontend.ShuttingDown: refuse(connectionForced, "the server is shutting down"),
+	frontend.CutOff:       refuse(connectionForced, "the server was cut off from the queue; connect again"),
+}
+
+func (c *connection) End(why frontend.Reason) { c.abort(endings[why]) }
 
 // abort ends the connection from another goroutine. Without a reason, the client is not
 // told.
@@ -213,8 +222,8 @@ func (c *connection) closeWith(e *exception) {
 	}
 }
 
-// setBlocked tells the client whether it should stop publishing.
-func (c *connection) setBlocked(blocked bool) {
+// SetBlocked tells the client whether it should stop publishing.
+func (c *connection) SetBlocked(blocked bool) {
 	switch {
 	case !c.able.blocked:
 	case blocked:

@@ -27,7 +27,7 @@ func (ch *channel) qos(m basicQos) *exception {
 }
 
 func (ch *channel) consume(m basicConsume) *exception {
-	x := &consumer{channel: ch, tag: m.ConsumerTag, id: ch.connection.gateway.number(), noAck: m.NoAck, limit: ch.prefetch}
+	x := &consumer{channel: ch, tag: m.ConsumerTag, id: ch.connection.gateway.NewConsumer(), noAck: m.NoAck, limit: ch.prefetch}
 	for _, a := range m.Arguments {
 		switch {
 		case a.Name == "x-priority":

@@ -17,9 +17,9 @@ var predeclared = [][2]string{
 	{"amq.direct", "direct"}, {"amq.fanout", "fanout"}, {"amq.topic", "topic"}, {"amq.headers", "headers"}, {"amq.match", "headers"},
 }
 
-func (g *gateway) declareExchanges() error {
+func (g *gateway) Prepare() error {
 	for _, x := range predeclared {
-		g.do(mq.DeclareExchange{Exchange: x[0], Type: exchangeTypes[x[1]], Options: mq.ExchangeOptions{Arguments: remembered(nil, true)}}, nil)
+		g.Submit(mq.DeclareExchange{Exchange: x[0], Type: exchangeTypes[x[1]], Options: mq.ExchangeOptions{Arguments: remembered(nil, true)}}, nil)
 	}
 	return nil
 }

@@ -95,7 +95,7 @@ func (f *feed) remove(x *consumer) {
 	f.mu.Unlock()
 	g.mu.Unlock()
 	if known {
-		g.do(mq.Unsubscribe{Queue: f.queue, Consumer: x.id}, nil)
+		g.Submit(mq.Unsubscribe{Queue: f.queue, Consumer: x.id}, nil)
 	}
 	if successor != nil && f.single {
 		f.resume(successor)
@@ -152,7 +152,7 @@ func (f *feed) fetch() {
 	}
 	f.mu.Unlock()
 	if n > 0 {
-		f.gateway.do(mq.Receive{Queue: f.queue, Consumer: f.gateway.holder(), Max: n, Lease: mq.MaxLease}, f.received)
+		f.gateway.Submit(mq.Receive{Queue: f.queue, Consumer: f.gateway.holder(), Max: n, Lease: mq.MaxLease}, f.received)
 	}
 }
 

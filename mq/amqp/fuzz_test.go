@@ -77,9 +77,13 @@ func FuzzConnection(f *testing.F) {
 	f.Fuzz(func(t *testing.T, frames []byte) { answers(server, frames) })
 }
 
+type closedListener struct{ net.Listener }
+
+func (closedListener) Accept() (net.Conn, error) { return nil, net.ErrClosed }
+
 func quietServer() *Server {
 	s := &Server{Queue: broker.NewMemory(), Log: slog.New(slog.DiscardHandler)}
-	s.door.Replace(nil, s.open)
+	_ = s.Serve(closedListener{}) // starts the gateway
 	return s
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/mq/internal/frontend"
 	"quorumlab/mq/table"
 )
 
@@ -172,23 +173,20 @@ func (c *connection) tune(m connectionTuneOk) error {
 	return nil
 }
 
-// cutOff tells clients that another server may serve them.
-const cutOff = "the server was cut off from the queue; connect again"
-
 // attach connects the client with the queue. This waits until the queue answers.
 func (c *connection) attach() error {
-	g := c.server.door.Gateway()
+	g := c.server.frontend.Current()
 	if g == nil {
-		return refuse(connectionForced, "the server is shutting down")
+		return endings[frontend.ShuttingDown]
 	}
 	if !g.Await() {
-		return refuse(connectionForced, cutOff)
+		return endings[frontend.CutOff]
 	}
 	c.net.SetReadDeadline(time.Time{})
-	if !g.join(c) {
-		return refuse(connectionForced, "the server is shutting down")
+	if !g.Register(c) {
+		return endings[frontend.ShuttingDown]
 	}
-	c.gateway, c.owner = g, g.number()
+	c.gateway, c.owner = g, g.NewConsumer()
 	reply(c, 0, connectionOpenOk{})
 	if c.heartbeat > 0 {
 		c.startHeartbeats(c.heartbeat)

@@ -34,19 +34,19 @@ func (ch *channel) publish(encoded, body []byte) *exception {
 		returned := c
 		returned.Messages, returned.Properties = [][]byte{slices.Clone(body)}, slices.Clone(c.Properties)
 		ch.publishing.Add(1)
-		ch.connection.gateway.do(c, func(answer []byte, err error) {
+		ch.connection.gateway.Submit(c, func(answer []byte, err error) {
 			ch.publishedMandatory(number, returned, answer, err)
 			ch.publishing.Done()
 		})
 		return nil
 	}
 	g := ch.connection.gateway
-	g.working.Add(1)
+	g.Pending.Add(1)
 	ch.publishing.Add(1)
-	g.Queue.Do(c, func(answer []byte, err error) { // like do, which would need more memory
+	g.Queue.Do(c, func(answer []byte, err error) { // like Submit, which would need more memory
 		ch.confirm(number, ch.outcome(m.Exchange, answer, err))
 		ch.publishing.Done()
-		g.working.Done()
+		g.Pending.Done()
 	})
 	return nil
 }

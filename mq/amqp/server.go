@@ -2,12 +2,14 @@ package amqp
 
 import (
 	"context"
-	"crypto/subtle"
 	"errors"
 	"log/slog"
 	"net"
+	"sync"
 
+	"quorumlab/mq"
 	"quorumlab/mq/front"
+	"quorumlab/mq/internal/frontend"
 )
 
 // Queue is the message queue that a [Server] offers. Package broker has one.
@@ -21,7 +23,7 @@ type Server struct {
 	Users map[string]string
 	Log   *slog.Logger // the default is slog.Default()
 
-	door front.Door[*gateway]
+	frontend frontend.Server[*gateway]
 }
 
 // ErrServerClosed is what Serve returns after Shutdown or Close.
@@ -29,48 +31,35 @@ var ErrServerClosed = errors.New("amqp: server closed")
 
 // Serve accepts connections until the listener fails or the server is shut down.
 func (s *Server) Serve(l net.Listener) error {
-	err := s.door.Serve(l, s.log(), s.open, func(_ *gateway, client net.Conn) { newConnection(s, client).serve() })
-	if errors.Is(err, front.ErrClosed) {
-		return ErrServerClosed
-	}
-	return err
+	return s.frontend.Serve(l, frontend.Protocol[*gateway]{
+		Name: "AMQP", Queue: s.Queue, Log: s.Log, ErrClosed: ErrServerClosed,
+		New:   func(g *frontend.Gateway) *gateway { return &gateway{Gateway: g, feeds: map[string]*feed{}} },
+		Serve: func(_ *gateway, client net.Conn) { newConnection(s, client).serve() },
+	})
 }
-
-func (s *Server) open() *gateway { return newGateway(s) }
 
 // Shutdown closes all connections, after telling the clients, and returns their messages
 // to the queues. If the context ends before, Shutdown returns its error.
-func (s *Server) Shutdown(ctx context.Context) error {
-	g, err := s.door.Close()
-	if g == nil {
-		return err
-	}
-	return errors.Join(err, g.end(ctx, refuse(connectionForced, "the server is shutting down")))
-}
+func (s *Server) Shutdown(ctx context.Context) error { return s.frontend.Shutdown(ctx) }
 
 // Close closes all connections immediately. Their messages return to the queues when the
 // gateway's time has run out.
-func (s *Server) Close() error {
-	g, err := s.door.Close()
-	if g != nil {
-		g.closeConnections(nil)
-	}
-	return err
-}
-
-func (s *Server) log() *slog.Logger {
-	if s.Log == nil {
-		return slog.Default()
-	}
-	return s.Log
-}
+func (s *Server) Close() error { return s.frontend.Close() }
 
 // admits checks a user's password.
 func (s *Server) admits(user, password string) bool {
-	users := s.Users
-	if users == nil {
-		users = map[string]string{"guest": "guest"}
+	if s.Users == nil {
+		return user == "guest" && password == "guest"
 	}
-	want, known := users[user]
-	return subtle.ConstantTimeCompare([]byte(password), []byte(want)) == 1 && known
+	return frontend.CheckPassword(s.Users, user, password)
 }
+
+// gateway is the server as the queue sees it.
+type gateway struct {
+	*frontend.Gateway
+	mu    sync.Mutex
+	feeds map[string]*feed // those with consumers, by queue
+}
+
+// holder is the consumer that holds the leases of all messages.
+func (g *gateway) holder() mq.ConsumerID { return g.ID.Consumer(0) }

@@ -115,11 +115,11 @@ func (f *feed) settleNext() {
 		return
 	}
 	leases = leases[:n:n]
-	f.gateway.do(f.settlement(how, leases), func(answer []byte, err error) {
+	f.gateway.Submit(f.settlement(how, leases), func(answer []byte, err error) {
 		if err == nil && answer[0] != 0 && n > 1 {
 			// One lease has ended, perhaps because the queue was deleted and declared again.
 			for i := range leases {
-				f.gateway.do(f.settlement(how, leases[i:i+1]), nil)
+				f.gateway.Submit(f.settlement(how, leases[i:i+1]), nil)
 			}
 		}
 		f.settleNext()

@@ -46,7 +46,7 @@ func (ch *channel) commit() *exception {
 	failed := false // written by one goroutine, see Queue
 	for _, c := range tx.publishes {
 		answers.Add(1)
-		ch.connection.gateway.do(c, func(answer []byte, err error) {
+		ch.connection.gateway.Submit(c, func(answer []byte, err error) {
 			defer answers.Done()
 			accepted := ch.outcome(c.Exchange, answer, err)
 			if result, err := c.Result(answer); accepted && c.Mandatory && (err != nil || result.Copies == 0) {

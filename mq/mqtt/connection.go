@@ -11,6 +11,7 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 
 	"quorumlab/mq"
+	"quorumlab/mq/internal/frontend"
 )
 
 const (
@@ -37,7 +38,6 @@ type connection struct {
 	reason  byte // for the end
 
 	client   string
-	number   uint32
 	consumer mq.ConsumerID
 	queue    string // of the session
 	expiry   uint32 // of the session, in seconds
@@ -64,12 +64,21 @@ func (c *connection) end(reason byte) {
 	})
 }
 
+func (c *connection) End(why frontend.Reason) { c.end(endings[why]) }
+
+var endings = [...]byte{frontend.ShuttingDown: packets.DisconnectServerShuttingDown, frontend.CutOff: packets.DisconnectServerBusy, frontend.Closed: lost}
+
+// SetBlocked does nothing, because MQTT has no such packet.
+func (c *connection) SetBlocked(bool) {}
+
 func (c *connection) serve() {
 	defer close(c.done)
-	defer c.conn.Close()
-	if !c.gateway.Await() || !c.gateway.join(c) {
+	if c.gateway == nil || !c.gateway.Await() || !c.gateway.Register(c) { // nil after Shutdown
+		_ = c.conn.Close()
 		return
 	}
+	defer c.gateway.Unregister(c)
+	defer c.conn.Close()
 	defer c.gateway.leave(c)
 	connect := c.greet()
 	if connect == nil || !c.begin(connect) {
@@ -106,7 +115,7 @@ func (c *connection) greet() *packets.Connect {
 	switch {
 	case p.Properties.AuthMethod != "":
 		return c.refuse(packets.ConnackBadAuthenticationMethod)
-	case !c.gateway.server.admits(p.Username, p.Password):
+	case c.gateway.users != nil && !frontend.CheckPassword(c.gateway.users, p.Username, string(p.Password)):
 		return c.refuse(packets.ConnackBadUsernameOrPassword)
 	case p.ClientID == "" && !p.CleanStart && p.ProtocolVersion < 5:
 		return c.refuse(packets.ConnackInvalidClientID)
@@ -138,7 +147,7 @@ func (c *connection) begin(p *packets.Connect) bool {
 	if longest := p.Properties.MaximumPacketSize; longest != nil {
 		c.longest = *longest
 	}
-	c.consumer = c.gateway.ID.Consumer(c.number)
+	c.consumer = c.gateway.NewConsumer()
 	c.queue = nameFor("session", c.client)
 	c.gateway.admit(c)
 	present, err := c.openSession(p.CleanStart)
@@ -146,7 +155,7 @@ func (c *connection) begin(p *packets.Connect) bool {
 		err = c.openWill(p)
 	}
 	if err != nil {
-		c.gateway.server.log().Warn("MQTT: can't open a session", "client", c.client, "error", err)
+		c.gateway.Log.Warn("MQTT: can't open a session", "client", c.client, "error", err)
 		c.gateway.Queue.Do(mq.Unsubscribe{Queue: c.queue, Consumer: c.consumer}, ignore) // so that the client can try again
 		c.refuse(packets.ConnackServerUnavailable)
 		return false

@@ -60,7 +60,7 @@ func (c *connection) startDeliveries(receiveMaximum *uint16) {
 	for text := range c.session.Subscriptions {
 		if _, _, isShared := shared(text); isShared {
 			if err := c.bind(text); err != nil {
-				c.gateway.server.log().Warn("MQTT: can't resume a shared subscription", "subscription", text, "error", err)
+				c.gateway.Log.Warn("MQTT: can't resume a shared subscription", "subscription", text, "error", err)
 			}
 		}
 	}

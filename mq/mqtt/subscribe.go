@@ -81,7 +81,7 @@ func (c *connection) subscribe(p *packets.Subscribe) {
 	c.saveSession(func([]byte, error) { c.inbox.add(func() { c.send(answer) }) })
 	for _, filter := range withRetained {
 		if err := c.sendRetained(filter); err != nil {
-			c.gateway.server.log().Warn("MQTT: can't find retained messages", "filter", filter, "error", err)
+			c.gateway.Log.Warn("MQTT: can't find retained messages", "filter", filter, "error", err)
 		}
 	}
 }

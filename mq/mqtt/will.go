@@ -42,7 +42,7 @@ func (c *connection) openWill(p *packets.Connect) error {
 	}
 	w.renew = time.AfterFunc(mq.MaxLease/2, func() {
 		if err := w.keep(c); err != nil {
-			c.gateway.server.log().Warn("MQTT: can't keep a will", "client", c.client, "error", err)
+			c.gateway.Log.Warn("MQTT: can't keep a will", "client", c.client, "error", err)
 		}
 		w.renew.Reset(mq.MaxLease / 2)
 	})

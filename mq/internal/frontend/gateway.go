@@ -1,0 +1,100 @@
+package frontend
+
+import (
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"quorumlab/mq"
+	"quorumlab/mq/front"
+)
+
+// Connection is a client's connection. Any goroutine may call its methods, which don't wait.
+type Connection interface {
+	End(why Reason)
+	// SetBlocked tells the client whether it should stop publishing.
+	SetBlocked(blocked bool)
+}
+
+// Reason is why a server ends all connections.
+type Reason int
+
+const (
+	ShuttingDown Reason = iota
+	CutOff              // the gateway has expired; clients should connect again
+	Closed              // clients are not told
+)
+
+// Gateway is a [front.Gateway] with the connections of its clients.
+type Gateway struct {
+	*front.Gateway
+	Log     *slog.Logger
+	Pending sync.WaitGroup // commands without an answer, for which Shutdown waits
+
+	consumers  atomic.Uint32
+	registered sync.WaitGroup
+
+	mu          sync.Mutex
+	connections map[Connection]bool
+	stuck       bool // the queue does not answer
+	ended       bool
+}
+
+func (g *Gateway) embedded() *Gateway { return g }
+
+// Register adds a connection, unless the gateway has ended.
+func (g *Gateway) Register(c Connection) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.ended {
+		g.connections[c] = true
+		g.registered.Add(1)
+	}
+	return !g.ended
+}
+
+// Unregister removes a registered connection that has nothing left to do.
+func (g *Gateway) Unregister(c Connection) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	delete(g.connections, c)
+	g.registered.Done()
+}
+
+// NewConsumer returns a new ID. It is never ID.Consumer(0), which is the server's own.
+func (g *Gateway) NewConsumer() mq.ConsumerID { return g.ID.Consumer(g.consumers.Add(1)) }
+
+// Submit is like Do, but the command counts as pending. done may be nil.
+func (g *Gateway) Submit(c mq.Command, done func(answer []byte, err error)) {
+	g.Pending.Add(1)
+	g.Do(c, func(answer []byte, err error) {
+		defer g.Pending.Done()
+		if done != nil {
+			done(answer, err)
+		}
+	})
+}
+
+func (g *Gateway) endConnections(why Reason) {
+	g.mu.Lock()
+	g.ended = true
+	g.Stop()
+	all := slices.Collect(maps.Keys(g.connections))
+	g.mu.Unlock()
+	for _, c := range all {
+		c.End(why)
+	}
+}
+
+func (g *Gateway) setStuck(stuck bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.stuck != stuck {
+		g.stuck = stuck
+		for c := range g.connections {
+			c.SetBlocked(stuck)
+		}
+	}
+}
