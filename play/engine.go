@@ -1,6 +1,7 @@
 package play
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,7 +19,7 @@ type Engine struct {
 	ahead []prepared // for the next action of the user
 }
 
-// arguments are those of all calls.
+// arguments are those of all calls about simulated runs.
 type arguments struct {
 	Link  string `json:"link"`
 	First uint64 `json:"first"`
@@ -33,23 +34,25 @@ type arguments struct {
 
 // Call answers one call. Arguments and result are JSON.
 func (e *Engine) Call(name string, input []byte) ([]byte, error) {
+	answer := e.answerRun
 	if strings.HasPrefix(name, "step") {
-		return e.stepCall(name, input)
+		answer = e.answerStep
 	}
-	var a arguments
-	if len(input) > 0 {
-		if err := a.decode(input); err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-	}
-	result, err := e.answer(name, a)
+	result, err := answer(name, input)
 	if err != nil {
 		return nil, err
 	}
-	return encode(result), nil
+	return json.Marshal(result)
 }
 
-func (e *Engine) answer(name string, a arguments) (any, error) {
+// answerRun answers the calls about simulated runs.
+func (e *Engine) answerRun(name string, input []byte) (any, error) {
+	var a arguments
+	if len(input) > 0 {
+		if err := json.Unmarshal(input, &a); err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
 	if name == "catalogue" {
 		return catalogue(), nil
 	}

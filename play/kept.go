@@ -4,9 +4,7 @@ import (
 	"math"
 	"time"
 
-	"quorumlab/internal/engine"
 	"quorumlab/lab"
-	"quorumlab/linearizability"
 )
 
 // kept is a run in the memory of an engine. The rest of it may not be recorded yet.
@@ -72,9 +70,6 @@ func (k *kept) at(l Link, early bool) (Recording, error) {
 	}
 	if !early {
 		k.whole()
-	}
-	if engine.Core && k.tape.Over() && k.tape.Result().Verdict != linearizability.VerdictOK {
-		return Recording{}, onlyWhole // which repeats the run and explains the failure
 	}
 	r := k.described().Recording
 	r.Link, r.Live, r.Play = l.String(), true, l.Command()

@@ -1,7 +1,6 @@
 package play
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -90,12 +89,8 @@ func (l Link) validate() error {
 	return nil
 }
 
-// Unknown is the error for a scenario, protocol or call that this program doesn't have. Another module of
-// the engine may have it.
+// Unknown is the error for a scenario or protocol that this program doesn't have.
 type Unknown struct{ error }
-
-// onlyWhole is the error for work that the part of the engine that pages load first leaves to the whole engine.
-var onlyWhole = Unknown{errors.New("only the whole engine can do this")}
 
 // names finds the scenario and the protocol.
 func (l Link) names() (s lab.Scenario, p lab.Protocol, err error) {

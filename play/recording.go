@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/engine"
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/sim"
@@ -131,9 +130,7 @@ func describeRun(run *Run, own int) *Run {
 	if r.Violation != "" {
 		run.FailedAt = r.FailedAt()
 		run.Broken = &Broken{r.Failure.Invariant, run.FailedAt, run.eventAt(run.FailedAt)}
-		if !engine.Core {
-			run.Why = r.Report.Explain().String()
-		}
+		run.Why = r.Report.Explain().String()
 	}
 	run.Chunk = chunk
 	for i := 0; i < len(run.times); i += chunk {
@@ -171,7 +168,7 @@ func rolesOf(whole *lab.CloseUp) [][]Turn {
 // messagesOf lists the message types: those that the protocol names, in its order, or all.
 func messagesOf(whole *lab.CloseUp) []string {
 	names := append([]string{}, whole.Messages...)
-	if engine.Core || len(names) > 0 { // the core only runs Raft and Paxos, which name them
+	if len(names) > 0 {
 		return names
 	}
 	for i := range whole.Events {

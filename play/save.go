@@ -1,9 +1,6 @@
-//go:build !quorumlab_core
-
 package play
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -36,12 +33,7 @@ func (k *kept) save(l Link, as string) (Saved, error) {
 	default:
 		return s, fmt.Errorf("as: %q is not one of schedule, replay, link", as)
 	}
-	text, err := json.Marshal(content)
-	if err != nil {
-		return s, err
-	}
-	var b bytes.Buffer
-	err = json.Indent(&b, text, "", "  ")
-	s.Text = b.String() + "\n"
+	text, err := json.MarshalIndent(content, "", "  ")
+	s.Text = string(text) + "\n"
 	return s, err
 }

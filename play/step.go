@@ -1,5 +1,3 @@
-//go:build !quorumlab_core
-
 package play
 
 import (
@@ -53,14 +51,14 @@ func (e *Engine) protocols() []trace.Protocol {
 	return append([]trace.Protocol{trace.Raft, trace.Paxos, trace.Synod}, e.Protocols...)
 }
 
-// stepCall answers the calls of step mode. They keep nothing between them.
-func (e *Engine) stepCall(name string, input []byte) ([]byte, error) {
+// answerStep answers the calls of step mode. They keep nothing between them.
+func (e *Engine) answerStep(name string, input []byte) (any, error) {
 	if name == "step.catalogue" {
 		c := stepCatalogue{Examples: trace.Examples()}
 		for _, p := range e.protocols() {
 			c.Protocols = append(c.Protocols, stepProtocol{p.Name, cmp.Or(p.Title, p.Name), cmp.Or(p.Servers, 3)})
 		}
-		return json.Marshal(c)
+		return c, nil
 	}
 	var a struct {
 		Protocol string `json:"protocol"`
@@ -71,11 +69,7 @@ func (e *Engine) stepCall(name string, input []byte) ([]byte, error) {
 	if err := json.Unmarshal(input, &a); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	steps, err := e.step(a.Protocol, a.Trace, a.At, a.Do)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(steps)
+	return e.step(a.Protocol, a.Trace, a.At, a.Do)
 }
 
 // step is StepThrough with the name of a protocol.

@@ -1,5 +1,3 @@
-//go:build !quorumlab_core
-
 package play
 
 import (

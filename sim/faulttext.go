@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math"
+	"net/url"
 	"reflect"
 	"slices"
 	"strconv"
@@ -31,22 +32,21 @@ func fieldText(value reflect.Value) string {
 	return fmt.Sprint(value)
 }
 
-// escape replaces the bytes that have a meaning in the text of a fault, in a link or in a URL, as
-// url.QueryEscape does. Package net/url would make the engine of web pages 25 kB larger. A distribution
-// such as lognormal(2ms,0.5) keeps its comma.
+// escape replaces the bytes that have a meaning in the text of a fault, in a link or in a URL. A
+// distribution such as lognormal(2ms,0.5) keeps its comma.
 func escape(value string) string {
-	const harmless = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_+.:*/-"
-	var b strings.Builder
-	distribution := distributionText(value)
-	for i := range len(value) {
-		if strings.IndexByte(harmless, value[i]) >= 0 || distribution && strings.IndexByte("(,)", value[i]) >= 0 {
-			b.WriteByte(value[i])
-		} else {
-			fmt.Fprintf(&b, "%%%02X", value[i])
-		}
+	text := linkEscapes.Replace(url.QueryEscape(value))
+	if distributionText(value) {
+		return distributionSigns.Replace(text)
 	}
-	return b.String()
+	return text
 }
+
+var (
+	// linkEscapes turns the escapes of a query into those of a link, in which + joins targets and ~ joins runs.
+	linkEscapes       = strings.NewReplacer("+", "%20", "~", "%7E", "%2B", "+", "%3A", ":", "%2A", "*", "%2F", "/")
+	distributionSigns = strings.NewReplacer("%28", "(", "%2C", ",", "%29", ")")
+)
 
 // distributionText reports whether a text is of the form name(parameters).
 func distributionText(text string) bool {
@@ -72,26 +72,6 @@ func cutField(text string) (field, rest string) {
 	return text, ""
 }
 
-// unescape is the inverse of escape. It reports whether the text is valid.
-func unescape(text string) (value string, ok bool) {
-	first, rest, any := strings.Cut(text, "%")
-	var b strings.Builder
-	b.WriteString(first)
-	for any {
-		if len(rest) < 2 {
-			return "", false
-		}
-		character, err := strconv.ParseUint(rest[:2], 16, 8)
-		if err != nil {
-			return "", false
-		}
-		b.WriteByte(byte(character))
-		first, rest, any = strings.Cut(rest[2:], "%")
-		b.WriteString(first)
-	}
-	return b.String(), true
-}
-
 // ParseFault is the inverse of FaultText.
 func ParseFault(text string) (Fault, error) {
 	kind, rest, _ := strings.Cut(text, ",")
@@ -104,10 +84,10 @@ func ParseFault(text string) (Fault, error) {
 		var field string
 		field, rest = cutField(rest)
 		name, value, found := strings.Cut(field, "=")
-		value, valid := unescape(value)
+		value, err := url.PathUnescape(value)
 		i := slices.IndexFunc(fields, func(f faultField) bool { return f.name == name })
 		switch {
-		case !found || !valid || i >= 0 && given[i]:
+		case !found || err != nil || i >= 0 && given[i]:
 			return nil, fmt.Errorf("%s: %q is not of the form name=value, with each name once", kind, field)
 		case i < 0:
 			return nil, fmt.Errorf("%s: %q is unknown; want %s", kind, name, strings.Join(fieldNames(fields), ", "))

@@ -30,8 +30,8 @@ func publish(t testing.TB) string {
 	return dir
 }
 
-// TestSiteWithoutAServer opens the page from the folder. For the last run, for files, for a failing run and
-// for step mode, it has to load the whole engine.
+// TestSiteWithoutAServer opens the page from the folder. It runs links, saves a file, explains a failing
+// run and opens step mode.
 func TestSiteWithoutAServer(t *testing.T) {
 	dir := publish(t)
 	for _, link := range []string{"", "#playground/raft/2?at=election", "#duels/synod/1"} {

@@ -4,11 +4,12 @@ package shell
 
 import (
 	"os"
-	"path"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"testing"
 )
 
 // command is the import path of the command quorumlab.
@@ -16,7 +17,7 @@ const command = "quorumlab/cmd/quorumlab"
 
 // Quorumlab returns the command line that runs quorumlab with these arguments.
 func Quorumlab(arguments ...string) string {
-	if runtime.GOOS == "js" || tested() || built().Path != command { // a page, a test, or another program that uses our packages
+	if testing.Testing() || built().Path != command { // a page, a test, or another program that uses our packages
 		return Line(append([]string{"go", "run", command}, arguments...)...)
 	}
 	return Line(append(program(os.Args[0]), arguments...)...)
@@ -24,27 +25,18 @@ func Quorumlab(arguments ...string) string {
 
 // Self returns the command line that started this program.
 func Self() string {
-	if tested() {
+	if testing.Testing() {
 		return GoTest("")
 	}
 	return Line(append(program(os.Args[0]), os.Args[1:]...)...)
 }
 
-// temporary reports whether go run has built a program in this folder: $GOTMPDIR/.../b001/exe,
-// or one in $GOCACHE whose name is a hash and "-d".
-func temporary(folder string) bool {
-	parent, name := path.Split(filepath.ToSlash(folder))
-	if name == "exe" {
-		number, built := strings.CutPrefix(path.Base(parent), "b")
-		return built && consistsOf(number, digits)
-	}
-	hash, built := strings.CutSuffix(name, "-d")
-	return built && len(hash) == 64 && consistsOf(hash, digits+"abcdef")
-}
+// temporary matches the folder of a program built by go run, in $GOTMPDIR or $GOCACHE.
+var temporary = regexp.MustCompile(`(/b\d+/exe|/[0-9a-f]{64}-d)$`)
 
 // program returns the words that start a program again, given the name that started it.
 func program(name string) []string {
-	if !temporary(filepath.Dir(name)) {
+	if !temporary.MatchString(filepath.ToSlash(filepath.Dir(name))) {
 		return []string{name}
 	}
 	main := built().Path
@@ -88,25 +80,15 @@ func File(name string) string {
 	return filepath.ToSlash(name)
 }
 
-const (
-	digits   = "0123456789"
-	letters  = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-	harmless = digits + letters + "_%+:./-"
-)
-
-// plain reports whether no shell changes a word. Some characters are special only at the
+// plain matches words that no shell changes. Some characters are special only at the
 // beginning.
-func plain(word string) bool {
-	return word != "" && consistsOf(word[:1], harmless) && consistsOf(word[1:], harmless+"=@~")
-}
-
-func consistsOf(text, characters string) bool { return strings.Trim(text, characters) == "" }
+var plain = regexp.MustCompile(`^[\w%+:./-][\w%+:./=@~-]*$`)
 
 // quote quotes a word as one argument, for a POSIX shell, or for cmd.exe and
 // PowerShell.
 func quote(word, system string) string {
 	switch {
-	case plain(word), system == "windows" && plain(strings.ReplaceAll(word, `\`, "/")):
+	case plain.MatchString(word), system == "windows" && plain.MatchString(strings.ReplaceAll(word, `\`, "/")):
 		return word
 	case system == "windows":
 		return `"` + strings.ReplaceAll(word, `"`, `\"`) + `"`

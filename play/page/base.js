@@ -6,11 +6,9 @@ const play = {};
 (() => {
   // call asks the engine: see Engine in package play for the names. It resolves to the result or
   // rejects with a sentence for the user. Calls wait until the engine is ready.
-  let connected, failed;
-  const engine = new Promise((resolve, reject) => { connected = resolve; failed = reject; });
-  engine.catch(() => {});
+  let connected;
+  const engine = new Promise((resolve) => { connected = resolve; });
   play.connect = (call) => { play.live = true; connected(call); };
-  play.connectFailed = (text) => failed(new Error(text));
   play.live = false;
   play.call = async (name, values) => (await engine)(name, values || {});
 

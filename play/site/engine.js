@@ -1,28 +1,27 @@
 "use strict";
-// Connects the page with the engine, which is compiled to WebAssembly and runs in workers. Before
-// this text are the constants WORKER, the script of a worker, and KNOWN, the answers to the first calls.
+// Connects the page with the engine, which is compiled to WebAssembly and runs in a worker. Before
+// this text are the constants WORKER, the script of the worker, and KNOWN, the answers to the first calls.
 (() => {
   const folder = document.currentScript.src.replace(/[^/]*$/, "");
-  const running = {};
-  play.modules = {};
+  let running = null;
 
-  // load starts a module and returns its function for calls.
-  async function load(name) {
-    if (!play.modules[name]) {
+  // load starts the engine and returns its function for calls.
+  async function load() {
+    if (!play.compiled) {
       await new Promise((loaded, failed) => {
         const script = document.createElement("script");
-        script.src = `${folder}engine-${name}.js`;
+        script.src = `${folder}engine-program.js`;
         script.onload = loaded;
-        script.onerror = () => failed(new Error(`The file engine-${name}.js is missing.`));
+        script.onerror = () => failed(new Error("The file engine-program.js could not be loaded."));
         document.head.append(script);
       });
     }
-    const { support, program } = play.modules[name];
+    const { support, program } = play.compiled;
     const worker = new Worker(URL.createObjectURL(new Blob([support, "\n", WORKER], { type: "text/javascript" })));
     const calls = new Map();
     let last = 0;
     const fail = (text) => {
-      delete running[name]; // the next call starts it again
+      running = null; // the next call starts it again
       for (const call of calls.values()) call.reject(new Error(text));
     };
     await new Promise((resolve, reject) => {
@@ -33,7 +32,7 @@
         const call = calls.get(data.id);
         calls.delete(data.id);
         if (data.error === undefined) call.resolve(JSON.parse(data.result));
-        else call.reject(Object.assign(new Error(data.error), { elsewhere: data.elsewhere }));
+        else call.reject(new Error(data.error));
       };
       worker.postMessage({ program });
     });
@@ -42,18 +41,11 @@
       worker.postMessage({ id: last, name: method, input: JSON.stringify(args ?? {}) });
     });
   }
-  const start = (name) => (running[name] ??= load(name));
+  const start = () => (running ??= load());
 
   play.connect(async (name, args) => {
     const known = KNOWN[`${name} ${JSON.stringify(args ?? {})}`];
-    if (known) return structuredClone(known);
-    if (name.startsWith("step")) return (await start("full"))(name, args);
-    try {
-      return await (await start("core"))(name, args);
-    } catch (error) {
-      if (!error.elsewhere) throw error;
-      return (await start("full"))(name, args); // it answers everything
-    }
+    return known ? structuredClone(known) : (await start())(name, args);
   });
-  start(location.hash.startsWith("#step") ? "full" : "core").catch((error) => play.connectFailed(error.message));
+  start().catch((error) => play.complain(error.message));
 })();

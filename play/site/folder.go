@@ -21,11 +21,6 @@ var engineScript string
 //go:embed worker.js
 var workerScript string
 
-// unpackScript is the decoder for the compiled engine. Browsers have none for this format.
-//
-//go:embed fzstd.js
-var unpackScript string
-
 // Write writes the page into a folder that works on any web server, and without one. It replaces an
 // earlier one as a whole, but no folder with other files.
 func Write(ctx context.Context, dir string) error {
@@ -113,19 +108,16 @@ func firstAnswers() ([]byte, error) {
 
 // contents returns the files of the folder.
 func contents(ctx context.Context) (map[string][]byte, error) {
-	files := make(map[string][]byte)
-	for _, m := range modules {
-		script, err := m.script(ctx)
-		if err != nil {
-			return nil, err
-		}
-		files["engine-"+m.name+".js"] = script
+	program, err := programScript(ctx)
+	if err != nil {
+		return nil, err
 	}
+	files := map[string][]byte{"engine-program.js": program}
 	known, err := firstAnswers()
 	if err != nil {
 		return nil, err
 	}
-	worker, err := json.Marshal(unpackScript + workerScript)
+	worker, err := json.Marshal(workerScript)
 	if err != nil {
 		return nil, err
 	}

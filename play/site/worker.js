@@ -1,4 +1,4 @@
-// Runs a module of the engine in a worker. The first message has the program, the others are calls.
+// Runs the engine in a worker. The first message has the program, as gzip in base64, the others are calls.
 self.ready = () => postMessage({ ready: true });
 self.onmessage = async ({ data }) => {
   if (!data.program) {
@@ -12,7 +12,8 @@ self.onmessage = async ({ data }) => {
   try {
     const text = atob(data.program), packed = new Uint8Array(text.length), go = new Go();
     for (let i = 0; i < text.length; i++) packed[i] = text.charCodeAt(i);
-    const { instance } = await WebAssembly.instantiate(fzstd.decompress(packed), go.importObject);
+    const program = new Blob([packed]).stream().pipeThrough(new DecompressionStream("gzip"));
+    const { instance } = await WebAssembly.instantiateStreaming(new Response(program, { headers: { "Content-Type": "application/wasm" } }), go.importObject);
     await go.run(instance);
     postMessage({ failed: "The engine has stopped." });
   } catch (error) {

@@ -5,7 +5,6 @@
 package main
 
 import (
-	"errors"
 	"syscall/js"
 
 	"quorumlab/play"
@@ -16,8 +15,7 @@ func main() {
 	js.Global().Set("answer", js.FuncOf(func(_ js.Value, arguments []js.Value) any {
 		result, err := engine.Call(arguments[0].String(), []byte(arguments[1].String()))
 		if err != nil {
-			_, elsewhere := errors.AsType[play.Unknown](err)
-			return map[string]any{"error": err.Error(), "elsewhere": elsewhere}
+			return map[string]any{"error": err.Error()}
 		}
 		return map[string]any{"result": string(result)}
 	}))
