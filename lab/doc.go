@@ -56,11 +56,6 @@
 //
 //	import _ "quorumlab/report"
 //
-// # In a web page
-//
-// The build tag quorumlab_core leaves out what a page doesn't need at once: everything but the
-// scenarios of the key-value store on Raft and Paxos, and the parts from shrink on.
-//
 // # Finding your way
 //
 // The name of a file begins with its part, and each part uses only those before it: run,
