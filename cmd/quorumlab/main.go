@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"quorumlab/internal/drill"
 	"quorumlab/internal/names"
 	"quorumlab/internal/shell"
 )
@@ -57,7 +58,7 @@ func exitCode(err error, errOut io.Writer) int {
 		err = errInterrupted
 	}
 	fmt.Fprintf(errOut, "quorumlab: %v\n", err)
-	if errors.Is(err, errInterrupted) {
+	if errors.Is(err, errInterrupted) || errors.Is(err, drill.ErrInterrupted) {
 		return exitUnknown
 	}
 	return exitUsage

@@ -104,3 +104,13 @@ func TestServersHaveTheirOwnFolders(t *testing.T) {
 	require.NoError(t, os.Mkdir(filepath.Join(o.dir, "2"), 0o700))
 	require.NoError(t, o.ownFolder())
 }
+
+// TestDrill kills real processes.
+func TestDrill(t *testing.T) {
+	testflags.OnlySlow(t) // takes some seconds for each protocol
+	for _, protocol := range []string{"raft", "paxos"} {
+		code, out, complaint := call("serve", "--drill", "6s", "--protocol", protocol)
+		assert.Equal(t, exitOK, code, "%s%s", out, complaint)
+		assert.Contains(t, out, "killed")
+	}
+}
