@@ -220,7 +220,7 @@ func readResultsLine(line []byte, first bool, begin func(resultsHead) error, add
 	}
 	var r resultsLine
 	if err := json.Unmarshal(line, &r); err != nil {
-		return plainly(err)
+		return explainMistyped(err)
 	}
 	if len(r.Faults) > 0 {
 		schedule, err := sim.ReadSchedule(bytes.NewReader(r.Faults))

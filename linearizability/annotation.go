@@ -39,10 +39,7 @@ func ReadAnnotations(r io.Reader) ([]Annotation, error) {
 	var all []Annotation
 	err := readLines(r, true, func(line []byte) error {
 		var a annotationLine
-		if err := checkNames(line, annotationNames); err != nil {
-			return err
-		}
-		if err := decodeObject(line, &a); err != nil {
+		if err := decodeObject(line, annotationNames, &a); err != nil {
 			return err
 		}
 		switch {

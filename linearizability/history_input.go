@@ -106,7 +106,7 @@ func parseCompareAndSwap(in json.RawMessage) (Input, error) {
 	if in[0] == '{' {
 		var object map[string]json.RawMessage
 		for _, names := range swapNames {
-			if checkNames(in, names[:]) == nil && json.Unmarshal(in, &object) == nil && len(object) == 2 {
+			if decodeObject(in, names[:], &object) == nil && len(object) == 2 {
 				pair = []json.RawMessage{object[names[0]], object[names[1]]}
 			}
 		}

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"quorumlab/internal/strictjson"
 )
 
 // faultField is a field of a kind of fault, as it appears in files.
@@ -42,22 +44,22 @@ func fieldNames(fields []faultField) (names []string) {
 // decodeFields sets the fields of a fault, which is passed as a pointer, from those in
 // a file. Unlike encoding/json, it requires exact names and every field that has no
 // default.
-func decodeFields(fields []member, fault any) error {
+func decodeFields(fields []strictjson.Member, fault any) error {
 	var missing []string
 	all := fieldsOf(reflect.TypeOf(fault).Elem())
 	names := fieldNames(all)
 	for _, f := range all {
-		given := slices.ContainsFunc(fields, func(m member) bool { return m.name == f.name })
+		given := slices.ContainsFunc(fields, func(m strictjson.Member) bool { return m.Name == f.name })
 		if !given && !f.optional {
 			missing = append(missing, f.name)
 		}
 	}
 	for _, m := range fields {
-		if !slices.Contains(names, m.name) {
-			return wrong(m.at, "%q is unknown; want %s", m.name, strings.Join(names, ", "))
+		if !slices.Contains(names, m.Name) {
+			return strictjson.Errorf(m.At, "%q is unknown; want %s", m.Name, strings.Join(names, ", "))
 		}
-		if err := m.decode(fault); err != nil {
-			return wrong(m.at, "%s: %w", m.name, err)
+		if err := decodeField(m, fault); err != nil {
+			return strictjson.Errorf(m.At, "%s: %w", m.Name, err)
 		}
 	}
 	if len(missing) > 0 {
@@ -66,15 +68,15 @@ func decodeFields(fields []member, fault any) error {
 	return nil
 }
 
-// decode sets the struct field with the member's name.
-func (m member) decode(into any) error {
-	if string(m.value.source) == "null" {
+// decodeField sets the struct field with the member's name.
+func decodeField(m strictjson.Member, into any) error {
+	if m.Value.IsNull() {
 		return errors.New("null is not allowed here")
 	}
-	err := json.Unmarshal(fmt.Appendf(nil, "{%q:%s}", m.name, m.value.source), into)
+	err := json.Unmarshal(fmt.Appendf(nil, "{%q:%s}", m.Name, m.Value.Text), into)
 	var mistyped *json.UnmarshalTypeError
 	if errors.As(err, &mistyped) {
-		return fmt.Errorf("a JSON %s is not allowed here", mistyped.Value)
+		return fmt.Errorf("a JSON %s is not allowed here; want %s", mistyped.Value, strictjson.Wanted(mistyped.Type))
 	}
 	return err
 }

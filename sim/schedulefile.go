@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/names"
+	"quorumlab/internal/strictjson"
 	"quorumlab/internal/userfile"
 )
 
@@ -29,31 +29,38 @@ func ReadSchedule(r io.Reader) (Schedule, error) {
 		return nil, fmt.Errorf("schedule: %w", err)
 	}
 	schedule, err := parseSchedule(source)
+	if line, column := strictjson.Position(source, err); line > 0 {
+		err = fmt.Errorf("line %d, column %d: %w", line, column, err)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("schedule: %w", located(source, err))
+		return nil, fmt.Errorf("schedule: %w", err)
 	}
 	return schedule, nil
 }
 
-// parseSchedule parses a schedule. It checks the JSON syntax of the whole file first,
-// so later steps don't need to expect syntax errors.
 func parseSchedule(source []byte) (Schedule, error) {
-	if err := oneValue(source); err != nil {
+	value, err := strictjson.Parse(source)
+	switch {
+	case errors.Is(err, strictjson.ErrTruncated):
+		return nil, fmt.Errorf("the file %w", err)
+	case errors.Is(err, strictjson.ErrTrailing):
+		return nil, fmt.Errorf("%w of the schedule", err)
+	case err != nil:
 		return nil, err
 	}
-	file, err := members(part{source, 0})
+	file, err := value.Members()
 	if err != nil {
 		return nil, err
 	}
-	var version, faults *member
+	var version, faults *strictjson.Member
 	for i, m := range file {
-		switch m.name {
+		switch m.Name {
 		case "version":
 			version = &file[i]
 		case "faults":
 			faults = &file[i]
 		default:
-			return nil, wrong(m.at, "%q is unknown; want version, faults", m.name)
+			return nil, strictjson.Errorf(m.At, "%q is unknown; want version, faults", m.Name)
 		}
 	}
 	if err := checkVersion(version); err != nil {
@@ -62,72 +69,46 @@ func parseSchedule(source []byte) (Schedule, error) {
 	if faults == nil {
 		return nil, errors.New("faults: missing")
 	}
-	return parseFaults(faults.value)
+	return parseFaults(faults.Value)
 }
 
-// oneValue checks that the source consists of exactly one JSON value.
-func oneValue(source []byte) error {
-	d := json.NewDecoder(bytes.NewReader(source))
-	var value json.RawMessage
-	err := d.Decode(&value)
-	switch {
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return wrong(len(source), "the file ends in the middle")
-	case err != nil:
-		return err
-	}
-	end := int(d.InputOffset())
-	if rest := bytes.TrimLeft(source[end:], " \t\r\n"); len(rest) > 0 {
-		return wrong(len(source)-len(rest), "there is more text after the end of the schedule")
-	}
-	return nil
-}
-
-func checkVersion(m *member) error {
+func checkVersion(m *strictjson.Member) error {
 	if m == nil {
 		return errors.New("version: missing")
 	}
 	var version int
-	if err := json.Unmarshal(m.value.source, &version); err != nil {
-		return wrong(m.at, "version: %.40s is not a whole number", m.value.source)
+	if err := json.Unmarshal(m.Value.Text, &version); err != nil {
+		return strictjson.Errorf(m.At, "version: %.40s is not a whole number", m.Value.Text)
 	}
 	if version != scheduleVersion {
-		return wrong(m.at, "version: %d is not supported; want %d", version, scheduleVersion)
+		return strictjson.Errorf(m.At, "version: %d is not supported; want %d", version, scheduleVersion)
 	}
 	return nil
 }
 
-func parseFaults(list part) (Schedule, error) {
-	if list.source[0] != '[' {
-		return nil, wrong(list.at, "faults: %.40s is not an array", list.source)
-	}
-	d := json.NewDecoder(bytes.NewReader(list.source))
-	if _, err := d.Token(); err != nil {
-		return nil, err
+func parseFaults(list strictjson.Value) (Schedule, error) {
+	items, err := list.Items()
+	if err != nil {
+		return nil, fmt.Errorf("faults: %w", err)
 	}
 	schedule := Schedule{}
-	var places []int
-	for d.More() {
-		value, err := list.next(d)
-		if err != nil {
-			return nil, err
-		}
+	for _, value := range items {
 		f, kind, err := parseFault(value)
 		if err != nil {
-			return nil, within(fmt.Sprintf("fault %d%s: ", len(schedule)+1, kind), value.at, err)
+			return nil, strictjson.Errorf(value.At, "fault %d%s: %w", len(schedule)+1, kind, err)
 		}
-		schedule, places = append(schedule, f), append(places, value.at)
+		schedule = append(schedule, f)
 	}
 	if i, err := schedule.validateTogether(); err != nil {
-		return nil, wrong(places[i], "fault %d (%s): %w", i+1, schedule[i].Kind(), err)
+		return nil, strictjson.Errorf(items[i].At, "fault %d (%s): %w", i+1, schedule[i].Kind(), err)
 	}
 	return schedule, nil
 }
 
 // parseFault reads one fault and checks it. It returns the kind for use in error
 // messages, as soon as it is known.
-func parseFault(source part) (f Fault, shown string, err error) {
-	fields, err := members(source)
+func parseFault(source strictjson.Value) (f Fault, shown string, err error) {
+	fields, err := source.Members()
 	if err != nil {
 		return nil, "", err
 	}
@@ -138,24 +119,24 @@ func parseFault(source part) (f Fault, shown string, err error) {
 	fault := reflect.New(kinds[kind])
 	if err = decodeFields(own, fault.Interface()); err == nil {
 		f = fault.Elem().Interface().(Fault)
-		err = placed(own, f.validate())
+		err = atField(own, f.validate())
 	}
 	return f, " (" + kind + ")", err
 }
 
 // splitKind separates the kind of a fault from its other fields.
-func splitKind(fields []member) (kind string, own []member, err error) {
+func splitKind(fields []strictjson.Member) (kind string, own []strictjson.Member, err error) {
 	for _, m := range fields {
-		if m.name != "kind" {
+		if m.Name != "kind" {
 			own = append(own, m)
 			continue
 		}
-		if json.Unmarshal(m.value.source, &kind) != nil || kind == "" {
-			return "", nil, wrong(m.at, "kind: %.40s is not the name of a kind", m.value.source)
+		if json.Unmarshal(m.Value.Text, &kind) != nil || kind == "" {
+			return "", nil, strictjson.Errorf(m.At, "kind: %.40s is not the name of a kind", m.Value.Text)
 		}
 		kind = strings.ToLower(kind)
 		if kinds[kind] == nil {
-			return "", nil, wrong(m.at, "kind: %q is unknown; %s", kind, names.Suggest(kind, faultKinds()))
+			return "", nil, strictjson.Errorf(m.At, "kind: %q is unknown; %s", kind, names.Suggest(kind, faultKinds()))
 		}
 	}
 	if kind == "" {
@@ -164,16 +145,16 @@ func splitKind(fields []member) (kind string, own []member, err error) {
 	return kind, own, nil
 }
 
-// placed adds the position of a field to an error of validate, which begins with the
+// atField adds the position of a field to an error of validate, which begins with the
 // name of the field.
-func placed(fields []member, err error) error {
+func atField(fields []strictjson.Member, err error) error {
 	if err == nil {
 		return nil
 	}
 	name, _, _ := strings.Cut(err.Error(), ":")
 	for _, m := range fields {
-		if m.name == name {
-			return &misplaced{m.at, err}
+		if m.Name == name {
+			return strictjson.Errorf(m.At, "%w", err)
 		}
 	}
 	return err

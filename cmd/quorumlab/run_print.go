@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -9,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/strictjson"
 	"quorumlab/lab"
 
 	"quorumlab/linearizability"
@@ -126,19 +126,14 @@ func settings(config any) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	fields := json.NewDecoder(bytes.NewReader(text))
-	if _, err := fields.Token(); err != nil { // the opening brace
+	fields, err := strictjson.Value{Text: text}.Members()
+	if err != nil {
 		return "", err
 	}
 	var set []string
-	for fields.More() {
-		name, err := fields.Token()
+	for _, field := range fields {
+		value, err := field.Value.Any()
 		if err != nil {
-			return "", err
-		}
-		var value any
-		fields.UseNumber()
-		if err := fields.Decode(&value); err != nil {
 			return "", err
 		}
 		switch fmt.Sprint(value) {
@@ -149,7 +144,7 @@ func settings(config any) (string, error) {
 			text, _ := json.Marshal(value) // it was JSON before
 			value = string(text)
 		}
-		set = append(set, fmt.Sprintf("%v=%v", name, value))
+		set = append(set, fmt.Sprintf("%v=%v", field.Name, value))
 	}
 	return strings.Join(set, " "), nil
 }

@@ -116,9 +116,7 @@ func cell(text string) (any, error) {
 	case strings.EqualFold(text, "null") || strings.EqualFold(text, "nil"):
 		return nil, fmt.Errorf("%s could be a text or no value; leave the cell empty for no value", text)
 	case strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") && json.Valid([]byte(text)):
-		tokens := json.NewDecoder(strings.NewReader(text))
-		tokens.UseNumber()
-		return jsonValue(tokens)
+		return jsonValue([]byte(text))
 	case strings.EqualFold(text, "true") || strings.EqualFold(text, "false"):
 		return strings.EqualFold(text, "true"), nil
 	}

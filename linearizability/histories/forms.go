@@ -58,7 +58,9 @@ func decode(text []byte, edn, lazy bool) (fields map[string]any, err error) {
 	case lazy:
 		return lazyFields(text, edn)
 	case !edn:
-		return jsonObject(text)
+		value, err := jsonValue(text)
+		fields, _ = value.(map[string]any) // the text begins with a brace
+		return fields, err
 	}
 	value, err := ednValue(text)
 	fields, isMap := value.(map[string]any)
@@ -97,9 +99,7 @@ func lazyFields(text []byte, edn bool) (map[string]any, error) {
 		case edn:
 			decoded, problem = ednValue(value)
 		default:
-			var object map[string]any
-			object, problem = jsonObject([]byte(`{"":` + string(value) + "}"))
-			decoded = object[""]
+			decoded, problem = jsonValue(value)
 		}
 		fields[string(name)] = decoded
 	})

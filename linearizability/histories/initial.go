@@ -21,13 +21,13 @@ func ParseInitial(text string) ([]Initial, error) {
 		}
 		return []Initial{{AllKeys: true, State: text}}, nil
 	}
-	fields, err := jsonObject([]byte(`{"":` + text + `}`))
+	value, err := jsonValue([]byte(text))
 	if err != nil {
 		return nil, err
 	}
-	byKey, isObject := fields[""].(map[string]any)
+	byKey, isObject := value.(map[string]any)
 	if !isObject {
-		return []Initial{{AllKeys: true, State: fields[""]}}, nil
+		return []Initial{{AllKeys: true, State: value}}, nil
 	}
 	var all []Initial
 	for key, state := range byKey {

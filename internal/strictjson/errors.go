@@ -1,0 +1,69 @@
+package strictjson
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+)
+
+// offsetError is an error at an offset of a file.
+type offsetError struct {
+	error
+	at int
+}
+
+func (e offsetError) Unwrap() error { return e.error }
+
+// Errorf returns an error at an offset of a file. If it wraps an error that has an offset, it keeps
+// that one, which is more exact.
+func Errorf(at int, format string, arguments ...any) error {
+	err := fmt.Errorf(format, arguments...)
+	if _, ok := errors.AsType[offsetError](err); ok {
+		return err
+	}
+	return offsetError{err, at}
+}
+
+// Position returns the line and column of an error, counted from 1, or zeros if it has no offset.
+func Position(file []byte, err error) (line, column int) {
+	e, ok := errors.AsType[offsetError](err)
+	if !ok {
+		return 0, 0
+	}
+	before := file[:min(e.at, len(file))]
+	return 1 + bytes.Count(before, []byte("\n")), len(before) - bytes.LastIndexByte(before, '\n')
+}
+
+// DecodesItself reports whether a type has its own method to decode JSON.
+func DecodesItself(t reflect.Type) bool {
+	p := reflect.PointerTo(t)
+	return p.Implements(reflect.TypeFor[json.Unmarshaler]()) || p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+}
+
+// Wanted describes the JSON value that a type needs.
+func Wanted(t reflect.Type) string {
+	switch kind := t.Kind(); {
+	case kind == reflect.Pointer:
+		return Wanted(t.Elem())
+	case kind == reflect.Bool:
+		return "true or false"
+	case kind == reflect.Int64 && DecodesItself(t): // a duration
+		return `a text, such as "20ms"`
+	case DecodesItself(t):
+		return "a text"
+	case kind == reflect.Int || kind == reflect.Int64:
+		return "a whole number"
+	case kind == reflect.Uint64 || kind == reflect.Uint32:
+		return "a whole number that is not negative"
+	case kind == reflect.Float64:
+		return "a number"
+	case kind == reflect.Slice:
+		return "a list"
+	case kind == reflect.Struct || kind == reflect.Map:
+		return "an object"
+	}
+	return "a text"
+}
