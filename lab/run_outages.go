@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/workload"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -109,7 +110,7 @@ func stoppedBy(f sim.Fault, servers int) (s stopped) {
 	}
 	machines, _ := target.Machines()
 	for _, id := range machines {
-		if id < clientID(1) && !slices.Contains(s.named, id) {
+		if id < workload.ClientID(1) && !slices.Contains(s.named, id) {
 			s.named = append(s.named, id)
 		}
 	}

@@ -52,15 +52,6 @@ type Protocol struct {
 	purposes [node.Purposes]string // of Messages, see node.PurposeLister
 }
 
-// Invariants checks the inside of a cluster. It may remember what it has seen.
-type Invariants interface {
-	// Check checks a server after each call of its handler, and returns a *node.Violation if
-	// an invariant is broken. It must be fast.
-	Check(id node.ID, server node.Handler) error
-	// CheckAll checks all servers at the end of a run.
-	CheckAll() error
-}
-
 // Settings configure a protocol for a scenario. A protocol ignores settings that it doesn't
 // have. The zero value is the default.
 type Settings struct {
