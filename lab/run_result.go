@@ -29,10 +29,11 @@ type Result struct {
 	States      []string               // of each server at the end
 	Report      linearizability.Report // of the linearizability checker
 
-	stack           []byte // of the panic that ended the run, or nil
-	membershipStuck string // why a membership change is overdue, or empty
-	behind          string // which server has not caught up, or empty
-	hasTerms        bool   // whether the servers report terms and leaders
+	seenAt          time.Duration // when a plug-in's clients saw the violation, or zero
+	stack           []byte        // of the panic that ended the run, or nil
+	membershipStuck string        // why a membership change is overdue, or empty
+	behind          string        // which server has not caught up, or empty
+	hasTerms        bool          // whether the servers report terms and leaders
 
 	retell func(w watcher) // repeats a run that no seed determines, or nil
 }
@@ -101,5 +102,5 @@ func (r *Result) FailedAt() time.Duration {
 			end = max(end, o.Ended)
 		}
 	}
-	return cmp.Or(end, r.Length)
+	return cmp.Or(r.seenAt, end, r.Length)
 }

@@ -25,7 +25,7 @@ type Taken struct {
 
 // Server hands out tickets with its own name, the number of its boot, and a counter.
 type Server struct {
-	// Flawed makes the server answer before its disk has the number of the boot.
+	// Flawed makes the server forget to sync its disk.
 	Flawed bool
 
 	env     node.Env
@@ -47,6 +47,10 @@ func (s *Server) Start() {
 		s.env.Exit(err)
 	}
 	s.boot = len(boots) + 1
+	if s.Flawed {
+		s.durable = true
+		return
+	}
 	s.env.Disk().Sync()
 }
 
@@ -60,7 +64,7 @@ func (s *Server) Synced(_ node.Sync, err error) {
 
 // Receive hands out a ticket.
 func (s *Server) Receive(from node.ID, m node.Message) {
-	if take, ok := m.(Take); ok && (s.durable || s.Flawed) {
+	if take, ok := m.(Take); ok && s.durable {
 		s.count++
 		s.env.Send(from, Taken{take.Request, fmt.Sprintf("S%d-%d-%d", s.env.ID(), s.boot, s.count)})
 	}

@@ -3,6 +3,7 @@ package tickets_test
 import (
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 	_ "quorumlab/report" // -artifacts writes a page with the player
 )
 
-var flawed = flag.Bool("flawed", false, "servers answer before their disk has synced")
+var flawed = flag.Bool("flawed", false, "servers forget to sync their disks")
 
 func TestTickets(t *testing.T) {
 	lab.Test(t, lab.Scenario{
@@ -56,7 +57,8 @@ func (d *driver) Check(workload.End) workload.Findings {
 	for _, o := range found.Operations {
 		if owner, taken := owners[o.Output]; taken && o.Outcome == linearizability.OutcomeOK {
 			found.Violations = append(found.Violations, workload.Violation{
-				Invariant: unique, Detail: fmt.Sprintf("C%d got ticket %v at %v, but C%d had it already", o.Machine, o.Output, o.Ended, owner),
+				Invariant: unique, At: o.Ended,
+				Detail: fmt.Sprintf("C%d got ticket %v at %v, but C%d had it already", o.Machine, o.Output, o.Ended, owner),
 			})
 		}
 		owners[o.Output] = o.Machine
@@ -73,6 +75,7 @@ type client struct {
 	load    workload.Load
 	made    int
 	next    workload.Call
+	choices *rand.Rand          // of the current operation, so that they stay the same when shrinking removes others
 	current *workload.Operation // nil between operations
 }
 
@@ -89,10 +92,11 @@ func (c *client) awaitNext() {
 func (c *client) Timeout(node.Timer) {
 	if c.current == nil {
 		c.current = c.history.Call(c.number, c.next.Number, linearizability.Command{Text: "take"})
+		c.choices = c.Rand(fmt.Sprint(c.number, c.next.Number))
 		c.made++
 		c.waiting++
 	}
-	c.env.Send(c.Servers[c.env.Rand().IntN(len(c.Servers))], tickets.Take{Request: c.made})
+	c.env.Send(c.Servers[c.choices.IntN(len(c.Servers))], tickets.Take{Request: c.made})
 	c.env.SetTimer(0, 100*time.Millisecond)
 }
 
