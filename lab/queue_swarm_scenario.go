@@ -52,7 +52,7 @@ func QueueSwarmScenario(set map[string]string) (Scenario, error) {
 func (c QueueSwarm) scenario(seed uint64) Scenario {
 	world := c.Swarm
 	if c.HonestClocks {
-		world.ClockSkew, world.ClockDrift, world.ClockJump, world.ClockStrobe = Often{}, Often{}, Often{}, Often{}
+		world.reliableClocks()
 		world.Drift = false
 	}
 	s := world.scenario(seed)

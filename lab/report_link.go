@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"slices"
@@ -23,7 +24,7 @@ func (r *Result) Link() string {
 	usual := s.of(r.Seed).within(p)
 	own := p.withOwnMessages(usual.faultsOf(r.Seed), r.Seed)
 	if len(r.Faults) > len(own) && slices.Equal(texts(own), texts(r.Faults[:len(own)])) {
-		added := slices.DeleteFunc(slices.Clone(r.Faults[len(own):]), func(f sim.Fault) bool { _, marker := f.(sim.Added); return marker })
+		added := slices.DeleteFunc(slices.Clone(r.Faults[len(own):]), func(f sim.Fault) bool { return sim.TraitsOf(f).Marker })
 		if s, err = s.WithMoreFaults(r.Seed, added); err != nil {
 			return ""
 		}
@@ -41,7 +42,8 @@ func LinkFaults(faults sim.Schedule) string { return strings.Join(texts(faults),
 
 // linked returns the parts of a scenario that a link determines, without the faults.
 func linked(s Scenario) []any {
-	return []any{s.Servers, s.Spares, s.World, s.Clients, s.Settings, s.Duration, s.Changes, s.Config}
+	config, _ := json.Marshal(s.Config) // without what the user has switched off, which shows in the faults
+	return []any{s.Servers, s.Spares, s.World, s.Clients, s.Settings, s.Duration, s.Changes, config}
 }
 
 // PlayCommand is the command line that opens this run in the player, or nothing, see Link.

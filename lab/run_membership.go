@@ -70,7 +70,7 @@ func (e *simulation) reconfigurer(servers, members []node.ID) node.Factory {
 		e.probe.applied = e.applied
 		e.probe.members = func() []node.ID { return membersBy(e.world.Handler(e.world.Leader())) }
 		if !s.Settings.NoLearning {
-			e.probe.candidates = slices.DeleteFunc(unhurt(servers, e.faults), func(id node.ID) bool { return slices.Contains(s.Changes.Frail, id) })
+			e.probe.candidates = slices.DeleteFunc(undamaged(servers, e.faults), func(id node.ID) bool { return slices.Contains(s.Changes.Frail, id) })
 		}
 	}
 	return func(env node.Env) node.Handler {

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -25,7 +26,7 @@ func (p Protocol) withOwnMessages(schedule sim.Schedule, seed uint64) sim.Schedu
 	stream(seed, "message types").Shuffle(len(own), func(i, j int) { own[i], own[j] = own[j], own[i] })
 	return withTypes(schedule, func(types string) string {
 		if at := slices.Index(filtered[:betweenServers], types); at >= 0 {
-			return strings.Join(groupOf(own, at), "+")
+			return strings.Join(typeGroup(own, at), "+")
 		}
 		return types
 	})
@@ -57,29 +58,27 @@ func sortedTypes(types string) []string {
 func withTypes(schedule sim.Schedule, replaced func(types string) string) sim.Schedule {
 	schedule = slices.Clone(schedule)
 	for i, f := range schedule {
-		switch f := f.(type) {
-		case sim.Filter:
-			f.Types = replaced(f.Types)
-			schedule[i] = f
-		case sim.Restart:
-			f.Types = replaced(f.Types)
-			schedule[i] = f
+		if !sim.TraitsOf(f).ByType {
+			continue
+		}
+		if types := reflect.ValueOf(f).FieldByName("Types"); types.IsValid() {
+			schedule[i] = withField(f, "Types", replaced(types.String()))
 		}
 	}
 	return schedule
 }
 
-// groupOf splits message types into as many groups as Raft and Paxos have, and returns one. If
+// typeGroup splits message types into as many groups as Raft and Paxos have, and returns one. If
 // there are fewer types than groups, some groups are equal.
-func groupOf(cards []string, player int) (hand []string) {
-	if len(cards) < betweenServers {
-		return cards[player%len(cards) : player%len(cards)+1]
+func typeGroup(types []string, group int) (chosen []string) {
+	if len(types) < betweenServers {
+		return types[group%len(types) : group%len(types)+1]
 	}
-	for i := player; i < len(cards); i += betweenServers {
-		hand = append(hand, cards[i])
+	for i := group; i < len(types); i += betweenServers {
+		chosen = append(chosen, types[i])
 	}
-	slices.Sort(hand)
-	return hand
+	slices.Sort(chosen)
+	return chosen
 }
 
 // MessageName returns the type of a message, without its package.

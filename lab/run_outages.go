@@ -25,61 +25,57 @@ const recoveryTime = 500 * time.Millisecond
 // limitDown returns a schedule in which at most some of the servers are down or recovering at
 // once.
 func limitDown(schedule sim.Schedule, most, servers int, r *rand.Rand) sim.Schedule {
-	cutOff, cut := cutOffFrom(schedule)
+	cutOff, cut := firstEndlessCut(schedule)
 	schedule = slices.DeleteFunc(slices.Clone(schedule), func(f sim.Fault) bool {
 		start, _ := f.Window()
-		return cut && start >= cutOff && (stoppedBy(f, servers).count() > 0 || most == 0 && cutsForGood(f))
+		return cut && start >= cutOff && (stoppedBy(f, servers).count() > 0 || most == 0 && cutsForever(f))
 	})
 	for i, f := range schedule { // a crash of too many becomes one of fewer
-		if crash, ok := f.(sim.Crash); ok && stoppedBy(f, servers).count() > most {
-			crash.Target = sim.AnyOne
+		if crashesOnce(f) && stoppedBy(f, servers).count() > most {
+			target := sim.AnyOne
 			if most == (servers-1)/2 {
-				crash.Target = sim.Minority
+				target = sim.Minority
 			}
-			schedule[i] = crash
+			schedule[i] = withField(f, "Target", target)
 		}
 	}
 	if most > 0 && fewDown(schedule, most, servers) {
 		return schedule
 	}
-	frail := chooseFrail(schedule, most, servers, r)
+	stoppable := chooseStoppable(schedule, most, servers, r)
 	var limited sim.Schedule
 	for _, f := range schedule {
-		if f = confine(f, frail, servers, r); f != nil {
+		if f = confine(f, stoppable, servers, r); f != nil {
 			limited = append(limited, f)
 		}
 	}
 	return limited
 }
 
-// confine returns a fault that stops only frail servers, or nil if it can't be one.
-func confine(f sim.Fault, frail []node.ID, servers int, r *rand.Rand) sim.Fault {
-	stopped := stoppedBy(f, servers)
-	if stopped.count() == 0 {
+// confine returns a fault that stops only stoppable servers, or nil if it can't be one.
+func confine(f sim.Fault, stoppable []node.ID, servers int, r *rand.Rand) sim.Fault {
+	stopped, traits := stoppedBy(f, servers), sim.TraitsOf(f)
+	switch {
+	case stopped.count() == 0:
 		return f
-	}
-	if fall, ok := f.(sim.Downfall); ok { // which servers will lead is not known yet
-		fall.By = sim.ByPause
-		return fall
-	}
-	if len(frail) == 0 {
+	case sim.TargetOf(f) == "":
+		return traits.Instead
+	case len(stoppable) == 0:
 		return nil
-	}
-	switch f := f.(type) {
-	case sim.Crash:
-		f.Target = sim.Machines(frail...)
-		if stopped.count() == 1 {
-			f.Target = sim.Machine(frail[r.IntN(len(frail))])
-		}
-		return f
-	case sim.Restart:
-		f.Target = sim.Machines(frail...)
-		return f
-	}
-	if slices.ContainsFunc(stopped.named, func(id node.ID) bool { return !slices.Contains(frail, id) }) {
+	case crashesOnce(f) && stopped.count() == 1:
+		return withField(f, "Target", sim.Machine(pick(r, stoppable...)))
+	case !traits.Wipes:
+		return withField(f, "Target", sim.Machines(stoppable...))
+	case slices.ContainsFunc(stopped.named, func(id node.ID) bool { return !slices.Contains(stoppable, id) }):
 		return nil
 	}
 	return f
+}
+
+// crashesOnce reports whether a fault crashes machines when it begins, and leaves them their disks.
+func crashesOnce(f sim.Fault) bool {
+	t := sim.TraitsOf(f)
+	return t.Stops != "" && !t.Triggered && !t.Wipes
 }
 
 // stopped is which servers a fault may stop.
@@ -92,20 +88,8 @@ func (s stopped) count() int { return len(s.named) + s.other }
 
 // stoppedBy finds out which servers a fault may stop.
 func stoppedBy(f sim.Fault, servers int) (s stopped) {
-	var target sim.Target
-	switch f := f.(type) {
-	case sim.Crash:
-		target = f.Target
-	case sim.Restart:
-		target = f.Target
-	case sim.Wipe:
-		target = f.Target
-	case sim.Downfall:
-		if f.By != sim.ByCrash {
-			return s
-		}
-		target = sim.All
-	default:
+	target := sim.TraitsOf(f).Stops
+	if target == "" {
 		return s
 	}
 	machines, _ := target.Machines()
@@ -139,9 +123,7 @@ func fewDown(schedule sim.Schedule, most, servers int) bool {
 	for _, f := range schedule {
 		s := stoppedBy(f, servers)
 		all.named, all.other = append(all.named, s.named...), all.other+s.other
-		_, crash := f.(sim.Crash)
-		_, heal := f.(sim.Heal)
-		onlyCrashes = onlyCrashes && (crash || heal)
+		onlyCrashes = onlyCrashes && (crashesOnce(f) || isHeal(f))
 	}
 	slices.SortFunc(all.named, cmp.Compare)
 	all.named = slices.Compact(all.named)
@@ -161,9 +143,9 @@ func fewDown(schedule sim.Schedule, most, servers int) bool {
 	})
 }
 
-// chooseFrail chooses the servers that may stop: first those that are lost for good, then
+// chooseStoppable chooses the servers that may stop: first those that are lost for good, then
 // others that the schedule names, then any.
-func chooseFrail(schedule sim.Schedule, most, servers int, r *rand.Rand) (frail []node.ID) {
+func chooseStoppable(schedule sim.Schedule, most, servers int, r *rand.Rand) (stoppable []node.ID) {
 	var order []node.ID
 	lost := lostMachines(schedule)
 	for _, id := range identifiers(servers) {
@@ -178,11 +160,11 @@ func chooseFrail(schedule sim.Schedule, most, servers int, r *rand.Rand) (frail 
 		order = append(order, node.ID(i+1))
 	}
 	for _, id := range order {
-		if len(frail) < most && !slices.Contains(frail, id) {
-			frail = append(frail, id)
+		if len(stoppable) < most && !slices.Contains(stoppable, id) {
+			stoppable = append(stoppable, id)
 		}
 	}
-	return frail
+	return stoppable
 }
 
 // healAll returns a schedule that heals every machine that is not lost: a server that recovers
@@ -197,39 +179,32 @@ func healAll(schedule sim.Schedule, machines int) sim.Schedule {
 		})...)
 	}
 	for i, f := range schedule {
-		if heal, ok := f.(sim.Heal); ok {
-			heal.Target = target + "+" + sim.Clients
-			schedule[i] = heal
+		if isHeal(f) {
+			schedule[i] = withField(f, "Target", target+"+"+sim.Clients)
 		}
 	}
 	return schedule
 }
 
-// cutOffFrom returns when a schedule that heals nothing first cuts a server off for good, if it
+// firstEndlessCut returns when a schedule that heals nothing first cuts a server off for good, if it
 // does. From then on, that server is one of those that are down.
-func cutOffFrom(schedule sim.Schedule) (from time.Duration, cut bool) {
+func firstEndlessCut(schedule sim.Schedule) (from time.Duration, cut bool) {
 	if _, heals := healedTarget(schedule); heals {
 		return 0, false
 	}
 	for _, f := range schedule {
-		if start, _ := f.Window(); cutsForGood(f) && (!cut || start < from) {
+		if start, _ := f.Window(); cutsForever(f) && (!cut || start < from) {
 			from, cut = start, true
 		}
 	}
 	return from, cut
 }
 
-// cutsForGood reports whether a fault cuts servers off until after the run.
-func cutsForGood(f sim.Fault) bool {
-	p, ok := f.(sim.Partition)
-	return ok && (p.End == 0 || p.End-p.Start >= sim.Duration(forever))
+// cutsForever reports whether a fault cuts servers off until after the run.
+func cutsForever(f sim.Fault) bool {
+	start, end := f.Window()
+	return sim.TraitsOf(f).Cuts != "" && (end == 0 || end-start >= forever)
 }
 
 // isDiskFault reports whether a fault concerns only servers that use their disk.
-func isDiskFault(f sim.Fault) bool {
-	switch f.(type) {
-	case sim.SlowDisk, sim.DiskErrors, sim.FailedSync, sim.FullDisk, sim.LyingDisk:
-		return true
-	}
-	return isDamage(f)
-}
+func isDiskFault(f sim.Fault) bool { return sim.TraitsOf(f).Affects == sim.PartDisk }

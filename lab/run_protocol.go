@@ -2,7 +2,6 @@ package lab
 
 import (
 	"cmp"
-	"slices"
 
 	"quorumlab/node"
 	"quorumlab/paxos"
@@ -223,8 +222,5 @@ func (t typed[S]) Invariants() []node.Invariant {
 
 func (t typed[S]) CheckAll() error { return t.judge.CheckAll() }
 
-// knownNames are the names of the built-in protocols, see ProtocolByName.
-var knownNames = []string{"raft", "paxos", "alone", "backup", "synod", "insync", "mqtt"}
-
-// known reports whether the protocol is a built-in one.
-func (p Protocol) known() bool { return slices.Contains(knownNames, p.Name) }
+// builtInNames are the names of [AllProtocols].
+var builtInNames []string

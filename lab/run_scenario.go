@@ -221,7 +221,7 @@ func (s Scenario) quiet(faults sim.Schedule) (from time.Duration, judged bool) {
 	endless := false
 	for _, f := range faults {
 		start, end := f.Window()
-		if _, ok := f.(sim.Heal); ok {
+		if isHeal(f) {
 			return start + settle, true
 		}
 		endless = endless || end-start >= forever || end == 0

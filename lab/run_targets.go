@@ -2,6 +2,7 @@ package lab
 
 import (
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"time"
 
@@ -22,59 +23,70 @@ func identifiers(n int) []node.ID {
 func lostMachines(schedule sim.Schedule) map[node.ID]time.Duration {
 	lost := make(map[node.ID]time.Duration)
 	for _, f := range schedule {
-		if wipe, ok := f.(sim.Wipe); ok && wipe.End == 0 {
-			machines, _ := wipe.Target.Machines()
+		if target, at := wipedForever(f); target != "" {
+			machines, _ := target.Machines()
 			for _, id := range machines {
-				lost[id] = time.Duration(wipe.Start)
+				lost[id] = at
 			}
 		}
 	}
 	return lost
 }
 
+// wipedForever returns the machines that a fault removes forever, if any, and when.
+func wipedForever(f sim.Fault) (sim.Target, time.Duration) {
+	if start, end := f.Window(); end == 0 && sim.TraitsOf(f).Wipes {
+		return sim.TraitsOf(f).Stops, start
+	}
+	return "", 0
+}
+
 // healedTarget returns the machines that a schedule heals.
 func healedTarget(schedule sim.Schedule) (target sim.Target, heals bool) {
 	for _, f := range schedule {
-		if heal, ok := f.(sim.Heal); ok {
-			return heal.Target, true
+		if target := sim.TraitsOf(f).Heals; target != "" {
+			return target, true
 		}
 	}
 	return "", false
 }
 
-// isDamage reports whether a fault damages the contents of a disk while the machine runs.
-func isDamage(f sim.Fault) bool {
-	switch f.(type) {
-	case sim.BitRot, sim.LostWrite, sim.MisdirectedWrite, sim.StaleFile:
-		return true
-	}
-	return false
+func isHeal(f sim.Fault) bool { return sim.TraitsOf(f).Heals != "" }
+
+func isDamage(f sim.Fault) bool { return sim.TraitsOf(f).Damages }
+
+// losesData reports whether a server may lose data that it has synced.
+func losesData(f sim.Fault) bool {
+	t := sim.TraitsOf(f)
+	return t.Damages || t.Lies || t.Wipes
 }
 
-// hurts reports whether a server loses something to a fault that does not come back by itself.
-func hurts(f sim.Fault) bool {
-	switch f.(type) {
-	case sim.LyingDisk, sim.Wipe:
-		return true
+// withField returns a copy of a fault with another value in a field. A fault without a field of this
+// name and type stays as it is.
+func withField[T any](f sim.Fault, name string, value T) sim.Fault {
+	v := reflect.New(reflect.TypeOf(f)).Elem()
+	v.Set(reflect.ValueOf(f))
+	if field := v.FieldByName(name); field.IsValid() && field.Type() == reflect.TypeFor[T]() {
+		field.Set(reflect.ValueOf(value))
 	}
-	return isDamage(f)
+	return v.Interface().(sim.Fault)
 }
 
-// unhurt returns the servers whose disks a schedule leaves intact. It returns none if a fault
-// that hurts chooses its server by role, because that could be any of them.
-func unhurt(servers []node.ID, schedule sim.Schedule) []node.ID {
-	var hurt []node.ID
+// undamaged returns the servers whose disks a schedule leaves intact. It returns none if a fault
+// that loses data chooses its server by role, because that could be any of them.
+func undamaged(servers []node.ID, schedule sim.Schedule) []node.ID {
+	var damaged []node.ID
 	for _, f := range schedule {
-		if !hurts(f) {
+		if !losesData(f) {
 			continue
 		}
 		machines, named := sim.TargetOf(f).Machines()
 		if !named {
 			return nil
 		}
-		hurt = append(hurt, machines...)
+		damaged = append(damaged, machines...)
 	}
-	return slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool { return slices.Contains(hurt, id) })
+	return slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool { return slices.Contains(damaged, id) })
 }
 
 func join(a, b sim.Target) sim.Target {

@@ -92,56 +92,42 @@ func (c *Swarm) diskFaults(frail []sim.Target, seed uint64, until time.Duration,
 	for _, n := range c.damage(frail) {
 		schedule = append(schedule, Repeat(n.name, *n.often, 0, n.fault)(seed, until)...)
 	}
-	var lies []sim.LyingDisk
-	lost := make(map[sim.Target]sim.Duration)
-	lose := func(target sim.Target, at sim.Duration) {
-		if earlier, ok := lost[target]; !ok || at < earlier {
-			lost[target] = at
-		}
-	}
+	var lies sim.Schedule
+	lost := make(map[sim.Target]time.Duration)
 	for _, n := range c.losses(frail) {
 		for _, f := range Repeat(n.name, *n.often, 0, n.fault)(seed, until) {
-			switch f := f.(type) {
-			case sim.LyingDisk:
-				lies = append(lies, f)
-				lose(f.Target, min(f.End, firstCrash(others, f.Start, f.End)))
-			case sim.Wipe:
-				lose(f.Target, f.Start)
+			at, end := f.Window()
+			if sim.TraitsOf(f).Lies {
+				lies, at = append(lies, f), firstCrash(others, at, end)
+			}
+			if earlier, ok := lost[sim.TargetOf(f)]; !ok || at < earlier {
+				lost[sim.TargetOf(f)] = at
 			}
 		}
 	}
 	for _, f := range lies {
-		if at := lost[f.Target]; f.Start < at {
-			f.End = at
-			schedule = append(schedule, f)
+		at := lost[sim.TargetOf(f)]
+		if start, _ := f.Window(); start < at {
+			schedule = append(schedule, withField(f, "End", sim.Duration(at)))
 		}
 	}
 	for _, target := range frail {
 		if at, ok := lost[target]; ok {
-			schedule = append(schedule, sim.Wipe{Span: sim.Span{Start: at}, Target: target})
+			schedule = append(schedule, sim.Wipe{Span: sim.Between(at, 0), Target: target})
 		}
 	}
 	return schedule
 }
 
-// firstCrash returns the earliest time after from at which a schedule may crash a server. If
-// there is none before otherwise, it returns otherwise.
-func firstCrash(schedule sim.Schedule, from, otherwise sim.Duration) sim.Duration {
-	first := otherwise
+// firstCrash returns the earliest time after from at which a schedule may crash a server that
+// keeps its disk. If there is none before limit, it returns limit.
+func firstCrash(schedule sim.Schedule, from, limit time.Duration) time.Duration {
+	first := limit
 	for _, f := range schedule {
-		switch f := f.(type) {
-		case sim.Crash:
-			if f.Start >= from {
-				first = min(first, f.Start)
-			}
-		case sim.Downfall: // whenever a server becomes leader
-			if f.By == sim.ByCrash && (f.End == 0 || f.End > from) {
-				first = min(first, max(from, f.Start))
-			}
-		case sim.Restart: // whenever a server sends a message
-			if f.End == 0 || f.End > from {
-				first = min(first, max(from, f.Start))
-			}
+		t := sim.TraitsOf(f)
+		start, end := f.Window()
+		if t.Stops != "" && !t.Wipes && (start >= from || t.Triggered && (end == 0 || end > from)) {
+			first = min(first, max(from, start))
 		}
 	}
 	return first

@@ -12,13 +12,13 @@ type conflict struct {
 	reason     string
 }
 
-// conflicts returns them all. A variable would keep the swarm in the player's core.
-func conflicts() []conflict {
-	return []conflict{
-		leaseAnd("clockSkew", func(c *Swarm) Often { return c.ClockSkew }),
-		leaseAnd("clockDrift", func(c *Swarm) Often { return c.ClockDrift }),
-		leaseAnd("clockJump", func(c *Swarm) Often { return c.ClockJump }),
-		leaseAnd("clockStrobe", func(c *Swarm) Often { return c.ClockStrobe }),
+// conflicts lists the conflicts that a configuration may have.
+func (c *Swarm) conflicts() (all []conflict) {
+	for _, n := range c.clockNemeses() {
+		all = append(all, conflict{"reads", n.name, func(c *Swarm) bool { return c.Reads == ReadLease && *n.often != Often{} },
+			"leases rely on correct clocks"})
+	}
+	return append(all, []conflict{
 		{"noPreVote", "reads", func(c *Swarm) bool { return c.NoPreVote && c.Reads == ReadLease },
 			"leases need servers that keep their leader"},
 		{"noCheckQuorum", "reads", func(c *Swarm) bool { return c.NoCheckQuorum && c.Reads == ReadLease },
@@ -42,17 +42,12 @@ func conflicts() []conflict {
 		// §9.6).
 		{"noPreVote", "changes", func(c *Swarm) bool { return c.NoPreVote && c.Changes > 0 },
 			"a removed server that doesn't know it was removed would depose leaders forever"},
-	}
-}
-
-func leaseAnd(field string, often func(c *Swarm) Often) conflict {
-	return conflict{"reads", field, func(c *Swarm) bool { return c.Reads == ReadLease && often(c) != Often{} },
-		"leases rely on correct clocks"}
+	}...)
 }
 
 // validateConflicts reports the first conflict.
 func (c *Swarm) validateConflicts() error {
-	for _, m := range conflicts() {
+	for _, m := range c.conflicts() {
 		if m.found(c) {
 			return fmt.Errorf("%s: %v conflicts with %s, %v: %s", m.drop, c.value(m.drop), m.keep, c.value(m.keep), m.reason)
 		}
@@ -64,7 +59,7 @@ func (c *Swarm) validateConflicts() error {
 // conflicts with one that the user has set, the user's value wins. If both are set,
 // validateConflicts reports an error.
 func (c *Swarm) resolveConflicts(set map[string]string) {
-	for _, m := range conflicts() {
+	for _, m := range c.conflicts() {
 		if !m.found(c) {
 			continue
 		}

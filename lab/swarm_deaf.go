@@ -57,13 +57,15 @@ func deafReplaced(_ Scenario, schedule sim.Schedule) bool {
 		return true
 	}
 	for _, f := range schedule {
-		deaf, ok := f.(sim.Partition)
-		if !ok || deaf.End != 0 || deaf.Direction != sim.Inward {
+		deaf := sim.TraitsOf(f)
+		from, until := f.Window()
+		if deaf.Cuts == "" || until != 0 || deaf.Direction != sim.Inward {
 			continue
 		}
 		if !slices.ContainsFunc(schedule, func(f sim.Fault) bool {
-			cut, ok := f.(sim.Partition)
-			return ok && cut.Direction == sim.BothWays && cut.Side == deaf.Side && cut.Start == deaf.Start && cut.End >= cut.Start+sim.Duration(deafCut)
+			cut := sim.TraitsOf(f)
+			start, end := f.Window()
+			return cut.Direction == sim.BothWays && cut.Cuts == deaf.Cuts && start == from && end >= start+deafCut
 		}) {
 			return false
 		}

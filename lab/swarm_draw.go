@@ -60,7 +60,7 @@ func drawSwarm(seed uint64) Swarm {
 	c.Spares = pick(draw("spares"), 1, 2, 3)
 	c.Settings = drawSettings(draw)
 	if c.Reads == ReadLease && pick(draw("leaseOrClocks"), false, true) {
-		c.ClockSkew, c.ClockDrift, c.ClockJump, c.ClockStrobe = Often{}, Often{}, Often{}, Often{}
+		c.reliableClocks()
 	}
 	c.Pieces = pick(draw("pieces"), false, true)
 	c.CompareAndSet = pick(draw("compareAndSet"), false, false, false, true) && c.Clients <= 3 && c.OpenRate == 0

@@ -3,6 +3,7 @@ package lab
 import (
 	"reflect"
 	"slices"
+	"strings"
 
 	"quorumlab/sim"
 )
@@ -25,7 +26,10 @@ var sameKind = map[string][]string{
 }
 
 // switchedOff records which faults of profiles the user has switched off.
-type switchedOff struct{ crash, partition, oneWay, downfall, byType, shape, restart bool }
+type switchedOff struct {
+	kinds             string // of faults, separated by spaces: a Swarm must stay comparable
+	partition, oneWay bool
+}
 
 // keepOff switches off the other fields that cause a kind of fault that the user has switched off.
 func keepOff(c configuration, set map[string]string) switchedOff {
@@ -40,24 +44,16 @@ func keepOff(c configuration, set map[string]string) switchedOff {
 			v.SetZero()
 		}
 	})
-	return switchedOff{off["crash"], off["partition"], off["oneWay"], off["downfall"], off["byType"], off["shape"], off["restart"]}
+	var kinds []string
+	for _, n := range new(Swarm).nemeses() {
+		if off[n.name] && sameKind[n.name] == nil {
+			kinds = append(kinds, n.sample().Kind())
+		}
+	}
+	return switchedOff{strings.Join(kinds, " "), off["partition"], off["oneWay"]}
 }
 
 // covers reports whether a fault of a profile is switched off.
 func (off switchedOff) covers(f sim.Fault) bool {
-	switch f := f.(type) {
-	case sim.Crash:
-		return off.crash
-	case sim.Partition:
-		return off.partition || off.oneWay && f.Direction != sim.BothWays
-	case sim.Downfall:
-		return off.downfall
-	case sim.Filter:
-		return off.byType
-	case sim.Shape:
-		return off.shape
-	case sim.Restart:
-		return off.restart
-	}
-	return false
+	return slices.Contains(strings.Fields(off.kinds), f.Kind()) || off.oneWay && sim.TraitsOf(f).Direction != sim.BothWays
 }

@@ -17,58 +17,25 @@ import (
 )
 
 // forbidden says, for each fault that can be switched off, which faults of a schedule
-// would be one of its kind.
+// would be one of its kind. Other fields are named after their kind: slowCpu is slow-cpu.
 var forbidden = map[string]func(f sim.Fault) bool{
-	"crash":     ofKind("crash"),
-	"crashAll":  func(f sim.Fault) bool { c, ok := f.(sim.Crash); return ok && c.Target == sim.All },
-	"pause":     ofKind("pause"),
-	"partition": ofKind("partition"),
+	"crashAll": func(f sim.Fault) bool { c, ok := f.(sim.Crash); return ok && c.Target == sim.All },
 	"oneWay": func(f sim.Fault) bool {
 		cut, _ := f.(sim.Partition)
 		return cut.Direction != sim.BothWays && !isClient(cut.Side) && cut.Other != sim.Clients
 	},
-	"cutClients":       func(f sim.Fault) bool { cut, _ := f.(sim.Partition); return cut.Other == sim.Clients },
-	"clientCut":        func(f sim.Fault) bool { cut, _ := f.(sim.Partition); return isClient(cut.Side) },
-	"clientCrash":      func(f sim.Fault) bool { c, _ := f.(sim.Crash); return isClient(c.Target) },
-	"clientPause":      func(f sim.Fault) bool { p, _ := f.(sim.Pause); return isClient(p.Target) },
-	"byType":           ofKind("filter"),
-	"disturbance":      ofKind("disturbance"),
-	"slowCpu":          ofKind("slow-cpu"),
-	"clockSkew":        ofKind("clock-skew"),
-	"clockDrift":       ofKind("clock-drift"),
-	"clockJump":        ofKind("clock-jump"),
-	"clockStrobe":      ofKind("clock-strobe"),
-	"shape":            ofKind("shape"),
-	"flapping":         ofKind("flapping"),
-	"clog":             ofKind("clog"),
-	"slowNetwork":      ofKind("slow-network"),
-	"lowBandwidth":     ofKind("bandwidth"),
-	"downfall":         ofKind("downfall"),
-	"echo":             ofKind("echo"),
-	"restart":          ofKind("restart"),
-	"slowDisk":         ofKind("slow-disk"),
-	"diskErrors":       ofKind("disk-errors"),
-	"failedSync":       ofKind("failed-sync"),
-	"fullDisk":         ofKind("full-disk"),
-	"bitRot":           ofKind("bit-rot"),
-	"lostWrite":        ofKind("lost-write"),
-	"misdirectedWrite": ofKind("misdirected-write"),
-	"staleFile":        ofKind("stale-file"),
-	"lyingDisk":        ofKind("lying-disk"),
-	"wipe":             ofKind("wipe"),
+	"cutClients":   func(f sim.Fault) bool { cut, _ := f.(sim.Partition); return cut.Other == sim.Clients },
+	"clientCut":    func(f sim.Fault) bool { cut, _ := f.(sim.Partition); return isClient(cut.Side) },
+	"clientCrash":  func(f sim.Fault) bool { c, _ := f.(sim.Crash); return isClient(c.Target) },
+	"clientPause":  func(f sim.Fault) bool { p, _ := f.(sim.Pause); return isClient(p.Target) },
+	"byType":       ofKind("filter"),
+	"lowBandwidth": ofKind("bandwidth"),
 }
 
 func isClient(t sim.Target) bool { return strings.HasPrefix(string(t), "C") }
 
-func ofKind(kinds ...string) func(f sim.Fault) bool {
-	return func(f sim.Fault) bool {
-		for _, kind := range kinds {
-			if f.Kind() == kind {
-				return true
-			}
-		}
-		return false
-	}
+func ofKind(kind string) func(f sim.Fault) bool {
+	return func(f sim.Fault) bool { return strings.EqualFold(strings.ReplaceAll(f.Kind(), "-", ""), kind) }
 }
 
 // TestOffMeansOff: a fault that is switched off is in no schedule, whatever else the swarm
@@ -88,7 +55,9 @@ func TestOffMeansOff(t *testing.T) {
 		for _, field := range faultFields(t, drawn) {
 			t.Run(name+"/"+field, func(t *testing.T) {
 				is := forbidden[field]
-				require.NotNil(t, is, "say what field %s brings", field)
+				if is == nil {
+					is = ofKind(field)
+				}
 				s, err := swarm(map[string]string{field: "off"})
 				require.NoError(t, err)
 				for seed := range testflags.Amount[uint64](30, 30, seeds) {

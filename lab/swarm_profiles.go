@@ -54,7 +54,7 @@ func profiles() []profile {
 		// clients read the same key from any server.
 		{Leases, func(c *Swarm) {
 			c.Reads, c.DriftBound, c.Drift = ReadLease, 4, true
-			c.ClockSkew, c.ClockDrift, c.ClockJump, c.ClockStrobe = Often{}, Often{}, Often{}, Often{}
+			c.reliableClocks()
 			c.NoPreVote, c.NoCheckQuorum = false, false
 			c.Roam, c.Keys, c.Counter = true, 1, false
 			c.Servers, c.Think = 3, sim.Duration(ms)

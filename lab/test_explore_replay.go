@@ -190,12 +190,12 @@ func (w *replayed) ClockError(node.ID) time.Duration { return 0 }
 
 // Affected implements observed. A crash affects a machine, and a partition its links to the others.
 func (w *replayed) Affected(f sim.Fault) (machines []node.ID, links [][2]node.ID) {
-	cut, ok := f.(sim.Partition)
-	if !ok {
+	side := sim.TraitsOf(f).Cuts
+	if side == "" {
 		machines, _ = sim.TargetOf(f).Machines()
 		return machines, nil
 	}
-	alone, _ := cut.Side.Machines()
+	alone, _ := side.Machines()
 	for _, id := range identifiers(len(w.handlers)) {
 		if id != alone[0] {
 			links = append(links, [2]node.ID{alone[0], id}, [2]node.ID{id, alone[0]})

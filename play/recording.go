@@ -66,6 +66,9 @@ type Fault struct {
 	Own     bool          `json:"own"`     // whether the user added it
 	// Repairs is the part of its servers or links in which a recovery ends earlier faults.
 	Repairs sim.Part `json:"repairs,omitempty"`
+	Affects sim.Part `json:"affects,omitempty"` // see sim.Traits
+	ByType  bool     `json:"byType,omitempty"`
+	Pauses  bool     `json:"pauses,omitempty"`
 }
 
 // Turn is a change of a server's role or term.
@@ -217,7 +220,7 @@ func (r *Run) addFaults(own int) {
 	faults := r.result.Faults
 	r.Faults = []Fault{}
 	for i, f := range faults {
-		if _, marker := f.(sim.Added); !marker {
+		if !sim.TraitsOf(f).Marker {
 			r.order = append(r.order, i)
 		}
 	}
@@ -227,17 +230,14 @@ func (r *Run) addFaults(own int) {
 		return int(one - two)
 	})
 	for n, i := range r.order {
-		f := faults[i]
+		f, t := faults[i], sim.TraitsOf(faults[i])
 		start, end := r.result.FaultSpan(f)
-		shown := Fault{n + 1, f.Kind(), f.Label(), f.String(), start, end, []int{}, r.repairedBy(f), i >= len(faults)-own, ""}
-		if recovery, ok := f.(sim.Recovery); ok {
-			shown.Repairs = recovery.Of
-		}
+		shown := Fault{n + 1, f.Kind(), f.Label(), f.String(), start, end, []int{}, r.repairedBy(f), i >= len(faults)-own, t.Repairs, t.Affects, t.ByType, t.Pauses}
 		named, _ := sim.TargetOf(f).Machines()
 		if a := slices.IndexFunc(r.whole.Affected, func(a lab.Affected) bool { return a.Fault == f }); a >= 0 {
 			named = r.whole.Affected[a].Servers
 			links := r.whole.Affected[a].Links
-			if _, filters := f.(sim.Filter); filters && len(links) == len(r.Servers)*(len(r.Servers)-1) {
+			if t.ByType && len(links) == len(r.Servers)*(len(r.Servers)-1) {
 				links = nil // it is about some messages, not about links
 			}
 			for _, link := range links {
@@ -256,13 +256,13 @@ func (r *Run) addFaults(own int) {
 // repairedBy returns the directed links between servers that a recovery repairs.
 func (r *Run) repairedBy(f sim.Fault) [][2]int {
 	links := [][2]int{}
-	recovery, ok := f.(sim.Recovery)
-	if !ok || recovery.Of != sim.PartLinks {
+	target, t := sim.TargetOf(f), sim.TraitsOf(f)
+	if t.Repairs != sim.PartLinks {
 		return links
 	}
 	for from := range r.Servers {
 		for to := range r.Servers {
-			if from != to && (names(recovery.Target, from) && names(recovery.To, to) || recovery.To == "" && names(recovery.Target, to)) {
+			if from != to && (names(target, from) && names(t.Peers, to) || t.Peers == "" && names(target, to)) {
 				links = append(links, [2]int{from, to})
 			}
 		}

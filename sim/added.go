@@ -10,6 +10,8 @@ type Added struct{ Instant }
 // Kind implements Fault.
 func (Added) Kind() string { return "added" }
 
+func (Added) traits() Traits { return Traits{Marker: true} }
+
 // Label implements Fault.
 func (Added) Label() string { return "added faults" }
 

@@ -22,6 +22,8 @@ type Bandwidth struct {
 // Kind implements Fault.
 func (Bandwidth) Kind() string { return "bandwidth" }
 
+func (Bandwidth) traits() Traits { return Traits{Affects: PartLinks} }
+
 // Label implements Fault.
 func (Bandwidth) Label() string { return "little bandwidth" }
 

@@ -19,6 +19,8 @@ type BitRot struct {
 // Kind implements Fault.
 func (BitRot) Kind() string { return "bit-rot" }
 
+func (BitRot) traits() Traits { return Traits{Affects: PartDisk, Damages: true} }
+
 // Label implements Fault.
 func (f BitRot) Label() string { return fmt.Sprintf("bit rot on %s", f.Target) }
 

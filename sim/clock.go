@@ -113,6 +113,8 @@ type ClockSkew struct {
 // Kind implements Fault.
 func (ClockSkew) Kind() string { return "clock-skew" }
 
+func (ClockSkew) traits() Traits { return Traits{Affects: PartClock} }
+
 // Label implements Fault.
 func (f ClockSkew) Label() string { return fmt.Sprintf("clock of %s off", f.Target) }
 
@@ -154,6 +156,8 @@ type ClockDrift struct {
 // Kind implements Fault.
 func (ClockDrift) Kind() string { return "clock-drift" }
 
+func (ClockDrift) traits() Traits { return Traits{Affects: PartClock} }
+
 // Label implements Fault.
 func (f ClockDrift) Label() string { return fmt.Sprintf("clock of %s drifts", f.Target) }
 
@@ -194,6 +198,8 @@ type ClockJump struct {
 // Kind implements Fault.
 func (ClockJump) Kind() string { return "clock-jump" }
 
+func (ClockJump) traits() Traits { return Traits{Affects: PartClock} }
+
 // Label implements Fault.
 func (f ClockJump) Label() string { return fmt.Sprintf("clock of %s jumps", f.Target) }
 
@@ -225,6 +231,8 @@ type ClockStrobe struct {
 
 // Kind implements Fault.
 func (ClockStrobe) Kind() string { return "clock-strobe" }
+
+func (ClockStrobe) traits() Traits { return Traits{Affects: PartClock} }
 
 // Label implements Fault.
 func (f ClockStrobe) Label() string { return fmt.Sprintf("clock of %s strobes", f.Target) }

@@ -14,6 +14,8 @@ type Clog struct {
 // Kind implements Fault.
 func (Clog) Kind() string { return "clog" }
 
+func (Clog) traits() Traits { return Traits{Affects: PartLinks} }
+
 // Label implements Fault.
 func (f Clog) Label() string { return fmt.Sprintf("%s to %s clogged", f.From, f.To) }
 

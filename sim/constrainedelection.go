@@ -24,6 +24,8 @@ type ConstrainedElection struct {
 // Kind implements Fault.
 func (ConstrainedElection) Kind() string { return "constrained-election" }
 
+func (ConstrainedElection) traits() Traits { return Traits{Affects: PartLinks} }
+
 // Label implements Fault.
 func (ConstrainedElection) Label() string { return "constrained election" }
 

@@ -12,6 +12,8 @@ type Crash struct {
 // Kind implements Fault.
 func (Crash) Kind() string { return "crash" }
 
+func (c Crash) traits() Traits { return Traits{Affects: PartPower, Stops: c.Target} }
+
 // Label implements Fault.
 func (c Crash) Label() string { return fmt.Sprintf("%s down", c.Target) }
 

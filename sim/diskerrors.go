@@ -18,6 +18,8 @@ type DiskErrors struct {
 // Kind implements Fault.
 func (DiskErrors) Kind() string { return "disk-errors" }
 
+func (DiskErrors) traits() Traits { return Traits{Affects: PartDisk} }
+
 // Label implements Fault.
 func (f DiskErrors) Label() string { return fmt.Sprintf("disk of %s fails", f.Target) }
 

@@ -17,6 +17,10 @@ type Disturbance struct {
 // Kind implements Fault.
 func (Disturbance) Kind() string { return "disturbance" }
 
+func (d Disturbance) traits() Traits {
+	return Traits{Affects: PartLinks, Duplicates: d.Duplication > 0}
+}
+
 // Label implements Fault.
 func (Disturbance) Label() string { return "bad network" }
 

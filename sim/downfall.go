@@ -38,6 +38,17 @@ const (
 // Kind implements Fault.
 func (Downfall) Kind() string { return "downfall" }
 
+func (f Downfall) traits() Traits {
+	switch f.By {
+	case ByCrash:
+		f.By = ByPause
+		return Traits{Affects: PartPower, Triggered: true, Stops: All, Instead: f}
+	case ByPause:
+		return Traits{Affects: PartPower, Triggered: true, Delays: true}
+	}
+	return Traits{Affects: PartLinks, Triggered: true}
+}
+
 // Label implements Fault.
 func (Downfall) Label() string { return "leaders fall" }
 

@@ -17,6 +17,8 @@ type Echo struct {
 // Kind implements Fault.
 func (Echo) Kind() string { return "echo" }
 
+func (Echo) traits() Traits { return Traits{Affects: PartLinks, Duplicates: true} }
+
 // Label implements Fault.
 func (Echo) Label() string { return "late copies" }
 

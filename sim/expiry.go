@@ -18,6 +18,8 @@ type Expiry struct {
 // Kind implements Fault.
 func (Expiry) Kind() string { return "expiry" }
 
+func (Expiry) traits() Traits { return Traits{Affects: PartPower} }
+
 // Label implements Fault.
 func (f Expiry) Label() string {
 	if f.asks() {

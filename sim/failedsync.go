@@ -19,6 +19,8 @@ type FailedSync struct {
 // Kind implements Fault.
 func (FailedSync) Kind() string { return "failed-sync" }
 
+func (FailedSync) traits() Traits { return Traits{Affects: PartDisk} }
+
 // Label implements Fault.
 func (f FailedSync) Label() string { return fmt.Sprintf("syncs of %s fail", f.Target) }
 

@@ -20,6 +20,8 @@ type Fault interface {
 	// and equal to the start if it is an instant.
 	Window() (start, end time.Duration)
 
+	// traits says what the fault does, see TraitsOf.
+	traits() Traits
 	// validate reports the first invalid field.
 	validate() error
 	// begin resolves the fault's targets when it begins.

@@ -26,7 +26,7 @@ func (f faultField) of(fault Fault) any {
 func fieldsOf(fault reflect.Type) []faultField {
 	var all []faultField
 	for _, f := range reflect.VisibleFields(fault) {
-		if !f.Anonymous {
+		if !f.Anonymous && f.IsExported() {
 			name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 			all = append(all, faultField{name, options != "", f.Index})
 		}

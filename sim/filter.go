@@ -26,6 +26,8 @@ type Filter struct {
 // Kind implements Fault.
 func (Filter) Kind() string { return "filter" }
 
+func (Filter) traits() Traits { return Traits{Affects: PartLinks, ByType: true} }
+
 // Label implements Fault.
 func (f Filter) Label() string { return f.messages() + " filtered" }
 

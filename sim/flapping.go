@@ -15,6 +15,8 @@ type Flapping struct {
 // Kind implements Fault.
 func (Flapping) Kind() string { return "flapping" }
 
+func (Flapping) traits() Traits { return Traits{Affects: PartLinks} }
+
 // Label implements Fault.
 func (f Flapping) Label() string { return fmt.Sprintf("%s flapping", f.Side) }
 

@@ -13,6 +13,8 @@ type FullDisk struct {
 // Kind implements Fault.
 func (FullDisk) Kind() string { return "full-disk" }
 
+func (FullDisk) traits() Traits { return Traits{Affects: PartDisk} }
+
 // Label implements Fault.
 func (f FullDisk) Label() string { return fmt.Sprintf("disk of %s full", f.Target) }
 

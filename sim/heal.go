@@ -20,6 +20,8 @@ type Heal struct {
 // Kind implements Fault.
 func (Heal) Kind() string { return "heal" }
 
+func (h Heal) traits() Traits { return Traits{Heals: h.Target} }
+
 // Label implements Fault.
 func (h Heal) Label() string { return fmt.Sprintf("%s healed", h.Target) }
 

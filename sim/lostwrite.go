@@ -27,6 +27,8 @@ type LostWrite struct {
 // Kind implements Fault.
 func (LostWrite) Kind() string { return "lost-write" }
 
+func (LostWrite) traits() Traits { return Traits{Affects: PartDisk, Damages: true} }
+
 // Label implements Fault.
 func (f LostWrite) Label() string { return fmt.Sprintf("disk of %s loses writes", f.Target) }
 

@@ -17,6 +17,8 @@ type LyingDisk struct {
 // Kind implements Fault.
 func (LyingDisk) Kind() string { return "lying-disk" }
 
+func (LyingDisk) traits() Traits { return Traits{Affects: PartDisk, Lies: true} }
+
 // Label implements Fault.
 func (f LyingDisk) Label() string { return fmt.Sprintf("disk of %s lies", f.Target) }
 

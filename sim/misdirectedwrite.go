@@ -22,6 +22,8 @@ type MisdirectedWrite struct {
 // Kind implements Fault.
 func (MisdirectedWrite) Kind() string { return "misdirected-write" }
 
+func (MisdirectedWrite) traits() Traits { return Traits{Affects: PartDisk, Damages: true} }
+
 // Label implements Fault.
 func (f MisdirectedWrite) Label() string {
 	return fmt.Sprintf("disk of %s misdirects writes", f.Target)

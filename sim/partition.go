@@ -27,6 +27,10 @@ const (
 // Kind implements Fault.
 func (Partition) Kind() string { return "partition" }
 
+func (p Partition) traits() Traits {
+	return Traits{Affects: PartLinks, Cuts: p.Side, Peers: p.Other, Direction: p.Direction}
+}
+
 // Label implements Fault.
 func (p Partition) Label() string {
 	if _, only := p.Other.Machines(); only { // a link, for example

@@ -15,6 +15,8 @@ type Pause struct {
 // Kind implements Fault.
 func (Pause) Kind() string { return "pause" }
 
+func (Pause) traits() Traits { return Traits{Affects: PartPower, Delays: true, Pauses: true} }
+
 // Label implements Fault.
 func (f Pause) Label() string { return fmt.Sprintf("%s paused", f.Target) }
 

@@ -18,7 +18,7 @@ type Recovery struct {
 	To Target `json:"to,omitempty"`
 }
 
-// Part is a part of a machine that a Recovery repairs.
+// Part is a part of a machine that a fault affects, or that a Recovery repairs.
 type Part string
 
 const (
@@ -30,6 +30,8 @@ const (
 
 // Kind implements Fault.
 func (Recovery) Kind() string { return "recovery" }
+
+func (f Recovery) traits() Traits { return Traits{Repairs: f.Of, Peers: f.To} }
 
 // Label implements Fault.
 func (f Recovery) Label() string {

@@ -30,6 +30,10 @@ type Restart struct {
 // Kind implements Fault.
 func (Restart) Kind() string { return "restart" }
 
+func (f Restart) traits() Traits {
+	return Traits{Affects: PartPower, Stops: f.Target, Triggered: true, ByType: true}
+}
+
 // Label implements Fault.
 func (Restart) Label() string { return "restarts" }
 

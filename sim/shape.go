@@ -41,6 +41,8 @@ const (
 // Kind implements Fault.
 func (Shape) Kind() string { return "shape" }
 
+func (Shape) traits() Traits { return Traits{Affects: PartLinks} }
+
 // Label implements Fault.
 func (f Shape) Label() string { return string(f.Name) }
 

@@ -15,6 +15,8 @@ type SlowCPU struct {
 // Kind implements Fault.
 func (SlowCPU) Kind() string { return "slow-cpu" }
 
+func (SlowCPU) traits() Traits { return Traits{Affects: PartPower, Delays: true} }
+
 // Label implements Fault.
 func (f SlowCPU) Label() string { return fmt.Sprintf("%s slow", f.Target) }
 

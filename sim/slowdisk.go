@@ -17,6 +17,8 @@ type SlowDisk struct {
 // Kind implements Fault.
 func (SlowDisk) Kind() string { return "slow-disk" }
 
+func (SlowDisk) traits() Traits { return Traits{Affects: PartDisk} }
+
 // Label implements Fault.
 func (f SlowDisk) Label() string { return fmt.Sprintf("disk of %s slow", f.Target) }
 

@@ -14,6 +14,8 @@ type SlowNetwork struct {
 // Kind implements Fault.
 func (SlowNetwork) Kind() string { return "slow-network" }
 
+func (SlowNetwork) traits() Traits { return Traits{Affects: PartLinks} }
+
 // Label implements Fault.
 func (SlowNetwork) Label() string { return "slow network" }
 

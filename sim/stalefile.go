@@ -21,6 +21,8 @@ type StaleFile struct {
 // Kind implements Fault.
 func (StaleFile) Kind() string { return "stale-file" }
 
+func (StaleFile) traits() Traits { return Traits{Affects: PartDisk, Damages: true} }
+
 // Label implements Fault.
 func (f StaleFile) Label() string { return fmt.Sprintf("disk of %s keeps an old file", f.Target) }
 

@@ -15,6 +15,8 @@ type Wipe struct {
 // Kind implements Fault.
 func (Wipe) Kind() string { return "wipe" }
 
+func (f Wipe) traits() Traits { return Traits{Affects: PartPower, Stops: f.Target, Wipes: true} }
+
 // Label implements Fault.
 func (f Wipe) Label() string { return fmt.Sprintf("%s wiped", f.Target) }
 

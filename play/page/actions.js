@@ -36,8 +36,8 @@
 
   // possible lists the actions that make sense now: only a server that is down can be restarted.
   const repairs = {
-    restart: (s) => !s.up, resume: (s) => s.kinds.has("pause"), reconnect: (s) => s.up && s.cut, heal: (s) => s.cut,
-    "repair-disk": (s) => ["slow-disk", "full-disk", "disk-errors"].some((kind) => s.kinds.has(kind)),
+    restart: (s) => !s.up, resume: (s) => s.faults.some((f) => f.pauses), reconnect: (s) => s.up && s.cut, heal: (s) => s.cut,
+    "repair-disk": (s) => s.faults.some((f) => f.affects === "disk"),
   };
   const opposite = { resume: "pause", reconnect: "isolate" }; // instead of these
   function possible() {
@@ -45,7 +45,7 @@
     const faults = run.faultsAt(state.time), ends = [s.server, s.peer];
     const now = {
       up: !current || current.v.up,
-      kinds: new Set(faults.filter((f) => f.servers.includes(s.server)).map((f) => f.kind)),
+      faults: faults.filter((f) => f.servers.includes(s.server)),
       cut: faults.some((f) => f.links.some((link) => (s.kind === "link" ? link.every((m) => ends.includes(m)) : link.includes(s.server)))),
     };
     const all = actions.filter((a) => a.target === s.kind && (repairs[a.kind] ? repairs[a.kind](now) : now.up || a.kind === "wipe"));

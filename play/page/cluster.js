@@ -30,7 +30,7 @@
     // Links, with those that a fault affects.
     const faults = run.faultsAt(time);
     const linksOf = (some) => new Set(some.flatMap((f) => f.links.map(([a, b]) => `${a} ${b}`)));
-    const affected = linksOf(faults), cut = linksOf(faults.filter((f) => f.kind !== "filter"));
+    const affected = linksOf(faults), cut = linksOf(faults.filter((f) => !f.byType));
     for (let a = 0; a < servers.length; a++) {
       for (let b = a + 1; b < servers.length; b++) {
         const there = affected.has(`${a} ${b}`), back = affected.has(`${b} ${a}`);

@@ -66,9 +66,6 @@
     fault: (e) => `Fault ${e.x}`,
   };
 
-  // partOf returns the part of a server that a kind of fault affects.
-  const partOf = (kind) => (/^clock/.test(kind) ? "clock" : /disk|sync|write|file|rot/.test(kind) ? "disk" : "power");
-
   class Run {
     // A recorded run has the details of some or all of its parts, without a gap. Otherwise the engine
     // has them.
@@ -179,7 +176,7 @@
         if (f.start > t) break;
         const same = ([a, b]) => f.links.some(([c, d]) => a === c && b === d);
         if (f.repairs === "links") active = active.map((a) => ({ ...a, links: a.links.filter((link) => !same(link)) }));
-        else if (f.repairs) active = active.map((a) => (partOf(a.kind) === f.repairs ? { ...a, servers: a.servers.filter((m) => !f.servers.includes(m)) } : a));
+        else if (f.repairs) active = active.map((a) => (a.affects === f.repairs ? { ...a, servers: a.servers.filter((m) => !f.servers.includes(m)) } : a));
         else if (t < Math.max(f.end, f.start + 1)) active.push(f);
       }
       return active;

@@ -44,7 +44,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		o.Aspects = Aspects()
 	}
 	if len(o.Protocols) == 0 {
-		o.Protocols = lab.Protocols()
+		o.Protocols = []lab.Protocol{lab.Raft, lab.Paxos}
 	}
 	if len(o.Protocols) != 2 {
 		return nil, fmt.Errorf("protocols: %d given, but a comparison needs 2", len(o.Protocols))

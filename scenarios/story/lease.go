@@ -49,7 +49,7 @@ func playLease(p lab.Protocol, reads lab.Reads, slow, stale bool) func(seed uint
 		s.Clients, s.Duration, s.Settle, s.Faults = shown.Clients, shown.Duration, shown.Settle, shown.Faults
 		if !slow {
 			s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
-				return slices.DeleteFunc(slices.Clone(shown.Faults(r, servers)), func(f sim.Fault) bool { _, drifts := f.(sim.ClockDrift); return drifts })
+				return slices.DeleteFunc(slices.Clone(shown.Faults(r, servers)), func(f sim.Fault) bool { return sim.TraitsOf(f).Affects == sim.PartClock })
 			}
 		}
 		found := 0

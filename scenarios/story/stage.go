@@ -40,18 +40,10 @@ func (s *stage) note(e *sim.Event) {
 	case sim.Crashed:
 		s.say("%s crashes", sim.Name(e.Machine))
 	case sim.FaultBegan:
-		s.say("begins: %v", inWords(e.Note))
+		s.say("begins: %v", e.Note)
 	case sim.FaultEnded:
-		s.say("ends: %v", inWords(e.Note))
+		s.say("ends: %v", e.Note)
 	}
-}
-
-// inWords describes a fault. For a filter, it says only that messages are dropped.
-func inWords(fault any) any {
-	if f, ok := fault.(sim.Filter); ok && f.Drop == 1 {
-		return fmt.Sprintf("%s from %s to %s is lost, %v", f.Types, f.From, f.To, f.Span)
-	}
-	return fault
 }
 
 // say writes a scene down.
