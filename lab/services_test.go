@@ -11,30 +11,13 @@ import (
 	"quorumlab/linearizability"
 )
 
-// TestServices runs the swarms of the log with in-sync replicas and of MQTT.
-//
-//	go test ./lab -run 'TestServices/insync-swarm' -seed 7 -artifacts
-func TestServices(t *testing.T) {
-	testflags.Long(t)
-	for _, p := range []lab.Protocol{lab.InSync, lab.MQTT} {
-		t.Run(p.Scenario, func(t *testing.T) {
-			t.Parallel()
-			s, err := lab.ByName(p.Scenario)
-			require.NoError(t, err)
-			require.NoError(t, lab.Prove(s, p, 1))
-			for _, seed := range chosenSeeds(t, s) {
-				testSeed(t, s, p, seed)
-			}
-		})
-	}
-}
-
-// TestServicesReplay: a run of each service can be frozen and replayed.
+// TestServicesReplay: a run of each service is deterministic, and can be frozen and replayed.
 func TestServicesReplay(t *testing.T) {
 	testflags.Long(t)
 	for _, p := range []lab.Protocol{lab.InSync, lab.MQTT} {
 		s, err := lab.ByName(p.Scenario)
 		require.NoError(t, err)
+		require.NoError(t, lab.Prove(s, p, 1))
 		r := lab.Run(s, p, 3)
 		require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 		assert.Equal(t, r.Fingerprint, r.Freeze().Run(s, p).Fingerprint)

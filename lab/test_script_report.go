@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"testing"
 
 	"github.com/google/renameio/v2/maybe"
 
@@ -32,11 +33,14 @@ func (s *Script) fail() {
 	s.t.Fatalf("%v", err)
 }
 
-// report fails the test unless the verdict is ok.
+// report fails the test unless the verdict is ok. Then, with -v, it prints what the script did.
 func (s *Script) report(r *Result) {
 	s.t.Helper()
 	switch {
 	case r.Verdict == linearizability.VerdictOK:
+		if t, ok := s.t.(*testing.T); ok && testing.Verbose() {
+			fmt.Fprintln(t.Output(), strings.Join(s.steps, "\n"))
+		}
 		return
 	case r.Violation == "":
 		s.t.Errorf("no verdict: checking what clients saw took too long; send fewer requests at the same time")

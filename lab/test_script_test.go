@@ -9,7 +9,9 @@ import (
 	"quorumlab/lab"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
+	"quorumlab/mq"
 	"quorumlab/node"
 	"quorumlab/raft"
 	"quorumlab/rsm"
@@ -173,4 +175,22 @@ func ExampleNewScript() {
 	// Output:
 	// x is 1
 	// x is 1
+}
+
+// TestScriptOfAQueueIsJudged: a queue without consensus forgets a message that it confirmed.
+func TestScriptOfAQueueIsJudged(t *testing.T) {
+	heard := &told{}
+	s := lab.Scenario{Protocols: []lab.Protocol{lab.Alone}, Workload: lab.Messaging{HashEvery: 1}.Workload()}.Script(heard)
+	_, err := lab.Ask(s, mq.DeclareQueue{Queue: "work"})
+	require.NoError(t, err)
+	_, err = lab.Ask(s, mq.Publish{Key: "work", Messages: [][]byte{[]byte("a")}})
+	require.NoError(t, err)
+	s.Crash("S1")
+	s.Restart("S1")
+	_, err = lab.Ask(s, mq.DeclareQueue{Queue: "work"})
+	require.NoError(t, err)
+	received, err := lab.Ask(s, mq.Receive{Queue: "work", Consumer: 1, Max: 10})
+	require.NoError(t, err)
+	assert.Empty(t, received.Deliveries)
+	assert.Contains(t, heard.end(), "outside: ")
 }

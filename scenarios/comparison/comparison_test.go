@@ -75,16 +75,9 @@ func TestComparison(t *testing.T) {
 	})
 	t.Run("known counts", func(t *testing.T) {
 		for i := range 2 {
-			assert.InDelta(t, 4, all["cost"].Mean("one at a time", "delays on the path", i), 1e-9)
-			assert.InDelta(t, 1, all["cost"].Mean("one at a time", "disk writes on the path", i), 1e-9)
-			assert.InDelta(t, 160, all["cost"].Mean("idle", "messages per second", i), 8, "every 50 ms, a heartbeat to four servers and its answer")
 			assert.InDelta(t, 8, all["load"].Mean("1 session", "messages per command", i), 0.1)
 			assert.InDelta(t, 4, all["size"].Mean("n=3", "messages per command, one session", i), 0.1)
 			assert.InDelta(t, 6, all["size"].Mean("n=4", "messages per command, one session", i), 0.1)
-			for which, want := range map[string][2]float64{"log": {4, 1}, "quorum": {4, 0}, "lease": {2, 0}} {
-				assert.InDelta(t, want[0], all["reads"].Mean(which, "delays on the path", i), 1e-9, which)
-				assert.InDelta(t, want[1], all["reads"].Mean(which, "disk writes on the path", i), 1e-9, which)
-			}
 			assert.InDelta(t, 1, all["distance"].Mean("RTT 100 ms", "round trips of the best", i), 0.05)
 			assert.InDelta(t, all["fail-over"].Mean("leader crash", "outage", i), all["fail-over"].Mean("leader crash", "until somebody stands", i)+
 				all["fail-over"].Mean("leader crash", "until somebody leads", i)+all["fail-over"].Mean("leader crash", "until somebody is answered", i), 1e-6)

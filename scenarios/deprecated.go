@@ -1,9 +1,6 @@
-// Package scenarios has the names under which the first release offered packages lab and
-// report. They keep working.
-//
-// Deprecated: Use package [quorumlab/lab] to run and check protocols. Import package
-// [quorumlab/report] too where results should come with pages and pictures.
 package scenarios
+
+// The names under which the first release offered packages lab and report. They keep working.
 
 import (
 	"context"
@@ -19,6 +16,7 @@ import (
 	"quorumlab/sim"
 )
 
+// Deprecated: use the types with the same names in package [lab], or else in [report].
 type (
 	Batch           = lab.Batch
 	Budget          = lab.Budget
@@ -70,6 +68,7 @@ type (
 	Workload        = lab.Workload
 )
 
+// Deprecated: use the constants with the same names in package [lab].
 const (
 	Busy                    = lab.Busy
 	ContractAtLeastOnce     = lab.ContractAtLeastOnce
@@ -106,6 +105,7 @@ const (
 	Syncs                   = lab.Syncs
 )
 
+// Deprecated: use the variables with the same names in package [lab].
 var (
 	Alone         = lab.Alone
 	Backup        = lab.Backup
@@ -117,115 +117,115 @@ var (
 	Synod         = lab.Synod
 )
 
-// ByName forwards to lab.ByName.
+// Deprecated: use [lab.ByName].
 func ByName(name string) (Scenario, error) { return lab.ByName(name) }
 
-// Catalogue forwards to lab.Catalogue.
+// Deprecated: use [lab.Catalogue].
 func Catalogue() []Scenario { return lab.Catalogue() }
 
-// Compare forwards to report.Compare.
+// Deprecated: use [report.Compare].
 func Compare(chosen []Scenario, seed uint64, workers int, dir string, progress func(done int, all int)) (*Comparison, error) {
 	return report.Compare(chosen, seed, workers, dir, progress)
 }
 
-// Compose forwards to lab.Compose.
+// Deprecated: use [lab.Compose].
 func Compose(all ...Nemesis) Nemesis { return lab.Compose(all...) }
 
-// CounterWorkload forwards to lab.CounterWorkload.
+// Deprecated: use [lab.CounterWorkload].
 func CounterWorkload() Workload { return lab.CounterWorkload() }
 
-// DrawQueueSwarm forwards to lab.DrawQueueSwarm.
+// Deprecated: use [lab.DrawQueueSwarm].
 func DrawQueueSwarm(seed uint64) QueueSwarm { return lab.DrawQueueSwarm(seed) }
 
-// DrawSwarm forwards to lab.DrawSwarm.
+// Deprecated: use [lab.DrawSwarm].
 func DrawSwarm(seed uint64) Swarm { return lab.DrawSwarm(seed) }
 
-// DrawViolation forwards to report.DrawViolation.
+// Deprecated: use [report.DrawViolation].
 func DrawViolation(h linearizability.History, of linearizability.Report, annotations []linearizability.Annotation) *plots.Figure {
 	return report.DrawViolation(h, of, annotations)
 }
 
-// Frame forwards to report.Frame.
+// Deprecated: use [report.Frame].
 func Frame() PageFrame { return report.Frame() }
 
-// Hunt forwards to lab.Hunt.
+// Deprecated: use [lab.Hunt].
 func Hunt(ctx context.Context, s Scenario, protocols []Protocol, first uint64, budget Budget, wanted func(Class) bool) Hunted {
 	return lab.Hunt(ctx, s, protocols, first, budget, wanted)
 }
 
-// HuntWatched forwards to lab.HuntWatched.
+// Deprecated: use [lab.HuntWatched].
 func HuntWatched(ctx context.Context, s Scenario, protocols []Protocol, first uint64, budget Budget, wanted func(Class) bool, progress func(Hunted)) Hunted {
 	return lab.HuntWatched(ctx, s, protocols, first, budget, wanted, progress)
 }
 
-// Inline forwards to report.Inline.
+// Deprecated: use [report.Inline].
 func Inline(svg []byte) template.URL { return report.Inline(svg) }
 
-// KeyValueWorkload forwards to lab.KeyValueWorkload.
+// Deprecated: use [lab.KeyValueWorkload].
 func KeyValueWorkload(keys int, compareAndSet bool) Workload {
 	return lab.KeyValueWorkload(keys, compareAndSet)
 }
 
-// Measure forwards to lab.Measure.
+// Deprecated: use [lab.Measure].
 func Measure(s Scenario, p Protocol, seed uint64, prepare func(w *sim.World)) (*Result, error) {
 	return lab.Measure(s, p, seed, prepare)
 }
 
-// NewScript forwards to lab.NewScript.
+// Deprecated: use [lab.NewScript].
 func NewScript(t T, p Protocol, servers int) *Script { return lab.NewScript(t, p, servers) }
 
-// ProtocolByName forwards to lab.ProtocolByName.
+// Deprecated: use [lab.ProtocolByName].
 func ProtocolByName(name string) (Protocol, error) { return lab.ProtocolByName(name) }
 
-// Protocols forwards to lab.Protocols.
+// Deprecated: use [lab.Protocols].
 func Protocols() []Protocol { return lab.Protocols() }
 
-// Prove forwards to lab.Prove.
+// Deprecated: use [lab.Prove].
 func Prove(s Scenario, p Protocol, seed uint64) error { return lab.Prove(s, p, seed) }
 
-// QueueSwarmScenario forwards to lab.QueueSwarmScenario.
+// Deprecated: use [lab.QueueSwarmScenario].
 func QueueSwarmScenario(set map[string]string) (Scenario, error) { return lab.QueueSwarmScenario(set) }
 
-// ReadReplay forwards to lab.ReadReplay.
+// Deprecated: use [lab.ReadReplay].
 func ReadReplay(r io.Reader) (Replay, error) { return lab.ReadReplay(r) }
 
-// ReadReplayFile forwards to lab.ReadReplayFile.
+// Deprecated: use [lab.ReadReplayFile].
 func ReadReplayFile(path string) (Replay, error) { return lab.ReadReplayFile(path) }
 
-// Repeat forwards to lab.Repeat.
+// Deprecated: use [lab.Repeat].
 func Repeat(name string, often Often, lingering float64, fault func(r *rand.Rand, span sim.Span) sim.Fault) Nemesis {
 	return lab.Repeat(name, often, lingering, fault)
 }
 
-// Run forwards to lab.Run.
+// Deprecated: use [lab.Run].
 func Run(s Scenario, p Protocol, seed uint64) *Result { return lab.Run(s, p, seed) }
 
-// RunBatch forwards to lab.RunBatch.
+// Deprecated: use [lab.RunBatch].
 func RunBatch(ctx context.Context, s Scenario, p Protocol, b Batch, progress func(*Sweep)) (*Sweep, error) {
 	return lab.RunBatch(ctx, s, p, b, progress)
 }
 
-// RunSeeds forwards to lab.RunSeeds.
+// Deprecated: use [lab.RunSeeds].
 func RunSeeds(ctx context.Context, s Scenario, p Protocol, first uint64, count int, progress func(*Sweep)) *Sweep {
 	return lab.RunSeeds(ctx, s, p, first, count, progress)
 }
 
-// ServiceScenarios forwards to lab.ServiceScenarios.
+// Deprecated: use [lab.ServiceScenarios].
 func ServiceScenarios() []Scenario { return lab.ServiceScenarios() }
 
-// Services forwards to lab.Services.
+// Deprecated: use [lab.Services].
 func Services() []Protocol { return lab.Services() }
 
-// Shrink forwards to lab.Shrink.
+// Deprecated: use [lab.Shrink].
 func Shrink(ctx context.Context, f Replay, base Scenario, p Protocol, budget Budget, progress func(Shrinking)) (Replay, Shrinking, error) {
 	return lab.Shrink(ctx, f, base, p, budget, progress)
 }
 
-// SpaceTime forwards to lab.SpaceTime.
+// Deprecated: use [lab.SpaceTime].
 func SpaceTime(events []sim.Event) string { return lab.SpaceTime(events) }
 
-// SwarmScenario forwards to lab.SwarmScenario.
+// Deprecated: use [lab.SwarmScenario].
 func SwarmScenario(set map[string]string) (Scenario, error) { return lab.SwarmScenario(set) }
 
-// Test forwards to lab.Test.
+// Deprecated: use [lab.Test].
 func Test(t *testing.T, s Scenario) { lab.Test(t, s) }

@@ -1,0 +1,75 @@
+package scenarios_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/lab"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// A client reads what it wrote, and what others wrote before.
+func TestReadsSeeEarlierWrites(t *testing.T) {
+	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+		a, b := s.Client(), s.Client()
+		a.Put("x", "1")
+		assert.Equal(t, "1", b.Get("x"))
+		b.Put("x", "2")
+		assert.Equal(t, "2", a.Get("x"))
+	})
+}
+
+// Two clients race for a key, and only one wins.
+func TestTwoClientsRace(t *testing.T) {
+	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+		a, b := s.Start(rsm.PutIfAbsent("x", "a")), s.Start(rsm.PutIfAbsent("x", "b"))
+		require.True(t, a.Wait() && b.Wait())
+		assert.NotEqual(t, a.Answer(), b.Answer())
+	})
+}
+
+// Twenty clients increment a counter at once.
+func TestManyClientsCount(t *testing.T) {
+	script(t, lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}, func(t *testing.T, s *lab.Script) {
+		var last *lab.Request
+		for range 20 {
+			last = s.Start(rsm.Add(1))
+		}
+		last.Wait()
+		s.Wait(time.Second)
+		assert.EqualValues(t, 20, count(t, s))
+	})
+}
+
+// A request that arrives twice is applied once.
+func TestRepeatedRequest(t *testing.T) {
+	script(t, lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}, func(t *testing.T, s *lab.Script) {
+		c := s.Client()
+		c.Do(rsm.Add(1))
+		c.Repeat()
+		assert.EqualValues(t, 1, count(t, s))
+	})
+}
+
+// A repeated request is recognised by the next leader.
+func TestRepeatedRequestAfterCrash(t *testing.T) {
+	script(t, lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}, func(t *testing.T, s *lab.Script) {
+		c := s.Client()
+		c.Do(rsm.Add(1))
+		s.Crash(sim.Leader)
+		c.Repeat()
+		assert.EqualValues(t, 1, count(t, s))
+	})
+}
+
+// count reads the counter.
+func count(t *testing.T, s *lab.Script) int64 {
+	t.Helper()
+	result, err := rsm.DecodeCounterResult(s.Read(rsm.ReadCounter()))
+	require.NoError(t, err)
+	return result.Value
+}

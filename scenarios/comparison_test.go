@@ -1,0 +1,74 @@
+package scenarios_test
+
+// These tests measure Raft and Paxos with the same clients, faults and seeds. With -v they print the
+// measurements, and with -artifacts they draw them. "quorumlab compare" measures more cases, with more seeds.
+
+import (
+	"cmp"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/scenarios/comparison"
+)
+
+// The columns of a comparison.
+const raft, paxos = 0, 1
+
+// With a stable leader, a write waits for the same steps in both protocols. But Paxos sends more
+// messages, because its leader sends heartbeats even while it is busy.
+func TestCompareWrites(t *testing.T) {
+	cost := compare(t, "cost", 1, "one at a time", "idle")
+	for _, p := range []int{raft, paxos} {
+		assert.InDelta(t, 4, cost.Mean("one at a time", "delays on the path", p), 1e-9)
+		assert.InDelta(t, 1, cost.Mean("one at a time", "disk writes on the path", p), 1e-9)
+		assert.InDelta(t, 160, cost.Mean("idle", "messages per second", p), 8, "every 50 ms, a heartbeat to four servers and its answer")
+	}
+	assert.InDelta(t, 8, cost.Mean("one at a time", "messages per command", raft), 0.1, "an entry to four servers and their answers")
+	assert.Greater(t, cost.Mean("one at a time", "messages per command", paxos), 9.0)
+}
+
+// In both protocols, a quorum read saves the disk write, and a lease saves a round trip too.
+func TestCompareReads(t *testing.T) {
+	reads := compare(t, "reads", 1, "log", "quorum", "lease")
+	for method, want := range map[string]struct{ delays, writes float64 }{"log": {4, 1}, "quorum": {4, 0}, "lease": {2, 0}} {
+		for _, p := range []int{raft, paxos} {
+			assert.InDelta(t, want.delays, reads.Mean(method, "delays on the path", p), 1e-9, method)
+			assert.InDelta(t, want.writes, reads.Mean(method, "disk writes on the path", p), 1e-9, method)
+		}
+	}
+}
+
+// After the leader crashes, noticing it takes longer than the election, in both protocols.
+func TestCompareFailover(t *testing.T) {
+	failover := compare(t, "fail-over", 10, "leader crash")
+	for _, p := range []int{raft, paxos} {
+		detection := failover.Mean("leader crash", "until somebody stands", p)
+		assert.Greater(t, detection, failover.Mean("leader crash", "median election", p))
+	}
+}
+
+// Only one server reaches a majority, and its log is old. Paxos can elect it, and Raft can't.
+func TestCompareElectionWithAnOldLog(t *testing.T) {
+	partitions := compare(t, "partitions", 2, "constrained-election")
+	assert.Greater(t, partitions.Mean("constrained-election", "available", paxos), partitions.Mean("constrained-election", "available", raft))
+	assert.Zero(t, partitions.Mean("constrained-election", "leaders that lacked entries", raft))
+}
+
+// compare measures some cases of an aspect on both protocols.
+func compare(t *testing.T, name string, usualSeeds int, cases ...string) *comparison.Table {
+	skipIfShort(t)
+	parallel(t)
+	aspect, err := comparison.ByName(name)
+	require.NoError(t, err)
+	aspect.Cases, aspect.Trials = cases, cmp.Or(int(*seeds), usualSeeds)
+	measured, err := comparison.Run(t.Context(), comparison.Options{Aspects: []comparison.Aspect{aspect}, Seed: *firstSeed})
+	require.NoError(t, err)
+	require.NoError(t, measured.WriteText(t.Output()))
+	for _, picture := range measured.Tables[0].Pictures() {
+		picture.Figure.Caption = aspect.Setup
+		save(t, picture.Name, picture.Figure)
+	}
+	return measured.Tables[0]
+}

@@ -1,0 +1,16 @@
+// Package scenarios runs fault scenarios on Raft and Paxos, compares the two, and makes plots for
+// teaching. You use it through its tests, which have one short file for each subject:
+//
+//	go test ./scenarios                                          # all scenarios
+//	go test ./scenarios -run LeaderCrash -v                      # what happened, and Raft beside Paxos
+//	go test ./scenarios -run LeaderCrash/raft -seed 7 -artifacts # one run, with its page and plots
+//	go test ./scenarios -run Swarm -seeds 100                    # random faults
+//	go test ./scenarios -run Compare -v                          # measurements of both protocols
+//	go test ./scenarios -run Plot -v -artifacts                  # plots for a lecture
+//	go test ./scenarios -list .                                  # the names of all tests
+//
+// Files are written to the folder _artifacts. Begin with crashes_test.go, change a fault, and see what
+// happens. To test a protocol of your own, see [lab.Test].
+//
+// The exported names only forward to packages [lab] and [report], and are deprecated.
+package scenarios

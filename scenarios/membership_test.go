@@ -1,0 +1,83 @@
+package scenarios_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"quorumlab/lab"
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// A server is added and catches up.
+func TestAddServer(t *testing.T) {
+	script(t, lab.Scenario{Servers: 3, Spares: 2}, func(t *testing.T, s *lab.Script) {
+		s.Put("x", "1")
+		s.ChangeMembership(1, 2, 3, 4)
+		s.WaitForSameState(1, 4)
+	})
+}
+
+// A removed server is not missed. Of the two that remain, both are needed.
+func TestRemoveServer(t *testing.T) {
+	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+		s.Put("x", "1")
+		s.ChangeMembership(1, 2)
+		s.Crash("S3")
+		s.Put("x", "2")
+		s.Crash("S2")
+		assert.False(t, s.TryPut("x", "3"), "one of two")
+	})
+}
+
+// The leader is removed, and the others elect a new one.
+func TestRemoveLeader(t *testing.T) {
+	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+		old := s.WaitForLeader()
+		s.ChangeMembership(s.Followers()...)
+		s.WaitForLeader(old)
+		s.Crash(sim.Machine(old))
+		s.Put("x", "1")
+	})
+}
+
+// A spare replaces a crashed server.
+func TestReplaceCrashedServer(t *testing.T) {
+	script(t, lab.Scenario{Servers: 3, Spares: 2}, func(t *testing.T, s *lab.Script) {
+		s.Put("x", "1")
+		gone := s.Followers()[0]
+		s.Crash(sim.Machine(gone))
+		s.ChangeMembership(without([]node.ID{1, 2, 3, 4}, gone)...)
+		s.WaitForSameState(without([]node.ID{1, 2, 3, 4}, gone)...)
+	})
+}
+
+// A spare replaces a server that has lost its disk.
+func TestReplaceServerThatLostItsDisk(t *testing.T) {
+	script(t, lab.Scenario{Servers: 3, Spares: 2}, func(t *testing.T, s *lab.Script) {
+		s.Put("x", "1")
+		lost := s.Followers()[0]
+		s.Crash(sim.Machine(lost))
+		s.Begin(sim.Wipe{Target: sim.Machine(lost)})
+		s.ChangeMembership(without([]node.ID{1, 2, 3, 4}, lost)...)
+		s.WaitForSameState(without([]node.ID{1, 2, 3, 4}, lost)...)
+	})
+}
+
+// All servers are replaced, and the data stays.
+func TestReplaceAllServers(t *testing.T) {
+	script(t, lab.Scenario{Servers: 3, Spares: 3}, func(t *testing.T, s *lab.Script) {
+		s.Put("x", "1")
+		s.ChangeMembership(4, 5, 6)
+		s.WaitForLeader(1, 2, 3)
+		s.Crash("S1+S2+S3")
+		assert.Equal(t, "1", s.Get("x"))
+	})
+}
+
+// without returns all servers but one.
+func without(all []node.ID, gone node.ID) []node.ID {
+	return slices.DeleteFunc(all, func(id node.ID) bool { return id == gone })
+}

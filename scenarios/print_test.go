@@ -1,0 +1,79 @@
+package scenarios_test
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"testing"
+	"text/tabwriter"
+	"time"
+
+	"quorumlab/lab"
+	"quorumlab/sim"
+)
+
+// printRuns prints with -v what happened in runs of the same seed, and compares them. A run is nil
+// if -run has left out its protocol.
+func printRuns(t *testing.T, runs ...*lab.Result) {
+	runs = slices.DeleteFunc(runs, func(r *lab.Result) bool { return r == nil })
+	if !testing.Verbose() || len(runs) == 0 {
+		return
+	}
+	w := tabwriter.NewWriter(t.Output(), 0, 0, 3, ' ', 0)
+	defer w.Flush()
+	fmt.Fprintf(w, "%s (seed %d)\n\n", cmp.Or(runs[0].Scenario.Title, runs[0].Scenario.Name), runs[0].Seed)
+	for _, r := range runs {
+		printTimeline(w, r)
+	}
+	row := func(name, format string, value func(r *lab.Result) any) {
+		fmt.Fprint(w, name)
+		for _, r := range runs {
+			fmt.Fprintf(w, "\t"+format, value(r))
+		}
+		fmt.Fprintln(w)
+	}
+	row("", "%s", func(r *lab.Result) any { return r.Protocol.Family })
+	row("verdict", "%v", func(r *lab.Result) any { return r.Verdict })
+	row("operations answered", "%d", func(r *lab.Result) any { return r.Summary().Operations.OK })
+	row("outcome unknown", "%d", func(r *lab.Result) any { return r.Summary().Operations.Unknown })
+	if runs[0].Summary().LatencyMs.Max > 0 { // not every service measures it
+		row("median latency", "%.1f ms", func(r *lab.Result) any { return r.Summary().LatencyMs.P50 })
+		row("99th percentile", "%.1f ms", func(r *lab.Result) any { return r.Summary().LatencyMs.P99 })
+	}
+	row("longest gap", "%d ms", func(r *lab.Result) any { return r.LongestGap().Milliseconds() })
+	row("leader changes", "%d", func(r *lab.Result) any { return r.LeaderChanges() })
+	row("network messages", "%d", func(r *lab.Result) any { return r.Stats.MessagesSent })
+	fmt.Fprintln(w)
+}
+
+// printTimeline prints the faults and the leaders of a run, and what became of a queue's messages.
+func printTimeline(w io.Writer, r *lab.Result) {
+	type event struct {
+		at   time.Duration
+		text string
+	}
+	var events []event
+	for _, f := range r.Faults {
+		start, _ := f.Window()
+		events = append(events, event{start, f.String()})
+	}
+	for _, l := range r.Leaders {
+		events = append(events, event{l.At, sim.Name(l.Leader) + " becomes leader"})
+	}
+	slices.SortStableFunc(events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
+
+	const most = 12
+	fmt.Fprintf(w, "%s:\n", r.Protocol.Family)
+	for _, e := range events[:min(most, len(events))] {
+		fmt.Fprintf(w, "  %6.3f s  %s\n", e.at.Seconds(), e.text)
+	}
+	if len(events) > most {
+		fmt.Fprintf(w, "  and %d more\n", len(events)-most)
+	}
+	fmt.Fprint(w, r.Summary().Queue.String())
+	if link := r.Link(); link != "" {
+		fmt.Fprintf(w, "  to watch it: go run ./cmd/quorumlab play %s\n", link)
+	}
+	fmt.Fprintln(w)
+}

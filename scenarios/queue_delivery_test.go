@@ -1,0 +1,152 @@
+package scenarios_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/lab"
+	"quorumlab/mq"
+	"quorumlab/sim"
+)
+
+// Messages arrive in the order in which they were published.
+func TestQueueOrder(t *testing.T) {
+	script(t, broker, func(t *testing.T, s *lab.Script) {
+		declare(t, s, mq.QueueOptions{})
+		publish(t, s, "work", "a", "b", "c")
+		got, _ := receive(t, s, "work", 1)
+		assert.Equal(t, []string{"a", "b", "c"}, got)
+	})
+}
+
+// A message goes to one consumer.
+func TestQueueDeliversToOneConsumer(t *testing.T) {
+	script(t, broker, func(t *testing.T, s *lab.Script) {
+		declare(t, s, mq.QueueOptions{})
+		publish(t, s, "work", "a")
+		receive(t, s, "work", 1)
+		got, _ := receive(t, s, "work", 2)
+		assert.Empty(t, got)
+	})
+}
+
+// A message is delivered again when its lease has ended.
+func TestQueueLeaseEnds(t *testing.T) {
+	script(t, broker, func(t *testing.T, s *lab.Script) {
+		declare(t, s, mq.QueueOptions{Lease: 100 * ms})
+		publish(t, s, "work", "a")
+		receive(t, s, "work", 1)
+		s.Wait(200 * ms)
+		got, leases := receive(t, s, "work", 2)
+		assert.Equal(t, []string{"a"}, got)
+		assert.EqualValues(t, 2, leases[0].Attempt)
+	})
+}
+
+// An acknowledged message is not delivered again.
+func TestQueueAcknowledge(t *testing.T) {
+	script(t, broker, func(t *testing.T, s *lab.Script) {
+		declare(t, s, mq.QueueOptions{Lease: 100 * ms})
+		publish(t, s, "work", "a")
+		_, leases := receive(t, s, "work", 1)
+		require.NoError(t, lab.Tell(s, mq.Acknowledge{Queue: "work", Consumer: 1, Leases: leases}))
+		s.Wait(time.Second)
+		got, _ := receive(t, s, "work", 1)
+		assert.Empty(t, got)
+	})
+}
+
+// An acknowledgement after the lease is refused.
+func TestQueueLateAcknowledgement(t *testing.T) {
+	script(t, broker, func(t *testing.T, s *lab.Script) {
+		declare(t, s, mq.QueueOptions{Lease: 100 * ms})
+		publish(t, s, "work", "a")
+		_, leases := receive(t, s, "work", 1)
+		s.Wait(200 * ms)
+		receive(t, s, "work", 2)
+		assert.Error(t, lab.Tell(s, mq.Acknowledge{Queue: "work", Consumer: 1, Leases: leases}))
+	})
+}
+
+// A returned message is delivered again at once.
+func TestQueueReturn(t *testing.T) {
+	script(t, broker, func(t *testing.T, s *lab.Script) {
+		declare(t, s, mq.QueueOptions{})
+		publish(t, s, "work", "a", "b")
+		_, leases := receive(t, s, "work", 1)
+		require.NoError(t, lab.Tell(s, mq.Return{Queue: "work", Consumer: 1, Leases: leases[:1]}))
+		got, _ := receive(t, s, "work", 2)
+		assert.Equal(t, []string{"a"}, got)
+	})
+}
+
+// A message that is published twice under one number is stored once.
+func TestQueueDeduplicates(t *testing.T) {
+	script(t, broker, func(t *testing.T, s *lab.Script) {
+		declare(t, s, mq.QueueOptions{})
+		for range 2 {
+			_, err := lab.Ask(s, mq.Publish{Key: "work", Number: mq.Number{Producer: 1, Sequence: 1}, Messages: [][]byte{[]byte("a")}})
+			require.NoError(t, err)
+		}
+		got, _ := receive(t, s, "work", 1)
+		assert.Equal(t, []string{"a"}, got)
+	})
+}
+
+// Messages and leases survive the leader.
+func TestQueueLeasesSurviveTheLeader(t *testing.T) {
+	script(t, broker, func(t *testing.T, s *lab.Script) {
+		declare(t, s, mq.QueueOptions{Lease: time.Minute})
+		publish(t, s, "work", "a")
+		receive(t, s, "work", 1)
+		publish(t, s, "work", "b")
+		s.Crash(sim.Leader)
+		got, _ := receive(t, s, "work", 2)
+		assert.Equal(t, []string{"b"}, got)
+	})
+}
+
+// With at-most-once delivery, a message that is not acknowledged is lost.
+func TestQueueAtMostOnce(t *testing.T) {
+	script(t, broker, func(t *testing.T, s *lab.Script) {
+		declare(t, s, mq.QueueOptions{Contract: mq.AtMostOnce, Lease: 100 * ms})
+		publish(t, s, "work", "a")
+		receive(t, s, "work", 1)
+		s.Wait(time.Second)
+		got, _ := receive(t, s, "work", 2)
+		assert.Empty(t, got)
+	})
+}
+
+// broker is a message queue on three servers.
+var broker = lab.Scenario{Servers: 3, Workload: lab.Messaging{HashEvery: 1}.Workload()}
+
+// declare declares the queue "work".
+func declare(t *testing.T, s *lab.Script, o mq.QueueOptions) {
+	t.Helper()
+	_, err := lab.Ask(s, mq.DeclareQueue{Queue: "work", Options: o})
+	require.NoError(t, err)
+}
+
+// publish publishes messages to a queue.
+func publish(t *testing.T, s *lab.Script, queue string, messages ...string) {
+	t.Helper()
+	for _, m := range messages {
+		_, err := lab.Ask(s, mq.Publish{Key: queue, Messages: [][]byte{[]byte(m)}})
+		require.NoError(t, err)
+	}
+}
+
+// receive returns up to ten messages and their leases.
+func receive(t *testing.T, s *lab.Script, queue string, consumer mq.ConsumerID) (messages []string, leases []mq.Lease) {
+	t.Helper()
+	received, err := lab.Ask(s, mq.Receive{Queue: queue, Consumer: consumer, Max: 10})
+	require.NoError(t, err)
+	for _, d := range received.Deliveries {
+		messages, leases = append(messages, string(d.Body)), append(leases, d.Lease)
+	}
+	return messages, leases
+}

@@ -1,0 +1,114 @@
+package scenarios_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"quorumlab/lab"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// Every server applies the same commands in the same order.
+func TestSameCommandsInSameOrder(t *testing.T) {
+	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+		s.Put("x", "1")
+		s.Put("x", "2")
+		s.WaitForSameState()
+		for _, server := range s.Followers() {
+			assert.Equal(t, [][]byte{rsm.Put("x", "1"), rsm.Put("x", "2")}, s.Applied(server))
+		}
+	})
+}
+
+// A minority commits nothing.
+func TestMinorityCommitsNothing(t *testing.T) {
+	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+		s.Put("x", "1")
+		s.Crash("S1+S2+S3")
+		assert.False(t, s.TryPut("x", "2"))
+		s.Restart("S1")
+		s.Put("x", "3")
+	})
+}
+
+// Logs that differ become equal.
+func TestDivergentLogsBecomeEqual(t *testing.T) {
+	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+		old := s.WaitForLeader()
+		s.Cut(sim.Leader)
+		s.Client(old).Start(rsm.Put("x", "lost")).Wait()
+		s.Client(s.WaitForLeader(old)).Put("x", "kept")
+		s.Reconnect(sim.All)
+		s.WaitForSameState()
+		assert.Equal(t, "x=kept", s.State(old))
+	})
+}
+
+// A long log of uncommitted entries is replaced.
+func TestUncommittedEntriesAreReplaced(t *testing.T) {
+	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+		old := s.WaitForLeader()
+		s.Partition(sim.Machines(old, s.Followers()[0]), sim.All)
+		for range 50 {
+			s.Client(old).Start(rsm.Put("x", "lost"))
+		}
+		s.Client(s.WaitForLeader(old)).Put("x", "kept")
+		s.Wait(3 * time.Second)
+		s.Reconnect(sim.All)
+		s.WaitForSameState()
+		assert.Equal(t, "x=kept", s.State(old))
+	})
+}
+
+// Two leaders write different entries at the same index, as in Figure 8 of the Raft paper. At most one
+// of them is applied. The command "quorumlab story figure-8" shows the paper's exact sequence.
+func TestFigure8(t *testing.T) {
+	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+		first := s.WaitForLeader()
+		near := s.Followers()[0]
+		s.Partition(sim.Machines(first, near), sim.All)
+		s.Client(first).Start(rsm.Put("x", "first")) // on two servers
+		second := s.WaitForLeader(first)             // of the three others
+		s.Cut(sim.Machine(second))
+		s.Client(second).Start(rsm.Put("x", "second")) // on one
+		s.Wait(10 * ms)
+		s.Crash(sim.Machine(second))
+		s.Reconnect(sim.Machines(first, near))
+		s.Wait(time.Second) // a third leader copies what it has to the others
+		s.Crash(sim.Leader)
+		s.Heal()
+		s.WaitForSameState() // and no server has applied anything else in between
+		assert.NotEqual(t, "x=second", s.State(second))
+	})
+}
+
+// A follower that crashed catches up.
+func TestFollowerCatchesUp(t *testing.T) {
+	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+		s.Put("x", "1")
+		away := s.Followers()[0]
+		s.Crash(sim.Machine(away))
+		s.Put("x", "2")
+		s.Restart(sim.Machine(away))
+		s.WaitForSameState()
+		assert.Equal(t, "x=2", s.State(away))
+	})
+}
+
+// A follower that is far behind gets a snapshot.
+func TestFollowerGetsASnapshot(t *testing.T) {
+	script(t, lab.Scenario{Servers: 3, Settings: lab.Settings{SnapshotEvery: 10}}, func(t *testing.T, s *lab.Script) {
+		s.Put("x", "1")
+		away := s.Followers()[0]
+		s.Crash(sim.Machine(away))
+		for range 100 {
+			s.Put("x", "2")
+		}
+		s.Restart(sim.Machine(away))
+		s.WaitForSameState()
+		assert.Less(t, len(s.Applied(away)), 50, "the rest came with the snapshot")
+	})
+}
