@@ -38,7 +38,7 @@ func TestPartsOfLab(t *testing.T) {
 		}
 		here, err := build.Default.MatchFile(filepath.Split(name))
 		require.NoError(t, err)
-		if !here { // it is for another system, or for the engine of a page
+		if !here { // it is for another system
 			continue
 		}
 		require.GreaterOrEqual(t, partOf(name), 0, "%s: the name begins with none of the parts %v", name, parts)

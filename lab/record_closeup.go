@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"quorumlab/internal/describe"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -136,7 +137,7 @@ func (c *CloseUp) Observe(e *sim.Event) {
 	c.Events = append(roomy(c, c.Events), *e)
 	name := ""
 	if e.Kind == sim.Expired {
-		name = timerName(c.world.Handler(e.Machine), e.Timer)
+		name = describe.Timer(c.world.Handler(e.Machine), e.Timer)
 	}
 	c.Timers = append(roomy(c, c.Timers), name)
 	if e.Machine == 0 || int(e.Machine) > c.Servers {

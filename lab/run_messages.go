@@ -1,11 +1,11 @@
 package lab
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 
+	"quorumlab/internal/describe"
 	"quorumlab/node"
 	"quorumlab/paxos"
 	"quorumlab/raft"
@@ -82,22 +82,11 @@ func typeGroup(types []string, group int) (chosen []string) {
 }
 
 // MessageName returns the type of a message, without its package.
-func MessageName(m node.Message) string {
-	name := fmt.Sprintf("%T", m)
-	for i := len(name) - 1; i >= 0; i-- {
-		if name[i] == '.' {
-			return name[i+1:]
-		}
-	}
-	return name
-}
+func MessageName(m node.Message) string { return describe.Type(m) }
 
 // MessageText returns the type and the fields of a message, up to a limit.
 func MessageText(m node.Message) string {
-	text := fmt.Sprintf("%+v", m)
-	if _, ok := m.(fmt.Stringer); !ok {
-		text = MessageName(m) + text
-	}
+	text := describe.Value(m)
 	const most = 300
 	if runes := []rune(text); len(runes) > most {
 		text = string(runes[:most-1]) + "…"

@@ -79,11 +79,3 @@ type Entry struct {
 	Term string `json:"term"` // the same as text
 	Text string `json:"text"`
 }
-
-// timerName returns the protocol's name for a timer.
-func timerName(h node.Handler, t node.Timer) string {
-	if s, ok := h.(node.TimerNamer); ok {
-		return s.TimerName(t)
-	}
-	return fmt.Sprintf("timer %d", t)
-}

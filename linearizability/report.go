@@ -96,7 +96,7 @@ type Report struct {
 
 	model    Model
 	recorded int // number of the clients' operations on the key
-	picture  any // a *drawing, or nil; programs without pictures don't get its types
+	picture  *drawing
 }
 
 // drawing is the input for Porcupine's picture of a core.

@@ -53,25 +53,30 @@ type Event struct {
 
 func (e *Event) String() string {
 	at := fmt.Sprintf("%12.6fs ", e.At.Seconds())
-	name := Name(e.Machine)
-	switch e.Kind {
-	case Sent:
-		return fmt.Sprintf("%s%s → %s  %s", at, name, Name(e.Peer), describe(e.Message))
-	case Delivered:
-		return fmt.Sprintf("%s%s ← %s  %s", at, name, Name(e.Peer), describe(e.Message))
-	case Dropped:
-		return fmt.Sprintf("%s%s ✗ %s  %s (%v)", at, name, Name(e.Peer), describe(e.Message), e.Reason)
-	case Expired:
-		return fmt.Sprintf("%s%s timer %d expired", at, name, e.Timer)
-	case Noted:
-		return fmt.Sprintf("%s%s %v", at, name, e.Note)
-	case FaultBegan, FaultEnded:
+	if e.Kind == FaultBegan || e.Kind == FaultEnded {
 		return fmt.Sprintf("%s%v: %v", at, e.Kind, e.Note)
 	}
-	if e.Err != nil {
-		return fmt.Sprintf("%s%s %v: %v", at, name, e.Kind, e.Err)
+	return at + Name(e.Machine) + " " + e.action("  ")
+}
+
+// action describes an event without its time and machine. The gap comes before a message.
+func (e *Event) action(gap string) string {
+	switch e.Kind {
+	case Sent:
+		return "→ " + Name(e.Peer) + gap + describe(e.Message)
+	case Delivered:
+		return "← " + Name(e.Peer) + gap + describe(e.Message)
+	case Dropped:
+		return fmt.Sprintf("✗ %s%s%s (%v)", Name(e.Peer), gap, describe(e.Message), e.Reason)
+	case Expired:
+		return fmt.Sprintf("timer %d expired", e.Timer)
+	case Noted:
+		return fmt.Sprint(e.Note)
 	}
-	return fmt.Sprintf("%s%s %v", at, name, e.Kind)
+	if e.Err != nil {
+		return fmt.Sprintf("%v: %v", e.Kind, e.Err)
+	}
+	return e.Kind.String()
 }
 
 // describe returns the text of a message, or its type and fields if it has no String

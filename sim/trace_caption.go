@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"strings"
 	"unicode"
 )
@@ -9,25 +8,11 @@ import (
 // caption describes an event in one line, for pictures that already show its time and
 // machine.
 func caption(e *Event) string {
-	switch e.Kind {
-	case Sent:
-		return oneLine(fmt.Sprintf("→ %s %s", Name(e.Peer), describe(e.Message)))
-	case Delivered:
-		if e.Duplicate {
-			return oneLine(fmt.Sprintf("← %s %s (duplicate)", Name(e.Peer), describe(e.Message)))
-		}
-		return oneLine(fmt.Sprintf("← %s %s", Name(e.Peer), describe(e.Message)))
-	case Dropped:
-		return oneLine(fmt.Sprintf("✗ %s %s (%v)", Name(e.Peer), describe(e.Message), e.Reason))
-	case Expired:
-		return fmt.Sprintf("timer %d expired", e.Timer)
-	case Noted:
-		return oneLine(fmt.Sprint(e.Note))
+	text := oneLine(e.action(" "))
+	if e.Kind == Delivered && e.Duplicate {
+		text += " (duplicate)"
 	}
-	if e.Err != nil {
-		return oneLine(fmt.Sprintf("%v: %v", e.Kind, e.Err))
-	}
-	return e.Kind.String()
+	return text
 }
 
 // oneLine replaces line breaks and other control characters with spaces, for formats

@@ -149,8 +149,8 @@ func (a *arguments) machine(name string) *machine {
 // running returns a server that is not down.
 func (a *arguments) running(name string) *machine {
 	m := a.machine(name)
-	if m != nil && m.handler == nil {
-		a.fail("server %d is down; type first: start server=%d", m.id, m.id)
+	if m != nil && m.Handler == nil {
+		a.fail("server %d is down; type first: start server=%d", m.ID(), m.ID())
 	}
 	return m
 }
@@ -181,16 +181,16 @@ func (a *arguments) message() int {
 	}
 	count := 0
 	for i, m := range a.world.messages {
-		if m.From == from.id && m.To == to.id {
+		if m.From == from.ID() && m.To == to.ID() {
 			if count++; count == nth {
 				return i
 			}
 		}
 	}
 	if count == 0 {
-		a.fail("no message is under way from S%d to S%d", from.id, to.id)
+		a.fail("no message is under way from S%d to S%d", from.ID(), to.ID())
 	}
-	a.fail("from S%d to S%d, nth can be at most %d: that is the number of messages under way", from.id, to.id, count)
+	a.fail("from S%d to S%d, nth can be at most %d: that is the number of messages under way", from.ID(), to.ID(), count)
 	return -1
 }
 

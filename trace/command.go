@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/describe"
+	"quorumlab/internal/fakemachine"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
@@ -43,7 +45,7 @@ func (p Protocol) commands() []command {
 		all = append(all, command{"log", (*World).runLog, []form{{"server=1 " + p.Log, "replaces what a server's disk holds, and restarts it"}}})
 	}
 	for _, t := range p.Timers {
-		name := timerName(p.TimerNames, t.Timer)
+		name := describe.Timer(p.TimerNames, t.Timer)
 		all = append(all, command{t.Command, func(w *World, a *arguments) error {
 			return w.fire(a, func(_ *machine, timer node.Timer) bool { return timer == t.Timer }, name)
 		}, []form{{"server=1", "its " + name + " fires"}}})
@@ -163,13 +165,13 @@ func (w *World) runLog(a *arguments) error {
 	if err := a.end(); err != nil {
 		return err
 	}
-	fresh := newMachine(w, m.id, m.create)
+	fresh := newMachine(w, m.ID(), m.create)
 	if err := w.protocol.WriteLog(fresh, uint64(term), entries); err != nil {
 		return err
 	}
-	fresh.disk.Sync()
-	fresh.disk.EndSync(nil)
-	w.machines[m.id-1] = fresh
+	fresh.Storage.Sync()
+	fresh.Storage.EndSync(nil)
+	w.machines[m.ID()-1] = fresh
 	fresh.boot()
 	return nil
 }
@@ -177,7 +179,7 @@ func (w *World) runLog(a *arguments) error {
 func (w *World) runFire(a *arguments) error {
 	name := a.text("timer")
 	return w.fire(a, func(m *machine, t node.Timer) bool {
-		return name == fmt.Sprint(t) || word(name) == word(m.timerName(t))
+		return name == fmt.Sprint(t) || word(name) == word(m.TimerName(t))
 	}, "timer "+name)
 }
 
@@ -187,11 +189,11 @@ func (w *World) fire(a *arguments, matches func(m *machine, t node.Timer) bool, 
 	if err := a.end(); err != nil {
 		return err
 	}
-	i := slices.IndexFunc(m.timers, func(t alarm) bool { return matches(m, t.timer) })
+	i := slices.IndexFunc(m.Timers, func(t fakemachine.Timer) bool { return matches(m, t.ID) })
 	if i < 0 {
-		return fmt.Errorf("the %s of S%d is not set; it has %s", name, m.id, m.pending())
+		return fmt.Errorf("the %s of S%d is not set; it has %s", name, m.ID(), m.pending())
 	}
-	m.event(false, func() { m.expire(i) })
+	m.event(false, func() { m.Fire(m.Timers[i].ID) })
 	return nil
 }
 
@@ -222,7 +224,7 @@ func (w *World) runForce(a *arguments) error {
 	if err := a.end(); err != nil {
 		return err
 	}
-	m.event(false, func() { w.protocol.Force(m.handler, client, rsm.ChangeMembership{Servers: servers}) })
+	m.event(false, func() { w.protocol.Force(m.Handler, client, rsm.ChangeMembership{Servers: servers}) })
 	return nil
 }
 
@@ -286,7 +288,7 @@ func (w *World) runWait(a *arguments) error {
 		return err
 	}
 	for _, m := range w.machines {
-		m.now += time.Duration(ms) * time.Millisecond
+		*m.Clock += time.Duration(ms) * time.Millisecond
 	}
 	return nil
 }
@@ -313,7 +315,7 @@ func (w *World) runCrash(a *arguments) error {
 	if err := a.end(); err != nil {
 		return err
 	}
-	m.crash()
+	m.Crash()
 	m.boot()
 	return nil
 }
@@ -323,7 +325,7 @@ func (w *World) runStop(a *arguments) error {
 	if err := a.end(); err != nil {
 		return err
 	}
-	m.crash()
+	m.Crash()
 	return nil
 }
 
@@ -332,8 +334,8 @@ func (w *World) runStart(a *arguments) error {
 	if err := a.end(); err != nil {
 		return err
 	}
-	if m.handler != nil {
-		return fmt.Errorf("server %d is running; to restart it, type: crash server=%d", m.id, m.id)
+	if m.Handler != nil {
+		return fmt.Errorf("server %d is running; to restart it, type: crash server=%d", m.ID(), m.ID())
 	}
 	m.boot()
 	return nil
@@ -344,7 +346,7 @@ func (w *World) runState(a *arguments) error {
 		return err
 	}
 	for _, m := range w.machines {
-		w.say("S%d %s", m.id, m.text())
+		w.say("S%d %s", m.ID(), m.text())
 	}
 	return nil
 }

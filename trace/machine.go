@@ -6,82 +6,39 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/fakedisk"
+	"quorumlab/internal/fakemachine"
 	"quorumlab/node"
 )
 
 // machine is a machine of a World, and the environment of its handler.
 type machine struct {
-	world   *World
-	id      node.ID
-	create  node.Factory
-	handler node.Handler // nil while it is down
-	disk    fakedisk.Disk
-	now     time.Duration
-	random  *rand.Rand
-	timers  []alarm // pending, in the order in which they were set
+	fakemachine.Machine
+	world  *World
+	create node.Factory
 
 	// What the handler has done in the current event.
-	notes  []any
-	sent   []Message
-	exited error
-}
-
-// alarm is a pending timer.
-type alarm struct {
-	timer    node.Timer
-	deadline time.Duration
-	free     bool // set without a delay, so it fires in the same event, if it isn't held
+	notes []any
+	sent  []Message
 }
 
 func newMachine(w *World, id node.ID, create node.Factory) *machine {
-	return &machine{world: w, id: id, create: create, random: rand.New(rand.NewPCG(1, uint64(id)))}
+	return &machine{Machine: fakemachine.New(id, new(time.Duration), rand.NewPCG(1, uint64(id))), world: w, create: create}
 }
-
-// ID implements node.Env.
-func (m *machine) ID() node.ID { return m.id }
-
-// Now implements node.Env.
-func (m *machine) Now() time.Duration { return m.now }
-
-// Rand implements node.Env.
-func (m *machine) Rand() *rand.Rand { return m.random }
-
-// Disk implements node.Env.
-func (m *machine) Disk() node.Disk { return &m.disk }
 
 // Note implements node.Env.
 func (m *machine) Note(event any) { m.notes = append(m.notes, event) }
 
-// Exit implements node.Env.
-func (m *machine) Exit(reason error) {
-	if m.exited == nil {
-		m.exited = fmt.Errorf("exited: %w", reason)
-	}
-}
-
 // Send implements node.Env.
 func (m *machine) Send(to node.ID, message node.Message) {
-	if m.exited != nil {
+	if m.Exited != nil {
 		return
 	}
 	if m.world.cluster.Sent != nil {
-		if err := m.world.cluster.Sent(m.id, message); err != nil {
+		if err := m.world.cluster.Sent(m.ID(), message); err != nil {
 			m.world.violated(err)
 		}
 	}
-	m.sent = append(m.sent, Message{From: m.id, To: to, Message: message})
-}
-
-// SetTimer implements node.Env.
-func (m *machine) SetTimer(t node.Timer, after time.Duration) {
-	m.StopTimer(t)
-	m.timers = append(m.timers, alarm{t, m.now + max(after, 0), after <= 0})
-}
-
-// StopTimer implements node.Env.
-func (m *machine) StopTimer(t node.Timer) {
-	m.timers = slices.DeleteFunc(m.timers, func(a alarm) bool { return a.timer == t })
+	m.sent = append(m.sent, Message{From: m.ID(), To: to, Message: message})
 }
 
 // away is how long a server is down before it restarts, and again until the next event.
@@ -90,19 +47,11 @@ const away = time.Hour
 
 // boot starts the handler with what the disk holds.
 func (m *machine) boot() {
-	m.now += away
-	m.handler = m.create(m)
-	m.event(false, func() { m.handler.Start() })
-	m.now += away
+	*m.Clock += away
+	m.Handler = m.create(m)
+	m.event(false, func() { m.Handler.Start() })
+	*m.Clock += away
 }
-
-// crash removes the handler. The disk keeps only what was synced.
-func (m *machine) crash() {
-	m.disk.Crash()
-	m.stop()
-}
-
-func (m *machine) stop() { m.handler, m.timers = nil, nil }
 
 // mostCalls limits the calls of one event. A handler that needs more would never return
 // to its inbox.
@@ -111,21 +60,21 @@ const mostCalls = 10_000
 // event calls a method of the handler. It also completes all syncs, and lets the timers
 // without a delay fire, also held ones if the event is a client's message. Then it reports
 // what the handler has done.
-func (m *machine) event(asked bool, method func()) {
+func (m *machine) event(fromClient bool, method func()) {
 	m.call(method)
-	for calls := 0; m.handler != nil; calls++ {
-		free := slices.IndexFunc(m.timers, func(a alarm) bool {
-			return a.free && (asked || !slices.Contains(m.world.protocol.Held, a.timer))
+	for calls := 0; m.Handler != nil; calls++ {
+		due := slices.IndexFunc(m.Timers, func(a fakemachine.Timer) bool {
+			return a.NoDelay && (fromClient || !slices.Contains(m.world.protocol.Held, a.ID))
 		})
 		switch {
 		case calls == mostCalls:
-			m.world.violated(fmt.Errorf("server %d makes no end of syncs and timers without a delay", m.id))
-			m.stop()
-		case m.disk.Syncs() > 0:
-			m.call(func() { m.handler.Synced(m.disk.EndSync(nil), nil) })
+			m.world.violated(fmt.Errorf("server %d makes no end of syncs and timers without a delay", m.ID()))
+			m.Kill()
+		case m.Storage.Syncs() > 0:
+			m.call(m.EndSync)
 			continue
-		case free >= 0:
-			m.expire(free)
+		case due >= 0:
+			m.call(func() { m.Fire(m.Timers[due].ID) })
 			continue
 		}
 		break
@@ -133,48 +82,32 @@ func (m *machine) event(asked bool, method func()) {
 	m.report()
 }
 
-// expire lets a pending timer fire, given its place in the list.
-func (m *machine) expire(place int) {
-	a := m.timers[place]
-	m.now = max(m.now, a.deadline)
-	m.timers = slices.Delete(m.timers, place, place+1)
-	m.call(func() { m.handler.Timeout(a.timer) })
-}
-
-// call makes one call and checks the result. A handler reports a violation that it finds
-// itself with a panic, and can't continue then.
+// call makes one call and checks the result. A handler that panics can't continue.
 func (m *machine) call(method func()) {
-	defer func() {
-		if p := recover(); p != nil {
-			err, ok := p.(error)
-			if !ok {
-				err = fmt.Errorf("panic: %v", p)
-			}
-			m.world.violated(fmt.Errorf("server %d: %w", m.id, err))
-			m.disk.Kill()
-			m.stop()
+	err := fakemachine.Recover(func() {
+		if method(); m.Exited == nil {
+			m.world.check(m)
 		}
-	}()
-	method()
-	if m.exited != nil {
-		m.disk.Kill()
-		m.stop()
-		return
+	})
+	if err != nil {
+		m.world.violated(fmt.Errorf("server %d: %w", m.ID(), err))
 	}
-	m.world.check(m)
+	if err != nil || m.Exited != nil {
+		m.Kill()
+	}
 }
 
 // report prints the notes and the messages to clients, and puts the others under way.
 func (m *machine) report() {
 	w := m.world
 	for _, note := range m.notes {
-		w.say("  S%d %s", m.id, describe(note))
+		w.say("  S%d %s", m.ID(), noteText(note))
 	}
-	if m.exited != nil {
-		w.say("  S%d %v", m.id, m.exited)
+	if m.Exited != nil {
+		w.say("  S%d %v", m.ID(), m.Exited)
 	}
-	for _, l := range m.sent {
-		w.send(l)
+	for _, message := range m.sent {
+		w.send(message)
 	}
-	m.notes, m.sent, m.exited = nil, nil, nil
+	m.notes, m.sent, m.Exited = nil, nil, nil
 }

@@ -61,33 +61,20 @@ type TimerCommand struct {
 
 // text describes the machine's state on one line.
 func (m *machine) text() string {
-	if m.handler == nil {
+	if m.Handler == nil {
 		return "down"
 	}
 	if m.world.protocol.State != nil {
-		return line(m.world.protocol.State(m.handler))
+		return line(m.world.protocol.State(m.Handler))
 	}
-	if s, ok := m.handler.(fmt.Stringer); ok {
+	if s, ok := m.Handler.(fmt.Stringer); ok {
 		return line(s.String())
 	}
-	if s, ok := m.handler.(node.StatusReporter); ok {
+	if s, ok := m.Handler.(node.StatusReporter); ok {
 		status := s.Status()
 		return line(fmt.Sprintf("%s %s log=%d commit=%d applied=%d", status.RoleName, status.TermName, status.Last, status.Committed, status.Applied))
 	}
 	return "up"
-}
-
-func (m *machine) timerName(t node.Timer) string {
-	n, _ := m.handler.(node.TimerNamer)
-	return timerName(n, t)
-}
-
-// timerName returns the name of a timer, or its number if there are no names.
-func timerName(names node.TimerNamer, t node.Timer) string {
-	if names == nil {
-		return fmt.Sprintf("timer %d", t)
-	}
-	return names.TimerName(t)
 }
 
 // word turns the name of a timer into a value: "catch-up" for "catch-up timer".
@@ -97,12 +84,12 @@ func word(name string) string {
 
 // pending lists the pending timers.
 func (m *machine) pending() string {
-	if len(m.timers) == 0 {
+	if len(m.Timers) == 0 {
 		return "no timers"
 	}
 	var names []string
-	for _, a := range m.timers {
-		names = append(names, m.timerName(a.timer))
+	for _, a := range m.Timers {
+		names = append(names, m.TimerName(a.ID))
 	}
 	return strings.Join(names, ", ")
 }

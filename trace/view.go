@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"quorumlab/internal/describe"
 	"quorumlab/node"
 )
 
@@ -71,8 +72,8 @@ func (w *World) View() View {
 	}
 	for _, m := range w.machines {
 		v.Servers = append(v.Servers, w.server(m))
-		for _, a := range m.timers {
-			v.Timers = append(v.Timers, Action{int(m.id) - 1, "timer", m.timerName(a.timer), w.fireCommand(m, a.timer)})
+		for _, a := range m.Timers {
+			v.Timers = append(v.Timers, Action{int(m.ID()) - 1, "timer", m.TimerName(a.ID), w.fireCommand(m, a.ID)})
 		}
 		v.Actions = append(v.Actions, w.actions(m)...)
 	}
@@ -91,8 +92,8 @@ func (w *World) View() View {
 const mostShown = 100
 
 func (w *World) server(m *machine) Server {
-	s := Server{Name: fmt.Sprintf("S%d", m.id), Up: m.handler != nil, Cut: slices.Contains(w.cut, m.id), Text: m.text(), Entries: []Entry{}}
-	reporter, ok := m.handler.(node.StatusReporter)
+	s := Server{Name: fmt.Sprintf("S%d", m.ID()), Up: m.Handler != nil, Cut: slices.Contains(w.cut, m.ID()), Text: m.text(), Entries: []Entry{}}
+	reporter, ok := m.Handler.(node.StatusReporter)
 	if !ok {
 		return s
 	}
@@ -100,7 +101,7 @@ func (w *World) server(m *machine) Server {
 	s.Role = [...]string{"", "follower", "candidate", "leader"}[min(status.Role, node.LeaderRole)]
 	s.RoleName, s.Term, s.TermName = status.RoleName, status.Term, status.TermName
 	s.First, s.Committed, s.Applied = status.First, status.Committed, status.Applied
-	log, ok := m.handler.(node.LogReporter)
+	log, ok := m.Handler.(node.LogReporter)
 	if !ok || status.First == 0 {
 		return s
 	}
@@ -133,15 +134,14 @@ func entry(e node.LogEntry) Entry {
 
 // underWay describes a message, which is the nth from its sender to its receiver.
 func (w *World) underWay(m Message, nth int) UnderWay {
-	kind := fmt.Sprintf("%T", m.Message)
 	u := UnderWay{
 		Number: m.Number, From: int(m.From) - 1, To: int(m.To) - 1,
-		Type: kind[strings.LastIndexByte(kind, '.')+1:], Text: line(describe(m.Message)),
+		Type: describe.Type(m.Message), Text: line(describe.Value(m.Message)),
 	}
 	switch {
 	case w.separated(m.From, m.To):
 		u.Blocked = "cut"
-	case w.machines[m.To-1].handler == nil:
+	case w.machines[m.To-1].Handler == nil:
 		u.Blocked = "down"
 	}
 	which := fmt.Sprintf(" from=%d to=%d", m.From, m.To)
@@ -156,23 +156,23 @@ func (w *World) underWay(m Message, nth int) UnderWay {
 func (w *World) fireCommand(m *machine, t node.Timer) string {
 	for _, c := range w.protocol.Timers {
 		if c.Timer == t {
-			return fmt.Sprintf("%s server=%d", c.Command, m.id)
+			return fmt.Sprintf("%s server=%d", c.Command, m.ID())
 		}
 	}
-	return fmt.Sprintf("fire server=%d timer=%s", m.id, word(m.timerName(t)))
+	return fmt.Sprintf("fire server=%d timer=%s", m.ID(), word(m.TimerName(t)))
 }
 
 // actions lists what a user can do with a server.
 func (w *World) actions(m *machine) []Action {
 	action := func(name, label string) Action {
-		return Action{int(m.id) - 1, name, label, fmt.Sprintf("%s server=%d", name, m.id)}
+		return Action{int(m.ID()) - 1, name, label, fmt.Sprintf("%s server=%d", name, m.ID())}
 	}
-	if m.handler == nil {
+	if m.Handler == nil {
 		return []Action{action("start", "Start")}
 	}
-	cut := Action{int(m.id) - 1, "cut", "Cut off", cutCommand(append(slices.Clone(w.cut), m.id))}
-	if slices.Contains(w.cut, m.id) {
-		cut.Label, cut.Do = "Reconnect", cutCommand(slices.DeleteFunc(slices.Clone(w.cut), func(id node.ID) bool { return id == m.id }))
+	cut := Action{int(m.ID()) - 1, "cut", "Cut off", cutCommand(append(slices.Clone(w.cut), m.ID()))}
+	if slices.Contains(w.cut, m.ID()) {
+		cut.Label, cut.Do = "Reconnect", cutCommand(slices.DeleteFunc(slices.Clone(w.cut), func(id node.ID) bool { return id == m.ID() }))
 	}
 	var all []Action
 	if !w.protocol.NoClients {

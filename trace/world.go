@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/describe"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
@@ -34,7 +35,7 @@ type Message struct {
 }
 
 func (m Message) String() string {
-	return fmt.Sprintf("S%d -> S%d %s", m.From, m.To, describe(m.Message))
+	return fmt.Sprintf("S%d -> S%d %s", m.From, m.To, describe.Value(m.Message))
 }
 
 // client is the ID of the machine from which all requests come.
@@ -65,18 +66,13 @@ func line(text string) string { return strings.Join(strings.FieldsFunc(text, isB
 
 func isBreak(r rune) bool { return r == '\n' || r == '\r' }
 
-// describe returns the result of the String method, or the type with its fields.
-func describe(v any) string {
-	switch v := v.(type) {
-	case fmt.Stringer:
-		return v.String()
-	case error:
-		return v.Error()
-	case node.Mark:
-		return string(v)
+// noteText describes what a handler has noted.
+func noteText(note any) string {
+	switch note.(type) {
+	case error, node.Mark:
+		return fmt.Sprint(note)
 	}
-	kind := fmt.Sprintf("%T", v)
-	return fmt.Sprintf("%s%+v", kind[strings.LastIndexByte(kind, '.')+1:], v)
+	return describe.Value(note)
 }
 
 // check checks the invariants after a call of a handler.
@@ -84,7 +80,7 @@ func (w *World) check(m *machine) {
 	if w.cluster.Called == nil {
 		return
 	}
-	if err := w.cluster.Called(m.id, m.handler); err != nil {
+	if err := w.cluster.Called(m.ID(), m.Handler); err != nil {
 		w.violated(err)
 	}
 }
@@ -99,7 +95,7 @@ func (w *World) violated(err error) {
 // send puts a message under way. The trace shows messages to others than servers at once.
 func (w *World) send(m Message) {
 	if m.To < 1 || int(m.To) > len(w.machines) {
-		w.say("  S%d -> client: %s", m.From, describe(m.Message))
+		w.say("  S%d -> client: %s", m.From, describe.Value(m.Message))
 		return
 	}
 	w.numbered++
@@ -109,7 +105,7 @@ func (w *World) send(m Message) {
 
 // ask sends a server a message from the client.
 func (w *World) ask(m *machine, message node.Message) {
-	m.event(true, func() { m.handler.Receive(client, message) })
+	m.event(true, func() { m.Handler.Receive(client, message) })
 }
 
 // request returns the client's next request.
@@ -129,11 +125,11 @@ func (w *World) arrive(m Message) {
 	switch {
 	case w.separated(m.From, m.To):
 		w.say("%v: cut", m)
-	case to.handler == nil:
+	case to.Handler == nil:
 		w.say("%v: S%d is down", m, m.To)
 	default:
 		w.say("%v", m)
-		to.event(false, func() { to.handler.Receive(m.From, m.Message) })
+		to.event(false, func() { to.Handler.Receive(m.From, m.Message) })
 	}
 }
 

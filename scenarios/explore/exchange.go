@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"quorumlab/internal/describe"
+	"quorumlab/internal/fakemachine"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -60,13 +62,13 @@ func (w *world) requests() []Request {
 func (w *world) events() (all []Step) {
 	for _, r := range w.requests() {
 		for _, m := range w.machines {
-			all = append(all, Step{kind: request, machine: m.id, from: r.From})
+			all = append(all, Step{kind: request, machine: m.ID(), from: r.From})
 		}
 	}
 	for _, m := range w.machines {
 		for _, a := range m.next() {
 			if !w.system.Punctual || w.isFirst(a) {
-				all = append(all, Step{kind: expiry, machine: m.id, timer: a.timer})
+				all = append(all, Step{kind: expiry, machine: m.ID(), timer: a.ID})
 			}
 		}
 	}
@@ -74,10 +76,10 @@ func (w *world) events() (all []Step) {
 }
 
 // isFirst reports whether no timer is due before this one.
-func (w *world) isFirst(a alarm) bool {
+func (w *world) isFirst(a fakemachine.Timer) bool {
 	return !slices.ContainsFunc(w.machines, func(m *machine) bool {
 		next := m.next()
-		return len(next) > 0 && next[0].deadline < a.deadline
+		return len(next) > 0 && next[0].Deadline < a.Deadline
 	})
 }
 
@@ -88,11 +90,11 @@ func (w *world) exchanges() (all []Step) {
 		all = append(all, s)
 		for _, m := range w.machines {
 			if !w.system.Connected {
-				s.stepFaults = stepFaults{cut: m.id}
+				s.stepFaults = stepFaults{cut: m.ID()}
 				all = append(all, s)
 			}
 			if w.crashes > 0 {
-				s.stepFaults = stepFaults{crash: m.id}
+				s.stepFaults = stepFaults{crash: m.ID()}
 				all = append(all, s)
 			}
 		}
@@ -181,14 +183,13 @@ func (w *world) exchange(s Step) {
 	w.system.narrator.rejoin()
 	if w.slowDisk = 0; s.crash != 0 {
 		w.crashes--
-		if m := w.machine(s.crash); m.handler != nil {
+		if m := w.machine(s.crash); m.Handler != nil {
 			w.system.narrator.crash(s.crash)
-			m.disk.Crash()
-			m.crash()
+			m.Crash()
 		}
 	}
 	for _, m := range w.machines {
-		if m.handler == nil && w.failure == nil {
+		if m.Handler == nil && w.failure == nil {
 			m.boot()
 		}
 	}
@@ -238,9 +239,9 @@ func (w *world) settle(wrong stepFaults) {
 // expireFree lets the timers fire that were set without a delay, and reports whether there were any.
 func (w *world) expireFree() (some bool) {
 	for _, m := range w.machines {
-		for _, a := range slices.Clone(m.timers) {
-			if a.free && w.failure == nil && slices.Contains(m.timers, a) {
-				m.expire(a.timer)
+		for _, a := range slices.Clone(m.Timers) {
+			if a.NoDelay && w.failure == nil && slices.Contains(m.Timers, a) {
+				m.expire(a.ID)
 				some = true
 			}
 		}
@@ -253,14 +254,14 @@ func (w *world) arrive(l letter) {
 	m := w.machine(l.To)
 	for range mostOverdue {
 		next := m.next()
-		if len(next) == 0 || next[0].deadline >= w.now || w.failure != nil {
+		if len(next) == 0 || next[0].Deadline >= w.now || w.failure != nil {
 			break
 		}
-		m.expire(next[0].timer)
+		m.expire(next[0].ID)
 	}
-	if m.handler != nil && w.failure == nil {
+	if m.Handler != nil && w.failure == nil {
 		w.system.narrator.moved(sim.Delivered, l)
-		m.call(func() { m.handler.Receive(l.From, l.Message) })
+		m.call(func() { m.Handler.Receive(l.From, l.Message) })
 	}
 }
 
@@ -275,9 +276,9 @@ func (w *world) sayExchange(s Step) string {
 			}
 		}
 	case duplicate:
-		text = fmt.Sprintf("an earlier message from %s reaches %s again: %s", name(s.from), name(s.machine), describe(w.earlier(s).Message))
+		text = fmt.Sprintf("an earlier message from %s reaches %s again: %s", name(s.from), name(s.machine), describe.Value(w.earlier(s).Message))
 	default:
-		text = fmt.Sprintf("%s's %s fires", name(s.machine), w.machine(s.machine).timerName(s.timer))
+		text = fmt.Sprintf("%s's %s fires", name(s.machine), w.machine(s.machine).TimerName(s.timer))
 	}
 	switch {
 	case s.cut != 0 && s.rounds == 0:

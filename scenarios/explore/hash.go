@@ -28,23 +28,23 @@ func (w *world) hash() uint64 {
 func (h *hasher) machine(m *machine) {
 	if h.noise != nil {
 		for _, a := range m.next() {
-			h.add(uint64(a.timer))
+			h.add(uint64(a.ID))
 		}
-		h.value(reflect.ValueOf(&m.disk))
-		h.value(reflect.ValueOf(&m.handler).Elem())
+		h.value(reflect.ValueOf(&m.Storage))
+		h.value(reflect.ValueOf(&m.Handler).Elem())
 		return
 	}
-	state, _ := m.source.MarshalBinary() // never fails
+	state, _ := m.Source.MarshalBinary() // never fails
 	h.bytes(state)
 	var timers uint64 // in any order
-	for _, a := range m.timers {
+	for _, a := range m.Timers {
 		one := hasher{}
-		one.add(uint64(a.timer), uint64(a.deadline-m.now))
+		one.add(uint64(a.ID), uint64(a.Deadline-m.Now()))
 		timers += one.sum
 	}
-	h.add(uint64(m.now), timers)
-	h.value(reflect.ValueOf(&m.disk))
-	h.value(reflect.ValueOf(&m.handler).Elem())
+	h.add(uint64(m.Now()), timers)
+	h.value(reflect.ValueOf(&m.Storage))
+	h.value(reflect.ValueOf(&m.Handler).Elem())
 }
 
 // hashOf hashes a value and everything that it points to.

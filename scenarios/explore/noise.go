@@ -82,7 +82,7 @@ func learnNoise(s *System) *noise {
 	for tick := range 2 * idleTicks { // it becomes idle in the first half
 		for _, m := range w.machines {
 			if next := m.next(); len(next) > 0 && w.isFirst(next[0]) && w.failure == nil {
-				w.exchange(Step{kind: expiry, machine: m.id, timer: next[0].timer})
+				w.exchange(Step{kind: expiry, machine: m.ID(), timer: next[0].ID})
 				break
 			}
 		}

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+
+	"quorumlab/internal/describe"
 )
 
 // Bounds limit a search, in addition to the faults that the System allows.
@@ -200,7 +202,7 @@ func (r *Report) tell(s *System, schedule []Step) {
 			}
 		}
 		for _, l := range w.arrived {
-			text += fmt.Sprintf("; %s gets %s from %s", name(l.To), describe(l.Message), name(l.From))
+			text += fmt.Sprintf("; %s gets %s from %s", name(l.To), describe.Value(l.Message), name(l.From))
 		}
 		r.Schedule = append(r.Schedule, text)
 	}

@@ -3,6 +3,7 @@ package explore
 import (
 	"fmt"
 
+	"quorumlab/internal/describe"
 	"quorumlab/node"
 )
 
@@ -38,13 +39,13 @@ func (w *world) say(s Step) string {
 	switch s.kind {
 	case delivery, duplicate:
 		l, _ := w.find(s)
-		text := fmt.Sprintf("%s gets %s from %s", name(s.machine), describe(l.Message), name(s.from))
+		text := fmt.Sprintf("%s gets %s from %s", name(s.machine), describe.Value(l.Message), name(s.from))
 		if s.kind == duplicate {
 			text += ", and another copy is still under way"
 		}
 		return text
 	case expiry:
-		return fmt.Sprintf("%s's %s fires", name(s.machine), w.machine(s.machine).timerName(s.timer))
+		return fmt.Sprintf("%s's %s fires", name(s.machine), w.machine(s.machine).TimerName(s.timer))
 	case synced:
 		return fmt.Sprintf("%s's disk finishes a sync", name(s.machine))
 	case forgetCrash:

@@ -2,8 +2,8 @@ package explore
 
 import (
 	"fmt"
-	"strings"
 
+	"quorumlab/internal/describe"
 	"quorumlab/node"
 )
 
@@ -55,16 +55,7 @@ type Letter struct {
 }
 
 func (l Letter) String() string {
-	return fmt.Sprintf("%s→%s %s", name(l.From), name(l.To), describe(l.Message))
-}
-
-// describe returns the result of the message's String method, or its type and fields.
-func describe(m node.Message) string {
-	if s, ok := m.(fmt.Stringer); ok {
-		return s.String()
-	}
-	kind := fmt.Sprintf("%T", m)
-	return fmt.Sprintf("%s%+v", kind[strings.LastIndexByte(kind, '.')+1:], m)
+	return fmt.Sprintf("%s→%s %s", name(l.From), name(l.To), describe.Value(l.Message))
 }
 
 // Judge is a checker for one schedule. Its records are part of the state and are hashed

@@ -2,8 +2,6 @@ package explore
 
 import (
 	"fmt"
-
-	"quorumlab/node"
 )
 
 // command returns a step as a command of package trace, before it is taken. It is empty for steps that
@@ -27,7 +25,7 @@ func (w *world) command(s Step) string {
 		verb := map[stepKind]string{delivery: "deliver", duplicate: "duplicate"}[s.kind]
 		return fmt.Sprintf("%s from=%d to=%d nth=%d", verb, s.from, s.machine, nth)
 	case expiry:
-		if w.machine(s.machine).isFree(s.timer) {
+		if w.machine(s.machine).Pending(s.timer).NoDelay {
 			return ""
 		}
 		return fmt.Sprintf("fire server=%d timer=%d", s.machine, s.timer)
@@ -37,14 +35,4 @@ func (w *world) command(s Step) string {
 		return fmt.Sprintf("start server=%d", s.machine)
 	}
 	return ""
-}
-
-// isFree reports whether a pending timer was set without a delay.
-func (m *machine) isFree(t node.Timer) bool {
-	for _, a := range m.timers {
-		if a.timer == t {
-			return a.free
-		}
-	}
-	return false
 }

@@ -89,8 +89,8 @@ func (w *world) deliver() {
 	for len(w.immediate) > 0 && w.failure == nil {
 		l := w.immediate[0]
 		w.immediate = w.immediate[1:]
-		if m := w.machine(l.To); m.handler != nil {
-			m.call(func() { m.handler.Receive(l.From, l.Message) })
+		if m := w.machine(l.To); m.Handler != nil {
+			m.call(func() { m.Handler.Receive(l.From, l.Message) })
 			w.arrived = append(w.arrived, l)
 		}
 	}
@@ -113,7 +113,7 @@ func (w *world) steps() []Step {
 		}
 	}
 	for _, l := range w.letters {
-		if w.machine(l.To).handler == nil {
+		if w.machine(l.To).Handler == nil {
 			continue
 		}
 		s := Step{kind: delivery, machine: l.To, from: l.From, message: l.hash}
@@ -124,22 +124,22 @@ func (w *world) steps() []Step {
 		}
 	}
 	for _, m := range w.machines {
-		if m.handler == nil {
-			add(Step{kind: restart, machine: m.id})
+		if m.Handler == nil {
+			add(Step{kind: restart, machine: m.ID()})
 			continue
 		}
 		for _, a := range m.next() {
-			if a.free || w.timeouts > 0 {
-				add(Step{kind: expiry, machine: m.id, timer: a.timer})
+			if a.NoDelay || w.timeouts > 0 {
+				add(Step{kind: expiry, machine: m.ID(), timer: a.ID})
 			}
 		}
-		if m.disk.Syncs() > 0 {
-			add(Step{kind: synced, machine: m.id})
+		if m.Storage.Syncs() > 0 {
+			add(Step{kind: synced, machine: m.ID()})
 		}
 		if w.crashes > 0 {
-			add(Step{kind: forgetCrash, machine: m.id})
-			if m.disk.Dirty() {
-				add(Step{kind: keepCrash, machine: m.id})
+			add(Step{kind: forgetCrash, machine: m.ID()})
+			if m.Storage.Dirty() {
+				add(Step{kind: keepCrash, machine: m.ID()})
 			}
 		}
 	}
@@ -172,22 +172,20 @@ func (w *world) take(s Step) {
 		} else {
 			w.letters = slices.Delete(w.letters, place, place+1)
 		}
-		m.call(func() { m.handler.Receive(l.From, l.Message) })
+		m.call(func() { m.Handler.Receive(l.From, l.Message) })
 	case expiry:
-		if !slices.ContainsFunc(m.timers, func(a alarm) bool { return a.timer == s.timer && a.free }) {
+		if !m.Pending(s.timer).NoDelay {
 			w.timeouts--
 		}
 		m.expire(s.timer)
 	case synced:
-		m.call(func() { m.handler.Synced(m.disk.EndSync(nil), nil) })
+		m.call(m.EndSync)
 	case forgetCrash:
 		w.crashes--
-		m.disk.Crash()
-		m.crash()
+		m.Crash()
 	case keepCrash:
 		w.crashes--
-		m.disk.Kill()
-		m.crash()
+		m.Kill()
 	case restart:
 		m.boot()
 	}

@@ -1,0 +1,33 @@
+// Package describe names the messages and timers of any protocol, in the same way in traces, searches,
+// reports and the player.
+package describe
+
+import (
+	"fmt"
+	"strings"
+
+	"quorumlab/node"
+)
+
+// Type returns the type of a value, without its package.
+func Type(v any) string {
+	name := fmt.Sprintf("%T", v)
+	return name[strings.LastIndexByte(name, '.')+1:]
+}
+
+// Value returns the result of a value's String method, or else its type and fields.
+func Value(v any) string {
+	text := fmt.Sprintf("%+v", v)
+	if _, ok := v.(fmt.Stringer); ok {
+		return text
+	}
+	return Type(v) + text
+}
+
+// Timer returns the name that a handler gives a timer, or else its number.
+func Timer(handler any, t node.Timer) string {
+	if namer, ok := handler.(node.TimerNamer); ok {
+		return namer.TimerName(t)
+	}
+	return fmt.Sprintf("timer %d", t)
+}
