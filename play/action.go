@@ -17,7 +17,7 @@ type Action struct {
 	Target string  `json:"target"` // server, link or client
 	Fields []Field `json:"fields"`
 
-	fault func(d deed) sim.Fault
+	fault func(d operands) sim.Fault
 }
 
 // Field is a value of an action that the user can change.
@@ -28,8 +28,8 @@ type Field struct {
 	Value string `json:"value"`
 }
 
-// deed is an action on a machine, or on the link from it to a peer, at a time.
-type deed struct {
+// operands say when an action happens, and to which machine or link.
+type operands struct {
 	at         time.Duration
 	from, to   sim.Target // both are the same two machines if both directions of a link are meant
 	side, peer sim.Target
@@ -37,57 +37,57 @@ type deed struct {
 	by         time.Duration
 }
 
-// onwards is from the time of the deed until the end of the run, or until a recovery.
-func (d deed) onwards() sim.Span { return sim.Between(d.at, 0) }
+// untilEnd is from the time of the action until the end of the run, or until a recovery.
+func (d operands) untilEnd() sim.Span { return sim.Between(d.at, 0) }
 
-// by is the field for a duration.
-func by(label, value string) []Field { return []Field{{"by", label, "duration", value}} }
+// durationField is the field for a duration.
+func durationField(label, value string) []Field { return []Field{{"by", label, "duration", value}} }
 
-// wipedFor is how long a wiped server takes to come back.
-const wipedFor = 500 * time.Millisecond
+// wipeDuration is how long a wiped server takes to come back.
+const wipeDuration = 500 * time.Millisecond
 
 var actions = []Action{
-	{"crash", "Crash", "server", []Field{}, func(d deed) sim.Fault { return sim.Crash{Span: d.onwards(), Target: d.side} }},
-	{"pause", "Pause", "server", []Field{}, func(d deed) sim.Fault { return sim.Pause{Span: d.onwards(), Target: d.side} }},
-	{"restart", "Restart", "server", []Field{}, func(d deed) sim.Fault { return d.recovery(sim.PartPower) }},
-	{"wipe", "Wipe its disk", "server", []Field{}, func(d deed) sim.Fault {
-		return sim.Wipe{Span: sim.Between(d.at, d.at+wipedFor), Target: d.side}
+	{"crash", "Crash", "server", []Field{}, func(d operands) sim.Fault { return sim.Crash{Span: d.untilEnd(), Target: d.side} }},
+	{"pause", "Pause", "server", []Field{}, func(d operands) sim.Fault { return sim.Pause{Span: d.untilEnd(), Target: d.side} }},
+	{"restart", "Restart", "server", []Field{}, func(d operands) sim.Fault { return d.recovery(sim.PartPower) }},
+	{"wipe", "Wipe its disk", "server", []Field{}, func(d operands) sim.Fault {
+		return sim.Wipe{Span: sim.Between(d.at, d.at+wipeDuration), Target: d.side}
 	}},
-	{"isolate", "Cut off", "server", []Field{}, func(d deed) sim.Fault { return sim.Partition{Span: d.onwards(), Side: d.side} }},
-	{"reconnect", "Reconnect", "server", []Field{}, func(d deed) sim.Fault { return d.recovery(sim.PartLinks) }},
-	{"expire", "Expire its next timer", "server", []Field{}, func(d deed) sim.Fault {
+	{"isolate", "Cut off", "server", []Field{}, func(d operands) sim.Fault { return sim.Partition{Span: d.untilEnd(), Side: d.side} }},
+	{"reconnect", "Reconnect", "server", []Field{}, func(d operands) sim.Fault { return d.recovery(sim.PartLinks) }},
+	{"expire", "Expire its next timer", "server", []Field{}, func(d operands) sim.Fault {
 		return sim.Expiry{Instant: sim.At(d.at), Target: d.side}
 	}},
-	{"slow-disk", "Slow its disk down", "server", by("Each sync takes longer by", "50ms"), func(d deed) sim.Fault {
-		return sim.SlowDisk{Span: d.onwards(), Target: d.side, PerSync: sim.Constant(d.by)}
+	{"slow-disk", "Slow its disk down", "server", durationField("Each sync takes longer by", "50ms"), func(d operands) sim.Fault {
+		return sim.SlowDisk{Span: d.untilEnd(), Target: d.side, PerSync: sim.Constant(d.by)}
 	}},
-	{"full-disk", "Fill its disk", "server", []Field{}, func(d deed) sim.Fault { return sim.FullDisk{Span: d.onwards(), Target: d.side} }},
-	{"disk-errors", "Fail its disk", "server", []Field{}, func(d deed) sim.Fault {
-		return sim.DiskErrors{Span: d.onwards(), Target: d.side, Write: 1, Sync: 1}
+	{"full-disk", "Fill its disk", "server", []Field{}, func(d operands) sim.Fault { return sim.FullDisk{Span: d.untilEnd(), Target: d.side} }},
+	{"disk-errors", "Fail its disk", "server", []Field{}, func(d operands) sim.Fault {
+		return sim.DiskErrors{Span: d.untilEnd(), Target: d.side, Write: 1, Sync: 1}
 	}},
-	{"repair-disk", "Repair its disk", "server", []Field{}, func(d deed) sim.Fault { return d.recovery(sim.PartDisk) }},
-	{"clock-jump", "Shift its clock", "server", by("By", "1s"), func(d deed) sim.Fault {
+	{"repair-disk", "Repair its disk", "server", []Field{}, func(d operands) sim.Fault { return d.recovery(sim.PartDisk) }},
+	{"clock-jump", "Shift its clock", "server", durationField("By", "1s"), func(d operands) sim.Fault {
 		return sim.ClockJump{Instant: sim.At(d.at), Target: d.side, By: sim.Duration(d.by)}
 	}},
-	{"cut", "Cut", "link", []Field{}, func(d deed) sim.Fault {
-		cut := sim.Partition{Span: d.onwards(), Side: d.side, Other: d.peer}
+	{"cut", "Cut", "link", []Field{}, func(d operands) sim.Fault {
+		cut := sim.Partition{Span: d.untilEnd(), Side: d.side, Other: d.peer}
 		if d.oneWay {
 			cut.Direction = sim.Outward
 		}
 		return cut
 	}},
-	{"slow", "Slow down", "link", by("Each message takes longer by", "50ms"), func(d deed) sim.Fault {
-		return sim.Filter{Span: d.onwards(), From: d.from, To: d.to, Delay: sim.Constant(d.by)}
+	{"slow", "Slow down", "link", durationField("Each message takes longer by", "50ms"), func(d operands) sim.Fault {
+		return sim.Filter{Span: d.untilEnd(), From: d.from, To: d.to, Delay: sim.Constant(d.by)}
 	}},
-	{"heal", "Heal", "link", []Field{}, func(d deed) sim.Fault {
+	{"heal", "Heal", "link", []Field{}, func(d operands) sim.Fault {
 		return sim.Recovery{Instant: sim.At(d.at), Target: d.from, Of: sim.PartLinks, To: d.to}
 	}},
-	{"request", "Send a request", "client", []Field{}, func(d deed) sim.Fault {
+	{"request", "Send a request", "client", []Field{}, func(d operands) sim.Fault {
 		return sim.Expiry{Instant: sim.At(d.at), Target: d.side}
 	}},
 }
 
-func (d deed) recovery(of sim.Part) sim.Fault {
+func (d operands) recovery(of sim.Part) sim.Fault {
 	return sim.Recovery{Instant: sim.At(d.at), Target: d.side, Of: of}
 }
 
@@ -107,7 +107,7 @@ func (r *Run) fault(q request, at time.Duration) (sim.Fault, error) {
 		return nil, fmt.Errorf("action: kind: %q is unknown", q.Kind)
 	}
 	a := actions[i]
-	d := deed{at: r.after(at), oneWay: q.OneWay}
+	d := operands{at: r.timeAfter(at), oneWay: q.OneWay}
 	var err error
 	if d.side, err = r.target(q.Server); err != nil {
 		return nil, fmt.Errorf("action: server: %w", err)
@@ -147,10 +147,10 @@ func (r *Run) target(machine int) (sim.Target, error) {
 	return "", fmt.Errorf("there is no machine %d", machine)
 }
 
-// after returns a time after all events up to a given time, and before the next one if possible.
+// timeAfter returns a time after all events up to a given time, and before the next one if possible.
 // It has few digits, for short links. Clients stop at the end of the scenario's duration, so nothing
 // can be added later.
-func (r *Run) after(at time.Duration) time.Duration {
+func (r *Run) timeAfter(at time.Duration) time.Duration {
 	at = max(0, min(at, r.result.Scenario.Duration-1))
 	next := time.Duration(math.MaxInt64)
 	if i := r.eventAt(at); i < r.Events {

@@ -45,7 +45,7 @@ func TestActionsKeepThePast(t *testing.T) {
 			after := call[Recording](t, &e, "act", actArguments{link, at, q})
 			now := (&e).kept(t, after.Link)
 			same := 0
-			for same < len(past.whole.Events) && same < len(now.whole.Events) && past.whole.Events[same].String() == now.whole.Events[same].String() {
+			for same < len(past.closeUp.Events) && same < len(now.closeUp.Events) && past.closeUp.Events[same].String() == now.closeUp.Events[same].String() {
 				same++
 			}
 			require.GreaterOrEqual(t, uint64(same), past.eventAt(min(at, past.result.Scenario.Duration-1)), "%s: %s at %v", link, a.Kind, at)
@@ -59,7 +59,7 @@ func (e *Engine) kept(t *testing.T, link string) *Run {
 	require.NoError(t, err)
 	k, err := e.run(l)
 	require.NoError(t, err)
-	return k.whole()
+	return k.recordAll()
 }
 
 func TestSavedRunsAreTheSame(t *testing.T) {

@@ -38,23 +38,23 @@ type Event struct {
 // chunk is the number of events in the details that the page asks for.
 const chunk = 1000
 
-// mostEvents is the largest number of events in a Detail.
-const mostEvents = 10_000
+// maxDetailEvents is the largest number of events in a Detail.
+const maxDetailEvents = 10_000
 
 // Detail describes the events with the given numbers, or fewer if there are too many or if they are
 // not in memory.
 func (r *Run) Detail(first, last uint64) Detail {
-	last = min(last, r.before+uint64(len(r.whole.Events)))
+	last = min(last, r.before+uint64(len(r.closeUp.Events)))
 	first = max(min(first, last), r.before+1)
-	last = min(last, first+mostEvents-1)
+	last = min(last, first+maxDetailEvents-1)
 	d := Detail{First: first, Last: last, SentAt: make(map[uint64]time.Duration), Events: []Event{}, States: []lab.ServerState{}, Entries: []lab.EntryChange{}, Operations: []Operation{}}
 	begin, end := int(first-1-r.before), int(last-r.before)
-	for i := range r.whole.Events[begin:end] {
+	for i := range r.closeUp.Events[begin:end] {
 		d.Events = append(d.Events, r.event(begin+i))
 	}
 	r.addSentAt(&d, begin)
-	d.Base = slices.Clone(r.whole.Base)
-	for _, s := range r.whole.States {
+	d.Base = slices.Clone(r.closeUp.Base)
+	for _, s := range r.closeUp.States {
 		switch {
 		case s.Event >= end:
 		case s.Event < begin:
@@ -85,13 +85,13 @@ func (r *Run) addSentAt(d *Detail, begin int) {
 	}
 	maps.DeleteFunc(missing, func(_ uint64, missing bool) bool { return !missing })
 	for i := begin - 1; i >= 0 && len(missing) > 0; i-- {
-		if e := &r.whole.Events[i]; e.Kind == sim.Sent && missing[e.MessageID] {
+		if e := &r.closeUp.Events[i]; e.Kind == sim.Sent && missing[e.MessageID] {
 			d.SentAt[e.MessageID] = e.At
 			delete(missing, e.MessageID)
 		}
 	}
 	for id := range missing {
-		if at, known := r.whole.SentAt[id]; known {
+		if at, known := r.closeUp.SentAt[id]; known {
 			d.SentAt[id] = at
 		}
 	}
@@ -106,7 +106,7 @@ func (r *Run) addEntries(d *Detail, begin, end int) {
 		index  uint64
 	}
 	before := make(map[place]lab.EntryChange)
-	for _, e := range r.whole.Entries {
+	for _, e := range r.closeUp.Entries {
 		if e.Event >= begin {
 			break
 		}
@@ -123,7 +123,7 @@ func (r *Run) addEntries(d *Detail, begin, end int) {
 	slices.SortFunc(d.Entries, func(a, b lab.EntryChange) int {
 		return cmp.Or(cmp.Compare(a.Server, b.Server), cmp.Compare(a.Place, b.Place))
 	})
-	for _, e := range r.whole.Entries {
+	for _, e := range r.closeUp.Entries {
 		if e.Event >= begin && e.Event < end {
 			e.Event -= begin
 			d.Entries = append(d.Entries, e)
@@ -133,19 +133,19 @@ func (r *Run) addEntries(d *Detail, begin, end int) {
 
 // event describes the event with an index, counted from 0.
 func (r *Run) event(i int) Event {
-	e := &r.whole.Events[i]
+	e := &r.closeUp.Events[i]
 	shown := Event{At: e.At, Kind: e.Kind.String(), Machine: r.machine(e.Machine), Peer: r.machine(e.Peer), ID: e.MessageID}
 	switch e.Kind {
 	case sim.Sent, sim.Delivered, sim.Dropped:
 		shown.Name, shown.Text = lab.MessageName(e.Message), lab.MessageText(e.Message)
-		if request := r.whole.RequestText(e.Message); request != "" {
+		if request := r.closeUp.RequestText(e.Message); request != "" {
 			shown.Text = shown.Name + "(" + request + ")"
 		}
 		if e.Kind == sim.Dropped {
 			shown.Text += fmt.Sprintf(" (%v)", e.Reason)
 		}
 	case sim.Expired:
-		shown.Name = r.whole.Timers[i]
+		shown.Name = r.closeUp.Timers[i]
 	case sim.Noted:
 		shown.Text = fmt.Sprint(e.Note)
 	case sim.FaultBegan:

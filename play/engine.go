@@ -15,8 +15,8 @@ import (
 type Engine struct {
 	Protocols []trace.Protocol // for step mode, besides the built-in ones
 
-	runs  []*kept    // the latest last
-	ahead []prepared // for the next action of the user
+	runs     []*cachedRun // the latest last
+	prepared []prepared   // for the next action of the user
 }
 
 // arguments are those of all calls about simulated runs.
@@ -66,15 +66,15 @@ func (e *Engine) answerRun(name string, input []byte) (any, error) {
 	}
 	switch name {
 	case "run":
-		return k.at(l, a.Soon)
+		return k.recordingAt(l, a.Soon)
 	case "detail":
-		return k.until(a.Last).Detail(a.First, a.Last), nil
+		return k.recordEvents(a.Last).Detail(a.First, a.Last), nil
 	case "work":
 		return e.work(k, a.At, a.Soon)
 	case "act":
-		return e.act(l, k.beyond(a.At), a)
+		return e.act(l, k.recordPast(a.At), a)
 	case "remove":
-		return e.remove(l, k.described(), a)
+		return e.remove(l, k.describe(), a)
 	case "save":
 		return k.save(l, a.As)
 	}
@@ -89,7 +89,7 @@ func (e *Engine) act(l Link, run *Run, a arguments) (any, error) {
 	}
 	start, _ := f.Window()
 	l.Faults, l.At = append(slices.Clone(l.Faults), f), start.String()
-	return e.changed(l, a.Soon)
+	return e.changedRecording(l, a.Soon)
 }
 
 // remove removes one of the faults that the user has added.
@@ -99,24 +99,24 @@ func (e *Engine) remove(l Link, run *Run, a arguments) (any, error) {
 	}
 	own := run.order[a.Index-1] - (len(run.result.Faults) - len(l.Faults))
 	l.Faults = slices.Delete(slices.Clone(l.Faults), own, own+1)
-	return e.changed(l, a.Soon)
+	return e.changedRecording(l, a.Soon)
 }
 
-func (e *Engine) changed(l Link, soon bool) (any, error) {
+func (e *Engine) changedRecording(l Link, soon bool) (any, error) {
 	k, err := e.run(l)
 	if err != nil {
 		return nil, err
 	}
-	recording, err := k.at(l, soon)
+	recording, err := k.recordingAt(l, soon)
 	if err != nil { // the position was that of the fault
 		l.At = ""
-		return k.at(l, soon)
+		return k.recordingAt(l, soon)
 	}
 	return recording, nil
 }
 
 // run returns the run of a link from memory, or begins it.
-func (e *Engine) run(l Link) (*kept, error) {
+func (e *Engine) run(l Link) (*cachedRun, error) {
 	l.At = ""
 	for _, k := range e.runs {
 		if k.link.String() == l.String() {
@@ -127,8 +127,8 @@ func (e *Engine) run(l Link) (*kept, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := &kept{link: l, tape: tape}
-	if len(e.runs) == mostKept {
+	k := &cachedRun{link: l, tape: tape}
+	if len(e.runs) == maxCachedRuns {
 		e.runs = e.runs[1:]
 	}
 	e.runs = append(e.runs, k)

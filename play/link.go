@@ -80,7 +80,7 @@ func parseFaults(text string) (faults sim.Schedule, err error) {
 }
 
 func (l Link) validate() error {
-	if _, _, err := l.names(); err != nil {
+	if _, _, err := l.resolve(); err != nil {
 		return fmt.Errorf("link: %w", err)
 	}
 	if err := CheckPosition(l.At); err != nil {
@@ -92,8 +92,8 @@ func (l Link) validate() error {
 // Unknown is the error for a scenario or protocol that this program doesn't have.
 type Unknown struct{ error }
 
-// names finds the scenario and the protocol.
-func (l Link) names() (s lab.Scenario, p lab.Protocol, err error) {
+// resolve finds the scenario and the protocol.
+func (l Link) resolve() (s lab.Scenario, p lab.Protocol, err error) {
 	if s, err = lab.ByName(l.Scenario); err != nil {
 		return s, p, Unknown{err}
 	}
@@ -120,7 +120,7 @@ func (l Link) String() string {
 
 // Setting returns what to run: a scenario with the faults of the link, and a protocol.
 func (l Link) Setting() (s lab.Scenario, p lab.Protocol, err error) {
-	if s, p, err = l.names(); err == nil && len(l.Faults) > 0 {
+	if s, p, err = l.resolve(); err == nil && len(l.Faults) > 0 {
 		s, err = s.WithMoreFaults(l.Seed, l.Faults)
 	}
 	return s, p, err
@@ -132,8 +132,8 @@ func (l Link) Record() (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	result, whole := lab.Record(s, p, l.Seed)
-	return newRun(result, whole, len(l.Faults)), nil
+	result, closeUp := lab.Record(s, p, l.Seed)
+	return newRun(result, closeUp, len(l.Faults)), nil
 }
 
 // Command returns the command line that opens the link.

@@ -46,15 +46,15 @@ func marksOf(r *Run) []Mark {
 		if text != "" && server >= 0 {
 			text = r.Servers[server] + " " + text
 		}
-		marks = append(marks, Mark{At: r.whole.Events[event].At, Event: r.before + uint64(event+1), Kind: kind, Server: server, Text: text})
+		marks = append(marks, Mark{At: r.closeUp.Events[event].At, Event: r.before + uint64(event+1), Kind: kind, Server: server, Text: text})
 	}
 	roles := make([]node.Role, len(r.Servers))
 	committed := uint64(0)
 	booted := make(map[node.ID]bool)
-	for i, s := range r.whole.Base {
+	for i, s := range r.closeUp.Base {
 		roles[i], committed, booted[node.ID(i+1)] = s.View.Kind, max(committed, s.View.Committed), r.before > 0
 	}
-	for _, s := range r.whole.States {
+	for _, s := range r.closeUp.States {
 		v := s.View
 		if v.Kind != roles[s.Server] {
 			switch v.Kind {
@@ -71,8 +71,8 @@ func marksOf(r *Run) []Mark {
 			marks[len(marks)-1].entry = committed
 		}
 	}
-	for i := range r.whole.Events {
-		e := &r.whole.Events[i]
+	for i := range r.closeUp.Events {
+		e := &r.closeUp.Events[i]
 		server := -1
 		if e.Machine > 0 && isServer(e.Machine) {
 			server = int(e.Machine) - 1

@@ -18,7 +18,7 @@ func Part(r *lab.Result, times []time.Duration, first, last uint64, focus time.D
 		first = max(last, 1)
 		last = min(first, uint64(len(times)))
 	}
-	run := describeRun(&Run{result: r, whole: r.CloseUp(first, last), before: first - 1, times: times}, 0)
+	run := describeRun(&Run{result: r, closeUp: r.CloseUp(first, last), before: first - 1, times: times}, 0)
 	run.marks = slices.DeleteFunc(run.marks, func(m Mark) bool { return m.Event < first || m.Event > last })
 	run.splitMarks()
 	run.Position = Position{min(focus, r.Length), min(max(run.eventAt(focus), first), last)}
@@ -51,7 +51,7 @@ func CommandFor(runs ...*Run) string {
 
 // Details returns the details of all events in memory, in the chunks that the page expects.
 func (r *Run) Details() []Detail {
-	first, end := r.before+1, r.before+uint64(len(r.whole.Events))
+	first, end := r.before+1, r.before+uint64(len(r.closeUp.Events))
 	var details []Detail
 	for len(details) == 0 || first <= end {
 		next := (first-1)/chunk*chunk + chunk + 1

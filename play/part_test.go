@@ -17,9 +17,9 @@ func TestPart(t *testing.T) {
 	require.NoError(t, err)
 	for _, p := range lab.Protocols() {
 		r := lab.Run(s, p, 7)
-		whole := Record(s, p, 7)
+		closeUp := Record(s, p, 7)
 		times := r.Overview().Times
-		require.Len(t, times, int(whole.Events))
+		require.Len(t, times, int(closeUp.Events))
 		const first, last = 11_500, 13_200
 		part := Part(r, times, first, last, times[12_000])
 		details := part.Details()
@@ -27,7 +27,7 @@ func TestPart(t *testing.T) {
 		assert.Equal(t, uint64(first), details[0].First)
 		assert.Equal(t, uint64(last), details[2].Last)
 		for _, d := range details {
-			want := whole.Detail(d.First, d.Last)
+			want := closeUp.Detail(d.First, d.Last)
 			assert.Equal(t, want.Events, d.Events)
 			assert.Equal(t, want.Base, d.Base)
 			// The last handler call may end after the part.
@@ -35,9 +35,9 @@ func TestPart(t *testing.T) {
 			assert.Equal(t, want.States[:len(d.States)], d.States)
 			assert.Equal(t, want.SentAt, d.SentAt)
 		}
-		assert.Equal(t, whole.Times, part.Times)
+		assert.Equal(t, closeUp.Times, part.Times)
 		var marks []Mark
-		for _, m := range whole.Marks {
+		for _, m := range closeUp.Marks {
 			if m.Event >= first && m.Event <= last {
 				m.Name = "" // a part doesn't know how many there were before
 				marks = append(marks, m)

@@ -96,38 +96,38 @@ type Position struct {
 // Run is a run with its events in memory.
 type Run struct {
 	Recording
-	result *lab.Result
-	marks  []Mark          // with commits
-	whole  *lab.CloseUp    // all events, or those of a part
-	before uint64          // events before the first one in memory
-	times  []time.Duration // of all events of the run
-	order  []int           // index in the schedule of each fault in Faults
+	result  *lab.Result
+	marks   []Mark          // with commits
+	closeUp *lab.CloseUp    // all events, or those of a part
+	before  uint64          // events before the first one in memory
+	times   []time.Duration // of all events of the run
+	order   []int           // index in the schedule of each fault in Faults
 }
 
 // Record runs a scenario that may not be in any catalogue, and records everything.
 func Record(s lab.Scenario, p lab.Protocol, seed uint64) *Run {
-	result, whole := lab.Record(s, p, seed)
-	return newRun(result, whole, 0)
+	result, closeUp := lab.Record(s, p, seed)
+	return newRun(result, closeUp, 0)
 }
 
 // newRun describes a run of which everything is recorded. The last own faults of its schedule are the
 // user's.
-func newRun(r *lab.Result, whole *lab.CloseUp, own int) *Run {
-	times := make([]time.Duration, len(whole.Events))
-	for i := range whole.Events {
-		times[i] = whole.Events[i].At
+func newRun(r *lab.Result, closeUp *lab.CloseUp, own int) *Run {
+	times := make([]time.Duration, len(closeUp.Events))
+	for i := range closeUp.Events {
+		times[i] = closeUp.Events[i].At
 	}
-	return describeRun(&Run{result: r, whole: whole, times: times}, own)
+	return describeRun(&Run{result: r, closeUp: closeUp, times: times}, own)
 }
 
 func describeRun(run *Run, own int) *Run {
-	r, whole := run.result, run.whole
+	r, closeUp := run.result, run.closeUp
 	run.Recording = Recording{
 		Scenario: r.Scenario.Name, Protocol: r.Protocol.Name, Family: r.Protocol.Family, Seed: fmt.Sprint(r.Seed),
 		Title: r.Scenario.Title, About: r.Scenario.Story, Fingerprint: fmt.Sprintf("%016x", r.Fingerprint),
 		Verdict: r.Verdict.String(), Failure: r.Violation,
-		Length: r.Length, Events: uint64(len(run.times)), Messages: messagesOf(whole), Legend: whole.Legend,
-		Invariants: r.CheckedInvariants(), Roles: rolesOf(whole),
+		Length: r.Length, Events: uint64(len(run.times)), Messages: messagesOf(closeUp), Legend: closeUp.Legend,
+		Invariants: r.CheckedInvariants(), Roles: rolesOf(closeUp),
 		Servers: []string{}, Clients: []string{}, Times: []time.Duration{},
 	}
 	if r.Violation != "" {
@@ -147,12 +147,12 @@ func describeRun(run *Run, own int) *Run {
 }
 
 // rolesOf lists when the role or the term of each server changed.
-func rolesOf(whole *lab.CloseUp) [][]Turn {
-	roles := make([][]Turn, whole.Servers)
-	for _, s := range slices.Concat(whole.Base, whole.States) {
+func rolesOf(closeUp *lab.CloseUp) [][]Turn {
+	roles := make([][]Turn, closeUp.Servers)
+	for _, s := range slices.Concat(closeUp.Base, closeUp.States) {
 		turn := Turn{0, s.View.Up, s.View.Kind, s.View.Role, s.View.Term}
 		if s.Event >= 0 {
-			turn.At = whole.Events[s.Event].At
+			turn.At = closeUp.Events[s.Event].At
 		}
 		track := roles[s.Server]
 		if n := len(track); n > 0 {
@@ -169,13 +169,13 @@ func rolesOf(whole *lab.CloseUp) [][]Turn {
 }
 
 // messagesOf lists the message types: those that the protocol names, in its order, or all.
-func messagesOf(whole *lab.CloseUp) []string {
-	names := append([]string{}, whole.Messages...)
+func messagesOf(closeUp *lab.CloseUp) []string {
+	names := append([]string{}, closeUp.Messages...)
 	if len(names) > 0 {
 		return names
 	}
-	for i := range whole.Events {
-		if e := &whole.Events[i]; e.Kind == sim.Sent && !slices.Contains(names, lab.MessageName(e.Message)) {
+	for i := range closeUp.Events {
+		if e := &closeUp.Events[i]; e.Kind == sim.Sent && !slices.Contains(names, lab.MessageName(e.Message)) {
 			names = append(names, lab.MessageName(e.Message))
 		}
 	}
@@ -190,12 +190,12 @@ func (r *Run) eventAt(at time.Duration) uint64 {
 
 func (r *Run) nameMachines() {
 	clients := len(r.result.Scenario.Clients)
-	for i := range r.whole.Events {
-		if id := r.whole.Events[i].Machine; !isServer(id) {
+	for i := range r.closeUp.Events {
+		if id := r.closeUp.Events[i].Machine; !isServer(id) {
 			clients = max(clients, int(id-firstClient)+1)
 		}
 	}
-	for i := range r.whole.Servers {
+	for i := range r.closeUp.Servers {
 		r.Servers = append(r.Servers, sim.Name(node.ID(i+1)))
 	}
 	for i := range clients {
@@ -213,7 +213,7 @@ func (r *Run) machine(id node.ID) int {
 	if isServer(id) {
 		return int(id) - 1
 	}
-	return r.whole.Servers + int(id-firstClient)
+	return r.closeUp.Servers + int(id-firstClient)
 }
 
 func (r *Run) addFaults(own int) {
@@ -234,9 +234,9 @@ func (r *Run) addFaults(own int) {
 		start, end := r.result.FaultSpan(f)
 		shown := Fault{n + 1, f.Kind(), f.Label(), f.String(), start, end, []int{}, r.repairedBy(f), i >= len(faults)-own, t.Repairs, t.Affects, t.ByType, t.Pauses}
 		named, _ := sim.TargetOf(f).Machines()
-		if a := slices.IndexFunc(r.whole.Affected, func(a lab.Affected) bool { return a.Fault == f }); a >= 0 {
-			named = r.whole.Affected[a].Servers
-			links := r.whole.Affected[a].Links
+		if a := slices.IndexFunc(r.closeUp.Affected, func(a lab.Affected) bool { return a.Fault == f }); a >= 0 {
+			named = r.closeUp.Affected[a].Servers
+			links := r.closeUp.Affected[a].Links
 			if t.ByType && len(links) == len(r.Servers)*(len(r.Servers)-1) {
 				links = nil // it is about some messages, not about links
 			}
@@ -262,7 +262,7 @@ func (r *Run) repairedBy(f sim.Fault) [][2]int {
 	}
 	for from := range r.Servers {
 		for to := range r.Servers {
-			if from != to && (names(target, from) && names(t.Peers, to) || t.Peers == "" && names(target, to)) {
+			if from != to && (includesServer(target, from) && includesServer(t.Peers, to) || t.Peers == "" && includesServer(target, to)) {
 				links = append(links, [2]int{from, to})
 			}
 		}
@@ -270,7 +270,7 @@ func (r *Run) repairedBy(f sim.Fault) [][2]int {
 	return links
 }
 
-// names reports whether a target names a server. The empty target means all.
-func names(t sim.Target, server int) bool {
+// includesServer reports whether a target names a server. The empty target means all.
+func includesServer(t sim.Target, server int) bool {
 	return t == "" || t == sim.All || t.Includes(sim.Machine(node.ID(server+1)))
 }

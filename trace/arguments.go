@@ -28,7 +28,7 @@ type argument struct {
 // parseCommand splits a command. Letter case and additional spaces don't matter.
 func parseCommand(text string) (name string, a *arguments, err error) {
 	a = &arguments{}
-	name, rest, _ := strings.Cut(strings.TrimSpace(strings.Map(space, text)), " ")
+	name, rest, _ := strings.Cut(strings.TrimSpace(strings.Map(toSpace, text)), " ")
 	if name == "" {
 		return "", nil, errors.New("type a command")
 	}
@@ -57,14 +57,14 @@ func parseCommand(text string) (name string, a *arguments, err error) {
 			rest = after
 		}
 		if one.name == "" || slices.ContainsFunc(a.all, func(b argument) bool { return b.name == one.name }) {
-			return "", nil, fmt.Errorf("%q: type each argument once, as name=value", line(text))
+			return "", nil, fmt.Errorf("%q: type each argument once, as name=value", oneLine(text))
 		}
 		a.all = append(a.all, one)
 	}
 	return strings.ToLower(name), a, nil
 }
 
-func space(r rune) rune {
+func toSpace(r rune) rune {
 	if r == '\t' || r == '\n' || r == '\r' || r == '\u00a0' {
 		return ' '
 	}
@@ -160,7 +160,7 @@ func (a *arguments) servers(name string) []node.ID {
 	var ids []node.ID
 	for _, text := range a.list(name) {
 		n, err := strconv.Atoi(serverNumber(text))
-		if err != nil || n < 1 || n > mostServers {
+		if err != nil || n < 1 || n > maxServers {
 			a.fail("%s has the value %q; type the numbers of servers, for example: %s=(1,2)", name, text, name)
 		}
 		ids = append(ids, node.ID(n))
@@ -175,7 +175,7 @@ func (a *arguments) servers(name string) []node.ID {
 // number among the messages between them.
 func (a *arguments) message() int {
 	from, to := a.machine("from"), a.machine("to")
-	nth := a.number("nth", 1, 1, mostNumber)
+	nth := a.number("nth", 1, 1, maxNumber)
 	if a.err != nil {
 		return -1
 	}
@@ -208,7 +208,7 @@ func (a *arguments) settings(known []Setting) map[string]string {
 		case !hasValue:
 			settings[name] = ""
 		case values == "NUMBER":
-			settings[name] = strconv.Itoa(a.number(name, -1, 0, mostNumber))
+			settings[name] = strconv.Itoa(a.number(name, -1, 0, maxNumber))
 		default:
 			value := strings.ToLower(a.text(name))
 			if !slices.Contains(strings.Split(values, "|"), value) {

@@ -16,10 +16,10 @@ import (
 
 // Limits of a trace, far above what a person can follow.
 const (
-	mostServers  = 50
-	mostEntries  = 1000 // of a log that a command writes
-	mostMessages = 1000 // that one command delivers
-	mostNumber   = 1_000_000
+	maxServers  = 50
+	maxEntries  = 1000 // of a log that a command writes
+	maxMessages = 1000 // that one command delivers
+	maxNumber   = 1_000_000
 )
 
 // command is a command of the language.
@@ -120,16 +120,16 @@ func (w *World) Do(text string) (results string, err error) {
 		return "", errors.New("there are no servers yet; type first: cluster n=3")
 	}
 	a.world, a.usage = w, all[i].usage()
-	w.said.Reset()
+	w.output.Reset()
 	if err := all[i].run(w, a); err != nil {
 		return "", err
 	}
-	return cmp.Or(w.said.String(), "ok\n"), nil
+	return cmp.Or(w.output.String(), "ok\n"), nil
 }
 
 func (w *World) runCluster(a *arguments) error {
-	n := a.number("n", cmp.Or(w.protocol.Servers, 3), 1, mostServers)
-	machines := a.number("machines", n, n, mostServers)
+	n := a.number("n", cmp.Or(w.protocol.Servers, 3), 1, maxServers)
+	machines := a.number("machines", n, n, maxServers)
 	settings := a.settings(w.protocol.Settings)
 	if err := a.end(); err != nil {
 		return err
@@ -157,10 +157,10 @@ func (w *World) runCluster(a *arguments) error {
 
 func (w *World) runLog(a *arguments) error {
 	m := a.machine("server")
-	term := a.number("term", 0, 0, mostNumber)
+	term := a.number("term", 0, 0, maxNumber)
 	entries := a.list("entries")
-	if len(entries) > mostEntries {
-		a.fail("entries has %d values; type at most %d", len(entries), mostEntries)
+	if len(entries) > maxEntries {
+		a.fail("entries has %d values; type at most %d", len(entries), maxEntries)
 	}
 	if err := a.end(); err != nil {
 		return err
@@ -179,7 +179,7 @@ func (w *World) runLog(a *arguments) error {
 func (w *World) runFire(a *arguments) error {
 	name := a.text("timer")
 	return w.fire(a, func(m *machine, t node.Timer) bool {
-		return name == fmt.Sprint(t) || word(name) == word(m.TimerName(t))
+		return name == fmt.Sprint(t) || timerArgument(name) == timerArgument(m.TimerName(t))
 	}, "timer "+name)
 }
 
@@ -191,21 +191,21 @@ func (w *World) fire(a *arguments, matches func(m *machine, t node.Timer) bool, 
 	}
 	i := slices.IndexFunc(m.Timers, func(t fakemachine.Timer) bool { return matches(m, t.ID) })
 	if i < 0 {
-		return fmt.Errorf("the %s of S%d is not set; it has %s", name, m.ID(), m.pending())
+		return fmt.Errorf("the %s of S%d is not set; it has %s", name, m.ID(), m.timerList())
 	}
 	m.event(false, func() { m.Fire(m.Timers[i].ID) })
 	return nil
 }
 
-func (w *World) runRequest(a *arguments) error { return w.runAsk(a, false) }
-func (w *World) runRead(a *arguments) error    { return w.runAsk(a, true) }
+func (w *World) runRequest(a *arguments) error { return w.runClientRequest(a, false) }
+func (w *World) runRead(a *arguments) error    { return w.runClientRequest(a, true) }
 
-func (w *World) runAsk(a *arguments, readOnly bool) error {
+func (w *World) runClientRequest(a *arguments, readOnly bool) error {
 	m := a.running("server")
 	if err := a.end(); err != nil {
 		return err
 	}
-	w.ask(m, w.request(readOnly))
+	w.sendFromClient(m, w.request(readOnly))
 	return nil
 }
 
@@ -215,7 +215,7 @@ func (w *World) runChange(a *arguments) error {
 		return err
 	}
 	w.sequence++
-	w.ask(m, rsm.ChangeMembership{ID: w.sequence, Servers: servers})
+	w.sendFromClient(m, rsm.ChangeMembership{ID: w.sequence, Servers: servers})
 	return nil
 }
 
@@ -229,11 +229,11 @@ func (w *World) runForce(a *arguments) error {
 }
 
 func (w *World) runTransfer(a *arguments) error {
-	m, to := a.running("server"), a.number("to", 0, 0, mostNumber)
+	m, to := a.running("server"), a.number("to", 0, 0, maxNumber)
 	if err := a.end(); err != nil {
 		return err
 	}
-	w.ask(m, rsm.TransferLeadership{To: node.ID(to)})
+	w.sendFromClient(m, rsm.TransferLeadership{To: node.ID(to)})
 	return nil
 }
 
@@ -248,7 +248,7 @@ func (w *World) runDeliver(a *arguments) error {
 		w.arrive(m)
 		return nil
 	}
-	most := a.number("max", mostMessages, 0, mostMessages)
+	most := a.number("max", maxMessages, 0, maxMessages)
 	var only []node.ID
 	if a.has("only") {
 		only = a.servers("only")
@@ -283,7 +283,7 @@ func (w *World) runDrop(a *arguments) error {
 }
 
 func (w *World) runWait(a *arguments) error {
-	ms := a.number("ms", -1, 0, mostNumber)
+	ms := a.number("ms", -1, 0, maxNumber)
 	if err := a.end(); err != nil {
 		return err
 	}
@@ -346,7 +346,7 @@ func (w *World) runState(a *arguments) error {
 		return err
 	}
 	for _, m := range w.machines {
-		w.say("S%d %s", m.ID(), m.text())
+		w.printLine("S%d %s", m.ID(), m.text())
 	}
 	return nil
 }

@@ -35,27 +35,27 @@ func (m *machine) Send(to node.ID, message node.Message) {
 	}
 	if m.world.cluster.Sent != nil {
 		if err := m.world.cluster.Sent(m.ID(), message); err != nil {
-			m.world.violated(err)
+			m.world.fail(err)
 		}
 	}
 	m.sent = append(m.sent, Message{From: m.ID(), To: to, Message: message})
 }
 
-// away is how long a server is down before it restarts, and again until the next event.
+// downtime is how long a server is down before it restarts, and again until the next event.
 // By then it no longer protects a leader that it heard before the crash.
-const away = time.Hour
+const downtime = time.Hour
 
 // boot starts the handler with what the disk holds.
 func (m *machine) boot() {
-	*m.Clock += away
+	*m.Clock += downtime
 	m.Handler = m.create(m)
 	m.event(false, func() { m.Handler.Start() })
-	*m.Clock += away
+	*m.Clock += downtime
 }
 
-// mostCalls limits the calls of one event. A handler that needs more would never return
+// maxCalls limits the calls of one event. A handler that needs more would never return
 // to its inbox.
-const mostCalls = 10_000
+const maxCalls = 10_000
 
 // event calls a method of the handler. It also completes all syncs, and lets the timers
 // without a delay fire, also held ones if the event is a client's message. Then it reports
@@ -67,8 +67,8 @@ func (m *machine) event(fromClient bool, method func()) {
 			return a.NoDelay && (fromClient || !slices.Contains(m.world.protocol.Held, a.ID))
 		})
 		switch {
-		case calls == mostCalls:
-			m.world.violated(fmt.Errorf("server %d makes no end of syncs and timers without a delay", m.ID()))
+		case calls == maxCalls:
+			m.world.fail(fmt.Errorf("server %d makes no end of syncs and timers without a delay", m.ID()))
 			m.Kill()
 		case m.Storage.Syncs() > 0:
 			m.call(m.EndSync)
@@ -90,7 +90,7 @@ func (m *machine) call(method func()) {
 		}
 	})
 	if err != nil {
-		m.world.violated(fmt.Errorf("server %d: %w", m.ID(), err))
+		m.world.fail(fmt.Errorf("server %d: %w", m.ID(), err))
 	}
 	if err != nil || m.Exited != nil {
 		m.Kill()
@@ -101,10 +101,10 @@ func (m *machine) call(method func()) {
 func (m *machine) report() {
 	w := m.world
 	for _, note := range m.notes {
-		w.say("  S%d %s", m.ID(), noteText(note))
+		w.printLine("  S%d %s", m.ID(), noteText(note))
 	}
 	if m.Exited != nil {
-		w.say("  S%d %v", m.ID(), m.Exited)
+		w.printLine("  S%d %v", m.ID(), m.Exited)
 	}
 	for _, message := range m.sent {
 		w.send(message)

@@ -70,7 +70,7 @@ func writePaxosLog(env node.Env, _ uint64, values []string) error {
 		first, second, _ := strings.Cut(ballot, ".")
 		round, _ := strconv.ParseUint(first, 10, 64)
 		server, _ := strconv.ParseUint(second, 10, 64)
-		if round < 1 || round > mostNumber || server < 1 || server > mostServers || len(value) != 1 || value[0] < 'A' || value[0] > 'Z' {
+		if round < 1 || round > maxNumber || server < 1 || server > maxServers || len(value) != 1 || value[0] < 'A' || value[0] > 'Z' {
 			return fmt.Errorf("entries has the value %q; type ballots with values, or - for none, for example: entries=(1.1:A,-,2.3:B)", text)
 		}
 		accepted = append(accepted, paxos.Proposal{

@@ -65,25 +65,25 @@ func (m *machine) text() string {
 		return "down"
 	}
 	if m.world.protocol.State != nil {
-		return line(m.world.protocol.State(m.Handler))
+		return oneLine(m.world.protocol.State(m.Handler))
 	}
 	if s, ok := m.Handler.(fmt.Stringer); ok {
-		return line(s.String())
+		return oneLine(s.String())
 	}
 	if s, ok := m.Handler.(node.StatusReporter); ok {
 		status := s.Status()
-		return line(fmt.Sprintf("%s %s log=%d commit=%d applied=%d", status.RoleName, status.TermName, status.Last, status.Committed, status.Applied))
+		return oneLine(fmt.Sprintf("%s %s log=%d commit=%d applied=%d", status.RoleName, status.TermName, status.Last, status.Committed, status.Applied))
 	}
 	return "up"
 }
 
-// word turns the name of a timer into a value: "catch-up" for "catch-up timer".
-func word(name string) string {
+// timerArgument turns the name of a timer into a value: "catch-up" for "catch-up timer".
+func timerArgument(name string) string {
 	return strings.ReplaceAll(strings.TrimSuffix(strings.ToLower(name), " timer"), " ", "-")
 }
 
-// pending lists the pending timers.
-func (m *machine) pending() string {
+// timerList lists the pending timers.
+func (m *machine) timerList() string {
 	if len(m.Timers) == 0 {
 		return "no timers"
 	}

@@ -68,7 +68,7 @@ type Action struct {
 func (w *World) View() View {
 	v := View{Servers: []Server{}, Messages: []UnderWay{}, Timers: []Action{}, Actions: []Action{}, Invariants: append([]node.Invariant{}, w.cluster.Invariants...)}
 	if w.broken != nil {
-		v.Broken = line(w.broken.Error())
+		v.Broken = oneLine(w.broken.Error())
 	}
 	for _, m := range w.machines {
 		v.Servers = append(v.Servers, w.server(m))
@@ -78,18 +78,18 @@ func (w *World) View() View {
 		v.Actions = append(v.Actions, w.actions(m)...)
 	}
 	if len(w.machines) > 0 {
-		v.Actions = append(v.Actions, w.common()...)
+		v.Actions = append(v.Actions, w.clusterActions()...)
 	}
 	links := make(map[[2]node.ID]int)
 	for _, m := range w.messages {
 		links[[2]node.ID{m.From, m.To}]++
-		v.Messages = append(v.Messages, w.underWay(m, links[[2]node.ID{m.From, m.To}]))
+		v.Messages = append(v.Messages, w.describeMessage(m, links[[2]node.ID{m.From, m.To}]))
 	}
 	return v
 }
 
-// mostShown limits the entries of a log that a page shows.
-const mostShown = 100
+// maxShownEntries limits the entries of a log that a page shows.
+const maxShownEntries = 100
 
 func (w *World) server(m *machine) Server {
 	s := Server{Name: fmt.Sprintf("S%d", m.ID()), Up: m.Handler != nil, Cut: slices.Contains(w.cut, m.ID()), Text: m.text(), Entries: []Entry{}}
@@ -105,17 +105,17 @@ func (w *World) server(m *machine) Server {
 	if !ok || status.First == 0 {
 		return s
 	}
-	if status.Last >= mostShown {
-		s.First = max(s.First, status.Last-mostShown+1)
+	if status.Last >= maxShownEntries {
+		s.First = max(s.First, status.Last-maxShownEntries+1)
 	}
 	for i := s.First; i <= status.Last; i++ {
-		s.Entries = append(s.Entries, entry(log.LogEntry(i)))
+		s.Entries = append(s.Entries, describeEntry(log.LogEntry(i)))
 	}
 	return s
 }
 
-// entry describes an entry of a log.
-func entry(e node.LogEntry) Entry {
+// describeEntry describes an entry of a log.
+func describeEntry(e node.LogEntry) Entry {
 	if e.Term == 0 && e.Text == "" {
 		return Entry{}
 	}
@@ -132,11 +132,11 @@ func entry(e node.LogEntry) Entry {
 	return Entry{term, text}
 }
 
-// underWay describes a message, which is the nth from its sender to its receiver.
-func (w *World) underWay(m Message, nth int) UnderWay {
+// describeMessage describes a message, which is the nth from its sender to its receiver.
+func (w *World) describeMessage(m Message, nth int) UnderWay {
 	u := UnderWay{
 		Number: m.Number, From: int(m.From) - 1, To: int(m.To) - 1,
-		Type: describe.Type(m.Message), Text: line(describe.Value(m.Message)),
+		Type: describe.Type(m.Message), Text: oneLine(describe.Value(m.Message)),
 	}
 	switch {
 	case w.separated(m.From, m.To):
@@ -159,7 +159,7 @@ func (w *World) fireCommand(m *machine, t node.Timer) string {
 			return fmt.Sprintf("%s server=%d", c.Command, m.ID())
 		}
 	}
-	return fmt.Sprintf("fire server=%d timer=%s", m.ID(), word(m.TimerName(t)))
+	return fmt.Sprintf("fire server=%d timer=%s", m.ID(), timerArgument(m.TimerName(t)))
 }
 
 // actions lists what a user can do with a server.
@@ -187,11 +187,11 @@ func cutCommand(servers []node.ID) string {
 		return "heal"
 	}
 	slices.Sort(servers)
-	return "cut servers=" + list(servers)
+	return "cut servers=" + serverList(servers)
 }
 
-// common lists what a user can do with the cluster.
-func (w *World) common() []Action {
+// clusterActions lists what a user can do with the cluster.
+func (w *World) clusterActions() []Action {
 	var all []Action
 	add := func(name, label, do string) { all = append(all, Action{-1, name, label, do}) }
 	if len(w.messages) > 0 {

@@ -13,18 +13,18 @@ import (
 // World is a cluster in which nothing happens by itself: each command makes one thing
 // happen.
 type World struct {
-	protocol Protocol
-	commands []command
-	machines []*machine
-	messages []Message // under way, oldest first
-	numbered int       // messages so far
-	cut      []node.ID // servers that are cut off from the others
-	cluster  Cluster   // without Called and Sent after the first violation
-	broken   error     // the first violation
-	sequence uint64    // of the client's last request
+	protocol   Protocol
+	commands   []command
+	machines   []*machine
+	messages   []Message // under way, oldest first
+	lastNumber int       // messages so far
+	cut        []node.ID // servers that are cut off from the others
+	cluster    Cluster   // without Called and Sent after the first violation
+	broken     error     // the first violation
+	sequence   uint64    // of the client's last request
 
-	said  strings.Builder // by the current command
-	watch func(Part)      // see Watch
+	output strings.Builder // by the current command
+	watch  func(Part)      // see Watch
 }
 
 // Message is a message under way.
@@ -57,12 +57,12 @@ type Part struct {
 // Watch makes the world call a function after each part of a command.
 func (w *World) Watch(f func(Part)) { w.watch = f }
 
-func (w *World) say(format string, arguments ...any) {
-	w.said.WriteString(strings.TrimRight(line(fmt.Sprintf(format, arguments...)), " \t") + "\n")
+func (w *World) printLine(format string, arguments ...any) {
+	w.output.WriteString(strings.TrimRight(oneLine(fmt.Sprintf(format, arguments...)), " \t") + "\n")
 }
 
-// line puts a text on one line. A result with blank lines would need another syntax.
-func line(text string) string { return strings.Join(strings.FieldsFunc(text, isBreak), " ") }
+// oneLine puts a text on one line. A result with blank lines would need another syntax.
+func oneLine(text string) string { return strings.Join(strings.FieldsFunc(text, isBreak), " ") }
 
 func isBreak(r rune) bool { return r == '\n' || r == '\r' }
 
@@ -81,30 +81,30 @@ func (w *World) check(m *machine) {
 		return
 	}
 	if err := w.cluster.Called(m.ID(), m.Handler); err != nil {
-		w.violated(err)
+		w.fail(err)
 	}
 }
 
-func (w *World) violated(err error) {
+func (w *World) fail(err error) {
 	if w.broken == nil {
 		w.broken, w.cluster.Called, w.cluster.Sent = err, nil, nil
-		w.say("  VIOLATION %v", err)
+		w.printLine("  VIOLATION %v", err)
 	}
 }
 
 // send puts a message under way. The trace shows messages to others than servers at once.
 func (w *World) send(m Message) {
 	if m.To < 1 || int(m.To) > len(w.machines) {
-		w.say("  S%d -> client: %s", m.From, describe.Value(m.Message))
+		w.printLine("  S%d -> client: %s", m.From, describe.Value(m.Message))
 		return
 	}
-	w.numbered++
-	m.Number = w.numbered
+	w.lastNumber++
+	m.Number = w.lastNumber
 	w.messages = append(w.messages, m)
 }
 
-// ask sends a server a message from the client.
-func (w *World) ask(m *machine, message node.Message) {
+// sendFromClient sends a server a message from the client.
+func (w *World) sendFromClient(m *machine, message node.Message) {
 	m.event(true, func() { m.Handler.Receive(client, message) })
 }
 
@@ -124,11 +124,11 @@ func (w *World) arrive(m Message) {
 	to := w.machines[m.To-1]
 	switch {
 	case w.separated(m.From, m.To):
-		w.say("%v: cut", m)
+		w.printLine("%v: cut", m)
 	case to.Handler == nil:
-		w.say("%v: S%d is down", m, m.To)
+		w.printLine("%v: S%d is down", m, m.To)
 	default:
-		w.say("%v", m)
+		w.printLine("%v", m)
 		to.event(false, func() { to.Handler.Receive(m.From, m.Message) })
 	}
 }
@@ -138,7 +138,7 @@ func (w *World) arrive(m Message) {
 func (w *World) deliver(most int, only []node.ID) {
 	command := "deliver"
 	if only != nil {
-		command += " only=" + list(only)
+		command += " only=" + serverList(only)
 	}
 	next := 0 // those before it stay under way
 	for i := 1; i <= most && next < len(w.messages); i++ {
@@ -148,10 +148,10 @@ func (w *World) deliver(most int, only []node.ID) {
 			continue
 		}
 		w.messages = slices.Delete(w.messages, next, next+1)
-		before := w.said.Len()
+		before := w.output.Len()
 		w.arrive(m)
 		if w.watch != nil {
-			w.watch(Part{fmt.Sprintf("%s max=%d", command, i), w.said.String()[before:]})
+			w.watch(Part{fmt.Sprintf("%s max=%d", command, i), w.output.String()[before:]})
 		}
 	}
 }
@@ -159,7 +159,7 @@ func (w *World) deliver(most int, only []node.ID) {
 // Messages returns the messages under way, oldest first.
 func (w *World) Messages() []Message { return slices.Clone(w.messages) }
 
-// list returns servers as the value of an argument.
-func list(servers []node.ID) string {
+// serverList returns servers as the value of an argument.
+func serverList(servers []node.ID) string {
 	return "(" + strings.ReplaceAll(strings.Trim(fmt.Sprint(servers), "[]"), " ", ",") + ")"
 }

@@ -23,9 +23,9 @@ type stepFaults struct {
 }
 
 const (
-	mostRounds   = 50 // of messages in a step; the others stay under way
-	mostOverdue  = 50 // timers that a machine handles before a message
-	mostCutAfter = 3  // rounds
+	maxRounds   = 50 // of messages in a step; the others stay under way
+	maxOverdue  = 50 // timers that a machine handles before a message
+	maxCutAfter = 3  // rounds
 )
 
 // Client is implemented by a [Judge] that plays the clients of a System with Exchanges.
@@ -66,7 +66,7 @@ func (w *world) events() (all []Step) {
 		}
 	}
 	for _, m := range w.machines {
-		for _, a := range m.next() {
+		for _, a := range m.earliestTimers() {
 			if !w.system.Punctual || w.isFirst(a) {
 				all = append(all, Step{kind: expiry, machine: m.ID(), timer: a.ID})
 			}
@@ -78,7 +78,7 @@ func (w *world) events() (all []Step) {
 // isFirst reports whether no timer is due before this one.
 func (w *world) isFirst(a fakemachine.Timer) bool {
 	return !slices.ContainsFunc(w.machines, func(m *machine) bool {
-		next := m.next()
+		next := m.earliestTimers()
 		return len(next) > 0 && next[0].Deadline < a.Deadline
 	})
 }
@@ -116,15 +116,15 @@ func (w *world) draw(r *rand.Rand, calm float64) (s Step, possible bool) {
 	if r.Float64() < calm {
 		return s, true
 	}
-	anyone := func() node.ID { return node.ID(1 + r.IntN(len(w.machines))) }
+	randomMachine := func() node.ID { return node.ID(1 + r.IntN(len(w.machines))) }
 	if !w.system.Connected && r.IntN(3) > 0 {
-		s.cut = anyone()
+		s.cut = randomMachine()
 		if r.IntN(2) == 0 {
-			s.rounds = uint8(1 + r.IntN(mostCutAfter))
+			s.rounds = uint8(1 + r.IntN(maxCutAfter))
 		}
 	}
 	if w.crashes > 0 && (s.cut == 0 || r.IntN(3) == 0) {
-		s.crash = anyone()
+		s.crash = randomMachine()
 	}
 	return s, true
 }
@@ -138,14 +138,14 @@ func (w *world) allows(s Step) bool {
 		return false
 	}
 	if s.kind == duplicate {
-		return w.duplicates > 0 && w.earlier(s) != nil
+		return w.duplicates > 0 && w.pastMessage(s) != nil
 	}
 	s.stepFaults = stepFaults{}
 	return slices.Contains(w.events(), s)
 }
 
-// earlier returns a message of an earlier step, of which another copy arrives now.
-func (w *world) earlier(s Step) *letter {
+// pastMessage returns a message of an earlier step, of which another copy arrives now.
+func (w *world) pastMessage(s Step) *letter {
 	for i, l := range w.past {
 		if l.From == s.from && l.To == s.machine && hashOf(l.Message) == s.message {
 			return &w.past[i]
@@ -162,29 +162,29 @@ func (w *world) exchange(s Step) {
 	case request:
 		all := w.requests()
 		r := all[slices.IndexFunc(all, func(r Request) bool { return r.From == s.from })]
-		l := w.stamped(Letter{From: r.From, To: s.machine, Message: r.Message})
+		l := w.numberMessage(Letter{From: r.From, To: s.machine, Message: r.Message})
 		w.fail(w.judge.Sent(l.Letter))
-		w.system.narrator.sent(l, false)
-		w.system.narrator.nextRound()
+		w.system.emitter.sent(l, false)
+		w.system.emitter.nextRound()
 		w.arrive(l)
 	case duplicate:
 		w.duplicates--
-		again := *w.earlier(s)
+		again := *w.pastMessage(s)
 		again.copied = true
 		w.arrive(again)
 	case expiry:
 		m.expire(s.timer)
 	}
 	w.settle(s.stepFaults)
-	w.system.narrator.answer()
+	w.system.emitter.deliverReplies()
 	if w.failure != nil {
 		return
 	}
-	w.system.narrator.rejoin()
+	w.system.emitter.rejoin()
 	if w.slowDisk = 0; s.crash != 0 {
 		w.crashes--
 		if m := w.machine(s.crash); m.Handler != nil {
-			w.system.narrator.crash(s.crash)
+			w.system.emitter.crash(s.crash)
 			m.Crash()
 		}
 	}
@@ -195,49 +195,49 @@ func (w *world) exchange(s Step) {
 	}
 }
 
-// stamped numbers a message.
-func (w *world) stamped(l Letter) letter {
+// numberMessage numbers a message.
+func (w *world) numberMessage(l Letter) letter {
 	w.messages++
 	return letter{Letter: l, number: w.messages}
 }
 
 // post puts a message under way. It needs no hash, because no step has to find it.
 func (w *world) post(l Letter, toClient bool) {
-	posted := w.stamped(l)
-	w.system.narrator.sent(posted, toClient)
+	posted := w.numberMessage(l)
+	w.system.emitter.sent(posted, toClient)
 	if !toClient {
 		w.letters = append(w.letters, posted)
 	}
 }
 
 // settle delivers messages until none is under way.
-func (w *world) settle(wrong stepFaults) {
-	for round := 0; round < mostRounds && w.failure == nil; round++ {
-		if wrong.cut != 0 && round == int(wrong.rounds) {
-			w.system.narrator.cut(wrong.cut)
+func (w *world) settle(faults stepFaults) {
+	for round := 0; round < maxRounds && w.failure == nil; round++ {
+		if faults.cut != 0 && round == int(faults.rounds) {
+			w.system.emitter.cut(faults.cut)
 		}
-		w.system.narrator.nextRound()
+		w.system.emitter.nextRound()
 		batch := w.letters
 		w.letters = nil
 		for _, l := range batch {
 			if w.system.Duplicates > 0 {
 				w.past = append(w.past, l)
 			}
-			apart := l.From != l.To && (l.From == wrong.cut || l.To == wrong.cut)
-			if !apart || round < int(wrong.rounds) {
+			apart := l.From != l.To && (l.From == faults.cut || l.To == faults.cut)
+			if !apart || round < int(faults.rounds) {
 				w.arrive(l)
 			} else {
-				w.system.narrator.moved(sim.Dropped, l)
+				w.system.emitter.messageEvent(sim.Dropped, l)
 			}
 		}
-		if !w.expireFree() && len(w.letters) == 0 {
+		if !w.expireWithoutDelay() && len(w.letters) == 0 {
 			return
 		}
 	}
 }
 
-// expireFree lets the timers fire that were set without a delay, and reports whether there were any.
-func (w *world) expireFree() (some bool) {
+// expireWithoutDelay lets the timers fire that were set without a delay, and reports whether there were any.
+func (w *world) expireWithoutDelay() (some bool) {
 	for _, m := range w.machines {
 		for _, a := range slices.Clone(m.Timers) {
 			if a.NoDelay && w.failure == nil && slices.Contains(m.Timers, a) {
@@ -252,21 +252,21 @@ func (w *world) expireFree() (some bool) {
 // arrive delivers a message, after the timers that were due before.
 func (w *world) arrive(l letter) {
 	m := w.machine(l.To)
-	for range mostOverdue {
-		next := m.next()
+	for range maxOverdue {
+		next := m.earliestTimers()
 		if len(next) == 0 || next[0].Deadline >= w.now || w.failure != nil {
 			break
 		}
 		m.expire(next[0].ID)
 	}
 	if m.Handler != nil && w.failure == nil {
-		w.system.narrator.moved(sim.Delivered, l)
+		w.system.emitter.messageEvent(sim.Delivered, l)
 		m.call(func() { m.Handler.Receive(l.From, l.Message) })
 	}
 }
 
-// sayExchange describes a step before it is taken.
-func (w *world) sayExchange(s Step) string {
+// describeExchange describes a step before it is taken.
+func (w *world) describeExchange(s Step) string {
 	text := ""
 	switch s.kind {
 	case request:
@@ -276,7 +276,7 @@ func (w *world) sayExchange(s Step) string {
 			}
 		}
 	case duplicate:
-		text = fmt.Sprintf("an earlier message from %s reaches %s again: %s", name(s.from), name(s.machine), describe.Value(w.earlier(s).Message))
+		text = fmt.Sprintf("an earlier message from %s reaches %s again: %s", name(s.from), name(s.machine), describe.Value(w.pastMessage(s).Message))
 	default:
 		text = fmt.Sprintf("%s's %s fires", name(s.machine), w.machine(s.machine).TimerName(s.timer))
 	}
@@ -295,13 +295,13 @@ func (w *world) sayExchange(s Step) string {
 	return text
 }
 
-// simpler returns schedules that are simpler than the given one. The rest is the schedule
+// simplifications returns schedules that are simpler than the given one. The rest is the schedule
 // without a step. In some, the following step makes up for it, because a machine is cut off.
 // In the others, less goes wrong in the step.
-func (s *System) simpler(schedule, rest []Step, place int) (all [][]Step) {
-	with := func(schedule []Step, wrong stepFaults) {
+func (s *System) simplifications(schedule, rest []Step, place int) (all [][]Step) {
+	with := func(schedule []Step, faults stepFaults) {
 		changed := slices.Clone(schedule)
-		changed[place].stepFaults = wrong
+		changed[place].stepFaults = faults
 		all = append(all, changed)
 	}
 	if place < len(rest) && !s.Connected {

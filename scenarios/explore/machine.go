@@ -38,8 +38,8 @@ func (m *machine) Send(to node.ID, message node.Message) {
 	m.world.send(Letter{From: m.ID(), To: to, Message: message})
 }
 
-// next returns the timers that may fire next: those with the earliest deadline.
-func (m *machine) next() []fakemachine.Timer {
+// earliestTimers returns the timers that may fire next: those with the earliest deadline.
+func (m *machine) earliestTimers() []fakemachine.Timer {
 	var next []fakemachine.Timer
 	for _, a := range m.Timers {
 		switch {
@@ -54,8 +54,8 @@ func (m *machine) next() []fakemachine.Timer {
 
 // expire lets a pending timer fire.
 func (m *machine) expire(t node.Timer) {
-	if n := m.world.system.narrator; n != nil {
-		n.tell(sim.Event{Kind: sim.Expired, Machine: m.ID(), Timer: t, TimerName: m.TimerName(t)})
+	if n := m.world.system.emitter; n != nil {
+		n.emit(sim.Event{Kind: sim.Expired, Machine: m.ID(), Timer: t, TimerName: m.TimerName(t)})
 	}
 	m.call(func() { m.Fire(t) })
 }
@@ -63,19 +63,19 @@ func (m *machine) expire(t node.Timer) {
 // boot creates a handler that starts from the machine's disk.
 func (m *machine) boot() {
 	m.Handler = m.world.system.Machines[m.ID()-1](m)
-	m.world.system.narrator.changed(sim.Started, m.ID())
+	m.world.system.emitter.machineEvent(sim.Started, m.ID())
 	m.call(m.Handler.Start)
 }
 
-// mostSyncs limits the syncs that end with one call, because each may start another one.
-const mostSyncs = 100
+// maxSyncs limits the syncs that end with one call, because each may start another one.
+const maxSyncs = 100
 
 // call calls a method of the handler. Unless disks are slow, it also completes the
 // syncs that the method started.
 func (m *machine) call(method func()) {
 	m.callOnce(method)
-	for n := 0; n < mostSyncs && m.Handler != nil && !m.world.system.SlowDisks && m.world.slowDisk != m.ID() && m.Storage.Syncs() > 0 && m.world.failure == nil; n++ {
-		m.world.system.narrator.changed(sim.Synced, m.ID())
+	for n := 0; n < maxSyncs && m.Handler != nil && !m.world.system.SlowDisks && m.world.slowDisk != m.ID() && m.Storage.Syncs() > 0 && m.world.failure == nil; n++ {
+		m.world.system.emitter.machineEvent(sim.Synced, m.ID())
 		m.callOnce(m.EndSync)
 	}
 }
@@ -91,7 +91,7 @@ func (m *machine) callOnce(method func()) {
 	case err != nil:
 		m.world.fail(fmt.Errorf("%s: %w", name(m.ID()), err))
 	case m.Exited != nil:
-		m.world.system.narrator.changed(sim.Exited, m.ID())
+		m.world.system.emitter.machineEvent(sim.Exited, m.ID())
 		m.Kill()
 		m.Exited = nil
 	}

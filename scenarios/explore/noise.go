@@ -21,8 +21,8 @@ type field struct {
 	index int
 }
 
-// in returns which fields of a struct are ignored.
-func (n *noise) in(t reflect.Type) []bool {
+// ignoredFields returns which fields of a struct are ignored.
+func (n *noise) ignoredFields(t reflect.Type) []bool {
 	if known, ok := n.ignored.Load(t); ok {
 		return known.([]bool)
 	}
@@ -40,7 +40,7 @@ func (n *noise) in(t reflect.Type) []bool {
 // fields adds the fields of a struct that are not ignored.
 func (h *hasher) fields(v reflect.Value) {
 	t := v.Type()
-	for i, ignored := range h.noise.in(t) {
+	for i, ignored := range h.noise.ignoredFields(t) {
 		switch {
 		case ignored:
 		case h.noise.idle != nil && isPlain(t.Field(i).Type):
@@ -81,7 +81,7 @@ func learnNoise(s *System) *noise {
 	var before map[field]uint64
 	for tick := range 2 * idleTicks { // it becomes idle in the first half
 		for _, m := range w.machines {
-			if next := m.next(); len(next) > 0 && w.isFirst(next[0]) && w.failure == nil {
+			if next := m.earliestTimers(); len(next) > 0 && w.isFirst(next[0]) && w.failure == nil {
 				w.exchange(Step{kind: expiry, machine: m.ID(), timer: next[0].ID})
 				break
 			}
@@ -92,7 +92,7 @@ func learnNoise(s *System) *noise {
 		now := values()
 		for f, sum := range now {
 			if old, known := before[f]; known && old != sum {
-				n.in(f.of)[f.index] = true
+				n.ignoredFields(f.of)[f.index] = true
 			}
 		}
 		before = now

@@ -21,39 +21,39 @@ const (
 // [StepLength].
 func Replay(s System, steps []Step, o sim.Observer) {
 	s.validate()
-	s.narrator = &narrator{observer: o}
+	s.emitter = &emitter{observer: o}
 	w := newWorld(&s)
 	for i, step := range steps {
-		s.narrator.step, s.narrator.passed = time.Duration(i+1)*StepLength, 0
+		s.emitter.step, s.emitter.passed = time.Duration(i+1)*StepLength, 0
 		w.take(step)
 	}
 }
 
-// narrator tells an observer what happens in a world. A nil narrator does nothing.
-type narrator struct {
-	observer sim.Observer
-	events   uint64
-	step     time.Duration // when the current step began
-	passed   time.Duration // since then
-	replies  []letter      // to clients, which arrive in the next round
-	apart    sim.Fault     // cuts off a machine in the current step, or nil
+// emitter tells an observer what happens in a world. A nil emitter does nothing.
+type emitter struct {
+	observer  sim.Observer
+	events    uint64
+	step      time.Duration // when the current step began
+	passed    time.Duration // since then
+	replies   []letter      // to clients, which arrive in the next round
+	partition sim.Fault     // cuts off a machine in the current step, or nil
 }
 
-func (n *narrator) tell(e sim.Event) {
+func (n *emitter) emit(e sim.Event) {
 	n.events++
 	e.Number, e.At = n.events, n.step+n.passed
 	n.observer.Observe(&e)
 }
 
-// changed tells what happens to a machine.
-func (n *narrator) changed(kind sim.Kind, id node.ID) {
+// machineEvent tells what happens to a machine.
+func (n *emitter) machineEvent(kind sim.Kind, id node.ID) {
 	if n != nil {
-		n.tell(sim.Event{Kind: kind, Machine: id})
+		n.emit(sim.Event{Kind: kind, Machine: id})
 	}
 }
 
-// moved tells what happens to a message.
-func (n *narrator) moved(kind sim.Kind, l letter) {
+// messageEvent tells what happens to a message.
+func (n *emitter) messageEvent(kind sim.Kind, l letter) {
 	if n == nil {
 		return
 	}
@@ -64,67 +64,67 @@ func (n *narrator) moved(kind sim.Kind, l letter) {
 	case sim.Dropped:
 		e.Reason = sim.Cut
 	}
-	n.tell(e)
+	n.emit(e)
 }
 
 // sent tells that a message was sent. Replies to clients always arrive.
-func (n *narrator) sent(l letter, toClient bool) {
+func (n *emitter) sent(l letter, toClient bool) {
 	if n == nil {
 		return
 	}
-	n.moved(sim.Sent, l)
+	n.messageEvent(sim.Sent, l)
 	if toClient {
 		n.replies = append(n.replies, l)
 	}
 }
 
 // nextRound is called before the messages of a round arrive.
-func (n *narrator) nextRound() {
+func (n *emitter) nextRound() {
 	if n == nil {
 		return
 	}
 	n.passed = min(n.passed+roundLength, crashTime-roundLength)
 	for _, l := range n.replies {
-		n.moved(sim.Delivered, l)
+		n.messageEvent(sim.Delivered, l)
 	}
 	n.replies = nil
 }
 
 // cut tells that a machine is cut off until the end of the step.
-func (n *narrator) cut(id node.ID) {
+func (n *emitter) cut(id node.ID) {
 	if n == nil {
 		return
 	}
-	n.apart = sim.Partition{Span: sim.Between(n.step+n.passed, n.step+crashTime), Side: sim.Machine(id)}
-	n.tell(sim.Event{Kind: sim.FaultBegan, Note: n.apart})
+	n.partition = sim.Partition{Span: sim.Between(n.step+n.passed, n.step+crashTime), Side: sim.Machine(id)}
+	n.emit(sim.Event{Kind: sim.FaultBegan, Note: n.partition})
 }
 
-// answer lets the last replies of a step arrive.
-func (n *narrator) answer() {
+// deliverReplies lets the last replies of a step arrive.
+func (n *emitter) deliverReplies() {
 	if n != nil && len(n.replies) > 0 {
 		n.nextRound()
 	}
 }
 
 // rejoin tells that no machine is cut off any more.
-func (n *narrator) rejoin() {
-	if n == nil || n.apart == nil {
+func (n *emitter) rejoin() {
+	if n == nil || n.partition == nil {
 		return
 	}
 	n.passed = crashTime
-	n.tell(sim.Event{Kind: sim.FaultEnded, Note: n.apart})
-	n.apart = nil
+	n.emit(sim.Event{Kind: sim.FaultEnded, Note: n.partition})
+	n.partition = nil
 }
 
 // crash tells that a machine crashes at the end of the step, and restarts at once.
-func (n *narrator) crash(id node.ID) {
+func (n *emitter) crash(id node.ID) {
 	if n == nil {
 		return
 	}
 	f := sim.Crash{Span: sim.Between(n.step+crashTime, n.step+restartTime), Target: sim.Machine(id)}
 	n.passed = crashTime
-	n.tell(sim.Event{Kind: sim.FaultBegan, Note: f})
-	n.changed(sim.Crashed, id)
+	n.emit(sim.Event{Kind: sim.FaultBegan, Note: f})
+	n.machineEvent(sim.Crashed, id)
 	n.passed = restartTime
-	n.tell(sim.Event{Kind: sim.FaultEnded, Note: f})
+	n.emit(sim.Event{Kind: sim.FaultEnded, Note: f})
 }

@@ -125,7 +125,7 @@ func Search(s System, bounds Bounds) Report {
 			seen[a.hash] = true
 			if a.path.failed {
 				report.States, report.Depth = len(seen), report.Depth+1
-				report.tell(&s, a.path.steps())
+				report.describeSchedule(&s, a.path.steps())
 				return report
 			}
 			next = append(next, a.path)
@@ -152,7 +152,7 @@ func expand(s *System, frontier []*path, tried func(part float64)) []arrival {
 		wait.Go(func() {
 			for i := range numbers {
 				for _, p := range frontier[i*chunk : min((i+1)*chunk, len(frontier))] {
-					parts[i] = append(parts[i], after(s, p)...)
+					parts[i] = append(parts[i], successors(s, p)...)
 				}
 			}
 		})
@@ -170,8 +170,8 @@ func expand(s *System, frontier []*path, tried func(part float64)) []arrival {
 	return all
 }
 
-// after returns all states that are one step further.
-func after(s *System, p *path) []arrival {
+// successors returns all states that are one step further.
+func successors(s *System, p *path) []arrival {
 	schedule := p.steps()
 	w := replay(s, schedule)
 	steps := w.steps()
@@ -186,12 +186,12 @@ func after(s *System, p *path) []arrival {
 	return reached
 }
 
-// tell replays a schedule and describes each step.
-func (r *Report) tell(s *System, schedule []Step) {
+// describeSchedule replays a schedule and describes each step.
+func (r *Report) describeSchedule(s *System, schedule []Step) {
 	r.Steps = schedule
 	w := newWorld(s)
 	for _, step := range schedule {
-		text := w.say(step)
+		text := w.describeStep(step)
 		if command := w.command(step); command != "" {
 			r.Commands = append(r.Commands, command)
 		}

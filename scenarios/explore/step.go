@@ -31,10 +31,10 @@ const (
 	request                     // a client's message arrives
 )
 
-// say describes a step before it is taken.
-func (w *world) say(s Step) string {
+// describeStep describes a step before it is taken.
+func (w *world) describeStep(s Step) string {
 	if w.system.Exchanges {
-		return w.sayExchange(s)
+		return w.describeExchange(s)
 	}
 	switch s.kind {
 	case delivery, duplicate:

@@ -44,8 +44,8 @@ type System struct {
 	// order of their deadlines. They only matter with Exchanges.
 	Connected, Punctual bool
 
-	noise    *noise    // nil without Exchanges
-	narrator *narrator // nil except in Replay
+	noise   *noise   // nil without Exchanges
+	emitter *emitter // nil except in Replay
 }
 
 // Letter is a message under way.

@@ -16,7 +16,7 @@ func Walk(s System, seed uint64, steps, changes int) Report {
 	schedule, failed := walk(&s, rand.New(rand.NewPCG(seed, 1)), steps, changes)
 	report := Report{States: len(schedule) + 1, Depth: len(schedule)}
 	if failed {
-		report.tell(&s, shorten(&s, schedule))
+		report.describeSchedule(&s, shorten(&s, schedule))
 	}
 	return report
 }
@@ -92,7 +92,7 @@ func shorten(s *System, schedule []Step) []Step {
 			rest := append(slices.Clone(schedule[:i]), schedule[i+1:]...)
 			others := [][]Step{rest}
 			if s.Exchanges {
-				others = append(others, s.simpler(schedule, rest, i)...)
+				others = append(others, s.simplifications(schedule, rest, i)...)
 			}
 			for _, other := range others {
 				if possible, failed := attempt(s, other); failed {

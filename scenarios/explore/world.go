@@ -32,7 +32,7 @@ type world struct {
 type letter struct {
 	Letter
 	hash   uint64
-	number uint64 // counts messages, for a narrator
+	number uint64 // counts messages, for an emitter
 	copied bool   // it has arrived before
 }
 
@@ -128,7 +128,7 @@ func (w *world) steps() []Step {
 			add(Step{kind: restart, machine: m.ID()})
 			continue
 		}
-		for _, a := range m.next() {
+		for _, a := range m.earliestTimers() {
 			if a.NoDelay || w.timeouts > 0 {
 				add(Step{kind: expiry, machine: m.ID(), timer: a.ID})
 			}

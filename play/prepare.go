@@ -20,15 +20,15 @@ type prepared struct {
 	tape *lab.Tape
 }
 
-// mostAhead is the number of recordings that wait. There are two for the cursor, so that a second action
+// maxPrepared is the number of recordings that wait. There are two for the cursor, so that a second action
 // can follow at once, and one for earlier positions.
-const mostAhead = 3
+const maxPrepared = 3
 
-// near is how far a prepared recording may be from the cursor. The rest takes about 10 ms in a browser.
-const near = 100 * time.Millisecond
+// maxLag is how far a prepared recording may be from the cursor. The rest takes about 10 ms in a browser.
+const maxLag = 100 * time.Millisecond
 
-// piece is the number of events that the engine records before it answers other calls: about 20 ms of work.
-func piece() int {
+// eventsPerCall is the number of events that the engine records before it answers other calls: about 20 ms of work.
+func eventsPerCall() int {
 	if runtime.GOARCH == "wasm" {
 		return 1000
 	}
@@ -43,15 +43,15 @@ type Progress struct {
 
 // work does a piece of the work that can be done before the user asks for it. The page may still wait for
 // the whole recording.
-func (e *Engine) work(k *kept, at time.Duration, waits bool) (Progress, error) {
+func (e *Engine) work(k *cachedRun, at time.Duration, waits bool) (Progress, error) {
 	if !k.tape.Over() {
-		k.tape.Record(math.MaxInt64, piece())
+		k.tape.Record(math.MaxInt64, eventsPerCall())
 	}
 	switch {
 	case !k.tape.Over():
 		return Progress{More: true}, nil
 	case waits:
-		r, err := k.at(k.link, false)
+		r, err := k.recordingAt(k.link, false)
 		return Progress{&r, true}, err
 	}
 	more, err := e.prepare(k.link, min(at, k.tape.Now()-1, k.tape.Result().Scenario.Duration-1))
@@ -64,19 +64,19 @@ func (e *Engine) tape(l Link) (*lab.Tape, error) {
 	if err != nil {
 		return nil, err
 	}
-	e.sortAhead()
-	for i, one := range e.ahead {
+	e.sortPrepared()
+	for i, one := range e.prepared {
 		if one.leadsTo(l) && one.tape.AddFaults(s) {
-			e.ahead = slices.Delete(e.ahead, i, i+1)
+			e.prepared = slices.Delete(e.prepared, i, i+1)
 			return one.tape, nil
 		}
 	}
 	return lab.NewTape(s, p, l.Seed), nil
 }
 
-// sortAhead puts the recordings that have come furthest first.
-func (e *Engine) sortAhead() {
-	slices.SortFunc(e.ahead, func(a, b prepared) int { return int(b.tape.Now() - a.tape.Now()) })
+// sortPrepared puts the recordings that have come furthest first.
+func (e *Engine) sortPrepared() {
+	slices.SortFunc(e.prepared, func(a, b prepared) int { return int(b.tape.Now() - a.tape.Now()) })
 }
 
 // leadsTo reports whether the run of a link is the same up to now.
@@ -89,21 +89,21 @@ func (p prepared) leadsTo(l Link) bool {
 
 // prepare does a piece of the work for the next action at a time. It reports whether there is more to do.
 func (e *Engine) prepare(l Link, at time.Duration) (more bool, err error) {
-	e.sortAhead()
-	e.ahead = slices.DeleteFunc(e.ahead, func(one prepared) bool { return !one.leadsTo(l) })
+	e.sortPrepared()
+	e.prepared = slices.DeleteFunc(e.prepared, func(one prepared) bool { return !one.leadsTo(l) })
 	next, beyond := 0, 0
-	for _, target := range [mostAhead]time.Duration{at, at, at / 2} {
-		for next < len(e.ahead) && e.ahead[next].tape.Now() > target {
+	for _, target := range [maxPrepared]time.Duration{at, at, at / 2} {
+		for next < len(e.prepared) && e.prepared[next].tape.Now() > target {
 			beyond = next // it stays until there are too many, in case that the cursor returns
 			next++
 		}
 		switch {
-		case next == len(e.ahead):
-			if len(e.ahead) == mostAhead { // so one of them is beyond
-				e.ahead = slices.Delete(e.ahead, beyond, beyond+1)
+		case next == len(e.prepared):
+			if len(e.prepared) == maxPrepared { // so one of them is beyond
+				e.prepared = slices.Delete(e.prepared, beyond, beyond+1)
 			}
 			return true, e.begin(l)
-		case e.ahead[next].tape.Now()+near < target:
+		case e.prepared[next].tape.Now()+maxLag < target:
 			return true, e.advance(next, l, target)
 		}
 		next++
@@ -117,24 +117,24 @@ func (e *Engine) begin(l Link) error {
 	if err != nil {
 		return err
 	}
-	e.ahead = append(e.ahead, prepared{l, lab.NewTape(s, p, l.Seed)})
+	e.prepared = append(e.prepared, prepared{l, lab.NewTape(s, p, l.Seed)})
 	return nil
 }
 
 // advance continues a prepared recording, up to a time.
 func (e *Engine) advance(i int, l Link, until time.Duration) error {
-	one := &e.ahead[i]
+	one := &e.prepared[i]
 	if len(one.link.Faults) < len(l.Faults) {
 		s, _, err := l.Setting()
 		if err != nil {
 			return err
 		}
 		if !one.tape.AddFaults(s) {
-			e.ahead = slices.Delete(e.ahead, i, i+1)
+			e.prepared = slices.Delete(e.prepared, i, i+1)
 			return nil
 		}
 		one.link = l
 	}
-	one.tape.Record(until, piece())
+	one.tape.Record(until, eventsPerCall())
 	return nil
 }

@@ -37,13 +37,13 @@ func TestContinuedRunsAreTheSame(t *testing.T) {
 			if q.Kind == "request" {
 				q.Server = len(before.Servers)
 			}
-			prepared := len(e.ahead)
+			prepared := len(e.prepared)
 			answer, err := e.Call("act", asJSON(t, map[string]any{"link": link, "at": at, "action": q, "soon": true}))
 			if err != nil {
 				require.ErrorContains(t, err, "wipe") // of a disk that is being wiped
 				continue
 			}
-			if len(e.ahead) < prepared {
+			if len(e.prepared) < prepared {
 				continued++
 			}
 			var after Recording
