@@ -8,14 +8,16 @@ import (
 	"testing"
 
 	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/cdproto/systeminfo"
 	"github.com/chromedp/chromedp"
 )
 
-// BenchmarkPlayer measures the published page with its engine as WebAssembly. Times are CPU times of the
-// page's process with its worker, except for first-paint, which is how long a user waits. The time of an
-// action ends when the page can show its effect; the engine has then not yet recorded the rest of the run.
+// BenchmarkPlayer measures the published page with its engine as WebAssembly. It opens a link, which needs the
+// engine. First-picture and interactive are how long a user waits for the cluster and for the run. The other times
+// are CPU times of the page's process with its worker. The time of an action ends when the page can show its
+// effect; the engine has then not yet recorded the rest of the run.
 //
 //	cd internal/browser && go test . -run '^$' -bench Player -benchtime 1x
 func BenchmarkPlayer(b *testing.B) {
@@ -30,15 +32,20 @@ func BenchmarkPlayer(b *testing.B) {
 			}
 			return result
 		}
-		if err := chromedp.Run(ctx, chromedp.Navigate("about:blank")); err != nil {
+		stopwatch := chromedp.ActionFunc(func(ctx context.Context) error {
+			_, err := page.AddScriptToEvaluateOnNewDocument(stopwatchScript).Do(ctx)
+			return err
+		})
+		if err := chromedp.Run(ctx, chromedp.Navigate("about:blank"), stopwatch); err != nil {
 			b.Fatal(err)
 		}
 		begun := pageTime(b, ctx)
-		if err := chromedp.Run(ctx, chromedp.Navigate(server.URL), chromedp.Poll(`play.state.runs.length > 0 && play.settled()`, nil)); err != nil {
+		if err := chromedp.Run(ctx, chromedp.Navigate(server.URL+"/#leader-crash/raft/7"), chromedp.Poll(`window.interactive`, nil)); err != nil {
 			b.Fatal(err)
 		}
-		b.ReportMetric(1000*(pageTime(b, ctx)-begun), "interactive-ms")
-		b.ReportMetric(evaluate(`return performance.getEntriesByName("first-contentful-paint")[0].startTime`), "first-paint-ms")
+		b.ReportMetric(1000*(pageTime(b, ctx)-begun), "loading-cpu-ms")
+		b.ReportMetric(evaluate(`return firstPicture`), "first-picture-ms")
+		b.ReportMetric(evaluate(`return interactive`), "interactive-ms")
 
 		// measure reports the mean of some actions.
 		measure := func(name string, times int, prepare, script string) {
@@ -61,6 +68,12 @@ func BenchmarkPlayer(b *testing.B) {
 		cancel()
 	}
 }
+
+// stopwatchScript notes the first frames with a cluster, and with servers that a user can click.
+const stopwatchScript = `requestAnimationFrame(function frame() {
+	if (document.querySelector(".cluster canvas")) window.firstPicture ??= performance.now();
+	if (document.querySelector(".cluster .spot")) window.interactive = performance.now(); else requestAnimationFrame(frame);
+});`
 
 // pageTime returns the CPU seconds of all pages so far.
 func pageTime(b *testing.B, ctx context.Context) (seconds float64) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -49,6 +50,53 @@ func TestSiteWithoutAServer(t *testing.T) {
 	ctx, cancelTime := context.WithTimeout(ctx, 90*time.Second)
 	defer cancelTime()
 	do(t, ctx, chromedp.Navigate("file://"+dir+"/index.html#step/figure-7"), chromedp.WaitVisible(".step-logs tbody"))
+}
+
+// TestSiteWhileTheEngineLoads holds the engine back. The page must show the cluster meanwhile.
+func TestSiteWhileTheEngineLoads(t *testing.T) {
+	files := http.FileServer(http.Dir(publish(t)))
+	for name, c := range map[string]struct{ link, meanwhile string }{
+		"start": {"", `play.state.runs.length > 0 && document.querySelector(".cluster .spot")`},
+		"link":  {"#leader-crash/paxos/7?at=election", `play.state.runs.length === 0 && document.querySelector(".cluster canvas")?.width > 300`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			held, release := context.WithCancel(t.Context())
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/engine-program.js" {
+					<-held.Done()
+				}
+				files.ServeHTTP(w, r)
+			}))
+			defer server.Close()
+			defer release()
+			ctx, cancel := chromedp.NewContext(browser)
+			defer cancel()
+			ctx, cancelTime := context.WithTimeout(ctx, 90*time.Second)
+			defer cancelTime()
+			// Navigate would wait for the engine.
+			do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Evaluate(fmt.Sprintf("location.href = %q", server.URL+"/"+c.link), nil))
+			for shown := false; !shown; time.Sleep(50 * time.Millisecond) {
+				_ = chromedp.Run(ctx, chromedp.Evaluate("Boolean("+c.meanwhile+")", &shown)) // fails until the page is there
+				if ctx.Err() != nil {
+					t.Fatalf("without the engine, the page never has %s", c.meanwhile)
+				}
+			}
+			picture(t, ctx, "loading-"+name)
+			release()
+			await(t, ctx, `play.state.runs[0]?.recording.verdict === "ok" && document.querySelectorAll("#runs .cluster").length === 1`)
+			picture(t, ctx, "loaded-"+name)
+		})
+	}
+}
+
+// TestSiteWithoutItsEngine: the page says which file is missing.
+func TestSiteWithoutItsEngine(t *testing.T) {
+	dir := publish(t)
+	if err := os.Remove(filepath.Join(dir, "engine-program.js")); err != nil {
+		t.Fatal(err)
+	}
+	ctx := visit(t, "file://"+dir+"/index.html#leader-crash/raft/7")
+	await(t, ctx, `document.querySelector("#problem").textContent.includes("engine-program.js")`)
 }
 
 // linkFor returns a link to a run with a seed. Most runs are short; their faults and those of the swarm

@@ -31,6 +31,24 @@
     });
   };
   const title = (run) => `${run.recording.family}${run.recording.faults.some((f) => f.own) ? ", with your changes" : ""}: ${run.recording.title}`;
+
+  // preview shows the cluster of a link before its servers start, until the engine has loaded and run it.
+  function preview(link) {
+    const scenario = play.catalogue.scenarios.find((s) => s.name === link.split("/")[0]);
+    if (!scenario || !scenario.servers) return;
+    const canvas = play.make("canvas", { "aria-hidden": "true" }), cluster = play.make("div", { class: "cluster picture" }, canvas);
+    const heading = play.make("div", {}, play.make("h2", {}, scenario.title), play.make("p", { class: "about" }, scenario.about));
+    play.find("#runs").replaceChildren(play.make("section", { class: "run" }, heading, cluster));
+    const run = {
+      recording: { servers: Array.from({ length: scenario.servers }, (_, i) => `S${i + 1}`), clients: ["C1"] },
+      state: () => ({ v: { up: true, role: "", term: "" } }), faultsAt: () => [], inFlight: () => [],
+    };
+    const { clientWidth: width, clientHeight: height } = cluster;
+    if (width && height) play.drawCluster(new play.CanvasPen(canvas, width, height), width, height, run, 0, 0, null);
+    play.find("#scenario").value = scenario.name;
+    nameScenario();
+  }
+
   const draw = () => { for (const p of pictures) for (const view of p.views) view.draw(state); };
   play.draws(draw);
   // This draws pictures of another size before the browser shows them.
@@ -101,6 +119,7 @@
     const link = play.address.current(), [easiest] = play.catalogue.scenarios;
     play.first = `${easiest.name}/${easiest.protocols[0]}/1?at=${election}`;
     if (play.modes(link)) return;
+    preview(link);
     await play.open(link || play.first);
     if (!state.runs.length) await play.open(play.first); // the page says what is wrong with the link
     play.keepAddress();

@@ -12,7 +12,10 @@
         const script = document.createElement("script");
         script.src = `${folder}engine-program.js`;
         script.onload = loaded;
-        script.onerror = () => failed(new Error("The file engine-program.js could not be loaded."));
+        script.onerror = () => {
+          running = null; // the next call tries again
+          failed(new Error("The file engine-program.js could not be loaded."));
+        };
         document.head.append(script);
       });
     }
