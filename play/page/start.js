@@ -34,7 +34,7 @@
 
   // preview shows the cluster of a link before its servers start, until the engine has loaded and run it.
   function preview(link) {
-    const scenario = play.catalogue.scenarios.find((s) => s.name === link.split("/")[0]);
+    const [name, protocol, seed] = link.split(/[/?~]/), scenario = play.catalogue.scenarios.find((s) => s.name === name);
     if (!scenario || !scenario.servers) return;
     const canvas = play.make("canvas", { "aria-hidden": "true" }), cluster = play.make("div", { class: "cluster picture" }, canvas);
     const heading = play.make("div", {}, play.make("h2", {}, scenario.title), play.make("p", { class: "about" }, scenario.about));
@@ -45,7 +45,9 @@
     };
     const { clientWidth: width, clientHeight: height } = cluster;
     if (width && height) play.drawCluster(new play.CanvasPen(canvas, width, height), width, height, run, 0, 0, null);
-    play.find("#scenario").value = scenario.name;
+    play.find("#scenario").value = name;
+    play.find("#protocol").value = protocol;
+    play.find("#seed").value = seed || "";
     nameScenario();
   }
 
