@@ -5,10 +5,10 @@ import (
 	"context"
 	"iter"
 	"math"
-	"runtime"
 	"slices"
 	"sync"
 
+	"quorumlab/internal/parallel"
 	"quorumlab/linearizability"
 )
 
@@ -74,42 +74,29 @@ func newSweep(s Scenario, p Protocol, first uint64, asked int) *Sweep {
 
 // run runs the scenario with some seeds and adds the results. It saves each result before adding it.
 func (w *Sweep) run(ctx context.Context, s Scenario, p Protocol, seeds iter.Seq[uint64], keep func(Summary) error, progress func(*Sweep)) error {
-	var (
-		wait  sync.WaitGroup
-		lock  sync.Mutex // of the sweep, the file and err
-		err   error
-		queue = make(chan uint64)
-	)
+	var lock sync.Mutex // of the sweep, the file and err
+	var err error
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	for range runtime.GOMAXPROCS(0) {
-		wait.Go(func() {
-			for seed := range queue {
-				summary := Run(s, p, seed).Summary()
-				lock.Lock()
-				if keep != nil && err == nil {
-					if err = keep(summary); err != nil {
-						stop()
-					}
-				}
-				if err == nil {
-					w.add(summary)
-					if progress != nil {
-						progress(w)
-					}
-				}
-				lock.Unlock()
-			}
-		})
+	untilStopped := func(yield func(uint64) bool) {
+		seeds(func(seed uint64) bool { return ctx.Err() == nil && yield(seed) })
 	}
-	for seed := range seeds {
-		if ctx.Err() != nil {
-			break
+	parallel.Each(0, untilStopped, func(seed uint64) {
+		summary := Run(s, p, seed).Summary()
+		lock.Lock()
+		defer lock.Unlock()
+		if keep != nil && err == nil {
+			err = keep(summary)
 		}
-		queue <- seed
-	}
-	close(queue)
-	wait.Wait()
+		if err != nil {
+			stop()
+			return
+		}
+		w.add(summary)
+		if progress != nil {
+			progress(w)
+		}
+	})
 	w.scatter.sort()
 	return err
 }

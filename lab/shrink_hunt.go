@@ -3,7 +3,8 @@ package lab
 import (
 	"context"
 	"runtime"
-	"sync"
+
+	"quorumlab/internal/parallel"
 )
 
 // Hunted is the result of a search for a failing seed.
@@ -33,21 +34,17 @@ func HuntWatched(ctx context.Context, s Scenario, protocols []Protocol, first ui
 		if budget.CPUSeconds > 0 && spent() >= budget.CPUSeconds {
 			break
 		}
-		results := make([]*Result, cores)
-		var wait sync.WaitGroup
-		for i := range results {
+		results := parallel.Map(cores, func(i int) *Result {
 			n := (at + i) / len(protocols)
 			if budget.Runs > 0 && n >= budget.Runs {
-				break
+				return nil
 			}
-			wait.Go(func() {
-				results[i] = Run(s, protocols[(at+i)%len(protocols)], first+uint64(n))
-				if n&(n-1) == 0 {
-					results[i].checkDeterminism(s, wanted)
-				}
-			})
-		}
-		wait.Wait()
+			r := Run(s, protocols[(at+i)%len(protocols)], first+uint64(n))
+			if n&(n-1) == 0 {
+				r.checkDeterminism(s, wanted)
+			}
+			return r
+		})
 		for i, r := range results {
 			if r == nil {
 				h.CPUSeconds = spent()

@@ -2,12 +2,10 @@ package lab
 
 import (
 	"fmt"
-	"runtime"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
+	"quorumlab/internal/parallel"
 	"quorumlab/node"
 	"quorumlab/scenarios/explore"
 )
@@ -95,19 +93,11 @@ const walkBatch = 64
 // many it has tried. It uses all cores, but the result doesn't depend on how many there are.
 func (s Scenario) randomSchedules(small func(seed uint64) explore.System, limit effort) (r explore.Report, seed uint64, walks int) {
 	for limit.used(s.guard) < 1 {
-		reports := make([]explore.Report, walkBatch)
-		var next atomic.Int64
-		var wait sync.WaitGroup
-		for range runtime.GOMAXPROCS(0) {
-			wait.Go(func() {
-				defer s.guard.runs()()
-				for i := next.Add(1); i <= walkBatch; i = next.Add(1) {
-					seed := uint64(walks) + uint64(i)
-					reports[i-1] = explore.Walk(small(seed), seed, walkSteps, 0)
-				}
-			})
-		}
-		wait.Wait()
+		reports := parallel.Map(walkBatch, func(i int) explore.Report {
+			defer s.guard.runs()()
+			seed := uint64(walks + i + 1)
+			return explore.Walk(small(seed), seed, walkSteps, 0)
+		})
 		if i := slices.IndexFunc(reports, func(r explore.Report) bool { return r.Failure != nil }); i >= 0 {
 			return reports[i], uint64(walks + i + 1), walks + walkBatch
 		}

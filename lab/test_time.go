@@ -2,12 +2,12 @@ package lab
 
 import (
 	"math"
-	"runtime"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	"quorumlab/internal/parallel"
 	"quorumlab/linearizability"
 )
 
@@ -35,41 +35,32 @@ func (s Scenario) search(t *testing.T, p Protocol, first uint64, length time.Dur
 	t.Helper()
 	began := time.Now()
 	end := endOf(t, length)
-	var lock sync.Mutex // of end, next, passed and failed
-	next, passed := first, 0
-	take := func() (seed uint64, ok bool) {
+	var lock sync.Mutex // of end, passed and failed
+	passed := 0
+	goesOn := func() bool {
 		lock.Lock()
 		defer lock.Unlock()
-		if len(failed) >= enoughFailures || next == math.MaxUint64 || !time.Now().Before(end) {
-			return 0, false
+		return len(failed) < enoughFailures && time.Now().Before(end)
+	}
+	parallel.Each(0, func(yield func(uint64) bool) {
+		for seed := first; seed < math.MaxUint64 && goesOn() && yield(seed); seed++ {
 		}
-		next++
-		return next - 1, true
-	}
-	var workers sync.WaitGroup
-	for range runtime.GOMAXPROCS(0) {
-		workers.Go(func() {
-			for seed, ok := take(); ok; seed, ok = take() {
-				var r *Result
-				err := s.guarded(testLimits(), func(s Scenario) { r = Run(s.longEnough(seed), p, seed) })
-				ok := err == nil && r.Verdict == linearizability.VerdictOK && r.Scenario.Bites(r) == nil
-				if ok {
-					found.add(r)
-				}
-				lock.Lock()
-				if ok {
-					passed++
-				} else {
-					failed = append(failed, seed)
-				}
-				if err != nil {
-					end = began // a handler that doesn't return would block every core
-				}
-				lock.Unlock()
-			}
-		})
-	}
-	workers.Wait()
+	}, func(seed uint64) {
+		var r *Result
+		err := s.guarded(testLimits(), func(s Scenario) { r = Run(s.longEnough(seed), p, seed) })
+		ok := err == nil && r.Verdict == linearizability.VerdictOK && r.Scenario.Bites(r) == nil
+		lock.Lock()
+		defer lock.Unlock()
+		if ok {
+			found.add(r)
+			passed++
+		} else {
+			failed = append(failed, seed)
+		}
+		if err != nil {
+			end = began // a handler that doesn't return would block every core
+		}
+	})
 	t.Logf("-for: %d seeds passed and %d failed in %v", passed, len(failed), time.Since(began).Round(time.Second))
 	slices.Sort(failed)
 	return failed

@@ -1,13 +1,13 @@
 package report
 
 import (
+	"context"
 	"fmt"
 	"html/template"
 	"path/filepath"
-	"runtime"
 	"strconv"
-	"sync"
 
+	"quorumlab/internal/parallel"
 	"quorumlab/lab"
 
 	"quorumlab/internal/shell"
@@ -62,34 +62,26 @@ func Compare(chosen []lab.Scenario, seed uint64, workers int, dir string, progre
 	if progress == nil {
 		progress = func(int, int) {}
 	}
-	if workers == 0 {
-		workers = runtime.GOMAXPROCS(0)
-	}
 	c := &Comparison{Seed: seed}
 	overviews := make([][]*lab.Overview, len(chosen)) // of each pair
-	var jobs []func() error
 	for _, s := range chosen {
 		c.Pairs = append(c.Pairs, Pair{Scenario: s, Results: make([]*lab.Result, len(lab.Protocols()))})
 	}
-	for i := range c.Pairs {
-		overviews[i] = make([]*lab.Overview, len(lab.Protocols()))
-		for j, p := range lab.Protocols() {
-			jobs = append(jobs, func() error {
-				c.Pairs[i].Results[j], overviews[i][j] = lab.RunWithOverview(c.Pairs[i].Scenario, p, seed)
-				return nil
-			})
-		}
+	protocols := lab.Protocols()
+	for i := range overviews {
+		overviews[i] = make([]*lab.Overview, len(protocols))
 	}
-	runs := len(jobs)
+	ctx, runs := context.Background(), len(chosen)*len(protocols)
 	all := runs + len(c.Pairs)
-	if err := parallel(jobs, workers, func(done int) { progress(done, all) }); err != nil {
+	if err := parallel.For(ctx, workers, runs, func(run int) error {
+		i, j := run/len(protocols), run%len(protocols)
+		c.Pairs[i].Results[j], overviews[i][j] = lab.RunWithOverview(chosen[i], protocols[j], seed)
+		return nil
+	}, func(done int) { progress(done, all) }); err != nil {
 		return nil, err
 	}
-	jobs = jobs[:0]
-	for i := range c.Pairs {
-		jobs = append(jobs, func() error { return c.Pairs[i].draw(dir, overviews[i]) })
-	}
-	return c, parallel(jobs, workers, func(done int) { progress(runs+done, all) })
+	return c, parallel.For(ctx, workers, len(c.Pairs), func(i int) error { return c.Pairs[i].draw(dir, overviews[i]) },
+		func(done int) { progress(runs+done, all) })
 }
 
 // draw writes the pictures of one scenario: latency over time for each protocol, then the
@@ -144,38 +136,4 @@ func milliseconds(ms float64) string {
 		return fmt.Sprintf("%.1f s", ms/1000)
 	}
 	return fmt.Sprintf("%.0f ms", ms)
-}
-
-// parallel runs jobs on a number of workers and calls progress after each. If some fail, it returns
-// the error of the first one in order.
-func parallel(jobs []func() error, workers int, progress func(done int)) error {
-	var (
-		next = make(chan int)
-		errs = make([]error, len(jobs))
-		wait sync.WaitGroup
-		lock sync.Mutex // for done and for calls of progress
-		done int
-	)
-	for range workers {
-		wait.Go(func() {
-			for i := range next {
-				errs[i] = jobs[i]()
-				lock.Lock()
-				done++
-				progress(done)
-				lock.Unlock()
-			}
-		})
-	}
-	for i := range jobs {
-		next <- i
-	}
-	close(next)
-	wait.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

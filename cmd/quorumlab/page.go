@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"html/template"
 	"path/filepath"
-	"sync"
 
+	"quorumlab/internal/parallel"
 	"quorumlab/report"
 	"quorumlab/scenarios/comparison"
 )
@@ -76,11 +76,8 @@ func writePage(dir string, names []string, s sideBySide) error {
 
 // drawTables writes the pictures of all aspects, at the same time.
 func drawTables(dir string, r *comparison.Report) error {
-	errs := make([]error, len(r.Tables))
-	var wait sync.WaitGroup
-	for i, t := range r.Tables {
-		wait.Go(func() { _, errs[i] = t.Draw(dir, r.Seed) })
-	}
-	wait.Wait()
-	return errors.Join(errs...)
+	return errors.Join(parallel.Map(len(r.Tables), func(i int) error {
+		_, err := r.Tables[i].Draw(dir, r.Seed)
+		return err
+	})...)
 }

@@ -4,9 +4,8 @@ import (
 	"context"
 	"fmt"
 	"hash/fnv"
-	"runtime"
-	"sync"
 
+	"quorumlab/internal/parallel"
 	"quorumlab/lab"
 )
 
@@ -66,7 +65,15 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 			}
 		}
 	}
-	work(ctx, jobs, o)
+	_ = parallel.For(ctx, o.Workers, len(jobs), func(i int) error { // errors are reported below
+		j := jobs[i]
+		j.measured, j.err = j.table.Aspect.measure(o.Protocols[j.protocol], j.which, j.table.seed(j.which, j.trial))
+		return j.err
+	}, func(done int) {
+		if o.Progress != nil {
+			o.Progress(done, len(jobs))
+		}
+	})
 	for _, j := range jobs {
 		if j.err != nil {
 			return nil, fmt.Errorf("%s, %s, %s: %w", j.table.Aspect.Name, j.which, j.table.Protocols[j.protocol], j.err)
@@ -74,46 +81,6 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		j.table.put(j.which, j.protocol, j.trial, j.table.Aspect.trials(j.which), j.measured)
 	}
 	return r, ctx.Err()
-}
-
-// work runs the jobs.
-func work(ctx context.Context, jobs []*job, o Options) {
-	var (
-		wait sync.WaitGroup
-		lock sync.Mutex // of what follows
-		next int
-		done int
-	)
-	take := func() *job {
-		lock.Lock()
-		defer lock.Unlock()
-		if next == len(jobs) || ctx.Err() != nil {
-			return nil
-		}
-		next++
-		return jobs[next-1]
-	}
-	finish := func() {
-		lock.Lock()
-		defer lock.Unlock()
-		done++
-		if o.Progress != nil {
-			o.Progress(done, len(jobs))
-		}
-	}
-	workers := o.Workers
-	if workers == 0 {
-		workers = runtime.GOMAXPROCS(0)
-	}
-	for range min(workers, len(jobs)) {
-		wait.Go(func() {
-			for j := take(); j != nil; j = take() {
-				j.measured, j.err = j.table.Aspect.measure(o.Protocols[j.protocol], j.which, j.table.seed(j.which, j.trial))
-				finish()
-			}
-		})
-	}
-	wait.Wait()
 }
 
 // seedOf returns the seed of a trial. It is the same for both protocols and does not depend on

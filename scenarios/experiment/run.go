@@ -4,8 +4,9 @@ import (
 	"context"
 	"fmt"
 	"hash/fnv"
-	"runtime"
-	"sync"
+	"slices"
+
+	"quorumlab/internal/parallel"
 )
 
 // Options configure an experiment. The zero value runs the source's cases with the experiment's own
@@ -14,7 +15,7 @@ type Options struct {
 	Cases   []string // names; none means the experiment's own
 	Trials  int      // of each case; zero means the experiment's own
 	Seed    uint64
-	Workers int // number of parallel trials; zero means one per core; zero means one per core
+	Workers int // number of parallel trials; zero means one per core
 	// Progress is called after some trials, from one goroutine at a time.
 	Progress func(done, all int)
 }
@@ -39,9 +40,6 @@ func Run(ctx context.Context, e Experiment, o Options) (*Result, error) {
 	}
 	if len(o.Cases) == 0 {
 		o.Cases = e.Cases
-	}
-	if o.Workers == 0 {
-		o.Workers = runtime.GOMAXPROCS(0)
 	}
 	r := &Result{Experiment: e, Trials: o.Trials, Seed: o.Seed}
 	var batches []batch
@@ -97,50 +95,19 @@ const portion = 16
 
 // run runs the batches on several workers.
 func (r *Result) run(ctx context.Context, batches []batch, o Options) error {
-	var (
-		wait   sync.WaitGroup
-		lock   sync.Mutex // of what follows
-		next   int
-		done   int
-		first  = len(batches) // whose error err is
-		err    error
-		report = o.Progress
-	)
-	take := func(finished int) (from, to int) {
-		lock.Lock()
-		defer lock.Unlock()
-		done += finished
-		if report != nil {
-			report(done, len(batches))
-		}
-		if err != nil || ctx.Err() != nil {
-			return 0, 0
-		}
-		from, to = next, min(next+portion, len(batches))
-		next = to
-		return from, to
-	}
-	for range min(o.Workers, len(batches)) {
-		wait.Go(func() {
-			for from, to := take(0); from < to; from, to = take(to - from) {
-				for i := from; i < to; i++ {
-					if failure := r.make(batches[i]); failure != nil {
-						lock.Lock()
-						if i < first {
-							first, err = i, failure
-						}
-						lock.Unlock()
-						break
-					}
-				}
+	portions := slices.Collect(slices.Chunk(batches, portion))
+	return parallel.For(ctx, o.Workers, len(portions), func(i int) error {
+		for _, b := range portions[i] {
+			if err := r.make(b); err != nil {
+				return err
 			}
-		})
-	}
-	wait.Wait()
-	if err == nil {
-		err = ctx.Err()
-	}
-	return err
+		}
+		return nil
+	}, func(done int) {
+		if o.Progress != nil {
+			o.Progress(min(done*portion, len(batches)), len(batches))
+		}
+	})
 }
 
 // make runs one batch.

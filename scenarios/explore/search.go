@@ -1,12 +1,13 @@
 package explore
 
 import (
+	"context"
 	"fmt"
-	"runtime"
+	"slices"
 	"strings"
-	"sync"
 
 	"quorumlab/internal/describe"
+	"quorumlab/internal/parallel"
 )
 
 // Bounds limit a search, in addition to the faults that the System allows.
@@ -146,28 +147,13 @@ const chunk = 64
 // the order of the frontier, and calls tried as it proceeds.
 func expand(s *System, frontier []*path, tried func(part float64)) []arrival {
 	parts := make([][]arrival, (len(frontier)+chunk-1)/chunk)
-	var wait sync.WaitGroup
-	numbers := make(chan int)
-	for range min(len(parts), runtime.GOMAXPROCS(0)) {
-		wait.Go(func() {
-			for i := range numbers {
-				for _, p := range frontier[i*chunk : min((i+1)*chunk, len(frontier))] {
-					parts[i] = append(parts[i], successors(s, p)...)
-				}
-			}
-		})
-	}
-	for i := range parts {
-		numbers <- i
-		tried(float64(i) / float64(len(parts)))
-	}
-	close(numbers)
-	wait.Wait()
-	var all []arrival
-	for _, part := range parts {
-		all = append(all, part...)
-	}
-	return all
+	_ = parallel.For(context.Background(), 0, len(parts), func(i int) error { // it can't fail
+		for _, p := range frontier[i*chunk : min((i+1)*chunk, len(frontier))] {
+			parts[i] = append(parts[i], successors(s, p)...)
+		}
+		return nil
+	}, func(done int) { tried(float64(done-1) / float64(len(parts))) })
+	return slices.Concat(parts...)
 }
 
 // successors returns all states that are one step further.

@@ -1,13 +1,11 @@
 package cluster
 
 import (
-	"runtime"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"quorumlab/internal/cputime"
+	"quorumlab/internal/parallel"
 	"quorumlab/lab"
 )
 
@@ -27,29 +25,11 @@ type hunter struct {
 // hunt runs the seeds from 1 on, on all cores, until one fails. It returns the failing run
 // with the lowest seed, or nil.
 func (h hunter) hunt(seeds int) *found {
-	var next, failed atomic.Uint64
-	failed.Store(uint64(seeds) + 1)
-	var mu sync.Mutex
-	var first *found
-	var wait sync.WaitGroup
-	for range runtime.GOMAXPROCS(0) {
-		wait.Go(func() {
-			for seed := next.Add(1); seed < failed.Load(); seed = next.Add(1) {
-				r := lab.Run(h.under, h.student(), seed)
-				broken := h.stage.verdict(r)
-				if broken == nil {
-					continue
-				}
-				mu.Lock()
-				if seed < failed.Load() {
-					failed.Store(seed)
-					first = &found{broken, r}
-				}
-				mu.Unlock()
-			}
-		})
-	}
-	wait.Wait()
+	first, _ := parallel.First(0, seeds, func(i int) (*found, bool) {
+		r := lab.Run(h.under, h.student(), uint64(i)+1)
+		broken := h.stage.verdict(r)
+		return &found{broken, r}, broken != nil
+	})
 	return first
 }
 

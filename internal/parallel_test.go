@@ -1,0 +1,48 @@
+package internal_test
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"quorumlab/internal/parallel"
+)
+
+func TestParallelMap(t *testing.T) {
+	assert.Equal(t, []int{0, 1, 4, 9}, parallel.Map(4, func(i int) int { return i * i }))
+	assert.Empty(t, parallel.Map(0, func(i int) int { return i }))
+}
+
+// TestParallelFirst: the lowest number wins, even if a higher one is found earlier.
+func TestParallelFirst(t *testing.T) {
+	higherFound := make(chan struct{})
+	var calls atomic.Int64
+	first, found := parallel.First(2, 1000, func(i int) (int, bool) {
+		calls.Add(1)
+		switch i {
+		case 3:
+			<-higherFound
+		case 7:
+			close(higherFound)
+		}
+		return i, i == 3 || i >= 7
+	})
+	assert.True(t, found)
+	assert.Equal(t, 3, first)
+	assert.EqualValues(t, 8, calls.Load())
+}
+
+func TestParallelFor(t *testing.T) {
+	var reported []int
+	assert.NoError(t, parallel.For(t.Context(), 3, 4, func(int) error { return nil }, func(done int) { reported = append(reported, done) }))
+	assert.Equal(t, []int{1, 2, 3, 4}, reported)
+	assert.EqualError(t, parallel.For(t.Context(), 3, 9, func(i int) error { return fmt.Errorf("job %d", i) }, nil), "job 0")
+
+	ctx, cancel := context.WithCancel(t.Context())
+	calls := 0
+	assert.ErrorIs(t, parallel.For(ctx, 1, 9, func(int) error { calls++; cancel(); return nil }, nil), context.Canceled)
+	assert.Equal(t, 1, calls)
+}
