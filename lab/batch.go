@@ -84,6 +84,11 @@ func RunBatch(ctx context.Context, s Scenario, p Protocol, b Batch, progress fun
 	if err != nil {
 		return nil, err
 	}
+	unlock, err := lockResults(b.Results)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", b.Results, err)
+	}
+	defer unlock()
 	kept, file, err := openResults(b.Results, head)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", b.Results, err)

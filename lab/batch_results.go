@@ -9,9 +9,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
+
+	"github.com/gofrs/flock"
 
 	"quorumlab/sim"
 )
@@ -129,19 +132,28 @@ func lineOf(s Summary) (line resultsLine) {
 	return line
 }
 
-// openResults opens a file of results and reads it, or creates it. It removes an incomplete last line,
-// which a killed process left. No other process may be writing to the file.
-func openResults(path string, head resultsHead) (kept results, file *os.File, err error) {
+// lockResults makes this the only writer of a file of results, which it creates if necessary. It succeeds
+// without a lock on file systems that have none, and on Windows, where the lock would keep us from reading.
+func lockResults(path string) (unlock func() error, err error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // reading it might never end
-		return kept, nil, fmt.Errorf("%s is not a regular file", path)
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
+	lock := flock.New(path, flock.SetPermissions(0o644))
+	if runtime.GOOS != "windows" {
+		if locked, err := lock.TryLock(); err == nil && !locked {
+			return nil, errors.New("another process is writing to it; wait until it ends, or use a new file")
+		}
+	}
+	return lock.Unlock, nil
+}
+
+// openResults opens a file of results and reads it, or creates it. It removes an incomplete last line,
+// which a killed process left.
+func openResults(path string, head resultsHead) (kept results, file *os.File, err error) {
 	if file, err = os.OpenFile(path, os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o644); err != nil {
 		return kept, nil, err
 	}
-	if err = lock(file); err == nil {
-		kept, err = resume(file, head)
-	}
-	if err != nil {
+	if kept, err = resume(file, head); err != nil {
 		file.Close()
 		return kept, nil, err
 	}

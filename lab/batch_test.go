@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -237,4 +238,18 @@ func TestKilledBatch(t *testing.T) {
 	assert.Equal(t, count, sweep.Seeds)
 	assert.Equal(t, count+1, lines(t, path))
 	assert.Equal(t, lab.RunSeeds(t.Context(), small(t), lab.Raft, 1, count, quiet), sweep)
+}
+
+// TestOneWriter: two sweeps don't write to one file of results.
+func TestOneWriter(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("files of results have no lock on Windows")
+	}
+	s, b := small(t), lab.Batch{Count: 1, Results: filepath.Join(t.TempDir(), "results.jsonl")}
+	var during error
+	_, err := lab.RunBatch(t.Context(), s, lab.Raft, b, func(*lab.Sweep) { _, during = lab.RunBatch(t.Context(), s, lab.Raft, b, nil) })
+	require.NoError(t, err)
+	assert.ErrorContains(t, during, "another process is writing to it")
+	_, err = lab.RunBatch(t.Context(), s, lab.Raft, b, nil)
+	assert.NoError(t, err)
 }
