@@ -59,11 +59,11 @@ func DrawSweepsWith(f func(w *Sweep, s Scenario, p Protocol, command string) []A
 }
 
 // WritePictures draws the sweep as PNG and SVG in an existing folder, and returns the paths. If the
-// folder has pictures of another command with these names, a number follows. It returns an error if no
-// package that draws is imported, see [DrawWith].
+// folder has pictures of another command with these names, a number follows. It needs
+// import _ "quorumlab/report", and otherwise returns an error that says so.
 func (w *Sweep) WritePictures(dir string, s Scenario, p Protocol) (written []string, err error) {
 	if drawSweep == nil {
-		return nil, errors.New("no package that draws sweeps is imported; import quorumlab/report")
+		return nil, errNoDrawing
 	}
 	command := runCommand(s, p, "--seed", strconv.FormatUint(w.FirstSeed, 10), "--seeds", strconv.Itoa(w.asked))
 	name, mark := fmt.Sprintf("%s-%s-%d-", s.Name, p.Name, w.asked), commandMark(command)

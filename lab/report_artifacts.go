@@ -27,6 +27,10 @@ type artifact = Artifact
 // draw makes the page and the pictures of a run. It is nil if no package that can draw is imported.
 var draw func(r *Result, w Window) []Artifact
 
+// errNoDrawing says how to get pages and pictures. This package doesn't draw, so that a test doesn't
+// depend on fonts and plots.
+var errNoDrawing = errors.New(`pages and pictures need package report: add import _ "quorumlab/report" to your test or program`)
+
 // DrawWith registers a function that makes the pages and pictures of a run. A package that can draw
 // calls it when it is initialised. Without one, results are written only as text and data.
 func DrawWith(f func(r *Result, w Window) []Artifact) { draw = f }
@@ -42,6 +46,8 @@ func DrawViolationsWith(f func(r *Result) ([]byte, error)) { drawViolation = f }
 // For a violation it adds the last events before it, a replay file, and the operations that prove
 // it. File names begin with scenario, protocol and seed. If the folder has files with these names from
 // another command, a number follows, so that they are not overwritten. No file is left half-written.
+//
+// Pages and pictures need import _ "quorumlab/report". Without it, a text file says so.
 func (r *Result) WriteArtifacts(dir string) ([]string, error) {
 	return r.WriteArtifactsOf(dir, Window{})
 }
@@ -51,6 +57,10 @@ func (r *Result) WriteArtifactsOf(dir string, w Window) ([]string, error) {
 	files := []Artifact{{"history.jsonl", r.writeHistory}, {"schedule.json", r.writeSchedule}}
 	if draw != nil {
 		files = append(files, draw(r, w)...)
+	} else {
+		files = append(files, Artifact{"no-report.txt", func(path string) error {
+			return maybe.WriteFile(path, []byte(errNoDrawing.Error()+"\n"), 0o644)
+		}})
 	}
 	if r.Violation != "" {
 		files = append(files, Artifact{"events.txt", r.writeLastEvents})
@@ -70,7 +80,7 @@ const reportPage = "report.html"
 
 // WriteReport writes a single page that needs no network. It shows the events of a window in the player,
 // and below it the verdict, plots, the history, the faults, and for a violation a smaller run that also
-// shows it. It returns an error if no package that draws is imported, see [DrawWith].
+// shows it. It needs import _ "quorumlab/report", and otherwise returns an error that says so.
 func (r *Result) WriteReport(path string, w Window) error {
 	if draw != nil {
 		for _, a := range draw(r, w) {
@@ -79,7 +89,7 @@ func (r *Result) WriteReport(path string, w Window) error {
 			}
 		}
 	}
-	return errors.New("no package that draws reports is imported; import quorumlab/report")
+	return errNoDrawing
 }
 
 // WriteTraces writes every event of the run in three formats: JSON Lines, a log for ShiViz, and a

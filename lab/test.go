@@ -235,7 +235,7 @@ func keep(t *testing.T, r *Result) {
 	}
 	t.Logf("Seed %d: %s", r.Seed, toOpen(written))
 	if draw == nil {
-		t.Log(`for pages and plots, add import _ "quorumlab/report" to the test`)
+		t.Log(errNoDrawing)
 	}
 }
 
