@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"quorumlab/internal/names"
 )
 
 // inputsOfNothing and inputsOfText contain the constructors of inputs, by the names of
@@ -86,7 +88,7 @@ func (p *lineParser) input(r fields) (Input, error) {
 		}
 		return parseCompareAndSwap(r.in)
 	}
-	return nil, fmt.Errorf("op: %q is not one of %s", r.op, strings.Join(opNames(), ", "))
+	return nil, names.UnknownOperation{Name: r.op, Known: opNames()}
 }
 
 // opNames returns the names of all operations, sorted.
@@ -105,9 +107,9 @@ func parseCompareAndSwap(in json.RawMessage) (Input, error) {
 	var pair []json.RawMessage
 	if in[0] == '{' {
 		var object map[string]json.RawMessage
-		for _, names := range swapNames {
-			if decodeObject(in, names[:], &object) == nil && len(object) == 2 {
-				pair = []json.RawMessage{object[names[0]], object[names[1]]}
+		for _, keys := range swapNames {
+			if decodeObject(in, keys[:], &object) == nil && len(object) == 2 {
+				pair = []json.RawMessage{object[keys[0]], object[keys[1]]}
 			}
 		}
 	} else if json.Unmarshal(in, &pair) != nil {

@@ -1,33 +1,35 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"quorumlab/internal/cli"
+	"quorumlab/internal/hunt"
+	"quorumlab/internal/lookup"
+	"quorumlab/lab"
 	"quorumlab/scenarios/planted"
 )
 
 // bugsFlags are the flags of bugs.
 type bugsFlags struct {
-	dir        string
-	seed       seed
-	seeds      int
-	cpuSeconds float64
-	out        string
-	set        []string
-	outside    bool
-	list       bool
-	json       bool
-	markdown   bool
+	dir  string
+	seed seed
+	hunt.Options
+	list     bool
+	json     bool
+	markdown bool
 }
 
 func newBugs() *cobra.Command {
-	f := bugsFlags{seeds: 10_000, cpuSeconds: 60}
+	f := bugsFlags{Options: hunt.Options{Budget: lab.Budget{Runs: 10_000, CPUSeconds: 60}}}
 	c := &cobra.Command{
 		Use:   "bugs [NAME ...]",
 		Short: "Plant known bugs and see whether the checkers catch them",
@@ -52,11 +54,11 @@ Exit codes: 0 all bugs caught, 1 a bug missed or a false alarm, 2 bad input,
 	flags := c.Flags()
 	flags.StringVar(&f.dir, "dir", "", "`DIR` with patches to use instead of the built-in bugs")
 	seedFlag(c, &f.seed)
-	flags.IntVar(&f.seeds, "seeds", f.seeds, "maximum number of seeds for each bug")
-	flags.Float64Var(&f.cpuSeconds, "cpu-seconds", f.cpuSeconds, "maximum CPU time for each bug, without building and shrinking")
-	flags.StringArrayVar(&f.set, "set", nil, setUsage)
-	flags.StringVar(&f.out, "out", "", "write the shrunk runs to `DIR`, for replay")
-	flags.BoolVar(&f.outside, "outside", false, "turn off the protocols' own invariants, and find each bug only by what clients see")
+	flags.IntVar(&f.Budget.Runs, "seeds", f.Budget.Runs, "maximum number of seeds for each bug")
+	flags.Float64Var(&f.Budget.CPUSeconds, "cpu-seconds", f.Budget.CPUSeconds, "maximum CPU time for each bug, without building and shrinking")
+	flags.StringArrayVar(&f.Set, "set", nil, setUsage)
+	flags.StringVar(&f.Out, "out", "", "write the shrunk runs to `DIR`, for replay")
+	flags.BoolVar(&f.Outside, "outside", false, "turn off the protocols' own invariants, and find each bug only by what clients see")
 	flags.BoolVar(&f.list, "list", false, "describe the bugs and run nothing")
 	flags.BoolVar(&f.json, "json", false, "print one JSON object")
 	flags.BoolVar(&f.markdown, "markdown", false, "print the tables of docs/bugs.md")
@@ -65,10 +67,10 @@ Exit codes: 0 all bugs caught, 1 a bug missed or a false alarm, 2 bad input,
 }
 
 func (f *bugsFlags) run(c *cobra.Command, names []string) error {
-	if err := validateBudget("seeds", f.seeds, f.cpuSeconds); err != nil {
+	if err := validateBudget("seeds", f.Budget.Runs, f.Budget.CPUSeconds); err != nil {
 		return err
 	}
-	if _, err := swarm(f.set); err != nil {
+	if _, err := lookup.Scenario("swarm", f.Set); err != nil {
 		return err
 	}
 	chosen, unread := f.chosen(names)
@@ -79,10 +81,10 @@ func (f *bugsFlags) run(c *cobra.Command, names []string) error {
 		unread = errors.Join(unread, errors.Join(bug.Complaints...))
 	}
 	if f.list {
-		return errors.Join(f.print(c.OutOrStdout(), chosen), unread)
+		return errors.Join(f.printList(c.OutOrStdout(), chosen), unread)
 	}
-	if f.out != "" {
-		if err := folder(f.out); err != nil {
+	if f.Out != "" {
+		if err := cli.MakeFolder(f.Out); err != nil {
 			return err
 		}
 	}
@@ -93,19 +95,27 @@ func (f *bugsFlags) run(c *cobra.Command, names []string) error {
 	defer os.RemoveAll(work)
 	ctx, stop := untilStopped()
 	defer stop()
-	report, interrupted := f.hunt(ctx, c, root, chosen)
+	started := time.Now()
+	f.Seed, f.Working = uint64(f.seed), func(tried int) func() {
+		if tried == len(chosen) {
+			return showActivity(c.ErrOrStderr(), "the same seeds without bugs")
+		}
+		return showActivity(c.ErrOrStderr(), fmt.Sprintf("bug %d of %d%s: %s", tried+1, len(chosen), describeSpeed(tried, len(chosen)-tried, time.Since(started)), chosen[tried].Name))
+	}
+	report, interrupted := hunt.Bugs(ctx, root, chosen, f.Options)
 	switch {
 	case f.json:
 		err = json.NewEncoder(c.OutOrStdout()).Encode(report)
 	case f.markdown:
-		err = report.markdown(c.OutOrStdout(), f)
+		err = f.printMarkdown(c.OutOrStdout(), report)
 	default:
-		err = report.print(c.OutOrStdout())
+		err = f.printReport(c.OutOrStdout(), report)
 	}
 	if interrupted != nil {
 		return errors.Join(err, unread, interrupted)
 	}
-	return errors.Join(err, unread, report.outcome())
+	verdict, notPlanted := report.Verdict()
+	return errors.Join(err, unread, cmp.Or(notPlanted, exitWith(verdict)))
 }
 
 // chosen returns the bugs with these names, or all. The error names patches that could not be
@@ -124,8 +134,8 @@ func (f *bugsFlags) chosen(names []string) (bugs []planted.Bug, unread error) {
 	return bugs, nil
 }
 
-// print describes bugs.
-func (f *bugsFlags) print(out io.Writer, bugs []planted.Bug) error {
+// printList describes bugs.
+func (f *bugsFlags) printList(out io.Writer, bugs []planted.Bug) error {
 	if f.json {
 		return json.NewEncoder(out).Encode(listOf(bugs))
 	}

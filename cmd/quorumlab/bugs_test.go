@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -12,8 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/hunt"
 	"quorumlab/internal/testflags"
-	"quorumlab/scenarios/planted"
 )
 
 // TestBugs plants a bug in the real source, catches it, and replays the shrunk run with this bug.
@@ -85,13 +84,7 @@ func TestForeignPatches(t *testing.T) {
 	assert.Contains(t, out, `"bugs":[{"name":"vote-twice","story":`)
 }
 
-// TestInterruptedHunt: an interrupted hunt returns the results so far.
-func TestInterruptedHunt(t *testing.T) {
-	ctx, stop := context.WithCancel(t.Context())
-	stop()
-	f := &bugsFlags{seeds: 1, cpuSeconds: 1}
-	chosen := []planted.Bug{{Name: "one"}, {Name: "two"}}
-	report, err := f.hunt(ctx, newBugs(), t.TempDir(), chosen)
-	require.EqualError(t, err, "interrupted: 0 of 2 bugs were tried")
-	assert.Empty(t, report.Bugs)
+func TestWhereCaught(t *testing.T) {
+	assert.Empty(t, whereCaught(hunt.Catch{}), "the run that ended the program is unknown")
+	assert.Equal(t, ", on raft from seed 3", whereCaught(hunt.Catch{Protocol: "raft", Seed: 3}))
 }

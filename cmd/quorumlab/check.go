@@ -4,39 +4,22 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
-	"regexp"
-	"slices"
-	"strings"
 	"time"
 
-	"quorumlab/internal/names"
-	"quorumlab/report"
-
-	"github.com/google/renameio/v2/maybe"
 	"github.com/spf13/cobra"
 
-	"quorumlab/internal/shell"
+	"quorumlab/internal/check"
 	"quorumlab/linearizability"
-	"quorumlab/linearizability/histories"
 )
 
 // checkFlags are the flags of check.
 type checkFlags struct {
-	model       string
-	consistency string
-	timeout     time.Duration
-	annotations string
-	out         string
-	json        bool
-	operations  map[string]string
-	initial     string
-
-	annotated []linearizability.Annotation
-	recorded  linearizability.History // as in the file
+	check.Options
+	json bool
 }
+
+// longFile is [check.Options.LongFile]. Tests change it.
+var longFile int64 = 16 << 20
 
 func newCheck() *cobra.Command {
 	var f checkFlags
@@ -132,275 +115,36 @@ lane "leaders" for changes of leader.
 	}
 	c.ValidArgsFunction = files("jsonl", "json", "edn", "txt", "csv", "html", "gz")
 	flags := c.Flags()
-	flags.StringVar(&f.model, "model", "", "register, kv, text, counter, queue, log, total-queue, leased-queue,\nset, lock, list-append, rw-register, bank or etcd")
-	flags.StringVar(&f.consistency, "consistency", "linearizable", "linearizable or sequential; for transactions, a level")
-	flags.DurationVar(&f.timeout, "timeout", 60*time.Second, "maximum time for a search")
-	flags.StringVar(&f.annotations, "annotations", "", "`FILE` with faults and leaders to show in the pictures of --out")
-	flags.StringVar(&f.out, "out", "", "write the operations that prove a violation to `DIR`, as text, page and picture")
-	flags.StringToStringVar(&f.operations, "operations", nil, "`NAMES` of operations in the file and what they mean, such as 0=read,1=write")
+	flags.StringVar(&f.Model, "model", "", "register, kv, text, counter, queue, log, total-queue, leased-queue,\nset, lock, list-append, rw-register, bank or etcd")
+	flags.StringVar(&f.Consistency, "consistency", "linearizable", "linearizable or sequential; for transactions, a level")
+	flags.DurationVar(&f.Timeout, "timeout", 60*time.Second, "maximum time for a search")
+	flags.StringVar(&f.Annotations, "annotations", "", "`FILE` with faults and leaders to show in the pictures of --out")
+	flags.StringVar(&f.Out, "out", "", "write the operations that prove a violation to `DIR`, as text, page and picture")
+	flags.StringToStringVar(&f.Operations, "operations", nil, "`NAMES` of operations in the file and what they mean, such as 0=read,1=write")
 	flags.Lookup("operations").DefValue = "" // the help would show it as []
-	flags.StringVar(&f.initial, "initial", "", "`STATE` before the first operation, as JSON")
+	flags.StringVar(&f.Initial, "initial", "", "`STATE` before the first operation, as JSON")
 	flags.BoolVar(&f.json, "json", false, "print one JSON object")
 	return c
 }
 
 func (f *checkFlags) run(c *cobra.Command, file string) error {
-	if j, ok, err := f.quickly(c, file); err != nil {
-		return err
-	} else if ok {
-		return f.print(c, j, nil, "operations")
-	}
-	var read *histories.File
-	if f.model == "" {
-		var err error
-		if read, err = f.findModel(c, file); err != nil {
-			return err
-		}
-		f.tellModel(c)
-	}
-	ofTransactions := slices.Contains(transactional, f.model)
-	if models[f.model] == nil && f.model != totalQueue && f.model != revisions && !ofTransactions {
-		all := append(sortedKeys(models), totalQueue, revisions)
-		return fmt.Errorf("--model: %q is unknown; %s", f.model, names.Suggest(f.model, append(all, transactional...)))
-	}
+	f.HasInitial, f.LongFile, f.Stdin = c.Flags().Changed("initial"), longFile, c.InOrStdin()
+	f.Note = func(text string) { fmt.Fprintf(c.ErrOrStderr(), "quorumlab: %s\n", text) }
+	f.Working = func(what string) func() { return showActivity(c.ErrOrStderr(), what) }
+	r, err := check.File(file, f.Options)
 	switch {
-	case f.consistency != "linearizable" && (f.model == totalQueue || f.model == revisions || f.model == bank):
-		return fmt.Errorf("--consistency: does not apply to %s; leave it out", f.model)
-	case consistencies[f.consistency] == nil && !ofTransactions:
-		return fmt.Errorf("--consistency: %q is unknown; %s", f.consistency, names.Suggest(f.consistency, sortedKeys(consistencies)))
-	case f.timeout <= 0:
-		return fmt.Errorf("--timeout: %v is not positive", f.timeout)
-	}
-	var err error
-	if f.annotated, err = readAnnotations(f.annotations); err != nil {
-		return err
-	}
-	if f.out != "" {
-		if err := folder(f.out); err != nil {
-			return err
-		}
-	}
-	switch {
-	case ofTransactions:
-		return f.runTransactions(c, file)
-	case f.model == revisions:
-		return f.runEtcd(c, file)
-	}
-	if read == nil {
-		opened, err := f.readHistory(c.InOrStdin(), file)
-		if err != nil {
-			return err
-		}
-		read = &opened
-	}
-	if (f.model == "kv" || f.model == "register") && appends(slices.Values(read.History)) {
-		f.model = "text"
-	}
-	if f.model == "text" {
-		read.ToText()
-	}
-	f.recorded = read.History
-	before, err := f.begin(c, read)
-	if err != nil {
-		return err
-	}
-	h := read.History
-	f.annotated = append(f.annotated, read.Annotations...)
-	if len(f.annotated) > 0 && !slices.ContainsFunc(f.annotated, during(h)) {
-		fmt.Fprintln(c.ErrOrStderr(), "quorumlab: --annotations: none is in the time range of the history; do both use the same unit?")
-	}
-	done := working(c.ErrOrStderr(), fmt.Sprintf("checking %d operations", len(h)-before))
-	j, err := f.judge(h, read.Names)
-	j.Operations -= before
-	if err == nil && j.verdict == linearizability.VerdictViolation && f.initial == "" && len(read.Initial) == 0 {
-		j.suggest(f, *read)
-	}
-	done()
-	if errors.Is(err, linearizability.ErrCertificate) {
-		fmt.Fprintf(c.ErrOrStderr(), "quorumlab: %v\n", err)
+	case errors.Is(err, linearizability.ErrCertificate):
+		f.Note(err.Error())
 		return verdictError(exitUnknown)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", file, read.AtLine(err))
-	}
-	written, err := f.write(file, h, j)
-	if err != nil {
+	case err != nil:
 		return err
-	}
-	return f.print(c, j, written, "operations")
-}
-
-// tellModel says which model the operations of the file have.
-func (f *checkFlags) tellModel(c *cobra.Command) {
-	fmt.Fprintf(c.ErrOrStderr(), "quorumlab: the operations fit --model %s\n", f.model)
-}
-
-// print prints the result, and returns the exit code as an error.
-func (f *checkFlags) print(c *cobra.Command, j judgement, written []string, operations string) (err error) {
-	if f.json {
-		err = json.NewEncoder(c.OutOrStdout()).Encode(j)
-	} else {
-		_, err = fmt.Fprintf(c.OutOrStdout(), "%s(%d %s, %d unknown; checked by %s in %.3f s)\n",
-			j.text, j.Operations, operations, j.Unknown, j.Judge, j.Seconds)
-		if len(written) > 0 {
-			fmt.Fprintf(c.OutOrStdout(), "To see it, open %s\n", written[0])
+	case f.json:
+		err = json.NewEncoder(c.OutOrStdout()).Encode(r)
+	default:
+		_, err = fmt.Fprintf(c.OutOrStdout(), "%s(%d %s, %d unknown; checked by %s in %.3f s)\n", r.Text, r.Operations, r.Unit, r.Unknown, r.Judge, r.Seconds)
+		if len(r.Written) > 0 {
+			fmt.Fprintf(c.OutOrStdout(), "To see it, open %s\n", r.Written[0])
 		}
 	}
-	return errors.Join(err, exitWith(j.verdict))
-}
-
-// openHistory opens a file, or standard input for "-".
-func openHistory(stdin io.Reader, file string) (io.ReadCloser, error) {
-	if file == "-" {
-		return io.NopCloser(stdin), nil
-	}
-	return os.Open(file)
-}
-
-func (f *checkFlags) readHistory(stdin io.Reader, file string) (histories.File, error) {
-	in, err := openHistory(stdin, file)
-	if err != nil {
-		return histories.File{}, err
-	}
-	defer in.Close()
-	var read histories.File
-	if slices.Contains(transactional, f.model) {
-		read, err = histories.ReadTransactions(in, f.model)
-	} else {
-		read, err = histories.Read(in, histories.Options{Operations: f.operations})
-	}
-	if err != nil {
-		if op := otherName.FindStringSubmatch(err.Error()); op != nil && len(f.operations) == 0 {
-			err = fmt.Errorf("%w; if it is one of them, type --operations %s=NAME", err, op[1])
-		}
-		return read, fmt.Errorf("%s: %w", file, err)
-	}
-	return read, nil
-}
-
-// otherName finds the name of an operation that the file calls otherwise.
-var otherName = regexp.MustCompile(`: op: "([\w-]+)" is not one of `)
-
-// begin puts the initial state of the flag or of the file into the history, and returns
-// the number of operations that were added.
-func (f *checkFlags) begin(c *cobra.Command, read *histories.File) (int, error) {
-	states, source, err := f.initialStates(c, read)
-	if err != nil || len(states) == 0 {
-		return 0, err
-	}
-	before, err := read.Begin(f.model, states)
-	if err != nil {
-		return 0, fmt.Errorf("%s: %w", source, err)
-	}
-	return before, nil
-}
-
-// initialStates returns the initial states of the flag or of the file, and where they
-// are from.
-func (f *checkFlags) initialStates(c *cobra.Command, read *histories.File) (states []histories.Initial, source string, err error) {
-	if !c.Flags().Changed("initial") {
-		return read.Initial, "initial state in the file", nil
-	}
-	if len(read.Initial) > 0 {
-		return nil, "", errors.New("--initial: the file has an initial state too; remove one of them")
-	}
-	if states, err = histories.ParseInitial(f.initial); err != nil {
-		return nil, "", fmt.Errorf("--initial: %w", err)
-	}
-	return states, "--initial", nil
-}
-
-// write writes a violation to the folder of --out, and returns the paths. The first one is the best to
-// read. The next check replaces the files whose names begin with core, but not the copies, whose names
-// say what was checked.
-func (f *checkFlags) write(file string, h linearizability.History, j judgement) ([]string, error) {
-	if f.out == "" || j.verdict != linearizability.VerdictViolation {
-		return nil, nil
-	}
-	texts := map[string]func(io.Writer) error{
-		".txt": func(w io.Writer) error { _, err := io.WriteString(w, j.text); return err },
-	}
-	if len(j.report.Core) > 0 {
-		texts[".html"] = func(w io.Writer) error {
-			page, err := report.HistoryPage(j.report, j.because, j.text, f.annotated)
-			if err == nil {
-				_, err = w.Write(page)
-			}
-			return err
-		}
-	}
-	var written []string
-	for _, name := range sortedKeys(texts) {
-		var content strings.Builder
-		if err := texts[name](&content); err != nil {
-			return written, err
-		}
-		for _, begin := range []string{f.name(file), "core"} {
-			path := filepath.Join(f.out, begin+name)
-			if err := maybe.WriteFile(path, []byte(content.String()), 0o644); err != nil {
-				return written, fmt.Errorf("--out: %w", err)
-			}
-			written = append(written, path)
-		}
-	}
-	if f.model == totalQueue {
-		return written, nil
-	}
-	figure := report.DrawViolation(h, j.report, f.annotated)
-	figure.Caption = f.command(file)
-	for _, name := range []string{"core.png", "core.svg"} {
-		path := filepath.Join(f.out, name)
-		if err := figure.Save(path); err != nil {
-			return written, fmt.Errorf("--out: %w", err)
-		}
-		written = append(written, path)
-	}
-	return written, nil
-}
-
-// name is what the names of files begin with that only the same check replaces.
-func (f *checkFlags) name(file string) string {
-	history, _, _ := strings.Cut(filepath.Base(file), ".")
-	if file == "-" {
-		history = "stdin"
-	}
-	return strings.Join([]string{"check", history, f.model, f.consistency}, "-")
-}
-
-// command is the command line of this check, for the caption of the picture.
-func (f *checkFlags) command(file string) string {
-	line := []string{"check", shell.File(file), "--model", f.model}
-	if f.consistency != "linearizable" {
-		line = append(line, "--consistency", f.consistency)
-	}
-	if f.annotations != "" {
-		line = append(line, "--annotations", f.annotations)
-	}
-	return shell.Quorumlab(line...)
-}
-
-// during reports whether an annotation is in the time range of a history.
-func during(h linearizability.History) func(linearizability.Annotation) bool {
-	first, last := h[0].Call, h[0].Call
-	for _, op := range h {
-		first, last = min(first, op.Call), max(last, op.Call, op.Return)
-	}
-	return func(a linearizability.Annotation) bool { return a.Start <= last && max(a.Start, a.End) >= first }
-}
-
-// readAnnotations reads a file of annotations, if there is one.
-func readAnnotations(path string) ([]linearizability.Annotation, error) {
-	if path == "" {
-		return nil, nil
-	}
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, fmt.Errorf("--annotations: %w", err)
-	}
-	defer file.Close()
-	all, err := linearizability.ReadAnnotations(file)
-	if err != nil {
-		return nil, fmt.Errorf("--annotations: %s: %w", path, err)
-	}
-	return all, nil
+	return errors.Join(err, exitWith(r.Outcome))
 }

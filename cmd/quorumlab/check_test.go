@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/check"
 	"quorumlab/internal/testflags"
 )
 
@@ -55,7 +56,7 @@ func TestCheckVerdicts(t *testing.T) {
 			code, out, complaint := call("check", path, "--model", c.model, "--json")
 			assert.Equal(t, c.code, code, complaint)
 			assert.Empty(t, complaint)
-			var j judgement
+			var j check.Result
 			require.NoError(t, json.Unmarshal([]byte(out), &j))
 			assert.Equal(t, map[int]string{exitOK: "ok", exitViolation: "violation"}[c.code], j.Verdict)
 			assert.Equal(t, c.model, j.Model)
@@ -275,7 +276,7 @@ func TestCheckInitialState(t *testing.T) {
 	assert.Equal(t, exitOK, code, out)
 	code, out, _ = call("check", historyFile(t, erased+`{"client":1,"op":"read","out":"a","call":5,"return":6,"outcome":"ok"}`), "--model", "register", "--json")
 	assert.Equal(t, exitViolation, code, out)
-	var j judgement
+	var j check.Result
 	require.NoError(t, json.Unmarshal([]byte(out), &j))
 	assert.Contains(t, string(j.Explanation.Wrong), `"op":"read"`)
 	assert.Equal(t, []json.RawMessage{json.RawMessage("null")}, j.Explanation.Instead)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"quorumlab/internal/check"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -48,7 +50,7 @@ func TestCheckTransactions(t *testing.T) {
 	assert.FileExists(t, filepath.Join(dir, "anomalies.txt"))
 
 	_, out, _ := call("check", lists, "--model", "list-append", "--json")
-	var j judgement
+	var j check.Result
 	require.NoError(t, json.Unmarshal([]byte(out), &j))
 	assert.Equal(t, "strict-serializable", j.Consistency)
 	require.Len(t, j.Anomalies, 1)

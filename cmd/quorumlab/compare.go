@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorumlab/internal/cli"
 	"quorumlab/internal/names"
 	"quorumlab/internal/table"
 	"quorumlab/lab"
@@ -55,14 +56,14 @@ With --json it prints an object with the fields seed, runs (the objects that
   quorumlab compare leader-crash lossy --seed 7 --out out/seed7
   quorumlab compare load fail-over --json`,
 		RunE: func(c *cobra.Command, arguments []string) error {
-			chosen, aspects, err := compared(arguments)
+			chosen, aspects, err := parseCompared(arguments)
 			if err != nil {
 				return err
 			}
 			if c.Flags().Changed("workers") && (f.workers < 1 || f.workers > 1000) {
 				return fmt.Errorf("--workers: %d is not from 1 to 1000", f.workers)
 			}
-			if err := folder(f.out); err != nil {
+			if err := cli.MakeFolder(f.out); err != nil {
 				return err
 			}
 			return f.run(c, chosen, aspects)
@@ -82,8 +83,8 @@ func comparedWords() (names []cobra.Completion) {
 	return append(scenarioWords(), comparison.Names()...)
 }
 
-// compared returns the scenarios and aspects with these names, or all if there are no names.
-func compared(chosenNames []string) (chosen []lab.Scenario, aspects []comparison.Aspect, err error) {
+// parseCompared returns the scenarios and aspects with these names, or all if there are no names.
+func parseCompared(chosenNames []string) (chosen []lab.Scenario, aspects []comparison.Aspect, err error) {
 	if len(chosenNames) == 0 {
 		return lab.Catalogue(), comparison.Aspects(), nil
 	}
@@ -109,17 +110,17 @@ func compared(chosenNames []string) (chosen []lab.Scenario, aspects []comparison
 }
 
 func (f *compareFlags) run(c *cobra.Command, chosen []lab.Scenario, aspects []comparison.Aspect) error {
-	side := sideBySide{Comparison: &report.Comparison{Seed: uint64(f.seed)}, Report: &comparison.Report{Seed: uint64(f.seed)}}
+	side := compareResults{Comparison: &report.Comparison{Seed: uint64(f.seed)}, Report: &comparison.Report{Seed: uint64(f.seed)}}
 	var err error
 	if len(chosen) > 0 {
-		if side.Comparison, err = report.Compare(chosen, uint64(f.seed), f.workers, f.out, progress(c.ErrOrStderr(), "scenarios")); err != nil {
+		if side.Comparison, err = report.Compare(chosen, uint64(f.seed), f.workers, f.out, showProgress(c.ErrOrStderr(), "scenarios")); err != nil {
 			return err
 		}
 	}
 	if len(aspects) > 0 {
 		ctx, stop := untilStopped()
 		defer stop()
-		o := comparison.Options{Aspects: aspects, Seed: uint64(f.seed), Workers: f.workers, Progress: progress(c.ErrOrStderr(), "measurements")}
+		o := comparison.Options{Aspects: aspects, Seed: uint64(f.seed), Workers: f.workers, Progress: showProgress(c.ErrOrStderr(), "measurements")}
 		if side.Report, err = comparison.Run(ctx, o); err != nil {
 			return err
 		}
@@ -137,14 +138,14 @@ func (f *compareFlags) run(c *cobra.Command, chosen []lab.Scenario, aspects []co
 	return errors.Join(err, exitWith(side.Comparison.Verdict()))
 }
 
-// sideBySide contains all results of compare.
-type sideBySide struct {
+// compareResults contains all results of compare.
+type compareResults struct {
 	Comparison *report.Comparison
 	Report     *comparison.Report
 }
 
 // MarshalJSON implements json.Marshaler. Fields are added over time and never renamed.
-func (s sideBySide) MarshalJSON() ([]byte, error) {
+func (s compareResults) MarshalJSON() ([]byte, error) {
 	runs := []lab.Summary{}
 	for _, pair := range s.Comparison.Pairs {
 		for _, r := range pair.Results {
@@ -159,7 +160,7 @@ func (s sideBySide) MarshalJSON() ([]byte, error) {
 }
 
 // print prints the differences that matter, or everything.
-func (s sideBySide) print(w io.Writer, details bool) error {
+func (s compareResults) print(w io.Writer, details bool) error {
 	if details {
 		return errors.Join(s.printRuns(w), s.Report.WriteText(w), s.printFailures(w))
 	}
@@ -174,7 +175,7 @@ func (s sideBySide) print(w io.Writer, details bool) error {
 const fewRuns = 6
 
 // printRuns prints a table of the runs.
-func (s sideBySide) printRuns(w io.Writer) error {
+func (s compareResults) printRuns(w io.Writer) error {
 	if len(s.Comparison.Pairs) == 0 {
 		return nil
 	}
@@ -194,7 +195,7 @@ func (s sideBySide) printRuns(w io.Writer) error {
 }
 
 // printFailures prints how many runs were correct, and how to repeat the others.
-func (s sideBySide) printFailures(w io.Writer) error {
+func (s compareResults) printFailures(w io.Writer) error {
 	failed := 0
 	for _, pair := range s.Comparison.Pairs {
 		for _, r := range pair.Results {

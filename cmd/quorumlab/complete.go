@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/check"
 	"quorumlab/lab"
 
 	"github.com/spf13/cobra"
@@ -75,10 +76,6 @@ func bugWords() (all []cobra.Completion) {
 	return all
 }
 
-func modelWords() []cobra.Completion { return append(sortedKeys(models), totalQueue) }
-
-func consistencyWords() []cobra.Completion { return sortedKeys(consistencies) }
-
 // swarmWords are the fields of the swarm's configuration, each with an equals sign.
 func swarmWords() (all []cobra.Completion) {
 	text, err := json.Marshal(lab.DrawSwarm(1))
@@ -110,8 +107,8 @@ func completeFlags(commands []*cobra.Command) {
 	values := map[string]cobra.CompletionFunc{
 		"protocol":    words(protocolWords),
 		"scenario":    words(scenarioWords),
-		"model":       words(modelWords),
-		"consistency": words(consistencyWords),
+		"model":       words(check.Models),
+		"consistency": words(check.Consistencies),
 		"case":        caseWords,
 		"out":         folders,
 		"dir":         folders,

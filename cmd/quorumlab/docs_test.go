@@ -48,7 +48,7 @@ func TestDocumentedCommands(t *testing.T) {
 	}
 	for _, c := range newRoot(&bytes.Buffer{}, &bytes.Buffer{}).Commands() {
 		for line := range strings.Lines(c.Example) {
-			if words, ok := strings.CutPrefix(strings.TrimSpace(line), called+" "); ok {
+			if words, ok := strings.CutPrefix(strings.TrimSpace(line), programName+" "); ok {
 				words, _, _ = strings.Cut(words, " > ")
 				checkCommand(t, strings.Fields(words), line)
 			}
@@ -65,7 +65,7 @@ func TestFirstSteps(t *testing.T) {
 	commands := 0
 	for line := range strings.Lines(out) {
 		assert.LessOrEqual(t, len(line), helpColumns+1, line)
-		if _, words, ok := strings.Cut(strings.TrimSpace(line), called+" "); ok && words != "--help" {
+		if _, words, ok := strings.Cut(strings.TrimSpace(line), programName+" "); ok && words != "--help" {
 			checkCommand(t, strings.Fields(words), line)
 			commands++
 		}

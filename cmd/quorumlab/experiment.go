@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorumlab/internal/cli"
 	"quorumlab/scenarios/experiment"
 )
 
@@ -60,7 +61,7 @@ Exit codes: 0 ok, 1 a number is out of tolerance, 2 bad input, 3 interrupted.`,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if slices.Equal(arguments, []string{"list"}) {
 				kinds, err := kindsNamed([]string{"experiments"})
-				return errors.Join(err, show(c.OutOrStdout(), kinds, f.json))
+				return errors.Join(err, printLists(c.OutOrStdout(), kinds, f.json))
 			}
 			chosen, err := f.validate(c, arguments)
 			if err != nil {
@@ -113,7 +114,7 @@ func (f *experimentFlags) validate(c *cobra.Command, names []string) ([]experime
 		}
 	}
 	if f.out != "" {
-		return chosen, folder(f.out)
+		return chosen, cli.MakeFolder(f.out)
 	}
 	return chosen, nil
 }
@@ -125,7 +126,7 @@ func (f *experimentFlags) run(c *cobra.Command, chosen []experiment.Experiment) 
 	for _, e := range chosen {
 		r, err := experiment.Run(ctx, e, experiment.Options{
 			Cases: f.cases, Trials: f.trials, Seed: uint64(f.seed), Workers: f.workers,
-			Progress: progress(c.ErrOrStderr(), e.Name),
+			Progress: showProgress(c.ErrOrStderr(), e.Name),
 		})
 		if err != nil {
 			return err

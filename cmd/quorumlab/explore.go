@@ -106,7 +106,7 @@ func (f *exploreFlags) run(c *cobra.Command, names []string) error {
 		search := f.bounds
 		line := newStatus(c.ErrOrStderr())
 		search.Progress = searchProgress(line, fact.Name, f.bounds)
-		result, report := exploreFact(fact, search, f.walks, f.changes, uint64(f.first), progress(c.ErrOrStderr(), fact.Name))
+		result, report := exploreFact(fact, search, f.walks, f.changes, uint64(f.first), showProgress(c.ErrOrStderr(), fact.Name))
 		line.clear()
 		broken = broken || report.Failure != nil
 		if f.asJSON {
@@ -117,7 +117,7 @@ func (f *exploreFlags) run(c *cobra.Command, names []string) error {
 		}
 		fmt.Fprintf(c.OutOrStdout(), "%s: %s\n  %s\n", fact.Name, fact.Claim,
 			strings.ReplaceAll(result.text(report), "\n", "\n  "))
-		if link := stepsOf(fact, report); link != "" {
+		if link := stepsLink(fact, report); link != "" {
 			fmt.Fprintf(c.OutOrStdout(), "  To watch it: %s\n", shell.Quorumlab("play", link))
 		}
 	}
@@ -127,9 +127,9 @@ func (f *exploreFlags) run(c *cobra.Command, names []string) error {
 	return nil
 }
 
-// stepsOf returns the link to a violation, step by step. The player of a program with a planted bug has the
+// stepsLink returns the link to a violation, step by step. The player of a program with a planted bug has the
 // correct code.
-func stepsOf(f explore.Fact, report explore.Report) string {
+func stepsLink(f explore.Fact, report explore.Report) string {
 	if report.Failure == nil || plantedBug != "" {
 		return ""
 	}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -128,7 +126,7 @@ func (f *artifactFlags) write(c *cobra.Command, r *lab.Result) (written []string
 	if err != nil {
 		return written, err
 	}
-	defer working(c.ErrOrStderr(), what)()
+	defer showActivity(c.ErrOrStderr(), what)()
 	if written, err = r.WriteArtifactsOf(f.out, window); err != nil || !f.trace {
 		return written, err
 	}
@@ -150,20 +148,6 @@ func validateBudget(flag string, runs int, cpuSeconds float64) error {
 		return fmt.Errorf("--cpu-seconds: %v is not positive", cpuSeconds)
 	}
 	return nil
-}
-
-// folder creates a folder and checks that files can be written to it. Commands call it
-// before a run, so that no results are lost.
-func folder(dir string) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("--out: cannot create the folder %s: %w", dir, err)
-	}
-	probe, err := os.CreateTemp(dir, ".quorumlab-*")
-	if err != nil {
-		return fmt.Errorf("--out: cannot write to the folder %s: %w", filepath.Clean(dir), err)
-	}
-	probe.Close()
-	return os.Remove(probe.Name())
 }
 
 // pageName is the name of a page that only the same command replaces.

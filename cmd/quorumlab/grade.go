@@ -4,25 +4,20 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
-	"github.com/google/renameio/v2/maybe"
 	"github.com/spf13/cobra"
 
+	"quorumlab/internal/cli"
+	"quorumlab/internal/grade"
 	"quorumlab/internal/table"
 )
 
-// gradeFlags are the flags of grade.
-type gradeFlags struct {
-	out     string
-	seeds   int
-	timeout time.Duration
-}
-
 func newGrade() *cobra.Command {
-	f := gradeFlags{out: "grades.csv", timeout: 10 * time.Minute}
+	f := grade.Options{Out: "grades.csv", Timeout: 10 * time.Minute}
 	c := &cobra.Command{
 		Use:   "grade FOLDER",
 		Short: "Grade the exercises that students have handed in",
@@ -47,65 +42,54 @@ Exit codes: 0 graded, 2 bad input, 3 interrupted.`,
 			return nil
 		},
 		ValidArgsFunction: folders,
-		RunE:              func(c *cobra.Command, arguments []string) error { return f.run(c, arguments[0]) },
+		RunE:              func(c *cobra.Command, arguments []string) error { return runGrade(c, arguments[0], f) },
 	}
-	c.Flags().StringVar(&f.out, "out", f.out, "write the table to `FILE`, and pages to a folder beside it")
-	c.Flags().IntVar(&f.seeds, "seeds", 0, "number of seeds for each stage of raft and paxos (default: a few thousand)")
-	c.Flags().DurationVar(&f.timeout, "timeout", f.timeout, "maximum time for each exercise of a student")
+	c.Flags().StringVar(&f.Out, "out", f.Out, "write the table to `FILE`, and pages to a folder beside it")
+	c.Flags().IntVar(&f.Seeds, "seeds", 0, "number of seeds for each stage of raft and paxos (default: a few thousand)")
+	c.Flags().DurationVar(&f.Timeout, "timeout", f.Timeout, "maximum time for each exercise of a student")
 	return c
 }
 
-func (f *gradeFlags) run(c *cobra.Command, dir string) error {
+func runGrade(c *cobra.Command, dir string, f grade.Options) error {
 	switch {
-	case f.seeds < 0:
+	case f.Seeds < 0:
 		return errors.New("--seeds: want a positive number")
-	case f.timeout <= 0:
+	case f.Timeout <= 0:
 		return errors.New("--timeout: want a positive time, such as 10m")
 	}
-	if info, err := os.Stat(f.out); err == nil && info.IsDir() {
-		return fmt.Errorf("--out: %s is a folder; want a file such as grades.csv", f.out)
-	}
-	pages := strings.TrimSuffix(f.out, filepath.Ext(f.out)) + "-pages"
-	all, err := readSubmissions(dir, f.out, pages)
-	if err != nil {
-		return err
-	}
-	if err := folder(pages); err != nil {
-		return err
+	if info, err := os.Stat(f.Out); err == nil && info.IsDir() {
+		return fmt.Errorf("--out: %s is a folder; want a file such as grades.csv", f.Out)
 	}
 	ctx, stop := untilStopped()
 	defer stop()
-	work, err := os.MkdirTemp("", "quorumlab-")
+	f.Progress = func(done, all int, student string) {
+		fmt.Fprintf(c.ErrOrStderr(), "%d of %d: %s\n", done+1, all, printable(student))
+	}
+	f.Compiling = func() {
+		fmt.Fprintln(c.ErrOrStderr(), "Compiling the exercises, which takes a while the first time ...")
+	}
+	scores, err := grade.Folder(ctx, dir, f)
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(work)
-	g := &grader{dir: work, timeout: f.timeout, seeds: f.seeds, pages: pages}
-	fmt.Fprintln(c.ErrOrStderr(), "Compiling the exercises, which takes a while the first time ...")
-	if err := g.prepare(ctx); err != nil {
-		return err
-	}
-	var rows []gradeRow
 	points := table.New("student", "exercise", "points")
-	for i, s := range all {
-		if ctx.Err() != nil {
-			break
-		}
-		fmt.Fprintf(c.ErrOrStderr(), "%d of %d: %s\n", i+1, len(all), plainName(s.student))
-		for _, graded := range g.grade(ctx, s) {
-			rows = append(rows, graded.rows...)
-			points.Add(plainName(s.student), graded.exercise, graded.result())
-		}
-	}
-	if err := maybe.WriteFile(f.out, gradeTable(rows, filepath.Dir(f.out)), 0o644); err != nil {
-		return fmt.Errorf("--out: %w", err)
+	for _, s := range scores {
+		points.Add(printable(s.Student), s.Exercise, s.Result)
 	}
 	if err := points.WriteText(c.OutOrStdout()); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.OutOrStdout(), "wrote %s\n", f.out)
+	fmt.Fprintf(c.OutOrStdout(), "wrote %s\n", f.Out)
 	if ctx.Err() != nil {
-		return fmt.Errorf("%w: the table has the results so far", errInterrupted)
+		return fmt.Errorf("%w: the table has the results so far", cli.ErrInterrupted)
 	}
 	return nil
+}
+
+// printable returns a name for the terminal, without control characters.
+func printable(name string) string {
+	if strings.ContainsFunc(name, unicode.IsControl) {
+		return strconv.Quote(name)
+	}
+	return name
 }

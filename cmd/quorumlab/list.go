@@ -18,8 +18,8 @@ import (
 	"quorumlab/scenarios/story"
 )
 
-// listed is an entry of a list. Fields are added over time and never renamed.
-type listed struct {
+// listEntry is an entry of a list. Fields are added over time and never renamed.
+type listEntry struct {
 	Name   string `json:"name"`
 	Title  string `json:"title"`
 	Source string `json:"source,omitempty"` // where it was published or seen
@@ -29,56 +29,56 @@ type listed struct {
 	Family string   `json:"family,omitempty"`
 }
 
-// kind is one of the lists.
-type kind struct {
+// listKind is one of the lists.
+type listKind struct {
 	name    string
 	heading []string
 	source  string // label of the sources, or empty if there are none
-	all     func() ([]listed, error)
+	all     func() ([]listEntry, error)
 }
 
-// kinds are all lists, in the order in which a new user needs them.
-var kinds = []kind{
-	{"scenarios", []string{"SCENARIO", "WHAT HAPPENS"}, "", func() (all []listed, _ error) {
+// listKinds are all lists, in the order in which a new user needs them.
+var listKinds = []listKind{
+	{"scenarios", []string{"SCENARIO", "WHAT HAPPENS"}, "", func() (all []listEntry, _ error) {
 		for _, s := range append(append(lab.Catalogue(), lab.Transactions()), lab.ServiceScenarios()...) {
-			all = append(all, listed{Name: s.Name, Title: s.Title})
+			all = append(all, listEntry{Name: s.Name, Title: s.Title})
 		}
 		return all, nil
 	}},
-	{"protocols", []string{"PROTOCOL", "WHAT IT IS"}, "", func() (all []listed, _ error) {
+	{"protocols", []string{"PROTOCOL", "WHAT IT IS"}, "", func() (all []listEntry, _ error) {
 		for _, p := range append(lab.Protocols(), lab.Services()...) {
-			all = append(all, listed{Name: p.Name, Title: p.Title})
+			all = append(all, listEntry{Name: p.Name, Title: p.Title})
 		}
 		return all, nil
 	}},
-	{"aspects", []string{"ASPECT", "WHAT COMPARE MEASURES"}, "", func() (all []listed, _ error) {
+	{"aspects", []string{"ASPECT", "WHAT COMPARE MEASURES"}, "", func() (all []listEntry, _ error) {
 		for _, a := range comparison.Aspects() {
-			all = append(all, listed{Name: a.Name, Title: a.Title})
+			all = append(all, listEntry{Name: a.Name, Title: a.Title})
 		}
 		return all, nil
 	}},
-	{"facts", []string{"FACT", "WHAT EXPLORE CHECKS"}, "", func() (all []listed, _ error) {
+	{"facts", []string{"FACT", "WHAT EXPLORE CHECKS"}, "", func() (all []listEntry, _ error) {
 		for _, f := range explore.Facts() {
-			all = append(all, listed{Name: f.Name, Title: f.Claim})
+			all = append(all, listEntry{Name: f.Name, Title: f.Claim})
 		}
 		return all, nil
 	}},
-	{"experiments", []string{"EXPERIMENT", "WHAT IT MEASURES"}, "Source", func() (all []listed, _ error) {
+	{"experiments", []string{"EXPERIMENT", "WHAT IT MEASURES"}, "Source", func() (all []listEntry, _ error) {
 		for _, e := range experiment.All() {
-			all = append(all, listed{Name: e.Name, Title: e.Title, Source: e.Source, Cases: e.Cases, Family: e.Family})
+			all = append(all, listEntry{Name: e.Name, Title: e.Title, Source: e.Source, Cases: e.Cases, Family: e.Family})
 		}
 		return all, nil
 	}},
-	{"stories", []string{"STORY", "WHAT IT SHOWS"}, "", func() (all []listed, _ error) {
+	{"stories", []string{"STORY", "WHAT IT SHOWS"}, "", func() (all []listEntry, _ error) {
 		for _, s := range story.All() {
-			all = append(all, listed{Name: s.Name, Title: s.Title})
+			all = append(all, listEntry{Name: s.Name, Title: s.Title})
 		}
 		return all, nil
 	}},
-	{"bugs", []string{"BUG", "WHICH RULE IT BREAKS"}, "Seen in", func() (all []listed, _ error) {
+	{"bugs", []string{"BUG", "WHICH RULE IT BREAKS"}, "Seen in", func() (all []listEntry, _ error) {
 		bugs, err := planted.All()
 		for _, b := range bugs {
-			all = append(all, listed{Name: b.Name, Title: b.Breaks, Source: b.SeenIn})
+			all = append(all, listEntry{Name: b.Name, Title: b.Breaks, Source: b.SeenIn})
 		}
 		return all, err
 	}},
@@ -108,7 +108,7 @@ With a KIND, list shows only this list, with its sources.`,
 			if err != nil {
 				return err
 			}
-			return show(c.OutOrStdout(), chosen, asJSON)
+			return printLists(c.OutOrStdout(), chosen, asJSON)
 		},
 	}
 	c.ValidArgsFunction = onlyOnce(1, kindWords)
@@ -117,36 +117,36 @@ With a KIND, list shows only this list, with its sources.`,
 }
 
 func kindWords() (names []cobra.Completion) {
-	for _, k := range kinds {
+	for _, k := range listKinds {
 		names = append(names, k.name)
 	}
 	return names
 }
 
 // kindsNamed returns the list with this name, or all lists if there is no name.
-func kindsNamed(arguments []string) ([]kind, error) {
+func kindsNamed(arguments []string) ([]listKind, error) {
 	if len(arguments) == 0 {
-		return kinds, nil
+		return listKinds, nil
 	}
 	if len(arguments) > 1 {
 		return nil, fmt.Errorf("list takes one kind, but got %d", len(arguments))
 	}
-	i := slices.IndexFunc(kinds, func(k kind) bool { return k.name == arguments[0] })
+	i := slices.IndexFunc(listKinds, func(k listKind) bool { return k.name == arguments[0] })
 	if i < 0 {
 		return nil, fmt.Errorf("kind: %q is unknown; %s", arguments[0], names.Suggest(arguments[0], kindWords()))
 	}
-	return kinds[i : i+1], nil
+	return listKinds[i : i+1], nil
 }
 
-func show(w io.Writer, chosen []kind, asJSON bool) error {
+func printLists(w io.Writer, chosen []listKind, asJSON bool) error {
 	if asJSON {
 		return listJSON(w, chosen)
 	}
 	return listText(w, chosen)
 }
 
-func listJSON(w io.Writer, chosen []kind) error {
-	all := make(map[string][]listed)
+func listJSON(w io.Writer, chosen []listKind) error {
+	all := make(map[string][]listEntry)
 	for _, k := range chosen {
 		things, err := k.all()
 		if err != nil {
@@ -159,7 +159,7 @@ func listJSON(w io.Writer, chosen []kind) error {
 
 // listText prints tables, and for a single list also the sources. On a terminal it wraps long
 // lines; elsewhere each entry remains one line, for grep.
-func listText(w io.Writer, chosen []kind) error {
+func listText(w io.Writer, chosen []listKind) error {
 	columns := terminalColumns(w)
 	for i, k := range chosen {
 		things, err := k.all()

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"quorumlab/internal/drill"
+	"quorumlab/internal/cli"
 	"quorumlab/internal/names"
 	"quorumlab/internal/shell"
 )
@@ -32,8 +32,8 @@ const (
 const exitCodes = `Exit codes: 0 ok, 1 violation, 2 bad input, 3 no verdict: timed out or
 interrupted.`
 
-// called is how the user calls this program. Commands that it suggests begin with this.
-var called = shell.Quorumlab()
+// programName is how the user calls this program. Commands that it suggests begin with this.
+var programName = shell.Quorumlab()
 
 func main() {
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
@@ -55,10 +55,10 @@ func exitCode(err error, errOut io.Writer) int {
 	case errors.As(err, &verdict):
 		return int(verdict)
 	case errors.Is(err, context.Canceled):
-		err = errInterrupted
+		err = cli.ErrInterrupted
 	}
 	fmt.Fprintf(errOut, "quorumlab: %v\n", err)
-	if errors.Is(err, errInterrupted) || errors.Is(err, drill.ErrInterrupted) {
+	if errors.Is(err, cli.ErrInterrupted) {
 		return exitUnknown
 	}
 	return exitUsage
@@ -73,7 +73,7 @@ func (verdictError) Error() string { return "the verdict is not ok" }
 func newRoot(out, errOut io.Writer) *cobra.Command {
 	root := &cobra.Command{
 		Use:         "quorumlab",
-		Annotations: map[string]string{cobra.CommandDisplayNameAnnotation: called},
+		Annotations: map[string]string{cobra.CommandDisplayNameAnnotation: programName},
 		Short:       "A laboratory for consensus: run Paxos and Raft with faults and check the results",
 		Long: `Quorumlab runs Raft, Paxos and message queues on simulated machines, injects
 faults, and checks the results. The same seed always produces the same run.
@@ -99,11 +99,11 @@ NO_COLOR=1 turns off colours.`,
 				for _, c := range c.Commands() {
 					commands = append(commands, c.Name())
 				}
-				return unknown(fmt.Errorf("%q is not a command", arguments[0]), arguments[0], commands, c)
+				return withSuggestions(fmt.Errorf("%q is not a command", arguments[0]), arguments[0], commands, c)
 			}
 			return nil
 		},
-		RunE: func(c *cobra.Command, _ []string) error { return suggest(c.OutOrStdout()) },
+		RunE: func(c *cobra.Command, _ []string) error { return printFirstSteps(c.OutOrStdout()) },
 	}
 	root.SetOut(out)
 	root.SetErr(errOut)
@@ -112,21 +112,21 @@ NO_COLOR=1 turns off colours.`,
 		c.Flags().VisitAll(func(f *pflag.Flag) { flags = append(flags, "--"+f.Name) })
 		var missing *pflag.NotExistError
 		if errors.As(err, &missing) && len(missing.GetSpecifiedName()) > 1 {
-			return unknown(err, "--"+missing.GetSpecifiedName(), flags, c)
+			return withSuggestions(err, "--"+missing.GetSpecifiedName(), flags, c)
 		}
-		return fmt.Errorf("%w; see %s --help", plainly(err), c.CommandPath())
+		return fmt.Errorf("%w; see %s --help", explainFlagError(err), c.CommandPath())
 	})
 	root.SetVersionTemplate("quorumlab {{.Version}}\n")
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", helpColumns)))
-	root.AddCommand(newList(), collectLess(newRun()), newReplay(), collectLess(newShrink()), collectLess(newWhen()), collectLess(newBugs()), collectLess(newHunt()), newControl(), collectLess(newCompare()), collectLess(newExperiment()), interruptible(newStory()), interruptible(newCheck()), interruptible(newExplore()), newMerge(), newPlay(), newGrade(), newServe())
+	root.AddCommand(newList(), withLessGC(newRun()), newReplay(), withLessGC(newShrink()), withLessGC(newWhen()), withLessGC(newBugs()), withLessGC(newHunt()), newControl(), withLessGC(newCompare()), withLessGC(newExperiment()), interruptible(newStory()), interruptible(newCheck()), interruptible(newExplore()), newMerge(), newPlay(), newGrade(), newServe())
 	completeFlags(root.Commands())
 	finishDefaults(root)
 	fixExamples(append(root.Commands(), root))
 	return root
 }
 
-// suggest prints what to try first.
-func suggest(w io.Writer) error {
+// printFirstSteps prints what to try first.
+func printFirstSteps(w io.Writer) error {
 	_, err := fmt.Fprintf(w, `Quorumlab runs Raft and Paxos on simulated machines and injects faults. Try:
 
   crash some servers   %[1]s play
@@ -135,7 +135,7 @@ func suggest(w io.Writer) error {
   hunt for a new one   %[1]s run swarm --seeds 200
 
 All commands: %[1]s --help
-`, called)
+`, programName)
 	return err
 }
 
@@ -145,7 +145,7 @@ const helpColumns = 80
 // fixExamples makes examples call this program the way the user called it.
 func fixExamples(commands []*cobra.Command) {
 	for _, c := range commands {
-		c.Example = exampleLine.ReplaceAllLiteralString(c.Example, "  "+called+" ")
+		c.Example = exampleLine.ReplaceAllLiteralString(c.Example, "  "+programName+" ")
 	}
 }
 
@@ -164,7 +164,7 @@ func finishDefaults(root *cobra.Command) {
 			c.Example = "  quorumlab help run"
 			c.Args = func(_ *cobra.Command, arguments []string) error {
 				if found, _, err := root.Find(arguments); err != nil || len(arguments) > 0 && found == root {
-					return fmt.Errorf("%q is not a command; see %s --help", strings.Join(arguments, " "), called)
+					return fmt.Errorf("%q is not a command; see %s --help", strings.Join(arguments, " "), programName)
 				}
 				return nil
 			}
@@ -182,8 +182,8 @@ func finishDefaults(root *cobra.Command) {
 	}
 }
 
-// unknown ends the error for an unknown word with similar ones and the help to read.
-func unknown(err error, word string, known []string, c *cobra.Command) error {
+// withSuggestions ends the error for an unknown word with similar ones and the help to read.
+func withSuggestions(err error, word string, known []string, c *cobra.Command) error {
 	if similar := names.Similar(word, known); similar != "" {
 		return fmt.Errorf("%w; %s See %s --help", err, similar, c.CommandPath())
 	}
@@ -202,8 +202,8 @@ var (
 	}
 )
 
-// plainly rewrites an error of the flag library in plain words.
-func plainly(err error) error {
+// explainFlagError rewrites an error of the flag library in plain words.
+func explainFlagError(err error) error {
 	m := badValue.FindStringSubmatch(err.Error())
 	if m == nil {
 		return err

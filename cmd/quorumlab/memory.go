@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// collectLess makes a command collect garbage less often. A sweep otherwise spends a sixth of its
+// withLessGC makes a command collect garbage less often. A sweep otherwise spends a sixth of its
 // time on that, to save 40 MB. GOGC overrides it.
-func collectLess(c *cobra.Command) *cobra.Command {
+func withLessGC(c *cobra.Command) *cobra.Command {
 	c.PreRun = func(*cobra.Command, []string) {
 		if os.Getenv("GOGC") == "" {
 			debug.SetGCPercent(400)

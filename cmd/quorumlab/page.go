@@ -26,26 +26,26 @@ type advice struct {
 	Findings []comparison.Finding
 }
 
-// measured is an aspect with its pictures.
-type measured struct {
+// aspectSection is an aspect with its pictures.
+type aspectSection struct {
 	*comparison.Table
 	Insets []template.URL
 }
 
 // writePage writes the page of a comparison under each of the names, and the pictures of the
 // measurements. The page is a single file that works without a network.
-func writePage(dir string, names []string, s sideBySide) error {
+func writePage(dir string, names []string, s compareResults) error {
 	data := struct {
 		*report.Comparison
 		Advice []advice
-		Tables []measured
+		Tables []aspectSection
 	}{Comparison: s.Comparison}
 	findings := s.Report.Findings()
 	if err := drawTables(dir, s.Report); err != nil {
 		return err
 	}
 	for _, t := range s.Report.Tables {
-		m := measured{Table: t}
+		m := aspectSection{Table: t}
 		for _, p := range t.Pictures() {
 			svg, err := p.Figure.Inset()
 			if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"quorumlab/internal/hunt"
 	"quorumlab/internal/names"
 	"quorumlab/scenarios/planted"
 )
@@ -58,8 +59,8 @@ func unpackSource() (work, root string, err error) {
 	return work, root, err
 }
 
-// withBug builds this program with a bug and runs it.
-func withBug(c *cobra.Command, name, dir string, arguments []string) error {
+// runWithBug builds this program with a bug and runs it.
+func runWithBug(c *cobra.Command, name, dir string, arguments []string) error {
 	bug, err := bugNamed(name, dir)
 	if err != nil {
 		return err
@@ -75,9 +76,8 @@ func withBug(c *cobra.Command, name, dir string, arguments []string) error {
 	if err != nil {
 		return err
 	}
-	child := planted.Command(ctx, program, arguments...)
+	child := hunt.Command(ctx, program, arguments...)
 	child.Args[0] = os.Args[0] // so that it suggests commands of this program
-	withControl(child)
 	child.Stdin, child.Stdout, child.Stderr = c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr()
 	err = child.Run()
 	var exit *exec.ExitError
@@ -92,8 +92,8 @@ func withBug(c *cobra.Command, name, dir string, arguments []string) error {
 	return err
 }
 
-// again returns the arguments of the current call, for another program.
-func again(c *cobra.Command, arguments ...string) []string {
+// sameArguments returns the arguments of the current call, for another program.
+func sameArguments(c *cobra.Command, arguments ...string) []string {
 	line := []string{c.Name()}
 	c.Flags().Visit(func(f *pflag.Flag) {
 		line = append(line, "--"+f.Name+"="+f.Value.String())

@@ -124,7 +124,7 @@ func publish(c *cobra.Command, dir string, arguments []string) error {
 	}
 	ctx, stop := untilStopped()
 	defer stop()
-	done := working(c.ErrOrStderr(), "compiling")
+	done := showActivity(c.ErrOrStderr(), "compiling")
 	err := site.Write(ctx, dir)
 	done()
 	if err != nil {

@@ -43,7 +43,7 @@ func openFile(c *cobra.Command, path, at, patches string) (link string, recordin
 	}
 	defer os.RemoveAll(dir)
 	if replay.Bug != "" && replay.Bug != plantedBug {
-		err = withBug(c, replay.Bug, patches, []string{"replay", "--out", dir, "--at", cmp.Or(at, "0s"), "--", path})
+		err = runWithBug(c, replay.Bug, patches, []string{"replay", "--out", dir, "--at", cmp.Or(at, "0s"), "--", path})
 		if errors.As(err, new(verdictError)) {
 			err = nil
 		}
@@ -68,7 +68,7 @@ func playReplay(c *cobra.Command, replay lab.Replay, s lab.Scenario, p lab.Proto
 	if err := around.at.Set(cmp.Or(at, "0s")); err != nil {
 		return "", fmt.Errorf("--at: %w", err)
 	}
-	defer working(c.ErrOrStderr(), "running")()
+	defer showActivity(c.ErrOrStderr(), "running")()
 	var r *lab.Result
 	if err := underGuard(c, s, func(s lab.Scenario) { r = replay.Run(s, p) }); err != nil {
 		return "", err

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/hunt"
 	"quorumlab/internal/testflags"
 	"quorumlab/linearizability"
 )
@@ -64,7 +65,7 @@ func TestFlagsAreKept(t *testing.T) {
 // TestNamesAreKept covers the names of scenarios, protocols, bugs and so on.
 func TestNamesAreKept(t *testing.T) {
 	var lines []string
-	for _, k := range kinds {
+	for _, k := range listKinds {
 		all, err := k.all()
 		require.NoError(t, err)
 		for _, thing := range all {
@@ -105,8 +106,8 @@ func TestJSONFieldsAreKept(t *testing.T) {
 			addFields(fields, arguments[0]+" ", value)
 		}
 	}
-	bugs, err := json.Marshal(bugReport{
-		Bugs: []bugRow{{All: []catch{{Sentences: []string{""}, Unshrunk: "?"}}, Error: "?"}}, Clean: []cleanRow{{Set: []string{""}}},
+	bugs, err := json.Marshal(hunt.Report{
+		Bugs: []hunt.BugRow{{All: []hunt.Catch{{Sentences: []string{""}, Unshrunk: "?"}}, Error: "?"}}, Clean: []hunt.CleanRow{{Set: []string{""}}},
 	})
 	require.NoError(t, err)
 	var value any

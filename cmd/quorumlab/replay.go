@@ -9,6 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorumlab/internal/cli"
+	"quorumlab/internal/hunt"
+	"quorumlab/internal/lookup"
 	"quorumlab/internal/shell"
 )
 
@@ -44,9 +47,9 @@ If the file belongs to a planted bug, replay builds the program with this bug.
 	return c
 }
 
-// onFile is the command line that calls replay or shrink with a replay file. The file's planted
+// commandOnFile is the command line that calls replay or shrink with a replay file. The file's planted
 // bug may come from a folder of patches.
-func onFile(command, path, patches string) string {
+func commandOnFile(command, path, patches string) string {
 	line := []string{command, shell.File(path)}
 	if patches != "" {
 		line = append(line, "--dir", patches)
@@ -70,17 +73,17 @@ func (f *replayFlags) run(c *cobra.Command, path string) error {
 		return err
 	}
 	if f.out != "" {
-		if err := folder(f.out); err != nil {
+		if err := cli.MakeFolder(f.out); err != nil {
 			return err
 		}
 	}
 	if replay.Bug != "" && replay.Bug != plantedBug {
-		return withBug(c, replay.Bug, f.dir, again(c, path))
+		return runWithBug(c, replay.Bug, f.dir, sameArguments(c, path))
 	}
 	if f.dir != "" {
 		s = s.RepeatedBy(shell.Quorumlab("replay", shell.File(path), "--dir", f.dir))
 	}
-	done := working(c.ErrOrStderr(), "running")
+	done := showActivity(c.ErrOrStderr(), "running")
 	var r *lab.Result
 	err = underGuard(c, s, func(s lab.Scenario) { r = replay.Run(s, p) })
 	done()
@@ -95,9 +98,9 @@ func (f *replayFlags) run(c *cobra.Command, path string) error {
 		err = json.NewEncoder(c.OutOrStdout()).Encode(struct {
 			lab.Summary
 			Replayed string `json:"replayed,omitempty"`
-		}{summary, howReplayed(replay, r)})
-	} else if err = printRun(c.OutOrStdout(), r, summary, f.dir); err == nil && howReplayed(replay, r) != "" {
-		_, err = fmt.Fprintf(c.OutOrStdout(), "  replayed        %s\n", howReplayed(replay, r))
+		}{summary, describeReplay(replay, r)})
+	} else if err = printRun(c.OutOrStdout(), r, summary, f.dir); err == nil && describeReplay(replay, r) != "" {
+		_, err = fmt.Fprintf(c.OutOrStdout(), "  replayed        %s\n", describeReplay(replay, r))
 	}
 	return errors.Join(err, exitWith(r.Verdict))
 }
@@ -107,48 +110,15 @@ func readReplay(path string) (f lab.Replay, s lab.Scenario, p lab.Protocol, err 
 	if f, err = lab.ReadReplayFile(path); err != nil {
 		return f, s, p, err
 	}
-	if s, p, err = runOf(f); err != nil {
+	if s, p, err = lookup.Replay(f); err != nil {
 		return f, s, p, fmt.Errorf("%s: %w", path, err)
 	}
-	return f, controlled(s.Replayed(path)), p, nil
+	return f, hunt.WithControl(s.Replayed(path), plantedBug), p, nil
 }
 
-// runOf finds the scenario and the protocol of a replay.
-func runOf(f lab.Replay) (s lab.Scenario, p lab.Protocol, err error) {
-	if _, unknown := lab.ProtocolByName(f.Protocol); f.Protocol != "" && unknown != nil {
-		return s, p, fmt.Errorf("only your test can run the protocol %q: type go test -schedule FILE, which also says when the run went wrong", f.Protocol)
-	}
-	if s, err = lab.ByName(f.Scenario); err != nil {
-		return s, p, err
-	}
-	if err = configured(f); err != nil {
-		return s, p, err
-	}
-	if p, err = protocolFor(s, f.Protocol); err != nil {
-		return s, p, err
-	}
-	return s, p, nil
-}
-
-// configured refuses a file whose configuration belongs to another scenario. The run would
-// ignore or misread it.
-func configured(f lab.Replay) error {
-	field, of := "", f.Scenario
-	switch f.Config.(type) {
-	case *lab.Swarm:
-		field, of = "config", "swarm"
-	case *lab.QueueSwarm:
-		field, of = "queueConfig", "queue-swarm"
-	}
-	if of != f.Scenario {
-		return fmt.Errorf("%s: is of %s, not of %s", field, of, f.Scenario)
-	}
-	return nil
-}
-
-// howReplayed says whether the replay is the run in the file. It returns nothing if the file
+// describeReplay says whether the replay is the run in the file. It returns nothing if the file
 // does not say how the run ended. The same program and file always produce the same run.
-func howReplayed(f lab.Replay, r *lab.Result) string {
+func describeReplay(f lab.Replay, r *lab.Result) string {
 	const changed = "the code under test or the file has changed"
 	switch {
 	case f.Failure == (lab.Class{}) && f.Fingerprint == "":

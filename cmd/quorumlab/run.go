@@ -15,6 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorumlab"
+	"quorumlab/internal/cli"
+	"quorumlab/internal/hunt"
+	"quorumlab/internal/lookup"
 	"quorumlab/internal/shell"
 	"quorumlab/play"
 )
@@ -77,7 +80,7 @@ docs/faults.md describes the format.
   quorumlab run swarm --protocol raft --seed 3 --set servers=5 --set crash=1s/200ms`,
 		Args: func(c *cobra.Command, arguments []string) error {
 			if len(arguments) != 1 {
-				return fmt.Errorf("run takes one scenario, but got %d; see %s list", len(arguments), called)
+				return fmt.Errorf("run takes one scenario, but got %d; see %s list", len(arguments), programName)
 			}
 			return nil
 		},
@@ -135,7 +138,7 @@ func (f *runFlags) runLink(c *cobra.Command, text string) error {
 		return err
 	}
 	if f.out != "" {
-		if err := folder(f.out); err != nil {
+		if err := cli.MakeFolder(f.out); err != nil {
 			return err
 		}
 	}
@@ -171,7 +174,7 @@ func (f *runFlags) validate(name string, sweep bool) (s lab.Scenario, p lab.Prot
 	if s, err = f.scenario(name); err != nil {
 		return s, p, err
 	}
-	if p, err = protocolFor(s, f.protocol); err != nil {
+	if p, err = lookup.Protocol(s, f.protocol); err != nil {
 		return s, p, err
 	}
 	if err := (lab.Batch{Count: f.seeds}).Validate(); sweep && err != nil {
@@ -199,29 +202,13 @@ func (f *runFlags) validate(name string, sweep bool) (s lab.Scenario, p lab.Prot
 		return s, p, err
 	}
 	if f.out != "" {
-		return s, p, folder(f.out)
+		return s, p, cli.MakeFolder(f.out)
 	}
 	return s, p, nil
 }
 
-// protocolFor finds a protocol by name. Without a name it returns the first one that can run
-// the scenario.
-func protocolFor(s lab.Scenario, name string) (p lab.Protocol, err error) {
-	if name == "" {
-		for _, p := range append(lab.Services(), lab.Protocols()...) {
-			if s.Suits(p) == nil {
-				return p, nil
-			}
-		}
-	}
-	if p, err = lab.ProtocolByName(name); err != nil {
-		return p, err
-	}
-	return p, s.Suits(p)
-}
-
 func (f *runFlags) scenario(name string) (lab.Scenario, error) {
-	s, err := chosen(name, f.set)
+	s, err := lookup.Scenario(name, f.set)
 	if err != nil {
 		return s, err
 	}
@@ -234,30 +221,8 @@ func (f *runFlags) scenario(name string) (lab.Scenario, error) {
 	return s, nil
 }
 
-// swarm makes the scenario swarm with the fields that --set fixes.
-func swarm(flags []string) (lab.Scenario, error) {
-	return setFields(lab.SwarmScenario, flags)
-}
-
-// setFields makes a scenario with a random configuration and the fields that --set fixes.
-func setFields(make func(set map[string]string) (lab.Scenario, error), flags []string) (lab.Scenario, error) {
-	set := map[string]string{}
-	for _, flag := range flags {
-		field, value, found := strings.Cut(flag, "=")
-		if !found {
-			return lab.Scenario{}, fmt.Errorf("--set: %q is not of the form field=value", flag)
-		}
-		set[field] = value
-	}
-	s, err := make(set)
-	if err != nil {
-		return s, fmt.Errorf("--set: %w", err)
-	}
-	return s, nil
-}
-
 func (f *runFlags) runOnce(c *cobra.Command, s lab.Scenario, p lab.Protocol) error {
-	done := working(c.ErrOrStderr(), "running")
+	done := showActivity(c.ErrOrStderr(), "running")
 	var r *lab.Result
 	err := underGuard(c, s, func(s lab.Scenario) { r = lab.Run(s, p, uint64(f.seed)) })
 	done()
@@ -278,7 +243,7 @@ func (f *runFlags) runOnce(c *cobra.Command, s lab.Scenario, p lab.Protocol) err
 
 // sweep runs many seeds. If it is interrupted, it returns what it has. Without --seeds it
 // reads the file of results and runs nothing.
-func (f *runFlags) sweep(c *cobra.Command, s lab.Scenario, p lab.Protocol) (part stopped, err error) {
+func (f *runFlags) sweep(c *cobra.Command, s lab.Scenario, p lab.Protocol) (part partialSweep, err error) {
 	if f.seeds == 0 {
 		if part.Sweep, err = lab.ReadResults(f.results, s, p); err != nil {
 			err = fmt.Errorf("--results: %w; to run seeds, add --seeds N", err)
@@ -293,22 +258,22 @@ func (f *runFlags) sweep(c *cobra.Command, s lab.Scenario, p lab.Protocol) (part
 	}
 	ctx, stop := untilStopped()
 	defer stop()
-	pace := newPace(batch.Size())
+	progress := newSweepProgress(batch.Size())
 	if f.lasts > 0 {
-		pace.until = pace.started.Add(f.lasts)
+		progress.until = progress.started.Add(f.lasts)
 	}
 	if stopped := underGuard(c, s, func(s lab.Scenario) {
-		part.Sweep, err = lab.RunBatch(ctx, s, p, batch, pace.show(c.ErrOrStderr()))
+		part.Sweep, err = lab.RunBatch(ctx, s, p, batch, progress.show(c.ErrOrStderr()))
 	}); stopped != nil {
 		return part, stopped
 	}
 	if err != nil {
 		return part, fmt.Errorf("--results: %w", err)
 	}
-	pace.end()
+	progress.end()
 	switch {
 	case ctx.Err() != nil && f.onlyTime:
-		part.time = max(time.Until(pace.until), time.Second)
+		part.time = max(time.Until(progress.until), time.Second)
 	case ctx.Err() != nil || f.lasts == 0:
 		part.Left = batch.Size() - part.Seeds
 	case part.Seeds == 0:
@@ -367,3 +332,13 @@ func parseShard(text string) (shard, shards int, err error) {
 }
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+
+// underGuard makes runs under the same guard for commands that have no other use for the violation:
+// it prints it, and returns the exit code.
+func underGuard(c *cobra.Command, s lab.Scenario, run func(s lab.Scenario)) error {
+	if stopped := hunt.Guarded(s, run); stopped != nil {
+		fmt.Fprintf(c.ErrOrStderr(), "violation: %v\n", stopped)
+		return verdictError(exitViolation)
+	}
+	return nil
+}

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/hunt"
 	"quorumlab/internal/strictjson"
 	"quorumlab/lab"
 
 	"quorumlab/linearizability"
-	"quorumlab/sim"
 )
 
 // exitWith turns a verdict into an exit code.
@@ -26,8 +26,8 @@ func exitWith(v linearizability.Verdict) error {
 	return verdictError(exitUnknown)
 }
 
-// stopped is a sweep that may have been interrupted, as --json prints it.
-type stopped struct {
+// partialSweep is a sweep that may have been interrupted, as --json prints it.
+type partialSweep struct {
 	*lab.Sweep
 	Left int `json:"left"` // seeds that were not run; zero if only the time was limited
 	// Earlier are the failures of an earlier program that did not happen again.
@@ -37,10 +37,10 @@ type stopped struct {
 }
 
 // early reports whether the sweep was interrupted.
-func (s stopped) early() bool { return s.Left > 0 || s.time > 0 }
+func (s partialSweep) early() bool { return s.Left > 0 || s.time > 0 }
 
 // text says how much is left, and how to continue.
-func (s stopped) text(results string) string {
+func (s partialSweep) text(results string) string {
 	how := "to continue a sweep later, run it with --results FILE"
 	switch {
 	case s.WrittenBy != "":
@@ -55,22 +55,22 @@ func (s stopped) text(results string) string {
 }
 
 // outcome is the exit code. An interrupted sweep has no verdict unless a seed failed.
-func (s stopped) outcome() error {
+func (s partialSweep) outcome() error {
 	if v := s.Verdict(); v != linearizability.VerdictOK || !s.early() {
 		return exitWith(v)
 	}
 	return verdictError(exitUnknown)
 }
 
-// crashes counts crashes of machines, and of processes on machines that stayed up.
-func crashes(machines, processes int) string {
+// describeCrashes counts crashes of machines, and of processes on machines that stayed up.
+func describeCrashes(machines, processes int) string {
 	if processes == 0 {
 		return fmt.Sprint(machines)
 	}
 	return fmt.Sprintf("%d (%d of them only the process)", machines+processes, processes)
 }
 
-func retried(operations int) string {
+func describeRetries(operations int) string {
 	if operations == 0 {
 		return ""
 	}
@@ -98,15 +98,6 @@ func printFaults(w io.Writer, faults []string) {
 	}
 }
 
-// sentences describes each fault of a schedule in words.
-func sentences(s sim.Schedule) []string {
-	all := make([]string, len(s))
-	for i, fault := range s {
-		all[i] = fault.String()
-	}
-	return all
-}
-
 // printWritten lists files, or if there are many, the page to open first.
 func printWritten(w io.Writer, paths []string) {
 	page := slices.IndexFunc(paths, func(path string) bool { return strings.HasSuffix(path, "-report.html") })
@@ -119,9 +110,9 @@ func printWritten(w io.Writer, paths []string) {
 	}
 }
 
-// settings lists the fields of a configuration the way --set takes them. It omits those that are
+// describeSettings lists the fields of a configuration the way --set takes them. It omits those that are
 // off or zero.
-func settings(config any) (string, error) {
+func describeSettings(config any) (string, error) {
 	text, err := json.Marshal(config)
 	if err != nil {
 		return "", err
@@ -163,19 +154,19 @@ func printRun(w io.Writer, r *lab.Result, s lab.Summary, patches string) error {
 %v  fingerprint     %s after %.3g virtual seconds
 `,
 		s.Scenario, s.Protocol, s.Seed, paint(w, s.Verdict), r.Scenario.Title,
-		s.Operations.OK, s.Operations.Failed, s.Operations.Unknown, retried(s.Retried),
+		s.Operations.OK, s.Operations.Failed, s.Operations.Unknown, describeRetries(s.Retried),
 		s.LatencyMs.P50, s.LatencyMs.P95, s.LatencyMs.P99, s.LatencyMs.Max,
 		s.LongestGapMs, s.LeaderChanges,
 		s.Messages.Sent, s.Messages.Delivered, s.Messages.Dropped, s.Messages.Duplicated,
-		crashes(s.Crashes, s.Exits), s.UnsyncedBytesLost, s.Queue, s.Fingerprint, s.VirtualSeconds)
+		describeCrashes(s.Crashes, s.Exits), s.UnsyncedBytesLost, s.Queue, s.Fingerprint, s.VirtualSeconds)
 	if s.Config != nil {
-		set, err := settings(s.Config)
+		set, err := describeSettings(s.Config)
 		if err != nil {
 			return err
 		}
 		printField(w, "configuration", set)
 	}
-	printFaults(w, sentences(r.Faults))
+	printFaults(w, hunt.Sentences(r.Faults))
 	printWritten(w, s.Artifacts)
 	if command := r.PlayCommand(); command != "" && plantedBug == "" {
 		fmt.Fprintf(w, "  watch it        %s\n", command)
@@ -192,10 +183,10 @@ func printRun(w io.Writer, r *lab.Result, s lab.Summary, patches string) error {
 		for _, path := range s.Artifacts {
 			if strings.HasSuffix(path, "-replay.json") {
 				if r.Link() == "" {
-					fmt.Fprintf(w, "To watch it: %s\n", onFile("play", path, patches))
+					fmt.Fprintf(w, "To watch it: %s\n", commandOnFile("play", path, patches))
 				}
-				fmt.Fprintf(w, "To shrink it: %s\n", onFile("shrink", path, patches))
-				fmt.Fprintf(w, "To find out when it went wrong: %s\n", onFile("when", path, patches))
+				fmt.Fprintf(w, "To shrink it: %s\n", commandOnFile("shrink", path, patches))
+				fmt.Fprintf(w, "To find out when it went wrong: %s\n", commandOnFile("when", path, patches))
 			}
 		}
 	}
@@ -210,9 +201,9 @@ func printSweep(w io.Writer, s *lab.Sweep) error {
   crashes         %s; %d unsynced bytes lost
 %v`,
 		s.Scenario, s.Protocol, s.Seeds, s.FirstSeed, s.OK, s.Violations, s.Unknown,
-		s.Operations.OK, s.Operations.Failed, s.Operations.Unknown, s.VirtualSeconds, retried(s.Retried), s.LeaderChanges,
+		s.Operations.OK, s.Operations.Failed, s.Operations.Unknown, s.VirtualSeconds, describeRetries(s.Retried), s.LeaderChanges,
 		s.Messages.Sent, s.Messages.Delivered, s.Messages.Dropped, s.Messages.Duplicated,
-		crashes(s.Crashes, s.Exits), s.UnsyncedBytesLost, s.Queue)
+		describeCrashes(s.Crashes, s.Exits), s.UnsyncedBytesLost, s.Queue)
 	if s.Seeds > 0 {
 		fmt.Fprintf(w, "  failure rate    %v of all seeds, with 95 %% confidence\n", lab.RateOf(s.Violations+s.Unknown, s.Seeds))
 	}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"quorumlab/internal/cli"
+	"quorumlab/internal/hunt"
 	"quorumlab/lab"
 
 	"github.com/spf13/cobra"
@@ -49,7 +51,7 @@ func summarize(from, to lab.Replay, done lab.Shrinking, path string) shrunkRepor
 	return shrunkReport{
 		Judge: to.Failure.Judge, Invariant: to.Failure.Invariant, Violation: to.Violation,
 		Faults: len(to.Schedule), FaultsAll: len(from.Schedule), Servers: to.Servers,
-		Clients: done.Clients, Operations: done.Operations, Sentences: sentences(to.Schedule),
+		Clients: done.Clients, Operations: done.Operations, Sentences: hunt.Sentences(to.Schedule),
 		Runs: done.Runs, CPUSeconds: done.CPUSeconds, Replay: path,
 		Control: done.Control, ControlPasses: done.Passes, Trigger: done.Trigger,
 	}
@@ -98,11 +100,11 @@ func (f *shrinkFlags) run(c *cobra.Command, path string) error {
 	if out == "" {
 		out = strings.TrimSuffix(strings.TrimSuffix(path, ".json"), "-replay") + "-shrunk.json"
 	}
-	if err := folder(filepath.Dir(out)); err != nil {
+	if err := cli.MakeFolder(filepath.Dir(out)); err != nil {
 		return err
 	}
 	if replay.Bug != "" && replay.Bug != plantedBug {
-		return withBug(c, replay.Bug, f.dir, again(c, path))
+		return runWithBug(c, replay.Bug, f.dir, sameArguments(c, path))
 	}
 	ctx, stop := untilStopped()
 	defer stop()
@@ -126,7 +128,7 @@ func (f *shrinkFlags) run(c *cobra.Command, path string) error {
 	if err := printShrunk(c.OutOrStdout(), replay, smallest, done, out, f.dir); err != nil || ctx.Err() == nil {
 		return err
 	}
-	_, err = fmt.Fprintln(c.OutOrStdout(), "Interrupted. To continue:", onFile("shrink", out, f.dir))
+	_, err = fmt.Fprintln(c.OutOrStdout(), "Interrupted. To continue:", commandOnFile("shrink", out, f.dir))
 	return err
 }
 
@@ -142,9 +144,9 @@ func printShrunk(w io.Writer, from, to lab.Replay, done lab.Shrinking, path, pat
 	for _, line := range done.Checked() {
 		fmt.Fprintf(w, "  checked         %s\n", line)
 	}
-	printFaults(w, sentences(to.Schedule))
+	printFaults(w, hunt.Sentences(to.Schedule))
 	fmt.Fprintf(w, "\n%s\n\nTo see it again: %s\nTo watch it: %s\nTo find out when it went wrong: %s\n",
-		to.Violation, onFile("replay", path, patches), onFile("play", path, patches), onFile("when", path, patches))
+		to.Violation, commandOnFile("replay", path, patches), commandOnFile("play", path, patches), commandOnFile("when", path, patches))
 	return err
 }
 

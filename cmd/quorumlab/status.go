@@ -60,22 +60,22 @@ func (s *status) clear() {
 // elapsed is the time since the command began the work.
 func (s *status) elapsed() time.Duration { return time.Since(s.started) }
 
-// progress returns a function that says how much work is done and how long the rest will take.
-func progress(w io.Writer, name string) func(done, all int) {
+// showProgress returns a function that says how much work is done and how long the rest will take.
+func showProgress(w io.Writer, name string) func(done, all int) {
 	s := newStatus(w)
 	return func(done, all int) {
 		switch {
 		case done >= all:
 			s.clear()
 		case s.due():
-			s.show("%s: %d of %d%s", name, done, all, speed(done, all-done, s.elapsed()))
+			s.show("%s: %d of %d%s", name, done, all, describeSpeed(done, all-done, s.elapsed()))
 		}
 	}
 }
 
-// speed describes the speed and the remaining time: ", 35 a second, 12s left". It returns
+// describeSpeed describes the speed and the remaining time: ", 35 a second, 12s left". It returns
 // nothing before the first piece of work is done.
-func speed(done, left int, took time.Duration) string {
+func describeSpeed(done, left int, took time.Duration) string {
 	if done <= 0 || took <= 0 {
 		return ""
 	}
@@ -87,9 +87,9 @@ func speed(done, left int, took time.Duration) string {
 	return fmt.Sprintf(", %s, %v left", rate, (each * time.Duration(left)).Round(time.Second))
 }
 
-// working says for how long some work has taken. Use it where the total is unknown. Call done to
+// showActivity says for how long some work has taken. Use it where the total is unknown. Call done to
 // clear the line.
-func working(w io.Writer, what string) (done func()) {
+func showActivity(w io.Writer, what string) (done func()) {
 	s, stop, stopped := newStatus(w), make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(stopped)

@@ -2,17 +2,15 @@ package main
 
 import (
 	"context"
-	"errors"
 	"os"
 	"os/signal"
 	"syscall"
 	"time"
 
+	"quorumlab/internal/cli"
+
 	"github.com/spf13/cobra"
 )
-
-// errInterrupted is the error of a command that was interrupted before it had a result.
-var errInterrupted = errors.New("interrupted")
 
 // secondSignal is the time after which another signal ends the program at once. A terminal signals
 // a program and its child together, so an earlier one can be the same key press.
@@ -39,7 +37,7 @@ func interruptible(c *cobra.Command) *cobra.Command {
 		case err := <-ended:
 			return err
 		case <-ctx.Done():
-			return errInterrupted
+			return cli.ErrInterrupted
 		}
 	}
 	return c

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"quorumlab/internal/cli"
 	"quorumlab/lab"
 
 	"github.com/spf13/cobra"
@@ -36,7 +37,7 @@ func TestStopped(t *testing.T) {
 
 // TestInterrupted: an interrupt is no verdict rather than bad input.
 func TestInterrupted(t *testing.T) {
-	for _, err := range []error{context.Canceled, fmt.Errorf("%w: one of two", errInterrupted)} {
+	for _, err := range []error{context.Canceled, fmt.Errorf("%w: one of two", cli.ErrInterrupted)} {
 		var complaint strings.Builder
 		assert.Equal(t, exitUnknown, exitCode(err, &complaint))
 		assert.Contains(t, complaint.String(), "quorumlab: interrupted")
@@ -57,18 +58,18 @@ func TestInterruptible(t *testing.T) {
 		require.NoError(t, self.Signal(syscall.SIGTERM))
 		return <-never
 	}})
-	assert.ErrorIs(t, c.RunE(c, nil), errInterrupted)
+	assert.ErrorIs(t, c.RunE(c, nil), cli.ErrInterrupted)
 }
 
 // TestStoppedSweep: an interrupted sweep has no verdict, and says how to continue.
 func TestStoppedSweep(t *testing.T) {
-	part := stopped{Sweep: &lab.Sweep{Seeds: 3, OK: 3}, Left: 7}
+	part := partialSweep{Sweep: &lab.Sweep{Seeds: 3, OK: 3}, Left: 7}
 	assert.Equal(t, verdictError(exitUnknown), part.outcome())
 	assert.Equal(t, "7 of 10 seeds are left; to continue a sweep later, run it with --results FILE", part.text(""))
 	assert.Equal(t, "7 of 10 seeds are left; run the same command again to continue", part.text("sweep.jsonl"))
 	part.Violations = 1
 	assert.Equal(t, verdictError(exitViolation), part.outcome())
-	part = stopped{Sweep: &lab.Sweep{Seeds: 3, OK: 3}, time: 90 * time.Second}
+	part = partialSweep{Sweep: &lab.Sweep{Seeds: 3, OK: 3}, time: 90 * time.Second}
 	assert.Equal(t, verdictError(exitUnknown), part.outcome())
 	assert.Equal(t, "1m30s before the end; run the same command again to continue", part.text("sweep.jsonl"))
 	part.Sweep, part.time = &lab.Sweep{Seeds: 10, OK: 10}, 0

@@ -38,7 +38,7 @@ Exit codes: 0 ok, 1 an act did not show what it should, 2 bad input,
 			}
 			shown := true
 			for i, s := range chosen {
-				done := working(c.ErrOrStderr(), s.Name)
+				done := showActivity(c.ErrOrStderr(), s.Name)
 				told, err := story.Tell(s, uint64(from))
 				done()
 				if err != nil {
@@ -73,7 +73,7 @@ Exit codes: 0 ok, 1 an act did not show what it should, 2 bad input,
 // storiesNamed returns the stories with these names.
 func storiesNamed(names []string) (chosen []story.Story, err error) {
 	if len(names) == 0 {
-		return nil, fmt.Errorf("story takes at least one name; see %s list stories", called)
+		return nil, fmt.Errorf("story takes at least one name; see %s list stories", programName)
 	}
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {

@@ -65,10 +65,10 @@ func paint(w io.Writer, verdict string) string {
 	if !isTerminal(w) || os.Getenv("NO_COLOR") != "" || os.Getenv("TERM") == "dumb" {
 		return verdict
 	}
-	return painted(verdict)
+	return colourVerdict(verdict)
 }
 
-func painted(verdict string) string {
+func colourVerdict(verdict string) string {
 	switch verdict {
 	case linearizability.VerdictOK.String():
 		return green + verdict + plain

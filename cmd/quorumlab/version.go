@@ -13,10 +13,10 @@ func version() string {
 	if !ok {
 		return "(unknown build)"
 	}
-	return describe(info)
+	return describeBuild(info)
 }
 
-func describe(info *debug.BuildInfo) string {
+func describeBuild(info *debug.BuildInfo) string {
 	set := make(map[string]string)
 	for _, s := range info.Settings {
 		set[s.Key] = s.Value

@@ -57,11 +57,11 @@ func (f *whenFlags) run(c *cobra.Command, argument string) error {
 		return err
 	}
 	if replay.Bug != "" && replay.Bug != plantedBug {
-		return withBug(c, replay.Bug, f.dir, again(c, argument))
+		return runWithBug(c, replay.Bug, f.dir, sameArguments(c, argument))
 	}
 	ctx, stop := untilStopped()
 	defer stop()
-	done := working(c.ErrOrStderr(), "running alternatives")
+	done := showActivity(c.ErrOrStderr(), "running alternatives")
 	var cause *lab.Cause
 	stopped := underGuard(c, s, func(s lab.Scenario) { cause, err = lab.FindCause(ctx, replay, s, p, f.runs) })
 	done()
@@ -75,7 +75,7 @@ func (f *whenFlags) run(c *cobra.Command, argument string) error {
 	case f.json:
 		return json.NewEncoder(c.OutOrStdout()).Encode(cause)
 	}
-	return printCause(c.OutOrStdout(), replay, cause, onFile("play", argument, f.dir))
+	return printCause(c.OutOrStdout(), replay, cause, commandOnFile("play", argument, f.dir))
 }
 
 // failingRun reads a replay file or a link.

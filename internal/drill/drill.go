@@ -28,9 +28,6 @@ type Config struct {
 	Command func(id node.ID, dir string, peers map[node.ID]string) *exec.Cmd
 }
 
-// ErrInterrupted is the error of a drill that stopped waiting for an answer of the servers.
-var ErrInterrupted = errors.New("interrupted")
-
 // drill is a running drill.
 type drill struct {
 	Config

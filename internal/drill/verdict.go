@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"quorumlab/internal/cli"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 	"quorumlab/node"
@@ -41,7 +42,7 @@ func (c *clients) ask(ctx context.Context, command mq.Command) ([]byte, error) {
 	case answer := <-c.manager.answers:
 		return answer, nil
 	case <-ctx.Done():
-		return nil, ErrInterrupted
+		return nil, cli.ErrInterrupted
 	}
 }
 

@@ -1,7 +1,10 @@
 // Package names tells users which names they may have meant.
 package names
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+)
 
 // maxMistakes is the number of wrong letters in a name that is still recognised.
 const maxMistakes = 2
@@ -63,4 +66,14 @@ func distance(a, b string) int {
 		}
 	}
 	return row[len(b)]
+}
+
+// UnknownOperation is the error for an operation of a history that no model has.
+type UnknownOperation struct {
+	Name  string
+	Known []string
+}
+
+func (e UnknownOperation) Error() string {
+	return fmt.Sprintf("op: %q is not one of %s", e.Name, strings.Join(e.Known, ", "))
 }

@@ -241,14 +241,23 @@ var lineNumber = regexp.MustCompile(`\bline (\d+)\b`)
 
 // atLines replaces the positions of operations in an error by lines of the file.
 func atLines(err error, lines []int) error {
-	return errors.New(lineNumber.ReplaceAllStringFunc(err.Error(), func(found string) string {
+	return renumberedError{err, lineNumber.ReplaceAllStringFunc(err.Error(), func(found string) string {
 		number, _ := strconv.Atoi(found[len("line "):])
 		if number < 1 || number > len(lines) {
 			return found
 		}
 		return fmt.Sprintf("line %d", lines[number-1])
-	}))
+	})}
 }
+
+// renumberedError is an error whose text has other line numbers.
+type renumberedError struct {
+	err  error
+	text string
+}
+
+func (e renumberedError) Error() string { return e.text }
+func (e renumberedError) Unwrap() error { return e.err }
 
 // AddEtcd adds the operations of a file of an etcd robustness report to a history.
 func AddEtcd(h *etcd.History, r io.Reader, name string) error {

@@ -9,8 +9,8 @@ import (
 	"quorumlab/lab"
 )
 
-// pace shows the progress and the speed of a sweep.
-type pace struct {
+// sweepProgress shows the progress and the speed of a sweep.
+type sweepProgress struct {
 	all     int
 	started time.Time
 	until   time.Time // when the sweep ends at the latest; zero means when all seeds have run
@@ -18,10 +18,12 @@ type pace struct {
 	status  *status
 }
 
-func newPace(all int) *pace { return &pace{all: all, started: time.Now(), before: -1} }
+func newSweepProgress(all int) *sweepProgress {
+	return &sweepProgress{all: all, started: time.Now(), before: -1}
+}
 
 // show returns a function to call after each seed.
-func (p *pace) show(w io.Writer) func(*lab.Sweep) {
+func (p *sweepProgress) show(w io.Writer) func(*lab.Sweep) {
 	p.status = newStatus(w)
 	return func(s *lab.Sweep) {
 		if p.before < 0 {
@@ -34,10 +36,10 @@ func (p *pace) show(w io.Writer) func(*lab.Sweep) {
 }
 
 // end removes the progress line.
-func (p *pace) end() { p.status.clear() }
+func (p *sweepProgress) end() { p.status.clear() }
 
-func (p *pace) line(s *lab.Sweep) string {
-	line := fmt.Sprintf("%d of %d seeds%s", s.Seeds, p.all, speed(s.Seeds-p.before, p.all-s.Seeds, time.Since(p.started)))
+func (p *sweepProgress) line(s *lab.Sweep) string {
+	line := fmt.Sprintf("%d of %d seeds%s", s.Seeds, p.all, describeSpeed(s.Seeds-p.before, p.all-s.Seeds, time.Since(p.started)))
 	if !p.until.IsZero() {
 		line = fmt.Sprintf("%d seeds, at most %v left", s.Seeds, time.Until(p.until).Round(time.Second))
 	}
@@ -45,11 +47,11 @@ func (p *pace) line(s *lab.Sweep) string {
 	if len(s.Marks) == 0 {
 		return line // some protocols report no situations
 	}
-	return fmt.Sprintf("%s; %s", line, situations(s.Marks))
+	return fmt.Sprintf("%s; %s", line, describeSituations(s.Marks))
 }
 
-// situations counts the situations that were reached, alone and during a fault.
-func situations(marks map[string]int) string {
+// describeSituations counts the situations that were reached, alone and during a fault.
+func describeSituations(marks map[string]int) string {
 	alone := 0
 	for mark := range marks {
 		if !strings.Contains(mark, " during ") {

@@ -1,4 +1,4 @@
-package main
+package grade
 
 import (
 	"bytes"
@@ -25,12 +25,12 @@ var seeded = []string{"raft", "paxos"}
 // submission is what a student has handed in.
 type submission struct {
 	student string
-	work    []handedIn
+	work    []solution
 	problem string // why there is nothing to grade, or empty
 }
 
-// handedIn is the solution of an exercise.
-type handedIn struct {
+// solution is the solution of an exercise.
+type solution struct {
 	exercise string
 	files    map[string][]byte // the content of Go files, by name
 	name     string            // of a single file, as the student called it
@@ -104,7 +104,7 @@ func readSubmission(path string) submission {
 		switch len(found) {
 		case 0:
 		case 1:
-			w := of(exercise, folders[found[0]])
+			w := newSolution(exercise, folders[found[0]])
 			if !info.IsDir() {
 				w.name = filepath.Base(path)
 				w.files = map[string][]byte{exercise + ".go": w.files[w.name]}
@@ -165,10 +165,10 @@ func goFiles(root string) (map[string]map[string][]byte, error) {
 	return folders, err
 }
 
-// of returns the files that belong to an exercise, and those whose package can't be read: the
+// newSolution returns the files that belong to an exercise, and those whose package can't be read: the
 // compiler explains these better.
-func of(exercise string, files map[string][]byte) handedIn {
-	w := handedIn{exercise: exercise, files: make(map[string][]byte)}
+func newSolution(exercise string, files map[string][]byte) solution {
+	w := solution{exercise: exercise, files: make(map[string][]byte)}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if p := packageOf(name, files[name]); p == exercise || p == "" {
 			w.files[name] = files[name]

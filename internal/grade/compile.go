@@ -1,4 +1,4 @@
-package main
+package grade
 
 import (
 	"fmt"
@@ -11,9 +11,9 @@ var compilerLine = regexp.MustCompile(`^(?:.*[/\\])?([^/\\:]+\.go):([\d:]+): (.*
 
 // compileErrors returns what the go command says about a student's files, in a form that makes
 // sense without the grader's.
-func (w handedIn) compileErrors(said string) string {
+func (w solution) compileErrors(output string) string {
 	var about, missing []string
-	for line := range strings.Lines(said) {
+	for line := range strings.Lines(output) {
 		m := compilerLine.FindStringSubmatch(strings.TrimSpace(line))
 		if m == nil {
 			continue
@@ -32,17 +32,17 @@ func (w handedIn) compileErrors(said string) string {
 		about = missing
 	}
 	if len(about) == 0 {
-		return said
+		return output
 	}
 	if len(w.others) > 0 {
 		about = append(about, fmt.Sprintf("These files were left out, because they don't begin with package %s: %s", w.exercise, strings.Join(w.others, ", ")))
 	}
-	return w.named(strings.Join(about, "\n"))
+	return w.renameFile(strings.Join(about, "\n"))
 }
 
-// named returns a text about a student's files with the name that the student gave to a single
+// renameFile returns a text about a student's files with the name that the student gave to a single
 // file.
-func (w handedIn) named(text string) string {
+func (w solution) renameFile(text string) string {
 	if w.name == "" {
 		return text
 	}

@@ -1,7 +1,8 @@
-package main
+package hunt
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,57 +11,48 @@ import (
 	"os/exec"
 	"sync"
 
+	"quorumlab/internal/lookup"
 	"quorumlab/lab"
-
-	"github.com/spf13/cobra"
+	"quorumlab/scenarios/planted"
 )
 
 // controlVariable is the environment variable with the path of the program without the planted
 // bug. A program with a planted bug uses it to check that its failing runs pass without the bug.
 const controlVariable = "QUORUMLAB_CONTROL"
 
-// newControl returns the command that a program with a planted bug calls. It reads replays, and
-// prints true or false for each: whether this program passes the run.
-func newControl() *cobra.Command {
-	return &cobra.Command{
-		Use:    "control",
-		Short:  "Report which runs this program passes",
-		Hidden: true,
-		Args:   noArguments,
-		RunE: func(c *cobra.Command, _ []string) error {
-			replays, answers := json.NewDecoder(c.InOrStdin()), json.NewEncoder(c.OutOrStdout())
-			for {
-				var text json.RawMessage
-				if err := replays.Decode(&text); errors.Is(err, io.EOF) {
-					return nil // the program that asked has ended
-				} else if err != nil {
-					return err
-				}
-				f, err := lab.ReadReplay(bytes.NewReader(text))
-				if err != nil {
-					return err
-				}
-				passes, err := passed(f)
-				if err != nil {
-					return err
-				}
-				if err := answers.Encode(passes); err != nil {
-					return err
-				}
-			}
-		},
+// ServeControl reads replays, and writes true or false for each: whether this program passes the run.
+func ServeControl(in io.Reader, out io.Writer) error {
+	replays, answers := json.NewDecoder(in), json.NewEncoder(out)
+	for {
+		var text json.RawMessage
+		if err := replays.Decode(&text); errors.Is(err, io.EOF) {
+			return nil // the program that asked has ended
+		} else if err != nil {
+			return err
+		}
+		f, err := lab.ReadReplay(bytes.NewReader(text))
+		if err != nil {
+			return err
+		}
+		passes, err := passesReplay(f)
+		if err != nil {
+			return err
+		}
+		if err := answers.Encode(passes); err != nil {
+			return err
+		}
 	}
 }
 
-// passed reports whether this program passes a run.
-func passed(f lab.Replay) (bool, error) {
-	s, p, err := runOf(f)
+// passesReplay reports whether this program passes a run.
+func passesReplay(f lab.Replay) (bool, error) {
+	s, p, err := lookup.Replay(f)
 	return err == nil && f.Passes(s, p), err
 }
 
-// controlled adds the program without the bug as a control to the scenario, if this program has a
+// WithControl adds the program without the bug as a control to the scenario, if this program has a
 // planted bug.
-func controlled(s lab.Scenario) lab.Scenario {
+func WithControl(s lab.Scenario, plantedBug string) lab.Scenario {
 	path := os.Getenv(controlVariable)
 	if plantedBug == "" || path == "" {
 		return s
@@ -106,9 +98,11 @@ func (c *cleanProgram) start() error {
 	return program.Start()
 }
 
-// withControl passes the path of this program to a program with a planted bug.
-func withControl(program *exec.Cmd) {
+// Command returns the command that runs a program with a planted bug. This program is its control.
+func Command(ctx context.Context, program string, arguments ...string) *exec.Cmd {
+	c := planted.Command(ctx, program, arguments...)
 	if self, err := os.Executable(); err == nil { // otherwise that program reports that it has no control
-		program.Env = append(os.Environ(), controlVariable+"="+self)
+		c.Env = append(os.Environ(), controlVariable+"="+self)
 	}
+	return c
 }

@@ -1,4 +1,4 @@
-package main
+package grade
 
 import (
 	"bytes"
@@ -8,11 +8,10 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"unicode"
 )
 
-// gradeRow is a line of the table.
-type gradeRow struct {
+// tableRow is a line of the table.
+type tableRow struct {
 	student, exercise, stage string
 	result                   string // passed, failed, not tried, does not compile, ...
 	points, of               int
@@ -21,7 +20,7 @@ type gradeRow struct {
 }
 
 // explain writes a long explanation to a file, unless there is a page already.
-func (r *gradeRow) explain(dir string) error {
+func (r *tableRow) explain(dir string) error {
 	if r.page != "" || !strings.Contains(strings.TrimSpace(r.why), "\n") {
 		return nil
 	}
@@ -37,7 +36,7 @@ func (r *gradeRow) explain(dir string) error {
 }
 
 // result is the result of a whole exercise.
-func (w gradedWork) result() string {
+func (w gradedSolution) result() string {
 	points, of := 0, 0
 	for _, r := range w.rows {
 		points, of = points+r.points, of+r.of
@@ -52,14 +51,14 @@ func (w gradedWork) result() string {
 	return fmt.Sprintf("%d of %d", points, of)
 }
 
-// gradeTable writes the table as CSV. Paths are relative to its folder. It begins with a byte
+// formatTable writes the table as CSV. Paths are relative to its folder. It begins with a byte
 // order mark: without it, Excel garbles letters beyond ASCII.
-func gradeTable(rows []gradeRow, dir string) []byte {
+func formatTable(rows []tableRow, dir string) []byte {
 	b := bytes.NewBufferString("\ufeff")
 	w := csv.NewWriter(b)
 	write := func(cells ...string) {
 		for i, cell := range cells {
-			cells[i] = plainCell(cell)
+			cells[i] = escapeCell(cell)
 		}
 		w.Write(cells) // a bytes.Buffer takes everything
 	}
@@ -69,15 +68,15 @@ func gradeTable(rows []gradeRow, dir string) []byte {
 		if r.of > 0 {
 			points, of = strconv.Itoa(r.points), strconv.Itoa(r.of)
 		}
-		write(r.student, r.exercise, r.stage, r.result, points, of, inOneLine(r.why), relativeTo(dir, r.page))
+		write(r.student, r.exercise, r.stage, r.result, points, of, summaryLine(r.why), relativeTo(dir, r.page))
 	}
 	w.Flush()
 	return b.Bytes()
 }
 
-// inOneLine returns the sentence of an explanation that says most. The go command begins with
+// summaryLine returns the sentence of an explanation that says most. The go command begins with
 // the name of the package, and some explanations end with the result of the steps before.
-func inOneLine(why string) string {
+func summaryLine(why string) string {
 	lines := strings.Split(strings.TrimSpace(why), "\n")
 	for len(lines) > 1 && strings.HasPrefix(lines[0], "#") {
 		lines = lines[1:]
@@ -110,18 +109,10 @@ func relativeTo(dir, path string) string {
 	return filepath.ToSlash(relative)
 }
 
-// plainCell keeps a spreadsheet from taking a text for a formula.
-func plainCell(text string) string {
+// escapeCell keeps a spreadsheet from taking a text for a formula.
+func escapeCell(text string) string {
 	if text != "" && strings.ContainsAny(text[:1], "=+-@\t\r") {
 		return "'" + text
 	}
 	return text
-}
-
-// plainName returns a name for the terminal, without control characters.
-func plainName(name string) string {
-	if strings.ContainsFunc(name, unicode.IsControl) {
-		return strconv.Quote(name)
-	}
-	return name
 }

@@ -9,11 +9,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/check"
 	"quorumlab/internal/testflags"
 )
 
-// TestCheckQuickly: long files get the same answer as short ones.
-func TestCheckQuickly(t *testing.T) {
+// TestCheckLongFiles: long files get the same answer as short ones.
+func TestCheckLongFiles(t *testing.T) {
 	testflags.Long(t)
 	defer func(before int64) { longFile = before }(longFile)
 	readB := `{"client":1,"op":"read","out":"b","call":3,"return":4,"outcome":"ok"}` + "\n"
@@ -33,10 +34,10 @@ func TestCheckQuickly(t *testing.T) {
 	} {
 		for _, model := range [][]string{nil, {"--model", "kv"}, {"--model", "queue"}} {
 			arguments := append([]string{"check", historyFile(t, content), "--json"}, model...)
-			answer := func(long int64) (int, string, judgement) {
+			answer := func(long int64) (int, string, check.Result) {
 				longFile = long
 				code, out, complaint := call(arguments...)
-				var j judgement
+				var j check.Result
 				if out != "" {
 					require.NoError(t, json.Unmarshal([]byte(out), &j))
 					j.Seconds = 0

@@ -1,4 +1,6 @@
-package main
+// Package grade does the work of the command grade: it compiles and runs the exercises that students
+// have handed in, and writes a table of the results. Errors name the flags of the command.
+package grade
 
 import (
 	"bytes"
@@ -14,16 +16,64 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/renameio/v2/maybe"
+
 	"quorumlab"
+	"quorumlab/internal/cli"
 	"quorumlab/scenarios/planted"
 )
 
+// Options are the flags of the command, and the ways to reach its user.
+type Options struct {
+	Out     string        // path of the table; pages are written to a folder beside it
+	Seeds   int           // for each stage; zero: the exercise decides
+	Timeout time.Duration // for each exercise of a student
+
+	Compiling func()                              // is called before the first compilation
+	Progress  func(done, all int, student string) // is called before each student
+}
+
+// Score is the result of a whole exercise of a student: the points, or why there are none.
+type Score struct{ Student, Exercise, Result string }
+
+// Folder grades a folder with a folder or file for each student. If the context ends, it writes and
+// returns the results so far.
+func Folder(ctx context.Context, dir string, o Options) (scores []Score, err error) {
+	g := &grader{Options: o, pages: strings.TrimSuffix(o.Out, filepath.Ext(o.Out)) + "-pages"}
+	all, err := readSubmissions(dir, o.Out, g.pages)
+	if err != nil {
+		return nil, err
+	}
+	if err := cli.MakeFolder(g.pages); err != nil {
+		return nil, err
+	}
+	if g.dir, err = os.MkdirTemp("", "quorumlab-"); err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(g.dir)
+	o.Compiling()
+	if err := g.prepare(ctx); err != nil {
+		return nil, err
+	}
+	var rows []tableRow
+	for i := 0; i < len(all) && ctx.Err() == nil; i++ {
+		o.Progress(i, len(all), all[i].student)
+		for _, graded := range g.grade(ctx, all[i]) {
+			rows = append(rows, graded.rows...)
+			scores = append(scores, Score{all[i].student, graded.exercise, graded.result()})
+		}
+	}
+	if err := maybe.WriteFile(o.Out, formatTable(rows, filepath.Dir(o.Out)), 0o644); err != nil {
+		return nil, fmt.Errorf("--out: %w", err)
+	}
+	return scores, nil
+}
+
 // grader compiles and runs what students have written, in a copy of the source.
 type grader struct {
-	dir     string // temporary
-	timeout time.Duration
-	seeds   int
-	pages   string // the folder for pages
+	Options
+	dir   string // temporary
+	pages string // the folder for pages
 }
 
 func (g *grader) root() string { return filepath.Join(g.dir, "source") }
@@ -35,27 +85,25 @@ func (g *grader) folder(exercise string) string {
 // prepare copies the source and compiles the exercises as they are. If that fails, the cause is
 // this machine and no student.
 func (g *grader) prepare(ctx context.Context) error {
-	for _, files := range []fs.FS{quorumlab.Source, quorumlab.Exercises} {
-		if err := os.CopyFS(g.root(), files); err != nil {
-			return err
-		}
+	if err := quorumlab.Copy(g.root()); err != nil {
+		return err
 	}
 	for _, exercise := range exercises {
 		if err := removeAnswers(g.folder(exercise)); err != nil {
 			return err
 		}
-		if said, err := g.build(ctx, exercise); err != nil {
+		if output, err := g.build(ctx, exercise); err != nil {
 			if ctx.Err() != nil {
-				return errInterrupted
+				return cli.ErrInterrupted
 			}
-			return fmt.Errorf("the exercise %s does not compile as it is: %w\n%s", exercise, err, said)
+			return fmt.Errorf("the exercise %s does not compile as it is: %w\n%s", exercise, err, output)
 		}
 	}
 	return nil
 }
 
 // build compiles the test of an exercise.
-func (g *grader) build(ctx context.Context, exercise string) (said string, err error) {
+func (g *grader) build(ctx context.Context, exercise string) (output string, err error) {
 	build := planted.Command(ctx, "go", "test", "-c", "-vet=off", "-trimpath", "-o", g.program(), "./docs/exercises/"+exercise)
 	build.Dir = g.root()
 	build.Env = append(os.Environ(), "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH, "GOWORK=off", "GOFLAGS=", "CGO_ENABLED=0", "GOTMPDIR="+g.dir)
@@ -75,78 +123,78 @@ func (g *grader) program() string {
 // limitedText keeps the beginning of what a program prints.
 type limitedText struct{ bytes.Buffer }
 
-const mostPrinted = 64 << 10
+const maxOutput = 64 << 10
 
 // Write implements io.Writer.
 func (t *limitedText) Write(p []byte) (int, error) {
-	t.Buffer.Write(p[:min(len(p), mostPrinted-t.Len())])
+	t.Buffer.Write(p[:min(len(p), maxOutput-t.Len())])
 	return len(p), nil
 }
 
-// gradedWork is the result of an exercise of a student.
-type gradedWork struct {
+// gradedSolution is the result of an exercise of a student.
+type gradedSolution struct {
 	exercise string
-	rows     []gradeRow
+	rows     []tableRow
 }
 
 // grade returns a row for each stage of each exercise, or a single one with the reason why there
 // are none.
-func (g *grader) grade(ctx context.Context, s submission) (all []gradedWork) {
+func (g *grader) grade(ctx context.Context, s submission) (all []gradedSolution) {
 	if s.problem != "" {
-		return []gradedWork{{"", []gradeRow{{student: s.student, result: "nothing to grade", why: s.problem}}}}
+		return []gradedSolution{{"", []tableRow{{student: s.student, result: "nothing to grade", why: s.problem}}}}
 	}
 	for _, work := range s.work {
-		rows, err := g.gradeWork(ctx, s.student, work)
+		rows, err := g.gradeSolution(ctx, s.student, work)
 		if err != nil {
-			rows = append(rows, gradeRow{student: s.student, exercise: work.exercise, result: "not graded", why: err.Error()})
+			rows = append(rows, tableRow{student: s.student, exercise: work.exercise, result: "not graded", why: err.Error()})
 		}
 		if ctx.Err() != nil {
 			return all
 		}
-		all = append(all, gradedWork{work.exercise, rows})
+		all = append(all, gradedSolution{work.exercise, rows})
 	}
 	return all
 }
 
-func (g *grader) gradeWork(ctx context.Context, student string, work handedIn) ([]gradeRow, error) {
-	row := gradeRow{student: student, exercise: work.exercise}
-	if err := g.put(work); err != nil {
+func (g *grader) gradeSolution(ctx context.Context, student string, work solution) ([]tableRow, error) {
+	row := tableRow{student: student, exercise: work.exercise}
+	if err := g.install(work); err != nil {
 		return nil, err
 	}
 	pages, err := filepath.Abs(filepath.Join(g.pages, student))
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, g.timeout)
+	ctx, cancel := context.WithTimeout(ctx, g.Timeout)
 	defer cancel()
-	if said, err := g.build(ctx, work.exercise); err != nil {
-		row.result, row.why = "does not compile", work.compileErrors(said)
+	if output, err := g.build(ctx, work.exercise); err != nil {
+		row.result, row.why = "does not compile", work.compileErrors(output)
 		if ctx.Err() != nil {
-			row.why = fmt.Sprintf("the compiler was stopped after %v", g.timeout)
+			row.why = fmt.Sprintf("the compiler was stopped after %v", g.Timeout)
 		}
-		return []gradeRow{row}, row.explain(pages)
+		return []tableRow{row}, row.explain(pages)
 	}
 	results := filepath.Join(g.dir, "results.jsonl")
 	if err := os.RemoveAll(results); err != nil {
 		return nil, err
 	}
 	arguments := []string{"-test.run=^TestGrade$", "-test.timeout=0", "-grade", "-grade.results=" + results, "-grade.pages=" + pages}
-	if g.seeds > 0 && slices.Contains(seeded, work.exercise) {
-		arguments = append(arguments, fmt.Sprintf("-quorumlab.seeds=%d", g.seeds))
+	if g.Seeds > 0 && slices.Contains(seeded, work.exercise) {
+		arguments = append(arguments, fmt.Sprintf("-quorumlab.seeds=%d", g.Seeds))
 	}
 	run := planted.Command(ctx, g.program(), arguments...)
 	run.Dir = g.folder(work.exercise)
 	var out limitedText
 	run.Stdout, run.Stderr = &out, &out
 	failed := run.Run()
-	rows, whole := readGradeResults(row, results)
+	rows, complete := readResults(row, results)
 	for i := range rows {
-		rows[i].why = work.named(rows[i].why)
+		rows[i].why = work.renameFile(rows[i].why)
 	}
-	if !whole {
-		row.result, row.why = "stopped", "the program ended before it was graded: "+work.named(howEnded(failed, out.String()))
+	if !complete {
+		row.result, row.why = "stopped", "the program ended before it was graded: "+work.renameFile(cli.HowEnded(failed, out.String()))
 		if ctx.Err() != nil {
-			row.why = fmt.Sprintf("the program was stopped after %v", g.timeout)
+			row.why = fmt.Sprintf("the program was stopped after %v", g.Timeout)
 		}
 		rows = append(rows, row)
 	}
@@ -158,8 +206,8 @@ func (g *grader) gradeWork(ctx context.Context, student string, work handedIn) (
 	return rows, nil
 }
 
-// put replaces the files of an exercise with those of a student.
-func (g *grader) put(work handedIn) error {
+// install replaces the files of an exercise with those of a student.
+func (g *grader) install(work solution) error {
 	dir := g.folder(work.exercise)
 	if err := os.RemoveAll(dir); err != nil {
 		return err
@@ -195,9 +243,9 @@ func removeAnswers(dir string) error {
 	return err
 }
 
-// readGradeResults reads the results that a program has written so far, and reports whether
+// readResults reads the results that a program has written so far, and reports whether
 // they are complete.
-func readGradeResults(row gradeRow, file string) (rows []gradeRow, whole bool) {
+func readResults(row tableRow, file string) (rows []tableRow, complete bool) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, false

@@ -1,0 +1,173 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"quorumlab/internal/hunt"
+	"quorumlab/internal/table"
+	"quorumlab/lab"
+	"quorumlab/scenarios/planted"
+)
+
+// whereCaught names the run that showed a bug. It is unknown if the run hung or ended the program.
+func whereCaught(found hunt.Catch) string {
+	if found.Protocol == "" {
+		return ""
+	}
+	return fmt.Sprintf(", on %s from seed %d", found.Protocol, found.Seed)
+}
+
+// printCatches describes the runs that show a bug, and how to replay them.
+func (f *bugsFlags) printCatches(w io.Writer, row hunt.BugRow) {
+	if row.Error != "" {
+		fmt.Fprintf(w, "\n%s\n", row.Error)
+	}
+	for _, found := range row.All {
+		if !found.Caught {
+			continue
+		}
+		first, _, _ := strings.Cut(found.Violation, "\n")
+		fmt.Fprintf(w, "\n%s: %s\n", row.Name+whereCaught(found), first)
+		printFaults(w, found.Sentences)
+		if found.Unshrunk != "" {
+			fmt.Fprintf(w, "  not shrunk      %s\n", found.Unshrunk)
+		}
+		if !found.CleanOK {
+			fmt.Fprintf(w, "  false alarm     the shrunk run also fails without the bug\n")
+		}
+		if found.Replay != "" {
+			fmt.Fprintf(w, "To see it again: %s\n", commandOnFile("replay", found.Replay, f.dir))
+		}
+	}
+}
+
+func (f *bugsFlags) printReport(w io.Writer, r *hunt.Report) error {
+	rows := table.New("BUG", "CAUGHT", "BY", "SEEDS", "CPU s", "FAULTS", "OF")
+	for _, row := range r.Bugs {
+		if row.Error != "" {
+			rows.Add(row.Name, "error")
+			continue
+		}
+		for i, found := range row.All {
+			name, by, faults, of := row.Name, "", "", ""
+			if i > 0 {
+				name = ""
+			}
+			if found.Caught {
+				by = lab.Class{Judge: found.Judge, Invariant: found.Invariant}.String()
+				faults, of = fmt.Sprint(found.Faults), fmt.Sprint(found.FaultsAll)
+			} else if row.Wanted != "" {
+				by = "(" + strings.Split(row.Wanted, "; ")[i] + ")"
+			}
+			rows.Add(name, yesNo(found.Caught), by, found.Seeds, fmt.Sprintf("%.1f", found.CPUSeconds), faults, of)
+		}
+	}
+	for _, row := range r.Clean {
+		rows.Add("no bug, "+strings.Join(append([]string{row.Scenario, "on", row.Protocol}, row.Set...), " "), yesNo(row.OK < row.Seeds), failedSeeds(row.FailedSeed), row.Seeds)
+	}
+	if err := rows.WriteText(w); err != nil {
+		return err
+	}
+	for _, row := range r.Bugs {
+		f.printCatches(w, row)
+	}
+	_, err := fmt.Fprintln(w)
+	return err
+}
+
+func failedSeeds(seeds []uint64) string {
+	if len(seeds) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("seeds %v", seeds)
+}
+
+func yesNo(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}
+
+// bugList is what bugs --list prints with --json.
+type bugList struct {
+	Bugs []listedBug `json:"bugs"`
+}
+
+type listedBug struct {
+	Name      string   `json:"name"`
+	Story     string   `json:"story"`
+	Breaks    string   `json:"breaks"`
+	SeenIn    string   `json:"seenIn"`
+	Clients   string   `json:"clients"`
+	Wanted    string   `json:"wanted"`
+	Scenario  string   `json:"scenario"`
+	Protocols []string `json:"protocols"`
+	Set       []string `json:"set"`
+}
+
+func listOf(bugs []planted.Bug) bugList {
+	list := bugList{Bugs: []listedBug{}}
+	for _, b := range bugs {
+		list.Bugs = append(list.Bugs, listedBug{
+			b.Name, b.Story, b.Breaks, b.SeenIn, b.Clients, hunt.Wanted(b), b.Scenario, b.Protocols, append([]string{}, b.Set...),
+		})
+	}
+	return list
+}
+
+// printMarkdown prints the table of docs/bugs.md.
+func (f *bugsFlags) printMarkdown(w io.Writer, r *hunt.Report) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "Measured on %s from seed %v, with at most %d seeds and %g CPU seconds for each checker.\n\n",
+		time.Now().UTC().Format(time.DateOnly), f.seed.String(), f.Budget.Runs, f.Budget.CPUSeconds)
+	b.WriteString("| bug | wanted | caught | by | seeds | CPU s | faults | of | shrinking, CPU s |\n|---|---|---|---|---|---|---|---|---|\n")
+	var faults []int
+	var took []float64
+	for _, row := range r.Bugs {
+		if row.Error != "" {
+			fmt.Fprintf(&b, "| %s | %s | error | | | | | | |\n", row.Name, row.Wanted)
+			continue
+		}
+		wanted := strings.Split(row.Wanted, "; ")
+		for i, found := range row.All {
+			name := row.Name
+			if i > 0 {
+				name = ""
+			}
+			if !found.Caught {
+				fmt.Fprintf(&b, "| %s | %s | no | | %d | %.1f | | | |\n", name, wanted[i], found.Seeds, found.CPUSeconds)
+				continue
+			}
+			faults, took = append(faults, found.Faults), append(took, found.ShrinkCPUSeconds)
+			fmt.Fprintf(&b, "| %s | %s | yes | %v (%s) | %d | %.1f | %d | %d | %.1f |\n", name, wanted[i],
+				lab.Class{Judge: found.Judge, Invariant: found.Invariant}, found.Protocol,
+				found.Seeds, found.CPUSeconds, found.Faults, found.FaultsAll, found.ShrinkCPUSeconds)
+		}
+	}
+	if len(faults) > 0 {
+		slices.Sort(faults)
+		slices.Sort(took)
+		fmt.Fprintf(&b, "\nAfter shrinking, the median run has %d faults (at most %d). Shrinking takes %.1f CPU seconds in the median (at most %.1f).\n",
+			faults[len(faults)/2], faults[len(faults)-1], took[len(took)/2], took[len(took)-1])
+	}
+	b.WriteString("\n| no bug | seeds | ok |\n|---|---|---|\n")
+	for _, row := range r.Clean {
+		fmt.Fprintf(&b, "| %s | %d | %d |\n", cleanTitle(row), row.Seeds, row.OK)
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// cleanTitle names the runs without a bug.
+func cleanTitle(c hunt.CleanRow) string {
+	title := c.Scenario + " on " + c.Protocol
+	if len(c.Set) > 0 {
+		title += ", " + strings.Join(c.Set, " ")
+	}
+	return title
+}

@@ -1,0 +1,191 @@
+package main
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/base64"
+	"encoding/json"
+	"html"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testflags"
+)
+
+// TestCompareAspects measures without running a scenario.
+func TestCompareAspects(t *testing.T) {
+	testflags.Long(t)
+	dir := t.TempDir()
+	code, out, complaint := call("compare", "cost", "reads", "--json", "--out", dir)
+	require.Equal(t, exitOK, code, complaint)
+	assert.Empty(t, complaint)
+	var object struct {
+		Seed    uint64
+		Runs    []any
+		Aspects []struct {
+			Aspect, Title, Setup string
+			Rows                 []struct {
+				Case, Metric, Protocol string
+				Measured               *float64
+			}
+			Sentences []string
+		}
+	}
+	require.NoError(t, json.Unmarshal([]byte(out), &object))
+	require.Len(t, object.Aspects, 2)
+	assert.NotNil(t, object.Runs)
+	assert.Equal(t, uint64(1), object.Seed)
+	assert.Equal(t, "reads", object.Aspects[1].Aspect)
+	assert.NotEmpty(t, object.Aspects[1].Rows)
+	page, err := os.ReadFile(filepath.Join(dir, "index.html"))
+	require.NoError(t, err)
+	for _, sentence := range object.Aspects[0].Sentences {
+		assert.Contains(t, html.UnescapeString(string(page)), sentence)
+	}
+	assert.NotRegexp(t, `(src|href)="[^"#d]`, string(page), "a page needs no other file")
+	again, err := os.ReadFile(filepath.Join(dir, "report.html"))
+	require.NoError(t, err)
+	assert.Equal(t, page, again)
+	for _, name := range []string{"compare-cost.png", "compare-cost.svg", "compare-reads.png"} {
+		assert.FileExists(t, filepath.Join(dir, name))
+	}
+	assert.NotContains(t, string(page), `id="runs"`, "no scenario ran")
+}
+
+// TestCompareFitsOnAScreen: without --details, a terminal of 80 columns and 24 lines shows everything.
+func TestCompareFitsOnAScreen(t *testing.T) {
+	testflags.OnlySlow(t)
+	dir := t.TempDir()
+	for _, arguments := range []string{"leader-crash cost", "partitions cost fail-over"} {
+		code, out, complaint := call(append(strings.Fields("compare --out "+dir), strings.Fields(arguments)...)...)
+		require.Equal(t, exitOK, code, complaint)
+		assert.Less(t, strings.Count(out, "\n"), 24)
+		for line := range strings.Lines(strings.ReplaceAll(out, dir, "out")) {
+			assert.LessOrEqual(t, len(line), helpColumns+1, line)
+		}
+		assert.Contains(t, out, "Prefer Raft when")
+		assert.Contains(t, out, filepath.Join(dir, "index.html"))
+	}
+	_, out, _ := call("compare", "cost", "--details", "--out", dir)
+	assert.Contains(t, out, "messages per")
+}
+
+// TestResultsStay: a command doesn't replace the results of another one in the same folder.
+func TestResultsStay(t *testing.T) {
+	testflags.OnlySlow(t)
+	dir := t.TempDir()
+	latest := regexp.MustCompile(`^(index\.html|report\.html|experiments\.html|compare-\w+\.(png|svg))$`) // the last comparison
+	kept := make(map[string][]byte)
+	lines := []string{
+		"compare cost", "compare cost --seed 2",
+		"run leader-crash --protocol raft --seed 7", "run leader-crash --protocol paxos --seed 7", "experiment dueling-proposers --trials 20",
+		"compare reads", "run leader-crash --protocol raft --seed 7 --seeds 2", "compare leader-crash --seed 7",
+		"run leader-crash --protocol raft --seed 8", "experiment paxos-raft-logs", "compare cost --seed 2",
+	}
+	for _, line := range lines {
+		code, _, complaint := call(append(strings.Fields(line), "--out", dir)...)
+		require.Equal(t, exitOK, code, "%s: %s", line, complaint)
+		entries, err := os.ReadDir(dir)
+		require.NoError(t, err)
+		for _, e := range entries {
+			content, err := os.ReadFile(filepath.Join(dir, e.Name()))
+			require.NoError(t, err)
+			if before, ok := kept[e.Name()]; ok && !latest.MatchString(e.Name()) {
+				assert.True(t, bytes.Equal(before, content), "%s replaced %s", line, e.Name())
+			}
+			kept[e.Name()] = content
+		}
+	}
+	assert.Contains(t, kept, "compare-cost-2-report.html")
+	assert.Equal(t, kept["compare-cost-2-report.html"], kept["index.html"])
+}
+
+func TestCompareBadInput(t *testing.T) {
+	for arguments, want := range map[string]string{
+		"compare weather":          "want one of cost, load",
+		"compare lod":              `"lod" is unknown; did you mean load?`,
+		"compare cost cost":        "twice",
+		"compare cost --seed x":    "--seed",
+		"compare cost --workers 0": "--workers: 0 is not from 1 to 1000",
+	} {
+		code, out, complaint := call(strings.Fields(arguments)...)
+		assert.Equal(t, exitUsage, code, arguments)
+		assert.Empty(t, out)
+		assert.Contains(t, complaint, want)
+	}
+}
+
+// TestCompareWorkers: the output and the files do not depend on the number of workers or the time.
+func TestCompareWorkers(t *testing.T) {
+	testflags.OnlySlow(t) // compares twice
+	var first string
+	written := make(map[string]string)
+	for i, workers := range []string{"1", "2"} {
+		dir := t.TempDir()
+		code, out, complaint := call("compare", "leader-crash", "cost", "distance", "--json", "--workers", workers, "--out", dir)
+		require.Equal(t, exitOK, code, complaint)
+		if i == 0 {
+			first = out
+		}
+		assert.Equal(t, first, out, "%s workers", workers)
+		files, err := filepath.Glob(filepath.Join(dir, "*"))
+		require.NoError(t, err)
+		assert.Greater(t, len(files), 10)
+		for _, file := range files {
+			content, err := os.ReadFile(file)
+			require.NoError(t, err)
+			name := filepath.Base(file)
+			if i == 0 {
+				written[name] = string(content)
+			}
+			assert.True(t, written[name] == string(content), "%s, %s workers", name, workers)
+		}
+	}
+}
+
+// unpacked returns the compressed parts of a page.
+func unpacked(t *testing.T, page []byte) (all string) {
+	for _, packed := range regexp.MustCompile(`class="packed">([^<]*)<`).FindAllSubmatch(page, -1) {
+		z, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, bytes.NewReader(packed[1])))
+		require.NoError(t, err)
+		part, err := io.ReadAll(z)
+		require.NoError(t, err)
+		all += string(part)
+	}
+	return all
+}
+
+func TestCompare(t *testing.T) {
+	testflags.Long(t)
+	dir := filepath.Join(t.TempDir(), "not", "there", "yet")
+	code, out, complaint := call("compare", "steady", "lossy", "--seed", "2", "--out", dir)
+	require.Equal(t, exitOK, code, complaint)
+	assert.Empty(t, complaint, "silence where there is no terminal")
+	assert.Equal(t, 4, strings.Count(out, "  ok  "))
+	pictures, err := filepath.Glob(filepath.Join(dir, "*.png"))
+	require.NoError(t, err)
+	require.Len(t, pictures, 2*4)
+	for _, picture := range pictures {
+		_, err := os.Stat(strings.TrimSuffix(picture, ".png") + ".svg")
+		assert.NoError(t, err)
+	}
+	report, err := os.ReadFile(filepath.Join(dir, "report.html"))
+	require.NoError(t, err)
+	sources := regexp.MustCompile(`src="([^"]{0,20})`).FindAllStringSubmatch(string(report), -1)
+	assert.Len(t, sources, 2*4, "pictures")
+	assert.Equal(t, 2*2, strings.Count(unpacked(t, report), `"recording":{`), "and each run event by event")
+	assert.Less(t, len(report), 2*250_000, "few enough that a report of all scenarios can be sent by mail")
+	for _, source := range sources {
+		assert.Regexp(t, "^data:image/", source[1], "the report needs no other file")
+	}
+	first := strings.Index(string(report), "Nothing goes wrong")
+	assert.True(t, slices.IsSorted([]int{0, first, strings.Index(string(report), "A bad network")}), "in the order asked for")
+}

@@ -1,0 +1,280 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab"
+
+	"quorumlab/internal/lookup"
+	"quorumlab/internal/testflags"
+	"quorumlab/lab"
+	"quorumlab/linearizability"
+	"quorumlab/node"
+	"quorumlab/rsm"
+)
+
+// TestSettings: a summary shows a configuration the way --set takes it.
+func TestSettings(t *testing.T) {
+	for seed := range uint64(20) {
+		drawn := lab.DrawSwarm(seed)
+		text, err := describeSettings(drawn)
+		require.NoError(t, err)
+		assert.Contains(t, text, fmt.Sprintf("servers=%d ", drawn.Servers))
+		assert.NotContains(t, text, "=off")
+		_, err = lookup.Scenario("swarm", strings.Fields(text))
+		assert.NoError(t, err, text)
+	}
+}
+
+// TestRunJSON checks the object that users' scripts read. Fields are added and never renamed.
+func TestRunJSON(t *testing.T) {
+	testflags.Long(t)
+	dir := t.TempDir()
+	code, out, complaint := call("run", "rolling-restart", "--protocol", "paxos", "--seed", "3", "--json", "--out", dir)
+	require.Equal(t, exitOK, code, complaint)
+	assert.Empty(t, complaint)
+	var fields map[string]any
+	require.NoError(t, json.Unmarshal([]byte(out), &fields))
+	for _, name := range []string{"scenario", "protocol", "seed", "verdict", "violation", "fingerprint", "virtualSeconds",
+		"operations", "latencyMs", "leaderChanges", "longestGapMs", "messages", "crashes", "unsyncedBytesLost", "artifacts"} {
+		assert.Contains(t, fields, name)
+	}
+	for name, within := range map[string][]string{
+		"operations": {"ok", "failed", "unknown"},
+		"latencyMs":  {"p50", "p95", "p99", "max"},
+		"messages":   {"sent", "delivered", "dropped", "duplicated"},
+	} {
+		object, ok := fields[name].(map[string]any)
+		require.True(t, ok, name)
+		for _, field := range within {
+			assert.Contains(t, object, field)
+		}
+	}
+	assert.Regexp(t, "^[0-9a-f]{16}$", fields["fingerprint"])
+	assert.Equal(t, "ok", fields["verdict"])
+	assert.EqualValues(t, 5, fields["crashes"])
+
+	artifacts, ok := fields["artifacts"].([]any)
+	require.True(t, ok)
+	var names []string
+	for _, a := range artifacts {
+		names = append(names, a.(string))
+	}
+	entries, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	require.Len(t, entries, len(names), "nothing but the artifacts is left")
+	for _, e := range entries {
+		assert.Contains(t, names, filepath.Join(dir, e.Name()))
+	}
+	history, err := os.Open(filepath.Join(dir, "rolling-restart-paxos-3-history.jsonl"))
+	require.NoError(t, err)
+	defer history.Close()
+	read, err := linearizability.ReadHistory(history)
+	require.NoError(t, err)
+	assert.Greater(t, len(read), 1000)
+
+	_, out, _ = call("run", "rolling-restart", "--protocol", "paxos", "--seed", "3", "--json")
+	var again map[string]any
+	require.NoError(t, json.Unmarshal([]byte(out), &again))
+	fields["artifacts"] = []any{}
+	assert.Equal(t, fields, again)
+}
+
+// TestRunKeepsOtherPages: the same command replaces its page, and other settings don't.
+func TestRunKeepsOtherPages(t *testing.T) {
+	testflags.OnlySlow(t) // draws four reports
+	dir := t.TempDir()
+	pages := func(settings ...string) int {
+		code, _, complaint := call(append([]string{"run", "swarm", "--set", "duration=200ms", "--out", dir}, settings...)...)
+		require.Equal(t, exitOK, code, complaint)
+		names, err := filepath.Glob(filepath.Join(dir, "*-report.html"))
+		require.NoError(t, err)
+		return len(names)
+	}
+	assert.Equal(t, 1, pages())
+	assert.Equal(t, 2, pages("--set", "servers=5"))
+	assert.Equal(t, 2, pages("--set", "servers=5"))
+	assert.Equal(t, 2, pages())
+}
+
+// The time of --for ends a sweep, which then isn't incomplete. So does the number of --seeds.
+func TestRunFor(t *testing.T) {
+	testflags.Long(t)
+	for _, arguments := range [][]string{{"--for", "100ms"}, {"--for", "1h", "--seeds", "2"}} {
+		code, out, errOut := call(append([]string{"run", "leader-crash", "--json"}, arguments...)...)
+		require.Zero(t, code, errOut)
+		var got partialSweep
+		require.NoError(t, json.Unmarshal([]byte(out), &got))
+		assert.Positive(t, got.Seeds)
+		assert.Less(t, got.Seeds, timedSeeds)
+		assert.Zero(t, got.Left)
+	}
+	require.NoError(t, lab.Batch{Count: timedSeeds}.Validate())
+}
+
+func TestRunSeeds(t *testing.T) {
+	testflags.Long(t)
+	dir := t.TempDir()
+	code, out, complaint := call("run", "swarm", "--protocol", "raft", "--seeds", "6", "--seed", "10", "--set", "duration=1s", "--json", "--out", dir)
+	require.Equal(t, exitOK, code, complaint)
+	var sweep map[string]any
+	require.NoError(t, json.Unmarshal([]byte(out), &sweep))
+	for _, name := range []string{"seeds", "ok", "violations", "unknown", "failedSeeds", "marks",
+		"operations", "leaderChanges", "messages", "crashes", "unsyncedBytesLost", "virtualSeconds"} {
+		assert.Contains(t, sweep, name)
+	}
+	assert.EqualValues(t, 6, sweep["seeds"])
+	assert.EqualValues(t, 6, sweep["ok"])
+	assert.Equal(t, []any{}, sweep["failedSeeds"])
+	picture := filepath.Join(dir, "swarm-raft-6-seeds-from-10.svg")
+	assert.Contains(t, sweep["artifacts"], picture)
+	drawn, err := os.ReadFile(picture)
+	require.NoError(t, err)
+	for _, want := range []string{"Raft, 6 runs", "longest gap", "--seed 10 --seeds 6 --set duration=1s"} {
+		assert.Contains(t, string(drawn), want)
+	}
+
+	// Other settings get files of their own, and the same ones replace theirs.
+	for range 2 {
+		code, _, complaint = call("run", "swarm", "--protocol", "raft", "--seeds", "6", "--seed", "10", "--set", "duration=500ms", "--out", dir)
+		require.Equal(t, exitOK, code, complaint)
+	}
+	kept, err := os.ReadFile(picture)
+	require.NoError(t, err)
+	assert.Equal(t, string(drawn), string(kept))
+	pictures, err := filepath.Glob(filepath.Join(dir, "*.svg"))
+	require.NoError(t, err)
+	assert.Len(t, pictures, 2)
+}
+
+// TestViolation runs a schedule after which the service never recovers. It then shrinks and replays the
+// failure.
+func TestViolation(t *testing.T) {
+	testflags.Long(t)
+	dir := t.TempDir()
+	schedule := filepath.Join(dir, "faults.json")
+	require.NoError(t, os.WriteFile(schedule, []byte(`{"version":1,"faults":[
+		{"kind":"pause","start":"500ms","end":"600ms","target":"S4"},
+		{"kind":"crash","start":"1s","target":"S1+S2+S3"},
+		{"kind":"heal","at":"2s","target":"S4+S5+clients"}]}`), 0o644))
+	code, out, _ := call("run", "steady", "--protocol", "paxos", "--schedule", schedule, "--out", dir, "--trace")
+	require.Equal(t, exitViolation, code)
+	assert.Contains(t, out, "Liveness")
+	assert.Contains(t, out, "--schedule "+schedule)
+	for _, name := range []string{"history.jsonl", "schedule.json", "events.txt", "latency.png", "trace.jsonl", "shiviz.log", "perfetto.json"} {
+		content, err := os.ReadFile(filepath.Join(dir, "steady-paxos-1-"+name))
+		assert.NoError(t, err)
+		assert.NotEmpty(t, content)
+	}
+	file := filepath.Join(dir, "steady-paxos-1-replay.json")
+	assert.Contains(t, out, "quorumlab shrink "+file)
+
+	code, out, complaint := call("replay", file)
+	assert.Equal(t, exitViolation, code, complaint)
+	assert.Contains(t, out, "replayed        as in the file")
+
+	code, out, complaint = call("shrink", file, "--runs", "10", "--json", "--out", filepath.Join(dir, "smallest.json"))
+	require.Equal(t, exitOK, code, complaint)
+	var report map[string]any
+	require.NoError(t, json.Unmarshal([]byte(out), &report))
+	assert.Equal(t, "live", report["judge"])
+	assert.EqualValues(t, 2, report["faults"])
+	assert.EqualValues(t, 3, report["faultsAll"])
+	assert.Len(t, report["sentences"], 2)
+
+	code, out, complaint = call("shrink", file, "--runs", "10")
+	require.Equal(t, exitOK, code, complaint)
+	assert.Contains(t, out, "live: Liveness")
+	assert.Contains(t, out, "faults          2 of 3\n")
+	shrunk := filepath.Join(dir, "steady-paxos-1-shrunk.json")
+	code, out, complaint = call("replay", shrunk, "--json")
+	assert.Equal(t, exitViolation, code, complaint)
+	var summary map[string]any
+	require.NoError(t, json.Unmarshal([]byte(out), &summary))
+	assert.Equal(t, "live", summary["judge"])
+	assert.Equal(t, "Liveness", summary["invariant"])
+
+	text, err := os.ReadFile(shrunk)
+	require.NoError(t, err)
+	old := filepath.Join(dir, "old.json")
+	require.NoError(t, os.WriteFile(old, []byte(strings.Replace(string(text), `"version": 1`, `"version": 0`, 1)), 0o644))
+	for _, command := range []string{"replay", "shrink"} {
+		code, _, complaint = call(command, old)
+		assert.Equal(t, exitUsage, code)
+		assert.Contains(t, complaint, "version: 0 is older than 1")
+	}
+}
+
+// TestOthersConfiguration: a replay file with the configuration of another scenario is refused.
+func TestOthersConfiguration(t *testing.T) {
+	s, err := lookup.Scenario("swarm", []string{"duration=1s"})
+	require.NoError(t, err)
+	p, err := lab.ProtocolByName("raft")
+	require.NoError(t, err)
+	text, err := json.Marshal(lab.Run(s, p, 1).Freeze())
+	require.NoError(t, err)
+	file := filepath.Join(t.TempDir(), "other.json")
+	for other, protocol := range map[string]string{"insync-swarm": "insync", "duels": "synod", "steady": "raft"} {
+		changed := strings.NewReplacer(`"scenario":"swarm"`, `"scenario":"`+other+`"`, `"protocol":"raft"`, `"protocol":"`+protocol+`"`).Replace(string(text))
+		require.NoError(t, os.WriteFile(file, []byte(changed), 0o644))
+		for _, command := range []string{"replay", "shrink"} {
+			code, _, complaint := call(command, file)
+			assert.Equal(t, exitUsage, code)
+			assert.Contains(t, complaint, "config: is of swarm, not of "+other)
+		}
+	}
+}
+
+// TestResults: any program can summarise a file of results, but only one with the same source can
+// continue it.
+func TestResults(t *testing.T) {
+	testflags.Long(t)
+	path := filepath.Join(t.TempDir(), "my results (1).jsonl")
+	run := []string{"run", "steady", "--protocol", "paxos", "--results", path}
+	code, first, complaint := call(append(run, "--seeds", "2")...)
+	require.Equal(t, exitOK, code, complaint)
+	code, out, complaint := call(run...)
+	require.Equal(t, exitOK, code, complaint)
+	assert.Equal(t, first, out)
+
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	other := strings.Replace(string(text), quorumlab.ID(), "0123456789abcdef", 1)
+	require.NotEqual(t, string(text), other)
+	require.NoError(t, os.WriteFile(path, []byte(other), 0o644))
+	code, _, complaint = call(append(run, "--seeds", "2")...)
+	assert.Equal(t, exitUsage, code)
+	assert.Contains(t, complaint, "another program")
+	code, out, _ = call(run...)
+	assert.Equal(t, exitOK, code)
+	assert.Equal(t, first, out)
+}
+
+// quitter is a server whose handler never returns.
+type quitter struct{ node.Handler }
+
+func (quitter) Start()                        {}
+func (quitter) Receive(node.ID, node.Message) { runtime.Goexit() }
+
+// TestRunOfHangs: a handler that does not return is a violation.
+func TestRunOfHangs(t *testing.T) {
+	s, err := lab.ByName("steady")
+	require.NoError(t, err)
+	stuck := lab.Protocol{Name: "stuck", Server: func([]node.ID, func() rsm.StateMachine, lab.Settings) node.Factory {
+		return func(node.Env) node.Handler { return quitter{} }
+	}}
+	var errOut bytes.Buffer
+	c := newRoot(new(bytes.Buffer), &errOut)
+	assert.Equal(t, verdictError(exitViolation), (&runFlags{seed: 1}).runOnce(c, s, stuck))
+	assert.Contains(t, errOut.String(), "violation: Handlers Return")
+}

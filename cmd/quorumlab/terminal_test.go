@@ -1,0 +1,83 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/lab"
+	"quorumlab/scenarios/explore"
+)
+
+// TestNoTerminal: without a terminal there are no colours, and short jobs say nothing.
+func TestNoTerminal(t *testing.T) {
+	file, err := os.Create(t.TempDir() + "/log")
+	require.NoError(t, err)
+	defer file.Close()
+	showProgress(file, "work")(1, 2)
+	newSweepProgress(10).show(file)(&lab.Sweep{Seeds: 3})
+	shrinkProgress(file, lab.DefaultBudget)(lab.Shrinking{Stage: "faults"})
+	showActivity(file, "running")()
+	searchProgress(newStatus(file), "synod", explore.Bounds{})(explore.Progress{})
+	assert.Equal(t, "violation", paint(file, "violation"))
+	size, err := file.Stat()
+	require.NoError(t, err)
+	assert.Zero(t, size.Size())
+	assert.Equal(t, "\x1b[32mok\x1b[0m", colourVerdict("ok"))
+	assert.Equal(t, "\x1b[1;31mviolation\x1b[0m", colourVerdict("violation"))
+	assert.Equal(t, "\x1b[1;33munknown\x1b[0m", colourVerdict("unknown"))
+}
+
+// TestStatus: a text never fills the last column of a terminal, and logs get plain lines.
+func TestStatus(t *testing.T) {
+	var b bytes.Buffer
+	terminal := &status{w: &b, columns: 10}
+	terminal.show("%s", "zwölf Läufe, 3 s")
+	terminal.clear()
+	terminal.clear()
+	assert.Equal(t, clearLine+"zwölf Läu"+clearLine, b.String())
+
+	b.Reset()
+	log := newStatus(&b)
+	assert.False(t, log.due(), "it has only begun")
+	log.shown = log.shown.Add(-logEvery)
+	assert.True(t, log.due())
+	log.show("%d of %d", 3, 5)
+	log.clear()
+	assert.Equal(t, "3 of 5\n", b.String())
+	assert.False(t, log.due())
+}
+
+func TestWrap(t *testing.T) {
+	assert.Equal(t, []string{"The leader crashes,", "twice"}, wrap("The leader crashes, twice", 20))
+	assert.Equal(t, []string{"The leader crashes, twice"}, wrap("The leader crashes, twice", 0), "not a terminal")
+}
+
+// TestSweepProgress: the progress line omits situations if the protocol reports none.
+func TestSweepProgress(t *testing.T) {
+	p := newSweepProgress(10)
+	p.before = 3
+	assert.Equal(t, "3 of 10 seeds: 1 violations, 0 unknown", p.line(&lab.Sweep{Seeds: 3, Violations: 1}))
+	marks := map[string]int{"split vote": 3, "split vote during crash": 2, "split vote during pause": 1}
+	assert.Equal(t, "3 of 10 seeds: 0 violations, 0 unknown; 1 situations reached, 2 during faults", p.line(&lab.Sweep{Seeds: 3, Marks: marks}))
+}
+
+func TestSpeed(t *testing.T) {
+	for _, c := range []struct {
+		done, left int
+		took       time.Duration
+		want       string
+	}{
+		{0, 10, time.Second, ""},
+		{10, 0, 0, ""},
+		{10, 90, time.Second, ", 10 a second, 9s left"},
+		{3, 3, 30 * time.Second, ", 10.0 s each, 30s left"},
+		{1000, 60_000, time.Second, ", 1000 a second, 1m0s left"},
+	} {
+		assert.Equal(t, c.want, describeSpeed(c.done, c.left, c.took))
+	}
+}

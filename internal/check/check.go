@@ -1,0 +1,94 @@
+// Package check does the work of the command check: it reads a file with a history, chooses the
+// checker for its model, and explains a violation. Errors name the flags of the command.
+package check
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"quorumlab/internal/cli"
+	"quorumlab/internal/names"
+	"quorumlab/linearizability"
+	"quorumlab/linearizability/histories"
+)
+
+// Options are the flags of the command, and the ways to reach its user.
+type Options struct {
+	Model       string // empty: the one that fits the operations
+	Consistency string
+	Timeout     time.Duration
+	Annotations string // path of a file, or empty
+	Out         string // folder for the pictures of a violation, or empty
+	Operations  map[string]string
+	Initial     string
+	HasInitial  bool
+	// LongFile is the size in bytes from which a file is first read in forms that need less
+	// memory and time. If that fails, it has to be read again.
+	LongFile int64
+
+	Stdin   io.Reader // is read if the path is "-"
+	Note    func(text string)
+	Working func(what string) (done func())
+}
+
+// job is the check of one file.
+type job struct {
+	Options
+	path        string
+	model       *model // nil while it is unknown
+	annotations []linearizability.Annotation
+}
+
+// File checks the history in a file.
+func File(path string, o Options) (r *Result, err error) {
+	j := &job{Options: o, path: path, model: modelNamed(o.Model)}
+	if j.model == nil && o.Model != "" {
+		return nil, fmt.Errorf("--model: %q is unknown; %s", o.Model, names.Suggest(o.Model, Models()))
+	}
+	if r, err := j.checkLong(); r != nil || err != nil {
+		return r, err
+	}
+	var read *histories.File
+	if j.model == nil {
+		var found *model
+		if found, read, err = j.findModel(); err != nil {
+			return nil, err
+		}
+		j.useModel(found)
+	}
+	if err := j.prepare(); err != nil {
+		return nil, err
+	}
+	switch j.model.family {
+	case etcdFamily:
+		return j.checkEtcd()
+	case transactionFamily:
+		return j.checkTransactions()
+	}
+	return j.checkObjects(read)
+}
+
+// useModel sets the model that fits the operations, unless the user has chosen one.
+func (j *job) useModel(m *model) {
+	if j.model == nil {
+		j.model = m
+		j.Note("the operations fit --model " + m.name)
+	}
+}
+
+// prepare reports bad options before the check begins.
+func (j *job) prepare() (err error) {
+	switch {
+	case j.Consistency != linearizable && j.model.hasOneLevel:
+		return fmt.Errorf("--consistency: does not apply to %s; leave it out", j.model.name)
+	case consistencies[j.Consistency] == nil && j.model.family != transactionFamily:
+		return fmt.Errorf("--consistency: %q is unknown; %s", j.Consistency, names.Suggest(j.Consistency, Consistencies()))
+	case j.Timeout <= 0:
+		return fmt.Errorf("--timeout: %v is not positive", j.Timeout)
+	}
+	if j.annotations, err = readAnnotations(j.Annotations); err != nil || j.Out == "" {
+		return err
+	}
+	return cli.MakeFolder(j.Out)
+}

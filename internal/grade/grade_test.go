@@ -1,0 +1,105 @@
+package grade
+
+import (
+	"encoding/csv"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// handIn writes files, by path, and returns their folder.
+func handIn(t *testing.T, files map[string]string) string {
+	dir := t.TempDir()
+	for path, text := range files {
+		path = filepath.Join(dir, path)
+		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
+	}
+	return dir
+}
+
+func TestSubmissions(t *testing.T) {
+	dir := handIn(t, map[string]string{
+		"anna/raft.go": "package raft", "anna/storage.go": "package raft", "anna/notes.txt": "", "anna/raft_test.go": "package raft",
+		"ben.GO":                                 "\ufeff// by Ben\npackage lease\n",
+		"carl.zip":                               "PK",
+		"dora/empty.go":                          "",
+		"emil/one/x.go":                          "package commit",
+		"emil/two/x.go":                          "package commit",
+		"flora/src/docs/exercises/raft/raft.go":  "package raft",
+		"flora/src/raft/server.go":               "package raft",
+		"flora/src/docs/exercises/lease/more.go": "package lease",
+		".git/config":                            "",
+		"grades.csv":                             "",
+	})
+	all, err := readSubmissions(dir, filepath.Join(dir, "grades.csv"))
+	require.NoError(t, err)
+	var got []string
+	for _, s := range all {
+		text := s.student + ":"
+		for _, w := range s.work {
+			text += " " + w.exercise + strings.Repeat("+", len(w.files))
+		}
+		got = append(got, text+s.problem)
+	}
+	require.Len(t, got, 6)
+	assert.Equal(t, []string{"anna: raft++", "ben: lease+", "carl.zip:is neither a folder nor a Go file; unpack archives first"}, got[:3])
+	assert.Contains(t, got[3], "dora:empty.go has no package; want a Go file that begins with package")
+	assert.Contains(t, got[4], "emil:several folders have package commit")
+	assert.Equal(t, "flora: lease+ raft+", got[5])
+}
+
+// TestOtherPackages: files of other packages are left out, unless there is nothing else.
+func TestOtherPackages(t *testing.T) {
+	w := newSolution("commit", map[string][]byte{"a.go": []byte("package commit"), "main.go": []byte("package main"), "broken.go": []byte("pakage")})
+	assert.Len(t, w.files, 2)
+	assert.Equal(t, []string{"main.go (package main)"}, w.others)
+	s := readSubmission(handIn(t, map[string]string{"commit.go": "package Commit"}))
+	assert.Contains(t, s.problem, "commit.go begins with package Commit; want a Go file that begins with package acceptor, ")
+}
+
+// TestCompileErrors: the compiler's messages name the student's files, and never the grader's.
+func TestCompileErrors(t *testing.T) {
+	const path = "docs/exercises/commit/"
+	alone := solution{exercise: "commit", files: map[string][]byte{"commit.go": nil}, name: "anna.go"}
+	folder := solution{exercise: "commit", files: map[string][]byte{"commit.go": nil, "more.go": nil}, others: []string{"main.go (package main)"}}
+	for _, c := range []struct {
+		work         solution
+		output, want string
+	}{
+		{alone, "# quorumlab/docs/exercises/commit\n" + path + "commit.go:7:2: undefined: retrun\n", "anna.go:7:2: undefined: retrun"},
+		{alone, path + "grade_test.go:12:3: undefined: Index\n", "your code doesn't fit the grader: undefined: Index; keep the names and types of the exercise"},
+		{alone, path + "commit.go:5:8: no required module provides package a.org/b; to add it:\n\tgo get a.org/b\n", "anna.go:5:8: use only the standard library and quorumlab, not a.org/b"},
+		{folder, path + "more.go:1:2: x\n" + path + "grade_test.go:1:2: y\n", "more.go:1:2: x\nThese files were left out, because they don't begin with package commit: main.go (package main)"},
+		{folder, `docs\exercises\commit\commit.go:1:2: x`, "commit.go:1:2: x\nThese files were left out, because they don't begin with package commit: main.go (package main)"},
+		{alone, "go: something else", "go: something else"},
+	} {
+		assert.Equal(t, c.want, c.work.compileErrors(c.output))
+	}
+}
+
+// A spreadsheet must not take a name or an explanation for a formula.
+func TestGradeTable(t *testing.T) {
+	text := formatTable([]tableRow{
+		{student: "=1+1", exercise: "raft", stage: "election", result: "failed", of: 20, why: "@x\nsecond line", page: "/a/p/=1+1/x.html"},
+		{student: "Zoë, \"the\" Łukasz", result: "nothing to grade"},
+	}, "/a")
+	rows, err := csv.NewReader(strings.NewReader(strings.TrimPrefix(string(text), "\ufeff"))).ReadAll()
+	require.NoError(t, err)
+	assert.Equal(t, []string{"'=1+1", "raft", "election", "failed", "0", "20", "'@x", "p/=1+1/x.html"}, rows[1])
+	assert.Equal(t, "Zoë, \"the\" Łukasz", rows[2][0])
+}
+
+func TestExplanationInOneLine(t *testing.T) {
+	for why, want := range map[string]string{
+		"one\ntwo":                      "one",
+		"# a/package\nx.go:1: a typo\n": "x.go:1: a typo",
+		"a leader of term 3,\nhas the new commit index 0; want 1\nmore": "a leader of term 3, has the new commit index 0; want 1",
+	} {
+		assert.Equal(t, want, summaryLine(why))
+	}
+}
