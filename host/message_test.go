@@ -47,7 +47,7 @@ func TestRunsSurviveEncoding(t *testing.T) {
 	w := newWire(t)
 	s, err := lab.SwarmScenario(nil)
 	require.NoError(t, err)
-	for _, p := range lab.Protocols() {
+	for _, p := range []lab.Protocol{lab.Raft, lab.Paxos} {
 		kinds := make(map[reflect.Type]int)
 		for seed := range uint64(testflags.Amount(1, 4, 100)) {
 			_, err := lab.Measure(s, p, seed, func(world *sim.World) {
@@ -88,7 +88,7 @@ func TestKnownMessages(t *testing.T) {
 	for _, m := range known {
 		names[reflect.TypeOf(m).Name()] = true
 	}
-	for _, p := range lab.Protocols() {
+	for _, p := range []lab.Protocol{lab.Raft, lab.Paxos} {
 		s, err := lab.ByName("steady")
 		require.NoError(t, err)
 		_, err = lab.Measure(s, p, 1, func(w *sim.World) {

@@ -103,7 +103,7 @@ func TestResultsOfTests(t *testing.T) {
 	}
 	merged, err := lab.MergeResults(testflags.Results)
 	require.NoError(t, err)
-	require.Len(t, merged, 2)
+	require.Len(t, merged, len(lab.Protocols()))
 	for _, m := range merged {
 		assert.Equal(t, "mine 2 2", fmt.Sprint(m.Scenario, " ", m.OK, " ", m.Repeated))
 	}

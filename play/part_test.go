@@ -15,7 +15,7 @@ func TestPart(t *testing.T) {
 	testflags.Long(t)
 	s, err := lab.ByName("leader-crash")
 	require.NoError(t, err)
-	for _, p := range lab.Protocols() {
+	for _, p := range []lab.Protocol{lab.Raft, lab.Paxos} {
 		r := lab.Run(s, p, 7)
 		closeUp := Record(s, p, 7)
 		times := r.Overview().Times

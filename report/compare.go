@@ -15,16 +15,19 @@ import (
 	"quorumlab/plots"
 )
 
-// Comparison has the results of scenarios that ran on every protocol from the same seed.
+// Comparison has the results of scenarios that ran on Raft and Paxos from the same seed.
 type Comparison struct {
 	Seed  uint64
 	Pairs []Pair
 }
 
-// Pair is one scenario on every protocol.
+// compared lists the protocols of a Pair. Its page and its sentences are made for two.
+var compared = []lab.Protocol{lab.Raft, lab.Paxos}
+
+// Pair is one scenario on Raft and Paxos.
 type Pair struct {
 	Scenario lab.Scenario
-	Results  []*lab.Result // in the order of Protocols
+	Results  []*lab.Result // Raft, then Paxos
 	Pictures []string      // names of the PNG files; each also exists as SVG
 	Insets   []Inset       // the same pictures for a page
 	// Playback is a part of a page. It shows both runs in the player with one cursor, and below it
@@ -55,7 +58,7 @@ func (c *Comparison) Verdict() linearizability.Verdict {
 	return worst
 }
 
-// Compare runs scenarios on every protocol from the same seed and writes plots of each pair of
+// Compare runs scenarios on Raft and Paxos from the same seed and writes plots of each pair of
 // runs into an existing folder. Zero workers means one per core. The result doesn't depend on the
 // number of workers. Compare calls progress after each step, from one goroutine at a time.
 func Compare(chosen []lab.Scenario, seed uint64, workers int, dir string, progress func(done, all int)) (*Comparison, error) {
@@ -65,9 +68,9 @@ func Compare(chosen []lab.Scenario, seed uint64, workers int, dir string, progre
 	c := &Comparison{Seed: seed}
 	overviews := make([][]*lab.Overview, len(chosen)) // of each pair
 	for _, s := range chosen {
-		c.Pairs = append(c.Pairs, Pair{Scenario: s, Results: make([]*lab.Result, len(lab.Protocols()))})
+		c.Pairs = append(c.Pairs, Pair{Scenario: s, Results: make([]*lab.Result, len(compared))})
 	}
-	protocols := lab.Protocols()
+	protocols := compared
 	for i := range overviews {
 		overviews[i] = make([]*lab.Overview, len(protocols))
 	}

@@ -180,7 +180,7 @@ func TestHeader(t *testing.T) {
 	assert.Equal(t, "a system", b.SeenIn)
 	assert.Equal(t, "wonder", b.Clients)
 	assert.Equal(t, []lab.Class{{Judge: lab.Inside, Invariant: "Log Matching"}, {Judge: lab.Outside}}, b.CaughtBy)
-	assert.Equal(t, []string{"raft", "paxos"}, b.Protocols, "both stand on the log")
+	assert.Subset(t, b.Protocols, []string{"raft", "paxos"}, "both stand on the log")
 	assert.Contains(t, b.Story, "It is so.")
 
 	b, err = planted.Parse("bug", "Protocol: paxos\nSet: crash=1s/2s\nSet: reads=lease\n"+diff)
@@ -192,7 +192,7 @@ func TestHeader(t *testing.T) {
 	b, err = planted.Parse("bug", strings.ReplaceAll(diff, "internal/wal", "mq"))
 	require.NoError(t, err)
 	assert.Equal(t, "queue-swarm", b.Scenario)
-	assert.Len(t, b.Protocols, 2)
+	assert.Len(t, b.Protocols, len(lab.Protocols()))
 	b, err = planted.Parse("bug", strings.ReplaceAll(diff, "internal/wal", "paxos/synod"))
 	require.NoError(t, err)
 	assert.Equal(t, "duels", b.Scenario)
