@@ -63,7 +63,7 @@ const certain = 0.99
 // Progress says how sure one can be that the failure is fixed, and how many more seeds are needed.
 func (o OpenFailure) Progress() string {
 	confidence, more := o.Fixed(o.Clean)
-	text := fmt.Sprintf("%s: %d of %d seeds failed before, and none of %d since. It is fixed with %s %% confidence", o.Kind(), o.Times, o.Runs, o.Clean, confidently(confidence))
+	text := fmt.Sprintf("%s: %d of %d seeds failed before, and none of %d since. It is fixed with %s %% confidence", o.Kind(), o.Times, o.Runs, o.Clean, formatConfidence(confidence))
 	switch most := o.CleanFor(certain) - o.Clean; {
 	case more > 0:
 		return fmt.Sprintf("%s. From seed %d on, %d more seeds give 95 %%, and %d give 99 %%", text, o.Highest+1, more, most)
@@ -73,8 +73,8 @@ func (o OpenFailure) Progress() string {
 	return text
 }
 
-// confidently rounds a confidence down, so that it is never too high.
-func confidently(confidence float64) string {
+// formatConfidence rounds a confidence down, so that it is never too high.
+func formatConfidence(confidence float64) string {
 	if percent := int(100 * confidence); percent < 99 {
 		return fmt.Sprint(percent)
 	}

@@ -98,7 +98,7 @@ func FindCause(ctx context.Context, f Replay, base Scenario, p Protocol, runs in
 		i := s.steepest()
 		if c := s.cause(r, i); c.Finding != NoJump || !s.narrow() {
 			if c.Finding == CauseFound {
-				c.Also = s.another(r, i)
+				c.Also = s.secondJump(r, i)
 			}
 			c.Curve, c.Runs = s.curve(), s.tried
 			return c, nil
@@ -161,7 +161,7 @@ const (
 func (s *causeSearch) narrow() bool {
 	i := s.steepest()
 	middle, ok := s.between(s.points[i].kept, s.points[i+1].kept)
-	if !ok || s.rise(i) < s.least || s.left < s.each+2*s.proof() || s.ctx.Err() != nil {
+	if !ok || s.rise(i) < s.least || s.left < s.each+2*s.proofRuns() || s.ctx.Err() != nil {
 		return false
 	}
 	s.points = slices.Insert(s.points, i+1, s.measure(middle, 0, s.each))
@@ -188,15 +188,15 @@ func (s *causeSearch) steepest() int {
 // isFailure reports whether the failure itself is all that happens after a point.
 func (s *causeSearch) isFailure(i int) bool { return s.points[i].kept == len(s.instants)-1 }
 
-// proof is the number of runs for each side of the jump. They are new ones, because the jump was chosen for the
+// proofRuns is the number of runs for each side of the jump. They are new ones, because the jump was chosen for the
 // results of the others.
-func (s *causeSearch) proof() int { return 2 * s.each }
+func (s *causeSearch) proofRuns() int { return 2 * s.each }
 
 // prove measures both sides of a jump with new runs, and describes it.
 func (s *causeSearch) prove(r *Result, i int) CauseJump {
 	for _, p := range []*causePoint{&s.points[i], &s.points[i+1]} {
 		if p.kept < len(s.instants) && s.ctx.Err() == nil {
-			*p = s.measure(p.kept, s.each, s.proof())
+			*p = s.measure(p.kept, s.each, s.proofRuns())
 		}
 	}
 	j := CauseJump{Before: s.rateOf(s.points[i]), After: s.rateOf(s.points[i+1])}
@@ -220,13 +220,13 @@ func (s *causeSearch) cause(r *Result, i int) *Cause {
 	return c
 }
 
-// another looks for a jump that is about as large as the largest one, with the runs that are left.
-func (s *causeSearch) another(r *Result, largest int) *CauseJump {
+// secondJump looks for a jump that is about as large as the largest one, with the runs that are left.
+func (s *causeSearch) secondJump(r *Result, largest int) *CauseJump {
 	s.known, s.least = s.points[largest].kept, max(similar*s.rise(largest), leastRise)
 	for s.narrow() {
 	}
 	i := s.steepest()
-	if s.points[i].kept == s.known || s.isFailure(i) || s.rise(i) < s.least || s.left < 2*s.proof() {
+	if s.points[i].kept == s.known || s.isFailure(i) || s.rise(i) < s.least || s.left < 2*s.proofRuns() {
 		return nil
 	}
 	if j := s.prove(r, i); !j.mayBeChance() && s.rise(i) >= s.least {

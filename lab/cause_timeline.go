@@ -75,7 +75,7 @@ func (t timeline) describe(r *Result, low, high int) (from, until time.Duration,
 	}
 	var all []happened
 	r.again(sim.ObserverFunc(func(e *sim.Event) {
-		if text := happening(e); from <= e.At && e.At <= until && text != "" {
+		if text := describeCause(e); from <= e.At && e.At <= until && text != "" {
 			all = append(all, happened{weight(e), text})
 		}
 	}))
@@ -120,8 +120,8 @@ func weight(e *sim.Event) int {
 	return 0
 }
 
-// happening describes an event in a few words. It is empty for events without weight.
-func happening(e *sim.Event) string {
+// describeCause describes an event in a few words. It is empty for events without weight.
+func describeCause(e *sim.Event) string {
 	if weight(e) == 0 {
 		return ""
 	}

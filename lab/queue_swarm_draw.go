@@ -69,13 +69,13 @@ func DrawQueueSwarm(seed uint64) QueueSwarm {
 		*n.often = drawOften(draw(n.name), n.typical)
 	}
 	c.HonestClocks = pick(draw("honestClocks"), false, true)
-	c.relieve(seed, nil)
+	c.resolveConflicts(seed, nil)
 	return c
 }
 
-// relieve adjusts drawn values that conflict, as Swarm does. A queue cannot be drained in time if
+// resolveConflicts adjusts drawn values that conflict, as Swarm does. A queue cannot be drained in time if
 // answers are too slow for what its clients do. Values that are set stay.
-func (c *QueueSwarm) relieve(seed uint64, set map[string]string) {
+func (c *QueueSwarm) resolveConflicts(seed uint64, set map[string]string) {
 	const ms = time.Millisecond
 	drawn := func(field string) bool {
 		_, fixed := set[field]
@@ -90,15 +90,15 @@ func (c *QueueSwarm) relieve(seed uint64, set map[string]string) {
 	if c.Plain && drawn("loss") {
 		c.Loss = min(c.Loss, 0.001) // each lost message between servers delays everything by a heartbeat
 	}
-	if c.hasty() && drawn("sync") {
+	if c.needsFastAnswers() && drawn("sync") {
 		c.Sync = pick(stream(seed, "queue-swarm sync"), sim.Distribution{}, sim.LogNormal(ms, 0.5), sim.Exponential(3*ms))
 	}
 }
 
-// hasty reports whether queues are not drained in time if an answer takes a third of a second, as
+// needsFastAnswers reports whether queues are not drained in time if an answer takes a third of a second, as
 // with slow disks. Shorter leases end before they are of use. Groups drop members that may not be
 // silent for that long. A receiver that holds one message at a time processes only a few per
 // second. Plain Paxos stores 23 commands per second.
-func (c QueueSwarm) hasty() bool {
+func (c QueueSwarm) needsFastAnswers() bool {
 	return c.Plain || c.Lease < Length(time.Second) || c.Member < Length(2*time.Second) || c.Holds < 4
 }

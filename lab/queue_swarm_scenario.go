@@ -26,7 +26,7 @@ func QueueSwarmScenario(set map[string]string) (Scenario, error) {
 		}
 		c.off = keepOff(c, set)
 		c.Swarm.resolveConflicts(set)
-		c.relieve(seed, set)
+		c.resolveConflicts(seed, set)
 		return c.Validate()
 	}
 	c := DrawQueueSwarm(0)

@@ -134,12 +134,12 @@ func (c *CloseUp) Observe(e *sim.Event) {
 	if !c.based {
 		c.takeBase()
 	}
-	c.Events = append(roomy(c, c.Events), *e)
+	c.Events = append(withRoom(c, c.Events), *e)
 	name := ""
 	if e.Kind == sim.Expired {
 		name = describe.Timer(c.world.Handler(e.Machine), e.Timer)
 	}
-	c.Timers = append(roomy(c, c.Timers), name)
+	c.Timers = append(withRoom(c, c.Timers), name)
 	if e.Machine == 0 || int(e.Machine) > c.Servers {
 		return
 	}
@@ -168,9 +168,9 @@ func (c *CloseUp) noteFaults(e *sim.Event) {
 	}
 }
 
-// roomy returns a list with room for another element. It guesses how long the list will be from the
+// withRoom returns a list with room for another element. It guesses how long the list will be from the
 // share of the run that is over, because copying long lists costs more than the rest of a recording.
-func roomy[E any](c *CloseUp, list []E) []E {
+func withRoom[E any](c *CloseUp, list []E) []E {
 	if len(list) < cap(list) {
 		return list
 	}
@@ -233,7 +233,7 @@ func (c *CloseUp) add(id node.ID, h node.Handler) {
 		c.compare(i, h, v, max(v.First, from, v.Last+1-min(v.Last, 1024)), event)
 	}
 	if changed {
-		c.States = append(roomy(c, c.States), ServerState{Event: event, Server: i, View: v, Text: text, Extra: extra})
+		c.States = append(withRoom(c, c.States), ServerState{Event: event, Server: i, View: v, Text: text, Extra: extra})
 	}
 	c.before[i], c.texts[i], c.extras[i] = v, text, extra
 }
@@ -261,7 +261,7 @@ func (c *CloseUp) compareEntry(server int, h node.Handler, place uint64, event i
 		return false
 	}
 	c.known[server][place] = entry
-	c.Entries = append(roomy(c, c.Entries), EntryChange{event, server, place, c.describe(entry)})
+	c.Entries = append(withRoom(c, c.Entries), EntryChange{event, server, place, c.describe(entry)})
 	return any
 }
 

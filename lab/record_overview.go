@@ -43,7 +43,7 @@ func RunWithOverview(s Scenario, p Protocol, seed uint64) (*Result, *Overview) {
 	e := setUp(s, p, seed)
 	o := newOverview(e.scenario, e.scenario.length())
 	e.observe(o, &machineTap{})
-	r := e.judged()
+	r := e.runAndCheck()
 	o.end(r.Length)
 	return r, o
 }

@@ -59,7 +59,7 @@ func (r *Result) Stretch(w Window, times []time.Duration, limit int) Stretch {
 	if w.Length > 0 {
 		s.Start = max(s.Focus-time.Duration(before*float64(w.Length)), 0)
 		s.End = min(s.Start+w.Length, r.Length)
-		low, high = within(times, s.Start, s.End)
+		low, high = indicesBetween(times, s.Start, s.End)
 	}
 	if high-low > limit {
 		all := high - low
@@ -76,8 +76,8 @@ func (r *Result) Stretch(w Window, times []time.Duration, limit int) Stretch {
 	return s
 }
 
-// within returns the indices of the times from start to end. High is exclusive.
-func within(times []time.Duration, start, end time.Duration) (low, high int) {
+// indicesBetween returns the indices of the times from start to end. High is exclusive.
+func indicesBetween(times []time.Duration, start, end time.Duration) (low, high int) {
 	low = sort.Search(len(times), func(i int) bool { return times[i] >= start })
 	high = sort.Search(len(times), func(i int) bool { return times[i] > end })
 	return low, high
@@ -125,7 +125,7 @@ func (r *Result) focus(w Window) (time.Duration, string) {
 
 // Between returns the events of a period.
 func (r *Result) Between(start, end time.Duration, times []time.Duration) Stretch {
-	low, high := within(times, start, end)
+	low, high := indicesBetween(times, start, end)
 	s := Stretch{First: uint64(low + 1), Last: uint64(high), Start: start, End: end}
 	s.Note = r.WindowNote(s, len(times))
 	return s

@@ -21,17 +21,17 @@ func (r *Result) Link() string {
 		return ""
 	}
 	link := fmt.Sprintf("%s/%s/%d", s.Name, p.Name, r.Seed)
-	usual := s.of(r.Seed).within(p)
+	usual := s.drawnFor(r.Seed).limitedTo(p)
 	own := p.withOwnMessages(usual.faultsOf(r.Seed), r.Seed)
 	if len(r.Faults) > len(own) && slices.Equal(texts(own), texts(r.Faults[:len(own)])) {
 		added := slices.DeleteFunc(slices.Clone(r.Faults[len(own):]), func(f sim.Fault) bool { return sim.TraitsOf(f).Marker })
 		if s, err = s.WithMoreFaults(r.Seed, added); err != nil {
 			return ""
 		}
-		usual, own = s.within(p), p.withOwnMessages(s.faultsOf(r.Seed), r.Seed)
+		usual, own = s.limitedTo(p), p.withOwnMessages(s.faultsOf(r.Seed), r.Seed)
 		link += "?faults=" + LinkFaults(added)
 	}
-	if !slices.Equal(texts(own), texts(r.Faults)) || !reflect.DeepEqual(linked(usual), linked(r.Scenario)) {
+	if !slices.Equal(texts(own), texts(r.Faults)) || !reflect.DeepEqual(linkedParts(usual), linkedParts(r.Scenario)) {
 		return ""
 	}
 	return link
@@ -40,8 +40,8 @@ func (r *Result) Link() string {
 // LinkFaults returns faults as a link has them.
 func LinkFaults(faults sim.Schedule) string { return strings.Join(texts(faults), ";") }
 
-// linked returns the parts of a scenario that a link determines, without the faults.
-func linked(s Scenario) []any {
+// linkedParts returns the parts of a scenario that a link determines, without the faults.
+func linkedParts(s Scenario) []any {
 	config, _ := json.Marshal(s.Config) // without what the user has switched off, which shows in the faults
 	return []any{s.Servers, s.Spares, s.World, s.Clients, s.Settings, s.Duration, s.Changes, config}
 }

@@ -18,8 +18,8 @@ const (
 // overload repeats a run in which service didn't resume, and lists the servers that had more to do
 // than they could when service was due. The protocol may be correct, but wasteful.
 func (r *Result) overload() string {
-	from, due := r.Scenario.quiet(r.Faults)
-	if r.Failure.Judge != Live || r.retell != nil || !due {
+	from, due := r.Scenario.serviceDue(r.Faults)
+	if r.Failure.Judge != Live || r.repeat != nil || !due {
 		return ""
 	}
 	type peak struct {

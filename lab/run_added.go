@@ -9,7 +9,7 @@ import (
 // WithMoreFaults returns the scenario of the run with a seed, with faults added to its own. The
 // run is the same until the first of them begins, if that is before the clients stop.
 func (s Scenario) WithMoreFaults(seed uint64, added sim.Schedule) (Scenario, error) {
-	s = s.of(seed)
+	s = s.drawnFor(seed)
 	if err := added.ValidateFor(s.Servers+s.Spares, len(s.Clients)); err != nil {
 		return s, err
 	}

@@ -14,20 +14,22 @@ func (s Scenario) Only(invariant string) Scenario {
 	return s
 }
 
-// only checks a single invariant.
-type only struct {
+// singleInvariant checks a single invariant.
+type singleInvariant struct {
 	all       Invariants
 	invariant string
 }
 
 // Check implements Invariants.
-func (o only) Check(id node.ID, server node.Handler) error { return o.among(o.all.Check(id, server)) }
+func (o singleInvariant) Check(id node.ID, server node.Handler) error {
+	return o.among(o.all.Check(id, server))
+}
 
 // CheckAll implements Invariants.
-func (o only) CheckAll() error { return o.among(o.all.CheckAll()) }
+func (o singleInvariant) CheckAll() error { return o.among(o.all.CheckAll()) }
 
 // among finds the invariant's violation in an error, which may join several.
-func (o only) among(err error) error {
+func (o singleInvariant) among(err error) error {
 	if several, ok := err.(interface{ Unwrap() []error }); ok {
 		for _, e := range several.Unwrap() {
 			if found := o.among(e); found != nil {

@@ -69,8 +69,8 @@ func (g Guarantees) MostDown(servers int) int {
 	return most
 }
 
-// within is the scenario without what a protocol doesn't promise.
-func (s Scenario) within(p Protocol) Scenario {
+// limitedTo is the scenario without what a protocol doesn't promise.
+func (s Scenario) limitedTo(p Protocol) Scenario {
 	g := p.Promises()
 	s.SafetyOnly = s.SafetyOnly || g.SafetyOnly
 	if !g.ChangesMembers {

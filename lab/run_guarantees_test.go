@@ -44,9 +44,9 @@ func TestLimitDown(t *testing.T) {
 	s := swarm()
 	stopping := 0
 	for seed := range uint64(300) {
-		drawn := s.of(seed)
+		drawn := s.drawnFor(seed)
 		for _, g := range []Guarantees{{NoDisk: true}, {MaxDown: 1}, {MaxDown: NoServer}} {
-			limited := drawn.within(Protocol{Guarantees: g})
+			limited := drawn.limitedTo(Protocol{Guarantees: g})
 			schedule := limited.faultsOf(seed)
 			require.NoError(t, schedule.ValidateFor(drawn.Servers+drawn.Spares, len(drawn.Clients)), "seed %d", seed)
 			var stopped []node.ID
@@ -67,7 +67,7 @@ func TestLimitDown(t *testing.T) {
 				}
 			}
 			limited.Faults = func(*rand.Rand, int) sim.Schedule { return schedule }
-			require.True(t, reflect.DeepEqual(schedule, limited.within(Protocol{Guarantees: g}).faultsOf(seed+1)), "seed %d", seed)
+			require.True(t, reflect.DeepEqual(schedule, limited.limitedTo(Protocol{Guarantees: g}).faultsOf(seed+1)), "seed %d", seed)
 		}
 	}
 	assert.Greater(t, stopping, 300)

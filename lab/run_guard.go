@@ -169,7 +169,7 @@ func (g *guard) look(now activity, still time.Duration) error {
 	if g.full.Load() == nil && watchdog.HeapExceeds(most) {
 		g.full.Store(&node.Violation{Invariant: memoryIsBounded, Detail: fmt.Sprintf("the runs of this process use more than %d MiB", g.limits.memory>>20)})
 	}
-	if v := g.full.Load(); v != nil && still > suffocation*g.interval() {
+	if v := g.full.Load(); v != nil && still > looksBeforeExit*g.interval() {
 		panic(&node.Violation{Invariant: v.Invariant, Detail: v.Detail + ", and a call of a handler does not return" + whereIs(now.caller)})
 	}
 	return nil
@@ -180,9 +180,9 @@ const (
 	memoryIsBounded = "Memory Is Bounded"
 )
 
-// suffocation is the number of looks at the same call of a handler after which the process ends if
+// looksBeforeExit is the number of looks at the same call of a handler after which the process ends if
 // the memory is full. It must end while it can still print the reason.
-const suffocation = 10
+const looksBeforeExit = 10
 
 // strayGoroutine explains a panic that no handler raised.
 const strayGoroutine = "No handler was being called. A handler may have started a goroutine that uses its environment: go test -race finds that."

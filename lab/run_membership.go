@@ -66,7 +66,7 @@ func (e *simulation) reconfigurer(servers, members []node.ID) node.Factory {
 	s := e.scenario
 	lost, until := lostMachines(e.faults), cmp.Or(s.Changes.Until, s.Duration)
 	if s.Changes.Insist {
-		e.probe.from, _, _ = s.serving(e.faults)
+		e.probe.from, _, _ = s.recoveryWindow(e.faults)
 		e.probe.applied = e.applied
 		e.probe.members = func() []node.ID { return membersBy(e.world.Handler(e.world.Leader())) }
 		if !s.Settings.NoLearning {

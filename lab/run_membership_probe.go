@@ -112,10 +112,10 @@ func (r *reconfigurer) probeAnswered(reply rsm.AdminReply) {
 	}
 }
 
-// serving returns when the faults are over, and by when a membership change must have
+// recoveryWindow returns when the faults are over, and by when a membership change must have
 // succeeded: when service is due, plus the time for two clients that wait one after the other.
-func (s Scenario) serving(faults sim.Schedule) (from, until time.Duration, judged bool) {
-	due, judged := s.quiet(faults)
+func (s Scenario) recoveryWindow(faults sim.Schedule) (from, until time.Duration, judged bool) {
+	due, judged := s.serviceDue(faults)
 	settle := cmp.Or(s.Settle, DefaultSettle)
 	return due - settle, due + 2*patience, judged && s.Due == 0 && !s.SafetyOnly
 }
@@ -123,7 +123,7 @@ func (s Scenario) serving(faults sim.Schedule) (from, until time.Duration, judge
 // membershipStuck describes why a membership change is overdue, or is empty.
 func (e *simulation) membershipStuck() string {
 	p := &e.probe
-	_, until, judged := e.scenario.serving(e.faults)
+	_, until, judged := e.scenario.recoveryWindow(e.faults)
 	if !judged || p.from == 0 || p.done || e.world.Now() < until {
 		return ""
 	}

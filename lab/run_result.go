@@ -35,7 +35,7 @@ type Result struct {
 	behind          string        // which server has not caught up, or empty
 	hasTerms        bool          // whether the servers report terms and leaders
 
-	retell func(w watcher) // repeats a run that no seed determines, or nil
+	repeat func(w watcher) // repeats a run that no seed determines, or nil
 }
 
 // LeaderChanges returns how often a new leader replaced an earlier one.

@@ -124,8 +124,8 @@ func (s Scenario) Missed(protocol string, marks map[string]int) []string {
 // DefaultSettle is much longer than an election.
 const DefaultSettle = 3 * time.Second
 
-// of returns the scenario of the run with the given seed.
-func (s Scenario) of(seed uint64) Scenario {
+// drawnFor returns the scenario of the run with the given seed.
+func (s Scenario) drawnFor(seed uint64) Scenario {
 	if s.Vary == nil {
 		return s.runnable()
 	}
@@ -153,7 +153,7 @@ func (s Scenario) WithFaults(schedule sim.Schedule) Scenario {
 		s.Config = c.withOtherFaults()
 	}
 	s.Bites = func(*Result) error { return nil }
-	if from, judged := s.quiet(schedule); judged {
+	if from, judged := s.serviceDue(schedule); judged {
 		s.Duration = max(s.Duration, from+2*time.Second)
 	}
 	return s
@@ -209,10 +209,10 @@ func (s Scenario) WithScheduleFile(path string) (Scenario, error) {
 // forever is how long a fault lasts that isn't meant to end. No run waits for it.
 const forever = time.Hour
 
-// quiet returns the time from which every operation must be answered: when all faults have ended
+// serviceDue returns the time from which every operation must be answered: when all faults have ended
 // or a quorum was healed, and the service has had time to recover. It returns false if a fault
 // never ends and no server is healed. Then an outage may last forever.
-func (s Scenario) quiet(faults sim.Schedule) (from time.Duration, judged bool) {
+func (s Scenario) serviceDue(faults sim.Schedule) (from time.Duration, judged bool) {
 	if s.Due > 0 {
 		return s.Due, true
 	}

@@ -15,7 +15,7 @@ func (s Scenario) controlFor(f Replay, p Protocol) *control {
 	if s.control != nil {
 		return s.control
 	}
-	if of := f.of(s); p.Scenario != "" || of.Workload.Machine == nil || of.Workload.Machine() == nil {
+	if of := f.scenarioFrom(s); p.Scenario != "" || of.Workload.Machine == nil || of.Workload.Machine() == nil {
 		return nil
 	}
 	other := Raft

@@ -44,9 +44,9 @@ func (f Replay) ended(r *Result) Replay {
 	return f
 }
 
-// of returns the replay's scenario, based on the one that it was frozen from.
-func (f Replay) of(base Scenario) Scenario {
-	s := base.of(f.Seed)
+// scenarioFrom returns the replay's scenario, based on the one that it was frozen from.
+func (f Replay) scenarioFrom(base Scenario) Scenario {
+	s := base.drawnFor(f.Seed)
 	if f.Config != nil {
 		s = f.Config.scenario(f.Seed)
 		s.Name, s.Title, s.Story, s.SafetyOnly = base.Name, base.Title, base.Story, base.SafetyOnly
@@ -58,11 +58,11 @@ func (f Replay) of(base Scenario) Scenario {
 	s.Servers, s.Clients, s.Duration = f.Servers, f.Clients, f.Duration
 	s.Faults = func(*rand.Rand, int) sim.Schedule { return f.Schedule }
 	s.Bites = func(*Result) error { return nil }
-	s.stopsEarly = f.Failure.Invariant != nobodyAsks
+	s.stopsEarly = f.Failure.Invariant != noCalls
 	s.outsideOnly, s.only, s.branch = f.OutsideOnly, f.Only, f.branch
 	s.command, s.guard, s.control = base.command, base.guard, base.control
 	return s
 }
 
 // Run runs the replay on a protocol. The base is the scenario that it was frozen from.
-func (f Replay) Run(base Scenario, p Protocol) *Result { return Run(f.of(base), p, f.Seed) }
+func (f Replay) Run(base Scenario, p Protocol) *Result { return Run(f.scenarioFrom(base), p, f.Seed) }

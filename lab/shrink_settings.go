@@ -28,7 +28,7 @@ func (s *shrinker) settings() {
 	})
 	var fields []string
 	eachField(s.best.Config, func(name string, v reflect.Value) {
-		if !slices.Contains(sizes, name) && !plain(v) {
+		if !slices.Contains(sizes, name) && !isSimplest(v) {
 			fields = append(fields, name)
 		}
 	})
@@ -37,14 +37,14 @@ func (s *shrinker) settings() {
 	}
 	all := s.best.clone()
 	for _, name := range fields {
-		makePlain(all.Config, name)
+		simplify(all.Config, name)
 	}
 	if s.first(all.fromSeeds(s.someSeeds())) >= 0 {
 		return
 	}
 	for _, name := range fields {
 		f := s.best.clone()
-		makePlain(f.Config, name)
+		simplify(f.Config, name)
 		s.first(f.fromSeeds(s.someSeeds()))
 	}
 }
@@ -57,8 +57,8 @@ func (s *shrinker) someSeeds() int {
 	return 1
 }
 
-// plainest returns the simplest value of a field that must not be zero.
-func plainest(v reflect.Value) reflect.Value {
+// simplestValue returns the simplest value of a field that must not be zero.
+func simplestValue(v reflect.Value) reflect.Value {
 	switch v.Interface().(type) {
 	case Reads:
 		return reflect.ValueOf(ReadLog)
@@ -66,20 +66,20 @@ func plainest(v reflect.Value) reflect.Value {
 	return reflect.Zero(v.Type())
 }
 
-func plain(v reflect.Value) bool {
-	return reflect.DeepEqual(v.Interface(), plainest(v).Interface())
+func isSimplest(v reflect.Value) bool {
+	return reflect.DeepEqual(v.Interface(), simplestValue(v).Interface())
 }
 
-// makePlain sets a field to its simplest value. Latencies become constant rather than zero,
+// simplify sets a field to its simplest value. Latencies become constant rather than zero,
 // because otherwise time would not pass.
-func makePlain(c configuration, name string) {
+func simplify(c configuration, name string) {
 	eachField(c, func(n string, v reflect.Value) {
 		switch {
 		case n != name:
 		case n == "latency":
 			v.Set(reflect.ValueOf(sim.Constant(time.Millisecond)))
 		default:
-			v.Set(plainest(v))
+			v.Set(simplestValue(v))
 		}
 	})
 }

@@ -19,9 +19,9 @@ func TestPlainIsValid(t *testing.T) {
 		eachField(&c, func(name string, v reflect.Value) {
 			if !slices.Contains(sizes, name) {
 				one := DrawSwarm(seed)
-				makePlain(&one, name)
+				simplify(&one, name)
 				require.NoError(t, one.Validate(), "%s, seed %d", name, seed)
-				makePlain(&c, name)
+				simplify(&c, name)
 			}
 		})
 		require.NoError(t, c.Validate(), "seed %d", seed)

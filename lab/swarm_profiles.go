@@ -81,7 +81,7 @@ func profiles() []profile {
 			c.Latency, c.Sync = sim.Uniform(5*ms, 15*ms), sim.Uniform(ms, 10*ms)
 			c.Clients, c.Think, c.OpenRate, c.Roam, c.Keys, c.Counter = 8, sim.Duration(10*ms), 0, true, 16, false
 			c.InFlight, c.CompareAndSet, c.Duration = 2, false, sim.Duration(10*s)
-		}, during(shortReigns)},
+		}, forFirstPhase(shortTerms)},
 		// The service can just handle its load. A server that sends again what has arrived makes
 		// the load grow, and never recovers (metastable failures: Bronson et al., HotOS 2021).
 		{Busy, func(c *Swarm) {
@@ -129,7 +129,7 @@ func profiles() []profile {
 		{Deposed, (*Swarm).endDeaf, Swarm.deafen},
 		// Servers restart right after they have voted, while several candidates ask for votes. A
 		// server that has forgotten its vote votes again, and a term gets two leaders.
-		{Votes, (*Swarm).forgetVotes, during(forgottenVotes)},
+		{Votes, (*Swarm).forgetVotes, forFirstPhase(forgottenVotes)},
 		// One server after the other joins or leaves, also in the first moments of a leader. Soon
 		// the leader reaches only one other server. It leaves behind memberships that only few
 		// know, and two such memberships may have majorities that don't meet.
@@ -140,7 +140,7 @@ func profiles() []profile {
 			c.OneByOne, c.NoLearning, c.FlexibleQuorums, c.NoPreVote = true, true, false, false
 			c.Transfers, c.Priorities = 0, 0
 			c.Clients, c.Think, c.OpenRate, c.Roam, c.Keys, c.Counter = 5, sim.Duration(10*ms), 0, true, 2, false
-		}, during(turnover)},
+		}, forFirstPhase(turnover)},
 		// Answers to leaders come late, when their leader has been replaced and leads again. They
 		// are about entries that others have overwritten since.
 		{Late, func(c *Swarm) {
@@ -150,7 +150,7 @@ func profiles() []profile {
 			c.Clients, c.Think, c.OpenRate, c.Roam, c.Keys, c.Counter = 5, sim.Duration(10*ms), 0, true, 4, false
 			c.Plain, c.InFlight, c.CompareAndSet = false, 0, false
 			c.Duration, c.Sync = sim.Duration(5*s), sim.Uniform(5*ms, 20*ms)
-		}, during(lateAnswers)},
+		}, forFirstPhase(lateAnswers)},
 		// Few keys, and reads from every server right after the end of each fault. A leader that
 		// was replaced gives old answers only until it hears of its successor.
 		{Survey, func(c *Swarm) {
@@ -167,13 +167,13 @@ func profiles() []profile {
 			c.Clients, c.Think, c.OpenRate, c.Roam, c.Keys, c.Counter = 5, sim.Duration(10*ms), 0, true, 4, false
 			c.Plain, c.CompareAndSet = false, false
 			c.Duration, c.Sync = sim.Duration(5*s), sim.Mixture(sim.Constant(ms), 0.3, sim.Uniform(10*ms, 100*ms))
-		}, during(afterAnswers)},
+		}, forFirstPhase(afterAnswers)},
 		// As votes, and one disk often keeps the old version of a small file. A server that believes
 		// it forgets its vote.
 		{Forgotten, func(c *Swarm) {
 			c.forgetVotes()
 			c.StaleFile = Often{50 * ms, 100 * ms}
-		}, during(forgottenVotes)},
+		}, forFirstPhase(forgottenVotes)},
 		// The leadership moves all the time, and one server hears of its successors late. Meanwhile
 		// clients write a key and read it from every server.
 		{Stale, func(c *Swarm) {
@@ -186,7 +186,7 @@ func profiles() []profile {
 			c.Clients, c.Think, c.OpenRate, c.Roam, c.Keys, c.Counter = 3, sim.Duration(5*ms), 0, true, 1, false
 			c.Plain, c.CompareAndSet = false, false
 			c.Duration, c.Latency, c.Sync = sim.Duration(5*s), sim.Uniform(ms/2, 2*ms), sim.Distribution{}
-		}, during(lateNews)},
+		}, forFirstPhase(delayedToFirstServer)},
 		// Each quorum has only one server in common with the next. This server restarts in between,
 		// and its disk may be damaged. See swarm_overlap.go.
 		{Overlap, func(c *Swarm) {

@@ -9,17 +9,17 @@ import (
 	"quorumlab/sim"
 )
 
-// during adapts faults that last for the whole first phase to the table of profiles.
-func during(faults func(span sim.Span) sim.Schedule) func(Swarm, uint64, time.Duration) sim.Schedule {
+// forFirstPhase adapts faults that last for the whole first phase to the table of profiles.
+func forFirstPhase(faults func(span sim.Span) sim.Schedule) func(Swarm, uint64, time.Duration) sim.Schedule {
 	return func(_ Swarm, _ uint64, phase time.Duration) sim.Schedule {
 		return faults(sim.Between(time.Microsecond, phase))
 	}
 }
 
-// shortReigns makes each new leader fail at once, or when its first messages may just have
+// shortTerms makes each new leader fail at once, or when its first messages may just have
 // arrived. Its messages are then lost, and some leaders crash. This lasts long enough for
 // another election, but not so long that clients give up.
-func shortReigns(span sim.Span) sim.Schedule {
+func shortTerms(span sim.Span) sim.Schedule {
 	const ms = time.Millisecond
 	soon, length := sim.Uniform(10*ms, 100*ms), sim.Uniform(200*ms, 900*ms)
 	return sim.Schedule{
@@ -65,8 +65,8 @@ func afterAnswers(span sim.Span) sim.Schedule {
 	}
 }
 
-// lateNews delays most messages between servers to the first one, those of new leaders the longest.
-func lateNews(span sim.Span) (schedule sim.Schedule) {
+// delayedToFirstServer delays most messages between servers to the first one, those of new leaders the longest.
+func delayedToFirstServer(span sim.Span) (schedule sim.Schedule) {
 	const ms = time.Millisecond
 	late := func(types string, delay sim.Distribution) {
 		schedule = append(schedule, sim.Filter{Span: span, Types: types, To: sim.Machine(1), Delay: delay})

@@ -119,14 +119,14 @@ func Test(t *testing.T, s Scenario) {
 					})
 				}
 			})
-			if explores && !found.givenUp.Load() && !found.enough() {
+			if explores && !found.givenUp.Load() && !found.floodedOften() {
 				t.Run(exploreName, func(t *testing.T) {
 					t.Helper()
 					s.explore(t, p, len(seeds), testflags.For/exploreShare)
 				})
 			}
 			found.save(t, s, p)
-			found.tellEarlier(t, root, s, p)
+			found.logEarlierFailures(t, root, s, p)
 			found.report(t, root, s, p, replay)
 		})
 	}
@@ -159,8 +159,8 @@ func (s Scenario) testSeeds(replay *Replay) ([]uint64, error) {
 	return testflags.Chosen(s.Seeds)
 }
 
-// toldSeeds is the number of failing seeds that Test describes, before the smallest run.
-const toldSeeds = 3
+// reportedSeeds is the number of failing seeds that Test describes, before the smallest run.
+const reportedSeeds = 3
 
 // runSeed is the test of one seed. It returns nil if the run did not end.
 func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, others *findings) *Result {
@@ -169,7 +169,7 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 		t.Skip("another seed has ended the test")
 		return nil
 	}
-	if others.enough() {
+	if others.floodedOften() {
 		t.Skip("other seeds have failed, and each took very long; set -seeds to run all")
 		return nil
 	}
@@ -183,7 +183,7 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 		if replay != nil {
 			r = replay.Run(s, p)
 		} else {
-			r = Run(s.longEnough(seed), p, seed)
+			r = Run(s.withTimeToRecover(seed), p, seed)
 		}
 	}); err != nil {
 		others.givenUp.Store(true)
@@ -195,10 +195,10 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 			t.Errorf("seed %d does not test what the scenario is for: %v\n%s", seed, err, s.command)
 		}
 		if testflags.Artifacts() {
-			keep(t, r)
+			writeArtifacts(t, r)
 		}
 	case linearizability.VerdictViolation:
-		if others.told.Add(1) > toldSeeds {
+		if others.reported.Add(1) > reportedSeeds {
 			t.Fail() // the name of the test says which seed it is
 			break
 		}
@@ -208,10 +208,10 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 		t.Errorf("seed %d: no verdict within %v; use fewer or slower clients, or several keys, which are checked separately\n%s", seed, historyTimeout, s.command)
 	}
 	if replay == nil && (seed%proofInterval == 1 || testflags.Given("seed")) {
-		var craft error
-		err := s.guarded(testLimits(), func(s Scenario) { craft = s.longEnough(seed).proveHandlers(p, seed) })
+		var unproven error
+		err := s.guarded(testLimits(), func(s Scenario) { unproven = s.withTimeToRecover(seed).proveHandlers(p, seed) })
 		if err == nil {
-			err = craft
+			err = unproven
 		}
 		if err != nil {
 			t.Errorf("seed %d: %v\n%s", seed, err, s.command)
@@ -222,12 +222,12 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 
 // validateFaults refuses faults that are malformed or have no target.
 func (s Scenario) validateFaults(seed uint64) error {
-	drawn := s.of(seed)
+	drawn := s.drawnFor(seed)
 	return drawn.faultsOf(seed).ValidateFor(drawn.Servers+drawn.Spares, len(drawn.Clients))
 }
 
-// keep writes the files of a run.
-func keep(t *testing.T, r *Result) {
+// writeArtifacts writes the files of a run.
+func writeArtifacts(t *testing.T, r *Result) {
 	t.Helper()
 	written, err := r.WriteArtifacts(t.ArtifactDir())
 	if err != nil {

@@ -34,7 +34,7 @@ func (c *counterexample) result(command string) *Result {
 			Name: exploreName, Title: "A small cluster, step by step", Story: stepTimes, SafetyOnly: true,
 			Servers: c.servers, Clients: make([]Load, exploredCommands), Workload: c.scenario.Workload, harness: harness{command: command},
 		},
-		retell: c.retell,
+		repeat: c.repeat,
 	}
 	o := &outline{result: r, after: [][]View{make([]View, c.servers)}}
 	w := c.replay(o)
@@ -110,7 +110,7 @@ func (o *outline) Observe(e *sim.Event) {
 	}
 }
 
-func (c *counterexample) retell(w watcher) { c.replay(w) }
+func (c *counterexample) repeat(w watcher) { c.replay(w) }
 
 // replay repeats the schedule under a watcher.
 func (c *counterexample) replay(w watcher) *replayed {
@@ -119,7 +119,7 @@ func (c *counterexample) replay(w watcher) *replayed {
 	s.guard = nil // it has passed before
 	shown := &replayed{watcher: w, handlers: make([]node.Handler, c.servers)}
 	w.begin(shown, machines.describe)
-	system := s.small(p, c.servers, c.seed)
+	system := s.smallCluster(p, c.servers, c.seed)
 	judge := system.Judge
 	system.Judge = func() explore.Judge {
 		run := judge().(*exploredRun)

@@ -42,8 +42,8 @@ func (e effort) used(g *guard) float64 {
 // explored tries every short schedule, and then random ones, until one fails or the effort is spent. It also
 // describes what it has tried. The scenario needs a guard, which counts the calls.
 func (s Scenario) explored(p Protocol, limit effort) (found *counterexample, tried string) {
-	servers := s.of(1).Servers // the same for every seed
-	small := func(seed uint64) explore.System { return s.small(p, servers, seed) }
+	servers := s.drawnFor(1).Servers // the same for every seed
+	small := func(seed uint64) explore.System { return s.smallCluster(p, servers, seed) }
 	r, seed := s.everySchedule(small, limit), uint64(0)
 	tried = fmt.Sprintf("all schedules up to step %d (%d states)", r.Depth, r.States)
 	if r.Failure == nil {
@@ -59,8 +59,8 @@ func (s Scenario) explored(p Protocol, limit effort) (found *counterexample, tri
 
 // exploredAgain tries the schedules of one seed: a random one, or all short ones for seed 0.
 func (s Scenario) exploredAgain(p Protocol, seed uint64) (found *counterexample, tried string) {
-	servers := s.of(1).Servers
-	small := func(seed uint64) explore.System { return s.small(p, servers, seed) }
+	servers := s.drawnFor(1).Servers
+	small := func(seed uint64) explore.System { return s.smallCluster(p, servers, seed) }
 	var r explore.Report
 	if seed == 0 {
 		r = s.everySchedule(small, effort{calls: exploreSeeds * callsPerSeed})
@@ -106,8 +106,8 @@ func (s Scenario) randomSchedules(small func(seed uint64) explore.System, limit 
 	return explore.Report{}, 0, walks
 }
 
-// small is the cluster to explore. The seed chooses the commands.
-func (s Scenario) small(p Protocol, servers int, seed uint64) explore.System {
+// smallCluster is the cluster to explore. The seed chooses the commands.
+func (s Scenario) smallCluster(p Protocol, servers int, seed uint64) explore.System {
 	system := explore.System{
 		Exchanges: true, Crashes: 3, Duplicates: 3,
 		Connected: s.switchedOff("partition"), Punctual: s.switchedOff("pause"),

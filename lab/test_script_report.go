@@ -14,8 +14,8 @@ import (
 	"quorumlab/sim"
 )
 
-// described is a fault in words, without its times, which a script doesn't use.
-func described(f sim.Fault) string {
+// describeFault is a fault in words, without its times, which a script doesn't use.
+func describeFault(f sim.Fault) string {
 	words := f.String()
 	if at := strings.LastIndex(words, ", "); at >= 0 {
 		words = words[:at]
@@ -49,7 +49,7 @@ func (s *Script) report(r *Result) {
 	text := s.failureReport(r)
 	s.t.Errorf("%s", text)
 	if keeper, ok := s.t.(interface{ ArtifactDir() string }); ok && testflags.Artifacts() {
-		s.keep(r, keeper.ArtifactDir(), text)
+		s.writeFiles(r, keeper.ArtifactDir(), text)
 	}
 }
 
@@ -65,8 +65,8 @@ func (s *Script) failureReport(r *Result) string {
 	return b.String()
 }
 
-// keep writes the failure report and the history to a folder.
-func (s *Script) keep(r *Result, dir, text string) {
+// writeFiles writes the failure report and the history to a folder.
+func (s *Script) writeFiles(r *Result, dir, text string) {
 	s.t.Helper()
 	files := []artifact{
 		{"account.txt", func(path string) error { return maybe.WriteFile(path, []byte(text), 0o644) }},

@@ -7,10 +7,10 @@ import (
 	"quorumlab/internal/testflags"
 )
 
-// tellEarlier says how sure one can be that earlier failures of a test are fixed.
-func (f *findings) tellEarlier(t *testing.T, test string, s Scenario, p Protocol) {
+// logEarlierFailures says how sure one can be that earlier failures of a test are fixed.
+func (f *findings) logEarlierFailures(t *testing.T, test string, s Scenario, p Protocol) {
 	t.Helper()
-	passed, err := f.earlier(test, s, p)
+	passed, err := f.earlierFailures(test, s, p)
 	if err != nil {
 		t.Logf("earlier failures are not known: %v", err)
 	}
@@ -23,9 +23,9 @@ func (f *findings) tellEarlier(t *testing.T, test string, s Scenario, p Protocol
 	}
 }
 
-// earlier returns the earlier failures of a test that did not happen again. A single seed, or faults that the
+// earlierFailures returns the earlier failures of a test that did not happen again. A single seed, or faults that the
 // user has chosen, say nothing about how often a test fails.
-func (f *findings) earlier(test string, s Scenario, p Protocol) ([]OpenFailure, error) {
+func (f *findings) earlierFailures(test string, s Scenario, p Protocol) ([]OpenFailure, error) {
 	if testflags.Schedule != "" || testflags.Given("seed") && testflags.Seeds == 0 || f.runs == 0 || f.givenUp.Load() {
 		return nil, nil
 	}
