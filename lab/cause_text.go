@@ -1,9 +1,14 @@
 package lab
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
+
+	"quorumlab/node"
+	"quorumlab/sim"
 )
 
 // When says when the run went wrong, and what happened then.
@@ -68,4 +73,137 @@ func (r Rate) percent() float64 {
 		return 100 * r.Low
 	}
 	return 100 * float64(r.Times) / float64(r.Runs)
+}
+
+// timeline has the instants of a run at which anything happened, up to the failure.
+type timeline struct {
+	instants []time.Duration
+	notable  []int // indexes of those with faults, crashes, new leaders or marks
+}
+
+func timelineOf(r *Result) timeline {
+	var t timeline
+	end := r.FailedAt()
+	r.again(sim.ObserverFunc(func(e *sim.Event) {
+		if e.At > end {
+			return
+		}
+		if n := len(t.instants); n == 0 || t.instants[n-1] < e.At {
+			t.instants = append(t.instants, e.At)
+		}
+		if weight(e) >= notableWeight {
+			t.notable = append(t.notable, len(t.instants)-1)
+		}
+	}))
+	for _, l := range r.Leaders {
+		if i, ok := slices.BinarySearch(t.instants, l.At); ok {
+			t.notable = append(t.notable, i)
+		}
+	}
+	slices.Sort(t.notable)
+	t.notable = slices.Compact(t.notable)
+	return t
+}
+
+// after is the time at which the first instants are over.
+func (t timeline) after(kept int) time.Duration {
+	if kept == 0 {
+		return 0
+	}
+	return t.instants[kept-1] + 1
+}
+
+// between returns a number of instants between two others. It prefers the beginning or the end of a notable
+// instant.
+func (t timeline) between(low, high int) (middle int, ok bool) {
+	var inside []int
+	for _, i := range t.notable {
+		for _, kept := range []int{i, i + 1} {
+			if low < kept && kept < high {
+				inside = append(inside, kept)
+			}
+		}
+	}
+	if len(inside) > 0 {
+		return inside[len(inside)/2], true
+	}
+	return low + (high-low)/2, high-low > 1
+}
+
+// describe says what happened between two numbers of instants, and when.
+func (t timeline) describe(r *Result, low, high int) (from, until time.Duration, what []string) {
+	from, until = t.instants[low], t.instants[high-1]
+	type happened struct {
+		weight int
+		text   string
+	}
+	var all []happened
+	r.again(sim.ObserverFunc(func(e *sim.Event) {
+		if text := describeCause(e); from <= e.At && e.At <= until && text != "" {
+			all = append(all, happened{weight(e), text})
+		}
+	}))
+	for _, l := range r.Leaders {
+		if from <= l.At && l.At <= until {
+			all = append(all, happened{notableWeight, sim.Name(l.Leader) + " becomes leader"})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b happened) int { return cmp.Compare(b.weight, a.weight) })
+	for _, h := range all {
+		if h.weight >= all[0].weight-1 && len(what) < mostHappenings && !slices.Contains(what, h.text) {
+			what = append(what, h.text)
+		}
+	}
+	return from, until, what
+}
+
+// mostHappenings limits the description of a moment.
+const mostHappenings = 4
+
+// notableWeight is the least weight of events that are worth looking at first.
+const notableWeight = 3
+
+// weight says how likely an event is to be called the cause of a failure.
+func weight(e *sim.Event) int {
+	switch e.Kind {
+	case sim.FaultBegan:
+		return 6
+	case sim.Crashed, sim.Exited:
+		return 5
+	case sim.Started, sim.FaultEnded:
+		return 4
+	case sim.Noted:
+		if _, mark := e.Note.(node.Mark); mark {
+			return notableWeight
+		}
+	case sim.Delivered, sim.Synced, sim.Expired:
+		return 2
+	case sim.Sent, sim.Dropped:
+		return 1
+	}
+	return 0
+}
+
+// describeCause describes an event in a few words. It is empty for events without weight.
+func describeCause(e *sim.Event) string {
+	if weight(e) == 0 {
+		return ""
+	}
+	switch e.Kind {
+	case sim.FaultBegan:
+		return fmt.Sprint(e.Note)
+	case sim.FaultEnded:
+		return "end of: " + fmt.Sprint(e.Note)
+	case sim.Delivered:
+		return fmt.Sprintf("%s receives %s from %s", sim.Name(e.Machine), MessageName(e.Message), sim.Name(e.Peer))
+	case sim.Sent:
+		return fmt.Sprintf("%s sends %s to %s", sim.Name(e.Machine), MessageName(e.Message), sim.Name(e.Peer))
+	case sim.Dropped:
+		return fmt.Sprintf("%s from %s to %s is lost", MessageName(e.Message), sim.Name(e.Machine), sim.Name(e.Peer))
+	case sim.Expired:
+		return fmt.Sprintf("%s of %s expires", cmp.Or(e.TimerName, "a timer"), sim.Name(e.Machine))
+	case sim.Synced:
+		return fmt.Sprintf("a sync of %s ends", sim.Name(e.Machine))
+	}
+	return sim.Name(e.Machine) + " " + strings.TrimPrefix(brief(*e), "! ")
 }

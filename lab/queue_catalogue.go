@@ -5,8 +5,20 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"quorumlab/lab/queue"
 	"quorumlab/mq"
 	"quorumlab/sim"
+)
+
+// The clients of a message queue, see package [queue].
+type (
+	Follower  = queue.Follower
+	Messaging = queue.Messaging
+	Operator  = queue.Operator
+	Publisher = queue.Publisher
+	Receiver  = queue.Receiver
+	Role      = queue.Role
+	Walker    = queue.Walker
 )
 
 // queueScenarios lists the scenarios of the message queue, quiet ones first.

@@ -1,12 +1,16 @@
 package lab
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"strings"
 	"time"
+	"unicode"
 
 	"quorumlab/linearizability"
+	"quorumlab/node"
 	"quorumlab/sim"
 )
 
@@ -87,3 +91,102 @@ func (r *Result) Configuration() string {
 }
 
 func indent(text string) string { return "  " + strings.ReplaceAll(text, "\n", "\n  ") }
+
+// A server is overloaded if this many syncs or events wait at the same time.
+const (
+	manySyncs  = 20
+	manyEvents = 100
+)
+
+// overload repeats a run in which service didn't resume, and lists the servers that had more to do
+// than they could when service was due. The protocol may be correct, but wasteful.
+func (r *Result) overload() string {
+	from, due := r.Scenario.serviceDue(r.Faults)
+	if r.Failure.Judge != Live || r.repeat != nil || !due {
+		return ""
+	}
+	type peak struct {
+		count int
+		at    time.Duration
+	}
+	syncs, events := make([]peak, r.Scenario.Servers), make([]peak, r.Scenario.Servers)
+	s, p := r.unchecked()
+	e := setUp(s, p, r.Seed)
+	e.world.Observe(sim.ObserverFunc(func(event *sim.Event) {
+		if event.At < from || event.Machine < 1 || int(event.Machine) > len(syncs) {
+			return
+		}
+		inbox, running := e.world.Waiting(event.Machine)
+		if highest := &syncs[event.Machine-1]; running > highest.count {
+			*highest = peak{running, event.At}
+		}
+		if highest := &events[event.Machine-1]; inbox > highest.count {
+			*highest = peak{inbox, event.At}
+		}
+	}))
+	_ = e.run() // the result already has its error
+	var b strings.Builder
+	for i := range syncs {
+		name := sim.Name(node.ID(i + 1))
+		if syncs[i].count >= manySyncs {
+			fmt.Fprintf(&b, "%s at %v: %d syncs under way, which its disk completes one after another\n", name, syncs[i].at, syncs[i].count)
+		}
+		if events[i].count >= manyEvents {
+			fmt.Fprintf(&b, "%s at %v: %d messages and timers in its inbox\n", name, events[i].at, events[i].count)
+		}
+	}
+	return b.String()
+}
+
+// fieldLines lists the fields of a value that are not zero, one per line. Equal elements that
+// follow each other share a line.
+func fieldLines(name string, value any) []string {
+	v := reflect.ValueOf(value)
+	if !v.IsValid() || v.IsZero() {
+		return nil
+	}
+	_, speaks := value.(fmt.Stringer)
+	switch {
+	case v.Kind() == reflect.Func:
+		return nil
+	case v.Kind() == reflect.Struct && !speaks:
+		var lines []string
+		for _, field := range reflect.VisibleFields(v.Type()) {
+			if field.IsExported() && !field.Anonymous {
+				lines = append(lines, fieldLines(strings.TrimPrefix(name+"."+lowerFirst(field.Name), "."), v.FieldByIndex(field.Index).Interface())...)
+			}
+		}
+		return lines
+	case v.Kind() == reflect.Slice && !speaks:
+		var lines []string
+		for from := 0; from < v.Len(); {
+			to := from + 1
+			for to < v.Len() && reflect.DeepEqual(v.Index(from).Interface(), v.Index(to).Interface()) {
+				to++
+			}
+			times := ""
+			if to-from > 1 {
+				times = fmt.Sprintf("%d × ", to-from)
+			}
+			lines = append(lines, fmt.Sprintf("%s: %s%s", name, times, cmp.Or(phrase(v.Index(from).Interface()), "nothing")))
+			from = to
+		}
+		return lines
+	}
+	return []string{fmt.Sprintf("%s: %v", name, value)}
+}
+
+// phrase lists them in one line.
+func phrase(value any) string {
+	parts := fieldLines("", value)
+	for i := range parts {
+		parts[i] = strings.Replace(strings.TrimPrefix(parts[i], ": "), ": ", " ", 1)
+	}
+	return strings.Join(parts, ", ")
+}
+
+func lowerFirst(name string) string {
+	letters := []rune(name)
+	letters[0] = unicode.ToLower(letters[0])
+	return string(letters)
+}

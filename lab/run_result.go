@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorumlab/linearizability"
+	"quorumlab/node"
 	"quorumlab/scenarios/mqjudge"
 	"quorumlab/sim"
 )
@@ -103,4 +104,46 @@ func (r *Result) FailedAt() time.Duration {
 		}
 	}
 	return cmp.Or(r.seenAt, end, r.Length)
+}
+
+// Leadership says when a server became leader, as the server itself reports it.
+type Leadership struct {
+	At     time.Duration
+	Leader node.ID
+	Term   uint64
+}
+
+// leaderLog records the leaders of a run.
+type leaderLog struct {
+	changes []Leadership
+}
+
+// look records a server that has become leader in a newer term.
+func (l *leaderLog) look(now time.Duration, id node.ID, h node.Handler) {
+	leader, ok := h.(node.Leader)
+	if !ok {
+		return
+	}
+	term, leads := leader.Leads()
+	if !leads || len(l.changes) > 0 && term <= l.changes[len(l.changes)-1].Term {
+		return
+	}
+	l.changes = append(l.changes, Leadership{now, id, term})
+}
+
+// watcher observes a repeated run.
+type watcher interface {
+	sim.Observer
+	// begin is called before the first event, and look after each call of a handler. Describe returns
+	// the content of a server's state machine.
+	begin(w observed, describe func(id node.ID) string)
+	look(id node.ID, h node.Handler)
+}
+
+// observed is what a watcher asks a world.
+type observed interface {
+	Now() time.Duration
+	Handler(id node.ID) node.Handler
+	ClockError(id node.ID) time.Duration
+	Affected(f sim.Fault) (machines []node.ID, links [][2]node.ID)
 }

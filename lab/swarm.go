@@ -51,7 +51,7 @@ type Swarm struct {
 	Duration sim.Duration `json:"duration"` // of the first phase, in which faults happen
 	Recovery sim.Duration `json:"recovery"` // time for a healed quorum to answer again
 	// Calm ends the run early once the healed service has been calm for this long, see
-	// run_calm.go. Zero means that the run goes on for two seconds after Recovery.
+	// type calm. Zero means that the run goes on for two seconds after Recovery.
 	Calm sim.Duration `json:"calm"`
 
 	Latency     sim.Distribution `json:"latency"`

@@ -13,7 +13,7 @@ import (
 // differ as much as allowed, a leader that is cut off, and a client that asks it at that time.
 type Theme string
 
-// The profiles. swarm_profiles.go gives the reason for each.
+// The profiles. The table profiles gives the reason for each.
 const (
 	NoTheme   Theme = "" // every field is random
 	Leases    Theme = "leases"
@@ -188,7 +188,7 @@ func profiles() []profile {
 			c.Duration, c.Latency, c.Sync = sim.Duration(5*s), sim.Uniform(ms/2, 2*ms), sim.Distribution{}
 		}, forFirstPhase(delayedToFirstServer)},
 		// Each quorum has only one server in common with the next. This server restarts in between,
-		// and its disk may be damaged. See swarm_overlap.go.
+		// and its disk may be damaged. See Swarm.overlaps.
 		{Overlap, func(c *Swarm) {
 			c.Servers, c.Changes, c.Spares, c.StopToChange, c.FlexibleQuorums = 3, 0, 0, false, false
 			c.noFaults()
@@ -199,7 +199,7 @@ func profiles() []profile {
 			c.Latency, c.Sync = sim.Uniform(ms/2, 2*ms), sim.Uniform(ms/2, 5*ms)
 		}, Swarm.overlaps},
 		// The cluster moves back and forth between two groups of machines, and one member stays. Each
-		// time, it is cut off from the others, and these from the new members. See swarm_migration.go.
+		// time, it is cut off from the others, and these from the new members. See Swarm.migration.
 		{Migration, func(c *Swarm) {
 			c.Servers, c.Changes, c.Spares = 3, sim.Duration(s), 2
 			c.noFaults()

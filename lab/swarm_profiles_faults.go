@@ -2,6 +2,7 @@ package lab
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -104,4 +105,111 @@ func holes(_ Swarm, seed uint64, phase time.Duration) sim.Schedule {
 		lose("holes", messagesFor(node.Replicate), Often{150 * ms, 150 * ms}),
 		lose("holes stay", strings.Join(catchUp, "+"), Often{300 * ms, 500 * ms}),
 	)(seed, phase)
+}
+
+// overlaps lets one quorum after another work alone. Each has a single server in common with the
+// next, and this server restarts in between, so the next quorum only knows what its disk holds.
+// Then all servers are connected for a while, because others must repair a damaged disk.
+func (c Swarm) overlaps(seed uint64, phase time.Duration) (schedule sim.Schedule) {
+	const ms = time.Millisecond
+	servers := c.shuffled(seed)
+	common, others := servers[0], servers[1:] // faults may damage the disk of the first
+	away := len(others) / 2
+	if away == 0 {
+		return nil // no quorum can do without a server
+	}
+	r := stream(seed, "swarm overlap")
+	between := func(low, high time.Duration) time.Duration {
+		return low + time.Duration(r.Int64N(int64(high-low))).Round(time.Microsecond)
+	}
+	for at := time.Duration(0); ; {
+		first := at + between(50*ms, 300*ms)
+		second := first + between(100*ms, 500*ms)
+		at = second + between(300*ms, 900*ms)
+		if at >= phase {
+			return schedule
+		}
+		r.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+		schedule = append(schedule,
+			sim.Partition{Span: sim.Between(first, second), Side: sim.Machines(others[:away]...)},
+			sim.Partition{Span: sim.Between(second, at), Side: sim.Machines(others[len(others)-away:]...)},
+			sim.Crash{Span: sim.Between(second, second+between(ms, 20*ms)), Target: sim.Machine(common)},
+		)
+	}
+}
+
+// migration moves the cluster back and forth between two groups of machines. Only one server
+// stays a member, and each time the change is made without it:
+//
+//   - It leads, and is then cut off. Until it notices, it accepts commands that no other server has.
+//   - The other members elect a leader and leave. They can't reach the new members, which hear of
+//     the change much later, from servers that no longer lead.
+//   - The first leader of the new members can soon send nothing. The server that stayed returns.
+//
+// So values from before the change meet new ones, and their ballots or terms may be higher.
+func (c Swarm) migration(seed uint64) (faults sim.Schedule, moves []move) {
+	const ms = time.Millisecond
+	members := c.shuffled(seed)
+	stays, here := members[0], members[1:]
+	there := identifiers(c.Servers + c.Spares)[c.Servers:]
+	if len(here) == 0 || len(there) < len(here) {
+		return nil, nil // there are too few machines
+	}
+	there = there[:len(here)]
+	r := stream(seed, "swarm migration")
+	between := func(low, high time.Duration) time.Duration {
+		return low + time.Duration(r.Int64N(int64(high-low))).Round(time.Microsecond)
+	}
+	for at := between(700*ms, 1000*ms); ; {
+		connected := at + between(600*ms, 900*ms)
+		returns := connected + between(400*ms, 700*ms)
+		next := returns + between(600*ms, 1000*ms)
+		if next >= time.Duration(c.Duration) {
+			return faults, moves
+		}
+		faults = append(faults,
+			sim.Partition{Span: sim.Between(at, returns), Side: sim.Machine(stays)},
+			sim.Partition{Span: sim.Between(at, connected), Side: sim.Machines(here...), Other: sim.Machines(there...)},
+			sim.Downfall{
+				Span: sim.Between(connected, returns), By: sim.ByIsolation, Direction: sim.Outward,
+				After: sim.Uniform(0, 50*ms), Length: sim.Uniform(300*ms, 900*ms),
+			},
+		)
+		moves = append(moves, move{at: at + between(50*ms, 150*ms), members: slices.Concat([]node.ID{stays}, there), stays: stays, decide: here})
+		here, there, at = there, here, next
+	}
+}
+
+// migrationFaults returns only the faults.
+func (c Swarm) migrationFaults(seed uint64, _ time.Duration) sim.Schedule {
+	faults, _ := c.migration(seed)
+	return faults
+}
+
+// survey returns the load of a client that reads at the end of each fault.
+func survey(faults sim.Schedule) Load {
+	var ends []time.Duration
+	for _, f := range faults {
+		if start, end := f.Window(); end > 0 && end < start+forever {
+			ends = append(ends, end)
+		}
+	}
+	slices.Sort(ends)
+	calls := []Call{}
+	for i, end := range slices.Compact(ends) {
+		calls = append(calls, Call{At: end, Number: firstSurvey + i})
+	}
+	return Load{Calls: calls}
+}
+
+// readInterval is the time between two reads of steadyReads.
+const readInterval = 4 * time.Millisecond
+
+// steadyReads returns the load of a client that reads all the time, from one server after the other.
+func steadyReads(until time.Duration) Load {
+	calls := []Call{}
+	for at := readInterval; at < until; at += readInterval {
+		calls = append(calls, Call{At: at, Number: firstSurvey + len(calls)})
+	}
+	return Load{Calls: calls}
 }
