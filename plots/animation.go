@@ -118,21 +118,21 @@ func (m *moving) place(server int) (x, y float64) {
 	return animationWidth/2 + 215*math.Sin(angle), 190 - 110*math.Cos(angle)
 }
 
-// over writes the beginning of an animated attribute.
-func (m *moving) over(attribute string) string {
+// beginAnimation writes the beginning of an animated attribute.
+func (m *moving) beginAnimation(attribute string) string {
 	return fmt.Sprintf(`<animate attributeName="%s" dur="%.2fs" repeatCount="indefinite" calcMode="discrete"`, attribute, m.length.Seconds())
 }
 
-// while shows an element from a time on, until another.
-func (m *moving) while(start, end time.Duration) string {
+// showBetween shows an element from a time on, until another.
+func (m *moving) showBetween(start, end time.Duration) string {
 	from, to := m.at(start), m.at(end)
 	if end >= m.End {
 		to = 1
 	}
 	if from == 0 {
-		return fmt.Sprintf(`%s values="1;0" keyTimes="0;%.4f"/>`, m.over("opacity"), to)
+		return fmt.Sprintf(`%s values="1;0" keyTimes="0;%.4f"/>`, m.beginAnimation("opacity"), to)
 	}
-	return fmt.Sprintf(`%s values="0;1;0" keyTimes="0;%.4f;%.4f"/>`, m.over("opacity"), from, to)
+	return fmt.Sprintf(`%s values="0;1;0" keyTimes="0;%.4f;%.4f"/>`, m.beginAnimation("opacity"), from, to)
 }
 
 // messages draws the messages, and returns their types. Requests and replies have one colour.
@@ -149,7 +149,7 @@ func (m *moving) messages() (types []string) {
 		x1, y1 := m.place(a.From)
 		x2, y2 := m.place(a.To)
 		fmt.Fprintf(m, `<circle r="7" fill="%s" opacity="0"><animateMotion dur="%.2fs" repeatCount="indefinite" calcMode="linear" path="M%.0f %.0fL%.0f %.0f" keyPoints="0;0;1;1" keyTimes="0;%.4f;%.4f;1"/>%s</circle>`+"\n",
-			messageColour(slices.Index(types, name)), m.length.Seconds(), x1, y1, x2, y2, from, to, m.while(a.Sent, a.Arrived))
+			messageColour(slices.Index(types, name)), m.length.Seconds(), x1, y1, x2, y2, from, to, m.showBetween(a.Sent, a.Arrived))
 	}
 	return types
 }
@@ -171,10 +171,10 @@ func (m *moving) server(i int) {
 		if s.End >= m.End {
 			visible = 1
 		}
-		fmt.Fprintf(&roles, `<text class="role" x="%.0f" y="%.0f" opacity="%d">%s%s</text>`, x, y+serverRadius+18, visible, html.EscapeString(s.Label), m.while(s.Start, s.End))
+		fmt.Fprintf(&roles, `<text class="role" x="%.0f" y="%.0f" opacity="%d">%s%s</text>`, x, y+serverRadius+18, visible, html.EscapeString(s.Label), m.showBetween(s.Start, s.End))
 	}
 	fmt.Fprintf(m, `<circle class="server" cx="%.0f" cy="%.0f" r="%g" fill="%s">%s values="%s" keyTimes="%s"/></circle><text class="name" x="%.0f" y="%.0f">%s</text>%s`+"\n",
-		x, y, serverRadius, last, m.over("fill"), strings.Join(fills, ";"), strings.Join(times, ";"), x, y+6, html.EscapeString(m.Lifelines[i].Name), roles.String())
+		x, y, serverRadius, last, m.beginAnimation("fill"), strings.Join(fills, ";"), strings.Join(times, ";"), x, y+6, html.EscapeString(m.Lifelines[i].Name), roles.String())
 }
 
 // captions says what happens: crashes, candidates and leaders.
@@ -215,6 +215,6 @@ func (m *moving) captions() {
 		if i+1 < len(all) {
 			end, visible = all[i+1].at, 0
 		}
-		fmt.Fprintf(m, `<text class="says" x="%g" y="28" opacity="%d">%s%s</text>`+"\n", animationWidth/2, visible, html.EscapeString(c.text), m.while(c.at, end))
+		fmt.Fprintf(m, `<text class="says" x="%g" y="28" opacity="%d">%s%s</text>`+"\n", animationWidth/2, visible, html.EscapeString(c.text), m.showBetween(c.at, end))
 	}
 }

@@ -96,7 +96,7 @@ func (p *diagramPainter) onLifelines() lifelineParts {
 		}
 		for _, c := range l.Calls {
 			if p.scale.has(c.Start, c.End) {
-				seen.outcomes[settled(c.Outcome)] = true
+				seen.outcomes[validOutcome(c.Outcome)] = true
 				seen.blamed = seen.blamed || c.Blamed
 			}
 		}

@@ -75,7 +75,7 @@ func (p *diagramPainter) paintLifeline(i int) {
 	}
 	for _, c := range p.calls[i] {
 		left, right := p.scale.at(c.Start), p.scale.at(c.End)
-		class := "call " + settled(c.Outcome).String()
+		class := "call " + validOutcome(c.Outcome).String()
 		if c.Blamed {
 			class += " blamed"
 		}

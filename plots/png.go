@@ -28,15 +28,15 @@ type pngCanvas struct {
 	ink     color.Color
 }
 
-// unused has the pixels of pictures that are no longer needed. The next canvas uses them again, because
+// pixelPool has the pixels of pictures that are no longer needed. The next canvas uses them again, because
 // megabytes of new memory take a tenth of the time.
-var unused sync.Pool // of *[]byte
+var pixelPool sync.Pool // of *[]byte
 
 func newPNG(width, height vg.Length) *pngCanvas {
 	pixels := func(length vg.Length) int { return int(math.Round(length.Dots(dotsPerInch))) }
 	size := image.Rect(0, 0, pixels(width), pixels(height))
 	var memory []byte
-	if old, ok := unused.Get().(*[]byte); ok {
+	if old, ok := pixelPool.Get().(*[]byte); ok {
 		memory = (*old)[:0]
 	}
 	length := 4 * size.Dx() * size.Dy()
@@ -82,13 +82,13 @@ func (c *pngCanvas) fillDisc(centre vg.Point, radius float64) {
 			}
 			part := uint32(256 * min(cover, 1))
 			pixel := c.picture.Pix[c.picture.PixOffset(column, row):]
-			binary.LittleEndian.PutUint32(pixel, over(red*part>>8, green*part>>8, blue*part>>8, alpha*part>>8, binary.LittleEndian.Uint32(pixel)))
+			binary.LittleEndian.PutUint32(pixel, blend(red*part>>8, green*part>>8, blue*part>>8, alpha*part>>8, binary.LittleEndian.Uint32(pixel)))
 		}
 	}
 }
 
-// over returns a pixel after a colour has covered it. The colour is a result of color.Color.RGBA.
-func over(red, green, blue, alpha, pixel uint32) uint32 {
+// blend returns a pixel after a colour has covered it. The colour is a result of color.Color.RGBA.
+func blend(red, green, blue, alpha, pixel uint32) uint32 {
 	mixed := func(ink, below uint32) uint32 { return (ink + (0xffff-alpha)*(below&255)/255) >> 8 }
 	return mixed(red, pixel) | mixed(green, pixel>>8)<<8 | mixed(blue, pixel>>16)<<16 | 0xff<<24
 }
@@ -106,7 +106,7 @@ func (c *pngCanvas) fillRectangle(path vg.Path) {
 		row := c.picture.Pix[c.picture.PixOffset(area.Min.X, y):][:4*area.Dx()]
 		for ; len(row) > 0; row = row[4:] {
 			if below := binary.LittleEndian.Uint32(row); below != before {
-				before, after = below, over(red, green, blue, alpha, below)
+				before, after = below, blend(red, green, blue, alpha, below)
 			}
 			binary.LittleEndian.PutUint32(row, after)
 		}
@@ -139,7 +139,7 @@ func (c *pngCanvas) FillString(f font.Face, at vg.Point, line string) {
 
 // WriteTo implements io.WriterTo. The canvas can't be used any more after it.
 func (c *pngCanvas) WriteTo(w io.Writer) (int64, error) {
-	defer unused.Put(&c.picture.Pix)
+	defer pixelPool.Put(&c.picture.Pix)
 	var file bytes.Buffer
 	if err := (&png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: &encoders}).Encode(&file, paletted(c.picture)); err != nil {
 		return 0, err

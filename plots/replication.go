@@ -50,7 +50,7 @@ func LogReplication(run Run, logs ...Log) *Figure {
 		}
 		figure.panels = append(figure.panels, part)
 	}
-	figure.panels = append(figure.panels, behind(figure, run, logs))
+	figure.panels = append(figure.panels, lagPanel(figure, run, logs))
 	align(figure.panels)
 	if len(run.Faults) > 0 {
 		figure.explain(shade(nil), "fault")
@@ -59,8 +59,8 @@ func LogReplication(run Run, logs ...Log) *Figure {
 	return figure
 }
 
-// behind draws how far each log is behind the longest one.
-func behind(figure *Figure, run Run, logs []Log) panel {
+// lagPanel draws how far each log is behind the longest one.
+func lagPanel(figure *Figure, run Run, logs []Log) panel {
 	p := newPlot("time (s)", "entries behind")
 	timeAxis(&p.X, endOfRun(run))
 	backdrop(p, run)

@@ -44,8 +44,8 @@ func endOfRun(r Run) time.Duration {
 	return end
 }
 
-// settled replaces invalid outcomes by Unknown.
-func settled(o Outcome) Outcome {
+// validOutcome replaces invalid outcomes by Unknown.
+func validOutcome(o Outcome) Outcome {
 	if o == OK || o == Failed {
 		return o
 	}
@@ -56,7 +56,7 @@ func settled(o Outcome) Outcome {
 func split(operations []Operation) map[Outcome][]Operation {
 	byOutcome := map[Outcome][]Operation{OK: nil, Failed: nil, Unknown: nil}
 	for _, operation := range operations {
-		outcome := settled(operation.Outcome)
+		outcome := validOutcome(operation.Outcome)
 		byOutcome[outcome] = append(byOutcome[outcome], operation)
 	}
 	return byOutcome

@@ -50,7 +50,7 @@ func extremes(operations []Operation, end time.Duration, columns int) []int {
 	type pair struct{ fastest, slowest int }
 	pairs := make(map[cell]pair)
 	for i, operation := range operations {
-		at := cell{int(float64(columns) * float64(endOf(operation)) / float64(max(end, 1))), settled(operation.Outcome)}
+		at := cell{int(float64(columns) * float64(endOf(operation)) / float64(max(end, 1))), validOutcome(operation.Outcome)}
 		best, known := pairs[at]
 		if !known {
 			best = pair{i, i}

@@ -137,8 +137,8 @@ func builtWith() (flags []string, tags string) {
 	return flags, tags
 }
 
-// exactly is a pattern for -test.run that selects one test.
-func exactly(test string) string {
+// runPattern is a pattern for -test.run that selects one test.
+func runPattern(test string) string {
 	parts := strings.Split(test, "/")
 	for i, p := range parts {
 		parts[i] = "^" + regexp.QuoteMeta(p) + "$"

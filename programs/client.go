@@ -103,7 +103,7 @@ func (c *client) begin(r rsm.Request) {
 	}
 	c.attempts[a] = underWay
 	c.numbers = append(c.numbers, a)
-	c.tell(record{Kind: perform, ID: uint64(len(c.numbers)), Data: r.Command})
+	c.sendRecord(record{Kind: perform, ID: uint64(len(c.numbers)), Data: r.Command})
 }
 
 // The outcomes of an operation, as the program reports them.

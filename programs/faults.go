@@ -23,7 +23,7 @@ func Faults(r *rand.Rand, servers int) sim.Schedule {
 		case 2:
 			schedule = append(schedule, sim.Crash{Span: span, Target: sim.All})
 		case 3:
-			schedule = append(schedule, sim.Partition{Span: maybeLong(r, span), Side: one})
+			schedule = append(schedule, sim.Partition{Span: sometimesLonger(r, span), Side: one})
 		case 4:
 			schedule = append(schedule, sim.Pause{Span: span, Target: one})
 		case 5:
@@ -33,9 +33,9 @@ func Faults(r *rand.Rand, servers int) sim.Schedule {
 	return schedule
 }
 
-// maybeLong makes one span in three so long that connections break, and servers that watch each other
+// sometimesLonger makes one span in three so long that connections break, and servers that watch each other
 // notice the partition.
-func maybeLong(r *rand.Rand, s sim.Span) sim.Span {
+func sometimesLonger(r *rand.Rand, s sim.Span) sim.Span {
 	if r.IntN(3) == 0 {
 		s.End += sim.Duration(5+r.IntN(10)) * sim.Duration(time.Second)
 	}
@@ -65,7 +65,7 @@ func Partitions(r *rand.Rand, servers int) sim.Schedule {
 		one := sim.Target(sim.Name(node.ID(r.IntN(servers) + 1)))
 		switch r.IntN(3) {
 		case 0:
-			schedule = append(schedule, sim.Partition{Span: maybeLong(r, span), Side: one, Other: "all+clients"})
+			schedule = append(schedule, sim.Partition{Span: sometimesLonger(r, span), Side: one, Other: "all+clients"})
 		case 1:
 			schedule = append(schedule, sim.Pause{Span: span, Target: one})
 		case 2:

@@ -31,11 +31,11 @@ type host struct {
 
 func newHost(env node.Env, r *run) *host {
 	m := &host{env: env, run: r, ports: make(map[uint16]uint64), syncs: make(map[node.Sync]uint64), wake: never}
-	m.ends = ends{env: env, tell: m.tell, byID: make(map[uint64]*end)}
+	m.ends = ends{env: env, tell: m.sendRecord, byID: make(map[uint64]*end)}
 	return m
 }
 
-func (m *host) tell(r record) {
+func (m *host) sendRecord(r record) {
 	r.Life = m.life
 	m.run.commands = append(m.run.commands, r)
 }
@@ -49,7 +49,7 @@ func (m *host) Start() {
 		r.Number = 1
 	}
 	delete(m.run.wiped, id)
-	m.tell(r)
+	m.sendRecord(r)
 }
 
 // Receive implements node.Handler.
@@ -78,7 +78,7 @@ func (m *host) Receive(from node.ID, message node.Message) {
 			m.ends.fail(e, err)
 		}
 	case Datagram:
-		m.tell(record{Kind: datagram, Number: int64(msg.Port), Data: packAddress(addressPort(from, msg.FromPort), msg.Bytes)})
+		m.sendRecord(record{Kind: datagram, Number: int64(msg.Port), Data: packAddress(addressPort(from, msg.FromPort), msg.Bytes)})
 	}
 	m.schedule()
 }
@@ -92,7 +92,7 @@ func (m *host) accept(from node.ID, c Connect) {
 		return
 	default:
 		m.ends.add(&end{id: c.To, peer: from, connected: true})
-		m.tell(record{Kind: accepted, ID: c.To, Number: int64(c.Port), Data: packAddress(addressPort(from, c.FromPort), nil)})
+		m.sendRecord(record{Kind: accepted, ID: c.To, Number: int64(c.Port), Data: packAddress(addressPort(from, c.FromPort), nil)})
 	}
 	m.env.Send(from, Accept{c.To ^ 1})
 }
@@ -128,12 +128,12 @@ func (m *host) Synced(s node.Sync, err error) {
 	if err != nil {
 		errno = syscall.EIO
 	}
-	m.tell(record{Kind: synced, ID: m.syncs[s], Number: int64(errno)})
+	m.sendRecord(record{Kind: synced, ID: m.syncs[s], Number: int64(errno)})
 	delete(m.syncs, s)
 }
 
-// did handles what the program did.
-func (m *host) did(r record) {
+// handle handles what the program did.
+func (m *host) handle(r record) {
 	switch r.Kind {
 	case listen:
 		m.ports[uint16(r.Number)] = r.ID
@@ -143,7 +143,7 @@ func (m *host) did(r record) {
 		to, _ := unpackAddress(r.Data)
 		peer, known := machineAt(to.Addr())
 		if !known || !m.run.exists(peer) {
-			m.tell(record{Kind: broken, ID: r.ID, Number: int64(syscall.EHOSTUNREACH)})
+			m.sendRecord(record{Kind: broken, ID: r.ID, Number: int64(syscall.EHOSTUNREACH)})
 			return
 		}
 		m.ends.connect(r.ID, peer, to.Port(), uint16(r.Number))

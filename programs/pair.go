@@ -18,8 +18,8 @@ type pair struct {
 	both    bool
 	started bool
 	ahead   *process
-	rest    []did     // what only the process ahead has done
-	stuck   *collapse // of the first one that was stuck
+	rest    []batch    // what only the process ahead has done
+	stuck   *earlyExit // of the first one that was stuck
 }
 
 // pairs finds processes of a test that make the same run. The key is the text of the run.
@@ -58,7 +58,7 @@ func (s *pairs) leave(run string, p *pair) {
 }
 
 // compare compares what a process did with what the other one did.
-func (q *pair) compare(p *process, d did) error {
+func (q *pair) compare(p *process, d batch) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.started = true
@@ -77,12 +77,12 @@ func (q *pair) compare(p *process, d did) error {
 	for i := range max(len(d.All), len(other.All)) {
 		found := &difference{at: [2]time.Duration{other.At, d.At}, binary: p.command.Path}
 		if i < len(other.All) {
-			found.did[0] = other.All[i]
+			found.records[0] = other.All[i]
 		}
 		if i < len(d.All) {
-			found.did[1] = d.All[i]
+			found.records[1] = d.All[i]
 		}
-		if a, b := found.did[0], found.did[1]; other.At != d.At || !a.equals(b) {
+		if a, b := found.records[0], found.records[1]; other.At != d.At || !a.equals(b) {
 			return found
 		}
 	}
@@ -91,7 +91,7 @@ func (q *pair) compare(p *process, d did) error {
 
 // explain returns the same text for both processes if both are stuck: they are interrupted at
 // different places of the same loop.
-func (q *pair) explain(c *collapse) *collapse {
+func (q *pair) explain(c *earlyExit) *earlyExit {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if !q.both || !c.stuck {
@@ -110,9 +110,9 @@ func (r record) equals(other record) bool {
 
 // difference is the first difference between two runs that should be the same.
 type difference struct {
-	at     [2]time.Duration
-	did    [2]record // Kind is 0 if the program did nothing
-	binary string
+	at      [2]time.Duration
+	records [2]record // Kind is 0 if the program did nothing
+	binary  string
 }
 
 func (d *difference) Error() string { return "the programs are not deterministic" }
@@ -120,7 +120,7 @@ func (d *difference) Error() string { return "the programs are not deterministic
 // describe says which goroutines did what. The function names the machine of a life.
 func (d *difference) describe(machine func(life int32) string) string {
 	text := d.Error() + ". Of two runs with the same seed,"
-	for i, r := range d.did {
+	for i, r := range d.records {
 		if r.Kind == 0 {
 			text += fmt.Sprintf("\n  one does nothing more at %v", d.at[i])
 			continue

@@ -53,7 +53,7 @@ type process struct {
 	once    sync.Once
 	failed  error // why it could not be started
 
-	next did // read, but not yet due
+	next batch // read, but not yet due
 	read bool
 	over bool
 
@@ -93,7 +93,7 @@ func (p *process) start(b *testBinary, r lab.Replay) (err error) {
 	}
 	defer in.Close()
 	p.pipe, p.out = out, bufio.NewReaderSize(out, 1<<16)
-	c := exec.Command(b.path, "-test.run="+exactly(b.test), "-test.timeout=0", "-test.count=1")
+	c := exec.Command(b.path, "-test.run="+runPattern(b.test), "-test.timeout=0", "-test.count=1")
 	c.Dir = p.folder
 	c.Env = append(append(os.Environ(), environment...), fmt.Sprintf("%s=%d", inProcess, b.call))
 	c.ExtraFiles = []*os.File{in}
@@ -116,27 +116,27 @@ var environment = []string{
 }
 
 // advance implements source. It returns what the process has sent for this turn.
-func (p *process) advance(turn uint64, _, until time.Duration, _ []record) (did, error) {
+func (p *process) advance(turn uint64, _, until time.Duration, _ []record) (batch, error) {
 	if p.failed != nil {
-		return did{}, p.failed
+		return batch{}, p.failed
 	}
 	if !p.read && !p.over {
 		if p.next, p.failed = p.receive(); p.failed != nil {
-			return did{}, p.failed
+			return batch{}, p.failed
 		}
 		p.read = !p.over
 	}
 	switch {
 	case p.over || p.next.Turn > turn || p.next.Turn == turn && p.next.At > until:
-		return did{}, nil
+		return batch{}, nil
 	case p.next.Turn < turn:
-		return did{}, fmt.Errorf("the run in the process of the programs went another way after event %d", p.next.Turn)
+		return batch{}, fmt.Errorf("the run in the process of the programs went another way after event %d", p.next.Turn)
 	}
 	p.read = false
 	return p.next, nil
 }
 
-func (p *process) receive() (did, error) {
+func (p *process) receive() (batch, error) {
 	p.waiting.Store(true)
 	d, err := receive(p.out)
 	p.waiting.Store(false)
@@ -149,11 +149,11 @@ func (p *process) receive() (did, error) {
 		return d, err
 	}
 	ended := p.command.Wait()
-	return d, p.pair.explain(newCollapse(p.printed.String(), ended))
+	return d, p.pair.explain(newEarlyExit(p.printed.String(), ended))
 }
 
-// collapse is the end of the process in the middle of a run, usually by a panic.
-type collapse struct {
+// earlyExit is the end of the process in the middle of a run, usually by a panic.
+type earlyExit struct {
 	life  int32 // of the machine whose program is to blame, or zero
 	text  string
 	stuck bool // see watch
@@ -161,11 +161,11 @@ type collapse struct {
 
 var panics = regexp.MustCompile(`(?m)^life (\d+) panics\n`)
 
-// shares matches panics of packages that don't expect the same program to start twice.
-var shares = regexp.MustCompile(`panic: (pattern .* conflicts with pattern|http: multiple registrations|duplicate metrics collector|Reuse of exported var name|.*flag redefined)`)
+// sharedStatePanic matches panics of packages that don't expect the same program to start twice.
+var sharedStatePanic = regexp.MustCompile(`panic: (pattern .* conflicts with pattern|http: multiple registrations|duplicate metrics collector|Reuse of exported var name|.*flag redefined)`)
 
-func newCollapse(printed string, ended error) *collapse {
-	c := &collapse{}
+func newEarlyExit(printed string, ended error) *earlyExit {
+	c := &earlyExit{}
 	if found := panics.FindStringSubmatch(printed); found != nil {
 		life, _ := strconv.Atoi(found[1])
 		c.life = int32(life)
@@ -182,13 +182,13 @@ func newCollapse(printed string, ended error) *collapse {
 		printed = printed[at:]
 	}
 	c.text = fmt.Sprintf("%s\n(%v)", firstLines(printed, 40), ended)
-	if shares.MatchString(printed) {
+	if sharedStatePanic.MatchString(printed) {
 		c.text += "\nThe servers of a run share the variables of packages, and so do their restarts. Give each server its own, such as a flag.FlagSet instead of flag.CommandLine."
 	}
 	return c
 }
 
-func (c *collapse) Error() string { return c.text }
+func (c *earlyExit) Error() string { return c.text }
 
 // close ends the process and removes its files.
 func (p *process) close() {

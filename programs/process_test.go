@@ -18,11 +18,11 @@ func TestDifference(t *testing.T) {
 	a, b := &process{command: &exec.Cmd{}}, &process{command: &exec.Cmd{}}
 	a.pair, b.pair = all.join("run"), all.join("run")
 	require.Same(t, a.pair, b.pair)
-	same := did{Turn: 1, At: time.Second, All: []record{{Kind: send, Life: 1, Data: []byte("x"), Goroutine: 7}}}
+	same := batch{Turn: 1, At: time.Second, All: []record{{Kind: send, Life: 1, Data: []byte("x"), Goroutine: 7}}}
 	require.NoError(t, a.pair.compare(a, same))
 	require.NoError(t, a.pair.compare(a, same))
 	require.NoError(t, b.pair.compare(b, same))
-	other := did{Turn: 1, At: time.Second, All: []record{{Kind: send, Life: 1, Data: []byte("y"), Goroutine: 8}}}
+	other := batch{Turn: 1, At: time.Second, All: []record{{Kind: send, Life: 1, Data: []byte("y"), Goroutine: 8}}}
 	err := b.pair.compare(b, other)
 	var d *difference
 	require.ErrorAs(t, err, &d)
@@ -30,10 +30,10 @@ func TestDifference(t *testing.T) {
 	assert.Contains(t, text, `on S1 at 1s: send "x"`)
 	assert.Contains(t, text, "goroutine 8")
 
-	stuck := &collapse{text: "here", stuck: true}
+	stuck := &earlyExit{text: "here", stuck: true}
 	assert.Same(t, stuck, a.pair.explain(stuck))
-	assert.Same(t, stuck, b.pair.explain(&collapse{text: "there", stuck: true}), "it is the same loop")
-	panics := &collapse{text: "panic"}
+	assert.Same(t, stuck, b.pair.explain(&earlyExit{text: "there", stuck: true}), "it is the same loop")
+	panics := &earlyExit{text: "panic"}
 	assert.Same(t, panics, b.pair.explain(panics))
 
 	alone := all.join("another run")
@@ -60,7 +60,7 @@ func TestCollapse(t *testing.T) {
 		"PASS\n": "must not depend on flags",
 		"SIGQUIT: quit\nPC=0\n\ngoroutine 0 gp=0 m=0 [idle]:\nruntime.x()\n\ngoroutine 9 gp=0 m=nil [runnable, synctest bubble 1]:\nruntime.Gosched()\nmine.wait()\n": "mine.wait()",
 	} {
-		assert.Contains(t, newCollapse(printed, nil).text, advice)
+		assert.Contains(t, newEarlyExit(printed, nil).text, advice)
 	}
-	assert.Equal(t, int32(2), newCollapse("life 2 panics\npanic: x\n", nil).life)
+	assert.Equal(t, int32(2), newEarlyExit("life 2 panics\npanic: x\n", nil).life)
 }

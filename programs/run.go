@@ -35,7 +35,7 @@ type run struct {
 // source knows what the programs do: they themselves, or a recording.
 type source interface {
 	// advance returns what the programs do next, if it is not after until.
-	advance(turn uint64, now, until time.Duration, commands []record) (did, error)
+	advance(turn uint64, now, until time.Duration, commands []record) (batch, error)
 	close()
 }
 
@@ -110,7 +110,7 @@ func (r *run) Advance(turn uint64, until time.Duration) (node.ID, error) {
 	r.conditions()
 	d, err := r.source.advance(turn, r.world.Now(), until, r.commands)
 	r.commands = r.commands[:0]
-	var c *collapse
+	var c *earlyExit
 	var other *difference
 	switch {
 	case errors.As(err, &other):
@@ -122,16 +122,16 @@ func (r *run) Advance(turn uint64, until time.Duration) (node.ID, error) {
 		return 1, &node.Violation{Invariant: "Programs Run", Detail: err.Error()}
 	}
 	if len(d.All) > 0 {
-		r.world.At(d.At, func() { r.did(d.All) })
+		r.world.At(d.At, func() { r.dispatch(d.All) })
 	}
 	return 0, nil
 }
 
-// did passes on what programs did.
-func (r *run) did(all []record) {
+// dispatch passes on what programs did.
+func (r *run) dispatch(all []record) {
 	for _, one := range all {
 		if h := r.lives[one.Life]; h != nil {
-			h.did(one)
+			h.handle(one)
 		}
 	}
 }

@@ -79,7 +79,7 @@ func serve(t *testing.T, c Cluster, call int) {
 			fmt.Fprintln(os.Stderr, err)
 			syscall.Exit(1)
 		}
-		k.report(did{}) // the end
+		k.report(batch{}) // the end
 		syscall.Exit(0)
 	})
 }
@@ -97,12 +97,12 @@ type kernel struct {
 
 	source string // the module under test
 
-	mu    sync.Mutex
-	did   []record
-	lives []*life
-	ends  map[uint64]*socket // of connections
-	last  uint64             // number of the last connection or sync
-	syncs map[uint64]chan syscall.Errno
+	mu      sync.Mutex
+	pending []record
+	lives   []*life
+	ends    map[uint64]*socket // of connections
+	last    uint64             // number of the last connection or sync
+	syncs   map[uint64]chan syscall.Errno
 }
 
 // life is a machine from a boot to its end.
@@ -120,7 +120,7 @@ type life struct {
 
 // report sends what the programs did to the test, which repeats it. It uses no scheduler, so that
 // the bubble doesn't look idle meanwhile.
-func (k *kernel) report(d did) {
+func (k *kernel) report(d batch) {
 	k.packed = d.pack(k.packed)
 	for rest := k.packed; len(rest) > 0; {
 		n, err := syscall.Write(3, rest)
@@ -132,9 +132,9 @@ func (k *kernel) report(d did) {
 }
 
 // advance implements source: it lets the programs run.
-func (k *kernel) advance(turn uint64, now, until time.Duration, commands []record) (did, error) {
+func (k *kernel) advance(turn uint64, now, until time.Duration, commands []record) (batch, error) {
 	if len(commands) == 0 && k.next > until {
-		return did{}, nil
+		return batch{}, nil
 	}
 	k.collect()
 	k.wait(now)
@@ -143,13 +143,13 @@ func (k *kernel) advance(turn uint64, now, until time.Duration, commands []recor
 	}
 	synctest.Wait()
 	k.next = k.timer()
-	for len(k.did) == 0 && k.next <= until {
+	for len(k.pending) == 0 && k.next <= until {
 		k.wait(k.next)
 		synctest.Wait()
 		k.next = k.timer()
 	}
-	d := did{turn, k.now(), k.did}
-	if k.did = nil; len(d.All) > 0 {
+	d := batch{turn, k.now(), k.pending}
+	if k.pending = nil; len(d.All) > 0 {
 		k.report(d)
 	}
 	return d, nil
@@ -181,11 +181,11 @@ func (k *kernel) do(r record) {
 	r.Goroutine, r.Function = goroutine, uint64(function)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if last := len(k.did) - 1; r.Kind == send && last >= 0 && k.did[last].Kind == send && k.did[last].ID == r.ID {
-		k.did[last].Data = append(k.did[last].Data, r.Data...) // one part of the stream
+	if last := len(k.pending) - 1; r.Kind == send && last >= 0 && k.pending[last].Kind == send && k.pending[last].ID == r.ID {
+		k.pending[last].Data = append(k.pending[last].Data, r.Data...) // one part of the stream
 		return
 	}
-	k.did = append(k.did, r)
+	k.pending = append(k.pending, r)
 }
 
 // here returns the life to which the calling goroutine belongs, or nil.

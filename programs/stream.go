@@ -131,8 +131,8 @@ func (s *ends) hangUp(id uint64) {
 	}
 }
 
-// heard notes that the peer is there.
-func (s *ends) heard(e *end) {
+// notePeer notes that the peer is there.
+func (s *ends) notePeer(e *end) {
 	e.waiting = -1
 	if len(e.unacked) == 0 {
 		e.due = s.env.Now() + probeAfter
@@ -147,7 +147,7 @@ func (s *ends) opened(from node.ID, id uint64) {
 		s.env.Send(from, Reset{id ^ 1}) // the program has given up
 	case !e.connected:
 		e.connected = true
-		s.heard(e)
+		s.notePeer(e)
 		s.tell(record{Kind: connected, ID: id})
 	}
 }
@@ -159,7 +159,7 @@ func (s *ends) arrive(from node.ID, d Data) {
 		s.env.Send(from, Reset{d.To ^ 1})
 		return
 	}
-	s.heard(e)
+	s.notePeer(e)
 	if d.Number >= e.next {
 		i, found := slices.BinarySearchFunc(e.early, d.Number, func(d Data, n uint64) int { return int(int64(d.Number) - int64(n)) })
 		if !found {
@@ -172,7 +172,7 @@ func (s *ends) arrive(from node.ID, d Data) {
 		e.next++
 	}
 	s.env.Send(from, Ack{d.To ^ 1, e.next})
-	s.tidy(e)
+	s.forgetIfClosed(e)
 }
 
 func (s *ends) passOn(e *end, d Data) {
@@ -201,16 +201,16 @@ func (s *ends) acked(a Ack) {
 		s.tell(record{Kind: credit, ID: e.id, Number: e.credit})
 		e.credit = 0
 	}
-	s.heard(e)
+	s.notePeer(e)
 	if len(e.unacked) < before && len(e.unacked) > 0 {
 		e.waiting, e.retry = s.env.Now(), firstRetry
 		e.due = e.waiting + e.retry
 	}
-	s.tidy(e)
+	s.forgetIfClosed(e)
 }
 
-// tidy forgets a connection that both sides have closed.
-func (s *ends) tidy(e *end) {
+// forgetIfClosed forgets a connection that both sides have closed.
+func (s *ends) forgetIfClosed(e *end) {
 	if e.hungUp && len(e.unacked) == 0 && (e.ended || e.waiting < 0) {
 		s.remove(e)
 	}

@@ -73,12 +73,12 @@ func explainStuck(printed string) (text string, stuck bool) {
 	}
 	text = "virtual time stands still. A program waits in a loop without sleeping, or for something outside the simulator. Use a channel, a sync.Cond or time.Sleep to wait."
 	for _, goroutine := range strings.Split(trace, "\n\n") {
-		if active.MatchString(goroutine) {
+		if runningGoroutine.MatchString(goroutine) {
 			return text + " This was running:\n" + firstLines(goroutine, 20), true
 		}
 	}
 	return text, true
 }
 
-// active matches a goroutine of a program that isn't waiting.
-var active = regexp.MustCompile(`^goroutine \d+ .*\[(running|runnable|syscall|IO wait).*synctest bubble`)
+// runningGoroutine matches a goroutine of a program that isn't waiting.
+var runningGoroutine = regexp.MustCompile(`^goroutine \d+ .*\[(running|runnable|syscall|IO wait).*synctest bubble`)

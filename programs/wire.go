@@ -72,8 +72,8 @@ type record struct {
 	Function  uint64 // where the goroutine began
 }
 
-// did is what programs did at one moment.
-type did struct {
+// batch is what programs did at one moment.
+type batch struct {
 	Turn uint64 // of the world, see sim.Driver
 	At   time.Duration
 	All  []record
@@ -83,7 +83,7 @@ type did struct {
 const never = time.Duration(1<<63 - 1)
 
 // pack encodes d, with the length in front.
-func (d did) pack(b []byte) []byte {
+func (d batch) pack(b []byte) []byte {
 	b = append(b[:0], 0, 0, 0, 0)
 	b = binary.AppendUvarint(b, d.Turn)
 	b = binary.AppendVarint(b, int64(d.At))
@@ -104,7 +104,7 @@ func (d did) pack(b []byte) []byte {
 var errCut = errors.New("a record ends too early")
 
 // unpack decodes what pack wrote, without the length. The records keep parts of b.
-func unpack(b []byte) (d did, err error) {
+func unpack(b []byte) (d batch, err error) {
 	signed := func() int64 {
 		v, n := binary.Varint(b)
 		if n <= 0 {
@@ -142,14 +142,14 @@ func unpack(b []byte) (d did, err error) {
 }
 
 // receive reads what pack wrote.
-func receive(r io.Reader) (did, error) {
+func receive(r io.Reader) (batch, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
-		return did{}, err
+		return batch{}, err
 	}
 	b := make([]byte, binary.LittleEndian.Uint32(head[:]))
 	if _, err := io.ReadFull(r, b); err != nil {
-		return did{}, fmt.Errorf("%w: %w", errCut, err)
+		return batch{}, fmt.Errorf("%w: %w", errCut, err)
 	}
 	return unpack(b)
 }

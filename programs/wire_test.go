@@ -12,7 +12,7 @@ import (
 )
 
 func TestPack(t *testing.T) {
-	for _, d := range []did{
+	for _, d := range []batch{
 		{},
 		{Turn: 7, At: time.Second, All: []record{{Kind: send, Life: 3, ID: 1 << 60, Number: -1, Data: []byte("x")}, {Kind: exit, Data: []byte{}}}},
 	} {
@@ -38,7 +38,7 @@ func TestBrief(t *testing.T) {
 const thirty = "GET /a/long/path/for/a/value H"
 
 func FuzzUnpack(f *testing.F) {
-	whole := did{Turn: 7, At: time.Second, All: []record{{Kind: send, Life: 3, Data: []byte("data")}}}.pack(nil)[4:]
+	whole := batch{Turn: 7, At: time.Second, All: []record{{Kind: send, Life: 3, Data: []byte("data")}}}.pack(nil)[4:]
 	for i := range whole {
 		f.Add(whole[:i])
 	}

@@ -85,8 +85,8 @@ func (p Page) Save(paths ...string) error {
 // Inline turns an SVG picture into a URL that contains it. Escaping a few characters takes a
 // quarter less space than base64.
 func Inline(svg []byte) template.URL {
-	return template.URL("data:image/svg+xml," + inURL.Replace(string(svg)))
+	return template.URL("data:image/svg+xml," + urlEscaper.Replace(string(svg)))
 }
 
-// inURL escapes the characters that end a URL or are dropped from it.
-var inURL = strings.NewReplacer("%", "%25", "#", "%23", "\n", "%0A", "\t", "%09")
+// urlEscaper escapes the characters that end a URL or are dropped from it.
+var urlEscaper = strings.NewReplacer("%", "%25", "#", "%23", "\n", "%0A", "\t", "%09")

@@ -78,7 +78,7 @@ func (r drawn) writeReport(path string, w lab.Window, o *lab.Overview, pictures 
 	s := r.Stretch(w, o.Times, reportEvents)
 	below := r.page(s, len(o.Times))
 	var err error
-	if below.Pictures, err = inlined(pictures); err != nil {
+	if below.Pictures, err = inlinePictures(pictures); err != nil {
 		return err
 	}
 	report, err := runsReport(below)
@@ -122,7 +122,7 @@ func (r drawn) page(s lab.Stretch, events int) runPage {
 		page.Faults = append(page.Faults, f.String())
 	}
 	if r.Violation != "" && r.Seeded() {
-		page.Shrunk = r.shrinkShortly()
+		page.Shrunk = r.shrinkWithinSecond()
 	}
 	return page
 }
@@ -130,8 +130,8 @@ func (r drawn) page(s lab.Stretch, events int) runPage {
 // seenByClients are the pictures in a page. The player shows what the others are about.
 var seenByClients = []string{"latency", "quantiles", "throughput", "distribution", "queues"}
 
-// inlined turns figures into pictures inside a page.
-func inlined(all []picture) ([]reportPicture, error) {
+// inlinePictures turns figures into pictures inside a page.
+func inlinePictures(all []picture) ([]reportPicture, error) {
 	var pictures []reportPicture
 	for _, p := range all {
 		if !slices.Contains(seenByClients, p.name) {
@@ -194,8 +194,8 @@ const (
 	shortMessages = 600_000 // about 1.5 s of one core
 )
 
-// shrinkShortly searches for a smaller run for about a second.
-func (r drawn) shrinkShortly() *shrunk {
+// shrinkWithinSecond searches for a smaller run for about a second.
+func (r drawn) shrinkWithinSecond() *shrunk {
 	runs := max(min(shortMessages/max(r.Stats.MessagesSent, 1), shortRuns), shortLeast)
 	small, done, err := lab.Shrink(context.Background(), r.Freeze(), r.Scenario, r.Protocol, lab.Budget{Runs: runs}, func(lab.Shrinking) {})
 	if err != nil {

@@ -41,14 +41,14 @@ func dataCentre() sim.Config {
 	return sim.Config{
 		Network: sim.Network{Latency: sim.LogNormal(time.Millisecond, 0.3)},
 		Disk:    sim.DiskTiming{Sync: sim.LogNormal(time.Millisecond, 0.3)},
-		CPU:     sim.CPU{PerMessage: sim.Constant(handling)},
+		CPU:     sim.CPU{PerMessage: sim.Constant(handlingTime)},
 	}
 }
 
-const handling = 20 * time.Microsecond
+const handlingTime = 20 * time.Microsecond
 
-// still is a world with constant delays, so that latencies can be divided into steps.
-func still(sync time.Duration) sim.Config {
+// constantWorld is a world with constant delays, so that latencies can be divided into steps.
+func constantWorld(sync time.Duration) sim.Config {
 	return sim.Config{
 		Network: sim.Network{Latency: sim.Constant(delay)},
 		Disk:    sim.DiskTiming{Sync: sim.Constant(sync)},
@@ -72,9 +72,9 @@ const (
 	valueBytes = 100 // that clients write at a time
 )
 
-// closed returns closed-loop sessions, spread over up to eight machines so that the clients are
+// closedLoops returns closed-loop sessions, spread over up to eight machines so that the clients are
 // never the bottleneck.
-func closed(sessions int, think time.Duration) (loads []lab.Load) {
+func closedLoops(sessions int, think time.Duration) (loads []lab.Load) {
 	machines := min(sessions, 8)
 	for i := range machines {
 		n := sessions / machines
@@ -187,10 +187,10 @@ func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Mi
 // path returns the number of network delays and disk writes that a client waits for, one after
 // the other. It runs commands one at a time in a still world, with and without disk delays.
 func path(p lab.Protocol, seed uint64, b bench) (delays, writes float64, err error) {
-	b.clients, b.warm, b.span = closed(1, 0), time.Second, time.Second
+	b.clients, b.warm, b.span = closedLoops(1, 0), time.Second, time.Second
 	var waits [2]float64
 	for i, sync := range []time.Duration{0, syncTime} {
-		b.world = still(sync)
+		b.world = constantWorld(sync)
 		o, err := b.run(p, seed)
 		if err != nil {
 			return 0, 0, err

@@ -38,13 +38,13 @@ var cost = Aspect{
 }
 
 func measureCost(p lab.Protocol, which string, seed uint64) (numbers, error) {
-	b := bench{servers: 5, world: still(syncTime), warm: time.Second, span: 2 * time.Second}
+	b := bench{servers: 5, world: constantWorld(syncTime), warm: time.Second, span: 2 * time.Second}
 	switch which {
 	case "idle":
 	case "one at a time":
-		b.clients = closed(1, 0)
+		b.clients = closedLoops(1, 0)
 	default:
-		b.clients = closed(64, 0)
+		b.clients = closedLoops(64, 0)
 	}
 	o, err := b.run(p, seed)
 	if err != nil {

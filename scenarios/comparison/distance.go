@@ -49,8 +49,8 @@ var cloud = []sim.RoundTrip{
 	{A: "OR", B: "JP", Time: 115 * time.Millisecond}, {A: "IR", B: "JP", Time: 218 * time.Millisecond},
 }
 
-// apart places five regions at equal distances.
-func apart(trip time.Duration) (trips []sim.RoundTrip) {
+// equidistantRegions places five regions at equal distances.
+func equidistantRegions(trip time.Duration) (trips []sim.RoundTrip) {
 	for _, t := range cloud {
 		t.Time = trip
 		trips = append(trips, t)
@@ -63,7 +63,7 @@ func measureDistance(p lab.Protocol, which string, seed uint64) (numbers, error)
 	trips, trip := cloud, 0.0
 	if values, _ := caseNumbers([]string{which}, "RTT "); len(values) == 1 {
 		trip = values[0]
-		trips = apart(time.Duration(trip) * time.Millisecond)
+		trips = equidistantRegions(time.Duration(trip) * time.Millisecond)
 	}
 	world := dataCentre()
 	world.Network = sim.Network{
@@ -150,7 +150,7 @@ func explainDistance(t *Table) (all []string) {
 func drawDistance(t *Table) []Picture {
 	x := plots.Axis{Label: "round trip between servers (ms)", Log: true, Min: 1, Max: 1000}
 	return []Picture{{"compare-distance", plots.Charts("Distance between servers (no point: no client got an answer)",
-		t.over(x, plots.Axis{Label: "latency next to the leader (ms)", Log: true}, "RTT ", "latency beside the leader"),
-		t.over(x, plots.Axis{Label: "first answer (ms)", Log: true}, "RTT ", "first answer"),
-		t.over(x, plots.Axis{Label: "leaders elected"}, "RTT ", "leaders elected"))}}
+		t.chartByCase(x, plots.Axis{Label: "latency next to the leader (ms)", Log: true}, "RTT ", "latency beside the leader"),
+		t.chartByCase(x, plots.Axis{Label: "first answer (ms)", Log: true}, "RTT ", "first answer"),
+		t.chartByCase(x, plots.Axis{Label: "leaders elected"}, "RTT ", "leaders elected"))}}
 }

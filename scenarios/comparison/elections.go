@@ -129,8 +129,8 @@ func rounds(sent []sending, from node.ID) int {
 	return n
 }
 
-// stood returns how often a server sent a message to several others at the same time.
-func stood(sent []sending) int {
+// countBroadcasts returns how often a server sent a message to several others at the same time.
+func countBroadcasts(sent []sending) int {
 	count := make(map[sending]int)
 	n := 0
 	for _, s := range sent {

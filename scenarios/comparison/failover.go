@@ -33,7 +33,7 @@ func measureFailOver(p lab.Protocol, _ string, seed uint64) (numbers, error) {
 	crash := steady + time.Duration(rand.New(rand.NewPCG(seed, 1)).Int64N(int64(200*time.Millisecond)))
 	watch, leaderless := &elections{servers: 5}, 0
 	b := bench{
-		servers: 5, world: dataCentre(), clients: closed(8, 10*time.Millisecond), warm: crash, span: time.Second,
+		servers: 5, world: dataCentre(), clients: closedLoops(8, 10*time.Millisecond), warm: crash, span: time.Second,
 		faults: func(*rand.Rand, int) sim.Schedule {
 			return sim.Schedule{sim.Crash{Span: sim.Span{Start: sim.Duration(crash)}, Target: sim.Leader}}
 		},
@@ -71,7 +71,7 @@ func measureFailOver(p lab.Protocol, _ string, seed uint64) (numbers, error) {
 		"median election":            milliseconds(last.At - sent[0].at),
 		"until somebody is answered": milliseconds(back - last.At),
 		"rounds":                     float64(rounds(sent, last.Leader)),
-		"elections":                  float64(stood(sent)) / max(1, float64(rounds(sent, last.Leader))),
+		"elections":                  float64(countBroadcasts(sent)) / max(1, float64(rounds(sent, last.Leader))),
 		"election messages":          float64(len(sent)),
 	}, nil
 }

@@ -41,7 +41,7 @@ func measureLoad(p lab.Protocol, which string, seed uint64) (numbers, error) {
 	}
 	// A few sessions need longer than many to complete enough commands.
 	span := max(200*time.Millisecond, min(2*time.Second, 10*time.Second/time.Duration(sessions)))
-	b := bench{servers: 5, world: dataCentre(), clients: closed(sessions, 0), warm: time.Second, span: span}
+	b := bench{servers: 5, world: dataCentre(), clients: closedLoops(sessions, 0), warm: time.Second, span: span}
 	return b.busy(p, seed)
 }
 
@@ -57,7 +57,7 @@ func (b bench) busy(p lab.Protocol, seed uint64) (numbers, error) {
 	measured := perCommand(o)
 	measured["throughput"] = o.commands() / o.span.Seconds()
 	measured["p50"], measured["p99"] = o.quantile(0.5), o.quantile(0.99)
-	measured["busiest server"] = 100 * o.busiest() * handling.Seconds() / o.span.Seconds()
+	measured["busiest server"] = 100 * o.busiest() * handlingTime.Seconds() / o.span.Seconds()
 	measured["handled per command"] = o.busiest() / o.commands()
 	measured["refusals per command"] = float64(o.refused) / o.commands()
 	measured["copies sent per command"] = float64(o.copies) / o.commands()
@@ -82,7 +82,7 @@ func explainLoad(t *Table) (all []string) {
 	first, middle, last := cases[0], cases[len(cases)/2], cases[len(cases)-1]
 	for _, which := range []string{middle, first, last} {
 		all = append(all, t.compare(which, medianLatency, handledMessages, refusals)...)
-		all = append(all, t.compare(which, throughput, handledMessages.inversely(), refusals.inversely())...)
+		all = append(all, t.compare(which, throughput, handledMessages.inverted(), refusals.inverted())...)
 	}
 	all = append(all, t.compare(middle, claim{metric: "bytes per command", text: "{P} sends {more} bytes per command"}, copiesSent)...)
 	all = append(all, t.each(t.saturation)...)

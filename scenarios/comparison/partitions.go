@@ -61,7 +61,7 @@ func shape(which string) sim.Fault {
 func measurePartition(p lab.Protocol, which string, seed uint64) (numbers, error) {
 	watch := &elections{servers: 5, from: partitionFrom, until: partitionUntil}
 	b := bench{
-		servers: 5, world: dataCentre(), clients: closed(8, 60*time.Millisecond), warm: partitionFrom, span: partitionUntil - partitionFrom,
+		servers: 5, world: dataCentre(), clients: closedLoops(8, 60*time.Millisecond), warm: partitionFrom, span: partitionUntil - partitionFrom,
 		faults:  func(*rand.Rand, int) sim.Schedule { return sim.Schedule{shape(which)} },
 		prepare: watch.observe,
 	}
@@ -85,7 +85,7 @@ func measurePartition(p lab.Protocol, which string, seed uint64) (numbers, error
 	return numbers{
 		"available":                   100 * float64(len(served)) * slot.Seconds() / (partitionUntil - partitionFrom).Seconds(),
 		"leaders elected":             float64(elected),
-		"calls for election":          float64(stood(watch.between(types, partitionFrom, partitionUntil))),
+		"calls for election":          float64(countBroadcasts(watch.between(types, partitionFrom, partitionUntil))),
 		"leaders that lacked entries": float64(watch.led),
 	}, nil
 }

@@ -46,11 +46,11 @@ var recovery = Aspect{
 	draw:    drawRecovery,
 }
 
-// nearly is how many commands behind a server may be that has caught up.
-const nearly = 10
+// caughtUpLag is how many commands behind a server may be that has caught up.
+const caughtUpLag = 10
 
 func measureRecovery(p lab.Protocol, which string, seed uint64) (numbers, error) {
-	r, o, err := comeBack(p, which, seed)
+	r, o, err := runRestart(p, which, seed)
 	if err != nil {
 		return nil, err
 	}
@@ -74,9 +74,9 @@ func measureRecovery(p lab.Protocol, which string, seed uint64) (numbers, error)
 	return measured, nil
 }
 
-// comeBack runs one trial.
-func comeBack(p lab.Protocol, which string, seed uint64) (*comeback, *observed, error) {
-	r := &comeback{servers: 5, down: time.Second, up: 2 * time.Second}
+// runRestart runs one trial.
+func runRestart(p lab.Protocol, which string, seed uint64) (*restartTrial, *observed, error) {
+	r := &restartTrial{servers: 5, down: time.Second, up: 2 * time.Second}
 	b := bench{servers: 5, world: dataCentre(), prepare: r.prepare, machine: r.machine, done: r.done}
 	b.world.Network.Bandwidth = 10_000_000
 	for range 4 {
@@ -96,8 +96,8 @@ func comeBack(p lab.Protocol, which string, seed uint64) (*comeback, *observed, 
 	return r, o, err
 }
 
-// comeback is the return of a crashed server.
-type comeback struct {
+// restartTrial is the return of a crashed server.
+type restartTrial struct {
 	servers  int
 	down, up time.Duration
 
@@ -116,7 +116,7 @@ type comeback struct {
 }
 
 // prepare crashes and restarts a follower.
-func (r *comeback) prepare(w *sim.World) {
+func (r *restartTrial) prepare(w *sim.World) {
 	r.world = w
 	w.At(r.down, func() {
 		leader := w.Leader()
@@ -143,12 +143,12 @@ func (r *comeback) prepare(w *sim.World) {
 }
 
 // done reports whether the server has caught up, and everything is over that drawRecovery draws.
-func (r *comeback) done(int) bool {
+func (r *restartTrial) done(int) bool {
 	return r.caughtUp > 0 && r.world.Now() >= r.up+longestDrawn*time.Millisecond
 }
 
 // machine returns a state machine that counts commands.
-func (r *comeback) machine() rsm.StateMachine {
+func (r *restartTrial) machine() rsm.StateMachine {
 	m := &tally{StateMachine: rsm.NewKeyValue(), run: r, place: len(r.machines)}
 	r.machines = append(r.machines, m)
 	return m
@@ -158,7 +158,7 @@ func (r *comeback) machine() rsm.StateMachine {
 // snapshots.
 type tally struct {
 	rsm.StateMachine
-	run     *comeback
+	run     *restartTrial
 	place   int
 	applied int
 }
@@ -200,7 +200,7 @@ func (m *tally) look() {
 	if r.fresh == 0 && m.applied > r.had {
 		r.fresh = now
 	}
-	if r.caughtUp == 0 && m.applied >= r.most-nearly {
+	if r.caughtUp == 0 && m.applied >= r.most-caughtUpLag {
 		r.caughtUp = now
 	}
 }
@@ -221,7 +221,7 @@ func drawRecovery(t *Table) []Picture {
 	for _, which := range t.Aspect.Cases {
 		chart := plots.Chart{Heading: which, X: plots.Axis{Label: "time since the restart (ms)"}, Y: plots.Axis{Label: "commands behind"}}
 		for i, p := range t.protocols {
-			r, _, err := comeBack(p, which, t.seed(which, 0))
+			r, _, err := runRestart(p, which, t.seed(which, 0))
 			if err != nil {
 				continue
 			}

@@ -54,8 +54,8 @@ type claim struct {
 	inverse bool
 }
 
-// inversely returns the claim as a reason for an effect that gets smaller.
-func (c claim) inversely() claim {
+// inverted returns the claim as a reason for an effect that gets smaller.
+func (c claim) inverted() claim {
 	c.inverse = true
 	return c
 }

@@ -139,7 +139,7 @@ func TestCompare(t *testing.T) {
 		{"no difference in the reasons", map[string][2]float64{"latency": {4000, 9200}}, []claim{delays, writes}, []string{"Here, Paxos's latency is 2.3 times as high (9.2 s vs. 4 s)."}},
 		{"a reason for the opposite", map[string][2]float64{"latency": {40, 41.2}, "writes": {3, 1}}, []claim{writes}, []string{"Here, Paxos's latency is 3 % higher (41 ms vs. 40 ms)."}},
 		{
-			"a reason that makes it smaller", map[string][2]float64{"latency": {40, 40.9}, "delays": {9, 0}}, []claim{delays.inversely()},
+			"a reason that makes it smaller", map[string][2]float64{"latency": {40, 40.9}, "delays": {9, 0}}, []claim{delays.inverted()},
 			[]string{"Here, Paxos's latency is 2.2 % higher (41 ms vs. 40 ms).", "One reason: Raft needs more network delays (9 vs. 0)."},
 		},
 		{"three digits show the difference", map[string][2]float64{"latency": {40.4, 39.5}}, nil, []string{"Here, Raft's latency is 2.3 % higher (40.4 ms vs. 39.5 ms)."}},

@@ -26,7 +26,7 @@ var size = Aspect{
 	where:   func(which string) string { return "With " + strings.TrimPrefix(which, "n=") + " servers, " },
 	choices: []choice{{
 		when: "the cluster is large", what: "throughput, 9 servers", which: "n=9", effect: throughput,
-		reasons: []claim{handledMessages.inversely()},
+		reasons: []claim{handledMessages.inverted()},
 	}},
 	explain: explainSize,
 	draw:    drawSize,
@@ -34,12 +34,12 @@ var size = Aspect{
 
 func measureSize(p lab.Protocol, which string, seed uint64) (numbers, error) {
 	values, _ := caseNumbers([]string{which}, "n=")
-	b := bench{servers: int(values[0]), world: dataCentre(), clients: closed(1, 0), warm: time.Second, span: time.Second}
+	b := bench{servers: int(values[0]), world: dataCentre(), clients: closedLoops(1, 0), warm: time.Second, span: time.Second}
 	alone, err := b.busy(p, seed)
 	if err != nil {
 		return nil, err
 	}
-	b.clients, b.span = closed(128, 0), 150*time.Millisecond
+	b.clients, b.span = closedLoops(128, 0), 150*time.Millisecond
 	measured, err := b.busy(p, seed)
 	if err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ func explainSize(t *Table) (all []string) {
 	cases := t.Aspect.Cases
 	for _, which := range []string{cases[0], cases[len(cases)-1]} {
 		all = append(all, t.compare(which, medianLatency, claim{metric: "messages per command, one session", text: "{P} sends {more} messages per command"})...)
-		all = append(all, t.compare(which, throughput, handledMessages.inversely(), refusals.inversely())...)
+		all = append(all, t.compare(which, throughput, handledMessages.inverted(), refusals.inverted())...)
 	}
 	return append(all, t.each(t.growth)...)
 }
@@ -81,13 +81,13 @@ func drawSize(t *Table) []Picture {
 	for _, c := range []struct{ metric, label string }{
 		{"p50", "median latency (ms)"}, {"throughput", "throughput (op/s)"}, {"messages per command, one session", "messages/command"},
 	} {
-		charts = append(charts, t.over(x, plots.Axis{Label: c.label}, "n=", c.metric))
+		charts = append(charts, t.chartByCase(x, plots.Axis{Label: c.label}, "n=", c.metric))
 	}
 	return []Picture{{"compare-size", plots.Charts("Cluster size", charts...)}}
 }
 
-// over draws a metric over the numbers in the names of the cases.
-func (t *Table) over(x, y plots.Axis, prefix, metric string) plots.Chart {
+// chartByCase draws a metric over the numbers in the names of the cases.
+func (t *Table) chartByCase(x, y plots.Axis, prefix, metric string) plots.Chart {
 	chart := plots.Chart{X: x, Y: y}
 	values, names := caseNumbers(t.Aspect.Cases, prefix)
 	for i, protocol := range t.Protocols {

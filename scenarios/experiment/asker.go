@@ -42,7 +42,7 @@ var raftProtocol = protocol{
 		config := plainRaft(c.servers, never, 2*never)
 		config.EagerCommit = c.eagerCommit
 		config.SnapshotEntries = 0
-		return raft.New(env, config, nothing{})
+		return raft.New(env, config, emptyMachine{})
 	},
 	lead:    raft.TimeoutNow{},
 	request: raft.FaultTargets().Messages[node.Replicate], answer: raft.FaultTargets().Messages[node.Replicated],
@@ -59,7 +59,7 @@ var paxosProtocol = protocol{
 		if c.phase2 > 0 {
 			config.Phase1Quorum, config.Phase2Quorum = len(c.servers)+1-c.phase2, c.phase2
 		}
-		return paxos.New(env, config, nothing{})
+		return paxos.New(env, config, emptyMachine{})
 	},
 	request: paxos.FaultTargets().Messages[node.Replicate], answer: paxos.FaultTargets().Messages[node.Replicated],
 }
@@ -83,9 +83,9 @@ func (p protocol) build(config sim.Config, c clusterConfig) *sim.World {
 	return w
 }
 
-// asker is a client that makes a server the leader, and then sends it one command at a time. It
+// closedLoopClient is a client that makes a server the leader, and then sends it one command at a time. It
 // pauses after each answer.
-type asker struct {
+type closedLoopClient struct {
 	env    node.Env
 	server node.ID
 	lead   node.Message
@@ -99,7 +99,7 @@ type asker struct {
 }
 
 // Start implements node.Handler.
-func (a *asker) Start() {
+func (a *closedLoopClient) Start() {
 	if a.lead != nil {
 		a.env.Send(a.server, a.lead)
 	}
@@ -107,14 +107,14 @@ func (a *asker) Start() {
 }
 
 // Timeout implements node.Handler: it is time for the next command.
-func (a *asker) Timeout(node.Timer) {
+func (a *closedLoopClient) Timeout(node.Timer) {
 	a.sequence++
 	a.asked = a.env.Now()
 	a.env.Send(a.server, rsm.Request{Client: 1, Sequence: a.sequence, Command: []byte{1}})
 }
 
 // Receive implements node.Handler.
-func (a *asker) Receive(_ node.ID, m node.Message) {
+func (a *closedLoopClient) Receive(_ node.ID, m node.Message) {
 	reply, ok := m.(rsm.Reply)
 	if !ok || reply.Status != rsm.OK || reply.Sequence != a.sequence {
 		return
@@ -126,10 +126,10 @@ func (a *asker) Receive(_ node.ID, m node.Message) {
 }
 
 // Synced implements node.Handler.
-func (*asker) Synced(node.Sync, error) {}
+func (*closedLoopClient) Synced(node.Sync, error) {}
 
 // ask adds an asker to a world, runs it, and returns the latency of each command.
-func (a *asker) ask(w *sim.World) ([]time.Duration, error) {
+func (a *closedLoopClient) ask(w *sim.World) ([]time.Duration, error) {
 	w.AddClient(func(env node.Env) node.Handler { a.env = env; return a })
 	for len(a.latency) < a.count {
 		if !w.Step() || w.Now() > never/2 {

@@ -45,7 +45,7 @@ func chain(k int, seed uint64, values []float64) error {
 // forwarder is a machine of a chain, or the client that sends messages to the first. Each message
 // contains the time at which it was sent.
 type forwarder struct {
-	silent
+	silentMachine
 	env      node.Env
 	last     node.ID
 	messages int

@@ -9,13 +9,13 @@ import (
 	"quorumlab/rsm"
 )
 
-// nothing is a state machine without a state. Elections need none.
-type nothing struct{}
+// emptyMachine is a state machine without a state. Elections need none.
+type emptyMachine struct{}
 
-func (nothing) Apply([]byte) []byte  { return nil }
-func (nothing) Read([]byte) []byte   { return nil }
-func (nothing) Snapshot() []byte     { return nil }
-func (nothing) Restore([]byte) error { return nil }
+func (emptyMachine) Apply([]byte) []byte  { return nil }
+func (emptyMachine) Read([]byte) []byte   { return nil }
+func (emptyMachine) Snapshot() []byte     { return nil }
+func (emptyMachine) Restore([]byte) error { return nil }
 
 // firstServers returns the servers of a cluster of n.
 func firstServers(n int) []node.ID {
@@ -50,34 +50,34 @@ func rand(seed uint64) *randv2.Rand { return randv2.New(randv2.NewPCG(seed, 0)) 
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// silent is a machine that never sends anything.
-type silent struct{}
+// silentMachine is a machine that never sends anything.
+type silentMachine struct{}
 
-func (silent) Start()                        {}
-func (silent) Receive(node.ID, node.Message) {}
-func (silent) Timeout(node.Timer)            {}
-func (silent) Synced(node.Sync, error)       {}
+func (silentMachine) Start()                        {}
+func (silentMachine) Receive(node.ID, node.Message) {}
+func (silentMachine) Timeout(node.Timer)            {}
+func (silentMachine) Synced(node.Sync, error)       {}
 
-// office is the current leader, and the start of its term in office.
-type office struct {
+// leadership is the current leader, and the start of its term in office.
+type leadership struct {
 	leader node.ID
 	term   uint64
 	since  time.Duration
 }
 
 // look notices that a server became leader in a later term, or that the leader stepped down.
-func (o *office) look(now time.Duration, id node.ID, h node.Handler) {
+func (o *leadership) look(now time.Duration, id node.ID, h node.Handler) {
 	l, ok := h.(node.Leader)
 	if !ok {
 		return
 	}
 	switch term, leads := l.Leads(); {
 	case leads && (term > o.term || o.leader == 0):
-		*o = office{id, term, now}
+		*o = leadership{id, term, now}
 	case !leads && id == o.leader:
 		o.leader = 0
 	}
 }
 
 // held reports whether the leader has led for at least the given time.
-func (o *office) held(now, long time.Duration) bool { return o.leader != 0 && now-o.since >= long }
+func (o *leadership) held(now, long time.Duration) bool { return o.leader != 0 && now-o.since >= long }

@@ -97,9 +97,9 @@ func (e counted) messageRows(s Sample) []Row {
 		told = peers
 	}
 	return []Row{
-		exactly("requests per command", s.Mean(0), peers),
-		exactly("answers per command", s.Mean(1), peers),
-		exactly("further messages per command", s.Mean(2), told),
+		exactRow("requests per command", s.Mean(0), peers),
+		exactRow("answers per command", s.Mean(1), peers),
+		exactRow("further messages per command", s.Mean(2), told),
 	}
 }
 
@@ -107,9 +107,9 @@ func (e counted) messageRows(s Sample) []Row {
 func diskRows(s Sample) []Row {
 	const d, w = float64(delay), float64(syncTime)
 	return []Row{
-		exactly("client round trip, parallel (d)", s.Mean(0), (4*d+w)/d),
-		exactly("client round trip, serial (d)", s.Mean(1), (4*d+2*w)/d),
-		exactly("gain (W)", (s.Mean(1)-s.Mean(0))*d/w, 1),
+		exactRow("client round trip, parallel (d)", s.Mean(0), (4*d+w)/d),
+		exactRow("client round trip, serial (d)", s.Mean(1), (4*d+2*w)/d),
+		exactRow("gain (W)", (s.Mean(1)-s.Mean(0))*d/w, 1),
 	}
 }
 
@@ -122,13 +122,13 @@ type counted struct {
 // only returns a case with a single exact number.
 func (e counted) only(c *Case, measure func(seed uint64, values []float64) error, metric string, published float64) {
 	c.measure = measure
-	c.rows = func(s Sample) []Row { return []Row{exactly(metric, s.Mean(0), published)} }
+	c.rows = func(s Sample) []Row { return []Row{exactRow(metric, s.Mean(0), published)} }
 }
 
 // steady sends commands and measures the later ones, which must all take equally long.
 func (e counted) steady(seed uint64, values []float64) error {
 	w := e.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, e.cluster)
-	a := asker{server: 1, lead: e.protocol.lead, settle: time.Second, count: 100}
+	a := closedLoopClient{server: 1, lead: e.protocol.lead, settle: time.Second, count: 100}
 	latency, err := a.ask(w)
 	if err != nil {
 		return err
@@ -140,7 +140,7 @@ func (e counted) steady(seed uint64, values []float64) error {
 // phase1 sends a command to a cluster that has never had a leader.
 func (e counted) phase1(seed uint64, values []float64) error {
 	w := e.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, e.cluster)
-	a := asker{server: 1, count: 1}
+	a := closedLoopClient{server: 1, count: 1}
 	latency, err := a.ask(w)
 	if err != nil {
 		return err
@@ -153,7 +153,7 @@ func (e counted) phase1(seed uint64, values []float64) error {
 func (e counted) messages(seed uint64, values []float64) error {
 	const commands = 100
 	w := e.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, e.cluster)
-	a := asker{server: 1, lead: e.protocol.lead, settle: time.Second, pause: time.Second, count: 1 + commands}
+	a := closedLoopClient{server: 1, lead: e.protocol.lead, settle: time.Second, pause: time.Second, count: 1 + commands}
 	var sent [3]int
 	w.Observe(observer(func(ev *sim.Event) {
 		_, name, _ := strings.Cut(fmt.Sprintf("%T", ev.Message), ".")
@@ -198,7 +198,7 @@ func (e counted) disk(seed uint64, values []float64) error {
 				return e.protocol.server(env, e.cluster)
 			})
 		}
-		a := asker{server: 1, lead: e.protocol.lead, settle: time.Second, pause: time.Second, count: 20}
+		a := closedLoopClient{server: 1, lead: e.protocol.lead, settle: time.Second, pause: time.Second, count: 20}
 		latency, err := a.ask(w)
 		if err != nil {
 			return err

@@ -209,11 +209,11 @@ func (d delivery) measure(seed uint64, values []float64) error {
 // rows compares the counts with what the contract promises.
 func (d delivery) rows(s Sample) []Row {
 	lost, duplicated := sum(s.Column(lostColumn)), sum(s.Column(duplicatedColumn))
-	rows := []Row{d.lost(lost), d.duplicated(duplicated), exactly("unexpected", sum(s.Column(unexpectedColumn)), 0)}
+	rows := []Row{d.lost(lost), d.duplicated(duplicated), exactRow("unexpected", sum(s.Column(unexpectedColumn)), 0)}
 	if d.service.Promises().MayForget {
 		rows = append(rows, measured("runs that the judges object to", sum(s.Column(objectionColumn))))
 	} else {
-		rows = append(rows, exactly("runs that the judges object to", sum(s.Column(objectionColumn)), 0))
+		rows = append(rows, exactRow("runs that the judges object to", sum(s.Column(objectionColumn)), 0))
 	}
 	return append(rows, measured("recovered", sum(s.Column(recoveredColumn))), measured("delivered", sum(s.Column(deliveredColumn))))
 }
@@ -222,7 +222,7 @@ func (d delivery) lost(count float64) Row {
 	crash := d.fault == "leader-crash" || d.fault == "lagging-crash"
 	switch {
 	case d.fault == "none", !d.service.Promises().MayForget && d.contract != mq.AtMostOnce:
-		return exactly("lost", count, 0)
+		return exactRow("lost", count, 0)
 	case d.service.Name == lab.Alone.Name && crash, d.service.Promises().MayForget && d.fault == "lagging-crash":
 		return atLeast("lost, at least", count, 1)
 	}
@@ -232,14 +232,14 @@ func (d delivery) lost(count float64) Row {
 func (d delivery) duplicated(count float64) Row {
 	switch {
 	case d.fault == "none", !d.service.Promises().MayForget && d.contract == mq.AtMostOnce:
-		return exactly("duplicated", count, 0)
+		return exactRow("duplicated", count, 0)
 	case d.service.Promises().MayForget || d.contract == mq.AtMostOnce:
 	case d.fault == "consumer-crash", d.fault == "lost-ack":
 		return atLeast("duplicated, at least", count, 1)
 	case d.fault == "producer-retry" && d.contract == mq.AtLeastOnce:
 		return atLeast("duplicated, at least", count, 1)
 	case d.fault == "producer-retry":
-		return exactly("duplicated", count, 0)
+		return exactRow("duplicated", count, 0)
 	}
 	return measured("duplicated", count)
 }

@@ -22,16 +22,16 @@ func (s *service) start(now time.Duration) { s.last, s.gap = now, 0 }
 // longest returns the longest time without a new command, up to now.
 func (s *service) longest(now time.Duration) time.Duration { return max(s.gap, now-s.last) }
 
-// witness is a state machine that records when it is the first of its cluster to apply a command.
-type witness struct {
-	nothing
+// firstApplyRecorder is a state machine that records when it is the first of its cluster to apply a command.
+type firstApplyRecorder struct {
+	emptyMachine
 	service *service
 	now     func() time.Duration
 	applied int
 }
 
 // Apply implements rsm.StateMachine.
-func (m *witness) Apply([]byte) []byte {
+func (m *firstApplyRecorder) Apply([]byte) []byte {
 	m.applied++
 	if s := m.service; m.applied > s.commands {
 		s.commands = m.applied
@@ -41,10 +41,10 @@ func (m *witness) Apply([]byte) []byte {
 	return nil
 }
 
-// demand is a client that makes a server the leader. Then it sends new commands to all servers,
+// openLoopClient is a client that makes a server the leader. Then it sends new commands to all servers,
 // without waiting for answers. The leader accepts them.
-type demand struct {
-	silent
+type openLoopClient struct {
+	silentMachine
 	env     node.Env
 	servers []node.ID
 	first   node.ID
@@ -54,21 +54,21 @@ type demand struct {
 }
 
 // Start implements node.Handler.
-func (d *demand) Start() {
+func (d *openLoopClient) Start() {
 	d.env.Send(d.first, raft.TimeoutNow{}) // Paxos ignores this message, and needs none
 	d.ask(d.first)
 	d.env.SetTimer(0, d.every)
 }
 
 // Timeout implements node.Handler.
-func (d *demand) Timeout(node.Timer) {
+func (d *openLoopClient) Timeout(node.Timer) {
 	if start, end := d.pause.Window(); d.env.Now() < start || d.env.Now() >= end {
 		d.ask(d.servers...)
 	}
 	d.env.SetTimer(0, d.every)
 }
 
-func (d *demand) ask(servers ...node.ID) {
+func (d *openLoopClient) ask(servers ...node.ID) {
 	d.asked++
 	request := node.Message(rsm.Request{Client: rsm.ClientID(d.asked), Sequence: 1, Command: []byte{1}})
 	for _, id := range servers {

@@ -97,7 +97,7 @@ func parseWANCommit(c Case, kind string, p protocol, where string) (Case, error)
 			Servers: d.regions, Clients: []string{region}, RoundTrips: d.trips,
 		}}}
 		// The first command includes phase 1 of Paxos, and must end before the next.
-		a := asker{server: node.ID(leader + 1), lead: p.lead, settle: time.Minute, pause: time.Minute, count: 20}
+		a := closedLoopClient{server: node.ID(leader + 1), lead: p.lead, settle: time.Minute, pause: time.Minute, count: 20}
 		latency, err := a.ask(p.build(config, cluster))
 		if err != nil {
 			return err
@@ -106,7 +106,7 @@ func parseWANCommit(c Case, kind string, p protocol, where string) (Case, error)
 		return nil
 	}
 	c.rows = func(s Sample) []Row {
-		return []Row{exactly("commit (ms)", s.Mean(0), d.nearest(region, quorum-1))}
+		return []Row{exactRow("commit (ms)", s.Mean(0), d.nearest(region, quorum-1))}
 	}
 	return c, nil
 }

@@ -54,25 +54,25 @@ func parseDuel(name string) (c Case, err error) {
 	}
 	c.width = 2
 	c.measure = func(seed uint64, values []float64) error {
-		chosen, attempts := d.fight(seed, func(duelEvent) {}, nil)
+		chosen, attempts := d.run(seed, func(duelEvent) {}, nil)
 		values[0], values[1] = number(chosen), float64(attempts)
 		return nil
 	}
 	c.trace = func(seed uint64) (events []sim.Event, err error) {
 		first := d
 		first.attempts = min(d.attempts, 6)
-		first.fight(seed, func(duelEvent) {}, &events)
+		first.run(seed, func(duelEvent) {}, &events)
 		return events, nil
 	}
 	c.rows = func(s Sample) []Row {
 		sorted := s.Sorted(1)
 		switch {
 		case d.proposers == 1:
-			return []Row{exactly("something is chosen", s.Mean(0), 1), exactly("attempts", s.Mean(1), 1)}
+			return []Row{exactRow("something is chosen", s.Mean(0), 1), exactRow("attempts", s.Mean(1), 1)}
 		case d.backoff == 0:
-			return []Row{exactly("something is chosen", s.Mean(0), 0), exactly("attempts", s.Mean(1), float64(d.attempts))}
+			return []Row{exactRow("something is chosen", s.Mean(0), 0), exactRow("attempts", s.Mean(1), float64(d.attempts))}
 		}
-		return []Row{exactly("something is chosen", s.Mean(0), 1), measured("attempts p50", quantile(sorted, 0.5)), measured("attempts p99", quantile(sorted, 0.99))}
+		return []Row{exactRow("something is chosen", s.Mean(0), 1), measured("attempts p50", quantile(sorted, 0.5)), measured("attempts p99", quantile(sorted, 0.99))}
 	}
 	return c, nil
 }
@@ -104,9 +104,9 @@ const (
 	duelChosen                     // the proposer knows its value to be chosen
 )
 
-// fight runs the duel and reports its events. It returns whether a value was chosen, and after how
+// run runs the duel and reports its events. It returns whether a value was chosen, and after how
 // many attempts. If events is not nil, it stores the messages there.
-func (d duel) fight(seed uint64, tell func(duelEvent), events *[]sim.Event) (chosen bool, attempts int) {
+func (d duel) run(seed uint64, tell func(duelEvent), events *[]sim.Event) (chosen bool, attempts int) {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(duelDelay)}})
 	if events != nil {
 		record(w, events, sim.Sent, sim.Delivered)
@@ -118,7 +118,7 @@ func (d duel) fight(seed uint64, tell func(duelEvent), events *[]sim.Event) (cho
 		if i < d.proposers {
 			w.AddServer(func(env node.Env) node.Handler { return synod.NewProposer(env, config, synod.Value('A'+rune(i))) })
 		} else {
-			w.AddServer(func(node.Env) node.Handler { return silent{} })
+			w.AddServer(func(node.Env) node.Handler { return silentMachine{} })
 		}
 	}
 	for range acceptors {
@@ -160,7 +160,7 @@ func (d duel) fight(seed uint64, tell func(duelEvent), events *[]sim.Event) (cho
 // drawDuel draws the first attempts of the duel, and of one with pauses.
 func drawDuel(r *Result) []Picture {
 	without, with := duel{2, 0, 12}, duel{2, 40 * duelDelay, 12}
-	seed := with.instructive(r.Seed)
+	seed := with.exampleSeed(r.Seed)
 	return []Picture{{"dueling-proposers", plots.Charts("Dueling proposers",
 		without.chart("no pause: nothing is ever chosen", r.Seed),
 		with.chart(fmt.Sprintf("random pauses of up to 40 d, from seed %d: in the end one has the time", seed), seed))}}
@@ -169,12 +169,12 @@ func drawDuel(r *Result) []Picture {
 // duelShown is the time that a picture shows, in units of d.
 const duelShown = 90
 
-// instructive finds a seed in which some attempts are refused before one succeeds, and which fits
+// exampleSeed finds a seed in which some attempts are refused before one succeeds, and which fits
 // into the picture.
-func (d duel) instructive(seed uint64) uint64 {
+func (d duel) exampleSeed(seed uint64) uint64 {
 	for from := seed; from < seed+1000; from++ {
 		end := time.Duration(0)
-		chosen, attempts := d.fight(from, func(e duelEvent) { end = e.at }, nil)
+		chosen, attempts := d.run(from, func(e duelEvent) { end = e.at }, nil)
 		if chosen && attempts >= 4 && end <= duelShown*duelDelay {
 			return from
 		}
@@ -191,7 +191,7 @@ func (d duel) chart(heading string, seed uint64) plots.Chart {
 	}
 	began := make(map[int]float64)
 	var points [3][3][]plots.Point // by proposer and moment
-	d.fight(seed, func(e duelEvent) {
+	d.run(seed, func(e duelEvent) {
 		point := plots.Point{X: float64(e.at) / float64(duelDelay), Y: float64(e.attempt)}
 		points[e.proposer][e.what] = append(points[e.proposer][e.what], point)
 		if e.what == duelPrepares {

@@ -110,7 +110,7 @@ func parseFigure16(name string) (c Case, err error) {
 
 // neverElected returns the rows if no trial should elect a leader.
 func neverElected(s Sample) []Row {
-	return []Row{measured("trials", float64(s.Trials())), exactly("leaders elected within 1000 timeouts", float64(len(s.Sorted(0))), 0)}
+	return []Row{measured("trials", float64(s.Trials())), exactRow("leaders elected within 1000 timeouts", float64(len(s.Sorted(0))), 0)}
 }
 
 // electedLate compares cases with equal timeouts with the bound that the source gives for its own
@@ -124,9 +124,9 @@ func electedLate(s Sample, name string) []Row {
 	}
 	return append(rows,
 		atLeast("minimum, at least", quantile(sorted, 0), 9000),
-		beside("minimum", quantile(sorted, 0), releasedMinimum),
-		beside("p50", quantile(sorted, 0.5), source.p50),
-		beside("mean", mean(sorted), source.mean))
+		shownRow("minimum", quantile(sorted, 0), releasedMinimum),
+		shownRow("p50", quantile(sorted, 0.5), source.p50),
+		shownRow("mean", mean(sorted), source.mean))
 }
 
 // releasedMinimum is the shortest of the released samples of 150-150.
@@ -143,9 +143,9 @@ func figure16Rows(s Sample, name string) []Row {
 		case published == 0:
 			return measured(metric, value)
 		case fraction == 0 || name == "150-151":
-			return beside(metric, value, published)
+			return shownRow(metric, value, published)
 		}
-		return near(metric, value, published, fraction)
+		return relativeRow(metric, value, published, fraction)
 	}
 	return []Row{
 		row("p50", quantile(sorted, 0.50), source.p50, 0.05),
@@ -171,13 +171,13 @@ type crashElection struct {
 // heartbeat of a new leader, in milliseconds.
 func (e *crashElection) measure(seed uint64, values []float64) error {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: e.latency}})
-	old := &doomedLeader{servers: e.config.Servers, interval: e.config.HeartbeatInterval}
+	old := &crashingLeader{servers: e.config.Servers, interval: e.config.HeartbeatInterval}
 	w.AddServer(func(env node.Env) node.Handler { old.env = env; return old })
 	w.Inject(e.drifts(seed))
 	heard := 0
 	for range e.config.Servers[1:] {
 		w.AddServer(func(env node.Env) node.Handler {
-			return &survivor{Server: raft.New(logCabinTimers{env, e.late}, e.config, nothing{}), heard: &heard}
+			return &survivor{Server: raft.New(logCabinTimers{env, e.late}, e.config, emptyMachine{}), heard: &heard}
 		})
 	}
 	for heard < len(e.config.Servers)-2 && w.Step() {
@@ -202,10 +202,10 @@ func (e *crashElection) drifts(seed uint64) (faults sim.Schedule) {
 	return faults
 }
 
-// doomedLeader leads term 1. When the world begins, it sends its last heartbeat to all servers. It
+// crashingLeader leads term 1. When the world begins, it sends its last heartbeat to all servers. It
 // crashes at a random time before the next one. With the heartbeat it sends a part of its log,
 // which is longer for followers with lower numbers.
-type doomedLeader struct {
+type crashingLeader struct {
 	env      node.Env
 	servers  []node.ID
 	interval time.Duration
@@ -217,7 +217,7 @@ type doomedLeader struct {
 var unequalLogs = someEntries(25)
 
 // Start implements node.Handler.
-func (l *doomedLeader) Start() {
+func (l *crashingLeader) Start() {
 	for i, id := range l.servers[1:] {
 		entries := len(l.servers) - 1 - i
 		l.env.Send(id, raft.AppendEntries{Term: 1, Entries: unequalLogs[:entries:entries]})
@@ -227,13 +227,13 @@ func (l *doomedLeader) Start() {
 }
 
 // Timeout implements node.Handler.
-func (l *doomedLeader) Timeout(node.Timer) { l.env.Exit(errors.New("crash")) }
+func (l *crashingLeader) Timeout(node.Timer) { l.env.Exit(errors.New("crash")) }
 
 // Receive implements node.Handler.
-func (*doomedLeader) Receive(node.ID, node.Message) {}
+func (*crashingLeader) Receive(node.ID, node.Message) {}
 
 // Synced implements node.Handler.
-func (*doomedLeader) Synced(node.Sync, error) {}
+func (*crashingLeader) Synced(node.Sync, error) {}
 
 // survivor counts the servers that have heard from a leader of a term after 1.
 type survivor struct {

@@ -37,18 +37,18 @@ var figure8 = Experiment{
 	parse: fixedCases(
 		Case{Name: "d1", limit: 1, width: 4, measure: untraced(figure8Story1), trace: traced(figure8Story1), rows: func(s Sample) []Row {
 			return []Row{
-				exactly("(c): servers with the entry of term 2", s.Mean(0), 3),
-				exactly("(c): commit index of S1", s.Mean(1), 0),
-				exactly("S5 leads", s.Mean(2), 1),
-				exactly("servers with the entry of term 3", s.Mean(3), 5),
+				exactRow("(c): servers with the entry of term 2", s.Mean(0), 3),
+				exactRow("(c): commit index of S1", s.Mean(1), 0),
+				exactRow("S5 leads", s.Mean(2), 1),
+				exactRow("servers with the entry of term 3", s.Mean(3), 5),
 			}
 		}},
 		Case{Name: "d2", limit: 1, width: 4, measure: untraced(figure8Story2), trace: traced(figure8Story2), rows: func(s Sample) []Row {
 			return []Row{
-				exactly("servers with the entry of term 2", s.Mean(0), 3),
-				exactly("commit index of S1", s.Mean(1), 3),
-				exactly("S5 leads", s.Mean(2), 0),
-				exactly("later: servers with the entry of term 2", s.Mean(3), 3),
+				exactRow("servers with the entry of term 2", s.Mean(0), 3),
+				exactRow("commit index of S1", s.Mean(1), 3),
+				exactRow("S5 leads", s.Mean(2), 0),
+				exactRow("later: servers with the entry of term 2", s.Mean(3), 3),
 			}
 		}},
 	),
@@ -63,7 +63,7 @@ type cue struct {
 
 // conductor is a client that sends messages at given times, in order.
 type conductor struct {
-	silent
+	silentMachine
 	env     node.Env
 	cues    []cue
 	replies []rsm.AdminReply // to what it asked
@@ -105,7 +105,7 @@ func figure8World(seed uint64, events *[]sim.Event, cues ...cue) *sim.World {
 			if err := raft.WriteLog(env, 3, entries...); err != nil {
 				panic(err)
 			}
-			return raft.New(env, config, nothing{})
+			return raft.New(env, config, emptyMachine{})
 		})
 	}
 	w.AddClient(func(env node.Env) node.Handler {
@@ -131,8 +131,8 @@ func withEntry(w *sim.World, term raft.Term) (count float64) {
 	return count
 }
 
-// firstReign makes S1 the leader, records the result, and crashes it.
-func firstReign(w *sim.World, values []float64) error {
+// firstTerm makes S1 the leader, records the result, and crashes it.
+func firstTerm(w *sim.World, values []float64) error {
 	if err := w.Run(20 * time.Millisecond); err != nil {
 		return err
 	}
@@ -167,7 +167,7 @@ func figure8Story1(seed uint64, values []float64, events *[]sim.Event) error {
 		sim.Filter{Span: sim.Between(0, 55*time.Millisecond), Types: "AppendEntries", From: "S1", To: "S2+S4+S5", Drop: 1},
 		sim.Filter{Span: sim.Between(6*time.Millisecond, 55*time.Millisecond), Types: "AppendEntries", From: "S1", To: "S3", Drop: 1},
 	})
-	if err := firstReign(w, values); err != nil {
+	if err := firstTerm(w, values); err != nil {
 		return err
 	}
 	if err := w.Run(100 * time.Millisecond); err != nil {
@@ -188,7 +188,7 @@ func figure8Story2(seed uint64, values []float64, events *[]sim.Event) error {
 	w.Inject(sim.Schedule{
 		sim.Filter{Span: sim.Between(0, 55*time.Millisecond), Types: "AppendEntries", From: "S1", To: "S4+S5", Drop: 1},
 	})
-	if err := firstReign(w, values); err != nil {
+	if err := firstTerm(w, values); err != nil {
 		return err
 	}
 	if err := w.Run(time.Second); err != nil {

@@ -70,13 +70,13 @@ func parseFlexible(name string) (c Case, err error) {
 		return nil
 	}
 	c.rows = func(s Sample) []Row {
-		rows := []Row{exactly("configuration is accepted", s.Mean(0), number(meet))}
+		rows := []Row{exactRow("configuration is accepted", s.Mean(0), number(meet))}
 		if !meet {
 			return rows
 		}
 		return append(rows,
-			exactly(fmt.Sprintf("commits with %d of %d down", n/2, n), s.Mean(1), number(n-n/2 >= q2)),
-			exactly("runs with lost or contradictory values", sum(s.Column(2)), 0))
+			exactRow(fmt.Sprintf("commits with %d of %d down", n/2, n), s.Mean(1), number(n-n/2 >= q2)),
+			exactRow("runs with lost or contradictory values", sum(s.Column(2)), 0))
 	}
 	return c, nil
 }
@@ -99,10 +99,10 @@ func (f flexible) commitsWithDown(seed uint64, down int) bool {
 		w.AddServer(func(env node.Env) node.Handler {
 			c := f.config(servers)
 			c.CheckQuorum = false // the leader stays, whichever servers are down
-			return paxos.New(env, c, nothing{})
+			return paxos.New(env, c, emptyMachine{})
 		})
 	}
-	a := &asker{server: 1, pause: 10 * time.Millisecond, count: 100}
+	a := &closedLoopClient{server: 1, pause: 10 * time.Millisecond, count: 100}
 	w.AddClient(func(env node.Env) node.Handler { a.env = env; return a })
 	for i := range down {
 		w.At(200*time.Millisecond, func() { w.Crash(servers[f.n-1-i]) })

@@ -77,7 +77,7 @@ func gather(k, n int, t trip, seed uint64, values []float64) error {
 }
 
 type answerer struct {
-	silent
+	silentMachine
 	env node.Env
 }
 
@@ -91,7 +91,7 @@ func (a *answerer) Receive(from node.ID, m node.Message) {
 // gatherer sends a question to all machines. When all messages of a round have arrived, it starts
 // the next.
 type gatherer struct {
-	silent
+	silentMachine
 	env      node.Env
 	machines []node.ID
 	enough   int
@@ -121,7 +121,7 @@ func (g *gatherer) Receive(_ node.ID, m node.Message) {
 	}
 	if g.answers++; g.answers == g.enough && g.round <= len(g.values) {
 		g.values[g.round-1] = milliseconds(g.env.Now() - g.asked)
-		g.env.SetTimer(0, quiet)
+		g.env.SetTimer(0, settleTime)
 	}
 }
 

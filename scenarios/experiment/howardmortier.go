@@ -43,19 +43,19 @@ var paxosRaftLogs = Experiment{
 		return fixedCases(
 			Case{Name: "paxos/s1", limit: 1, width: 3, measure: paxosFromLogs, rows: func(s Sample) []Row {
 				return []Row{
-					truth("s1 leads", s.Mean(0) == 1, true), exactly("ballot", s.Mean(1), 4),
-					truth("s1 holds 1:A 4:B 4:C", s.Mean(2) == 1, true),
+					truthRow("s1 leads", s.Mean(0) == 1, true), exactRow("ballot", s.Mean(1), 4),
+					truthRow("s1 holds 1:A 4:B 4:C", s.Mean(2) == 1, true),
 				}
 			}},
 			Case{Name: "raft/s1", limit: 1, width: 2, measure: raftFromLogs(1), rows: func(s Sample) []Row {
-				return []Row{truth("s1 leads", s.Mean(0) == 1, false), measured("elections tried", s.Mean(1))}
+				return []Row{truthRow("s1 leads", s.Mean(0) == 1, false), measured("elections tried", s.Mean(1))}
 			}},
 			Case{Name: "raft/s2", limit: 1, width: 2, measure: raftFromLogs(2), rows: func(s Sample) []Row {
-				return []Row{truth("s2 leads", s.Mean(0) == 1, true), measured("elections tried", s.Mean(1))}
+				return []Row{truthRow("s2 leads", s.Mean(0) == 1, true), measured("elections tried", s.Mean(1))}
 			}},
 			Case{Name: "elections/paxos", width: 2, measure: paxosElection, rows: func(s Sample) []Row {
 				return []Row{
-					exactly("elections with a split vote", sum(s.Column(0)), 0),
+					exactRow("elections with a split vote", sum(s.Column(0)), 0),
 					measured("ballots overtaken per election", s.Mean(1)),
 				}
 			}},
@@ -103,7 +103,7 @@ func paxosWithLogs(seed uint64) *sim.World {
 			if i != 0 { // s1 is the first to miss a leader
 				own.LeaderTimeoutMin, own.LeaderTimeoutMax = never, 2*never
 			}
-			return paxos.New(env, own, nothing{})
+			return paxos.New(env, own, emptyMachine{})
 		})
 	}
 	w.At(0, func() { w.Crash(3) })
@@ -152,7 +152,7 @@ func raftWithLogs(seed uint64, stands node.ID) *sim.World {
 			if env.ID() != stands {
 				own.ElectionTimeoutMin, own.ElectionTimeoutMax = never, 2*never
 			}
-			return raft.New(env, own, nothing{})
+			return raft.New(env, own, emptyMachine{})
 		})
 	}
 	w.At(0, func() { w.Crash(3) })
@@ -193,7 +193,7 @@ func elections(seed uint64, server func(env node.Env, servers []node.ID) node.Ha
 func paxosElection(seed uint64, values []float64) error {
 	w := elections(seed, func(env node.Env, servers []node.ID) node.Handler {
 		config := paxos.DefaultConfig(servers)
-		return paxos.New(env, config, nothing{})
+		return paxos.New(env, config, emptyMachine{})
 	})
 	var prepared []paxos.Ballot
 	led := false
@@ -216,7 +216,7 @@ func paxosElection(seed uint64, values []float64) error {
 // raftElection records whether the first term ended without a leader.
 func raftElection(seed uint64, values []float64) error {
 	w := elections(seed, func(env node.Env, servers []node.ID) node.Handler {
-		return raft.New(env, plainRaft(servers, 150*time.Millisecond, 300*time.Millisecond), nothing{})
+		return raft.New(env, plainRaft(servers, 150*time.Millisecond, 300*time.Millisecond), emptyMachine{})
 	})
 	led := raft.Term(0)
 	w.Observe(observer(func(e *sim.Event) {

@@ -14,7 +14,7 @@ func (k kafka) rows(s Sample) (rows []Row) {
 		case k.happens(metric):
 			rows = append(rows, atLeast(metric+", at least", count(column), 1))
 		case k.neverHappens(metric):
-			rows = append(rows, exactly(metric, count(column), 0))
+			rows = append(rows, exactRow(metric, count(column), 0))
 		default:
 			rows = append(rows, measured(metric, count(column)))
 		}
@@ -28,9 +28,9 @@ func (k kafka) rows(s Sample) (rows []Row) {
 		switch {
 		case k.acks == insync.AcksAll && k.config.MinInSync > 1:
 			refused = atLeast("refused, too few in sync, at least", count(refusedColumn), 1)
-			tooFew = exactly("acknowledged while all followers are down", count(tooFewColumn), 0)
+			tooFew = exactRow("acknowledged while all followers are down", count(tooFewColumn), 0)
 		case k.acks != insync.AcksAll:
-			refused = exactly("refused, too few in sync", count(refusedColumn), 0)
+			refused = exactRow("refused, too few in sync", count(refusedColumn), 0)
 			tooFew = atLeast("acknowledged while all followers are down, at least", count(tooFewColumn), 1)
 		}
 		rows = append(rows, refused, tooFew)

@@ -31,9 +31,9 @@ var membership2015 = Experiment{
 	Cases:  []string{"mended"},
 	parse: fixedCases(Case{Name: "mended", limit: 1, width: 3, measure: changeMembers, rows: func(s Sample) []Row {
 		return []Row{
-			exactly("change before an own entry is committed: refused", s.Mean(0), 1),
-			exactly("change after: done", s.Mean(1), 1),
-			exactly("S1 leads", s.Mean(2), 0),
+			exactRow("change before an own entry is committed: refused", s.Mean(0), 1),
+			exactRow("change after: done", s.Mean(1), 1),
+			exactRow("S1 leads", s.Mean(2), 0),
 		}
 	}}),
 }
@@ -55,7 +55,7 @@ func changeMembers(seed uint64, values []float64) error {
 			if err := raft.WriteLog(env, 1, past...); err != nil {
 				panic(err)
 			}
-			return raft.New(env, config, nothing{})
+			return raft.New(env, config, emptyMachine{})
 		})
 	}
 	remove := func(id uint64) node.Message { return rsm.ChangeMembership{ID: id, Servers: []node.ID{2, 3, 4}} }

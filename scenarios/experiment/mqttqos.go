@@ -147,19 +147,19 @@ func (e exchange) rows(s Sample) []Row {
 	onward := count(lastHopColumn) / (count(publishedColumn) * float64(e.subscribers))
 	if e.loss == 0 {
 		return []Row{
-			exactly("messages per delivery, publisher to broker", first, packets[e.qos]),
-			exactly("messages per delivery, broker to subscriber", onward, packets[last]),
-			exactly("lost", count(missingColumn), 0),
-			exactly("delivered twice", count(againColumn), 0),
+			exactRow("messages per delivery, publisher to broker", first, packets[e.qos]),
+			exactRow("messages per delivery, broker to subscriber", onward, packets[last]),
+			exactRow("lost", count(missingColumn), 0),
+			exactRow("delivered twice", count(againColumn), 0),
 		}
 	}
 	// The rate at which the broker takes a repeated message for a new one.
 	taken := []float64{1 - e.loss, 1 / (1 - e.loss), 1}[e.qos]
 	rows := []Row{
-		near("messages per message published, publisher to broker", first, packetsOf(e.qos, e.loss), 0.05),
-		near("messages per message published, broker to subscriber", onward, taken*packetsOf(last, e.loss), 0.05),
-		exactly("lost", count(missingColumn), 0),
-		exactly("delivered twice", count(againColumn), 0),
+		relativeRow("messages per message published, publisher to broker", first, packetsOf(e.qos, e.loss), 0.05),
+		relativeRow("messages per message published, broker to subscriber", onward, taken*packetsOf(last, e.loss), 0.05),
+		exactRow("lost", count(missingColumn), 0),
+		exactRow("delivered twice", count(againColumn), 0),
 	}
 	if last == 0 {
 		rows[2] = atLeast("lost, at least", count(missingColumn), 1)
@@ -183,7 +183,7 @@ const mqttInterval = 20 * time.Millisecond
 
 // mqttPublisher publishes one message at a time.
 type mqttPublisher struct {
-	silent
+	silentMachine
 	env       node.Env
 	hop       *mqtt.Sender
 	qos       mqtt.QoS
@@ -221,7 +221,7 @@ func (p *mqttPublisher) Receive(_ node.ID, m node.Message) { p.hop.Receive(m) }
 
 // mqttSubscriber receives messages.
 type mqttSubscriber struct {
-	silent
+	silentMachine
 	hop *mqtt.Receiver
 }
 

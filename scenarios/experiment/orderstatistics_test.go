@@ -57,16 +57,16 @@ func TestQuantileIsNearestRank(t *testing.T) {
 // TestRowsCanBeOut checks that a verdict is not always ok.
 func TestRowsCanBeOut(t *testing.T) {
 	for _, out := range []Row{
-		within("", 1.2, 1, 0.1), near("", 106, 100, 0.05), exactly("", 4.000001, 4), exactly("", math.NaN(), 4),
-		atMost("", 0.36, 0.35), atLeast("", 8, 9), truth("", true, false),
+		absoluteRow("", 1.2, 1, 0.1), relativeRow("", 106, 100, 0.05), exactRow("", 4.000001, 4), exactRow("", math.NaN(), 4),
+		atMost("", 0.36, 0.35), atLeast("", 8, 9), truthRow("", true, false),
 	} {
 		assert.Equal(t, "OUT", out.Verdict())
 	}
 	for _, in := range []Row{
-		within("", 1.2, 1.1, 0.1), near("", 104, 100, 0.05), exactly("", 4, 4), atMost("", 0.35, 0.35), atLeast("", 9, 9), truth("", true, true),
+		absoluteRow("", 1.2, 1.1, 0.1), relativeRow("", 104, 100, 0.05), exactRow("", 4, 4), atMost("", 0.35, 0.35), atLeast("", 9, 9), truthRow("", true, true),
 	} {
 		assert.Equal(t, "ok", in.Verdict())
 	}
 	assert.Empty(t, measured("", 1).Verdict())
-	assert.Empty(t, beside("", 1, 2).Verdict())
+	assert.Empty(t, shownRow("", 1, 2).Verdict())
 }

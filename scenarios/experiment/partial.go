@@ -197,16 +197,16 @@ func (p partial) rows(s Sample) []Row {
 		if *claimed {
 			// With long election timeouts, a minute is only about a dozen of them. One trial in ten
 			// may then not have settled.
-			return within(metric, s.Mean(column), 1, 0.1)
+			return absoluteRow(metric, s.Mean(column), 1, 0.1)
 		}
-		return exactly(metric, s.Mean(column), 0)
+		return exactRow(metric, s.Mean(column), 0)
 	}
 	count := func(metric string, column int, none *bool) Row {
 		switch {
 		case none == nil:
 			return measured(metric, s.Mean(column))
 		case *none:
-			return exactly(metric, s.Mean(column), 0)
+			return exactRow(metric, s.Mean(column), 0)
 		}
 		return atLeast(metric+", at least", s.Mean(column), 1)
 	}
@@ -227,10 +227,10 @@ func (p partial) rows(s Sample) []Row {
 	}
 	plain := p.rule.name == "raft" || p.rule.name == "raft-no-op"
 	if p.shape.name == "chained" && plain {
-		rows[2] = beside("settles", s.Mean(settlesColumn), 0) // see the story
+		rows[2] = shownRow("settles", s.Mean(settlesColumn), 0) // see the story
 		if d, known := decidedInChain[p.length][p.timeout]; known {
 			value, interval := d.ratio()
-			rows[5] = within("committed", s.Mean(committedColumn), value, interval)
+			rows[5] = absoluteRow("committed", s.Mean(committedColumn), value, interval)
 		}
 	}
 	return rows
@@ -244,10 +244,10 @@ func (p partial) measure(seed uint64, values []float64) error {
 	var terms termLog
 	for range servers {
 		w.AddServer(func(env node.Env) node.Handler {
-			return p.rule.server(env, servers, p.timeout, &witness{service: &service, now: w.Now})
+			return p.rule.server(env, servers, p.timeout, &firstApplyRecorder{service: &service, now: w.Now})
 		})
 	}
-	demand := &demand{servers: servers, first: p.shape.leader, every: p.timeout / 10}
+	demand := &openLoopClient{servers: servers, first: p.shape.leader, every: p.timeout / 10}
 	w.AddClient(func(env node.Env) node.Handler { demand.env = env; return demand })
 	w.Watch(func(_ node.ID, h node.Handler) error { terms.look(h); return nil })
 	begin := 10 * p.timeout

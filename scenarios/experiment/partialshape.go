@@ -50,13 +50,13 @@ var partialShapes = []partialShape{
 	{"chained-idle", 3, 2, true, shaped(sim.Chained), map[string]claim{
 		"raft": {settles: no, keepsLeader: no}, "raft-prevote-checkquorum": keepsLeader,
 	}},
-	{"two-pendants", 5, 3, false, without("S1-S4", "S1-S5", "S2-S5", "S3-S4", "S4-S5"), map[string]claim{
+	{"two-pendants", 5, 3, false, cutLinks("S1-S4", "S1-S5", "S2-S5", "S3-S4", "S4-S5"), map[string]claim{
 		"raft": settlesNot, "raft-no-op": settlesNot, "raft-prevote": settles,
 	}},
-	{"lone-leader", 5, 4, false, without("S1-S4", "S3-S4", "S5-S1", "S5-S2", "S5-S3", "S5-S4"), map[string]claim{
+	{"lone-leader", 5, 4, false, cutLinks("S1-S4", "S3-S4", "S5-S1", "S5-S2", "S5-S3", "S5-S4"), map[string]claim{
 		"raft-prevote": servesNot, "raft-prevote-checkquorum": serves,
 	}},
-	{"rejoin", 5, 3, false, without("S1-S2+S3+S4+S5"), map[string]claim{
+	{"rejoin", 5, 3, false, cutLinks("S1-S2+S3+S4+S5"), map[string]claim{
 		"raft-prevote": keepsTerm, "raft-prevote-checkquorum": keepsTerm,
 	}},
 }
@@ -68,8 +68,8 @@ func shaped(name sim.ShapeName) func(sim.Span, time.Duration) sim.Schedule {
 	}
 }
 
-// without returns faults that cut links.
-func without(links ...string) func(sim.Span, time.Duration) sim.Schedule {
+// cutLinks returns faults that cut links.
+func cutLinks(links ...string) func(sim.Span, time.Duration) sim.Schedule {
 	return func(span sim.Span, _ time.Duration) (faults sim.Schedule) {
 		for _, link := range links {
 			side, other, _ := strings.Cut(link, "-")
@@ -113,5 +113,5 @@ func parseShape(text string) (partialShape, error) {
 		}
 		links = append(links, fmt.Sprintf("S%d-S%d", a, b))
 	}
-	return partialShape{name: text, servers: n, leader: node.ID(leader), faults: without(links...)}, nil
+	return partialShape{name: text, servers: n, leader: node.ID(leader), faults: cutLinks(links...)}, nil
 }

@@ -75,9 +75,9 @@ func (q queue) rows(s Sample) []Row {
 	between := s.Mean(2)
 	l, lambda := s.Mean(1)/between, 1/between
 	return []Row{
-		near("wait", sojourn-1, wait, 0.03),
-		near("sojourn", sojourn, wait+1, 0.03),
-		near("L, beside λW", l, lambda*sojourn, 0.005),
+		relativeRow("wait", sojourn-1, wait, 0.03),
+		relativeRow("sojourn", sojourn, wait+1, 0.03),
+		relativeRow("L, beside λW", l, lambda*sojourn, 0.005),
 	}
 }
 
@@ -108,7 +108,7 @@ func (q queue) measure(seed uint64, values []float64) error {
 	default:
 		w.AddServer(func(env node.Env) node.Handler { return &receiver{env: env} })
 		w.AddClient(func(env node.Env) node.Handler { return &sender{q.arrivals(env, m), true} })
-		w.AddClient(func(node.Env) node.Handler { return silent{} })
+		w.AddClient(func(node.Env) node.Handler { return silentMachine{} })
 		w.Observe(observer(func(e *sim.Event) {
 			if e.Machine == 1 {
 				m.leaves()
@@ -189,7 +189,7 @@ func (m *meter) leaves() {
 
 // arrivals is a machine that generates requests at random times.
 type arrivals struct {
-	silent
+	silentMachine
 	env   node.Env
 	meter *meter
 	mean  float64 // time between two, in nanoseconds
@@ -237,7 +237,7 @@ func (s *sender) Timeout(node.Timer) {
 // receiver receives the requests. If it has an environment, it forwards each of them after
 // processing it.
 type receiver struct {
-	silent
+	silentMachine
 	env   node.Env
 	meter *meter
 }

@@ -97,7 +97,7 @@ func parseQueueRule(name string) (c Case, err error) {
 
 func (r rule) rows(s Sample) (rows []Row) {
 	for i, f := range r.facts {
-		rows = append(rows, exactly(f.metric, s.Mean(i), f.promise))
+		rows = append(rows, exactRow(f.metric, s.Mean(i), f.promise))
 	}
 	return rows
 }

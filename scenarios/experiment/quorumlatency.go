@@ -101,13 +101,13 @@ func latencyRows(s Sample, expected *orderStatistic, ofMean, ofP99 float64) []Ro
 	// If a distribution varies more than the exponential one, a hundred thousand trials can't
 	// determine p99 to one percent.
 	if deviation(sorted) > 1.1*mean {
-		return []Row{beside("mean", mean, expected.mean()), beside("p99", p99, expected.quantile(0.99))}
+		return []Row{shownRow("mean", mean, expected.mean()), shownRow("p99", p99, expected.quantile(0.99))}
 	}
 	if ofMean > 0 {
-		rows[0] = near("mean", mean, expected.mean(), ofMean)
+		rows[0] = relativeRow("mean", mean, expected.mean(), ofMean)
 	}
 	if ofP99 > 0 {
-		rows[1] = near("p99", p99, expected.quantile(0.99), ofP99)
+		rows[1] = relativeRow("p99", p99, expected.quantile(0.99), ofP99)
 	}
 	return rows
 }
@@ -120,9 +120,9 @@ type commits struct {
 	trip     trip
 }
 
-// quiet is a pause in which all messages arrive, except for the extremes of a heavy tail. Virtual
+// settleTime is a pause in which all messages arrive, except for the extremes of a heavy tail. Virtual
 // time costs nothing.
-const quiet = time.Minute
+const settleTime = time.Minute
 
 // measure sends one command for each value.
 func (e commits) measure(seed uint64, values []float64) error {
@@ -134,7 +134,7 @@ func (e commits) measure(seed uint64, values []float64) error {
 	w.Inject(sim.Schedule{sim.Filter{Types: delayed, Delay: e.trip.distribution}})
 	// The client is next to the leader, so it waits only for the commit. Its first command is not
 	// counted, because it includes phase 1 of Paxos.
-	a := asker{server: 1, lead: e.protocol.lead, settle: quiet, pause: quiet, count: len(values) + 1}
+	a := closedLoopClient{server: 1, lead: e.protocol.lead, settle: settleTime, pause: settleTime, count: len(values) + 1}
 	latency, err := a.ask(w)
 	if err != nil {
 		return err

@@ -67,7 +67,7 @@ func parseReadSafety(name string) (c Case, err error) {
 	default:
 		return c, errors.New("it is unknown")
 	}
-	if r.beyond() {
+	if r.exceedsDriftBound() {
 		r.protocol.Invariants = nil // which see a second leader before a client can tell
 	}
 	c.limit, c.width = 1000, 2
@@ -75,10 +75,10 @@ func parseReadSafety(name string) (c Case, err error) {
 	return c, nil
 }
 
-// beyond reports whether the clock is slower than leases allow. Other servers may elect a leader
+// exceedsDriftBound reports whether the clock is slower than leases allow. Other servers may elect a leader
 // one election timeout after they last heard from the old one. Its lease is shorter than that by
 // the drift bound.
-func (r readCase) beyond() bool { return r.reads == lab.ReadLease && 1/(1+r.drift) > 1.1 }
+func (r readCase) exceedsDriftBound() bool { return r.reads == lab.ReadLease && 1/(1+r.drift) > 1.1 }
 
 func (r readCase) scenario() lab.Scenario {
 	return lab.Scenario{
@@ -121,8 +121,8 @@ func (r readCase) rows(sample Sample) []Row {
 	switch {
 	case r.slow:
 		return []Row{atLeast("runs with a stale read, at least", stale, 1), leaders}
-	case r.beyond(): // when it shows depends on the time of the fault on when it happens
+	case r.exceedsDriftBound(): // when it shows depends on the time of the fault on when it happens
 		return []Row{measured("runs with a stale read", stale), leaders}
 	}
-	return []Row{exactly("runs with a stale read", stale, 0), leaders}
+	return []Row{exactRow("runs with a stale read", stale, 0), leaders}
 }

@@ -62,7 +62,7 @@ func parseRefloated(name string) (c Case, err error) {
 		case "150-155":
 			tail = atMost("p95 ratio, at most", ratio(0.95), 0.35)
 		case "150-300":
-			half = near("p50 ratio", ratio(0.5), 1, 0.05)
+			half = relativeRow("p50 ratio", ratio(0.5), 1, 0.05)
 		}
 		return []Row{
 			measured("original p50", quantile(original, 0.5)), measured("original p95", quantile(original, 0.95)),

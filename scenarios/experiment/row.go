@@ -28,27 +28,27 @@ func (r Row) String() string { return strings.Join(r.cells(), " | ") }
 // measured returns a row without a published number.
 func measured(metric string, value float64) Row { return Row{Metric: metric, Measured: value} }
 
-// beside returns a row with a published number that is only shown, because the source doesn't
+// shownRow returns a row with a published number that is only shown, because the source doesn't
 // describe its setup well enough.
-func beside(metric string, value, published float64) Row {
+func shownRow(metric string, value, published float64) Row {
 	return Row{Metric: metric, Measured: value, Published: &published}
 }
 
-// within compares a number with a published one, with an absolute tolerance.
-func within(metric string, value, published, tolerance float64) Row {
+// absoluteRow compares a number with a published one, with an absolute tolerance.
+func absoluteRow(metric string, value, published, tolerance float64) Row {
 	// Allow for rounding errors: exact means equal to twelve digits.
 	ok := math.Abs(value-published) <= tolerance+1e-12*math.Abs(published)
 	return Row{Metric: metric, Measured: value, Published: &published, Tolerance: &tolerance, OK: &ok}
 }
 
-// near compares a number with a published one, with a relative tolerance.
-func near(metric string, value, published, fraction float64) Row {
-	return within(metric, value, published, fraction*math.Abs(published))
+// relativeRow compares a number with a published one, with a relative tolerance.
+func relativeRow(metric string, value, published, fraction float64) Row {
+	return absoluteRow(metric, value, published, fraction*math.Abs(published))
 }
 
-// exactly compares a number with a published one, without a tolerance.
-func exactly(metric string, value, published float64) Row {
-	return within(metric, value, published, 0)
+// exactRow compares a number with a published one, without a tolerance.
+func exactRow(metric string, value, published float64) Row {
+	return absoluteRow(metric, value, published, 0)
 }
 
 // atMost and atLeast compare a number with a bound. The name of the metric must say so.
@@ -62,9 +62,9 @@ func atLeast(metric string, value, bound float64) Row {
 	return Row{Metric: metric, Measured: value, Published: &bound, OK: &ok}
 }
 
-// truth compares a statement with the source. True is 1 and false is 0.
-func truth(metric string, holds, published bool) Row {
-	return exactly(metric, number(holds), number(published))
+// truthRow compares a statement with the source. True is 1 and false is 0.
+func truthRow(metric string, holds, published bool) Row {
+	return exactRow(metric, number(holds), number(published))
 }
 
 func number(b bool) float64 {

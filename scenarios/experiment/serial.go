@@ -18,17 +18,17 @@ type serial struct {
 type serialEnv struct {
 	node.Env
 	request string
-	held    *[]held
+	held    *[]heldMessage
 }
 
-// held is a message that waits for a sync.
-type held struct {
+// heldMessage is a message that waits for a sync.
+type heldMessage struct {
 	to      node.ID
 	message node.Message
 }
 
 func newSerial(env node.Env, e counted) node.Handler {
-	s := &serial{env: serialEnv{Env: env, request: e.protocol.request, held: new([]held)}}
+	s := &serial{env: serialEnv{Env: env, request: e.protocol.request, held: new([]heldMessage)}}
 	s.Handler = e.protocol.server(s.env, e.cluster)
 	return s
 }
@@ -40,7 +40,7 @@ func (e serialEnv) Send(to node.ID, m node.Message) {
 		e.Env.Send(to, m)
 		return
 	}
-	*e.held = append(*e.held, held{to, m})
+	*e.held = append(*e.held, heldMessage{to, m})
 }
 
 // Synced implements node.Handler. It sends the messages that waited.

@@ -77,12 +77,12 @@ func parseSplit(name string) (c Case, err error) {
 	return Case{width: 3, measure: e.measure, rows: func(sample Sample) []Row {
 		expected := binomialTail(s, l, s-n/2)
 		rows := []Row{
-			within("P(split)", sample.Mean(0), expected, 0.01),
-			near("first timeout", sample.Mean(1), 1/float64(s+1), 0.02),
+			absoluteRow("P(split)", sample.Mean(0), expected, 0.01),
+			relativeRow("first timeout", sample.Mean(1), 1/float64(s+1), 0.02),
 		}
 		published, known := splitElectionTimes[fmt.Sprintf("n=%d,s=%d,l=%v", n, s, l)]
 		if known {
-			return append(rows, near("election time", sample.Mean(2), published, 0.04))
+			return append(rows, relativeRow("election time", sample.Mean(2), published, 0.04))
 		}
 		return append(rows, measured("election time", sample.Mean(2)))
 	}}, nil
@@ -100,10 +100,10 @@ func (e splitElection) measure(seed uint64, values []float64) error {
 	crash := time.Duration(rand(seed).Int64N(int64(e.config.HeartbeatInterval)))
 	for i := range e.config.Servers {
 		if i >= e.alive {
-			w.AddServer(func(node.Env) node.Handler { return silent{} })
+			w.AddServer(func(node.Env) node.Handler { return silentMachine{} })
 			continue
 		}
-		w.AddServer(func(env node.Env) node.Handler { return raft.New(env, e.config, nothing{}) })
+		w.AddServer(func(env node.Env) node.Handler { return raft.New(env, e.config, emptyMachine{}) })
 	}
 	first, term := time.Duration(0), raft.Term(0)
 	w.Watch(func(_ node.ID, h node.Handler) error {

@@ -77,7 +77,7 @@ func parseStorage(name string) (c Case, err error) {
 	what := map[string]string{"bit-rot": "places damaged", "failed-sync": "syncs that failed", "torn-write": "unsynced bytes lost"}[how]
 	c.rows = func(sample Sample) []Row {
 		return []Row{
-			exactly("runs that lose something, or do not come back", sum(sample.Column(0)), 0),
+			exactRow("runs that lose something, or do not come back", sum(sample.Column(0)), 0),
 			atLeast(what+", at least", sum(sample.Column(1)), 1), // or nothing was tested
 		}
 	}

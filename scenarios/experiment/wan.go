@@ -125,10 +125,10 @@ const heartbeatsToStay = 16
 // measure records the time at which the first stable leader was elected, in milliseconds.
 func (e wanElection) measure(seed uint64, values []float64) error {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: e.latency}})
-	var office office
+	var office leadership
 	for i := range e.config.Servers {
 		if i >= len(e.config.Servers)-e.isolated { // isolated
-			w.AddServer(func(node.Env) node.Handler { return silent{} })
+			w.AddServer(func(node.Env) node.Handler { return silentMachine{} })
 			continue
 		}
 		w.AddServer(func(env node.Env) node.Handler {
@@ -138,7 +138,7 @@ func (e wanElection) measure(seed uint64, values []float64) error {
 					panic(err)
 				}
 			}
-			return raft.New(env, e.config, nothing{})
+			return raft.New(env, e.config, emptyMachine{})
 		})
 	}
 	w.Watch(func(id node.ID, h node.Handler) error { office.look(w.Now(), id, h); return nil })
@@ -157,7 +157,7 @@ func wanRows(s Sample, name string) []Row {
 		if published == 0 {
 			return measured(metric, value)
 		}
-		return near(metric, value, published, fraction)
+		return relativeRow(metric, value, published, fraction)
 	}
 	return []Row{
 		row("p50", quantile(sorted, 0.50), source.p50, 0.02),

@@ -34,7 +34,7 @@ This story cuts one link in the same way, between the leader and one other serve
 func playChain(p lab.Protocol, settings lab.Settings, changes bool) func(seed uint64) (Outcome, error) {
 	return func(seed uint64) (Outcome, error) {
 		const from, until = time.Second, 5 * time.Second
-		e, scenes, err := disturbed(p, cluster(3, settings), seed, from, until, from, func(node.ID) sim.Fault {
+		e, scenes, err := runWithFault(p, cluster(3, settings), seed, from, until, from, func(node.ID) sim.Fault {
 			return sim.Shape{Span: sim.Between(from, until), Name: sim.Chained}
 		})
 		return Outcome{

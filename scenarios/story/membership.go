@@ -43,13 +43,13 @@ func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 	s.judged()
 	const silent, back = 30 * time.Millisecond, 80 * time.Millisecond
 	s.direct(
-		stand(0, 1, 0),
+		startElection(0, 1, 0),
 		change(10*time.Millisecond, 1, 1, 1, 2, 3, 4, 5),
-		stand(silent+time.Millisecond, 2, 1),
+		startElection(silent+time.Millisecond, 2, 1),
 		change(silent+4*time.Millisecond, 2, 2, 2, 3, 4), // it has just been elected
 		change(silent+30*time.Millisecond, 2, 2, 2, 3, 4),
-		stand(back+5*time.Millisecond, 1, 1),
-		stand(back+15*time.Millisecond, 1, 2),
+		startElection(back+5*time.Millisecond, 1, 1),
+		startElection(back+15*time.Millisecond, 1, 2),
 	)
 	s.Inject(membershipFaults(silent, back, reachesS4))
 	if err := s.Run(back); err != nil {

@@ -33,7 +33,7 @@ func playRejoin(p lab.Protocol, without bool) func(seed uint64) (Outcome, error)
 	return func(seed uint64) (Outcome, error) {
 		s := cluster(5, lab.Settings{NoPreVote: without, NoCheckQuorum: true})
 		const from, until = time.Second, 3 * time.Second
-		e, scenes, err := disturbed(p, s, seed, from, until, until, func(leader node.ID) sim.Fault {
+		e, scenes, err := runWithFault(p, s, seed, from, until, until, func(leader node.ID) sim.Fault {
 			return sim.Partition{Span: sim.Between(from, until), Side: sim.Machine(follower(leader, 5))}
 		})
 		o := Outcome{Scenes: scenes, Account: e.account, Shown: e.changes > 0}

@@ -44,9 +44,9 @@ func electing(m node.Message) bool {
 	return ok && (r.Content().Candidacy || r.Content().Vote)
 }
 
-// disturbed runs a cluster with a fault between two moments, and counts elections from a third moment
+// runWithFault runs a cluster with a fault between two moments, and counts elections from a third moment
 // on. The fault is made when it begins, because it may depend on the leader.
-func disturbed(p lab.Protocol, s lab.Scenario, seed uint64, from, until, count time.Duration, fault func(leader node.ID) sim.Fault) (elections, []Scene, error) {
+func runWithFault(p lab.Protocol, s lab.Scenario, seed uint64, from, until, count time.Duration, fault func(leader node.ID) sim.Fault) (elections, []Scene, error) {
 	var (
 		scenes []Scene
 		world  *sim.World

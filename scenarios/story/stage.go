@@ -65,8 +65,8 @@ type cue struct {
 	says    string // what it means
 }
 
-// stand makes a server run for election at once, as after a timeout.
-func stand(at time.Duration, to node.ID, term raft.Term) cue {
+// startElection makes a server run for election at once, as after a timeout.
+func startElection(at time.Duration, to node.ID, term raft.Term) cue {
 	return cue{at, to, raft.TimeoutNow{Term: term}, sim.Name(to) + "'s patience ends"}
 }
 

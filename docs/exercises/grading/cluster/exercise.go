@@ -94,7 +94,7 @@ func (x *Exercise) explain(f *found) string {
 	if calls := f.run.PanicCalls(); len(calls) > 0 {
 		fmt.Fprintf(&b, "It is raised in %s\n", calls[0])
 	}
-	if steps := x.tell(f.run); steps != "" {
+	if steps := x.narrate(f.run); steps != "" {
 		fmt.Fprintf(&b, "The shortest run found, with %d servers:\n%s", f.run.Scenario.Servers, steps)
 	} else {
 		fmt.Fprintf(&b, "Nothing happens on any of %d servers.\n", f.run.Scenario.Servers)

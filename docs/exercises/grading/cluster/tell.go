@@ -23,11 +23,11 @@ type step struct {
 // mostSteps is the number of steps that are told, the last ones.
 const mostSteps = 40
 
-// tell describes a run step by step: faults, what clients do, and every event that
+// narrate describes a run step by step: faults, what clients do, and every event that
 // changes the state of a server.
-func (x *Exercise) tell(r *lab.Result) string {
+func (x *Exercise) narrate(r *lab.Result) string {
 	up := r.CloseUp(1, math.MaxUint64)
-	t := &teller{up: up, servers: slices.Clone(up.Base), exercise: x, promises: x.Promises()}
+	t := &narrator{up: up, servers: slices.Clone(up.Base), exercise: x, promises: x.Promises()}
 	state, entry := 0, 0
 	end := r.FailedAt()
 	for i, e := range up.Events {
@@ -58,7 +58,7 @@ func (x *Exercise) tell(r *lab.Result) string {
 	return b.String()
 }
 
-type teller struct {
+type narrator struct {
 	up       *lab.CloseUp
 	servers  []lab.ServerState
 	exercise *Exercise
@@ -66,11 +66,11 @@ type teller struct {
 	steps    []step
 }
 
-func (t *teller) say(e *sim.Event, format string, details ...any) {
+func (t *narrator) say(e *sim.Event, format string, details ...any) {
 	t.steps = append(t.steps, step{e.At, fmt.Sprintf(format, details...)})
 }
 
-func (t *teller) event(i int, e *sim.Event, states []lab.ServerState, entries []lab.EntryChange) {
+func (t *narrator) event(i int, e *sim.Event, states []lab.ServerState, entries []lab.EntryChange) {
 	name := sim.Name(e.Machine)
 	why := ""
 	switch e.Kind {
@@ -115,7 +115,7 @@ func (t *teller) event(i int, e *sim.Event, states []lab.ServerState, entries []
 }
 
 // named adds the leader's name to the label of a fault that is aimed at it.
-func (t *teller) named(label string) string {
+func (t *narrator) named(label string) string {
 	if !strings.HasPrefix(label, "leader ") {
 		return label
 	}
@@ -132,7 +132,7 @@ func (t *teller) named(label string) string {
 }
 
 // changes says what a call of a server's handler has changed.
-func (t *teller) changes(now lab.ServerState, entries []lab.EntryChange) (all []string) {
+func (t *narrator) changes(now lab.ServerState, entries []lab.EntryChange) (all []string) {
 	before, v := t.servers[now.Server].View, now.View
 	if !v.Up {
 		return nil
