@@ -21,6 +21,13 @@ import (
 	"net/http"
 	"os/exec"
 	"quorumlab"
+	"quorumlab/docs/exercises/disk"
+	"quorumlab/docs/exercises/grading"
+	"quorumlab/docs/exercises/grading/cluster"
+	gradingpaxos "quorumlab/docs/exercises/grading/paxos"
+	gradingraft "quorumlab/docs/exercises/grading/raft"
+	"quorumlab/docs/exercises/paxos/paper"
+	raftpaper "quorumlab/docs/exercises/raft/paper"
 	"quorumlab/host"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
@@ -106,8 +113,12 @@ var _ = map[bool]lab.Theme{false: "", lab.Answered == "answered": lab.Answered} 
 func _(v *lab.Artifact) (lab.Artifact, *string, *func(path string) error) {
 	return lab.Artifact{Name: v.Name, Write: v.Write}, &v.Name, &v.Write
 }
-
-// lab.Ask has constraints, and is not checked.
+func _[R any, C interface {
+	Result(answer []byte) (R, error)
+	mq.Command
+}]() func(lab.Asker, C) (R, error) {
+	return lab.Ask[R, C]
+}
 func _(v lab.Asker) interface {
 	Do([]byte) []byte
 	Read([]byte) []byte
@@ -715,7 +726,13 @@ var _ func(*lab.Tape, time.Duration, int) = (*lab.Tape).Record
 var _ func(lab.Tape, node.Message) string = lab.Tape.RequestText
 var _ func(*lab.Tape) *lab.Result = (*lab.Tape).Result
 
-// lab.Tell has constraints, and is not checked.
+func _[C interface {
+	Result(answer []byte) error
+	mq.Command
+}]() func(lab.Asker, C) error {
+	return lab.Tell[C]
+}
+
 var _ func(*testing.T, lab.Scenario) = lab.Test
 var _ = (*lab.Theme)((*string)(nil))
 var _ map[lab.Theme]bool
@@ -952,8 +969,9 @@ const _ linearizability.Outcome = linearizability.OutcomeFailed
 const _ linearizability.Outcome = linearizability.OutcomeOK
 const _ linearizability.Outcome = linearizability.OutcomeUnknown
 
-var _ func(string, string, func(state string, command string) (next string, answer string), func(command string) bool) linearizability.Model = linearizability.Own[string]
-
+func _[S comparable]() func(string, S, func(state S, command string) (next S, answer string), func(command string) bool) linearizability.Model {
+	return linearizability.Own[S]
+}
 func _(v *linearizability.Poll) (linearizability.Poll, *int64) {
 	return linearizability.Poll{Offset: v.Offset}, &v.Offset
 }
@@ -1809,8 +1827,6 @@ var _ func(*amqp.Server) error = (*amqp.Server).Close
 var _ func(*amqp.Server, net.Listener) error = (*amqp.Server).Serve
 var _ func(*amqp.Server, context.Context) error = (*amqp.Server).Shutdown
 
-// Package main.
-
 // Package quorumlab/mq/broker.
 func _(v *broker.Config) (broker.Config, *node.ID, *string, *net.Listener, *map[node.ID]string, *[]node.ID, *string, *string, **tls.Config, **host.Neighbours, **slog.Logger) {
 	return broker.Config{ID: v.ID, Dir: v.Dir, Listener: v.Listener, Peers: v.Peers, Members: v.Members, Protocol: v.Protocol, Cluster: v.Cluster, TLS: v.TLS, Neighbours: v.Neighbours, Log: v.Log}, &v.ID, &v.Dir, &v.Listener, &v.Peers, &v.Members, &v.Protocol, &v.Cluster, &v.TLS, &v.Neighbours, &v.Log
@@ -1848,9 +1864,12 @@ var _ func(*broker.Server, string, func()) func() = (*broker.Server).Watch
 var _ func(broker.Config) (*broker.Server, error) = broker.Start
 
 // Package quorumlab/mq/front.
-var _ func(front.Queue, front.Question[string]) (string, error) = front.Ask[string]
-var _ func(front.Queue, front.Question[string]) func() (string, error) = front.Begin[string]
-
+func _[R any]() func(front.Queue, front.Question[R]) (R, error) {
+	return front.Ask[R]
+}
+func _[R any]() func(front.Queue, front.Question[R]) func() (R, error) {
+	return front.Begin[R]
+}
 func _(v *front.Door[string]) front.Door[string] {
 	return front.Door[string]{}
 }
@@ -5515,3 +5534,276 @@ func _(v *transactions.Transaction) (transactions.Transaction, *int, *[]transact
 var _ func(*transactions.Transaction) string = (*transactions.Transaction).String
 
 const _ transactions.Kind = transactions.Write
+
+// Package quorumlab/docs/exercises/disk.
+func _(v *disk.Env) (disk.Env, *node.Env) {
+	return disk.Env{Env: v.Env}, &v.Env
+}
+
+var _ func(disk.Env) node.Disk = disk.Env.Disk
+var _ func(disk.Env, error) = disk.Env.Exit
+var _ func(disk.Env) node.ID = disk.Env.ID
+var _ func(*disk.Env) []byte = (*disk.Env).Load
+var _ func(disk.Env, any) = disk.Env.Note
+var _ func(disk.Env) time.Duration = disk.Env.Now
+var _ func(disk.Env) *rand.Rand = disk.Env.Rand
+var _ func(*disk.Env, []byte) = (*disk.Env).Save
+var _ func(*disk.Env, node.ID, node.Message) = (*disk.Env).Send
+var _ func(disk.Env, node.Timer, time.Duration) = disk.Env.SetTimer
+var _ func(disk.Env, node.Timer) = disk.Env.StopTimer
+var _ func(*disk.Env, node.Sync, error) = (*disk.Env).Synced
+
+// Package quorumlab/docs/exercises/grading.
+const _ time.Duration = grading.CallLimit
+
+var _ func() = grading.Calling
+
+func _(v *grading.Counterexample) (grading.Counterexample, *string, *string) {
+	return grading.Counterexample{Text: v.Text, Page: v.Page}, &v.Text, &v.Page
+}
+
+var _ map[grading.Counterexample]bool
+var _ func(*grading.Counterexample) string = (*grading.Counterexample).Error
+var _ func([]grading.Part) grading.Report = grading.Grade
+
+func _(v *grading.Mark) (grading.Mark, *grading.Part, *string, *string) {
+	return grading.Mark{Part: v.Part, Wrong: v.Wrong, Page: v.Page}, &v.Part, &v.Wrong, &v.Page
+}
+
+var _ func(grading.Mark) int = grading.Mark.Points
+var _ func(*testing.T) = grading.NotNow
+var _ func(string) (string, error) = grading.Page
+var _ func(any) error = grading.Panicked
+
+func _(v *grading.Part) (grading.Part, *string, *int, *string, *[]string, *func() error, *bool) {
+	return grading.Part{Name: v.Name, Points: v.Points, Asks: v.Asks, Needs: v.Needs, Try: v.Try, Unlimited: v.Unlimited}, &v.Name, &v.Points, &v.Asks, &v.Needs, &v.Try, &v.Unlimited
+}
+
+var _ = (*grading.Report)((*[]grading.Mark)(nil))
+var _ func(grading.Report) bool = grading.Report.Done
+var _ func(grading.Report) (int, int) = grading.Report.Points
+var _ func(grading.Report) string = grading.Report.String
+
+func _(v *grading.Result) (grading.Result, *bool, *string, *int, *int, *string, *string) {
+	return grading.Result{Done: v.Done, Part: v.Part, Points: v.Points, Of: v.Of, Wrong: v.Wrong, Page: v.Page}, &v.Done, &v.Part, &v.Points, &v.Of, &v.Wrong, &v.Page
+}
+
+var _ map[grading.Result]bool
+var _ func(*testing.T, []grading.Part) = grading.Test
+
+// Package quorumlab/docs/exercises/grading/cluster.
+const _ cluster.Clients = cluster.Answered
+
+var _ = map[bool]string{false: "", cluster.AppliedOnce == "Commands Are Applied Once": cluster.AppliedOnce} // a duplicate key means another value
+var _ func(string, string, ...any) error = cluster.Broken
+var _ = (*cluster.Clients)((*int)(nil))
+var _ map[cluster.Clients]bool
+
+func _(v *cluster.Exercise) (cluster.Exercise, *string, *string, *[]*cluster.Stage, *map[string]cluster.Rule, *string, *string, *func() func(from string, to string, m node.Message) string) {
+	return cluster.Exercise{Name: v.Name, Protocol: v.Protocol, Stages: v.Stages, Rules: v.Rules, Wrote: v.Wrote, Committed: v.Committed, Promises: v.Promises}, &v.Name, &v.Protocol, &v.Stages, &v.Rules, &v.Wrote, &v.Committed, &v.Promises
+}
+
+var _ func(*cluster.Exercise, string, cluster.Maker, int) (uint64, string) = (*cluster.Exercise).First
+var _ func(*cluster.Exercise, cluster.Maker) []grading.Part = (*cluster.Exercise).Parts
+var _ = (*cluster.Fault)((*func(r *rand.Rand, span sim.Span) sim.Fault)(nil))
+
+const _ time.Duration = cluster.FaultsEnd
+
+var _ func(*rand.Rand) sim.Schedule = cluster.Figure8
+
+func _(v cluster.Judge) interface {
+	Check(*cluster.Server) error
+	CheckEnd([]*cluster.Server) error
+} {
+	return v
+}
+func _(v interface {
+	Check(*cluster.Server) error
+	CheckEnd([]*cluster.Server) error
+}) cluster.Judge {
+	return v
+}
+
+var _ func(*rand.Rand) sim.Schedule = cluster.LateMessages
+var _ = map[bool]string{false: "", cluster.LeaderIsElected == "A Leader Is Elected": cluster.LeaderIsElected} // a duplicate key means another value
+var _ = map[bool]string{false: "", cluster.LeaderLasts == "A Working Leader Lasts": cluster.LeaderLasts}      // a duplicate key means another value
+var _ func(*rand.Rand) sim.Schedule = cluster.LeadersDeposed
+var _ = map[bool]string{false: "", cluster.LeftBehind == "Left Behind": cluster.LeftBehind}                  // a duplicate key means another value
+var _ = map[bool]string{false: "", cluster.Linearizability == "Linearizability": cluster.Linearizability}    // a duplicate key means another value
+var _ = map[bool]string{false: "", cluster.LogIsCompacted == "The Log Is Compacted": cluster.LogIsCompacted} // a duplicate key means another value
+var _ = (*cluster.Maker)((*func(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler)(nil))
+
+func _(v *cluster.Messages) (cluster.Messages, *string, *string, *string) {
+	return cluster.Messages{AskVote: v.AskVote, Vote: v.Vote, Stored: v.Stored}, &v.AskVote, &v.Vote, &v.Stored
+}
+
+var _ map[cluster.Messages]bool
+var _ func(cluster.Messages) []cluster.Fault = cluster.Messages.Crashes
+var _ func(cluster.Messages, *rand.Rand) sim.Schedule = cluster.Messages.SnapshotsForgotten
+var _ func(cluster.Messages, *rand.Rand) sim.Schedule = cluster.Messages.VotesForgotten
+var _ *[]cluster.Fault = &cluster.NetFaults
+
+const _ cluster.Clients = cluster.NoClients
+
+var _ = (*cluster.Plot)((*func(r *rand.Rand) sim.Schedule)(nil))
+
+const _ cluster.Clients = cluster.Roaming
+
+func _(v *cluster.Rule) (cluster.Rule, *string, *string) {
+	return cluster.Rule{Text: v.Text, Hint: v.Hint}, &v.Text, &v.Hint
+}
+
+var _ map[cluster.Rule]bool
+
+func _(v *cluster.Server) (cluster.Server, *node.ID, *string, *node.Handler, *node.Status, *node.Status, *bool) {
+	return cluster.Server{ID: v.ID, Name: v.Name, Handler: v.Handler, Now: v.Now, Before: v.Before, Elected: v.Elected}, &v.ID, &v.Name, &v.Handler, &v.Now, &v.Before, &v.Elected
+}
+
+var _ = map[bool]string{false: "", cluster.ServiceResumes == "Liveness": cluster.ServiceResumes} // a duplicate key means another value
+const _ time.Duration = cluster.Settle
+
+var _ func(*rand.Rand, sim.Span) sim.Fault = cluster.SlowNetwork
+
+func _(v *cluster.Stage) (cluster.Stage, *string, *int, *string, *int, *cluster.Clients, *bool, *bool, *int, *[]cluster.Fault, *[]cluster.Plot, *func() cluster.Judge) {
+	return cluster.Stage{Name: v.Name, Points: v.Points, Asks: v.Asks, Seeds: v.Seeds, Clients: v.Clients, Leader: v.Leader, MayLag: v.MayLag, Snapshots: v.Snapshots, Faults: v.Faults, Plots: v.Plots, Judge: v.Judge}, &v.Name, &v.Points, &v.Asks, &v.Seeds, &v.Clients, &v.Leader, &v.MayLag, &v.Snapshots, &v.Faults, &v.Plots, &v.Judge
+}
+
+var _ = map[bool]string{false: "", cluster.StateMachineSafety == "State Machine Safety": cluster.StateMachineSafety} // a duplicate key means another value
+var _ func(node.LogEntry) string = cluster.TextOf
+
+const _ cluster.Clients = cluster.Unanswered
+
+// Package quorumlab/docs/exercises/grading/paxos.
+var _ **cluster.Exercise = &gradingpaxos.Exercise
+
+// Package quorumlab/docs/exercises/grading/raft.
+var _ **cluster.Exercise = &gradingraft.Exercise
+
+// Package quorumlab/docs/exercises/paxos/paper.
+func _(v *paper.Accept) (paper.Accept, *paper.Proposal) {
+	return paper.Accept{Proposal: v.Proposal}, &v.Proposal
+}
+func _(v *paper.Accepted) (paper.Accepted, *uint64, *uint64) {
+	return paper.Accepted{Ballot: v.Ballot, Instance: v.Instance}, &v.Ballot, &v.Instance
+}
+
+var _ map[paper.Accepted]bool
+
+const _ node.Timer = paper.AttemptTimer
+
+func _(v *paper.CatchUp) (paper.CatchUp, *uint64) {
+	return paper.CatchUp{Instance: v.Instance}, &v.Instance
+}
+
+var _ map[paper.CatchUp]bool
+
+func _(v *paper.Chosen) (paper.Chosen, *paper.Proposal) {
+	return paper.Chosen{Proposal: v.Proposal}, &v.Proposal
+}
+func _(v *paper.Entry) (paper.Entry, *paper.Proposal, *bool) {
+	return paper.Entry{Proposal: v.Proposal, Chosen: v.Chosen}, &v.Proposal, &v.Chosen
+}
+func _(v *paper.Heartbeat) (paper.Heartbeat, *uint64, *uint64) {
+	return paper.Heartbeat{Ballot: v.Ballot, Applied: v.Applied}, &v.Ballot, &v.Applied
+}
+
+var _ map[paper.Heartbeat]bool
+
+const _ time.Duration = paper.HeartbeatInterval
+const _ node.Timer = paper.HeartbeatTimer
+const _ time.Duration = paper.MaxPause
+const _ time.Duration = paper.MinPause
+
+func _(v *paper.Nack) (paper.Nack, *uint64) {
+	return paper.Nack{Promised: v.Promised}, &v.Promised
+}
+
+var _ map[paper.Nack]bool
+var _ func(node.Env, []node.ID, rsm.StateMachine, int) paper.State = paper.New
+
+func _(v *paper.Prepare) (paper.Prepare, *uint64, *uint64) {
+	return paper.Prepare{Ballot: v.Ballot, Instance: v.Instance}, &v.Ballot, &v.Instance
+}
+
+var _ map[paper.Prepare]bool
+
+func _(v *paper.Promise) (paper.Promise, *uint64, *[]paper.Proposal) {
+	return paper.Promise{Ballot: v.Ballot, Accepted: v.Accepted}, &v.Ballot, &v.Accepted
+}
+func _(v *paper.Proposal) (paper.Proposal, *uint64, *uint64, *rsm.Request) {
+	return paper.Proposal{Instance: v.Instance, Ballot: v.Ballot, Value: v.Value}, &v.Instance, &v.Ballot, &v.Value
+}
+func _(v *paper.Snapshot) (paper.Snapshot, *uint64, *[]byte) {
+	return paper.Snapshot{Instance: v.Instance, Data: v.Data}, &v.Instance, &v.Data
+}
+func _(v *paper.State) (paper.State, **disk.Env, *[]node.ID, **rsm.Executor, *uint64, *uint64, *[]paper.Entry, *[]byte, *uint64, *uint64, *map[node.ID]paper.Promise, *node.Role, *node.ID) {
+	return paper.State{Env: v.Env, Servers: v.Servers, Machine: v.Machine, SnapshotEvery: v.SnapshotEvery, Promised: v.Promised, Log: v.Log, Snapshot: v.Snapshot, Applied: v.Applied, Ballot: v.Ballot, Promises: v.Promises, Role: v.Role, Leader: v.Leader}, &v.Env, &v.Servers, &v.Machine, &v.SnapshotEvery, &v.Promised, &v.Log, &v.Snapshot, &v.Applied, &v.Ballot, &v.Promises, &v.Role, &v.Leader
+}
+
+var _ func(*paper.State, node.Message) = (*paper.State).Broadcast
+var _ func(*paper.State, uint64) *paper.Entry = (*paper.State).Entry
+var _ func(*paper.State) uint64 = (*paper.State).Last
+var _ func(*paper.State) (uint64, bool) = (*paper.State).Leads
+var _ func(*paper.State) = (*paper.State).Load
+var _ func(*paper.State, uint64) node.LogEntry = (*paper.State).LogEntry
+var _ func(*paper.State) = (*paper.State).Persist
+var _ func(*paper.State) node.Status = (*paper.State).Status
+var _ func(*paper.State) string = (*paper.State).String
+var _ func(*paper.State, node.Sync, error) = (*paper.State).Synced
+var _ func(*paper.State, node.Timer) string = (*paper.State).TimerName
+
+// Package quorumlab/docs/exercises/raft/paper.
+func _(v *raftpaper.AppendEntries) (raftpaper.AppendEntries, *uint64, *uint64, *uint64, *[]raftpaper.Entry, *uint64, *uint64) {
+	return raftpaper.AppendEntries{Term: v.Term, PrevLogIndex: v.PrevLogIndex, PrevLogTerm: v.PrevLogTerm, Entries: v.Entries, LeaderCommit: v.LeaderCommit, Round: v.Round}, &v.Term, &v.PrevLogIndex, &v.PrevLogTerm, &v.Entries, &v.LeaderCommit, &v.Round
+}
+func _(v *raftpaper.AppendEntriesReply) (raftpaper.AppendEntriesReply, *uint64, *bool, *uint64, *uint64) {
+	return raftpaper.AppendEntriesReply{Term: v.Term, Success: v.Success, MatchIndex: v.MatchIndex, Round: v.Round}, &v.Term, &v.Success, &v.MatchIndex, &v.Round
+}
+
+var _ map[raftpaper.AppendEntriesReply]bool
+
+const _ node.Timer = raftpaper.ElectionTimer
+
+func _(v *raftpaper.Entry) (raftpaper.Entry, *uint64, *uint64, *rsm.Request) {
+	return raftpaper.Entry{Index: v.Index, Term: v.Term, Request: v.Request}, &v.Index, &v.Term, &v.Request
+}
+
+const _ time.Duration = raftpaper.HeartbeatInterval
+const _ node.Timer = raftpaper.HeartbeatTimer
+
+func _(v *raftpaper.InstallSnapshot) (raftpaper.InstallSnapshot, *uint64, *uint64, *uint64, *[]byte) {
+	return raftpaper.InstallSnapshot{Term: v.Term, LastIncludedIndex: v.LastIncludedIndex, LastIncludedTerm: v.LastIncludedTerm, Data: v.Data}, &v.Term, &v.LastIncludedIndex, &v.LastIncludedTerm, &v.Data
+}
+
+const _ time.Duration = raftpaper.MaxElectionTimeout
+const _ time.Duration = raftpaper.MinElectionTimeout
+
+var _ func(node.Env, []node.ID, rsm.StateMachine, int) raftpaper.State = raftpaper.New
+
+func _(v *raftpaper.RequestVote) (raftpaper.RequestVote, *uint64, *uint64, *uint64) {
+	return raftpaper.RequestVote{Term: v.Term, LastLogIndex: v.LastLogIndex, LastLogTerm: v.LastLogTerm}, &v.Term, &v.LastLogIndex, &v.LastLogTerm
+}
+
+var _ map[raftpaper.RequestVote]bool
+
+func _(v *raftpaper.RequestVoteReply) (raftpaper.RequestVoteReply, *uint64, *bool) {
+	return raftpaper.RequestVoteReply{Term: v.Term, VoteGranted: v.VoteGranted}, &v.Term, &v.VoteGranted
+}
+
+var _ map[raftpaper.RequestVoteReply]bool
+
+func _(v *raftpaper.State) (raftpaper.State, **disk.Env, *[]node.ID, **rsm.Executor, *uint64, *uint64, *node.ID, *[]raftpaper.Entry, *[]byte, *node.Role, *node.ID, *uint64, *uint64, *map[node.ID]bool, *map[node.ID]uint64, *map[node.ID]uint64) {
+	return raftpaper.State{Env: v.Env, Servers: v.Servers, Machine: v.Machine, SnapshotEvery: v.SnapshotEvery, CurrentTerm: v.CurrentTerm, VotedFor: v.VotedFor, Log: v.Log, Snapshot: v.Snapshot, Role: v.Role, Leader: v.Leader, CommitIndex: v.CommitIndex, LastApplied: v.LastApplied, Votes: v.Votes, NextIndex: v.NextIndex, MatchIndex: v.MatchIndex}, &v.Env, &v.Servers, &v.Machine, &v.SnapshotEvery, &v.CurrentTerm, &v.VotedFor, &v.Log, &v.Snapshot, &v.Role, &v.Leader, &v.CommitIndex, &v.LastApplied, &v.Votes, &v.NextIndex, &v.MatchIndex
+}
+
+var _ func(*raftpaper.State, node.Message) = (*raftpaper.State).Broadcast
+var _ func(*raftpaper.State, uint64) raftpaper.Entry = (*raftpaper.State).Entry
+var _ func(*raftpaper.State) raftpaper.Entry = (*raftpaper.State).LastEntry
+var _ func(*raftpaper.State) (uint64, bool) = (*raftpaper.State).Leads
+var _ func(*raftpaper.State) = (*raftpaper.State).Load
+var _ func(*raftpaper.State, uint64) node.LogEntry = (*raftpaper.State).LogEntry
+var _ func(*raftpaper.State) = (*raftpaper.State).Persist
+var _ func(*raftpaper.State) node.Status = (*raftpaper.State).Status
+var _ func(*raftpaper.State) string = (*raftpaper.State).String
+var _ func(*raftpaper.State, node.Sync, error) = (*raftpaper.State).Synced
+var _ func(*raftpaper.State, node.Timer) string = (*raftpaper.State).TimerName
