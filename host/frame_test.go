@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"hash/crc32"
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -29,7 +31,7 @@ func encoded(t testing.TB, types *messageTypes, m node.Message) []byte {
 
 // TestDamagedFrame: no changed bit and no cut goes unnoticed.
 func TestDamagedFrame(t *testing.T) {
-	types, err := newMessageTypes(nil)
+	types, err := newMessageTypes(Config{})
 	require.NoError(t, err)
 	sent := encoded(t, types, appendEntries)
 	for bit := range 8 * len(sent) {
@@ -45,7 +47,7 @@ func TestDamagedFrame(t *testing.T) {
 }
 
 func TestForeignFrame(t *testing.T) {
-	types, err := newMessageTypes(nil)
+	types, err := newMessageTypes(Config{})
 	require.NoError(t, err)
 	sent := encoded(t, types, appendEntries)
 	for name, change := range map[string]func(b []byte){
@@ -70,15 +72,17 @@ func sign(frame []byte) {
 // FuzzReadFrame decodes any payload as any type of message. What can be decoded must
 // survive the next journey.
 func FuzzReadFrame(f *testing.F) {
-	types, err := newMessageTypes(nil)
+	types, err := newMessageTypes(Config{})
 	require.NoError(f, err)
-	for i, m := range known {
+	numbers := slices.Sorted(maps.Keys(known))
+	for i, number := range numbers {
+		m := known[number]
 		f.Add(uint8(i), encoded(f, types, m)[headerLength:])
 	}
 	f.Add(uint8(9), encoded(f, types, appendEntries)[headerLength:])
 	w := newWire(f)
 	f.Fuzz(func(t *testing.T, kind uint8, payload []byte) {
-		sent := encoded(t, types, known[int(kind)%len(known)])[:headerLength]
+		sent := encoded(t, types, known[numbers[int(kind)%len(numbers)]])[:headerLength]
 		binary.LittleEndian.PutUint32(sent[8:], uint32(len(payload)))
 		sent = append(sent, payload...)
 		sign(sent)
@@ -89,7 +93,7 @@ func FuzzReadFrame(f *testing.F) {
 }
 
 func BenchmarkEncodeAndDecode(b *testing.B) {
-	types, err := newMessageTypes(nil)
+	types, err := newMessageTypes(Config{})
 	require.NoError(b, err)
 	m := raft.AppendEntries{Term: 7}
 	for i := range 100 {

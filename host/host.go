@@ -32,8 +32,12 @@ type Config struct {
 	// it needs a certificate, RootCAs and ClientCAs; see MutualTLS. Nil means plain TCP.
 	TLS *tls.Config
 	// Messages has a value of each message type, except for those of packages rsm, raft
-	// and paxos. Their fields must be exported.
+	// and paxos. Their fields must be exported. On the wire, a type is identified by a hash
+	// of its package path and name.
 	Messages []node.Message
+	// NumberedMessages are like Messages, but identified by their keys. So a later release can
+	// rename or move them, and still talk to this one.
+	NumberedMessages map[uint32]node.Message
 	// Log gets errors, and the notes of the handler at debug level. The default is
 	// slog.Default().
 	Log *slog.Logger
@@ -76,9 +80,9 @@ func start(c Config) (*Server, error) {
 	if c.ID <= 0 {
 		return nil, errors.New("Config.ID has to be 1 or more")
 	}
-	types, err := newMessageTypes(c.Messages)
+	types, err := newMessageTypes(c)
 	if err != nil {
-		return nil, fmt.Errorf("Config.Messages: %w", err)
+		return nil, err
 	}
 	log := cmp.Or(c.Log, slog.Default()).With("machine", c.ID)
 	m := &machine{

@@ -13,19 +13,47 @@ import (
 	"quorumlab/rsm"
 )
 
-// known are the messages of this package, of clients, and of Raft and Paxos.
-var known = []node.Message{
-	hello{},
-	rsm.Request{}, rsm.Reply{}, rsm.TransferLeadership{}, rsm.ChangeMembership{}, rsm.AdminReply{},
+// known are the messages of this package, of clients, and of Raft and Paxos, by their numbers
+// on the wire. Released servers use these numbers, so they never change. A new message takes
+// any unused number.
+var known = map[uint32]node.Message{
+	0x22b6fe5b: hello{},
 
-	raft.PreVote{}, raft.PreVoteReply{}, raft.RequestVote{}, raft.RequestVoteReply{},
-	raft.AppendEntries{}, raft.AppendEntriesReply{}, raft.Committed{},
-	raft.InstallSnapshot{}, raft.InstallSnapshotReply{}, raft.TimeoutNow{}, raft.BoundRequest{}, raft.Bound{},
+	0x9fbc02a9: rsm.Request{},
+	0xbbcec3fe: rsm.Reply{},
+	0x0f82f48e: rsm.TransferLeadership{},
+	0x190152e6: rsm.ChangeMembership{},
+	0x43229ddf: rsm.AdminReply{},
 
-	paxos.Prepare{}, paxos.Promise{}, paxos.Accept{}, paxos.Accepted{}, paxos.Nack{},
-	paxos.Heartbeat{}, paxos.HeartbeatReply{}, paxos.Missing{}, paxos.Decision{}, paxos.HandOver{},
-	paxos.Known{}, paxos.CatchUpRequest{}, paxos.CatchUp{},
-	paxos.SnapshotChunk{}, paxos.SnapshotRequest{}, paxos.FillRequest{},
+	0x24051436: raft.PreVote{},
+	0x3a504747: raft.PreVoteReply{},
+	0x8a071243: raft.RequestVote{},
+	0x1d09322d: raft.RequestVoteReply{},
+	0xeab3c920: raft.AppendEntries{},
+	0x95643c43: raft.AppendEntriesReply{},
+	0x3d4f96f1: raft.Committed{},
+	0x3597c873: raft.InstallSnapshot{},
+	0x6b8fd9d1: raft.InstallSnapshotReply{},
+	0x6fb69115: raft.TimeoutNow{},
+	0x832f5fc9: raft.BoundRequest{},
+	0xfda25d83: raft.Bound{},
+
+	0x4e51d48a: paxos.Prepare{},
+	0xb19a2390: paxos.Promise{},
+	0x4a0b79cf: paxos.Accept{},
+	0x7637604e: paxos.Accepted{},
+	0xbe027943: paxos.Nack{},
+	0x0a7dc74f: paxos.Heartbeat{},
+	0xab96e34a: paxos.HeartbeatReply{},
+	0xda367bd9: paxos.Missing{},
+	0x84862848: paxos.Decision{},
+	0x2001d9ea: paxos.HandOver{},
+	0xe88d8a9e: paxos.Known{},
+	0xb232bfe6: paxos.CatchUpRequest{},
+	0x3ac009ae: paxos.CatchUp{},
+	0xb643c602: paxos.SnapshotChunk{},
+	0x57a3e15b: paxos.SnapshotRequest{},
+	0x56e1885e: paxos.FillRequest{},
 }
 
 // messageTypes encodes and decodes messages. The encoding is CBOR (RFC 8949), with
@@ -37,23 +65,39 @@ type messageTypes struct {
 	types   map[uint32]reflect.Type
 }
 
-// newMessageTypes returns an encoding of the known messages and of more.
-func newMessageTypes(more []node.Message) (*messageTypes, error) {
+// newMessageTypes returns an encoding of the known messages and of those in a Config.
+func newMessageTypes(c Config) (*messageTypes, error) {
 	t := &messageTypes{numbers: make(map[reflect.Type]uint32), types: make(map[uint32]reflect.Type)}
 	t.cbor.StructToArray = true
-	for _, messages := range [][]node.Message{known, more} {
-		for _, m := range messages {
-			if err := t.add(reflect.TypeOf(m)); err != nil {
-				return nil, err
+	for _, numbered := range []map[uint32]node.Message{known, c.NumberedMessages} {
+		for number, m := range numbered {
+			if err := t.add(number, reflect.TypeOf(m)); err != nil {
+				return nil, fmt.Errorf("Config.NumberedMessages: %w", err)
 			}
+		}
+	}
+	for _, m := range c.Messages {
+		added := reflect.TypeOf(m)
+		if _, numbered := t.numbers[added]; numbered {
+			continue
+		}
+		if err := t.add(hashOfName(added), added); err != nil {
+			return nil, fmt.Errorf("Config.Messages: %w", err)
 		}
 	}
 	return t, nil
 }
 
-// add gives a type its number, which is the hash of its name. So servers agree about the
+// hashOfName is the number of a type that has none in the Config. So servers agree about the
 // numbers even if one has more types than another.
-func (t *messageTypes) add(added reflect.Type) error {
+func hashOfName(t reflect.Type) uint32 {
+	if t == nil {
+		return 0
+	}
+	return crc32.ChecksumIEEE([]byte(t.PkgPath() + " " + t.String()))
+}
+
+func (t *messageTypes) add(number uint32, added reflect.Type) error {
 	if added == nil {
 		return fmt.Errorf("the message is nil; use a value of its type")
 	}
@@ -64,9 +108,11 @@ func (t *messageTypes) add(added reflect.Type) error {
 			}
 		}
 	}
-	number := crc32.ChecksumIEEE([]byte(added.PkgPath() + " " + added.String()))
-	if other, used := t.types[number]; used && other != added {
-		return fmt.Errorf("%v has the same number as %v; rename it", added, other)
+	if other, used := t.types[number]; used {
+		return fmt.Errorf("%v has the same number as %v; give it another one in Config.NumberedMessages", added, other)
+	}
+	if _, listed := t.numbers[added]; listed {
+		return fmt.Errorf("%v has two numbers; remove one", added)
 	}
 	t.types[number], t.numbers[added] = added, number
 	return nil

@@ -2,10 +2,16 @@ package host
 
 import (
 	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
 	"math/rand"
+	"os"
 	"reflect"
+	"strings"
 	"testing"
 	"testing/quick"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -24,7 +30,7 @@ type wire struct {
 }
 
 func newWire(t testing.TB) *wire {
-	types, err := newMessageTypes(nil)
+	types, err := newMessageTypes(Config{})
 	require.NoError(t, err)
 	w := new(wire)
 	w.writer, w.reader = types.newFrameWriter(&w.buffer, 1, 2), types.newFrameReader(&w.buffer)
@@ -104,13 +110,48 @@ func TestKnownMessages(t *testing.T) {
 
 func TestMessagesThatCannotTravel(t *testing.T) {
 	type secretive struct{ value int }
-	_, err := newMessageTypes([]node.Message{secretive{1}})
+	_, err := newMessageTypes(Config{Messages: []node.Message{secretive{1}}})
 	assert.ErrorContains(t, err, "field value of host.secretive is not exported")
-	_, err = newMessageTypes([]node.Message{nil})
+	_, err = newMessageTypes(Config{Messages: []node.Message{nil}})
 	assert.ErrorContains(t, err, "nil")
+	_, err = newMessageTypes(Config{NumberedMessages: map[uint32]node.Message{1: hello{}}})
+	assert.ErrorContains(t, err, "host.hello has two numbers")
+	_, err = newMessageTypes(Config{NumberedMessages: map[uint32]node.Message{0x22b6fe5b: "text"}})
+	assert.ErrorContains(t, err, "string has the same number as host.hello")
 
-	types, err := newMessageTypes(nil)
+	types, err := newMessageTypes(Config{})
 	require.NoError(t, err)
 	_, _, err = types.newEncoder().encode("text")
 	assert.ErrorContains(t, err, "message type string is unknown; add it to Config.Messages")
+}
+
+// TestReleasedFrames reads a frame of each type as release 9b1cee9 wrote it, and writes it again.
+// Each line of the file has the type, the bytes and the value.
+func TestReleasedFrames(t *testing.T) {
+	text, err := os.ReadFile("../internal/released/testdata/host-frames.txt")
+	require.NoError(t, err)
+	for line := range strings.Lines(string(text)) {
+		fields := strings.Fields(line)
+		released, err := hex.DecodeString(fields[1])
+		require.NoError(t, err)
+		w := newWire(t)
+		w.buffer.Write(released)
+		f, err := w.reader.read()
+		require.NoError(t, err, fields[0])
+		assert.Equal(t, fields[0], fmt.Sprintf("%T", f.message))
+		want := reflect.New(reflect.TypeOf(f.message))
+		require.NoError(t, json.Unmarshal([]byte(fields[2]), want.Interface()))
+		assert.Equal(t, want.Elem().Interface(), f.message)
+
+		require.NoError(t, w.writer.write(f.message))
+		require.NoError(t, w.writer.Flush())
+		assert.Equal(t, released, w.buffer.Bytes(), fields[0])
+	}
+}
+
+// The types in Config.Messages keep the numbers that they had in release 9b1cee9.
+func TestNumbersOfNames(t *testing.T) {
+	types, err := newMessageTypes(Config{Messages: []node.Message{time.Second, hello{}}})
+	require.NoError(t, err)
+	assert.Equal(t, uint32(0x085e23f0), types.numbers[reflect.TypeOf(time.Second)])
 }

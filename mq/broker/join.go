@@ -52,7 +52,7 @@ func Join(ctx context.Context, client, added node.ID, servers map[node.ID]string
 // administer sends a message to all servers, again and again, until check accepts an answer or
 // returns an error.
 func administer(ctx context.Context, id node.ID, servers map[node.ID]string, tls *tls.Config, m node.Message, check func(answer node.Message) (done bool, err error)) error {
-	client, err := host.Start(host.Config{ID: id, Peers: servers, TLS: tls, Messages: messages, Handler: func(env node.Env) node.Handler {
+	client, err := host.Start(host.Config{ID: id, Peers: servers, TLS: tls, NumberedMessages: messages, Handler: func(env node.Env) node.Handler {
 		return &administrator{env: env, servers: slices.Sorted(maps.Keys(servers)), message: m, check: check}
 	}})
 	if err != nil {

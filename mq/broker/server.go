@@ -39,8 +39,14 @@ type Server struct {
 	watches   watches
 }
 
-// messages are those that only this package uses.
-var messages = []node.Message{watching{}, gained{}, identify{}, Identity{}}
+// messages are those that only this package uses, by their numbers on the wire, which never
+// change.
+var messages = map[uint32]node.Message{
+	0x7f0832bd: watching{},
+	0xe59a8a27: gained{},
+	0x5c0274c0: identify{},
+	0xdd806645: Identity{},
+}
 
 // ErrStopped means that the server has stopped. The command may have been applied.
 var ErrStopped = errors.New("the server has stopped")
@@ -55,7 +61,7 @@ func Start(c Config) (*Server, error) {
 	}
 	s.host, err = host.Start(host.Config{
 		ID: c.ID, Dir: c.Dir, Listener: c.Listener, Peers: c.Peers, TLS: c.TLS, Neighbours: c.Neighbours, Log: c.Log,
-		Messages: messages,
+		NumberedMessages: messages,
 		Handler: func(env node.Env) node.Handler {
 			machine := mq.New()
 			s.member = &member{

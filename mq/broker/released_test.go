@@ -1,0 +1,54 @@
+package broker
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/host"
+	"quorumlab/node"
+)
+
+// TestReleasedFrames receives each message of this package as release 9b1cee9 sent it. Each line
+// of the file has the type, the bytes and the value.
+func TestReleasedFrames(t *testing.T) {
+	listener, err := host.Listen("")
+	require.NoError(t, err)
+	received := make(chan node.Message, 1)
+	receiver, err := host.Start(host.Config{ID: 2, Listener: listener, NumberedMessages: messages, Handler: func(env node.Env) node.Handler {
+		return &administrator{env: env, check: func(m node.Message) (bool, error) { received <- m; return false, nil }}
+	}})
+	require.NoError(t, err)
+	defer receiver.Stop()
+	conn, err := net.Dial("tcp", listener.Addr().String())
+	require.NoError(t, err)
+	defer conn.Close()
+
+	text, err := os.ReadFile("../../internal/released/testdata/broker-frames.txt")
+	require.NoError(t, err)
+	for line := range strings.Lines(string(text)) {
+		fields := strings.Fields(line)
+		released, err := hex.DecodeString(fields[1])
+		require.NoError(t, err)
+		_, err = conn.Write(released)
+		require.NoError(t, err)
+		select {
+		case m := <-received:
+			assert.Equal(t, fields[0], fmt.Sprintf("%T", m))
+			want := reflect.New(reflect.TypeOf(m))
+			require.NoError(t, json.Unmarshal([]byte(fields[2]), want.Interface()))
+			assert.Equal(t, want.Elem().Interface(), m)
+		case <-time.After(time.Minute):
+			require.Fail(t, "not received", fields[0])
+		}
+	}
+}
