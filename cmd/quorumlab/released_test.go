@@ -17,7 +17,10 @@ import (
 
 	"quorumlab/internal/hunt"
 	"quorumlab/internal/testflags"
+	"quorumlab/lab"
 	"quorumlab/linearizability"
+	"quorumlab/play"
+	"quorumlab/trace"
 )
 
 // released is the folder with files that released versions wrote, and lists of their flags, names and
@@ -79,6 +82,7 @@ func TestNamesAreKept(t *testing.T) {
 // changes.
 func TestJSONFieldsAreKept(t *testing.T) {
 	testflags.OnlySlow(t)
+	const nearlyFixed = `{"scenario":"duels","protocol":"synod","verdict":"violation","judge":"inside","invariant":"Agreement","times":9,"runs":9,"seed":1,"commit":"c","clean":1}`
 	fields := make(map[string]bool)
 	for _, c := range []struct {
 		command string
@@ -96,6 +100,22 @@ func TestJSONFieldsAreKept(t *testing.T) {
 		{"story figure-8 --json", exitOK},
 		{"explore synod --depth 3 --json", exitOK},
 		{"check --json --model log " + released + "/queue-swarm-backup-11-history.jsonl", exitViolation},
+		{"check --json --model list-append ../../linearizability/histories/testdata/transactions/lists.jsonl", exitViolation},
+		{"check --json --model rw-register " + historyFile(t, `{"client":2,"op":"txn","in":[["r","x"]],"out":[["r","x",7]],"call":0,"return":6,"outcome":"ok"}`), exitViolation},
+		{"check --json --model register " + historyFile(t, `{"client":1,"op":"read","out":7,"call":0,"return":6,"outcome":"ok"}`), exitViolation},
+		{"replay --json " + released + "/insync-swarm-insync-4-replay.json", exitOK},
+		{"replay --json " + released + "/mqtt-swarm-mqtt-1-replay.json", exitOK},
+		{"run duels --json", exitOK},
+		{"run transactions --json", exitOK},
+		{"run swarm --protocol backup --seed 16 --seeds 2 --json --results " + copyOfReleased(t, "swarm-backup-results-v2.jsonl"), exitViolation},
+		{"replay --json " + released + "/queue-swarm-backup-13-shrunk.json", exitViolation},
+		{"merge --json --open " + copyOfReleased(t, "open-failures.jsonl") + " " + released + "/swarm-backup-results-v2.jsonl " + released + "/duels-synod-results.jsonl", exitViolation},
+		{"merge --json " + released + "/queue-swarm-backup-results.jsonl", exitViolation},
+		{"merge --json --open " + historyFile(t, nearlyFixed) + " " + released + "/duels-synod-results.jsonl", exitOK},
+		{"when --json --runs 70 " + released + "/swarm-backup-15-shrunk.json", exitOK},
+		{"bugs --list --json", exitOK},
+		{"experiment list --json", exitOK},
+		{"explore synod --walks 2 --depth 3 --json", exitOK},
 	} {
 		arguments := strings.Fields(c.command)
 		code, out, complaint := call(arguments...)
@@ -239,5 +259,99 @@ func TestReleasedHistories(t *testing.T) {
 			assert.Equal(t, exitWith(c.verdict) == nil, code == exitOK, complaint)
 			assert.True(t, strings.HasPrefix(out, c.verdict.String()), out)
 		}
+	}
+}
+
+// copyOfReleased returns the path of a copy that a test may change.
+func copyOfReleased(t *testing.T, name string) string {
+	text, err := os.ReadFile(filepath.Join(released, name))
+	require.NoError(t, err)
+	path := filepath.Join(t.TempDir(), name)
+	require.NoError(t, os.WriteFile(path, text, 0o644))
+	return path
+}
+
+// requireFields fails unless a JSON value has all fields of a released one, with their values.
+func requireFields(t *testing.T, want, got any, path string) {
+	switch want := want.(type) {
+	case map[string]any:
+		require.IsType(t, want, got, path)
+		for name, part := range want {
+			requireFields(t, part, got.(map[string]any)[name], path+"/"+name)
+		}
+	case []any:
+		require.Len(t, got, len(want), path)
+		for i, part := range want {
+			requireFields(t, part, got.([]any)[i], fmt.Sprint(path, "/", i))
+		}
+	default:
+		require.Equal(t, want, got, path)
+	}
+}
+
+// jsonLines returns the values in a file.
+func jsonLines(t *testing.T, path string) (values []any) {
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	for line := range strings.Lines(string(text)) {
+		var value any
+		require.NoError(t, json.Unmarshal([]byte(line), &value))
+		values = append(values, value)
+	}
+	require.NotEmpty(t, values, path)
+	return values
+}
+
+// TestReleasedOpenFailures: a sweep of another scenario leaves each failure of the list as it was.
+func TestReleasedOpenFailures(t *testing.T) {
+	path := copyOfReleased(t, "open-failures.jsonl")
+	want := jsonLines(t, path)
+	code, out, complaint := call("merge", "--open", path, released+"/duels-synod-results.jsonl")
+	require.Equal(t, exitOK, code, complaint)
+	assert.Regexp(t, `outside: Linearizability +swarm on backup .* 1 +50 % sure`, out)
+	requireFields(t, want, jsonLines(t, path), "")
+}
+
+// TestReleasedResultsOfVersion2 merges a file that names its program.
+func TestReleasedResultsOfVersion2(t *testing.T) {
+	code, out, complaint := call("merge", released+"/swarm-backup-results-v2.jsonl")
+	require.Equal(t, exitViolation, code, complaint)
+	assert.Contains(t, out, "swarm on backup: 2 seeds, 1 failed")
+	assert.Contains(t, out, "--seed 17")
+}
+
+// TestReleasedTraces: a saved trace is a test, so it must keep its results.
+func TestReleasedTraces(t *testing.T) {
+	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos, trace.Synod} {
+		text, err := os.ReadFile(filepath.Join(released, p.Name+".trace"))
+		require.NoError(t, err)
+		script, err := trace.Parse(string(text))
+		require.NoError(t, err)
+		require.NoError(t, script.Run(trace.New(p)))
+		assert.Equal(t, string(text), script.String())
+	}
+}
+
+// TestReleasedLinks opens each kind of link. A link to a named scenario keeps its configuration and
+// faults, which the file has in the form of a replay. The swarms may draw other ones.
+func TestReleasedLinks(t *testing.T) {
+	testflags.Long(t)
+	for _, line := range jsonLines(t, released+"/links.jsonl") {
+		text, want := line.(map[string]any)["link"].(string), line.(map[string]any)["replay"]
+		hash, err := hashOf([]string{"https://example.org/play/#" + text}, "")
+		require.NoError(t, err, text)
+		assert.Equal(t, "#"+text, hash)
+		if want == nil {
+			continue
+		}
+		link, err := play.ParseLink(text)
+		require.NoError(t, err)
+		s, p, err := link.Setting()
+		require.NoError(t, err)
+		frozen, err := json.Marshal(lab.Run(s, p, link.Seed).Freeze())
+		require.NoError(t, err)
+		var got any
+		require.NoError(t, json.Unmarshal(frozen, &got))
+		requireFields(t, want, got, text+" ")
 	}
 }

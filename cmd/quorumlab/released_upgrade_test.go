@@ -1,0 +1,214 @@
+package main
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	amqp091 "github.com/rabbitmq/amqp091-go"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/host"
+	"quorumlab/internal/testflags"
+	"quorumlab/node"
+	"quorumlab/rsm"
+)
+
+// oldestServer is the first release that has the command serve.
+const oldestServer = "9b1cee9"
+
+// TestRollingUpgrade upgrades three servers one by one. Each of them misses so much that it needs a
+// snapshot, and then has to serve the messages as the leader.
+func TestRollingUpgrade(t *testing.T) {
+	testflags.OnlySlow(t)
+	old, current := buildRelease(t, oldestServer), currentProgram(t)
+	for _, protocol := range []string{"raft", "paxos"} {
+		t.Run(protocol, func(t *testing.T) {
+			c := startUpgradedCluster(t, old, protocol)
+			c.replace(1, current, 2) // an old server sends the snapshot to a new one
+			c.replace(3, old, 1)     // a new server sends it to an old one
+			c.replace(2, current, 3)
+			c.replace(3, old, 2) // the only old one
+			c.replace(3, current, 1)
+			c.replace(1, current, 3) // all are new, and may use new formats
+			require.Equal(t, c.kept, c.running[2].dial().bodies("kept"))
+		})
+	}
+}
+
+// buildRelease builds the command of a commit, which needs the history of the repository.
+func buildRelease(t *testing.T, commit string) (program string) {
+	do := func(dir string, command ...string) {
+		c := exec.Command(command[0], command[1:]...)
+		c.Dir = dir
+		out, err := c.CombinedOutput()
+		require.NoError(t, err, "%s: %s\nThis test needs git and a full clone.", c, out)
+	}
+	archive, program := filepath.Join(t.TempDir(), "source.tar.gz"), filepath.Join(t.TempDir(), "quorumlab.exe")
+	do("../..", "git", "archive", "--output", archive, commit)
+	do(unpack(t, archive), "go", "build", "-trimpath", "-o", program, "./cmd/quorumlab")
+	return program
+}
+
+// upgradedCluster is three processes. They reach each other through relays that count the parts of
+// snapshots.
+type upgradedCluster struct {
+	t                 *testing.T
+	dir, protocol     string
+	addresses, relays map[int]string
+	snapshotParts     [4][4]atomic.Int64 // by sender and receiver
+	running           map[int]*serveProcess
+	published         int
+	recent, kept      []string // the messages in the queues of these names
+}
+
+func startUpgradedCluster(t *testing.T, program, protocol string) *upgradedCluster {
+	c := &upgradedCluster{t: t, dir: t.TempDir(), protocol: protocol, running: make(map[int]*serveProcess), relays: make(map[int]string)}
+	var listeners []net.Listener
+	for range 3 {
+		l, err := host.Listen("")
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = l.Close() })
+		listeners = append(listeners, l)
+	}
+	c.addresses = freeAddresses(t, 3)
+	for id := range c.addresses { // a new cluster takes its name from --peers, so these must be equal at first
+		c.start(id, program, c.addresses)
+	}
+	client := c.running[1].dial()
+	client.declare("recent", nil)
+	client.declare("kept", nil)
+	client.declare("filler", amqp091.Table{"x-max-length": 1})
+	c.publish()
+	for id, p := range c.running {
+		p.stop()
+		c.relays[id] = listeners[id-1].Addr().String()
+		go c.relay(listeners[id-1], c.addresses[id])
+	}
+	for id := range c.addresses {
+		c.start(id, program, c.relays)
+	}
+	return c
+}
+
+func (c *upgradedCluster) start(id int, program string, others map[int]string) {
+	peers := maps.Clone(others)
+	peers[id] = c.addresses[id]
+	c.running[id] = startServe(c.t, program, "--protocol", c.protocol, "--dir", filepath.Join(c.dir, fmt.Sprint(id)), "--id", fmt.Sprint(id), "--peers", peersFlag(peers))
+}
+
+// publish sends messages through each running server.
+func (c *upgradedCluster) publish() {
+	for _, p := range c.running {
+		client := p.dial()
+		for range 5 {
+			c.published++
+			body := fmt.Sprint("message ", c.published)
+			client.publish("", "recent", body, nil)
+			client.publish("", "kept", body, nil)
+			c.recent, c.kept = append(c.recent, body), append(c.kept, body)
+		}
+	}
+}
+
+// replace stops a server and starts it again with a program. It gets a snapshot from the given leader.
+func (c *upgradedCluster) replace(id int, program string, leader int) {
+	c.t.Logf("server %d returns as %s", id, filepath.Base(program))
+	c.publish()
+	c.running[id].stop()
+	delete(c.running, id)
+	c.publish()
+	client, filler := c.running[leader].dial(), strings.Repeat(".", 100_000)
+	for range 150 {
+		client.publish("", "filler", filler, nil)
+	}
+	c.lead(leader)
+	before := c.snapshotParts[leader][id].Load()
+	c.start(id, program, c.relays)
+	c.publish()
+	require.Eventually(c.t, func() bool { return c.snapshotParts[leader][id].Load() > before }, servePatience, 10*time.Millisecond, "no snapshot was sent")
+
+	c.lead(id) // the leader answers from its own copy of the queue
+	require.Equal(c.t, c.recent, c.running[id].dial().bodies("recent"))
+	c.recent = nil
+}
+
+// relay passes connections on to an address, until the listener is closed.
+func (c *upgradedCluster) relay(l net.Listener, address string) {
+	snapshotTypes := []uint32{0x3597c873, 0xb643c602} // see host/message.go
+	for {
+		from, err := l.Accept()
+		if err != nil {
+			return
+		}
+		to, err := net.Dial("tcp", address)
+		if err != nil {
+			_ = from.Close()
+			continue
+		}
+		go func() {
+			_, _ = io.Copy(from, to)
+			_ = from.Close()
+		}()
+		go func() {
+			defer to.Close()
+			var header struct{ Magic, Checksum, Length, From, To, Type uint32 } // see host/frame.go
+			for frames := io.TeeReader(from, to); binary.Read(frames, binary.LittleEndian, &header) == nil; {
+				if _, err := io.CopyN(io.Discard, frames, int64(header.Length)); err == nil && slices.Contains(snapshotTypes, header.Type) {
+					c.snapshotParts[header.From][header.To].Add(1)
+				}
+			}
+		}()
+	}
+}
+
+// lead makes a server the leader.
+func (c *upgradedCluster) lead(id int) {
+	peers := make(map[node.ID]string)
+	for id := range c.running {
+		peers[node.ID(id)] = c.addresses[id]
+	}
+	client, err := host.Start(host.Config{ID: 5000, Peers: peers, Handler: func(env node.Env) node.Handler {
+		return &leaderChooser{env: env, servers: slices.Collect(maps.Keys(peers)), leader: node.ID(id)}
+	}})
+	require.NoError(c.t, err)
+	defer client.Stop()
+	select {
+	case <-client.Done():
+	case <-time.After(servePatience):
+		require.FailNow(c.t, "no transfer", "server %d doesn't become the leader", id)
+	}
+}
+
+// leaderChooser asks for a transfer of leadership, and exits when the new leader confirms it.
+type leaderChooser struct {
+	env     node.Env
+	servers []node.ID
+	leader  node.ID
+}
+
+func (l *leaderChooser) Start() { l.env.SetTimer(0, 100*time.Millisecond) }
+
+func (l *leaderChooser) Timeout(node.Timer) {
+	for _, id := range l.servers {
+		l.env.Send(id, rsm.TransferLeadership{To: l.leader})
+	}
+	l.Start()
+}
+
+func (l *leaderChooser) Receive(from node.ID, m node.Message) {
+	if reply, ok := m.(rsm.AdminReply); ok && from == l.leader && reply.Status == rsm.OK {
+		l.env.Exit(nil)
+	}
+}
+
+func (l *leaderChooser) Synced(node.Sync, error) {}

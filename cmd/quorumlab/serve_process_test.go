@@ -1,0 +1,174 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	amqp091 "github.com/rabbitmq/amqp091-go"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/host"
+)
+
+// servePatience is how long a test waits for what must happen, however slow the machine is.
+const servePatience = 2 * time.Minute
+
+// serveProcess is a running quorumlab serve.
+type serveProcess struct {
+	t     *testing.T
+	log   string // the file with its output
+	input io.Closer
+	ended chan struct{}
+	err   error // valid once ended is closed
+}
+
+// startServe starts a program with serve and more arguments. Clients get free ports. The test
+// binary is the current program; see TestMain.
+func startServe(t *testing.T, program string, arguments ...string) *serveProcess {
+	p := &serveProcess{t: t, log: filepath.Join(t.TempDir(), "log"), ended: make(chan struct{})}
+	log, err := os.Create(p.log)
+	require.NoError(t, err)
+	defer log.Close()
+	c := exec.Command(program, append([]string{"serve", "--with-parent", "--amqp", ":0", "--mqtt", ":0"}, arguments...)...)
+	c.Stdout, c.Stderr = log, log
+	p.input, err = c.StdinPipe()
+	require.NoError(t, err)
+	require.NoError(t, c.Start())
+	go func() {
+		p.err = c.Wait()
+		close(p.ended)
+	}()
+	t.Cleanup(func() {
+		_ = c.Process.Kill()
+		<-p.ended
+		if t.Failed() {
+			t.Logf("%s:\n%s", c, p.output())
+		}
+	})
+	return p
+}
+
+func currentProgram(t *testing.T) string {
+	program, err := os.Executable()
+	require.NoError(t, err)
+	return program
+}
+
+func (p *serveProcess) output() string {
+	text, _ := os.ReadFile(p.log)
+	return string(text)
+}
+
+// await waits until the process has printed a text.
+func (p *serveProcess) await(text string) {
+	p.t.Helper()
+	for deadline := time.Now().Add(servePatience); !strings.Contains(p.output(), text); {
+		select {
+		case <-p.ended:
+			require.Contains(p.t, p.output(), text, "the process has ended")
+		case <-time.After(10 * time.Millisecond):
+			require.True(p.t, time.Now().Before(deadline), "the process doesn't print %q", text)
+		}
+	}
+}
+
+// address waits until the queue is ready, and returns the address for AMQP or MQTT clients.
+func (p *serveProcess) address(protocol string) string {
+	p.t.Helper()
+	p.await("Stop it with Ctrl-C")
+	return regexp.MustCompile(protocol + ` clients connect to \S*?(127\.0\.0\.1:\d+)`).FindStringSubmatch(p.output())[1]
+}
+
+// stop ends the process like Ctrl-C.
+func (p *serveProcess) stop() {
+	p.t.Helper()
+	require.NoError(p.t, p.input.Close())
+	<-p.ended
+	require.NoError(p.t, p.err)
+}
+
+// amqpClient is a channel with confirms.
+type amqpClient struct {
+	*amqp091.Channel
+	t *testing.T
+}
+
+func (p *serveProcess) dial() amqpClient {
+	p.t.Helper()
+	connection, err := amqp091.Dial("amqp://guest:guest@" + p.address("AMQP"))
+	require.NoError(p.t, err)
+	p.t.Cleanup(func() { _ = connection.CloseDeadline(time.Now().Add(time.Second)) })
+	channel, err := connection.Channel()
+	require.NoError(p.t, err)
+	require.NoError(p.t, channel.Confirm(false))
+	return amqpClient{channel, p.t}
+}
+
+func (c amqpClient) declare(queue string, arguments amqp091.Table) {
+	c.t.Helper()
+	_, err := c.QueueDeclare(queue, true, false, false, false, arguments)
+	require.NoError(c.t, err, queue)
+}
+
+// publish returns when the message is confirmed.
+func (c amqpClient) publish(exchange, key, body string, headers amqp091.Table) {
+	c.t.Helper()
+	confirm, err := c.PublishWithDeferredConfirm(exchange, key, false, false, amqp091.Publishing{Body: []byte(body), Headers: headers, DeliveryMode: amqp091.Persistent})
+	require.NoError(c.t, err)
+	ctx, cancel := context.WithTimeout(c.t.Context(), servePatience)
+	defer cancel()
+	confirmed, err := confirm.WaitContext(ctx)
+	require.NoError(c.t, err)
+	require.True(c.t, confirmed)
+}
+
+// drain takes all messages of a queue.
+func (c amqpClient) drain(queue string) (all []amqp091.Delivery) {
+	c.t.Helper()
+	for {
+		d, ok, err := c.Get(queue, true)
+		require.NoError(c.t, err, queue)
+		if !ok {
+			return all
+		}
+		all = append(all, d)
+	}
+}
+
+// bodies is drain for the bodies alone.
+func (c amqpClient) bodies(queue string) (all []string) {
+	c.t.Helper()
+	for _, d := range c.drain(queue) {
+		all = append(all, string(d.Body))
+	}
+	return all
+}
+
+// freeAddresses returns addresses for the servers 1 to n.
+func freeAddresses(t *testing.T, n int) map[int]string {
+	addresses := make(map[int]string)
+	for id := 1; id <= n; id++ {
+		l, err := host.Listen("")
+		require.NoError(t, err)
+		defer l.Close() // only at the end, so that the ports differ
+		addresses[id] = l.Addr().String()
+	}
+	return addresses
+}
+
+// peersFlag returns a value for --peers.
+func peersFlag(addresses map[int]string) string {
+	var peers []string
+	for id, address := range addresses {
+		peers = append(peers, fmt.Sprintf("%d=%s", id, address))
+	}
+	return strings.Join(peers, ",")
+}
