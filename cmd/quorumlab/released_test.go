@@ -107,7 +107,7 @@ func TestJSONFieldsAreKept(t *testing.T) {
 		{"replay --json " + released + "/mqtt-swarm-mqtt-1-replay.json", exitOK},
 		{"run duels --json", exitOK},
 		{"run transactions --json", exitOK},
-		{"run swarm --protocol backup --seed 16 --seeds 2 --json --results " + copyOfReleased(t, "swarm-backup-results-v2.jsonl"), exitViolation},
+		{"run swarm --protocol backup --seed 16 --seeds 2 --json --results " + copyOfReleased(t, "swarm-backup-results.jsonl"), exitViolation},
 		{"replay --json " + released + "/queue-swarm-backup-13-shrunk.json", exitViolation},
 		{"merge --json --open " + copyOfReleased(t, "open-failures.jsonl") + " " + released + "/swarm-backup-results-v2.jsonl " + released + "/duels-synod-results.jsonl", exitViolation},
 		{"merge --json " + released + "/queue-swarm-backup-results.jsonl", exitViolation},
@@ -335,7 +335,7 @@ func TestReleasedTraces(t *testing.T) {
 // TestReleasedLinks opens each kind of link. A link to a named scenario keeps its configuration and
 // faults, which the file has in the form of a replay. The swarms may draw other ones.
 func TestReleasedLinks(t *testing.T) {
-	testflags.Long(t)
+	testflags.OnlySlow(t)
 	for _, line := range jsonLines(t, released+"/links.jsonl") {
 		text, want := line.(map[string]any)["link"].(string), line.(map[string]any)["replay"]
 		hash, err := hashOf([]string{"https://example.org/play/#" + text}, "")
