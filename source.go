@@ -1,5 +1,26 @@
-// Package quorumlab embeds its own source. The command builds it with planted bugs, and
-// identifies a version of the program by a hash of it.
+// Package quorumlab runs Raft, Paxos and a message queue on simulated machines, breaks them, and
+// checks the results. You use it from tests, through the packages below it:
+//
+//	func TestFirst(t *testing.T) {
+//		cluster := lab.NewScript(t, lab.Raft, 3)
+//		cluster.Put("x", "1")
+//		cluster.Crash(sim.Leader)
+//		if got := cluster.Get("x"); got != "1" {
+//			t.Errorf("x is %q after the crash, want 1", got)
+//		}
+//	}
+//
+// To do this, see that:
+//
+//   - run fault scenarios, compare Raft and Paxos, make plots: [quorumlab/scenarios]
+//   - test your own protocol: [quorumlab/lab], and [quorumlab/node] for what it implements
+//   - test an existing Go program: [quorumlab/programs]
+//   - check what the clients of any service saw: [quorumlab/linearizability]
+//   - read the protocols and the queue: [quorumlab/raft], [quorumlab/paxos], [quorumlab/mq]
+//   - choose faults: [quorumlab/sim]
+//   - play with a cluster in the browser: go run ./cmd/quorumlab play
+//
+// This package itself only embeds the source, for the command.
 package quorumlab
 
 import (
@@ -12,7 +33,7 @@ import (
 	"sync"
 )
 
-// Source has everything that the command is built from.
+// Source has everything that the command is built from. The command builds it with planted bugs.
 //
 //go:embed go.mod go.sum source.go unpack.go cmd host internal lab linearizability mq node paxos play plots raft report rsm scenarios sim trace transactions
 var Source embed.FS

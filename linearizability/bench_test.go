@@ -1,5 +1,17 @@
 package linearizability
 
+// With certificates, monitors take 0.2 to 0.9 seconds of CPU for a million operations
+// and allocate 65 to 120 bytes per operation. This holds for 8 and for 64 clients, and
+// for 0, 1 and 5 % unknown outcomes. The time grows with n log n, from a thousand
+// operations to ten million:
+//
+//	go test ./linearizability -run '^$' -bench 'Check/.*/clients=8/unknown=1$' -operations 10000000
+//
+// On 1,000 operations of two clients on a queue, a monitor is more than ten thousand
+// times faster than Porcupine if the queue gets long, because Porcupine then runs out
+// of time or memory. If consumers keep up, it is only five times faster, because
+// Porcupine notices wrong guesses at once. See BenchmarkQueueOfThousand.
+
 import (
 	"bytes"
 	"flag"

@@ -7,9 +7,31 @@ import "slices"
 // all others.
 const shrinkAttempts = 8
 
-// shrink finds a core of a violation. It removes operations with the sound steps that
-// the package documentation lists, as long as the rest is still a violation. The result
-// is sorted by call.
+// shrink finds a core of a violation. It removes operations as long as the rest is still
+// a violation. The result is sorted by call.
+//
+// Each step that removes something must be sound, which means that it turns linearizable
+// histories into linearizable histories. It would not be sound to remove a write but not
+// the read that saw it. The sound steps are:
+//
+//   - Keep only the past. If a history is linearizable, so is everything that clients
+//     had seen by a time t. The proof is at History.until.
+//   - Remove an operation that changes nothing: a read, or a compare-and-swap that
+//     didn't swap. The order of the others still explains their answers.
+//   - Remove a write whose value no remaining operation can have noticed. The proof is
+//     at removableFromRegister.
+//   - Remove a value of a queue with all operations that show it. The proof is at
+//     unitsOfQueue.
+//
+// Monitors start with a core that contains only a few values, for the same reasons. For
+// counters and logs there is one more step: remove an addition or a send, and reduce
+// all later counts by one. The report then says that it is renumbered.
+//
+// Removing a value completely, first its reads and then its write, is a chain of such
+// steps. Because every step is sound, a history that stops being a violation after one
+// step can't become one again by further steps. A greedy search therefore never needs
+// to go back. The result can't be reduced further by these steps, unless time runs out,
+// but a smaller core may exist.
 func (m Model) shrink(h History, clock budget) History {
 	violates := func(h History) bool {
 		return !clock.spent() && m.decide(m.normalize(h), clock.share(shrinkAttempts)) == VerdictViolation

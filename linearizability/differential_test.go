@@ -1,5 +1,10 @@
 package linearizability
 
+// The tests compare each monitor with Porcupine on tens of thousands of tiny
+// histories, and Check with a program that tries all orders. To run more of them:
+//
+//	go test ./linearizability -run 'AgreeWithPorcupine|AgreesWithAllOrders' -histories 1000000
+
 import (
 	"cmp"
 	"flag"

@@ -9,6 +9,19 @@ import (
 	"quorumlab/linearizability"
 )
 
+// The example of the package comment.
+func Example() {
+	const ok = linearizability.OutcomeOK
+	history := linearizability.History{
+		{Client: 0, Input: linearizability.Write{Value: "old"}, Call: 1, Return: 2, Outcome: ok},
+		{Client: 0, Input: linearizability.Write{Value: "new"}, Call: 3, Return: 4, Outcome: ok},
+		{Client: 1, Input: linearizability.Read{}, Output: "old", Call: 5, Return: 6, Outcome: ok},
+	}
+	report, err := linearizability.Check(linearizability.Register(), history, time.Minute)
+	fmt.Println(report.Verdict, err)
+	// Output: violation <nil>
+}
+
 // A client reads a value that had been overwritten before the read began.
 func ExampleCheck() {
 	history := linearizability.History{

@@ -58,6 +58,19 @@ func (m Model) acceptsAll(h History) error {
 }
 
 // normalize removes operations that can't change the verdict on one object.
+//
+// Operations with unknown outcome make the search exponentially harder, because each
+// may happen at any place or not at all. Many of them can be removed in advance: failed
+// operations, which had no effect; reads with unknown outcome, which have neither an
+// effect nor an answer; and writes with unknown outcome, if nothing in the history can
+// have noticed them (see removableFromRegister). For the others, the search tries only
+// places that can make a difference (see placeUnknown), and treats values as equal if
+// nothing can distinguish them (see alikeInRegister). Each rule is proved in its
+// comment and never changes the verdict.
+//
+// A write with unknown outcome must have happened before the first read of its value
+// returned. This needs no rule, because the search can't place the read before the
+// write.
 func (m Model) normalize(h History) History {
 	h = h.without(func(i int) bool { return h[i].Outcome == OutcomeFailed })
 	units := m.units(h)

@@ -13,6 +13,33 @@ var ErrCertificate = errors.New("internal error: a certificate failed")
 
 // monitor decides one object in O(n log n) with a theorem about the model instead of a
 // search. It may not be able to decide all histories.
+//
+// The general problem is hard because a checker doesn't know which operation an answer
+// comes from. If no value is written, enqueued or sent twice, it does, and the problem
+// can be solved in O(n log n):
+//
+//   - Registers and keys: the operations on a value form a zone, and no two zones may
+//     contradict each other. See registerMonitor. The monitor also handles
+//     compare-and-swaps, unless it finds no place for one that failed, or the value nil
+//     is written.
+//   - Counters to which only 1 is added, and logs: operations take positions, and the
+//     moments when positions are taken must not decrease. Operations that are only
+//     acknowledged don't tell their position; they are scheduled by their deadlines.
+//     See positions.
+//   - Queues: values leave in the order in which they came, and an empty answer needs a
+//     moment at which no value must be in the queue. See queueMonitor.
+//
+// The proof of each algorithm is in its comment. The treatment of unknown outcomes is
+// our own. The rest is known: Gibbons and Korach, "Testing Shared Memories" (1997) for
+// registers; Henzinger, Sezgin and Vafeiadis, "Aspect-Oriented Linearizability Proofs"
+// (2013), Bouajjani, Emmi, Enea and Hamza, "On Reducing Linearizability to State
+// Reachability" (2015), Lee and Mathur (2025) and Abdulla and others (2025) for queues.
+//
+// Porcupine checks all other histories: those in which a value is written twice or a
+// counter adds something other than 1, and those of the other models. It needs memory
+// that grows with the square of the length. Long histories are therefore first searched
+// in the order of time, which works well for few clients but can only return ok. See
+// sweep.
 type monitor func(part) finding
 
 // finding is a monitor's verdict with its proof. The zero finding means that the

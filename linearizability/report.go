@@ -74,8 +74,7 @@ type Report struct {
 	// empty with VerdictOK and for models without keys.
 	Key string
 	// Core contains a few operations that are a violation by themselves, sorted by
-	// call. It is set only with VerdictViolation. A smaller core may exist, see the
-	// package documentation.
+	// call. It is set only with VerdictViolation. A smaller core may exist.
 	Core History
 	// Renumbered means that counter values and log offsets in the core count only the
 	// operations of the core.

@@ -1,6 +1,30 @@
 // Package mq is a message queue. It is a state machine for package rsm, so it runs on
 // any protocol that answers rsm.Request with rsm.Reply.
 //
+//	func Example() {
+//		m := mq.New()
+//		apply := func(c mq.Command) []byte { return m.Apply(mq.Encode(c)) } // in a cluster, Raft or Paxos does this
+//		apply(mq.DeclareQueue{Queue: "orders"})
+//		apply(mq.Publish{Key: "orders", Messages: [][]byte{[]byte("one coffee")}})
+//
+//		receive := mq.Receive{Queue: "orders", Consumer: 1, Max: 1}
+//		received, err := receive.Result(apply(receive))
+//		fmt.Println(string(received.Deliveries[0].Body), err)
+//		apply(mq.Acknowledge{Queue: "orders", Consumer: 1, Leases: []mq.Lease{received.Deliveries[0].Lease}})
+//		// Output: one coffee <nil>
+//	}
+//
+// To do this, see that:
+//
+//   - give each message to one consumer: [DeclareQueue], [QueueOptions]
+//   - give every record to every reader: [DeclareLog], [Append], [Fetch], [Join]
+//   - route messages by key: [DeclareExchange], [Bind]
+//   - publish and consume from a simulated client: [Producer], [Consumer]
+//   - test the queue under crashes and partitions: go test ./scenarios -run Queue -v
+//   - use it from real programs, with AMQP or MQTT: docs/serve.md
+//
+// # Commands
+//
 // A [Machine] contains work queues ([DeclareQueue]), logs ([DeclareLog]) and exchanges
 // ([DeclareExchange]). A client creates a command, such as [Publish], [Receive] or
 // [Acknowledge], encodes it with [Encode] and sends it in an rsm.Request. The command's
@@ -153,20 +177,6 @@
 // number alone therefore doesn't show which command has used it. A [Producer] that
 // returns sends its last command again with the same number and learns whether it was
 // that one. If not, it uses the next number.
-//
-// # Snapshots
-//
-// A queue with a million messages of 16 bytes has a snapshot of 29 MB, most of which is
-// the same in the next snapshot. Queues are therefore stored in segments of 256 places,
-// and [Machine.SnapshotPieces] encodes only segments that have changed. The pieces
-// share memory with earlier snapshots and with the messages themselves. A message of 32 KiB
-// or more is a piece of its own. On a replica's disk, each piece is a separate file. A
-// segment that has not changed between two snapshots exists only as its piece, until one of
-// its messages is used.
-//
-// BenchmarkSnapshot compares the pieces with a snapshot in one slice. With
-// BenchmarkConsensusSnapshots, you can see that a long backlog doesn't slow the queue
-// down.
 //
 // # Clients
 //

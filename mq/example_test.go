@@ -13,9 +13,23 @@ func do(m *mq.Machine, at time.Duration, c mq.Command) []byte {
 	return m.Apply(m.Stamp(mq.Encode(c), 1, at))
 }
 
+// The example of the package comment.
+func Example() {
+	m := mq.New()
+	apply := func(c mq.Command) []byte { return m.Apply(mq.Encode(c)) } // in a cluster, Raft or Paxos does this
+	apply(mq.DeclareQueue{Queue: "orders"})
+	apply(mq.Publish{Key: "orders", Messages: [][]byte{[]byte("one coffee")}})
+
+	receive := mq.Receive{Queue: "orders", Consumer: 1, Max: 1}
+	received, err := receive.Result(apply(receive))
+	fmt.Println(string(received.Deliveries[0].Body), err)
+	apply(mq.Acknowledge{Queue: "orders", Consumer: 1, Leases: []mq.Lease{received.Deliveries[0].Lease}})
+	// Output: one coffee <nil>
+}
+
 // A message is leased to a consumer. If the consumer is too slow, another one gets the
 // message, and the first one's acknowledgement is refused.
-func Example() {
+func ExampleAcknowledge_late() {
 	m := mq.New()
 	do(m, 0, mq.DeclareQueue{Queue: "orders", Options: mq.QueueOptions{Lease: 10 * time.Second}})
 	do(m, 0, mq.Publish{Key: "orders", Messages: [][]byte{[]byte("one coffee")}})

@@ -24,6 +24,18 @@ func (m *Machine) Snapshot() []byte { return slices.Concat(m.SnapshotPieces()...
 
 // SnapshotPieces returns the same bytes as Snapshot, in pieces. A piece that has not
 // changed since an earlier call shares its memory. Pieces are immutable.
+//
+// A queue with a million messages of 16 bytes has a snapshot of 29 MB, most of which is
+// the same in the next snapshot. Queues are therefore stored in segments of 256 places,
+// and SnapshotPieces encodes only segments that have changed. The pieces
+// share memory with earlier snapshots and with the messages themselves. A message of 32 KiB
+// or more is a piece of its own. On a replica's disk, each piece is a separate file. A
+// segment that has not changed between two snapshots exists only as its piece, until one of
+// its messages is used.
+//
+// BenchmarkSnapshot compares the pieces with a snapshot in one slice. With
+// BenchmarkConsensusSnapshots, you can see that a long backlog doesn't slow the queue
+// down.
 func (m *Machine) SnapshotPieces() [][]byte {
 	pieces := append([][]byte{nil}, m.valuePieces()...)
 	m.eachPiece(func(p *piece) { pieces = append(append(pieces, p.encoded), p.long...) })

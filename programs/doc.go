@@ -1,28 +1,48 @@
 // Package programs tests existing Go programs in the simulator: with their goroutines, timers,
 // locks, sockets and files, under the faults and checkers of package lab, and reproducibly from a
-// seed.
+// seed. This test runs an HTTP server on a bad network:
 //
 //	func TestMyStore(t *testing.T) {
 //		programs.Test(t, programs.Cluster{
-//			Main: func(m *programs.Machine) error { return store.Run(m.Folder(), m.Address(), m.Servers()) },
-//			Client: func(m *programs.Machine) func(programs.Operation) (any, error) { ... },
+//			Servers: 1,
+//			Faults:  programs.Partitions,
+//			Main: func(*programs.Machine) error {
+//				var values sync.Map
+//				return http.ListenAndServe(":80", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+//					if value := r.FormValue("put"); value != "" {
+//						values.Store(r.URL.Path, value)
+//					} else if value, ok := values.Load(r.URL.Path); ok {
+//						json.NewEncoder(w).Encode(value)
+//					}
+//				}))
+//			},
+//			Client: func(*programs.Machine) func(programs.Operation) (any, error) {
+//				return func(o programs.Operation) (answer any, err error) {
+//					form := url.Values{}
+//					if write, ok := o.Input.(linearizability.Write); ok {
+//						form.Set("put", write.Value.(string))
+//					}
+//					response, err := http.PostForm("http://s1/"+o.Key, form)
+//					if err != nil {
+//						return nil, err
+//					}
+//					defer response.Body.Close()
+//					if response.ContentLength > 0 {
+//						err = json.NewDecoder(response.Body).Decode(&answer)
+//					}
+//					return answer, err
+//				}
+//			},
 //		})
 //	}
 //
-// Plain go test runs it. docs/programs.md explains what is possible.
+// Plain go test runs it, on Linux. Without the line Faults the server also crashes, and the test
+// finds that it forgets its values. To do this, see that:
 //
-// # How it works
-//
-// [Test] builds the test binary again, with a changed toolchain (package toolchain), and starts one
-// process for each run. All machines of the run live in that process, in a testing/synctest bubble
-// on one processor. They are separated by what they see: each has its own address, folder, clock
-// and output (kernel, in serve.go, files.go and socket.go).
-//
-// The simulator is in control. Before each event of the world, the programs run until its time (run,
-// in run.go). What they send becomes messages between the machines of the world. Each machine
-// repeats lost messages like TCP (host.go, stream.go), so programs see loss as delay.
-//
-// The process makes the whole run, and sends what the programs did to the test. The test repeats it
-// in a world of its own, and checks it there. Package lab therefore needs to know nothing about
-// processes: it can observe, shrink and draw runs of programs like any others.
+//   - find the server's folder, its address and the other servers: [Machine]
+//   - choose faults: [Faults], [Crashes], [Partitions]
+//   - test a queue, log, lock or register: [Queue], [Log], [Lock], [Register]
+//   - say that a failed operation had no effect: [NoEffect]
+//   - get pages and plots with -artifacts: import _ "quorumlab/report"
+//   - learn what a program may do, and the flags: docs/programs.md
 package programs

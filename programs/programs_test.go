@@ -104,6 +104,13 @@ func TestForgetful(t *testing.T) {
 	assert.Contains(t, string(again), "outside: Linearizability")
 }
 
+// TestExample runs the example of the package comment.
+func TestExample(t *testing.T) {
+	slow(t)
+	out, err := exec.Command("go", "test", "./testdata/example", "-seeds", "3").CombinedOutput()
+	assert.NoError(t, err, "%s", out)
+}
+
 func TestPanics(t *testing.T) {
 	out := failing(t, "TestPanics")
 	assert.Contains(t, out, "panic: out of ideas")

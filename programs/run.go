@@ -12,11 +12,14 @@ import (
 // run connects the programs of a run with its world. It implements lab.Programs and sim.Driver.
 //
 // The world's queue is in control. Before each event, the programs run up to its time. As soon as
-// one of them does something, they stop, and the world goes on from there.
+// one of them does something, they stop, and the world goes on from there. What they send becomes
+// messages between the machines of the world. Each machine repeats lost messages like TCP (host.go,
+// stream.go), so programs see loss as delay.
 //
 // The run happens twice: once in the process of the programs, where the world is only a step away,
 // and at the same time in the test, which repeats what the programs did and checks the run. This
-// is many times faster than asking another process at each event.
+// is many times faster than asking another process at each event. Package lab needs to know nothing
+// about processes: it can observe, shrink and draw runs of programs like any others.
 type run struct {
 	world    *sim.World
 	source   source

@@ -1,5 +1,10 @@
 package programs
 
+// Test builds the test binary again, with a changed toolchain (package toolchain), and starts one
+// process for each run. All machines of the run live in that process, in a testing/synctest bubble
+// on one processor. They are separated by what they see: each has its own address, folder, clock
+// and output (kernel, in serve.go, files.go and socket.go).
+
 import (
 	"math/rand/v2"
 	"os"

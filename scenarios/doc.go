@@ -9,8 +9,8 @@
 //	go test ./scenarios -run Plot -v -artifacts                  # plots for a lecture
 //	go test ./scenarios -list .                                  # the names of all tests
 //
-// Files are written to the folder _artifacts. Begin with crashes_test.go, change a fault, and see what
-// happens. To test a protocol of your own, see [lab.Test].
+// Files are written to the folder _artifacts. Read first_test.go, and then change a fault in
+// crashes_test.go and see what happens. To test a protocol of your own, see [lab.Test].
 //
 // The exported names only forward to packages [lab] and [report], and are deprecated.
 package scenarios

@@ -1,0 +1,54 @@
+package internal_test
+
+import (
+	"go/doc/comment"
+	"go/parser"
+	"go/token"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// frontDoors lists the packages that users meet first, each with the file that runs the example of
+// its package comment.
+var frontDoors = map[string]string{
+	".":               "scenarios/first_test.go",
+	"programs":        "programs/testdata/example/example_test.go",
+	"linearizability": "linearizability/example_test.go",
+	"mq":              "mq/example_test.go",
+}
+
+// TestFrontDoors checks that a package comment begins with an example, and that this is a copy of a
+// test. So it compiles and works.
+func TestFrontDoors(t *testing.T) {
+	runs := regexp.MustCompile(`(?s)^func Test|^func Example.*// Output:`)
+	for dir, file := range frontDoors {
+		t.Run(dir, func(t *testing.T) {
+			blocks := packageComment(t, dir).Content
+			require.Greater(t, len(blocks), 2)
+			example, ok := blocks[1].(*comment.Code)
+			require.True(t, ok, "the first paragraph must be followed by an example")
+			assert.Regexp(t, runs, example.Text, "the example must be a function that go test runs")
+
+			source, err := os.ReadFile(filepath.Join(root, file))
+			require.NoError(t, err)
+			tests := strings.ReplaceAll(string(source), "\r\n", "\n")
+			assert.True(t, strings.Contains(tests, "\n"+example.Text), "%s must contain the example:\n%s", file, example.Text)
+		})
+	}
+}
+
+func packageComment(t *testing.T, dir string) *comment.Doc {
+	var text string
+	for _, name := range sourceNames(t, dir) {
+		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.PackageClauseOnly|parser.ParseComments)
+		require.NoError(t, err)
+		text += file.Doc.Text()
+	}
+	return new(comment.Parser).Parse(text)
+}

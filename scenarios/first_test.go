@@ -1,0 +1,19 @@
+package scenarios_test
+
+import (
+	"testing"
+
+	"quorumlab/lab"
+	"quorumlab/sim"
+)
+
+// Begin here: three Raft servers store a value, and their leader crashes. This test needs no other
+// file, so you can copy it into your own module.
+func TestFirst(t *testing.T) {
+	cluster := lab.NewScript(t, lab.Raft, 3)
+	cluster.Put("x", "1")
+	cluster.Crash(sim.Leader)
+	if got := cluster.Get("x"); got != "1" {
+		t.Errorf("x is %q after the crash, want 1", got)
+	}
+}
