@@ -18,6 +18,7 @@ import (
 // its package comment.
 var frontDoors = map[string]string{
 	".":               "scenarios/first_test.go",
+	"lab":             "examples/vr/testdata/example/example_test.go",
 	"programs":        "programs/testdata/example/example_test.go",
 	"linearizability": "linearizability/example_test.go",
 	"mq":              "mq/example_test.go",

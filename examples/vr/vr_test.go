@@ -1,6 +1,7 @@
 package vr_test
 
 import (
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -52,4 +53,12 @@ func TestSwarm(t *testing.T) {
 		},
 		Guarantees: lab.Guarantees{NoDisk: true},
 	}.WithSeeds(testflags.Amount(3, 10, 50)))
+}
+
+// TestExample runs the example of package lab's comment.
+func TestExample(t *testing.T) {
+	testflags.OnlySlow(t)
+	if out, err := exec.Command("go", "test", "./testdata/example").CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
 }
