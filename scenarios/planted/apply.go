@@ -17,70 +17,94 @@ import (
 // Apply applies the patch to the source in a folder. It returns the new content of each
 // changed file, by path relative to the folder. The content of a removed file is nil.
 func (b Bug) Apply(root string) (map[string][]byte, error) {
-	changed := make(map[string][]byte)
+	return b.applyTo(os.DirFS(cmp.Or(root, ".")))
+}
+
+func (b Bug) applyTo(source fs.FS) (map[string][]byte, error) {
+	t := tree{source, make(map[string][]byte)}
 	for _, f := range b.files {
-		path, err := locate(root, name(f), f.IsNew)
-		if old, ok := b.oldName[name(f)]; err != nil && ok {
-			if found, failed := locate(root, old, f.IsNew); failed == nil {
-				path, err = found, nil
-			}
-		}
-		if err != nil && !f.IsNew {
-			if found, ok := elsewhere(root, cmp.Or(b.oldName[name(f)], name(f)), f.TextFragments); ok {
-				path, err = found, nil
-			}
-		}
-		if err != nil {
+		if err := t.applyFile(f, filepath.ToSlash(cmp.Or(b.oldName[name(f)], name(f)))); err != nil {
 			return nil, fmt.Errorf("%s: %w", b.Name, err)
 		}
-		if f.IsDelete {
-			changed[path] = nil
-			continue
-		}
-		var lines []string
-		if before, again := changed[path]; again {
-			lines = slices.Collect(strings.Lines(string(before)))
-		} else if !f.IsNew {
-			content, err := os.ReadFile(filepath.Join(root, path))
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", b.Name, err)
-			}
-			lines = slices.Collect(strings.Lines(string(content)))
-		}
-		if lines, err = apply(lines, f.TextFragments); err != nil {
-			return nil, fmt.Errorf("%s: does not apply to %s: %w", b.Name, path, err)
-		}
-		if f.IsRename || f.IsCopy {
-			if f.IsRename {
-				changed[path] = nil
-			}
-			if path, err = locate(root, f.NewName, true); err != nil {
-				return nil, fmt.Errorf("%s: %w", b.Name, err)
-			}
-		}
-		changed[path] = []byte(strings.Join(lines, ""))
 	}
-	return changed, nil
+	return t.changed, nil
+}
+
+// tree is the source with the changes of a patch so far.
+type tree struct {
+	source  fs.FS
+	changed map[string][]byte
+}
+
+// read returns the lines of a file. A file that can't be read has none.
+func (t tree) read(at string) []string {
+	content, ok := t.changed[at]
+	if !ok {
+		content, _ = fs.ReadFile(t.source, at)
+	}
+	return slices.Collect(strings.Lines(string(content)))
+}
+
+func (t tree) write(at string, lines []string) { t.changed[at] = []byte(strings.Join(lines, "")) }
+
+// applyFile applies the changes of one file, which may also exist under its old name.
+func (t tree) applyFile(f *gitdiff.File, oldName string) error {
+	at, err := t.locate(name(f), f.IsNew)
+	if err != nil {
+		if found, failed := t.locate(oldName, f.IsNew); failed == nil {
+			at, err = found, nil
+		}
+	}
+	inPlace := !f.IsNew && !f.IsDelete && !f.IsRename && !f.IsCopy
+	if err != nil && !f.IsNew && !inPlace {
+		if found, _, ok := t.onlyFit(t.similarNames(oldName), f.TextFragments); ok {
+			at, err = found, nil
+		}
+	}
+	var lines []string
+	if err == nil && !f.IsDelete {
+		if !f.IsNew {
+			lines = t.read(at)
+		}
+		if lines, err = apply(lines, f.TextFragments, maxFuzz); err != nil {
+			err = fmt.Errorf("does not apply to %s: %w", at, err)
+		}
+	}
+	if err != nil {
+		if inPlace && t.applyMoved(cmp.Or(at, oldName), at == "", f.TextFragments) {
+			return nil
+		}
+		return err
+	}
+	if f.IsDelete || f.IsRename {
+		t.changed[at] = nil
+	}
+	if f.IsRename || f.IsCopy {
+		at, err = t.locate(f.NewName, true)
+	}
+	if err == nil && !f.IsDelete {
+		t.write(at, lines)
+	}
+	return err
 }
 
 // locate finds the file that a patch names. It also tries the name without its first
 // folders, such as the a/ and b/ of git.
-func locate(root, full string, isNew bool) (string, error) {
+func (t tree) locate(full string, isNew bool) (string, error) {
 	full = filepath.ToSlash(full)
 	if !filepath.IsLocal(strings.TrimLeft(full, "/")) {
 		return "", fmt.Errorf("%s is outside of the source", full)
 	}
-	for path := strings.TrimLeft(full, "/"); ; {
-		where := filepath.Join(root, path)
+	for path := stdpath.Clean(strings.TrimLeft(full, "/")); ; {
+		where := path
 		if isNew {
-			top, _, _ := strings.Cut(path, "/") // of the folders that it is to be put in, the first has to be there
-			where = filepath.Join(root, top)
+			where, _, _ = strings.Cut(path, "/") // only the first of its folders has to exist
 		}
-		_, err := os.Stat(where)
+		_, err := fs.Stat(t.source, where)
 		if err == nil {
 			return path, nil
 		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if !errors.Is(err, fs.ErrNotExist) {
 			return "", err
 		}
 		_, rest, found := strings.Cut(path, "/")
@@ -94,51 +118,21 @@ func locate(root, full string, isNew bool) (string, error) {
 	}
 }
 
-// elsewhere finds a file that is not where the patch says. The diff may have been made in the
-// file's folder, or the file has moved since, and its new name may have a prefix (session.go,
-// run_session.go). It must be the only such file to which the patch applies.
-func elsewhere(root, name string, fragments []*gitdiff.TextFragment) (path string, found bool) {
-	name = stdpath.Base(filepath.ToSlash(name))
-	_ = fs.WalkDir(os.DirFS(root), ".", func(at string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return nil
-		case entry.IsDir() && (entry.Name() == "testdata" || len(at) > 1 && strings.HasPrefix(entry.Name(), ".")):
-			return fs.SkipDir
-		case entry.IsDir() || entry.Name() != name && !strings.HasSuffix(entry.Name(), "_"+name):
-			return nil
-		}
-		content, err := os.ReadFile(filepath.Join(root, at))
-		if err != nil {
-			return nil
-		}
-		if _, err := apply(slices.Collect(strings.Lines(string(content))), fragments); err == nil {
-			if found {
-				path, found = "", false // which of them is meant?
-				return fs.SkipAll
-			}
-			path, found = at, true
-		}
-		return nil
-	})
-	return path, found
-}
-
-// fuzz is the number of context lines at each end of a fragment that may have changed,
+// maxFuzz is the number of context lines at each end of a fragment that may have changed,
 // as with patch(1).
-const fuzz = 2
+const maxFuzz = 2
 
-// apply applies fragments in order.
-func apply(lines []string, fragments []*gitdiff.TextFragment) ([]string, error) {
+// apply applies fragments in order. It may ignore fuzz lines of context at both ends of each.
+func apply(lines []string, fragments []*gitdiff.TextFragment, fuzz int) ([]string, error) {
 	shift := 0 // by how much lines have moved, as far as the fragments so far tell
 	for i, f := range fragments {
 		expected := int(f.OldPosition) - 1 + shift
 		if f.OldLines == 0 {
 			expected++ // the position is that of the line before
 		}
-		to, found := locateChange(lines, f.Lines, expected)
+		to, found := locateChange(lines, f.Lines, expected, fuzz)
 		if !found {
-			to, found = locateCode(lines, f.Lines, expected)
+			to, found = locateCode(lines, f.Lines, expected, fuzz)
 		}
 		if !found {
 			return nil, fmt.Errorf("part %d, for line %d, does not match the source", i+1, f.OldPosition)
@@ -157,7 +151,7 @@ type change struct {
 }
 
 // locateChange finds the lines that a fragment replaces.
-func locateChange(lines []string, patch []gitdiff.Line, expected int) (c change, found bool) {
+func locateChange(lines []string, patch []gitdiff.Line, expected, fuzz int) (c change, found bool) {
 	isChange := func(line gitdiff.Line) bool { return line.Op != gitdiff.OpContext }
 	first := max(slices.IndexFunc(patch, isChange), 0)
 	last := len(patch)
@@ -176,7 +170,7 @@ func locateChange(lines []string, patch []gitdiff.Line, expected int) (c change,
 
 // locateCode is like locateChange, but ignores lines that contain only a comment. The replaced
 // lines lose theirs.
-func locateCode(lines []string, patch []gitdiff.Line, expected int) (c change, found bool) {
+func locateCode(lines []string, patch []gitdiff.Line, expected, fuzz int) (c change, found bool) {
 	var code []string
 	var places []int // in lines
 	for i, line := range lines {
@@ -186,7 +180,7 @@ func locateCode(lines []string, patch []gitdiff.Line, expected int) (c change, f
 	}
 	patch = slices.DeleteFunc(slices.Clone(patch), func(line gitdiff.Line) bool { return line.Old() && isComment(line.Line) })
 	near, _ := slices.BinarySearch(places, expected)
-	c, found = locateChange(code, patch, near)
+	c, found = locateChange(code, patch, near, fuzz)
 	if !found || c.length == 0 {
 		return c, false
 	}

@@ -49,5 +49,6 @@
 //
 // As with patch(1), lines may have moved: each part of a patch is searched near its
 // original position, and up to two lines of context at each end may have changed. Lines that
-// contain only a comment may have changed anywhere, and a file may have a new folder or prefix.
+// contain only a comment may have changed anywhere. If code has moved, the patch follows it: to a
+// file with the same name or a new prefix, or to the only file in the same top folder that it fits.
 package planted

@@ -331,6 +331,7 @@ func TestScenarios(t *testing.T) {
 		"sim/queue.go":          {"swarm"},
 		"lab/queue_receiver.go": {"queue-swarm"},
 		"scenarios/receiver.go": {"queue-swarm"}, // its name in the first release
+		"lab/queue/receiver.go": {"queue-swarm"},
 		"scenarios/session.go":  {"swarm"},
 	} {
 		b, err := planted.Parse("bug", "--- a/"+file+"\n+++ b/"+file+"\n@@ -1 +1 @@\n-a\n+b\n")

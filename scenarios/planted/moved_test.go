@@ -1,0 +1,117 @@
+package planted_test
+
+import (
+	"flag"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testflags"
+	"quorumlab/scenarios/planted"
+)
+
+var update = flag.Bool("update", false, "write the patches again that git refuses")
+
+// TestGitApply: the built-in patches need none of our tolerance.
+func TestGitApply(t *testing.T) {
+	testflags.Long(t)
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("needs git")
+	}
+	bugs, err := planted.All()
+	require.NoError(t, err)
+	for _, b := range bugs {
+		t.Run(b.Name, func(t *testing.T) {
+			patch := filepath.Join("patches", b.Name+".patch")
+			gitApply := func() ([]byte, error) {
+				return exec.Command("git", "-C", root, "apply", "--check", filepath.Join("scenarios", "planted", patch)).CombinedOutput()
+			}
+			out, err := gitApply()
+			if err != nil && *update {
+				require.NoError(t, os.WriteFile(patch, []byte(b.Story+"\n\n"+freshDiff(t, b)), 0o644))
+				out, err = gitApply()
+			}
+			assert.NoError(t, err, "%sType go test ./scenarios/planted -run TestGitApply -update", out)
+		})
+	}
+}
+
+// freshDiff returns what a bug changes in the current source.
+func freshDiff(t *testing.T, b planted.Bug) (diff string) {
+	changed, err := b.Apply(root)
+	require.NoError(t, err, "edit the patch by hand")
+	after := filepath.Join(t.TempDir(), "after")
+	for _, path := range slices.Sorted(maps.Keys(changed)) {
+		require.NoError(t, os.WriteFile(after, changed[path], 0o644))
+		out, _ := exec.Command("git", "diff", "--no-index", "--no-color", "--no-ext-diff", "-U3", filepath.Join(root, path), after).Output() // 1 means that they differ
+		_, hunks, found := strings.Cut(string(out), "\n@@")
+		require.True(t, found, "no difference in %s", path)
+		diff += "--- a/" + path + "\n+++ b/" + path + "\n" + hunkTitle.ReplaceAllString("@@"+hunks, "$1")
+	}
+	return diff
+}
+
+// hunkTitle matches the first line of a hunk. The name of a function behind it would become stale.
+var hunkTitle = regexp.MustCompile(`(?m)^(@@ [^@]* @@).*`)
+
+// TestMovedCode: a patch follows its code into files that were merged or split.
+func TestMovedCode(t *testing.T) {
+	b, err := planted.Parse("bug", `--- a/lab/old.go
++++ b/lab/old.go
+@@ -3,3 +3,3 @@
+ import (
+-	"slices"
++	"math/rand/v2"
+ )
+@@ -7,3 +7,3 @@
+ func a() {
+-	slices.Sort(x)
++	rand.Int()
+ }
+@@ -17,3 +17,2 @@
+ func b() {
+-	slices.Reverse(x)
+ }
+`)
+	require.NoError(t, err)
+	const (
+		head  = "package lab\n\nimport (\n\t\"slices\"\n)\n"
+		funcA = "func a() {\n\tslices.Sort(x)\n}\n"
+		funcB = "func b() {\n\tslices.Reverse(x)\n}\n"
+		other = "var y = slices.Clone(x)\n"
+	)
+	dir := t.TempDir()
+	write := func(path, text string) {
+		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, path)), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, path), []byte(text), 0o644))
+	}
+	write("lab/merged.go", head+other+funcA)
+	write("raft/same.go", head+funcB)
+	_, err = b.Apply(dir)
+	assert.ErrorContains(t, err, "there is no file", "code in another top folder is other code")
+
+	write("lab/sub/split.go", head+funcB)
+	want := map[string][]byte{
+		"lab/merged.go":    []byte("package lab\n\nimport \"math/rand/v2\"\n\nimport (\n\t\"slices\"\n)\n" + other + "func a() {\n\trand.Int()\n}\n"),
+		"lab/sub/split.go": []byte("package lab\n\nimport (\n)\nfunc b() {\n}\n"),
+	}
+	changed, err := b.Apply(dir)
+	require.NoError(t, err)
+	assert.Equal(t, want, changed)
+	write("lab/old.go", "package lab\n")
+	changed, err = b.Apply(dir)
+	require.NoError(t, err)
+	assert.Equal(t, want, changed, "the old file has other code now")
+
+	write("lab/twin.go", head+funcB)
+	_, err = b.Apply(dir)
+	assert.ErrorContains(t, err, "does not apply to lab/old.go", "it might be either")
+}
