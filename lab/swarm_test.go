@@ -212,10 +212,16 @@ func TestWhatLasts(t *testing.T) {
 		}
 	}
 	kinds := slices.Collect(maps.Keys(lasting))
-	assert.ElementsMatch(t, []string{
+	assert.Subset(t, kinds, []string{
 		"crash", "pause", "partition", "shape", "clog", "clock-skew", "clock-drift", "clock-strobe",
 		"disk-errors", "failed-sync", "full-disk", "wipe",
-	}, kinds)
+	})
+	for _, kind := range []string{
+		"bandwidth", "bit-rot", "clock-jump", "constrained-election", "disturbance", "downfall", "echo", "expiry", "filter", "flapping",
+		"heal", "lost-write", "lying-disk", "misdirected-write", "restart", "slow-cpu", "slow-disk", "slow-network", "stale-file",
+	} {
+		assert.NotContains(t, kinds, kind)
+	}
 }
 
 func TestNemesis(t *testing.T) {

@@ -12,7 +12,7 @@ func Counter() Model {
 		apply:   applyToCounter,
 		monitor: counterMonitor,
 		accepts: acceptedByCounter,
-		units:   singly(removableFromCounter),
+		units:   separateUnits(removableFromCounter),
 		alike:   History.inputs,
 	}
 }

@@ -11,7 +11,7 @@ func Lock() Model {
 		initial: nil,
 		apply:   applyToLock,
 		accepts: acceptedByLock,
-		units:   singly(removableFromLock),
+		units:   separateUnits(removableFromLock),
 		alike:   History.inputs,
 	}
 }

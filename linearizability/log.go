@@ -11,7 +11,7 @@ func Log() Model {
 		initial: logState{},
 		apply:   applyToLog,
 		accepts: acceptedByLog,
-		units:   singly(removableFromLog),
+		units:   separateUnits(removableFromLog),
 		alike:   History.inputs,
 		monitor: logMonitor,
 		machine: logMachine,

@@ -82,8 +82,8 @@ func (m Model) normalize(h History) History {
 	return h.without(func(i int) bool { return !seen[units[i]] })
 }
 
-// singly makes each marked operation a separate unit.
-func singly(removable func(h History) []bool) func(h History) []int32 {
+// separateUnits makes each marked operation a separate unit.
+func separateUnits(removable func(h History) []bool) func(h History) []int32 {
 	return func(h History) []int32 {
 		units := make([]int32, len(h))
 		for i, marked := range removable(h) {

@@ -35,7 +35,7 @@ func Own[S comparable](name string, initial S, apply func(state S, command strin
 			}
 			return nil
 		},
-		units: singly(func(h History) []bool {
+		units: separateUnits(func(h History) []bool {
 			removable := make([]bool, len(h))
 			for i, op := range h {
 				removable[i] = reads != nil && reads(op.Input.(Command).Text)

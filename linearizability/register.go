@@ -11,7 +11,7 @@ func Register() Model {
 		apply:     applyToRegister,
 		monitor:   registerMonitor,
 		accepts:   acceptedByRegister,
-		units:     singly(removableFromRegister),
+		units:     separateUnits(removableFromRegister),
 		registers: true,
 		alike:     alikeInRegister,
 	}

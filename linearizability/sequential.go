@@ -154,7 +154,7 @@ func (m Model) shrinkSequential(h History, clock budget) History {
 		_, takes := op.Input.(Dequeue)
 		return op.Output == false || takes && op.Outcome == OutcomeUnknown
 	}) {
-		timeless.units = singly(func(h History) []bool {
+		timeless.units = separateUnits(func(h History) []bool {
 			quiet := make([]bool, len(h))
 			for i := range h {
 				quiet[i] = h[i].Outcome == OutcomeOK && h[i].changedNothing()

@@ -12,7 +12,7 @@ func Set() Model {
 		initial: false,
 		apply:   applyToSet,
 		accepts: acceptedBySet,
-		units:   singly(removableFromSet),
+		units:   separateUnits(removableFromSet),
 		alike:   History.inputs,
 	}
 }

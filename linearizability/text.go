@@ -11,7 +11,7 @@ func Text() Model {
 		initial: "",
 		apply:   applyToText,
 		accepts: acceptedByText,
-		units:   singly(removableFromText),
+		units:   separateUnits(removableFromText),
 		alike:   History.inputs,
 	}
 }

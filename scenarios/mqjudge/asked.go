@@ -10,9 +10,9 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// asMeant checks that clients ask for what they intended, and for what they were configured for.
+// intendedCommands checks that clients ask for what they intended, and for what they were configured for.
 // The other rules only see what is sent.
-func (j checker) asMeant() {
+func (j checker) intendedCommands() {
 	for _, a := range j.Transcript.Asked {
 		if a.Meant != "" && a.Meant != reference.Text(a.Command) {
 			j.blame(otherCommand, "C%d was asked for %s at %v, but sent %s", a.Machine, a.Meant, a.Called, reference.Text(a.Command))
@@ -84,13 +84,13 @@ func (j checker) sentAsGiven() {
 			end, sent := stored[value]
 			switch before := last[a.Machine]; {
 			case !given || making.Machine != a.Machine:
-				j.blame(sentOtherwise, "C%d sent %q at %v, but its owner had not published that", a.Machine, value, a.Called)
+				j.blame(sentContentRule, "C%d sent %q at %v, but its owner had not published that", a.Machine, value, a.Called)
 				return
 			case sent && end != 0 && end < a.Call:
-				j.blame(sentOtherwise, "C%d sent %s again at %v, although it knew that the message was stored", a.Machine, value, a.Called)
+				j.blame(sentContentRule, "C%d sent %s again at %v, although it knew that the message was stored", a.Machine, value, a.Called)
 				return
 			case !sent && making.At < before.At:
-				j.blame(sentOtherwise, "C%d sent its message %d before the older %s, at %v", a.Machine, before.Number, value, a.Called)
+				j.blame(sentContentRule, "C%d sent its message %d before the older %s, at %v", a.Machine, before.Number, value, a.Called)
 				return
 			}
 			if !sent {

@@ -9,9 +9,9 @@ import (
 	"quorumlab/mq"
 )
 
-// asSaid checks that consumers settle leases exactly as their owners say. If an acknowledged
+// orderedSettlements checks that consumers settle leases exactly as their owners say. If an acknowledged
 // message is delivered again, the consumer may acknowledge it again.
-func (j checker) asSaid() {
+func (j checker) orderedSettlements() {
 	said := make(map[Said]bool)
 	done := make(map[Said]bool) // acknowledged messages, whatever the delivery
 	for _, s := range j.Transcript.Said {
@@ -32,7 +32,7 @@ func (j checker) asSaid() {
 		again := told
 		again.Lease.Attempt = 0
 		if !said[told] && !done[again] {
-			j.blame(asSaid, "C%d told queue %s at %v that it is %s message %d, attempt %d, but its owner had not said that",
+			j.blame(settlementRule, "C%d told queue %s at %v that it is %s message %d, attempt %d, but its owner had not said that",
 				s.machine, s.queue, s.called, settlementWord(s.how), s.lease.Message, s.lease.Attempt)
 			return
 		}

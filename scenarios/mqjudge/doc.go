@@ -37,7 +37,7 @@
 //
 // Clients are checked too. They must process what they acknowledge, and send what they are given
 // under one number (work.go). They must pass on what their owners say (consumers.go), ask for what
-// they were configured for (asked.go), and report every answer to their owners (told.go). For a
+// they were configured for (asked.go), and report every answer to their owners (reports.go). For a
 // client with queues of its own, package mq/reference predicts all answers (walks.go).
 //
 // Package linearizability also checks histories that are plain queues or logs. This package

@@ -34,11 +34,11 @@ const (
 	groupSession      = "Group Session"
 	unworkedMessage   = "Unworked Message"
 	committedOffset   = "Committed Offset"
-	asSaid            = "Settlement as Said"
+	settlementRule    = "Settlement as Said"
 	prefetch          = "Prefetch"
-	toldTruly         = "Owner Is Told"
+	ownerReportRule   = "Owner Is Told"
 	otherCommand      = "Command as Meant"
-	sentOtherwise     = "Sent as Given"
+	sentContentRule   = "Sent as Given"
 	lateQuestion      = "Poll"
 	serviceTime       = "Time Goes On"
 )
@@ -109,8 +109,8 @@ var checks = []func(checker){
 	checker.inOrder, checker.deliveriesDiffer, checker.leases, checker.settling, checker.limits, checker.lengths, checker.deadLettersOnce,
 	checker.totalQueue, checker.queues, checker.producers, checker.readiness,
 	checker.routing, checker.statistics, checker.counts, checker.logs, checker.retention,
-	checker.groups, checker.sessions, checker.unworked, checker.unsent, checker.renumbered, checker.walks,
-	checker.asSaid, checker.prefetch, checker.readers, checker.told, checker.asMeant, checker.sentAsGiven, checker.polling, checker.time,
+	checker.groups, checker.sessions, checker.unprocessed, checker.unsent, checker.renumbered, checker.walks,
+	checker.orderedSettlements, checker.prefetch, checker.readers, checker.reportsToOwners, checker.intendedCommands, checker.sentAsGiven, checker.polling, checker.time,
 }
 
 // blame records a violation, with the operations that show it.

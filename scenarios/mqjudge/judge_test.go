@@ -138,8 +138,8 @@ func workAndDead(o mq.QueueOptions) []mq.Command {
 	return append([]mq.Command{mq.DeclareQueue{Queue: deadQueue, Options: mq.QueueOptions{Lease: 10 * time.Millisecond, DeliveryLimit: mq.NoDeliveryLimit}}}, work(o)...)
 }
 
-// told is the statistics that a queue reports.
-func told(queue string, s mq.QueueStatistics) Audit {
+// auditOf is the statistics that a queue reports.
+func auditOf(queue string, s mq.QueueStatistics) Audit {
 	return Audit{Queues: map[string]mq.QueueStatistics{queue: s}}
 }
 

@@ -81,21 +81,21 @@ func (j checker) inOrder() {
 		list := lists[name]
 		slices.SortStableFunc(list, func(a, b delivery) int { return cmp.Compare(a.call, b.call) })
 		for i, d := range list {
-			var since int64  // since when it was certainly ready, in the order of events at clients
-			over := unending // the same in the service's time
+			var since int64      // since when it was certainly ready, in the order of events at clients
+			leaseEnd := unending // the same in the service's time
 			switch {
 			case i == 0 && d.lease.Attempt == 1:
 				since = places[name].end
 			case i > 0 && d.lease.Attempt == list[i-1].lease.Attempt+1:
 				said := settled[queueMessage{d.queue, list[i-1].lease.Message}]
-				since, over = returnedAt(said, list[i-1]), termOf(list[i-1], said).latest
+				since, leaseEnd = returnedAt(said, list[i-1]), termOf(list[i-1], said).latest
 			}
 			if since > 0 {
 				from := sort.Search(len(all[name.queue]), func(k int) bool { return all[name.queue][k].delivery.call > since })
 				j.outOfTurn(d, places[name], all[name.queue][from:], func(x placed) bool { return x.delivery.call < d.call },
 					func(x placed) bool { return x.delivery.end < d.call })
 			}
-			from := sort.Search(len(byNow[name.queue]), func(k int) bool { return byNow[name.queue][k].now >= over })
+			from := sort.Search(len(byNow[name.queue]), func(k int) bool { return byNow[name.queue][k].now >= leaseEnd })
 			j.outOfTurn(d, places[name], byNow[name.queue][from:], func(x placed) bool { return x.now < d.now },
 				func(placed) bool { return true })
 		}

@@ -47,12 +47,12 @@ func (j checker) readiness() {
 			case i > 0 && d.lease.Attempt == list[i-1].lease.Attempt+1:
 				before := list[i-1]
 				returned := returnedAt(settled[name], before)
-				over := termOf(before, settled[name]).latest
+				leaseEnd := termOf(before, settled[name]).latest
 				if returned > 0 {
 					j.notPurged(name, d, returned, purges[name.queue])
 				}
 				j.inTurn(name, d, priorities, asked[name.queue], func(r receive) bool {
-					return returned > 0 && r.call > returned && r.end < d.call || r.now >= over && r.now < d.now && r.call > before.end
+					return returned > 0 && r.call > returned && r.end < d.call || r.now >= leaseEnd && r.now < d.now && r.call > before.end
 				})
 			}
 		}

@@ -28,13 +28,13 @@ func TestConsumerRules(t *testing.T) {
 		return Work{Machine: 2, Queue: workQueue, Value: value, Began: time.Duration(began) * ms, Ended: time.Duration(ended) * ms}
 	}
 	runRuleTests(t, []ruleTest{
-		{"acknowledged in the place of being returned", rule(asSaid), tell(plain, a, first, holds, done, said(first, mq.Acknowledging, 5), says(first, mq.Returning)),
+		{"acknowledged in the place of being returned", rule(settlementRule), tell(plain, a, first, holds, done, said(first, mq.Acknowledging, 5), says(first, mq.Returning)),
 			tell(plain, a, first, holds, done, said(first, mq.Acknowledging, 5), says(first, mq.Acknowledging))},
-		{"acknowledged by itself", rule(asSaid), tell(plain, a, first, holds, done, said(first, mq.Acknowledging, 5)),
+		{"acknowledged by itself", rule(settlementRule), tell(plain, a, first, holds, done, said(first, mq.Acknowledging, 5)),
 			tell(plain, a, first, done, said(first, mq.Acknowledging, 5))},
-		{"another delivery", rule(asSaid), tell(plain, a, first, again, holds, done, late, said(again, mq.Rejecting, 32), says(first, mq.Acknowledging)),
+		{"another delivery", rule(settlementRule), tell(plain, a, first, again, holds, done, late, said(again, mq.Rejecting, 32), says(first, mq.Acknowledging)),
 			tell(plain, a, first, again, holds, done, late, said(again, mq.Acknowledging, 32), says(first, mq.Acknowledging))},
-		{"postponed for another time", rule(asSaid), tell(plain, a, first, holds, longer, other), tell(plain, a, first, holds, longer, postponed)},
+		{"postponed for another time", rule(settlementRule), tell(plain, a, first, holds, longer, other), tell(plain, a, first, holds, longer, postponed)},
 		{"more than it may hold", rule(prefetch), tell(plain, a, first, holds, during("a", 1, 9), during("b", 2, 9), during("c", 8, 10)),
 			tell(plain, a, first, holds, during("a", 1, 9), during("b", 2, 9), during("c", 9, 10))},
 	})
@@ -111,25 +111,25 @@ func TestOwnersAreTold(t *testing.T) {
 	said := func(at int, how mq.Settlement, code mq.Code) Told { return told(at, Settled{a.Lease, how, code}) }
 	says := func(parts ...any) saw { return tell(plain, append(parts, tells)...) }
 	late := Told{Machine: 1, At: 7*ms + answer.Lease - 1, Answer: 0, What: Settled{b.Lease, mq.Postponing, mq.ErrLeaseExpired}}
-	over := late
-	over.At++
-	granted := Told{Machine: 1, At: over.At, Answer: 1, What: Settled{a.Lease, mq.Acknowledging, 0}}
+	leaseEnd := late
+	leaseEnd.At++
+	granted := Told{Machine: 1, At: leaseEnd.At, Answer: 1, What: Settled{a.Lease, mq.Acknowledging, 0}}
 	runRuleTests(t, []ruleTest{
-		{"confirmed, and not said", rule(toldTruly), says(published), says(published, told(2, confirmed(mq.Confirmation{Copies: 1})))},
-		{"said to be new", rule(toldTruly), says(again, told(4, confirmed(mq.Confirmation{Copies: 1}))), says(again, told(4, confirmed(duplicate)))},
-		{"confirmed what was refused", rule(toldTruly), says(nowhere, told(6, Confirmed{Messages: publish.Messages})), says(nowhere, told(6, gone))},
-		{"one of two withheld", rule(toldTruly), says(received, given(a)), says(received, given(a), given(b))},
-		{"in another order", rule(toldTruly), says(received, given(b), given(a)), says(received, given(a), given(b))},
-		{"another attempt", rule(toldTruly), says(received, given(other), given(b)), says(received, given(a), given(b))},
-		{"given again though it was done", rule(toldTruly), says(received, told(8, Delivered{Delivery: a, Done: true}), given(b)),
+		{"confirmed, and not said", rule(ownerReportRule), says(published), says(published, told(2, confirmed(mq.Confirmation{Copies: 1})))},
+		{"said to be new", rule(ownerReportRule), says(again, told(4, confirmed(mq.Confirmation{Copies: 1}))), says(again, told(4, confirmed(duplicate)))},
+		{"confirmed what was refused", rule(ownerReportRule), says(nowhere, told(6, Confirmed{Messages: publish.Messages})), says(nowhere, told(6, gone))},
+		{"one of two withheld", rule(ownerReportRule), says(received, given(a)), says(received, given(a), given(b))},
+		{"in another order", rule(ownerReportRule), says(received, given(b), given(a)), says(received, given(a), given(b))},
+		{"another attempt", rule(ownerReportRule), says(received, given(other), given(b)), says(received, given(a), given(b))},
+		{"given again though it was done", rule(ownerReportRule), says(received, told(8, Delivered{Delivery: a, Done: true}), given(b)),
 			says(received, told(8, Delivered{Delivery: a, Done: true, Repeated: true}), given(b))},
-		{"taken for done", rule(toldTruly), says(received, told(8, Delivered{Delivery: a, Repeated: true}), given(b)), says(received, given(a), given(b))},
-		{"all is well", rule(toldTruly), says(refused, said(14, mq.Acknowledging, 0)), says(refused, said(14, mq.Acknowledging, mq.ErrSettled))},
-		{"something else was said", rule(toldTruly), says(acknowledged, said(12, mq.Rejecting, 0)), says(acknowledged, said(12, mq.Acknowledging, 0))},
-		{"one of two is not good", rule(toldTruly), says(both, said(10, mq.Acknowledging, mq.ErrLeaseExpired)), says(both)},
-		{"over too early", rule(toldTruly), says(received, given(a), given(b), late), says(received, given(a), given(b), over)},
-		{"granted, and over by its clock", rule(toldTruly), says(received, given(a), given(b), acknowledged, granted, late), says(received, given(a), given(b), acknowledged, over, granted)},
-		{"over too early by clocks that are right", rule(toldTruly), says(received, given(a), given(b), late), says(received, given(a), given(b), late, wrongClocks)},
+		{"taken for done", rule(ownerReportRule), says(received, told(8, Delivered{Delivery: a, Repeated: true}), given(b)), says(received, given(a), given(b))},
+		{"all is well", rule(ownerReportRule), says(refused, said(14, mq.Acknowledging, 0)), says(refused, said(14, mq.Acknowledging, mq.ErrSettled))},
+		{"something else was said", rule(ownerReportRule), says(acknowledged, said(12, mq.Rejecting, 0)), says(acknowledged, said(12, mq.Acknowledging, 0))},
+		{"one of two is not good", rule(ownerReportRule), says(both, said(10, mq.Acknowledging, mq.ErrLeaseExpired)), says(both)},
+		{"over too early", rule(ownerReportRule), says(received, given(a), given(b), late), says(received, given(a), given(b), leaseEnd)},
+		{"granted, and over by its clock", rule(ownerReportRule), says(received, given(a), given(b), acknowledged, granted, late), says(received, given(a), given(b), acknowledged, leaseEnd, granted)},
+		{"over too early by clocks that are right", rule(ownerReportRule), says(received, given(a), given(b), late), says(received, given(a), given(b), late, wrongClocks)},
 	})
 }
 
@@ -210,10 +210,10 @@ func TestSentAsGiven(t *testing.T) {
 		return s
 	}
 	runRuleTests(t, []ruleTest{
-		{"in another order", rule(sentOtherwise), says(send(1, "b", "a")), says(send(1, "a", "b"))},
-		{"one behind the next", rule(sentOtherwise), says(send(1, "a", "c"), send(3, "b")), says(send(1, "a", "b"), send(3, "c"))},
-		{"again", rule(sentOtherwise), says(send(1, "a"), send(3, "a", "b")), says(unanswered(send(1, "a")), send(3, "a", "b"))},
-		{"something else", rule(sentOtherwise), says(send(1, "x")), says(send(1, "a"))},
-		{"another's", rule(sentOtherwise), says(send(1, "other")), says(send(1, "a"))},
+		{"in another order", rule(sentContentRule), says(send(1, "b", "a")), says(send(1, "a", "b"))},
+		{"one behind the next", rule(sentContentRule), says(send(1, "a", "c"), send(3, "b")), says(send(1, "a", "b"), send(3, "c"))},
+		{"again", rule(sentContentRule), says(send(1, "a"), send(3, "a", "b")), says(unanswered(send(1, "a")), send(3, "a", "b"))},
+		{"something else", rule(sentContentRule), says(send(1, "x")), says(send(1, "a"))},
+		{"another's", rule(sentContentRule), says(send(1, "other")), says(send(1, "a"))},
 	})
 }

@@ -15,7 +15,7 @@ func TestLimitedQueues(t *testing.T) {
 	a, b := func() *enqueue { return sent("a", 1, 2, ok) }, func() *enqueue { return sent("b", 3, 4, ok) }
 	plain, dead := work(mq.QueueOptions{}), workAndDead(mq.QueueOptions{})
 	ranked := work(mq.QueueOptions{MaxPriority: 2})
-	gone := told(workQueue, mq.QueueStatistics{Counters: mq.Counters{Published: 1, Discarded: 1}})
+	gone := auditOf(workQueue, mq.QueueStatistics{Counters: mq.Counters{Published: 1, Discarded: 1}})
 	runRuleTests(t, []ruleTest{
 		{"delivered after its own time", rule(timeToLive), tell(plain, living(a(), 4*ms), stored(got(1, 1, "a", 5), ms)),
 			tell(plain, living(a(), 5*ms), stored(got(1, 1, "a", 5), ms))},

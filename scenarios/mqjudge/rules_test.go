@@ -18,7 +18,7 @@ func TestMessagesAreAccountedFor(t *testing.T) {
 	a := sent("a", 1, 2, ok)
 	counted := func(o mq.QueueOptions, q mq.QueueStatistics) Audit {
 		q.Options = o
-		return told(workQueue, q)
+		return auditOf(workQueue, q)
 	}
 	once := mq.QueueOptions{Contract: mq.AtMostOnce}
 	gotOnce := func(message uint64, value string, call int64) delivery {

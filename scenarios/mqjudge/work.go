@@ -10,8 +10,8 @@ import (
 	"quorumlab/mq"
 )
 
-// unworked checks that receivers only acknowledge messages that were processed.
-func (j checker) unworked() {
+// unprocessed checks that receivers only acknowledge messages that were processed.
+func (j checker) unprocessed() {
 	ended := make(map[queueValue]time.Duration)
 	for _, w := range j.Transcript.Work {
 		name := queueValue{w.Queue, w.Value}

@@ -328,6 +328,7 @@ func TestScenarios(t *testing.T) {
 		"internal/wal/file.go":  {"swarm", "queue-swarm"},
 		"raft/log.go":           {"swarm"},
 		"mq/queue.go":           {"queue-swarm"},
+		"lab/queue_swarm.go":    {"queue-swarm"},
 		"sim/queue.go":          {"swarm"},
 		"lab/queue_receiver.go": {"queue-swarm"},
 		"scenarios/receiver.go": {"queue-swarm"}, // its name in the first release

@@ -10,17 +10,17 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// told checks that clients report every answer to their owners, at once and unchanged. A consumer
+// reportsToOwners checks that clients report every answer to their owners, at once and unchanged. A consumer
 // may also report a lease that has ended by its own clock.
-func (j checker) told() {
-	over := j.over()
-	told := make(map[int][]word) // by answer
+func (j checker) reportsToOwners() {
+	leaseEnd := j.leaseEnds()
+	observations := make(map[int][]response) // by answer
 	for _, t := range j.Transcript.Told {
 		late := false
 		switch what := t.What.(type) {
 		case Delivered:
 			if what.Repeated != what.Done {
-				j.blame(toldTruly, "C%d received message %d, attempt %d, at %v. Its owner had acknowledged it: %v, but the client assumed %v",
+				j.blame(ownerReportRule, "C%d received message %d, attempt %d, at %v. Its owner had acknowledged it: %v, but the client assumed %v",
 					t.Machine, what.Message, what.Attempt, t.At, what.Done, what.Repeated)
 				return
 			}
@@ -30,31 +30,31 @@ func (j checker) told() {
 			if what.How == mq.Postponing {
 				what.How = mq.Extending
 			}
-			at, known := over[holding{t.Machine, what.Lease}]
+			at, known := leaseEnd[holding{t.Machine, what.Lease}]
 			late = known && t.At >= at && what.Code == mq.ErrLeaseExpired
 			t.What = what
 		}
-		told[t.Answer] = append(told[t.Answer], word{t.What, late})
+		observations[t.Answer] = append(observations[t.Answer], response{t.What, late})
 	}
 	for place, a := range j.Transcript.Asked {
 		if !slices.Contains(j.Tell, a.Machine) || a.End == 0 {
 			continue
 		}
-		if want := a.worthTelling(); !isTold(want, told[place]) {
+		if want := a.expectedReports(); !matchesReports(want, observations[place]) {
 			var got []any
-			for _, w := range told[place] {
+			for _, w := range observations[place] {
 				got = append(got, w.what)
 			}
-			j.blame(toldTruly, "C%d got an answer at %v and should have reported %s to its owner, but reported %s",
+			j.blame(ownerReportRule, "C%d got an answer at %v and should have reported %s to its owner, but reported %s",
 				a.Machine, a.Ended, reference.Text(want), reference.Text(got))
 			return
 		}
 	}
 }
 
-// word is a report to an owner. Late means that it is about a lease that has ended by the
+// response is a report to an owner. Late means that it is about a lease that has ended by the
 // consumer's clock.
-type word struct {
+type response struct {
 	what any
 	late bool
 }
@@ -65,9 +65,9 @@ type holding struct {
 	mq.Lease
 }
 
-// over returns when consumers may consider their leases ended. They count from their first
+// leaseEnds returns when consumers may consider their leases ended. They count from their first
 // request.
-func (j checker) over() map[holding]time.Duration {
+func (j checker) leaseEnds() map[holding]time.Duration {
 	all := make(map[holding]time.Duration)
 	asked := make(map[int]time.Duration)
 	for _, a := range j.Transcript.Asked {
@@ -93,10 +93,10 @@ func (j checker) over() map[holding]time.Duration {
 	return all
 }
 
-// isTold reports whether an owner got the expected reports in order. Others may only be about
+// matchesReports reports whether an owner got the expected reports in order. Others may only be about
 // leases that have ended by the consumer's clock.
-func isTold(want []any, told []word) bool {
-	for _, w := range told {
+func matchesReports(want []any, observations []response) bool {
+	for _, w := range observations {
 		switch {
 		case len(want) > 0 && reflect.DeepEqual(w.what, want[0]):
 			want = want[1:]
@@ -107,8 +107,8 @@ func isTold(want []any, told []word) bool {
 	return len(want) == 0
 }
 
-// worthTelling returns what a client must report about an answer.
-func (a Asked) worthTelling() []any {
+// expectedReports returns what a client must report about an answer.
+func (a Asked) expectedReports() []any {
 	switch c := a.Command.(type) {
 	case mq.Receive:
 		received, _ := c.Result(a.Answer)

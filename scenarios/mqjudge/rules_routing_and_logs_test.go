@@ -52,7 +52,7 @@ func TestCounts(t *testing.T) {
 	counted := func(change func(c *mq.QueueStatistics)) Audit {
 		s := mq.QueueStatistics{Counters: all}
 		change(&s)
-		return told(workQueue, s)
+		return auditOf(workQueue, s)
 	}
 	same := counted(func(*mq.QueueStatistics) {})
 	plain := work(mq.QueueOptions{})
@@ -73,10 +73,10 @@ func TestCounts(t *testing.T) {
 	unheardOf := mq.QueueStatistics{Counters: mq.Counters{Published: 1, Delivered: 2, Redelivered: 1, Acknowledged: 1, LeasesExpired: 1}}
 	tests = append(tests,
 		ruleTest{"delivered to a consumer that doesn't know it", rule(statisticsAdd),
-			tell(plain, a, first, ack, told(workQueue, unheardOf)), tell(plain, a, first, ack, unheard(4), told(workQueue, unheardOf))},
+			tell(plain, a, first, ack, auditOf(workQueue, unheardOf)), tell(plain, a, first, ack, unheard(4), auditOf(workQueue, unheardOf))},
 		ruleTest{"purged as clients know", rule(statisticsAdd),
-			tell(plain, a, removing(1, 3, 4), told(workQueue, mq.QueueStatistics{Counters: mq.Counters{Published: 1, Purged: 0}, Ready: 1})),
-			tell(plain, a, removing(1, 3, 4), told(workQueue, mq.QueueStatistics{Counters: mq.Counters{Published: 1, Purged: 1}}))},
+			tell(plain, a, removing(1, 3, 4), auditOf(workQueue, mq.QueueStatistics{Counters: mq.Counters{Published: 1, Purged: 0}, Ready: 1})),
+			tell(plain, a, removing(1, 3, 4), auditOf(workQueue, mq.QueueStatistics{Counters: mq.Counters{Published: 1, Purged: 1}}))},
 		ruleTest{"given up for dead letters that are nowhere", rule(deadLetters),
 			tell(plain, a, first, ack, counted(func(c *mq.QueueStatistics) { c.DeadLettered, c.Acknowledged, c.LeasesExpired = 1, 0, 1 }), said(first, mq.Acknowledging, 5).unanswered()),
 			tell(plain, a, first, ack, same)},
