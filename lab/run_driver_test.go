@@ -65,13 +65,34 @@ func TestVerdictsOfPlugIns(t *testing.T) {
 }
 
 func TestServiceBringsItsServers(t *testing.T) {
-	service := cannedService{found: workload.Findings{Complete: true}}
+	answered := Operation{Operation: linearizability.Operation{Outcome: linearizability.OutcomeOK}}
+	service := cannedService{found: workload.Findings{Complete: true, Operations: []Operation{answered}}}
 	s := service.scenario()
 	Test(t, s.WithSeeds(2))
 
 	s.Server = service.Server
 	_, err := s.completed()
 	assert.ErrorContains(t, err, "leave out Server")
+}
+
+// TestIdlePlugIn: clients that never call have tested nothing.
+func TestIdlePlugIn(t *testing.T) {
+	var found findings
+	found.add(Run(cannedService{found: workload.Findings{Complete: true}}.scenario(), Protocol{}, 1))
+	assert.True(t, found.idle())
+}
+
+// panickingCheck is a driver with a mistake.
+type panickingCheck struct{ cannedService }
+
+func (panickingCheck) Check(workload.End) workload.Findings { panic("index out of range") }
+
+func TestMistakesOfDrivers(t *testing.T) {
+	for want, d := range map[string]workload.Driver{"index out of range": panickingCheck{}, "Workload.Driver returned nil": nil} {
+		s := Scenario{Workload: Workload{Driver: func(workload.Context) workload.Driver { return d }}}
+		err := s.Guarded(time.Minute, func(s Scenario) { Run(s, Protocol{}, 1) })
+		assert.ErrorContains(t, err, "the workload's driver failed: "+want)
+	}
 }
 
 // TestPromisesOfPlugIns: the player must not claim checks that a driver doesn't make.

@@ -192,7 +192,9 @@ const strayGoroutine = "No handler was being called. A handler may have started 
 // end returns the error of a guarded function that has ended. It repeats a panic that no handler
 // raised, so that the output names the test.
 func (g *guard) end(e watchdog.Ending) error {
-	switch {
+	switch _, ofDriver := e.Panic.(driverPanic); {
+	case ofDriver:
+		return fmt.Errorf("%v\n%s", e.Panic, e.Stack)
 	case e.Panic != nil:
 		panic(fmt.Sprintf("%v\n%s\n%s", e.Panic, strayGoroutine, e.Stack))
 	case !e.Returned:

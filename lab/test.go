@@ -206,7 +206,11 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 		what, _, _ := strings.Cut(r.Violation, "\n")
 		t.Errorf("seed %d: %v: %s\n%s", seed, r.Failure.Judge, what, s.command)
 	default:
-		t.Errorf("seed %d: no verdict within %v; use fewer or slower clients, or several keys, which are checked separately\n%s", seed, historyTimeout, s.command)
+		why := fmt.Sprintf(" within %v; use fewer or slower clients, or several keys, which are checked separately", historyTimeout)
+		if r.Scenario.Workload.Driver != nil {
+			why = ": the workload's driver could not check everything, so its Findings are not Complete"
+		}
+		t.Errorf("seed %d: no verdict%s\n%s", seed, why, s.command)
 	}
 	if replay == nil && (seed%proofInterval == 1 || testflags.Given("seed")) {
 		var unproven error

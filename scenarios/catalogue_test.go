@@ -4,6 +4,7 @@ package scenarios_test
 // checks that the tests of this folder describe the same runs.
 
 import (
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -24,7 +25,11 @@ func withCatalogue(s lab.Scenario, expect func(*testing.T, *lab.Result)) (lab.Sc
 	if err != nil {
 		return s, expect
 	}
-	s.Title, s.Story, s.Promises = listed.Title, listed.Story, listed.Promises
+	faults := func(s lab.Scenario) string { return s.Faults(rand.New(rand.NewPCG(1, 0)), s.Servers).String() }
+	if faults(s) == faults(listed) { // otherwise the texts would describe another run
+		s.Title, s.Story = listed.Title, listed.Story
+	}
+	s.Promises = listed.Promises
 	if os.Getenv("QUORUMLAB_SLOW") == "" {
 		return s, expect
 	}

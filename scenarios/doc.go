@@ -3,8 +3,8 @@
 //
 //	go test ./scenarios                                          # all scenarios
 //	go test ./scenarios -run LeaderCrash -v                      # what happened, and Raft beside Paxos
-//	go test ./scenarios -run LeaderCrash/raft -seed 7 -artifacts # one run, with its page and plots
-//	go test ./scenarios -run Swarm -seeds 100                    # random faults
+//	go test ./scenarios -run LeaderCrash/raft -v -artifacts      # one run, with its page and plots
+//	go test ./scenarios -run Swarm -seed 7 -seeds 100            # random faults
 //	go test ./scenarios -run Compare -v                          # measurements of both protocols
 //	go test ./scenarios -run Plot -v -artifacts                  # plots for a lecture
 //	go test ./scenarios -list .                                  # the names of all tests

@@ -56,6 +56,10 @@ func script(t *testing.T, s lab.Scenario, play func(t *testing.T, s *lab.Script)
 // linearizable results, recover after the faults, and meet the expectation.
 func run(t *testing.T, s lab.Scenario, expect func(t *testing.T, r *lab.Result)) {
 	skipIfShort(t) // the swarms have these faults too
+	require.NotContains(t, s.Name, "/", "the Name becomes part of file names")
+	if s.Faults == nil {
+		s.Faults = noFaults
+	}
 	require.NoError(t, s.Faults(rand.New(rand.NewPCG(*firstSeed, 0)), s.Servers).ValidateFor(s.Servers+s.Spares, len(s.Clients)))
 	s.Protocols = lab.Protocols()
 	s, expect = withCatalogue(s, expect)
@@ -105,6 +109,9 @@ func check(t *testing.T, r *lab.Result, s lab.Scenario, expect func(t *testing.T
 	case linearizability.VerdictOK:
 		expect(t, r)
 	case linearizability.VerdictViolation:
+		if r.Failure.Invariant == "Nobody Asks" { // the scenario is too short; the protocol is not at fault
+			t.Fatal(r.Violation)
+		}
 		budget := lab.Budget{Runs: 800, CPUSeconds: 4}
 		smallest, _, err := lab.Shrink(t.Context(), r.Freeze(), s, r.Protocol, budget, func(lab.Shrinking) {})
 		require.NoError(t, err, r.Account())
