@@ -22,8 +22,6 @@ type Artifact struct {
 	Write func(path string) error
 }
 
-type artifact = Artifact
-
 // draw makes the page and the pictures of a run. It is nil if no package that can draw is imported.
 var draw func(r *Result, w Window) []Artifact
 

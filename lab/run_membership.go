@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/workload"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
@@ -45,6 +46,7 @@ const (
 // machines are lost forever, and replaces them. It asks all servers at once, because only the
 // leader acts.
 type reconfigurer struct {
+	workload.Idle
 	env      node.Env
 	machines []node.ID // members and spares
 	changes  Changes
@@ -169,9 +171,6 @@ func (r *reconfigurer) changed() {
 	}
 	r.members = r.request.Servers
 }
-
-// Synced implements node.Handler.
-func (r *reconfigurer) Synced(node.Sync, error) {}
 
 func (r *reconfigurer) isLost(id node.ID) bool {
 	since, lost := r.lost[id]

@@ -3,6 +3,7 @@ package lab
 import (
 	"time"
 
+	"quorumlab/lab/workload"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
@@ -10,11 +11,12 @@ import (
 // transferClient is a client machine that asks now and then for a leadership transfer to a
 // random server. It asks all servers at once, because only the leader acts on it.
 type transferClient struct {
-	env     node.Env
-	servers []node.ID
-	every   time.Duration // on average
-	until   time.Duration
-	now     func() time.Duration
+	workload.Idle // it doesn't matter whether a transfer worked
+	env           node.Env
+	servers       []node.ID
+	every         time.Duration // on average
+	until         time.Duration
+	now           func() time.Duration
 }
 
 const transferTimer node.Timer = 0
@@ -37,9 +39,3 @@ func (c *transferClient) Timeout(node.Timer) {
 	}
 	c.wait()
 }
-
-// Receive implements node.Handler. It doesn't matter whether the transfer worked.
-func (c *transferClient) Receive(node.ID, node.Message) {}
-
-// Synced implements node.Handler.
-func (c *transferClient) Synced(node.Sync, error) {}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime"
 
+	"quorumlab/internal/cputime"
 	"quorumlab/internal/parallel"
 )
 
@@ -26,8 +27,8 @@ func HuntWatched(ctx context.Context, s Scenario, protocols []Protocol, first ui
 	if progress == nil {
 		progress = func(Hunted) {}
 	}
-	started := cpuSeconds()
-	spent := func() float64 { return cpuSeconds() - started }
+	started := cputime.Total().Seconds()
+	spent := func() float64 { return cputime.Total().Seconds() - started }
 	h := Hunted{}
 	cores := runtime.GOMAXPROCS(0)
 	for at := 0; ctx.Err() == nil; at += cores {

@@ -12,7 +12,7 @@ func Counter() Model {
 		apply:   applyToCounter,
 		monitor: counterMonitor,
 		accepts: acceptedByCounter,
-		units:   separateUnits(removableFromCounter),
+		units:   separateUnits(removableReads),
 		alike:   History.inputs,
 	}
 }
@@ -44,10 +44,10 @@ func acceptedByCounter(op Operation) error {
 	return nil
 }
 
-// removableFromCounter marks the reads. They change nothing, so an order of all
+// removableReads marks the reads. They change nothing, so an order of all
 // operations is still valid without them. A read with unknown outcome has no answer, so
-// it fits anywhere. An addition can't be removed, because it affects all later answers.
-func removableFromCounter(h History) []bool {
+// it fits anywhere. An addition or append can't be removed, because it affects all later answers.
+func removableReads(h History) []bool {
 	removable := make([]bool, len(h))
 	for i, op := range h {
 		_, removable[i] = op.Input.(Read)

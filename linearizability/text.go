@@ -11,7 +11,7 @@ func Text() Model {
 		initial: "",
 		apply:   applyToText,
 		accepts: acceptedByText,
-		units:   separateUnits(removableFromText),
+		units:   separateUnits(removableReads),
 		alike:   History.inputs,
 	}
 }
@@ -49,13 +49,4 @@ func acceptedByText(op Operation) error {
 		return fmt.Errorf(`%s: %s is not a text; if there is none, write ""`, field, formatValue(value))
 	}
 	return nil
-}
-
-// removableFromText marks the reads, which change nothing.
-func removableFromText(h History) []bool {
-	removable := make([]bool, len(h))
-	for i, op := range h {
-		_, removable[i] = op.Input.(Read)
-	}
-	return removable
 }
