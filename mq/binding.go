@@ -1,7 +1,5 @@
 package mq
 
-import "slices"
-
 // binding contains the fields of Bind and Unbind.
 type binding struct {
 	change
@@ -105,7 +103,7 @@ func (c Bind) apply(m *Machine) ([]byte, *Error) {
 	}
 	i, bound := x.search(c.Pattern, t.name())
 	if !bound {
-		x.bindings = slices.Insert(x.bindings, i, boundTarget{c.Pattern, t})
+		x.bind(i, boundTarget{c.Pattern, t})
 	}
 	return declaredAnswer(!bound), nil
 }
@@ -123,7 +121,7 @@ func (c Unbind) apply(m *Machine) ([]byte, *Error) {
 	if !bound {
 		return nil, refuse(ErrUnknownBinding, "of %q to %q by %q", c.Queue, c.Exchange, c.Pattern)
 	}
-	x.bindings = slices.Delete(x.bindings, i, i+1)
+	x.unbind(i)
 	if x.unused() {
 		m.deleteExchange(x)
 	}

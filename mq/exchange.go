@@ -55,6 +55,11 @@ type exchange struct {
 	kind     ExchangeType
 	options  ExchangeOptions
 	bindings []boundTarget // sorted by pattern and name
+	index    *trie         // of the bindings; nil if the type has no wildcards
+}
+
+func newExchange(name string, kind ExchangeType, options ExchangeOptions) *exchange {
+	return &exchange{name: name, kind: kind, options: options, index: newTrie(kind)}
 }
 
 func (x *exchange) getName() string { return x.name }
@@ -92,6 +97,21 @@ func (x *exchange) search(pattern, name string) (int, bool) {
 	return slices.BinarySearchFunc(x.bindings, pattern, func(b boundTarget, pattern string) int {
 		return cmp.Or(cmp.Compare(b.pattern, pattern), cmp.Compare(b.name(), name))
 	})
+}
+
+// bind inserts a binding at the position that search has returned.
+func (x *exchange) bind(i int, b boundTarget) {
+	x.bindings = slices.Insert(x.bindings, i, b)
+	if x.index != nil {
+		x.index.add(b)
+	}
+}
+
+func (x *exchange) unbind(i int) {
+	if x.index != nil {
+		x.index.remove(x.bindings[i])
+	}
+	x.bindings = slices.Delete(x.bindings, i, i+1)
 }
 
 // route appends the queues and logs that get a message from an exchange, each of them
@@ -144,14 +164,15 @@ func (x *exchange) matching(targets []target, key string, properties []byte) []t
 		return targets
 	}
 	n := len(targets)
-	if x.kind == Headers {
+	switch x.kind {
+	case Headers:
 		targets = x.matchingHeaders(targets, properties)
-	} else {
+	case Fanout:
 		for _, b := range x.bindings {
-			if x.kind.Matches(b.pattern, key) {
-				targets = append(targets, b.target)
-			}
+			targets = append(targets, b.target)
 		}
+	default:
+		targets = x.index.match(targets, key)
 	}
 	slices.SortFunc(targets[n:], compareTargets)
 	return slices.Compact(targets)
@@ -162,7 +183,12 @@ func (m *Machine) unbindAll(gone target) {
 	var unused []*exchange
 	for _, x := range m.exchanges.sorted {
 		n := len(x.bindings)
-		x.bindings = slices.DeleteFunc(x.bindings, func(b boundTarget) bool { return b.target == gone })
+		x.bindings = slices.DeleteFunc(x.bindings, func(b boundTarget) bool {
+			if b.target == gone && x.index != nil {
+				x.index.remove(b)
+			}
+			return b.target == gone
+		})
 		if len(x.bindings) < n && x.unused() {
 			unused = append(unused, x)
 		}
@@ -247,7 +273,7 @@ func (c DeclareExchange) apply(m *Machine) ([]byte, *Error) {
 		}
 		return declaredAnswer(false), nil
 	}
-	m.exchanges.add(&exchange{name: c.Exchange, kind: c.Type, options: c.Options})
+	m.exchanges.add(newExchange(c.Exchange, c.Type, c.Options))
 	return declaredAnswer(true), nil
 }
 

@@ -71,58 +71,13 @@ func (t ExchangeType) Matches(pattern, key string) bool {
 	case Direct:
 		return pattern == key
 	case Topic:
-		return matchTopic(pattern, key)
+		index := newTrie(t)
+		index.add(boundTarget{pattern: pattern})
+		return len(index.match(nil, key)) > 0
 	case MQTT:
 		return matchFilter(pattern, key)
 	}
 	return true // Fanout
-}
-
-// matchTopic compares the texts word by word. When a word doesn't match, the last # in
-// the pattern matches one more word. Earlier ones never need to, because everything
-// between them has matched as early as possible.
-func matchTopic(pattern, key string) bool {
-	p, k := wordsOf(pattern), wordsOf(key)
-	var retryP, retryK words
-	retry := false
-	for !k.over {
-		head := p.head()
-		switch {
-		case !p.over && head == "#":
-			p.next()
-			retryP, retryK, retry = p, k, true
-		case !p.over && (head == "*" || head == k.head()):
-			p.next()
-			k.next()
-		case retry:
-			retryK.next()
-			p, k = retryP, retryK
-		default:
-			return false
-		}
-	}
-	for !p.over && p.head() == "#" {
-		p.next()
-	}
-	return p.over
-}
-
-// words iterates over the words between dots. The empty text has no words.
-type words struct {
-	rest string
-	over bool
-}
-
-func wordsOf(text string) words { return words{rest: text, over: text == ""} }
-
-func (w *words) head() string {
-	word, _, _ := strings.Cut(w.rest, ".")
-	return word
-}
-
-func (w *words) next() {
-	_, rest, more := strings.Cut(w.rest, ".")
-	w.rest, w.over = rest, !more
 }
 
 // matchFilter compares the texts level by level. Wildcards at the beginning don't match

@@ -210,8 +210,9 @@ func (m *Machine) restoreExchanges(r *reader) {
 	var previous string
 	bindings := map[*exchange][]binding{}
 	for n := r.count(); n > 0 && !r.failed; n-- {
-		x := &exchange{name: r.name(&previous)}
-		x.kind, x.options = decodeExchange(r)
+		name := r.name(&previous)
+		kind, options := decodeExchange(r)
+		x := newExchange(name, kind, options)
 		for n := r.count(); n > 0 && !r.failed; n-- {
 			bindings[x] = append(bindings[x], binding{pattern: r.string(), name: r.string()})
 		}
@@ -233,7 +234,7 @@ func (m *Machine) restoreExchanges(r *reader) {
 				r.fail()
 				return
 			}
-			x.bindings = append(x.bindings, boundTarget{b.pattern, t})
+			x.bind(len(x.bindings), boundTarget{b.pattern, t})
 		}
 	}
 }
