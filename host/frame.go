@@ -2,12 +2,12 @@ package host
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
+	"slices"
 
 	"quorumlab/node"
 )
@@ -28,6 +28,10 @@ const (
 
 	// maxPayload is twice the longest command that the protocols accept.
 	maxPayload = 128 << 20
+	// longPayload is the length from which a message is rare. Its memory is not used again.
+	longPayload = 4 << 20
+	// readStep is how much of a long payload is read at a time.
+	readStep = 256 << 10
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -72,6 +76,9 @@ func (w *frameWriter) write(m node.Message) error {
 	binary.LittleEndian.PutUint32(header[4:], checksum)
 	_, _ = w.Write(header[:]) // Flush returns the error of the connection
 	_, _ = w.Write(payload)
+	if cap(payload) > longPayload {
+		w.encoder = w.encoder.types.newEncoder()
+	}
 	return nil
 }
 
@@ -79,7 +86,9 @@ func (w *frameWriter) write(m node.Message) error {
 type frameReader struct {
 	io.Reader
 	decoder *decoder
-	payload bytes.Buffer // its memory is used again
+	payload []byte // its memory is used again
+	// arriving is called while a long message arrives; nil if unused.
+	arriving func()
 }
 
 func (t *messageTypes) newFrameReader(r io.Reader) *frameReader {
@@ -102,23 +111,38 @@ func (r *frameReader) read() (frame, error) {
 	if length > maxPayload {
 		return frame{}, fmt.Errorf("a message of %d bytes exceeds the limit of %d", length, maxPayload)
 	}
-	if r.payload.Reset(); r.payload.Cap() > 4<<20 {
-		r.payload = bytes.Buffer{} // don't keep the memory of a rare long message
-	}
-	// The buffer grows with the bytes that arrive, whatever length says.
-	if _, err := io.CopyN(&r.payload, r, int64(length)); err != nil {
+	payload, err := r.readPayload(int(length))
+	if err != nil {
 		return frame{}, err
 	}
-	payload := r.payload.Bytes()
 	checksum := crc32.Update(crc32.Checksum(header[8:], castagnoli), castagnoli, payload)
 	if checksum != binary.LittleEndian.Uint32(header[4:]) {
 		return frame{}, errors.New("a message has the wrong checksum")
 	}
 	m, err := r.decoder.decode(binary.LittleEndian.Uint32(header[20:]), payload)
+	if cap(payload) > longPayload {
+		r.payload, r.decoder = nil, r.decoder.types.newDecoder()
+	}
 	return frame{
 		from:    node.ID(binary.LittleEndian.Uint32(header[12:])),
 		to:      node.ID(binary.LittleEndian.Uint32(header[16:])),
 		message: m,
 		size:    headerLength + len(payload),
 	}, err
+}
+
+// readPayload reads a payload. It trusts the length only when a part has arrived.
+func (r *frameReader) readPayload(length int) ([]byte, error) {
+	r.payload = slices.Grow(r.payload[:0], min(length, readStep))
+	for {
+		begin, end := len(r.payload), min(len(r.payload)+readStep, length)
+		r.payload = r.payload[:end]
+		if _, err := io.ReadFull(r, r.payload[begin:]); err != nil || end == length {
+			return r.payload, err
+		}
+		r.payload = slices.Grow(r.payload, length-end)
+		if length > longPayload && r.arriving != nil {
+			r.arriving()
+		}
+	}
 }

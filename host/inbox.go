@@ -25,6 +25,7 @@ const (
 	expired
 	synced
 	disconnected
+	arriving
 	invoked
 )
 

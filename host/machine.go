@@ -38,6 +38,10 @@ type machine struct {
 	reason  error         // why
 }
 
+// arrivalHandler is implemented by handlers that want to know that a peer is alive while a long
+// message holds up its heartbeats.
+type arrivalHandler interface{ Arriving(peer node.ID) }
+
 // timer is one of the handler's timers.
 type timer struct {
 	armed    bool
@@ -172,6 +176,10 @@ func (m *machine) call(e *event) {
 	case disconnected:
 		if h, ok := m.handler.(node.DisconnectHandler); ok {
 			h.Disconnected(e.from)
+		}
+	case arriving:
+		if h, ok := m.handler.(arrivalHandler); ok {
+			h.Arriving(e.from)
 		}
 	case invoked:
 		e.do(m.handler)

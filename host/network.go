@@ -224,6 +224,10 @@ func (n *network) interruptReads(conn net.Conn) (stop func() bool) {
 
 // read delivers the messages of a peer until the connection fails.
 func (n *network) read(r *frameReader, from node.ID) error {
+	r.arriving = func() {
+		n.inbox.put(event{kind: arriving, from: from})
+		n.work()
+	}
 	for {
 		f, err := r.read()
 		if err == nil {

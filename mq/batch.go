@@ -1,9 +1,6 @@
 package mq
 
-import (
-	"encoding/binary"
-	"slices"
-)
+import "encoding/binary"
 
 // Batch applies several commands, in order, as one log entry. It is for servers that pass
 // on the commands of many clients. Each command is applied or refused by itself, with its
@@ -106,6 +103,5 @@ func (c Batch) apply(m *Machine) ([]byte, *Error) {
 		command, rest = cutBatched(rest)
 		answers = appendBytes(answers, m.answer(m.decodeBatched(command)))
 	}
-	m.answers = answers
-	return slices.Clone(answers), nil
+	return finishAnswer(answers, &m.answers), nil
 }

@@ -184,6 +184,16 @@ func (m *Machine) expire() {
 // dueAt schedules a call of expire.
 func (m *Machine) dueAt(t time.Duration) { m.due = min(m.due, t) }
 
+// finishAnswer returns an answer that was built in reused memory. A rare long one keeps that memory.
+func finishAnswer(answer []byte, reused *[]byte) []byte {
+	if cap(answer) > 2*MaxBatchAnswer {
+		*reused = nil
+		return answer
+	}
+	*reused = answer
+	return slices.Clone(answer)
+}
+
 func errorAnswer(err *Error) []byte { return append([]byte{byte(err.Code)}, err.Detail...) }
 
 // readAnswer returns a reader for the result of a command that was applied. If the

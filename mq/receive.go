@@ -2,7 +2,6 @@ package mq
 
 import (
 	"encoding/binary"
-	"slices"
 	"time"
 )
 
@@ -143,8 +142,7 @@ func (c Receive) apply(m *Machine) ([]byte, *Error) {
 		}
 		q.trim(m)
 	}
-	m.scratch = answer
-	return slices.Clone(answer), nil
+	return finishAnswer(answer, &m.scratch), nil
 }
 
 func appendDelivery(b []byte, msg *message) []byte {

@@ -149,8 +149,7 @@ func (c Fetch) apply(m *Machine) ([]byte, *Error) {
 		answer = p.at(c.Offset).appendTo(answer)
 		c.Offset++
 	}
-	m.scratch = answer
-	return slices.Clone(answer), nil
+	return finishAnswer(answer, &m.scratch), nil
 }
 
 // appendTo appends the record without its offset.

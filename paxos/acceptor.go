@@ -49,7 +49,9 @@ func (s *Server) receivePrepare(from node.ID, m Prepare) {
 	if m.First <= s.chosen {
 		s.handOver(from, m.First) // the proposer needs this to count the promise
 	}
-	s.log.Send(from, s.ownReport(m.Ballot))
+	if report := s.ownReport(m.Ballot); !s.repeatsLong(from, longPromise, uint64(m.Ballot), report.Size()) {
+		s.log.Send(from, report)
+	}
 }
 
 // outbids reports whether the server is preparing a higher ballot itself, and is at

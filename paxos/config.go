@@ -42,9 +42,12 @@ type Config struct {
 	// effect, because every acceptor would promise.
 	AskFirst bool
 	// CheckQuorum makes a leader step down if it has not heard from a quorum for
-	// LeaderTimeoutMax. Otherwise, a leader that can send but not receive would block
+	// QuorumTimeout. Otherwise, a leader that can send but not receive would block
 	// the cluster forever.
 	CheckQuorum bool
+	// QuorumTimeout is how long that leader waits for a quorum. Zero means LeaderTimeoutMax.
+	// Acceptors answer only when their disks hold the values, so long commands may need more.
+	QuorumTimeout time.Duration
 	// Reads sets how read-only requests are answered. Later modes cost less.
 	Reads ReadMode
 	// ClockDriftBound is how many times faster than another one server's clock may run.
@@ -192,6 +195,8 @@ func (c Config) validateTimes() error {
 	case c.LeaderTimeoutMin <= c.HeartbeatInterval:
 		return invalid("LeaderTimeoutMin", "is %v: it has to be more than HeartbeatInterval, %v",
 			c.LeaderTimeoutMin, c.HeartbeatInterval)
+	case c.QuorumTimeout < 0:
+		return invalid("QuorumTimeout", "is %v: it must not be negative", c.QuorumTimeout)
 	case c.MaxPatience < 1 || c.MaxPatience > 1000:
 		return invalid("MaxPatience", "is %d: it has to be from 1 to 1000", c.MaxPatience)
 	case c.LeaderTimeoutMax < c.LeaderTimeoutMin:

@@ -1,6 +1,7 @@
 package paxos
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -38,7 +39,7 @@ func (s *Server) beat() {
 		if s.preparedTo != allSlots {
 			s.sendPrepare()
 		}
-		if s.config.CheckQuorum && s.env.Now()-s.heartbeats.at > s.patiently(s.config.LeaderTimeoutMax) {
+		if s.config.CheckQuorum && s.env.Now()-s.heartbeats.at > s.patiently(cmp.Or(s.config.QuorumTimeout, s.config.LeaderTimeoutMax)) {
 			s.env.Note(SteppedDown{Ballot: s.ballot})
 			s.env.Note(QuorumLost)
 			s.waitLonger()

@@ -217,6 +217,9 @@ func (s *Server) receiveMissing(from node.ID, m Missing) {
 		return
 	}
 	last := min(m.Last, s.next()-1)
+	if first := max(m.First, s.chosen+1); s.repeatsLong(from, longAccept, uint64(first), s.slots.bytes(first, last)) {
+		return
+	}
 	for first := max(m.First, s.chosen+1); first <= last; {
 		requests := s.slots.requests(first, last)
 		s.env.Send(from, Accept{

@@ -127,7 +127,10 @@ func (s *Server) handOver(to node.ID, first Slot) {
 		s.sendChunk(to, s.snapshotOf(s.snapshotAt), 0)
 		return
 	}
-	s.log.Send(to, CatchUp{First: first, Requests: s.slots.requests(first, s.chosen), Chosen: s.chosen})
+	m := CatchUp{First: first, Requests: s.slots.requests(first, s.chosen), Chosen: s.chosen}
+	if !s.repeatsLong(to, longCatchUp, uint64(first), m.Size()) {
+		s.log.Send(to, m)
+	}
 }
 
 // receiveCatchUp adds chosen values from another server.

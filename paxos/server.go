@@ -52,6 +52,7 @@ type Server struct {
 	leader
 	snapshots
 	repair
+	longSent longSent
 
 	// Only while the server starts: the configuration in which the value of each slot
 	// was accepted, and whether the snapshot lacks values that the records call chosen.

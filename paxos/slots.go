@@ -94,6 +94,14 @@ func (s *slots) after(slot Slot) []Proposal {
 	return held
 }
 
+// bytes returns the length of the commands from slot first to last.
+func (s *slots) bytes(first, last Slot) (bytes int) {
+	for slot := first; slot <= last; slot++ {
+		bytes += len(s.at(slot).Request.Command)
+	}
+	return bytes
+}
+
 // Limits of one message. After a longer one, heartbeats on the same link could be so
 // late that the leader seems to have crashed.
 const (

@@ -21,6 +21,7 @@ type snapshots struct {
 	snapshot rsm.Pieces // the newest snapshot, encoded; nil if there is none
 	length   int        // of snapshot
 	parts    *wal.Parts // the file that holds it
+	received bool       // it came from another server
 
 	partsWritten uint64 // commit the snapshot once this much is durable; zero if it is committed
 	snapshotAt   Slot   // the last slot in it
@@ -58,7 +59,7 @@ func (s *Server) takeSnapshot() {
 		return
 	}
 	s.snapshot, s.snapshotAt, s.unsaved = s.encodeSnapshot(), s.applied, 0
-	s.length = s.snapshot.Len()
+	s.length, s.received = s.snapshot.Len(), false
 	s.forgetHanded()
 	if s.storeSnapshot() {
 		s.slots.discard(s.snapshotAt - s.kept())
@@ -125,6 +126,10 @@ func (s *Server) commitSnapshot() bool {
 		return true
 	}
 	s.partsWritten = 0
+	// The log must say where a received snapshot begins. For the server's own, it has all values.
+	if !s.received && s.config.SnapshotBytes > 0 && !s.log.WorthCompacting(s.slots.bytes(s.snapshotAt+1, s.slots.last())) {
+		return true
+	}
 	s.log.Cut()
 	first := s.log.Appended() + 1
 	if !s.write(appendBegins(s.record[:0], s.snapshotAt)) {
@@ -287,6 +292,7 @@ func (s *Server) install(encoded []byte) {
 		s.env.Exit(err) // the network doesn't change messages, so the cluster is misconfigured
 		return
 	}
+	s.received = true
 	if s.since() != since {
 		s.voidStopped()
 	}

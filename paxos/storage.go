@@ -27,7 +27,7 @@ const (
 // write writes a record to the log. If the disk fails, it returns false, and the server
 // stops, because it can no longer keep a promise.
 func (s *Server) write(record []byte) bool {
-	s.record = record // the next record uses the same memory
+	s.record = wal.Reusable(record) // the next record uses the same memory
 	return s.written(s.log.Append(record))
 }
 

@@ -1,5 +1,7 @@
 package raft
 
+import "cmp"
+
 // CheckQuorum: a leader that does not hear from a majority for an election timeout
 // steps down (dissertation §6.2). It can't commit anything, so its clients would wait
 // in vain, and its heartbeats might keep some followers from electing a better leader.
@@ -8,7 +10,7 @@ package raft
 
 func (s *Server) startQuorumTimer() {
 	if s.config.CheckQuorum {
-		s.env.SetTimer(QuorumTimer, s.config.ElectionTimeoutMax)
+		s.env.SetTimer(QuorumTimer, cmp.Or(s.config.QuorumTimeout, s.config.ElectionTimeoutMax))
 	}
 }
 

@@ -34,6 +34,10 @@ type Config struct {
 	// that hear from a leader ignore candidates. This replaces a leader that can't
 	// commit, and protects one that can (dissertation §6.2, §4.2.3).
 	CheckQuorum bool
+	// QuorumTimeout is how long that leader waits for a majority. Zero means
+	// ElectionTimeoutMax. Followers answer only when their disks hold the entries, so long
+	// commands may need more.
+	QuorumTimeout time.Duration
 	// A candidate that did not win tries again after a random time from this range.
 	// Zero means the range of the election timeout. A shorter range resolves split
 	// votes sooner (Howard et al., "Raft Refloated", 2015).
@@ -203,6 +207,8 @@ func (c Config) validateTimes() error {
 	case c.ElectionTimeoutMax < c.ElectionTimeoutMin:
 		return invalid("ElectionTimeoutMax", "is %v: it has to be at least ElectionTimeoutMin, %v",
 			c.ElectionTimeoutMax, c.ElectionTimeoutMin)
+	case c.QuorumTimeout < 0:
+		return invalid("QuorumTimeout", "is %v: it must not be negative", c.QuorumTimeout)
 	case c.CandidateTimeoutMin < 0:
 		return invalid("CandidateTimeoutMin", "is %v: it must not be negative", c.CandidateTimeoutMin)
 	case c.CandidateTimeoutMax < c.CandidateTimeoutMin:

@@ -214,7 +214,7 @@ func (j *journal) replaced(index, last Index) {
 }
 
 func (j *journal) append(record []byte) {
-	j.scratch = record
+	j.scratch = wal.Reusable(record)
 	j.exitOn(j.wal.Append(record))
 }
 

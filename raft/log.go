@@ -58,6 +58,14 @@ func (l *log) places(first, last Index) (begin, end int) {
 	return begin, min(int(last-l.base), begin+maxChunkEntries)
 }
 
+// bytesAfter returns the length of the commands after an index.
+func (l *log) bytesAfter(index Index) (bytes int) {
+	for i := index + 1; i <= l.lastIndex(); i++ {
+		bytes += len(l.at(i).Request.Command)
+	}
+	return bytes
+}
+
 func (l *log) append(entries ...Entry) { l.entries.add(entries) }
 
 // truncate removes the entries from index first on.

@@ -63,12 +63,13 @@ func (s *Server) replicateAll() {
 }
 
 // probe checks whether the peer's log matches the leader's before nextIndex. The
-// message holds at most one entry, because the peer may well reject it.
+// message holds at most one entry, because the peer may well reject it. It holds no
+// long entry, because every heartbeat repeats it.
 func (s *Server) probe(p *peer) {
 	switch {
 	case p.next <= s.log.base:
 		s.startSnapshot(p)
-	case p.next <= s.sendable():
+	case p.next <= s.sendable() && s.log.at(p.next).size() <= maxChunkBytes:
 		s.sendAppendEntries(p, s.log.from(p.next, p.next))
 	default:
 		s.sendAppendEntries(p, nil)

@@ -125,7 +125,9 @@ func (s *Server) snapshotSaved() {
 		// The disk doesn't need the entries that memory keeps for slow followers.
 		s.log.compact(saved.index - s.keptLong(saved.index))
 		s.forgetConfigurations()
-		s.journal.rewriteAfter(saved.index, &s.log, s.loss)
+		if s.journal.wal.WorthCompacting(s.log.bytesAfter(saved.index)) {
+			s.journal.rewriteAfter(saved.index, &s.log, s.loss)
+		}
 		return
 	}
 	if keep := Index(s.config.SnapshotKeep); saved.index > s.log.base+keep {

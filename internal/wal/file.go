@@ -34,7 +34,7 @@ func (l *Log) ReplaceFile(name string, parts ...[]byte) error {
 		encoded = append(encoded, part...)
 	}
 	binary.LittleEndian.PutUint32(encoded, crc32.Checksum(encoded[4:], castagnoli))
-	l.keepBuffer(encoded)
+	l.buffer = Reusable(encoded)
 	if err := l.env.Disk().Replace(name, encoded); err != nil {
 		return l.fail(err)
 	}

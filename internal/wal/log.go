@@ -26,6 +26,7 @@ type Log struct {
 	newest    uint64    // number of the newest segment
 	dropBelow uint64    // drop the records below this number
 	dropAfter uint64    // once this many writes are durable
+	length    int64     // of the records since the last Cut
 
 	previous uint32 // checksum of the last frame
 	buffer   []byte // the current frame or file; its memory is used again
@@ -80,6 +81,9 @@ func Open(env node.Env, name string) (*Log, [][]byte, error) {
 	l.Drop(r.dropped)
 	if len(r.frames) > 0 {
 		l.previous = r.frames[len(r.frames)-1].checksum
+	}
+	for _, f := range r.kept() {
+		l.length += int64(len(f.payload))
 	}
 	if err := l.copyUncertain(r.frames); err != nil {
 		return nil, nil, err
@@ -160,23 +164,24 @@ func (l *Log) Append(record []byte) error {
 		l.begin(n.number)
 	}
 	framed, checksum := appendFrame(l.buffer[:0], l.previous, n, record)
-	l.keepBuffer(framed)
+	l.buffer = Reusable(framed)
 	if err := l.env.Disk().Append(l.file, framed); err != nil {
 		return l.fail(err)
 	}
-	l.previous = checksum
+	l.previous, l.length = checksum, l.length+int64(len(record))
 	l.written = position{records: n.number, mark: n.mark, dropped: n.dropped, writes: l.written.writes + 1}
 	return nil
 }
 
 // maxBuffer is the length of the longest buffer that is used again.
-const maxBuffer = 2 << 20
+const maxBuffer = 4 << 20
 
-func (l *Log) keepBuffer(b []byte) {
+// Reusable returns a buffer to use again, or nil if it is so long that its memory should be freed.
+func Reusable(b []byte) []byte {
 	if cap(b) > maxBuffer {
-		b = nil
+		return nil
 	}
-	l.buffer = b
+	return b
 }
 
 // Send sends m once all records and files written so far are durable, or at once if

@@ -62,7 +62,15 @@ func readSegments(disk node.Disk, name string) (r reading, newest uint64, err er
 
 // Cut makes the next record begin a new segment, so that Drop can remove the earlier
 // ones.
-func (l *Log) Cut() { l.file = "" }
+func (l *Log) Cut() { l.file, l.length = "", 0 }
+
+// WorthCompacting reports whether to replace the records since the last Cut by new ones of
+// the given length. If those are long and little would be dropped, the protocol should wait for its
+// next snapshot. Otherwise, it could write a long command again with every snapshot.
+func (l *Log) WorthCompacting(kept int) bool {
+	const short = 1 << 20
+	return kept <= short || 3*int64(kept) <= 2*(l.length-int64(kept))
+}
 
 // Drop removes the records numbered below n, once everything written so far is durable.
 // First, later records mark them as dropped. When that is durable too, segments that

@@ -2,6 +2,7 @@ package amqp
 
 import (
 	"encoding/binary"
+	"slices"
 	"sync"
 )
 
@@ -193,7 +194,7 @@ func (ch *channel) body(payload []byte) *exception {
 	if m.missing == 0 && len(m.body) == 0 { // most messages need only one frame
 		return ch.publish(m.properties, payload)
 	}
-	m.body = append(m.body, payload...)
+	m.body = append(slices.Grow(m.body, len(payload)+m.missing), payload...)
 	if m.missing > 0 {
 		return nil
 	}

@@ -24,9 +24,10 @@ type member struct {
 
 	batch   *batch // under way; nil if there is none
 	request rsm.Request
-	asked   node.ID     // the server that has the request; zero if there is none
-	leader  node.ID     // as far as the protocol knew after the last call
-	leads   atomic.Bool // whether it is this server
+	timeout time.Duration // for the next copy of the request
+	asked   node.ID       // the server that has the request; zero if there is none
+	leader  node.ID       // as far as the protocol knew after the last call
+	leads   atomic.Bool   // whether it is this server
 
 	due time.Duration // when dueTimer expires, in the time of the state machine
 	news
@@ -48,6 +49,10 @@ const (
 	answerTimeout = 500 * time.Millisecond
 	// redirectPause is when it is repeated if the server that was asked doesn't lead.
 	redirectPause = 10 * time.Millisecond
+	// maxAnswerTimeout is how far answerTimeout doubles. Each copy of a request may get a long answer.
+	maxAnswerTimeout = 2 * time.Second
+	// timePerMiB is added to these times for a long request. Copies would only delay the first one.
+	timePerMiB = 250 * time.Millisecond
 )
 
 func (m *member) Start() {
@@ -76,6 +81,9 @@ func (m *member) Receive(from node.ID, message node.Message) {
 func (m *member) Timeout(t node.Timer) {
 	switch t {
 	case askTimer:
+		if m.asked != 0 {
+			m.timeout = min(2*m.timeout, maxAnswerTimeout)
+		}
 		m.ask()
 	case dueTimer:
 		m.due = 0
@@ -96,6 +104,13 @@ func (m *member) Synced(sync node.Sync, err error) {
 func (m *member) Disconnected(peer node.ID) {
 	m.protocol.Disconnected(peer)
 	m.observe()
+}
+
+// Arriving is called while a long message arrives. The leader's heartbeats wait behind it.
+func (m *member) Arriving(peer node.ID) {
+	if peer == m.leader {
+		m.env.SetTimer(electionTimer, maxLeaderTimeout)
+	}
 }
 
 // observe reacts to what the protocol has done.
@@ -140,6 +155,7 @@ func (m *member) next() {
 
 func (m *member) propose() {
 	m.request.Sequence++
+	m.timeout = answerTimeout
 	m.request.Command = mq.Encode(m.batch.Batch)
 	m.ask()
 }
@@ -152,7 +168,12 @@ func (m *member) ask() {
 	}
 	m.asked = m.leader
 	m.env.Send(m.leader, m.request)
-	m.env.SetTimer(askTimer, answerTimeout)
+	m.env.SetTimer(askTimer, m.timeout+m.transferTime())
+}
+
+// transferTime returns how long a slow machine may need for the bytes of the request.
+func (m *member) transferTime() time.Duration {
+	return time.Duration(len(m.request.Command)>>20) * timePerMiB
 }
 
 func (m *member) answered(from node.ID, r rsm.Reply) {
@@ -162,7 +183,7 @@ func (m *member) answered(from node.ID, r rsm.Reply) {
 	case r.Status == rsm.NotLeader:
 		if from == m.asked {
 			m.asked = 0
-			m.env.SetTimer(askTimer, redirectPause)
+			m.env.SetTimer(askTimer, redirectPause+m.transferTime()/8)
 		}
 		return
 	case r.Status == rsm.Refused:
@@ -182,7 +203,7 @@ func (m *member) answered(from node.ID, r rsm.Reply) {
 			m.outbox.addIfEmpty(timePasses, ignore, m.callbacks)
 		}
 	}
-	m.batch = nil
+	m.batch, m.request.Command = nil, nil
 	m.env.StopTimer(askTimer)
 	m.next()
 }

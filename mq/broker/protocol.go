@@ -37,6 +37,15 @@ const (
 	maxLeaderTimeout = 2 * time.Second
 )
 
+// quorumTimeout is how long a leader stays without answers from a majority. Followers answer when
+// their disks hold what they got, which may be several of the longest messages.
+const quorumTimeout = 6 * time.Second
+
+// electionTimer expires when a server has not heard from the leader, in both protocols.
+const electionTimer = raft.ElectionTimer
+
+var _ = [1]int{paxos.LeaderTimer - electionTimer: 0} // they are equal
+
 // protocols make a server of a cluster.
 var protocols = map[string]func(env node.Env, servers []node.ID, cluster string, machine rsm.StateMachine) protocol{
 	"raft": func(env node.Env, servers []node.ID, cluster string, machine rsm.StateMachine) protocol {
@@ -44,12 +53,14 @@ var protocols = map[string]func(env node.Env, servers []node.ID, cluster string,
 		c.Cluster, c.MaxCommandBytes, c.SnapshotBytes = cluster, maxCommandBytes, snapshotBytes
 		c.CandidateTimeoutMin, c.CandidateTimeoutMax = c.ElectionTimeoutMin, c.ElectionTimeoutMax
 		c.ElectionTimeoutMin, c.ElectionTimeoutMax = minLeaderTimeout, maxLeaderTimeout
+		c.QuorumTimeout = quorumTimeout
 		return raft.New(env, c, machine)
 	},
 	"paxos": func(env node.Env, servers []node.ID, cluster string, machine rsm.StateMachine) protocol {
 		c := paxos.DefaultConfig(servers)
 		c.Cluster, c.MaxCommandBytes, c.SnapshotBytes = cluster, maxCommandBytes, snapshotBytes
 		c.LeaderTimeoutMin, c.LeaderTimeoutMax = minLeaderTimeout, maxLeaderTimeout
+		c.QuorumTimeout = quorumTimeout
 		return paxos.New(env, c, machine)
 	},
 }
