@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"slices"
 	"sync"
 
 	"quorumlab/mq"
@@ -36,10 +37,29 @@ func (o *outbox) init() { o.space.L, o.idle = &o.mu, true }
 func (o *outbox) add(c mq.Command, done func(answer []byte, err error), calls *callbacks) (wake bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if renews(c) && len(o.waiting) > 0 {
+		o.putFirst(c, done)
+		return false
+	}
 	for o.bytes >= maxWaitingBytes && !o.closed {
 		o.space.Wait()
 	}
 	return o.put(c, done, calls)
+}
+
+// renews reports whether a command only says that a gateway is still alive. It may overtake
+// others. Behind the long messages of many clients, it would come too late.
+func renews(c mq.Command) bool {
+	alive, ok := c.(mq.KeepAlive)
+	return ok && alive.Gateway != 0 && alive.Timeout > 0
+}
+
+// putFirst adds a command before all that are waiting.
+func (o *outbox) putFirst(c mq.Command, done func(answer []byte, err error)) {
+	b := &batch{done: []func([]byte, error){done}}
+	b.Add(c)
+	o.waiting = slices.Insert(o.waiting, 0, b)
+	o.bytes += b.Size()
 }
 
 // addIfEmpty adds a command unless others are waiting. So it never waits for space, which the
@@ -76,7 +96,7 @@ func (o *outbox) take() *batch {
 		return nil
 	}
 	b := o.waiting[0]
-	o.waiting = o.waiting[1:]
+	o.waiting = slices.Delete(o.waiting, 0, 1)
 	o.bytes -= b.Size()
 	o.space.Broadcast()
 	return b

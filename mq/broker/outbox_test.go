@@ -2,6 +2,7 @@ package broker
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -18,4 +19,15 @@ func TestTimePassesWithoutSpace(t *testing.T) {
 		o.add(mq.SetValue{Value: make([]byte, maxBatchBytes)}, ignore, &calls)
 	}
 	require.False(t, o.addIfEmpty(timePasses, ignore, &calls))
+}
+
+func TestKeepAliveOvertakesLongMessages(t *testing.T) {
+	var o outbox
+	o.init()
+	alive := mq.KeepAlive{Gateway: 1, Timeout: time.Second}
+	o.add(mq.Publish{Messages: [][]byte{make([]byte, maxWaitingBytes)}}, ignore, nil)
+	o.add(alive, ignore, nil) // without waiting for space
+	require.Equal(t, []mq.Command{alive}, o.take().Commands())
+	require.Greater(t, o.take().Size(), maxWaitingBytes)
+	require.Zero(t, o.bytes)
 }
