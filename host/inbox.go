@@ -33,7 +33,7 @@ const (
 // slows the senders down.
 const (
 	maxInboxMessages = 10_000
-	maxInboxBytes    = 64 << 20
+	maxInboxBytes    = 16 << 20
 )
 
 // inbox holds the events that wait for the handler, in order.

@@ -15,7 +15,7 @@ import (
 // congested network.
 const (
 	maxLinkMessages = 10_000
-	maxLinkBytes    = 64 << 20
+	maxLinkBytes    = 32 << 20
 )
 
 // A connection whose peer takes no more bytes is closed after writeTimeout, and after

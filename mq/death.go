@@ -76,7 +76,7 @@ type letter struct {
 // previous is its letter so far, or nil.
 func (q *queue) readdress(m *Machine, dead *message, previous *letter) []target {
 	l := dead.letter
-	properties := dead.content[:dead.properties]
+	properties := dead.encodedProperties().Bytes()
 	count := DeathCount{Queue: q.name, Reason: l.Reason, First: m.clock.now, Exchange: dead.exchange, Key: dead.key, Copies: keysIn(properties, HeaderCC)}
 	l.counts = []DeathCount{count}
 	if previous != nil {
@@ -92,7 +92,7 @@ func (q *queue) readdress(m *Machine, dead *message, previous *letter) []target 
 	if q.options.DeadLetterKey != "" {
 		dead.key = q.options.DeadLetterKey
 		if properties = WithoutHeaders(properties, HeaderCC, HeaderBCC); len(properties) != int(dead.properties) {
-			dead.content, dead.properties = slices.Concat(properties, dead.body()), uint32(len(properties))
+			dead.content, dead.properties = newContent(dead.body().AppendTo(slices.Clone(properties))), uint32(len(properties))
 		}
 	}
 	keys := append([]string{dead.key}, copyKeys(properties)...)

@@ -197,9 +197,25 @@ func (c Purge) apply(m *Machine) ([]byte, *Error) {
 		return nil, err
 	}
 	n := q.ready
-	for q.ready > 0 {
-		q.segments.remove(q.takeHead().place)
-	}
+	q.purge()
 	q.Purged += n
 	return removedAnswer(n), nil
+}
+
+// purge removes the ready messages. It doesn't read frozen segments, which have no others.
+func (q *queue) purge() {
+	for _, seg := range q.segments.list {
+		switch {
+		case seg == nil:
+		case seg.slots == nil:
+			q.segments.drop(seg)
+		default:
+			for i := range seg.slots {
+				if msg := &seg.slots[i]; msg.state == ready {
+					q.segments.remove(msg.place)
+				}
+			}
+		}
+	}
+	q.cursor, q.returned, q.ready, q.bytes = q.next, nil, 0, 0
 }

@@ -15,7 +15,7 @@ func (m *Machine) Dump() string {
 		fmt.Fprintf(&b, " used %v by %v\n", q.used, q.subscriptions)
 		for place := range q.next {
 			if msg := q.segments.at(place); msg != nil {
-				fmt.Fprintf(&b, "%d %s %q %v deliveries %d", place, msg.key, msg.body(), msg.published, msg.deliveries)
+				fmt.Fprintf(&b, "%d %s %q %v deliveries %d", place, msg.key, msg.body().Bytes(), msg.published, msg.deliveries)
 				if msg.state == leased {
 					fmt.Fprintf(&b, " held by %d until %v", msg.consumer, msg.deadline)
 				}
@@ -23,7 +23,7 @@ func (m *Machine) Dump() string {
 					fmt.Fprintf(&b, " %+v %+v", msg.letter.Death, msg.letter.counts)
 				}
 				if msg.more() {
-					fmt.Fprintf(&b, " %s %q %v %d", msg.exchange, msg.content[:msg.properties], msg.expires, msg.priority)
+					fmt.Fprintf(&b, " %s %q %v %d", msg.exchange, msg.encodedProperties().Bytes(), msg.expires, msg.priority)
 				}
 				b.WriteByte('\n')
 			}
@@ -62,4 +62,12 @@ func (m *Machine) Dump() string {
 		fmt.Fprintf(&b, "value %s %q\n", v.name, v.value)
 	}
 	return b.String()
+}
+
+// Waiting returns the number of messages in all queues.
+func (m *Machine) Waiting() (count int) {
+	for _, q := range m.queues.sorted {
+		count += int(q.ready) + len(q.held)
+	}
+	return count
 }

@@ -4,18 +4,39 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"quorumlab/internal/blob"
 	"quorumlab/rsm"
 )
 
-// longContent is the length from which the content of a message is a piece of its own. So
-// a change in its segment neither copies nor writes it again.
-const longContent = 32 << 10
+const (
+	// longContent is the length from which the content of a message is a piece of its own. So
+	// a change in its segment neither copies nor writes it again.
+	longContent = 32 << 10
+	// shortContent is the length up to which a content is copied when its segment is encoded. A
+	// piece only points to longer ones until it is written. They may be on the disk, or in the
+	// segments of many queues.
+	shortContent = 256
+)
+
+// newContent returns the content of a message, which owns b. A long one is a whole blob, and all
+// copies of the message share it.
+func newContent(b []byte) blob.Span {
+	if len(b) >= longContent {
+		return blob.New(b).Span(0, len(b))
+	}
+	return blob.Memory(b)
+}
+
+// appendContent is appendBytes for a content or a part of it.
+func appendContent(b []byte, s blob.Span) []byte {
+	return s.AppendTo(binary.AppendUvarint(b, uint64(s.Len())))
+}
 
 // piece is the encoding of a segment. It is empty if the segment has changed.
 type piece struct {
-	encoded []byte   // everything except long contents
-	long    [][]byte // the long contents, in order; shared with the messages
-	hash    uint64   // zero if unknown
+	encoded *blob.Blob // everything except long contents
+	long    blob.List  // the long contents, in order; shared with the messages
+	hash    uint64     // zero if unknown
 }
 
 // changed makes the next snapshot encode the segment again.
@@ -24,9 +45,9 @@ func (p *piece) changed() { *p = piece{} }
 // sum returns a hash of the piece.
 func (p *piece) sum() uint64 {
 	if p.hash == 0 {
-		p.hash = rsm.HashBytes(0, p.encoded)
+		p.hash = rsm.HashBytes(0, p.encoded.Load())
 		for _, content := range p.long {
-			p.hash = rsm.HashBytes(p.hash, content)
+			p.hash = rsm.HashBytes(p.hash, content.Load())
 		}
 	}
 	return p.hash
@@ -34,74 +55,127 @@ func (p *piece) sum() uint64 {
 
 // pieceWriter encodes segments, one after the other, in the same memory.
 type pieceWriter struct {
-	b    []byte
-	long [][]byte
-	ends [segmentSize]int // where short contents end in b; zero for long ones
+	b        []byte
+	inserts  []insert // the contents that are neither short nor long
+	inserted int      // their length
+	long     blob.List
+	ends     [segmentSize]int // where contents end in the piece; zero for long ones
 }
 
-func (w *pieceWriter) begin() { w.b, w.long = w.b[:0], w.long[:0] }
+// insert is a content that belongs before an offset of pieceWriter.b.
+type insert struct {
+	at      int
+	content blob.Span
+}
 
 // content appends the content of the message in slot i.
-func (w *pieceWriter) content(i int, content []byte) {
-	if len(content) >= longContent {
-		w.b = binary.AppendUvarint(w.b, uint64(len(content)))
-		w.long = append(w.long, content)
-		w.ends[i] = 0
+func (w *pieceWriter) content(i int, content blob.Span) {
+	w.b = binary.AppendUvarint(w.b, uint64(content.Len()))
+	switch {
+	case content.Len() >= longContent:
+		w.long, w.ends[i] = append(w.long, content.Blob()), 0
 		return
+	case content.Len() > shortContent:
+		w.inserts, w.inserted = append(w.inserts, insert{len(w.b), content}), w.inserted+content.Len()
+	default:
+		w.b = content.AppendTo(w.b)
 	}
-	w.b = appendBytes(w.b, content)
-	w.ends[i] = len(w.b)
+	w.ends[i] = len(w.b) + w.inserted
 }
 
-// finish returns the encoded piece.
+// finish returns the encoded piece, and begins the next one.
 func (w *pieceWriter) finish() piece {
-	p := piece{encoded: slices.Clone(w.b), long: slices.Clone(w.long)}
+	b := slices.Clone(w.b)
+	p := piece{encoded: blob.New(b), long: slices.Clone(w.long)}
+	if len(w.inserts) > 0 {
+		spans, at := make([]blob.Span, 0, 2*len(w.inserts)+1), 0
+		for _, x := range w.inserts {
+			spans, at = append(spans, blob.Memory(b[at:x.at]), x.content), x.at
+		}
+		p.encoded = blob.Compose(append(spans, blob.Memory(b[at:])))
+	}
+	clear(w.inserts)
 	clear(w.long)
+	w.b, w.inserts, w.inserted, w.long = w.b[:0], w.inserts[:0], 0, w.long[:0]
 	return p
 }
 
-// share makes a content use the memory of the piece, so that it is in memory only once.
-func (w *pieceWriter) share(p *piece, i int, content *[]byte) {
+// shared returns the content of the message in slot i as a part of the piece, so that it is stored
+// only once.
+func (w *pieceWriter) shared(p *piece, i int, content blob.Span) blob.Span {
 	if end := w.ends[i]; end > 0 {
-		*content = p.encoded[end-len(*content) : end : end]
+		return p.encoded.Span(end-content.Len(), content.Len())
 	}
+	return content
 }
 
-// pieceReader decodes a segment. Its contents share the memory of the piece.
+// pieceReader decodes a segment. Its contents are parts of the piece.
 type pieceReader struct {
 	reader
-	long func(length uint64) []byte // returns the next long content
+	encoded *blob.Blob
+	long    func(length uint64) *blob.Blob // returns the next long content
 }
 
-func (r *pieceReader) content() []byte {
+func (r *pieceReader) content() blob.Span {
 	length := r.number()
-	if length < longContent {
-		return r.next(length)
+	if length >= longContent {
+		b := r.long(length)
+		return b.Span(0, b.Len())
 	}
-	return r.long(length)
+	begin := r.encoded.Len() - len(r.rest)
+	return r.encoded.Span(begin, len(r.next(length)))
 }
 
 // read decodes the piece again.
 func (p *piece) read() *pieceReader {
 	long := p.long
-	return &pieceReader{reader: reader{rest: p.encoded}, long: func(uint64) []byte {
+	return &pieceReader{reader: reader{rest: p.encoded.Bytes()}, encoded: p.encoded, long: func(uint64) *blob.Blob {
 		content := long[0]
 		long = long[1:]
 		return content
 	}}
 }
 
-// restore reads the next piece of a snapshot. In older snapshots, long contents are within
-// the segment, which is then encoded again.
-func (p *piece) restore(snapshot *reader, length int, behind bool) *pieceReader {
-	p.encoded = slices.Clone(snapshot.next(uint64(length)))
-	r := &pieceReader{reader: reader{rest: p.encoded}}
-	r.long = func(length uint64) []byte {
-		if !behind {
+// bodyReader reads what follows the head of a snapshot. After an error, it returns nothing.
+type bodyReader struct {
+	rest   *blob.Reader
+	behind bool // long contents follow their segment. In older snapshots, they are within it
+	fixed  bool // what is read stays in memory
+	failed bool
+}
+
+// next returns the next bytes. They don't share the memory of the snapshot.
+func (r *bodyReader) next(length uint64) *blob.Blob {
+	if r.failed = r.failed || length > uint64(min(r.rest.Len(), 1<<31-1)); r.failed {
+		return blob.New(nil)
+	}
+	b := r.rest.Take(int(length))
+	if r.fixed {
+		return blob.Fixed(b.Bytes())
+	}
+	return b
+}
+
+// bytes reads bytes behind their length.
+func (r *bodyReader) bytes() []byte {
+	front := r.rest.Peek(binary.MaxVarintLen64)
+	decoded := reader{rest: front}
+	length := decoded.number()
+	r.rest.Skip(len(front) - len(decoded.rest))
+	r.failed = r.failed || decoded.failed
+	return r.next(length).Bytes()
+}
+
+// restore reads the next piece of a snapshot. One with long contents within it is encoded again.
+func (p *piece) restore(snapshot *bodyReader, length int) *pieceReader {
+	p.encoded = snapshot.next(uint64(length))
+	r := p.read()
+	r.long = func(length uint64) *blob.Blob {
+		if !snapshot.behind {
 			p.changed()
-			return slices.Clone(r.next(length))
+			return blob.New(slices.Clone(r.next(length)))
 		}
-		p.long = append(p.long, slices.Clone(snapshot.next(length)))
+		p.long = append(p.long, snapshot.next(length))
 		return p.long[len(p.long)-1]
 	}
 	return r

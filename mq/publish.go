@@ -191,13 +191,13 @@ func (c *Publish) store(m *Machine, targets []target) {
 		msg.expires = m.clock.now + c.TTL
 	}
 	for _, body := range c.Messages {
-		msg.content = slices.Concat(c.Properties, body)
+		msg.content = newContent(slices.Concat(c.Properties, body))
 		for _, t := range targets {
 			if t.queue != nil {
 				t.queue.store(m, msg)
 				t.queue.Published++
 			} else {
-				t.log.append(m, Partition(key, t.log.options.Partitions), Record{Key: key, Body: msg.body()})
+				t.log.append(m, Partition(key, t.log.options.Partitions), msg.record())
 			}
 		}
 	}

@@ -18,6 +18,7 @@ type queue struct {
 	bytes    uint64 // length of their bodies
 	held     deadlines
 	segments segments
+	lastHead headTimes
 
 	subscriptions []subscription // in the order in which they began
 	used          time.Duration  // see Expires
@@ -43,21 +44,37 @@ func (q *queue) store(m *Machine, content message) {
 // nowReady counts a message that has become ready for delivery.
 func (q *queue) nowReady(m *Machine, msg *message) {
 	q.ready++
-	q.bytes += uint64(len(msg.body()))
-	m.dueAt(q.expiry(msg))
+	q.bytes += msg.bodyLength()
+	m.dueAt(q.expiry(msg.published, msg.expires))
 	m.notify(q)
 }
 
 // expiry returns when the queue gives up a message that is still ready.
-func (q *queue) expiry(msg *message) time.Duration {
+func (q *queue) expiry(published, expires time.Duration) time.Duration {
 	at := never
 	if q.options.TTL > 0 {
-		at = msg.published + q.options.TTL
+		at = published + q.options.TTL
 	}
-	if msg.expires > 0 {
-		at = min(at, msg.expires)
+	if expires > 0 {
+		at = min(at, expires)
 	}
 	return at
+}
+
+// headTimes are the times of the message in a place. They never change.
+type headTimes struct {
+	place              uint64
+	published, expires time.Duration
+}
+
+// headExpiry returns the expiry of the oldest ready message. There must be one. All queues are
+// asked whenever something is due, so it doesn't thaw a segment twice for the same message.
+func (q *queue) headExpiry() time.Duration {
+	if place := q.headPlace(); place != q.lastHead.place {
+		msg := q.segments.at(place)
+		q.lastHead = headTimes{place, msg.published, msg.expires}
+	}
+	return q.expiry(q.lastHead.published, q.lastHead.expires)
 }
 
 // placeBits is the part of a rank that contains the place.
@@ -71,25 +88,25 @@ func (q *queue) rank(msg *message) uint64 {
 	return uint64(q.options.MaxPriority-min(msg.priority, q.options.MaxPriority))<<placeBits | msg.place
 }
 
-// head returns the oldest ready message. There must be one.
-func (q *queue) head() *message {
+// headPlace returns the place of the oldest ready message. There must be one.
+func (q *queue) headPlace() uint64 {
 	if len(q.returned) > 0 {
-		return q.segments.at(q.returned[0] & (1<<placeBits - 1))
+		return q.returned[0] & (1<<placeBits - 1)
 	}
-	return q.segments.at(q.cursor)
+	return q.cursor
 }
 
 // takeHead returns the oldest ready message and marks it as no longer ready. The
 // message stays in its place.
 func (q *queue) takeHead() *message {
-	msg := q.head()
+	msg := q.segments.at(q.headPlace())
 	if len(q.returned) > 0 {
 		q.returned.pop()
 	} else {
 		q.cursor++
 	}
 	q.ready--
-	q.bytes -= uint64(len(msg.body()))
+	q.bytes -= msg.bodyLength()
 	return msg
 }
 
@@ -162,7 +179,7 @@ func (q *queue) giveUp(m *Machine, msg *message, reason Reason) {
 	q.DeadLettered++
 	for _, t := range to {
 		if t.queue == nil {
-			t.log.append(m, Partition(dead.key, t.log.options.Partitions), Record{Key: dead.key, Body: dead.body()})
+			t.log.append(m, Partition(dead.key, t.log.options.Partitions), dead.record())
 			continue
 		}
 		t.queue.DeadLetters++
@@ -176,7 +193,7 @@ func (q *queue) giveUp(m *Machine, msg *message, reason Reason) {
 // them may have waited too long already.
 func (q *queue) trim(m *Machine) {
 	for q.ready > 0 {
-		at := q.expiry(q.head())
+		at := q.headExpiry()
 		switch {
 		case at <= m.clock.now:
 			q.giveUp(m, q.takeHead(), ReasonTTL)
@@ -213,7 +230,7 @@ func (q *queue) due() time.Duration {
 		due = q.held[0].deadline
 	}
 	if q.ready > 0 {
-		due = min(due, q.expiry(q.head()))
+		due = min(due, q.headExpiry())
 	}
 	return min(due, q.unusedAt())
 }

@@ -150,13 +150,13 @@ func appendDelivery(b []byte, msg *message) []byte {
 	b = binary.AppendUvarint(b, uint64(msg.deliveries))
 	b = appendDuration(b, msg.published)
 	b = appendBytes(b, msg.key)
-	b = appendBytes(b, msg.body())
+	b = appendContent(b, msg.body())
 	b = append(b, msg.parts())
 	if msg.letter != nil {
 		b = msg.letter.Death.appendTo(b)
 	}
 	if msg.more() {
-		b = appendBytes(appendBytes(b, msg.exchange), msg.content[:msg.properties])
+		b = appendContent(appendBytes(b, msg.exchange), msg.encodedProperties())
 		b = msg.letter.appendCounts(b)
 	}
 	return b

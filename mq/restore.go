@@ -2,12 +2,27 @@ package mq
 
 import (
 	"strings"
+
+	"quorumlab/internal/blob"
 )
 
-// restore decodes a snapshot after its version into a new state machine. It checks
-// everything, so that the state machine can't get into a state that no sequence of
-// commands would reach.
-func (m *Machine) restore(r *reader, version byte, long bool) bool {
+// A snapshot is decoded into a new state machine. Everything is checked, so that the state machine
+// can't get into a state that no sequence of commands would reach.
+
+// head is what the head of a snapshot says about its body.
+type head struct {
+	version      byte
+	long         bool
+	values       uint64  // their number
+	queues, logs [][]int // the lengths of their pieces
+}
+
+func (m *Machine) restoreHead(r *reader, h *head) bool {
+	first := r.byte()
+	h.version, h.long = first&^snapshotLong, first&snapshotLong > 0
+	if h.version != snapshotVersion && h.version != snapshotVersionUses {
+		return false
+	}
 	m.clock.now = r.duration()
 	m.clock.term = r.number()
 	m.clock.reading = r.duration()
@@ -16,28 +31,41 @@ func (m *Machine) restore(r *reader, version byte, long bool) bool {
 	if m.clock.now < 0 || m.clock.now > endOfTime || m.nextPlace == 0 {
 		return false
 	}
-	queuePieces := m.restoreQueues(r)
-	logPieces := m.restoreLogs(r)
+	h.queues = m.restoreQueues(r)
+	h.logs = m.restoreLogs(r)
 	m.restoreExchanges(r)
 	m.restoreProducers(r)
-	if r.failed || m.tracksUses() && version < snapshotVersionUses || !m.linkDeadLetters() {
+	if r.failed || !m.linkDeadLetters() {
 		return false
 	}
-	if version == snapshotVersionUses && !m.restoreUses(r) {
+	if h.version >= snapshotVersionUses {
+		if !m.restoreUses(r) {
+			return false
+		}
+		h.values = r.number()
+	}
+	return !r.failed
+}
+
+// restoreBody decodes the values and the messages.
+func (m *Machine) restoreBody(body blob.List, h head) bool {
+	r := &bodyReader{rest: blob.NewReader(body), behind: h.long}
+	if !m.restoreValues(r, h.values) || m.tracksUses() != (h.version >= snapshotVersionUses) {
 		return false
 	}
 	for i, q := range m.queues.sorted {
-		if !q.restorePieces(m, r, queuePieces[i], long) {
+		if !q.restorePieces(m, r, h.queues[i]) {
 			return false
 		}
 	}
+	r.fixed = true
 	for i, l := range m.logs.sorted {
-		if !l.restorePieces(m, r, logPieces[i], long) {
+		if !l.restorePieces(m, r, h.logs[i]) {
 			return false
 		}
 	}
 	m.due = 0 // unknown; the next command computes it
-	return !r.failed
+	return !r.failed && r.rest.Len() == 0 && (!h.long || m.hasLong())
 }
 
 // lengths reads the lengths of n pieces.
@@ -108,11 +136,11 @@ func (m *Machine) linkDeadLetters() bool {
 // maxSegments limits the memory that a malformed snapshot can request.
 const maxSegments = 1 << 26
 
-func (q *queue) restorePieces(m *Machine, r *reader, lengths []int, long bool) bool {
+func (q *queue) restorePieces(m *Machine, r *bodyReader, lengths []int) bool {
 	fresh := uint64(0) // number of messages that were never delivered
 	for _, length := range lengths {
 		var restored piece
-		p := restored.restore(r, length, long)
+		p := restored.restore(r, length)
 		number := p.number()
 		first := q.segments.first
 		if len(q.segments.list) > 0 && (number < first+uint64(len(q.segments.list)) || number-first > maxSegments) {
@@ -144,6 +172,9 @@ func (q *queue) restorePieces(m *Machine, r *reader, lengths []int, long bool) b
 		}
 		seg := q.segments.of(number * segmentSize)
 		seg.piece = restored
+		if q.ready > 0 && q.headPlace()/segmentSize == number && q.segments.at(q.headPlace()) != nil {
+			q.headExpiry() // while the segment is thawed
+		}
 		seg.freeze()
 	}
 	return !r.failed && fresh == q.next-q.cursor
@@ -178,7 +209,7 @@ func (msg *message) decode(r *pieceReader, key *string) bool {
 			return false
 		}
 	}
-	return !r.failed && parts == msg.parts() && int(msg.properties) <= len(msg.content) && msg.expires >= 0
+	return !r.failed && parts == msg.parts() && int(msg.properties) <= msg.content.Len() && msg.expires >= 0
 }
 
 // restoreMessage checks a message in its place and updates the queue's heaps and
@@ -265,8 +296,7 @@ func (m *Machine) restoreUses(r *reader) bool {
 			q.subscriptions = append(q.subscriptions, s)
 		}
 	}
-	m.restoreValues(r)
-	return !r.failed && m.tracksUses()
+	return !r.failed
 }
 
 func (m *Machine) restoreProducers(r *reader) {

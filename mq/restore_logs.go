@@ -53,14 +53,14 @@ func (l *log) restoreGroups(m *Machine, r *reader) {
 	}
 }
 
-func (l *log) restorePieces(m *Machine, r *reader, lengths []int, long bool) bool {
+func (l *log) restorePieces(m *Machine, r *bodyReader, lengths []int) bool {
 	for i := range l.partitions {
 		p := &l.partitions[i]
 		end := p.end
 		p.first = p.start / segmentSize
 		for p.end = p.start; p.end < end; {
 			var restored piece
-			piece := restored.restore(r, lengths[0], long)
+			piece := restored.restore(r, lengths[0])
 			lengths = lengths[1:]
 			var key string
 			for once := true; p.end < end && (once || p.end%segmentSize != 0); once = false {
@@ -68,7 +68,7 @@ func (l *log) restorePieces(m *Machine, r *reader, lengths []int, long bool) boo
 				if k := piece.bytes(); string(k) != key {
 					key = string(k)
 				}
-				record.Key, record.Body = key, piece.content()
+				record.Key, record.Body = key, piece.content().Bytes()
 				if piece.failed || record.Published < 0 || record.Published > m.clock.now {
 					return false
 				}

@@ -1,6 +1,10 @@
 package mq
 
-import "time"
+import (
+	"time"
+
+	"quorumlab/internal/blob"
+)
 
 // segmentSize is the number of places in a segment. A snapshot encodes a whole segment
 // if one of its messages has changed.
@@ -8,7 +12,7 @@ const segmentSize = 256
 
 // segment contains consecutive places of a queue, some of them with a message. In a long
 // queue, most segments are only waiting. They are frozen: only their pieces remain, which
-// need less than half the memory.
+// may be on the disk.
 type segment struct {
 	number uint64 // its first place is number × segmentSize
 	live   int    // number of messages
@@ -33,12 +37,21 @@ type message struct {
 	consumer   ConsumerID    // the holder of the lease
 	exchange   string        // of the publish, if it had properties
 	key        string        // of the publish
-	content    []byte        // the properties and the body
+	content    blob.Span     // the properties and the body
 	properties uint32        // length of the properties
 	letter     *letter       // only for dead letters
 }
 
-func (msg *message) body() []byte { return msg.content[msg.properties:] }
+func (msg *message) body() blob.Span {
+	return msg.content.Slice(int(msg.properties), msg.content.Len())
+}
+
+func (msg *message) bodyLength() uint64 { return uint64(msg.content.Len()) - uint64(msg.properties) }
+
+func (msg *message) encodedProperties() blob.Span { return msg.content.Slice(0, int(msg.properties)) }
+
+// record returns the message as a record of a log.
+func (msg *message) record() Record { return Record{Key: msg.key, Body: msg.body().Bytes()} }
 
 type messageState uint8
 
@@ -128,8 +141,8 @@ func (s *segment) thaw() {
 	if s.slots != nil {
 		return
 	}
-	s.slots = new(segmentSlots)
 	r := s.read()
+	s.slots = new(segmentSlots)
 	r.number() // of the segment
 	var key string
 	for range r.number() {
@@ -152,10 +165,15 @@ func (s *segments) remove(place uint64) {
 	if seg.live > 0 {
 		return
 	}
-	s.list[seg.number-s.first] = nil
 	if len(s.spare) < 2 {
 		s.spare = append(s.spare, seg.slots)
 	}
+	s.drop(seg)
+}
+
+// drop deletes a segment.
+func (s *segments) drop(seg *segment) {
+	s.list[seg.number-s.first] = nil
 	for len(s.list) > 0 && s.list[0] == nil {
 		s.list = s.list[1:]
 		s.first++

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"quorumlab/internal/blob"
 	"quorumlab/rsm"
 )
 
@@ -15,8 +16,10 @@ import (
 // snapshot. The cost of a snapshot therefore depends on the changes, not on the number of
 // messages.
 //
-// After the first snapshot, the contents of messages share the memory of the pieces, so
-// they are in memory only once. Long contents are pieces of their own (piece.go).
+// After the first snapshot, the contents of messages are parts of the pieces, so they are
+// stored only once. Long contents are pieces of their own (piece.go). The pieces of queues are
+// blobs, which a protocol may move to the files of its snapshot. A backlog then needs hardly any
+// memory. Values and logs stay in memory.
 
 // Snapshot implements rsm.StateMachine. It copies everything; SnapshotPieces avoids
 // this.
@@ -37,13 +40,29 @@ func (m *Machine) Snapshot() []byte { return slices.Concat(m.SnapshotPieces()...
 // BenchmarkConsensusSnapshots, you can see that a long backlog doesn't slow the queue
 // down.
 func (m *Machine) SnapshotPieces() [][]byte {
-	pieces := append([][]byte{nil}, m.valuePieces()...)
-	m.eachPiece(func(p *piece) { pieces = append(append(pieces, p.encoded), p.long...) })
-	pieces[0] = m.encodeHead()
-	if m.hasLong() {
-		pieces[0][0] |= snapshotLong
+	blobs := m.SnapshotBlobs()
+	pieces := make([][]byte, len(blobs))
+	for i, b := range blobs {
+		pieces[i] = b.Load()
 	}
 	return pieces
+}
+
+// SnapshotBlobs is like SnapshotPieces, for the protocols of this module.
+func (m *Machine) SnapshotBlobs() blob.List {
+	blobs := append(blob.List{nil}, blob.Of(m.valuePieces()...)...)
+	m.eachPiece(func(p *piece) {
+		blobs = blobs.Add(p.encoded)
+		for _, content := range p.long {
+			blobs = blobs.Add(content)
+		}
+	})
+	head := m.encodeHead()
+	if m.hasLong() {
+		head[0] |= snapshotLong
+	}
+	blobs[0] = blob.New(head)
+	return blobs
 }
 
 // hasLong reports whether any content is a piece of its own.
@@ -67,6 +86,7 @@ func (m *Machine) Hash() uint64 {
 // eachPiece updates all pieces and calls do for each, in the order of the snapshot.
 func (m *Machine) eachPiece(do func(p *piece)) {
 	for _, q := range m.queues.sorted {
+		q.segments.spare = nil // an idle queue needs none
 		for _, seg := range q.segments.list {
 			if seg != nil {
 				seg.encode(&m.writer)
@@ -92,7 +112,6 @@ func (s *segment) encode(w *pieceWriter) {
 		s.freeze()
 		return
 	}
-	w.begin()
 	w.b = binary.AppendUvarint(w.b, s.number)
 	w.b = binary.AppendUvarint(w.b, uint64(s.live))
 	for i := range s.slots {
@@ -103,7 +122,7 @@ func (s *segment) encode(w *pieceWriter) {
 	s.piece = w.finish()
 	for i := range s.slots {
 		if msg := &s.slots[i]; msg.state != absent {
-			w.share(&s.piece, i, &msg.content)
+			msg.content = w.shared(&s.piece, i, msg.content)
 		}
 	}
 }
@@ -138,16 +157,17 @@ func (p *partition) encode(i int, w *pieceWriter) {
 	if seg.encoded != nil {
 		return
 	}
-	w.begin()
 	begin, end := p.extent(i)
 	for offset := begin; offset < end; offset++ {
 		r := p.at(offset)
 		w.b = appendBytes(appendDuration(w.b, r.Published), r.Key)
-		w.content(int(offset%segmentSize), r.Body)
+		w.content(int(offset%segmentSize), blob.Memory(r.Body))
 	}
 	seg.piece = w.finish()
+	seg.encoded = blob.Fixed(seg.encoded.Bytes())
 	for offset := begin; offset < end; offset++ {
-		w.share(&seg.piece, int(offset%segmentSize), &p.at(offset).Body)
+		r := p.at(offset)
+		r.Body = w.shared(&seg.piece, int(offset%segmentSize), blob.Memory(r.Body)).Bytes()
 	}
 }
 
@@ -237,7 +257,7 @@ func (q *queue) appendTo(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(n))
 	for _, seg := range q.segments.list {
 		if seg != nil {
-			b = binary.AppendUvarint(b, uint64(len(seg.encoded)))
+			b = binary.AppendUvarint(b, uint64(seg.encoded.Len()))
 		}
 	}
 	return b
@@ -249,7 +269,7 @@ func (l *log) appendTo(b []byte) []byte {
 		p := &l.partitions[i]
 		b = binary.AppendUvarint(binary.AppendUvarint(b, p.start), p.end)
 		for _, seg := range p.list {
-			b = binary.AppendUvarint(b, uint64(len(seg.encoded)))
+			b = binary.AppendUvarint(b, uint64(seg.encoded.Len()))
 		}
 	}
 	b = binary.AppendUvarint(b, uint64(len(l.groups.sorted)))
@@ -280,13 +300,19 @@ func (p *producer) appendTo(b []byte) []byte {
 var errSnapshot = errors.New("message queue: malformed snapshot")
 
 // Restore implements rsm.StateMachine.
-func (m *Machine) Restore(snapshot []byte) error {
-	r := &reader{rest: snapshot}
-	restored := New()
-	first := r.byte()
-	version, long := first&^snapshotLong, first&snapshotLong > 0
-	if version != snapshotVersion && version != snapshotVersionUses ||
-		!restored.restore(r, version, long) || !r.done() || long && !restored.hasLong() {
+func (m *Machine) Restore(snapshot []byte) error { return m.RestoreBlobs(blob.Of(snapshot)) }
+
+// RestoreBlobs is like Restore, for the protocols of this module. Messages in files stay there.
+func (m *Machine) RestoreBlobs(snapshot blob.List) error {
+	var restored *Machine
+	var h head
+	body, ok := snapshot.Cut(func(prefix []byte) (left int, ok bool) {
+		r := &reader{rest: prefix}
+		restored, h = New(), head{}
+		ok = restored.restoreHead(r, &h)
+		return len(r.rest), ok
+	})
+	if !ok || !restored.restoreBody(body, h) {
 		return errSnapshot
 	}
 	restored.gained = m.gained

@@ -105,14 +105,14 @@ func (c FindValues) apply(m *Machine) ([]byte, *Error) {
 	return answer, nil
 }
 
-func (m *Machine) restoreValues(r *reader) {
-	var previous string
-	for n := r.count(); n > 0 && !r.failed; n-- {
-		x := newValue(r.name(&previous), slices.Clone(r.bytes()))
-		if len(x.value) == 0 || len(x.value) > MaxMessageBytes {
-			r.fail()
-			return
+func (m *Machine) restoreValues(r *bodyReader, count uint64) bool {
+	for previous := ""; count > 0; count-- {
+		x := newValue(string(r.bytes()), r.bytes())
+		if checkName("", x.name) != nil || x.name <= previous || len(x.value) == 0 || len(x.value) > MaxMessageBytes {
+			return false
 		}
 		m.values.add(x)
+		previous = x.name
 	}
+	return true
 }

@@ -82,6 +82,13 @@ type Config struct {
 	// if that is more; some servers take it later, but before twice as many. It keeps at most
 	// this many before the snapshot. Zero means no limit.
 	SnapshotBytes int
+	// MaxLogBytes limits that eighth, and the commands between two snapshots to a quarter of it.
+	// Zero means no limit.
+	MaxLogBytes int
+	// SnapshotFileBytes makes a snapshot live on the disk, in files of about this length. The
+	// server neither reads nor receives it as a whole, and the queue of package mq keeps its
+	// messages there. Zero means that the snapshot is in memory too.
+	SnapshotFileBytes int
 	// SnapshotChunkBytes is the most that one message carries of a snapshot. Larger
 	// chunks need fewer round trips; smaller ones delay other messages less.
 	SnapshotChunkBytes int
@@ -246,6 +253,10 @@ func (c Config) validateSnapshots() error {
 		return invalid("SnapshotSlots", "is %d: it must not be negative", c.SnapshotSlots)
 	case c.SnapshotKeep < 0:
 		return invalid("SnapshotKeep", "is %d: it must not be negative", c.SnapshotKeep)
+	case c.MaxLogBytes < 0:
+		return invalid("MaxLogBytes", "is %d: it must not be negative", c.MaxLogBytes)
+	case c.SnapshotFileBytes < 0:
+		return invalid("SnapshotFileBytes", "is %d: it must not be negative", c.SnapshotFileBytes)
 	case c.SnapshotChunkBytes <= 0:
 		return invalid("SnapshotChunkBytes", "is %d: it has to be more than 0", c.SnapshotChunkBytes)
 	}

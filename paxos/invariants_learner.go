@@ -44,7 +44,7 @@ func (v *Invariants) checkApplied(m *machine) error {
 
 // checkSnapshot checks a server's new snapshot.
 func (v *Invariants) checkSnapshot(m *machine) error {
-	if m.server.snapshotAt == m.snapshot {
+	if m.server.snapshotAt == m.snapshot || m.server.config.SnapshotFileBytes > 0 { // only the server may read its disk
 		return nil
 	}
 	at, content := m.server.Snapshot()

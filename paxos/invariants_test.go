@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/blob"
 	"quorumlab/internal/fakedisk"
 	"quorumlab/node"
-	"quorumlab/rsm"
 )
 
 func TestInvariantsNameWhatIsBroken(t *testing.T) {
@@ -176,7 +176,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 		}, acceptanceStands},
 		"snapshots differ": {func(g *stage) {
 			for _, id := range []node.ID{1, 2} {
-				g.event(id, func(s *Server) { s.snapshot, s.snapshotAt = rsm.Pieces{{byte(id)}}, 7 })
+				g.event(id, func(s *Server) { s.snapshot, s.snapshotAt = blob.Of([]byte{byte(id)}), 7 })
 			}
 		}, snapshotsAgree},
 		"two values in one ballot": {func(g *stage) {

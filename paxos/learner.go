@@ -95,7 +95,7 @@ func (s *Server) askCatchUp(from node.ID) {
 	s.catchingUp, s.asked = true, from
 	s.env.SetTimer(CatchUpTimer, s.config.LeaderTimeoutMin)
 	if s.incoming.at > s.chosen {
-		s.env.Send(from, SnapshotRequest{First: s.chosen + 1, At: s.incoming.at, Offset: len(s.incoming.data)})
+		s.env.Send(from, SnapshotRequest{First: s.chosen + 1, At: s.incoming.at, Offset: s.incoming.Len()})
 		return
 	}
 	s.env.Send(from, CatchUpRequest{First: s.chosen + 1})

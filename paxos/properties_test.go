@@ -7,7 +7,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
 	"pgregory.net/rapid"
+	"quorumlab/internal/blob"
 
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -114,11 +116,11 @@ func FuzzRestore(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		l := boot(t, 1, 3)
 		before := l.server.String()
-		if err := l.server.restore(b); err != nil {
+		if err := l.server.restore(blob.Of(b)); err != nil {
 			require.Equal(t, before, l.server.String())
 			return
 		}
 		l.server.enrollAnew()
-		require.NoError(t, boot(t, 1, 3).server.restore(l.server.encodeSnapshot().Whole()))
+		require.NoError(t, boot(t, 1, 3).server.restore(l.server.encodeSnapshot()))
 	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/blob"
 	"quorumlab/internal/testflags"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -250,7 +251,7 @@ func TestALargeSnapshotComesInParts(t *testing.T) {
 	ahead, behind := boot(t, 2, 3), boot(t, 1, 3)
 	ahead.server.config.SnapshotSlots = 1
 	ahead.receive(3, Accept{b(1, 3), 1, requests(5, 6, 8), 3, 0, 0})
-	ahead.server.snapshot = append(ahead.server.snapshot, make([]byte, 2*(64<<10)+10))
+	ahead.server.snapshot = append(ahead.server.snapshot, blob.Fixed(make([]byte, 2*(64<<10)+10)))
 	whole := ahead.server.snapshot.Whole()
 	var chunks []SnapshotChunk
 	for offset := 0; offset < len(whole); offset += (64 << 10) {

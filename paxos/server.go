@@ -72,6 +72,7 @@ func New(env node.Env, config Config, machine rsm.StateMachine) *Server {
 func newServer(env node.Env, config Config, machine rsm.StateMachine) *Server {
 	config.Servers = slices.Clone(config.Servers)
 	s := &Server{env: env, config: config, executor: rsm.NewExecutor(env, machine)}
+	s.parts = wal.NewParts(env, snapshotName, config.SnapshotFileBytes)
 	s.memberships = []membership{{Membership: Membership{From: 1, Servers: config.Servers}}}
 	return s
 }
@@ -81,6 +82,9 @@ const self = 0
 
 // Start implements node.Handler.
 func (s *Server) Start() {
+	if s.config.SnapshotFileBytes > 0 {
+		defer wal.ExitIfUnreadable(s.env)
+	}
 	if err := s.load(); err != nil {
 		s.env.Exit(err)
 		return
@@ -104,6 +108,9 @@ func (s *Server) Start() {
 
 // Receive implements node.Handler.
 func (s *Server) Receive(from node.ID, m node.Message) {
+	if s.config.SnapshotFileBytes > 0 {
+		defer wal.ExitIfUnreadable(s.env)
+	}
 	s.slots.beginCall()
 	switch m := m.(type) {
 	case rsm.Request:
@@ -150,6 +157,9 @@ func (s *Server) Receive(from node.ID, m node.Message) {
 
 // Timeout implements node.Handler.
 func (s *Server) Timeout(t node.Timer) {
+	if s.config.SnapshotFileBytes > 0 {
+		defer wal.ExitIfUnreadable(s.env)
+	}
 	s.slots.beginCall()
 	switch t {
 	case LeaderTimer:
@@ -169,6 +179,9 @@ func (s *Server) Timeout(t node.Timer) {
 // Synced implements node.Handler. The server's own promises and acceptances count from
 // now on. The log sends the waiting messages to others.
 func (s *Server) Synced(sync node.Sync, err error) {
+	if s.config.SnapshotFileBytes > 0 {
+		defer wal.ExitIfUnreadable(s.env)
+	}
 	s.slots.beginCall()
 	if err := s.log.Synced(sync, err); err != nil {
 		s.env.Exit(err) // never retry: see package wal

@@ -1,11 +1,14 @@
 package paxos
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
+	"quorumlab/internal/blob"
 	"quorumlab/internal/wal"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -18,7 +21,7 @@ import (
 
 // snapshots is the part of a server that takes snapshots and sends them.
 type snapshots struct {
-	snapshot rsm.Pieces // the newest snapshot, encoded; nil if there is none
+	snapshot blob.List  // the newest snapshot, encoded; nil if there is none
 	length   int        // of snapshot
 	parts    *wal.Parts // the file that holds it
 	received bool       // it came from another server
@@ -36,7 +39,7 @@ type snapshots struct {
 // complete one from a busy cluster.
 type handed struct {
 	at       Slot
-	snapshot rsm.Pieces
+	snapshot blob.List
 	sentAt   time.Duration // when the last chunk was sent, on the server's clock
 }
 
@@ -46,9 +49,11 @@ const handedTimeouts = 10
 
 // incoming is a snapshot that is being received.
 type incoming struct {
-	at    Slot
-	data  []byte
-	again bool // the next chunk was requested again
+	at Slot
+	wal.Spool
+	again   bool    // the next chunk was requested again
+	written uint64  // it is complete, and durable once this much is; zero before that
+	from    node.ID // the server that has completed it
 }
 
 // takeSnapshot takes a snapshot of the applied state. Some of the commands before it
@@ -66,16 +71,52 @@ func (s *Server) takeSnapshot() {
 	}
 }
 
+// TakeSnapshot starts a snapshot although none is due, to free memory or the disk. Call it within
+// a call of the handler that this server is part of.
+func (s *Server) TakeSnapshot() {
+	defer wal.ExitIfUnreadable(s.env)
+	if s.applied > s.snapshotAt {
+		s.takeSnapshot()
+		s.log.Flush()
+	}
+}
+
+// SnapshotState returns the length of the server's snapshot, and how much of another one it has
+// received so far.
+func (s *Server) SnapshotState() (length, received int) {
+	if s.incoming.at <= s.chosen {
+		return s.length, 0
+	}
+	return s.length, s.incoming.Len()
+}
+
+// snapshotsInUse returns the snapshots whose files may still be read.
+func (s *Server) snapshotsInUse() []blob.List {
+	if s.incoming.at <= s.chosen {
+		s.incoming = incoming{}
+	}
+	lists := []blob.List{s.snapshot, s.incoming.List()}
+	for _, h := range s.handed {
+		lists = append(lists, h.snapshot)
+	}
+	return lists
+}
+
 // keptPart is the part of the snapshot's length that commands in the slots may have.
 const keptPart = 8
 
 // longest returns the length that these commands may have, before and after a snapshot, if
 // SnapshotBytes limits it. It grows with the state: a large one should be sent to few servers.
-func (s *Server) longest() int { return max(s.config.SnapshotBytes, s.length/keptPart) }
+func (s *Server) longest() int {
+	return max(s.config.SnapshotBytes, min(s.length/keptPart, cmp.Or(s.config.MaxLogBytes, math.MaxInt)))
+}
 
 // enough returns the length of the applied commands after which this server takes a snapshot. It
 // differs between servers: if all wrote theirs at the same time, clients would have to wait.
-func (s *Server) enough() int { return s.longest() * (3 + int(s.env.ID()-1)%3) / 3 }
+func (s *Server) enough() int {
+	bytes := min(s.longest(), max(s.config.SnapshotBytes, cmp.Or(s.config.MaxLogBytes, math.MaxInt)/4))
+	return bytes * (3 + int(s.env.ID()-1)%3) / 3
+}
 
 // kept returns how many slots up to the snapshot stay in memory.
 func (s *Server) kept() Slot {
@@ -93,23 +134,30 @@ func (s *Server) kept() Slot {
 }
 
 // storeSnapshot writes the snapshot. If it has several parts, it is committed once they
-// are durable.
+// are durable. Those of a received one already are.
 func (s *Server) storeSnapshot() bool {
 	if !s.written(s.parts.Write(s.snapshot)) {
 		return false
 	}
-	if len(s.snapshot) > 1 {
+	if !s.snapshot.Single() && !s.received {
 		s.partsWritten = s.log.Written()
 		return true
 	}
 	return s.commitSnapshot()
 }
 
-// partsDurable commits the snapshot once its parts are durable.
+// partsDurable commits or installs a snapshot once its parts are durable.
 func (s *Server) partsDurable() {
 	if s.partsWritten > 0 && s.log.Covers(s.partsWritten) {
 		s.commitSnapshot()
 	}
+	if s.incoming.written > 0 && s.log.Covers(s.incoming.written) {
+		if s.incoming.at > s.chosen && s.role != leading {
+			s.finishIncoming()
+		}
+		s.incoming = incoming{}
+	}
+	s.written(s.parts.Tidy(s.snapshotsInUse))
 }
 
 // commitSnapshot makes the new snapshot the valid one. It starts a new segment of the
@@ -154,7 +202,7 @@ func (s *Server) commitSnapshot() bool {
 	return true
 }
 
-func (s *Server) encodeSnapshot() rsm.Pieces {
+func (s *Server) encodeSnapshot() blob.List {
 	b := binary.AppendUvarint(nil, uint64(len(s.config.Cluster)))
 	b = append(b, s.config.Cluster...)
 	b = binary.AppendUvarint(b, uint64(s.applied))
@@ -168,11 +216,11 @@ func (s *Server) encodeSnapshot() rsm.Pieces {
 			b = binary.AppendUvarint(b, uint64(id))
 		}
 	}
-	state := s.executor.SnapshotPieces()
+	state := s.executor.SnapshotBlobs(s.parts.OnDisk())
 	if len(state) == 1 {
-		return rsm.Pieces{append(b, state[0]...)}
+		return blob.Of(state[0].AppendTo(b))
 	}
-	return append(rsm.Pieces{b}, state...)
+	return append(blob.Of(b), state...)
 }
 
 // readServers decodes the servers of a membership.
@@ -185,32 +233,47 @@ func readServers(d *rsm.Decoder) (servers []node.ID) {
 
 var errSnapshot = fmt.Errorf("paxos: %w: malformed snapshot", ErrCorrupt)
 
-// restore replaces the server's state by that of a snapshot.
-func (s *Server) restore(encoded []byte) error {
-	d := rsm.NewDecoder(encoded)
-	cluster := string(d.Bytes())
-	at, digest := readSlot(d), d.Number()
-	var memberships []membership
+// snapshotHead is what a snapshot holds before the state.
+type snapshotHead struct {
+	cluster     string
+	at          Slot
+	digest      uint64
+	memberships []membership
+}
+
+func (s *Server) decodeHead(d *rsm.Decoder) snapshotHead {
+	h := snapshotHead{cluster: string(d.Bytes()), at: readSlot(d), digest: d.Number()}
 	for n := d.Number(); n > 0 && !d.Failed(); n-- {
 		m := Membership{From: Slot(d.Number()), ID: d.Number(), Servers: readServers(d)}
 		if s.config.validateServers(m.Servers) != nil {
 			d.Fail()
 		}
-		memberships = append(memberships, membership{Membership: m})
+		h.memberships = append(h.memberships, membership{Membership: m})
 	}
-	if d.Failed() || len(memberships) == 0 {
+	return h
+}
+
+// restore replaces the server's state by that of a snapshot.
+func (s *Server) restore(encoded blob.List) error {
+	var h snapshotHead
+	state, ok := encoded.Cut(func(prefix []byte) (left int, ok bool) {
+		d := rsm.NewDecoder(prefix)
+		h = s.decodeHead(d)
+		return len(d.Rest()), !d.Failed()
+	})
+	if !ok || len(h.memberships) == 0 {
 		return errSnapshot
 	}
-	if cluster != s.config.Cluster {
-		return &ClusterError{What: "the snapshot", Server: s.config.Cluster, Other: cluster}
+	if h.cluster != s.config.Cluster {
+		return &ClusterError{What: "the snapshot", Server: s.config.Cluster, Other: h.cluster}
 	}
-	if err := s.executor.Restore(d.Rest()); err != nil {
+	if err := s.executor.RestoreBlobs(state); err != nil {
 		return err
 	}
-	s.chosen, s.applied, s.digest = at, at, digest
-	s.memberships = memberships
-	s.snapshot, s.length, s.snapshotAt = rsm.Pieces{encoded}, len(encoded), at
-	s.slots.discard(at)
+	s.chosen, s.applied, s.digest = h.at, h.at, h.digest
+	s.memberships = h.memberships
+	s.snapshot, s.length, s.snapshotAt = encoded, encoded.Len(), h.at
+	s.slots.discard(h.at)
 	return nil
 }
 
@@ -271,22 +334,37 @@ func (s *Server) receiveSnapshotChunk(from node.ID, m SnapshotChunk) {
 	if m.At != s.incoming.at && m.Offset == 0 && !underWay {
 		s.incoming = incoming{at: m.At}
 	}
-	if m.At != s.incoming.at || m.Offset != len(s.incoming.data) {
+	if m.At != s.incoming.at || m.Offset != s.incoming.Len() {
 		return // a duplicate
 	}
-	s.incoming.data, s.incoming.again = append(s.incoming.data, m.Data...), false
-	if len(s.incoming.data) < m.Total {
+	s.incoming.again, s.incoming.from = false, from
+	last := m.Offset+len(m.Data) >= m.Total
+	if !s.written(s.parts.Collect(&s.incoming.Spool, m.Data, last)) {
+		return
+	}
+	if !last {
 		s.catchingUp = false
 		s.askCatchUp(from)
 		return
 	}
-	s.install(s.incoming.data)
+	if s.incoming.List().Single() {
+		s.finishIncoming()
+		return
+	}
+	// The log must say at once that the snapshot is used, and then one sync must make both durable.
+	s.incoming.written = s.log.Written()
+}
+
+// finishIncoming installs a complete snapshot.
+func (s *Server) finishIncoming() {
+	in := s.incoming
 	s.incoming = incoming{}
-	s.caughtUp(from, m.At)
+	s.install(in.List())
+	s.caughtUp(in.from, in.at)
 }
 
 // install replaces the state by that of a received snapshot.
-func (s *Server) install(encoded []byte) {
+func (s *Server) install(encoded blob.List) {
 	since := s.since()
 	if err := s.restore(encoded); err != nil {
 		s.env.Exit(err) // the network doesn't change messages, so the cluster is misconfigured

@@ -117,7 +117,7 @@ func (s *Server) loadPromise() error {
 // loadSnapshot restores the snapshot, if there is a readable one. The log shows whether
 // it lacks something.
 func (s *Server) loadSnapshot() error {
-	encoded, err := wal.ReadParts(s.env.Disk(), snapshotName)
+	encoded, err := s.parts.Read()
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, wal.ErrCorrupt):
 		return nil
@@ -128,14 +128,14 @@ func (s *Server) loadSnapshot() error {
 }
 
 // rewriteSnapshot writes the snapshot again, like everything that was read.
-func (s *Server) rewriteSnapshot() (err error) {
-	if s.parts, err = wal.NewParts(s.log, snapshotName); err != nil || s.snapshot == nil {
+func (s *Server) rewriteSnapshot() error {
+	if err := s.parts.Start(s.log); err != nil || s.snapshot == nil {
 		return err
 	}
 	if err := s.parts.Write(s.snapshot); err != nil {
 		return err
 	}
-	_, err = s.parts.Commit() // it has a single part
+	_, err := s.parts.Commit() // it has no new parts
 	return err
 }
 

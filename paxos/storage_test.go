@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/blob"
 	"quorumlab/rsm"
 )
 
@@ -63,7 +64,7 @@ func TestMalformedSnapshots(t *testing.T) {
 		"a server twice":        {0, 1, 0, 1, 0, 0, 2, 1, 1},
 		"cut short":             {0, 1, 0, 1, 0, 0, 3, 1, 2},
 	} {
-		require.ErrorIs(t, boot(t, 1, 3).server.restore(encoded), errSnapshot, name)
+		require.ErrorIs(t, boot(t, 1, 3).server.restore(blob.Of(encoded)), errSnapshot, name)
 	}
 }
 

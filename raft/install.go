@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"time"
 
+	"quorumlab/internal/blob"
+	"quorumlab/internal/wal"
 	"quorumlab/node"
-	"quorumlab/rsm"
 )
 
 // The leader sends a snapshot to a follower in chunks. Each answer requests the next
@@ -15,16 +16,19 @@ import (
 type sending struct {
 	index  Index // of the last entry in the snapshot
 	term   Term
-	bytes  rsm.Pieces
+	bytes  blob.List
 	offset int           // of the chunk under way
 	at     time.Duration // when the chunk was sent, on the leader's clock
+
+	answered bool // the peer has answered a chunk
+	repeats  int  // since its last answer
 }
 
 // incoming is the part of a snapshot that a follower has received.
 type incoming struct {
 	index Index
 	term  Term
-	bytes []byte
+	wal.Spool
 }
 
 // startSnapshot begins to send the newest snapshot to a peer.
@@ -51,10 +55,18 @@ func (s *Server) sendPiece(p *peer) {
 	})
 }
 
+// maxRepeats is how often a chunk is repeated before a newer snapshot may be sent instead.
+const maxRepeats = 60
+
 // continueSnapshot takes the place of a heartbeat while a snapshot is sent. It repeats
 // the chunk if there was no answer for too long.
 func (s *Server) continueSnapshot(p *peer) {
 	if since := s.env.Now() - p.sending.at; since < 0 || since >= s.config.ElectionTimeoutMin {
+		if p.sending.repeats++; s.journal.parts.OnDisk() && (!p.sending.answered || p.sending.repeats > maxRepeats) {
+			p.sending = sending{} // a peer that is down must not keep the files of an old snapshot
+			s.startSnapshot(p)
+			return
+		}
 		s.sendPiece(p)
 		return
 	}
@@ -77,11 +89,11 @@ func (s *Server) receiveInstallSnapshot(from node.ID, m InstallSnapshot) {
 		*in = incoming{index: m.LastIndex, term: m.LastTerm}
 	}
 	complete := false
-	if m.Offset == len(in.bytes) {
-		in.bytes = append(in.bytes, m.Data...)
+	if m.Offset == in.Len() {
+		s.journal.exitOn(s.journal.parts.Collect(&in.Spool, m.Data, m.Done))
 		complete = m.Done
 	}
-	s.journal.promise(from, InstallSnapshotReply{Term: s.term, LastIndex: m.LastIndex, Received: len(in.bytes)})
+	s.journal.promise(from, InstallSnapshotReply{Term: s.term, LastIndex: m.LastIndex, Received: in.Len()})
 	if complete {
 		s.finishIncoming(from)
 	}
@@ -91,7 +103,7 @@ func (s *Server) receiveInstallSnapshot(from node.ID, m InstallSnapshot) {
 // being saved, the leader has to send this one again. A malformed snapshot, or one of
 // another cluster, is ignored.
 func (s *Server) finishIncoming(leader node.ID) {
-	encoded := s.incoming.bytes
+	encoded := s.incoming.List()
 	s.incoming = incoming{}
 	if s.saving != nil {
 		return
@@ -99,7 +111,7 @@ func (s *Server) finishIncoming(leader node.ID) {
 	snap, ok := decodeSnapshot(encoded)
 	switch {
 	case !ok:
-		s.env.Note(SnapshotRefused{leader, fmt.Errorf("%w: malformed snapshot of %d bytes", ErrDamaged, len(encoded))})
+		s.env.Note(SnapshotRefused{leader, fmt.Errorf("%w: malformed snapshot of %d bytes", ErrDamaged, encoded.Len())})
 		return
 	case snap.cluster != s.config.Cluster:
 		s.env.Note(SnapshotRefused{leader, &ClusterError{What: "the snapshot", Server: s.config.Cluster, Other: snap.cluster}})
@@ -115,6 +127,9 @@ func (s *Server) receiveInstallSnapshotReply(from node.ID, m InstallSnapshotRepl
 		return // an answer to the leader of an earlier term
 	}
 	p.active = true
+	if m.LastIndex == p.sending.index {
+		p.sending.answered, p.sending.repeats = true, 0
+	}
 	switch {
 	case m.LastIndex != p.sending.index:
 		// This is about an earlier snapshot, which has already arrived.

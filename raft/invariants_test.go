@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/blob"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
@@ -311,10 +312,10 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			return 1
 		}},
 		{"snapshots of two states", snapshotSafety, func(s *scene) node.ID {
-			s.snapshot(1, snapshot{index: 2, term: 2, hash: s.servers[1].appliedHash, state: rsm.Pieces{[]byte("one")}})
+			s.snapshot(1, snapshot{index: 2, term: 2, hash: s.servers[1].appliedHash, state: blob.Of([]byte("one"))})
 			require.NoError(s.t, s.check(1))
 			s.commit(2, 2)
-			s.snapshot(2, snapshot{index: 2, term: 2, hash: s.servers[1].appliedHash, state: rsm.Pieces{[]byte("two")}})
+			s.snapshot(2, snapshot{index: 2, term: 2, hash: s.servers[1].appliedHash, state: blob.Of([]byte("two"))})
 			return 2
 		}},
 		{"a snapshot that no server had saved", snapshotDurable, func(s *scene) node.ID {
@@ -344,7 +345,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			return 1
 		}},
 		{"a snapshot is complete as soon as its parts are written", snapshotDurable, func(s *scene) node.ID {
-			s.servers[1].saving = &saving{snapshot: snapshot{index: 2, encoded: rsm.Pieces{[]byte("a"), []byte("b")}}}
+			s.servers[1].saving = &saving{snapshot: snapshot{index: 2, encoded: blob.Of([]byte("a"), []byte("b"))}}
 			return 1
 		}},
 		{"something else behind a snapshot", logMatching, func(s *scene) node.ID {

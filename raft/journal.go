@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io/fs"
 
+	"quorumlab/internal/blob"
 	"quorumlab/internal/wal"
 	"quorumlab/node"
-	"quorumlab/rsm"
 )
 
 // The files of a server: the segments of its write-ahead log, two copies of its term
@@ -69,7 +69,8 @@ func openJournal(env node.Env, j *journal, config Config) (state persistent, err
 	if err := state.readVote(env, votes); err != nil {
 		return state, err
 	}
-	if err := state.readSnapshot(env, cluster); err != nil {
+	parts := wal.NewParts(env, snapshotName, config.SnapshotFileBytes)
+	if err := state.readSnapshot(parts, cluster); err != nil {
 		return state, err
 	}
 	if found.found || state.log.base > state.snapshot.index {
@@ -85,15 +86,15 @@ func openJournal(env node.Env, j *journal, config Config) (state persistent, err
 	if err := w.OpenCluster(cluster); err != nil {
 		return state, err
 	}
-	parts, err := wal.NewParts(w, snapshotName)
-	if err != nil {
+	if err := parts.Start(w); err != nil {
 		return state, err
 	}
 	*j = journal{env: env, wal: w, parts: parts}
 	j.writing = append(j.writing, extent{w.Appended(), state.log.lastIndex()})
 	j.saveVote(state.term, state.votedFor)
 	if state.snapshot.index > 0 {
-		j.saveSnapshot(state.snapshot.encoded)
+		j.exitOn(parts.Write(state.snapshot.encoded))
+		j.commitSnapshot() // it has no new parts
 	}
 	return state, nil
 }
@@ -120,8 +121,8 @@ func (p *persistent) readVote(env node.Env, expected bool) error {
 
 // readSnapshot reads the snapshot. If the file is damaged or missing, the log shows
 // whether there was one: it then begins after the snapshot.
-func (p *persistent) readSnapshot(env node.Env, cluster string) error {
-	content, err := wal.ReadParts(env.Disk(), snapshotName)
+func (p *persistent) readSnapshot(parts *wal.Parts, cluster string) error {
+	content, err := parts.Read()
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, wal.ErrCorrupt):
 		return nil
@@ -130,7 +131,7 @@ func (p *persistent) readSnapshot(env node.Env, cluster string) error {
 	}
 	snap, ok := decodeSnapshot(content)
 	if !ok {
-		return fmt.Errorf("raft: %w: malformed snapshot of %d bytes", wal.ErrCorrupt, len(content))
+		return fmt.Errorf("raft: %w: malformed snapshot of %d bytes", wal.ErrCorrupt, content.Len())
 	}
 	if snap.cluster != cluster {
 		return &ClusterError{What: "the snapshot", Server: cluster, Other: snap.cluster}
@@ -176,9 +177,9 @@ func (j *journal) saveLoss(l loss) { j.append(lossRecord(l).encode(j.scratch[:0]
 
 // saveSnapshot begins to write the newest snapshot. It returns how much must be durable before
 // the snapshot is, or before commitSnapshot is called if the snapshot has several parts.
-func (j *journal) saveSnapshot(encoded rsm.Pieces) (written uint64) {
+func (j *journal) saveSnapshot(encoded blob.List) (written uint64) {
 	j.exitOn(j.parts.Write(encoded))
-	if len(encoded) == 1 {
+	if encoded.Single() {
 		written, _ = j.commitSnapshot()
 		return written
 	}

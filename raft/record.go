@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorumlab/internal/blob"
 	"quorumlab/internal/wal"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -124,10 +125,10 @@ func decodeConfiguration(b []byte) (*Configuration, bool) {
 	return c, !d.Failed() && uint64(len(c.Voters)) == voters && c.valid()
 }
 
-func encodeSnapshot(s snapshot) rsm.Pieces {
+func encodeSnapshot(s snapshot) blob.List {
 	size := 64 + len(s.cluster)
 	if len(s.state) == 1 {
-		size += len(s.state[0])
+		size += s.state.Len()
 	}
 	b := make([]byte, 0, size)
 	b = append(binary.AppendUvarint(b, uint64(len(s.cluster))), s.cluster...)
@@ -137,21 +138,23 @@ func encodeSnapshot(s snapshot) rsm.Pieces {
 	c := encodeConfiguration(s.configuration.Configuration)
 	b = append(binary.AppendUvarint(b, uint64(len(c))), c...)
 	if len(s.state) == 1 {
-		return rsm.Pieces{append(b, s.state[0]...)}
+		return blob.Of(s.state[0].AppendTo(b))
 	}
-	return append(rsm.Pieces{b}, s.state...)
+	return append(blob.Of(b), s.state...)
 }
 
-// decodeSnapshot decodes a snapshot, which shares b's memory.
-func decodeSnapshot(b []byte) (snapshot, bool) {
-	d := rsm.NewDecoder(b)
-	s := snapshot{encoded: rsm.Pieces{b}, length: len(b), cluster: string(d.Bytes())}
-	s.index, s.term, s.hash = Index(d.Number()), Term(d.Number()), d.Number()
-	s.configuration.index, s.configuration.change = Index(d.Number()), d.Number()
-	c, ok := decodeConfiguration(d.Bytes())
-	s.configuration.Configuration = c
-	s.state = rsm.Pieces{d.Rest()}
-	return s, ok && !d.Failed() && s.index > 0 && s.configuration.index <= s.index
+// decodeSnapshot decodes a snapshot, which shares the memory and the files of the encoded one.
+func decodeSnapshot(encoded blob.List) (s snapshot, ok bool) {
+	s.encoded, s.length = encoded, encoded.Len()
+	s.state, ok = encoded.Cut(func(prefix []byte) (left int, ok bool) {
+		d := rsm.NewDecoder(prefix)
+		s.cluster = string(d.Bytes())
+		s.index, s.term, s.hash = Index(d.Number()), Term(d.Number()), d.Number()
+		s.configuration.index, s.configuration.change = Index(d.Number()), d.Number()
+		s.configuration.Configuration, ok = decodeConfiguration(d.Bytes())
+		return len(d.Rest()), ok && !d.Failed()
+	})
+	return s, ok && s.index > 0 && s.configuration.index <= s.index
 }
 
 // replay applies the next record of the journal to the state. The write-ahead log has

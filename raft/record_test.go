@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/blob"
 	"quorumlab/internal/wal"
 	"quorumlab/rsm"
 )
@@ -33,31 +34,31 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	want := snapshot{
 		cluster: "north", index: 300, term: 7, hash: 1 << 63,
 		configuration: configured{200, 12, &Configuration{Voters: servers(2), Old: servers(3)}},
-		state:         rsm.Pieces{[]byte("state")},
+		state:         blob.Of([]byte("state")),
 	}
 	want.encoded = encodeSnapshot(want)
 	want.length = want.encoded.Len()
-	got, ok := decodeSnapshot(want.encoded.Whole())
+	got, ok := decodeSnapshot(blob.Of(want.encoded.Whole()))
 	require.True(t, ok)
 	require.Equal(t, want, got)
 	for size := range want.encoded.Len() - want.state.Len() {
-		_, ok := decodeSnapshot(want.encoded.Whole()[:size])
+		_, ok := decodeSnapshot(blob.Of(want.encoded.Whole()[:size]))
 		require.False(t, ok, "cut at %d", size)
 	}
 }
 
 // TestMalformedSnapshots: the encoding is right, but no snapshot can have these values.
 func TestMalformedSnapshots(t *testing.T) {
-	right := snapshot{index: 5, term: 2, configuration: configured{5, 0, &Configuration{Voters: servers(3)}}, state: rsm.Pieces{[]byte("state")}}
+	right := snapshot{index: 5, term: 2, configuration: configured{5, 0, &Configuration{Voters: servers(3)}}, state: blob.Of([]byte("state"))}
 	before, late, empty := right, right, right
 	before.index, before.configuration.index = 0, 0
 	late.configuration.index = 6
 	empty.configuration.Configuration = &Configuration{}
 	for name, s := range map[string]snapshot{"before the first entry": before, "configuration after the snapshot": late, "no voters": empty} {
-		_, ok := decodeSnapshot(encodeSnapshot(s).Whole())
+		_, ok := decodeSnapshot(blob.Of(encodeSnapshot(s).Whole()))
 		require.False(t, ok, name)
 	}
-	_, ok := decodeSnapshot(encodeSnapshot(right).Whole())
+	_, ok := decodeSnapshot(blob.Of(encodeSnapshot(right).Whole()))
 	require.True(t, ok)
 }
 
@@ -143,16 +144,16 @@ func FuzzDecodeSnapshot(f *testing.F) {
 	f.Add(encodeSnapshot(snapshot{
 		cluster: "north", index: 300, term: 7, hash: 1 << 63,
 		configuration: configured{200, 12, &Configuration{Voters: servers(2), Old: servers(3)}},
-		state:         rsm.Pieces{[]byte("state")},
+		state:         blob.Of([]byte("state")),
 	}).Whole())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		snap, ok := decodeSnapshot(b)
+		snap, ok := decodeSnapshot(blob.Of(b))
 		if !ok {
 			return
 		}
 		require.LessOrEqual(t, snap.configuration.index, snap.index)
 		require.True(t, snap.configuration.valid())
-		again, ok := decodeSnapshot(encodeSnapshot(snap).Whole())
+		again, ok := decodeSnapshot(blob.Of(encodeSnapshot(snap).Whole()))
 		require.True(t, ok)
 		snap.encoded, again.encoded = nil, nil
 		require.Equal(t, snap, again)

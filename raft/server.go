@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"quorumlab/internal/wal"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
@@ -127,6 +128,9 @@ func New(env node.Env, config Config, machine rsm.StateMachine) *Server {
 
 // Start implements node.Handler. A server always starts as a follower (§5.2).
 func (s *Server) Start() {
+	if s.config.SnapshotFileBytes > 0 {
+		defer wal.ExitIfUnreadable(s.env)
+	}
 	state, err := openJournal(s.env, &s.journal, s.config)
 	if err != nil {
 		s.env.Exit(err)
@@ -146,6 +150,9 @@ func (s *Server) Start() {
 
 // Receive implements node.Handler.
 func (s *Server) Receive(from node.ID, m node.Message) {
+	if s.config.SnapshotFileBytes > 0 {
+		defer wal.ExitIfUnreadable(s.env)
+	}
 	switch m := m.(type) {
 	case rsm.Request:
 		s.receiveRequest(from, m)
@@ -184,6 +191,9 @@ func (s *Server) Receive(from node.ID, m node.Message) {
 
 // Timeout implements node.Handler.
 func (s *Server) Timeout(t node.Timer) {
+	if s.config.SnapshotFileBytes > 0 {
+		defer wal.ExitIfUnreadable(s.env)
+	}
 	switch t {
 	case ElectionTimer:
 		s.electionTimeout()
@@ -206,10 +216,14 @@ func (s *Server) Timeout(t node.Timer) {
 // Synced implements node.Handler. The server's own vote, entries and snapshot count
 // once its disk holds them.
 func (s *Server) Synced(sync node.Sync, err error) {
+	if s.config.SnapshotFileBytes > 0 {
+		defer wal.ExitIfUnreadable(s.env)
+	}
 	s.journal.synced(sync, err)
 	if s.saving != nil && s.journal.covers(s.saving.written) {
 		s.snapshotSaved()
 	}
+	s.journal.exitOn(s.journal.parts.Tidy(s.snapshotsInUse))
 	switch s.role {
 	case Candidate:
 		s.countVotes()

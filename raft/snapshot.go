@@ -1,8 +1,11 @@
 package raft
 
 import (
+	"cmp"
+	"math"
+
+	"quorumlab/internal/blob"
 	"quorumlab/node"
-	"quorumlab/rsm"
 )
 
 // Log compaction (dissertation §5.1): each server takes its own snapshots of the
@@ -20,8 +23,8 @@ type snapshot struct {
 	term          Term   // of that entry
 	hash          uint64
 	configuration configured // at index
-	state         rsm.Pieces // state of the executor: state machine and sessions
-	encoded       rsm.Pieces // the whole snapshot, as it is saved and sent
+	state         blob.List  // state of the executor: state machine and sessions
+	encoded       blob.List  // the whole snapshot, as it is saved and sent
 	length        int        // of encoded
 }
 
@@ -56,7 +59,7 @@ func (s *Server) startFrom(snap snapshot) error {
 
 // restore replaces the server's state by that of a snapshot.
 func (s *Server) restore(snap snapshot) error {
-	if err := s.executor.Restore(snap.state.Whole()); err != nil {
+	if err := s.executor.RestoreBlobs(snap.state); err != nil {
 		return err
 	}
 	s.snapshot = snap
@@ -81,6 +84,34 @@ func (s *Server) considerSnapshot() {
 	}
 }
 
+// TakeSnapshot starts a snapshot although none is due, to free memory or the disk. Call it within
+// a call of the handler that this server is part of.
+func (s *Server) TakeSnapshot() { s.env.SetTimer(SnapshotTimer, 0) }
+
+// SnapshotState returns the length of the server's snapshot, and how much of another one it has
+// received so far.
+func (s *Server) SnapshotState() (length, received int) {
+	if s.incoming.index <= s.lastApplied {
+		return s.snapshot.length, 0
+	}
+	return s.snapshot.length, s.incoming.Len()
+}
+
+// snapshotsInUse returns the snapshots whose files may still be read. The state machine reads those
+// of s.snapshot, even if the disk has a newer one that came too late to be installed.
+func (s *Server) snapshotsInUse() []blob.List {
+	lists := []blob.List{s.snapshot.encoded, s.incoming.List()}
+	if s.saving != nil {
+		lists = append(lists, s.saving.encoded)
+	}
+	for i := range s.peers {
+		if s.role == Leader {
+			lists = append(lists, s.peers[i].sending.bytes)
+		}
+	}
+	return lists
+}
+
 // takeSnapshot takes a snapshot of the applied state.
 func (s *Server) takeSnapshot() {
 	if s.saving != nil || s.lastApplied <= s.snapshot.index {
@@ -94,7 +125,7 @@ func (s *Server) takeSnapshot() {
 		term:          s.log.term(s.lastApplied),
 		hash:          s.appliedHash,
 		configuration: s.configurationAt(s.lastApplied),
-		state:         s.executor.SnapshotPieces(),
+		state:         s.executor.SnapshotBlobs(s.journal.parts.OnDisk()),
 	}, 0)
 }
 
@@ -104,7 +135,7 @@ func (s *Server) save(snap snapshot, leader node.ID) {
 		snap.encoded = encodeSnapshot(snap)
 		snap.length = snap.encoded.Len()
 	}
-	s.saving = &saving{snapshot: snap, written: s.journal.saveSnapshot(snap.encoded), leader: leader, parts: len(snap.encoded) > 1}
+	s.saving = &saving{snapshot: snap, written: s.journal.saveSnapshot(snap.encoded), leader: leader, parts: !snap.encoded.Single()}
 }
 
 // snapshotSaved uses the snapshot, which the disk now holds, or writes the rest of it.
@@ -121,6 +152,9 @@ func (s *Server) snapshotSaved() {
 		return
 	}
 	s.snapshot = saved.snapshot
+	if s.incoming.index <= saved.index {
+		s.incoming = incoming{} // the log has brought everything
+	}
 	if s.config.SnapshotBytes > 0 {
 		// The disk doesn't need the entries that memory keeps for slow followers.
 		s.log.compact(saved.index - s.keptLong(saved.index))
@@ -139,11 +173,16 @@ func (s *Server) snapshotSaved() {
 
 // longest returns the length that the commands in the log may have, before and after a
 // snapshot. It grows with the state: a large one should be sent to few followers.
-func (s *Server) longest() int { return max(s.config.SnapshotBytes, s.snapshot.length/keptPart) }
+func (s *Server) longest() int {
+	return max(s.config.SnapshotBytes, min(s.snapshot.length/keptPart, cmp.Or(s.config.MaxLogBytes, math.MaxInt)))
+}
 
 // enough returns the length of the applied commands after which this server takes a snapshot. It
 // differs between servers: if all wrote theirs at the same time, clients would have to wait.
-func (s *Server) enough() int { return s.longest() * (3 + int(s.env.ID()-1)%3) / 3 }
+func (s *Server) enough() int {
+	bytes := min(s.longest(), max(s.config.SnapshotBytes, cmp.Or(s.config.MaxLogBytes, math.MaxInt)/4))
+	return bytes * (3 + int(s.env.ID()-1)%3) / 3
+}
 
 // keptLong returns how many entries up to the index of a snapshot stay in the log if their
 // length is limited.
@@ -183,6 +222,9 @@ func (s *Server) install(saved saving) {
 		s.updatePeers()
 		s.journal.replaced(saved.index, s.log.lastIndex())
 		s.journal.rewrite(&s.log, s.loss)
+		if s.incoming.index <= saved.index {
+			s.incoming = incoming{} // another copy
+		}
 		s.env.Note(MarkSnapshotInstalled)
 		s.checkRepaired()
 	}

@@ -73,6 +73,14 @@ func (s *Sessions) Snapshot() []byte { return s.SnapshotPieces().Whole() }
 // SnapshotPieces returns the same bytes as Snapshot: in several pieces if the state
 // machine is Piecewise, otherwise in one.
 func (s *Sessions) SnapshotPieces() Pieces {
+	b := s.encodeAnswers()
+	if machine, ok := s.machine.(Piecewise); ok {
+		return append(Pieces{b}, machine.SnapshotPieces()...)
+	}
+	return Pieces{append(b, s.machine.Snapshot()...)}
+}
+
+func (s *Sessions) encodeAnswers() []byte {
 	slices.Sort(s.clients) // which takes little time if few are new
 	b := binary.AppendUvarint(nil, uint64(len(s.clients)))
 	for _, client := range s.clients {
@@ -82,27 +90,33 @@ func (s *Sessions) SnapshotPieces() Pieces {
 		b = binary.AppendUvarint(b, uint64(len(a.result)))
 		b = append(b, a.result...)
 	}
-	if machine, ok := s.machine.(Piecewise); ok {
-		return append(Pieces{b}, machine.SnapshotPieces()...)
-	}
-	return Pieces{append(b, s.machine.Snapshot()...)}
+	return b
 }
 
 // Restore replaces the state machine and the sessions with a snapshot. On an error,
 // nothing changes.
 func (s *Sessions) Restore(snapshot []byte) error {
 	d := NewDecoder(snapshot)
-	newest := make(map[ClientID]*answer)
-	for count := d.Number(); count > 0 && !d.Failed(); count-- {
-		r := d.Request() // an answer has the same encoding
-		newest[r.Client] = &answer{sequence: r.Sequence, result: slices.Clone(r.Command)}
-	}
+	newest := decodeAnswers(d)
 	if d.Failed() {
 		return errSnapshot
 	}
 	if err := s.machine.Restore(d.Rest()); err != nil {
 		return err
 	}
-	s.newest, s.clients = newest, slices.Sorted(maps.Keys(newest))
+	s.restoreAnswers(newest)
 	return nil
+}
+
+func decodeAnswers(d *Decoder) map[ClientID]*answer {
+	newest := make(map[ClientID]*answer)
+	for count := d.Number(); count > 0 && !d.Failed(); count-- {
+		r := d.Request() // an answer has the same encoding
+		newest[r.Client] = &answer{sequence: r.Sequence, result: slices.Clone(r.Command)}
+	}
+	return newest
+}
+
+func (s *Sessions) restoreAnswers(newest map[ClientID]*answer) {
+	s.newest, s.clients = newest, slices.Sorted(maps.Keys(newest))
 }

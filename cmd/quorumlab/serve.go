@@ -19,6 +19,7 @@ type serveOptions struct {
 	users, tls    string
 	id            int
 	join          bool
+	memory        memoryLimit
 	drill         time.Duration
 	peers         []string
 	doors         map[string]*string // the addresses for clients, by flag
@@ -68,6 +69,7 @@ that deliveries keep the queue's promises.
 	c.Flags().BoolVar(&o.join, "join", false, "join an existing cluster, which then has the servers in --peers")
 	c.Flags().StringVar(&o.users, "users", "", "`FILE` with a name, a space and a password on each line")
 	c.Flags().StringVar(&o.tls, "tls", "", "`DIR` with cert.pem, key.pem and ca.pem, to encrypt all connections")
+	c.Flags().Var(&o.memory, "memory", "`SIZE` of the memory for this process, such as 256MiB (default 2GiB, or half of what the system allows)")
 	c.Flags().DurationVar(&o.drill, "drill", 0, "kill servers for this time while clients work, then check the queue")
 	c.Flags().BoolVar(&child, withParent, false, "stop when the standard input ends")
 	_ = c.Flags().MarkHidden(withParent)
@@ -103,6 +105,9 @@ func (o *serveOptions) run(ctx context.Context, out io.Writer) (err error) {
 	}
 	defer func() { err = errors.Join(err, open.close(), servers.stop()) }()
 
+	watching, stopWatching := context.WithCancel(ctx)
+	defer stopWatching()
+	go o.watchResources(watching, servers)
 	failed := servers.failed()
 	if folder.Joining {
 		if err := o.finishJoin(ctx, folder, members, security); err != nil {

@@ -22,6 +22,8 @@ func (o *serveOptions) start(folder dataFolder, m *serverMembers, security serve
 	var servers queueServers
 	neighbours := new(host.Neighbours)
 	tuneRuntime(len(m.listeners))
+	limitGarbage(o.memory.bytes())
+	memory := o.memory.bytes() / int64(len(m.listeners))
 	for _, id := range m.all {
 		listener := m.listeners[id]
 		if listener == nil {
@@ -30,6 +32,7 @@ func (o *serveOptions) start(folder dataFolder, m *serverMembers, security serve
 		s, err := broker.Start(broker.Config{
 			ID: id, Dir: filepath.Join(o.dir, strconv.Itoa(int(id))), Listener: listener, Peers: m.peers,
 			Members: folder.Servers, Protocol: o.protocol, Cluster: folder.Cluster, TLS: security.tls, Neighbours: neighbours,
+			Memory: memory,
 		})
 		delete(m.listeners, id)
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"slices"
 
 	"quorumlab/node"
 )
@@ -24,14 +25,27 @@ import (
 // copyFiles returns the names of a file's two copies.
 func copyFiles(name string) [2]string { return [2]string{name + "-1", name + "-2"} }
 
+// checksumLength is the number of bytes before the content of a file.
+const checksumLength = 4
+
 // ReplaceFile sets the content of a file atomically. The parts of the content follow each other.
 func (l *Log) ReplaceFile(name string, parts ...[]byte) error {
-	if l.failed != nil {
-		return l.failed
-	}
-	encoded := append(l.buffer[:0], 0, 0, 0, 0) // space for the checksum
+	encoded := l.beginFile(0)
 	for _, part := range parts {
 		encoded = append(encoded, part...)
+	}
+	return l.finishFile(name, encoded)
+}
+
+// beginFile returns space for the checksum. Append a content of about the given length to it, and
+// call finishFile.
+func (l *Log) beginFile(length int) []byte {
+	return slices.Grow(l.buffer[:0], checksumLength+length)[:checksumLength]
+}
+
+func (l *Log) finishFile(name string, encoded []byte) error {
+	if l.failed != nil {
+		return l.failed
 	}
 	binary.LittleEndian.PutUint32(encoded, crc32.Checksum(encoded[4:], castagnoli))
 	l.buffer = Reusable(encoded)

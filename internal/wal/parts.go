@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorumlab/internal/blob"
 	"quorumlab/node"
 )
 
@@ -20,145 +21,249 @@ import (
 // that are not in the new list are removed once that list is durable. A version with a
 // single part is an ordinary file, and Commit doesn't have to wait.
 //
-// A part is considered unchanged if it is the same slice in memory.
+// A part is considered unchanged if it is the same blob, or the same slice in memory.
 //
 // New parts that follow each other share a file, because many small files take longer than a
-// large one. If one of them changes, all are written again. Each call writes only one file of
-// parts, so that the log's other records don't wait for a long version.
+// large one. If one of them changes, all are written again. Each call writes only a little, so
+// that the log's other records don't wait for a long version.
+//
+// Parts may live on the disk. They then give up their memory when they are written, and are read
+// from their files (package blob). Such a file stays as long as it is in use: see Tidy.
 type Parts struct {
-	log     *Log
-	name    string
+	env       node.Env
+	log       *Log // nil before Start
+	name      string
+	fileBytes int // zero if parts stay in memory
+	cache     blockCache
+
 	next    uint64       // number of the next file of parts
+	first   uint64       // number of the first new file in coming
 	pending []byte       // what Commit will write: the list, or the content of a single part
 	coming  []*partsFile // the files in pending
-	rest    [][]byte     // the parts that follow them
+	rest    blob.List    // the parts that follow them
 	list    []*partsFile // the files of the last committed version
-	// The same files by the address of their first part. The map also keeps the memory of
-	// the parts from being used again.
-	written map[*byte]*partsFile
-	fresh   map[*byte]*partsFile // the new files in coming
-	garbage []string             // files that are in no list
-	after   uint64               // remove them once this much is durable
+	written filesByPart  // the same
+	fresh   filesByPart  // the new files in coming
+
+	garbage []uint64 // files that may be in no list
+	after   uint64   // remove them once this much is durable
+	untidy  bool     // Tidy has to look at them
+	unused  []uint64 // files that Tidy is removing
 }
 
-// partsFile is a file with parts, one after the other.
-type partsFile struct {
-	number uint64
-	parts  [][]byte // not empty, and none of them is
+// filesByPart holds files by the ID of their first part.
+type filesByPart map[*byte][]*partsFile
+
+func (m filesByPart) add(f *partsFile) {
+	if id := f.parts[0].ID(); !slices.Contains(m[id], f) {
+		m[id] = append(m[id], f)
+	}
 }
 
-// beginning is the key of the file in the maps.
-func (f *partsFile) beginning() *byte { return &f.parts[0][0] }
-
-// starts reports whether parts begin with those of the file.
-func (f *partsFile) starts(parts [][]byte) bool {
-	return len(parts) >= len(f.parts) && slices.EqualFunc(f.parts, parts[:len(f.parts)], func(a, b []byte) bool {
-		return &a[0] == &b[0] && len(a) == len(b)
-	})
-}
-
-// maxParts is the number of parts that can share a file.
-const maxParts = 8
-
-// listMark is the beginning of a list of parts.
-var listMark = []byte("\x00\xffparts of a file\x00")
-
-func partFile(name string, number uint64) string { return fmt.Sprintf("%s~%06d", name, number) }
-
-// NewParts prepares to replace a file. Parts from before the restart are removed after
-// the next version is written, because all files that were read must be written again
-// (see Open).
-func NewParts(l *Log, name string) (*Parts, error) {
-	files, err := l.env.Disk().List()
-	if err != nil {
-		return nil, l.fail(err)
-	}
-	p := &Parts{log: l, name: name, next: 1}
-	for _, file := range files {
-		digits, ok := strings.CutPrefix(file, name+"~")
-		number, err := strconv.ParseUint(digits, 10, 64)
-		if ok && err == nil && partFile(name, number) == file {
-			p.garbage = append(p.garbage, file)
-			p.next = max(p.next, number+1)
-		}
-	}
-	return p, nil
-}
-
-// Write begins a new version, which consists of one or more parts. The caller must not
-// change them any more.
-func (p *Parts) Write(parts [][]byte) error {
-	if err := p.removeGarbage(); err != nil {
-		return err
-	}
-	for _, x := range p.coming { // of a version that was never committed
-		p.drop(x)
-	}
-	p.pending, p.coming, p.rest = parts[0], nil, nil
-	if len(parts) == 1 {
-		return nil
-	}
-	p.pending, p.fresh = slices.Clone(listMark), make(map[*byte]*partsFile)
-	p.rest = slices.DeleteFunc(slices.Clone(parts), func(b []byte) bool { return len(b) == 0 })
-	_, err := p.writeNext()
-	return err
-}
-
-// writeNext writes the next new parts to a file. It returns false if there are no more.
-func (p *Parts) writeNext() (written bool, err error) {
-	for len(p.rest) > 0 && !written {
-		x := p.known(p.rest)
-		if x == nil {
-			if x, err = p.write(p.rest); err != nil {
-				p.withdraw()
-				return false, err
-			}
-			written = true
-		}
-		p.coming = append(p.coming, x)
-		p.pending = binary.AppendUvarint(p.pending, x.number)
-		p.rest = p.rest[len(x.parts):]
-	}
-	return written, nil
-}
-
-// known returns a file that holds the first of these parts. A part may occur several times.
-func (p *Parts) known(parts [][]byte) *partsFile {
-	for _, files := range []map[*byte]*partsFile{p.written, p.fresh} {
-		if x := files[&parts[0][0]]; x != nil && x.starts(parts) {
-			return x
+// find returns a file that holds the first of these parts.
+func (m filesByPart) find(parts blob.List) *partsFile {
+	for _, f := range m[parts[0].ID()] {
+		if f.starts(parts) {
+			return f
 		}
 	}
 	return nil
 }
 
-// write writes the first of these parts, which are new, to a file.
-func (p *Parts) write(parts [][]byte) (*partsFile, error) {
-	count := 1
-	for count < min(len(parts), maxParts) && p.known(parts[count:]) == nil {
-		count++
+const (
+	// maxParts is the number of parts that can share a file.
+	maxParts = 8
+	// filesPerCall is how many files a call writes at most if parts live on the disk, and
+	// otherwise one. New records need memory until the version is complete, so it must keep up
+	// with them.
+	filesPerCall = 4
+	// removalsPerSync keeps a sync short after a long version has shrunk.
+	removalsPerSync = 32
+)
+
+// listMark is the beginning of a list of parts.
+var listMark = []byte("\x00\xffparts of a file\x00")
+
+// NewParts returns a file to Read, and to replace after Start. If fileBytes isn't zero, parts live
+// on the disk, and share a file only up to this length.
+func NewParts(env node.Env, name string, fileBytes int) *Parts {
+	return &Parts{env: env, name: name, fileBytes: fileBytes, next: 1}
+}
+
+// OnDisk reports whether parts live on the disk.
+func (p *Parts) OnDisk() bool { return p.fileBytes > 0 }
+
+// Read does the same as ReadFile. If parts live on the disk, it checks them and leaves them
+// there. Otherwise, the result is a single part.
+//
+// Write and Commit the result at once after Start, because the main file may not be durable. The
+// files that it lists are, and are not written again.
+func (p *Parts) Read() (blob.List, error) {
+	content, err := ReadFile(p.env.Disk(), p.name)
+	if err != nil {
+		return nil, err
 	}
-	x := &partsFile{number: p.next, parts: parts[:count]}
+	if !bytes.HasPrefix(content, listMark) {
+		return blob.Of(content), nil
+	}
+	var numbers []uint64
+	for rest := content[len(listMark):]; len(rest) > 0; {
+		number, width := binary.Uvarint(rest)
+		if width <= 0 {
+			return nil, fmt.Errorf("%w: list of parts %s", ErrCorrupt, p.name)
+		}
+		numbers, rest = append(numbers, number), rest[width:]
+	}
+	if p.OnDisk() {
+		return p.scan(numbers)
+	}
+	return p.readWhole(numbers)
+}
+
+func (p *Parts) readWhole(numbers []uint64) (blob.List, error) {
+	var whole []byte
+	for _, number := range numbers {
+		b, err := ReadFile(p.env.Disk(), partFile(p.name, number))
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil, fmt.Errorf("%w: %s is missing", ErrCorrupt, partFile(p.name, number))
+		}
+		if err != nil {
+			return nil, err
+		}
+		whole = append(whole, b...)
+	}
+	return blob.Of(whole), nil
+}
+
+func (p *Parts) scan(numbers []uint64) (parts blob.List, err error) {
+	scanned := make(map[uint64]*partsFile) // a file may be listed several times
+	for _, number := range numbers {
+		f := scanned[number]
+		if f == nil {
+			f = &partsFile{owner: p, number: number}
+			if err := f.scan(); err != nil {
+				return nil, err
+			}
+			scanned[number] = f
+		}
+		parts = append(parts, blob.InFile(f, 0, f.length))
+	}
+	return parts, nil
+}
+
+// Start prepares to replace the file. Parts from before the restart are removed after
+// the next version is written, unless it has them.
+func (p *Parts) Start(l *Log) error {
+	p.log = l
+	files, err := p.env.Disk().List()
+	if err != nil {
+		return l.fail(err)
+	}
+	for _, file := range files {
+		digits, ok := strings.CutPrefix(file, p.name+"~")
+		number, err := strconv.ParseUint(digits, 10, 64)
+		if ok && err == nil && partFile(p.name, number) == file {
+			p.garbage = append(p.garbage, number)
+			p.next = max(p.next, number+1)
+		}
+	}
+	return nil
+}
+
+// Write begins a new version, which consists of one or more parts.
+func (p *Parts) Write(parts blob.List) error {
+	if !p.OnDisk() && p.after > 0 && p.log.Covers(p.after) {
+		if err := p.remove(p.garbage); err != nil {
+			return err
+		}
+		p.garbage = nil
+	}
+	p.drop(p.coming) // of a version that was never committed
+	p.coming, p.rest, p.first = nil, nil, p.next
+	if parts.Single() {
+		p.pending = parts.Whole()
+		return nil
+	}
+	p.pending, p.fresh = slices.Clone(listMark), make(filesByPart)
+	p.rest = slices.DeleteFunc(slices.Clone(parts), func(b *blob.Blob) bool { return b.Len() == 0 })
+	_, err := p.writeNext()
+	return err
+}
+
+// writeNext writes the next new parts. It returns false if there are no more.
+func (p *Parts) writeNext() (written bool, err error) {
+	files, bytes := 0, 0
+	for len(p.rest) > 0 && (files == 0 || files < filesPerCall && bytes < filesPerCall*p.fileBytes) {
+		f := p.known(p.rest)
+		if f == nil {
+			f = p.newFile(p.group(p.rest))
+			p.fresh.add(f)
+			if err := f.write(); err != nil {
+				p.withdraw()
+				return false, err
+			}
+			files, bytes = files+1, bytes+f.length
+		}
+		p.coming = append(p.coming, f)
+		p.pending = binary.AppendUvarint(p.pending, f.number)
+		p.rest = p.rest[len(f.parts):]
+	}
+	return files > 0, nil
+}
+
+// known returns a file that holds the first of these parts. A part may occur several times.
+func (p *Parts) known(parts blob.List) *partsFile {
+	if f := p.written.find(parts); f != nil {
+		return f
+	}
+	if f := p.fresh.find(parts); f != nil {
+		return f
+	}
+	return filledBy(parts)
+}
+
+// group returns the first of these parts, which are new, for one file.
+func (p *Parts) group(parts blob.List) blob.List {
+	count, bytes := 1, parts[0].Len()
+	for ; count < min(len(parts), maxParts) && p.known(parts[count:]) == nil; count++ {
+		if bytes += parts[count].Len(); p.OnDisk() && bytes > p.fileBytes {
+			break
+		}
+	}
+	return slices.Clone(parts[:count])
+}
+
+func (p *Parts) newFile(parts blob.List) *partsFile {
 	p.next++
-	p.fresh[x.beginning()] = x
-	return x, p.log.ReplaceFile(partFile(p.name, x.number), x.parts...)
+	return &partsFile{owner: p, number: p.next - 1, parts: parts}
 }
 
 // withdraw removes the new files of a version that can't be written, for example
 // because the disk is full. They are in no list.
 func (p *Parts) withdraw() {
-	for _, x := range p.coming {
-		if p.written[x.beginning()] != x {
-			_ = p.log.env.Disk().Remove(partFile(p.name, x.number)) // the log is already unusable
+	for _, f := range p.coming {
+		if f.number >= p.first {
+			_ = p.env.Disk().Remove(f.name()) // the log is already unusable
 		}
 	}
 }
 
-// drop marks a file for removal, unless the current list has it.
-func (p *Parts) drop(x *partsFile) {
-	if p.written[x.beginning()] != x {
-		p.garbage = append(p.garbage, partFile(p.name, x.number))
+// drop marks files for removal, unless the current list has them.
+func (p *Parts) drop(files []*partsFile) {
+	listed := numbersIn(p.list)
+	for _, f := range files {
+		if !listed[f.number] {
+			p.garbage = append(p.garbage, f.number)
+		}
 	}
+}
+
+func numbersIn(files []*partsFile) map[uint64]bool {
+	numbers := make(map[uint64]bool, len(files))
+	for _, f := range files {
+		numbers[f.number] = true
+	}
+	return numbers
 }
 
 // Commit replaces the content of the file by the new version. If the version has several parts,
@@ -172,53 +277,55 @@ func (p *Parts) Commit() (done bool, err error) {
 		return false, err
 	}
 	before := p.list
-	p.list, p.pending, p.coming, p.fresh = p.coming, nil, nil, nil
-	p.written = make(map[*byte]*partsFile, len(p.list))
-	for _, x := range p.list {
-		p.written[x.beginning()] = x
+	p.list, p.pending, p.coming, p.rest, p.fresh = p.coming, nil, nil, nil, nil
+	p.written = make(filesByPart, len(p.list))
+	for _, f := range p.list {
+		p.written.add(f)
 	}
-	for _, x := range before {
-		p.drop(x)
-	}
-	p.after = p.log.Written()
+	p.drop(before)
+	p.after, p.untidy = p.log.Written(), true
 	return true, nil
 }
 
-// removeGarbage removes files that no version needs which a crash could bring back.
-func (p *Parts) removeGarbage() error {
-	if len(p.garbage) == 0 || p.after == 0 || !p.log.Covers(p.after) {
+// Tidy removes the files that are no longer needed if parts live on the disk. Call it after each
+// sync. The function inUse returns all lists that may still be read or written.
+func (p *Parts) Tidy(inUse func() []blob.List) error {
+	if !p.OnDisk() {
 		return nil
 	}
-	for _, file := range p.garbage {
-		if err := p.log.env.Disk().Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if p.untidy && p.log.Covers(p.after) { // no crash brings back an older list
+		p.untidy = false
+		p.findUnused(inUse())
+	}
+	if len(p.unused) == 0 {
+		return nil
+	}
+	now := p.unused[:min(len(p.unused), removalsPerSync)]
+	p.unused = p.unused[len(now):]
+	p.log.written.writes++ // another sync follows, which frees the space
+	return p.remove(now)
+}
+
+// findUnused moves the files that nothing needs from garbage to unused.
+func (p *Parts) findUnused(inUse []blob.List) {
+	listed, used := numbersIn(p.list), numbersIn(p.coming)
+	for _, parts := range inUse {
+		parts.EachFile(func(f blob.File) { used[f.(*partsFile).number] = true })
+	}
+	p.garbage = slices.DeleteFunc(p.garbage, func(number uint64) bool {
+		if listed[number] || used[number] {
+			return listed[number] // Commit drops it again
+		}
+		p.unused = append(p.unused, number)
+		return true
+	})
+}
+
+func (p *Parts) remove(numbers []uint64) error {
+	for _, number := range numbers {
+		if err := p.env.Disk().Remove(partFile(p.name, number)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return p.log.fail(err)
 		}
 	}
-	p.garbage = nil
 	return nil
-}
-
-// ReadParts does the same as ReadFile for a file that may consist of parts.
-func ReadParts(disk node.Disk, name string) ([]byte, error) {
-	content, err := ReadFile(disk, name)
-	if err != nil || !bytes.HasPrefix(content, listMark) {
-		return content, err
-	}
-	var whole []byte
-	for rest := content[len(listMark):]; len(rest) > 0; {
-		number, width := binary.Uvarint(rest)
-		if width <= 0 {
-			return nil, fmt.Errorf("%w: list of parts %s", ErrCorrupt, name)
-		}
-		rest = rest[width:]
-		b, err := ReadFile(disk, partFile(name, number))
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("%w: %s is missing", ErrCorrupt, partFile(name, number))
-		}
-		if err != nil {
-			return nil, err
-		}
-		whole = append(whole, b...)
-	}
-	return whole, nil
 }

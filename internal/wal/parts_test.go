@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/blob"
 	"quorumlab/node"
 )
 
@@ -30,12 +31,16 @@ func newPartsRun(t *testing.T) *partsRun {
 func (r *partsRun) restart() {
 	r.env.disk.syncs = nil
 	r.log, _ = open(r.t, r.env)
-	var err error
-	r.parts, err = NewParts(r.log, "file")
-	require.NoError(r.t, err)
+	r.parts = NewParts(r.env, "file", 0)
+	require.NoError(r.t, r.parts.Start(r.log))
 }
 
-func (r *partsRun) write(parts ...[]byte) { require.NoError(r.t, r.parts.Write(parts)) }
+func readParts(disk *fakeDisk, name string) ([]byte, error) {
+	parts, err := NewParts(&fakeEnv{disk: disk}, name, 0).Read()
+	return parts.Whole(), err
+}
+
+func (r *partsRun) write(parts ...[]byte) { require.NoError(r.t, r.parts.Write(blob.Of(parts...))) }
 
 func (r *partsRun) commit(content string) {
 	done, err := r.parts.Commit()
@@ -62,7 +67,7 @@ func (r *partsRun) check() {
 	everyChoice(func(pick func(n int) int) {
 		disk := r.env.disk.clone()
 		disk.crash(pick)
-		content, err := ReadParts(disk, "file")
+		content, err := readParts(disk, "file")
 		if err != nil {
 			require.ErrorIs(r.t, err, fs.ErrNotExist)
 			content = nil
@@ -134,7 +139,7 @@ func TestPartsThroughCrashes(t *testing.T) {
 	for i, step := range steps {
 		step()
 		r.check()
-		content, err := ReadParts(r.env.disk, "file")
+		content, err := readParts(r.env.disk, "file")
 		if i > 1 {
 			require.NoError(t, err)
 			require.Equal(t, r.may[len(r.may)-1], string(content))
@@ -177,7 +182,7 @@ func TestPartsAreWrittenOnce(t *testing.T) {
 		require.Equal(t, step.files, r.files())
 	}
 	r.restart() // parts from before the restart are removed after the next version is written
-	whole, err := ReadParts(r.env.disk, "file")
+	whole, err := readParts(r.env.disk, "file")
 	require.NoError(t, err)
 	require.Equal(t, strings.Repeat("new", maxParts)+"samesamesame"+strings.Repeat("new", maxParts-1), string(whole))
 	r.write(whole)
@@ -198,14 +203,14 @@ func TestPartsThatCannotBeWrittenAreRemoved(t *testing.T) {
 		r.sync()
 		before := r.files()
 		r.env.disk.replaceErr, r.env.disk.replaceable = node.ErrNoSpace, room
-		err := r.parts.Write(slices.Concat([][]byte{a, b}, full("c"), full("d"), full("e")))
+		err := r.parts.Write(blob.Of(slices.Concat([][]byte{a, b}, full("c"), full("d"), full("e"))...))
 		for err == nil {
 			r.sync0()
 			_, err = r.parts.Commit()
 		}
 		require.ErrorIs(t, err, node.ErrNoSpace)
 		require.Equal(t, before, r.files())
-		content, err := ReadParts(r.env.disk, "file")
+		content, err := readParts(r.env.disk, "file")
 		require.NoError(t, err)
 		require.Equal(t, "aaabb", string(content))
 	}
@@ -223,12 +228,12 @@ func TestDamagedPartsAreCorrupt(t *testing.T) {
 			damaged := bytes.Clone(content)
 			damaged[i] ^= 1
 			require.NoError(t, r.env.disk.Replace(file, damaged))
-			_, err := ReadParts(r.env.disk, "file")
+			_, err := readParts(r.env.disk, "file")
 			require.ErrorIs(t, err, ErrCorrupt)
 		}
 		require.NoError(t, r.env.disk.Replace(file, content))
 	}
 	require.NoError(t, r.env.disk.Remove("file~000001"))
-	_, err := ReadParts(r.env.disk, "file")
+	_, err := readParts(r.env.disk, "file")
 	require.ErrorIs(t, err, ErrCorrupt)
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/blob"
 )
 
 // Protections often cover for each other, so random damage rarely shows that one is missing.
@@ -120,7 +122,7 @@ func TestEachProtectionOfFiles(t *testing.T) {
 		l, _ := open(t, env)
 		for _, rest := range [][]byte{{0x80}, slices.Repeat([]byte{0xff}, 11)} {
 			require.NoError(t, l.ReplaceFile("file", append(slices.Clone(listMark), rest...)))
-			_, err := ReadParts(env.disk, "file")
+			_, err := readParts(env.disk, "file")
 			require.ErrorIs(t, err, ErrCorrupt)
 		}
 	})
@@ -128,9 +130,9 @@ func TestEachProtectionOfFiles(t *testing.T) {
 		env := newFakeEnv()
 		l, _ := open(t, env)
 		write := func(parts ...string) *Parts {
-			p, err := NewParts(l, "file")
-			require.NoError(t, err)
-			require.NoError(t, p.Write([][]byte{[]byte(parts[0]), []byte(parts[1])}))
+			p := NewParts(env, "file", 0)
+			require.NoError(t, p.Start(l))
+			require.NoError(t, p.Write(blob.Of([]byte(parts[0]), []byte(parts[1]))))
 			return p
 		}
 		p := write("a", "b")
@@ -142,7 +144,7 @@ func TestEachProtectionOfFiles(t *testing.T) {
 		l, _ = open(t, env)
 		write("c", "d")
 		settle(t, l, env)
-		content, err := ReadParts(env.disk, "file")
+		content, err := readParts(env.disk, "file")
 		require.NoError(t, err)
 		require.Equal(t, "ab", string(content), "a crash now leaves the old list")
 	})

@@ -81,6 +81,9 @@ func (c *connection) handle() error {
 	for {
 		c.limitReading()
 		f, err := c.frames.next()
+		if err == nil {
+			err = c.awaitRoom(f)
+		}
 		if err != nil {
 			return err
 		}

@@ -31,6 +31,7 @@ type member struct {
 
 	due time.Duration // when dueTimer expires, in the time of the state machine
 	news
+	alarms
 }
 
 // The member's timers, which no protocol uses.
@@ -38,6 +39,7 @@ const (
 	askTimer   node.Timer = iota + 16 // repeats a request
 	dueTimer                          // something in the queue expires, such as a lease
 	startTimer                        // the other servers should be there
+	alarmTimer                        // the other servers are told whether publishers have to wait
 )
 
 // startPause is how long a server waits for the others before it may run for leader. If there
@@ -59,6 +61,7 @@ func (m *member) Start() {
 	m.request.Client = rsm.ClientID(m.env.Rand().Uint64() | 1)
 	m.protocol.Start()
 	m.env.SetTimer(startTimer, startPause)
+	m.env.SetTimer(alarmTimer, alarmInterval)
 	m.observe()
 }
 
@@ -88,6 +91,8 @@ func (m *member) Timeout(t node.Timer) {
 	case dueTimer:
 		m.due = 0
 		m.letTimePass()
+	case alarmTimer:
+		m.checkAlarms()
 	case startTimer:
 		m.protocol.Disconnected(0) // from a leader before the start
 	default:

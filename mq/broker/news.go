@@ -15,6 +15,9 @@ import (
 type watching struct {
 	Queues []string
 	On     bool
+	// Alarm is about something else (alarm.go). It travels here because servers of the first release
+	// ignore a new field, but close the connection after a new type of message.
+	Alarm *alarm
 }
 
 // gained tells a follower that queues have gained messages.
@@ -38,6 +41,9 @@ func (m *member) tellLeader(w watching) {
 }
 
 func (m *member) receiveWatching(from node.ID, w watching) {
+	if w.Alarm != nil {
+		m.receiveAlarm(from, *w.Alarm)
+	}
 	if m.subscribers == nil {
 		m.subscribers = make(map[string][]node.ID)
 	}

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,6 +21,8 @@ type protocol interface {
 	node.Leader
 	node.DisconnectHandler
 	Leader() node.ID // as far as this server knows
+	TakeSnapshot()
+	SnapshotState() (length, received int)
 }
 
 // maxCommandBytes is the longest command that the protocols accept. It holds a batch of
@@ -28,6 +31,17 @@ const maxCommandBytes = maxBatchBytes + mq.MaxMessageBytes + mq.MaxPropertyBytes
 
 // snapshotBytes is the length of the commands after which a server takes a snapshot.
 const snapshotBytes = 2 << 20
+
+// The log that a server keeps for followers that are behind has at most keptCommands, and one part in
+// logPart of its memory.
+const (
+	keptCommands  = 50_000
+	logPart       = 8
+	defaultMemory = 1 << 30
+)
+
+// snapshotFileBytes is the usual length of the files of a snapshot, and of its chunks.
+const snapshotFileBytes = 1 << 20
 
 // A server that hears nothing from the leader for a time between these two replaces it. A
 // busy disk or a long message can easily silence a leader for longer than the protocols'
@@ -47,20 +61,24 @@ const electionTimer = raft.ElectionTimer
 var _ = [1]int{paxos.LeaderTimer - electionTimer: 0} // they are equal
 
 // protocols make a server of a cluster.
-var protocols = map[string]func(env node.Env, servers []node.ID, cluster string, machine rsm.StateMachine) protocol{
-	"raft": func(env node.Env, servers []node.ID, cluster string, machine rsm.StateMachine) protocol {
+var protocols = map[string]func(env node.Env, servers []node.ID, cluster string, logBytes int, machine rsm.StateMachine) protocol{
+	"raft": func(env node.Env, servers []node.ID, cluster string, logBytes int, machine rsm.StateMachine) protocol {
 		c := raft.DefaultConfig(servers)
 		c.Cluster, c.MaxCommandBytes, c.SnapshotBytes = cluster, maxCommandBytes, snapshotBytes
 		c.CandidateTimeoutMin, c.CandidateTimeoutMax = c.ElectionTimeoutMin, c.ElectionTimeoutMax
 		c.ElectionTimeoutMin, c.ElectionTimeoutMax = minLeaderTimeout, maxLeaderTimeout
 		c.QuorumTimeout = quorumTimeout
+		c.SnapshotFileBytes, c.SnapshotChunkBytes, c.MaxLogBytes = snapshotFileBytes, snapshotFileBytes, logBytes
+		c.SnapshotKeep = keptCommands
 		return raft.New(env, c, machine)
 	},
-	"paxos": func(env node.Env, servers []node.ID, cluster string, machine rsm.StateMachine) protocol {
+	"paxos": func(env node.Env, servers []node.ID, cluster string, logBytes int, machine rsm.StateMachine) protocol {
 		c := paxos.DefaultConfig(servers)
 		c.Cluster, c.MaxCommandBytes, c.SnapshotBytes = cluster, maxCommandBytes, snapshotBytes
 		c.LeaderTimeoutMin, c.LeaderTimeoutMax = minLeaderTimeout, maxLeaderTimeout
 		c.QuorumTimeout = quorumTimeout
+		c.SnapshotFileBytes, c.SnapshotChunkBytes, c.MaxLogBytes = snapshotFileBytes, snapshotFileBytes, logBytes
+		c.SnapshotKeep = keptCommands
 		return paxos.New(env, c, machine)
 	},
 }
@@ -78,6 +96,6 @@ func newProtocol(c Config) (func(node.Env, rsm.StateMachine) protocol, error) {
 		servers = slices.Sorted(maps.Keys(c.Peers))
 	}
 	return func(env node.Env, machine rsm.StateMachine) protocol {
-		return create(env, servers, c.Cluster, machine)
+		return create(env, servers, c.Cluster, int(min(cmp.Or(c.Memory, defaultMemory)/logPart, 1<<30)), machine)
 	}, nil
 }

@@ -135,7 +135,9 @@ var trialServers = []node.ID{1, 2, 3}
 func simulated(b *testing.B, config sim.Config, protocol string, clients int) *trial {
 	w := sim.New(config)
 	for range trialServers {
-		w.AddServer(func(env node.Env) node.Handler { return protocols[protocol](env, trialServers, "", mq.New()) })
+		w.AddServer(func(env node.Env) node.Handler {
+			return protocols[protocol](env, trialServers, "", defaultMemory/logPart, mq.New())
+		})
 	}
 	t, done := newTrial(clients, b.N), false
 	t.crash, t.done = w.Crash, func() { done = true }
@@ -158,7 +160,9 @@ func onHost(b *testing.B, protocol string, clients int) *trial {
 	for _, id := range trialServers {
 		s, err := host.Start(host.Config{
 			ID: id, Dir: filepath.Join(dir, fmt.Sprint(id)), Listener: listeners[id], Peers: peers, Log: quiet,
-			Handler: func(env node.Env) node.Handler { return protocols[protocol](env, trialServers, "", mq.New()) },
+			Handler: func(env node.Env) node.Handler {
+				return protocols[protocol](env, trialServers, "", defaultMemory/logPart, mq.New())
+			},
 		})
 		require.NoError(b, err)
 		running[id] = s

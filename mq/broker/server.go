@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"log/slog"
@@ -27,6 +28,9 @@ type Config struct {
 	// Neighbours are the servers in this process; see host.Config.
 	Neighbours *host.Neighbours
 	Log        *slog.Logger // the default is slog.Default()
+	// Memory is how many bytes the server may use; the default is 1 GiB. It limits the log. The
+	// server doesn't measure its memory: see SetPressure.
+	Memory int64
 }
 
 // Server is one server of a replicated queue. Commands of this process go to the leader,
@@ -68,6 +72,10 @@ func Start(c Config) (*Server, error) {
 				protocol: protocol(env, machine), env: env, machine: machine,
 				outbox: &s.outbox, callbacks: &s.callbacks, watches: &s.watches,
 				identity: Identity{Cluster: c.Cluster, Protocol: c.Protocol},
+			}
+			s.member.log, s.member.others = cmp.Or(c.Log, slog.Default()).With("machine", c.ID), make(map[node.ID]heardAlarm)
+			for id := range c.Peers {
+				s.member.others[id] = heardAlarm{}
 			}
 			machine.Notify(s.member.noteGained)
 			return s.member

@@ -32,6 +32,7 @@ type connection struct {
 	out     *bufio.Writer
 	codec   codec
 	inbox   inbox
+	held    held
 	ended   chan struct{} // closed by end
 	done    chan struct{} // closed when nothing is left to do
 	ending  sync.Once
@@ -173,6 +174,16 @@ func (c *connection) begin(p *packets.Connect) bool {
 // lost. Zero means that it may be.
 func (c *connection) read(patience time.Duration) {
 	waiting := make(chan struct{}, maxWaiting)
+	pass := func(p packets.Packet) {
+		select {
+		case waiting <- struct{}{}:
+			c.inbox.add(func() {
+				c.handle(p)
+				<-waiting
+			})
+		case <-c.ended:
+		}
+	}
 	for {
 		deadline := time.Time{}
 		if patience > 0 {
@@ -190,15 +201,9 @@ func (c *connection) read(patience time.Duration) {
 			c.inbox.add(func() { c.end(reasonFor(err)) })
 			return
 		}
-		select {
-		case waiting <- struct{}{}:
-		case <-c.ended:
-			return
+		if !c.hold(p, len(packet), pass) {
+			pass(p)
 		}
-		c.inbox.add(func() {
-			c.handle(p)
-			<-waiting
-		})
 	}
 }
 

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"strconv"
+	"strings"
+
+	"quorumlab/internal/resources"
+	"quorumlab/mq/broker"
+)
+
+// minMemory is the lowest limit of --memory.
+const minMemory = 64 << 20
+
+// memoryLimit is the value of --memory in bytes. Zero means the default.
+type memoryLimit int64
+
+// memoryUnits are in lower case. A single letter means a power of two, as for Docker.
+var memoryUnits = map[string]float64{
+	"": 1, "b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12,
+	"k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "t": 1 << 40,
+	"ki": 1 << 10, "mi": 1 << 20, "gi": 1 << 30, "ti": 1 << 40,
+	"kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40,
+}
+
+func (l *memoryLimit) Set(text string) error {
+	unit := strings.TrimLeft(text, "0123456789.")
+	number, err := strconv.ParseFloat(text[:len(text)-len(unit)], 64)
+	bytes := number * memoryUnits[strings.ToLower(strings.TrimSpace(unit))]
+	if err != nil || bytes < minMemory || bytes > 1<<50 {
+		return fmt.Errorf("want a size of at least %dMiB, such as 256MiB or 2GiB", minMemory>>20)
+	}
+	*l = memoryLimit(bytes)
+	return nil
+}
+
+func (l *memoryLimit) String() string { return strconv.FormatInt(int64(*l), 10) }
+
+func (*memoryLimit) Type() string { return "size" }
+
+func (l memoryLimit) bytes() int64 {
+	if l == 0 {
+		return max(resources.DefaultMemory(), minMemory)
+	}
+	return int64(l)
+}
+
+// watchResources keeps the process within its memory and its disk, until the context is done.
+func (o *serveOptions) watchResources(ctx context.Context, servers queueServers) {
+	resources.Watch(ctx, o.memory.bytes(), o.dir, func(s resources.Shortage) {
+		for _, server := range servers {
+			server.SetPressure(broker.Pressure(s))
+		}
+	})
+}
+
+// limitGarbage makes Go's runtime collect garbage before the process reaches its limit.
+func limitGarbage(limit int64) {
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(limit / 5 * 4)
+	}
+}

@@ -1,0 +1,51 @@
+package blob
+
+// Span is a part of a blob, or bytes in memory. It has less than 2 GiB.
+type Span struct {
+	data           []byte // if there is no blob
+	blob           *Blob
+	offset, length int32
+}
+
+// Memory returns a span of bytes in memory.
+func Memory(data []byte) Span { return Span{data: data, length: int32(len(data))} }
+
+// Span returns a part of the blob.
+func (b *Blob) Span(offset, length int) Span {
+	return Span{blob: b, offset: int32(offset), length: int32(length)}
+}
+
+// Len returns the length.
+func (s Span) Len() int { return int(s.length) }
+
+// Slice returns the part from begin to end.
+func (s Span) Slice(begin, end int) Span {
+	if s.blob == nil {
+		return Memory(s.data[begin:end:end])
+	}
+	return s.blob.Span(int(s.offset)+begin, end-begin)
+}
+
+// AppendTo appends the bytes to dst.
+func (s Span) AppendTo(dst []byte) []byte {
+	if s.blob == nil {
+		return append(dst, s.data...)
+	}
+	return s.blob.appendRange(dst, int(s.offset), s.Len())
+}
+
+// Bytes returns the bytes, which the caller must not change.
+func (s Span) Bytes() []byte {
+	if s.blob == nil {
+		return s.data
+	}
+	return s.blob.bytes(int(s.offset), s.Len())
+}
+
+// Blob returns a blob with the same bytes: the span's own, if the span is all of it.
+func (s Span) Blob() *Blob {
+	if s.blob != nil && s.Len() == s.blob.length {
+		return s.blob
+	}
+	return Fixed(s.Bytes())
+}

@@ -1,0 +1,14 @@
+//go:build linux || darwin || freebsd
+
+package resources
+
+import "syscall"
+
+// diskSpace returns zeros if it can't tell.
+func diskSpace(dir string) (free, capacity int64) {
+	var s syscall.Statfs_t
+	if syscall.Statfs(dir, &s) != nil {
+		return 0, 0
+	}
+	return int64(s.Bavail) * int64(s.Bsize), int64(s.Blocks) * int64(s.Bsize)
+}

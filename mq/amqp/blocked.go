@@ -1,0 +1,43 @@
+package amqp
+
+import (
+	"encoding/binary"
+	"net"
+	"time"
+)
+
+// awaitRoom waits before a publish while the queue is short of memory or disk space. As in RabbitMQ,
+// the connection isn't read meanwhile, and connections that don't publish are not affected.
+func (c *connection) awaitRoom(f frame) error {
+	if f.kind != frameMethod || len(f.payload) < 4 || binary.BigEndian.Uint32(f.payload) != idBasicPublish {
+		return nil
+	}
+	reason, changed := c.gateway.Blocked()
+	if changed == nil {
+		return nil
+	}
+	if c.able.blocked {
+		reply(c, 0, connectionBlocked{Reason: reason})
+	}
+	check := time.NewTicker(closeTimeout / 4)
+	defer check.Stop()
+	for ; changed != nil; _, changed = c.gateway.Blocked() {
+		select {
+		case <-changed:
+		case <-check.C:
+			if c.hasEnded() {
+				return net.ErrClosed
+			}
+		}
+	}
+	c.SetBlocked(false)
+	return nil
+}
+
+// hasEnded reports whether another goroutine has ended the connection, or couldn't write to it.
+func (c *connection) hasEnded() bool {
+	err := c.net.SetWriteDeadline(time.Time{}) // changes nothing, but fails after Close
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return err != nil || c.closed || c.failure != nil
+}

@@ -1,0 +1,143 @@
+package broker
+
+import (
+	"log/slog"
+	"maps"
+	"math"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"quorumlab/node"
+)
+
+// Every server stores every message. So if one is short of memory or disk space, the publishers of
+// all are blocked, as with RabbitMQ's alarms. Servers tell each other regularly. The alarm of a
+// server that has stopped ends by itself.
+
+// Pressure is how short of memory or disk space a server's machine is.
+type Pressure struct {
+	// High makes the server take snapshots more often. They move messages from memory to the disk,
+	// and free the space of those that are gone.
+	High bool
+	// Block is why publishers have to wait, such as "low on memory". It is empty if they don't.
+	Block string
+}
+
+// SetPressure tells the server how short its machine is of memory or disk space.
+func (s *Server) SetPressure(p Pressure) {
+	s.host.Post(func(node.Handler) {
+		s.member.pressure = p
+		s.member.checkAlarms()
+	})
+}
+
+// Blocked returns why publishers have to wait, and a channel that is closed when this changes. The
+// channel is nil if they don't have to. Do itself accepts all commands.
+func (s *Server) Blocked() (reason string, changed <-chan struct{}) {
+	if b := s.member.blocked.Load(); b != nil {
+		return b.reason, b.changed
+	}
+	return "", nil
+}
+
+// alarm tells another server why publishers have to wait. The reason is empty if they don't.
+type alarm struct{ Reason string }
+
+const (
+	alarmInterval = 500 * time.Millisecond // between two messages
+	alarmLifetime = 5 * time.Second        // without another message
+	// freeInterval is the longest time between snapshots of a backlog. The commands that remove
+	// messages are short, so they would hardly cause one, and the files would stay.
+	freeInterval = 30 * time.Second
+)
+
+// alarms is the part of a member that decides whether publishers are blocked.
+type alarms struct {
+	log      *slog.Logger
+	pressure Pressure
+	others   map[node.ID]heardAlarm // of all servers that it knows
+	blocked  atomic.Pointer[block]  // nil if publishers are not
+
+	snapshotAt time.Duration // when the member last asked for a snapshot
+	received   int           // of a snapshot from another server, at the last check
+	length     int           // of the server's snapshot when that began
+	receivedAt time.Duration // when received last changed
+	chasing    bool          // it has just received another snapshot, which was not enough
+}
+
+type heardAlarm struct {
+	reason string
+	at     time.Duration
+}
+
+type block struct {
+	reason  string
+	changed chan struct{}
+}
+
+// checkAlarms relieves the pressure, and tells the others about it.
+func (m *member) checkAlarms() {
+	now := m.env.Now()
+	length, _ := m.SnapshotState()
+	if since := now - m.snapshotAt; m.pressure.High && since >= alarmInterval || length > snapshotBytes && since >= freeInterval {
+		m.snapshotAt = now
+		m.TakeSnapshot()
+	}
+	own := alarm{m.ownAlarm()}
+	for _, id := range slices.Sorted(maps.Keys(m.others)) {
+		if id != m.env.ID() {
+			m.env.Send(id, watching{Alarm: &own})
+		}
+	}
+	m.receiveAlarm(m.env.ID(), own)
+	m.env.SetTimer(alarmTimer, alarmInterval)
+}
+
+// ownAlarm returns why this server needs publishers to wait.
+func (m *member) ownAlarm() string {
+	length, received := m.SnapshotState()
+	now := m.env.Now()
+	if received != m.received {
+		if m.received == 0 || received > 0 && length != m.length {
+			m.chasing, m.length = m.receivedAt > 0 && now-m.receivedAt < alarmLifetime, length
+		}
+		m.received, m.receivedAt = received, now
+	}
+	switch catchingUp := received > 0 && now-m.receivedAt < alarmLifetime; {
+	case m.pressure.Block != "":
+		return m.pressure.Block
+	case catchingUp && (m.chasing || m.pressure.High):
+		// Publishers write more during a transfer than the leader's log, or this server, can hold.
+		return "a server is catching up"
+	case length > math.MaxInt/4*3: // only with 32 bits
+		return "the backlog is too long for a 32-bit system"
+	}
+	return ""
+}
+
+func (m *member) receiveAlarm(from node.ID, a alarm) {
+	now := m.env.Now()
+	m.others[from] = heardAlarm{a.Reason, now}
+	var reason string
+	var server node.ID
+	for _, id := range slices.Sorted(maps.Keys(m.others)) {
+		if heard := m.others[id]; reason == "" && now-heard.at < alarmLifetime {
+			reason, server = heard.reason, id
+		}
+	}
+	before := m.blocked.Load()
+	switch {
+	case before == nil && reason == "", before != nil && before.reason == reason:
+		return
+	case reason == "":
+		m.log.Info("publishers are no longer blocked")
+		m.blocked.Store(nil)
+	default:
+		m.log.Warn("publishers are blocked", "reason", reason, "server", server)
+		m.blocked.Store(&block{reason, make(chan struct{})})
+	}
+	if before != nil {
+		close(before.changed)
+	}
+}
