@@ -11,138 +11,174 @@ import (
 	"quorumlab/mq/table"
 )
 
-// hints are arguments that concern how RabbitMQ stores and places a queue. Ours are always
-// replicated and on disk, so there is nothing to do.
-var hints = []string{
-	"x-queue-mode", "x-queue-version", "x-queue-master-locator", "x-queue-leader-locator", "x-quorum-initial-group-size",
-	"x-quorum-target-group-size", "x-initial-cluster-size", "x-dead-letter-strategy", "x-max-in-memory-length", "x-max-in-memory-bytes",
+// queueType is a set of RabbitMQ's types of queues. Ours are all alike, but a type allows only
+// what it allows in RabbitMQ, so that a program that works here also works there.
+type queueType int
+
+const (
+	classic queueType = 1 << iota
+	quorum
+)
+
+// typeOf returns the type of a queue that was declared with these arguments.
+func typeOf(arguments []table.Field) queueType {
+	if v, _ := table.Find(arguments, "x-queue-type"); v.String() == "quorum" {
+		return quorum
+	}
+	return classic
 }
 
-// queueOptions translates the arguments of a declaration.
-func queueOptions(name string, m queueDeclare) (mq.QueueOptions, *exception) {
-	o := mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit, AutoDelete: m.AutoDelete}
-	limited := false // whether a limit of deliveries was given
-	for _, a := range m.Arguments {
-		ok := true
-		switch a.Name {
-		case "x-message-ttl":
-			if o.TTL, ok = milliseconds(a, 0); o.TTL == 0 {
-				o.TTL = immediately
-			}
-		case "x-expires":
-			o.Expires, ok = milliseconds(a, 1)
-		case "x-max-length":
-			o.MaxLength, ok = positive(a, math.MaxInt64)
-		case "x-max-length-bytes":
-			o.MaxBytes, ok = positive(a, math.MaxInt64)
-		case "x-max-priority":
-			var n int64
-			n, ok = a.Int()
-			ok = ok && n >= 0 && n <= 255
-			o.MaxPriority = uint8(n)
-		case "x-delivery-limit":
-			var n int64
-			n, ok = a.Int()
-			ok = ok && n >= -1 && n < math.MaxUint32-1
-			limited = true
-			if n >= 0 { // RabbitMQ counts the deliveries after the first
-				o.DeliveryLimit = uint32(n) + 1
-			}
-		case "x-overflow":
-			o.Overflow, ok = overflows[a.String()]
-		case "x-dead-letter-exchange":
-			o.DeadLetterExchange, ok = a.Text()
-			if o.DeadLetterExchange == "" {
-				o.DeadLetterExchange = mq.DefaultExchange
-			}
-		case "x-dead-letter-routing-key":
-			o.DeadLetterKey, ok = a.Text()
-		case "x-single-active-consumer":
-			o.SingleActive, ok = a.Bool()
-		case "x-queue-type":
-			ok = a.String() == "classic" || a.String() == "quorum"
-			if a.String() == "quorum" && !limited {
-				o.DeliveryLimit = quorumDeliveryLimit
-			}
-		default:
-			ok = !strings.HasPrefix(a.Name, "x-") || slices.Contains(hints, a.Name)
-		}
-		if !ok {
-			return o, refuse(preconditionFailed, "invalid arg '%s' for queue '%s' in vhost '/': %s", a.Name, name, describeArgument(a))
-		}
-	}
-	if o.DeadLetterKey != "" && o.DeadLetterExchange == "" {
-		return o, refuse(preconditionFailed, "invalid arg 'x-dead-letter-routing-key' for queue '%s' in vhost '/': routing_key_but_no_dlx_defined", name)
-	}
-	o.Arguments = remembered(m.Arguments, m.Durable)
-	return o, nil
+func isQuorum(o mq.QueueOptions) bool { return typeOf(recall(o.Arguments)) == quorum }
+
+// queueArgument is an argument of queue.declare.
+type queueArgument struct {
+	name  string
+	types queueType // that have it
+	// set stores the value in the options, and reports whether it is valid.
+	set func(o *mq.QueueOptions, v table.Value) (ok bool)
 }
 
-// quorumDeliveryLimit is the default of RabbitMQ 4 for quorum queues: 20 repetitions.
-const quorumDeliveryLimit = 21
+// queueArguments are in the order in which RabbitMQ compares them for a classic queue. Those
+// that set no option concern how it stores and places a queue. Ours are always replicated and
+// on disk.
+var queueArguments = []queueArgument{
+	{"x-expires", classic | quorum, func(o *mq.QueueOptions, v table.Value) (ok bool) {
+		n, ok := integer(v, 1, maxMilliseconds)
+		o.Expires = time.Duration(n) * time.Millisecond
+		return ok
+	}},
+	{"x-message-ttl", classic | quorum, func(o *mq.QueueOptions, v table.Value) (ok bool) {
+		n, ok := integer(v, 0, maxMilliseconds)
+		o.TTL = timeToLive(n)
+		return ok
+	}},
+	{"x-dead-letter-exchange", classic | quorum, func(o *mq.QueueOptions, v table.Value) (ok bool) {
+		if o.DeadLetterExchange, ok = v.Text(); o.DeadLetterExchange == "" {
+			o.DeadLetterExchange = mq.DefaultExchange
+		}
+		return ok
+	}},
+	{"x-dead-letter-routing-key", classic | quorum, func(o *mq.QueueOptions, v table.Value) (ok bool) {
+		o.DeadLetterKey, ok = v.Text()
+		return ok && o.DeadLetterExchange != ""
+	}},
+	{"x-max-length", classic | quorum, func(o *mq.QueueOptions, v table.Value) (ok bool) {
+		n, ok := integer(v, 1, math.MaxInt64)
+		o.MaxLength = uint64(n)
+		return ok
+	}},
+	{"x-max-length-bytes", classic | quorum, func(o *mq.QueueOptions, v table.Value) (ok bool) {
+		n, ok := integer(v, 1, math.MaxInt64)
+		o.MaxBytes = uint64(n)
+		return ok
+	}},
+	{"x-max-priority", classic, func(o *mq.QueueOptions, v table.Value) (ok bool) {
+		n, ok := integer(v, 0, math.MaxUint8)
+		o.MaxPriority = uint8(max(n, 1))
+		return ok
+	}},
+	{"x-overflow", classic | quorum, func(o *mq.QueueOptions, v table.Value) (ok bool) {
+		o.Overflow, ok = overflows[v.String()]
+		return ok
+	}},
+	{"x-queue-mode", classic, oneOf("default", "lazy")},
+	{"x-queue-version", classic, between(1, 2)},
+	{"x-single-active-consumer", classic | quorum, func(o *mq.QueueOptions, v table.Value) (ok bool) {
+		o.SingleActive, ok = v.Bool()
+		return ok
+	}},
+	{"x-queue-type", classic | quorum, oneOf("classic", "quorum")},
+	{"x-queue-master-locator", classic, func(*mq.QueueOptions, table.Value) bool { return true }},
+	{"x-queue-leader-locator", classic | quorum, oneOf("client-local", "balanced", "random", "least-leaders", "min-masters")},
+	{"x-delivery-limit", quorum, func(o *mq.QueueOptions, v table.Value) (ok bool) {
+		n, ok := v.Int()
+		if o.DeliveryLimit = countOnly; n >= 0 && n < countOnly {
+			o.DeliveryLimit = uint32(n) + 1 // RabbitMQ counts the deliveries after the first
+		}
+		return ok
+	}},
+	{"x-dead-letter-strategy", quorum, oneOf("at-most-once", "at-least-once")},
+	{"x-max-in-memory-length", quorum, between(0, math.MaxInt64)},
+	{"x-max-in-memory-bytes", quorum, between(0, math.MaxInt64)},
+	{"x-quorum-initial-group-size", quorum, between(1, math.MaxInt64)},
+}
+
+// ignoredArguments are accepted with any value. Other unknown ones are refused if they begin
+// with x-, because they may ask for something that this server doesn't do.
+var ignoredArguments = []string{
+	"x-ha-policy", "x-ha-policy-params", "x-ha-mode", "x-ha-params", "x-ha-nodes", "x-ha-sync-mode",
+	"x-quorum-target-group-size", "x-consumer-timeout",
+}
 
 var overflows = map[string]mq.Overflow{"drop-head": mq.DropHead, "reject-publish": mq.RejectPublish}
 
-// describeArgument describes an argument with its type, because a text such as "1000" is no number.
-func describeArgument(a table.Field) string {
-	return fmt.Sprintf("the value '%v' of type '%s'", a.Value, a.TypeName())
+const (
+	// maxMilliseconds is the longest time to live, as in RabbitMQ: ten years.
+	maxMilliseconds = 10 * 365 * 24 * 60 * 60 * 1000
+	// countOnly is a delivery limit that no message reaches. But its deliveries are counted.
+	countOnly = mq.NoDeliveryLimit - 1
+	// quorumDeliveryLimit is the default of RabbitMQ 4 for quorum queues: 20 repetitions. Here,
+	// it needs a dead-letter exchange, because a default must not drop messages.
+	quorumDeliveryLimit = 21
+)
+
+func integer(v table.Value, least, most int64) (int64, bool) {
+	n, ok := v.Int()
+	return n, ok && n >= least && n <= most
 }
 
-func milliseconds(a table.Field, least int64) (time.Duration, bool) {
-	n, ok := a.Int()
-	return time.Duration(n) * time.Millisecond, ok && n >= least && n <= math.MaxUint32
-}
-
-func positive(a table.Field, most int64) (uint64, bool) {
-	n, ok := a.Int()
-	return uint64(n), ok && n > 0 && n <= most
-}
-
-// remembered returns the arguments of a declaration, which later ones must repeat, as a
-// text for the queue. It contains whether the object is durable, because that makes no
-// other difference: everything is.
-func remembered(arguments []table.Field, durable bool) string {
-	list := append(slices.Clone(arguments), table.Field{Name: "durable", Value: table.Bool(durable)})
-	slices.SortStableFunc(list, func(a, b table.Field) int { return strings.Compare(a.Name, b.Name) })
-	return string(table.Append(nil, list...))
-}
-
-// queueDifference returns an exception if a declaration differs from the existing queue.
-func queueDifference(name string, given, current mq.QueueOptions) *exception {
-	what := "queue '" + name + "'"
-	if given.AutoDelete != current.AutoDelete {
-		return differs(what, "auto_delete", given.AutoDelete, current.AutoDelete)
+func between(least, most int64) func(*mq.QueueOptions, table.Value) bool {
+	return func(_ *mq.QueueOptions, v table.Value) bool {
+		_, ok := integer(v, least, most)
+		return ok
 	}
-	if given.Owner != current.Owner {
-		return differs(what, "exclusive", given.Owner != 0, current.Owner != 0)
-	}
-	return argumentDifference(what, given.Arguments, current.Arguments)
 }
 
-func differs(what, name string, given, current any) *exception {
-	return refuse(preconditionFailed, "inequivalent arg '%s' for %s in vhost '/': received '%v' but current is '%v'", name, what, given, current)
+func oneOf(texts ...string) func(*mq.QueueOptions, table.Value) bool {
+	return func(_ *mq.QueueOptions, v table.Value) bool { return slices.Contains(texts, v.String()) }
 }
 
-// argumentDifference compares remembered arguments. The width of a number makes no
-// difference.
-func argumentDifference(what, given, current string) *exception {
-	a, _, _ := table.Cut([]byte(given))
-	b, _, _ := table.Cut([]byte(current))
-	for _, f := range a {
-		old, ok := table.Find(b, f.Name)
-		if !ok {
-			return refuse(preconditionFailed, "inequivalent arg '%s' for %s in vhost '/': received %s but current is none",
-				f.Name, what, describeArgument(f))
-		}
-		if f.Value.String() != old.String() {
-			return differs(what, f.Name, f.Value, old)
+// queueOptions translates the declaration of a new queue, except for its owner.
+func queueOptions(name string, m queueDeclare) (mq.QueueOptions, *exception) {
+	o := mq.QueueOptions{AutoDelete: m.AutoDelete, Arguments: remembered(m.Arguments, m.Durable)}
+	kind := typeOf(m.Arguments)
+	for _, a := range queueArguments {
+		if v, given := table.Find(m.Arguments, a.name); given && a.types&kind != 0 && !a.set(&o, v) {
+			return o, invalidArgument(queueText(name), table.Field{Name: a.name, Value: v})
 		}
 	}
-	for _, f := range b {
-		if _, ok := table.Find(a, f.Name); !ok {
-			return refuse(preconditionFailed, "inequivalent arg '%s' for %s in vhost '/': received none but current is %s",
-				f.Name, what, describeArgument(f))
+	for _, f := range m.Arguments {
+		i := slices.IndexFunc(queueArguments, func(a queueArgument) bool { return a.name == f.Name })
+		switch {
+		case i >= 0 && queueArguments[i].types&kind == 0:
+			module := map[queueType]string{classic: "rabbit_classic_queue", quorum: "rabbit_quorum_queue"}[kind]
+			return o, refuse(preconditionFailed, "invalid arg '%s' for %s of queue type %s", f.Name, queueText(name), module)
+		case i < 0 && strings.HasPrefix(f.Name, "x-") && !slices.Contains(ignoredArguments, f.Name):
+			return o, invalidArgument(queueText(name), f)
 		}
 	}
-	return nil
+	switch {
+	case kind == classic:
+		o.DeliveryLimit = mq.NoDeliveryLimit
+	case m.AutoDelete:
+		return o, refuse(preconditionFailed, "invalid property 'auto-delete' for %s", queueText(name))
+	case m.Exclusive:
+		return o, refuse(preconditionFailed, "invalid property 'exclusive-owner' for %s", queueText(name))
+	case !m.Durable:
+		return o, refuse(preconditionFailed, "invalid property 'non-durable' for %s", queueText(name))
+	case o.DeliveryLimit == 0 && o.DeadLetterExchange != "":
+		o.DeliveryLimit = quorumDeliveryLimit
+	case o.DeliveryLimit == 0:
+		o.DeliveryLimit = countOnly
+	}
+	return o, nil
+}
+
+func invalidArgument(what string, a table.Field) *exception {
+	return refuse(preconditionFailed, "invalid arg '%s' for %s: %s", a.Name, what, describeValue(a.Value))
+}
+
+// describeValue includes the type, because a text such as "1000" is no number.
+func describeValue(v table.Value) string {
+	return fmt.Sprintf("the value '%v' of type '%s'", v, v.TypeName())
 }

@@ -13,6 +13,7 @@ type channel struct {
 	number     uint16
 	busy       chan struct{}  // closed when the method in progress has ended; nil if there is none
 	lastQueue  string         // the queue that was declared last; methods may leave out its name
+	lastGet    string         // the last queue that has allowed basic.get
 	prefetch   int            // for new consumers; zero means no limit
 	content    content        // the message that the client is sending
 	message    [1][]byte      // memory for mq.Publish.Messages
@@ -20,6 +21,7 @@ type channel struct {
 	published  uint64         // number of messages so far, if it does
 	publishing sync.WaitGroup // for messages that the queue has not accepted or refused yet
 	tx         *transaction   // nil outside of transactions
+	consumed   bool           // whether it has had a consumer or got a message
 
 	// Guarded by the connection's mutex:
 	closing     bool // the server has closed the channel, and waits for the client to confirm
@@ -69,6 +71,7 @@ func (ch *channel) handle(f frame) *exception {
 		return refuse(frameError, "unknown type %d of a frame", f.kind)
 	}
 	if e != nil {
+		ch.publishing.Wait() // the client first hears about its earlier messages
 		return ch.fail(id, e)
 	}
 	return nil
@@ -117,6 +120,9 @@ func (ch *channel) later(id uint32, do func() *exception) {
 	ch.busy = done
 	go func() {
 		defer close(done)
+		if ch.publishing.Wait(); ch.isClosing() { // because of one of these messages
+			return
+		}
 		if e := do(); e != nil {
 			ch.failLater(id, e)
 		}
@@ -143,16 +149,19 @@ func answer[M encoder](ch *channel, noWait bool, m M) *exception {
 func (ch *channel) release() {
 	c := ch.connection
 	c.mu.Lock()
-	consumers, unsettled := ch.consumers, ch.unsettled.list
-	ch.consumers, ch.unsettled, ch.outstanding, ch.released = map[string]*consumer{}, deliveries{}, 0, true
+	ch.unsettled.rollBack()
+	unsettled, _ := ch.unsettled.take(0, true)
+	consumers := ch.consumers
+	ch.consumers, ch.released = map[string]*consumer{}, true
+	delete(c.exclusive, ch.replies) // it goes with its consumer
 	for _, x := range consumers {
 		x.active = false
 	}
 	c.mu.Unlock()
+	c.gateway.settleAll(unsettled, returned) // first, so that a waiting consumer gets them before others
 	for _, x := range consumers {
 		x.feed.remove(x)
 	}
-	settleAll(unsettled, returned)
 }
 
 // content is a message that arrives in several frames: method, header and bodies.

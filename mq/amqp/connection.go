@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"time"
@@ -40,6 +41,10 @@ type capabilities struct {
 	cancelNotify bool // basic.cancel from the server
 	blocked      bool // connection.blocked
 	authFailure  bool // connection.close after a wrong password
+	// livePrefetch means that basic.qos also changes the limit of running consumers, as the
+	// specification says and RabbitMQ doesn't. Celery's libraries expect this of every server with
+	// another name than RabbitMQ. A worker raises its limit for each task with a countdown.
+	livePrefetch bool
 }
 
 func newConnection(s *Server, conn net.Conn) *connection {
@@ -71,7 +76,24 @@ func (c *connection) serve() {
 	if c.gateway != nil {
 		c.gateway.Unregister(c)
 	}
+	c.hangUp()
 }
+
+// hangUp closes the socket when the client has stopped sending. A socket with unread data would
+// be reset, and the client could miss the last answer. For example, amqplib still sends messages
+// after its connection.close.
+func (c *connection) hangUp() {
+	defer c.net.Close()
+	half, ok := c.net.(interface{ CloseWrite() error })
+	if !ok || half.CloseWrite() != nil {
+		return
+	}
+	c.net.SetReadDeadline(time.Now().Add(lingerTimeout))
+	_, _ = io.Copy(io.Discard, c.frames.from)
+}
+
+// lingerTimeout is how long a client may send after the end of its connection.
+const lingerTimeout = 5 * time.Second
 
 // errClosed means that the client has closed the connection in an orderly way.
 var errClosed = errors.New("closed by the client")
@@ -127,9 +149,11 @@ func (c *connection) control(f frame) error {
 	switch id := c.reader.long(); id {
 	case idConnectionClose:
 		for _, ch := range c.channels {
+			ch.wait()
 			ch.publishing.Wait()
 		}
 		c.release()
+		c.gateway.flush()
 		reply(c, 0, connectionCloseOk{})
 		return errClosed
 	case idConnectionCloseOk:
@@ -169,13 +193,30 @@ func (c *connection) pass(f frame) *exception {
 func (c *connection) release() {
 	for _, ch := range c.channels {
 		ch.wait()
+		c.mu.Lock()
+		for _, x := range ch.consumers { // so that no channel gets what another one returns
+			x.active = false
+		}
+		c.mu.Unlock()
+	}
+	for _, ch := range c.channels {
 		ch.release()
 	}
 	clear(c.channels)
-	for name := range c.exclusive {
+	c.mu.Lock()
+	exclusive := c.exclusive
+	c.exclusive = nil
+	c.mu.Unlock()
+	for name := range exclusive {
 		c.gateway.Submit(mq.DeleteQueue{Queue: name, Owner: c.owner}, nil)
 	}
-	clear(c.exclusive)
+}
+
+// own notes an exclusive queue, which is deleted with the connection.
+func (c *connection) own(queue string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.exclusive[queue] = true
 }
 
 // endings has what clients are told when the server ends their connections.

@@ -13,13 +13,17 @@ func (ch *channel) qos(m basicQos) *exception {
 	if m.PrefetchSize != 0 {
 		return refuse(notImplemented, "prefetch_size!=0 (%d)", m.PrefetchSize)
 	}
-	if !m.Global {
-		ch.prefetch = int(m.PrefetchCount)
-		return answer(ch, false, basicQosOk{})
-	}
 	c := ch.connection
 	c.mu.Lock()
 	ch.limit = int(m.PrefetchCount)
+	if !m.Global { // as in RabbitMQ, this lifts the channel's limit
+		ch.prefetch, ch.limit = int(m.PrefetchCount), 0
+		for _, x := range ch.consumers {
+			if c.able.livePrefetch {
+				x.limit = ch.prefetch
+			}
+		}
+	}
 	relieved := ch.relieved(nil)
 	c.mu.Unlock()
 	resume(relieved)
@@ -33,18 +37,19 @@ func (ch *channel) consume(m basicConsume) *exception {
 		case a.Name == "x-priority":
 			var ok bool
 			if x.priority, ok = a.Int(); !ok {
-				return refuse(preconditionFailed, "invalid arg 'x-priority' for consumer: %s", describeArgument(a))
+				return refuse(preconditionFailed, "invalid arg 'x-priority' for consumer: %s", describeValue(a.Value))
 			}
 		case a.Name != "x-cancel-on-ha-failover" && strings.HasPrefix(a.Name, "x-"):
 			return refuse(notImplemented, "consumer argument '%s' = %v", a.Name, a.Value)
 		}
 	}
 	if x.tag == "" {
-		x.tag = randomName("amq.ctag")
+		x.tag = randomName("amq.ctag-")
 	}
 	c := ch.connection
 	c.mu.Lock()
 	_, used := ch.consumers[x.tag]
+	limited := ch.limit > 0
 	c.mu.Unlock()
 	if used {
 		return refuse(notAllowed, "attempt to reuse consumer tag '%s'", x.tag)
@@ -60,21 +65,27 @@ func (ch *channel) consume(m basicConsume) *exception {
 	if e != nil {
 		return e
 	}
-	return ch.subscribe(m, x, name, q)
+	if x.quorum = isQuorum(q.Options); x.quorum && limited {
+		return refuse(notImplemented, "%s does not support global qos", queueText(name))
+	}
+	return ch.subscribe(m, x, name, q.Options)
 }
 
 // subscribe begins to pass the messages of a queue to a consumer.
-func (ch *channel) subscribe(m basicConsume, x *consumer, queue string, q mq.QueueStatistics) *exception {
+func (ch *channel) subscribe(m basicConsume, x *consumer, queue string, options mq.QueueOptions) *exception {
 	c := ch.connection
-	x.options = q.Options
-	err := front.Tell(c.gateway, mq.Subscribe{Queue: queue, Consumer: x.id, Exclusive: m.Exclusive})
+	x.options, ch.consumed = options, true
+	var err error = mq.ErrInUse
+	if !m.Exclusive || !options.SingleActive {
+		err = front.Tell(c.gateway, mq.Subscribe{Queue: queue, Consumer: x.id, Exclusive: m.Exclusive})
+	}
 	switch {
 	case errors.Is(err, mq.ErrInUse):
-		return refuse(accessRefused, "queue '%s' in vhost '/' in exclusive use", queue)
+		return refuse(accessRefused, "%s in exclusive use", queueText(queue))
 	case err != nil:
 		return queueException(queue, err)
 	}
-	c.gateway.add(x, queue, q.Options.SingleActive)
+	c.gateway.add(x, queue, options.SingleActive)
 	c.mu.Lock()
 	x.active = !ch.closing && !ch.released
 	if x.active {
@@ -84,12 +95,15 @@ func (ch *channel) subscribe(m basicConsume, x *consumer, queue string, q mq.Que
 			c.flush()
 		}
 	}
-	active := x.active
+	active, orphaned := x.active, x.orphaned
 	c.mu.Unlock()
-	if active {
-		x.feed.resume(x)
-	} else { // the channel was closed in the meantime
+	switch {
+	case !active: // the channel was closed in the meantime
 		x.feed.remove(x)
+	case orphaned:
+		x.cancelled()
+	default:
+		x.feed.resume(x)
 	}
 	return nil
 }
@@ -98,16 +112,25 @@ func (ch *channel) cancel(m basicCancel) *exception {
 	c := ch.connection
 	c.mu.Lock()
 	x := ch.consumers[m.ConsumerTag]
+	if x != nil && x.quorum && !x.noAck {
+		// Messages on their way count towards the delivery limit, so the consumer has to get them.
+		x.leaving = true
+		c.mu.Unlock()
+		c.gateway.flush()
+		c.mu.Lock()
+	}
 	delete(ch.consumers, m.ConsumerTag)
 	if x != nil {
 		x.active = false
 		if x.feed.queue == ch.replies {
+			delete(c.exclusive, ch.replies)
 			ch.replies = ""
 		}
 	}
 	c.mu.Unlock()
 	if x != nil {
 		x.feed.remove(x)
+		c.gateway.flush()
 	}
 	return answer(ch, m.NoWait, basicCancelOk{ConsumerTag: m.ConsumerTag})
 }
@@ -118,41 +141,53 @@ func (ch *channel) get(m basicGet) *exception {
 	if e != nil {
 		return e
 	}
+	if name != ch.lastGet { // a message that has to go back would count as delivered
+		if _, e := ch.inspectForGet(name); e != nil {
+			return e
+		}
+		ch.lastGet = name
+	}
 	c := ch.connection
 	received := front.Begin(c.gateway, mq.Receive{Queue: name, Consumer: c.gateway.holder(), Max: 1, Lease: mq.MaxLease})
-	rest, e := ch.inspect(name)
+	rest, e := ch.inspectForGet(name)
 	result, err := received()
 	if err != nil {
 		return queueException(name, err)
 	}
-	if len(result.Deliveries) == 0 && e == nil {
+	if len(result.Deliveries) == 0 {
+		if e != nil {
+			return e
+		}
 		return answer(ch, false, basicGetEmpty{})
 	}
-	feed := c.gateway.feed(name)
-	if e != nil { // the queue belongs to another connection
-		for _, d := range result.Deliveries {
-			feed.settle(returned, d.Lease)
-		}
-		return e
-	}
-	d := result.Deliveries[0]
-	if !ch.got(d, result.Now, feed, m.NoAck, rest) {
-		feed.settle(returned, d.Lease)
+	ch.consumed = true
+	if d := result.Deliveries[0]; e != nil || !ch.got(d, result.Now, name, m.NoAck, rest) {
+		c.gateway.settle(name, returned, d.Lease)
 	} else if m.NoAck {
-		feed.settle(acknowledged, d.Lease)
+		c.gateway.settle(name, acknowledged, d.Lease)
 	}
-	return nil
+	return e
+}
+
+// inspectForGet describes a queue from which the channel may get messages.
+func (ch *channel) inspectForGet(name string) (mq.QueueStatistics, *exception) {
+	q, e := ch.inspect(name)
+	if e == nil && q.Options.SingleActive && isQuorum(q.Options) {
+		e = refuse(resourceLocked, "cannot obtain access to locked %s. basic.get operations are not supported by quorum queues "+
+			"with single active consumer", queueText(name))
+	}
+	return q, e
 }
 
 // got sends the answer to basic.get, unless the channel has been closed.
-func (ch *channel) got(d mq.Delivery, now machineTime, feed *feed, noAck bool, rest mq.QueueStatistics) bool {
+func (ch *channel) got(d mq.Delivery, now machineTime, queue string, noAck bool, rest mq.QueueStatistics) bool {
 	c := ch.connection
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if ch.closing || ch.released {
 		return false
 	}
-	tag := ch.unsettled.add(delivery{lease: d.Lease, feed: feed}, !noAck)
+	tag := ch.unsettled.add(delivery{lease: d.Lease, queue: queue}, !noAck)
 	c.out = appendMethod(c.out, ch.number, basicGetOk{
 		DeliveryTag: tag, Redelivered: d.Redelivered(), Exchange: d.Exchange, RoutingKey: d.Key,
 		MessageCount: uint32(min(rest.Ready, math.MaxUint32)),
@@ -160,73 +195,4 @@ func (ch *channel) got(d mq.Delivery, now machineTime, feed *feed, noAck bool, r
 	c.out = appendContent(c.out, ch.number, outgoing(d, now, rest.Options), d.Body, c.limit)
 	c.flush()
 	return true
-}
-
-// replyTo is the name under which clients consume the answers to their requests. Each such
-// consumer has a queue of its own. Requests carry the name of that queue instead.
-const replyTo = "amq.rabbitmq.reply-to"
-
-func (ch *channel) consumeReplies(m basicConsume, x *consumer) *exception {
-	if !m.NoAck {
-		return refuse(preconditionFailed, "reply consumer cannot acknowledge")
-	}
-	if ch.replyQueue() != "" {
-		return refuse(preconditionFailed, "reply consumer already set")
-	}
-	queue := randomName(replyTo)
-	c := ch.connection
-	options := mq.QueueOptions{Owner: c.owner, AutoDelete: true, DeliveryLimit: mq.NoDeliveryLimit}
-	if _, err := front.Ask(c.gateway, mq.DeclareQueue{Queue: queue, Options: options}); err != nil {
-		return queueException(queue, err)
-	}
-	c.mu.Lock()
-	c.exclusive[queue] = true
-	ch.replies = queue
-	c.mu.Unlock()
-	return ch.subscribe(m, x, queue, mq.QueueStatistics{Options: options})
-}
-
-// replyQueue returns the name of the queue for answers, or an empty one.
-func (ch *channel) replyQueue() string {
-	ch.connection.mu.Lock()
-	defer ch.connection.mu.Unlock()
-	return ch.replies
-}
-
-// queueName returns the name that a method means if it leaves out the queue's.
-func (ch *channel) queueName(name string) (string, *exception) {
-	if name != "" {
-		return name, nil
-	}
-	if ch.lastQueue == "" {
-		return "", refuse(notFound, "no previously declared queue")
-	}
-	return ch.lastQueue, nil
-}
-
-// inspect describes a queue that the connection may use.
-func (ch *channel) inspect(name string) (mq.QueueStatistics, *exception) {
-	q, err := front.Ask(ch.connection.gateway, mq.Statistics{Queue: name})
-	if err != nil {
-		return q, queueException(name, err)
-	}
-	if q.Options.Owner != 0 && q.Options.Owner != ch.connection.owner {
-		return q, refuse(resourceLocked, "cannot obtain exclusive access to locked queue '%s' in vhost '/'. It could be originally "+
-			"declared on another connection or the exclusive property value does not match that of the original declaration.", name)
-	}
-	return q, nil
-}
-
-func queueException(name string, err error) *exception {
-	switch {
-	case errors.Is(err, mq.ErrUnknownQueue):
-		return refuse(notFound, "no queue '%s' in vhost '/'", name)
-	case errors.Is(err, mq.ErrUnknownGateway):
-		return refuse(connectionForced, "the server was cut off from the queue; connect again")
-	}
-	var refused *mq.Error
-	if errors.As(err, &refused) {
-		return refuse(preconditionFailed, "queue '%s' in vhost '/': %v", name, err)
-	}
-	return refuse(internalError, "%v", err)
 }

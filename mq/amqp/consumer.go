@@ -16,19 +16,22 @@ type consumer struct {
 	id       mq.ConsumerID
 	feed     *feed
 	noAck    bool  // messages count as acknowledged when they are sent
-	limit    int   // of unsettled messages; zero means none
+	quorum   bool  // its queue is a quorum queue, which ignores the channel's limit
 	priority int64 // it gets messages before the consumers with a lower one
 	options  mq.QueueOptions
 
 	// Guarded by the feed's mutex:
-	joined  bool // it is among the feed's consumers
-	turning bool // it takes turns
+	joined  uint64 // its number among the feed's consumers; zero if it is none of them
+	turning bool   // it takes turns
 
 	// Guarded by the connection's mutex:
+	limit       int  // of unsettled messages; zero means none
 	outstanding int  // number of unsettled messages
 	reserved    int  // number of messages that were asked for under the channel's limit
 	waits       bool // it could take no more messages, and has no turns
 	active      bool // between consume-ok and cancel
+	leaving     bool // it asks for no more messages
+	orphaned    bool // its queue has been deleted
 }
 
 // reserve returns how many messages the consumer can take, at most the given number.
@@ -37,7 +40,7 @@ func (x *consumer) reserve(n int) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case !x.active || c.closed:
+	case !x.active || x.leaving || c.closed:
 		return 0
 	case len(c.out) > maxBacklog:
 		c.stalled = append(c.stalled, x)
@@ -48,14 +51,14 @@ func (x *consumer) reserve(n int) int {
 	if x.limit > 0 {
 		n = min(n, x.limit-x.outstanding)
 	}
-	if ch.limit > 0 {
+	if x.sharesLimit() {
 		n = min(n, ch.limit-ch.outstanding-ch.reserved)
 	}
 	if n <= 0 {
 		x.waits = true
 		return 0
 	}
-	if ch.limit > 0 {
+	if x.sharesLimit() {
 		x.reserved = n
 		ch.reserved += n
 	}
@@ -76,10 +79,13 @@ func (x *consumer) unreserve() []*consumer {
 	return ch.relieved(nil)
 }
 
+// sharesLimit reports whether a limit of the channel applies. The caller has locked mu.
+func (x *consumer) sharesLimit() bool { return x.channel.limit > 0 && !x.quorum }
+
 // full reports whether the consumer can take no message. The caller has locked mu.
 func (x *consumer) full() bool {
 	ch := x.channel
-	return !x.noAck && (x.limit > 0 && x.outstanding >= x.limit || ch.limit > 0 && ch.outstanding >= ch.limit)
+	return !x.noAck && (x.limit > 0 && x.outstanding >= x.limit || x.sharesLimit() && ch.outstanding >= ch.limit)
 }
 
 // relieved appends the consumers that had to wait and can take messages again. The caller
@@ -106,7 +112,7 @@ func (x *consumer) deliver(f *feed, d mq.Delivery, now machineTime) bool {
 		x.waits = true
 		return false
 	}
-	tag := ch.unsettled.add(delivery{lease: d.Lease, feed: f, consumer: x}, !x.noAck)
+	tag := ch.unsettled.add(delivery{lease: d.Lease, queue: f.queue, consumer: x}, !x.noAck)
 	if !x.noAck {
 		x.outstanding++
 		ch.outstanding++
@@ -124,6 +130,7 @@ func (x *consumer) cancelled() {
 	ch, c := x.channel, x.channel.connection
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	x.orphaned = true
 	if !x.active {
 		return
 	}

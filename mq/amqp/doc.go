@@ -11,9 +11,9 @@
 // Publishing and acknowledging only send a command to the queue. Other methods wait for its
 // answer in a goroutine of their own, while the connection goes on with other channels.
 //
-// For each queue, a [feed] fetches messages for all its consumers on this server, and
-// settles what they acknowledge. It sends one command at a time. Meanwhile, more work
-// collects for the next one. Many clients therefore need few commands.
+// For each queue, a [feed] fetches messages for all its consumers on this server. It asks
+// once at a time, and so do the [acknowledgements]. Meanwhile, more work collects for the next
+// command. Many clients therefore need few commands.
 //
 // # When a server dies
 //

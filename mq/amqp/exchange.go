@@ -7,7 +7,6 @@ import (
 
 	"quorumlab/mq"
 	"quorumlab/mq/front"
-	"quorumlab/mq/table"
 )
 
 var exchangeTypes = map[string]mq.ExchangeType{"direct": mq.Direct, "fanout": mq.Fanout, "topic": mq.Topic, "headers": mq.Headers}
@@ -25,61 +24,55 @@ func (g *gateway) Prepare() error {
 }
 
 func (ch *channel) declareExchange(m exchangeDeclare) *exception {
-	g := ch.connection.gateway
-	if m.Exchange == "" {
-		return errDefaultExchange()
-	}
-	if !m.Passive {
-		if e := create(g, m); e != nil {
-			return e
-		}
-	} else if _, err := front.Ask(g, mq.DescribeExchange{Exchange: m.Exchange}); err != nil {
-		return exchangeException(m.Exchange, err)
-	}
-	return answer(ch, m.NoWait, exchangeDeclareOk{})
-}
-
-// create declares an exchange, which may exist already with the same properties.
-func create(g *gateway, m exchangeDeclare) *exception {
-	kind, ok := exchangeTypes[m.Type]
-	if !ok {
+	if _, known := exchangeTypes[m.Type]; !known && !m.Passive {
 		return refuse(preconditionFailed, "unknown exchange type '%s'", m.Type)
 	}
+	if m.Exchange = withoutLineBreaks(m.Exchange); m.Exchange == "" {
+		return errDefaultExchange()
+	}
+	g := ch.connection.gateway
+	for {
+		current, err := front.Ask(g, mq.DescribeExchange{Exchange: m.Exchange})
+		if errors.Is(err, mq.ErrUnknownExchange) && !m.Passive {
+			options, e := exchangeOptions(m)
+			if e != nil {
+				return e
+			}
+			_, err = front.Ask(g, mq.DeclareExchange{Exchange: m.Exchange, Type: exchangeTypes[m.Type], Options: options})
+			if errors.Is(err, mq.ErrMismatch) { // another client was faster
+				continue
+			}
+		} else if err == nil && !m.Passive {
+			if e := exchangeDifference(m, current); e != nil {
+				return e
+			}
+		}
+		if err != nil {
+			return exchangeException(m.Exchange, err)
+		}
+		return answer(ch, m.NoWait, exchangeDeclareOk{})
+	}
+}
+
+// exchangeOptions translates the declaration of a new exchange.
+func exchangeOptions(m exchangeDeclare) (mq.ExchangeOptions, *exception) {
 	o := mq.ExchangeOptions{AutoDelete: m.AutoDelete, Internal: m.Internal, Arguments: remembered(m.Arguments, m.Durable)}
+	if strings.HasPrefix(m.Exchange, reserved) {
+		return o, refuse(accessRefused, "exchange name '%s' contains reserved prefix 'amq.*'", m.Exchange)
+	}
 	for _, a := range m.Arguments {
-		ok := !strings.HasPrefix(a.Name, "x-")
+		ok := !strings.HasPrefix(a.Name, "x-") || slices.Contains(ignoredArguments, a.Name)
 		if a.Name == "alternate-exchange" {
 			o.Alternate, ok = a.Text()
 		}
 		if !ok {
-			return refuse(preconditionFailed, "invalid arg '%s' for exchange '%s' in vhost '/': %s", a.Name, m.Exchange, describeArgument(a))
+			return o, invalidArgument(exchangeText(m.Exchange), a)
 		}
 	}
-	current, err := front.Ask(g, mq.DescribeExchange{Exchange: m.Exchange})
-	if errors.Is(err, mq.ErrUnknownExchange) {
-		if strings.HasPrefix(m.Exchange, reserved) {
-			return refuse(accessRefused, "exchange name '%s' contains reserved prefix 'amq.*'", m.Exchange)
-		}
-		_, err = front.Ask(g, mq.DeclareExchange{Exchange: m.Exchange, Type: kind, Options: o})
-		if !errors.Is(err, mq.ErrMismatch) { // else another client was faster
-			return exchangeException(m.Exchange, err)
-		}
-		current, err = front.Ask(g, mq.DescribeExchange{Exchange: m.Exchange})
-	}
-	if err != nil {
-		return exchangeException(m.Exchange, err)
-	}
-	what := "exchange '" + m.Exchange + "'"
-	switch {
-	case current.Type != kind:
-		return differs(what, "type", m.Type, current.Type)
-	case current.Options.AutoDelete != o.AutoDelete:
-		return differs(what, "auto_delete", o.AutoDelete, current.Options.AutoDelete)
-	case current.Options.Internal != o.Internal:
-		return differs(what, "internal", o.Internal, current.Options.Internal)
-	}
-	return argumentDifference(what, o.Arguments, current.Options.Arguments)
+	return o, nil
 }
+
+func exchangeText(name string) string { return "exchange '" + name + "' in vhost '/'" }
 
 func errDefaultExchange() *exception {
 	return refuse(accessRefused, "operation not permitted on the default exchange")
@@ -92,136 +85,30 @@ func exchangeException(name string, err error) *exception {
 	case err == nil:
 		return nil
 	case errors.Is(err, mq.ErrUnknownExchange):
-		return refuse(notFound, "no exchange '%s' in vhost '/'", name)
+		return refuse(notFound, "no %s", exchangeText(name))
 	case errors.Is(err, mq.ErrInUse):
-		return refuse(preconditionFailed, "exchange '%s' in vhost '/' in use", name)
+		return refuse(preconditionFailed, "%s in use", exchangeText(name))
 	case errors.As(err, &refused):
-		return refuse(preconditionFailed, "exchange '%s' in vhost '/': %v", name, err)
+		return refuse(preconditionFailed, "%s: %v", exchangeText(name), err)
 	}
 	return refuse(internalError, "%v", err)
 }
 
 func (ch *channel) deleteExchange(m exchangeDelete) *exception {
-	if m.Exchange == "" {
+	name, g := withoutLineBreaks(m.Exchange), ch.connection.gateway
+	if name == "" {
 		return errDefaultExchange()
 	}
-	if slices.ContainsFunc(predeclared, func(x [2]string) bool { return x[0] == m.Exchange }) {
-		return refuse(accessRefused, "deletion of system exchange '%s' in vhost '/' not allowed", m.Exchange)
+	x, err := front.Ask(g, mq.DescribeExchange{Exchange: name})
+	// The bindings of an MQTT exchange are the subscriptions of MQTT's clients.
+	if strings.HasPrefix(name, reserved) || err == nil && x.Type == mq.MQTT {
+		return refuse(accessRefused, "deletion of system %s not allowed", exchangeText(name))
 	}
-	err := front.Tell(ch.connection.gateway, mq.DeleteExchange{Exchange: m.Exchange, IfUnused: m.IfUnused})
+	if err == nil {
+		err = front.Tell(g, mq.DeleteExchange{Exchange: name, IfUnused: m.IfUnused})
+	}
 	if err != nil && !errors.Is(err, mq.ErrUnknownExchange) {
-		return exchangeException(m.Exchange, err)
+		return exchangeException(name, err)
 	}
 	return answer(ch, m.NoWait, exchangeDeleteOk{})
-}
-
-// bound describes a binding from an exchange to a queue or to another exchange.
-type bound struct {
-	from, to   string
-	key        string
-	arguments  []table.Field
-	toExchange bool
-}
-
-func (ch *channel) bindQueue(m queueBind) *exception {
-	name, e := ch.ownQueue(m.Queue)
-	if e == nil {
-		e = ch.bind(bound{from: m.Exchange, to: name, key: ch.keyOf(m.Queue, m.RoutingKey), arguments: m.Arguments})
-	}
-	if e != nil {
-		return e
-	}
-	return answer(ch, m.NoWait, queueBindOk{})
-}
-
-func (ch *channel) unbindQueue(m queueUnbind) *exception {
-	name, e := ch.ownQueue(m.Queue)
-	if e == nil {
-		e = ch.unbind(bound{from: m.Exchange, to: name, key: ch.keyOf(m.Queue, m.RoutingKey), arguments: m.Arguments})
-	}
-	if e != nil {
-		return e
-	}
-	return answer(ch, false, queueUnbindOk{})
-}
-
-func (ch *channel) bindExchange(m exchangeBind) *exception {
-	if e := ch.bind(bound{m.Source, m.Destination, m.RoutingKey, m.Arguments, true}); e != nil {
-		return e
-	}
-	return answer(ch, m.NoWait, exchangeBindOk{})
-}
-
-func (ch *channel) unbindExchange(m exchangeUnbind) *exception {
-	if e := ch.unbind(bound{m.Source, m.Destination, m.RoutingKey, m.Arguments, true}); e != nil {
-		return e
-	}
-	return answer(ch, m.NoWait, exchangeUnbindOk{})
-}
-
-// ownQueue returns the name of a queue that the connection may bind.
-func (ch *channel) ownQueue(name string) (string, *exception) {
-	name, e := ch.queueName(name)
-	if e == nil {
-		_, e = ch.inspect(name)
-	}
-	return name, e
-}
-
-// keyOf returns the routing key that a method means if it leaves out queue and key.
-func (ch *channel) keyOf(queue, key string) string {
-	if queue == "" && key == "" {
-		return ch.lastQueue
-	}
-	return key
-}
-
-func (ch *channel) bind(b bound) *exception {
-	g := ch.connection.gateway
-	pattern, e := b.pattern(g)
-	if e != nil {
-		return e
-	}
-	_, err := front.Ask(g, mq.Bind{Exchange: b.from, Queue: b.to, Pattern: pattern, ToExchange: b.toExchange})
-	return b.exception(err)
-}
-
-func (ch *channel) unbind(b bound) *exception {
-	g := ch.connection.gateway
-	pattern, e := b.pattern(g)
-	if e != nil {
-		return e
-	}
-	err := front.Tell(g, mq.Unbind{Exchange: b.from, Queue: b.to, Pattern: pattern, ToExchange: b.toExchange})
-	if errors.Is(err, mq.ErrUnknownBinding) { // its purpose is fulfilled
-		return nil
-	}
-	return b.exception(err)
-}
-
-func (b bound) exception(err error) *exception {
-	if errors.Is(err, mq.ErrUnknownExchange) && b.toExchange {
-		return exchangeException(b.to, err) // the source has been found before
-	}
-	if errors.Is(err, mq.ErrUnknownQueue) {
-		return queueException(b.to, err)
-	}
-	return exchangeException(b.from, err)
-}
-
-// pattern returns what the exchange compares messages with: the routing key or, for
-// headers, the arguments.
-func (b bound) pattern(g *gateway) (string, *exception) {
-	if b.from == "" || b.toExchange && b.to == "" {
-		return "", errDefaultExchange()
-	}
-	x, err := front.Ask(g, mq.DescribeExchange{Exchange: b.from})
-	if err != nil {
-		return "", exchangeException(b.from, err)
-	}
-	if x.Type != mq.Headers {
-		return b.key, nil
-	}
-	sorted := slices.SortedStableFunc(slices.Values(b.arguments), func(a, b table.Field) int { return strings.Compare(a.Name, b.Name) })
-	return string(table.Append(nil, sorted...)), nil
 }

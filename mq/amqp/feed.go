@@ -4,18 +4,20 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"quorumlab/mq"
 )
 
 // feed gets the messages of a queue for all its consumers on this server. One command
-// fetches messages for all of them, and they take turns. Another command settles messages
-// for all of them. While such a command is in progress, more work collects for the next
-// one, so that the number of commands doesn't grow with the number of messages.
+// fetches messages for all of them, and they take turns. While such a command is in progress,
+// more work collects for the next one, so that the number of commands doesn't grow with the
+// number of messages.
 type feed struct {
 	gateway  *gateway
 	queue    string
 	received func(answer []byte, err error) // fetched, allocated once
+	counted  func(answer []byte, err error) // cancelOrphans, too
 
 	mu        sync.Mutex
 	consumers []*consumer // in the order in which they began
@@ -24,29 +26,14 @@ type feed struct {
 	single    bool        // only the first consumer gets messages
 	stop      func()      // ends the watch
 
-	ready    bool // there may be messages
-	fetching bool
-	asked    int         // number of messages
-	asking   []*consumer // for which they are
+	ready             bool // there may be messages
+	fetching          bool
+	asked             int         // number of messages
+	asking            []*consumer // for which they are
+	joins, joinsAsked uint64      // number of consumers that have joined: so far, and before the command
 
-	settling bool
-	waiting  [3][]mq.Lease // leases to be settled, by settlement
-}
-
-func newFeed(g *gateway, queue string) *feed {
-	f := &feed{gateway: g, queue: queue}
-	f.received = f.fetched
-	return f
-}
-
-// feed returns the feed of a queue that has consumers, or a new one for settling messages.
-func (g *gateway) feed(queue string) *feed {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if f := g.feeds[queue]; f != nil {
-		return f
-	}
-	return newFeed(g, queue)
+	doubtful bool // the queue has changed since the last command; perhaps it has been deleted
+	probing  bool // probe will be called
 }
 
 // add adds a consumer. It gets messages after resume.
@@ -54,16 +41,19 @@ func (g *gateway) add(x *consumer, queue string, single bool) {
 	g.mu.Lock()
 	f := g.feeds[queue]
 	if f == nil {
-		f = newFeed(g, queue)
+		f = &feed{gateway: g, queue: queue}
+		f.received, f.counted = f.fetched, f.cancelOrphans
 		g.feeds[queue] = f
 	}
 	f.mu.Lock()
 	f.consumers, f.single, f.ready = append(f.consumers, x), single, true
-	x.feed, x.joined = f, true
+	f.doubtful = true
+	f.joins++
+	x.feed, x.joined = f, f.joins
 	if f.stop == nil {
 		f.stop = g.Queue.Watch(queue, func() {
 			f.mu.Lock()
-			f.ready = true
+			f.ready, f.doubtful = true, true
 			f.mu.Unlock()
 			f.fetch()
 		})
@@ -80,8 +70,8 @@ func (f *feed) remove(x *consumer) {
 	isConsumer := func(y *consumer) bool { return x == y }
 	f.consumers = slices.DeleteFunc(f.consumers, isConsumer)
 	f.turns = slices.DeleteFunc(f.turns, isConsumer)
-	known := x.joined
-	x.joined, x.turning = false, false
+	known := x.joined > 0
+	x.joined, x.turning = 0, false
 	var successor *consumer
 	if len(f.consumers) > 0 {
 		successor = f.consumers[0]
@@ -105,7 +95,7 @@ func (f *feed) remove(x *consumer) {
 // resume lets a consumer take turns again.
 func (f *feed) resume(x *consumer) {
 	f.mu.Lock()
-	if x.joined && !x.turning && (!f.single || x == f.consumers[0]) {
+	if x.joined > 0 && !x.turning && (!f.single || x == f.consumers[0]) {
 		f.turns, x.turning = slices.Insert(f.turns, f.before(x.priority), x), true
 	}
 	f.mu.Unlock()
@@ -129,9 +119,19 @@ func resume(consumers []*consumer) {
 }
 
 // fetch asks for messages if there may be some and a consumer can take them.
-func (f *feed) fetch() {
+func (f *feed) fetch() { f.ask(false) }
+
+// probeDelay is how long a feed waits for a reason to fetch before it probes. So busy consumers
+// cause few extra commands.
+const probeDelay = 100 * time.Millisecond
+
+// probe asks for no messages, only to learn whether the queue still exists.
+func (f *feed) probe() { f.ask(true) }
+
+func (f *feed) ask(probe bool) {
 	f.mu.Lock()
-	if f.fetching || !f.ready {
+	f.probing = f.probing && !probe
+	if f.fetching || !f.ready || len(f.consumers) == 0 {
 		f.mu.Unlock()
 		return
 	}
@@ -146,25 +146,65 @@ func (f *feed) fetch() {
 		f.asking = append(f.asking, f.turns[i])
 		i++
 	}
-	n := f.asked
-	if n > 0 {
-		f.fetching, f.ready = true, false
+	if f.asked == 0 && !(probe && f.doubtful) {
+		if f.doubtful && !f.probing {
+			f.probing = true
+			time.AfterFunc(probeDelay, f.probe)
+		}
+		f.mu.Unlock()
+		return
 	}
+	f.fetching, f.ready, f.doubtful = true, false, false
+	f.joinsAsked = f.joins
+	n := f.asked
 	f.mu.Unlock()
-	if n > 0 {
-		f.gateway.Submit(mq.Receive{Queue: f.queue, Consumer: f.gateway.holder(), Max: n, Lease: mq.MaxLease}, f.received)
+	if n == 0 {
+		f.gateway.Submit(mq.Statistics{Queue: f.queue}, func(answer []byte, err error) {
+			f.cancelOrphans(answer, err)
+			f.pass(mq.Received{}, true)
+		})
+		return
+	}
+	f.gateway.Submit(mq.Statistics{Queue: f.queue}, f.counted)
+	f.gateway.Submit(mq.Receive{Queue: f.queue, Consumer: f.gateway.holder(), Max: n, Lease: mq.MaxLease}, f.received)
+}
+
+// cancelOrphans ends the consumers whose queue has been deleted. If there is a new queue with its
+// name, this one has fewer subscriptions than the feed has consumers, and the oldest are missing.
+func (f *feed) cancelOrphans(answer []byte, err error) {
+	if err != nil {
+		return
+	}
+	q, err := mq.Statistics{}.Result(answer)
+	if err != nil && !errors.Is(err, mq.ErrUnknownQueue) {
+		return
+	}
+	f.mu.Lock()
+	n := len(f.consumers)
+	for n > 0 && f.consumers[n-1].joined > f.joinsAsked { // the answer may not count these
+		n--
+	}
+	orphans := slices.Clone(f.consumers[:max(0, n-int(q.Subscriptions))])
+	f.mu.Unlock()
+	for _, x := range orphans {
+		x.cancelled()
+		f.remove(x)
 	}
 }
 
-// fetched passes messages to the consumers.
 func (f *feed) fetched(answer []byte, err error) {
 	var result mq.Received
 	if err == nil {
-		result, err = mq.Receive{}.Result(answer)
+		result, _ = mq.Receive{}.Result(answer) // after a refusal, the consumers or the gateway end
 	}
+	f.pass(result, len(answer) >= mq.MaxAnswerBytes)
+}
+
+// pass passes messages to the consumers. more tells that the queue may have further ones, although
+// these are fewer than were asked for.
+func (f *feed) pass(result mq.Received, more bool) {
 	f.mu.Lock()
-	f.fetching = false
-	f.ready = f.ready || len(result.Deliveries) == f.asked || len(answer) >= mq.MaxAnswerBytes
+	f.ready = f.ready || more || len(result.Deliveries) == f.asked
 	var automatic, left []mq.Lease
 	for _, d := range result.Deliveries {
 		switch x := f.deal(d, result.Now); {
@@ -179,17 +219,13 @@ func (f *feed) fetched(answer []byte, err error) {
 		waiting = append(waiting, x.unreserve()...)
 	}
 	f.mu.Unlock()
-	f.settle(acknowledged, automatic...)
-	f.settle(returned, left...)
-	if errors.Is(err, mq.ErrUnknownQueue) {
-		f.cancel()
-		return
-	}
-	if err != nil { // the gateway has ended, and its connections will be closed
-		return
-	}
-	f.fetch()
+	f.gateway.settle(f.queue, acknowledged, automatic...)
+	f.gateway.settle(f.queue, returned, left...)
+	f.mu.Lock()
+	f.fetching = false // only now, so that the next command comes after the returned messages
+	f.mu.Unlock()
 	resume(waiting)
+	f.fetch()
 }
 
 // deal passes a message to the next consumer that can take it, and returns the consumer.
@@ -211,15 +247,4 @@ func (f *feed) deal(d mq.Delivery, now machineTime) *consumer {
 func (f *feed) pause(i int) {
 	f.turns[i].turning = false
 	f.turns = slices.Delete(f.turns, i, i+1)
-}
-
-// cancel ends all consumers, because the queue has been deleted.
-func (f *feed) cancel() {
-	f.mu.Lock()
-	consumers := slices.Clone(f.consumers)
-	f.mu.Unlock()
-	for _, x := range consumers {
-		x.cancelled()
-		f.remove(x)
-	}
 }

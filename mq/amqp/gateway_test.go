@@ -62,21 +62,25 @@ func (p pipes) Accept() (net.Conn, error) {
 func (p pipes) Close() error   { close(p.closed); return nil }
 func (p pipes) Addr() net.Addr { return nil }
 
-// connect starts a server for a queue and returns a client's connection with it.
-func connect(t *testing.T, q amqp.Queue) *client.Connection {
+// listen starts a server for a queue, and returns how to connect with it.
+func listen(t *testing.T, q amqp.Queue) (dial func() (net.Conn, error)) {
 	l := pipes{make(chan net.Conn), make(chan struct{})}
 	s := &amqp.Server{Queue: q}
 	go s.Serve(l)
-	c, err := client.DialConfig("amqp://guest:guest@localhost/", client.Config{Dial: func(string, string) (net.Conn, error) {
+	t.Cleanup(func() { require.NoError(t, s.Shutdown(context.Background())) })
+	return func() (net.Conn, error) {
 		ours, theirs := net.Pipe()
 		l.connections <- theirs
 		return ours, nil
-	}})
+	}
+}
+
+// connect starts a server for a queue and returns a client's connection with it.
+func connect(t *testing.T, q amqp.Queue) *client.Connection {
+	dial := listen(t, q)
+	c, err := client.DialConfig("amqp://guest:guest@localhost/", client.Config{Dial: func(string, string) (net.Conn, error) { return dial() }})
 	require.NoError(t, err)
-	t.Cleanup(func() {
-		c.Close()
-		require.NoError(t, s.Shutdown(context.Background()))
-	})
+	t.Cleanup(func() { c.Close() })
 	return c
 }
 

@@ -92,10 +92,18 @@ func (c *connection) expect(id uint32) error {
 	}
 }
 
+// rabbitMQVersion is the release whose answers this server gives. Clients compare the server's
+// version with releases of RabbitMQ to find out what they can use.
+const rabbitMQVersion = "4.2.5"
+
 func serverProperties() []table.Field {
 	yes := table.Bool(true)
 	return []table.Field{
 		{Name: "product", Value: table.Text("Quorumlab")},
+		{Name: "version", Value: table.Text(rabbitMQVersion)},
+		{Name: "information", Value: table.Text("The version is that of RabbitMQ, whose extensions this server follows.")},
+		{Name: "copyright", Value: table.Text("The Quorumlab authors")},
+		{Name: "cluster_name", Value: table.Text("quorumlab")},
 		{Name: "platform", Value: table.Text("Go")},
 		{Name: "capabilities", Value: table.Table(
 			table.Field{Name: "publisher_confirms", Value: yes},
@@ -103,6 +111,7 @@ func serverProperties() []table.Field {
 			table.Field{Name: "basic.nack", Value: yes},
 			table.Field{Name: "consumer_cancel_notify", Value: yes},
 			table.Field{Name: "connection.blocked", Value: yes},
+			table.Field{Name: "consumer_priorities", Value: yes},
 			table.Field{Name: "authentication_failure_close", Value: yes},
 			table.Field{Name: "per_consumer_qos", Value: yes},
 			table.Field{Name: "direct_reply_to", Value: yes},
@@ -121,8 +130,12 @@ func (c *connection) logIn(m connectionStartOk) error {
 			yes, _ := v.Bool()
 			return yes
 		}
-		c.able = capabilities{is("consumer_cancel_notify"), is("connection.blocked"), is("authentication_failure_close")}
+		c.able = capabilities{
+			cancelNotify: is("consumer_cancel_notify"), blocked: is("connection.blocked"), authFailure: is("authentication_failure_close"),
+		}
 	}
+	product, _ := table.Find(m.ClientProperties, "product")
+	c.able.livePrefetch = product.String() == "py-amqp"
 	var password string
 	switch m.Mechanism {
 	case "PLAIN":

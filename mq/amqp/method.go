@@ -36,7 +36,9 @@ func (ch *channel) quick(id uint32, r *reader) *exception {
 	ch.publishing.Wait()
 	switch {
 	case id == idChannelClose:
-		ch.release()
+		if ch.release(); ch.consumed {
+			ch.connection.gateway.flush()
+		}
 		delete(ch.connection.channels, ch.number)
 		return answer(ch, false, channelCloseOk{})
 	case id == idChannelCloseOk:

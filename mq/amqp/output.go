@@ -99,7 +99,7 @@ func (o *output) startHeartbeats(interval time.Duration) {
 	})
 }
 
-// close writes what is left and closes the connection.
+// close writes what is left, and nothing after it.
 func (o *output) close() {
 	o.to.SetWriteDeadline(time.Now().Add(closeTimeout))
 	o.mu.Lock()
@@ -111,5 +111,4 @@ func (o *output) close() {
 	if o.beat != nil {
 		o.beat.Stop()
 	}
-	o.to.Close()
 }

@@ -1,6 +1,7 @@
 package amqp
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"strconv"
@@ -86,9 +87,11 @@ func (p *properties) headers() []table.Field {
 	return fields
 }
 
-// immediately replaces a time to live of zero. Such messages reach only consumers that
-// wait for them already, and those need a moment to get them.
-const immediately = 100 * time.Millisecond
+// timeToLive converts milliseconds. With zero, messages reach only consumers that wait for them
+// already, and those need a moment to get them.
+func timeToLive(milliseconds int64) time.Duration {
+	return time.Duration(cmp.Or(milliseconds, 100)) * time.Millisecond
+}
 
 // expiration returns the time to live, which is a text with a number of milliseconds.
 func (p *properties) expiration() (time.Duration, *exception) {
@@ -96,14 +99,11 @@ func (p *properties) expiration() (time.Duration, *exception) {
 		return 0, nil
 	}
 	text := p.text(propertyExpiration)
-	ms, err := strconv.ParseUint(text, 10, 32)
-	if err != nil {
-		return 0, refuse(preconditionFailed, "invalid expiration '%s': must be a number of milliseconds, 0 to %d", text, uint32(1<<32-1))
+	ms, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || ms < 0 || ms > maxMilliseconds {
+		return 0, refuse(preconditionFailed, "invalid expiration '%s': must be a number of milliseconds, 0 to %d", text, int64(maxMilliseconds))
 	}
-	if ms == 0 {
-		return immediately, nil
-	}
-	return time.Duration(ms) * time.Millisecond, nil
+	return timeToLive(ms), nil
 }
 
 // setHeaders replaces headers, or adds them.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorumlab/mq"
+	"quorumlab/mq/table"
 )
 
 // maxMessage is the length of the longest message.
@@ -19,8 +20,7 @@ func (ch *channel) publish(encoded, body []byte) *exception {
 		return e
 	}
 	if ch.tx != nil {
-		c.Messages, c.Properties = [][]byte{slices.Clone(body)}, slices.Clone(c.Properties)
-		ch.tx.publishes = append(ch.tx.publishes, c)
+		ch.postpone(c, body)
 		return nil
 	}
 	ch.message[0] = body
@@ -62,15 +62,24 @@ func (ch *channel) examine(c *mq.Publish) *exception {
 		return e
 	}
 	c.Priority = p.priority()
-	if user := p.text(propertyUserId); user != "" && user != ch.connection.user {
+	if user := p.text(propertyUserId); p[propertyUserId] != nil && user != ch.connection.user {
 		return refuse(preconditionFailed, "user_id property set to '%s' but authenticated user was '%s'", user, ch.connection.user)
 	}
+	var copies []table.Value
 	if bytes.Contains(p[propertyHeaders], []byte(mq.HeaderCC)) { // rarely, so usually nothing has to be decoded
 		for _, h := range p.headers() {
-			if _, ok := h.Array(); !ok && (h.Name == mq.HeaderCC || h.Name == mq.HeaderBCC) {
+			if h.Name != mq.HeaderCC && h.Name != mq.HeaderBCC {
+				continue
+			}
+			keys, ok := h.Array()
+			if !ok {
 				return refuse(preconditionFailed, "invalid message: {unacceptable_type_in_header,\"%s\",%s}", h.Name, h.TypeName())
 			}
+			copies = append(copies, keys...)
 		}
+	}
+	if p.addSubstitutes(c.Key, copies) {
+		c.Properties = p.encode()
 	}
 	if p.text(propertyReplyTo) == replyTo {
 		queue := ch.replyQueue()
@@ -107,9 +116,9 @@ func (ch *channel) outcome(exchange string, answer []byte, err error) (accepted 
 func publishException(exchange string, err *mq.Error) *exception {
 	switch err.Code {
 	case mq.ErrUnknownExchange:
-		return refuse(notFound, "no exchange '%s' in vhost '/'", exchange)
+		return refuse(notFound, "no %s", exchangeText(exchange))
 	case mq.ErrInternal:
-		return refuse(accessRefused, "cannot publish to internal exchange '%s' in vhost '/'", exchange)
+		return refuse(accessRefused, "cannot publish to internal %s", exchangeText(exchange))
 	}
 	return refuse(preconditionFailed, "%v", err)
 }

@@ -14,61 +14,89 @@ import (
 func randomName(prefix string) string {
 	random := make([]byte, 16)
 	rand.Read(random)
-	return prefix + "." + base64.RawURLEncoding.EncodeToString(random)
+	return prefix + base64.RawURLEncoding.EncodeToString(random)
 }
 
 // reserved begins the names that only the server may give.
 const reserved = "amq."
 
+// withoutLineBreaks cleans a name, as RabbitMQ does when it declares, binds and deletes.
+var withoutLineBreaks = strings.NewReplacer("\r", "", "\n", "").Replace
+
 func (ch *channel) declareQueue(m queueDeclare) *exception {
-	c := ch.connection
-	name := strings.NewReplacer("\r", "", "\n", "").Replace(m.Queue)
-	if name == "" && !m.Passive {
-		name = randomName("amq.gen")
-	} else if m.Passive || strings.HasPrefix(name, reserved) {
-		q, e := ch.inspect(name)
-		if e != nil && e.code == notFound && !m.Passive {
-			return refuse(accessRefused, "queue name '%s' contains reserved prefix 'amq.*'", name)
+	name := withoutLineBreaks(m.Queue)
+	var q mq.QueueStatistics
+	var e *exception
+	switch {
+	case strings.HasPrefix(name, replyTo):
+		q, e = ch.inspectReplies(name)
+	case m.Passive:
+		if q, e = ch.inspect(name); e == nil {
+			ch.renew(name, q.Options)
 		}
-		if e != nil {
-			return e
-		}
-		return ch.declaredQueue(m, name, q)
+	case strings.HasPrefix(name, reserved):
+		e = refuse(accessRefused, "queue name '%s' contains reserved prefix 'amq.*'", name)
+	case name == "" && typeOf(m.Arguments) == quorum:
+		e = refuse(preconditionFailed, "Cannot declare a server-named queue for type rabbit_quorum_queue")
+	case name == "":
+		name = randomName("amq.gen-")
+		fallthrough
+	default:
+		q, e = ch.createQueue(name, m)
 	}
-	options, e := queueOptions(name, m)
 	if e != nil {
 		return e
 	}
+	ch.lastQueue = name
+	return answer(ch, m.NoWait, queueDeclareOk{Queue: name, MessageCount: uint32(q.Ready), ConsumerCount: uint32(q.Subscriptions)})
+}
+
+// createQueue declares a queue, which may exist already with equivalent properties. These need
+// not be valid for a new queue.
+func (ch *channel) createQueue(name string, m queueDeclare) (mq.QueueStatistics, *exception) {
+	c := ch.connection
+	options, invalid := queueOptions(name, m)
 	if m.Exclusive {
 		options.Owner = c.owner
 	}
-	declared, err := front.Ask(c.gateway, mq.DeclareQueue{Queue: name, Options: options})
-	switch {
-	case err == nil && declared.Created:
-		if m.Exclusive {
-			c.mu.Lock()
-			c.exclusive[name] = true
-			c.mu.Unlock()
+	for {
+		if invalid == nil {
+			declared, err := front.Ask(c.gateway, mq.DeclareQueue{Queue: name, Options: options})
+			if err != nil && !errors.Is(err, mq.ErrMismatch) {
+				return mq.QueueStatistics{}, queueException(name, err)
+			}
+			if declared.Created {
+				if m.Exclusive {
+					c.own(name)
+				}
+				return mq.QueueStatistics{}, nil
+			}
 		}
-		return ch.declaredQueue(m, name, mq.QueueStatistics{})
-	case err != nil && !errors.Is(err, mq.ErrMismatch):
-		return queueException(name, err)
-	}
-	q, e := ch.inspect(name)
-	if e != nil {
-		return e
-	}
-	if err != nil {
-		if e := queueDifference(name, options, q.Options); e != nil {
-			return e
+		q, e := ch.inspect(name)
+		switch {
+		case e == nil:
+			if e = queueDifference(name, m, q.Options); e == nil && q.Options != options {
+				ch.renew(name, q.Options)
+			}
+			return q, e
+		case e.code != notFound:
+			return q, e
+		case invalid != nil:
+			return q, invalid
 		}
+		// The queue has been deleted in the meantime.
 	}
-	return ch.declaredQueue(m, name, q)
 }
 
-func (ch *channel) declaredQueue(m queueDeclare, name string, q mq.QueueStatistics) *exception {
-	ch.lastQueue = name
-	return answer(ch, m.NoWait, queueDeclareOk{Queue: name, MessageCount: uint32(q.Ready), ConsumerCount: uint32(q.Subscriptions)})
+// renew counts as a use of a queue with x-expires, as every declaration must.
+func (ch *channel) renew(name string, o mq.QueueOptions) {
+	if o.Expires == 0 {
+		return
+	}
+	g := ch.connection.gateway
+	if declared, _ := front.Ask(g, mq.DeclareQueue{Queue: name, Options: o}); declared.Created { // it had just been deleted
+		_, _ = front.Ask(g, mq.DeleteQueue{Queue: name, IfUnused: true, IfEmpty: true})
+	}
 }
 
 func (ch *channel) purgeQueue(m queuePurge) *exception {
@@ -91,22 +119,76 @@ func (ch *channel) deleteQueue(m queueDelete) *exception {
 	if e != nil {
 		return e
 	}
-	c := ch.connection
-	if _, e := ch.inspect(name); e != nil && e.code != notFound {
-		return e
-	}
-	removed, err := front.Ask(c.gateway, mq.DeleteQueue{Queue: name, IfUnused: m.IfUnused, IfEmpty: m.IfEmpty})
+	name = withoutLineBreaks(name)
+	q, e := ch.inspect(name)
 	switch {
-	case errors.Is(err, mq.ErrUnknownQueue): // its purpose is fulfilled
+	case e != nil && e.code == notFound: // its purpose is fulfilled
+		return answer(ch, m.NoWait, queueDeleteOk{})
+	case e != nil:
+		return e
+	case isQuorum(q.Options) && (m.IfUnused || m.IfEmpty):
+		flag := "if-empty"
+		if m.IfUnused {
+			flag = "if-unused"
+		}
+		return refuse(notImplemented, "cannot delete %s. queue.delete operations with %s flag set are not supported by quorum queues", queueText(name), flag)
+	}
+	c := ch.connection
+	_, err := front.Ask(c.gateway, mq.DeleteQueue{Queue: name, IfUnused: m.IfUnused, IfEmpty: m.IfEmpty, Owner: q.Options.Owner})
+	switch {
+	case errors.Is(err, mq.ErrNotEmpty), errors.Is(err, mq.ErrInUse) && m.IfEmpty && q.Ready > 0:
+		return refuse(preconditionFailed, "%s not empty", queueText(name))
 	case errors.Is(err, mq.ErrInUse):
-		return refuse(preconditionFailed, "queue '%s' in vhost '/' in use", name)
-	case errors.Is(err, mq.ErrNotEmpty):
-		return refuse(preconditionFailed, "queue '%s' in vhost '/' is not empty", name)
-	case err != nil:
+		return refuse(preconditionFailed, "%s in use", queueText(name))
+	case err != nil && !errors.Is(err, mq.ErrUnknownQueue):
 		return queueException(name, err)
 	}
 	c.mu.Lock()
 	delete(c.exclusive, name)
 	c.mu.Unlock()
-	return answer(ch, m.NoWait, queueDeleteOk{MessageCount: uint32(removed.Messages)})
+	return answer(ch, m.NoWait, queueDeleteOk{MessageCount: uint32(q.Ready)}) // unacknowledged messages don't count
+}
+
+// queueName returns the name that a method means if it leaves out the queue's.
+func (ch *channel) queueName(name string) (string, *exception) {
+	if name != "" {
+		return name, nil
+	}
+	if ch.lastQueue == "" {
+		return "", refuse(notFound, "no previously declared queue")
+	}
+	return ch.lastQueue, nil
+}
+
+// inspect describes a queue that the connection may use.
+func (ch *channel) inspect(name string) (mq.QueueStatistics, *exception) {
+	q, err := front.Ask(ch.connection.gateway, mq.Statistics{Queue: name})
+	if err != nil {
+		return q, queueException(name, err)
+	}
+	if q.Options.Owner != 0 && q.Options.Owner != ch.connection.owner {
+		return q, lockedQueue(name)
+	}
+	return q, nil
+}
+
+func queueText(name string) string { return "queue '" + name + "' in vhost '/'" }
+
+func lockedQueue(name string) *exception {
+	return refuse(resourceLocked, "cannot obtain exclusive access to locked %s. It could be originally declared on another "+
+		"connection or the exclusive property value does not match that of the original declaration.", queueText(name))
+}
+
+func queueException(name string, err error) *exception {
+	switch {
+	case errors.Is(err, mq.ErrUnknownQueue):
+		return refuse(notFound, "no %s", queueText(name))
+	case errors.Is(err, mq.ErrUnknownGateway):
+		return refuse(connectionForced, "the server was cut off from the queue; connect again")
+	}
+	var refused *mq.Error
+	if errors.As(err, &refused) {
+		return refuse(preconditionFailed, "%s: %v", queueText(name), err)
+	}
+	return refuse(internalError, "%v", err)
 }

@@ -59,6 +59,7 @@ type gateway struct {
 	*frontend.Gateway
 	mu    sync.Mutex
 	feeds map[string]*feed // those with consumers, by queue
+	acks  acknowledgements
 }
 
 // holder is the consumer that holds the leases of all messages.

@@ -1,6 +1,9 @@
 package amqp
 
 import (
+	"slices"
+	"sync"
+
 	"quorumlab/mq"
 )
 
@@ -20,23 +23,44 @@ func returnOrReject(requeue bool) settlement {
 	return rejected
 }
 
-// settle handles ack, nack and reject.
+// settle handles ack, nack and reject. In a transaction, they take effect with the commit.
 func (ch *channel) settle(tag uint64, multiple bool, how settlement) *exception {
-	if ch.tx != nil {
-		ch.tx.settlements = append(ch.tx.settlements, settleRequest{tag, multiple, how})
-		return nil
-	}
 	c := ch.connection
 	c.mu.Lock()
 	taken, ok := ch.unsettled.take(tag, multiple)
-	relieved := ch.relieve(taken)
+	if ch.tx != nil {
+		ch.unsettled.postpone(taken, how)
+		taken = nil
+	}
 	c.mu.Unlock()
 	if !ok {
 		return refuse(preconditionFailed, "unknown delivery tag %d", tag)
 	}
-	settleAll(taken, how)
-	resume(relieved)
+	ch.finish(taken, how)
 	return nil
+}
+
+// recover returns all unsettled messages to their queues, at once even in a transaction.
+func (ch *channel) recover(requeue, async bool) *exception {
+	if !requeue {
+		return refuse(notImplemented, "requeue=false")
+	}
+	ch.connection.mu.Lock()
+	taken, _ := ch.unsettled.take(0, true)
+	ch.connection.mu.Unlock()
+	ch.finish(taken, returned)
+	return answer(ch, async, basicRecoverOk{})
+}
+
+// finish settles messages that have been taken from the unsettled ones. Only then may their
+// consumers ask for more, so that returned messages come before those behind them.
+func (ch *channel) finish(taken []delivery, how settlement) {
+	c := ch.connection
+	c.gateway.settleAll(taken, how)
+	c.mu.Lock()
+	relieved := ch.relieve(taken)
+	c.mu.Unlock()
+	resume(relieved)
 }
 
 // relieve counts settled messages and returns the consumers that can take more because of
@@ -58,80 +82,108 @@ func (ch *channel) relieve(taken []delivery) []*consumer {
 	return ch.relieved(nil)
 }
 
-// recover returns all unsettled messages to their queues.
-func (ch *channel) recover(requeue, async bool) *exception {
-	if !requeue {
-		return refuse(notImplemented, "requeue=false")
-	}
-	if e := ch.settle(0, true, returned); e != nil || async {
-		return e
-	}
-	return answer(ch, false, basicRecoverOk{})
-}
-
 // settleAll settles messages of any queues.
-func settleAll(list []delivery, how settlement) {
+func (g *gateway) settleAll(list []delivery, how settlement) {
 	var leases []mq.Lease
 	for i, d := range list {
-		if !d.settled {
-			leases = append(leases, d.lease)
-		}
-		if i == len(list)-1 || list[i+1].feed != d.feed {
-			d.feed.settle(how, leases...)
-			leases = leases[:0]
+		leases = append(leases, d.lease)
+		if i == len(list)-1 || list[i+1].queue != d.queue {
+			g.settle(d.queue, how, leases...)
+			leases = nil
 		}
 	}
 }
 
-// settle settles messages of the queue, now or with the next command.
-func (f *feed) settle(how settlement, leases ...mq.Lease) {
+// acknowledgements wait while earlier ones are under way, and then share commands. Other
+// settlements can't wait: the client's next method may depend on them, or delete the queue
+// before a rejected message has become a dead letter.
+type acknowledgements struct {
+	mu      sync.Mutex
+	sending bool
+	leases  map[string][]mq.Lease // by queue
+	flushes []chan struct{}       // to be closed when the leases are settled
+}
+
+// settle settles messages of a queue. It keeps the list of leases.
+func (g *gateway) settle(queue string, how settlement, leases ...mq.Lease) {
+	if how != acknowledged {
+		g.send(queue, how, leases, nil)
+	} else if len(leases) > 0 {
+		g.acks.mu.Lock()
+		if g.acks.leases == nil {
+			g.acks.leases = map[string][]mq.Lease{}
+		}
+		g.acks.leases[queue] = append(g.acks.leases[queue], leases...)
+		g.acknowledgeAndUnlock()
+	}
+}
+
+// flush waits until all settlements and other commands so far have been applied. Then clients of
+// other servers see their effects, and a crash can't undo them.
+func (g *gateway) flush() {
+	done := make(chan struct{})
+	g.acks.mu.Lock()
+	g.acks.flushes = append(g.acks.flushes, done)
+	g.acknowledgeAndUnlock()
+	<-done
+}
+
+// acknowledgeAndUnlock sends the acknowledgements that wait, unless others are under way.
+func (g *gateway) acknowledgeAndUnlock() {
+	a := &g.acks
+	leases, flushes := a.leases, a.flushes
+	if a.sending || len(leases)+len(flushes) == 0 {
+		a.mu.Unlock()
+		return
+	}
+	a.sending, a.leases, a.flushes = true, nil, nil
+	a.mu.Unlock()
+	next := func([]byte, error) {
+		for _, done := range flushes {
+			close(done)
+		}
+		a.mu.Lock()
+		a.sending = false
+		g.acknowledgeAndUnlock()
+	}
 	if len(leases) == 0 {
-		return
+		g.Submit(mq.DescribeProducer{}, next) // has no effect, but is answered after the commands before it
 	}
-	f.mu.Lock()
-	f.waiting[how] = append(f.waiting[how], leases...)
-	if f.settling {
-		f.mu.Unlock()
-		return
-	}
-	f.settling = true
-	f.mu.Unlock()
-	f.settleNext()
-}
-
-// settleNext sends the next command, if leases are waiting.
-func (f *feed) settleNext() {
-	f.mu.Lock()
-	how := acknowledged
-	for how < rejected && len(f.waiting[how]) == 0 {
-		how++
-	}
-	leases := f.waiting[how]
-	n := min(len(leases), mq.MaxBatch)
-	f.waiting[how] = leases[n:]
-	f.settling = n > 0
-	f.mu.Unlock()
-	if n == 0 {
-		return
-	}
-	leases = leases[:n:n]
-	f.gateway.Submit(f.settlement(how, leases), func(answer []byte, err error) {
-		if err == nil && answer[0] != 0 && n > 1 {
-			// One lease has ended, perhaps because the queue was deleted and declared again.
-			for i := range leases {
-				f.gateway.Submit(f.settlement(how, leases[i:i+1]), nil)
-			}
+	left := len(leases)
+	for queue, list := range leases {
+		if left--; left > 0 {
+			g.send(queue, acknowledged, list, nil)
+		} else {
+			g.send(queue, acknowledged, list, next)
 		}
-		f.settleNext()
-	})
+	}
 }
 
-func (f *feed) settlement(how settlement, leases []mq.Lease) mq.Command {
+// send sends the commands for any number of leases. done, which may be nil, gets the last answer.
+func (g *gateway) send(queue string, how settlement, leases []mq.Lease, done func(answer []byte, err error)) {
+	for part := range slices.Chunk(leases, mq.MaxBatch) {
+		leases = leases[len(part):]
+		last := len(leases) == 0
+		g.Submit(g.settlement(queue, how, part), func(answer []byte, err error) {
+			if err == nil && answer[0] != 0 && len(part) > 1 {
+				// One lease has ended, perhaps because the queue was deleted and declared again.
+				for i := range part {
+					g.Submit(g.settlement(queue, how, part[i:i+1]), nil)
+				}
+			}
+			if last && done != nil {
+				done(answer, err)
+			}
+		})
+	}
+}
+
+func (g *gateway) settlement(queue string, how settlement, leases []mq.Lease) mq.Command {
 	switch how {
 	case acknowledged:
-		return mq.Acknowledge{Queue: f.queue, Consumer: f.gateway.holder(), Leases: leases}
-	case returned:
-		return mq.Return{Queue: f.queue, Consumer: f.gateway.holder(), Leases: leases}
+		return mq.Acknowledge{Queue: queue, Consumer: g.holder(), Leases: leases}
+	case rejected:
+		return mq.Reject{Queue: queue, Consumer: g.holder(), Leases: leases}
 	}
-	return mq.Reject{Queue: f.queue, Consumer: f.gateway.holder(), Leases: leases}
+	return mq.Return{Queue: queue, Consumer: g.holder(), Leases: leases}
 }

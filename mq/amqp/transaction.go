@@ -1,22 +1,17 @@
 package amqp
 
 import (
+	"slices"
 	"sync"
 
 	"quorumlab/mq"
 )
 
-// transaction collects what a client has done since the last commit. It only delays:
-// messages and settlements are applied one by one, as in RabbitMQ.
+// transaction collects the messages that a client has published since the last commit. Its
+// settlements are in [deliveries]. A transaction only delays: as in RabbitMQ, messages are
+// published one by one.
 type transaction struct {
-	publishes   []mq.Publish
-	settlements []settleRequest
-}
-
-type settleRequest struct {
-	tag      uint64
-	multiple bool
-	how      settlement
+	publishes []mq.Publish
 }
 
 func (ch *channel) transact(id uint32) *exception {
@@ -32,37 +27,67 @@ func (ch *channel) transact(id uint32) *exception {
 		return refuse(preconditionFailed, "channel is not transactional")
 	case id == idTxRollback:
 		ch.tx = new(transaction)
+		ch.connection.mu.Lock()
+		ch.unsettled.rollBack()
+		ch.connection.mu.Unlock()
 		return answer(ch, false, txRollbackOk{})
 	}
 	ch.later(id, ch.commit)
 	return nil
 }
 
+// postpone adds a message to the transaction. A wrong exchange closes the channel now, before a
+// commit can publish other messages.
+func (ch *channel) postpone(c mq.Publish, body []byte) {
+	checked := len(ch.tx.publishes) > 0 && ch.tx.publishes[len(ch.tx.publishes)-1].Exchange == c.Exchange
+	c.Messages, c.Properties = [][]byte{slices.Clone(body)}, slices.Clone(c.Properties)
+	ch.tx.publishes = append(ch.tx.publishes, c)
+	if checked || c.Exchange == "" {
+		return
+	}
+	describe := mq.DescribeExchange{Exchange: c.Exchange}
+	ch.publishing.Add(1)
+	ch.connection.gateway.Submit(describe, func(answer []byte, err error) {
+		defer ch.publishing.Done()
+		if x, refused := describe.Result(answer); err == nil && refused == nil && x.Options.Internal {
+			ch.failLater(idBasicPublish, publishException(c.Exchange, &mq.Error{Code: mq.ErrInternal}))
+		} else if err == nil && refused != nil {
+			ch.failLater(idBasicPublish, exchangeException(c.Exchange, refused))
+		}
+	})
+}
+
+// commit settles messages only when all published ones have been stored. Otherwise, a client that
+// moves a message to another queue could lose it.
 func (ch *channel) commit() *exception {
-	tx := ch.tx
-	ch.tx = nil
-	defer func() { ch.tx = new(transaction) }()
+	c, publishes := ch.connection, ch.tx.publishes
+	ch.tx = new(transaction)
 	var answers sync.WaitGroup
 	failed := false // written by one goroutine, see Queue
-	for _, c := range tx.publishes {
+	for _, m := range publishes {
 		answers.Add(1)
-		ch.connection.gateway.Submit(c, func(answer []byte, err error) {
+		c.gateway.Submit(m, func(answer []byte, err error) {
 			defer answers.Done()
-			accepted := ch.outcome(c.Exchange, answer, err)
-			if result, err := c.Result(answer); accepted && c.Mandatory && (err != nil || result.Copies == 0) {
-				ch.giveBack(c)
+			accepted := ch.outcome(m.Exchange, answer, err)
+			if result, err := m.Result(answer); accepted && m.Mandatory && (err != nil || result.Copies == 0) {
+				ch.giveBack(m)
 			}
 			failed = failed || !accepted
 		})
 	}
-	for _, s := range tx.settlements {
-		if e := ch.settle(s.tag, s.multiple, s.how); e != nil {
-			return e
-		}
-	}
 	answers.Wait()
 	if failed {
 		return refuse(preconditionFailed, "partial tx completion")
+	}
+	c.mu.Lock()
+	postponed := ch.unsettled.postponed
+	ch.unsettled.postponed = nil
+	c.mu.Unlock()
+	for _, p := range postponed {
+		ch.finish(p.list, p.how)
+	}
+	if len(postponed) > 0 {
+		c.gateway.flush()
 	}
 	return answer(ch, false, txCommitOk{})
 }

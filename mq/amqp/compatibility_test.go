@@ -1,0 +1,79 @@
+package amqp_test
+
+import (
+	"testing"
+
+	client "github.com/rabbitmq/amqp091-go"
+	"github.com/stretchr/testify/require"
+)
+
+// These tests keep answers of RabbitMQ 4.2 that TestLikeRabbitMQ checks only with the broker.
+
+func TestDeclarationsAsInRabbitMQ(t *testing.T) {
+	url := serve(t)
+	ch := open(t, dial(t, url))
+	declare(t, ch, "q", nil)
+	for _, c := range []struct {
+		name               string
+		durable, exclusive bool
+		arguments          client.Table
+		refusal            string
+	}{
+		{"q", true, false, client.Table{"x-queue-type": "classic", "note": 1}, ""},
+		{"long", true, false, client.Table{"x-message-ttl": sixtyDays, "x-expires": sixtyDays, "x-ha-policy": "all"}, ""},
+		{"amq.rabbitmq.reply-to", false, false, nil, ""},
+		{"q", true, true, nil, "RESOURCE_LOCKED"},
+		{"new", true, true, client.Table{"x-queue-type": "quorum"}, "invalid property 'exclusive-owner'"},
+		{"new", false, false, client.Table{"x-queue-type": "quorum"}, "invalid property 'non-durable'"},
+		{"new", true, false, client.Table{"x-queue-type": "quorum", "x-max-priority": 3}, "of queue type rabbit_quorum_queue"},
+		{"new", true, false, client.Table{"x-delivery-limit": 3}, "of queue type rabbit_classic_queue"},
+	} {
+		_, err := open(t, dial(t, url)).QueueDeclare(c.name, c.durable, false, c.exclusive, false, c.arguments)
+		if c.refusal == "" {
+			require.NoError(t, err, c)
+		} else {
+			require.ErrorContains(t, err, c.refusal)
+		}
+	}
+	declare(t, ch, "quorum", client.Table{"x-queue-type": "quorum"})
+	require.NoError(t, ch.Qos(1, 0, true))
+	_, err := ch.Consume("quorum", "", false, false, false, false, nil)
+	require.ErrorContains(t, err, "does not support global qos")
+}
+
+func TestWildcardInsideWord(t *testing.T) {
+	ch := open(t, dial(t, serve(t)))
+	declare(t, ch, "q", nil)
+	require.NoError(t, ch.QueueBind("q", "*.c#", "amq.topic", false, nil))
+	for _, key := range []string{"lang.c", "lang.c*", "lang.c.x", "lang.c#"} {
+		publish(t, ch, "amq.topic", key, text(key))
+	}
+	d := take(t, ch, "q")
+	require.Equal(t, "lang.c#", d.RoutingKey)
+	require.Empty(t, d.Headers)
+	require.Empty(t, get(t, ch, "q"))
+}
+
+// Celery raises its prefetch for each task with a countdown. For other clients, a new prefetch
+// concerns only new consumers.
+func TestPrefetchOfRunningConsumer(t *testing.T) {
+	for product, waiting := range map[string]int{"py-amqp": 0, "other": 1} {
+		c, err := client.DialConfig(serve(t), client.Config{Properties: client.Table{"product": product}})
+		require.NoError(t, err)
+		defer c.Close()
+		require.Equal(t, "4.2.5", c.Properties["version"])
+		ch := open(t, c)
+		declare(t, ch, "q", nil)
+		publish(t, ch, "", "q", text("later"))
+		publish(t, ch, "", "q", text("now"))
+		require.NoError(t, ch.Qos(1, 0, false))
+		messages, err := ch.Consume("q", "", false, false, false, false, nil)
+		require.NoError(t, err)
+		next(t, messages)
+		require.NoError(t, ch.Qos(2, 0, false))
+		if waiting == 0 {
+			next(t, messages)
+		}
+		require.Len(t, get(t, ch, "q"), waiting, product)
+	}
+}

@@ -1,0 +1,98 @@
+package amqp
+
+import (
+	"slices"
+	"strings"
+
+	"quorumlab/mq"
+	"quorumlab/mq/table"
+)
+
+// remembered returns the arguments of a declaration, with which later ones are compared, as a
+// text for the queue. It contains whether the object is durable, because that makes no
+// other difference: everything is.
+func remembered(arguments []table.Field, durable bool) string {
+	arguments = slices.DeleteFunc(slices.Clone(arguments), func(a table.Field) bool { return a.Name == "durable" })
+	return sortedTable(append(arguments, table.Field{Name: "durable", Value: table.Bool(durable)}))
+}
+
+// recall decodes what remembered has returned.
+func recall(text string) []table.Field {
+	fields, _, _ := table.Cut([]byte(text))
+	return fields
+}
+
+func sortedTable(fields []table.Field) string {
+	sorted := slices.SortedStableFunc(slices.Values(fields), func(a, b table.Field) int { return strings.Compare(a.Name, b.Name) })
+	return string(table.Append(nil, sorted...))
+}
+
+// isDurable reports whether an object was declared as durable. So are those that weren't
+// declared through AMQP.
+func isDurable(arguments []table.Field) bool {
+	v, _ := table.Find(arguments, "durable")
+	durable, known := v.Bool()
+	return durable || !known
+}
+
+// queueDifference returns an exception if a declaration differs from the existing queue, which
+// belongs to no other connection. Only the arguments of the queue's type are compared.
+func queueDifference(name string, m queueDeclare, current mq.QueueOptions) *exception {
+	what, arguments := queueText(name), recall(current.Arguments)
+	switch {
+	case m.Exclusive != (current.Owner != 0):
+		return lockedQueue(name)
+	case m.Durable != isDurable(arguments) && !m.Exclusive: // an exclusive queue is never durable
+		return differs(what, "durable", m.Durable, !m.Durable)
+	case m.AutoDelete != current.AutoDelete:
+		return differs(what, "auto_delete", m.AutoDelete, current.AutoDelete)
+	}
+	defaultType := []table.Field{{Name: "x-queue-type", Value: table.Text("classic")}}
+	given, arguments := slices.Concat(m.Arguments, defaultType), slices.Concat(arguments, defaultType)
+	for _, a := range queueArguments {
+		if e := argumentDifference(what, a.name, given, arguments); e != nil && a.types&typeOf(arguments) != 0 {
+			return e
+		}
+	}
+	return nil
+}
+
+// exchangeDifference returns an exception if a declaration differs from the existing exchange.
+func exchangeDifference(m exchangeDeclare, current mq.ExchangeState) *exception {
+	what, arguments := exchangeText(m.Exchange), recall(current.Options.Arguments)
+	switch {
+	case exchangeTypes[m.Type] != current.Type:
+		return differs(what, "type", m.Type, current.Type)
+	case m.Durable != isDurable(arguments):
+		return differs(what, "durable", m.Durable, !m.Durable)
+	case m.AutoDelete != current.Options.AutoDelete:
+		return differs(what, "auto_delete", m.AutoDelete, current.Options.AutoDelete)
+	case m.Internal != current.Options.Internal:
+		return differs(what, "internal", m.Internal, current.Options.Internal)
+	}
+	return argumentDifference(what, "alternate-exchange", m.Arguments, arguments)
+}
+
+// argumentDifference compares one argument. The width of a number makes no difference.
+func argumentDifference(what, name string, given, current []table.Field) *exception {
+	const format = "inequivalent arg '%s' for %s: received %s but current is %s"
+	a, isGiven := table.Find(given, name)
+	b, isCurrent := table.Find(current, name)
+	_, aIsText := a.Text()
+	_, bIsText := b.Text()
+	switch {
+	case !isGiven && !isCurrent:
+		return nil
+	case !isCurrent:
+		return refuse(preconditionFailed, format, name, what, describeValue(a), "none")
+	case !isGiven:
+		return refuse(preconditionFailed, format, name, what, "none", describeValue(b))
+	case aIsText != bIsText || a.String() != b.String():
+		return differs(what, name, a, b)
+	}
+	return nil
+}
+
+func differs(what, name string, given, current any) *exception {
+	return refuse(preconditionFailed, "inequivalent arg '%s' for %s: received '%v' but current is '%v'", name, what, given, current)
+}

@@ -1,0 +1,624 @@
+package amqp_test
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"quorumlab/mq/table"
+)
+
+// sequence is a random conversation of two connections with a server. It avoids what has no
+// fixed answer, such as which of two equal consumers gets a message, and the differences that
+// docs/amqp.md lists. Comments that begin with "Listed" say where.
+type sequence struct {
+	*rand.Rand
+	steps   []*step
+	run     func(*step) []answer
+	observe func(queue string) (state string)
+
+	timed             bool // messages expire
+	prioritized       bool // queues have priorities, but no dead letters, which could overtake each other
+	quorum            bool // there is a quorum queue
+	queues, exchanges []string
+	states            map[string]string // of the queues
+	declared          map[string]declaration
+	bound             []request
+	channels          []*channelState
+	numbers           int // of messages and consumers
+
+	next *step         // is being made
+	ch   *channelState // on which it happens
+}
+
+// The roles of the queues, as indexes of sequence.queues. Listed: a length limit also counts
+// messages for which a consumer waits, so only the first two queues have consumers. Listed: a full
+// queue keeps a message from the others, so the last queue is reached only by its name.
+const (
+	plainQueue = iota
+	typedQueue // may be a quorum queue
+	limitedQueue
+	rejectingQueue
+)
+
+// shortTTL is the time to live of messages that expire, in milliseconds.
+const shortTTL = 30
+
+// channelState is what the client knows about a channel.
+type channelState struct {
+	client    string
+	number    uint16
+	open      bool
+	limited   bool              // it has a global prefetch
+	automatic bool              // it has had a consumer without acknowledgements
+	mode      string            // "confirm", "tx" or empty
+	consumers map[string]string // queues by tag
+	consumed  string            // the queue of all consumers, because deliveries from several have no order
+	held      []heldMessage
+	postponed []heldMessage // settled in the current transaction
+	asked     string        // the queue of the last basic.get, unless it needs no acknowledgement
+}
+
+type heldMessage struct {
+	tag             uint64
+	queue, consumer string
+}
+
+type request struct {
+	method string
+	values []any
+}
+
+type declaration struct {
+	flags     bits
+	kind      string // of an exchange
+	arguments fields
+}
+
+func newSequence(seed uint64, prefix string, run func(*step) []answer, observe func(string) string) *sequence {
+	s := &sequence{Rand: rand.New(rand.NewPCG(seed, 0)), run: run, observe: observe, states: map[string]string{}, declared: map[string]declaration{}}
+	s.timed, s.quorum, s.prioritized = s.chance(8), s.chance(15), s.chance(20)
+	for _, name := range []string{"plain", map[bool]string{false: "classic", true: "quorum"}[s.quorum], "limited", "rejecting"} {
+		s.queues = append(s.queues, prefix+name)
+		s.states[prefix+name] = missing
+	}
+	s.exchanges = []string{prefix + "x", prefix + "y"}
+	s.channels = []*channelState{{client: "A", number: 1}, {client: "A", number: 2}, {client: "B", number: 1}}
+	if s.quorum { // a connection that ends would count deliveries from one channel to the other
+		s.channels = slices.Delete(s.channels, 1, 2)
+	}
+	for _, ch := range s.channels {
+		ch.reset()
+	}
+	return s
+}
+
+// reset is for a new connection, whose channel 1 is open.
+func (ch *channelState) reset() {
+	*ch = channelState{client: ch.client, number: ch.number, open: ch.number == 1, consumers: map[string]string{}}
+}
+
+func (s *sequence) chance(percent int) bool { return s.IntN(100) < percent }
+
+func oneOf[T any](s *sequence, choices ...T) T { return choices[s.IntN(len(choices))] }
+
+func (s *sequence) generate() {
+	for range 2 {
+		s.do(s.declareExchange)
+		s.do(s.declareQueue)
+	}
+	operations := []struct {
+		weight int
+		do     func()
+	}{
+		{10, s.declareQueue}, {2, s.deleteQueue}, {1, s.purge}, {4, s.declareExchange}, {1, s.deleteExchange}, {10, s.bind}, {3, s.unbind},
+		{32, s.publish}, {10, s.get}, {8, s.consume}, {2, s.cancel}, {16, s.settle}, {4, s.qos}, {1, s.recover}, {4, s.changeMode},
+		{3, s.pipeline}, {2, s.leave}, {1, s.oddity},
+	}
+	var all []func()
+	for _, o := range operations {
+		// Each sequence has its own mix.
+		all = append(all, slices.Repeat([]func(){o.do}, o.weight*oneOf(s, 1, 1, 1, 3))...)
+	}
+	for range 60 {
+		s.do(oneOf(s, all...))
+	}
+	for _, ch := range s.channels {
+		if ch.open {
+			s.doOn(ch, s.closeChannel)
+		}
+	}
+	for _, queue := range s.queues {
+		for i := 0; i < 10 && s.states[queue] != missing && s.states[queue] != locked && !strings.Contains(s.states[queue], ") 0 "); i++ {
+			s.doOn(s.channels[0], func() { s.send("basic.get", uint16(0), queue, bits{true}) })
+		}
+	}
+}
+
+func (s *sequence) do(operation func()) { s.doOn(oneOf(s, s.channels...), operation) }
+
+// doOn runs a step. The operation may decide to send nothing.
+func (s *sequence) doOn(ch *channelState, operation func()) {
+	if !ch.open {
+		ch.reset()
+		ch.open = true
+		s.doOn(ch, func() { s.send("channel.open", "") })
+	}
+	next := &step{client: ch.client, queues: map[string]string{}}
+	s.next, s.ch = next, ch
+	if operation(); len(next.notes) == 0 {
+		return
+	}
+	s.steps = append(s.steps, next)
+	answers := s.run(next)
+	next.answers = texts(answers)
+	for _, queue := range s.queues {
+		state := s.observe(queue)
+		if state != s.states[queue] || state != missing && state != locked {
+			next.queues[queue] = state
+		}
+		s.states[queue] = state
+	}
+	for _, a := range answers {
+		s.learn(a)
+	}
+}
+
+// learn updates the state of a channel.
+func (s *sequence) learn(a answer) {
+	ch := s.channels[slices.IndexFunc(s.channels, func(ch *channelState) bool { return ch.client == a.client && ch.number == max(a.channel, 1) })]
+	switch a.method {
+	case "basic.deliver":
+		if tag := a.fields[0].(string); !strings.HasPrefix(tag, "auto") {
+			ch.held = append(ch.held, heldMessage{a.fields[1].(uint64), ch.consumed, tag})
+		}
+	case "basic.get-ok":
+		if ch.asked != "" {
+			ch.held = append(ch.held, heldMessage{a.fields[0].(uint64), ch.asked, ""})
+		}
+	case "basic.cancel":
+		delete(ch.consumers, a.fields[0].(string))
+	case "channel.close", "channel.close-ok":
+		ch.reset()
+		ch.open = false
+	case "connection.close", "connection.close-ok":
+		ch.open = true
+		s.doOn(ch, s.hangUp)
+	}
+}
+
+func (s *sequence) send(method string, values ...any) {
+	channel := s.ch.number
+	if strings.HasPrefix(method, "connection.") {
+		channel = 0
+	}
+	s.next.frames = append(s.next.frames, methodFrame(channel, method, values...)...)
+	note := fmt.Sprintf("%s.%d %s", s.ch.client, channel, method)
+	for _, v := range values {
+		if text, ok := v.(string); ok {
+			v = fmt.Sprintf("%q", text)
+		}
+		note += fmt.Sprint(" ", v)
+	}
+	s.next.notes = append(s.next.notes, note)
+}
+
+// await adds a method without effect after one without an answer.
+func (s *sequence) await() {
+	s.next.frames = append(s.next.frames, methodFrame(s.ch.number, "channel.flow", bits{true})...)
+}
+
+// queue returns one of the first queues, if possible one that exists.
+func (s *sequence) queue(last int) string {
+	name := oneOf(s, s.queues[:last+1]...)
+	for i := 0; i < 5 && s.states[name] == missing; i++ {
+		name = oneOf(s, s.queues[:last+1]...)
+	}
+	return name
+}
+
+func (s *sequence) exchange() string { return oneOf(s, s.exchanges...) }
+
+func isQuorum(queue string) bool { return strings.HasSuffix(queue, "quorum") }
+
+// maybe adds a field with one of the values.
+func (s *sequence) maybe(f *fields, percent int, name string, values ...any) {
+	if !s.chance(percent) {
+		return
+	}
+	var value table.Value
+	switch v := oneOf(s, values...).(type) {
+	case int:
+		value = table.Int(int64(v))
+	case int64:
+		value = table.Int(v)
+	case int32:
+		value = table.Value{Type: 'I', Raw: encode(v)}
+	case string:
+		value = table.Text(v)
+	case bool:
+		value = table.Bool(v)
+	case table.Value:
+		value = v
+	}
+	*f = append(slices.DeleteFunc(slices.Clone(*f), func(f table.Field) bool { return f.Name == name }), table.Field{Name: name, Value: value})
+}
+
+const sixtyDays int64 = 60 * 24 * 60 * 60 * 1000
+
+func (s *sequence) declareQueue() {
+	role := s.IntN(len(s.queues))
+	name := s.queues[role]
+	d, known := s.declared[name]
+	if !known || s.states[name] == missing || s.chance(20) && !isQuorum(name) { // its arguments are compared in another order
+		d = s.queueDeclaration(role)
+	}
+	if s.states[name] == missing {
+		s.declared[name] = d
+	} else if !isQuorum(name) {
+		s.maybe(&d.arguments, 30, "x-queue-type", "classic")
+	}
+	s.maybe(&d.arguments, 10, oneOf(s, "note", "x-ha-policy"), "all", 1)
+	// Arguments with wrong values, and those of another type of queue.
+	s.maybe(&d.arguments, 6, oneOf(s, "x-message-ttl", "x-expires", "x-max-length", "x-max-length-bytes", "x-max-priority", "x-overflow",
+		"x-queue-mode", "x-queue-version", "x-single-active-consumer", "x-queue-type", "x-queue-leader-locator", "x-dead-letter-strategy",
+		"x-max-in-memory-length", "x-quorum-initial-group-size"), -1, "1000")
+	s.send("queue.declare", uint16(0), name, append(bits{s.chance(8)}, d.flags...), d.arguments)
+}
+
+func (s *sequence) queueDeclaration(role int) (d declaration) {
+	d.flags = bits{s.chance(90), s.chance(6), s.chance(8)} // durable, exclusive, auto-delete
+	a := &d.arguments
+	if isQuorum(s.queues[role]) {
+		s.maybe(a, 100, "x-queue-type", "quorum")
+		s.maybe(a, 60, "x-delivery-limit", 0, 1, 2, -1)
+	} else {
+		if s.prioritized && role != limitedQueue { // Listed: the first message is dropped, whatever its priority
+			s.maybe(a, 80, "x-max-priority", 1, int32(3), 0)
+		}
+		s.maybe(a, 2, "x-delivery-limit", 1)
+		s.maybe(a, 5, "x-queue-mode", "lazy")
+	}
+	s.maybe(a, 5, "x-expires", sixtyDays, 600_000, int32(600_000))
+	s.maybe(a, 10, "x-message-ttl", sixtyDays, 600_000, int32(600_000))
+	if s.timed {
+		s.maybe(a, 25, "x-message-ttl", shortTTL)
+	}
+	switch {
+	case s.prioritized || s.chance(30):
+	case isQuorum(s.queues[role]): // Listed: a dead letter starts a new delivery count
+		s.maybe(a, 100, "x-dead-letter-exchange", "")
+		s.maybe(a, 100, "x-dead-letter-routing-key", s.queues[plainQueue])
+	case !s.quorum: // Listed: this key can't be empty, or have # in a word
+		s.maybe(a, 100, "x-dead-letter-exchange", "", s.exchange())
+		s.maybe(a, 70, "x-dead-letter-routing-key", oneOf(s, s.queues[:rejectingQueue]...), oneOf(s, "a", "a.b", s.queues[plainQueue]))
+	}
+	switch role {
+	case limitedQueue:
+		s.maybe(a, 70, "x-max-length", 1, 2, int32(3))
+		s.maybe(a, 30, "x-max-length-bytes", 5, 12)
+		s.maybe(a, 10, "x-overflow", "drop-head")
+	case rejectingQueue:
+		s.maybe(a, 100, "x-max-length", 1, 2)
+		s.maybe(a, 30, "x-max-length-bytes", 5, 12)
+		s.maybe(a, 100, "x-overflow", "reject-publish")
+		// Listed: a full queue accepts dead letters. Without a key, its own would return to it.
+		*a = slices.DeleteFunc(*a, func(f table.Field) bool { return strings.HasPrefix(f.Name, "x-dead") })
+	default:
+		s.maybe(a, 15, "x-single-active-consumer", true, true, false)
+	}
+	return d
+}
+
+func (s *sequence) deleteQueue() {
+	s.send("queue.delete", uint16(0), s.queue(rejectingQueue), bits{s.chance(25), s.chance(25)})
+}
+
+func (s *sequence) purge() { s.send("queue.purge", uint16(0), s.queue(rejectingQueue), bits{}) }
+
+func (s *sequence) declareExchange() {
+	name := s.exchanges[len(s.steps)%2]
+	d, known := s.declared[name]
+	if !known || s.chance(20) {
+		// Listed: a binding is identified by its pattern. So an exchange keeps its type, for bind.
+		d.kind = oneOf(s, "direct", "fanout", "topic", "topic", "headers")
+		d.flags, d.arguments = bits{s.chance(90), s.chance(15), s.chance(4)}, nil // durable, auto-delete, internal
+		s.maybe(&d.arguments, 25, "alternate-exchange", s.exchange())
+		if known {
+			d.kind = s.declared[name].kind
+		}
+		s.declared[name] = d
+	}
+	s.maybe(&d.arguments, 10, "note", "any")
+	s.send("exchange.declare", uint16(0), name, d.kind, append(bits{known && s.chance(10)}, d.flags...), d.arguments)
+}
+
+func (s *sequence) deleteExchange() {
+	s.send("exchange.delete", uint16(0), s.exchange(), bits{s.chance(50)})
+}
+
+func (s *sequence) key() string {
+	return oneOf(s, "a", "a", "a", "a.b", "a.b", "b", "", "a.b.c", "a..b", "a.c#", "a*", "*")
+}
+
+func (s *sequence) headers() (f fields) {
+	s.maybe(&f, 50, "colour", "red", "red", "blue")
+	s.maybe(&f, 40, "size", 1, int32(1), 2)
+	s.maybe(&f, 15, "x-shape", "round")
+	return f
+}
+
+func (s *sequence) bind() {
+	from, key, arguments := s.exchange(), s.key(), fields{}
+	if s.declared[from].kind == "topic" && s.chance(70) {
+		key = oneOf(s, "#", "*", "a.*", "a.#", "#.b", "*.*", "#.#", "*.#.b", "a.*.b", "#.c#")
+	}
+	if s.declared[from].kind == "headers" {
+		key, arguments = "", s.headers()
+		s.maybe(&arguments, 10, "colour", table.Value{Type: 'V'})
+		s.maybe(&arguments, 70, "x-match", "all", "any", "any", "all-with-x", "any-with-x")
+	}
+	r := request{"queue", []any{uint16(0), s.queue(limitedQueue), from, key, bits{}, arguments}}
+	if s.chance(20) {
+		r.method, r.values[1] = "exchange", s.exchange()
+	}
+	s.bound = append(s.bound, r)
+	s.send(r.method+".bind", r.values...)
+}
+
+func (s *sequence) unbind() {
+	if len(s.bound) == 0 {
+		return
+	}
+	r := oneOf(s, s.bound...)
+	if r.method == "queue" {
+		if s.states[r.values[1].(string)] == locked { // Listed: refused even if there is no such binding
+			return
+		}
+		r.values = slices.Delete(slices.Clone(r.values), 4, 5) // has no no-wait
+	}
+	s.send(r.method+".unbind", r.values...)
+}
+
+func (s *sequence) publish() {
+	exchange, key, headers := "", s.queue(rejectingQueue), s.headers()
+	if s.chance(50) {
+		exchange, key = s.exchange(), s.key()
+	}
+	if len(key) > 1 && strings.ContainsAny(key, "*#") { // Listed: such a message always has headers
+		s.maybe(&headers, 100, "note", "any")
+	}
+	if key != s.queues[rejectingQueue] && !s.quorum { // Listed: dead letters of quorum queues
+		s.maybe(&headers, 10, oneOf(s, "CC", "BCC"), table.Array(table.Text(s.key()), table.Text(s.queue(limitedQueue))))
+	}
+	s.sendMessage(exchange, key, headers)
+	if s.ch.mode == "tx" { // Listed: messages are routed at the commit
+		s.endTransaction()
+	} else {
+		s.await()
+	}
+}
+
+func (s *sequence) sendMessage(exchange, key string, headers fields) {
+	flags, values := uint16(0x1000), []any{oneOf[byte](s, 1, 1, 1, 2)} // the delivery mode
+	if len(headers) > 0 {
+		flags, values = flags|0x2000, append([]any{headers}, values...)
+	}
+	if s.chance(40) && !s.quorum { // Listed: quorum queues have no priorities
+		flags, values = flags|0x0800, append(values, oneOf[byte](s, 0, 1, 2, 9))
+	}
+	if s.timed && s.chance(30) {
+		flags, values = flags|0x0100, append(values, fmt.Sprint(shortTTL))
+	} else if s.chance(5) {
+		flags, values = flags|0x0100, append(values, fmt.Sprint(sixtyDays))
+	}
+	s.numbers++
+	body := fmt.Sprint("m", s.numbers, oneOf(s, "", "", "-long"))
+	s.send("basic.publish", uint16(0), exchange, key, bits{s.chance(30)})
+	s.next.frames = append(s.next.frames, contentFrames(s.ch.number, encode(flags, encode(values...)), body)...)
+	s.next.notes[len(s.next.notes)-1] += fmt.Sprintf(" %s %x%v", body, flags, values)
+}
+
+func (s *sequence) get() { s.getFrom(s.queue(rejectingQueue)) }
+
+// taken reports whether a quorum queue has a consumer or an unsettled message. Listed: several
+// returned messages would have another order.
+func (s *sequence) taken(queue string) bool {
+	return isQuorum(queue) && slices.ContainsFunc(s.channels, func(ch *channelState) bool {
+		return ch.consumed == queue && len(ch.consumers) > 0 ||
+			slices.ContainsFunc(slices.Concat(ch.held, ch.postponed), func(m heldMessage) bool { return m.queue == queue })
+	})
+}
+
+func (s *sequence) getFrom(queue string) {
+	if s.taken(queue) {
+		return
+	}
+	noAck := s.chance(25)
+	if s.ch.asked = queue; noAck {
+		s.ch.asked = ""
+	}
+	s.send("basic.get", uint16(0), queue, bits{noAck})
+}
+
+func (s *sequence) consume() {
+	ch := s.ch
+	if len(ch.consumers) == 0 {
+		ch.consumed = s.queue(typedQueue)
+	}
+	if s.taken(ch.consumed) {
+		return
+	}
+	s.numbers++
+	noAck := s.chance(15) && !ch.limited // Listed: the channel's limit doesn't stop these
+	ch.automatic = ch.automatic || noAck
+	tag, priority := fmt.Sprint(map[bool]string{true: "auto", false: "c"}[noAck], s.numbers), oneOf(s, s.numbers, -s.numbers)
+	exclusive := s.chance(8)
+	if isQuorum(ch.consumed) { // Listed: quorum queues treat consumers like classic ones
+		exclusive = false
+		s.send("basic.qos", uint32(0), uint16(1), bits{})
+		if s.chance(10) {
+			s.send("basic.qos", uint32(0), uint16(1), bits{true})
+		}
+	}
+	ch.consumers[tag] = ch.consumed
+	s.send("basic.consume", uint16(0), ch.consumed, tag, bits{false, noAck, exclusive}, fields{{Name: "x-priority", Value: table.Int(int64(priority))}})
+}
+
+func (s *sequence) cancel() {
+	tag := oneOf(s, append(slices.Sorted(maps.Keys(s.ch.consumers)), "unknown")...)
+	delete(s.ch.consumers, tag)
+	s.send("basic.cancel", tag, bits{})
+}
+
+func (s *sequence) settle() {
+	if s.sendSettlement() {
+		s.await()
+	}
+}
+
+func (s *sequence) sendSettlement() (sent bool) {
+	ch := s.ch
+	if s.chance(2) {
+		s.send("basic.ack", oneOf[uint64](s, 1000, 1), bits{s.chance(50)})
+		ch.held = slices.DeleteFunc(ch.held, func(m heldMessage) bool { return m.tag == 1 })
+		return true
+	}
+	if len(ch.held) == 0 {
+		return false
+	}
+	i := s.IntN(len(ch.held))
+	tag, first, multiple := ch.held[i].tag, i, s.chance(30)
+	if multiple {
+		first = 0
+		if i == len(ch.held)-1 && s.chance(30) {
+			tag = 0
+		}
+	}
+	switch {
+	case s.chance(35) || !sameSource(ch.held[first:i+1]):
+		s.send("basic.ack", tag, bits{multiple})
+	case multiple || s.chance(50):
+		s.send("basic.nack", tag, bits{multiple, s.chance(50)})
+	default:
+		s.send("basic.reject", tag, bits{s.chance(50)})
+	}
+	if ch.mode == "tx" {
+		ch.postponed = append(ch.postponed, ch.held[first:i+1]...)
+	}
+	ch.held = slices.Delete(ch.held, first, i+1)
+	return true
+}
+
+// sameSource reports whether messages come from one consumer. RabbitMQ returns those of several
+// in no fixed order.
+func sameSource(list []heldMessage) bool {
+	return len(list) < 2 || !slices.ContainsFunc(list, func(m heldMessage) bool {
+		return m.consumer == "" || m.consumer != list[0].consumer || m.queue != list[0].queue
+	})
+}
+
+func (s *sequence) qos() {
+	// RabbitMQ counts messages from basic.get against a new limit, for ever.
+	global := s.chance(30) && !s.ch.automatic && !slices.ContainsFunc(slices.Concat(s.ch.held, s.ch.postponed), func(m heldMessage) bool { return m.consumer == "" })
+	s.ch.limited = global
+	s.send("basic.qos", uint32(0), oneOf[uint16](s, 0, 1, 1, 2, 3), bits{global})
+}
+
+func (s *sequence) recover() {
+	if sameSource(s.ch.held) {
+		s.ch.held = nil
+		s.send("basic.recover", bits{true})
+	}
+}
+
+func (s *sequence) changeMode() {
+	switch ch := s.ch; {
+	case ch.mode == "tx" && s.chance(90), s.chance(3):
+		s.endTransaction()
+	case s.chance(60):
+		ch.mode = "confirm"
+		s.send("confirm.select", bits{})
+	default:
+		ch.mode = "tx"
+		s.send("tx.select")
+	}
+}
+
+func (s *sequence) endTransaction() {
+	ch := s.ch
+	if s.chance(70) {
+		s.send("tx.commit")
+	} else {
+		s.send("tx.rollback")
+		ch.held = append(ch.held, ch.postponed...)
+		slices.SortFunc(ch.held, func(a, b heldMessage) int { return int(a.tag) - int(b.tag) })
+	}
+	ch.postponed = nil
+}
+
+// pipeline sends several methods without waiting. They must take effect in their order.
+func (s *sequence) pipeline() {
+	queue := s.queue(rejectingQueue)
+	if s.ch.mode != "" || s.timed || s.quorum || slices.ContainsFunc(s.channels, func(ch *channelState) bool { return len(ch.consumers) > 0 }) {
+		return
+	}
+	if len(s.ch.held) > 0 {
+		queue = s.ch.held[0].queue
+	}
+	if _, leaves := table.Find(s.declared[queue].arguments, "x-dead-letter-exchange"); leaves {
+		return // dead letters travel on their own
+	}
+	for range 3 {
+		if slices.ContainsFunc(s.ch.held, func(m heldMessage) bool { return m.queue != queue }) || !s.sendSettlement() {
+			s.sendMessage("", queue, nil)
+		}
+	}
+	s.getFrom(queue)
+}
+
+func (s *sequence) leave() {
+	oneOf(s, s.closeChannel, s.closeChannel, s.hangUp, func() { s.send("connection.close", uint16(200), "", uint32(0)) })()
+}
+
+func (s *sequence) closeChannel() { s.send("channel.close", uint16(200), "", uint32(0)) }
+
+func (s *sequence) hangUp() {
+	s.next.hangUp = true
+	s.next.notes = append(s.next.notes, s.ch.client+" closes its socket")
+	for _, ch := range s.channels {
+		if ch.client == s.ch.client {
+			ch.reset()
+		}
+	}
+}
+
+// oddity sends a method that clients rarely use. Most of these are refused.
+func (s *sequence) oddity() {
+	const replyTo = "amq.rabbitmq.reply-to"
+	none, queue, exchange := uint16(0), s.queue(typedQueue), s.exchange()
+	r := oneOf(s, []request{
+		{"queue.declare", []any{none, replyTo, bits{s.chance(50)}, fields{}}},
+		{"queue.declare", []any{none, "amq.mine", bits{s.chance(50)}, fields{}}},
+		{"queue.declare", []any{none, "", bits{s.chance(20), false, true}, fields{}}},
+		{"queue.declare", []any{none, "", bits{false, true}, fields{{Name: "x-queue-type", Value: table.Text("quorum")}}}},
+		{"queue.declare", []any{none, queue + "\n", bits{true}, fields{}}},
+		{"queue.delete", []any{none, queue + "\r\n", bits{}}},
+		{"queue.purge", []any{none, "", bits{}}},
+		{"queue.bind", []any{none, queue, "", "", bits{}, fields{}}},
+		{"queue.bind", []any{none, "none", oneOf(s, "", "none", exchange), "", bits{}, fields{}}},
+		{"queue.unbind", []any{none, "none", oneOf(s, "", "none", exchange), "", fields{}}},
+		{"exchange.bind", []any{none, oneOf(s, "", "none"), oneOf(s, "", "nothing", exchange), "", bits{}, fields{}}},
+		{"exchange.unbind", []any{none, oneOf(s, "", "none"), oneOf(s, "", "nothing", exchange), "", bits{}, fields{}}},
+		{"exchange.declare", []any{none, oneOf(s, "", "amq.mine", "amq.topic", "amq.match"), oneOf(s, "topic", "headers", "odd"), bits{s.chance(20), s.chance(70)}, fields{}}},
+		{"exchange.delete", []any{none, oneOf(s, "", "none", "amq.none", "amq.direct"), bits{}}},
+		{"basic.consume", []any{none, replyTo, "auto", bits{}, fields{}}},
+		{"basic.get", []any{none, replyTo, bits{true}}},
+		{"basic.qos", []any{uint32(1), none, bits{}}},
+		{"basic.recover", []any{bits{false}}},
+		{"channel.flow", []any{bits{false}}},
+	}...)
+	s.send(r.method, r.values...)
+}
