@@ -147,6 +147,11 @@ func Restart(env node.Env, name string, records [][]byte) (*Log, error) {
 	if err := env.Disk().Replace(l.file, content); err != nil {
 		return nil, l.fail(err)
 	}
+	if r.incomplete {
+		if err := env.Disk().Remove(incompleteFile(name)); err != nil {
+			return nil, l.fail(err)
+		}
+	}
 	return l, nil
 }
 

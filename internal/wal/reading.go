@@ -30,11 +30,12 @@ func (e *CorruptError) Unwrap() error { return ErrCorrupt }
 
 // reading assembles a log from its segments.
 type reading struct {
-	segments []segment
-	frames   []frame // the consecutive records of the log
-	strays   []frame // all other readable records
-	dropped  uint64  // all records below this number have been dropped
-	gaps     []gap
+	segments   []segment
+	frames     []frame // the consecutive records of the log
+	strays     []frame // all other readable records
+	dropped    uint64  // all records below this number have been dropped
+	gaps       []gap
+	incomplete bool // see MarkIncomplete
 }
 
 // gap is an unreadable part of a segment that later frames of the same segment mark as
@@ -152,7 +153,7 @@ func (r *reading) continues(f frame) bool {
 func (r *reading) check(name string) error {
 	damaged := slices.ContainsFunc(r.strays, func(f frame) bool { return f.mark > r.last() })
 	gap := slices.ContainsFunc(r.gaps, func(g gap) bool { return g.last >= r.dropped })
-	if !damaged && !gap {
+	if !damaged && !gap && !r.incomplete {
 		return nil
 	}
 	e := &CorruptError{Name: name, Before: payloads(r.kept()), After: payloads(r.strays)}

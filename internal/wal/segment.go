@@ -57,7 +57,9 @@ func readSegments(disk node.Disk, name string) (r reading, newest uint64, err er
 		}
 		newest = number
 	}
-	return read(names, contents), newest, nil
+	r = read(names, contents)
+	r.incomplete = slices.Contains(files, incompleteFile(name))
+	return r, newest, nil
 }
 
 // Cut makes the next record begin a new segment, so that Drop can remove the earlier
@@ -113,3 +115,11 @@ func (l *Log) removeSegments() {
 		}
 	}
 }
+
+// MarkIncomplete records that a log has lost its end, which the log itself can't show. Open then
+// reports damage, until Restart has replaced the log.
+func MarkIncomplete(disk node.Disk, name string) error {
+	return disk.Replace(incompleteFile(name), nil)
+}
+
+func incompleteFile(name string) string { return name + "-incomplete" }

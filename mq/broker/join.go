@@ -11,11 +11,29 @@ import (
 
 	"quorumlab/host"
 	"quorumlab/node"
+	"quorumlab/paxos"
+	"quorumlab/raft"
 	"quorumlab/rsm"
 )
 
 // Identity is what all servers of a cluster have in common.
-type Identity struct{ Cluster, Protocol string }
+type Identity struct {
+	Cluster, Protocol string
+	Highest           node.ID // the highest ID of a member; zero from older releases
+}
+
+func highestMember(p protocol) node.ID {
+	members := []node.ID{0}
+	switch p := p.(type) {
+	case *raft.Server:
+		members = slices.Concat(members, p.Configuration().Voters, p.Configuration().Old)
+	case *paxos.Server:
+		for _, m := range p.Memberships() {
+			members = append(members, m.Servers...)
+		}
+	}
+	return slices.Max(members)
+}
 
 // identify asks a server for its Identity.
 type identify struct{}

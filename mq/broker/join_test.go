@@ -29,7 +29,7 @@ func TestJoin(t *testing.T) {
 			const client = 1000
 			found, err := broker.Identify(t.Context(), client, c.peers, nil)
 			require.NoError(t, err)
-			require.Equal(t, broker.Identity{Cluster: c.config.Cluster, Protocol: protocol}, found)
+			require.Equal(t, broker.Identity{Cluster: c.config.Cluster, Protocol: protocol, Highest: 3}, found)
 			l, err := host.Listen("")
 			require.NoError(t, err)
 			c.peers = maps.Clone(c.peers)

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"errors"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +22,10 @@ type member struct {
 	callbacks *callbacks
 	watches   *watches
 	identity  Identity
+	log       *slog.Logger
+
+	notedEnd bool // see loss.go
+	damaged  bool
 
 	batch   *batch // under way; nil if there is none
 	request rsm.Request
@@ -59,7 +64,12 @@ const (
 
 func (m *member) Start() {
 	m.request.Client = rsm.ClientID(m.env.Rand().Uint64() | 1)
+	if err := m.checkLogEnd(); err != nil {
+		m.env.Exit(err)
+		return
+	}
 	m.protocol.Start()
+	m.noteLogEnd()
 	m.env.SetTimer(startTimer, startPause)
 	m.env.SetTimer(alarmTimer, alarmInterval)
 	m.observe()
@@ -74,7 +84,9 @@ func (m *member) Receive(from node.ID, message node.Message) {
 	case gained:
 		m.receiveGained(message)
 	case identify:
-		m.env.Send(from, m.identity)
+		identity := m.identity
+		identity.Highest = highestMember(m.protocol)
+		m.env.Send(from, identity)
 	default:
 		m.protocol.Receive(from, message)
 	}
@@ -103,6 +115,9 @@ func (m *member) Timeout(t node.Timer) {
 
 func (m *member) Synced(sync node.Sync, err error) {
 	m.protocol.Synced(sync, err)
+	if !m.notedEnd {
+		m.noteLogEnd()
+	}
 	m.observe()
 }
 
@@ -120,6 +135,7 @@ func (m *member) Arriving(peer node.ID) {
 
 // observe reacts to what the protocol has done.
 func (m *member) observe() {
+	m.logDamage()
 	if leader := m.Leader(); leader != m.leader {
 		m.leader = leader
 		m.leads.Store(leader == m.env.ID())

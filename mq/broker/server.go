@@ -72,6 +72,7 @@ func Start(c Config) (*Server, error) {
 				protocol: protocol(env, machine), env: env, machine: machine,
 				outbox: &s.outbox, callbacks: &s.callbacks, watches: &s.watches,
 				identity: Identity{Cluster: c.Cluster, Protocol: c.Protocol},
+				log:      cmp.Or(c.Log, slog.Default()).With("machine", c.ID),
 			}
 			s.member.log, s.member.others = cmp.Or(c.Log, slog.Default()).With("machine", c.ID), make(map[node.ID]heardAlarm)
 			for id := range c.Peers {
@@ -119,7 +120,13 @@ func (s *Server) Watch(queue string, ready func()) (stop func()) {
 func (s *Server) Leads() bool { return s.member.leads.Load() }
 
 // Stop stops the server. Commands without an answer get ErrStopped.
-func (s *Server) Stop() error { return s.host.Stop() }
+func (s *Server) Stop() error {
+	s.host.Do(func(node.Handler) {
+		s.member.noteLogEnd()
+		s.member.env.Exit(nil) // nothing is written after the note
+	})
+	return s.host.Stop()
+}
 
 // Done is closed when the server has stopped, because of Stop or an error.
 func (s *Server) Done() <-chan struct{} { return s.host.Done() }
