@@ -161,11 +161,16 @@ func (n *network) accept() {
 // doesn't know.
 type hello struct{}
 
+// helloTimeout is how long a peer may take for the TLS handshake and its first message.
+const helloTimeout = 10 * time.Second
+
 // serve handles a connection that a peer has opened. The first message tells whose it is.
 func (n *network) serve(conn net.Conn) {
 	defer n.interruptReads(conn)()
 	r := n.types.newFrameReader(conn)
+	silent := time.AfterFunc(helloTimeout, func() { _ = conn.Close() })
 	first, err := r.read()
+	silent.Stop()
 	read := func() error {
 		if err := n.deliver(first, first.from); err != nil {
 			return err

@@ -3,6 +3,8 @@ package host
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"testing"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testflags"
 	"quorumlab/internal/testtls"
 	"quorumlab/node"
 )
@@ -42,4 +45,24 @@ func TestTLS(t *testing.T) {
 	for len(server.calls) > 0 {
 		require.Equal(t, `"hello" from 2`, <-server.calls)
 	}
+}
+
+func TestClientOnlyCertificate(t *testing.T) {
+	verify := func(uses ...x509.ExtKeyUsage) error {
+		return mutualTLS(t).VerifyConnection(tls.ConnectionState{PeerCertificates: []*x509.Certificate{{ExtKeyUsage: uses}}})
+	}
+	require.ErrorContains(t, verify(x509.ExtKeyUsageClientAuth), "only for clients")
+	require.NoError(t, verify(x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth))
+}
+
+func TestSilentConnectionIsClosed(t *testing.T) {
+	testflags.OnlySlow(t)
+	listener := listen(t, "")
+	startProbe(t, Config{ID: 1, Listener: listener, TLS: mutualTLS(t)}, nil)
+	conn, err := net.Dial("tcp", listener.Addr().String())
+	require.NoError(t, err)
+	defer conn.Close()
+	require.NoError(t, conn.SetDeadline(time.Now().Add(6*helloTimeout)))
+	_, err = io.ReadAll(conn)
+	require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
 }

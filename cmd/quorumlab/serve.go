@@ -108,6 +108,12 @@ func (o *serveOptions) run(ctx context.Context, out io.Writer) (err error) {
 	watching, stopWatching := context.WithCancel(ctx)
 	defer stopWatching()
 	go o.watchResources(watching, servers)
+	if !folder.Started {
+		folder.Started = true
+		if err := folder.write(o.dir); err != nil {
+			return err
+		}
+	}
 	failed := servers.failed()
 	if folder.Joining {
 		if err := o.finishJoin(ctx, folder, members, security); err != nil {

@@ -34,6 +34,8 @@ type dataFolder struct {
 	Servers  []node.ID `json:"servers"` // the first members, as far as this server knows
 	// Joining means that this server is not a member yet.
 	Joining bool `json:"joining,omitempty"`
+	// Started means that the servers have created their folders.
+	Started bool `json:"started,omitempty"`
 }
 
 // claimFolder checks that a folder belongs to this cluster and server, or makes it so if it is
@@ -58,7 +60,33 @@ func (o *serveOptions) claimFolder(ctx context.Context, m *serverMembers, securi
 	case o.id == 0 && !slices.Equal(found.Servers, m.all):
 		return found, fmt.Errorf("--dir: %s belongs to a cluster of the servers %v, not %v; choose another folder", o.dir, found.Servers, m.all)
 	}
-	return found, o.ownFolder()
+	if first := firstPeers(found.Cluster); o.id != 0 && first[node.ID(o.id)] != "" && !m.overlaps(first) {
+		return found, fmt.Errorf("--peers: %s belongs to the cluster %s; use its addresses, or choose another folder", o.dir, found.Cluster)
+	}
+	if err := o.ownFolder(); err != nil {
+		return found, err
+	}
+	for id := range m.listeners {
+		dir := filepath.Join(o.dir, strconv.Itoa(int(id)))
+		if files, _ := os.ReadDir(dir); found.Started && len(files) == 0 {
+			return found, fmt.Errorf("--dir: the data of server %d in %s is lost, with its votes; replace the server with --join and a new --id", id, dir)
+		}
+	}
+	return found, nil
+}
+
+// syncParents makes the entries of a new folder and of its new parents durable.
+func syncParents(dir string) {
+	dir, _ = filepath.Abs(dir)
+	for ; ; dir = filepath.Dir(dir) {
+		if folder, err := os.Open(dir); err == nil { // an old parent may be unreadable
+			_ = folder.Sync() // Windows and read-only file systems refuse
+			_ = folder.Close()
+		}
+		if dir == filepath.Dir(dir) {
+			return
+		}
+	}
 }
 
 // ownFolder returns an error if the folder has the data of another server. This one would begin
@@ -84,6 +112,7 @@ func (o *serveOptions) newFolder(ctx context.Context, m *serverMembers, security
 	if err := os.MkdirAll(o.dir, 0o700); err != nil {
 		return f, fmt.Errorf("--dir: %w", err)
 	}
+	defer syncParents(o.dir)
 	return f, f.write(o.dir)
 }
 

@@ -37,6 +37,11 @@ func (o *serveOptions) joinedFolder(ctx context.Context, m *serverMembers, secur
 	case found.Protocol != o.protocol:
 		return f, fmt.Errorf("--join: the queue is replicated with %s; add --protocol %[1]s", found.Protocol)
 	}
+	// Older releases don't report their members, but the cluster's name has the first ones.
+	used := append(slices.Collect(maps.Keys(firstPeers(found.Cluster))), found.Highest)
+	if highest := slices.Max(used); node.ID(o.id) <= highest {
+		return f, fmt.Errorf("--join: the cluster has used the numbers up to %d; give the new server a higher one, such as --id %d", highest, highest+1)
+	}
 	return dataFolder{
 		Format: dataFormat, Cluster: found.Cluster, Protocol: found.Protocol, Servers: slices.Sorted(maps.Keys(others)), Joining: true,
 	}, nil

@@ -83,7 +83,10 @@ func (m *serverMembers) listen(id node.ID) error {
 	if err != nil {
 		return errors.Join(portError("--peers", err), m.close())
 	}
-	m.listeners[id], m.peers[id] = l, l.Addr().String()
+	m.listeners[id] = l
+	if m.peers[id] == "" { // an address of --peers stays as typed, because it is part of the cluster's name
+		m.peers[id] = l.Addr().String()
+	}
 	return nil
 }
 
@@ -98,6 +101,29 @@ func (m *serverMembers) name() string {
 		servers = append(servers, fmt.Sprintf("%d=%s", id, m.peers[id]))
 	}
 	return strings.Join(servers, ",")
+}
+
+// firstPeers returns the addresses in the name of a cluster. A random name has none.
+func firstPeers(name string) map[node.ID]string {
+	first := serverMembers{peers: make(map[node.ID]string)}
+	for text := range strings.SplitSeq(name, ",") {
+		if first.add(text) != nil {
+			return nil
+		}
+	}
+	return first.peers
+}
+
+// overlaps reports whether a server has the address that it had at first. Older releases stored
+// their own address resolved, so for the own one the port is enough.
+func (m *serverMembers) overlaps(first map[node.ID]string) bool {
+	port := func(address string) string { return address[strings.LastIndex(address, ":")+1:] }
+	for id, address := range first {
+		if m.peers[id] == address || m.listeners[id] != nil && port(m.peers[id]) == port(address) {
+			return true
+		}
+	}
+	return false
 }
 
 // close closes the ports if no server has taken them.

@@ -82,7 +82,7 @@ func readUsers(path string) (map[string]string, error) {
 	users := make(map[string]string)
 	for number, line := range strings.Split(string(text), "\n") {
 		line = strings.TrimSpace(line)
-		if line == "" {
+		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
 		name, password, _ := strings.Cut(line, " ")

@@ -14,7 +14,7 @@ import (
 // Only protected servers may use addresses that other machines can reach.
 func TestServeSecurity(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "users")
-	require.NoError(t, os.WriteFile(path, []byte("ann  secret word\r\n\r\nbob b"), 0o600))
+	require.NoError(t, os.WriteFile(path, []byte("# my comment\nann  secret word\r\n\r\nbob b"), 0o600))
 	o := serveOptions{users: path, tls: testtls.Folder(t)}
 	protected, err := o.security()
 	require.NoError(t, err)

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -77,6 +78,8 @@ func TestServeRefuses(t *testing.T) {
 		{folder(`{"format":1,`), "", "is damaged"},
 		{folder(`{"format":1,"cluster":"c","protocol":"paxos","servers":[1,2,3]}`), "", "add --protocol paxos"},
 		{folder(`{"format":1,"cluster":"c","protocol":"raft","servers":[1,2]}`), "", "[1 2], not [1 2 3]"},
+		{folder(`{"format":1,"cluster":"c","protocol":"raft","servers":[1,2,3],"started":true}`), "", "is lost, with its votes"},
+		{folder(`{"format":1,"cluster":"1=127.0.0.1:1,2=127.0.0.1:2","protocol":"raft","servers":[1,2]}`), "--id 1 --peers " + peersFlag(freeAddresses(t, 2)), "use its addresses"},
 		{filepath.Dir(folder("")), "", "has other files"},
 	} {
 		arguments := append([]string{"serve", "--dir", c.dir}, closed...)
@@ -113,4 +116,25 @@ func TestDrill(t *testing.T) {
 		assert.Equal(t, exitOK, code, "%s%s", out, complaint)
 		assert.Contains(t, out, "killed")
 	}
+}
+
+// All servers derive the same name from host names, and a lost server can't join under its old number.
+func TestHostNamesAndOldNumbers(t *testing.T) {
+	testflags.Long(t)
+	peers := strings.ReplaceAll(peersFlag(freeAddresses(t, 3)), "127.0.0.1", "localhost")
+	var descriptions []string
+	for _, id := range []string{"1", "2"} {
+		dir := t.TempDir()
+		defer func(p *serveProcess) { p.stop() }(startServe(t, currentProgram(t), "--dir", dir, "--id", id, "--peers", peers))
+		require.Eventually(t, func() bool {
+			text, _ := os.ReadFile(filepath.Join(dir, dataFile))
+			if strings.Contains(string(text), "started") {
+				descriptions = append(descriptions, string(text))
+				return true
+			}
+			return false
+		}, servePatience, 10*time.Millisecond)
+	}
+	assert.Equal(t, descriptions[0], descriptions[1])
+	startServe(t, currentProgram(t), "--join", "--dir", t.TempDir(), "--id", "3", "--peers", peers).await("such as --id 4")
 }
