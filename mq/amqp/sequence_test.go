@@ -80,6 +80,7 @@ type declaration struct {
 func newSequence(seed uint64, prefix string, run func(*step) []answer, observe func(string) string) *sequence {
 	s := &sequence{Rand: rand.New(rand.NewPCG(seed, 0)), run: run, observe: observe, states: map[string]string{}, declared: map[string]declaration{}}
 	s.timed, s.quorum, s.prioritized = s.chance(8), s.chance(15), s.chance(20)
+	s.prioritized = s.prioritized && !s.timed // Listed: RabbitMQ lets such messages expire later
 	for _, name := range []string{"plain", map[bool]string{false: "classic", true: "quorum"}[s.quorum], "limited", "rejecting"} {
 		s.queues = append(s.queues, prefix+name)
 		s.states[prefix+name] = missing
@@ -273,7 +274,7 @@ func (s *sequence) queueDeclaration(role int) (d declaration) {
 	a := &d.arguments
 	if isQuorum(s.queues[role]) {
 		s.maybe(a, 100, "x-queue-type", "quorum")
-		s.maybe(a, 60, "x-delivery-limit", 0, 1, 2, -1)
+		s.maybe(a, 60, "x-delivery-limit", 0, 1, 2, 1000) // Listed: with -1, a returned message would go to the end
 	} else {
 		if s.prioritized && role != limitedQueue { // Listed: the first message is dropped, whatever its priority
 			s.maybe(a, 80, "x-max-priority", 1, int32(3), 0)

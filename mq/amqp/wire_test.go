@@ -91,8 +91,9 @@ type (
 
 func (f fields) String() string {
 	var list []string
+	_, dead := table.Find(f, "x-death")
 	for _, field := range f {
-		if field.Name != "x-last-death-exchange" { // Listed: it differs after repeated deaths
+		if !dead || field.Name != "x-last-death-exchange" && field.Name != "CC" { // Listed: these differ in dead letters
 			list = append(list, field.Name+":"+valueText(field.Value))
 		}
 	}
