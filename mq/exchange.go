@@ -119,12 +119,13 @@ func (x *exchange) unbind(i int) {
 func (m *Machine) route(x *exchange, targets []target, keys []string, properties []byte) []target {
 	targets = m.match(x, targets, keys, properties)
 	seen := []*exchange{x}
-	for i := 0; i < len(targets); {
-		next := targets[i].exchange
-		if next == nil {
-			i++
-			continue
+	for {
+		// The search begins anew, because match may have removed duplicates before the last position.
+		i := slices.IndexFunc(targets, func(t target) bool { return t.exchange != nil })
+		if i < 0 {
+			break
 		}
+		next := targets[i].exchange
 		targets = slices.Delete(targets, i, i+1)
 		if !slices.Contains(seen, next) && slices.ContainsFunc(keys, next.kind.accepts) {
 			seen = append(seen, next)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"quorumlab/mq"
+	"quorumlab/mq/table"
 )
 
 // TestPatterns uses the examples from AMQP 0-9-1 §3.1.3.3 and MQTT 5.0 §4.7.1, and some
@@ -79,4 +80,16 @@ func TestOneFullQueueStopsAPublish(t *testing.T) {
 	s.refuses(t, mq.ErrQueueFull, mq.Publish{Exchange: "x", Messages: bodies(2)})
 	s.must(t, mq.Publish{Exchange: "x", Messages: bodies(1)})
 	assert.EqualValues(t, 1, statistics(t, s, "a").Ready)
+}
+
+// Two keys lead to the same queue, and then through two more exchanges.
+func TestRouteWithRepeatedTargets(t *testing.T) {
+	s := newService()
+	s.must(t, mq.DeclareQueue{Queue: "a"}, mq.DeclareQueue{Queue: "b"}, mq.DeclareExchange{Exchange: "x"},
+		mq.DeclareExchange{Exchange: "y", Type: mq.Fanout}, mq.DeclareExchange{Exchange: "z", Type: mq.Fanout},
+		mq.Bind{Exchange: "x", Queue: "a", Pattern: "1"}, mq.Bind{Exchange: "x", Queue: "a", Pattern: "2"},
+		mq.Bind{Exchange: "x", Queue: "y", Pattern: "2", ToExchange: true},
+		mq.Bind{Exchange: "y", Queue: "z", ToExchange: true}, mq.Bind{Exchange: "z", Queue: "b"})
+	properties := table.Append([]byte{0x20, 0}, table.Field{Name: mq.HeaderCC, Value: table.Array(table.Text("2"))})
+	assert.EqualValues(t, 2, get(t, s, mq.Publish{Exchange: "x", Key: "1", Properties: properties, Messages: bodies(1)}).Copies)
 }
