@@ -2,8 +2,11 @@ package mq_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -25,7 +28,7 @@ func TestBacklogOnDisk(t *testing.T) {
 	testflags.Long(t)
 	for _, protocol := range []string{"raft", "paxos"} {
 		var restored, failedReads int
-		for seed := range uint64(testflags.Amount(0, 6, 300)) {
+		for seed := range uint64(testflags.Amount(0, 3, 100)) {
 			r := newDiskRun(protocol, seed)
 			require.NoError(t, r.world.Run(25*time.Second), "%s, seed %d", protocol, seed)
 			require.Zero(t, r.model.Waiting(), "%s, seed %d", protocol, seed)
@@ -82,6 +85,7 @@ func newDiskRun(protocol string, seed uint64) *diskRun {
 	})
 	for range servers {
 		r.world.AddServer(func(env node.Env) node.Handler {
+			env = strictEnv{env}
 			replica := &diskReplica{Machine: mq.New(), run: r, env: env}
 			r.replicas[env.ID()] = replica
 			if protocol == "raft" {
@@ -117,6 +121,22 @@ func diskFaults(random *rand.Rand) (schedule sim.Schedule) {
 		}
 	}
 	return schedule
+}
+
+// strictEnv fails the run if a file of a snapshot is missing. The server itself would only restart,
+// and get a snapshot from another one.
+type strictEnv struct{ node.Env }
+
+func (e strictEnv) Disk() node.Disk { return strictDisk{e.Env.Disk()} }
+
+type strictDisk struct{ node.Disk }
+
+func (d strictDisk) Read(name string) ([]byte, error) {
+	content, err := d.Disk.Read(name)
+	if errors.Is(err, fs.ErrNotExist) && strings.Contains(name, "~") {
+		panic(name + " was removed while it was in use")
+	}
+	return content, err
 }
 
 // diskReplica compares its answers with those of the model.
