@@ -29,7 +29,7 @@ const (
 	// maxPayload is twice the longest command that the protocols accept.
 	maxPayload = 128 << 20
 	// longPayload is the length from which a message is rare. Its memory is not used again.
-	longPayload = 4 << 20
+	longPayload = 2 << 20
 	// readStep is how much of a long payload is read at a time.
 	readStep = 256 << 10
 )

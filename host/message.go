@@ -61,6 +61,7 @@ var known = map[uint32]node.Message{
 // the end of a message, but not remove or reorder them.
 type messageTypes struct {
 	cbor    codec.CborHandle
+	sharing codec.CborHandle // for long payloads
 	numbers map[reflect.Type]uint32
 	types   map[uint32]reflect.Type
 }
@@ -69,6 +70,7 @@ type messageTypes struct {
 func newMessageTypes(c Config) (*messageTypes, error) {
 	t := &messageTypes{numbers: make(map[reflect.Type]uint32), types: make(map[uint32]reflect.Type)}
 	t.cbor.StructToArray = true
+	t.sharing.StructToArray, t.sharing.ZeroCopy = true, true
 	for _, numbered := range []map[uint32]node.Message{known, c.NumberedMessages} {
 		for number, m := range numbered {
 			if err := t.add(number, reflect.TypeOf(m)); err != nil {
@@ -152,13 +154,17 @@ func (t *messageTypes) newDecoder() *decoder {
 	return &decoder{types: t, decoder: codec.NewDecoderBytes(nil, &t.cbor)}
 }
 
-// decode returns the message with this type and payload. It shares no memory with it.
+// decode returns the message with this type and payload. It shares the memory only of a payload
+// that is longer than longPayload. The library would copy its bytes again for every 256 KiB.
 func (d *decoder) decode(number uint32, payload []byte) (node.Message, error) {
 	messageType, ok := d.types.types[number]
 	if !ok {
 		return nil, fmt.Errorf("unknown message type %08x", number)
 	}
 	m := reflect.New(messageType)
+	if len(payload) > longPayload {
+		d = &decoder{types: d.types, decoder: codec.NewDecoderBytes(nil, &d.types.sharing)}
+	}
 	d.decoder.ResetBytes(payload)
 	if err := d.decoder.Decode(m.Interface()); err != nil {
 		return nil, fmt.Errorf("%v: %w", messageType, err)

@@ -1,0 +1,37 @@
+package host
+
+import (
+	"bytes"
+	"runtime"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testflags"
+	"quorumlab/rsm"
+)
+
+// A long message needs its memory once, and the next one doesn't overwrite it.
+func TestLongFramesAreNotCopied(t *testing.T) {
+	testflags.Long(t)
+	const length = 8 << 20
+	types, err := newMessageTypes(Config{})
+	require.NoError(t, err)
+	var connection bytes.Buffer
+	w := types.newFrameWriter(&connection, 1, 2)
+	for i := range byte(2) {
+		require.NoError(t, w.write(rsm.Request{Command: bytes.Repeat([]byte{i}, length)}))
+	}
+	require.NoError(t, w.Flush())
+
+	r := types.newFrameReader(&connection)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	first, err := r.read()
+	runtime.ReadMemStats(&after)
+	require.NoError(t, err)
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(3*length))
+	_, err = r.read()
+	require.NoError(t, err)
+	require.Equal(t, length, bytes.Count(first.message.(rsm.Request).Command, []byte{0}))
+}
