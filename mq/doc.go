@@ -146,7 +146,8 @@
 // An exchange routes messages by key to the queues and logs that are bound to it. Each
 // of them gets a message once, however many of its bindings match. Topics are matched
 // word by word as in AMQP, or level by level as in MQTT. A message without a matching
-// binding is dropped and confirmed, unless it was published as mandatory.
+// binding is dropped and confirmed, unless it was published as mandatory. Patterns are kept in
+// a trie, so bindings that don't match cost almost nothing (BenchmarkRouting).
 //
 // An exchange can also lead to another exchange, and a queue can publish the messages that
 // it gives up to an exchange (QueueOptions.DeadLetterExchange). The queue counts how often
