@@ -394,6 +394,9 @@ func (s *sequence) publish() {
 	if key != s.queues[rejectingQueue] && !s.quorum { // Listed: dead letters of quorum queues
 		s.maybe(&headers, 10, oneOf(s, "CC", "BCC"), table.Array(table.Text(s.key()), table.Text(s.queue(limitedQueue))))
 	}
+	if key == s.queues[rejectingQueue] && len(s.ch.postponed) > 0 { // Listed: a failed transaction settles nothing
+		return
+	}
 	s.sendMessage(exchange, key, headers)
 	if s.ch.mode == "tx" { // Listed: messages are routed at the commit
 		s.endTransaction()
@@ -456,6 +459,9 @@ func (s *sequence) consume() {
 	noAck := s.chance(15) && !ch.limited // Listed: the channel's limit doesn't stop these
 	ch.automatic = ch.automatic || noAck
 	tag, priority := fmt.Sprint(map[bool]string{true: "auto", false: "c"}[noAck], s.numbers), oneOf(s, s.numbers, -s.numbers)
+	if _, single := table.Find(s.declared[ch.consumed].arguments, "x-single-active-consumer"); single {
+		priority = -s.numbers // Listed: the oldest consumer is next
+	}
 	exclusive := s.chance(8)
 	if isQuorum(ch.consumed) { // Listed: quorum queues treat consumers like classic ones
 		exclusive = false
