@@ -56,6 +56,7 @@ const (
 	kindUnsubscribe
 	kindSetValue
 	kindFindValues
+	kindFenced
 )
 
 // change is embedded in commands that change the state.
@@ -150,6 +151,8 @@ func decodeKind(k kind, r *reader) Command {
 		return Unsubscribe{Queue: r.string(), Consumer: ConsumerID(r.number())}
 	case kindSetValue:
 		return SetValue{Name: r.string(), Value: r.bytes()}
+	case kindFenced:
+		return decodeFenced(r)
 	case kindFindValues:
 		return FindValues{Filter: r.string(), After: r.string()}
 	}

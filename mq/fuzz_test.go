@@ -55,6 +55,7 @@ var oneOfEach = []mq.Command{
 	mq.Reject{Queue: "r", Consumer: mq.GatewayID(1).Consumer(1), Leases: firstLeases(2, 1)},
 	mq.SetValue{Name: "r", Value: []byte("v")},
 	mq.FindValues{Filter: "#"},
+	mq.Fenced{Gateway: 1, Batch: batch(mq.SetValue{Name: "a"})},
 }
 
 // endings are the commands that remove what the others need.
@@ -92,7 +93,7 @@ func TestEveryKindIsCarriedOut(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, c, decoded)
 	}
-	require.Len(t, kinds, 32)
+	require.Len(t, kinds, 33)
 }
 
 func FuzzApply(f *testing.F) {

@@ -202,6 +202,9 @@ func (d *deal) command() mq.Command {
 	for range d.number(3) {
 		b.Add(d.single())
 	}
+	if d.number(2) == 0 {
+		return mq.Fenced{Gateway: mq.GatewayID(d.number(3)), Batch: b}
+	}
 	return b
 }
 

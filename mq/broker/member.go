@@ -37,14 +37,16 @@ type member struct {
 	due time.Duration // when dueTimer expires, in the time of the state machine
 	news
 	alarms
+	upgrade
 }
 
 // The member's timers, which no protocol uses.
 const (
-	askTimer   node.Timer = iota + 16 // repeats a request
-	dueTimer                          // something in the queue expires, such as a lease
-	startTimer                        // the other servers should be there
-	alarmTimer                        // the other servers are told whether publishers have to wait
+	askTimer     node.Timer = iota + 16 // repeats a request
+	dueTimer                            // something in the queue expires, such as a lease
+	startTimer                          // the other servers should be there
+	alarmTimer                          // the other servers are told whether publishers have to wait
+	upgradeTimer                        // asks the other servers for their release
 )
 
 // startPause is how long a server waits for the others before it may run for leader. If there
@@ -72,6 +74,7 @@ func (m *member) Start() {
 	m.noteLogEnd()
 	m.env.SetTimer(startTimer, startPause)
 	m.env.SetTimer(alarmTimer, alarmInterval)
+	m.askUpgrade()
 	m.observe()
 }
 
@@ -81,6 +84,7 @@ func (m *member) Receive(from node.ID, message node.Message) {
 		m.answered(from, message)
 	case watching:
 		m.receiveWatching(from, message)
+		m.receiveUpgrade(from, message)
 	case gained:
 		m.receiveGained(message)
 	case identify:
@@ -105,6 +109,8 @@ func (m *member) Timeout(t node.Timer) {
 		m.letTimePass()
 	case alarmTimer:
 		m.checkAlarms()
+	case upgradeTimer:
+		m.askUpgrade()
 	case startTimer:
 		m.protocol.Disconnected(0) // from a leader before the start
 	default:

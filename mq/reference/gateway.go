@@ -116,3 +116,17 @@ func (r *Machine) use(q *queue) {
 		q.used = r.now
 	}
 }
+
+func (r *Machine) fenced(c mq.Fenced) any {
+	if !slices.ContainsFunc(r.gateways, func(g gateway) bool { return g.id == c.Gateway }) {
+		return mq.ErrUnknownGateway
+	}
+	var results []any
+	for _, command := range c.Batch.Commands() {
+		results = append(results, r.Apply(command))
+		if _, refused := results[len(results)-1].(mq.Code); refused {
+			break
+		}
+	}
+	return results
+}

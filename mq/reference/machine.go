@@ -90,6 +90,8 @@ func (r *Machine) Apply(command mq.Command) any {
 			results = append(results, r.Apply(command))
 		}
 		return results
+	case mq.Fenced:
+		return r.fenced(c)
 	case mq.DeclareLog, mq.DeleteLog, mq.DescribeLog, mq.Append, mq.Fetch,
 		mq.Join, mq.Heartbeat, mq.Leave, mq.Commit, mq.DescribeGroup:
 		return r.applyToLog(c)

@@ -20,6 +20,9 @@ func Result(c mq.Command, answer []byte) any {
 	if len(out) == 1 {
 		return nil
 	}
+	if fenced, ok := c.(mq.Fenced); ok {
+		c = fenced.Batch
+	}
 	if batch, ok := c.(mq.Batch); ok {
 		var results []any
 		for i, answer := range out[0].Interface().([][]byte) {

@@ -1,0 +1,71 @@
+package broker
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"quorumlab/node"
+	"quorumlab/paxos"
+	"quorumlab/raft"
+)
+
+// A server asks the other members whether they are newer than release 9b1cee9. That release
+// closes the connection after an unknown message, so the question and the answer are requests to
+// stop watching queues that can't exist. It ignores those.
+const (
+	upgradeQuestion = "\xffupgraded?"
+	upgradeAnswer   = "\xffupgraded"
+	upgradePause    = time.Second // between two rounds of questions
+)
+
+// upgrade is the part of a member that knows which servers are newer than release 9b1cee9.
+type upgrade struct {
+	newer    []node.ID
+	upgraded atomic.Bool // all members are
+}
+
+// Upgraded reports whether every member of the cluster is known to be newer than release
+// 9b1cee9. Until then, no command that this release lacks may be used, such as [mq.Fenced].
+func (s *Server) Upgraded() bool { return s.member.upgraded.Load() }
+
+// Upgraded returns true; see [Server.Upgraded].
+func (m *Memory) Upgraded() bool { return true }
+
+// checkUpgrade updates upgraded, and returns the members that have not answered.
+func (m *member) checkUpgrade() (unknown []node.ID) {
+	var members []node.ID
+	switch p := m.protocol.(type) {
+	case *raft.Server:
+		members = slices.Concat(p.Configuration().Voters, p.Configuration().Old)
+	case *paxos.Server:
+		for _, membership := range p.Memberships() {
+			members = append(members, membership.Servers...)
+		}
+	}
+	known := slices.Contains(members, m.env.ID()) // a server that joins may not know the members yet
+	unknown = slices.DeleteFunc(members, func(id node.ID) bool { return id == m.env.ID() || slices.Contains(m.newer, id) })
+	m.upgraded.Store(known && len(unknown) == 0)
+	return unknown
+}
+
+func (m *member) askUpgrade() {
+	for _, id := range m.checkUpgrade() {
+		m.env.Send(id, watching{Queues: []string{upgradeQuestion}})
+	}
+	m.env.SetTimer(upgradeTimer, upgradePause)
+}
+
+func (m *member) receiveUpgrade(from node.ID, w watching) {
+	question := slices.Contains(w.Queues, upgradeQuestion)
+	if w.On || !question && !slices.Contains(w.Queues, upgradeAnswer) {
+		return
+	}
+	if question {
+		m.env.Send(from, watching{Queues: []string{upgradeAnswer}})
+	}
+	if !slices.Contains(m.newer, from) {
+		m.newer = append(m.newer, from)
+	}
+	m.checkUpgrade()
+}
