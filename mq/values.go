@@ -1,6 +1,9 @@
 package mq
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // SetValue stores a value under a name, for programs in front of the queue that have a
 // state of their own, such as retained messages of MQTT. A value with the name of a queue
@@ -91,8 +94,7 @@ func (c FindValues) apply(m *Machine) ([]byte, *Error) {
 		return nil, err
 	}
 	answer := []byte{0, 0} // no refusal, and no more values
-	first, _ := m.values.search(c.After + "\x00")
-	for _, r := range m.values.sorted[first:] {
+	for _, r := range m.candidates(c) {
 		if !matchLevels(c.Filter, r.name) {
 			continue
 		}
@@ -115,4 +117,16 @@ func (m *Machine) restoreValues(r *bodyReader, count uint64) bool {
 		previous = x.name
 	}
 	return true
+}
+
+// candidates returns the values after c.After that begin with the filter's text before its first
+// wildcard.
+func (m *Machine) candidates(c FindValues) []*storedValue {
+	prefix, end := c.Filter, c.Filter+"\x00"
+	if i := strings.IndexAny(c.Filter, "+#"); i >= 0 {
+		prefix, end = strings.TrimSuffix(c.Filter[:i], "/"), c.Filter[:i]+"\xff" // a/# also matches a
+	}
+	first, _ := m.values.search(max(prefix, c.After+"\x00"))
+	last, _ := m.values.search(end)
+	return m.values.sorted[first:max(first, last)]
 }
