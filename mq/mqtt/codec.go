@@ -17,13 +17,38 @@ import (
 type codec interface {
 	decode(packet []byte) (packets.Packet, error)
 	write(w io.Writer, p packets.Packet) error
+	// head encodes a PUBLISH packet up to its payload, with any number of subscription identifiers.
+	head(p *packets.Publish, identifiers []int) []byte
+}
+
+// publishHead implements head. The properties include their length.
+func publishHead(p *packets.Publish, properties []byte) []byte {
+	length := 2 + len(p.Topic) + len(properties) + 2*int(min(p.QoS, 1))
+	b := append(make([]byte, 0, 5+length), packets.PUBLISH<<4|p.ToControlPacket().Flags)
+	b = binary.AppendUvarint(b, uint64(length+len(p.Payload)))
+	b = append(binary.BigEndian.AppendUint16(b, uint16(len(p.Topic))), p.Topic...)
+	if p.QoS > 0 {
+		b = binary.BigEndian.AppendUint16(b, p.PacketID)
+	}
+	return append(b, properties...)
+}
+
+// validFlags checks the first byte of a packet (MQTT 5 §2.1.3). The libraries don't.
+func validFlags(first byte) bool {
+	switch first >> 4 {
+	case packets.PUBLISH:
+		return true
+	case packets.PUBREL, packets.SUBSCRIBE, packets.UNSUBSCRIBE:
+		return first&0xf == 2
+	}
+	return first&0xf == 0
 }
 
 const (
 	// maxPacket is the length of the longest packet that clients may send.
 	maxPacket = mq.MaxMessageBytes + 64<<10
 	// maxConnect is the same for the first packet, before the client has given a password.
-	maxConnect = 64 << 10
+	maxConnect = 128 << 10
 )
 
 var (
@@ -61,7 +86,7 @@ func readPacket(r *bufio.Reader, longest int) ([]byte, error) {
 // codecOf finds out which version a client speaks, from its first packet. Version 3.1 differs
 // from 3.1.1 only in its name.
 func codecOf(connect []byte) (codec, error) {
-	if connect[0]>>4 != packets.CONNECT {
+	if connect[0] != packets.CONNECT<<4 {
 		return nil, errMalformed
 	}
 	_, n := binary.Uvarint(connect[1:])
@@ -83,14 +108,22 @@ var errVersion = errors.New("unsupported version")
 type version5 struct{}
 
 func (version5) decode(packet []byte) (packets.Packet, error) {
+	if !validFlags(packet[0]) {
+		return nil, errMalformed
+	}
 	p, err := packets.ReadPacket(bytes.NewReader(packet))
 	if err != nil {
 		return nil, err
 	}
-	if flags := p.Flags; p.Type != packets.PUBLISH && flags != packets.NewControlPacket(p.Type).Flags {
-		return nil, errMalformed
-	}
 	return p.Content, nil
+}
+
+func (version5) head(p *packets.Publish, identifiers []int) []byte {
+	properties, _ := p.Properties.Pack(packets.PUBLISH) // only a subscription identifier can fail
+	for _, id := range identifiers {
+		properties = binary.AppendUvarint(append(properties, packets.PropSubscriptionIdentifier), uint64(id))
+	}
+	return publishHead(p, append(binary.AppendUvarint(nil, uint64(len(properties))), properties...))
 }
 
 func (version5) write(w io.Writer, p packets.Packet) error {

@@ -14,13 +14,13 @@ type version3 struct{}
 
 func (version3) decode(packet []byte) (packets.Packet, error) {
 	read, err := v3.ReadPacket(bytes.NewReader(packet))
-	if err != nil {
-		return nil, err
+	if err != nil || !validFlags(packet[0]) {
+		return nil, errMalformed
 	}
 	none := &packets.Properties{}
 	switch p := read.(type) {
 	case *v3.ConnectPacket:
-		if code := p.Validate(); code != v3.Accepted {
+		if code := p.Validate(); code != v3.Accepted && code != v3.ErrRefusedIDRejected {
 			return nil, errMalformed
 		}
 		c := &packets.Connect{
@@ -62,13 +62,16 @@ func (version3) decode(packet []byte) (packets.Packet, error) {
 	return nil, errMalformed
 }
 
-// connectCodes translates the reasons for which a server refuses a connection.
+func (version3) head(p *packets.Publish, _ []int) []byte { return publishHead(p, nil) }
+
+// connectCodes translates the reasons for which a server refuses a connection. For others, it
+// only closes the connection ([MQTT-3.2.2-6] of version 3.1.1).
 var connectCodes = map[byte]byte{
 	packets.ConnackSuccess:                    v3.Accepted,
 	packets.ConnackUnsupportedProtocolVersion: v3.ErrRefusedBadProtocolVersion,
 	packets.ConnackInvalidClientID:            v3.ErrRefusedIDRejected,
+	packets.ConnackServerUnavailable:          v3.ErrRefusedServerUnavailable,
 	packets.ConnackBadUsernameOrPassword:      v3.ErrRefusedBadUsernameOrPassword,
-	packets.ConnackNotAuthorized:              v3.ErrRefusedNotAuthorised,
 }
 
 func (version3) write(w io.Writer, p packets.Packet) error {
@@ -77,13 +80,9 @@ func (version3) write(w io.Writer, p packets.Packet) error {
 		c := v3.NewControlPacket(v3.Connack).(*v3.ConnackPacket)
 		code, known := connectCodes[p.ReasonCode]
 		if !known {
-			code = v3.ErrRefusedServerUnavailable
+			return nil
 		}
 		c.SessionPresent, c.ReturnCode = p.SessionPresent, code
-		return c.Write(w)
-	case *packets.Publish:
-		c := v3.NewControlPacket(v3.Publish).(*v3.PublishPacket)
-		c.TopicName, c.Payload, c.MessageID, c.Qos, c.Dup, c.Retain = p.Topic, p.Payload, p.PacketID, p.QoS, p.Duplicate, p.Retain
 		return c.Write(w)
 	case *packets.Puback:
 		c := v3.NewControlPacket(v3.Puback).(*v3.PubackPacket)

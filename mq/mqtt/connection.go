@@ -2,173 +2,142 @@ package mqtt
 
 import (
 	"bufio"
-	"crypto/rand"
 	"errors"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/eclipse/paho.golang/packets"
 
-	"quorumlab/mq"
 	"quorumlab/mq/internal/frontend"
 )
 
 const (
 	greetingTimeout = 10 * time.Second // for the first packet
 	writeTimeout    = 30 * time.Second // for a client that doesn't read
-	maxWaiting      = 100              // packets that were read and not yet handled
-	maxAliases      = 100              // topic aliases of a client
+	closeTimeout    = time.Second      // for the queue, before the socket is closed
+	// A connection that has to end may still read and write for these times.
+	lastRead  = 50 * time.Millisecond
+	lastWrite = 250 * time.Millisecond
+
+	maxWaiting = 100 // packets that were read and not yet handled
+	maxAliases = 100 // topic aliases of a client
 )
 
-// lost is the reason to end a connection that is broken. It is not in the protocol.
+// lost is the reason to end a connection without a DISCONNECT packet. It is not in the protocol.
 const lost = 0xff
 
 // connection is the connection of a client.
 type connection struct {
-	gateway *gateway
-	conn    net.Conn
-	in      *bufio.Reader
-	out     *bufio.Writer
-	codec   codec
-	inbox   inbox
-	held    held
-	ended   chan struct{} // closed by end
-	done    chan struct{} // closed when nothing is left to do
-	ending  sync.Once
-	reason  byte // for the end
+	*session // nil before the first packet
+	conn     net.Conn
+	in       *bufio.Reader
+	out      *bufio.Writer
+	codec    codec
+	inbox    inbox
+	held     held
 
-	client   string
-	consumer mq.ConsumerID
-	queue    string // of the session
-	expiry   uint32 // of the session, in seconds
-	session  session
-	will     *will // nil if there is none
-	aliases  map[uint16]string
-	longest  uint32 // packet that the client accepts; zero means no limit
+	deadlines sync.Mutex
+	cause     atomic.Uint32 // the first reason given to hurry, or zero
+	ending    sync.Once
+	reason    byte          // the first reason given to end
+	ended     chan struct{} // closed by end
+	done      chan struct{} // closed when the session is free for the client's next connection
 
+	aliases    map[uint16]string
+	longest    uint32      // packet that the client accepts; zero means no limit
+	unanswered []*numbered // oldest first
 	deliveries
 }
 
-func newConnection(g *gateway, conn net.Conn) *connection {
-	return &connection{
-		gateway: g, conn: conn, in: bufio.NewReader(conn), out: bufio.NewWriter(conn), inbox: newInbox(),
+func serve(g *gateway, conn net.Conn) {
+	c := &connection{
+		conn: conn, in: bufio.NewReader(conn), out: bufio.NewWriter(conn), inbox: newInbox(),
 		ended: make(chan struct{}), done: make(chan struct{}), aliases: make(map[uint16]string),
+	}
+	if g == nil || !g.Await() || !g.Register(c) { // nil after Shutdown
+		_ = conn.Close()
+		return
+	}
+	defer g.Unregister(c)
+	defer conn.Close()
+	connect := c.greet(g.users)
+	if connect == nil {
+		return
+	}
+	c.session = newSession(g, clientOf(connect))
+	g.admit(c)
+	defer g.forget(c)
+	if !c.begin(connect) {
+		return
+	}
+	go c.read(time.Duration(connect.KeepAlive) * time.Second * 3 / 2)
+	c.run()
+	_ = conn.SetWriteDeadline(time.Now().Add(lastWrite))
+	if c.reason != lost {
+		c.send(&packets.Disconnect{ReasonCode: c.reason})
+	}
+	_ = c.out.Flush() // the client may be gone
+	c.finish()
+}
+
+// hurry ends the connection once the packets that have arrived are handled. They may include
+// acknowledgements or a DISCONNECT. Any goroutine may call it.
+func (c *connection) hurry(reason byte) {
+	c.deadlines.Lock()
+	defer c.deadlines.Unlock()
+	if c.cause.CompareAndSwap(0, uint32(reason)) {
+		_ = c.conn.SetReadDeadline(time.Now().Add(lastRead))
 	}
 }
 
-// end ends the connection. Any goroutine may call it.
+// takenOver ends the connection for a newer one, also if it has stopped reading (see hold).
+func (c *connection) takenOver() {
+	c.hurry(packets.DisconnectSessionTakenOver)
+	time.AfterFunc(2*lastWrite, func() { c.end(packets.DisconnectSessionTakenOver) })
+}
+
+// extend sets a deadline of the socket, unless the connection is ending. Zero means none.
+func (c *connection) extend(set func(time.Time) error, d time.Duration) {
+	c.deadlines.Lock()
+	defer c.deadlines.Unlock()
+	switch {
+	case c.cause.Load() != 0:
+	case d == 0:
+		_ = set(time.Time{})
+	default:
+		_ = set(time.Now().Add(d))
+	}
+}
+
+// end ends the connection now. Any goroutine may call it.
 func (c *connection) end(reason byte) {
 	c.ending.Do(func() {
 		c.reason = reason
 		close(c.ended)
+		c.hurry(reason)
 	})
 }
 
-func (c *connection) End(why frontend.Reason) { c.end(endings[why]) }
+func (c *connection) hasEnded() bool {
+	select {
+	case <-c.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+func (c *connection) End(why frontend.Reason) {
+	c.end(endings[why])
+	time.AfterFunc(closeTimeout, func() { _ = c.conn.Close() }) // it may be waiting for the queue
+}
 
 var endings = [...]byte{frontend.ShuttingDown: packets.DisconnectServerShuttingDown, frontend.CutOff: packets.DisconnectServerBusy, frontend.Closed: lost}
 
 // SetBlocked does nothing, because MQTT has no such packet.
 func (c *connection) SetBlocked(bool) {}
-
-func (c *connection) serve() {
-	defer close(c.done)
-	if c.gateway == nil || !c.gateway.Await() || !c.gateway.Register(c) { // nil after Shutdown
-		_ = c.conn.Close()
-		return
-	}
-	defer c.gateway.Unregister(c)
-	defer c.conn.Close()
-	defer c.gateway.leave(c)
-	connect := c.greet()
-	if connect == nil || !c.begin(connect) {
-		return
-	}
-	go c.read(time.Duration(connect.KeepAlive) * time.Second * 3 / 2)
-	c.run()
-	if c.reason != lost && c.reason != packets.DisconnectNormalDisconnection {
-		c.send(&packets.Disconnect{ReasonCode: c.reason, Properties: &packets.Properties{}})
-		_ = c.flush() // the client may be gone
-	}
-	c.stopDeliveries()
-	c.closeWill(c.reason != packets.DisconnectNormalDisconnection)
-	c.closeSession()
-}
-
-// greet reads the first packet and checks it. It returns nil if the client may not connect.
-func (c *connection) greet() *packets.Connect {
-	_ = c.conn.SetReadDeadline(time.Now().Add(greetingTimeout))
-	packet, err := readPacket(c.in, maxConnect)
-	if err != nil {
-		return nil
-	}
-	if c.codec, err = codecOf(packet); errors.Is(err, errVersion) {
-		return c.refuse(packets.ConnackUnsupportedProtocolVersion)
-	} else if err != nil {
-		return nil // it is another protocol
-	}
-	first, err := c.codec.decode(packet)
-	p, ok := first.(*packets.Connect)
-	if err != nil || !ok {
-		return c.refuse(packets.ConnackMalformedPacket)
-	}
-	switch {
-	case p.Properties.AuthMethod != "":
-		return c.refuse(packets.ConnackBadAuthenticationMethod)
-	case c.gateway.users != nil && !frontend.CheckPassword(c.gateway.users, p.Username, string(p.Password)):
-		return c.refuse(packets.ConnackBadUsernameOrPassword)
-	case p.ClientID == "" && !p.CleanStart && p.ProtocolVersion < 5:
-		return c.refuse(packets.ConnackInvalidClientID)
-	case p.WillFlag && (!validTopic(p.WillTopic) || p.WillQOS > 2):
-		return c.refuse(packets.ConnackTopicNameInvalid)
-	}
-	return p
-}
-
-func (c *connection) refuse(reason byte) *packets.Connect {
-	c.send(&packets.Connack{ReasonCode: reason, Properties: &packets.Properties{}})
-	_ = c.flush() // the client may be gone
-	return nil
-}
-
-// begin opens the session and answers the first packet.
-func (c *connection) begin(p *packets.Connect) bool {
-	answer := &packets.Connack{Properties: &packets.Properties{}}
-	c.client = p.ClientID
-	if c.client == "" {
-		c.client = "auto-" + rand.Text()
-		answer.Properties.AssignedClientID = c.client
-	}
-	if asked := p.Properties.SessionExpiryInterval; asked != nil {
-		if c.expiry = min(*asked, longestExpiry); c.expiry < *asked {
-			answer.Properties.SessionExpiryInterval = &c.expiry
-		}
-	}
-	if longest := p.Properties.MaximumPacketSize; longest != nil {
-		c.longest = *longest
-	}
-	c.consumer = c.gateway.NewConsumer()
-	c.queue = nameFor("session", c.client)
-	c.gateway.admit(c)
-	present, err := c.openSession(p.CleanStart)
-	if err == nil {
-		err = c.openWill(p)
-	}
-	if err != nil {
-		c.gateway.Log.Warn("MQTT: can't open a session", "client", c.client, "error", err)
-		c.gateway.Queue.Do(mq.Unsubscribe{Queue: c.queue, Consumer: c.consumer}, ignore) // so that the client can try again
-		c.refuse(packets.ConnackServerUnavailable)
-		return false
-	}
-	aliases, longest := uint16(maxAliases), uint32(maxPacket)
-	answer.SessionPresent = present
-	answer.Properties.TopicAliasMaximum, answer.Properties.MaximumPacketSize = &aliases, &longest
-	c.send(answer)
-	c.startDeliveries(p.Properties.ReceiveMaximum)
-	_ = c.flush() // if the client is gone, read notices, and the session is closed in order
-	return true
-}
 
 // read passes packets to the inbox. If the client is silent for too long, the connection is
 // lost. Zero means that it may be.
@@ -184,12 +153,8 @@ func (c *connection) read(patience time.Duration) {
 		case <-c.ended:
 		}
 	}
-	for {
-		deadline := time.Time{}
-		if patience > 0 {
-			deadline = time.Now().Add(patience)
-		}
-		_ = c.conn.SetReadDeadline(deadline)
+	for !c.hasEnded() {
+		c.extend(c.conn.SetReadDeadline, patience)
 		packet, err := readPacket(c.in, maxPacket)
 		var p packets.Packet
 		if err == nil {
@@ -198,7 +163,8 @@ func (c *connection) read(patience time.Duration) {
 			}
 		}
 		if err != nil {
-			c.inbox.add(func() { c.end(reasonFor(err)) })
+			c.hurry(reasonFor(err))
+			c.inbox.add(func() { c.end(byte(c.cause.Load())) })
 			return
 		}
 		if !c.hold(p, len(packet), pass) {
@@ -222,36 +188,52 @@ func reasonFor(err error) byte {
 
 // run does what is in the inbox until the connection ends.
 func (c *connection) run() {
-	for {
+	for !c.hasEnded() {
+		if c.cause.Load() == 0 {
+			c.deliver()
+			c.fetch()
+		}
+		if c.out.Flush() != nil {
+			c.hurry(lost)
+		}
 		select {
 		case <-c.ended:
-			return
 		case <-c.inbox.wake:
 		}
 		for _, f := range c.inbox.take() {
-			select {
-			case <-c.ended:
-				return
-			default:
+			if !c.hasEnded() {
 				f()
 			}
-		}
-		c.acknowledge()
-		if c.flush() != nil {
-			c.end(lost)
 		}
 	}
 }
 
-// send writes a packet to the buffer.
-func (c *connection) send(p packets.Packet) {
-	_ = c.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
-	_ = c.codec.write(c.out, p) // flush returns the error
+// whenStored calls f on the connection's goroutine, once all commands so far have succeeded.
+// If one fails, the connection ends instead.
+func (c *connection) whenStored(f func()) {
+	c.then(func(err error) {
+		if err == nil {
+			c.inbox.add(f)
+		}
+	})
 }
 
-func (c *connection) flush() error {
-	_ = c.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
-	return c.out.Flush()
+func (c *connection) sendWhenStored(p packets.Packet) { c.whenStored(func() { c.send(p) }) }
+
+// send writes a packet to the buffer. Flush returns any error.
+func (c *connection) send(p packets.Packet) {
+	c.extend(c.conn.SetWriteDeadline, writeTimeout)
+	_ = c.codec.write(c.out, p)
+}
+
+// write is like send, for encoded packets.
+func (c *connection) write(parts [][]byte) {
+	for _, part := range parts {
+		if len(part) > c.out.Available() || c.out.Buffered() == 0 {
+			c.extend(c.conn.SetWriteDeadline, writeTimeout)
+		}
+		_, _ = c.out.Write(part)
+	}
 }
 
 func (c *connection) handle(p packets.Packet) {
@@ -261,7 +243,7 @@ func (c *connection) handle(p packets.Packet) {
 	case *packets.Pubrel:
 		c.release(p.PacketID)
 	case *packets.Puback:
-		c.confirmed(p.PacketID)
+		c.confirmed(p.PacketID, 1)
 	case *packets.Pubrec:
 		c.received(p.PacketID, p.ReasonCode)
 	case *packets.Pubcomp:
@@ -277,19 +259,4 @@ func (c *connection) handle(p packets.Packet) {
 	default:
 		c.end(packets.DisconnectProtocolError)
 	}
-}
-
-func (c *connection) disconnect(p *packets.Disconnect) {
-	if expiry := p.Properties.SessionExpiryInterval; expiry != nil {
-		if c.expiry == 0 && *expiry > 0 {
-			c.end(packets.DisconnectProtocolError)
-			return
-		}
-		c.expiry = min(*expiry, longestExpiry)
-	}
-	if p.ReasonCode == packets.DisconnectDisconnectWithWillMessage {
-		c.end(lost)
-		return
-	}
-	c.end(packets.DisconnectNormalDisconnection)
 }

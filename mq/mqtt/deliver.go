@@ -1,304 +1,195 @@
 package mqtt
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/eclipse/paho.golang/packets"
 
 	"quorumlab/mq"
-	"quorumlab/mq/front"
 )
 
 // maxInFlight limits the messages that a client has not acknowledged, if it doesn't set a
 // lower limit itself.
 const maxInFlight = 1000
 
-// maxShare is how many messages of a shared subscription a client asks for at a time, so that the
-// others get some, too.
-const maxShare = 16
-
-// deliveries passes messages from queues to a client.
+// deliveries passes messages from queues to a client. A message is asked for, fetched, in flight
+// and settled, in this order.
 type deliveries struct {
-	feeds    map[string]*feed // by queue
-	window   int              // limit of inFlight
-	inFlight map[uint16]*delivery
-	shared   uint16 // the last identifier of a message from a shared subscription
-	settled  map[string][]mq.Lease
-}
+	filters filters
+	feeds   map[string]*feed // by queue
+	turns   []*feed          // those that are ready and have no Receive in progress
+	window  int              // limit of asked, fetched and inFlight together
 
-// feed is a queue whose messages the client gets.
-type feed struct {
-	queue    string
-	text     string // the shared subscription, or empty for the session's queue
-	stop     func() // ends the watch
-	ready    bool   // there may be messages
-	fetching bool
 	asked    int
-	held     []mq.Delivery // whose packet identifiers are still in use
+	fetched  []fetched
+	inFlight map[uint16]*delivery
+	settled  map[string][]mq.Lease // by queue
+
+	resumed  []uint64 // the numbers in state.Sent that have not been fetched again, sorted
+	deferred int      // groups of packets that wait for the queue
+	sharedID uint16   // the last identifier of a message from a shared subscription
 }
 
 // delivery is a message with QoS 1 or 2 that the client has not acknowledged.
 type delivery struct {
+	sent
 	feed     *feed
 	lease    mq.Lease
 	released bool // the client has received it, and the lease has ended
 }
 
-func (c *connection) startDeliveries(receiveMaximum *uint16) {
-	c.window = maxInFlight
-	if receiveMaximum != nil {
-		c.window = min(c.window, int(*receiveMaximum))
+// options is what the subscriptions of a client decide about a message.
+type options struct {
+	QoS         byte  `json:"qos"`
+	Retain      bool  `json:"retain,omitempty"`
+	Identifiers []int `json:"identifiers,omitempty"`
+}
+
+// add adds a subscription that matches a message ([MQTT-3.3.4-2], [MQTT-3.3.4-4]).
+func (o *options) add(s subscription, m message) {
+	o.QoS = max(o.QoS, min(s.QoS, m.QoS))
+	o.Retain = o.Retain || m.retained || m.Retain && s.RetainAsPublished
+	if s.Identifier > 0 {
+		o.Identifiers = append(o.Identifiers, s.Identifier)
 	}
-	c.feeds, c.inFlight, c.settled = make(map[string]*feed), make(map[uint16]*delivery), make(map[string][]mq.Lease)
-	for _, id := range slices.Sorted(maps.Keys(c.session.Released)) {
-		c.inFlight[id] = &delivery{released: true}
-		c.send(&packets.Pubrel{PacketID: id, Properties: &packets.Properties{}})
+}
+
+// optionsFor returns the options with which the client gets a message, if it still wants it.
+func (c *connection) optionsFor(d fetched, m message) (o options, wanted bool) {
+	if d.feed.text != "" {
+		o.add(c.Subscriptions[d.feed.text], m)
+		return o, true
 	}
-	c.watch(c.queue, "")
-	for text := range c.session.Subscriptions {
-		if _, _, isShared := shared(text); isShared {
-			if err := c.bind(text); err != nil {
-				c.gateway.Log.Warn("MQTT: can't resume a shared subscription", "subscription", text, "error", err)
-			}
+	if before, known := c.Sent[d.Message]; known {
+		return before.options, d.Attempt > 0 || before.Properties != nil
+	}
+	if m.options != nil {
+		return *m.options, true
+	}
+	c.filters.match(m.Topic, func(s subscription) {
+		if !s.NoLocal || m.sender != c.client {
+			o.add(s, m)
+			wanted = true
 		}
-	}
-}
-
-// join makes the client one of those that share a queue.
-func (c *connection) join(queue, text string) error {
-	if c.feeds[queue] != nil {
-		return nil
-	}
-	err := front.Tell(c.gateway.Queue, mq.Subscribe{Queue: queue, Consumer: c.consumer})
-	if err == nil {
-		c.watch(queue, text)
-	}
-	return err
-}
-
-// leave ends a shared subscription.
-func (c *connection) leave(queue string) {
-	f := c.feeds[queue]
-	if f == nil {
-		return
-	}
-	f.stop()
-	delete(c.feeds, queue)
-	c.giveBack(f)
-	c.gateway.Queue.Do(mq.Unsubscribe{Queue: queue, Consumer: c.consumer}, ignore)
-}
-
-func (c *connection) watch(queue, text string) {
-	f := &feed{queue: queue, text: text, ready: true}
-	c.feeds[queue] = f
-	f.stop = c.gateway.Queue.Watch(queue, func() {
-		c.inbox.add(func() {
-			f.ready = true
-			c.fetch(f)
-		})
 	})
-	c.fetch(f)
+	return o, wanted
 }
 
-// fetch asks for messages if there may be some and the client can take them.
-func (c *connection) fetch(f *feed) {
-	room := c.window - len(c.inFlight)
-	if !f.ready || f.fetching || room <= 0 || c.feeds[f.queue] != f {
-		return
-	}
-	if f.text != "" {
-		room = min(room, maxShare)
-	}
-	f.ready, f.fetching, f.asked = false, true, min(room, mq.MaxBatch)
-	receive := mq.Receive{Queue: f.queue, Consumer: c.consumer, Max: f.asked, Lease: mq.MaxLease}
-	c.gateway.Queue.Do(receive, func(answer []byte, err error) {
-		c.inbox.add(func() {
-			f.fetching = false
-			if err != nil {
-				f.ready = true
-				return
-			}
-			if received, err := receive.Result(answer); err == nil {
-				f.ready = f.ready || len(received.Deliveries) == f.asked || len(answer) >= mq.MaxAnswerBytes
-				c.deliver(f, received.Deliveries, received.Now)
-			}
-			c.fetch(f)
-		})
-	})
-}
-
-func (c *connection) deliver(f *feed, all []mq.Delivery, now time.Duration) {
-	for _, d := range all {
+// deliver sends the fetched messages, as far as the client can take them. A message with QoS 0
+// leaves its queue before it is sent, so that it never comes twice.
+func (c *connection) deliver() {
+	var out [][]byte
+	deferred := c.deferred > 0
+	for len(c.fetched) > 0 {
+		d := c.fetched[0]
 		m := messageOf(d.Key, d.Properties, d.Body)
-		s, wanted := c.subscriptionFor(f, m)
-		out := m.Publish
-		out.QoS = min(m.QoS, s.QoS)
-		id, free := c.identifierFor(f, d.Message)
+		o, wanted := c.optionsFor(d, m)
+		id := c.identifierFor(d)
+		previous := c.inFlight[id]
+		again := previous != nil && !previous.released && previous.feed == d.feed && previous.lease.Message == d.Message
+		arrived := previous != nil && previous.released && c.Released[id] == d.Message
+		if wanted && o.QoS > 0 && !again && !arrived && (previous != nil || len(c.inFlight) >= c.window) {
+			break
+		}
+		c.fetched[0], c.fetched = fetched{}, c.fetched[1:]
+		if expiry := m.Properties.MessageExpiry; expiry != nil {
+			*expiry -= uint32(min(seconds(*expiry), d.age) / time.Second)
+		}
+		p := m.Publish
+		p.QoS, p.Retain, p.PacketID, p.Duplicate = o.QoS, o.Retain, id, o.QoS > 0 && d.Attempt != 1
+		head := c.codec.head(&p, o.Identifiers)
 		switch {
-		case !wanted || c.longest > 0 && len(d.Body)+len(d.Properties) > int(c.longest):
-			c.settle(f, d.Lease)
-			continue
-		case out.QoS == 0 || free:
-		case c.inFlight[id].released && c.session.Released[id] == d.Message: // the client has it
-			c.settle(f, d.Lease)
-			continue
-		case c.inFlight[id].feed == f && c.inFlight[id].lease.Message == d.Message: // the lease had ended
-			c.inFlight[id].lease = d.Lease
-			continue
+		case again: // the lease had run out
+			previous.lease = d.Lease
+		case !wanted || arrived || c.longest > 0 && int64(len(d.Properties)+len(p.Payload)) > int64(c.longest): // [MQTT-3.1.2-25]
+			c.settle(d.feed, d.Lease)
+		case o.QoS == 0:
+			c.settle(d.feed, d.Lease)
+			out = append(out, head, p.Payload)
 		default:
-			f.held = append(f.held, d)
-			continue
+			c.inFlight[id] = &delivery{sent: sentOf(o, m, d), feed: d.feed, lease: d.Lease}
+			out = append(out, head, p.Payload)
 		}
-		out.Retain = m.retained || m.Retain && s.RetainAsPublished
-		out.Properties.SubscriptionIdentifier = nil
-		if s.Identifier > 0 {
-			out.Properties.SubscriptionIdentifier = &s.Identifier
-		}
-		if expiry := out.Properties.MessageExpiry; expiry != nil {
-			rest := *expiry - min(*expiry, uint32((now-d.Published)/time.Second))
-			out.Properties.MessageExpiry = &rest
-		}
-		if out.QoS > 0 {
-			out.PacketID, out.Duplicate = id, d.Redelivered()
-			c.inFlight[id] = &delivery{feed: f, lease: d.Lease}
-		} else {
-			c.settle(f, d.Lease)
-		}
-		c.send(&out)
 	}
-}
-
-// subscriptionFor returns the options with which the client gets a message: the highest QoS
-// of all its subscriptions that match.
-func (c *connection) subscriptionFor(f *feed, m message) (best subscription, wanted bool) {
-	if f.text != "" {
-		best, wanted = c.session.Subscriptions[f.text]
-		return best, wanted
+	c.acknowledge()
+	if len(out) == 0 || !deferred {
+		c.write(out)
+		return
 	}
-	for filter, s := range c.session.Subscriptions {
-		if _, _, isShared := shared(filter); isShared || s.NoLocal && m.sender == c.client || !mq.MQTT.Matches(filter, m.Topic) {
-			continue
-		}
-		if !wanted || s.QoS > best.QoS || s.QoS == best.QoS && s.Identifier > best.Identifier {
-			best.QoS, best.Identifier = s.QoS, s.Identifier
-		}
-		best.RetainAsPublished = best.RetainAsPublished || s.RetainAsPublished
-		wanted = true
-	}
-	return best, wanted
+	c.deferred++
+	c.whenStored(func() {
+		c.deferred--
+		c.write(out)
+	})
 }
 
 // ownIdentifiers is the number of identifiers for messages from the session's queue. The
 // others are for shared subscriptions.
 const ownIdentifiers = 1 << 15
 
-// identifierFor returns the packet identifier for a message, and whether it is free. A
-// message of the session always has the same one, also after the client has connected to
-// another server. So the client recognises a message with QoS 2 that comes again.
-func (c *connection) identifierFor(f *feed, message uint64) (id uint16, free bool) {
-	if f.text == "" {
-		id = uint16(1 + message%ownIdentifiers)
-		return id, c.inFlight[id] == nil
+// identifierFor returns the packet identifier for a message. A message of the session always
+// has the same one, also after the client has connected to another server. So the client
+// recognises a message with QoS 2 that comes again.
+func (c *connection) identifierFor(d fetched) uint16 {
+	if d.feed.text == "" {
+		return uint16(1 + d.Message%ownIdentifiers)
 	}
 	for {
-		if c.shared++; c.shared <= ownIdentifiers {
-			c.shared = ownIdentifiers + 1
+		if c.sharedID++; c.sharedID <= ownIdentifiers {
+			c.sharedID = ownIdentifiers + 1
 		}
-		if c.inFlight[c.shared] == nil { // there are far more than maxInFlight
-			return c.shared, true
+		if c.inFlight[c.sharedID] == nil { // there are far more than maxInFlight
+			return c.sharedID
 		}
 	}
 }
 
-// settle removes a message from its queue, together with others (acknowledge).
-func (c *connection) settle(f *feed, l mq.Lease) { c.settled[f.queue] = append(c.settled[f.queue], l) }
-
-func (c *connection) acknowledge() {
-	for _, queue := range slices.Sorted(maps.Keys(c.settled)) {
-		for leases := range slices.Chunk(c.settled[queue], mq.MaxBatch) {
-			c.gateway.Queue.Do(mq.Acknowledge{Queue: queue, Consumer: c.consumer, Leases: leases}, ignore)
-		}
-	}
-	clear(c.settled)
-}
-
-// confirmed handles the acknowledgement of a message with QoS 1.
-func (c *connection) confirmed(id uint16) {
-	if d := c.inFlight[id]; d != nil && !d.released {
+// confirmed handles the acknowledgement that ends a delivery: a PUBACK, or a PUBREC that refuses.
+func (c *connection) confirmed(id uint16, qos byte) {
+	switch d := c.inFlight[id]; {
+	case d == nil || d.released:
+	case d.QoS != qos:
+		c.end(packets.DisconnectProtocolError)
+	default:
 		c.settle(d.feed, d.lease)
-		c.free(id)
+		delete(c.inFlight, id)
 	}
 }
 
 // received handles the first acknowledgement of a message with QoS 2. The session remembers
 // it before the queue forgets the message.
 func (c *connection) received(id uint16, reason byte) {
-	d := c.inFlight[id]
+	d, answer := c.inFlight[id], &packets.Pubrel{PacketID: id}
 	switch {
-	case d == nil:
-		c.send(&packets.Pubrel{PacketID: id, ReasonCode: packets.PubcompPacketIdentifierNotFound, Properties: &packets.Properties{}})
-		return
 	case reason >= 0x80: // the client doesn't want it
-		c.confirmed(id)
+		c.confirmed(id, 2)
 		return
-	case !d.released:
-		d.released = true
-		c.session.Released[id] = d.lease.Message
-		c.settle(d.feed, d.lease)
+	case d == nil:
+		answer.ReasonCode = packets.PubcompPacketIdentifierNotFound
+	case d.released:
+	case d.QoS != 2:
+		c.end(packets.DisconnectProtocolError)
+		return
+	default:
+		d.released, d.sent = true, sent{}
+		released := change{Released: map[uint16]*uint64{id: new(d.lease.Message)}}
+		if d.feed.text == "" {
+			released.Sent = map[uint64]*sent{d.lease.Message: nil}
+		}
+		operations := []operation{c.update(released)}
+		if d.lease.Attempt > 0 {
+			acknowledge := mq.Acknowledge{Queue: d.feed.queue, Consumer: c.consumer, Leases: []mq.Lease{d.lease}}
+			operations = append(operations, must(acknowledge, mq.ErrLeaseExpired, mq.ErrSettled, mq.ErrUnknownQueue))
+		}
+		c.do(operations...)
 	}
-	c.saveSession(func([]byte, error) {
-		c.inbox.add(func() { c.send(&packets.Pubrel{PacketID: id, Properties: &packets.Properties{}}) })
-	})
+	c.sendWhenStored(answer)
 }
 
 // completed handles the last acknowledgement of a message with QoS 2.
 func (c *connection) completed(id uint16) {
 	if d := c.inFlight[id]; d != nil && d.released {
-		delete(c.session.Released, id)
-		c.saveSession(ignore)
-		c.free(id)
-	}
-}
-
-// free makes room for further messages.
-func (c *connection) free(id uint16) {
-	delete(c.inFlight, id)
-	for _, f := range c.feeds {
-		if held := f.held; len(held) > 0 {
-			f.held = nil
-			c.deliver(f, held, held[0].Published)
-		}
-		c.fetch(f)
-	}
-}
-
-// giveBack returns the messages of a feed that the client has not acknowledged.
-func (c *connection) giveBack(f *feed) {
-	var leases []mq.Lease
-	for _, d := range f.held {
-		leases = append(leases, d.Lease)
-	}
-	for id, d := range c.inFlight {
-		if d.feed == f && !d.released {
-			leases = append(leases, d.lease)
-			delete(c.inFlight, id)
-		}
-	}
-	slices.SortFunc(leases, func(a, b mq.Lease) int { return int(int64(a.Message) - int64(b.Message)) })
-	for chunk := range slices.Chunk(leases, mq.MaxBatch) {
-		c.gateway.Queue.Do(mq.Return{Queue: f.queue, Consumer: c.consumer, Leases: chunk}, ignore)
-	}
-}
-
-func (c *connection) stopDeliveries() {
-	c.acknowledge()
-	for _, f := range c.feeds {
-		f.stop()
-		c.giveBack(f)
-		if f.text != "" {
-			c.gateway.Queue.Do(mq.Unsubscribe{Queue: f.queue, Consumer: c.consumer}, ignore)
-		}
+		c.do(c.update(change{Released: map[uint16]*uint64{id: nil}}))
+		delete(c.inFlight, id)
 	}
 }

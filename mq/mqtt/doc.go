@@ -7,18 +7,18 @@
 // # Sessions
 //
 // Each session has a queue, which is bound to the exchange mqtt with the filters of its
-// subscriptions. The rest of its state is a value under the name of the queue ([session]).
-// So a client can go on at any server.
+// subscriptions. The rest of its state is a value under the name of the queue (state.go).
+// So a client can go on at any server (takeover.go).
 //
 // # Connections
 //
 // Each connection has a goroutine that reads packets, and one that does everything else
-// ([connection.run]). The latter owns all fields, so they need no locks. Answers of the
-// queue reach it through its [inbox].
+// ([connection.run]). The latter owns all fields, so they need no locks. It sends commands
+// through a [pipeline], and their answers reach it through its [inbox].
 //
 // # When a server dies
 //
 // To the queue, a server is a gateway ([mq.KeepAlive]). When the queue no longer hears from
-// it, the messages that its clients had not acknowledged are ready again, and their wills
-// are published (will.go).
+// it, the messages that its clients had not acknowledged are ready again. Another server
+// closes their sessions and publishes their wills (recovery.go).
 package mqtt

@@ -49,7 +49,9 @@ func FuzzPackets(f *testing.F) {
 				continue
 			}
 			if publish, ok := p.(*packets.Publish); ok && validTopic(publish.Topic) && publish.QoS <= 2 {
-				require.NoError(t, c.write(&bytes.Buffer{}, p))
+				again, err := c.decode(append(c.head(publish, nil), publish.Payload...))
+				require.NoError(t, err)
+				require.Equal(t, publish.Payload, again.(*packets.Publish).Payload)
 				m := messageOf("", message{Publish: *publish}.properties(), publish.Payload)
 				require.Equal(t, publish.Topic, m.Topic)
 				require.Equal(t, publish.QoS, m.QoS)

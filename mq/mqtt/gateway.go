@@ -1,10 +1,10 @@
 package mqtt
 
 import (
+	"errors"
 	"fmt"
 	"sync"
-
-	"github.com/eclipse/paho.golang/packets"
+	"time"
 
 	"quorumlab/mq"
 	"quorumlab/mq/front"
@@ -21,63 +21,59 @@ type gateway struct {
 
 	mu      sync.Mutex
 	clients map[string]*connection
+	timers  map[string]*time.Timer // by client; nil once the gateway has stopped
 }
 
 func (g *gateway) Prepare() error {
 	if _, err := front.Ask(g, mq.DeclareExchange{Exchange: exchange, Type: mq.MQTT}); err != nil {
-		return fmt.Errorf("the exchange mqtt has another type: %w", err)
+		return fmt.Errorf("can't declare the exchange mqtt: %w", err)
 	}
-	g.listen()
-	return nil
-}
-
-func (g *gateway) leave(c *connection) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.clients[c.client] == c {
-		delete(g.clients, c.client)
+	if _, err := front.Ask(g, mq.DeclareQueue{Queue: callsOf(g.ID), Options: mq.QueueOptions{Owner: g.ID.Consumer(0)}}); err != nil {
+		return err
 	}
-}
-
-// admit makes a connection that of its client, and ends an earlier one.
-func (g *gateway) admit(c *connection) {
-	for {
+	g.clients, g.timers = make(map[string]*connection), make(map[string]*time.Timer)
+	stop := g.Watch(callsOf(g.ID), g.answerCalls)
+	go func() {
+		<-g.Stopped
+		stop()
 		g.mu.Lock()
-		old := g.clients[c.client]
-		if old == nil {
-			g.clients[c.client] = c
-			g.mu.Unlock()
-			return
+		defer g.mu.Unlock()
+		for _, timer := range g.timers {
+			timer.Stop()
 		}
-		g.mu.Unlock()
-		old.end(packets.DisconnectSessionTakenOver)
-		<-old.done
+		g.timers = nil
+	}()
+	return g.recoverOthers()
+}
+
+// upgraded reports whether no server of the cluster has release 9b1cee9.
+func (g *gateway) upgraded() bool {
+	q, ok := g.Queue.(interface{ Upgraded() bool })
+	return ok && q.Upgraded()
+}
+
+// report logs a failure to open or close a session. If the queue has not answered, the session
+// may still be locked or have leases.
+func (g *gateway) report(what, client string, err error) {
+	if err == nil || errors.Is(err, mq.ErrUnknownGateway) || errors.Is(err, front.ErrClosed) {
+		return // another server takes on the session
+	}
+	g.Log.Warn("MQTT: "+what, "client", client, "error", err)
+	if errors.Is(err, errNoAnswer) {
+		g.giveUp()
 	}
 }
 
-func callsOf(g mq.GatewayID) string { return fmt.Sprintf("mqtt-server/%d", g) }
+// giveUp ends the gateway in the queue, which frees all its locks and leases. The server notices
+// this, and begins a new gateway.
+func (g *gateway) giveUp() { g.Do(mq.KeepAlive{Gateway: g.ID}, ignore) }
 
-// listen ends the connections of clients that have connected to other servers. These send
-// the client's name to the queue of this server.
-func (g *gateway) listen() {
-	calls := callsOf(g.ID)
-	owner := g.ID.Consumer(0)
-	g.Queue.Do(mq.DeclareQueue{Queue: calls, Options: mq.QueueOptions{Owner: owner}}, func([]byte, error) {})
-	stop := g.Queue.Watch(calls, func() {
-		receive := mq.Receive{Queue: calls, Consumer: owner, Max: mq.MaxBatch, Remove: true}
-		g.Queue.Do(receive, func(answer []byte, failed error) {
-			received, err := receive.Result(answer)
-			if failed != nil || err != nil {
-				return
-			}
-			g.mu.Lock()
-			defer g.mu.Unlock()
-			for _, d := range received.Deliveries {
-				if c := g.clients[string(d.Body)]; c != nil {
-					c.end(packets.DisconnectSessionTakenOver)
-				}
-			}
-		})
-	})
-	go func() { <-g.Stopped; stop() }()
+// sleep returns false if the gateway stops before the time has passed.
+func (g *gateway) sleep(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-g.Stopped:
+		return false
+	}
 }

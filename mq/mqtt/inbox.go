@@ -16,8 +16,13 @@ func (b *inbox) add(f func()) {
 	b.mu.Lock()
 	b.waiting = append(b.waiting, f)
 	b.mu.Unlock()
+	signal(b.wake)
+}
+
+// signal fills a channel with room for one element, unless it is full.
+func signal(c chan struct{}) {
 	select {
-	case b.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }

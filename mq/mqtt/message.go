@@ -2,6 +2,8 @@ package mqtt
 
 import (
 	"bytes"
+	"encoding/json"
+	"time"
 
 	"github.com/eclipse/paho.golang/packets"
 
@@ -14,6 +16,7 @@ const (
 	headerPacket   = "x-mqtt-publish"  // the packet without its payload
 	headerSender   = "x-mqtt-client"   // the client that has published it
 	headerRetained = "x-mqtt-retained" // it was published before the subscription
+	headerOptions  = "x-mqtt-options"  // of a copy for one subscription, in JSON
 )
 
 // message is a published message.
@@ -21,7 +24,20 @@ type message struct {
 	packets.Publish
 	sender   string
 	retained bool
+	options  *options // nil if the client's subscriptions decide
 }
+
+// command returns the command that stores the message.
+func (m message) command(exchange, key string) mq.Publish {
+	c := mq.Publish{Exchange: exchange, Key: key, Messages: [][]byte{m.Payload}, Properties: m.properties()}
+	if expiry := m.Properties.MessageExpiry; expiry != nil {
+		c.TTL = min(max(1, seconds(*expiry)), longestTTL) // zero means no limit
+	}
+	return c
+}
+
+// longestTTL is the longest that the queue accepts.
+const longestTTL = 10 * 365 * 24 * time.Hour
 
 // properties encodes everything except the payload, as properties of AMQP that contain only
 // headers.
@@ -39,6 +55,9 @@ func (m message) properties() []byte {
 	if m.retained {
 		fields = append(fields, table.Field{Name: headerRetained, Value: table.Bool(true)})
 	}
+	if m.options != nil {
+		fields = append(fields, table.Field{Name: headerOptions, Value: table.Text(string(encode(m.options)))})
+	}
 	const onlyHeaders = 1 << 13
 	return table.Append([]byte{onlyHeaders >> 8, onlyHeaders & 0xff}, fields...)
 }
@@ -55,6 +74,9 @@ func messageOf(key string, properties, body []byte) message {
 	m.Payload = body
 	if v, ok := table.Find(headers, headerSender); ok {
 		m.sender = v.String()
+	}
+	if v, ok := table.Find(headers, headerOptions); ok && json.Unmarshal([]byte(v.String()), &m.options) != nil {
+		m.options = nil
 	}
 	_, m.retained = table.Find(headers, headerRetained)
 	return m

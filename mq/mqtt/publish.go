@@ -2,9 +2,7 @@ package mqtt
 
 import (
 	"errors"
-	"math/rand/v2"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/eclipse/paho.golang/packets"
@@ -12,14 +10,37 @@ import (
 	"quorumlab/mq"
 )
 
-// validTopic reports whether clients may publish to a topic.
-func validTopic(topic string) bool {
-	return topic != "" && len(topic) <= maxTopic && utf8.ValidString(topic) && !strings.ContainsAny(topic, "+#\x00")
+const (
+	// maxTopic is the length of the longest topic in bytes. With the prefix of retained
+	// messages, it is the longest name that the queue accepts.
+	maxTopic = mq.MaxNameBytes - len(retainedPrefix)
+	// maxProperties leaves room for the headers that a copy of a message gets.
+	maxProperties = mq.MaxPropertyBytes - 1<<10
+	// maxReceived is the server's Receive Maximum.
+	maxReceived = 10_000
+	// maxAtomicPayload is the longest payload of which two fit into one log entry.
+	maxAtomicPayload = mq.MaxMessageBytes / 4
+)
+
+// validText reports whether a string is allowed in packets (MQTT 5 §1.5.4).
+func validText(text string) bool { return utf8.ValidString(text) && !strings.Contains(text, "\x00") }
+
+func validTopicName(topic string) bool {
+	return topic != "" && validText(topic) && !strings.ContainsAny(topic, "+#")
 }
 
-// maxTopic is the length of the longest topic in bytes. With the prefix of retained
-// messages, it is the longest name that the queue accepts.
-const maxTopic = mq.MaxNameBytes - len(retainedPrefix)
+// validTopic reports whether clients may publish to a topic.
+func validTopic(topic string) bool { return validTopicName(topic) && len(topic) <= maxTopic }
+
+// validProperties reports whether subscribers will accept the properties of a message.
+func validProperties(p *packets.Properties) bool {
+	for _, u := range p.User {
+		if !validText(u.Key) || !validText(u.Value) {
+			return false
+		}
+	}
+	return validText(p.ContentType) && (p.ResponseTopic == "" || validTopicName(p.ResponseTopic)) && valueOr(p.PayloadFormat, 0) <= 1
+}
 
 // publish passes a client's message to the queue.
 func (c *connection) publish(p *packets.Publish) {
@@ -34,102 +55,77 @@ func (c *connection) publish(p *packets.Publish) {
 		c.aliases[*alias] = p.Topic
 		p.Properties.TopicAlias = nil
 	}
+	m := message{Publish: *p, sender: c.client}
 	switch {
+	case p.QoS > 2 || p.QoS == 0 && p.Duplicate || !validText(p.Topic):
+		c.end(packets.DisconnectMalformedPacket)
+	case p.Topic == "" || p.QoS > 0 && p.PacketID == 0 || p.Properties.SubscriptionIdentifier != nil || !validProperties(p.Properties):
+		c.end(packets.DisconnectProtocolError)
 	case !validTopic(p.Topic):
 		c.end(packets.DisconnectTopicNameInvalid)
-		return
-	case p.QoS > 2 || p.QoS > 0 && p.PacketID == 0 || p.Properties.SubscriptionIdentifier != nil:
-		c.end(packets.DisconnectProtocolError)
-		return
-	}
-	m := message{Publish: *p, sender: c.client}
-	if p.QoS == 2 {
-		c.publishOnce(p.PacketID, m)
-		return
-	}
-	c.gateway.publish(m, mq.Number{}, func(reason byte) {
+	case p.QoS == 2:
+		c.publishOnce(m)
+	default:
+		result := new(outcome)
+		c.do(c.publication(m, 0, result)...)
 		if p.QoS == 1 {
-			c.inbox.add(func() {
-				c.send(&packets.Puback{PacketID: p.PacketID, ReasonCode: reason, Properties: &packets.Properties{}})
-			})
+			c.whenStored(func() { c.answer(1, p.PacketID, *result) })
 		}
-	})
+	}
 }
 
-// publish passes a message to the queue, and its reason code to done.
-func (g *gateway) publish(m message, number mq.Number, done func(reason byte)) {
+// outcome is the queue's answer to a message.
+type outcome struct {
+	unrouted bool
+	err      error
+}
+
+// publication returns the operations that publish and perhaps retain a message. They store a
+// refusal in the outcome. The sequence number is zero unless the message has QoS 2.
+func (s *session) publication(m message, sequence uint64, result *outcome) []operation {
+	publish := m.command(exchange, m.Topic)
+	if sequence > 0 {
+		publish.Number = mq.Number{Producer: s.Producer, Sequence: sequence}
+	}
+	var retain mq.SetValue
 	if m.Retain {
-		g.retain(m)
+		retain = s.gateway.retain(m)
 	}
-	c := mq.Publish{Exchange: exchange, Key: m.Topic, Number: number, Messages: [][]byte{m.Payload}, Properties: m.properties()}
-	if expiry := m.Properties.MessageExpiry; expiry != nil {
-		c.TTL = max(1, time.Duration(*expiry)*time.Second) // zero means no limit
+	if len(m.Payload) > mq.MaxMessageBytes || len(retain.Value) > mq.MaxMessageBytes || len(publish.Properties) > maxProperties {
+		result.err = mq.ErrTooLarge
+		return nil
 	}
-	g.Queue.Do(c, func(answer []byte, err error) {
-		var result mq.Published
-		if err == nil {
-			result, err = c.Result(answer)
-		}
-		done(reasonOf(result, err))
-	})
-}
-
-// outOfStep is the reason why a message with QoS 2 has to be published with another number.
-// It is not in the protocol.
-const outOfStep = 0xff
-
-func reasonOf(result mq.Published, err error) byte {
+	operations := []operation{{publish, func(answer []byte) error {
+		published, err := publish.Result(answer)
+		*result = outcome{unrouted: published.Copies == 0 && !published.Duplicate, err: err}
+		return nil
+	}}}
 	switch {
-	case err == nil && result.Copies == 0 && !result.Repetition.Duplicate:
-		return packets.PubackNoMatchingSubscribers
-	case err == nil:
-		return packets.PubackSuccess
-	case errors.Is(err, mq.ErrSequenceGap):
-		return outOfStep
-	case errors.Is(err, mq.ErrQueueFull):
-		return packets.PubackQuotaExceeded
+	case !m.Retain:
+	case s.gateway.upgraded() && len(m.Payload) <= maxAtomicPayload:
+		operations = append(operations, must(retain))
+	default: // first, or a subscription that begins in between would get neither
+		s.do(must(retain))
 	}
-	return packets.PubackUnspecifiedError
+	return operations
 }
 
-// publishOnce publishes a message with QoS 2. The session remembers its number until the
-// client releases the packet identifier. If the message comes again, perhaps to another
-// server, it gets the same number, and the queue knows it.
-func (c *connection) publishOnce(id uint16, m message) {
-	s := &c.session
-	sequence, again := s.Received[id]
-	if !again {
-		if s.Producer == 0 {
-			s.Producer, s.Sequence = mq.ProducerID(rand.Uint64()|1), 0
-		}
-		s.Sequence++
-		sequence = s.Sequence
-		s.Received[id] = sequence
-		c.saveSession(ignore)
+// answer sends the PUBACK or PUBREC for a message. Version 3 has no way to refuse one, and a
+// client keeps its message if the connection ends instead.
+func (c *connection) answer(qos byte, id uint16, result outcome) {
+	var reason byte
+	switch {
+	case errors.Is(result.err, mq.ErrQueueFull), errors.Is(result.err, mq.ErrTooLarge):
+		reason = packets.PubackQuotaExceeded
+	case result.err != nil:
+		reason = packets.PubackUnspecifiedError
+	case result.unrouted:
+		reason = packets.PubackNoMatchingSubscribers
 	}
-	c.gateway.publish(m, mq.Number{Producer: s.Producer, Sequence: sequence}, func(reason byte) {
-		c.inbox.add(func() {
-			if reason >= 0x80 { // the number is still free, so those after it are out of step
-				delete(s.Received, id)
-				s.Producer = 0
-			}
-			if reason == outOfStep {
-				c.publishOnce(id, m)
-				return
-			}
-			c.send(&packets.Pubrec{PacketID: id, ReasonCode: reason, Properties: &packets.Properties{}})
-		})
-	})
-}
-
-// release forgets a packet identifier with QoS 2, so that the client can use it again.
-func (c *connection) release(id uint16) {
-	answer := &packets.Pubcomp{PacketID: id, Properties: &packets.Properties{}}
-	if _, known := c.session.Received[id]; !known {
-		answer.ReasonCode = packets.PubcompPacketIdentifierNotFound
-		c.send(answer)
-		return
+	switch {
+	case qos == 1:
+		c.send(&packets.Puback{PacketID: id, ReasonCode: reason})
+	default:
+		c.send(&packets.Pubrec{PacketID: id, ReasonCode: reason})
 	}
-	delete(c.session.Received, id)
-	c.saveSession(func([]byte, error) { c.inbox.add(func() { c.send(answer) }) })
 }

@@ -30,10 +30,8 @@ var ErrServerClosed = errors.New("mqtt: server closed")
 func (s *Server) Serve(l net.Listener) error {
 	return s.frontend.Serve(l, frontend.Protocol[*gateway]{
 		Name: "MQTT", Queue: s.Queue, Log: s.Log, ErrClosed: ErrServerClosed,
-		New: func(g *frontend.Gateway) *gateway {
-			return &gateway{Gateway: g, users: s.Users, clients: make(map[string]*connection)}
-		},
-		Serve: func(g *gateway, client net.Conn) { newConnection(g, client).serve() },
+		New:   func(g *frontend.Gateway) *gateway { return &gateway{Gateway: g, users: s.Users} },
+		Serve: serve,
 	})
 }
 

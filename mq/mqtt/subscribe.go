@@ -1,35 +1,29 @@
 package mqtt
 
 import (
-	"errors"
+	"slices"
 	"strings"
-	"time"
-	"unicode/utf8"
 
 	"github.com/eclipse/paho.golang/packets"
 
 	"quorumlab/mq"
-	"quorumlab/mq/front"
 )
 
-// sharedExpiry is how long a shared subscription collects messages when none of its clients
-// is connected.
-const sharedExpiry = time.Hour
-
-// shared splits the filter of a shared subscription, $share/GROUP/FILTER.
-func shared(text string) (group, filter string, ok bool) {
-	rest, ok := strings.CutPrefix(text, "$share/")
-	if !ok {
-		return "", text, false
-	}
-	group, filter, _ = strings.Cut(rest, "/")
-	return group, filter, true
+// subscription has the options of a subscription.
+type subscription struct {
+	QoS               byte `json:"qos"`
+	NoLocal           bool `json:"noLocal,omitempty"`
+	RetainAsPublished bool `json:"retainAsPublished,omitempty"`
+	Identifier        int  `json:"identifier,omitempty"`
 }
 
-func validFilter(text string) bool {
-	group, filter, isShared := shared(text)
-	if isShared && (group == "" || strings.ContainsAny(group, "+#")) || filter == "" || len(filter) > maxTopic {
-		return false
+func validFilter(filter string) bool {
+	if isShared(filter) {
+		group, rest := splitShared(filter)
+		if group == "" || !validText(group) || strings.ContainsAny(group, "+#") {
+			return false
+		}
+		filter = rest
 	}
 	levels := strings.Split(filter, "/")
 	for i, level := range levels {
@@ -37,89 +31,97 @@ func validFilter(text string) bool {
 			return false
 		}
 	}
-	return utf8.ValidString(text) && !strings.Contains(text, "\x00")
+	return filter != "" && validText(filter)
 }
 
-// queueOf returns the queue that gets the messages of a subscription.
-func (c *connection) queueOf(text string) string {
-	if _, _, isShared := shared(text); isShared {
-		return nameFor("share", text)
+func tooLong(filter string) bool {
+	if isShared(filter) {
+		_, filter = splitShared(filter)
 	}
-	return c.queue
+	return len(filter) > maxTopic
 }
 
+// subscribe waits for the queue, so that the SUBACK comes before the messages.
 func (c *connection) subscribe(p *packets.Subscribe) {
-	identifier := 0
-	if p.Properties.SubscriptionIdentifier != nil {
-		identifier = *p.Properties.SubscriptionIdentifier
+	identifier := p.Properties.SubscriptionIdentifier
+	malformed := func(o packets.SubOptions) bool { return !validFilter(o.Topic) || o.QoS > 2 || o.RetainHandling > 2 }
+	forbidden := func(o packets.SubOptions) bool { return isShared(o.Topic) && o.NoLocal }
+	switch {
+	case p.PacketID == 0 || slices.ContainsFunc(p.Subscriptions, malformed):
+		c.end(packets.DisconnectMalformedPacket)
+		return
+	case len(p.Subscriptions) == 0 || valueOr(identifier, 1) == 0 || slices.ContainsFunc(p.Subscriptions, forbidden):
+		c.end(packets.DisconnectProtocolError)
+		return
 	}
-	answer := &packets.Suback{PacketID: p.PacketID, Properties: &packets.Properties{}}
-	var withRetained []string
-	for _, s := range p.Subscriptions {
-		_, _, isShared := shared(s.Topic)
-		if s.QoS > 2 || s.RetainHandling > 2 || isShared && s.NoLocal {
-			c.end(packets.DisconnectProtocolError)
-			return
-		}
-		if !validFilter(s.Topic) {
-			answer.Reasons = append(answer.Reasons, packets.SubackTopicFilterinvalid)
+	answer := &packets.Suback{PacketID: p.PacketID, Reasons: make([]byte, len(p.Subscriptions))}
+	refused := make([]error, len(p.Subscriptions))
+	known := make([]bool, len(p.Subscriptions))
+	subscriptions := make([]subscription, len(p.Subscriptions))
+	for i, o := range p.Subscriptions {
+		if tooLong(o.Topic) {
 			continue
 		}
-		if err := c.bind(s.Topic); err != nil {
-			answer.Reasons = append(answer.Reasons, packets.SubackUnspecifiederror)
-			continue
+		_, known[i] = c.Subscriptions[o.Topic]
+		subscriptions[i] = subscription{QoS: o.QoS, NoLocal: o.NoLocal, RetainAsPublished: o.RetainAsPublished, Identifier: valueOr(identifier, 0)}
+		c.setSubscription(o.Topic, &subscriptions[i]) // first, so that the end of the session removes what follows
+		if isShared(o.Topic) {
+			refused[i] = c.joinGroup(o.Topic)
+		} else {
+			c.do(try(mq.Bind{Exchange: exchange, Queue: c.queue, Pattern: o.Topic}, &refused[i]))
 		}
-		_, known := c.session.Subscriptions[s.Topic]
-		if !isShared && (s.RetainHandling == packets.RetainSendOnSubscribe || s.RetainHandling == packets.RetainSendOnSubscribeIfNew && !known) {
-			withRetained = append(withRetained, s.Topic)
-		}
-		c.session.Subscriptions[s.Topic] = subscription{
-			QoS: s.QoS, NoLocal: s.NoLocal, RetainAsPublished: s.RetainAsPublished, Identifier: identifier,
-		}
-		answer.Reasons = append(answer.Reasons, s.QoS)
 	}
-	c.saveSession(func([]byte, error) { c.inbox.add(func() { c.send(answer) }) })
-	for _, filter := range withRetained {
-		if err := c.sendRetained(filter); err != nil {
-			c.gateway.Log.Warn("MQTT: can't find retained messages", "filter", filter, "error", err)
+	if c.wait() != nil {
+		return
+	}
+	for i, o := range p.Subscriptions {
+		answer.Reasons[i] = o.QoS
+		switch {
+		case tooLong(o.Topic):
+			answer.Reasons[i] = packets.SubackTopicFilterinvalid
+		case refused[i] != nil:
+			c.gateway.Log.Warn("MQTT: the queue refuses a subscription", "client", c.client, "filter", o.Topic, "error", refused[i])
+			answer.Reasons[i] = packets.SubackUnspecifiederror
+			c.setSubscription(o.Topic, nil)
+		case isShared(o.Topic):
+		case o.RetainHandling == packets.RetainSendOnSubscribe, o.RetainHandling == packets.RetainSendOnSubscribeIfNew && !known[i]:
+			c.queueRetained(o.Topic, subscriptions[i])
 		}
+	}
+	if c.wait() == nil {
+		c.send(answer)
 	}
 }
 
-// bind lets the messages of a subscription flow to its queue.
-func (c *connection) bind(text string) error {
-	queue := c.queueOf(text)
-	_, filter, isShared := shared(text)
-	if isShared {
-		options := mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit, Expires: sharedExpiry}
-		if _, err := front.Ask(c.gateway.Queue, mq.DeclareQueue{Queue: queue, Options: options}); err != nil {
-			return err
-		}
+// setSubscription changes and stores a subscription. Nil removes it.
+func (c *connection) setSubscription(filter string, s *subscription) {
+	if !isShared(filter) {
+		c.filters.set(filter, s)
 	}
-	if _, err := front.Ask(c.gateway.Queue, mq.Bind{Exchange: exchange, Queue: queue, Pattern: filter}); err != nil {
-		return err
-	}
-	if isShared {
-		return c.join(queue, text)
-	}
-	return nil
+	c.do(c.update(change{Subscriptions: map[string]*subscription{filter: s}}))
 }
 
 func (c *connection) unsubscribe(p *packets.Unsubscribe) {
-	answer := &packets.Unsuback{PacketID: p.PacketID, Properties: &packets.Properties{}}
-	for _, text := range p.Topics {
-		if _, known := c.session.Subscriptions[text]; !known {
+	if p.PacketID == 0 || len(p.Topics) == 0 || slices.ContainsFunc(p.Topics, func(f string) bool { return !validFilter(f) }) {
+		c.end(packets.DisconnectMalformedPacket)
+		return
+	}
+	answer := &packets.Unsuback{PacketID: p.PacketID}
+	for _, filter := range p.Topics {
+		if _, known := c.Subscriptions[filter]; !known {
 			answer.Reasons = append(answer.Reasons, packets.UnsubackNoSubscriptionFound)
 			continue
 		}
-		delete(c.session.Subscriptions, text)
-		if _, filter, isShared := shared(text); isShared {
-			c.leave(c.queueOf(text)) // others may still use it
-		} else if err := front.Tell(c.gateway.Queue, mq.Unbind{Exchange: exchange, Queue: c.queue, Pattern: filter}); err != nil && !errors.Is(err, mq.ErrUnknownBinding) {
-			c.end(packets.DisconnectUnspecifiedError)
-			return
+		if !isShared(filter) {
+			c.do(must(mq.Unbind{Exchange: exchange, Queue: c.queue, Pattern: filter}, mq.ErrUnknownBinding, mq.ErrUnknownExchange))
+		} else {
+			if f := c.feeds[nameFor("share", filter)]; f != nil {
+				c.stopFeed(f)
+			}
+			c.leaveGroup(filter)
 		}
+		c.setSubscription(filter, nil)
 		answer.Reasons = append(answer.Reasons, packets.UnsubackSuccess)
 	}
-	c.saveSession(func([]byte, error) { c.inbox.add(func() { c.send(answer) }) })
+	c.sendWhenStored(answer)
 }

@@ -1,0 +1,128 @@
+package mqtt
+
+import (
+	"crypto/rand"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/eclipse/paho.golang/packets"
+
+	"quorumlab/mq"
+	"quorumlab/mq/internal/frontend"
+)
+
+// greet reads the first packet and checks it. It returns nil if the client may not connect.
+func (c *connection) greet(users map[string]string) *packets.Connect {
+	c.extend(c.conn.SetReadDeadline, greetingTimeout)
+	packet, err := readPacket(c.in, maxConnect)
+	if err != nil {
+		return nil
+	}
+	if c.codec, err = codecOf(packet); errors.Is(err, errVersion) {
+		return c.refuse(packets.ConnackUnsupportedProtocolVersion)
+	} else if err != nil {
+		return nil // it is another protocol
+	}
+	first, err := c.codec.decode(packet)
+	p, ok := first.(*packets.Connect)
+	switch {
+	case err != nil || !ok || p.WillQOS > 2 || !p.WillFlag && (p.WillQOS > 0 || p.WillRetain) || !validText(p.ClientID):
+		return c.refuse(packets.ConnackMalformedPacket)
+	case valueOr(p.Properties.ReceiveMaximum, 1) == 0 || valueOr(p.Properties.MaximumPacketSize, 1) == 0:
+		return c.refuse(packets.ConnackProtocolError)
+	case p.Properties.AuthMethod != "":
+		return c.refuse(packets.ConnackBadAuthenticationMethod)
+	case users != nil && !frontend.CheckPassword(users, p.Username, string(p.Password)):
+		return c.refuse(packets.ConnackBadUsernameOrPassword)
+	case p.ClientID == "" && !p.CleanStart && p.ProtocolVersion < 5:
+		return c.refuse(packets.ConnackInvalidClientID)
+	case p.WillFlag && !validTopic(p.WillTopic):
+		return c.refuse(packets.ConnackTopicNameInvalid)
+	case p.WillFlag && !validProperties(p.WillProperties):
+		return c.refuse(packets.ConnackProtocolError)
+	}
+	return p
+}
+
+func (c *connection) refuse(reason byte) *packets.Connect {
+	c.send(&packets.Connack{ReasonCode: reason})
+	_ = c.out.Flush() // the client may be gone
+	return nil
+}
+
+func clientOf(p *packets.Connect) string {
+	if p.ClientID == "" {
+		return "auto-" + rand.Text()
+	}
+	return p.ClientID
+}
+
+// begin opens the session and answers the first packet.
+func (c *connection) begin(p *packets.Connect) bool {
+	present, err := c.open(p.CleanStart, valueOr(p.Properties.SessionExpiryInterval, 0), willOf(p, c.client))
+	if err != nil {
+		c.refuse(packets.ConnackServerUnavailable)
+		c.gateway.report("can't open a session", c.client, errors.Join(err, c.unlock()))
+		return false
+	}
+	c.failed = func(error) { c.end(packets.DisconnectUnspecifiedError) }
+	c.longest = valueOr(p.Properties.MaximumPacketSize, 0)
+	answer := &packets.Connack{SessionPresent: present, Properties: &packets.Properties{
+		TopicAliasMaximum: new(uint16(maxAliases)), MaximumPacketSize: new(uint32(maxPacket)), ReceiveMaximum: new(uint16(maxReceived)),
+	}}
+	if p.ClientID == "" {
+		answer.Properties.AssignedClientID = c.client
+	}
+	c.send(answer)
+	c.startDeliveries(valueOr(p.Properties.ReceiveMaximum, math.MaxUint16))
+	return true
+}
+
+func (c *connection) disconnect(p *packets.Disconnect) {
+	if expiry := p.Properties.SessionExpiryInterval; expiry != nil {
+		if c.Expiry == 0 && *expiry > 0 {
+			c.end(packets.DisconnectProtocolError)
+			return
+		}
+		c.Expiry = *expiry
+	}
+	if p.ReasonCode == packets.DisconnectNormalDisconnection { // [MQTT-3.1.2-8]
+		c.Will = nil
+	}
+	c.end(lost)
+}
+
+// finish closes the session after the connection has ended. The socket stays open meanwhile,
+// so that a client can wait until all this is stored.
+func (c *connection) finish() {
+	defer time.AfterFunc(closeTimeout, func() { _ = c.conn.Close() }).Stop()
+	if err := except(c.reset(), mq.ErrUnknownGateway); err != nil {
+		c.gateway.Log.Warn("MQTT: a command has failed; closing the connection", "client", c.client, "error", err)
+	}
+	var refused error
+	c.do(c.lock(&refused))
+	c.stopDeliveries()
+	err := c.wait()
+	switch {
+	case errors.Is(refused, mq.ErrUnknownQueue): // an AMQP client has deleted it
+		c.Expiry = 0
+	case refused != nil: // another server may have the session by now
+		c.gateway.report("can't close a session", c.client, refused)
+		return
+	}
+	if err == nil {
+		err = c.close()
+	} else {
+		err = errors.Join(err, c.unlock())
+	}
+	c.gateway.report("can't close a session", c.client, err)
+}
+
+// valueOr returns the value of a property, or its default.
+func valueOr[T any](property *T, otherwise T) T {
+	if property == nil {
+		return otherwise
+	}
+	return *property
+}

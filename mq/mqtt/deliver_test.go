@@ -1,0 +1,22 @@
+package mqtt_test
+
+import (
+	"testing"
+)
+
+var task = message{topic: "t", payload: "x", qos: 2}
+
+func TestReceiveMaximum(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.a.greet(hello{properties: receiveMaximum(0)}).sees("CONNACK 0082", "closed")
+		h := hello{client: "p", properties: sessionExpiry(60) + receiveMaximum(1)}
+		p := c.a.subscriber(h, "t", 1)
+		p.subscribe("$share/g/t", 1)
+		p.sees("SUBACK 01")
+		p.drop()
+		c.a.publish(task)
+		p = c.a.connect(h)
+		p.answer(p.sees("t x QoS1")[0])
+		p.sees("t x QoS1")
+	})
+}

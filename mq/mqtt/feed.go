@@ -1,0 +1,188 @@
+package mqtt
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/eclipse/paho.golang/packets"
+
+	"quorumlab/mq"
+)
+
+// maxShare is how many messages of a shared subscription a client asks for at a time, so that the
+// others get some, too.
+const maxShare = 16
+
+// feed is a queue whose messages the client gets.
+type feed struct {
+	queue  string
+	text   string // the shared subscription, or empty for the session's queue
+	stop   func() // ends the watch
+	ready  bool   // there may be messages
+	asked  int    // messages, by the Receive that is in progress
+	answer mq.Received
+}
+
+// fetched is a leased message that waits for its turn.
+type fetched struct {
+	mq.Delivery
+	feed *feed
+	age  time.Duration
+}
+
+func (c *connection) watch(queue, text string) {
+	f := &feed{queue: queue, text: text}
+	c.feeds[queue] = f
+	f.stop = c.gateway.Watch(queue, func() { c.inbox.add(func() { c.wake(f) }) })
+	c.wake(f)
+}
+
+// wake notes that a feed may have messages.
+func (c *connection) wake(f *feed) {
+	if !f.ready && f.asked == 0 {
+		c.turns = append(c.turns, f)
+	}
+	f.ready = true
+}
+
+// fetch asks the feeds for as many messages as the client can take.
+func (c *connection) fetch() {
+	for len(c.turns) > 0 {
+		room := min(c.window-len(c.inFlight)-len(c.fetched)-c.asked, mq.MaxBatch)
+		if room <= 0 {
+			return
+		}
+		f := c.turns[0]
+		if c.turns = c.turns[1:]; c.feeds[f.queue] != f {
+			continue
+		}
+		if f.text != "" {
+			room = min(room, maxShare)
+		}
+		f.ready, f.asked = false, room
+		c.asked += room
+		receive := mq.Receive{Queue: f.queue, Consumer: c.consumer, Max: room, Lease: mq.MaxLease}
+		more := false
+		c.do(operation{receive, func(answer []byte) (err error) {
+			f.answer, err = receive.Result(answer)
+			more = len(f.answer.Deliveries) == room || len(answer) >= mq.MaxAnswerBytes
+			return err
+		}})
+		c.whenStored(func() {
+			if c.feeds[f.queue] != f {
+				return
+			}
+			if f.text == "" {
+				f.answer.Deliveries = c.withResumed(f.answer.Deliveries, more)
+			}
+			c.collect(f)
+			if f.ready = f.ready || more; f.ready {
+				c.turns = append(c.turns, f)
+			}
+		})
+	}
+}
+
+// collect takes the answer to a feed's Receive.
+func (c *connection) collect(f *feed) {
+	for _, d := range f.answer.Deliveries {
+		c.fetched = append(c.fetched, fetched{d, f, f.answer.Now - d.Published})
+	}
+	c.asked -= f.asked
+	f.asked, f.answer = 0, mq.Received{}
+}
+
+// stopFeed ends a feed, and returns the messages that have not been sent.
+func (c *connection) stopFeed(f *feed) {
+	f.stop()
+	delete(c.feeds, f.queue)
+	var leases []mq.Lease
+	c.fetched = slices.DeleteFunc(c.fetched, func(d fetched) bool {
+		if d.feed == f {
+			leases = append(leases, d.Lease)
+		}
+		return d.feed == f
+	})
+	c.giveBack(f.queue, leases)
+	if f.text != "" {
+		c.do(must(mq.Unsubscribe{Queue: f.queue, Consumer: c.consumer}, mq.ErrUnknownQueue, mq.ErrWrongType))
+	}
+}
+
+// giveBack returns messages to their queue.
+func (c *connection) giveBack(queue string, leases []mq.Lease) {
+	c.endLeases(leases, func(l []mq.Lease) mq.Command { return mq.Return{Queue: queue, Consumer: c.consumer, Leases: l} })
+}
+
+// settle removes a message from its queue, together with others (acknowledge).
+func (c *connection) settle(f *feed, l mq.Lease) {
+	c.settled[f.queue] = append(c.settled[f.queue], l)
+	if _, known := c.Sent[l.Message]; known && f.text == "" {
+		c.acknowledge() // or the message could come again with other options
+		c.do(c.update(change{Sent: map[uint64]*sent{l.Message: nil}}))
+	}
+}
+
+func (c *connection) acknowledge() {
+	for queue, leases := range c.settled {
+		c.endLeases(leases, func(l []mq.Lease) mq.Command { return mq.Acknowledge{Queue: queue, Consumer: c.consumer, Leases: l} })
+	}
+	clear(c.settled)
+}
+
+// endLeases sends commands for leases. A lease that has run out makes the queue refuse the whole
+// command, so the leases are then ended one by one.
+func (c *connection) endLeases(leases []mq.Lease, command func([]mq.Lease) mq.Command) {
+	leases = slices.DeleteFunc(leases, func(l mq.Lease) bool { return l.Attempt == 0 }) // copies, see withResumed
+	for chunk := range slices.Chunk(leases, mq.MaxBatch) {
+		c.do(operation{command(chunk), func(answer []byte) error {
+			err := except(refusal(answer), mq.ErrUnknownQueue)
+			if err == nil || except(err, mq.ErrLeaseExpired, mq.ErrSettled) != nil {
+				return err
+			}
+			for i := range chunk {
+				c.gateway.Do(command(chunk[i:i+1]), ignore)
+			}
+			return nil
+		}})
+	}
+}
+
+func (c *connection) startDeliveries(receiveMaximum uint16) {
+	c.window = min(maxInFlight, int(receiveMaximum))
+	c.feeds, c.inFlight, c.settled = make(map[string]*feed), make(map[uint16]*delivery), make(map[string][]mq.Lease)
+	byMessage := func(a, b uint16) int { return cmp.Compare(c.Released[a], c.Released[b]) }
+	for _, id := range slices.SortedFunc(maps.Keys(c.Released), byMessage) {
+		c.inFlight[id] = &delivery{released: true}
+		c.send(&packets.Pubrel{PacketID: id})
+	}
+	c.resumed = slices.Sorted(maps.Keys(c.Sent))
+	c.watch(c.queue, "")
+	for filter, s := range c.Subscriptions {
+		if !isShared(filter) {
+			c.filters.set(filter, &s)
+		} else if err := c.joinGroup(filter); err != nil {
+			c.gateway.Log.Warn("MQTT: can't resume a shared subscription", "client", c.client, "filter", filter, "error", err)
+		}
+	}
+}
+
+// stopDeliveries returns every message that the client has not acknowledged.
+func (c *connection) stopDeliveries() {
+	c.acknowledge()
+	leases := make(map[string][]mq.Lease)
+	for _, d := range c.inFlight {
+		if !d.released {
+			leases[d.feed.queue] = append(leases[d.feed.queue], d.lease)
+		}
+	}
+	for queue, l := range leases {
+		slices.SortFunc(l, func(a, b mq.Lease) int { return cmp.Compare(a.Message, b.Message) })
+		c.giveBack(queue, l)
+	}
+	for _, f := range c.feeds {
+		c.stopFeed(f)
+	}
+}

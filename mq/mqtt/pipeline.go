@@ -1,0 +1,192 @@
+package mqtt
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"quorumlab/mq"
+	"quorumlab/mq/front"
+)
+
+// operation is a command with a check of its answer. The check runs on the queue's goroutine.
+type operation struct {
+	command mq.Command
+	check   func(answer []byte) error
+}
+
+// must returns an operation that fails if the command is refused, unless the reason is harmless.
+func must(c mq.Command, harmless ...error) operation {
+	return operation{c, func(answer []byte) error { return except(refusal(answer), harmless...) }}
+}
+
+// try returns an operation that stores the first refusal in err, instead of failing.
+func try(c mq.Command, err *error) operation {
+	return operation{c, func(answer []byte) error {
+		if *err == nil {
+			*err = refusal(answer)
+		}
+		return nil
+	}}
+}
+
+// ask is like must, and stores the result.
+func ask[R any](c front.Question[R], result *R, harmless ...error) operation {
+	return operation{c, func(answer []byte) (err error) {
+		*result, err = c.Result(answer)
+		return except(err, harmless...)
+	}}
+}
+
+// refusal returns the error in the answer to any command.
+func refusal(answer []byte) error {
+	if len(answer) > 0 && answer[0] == 0 {
+		return nil
+	}
+	return mq.SetValue{}.Result(answer)
+}
+
+func except(err error, harmless ...error) error {
+	if slices.ContainsFunc(harmless, func(h error) bool { return errors.Is(err, h) }) {
+		return nil
+	}
+	return err
+}
+
+// errNoAnswer means that a command may or may not have been applied.
+var errNoAnswer = errors.New("no answer from the queue")
+
+// pipeline sends commands without waiting for their answers. Whatever a client is told goes
+// through then or wait, so it is never told of something that has not been stored.
+type pipeline struct {
+	gateway *gateway
+	failed  func(error) // optional; called after the first failure
+
+	mu      sync.Mutex
+	pending []*pending // oldest first
+	err     error      // the first failure
+}
+
+// pending is a command without an answer, or one that follows such a command.
+type pending struct {
+	answered bool
+	err      error
+	after    []func(error)
+}
+
+// do sends operations. They are applied in one step, up to the first that is refused, and not
+// at all if the gateway has ended. While the cluster has servers without [mq.Fenced], they
+// are only applied in order.
+func (p *pipeline) do(operations ...operation) {
+	if len(operations) == 0 {
+		return
+	}
+	if !p.gateway.upgraded() {
+		for _, o := range operations {
+			p.send(o, usesLeases(o))
+		}
+		return
+	}
+	fenced := mq.Fenced{Gateway: p.gateway.ID}
+	for _, o := range operations {
+		fenced.Batch.Add(o.command)
+	}
+	p.send(operation{fenced, func(answer []byte) error {
+		answers, err := fenced.Result(answer)
+		for i, answer := range answers {
+			err = errors.Join(err, operations[i].check(answer))
+		}
+		return err
+	}}, slices.ContainsFunc(operations, usesLeases))
+}
+
+func usesLeases(o operation) bool {
+	switch o.command.(type) {
+	case mq.Receive, mq.Acknowledge, mq.Return:
+		return true
+	}
+	return false
+}
+
+func (p *pipeline) send(o operation, leases bool) {
+	sent := new(pending)
+	p.mu.Lock()
+	p.pending = append(p.pending, sent)
+	p.mu.Unlock()
+	p.gateway.Do(o.command, func(answer []byte, err error) {
+		if err != nil {
+			err = fmt.Errorf("%w: %w", errNoAnswer, err)
+			if leases { // the server no longer knows which it has
+				p.gateway.giveUp()
+			}
+		} else {
+			err = o.check(answer)
+		}
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		sent.answered, sent.err = true, err
+		for len(p.pending) > 0 && p.pending[0].answered {
+			first := p.pending[0]
+			p.pending[0], p.pending = nil, p.pending[1:]
+			if p.err == nil && first.err != nil {
+				if p.err = first.err; p.failed != nil {
+					p.failed(p.err)
+				}
+			}
+			for _, f := range first.after {
+				f(p.err)
+			}
+		}
+	})
+}
+
+// then calls f with the first failure so far, once all commands so far are answered. f must
+// neither wait nor use the pipeline.
+func (p *pipeline) then(f func(error)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.pending) == 0 {
+		f(p.err)
+		return
+	}
+	last := p.pending[len(p.pending)-1]
+	last.after = append(last.after, f)
+}
+
+// wait is like then, but returns the failure.
+func (p *pipeline) wait() error {
+	done := make(chan error, 1)
+	p.then(func(err error) { done <- err })
+	return <-done
+}
+
+// reset waits for all answers and forgets a failure, which it returns.
+func (p *pipeline) reset() error {
+	err := p.wait()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.err = nil
+	return err
+}
+
+// findValues calls visit for each value whose name matches a filter.
+func (p *pipeline) findValues(filter string, visit func(mq.NamedValue)) error {
+	for find := (mq.FindValues{Filter: filter}); ; {
+		var found mq.FoundValues
+		p.do(ask(find, &found))
+		if err := p.wait(); err != nil {
+			return err
+		}
+		for _, v := range found.Values {
+			visit(v)
+			find.After = v.Name
+		}
+		if !found.More {
+			return nil
+		}
+	}
+}
+
+// ignore is for commands whose outcome makes no difference.
+func ignore([]byte, error) {}

@@ -1,0 +1,167 @@
+package mqtt
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"quorumlab/mq"
+	"quorumlab/mq/front"
+	"quorumlab/mq/internal/frontend"
+)
+
+// Each gateway holds the lease of a message with its ID. When the gateway ends, the message
+// becomes a dead letter in endedGateways. The server that receives it closes the sessions of
+// that gateway, and takes on their deadlines.
+
+const (
+	endedGateways = "mqtt-ended"
+	retryPause    = time.Second
+	maxRecoveries = 100 // sessions that are closed at the same time
+)
+
+// recoverOthers leases this gateway's message, and begins to handle those of others.
+func (g *gateway) recoverOthers() error {
+	own, holder := fmt.Sprintf("mqtt-alive/%d", g.ID), g.ID.Consumer(0)
+	p := pipeline{gateway: g}
+	p.do(must(mq.DeclareQueue{Queue: endedGateways, Options: mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit}}))
+	p.do(must(mq.DeclareQueue{Queue: own, Options: mq.QueueOptions{
+		DeliveryLimit: 1, DeadLetterExchange: mq.DefaultExchange, DeadLetterKey: endedGateways, Owner: holder,
+	}}))
+	var held mq.Received
+	renew := func() error { // no lease can be extended beyond mq.MaxLease
+		old := held.Deliveries
+		p.do(must(mq.Publish{Key: own, Messages: [][]byte{fmt.Append(nil, g.ID)}}),
+			ask(mq.Receive{Queue: own, Consumer: holder, Max: 1, Lease: mq.MaxLease}, &held))
+		for _, d := range old {
+			p.do(must(mq.Acknowledge{Queue: own, Consumer: holder, Leases: []mq.Lease{d.Lease}}))
+		}
+		return p.wait()
+	}
+	if err := renew(); err != nil {
+		return err
+	}
+	go func() {
+		for g.sleep(mq.MaxLease / 2) {
+			if renew() != nil {
+				g.giveUp()
+			}
+		}
+	}()
+	go g.watchEnded()
+	return nil
+}
+
+func (g *gateway) watchEnded() {
+	ready := make(chan struct{}, 1)
+	defer g.Watch(endedGateways, func() { signal(ready) })()
+	for {
+		receive := mq.Receive{Queue: endedGateways, Consumer: g.ID.Consumer(0), Max: 1, Lease: mq.MaxLease}
+		received, err := front.Ask(g, receive)
+		if err != nil {
+			g.giveUp()
+			return
+		}
+		for _, d := range received.Deliveries {
+			id, _ := strconv.ParseUint(string(d.Body), 10, 32) // other messages match no session
+			for id != 0 && !g.recoverGateway(mq.GatewayID(id)) {
+				if !g.sleep(retryPause) {
+					return
+				}
+			}
+			g.Do(mq.Acknowledge{Queue: endedGateways, Consumer: receive.Consumer, Leases: []mq.Lease{d.Lease}}, ignore) // or it is done again
+			signal(ready)
+		}
+		select {
+		case <-ready:
+		case <-g.Stopped:
+			return
+		}
+	}
+}
+
+// recoverGateway closes the sessions of a gateway that has ended, and reports whether none is left.
+func (g *gateway) recoverGateway(ended mq.GatewayID) bool {
+	var all sync.WaitGroup
+	var left atomic.Bool
+	running := make(chan struct{}, maxRecoveries)
+	p := pipeline{gateway: g}
+	err := p.findValues("mqtt-session/+", func(v mq.NamedValue) {
+		var s state
+		if json.Unmarshal(v.Value, &s) != nil || s.Gateway != ended || s.Client == "" {
+			return
+		}
+		running <- struct{}{}
+		all.Go(func() {
+			if !g.closeSession(s.Client, ended) {
+				left.Store(true)
+			}
+			<-running
+		})
+	})
+	all.Wait()
+	return err == nil && !left.Load()
+}
+
+// closeSession calls [session.close] if the session still belongs to a gateway and has no
+// connection. It returns false if it has to be called again.
+func (g *gateway) closeSession(client string, owner mq.GatewayID) (done bool) {
+	s := newSession(g, client)
+	if !g.Register(background{s}) { // so that a shutdown waits
+		return false
+	}
+	defer g.Unregister(background{s})
+	var refused error
+	s.do(s.lock(&refused))
+	exists, err := s.load()
+	switch {
+	case err != nil || !exists || s.Gateway != owner || owner == g.ID && s.Closed.IsZero():
+		err = errors.Join(err, s.unlock())
+	case refused != nil && !errors.Is(refused, mq.ErrUnknownQueue):
+		return false // the client is connecting, which may still fail
+	default:
+		err = s.close()
+	}
+	g.report("can't close a session", client, err)
+	return err == nil
+}
+
+// background is work on a session without a connection.
+type background struct{ session *session }
+
+func (background) End(frontend.Reason) {}
+func (background) SetBlocked(bool)     {}
+
+// setTimer closes a session again after some time.
+func (g *gateway) setTimer(client string, d time.Duration) {
+	g.cancelTimer(client)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.timers == nil {
+		return // the gateway has stopped
+	}
+	var timer *time.Timer
+	timer = time.AfterFunc(d, func() {
+		g.mu.Lock()
+		if g.timers[client] == timer {
+			delete(g.timers, client)
+		}
+		g.mu.Unlock()
+		for !g.closeSession(client, g.ID) && g.sleep(retryPause) {
+		}
+	})
+	g.timers[client] = timer
+}
+
+func (g *gateway) cancelTimer(client string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if timer := g.timers[client]; timer != nil {
+		timer.Stop()
+		delete(g.timers, client)
+	}
+}

@@ -1,0 +1,46 @@
+package mqtt_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func withWill(payload string, delay uint32) hello {
+	h := persistent("device")
+	h.will = &message{topic: "status", payload: payload, retain: true, properties: willDelay(delay)}
+	return h
+}
+
+func TestAnotherServerKeepsDeadlines(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		heir := c.b.subscriber(hello{}, "status", 0)
+		h := withWill("gone", 20)
+		h.properties = sessionExpiry(60)
+		c.a.connect(h)
+		c.a.crash()
+		time.Sleep(25 * time.Second)
+		heir.sees()
+		time.Sleep(10 * time.Second)
+		heir.sees("status gone QoS0")
+		c.b.subscriber(hello{}, "status", 0).sees("status gone QoS0 retained")
+		require.NotEmpty(t, c.names("mqtt-session/device"))
+		time.Sleep(time.Minute)
+		require.Empty(t, c.names("mqtt-session/device"))
+	})
+}
+
+// A server that was cut off sends its commands late.
+func TestLateCommandsChangeNothing(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		p := c.a.subscriber(persistent("p"), "t", 1)
+		c.a.cutOff()
+		p.unsubscribe("t")
+		p.drop()
+		c.b.subscriber(persistent("p"), "t", 1).drop()
+		c.a.reconnect()
+		c.b.publish(task)
+		c.b.connect(persistent("p")).sees("t x QoS1")
+	})
+}

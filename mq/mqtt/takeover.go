@@ -1,0 +1,105 @@
+package mqtt
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"quorumlab/mq"
+	"quorumlab/mq/front"
+)
+
+// A client that connects again may still have a connection, to any server. That server gets a
+// call: a message with the client's name in the server's own queue.
+
+const (
+	takeOverTimeout = front.GatewayTimeout + 5*time.Second
+	// A server counts as dead if it has left a call in its queue for so many attempts to get the
+	// lock, which take 0.7 s. Each attempt needs answers from the queue, so the time in which
+	// the whole cluster stands still doesn't count.
+	silentAttempts = 19
+	longestPause   = 50 * time.Millisecond
+)
+
+var errElsewhere = errors.New("the client is connected to another server, which doesn't end that connection")
+
+func callsOf(g mq.GatewayID) string { return fmt.Sprintf("mqtt-server/%d", g) }
+
+// takeOver takes the lock and loads the state. It reports whether there is one.
+func (s *session) takeOver() (exists bool, err error) {
+	var called mq.GatewayID
+	silent := 0
+	for waited, pause := time.Duration(0), time.Millisecond; waited < takeOverTimeout; pause = min(2*pause, longestPause) {
+		var refused error
+		// Queues of release 9b1cee9 have other options.
+		s.do(must(mq.DeclareQueue{Queue: s.queue, Options: mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit}}, mq.ErrMismatch))
+		s.do(s.lock(&refused))
+		if exists, err = s.load(); err != nil || refused == nil {
+			return exists, err
+		}
+		if err := except(refused, mq.ErrInUse, mq.ErrUnknownQueue); err != nil {
+			return false, err
+		}
+		if other := s.Gateway; other != 0 && other != s.gateway.ID {
+			var calls mq.QueueStatistics
+			s.do(ask(mq.Statistics{Queue: callsOf(other)}, &calls, mq.ErrUnknownQueue))
+			if err := s.wait(); err != nil {
+				return false, err
+			}
+			if silent++; other != called || calls.Ready == 0 {
+				called, silent = other, 0
+				s.do(must(mq.Publish{Key: callsOf(other), Messages: [][]byte{[]byte(s.client)}}, mq.ErrUnknownQueue))
+			} else if silent == silentAttempts {
+				s.gateway.Log.Warn("MQTT: a client's previous server doesn't answer; ending its connections", "client", s.client, "gateway", other)
+				continue
+			}
+		}
+		if !s.gateway.sleep(pause) {
+			return false, front.ErrClosed
+		}
+		waited += pause
+	}
+	return false, errElsewhere
+}
+
+// answerCalls ends the connections of clients that have connected to other servers.
+func (g *gateway) answerCalls() {
+	receive := mq.Receive{Queue: callsOf(g.ID), Consumer: g.ID.Consumer(0), Max: mq.MaxBatch, Remove: true}
+	g.Do(receive, func(answer []byte, _ error) {
+		received, _ := receive.Result(answer) // a lost call is repeated
+		if len(received.Deliveries) > 0 {
+			g.answerCalls() // there may be more
+		}
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		for _, d := range received.Deliveries {
+			if c := g.clients[string(d.Body)]; c != nil {
+				c.takenOver()
+			}
+		}
+	})
+}
+
+// admit makes a connection that of its client, and ends an earlier one to this server.
+func (g *gateway) admit(c *connection) {
+	for {
+		g.mu.Lock()
+		old := g.clients[c.client]
+		if old == nil {
+			g.clients[c.client] = c
+			g.mu.Unlock()
+			return
+		}
+		g.mu.Unlock()
+		old.takenOver()
+		<-old.done
+	}
+}
+
+// forget undoes admit.
+func (g *gateway) forget(c *connection) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	delete(g.clients, c.client)
+	close(c.done)
+}
