@@ -123,6 +123,9 @@ func (c *connection) answer(qos byte, id uint16, result outcome) {
 		reason = packets.PubackNoMatchingSubscribers
 	}
 	switch {
+	case result.err != nil && c.codec != (version5{}):
+		c.gateway.Log.Warn("MQTT: the queue refuses a message; closing the connection", "client", c.client, "error", result.err)
+		c.end(lost)
 	case qos == 1:
 		c.send(&packets.Puback{PacketID: id, ReasonCode: reason})
 	default:

@@ -10,6 +10,29 @@ import (
 	"quorumlab/mq"
 )
 
+func TestRefusedMessageIsNotAcknowledged(t *testing.T) {
+	for qos, refusal := range map[byte]string{1: "PUBACK 97", 2: "PUBREC 97"} {
+		simulate(t, func(c *cluster) {
+			reader := c.a.subscriber(hello{}, "#", 0)
+			c.apply(mq.DeclareQueue{Queue: "full", Options: mq.QueueOptions{MaxBytes: 1, Overflow: mq.RejectPublish}})
+			c.apply(mq.Bind{Exchange: "mqtt", Queue: "full", Pattern: "t"})
+			refused := message{topic: "t", payload: "long", qos: qos, retain: true}
+			old := c.a.connect(hello{v3: true, clean: true})
+			old.publish(refused)
+			old.sees("closed")
+
+			p := c.a.connect(hello{})
+			c.a.cutOff() // so that the second message is sent before the first is refused
+			p.publish(refused)
+			p.publish(message{topic: "u", payload: "x", qos: qos})
+			c.a.reconnect()
+			p.sees(refusal, refusal[:6])
+			reader.sees("u x QoS0")
+			c.a.subscriber(hello{}, "t", 0).sees()
+		})
+	}
+}
+
 func TestNothingIsAcknowledgedBeforeItIsStored(t *testing.T) {
 	for name, test := range map[string]struct {
 		fail func(*server)
