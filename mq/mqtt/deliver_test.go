@@ -2,9 +2,25 @@ package mqtt_test
 
 import (
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 var task = message{topic: "t", payload: "x", qos: 2}
+
+// The connection ends while the server asks the queue for messages.
+func TestShortVisitLeavesMessages(t *testing.T) {
+	for _, filter := range []string{"t", "$share/g/t"} {
+		simulate(t, func(c *cluster) {
+			p := c.a.subscriber(persistent("p"), filter, 1)
+			c.a.cutOff()
+			c.b.publish(task)
+			p.drop()
+			c.a.reconnect()
+			require.Len(t, c.b.connect(persistent("p")).arrived(), 1, filter)
+		})
+	}
+}
 
 func TestReceiveMaximum(t *testing.T) {
 	simulate(t, func(c *cluster) {

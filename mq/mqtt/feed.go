@@ -98,6 +98,10 @@ func (c *connection) collect(f *feed) {
 func (c *connection) stopFeed(f *feed) {
 	f.stop()
 	delete(c.feeds, f.queue)
+	if f.asked > 0 {
+		_ = c.wait() // after a failure, there is no answer
+		c.collect(f)
+	}
 	var leases []mq.Lease
 	c.fetched = slices.DeleteFunc(c.fetched, func(d fetched) bool {
 		if d.feed == f {
