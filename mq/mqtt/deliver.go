@@ -101,7 +101,7 @@ func (c *connection) deliver() {
 		switch {
 		case again: // the lease had run out
 			previous.lease = d.Lease
-		case !wanted || arrived || c.longest > 0 && int64(len(d.Properties)+len(p.Payload)) > int64(c.longest): // [MQTT-3.1.2-25]
+		case !wanted || arrived || c.longest > 0 && int64(len(head)+len(p.Payload)) > int64(c.longest): // [MQTT-3.1.2-25]
 			c.settle(d.feed, d.Lease)
 		case o.QoS == 0:
 			c.settle(d.feed, d.Lease)

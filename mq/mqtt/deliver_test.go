@@ -1,6 +1,7 @@
 package mqtt_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,6 +21,16 @@ func TestShortVisitLeavesMessages(t *testing.T) {
 			require.Len(t, c.b.connect(persistent("p")).arrived(), 1, filter)
 		})
 	}
+}
+
+func TestMaximumPacketSize(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		p := c.a.subscriber(hello{properties: maximumPacketSize(100)}, "t", 1)
+		for _, n := range []int{93, 92} { // the rest of the packet has 8 bytes
+			c.a.publish(message{topic: "t", payload: strings.Repeat("x", n), qos: 1})
+		}
+		require.Len(t, p.sees("t xxxxxxxxxxxxxxxxxxxx QoS1")[0].payload, 92)
+	})
 }
 
 func TestReceiveMaximum(t *testing.T) {
