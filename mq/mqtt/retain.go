@@ -33,8 +33,12 @@ func (g *gateway) retain(m message) mq.SetValue {
 	if expiry := m.Properties.MessageExpiry; expiry != nil {
 		r.Expires = time.Now().Add(seconds(*expiry))
 	}
-	r.Payload = m.Payload
-	set.Value = encode(r)
+	if len(m.Payload) > longPayload && g.upgraded() {
+		set.Value = append(append(encode(r), 0), m.Payload...)
+	} else {
+		r.Payload = m.Payload
+		set.Value = encode(r)
+	}
 	return set
 }
 
