@@ -111,6 +111,9 @@ func (version5) decode(packet []byte) (packets.Packet, error) {
 	if !validFlags(packet[0]) {
 		return nil, errMalformed
 	}
+	if packet[0]>>4 == packets.DISCONNECT && packet[1] == 0 { // the library needs a reason code
+		return &packets.Disconnect{Properties: &packets.Properties{}}, nil
+	}
 	p, err := packets.ReadPacket(bytes.NewReader(packet))
 	if err != nil {
 		return nil, err

@@ -13,6 +13,15 @@ func withWill(payload string, delay uint32) hello {
 	return h
 }
 
+func TestShortestDisconnectDiscardsWill(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		heir, device := c.b.subscriber(hello{}, "status", 0), c.a.connect(withWill("gone", 0))
+		device.send(disconnect<<4, "")
+		device.sees("closed")
+		heir.sees()
+	})
+}
+
 func TestAnotherServerKeepsDeadlines(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		heir := c.b.subscriber(hello{}, "status", 0)
