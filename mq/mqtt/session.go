@@ -115,7 +115,7 @@ func (s *session) advance(discard bool) (ended bool) {
 	}
 	passed := max(0, time.Since(s.Closed)) // another server's clock may be ahead
 	ended = discard || s.Expiry != noExpiry && passed >= seconds(s.Expiry)
-	if s.Will != nil && !discard && (ended || passed >= seconds(s.Will.Delay)) {
+	if s.Will != nil && (ended || passed >= seconds(s.Will.Delay)) {
 		s.publishWill()
 	}
 	if ended {

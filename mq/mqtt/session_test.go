@@ -13,6 +13,25 @@ func withWill(payload string, delay uint32) hello {
 	return h
 }
 
+func TestDelayedWill(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		heir := c.b.subscriber(hello{}, "status", 0)
+		c.a.connect(withWill("first", 3)).drop()
+		time.Sleep(time.Second)
+		device := c.b.connect(withWill("second", 3))
+		time.Sleep(5 * time.Second)
+		device.drop()
+		time.Sleep(2 * time.Second)
+		heir.sees()
+		time.Sleep(time.Second)
+		heir.sees("status second QoS0")
+
+		c.a.connect(withWill("third", 3)).drop()
+		c.a.connect(hello{client: "device", clean: true})
+		heir.sees("status third QoS0")
+	})
+}
+
 func TestShortestDisconnectDiscardsWill(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		heir, device := c.b.subscriber(hello{}, "status", 0), c.a.connect(withWill("gone", 0))
