@@ -89,6 +89,7 @@ func (c *connection) hurry(reason byte) {
 	defer c.deadlines.Unlock()
 	if c.cause.CompareAndSwap(0, uint32(reason)) {
 		_ = c.conn.SetReadDeadline(time.Now().Add(lastRead))
+		_ = c.conn.SetWriteDeadline(time.Now().Add(lastWrite))
 	}
 }
 

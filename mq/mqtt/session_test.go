@@ -2,6 +2,7 @@ package mqtt_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -56,6 +57,19 @@ func TestAnotherServerKeepsDeadlines(t *testing.T) {
 		require.NotEmpty(t, c.names("mqtt-session/device"))
 		time.Sleep(time.Minute)
 		require.Empty(t, c.names("mqtt-session/device"))
+	})
+}
+
+func TestTakeOverFromClientThatDoesNotRead(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.a.subscriber(persistent("p"), "t", 1).drop()
+		for _, s := range c.servers {
+			newClient(c.a.dial(), persistent("p"))
+			synctest.Wait()
+			began := time.Now()
+			s.connect(persistent("p")).drop()
+			require.Less(t, time.Since(began), time.Second)
+		}
 	})
 }
 
