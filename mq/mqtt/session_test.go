@@ -73,6 +73,20 @@ func TestTakeOverFromClientThatDoesNotRead(t *testing.T) {
 	})
 }
 
+func TestTakeOverFromDeadServer(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		heir, device := c.b.subscriber(hello{}, "status", 0), c.a.subscriber(withWill("gone", 0), "t", 1)
+		c.b.publish(task)
+		device.sees("t x QoS1")
+		c.a.crash()
+		began := time.Now()
+		c.b.connect(withWill("again", 0)).sees("t x QoS1 dup")
+		require.Less(t, time.Since(began), time.Second)
+		time.Sleep(time.Minute)
+		heir.sees("status gone QoS0")
+	})
+}
+
 // A server that was cut off sends its commands late.
 func TestLateCommandsChangeNothing(t *testing.T) {
 	simulate(t, func(c *cluster) {

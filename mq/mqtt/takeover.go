@@ -51,6 +51,7 @@ func (s *session) takeOver() (exists bool, err error) {
 				s.do(must(mq.Publish{Key: callsOf(other), Messages: [][]byte{[]byte(s.client)}}, mq.ErrUnknownQueue))
 			} else if silent == silentAttempts {
 				s.gateway.Log.Warn("MQTT: a client's previous server doesn't answer; ending its connections", "client", s.client, "gateway", other)
+				s.do(must(mq.KeepAlive{Gateway: other}, mq.ErrUnknownGateway))
 				continue
 			}
 		}
