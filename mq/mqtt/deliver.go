@@ -105,7 +105,7 @@ func (c *connection) deliver() {
 			c.settle(d.feed, d.Lease)
 		case o.QoS == 0:
 			c.settle(d.feed, d.Lease)
-			out = append(out, head, p.Payload)
+			out, deferred = append(out, head, p.Payload), true
 		default:
 			c.inFlight[id] = &delivery{sent: sentOf(o, m, d), feed: d.feed, lease: d.Lease}
 			out = append(out, head, p.Payload)

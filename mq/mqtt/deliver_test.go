@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"quorumlab/mq"
 )
 
 var task = message{topic: "t", payload: "x", qos: 2}
@@ -45,5 +47,15 @@ func TestReceiveMaximum(t *testing.T) {
 		p = c.a.connect(h)
 		p.answer(p.sees("t x QoS1")[0])
 		p.sees("t x QoS1")
+	})
+}
+
+func TestQoS0NeverComesTwice(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		p := c.a.subscriber(persistent("p"), "t", 0)
+		failing[mq.Acknowledge](c.a)
+		c.b.publish(task)
+		p.sees("DISCONNECT 80", "closed")
+		c.b.connect(persistent("p")).sees("t x QoS0")
 	})
 }
