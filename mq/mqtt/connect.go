@@ -112,6 +112,7 @@ func (c *connection) finish() {
 		return
 	}
 	if err == nil {
+		c.rememberSent()
 		err = c.close()
 	} else {
 		err = errors.Join(err, c.unlock())

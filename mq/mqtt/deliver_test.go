@@ -3,6 +3,7 @@ package mqtt_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -57,5 +58,24 @@ func TestQoS0NeverComesTwice(t *testing.T) {
 		c.b.publish(task)
 		p.sees("DISCONNECT 80", "closed")
 		c.b.connect(persistent("p")).sees("t x QoS0")
+	})
+}
+
+func TestSentMessageIsSentAgain(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		p := c.a.subscriber(persistent("p"), "t", 2)
+		c.a.publish(message{topic: "t", payload: "expires", qos: 2, properties: messageExpiry(2)}, task)
+		first := p.sees("t expires QoS2", "t x QoS2")
+		p.unsubscribe("t")
+		p.sees("UNSUBACK 00")
+		p.drop()
+		time.Sleep(time.Minute)
+		p = c.b.connect(persistent("p"))
+		p.sees("t expires QoS2 dup", "t x QoS2 dup")
+		p.answer(first[0])
+		p.answer(first[1])
+		p.gets("PUBREL", "PUBREL")
+		c.a.connect(persistent("p")).sees()
+		p.sees("DISCONNECT 8e", "closed")
 	})
 }
