@@ -106,6 +106,9 @@ func (c *connection) deliver() {
 		case o.QoS == 0:
 			c.settle(d.feed, d.Lease)
 			out, deferred = append(out, head, p.Payload), true
+		case o.QoS == 2 && d.feed.text != "" && c.gateway.upgraded(): // release 9b1cee9 would drop the copy
+			m.options = &o
+			c.claim(d.feed, d.Lease, m)
 		default:
 			c.inFlight[id] = &delivery{sent: sentOf(o, m, d), feed: d.feed, lease: d.Lease}
 			out = append(out, head, p.Payload)

@@ -79,3 +79,15 @@ func TestSentMessageIsSentAgain(t *testing.T) {
 		p.sees("DISCONNECT 8e", "closed")
 	})
 }
+
+func TestSharedQoS2StaysWithItsMember(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		p := c.a.subscriber(persistent("p"), "$share/g/t", 2)
+		c.a.publish(task)
+		p.sees("t x QoS2")
+		other := c.b.subscriber(hello{}, "$share/g/t", 2)
+		p.drop()
+		other.sees()
+		c.b.connect(persistent("p")).sees("t x QoS2 dup")
+	})
+}
