@@ -91,3 +91,16 @@ func TestSharedQoS2StaysWithItsMember(t *testing.T) {
 		c.b.connect(persistent("p")).sees("t x QoS2 dup")
 	})
 }
+
+func TestSharedSubscriptionEndsWithItsLastSession(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.a.subscriber(hello{client: "p", v3: true}, "$share/g/t", 1).drop()
+		c.a.subscriber(hello{}, "$share/g/t", 1).drop()
+		c.a.publish(task)
+		time.Sleep(61 * time.Minute)
+		c.b.connect(hello{client: "p", v3: true}).sees("t x QoS1")
+		c.b.connect(hello{client: "p", clean: true})
+		c.a.publish(task)
+		c.a.subscriber(hello{}, "$share/g/t", 1).sees()
+	})
+}

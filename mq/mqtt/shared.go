@@ -62,7 +62,13 @@ func (c *connection) joinGroup(text string) (refused error) {
 // leaveGroup ends a membership. The last member deletes the shared subscription with its
 // messages (MQTT 5 §4.8.2).
 func (s *session) leaveGroup(text string) {
+	queue := nameFor("share", text)
+	var counted mq.FoundValues
 	s.do(must(mq.DeleteQueue{Queue: s.memberQueue(text)}, mq.ErrUnknownQueue))
+	s.do(ask(mq.FindValues{Filter: queue}, &counted))
+	if s.wait() == nil && len(counted.Values) > 0 {
+		s.do(must(mq.DeleteQueue{Queue: queue, IfUnused: true}, mq.ErrInUse, mq.ErrUnknownQueue))
+	}
 }
 
 // claim moves a message of a shared subscription to the session's queue. A message with QoS 2 must
