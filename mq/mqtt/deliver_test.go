@@ -1,6 +1,7 @@
 package mqtt_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -102,5 +103,27 @@ func TestSharedSubscriptionEndsWithItsLastSession(t *testing.T) {
 		c.b.connect(hello{client: "p", clean: true})
 		c.a.publish(task)
 		c.a.subscriber(hello{}, "$share/g/t", 1).sees()
+	})
+}
+
+func TestSubscriptionsCostTheSame(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		p := c.a.connect(persistent("p"))
+		bytesFor := func(from, to int) (bytes int) {
+			c.a.set(func() { c.a.bytes = 0 })
+			for i := from; i < to; i++ {
+				p.subscribe(fmt.Sprintf("device/%04d/+", i), 1)
+				p.sees("SUBACK 01")
+			}
+			c.a.set(func() { bytes = c.a.bytes / (to - from) })
+			return bytes
+		}
+		require.Less(t, bytesFor(0, 50), 1000)
+		require.Less(t, bytesFor(50, 1000), 1000)
+		c.a.crash()
+		p = c.b.connect(persistent("p"))
+		c.b.publish(message{topic: "device/0999/a", payload: "x"}, message{topic: "device/0000/a", payload: "x"})
+		p.sees("device/0999/a x QoS0", "device/0000/a x QoS0")
+		require.Empty(t, c.names("mqtt-change/#"))
 	})
 }
