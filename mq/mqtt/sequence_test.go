@@ -1,0 +1,307 @@
+package mqtt_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+)
+
+// sequence is a random list of steps for a few clients. It doesn't depend on any answers.
+type sequence struct {
+	*rand.Rand
+	prefix  string // of topics and clients, so that sequences can share a broker
+	clients []*profile
+	steps   []step
+	backlog bool // a shared subscription may have messages for a client that is away
+}
+
+type step struct {
+	client   int
+	text     string
+	connects bool
+	do       func(a *actor)
+}
+
+// profile is what the sequence knows about a client.
+type profile struct {
+	index    int
+	v3       bool
+	overlaps bool // several of its filters may match a topic
+	flags    byte // No Local and Retain As Published, which Mosquitto never changes
+	begun    int  // exchanges, see release
+	window   int  // its Receive Maximum, or zero
+
+	online, keeps bool // keeps: the session outlives the connection
+	delays        bool // its will has a delay, which makes Mosquitto drop it at a Clean Start
+	limited       bool // the connection has the Receive Maximum
+	will          bool
+	holds         bool
+	groups        []string // its shared subscriptions
+}
+
+const stepsPerSequence = 40
+
+// An hour never passes in a sequence.
+const hour = 3600
+
+var (
+	topics          = []string{"a", "a/b", "a/c", "b/b", "a/b/c", "a/", "/b"}
+	disjointFilters = []string{"a", "a/+", "b/#", "+/+/c", "/b"}
+	otherFilters    = []string{"#", "+", "a/#", "+/b", "a/b", "+/+", "a/b/#", "a/"}
+)
+
+// isTask reports whether a topic is one for shared subscriptions. No other filter matches it.
+func isTask(topic string) bool { return strings.HasPrefix(topic, "tasks") }
+
+func oneOf[T any](s *sequence, all ...T) T { return all[s.IntN(len(all))] }
+func (s *sequence) oneIn(n int) bool       { return s.IntN(n) == 0 }
+
+// perhaps returns a property for one in n packets of version 5.
+func (s *sequence) perhaps(c *profile, n int, property string) string {
+	if c.v3 || !s.oneIn(n) {
+		return ""
+	}
+	return property
+}
+
+func newSequence(seed uint64) *sequence {
+	s := &sequence{Rand: rand.New(rand.NewPCG(seed, 0)), prefix: fmt.Sprintf("s%06d/", seed)}
+	for i := range 2 + s.IntN(2) {
+		c := &profile{index: i, v3: s.oneIn(3), overlaps: s.oneIn(3), flags: bit(s.oneIn(4), 2) | bit(s.oneIn(3), 3)}
+		if !c.v3 && !c.overlaps {
+			c.window = oneOf(s, 0, 0, 1, 3)
+		}
+		s.clients = append(s.clients, c)
+	}
+	operations := []func(*profile){
+		s.publish, s.publish, s.publish, s.publish, s.publish, s.publish, s.subscribe, s.subscribe, s.subscribe, s.subscribe,
+		s.connect, s.leave, s.leave, s.unsubscribe, s.hold, s.hold, s.release, s.misbehave,
+	}
+	if s.oneIn(2) {
+		operations = append(operations, s.join, s.join, s.join, s.publishTask, s.publishTask, s.publishTask)
+	}
+	for len(s.steps) < stepsPerSequence {
+		if c := oneOf(s, s.clients...); c.online {
+			oneOf(s, operations...)(c)
+		} else if s.oneIn(4) {
+			s.connect(c)
+		}
+	}
+	for _, c := range s.clients { // shows what the sessions still have
+		s.connectWith(c, false)
+	}
+	return s
+}
+
+func (s *sequence) add(c *profile, do func(a *actor), format string, arguments ...any) {
+	s.steps = append(s.steps, step{client: c.index, text: fmt.Sprintf(format, arguments...), do: do})
+}
+
+func (s *sequence) message(c *profile) message {
+	return message{
+		topic: s.prefix + oneOf(s, topics...), payload: fmt.Sprint("m", len(s.steps)), qos: byte(s.IntN(3)), retain: s.oneIn(3),
+		properties: s.perhaps(c, 4, messageExpiry(hour)) + s.perhaps(c, 6, "\x01\x01\x03"+text("text/plain")) +
+			s.perhaps(c, 6, "\x08"+text("reply")+"\x09"+text("\x00\xff")) + s.perhaps(c, 6, "\x26"+text("k")+text("2")+"\x26"+text("k")+text("1")),
+	}
+}
+
+func (s *sequence) connect(c *profile) { s.connectWith(c, s.oneIn(4) && !c.delays) }
+
+func (s *sequence) connectWith(c *profile, clean bool) {
+	if c.online && (c.will || !c.keeps && !clean) { // Mosquitto would drop the will, or keep the session
+		s.leave(c)
+	}
+	if clean || !c.keeps {
+		c.groups = nil
+	}
+	h := hello{client: fmt.Sprint(s.prefix, c.index), v3: c.v3, clean: clean}
+	if c.keeps = !clean; !c.v3 {
+		if c.keeps = !s.oneIn(4); c.keeps {
+			h.properties = sessionExpiry(oneOf[uint32](s, 2*hour, 0xffffffff))
+		}
+	}
+	if c.limited = c.window > 0 && clean && !c.keeps; c.limited { // Mosquitto stalls if a resumed session has a limit
+		h.properties += receiveMaximum(c.window)
+	}
+	if c.will, c.delays = s.oneIn(2), false; c.will {
+		h.will = new(s.message(c))
+		h.will.topic, h.will.payload = fmt.Sprint("will", s.prefix, c.index), "will"+h.will.payload
+		if c.delays = c.keeps && !c.v3 && s.oneIn(2); c.delays {
+			h.will.properties += willDelay(hour)
+		}
+	}
+	second := s.oneIn(2)
+	c.online, c.holds = true, false
+	s.add(c, func(a *actor) {
+		next := newClient(a.target.connectTo(second), h)
+		go next.listen()
+		answer := <-next.packets
+		a.holds = publish // the old connection no longer answers
+		a.settle()
+		a.client, a.holds, a.held = next, 0, nil
+		a.exchange([]packet{answer})
+	}, "connects: v3=%t clean=%t %q will=%+q", h.v3, h.clean, h.properties, fmt.Sprint(h.will))
+	s.steps[len(s.steps)-1].connects = true
+}
+
+func (c *profile) disconnected() {
+	if c.online = false; !c.keeps {
+		c.groups = nil
+	}
+}
+
+func (s *sequence) leave(c *profile) {
+	body := s.perhaps(c, 2, oneOf(s, "\x00", "\x04", "\x00\x05"+sessionExpiry(0), "\x00\x05"+sessionExpiry(2*hour)))
+	if s.oneIn(2) || c.will && !c.keeps && len(body) > 1 { // Mosquitto drops the will after a faulty DISCONNECT
+		s.add(c, func(a *actor) { a.target.hangUp(a.client) }, "drops the connection")
+	} else {
+		s.add(c, func(a *actor) { a.send(disconnect<<4, body) }, "disconnects: %q", body)
+		c.keeps = c.keeps && !strings.HasSuffix(body, sessionExpiry(0))
+	}
+	c.disconnected()
+}
+
+func (s *sequence) publish(c *profile) {
+	m := s.message(c)
+	if m.retain && s.oneIn(4) {
+		m.payload, m.qos = "", 0
+	}
+	if !c.v3 && s.oneIn(8) {
+		m.properties += topicAlias(1)
+		s.send(c, m)
+		m.topic, m.payload = "", m.payload+"+"
+	}
+	s.send(c, m)
+}
+
+// send releases a message with QoS 2 in the same step, because Mosquitto forwards it only then.
+func (s *sequence) send(c *profile, m message) {
+	m.id = 1000 + s.IntN(3)
+	repeat := m
+	repeat.dup = m.qos == 2 && s.oneIn(3)
+	s.add(c, func(a *actor) {
+		if a.publish(m); repeat.dup {
+			a.publish(repeat)
+		}
+		if m.qos == 2 {
+			a.settle()
+			a.acknowledge(pubrel, m.id)
+		}
+	}, "publishes %+q repeated=%t", fmt.Sprint(m), repeat.dup)
+}
+
+// release sends the packets of QoS 2 in any order and across connections. No client gets the message.
+func (s *sequence) release(c *profile) {
+	m := message{topic: "void", qos: 2, id: 2000 + s.IntN(2), dup: s.oneIn(2)}
+	if s.oneIn(2) && c.begun < 2 { // Mosquitto closes the connection at the third copy
+		c.begun++
+		s.add(c, func(a *actor) { a.publish(m) }, "begins exchange %d", m.id)
+	} else {
+		s.add(c, func(a *actor) { a.acknowledge(pubrel, m.id) }, "releases %d", m.id)
+	}
+}
+
+func (s *sequence) filter(c *profile) string {
+	if s.oneIn(3) { // not its own will, which Mosquitto sends to the connection that is ending
+		return fmt.Sprint("will", s.prefix, (c.index+1)%len(s.clients))
+	}
+	if c.overlaps && s.oneIn(2) {
+		return s.prefix + oneOf(s, otherFilters...)
+	}
+	return s.prefix + oneOf(s, disjointFilters...)
+}
+
+func (s *sequence) subscribe(c *profile) {
+	filter, options, id := s.filter(c), byte(s.IntN(3)), s.perhaps(c, 2, subscriptionID(1+len(s.steps)*100))
+	if !c.v3 {
+		options |= c.flags | oneOf[byte](s, 0, 0, 1, 2)<<4
+		if options&4 != 0 { // Mosquitto ignores No Local for retained messages
+			options = options&15 | 2<<4
+		}
+	}
+	s.add(c, func(a *actor) { a.subscribe(filter, options, id) }, "subscribes to %s: %06b %q", filter, options, id)
+}
+
+func (s *sequence) unsubscribe(c *profile) {
+	filter := s.filter(c)
+	if len(c.groups) > 0 && s.oneIn(2) {
+		filter, c.groups = c.groups[0], c.groups[1:]
+	}
+	s.add(c, func(a *actor) { a.unsubscribe(filter) }, "unsubscribes from %s", filter)
+}
+
+// hold makes a client stop acknowledging, or go on.
+func (s *sequence) hold(c *profile) {
+	if c.limited || c.overlaps { // in Mosquitto, QoS 0 would overtake the others, or some copies stay behind
+		return
+	}
+	if c.holds = !c.holds; c.holds {
+		kind := oneOf[byte](s, publish, publish, pubrel)
+		s.add(c, func(a *actor) { a.holds = kind }, "stops answering %s", typeNames[kind])
+		return
+	}
+	s.add(c, func(a *actor) {
+		for _, p := range a.held {
+			a.answer(p)
+		}
+		a.holds, a.held = 0, nil
+	}, "answers again")
+}
+
+// join subscribes to a shared subscription. All members of a group have the same QoS.
+func (s *sequence) join(c *profile) {
+	qos := byte(s.IntN(3))
+	filter := fmt.Sprintf("$share/qos%d/tasks%s%c", qos, s.prefix, "t+#"[qos]) // Mosquitto confuses groups with the same filter
+	if s.backlog && !s.allReady() {
+		return
+	}
+	if s.backlog = false; !slices.Contains(c.groups, filter) {
+		c.groups = append(c.groups, filter)
+	}
+	s.add(c, func(a *actor) { a.subscribe(filter, qos) }, "subscribes to %s", filter)
+}
+
+// allReady reports whether every member of a shared subscription takes messages at once.
+func (s *sequence) allReady() bool {
+	return !slices.ContainsFunc(s.clients, func(c *profile) bool { return len(c.groups) > 0 && (!c.online || c.holds) })
+}
+
+// publishTask publishes for the shared subscriptions, unless the choice of the member would show.
+// It retains nothing, because Mosquitto 2.0.11 would send that to new members.
+func (s *sequence) publishTask(c *profile) {
+	members := slices.DeleteFunc(slices.Clone(s.clients), func(c *profile) bool { return len(c.groups) == 0 })
+	if !s.allReady() && (len(members) > 1 || members[0].online) {
+		return
+	}
+	s.backlog = !s.allReady()
+	s.send(c, message{topic: "tasks" + s.prefix + "t", payload: fmt.Sprint("task", len(s.steps)), qos: byte(s.IntN(3))})
+}
+
+// misbehave breaks the protocol, so that the server has to close the connection.
+func (s *sequence) misbehave(c *profile) {
+	type mistake struct {
+		text string
+		do   func(a *actor)
+	}
+	mistakes := []mistake{
+		{"publishes to a wildcard", func(a *actor) { a.publish(message{topic: "a/#"}) }},
+		{"publishes without a topic", func(a *actor) { a.publish(message{}) }},
+		{"publishes to a topic that isn't UTF-8", func(a *actor) { a.publish(message{topic: "\xff"}) }},
+		{"publishes with QoS 3", func(a *actor) { a.publish(message{topic: "a", qos: 3}) }},
+		{"subscribes to a bad filter", func(a *actor) { a.subscribe("a/#/b", 0) }},
+		{"subscribes with QoS 3", func(a *actor) { a.subscribe("a", 3) }},
+		{"subscribes with wrong flags", func(a *actor) { a.send(subscribe<<4, two(1)+a.properties("")+text("a")+"\x00") }},
+		{"unsubscribes from a bad filter", func(a *actor) { a.unsubscribe("a+") }},
+		// Only version 5 has these.
+		{"uses the topic alias 0", func(a *actor) { a.publish(message{topic: "a", properties: topicAlias(0)}) }},
+		{"uses an unknown topic alias", func(a *actor) { a.publish(message{properties: topicAlias(2)}) }},
+		{"uses the subscription identifier 0", func(a *actor) { a.subscribe("a", 0, subscriptionID(0)) }},
+	}
+	if c.v3 {
+		mistakes = mistakes[:len(mistakes)-3]
+	}
+	m := oneOf(s, mistakes...)
+	s.add(c, m.do, "%s", m.text)
+	c.disconnected()
+}
