@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"log/slog"
 	"maps"
 	"math"
 	"slices"
@@ -54,7 +53,6 @@ const (
 
 // alarms is the part of a member that decides whether publishers are blocked.
 type alarms struct {
-	log      *slog.Logger
 	pressure Pressure
 	others   map[node.ID]heardAlarm // of all servers that it knows
 	blocked  atomic.Pointer[block]  // nil if publishers are not

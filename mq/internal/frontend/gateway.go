@@ -42,7 +42,8 @@ type Gateway struct {
 	ended       bool
 }
 
-func (g *Gateway) embedded() *Gateway { return g }
+// Base returns the gateway that a protocol's own gateway embeds.
+func (g *Gateway) Base() *Gateway { return g }
 
 // Register adds a connection, unless the gateway has ended.
 func (g *Gateway) Register(c Connection) bool {

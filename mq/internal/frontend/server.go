@@ -22,7 +22,7 @@ type Handler interface {
 	comparable
 	// Prepare declares what the protocol needs in the queue, before clients are served.
 	Prepare() error
-	embedded() *Gateway
+	Base() *Gateway
 }
 
 // Protocol is what a [Server] needs to know.
@@ -74,7 +74,7 @@ func (s *Server[H]) Shutdown(ctx context.Context) error {
 	if h == *new(H) {
 		return err
 	}
-	g, done := h.embedded(), make(chan struct{})
+	g, done := h.Base(), make(chan struct{})
 	go func() {
 		g.endConnections(ShuttingDown)
 		g.registered.Wait()
@@ -94,7 +94,7 @@ func (s *Server[H]) Shutdown(ctx context.Context) error {
 func (s *Server[H]) Close() error {
 	h, err := s.door.Close()
 	if h != *new(H) {
-		h.embedded().endConnections(Closed)
+		h.Base().endConnections(Closed)
 	}
 	return err
 }
