@@ -69,6 +69,34 @@ func TestToolchainElsewhere(t *testing.T) {
 	}
 }
 
+// TestPathsOfToolchainElsewhere builds with the same Go in two folders, and with one build cache. The simulator
+// recognises the standard library by the paths of its files, so they must not be those of the other folder.
+func TestPathsOfToolchainElsewhere(t *testing.T) {
+	testflags.OnlySlow(t) // it compiles the runtime
+	installed, err := toolchain.Installed()
+	require.NoError(t, err)
+	program := filepath.Join(t.TempDir(), "main.go")
+	require.NoError(t, os.WriteFile(program, []byte(`package main
+import "runtime"
+func main() {
+	_, file, _, _ := runtime.Caller(1) // in proc.go, which the overlay replaces
+	print(file)
+}`), 0o644))
+	for range 2 {
+		g := toolchain.Go{Root: filepath.Join(t.TempDir(), "go"), Version: installed.Version}
+		if err := os.Symlink(installed.Root, g.Root); err != nil {
+			t.Skip(err)
+		}
+		list, err := g.Overlay(t.TempDir())
+		require.NoError(t, err)
+		run := g.Command(t.Context(), "run", "-overlay", list, program)
+		run.Env = append(run.Env, "CGO_ENABLED=0")
+		out, err := run.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		assert.Equal(t, filepath.Join(g.Root, "src", "runtime", "proc.go"), filepath.Clean(string(out)))
+	}
+}
+
 // TestBuild builds a small program with the overlay, and runs it.
 func TestBuild(t *testing.T) {
 	testflags.OnlySlow(t) // the tests of package programs build with the overlay too

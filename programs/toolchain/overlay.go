@@ -45,7 +45,8 @@ func (g Go) overlay(folder string, changes []change, patterns ...string) (string
 	if err := errors.Join(g.checkRelease(), err); err != nil {
 		return "", err
 	}
-	folder = filepath.Join(folder, "overlay-"+sum(g.Root, files))
+	g.addRoot(files)
+	folder = filepath.Join(folder, "overlay-"+sum(files))
 	list := filepath.Join(folder, "overlay.json")
 	if _, err := os.Stat(list); err == nil {
 		return list, nil
@@ -66,6 +67,15 @@ func (g Go) overlay(folder string, changes []change, patterns ...string) (string
 		return "", err
 	}
 	return list, replaceFile(list, text)
+}
+
+// addRoot ends each file with a comment that names Root. The compiler records the whole path of a replaced file,
+// but the build cache ignores where a toolchain is. Without the comment, a program could have the paths of the same
+// toolchain in another folder, and would take the standard library for the code under test.
+func (g Go) addRoot(files map[string][]byte) {
+	for name, text := range files {
+		files[name] = fmt.Appendf(text, "\n// GOROOT=%q\n", g.Root)
+	}
 }
 
 // generate returns the changed and added files by their names below src.
@@ -123,10 +133,9 @@ func (c change) apply(text []byte) ([]byte, error) {
 	return bytes.Replace(text, []byte(c.old), []byte(replacement), 1), nil
 }
 
-// sum returns a short hash of files, and of the GOROOT in which they replace others.
-func sum(root string, files map[string][]byte) string {
+// sum returns a short hash of files.
+func sum(files map[string][]byte) string {
 	h := sha256.New()
-	fmt.Fprintln(h, root)
 	var names []string
 	for name := range files {
 		names = append(names, name)
