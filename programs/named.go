@@ -199,9 +199,10 @@ func (l layout) named(name string) (ids []node.ID) {
 	return ids
 }
 
-// at returns a server, or nil for a client or a cluster with Main.
+// at returns a server, or nil for a client or a cluster with Main. It also returns nil for the ID 0, which the
+// events of faults have.
 func (l layout) at(id node.ID) *server {
-	if int(id) > len(l) {
+	if id < 1 || int(id) > len(l) {
 		return nil
 	}
 	return &l[id-1]

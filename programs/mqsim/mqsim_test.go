@@ -295,7 +295,7 @@ func TestFailing(t *testing.T) {
 
 // nightlyFailures are like others, which the slow checks keep as a sample.
 var nightlyFailures = []string{
-	"poison", "deaf", "setup-hangs", "transient", "refused", "ignores-nack", "transient-unchecked", "stops-publishing", "panics",
+	"poison", "deaf", "setup-hangs", "transient", "refused", "ignores-nack", "transient-unchecked", "stops-publishing",
 }
 
 func TestFailures(t *testing.T) {
