@@ -130,7 +130,7 @@ func asObserved(c *call) entry { return entry{c.process, c.recorded.Outcome, c.r
 
 // withoutIgnored leaves out the results that Maelstrom's checker doesn't get for one of some reasons.
 func (v view) withoutIgnored(reasons []string) view {
-	const unusedProcesses = 1 << 40
+	const unusedProcesses = 1 << 30 // far above the limit on operations, and an int on every system
 	return func(c *call) entry {
 		switch {
 		case !slices.Contains(reasons, c.ignored):
