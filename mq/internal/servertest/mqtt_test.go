@@ -175,6 +175,7 @@ func (c *clients) writeRetained(v clientStep) error {
 	if err := c.publish(client, c.send(socket, retainedTopic, length), pick[byte](v.r, 1, 2))(); err != nil || length < hugeLength {
 		return err
 	}
+	time.Sleep(time.Millisecond) // checkRetained requires only what was confirmed before the subscription began
 	return c.readRetained(v)
 }
 
