@@ -107,6 +107,14 @@ const echoNode = `#!/bin/sh
 sed -u -E 's/"src":("[^"]*")/"DEST":\1/; s/"dest":/"src":/; s/"DEST":/"dest":/; s/"type":"([a-z]*)"/"type":"\1_ok"/; s/"msg_id":/"in_reply_to":/'
 `
 
+// passingTest is the only file of a module for the command test.
+const passingTest = `package mine
+
+import "testing"
+
+func TestNothing(t *testing.T) {}
+`
+
 // everyCommand runs each command of a program in an empty folder.
 func (o outside) everyCommand(program, empty string) {
 	ran := make(map[string]bool)
@@ -115,6 +123,10 @@ func (o outside) everyCommand(program, empty string) {
 	require.NoError(o.t, os.MkdirAll(filepath.Join(empty, "submissions"), 0o755))
 	require.NoError(o.t, os.WriteFile(filepath.Join(empty, "submissions", "ann.go"), skeleton, 0o644))
 	require.NoError(o.t, os.WriteFile(filepath.Join(empty, "echo.sh"), []byte(echoNode), 0o755))
+	module := filepath.Join(empty, "mine")
+	require.NoError(o.t, os.Mkdir(module, 0o755))
+	require.NoError(o.t, os.WriteFile(filepath.Join(module, "mine_test.go"), []byte(passingTest), 0o644))
+	o.run(0, module, "go", "mod", "init", "mine")
 	for _, c := range []struct {
 		line string
 		code int
@@ -135,6 +147,7 @@ func (o outside) everyCommand(program, empty string) {
 		{"run duels --seeds 50 --results sweep.jsonl", exitOK, "50 seeds"},
 		{"merge sweep.jsonl", exitOK, "50 seeds"},
 		{"maelstrom test -w echo --bin ./echo.sh --node-count 1 --time-limit 2", exitOK, "echoed unchanged"},
+		{"test ./mine --seeds 3", exitOK, "3 seeds"},
 		{"serve --drill 5s", exitOK, "ok"},
 		{"drill quorumlab --for 5s --set client=mqtt", exitOK, "ok: none of"},
 		{"completion bash", exitOK, "quorumlab"},
