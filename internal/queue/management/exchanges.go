@@ -61,7 +61,7 @@ func (r *request) namedExchange() (string, error) {
 
 func (r *request) getExchange() (any, error) {
 	plain, _ := r.namedExchange()
-	return first(where(r.exchangeObjects(), "name", plain))
+	return r.first(where(r.exchangeObjects(), "name", plain))
 }
 
 func (r *request) declareExchange() (_ any, err error) {

@@ -117,7 +117,10 @@ func (r *request) namedQueue() (mq.ListedQueue, error) {
 
 func (r *request) getQueue() (any, error) {
 	q, err := r.namedQueue()
-	return r.queueObject(q), err
+	if err != nil {
+		return nil, err
+	}
+	return r.first([]object{r.queueObject(q)})
 }
 
 // nameInPath returns a name that is to be declared.

@@ -44,13 +44,13 @@ var routes = []struct {
 	{"GET api/cluster-name", func(*request) (any, error) { return object{"name": clusterName}, nil }},
 	{"GET api/whoami", (*request).whoami},
 	{"GET api/nodes", func(r *request) (any, error) { return r.list(r.nodes()) }},
-	{"GET api/nodes/*", func(r *request) (any, error) { return first(where(r.nodes(), "name", r.names[0])) }},
+	{"GET api/nodes/*", func(r *request) (any, error) { return r.first(where(r.nodes(), "name", r.names[0])) }},
 	{"GET api/aliveness-test/HOST", (*request).health},
 	{"GET api/health/checks/*", (*request).health},
 	{"GET api/health/checks/*/*", (*request).health},
 	{"GET api/health/checks/*/*/*", (*request).health},
 	{"GET api/connections", (*request).listConnections},
-	{"GET api/connections/*", func(r *request) (any, error) { return first(where(r.connectionObjects(), "name", r.names[0])) }},
+	{"GET api/connections/*", func(r *request) (any, error) { return r.first(where(r.connectionObjects(), "name", r.names[0])) }},
 	{"DELETE api/connections/*", (*request).closeConnection},
 	{"GET api/connections/username/*", func(r *request) (any, error) { return r.list(where(r.connectionObjects(), "user", r.names[0])) }},
 	{"DELETE api/connections/username/*", (*request).closeConnectionsOfUser},
@@ -58,7 +58,7 @@ var routes = []struct {
 	{"GET api/consumers", (*request).listConsumers},
 	{"GET api/consumers/HOST", (*request).listConsumers},
 	{"GET api/vhosts", func(r *request) (any, error) { return r.list(r.hostObjects()) }},
-	{"GET api/vhosts/HOST", func(r *request) (any, error) { return first(r.hostObjects()) }},
+	{"GET api/vhosts/HOST", func(r *request) (any, error) { return r.first(r.hostObjects()) }},
 	{"PUT api/vhosts/*", (*request).declareHost},
 	{"DELETE api/vhosts/HOST", (*request).deleteHost},
 	{"GET api/queues", (*request).listQueues},
@@ -80,7 +80,7 @@ var routes = []struct {
 	{"GET api/bindings/HOST", func(r *request) (any, error) { return r.list(r.bindingObjects()) }},
 	{"GET api/bindings/HOST/e/*/*/*", func(r *request) (any, error) { return r.list(r.bindingsBetween()) }},
 	{"POST api/bindings/HOST/e/*/*/*", (*request).bind},
-	{"GET api/bindings/HOST/e/*/*/*/*", func(r *request) (any, error) { return first(r.bindingsBetween()) }},
+	{"GET api/bindings/HOST/e/*/*/*/*", func(r *request) (any, error) { return r.first(r.bindingsBetween()) }},
 	{"DELETE api/bindings/HOST/e/*/*/*/*", (*request).unbind},
 	{"GET api/definitions", (*request).exportDefinitions},
 	{"GET api/definitions/HOST", (*request).exportDefinitions},
@@ -182,11 +182,12 @@ func where(list []object, field string, value any) []object {
 	return slices.DeleteFunc(list, func(o object) bool { return o[field] != value })
 }
 
-func first(list []object) (any, error) {
+// first returns the first object, with the fields that the request selects.
+func (r *request) first(list []object) (any, error) {
 	if len(list) == 0 {
 		return nil, errNotFound
 	}
-	return list[0], nil
+	return selectFields(list[:1], r.http.URL.Query().Get("columns"))[0], nil
 }
 
 // list applies the parameters with which RabbitMQ sorts a list, cuts it into pages and selects fields.

@@ -264,6 +264,7 @@ func TestRefusedRequestsChangeNothing(t *testing.T) {
 		assert.Contains(t, body, want)
 	}
 	assert.JSONEq(t, `[{"name":"q","messages":1}]`, a.must(t, "GET /api/queues?columns=name,messages"))
+	assert.JSONEq(t, `{"name":"q","messages":1}`, a.must(t, "GET /api/queues/v/q?columns=name,messages"))
 }
 
 func TestSort(t *testing.T) {
