@@ -218,7 +218,7 @@ func listText(w io.Writer, chosen []listKind) error {
 // noArguments is cobra.NoArgs with a clearer message.
 func noArguments(c *cobra.Command, arguments []string) error {
 	if len(arguments) > 0 {
-		return fmt.Errorf("%s takes no arguments, but got %q", c.Name(), arguments[0])
+		return fmt.Errorf("%s takes no arguments, but got %q; %s --help lists its flags", c.Name(), arguments[0], c.CommandPath())
 	}
 	return nil
 }

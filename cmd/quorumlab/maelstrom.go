@@ -191,7 +191,7 @@ func newMaelstromServe() *cobra.Command {
 		Use:   "serve",
 		Short: "Show the files of earlier tests in a browser",
 		Long:  "Serve the files of earlier tests, to this computer only. You can also open\nreport.html without a server.",
-		Args:  cobra.NoArgs,
+		Args:  noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			store, err := os.OpenRoot(dir)
 			if err != nil {

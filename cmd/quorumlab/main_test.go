@@ -117,8 +117,10 @@ func TestBadInput(t *testing.T) {
 		{"run swarm --set patient=yes", []string{`patient: "yes" does not fit; want true or false`}},
 		{"run leader-crsh", []string{`scenario: "leader-crsh" is unknown; did you mean leader-crash?`}},
 		{"run swarm --set sevrers=5", []string{`"sevrers" is not a field of the swarm; did you mean servers?`}},
-		{"play a b", []string{"play takes one link or file, but got 2"}},
-		{"serve data", []string{`serve takes no arguments, but got "data"`}},
+		{"play a b", []string{"play takes one link or file, but got 2", "leader-crash/raft/7"}},
+		{"serve data", []string{`serve takes no arguments, but got "data"`, "serve --help"}},
+		{"run steady paxos", []string{"run takes one scenario, but got 2", "--protocol paxos"}},
+		{"shrink", []string{"shrink takes one file, but got 0", "run --out"}},
 	} {
 		t.Run(c.arguments, func(t *testing.T) {
 			code, out, complaint := call(strings.Fields(c.arguments)...)

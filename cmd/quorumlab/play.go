@@ -39,7 +39,7 @@ when you open index.html from the folder. --out needs the Go toolchain.`,
   quorumlab play --out site`,
 		Args: func(_ *cobra.Command, arguments []string) error {
 			if len(arguments) > 1 {
-				return fmt.Errorf("play takes one link or file, but got %d", len(arguments))
+				return fmt.Errorf("play takes one link or file, but got %d; a link looks like leader-crash/raft/7", len(arguments))
 			}
 			return nil
 		},

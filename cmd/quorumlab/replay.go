@@ -59,7 +59,8 @@ func commandOnFile(command, path, patches string) string {
 
 func oneFile(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 {
-		return fmt.Errorf("%s takes one file, but got %d", c.Name(), len(arguments))
+		return fmt.Errorf("%s takes one file, but got %d; name the replay file that run --out writes for a failing run",
+			c.Name(), len(arguments))
 	}
 	return nil
 }

@@ -82,8 +82,12 @@ docs/faults.md describes the format.
   quorumlab run 'leader-crash/raft/7?faults=crash,start=1s,target=S1'
   quorumlab run swarm --protocol raft --seed 3 --set servers=5 --set crash=1s/200ms`,
 		Args: func(c *cobra.Command, arguments []string) error {
-			if len(arguments) != 1 {
-				return fmt.Errorf("run takes one scenario, but got %d; see %s list", len(arguments), programName)
+			switch {
+			case len(arguments) == 0:
+				return fmt.Errorf("run takes one scenario, but got 0; see %s list", programName)
+			case len(arguments) > 1:
+				return fmt.Errorf("run takes one scenario, but got %d; choose the rest with flags, "+
+					"such as --protocol paxos --seed 7", len(arguments))
 			}
 			return nil
 		},
@@ -149,6 +153,7 @@ func (f *runFlags) runLink(c *cobra.Command, text string) error {
 	link.At = ""
 	if len(link.Faults) > 0 {
 		s = s.RepeatedBy(shell.Quorumlab("run", link.String()))
+		s.Title = titleWithOwnFaults(s)
 	}
 	return f.runOnce(c, s, p)
 }
@@ -218,9 +223,12 @@ func (f *runFlags) scenario(name string) (lab.Scenario, error) {
 	if s, err = s.WithScheduleFile(f.schedule); err != nil {
 		return s, fmt.Errorf("--schedule: %w", err)
 	}
-	s.Title = s.Name + ", with your own faults" // its title, such as "Nothing goes wrong", is about its own
+	s.Title = titleWithOwnFaults(s)
 	return s, nil
 }
+
+// titleWithOwnFaults replaces a title such as "Nothing goes wrong", which is about the scenario's faults.
+func titleWithOwnFaults(s lab.Scenario) string { return s.Name + ", with your own faults" }
 
 func (f *runFlags) runOnce(c *cobra.Command, s lab.Scenario, p lab.Protocol) error {
 	done := showActivity(c.ErrOrStderr(), "running")

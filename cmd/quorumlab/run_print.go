@@ -198,6 +198,9 @@ func printRun(w io.Writer, r *lab.Result, s lab.Summary, patches string) error {
 		describeLatency(s), describeGap(s), describeStart(s), s.LeaderChanges,
 		s.Messages.Sent, s.Messages.Delivered, s.Messages.Dropped, s.Messages.Duplicated,
 		describeCrashes(s.Crashes, s.Exits), s.UnsyncedBytesLost, s.Queue, s.Fingerprint, s.VirtualSeconds)
+	if r.Verdict == linearizability.VerdictOK {
+		printWhatOKOmits(w, r, s)
+	}
 	if s.TooSlow != "" {
 		printField(w, "too slow", s.TooSlow+". With these settings, that is not counted as a violation.")
 	}
@@ -233,6 +236,19 @@ func printRun(w io.Writer, r *lab.Result, s lab.Summary, patches string) error {
 		}
 	}
 	return err
+}
+
+// printWhatOKOmits warns of a run that has passed without testing much.
+func printWhatOKOmits(w io.Writer, r *lab.Result, s lab.Summary) {
+	if s.Operations.OK == 0 && s.Operations.Unknown > 0 {
+		printField(w, "not checked", "No operation has succeeded, so the clients' results show nothing. Try shorter faults.")
+	}
+	if r.Scenario.Bites == nil {
+		return
+	}
+	if err := r.Scenario.Bites(r); err != nil {
+		printField(w, "no effect", fmt.Sprintf("This seed doesn't test what the scenario is for: %v. Try another seed.", err))
+	}
 }
 
 func printSweep(w io.Writer, s *lab.Sweep) error {

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -35,6 +36,22 @@ func TestSettings(t *testing.T) {
 		_, err = lookup.Scenario("swarm", strings.Fields(text))
 		assert.NoError(t, err, text)
 	}
+}
+
+func TestRunSaysWhatOKOmits(t *testing.T) {
+	code, out, complaint := call("run", "steady/raft/1?faults=crash,start=0s,target=all")
+	require.Equal(t, exitOK, code, complaint)
+	assert.Contains(t, out, "steady, with your own faults")
+	assert.Contains(t, out, "not checked")
+
+	s, err := lab.ByName("steady")
+	require.NoError(t, err)
+	s.Bites = func(*lab.Result) error { return errors.New("no leader has changed") }
+	r := lab.Run(s, lab.Raft, 1)
+	var printed strings.Builder
+	require.NoError(t, printRun(&printed, r, r.Summary(), ""))
+	assert.Contains(t, printed.String(), "no effect")
+	assert.NotContains(t, printed.String(), "not checked")
 }
 
 // TestRunJSON checks the object that users' scripts read. Fields are added and never renamed.
