@@ -19,7 +19,7 @@ import (
 func (r *Result) beginReport() (b *strings.Builder, part func(title, text string)) {
 	b = new(strings.Builder)
 	part = partsOf(b)
-	fmt.Fprintf(b, "%v\n", r.Failure)
+	fmt.Fprintf(b, "The run fails a check (%v).\n", r.Failure)
 	part("What is broken:", r.Violation)
 	if r.Failure.Judge == Inside {
 		part("Where in the source, the innermost call first:", strings.Join(r.PanicCalls(), "\n"))

@@ -23,7 +23,15 @@ func (SlowDisk) traits() Traits { return Traits{Affects: PartDisk} }
 func (f SlowDisk) Label() string { return fmt.Sprintf("disk of %s slow", f.Target) }
 
 func (f SlowDisk) String() string {
-	return fmt.Sprintf("syncs of %s take %g times as long plus %v, %v", f.Target, f.factor(), f.PerSync, f.Span)
+	slowdown := fmt.Sprintf("%g times as long", f.factor())
+	switch {
+	case f.PerSync == Distribution{}:
+	case f.factor() == 1:
+		slowdown = fmt.Sprintf("%v longer", f.PerSync)
+	default:
+		slowdown += fmt.Sprintf(" plus %v", f.PerSync)
+	}
+	return fmt.Sprintf("syncs of %s take %s, %v", f.Target, slowdown, f.Span)
 }
 
 func (f SlowDisk) factor() float64 {

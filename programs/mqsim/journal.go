@@ -156,9 +156,17 @@ func (w *wire) observeFault(f sim.Fault) {
 	}
 }
 
-// withHostNames returns a text of the simulator with the names that the user has chosen.
+// withHostNames returns a text of the simulator with the names that the user has chosen. The user hasn't named
+// the servers of the broker, and can't tell them apart.
 func withHostNames(text string, names hosts.Names) string {
-	return names.Replace(strings.ReplaceAll(text, string(wholeBroker(names)), "the broker"))
+	text = strings.ReplaceAll(text, string(wholeBroker(names)), "the broker")
+	shown := slices.Clone(names)
+	for i, name := range shown {
+		if isBroker(name) {
+			shown[i] = "one server of the broker"
+		}
+	}
+	return shown.Replace(text)
 }
 
 // strikeFormats says what has happened at a crash point. Each takes the name of the host.

@@ -301,7 +301,7 @@ func (b *textBuilder) stricter(reason string) {
 func (b *textBuilder) faults(all []string) {
 	const most = 6
 	for _, f := range all[:min(len(all), most)] {
-		b.field("fault", "%s", f)
+		b.field("fault", "%s", strings.ReplaceAll(f, "the other servers", "the other nodes")) // Maelstrom's word
 	}
 	if len(all) > most {
 		b.field("", "and %d more; --json prints all", len(all)-most)
