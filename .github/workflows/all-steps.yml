@@ -9,7 +9,7 @@ permissions:
 jobs:
   all:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 180
     # Debian, as root, because the steps install Chromium and Mosquitto with apt-get. The drills need
     # the privileges for FUSE and network namespaces.
     container:
