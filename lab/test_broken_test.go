@@ -41,7 +41,7 @@ func TestItBreaks(t *testing.T) {
 	require.NotNil(t, replay, "%s", out)
 	again, err := exec.Command(program, "-test.run", "TestNaive", "-schedule", string(replay[1])).CombinedOutput()
 	require.Error(t, err)
-	broken := regexp.MustCompile(`(?m)^\s*(?:naive_test.go:\d+|test.go:\d+): (\w+: .*)$`)
+	broken := regexp.MustCompile(`(?m)^\s*(?:naive_test.go:\d+|test.go:\d+): The run fails a check \((\w+: .*)\)\.$`)
 	require.NotNil(t, broken.FindSubmatch(out), "%s", out)
 	assert.Equal(t, string(broken.FindSubmatch(out)[1]), string(broken.FindSubmatch(again)[1]))
 }
