@@ -45,11 +45,11 @@ A line of JSON Lines is one operation:
 
   {"client":1,"op":"write","in":"a","call":3,"return":5,"outcome":"ok"}
 
-  client        an integer
+  client        a number or a name
   op            an operation of the model, see below
   key           optional; each key is checked separately
   in, out       the argument and the answer; null is an empty answer
-  call, return  times, as integers; leave out an unknown return
+  call, return  times; leave out an unknown return
   outcome       ok, failed or unknown
 
 Values are never converted: 1 and "1" are different. Times may be numbers,
@@ -69,7 +69,8 @@ models and their operations:
   versioned-kv  get and put with a version, in the pages of MIT 6.5840
   lock          acquire, release ("in" is the owner)
   total-queue   enqueue, dequeue; ignores the order, and checks only that no
-                message of a drained queue is lost or made up
+                message is lost or made up. Drain the queue at the end: a
+                message that is still in it counts as lost
   list-append   transactions that append to lists and read them
   rw-register   transactions that write and read registers
   bank          read, transfer; the total of all accounts must not change

@@ -94,7 +94,7 @@ func (f *artifactFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.out, "out", "", "write the report, history, faults and plots to `DIR`")
 	c.Flags().BoolVar(&f.trace, "trace", false, "also write every event, as JSON Lines and for ShiViz and Perfetto; needs --out")
 	f.at.at = &f.window.At
-	c.Flags().Var(&f.at, "at", "what the space-time diagram shows: a virtual time, or a `POSITION` such as election:2, crash, fault:2 or end:2; 0s is the violation, or else the first fault")
+	c.Flags().Var(&f.at, "at", "what the space-time diagram shows: a virtual time, or a `POSITION` such as election:2, crash, fault:2 or end:2; the default shows the violation, or else the first fault")
 	c.Flags().DurationVar(&f.window.Length, "window", 0, "virtual time that the space-time diagram covers; 0: as much as fits")
 }
 

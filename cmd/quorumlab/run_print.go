@@ -240,14 +240,20 @@ func printRun(w io.Writer, r *lab.Result, s lab.Summary, patches string) error {
 
 // printWhatOKOmits warns of a run that has passed without testing much.
 func printWhatOKOmits(w io.Writer, r *lab.Result, s lab.Summary) {
-	if s.Operations.OK == 0 && s.Operations.Unknown > 0 {
-		printField(w, "not checked", "No operation has succeeded, so the clients' results show nothing. Try shorter faults.")
-	}
+	printUnchecked(w, s.Operations)
 	if r.Scenario.Bites == nil {
 		return
 	}
 	if err := r.Scenario.Bites(r); err != nil {
 		printField(w, "no effect", fmt.Sprintf("This seed doesn't test what the scenario is for: %v. Try another seed.", err))
+	}
+}
+
+// printUnchecked warns if no answer was there to check.
+func printUnchecked(w io.Writer, operations lab.OperationCounts) {
+	if operations.OK == 0 && operations.Unknown > 0 {
+		printField(w, "not checked", "No operation has succeeded, so the clients' results show nothing. "+
+			"Try shorter faults, or milder settings.")
 	}
 }
 
@@ -265,6 +271,7 @@ func printSweep(w io.Writer, s *lab.Sweep) error {
 	if s.Seeds > 0 {
 		fmt.Fprintf(w, "  failure rate    %v of all seeds, with 95 %% confidence\n", lab.RateOf(s.Violations+s.Unknown, s.Seeds))
 	}
+	printUnchecked(w, s.Operations)
 	if s.TooSlow > 0 {
 		printField(w, "too slow", fmt.Sprintf("%s missed the check of liveness. With these settings, that is not counted as a violation.", names.Count(s.TooSlow, "run")))
 	}

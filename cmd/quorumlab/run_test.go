@@ -43,6 +43,8 @@ func TestRunSaysWhatOKOmits(t *testing.T) {
 	require.Equal(t, exitOK, code, complaint)
 	assert.Contains(t, out, "steady, with your own faults")
 	assert.Contains(t, out, "not checked")
+	_, out, _ = call("run", "steady", "--set", "loss=100%", "--seeds", "2")
+	assert.Contains(t, out, "not checked")
 
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)

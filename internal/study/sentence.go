@@ -189,7 +189,7 @@ func (t *Table) measuresQueueLatency() bool {
 // warnings says where the runs are not what the reader may assume.
 func (t *Table) warnings() (all []string) {
 	if t.anyRun(func(o *outcome) bool { return o.missesLeader }) {
-		all = append(all, "In some runs, a fault was aimed at the leader before there was one, so it had no effect. Those points get no verdict.")
+		all = append(all, "In some runs, a fault was aimed at the leader before there was one, so it hit a random server. Those points get no verdict.")
 	}
 	if t.anyRun(func(o *outcome) bool { return o.hasLateFault }) {
 		all = append(all, "Some faults begin after the clients have stopped, so they are not measured.")
