@@ -30,11 +30,12 @@ type clients struct {
 	members       []*session // of the shared subscription
 	sender        *session   // publishes with QoS 2
 	hugeSent      map[string]bool
-	names         int // that were made up
+	hugeUnchecked bool // the run has yet to retain a huge message and read it
+	names         int  // that were made up
 }
 
 func newClients(t theme, retire func(server int)) *clients {
-	c := &clients{theme: t, retire: retire, hugeSent: make(map[string]bool)}
+	c := &clients{theme: t, retire: retire, hugeSent: make(map[string]bool), hugeUnchecked: t.huge}
 	add := func(s sink) *sink {
 		c.sinks = append(c.sinks, &s)
 		return &s
@@ -147,6 +148,9 @@ func (c *clients) drain(m *programs.Machine, r *rand.Rand, servers []int) {
 			func() error { return wrap(server, "MQTT", c.publishMQTT(at(server), eventTopic)) })
 	}
 	tasks = append(tasks, func() error { return c.readRetained(at(servers[0])) })
+	if c.hugeUnchecked { // a fault has interrupted the first attempt
+		tasks = append(tasks, func() error { return c.retainHuge(at(servers[0])) })
+	}
 	var failures []error
 	for deadline, done := now()+patience, false; !done && now() < deadline && c.broken == nil; {
 		failures = nil

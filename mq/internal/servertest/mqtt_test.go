@@ -165,18 +165,37 @@ func (c *clients) returnBeforeWill(v clientStep) error {
 func (c *clients) writeRetained(v clientStep) error {
 	length := c.length(v.r, retainedTopic)
 	if length == hugeLength {
-		v = v.withAmpleTime()
+		return c.retainHuge(v.withAmpleTime())
 	}
+	return c.retain(v, length)
+}
+
+// retainHuge replaces a short retained message by a huge one, and reads it. Without the short one, the
+// server could keep an earlier message that was never confirmed. That is no violation, because such a
+// message may take effect at any time.
+func (c *clients) retainHuge(v clientStep) error {
+	for _, length := range []int{minLength, hugeLength} {
+		if err := c.retain(v, length); err != nil {
+			return err
+		}
+		time.Sleep(time.Millisecond) // checkRetained can't order events that have the same time
+	}
+	if err := c.readRetained(v); err != nil {
+		return err
+	}
+	c.hugeUnchecked = false
+	return nil
+}
+
+// retain publishes a retained message, and waits for its confirmation.
+func (c *clients) retain(v clientStep, length int) error {
 	socket, client, err := c.connectMQTT(v, c.cleanSession(v), nil)
 	if err != nil {
 		return err
 	}
 	defer client.close()
-	if err := c.publish(client, c.send(socket, retainedTopic, length), pick[byte](v.r, 1, 2))(); err != nil || length < hugeLength {
-		return err
-	}
-	time.Sleep(time.Millisecond) // checkRetained requires only what was confirmed before the subscription began
-	return c.readRetained(v)
+	wait := c.publish(client, c.send(socket, retainedTopic, length), pick[byte](v.r, 1, 2))
+	return wait()
 }
 
 // readRetained subscribes, and sends itself a message. The retained one must come before it.
