@@ -104,9 +104,12 @@ func (s swept) update(open []OpenFailure) []OpenFailure {
 		case unchanged && o.Clean == 0: // it is as frequent as before, so it is less frequent than it seemed
 			o.Rate = RateOf(o.Times, o.Runs+s.beyond(o.Highest))
 			o.Highest = max(o.Highest, s.last)
+		case unchanged: // the user has gone back to the program that fails
 		default:
-			if o.Clean == 0 {
-				o.Highest = 0 // seeds count again for the new program
+			// A change may leave all runs as they were. So seeds that have passed before count again only
+			// if the failing one passes too.
+			if o.Clean == 0 && s.first <= o.Seed && o.Seed <= s.last {
+				o.Highest = 0
 			}
 			o.Clean += s.beyond(o.Highest)
 			o.Highest = max(o.Highest, s.last)
@@ -224,7 +227,7 @@ func (s swept) since() ([]OpenFailure, error) {
 	open = s.update(open)
 	var passed []OpenFailure
 	for _, o := range open {
-		if o.Clean > 0 && o.sameRuns(s.runs) {
+		if o.sameRuns(s.runs) && o.Program != s.runs.Program {
 			passed = append(passed, o)
 		}
 	}
@@ -250,6 +253,10 @@ const certain = 0.99
 
 // Progress says how sure one can be that the failure is fixed, and how many more seeds are needed.
 func (o OpenFailure) Progress() string {
+	if o.Clean == 0 {
+		return fmt.Sprintf("%s: %d of %d seeds failed before. To find out whether it is fixed, run many seeds that include seed %d",
+			o.Kind(), o.Times, o.Runs, o.Seed)
+	}
 	confidence, more := o.Fixed(o.Clean)
 	text := fmt.Sprintf("%s: %d of %d seeds failed before, and none of %d since. It is fixed with %s %% confidence", o.Kind(), o.Times, o.Runs, o.Clean, formatConfidence(confidence))
 	switch most := o.CleanFor(certain) - o.Clean; {
