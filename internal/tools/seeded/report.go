@@ -84,6 +84,10 @@ func (s *sweep) report(ctx context.Context) (*Report, error) {
 			result.Causes = append(result.Causes, c)
 		}
 		t.conclude(result)
+		if result.Verdict == VerdictOK && t.first.switchCount < len(s.allowed) {
+			result.Notes = append(result.Notes, "not all switches in your list have happened, so this is not the run that failed. "+
+				"Run many seeds without --switches")
+		}
 		if err := s.compareWithEarlier(t, result); err != nil { // the results don't depend on it
 			result.Notes = append(result.Notes, fmt.Sprintf("earlier runs are not known: %v", err))
 		}

@@ -60,8 +60,7 @@ func (t *test) run(ctx context.Context, p plan) (*outcome, error) {
 	case c.ProcessState.Success() && o.failed && strings.Contains(o.text, "--- FAIL: "+t.name+" ("): // TestMain has dropped the result
 		o.cause = t.causeOf(o.output, 0)
 	case c.ProcessState.Success():
-		o.skipped = strings.Contains(o.text, "--- SKIP: "+t.name+" (") || strings.Contains(o.text, "testing: warning: no tests to run") ||
-			!o.truncated && !strings.Contains(o.text, "=== RUN   "+t.name+"\n")
+		o.skipped = t.wasSkipped(o.output)
 	case limited.Err() != nil && o.fingerprint == "":
 		o.cause = t.tooSlow(&o.output)
 	case !c.ProcessState.Exited():

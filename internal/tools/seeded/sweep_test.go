@@ -109,6 +109,25 @@ func TestWithoutSwitches(t *testing.T) {
 	assert.Equal(t, 8, results(t, o, VerdictOK)["TestTwoLocks"].Seeds)
 }
 
+func TestSwitchThatDoesNotHappen(t *testing.T) {
+	o := options(t, "flaky")
+	o.Run = "TwoLocks"
+	o.Seeds = 1
+	o.Switches = "abcdef0123"
+	notes := results(t, o, VerdictOK)["TestTwoLocks"].Notes
+	require.Len(t, notes, 1)
+	assert.Contains(t, notes[0], "without --switches")
+}
+
+func TestSkippedSubtests(t *testing.T) {
+	o := options(t, "correct")
+	o.Seeds = 1
+	o.Run = "TestSubtests/(skips|nested)"
+	assert.Equal(t, VerdictSkipped, results(t, o, VerdictUnknown)["TestSubtests"].Verdict)
+	o.Run = "TestSubtests/(skips|passes)"
+	results(t, o, VerdictOK)
+}
+
 func TestLoopback(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("sockets need Linux")

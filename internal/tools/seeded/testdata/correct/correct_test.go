@@ -128,3 +128,10 @@ func TestLeaksNothing(t *testing.T) {
 }
 
 func TestSkips(t *testing.T) { t.Skip() }
+
+func TestSubtests(t *testing.T) {
+	skip := func(t *testing.T) { t.Skip() }
+	t.Run("skips", skip)
+	t.Run("nested", func(t *testing.T) { t.Run("skips", skip) })
+	t.Run("passes", func(*testing.T) {})
+}
