@@ -110,6 +110,14 @@ func TestSwarmsTakeTheirFields(t *testing.T) {
 	}
 }
 
+func TestSwarmsTakePercentages(t *testing.T) {
+	var c Swarm
+	require.NoError(t, c.Set("loss", "7%"))
+	assert.Equal(t, 0.07, c.Loss)
+	assert.ErrorContains(t, c.Set("loss", "150%"), `loss: "150%" does not fit`)
+	assert.ErrorContains(t, c.Set("servers", "100%"), `servers: "100%" does not fit`)
+}
+
 func TestInvalidSettings(t *testing.T) {
 	for line, want := range map[string]string{
 		"steady servers":                   "not of the form",

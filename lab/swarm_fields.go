@@ -56,10 +56,18 @@ func fieldsOf(t reflect.Type) []configurationField {
 }
 
 // setField changes one field, named exactly as in JSON. The value is in JSON too, but a string
-// needs no quotes.
+// needs no quotes, and a fraction may be a percentage.
 func setField(c configuration, field, value string) error {
 	if known := fieldNames(c); !slices.Contains(known, field) {
 		return fmt.Errorf("%q is not a field of the swarm; %s", field, names.Suggest(field, known))
+	}
+	wanted, _ := fieldNamed(reflect.TypeOf(c).Elem(), field)
+	if wanted.Type.Kind() == reflect.Float64 && strings.HasSuffix(value, "%") {
+		share, err := fraction(value)
+		if err != nil {
+			return fmt.Errorf("%s: %w", field, err)
+		}
+		value = share.text
 	}
 	quoted, err := json.Marshal(value)
 	if err != nil {
@@ -84,7 +92,6 @@ func setField(c configuration, field, value string) error {
 			return fmt.Errorf("%s: %w", field, err)
 		}
 	}
-	wanted, _ := fieldNamed(reflect.TypeOf(c).Elem(), field)
 	return fmt.Errorf("%s: %q does not fit; want %s", field, value, strictjson.Wanted(wanted.Type))
 }
 
