@@ -20,6 +20,7 @@ import (
 	"quorumlab/internal/tools/cli"
 	"quorumlab/internal/tools/hunt"
 	"quorumlab/internal/tools/lookup"
+	"quorumlab/linearizability"
 	"quorumlab/play"
 )
 
@@ -233,7 +234,8 @@ func titleWithOwnFaults(s lab.Scenario) string { return s.Name + ", with your ow
 func (f *runFlags) runOnce(c *cobra.Command, s lab.Scenario, p lab.Protocol) error {
 	done := showActivity(c.ErrOrStderr(), "running")
 	var r *lab.Result
-	err := underGuard(c, s, func(s lab.Scenario) { r = lab.Run(s, p, uint64(f.seed)) })
+	sent := make(sentTypes)
+	err := underGuard(c, s, func(s lab.Scenario) { r = lab.Observe(s, p, uint64(f.seed), sent.watch) })
 	done()
 	if err != nil {
 		return err
@@ -249,6 +251,10 @@ func (f *runFlags) runOnce(c *cobra.Command, s lab.Scenario, p lab.Protocol) err
 		err = json.NewEncoder(c.OutOrStdout()).Encode(summary)
 	} else {
 		err = printRun(c.OutOrStdout(), r, summary, "")
+	}
+	hasRandomFaults := s.Vary != nil && f.schedule == ""
+	if r.Verdict == linearizability.VerdictOK && !hasRandomFaults {
+		warnOfIneffectiveFaults(c.ErrOrStderr(), r, sent)
 	}
 	return errors.Join(err, exitWith(r.Verdict))
 }

@@ -167,7 +167,7 @@ func describeStart(s lab.Summary) string {
 	}
 	text := "  first leader    after " + s.FirstLeader()
 	if early := s.LatencyOf.Early; early > 0 {
-		text += "; latency and gap leave out " + names.Count(early, "operation") + " called before"
+		text += "; latency and gap leave out " + names.Count(early, "operation") + " that began earlier"
 	}
 	return text + "\n"
 }

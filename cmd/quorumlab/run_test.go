@@ -56,6 +56,27 @@ func TestRunSaysWhatOKOmits(t *testing.T) {
 	assert.NotContains(t, printed.String(), "not checked")
 }
 
+func TestRunWarnsOfIneffectiveFaults(t *testing.T) {
+	const withFilter = "steady/raft/1?faults=filter,start=1s,end=2s,drop=1,types="
+	schedule := filepath.Join(t.TempDir(), "point.json")
+	const point = `{"version":1,"faults":[{"kind":"crash-point","start":"1s","end":"2s","target":"S1","call":1,"length":"1s"}]}`
+	require.NoError(t, os.WriteFile(schedule, []byte(point), 0o644))
+	for _, c := range []struct {
+		arguments []string
+		want      string
+	}{
+		{[]string{"leader-crash", "--set", "duration=1s"}, `fault 2 \(crash\) had no effect.*longer duration`},
+		{[]string{"steady", "--schedule", schedule, "--json"}, "only the programs"},
+		{[]string{withFilter + "AppendEntry"}, "Choose from: AppendEntries, "},
+		{[]string{withFilter + "Accept+AppendEntries"}, "^$"},
+		{[]string{"leader-crash"}, "^$"},
+	} {
+		code, _, warnings := call(append([]string{"run"}, c.arguments...)...)
+		require.Equal(t, exitOK, code, warnings)
+		assert.Regexp(t, c.want, warnings, c.arguments)
+	}
+}
+
 // TestRunJSON checks the object that users' scripts read. Fields are added and never renamed.
 func TestRunJSON(t *testing.T) {
 	dir := t.TempDir()
