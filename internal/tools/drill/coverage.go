@@ -43,7 +43,7 @@ func (d *drill) explainCoverage() {
 		}
 	}
 	if counts != nil {
-		r.Sentences = append(r.Sentences, "So could a loss that only some faults cause: the drill had "+strings.Join(counts, ", ")+".")
+		r.Sentences = append(r.Sentences, "A fault may also cause a loss only now and then. The drill had "+strings.Join(counts, ", ")+".")
 	}
 	r.Sentences = append(r.Sentences, "Not tested: "+strings.Join(r.NotTested, "; ")+".")
 }
