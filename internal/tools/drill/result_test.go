@@ -115,7 +115,7 @@ func TestOKSaysWhatCouldHaveHidden(t *testing.T) {
 	text := s.end(t)
 	assert.Contains(t, text, "less than 1 message in 1001 could have gone unnoticed")
 	assert.InEpsilon(t, 0.05, math.Pow(1-s.result.LossBound, 3000), 1e-9)
-	assert.Contains(t, text, "the drill had 2 pauses, 1 power failure.")
+	assert.Contains(t, text, "The drill had 2 pauses, 1 power failure.")
 	assert.Regexp(t, "Not tested: a late or missing sync.*; messages that are only in memory.*; partitions; torn", text)
 
 	s.result.Faults[0].hitsAll = true
