@@ -40,6 +40,16 @@ func player(t *testing.T) string {
 // must not have complained.
 func visit(t *testing.T, address string) context.Context {
 	t.Helper()
+	ctx := emptyTab(t, address)
+	do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Navigate(address))
+	// A page that plays by itself never settles.
+	do(t, ctx, chromedp.Poll(`play.state.runs.length > 0 && play.idle()`, nil), chromedp.Evaluate(`window.playedAtFirst = play.state.playing; play.pause()`, nil))
+	await(t, ctx, `true`)
+	return ctx
+}
+
+// emptyTab returns a tab in which any exception fails the test. The address is for those messages.
+func emptyTab(t *testing.T, address string) context.Context {
 	ctx, cancel := chromedp.NewContext(browser)
 	t.Cleanup(cancel)
 	ctx, cancelTime := context.WithTimeout(ctx, 5*time.Minute)
@@ -52,10 +62,6 @@ func visit(t *testing.T, address string) context.Context {
 			t.Errorf("%s: console: %v", address, e.Type)
 		}
 	})
-	do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Navigate(address))
-	// A page that plays by itself never settles.
-	do(t, ctx, chromedp.Poll(`play.state.runs.length > 0 && play.idle()`, nil), chromedp.Evaluate(`window.playedAtFirst = play.state.playing; play.pause()`, nil))
-	await(t, ctx, `true`)
 	return ctx
 }
 
@@ -415,7 +421,7 @@ func TestLatestLinkCounts(t *testing.T) {
 	address := player(t)
 	for name, order := range map[string]string{"in order": "held", "overtaken": "held.reverse()"} {
 		t.Run(name, func(t *testing.T) {
-			ctx := visit(t, address)
+			ctx := emptyTab(t, address) // Navigate could mistake the events of an earlier page for those of this one
 			do(t, ctx, chromedp.ActionFunc(func(ctx context.Context) error {
 				_, err := cdppage.AddScriptToEvaluateOnNewDocument(`addEventListener("DOMContentLoaded", () => {
 					const {call} = play, held = [];
@@ -428,7 +434,7 @@ func TestLatestLinkCounts(t *testing.T) {
 					};
 				})`).Do(ctx)
 				return err
-			}), chromedp.Navigate(address+"/?again#steady/raft/1"))
+			}), chromedp.Navigate(address+"/#steady/raft/1"))
 			await(t, ctx, `play.state.runs.length > 0`)
 			if got := ask[string](t, ctx, `play.link() + " " + play.state.time`); !strings.HasPrefix(got, "steady/paxos/2") || !strings.HasSuffix(got, " 400000000") {
 				t.Errorf("the page shows %s", got)
