@@ -37,7 +37,7 @@ func TestRollingUpgrade(t *testing.T) {
 		testflags.OnlyNightly(t)
 		old := buildRelease(t, "0.2")
 		for _, protocol := range []string{"raft", "paxos"} {
-			t.Run(protocol, func(t *testing.T) { startUpgradedCluster(t, old, protocol).upgradeFormat(old, current) })
+			t.Run(protocol, func(t *testing.T) { startUpgradedCluster(t, old, protocol).upgrade(old, current) })
 			t.Run(protocol+" with host names", func(t *testing.T) { testHostNames(t, old, current, protocol) })
 		}
 	})
@@ -49,7 +49,7 @@ func TestRollingUpgrade(t *testing.T) {
 				c := startUpgradedCluster(t, old, protocol)
 				c.lead(1)
 				writeContentsOf03(t, c.running[1])
-				c.upgradeFormat(old, current)
+				c.upgrade(old, current)
 				checkContentsOf03(t, c.running[1])
 			})
 		}
@@ -59,43 +59,37 @@ func TestRollingUpgrade(t *testing.T) {
 		for _, protocol := range []string{"raft", "paxos"} {
 			t.Run(protocol, func(t *testing.T) {
 				c := startUpgradedCluster(t, old, protocol)
-				c.checkIdentity()
+				c.checkIdentity(2)
 				c.lead(1)
 				writeContentsOf04(t, c.running[1])
 				c.upgrade(old, current)
-				require.Equal(t, c.kept, c.running[1].dial().bodies("kept"))
 				checkContentsOf04(t, c.running[1])
 			})
 		}
 	})
 }
 
-// upgrade replaces all servers.
+// upgrade replaces all servers. The old release can't open the folders afterwards.
 func (c *upgradedCluster) upgrade(old, current string) {
 	c.replace(1, current) // the snapshot comes from an old server
 	c.replace(2, current)
 	c.replace(3, old) // it comes from a new one
 	c.replace(3, current)
 	c.replace(1, current) // all are new, and may use new formats
-	c.checkIdentity()
-}
-
-// upgradeFormat is upgrade for a release that can't open the folders afterwards.
-func (c *upgradedCluster) upgradeFormat(old, current string) {
-	c.upgrade(old, current)
+	c.checkIdentity(3)
 	c.startByMistake(2, old, current)
 	require.Equal(c.t, c.kept, c.running[2].dial().bodies("kept"))
 }
 
-// checkIdentity waits until all folders have the new format and the same ID.
-func (c *upgradedCluster) checkIdentity() {
+// checkIdentity waits until all folders have a format and the same ID.
+func (c *upgradedCluster) checkIdentity(format int) {
 	require.Eventually(c.t, func() bool {
 		found := make([]folderManifest, 3)
 		for i := range found {
 			text, _ := os.ReadFile(filepath.Join(c.dir, fmt.Sprint(i+1), dataFile))
 			_ = json.Unmarshal(text, &found[i]) // it stays empty
 		}
-		return found[0].Format == 2 && found[0].ID != "" && len(slices.Compact(found)) == 1
+		return found[0].Format == format && found[0].ID != "" && len(slices.Compact(found)) == 1
 	}, servePatience, 10*time.Millisecond)
 }
 
@@ -103,7 +97,7 @@ func (c *upgradedCluster) checkIdentity() {
 func (c *upgradedCluster) startByMistake(id int, old, current string) {
 	c.running[id].stop()
 	c.start(id, old, c.relays)
-	c.running[id].await("format 2")
+	c.running[id].await("format 3")
 	<-c.running[id].ended
 
 	dir := filepath.Join(c.dir, fmt.Sprint(id))

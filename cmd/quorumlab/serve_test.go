@@ -151,7 +151,7 @@ func TestServeRefuses(t *testing.T) {
 		{unused, "--id 1 --peers 1=:7001,1=:7002", "server 1 is there twice"},
 		{unused, "--id 1 --peers 1=192.0.2.1:7001", "add --users FILE and --tls DIR"},
 		{unused, "--id 1 --peers 1=" + taken.Addr().String(), "another program uses this port"},
-		{folder(`{"format":3,"cluster":"c","servers":"new"}`), "", "install a newer release"},
+		{folder(`{"format":4,"cluster":"c","servers":"new"}`), "", "install a newer release"},
 		{folder(`{"format":2,"cluster":"c","protocol":"raft","servers":[1,2,3],"checksum":"00000000"}`), "", "is damaged"},
 		{folder(`{"format":1,`), "", "is damaged"},
 		{folder(`{"format":1,"cluster":"c","protocol":"paxos","servers":[1,2,3]}`), "", "add --protocol paxos"},

@@ -27,11 +27,14 @@ type credentials struct {
 	Format upgrade.Level `json:"format"`
 	// Level is the Format that all members have reached.
 	Level upgrade.Level `json:"level"`
-	// Legacy means that a member of the cluster has had an older release.
+	// Legacy means that a member of the cluster has had release 0.2 or 0.3.
 	Legacy bool `json:"legacy,omitempty"`
 }
 
-// identityFiles are two copies of the credentials. Older releases ignore them.
+// isCurrent reports whether the cluster needs no upgrade.
+func (c credentials) isCurrent() bool { return c.ID != "" && c.Level == upgrade.Current }
+
+// identityFiles are two copies of the credentials. Releases 0.2 and 0.3 ignore them.
 var identityFiles = []string{"identity-1", "identity-2"}
 
 // loadCredentials reads the credentials, or makes those of a new folder or of an older release.
@@ -46,8 +49,10 @@ func (m *member) loadCredentials(files []string) error {
 		m.credentials = copies[i]
 	case len(copies) > 0:
 		m.credentials = copies[0] // it is written first
-	case m.isEmpty() && (m.config.Folder == nil || m.config.Folder.Format() == upgrade.Current):
+	case m.isEmpty() && m.config.Folder == nil:
 		m.credentials = credentials{Format: upgrade.Current}
+	case m.isEmpty() && m.config.Folder.Format() >= upgrade.Release04:
+		m.credentials = credentials{Format: m.config.Folder.Format()}
 	default:
 		m.credentials = credentials{Format: upgrade.Release03, Legacy: true}
 	}
@@ -59,11 +64,12 @@ func (m *member) loadCredentials(files []string) error {
 		c.Format = max(c.Format, m.config.Folder.Format())
 	}
 	if c.ID == "" && recordedID != "" {
-		c.ID, c.Level = recordedID, c.Format
+		c.ID, c.Level = recordedID, max(c.Level, upgrade.Release04)
 	}
 	if slices.Contains(files, clockFile) {
 		c.Level = max(c.Level, upgrade.Release03)
 	}
+	m.upgrading = !m.isEmpty() && !c.isCurrent()
 	if slices.Equal(copies, []credentials{c, c}) {
 		m.useCredentials(c)
 		return nil
@@ -97,7 +103,7 @@ func (m *member) updateCredentials(c credentials) {
 		m.env.Exit(err)
 		return
 	}
-	if before.Legacy && before.ID == "" && c.ID != "" { // until now, the folder could pass for that of another cluster
+	if m.upgrading && !before.isCurrent() && c.isCurrent() {
 		m.log.Info("the upgrade is complete", "cluster", c.ID)
 	}
 	if c.Level > before.Level {
@@ -193,8 +199,20 @@ func (m *member) receiveID(r rsm.Reply) {
 		return
 	}
 	c := m.credentials
-	c.ID, c.Level = string(found.Values[0].Value), c.Format
+	c.ID = string(found.Values[0].Value)
+	if !c.Legacy {
+		c.Level = max(c.Level, m.foundersFormat())
+	}
 	m.updateCredentials(c)
+}
+
+// foundersFormat returns the lowest format of the servers that have come to a new cluster so far.
+func (m *member) foundersFormat() upgrade.Level {
+	format := m.credentials.Format
+	for _, p := range m.peers {
+		format = min(format, p.Format)
+	}
+	return max(format, upgrade.Release04) // which an ID needs
 }
 
 // adopt takes over what a peer of the same cluster knows about it.

@@ -40,7 +40,7 @@ func (g greeting) String() string {
 // mismatch returns why another server can't be of the same cluster, or nothing.
 func (g greeting) mismatch(other greeting) string {
 	switch old := other.Release == 0; {
-	case old && other.Format < g.Level:
+	case max(other.Release, other.Format) < g.Level:
 		return "it runs an older release, which the cluster no longer allows"
 	case old:
 		return ""

@@ -34,6 +34,8 @@ type upgrades struct {
 	level   atomic.Uint32 // of the credentials, for other goroutines
 	reached chan struct{} // closed at upgrade.Release03
 	closing sync.Once
+
+	upgrading bool // the server has started with data of a lower level
 }
 
 // Upgraded reports whether every member of the cluster is known to be newer than release 0.2.

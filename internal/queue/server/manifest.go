@@ -18,9 +18,13 @@ const manifestFile = "quorumlab.json"
 // The formats of a data folder: of its manifest, and of the files of the servers below.
 const (
 	firstFormat = 1 // releases 0.2 and 0.3
-	// currentFormat adds the cluster's ID, and checksums of the manifest and in the lists of snapshots.
-	currentFormat = 2
+	// Format 2 adds the cluster's ID, and checksums of the manifest and in the lists of snapshots.
+	// currentFormat adds the history, and the labels of files.
+	currentFormat = 3
 )
+
+// Each format has the number of its level.
+var _ = [1]int{upgrade.Current - currentFormat: 0}
 
 // manifest is the content of manifestFile.
 type manifest struct {
@@ -98,18 +102,11 @@ func (d *dataFolder) Dir() string { return d.dir }
 
 func (d *dataFolder) ClusterID() string { return d.read().ID }
 
-func (d *dataFolder) Format() upgrade.Level {
-	if d.read().Format == firstFormat {
-		return upgrade.Release03
-	}
-	return upgrade.Release04
-}
+func (d *dataFolder) Format() upgrade.Level { return upgrade.Level(d.read().Format) }
 
 func (d *dataFolder) Record(format upgrade.Level, clusterID string) error {
 	return d.update(func(f *manifest) {
-		if format >= upgrade.Release04 {
-			f.Format = currentFormat
-		}
+		f.Format = max(f.Format, int(format))
 		if clusterID != "" {
 			f.ID = clusterID
 		}

@@ -15,8 +15,9 @@ const (
 	Release02 Level = iota
 	Release03
 	Release04
+	Release05
 
-	Current = Release04
+	Current = Release05
 )
 
 // Reached reports whether every member of a queue's cluster has reached a level. It is false for a queue

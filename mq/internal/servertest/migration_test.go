@@ -127,7 +127,7 @@ func migration(t *testing.T, release, protocol string, crashes int) programs.Clu
 			for deadline := now() + patience; !ready && now() < deadline; {
 				time.Sleep(pollInterval)
 			}
-			if migrated.Format != 2 || migrated.ID == "" {
+			if migrated.Format != 3 || migrated.ID == "" {
 				return &node.Violation{Invariant: "Migration Ends", Detail: fmt.Sprintf("the manifest has %+v", migrated)}
 			}
 			if starts <= crashes {
