@@ -130,6 +130,14 @@ func ReadCopies(disk node.Disk, name string) ([]byte, error) {
 	return newest.content, err
 }
 
+// BeginsIntact reports whether bytes are an intact file of ReplaceFile, or a segment whose first record is.
+func BeginsIntact(encoded []byte) bool {
+	if _, ok := decodeFrame(encoded); ok {
+		return true
+	}
+	return len(encoded) > checksumLength && binary.LittleEndian.Uint32(encoded) == crc32.Checksum(encoded[checksumLength:], castagnoli)
+}
+
 // IsDiskError reports whether a read has failed without showing that the file is missing or
 // damaged. Another try may succeed.
 func IsDiskError(err error) bool {
