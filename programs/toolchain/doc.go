@@ -5,7 +5,7 @@
 // simulator. The overlay changes single lines, which are found by their text, and adds a few files.
 // The repository contains no copy of the toolchain. Without the checks for errors, a build is:
 //
-//	g, _ := toolchain.Installed()
+//	g, _, _ := toolchain.Supported(ctx, "1.22")
 //	g, _ = g.OutsideModuleCache(cache)
 //	overlay, _ := g.Overlay(cache)
 //	g.Command(ctx, "build", "-overlay", overlay, "-tags", toolchain.Tag).Run()

@@ -1,6 +1,8 @@
 package toolchain
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -8,42 +10,53 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 )
-
-// releases are those that the overlay is tested with, the oldest first. .ci/run tests each of them.
-var releases = []string{"1.26", "1.27"}
 
 // Go is the toolchain that the go command uses in the current folder.
 type Go struct{ Root, Version string }
 
 // Installed returns the toolchain of the go command in the path.
-func Installed() (Go, error) {
-	out, err := exec.Command("go", "env", "GOROOT", "GOVERSION").Output()
+func Installed() (Go, error) { return askGo(context.Background()) }
+
+var errNoGo = errors.New("this needs the go command, which is not in the PATH; install it from https://go.dev/dl")
+
+// askGo returns the toolchain that the go command in the path uses with more variables in its environment.
+func askGo(ctx context.Context, env ...string) (Go, error) {
+	c := exec.CommandContext(ctx, "go", "env", "GOROOT", "GOVERSION")
+	c.Env = append(os.Environ(), env...)
+	out, err := outputOf(c)
 	if errors.Is(err, exec.ErrNotFound) {
-		return Go{}, errors.New("the go command is missing; install Go, or add its bin folder to PATH")
+		return Go{}, errNoGo
 	}
+	if err != nil {
+		return Go{}, fmt.Errorf("go env: %w", err)
+	}
+	root, version, found := strings.Cut(out, "\n")
+	if !found {
+		version = "older than go1.16" // which added GOVERSION
+	}
+	return Go{strings.TrimSpace(root), version}, nil
+}
+
+// outputOf runs a command. An error has the command's complaint.
+func outputOf(c *exec.Cmd) (string, error) {
+	out, err := c.Output()
 	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
-		out = failed.Stderr
+		return "", fmt.Errorf("%w: %s", err, bytes.TrimSpace(failed.Stderr))
 	}
-	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
-	if err != nil || len(lines) != 2 {
-		return Go{}, fmt.Errorf("go env GOROOT GOVERSION: %v, %q", err, out)
-	}
-	return Go{strings.TrimSpace(lines[0]), strings.TrimSpace(lines[1])}, nil
+	return strings.TrimSpace(string(out)), err
 }
 
 // OutsideModuleCache returns the toolchain with a Root to which an overlay can apply. The go command
 // downloads toolchains into the module cache, and allows no overlay there. Such a toolchain gets a
 // symbolic link in the folder.
 func (g Go) OutsideModuleCache(folder string) (Go, error) {
-	out, err := g.Command(context.Background(), "env", "GOMODCACHE").Output()
-	if err != nil {
-		return g, fmt.Errorf("go env GOMODCACHE: %w", err)
+	out, err := outputOf(g.Command(context.Background(), "env", "GOMODCACHE"))
+	if err != nil { // other releases don't know our experiment
+		return g, cmp.Or(g.checkRelease(), fmt.Errorf("go env GOMODCACHE: %w", err))
 	}
-	below, err := filepath.Rel(strings.TrimSpace(string(out)), g.Root)
+	below, err := filepath.Rel(out, g.Root)
 	if err != nil || !filepath.IsLocal(below) {
 		return g, nil
 	}
@@ -68,18 +81,4 @@ func (g Go) Command(ctx context.Context, arguments ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, program, arguments...)
 	c.Env = append(os.Environ(), "GOROOT="+g.Root, "GOTOOLCHAIN=local", "GOEXPERIMENT="+Experiment)
 	return c
-}
-
-// releaseNumber matches the release in a version such as go1.26.8, go1.27rc1 or "go1.26.8 X:nodwarf5".
-var releaseNumber = regexp.MustCompile(`go(\d+\.\d+)`)
-
-// checkRelease returns an error for a release that the overlay was not tested with. Even if all changes
-// apply to it, it may have a new source of randomness.
-func (g Go) checkRelease() error {
-	found := releaseNumber.FindStringSubmatch(g.Version)
-	if found != nil && slices.Contains(releases, found[1]) {
-		return nil
-	}
-	return fmt.Errorf("this version of Quorumlab works with Go %s, but the go command is %s. Put GOTOOLCHAIN=go%s.0 before your command, and Go downloads that release",
-		strings.Join(releases, " and "), g.Version, releases[len(releases)-1])
 }

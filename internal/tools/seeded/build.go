@@ -2,6 +2,7 @@ package seeded
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	_ "embed"
@@ -37,6 +38,7 @@ type binary struct {
 	first     string // the packages that are initialised outside the bubble, each between commas
 	root      string // of the standard library
 	oldTimers bool   // its go line asks for the timer channels of Go 1.22
+	goNote    string // says that another Go than the user's has built it, or is empty
 	refusal   string // why its tests can't run, or empty
 }
 
@@ -48,6 +50,7 @@ type builder struct {
 	replace   map[string]string // the overlay of the standard library
 	modules   string            // the module cache, whose files can't be replaced
 	first     string            // see binary
+	goNote    string            // see binary
 }
 
 func newBuilder(ctx context.Context, o Options, work string) (*builder, error) {
@@ -56,11 +59,11 @@ func newBuilder(ctx context.Context, o Options, work string) (*builder, error) {
 		return nil, err
 	}
 	cache = filepath.Join(cache, "quorumlab")
-	installed, err := toolchain.Installed()
+	installed, goNote, err := toolchain.Supported(ctx, newestGoLine(o.Packages))
 	if err != nil {
 		return nil, err
 	}
-	b := &builder{Options: o, work: work}
+	b := &builder{Options: o, work: work, goNote: goNote}
 	if b.toolchain, err = installed.OutsideModuleCache(cache); err != nil {
 		return nil, err
 	}
@@ -201,6 +204,7 @@ func (b *builder) buildAll(ctx context.Context, pattern string, wanted func(test
 	}
 	for _, p := range packages {
 		built := &binary{name: typed, folder: p.Dir, first: b.first, root: filepath.ToSlash(filepath.Join(b.toolchain.Root, "src")) + "/"}
+		built.goNote = b.goNote
 		target := pattern
 		if strings.Contains(pattern, "...") || len(packages) > 1 {
 			built.name, target = p.ImportPath, p.ImportPath
@@ -245,22 +249,33 @@ func (b *builder) build(ctx context.Context, folder, target string, built *binar
 			}
 		}
 	}
-	overlay, err := b.writeOverlay(replace)
-	if err != nil {
-		return err
-	}
 	built.path = filepath.Join(b.work, fmt.Sprintf("%x.test.exe", sha256.Sum256([]byte(built.folder)))) // Windows needs the ending
-	arguments := []string{"test", "-c", "-o", built.path, "-vet=off", "-trimpath=false", "-ldflags=-w", "-overlay", overlay}
-	arguments = append(arguments, b.tagsFlag()...)
-	env := []string{"CGO_ENABLED=0"}
-	if b.Race { // it needs cgo
-		arguments, env = append(arguments, "-race"), nil
-	}
-	if _, err := b.goCommand(ctx, folder, env, append(arguments, target)...); err != nil {
+	if err := b.compile(ctx, folder, replace, "test", "-c", "-vet=off", "-o", built.path, target); err != nil {
 		return fmt.Errorf("%s doesn't compile: %w", built.name, err)
 	}
 	built.hash, err = b.hashSource(needed)
 	return err
+}
+
+// compile runs a verb of the go command with replaced files. An error is about the user's own files: our copies
+// have other names, and other text in some lines.
+func (b *builder) compile(ctx context.Context, folder string, replace map[string]string, verb string, arguments ...string) error {
+	overlay, err := b.writeOverlay(replace)
+	if err != nil {
+		return err
+	}
+	flags := []string{verb, "-trimpath=false", "-ldflags=-w", "-overlay", overlay}
+	env := []string{"CGO_ENABLED=0"}
+	if b.Race {
+		flags = append(flags, "-race")
+		env = nil // it needs cgo
+	}
+	_, err = b.goCommand(ctx, folder, env, slices.Concat(flags, b.tagsFlag(), arguments)...)
+	if err == nil || maps.Equal(replace, b.replace) {
+		return err
+	}
+	inUsersFiles := b.compile(ctx, folder, b.replace, verb, arguments...)
+	return cmp.Or(inUsersFiles, err)
 }
 
 // hashSource identifies the release of Go, and the files of the packages that a test binary needs.

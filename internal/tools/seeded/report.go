@@ -97,6 +97,9 @@ func (s *sweep) report(ctx context.Context) (*Report, error) {
 				"So these runs miss bugs in which a timer's channel still has a value after Stop or Reset."}
 		}
 	}
+	if len(s.tallies) > 0 && s.tallies[0].goNote != "" {
+		r.Notes = append(r.Notes, s.tallies[0].goNote)
+	}
 	r.Interrupted = ctx.Err() != nil
 	r.Verdict = r.verdict()
 	return r, nil
