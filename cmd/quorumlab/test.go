@@ -64,6 +64,7 @@ binary. docs/flaky-tests.md has an example, and says what can't run.
 	flags.BoolVar(&f.FailFast, "failfast", false, "begin no more runs after the first failure")
 	flags.BoolVarP(&f.AllOutput, "verbose", "v", false, "print all output of one seed of each test, as for a single seed")
 	flags.BoolVar(&f.Race, "race", false, "use the race detector")
+	flags.BoolVar(&f.Leaks, "leaks", false, "fail a test that leaves a goroutine stuck for good")
 	flags.StringVar(&f.Tags, "tags", "", "build `TAGS`, with commas")
 	flags.BoolVar(&f.Short, "short", false, "make testing.Short return true")
 	flags.IntVar(&f.Parallel, "parallel", f.Parallel, "number of parallel subtests that run at once")
@@ -159,7 +160,7 @@ func (f *testFlags) testPart(c *cobra.Command) (*seeded.Report, error) {
 }
 
 // flagsOfRun affect a single run, so the command that repeats it needs them.
-var flagsOfRun = []string{"skip", "race", "tags", "short", "parallel", "timeout", "real-timeout", "exec"}
+var flagsOfRun = []string{"skip", "race", "leaks", "tags", "short", "parallel", "timeout", "real-timeout", "exec"}
 
 // plan returns the words of the command that all shards have in common.
 func (f *testFlags) plan(c *cobra.Command) []string {

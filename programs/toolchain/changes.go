@@ -5,7 +5,7 @@ import (
 )
 
 // changes lists everything that the overlay changes. A file may have several changes.
-var changes = slicesOf(portable, network, defaults, files, system, signals)
+var changes = slicesOf(portable, network, defaults, files, system, signals, children)
 
 // portable lists the changes that work on every system: those for programs that keep everything in memory.
 var portable = slicesOf(random, scheduling, settings, clocks, commands, switches(), tests)
@@ -34,7 +34,7 @@ func exchange(name, file, old, new string) change {
 // packages draw while they are initialised, in goroutine 1, is always the same.
 var random = []change{
 	insert("random numbers from the seed", "runtime/rand.go", "func rand() uint64 {\n",
-		"\tif gp := getg(); gp.goid == 1 || labOn && gp.bubble != nil {\n\t\treturn labNext()\n\t}\n"),
+		"\tif gp := getg(); gp.goid == 1 || labOn && gp.bubble != nil {\n\t\treturn labNext() ^ labNoise()\n\t}\n"),
 	exchange("constant hash seeds", "runtime/rand.go", "\tglobalRand.state.Init(*seed)\n",
 		"\tclear(seed[:])\n\tseed[0] = 1\n\tglobalRand.state.Init(*seed)\n"),
 	exchange("select from the seed", "runtime/select.go", "cheaprandn(uint32(norder + 1))", "labRandn(uint32(norder + 1))"),
@@ -52,7 +52,7 @@ var scheduling = []change{
 	insert("priorities of goroutines", "runtime/runtime2.go", "\tbubble  *synctestBubble\n", "\tpriority uint64\n"),
 	insert("priorities of goroutines", "runtime/proc.go", "\t\tnewg.bubble = callergp.bubble\n", "\t\tlabInherit(newg, callergp)\n\t\tnewg.priority = labPriority(newg)\n"),
 	insert("priorities of goroutines", "runtime/proc.go", "func runqget(pp *p) (gp *g, inheritTime bool) {\n",
-		"\tif labRanked {\n\t\tlabPromote(pp)\n\t}\n"),
+		"\tif labTest.on {\n\t\tlabChoose(pp)\n\t} else if labRanked {\n\t\tlabPromote(pp)\n\t}\n"),
 	insert("no preemption by real time", "runtime/proc.go", "func retake(now int64) uint32 {\n", "\tif labOn {\n\t\treturn 0\n\t}\n"),
 	exchange("no time slices", "runtime/proc.go", "const forcePreemptNS = 10 * 1000 * 1000", "const forcePreemptNS = 1 << 60"),
 	insert("no scavenging by real time", "runtime/mgcscavenge.go", "func (s *scavengerState) wake() {\n", "\tif labOn {\n\t\treturn\n\t}\n"),
@@ -185,6 +185,5 @@ var system = []change{
 	insert("end of a program", "os/proc.go", "func Exit(code int) {\n", "\tif LabExit != nil {\n\t\tLabExit(code)\n\t}\n"),
 	insert("no other programs", "os/exec_posix.go", "func startProcess(name string, argv []string, attr *ProcAttr) (p *Process, err error) {\n",
 		"\tif LabExit != nil {\n\t\treturn nil, &PathError{Op: \"fork/exec\", Path: name, Err: errLabStart}\n\t}\n"),
-	// There is no such process in /proc, where some programs look up their memory.
-	exchange("constant process ID", "os/exec.go", "func Getpid() int { return syscall.Getpid() }", "func Getpid() int { return 1 << 22 + 1 }"),
+	exchange("simulated process ID", "os/exec.go", "func Getpid() int { return syscall.Getpid() }", "func Getpid() int { return labPid() }"),
 }

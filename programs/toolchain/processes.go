@@ -22,5 +22,5 @@ var signals = []change{
 		"\tif syscall.LabKill != nil {\n\t\treturn newPIDProcess(pid), nil\n\t}\n"),
 	insert("signals to the program itself", "syscall/zsyscall_linux_ARCH.go", "func Kill(pid int, sig Signal) (err error) {\n",
 		"\tif LabKill != nil && labMachine() != 0 {\n\t\treturn LabKill(pid, sig)\n\t}\n"),
-	insert("constant process ID", "syscall/zsyscall_linux_ARCH.go", "func Getpid() (pid int) {\n", "\tif labMachine() != 0 {\n\t\treturn 1<<22 + 1\n\t}\n"),
+	insert("simulated process ID", "syscall/zsyscall_linux_ARCH.go", "func Getpid() (pid int) {\n", "\tif labMachine() != 0 {\n\t\treturn labPid()\n\t}\n"),
 }

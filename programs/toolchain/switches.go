@@ -86,25 +86,3 @@ func atomicMethods(name, value string) (methods []string) {
 	}
 	return methods
 }
-
-// tests lets a whole test binary run in a bubble, see added/runtime.tests.go.txt.
-var tests = []change{
-	insert("deadlocks and garbage of tests", "runtime/synctest.go", "\t\tgopark(synctestidle_c, nil, waitReasonSynctestRun, traceBlockSynctest, 0)\n", "\t\tlabIdle()\n"),
-	insert("end of a test", "runtime/proc.go", "func os_beforeExit(exitCode int) {\n", "\tlabEndTest()\n"),
-	insert("no other programs", "os/exec_posix.go", "func startProcess(name string, argv []string, attr *ProcAttr) (p *Process, err error) {\n",
-		"\tlabRefuse(\"starts the program \" + name)\n"),
-	// A library such as goleak would take the goroutine that has started the bubble for a leak.
-	insert("stacks of a test", "runtime/traceback.go", "func tracebackothers(me *g) {\n",
-		"\tif labTest.on {\n\t\ttracebacksomeothers(me, func(gp *g) bool { return gp != labTest.bubble.root })\n\t\treturn\n\t}\n"),
-	// Printing draws random numbers too: for maps, and with -race for sync.Pool.
-	insert("printing doesn't change a test", "runtime/rand.go", "func maps_rand() uint64 {\n",
-		"\tif labTest.on && getg().bubble != nil {\n\t\treturn labOwnNext(labForMaps)\n\t}\n"),
-	insert("printing doesn't change a test", "runtime/rand.go", "func randn(n uint32) uint32 {\n",
-		"\tif labTest.on {\n\t\tlabTest.aside++\n\t\treturn uint32(labHash(labTest.aside, 0) % uint64(n))\n\t}\n"),
-}
-
-// noSockets ends a test that would wait for the real network.
-var noSockets = []change{
-	insert("no real sockets", "net/sock_posix.go", "ctrlCtxFn func(context.Context, string, string, syscall.RawConn) error) (fd *netFD, err error) {\n",
-		"\tlabRefuse(\"opens a socket, which needs Linux\")\n"),
-}

@@ -90,6 +90,13 @@ func newBuilder(ctx context.Context, o Options, work string) (*builder, error) {
 	return b, err
 }
 
+// testingHooks makes package testing call added/testing.go.txt.
+var testingHooks = strings.NewReplacer(
+	"func (c *common) Fail() {", "func (c *common) Fail() { labFails()",
+	"deadline := m.startAlarm()", "deadline := m.startAlarm(); m.labBeginTests()",
+	"removeAll(c.tempDir)", "c.labRemoveAll(c.tempDir)",
+)
+
 // changeStandardLibrary adds our files to the overlay of package toolchain.
 func (b *builder) changeStandardLibrary(cache string) error {
 	write := b.toolchain.Overlay
@@ -106,14 +113,13 @@ func (b *builder) changeStandardLibrary(cache string) error {
 	}
 	b.replace = overlay.Replace
 
-	const fail = "func (c *common) Fail() {\n"
 	source := filepath.Join(b.toolchain.Root, "src")
 	testing, err := os.ReadFile(filepath.Join(source, "testing", "testing.go"))
 	if err != nil {
 		return err
 	}
 	files := map[string][]byte{
-		"testing/testing.go":   bytes.Replace(testing, []byte(fail), []byte(strings.TrimSpace(fail)+"labFails()\n"), 1),
+		"testing/testing.go":   []byte(testingHooks.Replace(string(testing))),
 		"testing/quorumlab.go": testingFile,
 	}
 	if !b.Portable {

@@ -38,7 +38,7 @@ func (c cause) String() string {
 }
 
 // values matches the parts of a message that differ between failures with one cause.
-var values = regexp.MustCompile(`-?\b\d[\w.µ]*|\[.*|\{.*|".*"`)
+var values = regexp.MustCompile(`\$TMPDIR\S*|-?\b\d[\w.µ]*|\[.*|\{.*|".*"`)
 
 // kind is the same for failures with one cause.
 func (c cause) kind() cause {
@@ -74,6 +74,8 @@ func (t *test) causeOf(o output, exitCode int) cause {
 		return t.raceIn(o.text)
 	case message != "":
 		return violation(t.firstOwn(stack), message)
+	case len(o.leaked) > 0:
+		return t.leakIn(o)
 	case o.failed: // if it hangs after that, the first failure says more
 		return lastMessage(o.failure)
 	case o.gaveUp == "deadlock":
@@ -83,6 +85,13 @@ func (t *test) causeOf(o output, exitCode int) cause {
 	}
 	c := lastMessage(o.text)
 	return violation(c.place, strings.TrimSuffix(fmt.Sprintf("exit status %d: %s", exitCode, c.message), ": "))
+}
+
+// leakIn names the first of the goroutines that were stuck after the test.
+func (t *test) leakIn(o output) cause {
+	g := t.goroutinesOf(o)[0]
+	place, _, _ := strings.Cut(g.Calls[0], " in ")
+	return violation(place, "leak: after the test, a goroutine stays "+describeState(g.State))
 }
 
 // flagError matches the errors of package flag.
@@ -148,9 +157,9 @@ func (t *test) tooSlow(o *output) cause {
 	var stacks string
 	o.text, stacks, _ = strings.Cut(o.text, "SIGQUIT: quit\n")
 	o.stacks = stacks
-	if slices.ContainsFunc(t.goroutinesIn(stacks), func(g Goroutines) bool { return g.State == "IO wait" }) {
-		return unknown(fmt.Sprintf("the run has not ended after %v of real time. A goroutine waits for an os.Pipe or a device, "+
-			"and virtual time stands still until that ends. Use io.Pipe or a file", t.options.RealTimeout))
+	if slices.ContainsFunc(t.goroutinesIn(stacks), func(g Goroutines) bool { return g.State == "syscall" }) {
+		return unknown(fmt.Sprintf("the run has not ended after %v of real time. A goroutine is in a system call, "+
+			"and virtual time stands still until that returns. If the test only needs longer, raise --real-timeout", t.options.RealTimeout))
 	}
 	return unknown(fmt.Sprintf("the run has not ended after %v of real time. If it only needs longer, raise --real-timeout. "+
 		"Otherwise a loop neither sleeps nor synchronises, or the test waits for something outside", t.options.RealTimeout))

@@ -38,7 +38,11 @@ func (s *sweep) compareWithEarlier(t *tally, r *Result) (err error) {
 // flags returns the options that, with the seed and the switches, decide a run.
 func (t *test) flags() string {
 	o := t.options
-	return fmt.Sprintf("%q", []any{t.pattern, o.Skip, o.Tags, o.Arguments, fmt.Sprint(o.Short, o.Race, o.Parallel, o.Timeout)})
+	flags := fmt.Sprintf("%q", []any{t.pattern, o.Skip, o.Tags, o.Arguments, fmt.Sprint(o.Short, o.Race, o.Parallel, o.Timeout)})
+	if o.Leaks {
+		flags += " leaks"
+	}
+	return flags
 }
 
 // lineNumber matches the line of a place, which any edit may change.

@@ -4,7 +4,8 @@
 // [Test] builds the test binary with the overlay of package toolchain (build.go), and starts one process for
 // each test and seed (run.go). The whole process runs in a testing/synctest bubble (added/testing.go.txt).
 // Its runtime reports in marked lines of the output (output.go). Failures are grouped by cause (cause.go), and
-// one of each is run again and shrunk (shrink.go). [Merge] puts the reports of several machines together (part.go).
+// one of each is run again and shrunk (shrink.go, blame.go).
+// [Merge] puts the reports of several machines together (part.go).
 // Each of them saves its runs in a file (part_file.go), from which it can continue (resume.go).
 package seeded
 
@@ -29,6 +30,7 @@ type Options struct {
 	Short     bool
 	Parallel  int      // subtests that may run at once
 	Arguments []string // for the test binary
+	Leaks     bool     // a test fails if one of its goroutines is stuck after it
 
 	Race bool
 	Tags string

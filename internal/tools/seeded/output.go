@@ -25,10 +25,16 @@ type output struct {
 	stacks    string // of all goroutines, after the runtime has given up
 	refused   string // what the test has tried to do
 	switches  []Switch
+	salted    bool     // the program has drawn a random number that the plan has changed
+	stuck     []waiter // when the test first failed
+	leaked    []waiter
+	shares    bool // the run has stopped, because it has to be alone
+	outside   outsideFiles
 
 	// These are missing after a fatal error.
 	fingerprint string
 	virtual     time.Duration
+	busy        time.Duration // the part of that which work has taken
 	switchCount int
 	busyAt      string // where a goroutine kept running until time had to pass
 }
@@ -76,6 +82,10 @@ func (w *outputWriter) read(fields []string) {
 		n, _ := strconv.ParseInt(fields[i], 10, 64)
 		return n
 	}
+	path := func(i int) string {
+		text, _ := strconv.Unquote(fields[i])
+		return text
+	}
 	switch kind := fields[0]; {
 	case kind == "fails" && !w.failed:
 		w.failed = true
@@ -84,14 +94,27 @@ func (w *outputWriter) read(fields []string) {
 		w.gaveUp = kind
 	case kind == "refused" && len(fields) > 1:
 		w.refused = w.repeatable([]byte(fields[1]))
-	case kind == "end" && len(fields) == 5:
+	case kind == "end" && len(fields) == 6:
+		w.busy = time.Duration(number(5))
 		w.fingerprint, w.busyAt = fields[1], fields[4]
 		w.virtual, w.switchCount = time.Duration(number(2)), int(number(3))
-	case kind == "switch" && len(fields) == 7:
+	case kind == "switch" && len(fields) == 9:
 		w.switches = append(w.switches, Switch{
-			id: uint64(number(1)), At: time.Duration(number(2)), Pause: time.Duration(number(3)),
-			Goroutine: fields[4], Side: fields[5], Place: fields[6],
+			id: uint64(number(1)), At: time.Duration(number(2)), step: uint64(number(3)), Pause: time.Duration(number(4)),
+			Goroutine: fields[5], Side: fields[6], Place: fields[7], Overtaker: fields[8],
 		})
+	case kind == "salted":
+		w.salted = true
+	case kind == "stuck" && len(fields) >= 6:
+		w.stuck = append(w.stuck, waiter{time.Duration(number(1)), fields[2], fields[3], fields[4:]})
+	case kind == "leaked" && len(fields) >= 6:
+		w.leaked = append(w.leaked, waiter{0, fields[2], fields[3], fields[4:]})
+	case kind == "shares":
+		w.shares = true
+	case kind == "changes" && len(fields) == 3:
+		w.outside.change(path(1), fields[2] != "false")
+	case kind == "moves" && len(fields) == 3:
+		w.outside.move(path(1), path(2))
 	}
 }
 

@@ -22,15 +22,16 @@ func parseOutput(pieces ...string) output {
 }
 
 func TestMarksLeaveTheOutput(t *testing.T) {
-	o := parseOutput("half a line in /tmp/123"+mark[:4], mark[4:]+"switch\t7\t1000\t0\ta.go:1\tafter\ta.go:2\n at 0xc000012345\n", mark+"end\t0xab\t2000\t1\t\n")
+	o := parseOutput("half a line in /tmp/123"+mark[:4], mark[4:]+"switch\t7\t1000\t3\t0\ta.go:1\tafter\ta.go:2\t\n at 0xc000012345\n", mark+"end\t0xab\t2000\t1\t\t0\n")
 	assert.Equal(t, "half a line in $TMPDIR at 0x…\n", o.text)
-	assert.Equal(t, []Switch{{At: time.Microsecond, Goroutine: "a.go:1", Side: "after", Place: "a.go:2", id: 7}}, o.switches)
+	assert.Equal(t, []Switch{{At: time.Microsecond, Goroutine: "a.go:1", Side: "after", Place: "a.go:2", id: 7, step: 3}}, o.switches)
 	assert.Equal(t, 2*time.Microsecond, o.virtual)
 }
 
 const fails = mark + "fails\n"
 
 var causes = map[string]string{
+	mark + "leaked\t9\tchan send\t\t/src/raft/a.go:4\traft.f\n":                                           "a.go:4: leak: after the test, a goroutine stays waiting to send",
 	"    a_test.go:7: one(5) failed\n" + fails + "    a_test.go:9: later\n" + fails:                       "a_test.go:7: one(5) failed",
 	"    a_test.go:7: first line\n        second line\n" + fails:                                          "a_test.go:7: first line",
 	"    a_test.go:7: \n        \tError Trace:\ta_test.go:7\n        \tError:      \tNot equal\n" + fails: "a_test.go:7: Not equal",
@@ -68,9 +69,9 @@ func TestRejectedFlag(t *testing.T) {
 	}
 }
 
-func TestWaitsForPipe(t *testing.T) {
-	o := output{text: "SIGQUIT: quit\nPC=0x1 m=0\n\ngoroutine 9 gp=0x1 m=nil [IO wait, synctest bubble 1]:\nraft.f()\n\t/src/raft/a.go:1\n"}
-	assert.Contains(t, example.tooSlow(&o).message, "waits for an os.Pipe")
+func TestWaitsInSystemCall(t *testing.T) {
+	o := output{text: "SIGQUIT: quit\nPC=0x1 m=0\n\ngoroutine 9 gp=0x1 m=nil [syscall, synctest bubble 1]:\nraft.f()\n\t/src/raft/a.go:1\n"}
+	assert.Contains(t, example.tooSlow(&o).message, "is in a system call")
 }
 
 // FuzzOutput: a test may print anything, and no control character reaches the terminal.
@@ -81,7 +82,7 @@ func FuzzOutput(f *testing.F) {
 	f.Add("\x1b[2J" + mark + "timeout\ngoroutine 1 [sleep (durable), synctest bubble 1]:\nraft.f()\n\t/src/raft/a.go:1\n")
 	f.Fuzz(func(t *testing.T, printed string) {
 		o := parseOutput(printed)
-		c := &Cause{Cause: example.causeOf(o, 1).String(), Output: o.text, Goroutines: example.goroutinesIn(o.stacks)}
+		c := &Cause{Cause: example.causeOf(o, 1).String(), Output: o.text, Goroutines: example.goroutinesOf(o)}
 		var text strings.Builder
 		report := &Report{Tests: []*Result{{Verdict: VerdictViolation, Causes: []*Cause{c}}}}
 		require.NoError(t, report.Print(&text, strings.Clone))

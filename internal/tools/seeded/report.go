@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"quorumlab/internal/system/shard"
@@ -57,7 +58,9 @@ type Cause struct {
 	Virtual    time.Duration `json:"virtual"`  // zero after a fatal error
 	Switches   int           `json:"switches"` // that were forced; zero after a fatal error
 	Output     string        `json:"output"`
-	Goroutines []Goroutines  `json:"goroutines,omitempty"` // after a deadlock or a timeout
+	Goroutines []Goroutines  `json:"goroutines,omitempty"` // all after a deadlock or a timeout, or else the stuck ones
+	Files      string        `json:"files,omitempty"`      // the folder with the files that the test has written
+	Busy       bool          `json:"busy,omitempty"`       // work has taken most of the virtual time
 	Command    string        `json:"command"`
 	Shrunk     *Shrunk       `json:"shrunk,omitempty"`
 }
@@ -130,40 +133,52 @@ func mostFrequentFirst(a, b []uint64) int {
 	return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a[0], b[0]))
 }
 
-// explain describes a group. It runs its example again, alone: tests that use the same files fail if they run at once.
+// explain describes a group. It runs its example again, to confirm the failure and to keep its files.
 func (s *sweep) explain(ctx context.Context, t *tally, g *group, shrink bool) (*Cause, error) {
 	run := g.example
 	c := g.describe()
-	c.Goroutines = t.goroutinesIn(run.stacks)
+	c.Goroutines = t.goroutinesOf(run.output)
 	c.Command = t.repeat(run.seed, s.Switches)
 	if c.Verdict != VerdictViolation || ctx.Err() != nil {
 		return c, nil
 	}
 	what := fmt.Sprintf("shrinking seed %d of %s", run.seed, t.name)
 	s.Progress(what, 0, 0)
-	again, err := t.run(ctx, s.planOf(run.seed))
+	keeping := s.planOf(run.seed)
+	keeping.keepsFiles = true
+	again, err := t.run(ctx, keeping)
 	if err != nil {
 		return c, err
 	}
 	if again.cause == (cause{}) {
 		run.cause.verdict = VerdictUnknown
 		c.Verdict = VerdictUnknown
-		c.Cause += fmt.Sprintf(". But seed %d passes when it runs again. If the test uses fixed file names, add --workers 1", run.seed)
+		c.Cause += fmt.Sprintf(". But seed %d passes when it runs again. The test depends on something outside its run, such as a file that it changes", run.seed)
 		return c, nil
 	}
 	if run.restored {
 		run.text = again.text
 		c.Output = again.text
-		c.Goroutines = t.goroutinesIn(again.stacks)
+		c.Goroutines = t.goroutinesOf(again.output)
 	}
 	t.noteDifference(run.seed, difference(run, again))
-	switch {
-	case run.fingerprint != "" && run.switchCount == 0:
-		c.Shrunk = &Shrunk{Switches: []Switch{}, Minimal: true}
-	case shrink:
-		c.Shrunk, err = t.shrink(ctx, s.planOf(run.seed), run.cause.kind(), func(runs int) { s.Progress(what, runs, s.Shrink) })
+	c.showFiles(again.kept)
+	c.Busy = len(again.leaked) == 0 && 2*again.busy > again.virtual
+	t.keepErr = cmp.Or(t.keepErr, again.keepErr)
+	if shrink {
+		progress := func(runs int) { s.Progress(what, runs, max(runs+1, s.Shrink)) }
+		c.Shrunk, err = t.shrink(ctx, s.planOf(run.seed), run.cause.kind(), progress)
 	}
 	return c, err
+}
+
+// showFiles makes the paths in the output lead to the files that were kept.
+func (c *Cause) showFiles(folder string) {
+	if folder != "" {
+		c.Files = folder
+		c.Cause = strings.ReplaceAll(c.Cause, "$TMPDIR", folder)
+		c.Output = strings.ReplaceAll(c.Output, "$TMPDIR", folder)
+	}
 }
 
 // conclude fills in the counts and the verdict of a test.
@@ -182,6 +197,15 @@ func (t *tally) describeFirstRun(r *Result) {
 	}
 	if t.options.AllOutput && t.first.cause == (cause{}) {
 		r.Output = t.first.text
+	}
+	if t.first.kept != "" && t.first.cause.verdict != VerdictViolation {
+		r.Notes = append(r.Notes, "the files that the test has written are in "+t.first.kept)
+	}
+	if err := cmp.Or(t.keepErr, t.first.keepErr); err != nil {
+		r.Notes = append(r.Notes, fmt.Sprintf("not all files of the test were kept: %v", err))
+	}
+	if t.sharesFiles.Load() {
+		r.Notes = append(r.Notes, "the test writes files outside os.TempDir(), so its seeds run one at a time, and its new files are removed after each")
 	}
 	if t.first.busyAt != "" {
 		r.Notes = append(r.Notes, fmt.Sprintf("a goroutine ran for long without sleeping, at %s. If that loop polls, a sleep makes runs faster", t.shorten(t.first.busyAt)))

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -20,6 +22,8 @@ type test struct {
 	options Options
 	name    string
 	pattern string // for -test.run
+	// sharesFiles is set once the test has tried to change a file outside its temporary folder.
+	sharesFiles atomic.Bool
 }
 
 // outcome is the result of a run.
@@ -30,15 +34,37 @@ type outcome struct {
 	skipped bool
 	// restored means that the run is from a file of results, which doesn't have all of its output.
 	restored bool
+	// kept is the folder with the files that the test has written, if the plan asks for it and there are any.
+	kept    string
+	keepErr error
 }
+
+// fileSystem is held by each run, and exclusively by one that changes files outside its temporary folder.
+var fileSystem sync.RWMutex
 
 // run runs the test in a new process. Errors are about this machine or the arguments, not about the test.
 func (t *test) run(ctx context.Context, p plan) (*outcome, error) {
+	if !t.sharesFiles.Load() {
+		fileSystem.RLock()
+		o, err := t.runProcess(ctx, p)
+		fileSystem.RUnlock()
+		if err != nil || !o.shares {
+			return o, err
+		}
+		t.sharesFiles.Store(true)
+	}
+	fileSystem.Lock()
+	defer fileSystem.Unlock()
+	p.alone = true
+	return t.runProcess(ctx, p)
+}
+
+func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 	// The length of the name is constant, so that it doesn't move the test's memory.
 	folder := filepath.Join(filepath.Dir(t.path), fmt.Sprintf("%016x", rand.Uint64()))
 	temporary, planFile := filepath.Join(folder, "tmp"), filepath.Join(folder, "plan")
-	defer os.RemoveAll(folder)
-	if err := errors.Join(os.MkdirAll(temporary, 0o755), os.WriteFile(planFile, p.text(t.options.Timeout), 0o644)); err != nil {
+	defer removeFolder(folder)
+	if err := errors.Join(os.MkdirAll(temporary, 0o755), os.WriteFile(planFile, p.text(t), 0o644)); err != nil {
 		return nil, err
 	}
 	limited, cancel := context.WithTimeout(ctx, t.options.RealTimeout)
@@ -51,12 +77,16 @@ func (t *test) run(ctx context.Context, p plan) (*outcome, error) {
 		return nil, errors.Join(ctx.Err(), fmt.Errorf("the test binary can't be started: %w", err))
 	}
 	_ = c.Wait() // its state says more
+	defer printed.outside.remove()
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	o := &outcome{seed: p.seed, output: printed.close()}
 	if complaint := rejectedFlag(o.output, c.ProcessState.ExitCode()); complaint != "" {
 		return nil, fmt.Errorf("the tests of %s reject their arguments: %q", t.binary.name, complaint)
+	}
+	if p.keepsFiles && !o.shares {
+		o.kept, o.keepErr = t.keepFiles(p, temporary, o.outside.created())
 	}
 	switch {
 	case c.ProcessState.Success() && o.failed && strings.Contains(o.text, "--- FAIL: "+t.name+" ("): // TestMain has dropped the result
@@ -78,7 +108,7 @@ func (t *test) command(ctx context.Context) *exec.Cmd {
 	o := t.options
 	words := slices.Concat(strings.Fields(o.Exec), []string{
 		t.path, "-test.run=" + t.pattern, "-test.skip=" + o.Skip, "-test.v", "-test.paniconexit0",
-		fmt.Sprint("-test.short=", o.Short), fmt.Sprint("-test.parallel=", o.Parallel),
+		fmt.Sprint("-test.short=", o.Short), fmt.Sprint("-test.parallel=", o.Parallel), fmt.Sprint("-test.timeout=", o.Timeout),
 	}, o.Arguments)
 	c := exec.CommandContext(ctx, words[0], words[1:]...)
 	c.Dir = t.folder

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Goroutines are goroutines of the user that are in the same state at the same place.
@@ -14,6 +15,38 @@ type Goroutines struct {
 	State   string   `json:"state"`             // as in a stack trace, such as "chan send"
 	Calls   []string `json:"calls"`             // outside the standard library, the innermost first
 	Started string   `json:"started,omitempty"` // the go statement
+	// Waited is for how long all of them had been stuck when the test failed. It is zero after a deadlock, a timeout
+	// or a leak.
+	Waited time.Duration `json:"waited,omitempty"`
+}
+
+// waiter is a goroutine that the runtime has reported as stuck.
+type waiter struct {
+	waited  time.Duration
+	state   string
+	started string
+	calls   []string // the place and the function of each
+}
+
+// goroutinesOf returns the goroutines that may explain a failure.
+func (b *binary) goroutinesOf(o output) []Goroutines {
+	all := b.goroutinesIn(o.stacks)
+	waiters := o.stuck
+	if len(o.leaked) > 0 {
+		waiters = o.leaked
+	}
+	if o.failed && len(waiters) > 0 { // the stacks are from later
+		all = nil
+	}
+	for _, w := range waiters {
+		g := Goroutines{Count: 1, State: strings.TrimSuffix(w.state, " (durable)"), Started: b.shorten(w.started), Waited: w.waited}
+		for i := 0; i+1 < len(w.calls); i += 2 {
+			g.Calls = append(g.Calls, b.shorten(w.calls[i])+" in "+withoutPackage(w.calls[i+1]))
+		}
+		all = addGoroutine(all, g)
+	}
+	sortGoroutines(all)
+	return all
 }
 
 var (
@@ -39,20 +72,39 @@ func (b *binary) goroutinesIn(stacks string) (all []Goroutines) {
 				g.Calls = append(g.Calls, b.shorten(call[2])+" in "+functionName(call[1]))
 			}
 		}
-		alike := slices.IndexFunc(all, func(other Goroutines) bool {
-			return other.State == g.State && other.Started == g.Started && slices.Equal(other.Calls, g.Calls)
-		})
-		if alike >= 0 {
-			all[alike].Count++
-		} else if len(g.Calls) > 0 {
-			all = append(all, g)
+		if len(g.Calls) > 0 {
+			all = addGoroutine(all, g)
 		}
 	}
-	// The runtime's order depends on which goroutines have ended before.
-	slices.SortFunc(all, func(a, b Goroutines) int {
-		return cmp.Or(cmp.Compare(a.State, b.State), slices.Compare(a.Calls, b.Calls), cmp.Compare(a.Started, b.Started))
-	})
 	return all
+}
+
+func addGoroutine(all []Goroutines, g Goroutines) []Goroutines {
+	alike := slices.IndexFunc(all, func(other Goroutines) bool {
+		return other.State == g.State && other.Started == g.Started && slices.Equal(other.Calls, g.Calls)
+	})
+	if alike < 0 {
+		return append(all, g)
+	}
+	all[alike].Count++
+	all[alike].Waited = min(all[alike].Waited, g.Waited)
+	return all
+}
+
+// sortGoroutines puts those first that wait to send or for a lock. The others often only wait for work.
+func sortGoroutines(all []Goroutines) {
+	rank := func(g Goroutines) int {
+		switch {
+		case strings.HasPrefix(g.State, "chan send"):
+			return 0
+		case strings.HasSuffix(g.State, "Lock"):
+			return 1
+		}
+		return 2
+	}
+	slices.SortFunc(all, func(a, b Goroutines) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.State, b.State), slices.Compare(a.Calls, b.Calls), cmp.Compare(a.Started, b.Started))
+	})
 }
 
 // functionName returns the function of a call in a stack trace, without its package and arguments.
@@ -60,7 +112,11 @@ func functionName(call string) string {
 	if at := strings.LastIndexByte(call, '('); at > 0 {
 		call = call[:at]
 	}
-	_, name, _ := strings.Cut(call[strings.LastIndexByte(call, '/')+1:], ".")
+	return withoutPackage(call)
+}
+
+func withoutPackage(function string) string {
+	_, name, _ := strings.Cut(function[strings.LastIndexByte(function, '/')+1:], ".")
 	return name
 }
 

@@ -101,6 +101,7 @@ type tally struct {
 	groups          []*group
 	differs         string // how two runs of a seed have differed
 	differingSeed   uint64 // the lowest such seed
+	keepErr         error  // about the files of a failure
 }
 
 // group is the runs of a test that have one cause.
@@ -138,7 +139,9 @@ func (s *sweep) remainingRuns(ctx context.Context) iter.Seq[runID] {
 // runSeed makes a run, and saves it. Some seeds run twice; it then says how the two runs differ.
 func (s *sweep) runSeed(ctx context.Context, id runID) (run *outcome, differs string, err error) {
 	t := s.tallies[id.Test]
-	run, err = t.run(ctx, s.planOf(id.Seed))
+	p := s.planOf(id.Seed)
+	p.keepsFiles = s.Seeds == 1
+	run, err = t.run(ctx, p)
 	if err != nil {
 		return nil, "", err
 	}
@@ -251,7 +254,7 @@ func difference(a, b *outcome) string {
 			break
 		}
 	}
-	return text + ". The test depends on something outside its run, such as a file that it has left, an address in memory, or the order of a map whose keys are pointers"
+	return text + ". The test depends on something outside its run, such as a file that it changes, an address in memory, or the order of a map whose keys are pointers"
 }
 
 // fromDifference shortens two lines that begin alike, so that they differ near their beginning.

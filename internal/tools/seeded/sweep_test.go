@@ -141,7 +141,11 @@ func TestNoVerdict(t *testing.T) {
 	o := options(t, "limits", "withc")
 	t.Setenv("CGO_ENABLED", "1")
 	o.Seed, o.Seeds, o.Skip = 2, 1, "Spins"
-	o.Arguments = []string{"-folder", t.TempDir()}
+	folder := t.TempDir()
+	for _, name := range []string{"once", "printed"} {
+		require.NoError(t, os.WriteFile(filepath.Join(folder, name), nil, 0o644))
+	}
+	o.Arguments = []string{"-folder", folder}
 	all := results(t, o, VerdictUnknown)
 	assert.Contains(t, all["TestStartsProgram"].Causes[0].Cause, "the test starts the program os.Args[0]")
 	assert.Contains(t, all["TestHasBubble"].Causes[0].Cause, "run it with go test")

@@ -15,6 +15,7 @@ const (
 	shownLines = 20
 	shownSeeds = 10
 	shownCalls = 3
+	shownStuck = 8
 )
 
 // Print writes the report for people: a line for each test, and then its failures. Paint adds colours to a verdict.
@@ -121,11 +122,12 @@ func (p *printer) cause(c *Cause) {
 	p.line(1, "%s", c.Cause)
 	p.line(2, "%s: %s", count(len(c.Seeds), "seed", "seeds"), seeds)
 	p.outputOf(c)
-	if len(c.Goroutines) > 0 {
-		p.line(2, "Your goroutines:")
+	p.allGoroutines(c.Goroutines)
+	if c.Busy {
+		p.line(2, "Work took most of its time, and is slower here. If it has only missed a time limit, check it with go test.")
 	}
-	for _, g := range c.Goroutines {
-		p.goroutines(g)
+	if c.Files != "" {
+		p.line(2, "The files that it has written are in %s", c.Files)
 	}
 	p.line(2, "To repeat it:")
 	p.line(3, "%s", c.Command)
@@ -160,23 +162,54 @@ func (p *printer) output(depth int, text string) {
 
 // waits says in words what a goroutine in some state of a stack trace does.
 var waits = map[string]string{
-	"sync.Mutex.Lock":     "waiting for a lock",
-	"sync.RWMutex.Lock":   "waiting for a lock",
-	"sync.RWMutex.RLock":  "waiting for a read lock",
-	"sync.Cond.Wait":      "waiting for a condition",
-	"sync.WaitGroup.Wait": "waiting for a WaitGroup",
-	"chan send":           "waiting to send",
-	"chan receive":        "waiting to receive",
-	"select":              "waiting in a select",
-	"sleep":               "sleeping",
+	"sync.Mutex.Lock":         "waiting for a lock",
+	"sync.RWMutex.Lock":       "waiting for a lock",
+	"sync.RWMutex.RLock":      "waiting for a read lock",
+	"sync.Cond.Wait":          "waiting for a condition",
+	"sync.WaitGroup.Wait":     "waiting for a WaitGroup",
+	"chan send":               "waiting to send",
+	"chan receive":            "waiting to receive",
+	"select":                  "waiting in a select",
+	"IO wait":                 "waiting for a pipe",
+	"chan send (nil chan)":    "waiting to send on a nil channel",
+	"chan receive (nil chan)": "waiting to receive from a nil channel",
+	"sleep":                   "sleeping",
+}
+
+func describeState(state string) string {
+	if words, known := waits[state]; known {
+		return words
+	}
+	return "in the state " + strconv.Quote(state)
+}
+
+func (p *printer) allGoroutines(all []Goroutines) {
+	if len(all) == 0 {
+		return
+	}
+	shown := all
+	if slices.ContainsFunc(all, func(g Goroutines) bool { return g.Waited == 0 }) {
+		p.line(2, "Your goroutines:")
+	} else {
+		p.line(2, "Your goroutines that had long been waiting when it failed:")
+		if !p.allOutput {
+			shown = all[:min(len(all), shownStuck)]
+		}
+	}
+	for _, g := range shown {
+		p.goroutines(g)
+	}
+	if len(shown) < len(all) {
+		p.line(3, "… and others at %s, which a single seed shows", count(len(all)-len(shown), "place", "places"))
+	}
 }
 
 func (p *printer) goroutines(g Goroutines) {
-	state, known := waits[g.State]
-	if !known {
-		state = "in the state " + strconv.Quote(g.State)
+	waited := ""
+	if g.Waited > 0 {
+		waited = fmt.Sprint(", for ", rounded(g.Waited))
 	}
-	p.line(3, "%d %s at %s", g.Count, state, g.Calls[0])
+	p.line(3, "%d %s at %s%s", g.Count, describeState(g.State), g.Calls[0], waited)
 	for _, call := range g.Calls[1:min(len(g.Calls), shownCalls)] {
 		p.line(5, "called from %s", call)
 	}
@@ -186,21 +219,28 @@ func (p *printer) goroutines(g Goroutines) {
 }
 
 func (p *printer) shrunk(s *Shrunk) {
-	switch before := count(s.Before, "forced switch", "forced switches"); {
+	causes := slices.DeleteFunc(slices.Clone(s.Switches), func(one Switch) bool { return one.Unconfirmed })
+	before := count(s.Before, "forced switch", "forced switches")
+	switch {
 	case s.Left == 0:
 		p.line(2, "It fails without any forced switch.")
-	case s.Before == 1 && s.Minimal:
+	case len(causes) == 0:
+		p.line(2, "It still fails with %d of its %s. None was shown to be the cause: they may only change later random numbers.", s.Left, before)
+	case len(causes) < s.Left:
+		p.line(2, "It still fails with %d of its %s. Of these, the following were shown to cause the failure:", s.Left, before)
+	case s.Before == 1:
 		p.line(2, "It needs its only forced switch:")
 	case s.Minimal:
 		p.line(2, "It needs %d of its %s:", s.Left, before)
 	default:
 		p.line(2, "It still fails with %d of its %s, after %s to remove them:", s.Left, before, count(s.Runs, "attempt", "attempts"))
 	}
-	if s.Left > len(s.Switches) {
-		p.line(3, "… %d before these", s.Left-len(s.Switches))
-	}
-	for _, one := range s.Switches {
+	for _, one := range causes {
 		p.line(3, "%v", one)
+	}
+	if s.Order != nil {
+		p.line(2, "It depends on the order of goroutines that were ready at once:")
+		p.line(3, "%v", *s.Order)
 	}
 	if s.Command != "" {
 		p.line(2, "To repeat it without the switches that it doesn't need:")
@@ -210,6 +250,13 @@ func (p *printer) shrunk(s *Shrunk) {
 
 // String describes the switch in a sentence.
 func (s Switch) String() string {
+	if s.Overtaker != "" {
+		where := "when it was ready to go on from " + s.Place
+		if s.Side == "before" {
+			where = "before it began"
+		}
+		return fmt.Sprintf("at %v, the goroutine started at %s was overtaken by the one started at %s, %s", rounded(s.At), s.Goroutine, s.Overtaker, where)
+	}
 	text := fmt.Sprintf("at %v, the goroutine started at %s was interrupted %s %s", rounded(s.At), s.Goroutine, s.Side, s.Place)
 	if s.Pause > 0 {
 		text += fmt.Sprintf(", for %v", s.Pause.Round(time.Microsecond))

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 )
 
-var folder = flag.String("folder", "", "keeps files from one run to the next")
+var folder = flag.String("folder", "", "has files that the first run removes")
 
 func TestStartsProgram(t *testing.T) {
 	if err := exec.Command(os.Args[0], "-test.list=.").Run(); err != nil {
@@ -21,13 +21,13 @@ func TestStartsProgram(t *testing.T) {
 func TestHasBubble(t *testing.T) { synctest.Test(t, func(*testing.T) {}) }
 
 func TestFailsOnlyOnce(t *testing.T) {
-	if os.Mkdir(filepath.Join(*folder, "once"), 0o755) == nil {
+	if os.Remove(filepath.Join(*folder, "once")) == nil {
 		t.Fatal("it is the first run")
 	}
 }
 
 func TestPrintsOnlyOnce(t *testing.T) {
-	t.Log(os.Mkdir(filepath.Join(*folder, "printed"), 0o755) == nil)
+	t.Log(os.Remove(filepath.Join(*folder, "printed")) == nil)
 }
 
 func TestSpins(t *testing.T) {

@@ -1,0 +1,156 @@
+package seeded
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// outsideFiles follows what a run does to files outside its temporary folder. The next run of the seed draws the
+// same names, so the new files have to go. A file that was there before is never removed.
+type outsideFiles struct {
+	isNew map[string]bool // by path
+	// movedOld is set once the run has renamed a file that was there before. Any later target may be that file.
+	movedOld bool
+}
+
+// change notes that the run is about to change a path.
+func (f *outsideFiles) change(path string, exists bool) {
+	if f.isNew == nil {
+		f.isNew = map[string]bool{}
+	}
+	if _, known := f.isNew[path]; !known {
+		f.isNew[path] = !exists
+	}
+}
+
+// move notes a new name. Both paths were passed to change before, unless they are temporary.
+func (f *outsideFiles) move(from, to string) {
+	if isNew, outside := f.isNew[from]; outside && !isNew {
+		f.movedOld = true
+	}
+	if _, outside := f.isNew[to]; !outside {
+		return
+	}
+	for path, isNew := range maps.Clone(f.isNew) {
+		if f.movedOld && (path == to || strings.HasPrefix(path, to+string(filepath.Separator))) {
+			f.isNew[path] = false
+		}
+		// The content of a folder moves with it. The call may fail, so the target must be new too.
+		if rest, inside := strings.CutPrefix(path, from+string(filepath.Separator)); inside && f.isNew[to] && !f.movedOld {
+			f.change(filepath.Join(to, rest), !isNew)
+		}
+	}
+}
+
+// created returns the new paths, each folder after its content.
+func (f *outsideFiles) created() (paths []string) {
+	for _, path := range slices.Backward(slices.Sorted(maps.Keys(f.isNew))) {
+		if f.isNew[path] {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+// remove removes the new files, and the new folders that have nothing else.
+func (f *outsideFiles) remove() {
+	for _, path := range f.created() {
+		_ = os.Remove(path) // the test may have done so
+	}
+}
+
+// removeFolder removes the folder of a run, even if the test has made parts of it read-only.
+func removeFolder(folder string) {
+	if os.RemoveAll(folder) == nil {
+		return
+	}
+	_ = filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() {
+			_ = os.Chmod(path, 0o755)
+		}
+		return nil
+	})
+	_ = os.RemoveAll(folder) // no other run uses it
+}
+
+// keptFor is how long the files of a run stay in the user's cache folder at least.
+const keptFor = 7 * 24 * time.Hour
+
+// keepFiles copies the files that a run has left into a folder, and returns that, or "" if there are none.
+func (t *test) keepFiles(p plan, temporary string, outside []string) (string, error) {
+	sources := t.filesLeft(temporary, outside)
+	if len(sources) == 0 {
+		return "", nil
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	all := filepath.Join(cache, "quorumlab", "files")
+	removeOlder(all, keptFor)
+	key := sha256.Sum256(fmt.Appendln(nil, t.folder, t.flags(), t.options.Switches))
+	folder := filepath.Join(all, fmt.Sprintf("%.40s-%d-%x", t.name, p.seed, key[:4]))
+	err = os.RemoveAll(folder)
+	for name, source := range sources {
+		err = errors.Join(err, copyFile(filepath.Join(folder, name), source))
+	}
+	return folder, err
+}
+
+// filesLeft returns the regular files that a run has left, by the names of their copies.
+func (t *test) filesLeft(temporary string, outside []string) map[string]string {
+	sources := map[string]string{}
+	_ = filepath.WalkDir(temporary, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Type().IsRegular() {
+			sources[strings.TrimPrefix(path, temporary)] = path
+		}
+		return nil // the other files are still of use
+	})
+	for _, path := range outside {
+		if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
+			continue
+		}
+		if name, inPackage := strings.CutPrefix(path, t.folder+string(filepath.Separator)); inPackage {
+			sources[filepath.Join("package", name)] = path
+		} else {
+			sources[filepath.Join("elsewhere", path[len(filepath.VolumeName(path)):])] = path
+		}
+	}
+	return sources
+}
+
+// removeOlder removes the old entries of a folder, as far as it can.
+func removeOlder(folder string, age time.Duration) {
+	entries, _ := os.ReadDir(folder)
+	for _, entry := range entries {
+		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > age {
+			removeFolder(filepath.Join(folder, entry.Name()))
+		}
+	}
+}
+
+func copyFile(target, source string) error {
+	from, err := os.Open(source)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	if err := os.MkdirAll(filepath.Dir(target), 0o700); err != nil {
+		return err
+	}
+	to, err := os.Create(target)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(to, from)
+	return errors.Join(err, to.Close())
+}

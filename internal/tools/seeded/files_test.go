@@ -1,0 +1,74 @@
+package seeded
+
+import (
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestFilesOfRuns(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("other systems have real process IDs")
+	}
+	o := options(t, "reports")
+	shared := t.TempDir()
+	old := []string{filepath.Join(shared, "old"), filepath.Join(shared, "pids")}
+	for _, path := range old {
+		require.NoError(t, os.WriteFile(path, nil, 0o644))
+	}
+	read := func(path ...string) string {
+		text, err := os.ReadFile(filepath.Join(path...))
+		require.NoError(t, err)
+		return string(text)
+	}
+	o.Run = "TestFiles"
+	o.Workers = 8
+	o.Arguments = []string{"-shared", shared}
+	all := results(t, o, VerdictViolation)
+
+	assert.Equal(t, VerdictOK, all["TestFilesLeftBehind"].Verdict)
+	left, _ := filepath.Glob(filepath.Join(shared, "*"))
+	assert.Equal(t, old, left)
+
+	failure := all["TestFilesOfFailure"].Causes[0]
+	_, page, _ := strings.Cut(failure.Cause, "see ")
+	assert.Equal(t, o.Seeds, len(failure.Seeds))
+	assert.Equal(t, "history", read(page))
+	assert.Contains(t, failure.Output, page)
+	assert.Equal(t, "lines", read(failure.Files, "elsewhere", shared, "log"))
+
+	pids := slices.Sorted(strings.FieldsSeq(read(shared, "pids")))
+	assert.Len(t, slices.Compact(pids), o.Seeds) // seed 1 runs twice
+}
+
+func TestOldFilesAreNeverRemoved(t *testing.T) {
+	// A step changes a path that exists (=) or doesn't (+), or renames one (>). The path tmp is temporary.
+	for steps, want := range map[string]string{
+		"+a =a":                         "a",
+		"=old +old":                     "",
+		"+a =old a>old":                 "a",
+		"=old +b old>b":                 "",
+		"+b =old =b old>b":              "",
+		"=old old>tmp +b tmp>b":         "",
+		"+d +d/a +e d>e":                "e/a e d/a d",
+		"+d +d/a =old d>old":            "d/a d",
+		"+d =old +d/a old>d/a +e d>e":   "d",
+		"+d +d/a =d/a =d =old +d old>d": "",
+	} {
+		var f outsideFiles
+		for step := range strings.FieldsSeq(filepath.FromSlash(steps)) {
+			if from, to, moves := strings.Cut(step, ">"); moves {
+				f.move(from, to)
+			} else {
+				f.change(step[1:], step[0] == '=')
+			}
+		}
+		assert.Equal(t, want, filepath.ToSlash(strings.Join(f.created(), " ")), steps)
+	}
+}

@@ -1,0 +1,42 @@
+package seeded
+
+import (
+	"os/exec"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// TestOrdinary holds our verdicts against those of go test.
+func TestOrdinary(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("the clocks of other systems are too coarse for some of these tests")
+	}
+	o := options(t, "ordinary")
+	c := exec.Command("go", "test", "-vet=off", "-v", "-count=10")
+	c.Dir = o.Packages[0]
+	printed, _ := c.CombinedOutput() // some tests are wrong
+	count := func(verdict, test string) int { return strings.Count(string(printed), "--- "+verdict+": "+test+" (") }
+
+	o.Shrink = 0
+	o.Seeds = 8
+	o.Skip = "TestWrong"
+	o.Leaks = true
+	for name := range results(t, o, VerdictOK) {
+		require.Equal(t, 10, count("PASS", name), "%s with go test:\n%s", name, printed)
+	}
+
+	o.Seeds = Defaults().Seeds
+	o.Run, o.Skip = o.Skip, ""
+	o.Leaks = false
+	for name, r := range results(t, o, VerdictViolation) {
+		// How often go test notices a bug depends on the machine.
+		t.Logf("%s fails %d of %d seeds, and %d of 10 runs of go test", name, r.Failed, r.Seeds, count("FAIL", name))
+		assert.Positive(t, r.Failed, name)
+		assert.Zero(t, r.Unknown, name)
+		assert.Empty(t, r.Problem, name)
+	}
+}

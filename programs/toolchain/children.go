@@ -1,0 +1,19 @@
+package toolchain
+
+// children lets the kernel of quorumlab test start programs, and see the calls that bypass syscall.Syscall.
+var children = []change{
+	atStart("children of tests", "os/exec_posix.go", "startProcess(name string, argv []string, attr *ProcAttr) (p *Process, err error)",
+		"if LabStart != nil { return labStart(name, argv, attr) }"),
+	atStart("children of tests", linuxCalls, "Getppid() (ppid int)", "if LabParent != 0 { return LabParent }"),
+	atStart("children of tests", linuxCalls, "Getpgid(pid int) (pgid int, err error)", "if LabParent != 0 && pid > 1<<22 { return pid, nil }"),
+	atStart("sockets of tests", linuxCalls, "getsockname(fd int, rsa *RawSockaddrAny, addrlen *_Socklen) (err error)", inspects),
+	atStart("sockets of tests", linuxCalls, "getpeername(fd int, rsa *RawSockaddrAny, addrlen *_Socklen) (err error)", inspects),
+	atStart("sockets of tests", "net/dnsclient_unix.go",
+		"(r *Resolver) tryOneName(ctx context.Context, cfg *dnsConfig, name string, qtype dnsmessage.Type) (dnsmessage.Parser, string, error)",
+		`labRefuse("asks a name server for " + name)`),
+}
+
+const (
+	linuxCalls = "syscall/zsyscall_linux_ARCH.go"
+	inspects   = "if LabInspect != nil { LabInspect(fd) }"
+)

@@ -1,0 +1,140 @@
+package toolchain
+
+import (
+	"fmt"
+	"time"
+)
+
+// tests lists the changes for quorumlab test. They do nothing in other programs.
+var tests = slicesOf(testProcess, testOrder, testPoints(), testFiles(), testPipes, testWork)
+
+// testProcess lets a whole test binary run in a bubble, see added/runtime.tests.go.txt.
+var testProcess = []change{
+	insert("deadlocks and garbage of tests", "runtime/synctest.go", "\t\tgopark(synctestidle_c, nil, waitReasonSynctestRun, traceBlockSynctest, 0)\n", "\t\tlabIdle()\n"),
+	insert("end of a test", "runtime/proc.go", "func os_beforeExit(exitCode int) {\n", "\tlabExit(exitCode)\n"),
+	insert("no other programs", "os/exec_posix.go", "func startProcess(name string, argv []string, attr *ProcAttr) (p *Process, err error) {\n",
+		"\tlabRefuse(\"starts the program \" + name)\n"),
+	atStart("stuck goroutines", "runtime/panic.go", "preprintpanics(p *_panic)", "labReportStuck()"),
+	atStart("stuck goroutines", "runtime/panic.go", "internal_sync_fatal(s string)", "labReportStuck()"),
+	atStart("stuck goroutines", "runtime/panic.go", "sync_fatal(s string)", "labReportStuck()"),
+	// A library such as goleak would take the goroutine that has started the bubble for a leak.
+	insert("stacks of a test", "runtime/traceback.go", "func tracebackothers(me *g) {\n",
+		"\tif labTest.on {\n\t\ttracebacksomeothers(me, func(gp *g) bool { return gp != labTest.bubble.root })\n\t\treturn\n\t}\n"),
+	// Printing draws random numbers too: for maps, and with -race for sync.Pool.
+	insert("printing doesn't change a test", "runtime/rand.go", "func maps_rand() uint64 {\n",
+		"\tif labTest.on && getg().bubble != nil {\n\t\treturn labOwnNext(labForMaps)\n\t}\n"),
+	insert("printing doesn't change a test", "runtime/rand.go", "func randn(n uint32) uint32 {\n",
+		"\tif labTest.on {\n\t\tlabTest.aside++\n\t\treturn uint32(labHash(labTest.aside, 0) % uint64(n))\n\t}\n"),
+}
+
+// noSockets ends a test that would wait for the real network.
+var noSockets = []change{
+	insert("no real sockets", "net/sock_posix.go", "ctrlCtxFn func(context.Context, string, string, syscall.RawConn) error) (fd *netFD, err error) {\n",
+		"\tlabRefuse(\"opens a socket, which needs Linux\")\n"),
+}
+
+// testOrder lets a failure be traced to the order of goroutines, see added/runtime.order.go.txt.
+var testOrder = []change{
+	atStart("order of a test's goroutines", "runtime/proc.go", "runqput(pp *p, gp *g, next bool)", "if labTest.on { labEnqueue(gp); next = false }"),
+	atStart("order of a test's goroutines", "runtime/proc.go", "execute(gp *g, inheritTime bool)", "labExecute(gp)"),
+	exchange("other random numbers", "math/rand/rng.go", "\treturn uint64(x)\n", "\treturn uint64(x) ^ labNoise()\n"),
+	exchange("other random numbers", "math/rand/v2/pcg.go", "\treturn hi\n", "\treturn hi ^ labNoise()\n"),
+}
+
+// atStart adds a statement to the first line of a function, so that the numbers of the lines stay the same.
+func atStart(name, file, function, statement string) change {
+	return insert(name, file, "\nfunc "+function+" {", statement+";")
+}
+
+// testPoints adds the points that only tests have, see added/runtime.calls.go.txt.
+func testPoints() []change {
+	all := []change{
+		insert(switchesName, "time/sleep.go", "\npackage time\n", "import \"internal/runtime/sys\"\n"),
+		atStart(switchesName, "io/pipe.go", "(p *pipe) write(b []byte) (n int, err error)", "labFilePoint()"),
+		atStart(switchesName, "net/pipe.go", "(p *pipe) write(b []byte) (n int, err error)", "labCallPoint()"),
+	}
+	in := func(file string, kind pointKind, functions ...string) {
+		for _, f := range functions {
+			all = append(all, atStart(switchesName, file, f, fmt.Sprintf("labTestPoint(sys.GetCallerPC(), %d)", kind)))
+		}
+	}
+	in("runtime/chan.go", poll, "chanlen(c *hchan) int")
+	in("time/sleep.go", before, "(t *Timer) Stop() bool", "(t *Timer) Reset(d Duration) bool")
+	in("sync/map.go", before, "(m *Map) Clear()", "(m *Map) Swap(key, value any) (previous any, loaded bool)",
+		"(m *Map) CompareAndSwap(key, old, new any) (swapped bool)", "(m *Map) CompareAndDelete(key, old any) (deleted bool)",
+		"(m *Map) Range(f func(key, value any) bool)")
+	return all
+}
+
+// testFiles makes calls on files points, and reports what they change, see added/os.tests.go.txt.
+func testFiles() (all []change) {
+	const (
+		looks    = "labFilePoint()"
+		uses     = "f.labPoint()"
+		modifies = "if f.labPoint() { defer labStamp(f.name) }"
+	)
+	in := func(file, statement string, functions ...string) {
+		for _, f := range functions {
+			all = append(all, atStart("files of tests", "os/"+file, f, statement))
+		}
+	}
+	in("file.go", uses, "(f *File) Read(b []byte) (n int, err error)", "(f *File) ReadAt(b []byte, off int64) (n int, err error)",
+		"(f *File) Seek(offset int64, whence int) (ret int64, err error)")
+	in("file.go", modifies, "(f *File) Write(b []byte) (n int, err error)", "(f *File) WriteAt(b []byte, off int64) (n int, err error)",
+		"(f *File) ReadFrom(r io.Reader) (n int64, err error)")
+	in("file.go", "if labOpen(name, flag) { defer labStamp(name) }", "OpenFile(name string, flag int, perm FileMode) (*File, error)")
+	in("file.go", "if labCreate(name) { defer labStamp(name) }", "Mkdir(name string, perm FileMode) error")
+	in("file.go", "labMove(oldpath, newpath)", "Rename(oldpath, newpath string) error")
+	in("file.go", looks, "Readlink(name string) (string, error)", "Chmod(name string, mode FileMode) error")
+	in("file_posix.go", uses, "(f *File) Close() error", "(f *File) Sync() error")
+	in("file_posix.go", modifies, "(f *File) Truncate(size int64) error")
+	in("stat.go", looks, "Stat(name string) (FileInfo, error)", "Lstat(name string) (FileInfo, error)")
+	in("dir.go", uses, "(f *File) Readdir(n int) ([]FileInfo, error)", "(f *File) Readdirnames(n int) (names []string, err error)",
+		"(f *File) ReadDir(n int) ([]DirEntry, error)")
+	in("path.go", "labChange(path)", "RemoveAll(path string) error")
+	in("stat_unix.go", uses, "(f *File) Stat() (FileInfo, error)")
+	for _, file := range []string{"file_unix.go", "file_windows.go"} {
+		in(file, "if labChange(name) { defer labStamp(name) }", "Truncate(name string, size int64) error")
+		in(file, "labChange(name)", "Remove(name string) error")
+		in(file, "labMove(oldname, newname)", "Link(oldname, newname string) error")
+		in(file, "labCreate(newname)", "Symlink(oldname, newname string) error")
+	}
+	in("root.go", looks, "(r *Root) Stat(name string) (FileInfo, error)", "(r *Root) Lstat(name string) (FileInfo, error)")
+	in("root.go", "labOpen(joinPath(r.Name(), name), flag)", "(r *Root) OpenFile(name string, flag int, perm FileMode) (*File, error)")
+	in("root.go", "labCreate(joinPath(r.Name(), name))", "(r *Root) Mkdir(name string, perm FileMode) error", "(r *Root) MkdirAll(name string, perm FileMode) error")
+	in("root.go", "labChange(joinPath(r.Name(), name))", "(r *Root) Remove(name string) error", "(r *Root) RemoveAll(name string) error")
+	in("root.go", "labMove(joinPath(r.Name(), oldname), joinPath(r.Name(), newname))",
+		"(r *Root) Rename(oldname, newname string) error", "(r *Root) Link(oldname, newname string) error")
+	return all
+}
+
+// testPipes lets virtual time pass while a goroutine waits for an os.Pipe.
+var testPipes = []change{
+	exchange("pipes of tests", "runtime/synctest.go", "\t\tlabIdle()\n", "\t\tif labPollFiles() {\n\t\t\tlock(&bubble.mu)\n\t\t\tcontinue\n\t\t}\n\t\tlabIdle()\n"),
+	atStart("pipes of tests", "runtime/netpoll_epoll.go", "netpoll(delay int64) (gList, int32)", onlyPoller),
+	atStart("pipes of tests", "runtime/netpoll_kqueue.go", "netpoll(delay int64) (gList, int32)", onlyPoller),
+	atStart("pipes of tests", "runtime/netpoll.go", "poll_runtime_pollSetDeadline(pd *pollDesc, d int64, mode int)",
+		"if labInTest(getg()) { pd.rt.isFake = true; pd.wt.isFake = true }"),
+	atStart("pipes of tests", "runtime/sema.go", "poll_runtime_Semacquire(addr *uint32)",
+		"if labInTest(getg()) { semacquire1(addr, false, 0, 0, waitReasonSyncMutexLock); return }"),
+}
+
+// onlyPoller leaves pipes to labPollFiles. A thread that would have blocked sleeps a little, so that it doesn't spin.
+const onlyPoller = "if labTest.on && getg() != labPoller.ptr() { if delay != 0 { usleep(100) }; return gList{}, 0 }"
+
+// testWork counts the work between points, see added/runtime.work.go.txt. The labs of courses spend most of their
+// time in package gob.
+var testWork = []change{
+	atStart("work takes time", "runtime/malloc.go", "mallocgcLarge(size uintptr, typ *_type, needzero bool) (unsafe.Pointer, uintptr)", "labChargeMemory(size)"),
+	// Otherwise the moments of collections would decide what is allocated.
+	exchange("work takes time", "runtime/mgc.go", "\tif poolcleanup != nil {\n", "\tif poolcleanup != nil && !labTest.on {\n"),
+	costs("encoding/gob/encoder.go", "NewEncoder(w io.Writer) *Encoder", 20*time.Microsecond),
+	costs("encoding/gob/decoder.go", "NewDecoder(r io.Reader) *Decoder", 150*time.Microsecond),
+	costs("encoding/gob/encode.go", "(state *encoderState) encodeUint(x uint64)", 100*time.Nanosecond),
+	costs("encoding/gob/decode.go", "(state *decoderState) decodeUint() (x uint64)", 100*time.Nanosecond),
+}
+
+// costs makes each call of a function take virtual time.
+func costs(file, function string, cost time.Duration) change {
+	return atStart("work takes time", file, function, fmt.Sprintf("labCharge(%d)", cost))
+}
