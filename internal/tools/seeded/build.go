@@ -19,14 +19,8 @@ import (
 	"quorumlab/programs/toolchain"
 )
 
-var (
-	//go:embed added/testing.go.txt
-	testingFile []byte
-	//go:embed added/net.go.txt
-	loopbackFile []byte
-	//go:embed added/signal.go.txt
-	signalFile []byte
-)
+//go:embed added/testing.go.txt
+var testingFile []byte
 
 // binary is the test binary of a package.
 type binary struct {
@@ -40,6 +34,8 @@ type binary struct {
 	oldTimers bool   // its go line asks for the timer channels of Go 1.22
 	goNote    string // says that another Go than the user's has built it, or is empty
 	refusal   string // why its tests can't run, or empty
+
+	children *childBuilder // nil unless the system is Linux
 }
 
 // builder builds test binaries in a folder that is removed afterwards.
@@ -85,7 +81,11 @@ func newBuilder(ctx context.Context, o Options, work string) (*builder, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, err = b.goCommand(ctx, work, nil, "list", "-overlay", overlay, "-deps", "testing")
+	simulator := kernelPackage
+	if b.Portable {
+		simulator = "testing"
+	}
+	out, err = b.goCommand(ctx, work, nil, "list", "-overlay", overlay, "-deps", simulator)
 	b.first = "," + strings.Join(strings.Fields(string(out)), ",") + ","
 	return b, err
 }
@@ -123,8 +123,9 @@ func (b *builder) changeStandardLibrary(cache string) error {
 		"testing/quorumlab.go": testingFile,
 	}
 	if !b.Portable {
-		files["net/quorumlabloopback.go"] = loopbackFile
-		files["os/signal/quorumlabkill.go"] = signalFile
+		if err := addKernel(files); err != nil {
+			return err
+		}
 	}
 	for name, text := range files {
 		if b.replace[filepath.Join(source, filepath.FromSlash(name))], err = b.keep(text); err != nil {
@@ -178,7 +179,7 @@ type listed struct {
 	Dir, ImportPath, DefaultGODEBUG              string
 	Standard                                     bool
 	GoFiles, CgoFiles, TestGoFiles, XTestGoFiles []string
-	EmbedFiles                                   []string
+	EmbedFiles, Imports                          []string
 }
 
 func (b *builder) list(ctx context.Context, folder string, arguments ...string) (all []listed, err error) {
@@ -186,7 +187,7 @@ func (b *builder) list(ctx context.Context, folder string, arguments ...string) 
 	if os.Getenv("CGO_ENABLED") != "0" { // to see the files that need it, even without a C compiler
 		env = []string{"CGO_ENABLED=1"}
 	}
-	fields := "-json=Dir,ImportPath,DefaultGODEBUG,Standard,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,EmbedFiles"
+	fields := "-json=Dir,ImportPath,DefaultGODEBUG,Standard,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,EmbedFiles,Imports"
 	out, err := b.goCommand(ctx, folder, env, slices.Concat([]string{"list", fields}, b.tagsFlag(), arguments)...)
 	for lines := json.NewDecoder(bytes.NewReader(out)); err == nil && lines.More(); {
 		var p listed
@@ -260,7 +261,10 @@ func (b *builder) build(ctx context.Context, folder, target string, built *binar
 		return fmt.Errorf("%s doesn't compile: %w", built.name, err)
 	}
 	built.hash, err = b.hashSource(needed)
-	return err
+	if err != nil {
+		return err
+	}
+	return b.allowChildren(built, needed)
 }
 
 // compile runs a verb of the go command with replaced files. An error is about the user's own files: our copies

@@ -1,6 +1,7 @@
 package seeded
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,18 +68,22 @@ func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 	if err := errors.Join(os.MkdirAll(temporary, 0o755), os.WriteFile(planFile, p.text(t), 0o644)); err != nil {
 		return nil, err
 	}
-	limited, cancel := context.WithTimeout(ctx, t.options.RealTimeout)
+	limited, limit, cancel := withRealLimit(ctx, t.options.RealTimeout)
 	defer cancel()
 	c := t.command(limited)
 	c.Env = append(c.Env, "QUORUMLAB_PLAN="+planFile, "TMPDIR="+temporary, "TMP="+temporary, "GOTMPDIR="+temporary)
 	printed := &outputWriter{paths: strings.NewReplacer(temporary, "$TMPDIR", t.path, "os.Args[0]")}
 	c.Stdout, c.Stderr = printed, printed
+	stopServing, err := t.serveChildren(ctx, c, limit)
+	if err != nil {
+		return nil, err
+	}
 	if err := c.Start(); err != nil {
-		return nil, errors.Join(ctx.Err(), fmt.Errorf("the test binary can't be started: %w", err))
+		return nil, errors.Join(ctx.Err(), stopServing(), fmt.Errorf("the test binary can't be started: %w", err))
 	}
 	_ = c.Wait() // its state says more
 	defer printed.outside.remove()
-	if err := ctx.Err(); err != nil {
+	if err := cmp.Or(ctx.Err(), stopServing()); err != nil {
 		return nil, err
 	}
 	o := &outcome{seed: p.seed, output: printed.close()}
@@ -91,6 +96,8 @@ func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 	switch {
 	case c.ProcessState.Success() && o.failed && strings.Contains(o.text, "--- FAIL: "+t.name+" ("): // TestMain has dropped the result
 		o.cause = t.causeOf(o.output, 0)
+	case c.ProcessState.Success() && t.options.Race && strings.Contains(o.text, raceWarning): // in a child
+		o.cause = t.raceIn(o.text)
 	case c.ProcessState.Success():
 		o.skipped = t.wasSkipped(o.output)
 	case limited.Err() != nil && o.fingerprint == "":
@@ -115,7 +122,7 @@ func (t *test) command(ctx context.Context) *exec.Cmd {
 	c.Env = append(c.Environ(),
 		"QUORUMLAB_FIRST="+t.first, "GOMAXPROCS=1", "GOTRACEBACK=single", "TZ=UTC",
 		"GOGC=off", "GOMEMLIMIT=2GiB", // the runtime collects while the test is idle; the limit is for one that never is
-		"GODEBUG="+os.Getenv("GODEBUG")+",asynctimerchan=0",
+		"GODEBUG="+os.Getenv("GODEBUG")+",asynctimerchan=0,invalidptr=0", // the kernel passes numbers as pointers
 		"GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"),
 	)
 	c.WaitDelay = 5 * time.Second

@@ -147,7 +147,7 @@ func TestNoVerdict(t *testing.T) {
 	}
 	o.Arguments = []string{"-folder", folder}
 	all := results(t, o, VerdictUnknown)
-	assert.Contains(t, all["TestStartsProgram"].Causes[0].Cause, "the test starts the program os.Args[0]")
+	assert.Contains(t, all["TestStartsProgram"].Causes[0].Cause, "the test starts the program ")
 	assert.Contains(t, all["TestHasBubble"].Causes[0].Cause, "run it with go test")
 	assert.Contains(t, all["TestFailsOnlyOnce"].Causes[0].Cause, "passes when it runs again")
 	assert.Contains(t, all["TestPrintsOnlyOnce"].Problem, "two runs of seed 2 differ")

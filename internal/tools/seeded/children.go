@@ -1,0 +1,112 @@
+package seeded
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// childServer tells the kernel of one run which binary to start in place of a program, see added/kernel/start.go.txt.
+type childServer struct {
+	questions, answers *os.File
+	inherited          []*os.File
+	asked              atomic.Bool
+	serving            sync.WaitGroup
+	err                error
+}
+
+// serveChildren prepares the process of a run for children. Call the result after the process has ended.
+func (t *test) serveChildren(ctx context.Context, c *exec.Cmd, limit *realLimit) (stop func() error, err error) {
+	if t.children == nil {
+		return func() error { return nil }, nil
+	}
+	s := &childServer{inherited: make([]*os.File, 2)}
+	s.questions, s.inherited[0], err = os.Pipe()
+	if err == nil {
+		s.inherited[1], s.answers, err = os.Pipe()
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.stop())
+	}
+	c.ExtraFiles = s.inherited
+	quit := c.Cancel
+	c.Cancel = func() error {
+		if s.asked.Load() && ctx.Err() == nil {
+			s.answers.Close() // if a child is stuck, the kernel now prints its stacks
+			time.Sleep(time.Second)
+		}
+		return quit()
+	}
+	s.serving.Go(func() { s.serve(ctx, t.children, limit) })
+	return s.stop, nil
+}
+
+func (s *childServer) serve(ctx context.Context, children *childBuilder, limit *realLimit) {
+	for questions := bufio.NewReader(s.questions); ; {
+		path, err := questions.ReadString(0)
+		if err != nil { // the run has ended
+			return
+		}
+		s.asked.Store(true)
+		path = strings.TrimSuffix(path, "\x00")
+		resume := limit.pause()
+		built, err := children.binaryFor(ctx, path)
+		resume()
+		reason, refused := errors.AsType[unsupportedProgram](err)
+		switch {
+		case err == nil:
+			s.answer("built", built)
+		case err == fs.ErrNotExist:
+			s.answer("missing", "")
+		case refused:
+			s.answer("refused", fmt.Sprintf("starts the program %s, which %s", path, reason))
+		default:
+			s.err = err
+			s.answer("refused", "")
+		}
+	}
+}
+
+// answer ignores errors, which mean that the run is ending.
+func (s *childServer) answer(kind, text string) { fmt.Fprintf(s.answers, "%s\t%s\x00", kind, text) }
+
+// stop returns the error of a program that could not be built.
+func (s *childServer) stop() error {
+	for _, file := range append(s.inherited, s.questions, s.answers) {
+		file.Close()
+	}
+	s.serving.Wait()
+	return s.err
+}
+
+// realLimit ends a run after its real time, which doesn't include building its children.
+type realLimit struct {
+	timer *time.Timer
+	end   time.Time
+}
+
+func withRealLimit(ctx context.Context, d time.Duration) (context.Context, *realLimit, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	limit := &realLimit{timer: time.AfterFunc(d, cancel), end: time.Now().Add(d)}
+	return ctx, limit, func() {
+		limit.timer.Stop()
+		cancel()
+	}
+}
+
+func (l *realLimit) pause() (resume func()) {
+	left := time.Until(l.end)
+	l.timer.Stop()
+	return func() {
+		l.end = time.Now().Add(left)
+		l.timer.Reset(left)
+	}
+}

@@ -1,0 +1,172 @@
+package seeded
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// childBuilder builds the programs that the tests of a package start. It does so when a test first asks for one,
+// because tests compute the paths, and a course's module has many programs that don't compile.
+type childBuilder struct {
+	*builder
+	test   *binary
+	module string // its folder
+
+	mu     sync.Mutex
+	byPath map[string]knownProgram
+	built  map[string]string // by the text of a program
+}
+
+// knownProgram is the program at a path, as long as the file stays the same.
+type knownProgram struct {
+	version string
+	binary  string
+}
+
+// unsupportedProgram says why a program can't run from a seed. It follows the word "which".
+type unsupportedProgram string
+
+func (u unsupportedProgram) Error() string { return string(u) }
+
+// allowChildren lets the tests of a binary start programs. These may be anywhere in the module, so if the tests can
+// start any, all of the module counts as their source.
+func (b *builder) allowChildren(test *binary, needed []listed) error {
+	if b.Portable {
+		return nil
+	}
+	module := moduleOf(test.folder)
+	test.children = &childBuilder{builder: b, test: test, module: module, byPath: map[string]knownProgram{}, built: map[string]string{}}
+	if !slices.ContainsFunc(needed, func(p listed) bool { return isInside(module, p.Dir) && slices.Contains(p.Imports, "os/exec") }) {
+		return nil
+	}
+	hash := sha256.New()
+	io.WriteString(hash, test.hash)
+	for _, path := range sourceFiles(module) {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(hash, "%s %d\n%s", strings.TrimPrefix(path, module), len(text), text)
+	}
+	test.hash = fmt.Sprintf("%x", hash.Sum(nil)[:16])
+	return nil
+}
+
+// binaryFor returns the binary that runs in place of the one at a path. The latter never runs, so it may be stale or
+// missing. The error is fs.ErrNotExist if there is neither a file nor its source.
+func (b *childBuilder) binaryFor(ctx context.Context, path string) (string, error) {
+	if path == b.test.path || path == "/proc/self/exe" {
+		return b.test.path, nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	var version string
+	if info, err := os.Stat(path); err == nil {
+		version = fmt.Sprint(info.Size(), info.ModTime())
+	}
+	if known, ok := b.byPath[path]; ok && known.version == version {
+		return known.binary, nil
+	}
+	p, err := findProgram(b.module, path)
+	if err != nil {
+		return "", err
+	}
+	key := fmt.Sprintf("%q", p)
+	if b.built[key] == "" {
+		output := filepath.Join(b.work, fmt.Sprintf("%x.child", sha256.Sum256([]byte(b.test.path+key))))
+		if err := b.buildProgram(ctx, p, output); err != nil {
+			return "", fmt.Errorf("the test starts %s, which doesn't compile: %w", b.test.shorten(path), err)
+		}
+		b.built[key] = output
+	}
+	b.byPath[path] = knownProgram{version, b.built[key]}
+	return b.built[key], nil
+}
+
+func (b *childBuilder) buildProgram(ctx context.Context, p program, output string) error {
+	const added = "0_quorumlab.go"
+	targets := p.files
+	if targets == nil {
+		targets = []string{"."}
+	}
+	flags := []string{}
+	if p.tags != "" {
+		flags = append(flags, "-tags="+p.tags+","+b.Tags)
+	}
+	needed, err := b.list(ctx, p.folder, slices.Concat(flags, []string{"-deps"}, targets)...)
+	if err != nil {
+		return err
+	}
+	// The added file is part of the base, which compile uses to repeat an error with the user's own files.
+	base := *b.builder
+	base.replace = maps.Clone(b.replace)
+	base.replace[filepath.Join(p.folder, added)], err = b.keep(importKernel("main"))
+	if err != nil {
+		return err
+	}
+	replace := maps.Clone(base.replace)
+	for _, one := range needed {
+		switch {
+		case one.ImportPath == "plugin":
+			return unsupportedProgram("loads plugins")
+		case one.Standard:
+		case len(one.CgoFiles) > 0:
+			return unsupportedProgram("uses cgo")
+		case !isInside(b.modules, one.Dir):
+			if err := b.addAtomicPoints(one, replace); err != nil {
+				return err
+			}
+		}
+	}
+	if p.files != nil {
+		targets = append([]string{added}, p.files...)
+	}
+	flags = append(flags, "-buildvcs=false", "-ldflags=-w "+p.linkerFlags, "-o", output)
+	return base.compile(ctx, p.folder, replace, "build", append(flags, targets...)...)
+}
+
+// moduleOf returns the folder of the go.mod above a folder. In a GOPATH, it returns the folder src.
+func moduleOf(folder string) string {
+	withoutModule := folder
+	for at := folder; at != filepath.Dir(at); at = filepath.Dir(at) {
+		if _, err := os.Stat(filepath.Join(at, "go.mod")); err == nil {
+			return at
+		}
+		if filepath.Base(at) == "src" && withoutModule == folder {
+			withoutModule = at
+		}
+	}
+	return withoutModule
+}
+
+func isInside(folder, path string) bool {
+	return path == folder || strings.HasPrefix(path, folder+string(filepath.Separator))
+}
+
+// sourceFiles returns the Go files of a module, without tests and what can't be read.
+func sourceFiles(module string) (paths []string) {
+	_ = fs.WalkDir(os.DirFS(module), ".", func(path string, file fs.DirEntry, err error) error {
+		if err != nil || path == "." {
+			return nil
+		}
+		name := file.Name()
+		ignored := name[0] == '.' || name == "vendor" || name == "node_modules"
+		if ignored && file.IsDir() {
+			return fs.SkipDir
+		}
+		if !ignored && file.Type().IsRegular() && strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go") {
+			paths = append(paths, filepath.Join(module, path))
+		}
+		return nil
+	})
+	return paths
+}

@@ -1,0 +1,161 @@
+package seeded
+
+import (
+	"debug/buildinfo"
+	"debug/elf"
+	"debug/gosym"
+	"errors"
+	"go/ast"
+	"go/build"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// program is the source of a binary that a test starts.
+type program struct {
+	folder            string
+	files             []string // as in go build main/server.go; nil for the whole package
+	tags, linkerFlags string
+}
+
+const notInModule unsupportedProgram = "is not a Go program of this module"
+
+// findProgram returns the source of the binary at a path. A binary says how it was built. Without one, the name decides.
+func findProgram(module, path string) (p program, err error) {
+	info, err := buildinfo.ReadFile(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return programByName(module, path)
+	case err != nil:
+		return p, notInModule
+	case info.Path == "command-line-arguments":
+		p, err = programOfFiles(module, path)
+	default:
+		p, err = programOfPackage(module, info.Path)
+	}
+	for _, setting := range info.Settings {
+		switch setting.Key {
+		case "-tags":
+			p.tags = setting.Value
+		case "-ldflags":
+			p.linkerFlags = setting.Value
+		}
+	}
+	return p, err
+}
+
+var moduleLine = regexp.MustCompile(`(?m)^\s*module\s+"?([^\s"]+)`)
+
+func programOfPackage(module, importPath string) (program, error) {
+	var prefix string
+	text, _ := os.ReadFile(filepath.Join(module, "go.mod")) // a GOPATH has none
+	if line := moduleLine.FindSubmatch(text); line != nil {
+		prefix = string(line[1]) + "/"
+	}
+	relative, inside := strings.CutPrefix(importPath+"/", prefix)
+	folder := filepath.Join(module, relative)
+	if info, err := os.Stat(folder); !inside || err != nil || !info.IsDir() {
+		return program{}, notInModule
+	}
+	return program{folder: folder}, nil
+}
+
+// programOfFiles returns the source of a binary that was built from a list of files.
+func programOfFiles(module, path string) (program, error) {
+	if file := mainFileOf(path); isInside(module, file) && hasMain(file) {
+		return programAround(file), nil
+	}
+	p, err := programByName(module, path) // the module has moved, or the binary is for another system
+	if err == fs.ErrNotExist || !isInside(module, filepath.Clean(path)) {
+		return p, notInModule
+	}
+	return p, err
+}
+
+// mainFileOf returns the file that had the main function of a binary, or "".
+func mainFileOf(binary string) string {
+	file, err := elf.Open(binary)
+	if err != nil {
+		return ""
+	}
+	defer file.Close()
+	lines, code := file.Section(".gopclntab"), file.Section(".text")
+	if lines == nil || code == nil {
+		return ""
+	}
+	data, err := lines.Data()
+	if err != nil {
+		return ""
+	}
+	table, err := gosym.NewTable(nil, gosym.NewLineTable(data, code.Addr))
+	if err != nil || table.LookupFunc("main.main") == nil {
+		return ""
+	}
+	path, _, _ := table.PCToLine(table.LookupFunc("main.main").Entry)
+	return path
+}
+
+// programByName returns the program that go build would give the name of a binary.
+func programByName(module, path string) (program, error) {
+	path = filepath.Clean(path)
+	if !isInside(module, path) {
+		return program{}, fs.ErrNotExist
+	}
+	if hasMain(path + ".go") {
+		return programAround(path + ".go"), nil
+	}
+	name := filepath.Base(path)
+	files := slices.DeleteFunc(sourceFiles(module), func(file string) bool {
+		named := filepath.Base(file) == name+".go" || filepath.Base(filepath.Dir(file)) == name
+		return !named || !hasMain(file)
+	})
+	switch len(files) {
+	case 0:
+		return program{}, fs.ErrNotExist
+	case 1:
+		return programAround(files[0]), nil
+	}
+	return program{}, unsupportedProgram("has to be built first, because several programs have its name")
+}
+
+// programAround returns the program whose main function is in a file. A course keeps many programs in one folder,
+// each with a file of its own. They may share the files of package main that have no such function.
+func programAround(main string) program {
+	p := program{folder: filepath.Dir(main), files: []string{filepath.Base(main)}}
+	entries, _ := os.ReadDir(p.folder) // the build reports what is missing
+	for _, entry := range entries {
+		name := entry.Name()
+		matches, _ := build.Default.MatchFile(p.folder, name)
+		if !matches || filepath.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		if inMain, declares := readMain(filepath.Join(p.folder, name)); inMain && !declares {
+			p.files = append(p.files, name)
+		}
+	}
+	return p
+}
+
+func hasMain(path string) bool {
+	_, declares := readMain(path)
+	return declares
+}
+
+// readMain reports whether a file belongs to package main, and has its main function. An error of syntax may hide
+// that function, so such a file counts, and its build reports the error.
+func readMain(path string) (inMain, declares bool) {
+	file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+	if file == nil || file.Name.Name != "main" {
+		return false, false
+	}
+	return true, err != nil || slices.ContainsFunc(file.Decls, func(declaration ast.Decl) bool {
+		f, ok := declaration.(*ast.FuncDecl)
+		return ok && f.Recv == nil && f.Name.Name == "main"
+	})
+}

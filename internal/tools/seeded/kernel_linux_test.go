@@ -1,0 +1,151 @@
+package seeded
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+)
+
+func TestWrongUseOfSockets(t *testing.T) {
+	o := options(t, "sockets")
+	o.Tags = "wrong"
+	o.Run = "Bug|Refused"
+	o.Shrink = 0
+	all := results(t, o, VerdictViolation)
+	require.Len(t, all, 7)
+	for name, r := range all {
+		if strings.HasPrefix(name, "TestBug") {
+			assert.Equal(t, VerdictViolation, r.Verdict, name)
+		} else {
+			assert.Equal(t, VerdictUnknown, r.Verdict, name)
+		}
+	}
+}
+
+func TestCorrectChildren(t *testing.T) {
+	o := options(t, "daemons")
+	o.Run = "OK"
+	o.Seeds = testflags.SlowAmount(3, 60)
+	o.AllOutput = true
+	assert.Contains(t, results(t, o, VerdictOK)["TestOKPrints"].Output, "zero\none\ntwo\nthree\nfour\n")
+	left, err := filepath.Glob("testdata/daemons/socket-*")
+	require.NoError(t, err)
+	assert.Empty(t, left)
+}
+
+func TestBugsInChildren(t *testing.T) {
+	o := options(t, "daemons")
+	o.Run = "Bug|Grandchild"
+	all := results(t, o, VerdictViolation)
+	for name, r := range all {
+		require.Len(t, r.Causes, 1, name)
+		assert.Empty(t, r.Problem, name)
+	}
+	twice := all["TestBugVotesTwice"]
+	assert.Less(t, twice.Failed, twice.Seeds)
+	assert.Regexp(t, "after main/voterd.go:31|before main/voterd.go:32", fmt.Sprint(twice.Causes[0].Shrunk.Switches))
+	assert.Contains(t, all["TestBugPanics"].Causes[0].Cause, "main/voterd.go:46: panic: runtime error: index out of range")
+	for _, name := range []string{"TestBugDeadlock", "TestBugNoAnswer"} {
+		assert.Contains(t, fmt.Sprint(all[name].Causes[0].Goroutines), "main/voterd.go:29 in vote", name)
+	}
+	assert.Equal(t, VerdictUnknown, all["TestGrandchild"].Verdict)
+}
+
+func TestChildThatSpins(t *testing.T) {
+	testflags.OnlyNightly(t)
+	o := options(t, "daemons")
+	o.Run = "Spins"
+	o.Seeds = 1
+	o.RealTimeout = 3 * time.Second
+	found := results(t, o, VerdictUnknown)["TestSpins"].Causes[0]
+	assert.Contains(t, found.Cause, "raise --real-timeout")
+	assert.Contains(t, fmt.Sprint(found.Goroutines), "main/voterd.go")
+}
+
+func TestRaceInChild(t *testing.T) {
+	testflags.OnlyNightly(t)
+	o := options(t, "daemons", "sockets")
+	o.Race = true
+	o.Seeds = 2
+	o.Skip = "Bug|Grandchild|Spins|Broken|BuildsFirst"
+	for name, r := range results(t, o, VerdictViolation) {
+		if name == "TestRace" {
+			require.Len(t, r.Causes, 1)
+			assert.Equal(t, "main/voterd.go:55 and main/voterd.go:58: data race", r.Causes[0].Cause)
+		} else if !assert.Equal(t, VerdictOK, r.Verdict, name) {
+			t.Log(r.Problem, r.Causes[0].Output)
+		}
+	}
+}
+
+// TestStaleChild follows a student who builds the server, and then fixes it without building it again. It also shows
+// that the correct tests pass on the real Linux.
+func TestStaleChild(t *testing.T) {
+	testflags.OnlyNightly(t)
+	o := options(t)
+	module := t.TempDir()
+	require.NoError(t, os.CopyFS(module, os.DirFS("testdata")))
+	folder := filepath.Join(module, "daemons")
+	for _, line := range []string{"build -o main/voterd main/voterd.go", "test -vet=off -run OK", "test -vet=off ../sockets"} {
+		c := exec.Command("go", strings.Fields(line)...)
+		c.Dir = folder
+		out, err := c.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+	}
+	o.Packages = []string{folder}
+	o.Run = "VotesTwice"
+	before := results(t, o, VerdictViolation)["TestBugVotesTwice"]
+
+	file := filepath.Join(folder, "main", "voterd.go")
+	source, err := os.ReadFile(file)
+	require.NoError(t, err)
+	fixed := strings.Replace(string(source), "\tmu.Unlock()\n\tmu.Lock()\n", "", 1)
+	require.NoError(t, os.WriteFile(file, []byte(fixed), 0o644))
+	assert.NotEqual(t, before.Source, results(t, o, VerdictOK)["TestBugVotesTwice"].Source)
+
+	o.Seeds = 1
+	o.Run = "BuildsFirst"
+	results(t, o, VerdictOK)
+	o.Run = "Broken"
+	_, err = Test(t.Context(), o)
+	assert.ErrorContains(t, err, "broken.go:4:15: undefined: missing")
+}
+
+func TestFindProgram(t *testing.T) {
+	const main = "package main\nfunc main() {}\n"
+	module := t.TempDir()
+	for name, text := range map[string]string{
+		"go.mod": "module course\n", "main/a.go": main, "main/b.go": main, "main/flags.go": "package main\n", "main/a_test.go": "package main\n",
+		"cmd/server/main.go": main, "cmd/b/main.go": main, "main/script": "#!/bin/sh\n",
+	} {
+		path := filepath.Join(module, name)
+		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
+	}
+	for path, want := range map[string]string{
+		"main/b":      "/main [b.go flags.go]",
+		"bin/a":       "/main [a.go flags.go]",
+		"bin/server":  "/cmd/server [main.go]",
+		"bin/b":       "several programs have its name",
+		"main/script": notInModule.Error(),
+		"main/flags":  fs.ErrNotExist.Error(),
+		"../server":   fs.ErrNotExist.Error(),
+	} {
+		assert.Contains(t, fmt.Sprint(findProgram(module, filepath.Join(module, path))), want, path)
+	}
+	p, err := programOfPackage(module, "course/cmd/b")
+	require.NoError(t, err)
+	assert.Equal(t, program{folder: filepath.Join(module, "cmd", "b")}, p)
+	_, err = programOfPackage(module, "cmd/b")
+	assert.Equal(t, notInModule, err)
+}
