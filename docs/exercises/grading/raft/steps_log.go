@@ -88,13 +88,11 @@ func (*figure2) follows(s paper.State, index, term uint64) bool {
 // checkRemoved checks that only a conflict or a snapshot removes entries.
 func (f *figure2) checkRemoved(s *step) {
 	before, after := s.Before, s.After
+	removable := before.LastEntry().Index + 1 // and all that follow
 	switch m := s.Message.(type) {
 	case paper.AppendEntries:
-		conflicts := func(e paper.Entry) bool {
-			return e.Index <= before.LastEntry().Index && !holds(before, e.Index, e.Term)
-		}
-		if !holds(before, m.PrevLogIndex, m.PrevLogTerm) || slices.ContainsFunc(m.Entries, conflicts) {
-			return
+		if m.Term >= before.CurrentTerm {
+			removable = firstConflict(before, m)
 		}
 	case paper.InstallSnapshot:
 		if after.Log[0].Index < before.Log[0].Index || after.LastApplied < before.LastApplied {
@@ -112,10 +110,28 @@ func (f *figure2) checkRemoved(s *step) {
 		rule = installingSnapshots
 	}
 	for _, e := range before.Log[1:] {
-		if !holds(after, e.Index, e.Term) {
+		if e.Index < removable && !holds(after, e.Index, e.Term) {
 			s.Unsafe(rule, "loses entry %d of term %d, although no entry of a leader conflicts with it", e.Index, e.Term)
 		}
 	}
+}
+
+// firstConflict returns the lowest index at which a message shows that a log differs from the leader's. Without
+// a conflict, that is an index after the log.
+func firstConflict(s paper.State, m paper.AppendEntries) uint64 {
+	if !holds(s, m.PrevLogIndex, m.PrevLogTerm) {
+		// Terms never fall within a log, so the leader has no entry of a later term before PrevLogIndex.
+		if i := slices.IndexFunc(s.Log, func(e paper.Entry) bool { return e.Term > m.PrevLogTerm }); i >= 0 {
+			return min(s.Log[i].Index, m.PrevLogIndex)
+		}
+		return m.PrevLogIndex
+	}
+	for _, e := range m.Entries {
+		if !holds(s, e.Index, e.Term) {
+			return e.Index
+		}
+	}
+	return s.LastEntry().Index + 1
 }
 
 // patience is the number of refusals in a row that may all answer old messages.

@@ -58,7 +58,7 @@ func allRules() map[string]cluster.Rule {
 		},
 		conflictingEntries: {
 			Text: "an entry with the same index and another term removes the old one and all that follow; entries that the log lacks are appended (Figure 2, AppendEntries, rules 3 and 4)",
-			Hint: "A message can be old. Entries that follow its last one may be newer.",
+			Hint: "A message can be old. Entries that follow its last one may be newer. Delete nothing before the first conflict: these entries may be committed, even if this server doesn't know it yet.",
 		},
 		followerCommits: {Text: "commitIndex starts at 0, and rises to the minimum of leaderCommit and the index of the last new entry (Figure 2, AppendEntries, rule 5)"},
 		sendingEntries:  {Text: "prevLogIndex and prevLogTerm describe the entry before the new ones, and leaderCommit is the leader's commitIndex (Figure 2, AppendEntries)"},
