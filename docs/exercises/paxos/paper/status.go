@@ -40,5 +40,11 @@ func (s *State) LogEntry(instance uint64) node.LogEntry {
 
 // TimerName implements node.TimerNamer.
 func (s *State) TimerName(t node.Timer) string {
-	return [...]string{"attempt timer", "heartbeat timer"}[t]
+	switch t {
+	case AttemptTimer:
+		return "attempt timer"
+	case HeartbeatTimer:
+		return "heartbeat timer"
+	}
+	return fmt.Sprint("timer ", t)
 }

@@ -33,5 +33,11 @@ func (s *State) LogEntry(index uint64) node.LogEntry {
 
 // TimerName implements node.TimerNamer.
 func (s *State) TimerName(t node.Timer) string {
-	return [...]string{"election timer", "heartbeat timer"}[t]
+	switch t {
+	case ElectionTimer:
+		return "election timer"
+	case HeartbeatTimer:
+		return "heartbeat timer"
+	}
+	return fmt.Sprint("timer ", t)
 }
