@@ -415,10 +415,12 @@ var Source embed.FS
 //go:embed docs/exercises/grading/[^.]*.go
 //go:embed docs/exercises/grading/cluster/[^.]*.go
 //go:embed docs/exercises/grading/cluster/diagram.html
+//go:embed docs/exercises/grading/internal/ending/[^.]*.go
 //go:embed docs/exercises/grading/internal/mutation/[^.]*.go
 //go:embed docs/exercises/grading/internal/stack/[^.]*.go
 //go:embed docs/exercises/grading/internal/steer/[^.]*.go
 //go:embed docs/exercises/grading/internal/steps/[^.]*.go
+//go:embed docs/exercises/grading/internal/supervisor/[^.]*.go
 //go:embed docs/exercises/grading/orders/[^.]*.go
 //go:embed docs/exercises/grading/orders/solution/[^.]*.go
 //go:embed docs/exercises/grading/paxos/[^.]*.go

@@ -84,9 +84,9 @@ func TestGradeAClass(t *testing.T) {
 		"gustav/commit.go": commit("	var f func(int) uint64\n	f = func(n int) uint64 { return f(n+1) + 1 }\n	return f(0)\n"),
 	})
 	assert.Equal(t, map[string]string{
-		"anna": "passed passed passed passed passed 100 of 100", "'=ben": "does not compile 0 of 100", "carl": "stopped 0 of 100", "dora": "failed not tried not tried not tried not tried 0 of 100",
+		"anna": "passed passed passed passed passed 100 of 100", "'=ben": "does not compile 0 of 100", "carl": "failed not tried not tried not tried not tried 0 of 100", "dora": "failed not tried not tried not tried not tried 0 of 100",
 		"emil": "failed not tried not tried not tried not tried 0 of 100", "flora": "passed passed failed failed not tried 35 of 100", "hanna": "refused 0 of 100",
-		"gustav": "stopped 0 of 100",
+		"gustav": "failed not tried not tried not tried not tried 0 of 100",
 	}, results)
 }
 

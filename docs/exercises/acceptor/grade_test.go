@@ -1,6 +1,7 @@
 package acceptor
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -76,7 +77,7 @@ func system(make maker, proposers, acceptors, crashes int) explore.System {
 			config.Acceptors = append(config.Acceptors, id)
 			s.Machines = append(s.Machines, func(env node.Env) node.Handler {
 				grading.Calling()
-				return make(env, config)
+				return guardedAcceptor{make(env, config)}
 			})
 			continue
 		}
@@ -140,7 +141,11 @@ func chooses(make maker) error {
 	}
 	steps := 0
 	for seed := range uint64(20) {
-		steps += explore.Walk(s, seed, 100, 0).Depth
+		r := explore.Walk(s, seed, 100, 0)
+		if isPanic(r.Failure) {
+			return r.Failure
+		}
+		steps += r.Depth
 	}
 	if !seen.Load() {
 		return fmt.Errorf("no value is chosen in any of 20 runs, with %d steps in total", steps)
@@ -161,7 +166,9 @@ func refuses(make maker) error {
 			{From: 101, To: 2, Message: synod.Prepare{Number: 2001}},
 			{From: 102, To: 2, Message: old},
 		}
-		explore.Search(system, explore.Bounds{})
+		if r := explore.Search(system, explore.Bounds{}); isPanic(r.Failure) {
+			return r.Failure
+		}
 		if !seen.Load() {
 			return fmt.Errorf("after Prepare(2.1), the acceptor never refuses %v", old)
 		}
@@ -188,3 +195,35 @@ func (silent) Start()                        {}
 func (silent) Receive(node.ID, node.Message) {}
 func (silent) Timeout(node.Timer)            {}
 func (silent) Synced(node.Sync, error)       {}
+
+// panicError describes a panic of an acceptor, with its line.
+type panicError struct{ error }
+
+func isPanic(err error) bool { return errors.As(err, new(panicError)) }
+
+// guardCall calls an acceptor. A search would report its panic without the line, and miss the end of a goroutine.
+func guardCall(call func()) {
+	defer func() {
+		if reason := recover(); reason != nil {
+			panic(panicError{grading.Panicked(reason)})
+		}
+	}()
+	grading.Guard(call)
+}
+
+// guardedAcceptor guards each call of an acceptor.
+type guardedAcceptor struct{ inner node.Handler }
+
+func (g guardedAcceptor) Start() { guardCall(g.inner.Start) }
+
+func (g guardedAcceptor) Receive(from node.ID, m node.Message) {
+	guardCall(func() { g.inner.Receive(from, m) })
+}
+
+func (g guardedAcceptor) Timeout(t node.Timer) {
+	guardCall(func() { g.inner.Timeout(t) })
+}
+
+func (g guardedAcceptor) Synced(sync node.Sync, err error) {
+	guardCall(func() { g.inner.Synced(sync, err) })
+}

@@ -1,12 +1,12 @@
 package commit
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"quorumlab/docs/exercises/grading"
 )
 
 const root = "../../.."
@@ -65,30 +65,5 @@ func withOverlay(arguments ...string) error {
 	if err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "quorumlab-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	file, err := filepath.Abs(filepath.Join(root, "raft", "commit.go"))
-	if err != nil {
-		return err
-	}
-	replaced, overlay := filepath.Join(dir, "commit.go"), filepath.Join(dir, "overlay.json")
-	list, err := json.Marshal(map[string]map[string]string{"Replace": {file: replaced}})
-	if err != nil {
-		return err
-	}
-	if err := os.WriteFile(replaced, []byte(text), 0o644); err != nil {
-		return err
-	}
-	if err := os.WriteFile(overlay, list, 0o644); err != nil {
-		return err
-	}
-	command := exec.Command("go", append([]string{arguments[0], "-overlay", overlay}, arguments[1:]...)...)
-	command.Dir = root
-	if out, err := command.CombinedOutput(); err != nil {
-		return fmt.Errorf("%w\n%.3000s", err, out)
-	}
-	return nil
+	return grading.RunGo(root, map[string]string{filepath.Join(root, "raft", "commit.go"): text}, arguments[0], arguments[1:]...)
 }

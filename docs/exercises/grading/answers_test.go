@@ -161,11 +161,7 @@ func build(t *testing.T, exercise string, mistakes, correct []answer) (program s
 	files := make(map[string]string)
 	var imports, calls strings.Builder
 	for i, a := range slices.Concat(mistakes, correct) {
-		text := solutionOf(t, exercise)
-		for i := 2; i < len(a); i += 2 {
-			require.Equal(t, 1, strings.Count(text, a[i]), "%s: %q", a.name(), a[i])
-			text = strings.Replace(text, a[i], a[i+1], 1)
-		}
+		text := edited(t, solutionOf(t, exercise), a[2:]...)
 		files[fmt.Sprintf("%s/answer%d/answer.go", exercise, i)] = text
 		fmt.Fprintf(&imports, "answer%d \"%s/answer%d\"\n", i, folder, i)
 		percentages := "2, 15, 100"

@@ -4,7 +4,12 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"regexp"
+	"runtime/debug"
+	"slices"
 	"testing"
+
+	"quorumlab/docs/exercises/grading/internal/supervisor"
 )
 
 // The flags of a test binary that grades. quorumlab grade uses the last two.
@@ -14,6 +19,11 @@ var (
 	results string
 )
 
+// journal is nil unless this process is the worker of a supervisor.
+var journal *supervisor.Journal
+
+var gradeFlag = regexp.MustCompile(`^--?grade(=(?i:1|t|true))?$`)
+
 func init() {
 	if !testing.Testing() {
 		return // a command has its own flags
@@ -21,6 +31,11 @@ func init() {
 	flag.BoolVar(&asked, "grade", false, "grade what you have written")
 	flag.StringVar(&pages, "grade.pages", "", "write pages with counterexamples to `DIR` (default: out, in the folder of the project)")
 	flag.StringVar(&results, "grade.results", "", "write the result of each part to `FILE`, as lines of JSON")
+	// The student's package is initialized before the flags are parsed, and may end the program then.
+	if slices.ContainsFunc(os.Args[1:], gradeFlag.MatchString) {
+		debug.SetMaxStack(64 << 20) // endless recursion would take seconds to fill the usual gigabyte
+		journal = supervisor.Start()
+	}
 }
 
 // NotNow skips a test of the exercise itself while a student's solution is graded.

@@ -14,10 +14,10 @@ import (
 	"io"
 	"os"
 	"runtime"
-	"runtime/debug"
 	"strings"
 	"testing"
 
+	"quorumlab/docs/exercises/grading/internal/supervisor"
 	"quorumlab/internal/text/table"
 )
 
@@ -77,11 +77,11 @@ func (m Mark) Points() int {
 type Report []Mark
 
 // Grade tries all parts in order. A part that panics earns no points.
-func Grade(parts []Part) Report { return grade(parts, func(Mark) {}) }
+func Grade(parts []Part) Report { return grade(parts, nil, func(Mark) {}) }
 
 // grade also calls a function with each result.
-func grade(parts []Part, graded func(Mark)) (r Report) {
-	g := grader{marks: make(map[string]Mark)}
+func grade(parts []Part, journal *supervisor.Journal, graded func(Mark)) (r Report) {
+	g := grader{journal: journal, marks: make(map[string]Mark)}
 	for _, p := range parts {
 		m := g.mark(p)
 		g.marks[p.Name] = m
@@ -93,8 +93,9 @@ func grade(parts []Part, graded func(Mark)) (r Report) {
 
 // grader tries the parts of one exercise.
 type grader struct {
-	marks   map[string]Mark // so far, by the name of the part
-	stopped bool            // a part was abandoned, and may still be running
+	journal *supervisor.Journal // or nil
+	marks   map[string]Mark     // so far, by the name of the part
+	stopped bool                // a part was abandoned, and may still be running
 }
 
 func (g *grader) mark(p Part) Mark {
@@ -117,41 +118,50 @@ func (g *grader) mark(p Part) Mark {
 	}
 	tried := m.Wrong == ""
 	if tried {
-		m.note(g.try(p, p.Try))
-	}
-	if tried && p.Warn != nil && !g.stopped {
-		g.try(p, func() error {
-			m.Warning = p.Warn()
-			return nil
-		})
+		o := g.try(p, p.Try)
+		m.note(o)
+		if p.Warn != nil && !g.stopped && !o.Ended {
+			m.Warning = g.try(p, func() error { return errors.New(p.Warn()) }).Text
+		}
 	}
 	if m.Wrong != "" && p.Simple != nil && !g.stopped {
-		err := g.try(p, p.Simple)
-		m.Half = err == nil
+		o := g.try(p, p.Simple)
+		m.Half = o.Text == ""
 		if !tried {
-			m.note(err)
+			m.note(o)
 		}
 	}
 	return m
 }
 
 // try calls one of the functions of a part.
-func (g *grader) try(p Part, f func() error) (err error) {
+func (g *grader) try(p Part, f func() error) supervisor.Outcome {
 	p.Try = f
-	err, g.stopped = limited(p, CallLimit)
-	return err
+	o := g.journal.Attempt(func() supervisor.Outcome { return outcomeOf(limited(p, CallLimit)) })
+	g.stopped = o.Abandoned
+	return o
 }
 
-// note records what is wrong, unless the error is nil.
-func (m *Mark) note(err error) {
-	if err == nil {
+func outcomeOf(err error, abandoned bool) supervisor.Outcome {
+	o := supervisor.Outcome{Abandoned: abandoned}
+	if err != nil {
+		o.Text = err.Error()
+	}
+	if shown, ok := errors.AsType[*Counterexample](err); ok {
+		o.Page = shown.Page
+		o.Summary = shown.Summary
+	}
+	return o
+}
+
+// note records what is wrong, if anything is.
+func (m *Mark) note(o supervisor.Outcome) {
+	if o.Text == "" {
 		return
 	}
-	m.Wrong = err.Error()
-	if shown, ok := errors.AsType[*Counterexample](err); ok {
-		m.Page = shown.Page
-		m.summary = shown.Summary
-	}
+	m.Wrong = o.Text
+	m.Page = o.Page
+	m.summary = o.Summary
 }
 
 // Points returns the points earned, and the maximum.
@@ -216,13 +226,12 @@ type Result struct {
 }
 
 // Test grades an exercise if go test was called with -grade. It logs the result, and
-// fails unless all points were earned.
+// fails unless all points were earned. Code that ends the program fails only the part in which it does so.
 func Test(t *testing.T, parts []Part) {
 	t.Helper()
 	if !asked {
 		t.Skip("add -grade to grade what you have written")
 	}
-	debug.SetMaxStack(64 << 20) // Endless recursion would take seconds to fill the usual gigabyte.
 	var lines io.Writer = io.Discard
 	if results != "" {
 		file, err := os.Create(results)
@@ -237,13 +246,17 @@ func Test(t *testing.T, parts []Part) {
 			t.Error(err)
 		}
 	}
-	r := grade(parts, func(m Mark) {
+	journal.Begin()
+	r := grade(parts, journal, func(m Mark) {
 		write(Result{
 			Part: m.Part.Name, Points: m.Points(), Of: m.Part.Points, NotTried: m.notTried,
 			Wrong: m.Wrong, Summary: m.summary, Page: m.Page, Warning: m.Warning,
 		})
 	})
 	write(Result{Done: true})
+	if err := journal.Finish(); err != nil {
+		t.Error(err)
+	}
 	if !r.Done() {
 		t.Errorf("%v", r)
 		return

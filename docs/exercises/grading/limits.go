@@ -1,8 +1,8 @@
 package grading
 
 import (
-	"errors"
 	"fmt"
+	"runtime/debug"
 	"sync/atomic"
 	"time"
 
@@ -31,8 +31,13 @@ func Calling() { called.Add(1) }
 // tried, because it can't be stopped.
 func limited(p Part, call time.Duration) (err error, abandoned bool) {
 	var wrong error
+	var lastStack []byte
+	try := func() {
+		defer func() { lastStack = debug.Stack() }()
+		wrong = p.Try()
+	}
 	began := cputime.Total()
-	ending, stopped := watchdog.Run(func() { wrong = p.Try() }, 20*time.Millisecond, called.Load, func(_ uint64, still time.Duration) error {
+	ending, stopped := watchdog.Run(try, 20*time.Millisecond, called.Load, func(_ uint64, still time.Duration) error {
 		switch {
 		case p.Unlimited:
 			return nil
@@ -51,7 +56,7 @@ func limited(p Part, call time.Duration) (err error, abandoned bool) {
 	case ending.Panic != nil:
 		return panicked(ending.Panic, ending.Stack), false
 	case !ending.Returned:
-		return errors.New("a call ended its goroutine, as t.FailNow and runtime.Goexit do"), false
+		return fmt.Errorf("a call ended its goroutine%s, as t.FailNow and runtime.Goexit do", stack.InCode(lastStack)), false
 	}
 	return wrong, false
 }

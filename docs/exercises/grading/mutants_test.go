@@ -2,7 +2,6 @@ package grading_test
 
 import (
 	"bufio"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"io"
@@ -17,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/docs/exercises/grading"
+	"quorumlab/docs/exercises/grading/internal/ending"
 	"quorumlab/docs/exercises/grading/internal/mutation"
 	"quorumlab/internal/testing/testflags"
 )
@@ -33,7 +33,11 @@ type subject struct {
 }
 
 const (
-	firstLostStage = `stage, rule, after := grader.Exercise.FirstLoss(New, percent)
+	firstLostStage = `x := *grader.Exercise
+		for os.Getenv("snapshot") != "" && x.Stages[0].Snapshots == 0 { // that limit changes nothing here
+			x.Stages = x.Stages[1:]
+		}
+		stage, rule, after := x.FirstLoss(New, percent)
 		if stage == "" {
 			return ""
 		}
@@ -130,15 +134,15 @@ func readNotes(t *testing.T, exercise string) map[string][]string {
 		switch {
 		case line[0] == '\t':
 			notes[kind] = append(notes[kind], strings.TrimSpace(line))
-		case slices.Contains([]string{"hard", "rule", "safe"}, word):
+		case slices.Contains([]string{"hard", "rule", "safe", "batch", "replaced"}, word):
 			kind = word
 		}
 	}
 	return notes
 }
 
-func (s subject) mutate(t *testing.T) (program string, names []string) {
-	program, names, err := mutation.Program(solutionOf(t, s.name), s.functions...)
+func (s subject) mutate(t *testing.T, edits ...string) (program string, names []string) {
+	program, names, err := mutation.Program(edited(t, solutionOf(t, s.name), edits...), s.functions...)
 	require.NoError(t, err)
 	return program, names
 }
@@ -176,20 +180,30 @@ type mutants struct {
 }
 
 func (s subject) start(t *testing.T) *mutants {
-	code, names := s.mutate(t)
+	program, names := s.compile(t)
+	return startMutants(t, program, names)
+}
+
+// compile returns the path of a program with all mutants of the solution, after some edits.
+func (s subject) compile(t *testing.T, edits ...string) (program string, names []string) {
+	code, names := s.mutate(t, edits...)
 	imported := `"quorumlab/docs/exercises/grading"`
 	if s.firstLoss == firstLostStage {
-		imported = `grader "quorumlab/docs/exercises/grading/` + s.name + `"`
+		imported = `"os"; grader "quorumlab/docs/exercises/grading/` + s.name + `"`
 	}
-	program := filepath.Join(t.TempDir(), "mutants")
+	program = filepath.Join(t.TempDir(), "mutants")
 	overlay := writeOverlay(t, map[string]string{
 		filepath.Join("..", s.name, s.name+".go"):      code,
 		filepath.Join("..", s.name, "mutants_test.go"): fmt.Sprintf(server, s.name, imported, s.firstLoss),
 	})
 	out, err := exec.Command("go", "test", "-c", "-vet=off", "-ldflags=-w", "-overlay", overlay, "-o", program, "../"+s.name).CombinedOutput()
 	require.NoError(t, err, "%s", out)
+	return program, names
+}
 
+func startMutants(t *testing.T, program string, names []string, variables ...string) *mutants {
 	run := exec.Command(program, "-test.run=^TestMutants$")
+	run.Env = append(os.Environ(), variables...)
 	run.Stderr = os.Stderr
 	input, err := run.StdinPipe()
 	require.NoError(t, err)
@@ -199,30 +213,22 @@ func (s subject) start(t *testing.T) *mutants {
 	t.Cleanup(func() {
 		input.Close()
 		assert.NoError(t, run.Wait())
+		t.Logf("%v of CPU time", run.ProcessState.UserTime()+run.ProcessState.SystemTime())
 	})
 	return &mutants{names, input, bufio.NewScanner(output)}
 }
 
 // writeOverlay returns a file that makes the go command see other files, given their texts by path.
 func writeOverlay(t *testing.T, files map[string]string) string {
-	dir := t.TempDir()
-	replace := make(map[string]string)
-	for path, text := range files {
-		path, err := filepath.Abs(path)
-		require.NoError(t, err)
-		replace[path] = filepath.Join(dir, fmt.Sprint(len(replace), ".go"))
-		require.NoError(t, os.WriteFile(replace[path], []byte(text), 0o644))
-	}
-	text, err := json.Marshal(map[string]any{"Replace": replace})
+	overlay, err := ending.WriteOverlay(t.TempDir(), files)
 	require.NoError(t, err)
-	overlay := filepath.Join(dir, "overlay.json")
-	require.NoError(t, os.WriteFile(overlay, text, 0o644))
 	return overlay
 }
 
 // grade describes the first point that a mutant loses, or returns an empty text. Without a name, it grades
 // the solution.
 func (p *mutants) grade(t *testing.T, name string, percent int) string {
+	require.True(t, name == "" || slices.Contains(p.names, name), "there is no mutant %q", name)
 	fmt.Fprintln(p.input, slices.Index(p.names, name)+1, percent)
 	require.True(t, p.results.Scan(), "%s: the program ended", name)
 	return p.results.Text()
@@ -233,11 +239,19 @@ const glance = 2
 
 // mustLose tries all stages with a few runs first. These are the first runs of a complete grading.
 func (p *mutants) mustLose(t *testing.T, name string) {
-	for _, percent := range []int{glance, 15, 100} {
+	for _, percent := range []int{glance, 15} {
 		if loss := p.grade(t, name, percent); loss != "" {
 			t.Logf("%s\n\tloses %s", name, loss)
 			return
 		}
+	}
+	p.mustLoseInFull(t, name)
+}
+
+func (p *mutants) mustLoseInFull(t *testing.T, name string) {
+	if loss := p.grade(t, name, 100); loss != "" {
+		t.Logf("%s\n\tloses %s", name, loss)
+		return
 	}
 	t.Errorf("%s\n\tgets full points: improve the grader, or say in testdata why it is safe", name)
 }

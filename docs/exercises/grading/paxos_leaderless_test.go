@@ -191,3 +191,12 @@ func TestMistakesOfLeaderless(t *testing.T) {
 		assert.Equal(t, want, rule, "quirk %d", q)
 	}
 }
+
+// TestLeaderlessInSteeredRuns: probes and long runs don't need a leader either.
+func TestLeaderlessInSteeredRuns(t *testing.T) {
+	testflags.OnlySlow(t)
+	x := *paxosgrader.Exercise
+	x.Stages = x.Stages[:2]
+	stage, rule, _ := x.FirstLoss(quirk(0).server, 10)
+	assert.Empty(t, stage, rule)
+}

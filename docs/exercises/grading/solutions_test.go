@@ -23,6 +23,15 @@ func solutionOf(t *testing.T, exercise string) string {
 	return strings.NewReplacer(fillings[exercise]...).Replace(string(text))
 }
 
+// edited returns a text after some edits: an old text, what replaces it, the next old text, and so on.
+func edited(t *testing.T, text string, edits ...string) string {
+	for i := 0; i < len(edits); i += 2 {
+		require.Equal(t, 1, strings.Count(text, edits[i]), "%q", edits[i])
+		text = strings.Replace(text, edits[i], edits[i+1], 1)
+	}
+	return text
+}
+
 // fillings solve the small exercises: a text of the exercise, what replaces it, the next text, and so on.
 var fillings = map[string][]string{
 	"acceptor": {

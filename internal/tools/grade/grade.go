@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -51,6 +52,9 @@ func Folder(ctx context.Context, dir string, o Options) (scores []Score, err err
 	}
 	for i := range all {
 		all[i].keepOnly(o.Exercise)
+	}
+	if _, err := exec.LookPath("go"); err != nil {
+		return nil, errors.New("grading needs the go command, which is not in the PATH; install it from https://go.dev/dl")
 	}
 	if err := cli.MakeFolder(g.pages); err != nil {
 		return nil, err
@@ -142,13 +146,19 @@ func (g *grader) prepare(ctx context.Context) error {
 
 // build compiles the test of an exercise.
 func (g *grader) build(ctx context.Context, exercise string) (output string, err error) {
-	build := planted.Command(ctx, "go", "test", "-c", "-vet=off", "-trimpath", "-o", g.program(), "./docs/exercises/"+exercise)
+	build := planted.Command(ctx, "go", "test", "-c", "-vet=off", "-o", g.program(), "./docs/exercises/"+exercise)
 	build.Dir = g.root()
-	build.Env = append(os.Environ(), "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH, "GOWORK=off", "GOFLAGS=", "CGO_ENABLED=0", "GOTMPDIR="+g.dir)
+	build.Env = g.environment()
 	var out limitedText
 	build.Stdout, build.Stderr = &out, &out
 	err = build.Run()
 	return out.String(), err
+}
+
+// environment is that of the go command. A test that compiles its exercise again gets it too, and so finds
+// the other packages in the cache.
+func (g *grader) environment() []string {
+	return append(os.Environ(), "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH, "GOWORK=off", "GOFLAGS=-trimpath", "CGO_ENABLED=0", "GOTMPDIR="+g.dir)
 }
 
 func (g *grader) program() string {
@@ -226,6 +236,7 @@ func (g *grader) gradeSolution(ctx context.Context, student string, work solutio
 	}
 	run := planted.Command(ctx, g.program(), arguments...)
 	run.Dir = g.folder(work.exercise)
+	run.Env = g.environment()
 	var out limitedText
 	run.Stdout, run.Stderr = &out, &out
 	failed := run.Run()
@@ -235,6 +246,9 @@ func (g *grader) gradeSolution(ctx context.Context, student string, work solutio
 	}
 	if !complete {
 		row.result, row.why = "stopped", "the program ended before it was graded: "+work.renameFile(cli.HowEnded(failed, out.String()))
+		if _, cause, explained := strings.Cut(out.String(), "0 points: "); explained { // by the test's supervisor
+			row.why = work.renameFile(cause)
+		}
 		if ctx.Err() != nil {
 			row.why = fmt.Sprintf("the program was stopped after %v", g.Timeout)
 		}

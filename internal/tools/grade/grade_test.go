@@ -53,6 +53,12 @@ func TestSubmissions(t *testing.T) {
 	assert.Equal(t, "flora: lease+ raft+", got[5])
 }
 
+func TestWithoutGo(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	_, err := Folder(t.Context(), handIn(t, map[string]string{"anna.go": "package raft"}), Options{Out: filepath.Join(t.TempDir(), "grades.csv")})
+	assert.ErrorContains(t, err, "grading needs the go command")
+}
+
 // TestOtherPackages: files of other packages are left out, unless there is nothing else.
 func TestOtherPackages(t *testing.T) {
 	w := newSolution("commit", map[string][]byte{"a.go": []byte("package commit"), "main.go": []byte("package main"), "broken.go": []byte("pakage")})

@@ -3,10 +3,8 @@ package cluster
 import (
 	"bytes"
 	_ "embed"
-	"fmt"
 	"html/template"
 	"os"
-	"strings"
 
 	"quorumlab/docs/exercises/grading/internal/steer"
 	"quorumlab/docs/exercises/grading/internal/steps"
@@ -64,13 +62,4 @@ func writeDiagram(path, title string, s steer.Story) error {
 		return err
 	}
 	return os.WriteFile(path, b.Bytes(), 0o644)
-}
-
-// listSteps returns a numbered line for each step.
-func listSteps(all []steer.Step) string {
-	var b strings.Builder
-	for i, step := range all {
-		fmt.Fprintf(&b, "%3d. %s\n", i+1, step.Text)
-	}
-	return b.String()
 }

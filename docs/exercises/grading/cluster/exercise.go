@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorumlab/docs/exercises/grading"
+	"quorumlab/docs/exercises/grading/internal/steer"
 	"quorumlab/docs/exercises/grading/internal/steps"
 	"quorumlab/lab"
 	"quorumlab/node"
@@ -40,8 +41,9 @@ type Rule struct {
 // Parts returns the stages as parts to grade. Each needs the one before.
 func (x *Exercise) Parts(make Maker) (all []grading.Part) {
 	told := map[string]bool{}
+	probes := steer.Probes{}
 	for i, s := range x.Stages {
-		t := &trial{Exercise: x, stage: s, make: make, told: told}
+		t := &trial{Exercise: x, stage: s, make: make, told: told, probes: probes}
 		p := grading.Part{Name: s.Name, Points: s.Points, Asks: s.Asks, Unlimited: true, Try: t.try, Warn: t.warn}
 		if s.Simple != nil {
 			p.Simple = t.trySimple
@@ -110,6 +112,7 @@ func (x *Exercise) FirstWrongStep(stage string, make Maker, seeds int) (seed uin
 func (x *Exercise) first(stage string, make Maker, seeds int, w watching) (seed uint64, rule string) {
 	for _, s := range x.Stages {
 		if s.Name == stage {
+			s = x.adapt(s, make)
 			if f := x.hunter(x.scenario(s), s, make, w).hunt(cmp.Or(seeds, s.Seeds)); f != nil {
 				return f.run.Seed, f.rule
 			}
@@ -123,14 +126,18 @@ func (x *Exercise) first(stage string, make Maker, seeds int, w watching) (seed 
 // how many percent of the stage's runs that took. It tries each stage with the given percentage of
 // its runs, and explains nothing. The stage is empty if no points are lost.
 func (x *Exercise) FirstLoss(make Maker, percent int) (stage, rule string, after float64) {
+	probes := steer.Probes{}
+	var adapted []*Stage
 	for _, s := range x.Stages {
+		s = x.adapt(s, make)
+		adapted = append(adapted, s)
 		seeds := s.Seeds * percent / 100
-		steered := x.system(s, make).Search(seeds*s.Steered, func() {})
+		steered := x.system(s, make, probes).Search(seeds * s.Steered)
 		if steered.Broken != nil {
 			return s.Name, steered.Broken.Invariant, 100 * float64(steered.Steps) / float64(s.Seeds*s.Steered)
 		}
 	}
-	for _, s := range x.Stages {
+	for _, s := range adapted {
 		if f := x.hunter(x.scenario(s), s, make, noSteps).hunt(s.Seeds * percent / 100); f != nil {
 			return s.Name, f.rule, 100 * float64(f.run.Seed) / float64(s.Seeds)
 		}

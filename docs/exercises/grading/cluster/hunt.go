@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/docs/exercises/grading/internal/ending"
 	"quorumlab/internal/system/cputime"
 	"quorumlab/internal/system/parallel"
 	"quorumlab/lab"
@@ -26,7 +27,8 @@ type hunter struct {
 // with the lowest seed, or nil.
 func (h hunter) hunt(seeds int) *found {
 	first, _ := parallel.First(0, seeds, func(i int) (*found, bool) {
-		r := lab.Run(h.under, h.student(), uint64(i)+1)
+		var r *lab.Result
+		ending.Guard(func() { r = lab.Run(h.under, h.student(), uint64(i)+1) })
 		broken := h.stage.verdict(r)
 		return &found{broken, r}, broken != nil
 	})

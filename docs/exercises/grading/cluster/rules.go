@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -64,6 +65,7 @@ type checker struct {
 	stage    *Stage
 	judge    Judge
 	steps    steps.Watcher // or nil
+	long     bool          // a steered run with backlogs
 	calls    int
 	servers  []*Server
 	applied  []string // commands, in the order of the first server that applied them
@@ -110,7 +112,7 @@ func (c *checker) checkGuarantees(id node.ID, h node.Handler) error {
 		return Broken("Status", "%T has no method Status; keep the embedded paper.State of the skeleton", h)
 	}
 	c.calls++
-	if c.calls > mostCalls {
+	if c.calls > mostCalls && !c.long {
 		return Broken(messagesWithoutEnd, "after %d events, messages still cause ever more messages", mostCalls)
 	}
 	s := c.server(id)
@@ -122,7 +124,7 @@ func (c *checker) checkGuarantees(id node.ID, h node.Handler) error {
 	if err := c.judge.Check(s); err != nil {
 		return err // it says more than that another command was applied
 	}
-	return c.misapply
+	return cmp.Or(c.misapply, c.checkCompaction(s))
 }
 
 func (c *checker) server(id node.ID) *Server {

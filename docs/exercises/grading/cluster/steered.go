@@ -3,7 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"sync/atomic"
+	"hash/crc32"
 	"time"
 
 	"quorumlab/docs/exercises/grading"
@@ -14,18 +14,20 @@ import (
 )
 
 // system describes a stage for steered runs.
-func (x *Exercise) system(s *Stage, make Maker) *steer.System {
+func (x *Exercise) system(s *Stage, make Maker, probes steer.Probes) *steer.System {
 	return &steer.System{
-		New: func(servers []node.ID, snapshotEvery int, watched bool) steer.Cluster {
+		New: func(servers []node.ID, snapshotEvery int, watched, long bool) steer.Cluster {
 			w := noSteps
 			if watched {
 				w = safeSteps
 			}
 			c := newChecker(s, w)
+			c.long = long
 			return steered{c, c.factory(make, servers, newStore, snapshotEvery)}
 		},
 		Writes: s.Clients != NoClients, Reads: s.Clients >= Answered, ReadsSkipLog: s.Clients == Roaming,
-		Leaders: s.Leader, Restarts: s.Restarts, Snapshots: s.Snapshots > 0,
+		Leaders: s.Leader, Restarts: s.Restarts, SnapshotEvery: s.Snapshots, OwnSnapshotEvery: s.ownSnapshots,
+		Seed: uint64(crc32.ChecksumIEEE([]byte(s.Name))), Probes: probes,
 		Wrote: x.Wrote, Committed: x.Committed,
 	}
 }
@@ -53,14 +55,12 @@ func (s steered) Forbidden() *node.Violation {
 	return v
 }
 
-// mostMemory is far above what steered runs need, which is some ten megabytes.
+// mostMemory is twice what the longest steered runs need together.
 const mostMemory = 2 << 30
 
-// watched calls a function, and abandons it if it reports no progress or fills the memory.
-func watched(run func(progress func())) error {
-	var calls atomic.Uint64
-	progress := func() { calls.Add(1) }
-	ending, err := watchdog.Run(func() { run(progress) }, 20*time.Millisecond, calls.Load, func(_ uint64, still time.Duration) error {
+// watched calls a function, and abandons it if its steered runs make no progress or fill the memory.
+func watched(run func()) error {
+	ending, err := watchdog.Run(run, 20*time.Millisecond, steer.Progress, func(_ uint64, still time.Duration) error {
 		switch {
 		case still > grading.CallLimit:
 			return fmt.Errorf("stopped: a call of your code doesn't end%s", stack.InCode(watchdog.Stacks()))

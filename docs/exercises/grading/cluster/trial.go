@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorumlab/docs/exercises/grading"
+	"quorumlab/docs/exercises/grading/internal/ending"
 	"quorumlab/docs/exercises/grading/internal/steer"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/shell"
@@ -19,6 +20,7 @@ type trial struct {
 	make  Maker
 
 	told      map[string]bool // the rules of which the student has heard, in all stages
+	probes    steer.Probes    // of all stages
 	forbidden *steer.Finding  // the first forbidden step of the steered runs, or nil
 }
 
@@ -30,6 +32,9 @@ const (
 
 // try runs the stage and returns what is wrong, told step by step.
 func (t *trial) try() error {
+	if err := t.adaptStage(); err != nil {
+		return err
+	}
 	seeds := cmp.Or(testflags.Seeds, t.stage.Seeds)
 	if err := t.simulate(t.stage, min(seeds, firstSeeds)); err != nil {
 		return err
@@ -43,6 +48,9 @@ func (t *trial) try() error {
 // trySimple runs the stage with its simple plot. Nothing is shrunk, because a student should first
 // fix what try has found.
 func (t *trial) trySimple() error {
+	if err := t.adaptStage(); err != nil {
+		return err
+	}
 	simple := *t.stage
 	simple.only = simple.Simple
 	var f *found
@@ -54,8 +62,19 @@ func (t *trial) trySimple() error {
 	return fmt.Errorf("a simple case fails, but fix the earlier stage first: %s", how)
 }
 
+func (t *trial) adaptStage() error {
+	var adapted *Stage
+	err := watched(func() { adapted = t.adapt(t.stage, t.make) })
+	if err == nil {
+		t.stage = adapted
+	}
+	return err
+}
+
 func (t *trial) guarded(s *Stage, run func(under lab.Scenario)) error {
-	return t.scenario(s).RepeatedBy(shell.GoTest("TestGrade", "-grade")).Guarded(grading.CallLimit, run)
+	return t.scenario(s).RepeatedBy(shell.GoTest("TestGrade", "-grade")).Guarded(grading.CallLimit, func(under lab.Scenario) {
+		ending.Guard(func() { run(under) })
+	})
 }
 
 // simulate runs the stage in the simulator.
@@ -94,10 +113,10 @@ func (t *trial) counterexample(text string, write func(page string) error) *grad
 func (t *trial) steer(steps int) error {
 	var found steer.Result
 	var story steer.Story
-	err := watched(func(progress func()) {
-		found = t.system(t.stage, t.make).Search(steps, progress)
+	err := watched(func() {
+		found = t.system(t.stage, t.make, t.probes).Search(steps)
 		if found.Broken != nil {
-			story = found.Broken.TellBroken(progress)
+			story = found.Broken.TellBroken()
 		}
 	})
 	if err != nil {
@@ -115,7 +134,7 @@ func (t *trial) steer(steps int) error {
 func (t *trial) warn() (text string) {
 	if f := t.forbidden; f != nil && !t.told[f.Invariant] {
 		var story steer.Story
-		if watched(func(progress func()) { story = f.TellForbidden(progress) }) == nil {
+		if watched(func() { story = f.TellForbidden() }) == nil {
 			return t.explainSteered(story) + harmless
 		}
 	}
@@ -151,7 +170,7 @@ func (t *trial) explainSteered(s steer.Story) string {
 		fmt.Fprintf(&b, "The rule: %s.\n", rule.Text)
 	}
 	if len(s.Steps) > 0 {
-		fmt.Fprintf(&b, "The shortest run found, with %d servers. Messages that don't arrive here are lost or late:\n%s", s.Servers, listSteps(s.Steps))
+		fmt.Fprintf(&b, "The shortest run found, with %d servers. Messages that don't arrive here are lost or late:\n%s", s.Servers, listSteps(s))
 	}
 	if s.StepText != "" {
 		fmt.Fprintf(&b, "Step %d is the first that the paper forbids:\n%s", s.Step, s.StepText)

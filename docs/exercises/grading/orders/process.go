@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorumlab/docs/exercises/grading"
+	"quorumlab/docs/exercises/grading/internal/ending"
 	"quorumlab/docs/exercises/grading/internal/stack"
 )
 
@@ -67,6 +68,15 @@ func (p *process) kill() {
 	}
 }
 
+func (p *process) isKilled() bool {
+	select {
+	case <-p.killed:
+		return true
+	default:
+		return false
+	}
+}
+
 func (p *process) runBubble() {
 	defer close(p.ended)
 	defer func() {
@@ -93,6 +103,8 @@ func (p *process) runMain() {
 		reason := "returns from its function"
 		if value := recover(); value != nil {
 			reason = fmt.Sprintf("panics%s: %.200s", stack.InCode(debug.Stack()), fmt.Sprint(value))
+		} else if !p.isKilled() && ending.InGoexit() {
+			reason = "calls runtime.Goexit" + stack.InCode(debug.Stack())
 		}
 		p.post(call{operation: exit, reason: reason, slept: time.Since(p.resumed)})
 	}()

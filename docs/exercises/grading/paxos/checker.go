@@ -10,9 +10,9 @@ type proposal struct{ instance, ballot uint64 }
 
 // checker checks the rules of a run.
 type checker struct {
-	snapshots  bool                // servers have to take them
-	leaders    map[uint64]string   // by ballot
-	values     map[proposal]string // that any server has accepted
+	leaders    map[uint64]string     // by ballot
+	values     map[proposal]string   // that any server has accepted
+	proposals  map[uint64][]proposal // the keys of values, by instance
 	acceptors  map[proposal]map[string]bool
 	chosen     map[uint64]node.LogEntry // by instance, as the first server showed it that knew
 	majorities majorities
@@ -20,13 +20,11 @@ type checker struct {
 	logs       map[node.ID][]node.LogEntry // from instance 1 on, as the server last showed them
 }
 
-func judge(snapshots bool) func() cluster.Judge {
-	return func() cluster.Judge {
-		return &checker{
-			snapshots: snapshots, leaders: make(map[uint64]string), values: make(map[proposal]string), acceptors: make(map[proposal]map[string]bool),
-			chosen: make(map[uint64]node.LogEntry), logs: make(map[node.ID][]node.LogEntry),
-			majorities: make(majorities),
-		}
+func newChecker() cluster.Judge {
+	return &checker{
+		leaders: make(map[uint64]string), values: make(map[proposal]string), acceptors: make(map[proposal]map[string]bool),
+		chosen: make(map[uint64]node.LogEntry), logs: make(map[node.ID][]node.LogEntry),
+		majorities: make(majorities), proposals: make(map[uint64][]proposal),
 	}
 }
 
@@ -38,9 +36,6 @@ func (c *checker) Check(s *cluster.Server) error {
 			return cluster.Broken(oneLeader, "%s and %s both lead ballot %d", other, s.Name, now.Term)
 		}
 		c.leaders[now.Term] = s.Name
-	}
-	if c.snapshots && now.Applied+1 > now.First+2*snapshotEvery {
-		return cluster.Broken(cluster.LogIsCompacted, "%s has applied instance %d, but its log still begins with instance %d; it should take a snapshot after every %d instances", s.Name, now.Applied, now.First, snapshotEvery)
 	}
 	if now.Applied > now.Committed {
 		return cluster.Broken(cluster.StateMachineSafety, "%s has applied instance %d, but knows the chosen values only up to %d", s.Name, now.Applied, now.Committed)
@@ -98,6 +93,7 @@ func (c *checker) accepted(name string, instance uint64, e node.LogEntry, learne
 		}
 		if _, seen := c.values[at]; !seen {
 			c.values[at], c.acceptors[at] = e.Text, make(map[string]bool)
+			c.proposals[instance] = append(c.proposals[instance], at)
 		}
 		// A learner may put the chosen value beside the ballot of an old proposal.
 		if other := c.values[at]; other == e.Text {
@@ -115,8 +111,8 @@ func (c *checker) accepted(name string, instance uint64, e node.LogEntry, learne
 		if most <= len(c.logs)/2 {
 			return cluster.Broken(chosenByMajority, "%s believes that %s is chosen in instance %d, but only %d of %d servers have accepted this value with the same ballot", name, text, instance, most, len(c.logs))
 		}
-		for other, value := range c.values {
-			if other.instance == instance && other.ballot > e.Term && value != e.Text {
+		for _, other := range c.proposals[instance] {
+			if other.ballot > e.Term && c.values[other] != e.Text {
 				return cluster.Broken(chosenStays, "%s learns that %s is chosen in instance %d, but a server has accepted another value with a higher ballot", name, text, instance)
 			}
 		}
@@ -127,8 +123,8 @@ func (c *checker) accepted(name string, instance uint64, e node.LogEntry, learne
 // mostAcceptors returns how many servers have accepted a value with the same ballot, and the highest
 // ballot with which a majority has. The server that learns a value need not know this ballot.
 func (c *checker) mostAcceptors(instance uint64, value string) (most int, ballot uint64) {
-	for at, servers := range c.acceptors {
-		if at.instance == instance && c.values[at] == value {
+	for _, at := range c.proposals[instance] {
+		if servers := c.acceptors[at]; c.values[at] == value {
 			most = max(most, len(servers))
 			if len(servers) > len(c.logs)/2 {
 				ballot = max(ballot, at.ballot)

@@ -18,31 +18,31 @@ var Exercise = &cluster.Exercise{
 	Stages: []*cluster.Stage{
 		{
 			Name: "one-value", Points: 25, Seeds: 800, Steered: 400, Clients: cluster.Unanswered,
-			Judge: judge(false), Steps: watch(stepChecks{}),
+			Judge: newChecker, Steps: watch(stepChecks{}),
 			Asks:   "The servers choose one of the values that clients ask for, and never two.",
 			Faults: cluster.NetFaults, Plots: []cluster.Plot{cluster.LateMessages, cluster.Figure8, latePromises}, Simple: cluster.LeaderCutOff,
 		},
 		{
 			Name: "log", Points: 25, Seeds: 800, Steered: 500, Clients: cluster.Answered, MayLag: true,
-			Judge: judge(false), Steps: watch(stepChecks{}),
+			Judge: newChecker, Steps: watch(stepChecks{}),
 			Asks:   "They choose a value for each instance, apply them in order, and answer the clients.",
 			Faults: cluster.NetFaults, Plots: []cluster.Plot{cluster.LateMessages, cluster.Figure8, latePromises}, Simple: cluster.LeaderCutOff,
 		},
 		{
 			Name: "leader", Points: 20, Seeds: 800, Steered: 600, Clients: cluster.Answered, Leader: true,
-			Judge: judge(false), Steps: watch(stepChecks{leader: true}),
+			Judge: newChecker, Steps: watch(stepChecks{leader: true}),
 			Asks:   "One server leads as long as it works, and the others catch up with it.",
 			Faults: cluster.NetFaults, Plots: []cluster.Plot{cluster.Figure8}, Simple: cluster.LeaderCutOff,
 		},
 		{
 			Name: "persistence", Points: 15, Seeds: 800, Steered: 600, Restarts: true, Clients: cluster.Answered, Leader: true,
-			Judge: judge(false), Steps: watch(stepChecks{leader: true, disk: true}),
+			Judge: newChecker, Steps: watch(stepChecks{leader: true, disk: true}),
 			Asks:   "The same if servers crash and restart.",
 			Faults: allFaults, Plots: []cluster.Plot{messages.VotesForgotten, promisesForgotten}, Simple: cluster.AllRestart,
 		},
 		{
 			Name: "snapshots", Points: 15, Seeds: 800, Steered: 1000, Restarts: true, Clients: cluster.Answered, Leader: true, Snapshots: snapshotEvery,
-			Judge: judge(true), Steps: watch(stepChecks{leader: true, disk: true}),
+			Judge: newChecker, Steps: watch(stepChecks{leader: true, disk: true}),
 			Asks:   "The same with logs that are replaced by snapshots.",
 			Faults: allFaults, Plots: []cluster.Plot{messages.VotesForgotten, messages.SnapshotsForgotten}, Simple: cluster.AllRestart,
 		},

@@ -8,7 +8,7 @@ import (
 )
 
 // checks says what a stage checks beside elections.
-type checks struct{ log, disk, snapshots, reads bool }
+type checks struct{ log, disk, reads bool }
 
 // placed is an entry at an index.
 type placed struct{ index, term uint64 }
@@ -80,9 +80,6 @@ func (c *checker) checkLog(s *cluster.Server) error {
 	defer func() { c.logs[s.ID] = log }()
 	if now.Committed > now.Last || now.Applied > now.Committed {
 		return cluster.Broken(cluster.StateMachineSafety, "%s has lastApplied %d, commitIndex %d, and a log up to %d", name, now.Applied, now.Committed, now.Last)
-	}
-	if c.snapshots && now.Applied+1 > now.First+2*snapshotEvery {
-		return cluster.Broken(cluster.LogIsCompacted, "%s has applied entry %d, but its log still begins with entry %d; it should take a snapshot after every %d entries", name, now.Applied, now.First, snapshotEvery)
 	}
 	// Entries that were there stay as they were, unless the end of the log changed too.
 	same := uint64(len(log))

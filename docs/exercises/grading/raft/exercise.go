@@ -33,14 +33,14 @@ var Exercise = &cluster.Exercise{
 		},
 		{
 			Name: "snapshots", Points: 15, Seeds: 1500, Steered: 450, Restarts: true, Leader: true, Clients: cluster.Answered, Snapshots: snapshotEvery,
-			Judge: judge(checks{log: true, disk: true, snapshots: true}), Steps: watch(checks{log: true, disk: true, snapshots: true}),
+			Judge: judge(checks{log: true, disk: true}), Steps: watch(checks{log: true, disk: true}),
 			Asks:   "The same with logs that are replaced by snapshots.",
 			Faults: allFaults, Plots: []cluster.Plot{messages.VotesForgotten, messages.SnapshotsForgotten}, Simple: cluster.AllRestart,
 			Outage: messages.SnapshotIsNeeded,
 		},
 		{
 			Name: "reads", Points: 15, Seeds: 1500, Steered: 450, Restarts: true, Leader: true, Clients: cluster.Roaming, Snapshots: snapshotEvery,
-			Judge: judge(checks{log: true, disk: true, snapshots: true, reads: true}), Steps: watch(checks{log: true, disk: true, snapshots: true, reads: true}),
+			Judge: judge(checks{log: true, disk: true, reads: true}), Steps: watch(checks{log: true, disk: true, reads: true}),
 			Asks:   "Reads are answered without the log, and are never stale.",
 			Faults: allFaults, Plots: []cluster.Plot{cluster.LeadersDeposed}, Simple: cluster.LeaderCutOff,
 		},

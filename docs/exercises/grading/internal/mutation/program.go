@@ -49,7 +49,7 @@ func mutantZero[T any](T) (zero T) { return zero }
 // mutantTurn ends endless loops. A real grader does that too, but only after some seconds.
 func mutantTurn(turns *int) {
 	*turns++
-	if *turns > 2000 {
+	if *turns > 10_000 {
 		panic("a loop doesn't end")
 	}
 }

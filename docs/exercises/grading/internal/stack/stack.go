@@ -2,21 +2,41 @@
 package stack
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 )
 
-// place matches a line of a file of an exercise, or of a solution. Files in folders below an
-// exercise are ours.
-var place = regexp.MustCompile(`docs/exercises/(?:(\w+)|grading/\w+/(?:solution|answer\d+))/([^/\n]*\.go:\d+)`)
+var (
+	// place matches the folder and the line of a call.
+	place = regexp.MustCompile(`(?m)^\s*(.*)/([^/\n]*\.go:\d+)`)
+	// exercise matches the folder of an exercise, or of a solution. Folders below an exercise are ours.
+	exercise = regexp.MustCompile(`docs/exercises/(\w+|grading/\w+/(solution|answer\d+))$`)
+	ours     = regexp.MustCompile(`docs/exercises/(grading|disk)$`)
+)
+
+// tested is the folder of the package under test, which may be a copy of an exercise in another module.
+var tested, _ = os.Getwd()
+
+// Lines returns the lines of the student's code in a stack trace, such as "raft.go:25", innermost first.
+func Lines(stack string) (lines []string) {
+	for _, m := range place.FindAllStringSubmatch(strings.ReplaceAll(stack, `\`, "/"), -1) {
+		folder, line := m[1], m[2]
+		graded := exercise.MatchString(folder) || folder == filepath.ToSlash(tested)
+		if graded && !ours.MatchString(folder) && !strings.Contains(line, "_test.go:") {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
 
 // InCode says where the student's code is, given a stack trace: " (in raft.go:25)". If it isn't
 // there, the text is empty.
 func InCode(stack []byte) string {
-	for _, m := range place.FindAllStringSubmatch(strings.ReplaceAll(string(stack), `\`, "/"), -1) {
-		if m[1] != "grading" && m[1] != "disk" && !strings.Contains(m[2], "_test.go:") {
-			return " (in " + m[2] + ")"
-		}
+	lines := Lines(string(stack))
+	if len(lines) == 0 {
+		return ""
 	}
-	return ""
+	return " (in " + lines[0] + ")"
 }

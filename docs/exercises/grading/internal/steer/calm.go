@@ -22,6 +22,8 @@ const (
 	calmLatency  = time.Millisecond
 	// A new leader may need a command before it knows what is committed.
 	calmWriteEvery = 2 * time.Second
+	// After a long run, a leader may go back by one entry with each heartbeat, and then send one with each.
+	calmPerEntry = 250 * time.Millisecond
 )
 
 // runCalm delivers each new message and lets each timer expire on time, until all servers have caught up.
@@ -41,18 +43,22 @@ func (w *world) runCalm() {
 	exited := func(m *machine) bool { return m.exited }
 	began := w.now
 	nextWrite := began + calmWriteEvery
-	for messages := 0; w.now < began+calmLength && messages < calmMessages; {
-		if w.broken != nil || !slices.ContainsFunc(w.machines, lags) || slices.ContainsFunc(w.machines, exited) {
+	end := began + calmLength
+	if w.long {
+		end += time.Duration(len(w.clients.operations)) * calmPerEntry
+	}
+	for messages := 0; w.now < end && (w.long || messages < calmMessages); {
+		if w.ended() || !slices.ContainsFunc(w.machines, lags) || slices.ContainsFunc(w.machines, exited) {
 			return
 		}
-		writes := w.now >= nextWrite
+		writes := w.now >= nextWrite && w.now < began+calmLength
 		if writes {
 			nextWrite += calmWriteEvery
 		}
 		messages += len(underWay)
 		underWay = w.runWave(underWay, writes)
 	}
-	if i := slices.IndexFunc(w.machines, lags); i >= 0 && w.broken == nil {
+	if i := slices.IndexFunc(w.machines, lags); i >= 0 && !w.ended() {
 		m := w.machines[i]
 		w.broken = &node.Violation{Invariant: LeftBehind, Detail: fmt.Sprintf(
 			"entry %d is committed, but after %v without a fault, %s has applied only the entries up to %d",
@@ -65,6 +71,9 @@ func (w *world) runCalm() {
 func (w *world) runWave(underWay []*message, writes bool) (sent []*message) {
 	w.now += calmLatency
 	step := func(take func()) {
+		if w.effort.exhausted() {
+			return
+		}
 		w.sent = w.sent[:0]
 		w.calmSteps++
 		take()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"quorumlab/lab/workload"
 	"quorumlab/node"
@@ -34,7 +35,7 @@ type operation struct {
 }
 
 // call returns the operation with a label. It is a repetition if there is one already.
-func (c *clients) call(label int32, reads bool) *operation {
+func (c *clients) call(label int32, reads bool, padding int) *operation {
 	for _, o := range c.operations {
 		if o.label == label {
 			return o
@@ -46,7 +47,7 @@ func (c *clients) call(label int32, reads bool) *operation {
 		request: rsm.Request{Client: rsm.ClientID(number), Sequence: 1, Command: []byte("x"), ReadOnly: reads},
 	}
 	if !reads {
-		o.request.Command = []byte("x=" + strconv.Itoa(number))
+		o.request.Command = []byte("x=" + strconv.Itoa(number) + strings.Repeat("_", padding))
 	}
 	c.operations = append(c.operations, o)
 	return o
@@ -67,8 +68,8 @@ func (c *clients) receive(m node.Message) {
 // checkAnswers checks that no read returns an older value than a client had seen before its call.
 func (w *world) checkAnswers() {
 	c := &w.clients
+	w.narrator.answers(c.answers)
 	for _, o := range c.answers {
-		w.narrator.answers(o)
 		seen := write{command: string(o.request.Command)}
 		if o.request.ReadOnly {
 			seen.command = "x=" + o.result

@@ -24,4 +24,7 @@
 //
 // Some mistakes do harm only after a long chain of steps that are neither rare nor forbidden. So the search
 // begins with runs that follow a script (scripts.go and scripts_held.go).
+//
+// Other mistakes show only beyond a limit of the solution, such as 32 entries in a message. Probes measure
+// these limits (limits.go), and long runs have backlogs of about that size (scripts_long.go).
 package steer

@@ -77,6 +77,7 @@ type disk struct {
 	written, durable files
 	syncing          []files // what each sync under way makes durable, oldest first
 	newest           node.Sync
+	newBytes         int // written since the world last looked
 }
 
 // files are sorted by name. They never change: a write makes a new list.
@@ -138,6 +139,7 @@ func (d *disk) Remove(name string) error {
 }
 
 func (d *disk) put(name string, data []byte) {
+	d.newBytes += len(data)
 	i, found := d.written.find(name)
 	d.written = slices.Clone(d.written)
 	if found {

@@ -25,6 +25,7 @@ type driver struct {
 	group group    // that it reached
 
 	ignoresItself bool // an exchange leaves out the messages that a server sends to itself
+	untilSnapshot int  // the number of commands after which a script expects a snapshot
 }
 
 // group is a set of servers. Bit i stands for the server with the ID i.

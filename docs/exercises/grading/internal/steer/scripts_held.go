@@ -10,12 +10,12 @@ import (
 // driveHeldScript adds one of them to a run. Half of the runs then check that all servers catch up.
 func driveHeldScript(w *world, r *rand.Rand) {
 	drive(w, r, oneOf(r, 0, 0, 0, 20))
-	d := &driver{world: w, r: r}
+	d := &driver{world: w, r: r, untilSnapshot: w.snapshotEvery}
 	scripts := []func(){d.missedElection, d.conflictingLog}
 	if w.Restarts {
 		scripts = append(scripts, d.restartAfterVote)
 	}
-	if w.Snapshots {
+	if w.SnapshotEvery > 0 {
 		scripts = append(scripts, d.lateSnapshot, d.conflictingLog)
 	}
 	if w.ReadsSkipLog {
@@ -77,10 +77,10 @@ func (d *driver) conflictingLog() {
 	old, next := few[0], rest[0]
 	d.electAmong(old, groupOf(d.machines))
 	if d.chance(0.5) { // only the leader learns that these are committed
-		d.pass(d.pass(d.holdRequests(old, d.snapshotEvery, false), d.machines...), old)
+		d.pass(d.pass(d.holdRequests(old, d.untilSnapshot, false), d.machines...), old)
 	}
 	behind := oneOf(d.r, few, few[:1])
-	lost := d.holdRequests(old, oneOf(d.r, 1, 3, 2*d.snapshotEvery+6), false)
+	lost := d.holdRequests(old, oneOf(d.r, 1, 3, 2*d.untilSnapshot+6), false)
 	d.pass(lost, behind...)
 
 	d.electAmong(next, groupOf(rest))
@@ -88,7 +88,7 @@ func (d *driver) conflictingLog() {
 		d.restartAll(rest[:1])
 		d.electAmong(next, groupOf(rest))
 	} else {
-		for range d.snapshotEvery {
+		for range d.untilSnapshot {
 			d.write(next, groupOf(rest))
 		}
 	}
@@ -112,7 +112,7 @@ func (d *driver) lateSnapshot() {
 	m := rest[0]
 	d.electAmong(m, groupOf(d.machines))
 	d.exchange(mostWaves, never)
-	included := d.holdRequests(m, d.snapshotEvery, false)
+	included := d.holdRequests(m, d.untilSnapshot, false)
 	later := d.holdRequests(m, oneOf(d.r, 1, 2), false)
 	answers := d.pass(slices.Concat(included, later), few...)
 	d.pass(d.pass(included, rest...), m)

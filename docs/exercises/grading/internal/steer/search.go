@@ -41,12 +41,17 @@ type plan struct {
 }
 
 // Search makes runs until one breaks a guarantee. Its runs of random moves take the given number of
-// steps, and its scripts about a fifth of that. It calls progress after each run.
-func (s *System) Search(steps int, progress func()) (found Result) {
+// steps, and its scripts about a fifth of that. If the solution has limits, long runs replace some of the
+// random moves.
+func (s *System) Search(steps int) (found Result) {
 	searches := []func() Result{
-		func() Result { return s.searchScripts(driveScript, steps/8, progress) },
-		func() Result { return s.searchScripts(driveHeldScript, steps/16, progress) },
-		func() Result { return s.searchMoves(steps, progress) },
+		func() Result { return s.searchScripts(driveScript, steps/8) },
+		func() Result { return s.searchScripts(driveHeldScript, steps/16) },
+		func() (long Result) {
+			long, steps = s.searchLimits(steps)
+			return long
+		},
+		func() Result { return s.searchMoves(steps) },
 	}
 	for _, search := range searches {
 		before := found.Steps
@@ -59,14 +64,14 @@ func (s *System) Search(steps int, progress func()) (found Result) {
 	return found
 }
 
-func (s *System) searchScripts(script func(*world, *rand.Rand), steps int, progress func()) (found Result) {
+func (s *System) searchScripts(script func(*world, *rand.Rand), steps int) (found Result) {
 	r := rand.New(rand.NewPCG(2, 1))
 	for s.Writes && found.Steps < steps {
 		plans := make([]plan, batches*runsPerBatch)
 		for i := range plans {
 			plans[i] = plan{start: s.emptySchedule(r), seed: r.Uint64(), script: script}
 		}
-		for _, w := range s.runAll(plans, progress) {
+		for _, w := range s.runAll(plans) {
 			found.Steps += w.cost()
 			found.Broken = s.confirm(w, false)
 			if found.Broken != nil {
@@ -79,7 +84,7 @@ func (s *System) searchScripts(script func(*world, *rand.Rand), steps int, progr
 
 // searchMoves makes runs of random moves. If the paper forbids any of their steps, it takes a third as
 // many steps again, all from there on.
-func (s *System) searchMoves(steps int, progress func()) (found Result) {
+func (s *System) searchMoves(steps int) (found Result) {
 	r := rand.New(rand.NewPCG(1, 1))
 	var rare, forbidden starts
 	for extra := 0; found.Steps-extra < steps; {
@@ -91,7 +96,7 @@ func (s *System) searchMoves(steps int, progress func()) (found Result) {
 				plans[i] = plan{start: forbidden.draw(r), seed: r.Uint64(), actions: oneOf(r, 30, 60, 100), watched: true}
 			}
 		}
-		for i, w := range s.runAll(plans, progress) {
+		for i, w := range s.runAll(plans) {
 			found.Steps += w.cost()
 			if suspects {
 				extra += w.cost()
@@ -133,13 +138,13 @@ func (s *System) plan(r *rand.Rand, rare *starts) plan {
 
 func (s *System) emptySchedule(r *rand.Rand) schedule {
 	empty := schedule{servers: oneOf(r, 3, 3, 3, 3, 4, 5, 5, 5)}
-	if s.Snapshots {
+	if s.SnapshotEvery > 0 {
 		empty.snapshotEvery = oneOf(r, 2, 2, 3, 4, 8)
 	}
 	return empty
 }
 
-func (s *System) runAll(plans []plan, progress func()) []*world {
+func (s *System) runAll(plans []plan) []*world {
 	return slices.Concat(parallel.Map(batches, func(batch int) (ended []*world) {
 		for _, p := range plans[batch*runsPerBatch:][:runsPerBatch] {
 			w := s.replay(p.start, p.watched, nil)
@@ -150,7 +155,6 @@ func (s *System) runAll(plans []plan, progress func()) []*world {
 				drive(w, r, p.actions)
 			}
 			ended = append(ended, w)
-			progress()
 		}
 		return ended
 	})...)
@@ -172,16 +176,14 @@ func (s *System) confirm(w *world, watched bool) *Finding {
 const shrinkSteps = 500_000
 
 // shrink removes actions from a schedule, as long as its run still shows something.
-func (s *System) shrink(plan schedule, watched bool, shows func(*world) bool, progress func()) schedule {
+func (s *System) shrink(plan schedule, watched bool, shows func(*world) bool) schedule {
 	steps := 0
 	try := func(shorter schedule) bool {
 		if steps > shrinkSteps {
 			return false
 		}
-		steps += len(shorter.actions)
-		progress()
 		w := s.replay(shorter, watched, nil)
-		steps += w.calmSteps
+		steps += w.cost()
 		if !shows(w) {
 			return false
 		}
@@ -190,8 +192,8 @@ func (s *System) shrink(plan schedule, watched bool, shows func(*world) bool, pr
 	}
 	for before := -1; before != len(plan.actions); {
 		before = len(plan.actions)
-		for _, size := range []int{64, 32, 16, 8, 4, 3, 2, 1} {
-			for end := len(plan.actions); end >= size; end = min(end-max(size/4, 1), len(plan.actions)) {
+		for _, size := range []int{1024, 256, 64, 32, 16, 8, 4, 3, 2, 1} {
+			for end := len(plan.actions); end >= size && steps <= shrinkSteps; end = min(end-max(size/4, 1), len(plan.actions)) {
 				shorter := plan
 				shorter.actions = slices.Concat(plan.actions[:end-size], plan.actions[end:])
 				try(shorter)

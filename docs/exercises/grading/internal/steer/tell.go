@@ -2,6 +2,7 @@ package steer
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"quorumlab/docs/exercises/grading/internal/steps"
@@ -27,10 +28,10 @@ type Step struct {
 	SentIn int     // the number of the step that sent it
 }
 
-// TellBroken shortens a run that breaks a guarantee, and tells it. It calls progress after each try.
-func (f *Finding) TellBroken(progress func()) Story {
+// TellBroken shortens a run that breaks a guarantee, and tells it.
+func (f *Finding) TellBroken() Story {
 	same := func(w *world) bool { return w.broken != nil && w.broken.Invariant == f.Invariant }
-	story := f.system.tell(f.system.shrink(f.schedule, false, same, progress))
+	story := f.system.tell(f.system.shrink(f.schedule, false, same))
 	if story.Broken == nil { // the servers are not deterministic, or the watcher has caught their panic
 		story.Broken = f.Violation
 	}
@@ -38,7 +39,7 @@ func (f *Finding) TellBroken(progress func()) Story {
 }
 
 // TellForbidden does the same for a run up to its first forbidden step.
-func (f *Finding) TellForbidden(progress func()) Story {
+func (f *Finding) TellForbidden() Story {
 	same := func(w *world) bool {
 		if len(w.forbidden) == 0 || w.forbidden[0].Invariant != f.Invariant {
 			return false
@@ -46,7 +47,7 @@ func (f *Finding) TellForbidden(progress func()) Story {
 		w.actions = w.actions[:w.forbidden[0].step]
 		return true
 	}
-	story := f.system.tell(f.system.shrink(f.schedule, true, same, progress))
+	story := f.system.tell(f.system.shrink(f.schedule, true, same))
 	if story.Forbidden == nil {
 		return Story{Forbidden: f.Violation}
 	}
@@ -62,7 +63,26 @@ func (s *System) tell(plan schedule) Story {
 		story.Step = w.forbidden[0].step
 		story.StepText = w.forbidden[0].text
 	}
+	if plan.padding > 0 {
+		story.hidePadding(plan.padding)
+	}
 	return story
+}
+
+var padding = regexp.MustCompile(`_{8,}`)
+
+// hidePadding replaces the padding of commands by its length.
+func (s *Story) hidePadding(bytes int) {
+	hide := func(text *string) { *text = padding.ReplaceAllString(*text, fmt.Sprintf("<%d bytes>", bytes)) }
+	hide(&s.StepText)
+	for i := range s.Steps {
+		hide(&s.Steps[i].Text)
+	}
+	for _, v := range []*node.Violation{s.Broken, s.Forbidden} {
+		if v != nil {
+			hide(&v.Detail)
+		}
+	}
 }
 
 // narrator writes a line for each action. A nil narrator does nothing.
@@ -124,9 +144,20 @@ func (n *narrator) asks(m *machine, o *operation) {
 	}
 }
 
-func (n *narrator) answers(o *operation) {
-	if n != nil {
-		n.say("%s", o.outcome())
+// mostTold is the number of entries or answers that a step lists.
+const mostTold = 4
+
+func (n *narrator) answers(all []*operation) {
+	if n == nil {
+		return
+	}
+	for i, o := range all {
+		switch {
+		case len(all) <= mostTold || i == 0 || i == len(all)-1:
+			n.say("%s", o.outcome())
+		case i == 1:
+			n.say("%d more clients get their answers", len(all)-2)
+		}
 	}
 }
 
@@ -151,7 +182,7 @@ func (n *narrator) tears(m *machine) {
 
 // changes tells what a call has changed on a server.
 func (n *narrator) changes(m *machine, now node.Status) {
-	if n == nil {
+	if n == nil || n.silent {
 		return
 	}
 	var all []string
@@ -200,5 +231,8 @@ func (n *narrator) written(m *machine, now node.Status) (all []string) {
 		}
 	}
 	n.logs[m.id] = log
+	if len(all) > mostTold {
+		return []string{all[0], fmt.Sprintf("does the same for %d more", len(all)-2), all[len(all)-1]}
+	}
 	return all
 }

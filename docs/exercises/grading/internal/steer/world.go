@@ -7,8 +7,10 @@ import (
 	"reflect"
 	"runtime/debug"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"quorumlab/docs/exercises/grading/internal/ending"
 	"quorumlab/docs/exercises/grading/internal/stack"
 	"quorumlab/docs/exercises/grading/internal/steps"
 	"quorumlab/node"
@@ -16,14 +18,20 @@ import (
 
 // System is what is steered.
 type System struct {
-	// New prepares a run. If it is watched, each step is also compared with the paper.
-	New func(servers []node.ID, snapshotEvery int, watched bool) Cluster
+	// New prepares a run. If it is watched, each step is also compared with the paper. A long run
+	// may have any number of steps, and logs of any length.
+	New func(servers []node.ID, snapshotEvery int, watched, long bool) Cluster
+	// Seed makes the long runs of one stage differ from those of the others.
+	Seed   uint64
+	Probes Probes // of all stages; Search needs it
 
 	Writes, Reads bool // what clients ask for
 	ReadsSkipLog  bool
 	Leaders       bool // the servers must elect one; otherwise they may
 	Restarts      bool
-	Snapshots     bool
+
+	SnapshotEvery    int // entries, as the stage suggests; zero is never
+	OwnSnapshotEvery int // the result of ProbeSnapshots if it is higher, or zero
 
 	// Wrote and Committed describe changes of a log, as in cluster.Exercise.
 	Wrote, Committed string
@@ -47,6 +55,9 @@ type Cluster interface {
 type schedule struct {
 	servers, snapshotEvery int
 	actions                []action
+
+	long    bool // it has backlogs, and its effort is limited
+	padding int  // bytes that are added to each command
 }
 
 // action is one step of a schedule. It stays valid if earlier ones are removed.
@@ -109,10 +120,20 @@ type world struct {
 	narrator  *narrator       // or nil
 	visits    []visit
 	calmSteps int
+
+	effort                    effort // of a long run
+	changes                   int    // the number of calls that have changed a log, or how much of it is committed
+	changedAt                 int    // the number of actions at the last change
+	mostAppended, mostApplied int    // entries, in one call
 }
 
-// cost returns the number of steps that the run has taken, with its start.
-func (w *world) cost() int { return 1 + len(w.actions) + w.calmSteps }
+// cost returns the number of steps that the run has taken, with its start. Those of a long run count
+// by their effort.
+func (w *world) cost() int {
+	return 1 + max(len(w.actions)+w.calmSteps, w.effort.nanoseconds/stepNanoseconds)
+}
+
+func (w *world) ended() bool { return w.broken != nil || w.effort.exhausted() }
 
 type forbiddenStep struct {
 	*node.Violation
@@ -126,8 +147,14 @@ const (
 	standstill = 400 * time.Millisecond
 )
 
+var progress atomic.Uint64
+
+// Progress returns a number that rises with each short run, and with each call in a long run.
+func Progress() uint64 { return progress.Load() }
+
 // replay returns the world after a schedule, or after its first broken guarantee.
 func (s *System) replay(plan schedule, watched bool, n *narrator) *world {
+	progress.Add(1)
 	w := &world{System: s, schedule: plan, narrator: n}
 	w.actions = make([]action, 0, len(plan.actions)+longestRun)
 	ids := make([]node.ID, plan.servers)
@@ -135,7 +162,7 @@ func (s *System) replay(plan schedule, watched bool, n *narrator) *world {
 		ids[i] = node.ID(i + 1)
 		w.machines = append(w.machines, &machine{world: w, id: ids[i], random: rand.New(rand.NewPCG(uint64(i), 0))})
 	}
-	w.cluster = s.New(ids, plan.snapshotEvery, watched)
+	w.cluster = s.New(ids, plan.snapshotEvery, watched, plan.long)
 	for _, m := range w.machines {
 		w.boot(m)
 	}
@@ -155,7 +182,7 @@ func (w *world) do(a action) {
 func (w *world) take(a action) {
 	m := w.machines[a.server-1]
 	w.sent = w.sent[:0]
-	if w.broken != nil || m.exited && a.kind != restart {
+	if w.ended() || m.exited && a.kind != restart {
 		return
 	}
 	w.label = a.label
@@ -202,7 +229,9 @@ func (w *world) take(a action) {
 		sent.term = m.status.Term
 		sent.answers = got != nil && got.from == sent.to
 	}
-	w.visit(m, a.kind, got, before)
+	if !w.long {
+		w.visit(m, a.kind, got, before)
+	}
 }
 
 func (w *world) begin(a action) {
@@ -234,7 +263,7 @@ func (w *world) expire(m *machine, t timer, torn bool) {
 const mostDueTimers = 10
 
 func (w *world) request(m *machine, a action) {
-	o := w.clients.call(a.operation, a.reads)
+	o := w.clients.call(a.operation, a.reads, w.padding)
 	w.narrator.asks(m, o)
 	for range mostDueTimers {
 		if t, ok := m.nextTimer(); ok && m.leads() && t.due <= w.now {
@@ -261,7 +290,8 @@ const mostSyncs = 100
 // call calls a server, and lets its disk finish the writes.
 func (w *world) call(m *machine, torn bool, handle func()) {
 	w.callOnce(m, handle)
-	for i := 0; i < mostSyncs && len(m.disk.syncing) > 0 && w.broken == nil && !m.exited; i++ {
+	syncs := len(m.disk.syncing) + mostSyncs
+	for i := 0; i < syncs && len(m.disk.syncing) > 0 && w.broken == nil && !m.exited; i++ {
 		if torn && len(w.sent) > 0 {
 			w.narrator.tears(m)
 			m.disk.crash()
@@ -282,7 +312,7 @@ func (w *world) callOnce(m *machine, handle func()) {
 			w.broken = &node.Violation{Invariant: steps.Panic, Detail: fmt.Sprintf("%s panics%s: %v", steps.Name(m.id), stack.InCode(debug.Stack()), reason)}
 		}
 	}()
-	handle()
+	ending.Guard(handle)
 	w.noteForbidden()
 	if m.exited {
 		return // its state may be half changed
@@ -296,9 +326,28 @@ func (w *world) callOnce(m *machine, handle func()) {
 		w.leaders = append(w.leaders, m)
 	}
 	w.narrator.changes(m, status)
+	before, lastTerm := m.status, m.lastTerm
 	m.status = status
 	m.noteLastTerm()
+	if w.long {
+		w.measure(m, before, lastTerm)
+	}
 	w.checkAnswers()
+}
+
+// measure notes what a call has cost and changed, given the server's status and last term before it.
+func (w *world) measure(m *machine, before node.Status, lastTerm uint64) {
+	progress.Add(1)
+	now := m.status
+	w.effort.addCall(now, w.padding)
+	w.effort.addWrite(m.disk.newBytes)
+	m.disk.newBytes = 0
+	w.mostAppended = max(w.mostAppended, int(now.Last)-int(before.Last))
+	w.mostApplied = max(w.mostApplied, int(now.Applied)-int(before.Applied))
+	if now.Last != before.Last || now.Committed != before.Committed || now.Applied != before.Applied || m.lastTerm != lastTerm {
+		w.changes++
+		w.changedAt = len(w.actions)
+	}
 }
 
 func (w *world) noteForbidden() {
@@ -321,7 +370,8 @@ func (w *world) noteForbidden() {
 	w.forbidden = append(w.forbidden, f)
 }
 
-// mostMessages is far above what a call needs to send, even with one message for each entry and server.
+// mostMessages is far above what a call in a short run needs to send, even with one message for each entry
+// and server.
 const mostMessages = 20_000
 
 func (w *world) send(from *machine, to node.ID, body node.Message) {
@@ -330,7 +380,12 @@ func (w *world) send(from *machine, to node.ID, body node.Message) {
 		return
 	}
 	m := &message{origin: origin{from: from.id, cause: w.label, kind: reflect.TypeOf(body)}, to: to, body: body, step: len(w.actions)}
-	if len(w.sent) == mostMessages {
+	if w.long {
+		w.effort.addMessage(body)
+		if w.effort.exhausted() {
+			return // it is lost
+		}
+	} else if len(w.sent) == mostMessages {
 		panic(fmt.Sprintf("one call sends more than %d messages", mostMessages))
 	}
 	for _, earlier := range slices.Backward(w.sent) {

@@ -1,0 +1,183 @@
+package steer
+
+import (
+	"math/rand/v2"
+	"slices"
+)
+
+// longDriver follows scripts whose backlogs are about as long as a limit of the solution.
+type longDriver struct {
+	*driver
+	limit int // entries
+	// plain means that backlogs just exceed the limit, and that no flow ends at a random moment.
+	plain bool
+}
+
+// driveAround makes a run around a limit. There may be time for only a few, so the scripts take turns by the
+// number of the run, and their first turn is plain.
+func driveAround(w *world, r *rand.Rand, l limit, number int) {
+	d := &longDriver{driver: &driver{world: w, r: r}, limit: l.entries}
+	scripts := []func(){d.staleTail, d.oldBacklog, d.takeOver, d.changingLeaders}
+	if l.snapshot {
+		// Just before the first snapshot, short scripts reach it.
+		d.limit = oneOf(r, 2, 3, 4)
+		d.untilSnapshot = d.limit
+		d.makeLeader(d.anyServer(), d.machines)
+		d.fill(l.entries - d.limit - oneOf(r, 0, 1))
+		scripts = []func(){
+			d.missedSnapshot, d.conflictingLog, d.lateSnapshot, func() { d.candidateBeforeSnapshot(l.entries) },
+			d.missedSnapshot, d.takeOver, d.staleTail,
+		}
+	}
+	d.plain = number < len(scripts)
+	scripts[number%len(scripts)]()
+	drive(w, r, oneOf(r, 0, 0, 40))
+	if w.Leaders && w.padding == 0 && (l.snapshot || d.chance(0.3)) {
+		d.do(action{kind: calm, server: 1})
+	}
+}
+
+// staleTail leaves a minority with a long log whose last entries are never committed. A later leader may go
+// back so far that its message ends before these entries.
+func (d *longDriver) staleTail() {
+	few, rest := d.split()
+	d.makeLeader(few[0], d.machines)
+	d.offer(d.nearLimit(), d.machines, never)
+	d.offer(d.anyAmount(), few, never)
+	for _, m := range rest[:oneOf(d.r, 1, 2, 2, 2, 2)] {
+		d.makeLeader(m, rest)
+		d.offer(oneOf(d.r, 1, 2, 3), rest, never)
+	}
+	if d.chance(0.5) {
+		d.restartAll(few)
+	}
+	d.offer(oneOf(d.r, 0, 1), few, oneOf(d.r, never, d.anyMoment()))
+	d.replaceLeader()
+}
+
+// oldBacklog is Figure 8 of the Raft paper with a backlog. The first leader returns, and a majority confirms
+// old entries before it gets one of the new term.
+func (d *longDriver) oldBacklog() {
+	few, rest := d.split()
+	d.makeLeader(few[0], d.machines)
+	d.offer(oneOf(d.r, 0, 1), d.machines, never)
+	d.offer(d.nearLimit(), few, never)
+	d.makeLeader(rest[0], rest)
+	d.offer(d.anyAmount(), rest[:1], never)
+	voters := slices.Concat(few, rest[len(few):])
+	d.makeLeader(few[0], voters)
+	d.offer(oneOf(d.r, 0, 1), voters, d.untilCommit())
+	d.makeLeader(rest[0], rest)
+	d.offer(1, rest, never)
+}
+
+// takeOver lets a bare majority store a backlog, or a part of it. The others then need it from that majority.
+func (d *longDriver) takeOver() {
+	few, rest := d.split()
+	d.makeLeader(rest[0], d.machines)
+	d.flow(d.machines, never)
+	d.offer(d.nearLimit(), rest, oneOf(d.r, never, d.anyMoment()))
+	d.restartSome()
+	voters := slices.Concat(few, rest[1:])
+	d.makeLeader(few[0], voters)
+	if !few[0].leads() {
+		d.makeLeader(rest[1], voters)
+	}
+	d.offer(d.anyAmount(), voters, never)
+}
+
+// changingLeaders lets random leaders reach random servers, and interrupts them.
+func (d *longDriver) changingLeaders() {
+	for range oneOf(d.r, 2, 3, 4) {
+		_, voters := d.split()
+		d.makeLeader(d.bestOf(voters), voters)
+		few, rest := d.split()
+		d.offer(oneOf(d.r, 1, d.nearLimit()), oneOf(d.r, few, rest, d.machines), d.anyMoment())
+		d.deliverInAnyOrder(d.anyServer())
+		if d.chance(0.3) {
+			d.restartSome()
+		}
+	}
+	d.replaceLeader()
+}
+
+// missedSnapshot lets a minority catch up with a snapshot. It may restart right afterwards, and gets old
+// messages when it has gone on.
+func (d *longDriver) missedSnapshot() {
+	few, rest := d.split()
+	d.makeLeader(few[0], d.machines)
+	d.offer(oneOf(d.r, 0, 2*d.limit+4), few[:1], never)
+	d.makeLeader(rest[0], rest)
+	d.offer(d.limit+1, rest, never)
+	behind := few[0]
+	known := len(behind.inbox)
+	d.flow(few, func() bool { return behind.status.First > 1 })
+	snapshots := slices.Clone(behind.inbox[known:])
+	d.pass(d.sent, d.actor)
+	if d.chance(0.5) {
+		d.restartAll(few)
+	}
+	d.offer(2, d.machines, d.untilChanges(8*d.servers))
+	d.pass(snapshots, behind)
+}
+
+// candidateBeforeSnapshot lets a server run for election that lacks only the last entries of the others'
+// snapshot, which ends at an index.
+func (d *longDriver) candidateBeforeSnapshot(index int) {
+	few, rest := d.split()
+	d.makeLeader(rest[0], d.machines)
+	missing := oneOf(d.r, 1, 1, 1, 2)
+	d.fill(index - missing)
+	d.offer(missing, rest, never)
+	// The answers overtake each other, so it may get a vote before the snapshot.
+	for i := 0; i < 4 && !few[0].leads(); i++ {
+		answers := d.pass(d.holdCampaign(few[0]), d.machines...)
+		slices.Reverse(answers)
+		for _, m := range answers {
+			if !few[0].leads() {
+				d.deliver(m)
+			}
+		}
+	}
+	d.offer(1, d.machines, never)
+}
+
+// replaceLeader lets the other servers go on without the actor.
+func (d *longDriver) replaceLeader() {
+	voters := slices.DeleteFunc(d.byLog(), func(m *machine) bool { return m == d.actor })[:d.majority()]
+	d.makeLeader(d.bestOf(voters), voters)
+	d.offer(1, voters, never)
+}
+
+// bestOf returns the server with the newest log.
+func (d *longDriver) bestOf(servers []*machine) *machine {
+	ranked := slices.DeleteFunc(d.byLog(), func(m *machine) bool { return !slices.Contains(servers, m) })
+	return ranked[len(ranked)-1]
+}
+
+// offer gives the actor some commands, and lets it work with some servers. Mostly its first messages are lost,
+// so that it has to send the backlog at once.
+func (d *longDriver) offer(commands int, servers []*machine, done func() bool) {
+	d.burst(commands)
+	if d.chance(0.7) {
+		d.actor.outbox = slices.DeleteFunc(d.actor.outbox, func(m *message) bool { return m.to != m.from })
+	}
+	d.flow(servers, done)
+}
+
+func (d *longDriver) nearLimit() int {
+	if d.plain {
+		return d.limit + d.limit/16 + 2
+	}
+	return d.limit + oneOf(d.r, -1, 0, 1, 1, 2, 3, d.limit/4+1, d.limit+1)
+}
+
+func (d *longDriver) anyAmount() int { return oneOf(d.r, 1, 1, 2, 3, 5, d.nearLimit()) }
+
+// anyMoment draws the moment at which a flow ends.
+func (d *longDriver) anyMoment() func() bool {
+	if d.plain {
+		return never
+	}
+	return oneOf(d.r, never, d.untilCommit(), d.untilChanges(1+d.r.IntN(4*d.limit)))
+}

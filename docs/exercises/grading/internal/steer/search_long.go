@@ -1,0 +1,70 @@
+package steer
+
+import (
+	"math/rand/v2"
+
+	"quorumlab/internal/system/parallel"
+)
+
+const (
+	longRunsAtOnce = 4 // each may need much memory
+	// A search with few steps has no time for a long probe.
+	stepsPerProbedEntry = 300
+)
+
+// usualLimits stand in for limits that probes can't see.
+var usualLimits = []limit{{entries: smallLimit}, {entries: 20}}
+
+// searchLimits makes long runs around the limits of the solution. Given the steps of the whole search, it also
+// returns how many of them are left for random moves.
+func (s *System) searchLimits(steps int) (found Result, left int) {
+	if !s.Writes {
+		return found, steps
+	}
+	var limits []limit
+	limits, found.Broken = s.limits(min(LargestLimit, steps/stepsPerProbedEntry))
+	share := func(limits []limit, steps int) {
+		for _, l := range limits {
+			if found.Broken == nil {
+				around := s.searchAround(l, steps/len(limits))
+				found.Broken = around.Broken
+				found.Steps += around.Steps
+			}
+		}
+	}
+	left = steps
+	share(usualLimits, steps/32)
+	if s.OwnSnapshotEvery > 0 {
+		share([]limit{{entries: s.OwnSnapshotEvery, snapshot: true}}, steps*3/4)
+		left -= steps / 2
+	}
+	if len(limits) > 0 {
+		share(limits, steps/3)
+		left -= steps / 4
+	}
+	return found, left
+}
+
+func (s *System) searchAround(l limit, steps int) (found Result) {
+	for first := 0; found.Steps < steps; first += longRunsAtOnce {
+		for _, run := range parallel.Map(longRunsAtOnce, func(i int) Result { return s.runAround(l, first+i) }) {
+			found.Steps += run.Steps
+			found.Broken = run.Broken
+			if found.Broken != nil {
+				return found
+			}
+		}
+	}
+	return found
+}
+
+func (s *System) runAround(l limit, number int) Result {
+	r := rand.New(rand.NewPCG(uint64(number), s.Seed))
+	start := schedule{servers: oneOf(r, 3, 3, 3, 3, 3, 5), snapshotEvery: s.SnapshotEvery, long: true, padding: l.padding}
+	if s.SnapshotEvery > 0 && !l.snapshot {
+		start.snapshotEvery = oneOf(r, s.SnapshotEvery, l.entries, 2*l.entries)
+	}
+	w := s.replay(start, false, nil)
+	driveAround(w, r, l, number)
+	return Result{Broken: s.confirm(w, false), Steps: w.cost()}
+}

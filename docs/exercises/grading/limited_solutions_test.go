@@ -1,0 +1,110 @@
+package grading_test
+
+// These edits give the solutions limits, and mistakes that only show beyond a limit. Environment variables
+// switch them on, so one program has them all.
+
+const limitSettings = `"os"
+	"strconv"
+
+	"quorumlab/rsm"
+)
+
+var (
+	mostEntries   = setting("entries", 1<<30) // in a message
+	mostBytes     = setting("bytes", 1<<30)   // of the commands in a message
+	window        = setting("window", 0)      // messages under way
+	snapshotAfter = setting("snapshot", 0)
+	mistake       = os.Getenv("mistake")
+)
+
+func setting(name string, usual int) int {
+	if n, err := strconv.Atoi(os.Getenv(name)); err == nil {
+		return n
+	}
+	return usual
+}
+
+func ownSnapshots(suggested int) int {
+	if suggested == 0 || snapshotAfter == 0 {
+		return suggested
+	}
+	return snapshotAfter
+}
+
+// fitting returns the beginning of a list that fits into a message.
+func fitting[T any](all []T, request func(T) rsm.Request) []T {
+	bytes := 0
+	for i, e := range all {
+		bytes += len(request(e).Command)
+		if i == mostEntries || i > 0 && bytes > mostBytes {
+			return all[:i]
+		}
+	}
+	return all
+}
+
+func mistaken[T any](name string, wrong, right T) T {
+	if mistake == name {
+		return wrong
+	}
+	return right
+}
+`
+
+var commonLimits = []string{
+	"\"quorumlab/rsm\"\n)\n", limitSettings,
+	"machine, snapshotEvery)}", "machine, ownSnapshots(snapshotEvery))}",
+}
+
+var limitEdits = map[string][]string{
+	// With a window, the leader sends several messages at once. After a refusal, it goes back to matchIndex.
+	"raft": {
+		"	s.Env.Send(id, paper.AppendEntries{\n", `for range max(window, 1) {
+			batch := fitting(s.Log[next-s.Log[0].Index:], func(e paper.Entry) rsm.Request { return e.Request })
+			s.Env.Send(id, paper.AppendEntries{
+		`,
+		"slices.Clone(s.Log[next-s.Log[0].Index:])", "slices.Clone(batch)",
+		"Round: s.round,\n	})\n", `Round: s.round,
+			})
+			next += uint64(len(batch))
+			if next > s.LastEntry().Index {
+				break
+			}
+		}
+		`,
+		"		s.NextIndex[from] = max(s.NextIndex[from]-1, s.MatchIndex[from]+1)\n", `if s.NextIndex[from] == s.MatchIndex[from]+1 {
+			return
+		}
+		s.NextIndex[from] = s.MatchIndex[from] + 1
+		`,
+		"min(m.LeaderCommit, match)", `mistaken("commits its whole log", min(m.LeaderCommit, s.LastEntry().Index), min(m.LeaderCommit, match))`,
+		"MatchIndex: match,", `MatchIndex: mistaken("confirms its whole log", s.LastEntry().Index, match),`,
+	},
+	// The window holds proposals back. The other limits are for the answer to CatchUp.
+	"paxos": {
+		"	s.next++\n", `s.next++
+		if window > 0 && len(s.proposed) > window {
+			return
+		}
+		`,
+		"	for _, p := range s.proposed {\n", `for i, p := range s.proposed {
+			if window > 0 && i == window {
+				break
+			}
+		`,
+		"			s.Broadcast(paper.Chosen{Proposal: p.Proposal})\n", `s.Broadcast(paper.Chosen{Proposal: p.Proposal})
+		if window > 0 && len(s.proposed) >= window {
+			s.Broadcast(paper.Accept{Proposal: s.proposed[window-1].Proposal})
+		}
+		`,
+		"	for i := m.Instance; i <= s.Applied; i++ {\n", `missed := s.Log[min(m.Instance, s.Last())-s.Log[0].Instance:]
+		end := m.Instance + uint64(len(fitting(missed, func(e paper.Entry) rsm.Request { return e.Value })))
+		for i := m.Instance; i <= s.Applied && i < end; i++ {
+		`,
+		"	s.Env.Send(from, paper.Promise{", `accepted = mistaken("cuts its promise short", fitting(accepted, func(p paper.Proposal) rsm.Request { return p.Value }), accepted)
+		s.Env.Send(from, paper.Promise{`,
+		"	for s.next <= last {\n", `last = mistaken("recovers only one window", min(last, s.Applied+uint64(window)), last)
+		for s.next <= last {
+		`,
+	},
+}
