@@ -34,8 +34,8 @@ type subject struct {
 
 const (
 	firstLostStage = `x := *grader.Exercise
-		for os.Getenv("snapshot") != "" && x.Stages[0].Snapshots == 0 { // that limit changes nothing here
-			x.Stages = x.Stages[1:]
+		for os.Getenv("snapshot") != "" && x.Stages[0].Snapshots == 0 { // the stages with that limit come first
+			x.Stages = append(x.Stages[1:], x.Stages[0])
 		}
 		stage, rule, after := x.FirstLoss(New, percent)
 		if stage == "" {

@@ -9,7 +9,7 @@ import (
 type longDriver struct {
 	*driver
 	limit int // entries
-	// plain means that backlogs just exceed the limit, and that no flow ends at a random moment.
+	// plain means that backlogs just exceed the limit, and that nothing random interrupts or follows the script.
 	plain bool
 }
 
@@ -31,7 +31,9 @@ func driveAround(w *world, r *rand.Rand, l limit, number int) {
 	}
 	d.plain = number < len(scripts)
 	scripts[number%len(scripts)]()
-	drive(w, r, oneOf(r, 0, 0, 40))
+	if !d.plain {
+		drive(w, r, oneOf(r, 0, 0, 40))
+	}
 	if w.Leaders && w.padding == 0 && (l.snapshot || d.chance(0.3)) {
 		d.do(action{kind: calm, server: 1})
 	}
@@ -111,10 +113,15 @@ func (d *longDriver) missedSnapshot() {
 	d.offer(d.limit+1, rest, never)
 	behind := few[0]
 	known := len(behind.inbox)
+	crashes := d.Restarts && (d.plain || d.chance(0.5))
+	if crashes {
+		d.tears = 1
+	}
 	d.flow(few, func() bool { return behind.status.First > 1 })
+	d.tears = 0
 	snapshots := slices.Clone(behind.inbox[known:])
 	d.pass(d.sent, d.actor)
-	if d.chance(0.5) {
+	if crashes {
 		d.restartAll(few)
 	}
 	d.offer(2, d.machines, d.untilChanges(8*d.servers))
