@@ -103,7 +103,6 @@ import "embed"
 //go:embed internal/tools/seeded/added/kernel/stream.go.txt
 //go:embed internal/tools/seeded/added/kernel/syscalls.go.txt
 //go:embed internal/tools/seeded/added/testing.go.txt
-//go:embed internal/tools/seeded/zz/[^.]*.go
 //go:embed internal/wal/[^.]*.go
 //go:embed internal/worlds/README.md
 //go:embed internal/worlds/cloud/[^.]*.go
