@@ -46,11 +46,12 @@ func (c *Config) claimFolder(ctx context.Context, m *members, security security)
 		return found, fmt.Errorf("--dir: the queue in %s is replicated with %s; add --protocol %[2]s, or choose another folder", c.Dir, found.Protocol)
 	case c.ID == 0 && !slices.Equal(found.Servers, m.all):
 		return found, fmt.Errorf("--dir: %s belongs to a cluster of the servers %v, not %v; choose another folder", c.Dir, found.Servers, m.all)
-	case c.ID == 0 && firstPeers(found.Cluster) != nil && len(c.find("[0-9]*")) < 2:
+	case c.ID == 0 && firstPeers(found.Cluster) != nil && len(c.serverFolders()) < 2:
 		return found, fmt.Errorf("--dir: %s belongs to one server of a cluster; add its --id, and --peers %s", c.Dir, found.Cluster)
 	}
-	if first := firstPeers(found.Cluster); c.ID != 0 && first[node.ID(c.ID)] != "" && !m.overlaps(first) {
-		return found, fmt.Errorf("--peers: %s belongs to the cluster %s; use its addresses, or choose another folder", c.Dir, found.Cluster)
+	// Until a cluster has an ID, only its addresses tell it from others.
+	if first := firstPeers(found.Cluster); found.ID == "" && c.ID != 0 && first[node.ID(c.ID)] != "" && !m.overlaps(first) {
+		return found, fmt.Errorf("--peers: %s belongs to the cluster %s; use its addresses until all servers have run this release, or choose another folder", c.Dir, found.Cluster)
 	}
 	if err := c.ownFolder(); err != nil {
 		return found, err
@@ -69,6 +70,20 @@ func (c *Config) replicaDir(id node.ID) string { return filepath.Join(c.Dir, str
 func (c *Config) find(pattern string) []string {
 	names, _ := fs.Glob(os.DirFS(c.Dir), pattern) // it fails only for an invalid pattern
 	return names
+}
+
+// serverFolders returns the names in the data folder that are numbers of servers. A folder such as 1.old
+// has been moved aside.
+func (c *Config) serverFolders() []string {
+	return slices.DeleteFunc(c.find("[1-9]*"), func(name string) bool {
+		id, err := strconv.Atoi(name)
+		return err != nil || id > maxServerID
+	})
+}
+
+// isUsersFile reports whether a name is not among those that a system puts on a new volume.
+func isUsersFile(name string) bool {
+	return !strings.HasPrefix(name, ".") && !slices.Contains([]string{"lost+found", "System Volume Information", "$RECYCLE.BIN"}, name)
 }
 
 // markLostFolders finds a server of this process whose folder is missing or empty. That server must
@@ -103,7 +118,7 @@ func (c *Config) markLostFolders(m *members) error {
 // ownFolder returns an error if the folder has the data of another server. This one would begin
 // without data, and forget what it has promised.
 func (c *Config) ownFolder() error {
-	servers := c.find("[0-9]*")
+	servers := c.serverFolders()
 	if c.ID == 0 || len(servers) == 0 || slices.Contains(servers, strconv.Itoa(c.ID)) {
 		return nil
 	}
@@ -114,7 +129,7 @@ func (c *Config) newFolder(ctx context.Context, m *members, security security) (
 	if len(c.find("[0-9]*/*-cluster*")) > 0 {
 		return f, fmt.Errorf("--dir: %s has the data of a server, but no %s; copy that from the folder of another server, or restore a backup", c.Dir, manifestFile)
 	}
-	if len(c.find("[^.]*")) > 0 {
+	if slices.ContainsFunc(c.find("*"), isUsersFile) {
 		return f, fmt.Errorf("--dir: %s has other files; choose a new folder", c.Dir)
 	}
 	f, err = c.manifestOfFlags(ctx, m, security)
@@ -133,7 +148,7 @@ func (c *Config) wasRefused(f manifest, m *members) bool {
 	if c.ID == 0 || f.Format == firstFormat || f.ID != "" && !f.Joining || c.hasData() {
 		return false
 	}
-	ownNumber := slices.Equal(c.find("[0-9]*"), []string{strconv.Itoa(c.ID)})
+	ownNumber := slices.Equal(c.serverFolders(), []string{strconv.Itoa(c.ID)})
 	if f.Joining {
 		others := slices.DeleteFunc(slices.Clone(m.all), func(id node.ID) bool { return int(id) == c.ID })
 		return c.Join && (!ownNumber || !slices.Equal(f.Servers, others))
@@ -149,7 +164,7 @@ func (c *Config) hasData() bool {
 
 // renewFolder makes a folder without data belong to what the flags say now.
 func (c *Config) renewFolder(ctx context.Context, m *members, security security) (manifest, error) {
-	for _, name := range c.find("[0-9]*") {
+	for _, name := range c.serverFolders() {
 		dir := filepath.Join(c.Dir, name)
 		lock := flock.New(filepath.Join(dir, ".lock")) // see package host
 		locked, err := lock.TryLock()
@@ -164,7 +179,7 @@ func (c *Config) renewFolder(ctx context.Context, m *members, security security)
 	if err != nil {
 		return f, err
 	}
-	for _, name := range c.find("[0-9]*") {
+	for _, name := range c.serverFolders() {
 		if err := os.RemoveAll(filepath.Join(c.Dir, name)); err != nil {
 			return f, fmt.Errorf("--dir: %w", err)
 		}
