@@ -19,8 +19,8 @@ const (
 	stallInterval = time.Minute
 )
 
-// restoreAdvice is the short form of "Restoring a cluster" in docs/repairs.md.
-const restoreAdvice = "put their own folders back. If those are gone, stop all servers, and give each a copy of the newest intact --dir: " +
+// copyAdvice is the short form of "If only one folder is left" in docs/repairs.md.
+const copyAdvice = "stop all servers, and give each a copy of that --dir: " +
 	"rename the folder in it to that server's number, and remove the files there whose names begin with a dot"
 
 // advice is the part of a member that explains why it doesn't work.
@@ -33,13 +33,16 @@ type advice struct {
 	damagedPeers map[node.ID]bool
 }
 
-// advisingEnv is the Env of the protocol. It adds advice to the reason why the protocol can't start.
-type advisingEnv struct {
+// protocolEnv is the Env of the protocol. It adds labels to its files, and advice to the reason why it
+// can't start.
+type protocolEnv struct {
 	node.Env
 	member *member
 }
 
-func (e advisingEnv) Exit(reason error) {
+func (e protocolEnv) Disk() node.Disk { return e.member.disk }
+
+func (e protocolEnv) Exit(reason error) {
 	e.member.exited = true
 	if e.member.starting {
 		reason = e.member.adviseOnStart(reason)
@@ -54,10 +57,15 @@ func (m *member) adviseOnStart(err error) error {
 		return fmt.Errorf("the disk of %s is full; free some space, and start again: %w", dir, err)
 	case errors.Is(err, node.ErrIO), errors.As(err, new(syscall.Errno)):
 		return fmt.Errorf("check the disk and the permissions of %s: %w", dir, err)
-	case len(m.config.Peers) < 2:
-		return fmt.Errorf("%s can't be used: %w; restore a backup", dir, err)
 	}
-	return fmt.Errorf("%s can't be used: %w; put the right files back, or move that folder away and start again; the others then repair this server", dir, err)
+	remedy := "put the right files back, or move that folder away and start again; the others then repair this server"
+	if len(m.config.Peers) < 2 {
+		remedy = "restore a backup"
+	}
+	if errors.As(err, new(foreignFilesError)) {
+		remedy = "move the whole --dir away before you copy a backup to its place. If you weren't doing that, " + remedy
+	}
+	return fmt.Errorf("%s can't be used: %w; %s", dir, err, remedy)
 }
 
 // explainStall logs why this server gets no work done, if that lasts.
@@ -79,11 +87,7 @@ func (m *member) findStall() (problem string, servers []node.ID) {
 	if successors := m.replacedBy(); successors != nil {
 		return "this server was removed from the cluster; stop it, and send its clients to these servers", successors
 	}
-	members := m.members()
-	if m.lost() {
-		members = slices.Collect(maps.Keys(m.config.Peers))
-	}
-	members = slices.Compact(slices.Sorted(slices.Values(members)))
+	members, diverged := m.expectedMembers(), m.divergedMembers()
 	var damaged, silent, deaf []node.ID
 	for _, id := range members {
 		_, answered := m.answers[id]
@@ -105,8 +109,12 @@ func (m *member) findStall() (problem string, servers []node.ID) {
 		return "these servers reach this one, but don't get its messages; check their addresses in --peers", deaf
 	case m.leader != 0 && !m.awaitsLeader():
 		return "", nil
+	case len(diverged) > 0:
+		return "these servers have another history than this one; start all servers, so that the majority decides. " +
+			"If all are running, choose the right folder, " + copyAdvice, diverged
 	case 2*len(damaged) >= len(members) && len(damaged) > 1:
-		return "too many servers have lost data to repair each other; " + restoreAdvice, damaged
+		return "too many servers have lost data to repair each other; put their own folders back. " +
+			"If those are gone, choose the newest intact one, " + copyAdvice, damaged
 	case len(silent) > 0:
 		return "the queue waits for these servers; start them, or check --peers, --dir and their logs", silent
 	}

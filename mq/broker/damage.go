@@ -18,7 +18,7 @@ type damage struct {
 // inspect logs what is wrong with the folder before the protocol opens it. It reports whether the
 // server has forgotten votes.
 func (m *member) inspect() (lost bool, err error) {
-	disk, log := m.env.Disk(), m.config.Protocol // the log has the name of the protocol
+	disk, log := m.disk, m.config.Protocol // the log has the name of the protocol
 	files, err := disk.List()
 	if err != nil {
 		return false, err
@@ -28,11 +28,12 @@ func (m *member) inspect() (lost bool, err error) {
 		return false, err
 	}
 	m.records = max(end.Last, end.Durable)
-	if end.Last < end.Durable {
-		m.log.Error("records of the log are damaged or missing", "lastRecord", end.Last, "expected", end.Durable)
-	}
+	m.loadHistory(files)
 	if err := m.loadCredentials(files); err != nil {
 		return false, err
+	}
+	if end.Last < end.Durable {
+		m.log.Error("records of the log are damaged or missing", "lastRecord", end.Last, "expected", end.Durable)
 	}
 	lost = slices.Contains(files, wal.LostFile)
 	for _, name := range []string{voteFiles[log], log + "-cluster"} {

@@ -34,7 +34,15 @@ type credentials struct {
 // isCurrent reports whether the cluster needs no upgrade.
 func (c credentials) isCurrent() bool { return c.ID != "" && c.Level == upgrade.Current }
 
-// identityFiles are two copies of the credentials. Releases 0.2 and 0.3 ignore them.
+// savedIdentity says to which cluster a folder belongs, and which files belong to it.
+type savedIdentity struct {
+	credentials
+	Writers []incarnation `json:"writers,omitempty"` // see labels.go
+}
+
+func (s *savedIdentity) isValid() bool { return s.Format > 0 }
+
+// identityFiles are two copies of savedIdentity. Releases 0.2 and 0.3 ignore them.
 var identityFiles = []string{"identity-1", "identity-2"}
 
 // loadCredentials reads the credentials, or makes those of a new folder or of an older release.
@@ -43,12 +51,12 @@ func (m *member) loadCredentials(files []string) error {
 	if m.config.Folder != nil {
 		recordedID = m.config.Folder.ClusterID()
 	}
-	copies := m.readCredentials(files)
-	switch i := slices.IndexFunc(copies, func(c credentials) bool { return c.ID == recordedID }); {
+	copies := m.readIdentities(files)
+	switch i := slices.IndexFunc(copies, func(c savedIdentity) bool { return c.ID == recordedID }); {
 	case recordedID != "" && i >= 0:
-		m.credentials = copies[i]
+		m.credentials = copies[i].credentials
 	case len(copies) > 0:
-		m.credentials = copies[0] // it is written first
+		m.credentials = copies[0].credentials // it is written first
 	case m.isEmpty() && m.config.Folder == nil:
 		m.credentials = credentials{Format: upgrade.Current}
 	case m.isEmpty() && m.config.Folder.Format() >= upgrade.Release04:
@@ -70,26 +78,60 @@ func (m *member) loadCredentials(files []string) error {
 		c.Level = max(c.Level, upgrade.Release03)
 	}
 	m.upgrading = !m.isEmpty() && !c.isCurrent()
-	if slices.Equal(copies, []credentials{c, c}) {
-		m.useCredentials(c)
-		return nil
+	if err := m.beginIncarnation(files, copies, c.Format); err != nil {
+		return err
 	}
 	return m.saveCredentials(c)
 }
 
-// readCredentials returns the copies that can be read.
-func (m *member) readCredentials(files []string) (copies []credentials) {
-	for _, file := range identityFiles {
-		var c credentials
-		content, err := wal.ReadFile(m.env.Disk(), file)
-		switch {
-		case err == nil && json.Unmarshal(content, &c) == nil && c.Format > 0:
-			copies = append(copies, c)
-		case slices.Contains(files, file):
-			m.log.Error("one of two copies is damaged or missing", "file", file)
+// beginIncarnation checks that the files belong to the folder, and lets this process add more. It forgets
+// the incarnations that have no files left.
+func (m *member) beginIncarnation(files []string, copies []savedIdentity, format upgrade.Level) error {
+	var known []incarnation
+	for _, c := range copies {
+		if c.ID == m.credentials.ID {
+			known = append(known, c.Writers...)
 		}
 	}
+	if f := m.config.Folder; f != nil && m.credentials.Level >= upgrade.Release05 && f.Format() < upgrade.Release05 {
+		// A backup of release 0.2 or 0.3 was copied over the folder. It has no identity files to replace these.
+		known = slices.DeleteFunc(known, func(i incarnation) bool { return i == unlabelled })
+	}
+	writers, err := m.disk.checkLabels(files, known)
+	if err != nil {
+		return err
+	}
+	m.incarnation = incarnation(m.env.Rand().Uint64() | 1)
+	m.writers = append(writers, m.incarnation)
+	if format < upgrade.Release05 && !slices.Contains(writers, unlabelled) {
+		m.writers = append(m.writers, unlabelled)
+	}
+	return nil
+}
+
+// readIdentities returns the copies that can be read.
+func (m *member) readIdentities(files []string) (copies []savedIdentity) {
+	for _, file := range identityFiles {
+		var c savedIdentity
+		if !m.readCopy(files, file, &c) {
+			continue
+		}
+		if c.Writers == nil { // release 0.4 has written it
+			c.Writers = []incarnation{unlabelled}
+		}
+		copies = append(copies, c)
+	}
 	return copies
+}
+
+// readCopy decodes a file in JSON, and logs if it is damaged or has the fields of another file.
+func (m *member) readCopy(files []string, file string, value interface{ isValid() bool }) (ok bool) {
+	content, err := wal.ReadFile(m.disk, file)
+	ok = err == nil && json.Unmarshal(content, value) == nil && value.isValid()
+	if !ok && slices.Contains(files, file) {
+		m.log.Error("one of two copies is damaged or missing", "file", file)
+	}
+	return ok
 }
 
 // updateCredentials changes the credentials. If it can't save them, the server exits.
@@ -109,6 +151,7 @@ func (m *member) updateCredentials(c credentials) {
 	if c.Level > before.Level {
 		m.proposeID()
 	}
+	m.proposeHistory()
 }
 
 // saveCredentials makes credentials durable before any peer hears of them. That is rare, so it may wait
@@ -118,7 +161,7 @@ func (m *member) saveCredentials(c credentials) error {
 	if err := m.recordInFolder(c.Format, ""); err != nil {
 		return err
 	}
-	content, err := json.Marshal(c)
+	content, err := json.Marshal(savedIdentity{c, m.writers})
 	if err != nil {
 		return err
 	}
@@ -143,7 +186,10 @@ func (m *member) useCredentials(c credentials) {
 	m.publishLevel(c.Level)
 	m.machine.reported = c.Level >= upgrade.Release04
 	if c.Format >= upgrade.Release04 {
-		m.env.Disk().(interface{ UseCheckedLists() }).UseCheckedLists()
+		m.disk.UseCheckedLists()
+	}
+	if c.Format >= upgrade.Release05 {
+		m.disk.writer = m.incarnation
 	}
 	m.greet()
 }

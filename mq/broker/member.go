@@ -21,6 +21,7 @@ type member struct {
 	newProtocol func(node.Env, rsm.StateMachine) protocol
 
 	env       node.Env
+	disk      *labelledDisk
 	machine   *timedMachine
 	outbox    *outbox
 	callbacks *local.Callbacks
@@ -47,6 +48,7 @@ type member struct {
 	damage
 	witnesses
 	peering
+	histories
 	advice
 }
 
@@ -56,7 +58,7 @@ const (
 	dueTimer                            // something in the queue expires, such as a lease
 	startTimer                          // the other servers should be there
 	alarmTimer                          // the other servers are told whether publishers have to wait
-	upgradeTimer                        // checks the level, the ID and the peers of the cluster
+	upgradeTimer                        // checks the level, the ID, the history and the peers of the cluster
 	lingerTimer                         // a batch waits for more commands
 )
 
@@ -101,7 +103,8 @@ func (m *member) Start() {
 func (m *member) startProtocol() {
 	m.machine.Machine, m.due = mq.New(), 0
 	m.machine.Notify(m.noteGained)
-	m.protocol = m.newProtocol(advisingEnv{m.env, m}, m.machine)
+	m.applied = &hashedMachine{queueMachine: m.machine}
+	m.protocol = m.newProtocol(protocolEnv{m.env, m}, m.applied)
 	m.starting = true
 	m.protocol.Start()
 	m.starting = false
@@ -130,7 +133,7 @@ func (m *member) Receive(from node.ID, message node.Message) {
 	case rsm.Request, rsm.ChangeMembership, rsm.TransferLeadership:
 		m.protocol.Receive(from, message)
 	default:
-		if m.trusts(from) {
+		if m.trusts(from) && !m.lacksCommitted(message) {
 			m.protocol.Receive(from, message)
 		}
 	}
@@ -155,6 +158,8 @@ func (m *member) Timeout(t node.Timer) {
 	case upgradeTimer:
 		m.askUpgrade()
 		m.proposeID()
+		m.proposeHistory()
+		m.saveHistory()
 		m.checkStrangers()
 		m.explainStall()
 	case startTimer:
@@ -208,9 +213,11 @@ func (m *member) observe() {
 		m.subscribers = nil
 		m.tellLeader(watching{Queues: m.watches.All(), On: true})
 		m.proposeID()
+		m.proposeHistory()
 		m.ask()
 	}
 	m.recordID()
+	m.observeHistory()
 	m.sendNews()
 	if due, ok := m.machine.Due(); ok && due != m.due && m.leader == m.env.ID() {
 		m.due = due

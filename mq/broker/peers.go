@@ -27,6 +27,7 @@ type greeting struct {
 	Release  upgrade.Level `json:"release"`
 	Servers  int           `json:"servers"`         // how many it has addresses for
 	Empty    bool          `json:"empty,omitempty"` // its log has never had a record
+	History  history       `json:"history,omitzero"`
 }
 
 // oldGreeting stands for releases 0.2 and 0.3, which send none.
@@ -82,13 +83,17 @@ type peer struct {
 	adopted bool   // see member.adopt
 
 	mismatch string
+	diverged bool // the mismatch is in the history
 	since    time.Duration
-	logged   bool // the mismatch
+	heardAt  time.Duration // only of a stranger
+	logged   bool          // the mismatch
 }
 
 // peering is the part of a member that tells members from strangers.
 type peering struct {
 	credentials credentials
+	incarnation incarnation
+	writers     []incarnation // of the files in the folder
 	idRecorded  bool
 	greeting    greeting
 	greeted     string // the same as text
@@ -106,6 +111,7 @@ func (m *member) greet() {
 		Release:     upgrade.Current,
 		Servers:     len(m.config.Peers),
 		Empty:       m.isEmpty(),
+		History:     m.saved.history,
 	}
 	m.greeted = m.greeting.String()
 	setGreeting(m.env, m.greeted)
@@ -151,7 +157,7 @@ func isClientMessage(message node.Message) bool {
 
 // compare decodes a greeting, and compares it with that of this server.
 func (m *member) compare(text string) *peer {
-	p := &peer{text: text, own: m.greeted, since: m.env.Now()}
+	p := &peer{text: text, own: m.greeted, since: m.env.Now(), heardAt: m.env.Now()}
 	if text == "" {
 		p.greeting = oldGreeting
 	} else if json.Unmarshal([]byte(text), &p.greeting) != nil {
@@ -159,20 +165,31 @@ func (m *member) compare(text string) *peer {
 		return p
 	}
 	p.mismatch = m.greeting.mismatch(p.greeting)
+	if p.mismatch == "" && m.history().contradicts(p.History) {
+		p.mismatch, p.diverged = otherHistory, true
+	}
 	return p
 }
 
 // meet files a machine as a peer or as a stranger. A stranger never replaces the peer with its number.
 func (m *member) meet(from node.ID, text string) *peer {
-	if p := m.strangers[from]; p != nil && p.text == text && p.own == m.greeted {
-		return p
+	known := m.strangers[from]
+	if known != nil && known.text == text && known.own == m.greeted {
+		known.heardAt = m.env.Now()
+		return known
 	}
 	p := m.compare(text)
-	if p.mismatch != "" {
-		m.strangers[from] = p
-	} else {
+	if p.mismatch == "" {
 		m.peers[from] = p
 		delete(m.strangers, from)
+		return p
+	}
+	if known != nil && known.mismatch == p.mismatch { // greetings change whenever a history grows
+		p.since, p.logged = known.since, known.logged
+	}
+	m.strangers[from] = p
+	if p.diverged {
+		m.checkDivergence(p.History)
 	}
 	return p
 }
@@ -193,6 +210,9 @@ func (m *member) checkStrangers() {
 			p.logged = true
 			m.log.Error("a server is ignored; check --dir, --peers and the release of both", "server", id, "reason", p.mismatch)
 		}
+		if p.diverged {
+			continue // see checkDivergence
+		}
 		cluster := p.ID + p.Cluster
 		sizes[cluster]++
 		if p.Release > 0 && len(m.answers) == 0 && sizes[cluster] > max(1, p.Servers/2) {
@@ -209,7 +229,8 @@ func (m *member) strangerError(id node.ID, p *peer) error {
 	case m.isEmpty() && m.credentials.ID == "" && !p.hasFounder(m.env.ID()):
 		return errors.New(problem + "add --join to become a new member. If this --id was used before, correct --dir, or choose a higher --id")
 	case m.isEmpty() && m.credentials.ID == "":
-		return errors.New(problem + "use --peers " + p.Cluster + ", or add --join and a new --id to become a new member")
+		return errors.New(problem + "use --peers " + p.Cluster + ", or add --join and a new --id to become a new member. " +
+			"If the cluster has moved to new addresses, empty --dir, and copy only quorumlab.json of another server into it")
 	}
 	dir := m.config.Dir
 	if m.config.Folder != nil {

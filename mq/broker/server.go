@@ -105,6 +105,8 @@ func (s *Server) newMember(c Config, env node.Env, newProtocol func(node.Env, rs
 		log:         cmp.Or(c.Log, slog.Default()).With("machine", c.ID),
 	}
 	m.machine = &timedMachine{Machine: mq.New(), env: env, log: m.log, members: m.members, peers: make(map[node.ID]*peerClock)}
+	m.applied = &hashedMachine{queueMachine: m.machine}
+	m.disk = &labelledDisk{hostDisk: env.Disk().(hostDisk), protocol: c.Protocol}
 	m.reached = make(chan struct{})
 	m.answers = make(map[node.ID]identity)
 	m.peers = make(map[node.ID]*peer)
@@ -155,7 +157,10 @@ func (s *Server) ExitedWithin(d time.Duration) bool {
 }
 
 // Stop stops the server. Commands without an answer get ErrStopped.
-func (s *Server) Stop() error { return s.host.Stop() }
+func (s *Server) Stop() error {
+	s.host.Do(func(node.Handler) { s.member.saveHistory() }) // a backup may follow
+	return s.host.Stop()
+}
 
 // Done is closed when the server has stopped, because of Stop or an error.
 func (s *Server) Done() <-chan struct{} { return s.host.Done() }

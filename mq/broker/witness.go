@@ -38,8 +38,6 @@ type witnesses struct {
 	awaited []node.ID            // those that the recovery last waited for
 }
 
-func (m *member) numbers() wal.Numbers { return m.env.Disk().(wal.Numbers) }
-
 // seenName is the name of the number of records that a server has reported.
 func seenName(id node.ID) string { return fmt.Sprint("seen-", id) }
 
@@ -59,19 +57,19 @@ func (m *member) reportFor(id node.ID) uint64 {
 // number doesn't show that, because in Paxos it may be only a guess.
 func (m *member) awaitsLeader() bool { return m.damaged && !m.machine.current }
 
-func (m *member) durable() uint64 { return m.numbers().Number(wal.EndName(m.config.Protocol)) }
+func (m *member) durable() uint64 { return m.disk.Number(wal.EndName(m.config.Protocol)) }
 
 // noteRecords remembers the length of a peer's log. A server that has yet to adopt the peer's ID doesn't,
 // because it may end up in another cluster.
 func (m *member) noteRecords(from node.ID, records uint64) {
 	if p := m.peers[from]; p == nil || p.ID == "" || m.credentials.ID != "" {
-		m.numbers().Raise(seenName(from), records)
+		m.disk.Raise(seenName(from), records)
 	}
 }
 
 // testify answers identify.
 func (m *member) testify(to node.ID) {
-	t := &testimony{Loss: wal.Loss{Records: m.numbers().Number(seenName(to))}, Members: m.members(), Clock: m.machine.read()}
+	t := &testimony{Loss: wal.Loss{Records: m.disk.Number(seenName(to))}, Members: m.members(), Clock: m.machine.read()}
 	switch p := m.protocol.(type) {
 	case *raft.Server:
 		t.Loss.Round = uint64(p.Term())
@@ -193,7 +191,7 @@ func (m *member) allAreNew() bool {
 // endRecovery starts the protocol with a loss. The changes of the disk become durable in their order,
 // so LostFile stays until the protocol has saved its new vote.
 func (m *member) endRecovery(loss wal.Loss) error {
-	disk, log := m.env.Disk(), m.config.Protocol
+	disk, log := m.disk, m.config.Protocol
 	damaged, _ := wal.CheckCopies(disk, voteFiles[log])
 	for _, file := range damaged {
 		if err := disk.Remove(file); err != nil {

@@ -1,0 +1,143 @@
+package broker
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/host"
+	"quorumlab/mq"
+	"quorumlab/node"
+	"quorumlab/raft"
+)
+
+// Clusters work, change leaders, and are restored to any earlier state. The complete logs say which
+// histories contradict each other.
+func TestContradictsMeansNoPrefix(t *testing.T) {
+	type replica struct {
+		history
+		log []int
+	}
+	r := rand.New(rand.NewPCG(1, 2))
+	all := []replica{{}}
+	for command := range 200 {
+		next := all[len(all)-1]
+		term := next.Term + uint64(r.IntN(5)/4)
+		if r.IntN(8) == 0 {
+			next = all[r.IntN(len(all))]
+			term = next.Term + 1
+		}
+		next.add(term, fmt.Append(nil, command))
+		next.log = append(slices.Clip(next.log), command)
+		all = append(all, next)
+	}
+	for _, a := range all {
+		for _, b := range all {
+			common := min(len(a.log), len(b.log))
+			if want := !slices.Equal(a.log[:common], b.log[:common]); a.contradicts(b.history) != want {
+				t.Fatalf("contradicts is %v for the logs %v and %v", !want, a.log, b.log)
+			}
+		}
+	}
+}
+
+func TestLongHistory(t *testing.T) {
+	var h history
+	var earlier []history
+	for command := range uint64(4 * keptLeaders) {
+		earlier = append(earlier, h)
+		h.add(command/2, nil)
+	}
+	require.Len(t, h.Leaders, keptLeaders)
+	for _, e := range earlier {
+		require.False(t, h.contradicts(e) || e.contradicts(h), "after %d commands", e.End.Commands)
+		e.add(e.Term+1, []byte("after a restore"))
+		require.Equal(t, e.End.Commands > 2*keptLeaders, h.contradicts(e), "after %d commands", e.End.Commands)
+	}
+}
+
+func TestHistoryIsReplicatedState(t *testing.T) {
+	m := &hashedMachine{queueMachine: mq.New()}
+	declare := mq.Encode(mq.DeclareQueue{Queue: "q"})
+	m.Apply(m.Stamp(declare, 1, 1))
+	old := m.Snapshot()
+	require.Equal(t, m.queueMachine.Snapshot(), old, "older releases read it")
+
+	m.Apply(m.Stamp(firstCommand("ID"), 1, 2))
+	m.Apply(m.Stamp(declare, 1, 3))
+	m.Apply(m.Stamp(declare, 7002, 4))
+	assert.EqualValues(t, 7002, m.history.Term)
+	assert.Len(t, m.history.Leaders, 2)
+
+	restored := &hashedMachine{queueMachine: mq.New()}
+	require.NoError(t, restored.RestoreBlobs(m.SnapshotBlobs()))
+	assert.Equal(t, m.history, restored.history)
+	assert.Equal(t, m.Snapshot(), restored.Snapshot())
+	require.NoError(t, restored.Restore(old))
+	assert.Zero(t, restored.history)
+}
+
+func FuzzRestoreHistory(f *testing.F) {
+	m := &hashedMachine{queueMachine: mq.New()}
+	m.Apply(firstCommand("ID"))
+	snapshot := m.Snapshot()
+	for _, length := range []int{0, 1, 20, len(snapshot) - 1, len(snapshot)} {
+		f.Add(snapshot[:length])
+	}
+	f.Fuzz(func(t *testing.T, snapshot []byte) {
+		restored := &hashedMachine{queueMachine: mq.New()}
+		if restored.Restore(snapshot) != nil {
+			require.Zero(t, restored.history)
+		}
+		require.False(t, restored.history.contradicts(restored.history))
+	})
+}
+
+// startAlone starts the only server of a cluster.
+func startAlone(t *testing.T, protocol, dir string) *Server {
+	l, err := host.Listen("")
+	require.NoError(t, err)
+	s, err := Start(Config{ID: 1, Dir: dir, Listener: l, Peers: map[node.ID]string{1: l.Addr().String()}, Protocol: protocol})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = s.Stop() })
+	return s
+}
+
+// awaitHistory waits until a server has applied a command that is in its history.
+func awaitHistory(t *testing.T, s *Server) {
+	require.Eventually(t, func() (begun bool) {
+		s.host.Do(func(node.Handler) { begun = !s.member.applied.history.isEmpty() })
+		return begun
+	}, time.Minute, time.Millisecond)
+}
+
+// After a start, Raft doesn't know what is committed, and would vote for any log with a higher term.
+func TestCandidateNeedsCommittedEntries(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := startAlone(t, "raft", dir)
+	awaitHistory(t, s)
+	require.NoError(t, s.Stop())
+	s = startAlone(t, "raft", dir)
+	require.True(t, s.host.Do(func(node.Handler) {
+		p := s.member.protocol.(*raft.Server)
+		s.member.Receive(2, identity{})
+		s.member.Receive(2, raft.RequestVote{Term: 9, LastLogTerm: 8, LastLogIndex: 1, Transfer: true})
+		assert.NotContains(t, p.String(), "vote=2")
+		s.member.Receive(2, raft.RequestVote{Term: 9, LastLogTerm: 8, LastLogIndex: p.LastIndex(), Transfer: true})
+		assert.Contains(t, p.String(), "vote=2")
+	}))
+}
+
+func TestLogMustFitSavedHistory(t *testing.T) {
+	t.Parallel()
+	s := startAlone(t, "paxos", t.TempDir())
+	awaitHistory(t, s)
+	s.host.Do(func(node.Handler) { s.member.saved.End.Hash++ })
+	require.ErrorContains(t, s.Stop(), "differs from the commands that it has applied before")
+}

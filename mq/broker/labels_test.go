@@ -1,0 +1,56 @@
+package broker
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/node"
+)
+
+// A single server has no peer to compare with. Older releases write the same files without labels.
+func TestSingleServerRefusesForeignFiles(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, protocol := range Protocols() {
+		own, foreign := t.TempDir(), t.TempDir()
+		for _, dir := range []string{own, foreign} {
+			s := startAlone(t, protocol, dir)
+			awaitHistory(t, s)
+			require.NoError(t, s.Stop())
+		}
+		for _, name := range []string{protocol + ".000001", voteFiles[protocol] + "-2", "history-1"} {
+			file, err := os.ReadFile(filepath.Join(foreign, name))
+			require.NoError(t, err)
+			for _, content := range [][]byte{file, file[labelLength:]} {
+				mixed := t.TempDir()
+				require.NoError(t, os.CopyFS(mixed, os.DirFS(own)))
+				require.NoError(t, os.WriteFile(filepath.Join(mixed, name), content, 0o600))
+				require.ErrorContains(t, startAlone(t, protocol, mixed).Stop(), "from another cluster, server or backup: "+name+";")
+			}
+		}
+	}
+}
+
+func TestDamagedLabelIsRepaired(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := startAlone(t, "raft", dir)
+	awaitHistory(t, s)
+	require.NoError(t, s.Stop())
+	path := filepath.Join(dir, "raft-vote-1")
+	file, err := os.ReadFile(path)
+	require.NoError(t, err)
+	file[len(labelMark)]++
+	require.NoError(t, os.WriteFile(path, file, 0o600))
+
+	s = startAlone(t, "raft", dir)
+	var current incarnation
+	s.host.Do(func(node.Handler) { current = s.member.incarnation })
+	require.NoError(t, s.Stop())
+	file, err = os.ReadFile(path)
+	require.NoError(t, err)
+	require.Equal(t, current.label(), file[:labelLength])
+}
