@@ -135,7 +135,7 @@ func (o *operator) checkSession(m *machine) {
 func (o *operator) makeLeader(m *machine) {
 	peers := make(map[node.ID]string)
 	for _, member := range o.members {
-		peers[node.ID(member.id)] = o.client.Endpoint(member.id, peerPort)
+		peers[node.ID(member.id)] = o.client.Endpoint(member.id, o.peerPort)
 	}
 	client, err := host.Start(host.Config{ID: 5000, Peers: peers, Handler: func(env node.Env) node.Handler {
 		return &leaderChooser{env: env, members: o.members, leader: node.ID(m.id)}

@@ -16,7 +16,10 @@ const (
 )
 
 // harm changes one file of a folder, which has the right contents before.
-type harm func(o *operator, f files, name string, otherServer files)
+type harm func(o *operator, f files, name string, from sources)
+
+// sources are folders to take wrong files from.
+type sources struct{ otherServer, otherCluster files }
 
 type namedHarm struct {
 	name string
@@ -29,7 +32,7 @@ func fileShifts() []shift {
 		o.pressure = true
 		o.harmEveryKind(harms(), 20, 4<<10)
 	}}}
-	for _, h := range append(harms(), namedHarm{"other-server", (*operator).replaceFile}) {
+	for _, h := range append(harms(), replacements()...) {
 		work := func(o *operator) { o.harmEveryKind([]namedHarm{h}, snapshotMessages, snapshotMessageLength) }
 		all = append(all, shift{name: h.name, work: work, nightly: true})
 	}
@@ -38,27 +41,34 @@ func fileShifts() []shift {
 
 func harms() []namedHarm {
 	return []namedHarm{
-		{"damage", func(o *operator, f files, name string, _ files) {
+		{"damage", func(o *operator, f files, name string, _ sources) {
 			if used := len(bytes.TrimRight(f[name], "\x00")); used > 0 {
 				f[name] = bytes.Clone(f[name])
 				f[name][pick(o.r, 0, o.r.IntN(used), used-1)] ^= 1 << o.r.IntN(8)
 			}
 		}},
-		{"shorten", func(o *operator, f files, name string, _ files) {
+		{"shorten", func(o *operator, f files, name string, _ sources) {
 			f[name] = f[name][:o.r.IntN(max(1, len(bytes.TrimRight(f[name], "\x00"))))]
 		}},
-		{"remove", func(_ *operator, f files, name string, _ files) { delete(f, name) }},
-		{"swap-alike", func(o *operator, f files, name string, _ files) {
+		{"remove", func(_ *operator, f files, name string, _ sources) { delete(f, name) }},
+		{"swap-alike", func(o *operator, f files, name string, _ sources) {
 			// Files of the same length are the most easily mistaken for each other.
 			others := slices.DeleteFunc(f.names(), func(other string) bool { return bytes.Equal(f[other], f[name]) })
 			distance := func(other string) int { return max(len(f[other])-len(f[name]), len(f[name])-len(f[other])) }
 			other := slices.MinFunc(others, func(a, b string) int { return distance(a) - distance(b) })
 			f[name], f[other] = f[other], f[name]
 		}},
-		{"swap-any", func(o *operator, f files, name string, _ files) {
+		{"swap-any", func(o *operator, f files, name string, _ sources) {
 			other := pick(o.r, f.names()...)
 			f[name], f[other] = f[other], f[name]
 		}},
+	}
+}
+
+func replacements() []namedHarm {
+	return []namedHarm{
+		{"other-server", func(o *operator, f files, name string, from sources) { o.replaceFile(f, name, from.otherServer) }},
+		{"other-cluster", func(o *operator, f files, name string, from sources) { o.replaceFile(f, name, from.otherCluster) }},
 	}
 }
 
@@ -71,8 +81,7 @@ func (f files) ofKind(kind string) []string {
 	return slices.DeleteFunc(f.names(), func(name string) bool { return kindOf(name) != kind })
 }
 
-// replaceFile takes the file from another server of the cluster. A single file of another cluster's log
-// can go unnoticed, as docs/repairs.md says.
+// replaceFile takes a file of the same kind from another folder.
 func (o *operator) replaceFile(f files, name string, source files) {
 	if alike := source.ofKind(kindOf(name)); len(alike) > 0 {
 		f[name] = source[pick(o.r, alike...)]
@@ -81,6 +90,8 @@ func (o *operator) replaceFile(f files, name string, source files) {
 
 // harmEveryKind harms one file of each kind that a folder has, one after the other.
 func (o *operator) harmEveryKind(harms []namedHarm, messages, length int) {
+	o.found(messages, length)
+	foreign := o.discardCluster()
 	o.found(messages, length)
 	kinds := make(map[string]bool)
 	o.stop(o.members...)
@@ -102,7 +113,7 @@ func (o *operator) harmEveryKind(harms []namedHarm, messages, length int) {
 			if names := wrong.ofKind(kind); len(names) > 0 {
 				name := pick(o.r, names...)
 				fmt.Println("file:", name)
-				h.harm(o, wrong, name, folders[m.id%3])
+				h.harm(o, wrong, name, sources{folders[m.id%3], foreign[m.id-1]})
 			}
 			return wrong
 		}}, pick(o.r, o.members...))

@@ -15,7 +15,7 @@ import (
 
 func shifts() []shift {
 	const year = 365 * 24 * time.Hour
-	return append([]shift{
+	return slices.Concat([]shift{
 		{name: "folders", work: mixUpFolders},
 		{name: "flags", work: mistypeFlags},
 		{name: "founding", work: foundWithOldFolder},
@@ -24,7 +24,7 @@ func shifts() []shift {
 		{name: "snapshot", work: harmSnapshot},
 		{name: "clock-minutes", work: restartWithWrongClock, faults: wrongClock(1, 90*time.Minute)},
 		{name: "clock-years", work: restartWithWrongClock, faults: wrongClock(3, -year)},
-	}, fileShifts()...)
+	}, fileShifts(), restoreShifts())
 }
 
 // renumbered returns a folder as the documented recipe changes it for another server.

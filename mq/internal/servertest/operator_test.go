@@ -28,14 +28,18 @@ type shift struct {
 	faults sim.Schedule
 	// nightly is for a shift that takes too long for every change.
 	nightly bool
+	// bothProtocols is for a shift that needs both for every change.
+	bothProtocols bool
 }
 
-// TestOperator runs each shift with one protocol. They take turns.
+// TestOperator runs most shifts with one protocol. They take turns.
 func TestOperator(t *testing.T) {
 	testflags.OnlySlow(t)
 	for i, s := range shifts() {
-		if !s.nightly {
-			testShift(t, s, broker.Protocols()[i%2], 1)
+		for j, protocol := range broker.Protocols() {
+			if !s.nightly && (s.bothProtocols || j == i%2) {
+				testShift(t, s, protocol, 1)
+			}
 		}
 	}
 }
@@ -55,7 +59,7 @@ func testShift(t *testing.T, s shift, protocol string, seeds int) {
 		t.Skip("package programs needs Linux")
 	}
 	t.Run(s.name+"/"+protocol, func(t *testing.T) {
-		o := &operator{protocol: protocol, device: session{id: "device", version: 5}} // each run gets a new copy
+		o := &operator{protocol: protocol, peerPort: peerPort, device: session{id: "device", version: 5}} // each run gets a new copy
 		for i := range 4 {
 			o.machines = append(o.machines, &machine{id: i + 1})
 		}
@@ -84,6 +88,7 @@ const (
 type operator struct {
 	history
 	protocol string
+	peerPort int
 	client   *programs.Machine
 	r        *rand.Rand
 	machines []*machine // the last one is a spare
@@ -136,7 +141,7 @@ func (o *operator) flags(m *machine) server.Config {
 		c.Simulation.Watch = func(_ context.Context, changed func(resources.Shortage)) { changed(resources.Shortage{High: true}) }
 	}
 	for _, member := range o.members {
-		c.Peers = append(c.Peers, peerFlag(member.id, member.id, peerPort))
+		c.Peers = append(c.Peers, peerFlag(member.id, member.id, o.peerPort))
 	}
 	address := fmt.Sprint("s", m.id)
 	c.Ports = []server.Port{server.AMQP.At(address), server.MQTT.At(address)}
@@ -237,7 +242,7 @@ func (o *operator) try(wrong mistake, m *machine) {
 }
 
 // advice matches a text that tells the operator what to do.
-var advice = regexp.MustCompile(`[;.] (add|check|choose|copy|correct|free|give|install|leave|put|restore|start|stop|use) `)
+var advice = regexp.MustCompile(`[;.] (add|check|choose|copy|correct|free|give|install|leave|move|put|restore|start|stop|use) `)
 
 // awaitOutcome waits until a server is ready, or has told the operator what to do.
 func (o *operator) awaitOutcome(m *machine, mayWait bool) (ready bool) {

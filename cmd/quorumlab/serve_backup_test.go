@@ -1,0 +1,84 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+)
+
+// TestDocumentedBackup types the commands of the manual on each server's machine. The restored cluster has
+// new addresses.
+func TestDocumentedBackup(t *testing.T) {
+	testflags.OnlySlow(t)
+	page, err := os.ReadFile("../../docs/serve.md")
+	require.NoError(t, err)
+	blocks := regexp.MustCompile("(?s)\n## Backups\n.*?```(.*?)```.*?```(.*?)```").FindStringSubmatch(string(page))
+	require.NotNil(t, blocks)
+	backUp, restore := blocks[1], blocks[2]
+
+	for _, protocol := range []string{"raft", "paxos"} {
+		t.Run(protocol, func(t *testing.T) {
+			machines := []string{t.TempDir(), t.TempDir(), t.TempDir()}
+			running := make([]*serveProcess, len(machines))
+			start := func(peers string) amqpClient {
+				for i, dir := range machines {
+					running[i] = startServe(t, currentProgram(t), "--protocol", protocol, "--dir", filepath.Join(dir, "data"), "--id", fmt.Sprint(i+1), "--peers", peers)
+				}
+				for _, p := range running {
+					p.await("The queue is ready")
+				}
+				return running[0].dial()
+			}
+			stopAndType := func(commands string) {
+				for _, p := range running {
+					p.stop()
+				}
+				for _, dir := range machines {
+					shell := exec.Command("sh", "-ec", commands)
+					shell.Dir = dir
+					out, err := shell.CombinedOutput()
+					require.NoError(t, err, "%s", out)
+				}
+			}
+
+			peers := peersFlag(freeAddresses(t, 3))
+			client := start(peers)
+			client.declare("orders", nil)
+			client.publish("", "orders", "saved", nil)
+			stopAndType(backUp)
+
+			client = start(peers)
+			require.Equal(t, []string{"saved"}, client.bodies("orders"))
+			client.publish("", "orders", "later", nil)
+			stopAndType(restore)
+
+			client = start(peersFlag(freeAddresses(t, 3)))
+			require.Equal(t, []string{"saved"}, client.bodies("orders"))
+		})
+	}
+}
+
+// A backup from before the upgrade has no labels, and that of release 0.3 has no identity files either.
+func TestReleasedBackupCopiedOverFolder(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, release := range []string{release03, release04} {
+		dir := filepath.Join(unpackFolder(t, release, "raft", 0), "raft")
+		p := startServe(t, currentProgram(t), "--dir", dir)
+		for id := 1; id <= 3; id++ {
+			p.await(fmt.Sprint("the upgrade is complete machine=", id))
+		}
+		p.dial().declare("later", nil)
+		p.stop()
+
+		out, err := exec.Command("cp", "-r", unpackFolder(t, release, "raft", 0)+"/raft/.", dir).CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		startServe(t, currentProgram(t), "--dir", dir).await("move the whole --dir away")
+	}
+}

@@ -1,0 +1,249 @@
+package servertest
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+func restoreShifts() []shift {
+	return []shift{
+		{name: "restore", work: mixUpBackups, bothProtocols: true},
+		{name: "foreign-log", work: copyForeignLog, bothProtocols: true},
+		{name: "leftovers", work: copyBackupOverFolders},
+		{name: "moving", work: moveCluster},
+		{name: "two-mistakes", work: func(o *operator) { o.makePairsOfMistakes(4) }},
+		{name: "many-mistakes", work: func(o *operator) { o.makePairsOfMistakes(16) }, nightly: true},
+	}
+}
+
+// backup has the folders of all servers, and the messages that they may deliver.
+type backup struct {
+	folders  []files
+	messages map[*message]bool
+}
+
+// backUp copies the folders while all servers are down, and starts these again.
+func (o *operator) backUp() backup {
+	o.stop(o.members...)
+	b := backup{messages: make(map[*message]bool)}
+	for _, m := range o.members {
+		b.folders = append(b.folders, m.backup())
+	}
+	for _, sent := range o.messages {
+		b.messages[sent] = sent.forbidden == ""
+	}
+	o.start(o.members...)
+	return b
+}
+
+// restore takes all servers back to a backup.
+func (o *operator) restore(b backup) {
+	o.stop(o.members...)
+	for i, m := range o.members {
+		m.restore(b.folders[i])
+	}
+	for _, sent := range o.messages {
+		sent.forbidden = ""
+		if !b.messages[sent] {
+			sent.forbidden = "it is not in the backup that was restored"
+		}
+	}
+	o.start(o.members...)
+}
+
+// work publishes messages, and lets the servers note the lengths of each other's logs.
+func (o *operator) work(messages int) {
+	o.publish(pick(o.r, o.members...), messages, 100)
+	time.Sleep(time.Second)
+}
+
+// copiedOver returns a folder after cp -r has copied another one into it.
+func copiedOver(f, source files) files {
+	mixed := make(files)
+	maps.Copy(mixed, f)
+	maps.Copy(mixed, source)
+	return mixed
+}
+
+// movedAside returns a folder after mv data/1 data/1.old.
+func movedAside(f files) files {
+	moved := make(files)
+	for name, content := range f {
+		moved[strings.Replace(name, "/", ".old/", 1)] = content
+	}
+	return moved
+}
+
+// awaitRefusal requires that a server ends with a text.
+func (o *operator) awaitRefusal(m *machine, text string) {
+	if o.awaitOutcome(m, false) {
+		o.checkServer(m)
+		o.fail("Server Explains", "S%d is ready", m.id)
+	}
+	if !strings.Contains(m.refusal.Error(), text) {
+		o.fail("Server Explains", "S%d doesn't say %q, but: %v", m.id, text, m.refusal)
+	}
+}
+
+// mixUpBackups restores the cluster, and later gives one server a backup from before that restore.
+func mixUpBackups(o *operator) {
+	first, second, wrong := o.members[0], o.members[1], o.members[2]
+	o.found(5, 100)
+	monday := o.backUp()
+	o.work(60) // the log is longer than the others will remember
+	tuesday := o.backUp()
+	o.pressure = true
+	o.stop(o.members...)
+	o.start(o.members...)
+	for _, m := range o.members {
+		o.makeLeader(m)
+		o.work(1)
+	}
+	wednesday := o.backUp() // it would win any election, and then send its snapshot
+	o.pressure = false
+	o.restore(monday)
+	o.work(5)
+	o.try(mistake{name: "a backup from before the restore", folder: func(*machine, files) files { return tuesday.folders[2] }}, wrong)
+
+	o.announce("such a backup starts first, and meets only one server")
+	o.stop(o.members...)
+	wrong.restore(wednesday.folders[2])
+	o.start(wrong, first)
+	o.awaitLog("so that the majority decides")
+	if wrong.ready || first.ready || first.refusal != nil {
+		o.fail("Server Explains", "S1 and S3 don't both wait")
+	}
+	o.start(second)
+	o.awaitRefusal(wrong, "mv data/3 data/3.old")
+	refused := wrong.backup()
+	wrong.restore(movedAside(refused))
+	o.start(wrong)
+	o.checkServer(wrong)
+
+	o.announce("the server that was refused had the right data")
+	for i, m := range o.members {
+		wednesday.folders[i] = renumbered(refused, m.id)
+	}
+	o.restore(wednesday)
+	o.checkServer(first)
+}
+
+// copyForeignLog gives a server the log of another cluster. Both are young, so their files fit.
+func copyForeignLog(o *operator) {
+	o.found(30, 100)
+	foreign := o.discardCluster()
+	o.found(5, 100)
+	m := pick(o.r, o.members...)
+	o.announce("the log file of another cluster")
+	o.stop(o.members...)
+	file := o.protocol + ".000001"
+	name := fmt.Sprint(m.id, "/", file)
+	mixed := copiedOver(m.backup(), files{name: foreign[m.id-1][name]})
+	m.restore(mixed)
+	o.start(o.members...)
+	o.awaitRefusal(m, file)
+	if !maps.EqualFunc(mixed, m.backup(), slices.Equal) {
+		o.fail("No Loss", "S%d has changed the folder that it refuses", m.id)
+	}
+	m.restore(movedAside(mixed))
+	o.start(m)
+	o.checkServer(m)
+}
+
+// copyBackupOverFolders restores all servers without removing their folders first.
+func copyBackupOverFolders(o *operator) {
+	o.found(5, 100)
+	saved := o.backUp()
+	for _, pressure := range []bool{false, true} {
+		o.announce(fmt.Sprint("a backup is copied over the folders; snapshots: ", pressure))
+		o.pressure = pressure
+		o.restore(saved)
+		o.work(5)
+		mixed := backup{messages: saved.messages}
+		for i, later := range o.backUp().folders {
+			mixed.folders = append(mixed.folders, copiedOver(later, saved.folders[i]))
+		}
+		o.restore(mixed)
+		for _, m := range o.members {
+			o.awaitRefusal(m, o.protocol+".0000")
+		}
+	}
+	o.restore(saved)
+	o.checkServer(o.members[0])
+}
+
+// moveCluster founds a cluster on new volumes, and restores it at other addresses.
+func moveCluster(o *operator) {
+	for _, m := range o.members {
+		m.restore(files{"lost+found/#12": nil})
+	}
+	o.found(5, 100)
+	saved := o.backUp()
+	o.announce("all addresses are new")
+	o.peerPort++
+	o.restore(saved)
+	o.checkServer(o.members[0])
+
+	o.announce("a server of the moved cluster loses its whole folder")
+	m := o.members[1]
+	o.stop(m)
+	m.restore(nil)
+	o.start(m)
+	o.awaitRefusal(m, "copy only "+manifest)
+	m.restore(withManifest(files{}, saved.folders[0]))
+	o.start(m)
+	o.checkServer(m)
+}
+
+// makePairsOfMistakes draws two mistakes at a time. The operator makes both on one folder, or the second
+// right after the first is fixed. Meanwhile, the cluster is restored to any of its backups.
+func (o *operator) makePairsOfMistakes(pairs int) {
+	o.found(20, 100)
+	folders := [][]files{o.discardCluster()}
+	o.found(5, 100)
+	var backups []backup
+	anyBackup := func(m *machine) files { return pick(o.r, folders...)[m.id-1] }
+	mistakes := o.mistakesWith(anyBackup)
+	for i := range pairs {
+		o.pressure = o.r.IntN(2) == 0
+		backups = append(backups, o.backUp())
+		folders = append(folders, backups[i].folders)
+		if i%2 == 1 {
+			o.announce("the cluster is restored")
+			o.restore(pick(o.r, backups[:i]...))
+		}
+		o.work(1 + o.r.IntN(20))
+		first, second := pick(o.r, mistakes...), pick(o.r, mistakes...)
+		if o.r.IntN(2) == 0 {
+			o.try(first, pick(o.r, o.members...))
+			o.try(second, pick(o.r, o.members...))
+			continue
+		}
+		both := func(m *machine, right files) files { return second.folder(m, first.folder(m, right)) }
+		o.try(mistake{name: first.name + ", and " + second.name, folder: both}, pick(o.r, o.members...))
+	}
+}
+
+func (o *operator) mistakesWith(anyBackup func(*machine) files) []mistake {
+	return []mistake{
+		{name: "any backup", folder: func(m *machine, _ files) files { return anyBackup(m) }},
+		{name: "the inner folder of any backup", folder: func(m *machine, f files) files { return withManifest(anyBackup(m), f) }},
+		{name: "any backup is copied over the folder", folder: func(m *machine, f files) files { return copiedOver(f, anyBackup(m)) }},
+		{name: "one file of any backup", folder: func(m *machine, f files) files {
+			source := anyBackup(m)
+			name := pick(o.r, source.names()...)
+			fmt.Println("file:", name)
+			return copiedOver(f, files{name: source[name]})
+		}},
+		{name: "one file is harmed", folder: func(_ *machine, f files) files {
+			f = maps.Clone(f)
+			name, h := pick(o.r, f.names()...), pick(o.r, harms()...)
+			fmt.Println("file:", name, h.name)
+			h.harm(o, f, name, sources{})
+			return f
+		}},
+	}
+}
