@@ -84,8 +84,7 @@ func (m *member) loadCredentials(files []string) error {
 	return m.saveCredentials(c)
 }
 
-// beginIncarnation checks that the files belong to the folder, and lets this process add more. It forgets
-// the incarnations that have no files left.
+// beginIncarnation checks that the files belong to the folder, and lets this process add more.
 func (m *member) beginIncarnation(files []string, copies []savedIdentity, format upgrade.Level) error {
 	var known []incarnation
 	for _, c := range copies {
@@ -106,7 +105,17 @@ func (m *member) beginIncarnation(files []string, copies []savedIdentity, format
 	if format < upgrade.Release05 && !slices.Contains(writers, unlabelled) {
 		m.writers = append(m.writers, unlabelled)
 	}
+	slices.Sort(known)
+	m.formerWriters = slices.DeleteFunc(slices.Compact(known), func(i incarnation) bool { return slices.Contains(m.writers, i) })
 	return nil
+}
+
+// forgetFormerWriters waits until the server works. Before that, the operator may put missing files back.
+func (m *member) forgetFormerWriters() {
+	if len(m.formerWriters) > 0 && !m.Damaged() && m.machine.current {
+		m.formerWriters = nil
+		_ = m.saveCredentials(m.credentials) // the old files stay valid, and the log reports a failing disk
+	}
 }
 
 // readIdentities returns the copies that can be read.
@@ -161,7 +170,7 @@ func (m *member) saveCredentials(c credentials) error {
 	if err := m.recordInFolder(c.Format, ""); err != nil {
 		return err
 	}
-	content, err := json.Marshal(savedIdentity{c, m.writers})
+	content, err := json.Marshal(savedIdentity{c, slices.Concat(m.writers, m.formerWriters)})
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/mq"
 	"quorumlab/node"
 )
 
@@ -32,6 +33,24 @@ func TestSingleServerRefusesForeignFiles(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestMissingFileCanBePutBack(t *testing.T) {
+	testflags.OnlySlow(t)
+	dir := t.TempDir()
+	for range 2 { // the first segment is then the only file of its incarnation
+		s := startAlone(t, "raft", dir)
+		awaitHistory(t, s)
+		answered := make(chan error)
+		s.Do(mq.DescribeProducer{}, func(_ []byte, err error) { answered <- err })
+		require.NoError(t, <-answered)
+		require.NoError(t, s.Stop())
+	}
+	path, elsewhere := filepath.Join(dir, "raft.000001"), filepath.Join(t.TempDir(), "file")
+	require.NoError(t, os.Rename(path, elsewhere))
+	require.ErrorContains(t, startAlone(t, "raft", dir).Stop(), "is lost")
+	require.NoError(t, os.Rename(elsewhere, path))
+	require.NoError(t, startAlone(t, "raft", dir).Stop())
 }
 
 func TestDamagedLabelIsRepaired(t *testing.T) {

@@ -160,6 +160,7 @@ func (m *member) Timeout(t node.Timer) {
 		m.proposeID()
 		m.proposeHistory()
 		m.saveHistory()
+		m.forgetFormerWriters()
 		m.checkStrangers()
 		m.explainStall()
 	case startTimer:

@@ -92,11 +92,13 @@ type peer struct {
 // peering is the part of a member that tells members from strangers.
 type peering struct {
 	credentials credentials
-	incarnation incarnation
-	writers     []incarnation // of the files in the folder
 	idRecorded  bool
 	greeting    greeting
 	greeted     string // the same as text
+
+	incarnation   incarnation
+	writers       []incarnation // of the files in the folder
+	formerWriters []incarnation // those without files at the start
 
 	peers     map[node.ID]*peer
 	strangers map[node.ID]*peer
