@@ -98,7 +98,7 @@ func (b *childBuilder) buildProgram(ctx context.Context, p program, output strin
 	if targets == nil {
 		targets = []string{"."}
 	}
-	flags := []string{}
+	var flags []string
 	if p.tags != "" {
 		flags = append(flags, "-tags="+p.tags+","+b.Tags)
 	}

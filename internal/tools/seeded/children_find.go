@@ -28,6 +28,10 @@ const notInModule unsupportedProgram = "is not a Go program of this module"
 
 // findProgram returns the source of the binary at a path. A binary says how it was built. Without one, the name decides.
 func findProgram(module, path string) (p program, err error) {
+	path = filepath.Clean(path)
+	if real, err := filepath.EvalSymlinks(module); err == nil && isInside(real, path) { // the user may have come through a link
+		path = module + strings.TrimPrefix(path, real)
+	}
 	info, err := buildinfo.ReadFile(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -72,7 +76,7 @@ func programOfFiles(module, path string) (program, error) {
 		return programAround(file), nil
 	}
 	p, err := programByName(module, path) // the module has moved, or the binary is for another system
-	if err == fs.ErrNotExist || !isInside(module, filepath.Clean(path)) {
+	if err == fs.ErrNotExist || !isInside(module, path) {
 		return p, notInModule
 	}
 	return p, err
@@ -103,7 +107,6 @@ func mainFileOf(binary string) string {
 
 // programByName returns the program that go build would give the name of a binary.
 func programByName(module, path string) (program, error) {
-	path = filepath.Clean(path)
 	if !isInside(module, path) {
 		return program{}, fs.ErrNotExist
 	}

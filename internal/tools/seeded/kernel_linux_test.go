@@ -143,6 +143,10 @@ func TestFindProgram(t *testing.T) {
 	} {
 		assert.Contains(t, fmt.Sprint(findProgram(module, filepath.Join(module, path))), want, path)
 	}
+	link := filepath.Join(t.TempDir(), "link")
+	require.NoError(t, os.Symlink(module, link))
+	assert.Contains(t, fmt.Sprint(findProgram(link, filepath.Join(module, "main", "a"))), "/link/main [a.go")
+
 	p, err := programOfPackage(module, "course/cmd/b")
 	require.NoError(t, err)
 	assert.Equal(t, program{folder: filepath.Join(module, "cmd", "b")}, p)
