@@ -69,6 +69,16 @@ func TestShutdownInControl(t *testing.T) {
 	is(t, read(client), io.EOF)
 }
 
+// TestProbes makes package net open real sockets. With a current go line, Multipath TCP is the default.
+func TestProbes(t *testing.T) {
+	var config net.ListenConfig
+	config.SetMultipathTCP(true)
+	_, err := config.Listen(t.Context(), "tcp", "127.0.0.1:0")
+	check(t, err)
+	_, err = net.InterfaceByName("lo")
+	check(t, err)
+}
+
 func TestLinger(t *testing.T) {
 	client, server := connection(t, "tcp")
 	check(t, server.(*net.TCPConn).SetLinger(0))
