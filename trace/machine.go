@@ -35,6 +35,9 @@ func (m *machine) Send(to node.ID, message node.Message) {
 	if m.Exited != nil {
 		return
 	}
+	if m.world.cluster.tally != nil {
+		m.world.cluster.tally.Sent(m.ID(), message)
+	}
 	if m.world.cluster.Sent != nil {
 		if err := m.world.cluster.Sent(m.ID(), message); err != nil {
 			m.world.fail(err)

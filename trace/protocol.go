@@ -6,6 +6,7 @@ import (
 
 	"quorumlab/node"
 	"quorumlab/rsm"
+	"quorumlab/trace/internal/draft"
 )
 
 // Protocol tells a World how to run a protocol. Only Cluster is necessary.
@@ -45,6 +46,8 @@ type Cluster struct {
 	Sent   func(from node.ID, m node.Message) error
 	// Invariants are those that they check, the most important first.
 	Invariants []node.Invariant
+
+	tally *draft.Tally // only in Synod
 }
 
 // Setting is an argument of the cluster command.

@@ -2,37 +2,61 @@ package trace
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
 	"quorumlab/node"
 	"quorumlab/paxos/synod"
+	"quorumlab/trace/internal/draft"
 )
 
 // Synod is package paxos/synod, which chooses a single value. The first servers are
-// proposers of the values A, B, and so on. The others are acceptors.
+// proposers of the values A, B, and so on. Learners may follow. The others are acceptors.
 var Synod = Protocol{
 	Name:      "synod",
 	Title:     "Paxos for one value",
 	Servers:   5,
 	NoClients: true,
-	Settings:  []Setting{{"proposers=NUMBER", "the first servers propose a value, by default two"}},
-	Cluster: func(members []node.ID, settings map[string]string) (Cluster, error) {
-		config, err := synodRoles(members, settings)
-		var values []synod.Value
-		for _, id := range config.Proposers {
-			values = append(values, synodValue(id))
-		}
-		invariants := synod.NewInvariants(config, values...)
-		return Cluster{Called: invariants.Check, Sent: invariants.Sent, Invariants: invariants.Invariants(), Server: func(env node.Env) node.Handler {
-			if int(env.ID()) <= len(values) {
-				return synod.NewProposer(env, config, synodValue(env.ID()))
-			}
-			return synod.NewAcceptor(env, config)
-		}}, err
+	Settings: []Setting{
+		{"proposers=NUMBER", "the first servers propose a value, by default two"},
+		{"learners=NUMBER", "the next servers learn the chosen value, by default none"},
+		{"draft=" + draft.Names, "a protocol of the course that lacks a rule of Paxos"},
 	},
+	Cluster:    synodCluster,
 	TimerNames: (*synod.Proposer)(nil),
 	Timers:     []TimerCommand{{"timeout", synod.AttemptTimer}},
+}
+
+func synodCluster(members []node.ID, settings map[string]string) (Cluster, error) {
+	config, err := synodRoles(members, settings)
+	if err != nil {
+		return Cluster{}, err
+	}
+	rules := draft.Draft(settings["draft"])
+	cluster := Cluster{tally: draft.NewTally(config)}
+	cluster.Server = func(env node.Env) node.Handler {
+		switch {
+		case slices.Contains(config.Proposers, env.ID()):
+			return rules.Proposer(env, config, synodValue(env.ID()))
+		case slices.Contains(config.Learners, env.ID()):
+			return rules.Learner(env, config)
+		}
+		return rules.Acceptor(env, config)
+	}
+	if rules != "" {
+		cluster.Called = func(node.ID, node.Handler) error { return cluster.tally.Check() }
+		cluster.Invariants = []node.Invariant{draft.OneValue}
+		return cluster, nil
+	}
+	invariants := synod.NewInvariants(config)
+	for _, id := range config.Proposers {
+		invariants.Proposes(synodValue(id))
+	}
+	cluster.Called = invariants.Check
+	cluster.Sent = invariants.Sent
+	cluster.Invariants = invariants.Invariants()
+	return cluster, nil
 }
 
 func synodRoles(members []node.ID, settings map[string]string) (synod.Config, error) {
@@ -43,7 +67,17 @@ func synodRoles(members []node.ID, settings map[string]string) (synod.Config, er
 	if proposers < 1 || proposers > 26 || proposers >= len(members) {
 		return synod.Config{}, fmt.Errorf("%d of %d servers are proposers; type for example: cluster n=5 proposers=2", proposers, len(members))
 	}
-	return synod.Config{Proposers: members[:proposers], Acceptors: members[proposers:], Patience: time.Second, Backoff: time.Millisecond}, nil
+	learners, _ := strconv.Atoi(settings["learners"])
+	if learners < 0 || proposers+learners >= len(members) {
+		return synod.Config{}, fmt.Errorf("learners is %d; type a number from 0 to %d, so that an acceptor is left", learners, len(members)-proposers-1)
+	}
+	return synod.Config{
+		Proposers: members[:proposers],
+		Learners:  members[proposers : proposers+learners],
+		Acceptors: members[proposers+learners:],
+		Patience:  time.Second,
+		Backoff:   time.Millisecond,
+	}, nil
 }
 
 func synodValue(proposer node.ID) synod.Value { return synod.Value(rune('A' + proposer - 1)) }

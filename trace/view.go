@@ -26,6 +26,8 @@ type View struct {
 	// Types are the protocol's message types, see node.MessageLister.
 	Types  []string    `json:"types"`
 	Legend node.Legend `json:"legend"`
+	// Chosen is nil unless the protocol is Synod. Only its drafts can choose more than one value.
+	Chosen []Choice `json:"chosen,omitzero"`
 }
 
 // Server is a server in its current state.
@@ -45,6 +47,8 @@ type Server struct {
 
 	Insight node.Insight `json:"insight"`
 	Waits   bool         `json:"waits"` // the timer of Insight is set
+	// Accepted is the value of an acceptor without a log.
+	Accepted string `json:"accepted,omitempty"`
 	// Disk is the state in which a server that is down has crashed. Of its entries, those up to Stored were synced.
 	Disk   *Server `json:"disk,omitempty"`
 	Stored uint64  `json:"stored"`
@@ -85,6 +89,7 @@ type Action struct {
 func (w *World) View() View {
 	v := View{Servers: []Server{}, Messages: []UnderWay{}, Timers: []Action{}, Actions: []Action{}, Invariants: append([]node.Invariant{}, w.cluster.Invariants...)}
 	v.Types, v.Legend = append([]string{}, w.types...), w.legend
+	v.Chosen = w.choices()
 	if w.broken != nil {
 		v.Broken = oneLine(w.broken.Error())
 		v.Violation, _ = errors.AsType[*node.Violation](w.broken)
@@ -118,6 +123,7 @@ func (w *World) server(m *machine) Server {
 	}
 	if reporter, ok := m.Handler.(node.InsightReporter); ok {
 		s.Insight = reporter.Insight()
+		s.Accepted = s.Insight.Accepted.Command
 		s.Waits = s.Insight.Timeout > 0 && slices.ContainsFunc(m.Timers, func(t fakemachine.Timer) bool { return t.ID == s.Insight.Timer })
 	}
 	reporter, ok := m.Handler.(node.StatusReporter)

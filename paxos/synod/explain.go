@@ -33,9 +33,10 @@ func (p *Proposer) Insight() node.Insight {
 			}
 		}
 	case proposing:
-		in.Summary = fmt.Sprintf("proposes %v, %d of %d accepted", p.proposal, len(p.accepted), len(p.config.Acceptors))
+		// More acceptors may have accepted than the proposer has heard from.
+		in.Summary = fmt.Sprintf("proposes %v, answers: %d", p.proposal, len(p.accepted))
 	case done:
-		in.Summary = fmt.Sprintf("%s is chosen", p.proposal.Value)
+		in.Summary = fmt.Sprintf("has learned %s", p.proposal.Value)
 	}
 	return in
 }
@@ -45,7 +46,7 @@ func (l *Learner) Insight() node.Insight {
 	if l.learned == "" {
 		return node.Insight{Role: "learner"}
 	}
-	return node.Insight{Role: "learner", Summary: fmt.Sprintf("%s is chosen", l.learned)}
+	return node.Insight{Role: "learner", Summary: fmt.Sprintf("has learned %s", l.learned)}
 }
 
 // Legend implements node.LegendReporter.
@@ -76,3 +77,6 @@ func (m Accepted) Explain() string { return fmt.Sprintf("an acceptance of %v", m
 
 // Explain implements node.Explainer.
 func (m Nack) Explain() string { return fmt.Sprintf("a rejection of %v", m.Number) }
+
+// Explain implements node.Explainer.
+func (m Ask) Explain() string { return "a request to propose again" }

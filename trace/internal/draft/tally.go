@@ -1,0 +1,73 @@
+package draft
+
+import (
+	"fmt"
+	"slices"
+
+	"quorumlab/node"
+	"quorumlab/paxos/synod"
+)
+
+// OneValue is the goal of all drafts. They break the invariants of package synod sooner, before a
+// student can see any harm.
+var OneValue = node.Invariant{Name: "Only One Value", Text: "At most one value is ever chosen."}
+
+// Tally sees all acceptors at once, which no machine can. So it knows when a value is chosen.
+type Tally struct {
+	Chosen []Choice // one for each value, the oldest first
+
+	config   synod.Config
+	accepted map[synod.Proposal][]node.ID
+}
+
+// Choice is a value, and the first majority that has accepted it with the same number.
+type Choice struct {
+	Value synod.Value
+	By    []node.ID
+}
+
+// NewTally returns the tally for one run of a draft, or of Paxos.
+func NewTally(config synod.Config) *Tally {
+	return &Tally{config: config, accepted: make(map[synod.Proposal][]node.ID)}
+}
+
+// Sent must be called for every message that a machine sends.
+func (t *Tally) Sent(from node.ID, m node.Message) {
+	switch m := m.(type) {
+	case synod.Accepted:
+		t.count(from, m.Proposal)
+	case Accepted:
+		t.count(from, synod.Proposal{Value: m.Value})
+	}
+}
+
+func (t *Tally) count(acceptor node.ID, p synod.Proposal) {
+	t.accepted[p] = add(t.accepted[p], acceptor)
+	wasChosen := slices.ContainsFunc(t.Chosen, func(c Choice) bool { return c.Value == p.Value })
+	if !wasChosen && isMajority(t.config, t.accepted[p]) {
+		t.Chosen = append(t.Chosen, Choice{p.Value, slices.Clone(t.accepted[p])})
+	}
+}
+
+// Check returns a violation of OneValue, or nil.
+func (t *Tally) Check() error {
+	if len(t.Chosen) < 2 {
+		return nil
+	}
+	detail := fmt.Sprintf("%s is chosen, although %s was chosen before", t.Chosen[1].Value, t.Chosen[0].Value)
+	return &node.Violation{Invariant: OneValue.Name, Detail: detail}
+}
+
+// Learned returns the value that a machine knows to be chosen, or "".
+func Learned(h node.Handler) synod.Value {
+	switch h := h.(type) {
+	case interface{ Learned() synod.Value }:
+		return h.Learned()
+	case interface{ Done() (synod.Value, bool) }:
+		value, done := h.Done()
+		if done {
+			return value
+		}
+	}
+	return ""
+}
