@@ -12,20 +12,24 @@
     pen.line(Array.from({ length: steps + 1 }, (_, i) => [x + radius * Math.sin(angle(i)), y - radius * Math.cos(angle(i))]), style);
   }
 
+  /** A server has the colour of its term, and an acceptor that of its value: A looks like term 1. @param {SceneServer} s */
+  const colourOf = (s) => play.termColour(s.accepted ? String(s.accepted.charCodeAt(0) % 32) : s.term);
+
   /** @type {(pen: any, s: SceneServer, at: Point, ring: Ring, selected: boolean) => void} */
   function drawServer(pen, s, [x, y], { radius, size, servers }, selected) {
     const ink = play.colour(s.up ? "ink" : "muted"), leads = s.kind === play.role.leader, counts = s.needed > 0 || s.votes.length > 0;
     pen.circle(x, y, radius + 8, { fill: play.colour("paper"), stroke: selected && play.colour("accent"), width: 2 });
     pen.circle(x, y, radius, {
-      fill: s.up ? play.termColour(s.term) : play.colour("ground"), stroke: leads || counts ? ink : play.colour("muted"),
+      fill: s.up ? colourOf(s) : play.colour("ground"), stroke: leads || counts ? ink : play.colour("muted"),
       width: leads ? radius * 0.13 : counts ? 2 : 1, dash: s.up && !counts ? [] : [5, 4],
     });
     if (s.timer) drawTimer(pen, [x, y], radius + 4.5, s.timer, { stroke: play.colour(s.timer < 0.15 ? "bad" : "timer"), width: clamp(radius * 0.11, 3, 4.5) });
     // A small circle has room for the term or for the votes.
     const small = Math.max(size * 0.85, 10), term = radius < (counts ? 30 : 18) ? "" : play.textWidth(s.term, small) < radius * 1.65 ? s.term : play.termNumber(s.term);
-    const name = Math.max(radius * 0.56, 11), base = term || counts ? y - radius * (term && counts ? 0.16 : 0.04) : y + name * 0.36;
+    const name = Math.max(radius * 0.56, 11), base = term || counts || s.accepted ? y - radius * (term && counts ? 0.16 : 0.04) : y + name * 0.36;
     pen.text(x, base, s.name, { fill: ink, size: name, bold: true, align: "middle" });
     if (term) pen.text(x, base + small * 1.2, term, { fill: ink, size: small, align: "middle", max: radius * 1.65 });
+    if (s.accepted) pen.text(x, base + radius * 0.52, s.accepted, { fill: ink, size: size * 1.1, align: "middle", max: radius });
     if (!counts) return;
     const step = Math.min(radius * 0.26, radius * 1.2 / servers.length), dots = Math.max(s.needed, s.votes.length);
     for (let i = 0; i < dots; i++) {

@@ -1,6 +1,6 @@
 "use strict";
 // The cluster on the page, and what the user can do in it: click a server, a link or a message, or draw a wall.
-// Servers have buttons on the picture, for fingers, keyboards and screen readers. So have messages that wait.
+// Servers have buttons on the picture, for fingers, keyboards and screen readers. So have messages that stand still.
 
 /**
  * @typedef {object} ClusterHandlers
@@ -8,6 +8,7 @@
  * @property {(message: SceneMessage, scene: Scene) => void} pick
  * @property {(servers: number[]) => void} split
  * @property {() => boolean} live whether pick and split work
+ * @property {() => boolean} [paused] whether the messages of a run stand still
  * @property {string} invitation says what a click on a message does
  */
 (() => {
@@ -60,9 +61,10 @@
       scene.servers.forEach((s, server) => spot({ kind: "server", server }, ring.servers[server], Math.max(2 * ring.radius, 44),
         `${s.name}: ${[s.role, s.up && s.term].filter(Boolean).join(", ")}`, selected.kind === "server" && selected.server === server));
       if (ring.clients) spot({ kind: "client" }, ring.clients, Math.max(ring.size * 4, 44), "Clients", selected.kind === "client");
-      const name = (/** @type {number} */ machine) => scene.servers[machine]?.name ?? "a client";
-      for (const { message: m, at } of scene.still ? /** @type {PlacedMessage[]} */ (messages) : []) {
-        spot({ kind: "message", id: m.id }, at, 26, `From ${name(m.from)} to ${name(m.to)}: ${m.text}`, selected.id === m.id, () => this.handlers.pick(m, scene));
+      const name = (/** @type {number} */ machine) => scene.servers[machine]?.name ?? scene.clients;
+      const standStill = scene.still || (this.handlers.live() && this.handlers.paused?.());
+      for (const { message: m, at } of standStill ? /** @type {PlacedMessage[]} */ (messages) : []) {
+        spot({ kind: "message", id: m.id }, at, scene.still ? 26 : 44, `From ${name(m.from)} to ${name(m.to)}: ${m.text}`, selected.id === m.id, () => this.handlers.pick(m, scene));
       }
       for (const key of old) { this.spots.get(key)?.remove(); this.spots.delete(key); }
     }
@@ -124,6 +126,7 @@
         select: play.select, invitation: "Click to see its fields.", live: () => index === 0 && play.state.runs[0].recording.live,
         split: ([server, ...others]) => play.act({ kind: "split", server, with: others }),
         pick: play.pickMessage,
+        paused: () => !play.state.playing,
       });
       this.index = index;
     }

@@ -23,6 +23,8 @@
     [["+", "="], "Zoom in", () => play.zoom(0.5)],
     [["-"], "Zoom out", () => play.zoom(2)],
     [["1", "2", "3", "4", "5", "6", "7", "8", "9"], "Select a server", (e) => server(Number(e.key) - 1)()],
+    [["m"], "Select the next message; with Shift, the previous one", (e) => play.pickNextMessage(e.shiftKey ? -1 : 1)],
+    [["Delete", "Backspace"], "Lose the selected message", () => play.loseSelected()],
     [["Esc", "Escape"], "Select nothing", () => play.select({ kind: "none" })],
     [["k"], "Crash the selected server, or restart it", () => play.crashSelected()],
     [["u"], "Undo the last change", () => play.find("#undo").click()],

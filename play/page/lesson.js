@@ -34,6 +34,7 @@
   async function open(run) {
     opened = undefined;
     steps.begin([]);
+    toldStep = -1; // the step of this run may have the same index as that of the last one
     play.introduce({ shows: run.shows, buttons: run.buttons });
     await untilIdle();
     if (wanted !== run) return;

@@ -57,6 +57,16 @@
     const state = s.up ? (index <= s.committed ? "committed" : "open") : index <= s.stored ? "stored" : "unsynced", small = Math.max(size * 0.8, 10);
     pen.box(x, y, width, height, styleOf(state, entry.term));
     const both = entry.term && entry.text && height > size + small + 4 && play.textWidth(entry.text, small * 0.9) <= max;
+    const halves = entry.text.split("->"); // a change, such as a joint configuration
+    if (!both && halves.length === 2 && height > small * 2) {
+      halves.forEach((half, i) => pen.text(middle, y + height / 2 + small * (i * 1.15 - 0.25), half, { fill, size: small, align: "middle", max }));
+      return;
+    }
+    const line = `${entry.term}: ${entry.text}`;
+    if (!both && entry.term && entry.text && play.textWidth(line, small) <= max) {
+      pen.text(middle, y + height / 2 + small * 0.36, line, { fill, size: small, align: "middle", max });
+      return;
+    }
     if (both) pen.text(middle, y + height / 2 + small * 1.02, entry.text, { fill, size: small, align: "middle", max });
     pen.text(middle, y + height / 2 + size * (both ? -0.1 : 0.36), entry.term || entry.text, { fill, size: entry.term || !play.shows("terms") ? size * 1.05 : small, bold: Boolean(entry.term), align: "middle", max });
   }

@@ -38,8 +38,8 @@
 
   /** @param {SceneMessage} message */
   play.pickMessage = ({ id, from, to }) => {
-    if (state.selected.id === id) return play.offers("drop") && play.loseSelected();
-    wasPlaying = state.playing;
+    if (state.selected.id === id) return play.loseSelected();
+    if (state.playing || state.selected.kind !== "message") wasPlaying = state.playing;
     play.pause();
     return play.busy(async () => {
       const fields = await play.call("fields", { link: state.runs[0].recording.link, at: Math.ceil(state.time), id });
@@ -47,8 +47,20 @@
     });
   };
 
+  /** Selects the next or the previous message. Heartbeats come last. @param {number} direction */
+  play.pickNextMessage = (direction) => {
+    if (!state.runs[0].recording.live || play.service.shown()) return;
+    const drawn = underWay().filter((m) => m.from !== m.to && m.part < (m.lostAt ?? Infinity));
+    const all = [...drawn.filter((m) => !m.routine), ...drawn.filter((m) => m.routine)];
+    if (direction < 0) all.reverse();
+    const current = all.findIndex((m) => m.id === state.selected.id);
+    const next = (current + 1) % all.length;
+    if (all.length && next !== current) play.pickMessage(all[next]);
+  };
+
   play.loseSelected = async () => {
-    const { id, from, to } = state.selected;
+    const { kind, id, from, to } = state.selected;
+    if (kind !== "message" || !play.offers("drop")) return;
     const onLink = underWay().filter((m) => m.from === from && m.to === to).sort((a, b) => a.id - b.id);
     const place = onLink.findIndex((m) => m.id === id);
     play.select({ kind: "none" });

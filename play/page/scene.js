@@ -11,6 +11,7 @@
  * @property {string} role
  * @property {string} term
  * @property {string} summary see node.Insight; of the disk if the server is down
+ * @property {string} [accepted] the value of an acceptor in step mode, such as "A"
  * @property {string} trouble the kind of a fault that affects it
  * @property {number} timer the part of its timer that is left; 0 if it isn't set
  * @property {number[]} votes

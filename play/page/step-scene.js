@@ -8,6 +8,7 @@
       ...play.fromInsight(s.up ? s.insight : { summary: kept.insight.summary }), name: s.name, up: s.up, kind: play.role[s.role] || 0,
       role: s.up ? s.insight.role || s.roleName || s.text : "down", term: kept.termName, trouble: "", timer: s.waits ? 0.8 : 0, // time stands still
       first: kept.first && Math.max(kept.first, 1), last: kept.first && kept.first + kept.entries.length - 1, committed: s.committed, stored: s.stored,
+      accepted: s.accepted,
       entry: (/** @type {number} */ i) => kept.entries[i - kept.first] || null,
     });
   }

@@ -9,11 +9,13 @@
   let replaced = null; // what was shown before a command replaced the rest of a trace
   let views = [], selected = { kind: "none" };
   let calls = Promise.resolve();
+  let pending = 0; // the number of calls that have not ended
   let ahead = null; // the next moment, which is asked for while the user looks at this one
 
   // run asks the engine, after the calls before, and shows the result. values returns the arguments.
   // It resolves to whether the call succeeded.
   function run(values) {
+    pending++;
     calls = calls.then(async () => {
       const wanted = values();
       if (!wanted) return false;
@@ -25,7 +27,7 @@
       draw(before && now.at === before.at + 1);
       ahead = coming() ? { of: now, result: play.call("step", current({ at: now.at + 1 })).catch(() => null) } : null;
       return true;
-    }).catch((e) => { tell(e.message, true); return false; });
+    }).catch((e) => { tell(e.message, true); return false; }).finally(() => { pending--; });
     return calls;
   }
   const current = (more) => ({ protocol: now.protocol, trace: now.trace, at: now.at, ...more });
@@ -147,6 +149,7 @@
     const message = messages.find((m) => m.id === selected.id);
     if (selected.kind === "message" ? !message : selected.server >= servers.length) selected = { kind: "none" };
     if (now.view.broken) play.showTools(true);
+    fill(find("chosen"), now.view.chosen ?? null, play.chosenBoxes);
     paint(moves);
     fill(find("choices"), choices(), showChoices);
     play.setText(find("facts"), message ? message.text : selected.kind === "server" ? describe(servers[selected.server])
@@ -256,6 +259,7 @@
         make("select", { class: "step-example", "aria-label": "Example", change: (e) => openExample(e.target.value).catch(failed) }, make("option", { value: "" }, "Examples")),
         make("p", { class: "step-comment" })),
       make("div", { class: "run" }, ...views.map((view) => view.root)),
+      make("dl", { class: "step-chosen", "aria-live": "polite" }),
       make("p", { class: "step-told sentence", role: "status", "aria-live": "polite" }, "Loading …"),
       make("div", { class: "step-choices actions", role: "group", "aria-label": "What can happen next" }), make("p", { class: "step-facts note" }),
       make("div", { class: "step-controls transport", role: "group", "aria-label": "Steps" },
@@ -291,6 +295,7 @@
   play.step = Object.assign(play.step || {}, {
     open(section) { if (!root) build(section); },
     hide() { if (root) setPlaying(false); },
+    idle: () => pending === 0,
     moment: () => now.at,
     goTo(at) { setPlaying(false); return goTo(() => at); },
     repaint() { if (now) paint(); },
