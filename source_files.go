@@ -136,7 +136,17 @@ import "embed"
 //go:embed paxos/[^.]*.go
 //go:embed paxos/synod/[^.]*.go
 //go:embed paxos/synod/testdata/traces/chosen-value-stands
+//go:embed paxos/synod/testdata/traces/draft-ask-at-once
+//go:embed paxos/synod/testdata/traces/draft-ask-in-turn
+//go:embed paxos/synod/testdata/traces/draft-first-report
+//go:embed paxos/synod/testdata/traces/draft-keep-first
+//go:embed paxos/synod/testdata/traces/draft-keep-last
+//go:embed paxos/synod/testdata/traces/draft-no-disk
+//go:embed paxos/synod/testdata/traces/draft-one-proposer
 //go:embed paxos/synod/testdata/traces/duel
+//go:embed paxos/synod/testdata/traces/highest-number
+//go:embed paxos/synod/testdata/traces/promise
+//go:embed paxos/testdata/traces/gap
 //go:embed paxos/testdata/traces/howard-mortier
 //go:embed paxos/testdata/traces/phases
 //go:embed play/[^.]*.go
@@ -155,6 +165,7 @@ import "embed"
 //go:embed play/page/compare.js
 //go:embed play/page/controls.js
 //go:embed play/page/gestures.js
+//go:embed play/page/header.css
 //go:embed play/page/history/history.css
 //go:embed play/page/history/history.js
 //go:embed play/page/history/index.html
@@ -192,6 +203,7 @@ import "embed"
 //go:embed play/page/spacetime.js
 //go:embed play/page/start.js
 //go:embed play/page/state.js
+//go:embed play/page/step-chosen.js
 //go:embed play/page/step-scene.js
 //go:embed play/page/step.css
 //go:embed play/page/step.js
@@ -262,12 +274,16 @@ import "embed"
 //go:embed raft/testdata/traces/membership-2015
 //go:embed raft/testdata/traces/membership-2015-fixed
 //go:embed raft/testdata/traces/newer-snapshot-during-transfer
+//go:embed raft/testdata/traces/no-gap
+//go:embed raft/testdata/traces/old-leader-commits
 //go:embed raft/testdata/traces/prevote-rejoin
 //go:embed raft/testdata/traces/read-index
+//go:embed raft/testdata/traces/snapshot
 //go:embed raft/testdata/traces/snapshot-install
 //go:embed raft/testdata/traces/split-vote
 //go:embed raft/testdata/traces/transfer
 //go:embed raft/testdata/traces/transfer-after-snapshot
+//go:embed raft/testdata/traces/two-majorities
 //go:embed report/[^.]*.go
 //go:embed report/frame.html
 //go:embed report/report.css
@@ -399,6 +415,7 @@ import "embed"
 //go:embed scenarios/story/[^.]*.go
 //go:embed sim/[^.]*.go
 //go:embed trace/[^.]*.go
+//go:embed trace/internal/draft/[^.]*.go
 //go:embed trace/tracetest/[^.]*.go
 //go:embed transactions/[^.]*.go
 var Source embed.FS
@@ -462,8 +479,10 @@ var Exercises embed.FS
 //go:embed docs/course/08-cut-off.png
 //go:embed docs/course/08a-why-queues.md
 //go:embed docs/course/09-a-queue.md
+//go:embed docs/course/09-snapshots.md
 //go:embed docs/course/10-a-replicated-queue.md
 //go:embed docs/course/10-a-replicated-queue.svg
+//go:embed docs/course/10-members.md
 //go:embed docs/course/11-routing.md
 //go:embed docs/course/11a-real-code.md
 //go:embed docs/course/12-mqtt.md

@@ -22,6 +22,8 @@ var challenges = map[string]challenge{
 	"raft":            {within: "sandbox/raft/", reached: overwritten, solved: "A leader replaced an entry that was never committed."},
 	"paxos":           {within: "sandbox/paxos/", reached: electedWithoutValue, solved: "The new leader learns the command from the acceptors."},
 	"cut-off":         {within: "sandbox-reads/raft/", reached: readWaits, solved: "The old leader can't confirm that it leads, so it doesn't answer."},
+	"snapshots":       {within: "step/raft/", shown: firstLeaderInstallsSnapshot, solved: "S1 has the result of commands whose entries it never got."},
+	"members":         {within: "step/raft/", shown: committedWithoutOldMembers, solved: "The cluster works without any of its first three servers."},
 
 	"why-queues":         {within: "queue-simple/", lacks: overloadIsHandled, solved: "A short queue keeps the wait short, and the producer knows which orders were refused."},
 	"a-queue":            {within: "queue-", reached: processedTwice, solved: "One message was processed twice: at least once, not exactly once."},

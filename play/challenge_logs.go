@@ -1,10 +1,14 @@
 package play
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"quorumlab/lab"
 	"quorumlab/node"
+	"quorumlab/raft"
+	"quorumlab/trace"
 )
 
 // logPlace is an index or slot in the log of one server.
@@ -91,4 +95,37 @@ func electedWithoutValue(r *Run) (time.Duration, bool) {
 		}
 	}
 	return 0, false
+}
+
+func firstLeaderInstallsSnapshot(s Steps) bool {
+	return slices.ContainsFunc(s.Moments[:s.At], func(m Moment) bool {
+		return strings.Contains(m.Results, "S1 "+string(raft.MarkSnapshotInstalled))
+	})
+}
+
+// committedWithoutOldMembers wants the first three servers down, and a committed entry that none of them has.
+func committedWithoutOldMembers(s Steps) bool {
+	const oldMembers = 3
+	servers := s.View.Servers
+	if len(servers) < oldMembers {
+		return false
+	}
+	for _, old := range servers[:oldMembers] {
+		if old.Disk == nil {
+			return false
+		}
+	}
+	return slices.ContainsFunc(servers[oldMembers:], func(server trace.Server) bool {
+		term := termAt(server, server.Committed)
+		isOld := slices.ContainsFunc(servers[:oldMembers], func(old trace.Server) bool { return termAt(*old.Disk, server.Committed) == term })
+		return term != "" && !isOld
+	})
+}
+
+// termAt returns the term of an entry, or "" if the server doesn't have it.
+func termAt(s trace.Server, index uint64) string {
+	if index < s.First || index-s.First >= uint64(len(s.Entries)) {
+		return ""
+	}
+	return s.Entries[index-s.First].Term
 }

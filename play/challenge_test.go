@@ -32,6 +32,10 @@ const (
 
 	bothProposers = "step/synod/-1/cluster+n=5+proposers=2;"
 	onlyS3HasA    = "deliver+from=1+to=3;deliver+from=1+to=4;deliver+from=3+to=1;deliver+from=4+to=1;deliver+from=1+to=3;"
+
+	withSnapshots = "step/raft/-1/cluster+n=3+snapshot=4;timeout+server=1;deliver;"
+	duringChange  = "step/raft/-1/cluster+n=3+machines=5;timeout+server=1;deliver;change+server=1+servers=(1,4,5);"
+	oldOnesCrash  = "stop+server=1;stop+server=2;stop+server=3;"
 )
 
 // The ranges cover at least one interval between heartbeats, or between polls of a consumer.
@@ -68,6 +72,12 @@ var rightAnswers = []rightAnswer{
 	{"cut-off", "hint", inReads + "partition,start={0},side=S1;request,at={400},from=C1,to=S2;request,at={900},from=C1,to=S1", 400, 460, 12},
 	{"cut-off", "the write waits for the election", inReads + "partition,start={0},side=S1;request,at={10},from=C1;request,at={990},from=C1,to=S1", 400, 460, 20},
 	{"cut-off", "the new leader crashes", inReads + "partition,start=400ms,side=S1;request,at=700ms,from=C1,to=S2;crash,start={0},target=S2;request,at=900ms,from=C1,to=S1", 800, 1000, 100},
+
+	{"snapshots", "S1 only misses messages", withSnapshots + "timeout+server=3;deliver;request+server=3;request+server=3;deliver+only=(2,3);drop;heartbeat+server=3;deliver", 0, 0, 1},
+
+	{"members", "S5 is elected", duringChange + "deliver;" + oldOnesCrash + "timeout+server=5;deliver", 0, 0, 1},
+	{"members", "the election comes first", duringChange + "deliver;timeout+server=4;deliver;" + oldOnesCrash + "request+server=4;deliver", 0, 0, 1},
+	{"members", "S1 has a longer log", duringChange + "deliver;request+server=1;drop;" + oldOnesCrash + "timeout+server=4;deliver", 0, 0, 1},
 
 	{"a-queue", "hint", inQueue + "action,at=1s,target=C1,do=publish;action,at={0},target=C2,do=lose-ack", 1010, 2010, 500},
 	{"a-queue", "a pause", inQueue + "action,at=1s,target=C1,do=publish;pause,start={0},end={4000},target=C2", 1100, 2000, 450},

@@ -32,10 +32,25 @@ var claims = map[string][][]claim{
 		says("No server has crashed", "!crashed"),
 	}},
 	"04-one-value": {{
-		says("S3 and S4 answer with a *Promise*, and have accepted nothing so far.", "S3 -> S1 Promise.*nothing", "S4 -> S1 Promise.*nothing"),
-		says("S1 proposes A with *Accept*, and both accept it.", `S3 -> S1 Accepted\(.*=A`, `S4 -> S1 Accepted\(.*=A`),
-		says("S4 reports that it has accepted A.", "S4 -> S2 Promise.*=A", "S5 -> S2 Promise.*nothing"),
-		says("S2 proposes A, although it wanted B", "now: S2.* of B", `!Accept\(.*=B`, `S2 -> S4 Accept\(.*=A`),
+		says("Only now does S1 know that A is chosen.", "!known to .S", "S4 -> S1 Accepted", showing("A by [S3 S4] known to [S1]")),
+	}, {
+		says("S3 and S4 ignore the other value. Nothing can be chosen", "!picture: [AB]", `S4 Accept\(A`, `S3 Accept\(B`, "!picture: [AB]", "S3 acceptor: accepted A", "S4 acceptor: accepted B", "S5 down"),
+	}, {
+		says("the two proposers disagree", "VIOLATION", "S1.*has learned A", "S2.*has learned B"),
+	}, {
+		says("This run begins when S3 and S4 have accepted A.", "now: S3.*accepted A", "now: S4.*accepted A"),
+		says("S4 reports A, and S5 reports nothing.", `S4 -> S2 Report\(A`, `S5 -> S2 Report\(nothing`),
+		says("S2 proposes A, although it wanted B", "now: S2.* of B", `S2 -> S4 Accept\(A`, "!VIOLATION"),
+	}, {
+		says("hears of no value either", `!Report\([AB]`, "VIOLATION"),
+	}, {
+		says("S3 has promised only 1.1, so it still accepts A.", "!VIOLATION", "S3.*promised 1.1, accepted 1.1=A", "S4.*promised 1.2, accepted 1.2=B"),
+	}, {
+		says("S3 reports `1.1=A`, and S4 reports `1.2=B`.", `S3 -> S1 Promise\(2.1, accepted 1.1=A`, `S4 -> S1 Promise\(2.1, accepted 1.2=B`, `Accept\(2.1=A`, "VIOLATION"),
+	}, {
+		says("S1 gets the same two reports.", "S3 -> S1 Promise.*1.1=A", "S4 -> S1 Promise.*1.2=B", `Accept\(2.1=B`, "!VIOLATION"),
+	}, {
+		says("It has forgotten its promise, and B.", "now: S4.*promised 1.2, accepted 1.2=B", "VIOLATION", "S4.*promised 1.1, accepted 1.1=A"),
 	}},
 	"05-a-leader": {{
 		says("The timer of S4 expires first.", "S1 crashed", "!candidate", "S4 became candidate of term 2", "!became candidate"),
@@ -50,11 +65,25 @@ var claims = map[string][][]claim{
 		says("sends entry 2 again", "rejected", "S3 has entry 2 of term 1"),
 	}, {
 		says("A server with a newer entry could still be elected and overwrite it.", "S1 became leader of term 4", "S5 became leader of term 5"),
+	}, {
+		says("S4 and S5 elect S2 in term 2. S1 and S3 don't hear of that.", "S4 -> S2.*granted=true", "S5 -> S2.*granted=true", "S1 leader term=1", "S3 follower term=1"),
+		says("S1 commits it and answers its client", "!client", "S2 became leader", "S1 -> client.* ok", "!VIOLATION"),
 	}},
 	"07-paxos": {{
 		says("The run begins without a leader.", "!is leader", `← S1 Prepare\(`),
 		says("With the promises of a majority, S1 leads.", "Promise", "!became leader", "Promise", "S1 became leader"),
 		says("S1 sends Accept for slot 1, without another Prepare.", "S1 became leader", "!Prepare", `Accept\(1\.1 1=`, "Accepted", "Accepted", "C1 ← S1 Reply.* ok"),
+	}, {
+		says("all three servers know that the command c1 is chosen", "now: S1 leader.*chosen 1", "now: S2.*chosen 1", "now: S3.*chosen 1"),
+		says("Prepare names the first slot whose chosen value the candidate doesn't know.", `S2 Prepare\(2.3 from 2`, "!Prepare"),
+		says("The promise of S2 reports c3, and nothing for slot 2.", `S2 -> S3 Promise.*accepted=\[3=7/3@1.1\]`),
+		says("No client got an answer for c2 or c3", "!client"),
+	}, {
+		says("Neither c2 nor c3 is applied.", `!picture:.*c[23][^;]*\|`),
+		says("No client got an answer for c2 or c3", "!client"),
+	}, {
+		says("so it asks for the chosen ones", `S1 Heartbeat\(2.3 chosen=3\)$`, `S1 -> S3 CatchUpRequest\(from 2`),
+		says("S2 has accepted both values in this leader's ballot", "!S2 -> S3 CatchUpRequest"),
 	}, {
 		says("Here is the request of lesson 1 with Paxos.", "now: S1 is leader", "S1 ← C1 Request", `← S1 Accept\(`, `C1 x: write\("1"\): ok`),
 	}},
@@ -65,12 +94,28 @@ var claims = map[string][][]claim{
 		says("S1 hears of term 2 and follows", "recovery", "S1 stepped down", "S1 has entry 2 of term 2"),
 		says("disappears from both logs", "recovery", "S2 has entry 2 of term 2"),
 	}},
+	"09-snapshots": {{
+		says("No snapshot was sent.", "now: S3 down", "!InstallSnapshot", "S1 raft: snapshot taken", "!InstallSnapshot", "S2 raft: snapshot taken"),
+	}, {
+		says("It refuses the next heartbeat, because it lacks entry 4.", "S3 -> S1.*prev=4 rejected, continue from 2"),
+		says("it travels in chunks", "S3 InstallSnapshot.*done=false", "S3 InstallSnapshot.*done=true"),
+	}},
+	"10-members": {{
+		says("whose logs are empty", `now: S1 leader.*members=\[1 2 3\]$`, "now: S4.*log=0/0", "now: S5.*log=0/0"),
+		says("S4 confirms it, and the change is done.", "!S[23] -> S1.*match=3", "S4 -> S1.*match=3", "!match", "AdminReply.* ok"),
+	}, {
+		says("S2 and S3 are cut off, and never hear of the change.", "!VIOLATION", `^S2 leader.*members=\[1 2 3\]$`, `^S3.*members=\[1 2 3\]$`),
+		says("The change was never confirmed", "!AdminReply"),
+	}},
 	"09-a-queue": {{
 		says("Only now does the queue delete it.", "m1 stored to queue orders", "m1 delivered to C2", "m1 processed to C2", "m1 acknowledged", "!m1 delivered"),
 	}, {
 		says("The queue waits until the lease has run out, and then delivers m1 to C3.", "m1 delivered to C2", "C2 crashed", "!m1 (delivered|processed)", "m1 expired", "m1 delivered to C3", "m1 processed to C3"),
 	}, {
 		says("the work was done twice", "m1 processed to C3", "m1 processed to C2", `C2 .*acknowledge.*: ok false`),
+	}, {
+		says("C1 publishes m1 and then m2", "m1 stored", "m2 stored", "C2 crashed"),
+		says("C2 gets m1 again, and processes it after m2.", "m1 delivered to C2", "!m1 (processed|expired)", "m2 processed to C2", "m1 expired", "m1 processed to C2"),
 	}},
 	"10-a-replicated-queue": {{
 		says("The leader crashes, and the others elect a new one.", "m1 delivered to C2", `S\d crashed`, "became leader", "m1 processed"),
@@ -114,6 +159,8 @@ var claims = map[string][][]claim{
 	}, {
 		says("A majority stores the second entry", "now: S1 leader term=4.*commit=0", "now: S2.*log=2/2", "now: S3.*log=2/2", "now: S5.*log=2/3", "S5 became leader"),
 	}, {
+		says("B is chosen, and A is still under way.", "now: S2.*has learned B", `S3 Accept\(A`, "VIOLATION.*A is chosen"),
+	}, {
 		says("S1 and S2 interrupt each other", "now: S1.*preparing 2.1", "now: S2.*proposing in 1.2", "now: S3.*promised 2.1, accepted nothing"),
 	}, {
 		says("so the leader stays", "now: S1 leader term=1", "now: S3.*term=1", "!S1 stepped down"),
@@ -122,6 +169,39 @@ var claims = map[string][][]claim{
 	}, {
 		says("C3 has received the message in the meantime", "m1 processed to C2", `C2 .*acknowledge.*: ok false`),
 	}},
+}
+
+// otherEndings has what lessons say about runs that they don't show. Each continues an example with other commands.
+var otherEndings = []struct {
+	lesson, link, commands string
+	claim                  claim
+}{
+	{"04-one-value", "step/draft-one-proposer/3", "drop",
+		says("If every answer were lost, A would still be chosen.", showing("A by [S3 S4] known to []"))},
+	{"04-one-value", "step/promise/15", "deliver",
+		says("refuses A with a *Nack*", "S4 -> S1 Nack")},
+	{"04-one-value", "step/promise/13", "crash server=4; deliver",
+		says("Rule 5", "S4 -> S1 Nack", "!VIOLATION")},
+	{"04-one-value", "step/promise/5", "deliver from=1 to=5 nth=2; state",
+		says("Accepting n also promises n.", "now: S5.*promised 0.0", "!Prepare", "S5.*promised 1.1, accepted 1.1=A")},
+	{"04-one-value", "step/promise/5", "drop; crash server=1; deliver",
+		says("A proposer never uses a number twice", `!Prepare\(1.1`, `Prepare\(2.1`)},
+	{"04-one-value", "step/promise/5", "deliver from=1 to=3; stop server=1; stop server=4; deliver only=(2,3,5)",
+		says("A new attempt with S3 and S5 settles it.", showing("A by [S3 S5] known to [S2]"))},
+	{"04-one-value", "step/synod/1/cluster+n=5+proposers=1+learners=1", "deliver only=(1,3,4); drop; timeout server=2; deliver",
+		says("it asks a proposer for another attempt", "S2 -> S1 Ask", `Prepare\(2.1`, showing("A by [S3 S4] known to [S1 S2]"))},
+	{"05-a-leader", "step/old-leader-commits/32", "drop; request server=1; deliver",
+		says("it can't commit a *new* entry", "!client.* ok", "S1 stepped down", "!client.* ok")},
+	{"09-snapshots", "step/snapshot/35", "duplicate from=1 to=3; deliver from=3 to=1 nth=2; request server=1; deliver from=1 to=3 nth=2; deliver from=1 to=3",
+		says("it ignores the snapshot", "snapshot installed", "S3 InstallSnapshot", "!snapshot installed", `picture:.*; # # # # \| c4$`)},
+	{"09-snapshots", "step/paxos/1/cluster+n=3+snapshot=1", "stop server=3; timeout server=1; deliver; request server=1; deliver; stop server=2; start server=3; timeout server=3; deliver",
+		says("It reports that these slots are chosen, and the candidate has to catch up.", "S1 -> S3 Promise.*chosen=1", "!no-op", "S1 -> S3 .*Snapshot", "!no-op")},
+	{"10-members", "step/two-majorities/38", "heal; heartbeat server=2; deliver; state",
+		says("S1 uses the old configuration again", "S1 raft: entries replaced", `S1 follower.*members=\[1 2 3\]$`)},
+	{"10-members", "step/joint-consensus/10", "change server=1 servers=(2,3); deliver",
+		says("without counting its own copy, and steps down", "!stepped down", "S2 -> S1.*match=2", "!stepped down", "S3 -> S1.*match=2", "S1 stepped down")},
+	{"10-members", "step/joint-consensus/10", "stop server=2; stop server=3; change server=1 servers=(1); deliver",
+		says("A change needs a majority of the old members.", "S3 is down", "!AdminReply.* ok")},
 }
 
 // longRuns has what lessons say about the runs of their pictures.

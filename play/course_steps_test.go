@@ -24,18 +24,96 @@ var stepEvents = map[string][]string{
 	},
 	"02-a-bad-network":   {"S3 → C1 Reply.*not leader", "S1 → C1 Reply.* ok", "S1 ✗ C1 Reply", "C1 → S1 Request", "S1 → C1 Reply.* ok"},
 	"03-what-is-correct": {"S1 → C1 Reply.*sequence=2", "S1 cut off", "S2 → C1 Reply.* ok", `read\(\): ok "1"`},
-	"04-one-value":       {"S1 -> S4 Prepare", "S1 -> S4 Accept", "S2 -> S5 Prepare", "S5 -> S2 Promise"},
-	"05-a-leader":        {"S1 crashed", "S4 became candidate", "S3 ← S4 RequestVote", "S4 became leader"},
+	"04-one-value": {
+		`S3 Accept.*` + showing("nothing"),
+		`S4 Accept.*` + showing("A by [S3 S4] known to []"),
+		showing("A by [S3 S4] known to [S1]"),
+		showing("A by [S3 S4] known to [S1 S2]"),
+
+		`S2 -> S4 Accept.*` + showing("nothing"),
+		`ok.*` + showing("nothing"),
+		`S4 -> S2 Accepted.*` + showing("nothing"),
+
+		showing("A by [S3 S4] known to [S1]"),
+		showing("A by [S3 S4] known to [S1]; B by [S4 S5] known to [S2]"),
+
+		`S2 -> S5 Query.*` + showing("A by [S3 S4] known to [S1]"),
+		`S5 -> S2 Report.*` + showing("A by [S3 S4] known to [S1]"),
+		showing("A by [S3 S4] known to [S1 S2]"),
+
+		`S4 -> S1 Report.*` + showing("nothing"),
+		showing("B by [S4 S5] known to [S2]"),
+		showing("B by [S4 S5] known to [S2]; A by [S3 S4] known to []"),
+
+		`S4 -> S1 Promise.1.1.*` + showing("nothing"),
+		`Accepted.1.2=B.*` + showing("B by [S4 S5] known to [S2]"),
+		`S1 -> S3 Accept.*` + showing("B by [S4 S5] known to [S2]"),
+		`S1 -> S4 Accept.*` + showing("B by [S4 S5] known to [S2]"),
+
+		`S4 Prepare.2.1.*` + showing("B by [S4 S5] known to [S2]"),
+		showing("B by [S4 S5] known to [S2]; A by [S3 S4] known to []"),
+
+		`S4 -> S1 Promise.*` + showing("B by [S4 S5] known to [S2]"),
+		showing("B by [S4 S5] known to [S1 S2]"),
+
+		`ok.*` + showing("B by [S4 S5] known to [S2]"),
+		showing("B by [S4 S5] known to [S2]; A by [S3 S4] known to []"),
+	},
+	"05-a-leader": {"S1 crashed", "S4 became candidate", "S3 ← S4 RequestVote", "S4 became leader"},
 	"06-raft": {
 		"S1 → C1 Reply.* ok", "S3 started", "S3 ← S1 AppendEntries", "S3 has entry 2",
 		"S1 became leader of term 4", "S3 -> S1 AppendEntriesReply.*match=2", "S5 became leader of term 5", "S3 raft: entries replaced",
+		"S2 -> S1.*match=2", "S2 became leader of term 2", `S1 -> client.*` + showing("no-op c1 |; no-op | c1 no-op; no-op | c1; | no-op; | no-op"),
 	},
-	"07-paxos":   {"S1 preparing ballot", "S1 became leader", "S1 has entry 1", "S1 → C1 Reply.* ok"},
+	"07-paxos": {
+		"S1 preparing ballot", "S1 became leader", "S1 has entry 1", "S1 → C1 Reply.* ok",
+
+		showing("c1 | c2; c1 |; c1 |"),
+		showing("c1 | c2 c3; c1 | - c3; c1 |"),
+		showing("down; c1 | - c3; c1 |"),
+		`S2 Prepare.2.3.*` + showing("down; c1 | - c3; c1 |"),
+		showing("down; c1 | - c3; c1 | no-op c3"),
+		showing("down; c1 | no-op c3; c1 no-op c3 |"),
+
+		showing("no-op c1 | c2; no-op c1 |; no-op c1 |"),
+		`S2 AppendEntries.*` + showing("no-op c1 | c2 c3; no-op c1 |; no-op c1 |"),
+		showing("down; no-op c1 |; no-op c1 |"),
+		`S3 became leader.*` + showing("down; no-op c1 |; no-op c1 | no-op"),
+		showing("down; no-op c1 | no-op; no-op c1 no-op |"),
+
+		showing("down; c1 no-op c3 |; c1 no-op c3 |"),
+		showing("c1 | c2 c3; c1 no-op c3 |; c1 no-op c3 |"),
+		`S1 Heartbeat.*` + showing("c1 | c2 c3; c1 no-op c3 |; c1 no-op c3 |"),
+		showing("c1 no-op c3 |; c1 no-op c3 |; c1 no-op c3 |"),
+	},
 	"08-cut-off": {"S2 has entry 2 of term 1", "S4 became leader", "S4 → C1 Reply.* ok", "S2 has entry 2 of term 2"},
+	"09-snapshots": {
+		showing("no-op c1 c2 | c3; no-op c1 c2 | c3; down"),
+		showing("# # # # |; no-op c1 c2 | c3; down"),
+		showing("# # # # |; # # # # |; down"),
+
+		showing("# # # # |; # # # # |; | no-op"),
+		`snapshot sent.*` + showing("# # # # |; # # # # |; | no-op"),
+		`received=20.*` + showing("# # # # |; # # # # |; | no-op"),
+		showing("# # # # |; # # # # |; # # # # |"),
+		showing("# # # # c4 |; # # # # | c4; # # # # | c4"),
+	},
+	"10-members": {
+		showing("no-op |; | no-op; | no-op; no-op |; no-op |"),
+		showing("no-op | joint; | no-op; | no-op; no-op |; no-op |"),
+		`S5 -> S1.*match=2.*` + showing("no-op | joint; no-op | joint; no-op | joint; no-op | joint; no-op | joint"),
+		`S2 -> S1.*` + showing("no-op joint | [1 4 5]; no-op | joint; no-op | joint; no-op | joint; no-op | joint"),
+		showing("no-op joint [1 4 5] |; no-op | joint; no-op | joint; no-op joint | [1 4 5]; no-op joint | [1 4 5]"),
+
+		`S5 -> S1.*match=2.*` + showing("no-op | joint; no-op |; no-op |; no-op | joint; no-op | joint"),
+		`S2 became leader.*` + showing("no-op | joint; no-op | no-op; no-op |; no-op | joint; no-op | joint"),
+		showing("no-op | joint; no-op no-op |; no-op | no-op; no-op | joint; no-op | joint"),
+	},
 	"09-a-queue": {
 		"confirmation for m1", "m1 delivered to C2", "m1 acknowledged",
 		"C2 crashed", "C3 begins to consume", "m1 delivered to C3", "m1 acknowledged",
 		"C2 is paused", "m1 processed to C3", "m1 processed to C2", "refuses the answer of C2",
+		"C2 crashed", "m2 processed to C2", "m1 processed to C2",
 	},
 	"10-a-replicated-queue": {
 		"m1 delivered to C2", "is the new leader", "m1 acknowledged",

@@ -20,6 +20,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/worlds/picture"
 	"quorumlab/sim"
+	"quorumlab/trace"
 )
 
 var shownLink = regexp.MustCompile(`(?m)^go run \./cmd/quorumlab play '([^']+)'$`)
@@ -78,6 +79,9 @@ func timedLines(t *testing.T, link string) (lines []timedLine) {
 			for text := range strings.SplitSeq(m.Results, "\n") {
 				lines = append(lines, timedLine{time.Duration(steps.At + i + 1), text})
 			}
+			after, err := (&Engine{}).step(steps.Protocol, steps.Trace, steps.At+i+1, "")
+			require.NoError(t, err)
+			lines = append(lines, timedLine{time.Duration(after.At), pictureText(after.View)})
 		}
 		return lines
 	}
@@ -118,6 +122,38 @@ func timedLines(t *testing.T, link string) (lines []timedLine) {
 	}
 	return lines
 }
+
+// pictureText describes the picture of step mode: the chosen values, or else the logs. In a log, a bar
+// follows what is known to be committed, - is a gap, and # is an entry in the snapshot.
+func pictureText(v trace.View) string {
+	var parts []string
+	for _, c := range v.Chosen {
+		parts = append(parts, fmt.Sprintf("%s by %v known to %v", c.Value, c.AcceptedBy, c.KnownTo))
+	}
+	if v.Chosen == nil {
+		for _, s := range v.Servers {
+			parts = append(parts, logText(s))
+		}
+	}
+	return "picture: " + cmp.Or(strings.Join(parts, "; "), "nothing")
+}
+
+func logText(s trace.Server) string {
+	if !s.Up {
+		return "down"
+	}
+	entries := slices.Repeat([]string{"#"}, int(s.First)-1)
+	for _, e := range s.Entries {
+		if e.Text == "[1 2 3]->[1 4 5]" {
+			e.Text = "joint"
+		}
+		entries = append(entries, cmp.Or(e.Text, "-"))
+	}
+	return strings.Join(slices.Insert(entries, int(s.Committed), "|"), " ")
+}
+
+// showing returns the pattern for a picture. In the pattern of a step, it is the picture at the step's end.
+func showing(text string) string { return `\s*picture: ` + regexp.QuoteMeta(text) + "$" }
 
 // claim is something that a page says about a run, and the lines of its timeline that make it true.
 // They are regular expressions, in their order. One that begins with ! must not match between its
@@ -199,6 +235,45 @@ func TestLongRunsOfLessons(t *testing.T) {
 	}
 }
 
+// TestPlotOfTheLessonOnPaxos compares the lesson with the figure. The tests of the gallery keep that current.
+func TestPlotOfTheLessonOnPaxos(t *testing.T) {
+	figure, err := quorumlab.Docs.ReadFile("docs/gallery/election.svg")
+	require.NoError(t, err)
+	labels := strings.Join(strings.Fields(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(string(figure), " ")), " ")
+	lesson := lessons(t)["07-paxos"]
+	for said, drawn := range map[string]string{
+		"The leader of three servers crashes.":              "3 servers.*leader down",
+		"the mean of 200 runs":                              "mean of the runs.*200 seeds",
+		"203 ms for Raft, and 198 ms for Paxos. Nearly all": `1 ms Raft noticing the failure: 1[789]\d 203 Paxos noticing the failure: 1[789]\d 198`,
+		"20 ms, Raft takes 75 ms longer. One part explains": "20ms, Raft takes 75 ms longer. 75 ms of that are elections after a split vote",
+		"split only in 20 % of the runs":                    "split vote, in 20 % of the runs",
+	} {
+		assert.True(t, strings.Contains(lesson, said), "the lesson no longer says: %s", said)
+		assert.Regexp(t, drawn, labels)
+	}
+}
+
+// TestOtherEndings checks what lessons say would happen if an example went on in another way.
+func TestOtherEndings(t *testing.T) {
+	pages := lessons(t)
+	for _, e := range otherEndings {
+		var engine Engine
+		steps, err := engine.stepsOf(e.link)
+		require.NoError(t, err)
+		from := steps.At
+		for command := range strings.SplitSeq(e.commands, "; ") {
+			steps, err = engine.step(steps.Protocol, steps.Trace, steps.At, command)
+			require.NoError(t, err)
+		}
+		var commands []string
+		for _, c := range steps.Commands {
+			commands = append(commands, c.Do)
+		}
+		link := fmt.Sprintf("step/%s/%d/%s", steps.Protocol, from, strings.Join(commands, ";"))
+		checkClaims(t, pages[e.lesson], link, []claim{e.claim})
+	}
+}
+
 func judge(t *testing.T, name, link string) verdict {
 	link, err := url.PathUnescape(link)
 	require.NoError(t, err)
@@ -246,7 +321,7 @@ func TestChallenges(t *testing.T) {
 	}
 }
 
-// TestStaleReadIsTold checks the words from which the page makes the sentences of lessons 3 and 10.
+// TestStaleReadIsTold checks the words from which the page makes the sentences of two lessons.
 func TestStaleReadIsTold(t *testing.T) {
 	for lesson, want := range map[string]string{"03-what-is-correct": `the value "1"`, "10-a-replicated-queue": `the answer "no value"`} {
 		links := linksOf(lessons(t)[lesson])
@@ -282,6 +357,17 @@ var nearMisses = map[string][]string{
 		"sandbox/paxos/1?at=9s&faults=crash,start=391ms,end=500ms,target=S5;request,at=392ms,from=C1;crash,start=900ms,target=S1;expiry,at=920ms,target=S5",
 		"sandbox/paxos/1?at=9s&faults=partition,start=391ms,side=S5;request,at=392ms,from=C1;crash,start=900ms,target=S1",
 		"sandbox/paxos/1?at=9s&faults=partition,start=391ms,side=S1+S2;request,at=392ms,from=C1,to=S1",
+	},
+	"snapshots": {
+		withSnapshots + "request+server=1;request+server=1;request+server=1;deliver", // S1 takes its own
+		withSnapshots + "stop+server=3;request+server=1;request+server=1;request+server=1;deliver;start+server=3;heartbeat+server=1;deliver",
+		withSnapshots + "stop+server=1;timeout+server=2;deliver;start+server=1;heartbeat+server=2;deliver",
+	},
+	"members": {
+		duringChange + "deliver+max=12;" + oldOnesCrash + "timeout+server=4;deliver", // in the joint configuration
+		duringChange + "deliver;request+server=1;deliver;heartbeat+server=1;deliver;" + oldOnesCrash + "state",
+		duringChange + "deliver;stop+server=1;timeout+server=4;deliver",
+		"step/raft/-1/cluster+n=1;stop+server=1",
 	},
 	"one-value": {"step/synod/-1/cluster+n=5+proposers=2;deliver+only=(2,4,5)"},
 	"a-replicated-queue": {

@@ -125,10 +125,10 @@ func TestLessonsShowTheSameForAnySeed(t *testing.T) {
 			o = link("majority-partition/raft/%d")
 			assert.Zero(t, o.answered(o.Faults[0].Start, o.Faults[0].End), "lesson 8: clients are answered")
 
-			assert.NotZero(t, summaryOf(t, "queue-slow-consumer", seed)["refused"], "lesson 9: no acknowledgement is refused")
+			assert.NotZero(t, summaryOf(t, "queue-slow-consumer", seed)["refused"], "queue lesson 2: no acknowledgement is refused")
 
 			o = link("queue-failover/raft/%d")
-			assert.Len(t, o.Faults, 2, "lesson 10")
+			assert.Len(t, o.Faults, 2, "queue lesson 3")
 		})
 	}
 }

@@ -118,9 +118,14 @@ func TestTextAndPlayerMoveTogether(t *testing.T) {
 func TestStepsInStepModeAndInAQueue(t *testing.T) {
 	address := player(t)
 	ctx := read(t, address+"/course/04-one-value.html")
+	const boxes = `[...document.querySelectorAll(".step-chosen dd")].map(line => line.innerText).join("; ")`
+	clickStep(t, ctx, "Now A is chosen, but no machine knows that")
+	until(t, ctx, inFrame(boxes+` === "A, by S3 and S4; nothing"`))
+	clickStep(t, ctx, "the two proposers disagree")
+	until(t, ctx, inFrame(boxes+` === "A, by S3 and S4; B, by S4 and S5; A, known to S1; B, known to S2"`))
 	clickStep(t, ctx, "S2 asks S4 and S5")
 	clickInFrame(t, ctx, ".step-next")
-	untilStep(t, ctx, "So S2 proposes A")
+	untilStep(t, ctx, "so S2 proposes A")
 	until(t, ctx, inFrame(`play.step.moment() === 13`))
 
 	ctx = read(t, address+"/course/09-a-queue.html")
@@ -135,7 +140,7 @@ func TestStepsInStepModeAndInAQueue(t *testing.T) {
 func TestLessons(t *testing.T) {
 	ctx := read(t, player(t)+"/course/")
 	lessons := ask[[]string](t, ctx, `[...document.querySelectorAll("td a")].map(a => a.href)`)
-	if len(lessons) < 13 {
+	if len(lessons) < 17 {
 		t.Fatalf("the contents list %q", lessons)
 	}
 	const fits = `document.documentElement.scrollWidth <= innerWidth`
@@ -159,7 +164,7 @@ func TestLessons(t *testing.T) {
 	}
 }
 
-// TestSliders moves the sliders of lesson 8a with the keyboard, and solves its challenge.
+// TestSliders moves the sliders of the first lesson on queues with the keyboard, and solves its challenge.
 func TestSliders(t *testing.T) {
 	ctx := read(t, player(t)+"/course/08a-why-queues.html")
 	const (
@@ -189,8 +194,8 @@ func TestSliders(t *testing.T) {
 	until(t, ctx, verdict+`.includes("the producer isn't told")`)
 	move(`[data-challenge] [name=overflow]`, kb.End)
 	until(t, ctx, verdict+`.startsWith("Solved.") && document.documentElement.scrollWidth <= innerWidth`)
-	picture(t, ctx, "lesson-8a-solved")
-	do(t, ctx, leaveBy(click(`//a[text()="Contents"]`)), visible(`//a[@class="solved" and text()="8a Why queues exist"]`))
+	picture(t, ctx, "why-queues-solved")
+	do(t, ctx, leaveBy(click(`//a[text()="Contents"]`)), visible(`//a[@class="solved" and text()="1 Why queues exist"]`))
 }
 
 // TestCourseWithoutAServer: a page that is opened from a file can't look into its frame.

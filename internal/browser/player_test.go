@@ -83,7 +83,7 @@ func resize(t *testing.T, ctx context.Context, width, height int64) {
 }
 
 // servers are the labels of the servers, as a screen reader reads them.
-const servers = `[...document.querySelectorAll(".cluster .spot")].map(b => b.ariaLabel)`
+const servers = `[...document.querySelectorAll(".cluster .spot:not(.message)")].map(b => b.ariaLabel)`
 
 func press(t *testing.T, ctx context.Context, keys ...string) {
 	t.Helper()

@@ -14,7 +14,8 @@
 // diagram shows. The second one makes an item of a list a step of the run above it, at a time or at a
 // moment of step mode.
 //
-// The name of a lesson's file is its address, so it never changes. A lesson between 08 and 09 is 08a.
+// The name of a lesson's file is its address, so it never changes. The lesson's number is in its
+// title, and its track is the section of the contents that lists it.
 // A lesson can load a script or a style sheet of its own from docs/course.
 package course
 
@@ -37,11 +38,13 @@ var lessonPath = regexp.MustCompile(`^docs/course/\d\d[a-z]?-(.+)\.md$`)
 
 // page is what page.html shows.
 type page struct {
-	Title  string
-	Body   template.HTML
-	Root   string // leads from the page to the top of the site
-	Lesson string // its name, or empty
-	Player bool   // whether the player is beside the text
+	Title   string
+	Body    template.HTML
+	Root    string // leads from the page to the top of the site
+	Lesson  string // its name, or empty
+	Track   string // of the lesson
+	Section string // its folder in docs, whose link the header marks
+	Player  bool   // whether the player is beside the text
 }
 
 // Files returns the files of the site by path, given file systems with parts of the folder docs.
@@ -95,13 +98,27 @@ func write(layout *template.Template, docs sources, name string, markdown []byte
 	p := page{Root: strings.Repeat("../", strings.Count(sitePath(name), "/"))}
 	if m := lessonPath.FindStringSubmatch(name); m != nil {
 		p.Lesson = m[1]
+		p.Track = docs.trackOf(name)
 	}
+	p.Section, _, _ = strings.Cut(strings.TrimPrefix(name, "docs/"), "/")
 	if err := p.render(docs, name, markdown); err != nil {
 		return nil, err
 	}
 	var b bytes.Buffer
 	err := layout.Execute(&b, p)
 	return b.Bytes(), err
+}
+
+// trackOf returns the heading under which the contents list a lesson.
+func (docs sources) trackOf(lesson string) string {
+	sections := strings.Split(string(docs["docs/course/README.md"]), "\n## ")
+	for _, section := range sections[1:] {
+		heading, text, _ := strings.Cut(section, "\n")
+		if strings.Contains(text, "("+path.Base(lesson)+") |") {
+			return strings.TrimSpace(heading)
+		}
+	}
+	return ""
 }
 
 // sitePath returns where the site has a file of the project, or nothing if it doesn't have it.

@@ -19,6 +19,9 @@
     } catch { /* the browser keeps nothing for this page */ }
   }
   markSolved();
+  try {
+    document.documentElement.style.colorScheme = localStorage.getItem("theme") ?? ""; // as chosen in the player
+  } catch { /* the browser keeps nothing for this page */ }
   // A lesson without the player checks its challenge by itself.
   addEventListener("solved", (event) => markSolved(/** @type {CustomEvent<string>} */ (event).detail));
 
@@ -86,11 +89,13 @@
    * @param {number} [step]
    */
   function show(run, step) {
-    if (run !== shown) markStep(-1);
+    if (run !== shown || step === undefined) markStep(-1);
     select(run);
     wantedStep = step;
     tellPlayer();
     aside.classList.add("open");
+    const coversText = getComputedStyle(aside).position === "fixed";
+    if (coversText || run === challenge) frame.focus();
   }
 
   for (const step of steps) {

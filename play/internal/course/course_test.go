@@ -30,7 +30,7 @@ func TestEveryLinkOfTheSiteLeadsSomewhere(t *testing.T) {
 			if m[1] == "" {
 				target = name
 			}
-			if slices.Contains([]string{"index.html", "icon.svg", "base.js", "engine.js"}, target) { // of the player
+			if slices.Contains([]string{"index.html", "study.html", "header.css", "icon.svg", "base.js", "engine.js"}, target) { // of the player
 				continue
 			}
 			if assert.NotNil(t, files[target], "%s: %s", name, m[0]) && m[2] != "" {
@@ -40,28 +40,43 @@ func TestEveryLinkOfTheSiteLeadsSomewhere(t *testing.T) {
 	}
 }
 
-// TestLessonsAreInOrder checks that the contents and the last line of each lesson follow the names of the files.
+// TestLessonsAreInOrder checks that each track is numbered from 1, and that the title and the last line of
+// each lesson agree with the contents.
 func TestLessonsAreInOrder(t *testing.T) {
+	docs, err := read([]fs.FS{quorumlab.Docs})
+	require.NoError(t, err)
+	link := regexp.MustCompile(`\[(\d.*?)\]\((\d.*?)\)`)
+	var listed, tracks []string
+	for section := range strings.SplitSeq(string(docs["docs/course/README.md"]), "\n## ") {
+		links := link.FindAllString(section, -1)
+		for i, m := range link.FindAllStringSubmatch(section, -1) {
+			title, name := m[1], "docs/course/"+m[2]
+			lines := strings.Split(strings.TrimSpace(string(docs[name])), "\n")
+			assert.Regexp(t, fmt.Sprintf("^%d ", i+1), title)
+			assert.Equal(t, "# "+title, lines[0])
+			neighbours := slices.Concat(links[max(i-1, 0):i], []string{"[Contents](README.md)"}, links[i+1:min(i+2, len(links))])
+			assert.Equal(t, strings.Join(neighbours, " | "), lines[len(lines)-1], name)
+			listed = append(listed, name)
+			tracks = append(tracks, docs.trackOf(name))
+		}
+	}
 	names, err := fs.Glob(quorumlab.Docs, "docs/course/[0-9]*.md")
 	require.NoError(t, err)
-	var texts, links []string
-	for _, name := range names {
-		text, err := quorumlab.Docs.ReadFile(name)
-		require.NoError(t, err)
-		title, _, _ := strings.Cut(strings.TrimPrefix(string(text), "# "), "\n")
-		texts = append(texts, strings.TrimSpace(string(text)))
-		links = append(links, fmt.Sprintf("[%s](%s)", title, path.Base(name)))
-	}
-	contents, err := quorumlab.Docs.ReadFile("docs/course/README.md")
+	assert.ElementsMatch(t, names, listed)
+	assert.Equal(t, []string{"Consensus", "Queues"}, slices.Compact(tracks))
+}
+
+func TestReleasedAddressesAreKept(t *testing.T) {
+	const released = `01-one-message 02-a-bad-network 03-what-is-correct 04-one-value 05-a-leader 06-raft 07-paxos 08-cut-off
+		08a-why-queues 09-a-queue 10-a-replicated-queue 11-routing 11a-real-code 12-mqtt 13-a-log`
+	files, err := Files(quorumlab.Docs)
 	require.NoError(t, err)
-	assert.Equal(t, links, regexp.MustCompile(`\[\d.*?\]\(\d.*?\)`).FindAllString(string(contents), -1))
-	for i, text := range texts {
-		neighbours := slices.Concat(links[max(i-1, 0):i], []string{"[Contents](README.md)"}, links[i+1:min(i+2, len(links))])
-		assert.Equal(t, strings.Join(neighbours, " | "), text[strings.LastIndex(text, "\n")+1:], names[i])
+	for name := range strings.FieldsSeq(released) {
+		assert.NotEmpty(t, files["course/"+name+".html"], name)
 	}
 }
 
-func TestLessonBetweenOthers(t *testing.T) {
+func TestLessonWithAndWithoutPlayer(t *testing.T) {
 	files, err := Files(fstest.MapFS{
 		"docs/course/08a-with.md":    {Data: []byte("# 8a\n```\ngo run ./cmd/quorumlab play 'sandbox/raft/1'\n```\n")},
 		"docs/course/08b-without.md": {Data: []byte("# 8b\n")},

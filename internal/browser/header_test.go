@@ -1,0 +1,36 @@
+package browser
+
+import (
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// TestSameHeaderOnAllPages compares the words of the header, and their places.
+func TestSameHeaderOnAllPages(t *testing.T) {
+	const (
+		header = `[...document.querySelectorAll("header .name, header nav > *")].map(e => {
+			const box = e.getBoundingClientRect();
+			return [e.textContent, ...[box.x, box.y, box.width].map(Math.round)].join(" ");
+		}).join(", ")`
+		marked = `[...document.querySelectorAll('header nav > :is([aria-current], [aria-pressed="true"])')].map(e => e.textContent).join()`
+	)
+	contents := player(t) + "/course/"
+	ctx := read(t, contents)
+	first := make(map[int64]string)
+	for _, page := range []string{"Course", "Consensus", "Queues", "Step by step", "Exercises", "Plots"} {
+		do(t, ctx, chromedp.Navigate(contents), leaveBy(click(`//nav/a[text()="`+page+`"]`)))
+		until(t, ctx, marked+` === "`+page+`"`)
+		for _, size := range [][2]int64{{390, 844}, {1280, 720}} {
+			width := size[0]
+			resize(t, ctx, width, size[1])
+			got := ask[string](t, ctx, header)
+			if first[width] == "" {
+				first[width] = got
+			}
+			if got != first[width] {
+				t.Errorf("%s, %d pixels wide, has the header\n%s, want\n%s", page, width, got, first[width])
+			}
+		}
+	}
+}
