@@ -36,6 +36,7 @@ func TestPlotsOpensOnTheQuestionOfTheReadme(t *testing.T) {
 func TestFromThePlotToTheMoment(t *testing.T) {
 	ctx := read(t, player(t)+shortCrash)
 	until(t, ctx, studyEnded)
+	until(t, ctx, `[...document.querySelectorAll("#study-panels svg a")].every(a => /[?&]at=/.test(a.getAttribute("href")))`)
 	for _, protocol := range []string{"Raft", "Paxos"} {
 		do(t, ctx, atMiddleOf(fmt.Sprintf(`svg a[aria-label^=%q][data-part="noticing the failure"]`, protocol), func(x, y float64) chromedp.Action {
 			return chromedp.Tasks{

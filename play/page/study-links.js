@@ -1,6 +1,7 @@
 "use strict";
 // The links from a study to the player. The engine repeats a run to find the moment of a point, so a link gets its
-// exact address only when it may be needed. Until then, it has the address of the point's first run.
+// exact address only when it may be needed. Until then, a part has the address of its point, and a point that of its
+// first run.
 
 (() => {
   /** @type {StudyRequest} */
@@ -11,6 +12,9 @@
   let found = new Map();
 
   const inPlayer = (/** @type {string} */ link) => `index.html#${encodeURI(link)}`;
+
+  /** Returns the exact address of a choice, or else that of its whole point, if one is known. @param {string} choice */
+  const bestKnown = (choice) => found.get(choice) ?? found.get(JSON.stringify({ ...JSON.parse(choice), part: "" }));
 
   /** Forgets all addresses, since other runs are typical now. @param {StudyRequest} latest */
   function reset(latest) {
@@ -29,7 +33,7 @@
     const settings = [...request.set, ...(point.settings ?? [])];
     const query = settings.length > 0 ? `?set=${settings.join(";")}` : "";
     const first = `${request.scenario}/${curve.protocol}/${point.seed ?? (request.seed || 1)}${query}`;
-    return { href: found.get(choice) ?? inPlayer(first), "data-run": choice, "data-point": point.id, "data-part": part };
+    return { href: bestKnown(choice) ?? inPlayer(first), "data-run": choice, "data-point": point.id, "data-part": part };
   }
 
   /** @param {string} choice */
@@ -39,7 +43,8 @@
     current.set(choice, address);
     if (current !== found) return address;
     for (const link of document.querySelectorAll("a[data-run]")) {
-      if (link.getAttribute("data-run") === choice) link.setAttribute("href", address);
+      const best = bestKnown(String(link.getAttribute("data-run")));
+      if (best) link.setAttribute("href", best);
     }
     return address;
   }
