@@ -17,7 +17,8 @@ import (
 // Time makes data expire, so no single clock may advance it. Servers tell each other their readings. A new
 // leader sets the queue to the latest time that a majority has reached (mq.KnownTime). Without such a
 // majority, the time since the last leader isn't counted. During its term, the leader lets no more time
-// pass than a majority has seen pass.
+// pass than a majority has seen pass. It holds back the rest until the others have reported again, because
+// they may all have been paused, and a command may come before their reports.
 
 const (
 	// maxLead is how far a leader's clock may run ahead of the reports of a majority.
@@ -57,14 +58,18 @@ type timedMachine struct {
 	// the past.
 	current bool
 	seen    time.Duration // the state machine's time at the last estimate
+	// By Env.Now: the last call of follow, and until when it keeps the estimate after a pause.
+	followedAt, keptUntil time.Duration
 	clockFileState
 
 	// The last term in which this server has led:
-	term    uint64
-	shift   time.Duration // of its timestamps
-	limit   time.Duration // for timestamps, according to the majority
-	agreed  time.Duration // the queue's time at the beginning; zero once the state machine has it
-	ignored time.Duration // the time that only this server's clock has seen pass
+	term     uint64
+	shift    time.Duration // of its timestamps
+	limit    time.Duration // for timestamps, according to the majority
+	agreed   time.Duration // the queue's time at the beginning; zero once the state machine has it
+	ignored  time.Duration // the time that only this server's clock has seen pass
+	heldBack time.Duration // the time that the others may still confirm
+	heldAt   time.Duration // when that began, by Env.Now
 }
 
 // read returns the reading to tell the others.
@@ -96,6 +101,9 @@ func (m *timedMachine) receive(from node.ID, r *reading) {
 		p.term, p.confirmed = m.term, min(now+m.shift, m.limit)
 	}
 	p.reading, p.heardAt = *r, now
+	if m.heldBack > 0 {
+		m.settleHeldBack(now)
+	}
 }
 
 func (m *timedMachine) logDisagreement(peer node.ID, estimate time.Duration) {
@@ -119,6 +127,7 @@ func (m *timedMachine) Stamp(command []byte, term uint64, now time.Duration) []b
 func (m *timedMachine) beginTerm(term uint64, now time.Duration) {
 	m.term = term
 	m.shift, m.ignored = 0, 0
+	m.heldBack = 0
 	m.agreed = m.reachedByMajority(m.read().Estimate, func(p *peerClock) time.Duration {
 		age := now - p.heardAt
 		if p.Estimate == 0 || age > maxLead { // this server's clock would count that age alone
@@ -131,28 +140,55 @@ func (m *timedMachine) beginTerm(term uint64, now time.Duration) {
 		m.shift = mq.KnownTime + m.agreed - now
 	}
 	m.limit = now + m.shift + maxLead
+	for _, p := range m.peers {
+		if now-p.heardAt <= maxLead { // so a pause before its next report counts too
+			p.term, p.confirmed = term, p.heardAt+m.shift
+		}
+	}
 }
 
 // raiseLimit raises the limit as far as the reports allow.
 func (m *timedMachine) raiseLimit(now time.Duration) {
-	confirmed := m.reachedByMajority(now+m.shift, func(p *peerClock) time.Duration {
+	m.limit = max(m.limit, m.confirmedByMajority(now)+maxLead)
+}
+
+// confirmedByMajority returns the timestamp up to which the clocks of a majority agree.
+func (m *timedMachine) confirmedByMajority(now time.Duration) time.Duration {
+	return m.reachedByMajority(now+m.shift+m.heldBack, func(p *peerClock) time.Duration {
 		if p.term != m.term {
 			return 0
 		}
 		return p.confirmed
 	})
-	m.limit = max(m.limit, confirmed+maxLead)
 }
 
-// enforceLimit doesn't count the time beyond the limit.
+// enforceLimit holds back the time beyond the limit.
 func (m *timedMachine) enforceLimit(now time.Duration) {
 	m.raiseLimit(now)
-	excess := max(0, now+m.shift-m.limit)
-	if m.ignored <= largeJump && m.ignored+excess > largeJump {
-		m.log.Warn("the clock of this server runs ahead of the others, so the queue doesn't follow it", "ahead", (m.ignored + excess).Round(time.Second))
+	if m.heldBack == 0 {
+		m.heldAt = now
 	}
+	excess := max(0, now+m.shift-m.limit)
 	m.shift -= excess
-	m.ignored += excess
+	m.heldBack += excess
+}
+
+// settleHeldBack counts the time that a majority has confirmed by now. It drops the rest once they have
+// had enough time to report it.
+func (m *timedMachine) settleHeldBack(now time.Duration) {
+	if reached := m.confirmedByMajority(now); reached > now+m.shift {
+		confirmed := min(reached-now-m.shift, m.heldBack)
+		m.shift += confirmed
+		m.heldBack -= confirmed
+	}
+	if now-m.heldAt < maxLead {
+		return
+	}
+	if m.ignored <= largeJump && m.ignored+m.heldBack > largeJump {
+		m.log.Warn("the clock of this server runs ahead of the others, so the queue doesn't follow it", "ahead", (m.ignored + m.heldBack).Round(time.Second))
+	}
+	m.ignored += m.heldBack
+	m.heldBack = 0
 }
 
 // reachedByMajority returns the latest time that a majority of the members has reached.
@@ -182,13 +218,22 @@ func (m *timedMachine) Apply(command []byte) []byte {
 	return answer
 }
 
-// follow corrects the estimate when the state machine's time has advanced.
+// follow corrects the estimate when the state machine's time has advanced. Just after a pause, that time
+// may still lack the pause, and a new leader would need the estimate.
 func (m *timedMachine) follow(upgraded bool) {
+	now := m.env.Now()
+	if m.current && now-m.followedAt > maxLead {
+		m.keptUntil = now + maxLead
+	}
+	m.followedAt = now
+	if now < m.keptUntil {
+		m.seen = m.Now()
+	}
 	if m.Now() == m.seen || !m.current || !upgraded {
 		return
 	}
 	m.known = true
 	m.seen = m.Now()
-	m.offset = m.seen - m.env.Now()
+	m.offset = m.seen - now
 	m.save()
 }

@@ -22,11 +22,12 @@ type lingering struct {
 
 func newLingering(t *testing.T) *lingering {
 	l := &lingering{t: t}
-	l.member = &member{env: l, outbox: new(outbox), protocol: suspended{}, machine: &timedMachine{Machine: mq.New()}, log: slog.New(slog.DiscardHandler)}
+	l.member = &member{env: l, outbox: new(outbox), protocol: suspended{}, machine: &timedMachine{Machine: mq.New(), env: l}, log: slog.New(slog.DiscardHandler)}
 	l.outbox.init()
 	return l
 }
 
+func (l *lingering) Now() time.Duration                 { return 0 }
 func (l *lingering) SetTimer(node.Timer, time.Duration) { l.armed = true }
 func (l *lingering) StopTimer(node.Timer)               { l.armed = false }
 
