@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"quorumlab/internal/queue/local"
-	"quorumlab/internal/wal"
 	"quorumlab/mq"
 	"quorumlab/node"
 )
@@ -20,8 +19,7 @@ const silence = 6 * alarmInterval
 // meanwhile. read must not change or keep the machine. The error is nil or ErrStopped.
 func (s *Server) Inspect(read func(*mq.Machine, Status)) error {
 	err := ErrStopped
-	s.host.Do(func(node.Handler) {
-		defer wal.ExitIfUnreadable(s.member.env)
+	s.read(func() {
 		read(s.member.machine.Machine, s.member.status())
 		err = nil
 	})

@@ -3,6 +3,7 @@ package broker
 import (
 	"errors"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +26,7 @@ type member struct {
 	machine   *timedMachine
 	outbox    *outbox
 	callbacks *local.Callbacks
+	renewals  local.Callbacks // see callbacksFor
 	watches   *local.Watches
 	config    Config
 	log       *slog.Logger
@@ -283,9 +285,9 @@ func (m *member) answered(from node.ID, r rsm.Reply) {
 			return
 		}
 		m.machine.current, m.caughtUp = true, from == m.env.ID() && m.leader == from
-		if m.batch.answer(answers, m.callbacks) {
-			m.propose()
-			return
+		detach(answers, len(r.Result))
+		if m.batch.answer(answers, m.callbacksFor(m.batch)) {
+			m.outbox.putBack(m.batch)
 		}
 		if len(r.Result) > longAnswer {
 			m.outbox.addIfEmpty(local.TimePasses, ignore, m.callbacks)
@@ -294,4 +296,23 @@ func (m *member) answered(from node.ID, r rsm.Reply) {
 	m.batch, m.request.Command = nil, nil
 	m.env.StopTimer(askTimer)
 	m.next()
+}
+
+// callbacksFor keeps the answers to keep-alives apart. The callbacks of clients may wait for space in
+// the outbox.
+func (m *member) callbacksFor(b *batch) *local.Callbacks {
+	if b.urgent {
+		return &m.renewals
+	}
+	return m.callbacks
+}
+
+// detach copies the answers that are small parts of a long result. Otherwise, a slow client would keep
+// all of the result in memory, while the budget counts only its part.
+func detach(answers [][]byte, resultBytes int) {
+	for i, answer := range answers {
+		if resultBytes > longAnswer && len(answer) < resultBytes/2 {
+			answers[i] = slices.Clone(answer)
+		}
+	}
 }

@@ -18,7 +18,8 @@ const (
 // batch is a log entry with the commands of several callers.
 type batch struct {
 	mq.Batch
-	done []func(answer []byte, err error)
+	done   []func(answer []byte, err error)
+	urgent bool // it has overtaken the others
 }
 
 // outbox holds the commands that this process has not proposed yet. They are collected in
@@ -39,9 +40,8 @@ func (o *outbox) init() { o.space.L, o.idle = &o.mu, true }
 func (o *outbox) add(c mq.Command, done func(answer []byte, err error), calls *local.Callbacks) (wake bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if renews(c) && len(o.waiting) > 0 {
-		o.putFirst(c, done)
-		return false
+	if renews(c) && !o.closed {
+		return o.putFirst(c, done)
 	}
 	for o.bytes >= maxWaitingBytes && !o.closed {
 		o.space.Wait()
@@ -57,11 +57,26 @@ func renews(c mq.Command) bool {
 }
 
 // putFirst adds a command before all that are waiting.
-func (o *outbox) putFirst(c mq.Command, done func(answer []byte, err error)) {
-	b := &batch{done: []func([]byte, error){done}}
-	b.Add(c)
-	o.waiting = slices.Insert(o.waiting, 0, b)
-	o.bytes += b.Size()
+func (o *outbox) putFirst(c mq.Command, done func(answer []byte, err error)) (wake bool) {
+	if !o.hasUrgent() {
+		o.waiting = slices.Insert(o.waiting, 0, &batch{urgent: true})
+	}
+	return o.addTo(o.waiting[0], c, done)
+}
+
+func (o *outbox) hasUrgent() bool { return len(o.waiting) > 0 && o.waiting[0].urgent }
+
+// putBack returns the commands of a batch that were not applied, because the answers had become too
+// long. They may need many more rounds, so only keep-alives come before them.
+func (o *outbox) putBack(rest *batch) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	place := 0
+	if o.hasUrgent() {
+		place = 1
+	}
+	o.waiting = slices.Insert(o.waiting, place, rest)
+	o.bytes += rest.Size()
 }
 
 // addIfEmpty adds a command unless others are waiting. So it never waits for space, which the
@@ -77,10 +92,13 @@ func (o *outbox) put(c mq.Command, done func(answer []byte, err error), calls *l
 		calls.Add(func() { done(nil, ErrStopped) })
 		return false
 	}
-	if len(o.waiting) == 0 || o.waiting[len(o.waiting)-1].Size() >= maxBatchBytes {
+	if len(o.waiting) == 0 || o.waiting[len(o.waiting)-1].isComplete() {
 		o.waiting = append(o.waiting, new(batch))
 	}
-	b := o.waiting[len(o.waiting)-1]
+	return o.addTo(o.waiting[len(o.waiting)-1], c, done)
+}
+
+func (o *outbox) addTo(b *batch, c mq.Command, done func(answer []byte, err error)) (wake bool) {
 	before := b.Size()
 	b.Add(c)
 	b.done = append(b.done, done)
@@ -113,7 +131,7 @@ func (o *outbox) take(least int) (b *batch, waiting int) {
 
 // has reports whether the oldest batch has so many commands, or will get no more.
 func (o *outbox) has(commands int) bool {
-	return len(o.waiting) > 1 || len(o.waiting[0].done) >= commands || o.bytes >= maxBatchBytes
+	return len(o.waiting) > 1 || len(o.waiting[0].done) >= commands || o.waiting[0].isComplete()
 }
 
 // close refuses what waits and what comes.
@@ -127,6 +145,9 @@ func (o *outbox) close(calls *local.Callbacks) {
 	}
 	o.waiting = nil
 }
+
+// isComplete reports whether a batch takes no more commands of clients.
+func (b *batch) isComplete() bool { return b.urgent || b.Size() >= maxBatchBytes }
 
 // answer passes the answers to the callers of the first commands, and removes these. It
 // reports whether some are left.

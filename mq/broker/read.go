@@ -14,13 +14,23 @@ func (s *Server) ReadAtLeader(c mq.Command) (answer []byte) {
 		return nil
 	}
 	command := mq.Encode(c)
-	s.host.Do(func(node.Handler) {
-		defer wal.ExitIfUnreadable(s.member.env)
+	s.read(func() {
 		if s.member.caughtUp {
 			answer = s.member.machine.Read(command)
 		}
 	})
 	return answer
+}
+
+// read calls f between two calls of the member, unless the server has stopped. Readers take turns, so
+// heartbeats and keep-alives find at most one read before them in the event loop.
+func (s *Server) read(f func()) {
+	s.reading <- struct{}{}
+	defer func() { <-s.reading }()
+	s.host.Do(func(node.Handler) {
+		defer wal.ExitIfUnreadable(s.member.env)
+		f()
+	})
 }
 
 // Leader returns the ID of this server, and that of the leader, or zero if it knows of none.

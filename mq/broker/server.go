@@ -51,6 +51,7 @@ type Server struct {
 	outbox    outbox
 	callbacks local.Callbacks
 	watches   local.Watches
+	reading   chan struct{} // has an element during a call of read
 }
 
 // messages are those that only this package uses. Their numbers on the wire never change.
@@ -66,7 +67,7 @@ var ErrStopped = errors.New("the server has stopped")
 
 // Start starts a server. It then owns the listener, also if there is an error.
 func Start(c Config) (*Server, error) {
-	s := new(Server)
+	s := &Server{reading: make(chan struct{}, 1)}
 	s.outbox.init()
 	protocol, err := newProtocol(c)
 	if err != nil {

@@ -7,7 +7,8 @@ type Queue interface {
 	// Do applies a command and passes the answer to done, or an error if the outcome is
 	// unknown. It encodes the command before it returns. Commands are applied in the order
 	// of the calls. All functions that are passed to a Queue are called one after the other
-	// and may use it.
+	// and may use it. The exception is an [mq.KeepAlive] that renews a gateway: it may overtake
+	// other commands, and its answer may come while another function runs.
 	Do(c mq.Command, done func(answer []byte, err error))
 	// Watch calls ready whenever the queue may have gained messages, until stop is called.
 	Watch(queue string, ready func()) (stop func())
