@@ -35,14 +35,15 @@ type Parts struct {
 	fileBytes int // zero if parts stay in memory
 	cache     blockCache
 
-	next    uint64       // number of the next file of parts
-	first   uint64       // number of the first new file in coming
-	pending []byte       // what Commit will write: the list, or the content of a single part
-	coming  []*partsFile // the files in pending
-	rest    blob.List    // the parts that follow them
-	list    []*partsFile // the files of the last committed version
-	written filesByPart  // the same
-	fresh   filesByPart  // the new files in coming
+	next    uint64        // number of the next file of parts
+	first   uint64        // number of the first new file in coming
+	pending []byte        // what Commit will write: the list, or the content of a single part
+	coming  []*partsFile  // the files in pending
+	rest    blob.List     // the parts that follow them
+	list    []*partsFile  // the files of the last committed version
+	written filesByPart   // the same
+	fresh   filesByPart   // the new files in coming
+	uses    map[*byte]int // how often each part occurs in the new version, if parts live on the disk
 
 	garbage []uint64 // files that may be in no list
 	after   uint64   // remove them once this much is durable
@@ -202,9 +203,24 @@ func (p *Parts) Write(parts blob.List) error {
 	}
 	p.pending, p.fresh = p.newList(), make(filesByPart)
 	p.rest = slices.DeleteFunc(slices.Clone(parts), func(b *blob.Blob) bool { return b.Len() == 0 })
+	p.countUses()
 	_, err := p.writeNext()
 	return err
 }
+
+func (p *Parts) countUses() {
+	if !p.OnDisk() {
+		return
+	}
+	p.uses = make(map[*byte]int, len(p.rest))
+	for _, part := range p.rest {
+		p.uses[part.ID()]++
+	}
+}
+
+// repeats reports whether a part occurs several times. It then needs a file of its own, or it would be
+// written again with each of its neighbours.
+func (p *Parts) repeats(part *blob.Blob) bool { return p.uses[part.ID()] > 1 }
 
 // writeNext writes the next new parts. It returns false if there are no more.
 func (p *Parts) writeNext() (written bool, err error) {
@@ -243,7 +259,7 @@ func (p *Parts) group(parts blob.List) blob.List {
 	count, bytes := 1, parts[0].Len()
 	for ; count < min(len(parts), maxParts) && p.known(parts[count:]) == nil; count++ {
 		bytes += parts[count].Len()
-		if p.OnDisk() && bytes > p.fileBytes {
+		if p.OnDisk() && bytes > p.fileBytes || p.repeats(parts[0]) || p.repeats(parts[count]) {
 			break
 		}
 	}
@@ -299,6 +315,7 @@ func (p *Parts) Commit() (done bool, err error) {
 	p.coming = nil
 	p.rest = nil
 	p.fresh = nil
+	p.uses = nil
 	p.written = make(filesByPart, len(p.list))
 	for _, f := range p.list {
 		p.written.add(f)

@@ -263,5 +263,33 @@ func TestPartsOnDisk(t *testing.T) {
 	require.Equal(t, "file file~000001 file~000002", r.files())
 	version("aacc", a, c)
 	tidy()
-	require.Equal(t, "file file~000003", r.files())
+	require.Equal(t, "file file~000002 file~000003", r.files(), "a has kept the file that it got as a repeated part")
+}
+
+func TestRepeatedPartIsWrittenOnceAmongOthers(t *testing.T) {
+	r := newPartsRun(t)
+	r.parts.fileBytes = 1000
+	repeated := blob.New([]byte(strings.Repeat("x", 100)))
+	var parts blob.List
+	for i := range 10 {
+		parts = append(parts, blob.New([]byte{byte(i)}), repeated)
+	}
+	want := parts.Whole()
+	require.NoError(t, r.parts.Write(parts))
+	for len(r.parts.rest) > 0 {
+		r.sync()
+		r.more()
+	}
+	r.sync()
+	r.commit(string(want))
+	got, err := readParts(r.env.disk, "file")
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+	copies := 0
+	for _, name := range strings.Fields(r.files()) {
+		content, err := r.env.disk.Read(name)
+		require.NoError(t, err)
+		copies += strings.Count(string(content), string(repeated.Bytes()))
+	}
+	require.Equal(t, 1, copies)
 }
