@@ -61,6 +61,10 @@ const (
 	// Release 0.3 lacks these.
 	kindBindLabelled
 	kindUnbindLabelled
+	// Release 0.4 lacks these.
+	kindReceiveWithin
+	kindFindHeads
+	kindPublishValue
 )
 
 // change is embedded in commands that change the state.
@@ -165,6 +169,12 @@ func decodeKind(k kind, r *reader) Command {
 		return Topics{Command: r.bytes()}
 	case kindFindValues:
 		return FindValues{Filter: r.string(), After: r.string()}
+	case kindReceiveWithin:
+		return decodeReceiveWithin(r)
+	case kindFindHeads:
+		return decodeFindHeads(r)
+	case kindPublishValue:
+		return decodePublishValue(r)
 	}
 	return decodeLogKind(k, r)
 }

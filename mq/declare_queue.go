@@ -219,8 +219,8 @@ func (q *queue) purge() {
 		case seg.slots == nil:
 			q.segments.drop(seg)
 		default:
-			for i := range seg.slots {
-				if msg := &seg.slots[i]; msg.state == ready {
+			for _, msg := range seg.slots.messages() {
+				if msg.state == ready {
 					q.segments.remove(msg.place)
 				}
 			}

@@ -33,17 +33,17 @@ func (c Fenced) apply(m *Machine) ([]byte, *Error) {
 	if _, alive := m.findGateway(c.Gateway); !alive {
 		return nil, refuse(ErrUnknownGateway, "%d", c.Gateway)
 	}
-	answers := []byte{0}
+	answers := append(m.fenced[:0], 0)
 	for rest := c.Batch.commands; len(rest) > 0; {
 		var encoded []byte
 		var command Command
 		if encoded, rest = cutBatched(rest); len(encoded) > 0 && kind(encoded[0]) != kindFenced {
 			command = decodeBatched(encoded, m.decode)
 		}
-		answer := m.answer(command)
+		answer := m.answerPart(command)
 		if answers = appendBytes(answers, answer); answer[0] != 0 {
 			break
 		}
 	}
-	return answers, nil
+	return m.finishAnswer(answers, &m.fenced), nil
 }

@@ -58,6 +58,9 @@ var oneOfEach = []mq.Command{
 	mq.Reject{Queue: "r", Consumer: mq.GatewayID(1).Consumer(1), Leases: firstLeases(2, 1)},
 	mq.SetValue{Name: "r", Value: []byte("v")},
 	mq.FindValues{Filter: "#"},
+	mq.FindHeads{FindValues: mq.FindValues{Filter: "#"}, Bytes: 9},
+	mq.PublishValue{Queue: "dead", Name: "r", Head: []byte("v"), Properties: []byte{0, 0}, TTL: time.Hour},
+	mq.ReceiveWithin{Receive: mq.Receive{Queue: "dead", Consumer: 1, Max: 2, Remove: true}, Bytes: 80},
 	mq.Fenced{Gateway: 1, Batch: batch(mq.SetValue{Name: "a"})},
 }
 
@@ -96,7 +99,7 @@ func TestEveryKindIsCarriedOut(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, c, decoded)
 	}
-	require.Len(t, kinds, 33)
+	require.Len(t, kinds, 36)
 }
 
 func FuzzApply(f *testing.F) {

@@ -41,6 +41,8 @@ type Machine struct {
 	// The bindings to each target, and the number of all bindings.
 	sources  map[target]*ordered[source]
 	bindings int
+	// The contents that PublishValue has made since the last snapshot, by the name of the value.
+	valueContents map[string]valueContents
 	// Memory for Apply, reused for the next command.
 	command []byte // without the timestamp
 	reader  reader
@@ -48,6 +50,8 @@ type Machine struct {
 	scratch []byte
 	writer  pieceWriter
 	answers []byte   // of a Batch
+	fenced  []byte   // the answers of a Fenced
+	depth   int      // the number of commands that contain the current one
 	keys    []string // of a Publish
 
 	// The latest command of each frequent kind, see decodeOnce.
@@ -194,13 +198,25 @@ func (m *Machine) expire() {
 // dueAt schedules a call of expire.
 func (m *Machine) dueAt(t time.Duration) { m.due = min(m.due, t) }
 
+// answerPart is answer for a command within another one. The result is valid until the next command.
+func (m *Machine) answerPart(c Command) []byte {
+	m.depth++
+	answer := m.answer(c)
+	m.depth--
+	return answer
+}
+
 // finishAnswer returns an answer that was built in reused memory. A rare long one keeps that memory.
-func finishAnswer(answer []byte, reused *[]byte) []byte {
+// A part of another answer needs no copy, because that takes it before the next command.
+func (m *Machine) finishAnswer(answer []byte, reused *[]byte) []byte {
 	if cap(answer) > 2*MaxBatchAnswer {
 		*reused = nil
 		return answer
 	}
 	*reused = answer
+	if m.depth > 0 {
+		return answer
+	}
 	return slices.Clone(answer)
 }
 
@@ -210,11 +226,10 @@ const keptBufferBytes = 512 << 10
 // freeBuffers drops the reused memory that long answers have left. A server takes snapshots when it
 // is low on memory, and this memory could otherwise keep its publishers blocked for ever.
 func (m *Machine) freeBuffers() {
-	if cap(m.answers) > keptBufferBytes {
-		m.answers = nil
-	}
-	if cap(m.scratch) > keptBufferBytes {
-		m.scratch = nil
+	for _, reused := range []*[]byte{&m.answers, &m.fenced, &m.scratch} {
+		if cap(*reused) > keptBufferBytes {
+			*reused = nil
+		}
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"slices"
 	"time"
+
+	"quorumlab/internal/blob"
 )
 
 // Publish stores messages in all queues and logs to which the exchange routes the key.
@@ -115,7 +117,7 @@ func (c Publish) apply(m *Machine) ([]byte, *Error) {
 		}
 		m.reportPublish(&c, targets)
 		if len(targets) > 0 {
-			c.store(m, targets)
+			c.store(m, targets, copyContent)
 		}
 		return uint64(len(targets)), nil
 	})
@@ -187,8 +189,12 @@ func (t target) admits(c *Publish) *Error {
 	return nil
 }
 
+func copyContent(properties, body []byte) blob.Span {
+	return newContent(slices.Concat(properties, body))
+}
+
 // store adds the messages to all targets, which share one copy of each message.
-func (c *Publish) store(m *Machine, targets []target) {
+func (c *Publish) store(m *Machine, targets []target, contentOf func(properties, body []byte) blob.Span) {
 	key := c.Key
 	if c.Exchange == "" && targets[0].queue.name == key {
 		key = targets[0].queue.name // which is in memory anyway
@@ -201,7 +207,7 @@ func (c *Publish) store(m *Machine, targets []target) {
 		msg.expires = m.clock.now + c.TTL
 	}
 	for _, body := range c.Messages {
-		msg.content = newContent(slices.Concat(c.Properties, body))
+		msg.content = contentOf(c.Properties, body)
 		for _, t := range targets {
 			if t.queue != nil {
 				t.queue.store(m, msg)

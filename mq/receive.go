@@ -2,6 +2,7 @@ package mq
 
 import (
 	"encoding/binary"
+	"math"
 	"time"
 )
 
@@ -103,6 +104,16 @@ func (c Receive) Result(answer []byte) (Received, error) {
 }
 
 func (c Receive) apply(m *Machine) ([]byte, *Error) {
+	q, err := c.check(m)
+	if err != nil {
+		return nil, err
+	}
+	answer, _ := c.deliver(m, q, math.MaxInt)
+	return m.finishAnswer(answer, &m.scratch), nil
+}
+
+// check returns the queue of a valid command.
+func (c Receive) check(m *Machine) (*queue, *Error) {
 	q, err := m.queue(c.Queue)
 	if err != nil {
 		return nil, err
@@ -113,9 +124,12 @@ func (c Receive) apply(m *Machine) ([]byte, *Error) {
 	if err := checkDuration("Lease", c.Lease, MaxLease); err != nil {
 		return nil, err
 	}
-	if err := m.checkGateway(c.Consumer); err != nil {
-		return nil, err
-	}
+	return q, m.checkGateway(c.Consumer)
+}
+
+// deliver builds an answer of at most so many bytes in m.scratch. It also reports whether the next
+// message had no room.
+func (c Receive) deliver(m *Machine, q *queue, bytes int) (answer []byte, full bool) {
 	q.use(m)
 	lease := c.Lease
 	remove := c.Remove || q.options.Contract == AtMostOnce
@@ -125,9 +139,12 @@ func (c Receive) apply(m *Machine) ([]byte, *Error) {
 	case lease == 0:
 		lease = q.options.Lease
 	}
-	answer := appendDuration(append(m.scratch[:0], 0), m.clock.now)
+	answer = appendDuration(append(m.scratch[:0], 0), m.clock.now)
 	answer = appendDuration(answer, lease)
-	for n := 0; n < c.Max && q.ready > 0 && q.active(c.Consumer) && len(answer) < MaxAnswerBytes; n++ {
+	for n := 0; n < c.Max && q.ready > 0 && q.active(c.Consumer); n++ {
+		if len(answer) >= MaxAnswerBytes || len(answer)+q.nextDeliveryBytes() > bytes {
+			return answer, true
+		}
 		if !remove {
 			answer = appendDelivery(answer, q.lease(m, c.Consumer, lease))
 			q.trim(m)
@@ -142,7 +159,7 @@ func (c Receive) apply(m *Machine) ([]byte, *Error) {
 		}
 		q.trim(m)
 	}
-	return finishAnswer(answer, &m.scratch), nil
+	return answer, false
 }
 
 func appendDelivery(b []byte, msg *message) []byte {

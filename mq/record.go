@@ -149,7 +149,7 @@ func (c Fetch) apply(m *Machine) ([]byte, *Error) {
 		answer = p.at(c.Offset).appendTo(answer)
 		c.Offset++
 	}
-	return finishAnswer(answer, &m.scratch), nil
+	return m.finishAnswer(answer, &m.scratch), nil
 }
 
 // appendTo appends the record without its offset.

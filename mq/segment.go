@@ -20,8 +20,6 @@ type segment struct {
 	slots *segmentSlots // nil while it is frozen
 }
 
-type segmentSlots [segmentSize]message
-
 // message is a message in its place in a queue.
 type message struct {
 	state      messageState
@@ -76,7 +74,7 @@ func (s *segments) at(place uint64) *message {
 		return nil
 	}
 	seg.thaw()
-	if msg := &seg.slots[place%segmentSize]; msg.state != absent {
+	if msg := seg.slots.at(place % segmentSize); msg.state != absent {
 		return msg
 	}
 	return nil
@@ -108,7 +106,7 @@ func (s *segments) put(place uint64) *message {
 	seg.thaw()
 	seg.live++
 	seg.changed()
-	m := &seg.slots[place%segmentSize]
+	m := seg.slots.at(place % segmentSize)
 	m.place = place
 	return m
 }
@@ -129,8 +127,8 @@ func (s *segment) freeze() {
 	if s.slots == nil || s.encoded == nil {
 		return
 	}
-	for i := range s.slots {
-		if s.slots[i].state == leased {
+	for _, msg := range s.slots.messages() {
+		if msg.state == leased {
 			return
 		}
 	}
@@ -146,9 +144,10 @@ func (s *segment) thaw() {
 	r.number() // of the segment
 	var key string
 	for range r.number() {
-		i := r.byte()
-		s.slots[i].place = s.number*segmentSize + uint64(i)
-		s.slots[i].decode(r, &key)
+		i := uint64(r.byte())
+		msg := s.slots.at(i)
+		msg.place = s.number*segmentSize + i
+		msg.decode(r, &key)
 	}
 }
 
@@ -159,7 +158,7 @@ func (s *segments) changed(place uint64) { s.of(place).changed() }
 // remove deletes a message in use.
 func (s *segments) remove(place uint64) {
 	seg := s.of(place)
-	seg.slots[place%segmentSize] = message{}
+	*seg.slots.at(place % segmentSize) = message{}
 	seg.live--
 	seg.changed()
 	if seg.live > 0 {

@@ -51,6 +51,7 @@ func (m *Machine) SnapshotPieces() [][]byte {
 // SnapshotBlobs is like SnapshotPieces, for the protocols of this module.
 func (m *Machine) SnapshotBlobs() blob.List {
 	m.freeBuffers()
+	m.valueContents = nil // they may move to files that last only as long as their messages
 	blobs := append(blob.List{nil}, blob.Of(m.valuePieces()...)...)
 	m.eachPiece(func(p *piece) {
 		blobs = blobs.Add(p.encoded)
@@ -122,16 +123,12 @@ func (s *segment) encode(w *pieceWriter) {
 	}
 	w.b = binary.AppendUvarint(w.b, s.number)
 	w.b = binary.AppendUvarint(w.b, uint64(s.live))
-	for i := range s.slots {
-		if s.slots[i].state != absent {
-			s.slots[i].encode(w, i)
-		}
+	for i, msg := range s.slots.messages() {
+		msg.encode(w, i)
 	}
 	s.piece = w.finish()
-	for i := range s.slots {
-		if msg := &s.slots[i]; msg.state != absent {
-			msg.content = w.shared(&s.piece, i, msg.content)
-		}
+	for i, msg := range s.slots.messages() {
+		msg.content = w.shared(&s.piece, i, msg.content)
 	}
 }
 

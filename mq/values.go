@@ -77,6 +77,7 @@ func (c SetValue) apply(m *Machine) ([]byte, *Error) {
 	if len(c.Value) > MaxMessageBytes {
 		return nil, refuse(ErrTooLarge, "Value: must have at most %d bytes", MaxMessageBytes)
 	}
+	delete(m.valueContents, c.Name)
 	known, ok := m.values.get(c.Name)
 	switch value := slices.Clone(c.Value); {
 	case len(value) == 0 && ok:
@@ -90,10 +91,16 @@ func (c SetValue) apply(m *Machine) ([]byte, *Error) {
 }
 
 func (c FindValues) apply(m *Machine) ([]byte, *Error) {
+	return c.find(m, MaxAnswerBytes, func(value []byte) []byte { return value })
+}
+
+// find answers with a part of each value, until the answer has so many bytes.
+func (c FindValues) find(m *Machine, bytes int, part func(value []byte) []byte) ([]byte, *Error) {
 	if err := checkFilter(c.Filter); err != nil {
 		return nil, err
 	}
-	answer := []byte{0, 0} // no refusal, and no more values
+	answer := []byte{0, 0}            // no refusal, and no more values
+	bytes = max(bytes, len(answer)+1) // for at least one value
 	first, end := c.bounds()
 	for r := range m.values.from(first) {
 		if r.name >= end {
@@ -102,11 +109,11 @@ func (c FindValues) apply(m *Machine) ([]byte, *Error) {
 		if !matchLevels(c.Filter, r.name) {
 			continue
 		}
-		if len(answer) >= MaxAnswerBytes {
+		if len(answer) >= bytes {
 			answer[1] = 1
 			break
 		}
-		answer = appendBytes(appendBytes(answer, r.name), r.value)
+		answer = appendBytes(appendBytes(answer, r.name), part(r.value))
 	}
 	return answer, nil
 }

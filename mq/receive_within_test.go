@@ -1,0 +1,42 @@
+package mq_test
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/mq"
+)
+
+// ReceiveWithin has the effect of a Receive for as many messages as fit.
+func TestReceiveWithin(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	limited, plain := newQueue(t, mq.QueueOptions{}), newQueue(t, mq.QueueOptions{})
+	left := 300
+	for range left {
+		text := strings.Repeat("x", random.IntN(1<<random.IntN(17)))
+		limited.publish(t, "q", text)
+		plain.publish(t, "q", text)
+	}
+	for wanted := 0; left > 0; {
+		receive := mq.Receive{Queue: "q", Consumer: 1, Max: 1 + random.IntN(9), Remove: random.IntN(2) == 0}
+		c := mq.ReceiveWithin{Receive: receive, Bytes: max(wanted, 100)}
+		answer := limited.do(c)
+		require.LessOrEqual(t, len(answer), c.Bytes)
+		got, err := c.Result(answer)
+		require.NoError(t, err)
+		receive.Max = len(got.Deliveries)
+		if receive.Max > 0 {
+			require.Equal(t, get(t, plain, receive), got)
+		} else {
+			require.Zero(t, wanted, "these bytes should have been enough")
+		}
+		left -= receive.Max
+		wanted = c.Wanted(answer)
+		require.Equal(t, left > 0 && receive.Max < c.Max, wanted > 0)
+	}
+	require.Equal(t, plain.Hash(), limited.Hash())
+	limited.refuses(t, mq.ErrUnknownQueue, mq.ReceiveWithin{Receive: mq.Receive{Queue: "none", Max: 1}})
+}

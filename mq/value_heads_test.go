@@ -1,0 +1,67 @@
+package mq_test
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/mq"
+)
+
+func TestFindHeads(t *testing.T) {
+	s := newService()
+	s.must(t, mq.SetValue{Name: "a", Value: []byte("head\x00bo\x00dy")}, mq.SetValue{Name: "b", Value: []byte("whole")})
+	heads := []mq.NamedValue{{Name: "a", Value: []byte("head\x00")}, {Name: "b", Value: []byte("whole")}}
+	all := mq.FindValues{Filter: "#"}
+	require.Equal(t, mq.FoundValues{Values: heads}, get(t, s, mq.FindHeads{FindValues: all, Bytes: 100}))
+	require.Equal(t, mq.FoundValues{Values: heads[:1], More: true}, get(t, s, mq.FindHeads{FindValues: all}))
+}
+
+// PublishValue leads to the same state as a Publish of the current body, whenever snapshots are taken.
+func TestPublishValue(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	shared, plain := newQueue(t, mq.QueueOptions{}), newQueue(t, mq.QueueOptions{})
+	var head, body []byte
+	for i := range 300 {
+		drawn := []byte{byte(1 + random.IntN(2)), 0}
+		switch random.IntN(10) {
+		case 0, 1:
+			head, body = drawn, bytes.Repeat([]byte{byte(i)}, []int{0, 10, 1000, 40_000}[random.IntN(4)])
+			set := mq.SetValue{Name: "v", Value: slices.Concat(head, body)}
+			shared.must(t, set)
+			plain.must(t, set)
+		case 2:
+			shared.SnapshotBlobs()
+		default:
+			properties := make([]byte, 2*random.IntN(2))
+			shared.must(t, mq.PublishValue{Queue: "q", Name: "v", Head: drawn, Properties: properties, TTL: time.Hour})
+			if bytes.Equal(drawn, head) {
+				plain.must(t, mq.Publish{Key: "q", Messages: [][]byte{body}, Properties: properties, TTL: time.Hour})
+			}
+		}
+	}
+	require.Greater(t, statistics(t, shared, "q").Ready, uint64(50))
+	require.True(t, bytes.Equal(plain.Snapshot(), shared.Snapshot()))
+}
+
+func TestMessagesOfAValueShareOnePiece(t *testing.T) {
+	const length = 100_000
+	s := newQueue(t, mq.QueueOptions{})
+	s.must(t, mq.SetValue{Name: "v", Value: make([]byte, 1+length)})
+	for snapshots := 1; snapshots <= 2; snapshots++ { // the file of an earlier piece may be removed
+		for range 10 {
+			s.must(t, mq.PublishValue{Queue: "q", Name: "v", Head: []byte{0}})
+		}
+		pieces := map[*byte]bool{}
+		for _, b := range s.SnapshotBlobs() {
+			if b.Len() == length {
+				pieces[b.ID()] = true
+			}
+		}
+		require.Len(t, pieces, snapshots)
+	}
+}
