@@ -8,6 +8,7 @@ import (
 	"quorumlab/internal/queue/vhost"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
+	"quorumlab/mq/internal/frontend"
 )
 
 func (ch *channel) qos(m basicQos) *exception {
@@ -156,32 +157,51 @@ func (ch *channel) get(m basicGet) *exception {
 		}
 		ch.lastGet = name
 	}
-	c := ch.connection
-	expected := c.client.ExpectedAnswer()
-	if c.client.Out.Take(expected, 0) != nil {
-		return errEnded()
-	}
-	defer c.client.Out.Release(expected)
-	received := front.Begin(c.gateway, mq.Receive{Queue: name, Consumer: c.gateway.holder(), Max: 1, Lease: mq.MaxLease})
-	rest, e := ch.inspectForGet(name)
-	result, err := received()
-	if err != nil {
-		return queueException(name, err)
-	}
-	if len(result.Deliveries) == 0 {
-		if e != nil {
-			return e
-		}
-		return answer(ch, false, basicGetEmpty{})
-	}
-	ch.consumed = true
-	c.client.NoteMessages(len(result.Deliveries[0].Body))
-	if d := result.Deliveries[0]; e != nil || !ch.got(d, result.Now, name, m.NoAck, rest) {
-		c.gateway.settle(name, returned, d.Lease)
-	} else if m.NoAck {
-		c.gateway.settle(name, acknowledged, d.Lease)
+	wanted, e := ch.tryGet(name, m.NoAck, 0)
+	for wanted > 0 {
+		wanted, e = ch.tryGet(name, m.NoAck, wanted)
 	}
 	return e
+}
+
+// tryGet answers basic.get, unless the message needs more memory. It then returns how much.
+func (ch *channel) tryGet(queue string, noAck bool, bytes int) (wanted int, _ *exception) {
+	c := ch.connection
+	taken := c.gateway.AnswerBytes(bytes)
+	if c.client.Out.Take(taken, 0) != nil {
+		return 0, errEnded()
+	}
+	defer c.client.Out.Release(taken)
+	receive := c.gateway.limitedReceive(queue, 1, taken)
+	var result mq.Received
+	received := make(chan error, 1)
+	c.gateway.Do(receive, func(answer []byte, err error) {
+		if err == nil {
+			wanted = frontend.Wanted(receive, answer)
+			result, err = receive.Result(answer)
+		}
+		received <- err
+	})
+	rest, e := ch.inspectForGet(queue)
+	if err := <-received; err != nil {
+		return 0, queueException(queue, err)
+	}
+	switch {
+	case len(result.Deliveries) > 0:
+	case e != nil:
+		return 0, e
+	case wanted > 0:
+		return wanted, nil
+	default:
+		return 0, answer(ch, false, basicGetEmpty{})
+	}
+	ch.consumed = true
+	if d := result.Deliveries[0]; e != nil || !ch.got(d, result.Now, queue, noAck, rest) {
+		c.gateway.settle(queue, returned, d.Lease)
+	} else if noAck {
+		c.gateway.settle(queue, acknowledged, d.Lease)
+	}
+	return 0, e
 }
 
 // inspectForGet describes a queue from which the channel may get messages.

@@ -89,7 +89,6 @@ func (ch *channel) body(payload []byte) *exception {
 		return nil
 	}
 	defer ch.dropContent()
-	client.NoteMessages(m.size)
 	return ch.publish(m.properties, m.body)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"quorumlab/internal/queue/budget"
 	"quorumlab/mq"
+	"quorumlab/mq/internal/frontend"
 )
 
 // feed gets the messages of a queue for all its consumers on this server. One command
@@ -15,11 +16,10 @@ import (
 // more work collects for the next one, so that the number of commands doesn't grow with the
 // number of messages.
 type feed struct {
-	gateway  *gateway
-	queue    string
-	received func(answer []byte, err error) // fetched, allocated once
-	counted  func(answer []byte, err error) // cancelOrphans, too
-	memory   *budget.Fetcher
+	gateway *gateway
+	queue   string
+	counted func(answer []byte, err error) // cancelOrphans, allocated once
+	memory  *budget.Fetcher
 
 	mu        sync.Mutex
 	consumers []*consumer // in the order in which they began
@@ -32,6 +32,7 @@ type feed struct {
 	fetching          bool
 	asked             int         // number of messages
 	taken             int         // bytes for them
+	wanted            int         // bytes for those that had no room in the last answer
 	asking            []*consumer // for which they are
 	joins, joinsAsked uint64      // number of consumers that have joined: so far, and before the command
 
@@ -45,7 +46,7 @@ func (g *gateway) add(x *consumer, queue string, single bool) {
 	f := g.feeds[queue]
 	if f == nil {
 		f = &feed{gateway: g, queue: queue}
-		f.received, f.counted = f.fetched, f.cancelOrphans
+		f.counted = f.cancelOrphans
 		f.memory = g.Budget.NewFetcher(nil, func() {
 			f.fetch()
 			f.memory.Cancel()
@@ -168,7 +169,7 @@ func (f *feed) ask(probe bool) {
 	f.ready = false
 	f.doubtful = false
 	f.joinsAsked = f.joins
-	n := f.asked
+	n, taken := f.asked, f.taken
 	f.mu.Unlock()
 	if n == 0 {
 		f.gateway.Submit(mq.Statistics{Queue: f.queue}, func(answer []byte, err error) {
@@ -178,7 +179,13 @@ func (f *feed) ask(probe bool) {
 		return
 	}
 	f.gateway.Submit(mq.Statistics{Queue: f.queue}, f.counted)
-	f.gateway.Submit(mq.Receive{Queue: f.queue, Consumer: f.gateway.holder(), Max: n, Lease: mq.MaxLease}, f.received)
+	receive := f.gateway.limitedReceive(f.queue, n, taken)
+	f.gateway.Submit(receive, func(answer []byte, err error) { f.fetched(receive, answer, err) })
+}
+
+// limitedReceive returns the command that leases messages for the consumers of this server.
+func (g *gateway) limitedReceive(queue string, messages, bytes int) frontend.Receive {
+	return g.LimitReceive(mq.Receive{Queue: queue, Consumer: g.holder(), Max: messages, Lease: mq.MaxLease}, bytes)
 }
 
 // takeMemory reports whether there is memory for messages, or none is needed. The caller has locked mu.
@@ -186,7 +193,7 @@ func (f *feed) takeMemory() bool {
 	if len(f.turns) == 0 {
 		return true
 	}
-	f.taken = f.memory.Begin()
+	f.taken = f.memory.Begin(f.gateway.AnswerBytes(f.wanted))
 	return f.taken > 0
 }
 
@@ -219,13 +226,16 @@ func (f *feed) cancelOrphans(answer []byte, err error) {
 	}
 }
 
-func (f *feed) fetched(answer []byte, err error) {
+func (f *feed) fetched(receive frontend.Receive, answer []byte, err error) {
 	var result mq.Received
 	if err == nil {
-		result, _ = mq.Receive{}.Result(answer) // after a refusal, the consumers or the gateway end
+		result, _ = receive.Result(answer) // after a refusal, the consumers or the gateway end
 	}
-	f.gateway.Budget.NoteMessages(len(answer))
-	f.pass(result, len(answer) >= mq.MaxAnswerBytes)
+	wanted := frontend.Wanted(receive, answer)
+	f.mu.Lock()
+	f.wanted = wanted
+	f.mu.Unlock()
+	f.pass(result, wanted > 0)
 }
 
 // pass passes messages to the consumers. more tells that the queue may have further ones, although

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/binary"
 	"io"
+	"slices"
 	"sync"
 
 	"quorumlab/internal/queue/budget"
@@ -126,6 +127,8 @@ func appendContent(b []byte, channel uint16, properties, body []byte, limit int)
 		properties = []byte{0, 0}
 	}
 	b = endFrame(append(b, properties...), start)
+	frames := len(body)/(limit-frameOverhead) + 1
+	b = slices.Grow(b, len(body)+frames*frameOverhead) // or a long message would be copied many times
 	for len(body) > 0 {
 		n := min(len(body), limit-frameOverhead)
 		start := len(b)

@@ -46,7 +46,9 @@ func (g *gateway) dueCleanings() []topics.Plan {
 
 // clean carries out a plan. If it is interrupted, the next plan covers the rest.
 func (g *gateway) clean(plan topics.Plan) error {
-	cleaner := topics.NewCleaner(plan, records.Codecs{})
+	memory := g.Budget.NewWorkAccount().Reserve()
+	reserve := func(bytes int) error { return memory.Await(2 * bytes) } // the records that remain are copied
+	cleaner := topics.NewCleaner(plan, records.Codecs{Reserve: reserve})
 	for !cleaner.Done() {
 		began := time.Now()
 		fetched, ok := readAtLeader(g, cleaner.Next())
@@ -54,6 +56,7 @@ func (g *gateway) clean(plan topics.Plan) error {
 			return nil
 		}
 		compact, err := cleaner.Take(fetched[0])
+		memory.Release()
 		if err != nil {
 			return err
 		}

@@ -32,7 +32,8 @@ type connection struct {
 	// Only the request that runs uses these.
 	client    string // the ID in its header
 	login     loginState
-	nextFetch int // see fetch
+	nextFetch int                // see fetch
+	response  budget.Reservation // until it is sent
 }
 
 // reply finishes a request, and returns the frame of its response, or nil.
@@ -44,7 +45,7 @@ func serve(g *gateway, client net.Conn, share *budget.Client) {
 		g.Log.Warn("Kafka: closing a connection", "client", client.RemoteAddr(), "reason", share.Refusal)
 		return
 	}
-	c := &connection{gateway: g, conn: client, share: share}
+	c := &connection{gateway: g, conn: client, share: share, response: share.Out.Reserve()}
 	c.closed, c.cancel = context.WithCancel(context.Background())
 	defer c.cancel()
 	if !g.Await() || !g.awaitUpgrade() || !g.Register(c) {
@@ -76,6 +77,7 @@ func (c *connection) close() {
 	c.cancel()
 	c.share.In.Close() // goroutines may be waiting for memory
 	c.share.Out.Close()
+	c.share.Work.Close()
 	_ = c.conn.SetDeadline(time.Now()) // Close may wait if the connection has TLS
 	go c.conn.Close()
 }
@@ -117,7 +119,7 @@ func (c *connection) read(replies chan<- reply) error {
 		replies <- func() []byte {
 			defer close(done)
 			defer c.share.In.Release(r.counted)
-			return r.frame(c.answer(r))
+			return r.frame(c.answerWithinBudget(r))
 		}
 	}
 	return io.EOF
@@ -150,9 +152,8 @@ func (c *connection) send(frame []byte) {
 	if frame == nil || c.closed.Err() != nil {
 		return
 	}
-	c.share.Out.Add(len(frame))
-	defer c.share.Out.Release(len(frame))
-	if _, err := c.share.Out.Writer(c.conn).Write(frame); err != nil {
+	if _, err := c.response.Send(c.conn, frame); err != nil {
 		c.close()
 	}
+	c.response = c.share.Out.Reserve()
 }

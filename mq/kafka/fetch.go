@@ -79,9 +79,11 @@ func (c *connection) poll(f topics.Fetch, q *kmsg.FetchRequest) []topics.Fetched
 	for {
 		fetched, bytes := c.readWithinBudget(f)
 		final := slices.ContainsFunc(fetched, func(r topics.Fetched) bool { return r.Code != 0 || r.More })
-		switch {
-		case final || bytes >= int(q.MinBytes) || len(fetched) == 0 || !time.Now().Before(deadline):
+		if final || bytes >= int(q.MinBytes) || len(fetched) == 0 || !time.Now().Before(deadline) {
 			return fetched
+		}
+		c.response.Release()
+		switch {
 		case w == nil: // and read again, because a batch may have come in between
 			w = c.watch(topicWatches(f)...)
 			defer w.stop()
@@ -99,27 +101,39 @@ func topicWatches(f topics.Fetch) (names []string) {
 	return slices.Compact(names)
 }
 
-// readWithinBudget is readBatches, once there is memory. It also returns the length of the batches.
+// readWithinBudget is readBatches, once there is memory for the response. It also returns the length of the
+// batches. Most consumers have little to read, so a short read comes first if memory is scarce.
 func (c *connection) readWithinBudget(f topics.Fetch) (fetched []topics.Fetched, bytes int) {
-	expected := c.share.ExpectedAnswer()
-	if c.share.Out.Take(expected, 0) != nil {
-		c.close()
-		return nil, 0
+	limit := fetchLimit(f)
+	for taken := c.share.FirstAnswer(limit); c.await(&c.response, taken) == nil; taken = max(limit, bytes) {
+		f.MaxBytes = int32(min(taken, limit))
+		fetched = c.readBatches(f)
+		bytes = 0
+		complete := true
+		for _, r := range fetched {
+			bytes += len(r.Batches)
+			complete = complete && !r.More
+		}
+		if (complete || max(taken, bytes) >= limit) && c.response.TryGrow(bytes) { // the first batch may have any length
+			return fetched, bytes
+		}
 	}
-	defer c.share.Out.Release(expected) // send counts the response
-	fetched = c.readBatches(f)
-	for _, r := range fetched {
-		bytes += len(r.Batches)
+	return nil, 0
+}
+
+// fetchLimit returns the most bytes that a fetch gets, apart from a long first batch.
+func fetchLimit(f topics.Fetch) int {
+	var sum int64
+	for _, from := range f.From {
+		sum += int64(max(0, from.MaxBytes))
 	}
-	c.share.NoteMessages(bytes)
-	return fetched, bytes
+	return int(min(sum, int64(max(0, f.MaxBytes)), maxFetchBytes))
 }
 
 // readBatches reads this server's own state if it leads. An error could mean that the state is old,
 // and would make the client reset its position. So the log has to confirm it.
 func (c *connection) readBatches(f topics.Fetch) []topics.Fetched {
 	if r, ok := c.gateway.Queue.(replica); ok {
-		f.MaxBytes = min(f.MaxBytes, maxFetchBytes)
 		if answer := r.ReadAtLeader(mq.Topics{Command: topics.Encode(f)}); answer != nil {
 			fetched, err := decodeAnswer(f, answer)
 			if err == nil && !slices.ContainsFunc(fetched, func(r topics.Fetched) bool { return r.Code != 0 }) {

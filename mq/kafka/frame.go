@@ -75,6 +75,12 @@ func (c *connection) readRequest(in *bufio.Reader, limit int) (request, error) {
 	if !r.supported() {
 		return r, nil
 	}
+	if decoded := decodedBytes(key, counted); decoded > 0 {
+		if err := c.share.In.Take(decoded, 0); err != nil {
+			return r, err
+		}
+		r.counted += decoded
+	}
 	body, ok := frame[end:], true
 	if r.IsFlexible() {
 		body, ok = skipTags(body)

@@ -56,7 +56,9 @@ func (c *connection) listOffsets(q *kmsg.ListOffsetsRequest, a *kmsg.ListOffsets
 func (c *connection) offsetOfHighestTimestamp(find topics.FindOffset) (offset, timestamp int64, _ topics.Code) {
 	highest := find
 	highest.Highest = true
-	found := ask(c, highest)
+	memory := c.share.Work.Reserve()
+	found := c.findBatch(highest, &memory)
+	memory.Release() // only its header is needed
 	if found.Batch == nil {
 		return -1, -1, found.Code
 	}
@@ -68,12 +70,14 @@ func (c *connection) offsetOfHighestTimestamp(find topics.FindOffset) (offset, t
 // offsetAtTime returns the first record with a timestamp of at least find.Timestamp, or -1. The
 // answer is a whole batch, so partitions are asked one after the other.
 func (c *connection) offsetAtTime(find topics.FindOffset) (offset, timestamp int64, _ topics.Code) {
+	memory := c.share.Work.Reserve()
+	defer memory.Release()
 	for offset, timestamp = -1, -1; offset < 0; {
-		found := ask(c, find)
+		found := c.findBatch(find, &memory)
 		if found.Batch == nil {
 			return -1, -1, found.Code
 		}
-		err := records.Each(found.Batch, func(r records.Record) {
+		err := c.eachRecord(found.Batch, func(r records.Record) {
 			if offset < 0 && r.Offset >= found.Start && r.Timestamp >= find.Timestamp {
 				offset, timestamp = r.Offset, r.Timestamp
 			}

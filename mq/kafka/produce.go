@@ -31,7 +31,7 @@ func (c *connection) produce(q *kmsg.ProduceRequest) func() kmsg.Response {
 				out.ErrorCode, out.ErrorMessage = wire(r.Status)
 				a.Topics[i].Partitions[j], failed = out, failed || r.Code != 0
 			}
-			contents, checked := checkBatch(p.Records, q.Version)
+			contents, checked := c.checkBatch(p.Records, q.Version)
 			if refusal := cmp.Or(admitted, checked); refusal.Code != 0 {
 				answer(topics.NotProduced(refusal))
 				continue

@@ -15,13 +15,13 @@ const (
 
 // checkBatch checks a batch from a producer, as far as that doesn't depend on the topic. Like Kafka, it opens
 // every batch, so that no consumer is stopped by one that it can't read.
-func checkBatch(b topics.Batch, version int16) (topics.Contents, topics.Status) {
+func (c *connection) checkBatch(b topics.Batch, version int16) (topics.Contents, topics.Status) {
 	if status := checkHeader(b, version); status.Code != 0 {
 		return topics.Contents{}, status
 	}
 	var contents topics.Contents
 	latest := int64(math.MinInt64)
-	err := records.Each(b, func(r records.Record) {
+	err := c.eachRecord(b, func(r records.Record) {
 		latest = max(latest, r.Timestamp)
 		contents = withRecord(contents, r)
 	})

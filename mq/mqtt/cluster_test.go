@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/queue/budget"
+	"quorumlab/internal/queue/upgrade"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 	"quorumlab/mq/mqtt"
@@ -105,6 +106,8 @@ func (s *server) Upgraded() bool {
 	defer s.mu.Unlock()
 	return !s.previous
 }
+
+func (s *server) Reached(upgrade.Level) bool { return s.Upgraded() }
 
 func (s *server) ExitedWithin(time.Duration) bool { return !s.noExits.Load() }
 

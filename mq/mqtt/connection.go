@@ -123,6 +123,7 @@ func (c *connection) end(reason byte) {
 		close(c.ended)
 		c.hurry(reason)
 		c.share.In.Close() // the reader may be waiting for memory
+		c.share.Work.Close()
 	})
 }
 

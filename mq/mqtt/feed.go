@@ -9,6 +9,7 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 
 	"quorumlab/mq"
+	"quorumlab/mq/internal/frontend"
 )
 
 // maxShare is how many messages of a shared subscription a client asks for at a time, so that the
@@ -22,6 +23,7 @@ type feed struct {
 	stop   func() // ends the watch
 	ready  bool   // there may be messages
 	asked  int    // messages, by the Receive that is in progress
+	wanted int    // bytes for the messages that had no room in the last answer
 	answer mq.Received
 }
 
@@ -67,7 +69,7 @@ func (c *connection) fetch() {
 			c.turns = c.turns[1:]
 			continue
 		}
-		taken := c.memory.Begin()
+		taken := c.memory.Begin(c.gateway.AnswerBytes(f.wanted))
 		if taken == 0 {
 			return
 		}
@@ -77,12 +79,12 @@ func (c *connection) fetch() {
 		}
 		f.ready, f.asked = false, room
 		c.asked += room
-		receive := mq.Receive{Queue: f.queue, Consumer: c.consumer, Max: room, Lease: mq.MaxLease}
+		receive := c.gateway.LimitReceive(mq.Receive{Queue: f.queue, Consumer: c.consumer, Max: room, Lease: mq.MaxLease}, taken)
 		more := false
 		c.do(operation{receive, func(answer []byte) (err error) {
 			f.answer, err = receive.Result(answer)
-			more = len(f.answer.Deliveries) == room || len(answer) >= mq.MaxAnswerBytes
-			c.share.NoteMessages(len(answer))
+			f.wanted = frontend.Wanted(receive, answer)
+			more = len(f.answer.Deliveries) == room || f.wanted > 0
 			c.count(f.answer.Deliveries)
 			c.memory.End(taken)
 			return err

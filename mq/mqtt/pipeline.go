@@ -89,13 +89,15 @@ func (p *pipeline) do(operations ...operation) {
 		return
 	}
 	fenced := mq.Fenced{Gateway: p.gateway.ID}
-	for _, o := range operations {
+	checks := make([]func([]byte) error, len(operations)) // the commands may be long, and must not wait with them
+	for i, o := range operations {
 		fenced.Batch.Add(o.command)
+		checks[i] = o.check
 	}
 	p.send(operation{fenced, func(answer []byte) error {
 		answers, err := fenced.Result(answer)
 		for i, answer := range answers {
-			err = errors.Join(err, operations[i].check(answer))
+			err = errors.Join(err, checks[i](answer))
 		}
 		return err
 	}}, slices.ContainsFunc(operations, usesLeases))
@@ -103,7 +105,7 @@ func (p *pipeline) do(operations ...operation) {
 
 func usesLeases(o operation) bool {
 	switch o.command.(type) {
-	case mq.Receive, mq.Acknowledge, mq.Return:
+	case mq.Receive, mq.ReceiveWithin, mq.Acknowledge, mq.Return:
 		return true
 	}
 	return false

@@ -69,7 +69,8 @@ func (c *connection) publish(p *packets.Publish) {
 		result := new(outcome)
 		c.do(c.publication(m, 0, result)...)
 		if p.QoS == 1 {
-			c.whenStored(func() { c.answer(1, p.PacketID, *result) })
+			id := p.PacketID // p would keep the payload in memory
+			c.whenStored(func() { c.answer(1, id, *result) })
 		}
 	}
 }
@@ -96,7 +97,7 @@ func (s *session) publication(m message, sequence uint64, result *outcome) []ope
 		return nil
 	}
 	operations := []operation{{publish, func(answer []byte) error {
-		published, err := publish.Result(answer)
+		published, err := mq.Publish{}.Result(answer)
 		*result = outcome{unrouted: published.Copies == 0 && !published.Duplicate, err: err}
 		return nil
 	}}}

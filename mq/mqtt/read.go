@@ -22,6 +22,11 @@ const (
 	freePacket = 256
 	// decodedOverhead is about the memory that a decoded packet needs beyond its length.
 	decodedOverhead = 512
+	// A packet above longPacket also counts with the copies that decoding and its commands make.
+	longPacket   = 16 << 10
+	packetCopies = 5
+	// placeBytes is how much of a packet takes one of the maxWaiting places.
+	placeBytes = 64 << 10
 )
 
 // read passes packets to the inbox. If the client is silent for too long, the connection is
@@ -29,15 +34,21 @@ const (
 func (c *connection) read(patience time.Duration) {
 	waiting := make(chan struct{}, maxWaiting)
 	pass := func(a arrival) {
-		select {
-		case waiting <- struct{}{}:
-			c.inbox.add(func() {
-				c.handle(a.Packet)
-				c.share.In.Release(a.counted)
-				<-waiting
-			})
-		case <-c.ended:
+		places := min(1+a.length/placeBytes, maxWaiting)
+		for range places {
+			select {
+			case waiting <- struct{}{}:
+			case <-c.ended:
+				return
+			}
 		}
+		c.inbox.add(func() {
+			c.handle(a.Packet)
+			c.share.In.Release(a.counted)
+			for range places {
+				<-waiting
+			}
+		})
 	}
 	c.patience = patience
 	for !c.hasEnded() {
@@ -75,9 +86,6 @@ func (c *connection) next() (a arrival, err error) {
 		return a, err
 	}
 	a.counted = counted
-	if length > maxHeldBytes {
-		c.share.NoteMessages(length)
-	}
 	a.length = length
 	a.Packet, err = c.codec.decode(packet)
 	if err != nil {
@@ -96,6 +104,10 @@ func (c *connection) readPacket(kind byte, length int) (packet []byte, counted i
 	packet, err = c.share.In.ReadFull(c.in, length)
 	if err != nil {
 		return nil, 0, err
+	}
+	if length > longPacket {
+		err := c.share.In.Take(packetCopies*length, 0)
+		return packet, length + packetCopies*length, err
 	}
 	c.share.In.Add(decodedOverhead)
 	return packet, length + decodedOverhead, nil

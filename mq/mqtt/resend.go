@@ -67,7 +67,7 @@ func (c *connection) rememberSent() {
 // longer has. These have no lease, and their Attempt is zero.
 func (c *connection) withResumed(all []mq.Delivery, more bool) []mq.Delivery {
 	n := len(c.resumed)
-	if n == 0 {
+	if n == 0 || more && len(all) == 0 {
 		return all
 	}
 	if more {

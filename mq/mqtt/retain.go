@@ -6,6 +6,8 @@ import (
 	"hash/maphash"
 	"time"
 
+	"quorumlab/internal/queue/budget"
+	"quorumlab/internal/queue/upgrade"
 	"quorumlab/mq"
 )
 
@@ -13,7 +15,8 @@ import (
 const retainedPrefix = "mqtt-retained/"
 
 // retained is the retained message of a topic, as a value of the queue, in JSON. A long payload
-// follows the JSON after a zero byte instead, because it would grow by a third.
+// follows the JSON after a zero byte instead, because it would grow by a third. The JSON is then
+// the head of the value, and the payload its body (mq.FindHeads).
 type retained struct {
 	Properties []byte    `json:"properties"`
 	Payload    []byte    `json:"payload"`
@@ -70,10 +73,12 @@ const maxRetainedRounds = 4
 // The subscription already gets new messages, so a copy may land behind a newer message of its
 // topic. Further rounds add what has changed, so that the client ends up with the latest.
 func (c *connection) queueRetained(filter string, s subscription) {
+	search := retainedSearch{c: c, filter: filter, memory: c.share.Work.Reserve()}
+	defer search.memory.Release()
 	seed, queued := maphash.MakeSeed(), make(map[string]uint64)
 	for round, changed := 0, true; changed && round < maxRetainedRounds; round++ {
 		changed = false
-		_ = c.findValues(retainedPrefix+filter, func(v mq.NamedValue) { // a failure ends the connection
+		_ = search.each(func(v mq.NamedValue) { // a failure ends the connection
 			hash := maphash.Bytes(seed, v.Value)
 			if last, known := queued[v.Name]; known && last == hash || round > 0 && !known {
 				return
@@ -85,7 +90,73 @@ func (c *connection) queueRetained(filter string, s subscription) {
 			queued[v.Name], changed = hash, true
 			m.retained, m.options = true, new(options)
 			m.options.add(s, m)
-			c.do(must(m.command("", c.queue)))
+			c.do(must(c.publishRetained(v, m)))
 		})
 	}
+}
+
+// publishRetained returns the command that puts a retained message into the queue of the session.
+func (c *connection) publishRetained(v mq.NamedValue, m message) mq.Command {
+	publish := m.command("", c.queue)
+	if len(m.Payload) > 0 {
+		return publish
+	}
+	// No retained message is empty, so v is only the head.
+	return mq.PublishValue{Queue: c.queue, Name: v.Name, Head: v.Value, Properties: publish.Properties, TTL: publish.TTL}
+}
+
+const (
+	// shortPage has room for the retained messages of most subscriptions.
+	shortPage = 8 << 10
+	// pageCopies is about how many times its length a page needs in memory, with the commands for it.
+	pageCopies = 4
+)
+
+// retainedSearch reads the retained messages for a filter in pages, within the budget.
+type retainedSearch struct {
+	c      *connection
+	filter string
+	memory budget.Reservation
+	page   int // bytes; zero before the first
+}
+
+// each calls visit for each value or, once no server has release 0.4, for its head.
+func (s *retainedSearch) each(visit func(mq.NamedValue)) error {
+	if s.c.gateway.Reached(upgrade.Release05) {
+		return s.eachHead(visit)
+	}
+	if err := s.reservePage(mq.MaxAnswerBytes); err != nil {
+		return err
+	}
+	return s.c.findValues(retainedPrefix+s.filter, visit)
+}
+
+func (s *retainedSearch) eachHead(visit func(mq.NamedValue)) error {
+	find := mq.FindValues{Filter: retainedPrefix + s.filter}
+	for page := shortPage; ; page = mq.MaxAnswerBytes {
+		if err := s.reservePage(page); err != nil {
+			return err
+		}
+		var found mq.FoundValues
+		s.c.do(ask(mq.FindHeads{FindValues: find, Bytes: s.page}, &found))
+		if err := s.c.wait(); err != nil {
+			return err
+		}
+		for _, v := range found.Values {
+			visit(v)
+			find.After = v.Name
+		}
+		if !found.More {
+			return nil
+		}
+	}
+}
+
+// reservePage waits until there is memory for a page of at least so many bytes.
+func (s *retainedSearch) reservePage(bytes int) error {
+	if bytes <= s.page {
+		return nil
+	}
+	s.page = bytes
+	return s.memory.Await(pageCopies * bytes)
 }

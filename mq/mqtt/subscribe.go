@@ -153,7 +153,7 @@ func (c *connection) subscribe(p *packets.Subscribe) {
 			c.queueRetained(o.Topic, subscriptions[i])
 		}
 	}
-	if c.wait() == nil {
+	if c.wait() == nil && !c.hasEnded() { // the end may have interrupted queueRetained
 		c.send(answer)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"quorumlab/internal/queue/roster"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
+	"quorumlab/mq/front"
 )
 
 // Our broker replicates all queues and messages, so it forgives mistakes that RabbitMQ doesn't. This file
@@ -114,7 +115,9 @@ func (q *amqpQueue) Do(c mq.Command, done func([]byte, error)) {
 	case mq.Publish:
 		q.publish(c, func(answer []byte, err error) { q.confirm(done, answer, err) })
 	case mq.Receive:
-		q.receive(c, done)
+		q.receive(c, c, []byte{0, 0, 0}, done)
+	case mq.ReceiveWithin:
+		q.receive(c, c.Receive, []byte{0, 0, 0, 0, 0, 0, 0}, done)
 	default:
 		q.Server.Do(c, done)
 	}
@@ -165,15 +168,17 @@ func (q *amqpQueue) releaseConfirms() {
 
 // receive asks for messages. Shortly before a restart, it removes those that RabbitMQ would lose, instead
 // of delivering them. For the consumer, it looks as if they were still in the queue at the crash.
-func (q *amqpQueue) receive(receive mq.Receive, done func([]byte, error)) {
+// empty is the command's answer without deliveries.
+func (q *amqpQueue) receive(c front.Question[mq.Received], receive mq.Receive, empty []byte, done func([]byte, error)) {
 	if !q.run.brokerRestartsSoon() {
-		q.Server.Do(receive, done)
+		q.Server.Do(c, done)
 		return
 	}
-	q.Server.Do(receive, func(answer []byte, err error) {
-		lost := q.loseTransient(receive, answer)
+	q.Server.Do(c, func(answer []byte, err error) {
+		received, _ := c.Result(answer) // an error has no deliveries
+		lost := q.loseTransient(receive, received)
 		if lost > 0 {
-			answer = []byte{0, 0, 0} // no deliveries; the crash returns the other messages to the queue
+			answer = empty // the crash returns the other messages to the queue
 		}
 		done(answer, err)
 	})
@@ -191,8 +196,7 @@ func (r *run) brokerRestartsSoon() bool {
 }
 
 // loseTransient removes those messages of an answer that would not survive a restart, and counts them.
-func (q *amqpQueue) loseTransient(receive mq.Receive, answer []byte) (lost int) {
-	received, _ := receive.Result(answer) // an error has no deliveries
+func (q *amqpQueue) loseTransient(receive mq.Receive, received mq.Received) (lost int) {
 	stored, known := q.run.queueOptions.Load(receive.Queue)
 	if !known {
 		return 0

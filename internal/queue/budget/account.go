@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// pool is the memory for one direction.
+// pool is the memory for one purpose.
 //
 // Connections that each have a part of a message must not wait for each other. So an account gets
 // more only if the rest of its message would fit too, as in Dijkstra's banker's algorithm. For a very
@@ -145,7 +145,7 @@ func (p *pool) add(a *Account, bytes int64) {
 
 func (p *pool) tryTake(a *Account, bytes, needed int64) bool {
 	// Usually it fits anyway, and the largest account need not be found.
-	if !p.fits(a, needed, 0) && !p.fitsBeside(p.mostHeld(), a, needed) {
+	if !p.fits(a, needed, 0) && !p.fitsBeside(p.mostHeld(), a, bytes, needed) {
 		return false
 	}
 	p.add(a, bytes)
@@ -161,9 +161,10 @@ func (p *pool) fits(a *Account, bytes, exempt int64) bool {
 	return p.used.Load()-exempt+bytes <= limit
 }
 
-// fitsBeside is fits with the exception for the account that holds the most.
-func (p *pool) fitsBeside(most int64, a *Account, bytes int64) bool {
-	return a.held >= most && a.held < p.exempt || p.fits(a, bytes, min(most, p.exempt))
+// fitsBeside is fits with the exception for the account that holds the most, or would with these bytes.
+func (p *pool) fitsBeside(most int64, a *Account, bytes, needed int64) bool {
+	exempt := min(max(most, a.held+bytes), p.exempt)
+	return a.held >= most && a.held < p.exempt || p.fits(a, needed, exempt)
 }
 
 // counted returns the bytes in use, without those of the account that holds the most.
@@ -186,7 +187,7 @@ func (p *pool) grant() {
 		switch {
 		case r.account.closed:
 			r.done <- ErrClosed
-		case p.fitsBeside(most, r.account, r.needed):
+		case p.fitsBeside(most, r.account, r.bytes, r.needed):
 			p.add(r.account, r.bytes)
 			most = max(most, r.account.held)
 			r.done <- nil

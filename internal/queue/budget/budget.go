@@ -1,9 +1,13 @@
 // Package budget shares the memory of a server's process among its clients, whatever their protocol.
 //
-// Each connection has an [Account] for messages that arrive, and one for those that leave. Bytes count
-// when they are allocated, not when they are announced. If the memory for one direction is used up,
-// connections wait, and TCP stops their clients. A client that keeps others waiting and makes no
-// progress is disconnected (stall.go).
+// Each connection has an [Account] for messages that arrive, one for those that leave, and one for work,
+// such as decompressing a batch or listing all topics. Arriving bytes count when they are allocated, not
+// when they are announced. The others count before the server reads or computes them. If the memory for
+// one purpose is used up, connections wait, and TCP stops their clients. A client that keeps others
+// waiting and makes no progress is disconnected (stall.go).
+//
+// A request that holds memory for work must not wait for the other two kinds, because their holders may
+// be waiting for it.
 //
 // Package resources measures the whole process, and blocks publishers at half of its memory. The
 // shares here stay below that.
@@ -28,6 +32,8 @@ type Limits struct {
 	Connections, Queues, Exchanges, Bindings int
 	// The bytes that one AMQP connection may have in open transactions, and in incomplete messages.
 	TransactionBytes, IncompleteBytes int
+	// GotBytes is the length of the messages after which an HTTP request gets no more.
+	GotBytes int
 }
 
 // longestMessage includes the properties and any overhead.
@@ -43,6 +49,7 @@ func LimitsFor(memory int64) Limits {
 		Bindings:         one(2 << 10),
 		TransactionBytes: min(max(one(4), longestMessage), 256<<20),
 		IncompleteBytes:  min(max(one(4), 2*longestMessage), 256<<20),
+		GotBytes:         min(one(32), 64<<20),
 	}
 }
 
@@ -52,9 +59,9 @@ type Budget struct {
 
 	memory             int64
 	incoming, outgoing pool
+	work               pool
 	connections        atomic.Int64
 	copies             atomic.Int64 // bytes; see Client.TakeCopy
-	answer             atomic.Int64 // see ExpectedAnswer
 }
 
 // New returns a budget of so many bytes.
@@ -66,6 +73,9 @@ func New(memory int64) *Budget {
 	b.outgoing.reserve = memory / 16
 	b.incoming.exempt = math.MaxInt64      // each protocol has a limit
 	b.outgoing.exempt = 3 * longestMessage // one is being written, and one waits in a buffer with spare room
+	b.work.limit = memory / 16
+	b.work.reserve = memory / 32
+	b.work.exempt = math.MaxInt64
 	return b
 }
 
@@ -81,7 +91,11 @@ func (b *Budget) Separate() *Budget {
 func (b *Budget) SetLowOnMemory(low bool) {
 	b.incoming.setLow(low)
 	b.outgoing.setLow(low)
+	b.work.setLow(low)
 }
+
+// NewWorkAccount returns an account for work that the server does by itself.
+func (b *Budget) NewWorkAccount() *Account { return &Account{pool: &b.work} }
 
 // listener carries a budget to the server of a protocol. Its connections stay as they are, because
 // the servers look at their types.
@@ -114,7 +128,7 @@ func (e *LimitError) Error() string {
 // Client is a connection's part of the budget.
 type Client struct {
 	*Budget
-	In, Out *Account
+	In, Out, Work *Account
 	// Refusal is a *LimitError if there are too many connections. The server should tell the client.
 	Refusal error
 
@@ -145,6 +159,7 @@ func (b *Budget) Connect(conn net.Conn, log *slog.Logger) *Client {
 	}
 	c.In = account(&b.incoming, "closing a connection whose unfinished messages hold memory that others need")
 	c.Out = account(&b.outgoing, "closing a connection whose unread messages hold memory that others need")
+	c.Work = account(&b.work, "closing a connection whose unread response holds memory that others need")
 	return c
 }
 
@@ -155,6 +170,7 @@ func (b *Budget) Crowded() bool { return b.connections.Load() > int64(b.Connecti
 func (c *Client) Close() {
 	c.In.Close()
 	c.Out.Close()
+	c.Work.Close()
 	c.ReleaseCopy(c.ownCopies)
 	c.connections.Add(-1)
 }

@@ -143,20 +143,19 @@ func TestSlowReaderStaysWhileItReads(t *testing.T) {
 func TestFetcherRetriesWhenThereIsRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(memory)
-		b.NoteMessages(outgoing / 2)
 		retried := make(chan struct{}, 1)
 		var first *budget.Fetcher
 		for range 3 { // one doesn't count
 			first = b.NewFetcher(nil, nil)
-			require.Equal(t, outgoing/2, first.Begin())
+			require.Equal(t, outgoing/2, first.Begin(outgoing/2))
 		}
 		late := b.NewFetcher(nil, func() { retried <- struct{}{} })
-		require.Zero(t, late.Begin())
+		require.Zero(t, late.Begin(outgoing/2))
 		synctest.Wait()
 		require.Empty(t, retried)
 		first.End(outgoing / 2)
 		<-retried
-		assert.Equal(t, outgoing/2, late.Begin())
+		assert.Equal(t, outgoing/2, late.Begin(outgoing/2))
 	})
 }
 
@@ -187,4 +186,24 @@ func TestCopiesShareOneLimit(t *testing.T) {
 	assert.False(t, second.TakeCopy(1, all))
 	first.Close()
 	assert.True(t, second.TakeCopy(all, all))
+}
+
+func TestWorkAboveTheLimitTakesTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := budget.New(memory)
+		connect(t, b).Work.Add(1000) // the pool is never empty
+		began := time.Now()
+		var all sync.WaitGroup
+		for range 5 {
+			r := connect(t, b).Work.Reserve()
+			all.Go(func() {
+				defer r.Release()
+				assert.NoError(t, r.Await(1000))
+				assert.NoError(t, r.Await(memory/4))
+				time.Sleep(time.Minute)
+			})
+		}
+		all.Wait()
+		assert.Equal(t, 5*time.Minute, time.Since(began))
+	})
 }

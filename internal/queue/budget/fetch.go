@@ -2,27 +2,23 @@ package budget
 
 import "sync"
 
-// The length of messages from the queue is unknown until they are in memory. So a server takes as
-// much as the longest recent ones needed before it asks, and corrects this when it has the answer.
+// The length of messages from the queue is unknown until they are in memory. So a server takes some bytes,
+// and asks for no more than fits into them. If messages have had no room, it takes more and asks again.
 
-// minAnswer is the least that an answer is expected to need.
-const minAnswer = 4 << 10
+// shortAnswer is what all connections can take at the same time.
+const shortAnswer = 16 << 10
 
-// ExpectedAnswer returns how many bytes to take before asking the queue for messages.
-func (b *Budget) ExpectedAnswer() int {
-	return int(min(max(b.answer.Load(), minAnswer), b.outgoing.limit/2))
-}
-
-// NoteMessages tells the budget the length of an answer with messages, or of a long message that has
-// just been published.
-func (b *Budget) NoteMessages(bytes int) {
-	before := b.answer.Load()
-	b.answer.CompareAndSwap(before, max(int64(bytes), before-before/16)) // a lost update is harmless
+// FirstAnswer returns how many bytes to take for an answer that may have any length up to longest. It is
+// all of them while there is memory to spare, which saves the second question.
+func (b *Budget) FirstAnswer(longest int) int {
+	if b.outgoing.used.Load()+int64(longest) <= b.outgoing.limit/8 {
+		return longest
+	}
+	return min(longest, shortAnswer)
 }
 
 // Fetcher takes the memory for answers, for a goroutine that must not wait.
 type Fetcher struct {
-	budget  *Budget
 	account *Account
 	retry   func()
 
@@ -38,11 +34,12 @@ func (b *Budget) NewFetcher(account *Account, retry func()) *Fetcher {
 	if account == nil {
 		account = &Account{pool: &b.outgoing}
 	}
-	return &Fetcher{budget: b, account: account, retry: retry}
+	return &Fetcher{account: account, retry: retry}
 }
 
-// Begin takes bytes for one answer. It returns zero if there is no room.
-func (f *Fetcher) Begin() (taken int) {
+// Begin takes bytes for one answer. It returns zero if there is no room. The next call may then
+// return these bytes instead of its own.
+func (f *Fetcher) Begin(bytes int) (taken int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.granted > 0 || f.waiting {
@@ -50,7 +47,6 @@ func (f *Fetcher) Begin() (taken int) {
 		f.granted = 0
 		return taken
 	}
-	bytes := f.budget.ExpectedAnswer()
 	if f.account.TryTake(bytes) {
 		return bytes
 	}

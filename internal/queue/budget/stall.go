@@ -15,8 +15,8 @@ const (
 	// Patience is how long a client may stall without moving minProgress bytes.
 	Patience    = 4 * time.Second
 	minProgress = 256 << 10
-	// overdrawnPatience applies if far more than the limit is in use. The length of messages from the
-	// queue is known too late to prevent that.
+	// overdrawnPatience applies if far more than the limit is in use. That can happen, because the
+	// length of some responses is only estimated.
 	overdrawnPatience = 2 * watchInterval
 	// An account with no more than this is not worth a disconnection.
 	negligible = 2 << 10

@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"quorumlab/internal/queue/budget"
+	"quorumlab/mq"
+	"quorumlab/mq/broker"
 )
 
 // shares has the part of the budget of each connection. The port also serves the few connections
@@ -36,42 +38,77 @@ func (s *shares) changed(conn net.Conn, state http.ConnState) {
 	}
 }
 
+// These are estimates of the memory that a request needs.
+const (
+	// A message in a body is decoded, and passes through a client and a server of AMQP.
+	bodyCopies = 8
+	// For each thing in a list, as an object and as JSON:
+	queueBytes   = 6 << 10
+	bindingBytes = 1 << 10 // or an exchange
+	// topicsBytes is for the list of all topics and groups.
+	topicsBytes = 2 << 20
+	// messagesBytes is for reading messages, whose length is unknown before.
+	messagesBytes = 4 * mq.MaxMessageBytes
+)
+
 // usage is the memory of one request. It is also the request's http.ResponseWriter.
 type usage struct {
 	http.ResponseWriter
-	share   *budget.Client
-	in, out int // bytes in its accounts
+	share    *budget.Client
+	in, work int // bytes in its accounts
 }
 
-// readBody reads at most so many bytes.
+// readBody reads at most so many bytes, and waits until there is memory to process them.
 func (u *usage) readBody(body io.Reader, length int) ([]byte, error) {
+	u.setWork(0) // see package budget
 	text, err := u.share.In.ReadAtMost(body, length)
+	if err != nil {
+		return nil, err
+	}
 	u.in += cap(text)
-	return text, err
+	if err := u.share.In.Take(bodyCopies*len(text), 0); err != nil {
+		return nil, err
+	}
+	u.in += bodyCopies * len(text)
+	return text, nil
 }
 
-// awaitRoom waits until there is memory for messages from the queue.
-func (u *usage) awaitRoom() error {
-	expected := u.share.ExpectedAnswer()
-	if err := u.share.Out.Take(expected, 0); err != nil {
+// awaitRoom waits until there are so many more bytes for making the response.
+func (u *usage) awaitRoom(bytes int) error {
+	if err := u.share.Work.Take(bytes, 0); err != nil {
 		return err
 	}
-	u.out += expected
+	u.work += bytes
 	return nil
 }
 
-// keep counts bytes for the answer.
-func (u *usage) keep(bytes int) {
-	u.share.Out.Add(bytes)
-	u.out += bytes
+// awaitRoomForLists waits until there is memory to list all queues, exchanges and bindings.
+func (u *usage) awaitRoomForLists(q Queue) error {
+	var queues, exchanges, bindings int
+	err := q.Inspect(func(m *mq.Machine, _ broker.Status) {
+		_, queues = m.Adds(mq.DeclareQueue{})
+		_, exchanges = m.Adds(mq.DeclareExchange{})
+		_, bindings = m.Adds(mq.Bind{})
+	})
+	if err != nil {
+		return err
+	}
+	bytes := int64(queues)*queueBytes + int64(exchanges+bindings)*bindingBytes
+	return u.awaitRoom(int(min(bytes, 1<<30)))
 }
 
+func (u *usage) setWork(bytes int) {
+	u.share.Work.Add(bytes - u.work)
+	u.work = bytes
+}
+
+// Write replaces the estimates by the response, and by as much for the values that it encodes.
 func (u *usage) Write(p []byte) (int, error) {
-	u.keep(len(p))
-	return u.share.Out.Writer(u.ResponseWriter).Write(p)
+	u.setWork(2 * len(p))
+	return u.share.Work.Writer(u.ResponseWriter).Write(p)
 }
 
 func (u *usage) release() {
 	u.share.In.Release(u.in)
-	u.share.Out.Release(u.out)
+	u.setWork(0)
 }

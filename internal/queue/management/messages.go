@@ -109,9 +109,6 @@ func (r *request) send(exchange, key string, m client.Publishing) (any, error) {
 	return object{"routed": len(returned) == 0}, err
 }
 
-// maxGotBytes is the length of the messages after which getMessages takes no more.
-const maxGotBytes = 64 << 20
-
 // getMessages takes messages out of a queue, and perhaps returns them. Like any delivery, this counts.
 func (r *request) getMessages() (any, error) {
 	var get struct {
@@ -140,30 +137,26 @@ func (r *request) getMessages() (any, error) {
 	if _, err := r.namedQueue(); err != nil {
 		return nil, err
 	}
-	if err := r.usage.awaitRoom(); err != nil {
+	if err := r.usage.awaitRoom(messagesBytes); err != nil {
 		return nil, err
 	}
 	list := []object{}
 	_, err = r.channel(func(ch *client.Channel) error {
 		var last client.Delivery
-		for bytes := 0; int64(len(list)) < count && bytes < maxGotBytes; {
+		for bytes := 0; int64(len(list)) < count && bytes < r.usage.share.GotBytes; {
 			d, ok, err := ch.Get(r.names[0], false)
 			if err != nil {
 				return err
 			} else if !ok {
 				break
 			}
-			o := payload(d.Body, int(min(longest, maxGotBytes)), get.Encoding == "base64")
+			o := payload(d.Body, int(min(longest, mq.MaxMessageBytes)), get.Encoding == "base64")
 			maps.Copy(o, object{
 				"exchange": d.Exchange, "routing_key": d.RoutingKey, "redelivered": d.Redelivered, "message_count": d.MessageCount, "properties": propertiesOf(d),
 			})
 			list = append(list, o)
 			last = d
 			bytes = bytes + len(d.Body) + 1<<10
-			r.usage.keep(len(d.Body))
-			if bytes > mq.MaxAnswerBytes && !r.usage.share.Out.Plenty() {
-				break
-			}
 		}
 		if len(list) == 0 {
 			return nil

@@ -106,7 +106,7 @@ func (s *Server) route(w *usage, h *http.Request) (any, error) {
 		if needsOnlyNamed(route.pattern) {
 			r.state, err = readNamed(h.Context(), s.Queue, r.host, r.names[0])
 		} else {
-			r.state, err = readState(h.Context(), s.Queue, segments[0] == "api" || method != http.MethodGet)
+			r.state, err = r.readAll(segments[0] == "api" || method != http.MethodGet)
 		}
 		if err != nil {
 			return nil, err
@@ -124,6 +124,17 @@ func (s *Server) route(w *usage, h *http.Request) (any, error) {
 		return status(http.StatusMethodNotAllowed), nil
 	}
 	return nil, errNotFound
+}
+
+// readAll is readState within the budget. The request holds no memory while it waits for the leader.
+func (r *request) readAll(catchUp bool) (state, error) {
+	current := catchUp && reachLeader(r.http.Context(), r.Queue)
+	if err := r.usage.awaitRoomForLists(r.Queue); err != nil {
+		return state{}, err
+	}
+	s, err := readState(r.http.Context(), r.Queue, false)
+	s.current = current
+	return s, err
 }
 
 // needsOnlyNamed reports whether a route changes a queue or an exchange, and looks at no other.

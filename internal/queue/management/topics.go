@@ -16,6 +16,9 @@ import (
 )
 
 func (r *request) readTopics() (v topicview.View, err error) {
+	if err := r.usage.awaitRoom(topicsBytes); err != nil {
+		return v, err
+	}
 	err = r.Queue.Inspect(func(m *mq.Machine, _ broker.Status) { v = topicview.Of(m) })
 	return v, err
 }
@@ -93,8 +96,14 @@ func withTopic(handle func(*request, topics.TopicState) (any, error)) func(*requ
 
 // peekTopic shows the last records, the newest first.
 func (r *request) peekTopic(t topics.TopicState) (any, error) {
+	if err := r.usage.awaitRoom(messagesBytes); err != nil {
+		return nil, err
+	}
+	opened := r.usage.share.Work.Reserve()
+	defer opened.Release()
+	codecs := records.Codecs{Reserve: opened.Await}
 	list, bytes := []object{}, 0
-	for i := 0; i < len(t.Partitions) && bytes < maxGotBytes; i++ {
+	for i := 0; i < len(t.Partitions) && bytes < r.usage.share.GotBytes; i++ {
 		p := t.Partitions[i]
 		for from := max(p.Start, p.Stable-peekMessages); from < p.Stable; {
 			var f topics.Fetched
@@ -104,7 +113,7 @@ func (r *request) peekTopic(t topics.TopicState) (any, error) {
 			if err != nil || f.Batches == nil {
 				break
 			}
-			from = records.Visible(f.Batches, f.Aborted, from, func(record records.Record) {
+			from = codecs.Visible(f.Batches, f.Aborted, from, func(record records.Record) {
 				o := payload(record.Value, peekBytes, false)
 				o["headers"], o["time"] = record.Headers(), record.Timestamp
 				o["notes"] = []string{fmt.Sprintf("partition %d, offset %d", i, record.Offset), fmt.Sprintf("key: %.200s", record.Key)}

@@ -8,19 +8,21 @@ import "quorumlab/internal/queue/topics"
 // Record is a record of a batch.
 type Record = topics.StoredRecord
 
-// Each opens a batch, checks its records and passes them on. It stops at the first wrong one.
-func Each(b topics.Batch, do func(Record)) error { return b.EachRecord(Codecs{}, do) }
-
 // Visible opens the answer to a fetch, and passes on the records from an offset on. It leaves out markers,
 // aborted transactions, and what can't be read. It returns the offset after the last batch.
 func Visible(batches []byte, aborted []topics.Span, from int64, do func(Record)) (next int64) {
+	return Codecs{}.Visible(batches, aborted, from, do)
+}
+
+// Visible is like the function, with these codecs.
+func (c Codecs) Visible(batches []byte, aborted []topics.Span, from int64, do func(Record)) (next int64) {
 	next = from
 	for b, isAborted := range topics.WithOutcomes(batches, aborted) {
 		next = b.End()
 		if b.Control() || isAborted {
 			continue
 		}
-		_ = Each(b, func(r Record) {
+		_ = b.EachRecord(c, func(r Record) {
 			if r.Offset >= from { // the first batch may begin earlier
 				do(r)
 			}

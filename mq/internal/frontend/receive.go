@@ -1,0 +1,41 @@
+package frontend
+
+import (
+	"quorumlab/internal/queue/upgrade"
+	"quorumlab/mq"
+	"quorumlab/mq/front"
+)
+
+// fullAnswer has room for an answer of mq.MaxAnswerBytes, and for a message with a body of that length.
+const fullAnswer = mq.MaxAnswerBytes + 64<<10
+
+// Receive is an mq.ReceiveWithin, or an mq.Receive while a server has release 0.4.
+type Receive = front.Question[mq.Received]
+
+// AnswerBytes returns how many bytes to take from the budget before asking for messages. wanted is what
+// [Wanted] has returned for the last answer from that queue, or zero.
+func (g *Gateway) AnswerBytes(wanted int) int {
+	if !g.Reached(upgrade.Release05) {
+		return fullAnswer
+	}
+	return max(wanted, g.Budget.FirstAnswer(fullAnswer))
+}
+
+// LimitReceive returns a command that asks only for messages that fit into the bytes that were taken.
+func (g *Gateway) LimitReceive(c mq.Receive, taken int) Receive {
+	if !g.Reached(upgrade.Release05) {
+		return c
+	}
+	return mq.ReceiveWithin{Receive: c, Bytes: taken}
+}
+
+// Wanted returns the bytes for the messages that had no room in an answer, or zero if there were none.
+func Wanted(c Receive, answer []byte) int {
+	if limited, ok := c.(mq.ReceiveWithin); ok {
+		return limited.Wanted(answer)
+	}
+	if len(answer) >= mq.MaxAnswerBytes {
+		return fullAnswer
+	}
+	return 0
+}
