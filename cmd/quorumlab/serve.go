@@ -54,6 +54,7 @@ Exit codes: 0 stopped with Ctrl-C, 2 bad input or a server has failed. With
 			if c.Flags().Changed("drill") {
 				return o.startDrill(c)
 			}
+			shrinkThreadStacks()
 			o.chosen = make(map[string]bool)
 			c.Flags().Visit(func(f *pflag.Flag) { o.chosen[f.Name] = true })
 			ctx, stop := untilStopped()
