@@ -26,6 +26,7 @@ const servePatience = 2 * time.Minute
 type serveProcess struct {
 	t     *testing.T
 	log   string // the file with its output
+	pid   int
 	input io.Closer
 	ended chan struct{}
 	err   error // valid once ended is closed
@@ -46,6 +47,7 @@ func startServe(t *testing.T, program string, arguments ...string) *serveProcess
 	p.input, err = c.StdinPipe()
 	require.NoError(t, err)
 	require.NoError(t, c.Start())
+	p.pid = c.Process.Pid
 	go func() {
 		p.err = c.Wait()
 		close(p.ended)

@@ -24,6 +24,19 @@ var serverTests = filepath.Join(root, "mq", "internal", "servertest")
 // triedFirst matches the line of a patch that names the runs that usually find the bug.
 var triedFirst = regexp.MustCompile(`(?m)^Try first: (\S+)$`)
 
+// foundBy matches the line of a patch that names a package and a test in it. It is for bugs that simulated
+// machines can't show, because work takes neither time nor memory there.
+var foundBy = regexp.MustCompile(`(?m)^Found by: (\S+) (\S+)$`)
+
+// requireFailure requires that a test fails with a bug.
+func requireFailure(t *testing.T, b planted.Bug, folder, name string) {
+	test := exec.Command("go", "test", "-vet=off", "-overlay", writeOverlay(t, b), "-run", name, folder)
+	test.Dir = root
+	test.Env = append(os.Environ(), "QUORUMLAB_SLOW=all")
+	out, _ := test.CombinedOutput()
+	require.Contains(t, string(out), "--- FAIL: "+name)
+}
+
 // selection is the value of QUORUMLAB_SLOW, and of the flag -run.
 type selection struct{ slow, run string }
 
@@ -42,6 +55,10 @@ func TestServerBugs(t *testing.T) {
 	for _, b := range bugs {
 		t.Run(b.Name, func(t *testing.T) {
 			t.Parallel()
+			if test := foundBy.FindStringSubmatch(b.Story); test != nil {
+				requireFailure(t, b, test[1], test[2])
+				return
+			}
 			first := triedFirst.FindStringSubmatch(b.Story)
 			require.NotNil(t, first, "the patch needs a line such as Try first: crashes/raft")
 			overlay := writeOverlay(t, b)

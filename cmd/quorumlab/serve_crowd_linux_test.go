@@ -1,0 +1,166 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/eclipse/paho.golang/packets"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"quorumlab/internal/testing/testflags"
+)
+
+const (
+	crowdMemory = 256 << 20
+	// crowdPatience is how long the last client of a crowd may wait.
+	crowdPatience = 5 * time.Minute
+)
+
+// crowds has each kind of request that can be large, or can have a large answer.
+var crowds = []struct {
+	name          string
+	slow, nightly int // clients; zero if only the nightly checks have time for it
+	run           func(crowd)
+}{
+	{"amqp-publish", 0, 100, crowd.publishAMQP},
+	{"amqp-transaction", 0, 100, crowd.commitAMQP},
+	{"amqp-consume", 0, 150, crowd.consumeAMQP},
+	{"amqp-get", 0, 150, crowd.getAMQP},
+	{"mqtt-publish", 0, 100, crowd.publishMQTT},
+	{"mqtt-broadcast", 0, 500, crowd.broadcastMQTT},
+	{"mqtt-absent-sessions", 0, 2000, crowd.storeForSessions},
+	{"mqtt-retained", 200, 3000, crowd.subscribeToLongRetained},
+	{"mqtt-many-retained", 0, 100, crowd.subscribeToManyRetained},
+	{"mqtt-filters", 0, 30, crowd.subscribeToManyFilters},
+	{"mqtt-will", 0, 150, crowd.connectWithWill},
+	{"kafka-produce", 0, 100, crowd.produceKafka},
+	{"kafka-compressed", 20, 60, crowd.produceCompressed},
+	{"kafka-fetch", 150, 1500, crowd.fetchKafka},
+	{"kafka-fetch-long-batch", 0, 150, crowd.fetchLongBatch},
+	{"kafka-offset-by-time", 0, 100, crowd.findOffsetByTime},
+	{"kafka-metadata", 0, 1000, crowd.listPartitions},
+	{"kafka-many-partitions", 0, 300, crowd.askForManyPartitions},
+	{"http-publish", 0, 60, crowd.publishHTTP},
+	{"http-get", 0, 100, crowd.getHTTP},
+	{"http-list", 0, 200, crowd.listHTTP},
+	{"http-topic", 0, 60, crowd.peekTopicHTTP},
+}
+
+// TestCrowds: if many clients send a large request at once, each gets its answer, no other client is
+// disconnected, and the process stays within --memory.
+func TestCrowds(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, kind := range crowds {
+		t.Run(kind.name, func(t *testing.T) {
+			if kind.slow == 0 {
+				testflags.OnlyNightly(t)
+			}
+			p := startLimited(t)
+			c := crowd{p, testflags.SlowAmount(kind.slow, kind.nightly)}
+			amqp, mqtt, kafka := p.dial(), c.connectMQTT("bystander"), c.dialKafka()
+			peak := p.watchMemory()
+
+			kind.run(c)
+
+			amqp.declare("bystander", nil)
+			assert.NoError(t, mqtt.ask(&packets.Pingreq{}, packets.PINGRESP))
+			assert.NoError(t, kafka.ask(&kmsg.ApiVersionsRequest{}, &kmsg.ApiVersionsResponse{}))
+			assert.NotContains(t, p.output(), "closing")
+			t.Logf("%d clients, at most %d MiB", c.clients, peak()>>20)
+			assert.Positive(t, peak())
+			assert.LessOrEqual(t, peak(), crowdMemory)
+		})
+	}
+}
+
+// startLimited starts a server with crowdMemory, and the ulimit -d for which that would be the default.
+func startLimited(t *testing.T) *serveProcess {
+	script := filepath.Join(t.TempDir(), "limited")
+	text := fmt.Appendf(nil, "#!/bin/sh\nulimit -d %d && exec '%s' \"$@\"\n", 2*crowdMemory>>10, currentProgram(t))
+	require.NoError(t, os.WriteFile(script, text, 0o700))
+	return startServe(t, script, "--dir", t.TempDir(), "--memory", fmt.Sprint(crowdMemory>>20, "MiB"))
+}
+
+func TestThreadsHaveSmallStacksUnderALimit(t *testing.T) {
+	testflags.OnlySlow(t)
+	p := startLimited(t)
+	p.dial().declare("q", nil)
+	limits, err := os.ReadFile(fmt.Sprintf("/proc/%d/limits", p.pid))
+	require.NoError(t, err)
+	assert.Regexp(t, `Max stack size +1048576 `, string(limits))
+	p.stop()
+}
+
+// crowd is a number of clients of one server.
+type crowd struct {
+	*serveProcess
+	clients int
+}
+
+// atOnce prepares one client after the other, and then lets all do their requests at the same time.
+func (c crowd) atOnce(prepare func(name string) (request func() error)) {
+	c.t.Helper()
+	requests := make([]func() error, c.clients)
+	for i := range requests {
+		requests[i] = prepare(fmt.Sprint("client", i))
+	}
+	results := make(chan error, c.clients)
+	for _, request := range requests {
+		go func() { results <- request() }()
+	}
+	for range requests {
+		select {
+		case err := <-results:
+			require.NoError(c.t, err)
+		case <-time.After(crowdPatience):
+			c.t.Fatal("a client gets no answer")
+		}
+	}
+}
+
+// watchMemory measures the process until the first call of peak, which returns the most bytes.
+func (p *serveProcess) watchMemory() (peak func() int) {
+	result := make(chan int)
+	go func() {
+		for most := 0; ; {
+			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.pid))
+			_, rest, _ := strings.Cut(string(status), "RssAnon:")
+			var kibibytes int
+			_, _ = fmt.Sscan(rest, &kibibytes) // the process may have ended
+			most = max(most, kibibytes<<10)
+			select {
+			case result <- most:
+				return
+			case <-time.After(10 * time.Millisecond):
+			}
+		}
+	}()
+	peak = sync.OnceValue(func() int { return <-result })
+	p.t.Cleanup(func() { peak() })
+	return peak
+}
+
+// longBody is the length of the messages of most crowds.
+const longBody = 4 << 20
+
+func randomBytes(length int) []byte {
+	b := make([]byte, length)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(b)
+	return b
+}
+
+// checkAnswer returns the error of a request, or else one if its answer is not the expected one.
+func checkAnswer[T comparable](err error, what string, got, want T) error {
+	if err == nil && got != want {
+		return fmt.Errorf("%s: got %v, want %v", what, got, want)
+	}
+	return err
+}
