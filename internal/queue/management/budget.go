@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"time"
 
 	"quorumlab/internal/queue/budget"
 	"quorumlab/mq"
@@ -21,9 +22,13 @@ type shares struct {
 
 type shareKey struct{}
 
+// readTimeout is how long a client may take to send a request. It begins again after a wait for memory.
+const readTimeout = time.Minute
+
 func (s *shares) connect(ctx context.Context, conn net.Conn) context.Context {
 	share := s.budget.Connect(conn, nil)
 	if share != nil {
+		share.In.Resumed = func() { _ = conn.SetReadDeadline(time.Now().Add(readTimeout)) }
 		s.open.Store(conn, share)
 	}
 	return context.WithValue(ctx, shareKey{}, share)

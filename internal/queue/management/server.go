@@ -55,7 +55,7 @@ func (s *Server) prepare(b *budget.Budget) {
 	s.http.ConnState = s.shares.changed
 	s.http.Handler = http.HandlerFunc(s.serve)
 	s.http.ReadHeaderTimeout = 10 * time.Second
-	s.http.ReadTimeout = time.Minute
+	s.http.ReadTimeout = readTimeout
 	s.http.IdleTimeout = 2 * time.Minute
 	s.http.ErrorLog = slog.NewLogLogger(slog.Default().Handler(), slog.LevelDebug)
 	s.amqp.server.Queue = s.Queue
