@@ -33,7 +33,7 @@ func (s *savedHistory) isValid() bool { return !s.isEmpty() }
 
 // histories is the part of a member that knows which commands its data comes from.
 type histories struct {
-	applied *hashedMachine
+	applied hashedMachine
 	saved   savedHistory
 	checked checkpoint // the last leader in applied when that was compared with saved
 }

@@ -105,8 +105,8 @@ func (m *member) Start() {
 func (m *member) startProtocol() {
 	m.machine.Machine, m.due = mq.New(), 0
 	m.machine.Notify(m.noteGained)
-	m.applied = &hashedMachine{queueMachine: m.machine}
-	m.protocol = m.newProtocol(protocolEnv{m.env, m}, m.applied)
+	m.applied = hashedMachine{queueMachine: m.machine}
+	m.protocol = m.newProtocol(protocolEnv{m.env, m}, &m.applied)
 	m.starting = true
 	m.protocol.Start()
 	m.starting = false

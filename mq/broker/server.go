@@ -106,7 +106,6 @@ func (s *Server) newMember(c Config, env node.Env, newProtocol func(node.Env, rs
 		log:         cmp.Or(c.Log, slog.Default()).With("machine", c.ID),
 	}
 	m.machine = &timedMachine{Machine: mq.New(), env: env, log: m.log, members: m.members, peers: make(map[node.ID]*peerClock)}
-	m.applied = &hashedMachine{queueMachine: m.machine}
 	m.disk = &labelledDisk{hostDisk: env.Disk().(hostDisk), protocol: c.Protocol}
 	m.reached = make(chan struct{})
 	m.answers = make(map[node.ID]identity)
