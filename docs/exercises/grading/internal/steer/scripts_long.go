@@ -25,8 +25,8 @@ func driveAround(w *world, r *rand.Rand, l limit, number int) {
 		d.makeLeader(d.anyServer(), d.machines)
 		d.fill(l.entries - d.limit - oneOf(r, 0, 1))
 		scripts = []func(){
-			d.missedSnapshot, d.conflictingLog, d.lateSnapshot, func() { d.candidateBeforeSnapshot(l.entries) },
-			d.missedSnapshot, d.takeOver, d.staleTail,
+			d.forgottenSnapshot, d.conflictingLog, d.lateSnapshot, func() { d.candidateBeforeSnapshot(l.entries) },
+			d.repeatedSnapshot, d.takeOver, d.staleTail,
 		}
 	}
 	d.plain = number < len(scripts)
@@ -103,29 +103,36 @@ func (d *longDriver) changingLeaders() {
 	d.replaceLeader()
 }
 
-// missedSnapshot lets a minority catch up with a snapshot. It may restart right afterwards, and gets old
-// messages when it has gone on.
-func (d *longDriver) missedSnapshot() {
+// forgottenSnapshot lets a server crash when it has confirmed a snapshot.
+func (d *longDriver) forgottenSnapshot() {
+	behind := d.missSnapshot()
+	if d.Restarts {
+		d.tears = 1
+	}
+	d.flow(behind, func() bool { return behind[0].status.First > 1 || behind[0].restarted })
+	d.tears = 0
+	d.pass(d.sent, d.actor)
+	d.restartAll(behind)
+}
+
+// repeatedSnapshot gives a server a snapshot again when it has gone on.
+func (d *longDriver) repeatedSnapshot() {
+	behind := d.missSnapshot()
+	known := len(behind[0].inbox)
+	d.flow(behind, never)
+	snapshots := slices.Clone(behind[0].inbox[known:])
+	d.offer(2, d.machines, never)
+	d.pass(snapshots, behind...)
+}
+
+// missSnapshot lets a majority take a snapshot. It returns one other server, which may have conflicting entries.
+func (d *longDriver) missSnapshot() (behind []*machine) {
 	few, rest := d.split()
 	d.makeLeader(few[0], d.machines)
 	d.offer(oneOf(d.r, 0, 2*d.limit+4), few[:1], never)
 	d.makeLeader(rest[0], rest)
 	d.offer(d.limit+1, rest, never)
-	behind := few[0]
-	known := len(behind.inbox)
-	crashes := d.Restarts && (d.plain || d.chance(0.5))
-	if crashes {
-		d.tears = 1
-	}
-	d.flow(few, func() bool { return behind.status.First > 1 })
-	d.tears = 0
-	snapshots := slices.Clone(behind.inbox[known:])
-	d.pass(d.sent, d.actor)
-	if crashes {
-		d.restartAll(few)
-	}
-	d.offer(2, d.machines, d.untilChanges(8*d.servers))
-	d.pass(snapshots, behind)
+	return few[:1]
 }
 
 // candidateBeforeSnapshot lets a server run for election that lacks only the last entries of the others'
