@@ -45,12 +45,12 @@ func TestOKBetweenChildren(t *testing.T) {
 
 func TestOKClocks(t *testing.T) {
 	a, b := start(t), start(t)
+	want(t, a.call("random") == b.call("random"), false)
 	before := time.Now()
 	woke, _ := strconv.ParseInt(a.call("sleep"), 10, 64)
 	want(t, woke >= before.Add(100*time.Millisecond).UnixNano(), true)
 	want(t, woke <= time.Now().UnixNano(), true)
 	want(t, a.call("draw") == b.call("draw"), false)
-	want(t, a.call("random") == b.call("random"), false)
 }
 
 func TestOKLongMessage(t *testing.T) {
