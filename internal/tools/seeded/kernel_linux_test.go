@@ -32,6 +32,18 @@ func TestWrongUseOfSockets(t *testing.T) {
 	}
 }
 
+func TestPausesAreLimited(t *testing.T) {
+	o := options(t, "sockets")
+	o.Tags = "pauses"
+	o.Run = "ManyRequests"
+	o.Seeds = 1
+	o.Shrink = 0
+	for planOf(o.Seed).every != 4 || planOf(o.Seed).pause != 5*time.Millisecond { // the most pauses
+		o.Seed++
+	}
+	results(t, o, VerdictOK)
+}
+
 func TestCorrectChildren(t *testing.T) {
 	o := options(t, "daemons")
 	o.Run = "OK"
