@@ -5,7 +5,7 @@ import (
 )
 
 // changes lists everything that the overlay changes. A file may have several changes.
-var changes = slicesOf(portable, network, defaults, files, system, signals, children)
+var changes = slicesOf(portable, network, defaults, files, system, signals, testSystemCalls(), children)
 
 // portable lists the changes that work on every system: those for programs that keep everything in memory.
 var portable = slicesOf(random, scheduling, settings, clocks, commands, switches(), tests)
@@ -77,10 +77,10 @@ var scheduling = []change{
 // while they run.
 var settings = []change{
 	insert("one processor", "runtime/debug.go", "func NumCPU() int {\n", "\tif labOne {\n\t\treturn 1\n\t}\n"),
-	insert("one processor", "runtime/debug.go", "func GOMAXPROCS(n int) int {\n", onMachine("return 1")),
+	insert("one processor", "runtime/debug.go", "func GOMAXPROCS(n int) int {\n", onMachine("return int(labSetting(&labProcessors, int64(n), n > 0))")),
 	insert("no garbage collection by programs", "runtime/mgc.go", "func GC() {\n", onMachine("labCollect()\n\t\treturn")),
-	insert("no garbage collection by programs", "runtime/mgcpacer.go", "func setGCPercent(in int32) (out int32) {\n", onMachine("return 100")),
-	insert("no garbage collection by programs", "runtime/mgcpacer.go", "func setMemoryLimit(in int64) (out int64) {\n", onMachine("return 1<<63 - 1")),
+	insert("no garbage collection by programs", "runtime/mgcpacer.go", "func setGCPercent(in int32) (out int32) {\n", onMachine("return int32(labSetting(&labGCPercent, int64(in), true))")),
+	insert("no garbage collection by programs", "runtime/mgcpacer.go", "func setMemoryLimit(in int64) (out int64) {\n", onMachine("return labSetting(&labMemoryLimit, in, in >= 0)")),
 	insert("no threads of their own", "runtime/proc.go", "func LockOSThread() {\n", onMachine("return")),
 }
 

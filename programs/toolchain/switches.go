@@ -16,6 +16,7 @@ const (
 	started
 	poll
 	clockNow
+	call
 )
 
 const switchesName = "switches of goroutines"
@@ -72,11 +73,11 @@ func switches() []change {
 
 // point makes a function report its caller, when it begins or else when it ends.
 func point(file string, kind pointKind, function string) change {
-	call := fmt.Sprintf("labPoint(sys.GetCallerPC(), %d);", kind)
+	statement := fmt.Sprintf("labPoint(sys.GetCallerPC(), %d)", kind)
 	if kind == unlocked || kind == started {
-		call = "defer " + call
+		statement = "defer " + statement
 	}
-	return insert(switchesName, file, "\nfunc "+function+" {", call)
+	return atStart(switchesName, file, function, statement)
 }
 
 // atomicMethods returns the methods that all atomic types have.

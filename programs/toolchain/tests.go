@@ -2,6 +2,7 @@ package toolchain
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -17,6 +18,9 @@ var testProcess = []change{
 	atStart("stuck goroutines", "runtime/panic.go", "preprintpanics(p *_panic)", "labReportStuck()"),
 	atStart("stuck goroutines", "runtime/panic.go", "internal_sync_fatal(s string)", "labReportStuck()"),
 	atStart("stuck goroutines", "runtime/panic.go", "sync_fatal(s string)", "labReportStuck()"),
+	atStart("no profiles", "runtime/cpuprof.go", "SetCPUProfileRate(hz int)", `if hz > 0 { labRefuse("starts a CPU profile") }`),
+	atStart("no profiles", "runtime/trace.go", "StartTrace() error", `labRefuse("starts an execution trace")`),
+	atStart("no benchmarks", "testing/benchmark.go", "Benchmark(f func(b *B)) BenchmarkResult", `labRefuse("runs a benchmark")`),
 	// A library such as goleak would take the goroutine that has started the bubble for a leak.
 	insert("stacks of a test", "runtime/traceback.go", "func tracebackothers(me *g) {\n",
 		"\tif labTest.on {\n\t\ttracebacksomeothers(me, func(gp *g) bool { return gp != labTest.bubble.root })\n\t\treturn\n\t}\n"),
@@ -63,6 +67,13 @@ func testPoints() []change {
 	in("sync/map.go", before, "(m *Map) Clear()", "(m *Map) Swap(key, value any) (previous any, loaded bool)",
 		"(m *Map) CompareAndSwap(key, old, new any) (swapped bool)", "(m *Map) CompareAndDelete(key, old any) (deleted bool)",
 		"(m *Map) Range(f func(key, value any) bool)")
+	in("sync/atomic/type.go", before, atomicMethods("Uintptr", "uintptr")...)
+	in("sync/atomic/type.go", before, "(x *Uintptr) Add(delta uintptr) (new uintptr)")
+	for _, number := range []string{"Int32", "Int64", "Uint32", "Uint64", "Uintptr"} {
+		for _, method := range []string{"And", "Or"} {
+			in("sync/atomic/type.go", before, fmt.Sprintf("(x *%s) %s(mask %s) (old %[3]s)", number, method, strings.ToLower(number)))
+		}
+	}
 	return all
 }
 
@@ -85,12 +96,13 @@ func testFiles() (all []change) {
 	in("file.go", "if labOpen(name, flag) { defer labStamp(name) }", "OpenFile(name string, flag int, perm FileMode) (*File, error)")
 	in("file.go", "if labCreate(name) { defer labStamp(name) }", "Mkdir(name string, perm FileMode) error")
 	in("file.go", "labMove(oldpath, newpath)", "Rename(oldpath, newpath string) error")
-	in("file.go", looks, "Readlink(name string) (string, error)", "Chmod(name string, mode FileMode) error")
+	in("file.go", "labLook(name)", "Readlink(name string) (string, error)", "Chmod(name string, mode FileMode) error")
 	in("file_posix.go", uses, "(f *File) Close() error", "(f *File) Sync() error")
 	in("file_posix.go", modifies, "(f *File) Truncate(size int64) error")
-	in("stat.go", looks, "Stat(name string) (FileInfo, error)", "Lstat(name string) (FileInfo, error)")
+	in("stat.go", "labLook(name)", "Stat(name string) (FileInfo, error)", "Lstat(name string) (FileInfo, error)")
 	in("dir.go", uses, "(f *File) Readdir(n int) ([]FileInfo, error)", "(f *File) Readdirnames(n int) (names []string, err error)",
 		"(f *File) ReadDir(n int) ([]DirEntry, error)")
+	in("dir.go", "labLook(name)", "ReadDir(name string) ([]DirEntry, error)")
 	in("path.go", "labChange(path)", "RemoveAll(path string) error")
 	in("stat_unix.go", uses, "(f *File) Stat() (FileInfo, error)")
 	for _, file := range []string{"file_unix.go", "file_windows.go"} {
@@ -105,6 +117,31 @@ func testFiles() (all []change) {
 	in("root.go", "labChange(joinPath(r.Name(), name))", "(r *Root) Remove(name string) error", "(r *Root) RemoveAll(name string) error")
 	in("root.go", "labMove(joinPath(r.Name(), oldname), joinPath(r.Name(), newname))",
 		"(r *Root) Rename(oldname, newname string) error", "(r *Root) Link(oldname, newname string) error")
+	return all
+}
+
+// testSystemCalls is for tests that use package syscall themselves, on Linux.
+func testSystemCalls() (all []change) {
+	const name = "system calls of tests"
+	in := func(file, statement string, functions ...string) {
+		for _, f := range functions {
+			all = append(all, atStart(name, "syscall/"+file, f, statement))
+		}
+	}
+	for _, file := range []string{"syscall/syscall_unix.go", "syscall/syscall_linux.go"} {
+		all = append(all, exchange(name, file, "\npackage syscall\n", "\npackage syscall; import labsys \"internal/runtime/sys\"\n"))
+	}
+	point := fmt.Sprintf("labTestPoint(labsys.GetCallerPC(), %d)", call)
+	in("syscall_unix.go", point, "Read(fd int, p []byte) (n int, err error)", "Write(fd int, p []byte) (n int, err error)",
+		"Pread(fd int, p []byte, offset int64) (n int, err error)", "Pwrite(fd int, p []byte, offset int64) (n int, err error)")
+	in("syscall_linux.go", point, "Open(path string, mode int, perm uint32) (fd int, err error)")
+	in("exec_unix.go", `if labFilePoint() { labRefuse("starts " + argv0 + " without package os") }`,
+		"ForkExec(argv0 string, argv []string, attr *ProcAttr) (pid int, err error)", "Exec(argv0 string, argv []string, envv []string) (err error)",
+		"StartProcess(argv0 string, argv []string, attr *ProcAttr) (pid int, handle uintptr, err error)")
+	in("zsyscall_linux_ARCH.go", `labRefuse("sends a signal to a thread")`, "Tgkill(tgid int, tid int, sig Signal) (err error)")
+	const realClock = `labRefuse("reads the clock without package time")`
+	in("syscall_linux_amd64.go", realClock, "Gettimeofday(tv *Timeval) (err error)", "Time(t *Time_t) (tt Time_t, err error)")
+	in("zsyscall_linux_arm64.go", realClock, "Gettimeofday(tv *Timeval) (err error)")
 	return all
 }
 
@@ -127,11 +164,11 @@ const onlyPoller = "if labTest.on && getg() != labPoller.ptr() { if delay != 0 {
 var testWork = []change{
 	atStart("work takes time", "runtime/malloc.go", "mallocgcLarge(size uintptr, typ *_type, needzero bool) (unsafe.Pointer, uintptr)", "labChargeMemory(size)"),
 	// Otherwise the moments of collections would decide what is allocated.
-	exchange("work takes time", "runtime/mgc.go", "\tif poolcleanup != nil {\n", "\tif poolcleanup != nil && !labTest.on {\n"),
+	exchange("work takes time", "runtime/mgc.go", "\tif poolcleanup != nil {\n", "\tif poolcleanup != nil && (!labTest.on || labTest.collect) {\n"),
 	costs("encoding/gob/encoder.go", "NewEncoder(w io.Writer) *Encoder", 20*time.Microsecond),
 	costs("encoding/gob/decoder.go", "NewDecoder(r io.Reader) *Decoder", 150*time.Microsecond),
-	costs("encoding/gob/encode.go", "(state *encoderState) encodeUint(x uint64)", 100*time.Nanosecond),
-	costs("encoding/gob/decode.go", "(state *decoderState) decodeUint() (x uint64)", 100*time.Nanosecond),
+	costs("encoding/gob/encode.go", "(state *encoderState) encodeUint(x uint64)", 150*time.Nanosecond),
+	costs("encoding/gob/decode.go", "(state *decoderState) decodeUint() (x uint64)", 150*time.Nanosecond),
 }
 
 // costs makes each call of a function take virtual time.

@@ -38,10 +38,14 @@ func (c cause) String() string {
 }
 
 // values matches the parts of a message that differ between failures with one cause.
-var values = regexp.MustCompile(`\$TMPDIR\S*|-?\b\d[\w.µ]*|\[.*|\{.*|".*"`)
+var values = regexp.MustCompile(`-?\b\d[\w.µ]*|\[.*|\{.*|".*"`)
+
+// temporaryPath matches the path of a temporary file, whose name is often random.
+var temporaryPath = regexp.MustCompile(`\$TMPDIR\S*`)
 
 // kind is the same for failures with one cause.
 func (c cause) kind() cause {
+	c.message = temporaryPath.ReplaceAllString(c.message, "…")
 	if c.verdict == VerdictViolation {
 		c.message = values.ReplaceAllString(c.message, "…")
 	}

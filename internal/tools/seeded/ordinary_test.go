@@ -13,7 +13,7 @@ import (
 // TestOrdinary holds our verdicts against those of go test.
 func TestOrdinary(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("the clocks of other systems are too coarse for some of these tests")
+		t.Skip("some of these tests need Linux")
 	}
 	o := options(t, "ordinary")
 	c := exec.Command("go", "test", "-vet=off", "-v", "-count=10")
@@ -23,14 +23,22 @@ func TestOrdinary(t *testing.T) {
 
 	o.Shrink = 0
 	o.Seeds = 8
-	o.Skip = "TestWrong"
+	o.Skip = "TestWrong|TestRefused"
 	o.Leaks = true
 	for name := range results(t, o, VerdictOK) {
 		require.Equal(t, 10, count("PASS", name), "%s with go test:\n%s", name, printed)
 	}
 
+	o.Skip = ""
+	o.Run = "TestRefused"
+	for name, r := range results(t, o, VerdictUnknown) {
+		assert.Equal(t, 10, count("PASS", name), name)
+		require.Len(t, r.Causes, 1, name)
+		assert.Contains(t, r.Causes[0].Cause, "can't run from a seed", name)
+	}
+
 	o.Seeds = Defaults().Seeds
-	o.Run, o.Skip = o.Skip, ""
+	o.Run = "TestWrong"
 	o.Leaks = false
 	for name, r := range results(t, o, VerdictViolation) {
 		// How often go test notices a bug depends on the machine.

@@ -63,6 +63,9 @@ func (b *binary) goroutinesIn(stacks string) (all []Goroutines) {
 			continue
 		}
 		g := Goroutines{Count: 1, State: strings.TrimSuffix(head[1], " (durable)")}
+		if g.State == "sync.Cond.Wait" && strings.Contains(stack, "\ntesting/kernel.") {
+			g.State = "IO wait"
+		}
 		for _, call := range frame.FindAllStringSubmatch(stack, -1) {
 			switch {
 			case !b.isOwn(call[2]):
@@ -99,6 +102,10 @@ func sortGoroutines(all []Goroutines) {
 			return 0
 		case strings.HasSuffix(g.State, "Lock"):
 			return 1
+		case g.State == "IO wait":
+			return 4
+		case strings.HasPrefix(g.Calls[0], "../"): // as in the tester of a course
+			return 3
 		}
 		return 2
 	}

@@ -170,7 +170,7 @@ var waits = map[string]string{
 	"chan send":               "waiting to send",
 	"chan receive":            "waiting to receive",
 	"select":                  "waiting in a select",
-	"IO wait":                 "waiting for a pipe",
+	"IO wait":                 "waiting for a socket, a pipe or a program",
 	"chan send (nil chan)":    "waiting to send on a nil channel",
 	"chan receive (nil chan)": "waiting to receive from a nil channel",
 	"sleep":                   "sleeping",
@@ -230,6 +230,8 @@ func (p *printer) shrunk(s *Shrunk) {
 		p.line(2, "It still fails with %d of its %s. Of these, the following were shown to cause the failure:", s.Left, before)
 	case s.Before == 1:
 		p.line(2, "It needs its only forced switch:")
+	case s.Minimal && s.Left == s.Before:
+		p.line(2, "It needs its %s:", before)
 	case s.Minimal:
 		p.line(2, "It needs %d of its %s:", s.Left, before)
 	default:

@@ -2,7 +2,9 @@
 package correct
 
 import (
+	"encoding/gob"
 	"flag"
+	"io"
 	"os"
 	"runtime"
 	"strings"
@@ -90,6 +92,25 @@ func TestPolls(t *testing.T) {
 		mu.Lock()
 		done = stage == 2
 		mu.Unlock()
+	}
+}
+
+// TestWorkTakesTimeAfterUnlock: if it took time with the lock, a server could fall behind its heartbeats.
+func TestWorkTakesTimeAfterUnlock(t *testing.T) {
+	entries := make([]interface{}, 10000)
+	for i := range entries {
+		entries[i] = i
+	}
+	var mu sync.Mutex
+	mu.Lock()
+	start := time.Now()
+	for i := 0; i < 2; i++ {
+		gob.NewEncoder(io.Discard).Encode(entries)
+	}
+	locked := time.Since(start)
+	mu.Unlock()
+	if all := time.Since(start); locked > time.Microsecond || all < 6*time.Millisecond || all > 200*time.Millisecond {
+		t.Fatal(locked, all)
 	}
 }
 

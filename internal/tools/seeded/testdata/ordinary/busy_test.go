@@ -54,6 +54,11 @@ func TestPollsMethodValue(t *testing.T) {
 	poll(func() { done.Store(true) }, done.Load)
 }
 
+func TestPollsBits(t *testing.T) {
+	var bits atomic.Uintptr
+	poll(func() { bits.Or(2) }, func() bool { return bits.And(2) != 0 })
+}
+
 func TestPollsRange(t *testing.T) {
 	var m sync.Map
 	poll(func() { m.Store(1, 1) }, func() bool {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -63,6 +64,30 @@ func TestTimeOfModification(t *testing.T) {
 	check(t, err)
 	if after.ModTime().Sub(before.ModTime()) < 10*time.Millisecond || time.Since(after.ModTime()).Abs() > time.Minute {
 		t.Fatal(before.ModTime(), after.ModTime())
+	}
+}
+
+func TestTimeOfFolder(t *testing.T) {
+	info, err := os.Stat(t.TempDir())
+	check(t, err)
+	if time.Since(info.ModTime()).Abs() > time.Minute {
+		t.Fatal(info.ModTime())
+	}
+}
+
+func TestWrongUpdateBySystemCalls(t *testing.T) {
+	f := newFile(t, "\x00")
+	fd := int(f.Fd())
+	together(func(int) {
+		count := make([]byte, 1)
+		for range 25 {
+			syscall.Pread(fd, count, 0)
+			count[0]++
+			syscall.Pwrite(fd, count, 0)
+		}
+	})
+	if content(f)[0] != 100 {
+		t.Fatal("an update is lost")
 	}
 }
 
