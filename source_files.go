@@ -258,7 +258,9 @@ import "embed"
 //go:embed programs/toolchain/added/sync_atomic.go.txt
 //go:embed programs/toolchain/added/syscall.children.go.txt
 //go:embed programs/toolchain/added/syscall.go.txt
+//go:embed programs/toolchain/added/syscall.points.go.txt
 //go:embed programs/toolchain/added/syscall.signal.go.txt
+//go:embed programs/toolchain/added/testing.tests.go.txt
 //go:embed programs/toolchain/added/time.go.txt
 //go:embed programs/toolchain/added/time.switch.go.txt
 //go:embed raft/[^.]*.go
