@@ -68,7 +68,7 @@ func TestBugsInChildren(t *testing.T) {
 	assert.Regexp(t, "after main/voterd.go:31|before main/voterd.go:32", fmt.Sprint(twice.Causes[0].Shrunk.Switches))
 	assert.Contains(t, all["TestBugPanics"].Causes[0].Cause, "main/voterd.go:46: panic: runtime error: index out of range")
 	for _, name := range []string{"TestBugDeadlock", "TestBugNoAnswer"} {
-		assert.Contains(t, fmt.Sprint(all[name].Causes[0].Goroutines), "main/voterd.go:29 in vote", name)
+		assert.Contains(t, fmt.Sprint(all[name].Causes[0].Goroutines), "sync.Mutex.Lock [main/voterd.go:29 in vote", name)
 	}
 	assert.Equal(t, VerdictUnknown, all["TestGrandchild"].Verdict)
 }

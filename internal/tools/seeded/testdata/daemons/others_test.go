@@ -3,6 +3,7 @@ package daemons
 import (
 	"fmt"
 	"os/exec"
+	"strings"
 	"testing"
 	"time"
 )
@@ -21,9 +22,12 @@ func TestBugPanics(t *testing.T) { want(t, start(t).call("panic"), "an answer") 
 func TestBugDeadlock(t *testing.T) { start(t).call("deadlock") }
 
 func TestBugNoAnswer(t *testing.T) {
-	s := start(t)
-	s.SetDeadline(time.Now().Add(time.Minute))
-	want(t, s.call("deadlock"), "an answer")
+	c := exec.Command(voterd)
+	c.Stdin = strings.NewReader("deadlock\n")
+	want(t, c.Start(), nil)
+	defer c.Process.Kill()
+	time.Sleep(time.Minute)
+	t.Fatal("no answer")
 }
 
 func TestGrandchild(t *testing.T) { start(t).call("start") }
