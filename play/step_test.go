@@ -2,6 +2,7 @@ package play
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -74,12 +75,13 @@ func TestWrongSteps(t *testing.T) {
 // TestExamples opens every example.
 func TestExamples(t *testing.T) {
 	var e Engine
+	unsafe := []string{"membership-2015", "draft-ask-at-once", "draft-first-report", "draft-keep-last", "draft-no-disk"}
 	names := make(map[string]string)
 	for _, example := range call[stepCatalogue](t, &e, "step.catalogue", nil).Examples {
 		names[example.Name] = example.About
 		s := call[Steps](t, &e, "step", map[string]any{"protocol": example.Protocol, "trace": example.Text, "at": -1})
 		assert.Equal(t, example.Text, s.Trace)
-		assert.Equal(t, example.Name == "membership-2015", s.View.Broken != "", example.Name)
+		assert.Equal(t, slices.Contains(unsafe, example.Name), s.View.Broken != "", example.Name)
 	}
 	assert.Equal(t, "Figure 7 of the paper", names["figure-7"])
 	assert.Equal(t, "Figure 8 of the paper, (a) to (d)", names["figure-8-overwritten"])
