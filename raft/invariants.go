@@ -112,6 +112,7 @@ func (v *Invariants) Check(id node.ID, s *Server) error {
 	h := v.recorded(id)
 	h.calls++
 	v.looks++
+	sameProcess := h.server == s // a forced change counts as a restart, but is no election
 	if h.forced != s.forced {
 		h.voteOnDisk()
 		h.server, h.forced = nil, s.forced
@@ -135,7 +136,7 @@ func (v *Invariants) Check(id node.ID, s *Server) error {
 	if err := v.checkService(h, s, restarted, office); err != nil {
 		return err
 	}
-	elected := s.role == Leader && (restarted || h.role != Leader || h.term != s.term)
+	elected := s.role == Leader && (!sameProcess || h.role != Leader || h.term != s.term)
 	if elected {
 		if err := v.checkElected(h, s); err != nil {
 			return err

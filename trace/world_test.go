@@ -147,6 +147,23 @@ func TestAnyHandler(t *testing.T) {
 	require.ErrorContains(t, err, `there is no command "force"`)
 }
 
+// TestHarmlessForcedChanges: a single change in a quiet cluster is safe, and a follower refuses it.
+func TestHarmlessForcedChanges(t *testing.T) {
+	for server, isLeader := range map[int]bool{1: true, 2: false, 4: false} {
+		for _, members := range []string{"1,4,5", "4,5", "1,2,3,4", "1,2,3,4,5", "2,3", "1", "4"} {
+			force := fmt.Sprintf("force server=%d servers=(%s)", server, members)
+			w := trace.New(trace.Raft)
+			for _, command := range []string{"cluster n=3 machines=5", "timeout server=1", "deliver", force, "deliver"} {
+				_, err := w.Do(command)
+				require.NoError(t, err, force)
+			}
+			view := w.View()
+			require.Empty(t, view.Broken, force)
+			require.Equal(t, isLeader, len(view.Servers[server-1].Entries) > 1, force)
+		}
+	}
+}
+
 // TestLimitOfMessages: each command is short, and they are few.
 func TestLimitOfMessages(t *testing.T) {
 	w := trace.New(trace.Raft)
