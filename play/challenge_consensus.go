@@ -10,6 +10,7 @@ import (
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
+	"quorumlab/trace"
 )
 
 // challenges has the challenge of each lesson in docs/course, by the name of its file.
@@ -107,23 +108,17 @@ func lostWrite(r *Run) (time.Duration, bool) {
 }
 
 func chosenDespiteA(s Steps) bool {
-	acceptors, withA, withB, chosen := 0, 0, make(map[uint64]int), 0
-	for _, server := range s.View.Servers {
-		if server.Disk != nil { // it is down, and keeps what it has accepted
-			server = *server.Disk
-		}
-		if server.Insight.Role == "acceptor" {
-			acceptors++
-		}
-		switch accepted := server.Insight.Accepted; accepted.Command {
-		case "A":
-			withA++
-		case "B":
-			withB[accepted.Term]++
-			chosen = max(chosen, withB[accepted.Term])
-		}
+	hasA := slices.ContainsFunc(s.View.Servers, func(server trace.Server) bool { return lastState(server).Accepted == "A" })
+	chosen := s.View.Chosen
+	return hasA && len(chosen) == 1 && chosen[0].Value == "B"
+}
+
+// lastState returns the state of a server, or that in which it has crashed.
+func lastState(s trace.Server) trace.Server {
+	if s.Disk != nil {
+		return *s.Disk
 	}
-	return withA > 0 && chosen > acceptors/2
+	return s
 }
 
 func twoLeaders(r *Run) (time.Duration, bool) {

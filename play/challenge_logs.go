@@ -103,29 +103,35 @@ func firstLeaderInstallsSnapshot(s Steps) bool {
 	})
 }
 
-// committedWithoutOldMembers wants the first three servers down, and a committed entry that none of them has.
+// committedWithoutOldMembers looks for a command that raises the highest commit index of the run while
+// the first three servers are down.
 func committedWithoutOldMembers(s Steps) bool {
 	const oldMembers = 3
-	servers := s.View.Servers
-	if len(servers) < oldMembers {
-		return false
-	}
-	for _, old := range servers[:oldMembers] {
-		if old.Disk == nil {
+	isUp := func(server trace.Server) bool { return server.Up }
+	world := trace.New(trace.Raft)
+	var highest uint64
+	for _, command := range commandsSoFar(s) {
+		if _, err := world.Do(command); err != nil {
 			return false
 		}
+		servers := world.View().Servers
+		before := highest
+		for _, server := range servers {
+			highest = max(highest, server.Committed)
+		}
+		if highest > before && len(servers) > oldMembers && !slices.ContainsFunc(servers[:oldMembers], isUp) {
+			return true
+		}
 	}
-	return slices.ContainsFunc(servers[oldMembers:], func(server trace.Server) bool {
-		term := termAt(server, server.Committed)
-		isOld := slices.ContainsFunc(servers[:oldMembers], func(old trace.Server) bool { return termAt(*old.Disk, server.Committed) == term })
-		return term != "" && !isOld
-	})
+	return false
 }
 
-// termAt returns the term of an entry, or "" if the server doesn't have it.
-func termAt(s trace.Server, index uint64) string {
-	if index < s.First || index-s.First >= uint64(len(s.Entries)) {
-		return ""
+// commandsSoFar returns the commands that lead to the current moment.
+func commandsSoFar(s Steps) []string {
+	now := s.Moments[s.At-1]
+	var commands []string
+	for _, c := range s.Commands[:now.Command] {
+		commands = append(commands, c.Do)
 	}
-	return s.Entries[index-s.First].Term
+	return append(commands, now.Do)
 }

@@ -53,6 +53,8 @@ var rightAnswers = []rightAnswer{
 	{"one-value", "A is not delivered", bothProposers + onlyS3HasA + "deliver+only=(2,4,5)", 0, 0, 1},
 	{"one-value", "the acceptor of A is down", bothProposers + onlyS3HasA + "stop+server=3;deliver+only=(2,4,5)", 0, 0, 1},
 	{"one-value", "A arrives too late", bothProposers + onlyS3HasA + "deliver+only=(2,4,5);deliver+from=1+to=4", 0, 0, 1},
+	{"one-value", "an acceptor has B with a later number", bothProposers + onlyS3HasA + "deliver+only=(2,4,5);crash+server=2;" +
+		"deliver+from=2+to=4;deliver+from=2+to=5;deliver+from=5+to=2;deliver+only=(2,4)", 0, 0, 1},
 
 	{"a-leader", "hint", inRaft + "partition,start={0},side=S1", 400, 460, 12},
 	{"a-leader", "a split", inRaft + "partition,start={0},side=S1+S2", 400, 460, 20},
@@ -126,6 +128,15 @@ func TestEveryRightAnswerCounts(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestCommitBeforeTheLastCrash: the end looks like a solution, but an old member was up at the commit.
+func TestCommitBeforeTheLastCrash(t *testing.T) {
+	const early = duringChange + "deliver;stop+server=1;stop+server=2;timeout+server=4;deliver;stop+server=3"
+	assert.False(t, judge(t, "members", early).Solved)
+	assert.False(t, judge(t, "members", early+";heartbeat+server=4;deliver").Solved, "a follower only hears of it")
+	assert.False(t, judge(t, "members", early+";request+server=4;deliver+from=4+to=5").Solved)
+	assert.True(t, judge(t, "members", early+";request+server=4;deliver").Solved)
 }
 
 // TestEntryOfALowerTermReplacesAnother: the new entry need not have the higher term.
