@@ -251,6 +251,10 @@ func TestPlotOfTheLessonOnPaxos(t *testing.T) {
 		assert.True(t, strings.Contains(lesson, said), "the lesson no longer says: %s", said)
 		assert.Regexp(t, drawn, labels)
 	}
+	gallery, err := quorumlab.Docs.ReadFile("docs/gallery/README.md")
+	require.NoError(t, err)
+	share := regexp.MustCompile(`in \d+ % of the runs`).FindString(labels)
+	assert.True(t, strings.Contains(string(gallery), "that happens "+share), "the gallery should say: %s", share)
 }
 
 // TestOtherEndings checks what lessons say would happen if an example went on in another way.

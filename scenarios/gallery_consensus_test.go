@@ -19,7 +19,7 @@ import (
 
 // The leader of three servers crashes. Usually, Raft elects the next one as fast as Paxos does. But if both
 // survivors become candidates at nearly the same time, each votes for itself, and they need another timeout. With a
-// latency of 20 ms, that happens in a quarter of the runs. In Paxos, one of two rivals has the higher ballot, and wins.
+// latency of 20 ms, that happens in 20 % of the runs. In Paxos, one of two rivals has the higher ballot, and wins.
 func TestGalleryElection(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Title:        "Why is Raft's election sometimes twice as long?",
