@@ -92,7 +92,7 @@ func (s *Server) Legend() node.Legend {
 		},
 		Words: node.Words{
 			Vote: "promise", Entry: "slot", Committed: "chosen", Timer: "leader timer", Match: "last answered slot",
-			Term: "2.5: accepted in ballot 2 of S5",
+			Term: "ballot 2.3: round 2 of S3",
 		},
 	}
 }

@@ -145,6 +145,10 @@ var keyboardSolutions = map[string]func(y typist){
 		y.use("S1:", "Restart", "S2:", "Expire its heartbeat", "S2:", "Deliver all")
 	},
 	"10-members": func(y typist) {
+		y.press("[")
+		y.wait("play.step.moment() === 10")
+		y.press("]")
+		y.wait("play.step.moment() === 11")
 		y.use("Deliver all", "S1:", "Crash", "S2:", "Crash", "S3:", "Crash", "S4:", "Expire its election", "S4:", "Deliver all")
 	},
 	"09-a-queue": func(y typist) {

@@ -42,7 +42,7 @@
   const styleOf = (state, term = "") => ({
     committed: { fill: play.termColour(term), stroke: play.colour("ink"), width: 1.75, round: 3 },
     open: { fill: play.termColour(term), stroke: play.colour("muted"), width: 1.25, dash: [4, 3], round: 3 },
-    stored: { fill: play.termColour(term), stroke: play.colour("muted"), alpha: 0.65, round: 3 },
+    stored: { fill: play.termColour(term), alpha: 0.65, round: 3 }, // a solid border would mean committed
     unsynced: { stroke: play.colour("bad"), width: 1.25, dash: [1.5, 3], round: 3 },
   })[state] || {};
 

@@ -209,6 +209,7 @@
     else if (control && (key === "y" || key === "z")) next();
     else if (control || e.altKey) return;
     else if (play.embedded && /^arrow(left|right)$/.test(key)) stepBy(key === "arrowleft" ? -1 : 1);
+    else if (key === "[" || key === "]") { setPlaying(false); stepBy(key === "[" ? -1 : 1); }
     else if (key === "escape") select({ kind: "none" });
     else if (key === "a") play.toggleTools();
     else if (arrows[e.key]) move(...arrows[e.key]);
