@@ -133,6 +133,9 @@ func (p *printer) cause(c *Cause) {
 	p.line(3, "%s", c.Command)
 	if c.Shrunk != nil {
 		p.shrunk(c.Shrunk)
+		if c.Virtual > 0 && slices.ContainsFunc(c.Shrunk.Switches, func(s Switch) bool { return s.At > c.Virtual }) {
+			p.line(2, "The run with fewer switches fails later than the one whose output is shown.")
+		}
 	}
 	p.line(0, "")
 }
