@@ -13,6 +13,8 @@ import (
 	"sync"
 
 	"github.com/google/renameio/v2/maybe"
+
+	"quorumlab/linearizability"
 )
 
 // OpenFailure is a kind of failure that may not be fixed yet. A file has one on each line, as JSON.
@@ -28,14 +30,14 @@ type OpenFailure struct {
 	Rate
 	Seed   uint64 `json:"seed"`             // the smallest run of that sweep
 	Commit string `json:"commit,omitempty"` // of the program that showed it
-	// Clean is the number of seeds since then.
+	// Clean is the number of seeds that have passed since the last sweep in which any seed failed.
 	Clean int `json:"clean"`
 
 	// Counted has the seeds that merge has counted as clean, in a compressed form.
 	Counted string `json:"counted,omitempty"`
 
 	// Program is a hash of the program that showed it, and Highest the highest seed that has counted. The
-	// file of merge has neither.
+	// file of merge has no Highest.
 	Program string `json:"program,omitempty"`
 	Highest uint64 `json:"highest,omitempty"`
 }
@@ -59,6 +61,9 @@ func (o OpenFailure) sameKind(other OpenFailure) bool {
 	return o.sameRuns(other) && o.Verdict == other.Verdict && o.Class == other.Class
 }
 
+// isOf reports whether a program is the one that showed the failure.
+func (o OpenFailure) isOf(program string) bool { return program != "" && o.Program == program }
+
 // swept is what a sweep says about open failures.
 type swept struct {
 	runs        OpenFailure // the fields that describe the runs
@@ -78,6 +83,11 @@ func (s swept) beyond(highest uint64) int {
 	return int(float64(s.count) * float64(s.last-highest) / float64(s.last-s.first+1)) // a shard has only some of them
 }
 
+// isKnownViolation reports whether an earlier sweep has found this violation in the same program.
+func (s swept) isKnownViolation(o OpenFailure) bool {
+	return o.sameRuns(s.runs) && o.isOf(s.runs.Program) && o.Verdict == linearizability.VerdictViolation.String()
+}
+
 // update brings the open failures up to date.
 func (s swept) update(open []OpenFailure) []OpenFailure {
 	seen := make([]OpenFailure, len(s.kinds))
@@ -89,9 +99,10 @@ func (s swept) update(open []OpenFailure) []OpenFailure {
 		seen[i].Seed = k.Smallest.Seed
 		seen[i].Highest = s.last
 	}
+	stillFails := len(s.kinds) > 0 || slices.ContainsFunc(open, s.isKnownViolation)
 	for i := range open {
 		o := &open[i]
-		unchanged := o.Program != "" && o.Program == s.runs.Program
+		unchanged := o.isOf(s.runs.Program)
 		again := slices.IndexFunc(seen, o.sameKind)
 		switch {
 		case again >= 0:
@@ -104,6 +115,11 @@ func (s swept) update(open []OpenFailure) []OpenFailure {
 			o.Rate = RateOf(o.Times, o.Runs+s.beyond(o.Highest))
 			o.Highest = max(o.Highest, s.last)
 		case unchanged: // the user has gone back to the program that fails
+		case stillFails:
+			// Another kind of failure may hide this one, or be the same bug with a new message. Then
+			// the seeds that pass are those that would have passed anyway.
+			o.Clean = 0
+			o.Counted = ""
 		default:
 			// A change may leave all runs as they were. So seeds that have passed before count again only
 			// if the failing one passes too.
@@ -142,12 +158,15 @@ func UpdateOpenFailures(path string, sweeps []*Merged) (open, fixed []OpenFailur
 
 // runs returns the fields of an open failure that describe the runs.
 func (m *Merged) runs() OpenFailure {
-	return OpenFailure{Scenario: m.Scenario, Protocol: m.Protocol, Flags: m.Flags, Commit: m.Commit}
+	return OpenFailure{Scenario: m.Scenario, Protocol: m.Protocol, Flags: m.Flags, Commit: m.Commit, Program: m.Program}
 }
 
 // countClean counts the seeds of a sweep that have not counted before.
 func (o *OpenFailure) countClean(m *Merged) error {
-	if m.tested() == 0 {
+	if m.tested() == 0 || len(m.Kinds) > 0 {
+		return nil
+	}
+	if o.isOf(m.Program) && !m.Has(o.Seed) { // nothing was changed, and these seeds just miss the failure
 		return nil
 	}
 	seeds, err := decodeSeeds(o.Counted)
@@ -256,7 +275,7 @@ const certain = 0.99
 // Progress says how sure one can be that the failure is fixed, and how many more seeds are needed.
 func (o OpenFailure) Progress() string {
 	if o.Clean == 0 {
-		return fmt.Sprintf("%s: %d of %d seeds failed before. To find out whether it is fixed, run many seeds that include seed %d",
+		return fmt.Sprintf("%s: %d of %d seeds failed before. To find out whether it is fixed, run many seeds that include seed %d. They count only if none of them fails",
 			o.Kind(), o.Times, o.Runs, o.Seed)
 	}
 	confidence, more := o.Fixed(o.Clean)

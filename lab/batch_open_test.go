@@ -64,6 +64,55 @@ func TestSince(t *testing.T) {
 	assert.Equal(t, 10, sweep("fix", 11, 20, 0)[0].Clean, "without the failing seed, only new seeds count")
 }
 
+// TestOnlyPassesShowAFix: after a change, the failure has another name, comes earlier, or ends without a verdict.
+func TestOnlyPassesShowAFix(t *testing.T) {
+	sweep := func(program string, first uint64, failed int, failure Summary) *Merged {
+		var merger Merger
+		m := merger.mergedFor(resultsHead{Scenario: "mine", Program: program})
+		for i := range 60 {
+			s := Summary{Verdict: "ok"}
+			if i < failed {
+				s = failure
+			}
+			s.Seed = first + uint64(i)
+			m.add(s)
+		}
+		return merger.Sweeps()[0]
+	}
+	original := Summary{Verdict: "violation", Judge: "inside", Invariant: "Agreement"}
+	renamed := Summary{Verdict: "violation", Judge: "inside", Invariant: "Consensus"}
+	for name, between := range map[string][]*Merged{
+		"renamed":                {sweep("edit", 1, 15, renamed)},
+		"hidden":                 {sweep("edit", 1, 60, renamed)},
+		"no verdict":             {sweep("edit", 1, 15, Summary{Verdict: "unknown"})},
+		"renamed, then luck":     {sweep("edit", 1, 1, renamed), sweep("edit", 61, 0, renamed)},
+		"unchanged, other seeds": {sweep("bug", 61, 0, original)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ownCache(t)
+			path := filepath.Join(t.TempDir(), "open.jsonl")
+			// cleanSeeds returns the counts for the original failure, of run and of merge.
+			cleanSeeds := func(m *Merged) (counts []int) {
+				earlier, err := m.SinceFailures(Scenario{}, m.Program)
+				require.NoError(t, err)
+				open, fixed, err := UpdateOpenFailures(path, []*Merged{m})
+				require.NoError(t, err)
+				for _, o := range slices.Concat(earlier, open, fixed) {
+					if o.Invariant == original.Invariant {
+						counts = append(counts, o.Clean)
+					}
+				}
+				return counts
+			}
+			cleanSeeds(sweep("bug", 1, 15, original))
+			for _, m := range between {
+				assert.Zero(t, slices.Max(cleanSeeds(m)))
+			}
+			assert.Equal(t, []int{60, 60}, cleanSeeds(sweep("fix", 1, 0, original)))
+		})
+	}
+}
+
 // TestEarlierFailuresOfTests: a test continues what an earlier call has found.
 func TestEarlierFailuresOfTests(t *testing.T) {
 	ownCache(t)

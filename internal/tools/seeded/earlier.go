@@ -67,7 +67,8 @@ func (t *tally) fixed() (lines []string, err error) {
 		kinds = append(kinds, found)
 	}
 	count := t.passed + t.count(VerdictViolation)
-	if count == 0 {
+	allPassed := t.passed > 0 && t.skipped == 0 && len(t.groups) == 0 && t.differs == ""
+	if len(kinds) == 0 && !allPassed { // the seeds without a verdict may be those that would fail
 		return nil, nil
 	}
 	runs := lab.OpenFailure{Test: t.name, Scenario: t.folder, Protocol: "go test", Flags: t.flags() + t.options.Switches, Program: t.hash}

@@ -1,0 +1,36 @@
+package seeded
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// TestOnlyPassesShowAFix changes what the failing seeds do. The others pass all along.
+func TestOnlyPassesShowAFix(t *testing.T) {
+	const source = `package raft
+import ("math/rand"; "testing")
+func TestSometimes(t *testing.T) {
+	if rand.Intn(3) == 0 {
+		%s
+	}
+}`
+	o := options(t)
+	folder := folderWith(t, map[string]string{"go.mod": "module raft\ngo 1.26\n"})
+	o.Packages = []string{folder}
+	o.Shrink = 0
+	claims := func(statement string) string {
+		require.NoError(t, os.WriteFile(filepath.Join(folder, "raft_test.go"), fmt.Appendf(nil, source, statement), 0o644))
+		report, err := Test(t.Context(), o)
+		require.NoError(t, err)
+		return fmt.Sprint(report.Tests[0].Fixed)
+	}
+	for _, statement := range []string{`t.Fatal("lost")`, `t.Fatal("lost, n =", 1)`, `t.Skip()`} {
+		assert.NotContains(t, claims(statement), "is fixed with", statement)
+	}
+	assert.Contains(t, claims(""), "none of 20 since. It is fixed with")
+}
