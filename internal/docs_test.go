@@ -167,3 +167,20 @@ func TestExcerpt(t *testing.T) {
 		assert.Equal(t, want == "", err != nil, shown)
 	}
 }
+
+// TestRulesOfThePapers checks that each function which a protocol's comment names for a rule is in its file.
+func TestRulesOfThePapers(t *testing.T) {
+	row := regexp.MustCompile(`(?m)^//\t.* (\w+\.go): (\w+)$`)
+	for _, protocol := range []string{"raft", "paxos"} {
+		comment, err := os.ReadFile(filepath.Join(root, protocol, "doc.go"))
+		require.NoError(t, err)
+		rules := row.FindAllStringSubmatch(string(comment), -1)
+		require.NotEmpty(t, rules, protocol)
+		for _, rule := range rules {
+			source, err := os.ReadFile(filepath.Join(root, protocol, rule[1]))
+			require.NoError(t, err)
+			declaration := regexp.MustCompile(`(?m)^func (\(.*?\) )?` + rule[2] + `\(`)
+			assert.True(t, declaration.Match(source), "%s/doc.go: %s", protocol, rule[0])
+		}
+	}
+}

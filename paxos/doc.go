@@ -2,6 +2,42 @@
 // (2001; cited as Paxos Made Simple §n). It has the same task, faults and clients as
 // package raft. Begin with package synod, which has the three roles for a single value.
 //
+// # From the paper to the code
+//
+// Each rule of Paxos Made Simple is listed with its file and its function.
+//
+// Choosing a value (§2.2):
+//
+//	phase 1a: ask for promises in a new ballot         proposer.go: prepare
+//	phase 1b: promise, and report accepted values      acceptor.go: receivePrepare
+//	wait for the promises of a majority                proposer.go: countPromises
+//	P2c: take the value of the highest ballot          proposer.go: adopt
+//	phase 2a: propose it                               leader.go: propose
+//	phase 2b: accept it                                acceptor.go: receiveAccept
+//	P1a: refuse a ballot below the promise             acceptor.go: join
+//	abandon a ballot if there is a higher one          proposer.go: receiveNack
+//
+// Learning a chosen value (§2.3):
+//
+//	it is chosen if a majority has accepted it         leader.go: isChosen
+//	the other learners hear that from the leader       learner.go: hearChosen
+//	a learner asks for values that it has missed       learner.go: askCatchUp
+//
+// Progress, and the implementation (§2.4 and §2.5):
+//
+//	elect one proposer, with random timeouts           detector.go: awaitLeader
+//	no two proposers use the same ballot               ballot.go: nextBallot
+//	save a promise before answering                    acceptor.go: promise
+//	save an accepted value before answering            acceptor.go: accept
+//
+// A state machine (§3):
+//
+//	run phase 1 once for all open slots                proposer.go: sendPrepare
+//	fill gaps with no-ops                              proposer.go: adopt
+//	propose before earlier slots are chosen            leader.go: flush
+//	apply commands in the order of their slots         learner.go: apply
+//	new members take over α slots later                membership.go: governing
+//
 // # One value
 //
 // A set of servers chooses one value, though servers may crash and messages may be

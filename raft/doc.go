@@ -6,6 +6,62 @@
 // in order, to its own state machine. The logs agree, so the state machines do too. One
 // server, the leader, decides what is in the log.
 //
+// # From Figure 2 to the code
+//
+// Each rule of Figure 2 is listed with its file and its function.
+//
+// State:
+//
+//	save currentTerm and votedFor                      election.go: saveTerm
+//	save the log                                       replication.go: appendEntries
+//	answer only after saving                           journal.go: promise
+//	initialise nextIndex and matchIndex                election.go: becomeLeader
+//
+// The receiver of AppendEntries:
+//
+//	1. refuse an older term                            replication.go: receiveAppendEntries
+//	2. refuse if the previous entry doesn't match      log.go: matches
+//	3. delete from a conflicting entry on              replication.go: mergeEntries
+//	4. append the new entries                          replication.go: mergeEntries
+//	5. follow leaderCommit, up to the last new entry   replication.go: receiveAppendEntries
+//
+// The receiver of RequestVote:
+//
+//	1. refuse an older term                            election.go: grantsVote
+//	2. vote once in a term                             election.go: grantsVote
+//	2. vote only for a log that is up-to-date          log.go: upToDate
+//
+// All servers:
+//
+//	apply committed entries in order                   commit.go: commit
+//	adopt a higher term, and become a follower         election.go: observeTerm
+//
+// Followers:
+//
+//	answer candidates and leaders                      server.go: Receive
+//	become a candidate after a timeout                 election.go: electionTimeout
+//
+// Candidates:
+//
+//	begin a term, vote, and request votes              election.go: startElection
+//	lead with the votes of a majority                  election.go: countVotes
+//	give way to a new leader                           replication.go: follow
+//	try again after a timeout                          election.go: electionTimeout
+//
+// Leaders:
+//
+//	send heartbeats                                    replication.go: sendHeartbeats
+//	append clients' commands                           client.go: flushBatch
+//	send the entries from nextIndex on                 replication.go: replicate
+//	on success, raise matchIndex                       replication.go: receiveAppendEntriesReply
+//	on a mismatch, lower nextIndex                     replication.go: backUp
+//	commit an entry of this term on a majority         commit.go: advanceCommitIndex
+//
+// InstallSnapshot, in Figure 13 of the extended paper:
+//
+//	send a chunk                                       install.go: sendPiece
+//	receive it                                         install.go: receiveInstallSnapshot
+//
 // # Terms and elections
 //
 // Time is divided into numbered terms, with at most one leader each (§5.1). A follower
