@@ -1,0 +1,23 @@
+# Publishes the command for people without Go, when a tag is pushed.
+name: release
+on:
+  push:
+    tags: ["*"]
+permissions:
+  contents: write
+jobs:
+  release:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
+        with:
+          go-version: "1.26" # its newest patch, which go.mod doesn't name
+          check-latest: true
+      - run: bash .ci/run archive
+      - name: Build for Linux, macOS and Windows, with checksums
+        run: bash .ci/archives out
+      - run: gh release create "$GITHUB_REF_NAME" out/quorumlab-* out/SHA256SUMS --verify-tag --notes "CHANGELOG.md says what is new, and docs/install.md how to install it."
+        env:
+          GH_TOKEN: ${{ github.token }}
