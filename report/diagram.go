@@ -50,7 +50,7 @@ type diagram struct {
 func (r drawn) diagram(s lab.Stretch, o *lab.Overview, c *lab.CloseUp) *diagram {
 	d := &diagram{
 		Diagram: plots.Diagram{
-			Title:   fmt.Sprintf("%s (%s, space-time diagram)", r.Scenario.Title, cmp.Or(r.Protocol.Family, r.Protocol.Name)),
+			Title:   fmt.Sprintf("%s (%s, space-time diagram)", titleOf(r.Scenario), cmp.Or(r.Protocol.Family, r.Protocol.Name)),
 			Caption: fmt.Sprintf("Seed %d: %s", r.Seed, shell.WithoutPath(r.Command())),
 			Start:   s.Start, End: s.End, Focus: s.Focus, FocusLabel: s.Label,
 			Types: o.MessageTypes(),

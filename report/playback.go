@@ -105,6 +105,6 @@ func (p *Pair) record(overviews []*lab.Overview) (template.HTML, error) {
 	// Marshal escapes "<", which could end the script.
 	inside := page.Report(report) + `<script type="application/json" class="recording">` + string(recording.Data) + "</script>\n"
 	packed, err := page.Pack([]byte(inside))
-	title := template.HTMLEscapeString(p.Scenario.Title)
+	title := template.HTMLEscapeString(titleOf(p.Scenario))
 	return template.HTML(`<script type="text/plain" data-title="` + title + `" ` + packedClass + ">" + packed + "</script>"), err
 }

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -53,10 +54,13 @@ func extensionsOf(picture string) []string {
 	return []string{".png", ".svg"}
 }
 
+// titleOf returns what pictures call a scenario. A user's own often has no Title.
+func titleOf(s lab.Scenario) string { return cmp.Or(s.Title, s.Name, "A run") }
+
 // describe sets the title of a picture, and the command that draws it again as its caption.
 func describe(f *plots.Figure, s lab.Scenario, seed uint64, command string) {
 	subject, rest, _ := strings.Cut(f.Title, ": ")
-	f.Title = fmt.Sprintf("%s (%s, %s)", s.Title, rest, strings.ToLower(subject))
+	f.Title = fmt.Sprintf("%s (%s, %s)", titleOf(s), rest, strings.ToLower(subject))
 	f.Caption = fmt.Sprintf("Seed %d: %s", seed, shell.WithoutPath(command))
 }
 

@@ -23,7 +23,7 @@ func drawnSweep(w *lab.Sweep, s lab.Scenario, p lab.Protocol, command string) []
 		}
 	}
 	spread.Name = fmt.Sprintf("%s, %d runs", cmp.Or(p.Family, p.Name), runs)
-	f := plots.Spreads(fmt.Sprintf("%s (variation between seeds, %s)", s.Title, cmp.Or(p.Family, p.Name)),
+	f := plots.Spreads(fmt.Sprintf("%s (variation between seeds, %s)", titleOf(s), cmp.Or(p.Family, p.Name)),
 		plots.Axis{Label: "latencies of a run, its longest gap without an answer, and its start", Names: names},
 		plots.Axis{Label: "time (ms)", Log: true}, plots.Boxes, spread)
 	f.Caption = "Latencies and gaps leave out the operations that were called before the first leader existed. " +
