@@ -541,9 +541,11 @@ var Exercises embed.FS
 //go:embed docs/gallery/saturation.svg
 //go:embed docs/gallery/slow-leader.svg
 //go:embed docs/gallery/waiting.svg
+//go:embed docs/glossary.md
 //go:embed docs/history.jsonl
 //go:embed docs/how-it-works.md
 //go:embed docs/http.md
+//go:embed docs/install.md
 //go:embed docs/kafka.md
 //go:embed docs/maelstrom.md
 //go:embed docs/mqtt.md
@@ -558,6 +560,8 @@ var Exercises embed.FS
 //go:embed docs/queue.svg
 //go:embed docs/realism.md
 //go:embed docs/repairs.md
+//go:embed docs/scenarios.md
+//go:embed docs/scenarios.png
 //go:embed docs/serve.md
 //go:embed docs/steps.md
 //go:embed docs/studies.md
@@ -567,6 +571,7 @@ var Exercises embed.FS
 //go:embed docs/teaching.md
 //go:embed docs/teaching.png
 //go:embed docs/terms.md
+//go:embed docs/tested.md
 //go:embed docs/transactions.json
 //go:embed docs/why.md
 var Docs embed.FS

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab"
+	"quorumlab/internal/testing/docs"
 	"quorumlab/internal/testing/testflags"
 )
 
@@ -36,7 +38,7 @@ func (o outside) run(code int, dir, name string, arguments ...string) string {
 	return string(out)
 }
 
-// TestInstall installs the command and the library as the README says, from a repository with the
+// TestInstall installs the command and the library as docs/install.md says, from a repository with the
 // current files.
 func TestInstall(t *testing.T) {
 	testflags.OnlyNightly(t) // builds the command several times
@@ -64,7 +66,12 @@ func TestInstall(t *testing.T) {
 		o.run(0, root(t), "git", append([]string{"--git-dir=" + repository, "--work-tree=" + root(t)}, command...)...)
 	}
 
-	t.Run("the library, from another module", func(t *testing.T) {
+	t.Run("the manual's first pages, in another module", func(t *testing.T) {
+		outside{t, o.env}.followManual(folder("newcomer"))
+	})
+
+	// The manuals of 0.4 and earlier taught this way.
+	t.Run("the library, without a clone", func(t *testing.T) {
 		o, mine := outside{t, cached}, folder("mine")
 		require.NoError(t, os.WriteFile(filepath.Join(mine, "mine_test.go"), []byte(`package mine
 
@@ -100,6 +107,26 @@ func TestMine(t *testing.T) {
 		require.NoError(t, os.RemoveAll(clone))
 		o.everyCommand(filepath.Join(folder("bin"), "quorumlab"), folder("empty"))
 	})
+}
+
+// followManual types the commands of docs/install.md in an empty folder, and runs the first tests of the manual there.
+func (o outside) followManual(empty string) {
+	pages, err := docs.Pages(root(o.t))
+	require.NoError(o.t, err)
+	firstBlock := func(name, language string) string {
+		at := slices.IndexFunc(pages, func(p docs.Page) bool { return p.Path == "docs/"+name+".md" })
+		return pages[at].Code(language)[0].Text
+	}
+	for line := range strings.Lines(firstBlock("install", "text")) {
+		words := strings.Fields(strings.ReplaceAll(line, "CLONE", root(o.t)))
+		o.run(0, empty, words[0], words[1:]...)
+	}
+	for _, name := range []string{"scenarios", "queue", "studies"} {
+		require.NoError(o.t, os.WriteFile(filepath.Join(empty, name+"_test.go"), []byte(firstBlock(name, "go")), 0o644))
+	}
+	out := o.run(0, empty, "go", "test", "-v", "-artifacts")
+	assert.Equal(o.t, 3, strings.Count(out, "\n--- PASS"), out)
+	assert.Contains(o.t, o.run(0, empty, "go", "tool", "quorumlab", "list"), "leader-crash")
 }
 
 // echoNode is a node for Maelstrom that turns each request into its reply.

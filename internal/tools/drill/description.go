@@ -19,7 +19,7 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// Description says how to start a broker and how to use it. docs/drill.md explains the fields.
+// Description says how to start a broker and how to use it. quorumlab drill --help explains the fields.
 type Description struct {
 	Install, Ready, Advice string
 	Servers                int
