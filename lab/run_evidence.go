@@ -32,10 +32,23 @@ func (r *Result) Evidence() evidence.Evidence {
 	if e.WritesConfirmed > 0 && e.WritesRead == 0 && s.Workload.Driver == nil {
 		e.AddNote("No confirmed write was followed by a read, so a lost write may have gone unnoticed.")
 	}
+	if r.losesMessagesAsAllowed() {
+		e.AddNote("Confirmed messages were lost, which the options of their queue allow. The measure losses counts them.")
+	}
 	for _, note := range s.unusedFields {
 		e.AddNote(note)
 	}
 	return e
+}
+
+// losesMessagesAsAllowed reports whether a pass could be mistaken for a queue that has lost nothing. A script
+// shows each step, and a swarm draws such options on purpose.
+func (r *Result) losesMessagesAsAllowed() bool {
+	hasQueue := r.Messages != nil && len(r.Messages.Depth) > 0
+	if !hasQueue || r.Verdict != linearizability.VerdictOK || r.repeat != nil || r.Scenario.isSwarm(r.Protocol) {
+		return false
+	}
+	return r.Messages.Lost+r.Messages.Discarded > 0
 }
 
 // hasClients reports whether some client makes operations.

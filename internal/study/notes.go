@@ -22,7 +22,7 @@ func (t *Table) warnings() (all []string) {
 		all = append(all, "Some messages were refused or never delivered. Times and backlog leave them out.")
 	}
 	if t.anyRun(func(o *outcome) bool { return o.Discards }) {
-		discarded := "A queue has discarded some messages without an acknowledgement, for example at its delivery limit. Times and backlog leave them out."
+		discarded := "A queue has discarded some messages without an acknowledgement, for example at its delivery limit or because it delivers at most once. Times and backlog leave them out."
 		if t.plan.isLog {
 			discarded = "The log has lost some confirmed records after they were read."
 		}

@@ -90,6 +90,9 @@ func (r *run) lag() reading {
 		if !acknowledges[m.Queue] {
 			end = cmp.Or(m.Committed, m.Delivered)
 		}
+		if m.Held {
+			end = r.Length
+		}
 		if m.Confirmed > 0 && !m.Dead {
 			behind = append(behind, served.Job{Span: served.Span{Start: m.Confirmed, End: end}})
 		}

@@ -58,6 +58,9 @@ type Case struct {
 	Drained   bool
 	DrainedAt time.Duration // when that was known
 	End       time.Duration // of the run
+	// Held and LostInCrash have the Queue and Value of messages that were delivered at most once, and that
+	// their consumers have not processed.
+	Held, LostInCrash []Work
 	// ClocksFail means that the servers' clocks were faulty. Leases and group sessions depend on
 	// those clocks, so clients cannot predict when they end.
 	ClocksFail   bool

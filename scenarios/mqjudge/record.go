@@ -104,6 +104,7 @@ func (m *Evidence) Record() *Record {
 	t.markDiscarded()
 	t.followLogs()
 	t.timeMessages()
+	t.settleWithoutLeases()
 	r := t.record
 	r.Messages = slices.Grow(r.Messages, len(t.names))
 	for _, name := range t.names {

@@ -8,7 +8,8 @@ import (
 	"quorumlab/mq"
 )
 
-// Trace is the life of a message in a queue or log. Times are zero if the event did not happen.
+// Trace is the life of a message in a queue or log. Times are zero if the event did not happen. If its queue
+// delivers at most once, a message is Settled when its consumer has processed it.
 type Trace struct {
 	Queue, Value                              string
 	Machine                                   int // the client that made it
@@ -25,8 +26,10 @@ type Trace struct {
 
 	// Discarded means that the message was confirmed and delivered, but is lost all the same. A queue has removed
 	// it without an acknowledgement, a rejection or a dead letter, for example at its delivery limit. Or a log no
-	// longer has it at the end.
+	// longer has it at the end. Or it was delivered at most once, and its consumer crashed before processing it.
 	Discarded bool
+	// Held means that it was delivered at most once, and the run ended before its consumer had processed it.
+	Held bool
 }
 
 // good reports whether a consumer could have processed this dead letter, see [Record.DeadGood].
@@ -157,10 +160,40 @@ func (t *tracer) markDiscarded() {
 	}
 	for name, last := range t.lastDeliveries() {
 		trace := t.traces[name]
-		needsSettling := t.Topology.Queues[name.queue].Contract != mq.AtMostOnce
+		needsSettling := !t.isAtMostOnce(name.queue)
 		mayBeSettled := trace.Settled > 0 || unanswered[queueLease{last.queue, last.lease}]
 		trace.Discarded = trace.Confirmed > 0 && needsSettling && !mayBeSettled && !trace.Dead
 	}
+}
+
+// settleWithoutLeases ends the messages that were delivered at most once. It needs their Times.
+func (t *tracer) settleWithoutLeases() {
+	for _, w := range t.Held {
+		if trace := t.traces[queueValue{w.Queue, w.Value}]; trace != nil { // a dead letter has none in this queue
+			trace.Held = true
+		}
+	}
+	for _, w := range t.LostInCrash {
+		if trace := t.traces[queueValue{w.Queue, w.Value}]; trace != nil {
+			trace.Discarded = !trace.Held
+		}
+	}
+	for _, w := range t.record.Worked {
+		if trace := t.traces[queueValue{w.Queue, w.Value}]; trace != nil && t.isAtMostOnce(w.Queue) {
+			trace.Held = false // a publisher may have sent it twice
+			trace.Discarded = false
+		}
+	}
+	for _, name := range t.names {
+		trace := t.traces[name]
+		if t.isAtMostOnce(name.queue) && !trace.Held && !trace.Discarded && !trace.Dead {
+			trace.Settled = trace.Times.Ended
+		}
+	}
+}
+
+func (t *tracer) isAtMostOnce(queue string) bool {
+	return t.Topology.Queues[queue].Contract == mq.AtMostOnce
 }
 
 // overflowed reports whether a full queue has refused or dropped a message. Without a dead letter, that can't be

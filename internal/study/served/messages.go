@@ -15,12 +15,12 @@ func (h History) EachMessage() iter.Seq[Job] {
 	return func(yield func(Job) bool) {
 		acknowledges := make(map[string]bool) // by queue
 		for _, m := range h.Messages.Messages {
-			acknowledges[m.Queue] = acknowledges[m.Queue] || m.Settled > 0
+			acknowledges[m.Queue] = acknowledges[m.Queue] || m.Settled > 0 || m.Held
 		}
 		unanswered := h.unansweredAcknowledgements()
 		for i, m := range h.Messages.Messages {
 			end, outcome := cmp.Or(m.Settled, unanswered[[2]string{m.Queue, m.Value}]), data.OK
-			if !acknowledges[m.Queue] { // a log, or delivery at most once
+			if !acknowledges[m.Queue] { // as in a log
 				end = m.Delivered
 			}
 			switch {
@@ -44,7 +44,7 @@ func (h History) messageJobs(stop time.Duration) (jobs []Job) {
 	for j := range h.EachMessage() {
 		switch {
 		case j.Outcome == data.Failed:
-		case j.Outcome == data.Unknown: // the run has emptied the queue, so it is not waiting
+		case j.Outcome == data.Unknown && !h.Messages.Messages[j.message].Held: // the run has emptied the queue, so it is not waiting
 		case j.End > stop:
 			jobs = append(jobs, Job{Span{j.Start, max(j.Start, stop)}, data.Unknown, j.client, j.message})
 		default:
