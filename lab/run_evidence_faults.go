@@ -33,6 +33,9 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 	}
 	fixed := s.fixedFaults(asked)
 	builtIn := setOf(s.builtInFaults(r.Seed))
+	if slices.ContainsFunc(r.hits, func(h sim.Hit) bool { return fixed[h.Fault] && r.precedesItsLeader(h.Fault) }) {
+		e.AddNote("A fault of the leader began before the first election had ended, so it hit a random server. Let it begin later.")
+	}
 	add := func(f sim.Fault, record evidence.Fault) {
 		if isRepair(f) || swarm && !fixed[f] {
 			return
@@ -63,6 +66,13 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 			add(f, evidence.Fault{Obstacle: evidence.InGuarantees, Why: r.Protocol.Promises().whyLeftOut(f)})
 		}
 	}
+}
+
+// precedesItsLeader reports whether a fault aims at the leader before the first one is elected.
+func (r *Result) precedesItsLeader(f sim.Fault) bool {
+	start, _ := f.Window()
+	aimsAtLeader := sim.TargetOf(f) == sim.Leader || sim.TraitsOf(f).Cuts == sim.Leader
+	return aimsAtLeader && len(r.Leaders) > 0 && start < r.Leaders[0].At
 }
 
 // mostNamedFaults limits the faults that the evidence lists one by one. Files of results have it for each seed.

@@ -20,7 +20,9 @@ func TestRedelivery(t *testing.T) {
 	orders.Receive() // and never acknowledge it
 	cluster.Crash(sim.Leader)
 	cluster.Wait(time.Minute)
-	require.Equal(t, "book", orders.Receive().Text)
+	if got := orders.Receive().Text; got != "book" {
+		t.Errorf("received %q, want the book again", got)
+	}
 }
 
 func TestRejectedOrder(t *testing.T) {
