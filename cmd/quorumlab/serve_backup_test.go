@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -57,7 +58,10 @@ func TestDocumentedBackup(t *testing.T) {
 			client = start(peers)
 			require.Equal(t, []string{"saved"}, client.bodies("orders"))
 			client.publish("", "orders", "later", nil)
-			stopAndType(restore)
+			stopAndType(strings.Repeat(restore, 3)) // each time, more old folders are there
+			again := exec.Command("sh", "-c", backUp)
+			again.Dir = machines[0]
+			require.Error(t, again.Run(), "a second backup must not end up inside the first")
 
 			client = start(peersFlag(freeAddresses(t, 3)))
 			require.Equal(t, []string{"saved"}, client.bodies("orders"))
