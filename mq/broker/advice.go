@@ -21,7 +21,8 @@ const (
 
 // copyAdvice is the short form of "If only one folder is left" in docs/repairs.md.
 const copyAdvice = "stop all servers, and give each a copy of that --dir: " +
-	"rename the folder in it to that server's number, and remove the files there whose names begin with a dot"
+	"rename the folder in it to that server's number, and remove the files there whose names begin with a dot. " +
+	"If one process runs all servers, replace the other numbered folders with copies of that one, and remove these files in all"
 
 // advice is the part of a member that explains why it doesn't work.
 type advice struct {
@@ -107,7 +108,7 @@ func (m *member) findStall() (problem string, servers []node.ID) {
 	switch {
 	case len(deaf) > 0:
 		return "these servers reach this one, but don't get its messages; check their addresses in --peers", deaf
-	case m.leader != 0 && !m.awaitsLeader():
+	case m.leader != 0 && !m.awaitsLeader() && !m.isDisputed():
 		return "", nil
 	case len(diverged) > 0:
 		return "these servers have another history than this one; start all servers, so that the majority decides. " +

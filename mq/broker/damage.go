@@ -71,14 +71,17 @@ func (m *member) logRepairedCopies() {
 	m.copies = nil
 }
 
-// logDamage logs when a repair by the other servers begins and ends.
+// logDamage logs when a repair by the other servers begins and ends, and tells the peers.
 func (m *member) logDamage() {
 	damaged := m.Damaged()
-	switch {
-	case damaged && !m.damaged:
+	if damaged == m.damaged {
+		return
+	}
+	if damaged {
 		m.log.Error("data is damaged or lost; this server doesn't vote until the others have repaired it")
-	case m.damaged && !damaged:
+	} else {
 		m.log.Info("the data is repaired; this server votes again")
 	}
 	m.damaged = damaged
+	m.greet()
 }

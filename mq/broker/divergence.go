@@ -2,11 +2,14 @@ package broker
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 
 	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/text/shell"
 	"quorumlab/internal/wal"
 	"quorumlab/node"
 	"quorumlab/raft"
@@ -85,7 +88,7 @@ func (m *member) saveHistory() {
 	applied := m.applied.history
 	if applied.contradicts(m.saved.history) {
 		m.env.Exit(fmt.Errorf("the log of server %d differs from the commands that it has applied before; %s. "+
-			"If all servers say this, remove their files %s instead", m.env.ID(), m.moveAsideAdvice(), historyFiles))
+			"If all servers say this, remove their files %s instead", m.env.ID(), moveAsideAdvice(m.config.Dir), historyFiles))
 		return
 	}
 	if applied.End.Commands <= m.saved.End.Commands {
@@ -131,6 +134,11 @@ func (m *member) divergedMembers() []node.ID {
 	})
 }
 
+// isDisputed reports whether a member has another history, and no majority has worked with that of this server.
+func (m *member) isDisputed() bool { return !m.machine.current && len(m.divergedMembers()) > 0 }
+
+var errDisputed = errors.New("the servers have different histories, and no majority has confirmed that of this one; see its log")
+
 // expectedMembers returns the members in order. A server that has lost its data has only its flags.
 func (m *member) expectedMembers() []node.ID {
 	if m.lost() {
@@ -139,15 +147,29 @@ func (m *member) expectedMembers() []node.ID {
 	return slices.Compact(slices.Sorted(slices.Values(m.members())))
 }
 
-// checkDivergence exits if a majority shares another history.
+// checkDivergence exits if a majority shares another history. A damaged server doesn't count: it may have
+// got its history from a single peer, and it couldn't help to repair this server.
 func (m *member) checkDivergence(other history) {
-	sharing := slices.DeleteFunc(m.divergedMembers(), func(id node.ID) bool { return other.contradicts(m.strangers[id].History) })
+	sharing := slices.DeleteFunc(m.divergedMembers(), func(id node.ID) bool {
+		p := m.strangers[id]
+		return p.Damaged || other.contradicts(p.History)
+	})
 	if len(sharing) > len(m.expectedMembers())/2 {
 		m.env.Exit(fmt.Errorf("server %d has another history than the servers %v, because its folder or theirs are from before a restore; "+
-			"%s. If its data is the right one, %s", m.env.ID(), sharing, m.moveAsideAdvice(), copyAdvice))
+			"%s. If its data is the right one, %s", m.env.ID(), sharing, moveAsideAdvice(m.config.Dir), copyAdvice))
 	}
 }
 
-func (m *member) moveAsideAdvice() string {
-	return fmt.Sprintf("move its folder away, as with \"mv %s %[1]s.old\", and start again; it then gets the data of the others", m.config.Dir)
+// moveAsideAdvice chooses a name that is free, because mv would move the folder into an existing one.
+func moveAsideAdvice(dir string) string {
+	aside := dir + ".old"
+	for n := 2; exists(aside); n++ {
+		aside = fmt.Sprint(dir, ".old", n)
+	}
+	return fmt.Sprintf("move its folder away, as with \"%s\", and start again; it then gets the data of the others", shell.Line("mv", dir, aside))
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }

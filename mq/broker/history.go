@@ -3,6 +3,7 @@ package broker
 import (
 	"hash/crc32"
 	"slices"
+	"time"
 
 	"quorumlab/rsm"
 )
@@ -17,8 +18,19 @@ import (
 
 // checkpoint is the hash of the first commands of a history.
 type checkpoint struct {
-	Commands uint64 `json:"commands"`
-	Hash     uint64 `json:"hash"`
+	Commands uint64        `json:"commands"`
+	Hash     uint64        `json:"hash"`
+	Time     time.Duration `json:"time"` // of the queue, after these commands
+}
+
+func (c checkpoint) hasSameCommands(other checkpoint) bool {
+	return c.Commands == other.Commands && c.Hash == other.Hash
+}
+
+// isShorterButLater is never true within one history, because the queue's time never goes back. It is true
+// after a restore, because that time includes the age of the backup.
+func (c checkpoint) isShorterButLater(other checkpoint) bool {
+	return c.Commands < other.Commands && c.Time > other.Time
 }
 
 // history summarises a sequence of committed commands. It is stored and sent in JSON. A copy never changes.
@@ -35,8 +47,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func (h *history) isEmpty() bool { return len(h.Leaders) == 0 }
 
-// add appends a command of the leader of a term.
-func (h *history) add(term uint64, command []byte) {
+// add appends a command of the leader of a term. The queue has applied it at the time now.
+func (h *history) add(term uint64, command []byte, now time.Duration) {
+	h.End.Time = now
 	h.End.Commands++
 	h.End.Hash = rsm.HashWord(h.End.Hash, uint64(crc32.Checksum(command, castagnoli))) // the processor has an instruction for it
 	if term != h.Term || h.isEmpty() {
@@ -54,8 +67,8 @@ func (h *history) lastLeader() checkpoint {
 	return h.Leaders[len(h.Leaders)-1]
 }
 
-// contradicts reports whether neither history can be the beginning of the other. It is false if one ends
-// before the oldest checkpoint that the other has kept.
+// contradicts reports whether neither history can be the beginning of the other. If one ends before the
+// oldest checkpoint that the other has kept, only their times can show that.
 func (h *history) contradicts(other history) bool {
 	if h.isEmpty() || other.isEmpty() {
 		return false
@@ -63,9 +76,12 @@ func (h *history) contradicts(other history) bool {
 	if h.End.Commands == other.End.Commands {
 		return h.End.Hash != other.End.Hash
 	}
+	if h.End.isShorterButLater(other.Leaders[0]) || other.End.isShorterButLater(h.Leaders[0]) {
+		return true
+	}
 	first := max(h.Leaders[0].Commands, other.Leaders[0].Commands)
 	last := min(h.End.Commands, other.End.Commands)
-	return !slices.Equal(h.leadersBetween(first, last), other.leadersBetween(first, last))
+	return !slices.EqualFunc(h.leadersBetween(first, last), other.leadersBetween(first, last), checkpoint.hasSameCommands)
 }
 
 func (h *history) leadersBetween(first, last uint64) []checkpoint {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"time"
 
 	"quorumlab/internal/blob"
 	"quorumlab/mq"
@@ -14,6 +15,7 @@ import (
 type queueMachine interface {
 	rsm.StateMachine
 	rsm.Stamper
+	Now() time.Duration
 	SnapshotBlobs() blob.List
 	RestoreBlobs(blob.List) error
 }
@@ -52,10 +54,11 @@ func termOf(command []byte) uint64 {
 }
 
 func (m *hashedMachine) Apply(command []byte) []byte {
+	answer := m.queueMachine.Apply(command)
 	if !m.history.isEmpty() || isFirstCommand(command) {
-		m.history.add(termOf(command), command)
+		m.history.add(termOf(command), command, m.Now())
 	}
-	return m.queueMachine.Apply(command)
+	return answer
 }
 
 // historyMark begins a snapshot with a history. The length of the history follows, then the history, and

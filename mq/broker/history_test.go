@@ -3,6 +3,7 @@ package broker
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -32,7 +33,7 @@ func TestContradictsMeansNoPrefix(t *testing.T) {
 			next = all[r.IntN(len(all))]
 			term = next.Term + 1
 		}
-		next.add(term, fmt.Append(nil, command))
+		next.add(term, fmt.Append(nil, command), time.Duration(command))
 		next.log = append(slices.Clip(next.log), command)
 		all = append(all, next)
 	}
@@ -51,13 +52,16 @@ func TestLongHistory(t *testing.T) {
 	var earlier []history
 	for command := range uint64(4 * keptLeaders) {
 		earlier = append(earlier, h)
-		h.add(command/2, nil)
+		h.add(command/2, nil, time.Duration(command/3))
 	}
 	require.Len(t, h.Leaders, keptLeaders)
 	for _, e := range earlier {
 		require.False(t, h.contradicts(e) || e.contradicts(h), "after %d commands", e.End.Commands)
-		e.add(e.Term+1, []byte("after a restore"))
-		require.Equal(t, e.End.Commands > 2*keptLeaders, h.contradicts(e), "after %d commands", e.End.Commands)
+		undone, restored := e, e
+		undone.add(e.Term+1, []byte("before a restore"), e.End.Time)
+		require.Equal(t, undone.End.Commands > 2*keptLeaders, h.contradicts(undone), "after %d commands", e.End.Commands)
+		restored.add(e.Term+1, []byte("after a restore"), h.End.Time)
+		require.True(t, h.contradicts(restored) && restored.contradicts(h), "after %d commands", e.End.Commands)
 	}
 }
 
@@ -73,6 +77,7 @@ func TestHistoryIsReplicatedState(t *testing.T) {
 	m.Apply(m.Stamp(declare, 7002, 4))
 	assert.EqualValues(t, 7002, m.history.Term)
 	assert.Len(t, m.history.Leaders, 2)
+	assert.EqualValues(t, 3-1, m.history.End.Time, "the time between the commands of term 1")
 
 	restored := &hashedMachine{queueMachine: mq.New()}
 	require.NoError(t, restored.RestoreBlobs(m.SnapshotBlobs()))
@@ -132,6 +137,12 @@ func TestCandidateNeedsCommittedEntries(t *testing.T) {
 		s.member.Receive(2, raft.RequestVote{Term: 9, LastLogTerm: 8, LastLogIndex: p.LastIndex(), Transfer: true})
 		assert.Contains(t, p.String(), "vote=2")
 	}))
+}
+
+func TestMoveAsideAdviceCanBeTyped(t *testing.T) {
+	dir := t.TempDir() + "/my data"
+	require.NoError(t, os.Mkdir(dir+".old", 0o700))
+	assert.Regexp(t, `mv ['"].*/my data['"] ['"].*/my data\.old2['"]`, moveAsideAdvice(dir))
 }
 
 func TestLogMustFitSavedHistory(t *testing.T) {

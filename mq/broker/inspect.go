@@ -16,10 +16,15 @@ type Status = local.Status
 const silence = 6 * alarmInterval
 
 // Inspect calls read with this server's replica, which may be behind the leader's. The server waits
-// meanwhile. read must not change or keep the machine. The error is nil or ErrStopped.
+// meanwhile. read must not change or keep the machine. Inspect returns ErrStopped after a stop. It returns
+// another error while the servers have different histories, unless a majority has answered a command of this one.
 func (s *Server) Inspect(read func(*mq.Machine, Status)) error {
 	err := ErrStopped
 	s.read(func() {
+		if s.member.isDisputed() {
+			err = errDisputed
+			return
+		}
 		read(s.member.machine.Machine, s.member.status())
 		err = nil
 	})

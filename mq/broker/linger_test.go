@@ -23,6 +23,7 @@ type lingering struct {
 func newLingering(t *testing.T) *lingering {
 	l := &lingering{t: t}
 	l.member = &member{env: l, outbox: new(outbox), protocol: suspended{}, machine: &timedMachine{Machine: mq.New(), env: l}, log: slog.New(slog.DiscardHandler)}
+	l.damaged = l.Damaged() // a change would need a disk and a network
 	l.outbox.init()
 	return l
 }

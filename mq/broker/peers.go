@@ -27,6 +27,7 @@ type greeting struct {
 	Release  upgrade.Level `json:"release"`
 	Servers  int           `json:"servers"`         // how many it has addresses for
 	Empty    bool          `json:"empty,omitempty"` // its log has never had a record
+	Damaged  bool          `json:"damaged,omitempty"`
 	History  history       `json:"history,omitzero"`
 }
 
@@ -113,6 +114,7 @@ func (m *member) greet() {
 		Release:     upgrade.Current,
 		Servers:     len(m.config.Peers),
 		Empty:       m.isEmpty(),
+		Damaged:     m.damaged,
 		History:     m.saved.history,
 	}
 	m.greeted = m.greeting.String()

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"quorumlab/mq"
+	"quorumlab/mq/broker"
 )
 
 func restoreShifts() []shift {
@@ -16,6 +19,7 @@ func restoreShifts() []shift {
 		{name: "moving", work: moveCluster},
 		{name: "two-mistakes", work: func(o *operator) { o.makePairsOfMistakes(4) }},
 		{name: "many-mistakes", work: func(o *operator) { o.makePairsOfMistakes(16) }, nightly: true},
+		{name: "three-backups", work: restoreThreeBackups, bothProtocols: true},
 	}
 }
 
@@ -116,6 +120,7 @@ func mixUpBackups(o *operator) {
 	if wrong.ready || first.ready || first.refusal != nil {
 		o.fail("Server Explains", "S1 and S3 don't both wait")
 	}
+	o.checkReplicaIsHidden(wrong)
 	o.start(second)
 	o.awaitRefusal(wrong, "mv data/3 data/3.old")
 	refused := wrong.backup()
@@ -129,6 +134,49 @@ func mixUpBackups(o *operator) {
 	}
 	o.restore(wednesday)
 	o.checkServer(first)
+}
+
+// checkReplicaIsHidden requires that a server runs, but gives the HTTP port no data.
+func (o *operator) checkReplicaIsHidden(m *machine) {
+	if m.refusal != nil {
+		o.fail("Server Explains", "S%d has stopped although no majority can repair it: %v", m.id, m.refusal)
+	}
+	var err error
+	m.do(func() { err = m.running.Queue().Inspect(func(*mq.Machine, broker.Status) {}) })
+	if err == nil {
+		o.fail("Server Explains", "S%d shows data that no majority has confirmed", m.id)
+	}
+}
+
+// restoreThreeBackups gives two servers different histories, and the third their common beginning. That one
+// has lost data, so it must not decide which history is right.
+func restoreThreeBackups(o *operator) {
+	right, behind, wrong := o.members[0], o.members[1], o.members[2]
+	o.found(5, 100)
+	monday := o.backUp()
+	o.work(20)
+	tuesday := o.backUp()
+	o.restore(monday)
+	o.work(5)
+	o.announce("two servers get different backups")
+	o.stop(o.members...)
+	behind.restore(monday.folders[1])
+	wrong.restore(tuesday.folders[2])
+	o.start(behind, wrong)
+	time.Sleep(3 * time.Second)
+	o.start(right)
+	time.Sleep(10 * time.Second)
+	o.checkReplicaIsHidden(right)
+	o.checkReplicaIsHidden(wrong)
+	o.awaitLog("choose the right folder")
+
+	o.stop(o.members...)
+	kept := right.backup()
+	for _, m := range o.members {
+		m.restore(renumbered(kept, m.id))
+	}
+	o.start(o.members...)
+	o.checkServer(wrong)
 }
 
 // copyForeignLog gives a server the log of another cluster. Both are young, so their files fit.
