@@ -152,3 +152,30 @@ func TestLogMustFitSavedHistory(t *testing.T) {
 	s.host.Do(func(node.Handler) { s.member.saved.End.Hash++ })
 	require.ErrorContains(t, s.Stop(), "differs from the commands that it has applied before")
 }
+
+// exitRecorder is the Env of server 1.
+type exitRecorder struct {
+	node.Env
+	reason error
+}
+
+func (e *exitRecorder) ID() node.ID        { return 1 }
+func (e *exitRecorder) Now() time.Duration { return 0 }
+func (e *exitRecorder) Exit(reason error)  { e.reason = reason }
+
+func TestDamagedServerMakesNoMajority(t *testing.T) {
+	env := new(exitRecorder)
+	m := &member{env: env, protocol: suspended{}, config: Config{Peers: map[node.ID]string{1: "", 2: "", 3: ""}}}
+	m.strangers = make(map[node.ID]*peer)
+	m.saved.add(1, []byte("Wednesday"), 0)
+	var intact greeting
+	intact.History.add(1, []byte("Tuesday"), 0)
+	damaged := intact
+	damaged.Damaged = true
+
+	m.meet(2, damaged.String())
+	m.meet(3, intact.String())
+	require.NoError(t, env.reason)
+	m.meet(2, intact.String())
+	require.ErrorContains(t, env.reason, "another history than the servers [2 3]")
+}
