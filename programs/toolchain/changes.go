@@ -177,7 +177,7 @@ func systemCall(function, rest string) change {
 		"\tif labTakes() {\n\t\treturn labCall(trap, labPointer(a1), labPointer(a2), labPointer(a3), "+rest+")\n\t}\n")
 }
 
-const notHandled = "\tif LabExit != nil {\n\t\treturn 0, false, nil\n\t}\n"
+const notHandled = "\tif LabExit != nil || LabTemporary != \"\" {\n\t\treturn 0, false, nil\n\t}\n"
 
 // system replaces what else differs between runs and machines.
 var system = []change{

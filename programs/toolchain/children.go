@@ -11,6 +11,12 @@ var children = []change{
 	atStart("sockets of tests", "net/dnsclient_unix.go",
 		"(r *Resolver) tryOneName(ctx context.Context, cfg *dnsConfig, name string, qtype dnsmessage.Type) (dnsmessage.Parser, string, error)",
 		`labRefuse("asks a name server for " + name)`),
+	atStart("sockets of tests", "net/unixsock.go", "(c *UnixConn) ReadMsgUnix(b, oob []byte) (n, oobn, flags int, addr *UnixAddr, err error)",
+		`labRefuse("calls ReadMsgUnix")`),
+	atStart("sockets of tests", "net/unixsock.go", "(c *UnixConn) WriteMsgUnix(b, oob []byte, addr *UnixAddr) (n, oobn int, err error)",
+		`labRefuse("calls WriteMsgUnix")`),
+	atStart("sockets of tests", "net/unixsock_posix.go", "(c *UnixConn) readFrom(b []byte) (int, *UnixAddr, error)",
+		`labRefuse("calls ReadFrom on a Unix socket")`),
 }
 
 const (
