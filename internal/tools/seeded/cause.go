@@ -64,6 +64,16 @@ var (
 
 // causeOf explains a process that has ended with an error.
 func (t *test) causeOf(o output, exitCode int) cause {
+	c := t.causeOfExit(o, exitCode)
+	if o.passed && len(o.leaked) == 0 && c.verdict == VerdictViolation && !strings.Contains(o.text, raceWarning) {
+		// With go test, the process would have ended before. The cause may be a watchdog that the test hasn't stopped.
+		c.verdict = VerdictUnknown
+		c.message += ". This happened after the test had passed, and ended the check for leaks"
+	}
+	return c
+}
+
+func (t *test) causeOfExit(o output, exitCode int) cause {
 	message, stack := crashIn(o.text)
 	switch {
 	case o.refused != "":

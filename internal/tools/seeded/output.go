@@ -28,6 +28,7 @@ type output struct {
 	salted    bool     // the program has drawn a random number that the plan has changed
 	stuck     []waiter // when the test first failed
 	leaked    []waiter
+	passed    bool // and the check for leaks has begun
 	shares    bool // the run has stopped, because it has to be alone
 	outside   outsideFiles
 
@@ -109,6 +110,8 @@ func (w *outputWriter) read(fields []string) {
 		w.stuck = append(w.stuck, waiter{time.Duration(number(1)), fields[2], fields[3], fields[4:]})
 	case kind == "leaked" && len(fields) >= 6:
 		w.leaked = append(w.leaked, waiter{0, fields[2], fields[3], fields[4:]})
+	case kind == "passed":
+		w.passed = !w.failed
 	case kind == "shares":
 		w.shares = true
 	case kind == "changes" && len(fields) == 3:

@@ -38,4 +38,6 @@ func TestLeaks(t *testing.T) {
 	}
 	assert.Equal(t, VerdictOK, all["TestLeakNoneWhileWorking"].Verdict)
 	assert.Equal(t, VerdictOK, all["TestLeakNoneWithTimers"].Verdict)
+	assert.Equal(t, VerdictOK, all["TestLeakNoneWithDistantTimers"].Verdict)
+	assert.Equal(t, VerdictUnknown, all["TestLeakUnknownAfterWatchdog"].Verdict)
 }

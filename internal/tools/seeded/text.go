@@ -173,6 +173,7 @@ var waits = map[string]string{
 	"chan send":               "waiting to send",
 	"chan receive":            "waiting to receive",
 	"select":                  "waiting in a select",
+	"select (no cases)":       "waiting in an empty select",
 	"IO wait":                 "waiting for a socket, a pipe or a program",
 	"chan send (nil chan)":    "waiting to send on a nil channel",
 	"chan receive (nil chan)": "waiting to receive from a nil channel",

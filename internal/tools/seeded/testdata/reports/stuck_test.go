@@ -72,6 +72,24 @@ func TestLeakNoneWithTimers(t *testing.T) {
 	go func() { <-time.After(1000 * time.Hour) }()
 }
 
+func TestLeakNoneWithDistantTimers(t *testing.T) {
+	keepWorking()
+	ctx, cancel := context.WithTimeout(context.Background(), 1000*time.Hour)
+	done := make(chan bool)
+	go func() {
+		defer cancel()
+		<-ctx.Done()
+		time.Sleep(time.Hour)
+		<-time.After(time.Hour)
+		close(done)
+	}()
+	go func() { <-done }()
+}
+
+func TestLeakUnknownAfterWatchdog(t *testing.T) {
+	time.AfterFunc(time.Minute, func() { panic("too slow") })
+}
+
 // A worker of the package is no leak of a test.
 func init() {
 	go func() { <-time.Tick(0) }()
