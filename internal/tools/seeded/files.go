@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,8 +29,19 @@ func (f *outsideFiles) change(path string, exists bool) {
 		f.isNew = map[string]bool{}
 	}
 	if _, known := f.isNew[path]; !known {
-		f.isNew[path] = !exists
+		f.isNew[path] = !exists && !f.inReplacedFolder(path)
 	}
+}
+
+// inReplacedFolder reports whether the run has removed or renamed an old folder above a path. A file there may take
+// the place of an old one.
+func (f *outsideFiles) inReplacedFolder(path string) bool {
+	for folder := filepath.Dir(path); folder != path; path, folder = folder, filepath.Dir(folder) {
+		if isNew, known := f.isNew[folder]; known && !isNew {
+			return true
+		}
+	}
+	return false
 }
 
 // move notes a new name. Both paths were passed to change before, unless they are temporary.
@@ -68,6 +80,49 @@ func (f *outsideFiles) remove() {
 	}
 }
 
+// backUp copies the files that a run has left, if it is the test's first run to change some old file. These files are
+// about to be removed, and may have the only copy of the old content.
+func (t *test) backUp(temporary string, outside *outsideFiles) error {
+	if !t.backups.noteChanges(outside) {
+		return nil
+	}
+	sources := t.filesLeft(temporary, outside.created())
+	if len(sources) == 0 {
+		return nil
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return err
+	}
+	if t.backups.folder == "" {
+		t.backups.folder = filepath.Join(cache, "quorumlab", "backups", fmt.Sprintf("%.40s-%016x", t.name, rand.Uint64()))
+	}
+	t.backups.count++
+	return copyFiles(filepath.Join(t.backups.folder, fmt.Sprint(t.backups.count)), sources)
+}
+
+// backups is what backUp remembers about a test. Only a run that is alone changes it.
+type backups struct {
+	changed map[string]bool // old paths
+	folder  string          // with a folder for each backup; the command never removes it
+	count   int
+}
+
+// noteChanges reports whether a run has changed an old path that earlier runs have not.
+func (b *backups) noteChanges(outside *outsideFiles) bool {
+	before := len(b.changed)
+	for path, isNew := range outside.isNew {
+		if isNew || outside.inReplacedFolder(path) {
+			continue
+		}
+		if b.changed == nil {
+			b.changed = map[string]bool{}
+		}
+		b.changed[path] = true
+	}
+	return len(b.changed) > before
+}
+
 // removeFolder removes the folder of a run, even if the test has made parts of it read-only.
 func removeFolder(folder string) {
 	if os.RemoveAll(folder) == nil {
@@ -99,11 +154,14 @@ func (t *test) keepFiles(p plan, temporary string, outside []string) (string, er
 	removeOlder(all, keptFor)
 	key := sha256.Sum256(fmt.Appendln(nil, t.folder, t.flags(), t.options.Switches))
 	folder := filepath.Join(all, fmt.Sprintf("%.40s-%d-%x", t.name, p.seed, key[:4]))
-	err = os.RemoveAll(folder)
+	return folder, errors.Join(os.RemoveAll(folder), copyFiles(folder, sources))
+}
+
+func copyFiles(folder string, sources map[string]string) (err error) {
 	for name, source := range sources {
 		err = errors.Join(err, copyFile(filepath.Join(folder, name), source))
 	}
-	return folder, err
+	return err
 }
 
 // filesLeft returns the regular files that a run has left, by the names of their copies.

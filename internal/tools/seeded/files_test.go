@@ -47,10 +47,43 @@ func TestFilesOfRuns(t *testing.T) {
 	assert.Len(t, slices.Compact(pids), o.Seeds) // seed 1 runs twice
 }
 
+func TestOldContentSurvives(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only on Linux does the command see calls of package syscall")
+	}
+	o := options(t, "reports")
+	shared := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(shared, "golden"), 0o755))
+	require.NoError(t, os.Symlink(".", filepath.Join(shared, "link")))
+	for _, name := range []string{"golden/a", "aliased", "renamed", "unlinked", "copied", "stashed"} {
+		require.NoError(t, os.WriteFile(filepath.Join(shared, name), []byte(name), 0o644))
+	}
+	o.Run = "TestOldContent"
+	o.Seed = 2
+	o.Seeds = 2
+	o.Arguments = []string{"-shared", shared}
+	notes := results(t, o, VerdictOK)["TestOldContent"].Notes
+	_, backups, found := strings.Cut(notes[0], "a copy is in ")
+	require.True(t, found, notes)
+	for want, path := range map[string]string{
+		"golden/a": filepath.Join(shared, "golden/a"),
+		"aliased":  filepath.Join(shared, "aliased"),
+		"renamed":  filepath.Join(shared, "reserved"),
+		"unlinked": filepath.Join(shared, "unlinked"),
+		"copied":   filepath.Join(backups, "1", "elsewhere", shared, "copy"),
+		"stashed":  filepath.Join(backups, "1", "stash"),
+	} {
+		text, err := os.ReadFile(path)
+		assert.NoError(t, err)
+		assert.Equal(t, want, string(text))
+	}
+}
+
 func TestOldFilesAreNeverRemoved(t *testing.T) {
 	// A step changes a path that exists (=) or doesn't (+), or renames one (>). The path tmp is temporary.
 	for steps, want := range map[string]string{
 		"+a =a":                         "a",
+		"=d +d +d/e +d/e/a +b":          "b",
 		"=old +old":                     "",
 		"+a =old a>old":                 "a",
 		"=old +b old>b":                 "",

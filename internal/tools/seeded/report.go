@@ -192,6 +192,9 @@ func (t *tally) conclude(r *Result) {
 
 // describeFirstRun adds the output and the notes of the lowest seed.
 func (t *tally) describeFirstRun(r *Result) {
+	if t.backups.folder != "" { // also after an interrupt of the first run
+		r.Notes = append(r.Notes, "the test has changed files that were there before. Its new files may have their old content, so a copy is in "+t.backups.folder)
+	}
 	if t.first == nil {
 		return
 	}

@@ -25,6 +25,7 @@ type test struct {
 	pattern string // for -test.run
 	// sharesFiles is set once the test has tried to change a file outside its temporary folder.
 	sharesFiles atomic.Bool
+	backups     backups
 }
 
 // outcome is the result of a run.
@@ -82,6 +83,9 @@ func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 		return nil, errors.Join(ctx.Err(), stopServing(), fmt.Errorf("the test binary can't be started: %w", err))
 	}
 	_ = c.Wait() // its state says more
+	if err := t.backUp(temporary, &printed.outside); err != nil {
+		return nil, errors.Join(stopServing(), fmt.Errorf("%s has changed existing files, and its new files can't be backed up: %w", t.name, err))
+	}
 	defer printed.outside.remove()
 	if err := cmp.Or(ctx.Err(), stopServing()); err != nil {
 		return nil, err
