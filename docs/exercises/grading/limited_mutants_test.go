@@ -26,6 +26,10 @@ var limitedCases = map[string][]struct {
 		{"bytes=4096", wholeLog, false},
 		{"bytes=1048576", wholeLog, false},
 		{"entries=8 window=8", wholeLog, false},
+		{"pending=16 entries=100", wholeLog, false},
+		{"probed=100", wholeLog, false},
+		{"applied=50", []string{"reads before it applies"}, false},
+		{"snapshotBytes=100000", []string{"keeps a conflicting log"}, false},
 		{"snapshot=500", nil, true},
 	},
 	"paxos": {
@@ -33,6 +37,7 @@ var limitedCases = map[string][]struct {
 		{"entries=32 window=10", partialRecovery, true},
 		{"entries=100 window=64", partialRecovery, false},
 		{"entries=500 window=500", partialRecovery, false},
+		{"pending=70 window=70 entries=200", partialRecovery, false},
 		{"bytes=65536", partialRecovery[:1], false},
 		{"snapshot=100", nil, true},
 	},

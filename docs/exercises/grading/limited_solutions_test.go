@@ -13,7 +13,11 @@ var (
 	mostEntries   = setting("entries", 1<<30) // in a message
 	mostBytes     = setting("bytes", 1<<30)   // of the commands in a message
 	window        = setting("window", 0)      // messages under way
+	mostPending   = setting("pending", 1<<30) // a leader refuses further commands
+	mostProbed    = setting("probed", 1<<30)  // entries in a message, until the follower has confirmed one
+	mostApplied   = setting("applied", 1<<30) // entries in one call
 	snapshotAfter = setting("snapshot", 0)
+	snapshotBytes = setting("snapshotBytes", 0)
 	mistake       = os.Getenv("mistake")
 )
 
@@ -61,6 +65,9 @@ var limitEdits = map[string][]string{
 	"raft": {
 		"	s.Env.Send(id, paper.AppendEntries{\n", `for range max(window, 1) {
 			batch := fitting(s.Log[next-s.Log[0].Index:], func(e paper.Entry) rsm.Request { return e.Request })
+			if s.MatchIndex[id] == 0 {
+				batch = batch[:min(len(batch), mostProbed)]
+			}
 			s.Env.Send(id, paper.AppendEntries{
 		`,
 		"slices.Clone(s.Log[next-s.Log[0].Index:])", "slices.Clone(batch)",
@@ -79,9 +86,42 @@ var limitEdits = map[string][]string{
 		`,
 		"min(m.LeaderCommit, match)", `mistaken("commits its whole log", min(m.LeaderCommit, s.LastEntry().Index), min(m.LeaderCommit, match))`,
 		"MatchIndex: match,", `MatchIndex: mistaken("confirms its whole log", s.LastEntry().Index, match),`,
+		"	case s.Machine.Admit(", "	case int(s.LastEntry().Index-s.CommitIndex) >= mostPending:\n	case s.Machine.Admit(",
+		"		s.Machine.Apply(s.Entry(s.LastApplied).Request)\n", `s.Machine.Apply(s.Entry(s.LastApplied).Request)
+		applied++
+		if applied == mostApplied {
+			break
+		}
+		`,
+		"	for s.LastApplied < s.CommitIndex {\n", "	applied := 0\n	for s.LastApplied < s.CommitIndex {\n",
+		"	case paper.HeartbeatTimer:\n", `case paper.HeartbeatTimer:
+		if s.LastApplied < s.CommitIndex {
+			s.commit(s.CommitIndex)
+		}
+		`,
+		"		confirmed := 1 // this server\n", `confirmed := 1
+		if mistake == "reads before it applies" && s.CommitIndex >= r.index {
+			r.index = 0
+		}
+		`,
+		"func (s *Server) takeSnapshot() {\n", `func (s *Server) takeSnapshot() {
+		bytes := 0
+		for _, e := range s.Log[:s.LastApplied+1-s.Log[0].Index] {
+			bytes += len(e.Request.Command)
+		}
+		if bytes < snapshotBytes {
+			return
+		}
+		`,
+		"	var rest []paper.Entry\n", `var rest []paper.Entry
+		if mistake == "keeps a conflicting log" && index <= s.LastEntry().Index {
+			rest = s.Log[index-s.Log[0].Index+1:]
+		}
+		`,
 	},
 	// The window holds proposals back. The other limits are for the answer to CatchUp.
 	"paxos": {
+		"	case s.Machine.Admit(", "	case len(s.proposed) >= mostPending:\n	case s.Machine.Admit(",
 		"	s.next++\n", `s.next++
 		if window > 0 && len(s.proposed) > window {
 			return

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"quorumlab/docs/exercises/grading/internal/steer"
 	"quorumlab/docs/exercises/grading/internal/steps"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
@@ -37,8 +38,8 @@ type Stage struct {
 	// Steps, unless it is nil, makes a watcher that finds the first wrong step of a failing run.
 	Steps func(progress bool) Watcher
 
-	only         Plot // replaces Faults and Plots, unless it is nil
-	ownSnapshots int  // entries between the snapshots of the server that is graded, if more than Snapshots
+	only         Plot               // replaces Faults and Plots, unless it is nil
+	ownSnapshots steer.SnapshotSize // of the server that is graded, if more than Snapshots
 }
 
 // Watcher checks each step of the servers of one run.

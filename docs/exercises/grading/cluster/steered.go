@@ -26,7 +26,7 @@ func (x *Exercise) system(s *Stage, make Maker, probes steer.Probes) *steer.Syst
 			return steered{c, c.factory(make, servers, newStore, snapshotEvery)}
 		},
 		Writes: s.Clients != NoClients, Reads: s.Clients >= Answered, ReadsSkipLog: s.Clients == Roaming,
-		Leaders: s.Leader, Restarts: s.Restarts, SnapshotEvery: s.Snapshots, OwnSnapshotEvery: s.ownSnapshots,
+		Leaders: s.Leader, Restarts: s.Restarts, SnapshotEvery: s.Snapshots, OwnSnapshots: s.ownSnapshots,
 		Seed: uint64(crc32.ChecksumIEEE([]byte(s.Name))), Probes: probes,
 		Wrote: x.Wrote, Committed: x.Committed,
 	}

@@ -53,16 +53,21 @@ func (s *System) limits(largest int) ([]limit, *Finding) {
 	return found, broken
 }
 
-// findLimits looks for limits up to a number of entries. It also returns a guarantee that a probe has broken,
-// or nil.
-func (s *System) findLimits(largest int) (found []limit, broken *Finding) {
-	// Each probe reaches the size of at least four commands of the next one. The last one reaches 1 MiB.
-	for _, reach := range []limit{
+// reaches returns the highest limit that each probe looks for. Each reaches the size of at least four commands
+// of the next one. With LargestLimit, the last one reaches 1 MiB.
+func reaches(largest int) []limit {
+	return []limit{
 		{entries: largest},
 		{entries: largest / 16, padding: 512},
 		{entries: largest / 32, padding: 8 << 10},
 		{entries: largest / 60, padding: 64 << 10},
-	} {
+	}
+}
+
+// findLimits looks for limits up to a number of entries. It also returns a guarantee that a probe has broken,
+// or nil.
+func (s *System) findLimits(largest int) (found []limit, broken *Finding) {
+	for _, reach := range reaches(largest) {
 		// A solution need not handle a command that exceeds its limit.
 		tooLong := func(l limit) bool { return l.entries*(l.padding+commandBytes) < reach.padding }
 		if reach.entries <= smallLimit || slices.ContainsFunc(found, tooLong) {
@@ -112,7 +117,7 @@ func (s *System) probeBacklog(backlog, padding int) (*world, []int) {
 	}
 	d := s.startProbe(snapshotEvery, padding)
 	second, third := d.machines[1], d.machines[2]
-	d.burst(backlog)
+	writes := d.burst(backlog)
 	d.wake(d.actor)
 	underWay := 0
 	for _, m := range second.inbox {
@@ -120,13 +125,27 @@ func (s *System) probeBacklog(backlog, padding int) (*world, []int) {
 	}
 	d.actor.outbox = nil
 	d.flow(d.machines[:2], never)
+	d.retry(writes, d.machines[:2], never)
 	d.pass(d.holdCampaign(third), second) // in Paxos, the answer reports the backlog
 	d.makeLeader(second, d.machines[:2])
-	d.flow(d.machines, never)
+	firstBatch := d.catchUp(third)
 
-	amounts := append(d.largestPayloads(), underWay, d.mostAppended, d.mostApplied)
+	amounts := append(d.largestPayloads(), underWay, firstBatch, d.mostAppended, d.mostApplied)
 	slices.Sort(amounts)
 	return d.world, amounts
+}
+
+// catchUp lets the actor work with all servers, and returns the number of entries that one of them appends
+// first. A leader may send less than usual until it knows where the logs match.
+func (d *driver) catchUp(behind *machine) (firstBatch int) {
+	before := behind.status
+	d.flow(d.machines, func() bool {
+		if firstBatch == 0 && behind.status.First == before.First {
+			firstBatch = int(behind.status.Last) - int(before.Last)
+		}
+		return false
+	})
+	return firstBatch
 }
 
 // largestPayloads returns, for each type of message, the most entries in one message. If each entry has a
@@ -153,12 +172,27 @@ func (w *world) largestPayloads() []int {
 	return slices.Collect(maps.Values(inMessage))
 }
 
-// ProbeSnapshots returns the number of entries that a leader applies before it takes a snapshot. It returns
-// zero if there is none within about LargestLimit entries.
-func (s *System) ProbeSnapshots() int {
-	d := s.startProbe(s.SnapshotEvery, 0)
+// SnapshotSize says how much a leader applies before it takes a snapshot.
+type SnapshotSize struct {
+	Entries int
+	Padding int // of each command; zero unless only long commands lead to a snapshot
+}
+
+// ProbeSnapshots returns the zero value if there is no snapshot within about LargestLimit entries or 1 MiB.
+func (s *System) ProbeSnapshots() SnapshotSize {
+	for _, reach := range reaches(LargestLimit) {
+		if entries := s.entriesUntilSnapshot(reach); entries > 0 {
+			return SnapshotSize{entries, reach.padding}
+		}
+	}
+	return SnapshotSize{}
+}
+
+// entriesUntilSnapshot returns zero if no snapshot is within reach.
+func (s *System) entriesUntilSnapshot(reach limit) int {
+	d := s.startProbe(s.SnapshotEvery, reach.padding)
 	leader := d.actor
-	for range LargestLimit + probeMargin {
+	for range reach.entries + probeMargin {
 		applied := leader.status.Applied
 		d.burst(1)
 		d.flow(d.machines, never)

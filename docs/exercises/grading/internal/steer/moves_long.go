@@ -4,11 +4,40 @@ import "slices"
 
 // The moves of long runs take as many steps as a backlog needs.
 
-// burst gives the actor new commands, and delivers nothing.
-func (d *driver) burst(commands int) {
+// burst gives the actor new commands, and delivers nothing. It returns their operations.
+func (d *driver) burst(commands int) []*operation {
+	known := len(d.clients.operations)
 	for range commands {
 		d.do(action{kind: request, server: d.actor.id, operation: d.labels + 1})
 	}
+	return slices.Clone(d.clients.operations[known:])
+}
+
+// retry repeats unanswered writes after a flow, as long as that helps. A busy leader may refuse commands, and
+// then no server would fall further behind than the leader's window.
+func (d *driver) retry(writes []*operation, servers []*machine, done func() bool) {
+	if !d.Reads || len(servers) < d.majority() {
+		return // no answers are due
+	}
+	answered := func(o *operation) bool { return o.answered }
+	for round := 0; d.actor.leads() && !done(); round++ {
+		before := len(writes)
+		writes = slices.DeleteFunc(writes, answered)
+		accepted := before - len(writes)
+		if len(writes) == 0 || round > 0 && accepted == 0 {
+			return
+		}
+		for _, o := range writes[:min(len(writes), 2*accepted+1)] {
+			d.do(action{kind: request, server: d.actor.id, operation: o.label})
+		}
+		d.loseOutbox()
+		d.flow(servers, done)
+	}
+}
+
+// loseOutbox loses what the actor has sent to other servers, so that it has to send its backlog at once.
+func (d *driver) loseOutbox() {
+	d.actor.outbox = slices.DeleteFunc(d.actor.outbox, func(m *message) bool { return m.to != m.from })
 }
 
 // makeLeader lets a server run for election until it wins, or has tried a few times. The voters don't hear of

@@ -18,6 +18,9 @@ type longDriver struct {
 func driveAround(w *world, r *rand.Rand, l limit, number int) {
 	d := &longDriver{driver: &driver{world: w, r: r}, limit: l.entries}
 	scripts := []func(){d.staleTail, d.oldBacklog, d.takeOver, d.changingLeaders}
+	if w.ReadsSkipLog {
+		scripts = slices.Insert(scripts, 0, d.readBehindBacklog)
+	}
 	if l.snapshot {
 		// Just before the first snapshot, short scripts reach it.
 		d.limit = oneOf(r, 2, 3, 4)
@@ -34,7 +37,7 @@ func driveAround(w *world, r *rand.Rand, l limit, number int) {
 	if !d.plain {
 		drive(w, r, oneOf(r, 0, 0, 40))
 	}
-	if w.Leaders && w.padding == 0 && (l.snapshot || d.chance(0.3)) {
+	if w.Leaders && (l.snapshot || w.padding == 0 && d.chance(0.3)) {
 		d.do(action{kind: calm, server: 1})
 	}
 }
@@ -86,6 +89,22 @@ func (d *longDriver) takeOver() {
 		d.makeLeader(rest[1], voters)
 	}
 	d.offer(d.anyAmount(), voters, never)
+}
+
+// readBehindBacklog asks a new leader for a read. It has yet to apply a backlog that the old leader has answered.
+func (d *longDriver) readBehindBacklog() {
+	_, rest := d.split()
+	old := rest[0]
+	d.makeLeader(old, d.machines)
+	d.flow(d.machines, never)
+	d.offer(d.nearLimit(), d.machines, func() bool { return old.status.Committed == old.status.Last })
+	for i := 0; i < mostTicks && old.status.Applied < old.status.Committed; i++ {
+		d.wake(old)
+	}
+	d.makeLeader(rest[1], d.machines)
+	d.loseOutbox()
+	d.do(action{kind: request, server: d.actor.id, operation: d.labels + 1, reads: true})
+	d.flow(d.machines, never)
 }
 
 // changingLeaders lets random leaders reach random servers, and interrupts them.
@@ -169,14 +188,14 @@ func (d *longDriver) bestOf(servers []*machine) *machine {
 	return ranked[len(ranked)-1]
 }
 
-// offer gives the actor some commands, and lets it work with some servers. Mostly its first messages are lost,
-// so that it has to send the backlog at once.
+// offer gives the actor some commands, and lets it work with some servers. Mostly its first messages are lost.
 func (d *longDriver) offer(commands int, servers []*machine, done func() bool) {
-	d.burst(commands)
+	writes := d.burst(commands)
 	if d.chance(0.7) {
-		d.actor.outbox = slices.DeleteFunc(d.actor.outbox, func(m *message) bool { return m.to != m.from })
+		d.loseOutbox()
 	}
 	d.flow(servers, done)
+	d.retry(writes, servers, done)
 }
 
 func (d *longDriver) nearLimit() int {

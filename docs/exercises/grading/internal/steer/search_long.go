@@ -34,8 +34,8 @@ func (s *System) searchLimits(steps int) (found Result, left int) {
 	}
 	left = steps
 	share(usualLimits, steps/32)
-	if s.OwnSnapshotEvery > 0 {
-		share([]limit{{entries: s.OwnSnapshotEvery, snapshot: true}}, steps*3/4)
+	if own := s.OwnSnapshots; own.Entries > 0 {
+		share([]limit{{entries: own.Entries, padding: own.Padding, snapshot: true}}, steps*3/4)
 		left -= steps / 2
 	}
 	if len(limits) > 0 {

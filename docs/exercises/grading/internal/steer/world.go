@@ -30,8 +30,8 @@ type System struct {
 	Leaders       bool // the servers must elect one; otherwise they may
 	Restarts      bool
 
-	SnapshotEvery    int // entries, as the stage suggests; zero is never
-	OwnSnapshotEvery int // the result of ProbeSnapshots if it is higher, or zero
+	SnapshotEvery int          // entries, as the stage suggests; zero is never
+	OwnSnapshots  SnapshotSize // the result of ProbeSnapshots if it is higher, or zero
 
 	// Wrote and Committed describe changes of a log, as in cluster.Exercise.
 	Wrote, Committed string
@@ -343,7 +343,9 @@ func (w *world) measure(m *machine, before node.Status, lastTerm uint64) {
 	w.effort.addWrite(m.disk.newBytes)
 	m.disk.newBytes = 0
 	w.mostAppended = max(w.mostAppended, int(now.Last)-int(before.Last))
-	w.mostApplied = max(w.mostApplied, int(now.Applied)-int(before.Applied))
+	if now.First == before.First { // a snapshot would hide a limit
+		w.mostApplied = max(w.mostApplied, int(now.Applied)-int(before.Applied))
+	}
 	if now.Last != before.Last || now.Committed != before.Committed || now.Applied != before.Applied || m.lastTerm != lastTerm {
 		w.changes++
 		w.changedAt = len(w.actions)
