@@ -38,6 +38,7 @@ var limitedCases = map[string][]struct {
 		{"entries=100 window=64", partialRecovery, false},
 		{"entries=500 window=500", partialRecovery, false},
 		{"pending=70 window=70 entries=200", partialRecovery, false},
+		{"entries=1000 window=1000", partialRecovery, false},
 		{"bytes=65536", partialRecovery[:1], false},
 		{"snapshot=100", nil, true},
 	},

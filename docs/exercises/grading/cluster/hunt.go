@@ -25,10 +25,13 @@ type hunter struct {
 
 // hunt runs the seeds from 1 on, on all cores, until one fails. It returns the failing run
 // with the lowest seed, or nil.
-func (h hunter) hunt(seeds int) *found {
-	first, _ := parallel.First(0, seeds, func(i int) (*found, bool) {
+func (h hunter) hunt(seeds int) *found { return h.huntAfter(0, seeds) }
+
+// huntAfter is like hunt, but skips the first seeds, which have passed already.
+func (h hunter) huntAfter(passed, seeds int) *found {
+	first, _ := parallel.First(0, seeds-passed, func(i int) (*found, bool) {
 		var r *lab.Result
-		ending.Guard(func() { r = lab.Run(h.under, h.student(), uint64(i)+1) })
+		ending.Guard(func() { r = lab.Run(h.under, h.student(), uint64(passed+i)+1) })
 		broken := h.stage.verdict(r)
 		return &found{broken, r}, broken != nil
 	})

@@ -144,13 +144,14 @@ func (c *checker) apply(name string, before []string, command string) {
 	n := len(before)
 	switch {
 	case c.misapply != nil:
+	case n < len(c.applied) && c.applied[n] == command: // it was checked on the first server
 	case strings.Contains(command, "=") && slices.Contains(before, command):
 		c.misapply = Broken(AppliedOnce, "%s applies %s a second time", name, command)
 	case n == len(c.applied):
 		c.applied = append(c.applied, command)
 	case n > len(c.applied):
 		c.misapply = Broken(StateMachineSafety, "%s has applied %d commands, and the other servers only %d", name, n, len(c.applied))
-	case c.applied[n] != command:
+	default:
 		c.misapply = Broken(StateMachineSafety, "command %d that %s applies is %s, and on another server it was %s", n+1, name, command, c.applied[n])
 	}
 }

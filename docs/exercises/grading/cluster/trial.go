@@ -36,13 +36,13 @@ func (t *trial) try() error {
 		return err
 	}
 	seeds := cmp.Or(testflags.Seeds, t.stage.Seeds)
-	if err := t.simulate(t.stage, min(seeds, firstSeeds)); err != nil {
+	if err := t.simulate(t.stage, 0, min(seeds, firstSeeds)); err != nil {
 		return err
 	}
 	if err := t.steer(seeds * t.stage.Steered); err != nil || seeds <= firstSeeds {
 		return err
 	}
-	return t.simulate(t.stage, seeds)
+	return t.simulate(t.stage, firstSeeds, seeds)
 }
 
 // trySimple runs the stage with its simple plot. Nothing is shrunk, because a student should first
@@ -77,11 +77,11 @@ func (t *trial) guarded(s *Stage, run func(under lab.Scenario)) error {
 	})
 }
 
-// simulate runs the stage in the simulator.
-func (t *trial) simulate(s *Stage, seeds int) error {
+// simulate runs the stage in the simulator, without the first seeds that have passed already.
+func (t *trial) simulate(s *Stage, passed, seeds int) error {
 	var f, effect *found
 	err := t.guarded(s, func(under lab.Scenario) {
-		effect = t.hunter(under, s, t.make, noSteps).hunt(seeds)
+		effect = t.hunter(under, s, t.make, noSteps).huntAfter(passed, seeds)
 		if effect != nil {
 			h := t.hunter(under, s, t.make, blamable(effect.rule))
 			f = h.shrink(h.shortest(h.again(effect)))

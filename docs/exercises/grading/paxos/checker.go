@@ -2,6 +2,8 @@ package paxos
 
 import (
 	"quorumlab/docs/exercises/grading/cluster"
+	"quorumlab/docs/exercises/grading/internal/steps"
+	"quorumlab/docs/exercises/paxos/paper"
 	"quorumlab/node"
 )
 
@@ -51,12 +53,16 @@ func (c *checker) checkLog(s *cluster.Server) error {
 	if s.Before.Role == node.NoRole {
 		c.majorities.restarted(s, log)
 	}
+	stored := storedLog(s)
 	for instance := max(s.Now.First, s.Before.Applied+1); instance <= s.Now.Last; instance++ {
 		for uint64(len(log)) < instance {
 			log = append(log, node.LogEntry{})
 		}
-		e := h.LogEntry(instance)
 		learned := instance <= s.Now.Committed && instance > s.Before.Committed
+		if stored != nil && !learned && holds(&stored[instance-s.Now.First], log[instance-1]) {
+			continue
+		}
+		e := h.LogEntry(instance)
 		if e == log[instance-1] && !learned {
 			continue
 		}
@@ -72,6 +78,26 @@ func (c *checker) checkLog(s *cluster.Server) error {
 	}
 	c.logs[s.ID] = log
 	return nil
+}
+
+// longBacklog is the number of unapplied instances from which storedLog saves time.
+const longBacklog = 16
+
+// storedLog returns the entries after the snapshot of a server with a long backlog, or nil. They are compared
+// after each call, and LogEntry would copy each command for that.
+func storedLog(s *cluster.Server) []paper.Entry {
+	if s.Now.Last < s.Before.Applied+longBacklog {
+		return nil
+	}
+	state := steps.StateOf[paper.State](s.Handler)
+	if state == nil || uint64(len(state.Log)) != s.Now.Last-s.Now.First+2 {
+		return nil
+	}
+	return state.Log[1:]
+}
+
+func holds(stored *paper.Entry, e node.LogEntry) bool {
+	return stored.Ballot == e.Term && string(stored.Value.Command) == e.Text
 }
 
 // accepted checks a proposal that a server has accepted, or learned to be chosen.

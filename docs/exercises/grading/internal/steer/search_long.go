@@ -46,8 +46,16 @@ func (s *System) searchLimits(steps int) (found Result, left int) {
 }
 
 func (s *System) searchAround(l limit, steps int) (found Result) {
-	for first := 0; found.Steps < steps; first += longRunsAtOnce {
-		for _, run := range parallel.Map(longRunsAtOnce, func(i int) Result { return s.runAround(l, first+i) }) {
+	first, atOnce := 0, longRunsAtOnce
+	if l.entries > LargestLimit/2 && !l.snapshot {
+		// Two runs may use up the time of a stage, so the stages share the scripts.
+		atOnce = 2
+		if s.Restarts && !s.ReadsSkipLog {
+			first = atOnce
+		}
+	}
+	for ; found.Steps < steps; first += atOnce {
+		for _, run := range parallel.Map(atOnce, func(i int) Result { return s.runAround(l, first+i) }) {
 			found.Steps += run.Steps
 			found.Broken = run.Broken
 			if found.Broken != nil {

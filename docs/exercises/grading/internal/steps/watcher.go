@@ -62,7 +62,7 @@ func (w *watcher[S]) Watch(env node.Env, build node.Factory) node.Handler {
 	e := &watchedEnv[S]{Env: env, watcher: w, timers: make(map[node.Timer]time.Duration)}
 	h := build(e)
 	inner, ok := h.(paperServer)
-	e.state = stateOf[S](h)
+	e.state = StateOf[S](h)
 	if !ok || e.state == nil {
 		return h
 	}
@@ -72,8 +72,8 @@ func (w *watcher[S]) Watch(env node.Env, build node.Factory) node.Handler {
 	return &watchedServer[S]{inner, e}
 }
 
-// stateOf returns the state that a server embeds, or nil.
-func stateOf[S any](h node.Handler) *S {
+// StateOf returns the state that a server embeds, or nil.
+func StateOf[S any](h node.Handler) *S {
 	server := reflect.Indirect(reflect.ValueOf(h))
 	if server.Kind() != reflect.Struct {
 		return nil
