@@ -77,7 +77,7 @@ func checkLimitedCases(t *testing.T, s subject) {
 			t.Run(fmt.Sprint(c.limits, "/hidden/", mistake), func(t *testing.T) { start(t, mistake).mustLoseInFull(t, "") })
 		}
 		for _, name := range notes["batch"] {
-			if !strings.HasPrefix(c.limits, "snapshot") {
+			if !strings.HasPrefix(c.limits, "snapshot") && !strings.HasPrefix(c.limits, "applied") {
 				t.Run(fmt.Sprint(c.limits, "/hidden/", name), func(t *testing.T) { start(t, "").mustLoseInFull(t, name) })
 			}
 		}

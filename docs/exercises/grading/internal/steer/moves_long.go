@@ -16,7 +16,7 @@ func (d *driver) burst(commands int) []*operation {
 // retry repeats unanswered writes after a flow, as long as that helps. A busy leader may refuse commands, and
 // then no server would fall further behind than the leader's window.
 func (d *driver) retry(writes []*operation, servers []*machine, done func() bool) {
-	if !d.Reads || len(servers) < d.majority() {
+	if len(servers) < d.majority() {
 		return // no answers are due
 	}
 	answered := func(o *operation) bool { return o.answered }

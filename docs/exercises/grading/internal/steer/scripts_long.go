@@ -65,7 +65,11 @@ func (d *longDriver) staleTail() {
 func (d *longDriver) oldBacklog() {
 	few, rest := d.split()
 	d.makeLeader(few[0], d.machines)
-	d.offer(oneOf(d.r, 0, 1), d.machines, never)
+	committed := oneOf(d.r, 0, 1)
+	if !d.plain && d.chance(0.5) {
+		committed = d.limit - 2 // a message from the start of the log then ends within even a short backlog
+	}
+	d.offer(committed, d.machines, never)
 	d.offer(d.nearLimit(), few, never)
 	d.makeLeader(rest[0], rest)
 	d.offer(d.anyAmount(), rest[:1], never)
