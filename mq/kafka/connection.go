@@ -78,6 +78,7 @@ func (c *connection) close() {
 	c.share.In.Close() // goroutines may be waiting for memory
 	c.share.Out.Close()
 	c.share.Work.Close()
+	c.share.Polls.Close()
 	_ = c.conn.SetDeadline(time.Now()) // Close may wait if the connection has TLS
 	go c.conn.Close()
 }
@@ -110,7 +111,7 @@ func (c *connection) read(replies chan<- reply) error {
 		c.client = r.client
 		if produce, ok := r.Request.(*kmsg.ProduceRequest); ok && r.supported() {
 			finish := c.produce(produce)
-			c.share.In.Release(r.counted)
+			r.memory.release()
 			replies <- func() []byte { return r.frame(finish()) }
 			continue
 		}
@@ -118,7 +119,7 @@ func (c *connection) read(replies chan<- reply) error {
 		running = done
 		replies <- func() []byte {
 			defer close(done)
-			defer c.share.In.Release(r.counted)
+			defer r.memory.release()
 			return r.frame(c.answerWithinBudget(r))
 		}
 	}

@@ -30,31 +30,40 @@ type request struct {
 	kmsg.Request
 	correlation uint32
 	client      string
-	counted     int // bytes in the connection's account
+	memory      requestMemory
 }
 
-// readFrame reads bytes behind their length, and returns how many the connection's account counts.
-func (c *connection) readFrame(in *bufio.Reader, limit int) (frame []byte, counted int, err error) {
+// readFrame reads bytes behind their length, and returns their part of the budget.
+func (c *connection) readFrame(in *bufio.Reader, limit int) (frame []byte, memory requestMemory, err error) {
 	var prefix [4]byte
 	if _, err := io.ReadFull(in, prefix[:]); err != nil {
-		return nil, 0, err
+		return nil, memory, err
 	}
 	length := int64(binary.BigEndian.Uint32(prefix[:]))
 	if length > int64(limit) {
-		return nil, 0, violation(fmt.Sprintf("a request has %d bytes, and the limit is %d; check whether client and server agree on TLS", length, limit))
+		return nil, memory, violation(fmt.Sprintf("a request has %d bytes, and the limit is %d; check whether client and server agree on TLS", length, limit))
 	}
+	memory.account = c.share.In
 	if length <= freeRequestBytes {
 		frame = make([]byte, length)
 		_, err = io.ReadFull(in, frame)
-		return frame, 0, err
+		return frame, memory, err
 	}
-	frame, err = c.share.In.ReadFull(in, int(length))
-	return frame, len(frame), err
+	key, err := in.Peek(2)
+	if err != nil {
+		return nil, memory, err
+	}
+	if isLongPoll(kmsg.Key(binary.BigEndian.Uint16(key))) {
+		memory.account = c.share.Polls
+	}
+	frame, err = memory.account.ReadFull(in, int(length))
+	memory.bytes = len(frame)
+	return frame, memory, err
 }
 
 func (c *connection) readRequest(in *bufio.Reader, limit int) (request, error) {
 	const fixedBytes = 10 // key, version, correlation ID, and the length of the client ID
-	frame, counted, err := c.readFrame(in, limit)
+	frame, memory, err := c.readFrame(in, limit)
 	if err != nil {
 		return request{}, err
 	}
@@ -63,7 +72,7 @@ func (c *connection) readRequest(in *bufio.Reader, limit int) (request, error) {
 	}
 	int16At := func(i int) int16 { return int16(binary.BigEndian.Uint16(frame[i:])) }
 	key, end := kmsg.Key(int16At(0)), fixedBytes+max(0, int(int16At(8)))
-	r := request{Request: key.Request(), correlation: binary.BigEndian.Uint32(frame[4:]), counted: counted}
+	r := request{Request: key.Request(), correlation: binary.BigEndian.Uint32(frame[4:]), memory: memory}
 	switch {
 	case r.Request == nil || end > len(frame):
 		return r, violation(fmt.Sprintf("a request has the unknown key %d, or a malformed header", key))
@@ -75,11 +84,11 @@ func (c *connection) readRequest(in *bufio.Reader, limit int) (request, error) {
 	if !r.supported() {
 		return r, nil
 	}
-	if decoded := decodedBytes(key, counted); decoded > 0 {
-		if err := c.share.In.Take(decoded, 0); err != nil {
+	if decoded := decodedBytes(key, memory.bytes); decoded > 0 {
+		if err := memory.account.Take(decoded, 0); err != nil {
 			return r, err
 		}
-		r.counted += decoded
+		r.memory.bytes += decoded
 	}
 	body, ok := frame[end:], true
 	if r.IsFlexible() {

@@ -28,11 +28,11 @@ func (c *connection) readLogin(in *bufio.Reader) error {
 			return violation("wrong user name or password")
 		}
 		if c.login == awaitingRawToken {
-			token, counted, err := c.readFrame(in, maxLoginBytes)
+			token, memory, err := c.readFrame(in, maxLoginBytes)
 			if err != nil {
 				return err
 			}
-			c.share.In.Release(counted)
+			memory.release()
 			c.checkToken(token)
 			if c.login == loggedIn {
 				c.send(make([]byte, 4))
@@ -55,7 +55,7 @@ func (c *connection) readLogin(in *bufio.Reader) error {
 		if err != nil {
 			return err
 		}
-		c.share.In.Release(r.counted)
+		r.memory.release()
 		c.send(r.frame(c.answer(r)))
 	}
 	return nil

@@ -73,3 +73,16 @@ func (c *connection) findBatch(find topics.FindOffset, memory *budget.Reservatio
 	}
 	return topics.FoundOffset{}
 }
+
+// requestMemory is what an account counts for a request.
+type requestMemory struct {
+	account *budget.Account
+	bytes   int
+}
+
+func (m requestMemory) release() { m.account.Release(m.bytes) }
+
+// isLongPoll reports whether a request may wait for other clients.
+func isLongPoll(key kmsg.Key) bool {
+	return key == kmsg.Fetch || key == kmsg.JoinGroup || key == kmsg.SyncGroup
+}

@@ -14,15 +14,21 @@ import (
 	"quorumlab/mq/kafka"
 )
 
-func TestFetchWaitsForMemory(t *testing.T) {
-	const memory = 16 << 20
-	b, s := budget.New(memory), &kafka.Server{Queue: broker.NewMemory()}
+// startWithin starts a server with a budget and the topic "t", and returns its address.
+func startWithin(t *testing.T, b *budget.Budget, partitions int32) string {
+	s := &kafka.Server{Queue: broker.NewMemory()}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	go s.Serve(b.Attach(l))
-	defer s.Close()
-	createTopic(t, connect(t, l.Addr().String()), "t", 1)
-	c := dial(t, l.Addr().String())
+	t.Cleanup(func() { s.Close() })
+	createTopic(t, connect(t, l.Addr().String()), "t", partitions)
+	return l.Addr().String()
+}
+
+func TestFetchWaitsForMemory(t *testing.T) {
+	const memory = 16 << 20
+	b := budget.New(memory)
+	c := dial(t, startWithin(t, b, 1))
 	long := topics.NewBatch(topics.NoProducer, -1, false, 1000, topics.Record{Value: make([]byte, 500_000)})
 	require.Zero(t, c.produce(long).ErrorCode)
 	require.Zero(t, c.produce(oneRecord()).ErrorCode)
@@ -40,4 +46,51 @@ func TestFetchWaitsForMemory(t *testing.T) {
 	release := time.AfterFunc(300*time.Millisecond, other.Close)
 	require.Equal(t, len(long)+len(oneRecord()), fetch(0))
 	require.False(t, release.Stop(), "the answer came before there was memory for it")
+}
+
+// sendFromMany sends a request on several connections, without waiting for the responses.
+func sendFromMany(t *testing.T, address string, count int, q kmsg.Request) (clients []rawClient) {
+	for range count {
+		c := dial(t, address)
+		_, err := c.Write(encode(q))
+		require.NoError(t, err)
+		clients = append(clients, c)
+	}
+	return clients
+}
+
+func TestIdleConsumersLeaveMemoryForProducers(t *testing.T) {
+	const partitions = 100
+	address := startWithin(t, budget.New(1<<20), partitions)
+	topic := kmsg.FetchRequestTopic{Topic: "t"}
+	for i := range int32(partitions) {
+		topic.Partitions = append(topic.Partitions, kmsg.FetchRequestTopicPartition{Partition: i, PartitionMaxBytes: 1 << 20})
+	}
+	fetch := &kmsg.FetchRequest{Version: 4, MaxWaitMillis: 600_000, MinBytes: 1, MaxBytes: 1 << 20, Topics: []kmsg.FetchRequestTopic{topic}}
+	consumers := sendFromMany(t, address, 10, fetch)
+	batch := produceAfterOthers(t, address)
+	for _, c := range consumers {
+		require.Greater(t, len(c.read()), len(batch))
+	}
+}
+
+func TestWaitingMembersLeaveMemoryForProducers(t *testing.T) {
+	address := startWithin(t, budget.New(1<<20), 1)
+	join := &kmsg.JoinGroupRequest{
+		Group: "g", SessionTimeoutMillis: 600_000, ProtocolType: "test",
+		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: make([]byte, 25_000)}},
+	}
+	first := dial(t, address)
+	require.Zero(t, first.ask(join).(*kmsg.JoinGroupResponse).ErrorCode)
+	sendFromMany(t, address, 10, join) // they wait until the first member joins again
+	produceAfterOthers(t, address)
+}
+
+func produceAfterOthers(t *testing.T, address string) topics.Batch {
+	time.Sleep(100 * time.Millisecond) // so the others usually come first
+	producer := dial(t, address)
+	require.NoError(t, producer.SetDeadline(time.Now().Add(15*time.Second)))
+	batch := topics.NewBatch(topics.NoProducer, -1, false, 1000, topics.Record{Value: make([]byte, 40_000)})
+	require.Zero(t, producer.produce(batch).ErrorCode)
+	return batch
 }

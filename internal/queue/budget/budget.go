@@ -6,11 +6,12 @@
 // one purpose is used up, connections wait, and TCP stops their clients. A client that keeps others
 // waiting and makes no progress is disconnected (stall.go).
 //
-// A request that holds memory for work must not wait for the other two kinds, because their holders may
-// be waiting for it.
+// A request that holds memory for work must not wait for the other kinds, because their holders may
+// be waiting for it. Long polls wait for other clients, so they have a fourth account. Otherwise, they
+// could keep out the message for which they wait.
 //
 // Package resources measures the whole process, and blocks publishers at half of its memory. The
-// shares here stay below that.
+// shares for messages and work stay below that.
 package budget
 
 import (
@@ -59,7 +60,7 @@ type Budget struct {
 
 	memory             int64
 	incoming, outgoing pool
-	work               pool
+	work, polls        pool
 	connections        atomic.Int64
 	copies             atomic.Int64 // bytes; see Client.TakeCopy
 }
@@ -76,6 +77,8 @@ func New(memory int64) *Budget {
 	b.work.limit = memory / 16
 	b.work.reserve = memory / 32
 	b.work.exempt = math.MaxInt64
+	b.polls.limit = memory / 8 // and no reserve, or short polls would overtake a long one for ever
+	b.polls.exempt = math.MaxInt64
 	return b
 }
 
@@ -128,7 +131,7 @@ func (e *LimitError) Error() string {
 // Client is a connection's part of the budget.
 type Client struct {
 	*Budget
-	In, Out, Work *Account
+	In, Out, Work, Polls *Account
 	// Refusal is a *LimitError if there are too many connections. The server should tell the client.
 	Refusal error
 
@@ -160,6 +163,7 @@ func (b *Budget) Connect(conn net.Conn, log *slog.Logger) *Client {
 	c.In = account(&b.incoming, "closing a connection whose unfinished messages hold memory that others need")
 	c.Out = account(&b.outgoing, "closing a connection whose unread messages hold memory that others need")
 	c.Work = account(&b.work, "closing a connection whose unread response holds memory that others need")
+	c.Polls = account(&b.polls, "closing a connection whose unfinished request holds memory that others need")
 	return c
 }
 
@@ -171,6 +175,7 @@ func (c *Client) Close() {
 	c.In.Close()
 	c.Out.Close()
 	c.Work.Close()
+	c.Polls.Close()
 	c.ReleaseCopy(c.ownCopies)
 	c.connections.Add(-1)
 }
