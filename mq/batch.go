@@ -101,7 +101,7 @@ func (c Batch) apply(m *Machine) ([]byte, *Error) {
 	for rest := c.commands; len(rest) > 0 && len(answers) < MaxBatchAnswer; {
 		var command []byte
 		command, rest = cutBatched(rest)
-		answers = appendBytes(answers, m.answerPart(decodeBatched(command, m.decodeOnce)))
+		answers = appendAnswer(answers, m.answerPart(decodeBatched(command, m.decodeOnce)))
 	}
 	return m.finishAnswer(answers, &m.answers), nil
 }

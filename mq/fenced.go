@@ -41,7 +41,7 @@ func (c Fenced) apply(m *Machine) ([]byte, *Error) {
 			command = decodeBatched(encoded, m.decode)
 		}
 		answer := m.answerPart(command)
-		if answers = appendBytes(answers, answer); answer[0] != 0 {
+		if answers = appendAnswer(answers, answer); answer[0] != 0 {
 			break
 		}
 	}

@@ -1,6 +1,7 @@
 package mq
 
 import (
+	"encoding/binary"
 	"math"
 	"slices"
 	"time"
@@ -206,10 +207,22 @@ func (m *Machine) answerPart(c Command) []byte {
 	return answer
 }
 
+// maxReusedBytes is the length above which an answer has memory of its own.
+const maxReusedBytes = 2 * MaxBatchAnswer
+
+// appendAnswer is appendBytes for a result of answerPart. It builds the whole in the memory of a long part,
+// or each replica would need three copies of a long message to deliver it.
+func appendAnswer(whole, part []byte) []byte {
+	if len(part) <= maxReusedBytes {
+		return appendBytes(whole, part)
+	}
+	return slices.Insert(part, 0, binary.AppendUvarint(whole, uint64(len(part)))...)
+}
+
 // finishAnswer returns an answer that was built in reused memory. A rare long one keeps that memory.
 // A part of another answer needs no copy, because that takes it before the next command.
 func (m *Machine) finishAnswer(answer []byte, reused *[]byte) []byte {
-	if cap(answer) > 2*MaxBatchAnswer {
+	if cap(answer) > maxReusedBytes {
 		*reused = nil
 		return answer
 	}

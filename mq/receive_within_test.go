@@ -2,6 +2,7 @@ package mq_test
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,4 +40,22 @@ func TestReceiveWithin(t *testing.T) {
 	}
 	require.Equal(t, plain.Hash(), limited.Hash())
 	limited.refuses(t, mq.ErrUnknownQueue, mq.ReceiveWithin{Receive: mq.Receive{Queue: "none", Max: 1}})
+}
+
+// A batch builds its answer in the memory of a long part. Later commands must not change it.
+func TestLongAnswerInABatch(t *testing.T) {
+	batched, plain := newQueue(t, mq.QueueOptions{}), newQueue(t, mq.QueueOptions{})
+	for _, text := range []string{"before", strings.Repeat("0123456789", 900_000), "after"} {
+		batched.publish(t, "q", text)
+		plain.publish(t, "q", text)
+	}
+	receive := mq.Receive{Queue: "q", Consumer: 1, Max: 1}
+	var batch mq.Batch
+	batch.Add(receive)
+	batch.Add(receive)
+	answers := slices.Concat(get(t, batched, batch), get(t, batched, batch))
+	require.Len(t, answers, 4)
+	for i, answer := range answers {
+		require.True(t, slices.Equal(plain.do(receive), answer), "answer %d", i)
+	}
 }

@@ -21,12 +21,16 @@ func newValue(name string, value []byte) *storedValue {
 	return &storedValue{name: name, value: value, begins: rsm.HashBytes(0, []byte(name))%valuesPerRun == 0}
 }
 
+// isLong reports whether a value has a run of its own. Otherwise, each change of a neighbour would copy it
+// and write it again, while messages keep the earlier copies in memory.
+func (v *storedValue) isLong() bool { return len(v.value) >= 128<<10 }
+
 // valuePieces returns the encoded values. A run without a change since an earlier call shares its
 // memory.
 func (m *Machine) valuePieces() (pieces [][]byte) {
 	for rest := m.values.list(); len(rest) > 0; {
 		n := 1
-		for n < len(rest) && !rest[n].begins {
+		for n < len(rest) && !rest[n].begins && !rest[n].isLong() && !rest[0].isLong() {
 			n++
 		}
 		pieces = append(pieces, encodeValues(rest[:n]))
@@ -45,7 +49,9 @@ func encodeValues(values []*storedValue) []byte {
 	for _, v := range values {
 		run.encoded = appendBytes(appendBytes(run.encoded, v.name), v.value)
 	}
-	run.encoded = slices.Clone(run.encoded)
+	if len(values) > 1 { // it has grown in steps, and has spare room
+		run.encoded = slices.Clone(run.encoded)
+	}
 	r := reader{rest: run.encoded}
 	for _, v := range values { // which are then in memory only once
 		r.bytes()

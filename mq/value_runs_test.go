@@ -44,3 +44,19 @@ func TestSnapshotSharesValues(t *testing.T) {
 		require.Equal(t, m.Hash(), restored.Hash())
 	}
 }
+
+func TestNeighboursDoNotCopyALongValue(t *testing.T) {
+	const length = 1 << 20
+	s := newService()
+	s.must(t, mq.SetValue{Name: "m", Value: make([]byte, length)})
+	copies := make(map[*byte]bool)
+	for _, neighbour := range []string{"a", "z", "l", "n"} {
+		s.must(t, mq.SetValue{Name: neighbour, Value: []byte("short")})
+		for _, p := range s.SnapshotPieces() {
+			if len(p) >= length {
+				copies[&p[0]] = true
+			}
+		}
+	}
+	require.Len(t, copies, 1)
+}

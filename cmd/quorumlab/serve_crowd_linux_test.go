@@ -38,6 +38,7 @@ var crowds = []struct {
 	{"mqtt-broadcast", 0, 500, crowd.broadcastMQTT},
 	{"mqtt-absent-sessions", 0, 2000, crowd.storeForSessions},
 	{"mqtt-retained", 200, 3000, crowd.subscribeToLongRetained},
+	{"mqtt-longest-retained", 0, 15, crowd.subscribeToLongestRetained},
 	{"mqtt-many-retained", 0, 100, crowd.subscribeToManyRetained},
 	{"mqtt-filters", 0, 30, crowd.subscribeToManyFilters},
 	{"mqtt-will", 0, 150, crowd.connectWithWill},

@@ -135,8 +135,9 @@ func (c crowd) storeForSessions() {
 	})
 }
 
-func (c crowd) subscribeToLongRetained() { c.subscribeToRetained(1, 1e6, 1) }
-func (c crowd) subscribeToManyRetained() { c.subscribeToRetained(1000, 1000, 0) }
+func (c crowd) subscribeToLongRetained()    { c.subscribeToRetained(1, 1e6, 1) }
+func (c crowd) subscribeToLongestRetained() { c.subscribeToRetained(1, 16<<20-1000, 1) }
+func (c crowd) subscribeToManyRetained()    { c.subscribeToRetained(1000, 1000, 0) }
 
 func (c crowd) subscribeToRetained(topics, length int, qos byte) {
 	payload, publisher := randomBytes(length), c.connectMQTT("publisher")

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quorumlab/mq"
 	"quorumlab/node"
 )
 
@@ -77,8 +78,7 @@ type block struct {
 // checkAlarms relieves the pressure, and tells the others about it.
 func (m *member) checkAlarms() {
 	now := m.env.Now()
-	length, _ := m.SnapshotState()
-	if since := now - m.snapshotAt; (m.pressure.High || m.lacksRoom()) && since >= alarmInterval || length > snapshotBytes && since >= freeInterval {
+	if m.wantsSnapshot(now - m.snapshotAt) {
 		m.snapshotAt = now
 		m.TakeSnapshot()
 	}
@@ -90,6 +90,19 @@ func (m *member) checkAlarms() {
 	}
 	m.receiveAlarm(m.env.ID(), own)
 	m.env.SetTimer(alarmTimer, alarmInterval)
+}
+
+// wantsSnapshot reports whether a snapshot would free memory or disk space, so long after the last one.
+func (m *member) wantsSnapshot(since time.Duration) bool {
+	if !m.pressure.High && !m.lacksRoom() {
+		length, _ := m.SnapshotState()
+		return length > snapshotBytes && since >= freeInterval
+	}
+	// The session keeps its answer until its next request. A snapshot would make two more copies of it.
+	if m.machine.answerBytes > 2*mq.MaxBatchAnswer {
+		return since >= freeInterval
+	}
+	return since >= alarmInterval
 }
 
 // lacksRoom reports whether a snapshot waits because it would fill the disk.

@@ -51,6 +51,8 @@ type timedMachine struct {
 	peers   map[node.ID]*peerClock
 	// reported means that all members report their readings.
 	reported bool
+	// answerBytes is the length of the newest answer; see wantsSnapshot.
+	answerBytes int
 
 	known  bool          // there is an estimate, and all members understand it
 	offset time.Duration // the estimate minus Env.Now
@@ -209,6 +211,7 @@ func (m *timedMachine) reachedByMajority(own time.Duration, timeOf func(*peerClo
 func (m *timedMachine) Apply(command []byte) []byte {
 	before := m.Now()
 	answer := m.Machine.Apply(command)
+	m.answerBytes = len(answer)
 	if m.agreed > 0 && m.Now() >= m.agreed {
 		m.agreed = 0
 		if jump := m.Now() - before; jump > largeJump {
