@@ -19,17 +19,17 @@
 //
 // The receiver of AppendEntries:
 //
-//	1. refuse an older term                            replication.go: receiveAppendEntries
-//	2. refuse if the previous entry doesn't match      log.go: matches
-//	3. delete from a conflicting entry on              replication.go: mergeEntries
-//	4. append the new entries                          replication.go: mergeEntries
-//	5. follow leaderCommit, up to the last new entry   replication.go: receiveAppendEntries
+//	(1) refuse an older term                           replication.go: receiveAppendEntries
+//	(2) refuse if the previous entry doesn't match     log.go: matches
+//	(3) delete from a conflicting entry on             replication.go: mergeEntries
+//	(4) append the new entries                         replication.go: mergeEntries
+//	(5) follow leaderCommit, up to the last new entry  replication.go: receiveAppendEntries
 //
 // The receiver of RequestVote:
 //
-//	1. refuse an older term                            election.go: grantsVote
-//	2. vote once in a term                             election.go: grantsVote
-//	2. vote only for a log that is up-to-date          log.go: upToDate
+//	(1) refuse an older term                           election.go: grantsVote
+//	(2) vote once in a term                            election.go: grantsVote
+//	(2) vote only for a log that is up-to-date         log.go: upToDate
 //
 // All servers:
 //
