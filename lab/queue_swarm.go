@@ -54,10 +54,11 @@ type QueueSwarm struct {
 	Rebind  float64 `json:"rebind"`
 	Walkers int     `json:"walkers"` // clients with their own queues
 
-	// ExtendedWalks and LongMessages are the fields of each Walker. Gateways is the number of
+	// ExtendedWalks, LongMessages and BoundedWalks are the fields of each Walker. Gateways is the number of
 	// clients that use the first queue as the servers for AMQP and MQTT do.
 	ExtendedWalks bool `json:"extendedWalks"`
 	LongMessages  bool `json:"longMessages"`
+	BoundedWalks  bool `json:"boundedWalks"`
 	Gateways      int  `json:"gateways"`
 
 	RetainCount uint64  `json:"retainCount"`
@@ -220,6 +221,7 @@ func DrawQueueSwarm(seed uint64) QueueSwarm {
 	c.Walkers = pick(draw("walkers"), 0, 1)
 	c.ExtendedWalks = pick(draw("extendedWalks"), false, true, true)
 	c.LongMessages = pick(draw("longMessages"), false, true, true)
+	c.BoundedWalks = pick(draw("boundedWalks"), false, false, false, true)
 	c.Gateways = pick(draw("gateways"), 0, 0, 0, 1, 2)
 	c.SnapshotFileBytes = pick(draw("snapshotFileBytes"), 0, 0, 100, 1000, 10_000)
 

@@ -123,7 +123,7 @@ func (c QueueSwarm) messaging() Messaging {
 		}
 	}
 	for range c.Walkers {
-		m.Roles = append(m.Roles, Walker{Extended: c.ExtendedWalks, LongMessages: c.LongMessages})
+		m.Roles = append(m.Roles, Walker{Extended: c.ExtendedWalks, LongMessages: c.LongMessages, Bounded: c.BoundedWalks})
 	}
 	for range c.Gateways {
 		m.Roles = append(m.Roles, queue.Gateway{Queue: workQueue, Exchange: swarmExchange})

@@ -258,13 +258,12 @@ func (w *walk) ofLogs() mq.Command {
 // learn remembers what later commands can refer to.
 func (w *walk) learn(c mq.Command, answer []byte) {
 	switch c := c.(type) {
+	case mq.ReceiveWithin:
+		received, _ := c.Result(answer) // nothing if it was refused
+		w.learnLeases(c.Receive, received)
 	case mq.Receive:
-		received, err := c.Result(answer)
-		for _, d := range received.Deliveries {
-			if err == nil {
-				w.leases = append(w.leases, walkedLease{c.Queue, c.Consumer, d.Lease})
-			}
-		}
+		received, _ := c.Result(answer)
+		w.learnLeases(c, received)
 	case mq.Join:
 		if joined, err := c.Result(answer); err == nil {
 			w.member = mq.Heartbeat{Log: c.Log, Group: c.Group, Member: c.Member, Generation: joined.Generation}
@@ -282,5 +281,11 @@ func (w *walk) used(n mq.Number, c mq.Command, applied bool) {
 	if n.Producer != 0 && applied {
 		w.producer = n
 		w.numbered = append(w.numbered, c)
+	}
+}
+
+func (w *walk) learnLeases(c mq.Receive, received mq.Received) {
+	for _, d := range received.Deliveries {
+		w.leases = append(w.leases, walkedLease{c.Queue, c.Consumer, d.Lease})
 	}
 }

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"quorumlab/mq"
@@ -13,12 +14,16 @@ import (
 type extendedWalk struct {
 	*walk
 	long    bool // see Walker.LongMessages
+	bounded bool // see Walker.Bounded
 	gateway mq.GatewayID
 }
 
 func (w *extendedWalk) next() mq.Command { return batched(w.rand, w.gateway, w.single) }
 
 func (w *extendedWalk) single() mq.Command {
+	if w.bounded && w.chance(3) {
+		return w.ofBoundedMemory()
+	}
 	if w.chance(3) {
 		// Whether a lease may be extended that far depends on time, and so would the rest of a batch.
 		c := w.walk.next()
@@ -61,6 +66,20 @@ func (w *extendedWalk) single() mq.Command {
 		pick[mq.Command](w.rand,
 			mq.DeleteQueue{Queue: queue, IfUnused: w.chance(2), IfEmpty: w.chance(2), Owner: pick(w.rand, 0, 0, served)},
 			mq.DeleteExchange{Exchange: exchange, IfUnused: true}),
+	)
+}
+
+// ofBoundedMemory draws a command that limits its answer, or that shares a value among messages.
+func (w *extendedWalk) ofBoundedMemory() mq.Command {
+	queue := w.one("q", "s", "t")
+	name := w.one("v/a", "v/b")
+	head := []byte(pick(w.rand, "new\x00", "new\x00", "old\x00"))
+	room := pick(w.rand, 0, mq.MaxAnswerBytes) // the reference knows nothing in between
+	return pick[mq.Command](w.rand,
+		mq.SetValue{Name: name, Value: slices.Concat(head, w.messages()[0])},
+		mq.FindHeads{FindValues: mq.FindValues{Filter: w.one("v/#", "v/+")}, Bytes: room},
+		mq.PublishValue{Queue: queue, Name: name, Head: head, Properties: w.properties()},
+		mq.ReceiveWithin{Receive: mq.Receive{Queue: queue, Consumer: w.consumer(), Max: 2}, Bytes: room},
 	)
 }
 

@@ -7,7 +7,7 @@ import (
 	"quorumlab/mq"
 )
 
-func (r *Machine) receive(q *queue, c mq.Receive) any {
+func (r *Machine) receive(q *queue, c mq.Receive, hasRoom bool) any {
 	if c.Max < 1 || c.Max > mq.MaxBatch {
 		return mq.ErrTooMany
 	}
@@ -30,7 +30,7 @@ func (r *Machine) receive(q *queue, c mq.Receive) any {
 	if q.options.SingleActive && len(q.subscriptions) > 0 && gatewayOf(q.subscriptions[0].consumer) != gatewayOf(c.Consumer) {
 		return received
 	}
-	for len(received.Deliveries) < c.Max {
+	for hasRoom && len(received.Deliveries) < c.Max {
 		m := q.head()
 		if m == nil {
 			break

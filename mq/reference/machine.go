@@ -69,7 +69,8 @@ func (r *Machine) Tick(term uint64, now time.Duration) {
 
 // Apply applies a command at the current time. It returns the same value as the
 // command's method Result: nil if there is no result, and an mq.Code if the command was
-// refused.
+// refused. The reference knows no encoding, so a limit in Bytes must be zero, or enough
+// for the whole answer.
 func (r *Machine) Apply(command mq.Command) any {
 	switch c := command.(type) {
 	case mq.DeclareQueue:
@@ -86,12 +87,16 @@ func (r *Machine) Apply(command mq.Command) any {
 		return r.setValue(c)
 	case mq.FindValues:
 		return r.findValues(c)
+	case mq.FindHeads:
+		return r.findHeads(c)
+	case mq.PublishValue:
+		return r.publishValue(c)
 	case mq.Bind:
 		return r.bind(c)
 	case mq.Unbind:
 		return r.unbind(c)
 	case mq.Publish:
-		return r.publish(c)
+		return r.publish(c, r.route)
 	case mq.DescribeProducer:
 		return r.describeProducer(c)
 	case mq.Batch: // whose answers must stay below mq.MaxBatchAnswer

@@ -6,7 +6,7 @@ import (
 	"quorumlab/mq"
 )
 
-func (r *Machine) publish(c mq.Publish) any {
+func (r *Machine) publish(c mq.Publish, route func(mq.Publish) (names []string, refusal any)) any {
 	if len(c.Messages) == 0 || len(c.Messages) > mq.MaxBatch {
 		return mq.ErrTooMany
 	}
@@ -22,7 +22,7 @@ func (r *Machine) publish(c mq.Publish) any {
 		return mq.ErrBadOption
 	}
 	return r.once(c.Number, c, mq.Published{}, func() any {
-		names, refusal := r.route(c)
+		names, refusal := route(c)
 		if refusal != nil {
 			return refusal
 		}

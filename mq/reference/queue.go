@@ -115,6 +115,8 @@ func (r *Machine) queueOf(command mq.Command) (*queue, any) {
 		name = c.Queue
 	case mq.Receive:
 		name = c.Queue
+	case mq.ReceiveWithin:
+		name = c.Queue
 	case mq.Acknowledge:
 		name = c.Queue
 	case mq.Return:
@@ -169,7 +171,9 @@ func (r *Machine) applyToQueue(command mq.Command) any {
 		return mq.QueueStatistics{Options: q.options, Ready: ready, Leased: uint64(len(q.messages)) - ready,
 			Counters: q.counters, Subscriptions: uint64(len(q.subscriptions))}
 	case mq.Receive:
-		return r.receive(q, c)
+		return r.receive(q, c, true)
+	case mq.ReceiveWithin:
+		return r.receive(q, c.Receive, c.Bytes > 0)
 	case mq.Acknowledge:
 		return r.settle(q, c.Consumer, c.Leases, always, func(m *message) {
 			q.remove(m)

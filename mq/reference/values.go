@@ -3,6 +3,7 @@ package reference
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"quorumlab/mq"
 )
@@ -35,4 +36,38 @@ func (r *Machine) findValues(c mq.FindValues) any {
 		}
 	}
 	return found
+}
+
+func (r *Machine) findHeads(c mq.FindHeads) any {
+	result := r.findValues(c.FindValues)
+	found, ok := result.(mq.FoundValues)
+	if !ok {
+		return result
+	}
+	for i, v := range found.Values {
+		found.Values[i].Value = []byte(headOf(string(v.Value)))
+	}
+	if c.Bytes == 0 && len(found.Values) > 1 {
+		return mq.FoundValues{Values: found.Values[:1], More: true}
+	}
+	return found
+}
+
+func headOf(value string) string { return strings.SplitAfter(value, "\x00")[0] }
+
+func (r *Machine) publishValue(c mq.PublishValue) any {
+	if q, missing := r.queueOf(mq.Statistics{Queue: c.Queue}); q == nil {
+		return missing
+	}
+	value, exists := r.values[c.Name]
+	if !exists || headOf(value) != string(c.Head) {
+		return nil
+	}
+	body := []byte(value[len(c.Head):])
+	publish := mq.Publish{Key: c.Queue, Messages: [][]byte{body}, Properties: c.Properties, TTL: c.TTL}
+	onlyItsQueue := func(mq.Publish) ([]string, any) { return []string{c.Queue}, nil }
+	if code, ok := r.publish(publish, onlyItsQueue).(mq.Code); ok {
+		return code
+	}
+	return nil
 }

@@ -142,6 +142,9 @@ func (w *walkJudge) firstWrong(c mq.Command, got, want any) (command mq.Command,
 
 // compare describes what is wrong with the answer to a single command, or returns "".
 func (w *walkJudge) compare(c mq.Command, got, want any) (wrong string) {
+	if within, ok := c.(mq.ReceiveWithin); ok {
+		c = within.Receive
+	}
 	if c, ok := c.(mq.Extend); ok && c.Timeout == mq.MaxLease && got == mq.ErrBadOption {
 		return "" // time has passed in the service, but not in the reference
 	}
