@@ -13,6 +13,7 @@ import (
 	"quorumlab/mq"
 	"quorumlab/node"
 	"quorumlab/paxos"
+	"quorumlab/raft"
 	"quorumlab/rsm"
 	"quorumlab/scenarios/insync"
 	"quorumlab/sim"
@@ -35,6 +36,7 @@ func TestRareFailures(t *testing.T) {
 		"queue-answer":          batchCommitsDescribedGroup,
 		"kafka-answer":          exitOnUnreadableSnapshot,
 		"diverges-before-start": divergesBeforeLogStart,
+		"repair-not-written":    exitDuringRepair,
 		"promise-goes-down":     exitOnUnreadableCopy("paxos-promise-2"),
 	} {
 		t.Run(file, func(t *testing.T) {
@@ -173,5 +175,17 @@ func exitOnUnreadableCopy(file string) situation {
 		return func(event *sim.Event) bool {
 			return event.Kind == sim.Exited && strings.Contains(event.Err.Error(), file)
 		}
+	}
+}
+
+// exitDuringRepair: a damaged Raft server gets the entry that ends its repair, and its disk is full. The
+// invariant took the repair for durable, and the same damage after the restart for new damage.
+func exitDuringRepair(e *simulation) func(*sim.Event) bool {
+	var exited *raft.Server // while it was damaged
+	return func(event *sim.Event) bool {
+		if s, ok := e.world.Handler(event.Machine).(*raft.Server); ok && s.Repairing() && event.Kind == sim.Exited {
+			exited = s
+		}
+		return exited != nil && !exited.Repairing() // its handler has gone on after the exit
 	}
 }

@@ -43,8 +43,7 @@ func (v *Invariants) checkRepairing(h *recorded, s *Server, restarted bool) erro
 			return violation(repairedTruly, "server %d considers itself repaired, but lacks the committed entry at index %d, which its disk had held: its log ends at %d, and its commitIndex is %d",
 				h.id, i, s.LastIndex(), s.CommitIndex())
 		}
-	}
-	if h.repairing && h.repaired > 0 && s.journal.covers(h.repaired) {
+	case h.repairing && s.journal.covers(h.repaired): // not in the event of the repair, whose write may have failed
 		h.repairing = false
 		h.repaired = 0
 		h.lost = loss{}
