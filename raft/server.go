@@ -84,6 +84,7 @@ type Server struct {
 	configurations []configured   // the configuration at the beginning of the log, and all later ones in it
 	incoming       incoming       // a snapshot that is being received from the leader
 	saving         *saving        // a snapshot that is being written to the disk
+	rewriteAt      uint64         // finishStart is due once this much is durable; usually zero
 	inquiry        inquiry        // the question of what damage may have taken
 	early          []earlyMessage // messages that arrived before their predecessor
 
@@ -167,6 +168,9 @@ func (s *Server) Receive(from node.ID, m node.Message) {
 	if s.config.SnapshotFileBytes > 0 {
 		defer wal.ExitIfUnreadable(s.env)
 	}
+	if s.starting() {
+		return
+	}
 	switch m := m.(type) {
 	case rsm.Request:
 		s.receiveRequest(from, m)
@@ -237,6 +241,9 @@ func (s *Server) Synced(sync node.Sync, err error) {
 		defer wal.ExitIfUnreadable(s.env)
 	}
 	s.journal.synced(sync, err)
+	if s.starting() && s.journal.covers(s.rewriteAt) {
+		s.finishStart()
+	}
 	if s.saving != nil && s.journal.covers(s.saving.written) {
 		s.snapshotSaved()
 	}

@@ -50,12 +50,23 @@ func (s *Server) startFrom(snap snapshot) error {
 			// replaced the log.
 			s.log.reset(snap.index, snap.term)
 			s.journal.cut(snap.index) // the first sync must not make the removed entries count as durable
-			s.journal.rewrite(&s.log, s.loss)
+			s.rewriteAt = s.journal.wal.Written()
 		}
 	}
 	s.updatePeers()
 	s.readConfigurations()
 	return nil
+}
+
+// starting reports whether the journal still has the log that startFrom has dropped. If only the
+// process has stopped, the snapshot may have come from the operating system's cache. So the journal
+// must keep that log until the first sync, and can't take entries that follow the snapshot.
+func (s *Server) starting() bool { return s.rewriteAt > 0 }
+
+// finishStart replaces the log in the journal, now that the disk holds the snapshot.
+func (s *Server) finishStart() {
+	s.rewriteAt = 0
+	s.journal.rewrite(&s.log, s.loss)
 }
 
 // restore replaces the server's state by that of a snapshot.

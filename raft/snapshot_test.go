@@ -267,3 +267,20 @@ func TestDroppedLogIsNotDurable(t *testing.T) {
 	require.Equal(t, Index(4), f.LastIndex())
 	require.Equal(t, Index(4), f.journal.durable)
 }
+
+// A process exits before the leader's snapshot is durable, and the next one reads it from the cache. If a
+// crash then takes only the snapshot, the server must still have its log.
+func TestLogOutlastsASnapshotFromTheCache(t *testing.T) {
+	f := bootConfig(t, 2, paperConfig(3))
+	f.ask(1, AppendEntries{Term: 1, Entries: testEntries(1, 1, 1)})
+	f.journal.saveSnapshot(snapshotLeader(t, 0, 4).snapshot.encoded)
+	f.restart()
+	require.Equal(t, Index(4), f.LastIndex())
+	f.receive(1, AppendEntries{Term: 1, PrevLogIndex: 4, PrevLogTerm: 1, Entries: testEntries(5, 1)})
+
+	require.NoError(t, f.env.disk.Remove(snapshotName))
+	state, err := openJournal(f.env, new(journal), f.config)
+	require.NoError(t, err)
+	require.Zero(t, state.loss)
+	require.Equal(t, testEntries(1, 1, 1), state.log.all())
+}
