@@ -117,8 +117,14 @@ func (s *Server) takeWaiting(n int) (values []rsm.Request) {
 	for i := range values {
 		values[i] = s.executor.Stamp(values[i], s.epoch(s.next()+Slot(i)))
 	}
+	if len(s.waiting) < batchRequests && sizeOf(values) > sharedBytes {
+		s.waiting = append([]rsm.Request(nil), s.waiting...) // the array would keep these commands until it is full
+	}
 	return values
 }
+
+// sharedBytes is the length up to which proposals share their array with later requests.
+const sharedBytes = 16 << 10
 
 // noOps returns at most n no-ops for the slots from first on, as far as these must be filled.
 func (s *Server) noOps(first Slot, n int) []rsm.Request {

@@ -60,3 +60,12 @@ func TestLongValuesAreNotWrittenAgain(t *testing.T) {
 	require.EqualValues(t, 1, l.server.snapshotAt)
 	require.Len(t, l.server.slots.at(2).Request.Command, batchBytes+1)
 }
+
+// The array of waiting requests has room for hundreds. It must not keep the long ones that were proposed.
+func TestProposedRequestsLeaveTheirArray(t *testing.T) {
+	l := boot(t, 1, 3)
+	l.lead(2)
+	l.server.waiting = append(make([]rsm.Request, 0, 16), longRequests()...)
+	require.Len(t, l.server.takeWaiting(1), 1)
+	require.Nil(t, l.server.waiting)
+}

@@ -34,6 +34,12 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // appendFrame appends a frame with this payload to b. It returns b and the frame's
 // checksum.
 func appendFrame(b []byte, previous uint32, n frameNumbers, payload []byte) ([]byte, uint32) {
+	b, checksum := appendHeader(b, previous, n, payload)
+	return append(b, payload...), checksum
+}
+
+// appendHeader is appendFrame without the payload.
+func appendHeader(b []byte, previous uint32, n frameNumbers, payload []byte) ([]byte, uint32) {
 	start := len(b)
 	b = append(b, 0, 0, 0, 0) // space for the checksum
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(payload)))
@@ -41,8 +47,7 @@ func appendFrame(b []byte, previous uint32, n frameNumbers, payload []byte) ([]b
 	b = binary.LittleEndian.AppendUint64(b, n.number)
 	b = binary.LittleEndian.AppendUint64(b, n.mark)
 	b = binary.LittleEndian.AppendUint64(b, n.dropped)
-	b = append(b, payload...)
-	checksum := crc32.Checksum(b[start+4:], castagnoli)
+	checksum := crc32.Update(crc32.Checksum(b[start+4:], castagnoli), castagnoli, payload)
 	binary.LittleEndian.PutUint32(b[start:], checksum)
 	return b, checksum
 }

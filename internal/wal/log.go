@@ -182,14 +182,27 @@ func (l *Log) Append(record []byte) error {
 	if l.file == "" {
 		l.begin(n.number)
 	}
-	framed, checksum := appendFrame(l.buffer[:0], l.previous, n, record)
-	l.buffer = Reusable(framed)
-	if err := l.env.Disk().Append(l.file, framed); err != nil {
+	header, checksum := appendHeader(l.buffer[:0], l.previous, n, record)
+	if err := l.writeFrame(header, record); err != nil {
 		return l.fail(err)
 	}
 	l.previous, l.length = checksum, l.length+int64(len(record))
 	l.written = position{records: n.number, mark: n.mark, dropped: n.dropped, writes: l.written.writes + 1}
 	return nil
+}
+
+// writeFrame appends a frame to the segment. For a long one, a second write costs less than a copy.
+func (l *Log) writeFrame(header, payload []byte) error {
+	disk := l.env.Disk()
+	if len(payload) <= maxBuffer {
+		framed := append(header, payload...)
+		l.buffer = Reusable(framed)
+		return disk.Append(l.file, framed)
+	}
+	if err := disk.Append(l.file, header); err != nil {
+		return err
+	}
+	return disk.Append(l.file, payload)
 }
 
 // maxBuffer is the length of the longest buffer that is used again. An idle server keeps two of them.

@@ -50,6 +50,19 @@ func TestAppendCopies(t *testing.T) {
 	require.Equal(t, []string{"before"}, records)
 }
 
+func TestLongRecordIsWrittenInTwoParts(t *testing.T) {
+	env := newFakeEnv()
+	l, _ := open(t, env)
+	want := []string{"before", string(make([]byte, maxBuffer+1)), "after"}
+	appendAll(t, l, want...)
+	_, records := open(t, env)
+	require.Equal(t, want, records)
+
+	headerOnly := env.disk.contents()[l.file][:2*headerLength+len("before")]
+	_, records = open(t, newFakeEnv(headerOnly))
+	require.Equal(t, want[:1], records)
+}
+
 func TestSendWaitsForTheSync(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
