@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -49,8 +50,7 @@ func TestReleasedSwitches(t *testing.T) {
 		if strings.HasPrefix(runtime.Version(), "go1.26") { // another Go draws differently
 			assert.Contains(t, out, "the count is "+count)
 		}
-		written, err := filepath.Glob(filepath.Join(dir, "*", "*", name))
-		require.NoError(t, err)
+		written := regexp.MustCompile(regexp.QuoteMeta(dir) + `\S*` + name).FindStringSubmatch(out) // the folder depends on Go's release
 		require.Len(t, written, 1, out)
 		assert.Equal(t, readSwitchedRun(t, path), readSwitchedRun(t, written[0]))
 	}

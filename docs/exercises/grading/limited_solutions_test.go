@@ -115,7 +115,7 @@ var limitEdits = map[string][]string{
 		`,
 		"	var rest []paper.Entry\n", `var rest []paper.Entry
 		if mistake == "keeps a conflicting log" && index <= s.LastEntry().Index {
-			rest = s.Log[index-s.Log[0].Index+1:]
+			rest = s.Log[index-s.Log[0].Index:][1:] // the text of the correct line is the name of a mutant
 		}
 		`,
 	},
