@@ -111,8 +111,14 @@ func (c *connection) read(replies chan<- reply) error {
 		c.client = r.client
 		if produce, ok := r.Request.(*kmsg.ProduceRequest); ok && r.supported() {
 			finish := c.produce(produce)
-			r.memory.release()
-			replies <- func() []byte { return r.frame(finish()) }
+			if r.memory.bytes < budget.LongRequest {
+				r.memory.release()
+				r.memory.bytes = 0
+			}
+			replies <- func() []byte {
+				defer r.memory.release()
+				return r.frame(finish())
+			}
 			continue
 		}
 		done := make(chan struct{})

@@ -32,7 +32,10 @@ func (c *connection) joinGroup(q *kmsg.JoinGroupRequest, a *kmsg.JoinGroupRespon
 	if q.MemberID == "" && q.ProtocolType == "consumer" && len(join.Protocols) > 0 {
 		c.awaitTopics(w, topics.Subscription(join.Protocols[0].Metadata))
 	}
-	j := ask(c, join)
+	j, ok := askWithinLimit(c, join, join.Membership, topics.GroupBytes{Metadata: join.MetadataBytes()})
+	if !ok {
+		j = topics.Joined{Code: topics.GroupMaxSizeReached, Generation: -1}
+	}
 	for join.Member = j.Member; j.Wait && w.wait(pollInterval); {
 		j = ask(c, topics.AwaitJoin{Membership: join.Membership})
 	}

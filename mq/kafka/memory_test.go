@@ -75,7 +75,9 @@ func TestIdleConsumersLeaveMemoryForProducers(t *testing.T) {
 }
 
 func TestWaitingMembersLeaveMemoryForProducers(t *testing.T) {
-	address := startWithin(t, budget.New(1<<20), 1)
+	b := budget.New(1 << 20)
+	b.GroupBytes = 1 << 20
+	address := startWithin(t, b, 1)
 	join := &kmsg.JoinGroupRequest{
 		Group: "g", SessionTimeoutMillis: 600_000, ProtocolType: "test",
 		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: make([]byte, 25_000)}},
@@ -84,6 +86,37 @@ func TestWaitingMembersLeaveMemoryForProducers(t *testing.T) {
 	require.Zero(t, first.ask(join).(*kmsg.JoinGroupResponse).ErrorCode)
 	sendFromMany(t, address, 10, join) // they wait until the first member joins again
 	produceAfterOthers(t, address)
+}
+
+func TestGroupsHaveALimit(t *testing.T) {
+	b := budget.New(1 << 20)
+	b.GroupBytes = 10_000
+	c := dial(t, startWithin(t, b, 1))
+	join := func(group, member string, bytes int) *kmsg.JoinGroupResponse {
+		protocols := []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: make([]byte, bytes)}}
+		q := &kmsg.JoinGroupRequest{Group: group, MemberID: member, SessionTimeoutMillis: 600_000, ProtocolType: "test", Protocols: protocols}
+		return c.ask(q).(*kmsg.JoinGroupResponse)
+	}
+	sync := func(group string, j *kmsg.JoinGroupResponse, bytes int) int16 {
+		own := []kmsg.SyncGroupRequestGroupAssignment{{MemberID: j.MemberID, MemberAssignment: make([]byte, bytes)}}
+		q := &kmsg.SyncGroupRequest{Group: group, Generation: j.Generation, MemberID: j.MemberID, GroupAssignment: own}
+		return c.ask(q).(*kmsg.SyncGroupResponse).ErrorCode
+	}
+
+	long := join("long", "", 9900)
+	require.Zero(t, long.ErrorCode)
+	require.Zero(t, join("long", long.MemberID, 9900).ErrorCode, "a member's metadata counts once")
+	require.EqualValues(t, topics.GroupMaxSizeReached, join("other", "", 2000).ErrorCode)
+	short := join("short", "", 500)
+	require.Zero(t, short.ErrorCode, "ordinary members are always admitted")
+
+	require.Zero(t, sync("long", long, 9900))
+	require.Zero(t, sync("long", long, 9900), "a group's assignments count once")
+	require.EqualValues(t, topics.GroupMaxSizeReached, sync("short", short, 2000))
+
+	c.ask(&kmsg.LeaveGroupRequest{Group: "long", MemberID: long.MemberID})
+	require.Zero(t, join("other", "", 2000).ErrorCode)
+	require.Zero(t, sync("short", short, 2000))
 }
 
 func produceAfterOthers(t *testing.T, address string) topics.Batch {

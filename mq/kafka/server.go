@@ -41,7 +41,9 @@ func (s *Server) Serve(l net.Listener) error {
 	}
 	return s.frontend.Serve(l, frontend.Protocol[*gateway]{
 		Name: "Kafka", Queue: s.Queue, Log: s.Log, ErrClosed: ErrServerClosed,
-		New:   func(g *frontend.Gateway) *gateway { return &gateway{Gateway: g, users: s.Users, address: advertised} },
+		New: func(g *frontend.Gateway) *gateway {
+			return &gateway{Gateway: g, users: s.Users, address: advertised, growsGroup: make(chan struct{}, 1)}
+		},
 		Serve: serve,
 	})
 }
@@ -59,7 +61,8 @@ type gateway struct {
 	users   map[string]string
 	address address
 
-	firstClient    sync.Once   // see awaitUpgrade
-	topicsUpgraded atomic.Bool // see current
-	mayCompact     atomic.Bool // a topic may be compacted; see dueCleanings
+	growsGroup     chan struct{} // has an element during askWithinLimit
+	firstClient    sync.Once     // see awaitUpgrade
+	topicsUpgraded atomic.Bool   // see current
+	mayCompact     atomic.Bool   // a topic may be compacted; see dueCleanings
 }

@@ -35,10 +35,16 @@ type Limits struct {
 	TransactionBytes, IncompleteBytes int
 	// GotBytes is the length of the messages after which an HTTP request gets no more.
 	GotBytes int
+	// GroupBytes is the length of the metadata of all members of Kafka's groups, and also of their assignments.
+	GroupBytes int
 }
 
 // longestMessage includes the properties and any overhead.
 const longestMessage = mq.MaxMessageBytes + 1<<20
+
+// LongRequest is the length from which a request should count until it is answered, and not only until
+// the queue has it. The replicas make several copies of it in that time.
+const LongRequest = 8 << 20
 
 // LimitsFor returns the limits for so many bytes of memory.
 func LimitsFor(memory int64) Limits {
@@ -51,6 +57,7 @@ func LimitsFor(memory int64) Limits {
 		TransactionBytes: min(max(one(4), longestMessage), 256<<20),
 		IncompleteBytes:  min(max(one(4), 2*longestMessage), 256<<20),
 		GotBytes:         min(one(32), 64<<20),
+		GroupBytes:       one(64),
 	}
 }
 

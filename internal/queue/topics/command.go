@@ -65,6 +65,7 @@ var kinds = []kind{
 	26: kindOf[DeleteOffsets](),
 	27: kindOf[DescribeProducers](),
 	28: kindOf[DescribeTransactions](),
+	29: kindOf[MeasureGroups](),
 }
 
 // extendedBit is set in the first byte of a command whose format is extended. Its answer then has that format too.

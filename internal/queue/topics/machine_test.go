@@ -109,7 +109,7 @@ func drawCommand(r *rand.Rand, s *subject) any {
 		Produce{Partition: p, Batch: NewBatch(NoProducer, -1, false, offset, record(r.IntN(9)), record(r.IntN(9)/8*50_000))},
 		Produce{Partition: p, Batch: NewBatch(NoProducer, -1, false, offset, keyed, keyed), Contents: Contents{Timed: true}},
 		PlanCleanings{}, firstCompact(s), DeleteOffsets{who.Group, []Partition{p}}, DescribeProducers{Partition: p},
-		DescribeTransactions{All: true}, DescribeTopics{All: true, Details: true}, Upgrade{},
+		DescribeTransactions{All: true}, MeasureGroups{}, DescribeTopics{All: true, Details: true}, Upgrade{},
 		JoinGroup{Membership{Group: who.Group, Instance: pick("i", "j")}, profile("a"), "consumer", true, yes(), 0},
 	}
 	return all[r.IntN(len(all))]

@@ -1,0 +1,49 @@
+package kafka
+
+import (
+	"quorumlab/internal/queue/budget"
+	"quorumlab/internal/queue/local"
+	"quorumlab/internal/queue/topics"
+	"quorumlab/mq"
+)
+
+// The metadata and the assignments of members stay in memory, and the leader of a group gets all its
+// metadata in one answer. So waiting wouldn't help, and each has a limit. As with the limit of queues,
+// a server checks it against its own replica.
+
+// inspector is a queue with a replica in this process.
+type inspector interface {
+	Inspect(read func(*mq.Machine, local.Status)) error
+}
+
+// measureGroups returns zeros if there is no replica to ask.
+func (g *gateway) measureGroups(q topics.MeasureGroups) (bytes topics.GroupBytes) {
+	if replica, ok := g.Queue.(inspector); ok {
+		command := mq.Encode(mq.Topics{Command: topics.Encode(q)})
+		_ = replica.Inspect(func(m *mq.Machine, _ local.Status) { // after an error, the request fails too
+			bytes, _ = decodeAnswer(q, m.Read(command))
+		})
+	}
+	return bytes
+}
+
+// askWithinLimit is ask for a command that adds bytes to a group. It returns false if they are too many.
+func askWithinLimit[R any](c *connection, command topics.Command[R], sender topics.Membership, added topics.GroupBytes) (result R, ok bool) {
+	if added.Metadata+added.Assignments <= freeRequestBytes {
+		return ask(c, command), true
+	}
+	g := c.gateway
+	g.growsGroup <- struct{}{}
+	defer func() { <-g.growsGroup }()
+	stored := g.measureGroups(topics.MeasureGroups{Except: sender})
+	bytes, things := stored.Metadata+added.Metadata, "bytes in the metadata of members"
+	if added.Assignments > 0 {
+		bytes, things = stored.Assignments+added.Assignments, "bytes in the assignments of members"
+	}
+	if bytes > int64(g.Budget.GroupBytes) {
+		reason := &budget.LimitError{Things: things, Limit: g.Budget.GroupBytes}
+		g.Log.Warn("Kafka: refusing a member", "client", c.conn.RemoteAddr(), "group", sender.Group, "reason", reason)
+		return result, false
+	}
+	return ask(c, command), true
+}
