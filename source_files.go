@@ -390,6 +390,8 @@ import "embed"
 //go:embed scenarios/planted/server/answers-before-keep-alive.patch
 //go:embed scenarios/planted/server/appends-not-synced.patch
 //go:embed scenarios/planted/server/broadcast-written-for-each.patch
+//go:embed scenarios/planted/server/burst-in-one-batch.patch
+//go:embed scenarios/planted/server/burst-outruns-snapshots.patch
 //go:embed scenarios/planted/server/callbacks-before-keep-alive.patch
 //go:embed scenarios/planted/server/cluster-id-not-compared.patch
 //go:embed scenarios/planted/server/cluster-named-by-each-server.patch
@@ -399,7 +401,9 @@ import "embed"
 //go:embed scenarios/planted/server/fetch-not-counted.patch
 //go:embed scenarios/planted/server/foreign-log-accepted.patch
 //go:embed scenarios/planted/server/format-not-raised.patch
+//go:embed scenarios/planted/server/frozen-block-not-saved.patch
 //go:embed scenarios/planted/server/full-disk-called-damage.patch
+//go:embed scenarios/planted/server/groups-without-limit.patch
 //go:embed scenarios/planted/server/histories-not-compared.patch
 //go:embed scenarios/planted/server/history-not-loaded.patch
 //go:embed scenarios/planted/server/join-removes-majority.patch
@@ -409,6 +413,7 @@ import "embed"
 //go:embed scenarios/planted/server/large-retained-ignored.patch
 //go:embed scenarios/planted/server/leader-trusts-its-clock.patch
 //go:embed scenarios/planted/server/leftover-files-accepted.patch
+//go:embed scenarios/planted/server/log-dropped-before-snapshot.patch
 //go:embed scenarios/planted/server/lost-data-unnoticed.patch
 //go:embed scenarios/planted/server/moved-folder-counts.patch
 //go:embed scenarios/planted/server/mqtt-exchange-deleted.patch
@@ -418,6 +423,7 @@ import "embed"
 //go:embed scenarios/planted/server/packet-identifiers-forgotten.patch
 //go:embed scenarios/planted/server/packet-size-overestimated.patch
 //go:embed scenarios/planted/server/pause-not-counted.patch
+//go:embed scenarios/planted/server/paxos-keeps-proposed-requests.patch
 //go:embed scenarios/planted/server/puback-for-refused.patch
 //go:embed scenarios/planted/server/publish-overtakes.patch
 //go:embed scenarios/planted/server/reads-before-keep-alive.patch

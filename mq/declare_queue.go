@@ -211,15 +211,15 @@ func (c Purge) apply(m *Machine) ([]byte, *Error) {
 	return removedAnswer(n), nil
 }
 
-// purge removes the ready messages. It doesn't read frozen segments, which have no others.
+// purge removes the ready messages. It doesn't read segments that have no others.
 func (q *queue) purge() {
 	for _, seg := range q.segments.list {
 		switch {
 		case seg == nil:
-		case seg.slots == nil:
+		case seg.slots == nil || !seg.slots.hasLeased():
 			q.segments.drop(seg)
 		default:
-			for _, msg := range seg.slots.messages() {
+			for msg := range seg.slots.messages() {
 				if msg.state == ready {
 					q.segments.remove(msg.place)
 				}

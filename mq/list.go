@@ -90,7 +90,7 @@ func (m *Machine) Peek(queue string, visit func(Peeked) bool) bool {
 			continue
 		}
 		seg.thaw()
-		for _, msg := range seg.slots.messages() {
+		for msg := range seg.slots.messages() {
 			d := decodeDelivery(&reader{rest: appendDelivery(nil, msg)})
 			if !visit(Peeked{Delivery: d, Leased: msg.state == leased, Holder: msg.consumer}) {
 				return true

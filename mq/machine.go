@@ -34,9 +34,10 @@ type Machine struct {
 	nextPlace uint64
 
 	// Not part of the state:
-	due    time.Duration // nothing expires before this time
-	agenda agenda
-	gained func(queue string) // see Notify; nil if unused
+	due     time.Duration // nothing expires before this time
+	agenda  agenda
+	gained  func(queue string) // see Notify; nil if unused
+	unsaved int                // see Unsaved
 	// observe is the function of Follow, or nil.
 	observe func(Movement)
 	// The bindings to each target, and the number of all bindings.

@@ -76,11 +76,36 @@ func (w *pieceWriter) content(i int, content blob.Span) {
 		w.long, w.ends[i] = append(w.long, content.Blob()), 0
 		return
 	case content.Len() > shortContent:
-		w.inserts, w.inserted = append(w.inserts, insert{len(w.b), content}), w.inserted+content.Len()
+		w.insert(content)
 	default:
 		w.b = content.AppendTo(w.b)
 	}
 	w.ends[i] = len(w.b) + w.inserted
+}
+
+// reuse appends a part of an earlier piece. It doesn't load that from the disk.
+func (w *pieceWriter) reuse(encoded blob.Span, long blob.List) {
+	w.long = append(w.long, long...)
+	if encoded.InMemory() { // pointing to it would keep all earlier pieces
+		w.b = encoded.AppendTo(w.b)
+	} else {
+		w.insert(encoded)
+	}
+}
+
+func (w *pieceWriter) insert(content blob.Span) {
+	w.inserted += content.Len()
+	if last := len(w.inserts) - 1; last >= 0 && w.inserts[last].at == len(w.b) {
+		if both, ok := w.inserts[last].content.Join(content); ok {
+			w.inserts[last].content = both
+			return
+		}
+	}
+	w.inserts = append(w.inserts, insert{len(w.b), content})
+}
+
+func (w *pieceWriter) position() piecePosition {
+	return piecePosition{int32(len(w.b) + w.inserted), int32(len(w.long))}
 }
 
 // finish returns the encoded piece, and begins the next one.
@@ -115,28 +140,41 @@ func (w *pieceWriter) shared(p *piece, i int, content blob.Span) blob.Span {
 // pieceReader decodes a segment. Its contents are parts of the piece.
 type pieceReader struct {
 	reader
-	encoded *blob.Blob
-	long    func(length uint64) *blob.Blob // returns the next long content
+	encoded  blob.Span
+	long     blob.List
+	longRead int
+	restore  func(length uint64) *blob.Blob // if it isn't nil, it returns the next long content
+}
+
+func newPieceReader(encoded blob.Span, long blob.List) *pieceReader {
+	return &pieceReader{reader: reader{rest: encoded.Bytes()}, encoded: encoded, long: long}
 }
 
 func (r *pieceReader) content() blob.Span {
 	length := r.number()
 	if length >= longContent {
-		b := r.long(length)
+		b := r.nextLong(length)
 		return b.Span(0, b.Len())
 	}
 	begin := r.encoded.Len() - len(r.rest)
-	return r.encoded.Span(begin, len(r.next(length)))
+	return r.encoded.Slice(begin, begin+len(r.next(length)))
+}
+
+func (r *pieceReader) nextLong(length uint64) *blob.Blob {
+	if r.restore != nil {
+		return r.restore(length)
+	}
+	r.longRead++
+	return r.long[r.longRead-1]
+}
+
+func (r *pieceReader) position() piecePosition {
+	return piecePosition{int32(r.encoded.Len() - len(r.rest)), int32(r.longRead)}
 }
 
 // read decodes the piece again.
 func (p *piece) read() *pieceReader {
-	long := p.long
-	return &pieceReader{reader: reader{rest: p.encoded.Bytes()}, encoded: p.encoded, long: func(uint64) *blob.Blob {
-		content := long[0]
-		long = long[1:]
-		return content
-	}}
+	return newPieceReader(p.encoded.Span(0, p.encoded.Len()), p.long)
 }
 
 // bodyReader reads what follows the head of a snapshot. After an error, it returns nothing.
@@ -174,7 +212,7 @@ func (r *bodyReader) bytes() []byte {
 func (p *piece) restore(snapshot *bodyReader, length int) *pieceReader {
 	p.encoded = snapshot.next(uint64(length))
 	r := p.read()
-	r.long = func(length uint64) *blob.Blob {
+	r.restore = func(length uint64) *blob.Blob {
 		if !snapshot.behind {
 			p.changed()
 			return blob.New(slices.Clone(r.next(length)))

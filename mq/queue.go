@@ -32,6 +32,7 @@ func (q *queue) getName() string { return q.name }
 
 // store adds a message at the end.
 func (q *queue) store(m *Machine, content message) {
+	m.unsaved++
 	slot := q.segments.put(q.next)
 	place := slot.place
 	*slot = content
@@ -102,7 +103,8 @@ func (q *queue) headPlace() uint64 {
 
 // takeHead returns the oldest ready message and marks it as no longer ready. The
 // message stays in its place.
-func (q *queue) takeHead() *message {
+func (q *queue) takeHead(m *Machine) *message {
+	m.unsaved++
 	msg := q.segments.at(q.headPlace())
 	if len(q.returned) > 0 {
 		q.returned.pop()
@@ -116,7 +118,7 @@ func (q *queue) takeHead() *message {
 
 // lease delivers the oldest ready message to a consumer.
 func (q *queue) lease(m *Machine, consumer ConsumerID, d time.Duration) *message {
-	msg := q.takeHead()
+	msg := q.takeHead(m)
 	q.count(msg)
 	msg.state = leased
 	msg.consumer = consumer
@@ -208,9 +210,9 @@ func (q *queue) trim(m *Machine) {
 		at := q.headExpiry()
 		switch {
 		case at <= m.clock.now:
-			q.giveUp(m, q.takeHead(), ReasonTTL)
+			q.giveUp(m, q.takeHead(m), ReasonTTL)
 		case q.options.Overflow == DropHead && q.exceeds(q.ready, q.bytes):
-			q.giveUp(m, q.takeHead(), ReasonLength)
+			q.giveUp(m, q.takeHead(m), ReasonLength)
 		default:
 			q.dueAt(m, at)
 			return

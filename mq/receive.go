@@ -150,7 +150,7 @@ func (c Receive) deliver(m *Machine, q *queue, bytes int) (answer []byte, full b
 			q.trim(m)
 			continue
 		}
-		msg := q.takeHead()
+		msg := q.takeHead(m)
 		q.count(msg)
 		answer = appendDelivery(answer, msg)
 		q.segments.remove(msg.place)

@@ -124,30 +124,14 @@ func (s *segments) fresh() *segmentSlots {
 // freeze gives up the slots, unless the segment has changed or the queue points to one of
 // its messages, as it does to leased ones. Segments thaw when a message is used.
 func (s *segment) freeze() {
-	if s.slots == nil || s.encoded == nil {
-		return
+	if s.slots != nil && s.encoded != nil && !s.slots.hasLeased() {
+		s.slots = nil
 	}
-	for _, msg := range s.slots.messages() {
-		if msg.state == leased {
-			return
-		}
-	}
-	s.slots = nil
 }
 
 func (s *segment) thaw() {
-	if s.slots != nil {
-		return
-	}
-	r := s.read()
-	s.slots = new(segmentSlots)
-	r.number() // of the segment
-	var key string
-	for range r.number() {
-		i := uint64(r.byte())
-		msg := s.slots.at(i)
-		msg.place = s.number*segmentSize + i
-		msg.decode(r, &key)
+	if s.slots == nil {
+		s.slots = &segmentSlots{stored: findBlocks(s.piece)}
 	}
 }
 
@@ -165,6 +149,7 @@ func (s *segments) remove(place uint64) {
 		return
 	}
 	if len(s.spare) < 2 {
+		seg.slots.stored = nil
 		s.spare = append(s.spare, seg.slots)
 	}
 	s.drop(seg)

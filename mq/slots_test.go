@@ -1,26 +1,141 @@
 package mq_test
 
 import (
+	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/blob"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/mq"
 )
 
-func TestBroadcastNeedsLittleForEachQueue(t *testing.T) {
-	const queues = 500
+// withFanOut returns a service whose exchange x sends messages to the queues 0, 1 and so on.
+func withFanOut(t *testing.T, queues int) *service {
 	s := newService()
 	s.must(t, mq.DeclareExchange{Exchange: "x", Type: mq.Fanout})
 	for i := range queues {
 		s.must(t, mq.DeclareQueue{Queue: fmt.Sprint(i)}, mq.Bind{Exchange: "x", Queue: fmt.Sprint(i)})
 	}
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	published := get(t, s, mq.Publish{Exchange: "x", Messages: [][]byte{make([]byte, 30_000)}})
-	runtime.ReadMemStats(&after)
-	require.EqualValues(t, queues, published.Copies)
-	require.Less(t, (after.TotalAlloc-before.TotalAlloc)/queues, uint64(4<<10))
+	return s
+}
+
+func TestBroadcastNeedsLittleForEachQueue(t *testing.T) {
+	const queues = 500
+	for _, waiting := range []int{0, 250} {
+		s := withFanOut(t, queues)
+		for range waiting {
+			s.must(t, mq.Publish{Exchange: "x", Messages: [][]byte{nil}})
+		}
+		s.SnapshotBlobs()
+		s.SnapshotBlobs() // now the segments are frozen
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		published := get(t, s, mq.Publish{Exchange: "x", Messages: [][]byte{make([]byte, 30_000)}})
+		runtime.ReadMemStats(&after)
+		require.EqualValues(t, queues, published.Copies)
+		require.Less(t, (after.TotalAlloc-before.TotalAlloc)/queues, uint64(4<<10), "%d are waiting", waiting)
+	}
+}
+
+func TestLimitCountsCopies(t *testing.T) {
+	s := withFanOut(t, 10)
+	twenty := mq.Publish{Exchange: "x", Messages: make([][]byte, 2)}
+	var fenced mq.Fenced
+	fenced.Batch.Add(twenty)
+	var b mq.Batch
+	for _, c := range []mq.Command{twenty, mq.Publish{Exchange: "unknown"}, fenced, mq.Purge{Queue: "0"}} {
+		b.Add(c)
+	}
+	before := s.Snapshot()
+	for copies, commands := range map[int]int{1: 1, 20: 1, 21: 3, 40: 3, 41: 4} {
+		require.Len(t, s.Limit(b, copies).Commands(), commands, "%d copies", copies)
+	}
+	require.Equal(t, before, s.Snapshot())
+}
+
+// pieceFile is a file with one piece. Reading it panics once it is removed.
+type pieceFile struct{ content []byte }
+
+func (f *pieceFile) AppendRange(b []byte, offset, length int) []byte {
+	return append(b, f.content[offset:offset+length]...)
+}
+
+// writePieces moves a snapshot to files, and removes those of the last one that it doesn't use.
+func writePieces(snapshot blob.List, last map[blob.File]bool) (files map[blob.File]bool) {
+	for _, piece := range snapshot {
+		if file, _ := piece.Location(); file == nil {
+			piece.MoveTo(&pieceFile{piece.Bytes()}, 0)
+		}
+	}
+	files = make(map[blob.File]bool)
+	snapshot.EachFile(func(f blob.File) { files[f] = true })
+	for f := range last {
+		if !files[f] {
+			f.(*pieceFile).content = nil
+		}
+	}
+	return files
+}
+
+// TestFreezingChangesNothing compares a queue that never takes a snapshot with one that does so often.
+// Some of these are never written, as when the disk has no room.
+func TestFreezingChangesNothing(t *testing.T) {
+	for seed := range testflags.Amount[uint64](5, 100) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		plain, frozen := withFanOut(t, 1), withFanOut(t, 1)
+		both := func(c mq.Command) []byte {
+			want := plain.do(c)
+			require.True(t, bytes.Equal(want, frozen.do(c)), "seed %d: %T", seed, c)
+			return want
+		}
+		both(mq.DeclareQueue{Queue: "1", Options: mq.QueueOptions{MaxPriority: 2, DeadLetters: "0"}})
+		both(mq.Bind{Exchange: "x", Queue: "1"})
+		var files map[blob.File]bool
+		for range 1500 {
+			switch n := random.IntN(100); {
+			case n < 10:
+				files = writePieces(frozen.SnapshotBlobs(), files)
+			case n < 20:
+				frozen.SnapshotBlobs().EachFile(func(blob.File) {})
+			case n < 22:
+				plain.wait(10 * time.Second)
+				frozen.wait(10 * time.Second)
+			default:
+				useQueues(random, both)
+			}
+		}
+		require.True(t, bytes.Equal(plain.Snapshot(), frozen.Snapshot()), "seed %d", seed)
+	}
+}
+
+// useQueues publishes, purges, or receives messages and settles some.
+func useQueues(random *rand.Rand, do func(mq.Command) []byte) {
+	queue := fmt.Sprint(random.IntN(2))
+	switch n := random.IntN(300); {
+	case n == 0:
+		do(mq.Purge{Queue: queue})
+	case n < 250:
+		length := []int{0, 10, 10, 256, 257, 1000, 1000, 32 << 10}[random.IntN(8)]
+		body := bytes.Repeat([]byte{byte(n)}, length)
+		do(mq.Publish{Exchange: "x", Key: queue, Priority: uint8(n % 3), Messages: [][]byte{body}})
+	default:
+		receive := mq.Receive{Queue: queue, Max: 1 + random.IntN(20)}
+		received, _ := receive.Result(do(receive))
+		for _, d := range received.Deliveries {
+			leases := []mq.Lease{d.Lease}
+			endings := []mq.Command{
+				mq.Acknowledge{Queue: queue, Leases: leases},
+				mq.Reject{Queue: queue, Leases: leases},
+				mq.Return{Queue: queue, Leases: leases},
+				mq.Statistics{Queue: queue}, // the lease expires
+			}
+			do(endings[random.IntN(len(endings))])
+		}
+	}
 }

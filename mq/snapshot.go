@@ -32,9 +32,8 @@ func (m *Machine) Snapshot() []byte { return slices.Concat(m.SnapshotPieces()...
 // the same in the next snapshot. Queues are therefore stored in segments of 256 places,
 // and SnapshotPieces encodes only segments that have changed. The pieces
 // share memory with earlier snapshots and with the messages themselves. A message of 32 KiB
-// or more is a piece of its own. On a replica's disk, each piece is a separate file. A
-// segment that has not changed between two snapshots exists only as its piece, until one of
-// its messages is used.
+// or more is a piece of its own. On a replica's disk, each piece is a separate file. After
+// a snapshot, a waiting message exists only in its piece, until it or a neighbour is used.
 //
 // BenchmarkSnapshot compares the pieces with a snapshot in one slice. With
 // BenchmarkConsensusSnapshots, you can see that a long backlog doesn't slow the queue
@@ -59,6 +58,7 @@ func (m *Machine) SnapshotBlobs() blob.List {
 			blobs = blobs.Add(content)
 		}
 	})
+	m.freezeBlocks()
 	head := m.encodeHead()
 	if m.hasLong() {
 		head[0] |= snapshotLong
@@ -123,12 +123,21 @@ func (s *segment) encode(w *pieceWriter) {
 	}
 	w.b = binary.AppendUvarint(w.b, s.number)
 	w.b = binary.AppendUvarint(w.b, uint64(s.live))
-	for i, msg := range s.slots.messages() {
-		msg.encode(w, i)
-	}
-	s.piece = w.finish()
-	for i, msg := range s.slots.messages() {
-		msg.content = w.shared(&s.piece, i, msg.content)
+	s.piece = s.slots.encode(w, s.number*segmentSize)
+}
+
+// freezeBlocks frees the slots that the pieces have made unnecessary. These must be up to date.
+func (m *Machine) freezeBlocks() {
+	m.unsaved = 0
+	for _, q := range m.queues.sorted {
+		if len(q.held) == 0 {
+			q.held = nil
+		}
+		for _, seg := range q.segments.list {
+			if seg != nil && seg.slots != nil && seg.slots.stored != nil {
+				seg.slots.freeze()
+			}
+		}
 	}
 }
 

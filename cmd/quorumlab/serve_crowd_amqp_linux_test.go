@@ -1,20 +1,27 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	amqp091 "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
+
+	"quorumlab/mq"
 )
 
 // rareHeartbeats is for publishers. While TCP stops amqp091-go in a write, it doesn't notice the server's
 // heartbeats, and would close its connection.
 const rareHeartbeats = "?heartbeat=600"
 
-func (c crowd) publishAMQP() {
+func (c crowd) publishAMQP()        { c.publishBodies(longBody) }
+func (c crowd) publishLongestAMQP() { c.publishBodies(mq.MaxMessageBytes) }
+
+func (c crowd) publishBodies(length int) {
 	c.dial().declare("q", nil)
-	message := amqp091.Publishing{Body: randomBytes(longBody)}
+	message := amqp091.Publishing{Body: randomBytes(length)}
 	c.atOnce(func(string) func() error {
 		client := c.dialHost(rareHeartbeats)
 		return func() error {
@@ -45,14 +52,19 @@ func (c crowd) commitAMQP() {
 	})
 }
 
-// fillQueues gives each client a queue with its name and one long message.
-func (c crowd) fillQueues() {
-	client := c.dial()
+// bindQueues gives each client a queue with its name, which is bound to amq.fanout.
+func (c crowd) bindQueues(client amqpClient) {
 	for i := range c.clients {
 		queue := fmt.Sprint("client", i)
 		client.declare(queue, nil)
 		require.NoError(c.t, client.QueueBind(queue, "", "amq.fanout", false, nil))
 	}
+}
+
+// fillQueues gives each client such a queue with one long message.
+func (c crowd) fillQueues() {
+	client := c.dial()
+	c.bindQueues(client)
 	client.send("amq.fanout", "", amqp091.Publishing{Body: randomBytes(longBody)})
 }
 
@@ -77,6 +89,40 @@ func (c crowd) getAMQP() {
 		return func() error {
 			d, _, err := client.Get(queue, true)
 			return checkAnswer(err, "bytes", len(d.Body), longBody)
+		}
+	})
+}
+
+// burstLength is the number of messages that go to each client in a burst.
+const burstLength = 500
+
+// burstToQueues publishes short messages to all clients' queues without waiting. Then all consume without
+// a prefetch, and acknowledge only when the server pauses.
+func (c crowd) burstToQueues() {
+	body := func(i int) string { return fmt.Sprintf("%100d", i) }
+	publisher := c.dialHost(rareHeartbeats)
+	c.bindQueues(publisher)
+	var last *amqp091.DeferredConfirmation
+	for i := range burstLength {
+		var err error
+		last, err = publisher.PublishWithDeferredConfirm("amq.fanout", "", false, false, amqp091.Publishing{Body: []byte(body(i))})
+		require.NoError(c.t, err)
+	}
+	require.True(c.t, last.Wait())
+	c.atOnce(func(queue string) func() error {
+		client := c.dialHost(rareHeartbeats)
+		return func() error {
+			deliveries, err := client.Consume(queue, "", false, false, false, false, nil)
+			for got := 0; got < burstLength && err == nil; {
+				select {
+				case d := <-deliveries:
+					err = checkAnswer(nil, "body", string(d.Body), body(got))
+					got++
+				case <-time.After(2 * time.Second):
+					err = client.Ack(0, true)
+				}
+			}
+			return errors.Join(err, client.Ack(0, true))
 		}
 	})
 }

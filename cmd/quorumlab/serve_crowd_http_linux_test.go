@@ -23,7 +23,7 @@ func (c crowd) askHTTP(method, path, body string, least int64) {
 			}
 			defer response.Body.Close()
 			length, err := io.Copy(io.Discard, response.Body)
-			err = checkAnswer(err, "status", response.StatusCode, http.StatusOK)
+			err = checkAnswer(err, "class of status", response.StatusCode/100*100, http.StatusOK)
 			return checkAnswer(err, "bytes", min(length, least), least)
 		}
 	})
@@ -55,4 +55,12 @@ func (c crowd) listHTTP() {
 func (c crowd) peekTopicHTTP() {
 	c.createTopic(1, c.compressedBatch(1))
 	c.askHTTP(http.MethodGet, "/page/topic?name=t", "", 4<<10)
+}
+
+func (c crowd) importHTTP() {
+	var queues []string
+	for i := range 1000 {
+		queues = append(queues, fmt.Sprintf(`{"name": "%0250d", "vhost": "/", "durable": true, "arguments": {"x-max-length": 5}}`, i))
+	}
+	c.askHTTP(http.MethodPost, "/api/definitions", `{"queues": [`+strings.Join(queues, ",")+`]}`, 0)
 }

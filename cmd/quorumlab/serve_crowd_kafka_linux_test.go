@@ -116,9 +116,12 @@ func (c crowd) askKafka(request func(kafkaSocket) error) {
 	})
 }
 
-func (c crowd) produceKafka() {
+func (c crowd) produceKafka()        { c.produceValues(longBody) }
+func (c crowd) produceLongestKafka() { c.produceValues(15_900_000) }
+
+func (c crowd) produceValues(length int) {
 	c.createTopic(1)
-	batch := plainBatch(randomBytes(longBody))
+	batch := plainBatch(randomBytes(length))
 	c.askKafka(func(k kafkaSocket) error { return k.produce(0, batch) })
 }
 

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/mq/broker"
 )
 
 const (
@@ -31,10 +33,14 @@ var crowds = []struct {
 	run           func(crowd)
 }{
 	{"amqp-publish", 0, 100, crowd.publishAMQP},
+	{"amqp-longest", 0, 20, crowd.publishLongestAMQP},
+	{"amqp-burst", 0, 1000, crowd.burstToQueues},
 	{"amqp-transaction", 0, 100, crowd.commitAMQP},
 	{"amqp-consume", 0, 150, crowd.consumeAMQP},
 	{"amqp-get", 0, 150, crowd.getAMQP},
 	{"mqtt-publish", 0, 100, crowd.publishMQTT},
+	{"mqtt-longest", 0, 20, crowd.publishLongestMQTT},
+	{"mqtt-burst", 0, 1000, crowd.burstToDevices},
 	{"mqtt-broadcast", 0, 500, crowd.broadcastMQTT},
 	{"mqtt-absent-sessions", 0, 2000, crowd.storeForSessions},
 	{"mqtt-retained", 200, 3000, crowd.subscribeToLongRetained},
@@ -43,12 +49,15 @@ var crowds = []struct {
 	{"mqtt-filters", 0, 30, crowd.subscribeToManyFilters},
 	{"mqtt-will", 0, 150, crowd.connectWithWill},
 	{"kafka-produce", 0, 100, crowd.produceKafka},
+	{"kafka-longest", 0, 20, crowd.produceLongestKafka},
 	{"kafka-compressed", 20, 60, crowd.produceCompressed},
 	{"kafka-fetch", 150, 1500, crowd.fetchKafka},
 	{"kafka-fetch-long-batch", 0, 150, crowd.fetchLongBatch},
 	{"kafka-offset-by-time", 0, 100, crowd.findOffsetByTime},
 	{"kafka-metadata", 0, 1000, crowd.listPartitions},
 	{"kafka-many-partitions", 0, 300, crowd.askForManyPartitions},
+	{"kafka-groups", 0, 100, crowd.fillAndDescribeGroups},
+	{"http-import", 0, 30, crowd.importHTTP},
 	{"http-publish", 0, 60, crowd.publishHTTP},
 	{"http-get", 0, 100, crowd.getHTTP},
 	{"http-list", 0, 200, crowd.listHTTP},
@@ -64,30 +73,66 @@ func TestCrowds(t *testing.T) {
 			if kind.slow == 0 {
 				testflags.OnlyNightly(t)
 			}
-			p := startLimited(t)
-			c := crowd{p, testflags.SlowAmount(kind.slow, kind.nightly)}
-			amqp, mqtt, kafka := p.dial(), c.connectMQTT("bystander"), c.dialKafka()
-			peak := p.watchMemory()
-
-			kind.run(c)
-
-			amqp.declare("bystander", nil)
-			assert.NoError(t, mqtt.ask(&packets.Pingreq{}, packets.PINGRESP))
-			assert.NoError(t, kafka.ask(&kmsg.ApiVersionsRequest{}, &kmsg.ApiVersionsResponse{}))
-			assert.NotContains(t, p.output(), "closing")
-			t.Logf("%d clients, at most %d MiB", c.clients, peak()>>20)
-			assert.Positive(t, peak())
-			assert.LessOrEqual(t, peak(), crowdMemory)
+			checkCrowd(t, kind.run, testflags.SlowAmount(kind.slow, kind.nightly), startLimited(t))
 		})
 	}
 }
 
+// TestCrowdsInThreeProcesses has the crowds whose messages or copies go to the other servers.
+func TestCrowdsInThreeProcesses(t *testing.T) {
+	testflags.OnlyNightly(t)
+	replicated := []string{"amqp-longest", "amqp-burst", "amqp-consume", "kafka-groups"}
+	for _, protocol := range broker.Protocols() {
+		for _, kind := range crowds {
+			if !slices.Contains(replicated, kind.name) {
+				continue
+			}
+			t.Run(protocol+"/"+kind.name, func(t *testing.T) {
+				peers := peersFlag(freeAddresses(t, 3))
+				start := func(id string) *serveProcess {
+					return startLimited(t, "--protocol", protocol, "--id", id, "--peers", peers)
+				}
+				checkCrowd(t, kind.run, kind.nightly, start("1"), start("2"), start("3"))
+			})
+		}
+	}
+}
+
+// checkCrowd sends a crowd to the first server. All servers have other clients.
+func checkCrowd(t *testing.T, run func(crowd), clients int, servers ...*serveProcess) {
+	var checks []func()
+	for _, p := range servers {
+		checks = append(checks, watchBystanders(p))
+	}
+	run(crowd{servers[0], clients})
+	for _, check := range checks {
+		check()
+	}
+}
+
+// watchBystanders connects an idle client of each protocol. The result checks them, and the memory so far.
+func watchBystanders(p *serveProcess) (check func()) {
+	t, c := p.t, crowd{serveProcess: p}
+	amqp, mqtt, kafka := p.dial(), c.connectMQTT(fmt.Sprint("bystander", p.pid)), c.dialKafka()
+	peak := p.watchMemory()
+	return func() {
+		amqp.declare("bystander", nil)
+		assert.NoError(t, mqtt.ask(&packets.Pingreq{}, packets.PINGRESP))
+		assert.NoError(t, kafka.ask(&kmsg.ApiVersionsRequest{}, &kmsg.ApiVersionsResponse{}))
+		assert.NotContains(t, p.output(), "closing")
+		t.Logf("at most %d MiB", peak()>>20)
+		assert.Positive(t, peak())
+		assert.LessOrEqual(t, peak(), crowdMemory)
+	}
+}
+
 // startLimited starts a server with crowdMemory, and the ulimit -d for which that would be the default.
-func startLimited(t *testing.T) *serveProcess {
+func startLimited(t *testing.T, arguments ...string) *serveProcess {
 	script := filepath.Join(t.TempDir(), "limited")
 	text := fmt.Appendf(nil, "#!/bin/sh\nulimit -d %d && exec '%s' \"$@\"\n", 2*crowdMemory>>10, currentProgram(t))
 	require.NoError(t, os.WriteFile(script, text, 0o700))
-	return startServe(t, script, "--dir", t.TempDir(), "--memory", fmt.Sprint(crowdMemory>>20, "MiB"))
+	arguments = append(arguments, "--dir", t.TempDir(), "--memory", fmt.Sprint(crowdMemory>>20, "MiB"))
+	return startServe(t, script, arguments...)
 }
 
 func TestThreadsHaveSmallStacksUnderALimit(t *testing.T) {

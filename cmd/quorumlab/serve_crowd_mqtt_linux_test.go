@@ -105,6 +105,41 @@ func (c crowd) publishMQTT() {
 	})
 }
 
+func (c crowd) publishLongestMQTT() {
+	absent := c.connectMQTT("absent")
+	require.NoError(c.t, errors.Join(absent.subscribe(1, "t"), absent.conn.Close()))
+	payload := randomBytes(16<<20 - 1000)
+	c.atOnce(func(name string) func() error {
+		d := c.connectMQTT(name)
+		return func() error { return d.publish("t", payload, false) }
+	})
+}
+
+// burstToDevices publishes short messages without waiting, to devices that never acknowledge.
+func (c crowd) burstToDevices() {
+	payload, publisher := randomBytes(100), c.connectMQTT("publisher")
+	publish := sync.OnceValue(func() error {
+		for i := range burstLength {
+			p := packets.Publish{Topic: "t", Payload: payload, QoS: 1, PacketID: uint16(i + 1)}
+			if _, err := p.WriteTo(publisher.conn); err != nil {
+				return err
+			}
+		}
+		for range burstLength {
+			if _, err := packets.ReadPacket(publisher.in); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	c.atOnce(func(name string) func() error {
+		d := c.connectMQTT(name)
+		require.NoError(c.t, d.subscribe(1, "t"))
+		return func() error { return errors.Join(publish(), d.receive(16, payload)) }
+	})
+	c.await("consumers get fewer messages")
+}
+
 func (c crowd) broadcastMQTT() {
 	payload, publisher := randomBytes(1e6), c.connectMQTT("publisher")
 	publish := sync.OnceValue(func() error { return publisher.publish("t", payload, false) })

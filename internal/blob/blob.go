@@ -113,14 +113,17 @@ func (b *Blob) Load() []byte {
 	return b.data
 }
 
-// eachFile calls do for the files that hold the bytes.
-func (b *Blob) eachFile(do func(File)) {
+// eachFile calls do for the files that hold the bytes from begin to end. It skips the other spans, or
+// blobs that are composed of many parts of each other would take exponential time.
+func (b *Blob) eachFile(begin, end int, do func(File)) {
 	if b.file != nil {
 		do(b.file)
 	}
 	for _, s := range b.spans {
-		if s.blob != nil {
-			s.blob.eachFile(do)
+		if s.blob != nil && begin < s.Len() && end > 0 {
+			s.blob.eachFile(int(s.offset)+max(begin, 0), int(s.offset)+min(end, s.Len()), do)
 		}
+		begin -= s.Len()
+		end -= s.Len()
 	}
 }

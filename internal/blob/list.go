@@ -51,7 +51,7 @@ func (l List) Single() bool { return len(l) == 1 && l[0].file == nil }
 // EachFile calls do for the files that hold the bytes, perhaps several times.
 func (l List) EachFile(do func(File)) {
 	for _, b := range l {
-		b.eachFile(do)
+		b.eachFile(0, b.length, do)
 	}
 }
 

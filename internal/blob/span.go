@@ -26,6 +26,18 @@ func (s Span) Slice(begin, end int) Span {
 	return s.blob.Span(int(s.offset)+begin, end-begin)
 }
 
+// Join returns both spans as one, if the next follows directly in the same blob.
+func (s Span) Join(next Span) (both Span, ok bool) {
+	if s.blob == nil || s.blob != next.blob || s.offset+s.length != next.offset {
+		return Span{}, false
+	}
+	s.length += next.length
+	return s, true
+}
+
+// InMemory reports whether Bytes needs no copy.
+func (s Span) InMemory() bool { return s.blob == nil || s.blob.data != nil }
+
 // AppendTo appends the bytes to dst.
 func (s Span) AppendTo(dst []byte) []byte {
 	if s.blob == nil {

@@ -5,6 +5,7 @@ import (
 
 	"quorumlab/internal/queue/vhost"
 	"quorumlab/mq"
+	"quorumlab/mq/internal/frontend"
 )
 
 // machineTime is a time of the queue's state machine.
@@ -31,6 +32,7 @@ type consumer struct {
 	outstanding int  // number of unsettled messages
 	reserved    int  // number of messages that were asked for under the channel's limit
 	waits       bool // it could take no more messages, and has no turns
+	retries     bool // retry will be called
 	active      bool // between consume-ok and cancel
 	leaving     bool // it asks for no more messages
 	orphaned    bool // its queue has been deleted
@@ -50,6 +52,11 @@ func (x *consumer) reserve(n int) int {
 	case x.noAck:
 		return n
 	}
+	n = min(n, c.gateway.LeaseRoom(x.outstanding))
+	if n == 0 && !x.retries {
+		x.retries = true
+		time.AfterFunc(frontend.LeasePause, x.retry)
+	}
 	if x.limit > 0 {
 		n = min(n, x.limit-x.outstanding)
 	}
@@ -65,6 +72,15 @@ func (x *consumer) reserve(n int) int {
 		ch.reserved += n
 	}
 	return n
+}
+
+// retry looks whether other consumers have made room for leases.
+func (x *consumer) retry() {
+	c := x.channel.connection
+	c.mu.Lock()
+	x.retries = false
+	c.mu.Unlock()
+	x.feed.resume(x)
 }
 
 // unreserve gives back what the consumer has reserved. It returns the consumers that may

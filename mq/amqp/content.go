@@ -1,6 +1,9 @@
 package amqp
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // content is a message that arrives in several frames: method, header and bodies.
 type content struct {
@@ -25,6 +28,14 @@ func (c *content) nextFrame() byte {
 		return frameBody
 	}
 	return frameMethod
+}
+
+// keep returns the body in memory that the next frame doesn't overwrite.
+func (c *content) keep(body []byte) []byte {
+	if c.body != nil {
+		return c.body
+	}
+	return slices.Clone(body)
 }
 
 // errUnexpected is for a frame of another kind than nextFrame.

@@ -146,8 +146,9 @@ func (f *feed) ask(probe bool) {
 		return
 	}
 	f.asked, f.asking = 0, f.asking[:0]
-	for i := 0; i < len(f.turns) && f.asked < mq.MaxBatch; {
-		n := f.turns[i].reserve(mq.MaxBatch - f.asked)
+	most := frontend.MessagesWithin(f.taken)
+	for i := 0; i < len(f.turns) && f.asked < most; {
+		n := f.turns[i].reserve(most - f.asked)
 		if n == 0 {
 			f.pause(i)
 			continue

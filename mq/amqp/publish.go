@@ -33,7 +33,7 @@ func (ch *channel) publish(encoded, body []byte) *exception {
 	}
 	if m.Mandatory {
 		returned := c
-		returned.Messages, returned.Properties = [][]byte{slices.Clone(body)}, slices.Clone(c.Properties)
+		returned.Messages, returned.Properties = [][]byte{ch.content.keep(body)}, slices.Clone(c.Properties)
 		ch.publishing.Add(1)
 		ch.connection.gateway.Submit(c, func(answer []byte, err error) {
 			ch.publishedMandatory(number, returned, answer, err)

@@ -53,6 +53,8 @@ type timedMachine struct {
 	reported bool
 	// answerBytes is the length of the newest answer; see wantsSnapshot.
 	answerBytes int
+	// unsavedBytes is the length of the commands since the last snapshot; see pace.go.
+	unsavedBytes int
 
 	known  bool          // there is an estimate, and all members understand it
 	offset time.Duration // the estimate minus Env.Now
@@ -212,6 +214,7 @@ func (m *timedMachine) Apply(command []byte) []byte {
 	before := m.Now()
 	answer := m.Machine.Apply(command)
 	m.answerBytes = len(answer)
+	m.unsavedBytes += len(command)
 	if m.agreed > 0 && m.Now() >= m.agreed {
 		m.agreed = 0
 		if jump := m.Now() - before; jump > largeJump {

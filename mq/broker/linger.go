@@ -27,6 +27,10 @@ func (m *member) next() {
 	if m.batch != nil {
 		return
 	}
+	m.paused = m.snapshotIsLate() && m.outbox.awaitUrgent()
+	if m.paused {
+		return
+	}
 	least := 1
 	if m.chances > 0 {
 		least = fullBatch

@@ -44,6 +44,7 @@ type member struct {
 
 	due time.Duration // when dueTimer expires, in the time of the state machine
 	linger
+	pace
 	news
 	alarms
 	upgrades
@@ -104,6 +105,7 @@ func (m *member) Start() {
 // startProtocol starts the protocol with what is on the disk. If that fails, the server exits.
 func (m *member) startProtocol() {
 	m.machine.Machine, m.due = mq.New(), 0
+	m.machine.unsavedBytes = 0
 	m.machine.Notify(m.noteGained)
 	m.applied = hashedMachine{queueMachine: m.machine}
 	m.protocol = m.newProtocol(protocolEnv{m.env, m}, &m.applied)
@@ -139,6 +141,7 @@ func (m *member) Receive(from node.ID, message node.Message) {
 			m.protocol.Receive(from, message)
 		}
 	}
+	m.saveMessages()
 	m.observe()
 }
 
@@ -154,6 +157,7 @@ func (m *member) Timeout(t node.Timer) {
 		m.letTimePass()
 	case alarmTimer:
 		m.checkAlarms()
+		m.countLeases()
 		m.askWitnesses()
 	case lingerTimer:
 		m.endTick()
@@ -182,6 +186,7 @@ func (m *member) Synced(sync node.Sync, err error) {
 		m.greet()
 		m.checkAlarms() // the others must know at once that this server isn't new any more
 	}
+	m.saveMessages()
 	m.observe()
 }
 
@@ -222,6 +227,9 @@ func (m *member) observe() {
 	m.recordID()
 	m.observeHistory()
 	m.sendNews()
+	if m.paused && !m.snapshotIsLate() {
+		m.next()
+	}
 	if due, ok := m.machine.Due(); ok && due != m.due && m.leader == m.env.ID() {
 		m.due = due
 		m.env.SetTimer(dueTimer, max(due-m.machine.Now(), time.Millisecond)) // It stays due until a command is applied.
@@ -245,7 +253,7 @@ func (m *member) letTimePass() {
 func (m *member) propose() {
 	m.request.Sequence++
 	m.timeout = answerTimeout
-	m.request.Command = mq.Encode(m.batch.Batch)
+	m.request.Command = m.batch.encode(m.machine.Limit(m.batch.Batch, m.shareCopies()))
 	m.ask()
 }
 
@@ -293,6 +301,7 @@ func (m *member) answered(from node.ID, r rsm.Reply) {
 			m.outbox.addIfEmpty(local.TimePasses, ignore, m.callbacks)
 		}
 	}
+	m.outbox.finish()
 	m.batch, m.request.Command = nil, nil
 	m.env.StopTimer(askTimer)
 	m.next()

@@ -11,7 +11,7 @@ import (
 const (
 	// maxBatchBytes is the length after which a batch takes no more commands.
 	maxBatchBytes = 1 << 20
-	// maxWaitingBytes is how much may wait before Do waits too.
+	// maxWaitingBytes is how much may wait or be under way before Do waits too.
 	maxWaitingBytes = 8 << 20
 )
 
@@ -29,6 +29,7 @@ type outbox struct {
 	space   sync.Cond
 	waiting []*batch // oldest first
 	bytes   int
+	taken   int  // bytes of the batch that is under way
 	idle    bool // the member has asked for a batch and got none
 	wanted  int  // and waits for this many commands
 	closed  bool
@@ -43,7 +44,7 @@ func (o *outbox) add(c mq.Command, done func(answer []byte, err error), calls *l
 	if renews(c) && !o.closed {
 		return o.putFirst(c, done)
 	}
-	for o.bytes >= maxWaitingBytes && !o.closed {
+	for o.bytes+o.taken >= maxWaitingBytes && !o.closed {
 		o.space.Wait()
 	}
 	return o.put(c, done, calls)
@@ -66,8 +67,16 @@ func (o *outbox) putFirst(c mq.Command, done func(answer []byte, err error)) (wa
 
 func (o *outbox) hasUrgent() bool { return len(o.waiting) > 0 && o.waiting[0].urgent }
 
-// putBack returns the commands of a batch that were not applied, because the answers had become too
-// long. They may need many more rounds, so only keep-alives come before them.
+// awaitUrgent reports whether no keep-alive is waiting. Then add reports the next command.
+func (o *outbox) awaitUrgent() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.idle, o.wanted = !o.hasUrgent(), 1
+	return o.idle
+}
+
+// putBack returns the commands of a batch that were not applied, because of long answers or many
+// copies. They may need many more rounds, so only keep-alives come before them.
 func (o *outbox) putBack(rest *batch) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -125,8 +134,16 @@ func (o *outbox) take(least int) (b *batch, waiting int) {
 	}
 	o.waiting = slices.Delete(o.waiting, 0, 1)
 	o.bytes -= b.Size()
-	o.space.Broadcast()
+	o.taken = b.Size()
 	return b, 0
+}
+
+// finish makes space, because the batch that was taken last has its answer.
+func (o *outbox) finish() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.taken = 0
+	o.space.Broadcast()
 }
 
 // has reports whether the oldest batch has so many commands, or will get no more.
@@ -148,6 +165,16 @@ func (o *outbox) close(calls *local.Callbacks) {
 
 // isComplete reports whether a batch takes no more commands of clients.
 func (b *batch) isComplete() bool { return b.urgent || b.Size() >= maxBatchBytes }
+
+// encode returns the request for the first commands. A long batch then shares its memory.
+func (b *batch) encode(first mq.Batch) []byte {
+	encoded := mq.Encode(first)
+	if first.Size() == b.Size() && b.Size() >= maxWaitingBytes {
+		decoded, _ := mq.Decode(slices.Clip(encoded))
+		b.Batch = decoded.(mq.Batch)
+	}
+	return encoded
+}
 
 // answer passes the answers to the callers of the first commands, and removes these. It
 // reports whether some are left.

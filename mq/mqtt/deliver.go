@@ -20,6 +20,7 @@ type deliveries struct {
 	filters filters
 	feeds   map[string]*feed // by queue
 	turns   []*feed          // those that are ready and have no Receive in progress
+	retries bool             // see leaseRoom
 	window  int              // limit of asked, fetched and inFlight together
 	memory  *budget.Fetcher
 

@@ -60,7 +60,8 @@ func (c *connection) wake(f *feed) {
 // fetch asks the feeds for as many messages as the client can take.
 func (c *connection) fetch() {
 	for len(c.turns) > 0 {
-		room := min(c.window-len(c.inFlight)-len(c.fetched)-c.asked, mq.MaxBatch)
+		held := len(c.inFlight) + len(c.fetched) + c.asked
+		room := min(c.window-held, c.leaseRoom(held))
 		if room <= 0 || len(c.fetched) > 0 { // those wait for an acknowledgement, and further ones would too
 			return
 		}
@@ -74,6 +75,7 @@ func (c *connection) fetch() {
 			return
 		}
 		c.turns = c.turns[1:]
+		room = min(room, frontend.MessagesWithin(taken))
 		if f.text != "" {
 			room = min(room, maxShare)
 		}
@@ -103,6 +105,16 @@ func (c *connection) fetch() {
 			}
 		})
 	}
+}
+
+// leaseRoom returns how many more messages the memory allows. If none, fetch is called again later.
+func (c *connection) leaseRoom(held int) int {
+	room := c.gateway.LeaseRoom(held)
+	if room == 0 && !c.retries {
+		c.retries = true
+		time.AfterFunc(frontend.LeasePause, func() { c.inbox.add(func() { c.retries = false }) })
+	}
+	return room
 }
 
 // count adds messages to the connection's account. Any goroutine may call it.

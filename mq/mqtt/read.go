@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/eclipse/paho.golang/packets"
+
+	"quorumlab/internal/queue/budget"
 )
 
 // arrival is a packet that has been read and not yet handled.
@@ -44,7 +46,7 @@ func (c *connection) read(patience time.Duration) {
 		}
 		c.inbox.add(func() {
 			c.handle(a.Packet)
-			c.share.In.Release(a.counted)
+			c.releasePacket(a.length, a.counted)
 			for range places {
 				<-waiting
 			}
@@ -64,6 +66,15 @@ func (c *connection) read(patience time.Duration) {
 			pass(a)
 		}
 	}
+}
+
+// releasePacket gives back the memory of a packet that has been handled.
+func (c *connection) releasePacket(length, counted int) {
+	if length < budget.LongRequest {
+		c.share.In.Release(counted)
+		return
+	}
+	c.then(func(error) { c.share.In.Release(counted) })
 }
 
 // limitReading begins the time in which the client has to send the rest of a packet.

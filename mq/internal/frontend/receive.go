@@ -1,6 +1,9 @@
 package frontend
 
 import (
+	"math"
+	"time"
+
 	"quorumlab/internal/queue/upgrade"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
@@ -19,6 +22,27 @@ func (g *Gateway) AnswerBytes(wanted int) int {
 		return fullAnswer
 	}
 	return max(wanted, g.Budget.FirstAnswer(fullAnswer))
+}
+
+// leaseBytes is about the memory for the lease of a message, in three replicas and a connection.
+const leaseBytes = 1 << 10
+
+// MessagesWithin returns how many messages a server may ask for, if it has taken so many bytes.
+func MessagesWithin(taken int) int { return min(taken/leaseBytes, mq.MaxBatch) }
+
+const (
+	// fewLeases is what each consumer may hold, however many the others do.
+	fewLeases = 16
+	// LeasePause is how long a consumer without LeaseRoom waits before it looks again.
+	LeasePause = time.Second
+)
+
+// LeaseRoom returns how many more messages the memory allows for a consumer that holds some.
+func (g *Gateway) LeaseRoom(held int) int {
+	if q, ok := g.Queue.(interface{ ManyLeases() bool }); ok && q.ManyLeases() {
+		return max(fewLeases-held, 0)
+	}
+	return math.MaxInt
 }
 
 // LimitReceive returns a command that asks only for messages that fit into the bytes that were taken.

@@ -1,0 +1,81 @@
+package broker_test
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/host"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/mq"
+	"quorumlab/mq/broker"
+	"quorumlab/mq/front"
+	"quorumlab/node"
+)
+
+// share is the number of copies in a share of the memory of withFanOut's server.
+const share = 1000
+
+// withFanOut returns a single server whose exchange x sends messages to many queues.
+func withFanOut(t *testing.T, protocol string, queues int) *broker.Server {
+	testflags.OnlySlow(t)
+	l, err := host.Listen("")
+	require.NoError(t, err)
+	peers := map[node.ID]string{1: l.Addr().String()}
+	s, err := broker.Start(broker.Config{ID: 1, Dir: t.TempDir(), Listener: l, Peers: peers, Protocol: protocol, Memory: (share - 1) * 32 * 160})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, s.Stop()) })
+	s.Do(mq.DeclareExchange{Exchange: "x", Type: mq.Fanout}, func([]byte, error) {})
+	for i := range queues {
+		s.Do(mq.DeclareQueue{Queue: fmt.Sprint(i)}, func([]byte, error) {})
+		s.Do(mq.Bind{Exchange: "x", Queue: fmt.Sprint(i)}, func([]byte, error) {})
+	}
+	_, err = front.Ask(s, mq.DescribeProducer{})
+	require.NoError(t, err)
+	return s
+}
+
+func TestBurstWaitsForSnapshots(t *testing.T) {
+	const queues, messages = 500, 50
+	for _, protocol := range broker.Protocols() {
+		s := withFanOut(t, protocol, queues)
+		var answered sync.WaitGroup
+		most := 0
+		answered.Add(messages)
+		require.NoError(t, s.Inspect(func(m *mq.Machine, _ broker.Status) { // so all are in one batch
+			m.Follow(func(mq.Movement) { most = max(most, m.Unsaved()) })
+			for i := range messages {
+				s.Do(mq.Publish{Exchange: "x", Messages: [][]byte{{byte(i)}}}, func([]byte, error) { answered.Done() })
+			}
+		}))
+		answered.Wait()
+		require.Positive(t, most, protocol)
+		require.Less(t, most, 4*share, protocol)
+
+		received, err := front.Ask(s, mq.Receive{Queue: "7", Max: mq.MaxBatch})
+		require.NoError(t, err)
+		require.Len(t, received.Deliveries, messages, protocol)
+		for i, d := range received.Deliveries {
+			require.Equal(t, []byte{byte(i)}, d.Body, protocol)
+		}
+	}
+}
+
+func TestManyLeases(t *testing.T) {
+	const queues = 5
+	s := withFanOut(t, "raft", queues)
+	_, err := front.Ask(s, mq.Publish{Exchange: "x", Messages: make([][]byte, share)})
+	require.NoError(t, err)
+	for i := range queues {
+		require.False(t, s.ManyLeases())
+		_, err = front.Ask(s, mq.Receive{Queue: fmt.Sprint(i), Max: share, Lease: mq.MaxLease})
+		require.NoError(t, err)
+	}
+	require.Eventually(t, s.ManyLeases, time.Minute, time.Millisecond)
+	_, err = front.Ask(s, mq.DeleteQueue{Queue: "0"})
+	require.NoError(t, err)
+	require.Eventually(t, func() bool { return !s.ManyLeases() }, time.Minute, time.Millisecond)
+}
