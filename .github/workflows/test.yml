@@ -7,7 +7,7 @@ on:
 permissions:
   contents: read
 jobs:
-  linux:
+  linux: # in a Debian container on ubuntu-latest
     uses: ./.github/workflows/linux.yml
   test:
     strategy:
