@@ -389,6 +389,7 @@ import "embed"
 //go:embed scenarios/planted/results.md
 //go:embed scenarios/planted/server/answers-before-keep-alive.patch
 //go:embed scenarios/planted/server/appends-not-synced.patch
+//go:embed scenarios/planted/server/batch-never-fills.patch
 //go:embed scenarios/planted/server/broadcast-written-for-each.patch
 //go:embed scenarios/planted/server/burst-in-one-batch.patch
 //go:embed scenarios/planted/server/burst-outruns-snapshots.patch
@@ -412,6 +413,7 @@ import "embed"
 //go:embed scenarios/planted/server/kafka-offsets-outside-transaction.patch
 //go:embed scenarios/planted/server/large-retained-ignored.patch
 //go:embed scenarios/planted/server/leader-trusts-its-clock.patch
+//go:embed scenarios/planted/server/leases-without-limit.patch
 //go:embed scenarios/planted/server/leftover-files-accepted.patch
 //go:embed scenarios/planted/server/log-dropped-before-snapshot.patch
 //go:embed scenarios/planted/server/lost-data-unnoticed.patch

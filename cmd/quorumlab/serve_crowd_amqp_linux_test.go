@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	amqp091 "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
@@ -97,7 +96,7 @@ func (c crowd) getAMQP() {
 const burstLength = 500
 
 // burstToQueues publishes short messages to all clients' queues without waiting. Then all consume without
-// a prefetch, and acknowledge only when the server pauses.
+// a prefetch, and acknowledge only when they have all.
 func (c crowd) burstToQueues() {
 	body := func(i int) string { return fmt.Sprintf("%100d", i) }
 	publisher := c.dialHost(rareHeartbeats)
@@ -113,14 +112,8 @@ func (c crowd) burstToQueues() {
 		client := c.dialHost(rareHeartbeats)
 		return func() error {
 			deliveries, err := client.Consume(queue, "", false, false, false, false, nil)
-			for got := 0; got < burstLength && err == nil; {
-				select {
-				case d := <-deliveries:
-					err = checkAnswer(nil, "body", string(d.Body), body(got))
-					got++
-				case <-time.After(2 * time.Second):
-					err = client.Ack(0, true)
-				}
+			for i := 0; i < burstLength && err == nil; i++ {
+				err = checkAnswer(nil, "body", string((<-deliveries).Body), body(i))
 			}
 			return errors.Join(err, client.Ack(0, true))
 		}

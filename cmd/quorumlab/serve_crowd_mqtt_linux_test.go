@@ -135,7 +135,7 @@ func (c crowd) burstToDevices() {
 	c.atOnce(func(name string) func() error {
 		d := c.connectMQTT(name)
 		require.NoError(c.t, d.subscribe(1, "t"))
-		return func() error { return errors.Join(publish(), d.receive(16, payload)) }
+		return func() error { return errors.Join(publish(), d.receive(4, payload)) }
 	})
 	c.await("consumers get fewer messages")
 }

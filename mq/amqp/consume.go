@@ -151,6 +151,9 @@ func (ch *channel) get(m basicGet) *exception {
 	if e != nil {
 		return e
 	}
+	if !m.NoAck && ch.holdsTooMany() { // it can't wait, because its acknowledgements would come behind it
+		return refuse(preconditionFailed, "the server has too many unacknowledged messages; acknowledge yours before basic.get, or raise --memory")
+	}
 	if name != ch.lastGet { // a message that has to go back would count as delivered
 		if _, e := ch.inspectForGet(name); e != nil {
 			return e
@@ -162,6 +165,15 @@ func (ch *channel) get(m basicGet) *exception {
 		wanted, e = ch.tryGet(name, m.NoAck, wanted)
 	}
 	return e
+}
+
+// holdsTooMany reports whether the memory allows no more unsettled messages for the channel.
+func (ch *channel) holdsTooMany() bool {
+	c := ch.connection
+	_, tooMany := c.gateway.LeasePressure()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return tooMany && len(ch.unsettled.list)-ch.unsettled.settled >= frontend.FewLeases
 }
 
 // tryGet answers basic.get, unless the message needs more memory. It then returns how much.

@@ -17,6 +17,7 @@ type consumer struct {
 	tag       string
 	id        mq.ConsumerID
 	feed      *feed
+	leases    *frontend.Leases
 	noAck     bool  // messages count as acknowledged when they are sent
 	quorum    bool  // its queue is a quorum queue, which ignores the channel's limit
 	priority  int64 // it gets messages before the consumers with a lower one
@@ -32,7 +33,6 @@ type consumer struct {
 	outstanding int  // number of unsettled messages
 	reserved    int  // number of messages that were asked for under the channel's limit
 	waits       bool // it could take no more messages, and has no turns
-	retries     bool // retry will be called
 	active      bool // between consume-ok and cancel
 	leaving     bool // it asks for no more messages
 	orphaned    bool // its queue has been deleted
@@ -52,16 +52,14 @@ func (x *consumer) reserve(n int) int {
 	case x.noAck:
 		return n
 	}
-	n = min(n, c.gateway.LeaseRoom(x.outstanding))
-	if n == 0 && !x.retries {
-		x.retries = true
-		time.AfterFunc(frontend.LeasePause, x.retry)
-	}
 	if x.limit > 0 {
 		n = min(n, x.limit-x.outstanding)
 	}
 	if x.sharesLimit() {
 		n = min(n, ch.limit-ch.outstanding-ch.reserved)
+	}
+	if n > 0 {
+		n = min(n, x.leases.Room(x.outstanding))
 	}
 	if n <= 0 {
 		x.waits = true
@@ -72,15 +70,6 @@ func (x *consumer) reserve(n int) int {
 		ch.reserved += n
 	}
 	return n
-}
-
-// retry looks whether other consumers have made room for leases.
-func (x *consumer) retry() {
-	c := x.channel.connection
-	c.mu.Lock()
-	x.retries = false
-	c.mu.Unlock()
-	x.feed.resume(x)
 }
 
 // unreserve gives back what the consumer has reserved. It returns the consumers that may

@@ -53,6 +53,7 @@ func (g *gateway) add(x *consumer, queue string, single bool) {
 		})
 		g.feeds[queue] = f
 	}
+	x.leases = g.NewLeases(func() { f.resume(x) })
 	f.mu.Lock()
 	f.consumers = append(f.consumers, x)
 	f.single = single
@@ -94,6 +95,7 @@ func (f *feed) remove(x *consumer) {
 	}
 	f.mu.Unlock()
 	g.mu.Unlock()
+	x.leases.Close()
 	if known {
 		g.Submit(mq.Unsubscribe{Queue: f.queue, Consumer: x.id}, nil)
 	}
@@ -146,7 +148,7 @@ func (f *feed) ask(probe bool) {
 		return
 	}
 	f.asked, f.asking = 0, f.asking[:0]
-	most := frontend.MessagesWithin(f.taken)
+	most := f.gateway.MessagesWithin(f.taken)
 	for i := 0; i < len(f.turns) && f.asked < most; {
 		n := f.turns[i].reserve(most - f.asked)
 		if n == 0 {

@@ -68,6 +68,7 @@ func (ch *channel) finish(taken []delivery, how settlement) {
 func (ch *channel) relieve(taken []delivery) []*consumer {
 	for _, d := range taken {
 		if d.consumer != nil {
+			d.consumer.leases.EndTurn()
 			d.consumer.outstanding--
 			ch.outstanding--
 		}

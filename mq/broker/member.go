@@ -253,7 +253,7 @@ func (m *member) letTimePass() {
 func (m *member) propose() {
 	m.request.Sequence++
 	m.timeout = answerTimeout
-	m.request.Command = m.batch.encode(m.machine.Limit(m.batch.Batch, m.shareCopies()))
+	m.request.Command = m.batch.encode(m.machine.Limit(m.batch.Batch, m.config.shareCopies()))
 	m.ask()
 }
 

@@ -13,6 +13,8 @@ const (
 	maxBatchBytes = 1 << 20
 	// maxWaitingBytes is how much may wait or be under way before Do waits too.
 	maxWaitingBytes = 8 << 20
+	// minWaitingCommands is how many commands may wait, however little memory there is.
+	minWaitingCommands = 2000
 )
 
 // batch is a log entry with the commands of several callers.
@@ -33,6 +35,9 @@ type outbox struct {
 	idle    bool // the member has asked for a batch and got none
 	wanted  int  // and waits for this many commands
 	closed  bool
+
+	// maxCommands also limits what waits, because the callback of a short command is far larger than it.
+	maxCommands int
 }
 
 func (o *outbox) init() { o.space.L, o.idle = &o.mu, true }
@@ -44,10 +49,18 @@ func (o *outbox) add(c mq.Command, done func(answer []byte, err error), calls *l
 	if renews(c) && !o.closed {
 		return o.putFirst(c, done)
 	}
-	for o.bytes+o.taken >= maxWaitingBytes && !o.closed {
+	for o.isFull() && !o.closed {
 		o.space.Wait()
 	}
 	return o.put(c, done, calls)
+}
+
+func (o *outbox) isFull() bool {
+	commands := 0
+	for _, b := range o.waiting {
+		commands += len(b.done)
+	}
+	return o.bytes+o.taken >= maxWaitingBytes || commands >= max(o.maxCommands, minWaitingCommands)
 }
 
 // renews reports whether a command only says that a gateway is still alive. It may overtake
@@ -135,6 +148,7 @@ func (o *outbox) take(least int) (b *batch, waiting int) {
 	o.waiting = slices.Delete(o.waiting, 0, 1)
 	o.bytes -= b.Size()
 	o.taken = b.Size()
+	o.space.Broadcast()
 	return b, 0
 }
 

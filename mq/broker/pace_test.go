@@ -64,18 +64,25 @@ func TestBurstWaitsForSnapshots(t *testing.T) {
 	}
 }
 
-func TestManyLeases(t *testing.T) {
-	const queues = 5
+func TestLeasePressure(t *testing.T) {
+	const queues = 9
 	s := withFanOut(t, "raft", queues)
+	await := func(leasedShares int) {
+		require.Eventually(t, func() bool {
+			many, tooMany := s.LeasePressure()
+			return many == (leasedShares > 4) && tooMany == (leasedShares > 8)
+		}, time.Minute, time.Millisecond, "%d shares", leasedShares)
+	}
 	_, err := front.Ask(s, mq.Publish{Exchange: "x", Messages: make([][]byte, share)})
 	require.NoError(t, err)
 	for i := range queues {
-		require.False(t, s.ManyLeases())
 		_, err = front.Ask(s, mq.Receive{Queue: fmt.Sprint(i), Max: share, Lease: mq.MaxLease})
 		require.NoError(t, err)
+		await(i + 1)
 	}
-	require.Eventually(t, s.ManyLeases, time.Minute, time.Millisecond)
-	_, err = front.Ask(s, mq.DeleteQueue{Queue: "0"})
-	require.NoError(t, err)
-	require.Eventually(t, func() bool { return !s.ManyLeases() }, time.Minute, time.Millisecond)
+	for i := range queues {
+		_, err = front.Ask(s, mq.DeleteQueue{Queue: fmt.Sprint(i)})
+		require.NoError(t, err)
+		await(queues - i - 1)
+	}
 }

@@ -69,6 +69,7 @@ var ErrStopped = errors.New("the server has stopped")
 func Start(c Config) (*Server, error) {
 	s := &Server{reading: make(chan struct{}, 1)}
 	s.outbox.init()
+	s.outbox.maxCommands = c.shareCopies() / 2
 	protocol, err := newProtocol(c)
 	if err != nil {
 		return nil, errors.Join(err, c.Listener.Close())

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"quorumlab/internal/queue/budget"
 	"quorumlab/internal/queue/local"
 	"quorumlab/internal/queue/topics"
 	"quorumlab/mq"
@@ -35,14 +34,15 @@ func askWithinLimit[R any](c *connection, command topics.Command[R], sender topi
 	g := c.gateway
 	g.growsGroup <- struct{}{}
 	defer func() { <-g.growsGroup }()
-	stored := g.measureGroups(topics.MeasureGroups{Except: sender})
-	bytes, things := stored.Metadata+added.Metadata, "bytes in the metadata of members"
+	all := g.measureGroups(topics.MeasureGroups{})
+	others := g.measureGroups(topics.MeasureGroups{Except: sender})
+	before, after := all.Metadata, others.Metadata+added.Metadata
 	if added.Assignments > 0 {
-		bytes, things = stored.Assignments+added.Assignments, "bytes in the assignments of members"
+		before, after = all.Assignments, others.Assignments+added.Assignments
 	}
-	if bytes > int64(g.Budget.GroupBytes) {
-		reason := &budget.LimitError{Things: things, Limit: g.Budget.GroupBytes}
-		g.Log.Warn("Kafka: refusing a member", "client", c.conn.RemoteAddr(), "group", sender.Group, "reason", reason)
+	if after > max(before, int64(g.Budget.GroupBytes)) {
+		g.Log.Warn("Kafka: refusing a member, because the groups have too many bytes of metadata or assignments; raise --memory",
+			"client", c.conn.RemoteAddr(), "group", sender.Group, "limit", g.Budget.GroupBytes)
 		return result, false
 	}
 	return ask(c, command), true

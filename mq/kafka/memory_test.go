@@ -109,6 +109,7 @@ func TestGroupsHaveALimit(t *testing.T) {
 	require.EqualValues(t, topics.GroupMaxSizeReached, join("other", "", 2000).ErrorCode)
 	short := join("short", "", 500)
 	require.Zero(t, short.ErrorCode, "ordinary members are always admitted")
+	require.Zero(t, join("long", long.MemberID, 9900).ErrorCode, "above the limit, a member keeps what it has")
 
 	require.Zero(t, sync("long", long, 9900))
 	require.Zero(t, sync("long", long, 9900), "a group's assignments count once")

@@ -8,6 +8,7 @@ import (
 
 	"quorumlab/internal/queue/budget"
 	"quorumlab/mq"
+	"quorumlab/mq/internal/frontend"
 )
 
 // maxInFlight limits the messages that a client has not acknowledged, if it doesn't set a
@@ -20,8 +21,8 @@ type deliveries struct {
 	filters filters
 	feeds   map[string]*feed // by queue
 	turns   []*feed          // those that are ready and have no Receive in progress
-	retries bool             // see leaseRoom
-	window  int              // limit of asked, fetched and inFlight together
+	leases  *frontend.Leases
+	window  int // limit of asked, fetched and inFlight together
 	memory  *budget.Fetcher
 
 	asked    int
@@ -203,6 +204,7 @@ func (c *connection) confirmed(id uint16, qos byte) {
 	case d.QoS != qos:
 		c.end(packets.DisconnectProtocolError)
 	default:
+		c.leases.EndTurn()
 		c.settle(d.feed, d.lease)
 		c.dropCopy(d)
 		delete(c.inFlight, id)
@@ -243,6 +245,7 @@ func (c *connection) received(id uint16, reason byte) {
 // completed handles the last acknowledgement of a message with QoS 2.
 func (c *connection) completed(id uint16) {
 	if d := c.inFlight[id]; d != nil && d.released {
+		c.leases.EndTurn()
 		c.do(c.update(change{Released: map[uint16]*uint64{id: nil}}))
 		delete(c.inFlight, id)
 	}

@@ -61,8 +61,11 @@ func (c *connection) wake(f *feed) {
 func (c *connection) fetch() {
 	for len(c.turns) > 0 {
 		held := len(c.inFlight) + len(c.fetched) + c.asked
-		room := min(c.window-held, c.leaseRoom(held))
-		if room <= 0 || len(c.fetched) > 0 { // those wait for an acknowledgement, and further ones would too
+		if held >= c.window || len(c.fetched) > 0 { // those wait for an acknowledgement, and further ones would too
+			return
+		}
+		room := min(c.window-held, c.leases.Room(held))
+		if room == 0 {
 			return
 		}
 		f := c.turns[0]
@@ -75,7 +78,7 @@ func (c *connection) fetch() {
 			return
 		}
 		c.turns = c.turns[1:]
-		room = min(room, frontend.MessagesWithin(taken))
+		room = min(room, c.gateway.MessagesWithin(taken))
 		if f.text != "" {
 			room = min(room, maxShare)
 		}
@@ -105,16 +108,6 @@ func (c *connection) fetch() {
 			}
 		})
 	}
-}
-
-// leaseRoom returns how many more messages the memory allows. If none, fetch is called again later.
-func (c *connection) leaseRoom(held int) int {
-	room := c.gateway.LeaseRoom(held)
-	if room == 0 && !c.retries {
-		c.retries = true
-		time.AfterFunc(frontend.LeasePause, func() { c.inbox.add(func() { c.retries = false }) })
-	}
-	return room
 }
 
 // count adds messages to the connection's account. Any goroutine may call it.
@@ -199,6 +192,7 @@ func (c *connection) endLeases(leases []mq.Lease, command func([]mq.Lease) mq.Co
 func (c *connection) startDeliveries(receiveMaximum uint16) {
 	c.window = min(maxInFlight, int(receiveMaximum))
 	c.memory = c.share.NewFetcher(c.share.Out, func() { signal(c.inbox.wake) })
+	c.leases = c.gateway.NewLeases(func() { signal(c.inbox.wake) })
 	c.feeds = make(map[string]*feed)
 	c.inFlight = make(map[uint16]*delivery)
 	c.settled = make(map[string][]mq.Lease)
@@ -220,6 +214,7 @@ func (c *connection) startDeliveries(receiveMaximum uint16) {
 
 // stopDeliveries returns every message that the client has not acknowledged.
 func (c *connection) stopDeliveries() {
+	c.leases.Close()
 	c.acknowledge()
 	leases := make(map[string][]mq.Lease)
 	for _, d := range c.inFlight {

@@ -17,6 +17,11 @@ func (b *Budget) FirstAnswer(longest int) int {
 	return min(longest, shortAnswer)
 }
 
+// ConnectionShare returns the part of the reserve for deliveries that each current connection could have.
+func (b *Budget) ConnectionShare() int {
+	return int(min(b.outgoing.reserve/max(b.connections.Load(), 1), longestMessage))
+}
+
 // Fetcher takes the memory for answers, for a goroutine that must not wait.
 type Fetcher struct {
 	account *Account

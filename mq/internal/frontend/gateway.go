@@ -40,6 +40,7 @@ type Gateway struct {
 	consumers  atomic.Uint32
 	registered sync.WaitGroup
 	quotas     quotas
+	turns      turns
 
 	mu          sync.Mutex
 	connections map[Connection]uint64 // with the number of their arrival

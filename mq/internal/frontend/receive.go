@@ -1,9 +1,6 @@
 package frontend
 
 import (
-	"math"
-	"time"
-
 	"quorumlab/internal/queue/upgrade"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
@@ -28,21 +25,13 @@ func (g *Gateway) AnswerBytes(wanted int) int {
 const leaseBytes = 1 << 10
 
 // MessagesWithin returns how many messages a server may ask for, if it has taken so many bytes.
-func MessagesWithin(taken int) int { return min(taken/leaseBytes, mq.MaxBatch) }
-
-const (
-	// fewLeases is what each consumer may hold, however many the others do.
-	fewLeases = 16
-	// LeasePause is how long a consumer without LeaseRoom waits before it looks again.
-	LeasePause = time.Second
-)
-
-// LeaseRoom returns how many more messages the memory allows for a consumer that holds some.
-func (g *Gateway) LeaseRoom(held int) int {
-	if q, ok := g.Queue.(interface{ ManyLeases() bool }); ok && q.ManyLeases() {
-		return max(fewLeases-held, 0)
+func (g *Gateway) MessagesWithin(taken int) int {
+	if taken >= fullAnswer {
+		return mq.MaxBatch
 	}
-	return math.MaxInt
+	// Many consumers are asking, and their connections need memory too.
+	bytes := min(taken, g.Budget.ConnectionShare())
+	return min(max(bytes/leaseBytes, 1), mq.MaxBatch)
 }
 
 // LimitReceive returns a command that asks only for messages that fit into the bytes that were taken.
