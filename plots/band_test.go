@@ -83,7 +83,7 @@ func TestNoLabelCollides(t *testing.T) {
 			names[i] = inLane[bar.lane]
 			require.NotEmpty(t, names[i])
 		}
-		text := func(b bar) stretch { return stretch{b.text, b.text + laneText.Width(b.label)} }
+		text := func(b bar) stretch { return stretch{b.text, b.text + b.scale*laneText.Width(b.label)} }
 		for i, a := range bars {
 			if a.label != "" {
 				require.GreaterOrEqual(t, text(a).left, canvas.Min.X)
