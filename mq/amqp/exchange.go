@@ -15,7 +15,7 @@ var exchangeTypes = map[string]mq.ExchangeType{"direct": mq.Direct, "fanout": mq
 
 func (g *gateway) Prepare() error {
 	for _, x := range vhost.Default.Exchanges() {
-		g.Submit(x, nil)
+		g.Do(x, func([]byte, error) {}) // not Submit: Shutdown may already wait for what is pending
 	}
 	return nil
 }
