@@ -211,7 +211,7 @@ func (c Purge) apply(m *Machine) ([]byte, *Error) {
 	return removedAnswer(n), nil
 }
 
-// purge removes the ready messages. It doesn't read segments that have no others.
+// purge removes the ready messages. It drops a segment without leases whole, so that it needn't read it.
 func (q *queue) purge() {
 	for _, seg := range q.segments.list {
 		switch {

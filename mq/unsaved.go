@@ -1,7 +1,7 @@
 package mq
 
 // A short command can need much memory, because each copy of a message has a slot until the next
-// snapshot. Servers pace such commands with these methods. Like List, they are no commands.
+// snapshot. Servers pace such commands with these methods. They read one replica, as List does.
 
 // Unsaved returns how often a message was stored, delivered or given up since the last snapshot.
 func (m *Machine) Unsaved() int { return m.unsaved }
@@ -14,8 +14,8 @@ func (m *Machine) Leased() (count int) {
 	return count
 }
 
-// Limit returns the first commands of a batch, up to the one with which they would publish so many
-// copies of messages.
+// Limit returns the first commands of a batch, and stops once they would publish the given number of
+// copies. A message that goes to ten queues counts as ten copies.
 func (m *Machine) Limit(b Batch, copies int) Batch {
 	rest := b.commands
 	for len(rest) > 0 && copies > 0 {

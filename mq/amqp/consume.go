@@ -151,7 +151,7 @@ func (ch *channel) get(m basicGet) *exception {
 	if e != nil {
 		return e
 	}
-	if !m.NoAck && ch.holdsTooMany() { // it can't wait, because its acknowledgements would come behind it
+	if !m.NoAck && ch.holdsTooMany() { // waiting would also hold up the client's acknowledgements
 		return refuse(preconditionFailed, "the server has too many unacknowledged messages; acknowledge yours before basic.get, or raise --memory")
 	}
 	if name != ch.lastGet { // a message that has to go back would count as delivered

@@ -35,7 +35,7 @@ type Limits struct {
 	TransactionBytes, IncompleteBytes int
 	// GotBytes is the length of the messages after which an HTTP request gets no more.
 	GotBytes int
-	// GroupBytes is the length of the metadata of all members of Kafka's groups, and also of their assignments.
+	// GroupBytes limits the metadata of all members of Kafka's groups. Their assignments have the same limit.
 	GroupBytes int
 }
 
