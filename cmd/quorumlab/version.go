@@ -7,7 +7,7 @@ import (
 )
 
 // release is the number of the next release, or of this one without -dev. DEVELOPMENT.md lists them.
-const release = "0.5-dev"
+const release = "0.6-dev"
 
 // version describes this program: its release, the commit or the version of the module if one is
 // known, and the Go release.
