@@ -29,6 +29,8 @@ const (
 	release03 = released + "/0.3"
 	// release04 has files that release 0.4 wrote.
 	release04 = released + "/0.4"
+	// release05 has files that release 0.5 wrote.
+	release05 = released + "/0.5"
 )
 
 // releasedFiles returns the files in some folders that match a pattern.
@@ -94,10 +96,9 @@ func TestNamesAreKept(t *testing.T) {
 }
 
 // TestReleasedReplays: a replay keeps its configuration, faults and random numbers, whatever later
-// swarms draw. The protocol backup never changes, so its runs must be exactly the same. So must those
-// of the newest release, which notices a change of what its settings mean.
+// swarms draw. The protocol backup never changes, so its runs must be exactly the same.
 func TestReleasedReplays(t *testing.T) {
-	for _, path := range releasedFiles(t, "*-[rs]*.json", released, release03, release04) { // replay and shrunk
+	for _, path := range releasedFiles(t, "*-[rs]*.json", released, release03, release04, release05) { // replay and shrunk
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			text, err := os.ReadFile(path)
 			require.NoError(t, err)
@@ -116,7 +117,7 @@ func TestReleasedReplays(t *testing.T) {
 					assert.Equal(t, value, summary["config"].(map[string]any)[field], field)
 				}
 			}
-			if file["protocol"] == "backup" || filepath.Dir(path) == filepath.Clean(release04) {
+			if file["protocol"] == "backup" {
 				assert.Equal(t, file["fingerprint"], summary["fingerprint"], "the run is another one: has a change of the simulator, of a client or of a swarm altered what old files draw?")
 			}
 			if failure, failed := file["failure"].(map[string]any); failed {
@@ -255,12 +256,15 @@ func TestReleasedResultsOfVersion2(t *testing.T) {
 // TestReleasedTraces: a saved trace is a test, so it must keep its results.
 func TestReleasedTraces(t *testing.T) {
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos, trace.Synod} {
-		text, err := os.ReadFile(filepath.Join(released, p.Name+".trace"))
-		require.NoError(t, err)
-		script, err := trace.Parse(string(text))
-		require.NoError(t, err)
-		require.NoError(t, script.Run(trace.New(p)))
-		assert.Equal(t, string(text), script.String())
+		for _, path := range releasedFiles(t, p.Name+"*.trace", released, release05+"/traces") {
+			t.Run(filepath.Base(path), func(t *testing.T) {
+				text := textOf(t, path)
+				script, err := trace.Parse(text)
+				require.NoError(t, err)
+				require.NoError(t, script.Run(trace.New(p)))
+				assert.Equal(t, text, script.String())
+			})
+		}
 	}
 }
 
@@ -284,6 +288,9 @@ func TestReleasedLinks(t *testing.T) {
 		require.NoError(t, err)
 		var got any
 		require.NoError(t, json.Unmarshal(frozen, &got))
+		if mayChangeTiming(p.Name) {
+			delete(want.(map[string]any), "fingerprint")
+		}
 		requireFields(t, want, got, text+" ")
 	}
 }

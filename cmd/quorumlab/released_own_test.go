@@ -1,0 +1,47 @@
+package main
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/examples/naive"
+	"quorumlab/lab"
+	"quorumlab/node"
+	"quorumlab/rsm"
+)
+
+// This file repeats runs of a user's own protocol. Its code is the same as in release 0.5, so the
+// runs must keep their fingerprints.
+
+var naiveProtocol = lab.Protocol{
+	Name: "server", // as lab.Test calls the Server of a scenario
+	Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
+		return func(env node.Env) node.Handler { return naive.New(env, servers, machine()) }
+	},
+}
+
+// TestReleasedOwnRunsFromReplays has both terms. Invariants are off in these runs, because they would
+// end most of them before the clients react to a fault.
+func TestReleasedOwnRunsFromReplays(t *testing.T) {
+	forReleasedRuns(t, "own/runs.jsonl", func(t *testing.T, want releasedRun, replay lab.Replay) {
+		s, err := lab.ByName(replay.Scenario)
+		require.NoError(t, err)
+		requireReleasedRun(t, want, replay.Run(s, naiveProtocol))
+	})
+}
+
+// TestReleasedOwnFailure replays the files that the test of examples/naive wrote with -artifacts.
+func TestReleasedOwnFailure(t *testing.T) {
+	for _, path := range releasedFiles(t, "*.json", release05+"/own") {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			replay, err := lab.ReadReplayFile(path)
+			require.NoError(t, err)
+			got := replay.Run(lab.Scenario{Name: replay.Scenario}, naiveProtocol)
+			require.Equal(t, "violation", got.Verdict.String())
+			requireReleasedReplay(t, json.RawMessage(textOf(t, path)), got)
+		})
+	}
+}

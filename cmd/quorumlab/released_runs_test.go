@@ -1,0 +1,105 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/lab"
+	"quorumlab/play"
+)
+
+// This file repeats runs of release 0.5 with both terms, from their links and from their replays.
+
+// releasedRun is what a release recorded about a run.
+type releasedRun struct {
+	Link    string          `json:"link,omitempty"`
+	Verdict string          `json:"verdict"`
+	Options map[string]any  `json:"options"` // the fields of lab.Settings
+	World   any             `json:"world"`
+	Replay  json.RawMessage `json:"replay"` // the text of its replay file
+}
+
+func TestReleasedRunsFromLinks(t *testing.T) {
+	forReleasedRuns(t, "runs.jsonl", func(t *testing.T, want releasedRun, _ lab.Replay) {
+		link, err := play.ParseLink(want.Link)
+		require.NoError(t, err)
+		s, p, err := link.Setting()
+		require.NoError(t, err)
+		requireReleasedRun(t, want, lab.Run(s, p, link.Seed))
+	})
+}
+
+func TestReleasedRunsFromReplays(t *testing.T) {
+	forReleasedRuns(t, "runs.jsonl", func(t *testing.T, want releasedRun, replay lab.Replay) {
+		s, err := lab.ByName(replay.Scenario)
+		require.NoError(t, err)
+		p, err := lab.ProtocolByName(replay.Protocol)
+		require.NoError(t, err)
+		requireReleasedRun(t, want, replay.Run(s, p))
+	})
+}
+
+// forReleasedRuns starts a subtest for each line of a file.
+func forReleasedRuns(t *testing.T, file string, check func(*testing.T, releasedRun, lab.Replay)) {
+	lines := linesOf(t, release05+"/"+file)
+	require.NotEmpty(t, lines)
+	for _, line := range lines {
+		var want releasedRun
+		require.NoError(t, json.Unmarshal([]byte(line), &want))
+		replay, err := lab.ReadReplay(bytes.NewReader(want.Replay))
+		require.NoError(t, err, line)
+		name := fmt.Sprintf("%s-%s-%d", replay.Scenario, replay.Protocol, replay.Seed)
+		t.Run(name, func(t *testing.T) { check(t, want, replay) })
+	}
+}
+
+// mayChangeTiming reports whether a protocol's runs may get other fingerprints in a later release.
+// If those of another protocol change, the clients or the simulator no longer behave as before.
+func mayChangeTiming(protocol string) bool {
+	return protocol == "raft" || protocol == "paxos"
+}
+
+func requireReleasedRun(t *testing.T, want releasedRun, got *lab.Result) {
+	require.NoError(t, got.Err)
+	require.Equal(t, want.Verdict, got.Verdict.String(), got.Violation)
+	requireFields(t, want.Options, jsonObject(t, optionsOfRun(got)), "options")
+	requireFields(t, want.World, jsonObject(t, got.Scenario.World), "world")
+	requireReleasedReplay(t, want.Replay, got)
+}
+
+// requireReleasedReplay compares a run with a replay file, except for our wording.
+func requireReleasedReplay(t *testing.T, file json.RawMessage, got *lab.Result) {
+	want := jsonObject(t, file)
+	delete(want, "sentences")
+	if failure, ok := want["failure"].(map[string]any); ok {
+		delete(failure, "violation")
+	}
+	if mayChangeTiming(got.Protocol.Name) {
+		delete(want, "fingerprint")
+	}
+	requireFields(t, want, jsonObject(t, got.Freeze()), "replay")
+}
+
+// optionsOfRun uses reflection, because the JSON of lab.Settings leaves out several fields.
+func optionsOfRun(r *lab.Result) map[string]any {
+	options := make(map[string]any)
+	for field, value := range reflect.ValueOf(r.Scenario.Settings).Fields() {
+		if field.IsExported() {
+			options[field.Name] = value.Interface()
+		}
+	}
+	return options
+}
+
+// jsonObject returns a value in the form that requireFields compares.
+func jsonObject(t *testing.T, value any) (object map[string]any) {
+	text, err := json.Marshal(value)
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(text, &object))
+	return object
+}
