@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -70,8 +71,12 @@ func TestJSONFieldsAreKept(t *testing.T) {
 		{"compare steady --measure p50 --set duration=1s --seeds 3 --shard 1/2 --json --results " + t.TempDir() + "/part.jsonl", exitOK},
 		{"merge --json " + release04 + "/sweep-1.jsonl", exitViolation},
 		{"merge --json " + release04 + "/study-1.jsonl", exitUnknown},
-		{"merge --json --out " + t.TempDir() + " " + releasedParts("study"), exitOK},
-		{"merge --json " + releasedParts("test"), exitViolation},
+		{"merge --json --out " + t.TempDir() + " " + releasedParts(release04, "study"), exitOK},
+		{"merge --json " + releasedParts(release04, "test"), exitViolation},
+		{"merge --json " + releasedParts(release05, "sweep"), exitViolation},
+		{"merge --json " + releasedParts(release05, "test"), exitViolation},
+		{"merge --json --out " + t.TempDir() + " " + releasedParts(release05, "views"), exitOK},
+		{"compare leader-crash --set servers=3 --measure p50,throughput --why --distribution --timeline --seeds 3 --json --out " + t.TempDir(), exitOK},
 	} {
 		arguments := strings.Fields(c.command)
 		code, out, complaint := call(arguments...)
@@ -92,14 +97,17 @@ func TestJSONFieldsAreKept(t *testing.T) {
 	keeps(t, "json.txt", sortedKeys(fields))
 }
 
-// addFields adds the paths and types of a value and its parts. It skips the names in marks, which are
-// data, and null, which has no type.
+// dataObjects matches the paths of objects whose names depend on the run, such as the machines that a fault hit.
+var dataObjects = regexp.MustCompile(`(marks|/evidence/(hits|notes|linearizable|faults\[\]/machines))$`)
+
+// addFields adds the paths and types of a value and its parts. It skips the names in dataObjects,
+// and null, which has no type.
 func addFields(fields map[string]bool, path string, value any) {
 	switch v := value.(type) {
 	case nil:
 		return
 	case map[string]any:
-		if !strings.HasSuffix(path, "marks") {
+		if !dataObjects.MatchString(path) {
 			for name, part := range v {
 				addFields(fields, strings.TrimSuffix(path, "/")+"/"+name, part)
 			}

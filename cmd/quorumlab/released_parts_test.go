@@ -13,9 +13,9 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// releasedParts returns the files of a job that release 0.4 ran in two parts.
-func releasedParts(job string) string {
-	return release04 + "/" + job + "-1.jsonl " + release04 + "/" + job + "-2.jsonl"
+// releasedParts returns the files of a job that a release ran in two parts.
+func releasedParts(dir, job string) string {
+	return dir + "/" + job + "-1.jsonl " + dir + "/" + job + "-2.jsonl"
 }
 
 // TestReleasedPlans: merge finds that a part is missing, and no command adds its runs to those of a release.
@@ -25,31 +25,41 @@ func TestReleasedPlans(t *testing.T) {
 		"study": "compare steady --vary servers=3,5 --set duration=1s --measure p50,p99,throughput --seeds 3",
 		"test":  "test --run TwoLocks|LockOrder --seed 1 --seeds 30",
 	} {
-		path := copyOfReleased(t, "0.4/"+job+"-1.jsonl")
-		code, out, complaint := call("merge", path)
-		assert.Contains(t, []int{exitViolation, exitUnknown}, code, complaint)
-		assert.Contains(t, strings.ReplaceAll(out, "'", ""), command+" --shard 2/2")
-		requireRefused(t, command+" --shard 1/2", path)
+		for _, number := range []string{"0.4", "0.5"} {
+			path := copyOfReleased(t, number+"/"+job+"-1.jsonl")
+			code, out, complaint := call("merge", path)
+			assert.Contains(t, []int{exitViolation, exitUnknown}, code, complaint)
+			assert.Contains(t, strings.ReplaceAll(out, "'", ""), command+" --shard 2/2")
+			requireRefused(t, command+" --shard 1/2", path)
+		}
 	}
 }
 
 func TestReleasedPartsOfSweepAndTest(t *testing.T) {
 	for _, job := range []string{"sweep", "test"} {
-		var got any
-		require.NoError(t, json.Unmarshal([]byte(mustCall(t, exitViolation, "merge --json "+releasedParts(job))), &got))
-		requireFields(t, jsonLines(t, release04+"/"+job+"-merged.json")[0], got, job)
+		for _, dir := range []string{release04, release05} {
+			var got any
+			require.NoError(t, json.Unmarshal([]byte(mustCall(t, exitViolation, "merge --json "+releasedParts(dir, job))), &got))
+			requireFields(t, jsonLines(t, dir+"/"+job+"-merged.json")[0], got, dir+"/"+job)
+		}
 	}
 }
 
 // TestReleasedPartsOfStudy: a saved study keeps the values that its release measured.
 func TestReleasedPartsOfStudy(t *testing.T) {
 	testflags.OnlySlow(t)
-	code, out, note := call(strings.Fields("merge --json --out " + t.TempDir() + " " + releasedParts("study"))...)
+	checkReleasedStudy(t, release04, "study")
+	checkReleasedStudy(t, release05, "study")
+	checkReleasedStudy(t, release05, "views") // with --why, --distribution and --timeline
+}
+
+func checkReleasedStudy(t *testing.T, dir, job string) {
+	code, out, note := call(strings.Fields("merge --json --out " + t.TempDir() + " " + releasedParts(dir, job))...)
 	require.Equal(t, exitOK, code, note)
 	assert.Contains(t, note, "another build")
 	var got struct{ Study struct{ Points any } }
 	require.NoError(t, json.Unmarshal([]byte(out), &got))
-	requireFields(t, jsonLines(t, release04+"/study-points.jsonl"), got.Study.Points, "points")
+	requireFields(t, jsonLines(t, dir+"/"+job+"-points.jsonl"), got.Study.Points, dir+"/"+job)
 }
 
 // TestReleasedLinksToStudies: a link keeps its question. Its numbers may be corrected.

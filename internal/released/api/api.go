@@ -30,6 +30,7 @@ import (
 	raftpaper "quorumlab/docs/exercises/raft/paper"
 	"quorumlab/host"
 	"quorumlab/internal/blob"
+	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/queue/local"
 	"quorumlab/internal/queue/mqview"
 	"quorumlab/internal/queue/roster"
@@ -219,6 +220,12 @@ func _(v *lab.CloseUp) (lab.CloseUp, *[]sim.Event, *[]string, *map[uint64]time.D
 var _ func(*lab.CloseUp, *sim.Event) = (*lab.CloseUp).Observe
 var _ func(*lab.CloseUp, node.Message) string = (*lab.CloseUp).RequestText
 var _ func(...lab.Nemesis) lab.Nemesis = lab.Compose
+
+func _(v *lab.Consumer) (lab.Consumer, *string, *int, *time.Duration, *bool, *bool, *bool) {
+	return lab.Consumer{Queue: v.Queue, Prefetch: v.Prefetch, Work: v.Work, ConstantWork: v.ConstantWork, Parallel: v.Parallel, CrashOnPoison: v.CrashOnPoison}, &v.Queue, &v.Prefetch, &v.Work, &v.ConstantWork, &v.Parallel, &v.CrashOnPoison
+}
+
+var _ map[lab.Consumer]bool
 var _ = map[bool]lab.QueueContract{false: "", lab.ContractAtLeastOnce == "": lab.ContractAtLeastOnce}                         // a duplicate key means another value
 var _ = map[bool]lab.QueueContract{false: "", lab.ContractAtMostOnce == "at-most-once": lab.ContractAtMostOnce}               // a duplicate key means another value
 var _ = map[bool]lab.QueueContract{false: "", lab.ContractEffectivelyOnce == "effectively-once": lab.ContractEffectivelyOnce} // a duplicate key means another value
@@ -256,6 +263,7 @@ func _(v *lab.EntryChange) (lab.EntryChange, *int, *int, *uint64, *lab.Entry) {
 }
 
 var _ map[lab.EntryChange]bool
+var _ *error = &lab.ErrNoAnswer
 var _ = map[bool]lab.ExchangeKind{false: "", lab.ExchangeDirect == "": lab.ExchangeDirect}       // a duplicate key means another value
 var _ = map[bool]lab.ExchangeKind{false: "", lab.ExchangeFanout == "fanout": lab.ExchangeFanout} // a duplicate key means another value
 var _ = (*lab.ExchangeKind)((*string)(nil))
@@ -273,8 +281,8 @@ var _ func(lab.FailureKind, int) (float64, int) = lab.FailureKind.Fixed
 var _ func(lab.FailureKind) string = lab.FailureKind.String
 var _ func(context.Context, lab.Replay, lab.Scenario, lab.Protocol, int) (*lab.Cause, error) = lab.FindCause
 
-func _(v *lab.Follower) (lab.Follower, *string, *string, *time.Duration, *int, *bool, *float64, *time.Duration) {
-	return lab.Follower{Log: v.Log, Group: v.Group, SessionTimeout: v.SessionTimeout, Max: v.Max, CommitFirst: v.CommitFirst, Leave: v.Leave, Reconnect: v.Reconnect}, &v.Log, &v.Group, &v.SessionTimeout, &v.Max, &v.CommitFirst, &v.Leave, &v.Reconnect
+func _(v *lab.Follower) (lab.Follower, *string, *string, *time.Duration, *int, *time.Duration, *bool, *float64, *time.Duration) {
+	return lab.Follower{Log: v.Log, Group: v.Group, SessionTimeout: v.SessionTimeout, Max: v.Max, CommitEvery: v.CommitEvery, CommitFirst: v.CommitFirst, Leave: v.Leave, Reconnect: v.Reconnect}, &v.Log, &v.Group, &v.SessionTimeout, &v.Max, &v.CommitEvery, &v.CommitFirst, &v.Leave, &v.Reconnect
 }
 
 var _ map[lab.Follower]bool
@@ -365,6 +373,8 @@ func _(v *lab.Merged) (lab.Merged, **lab.Sweep, *string, *string, *string, *[]la
 	return lab.Merged{Sweep: v.Sweep, Flags: v.Flags, Program: v.Program, Commit: v.Commit, Kinds: v.Kinds, Failing: v.Failing, NotReached: v.NotReached, Repeated: v.Repeated, Differing: v.Differing, Missing: v.Missing, Unplanned: v.Unplanned}, &v.Sweep, &v.Flags, &v.Program, &v.Commit, &v.Kinds, &v.Failing, &v.NotReached, &v.Repeated, &v.Differing, &v.Missing, &v.Unplanned
 }
 
+var _ func(*lab.Merged) = (*lab.Merged).AllowNoEvidence
+var _ func(lab.Merged) lab.Rate = lab.Merged.FailureRate
 var _ func(*lab.Merged, uint64) bool = (*lab.Merged).Has
 var _ func(lab.Merged, lab.Scenario, string) ([]lab.OpenFailure, error) = lab.Merged.SinceFailures
 var _ func(lab.Merged) []lab.Spread = lab.Merged.Spreads
@@ -386,8 +396,8 @@ var _ map[lab.MessageCounts]bool
 var _ func(node.Message) string = lab.MessageName
 var _ func(node.Message) string = lab.MessageText
 
-func _(v *lab.Messaging) (lab.Messaging, *[]mq.Command, *[]queue.Role, *time.Duration, *uint64) {
-	return lab.Messaging{Declarations: v.Declarations, Roles: v.Roles, Drain: v.Drain, HashEvery: v.HashEvery}, &v.Declarations, &v.Roles, &v.Drain, &v.HashEvery
+func _(v *lab.Messaging) (lab.Messaging, *[]mq.Command, *[]queue.Role, *time.Duration, *uint64, *bool) {
+	return lab.Messaging{Declarations: v.Declarations, Roles: v.Roles, Drain: v.Drain, HashEvery: v.HashEvery, Push: v.Push}, &v.Declarations, &v.Roles, &v.Drain, &v.HashEvery, &v.Push
 }
 
 var _ func(lab.Messaging) workload.Workload = lab.Messaging.Workload
@@ -401,6 +411,7 @@ func _(v *lab.MissingPart) (lab.MissingPart, *string, *int, *string, *bool) {
 var _ map[lab.MissingPart]bool
 var _ = (*lab.Nemesis)((*func(seed uint64, until time.Duration) sim.Schedule)(nil))
 var _ func(lab.Nemesis, time.Duration) func(r *rand.Rand, servers int) sim.Schedule = lab.Nemesis.Faults
+var _ func(lab.T, lab.Protocol, int) *lab.Script = lab.NewQueueScript
 var _ func(lab.T, lab.Protocol, int) *lab.Script = lab.NewScript
 var _ func(lab.Scenario, lab.Protocol, uint64) *lab.Tape = lab.NewTape
 var _ = map[bool]lab.CauseFinding{false: "", lab.NoJump == "no jump": lab.NoJump} // a duplicate key means another value
@@ -463,6 +474,12 @@ var _ *lab.Protocol = &lab.Paxos
 var _ func() lab.Scenario = lab.Playground
 var _ func(linearizability.Outcome) data.Outcome = lab.PlotOutcome
 
+func _(v *lab.Producer) (lab.Producer, *string, *float64, *float64, *time.Duration) {
+	return lab.Producer{Queue: v.Queue, Rate: v.Rate, Poison: v.Poison, Reconnect: v.Reconnect}, &v.Queue, &v.Rate, &v.Poison, &v.Reconnect
+}
+
+var _ map[lab.Producer]bool
+
 func _(v lab.Programs) interface {
 	Client(node.Env, node.Factory) node.Handler
 	Close()
@@ -479,8 +496,8 @@ func _(v interface {
 }) lab.Programs {
 	return v
 }
-func _(v *lab.Protocol) (lab.Protocol, *string, *string, *string, *func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory, *func() lab.Invariants, *lab.Guarantees, *[]string, *func(w *sim.World, r lab.Replay) lab.Programs, *func(seed uint64) lab.Switches, *func(action string) bool, *[]string, *bool, *string, *bool, *bool, *bool) {
-	return lab.Protocol{Name: v.Name, Family: v.Family, Title: v.Title, Server: v.Server, Invariants: v.Invariants, Guarantees: v.Guarantees, Messages: v.Messages, Programs: v.Programs, Switches: v.Switches, Performs: v.Performs, Hosts: v.Hosts, Recorded: v.Recorded, Scenario: v.Scenario, Reconfigures: v.Reconfigures, Repairs: v.Repairs, Forgets: v.Forgets}, &v.Name, &v.Family, &v.Title, &v.Server, &v.Invariants, &v.Guarantees, &v.Messages, &v.Programs, &v.Switches, &v.Performs, &v.Hosts, &v.Recorded, &v.Scenario, &v.Reconfigures, &v.Repairs, &v.Forgets
+func _(v *lab.Protocol) (lab.Protocol, *string, *string, *string, *func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory, *func() lab.Invariants, *lab.Guarantees, *[]string, *func(w *sim.World, r lab.Replay) lab.Programs, *func(seed uint64) lab.Switches, *func(action string) bool, *[]string, *bool, *string, *bool, *bool, *bool, *bool) {
+	return lab.Protocol{Name: v.Name, Family: v.Family, Title: v.Title, Server: v.Server, Invariants: v.Invariants, Guarantees: v.Guarantees, Messages: v.Messages, Programs: v.Programs, Switches: v.Switches, Performs: v.Performs, Hosts: v.Hosts, Recorded: v.Recorded, Scenario: v.Scenario, TakesWriteQuorum: v.TakesWriteQuorum, Reconfigures: v.Reconfigures, Repairs: v.Repairs, Forgets: v.Forgets}, &v.Name, &v.Family, &v.Title, &v.Server, &v.Invariants, &v.Guarantees, &v.Messages, &v.Programs, &v.Switches, &v.Performs, &v.Hosts, &v.Recorded, &v.Scenario, &v.TakesWriteQuorum, &v.Reconfigures, &v.Repairs, &v.Forgets
 }
 
 var _ func(lab.Protocol) lab.Guarantees = lab.Protocol.Promises
@@ -489,8 +506,11 @@ var _ func(string) (lab.Protocol, error) = lab.ProtocolByName
 var _ func() []lab.Protocol = lab.Protocols
 var _ func(lab.Scenario, lab.Protocol, uint64) error = lab.Prove
 
-func _(v *lab.Publisher) (lab.Publisher, *mq.ProducerConfig, *float64) {
-	return lab.Publisher{ProducerConfig: v.ProducerConfig, Poison: v.Poison}, &v.ProducerConfig, &v.Poison
+func _(v *lab.Publisher) (lab.Publisher, *mq.ProducerConfig, *float64, *bool) {
+	return lab.Publisher{ProducerConfig: v.ProducerConfig, Poison: v.Poison, Spread: v.Spread}, &v.ProducerConfig, &v.Poison, &v.Spread
+}
+func _(v lab.QueueClient) interface{} {
+	return v
 }
 
 var _ = (*lab.QueueContract)((*string)(nil))
@@ -504,14 +524,17 @@ var _ func(*lab.QueueCounts) string = (*lab.QueueCounts).String
 var _ = (*lab.QueueKind)((*string)(nil))
 var _ map[lab.QueueKind]bool
 
-func _(v *lab.QueueSwarm) (lab.QueueSwarm, *lab.Swarm, *lab.QueueKind, *int, *int, *bool, *int, *lab.Length, *lab.QueueContract, *lab.Length, *uint32, *bool, *lab.Length, *uint64, *bool, *lab.ExchangeKind, *bool, *float64, *float64, *float64, *float64, *bool, *int, *int, *bool, *float64, *float64, *lab.Length, *float64, *float64, *float64, *int, *bool, *bool, *int, *uint64, *lab.Length, *int, *float64, *lab.Length, *bool, *uint64, *lab.Often, *lab.Often, *lab.Often, *bool) {
-	return lab.QueueSwarm{Swarm: v.Swarm, Kind: v.Kind, Publishers: v.Publishers, Batch: v.Batch, Unnamed: v.Unnamed, Holds: v.Holds, Patience: v.Patience, Contract: v.Contract, Lease: v.Lease, DeliveryLimit: v.DeliveryLimit, NoDeadLetters: v.NoDeadLetters, TTL: v.TTL, MaxLength: v.MaxLength, RejectPublish: v.RejectPublish, Exchange: v.Exchange, Unroutable: v.Unroutable, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Poison: v.Poison, CrashOnPoison: v.CrashOnPoison, Remember: v.Remember, OtherQueues: v.OtherQueues, OwnLeases: v.OwnLeases, Extend: v.Extend, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Purge: v.Purge, Delete: v.Delete, Rebind: v.Rebind, Walkers: v.Walkers, ExtendedWalks: v.ExtendedWalks, LongMessages: v.LongMessages, Gateways: v.Gateways, RetainCount: v.RetainCount, RetainAge: v.RetainAge, OtherGroups: v.OtherGroups, Leave: v.Leave, Member: v.Member, CommitFirst: v.CommitFirst, HashEvery: v.HashEvery, ClientCrash: v.ClientCrash, ClientPause: v.ClientPause, ClientCut: v.ClientCut, HonestClocks: v.HonestClocks}, &v.Swarm, &v.Kind, &v.Publishers, &v.Batch, &v.Unnamed, &v.Holds, &v.Patience, &v.Contract, &v.Lease, &v.DeliveryLimit, &v.NoDeadLetters, &v.TTL, &v.MaxLength, &v.RejectPublish, &v.Exchange, &v.Unroutable, &v.Return, &v.Reject, &v.Forget, &v.Poison, &v.CrashOnPoison, &v.Remember, &v.OtherQueues, &v.OwnLeases, &v.Extend, &v.Postpone, &v.PostponeBy, &v.Purge, &v.Delete, &v.Rebind, &v.Walkers, &v.ExtendedWalks, &v.LongMessages, &v.Gateways, &v.RetainCount, &v.RetainAge, &v.OtherGroups, &v.Leave, &v.Member, &v.CommitFirst, &v.HashEvery, &v.ClientCrash, &v.ClientPause, &v.ClientCut, &v.HonestClocks
+func _(v *lab.QueueSwarm) (lab.QueueSwarm, *lab.Swarm, *lab.QueueKind, *int, *int, *bool, *int, *lab.Length, *lab.QueueContract, *lab.Length, *uint32, *bool, *lab.Length, *uint64, *bool, *lab.ExchangeKind, *bool, *float64, *float64, *float64, *float64, *bool, *int, *int, *bool, *float64, *float64, *lab.Length, *float64, *float64, *float64, *int, *bool, *bool, *bool, *int, *uint64, *lab.Length, *int, *float64, *lab.Length, *bool, *bool, *uint64, *lab.Often, *lab.Often, *lab.Often, *bool) {
+	return lab.QueueSwarm{Swarm: v.Swarm, Kind: v.Kind, Publishers: v.Publishers, Batch: v.Batch, Unnamed: v.Unnamed, Holds: v.Holds, Patience: v.Patience, Contract: v.Contract, Lease: v.Lease, DeliveryLimit: v.DeliveryLimit, NoDeadLetters: v.NoDeadLetters, TTL: v.TTL, MaxLength: v.MaxLength, RejectPublish: v.RejectPublish, Exchange: v.Exchange, Unroutable: v.Unroutable, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Poison: v.Poison, CrashOnPoison: v.CrashOnPoison, Remember: v.Remember, OtherQueues: v.OtherQueues, OwnLeases: v.OwnLeases, Extend: v.Extend, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Purge: v.Purge, Delete: v.Delete, Rebind: v.Rebind, Walkers: v.Walkers, ExtendedWalks: v.ExtendedWalks, LongMessages: v.LongMessages, BoundedWalks: v.BoundedWalks, Gateways: v.Gateways, RetainCount: v.RetainCount, RetainAge: v.RetainAge, OtherGroups: v.OtherGroups, Leave: v.Leave, Member: v.Member, CommitFirst: v.CommitFirst, Push: v.Push, HashEvery: v.HashEvery, ClientCrash: v.ClientCrash, ClientPause: v.ClientPause, ClientCut: v.ClientCut, HonestClocks: v.HonestClocks}, &v.Swarm, &v.Kind, &v.Publishers, &v.Batch, &v.Unnamed, &v.Holds, &v.Patience, &v.Contract, &v.Lease, &v.DeliveryLimit, &v.NoDeadLetters, &v.TTL, &v.MaxLength, &v.RejectPublish, &v.Exchange, &v.Unroutable, &v.Return, &v.Reject, &v.Forget, &v.Poison, &v.CrashOnPoison, &v.Remember, &v.OtherQueues, &v.OwnLeases, &v.Extend, &v.Postpone, &v.PostponeBy, &v.Purge, &v.Delete, &v.Rebind, &v.Walkers, &v.ExtendedWalks, &v.LongMessages, &v.BoundedWalks, &v.Gateways, &v.RetainCount, &v.RetainAge, &v.OtherGroups, &v.Leave, &v.Member, &v.CommitFirst, &v.Push, &v.HashEvery, &v.ClientCrash, &v.ClientPause, &v.ClientCut, &v.HonestClocks
 }
 
 var _ map[lab.QueueSwarm]bool
 var _ func(*lab.QueueSwarm, string, string) error = (*lab.QueueSwarm).Set
 var _ func(lab.QueueSwarm) error = lab.QueueSwarm.Validate
 var _ func(map[string]string) (lab.Scenario, error) = lab.QueueSwarmScenario
+var _ = (*lab.Queues)((*map[string]mq.QueueOptions)(nil))
+var _ func(lab.Queues, *testing.T, func(t *testing.T, cluster *lab.Script)) = lab.Queues.RunScript
+var _ func(lab.Queues, ...lab.QueueClient) lab.Scenario = lab.Queues.Scenario
 var _ *lab.Protocol = &lab.Raft
 
 func _(v *lab.Rate) (lab.Rate, *int, *int, *float64, *float64) {
@@ -532,8 +555,8 @@ var _ func(string, lab.Scenario, lab.Protocol) (*lab.Sweep, error) = lab.ReadRes
 var _ = (*lab.Reads)((*string)(nil))
 var _ map[lab.Reads]bool
 
-func _(v *lab.Receiver) (lab.Receiver, *string, *time.Duration, *float64, *float64, *float64, *float64, *time.Duration, *float64, *time.Duration, *int, *time.Duration, *bool, *bool) {
-	return lab.Receiver{Queue: v.Queue, Lease: v.Lease, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Extend: v.Extend, Reconnect: v.Reconnect, Remember: v.Remember, Poll: v.Poll, CrashOnPoison: v.CrashOnPoison, Serial: v.Serial}, &v.Queue, &v.Lease, &v.Return, &v.Reject, &v.Forget, &v.Postpone, &v.PostponeBy, &v.Extend, &v.Reconnect, &v.Remember, &v.Poll, &v.CrashOnPoison, &v.Serial
+func _(v *lab.Receiver) (lab.Receiver, *string, *time.Duration, *float64, *float64, *float64, *float64, *time.Duration, *float64, *time.Duration, *int, *time.Duration, *bool, *bool, *bool, *bool) {
+	return lab.Receiver{Queue: v.Queue, Lease: v.Lease, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Extend: v.Extend, Reconnect: v.Reconnect, Remember: v.Remember, Poll: v.Poll, CrashOnPoison: v.CrashOnPoison, AcceptPoison: v.AcceptPoison, Serial: v.Serial, ConstantWork: v.ConstantWork}, &v.Queue, &v.Lease, &v.Return, &v.Reject, &v.Forget, &v.Postpone, &v.PostponeBy, &v.Extend, &v.Reconnect, &v.Remember, &v.Poll, &v.CrashOnPoison, &v.AcceptPoison, &v.Serial, &v.ConstantWork
 }
 
 var _ map[lab.Receiver]bool
@@ -560,8 +583,8 @@ var _ func(*lab.Request) bool = (*lab.Request).Answered
 var _ func(*lab.Request) string = (*lab.Request).Value
 var _ func(*lab.Request) bool = (*lab.Request).Wait
 
-func _(v *lab.Result) (lab.Result, *lab.Scenario, *lab.Protocol, *uint64, *linearizability.Verdict, *string, *lab.Class, *uint64, *time.Duration, *[]lab.Operation, **mqjudge.Record, *[]lab.Leadership, *sim.Schedule, *sim.Stats, *map[string]int, *[]string, *linearizability.Report, *error, *string) {
-	return lab.Result{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, Verdict: v.Verdict, Violation: v.Violation, Failure: v.Failure, Fingerprint: v.Fingerprint, Length: v.Length, Operations: v.Operations, Messages: v.Messages, Leaders: v.Leaders, Faults: v.Faults, Stats: v.Stats, Marks: v.Marks, States: v.States, Report: v.Report, Err: v.Err, TooSlow: v.TooSlow}, &v.Scenario, &v.Protocol, &v.Seed, &v.Verdict, &v.Violation, &v.Failure, &v.Fingerprint, &v.Length, &v.Operations, &v.Messages, &v.Leaders, &v.Faults, &v.Stats, &v.Marks, &v.States, &v.Report, &v.Err, &v.TooSlow
+func _(v *lab.Result) (lab.Result, *lab.Scenario, *lab.Protocol, *uint64, *linearizability.Verdict, *string, *lab.Class, *uint64, *time.Duration, *[]lab.Operation, **mqjudge.Record, *[]lab.Leadership, *sim.Schedule, *sim.Stats, *map[string]int, *[]string, *linearizability.Report, *error, *string, **lab.Operation) {
+	return lab.Result{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, Verdict: v.Verdict, Violation: v.Violation, Failure: v.Failure, Fingerprint: v.Fingerprint, Length: v.Length, Operations: v.Operations, Messages: v.Messages, Leaders: v.Leaders, Faults: v.Faults, Stats: v.Stats, Marks: v.Marks, States: v.States, Report: v.Report, Err: v.Err, TooSlow: v.TooSlow, Unanswered: v.Unanswered}, &v.Scenario, &v.Protocol, &v.Seed, &v.Verdict, &v.Violation, &v.Failure, &v.Fingerprint, &v.Length, &v.Operations, &v.Messages, &v.Leaders, &v.Faults, &v.Stats, &v.Marks, &v.States, &v.Report, &v.Err, &v.TooSlow, &v.Unanswered
 }
 
 var _ func(*lab.Result) string = (*lab.Result).Account
@@ -572,6 +595,7 @@ var _ func(*lab.Result, uint64, uint64) *lab.CloseUp = (*lab.Result).CloseUp
 var _ func(*lab.Result) string = (*lab.Result).Command
 var _ func(*lab.Result) string = (*lab.Result).CommandMark
 var _ func(*lab.Result) string = (*lab.Result).Configuration
+var _ func(*lab.Result) evidence.Evidence = (*lab.Result).Evidence
 var _ func(*lab.Result) time.Duration = (*lab.Result).FailedAt
 var _ func(*lab.Result, sim.Fault) string = (*lab.Result).FaultLabel
 var _ func(*lab.Result, sim.Fault) (time.Duration, time.Duration) = (*lab.Result).FaultSpan
@@ -581,6 +605,7 @@ var _ func(*lab.Result) int = (*lab.Result).LeaderChanges
 var _ func(*lab.Result) string = (*lab.Result).Link
 var _ func(*lab.Result) time.Duration = (*lab.Result).LongestGap
 var _ func(*lab.Result) float64 = (*lab.Result).MessagesPerOperation
+var _ func(*lab.Result, func(w *sim.World)) bool = (*lab.Result).Observe
 var _ func(*lab.Result) *lab.Overview = (*lab.Result).Overview
 var _ func(*lab.Result) []string = (*lab.Result).PanicCalls
 var _ func(*lab.Result) string = (*lab.Result).PlayCommand
@@ -611,21 +636,25 @@ func _(v *lab.Sample) (lab.Sample, *time.Duration, *[]lab.View, *[]time.Duration
 
 var _ func() lab.Scenario = lab.Sandbox
 
-func _(v *lab.Scenario) (lab.Scenario, *string, *string, *string, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *func(r *rand.Rand, servers int) sim.Schedule, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *time.Duration, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *lab.Guarantees, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
-	return lab.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Faults: v.Faults, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Timeout: v.Timeout, Due: v.Due, SafetyOnly: v.SafetyOnly, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Guarantees: v.Guarantees, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Faults, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Timeout, &v.Due, &v.SafetyOnly, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Guarantees, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
+func _(v *lab.Scenario) (lab.Scenario, *string, *string, *string, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *func(r *rand.Rand, servers int) sim.Schedule, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *lab.Guarantees, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
+	return lab.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Faults: v.Faults, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Timeout: v.Timeout, Due: v.Due, SafetyOnly: v.SafetyOnly, AllowNoEvidence: v.AllowNoEvidence, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Guarantees: v.Guarantees, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Faults, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Timeout, &v.Due, &v.SafetyOnly, &v.AllowNoEvidence, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Guarantees, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
 }
 
+var _ func(lab.Scenario) ([]string, int) = lab.Scenario.Changed
 var _ func(lab.Scenario, uint64) error = lab.Scenario.Check
+var _ func(lab.Scenario) (lab.Scenario, error) = lab.Scenario.ForStudy
 var _ func(lab.Scenario, time.Duration, func(s lab.Scenario)) error = lab.Scenario.Guarded
 var _ func(lab.Scenario, string, map[string]int) []string = lab.Scenario.Missed
 var _ func(lab.Scenario, string) lab.Scenario = lab.Scenario.Only
 var _ func(lab.Scenario) lab.Scenario = lab.Scenario.OutsideOnly
 var _ func(lab.Scenario, string) lab.Scenario = lab.Scenario.RepeatedBy
 var _ func(lab.Scenario, string) lab.Scenario = lab.Scenario.Replayed
+var _ func(lab.Scenario, *testing.T, func(t *testing.T, cluster *lab.Script)) = lab.Scenario.RunScript
 var _ func(lab.Scenario, lab.T) *lab.Script = lab.Scenario.Script
 var _ func(lab.Scenario) []lab.Setting = lab.Scenario.Settable
 var _ func(lab.Scenario, lab.Protocol) error = lab.Scenario.Suits
 var _ func(lab.Scenario, ...string) (lab.Scenario, error) = lab.Scenario.With
+var _ func(lab.Scenario, linearizability.Checker) lab.Scenario = lab.Scenario.WithChecker
 var _ func(lab.Scenario, func(lab.Replay) (bool, error)) lab.Scenario = lab.Scenario.WithControl
 var _ func(lab.Scenario) lab.Scenario = lab.Scenario.WithDefaults
 var _ func(lab.Scenario, sim.Schedule) lab.Scenario = lab.Scenario.WithFaults
@@ -646,15 +675,18 @@ var _ func(*lab.Script) = (*lab.Script).CrashLeader
 var _ func(*lab.Script, sim.Target) = (*lab.Script).Cut
 var _ func(*lab.Script, sim.Target, sim.Target) = (*lab.Script).CutOneWay
 var _ func(*lab.Script, []byte) []byte = (*lab.Script).Do
+var _ func(*lab.Script, string, mq.ExchangeType) *lab.ScriptExchange = (*lab.Script).Exchange
 var _ func(*lab.Script) []node.ID = (*lab.Script).Followers
 var _ func(*lab.Script, string) string = (*lab.Script).Get
 var _ func(*lab.Script) = (*lab.Script).Heal
 var _ func(*lab.Script, sim.Fault) = (*lab.Script).Inject
 var _ func(*lab.Script) node.ID = (*lab.Script).Leader
+var _ func(*lab.Script, string, ...mq.LogOptions) *lab.ScriptLog = (*lab.Script).Log
 var _ func(*lab.Script) time.Duration = (*lab.Script).Now
 var _ func(*lab.Script, sim.Target, sim.Target) = (*lab.Script).Partition
 var _ func(*lab.Script, sim.Target) = (*lab.Script).Pause
 var _ func(*lab.Script, string, string) = (*lab.Script).Put
+var _ func(*lab.Script, string, ...mq.QueueOptions) *lab.ScriptQueue = (*lab.Script).Queue
 var _ func(*lab.Script, []byte) []byte = (*lab.Script).Read
 var _ func(*lab.Script, sim.Target) = (*lab.Script).Reconnect
 var _ func(*lab.Script, sim.Target) = (*lab.Script).Restart
@@ -682,6 +714,51 @@ var _ func(*lab.ScriptClient, []byte) *lab.Request = (*lab.ScriptClient).StartRe
 var _ func(*lab.ScriptClient, string) (string, bool) = (*lab.ScriptClient).TryGet
 var _ func(*lab.ScriptClient, string, string) bool = (*lab.ScriptClient).TryPut
 
+func _(v *lab.ScriptExchange) lab.ScriptExchange {
+	return lab.ScriptExchange{}
+}
+
+var _ map[lab.ScriptExchange]bool
+var _ func(*lab.ScriptExchange, *lab.ScriptQueue, string) = (*lab.ScriptExchange).Bind
+var _ func(*lab.ScriptExchange, string, string) = (*lab.ScriptExchange).Publish
+
+func _(v *lab.ScriptLog) lab.ScriptLog {
+	return lab.ScriptLog{}
+}
+
+var _ map[lab.ScriptLog]bool
+var _ func(*lab.ScriptLog, string, string) = (*lab.ScriptLog).Append
+var _ func(*lab.ScriptLog, string) *lab.ScriptMember = (*lab.ScriptLog).Join
+
+func _(v *lab.ScriptMember) lab.ScriptMember {
+	return lab.ScriptMember{}
+}
+
+var _ func(*lab.ScriptMember) = (*lab.ScriptMember).Commit
+var _ func(*lab.ScriptMember) = (*lab.ScriptMember).Leave
+var _ func(*lab.ScriptMember) []string = (*lab.ScriptMember).Poll
+var _ func(*lab.ScriptMember) error = (*lab.ScriptMember).TryCommit
+
+func _(v *lab.ScriptMessage) (lab.ScriptMessage, *string, *string, *int, **mq.Death) {
+	return lab.ScriptMessage{Text: v.Text, Key: v.Key, Attempt: v.Attempt, Death: v.Death}, &v.Text, &v.Key, &v.Attempt, &v.Death
+}
+
+var _ func(*lab.ScriptMessage) = (*lab.ScriptMessage).Acknowledge
+var _ func(*lab.ScriptMessage, time.Duration) = (*lab.ScriptMessage).Extend
+var _ func(*lab.ScriptMessage) = (*lab.ScriptMessage).Reject
+var _ func(*lab.ScriptMessage) = (*lab.ScriptMessage).Return
+var _ func(*lab.ScriptMessage) error = (*lab.ScriptMessage).TryAcknowledge
+
+func _(v *lab.ScriptQueue) lab.ScriptQueue {
+	return lab.ScriptQueue{}
+}
+
+var _ map[lab.ScriptQueue]bool
+var _ func(*lab.ScriptQueue, string) = (*lab.ScriptQueue).Publish
+var _ func(*lab.ScriptQueue) *lab.ScriptMessage = (*lab.ScriptQueue).Receive
+var _ func(*lab.ScriptQueue, string) error = (*lab.ScriptQueue).TryPublish
+var _ func(*lab.ScriptQueue) (*lab.ScriptMessage, error) = (*lab.ScriptQueue).TryReceive
+
 func _(v *lab.ServerState) (lab.ServerState, *int, *int, *lab.View, *string, *string) {
 	return lab.ServerState{Event: v.Event, Server: v.Server, View: v.View, Text: v.Text, Extra: v.Extra}, &v.Event, &v.Server, &v.View, &v.Text, &v.Extra
 }
@@ -691,14 +768,14 @@ var _ func() []lab.Scenario = lab.ServicePlaygrounds
 var _ func() []lab.Scenario = lab.ServiceScenarios
 var _ func() []lab.Protocol = lab.Services
 
-func _(v *lab.Setting) (lab.Setting, *string, *string, *string, *string, *[]string) {
-	return lab.Setting{Name: v.Name, About: v.About, Label: v.Label, Unit: v.Unit, Examples: v.Examples}, &v.Name, &v.About, &v.Label, &v.Unit, &v.Examples
+func _(v *lab.Setting) (lab.Setting, *string, *string, *string, *string, *[]string, *string) {
+	return lab.Setting{Name: v.Name, About: v.About, Label: v.Label, Unit: v.Unit, Examples: v.Examples, Separator: v.Separator}, &v.Name, &v.About, &v.Label, &v.Unit, &v.Examples, &v.Separator
 }
 
 var _ func(lab.Setting, string) (string, float64, error) = lab.Setting.Parse
 
-func _(v *lab.Settings) (lab.Settings, *int, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool, *bool, *time.Duration, *time.Duration, *bool, *bool, *bool) {
-	return lab.Settings{SnapshotEvery: v.SnapshotEvery, SnapshotFileBytes: v.SnapshotFileBytes, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums, Named: v.Named, ElectionTimeout: v.ElectionTimeout, Heartbeat: v.Heartbeat, NoBatching: v.NoBatching, NoPipelining: v.NoPipelining, NoParallelWrite: v.NoParallelWrite}, &v.SnapshotEvery, &v.SnapshotFileBytes, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums, &v.Named, &v.ElectionTimeout, &v.Heartbeat, &v.NoBatching, &v.NoPipelining, &v.NoParallelWrite
+func _(v *lab.Settings) (lab.Settings, *int, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool, *bool, *time.Duration, *time.Duration, *bool, *bool, *bool, *int, *bool) {
+	return lab.Settings{SnapshotEvery: v.SnapshotEvery, SnapshotFileBytes: v.SnapshotFileBytes, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums, Named: v.Named, ElectionTimeout: v.ElectionTimeout, Heartbeat: v.Heartbeat, NoBatching: v.NoBatching, NoPipelining: v.NoPipelining, NoParallelWrite: v.NoParallelWrite, WriteQuorum: v.WriteQuorum, EqualTerms: v.EqualTerms}, &v.SnapshotEvery, &v.SnapshotFileBytes, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums, &v.Named, &v.ElectionTimeout, &v.Heartbeat, &v.NoBatching, &v.NoPipelining, &v.NoParallelWrite, &v.WriteQuorum, &v.EqualTerms
 }
 
 var _ map[lab.Settings]bool
@@ -727,11 +804,12 @@ func _(v *lab.Stretch) (lab.Stretch, *uint64, *uint64, *time.Duration, *time.Dur
 
 var _ map[lab.Stretch]bool
 
-func _(v *lab.Summary) (lab.Summary, *string, *string, *uint64, *string, *string, *string, *string, *string, *float64, *lab.OperationCounts, *lab.LatencyMs, *int, *float64, *lab.MessageCounts, *int, *int, *int, *[]string, *sim.Schedule, *any, *map[string]int, **float64, *lab.LatencyCounts, *int, **lab.QueueCounts, *string, *string) {
-	return lab.Summary{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, Verdict: v.Verdict, Violation: v.Violation, Judge: v.Judge, Invariant: v.Invariant, Fingerprint: v.Fingerprint, VirtualSeconds: v.VirtualSeconds, Operations: v.Operations, LatencyMs: v.LatencyMs, LeaderChanges: v.LeaderChanges, LongestGapMs: v.LongestGapMs, Messages: v.Messages, Crashes: v.Crashes, Exits: v.Exits, UnsyncedBytesLost: v.UnsyncedBytesLost, Artifacts: v.Artifacts, Faults: v.Faults, Config: v.Config, Marks: v.Marks, FirstLeaderMs: v.FirstLeaderMs, LatencyOf: v.LatencyOf, Retried: v.Retried, Queue: v.Queue, Error: v.Error, TooSlow: v.TooSlow}, &v.Scenario, &v.Protocol, &v.Seed, &v.Verdict, &v.Violation, &v.Judge, &v.Invariant, &v.Fingerprint, &v.VirtualSeconds, &v.Operations, &v.LatencyMs, &v.LeaderChanges, &v.LongestGapMs, &v.Messages, &v.Crashes, &v.Exits, &v.UnsyncedBytesLost, &v.Artifacts, &v.Faults, &v.Config, &v.Marks, &v.FirstLeaderMs, &v.LatencyOf, &v.Retried, &v.Queue, &v.Error, &v.TooSlow
+func _(v *lab.Summary) (lab.Summary, *string, *string, *uint64, *string, *string, *string, *string, *string, *float64, *lab.OperationCounts, *lab.LatencyMs, *int, *float64, *lab.MessageCounts, *int, *int, *int, *[]string, *sim.Schedule, *any, *map[string]int, **float64, *bool, **float64, *lab.LatencyCounts, *int, **lab.QueueCounts, *string, *string, **evidence.Evidence, **evidence.Judgement) {
+	return lab.Summary{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, Verdict: v.Verdict, Violation: v.Violation, Judge: v.Judge, Invariant: v.Invariant, Fingerprint: v.Fingerprint, VirtualSeconds: v.VirtualSeconds, Operations: v.Operations, LatencyMs: v.LatencyMs, LeaderChanges: v.LeaderChanges, LongestGapMs: v.LongestGapMs, Messages: v.Messages, Crashes: v.Crashes, Exits: v.Exits, UnsyncedBytesLost: v.UnsyncedBytesLost, Artifacts: v.Artifacts, Faults: v.Faults, Config: v.Config, Marks: v.Marks, GapMs: v.GapMs, GapAtLeast: v.GapAtLeast, FirstLeaderMs: v.FirstLeaderMs, LatencyOf: v.LatencyOf, Retried: v.Retried, Queue: v.Queue, Error: v.Error, TooSlow: v.TooSlow, Evidence: v.Evidence, Judgement: v.Judgement}, &v.Scenario, &v.Protocol, &v.Seed, &v.Verdict, &v.Violation, &v.Judge, &v.Invariant, &v.Fingerprint, &v.VirtualSeconds, &v.Operations, &v.LatencyMs, &v.LeaderChanges, &v.LongestGapMs, &v.Messages, &v.Crashes, &v.Exits, &v.UnsyncedBytesLost, &v.Artifacts, &v.Faults, &v.Config, &v.Marks, &v.GapMs, &v.GapAtLeast, &v.FirstLeaderMs, &v.LatencyOf, &v.Retried, &v.Queue, &v.Error, &v.TooSlow, &v.Evidence, &v.Judgement
 }
 
 var _ func(lab.Summary) string = lab.Summary.FirstLeader
+var _ func(lab.Summary) string = lab.Summary.Gap
 var _ func(lab.Summary, int) string = lab.Summary.Percentile
 var _ = map[bool]lab.Theme{false: "", lab.Survey == "survey": lab.Survey} // a duplicate key means another value
 func _(v *lab.Swarm) (lab.Swarm, *int, *int, *float64, *int, *sim.Duration, *bool, *bool, *bool, *bool, *sim.Duration, *bool, *lab.Theme, *lab.Settings, *sim.Duration, *sim.Duration, *int, *int, *sim.Duration, *sim.Duration, *sim.Duration, *sim.Distribution, *float64, *float64, *float64, *float64, *int64, *sim.Distribution, *sim.Distribution, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often) {
@@ -743,10 +821,11 @@ var _ func(*lab.Swarm, string, string) error = (*lab.Swarm).Set
 var _ func(lab.Swarm) error = lab.Swarm.Validate
 var _ func(map[string]string) (lab.Scenario, error) = lab.SwarmScenario
 
-func _(v *lab.Sweep) (lab.Sweep, *string, *string, *uint64, *int, *int, *int, *int, *[]uint64, *[]lab.Summary, *map[string]int, *float64, *lab.OperationCounts, *int, *lab.MessageCounts, *int, *int, *int, *int, **lab.QueueCounts, *int, *float64, *string, *[]string) {
-	return lab.Sweep{Scenario: v.Scenario, Protocol: v.Protocol, FirstSeed: v.FirstSeed, Seeds: v.Seeds, OK: v.OK, Violations: v.Violations, Unknown: v.Unknown, FailedSeeds: v.FailedSeeds, Failures: v.Failures, Marks: v.Marks, VirtualSeconds: v.VirtualSeconds, Operations: v.Operations, LeaderChanges: v.LeaderChanges, Messages: v.Messages, Crashes: v.Crashes, Exits: v.Exits, Retried: v.Retried, TooSlow: v.TooSlow, Queue: v.Queue, UnsyncedBytesLost: v.UnsyncedBytesLost, LongestGapMs: v.LongestGapMs, WrittenBy: v.WrittenBy, Artifacts: v.Artifacts}, &v.Scenario, &v.Protocol, &v.FirstSeed, &v.Seeds, &v.OK, &v.Violations, &v.Unknown, &v.FailedSeeds, &v.Failures, &v.Marks, &v.VirtualSeconds, &v.Operations, &v.LeaderChanges, &v.Messages, &v.Crashes, &v.Exits, &v.Retried, &v.TooSlow, &v.Queue, &v.UnsyncedBytesLost, &v.LongestGapMs, &v.WrittenBy, &v.Artifacts
+func _(v *lab.Sweep) (lab.Sweep, *string, *string, *uint64, *int, *int, *int, *int, *[]uint64, *[]lab.Summary, *map[string]int, *float64, *lab.OperationCounts, *int, *lab.MessageCounts, *int, *int, *int, *int, **lab.QueueCounts, *int, **float64, *bool, *float64, *string, *[]string, *evidence.Evidence, **evidence.Judgement, *int) {
+	return lab.Sweep{Scenario: v.Scenario, Protocol: v.Protocol, FirstSeed: v.FirstSeed, Seeds: v.Seeds, OK: v.OK, Violations: v.Violations, Unknown: v.Unknown, FailedSeeds: v.FailedSeeds, Failures: v.Failures, Marks: v.Marks, VirtualSeconds: v.VirtualSeconds, Operations: v.Operations, LeaderChanges: v.LeaderChanges, Messages: v.Messages, Crashes: v.Crashes, Exits: v.Exits, Retried: v.Retried, TooSlow: v.TooSlow, Queue: v.Queue, UnsyncedBytesLost: v.UnsyncedBytesLost, GapMs: v.GapMs, GapAtLeast: v.GapAtLeast, LongestGapMs: v.LongestGapMs, WrittenBy: v.WrittenBy, Artifacts: v.Artifacts, Evidence: v.Evidence, Judgement: v.Judgement, Idle: v.Idle}, &v.Scenario, &v.Protocol, &v.FirstSeed, &v.Seeds, &v.OK, &v.Violations, &v.Unknown, &v.FailedSeeds, &v.Failures, &v.Marks, &v.VirtualSeconds, &v.Operations, &v.LeaderChanges, &v.Messages, &v.Crashes, &v.Exits, &v.Retried, &v.TooSlow, &v.Queue, &v.UnsyncedBytesLost, &v.GapMs, &v.GapAtLeast, &v.LongestGapMs, &v.WrittenBy, &v.Artifacts, &v.Evidence, &v.Judgement, &v.Idle
 }
 
+var _ func(*lab.Sweep) lab.Rate = (*lab.Sweep).FailureRate
 var _ func(*lab.Sweep, lab.Scenario, string) ([]lab.OpenFailure, error) = (*lab.Sweep).SinceFailures
 var _ func(*lab.Sweep) []lab.Spread = (*lab.Sweep).Spreads
 var _ func(*lab.Sweep) linearizability.Verdict = (*lab.Sweep).Verdict
@@ -817,8 +896,8 @@ func _(v *lab.View) (lab.View, *bool, *node.Role, *string, *uint64, *string, *ui
 var _ map[lab.View]bool
 var _ func(lab.View) string = lab.View.Label
 var _ = map[bool]lab.Theme{false: "", lab.Votes == "votes": lab.Votes} // a duplicate key means another value
-func _(v *lab.Walker) (lab.Walker, *bool, *bool) {
-	return lab.Walker{Extended: v.Extended, LongMessages: v.LongMessages}, &v.Extended, &v.LongMessages
+func _(v *lab.Walker) (lab.Walker, *bool, *bool, *bool) {
+	return lab.Walker{Extended: v.Extended, LongMessages: v.LongMessages, Bounded: v.Bounded}, &v.Extended, &v.LongMessages, &v.Bounded
 }
 
 var _ map[lab.Walker]bool
@@ -836,8 +915,8 @@ func _(v *lab.Workload) (lab.Workload, *string, *func() rsm.StateMachine, *linea
 }
 
 // Package quorumlab/lab/queue.
-func _(v *queue.Follower) (queue.Follower, *string, *string, *time.Duration, *int, *bool, *float64, *time.Duration) {
-	return queue.Follower{Log: v.Log, Group: v.Group, SessionTimeout: v.SessionTimeout, Max: v.Max, CommitFirst: v.CommitFirst, Leave: v.Leave, Reconnect: v.Reconnect}, &v.Log, &v.Group, &v.SessionTimeout, &v.Max, &v.CommitFirst, &v.Leave, &v.Reconnect
+func _(v *queue.Follower) (queue.Follower, *string, *string, *time.Duration, *int, *time.Duration, *bool, *float64, *time.Duration) {
+	return queue.Follower{Log: v.Log, Group: v.Group, SessionTimeout: v.SessionTimeout, Max: v.Max, CommitEvery: v.CommitEvery, CommitFirst: v.CommitFirst, Leave: v.Leave, Reconnect: v.Reconnect}, &v.Log, &v.Group, &v.SessionTimeout, &v.Max, &v.CommitEvery, &v.CommitFirst, &v.Leave, &v.Reconnect
 }
 
 var _ map[queue.Follower]bool
@@ -848,8 +927,8 @@ func _(v *queue.Gateway) (queue.Gateway, *string, *string) {
 
 var _ map[queue.Gateway]bool
 
-func _(v *queue.Messaging) (queue.Messaging, *[]mq.Command, *[]queue.Role, *time.Duration, *uint64) {
-	return queue.Messaging{Declarations: v.Declarations, Roles: v.Roles, Drain: v.Drain, HashEvery: v.HashEvery}, &v.Declarations, &v.Roles, &v.Drain, &v.HashEvery
+func _(v *queue.Messaging) (queue.Messaging, *[]mq.Command, *[]queue.Role, *time.Duration, *uint64, *bool) {
+	return queue.Messaging{Declarations: v.Declarations, Roles: v.Roles, Drain: v.Drain, HashEvery: v.HashEvery, Push: v.Push}, &v.Declarations, &v.Roles, &v.Drain, &v.HashEvery, &v.Push
 }
 
 var _ func(queue.Messaging) workload.Workload = queue.Messaging.Workload
@@ -860,11 +939,11 @@ func _(v *queue.Operator) (queue.Operator, *[]mq.Command) {
 
 var _ func() (workload.Workload, int, picture.Verbs) = queue.Playground
 
-func _(v *queue.Publisher) (queue.Publisher, *mq.ProducerConfig, *float64) {
-	return queue.Publisher{ProducerConfig: v.ProducerConfig, Poison: v.Poison}, &v.ProducerConfig, &v.Poison
+func _(v *queue.Publisher) (queue.Publisher, *mq.ProducerConfig, *float64, *bool) {
+	return queue.Publisher{ProducerConfig: v.ProducerConfig, Poison: v.Poison, Spread: v.Spread}, &v.ProducerConfig, &v.Poison, &v.Spread
 }
-func _(v *queue.Receiver) (queue.Receiver, *string, *time.Duration, *float64, *float64, *float64, *float64, *time.Duration, *float64, *time.Duration, *int, *time.Duration, *bool, *bool) {
-	return queue.Receiver{Queue: v.Queue, Lease: v.Lease, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Extend: v.Extend, Reconnect: v.Reconnect, Remember: v.Remember, Poll: v.Poll, CrashOnPoison: v.CrashOnPoison, Serial: v.Serial}, &v.Queue, &v.Lease, &v.Return, &v.Reject, &v.Forget, &v.Postpone, &v.PostponeBy, &v.Extend, &v.Reconnect, &v.Remember, &v.Poll, &v.CrashOnPoison, &v.Serial
+func _(v *queue.Receiver) (queue.Receiver, *string, *time.Duration, *float64, *float64, *float64, *float64, *time.Duration, *float64, *time.Duration, *int, *time.Duration, *bool, *bool, *bool, *bool) {
+	return queue.Receiver{Queue: v.Queue, Lease: v.Lease, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Extend: v.Extend, Reconnect: v.Reconnect, Remember: v.Remember, Poll: v.Poll, CrashOnPoison: v.CrashOnPoison, AcceptPoison: v.AcceptPoison, Serial: v.Serial, ConstantWork: v.ConstantWork}, &v.Queue, &v.Lease, &v.Return, &v.Reject, &v.Forget, &v.Postpone, &v.PostponeBy, &v.Extend, &v.Reconnect, &v.Remember, &v.Poll, &v.CrashOnPoison, &v.AcceptPoison, &v.Serial, &v.ConstantWork
 }
 
 var _ map[queue.Receiver]bool
@@ -875,8 +954,8 @@ func _(v queue.Role) interface{} {
 
 var _ func() (workload.Workload, int, picture.Verbs) = queue.Sandbox
 
-func _(v *queue.Walker) (queue.Walker, *bool, *bool) {
-	return queue.Walker{Extended: v.Extended, LongMessages: v.LongMessages}, &v.Extended, &v.LongMessages
+func _(v *queue.Walker) (queue.Walker, *bool, *bool, *bool) {
+	return queue.Walker{Extended: v.Extended, LongMessages: v.LongMessages, Bounded: v.Bounded}, &v.Extended, &v.LongMessages, &v.Bounded
 }
 
 var _ map[queue.Walker]bool
@@ -895,8 +974,8 @@ func _(v *workload.Call) (workload.Call, *time.Duration, *int) {
 var _ map[workload.Call]bool
 var _ func(int) node.ID = workload.ClientID
 
-func _(v *workload.Context) (workload.Context, *[]node.ID, *[]workload.Load, *time.Duration, *func() time.Duration, *func(purpose string) *rand.Rand) {
-	return workload.Context{Servers: v.Servers, Loads: v.Loads, Until: v.Until, Now: v.Now, Rand: v.Rand}, &v.Servers, &v.Loads, &v.Until, &v.Now, &v.Rand
+func _(v *workload.Context) (workload.Context, *[]node.ID, *[]workload.Load, *time.Duration, *time.Duration, *time.Duration, *func() time.Duration, *func(purpose string) *rand.Rand) {
+	return workload.Context{Servers: v.Servers, Loads: v.Loads, Until: v.Until, TryTimeout: v.TryTimeout, Pause: v.Pause, Now: v.Now, Rand: v.Rand}, &v.Servers, &v.Loads, &v.Until, &v.TryTimeout, &v.Pause, &v.Now, &v.Rand
 }
 func _(v workload.Driver) interface {
 	Check(workload.End) workload.Findings
@@ -1043,7 +1122,13 @@ var _ func(linearizability.History) (linearizability.LogCheck, error) = lineariz
 var _ func(linearizability.History) ([][2]linearizability.Operation, error) = linearizability.CheckProducerOrder
 var _ func(linearizability.Model, linearizability.History, time.Duration) (linearizability.Report, error) = linearizability.CheckSequential
 var _ func(linearizability.History) (linearizability.TotalQueue, error) = linearizability.CheckTotalQueue
-
+var _ = (*linearizability.Checker)((*string)(nil))
+var _ map[linearizability.Checker]bool
+var _ func(linearizability.Checker, linearizability.Model, linearizability.History, time.Duration) (linearizability.Report, error) = linearizability.Checker.Check
+var _ func(linearizability.Checker) error = linearizability.Checker.Validate
+var _ = map[bool]linearizability.Checker{false: "", linearizability.CheckerBoth == "both": linearizability.CheckerBoth}                // a duplicate key means another value
+var _ = map[bool]linearizability.Checker{false: "", linearizability.CheckerFast == "fast": linearizability.CheckerFast}                // a duplicate key means another value
+var _ = map[bool]linearizability.Checker{false: "", linearizability.CheckerPorcupine == "porcupine": linearizability.CheckerPorcupine} // a duplicate key means another value
 func _(v *linearizability.Command) (linearizability.Command, *string) {
 	return linearizability.Command{Text: v.Text}, &v.Text
 }
@@ -1260,8 +1345,8 @@ func _(v *linearizability.Remove) (linearizability.Remove, *string) {
 var _ map[linearizability.Remove]bool
 var _ func(linearizability.Remove) string = linearizability.Remove.String
 
-func _(v *linearizability.Report) (linearizability.Report, *linearizability.Verdict, *bool, *linearizability.Judge, *bool, *string, *linearizability.History, *bool, *[]linearizability.StaleRead, *[]int, *map[int]string, *map[int64]string) {
-	return linearizability.Report{Verdict: v.Verdict, Sequential: v.Sequential, Judge: v.Judge, Unconfirmed: v.Unconfirmed, Key: v.Key, Core: v.Core, Renumbered: v.Renumbered, Stale: v.Stale, Order: v.Order, Names: v.Names, Times: v.Times}, &v.Verdict, &v.Sequential, &v.Judge, &v.Unconfirmed, &v.Key, &v.Core, &v.Renumbered, &v.Stale, &v.Order, &v.Names, &v.Times
+func _(v *linearizability.Report) (linearizability.Report, *linearizability.Verdict, *bool, *linearizability.Judge, *bool, *bool, *bool, *string, *linearizability.History, *bool, *[]linearizability.StaleRead, *[]int, *map[int]string, *map[int64]string) {
+	return linearizability.Report{Verdict: v.Verdict, Sequential: v.Sequential, Judge: v.Judge, Agreed: v.Agreed, OverBudget: v.OverBudget, Unconfirmed: v.Unconfirmed, Key: v.Key, Core: v.Core, Renumbered: v.Renumbered, Stale: v.Stale, Order: v.Order, Names: v.Names, Times: v.Times}, &v.Verdict, &v.Sequential, &v.Judge, &v.Agreed, &v.OverBudget, &v.Unconfirmed, &v.Key, &v.Core, &v.Renumbered, &v.Stale, &v.Order, &v.Names, &v.Times
 }
 
 var _ func(linearizability.Report, int) string = linearizability.Report.Client
@@ -1718,6 +1803,14 @@ var _ func(mq.Fetch, []byte) (mq.Fetched, error) = mq.Fetch.Result
 func _(v *mq.Fetched) (mq.Fetched, *mq.Range, *[]mq.Record) {
 	return mq.Fetched{Range: v.Range, Records: v.Records}, &v.Range, &v.Records
 }
+func _(v *mq.FindHeads) (mq.FindHeads, *mq.FindValues, *int) {
+	return mq.FindHeads{FindValues: v.FindValues, Bytes: v.Bytes}, &v.FindValues, &v.Bytes
+}
+
+var _ map[mq.FindHeads]bool
+var _ func(mq.FindHeads) bool = mq.FindHeads.ReadOnly
+var _ func(mq.FindHeads, []byte) (mq.FoundValues, error) = mq.FindHeads.Result
+
 func _(v *mq.FindValues) (mq.FindValues, *string, *string) {
 	return mq.FindValues{Filter: v.Filter, After: v.After}, &v.Filter, &v.After
 }
@@ -1826,6 +1919,8 @@ var _ func(*mq.Machine, []byte) string = (*mq.Machine).DescribeCommand
 var _ func(*mq.Machine) (time.Duration, bool) = (*mq.Machine).Due
 var _ func(*mq.Machine, func(mq.Movement)) = (*mq.Machine).Follow
 var _ func(*mq.Machine) uint64 = (*mq.Machine).Hash
+var _ func(*mq.Machine) int = (*mq.Machine).Leased
+var _ func(*mq.Machine, mq.Batch, int) mq.Batch = (*mq.Machine).Limit
 var _ func(*mq.Machine) mq.Listing = (*mq.Machine).List
 var _ func(*mq.Machine, func(queue string)) = (*mq.Machine).Notify
 var _ func(*mq.Machine) time.Duration = (*mq.Machine).Now
@@ -1838,6 +1933,7 @@ var _ func(*mq.Machine) blob.List = (*mq.Machine).SnapshotBlobs
 var _ func(*mq.Machine) [][]byte = (*mq.Machine).SnapshotPieces
 var _ func(*mq.Machine, []byte, uint64, time.Duration) []byte = (*mq.Machine).Stamp
 var _ func(*mq.Machine) string = (*mq.Machine).String
+var _ func(*mq.Machine) int = (*mq.Machine).Unsaved
 var _ func(*mq.Machine) mqview.State = (*mq.Machine).View
 var _ = map[bool]string{false: "", mq.MatchTypes == "x-quorumlab-match-types": mq.MatchTypes} // a duplicate key means another value
 const _ = mq.MaxAnswerBytes
@@ -1928,6 +2024,13 @@ func _(v *mq.Publish) (mq.Publish, *string, *string, *bool, *mq.Number, *[][]byt
 var _ func(mq.Publish) bool = mq.Publish.ReadOnly
 var _ func(mq.Publish, []byte) (mq.Published, error) = mq.Publish.Result
 
+func _(v *mq.PublishValue) (mq.PublishValue, *string, *string, *[]byte, *[]byte, *time.Duration) {
+	return mq.PublishValue{Queue: v.Queue, Name: v.Name, Head: v.Head, Properties: v.Properties, TTL: v.TTL}, &v.Queue, &v.Name, &v.Head, &v.Properties, &v.TTL
+}
+
+var _ func(mq.PublishValue) bool = mq.PublishValue.ReadOnly
+var _ func(mq.PublishValue, []byte) error = mq.PublishValue.Result
+
 func _(v *mq.Published) (mq.Published, *uint64, *mq.Repetition) {
 	return mq.Published{Copies: v.Copies, Repetition: v.Repetition}, &v.Copies, &v.Repetition
 }
@@ -1975,6 +2078,15 @@ func _(v *mq.Receive) (mq.Receive, *string, *mq.ConsumerID, *int, *time.Duration
 var _ map[mq.Receive]bool
 var _ func(mq.Receive) bool = mq.Receive.ReadOnly
 var _ func(mq.Receive, []byte) (mq.Received, error) = mq.Receive.Result
+
+func _(v *mq.ReceiveWithin) (mq.ReceiveWithin, *mq.Receive, *int) {
+	return mq.ReceiveWithin{Receive: v.Receive, Bytes: v.Bytes}, &v.Receive, &v.Bytes
+}
+
+var _ map[mq.ReceiveWithin]bool
+var _ func(mq.ReceiveWithin) bool = mq.ReceiveWithin.ReadOnly
+var _ func(mq.ReceiveWithin, []byte) (mq.Received, error) = mq.ReceiveWithin.Result
+var _ func(mq.ReceiveWithin, []byte) int = mq.ReceiveWithin.Wanted
 
 func _(v *mq.Received) (mq.Received, *time.Duration, *time.Duration, *[]mq.Delivery) {
 	return mq.Received{Now: v.Now, Lease: v.Lease, Deliveries: v.Deliveries}, &v.Now, &v.Lease, &v.Deliveries
@@ -2173,6 +2285,7 @@ var _ func(*broker.Server, time.Duration) bool = (*broker.Server).ExitedWithin
 var _ func(*broker.Server, func(*mq.Machine, broker.Status)) error = (*broker.Server).Inspect
 var _ func(*broker.Server) (node.ID, node.ID) = (*broker.Server).Leader
 var _ func(*broker.Server) bool = (*broker.Server).Leads
+var _ func(*broker.Server) (bool, bool) = (*broker.Server).LeasePressure
 var _ func(*broker.Server, upgrade.Level) bool = (*broker.Server).Reached
 var _ func(*broker.Server, mq.Command) []byte = (*broker.Server).ReadAtLeader
 var _ func(*broker.Server, broker.Pressure) = (*broker.Server).SetPressure
@@ -2527,8 +2640,8 @@ func _(v interface {
 var _ = (*node.ID)((*int32)(nil))
 var _ map[node.ID]bool
 
-func _(v *node.Insight) (node.Insight, *string, *string, *bool, *node.Timer, *time.Duration, *[]node.ID, *int, *string, *[]node.Progress) {
-	return node.Insight{Role: v.Role, Summary: v.Summary, Synced: v.Synced, Timer: v.Timer, Timeout: v.Timeout, Votes: v.Votes, Needed: v.Needed, Vote: v.Vote, Followers: v.Followers}, &v.Role, &v.Summary, &v.Synced, &v.Timer, &v.Timeout, &v.Votes, &v.Needed, &v.Vote, &v.Followers
+func _(v *node.Insight) (node.Insight, *string, *string, *node.LogEntry, *bool, *node.Timer, *time.Duration, *[]node.ID, *int, *string, *[]node.Progress) {
+	return node.Insight{Role: v.Role, Summary: v.Summary, Accepted: v.Accepted, Synced: v.Synced, Timer: v.Timer, Timeout: v.Timeout, Votes: v.Votes, Needed: v.Needed, Vote: v.Vote, Followers: v.Followers}, &v.Role, &v.Summary, &v.Accepted, &v.Synced, &v.Timer, &v.Timeout, &v.Votes, &v.Needed, &v.Vote, &v.Followers
 }
 func _(v node.InsightReporter) interface{ Insight() node.Insight } {
 	return v
@@ -2616,6 +2729,7 @@ func _(v *node.Progress) (node.Progress, *node.ID, *uint64, *uint64) {
 var _ map[node.Progress]bool
 var _ = (*node.Purpose)((*int)(nil))
 var _ map[node.Purpose]bool
+var _ func(node.Purpose) string = node.Purpose.String
 
 func _(v node.PurposeLister) interface{ MessagePurposes() [8]string } {
 	return v
@@ -2748,8 +2862,8 @@ func _(v *paxos.ClusterError) (paxos.ClusterError, *string, *string, *string) {
 var _ map[paxos.ClusterError]bool
 var _ func(*paxos.ClusterError) string = (*paxos.ClusterError).Error
 
-func _(v *paxos.Config) (paxos.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *bool, *bool, *time.Duration, *paxos.ReadMode, *float64, *int, *int, *int, *bool, *int, *int, *int, *int, *int, *int, *bool, *bool, *bool, *int, *int, *paxos.Reconfiguration, *int, *string) {
-	return paxos.Config{Servers: v.Servers, LeaderTimeoutMin: v.LeaderTimeoutMin, LeaderTimeoutMax: v.LeaderTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, MaxPatience: v.MaxPatience, KeepLeader: v.KeepLeader, AskFirst: v.AskFirst, CheckQuorum: v.CheckQuorum, QuorumTimeout: v.QuorumTimeout, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, Phase1Quorum: v.Phase1Quorum, Phase2Quorum: v.Phase2Quorum, Window: v.Window, EagerCommit: v.EagerCommit, SnapshotSlots: v.SnapshotSlots, SnapshotKeep: v.SnapshotKeep, SnapshotBytes: v.SnapshotBytes, MaxLogBytes: v.MaxLogBytes, SnapshotFileBytes: v.SnapshotFileBytes, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, Pipelining: v.Pipelining, ParallelWrite: v.ParallelWrite, MaxInFlightSlots: v.MaxInFlightSlots, MaxCommandBytes: v.MaxCommandBytes, Reconfiguration: v.Reconfiguration, LearningRounds: v.LearningRounds, Cluster: v.Cluster}, &v.Servers, &v.LeaderTimeoutMin, &v.LeaderTimeoutMax, &v.HeartbeatInterval, &v.MaxPatience, &v.KeepLeader, &v.AskFirst, &v.CheckQuorum, &v.QuorumTimeout, &v.Reads, &v.ClockDriftBound, &v.Phase1Quorum, &v.Phase2Quorum, &v.Window, &v.EagerCommit, &v.SnapshotSlots, &v.SnapshotKeep, &v.SnapshotBytes, &v.MaxLogBytes, &v.SnapshotFileBytes, &v.SnapshotChunkBytes, &v.Batching, &v.Pipelining, &v.ParallelWrite, &v.MaxInFlightSlots, &v.MaxCommandBytes, &v.Reconfiguration, &v.LearningRounds, &v.Cluster
+func _(v *paxos.Config) (paxos.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *bool, *bool, *time.Duration, *paxos.ReadMode, *float64, *int, *int, *int, *bool, *int, *int, *int, *int, *int, *int, *bool, *bool, *bool, *int, *int, *paxos.Reconfiguration, *int, *bool, *string) {
+	return paxos.Config{Servers: v.Servers, LeaderTimeoutMin: v.LeaderTimeoutMin, LeaderTimeoutMax: v.LeaderTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, MaxPatience: v.MaxPatience, KeepLeader: v.KeepLeader, AskFirst: v.AskFirst, CheckQuorum: v.CheckQuorum, QuorumTimeout: v.QuorumTimeout, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, Phase1Quorum: v.Phase1Quorum, Phase2Quorum: v.Phase2Quorum, Window: v.Window, EagerCommit: v.EagerCommit, SnapshotSlots: v.SnapshotSlots, SnapshotKeep: v.SnapshotKeep, SnapshotBytes: v.SnapshotBytes, MaxLogBytes: v.MaxLogBytes, SnapshotFileBytes: v.SnapshotFileBytes, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, Pipelining: v.Pipelining, ParallelWrite: v.ParallelWrite, MaxInFlightSlots: v.MaxInFlightSlots, MaxCommandBytes: v.MaxCommandBytes, Reconfiguration: v.Reconfiguration, LearningRounds: v.LearningRounds, EqualTerms: v.EqualTerms, Cluster: v.Cluster}, &v.Servers, &v.LeaderTimeoutMin, &v.LeaderTimeoutMax, &v.HeartbeatInterval, &v.MaxPatience, &v.KeepLeader, &v.AskFirst, &v.CheckQuorum, &v.QuorumTimeout, &v.Reads, &v.ClockDriftBound, &v.Phase1Quorum, &v.Phase2Quorum, &v.Window, &v.EagerCommit, &v.SnapshotSlots, &v.SnapshotKeep, &v.SnapshotBytes, &v.MaxLogBytes, &v.SnapshotFileBytes, &v.SnapshotChunkBytes, &v.Batching, &v.Pipelining, &v.ParallelWrite, &v.MaxInFlightSlots, &v.MaxCommandBytes, &v.Reconfiguration, &v.LearningRounds, &v.EqualTerms, &v.Cluster
 }
 
 var _ func(paxos.Config) error = paxos.Config.Validate
@@ -2940,6 +3054,7 @@ var _ func(*paxos.Server) (uint64, bool) = (*paxos.Server).Leads
 var _ func(*paxos.Server) node.Legend = (*paxos.Server).Legend
 var _ func(*paxos.Server, uint64) node.LogEntry = (*paxos.Server).LogEntry
 var _ func(*paxos.Server) []paxos.Membership = (*paxos.Server).Memberships
+var _ func(*paxos.Server) [8]string = (*paxos.Server).MessagePurposes
 var _ func(*paxos.Server) []string = (*paxos.Server).MessageTypes
 var _ func(*paxos.Server) node.Pace = (*paxos.Server).Pace
 var _ func(*paxos.Server) bool = (*paxos.Server).Preparing
@@ -3026,6 +3141,7 @@ func _(v *synod.Ask) synod.Ask {
 }
 
 var _ map[synod.Ask]bool
+var _ func(synod.Ask) string = synod.Ask.Explain
 var _ func(synod.Ask) string = synod.Ask.String
 
 const _ node.Timer = synod.AttemptTimer
@@ -3155,8 +3271,8 @@ func _(v *play.Engine) (play.Engine, *[]trace.Protocol) {
 
 var _ func(*play.Engine, string, []byte) ([]byte, error) = (*play.Engine).Call
 
-func _(v *play.Event) (play.Event, *time.Duration, *string, *int, *int, *uint64, *string, *string, *string, *string, *bool) {
-	return play.Event{At: v.At, Kind: v.Kind, Machine: v.Machine, Peer: v.Peer, ID: v.ID, Name: v.Name, Text: v.Text, Plain: v.Plain, Label: v.Label, Beat: v.Beat}, &v.At, &v.Kind, &v.Machine, &v.Peer, &v.ID, &v.Name, &v.Text, &v.Plain, &v.Label, &v.Beat
+func _(v *play.Event) (play.Event, *time.Duration, *string, *int, *int, *uint64, *string, *string, *string, *string, *bool, *string, *string, *bool) {
+	return play.Event{At: v.At, Kind: v.Kind, Machine: v.Machine, Peer: v.Peer, ID: v.ID, Name: v.Name, Text: v.Text, Plain: v.Plain, Label: v.Label, Beat: v.Beat, Reason: v.Reason, Fault: v.Fault, Ends: v.Ends}, &v.At, &v.Kind, &v.Machine, &v.Peer, &v.ID, &v.Name, &v.Text, &v.Plain, &v.Label, &v.Beat, &v.Reason, &v.Fault, &v.Ends
 }
 
 var _ map[play.Event]bool
@@ -3170,8 +3286,14 @@ func _(v *play.Field) (play.Field, *string, *string, *string, *string) {
 
 var _ map[play.Field]bool
 
-func _(v *play.Link) (play.Link, *string, *string, *uint64, *string, *[]string, *sim.Schedule) {
-	return play.Link{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, At: v.At, Set: v.Set, Faults: v.Faults}, &v.Scenario, &v.Protocol, &v.Seed, &v.At, &v.Set, &v.Faults
+func _(v *play.Fill) (play.Fill, *string, *string) {
+	return play.Fill{Colour: v.Colour, Pattern: v.Pattern}, &v.Colour, &v.Pattern
+}
+
+var _ map[play.Fill]bool
+
+func _(v *play.Link) (play.Link, *string, *string, *uint64, *string, *[]string, *sim.Schedule, *string) {
+	return play.Link{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, At: v.At, Set: v.Set, Faults: v.Faults, Path: v.Path}, &v.Scenario, &v.Protocol, &v.Seed, &v.At, &v.Set, &v.Faults, &v.Path
 }
 
 var _ func(play.Link) string = play.Link.Command
@@ -3185,8 +3307,8 @@ func _(v *play.Mark) (play.Mark, *time.Duration, *uint64, *string, *int, *string
 
 var _ map[play.Mark]bool
 
-func _(v *play.Moment) (play.Moment, *int, *string, *string) {
-	return play.Moment{Command: v.Command, Do: v.Do, Results: v.Results}, &v.Command, &v.Do, &v.Results
+func _(v *play.Moment) (play.Moment, *int, *string, *string, *int, *bool) {
+	return play.Moment{Command: v.Command, Do: v.Do, Results: v.Results, Delivered: v.Delivered, Answered: v.Answered}, &v.Command, &v.Do, &v.Results, &v.Delivered, &v.Answered
 }
 
 var _ map[play.Moment]bool
@@ -3203,6 +3325,24 @@ func _(v *play.Outline) (play.Outline, *int, *[]uint64, *[]string, *int, *bool, 
 
 var _ func(string) (play.Link, error) = play.ParseLink
 var _ func(*lab.Result, []time.Duration, uint64, uint64, time.Duration) *play.Run = play.Part
+
+func _(v *play.Path) (play.Path, *string, *string, *time.Duration, *time.Duration, *[]play.PathStep, *[]play.PathPart) {
+	return play.Path{Name: v.Name, Title: v.Title, Start: v.Start, End: v.End, Steps: v.Steps, Parts: v.Parts}, &v.Name, &v.Title, &v.Start, &v.End, &v.Steps, &v.Parts
+}
+
+var _ func(*play.Path) bool = (*play.Path).IsExplained
+
+func _(v *play.PathPart) (play.PathPart, *string, *time.Duration, *play.Fill) {
+	return play.PathPart{Name: v.Name, Time: v.Time, Fill: v.Fill}, &v.Name, &v.Time, &v.Fill
+}
+
+var _ map[play.PathPart]bool
+
+func _(v *play.PathStep) (play.PathStep, *time.Duration, *time.Duration, *string, *string, *int, *int, *uint64) {
+	return play.PathStep{Start: v.Start, End: v.End, Part: v.Part, Detail: v.Detail, From: v.From, To: v.To, Message: v.Message}, &v.Start, &v.End, &v.Part, &v.Detail, &v.From, &v.To, &v.Message
+}
+
+var _ map[play.PathStep]bool
 
 func _(v *play.Position) (play.Position, *time.Duration, *uint64) {
 	return play.Position{At: v.At, Event: v.Event}, &v.At, &v.Event
@@ -3230,6 +3370,7 @@ func _(v *play.Run) (play.Run, *play.Recording) {
 	return play.Run{Recording: v.Recording}, &v.Recording
 }
 
+var _ func(*play.Run, string) *play.Path = (*play.Run).CriticalPath
 var _ func(*play.Run, uint64, uint64) play.Detail = (*play.Run).Detail
 var _ func(*play.Run) []play.Detail = (*play.Run).Details
 var _ func(*play.Run, string) (play.Position, error) = (*play.Run).Find
@@ -3242,13 +3383,14 @@ func _(v *play.Saved) (play.Saved, *string, *string, *string) {
 
 var _ map[play.Saved]bool
 
-func _(v *play.Scenario) (play.Scenario, *string, *string, *string, *string, *int, *[]string, *string, *bool) {
-	return play.Scenario{Name: v.Name, Group: v.Group, Title: v.Title, About: v.About, Servers: v.Servers, Protocols: v.Protocols, Subject: v.Subject, Playground: v.Playground}, &v.Name, &v.Group, &v.Title, &v.About, &v.Servers, &v.Protocols, &v.Subject, &v.Playground
+func _(v *play.Scenario) (play.Scenario, *string, *string, *string, *string, *int, *[]string, *string, *bool, *bool) {
+	return play.Scenario{Name: v.Name, Group: v.Group, Title: v.Title, About: v.About, Servers: v.Servers, Protocols: v.Protocols, Subject: v.Subject, Playground: v.Playground, HasTerms: v.HasTerms}, &v.Name, &v.Group, &v.Title, &v.About, &v.Servers, &v.Protocols, &v.Subject, &v.Playground, &v.HasTerms
 }
 func _(v *play.Scene) (play.Scene, *int, *[]picture.Step, *[]picture.Shown) {
 	return play.Scene{First: v.First, Steps: v.Steps, Parts: v.Parts}, &v.First, &v.Steps, &v.Parts
 }
 
+var _ = map[bool]string{false: "", play.SlowestPath == "slowest": play.SlowestPath} // a duplicate key means another value
 var _ func(string) (string, error) = play.StepLink
 var _ func(trace.Protocol, string, int, string) (play.Steps, error) = play.StepThrough
 
@@ -3307,8 +3449,8 @@ func _(v *plots.Arrow) (plots.Arrow, *int, *int, *time.Duration, *time.Duration,
 
 var _ map[plots.Arrow]bool
 
-func _(v *plots.Axis) (plots.Axis, *string, *float64, *float64, *bool, *[]string, *[]float64) {
-	return plots.Axis{Label: v.Label, Min: v.Min, Max: v.Max, Log: v.Log, Names: v.Names, Ticks: v.Ticks}, &v.Label, &v.Min, &v.Max, &v.Log, &v.Names, &v.Ticks
+func _(v *plots.Axis) (plots.Axis, *string, *float64, *float64, *bool, *[]string, *[]float64, *[]string) {
+	return plots.Axis{Label: v.Label, Min: v.Min, Max: v.Max, Log: v.Log, Names: v.Names, Ticks: v.Ticks, Labels: v.Labels}, &v.Label, &v.Min, &v.Max, &v.Log, &v.Names, &v.Ticks, &v.Labels
 }
 
 const _ plots.Shade = plots.Bad
@@ -3320,6 +3462,7 @@ func _(v *plots.Band) (plots.Band, *time.Duration, *time.Duration, *string) {
 var _ map[plots.Band]bool
 
 const _ plots.SpreadStyle = plots.Bands
+const _ plots.CurveStyle = plots.Bars
 const _ plots.IncidentKind = plots.Booted
 const _ plots.SpreadStyle = plots.Boxes
 
@@ -3335,8 +3478,8 @@ func _(v *plots.Cell) (plots.Cell, *string, *plots.Shade) {
 
 var _ map[plots.Cell]bool
 
-func _(v *plots.Chart) (plots.Chart, *string, *plots.Axis, *plots.Axis, *[]plots.Curve) {
-	return plots.Chart{Heading: v.Heading, X: v.X, Y: v.Y, Curves: v.Curves}, &v.Heading, &v.X, &v.Y, &v.Curves
+func _(v *plots.Chart) (plots.Chart, *string, *plots.Axis, *plots.Axis, *[]plots.Curve, *[]plots.Band) {
+	return plots.Chart{Heading: v.Heading, X: v.X, Y: v.Y, Curves: v.Curves, Faults: v.Faults}, &v.Heading, &v.X, &v.Y, &v.Curves, &v.Faults
 }
 
 var _ func(string, ...plots.Chart) *plots.Figure = plots.Charts
@@ -3345,8 +3488,8 @@ var _ func(plots.Run) *plots.Figure = plots.ConfirmationsOverTime
 const _ plots.Fate = plots.Copied
 const _ plots.IncidentKind = plots.Crashed
 
-func _(v *plots.Curve) (plots.Curve, *string, *[]plots.Point, *[]plots.Range, *plots.CurveStyle, *int) {
-	return plots.Curve{Name: v.Name, Points: v.Points, Band: v.Band, Style: v.Style, Series: v.Series}, &v.Name, &v.Points, &v.Band, &v.Style, &v.Series
+func _(v *plots.Curve) (plots.Curve, *string, *[]plots.Point, *[]plots.Range, *plots.CurveStyle, *int, *[]float64, *[]float64, *[]plots.Curve) {
+	return plots.Curve{Name: v.Name, Points: v.Points, Band: v.Band, Style: v.Style, Series: v.Series, AtLeast: v.AtLeast, Overloaded: v.Overloaded, Parts: v.Parts}, &v.Name, &v.Points, &v.Band, &v.Style, &v.Series, &v.AtLeast, &v.Overloaded, &v.Parts
 }
 
 var _ = (*plots.CurveStyle)((*uint8)(nil))
@@ -3369,8 +3512,8 @@ const _ data.Outcome = plots.Failed
 var _ = (*plots.Fate)((*uint8)(nil))
 var _ map[plots.Fate]bool
 
-func _(v *plots.Figure) (plots.Figure, *string, *string) {
-	return plots.Figure{Title: v.Title, Caption: v.Caption}, &v.Title, &v.Caption
+func _(v *plots.Figure) (plots.Figure, *string, *string, *string) {
+	return plots.Figure{Title: v.Title, Finding: v.Finding, Caption: v.Caption}, &v.Title, &v.Finding, &v.Caption
 }
 
 var _ func(*plots.Figure) ([]byte, error) = (*plots.Figure).Inset
@@ -3751,6 +3894,7 @@ var _ func(toolchain.Go, string) (toolchain.Go, error) = toolchain.Go.OutsideMod
 var _ func(toolchain.Go, string) (string, error) = toolchain.Go.Overlay
 var _ func(toolchain.Go, string) (string, error) = toolchain.Go.PortableOverlay
 var _ func() (toolchain.Go, error) = toolchain.Installed
+var _ func(context.Context, string) (toolchain.Go, string, error) = toolchain.Supported
 var _ = map[bool]string{false: "", toolchain.Tag == "quorumlab": toolchain.Tag} // a duplicate key means another value
 
 // Package quorumlab/raft.
@@ -3820,8 +3964,8 @@ var _ map[raft.Committed]bool
 var _ func(raft.Committed) int = raft.Committed.Size
 var _ func(raft.Committed) string = raft.Committed.String
 
-func _(v *raft.Config) (raft.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *time.Duration, *time.Duration, *time.Duration, *bool, *raft.ReadMode, *float64, *int, *int, *int, *int, *int, *int, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *int, *int, *bool, *int, *string) {
-	return raft.Config{Servers: v.Servers, ElectionTimeoutMin: v.ElectionTimeoutMin, ElectionTimeoutMax: v.ElectionTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, PreVote: v.PreVote, CheckQuorum: v.CheckQuorum, QuorumTimeout: v.QuorumTimeout, CandidateTimeoutMin: v.CandidateTimeoutMin, CandidateTimeoutMax: v.CandidateTimeoutMax, CandidateBackoff: v.CandidateBackoff, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, SnapshotEntries: v.SnapshotEntries, SnapshotKeep: v.SnapshotKeep, SnapshotBytes: v.SnapshotBytes, MaxLogBytes: v.MaxLogBytes, SnapshotFileBytes: v.SnapshotFileBytes, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, Pipelining: v.Pipelining, ParallelWrite: v.ParallelWrite, FastBackup: v.FastBackup, SkipNoOp: v.SkipNoOp, EagerCommit: v.EagerCommit, ThriftyDelay: v.ThriftyDelay, MaxInFlightEntries: v.MaxInFlightEntries, MaxCommandBytes: v.MaxCommandBytes, JointConsensus: v.JointConsensus, LearningRounds: v.LearningRounds, Cluster: v.Cluster}, &v.Servers, &v.ElectionTimeoutMin, &v.ElectionTimeoutMax, &v.HeartbeatInterval, &v.PreVote, &v.CheckQuorum, &v.QuorumTimeout, &v.CandidateTimeoutMin, &v.CandidateTimeoutMax, &v.CandidateBackoff, &v.Reads, &v.ClockDriftBound, &v.SnapshotEntries, &v.SnapshotKeep, &v.SnapshotBytes, &v.MaxLogBytes, &v.SnapshotFileBytes, &v.SnapshotChunkBytes, &v.Batching, &v.Pipelining, &v.ParallelWrite, &v.FastBackup, &v.SkipNoOp, &v.EagerCommit, &v.ThriftyDelay, &v.MaxInFlightEntries, &v.MaxCommandBytes, &v.JointConsensus, &v.LearningRounds, &v.Cluster
+func _(v *raft.Config) (raft.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *time.Duration, *time.Duration, *time.Duration, *bool, *raft.ReadMode, *float64, *int, *int, *int, *int, *int, *int, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *int, *int, *bool, *int, *bool, *string) {
+	return raft.Config{Servers: v.Servers, ElectionTimeoutMin: v.ElectionTimeoutMin, ElectionTimeoutMax: v.ElectionTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, PreVote: v.PreVote, CheckQuorum: v.CheckQuorum, QuorumTimeout: v.QuorumTimeout, CandidateTimeoutMin: v.CandidateTimeoutMin, CandidateTimeoutMax: v.CandidateTimeoutMax, CandidateBackoff: v.CandidateBackoff, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, SnapshotEntries: v.SnapshotEntries, SnapshotKeep: v.SnapshotKeep, SnapshotBytes: v.SnapshotBytes, MaxLogBytes: v.MaxLogBytes, SnapshotFileBytes: v.SnapshotFileBytes, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, Pipelining: v.Pipelining, ParallelWrite: v.ParallelWrite, FastBackup: v.FastBackup, SkipNoOp: v.SkipNoOp, EagerCommit: v.EagerCommit, ThriftyDelay: v.ThriftyDelay, MaxInFlightEntries: v.MaxInFlightEntries, MaxCommandBytes: v.MaxCommandBytes, JointConsensus: v.JointConsensus, LearningRounds: v.LearningRounds, EqualTerms: v.EqualTerms, Cluster: v.Cluster}, &v.Servers, &v.ElectionTimeoutMin, &v.ElectionTimeoutMax, &v.HeartbeatInterval, &v.PreVote, &v.CheckQuorum, &v.QuorumTimeout, &v.CandidateTimeoutMin, &v.CandidateTimeoutMax, &v.CandidateBackoff, &v.Reads, &v.ClockDriftBound, &v.SnapshotEntries, &v.SnapshotKeep, &v.SnapshotBytes, &v.MaxLogBytes, &v.SnapshotFileBytes, &v.SnapshotChunkBytes, &v.Batching, &v.Pipelining, &v.ParallelWrite, &v.FastBackup, &v.SkipNoOp, &v.EagerCommit, &v.ThriftyDelay, &v.MaxInFlightEntries, &v.MaxCommandBytes, &v.JointConsensus, &v.LearningRounds, &v.EqualTerms, &v.Cluster
 }
 
 var _ func(raft.Config) error = raft.Config.Validate
@@ -3980,6 +4124,7 @@ var _ func(*raft.Server) node.ID = (*raft.Server).Leader
 var _ func(*raft.Server) (uint64, bool) = (*raft.Server).Leads
 var _ func(*raft.Server) node.Legend = (*raft.Server).Legend
 var _ func(*raft.Server, uint64) node.LogEntry = (*raft.Server).LogEntry
+var _ func(*raft.Server) [8]string = (*raft.Server).MessagePurposes
 var _ func(*raft.Server) []string = (*raft.Server).MessageTypes
 var _ func(*raft.Server) node.Pace = (*raft.Server).Pace
 var _ func(*raft.Server, node.ID, node.Message) = (*raft.Server).Receive
@@ -4378,8 +4523,8 @@ var _ = (*scenarios.ExchangeKind)((*string)(nil))
 var _ map[scenarios.ExchangeKind]bool
 var _ = map[bool]lab.ExchangeKind{false: "", scenarios.ExchangeMQTT == "mqtt": scenarios.ExchangeMQTT}    // a duplicate key means another value
 var _ = map[bool]lab.ExchangeKind{false: "", scenarios.ExchangeTopic == "topic": scenarios.ExchangeTopic} // a duplicate key means another value
-func _(v *scenarios.Follower) (scenarios.Follower, *string, *string, *time.Duration, *int, *bool, *float64, *time.Duration) {
-	return scenarios.Follower{Log: v.Log, Group: v.Group, SessionTimeout: v.SessionTimeout, Max: v.Max, CommitFirst: v.CommitFirst, Leave: v.Leave, Reconnect: v.Reconnect}, &v.Log, &v.Group, &v.SessionTimeout, &v.Max, &v.CommitFirst, &v.Leave, &v.Reconnect
+func _(v *scenarios.Follower) (scenarios.Follower, *string, *string, *time.Duration, *int, *time.Duration, *bool, *float64, *time.Duration) {
+	return scenarios.Follower{Log: v.Log, Group: v.Group, SessionTimeout: v.SessionTimeout, Max: v.Max, CommitEvery: v.CommitEvery, CommitFirst: v.CommitFirst, Leave: v.Leave, Reconnect: v.Reconnect}, &v.Log, &v.Group, &v.SessionTimeout, &v.Max, &v.CommitEvery, &v.CommitFirst, &v.Leave, &v.Reconnect
 }
 
 var _ map[scenarios.Follower]bool
@@ -4451,8 +4596,8 @@ func _(v *scenarios.MessageCounts) (scenarios.MessageCounts, *int, *int, *int, *
 
 var _ map[scenarios.MessageCounts]bool
 
-func _(v *scenarios.Messaging) (scenarios.Messaging, *[]mq.Command, *[]queue.Role, *time.Duration, *uint64) {
-	return scenarios.Messaging{Declarations: v.Declarations, Roles: v.Roles, Drain: v.Drain, HashEvery: v.HashEvery}, &v.Declarations, &v.Roles, &v.Drain, &v.HashEvery
+func _(v *scenarios.Messaging) (scenarios.Messaging, *[]mq.Command, *[]queue.Role, *time.Duration, *uint64, *bool) {
+	return scenarios.Messaging{Declarations: v.Declarations, Roles: v.Roles, Drain: v.Drain, HashEvery: v.HashEvery, Push: v.Push}, &v.Declarations, &v.Roles, &v.Drain, &v.HashEvery, &v.Push
 }
 
 var _ func(scenarios.Messaging) workload.Workload = scenarios.Messaging.Workload
@@ -4503,8 +4648,8 @@ func _(v *scenarios.Pair) (scenarios.Pair, *lab.Scenario, *[]*lab.Result, *[]str
 
 var _ *lab.Protocol = &scenarios.Paxos
 
-func _(v *scenarios.Protocol) (scenarios.Protocol, *string, *string, *string, *func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory, *func() lab.Invariants, *lab.Guarantees, *[]string, *func(w *sim.World, r lab.Replay) lab.Programs, *func(seed uint64) lab.Switches, *func(action string) bool, *[]string, *bool, *string, *bool, *bool, *bool) {
-	return scenarios.Protocol{Name: v.Name, Family: v.Family, Title: v.Title, Server: v.Server, Invariants: v.Invariants, Guarantees: v.Guarantees, Messages: v.Messages, Programs: v.Programs, Switches: v.Switches, Performs: v.Performs, Hosts: v.Hosts, Recorded: v.Recorded, Scenario: v.Scenario, Reconfigures: v.Reconfigures, Repairs: v.Repairs, Forgets: v.Forgets}, &v.Name, &v.Family, &v.Title, &v.Server, &v.Invariants, &v.Guarantees, &v.Messages, &v.Programs, &v.Switches, &v.Performs, &v.Hosts, &v.Recorded, &v.Scenario, &v.Reconfigures, &v.Repairs, &v.Forgets
+func _(v *scenarios.Protocol) (scenarios.Protocol, *string, *string, *string, *func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory, *func() lab.Invariants, *lab.Guarantees, *[]string, *func(w *sim.World, r lab.Replay) lab.Programs, *func(seed uint64) lab.Switches, *func(action string) bool, *[]string, *bool, *string, *bool, *bool, *bool, *bool) {
+	return scenarios.Protocol{Name: v.Name, Family: v.Family, Title: v.Title, Server: v.Server, Invariants: v.Invariants, Guarantees: v.Guarantees, Messages: v.Messages, Programs: v.Programs, Switches: v.Switches, Performs: v.Performs, Hosts: v.Hosts, Recorded: v.Recorded, Scenario: v.Scenario, TakesWriteQuorum: v.TakesWriteQuorum, Reconfigures: v.Reconfigures, Repairs: v.Repairs, Forgets: v.Forgets}, &v.Name, &v.Family, &v.Title, &v.Server, &v.Invariants, &v.Guarantees, &v.Messages, &v.Programs, &v.Switches, &v.Performs, &v.Hosts, &v.Recorded, &v.Scenario, &v.TakesWriteQuorum, &v.Reconfigures, &v.Repairs, &v.Forgets
 }
 
 var _ func(scenarios.Protocol) lab.Guarantees = scenarios.Protocol.Promises
@@ -4513,8 +4658,8 @@ var _ func(string) (scenarios.Protocol, error) = scenarios.ProtocolByName
 var _ func() []scenarios.Protocol = scenarios.Protocols
 var _ func(scenarios.Scenario, scenarios.Protocol, uint64) error = scenarios.Prove
 
-func _(v *scenarios.Publisher) (scenarios.Publisher, *mq.ProducerConfig, *float64) {
-	return scenarios.Publisher{ProducerConfig: v.ProducerConfig, Poison: v.Poison}, &v.ProducerConfig, &v.Poison
+func _(v *scenarios.Publisher) (scenarios.Publisher, *mq.ProducerConfig, *float64, *bool) {
+	return scenarios.Publisher{ProducerConfig: v.ProducerConfig, Poison: v.Poison, Spread: v.Spread}, &v.ProducerConfig, &v.Poison, &v.Spread
 }
 
 var _ = (*scenarios.QueueContract)((*string)(nil))
@@ -4522,8 +4667,8 @@ var _ map[scenarios.QueueContract]bool
 var _ = (*scenarios.QueueKind)((*string)(nil))
 var _ map[scenarios.QueueKind]bool
 
-func _(v *scenarios.QueueSwarm) (scenarios.QueueSwarm, *lab.Swarm, *lab.QueueKind, *int, *int, *bool, *int, *lab.Length, *lab.QueueContract, *lab.Length, *uint32, *bool, *lab.Length, *uint64, *bool, *lab.ExchangeKind, *bool, *float64, *float64, *float64, *float64, *bool, *int, *int, *bool, *float64, *float64, *lab.Length, *float64, *float64, *float64, *int, *bool, *bool, *int, *uint64, *lab.Length, *int, *float64, *lab.Length, *bool, *uint64, *lab.Often, *lab.Often, *lab.Often, *bool) {
-	return scenarios.QueueSwarm{Swarm: v.Swarm, Kind: v.Kind, Publishers: v.Publishers, Batch: v.Batch, Unnamed: v.Unnamed, Holds: v.Holds, Patience: v.Patience, Contract: v.Contract, Lease: v.Lease, DeliveryLimit: v.DeliveryLimit, NoDeadLetters: v.NoDeadLetters, TTL: v.TTL, MaxLength: v.MaxLength, RejectPublish: v.RejectPublish, Exchange: v.Exchange, Unroutable: v.Unroutable, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Poison: v.Poison, CrashOnPoison: v.CrashOnPoison, Remember: v.Remember, OtherQueues: v.OtherQueues, OwnLeases: v.OwnLeases, Extend: v.Extend, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Purge: v.Purge, Delete: v.Delete, Rebind: v.Rebind, Walkers: v.Walkers, ExtendedWalks: v.ExtendedWalks, LongMessages: v.LongMessages, Gateways: v.Gateways, RetainCount: v.RetainCount, RetainAge: v.RetainAge, OtherGroups: v.OtherGroups, Leave: v.Leave, Member: v.Member, CommitFirst: v.CommitFirst, HashEvery: v.HashEvery, ClientCrash: v.ClientCrash, ClientPause: v.ClientPause, ClientCut: v.ClientCut, HonestClocks: v.HonestClocks}, &v.Swarm, &v.Kind, &v.Publishers, &v.Batch, &v.Unnamed, &v.Holds, &v.Patience, &v.Contract, &v.Lease, &v.DeliveryLimit, &v.NoDeadLetters, &v.TTL, &v.MaxLength, &v.RejectPublish, &v.Exchange, &v.Unroutable, &v.Return, &v.Reject, &v.Forget, &v.Poison, &v.CrashOnPoison, &v.Remember, &v.OtherQueues, &v.OwnLeases, &v.Extend, &v.Postpone, &v.PostponeBy, &v.Purge, &v.Delete, &v.Rebind, &v.Walkers, &v.ExtendedWalks, &v.LongMessages, &v.Gateways, &v.RetainCount, &v.RetainAge, &v.OtherGroups, &v.Leave, &v.Member, &v.CommitFirst, &v.HashEvery, &v.ClientCrash, &v.ClientPause, &v.ClientCut, &v.HonestClocks
+func _(v *scenarios.QueueSwarm) (scenarios.QueueSwarm, *lab.Swarm, *lab.QueueKind, *int, *int, *bool, *int, *lab.Length, *lab.QueueContract, *lab.Length, *uint32, *bool, *lab.Length, *uint64, *bool, *lab.ExchangeKind, *bool, *float64, *float64, *float64, *float64, *bool, *int, *int, *bool, *float64, *float64, *lab.Length, *float64, *float64, *float64, *int, *bool, *bool, *bool, *int, *uint64, *lab.Length, *int, *float64, *lab.Length, *bool, *bool, *uint64, *lab.Often, *lab.Often, *lab.Often, *bool) {
+	return scenarios.QueueSwarm{Swarm: v.Swarm, Kind: v.Kind, Publishers: v.Publishers, Batch: v.Batch, Unnamed: v.Unnamed, Holds: v.Holds, Patience: v.Patience, Contract: v.Contract, Lease: v.Lease, DeliveryLimit: v.DeliveryLimit, NoDeadLetters: v.NoDeadLetters, TTL: v.TTL, MaxLength: v.MaxLength, RejectPublish: v.RejectPublish, Exchange: v.Exchange, Unroutable: v.Unroutable, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Poison: v.Poison, CrashOnPoison: v.CrashOnPoison, Remember: v.Remember, OtherQueues: v.OtherQueues, OwnLeases: v.OwnLeases, Extend: v.Extend, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Purge: v.Purge, Delete: v.Delete, Rebind: v.Rebind, Walkers: v.Walkers, ExtendedWalks: v.ExtendedWalks, LongMessages: v.LongMessages, BoundedWalks: v.BoundedWalks, Gateways: v.Gateways, RetainCount: v.RetainCount, RetainAge: v.RetainAge, OtherGroups: v.OtherGroups, Leave: v.Leave, Member: v.Member, CommitFirst: v.CommitFirst, Push: v.Push, HashEvery: v.HashEvery, ClientCrash: v.ClientCrash, ClientPause: v.ClientPause, ClientCut: v.ClientCut, HonestClocks: v.HonestClocks}, &v.Swarm, &v.Kind, &v.Publishers, &v.Batch, &v.Unnamed, &v.Holds, &v.Patience, &v.Contract, &v.Lease, &v.DeliveryLimit, &v.NoDeadLetters, &v.TTL, &v.MaxLength, &v.RejectPublish, &v.Exchange, &v.Unroutable, &v.Return, &v.Reject, &v.Forget, &v.Poison, &v.CrashOnPoison, &v.Remember, &v.OtherQueues, &v.OwnLeases, &v.Extend, &v.Postpone, &v.PostponeBy, &v.Purge, &v.Delete, &v.Rebind, &v.Walkers, &v.ExtendedWalks, &v.LongMessages, &v.BoundedWalks, &v.Gateways, &v.RetainCount, &v.RetainAge, &v.OtherGroups, &v.Leave, &v.Member, &v.CommitFirst, &v.Push, &v.HashEvery, &v.ClientCrash, &v.ClientPause, &v.ClientCut, &v.HonestClocks
 }
 
 var _ map[scenarios.QueueSwarm]bool
@@ -4539,8 +4684,8 @@ var _ func(string) (scenarios.Replay, error) = scenarios.ReadReplayFile
 var _ = (*scenarios.Reads)((*string)(nil))
 var _ map[scenarios.Reads]bool
 
-func _(v *scenarios.Receiver) (scenarios.Receiver, *string, *time.Duration, *float64, *float64, *float64, *float64, *time.Duration, *float64, *time.Duration, *int, *time.Duration, *bool, *bool) {
-	return scenarios.Receiver{Queue: v.Queue, Lease: v.Lease, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Extend: v.Extend, Reconnect: v.Reconnect, Remember: v.Remember, Poll: v.Poll, CrashOnPoison: v.CrashOnPoison, Serial: v.Serial}, &v.Queue, &v.Lease, &v.Return, &v.Reject, &v.Forget, &v.Postpone, &v.PostponeBy, &v.Extend, &v.Reconnect, &v.Remember, &v.Poll, &v.CrashOnPoison, &v.Serial
+func _(v *scenarios.Receiver) (scenarios.Receiver, *string, *time.Duration, *float64, *float64, *float64, *float64, *time.Duration, *float64, *time.Duration, *int, *time.Duration, *bool, *bool, *bool, *bool) {
+	return scenarios.Receiver{Queue: v.Queue, Lease: v.Lease, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Extend: v.Extend, Reconnect: v.Reconnect, Remember: v.Remember, Poll: v.Poll, CrashOnPoison: v.CrashOnPoison, AcceptPoison: v.AcceptPoison, Serial: v.Serial, ConstantWork: v.ConstantWork}, &v.Queue, &v.Lease, &v.Return, &v.Reject, &v.Forget, &v.Postpone, &v.PostponeBy, &v.Extend, &v.Reconnect, &v.Remember, &v.Poll, &v.CrashOnPoison, &v.AcceptPoison, &v.Serial, &v.ConstantWork
 }
 
 var _ map[scenarios.Receiver]bool
@@ -4557,8 +4702,8 @@ var _ func(scenarios.Replay, lab.Scenario, lab.Protocol) bool = scenarios.Replay
 var _ func(scenarios.Replay, lab.Scenario, lab.Protocol) *lab.Result = scenarios.Replay.Run
 var _ func(scenarios.Replay, string) error = scenarios.Replay.WriteFile
 
-func _(v *scenarios.Result) (scenarios.Result, *lab.Scenario, *lab.Protocol, *uint64, *linearizability.Verdict, *string, *lab.Class, *uint64, *time.Duration, *[]lab.Operation, **mqjudge.Record, *[]lab.Leadership, *sim.Schedule, *sim.Stats, *map[string]int, *[]string, *linearizability.Report, *error, *string) {
-	return scenarios.Result{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, Verdict: v.Verdict, Violation: v.Violation, Failure: v.Failure, Fingerprint: v.Fingerprint, Length: v.Length, Operations: v.Operations, Messages: v.Messages, Leaders: v.Leaders, Faults: v.Faults, Stats: v.Stats, Marks: v.Marks, States: v.States, Report: v.Report, Err: v.Err, TooSlow: v.TooSlow}, &v.Scenario, &v.Protocol, &v.Seed, &v.Verdict, &v.Violation, &v.Failure, &v.Fingerprint, &v.Length, &v.Operations, &v.Messages, &v.Leaders, &v.Faults, &v.Stats, &v.Marks, &v.States, &v.Report, &v.Err, &v.TooSlow
+func _(v *scenarios.Result) (scenarios.Result, *lab.Scenario, *lab.Protocol, *uint64, *linearizability.Verdict, *string, *lab.Class, *uint64, *time.Duration, *[]lab.Operation, **mqjudge.Record, *[]lab.Leadership, *sim.Schedule, *sim.Stats, *map[string]int, *[]string, *linearizability.Report, *error, *string, **lab.Operation) {
+	return scenarios.Result{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, Verdict: v.Verdict, Violation: v.Violation, Failure: v.Failure, Fingerprint: v.Fingerprint, Length: v.Length, Operations: v.Operations, Messages: v.Messages, Leaders: v.Leaders, Faults: v.Faults, Stats: v.Stats, Marks: v.Marks, States: v.States, Report: v.Report, Err: v.Err, TooSlow: v.TooSlow, Unanswered: v.Unanswered}, &v.Scenario, &v.Protocol, &v.Seed, &v.Verdict, &v.Violation, &v.Failure, &v.Fingerprint, &v.Length, &v.Operations, &v.Messages, &v.Leaders, &v.Faults, &v.Stats, &v.Marks, &v.States, &v.Report, &v.Err, &v.TooSlow, &v.Unanswered
 }
 
 var _ func(*scenarios.Result) string = (*scenarios.Result).Account
@@ -4569,6 +4714,7 @@ var _ func(*scenarios.Result, uint64, uint64) *lab.CloseUp = (*scenarios.Result)
 var _ func(*scenarios.Result) string = (*scenarios.Result).Command
 var _ func(*scenarios.Result) string = (*scenarios.Result).CommandMark
 var _ func(*scenarios.Result) string = (*scenarios.Result).Configuration
+var _ func(*scenarios.Result) evidence.Evidence = (*scenarios.Result).Evidence
 var _ func(*scenarios.Result) time.Duration = (*scenarios.Result).FailedAt
 var _ func(*scenarios.Result, sim.Fault) string = (*scenarios.Result).FaultLabel
 var _ func(*scenarios.Result, sim.Fault) (time.Duration, time.Duration) = (*scenarios.Result).FaultSpan
@@ -4578,6 +4724,7 @@ var _ func(*scenarios.Result) int = (*scenarios.Result).LeaderChanges
 var _ func(*scenarios.Result) string = (*scenarios.Result).Link
 var _ func(*scenarios.Result) time.Duration = (*scenarios.Result).LongestGap
 var _ func(*scenarios.Result) float64 = (*scenarios.Result).MessagesPerOperation
+var _ func(*scenarios.Result, func(w *sim.World)) bool = (*scenarios.Result).Observe
 var _ func(*scenarios.Result) *lab.Overview = (*scenarios.Result).Overview
 var _ func(*scenarios.Result) []string = (*scenarios.Result).PanicCalls
 var _ func(*scenarios.Result) string = (*scenarios.Result).PlayCommand
@@ -4601,21 +4748,25 @@ var _ func(scenarios.Scenario, scenarios.Protocol, uint64) *scenarios.Result = s
 var _ func(context.Context, scenarios.Scenario, scenarios.Protocol, scenarios.Batch, func(*scenarios.Sweep)) (*scenarios.Sweep, error) = scenarios.RunBatch
 var _ func(context.Context, scenarios.Scenario, scenarios.Protocol, uint64, int, func(*scenarios.Sweep)) *scenarios.Sweep = scenarios.RunSeeds
 
-func _(v *scenarios.Scenario) (scenarios.Scenario, *string, *string, *string, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *func(r *rand.Rand, servers int) sim.Schedule, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *time.Duration, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *lab.Guarantees, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
-	return scenarios.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Faults: v.Faults, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Timeout: v.Timeout, Due: v.Due, SafetyOnly: v.SafetyOnly, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Guarantees: v.Guarantees, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Faults, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Timeout, &v.Due, &v.SafetyOnly, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Guarantees, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
+func _(v *scenarios.Scenario) (scenarios.Scenario, *string, *string, *string, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *func(r *rand.Rand, servers int) sim.Schedule, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *lab.Guarantees, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
+	return scenarios.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Faults: v.Faults, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Timeout: v.Timeout, Due: v.Due, SafetyOnly: v.SafetyOnly, AllowNoEvidence: v.AllowNoEvidence, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Guarantees: v.Guarantees, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Faults, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Timeout, &v.Due, &v.SafetyOnly, &v.AllowNoEvidence, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Guarantees, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
 }
 
+var _ func(scenarios.Scenario) ([]string, int) = scenarios.Scenario.Changed
 var _ func(scenarios.Scenario, uint64) error = scenarios.Scenario.Check
+var _ func(scenarios.Scenario) (lab.Scenario, error) = scenarios.Scenario.ForStudy
 var _ func(scenarios.Scenario, time.Duration, func(s lab.Scenario)) error = scenarios.Scenario.Guarded
 var _ func(scenarios.Scenario, string, map[string]int) []string = scenarios.Scenario.Missed
 var _ func(scenarios.Scenario, string) lab.Scenario = scenarios.Scenario.Only
 var _ func(scenarios.Scenario) lab.Scenario = scenarios.Scenario.OutsideOnly
 var _ func(scenarios.Scenario, string) lab.Scenario = scenarios.Scenario.RepeatedBy
 var _ func(scenarios.Scenario, string) lab.Scenario = scenarios.Scenario.Replayed
+var _ func(scenarios.Scenario, *testing.T, func(t *testing.T, cluster *lab.Script)) = scenarios.Scenario.RunScript
 var _ func(scenarios.Scenario, lab.T) *lab.Script = scenarios.Scenario.Script
 var _ func(scenarios.Scenario) []lab.Setting = scenarios.Scenario.Settable
 var _ func(scenarios.Scenario, lab.Protocol) error = scenarios.Scenario.Suits
 var _ func(scenarios.Scenario, ...string) (lab.Scenario, error) = scenarios.Scenario.With
+var _ func(scenarios.Scenario, linearizability.Checker) lab.Scenario = scenarios.Scenario.WithChecker
 var _ func(scenarios.Scenario, func(lab.Replay) (bool, error)) lab.Scenario = scenarios.Scenario.WithControl
 var _ func(scenarios.Scenario) lab.Scenario = scenarios.Scenario.WithDefaults
 var _ func(scenarios.Scenario, sim.Schedule) lab.Scenario = scenarios.Scenario.WithFaults
@@ -4636,15 +4787,18 @@ var _ func(*scenarios.Script) = (*scenarios.Script).CrashLeader
 var _ func(*scenarios.Script, sim.Target) = (*scenarios.Script).Cut
 var _ func(*scenarios.Script, sim.Target, sim.Target) = (*scenarios.Script).CutOneWay
 var _ func(*scenarios.Script, []byte) []byte = (*scenarios.Script).Do
+var _ func(*scenarios.Script, string, mq.ExchangeType) *lab.ScriptExchange = (*scenarios.Script).Exchange
 var _ func(*scenarios.Script) []node.ID = (*scenarios.Script).Followers
 var _ func(*scenarios.Script, string) string = (*scenarios.Script).Get
 var _ func(*scenarios.Script) = (*scenarios.Script).Heal
 var _ func(*scenarios.Script, sim.Fault) = (*scenarios.Script).Inject
 var _ func(*scenarios.Script) node.ID = (*scenarios.Script).Leader
+var _ func(*scenarios.Script, string, ...mq.LogOptions) *lab.ScriptLog = (*scenarios.Script).Log
 var _ func(*scenarios.Script) time.Duration = (*scenarios.Script).Now
 var _ func(*scenarios.Script, sim.Target, sim.Target) = (*scenarios.Script).Partition
 var _ func(*scenarios.Script, sim.Target) = (*scenarios.Script).Pause
 var _ func(*scenarios.Script, string, string) = (*scenarios.Script).Put
+var _ func(*scenarios.Script, string, ...mq.QueueOptions) *lab.ScriptQueue = (*scenarios.Script).Queue
 var _ func(*scenarios.Script, []byte) []byte = (*scenarios.Script).Read
 var _ func(*scenarios.Script, sim.Target) = (*scenarios.Script).Reconnect
 var _ func(*scenarios.Script, sim.Target) = (*scenarios.Script).Restart
@@ -4660,8 +4814,8 @@ var _ func(*scenarios.Script, ...node.ID) = (*scenarios.Script).WaitForSameState
 var _ func() []scenarios.Scenario = scenarios.ServiceScenarios
 var _ func() []scenarios.Protocol = scenarios.Services
 
-func _(v *scenarios.Settings) (scenarios.Settings, *int, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool, *bool, *time.Duration, *time.Duration, *bool, *bool, *bool) {
-	return scenarios.Settings{SnapshotEvery: v.SnapshotEvery, SnapshotFileBytes: v.SnapshotFileBytes, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums, Named: v.Named, ElectionTimeout: v.ElectionTimeout, Heartbeat: v.Heartbeat, NoBatching: v.NoBatching, NoPipelining: v.NoPipelining, NoParallelWrite: v.NoParallelWrite}, &v.SnapshotEvery, &v.SnapshotFileBytes, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums, &v.Named, &v.ElectionTimeout, &v.Heartbeat, &v.NoBatching, &v.NoPipelining, &v.NoParallelWrite
+func _(v *scenarios.Settings) (scenarios.Settings, *int, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool, *bool, *time.Duration, *time.Duration, *bool, *bool, *bool, *int, *bool) {
+	return scenarios.Settings{SnapshotEvery: v.SnapshotEvery, SnapshotFileBytes: v.SnapshotFileBytes, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums, Named: v.Named, ElectionTimeout: v.ElectionTimeout, Heartbeat: v.Heartbeat, NoBatching: v.NoBatching, NoPipelining: v.NoPipelining, NoParallelWrite: v.NoParallelWrite, WriteQuorum: v.WriteQuorum, EqualTerms: v.EqualTerms}, &v.SnapshotEvery, &v.SnapshotFileBytes, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums, &v.Named, &v.ElectionTimeout, &v.Heartbeat, &v.NoBatching, &v.NoPipelining, &v.NoParallelWrite, &v.WriteQuorum, &v.EqualTerms
 }
 
 var _ map[scenarios.Settings]bool
@@ -4675,11 +4829,12 @@ var _ func(scenarios.Shrinking) []string = scenarios.Shrinking.Checked
 var _ func([]sim.Event) string = scenarios.SpaceTime
 var _ = map[bool]string{false: "", scenarios.StateEquality == "State Equality": scenarios.StateEquality} // a duplicate key means another value
 var _ = map[bool]lab.Theme{false: "", scenarios.Stops == "stops": scenarios.Stops}                       // a duplicate key means another value
-func _(v *scenarios.Summary) (scenarios.Summary, *string, *string, *uint64, *string, *string, *string, *string, *string, *float64, *lab.OperationCounts, *lab.LatencyMs, *int, *float64, *lab.MessageCounts, *int, *int, *int, *[]string, *sim.Schedule, *any, *map[string]int, **float64, *lab.LatencyCounts, *int, **lab.QueueCounts, *string, *string) {
-	return scenarios.Summary{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, Verdict: v.Verdict, Violation: v.Violation, Judge: v.Judge, Invariant: v.Invariant, Fingerprint: v.Fingerprint, VirtualSeconds: v.VirtualSeconds, Operations: v.Operations, LatencyMs: v.LatencyMs, LeaderChanges: v.LeaderChanges, LongestGapMs: v.LongestGapMs, Messages: v.Messages, Crashes: v.Crashes, Exits: v.Exits, UnsyncedBytesLost: v.UnsyncedBytesLost, Artifacts: v.Artifacts, Faults: v.Faults, Config: v.Config, Marks: v.Marks, FirstLeaderMs: v.FirstLeaderMs, LatencyOf: v.LatencyOf, Retried: v.Retried, Queue: v.Queue, Error: v.Error, TooSlow: v.TooSlow}, &v.Scenario, &v.Protocol, &v.Seed, &v.Verdict, &v.Violation, &v.Judge, &v.Invariant, &v.Fingerprint, &v.VirtualSeconds, &v.Operations, &v.LatencyMs, &v.LeaderChanges, &v.LongestGapMs, &v.Messages, &v.Crashes, &v.Exits, &v.UnsyncedBytesLost, &v.Artifacts, &v.Faults, &v.Config, &v.Marks, &v.FirstLeaderMs, &v.LatencyOf, &v.Retried, &v.Queue, &v.Error, &v.TooSlow
+func _(v *scenarios.Summary) (scenarios.Summary, *string, *string, *uint64, *string, *string, *string, *string, *string, *float64, *lab.OperationCounts, *lab.LatencyMs, *int, *float64, *lab.MessageCounts, *int, *int, *int, *[]string, *sim.Schedule, *any, *map[string]int, **float64, *bool, **float64, *lab.LatencyCounts, *int, **lab.QueueCounts, *string, *string, **evidence.Evidence, **evidence.Judgement) {
+	return scenarios.Summary{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, Verdict: v.Verdict, Violation: v.Violation, Judge: v.Judge, Invariant: v.Invariant, Fingerprint: v.Fingerprint, VirtualSeconds: v.VirtualSeconds, Operations: v.Operations, LatencyMs: v.LatencyMs, LeaderChanges: v.LeaderChanges, LongestGapMs: v.LongestGapMs, Messages: v.Messages, Crashes: v.Crashes, Exits: v.Exits, UnsyncedBytesLost: v.UnsyncedBytesLost, Artifacts: v.Artifacts, Faults: v.Faults, Config: v.Config, Marks: v.Marks, GapMs: v.GapMs, GapAtLeast: v.GapAtLeast, FirstLeaderMs: v.FirstLeaderMs, LatencyOf: v.LatencyOf, Retried: v.Retried, Queue: v.Queue, Error: v.Error, TooSlow: v.TooSlow, Evidence: v.Evidence, Judgement: v.Judgement}, &v.Scenario, &v.Protocol, &v.Seed, &v.Verdict, &v.Violation, &v.Judge, &v.Invariant, &v.Fingerprint, &v.VirtualSeconds, &v.Operations, &v.LatencyMs, &v.LeaderChanges, &v.LongestGapMs, &v.Messages, &v.Crashes, &v.Exits, &v.UnsyncedBytesLost, &v.Artifacts, &v.Faults, &v.Config, &v.Marks, &v.GapMs, &v.GapAtLeast, &v.FirstLeaderMs, &v.LatencyOf, &v.Retried, &v.Queue, &v.Error, &v.TooSlow, &v.Evidence, &v.Judgement
 }
 
 var _ func(scenarios.Summary) string = scenarios.Summary.FirstLeader
+var _ func(scenarios.Summary) string = scenarios.Summary.Gap
 var _ func(scenarios.Summary, int) string = scenarios.Summary.Percentile
 
 func _(v *scenarios.Swarm) (scenarios.Swarm, *int, *int, *float64, *int, *sim.Duration, *bool, *bool, *bool, *bool, *sim.Duration, *bool, *lab.Theme, *lab.Settings, *sim.Duration, *sim.Duration, *int, *int, *sim.Duration, *sim.Duration, *sim.Duration, *sim.Distribution, *float64, *float64, *float64, *float64, *int64, *sim.Distribution, *sim.Distribution, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often) {
@@ -4691,10 +4846,11 @@ var _ func(*scenarios.Swarm, string, string) error = (*scenarios.Swarm).Set
 var _ func(scenarios.Swarm) error = scenarios.Swarm.Validate
 var _ func(map[string]string) (scenarios.Scenario, error) = scenarios.SwarmScenario
 
-func _(v *scenarios.Sweep) (scenarios.Sweep, *string, *string, *uint64, *int, *int, *int, *int, *[]uint64, *[]lab.Summary, *map[string]int, *float64, *lab.OperationCounts, *int, *lab.MessageCounts, *int, *int, *int, *int, **lab.QueueCounts, *int, *float64, *string, *[]string) {
-	return scenarios.Sweep{Scenario: v.Scenario, Protocol: v.Protocol, FirstSeed: v.FirstSeed, Seeds: v.Seeds, OK: v.OK, Violations: v.Violations, Unknown: v.Unknown, FailedSeeds: v.FailedSeeds, Failures: v.Failures, Marks: v.Marks, VirtualSeconds: v.VirtualSeconds, Operations: v.Operations, LeaderChanges: v.LeaderChanges, Messages: v.Messages, Crashes: v.Crashes, Exits: v.Exits, Retried: v.Retried, TooSlow: v.TooSlow, Queue: v.Queue, UnsyncedBytesLost: v.UnsyncedBytesLost, LongestGapMs: v.LongestGapMs, WrittenBy: v.WrittenBy, Artifacts: v.Artifacts}, &v.Scenario, &v.Protocol, &v.FirstSeed, &v.Seeds, &v.OK, &v.Violations, &v.Unknown, &v.FailedSeeds, &v.Failures, &v.Marks, &v.VirtualSeconds, &v.Operations, &v.LeaderChanges, &v.Messages, &v.Crashes, &v.Exits, &v.Retried, &v.TooSlow, &v.Queue, &v.UnsyncedBytesLost, &v.LongestGapMs, &v.WrittenBy, &v.Artifacts
+func _(v *scenarios.Sweep) (scenarios.Sweep, *string, *string, *uint64, *int, *int, *int, *int, *[]uint64, *[]lab.Summary, *map[string]int, *float64, *lab.OperationCounts, *int, *lab.MessageCounts, *int, *int, *int, *int, **lab.QueueCounts, *int, **float64, *bool, *float64, *string, *[]string, *evidence.Evidence, **evidence.Judgement, *int) {
+	return scenarios.Sweep{Scenario: v.Scenario, Protocol: v.Protocol, FirstSeed: v.FirstSeed, Seeds: v.Seeds, OK: v.OK, Violations: v.Violations, Unknown: v.Unknown, FailedSeeds: v.FailedSeeds, Failures: v.Failures, Marks: v.Marks, VirtualSeconds: v.VirtualSeconds, Operations: v.Operations, LeaderChanges: v.LeaderChanges, Messages: v.Messages, Crashes: v.Crashes, Exits: v.Exits, Retried: v.Retried, TooSlow: v.TooSlow, Queue: v.Queue, UnsyncedBytesLost: v.UnsyncedBytesLost, GapMs: v.GapMs, GapAtLeast: v.GapAtLeast, LongestGapMs: v.LongestGapMs, WrittenBy: v.WrittenBy, Artifacts: v.Artifacts, Evidence: v.Evidence, Judgement: v.Judgement, Idle: v.Idle}, &v.Scenario, &v.Protocol, &v.FirstSeed, &v.Seeds, &v.OK, &v.Violations, &v.Unknown, &v.FailedSeeds, &v.Failures, &v.Marks, &v.VirtualSeconds, &v.Operations, &v.LeaderChanges, &v.Messages, &v.Crashes, &v.Exits, &v.Retried, &v.TooSlow, &v.Queue, &v.UnsyncedBytesLost, &v.GapMs, &v.GapAtLeast, &v.LongestGapMs, &v.WrittenBy, &v.Artifacts, &v.Evidence, &v.Judgement, &v.Idle
 }
 
+var _ func(*scenarios.Sweep) lab.Rate = (*scenarios.Sweep).FailureRate
 var _ func(*scenarios.Sweep, lab.Scenario, string) ([]lab.OpenFailure, error) = (*scenarios.Sweep).SinceFailures
 var _ func(*scenarios.Sweep) []lab.Spread = (*scenarios.Sweep).Spreads
 var _ func(*scenarios.Sweep) linearizability.Verdict = (*scenarios.Sweep).Verdict
@@ -4723,8 +4879,8 @@ var _ func(*testing.T, scenarios.Scenario) = scenarios.Test
 var _ = (*scenarios.Theme)((*string)(nil))
 var _ map[scenarios.Theme]bool
 
-func _(v *scenarios.Walker) (scenarios.Walker, *bool, *bool) {
-	return scenarios.Walker{Extended: v.Extended, LongMessages: v.LongMessages}, &v.Extended, &v.LongMessages
+func _(v *scenarios.Walker) (scenarios.Walker, *bool, *bool, *bool) {
+	return scenarios.Walker{Extended: v.Extended, LongMessages: v.LongMessages, Bounded: v.Bounded}, &v.Extended, &v.LongMessages, &v.Bounded
 }
 
 var _ map[scenarios.Walker]bool
@@ -4743,23 +4899,29 @@ func _(v *scenarios.Workload) (scenarios.Workload, *string, *func() rsm.StateMac
 
 // Package quorumlab/scenarios/comparison.
 var _ = map[bool]study.Verdict{false: "", comparison.Alike == "alike": comparison.Alike} // a duplicate key means another value
+var _ *study.Measure = &comparison.Answered
+
 func _(v *comparison.Aspect) (comparison.Aspect, *string, *string, *string, *[]string, *[]comparison.Metric, *int) {
 	return comparison.Aspect{Name: v.Name, Title: v.Title, Setup: v.Setup, Cases: v.Cases, Metrics: v.Metrics, Trials: v.Trials}, &v.Name, &v.Title, &v.Setup, &v.Cases, &v.Metrics, &v.Trials
 }
 
 var _ func() []comparison.Aspect = comparison.Aspects
 var _ *study.Measure = &comparison.Availability
+var _ func(time.Duration) comparison.Measure = comparison.AvailabilityWith
 var _ *study.Measure = &comparison.Backlog
 var _ func(string) (comparison.Aspect, error) = comparison.ByName
 var _ *study.Measure = &comparison.Bytes
+var _ *study.Measure = &comparison.ConfirmTime
 var _ = map[bool]study.Verdict{false: "", comparison.Different == "different": comparison.Different} // a duplicate key means another value
+var _ *study.Measure = &comparison.Duplicates
 var _ *study.Measure = &comparison.Elections
 
-func _(v *comparison.Estimate) (comparison.Estimate, *float64, *float64, *float64, *bool) {
-	return comparison.Estimate{Value: v.Value, Low: v.Low, High: v.High, AtLeast: v.AtLeast}, &v.Value, &v.Low, &v.High, &v.AtLeast
+func _(v *comparison.Estimate) (comparison.Estimate, *float64, *float64, *float64, *bool, *bool) {
+	return comparison.Estimate{Value: v.Value, Low: v.Low, High: v.High, AtLeast: v.AtLeast, Overloaded: v.Overloaded}, &v.Value, &v.Low, &v.High, &v.AtLeast, &v.Overloaded
 }
 
 var _ func(comparison.Estimate) string = comparison.Estimate.String
+var _ *study.Measure = &comparison.FailedElections
 
 func _(v *comparison.Finding) (comparison.Finding, **comparison.Table, *int, *string, *[2]string, *[2]int, *string, *string, *string, *string, *struct {
 	Name  string "json:\"name\""
@@ -4776,6 +4938,7 @@ func _(v *comparison.Formula) (comparison.Formula, *string, *study.Measure, *fun
 	return comparison.Formula{Name: v.Name, Measure: v.Measure, At: v.At}, &v.Name, &v.Measure, &v.At
 }
 
+var _ *study.Measure = &comparison.Lag
 var _ *study.Measure = &comparison.Leaderless
 var _ *study.Measure = &comparison.LongestGap
 var _ *study.Measure = &comparison.Losses
@@ -4803,6 +4966,7 @@ func _(v *comparison.Options) (comparison.Options, *[]comparison.Aspect, *[]lab.
 	return comparison.Options{Aspects: v.Aspects, Protocols: v.Protocols, Seed: v.Seed, Workers: v.Workers, Plain: v.Plain, Progress: v.Progress}, &v.Aspects, &v.Protocols, &v.Seed, &v.Workers, &v.Plain, &v.Progress
 }
 
+var _ *study.Measure = &comparison.OutOfOrder
 var _ *comparison.Measure = &comparison.P50
 var _ *comparison.Measure = &comparison.P95
 var _ *comparison.Measure = &comparison.P99
@@ -4831,9 +4995,12 @@ func _(v *comparison.Results) (comparison.Results, *string) {
 var _ map[comparison.Results]bool
 var _ func(*comparison.Results, lab.Protocol, comparison.Measure, ...any) comparison.Estimate = (*comparison.Results).At
 var _ func(*comparison.Results) *plots.Figure = (*comparison.Results).Figure
+var _ func(*comparison.Results, lab.Protocol, comparison.Measure, string, ...any) comparison.Estimate = (*comparison.Results).Part
+var _ func(*comparison.Results, lab.Protocol, comparison.Measure, float64, ...any) comparison.Estimate = (*comparison.Results).Percentile
 var _ func(*comparison.Results, string) ([]string, error) = (*comparison.Results).Save
 var _ func(*comparison.Results) string = (*comparison.Results).String
 var _ func(*comparison.Results, comparison.Measure, ...any) comparison.Verdict = (*comparison.Results).Verdict
+var _ func(*comparison.Results) []comparison.Picture = (*comparison.Results).Views
 
 func _(v *comparison.Row) (comparison.Row, *string, *string, *string, *float64, *float64, *int, *float64, *float64) {
 	return comparison.Row{Case: v.Case, Metric: v.Metric, Protocol: v.Protocol, Measured: v.Measured, Uncertainty: v.Uncertainty, Trials: v.Trials, Low: v.Low, High: v.High}, &v.Case, &v.Metric, &v.Protocol, &v.Measured, &v.Uncertainty, &v.Trials, &v.Low, &v.High
@@ -4843,8 +5010,8 @@ var _ map[comparison.Row]bool
 var _ func(comparison.Row) ([]byte, error) = comparison.Row.MarshalJSON
 var _ func(context.Context, comparison.Options) (*comparison.Report, error) = comparison.Run
 
-func _(v *comparison.Study) (comparison.Study, *string, *lab.Scenario, *comparison.Variable, *comparison.Variable, *[]comparison.Measure, *[]lab.Protocol, *[]comparison.Formula, *int, *uint64, *float64) {
-	return comparison.Study{Title: v.Title, Scenario: v.Scenario, Vary: v.Vary, By: v.By, Measure: v.Measure, Protocols: v.Protocols, Formulas: v.Formulas, Seeds: v.Seeds, FirstSeed: v.FirstSeed, Margin: v.Margin}, &v.Title, &v.Scenario, &v.Vary, &v.By, &v.Measure, &v.Protocols, &v.Formulas, &v.Seeds, &v.FirstSeed, &v.Margin
+func _(v *comparison.Study) (comparison.Study, *string, *lab.Scenario, *comparison.Variable, *comparison.Variable, *[]comparison.Measure, *[]lab.Protocol, *[]comparison.Formula, *int, *uint64, *float64, *bool, *bool, *bool, *int) {
+	return comparison.Study{Title: v.Title, Scenario: v.Scenario, Vary: v.Vary, By: v.By, Measure: v.Measure, Protocols: v.Protocols, Formulas: v.Formulas, Seeds: v.Seeds, FirstSeed: v.FirstSeed, Margin: v.Margin, Why: v.Why, Distribution: v.Distribution, Timeline: v.Timeline, AlignAt: v.AlignAt}, &v.Title, &v.Scenario, &v.Vary, &v.By, &v.Measure, &v.Protocols, &v.Formulas, &v.Seeds, &v.FirstSeed, &v.Margin, &v.Why, &v.Distribution, &v.Timeline, &v.AlignAt
 }
 
 var _ func(comparison.Study, context.Context) (*comparison.Results, error) = comparison.Study.Run
@@ -5098,8 +5265,8 @@ func _(v *insync.ChangeInSync) (insync.ChangeInSync, *uint64, *[]node.ID, *[]uin
 func _(v *insync.ClientConfig) (insync.ClientConfig, *[]node.ID, *time.Duration, *time.Duration) {
 	return insync.ClientConfig{Brokers: v.Brokers, Patience: v.Patience, Every: v.Every}, &v.Brokers, &v.Patience, &v.Every
 }
-func _(v *insync.Config) (insync.Config, *[]node.ID, *node.ID, *int, *bool, *bool, *int, *time.Duration, *time.Duration, *time.Duration, *time.Duration) {
-	return insync.Config{Brokers: v.Brokers, Controller: v.Controller, MinInSync: v.MinInSync, Unclean: v.Unclean, Flush: v.Flush, Retain: v.Retain, FetchInterval: v.FetchInterval, MaxLag: v.MaxLag, HeartbeatInterval: v.HeartbeatInterval, SessionTimeout: v.SessionTimeout}, &v.Brokers, &v.Controller, &v.MinInSync, &v.Unclean, &v.Flush, &v.Retain, &v.FetchInterval, &v.MaxLag, &v.HeartbeatInterval, &v.SessionTimeout
+func _(v *insync.Config) (insync.Config, *[]node.ID, *node.ID, *int, *bool, *bool, *int, *time.Duration, *bool, *time.Duration, *time.Duration, *time.Duration) {
+	return insync.Config{Brokers: v.Brokers, Controller: v.Controller, MinInSync: v.MinInSync, Unclean: v.Unclean, Flush: v.Flush, Retain: v.Retain, FetchInterval: v.FetchInterval, LongPoll: v.LongPoll, MaxLag: v.MaxLag, HeartbeatInterval: v.HeartbeatInterval, SessionTimeout: v.SessionTimeout}, &v.Brokers, &v.Controller, &v.MinInSync, &v.Unclean, &v.Flush, &v.Retain, &v.FetchInterval, &v.LongPoll, &v.MaxLag, &v.HeartbeatInterval, &v.SessionTimeout
 }
 func _(v *insync.Consumer) insync.Consumer {
 	return insync.Consumer{}
@@ -5121,6 +5288,7 @@ func _(v *insync.Controller) insync.Controller {
 	return insync.Controller{}
 }
 
+var _ func(*insync.Controller) insync.Partition = (*insync.Controller).Partition
 var _ func(*insync.Controller, node.ID, node.Message) = (*insync.Controller).Receive
 var _ func(*insync.Controller) = (*insync.Controller).Start
 var _ func(*insync.Controller, node.Sync, error) = (*insync.Controller).Synced
@@ -5191,8 +5359,8 @@ var _ map[insync.Poll]bool
 func _(v *insync.Polled) (insync.Polled, *uint64, *insync.Status, *node.ID, *uint64, *[]string, *int64, *int64) {
 	return insync.Polled{Attempt: v.Attempt, Status: v.Status, Leader: v.Leader, Epoch: v.Epoch, Values: v.Values, Start: v.Start, High: v.High}, &v.Attempt, &v.Status, &v.Leader, &v.Epoch, &v.Values, &v.Start, &v.High
 }
-func _(v *insync.Produce) (insync.Produce, *insync.Acks, *uint64, *uint64, *uint64, *string) {
-	return insync.Produce{Acks: v.Acks, Attempt: v.Attempt, Producer: v.Producer, Number: v.Number, Value: v.Value}, &v.Acks, &v.Attempt, &v.Producer, &v.Number, &v.Value
+func _(v *insync.Produce) (insync.Produce, *insync.Acks, *uint64, *uint64, *uint64, *string, *uint64) {
+	return insync.Produce{Acks: v.Acks, Attempt: v.Attempt, Producer: v.Producer, Number: v.Number, Value: v.Value, Oldest: v.Oldest}, &v.Acks, &v.Attempt, &v.Producer, &v.Number, &v.Value, &v.Oldest
 }
 
 var _ map[insync.Produce]bool
@@ -5238,16 +5406,28 @@ const _ insync.Status = insync.TooFew
 const _ insync.Status = insync.TooFewNow
 
 // Package quorumlab/scenarios/mqjudge.
+func _(v *mqjudge.Accepted) (mqjudge.Accepted, *linearizability.Report, *int) {
+	return mqjudge.Accepted{Report: v.Report, Answered: v.Answered}, &v.Report, &v.Answered
+}
 func _(v *mqjudge.Asked) (mqjudge.Asked, *int, *int, *mq.Command, *string, *int64, *int64, *time.Duration, *time.Duration, *[]byte, *bool) {
 	return mqjudge.Asked{Machine: v.Machine, Session: v.Session, Command: v.Command, Meant: v.Meant, Call: v.Call, End: v.End, Called: v.Called, Ended: v.Ended, Answer: v.Answer, Refused: v.Refused}, &v.Machine, &v.Session, &v.Command, &v.Meant, &v.Call, &v.End, &v.Called, &v.Ended, &v.Answer, &v.Refused
 }
 func _(v *mqjudge.Audit) (mqjudge.Audit, *time.Duration, *bool, *map[string]mq.QueueStatistics, *map[string]mq.LogState, *map[mqjudge.Group]mq.GroupState, *bool) {
 	return mqjudge.Audit{Begun: v.Begun, Quiet: v.Quiet, Queues: v.Queues, Logs: v.Logs, Groups: v.Groups, Failed: v.Failed}, &v.Begun, &v.Quiet, &v.Queues, &v.Logs, &v.Groups, &v.Failed
 }
-func _(v *mqjudge.Case) (mqjudge.Case, **mqjudge.Transcript, *mqjudge.Topology, *mqjudge.Audit, *bool, *time.Duration, *bool, *[]string, *map[mqjudge.Group]bool, *map[int]int, *[]int, *map[int]mq.Command, *map[int]time.Duration, *[]int) {
-	return mqjudge.Case{Transcript: v.Transcript, Topology: v.Topology, Audit: v.Audit, Drained: v.Drained, End: v.End, ClocksFail: v.ClocksFail, WorkedOn: v.WorkedOn, CommitsFirst: v.CommitsFirst, Holds: v.Holds, Tell: v.Tell, Plans: v.Plans, PollMax: v.PollMax, Walkers: v.Walkers}, &v.Transcript, &v.Topology, &v.Audit, &v.Drained, &v.End, &v.ClocksFail, &v.WorkedOn, &v.CommitsFirst, &v.Holds, &v.Tell, &v.Plans, &v.PollMax, &v.Walkers
+func _(v *mqjudge.Case) (mqjudge.Case, **mqjudge.Transcript, *mqjudge.Topology, *mqjudge.Audit, *bool, *time.Duration, *time.Duration, *[]mqjudge.Work, *[]mqjudge.Work, *bool, *[]string, *map[mqjudge.Group]bool, *map[int]int, *[]int, *map[int]mq.Command, *map[int]time.Duration, *[]int, *bool, *bool, *linearizability.Checker, *bool) {
+	return mqjudge.Case{Transcript: v.Transcript, Topology: v.Topology, Audit: v.Audit, Drained: v.Drained, DrainedAt: v.DrainedAt, End: v.End, Held: v.Held, LostInCrash: v.LostInCrash, ClocksFail: v.ClocksFail, WorkedOn: v.WorkedOn, CommitsFirst: v.CommitsFirst, Holds: v.Holds, Tell: v.Tell, Plans: v.Plans, PollMax: v.PollMax, Walkers: v.Walkers, Seeks: v.Seeks, RepeatsValues: v.RepeatsValues, Checker: v.Checker, OrdersLeases: v.OrdersLeases}, &v.Transcript, &v.Topology, &v.Audit, &v.Drained, &v.DrainedAt, &v.End, &v.Held, &v.LostInCrash, &v.ClocksFail, &v.WorkedOn, &v.CommitsFirst, &v.Holds, &v.Tell, &v.Plans, &v.PollMax, &v.Walkers, &v.Seeks, &v.RepeatsValues, &v.Checker, &v.OrdersLeases
+}
+func _(v *mqjudge.Channel) mqjudge.Channel {
+	return mqjudge.Channel{}
 }
 
+var _ func(*mqjudge.Channel, []byte) = (*mqjudge.Channel).Answer
+var _ func(*mqjudge.Channel, mq.Fetch, []byte, time.Duration) = (*mqjudge.Channel).Fetched
+var _ func(*mqjudge.Channel, mq.Receive) = (*mqjudge.Channel).Grant
+var _ func(*mqjudge.Channel) = (*mqjudge.Channel).Heartbeat
+var _ func(*mqjudge.Channel, []byte) = (*mqjudge.Channel).Push
+var _ func(*mqjudge.Channel, mq.Command) = (*mqjudge.Channel).Send
 var _ func(error) mq.Code = mqjudge.CodeOf
 
 func _(v *mqjudge.Confirmed) (mqjudge.Confirmed, *mq.Number, *[][]byte, *mq.Confirmation) {
@@ -5263,6 +5443,8 @@ func _(v *mqjudge.Evidence) (mqjudge.Evidence, *mqjudge.Case) {
 	return mqjudge.Evidence{Case: v.Case}, &v.Case
 }
 
+var _ func(*mqjudge.Evidence) = (*mqjudge.Evidence).FollowDeadLetterExchanges
+var _ func(*mqjudge.Evidence) linearizability.History = (*mqjudge.Evidence).History
 var _ func(*mqjudge.Evidence) mqjudge.Findings = (*mqjudge.Evidence).Judge
 var _ func(*mqjudge.Evidence) []mqjudge.Operation = (*mqjudge.Evidence).Operations
 var _ func(*mqjudge.Evidence) *mqjudge.Record = (*mqjudge.Evidence).Record
@@ -5273,17 +5455,18 @@ func _(v *mqjudge.Finding) (mqjudge.Finding, *string, *string) {
 
 var _ map[mqjudge.Finding]bool
 
-func _(v *mqjudge.Findings) (mqjudge.Findings, *[]mqjudge.Finding, *linearizability.Report, *bool) {
-	return mqjudge.Findings{Broken: v.Broken, Report: v.Report, Undecided: v.Undecided}, &v.Broken, &v.Report, &v.Undecided
+func _(v *mqjudge.Findings) (mqjudge.Findings, *[]mqjudge.Finding, *linearizability.Report, *bool, *[]mqjudge.Accepted, *[]string, *error) {
+	return mqjudge.Findings{Broken: v.Broken, Report: v.Report, Undecided: v.Undecided, Accepted: v.Accepted, Notes: v.Notes, Err: v.Err}, &v.Broken, &v.Report, &v.Undecided, &v.Accepted, &v.Notes, &v.Err
 }
 func _(v *mqjudge.Group) (mqjudge.Group, *string, *string) {
 	return mqjudge.Group{Log: v.Log, Name: v.Name}, &v.Log, &v.Name
 }
 
 var _ map[mqjudge.Group]bool
+var _ func([]mqjudge.Trace, []mqjudge.Work, bool) *mqjudge.Record = mqjudge.LogRecord
 
-func _(v *mqjudge.Making) (mqjudge.Making, *time.Duration, *int, *int, *bool) {
-	return mqjudge.Making{At: v.At, Machine: v.Machine, Number: v.Number, Poison: v.Poison}, &v.At, &v.Machine, &v.Number, &v.Poison
+func _(v *mqjudge.Making) (mqjudge.Making, *time.Duration, *int, *int, *bool, *time.Duration) {
+	return mqjudge.Making{At: v.At, Machine: v.Machine, Number: v.Number, Poison: v.Poison, Blocked: v.Blocked}, &v.At, &v.Machine, &v.Number, &v.Poison, &v.Blocked
 }
 
 var _ map[mqjudge.Making]bool
@@ -5297,10 +5480,16 @@ func _(v *mqjudge.Operation) (mqjudge.Operation, *linearizability.Operation, *ti
 var _ map[mqjudge.Operation]bool
 var _ func(*mqjudge.Operation) string = (*mqjudge.Operation).Answer
 var _ func(mqjudge.Operation) string = mqjudge.Operation.String
+
+func _(v *mqjudge.Period) (mqjudge.Period, *time.Duration, *time.Duration) {
+	return mqjudge.Period{Start: v.Start, End: v.End}, &v.Start, &v.End
+}
+
+var _ map[mqjudge.Period]bool
 var _ func(mqjudge.Case) *mqjudge.Evidence = mqjudge.Read
 
-func _(v *mqjudge.Record) (mqjudge.Record, *[]mqjudge.Trace, *[]time.Duration, *[]time.Duration, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Work, *int, *int, *int, *int, *int, *int, *int, *int) {
-	return mqjudge.Record{Messages: v.Messages, Redelivered: v.Redelivered, RedeliveredAfter: v.RedeliveredAfter, Depth: v.Depth, Redeliveries: v.Redeliveries, Lag: v.Lag, DeadLetters: v.DeadLetters, Worked: v.Worked, Confirmed: v.Confirmed, Delivered: v.Delivered, Lost: v.Lost, Duplicated: v.Duplicated, Reordered: v.Reordered, Dead: v.Dead, Refused: v.Refused, DeadGood: v.DeadGood}, &v.Messages, &v.Redelivered, &v.RedeliveredAfter, &v.Depth, &v.Redeliveries, &v.Lag, &v.DeadLetters, &v.Worked, &v.Confirmed, &v.Delivered, &v.Lost, &v.Duplicated, &v.Reordered, &v.Dead, &v.Refused, &v.DeadGood
+func _(v *mqjudge.Record) (mqjudge.Record, *[]mqjudge.Trace, *[]time.Duration, *[]time.Duration, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Work, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *[]mqjudge.Period) {
+	return mqjudge.Record{Messages: v.Messages, Redelivered: v.Redelivered, RedeliveredAfter: v.RedeliveredAfter, Depth: v.Depth, Redeliveries: v.Redeliveries, Lag: v.Lag, DeadLetters: v.DeadLetters, Worked: v.Worked, Confirmed: v.Confirmed, Delivered: v.Delivered, Lost: v.Lost, Duplicated: v.Duplicated, Reordered: v.Reordered, Dead: v.Dead, Refused: v.Refused, DeadGood: v.DeadGood, Discarded: v.Discarded, Left: v.Left, Overflowed: v.Overflowed, IdleMembers: v.IdleMembers, TooFewInSync: v.TooFewInSync}, &v.Messages, &v.Redelivered, &v.RedeliveredAfter, &v.Depth, &v.Redeliveries, &v.Lag, &v.DeadLetters, &v.Worked, &v.Confirmed, &v.Delivered, &v.Lost, &v.Duplicated, &v.Reordered, &v.Dead, &v.Refused, &v.DeadGood, &v.Discarded, &v.Left, &v.Overflowed, &v.IdleMembers, &v.TooFewInSync
 }
 
 var _ func(*mqjudge.Record) int = (*mqjudge.Record).WorkedTwice
@@ -5324,6 +5513,12 @@ func _(v *mqjudge.Settled) (mqjudge.Settled, *mq.Lease, *mq.Settlement, *mq.Code
 
 var _ map[mqjudge.Settled]bool
 
+func _(v *mqjudge.Times) (mqjudge.Times, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *int) {
+	return mqjudge.Times{Blocked: v.Blocked, Queued: v.Queued, Redelivery: v.Redelivery, Unknown: v.Unknown, Received: v.Received, Began: v.Began, Ended: v.Ended, Consumer: v.Consumer}, &v.Blocked, &v.Queued, &v.Redelivery, &v.Unknown, &v.Received, &v.Began, &v.Ended, &v.Consumer
+}
+
+var _ map[mqjudge.Times]bool
+
 func _(v *mqjudge.Told) (mqjudge.Told, *int, *time.Duration, *int, *any) {
 	return mqjudge.Told{Machine: v.Machine, At: v.At, Answer: v.Answer, What: v.What}, &v.Machine, &v.At, &v.Answer, &v.What
 }
@@ -5333,16 +5528,17 @@ var _ map[mqjudge.Told]bool
 func _(v *mqjudge.Topology) (mqjudge.Topology, *map[string]mq.QueueOptions, *map[string]mq.LogOptions) {
 	return mqjudge.Topology{Queues: v.Queues, Logs: v.Logs}, &v.Queues, &v.Logs
 }
-func _(v *mqjudge.Trace) (mqjudge.Trace, *string, *string, *int, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *mq.Reason, *bool) {
-	return mqjudge.Trace{Queue: v.Queue, Value: v.Value, Machine: v.Machine, Made: v.Made, Sent: v.Sent, Confirmed: v.Confirmed, Delivered: v.Delivered, Settled: v.Settled, Deliveries: v.Deliveries, Dead: v.Dead, Reason: v.Reason, Poison: v.Poison}, &v.Queue, &v.Value, &v.Machine, &v.Made, &v.Sent, &v.Confirmed, &v.Delivered, &v.Settled, &v.Deliveries, &v.Dead, &v.Reason, &v.Poison
+func _(v *mqjudge.Trace) (mqjudge.Trace, *string, *string, *int, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *mq.Reason, *bool, *mqjudge.Times, *time.Duration, *bool, *bool) {
+	return mqjudge.Trace{Queue: v.Queue, Value: v.Value, Machine: v.Machine, Made: v.Made, Sent: v.Sent, Confirmed: v.Confirmed, Delivered: v.Delivered, Settled: v.Settled, Deliveries: v.Deliveries, Dead: v.Dead, Reason: v.Reason, Poison: v.Poison, Times: v.Times, Committed: v.Committed, Discarded: v.Discarded, Held: v.Held}, &v.Queue, &v.Value, &v.Machine, &v.Made, &v.Sent, &v.Confirmed, &v.Delivered, &v.Settled, &v.Deliveries, &v.Dead, &v.Reason, &v.Poison, &v.Times, &v.Committed, &v.Discarded, &v.Held
 }
 
 var _ map[mqjudge.Trace]bool
 
-func _(v *mqjudge.Transcript) (mqjudge.Transcript, *[]mqjudge.Asked, *map[string]mqjudge.Making, *[]mqjudge.Work, *[]mqjudge.Said, *[]mqjudge.Told) {
-	return mqjudge.Transcript{Asked: v.Asked, Made: v.Made, Work: v.Work, Said: v.Said, Told: v.Told}, &v.Asked, &v.Made, &v.Work, &v.Said, &v.Told
+func _(v *mqjudge.Transcript) (mqjudge.Transcript, *[]mqjudge.Asked, *map[string]mqjudge.Making, *[]mqjudge.Work, *[]mqjudge.Said, *[]mqjudge.Told, *map[string]map[uint64]time.Duration) {
+	return mqjudge.Transcript{Asked: v.Asked, Made: v.Made, Work: v.Work, Said: v.Said, Told: v.Told, Leased: v.Leased}, &v.Asked, &v.Made, &v.Work, &v.Said, &v.Told, &v.Leased
 }
 
+var _ func(*mqjudge.Transcript, int) *mqjudge.Channel = (*mqjudge.Transcript).Channel
 var _ func(*mqjudge.Transcript, node.Env, int, func(node.Env) node.Handler) node.Handler = (*mqjudge.Transcript).Listen
 var _ func(*mqjudge.Transcript, int, mq.Command) = (*mqjudge.Transcript).Mean
 var _ func(*mqjudge.Transcript, int, any) = (*mqjudge.Transcript).Tell
@@ -5658,6 +5854,7 @@ func _(v *sim.Distribution) sim.Distribution {
 var _ map[sim.Distribution]bool
 var _ func(sim.Distribution) ([]byte, error) = sim.Distribution.MarshalText
 var _ func(sim.Distribution) string = sim.Distribution.String
+var _ func(sim.Distribution) (time.Duration, time.Duration) = sim.Distribution.Typical
 var _ func(*sim.Distribution, []byte) error = (*sim.Distribution).UnmarshalText
 var _ func(sim.Distribution) error = sim.Distribution.Validate
 
@@ -5822,6 +6019,9 @@ var _ func(sim.Heal) string = sim.Heal.Label
 var _ func(sim.Heal) string = sim.Heal.String
 var _ func(sim.Heal) (time.Duration, time.Duration) = sim.Heal.Window
 
+func _(v *sim.Hit) (sim.Hit, *sim.Fault, *[]node.ID, *int, *int, *string, *bool, *[]string) {
+	return sim.Hit{Fault: v.Fault, Machines: v.Machines, Crashes: v.Crashes, LeaderCrashes: v.LeaderCrashes, Obstacle: v.Obstacle, Unsuited: v.Unsuited, UnknownTypes: v.UnknownTypes}, &v.Fault, &v.Machines, &v.Crashes, &v.LeaderCrashes, &v.Obstacle, &v.Unsuited, &v.UnknownTypes
+}
 func _(v *sim.Instant) (sim.Instant, *sim.Duration) {
 	return sim.Instant{At: v.At}, &v.At
 }
@@ -5954,6 +6154,11 @@ func _(v *sim.PerfettoWriter) sim.PerfettoWriter {
 
 var _ func(*sim.PerfettoWriter) error = (*sim.PerfettoWriter).Close
 var _ func(*sim.PerfettoWriter, *sim.Event) = (*sim.PerfettoWriter).Observe
+
+func _(v *sim.Period) (sim.Period, *time.Duration, *time.Duration, *[]node.ID, *bool, *bool, *time.Duration) {
+	return sim.Period{From: v.From, Until: v.Until, Healthy: v.Healthy, Disturbed: v.Disturbed, ClientDown: v.ClientDown, ClocksCaughtUp: v.ClocksCaughtUp}, &v.From, &v.Until, &v.Healthy, &v.Disturbed, &v.ClientDown, &v.ClocksCaughtUp
+}
+
 var _ = map[bool]sim.ShapeName{false: "", sim.QuorumLoss == "quorum-loss": sim.QuorumLoss}       // a duplicate key means another value
 var _ = map[bool]sim.ShapeName{false: "", sim.RandomHalves == "random-halves": sim.RandomHalves} // a duplicate key means another value
 var _ func(io.Reader) (sim.Schedule, error) = sim.ReadSchedule
@@ -6125,8 +6330,8 @@ var _ map[sim.TraceWriter]bool
 var _ func(*sim.TraceWriter) error = (*sim.TraceWriter).Flush
 var _ func(*sim.TraceWriter, *sim.Event) = (*sim.TraceWriter).Observe
 
-func _(v *sim.Traits) (sim.Traits, *sim.Part, *sim.Target, *sim.Fault, *bool, *bool, *bool, *bool, *bool, *bool, *sim.Target, *sim.Direction, *sim.Target, *bool, *bool, *sim.Target, *sim.Part, *bool, *sim.Target, *sim.Target, *string, *sim.Target, *bool, *bool) {
-	return sim.Traits{Affects: v.Affects, Stops: v.Stops, Instead: v.Instead, Triggered: v.Triggered, Delays: v.Delays, Pauses: v.Pauses, Damages: v.Damages, Lies: v.Lies, Wipes: v.Wipes, Cuts: v.Cuts, Direction: v.Direction, Peers: v.Peers, Duplicates: v.Duplicates, ByType: v.ByType, Heals: v.Heals, Repairs: v.Repairs, Marker: v.Marker, Successor: v.Successor, Members: v.Members, Does: v.Does, Doer: v.Doer, OnlyPrograms: v.OnlyPrograms, OnlyHandlers: v.OnlyHandlers}, &v.Affects, &v.Stops, &v.Instead, &v.Triggered, &v.Delays, &v.Pauses, &v.Damages, &v.Lies, &v.Wipes, &v.Cuts, &v.Direction, &v.Peers, &v.Duplicates, &v.ByType, &v.Heals, &v.Repairs, &v.Marker, &v.Successor, &v.Members, &v.Does, &v.Doer, &v.OnlyPrograms, &v.OnlyHandlers
+func _(v *sim.Traits) (sim.Traits, *sim.Part, *sim.Target, *sim.Fault, *bool, *bool, *bool, *bool, *bool, *bool, *sim.Target, *sim.Direction, *sim.Target, *bool, *bool, *bool, *sim.Target, *sim.Part, *bool, *sim.Target, *sim.Target, *string, *sim.Target, *bool, *bool) {
+	return sim.Traits{Affects: v.Affects, Stops: v.Stops, Instead: v.Instead, Triggered: v.Triggered, Delays: v.Delays, Pauses: v.Pauses, Damages: v.Damages, Lies: v.Lies, Wipes: v.Wipes, Cuts: v.Cuts, Direction: v.Direction, Peers: v.Peers, AroundLeader: v.AroundLeader, Duplicates: v.Duplicates, ByType: v.ByType, Heals: v.Heals, Repairs: v.Repairs, Marker: v.Marker, Successor: v.Successor, Members: v.Members, Does: v.Does, Doer: v.Doer, OnlyPrograms: v.OnlyPrograms, OnlyHandlers: v.OnlyHandlers}, &v.Affects, &v.Stops, &v.Instead, &v.Triggered, &v.Delays, &v.Pauses, &v.Damages, &v.Lies, &v.Wipes, &v.Cuts, &v.Direction, &v.Peers, &v.AroundLeader, &v.Duplicates, &v.ByType, &v.Heals, &v.Repairs, &v.Marker, &v.Successor, &v.Members, &v.Does, &v.Doer, &v.OnlyPrograms, &v.OnlyHandlers
 }
 
 var _ map[sim.Traits]bool
@@ -6188,9 +6393,11 @@ var _ func(*sim.World) uint64 = (*sim.World).Events
 var _ func(*sim.World) uint64 = (*sim.World).Fingerprint
 var _ func(*sim.World, node.ID) node.Handler = (*sim.World).Handler
 var _ func(*sim.World, node.ID) bool = (*sim.World).Healed
+var _ func(*sim.World, ...string) []sim.Hit = (*sim.World).Hits
 var _ func(*sim.World, sim.Schedule) = (*sim.World).Inject
 var _ func(*sim.World, sim.Schedule) = (*sim.World).InjectMore
 var _ func(*sim.World) node.ID = (*sim.World).Leader
+var _ func(*sim.World) = (*sim.World).LetSlowWorkOutlastFaults
 var _ func(*sim.World, node.ID, map[string][]byte) = (*sim.World).LoadDisk
 var _ func(*sim.World) map[string]int = (*sim.World).Marks
 var _ func(*sim.World) time.Duration = (*sim.World).Now
@@ -6198,16 +6405,19 @@ var _ func(*sim.World, sim.Observer, ...sim.Kind) = (*sim.World).Observe
 var _ func(*sim.World) *sim.Failure = (*sim.World).Panicked
 var _ func(*sim.World, node.ID) bool = (*sim.World).Paused
 var _ func(*sim.World) int = (*sim.World).Pending
+var _ func(*sim.World) []sim.Period = (*sim.World).Periods
 var _ func(*sim.World, node.ID) = (*sim.World).Restart
 var _ func(*sim.World, ...node.ID) *sim.Rounds = (*sim.World).Rounds
 var _ func(*sim.World, time.Duration) error = (*sim.World).Run
 var _ func(*sim.World) sim.Stats = (*sim.World).Stats
 var _ func(*sim.World) bool = (*sim.World).Step
+var _ func(*sim.World) = (*sim.World).StopObserving
 var _ func(*sim.World, *sim.Trap, string, int) = (*sim.World).Strike
 var _ func(*sim.World, sim.Fault, sim.Target) []node.ID = (*sim.World).Targets
 var _ func(*sim.World, node.ID) []*sim.Trap = (*sim.World).Traps
 var _ func(*sim.World, node.ID) (int, int) = (*sim.World).Waiting
 var _ func(*sim.World, func(id node.ID, h node.Handler) error) = (*sim.World).Watch
+var _ func(*sim.World, func(connected func(from node.ID, to node.ID) bool)) = (*sim.World).WatchLinks
 var _ func(*sim.World, func(from node.ID, to node.ID) sim.Wiring) = (*sim.World).Wire
 
 // Package quorumlab/trace.
@@ -6217,6 +6427,9 @@ func _(v *trace.Action) (trace.Action, *int, *string, *string, *string) {
 
 var _ map[trace.Action]bool
 
+func _(v *trace.Choice) (trace.Choice, *string, *[]string, *[]string) {
+	return trace.Choice{Value: v.Value, AcceptedBy: v.AcceptedBy, KnownTo: v.KnownTo}, &v.Value, &v.AcceptedBy, &v.KnownTo
+}
 func _(v *trace.Cluster) (trace.Cluster, *node.Factory, *func(id node.ID, h node.Handler) error, *func(from node.ID, m node.Message) error, *[]node.Invariant) {
 	return trace.Cluster{Server: v.Server, Called: v.Called, Sent: v.Sent, Invariants: v.Invariants}, &v.Server, &v.Called, &v.Sent, &v.Invariants
 }
@@ -6263,8 +6476,8 @@ func _(v *trace.Script) (trace.Script, *[]trace.Step, *string) {
 var _ func(*trace.Script, *trace.World) error = (*trace.Script).Run
 var _ func(trace.Script) string = trace.Script.String
 
-func _(v *trace.Server) (trace.Server, *string, *bool, *bool, *string, *string, *string, *uint64, *string, *uint64, *uint64, *uint64, *[]trace.Entry, *node.Insight, *bool, **trace.Server, *uint64) {
-	return trace.Server{Name: v.Name, Up: v.Up, Cut: v.Cut, Text: v.Text, Role: v.Role, RoleName: v.RoleName, Term: v.Term, TermName: v.TermName, First: v.First, Committed: v.Committed, Applied: v.Applied, Entries: v.Entries, Insight: v.Insight, Waits: v.Waits, Disk: v.Disk, Stored: v.Stored}, &v.Name, &v.Up, &v.Cut, &v.Text, &v.Role, &v.RoleName, &v.Term, &v.TermName, &v.First, &v.Committed, &v.Applied, &v.Entries, &v.Insight, &v.Waits, &v.Disk, &v.Stored
+func _(v *trace.Server) (trace.Server, *string, *bool, *bool, *string, *string, *string, *uint64, *string, *uint64, *uint64, *uint64, *[]trace.Entry, *node.Insight, *bool, *string, **trace.Server, *uint64) {
+	return trace.Server{Name: v.Name, Up: v.Up, Cut: v.Cut, Text: v.Text, Role: v.Role, RoleName: v.RoleName, Term: v.Term, TermName: v.TermName, First: v.First, Committed: v.Committed, Applied: v.Applied, Entries: v.Entries, Insight: v.Insight, Waits: v.Waits, Accepted: v.Accepted, Disk: v.Disk, Stored: v.Stored}, &v.Name, &v.Up, &v.Cut, &v.Text, &v.Role, &v.RoleName, &v.Term, &v.TermName, &v.First, &v.Committed, &v.Applied, &v.Entries, &v.Insight, &v.Waits, &v.Accepted, &v.Disk, &v.Stored
 }
 func _(v *trace.Setting) (trace.Setting, *string, *string) {
 	return trace.Setting{Form: v.Form, About: v.About}, &v.Form, &v.About
@@ -6292,8 +6505,8 @@ func _(v *trace.UnderWay) (trace.UnderWay, *int, *int, *int, *string, *string, *
 
 var _ map[trace.UnderWay]bool
 
-func _(v *trace.View) (trace.View, *[]trace.Server, *[]trace.UnderWay, *[]trace.Action, *[]trace.Action, *[]node.Invariant, *string, *[]string, *node.Legend) {
-	return trace.View{Servers: v.Servers, Messages: v.Messages, Timers: v.Timers, Actions: v.Actions, Invariants: v.Invariants, Broken: v.Broken, Types: v.Types, Legend: v.Legend}, &v.Servers, &v.Messages, &v.Timers, &v.Actions, &v.Invariants, &v.Broken, &v.Types, &v.Legend
+func _(v *trace.View) (trace.View, *[]trace.Server, *[]trace.UnderWay, *[]trace.Action, *[]trace.Action, *[]node.Invariant, *string, **node.Violation, *[]string, *node.Legend, *[]trace.Choice) {
+	return trace.View{Servers: v.Servers, Messages: v.Messages, Timers: v.Timers, Actions: v.Actions, Invariants: v.Invariants, Broken: v.Broken, Violation: v.Violation, Types: v.Types, Legend: v.Legend, Chosen: v.Chosen}, &v.Servers, &v.Messages, &v.Timers, &v.Actions, &v.Invariants, &v.Broken, &v.Violation, &v.Types, &v.Legend, &v.Chosen
 }
 func _(v *trace.World) trace.World {
 	return trace.World{}
@@ -6301,6 +6514,7 @@ func _(v *trace.World) trace.World {
 
 var _ func(*trace.World) error = (*trace.World).Broken
 var _ func(*trace.World, string) (string, error) = (*trace.World).Do
+var _ func(*trace.World) (int, bool) = (*trace.World).LastStep
 var _ func(*trace.World) []trace.Message = (*trace.World).Messages
 var _ func(*trace.World) trace.View = (*trace.World).View
 var _ func(*trace.World, func(trace.Part)) = (*trace.World).Watch
@@ -6380,13 +6594,14 @@ const _ time.Duration = grading.CallLimit
 
 var _ func() = grading.Calling
 
-func _(v *grading.Counterexample) (grading.Counterexample, *string, *string) {
-	return grading.Counterexample{Text: v.Text, Page: v.Page}, &v.Text, &v.Page
+func _(v *grading.Counterexample) (grading.Counterexample, *string, *string, *string) {
+	return grading.Counterexample{Text: v.Text, Page: v.Page, Summary: v.Summary}, &v.Text, &v.Page, &v.Summary
 }
 
 var _ map[grading.Counterexample]bool
 var _ func(*grading.Counterexample) string = (*grading.Counterexample).Error
 var _ func([]grading.Part) grading.Report = grading.Grade
+var _ func(func()) = grading.Guard
 
 func _(v *grading.Mark) (grading.Mark, *grading.Part, *string, *string, *bool, *string) {
 	return grading.Mark{Part: v.Part, Wrong: v.Wrong, Page: v.Page, Half: v.Half, Warning: v.Warning}, &v.Part, &v.Wrong, &v.Page, &v.Half, &v.Warning
@@ -6406,11 +6621,12 @@ var _ func(grading.Report) bool = grading.Report.Done
 var _ func(grading.Report) (int, int) = grading.Report.Points
 var _ func(grading.Report) string = grading.Report.String
 
-func _(v *grading.Result) (grading.Result, *bool, *string, *int, *int, *string, *string, *string) {
-	return grading.Result{Done: v.Done, Part: v.Part, Points: v.Points, Of: v.Of, Wrong: v.Wrong, Page: v.Page, Warning: v.Warning}, &v.Done, &v.Part, &v.Points, &v.Of, &v.Wrong, &v.Page, &v.Warning
+func _(v *grading.Result) (grading.Result, *bool, *string, *int, *int, *string, *string, *string, *string, *bool) {
+	return grading.Result{Done: v.Done, Part: v.Part, Points: v.Points, Of: v.Of, Wrong: v.Wrong, Page: v.Page, Warning: v.Warning, Summary: v.Summary, NotTried: v.NotTried}, &v.Done, &v.Part, &v.Points, &v.Of, &v.Wrong, &v.Page, &v.Warning, &v.Summary, &v.NotTried
 }
 
 var _ map[grading.Result]bool
+var _ func(string, map[string]string, string, ...string) error = grading.RunGo
 var _ func(*testing.T, []grading.Part) = grading.Test
 
 // Package quorumlab/docs/exercises/grading/cluster.
