@@ -44,7 +44,11 @@ func TestReleasedDataFolders(t *testing.T) {
 		})
 		t.Run("0.4/"+protocol, func(t *testing.T) {
 			t.Parallel()
-			checkFolderOf04(t, protocol)
+			checkFolderWithIDs(t, release04, protocol, 2)
+		})
+		t.Run("0.5/"+protocol, func(t *testing.T) {
+			t.Parallel()
+			checkFolderWithIDs(t, release05, protocol, 3)
 		})
 		t.Run("0.3/"+protocol+" an hour later", func(t *testing.T) {
 			t.Parallel()
@@ -58,12 +62,12 @@ func TestReleasedDataFolders(t *testing.T) {
 	}
 }
 
-// checkFolderOf04 also requires that the cluster and its topics keep their IDs.
-func checkFolderOf04(t *testing.T, protocol string) {
-	dir := unpackFolder(t, release04, protocol, 0)
+// checkFolderWithIDs also requires that the cluster and its topics keep their IDs.
+func checkFolderWithIDs(t *testing.T, files, protocol string, format int) {
+	dir := unpackFolder(t, files, protocol, 0)
 	var before, after folderManifest
 	readJSON(t, filepath.Join(dir, protocol, dataFile), &before)
-	require.Equal(t, 2, before.Format)
+	require.Equal(t, format, before.Format)
 	require.NotEmpty(t, before.ID)
 
 	p := openFolder(t, dir, protocol)

@@ -26,7 +26,7 @@ import (
 )
 
 // commits has the releases with the command serve. DEVELOPMENT.md lists them all.
-var commits = map[string]string{"0.2": "9b1cee9", "0.3": "663d6ef6", "0.4": "2f7c5cee"}
+var commits = map[string]string{"0.2": "9b1cee9", "0.3": "663d6ef6", "0.4": "2f7c5cee", "0.5": "a1cfdabe"}
 
 // TestRollingUpgrade upgrades three servers one by one. Each of them misses so much that it needs a
 // snapshot, and then has to serve the messages as the leader.
@@ -55,6 +55,7 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 	})
 	t.Run("0.4", func(t *testing.T) {
+		testflags.OnlyNightly(t)
 		old := buildRelease(t, "0.4")
 		for _, protocol := range []string{"raft", "paxos"} {
 			t.Run(protocol, func(t *testing.T) {
@@ -67,18 +68,37 @@ func TestRollingUpgrade(t *testing.T) {
 			})
 		}
 	})
+	t.Run("0.5", func(t *testing.T) {
+		old := buildRelease(t, "0.5")
+		for _, protocol := range []string{"raft", "paxos"} {
+			t.Run(protocol, func(t *testing.T) {
+				c := startUpgradedCluster(t, old, protocol)
+				c.checkIdentity(3)
+				c.lead(1)
+				writeContentsOf04(t, c.running[1])
+				c.replaceAll(old, current) // the format stays the same, so nothing refuses the old release
+				require.Equal(t, c.kept, c.running[1].dial().bodies("kept"))
+				checkContentsOf04(t, c.running[1])
+			})
+		}
+	})
 }
 
 // upgrade replaces all servers. The old release can't open the folders afterwards.
 func (c *upgradedCluster) upgrade(old, current string) {
+	c.replaceAll(old, current)
+	c.startByMistake(2, old, current)
+	require.Equal(c.t, c.kept, c.running[2].dial().bodies("kept"))
+}
+
+// replaceAll replaces the servers one by one, so that each release gets a snapshot from the other.
+func (c *upgradedCluster) replaceAll(old, current string) {
 	c.replace(1, current) // the snapshot comes from an old server
 	c.replace(2, current)
 	c.replace(3, old) // it comes from a new one
 	c.replace(3, current)
 	c.replace(1, current) // all are new, and may use new formats
 	c.checkIdentity(3)
-	c.startByMistake(2, old, current)
-	require.Equal(c.t, c.kept, c.running[2].dial().bodies("kept"))
 }
 
 // checkIdentity waits until all folders have a format and the same ID.
