@@ -181,6 +181,7 @@ func raftConfig(servers []node.ID, settings Settings) raft.Config {
 	settings.splitPlain()
 	config := raft.DefaultConfig(servers)
 	config.EqualTerms = settings.EqualTerms
+	config.SkipProbes = false
 	if every := settings.SnapshotEvery; every > 0 {
 		config.SnapshotEntries = every
 		config.SnapshotKeep = every / 4
@@ -232,6 +233,7 @@ var Paxos = Protocol{
 func paxosConfig(servers []node.ID, settings Settings) paxos.Config {
 	settings.splitPlain()
 	config := paxos.DefaultConfig(servers)
+	config.PromiseFirst, config.FastRetransmit = false, false
 	if every := settings.SnapshotEvery; every > 0 {
 		config.SnapshotSlots = every
 		config.SnapshotKeep = every / 4

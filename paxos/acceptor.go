@@ -21,51 +21,54 @@ type acceptor struct {
 // any) that it has accepted". Here this covers all slots. A repeated Prepare is
 // answered again, because the first answer may have been lost.
 func (s *Server) receivePrepare(from node.ID, m Prepare) {
-	if s.damaged {
-		return // it may have forgotten what it must report
-	}
-	// The leader that this server follows must have agreed. The leader of a higher ballot can't
-	// speak for it: after a membership change, a quorum may only know the lower ballot, and this
-	// server may support its lease.
-	agreed := m.HandedOver != 0 && m.HandedOver == s.promised
-	if !agreed && s.keepsLeader(from) || s.outbids(m) {
-		s.refuse(from, m.Ballot)
-		if m.First <= s.chosen { // the proposer may not know that it was removed from the cluster
-			s.env.Send(from, Known{Chosen: s.chosen})
-		}
+	handled := s.interceptPrepare(from, m)
+	if handled {
 		return
 	}
-	if m.Trial && m.Ballot >= s.promised {
-		if s.config.EqualTerms && s.refusesTrial(m.Ballot) {
-			s.refuse(from, m.Ballot)
+
+	// Refuse a lower ballot.
+	if m.Ballot < s.promised {
+		s.refuse(from, m.Ballot)
+		return
+	}
+
+	// Promise a higher one. A repeated request doesn't reset the timer. Otherwise, a proposer that
+	// receives no answers would keep all other servers from running.
+	if m.Ballot > s.promised {
+		if !s.promiseIfHigher(from, m.Ballot) {
 			return
 		}
-		s.env.Send(from, Promise{Ballot: m.Ballot, Trial: true})
-		return
-	}
-	isNew := m.Ballot > s.promised
-	if !s.join(from, m.Ballot) {
-		return
-	}
-	if isNew { // a proposer that only repeats itself may receive no answers
 		s.expect(from)
 	}
-	if m.First <= s.chosen {
-		s.handOver(from, m.First) // the proposer needs this to count the promise
-	}
-	if report := s.ownReport(m.Ballot); !s.repeatsLong(from, longPromise, uint64(m.Ballot), report.Size()) {
-		s.log.Send(from, report)
-	}
+
+	// Respond with the promise, and the accepted proposals.
+	s.sendPromise(from, m)
 }
 
-// outbids reports whether the server is preparing a higher ballot itself, and is at
-// least as far. A server that is still in its trial gives way to one that has finished
-// it.
-func (s *Server) outbids(m Prepare) bool {
-	if s.config.EqualTerms {
-		return false // it has promised its own ballot, unless that is only a trial
+// interceptPrepare has the additions to phase 1b. It reports whether one of them has handled the
+// request.
+func (s *Server) interceptPrepare(from node.ID, m Prepare) bool {
+	switch {
+	case s.damaged: // it may have forgotten what it must report: see repair.go
+	case s.protectsLeader(from, m), s.outbids(m): // keepleader.go, withdraw.go
+		s.refuseRival(from, m)
+	case m.Trial:
+		s.receivePreVote(from, m.Ballot) // prevote.go
+	default:
+		return false
 	}
-	return s.role == preparing && m.Ballot < s.ballot && (m.Trial || !s.trial)
+	return true
+}
+
+// sendPromise answers a Prepare whose ballot the server has promised.
+func (s *Server) sendPromise(proposer node.ID, m Prepare) {
+	if m.First <= s.chosen {
+		s.sendChosen(proposer, m.First) // the promise reports only later slots
+	}
+	promise := s.ownReport(m.Ballot)
+	if !s.repeatsLong(proposer, longPromise, uint64(m.Ballot), promise.Size()) { // long.go
+		s.sendWhenDurable(proposer, promise)
+	}
 }
 
 // ownReport returns what the acceptor reports with a promise.
@@ -77,64 +80,67 @@ func (s *Server) ownReport(b Ballot) Promise {
 // responded to a prepare request having a number greater than n" (Paxos Made Simple
 // §2.2).
 func (s *Server) receiveAccept(from node.ID, m Accept) {
-	if !s.join(from, m.Ballot) {
+	// Refuse a ballot below the promise (P1a).
+	if m.Ballot < s.promised {
+		s.refuse(from, m.Ballot)
 		return
 	}
-	s.hear(from)
-	if m.Round != 0 {
-		s.askFill(from)
-	}
-	if s.since() != m.Since {
-		s.hearChosen(from, m.Chosen)
-		switch {
-		case s.since() < m.Since:
-			return // the leader will notice that the proposals are missing
-		case s.since() > m.Since:
-			s.env.Send(from, Known{Chosen: s.chosen}) // the leader may not know that its configuration has ended
-			return
-		}
-	}
-	last := m.First + Slot(len(m.Requests)) - 1
-	// Values that are known to be chosen don't change. The proposal may be from an old
-	// leader and have another value, if this acceptor learned the chosen value without
-	// promising the ballot in which it was chosen. A later proposer learns that the
-	// slot is chosen, not what was accepted there. So nothing has to be written.
-	first := min(max(m.First, s.chosen+1), last+1)
-	if !s.holds(m.Ballot, first, last) && !s.accept(m.Ballot, first, m.Requests[first-m.First:]) {
+
+	// A higher ballot raises the promise, as its Prepare would have.
+	if !s.follow(from, m.Ballot) {
 		return
 	}
-	if s.config.EqualTerms {
-		m.First = s.lookBack(from, m)
+	if m.Round != 0 { // it replaces a heartbeat
+		s.askForRepair(from) // repair.go
 	}
-	s.log.Send(from, Accepted{Ballot: m.Ballot, First: m.First, Last: last, Round: m.Round})
+	if !s.matchConfiguration(from, m) { // stop.go
+		return
+	}
+
+	// Accept the proposal, and tell the leader, which is the distinguished learner (§2.3).
+	if !s.acceptNew(m) {
+		return
+	}
+	first := s.acknowledgeFrom(from, m) // retransmit.go
+	s.sendWhenDurable(from, Accepted{Ballot: m.Ballot, First: first, Last: m.last(), Round: m.Round})
 	s.hearChosen(from, m.Chosen)
 }
 
-// join promises a ballot, unless the server has promised a higher one. Every message of
-// a ballot counts like its Prepare, so accepting a value also raises the promise.
-func (s *Server) join(from node.ID, b Ballot) bool {
-	if b < s.promised {
-		s.refuse(from, b)
-		return false
+// last returns the slot of the last request.
+func (m Accept) last() Slot { return m.First + Slot(len(m.Requests)) - 1 }
+
+// acceptNew accepts the proposals that need a write. It returns false if the disk fails.
+//
+// Values that are known to be chosen don't change. The proposal may be from an old
+// leader and have another value, if this acceptor learned the chosen value without
+// promising the ballot in which it was chosen. A later proposer learns that the
+// slot is chosen, not what was accepted there. So nothing has to be written.
+func (s *Server) acceptNew(m Accept) bool {
+	first := min(max(m.First, s.chosen+1), m.last()+1)
+	if s.holds(m.Ballot, first, m.last()) {
+		return true
 	}
-	if b == s.promised {
+	return s.accept(m.Ballot, first, m.Requests[first-m.First:])
+}
+
+// promiseIfHigher promises another server's ballot. Every message of a ballot counts like
+// its Prepare, so accepting a value also raises the promise. It returns false if the disk fails.
+func (s *Server) promiseIfHigher(proposer node.ID, b Ballot) bool {
+	if b <= s.promised {
 		return true
 	}
 	if !s.promise(b) {
 		return false
 	}
-	s.heardLeader = false // the leader of the new ballot
-	s.giveUp(b, from)
+	s.giveUp(b, proposer)
 	return true
 }
 
-// refuse tells a proposer which higher ballot this server has promised or is preparing.
+// refuse tells a proposer of the ballot that is in its way, so that it can abandon its own (end
+// of Paxos Made Simple §2.2).
 func (s *Server) refuse(proposer node.ID, b Ballot) {
 	m := Nack{Ballot: b, Promised: s.promised}
-	if s.role == preparing && s.ballot > s.promised && !s.config.EqualTerms {
-		m.Promised, m.Trial = s.ballot, s.trial && b >= s.promised
-	}
-	s.env.Send(proposer, m)
+	s.env.Send(proposer, s.withOwnBallot(m)) // withdraw.go
 }
 
 // promise raises the promise. It returns false if the disk fails.
@@ -142,14 +148,17 @@ func (s *Server) promise(b Ballot) bool {
 	if !s.storePromise(b, s.ceiling) {
 		return false
 	}
-	s.notePromise(b)
+	if b.Round() > s.promised.Round() {
+		s.backoff.countAttempt()
+	}
 	s.promised = b
+	s.forgetLeader()
 	return true
 }
 
 // accept accepts values in consecutive slots. It returns false if the disk fails.
 func (s *Server) accept(b Ballot, first Slot, requests []rsm.Request) bool {
-	if !s.raiseCeiling(first + Slot(len(requests)) - 1) {
+	if !s.raiseCeiling(first + Slot(len(requests)) - 1) { // repair.go
 		return false
 	}
 	if !s.write(appendAccepted(s.record[:0], b, s.since(), s.chosen, first, requests)) {
@@ -168,22 +177,4 @@ func (s *Server) holds(b Ballot, first, last Slot) bool {
 		}
 	}
 	return true
-}
-
-// report answers the leader's question about overdue proposals: which of them this
-// acceptor has accepted, because an Accepted may have been lost, and which it lacks.
-func (s *Server) report(leader node.ID, m Heartbeat) {
-	for first := m.Chosen + 1; first <= m.Overdue; {
-		has := s.holds(m.Ballot, first, first)
-		last := first
-		for last < m.Overdue && s.holds(m.Ballot, last+1, last+1) == has {
-			last++
-		}
-		if has {
-			s.log.Send(leader, Accepted{Ballot: m.Ballot, First: first, Last: last})
-		} else {
-			s.env.Send(leader, Missing{Ballot: m.Ballot, First: first, Last: last})
-		}
-		first = last + 1
-	}
 }

@@ -129,7 +129,7 @@ func (s *Server) checkChange() {
 func (s *Server) endChange(reply rsm.AdminReply) {
 	if s.change.from != 0 {
 		reply.ID = s.change.id
-		s.log.Send(s.change.from, reply)
+		s.sendWhenDurable(s.change.from, reply)
 	}
 	s.change = membershipChange{}
 }

@@ -25,27 +25,32 @@ type Config struct {
 	// than LeaderTimeoutMin. Make it several times less, so that a lost message does no
 	// harm.
 	HeartbeatInterval time.Duration
-	// MaxPatience limits how many times its timeout a server waits. A server waits
-	// longer after it has suspected a working leader, or has been leader in vain. This
-	// lets a cluster become stable if its network is slower than its timeouts. Still,
-	// make the timeouts at least twice the round-trip time. With shorter ones, leaders
-	// change for some seconds. If even MaxPatience timeouts are shorter than a few
-	// round trips, they never stop changing.
+	// MaxPatience limits how many times its timeout a server waits. Proposers and acceptors
+	// double their timeouts after each election without a winner. So a cluster finds a leader
+	// even if its network is slower than its timeouts. With 1, they never wait longer.
 	MaxPatience int
 	// KeepLeader makes acceptors that hear from a leader refuse promises to other
 	// servers. A server that can't hear the leader then can't replace it.
 	KeepLeader bool
-	// AskFirst makes a server ask whether a quorum would promise before it asks for the
-	// promises. Otherwise, two servers that are cut off together promise each other a
-	// higher ballot, and when they return, the leader has to give way. It costs one
-	// more round trip per election, like PreVote in Raft. Without KeepLeader it has no
-	// effect, because every acceptor would promise.
+	// PreVote makes a server ask whether a quorum would promise before it asks for the
+	// promises. Otherwise, a server that was cut off returns with a higher ballot, and the
+	// leader has to give way. This trial costs one more round trip per election.
+	PreVote bool
+	// AskFirst switches PreVote on as long as KeepLeader is on.
 	AskFirst bool
-	// CheckQuorum makes a leader step down if it has not heard from a quorum for
-	// QuorumTimeout. Otherwise, a leader that can send but not receive would block
+	// PromiseFirst makes a proposer store its own promise before it asks the others, as a
+	// candidate of Raft stores its vote. Without it, the proposer promises last, and can
+	// withdraw its ballot until then.
+	PromiseFirst bool
+	// RedirectUntilElected keeps clients away from a server until it leads, as in Raft. Without
+	// it, a server takes requests during phase 1, and the first request to a new cluster
+	// starts that phase.
+	RedirectUntilElected bool
+	// CheckQuorum makes a leader step down if it has not heard from a quorum between
+	// two checks. Otherwise, a leader that can send but not receive would block
 	// the cluster forever.
 	CheckQuorum bool
-	// QuorumTimeout is how long that leader waits for a quorum. Zero means LeaderTimeoutMax.
+	// QuorumTimeout is the time between these checks. Zero means LeaderTimeoutMax.
 	// Acceptors answer only when their disks hold the values, so long commands may need more.
 	QuorumTimeout time.Duration
 	// Reads sets how read-only requests are answered. Later modes cost less.
@@ -97,10 +102,17 @@ type Config struct {
 	// the server is busy: one write, and one message to each acceptor, for any number
 	// of slots. It adds no delay. Without it, each request is proposed alone.
 	Batching bool
+	// NoGroupCommit gives each write to the log its own sync. Otherwise, one sync covers
+	// everything that was written while the previous one was under way.
+	NoGroupCommit bool
 	// Pipelining lets a leader propose values in further slots before earlier ones are
 	// chosen, up to Window. A slow network then costs latency but not throughput.
 	// Without it, new requests wait and are proposed together.
 	Pipelining bool
+	// FastRetransmit repairs the loss of a message with the next ones, as Raft and TCP do. An
+	// answer then covers earlier slots too, and an acceptor reports gaps. Without it, the
+	// leader asks about a slot after a heartbeat interval.
+	FastRetransmit bool
 	// ParallelWrite sends Accepts while the leader is still writing the values to its
 	// own disk. This saves the time of one disk write per command. Without it, the
 	// leader writes first.
@@ -123,10 +135,10 @@ type Config struct {
 	// members at once.
 	LearningRounds int
 
-	// EqualTerms makes the choices that the paper leaves open as package raft makes them with
-	// its option of this name, so that the two can be compared. A proposer then redirects
-	// clients until it leads, and gives up its ballot after a timeout. AskFirst works without
-	// KeepLeader. Without Batching, each command has its own sync. docs/terms.md has the whole list.
+	// EqualTerms switches PromiseFirst, RedirectUntilElected and FastRetransmit on. With AskFirst
+	// it also switches PreVote on, and without Batching, NoGroupCommit.
+	//
+	// Deprecated: set those options.
 	EqualTerms bool
 
 	// Cluster is the name of the cluster. A server refuses to start on the disk of a
@@ -159,6 +171,7 @@ func DefaultConfig(servers []node.ID) Config {
 		MaxPatience:       8,
 		KeepLeader:        true,
 		AskFirst:          true,
+		PromiseFirst:      true,
 		CheckQuorum:       true,
 		ClockDriftBound:   1.1,
 		Window:            1024,
@@ -169,11 +182,25 @@ func DefaultConfig(servers []node.ID) Config {
 
 		Batching:         true,
 		Pipelining:       true,
+		FastRetransmit:   true,
 		ParallelWrite:    true,
 		MaxInFlightSlots: 4096,
 		MaxCommandBytes:  batchBytes,
 		LearningRounds:   10,
 	}
+}
+
+// translated replaces AskFirst and the deprecated field by the options that they stand for.
+func (c Config) translated() Config {
+	c.PreVote = c.PreVote || c.AskFirst && c.KeepLeader
+	if c.EqualTerms {
+		c.PreVote = c.PreVote || c.AskFirst
+		c.PromiseFirst = true
+		c.RedirectUntilElected = true
+		c.FastRetransmit = true
+		c.NoGroupCommit = c.NoGroupCommit || !c.Batching
+	}
+	return c
 }
 
 // ConfigError reports an invalid setting.

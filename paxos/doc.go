@@ -4,7 +4,8 @@
 //
 // # From the paper to the code
 //
-// Each rule of Paxos Made Simple is listed with its file and its function.
+// Each rule of Paxos Made Simple is listed with its file and its function. The paper's proposal
+// number is a ballot here, an instance is a slot, and the distinguished proposer is the leader.
 //
 // Choosing a value (§2.2):
 //
@@ -14,7 +15,7 @@
 //	P2c: take the value of the highest ballot          proposer.go: adopt
 //	phase 2a: propose it                               leader.go: propose
 //	phase 2b: accept it                                acceptor.go: receiveAccept
-//	P1a: refuse a ballot below the promise             acceptor.go: join
+//	P1a: refuse a ballot below the promise             acceptor.go: receiveAccept
 //	abandon a ballot if there is a higher one          proposer.go: receiveNack
 //
 // Learning a chosen value (§2.3):
@@ -25,18 +26,57 @@
 //
 // Progress, and the implementation (§2.4 and §2.5):
 //
-//	elect one proposer, with random timeouts           detector.go: awaitLeader
+//	elect one proposer, with random timeouts           election.go: resetElectionTimer
 //	no two proposers use the same ballot               ballot.go: nextBallot
+//	remember the highest ballot tried                  proposer.go: promiseOwnBallot
 //	save a promise before answering                    acceptor.go: promise
 //	save an accepted value before answering            acceptor.go: accept
 //
 // A state machine (§3):
 //
+//	clients send commands to the leader                client.go: receiveRequest
 //	run phase 1 once for all open slots                proposer.go: sendPrepare
 //	fill gaps with no-ops                              proposer.go: adopt
-//	propose before earlier slots are chosen            leader.go: flush
+//	propose inherited values before new ones           leader.go: take
+//	retransmit unanswered proposals                    retransmit.go: receiveMissing
+//	propose before earlier slots are chosen            pipeline.go: room
 //	apply commands in the order of their slots         learner.go: apply
 //	new members take over α slots later                membership.go: governing
+//
+// Three details differ from the paper. Requests go to all acceptors, and the first majority counts.
+// A repeated Prepare is answered again. And a server knows chosen values only up to the first gap,
+// so a new leader proposes later ones again.
+//
+// # Additions
+//
+// Everything else is an addition, with a file of its own. In a rule, a call with a file's name
+// beside it is such an addition: skip it at the first reading. Package raft has the same
+// names for the same ideas. These can be switched off in [Config]:
+//
+//	prevote.go      PreVote, AskFirst           ask first whether a quorum would promise
+//	keepleader.go   KeepLeader                  keep a working leader
+//	checkquorum.go  CheckQuorum                 step down without a quorum
+//	backoff.go      MaxPatience                 wait longer after each failed election
+//	withdraw.go     PromiseFirst                promise last, and withdraw a needless ballot
+//	waiting.go      RedirectUntilElected        take requests during phase 1
+//	batch.go        Batching                    several requests in one write and one message
+//	storage.go      NoGroupCommit               several writes in one sync
+//	pipeline.go     ParallelWrite               send without waiting for the disk
+//	retransmit.go   FastRetransmit              notice a lost message from the next ones
+//	eager.go        EagerCommit                 announce chosen values at once
+//	reads.go        Reads                       answer reads without the log
+//
+// These are always on:
+//
+//	heartbeat.go    the leader sends heartbeats, unless an Accept replaces them
+//	disconnect.go   a closed connection to the leader ends the leader timeout
+//	eligible.go     damaged and removed servers don't run for election
+//	long.go         a long answer isn't repeated while it may be under way
+//	repair.go       the leader repairs a damaged disk
+//	pipeline.go     a follower that doesn't answer gets a limited number of commands
+//	client.go       a repeated request is executed once, and a very long one is refused
+//
+// Snapshots, changes of members and leadership transfer are described below.
 //
 // # One value
 //
@@ -75,6 +115,9 @@
 // again in its own ballot, where Raft keeps the entry's term.
 // testdata/howard-mortier.golden shows the difference in a dozen lines.
 //
+// Some exported names differ from those of package raft: LeaderTimer is its ElectionTimer, a Prepare
+// with Trial its PreVote, HandOver its TimeoutNow, Decision its Committed, and ReadQuorum its ReadIndex.
+//
 // # The roles
 //
 // A [Server] has all roles at the same time. Each has its own file:
@@ -83,11 +126,11 @@
 //   - proposer.go: phase 1, up to the values that a new leader must propose;
 //   - leader.go: phase 2, and counting the acceptors;
 //   - learner.go: chosen values, applying them, and catching up;
-//   - detector.go: guessing whether there is a leader;
+//   - election.go: guessing whether there is a leader;
 //   - heartbeat.go: how a leader knows that it still has a quorum;
 //   - client.go and reads.go: client requests;
-//   - handover.go: leadership transfer;
-//   - membership.go, change.go, learning.go and stop.go: the members, and how they
+//   - transfer.go: leadership transfer;
+//   - membership.go, change.go, newmembers.go and stop.go: the members, and how they
 //     change;
 //   - storage.go, record.go and snapshot.go: the disk;
 //   - repair.go: repair after disk damage.
@@ -106,19 +149,9 @@
 // # Stable leaders
 //
 // In Paxos, any server may prepare a higher ballot at any time. If a server that can't
-// hear the leader does so again and again, the cluster makes no progress. Four rules
-// keep a leader as long as it is useful. Safety doesn't depend on them, except that
-// lease reads need the first one:
-//
-//   - Acceptors that hear from a leader refuse promises to other servers
-//     (Config.KeepLeader).
-//   - A server first asks whether a quorum would promise, and only then requests the
-//     promises (Config.AskFirst). So servers that are cut off together don't promise
-//     each other a ballot that the leader must give way to when they return.
-//   - A server makes its own promise last. If it can't become leader, it can follow
-//     the current one again at once.
-//   - A leader that hears from no quorum steps down (Config.CheckQuorum). So the
-//     cluster doesn't keep a leader that can send but not receive.
+// hear the leader does so again and again, the cluster makes no progress. KeepLeader, PreVote
+// and CheckQuorum keep a leader exactly as long as it is useful. Safety doesn't depend on
+// them, except that lease reads need KeepLeader.
 //
 // Two servers that prepare at the same time can still interrupt each other. Random
 // pauses end such duels (Paxos Made Simple §2.4; testdata/duel.golden, here and in

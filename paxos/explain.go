@@ -8,7 +8,7 @@ import (
 
 // Insight implements node.InsightReporter.
 func (s *Server) Insight() node.Insight {
-	in := node.Insight{Timer: LeaderTimer, Timeout: s.patiently(s.config.LeaderTimeoutMax)}
+	in := node.Insight{Timer: LeaderTimer, Timeout: s.backedOff(s.config.LeaderTimeoutMax, s.backoff.attempts)}
 	in.Synced = s.log != nil && s.log.Covers(s.log.Written())
 	if s.promised != 0 {
 		in.Summary = "promised " + s.promised.String()
@@ -53,7 +53,7 @@ func (m Promise) Explain() string {
 
 // Explain implements node.Explainer.
 func (m Accept) Explain() string {
-	return "a proposal for " + slotRange(m.First, m.First+Slot(len(m.Requests))-1)
+	return "a proposal for " + slotRange(m.First, m.last())
 }
 
 // Explain implements node.Explainer.

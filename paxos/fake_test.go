@@ -39,7 +39,7 @@ type envelope struct {
 }
 
 // boot starts a server of a cluster with the servers 1 to n, on an empty disk. It
-// prepares without a trial; trial_test.go tests that.
+// prepares without a trial; prevote_test.go tests that.
 func boot(t testing.TB, id node.ID, n int) *lone {
 	servers := make([]node.ID, n)
 	for i := range servers {

@@ -1,7 +1,6 @@
 package paxos
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -30,43 +29,28 @@ func (s *Server) beginHeartbeats() {
 	s.heartbeats = heartbeats{answered: make([]uint64, len(s.roster)), at: s.env.Now()}
 }
 
-// beat handles the heartbeat timer.
-func (s *Server) beat() {
-	next := s.config.HeartbeatInterval
-	switch s.role {
-	case preparing:
-		s.prepareOn()
-	case leading:
-		if s.preparedTo != allSlots {
-			s.sendPrepare()
-		}
-		if s.config.CheckQuorum && !s.config.EqualTerms && s.env.Now()-s.heartbeats.at > s.patiently(cmp.Or(s.config.QuorumTimeout, s.config.LeaderTimeoutMax)) {
-			s.env.Note(SteppedDown{Ballot: s.ballot})
-			s.env.Note(QuorumLost)
-			s.waitLonger()
-			s.retire(0)
-			return
-		}
-		silent := s.env.Now() - s.heartbeats.spokeAt
-		due := silent < 0 || silent >= next-next/10 // a timer may fire a little early on this clock
-		if s.config.EqualTerms {
-			s.updateOverdue(due)
-		}
-		if due || s.overdue > s.chosen || s.withheld || s.change.from != 0 {
-			s.sendHeartbeat(s.overdue)
-			s.checkLearners() // the only member may get no answers at all
-			s.checkChange()
-		} else {
-			next -= silent // the last message has replaced a heartbeat
-		}
-		switch {
-		case s.transfer.to != 0:
-			s.offer(s.transfer.to) // it ignores an offer until it has joined this ballot and knows that it is a member
-		case !s.isMember(s.env.ID()):
-			s.offer(s.fittest()) // this server was removed from the cluster
-		}
-		s.overdue = s.next() - 1
+// heartbeatTimeout makes a proposer or a leader repeat itself.
+func (s *Server) heartbeatTimeout() {
+	if s.role == preparing {
+		s.requestPromisesAgain()
+		return
 	}
+	if s.preparedTo != allSlots {
+		s.sendPrepare() // to new members
+	}
+	next := s.config.HeartbeatInterval
+	silent := s.env.Now() - s.heartbeats.spokeAt
+	due := silent < 0 || silent >= next-next/10 // a timer may fire a little early on this clock
+	s.updateOverdue(due)
+	if due || s.overdue > s.chosen || s.withheld || s.change.from != 0 {
+		s.sendHeartbeat(s.overdue)
+		s.checkLearners() // the only member may get no answers at all
+		s.checkChange()
+	} else {
+		next -= silent // the last message has replaced a heartbeat
+	}
+	s.offerAgain() // transfer.go
+	s.overdue = s.next() - 1
 	s.env.SetTimer(HeartbeatTimer, next)
 }
 
@@ -95,25 +79,41 @@ func (s *Server) beginRound() {
 	s.receiveRound(self, s.heartbeats.round)
 }
 
-// lately reports whether a time on the leader's clock is so recent that no new round is
-// due yet.
-func (s *Server) lately(at time.Duration) bool {
-	since := s.env.Now() - at
-	return since >= 0 && since < s.config.HeartbeatInterval/2
+// isRoundDue reports whether the next Accept begins a round. Each command renews a lease, unless
+// the last round began at the same instant.
+func (s *Server) isRoundDue() bool {
+	since := s.env.Now() - s.heartbeats.begunAt
+	if s.config.Reads == ReadLease {
+		return since != 0
+	}
+	return since < 0 || since >= s.config.HeartbeatInterval/2
 }
 
 // roundIfDue returns a round number if the next Accept should replace a heartbeat.
 // Otherwise it returns zero.
 func (s *Server) roundIfDue() uint64 {
-	if s.config.ParallelWrite || !s.config.EqualTerms { // otherwise the Accept may wait long for the disk
+	if s.acceptsLeaveAtOnce() {
 		s.heartbeats.spokeAt = s.env.Now()
 	}
-	renewsLease := s.config.EqualTerms && s.config.Reads == ReadLease
-	if s.lately(s.heartbeats.begunAt) && !renewsLease {
+	if !s.isRoundDue() {
 		return 0
 	}
 	s.beginRound()
 	return s.heartbeats.round
+}
+
+// receiveHeartbeat handles a leader's heartbeat.
+func (s *Server) receiveHeartbeat(from node.ID, m Heartbeat) {
+	if m.Ballot < s.promised {
+		s.refuse(from, m.Ballot)
+		return
+	}
+	if !s.follow(from, m.Ballot) {
+		return
+	}
+	s.hearChosen(from, m.Chosen)
+	s.askForRepair(from)       // repair.go
+	s.answerHeartbeat(from, m) // retransmit.go
 }
 
 // receiveHeartbeatReply handles an acceptor's answer.
@@ -127,6 +127,14 @@ func (s *Server) receiveHeartbeatReply(from node.ID, m HeartbeatReply) {
 		s.knows[i] = max(s.knows[i], m.Chosen)
 		s.checkLearners()
 		s.checkChange()
+	}
+}
+
+// noteAnswer records that an Accepted also answers a round, and how far its sender has come.
+func (s *Server) noteAnswer(position int, m Accepted) {
+	s.reached[position] = max(s.reached[position], m.Last)
+	if m.Round != 0 {
+		s.receiveRound(position, m.Round)
 	}
 }
 

@@ -158,6 +158,8 @@ func TestAcceptPostponesTheHeartbeat(t *testing.T) {
 // A heartbeat asks for lost messages, but not while they may still be under way.
 func TestRetransmission(t *testing.T) {
 	leader, acceptor := boot(t, 1, 3), boot(t, 2, 3)
+	leader.server.config.FastRetransmit = false
+	acceptor.server.config.FastRetransmit = false
 	leader.lead(3)
 	leader.receive(1001, request(5))
 	leader.expire(FlushTimer)

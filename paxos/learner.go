@@ -17,15 +17,6 @@ type learner struct {
 	asked      node.ID // the server that was asked
 }
 
-// receiveDecision handles a leader's message that slots are chosen.
-func (s *Server) receiveDecision(from node.ID, m Decision) {
-	if !s.join(from, m.Ballot) {
-		return
-	}
-	s.hear(from)
-	s.hearChosen(from, m.Chosen)
-}
-
 // hearChosen records which slots are chosen, according to the leader of the promised
 // ballot.
 func (s *Server) hearChosen(leader node.ID, chosen Slot) {
@@ -56,21 +47,10 @@ func (s *Server) apply() {
 		s.applied++
 		s.digest = digest(s.digest, p.Slot, p.Request)
 		s.executor.Apply(p.Request)
-		if p.Request.Client == 0 {
-			s.learnMembership(p.Slot, p.Request)
-		}
-		since := s.since()
-		s.forgetMemberships()
-		if s.since() != since {
-			s.voidStopped() // before a snapshot suggests that the value was accepted in the new configuration
-		}
-		s.unsaved += len(p.Request.Command)
-		every, bytes := Slot(s.config.SnapshotSlots), s.config.SnapshotBytes
-		if every > 0 && s.applied%every == 0 || bytes > 0 && s.unsaved >= s.enough() {
-			s.takeSnapshot()
-		}
+		s.applyMembership(p.Slot, p.Request) // membership.go
+		s.considerSnapshot(p.Request)        // snapshot.go
 	}
-	s.checkRepaired()
+	s.checkRepaired() // repair.go
 }
 
 // digest adds a request applied in a slot to the digest of the earlier ones (FNV-1a,
@@ -116,20 +96,20 @@ func (s *Server) catchUpTimeout() {
 // accepted, because another value may still be chosen.
 func (s *Server) receiveCatchUpRequest(from node.ID, m CatchUpRequest) {
 	if m.First <= s.chosen {
-		s.handOver(from, m.First)
+		s.sendChosen(from, m.First)
 	}
 }
 
-// handOver sends the chosen values from a slot on, or a snapshot if the server no
+// sendChosen sends the chosen values from a slot on, or a snapshot if the server no
 // longer has them.
-func (s *Server) handOver(to node.ID, first Slot) {
+func (s *Server) sendChosen(to node.ID, first Slot) {
 	if first <= s.slots.base {
 		s.sendChunk(to, s.snapshotOf(s.snapshotAt), 0)
 		return
 	}
 	m := CatchUp{First: first, Requests: s.slots.requests(first, s.chosen), Chosen: s.chosen}
 	if !s.repeatsLong(to, longCatchUp, uint64(first), m.Size()) {
-		s.log.Send(to, m)
+		s.sendWhenDurable(to, m)
 	}
 }
 
@@ -144,7 +124,7 @@ func (s *Server) receiveCatchUp(from node.ID, m CatchUp) {
 		if !s.stopped(requests) {
 			return // a leader counts the acceptors in its ballot, and inherits other values
 		}
-		s.retire(0)
+		s.becomeFollower(0)
 	}
 	if !s.write(appendLearned(s.record[:0], next, requests)) {
 		return

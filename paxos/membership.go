@@ -81,6 +81,13 @@ func (s *Server) enrollAnew() {
 	s.enroll()
 }
 
+// startMemberships makes a new leader continue the changes that are already chosen.
+func (s *Server) startMemberships() {
+	s.fillTo = s.memberships[len(s.memberships)-1].From - 1
+	s.knows = make([]Slot, len(s.roster))
+	s.updatePrepared()
+}
+
 // updatePrepared finds out up to which slot phase 1 is complete. A promise covers all
 // slots, but each slot needs the promises of a quorum of its own acceptors.
 func (s *Server) updatePrepared() {
@@ -91,6 +98,18 @@ func (s *Server) updatePrepared() {
 		}
 	}
 	s.preparedTo = allSlots
+}
+
+// applyMembership updates the members after a slot has been applied.
+func (s *Server) applyMembership(slot Slot, r rsm.Request) {
+	if r.Client == 0 {
+		s.learnMembership(slot, r)
+	}
+	since := s.since()
+	s.forgetMemberships()
+	if s.since() != since {
+		s.voidStopped() // before a snapshot suggests that the value was accepted in the new configuration
+	}
 }
 
 // learnMembership handles a membership change that was chosen in a slot.
@@ -130,7 +149,7 @@ func (s *Server) forgetMemberships() {
 func (s *Server) membershipsChanged() {
 	s.enrollMore()
 	if s.role == follower && s.expected != 0 && !s.isMember(s.expected) {
-		s.awaitLeader()
+		s.resetElectionTimer()
 	}
 	if s.role != leading {
 		return
@@ -179,14 +198,14 @@ func (s *Server) receiveLatePromise(i int, m Promise) {
 		return
 	}
 	if m.Chosen > s.chosen { // under other leaders that this one doesn't know
-		s.retire(0)
+		s.becomeFollower(0)
 		return
 	}
 	s.promises[i] = m
 	s.inheritAnew()
 	s.updatePrepared()
 	s.renewReads()
-	s.flush()
+	s.flushBatch()
 }
 
 // membershipRequest returns the command that changes the members. It has no client, so
@@ -231,7 +250,7 @@ func (s *Server) receiveKnown(from node.ID, m Known) {
 		return
 	}
 	if !m.Answered && (m.Chosen < s.chosen || s.isMember(s.env.ID()) && !s.isMember(from)) {
-		s.log.Send(from, Known{Chosen: s.chosen, Answered: true}) // the other server will rely on it
+		s.sendWhenDurable(from, Known{Chosen: s.chosen, Answered: true}) // the other server will rely on it
 	}
 	if m.Chosen == s.chosen {
 		s.relieved = m.Chosen

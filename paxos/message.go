@@ -25,7 +25,7 @@ type Prepare struct {
 	// Acceptors then don't protect that leader or earlier ones. Zero means none.
 	HandedOver Ballot
 	// Trial means that the proposer only asks whether the acceptor would promise
-	// (Config.AskFirst).
+	// (Config.PreVote).
 	Trial bool
 }
 

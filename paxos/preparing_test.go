@@ -16,6 +16,7 @@ import (
 func TestMembersLeaveWhileAServerPrepares(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.config.Window = 2
+	l.config.PromiseFirst = false // so it still listens to the old leader
 	l.start()
 	l.sync()
 	l.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: []rsm.Request{membershipRequest(7, []node.ID{1}), {}}})

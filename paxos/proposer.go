@@ -1,8 +1,6 @@
 package paxos
 
 import (
-	"time"
-
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
@@ -14,84 +12,77 @@ type proposer struct {
 	handedOver Ballot    // the ballot whose leader has asked this server to take over; zero for none
 	ballot     Ballot    // the server's own ballot, which it is preparing or leading, or the last one
 	trial      bool      // it only asks whether acceptors would promise
-	beats      int       // the number of heartbeat intervals since it began to prepare
+	beats      int       // the number of heartbeat intervals since it was last a follower
 	ownPromise uint64    // how much was written when it made its own promise; zero before that
 	promises   []Promise // by position in the roster; promises for other ballots don't count
 }
 
-// prepare begins phase 1 (1a) with a higher ballot than any that the server has heard
-// of.
-//
-// The server makes its own promise last. Until all others that it needs have arrived,
-// it continues to accept values from a leader. So a server that is cut off, or doesn't
-// hear the leader, does no harm and can return at any time.
-//
-// For the same reason, the ballot is not written to the disk yet, though "each proposer
-// remembers (in stable storage) the highest-numbered proposal it has tried to issue"
-// (Paxos Made Simple §2.5). After a crash, the server may prepare the same ballot
-// again. But it proposes nothing in a ballot before its disk holds its own promise.
-//
-// With Config.AskFirst, phase 1 begins with a trial, which changes nothing on the
-// acceptors. So servers that are cut off together don't make promises that would keep
-// them from following the leader when they return.
+// prepare is phase 1a: "A proposer selects a proposal number n and sends a prepare request with
+// number n to a majority of acceptors" (Paxos Made Simple §2.2). The number is higher than any
+// that the server has promised, or that a refusal has named.
 func (s *Server) prepare() {
-	if s.damaged || !s.isMember(s.env.ID()) { // this server must not become leader
-		s.handedOver = 0
-		s.awaitLeader()
-		s.announce()
-		return
-	}
-	if s.handedOver != 0 {
-		s.env.Note(HandedOver)
-	}
-	s.role, s.beats = preparing, 0
+	s.role = preparing
 	s.ballot = nextBallot(max(s.promised, s.highest), s.env.ID())
-	s.ownPromise = 0
-	s.enrollAnew()
-	s.promises = make([]Promise, len(s.roster))
-	s.trial = s.config.KeepLeader && s.config.AskFirst && s.handedOver == 0
 	s.expected = 0
+	s.enrollAnew()             // membership.go
+	s.trial = s.needsPreVote() // prevote.go
 	s.env.Note(Preparing{Ballot: s.ballot})
-	if s.config.EqualTerms {
-		s.trial = s.config.AskFirst && s.handedOver == 0
-		s.runForElection()
-		return
+	s.requestPromises()
+}
+
+// requestPromises begins to collect promises. If the election timer fires before there are
+// enough, the server tries again.
+func (s *Server) requestPromises() {
+	s.promises = make([]Promise, len(s.roster))
+	s.ownPromise = 0
+	switch {
+	case s.mayWithdraw(): // withdraw.go
+		s.env.StopTimer(LeaderTimer)
+	case s.trial: // prevote.go
+		s.resetElectionTimer()
+	default:
+		s.promiseOwnBallot()
+		s.resetElectionTimer()
 	}
-	s.env.StopTimer(LeaderTimer) // no higher ballot is needed until another server objects
 	s.env.SetTimer(HeartbeatTimer, s.config.HeartbeatInterval)
 	s.sendPrepare()
-	s.countPromises()
+	s.countPromises() // for a cluster of one server
 }
+
+// promiseOwnBallot makes the server's own promise. So it also "remembers (in stable storage) the
+// highest-numbered proposal it has tried to issue" (Paxos Made Simple §2.5).
+func (s *Server) promiseOwnBallot() {
+	if s.promise(s.ballot) {
+		s.ownPromise = s.log.Written()
+	}
+}
+
+// savesOwnPromise reports whether the server's own promise is on its way to the disk.
+func (s *Server) savesOwnPromise() bool { return s.ownPromise != 0 && !s.log.Covers(s.ownPromise) }
 
 // sendPrepare sends a Prepare to the acceptors whose promises don't count yet.
 func (s *Server) sendPrepare() {
 	var m node.Message = Prepare{Ballot: s.ballot, First: s.chosen + 1, HandedOver: s.handedOver, Trial: s.trial}
 	for _, peer := range s.peers {
-		if !s.counts(s.promises[s.roster.position(peer)]) {
+		switch {
+		case s.counts(s.promises[s.roster.position(peer)]):
+		case s.savesOwnPromise():
+			s.sendWhenDurable(peer, m)
+		default:
 			s.env.Send(peer, m)
 		}
 	}
 }
 
-// prepareOn repeats unanswered messages. If the server has prepared in vain for
-// LeaderTimeoutMax, it redirects its clients, like a leader without a quorum.
-// Otherwise, after its return, it would first execute old requests for which no client
-// waits any more.
-func (s *Server) prepareOn() {
-	s.beats++
-	if s.inVain() {
-		s.waiting = nil
-		s.executor.Abandon(0)
+// requestPromisesAgain repeats the requests as often as a leader sends heartbeats, because one of
+// them may have been lost.
+func (s *Server) requestPromisesAgain() {
+	s.expireEarlyRequests()   // waiting.go
+	if !s.savesOwnPromise() { // otherwise the first requests have not left yet
+		s.sendPrepare()
 	}
-	s.sendPrepare()
 	s.countPromises() // members may have been removed since, so the promises may be enough now
-}
-
-// inVain reports whether the server has been preparing for too long to be useful to
-// clients.
-func (s *Server) inVain() bool {
-	lasts := time.Duration(s.beats) * s.config.HeartbeatInterval
-	return s.role == preparing && lasts > s.patiently(s.config.LeaderTimeoutMax)
+	s.env.SetTimer(HeartbeatTimer, s.config.HeartbeatInterval)
 }
 
 // receivePromise handles an acceptor's promise.
@@ -101,7 +92,7 @@ func (s *Server) receivePromise(from node.ID, m Promise) {
 		return
 	}
 	if s.role == leading {
-		s.receiveLatePromise(i, m)
+		s.receiveLatePromise(i, m) // membership.go
 		return
 	}
 	s.promises[i] = m
@@ -126,32 +117,26 @@ func (s *Server) counts(p Promise) bool {
 	return p.Ballot == s.ballot && p.Trial == s.trial && p.Chosen <= s.chosen
 }
 
-// countPromises ends phase 1 once a quorum has promised. If only the server's own
-// promise is missing, it makes it.
+// countPromises ends phase 1 when the proposer has "a response to its prepare requests (numbered
+// n) from a majority of acceptors" (Paxos Made Simple §2.2). Its own must be one of them.
 func (s *Server) countPromises() {
-	m := &s.memberships[0]
-	missing, own := s.missing(m), 0
-	if m.members.has(self) {
-		own = 1
-	}
 	switch {
-	case s.trial && missing <= own && s.config.EqualTerms:
-		s.trial = false
-		clear(s.promises)
-		s.runForElection()
 	case s.trial:
-		if missing <= own {
-			s.trial = false
-			clear(s.promises)
-			s.sendPrepare()
-			s.countPromises()
-		}
-	case missing <= 0 && s.counts(s.promises[self]):
-		s.lead(s.inherit(s.chosen + 1))
-	case missing <= own && s.ownPromise == 0 && s.promise(s.ballot):
-		s.heardLeader = false // of the promised ballot's leader, which is now this server
-		s.ownPromise = s.log.Written()
+		s.countPreVotes() // prevote.go
+	case s.ownPromise == 0:
+		s.promiseLast() // withdraw.go
+	case s.missing(&s.memberships[0]) <= 0 && s.counts(s.promises[self]):
+		s.becomeLeader(s.inherit(s.chosen + 1))
 	}
+}
+
+// needsNoOthers reports whether the server's own promise would complete a quorum.
+func (s *Server) needsNoOthers() bool {
+	m := &s.memberships[0]
+	if m.members.has(self) {
+		return s.missing(m) <= 1
+	}
+	return s.missing(m) <= 0
 }
 
 // missing returns how many promises a membership still needs.
@@ -177,7 +162,7 @@ func (s *Server) inherit(first Slot) []Proposal {
 		}
 	}
 	if s.config.Reconfiguration == ByStop {
-		return settleStops(adopt(first, promises))
+		return settleStops(adopt(first, promises)) // stop.go
 	}
 	return adopt(first, promises)
 }
@@ -195,6 +180,9 @@ func adopt(first Slot, promises []Promise) []Proposal {
 	return highest
 }
 
+// noOpProposal stands for a slot that no acceptor has reported. Its request changes nothing.
+var noOpProposal Proposal
+
 // merge merges an acceptor's report into the highest-numbered proposals so far.
 func merge(highest []Proposal, first Slot, reported []Proposal) []Proposal {
 	for _, p := range reported {
@@ -203,7 +191,7 @@ func merge(highest []Proposal, first Slot, reported []Proposal) []Proposal {
 		}
 		i := int(p.Slot - first)
 		for i >= len(highest) {
-			highest = append(highest, Proposal{})
+			highest = append(highest, noOpProposal)
 		}
 		if p.Ballot > highest[i].Ballot {
 			highest[i] = p
@@ -212,23 +200,22 @@ func merge(highest []Proposal, first Slot, reported []Proposal) []Proposal {
 	return highest
 }
 
-// receiveNack handles a refusal: the acceptor has promised a higher ballot, or protects
-// its leader. The second case doesn't matter to a server that has already become leader
-// with other promises. If the higher ballot belongs to a removed server, it will have
-// no leader. The leader then prepares an even higher one at once, because the acceptor
-// needs it to take part again.
+// receiveNack abandons a ballot "if some proposer has begun trying to issue a higher-numbered one"
+// (Paxos Made Simple §2.2). An acceptor may also refuse because it protects the leader of a lower
+// ballot. The other acceptors can still be a quorum then.
 func (s *Server) receiveNack(m Nack) {
 	s.highest = max(s.highest, m.Promised)
-	by := m.Promised.Server()
 	switch {
-	case m.Ballot != s.ballot || m.Trial && !s.trial:
-	case s.role == leading && m.Promised > s.ballot && !s.isMember(by):
+	case m.Ballot != s.ballot || m.Trial && !s.trial: // an answer to an earlier request
+	case s.isOutbidByRemoved(m): // eligible.go
 		s.giveUp(m.Promised, 0)
-		s.prepare()
-	case s.endsTrial(m):
-		s.join(by, m.Promised) // as Raft adopts the term, so that both back off alike
-	case s.role == preparing && !s.config.EqualTerms || m.Promised > s.ballot:
-		s.giveUp(m.Promised, by)
+		s.startElection()
+	case s.endsPreVote(m): // prevote.go
+		s.joinRound(m.Promised)
+	case m.Promised > s.ballot:
+		s.giveUp(m.Promised, m.Promised.Server())
+	case s.mayWithdraw(): // withdraw.go
+		s.giveUp(m.Promised, m.Promised.Server())
 	}
 }
 
@@ -243,20 +230,22 @@ func (s *Server) giveUp(by Ballot, to node.ID) {
 		s.env.Note(Duel)
 	}
 	s.env.Note(Preempted{Ballot: s.ballot, By: by})
-	s.retire(to)
+	s.becomeFollower(to)
 }
 
-// retire makes the server a follower of another server, or of none that it knows.
-func (s *Server) retire(to node.ID) {
+// becomeFollower makes the server a follower of another server, or of none that it knows.
+func (s *Server) becomeFollower(to node.ID) {
 	s.abandonReads(to)
 	s.finishTransfer(to)
 	s.endChange(rsm.AdminReply{Status: rsm.NotLeader, Leader: to})
 	s.role = follower
 	s.handedOver = 0
+	s.beats = 0
 	s.promises = nil
 	s.leader = leader{}
 	s.env.StopTimer(HeartbeatTimer)
 	s.env.StopTimer(FlushTimer)
+	s.env.StopTimer(QuorumTimer)
 	s.expect(to)
 	s.executor.Abandon(s.hint())
 }

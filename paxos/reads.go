@@ -33,6 +33,11 @@ type read struct {
 	round   uint64 // a quorum must have answered this round of heartbeats first
 }
 
+// bypassesLog reports whether the server answers a request without a slot.
+func (s *Server) bypassesLog(r rsm.Request) bool {
+	return r.ReadOnly && s.role == leading && s.config.Reads != ReadLog
+}
+
 // receiveRead answers a read-only request on the leader, at once or later. Everything
 // chosen before the request arrived is in slots that the leader knows to be chosen, or
 // has inherited. No client has been told of a later one.

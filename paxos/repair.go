@@ -36,8 +36,8 @@ func (s *Server) raiseCeiling(slot Slot) bool {
 	return true
 }
 
-// askFill asks the leader to have all slots chosen that a damaged acceptor must learn.
-func (s *Server) askFill(leader node.ID) {
+// askForRepair asks the leader to have all slots chosen that a damaged acceptor must learn.
+func (s *Server) askForRepair(leader node.ID) {
 	if s.damaged {
 		s.env.Send(leader, FillRequest{Through: s.through})
 	}

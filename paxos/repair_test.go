@@ -346,6 +346,7 @@ func TestRepairAcrossConfigurations(t *testing.T) {
 	for _, way := range []Reconfiguration{ByWindow, ByStop} {
 		config := DefaultConfig([]node.ID{1, 2, 3, 6, 7})
 		config.Window, config.LearningRounds, config.Reconfiguration = 8, 0, way
+		config.AskFirst = false // a trial for 1.4 would be refused after 1.2
 		s := newGroup(t, config, 1, 2, 3, 4, 5, 6, 7)
 		a := s.servers[1]
 		s.elect(2, 1, 3, 6, 7)

@@ -11,7 +11,7 @@ import (
 
 // Timers of a Server.
 const (
-	// LeaderTimer fires when the server has heard from no leader for too long.
+	// LeaderTimer fires when the server has heard from no leader for too long, or has not won its own ballot.
 	LeaderTimer node.Timer = iota
 	// HeartbeatTimer fires when a leader, or a server that is preparing, has to repeat
 	// its messages.
@@ -22,8 +22,8 @@ const (
 	CatchUpTimer
 	// TransferTimer fires when a leadership transfer takes too long.
 	TransferTimer
-	// quorumTimer fires when a leader on equal terms checks whether it still hears from a quorum.
-	quorumTimer
+	// QuorumTimer fires when a leader checks whether it still hears from a quorum.
+	QuorumTimer
 )
 
 // role is a server's role as a proposer. It is always an acceptor and a learner too.
@@ -55,7 +55,8 @@ type Server struct {
 	snapshots
 	repair
 	longSent longSent
-	terms    terms
+	backoff  backoff
+	gaps     gaps
 
 	// Only while the server starts: the configuration in which the value of each slot
 	// was accepted, and whether the snapshot lacks values that the records call chosen.
@@ -74,7 +75,7 @@ func New(env node.Env, config Config, machine rsm.StateMachine) *Server {
 
 func newServer(env node.Env, config Config, machine rsm.StateMachine) *Server {
 	config.Servers = slices.Clone(config.Servers)
-	s := &Server{env: env, config: config, executor: rsm.NewExecutor(env, machine)}
+	s := &Server{env: env, config: config.translated(), executor: rsm.NewExecutor(env, machine)}
 	s.parts = wal.NewParts(env, snapshotName, config.SnapshotFileBytes)
 	s.memberships = []membership{{Membership: Membership{From: 1, Servers: config.Servers}}}
 	return s
@@ -92,10 +93,7 @@ func (s *Server) Start() {
 		s.env.Exit(err)
 		return
 	}
-	if owner := s.promised.Server(); owner != s.env.ID() {
-		s.expected = owner                                 // the leader may still be alive
-		s.heardLeader, s.heardAt = owner != 0, s.env.Now() // the server may have heard from it just before it crashed
-	}
+	s.protectFormerLeader()
 	s.enrollAnew()
 	s.apply()
 	s.voidStopped()
@@ -105,10 +103,7 @@ func (s *Server) Start() {
 		s.env.Exit(errAlone)
 		return
 	}
-	if s.config.EqualTerms && !s.config.Batching {
-		s.log.SyncEachRecord()
-	}
-	s.awaitLeader()
+	s.resetElectionTimer()
 	s.log.Flush()
 }
 
@@ -169,19 +164,16 @@ func (s *Server) Timeout(t node.Timer) {
 	s.slots.beginCall()
 	switch t {
 	case LeaderTimer:
-		if s.role == preparing {
-			s.handedOver = 0 // only the first attempt may skip the trial
-		}
-		s.prepare()
+		s.electionTimeout()
 	case HeartbeatTimer:
-		s.beat()
+		s.heartbeatTimeout()
 	case FlushTimer:
-		s.flush()
+		s.flushBatch()
 	case CatchUpTimer:
 		s.catchUpTimeout()
 	case TransferTimer:
 		s.abortTransfer()
-	case quorumTimer:
+	case QuorumTimer:
 		s.checkQuorum()
 	}
 	s.log.Flush()
@@ -207,6 +199,10 @@ func (s *Server) Synced(sync node.Sync, err error) {
 	}
 	s.log.Flush()
 }
+
+// sendWhenDurable sends a message once the disk holds everything saved so far: "An acceptor records
+// its intended response in stable storage before actually sending the response" (Paxos Made Simple §2.5).
+func (s *Server) sendWhenDurable(to node.ID, m node.Message) { s.log.Send(to, m) }
 
 // broadcast sends a message to all other servers.
 func (s *Server) broadcast(m node.Message) {

@@ -56,6 +56,15 @@ type incoming struct {
 	from    node.ID // the server that has completed it
 }
 
+// considerSnapshot takes a snapshot if one is due after an applied request.
+func (s *Server) considerSnapshot(applied rsm.Request) {
+	s.unsaved += len(applied.Command)
+	every, bytes := Slot(s.config.SnapshotSlots), s.config.SnapshotBytes
+	if every > 0 && s.applied%every == 0 || bytes > 0 && s.unsaved >= s.enough() {
+		s.takeSnapshot()
+	}
+}
+
 // takeSnapshot takes a snapshot of the applied state. Some of the commands before it
 // stay in memory, for servers that are only a little behind. While the parts of the
 // previous snapshot are being written, no new one is taken.
@@ -337,7 +346,7 @@ func (s *Server) receiveSnapshotChunk(from node.ID, m SnapshotChunk) {
 		return
 	}
 	if s.role == leading {
-		s.retire(0) // its configuration may have ended: see stopped
+		s.becomeFollower(0) // its configuration may have ended: see stopped
 	}
 	underWay := s.catchingUp && s.asked != from && s.incoming.at > s.chosen
 	if m.At != s.incoming.at && m.Offset == 0 && !underWay {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"quorumlab/node"
 )
@@ -36,6 +37,9 @@ type State struct {
 	Reads      int         `json:"reads,omitempty"`      // leader: the number of waiting reads
 	TransferTo node.ID     `json:"transferTo,omitempty"` // leader: the server to which it transfers leadership
 	Peers      []PeerState `json:"peers,omitempty"`      // only while preparing or leading
+
+	// Unconfirmed is how long ago a leader sent the newest heartbeat that a quorum has answered.
+	Unconfirmed time.Duration `json:"-"`
 }
 
 // PeerState is what a server that is preparing or leading knows of another one.
@@ -61,6 +65,9 @@ func (s *Server) State() State {
 	}
 	if s.role == follower {
 		return state
+	}
+	if s.role == leading {
+		state.Unconfirmed = s.env.Now() - s.heartbeats.at
 	}
 	if s.role == leading && s.preparedTo != allSlots {
 		state.PreparedTo = s.preparedTo

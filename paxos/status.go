@@ -68,7 +68,7 @@ func (s *Server) TimerName(t node.Timer) string {
 		return "catch-up timer"
 	case TransferTimer:
 		return "transfer timer"
-	case quorumTimer:
+	case QuorumTimer:
 		return "quorum timer"
 	}
 	return fmt.Sprintf("timer %d", t)

@@ -3,6 +3,7 @@ package paxos
 import (
 	"slices"
 
+	"quorumlab/node"
 	"quorumlab/rsm"
 )
 
@@ -139,4 +140,17 @@ func (s *Server) forgetUnknown() {
 			s.slots.forget(slot)
 		}
 	}
+}
+
+// matchConfiguration reports whether an acceptor is in the configuration of an Accept. Otherwise it
+// helps the one of the two servers that is behind.
+func (s *Server) matchConfiguration(leader node.ID, m Accept) bool {
+	if s.since() == m.Since {
+		return true
+	}
+	s.hearChosen(leader, m.Chosen) // if that isn't enough, the leader will notice that the proposals are missing
+	if s.since() > m.Since {
+		s.env.Send(leader, Known{Chosen: s.chosen}) // the leader may not know that its configuration has ended
+	}
+	return s.since() == m.Since
 }

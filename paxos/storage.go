@@ -62,6 +62,9 @@ func (s *Server) load() error {
 		return err
 	}
 	s.log = log
+	if s.config.NoGroupCommit {
+		s.log.SyncEachRecord()
+	}
 	if err := s.log.OpenCluster(s.config.Cluster); err != nil {
 		return err
 	}

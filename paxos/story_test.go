@@ -235,6 +235,7 @@ func TestStoryOfADuel(t *testing.T) {
 		network := sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(100 * ms)}}
 		return newRememberingClusterWith(t, network, 0, func(id node.ID, settings *paxos.Config) {
 			settings.KeepLeader, settings.CheckQuorum, settings.MaxPatience = false, false, 1
+			settings.PromiseFirst = false        // a ballot then ends only if another one interrupts it
 			settings.HeartbeatInterval = seconds // nothing is lost, and nothing repeated
 			settings.LeaderTimeoutMin = []time.Duration{50 * ms, 60 * ms, 10 * seconds}[id-1]
 			settings.LeaderTimeoutMax = max(settings.LeaderTimeoutMin, longest)

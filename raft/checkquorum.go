@@ -8,11 +8,19 @@ import "cmp"
 // In return, servers that hear from a leader ignore the candidates of other servers
 // (dissertation §4.2.3).
 
-func (s *Server) startQuorumTimer() {
-	if s.config.CheckQuorum {
-		timeout := cmp.Or(s.config.QuorumTimeout, s.config.ElectionTimeoutMax)
-		s.env.SetTimer(QuorumTimer, s.backedOff(timeout, s.terms.wonAfter-1))
+// startQuorumChecks begins the checks of a new leader. For the first one, its election counts.
+func (s *Server) startQuorumChecks() {
+	for i := range s.peers {
+		s.peers[i].active = true
 	}
+	if s.config.CheckQuorum {
+		s.resetQuorumTimer()
+	}
+}
+
+func (s *Server) resetQuorumTimer() {
+	timeout := cmp.Or(s.config.QuorumTimeout, s.config.ElectionTimeoutMax)
+	s.env.SetTimer(QuorumTimer, s.backedOff(timeout, s.backoff.wonAfter-1))
 }
 
 // checkQuorum steps down unless the leader has heard from a majority since the last
@@ -27,13 +35,13 @@ func (s *Server) checkQuorum() {
 	if heard == 0 {
 		s.leader = 0
 		s.env.Note(MarkLeaderWithoutQuorum)
-		s.stepDown(s.term)
+		s.becomeFollower(s.currentTerm)
 		return
 	}
 	for i := range s.peers {
 		s.peers[i].active = false
 	}
-	s.startQuorumTimer()
+	s.resetQuorumTimer()
 }
 
 // heardLeader reports whether the server has heard from a leader within the shortest
@@ -46,8 +54,20 @@ func (s *Server) heardLeader() bool {
 	return now-s.heardAt < s.config.ElectionTimeoutMin
 }
 
-// hearsLeader reports whether the server must ignore candidates because it hears from a
-// leader or is one.
-func (s *Server) hearsLeader() bool {
-	return s.config.CheckQuorum && (s.role == Leader || s.heardLeader())
+// hearsLeader reports whether the server has recently heard from a leader, or is one.
+func (s *Server) hearsLeader() bool { return s.role == Leader || s.heardLeader() }
+
+// protectsLeader reports whether the server must ignore a candidate, because it hears from a
+// leader that has not agreed to the election.
+func (s *Server) protectsLeader(m RequestVote) bool {
+	return s.config.CheckQuorum && s.hearsLeader() && !m.Transfer
+}
+
+// protectFormerLeader is called at the start. The server may have heard from a leader just before
+// it crashed, unless it has never been in a term.
+func (s *Server) protectFormerLeader() {
+	s.heardAt = s.env.Now()
+	if s.currentTerm == 0 {
+		s.heardAt -= s.config.ElectionTimeoutMin
+	}
 }

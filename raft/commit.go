@@ -1,7 +1,5 @@
 package raft
 
-import "quorumlab/node"
-
 // advanceCommitIndex is the leader's rule for commitment (§5.3, §5.4.2, last rule of
 // Figure 2): an entry of the leader's own term is committed once a majority stores it.
 // The leader counts itself only up to where its own disk holds the log, which may be
@@ -13,59 +11,50 @@ import "quorumlab/node"
 // entries before it are then committed too.
 func (s *Server) advanceCommitIndex() {
 	if !s.moreReached(s.commitIndex, s.journal.durable) {
-		return // as after most messages and syncs
+		return // a shortcut, as after most messages and syncs
 	}
-	index := Index(s.reached(uint64(s.journal.durable), func(p *peer) uint64 { return uint64(p.match) }))
-	if index <= s.commitIndex || s.log.term(index) != s.term {
+	// If there is an N > commitIndex with a majority of matchIndex[i] ≥ N, and
+	// log[N].term == currentTerm, set commitIndex = N.
+	n := s.majorityMatchIndex()
+	if n <= s.commitIndex || s.log.term(n) != s.currentTerm {
 		return
 	}
-	s.commit(index)
-	s.startReads()
-	s.chooseSpares()
-	s.continueChange()
-	if s.config.EagerCommit && s.role == Leader {
-		s.sendCommitted()
-	}
-	if s.config.EqualTerms && len(s.batch) > 0 {
-		s.scheduleFlush()
-	}
+	s.commit(n)
+
+	s.startReads()     // reads.go
+	s.chooseSpares()   // thrifty.go
+	s.continueChange() // membership.go
+	s.announceCommit() // eager.go
+	s.resumeBatch()    // batch.go
 }
 
-func (s *Server) sendCommitted() {
-	m := node.Message(Committed{Term: s.term, Index: s.commitIndex, IndexTerm: s.log.term(s.commitIndex)})
-	for i := range s.peers {
-		s.env.Send(s.peers[i].id, m)
-	}
+// majorityMatchIndex returns the highest index that a majority stores.
+func (s *Server) majorityMatchIndex() Index {
+	return Index(s.reached(uint64(s.journal.durable), func(p *peer) uint64 { return uint64(p.matchIndex) }))
 }
 
-// receiveCommitted advances the commit index to the leader's, if the log holds the same
-// entry there. By Log Matching, all entries before it are the same too.
-func (s *Server) receiveCommitted(from node.ID, m Committed) {
-	s.observeTerm(m.Term, from)
-	if m.Term < s.term {
-		return // from a leader of an earlier term
-	}
-	s.follow(from)
-	if m.Index > s.commitIndex && s.log.matches(m.Index, m.IndexTerm) {
-		s.commit(m.Index)
-		s.checkRepaired()
+// appendNoOp begins a term with an empty entry (§8). A leader doesn't know which entries of
+// earlier terms are committed until it has committed one of its own.
+func (s *Server) appendNoOp() {
+	if !s.config.SkipNoOp {
+		s.appendToLog(s.log.lastIndex()+1, []Entry{{Term: s.currentTerm}})
 	}
 }
 
 // committedOwnEntry reports whether an entry of the leader's own term is committed.
 // Before that, the leader doesn't know which entries are committed (§5.4.2).
-func (s *Server) committedOwnEntry() bool { return s.log.term(s.commitIndex) == s.term }
+func (s *Server) committedOwnEntry() bool { return s.log.term(s.commitIndex) == s.currentTerm }
 
-// commit raises the commit index and applies the newly committed entries in log order
-// (§5.3).
+// commit raises commitIndex, and then follows the rule for all servers: if commitIndex >
+// lastApplied, increment lastApplied and apply log[lastApplied] to the state machine (Figure 2).
 func (s *Server) commit(index Index) {
 	s.commitIndex = max(s.commitIndex, index)
 	for s.lastApplied < s.commitIndex {
 		s.lastApplied++
 		entry := s.log.at(s.lastApplied)
 		s.appliedHash = chainHash(s.appliedHash, entry) // first, because a state machine exits if it can't read its files
-		s.executor.Apply(entry.Request)
+		s.executor.Apply(entry.Request)                 // on the leader, this also responds to the client
 		s.unsaved += len(entry.Request.Command)
 	}
-	s.considerSnapshot()
+	s.considerSnapshot() // snapshot.go
 }

@@ -87,7 +87,7 @@ func elected(all map[node.ID]*fixture, candidate node.ID, voters ...node.ID) (gr
 func replicated(all map[node.ID]*fixture, leader, follower node.ID, last Index) {
 	l := all[leader]
 	reply := all[follower].ask(leader, AppendEntries{
-		Term: l.term, PrevLogIndex: 1, PrevLogTerm: 1, Entries: l.log.entries.slice(1, int(last)), LeaderCommit: l.commitIndex,
+		Term: l.currentTerm, PrevLogIndex: 1, PrevLogTerm: 1, Entries: l.log.entries.slice(1, int(last)), LeaderCommit: l.commitIndex,
 	})
 	l.receive(follower, reply)
 	l.take()
@@ -101,7 +101,7 @@ func TestFigure8OldEntryIsNotCommitted(t *testing.T) {
 	require.Equal(t, Leader, all[1].Role())
 	replicated(all, 1, 2, 2)
 	replicated(all, 1, 3, 2)
-	require.Equal(t, Index(2), Index(all[1].reached(uint64(all[1].journal.durable), func(p *peer) uint64 { return uint64(p.match) })), "S1, S2 and S3 hold the entry of term 2")
+	require.Equal(t, Index(2), Index(all[1].reached(uint64(all[1].journal.durable), func(p *peer) uint64 { return uint64(p.matchIndex) })), "S1, S2 and S3 hold the entry of term 2")
 	require.Zero(t, all[1].CommitIndex(), "and yet it is not committed")
 
 	elected(all, 5, 2, 3) // S5 learns of term 4, in which they have voted for S1

@@ -43,9 +43,9 @@ type Config struct {
 	// votes sooner (Howard et al., "Raft Refloated", 2015).
 	CandidateTimeoutMin time.Duration
 	CandidateTimeoutMax time.Duration
-	// CandidateBackoff doubles that range after each consecutive election that the
-	// candidate did not win. This spreads the candidates out if the range is too short
-	// (ibid.).
+	// CandidateBackoff doubles the timeouts of candidates and voters after each election
+	// without a winner, up to eight times. So a cluster finds a leader even if its network is
+	// slower than its timeouts (ibid.).
 	CandidateBackoff bool
 
 	// Reads sets how read-only requests are answered.
@@ -82,11 +82,20 @@ type Config struct {
 	// while the server is busy: one write, and one message to each follower. It adds no
 	// delay. Without it, each request is replicated alone.
 	Batching bool
+	// NoGroupCommit gives each write to the log its own sync. Otherwise, one sync covers
+	// everything that was written while the previous one was under way.
+	NoGroupCommit bool
 	// Pipelining lets the leader send entries before the previous ones are acknowledged
 	// (dissertation §10.2.2). A slow network then costs latency but not throughput.
-	// Without it, only one message with entries at a time is under way to each
-	// follower, like the paper's RPCs.
+	// Without it, requests wait until the earlier ones are committed.
 	Pipelining bool
+	// SkipProbes makes the leader assume that a follower's log matches its own, until the
+	// follower reports a conflict. This saves a round trip after an election, and after a lost
+	// message. Without it, the leader first sends a single entry and waits for the answer.
+	SkipProbes bool
+	// NoReorderBuffer makes a follower reject entries that have overtaken earlier ones, as in
+	// the paper. Otherwise it keeps them for a moment, until the earlier ones arrive.
+	NoReorderBuffer bool
 	// ParallelWrite sends entries to the followers while the leader is still writing
 	// them to its own disk (dissertation §10.2.1). This saves the time of one disk
 	// write per command. Without it, the leader writes first.
@@ -108,9 +117,9 @@ type Config struct {
 	// sync less often, which helps if servers share a disk or a processor. When another server
 	// fails, one commit waits this much longer. Zero means that nothing is collected.
 	ThriftyDelay time.Duration
-	// MaxInFlightEntries limits the entries sent to a follower that it hasn't
-	// acknowledged. A slow or crashed follower is not flooded with entries that have to
-	// be sent again anyway.
+	// MaxInFlightEntries limits the uncommitted entries of the leader, and those sent to a
+	// follower that it hasn't acknowledged. A slow or crashed follower is not flooded with
+	// entries that have to be sent again anyway.
 	MaxInFlightEntries int
 	// MaxCommandBytes limits the length of a command. Requests with longer ones are
 	// refused. It bounds how long a heartbeat waits behind an entry on the same link.
@@ -124,10 +133,9 @@ type Config struct {
 	// (dissertation §4.2.1). With zero, it is a voter at once.
 	LearningRounds int
 
-	// EqualTerms makes the choices that the paper leaves open as package paxos makes them with
-	// its option of this name, so that the two can be compared. Without Batching, each command
-	// then has its own sync. Without Pipelining, requests wait until the earlier ones are
-	// committed. CandidateBackoff applies to voters too. docs/terms.md has the whole list.
+	// EqualTerms switches SkipProbes on. Without Batching, it also switches NoGroupCommit on.
+	//
+	// Deprecated: set those options.
 	EqualTerms bool
 
 	// Cluster is the name of the cluster. A server refuses to start on the disk of a
@@ -162,6 +170,7 @@ func DefaultConfig(servers []node.ID) Config {
 		SnapshotChunkBytes: 256 << 10,
 		Batching:           true,
 		Pipelining:         true,
+		SkipProbes:         true,
 		ParallelWrite:      true,
 		FastBackup:         true,
 		MaxInFlightEntries: 4 * maxChunkEntries,
@@ -169,6 +178,15 @@ func DefaultConfig(servers []node.ID) Config {
 		JointConsensus:     true,
 		LearningRounds:     10,
 	}
+}
+
+// translated replaces the deprecated field by the options that it stands for.
+func (c Config) translated() Config {
+	if c.EqualTerms {
+		c.SkipProbes = true
+		c.NoGroupCommit = c.NoGroupCommit || !c.Batching
+	}
+	return c
 }
 
 // ConfigError reports an invalid setting.

@@ -87,7 +87,7 @@ func (s *Server) updatePeers() {
 		if id == s.env.ID() || slices.ContainsFunc(peers, func(p peer) bool { return p.id == id }) {
 			return
 		}
-		p := peer{id: id, next: s.log.lastIndex() + 1, probing: true, active: true}
+		p := peer{id: id, nextIndex: s.log.lastIndex() + 1, probing: true, active: true}
 		if known := s.peer(id); known != nil {
 			p = *known
 		}

@@ -10,26 +10,26 @@
 //
 // Each rule of Figure 2 is listed with its file and its function.
 //
-// State:
+// State, in the type Server of server.go:
 //
-//	save currentTerm and votedFor                      election.go: saveTerm
-//	save the log                                       replication.go: appendEntries
-//	answer only after saving                           journal.go: promise
+//	save currentTerm and votedFor                      election.go: saveTermAndVote
+//	save the log                                       follower.go: appendToLog
+//	answer only after saving                           server.go: sendWhenDurable
 //	initialise nextIndex and matchIndex                election.go: becomeLeader
 //
 // The receiver of AppendEntries:
 //
-//	(1) refuse an older term                           replication.go: receiveAppendEntries
-//	(2) refuse if the previous entry doesn't match     log.go: matches
-//	(3) delete from a conflicting entry on             replication.go: mergeEntries
-//	(4) append the new entries                         replication.go: mergeEntries
-//	(5) follow leaderCommit, up to the last new entry  replication.go: receiveAppendEntries
+//	(1) refuse an older term                           follower.go: receiveAppendEntries
+//	(2) refuse if the previous entry doesn't match     follower.go: receiveAppendEntries
+//	(3) delete from a conflicting entry on             follower.go: mergeEntries
+//	(4) append the new entries                         follower.go: mergeEntries
+//	(5) follow leaderCommit, up to the last new entry  follower.go: receiveAppendEntries
 //
 // The receiver of RequestVote:
 //
 //	(1) refuse an older term                           election.go: grantsVote
 //	(2) vote once in a term                            election.go: grantsVote
-//	(2) vote only for a log that is up-to-date         log.go: upToDate
+//	(2) vote only for a log that is up-to-date         log.go: candidateIsUpToDate
 //
 // All servers:
 //
@@ -39,28 +39,62 @@
 // Followers:
 //
 //	answer candidates and leaders                      server.go: Receive
+//	reset the timer after granting a vote              election.go: receiveRequestVote
 //	become a candidate after a timeout                 election.go: electionTimeout
 //
 // Candidates:
 //
 //	begin a term, vote, and request votes              election.go: startElection
+//	repeat unanswered requests (§5.1)                  election.go: requestVotesAgain
 //	lead with the votes of a majority                  election.go: countVotes
-//	give way to a new leader                           replication.go: follow
+//	give way to a new leader                           election.go: follow
 //	try again after a timeout                          election.go: electionTimeout
 //
 // Leaders:
 //
 //	send heartbeats                                    replication.go: sendHeartbeats
-//	append clients' commands                           client.go: flushBatch
+//	append clients' commands                           client.go: appendCommands
 //	send the entries from nextIndex on                 replication.go: replicate
-//	on success, raise matchIndex                       replication.go: receiveAppendEntriesReply
+//	on success, raise matchIndex                       replication.go: advanceMatchIndex
 //	on a mismatch, lower nextIndex                     replication.go: backUp
 //	commit an entry of this term on a majority         commit.go: advanceCommitIndex
 //
 // InstallSnapshot, in Figure 13 of the extended paper:
 //
-//	send a chunk                                       install.go: sendPiece
+//	send a chunk                                       install.go: sendChunk
 //	receive it                                         install.go: receiveInstallSnapshot
+//
+// # Additions
+//
+// Everything else is an addition, with a file of its own. In a rule, a call with a file's name
+// beside it is such an addition: skip it at the first reading. Package paxos has the same
+// names for the same ideas. These can be switched off in [Config]:
+//
+//	prevote.go      PreVote                     ask first whether an election could be won
+//	checkquorum.go  CheckQuorum                 step down without a majority; keep a working leader
+//	backoff.go      CandidateBackoff            wait longer after each failed election
+//	backoff.go      CandidateTimeoutMin, -Max   a candidate has its own timeout
+//	replication.go  FastBackup                  skip a whole conflicting term (§5.3)
+//	commit.go       SkipNoOp                    begin a term with an empty entry (§8)
+//	batch.go        Batching                    several requests in one write and one message
+//	journal.go      NoGroupCommit               several writes in one sync
+//	pipeline.go     Pipelining, ParallelWrite   send without waiting for answers or the disk
+//	probe.go        SkipProbes                  assume that a follower's log matches
+//	early.go        NoReorderBuffer             keep entries that have overtaken others
+//	eager.go        EagerCommit                 send a new commit index at once
+//	thrifty.go      ThriftyDelay                send at once only to a majority
+//	reads.go        Reads                       answer reads without the log
+//
+// These are always on:
+//
+//	batch.go        a message with entries replaces a heartbeat
+//	disconnect.go   a closed connection to the leader ends the election timeout
+//	eligible.go     damaged and removed servers don't run for election
+//	repair.go       the leader repairs a damaged disk
+//	pipeline.go     a follower that doesn't answer gets a limited number of commands
+//	client.go       a repeated request is executed once, and a very long one is refused
+//
+// Snapshots, changes of members and leadership transfer are described below.
 //
 // # Terms and elections
 //
@@ -78,22 +112,12 @@
 // AppendEntries. Each message also names the entry before the new ones. A follower that
 // lacks that entry rejects the message. The leader then moves nextIndex back until the
 // logs match, and from there on replaces the follower's entries with its own (§5.3).
-// See replication.go.
+// See replication.go and follower.go.
 //
-// In the paper, each follower has one RPC under way at a time. Here, the leader sends
-// entries without waiting for answers. It keeps no record of messages under way,
+// The leader sends entries without waiting for answers. It keeps no record of messages under way,
 // because the consistency check finds every gap: the follower rejects the next message,
 // at the latest a heartbeat, and says where to continue. If a message only arrived too
 // early, the follower keeps it until the one before it arrives (early.go).
-//
-// Three more things make commands cheap (dissertation §10.2):
-//
-//   - Batching: requests that arrive at the same instant, or while the server is
-//     busy, share one write and one message. A timer without delay collects them.
-//   - ParallelWrite: the leader and its followers write to their disks at the same
-//     time.
-//   - A message with entries replaces a heartbeat. A busy leader sends no separate
-//     heartbeats.
 //
 // On an idle network, a command takes n-1 messages, their answers, and two message
 // delays until it is committed. With ThriftyDelay, it takes fewer messages (thrifty.go).
@@ -106,20 +130,6 @@
 // its term with a no-op entry (§8). See commit.go.
 //
 // Followers learn the commit index with the next message, or at once with EagerCommit.
-//
-// # Safer elections
-//
-// These settings of [Config] come from Ongaro's dissertation ("Consensus: Bridging
-// Theory and Practice", Stanford, 2014). Without them, the algorithm is Figure 2 of the
-// paper.
-//
-//   - PreVote: a server that was cut off would return with a higher term and depose a
-//     working leader. With PreVote, it first asks whether it could win (prevote.go).
-//   - CheckQuorum: a leader without a majority would stay leader, and keep its
-//     clients and followers waiting. With CheckQuorum it steps down, and servers that
-//     hear from a leader ignore candidates (checkquorum.go).
-//   - CandidateTimeoutMin, CandidateTimeoutMax and CandidateBackoff set how soon a
-//     candidate that did not win tries again (election.go).
 //
 // # Reads
 //

@@ -7,6 +7,8 @@ import (
 	"quorumlab/node"
 )
 
+// The reorder buffer is not in the paper, and Config.NoReorderBuffer switches it off.
+//
 // With pipelining, several AppendEntries are under way to a follower and can overtake
 // one another. If the follower rejected one whose predecessor is still under way, the
 // leader would send again what is about to arrive. So the follower keeps such messages
@@ -32,9 +34,15 @@ type earlyMessage struct {
 	AppendEntries
 }
 
-// putAside keeps a message that begins behind the end of the log, if it has only
+// bufferIfEarly keeps a message that begins behind the end of the log, if it has only
 // arrived too early. It reports whether it kept it.
-func (s *Server) putAside(from node.ID, m AppendEntries) bool {
+func (s *Server) bufferIfEarly(from node.ID, m AppendEntries) bool {
+	if m.PrevLogIndex <= s.log.lastIndex() || s.config.NoReorderBuffer {
+		return false
+	}
+	if s.leader != from {
+		return false // the server was away, and the missing entries are not under way
+	}
 	gap := s.log.lastTerm() == m.Term && !s.loss.any()
 	if !gap || len(m.Entries) == 0 || s.gapIsLoss() {
 		return false
@@ -52,8 +60,8 @@ func (s *Server) gapIsLoss() bool {
 	return len(s.early) == maxEarly || waited < 0 || waited > s.config.HeartbeatInterval/10
 }
 
-// takeUp handles the kept messages that now follow the end of the log.
-func (s *Server) takeUp() {
+// receiveBuffered handles the kept messages that now follow the end of the log.
+func (s *Server) receiveBuffered() {
 	for i := 0; i < len(s.early); i++ {
 		if e := s.early[i]; e.PrevLogIndex <= s.log.lastIndex() {
 			s.early = slices.Delete(s.early, i, i+1)
@@ -62,3 +70,6 @@ func (s *Server) takeUp() {
 		}
 	}
 }
+
+// dropBuffered forgets the messages of a term that has ended.
+func (s *Server) dropBuffered() { s.early = nil }

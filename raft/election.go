@@ -6,11 +6,13 @@ import (
 	"quorumlab/node"
 )
 
+// Leader election (§5.2), in the order in which it happens.
+
 // resetElectionTimer restarts the election timer. Each timeout is random, so that
 // servers seldom become candidates at the same time (§5.2).
 func (s *Server) resetElectionTimer() {
 	timeout := s.draw(s.config.ElectionTimeoutMin, s.config.ElectionTimeoutMax)
-	s.env.SetTimer(ElectionTimer, s.backedOff(timeout, s.terms.attempts))
+	s.env.SetTimer(ElectionTimer, s.backedOff(timeout, s.backoff.attempts))
 }
 
 // draw returns a random time from a range.
@@ -18,167 +20,118 @@ func (s *Server) draw(shortest, longest time.Duration) time.Duration {
 	return shortest + time.Duration(s.env.Rand().Int64N(int64(longest-shortest)+1))
 }
 
-// Disconnected implements node.DisconnectHandler. If the leader's process has probably
-// ended, this server neither waits for the election timeout nor refuses its vote to a
-// candidate. The delay is random, because the other followers notice it at the same time.
-// If the leader is alive, the others still hear from it and refuse their votes. A leader
-// with leases relies on the timeouts, so this server then ignores the hint.
-func (s *Server) Disconnected(peer node.ID) {
-	if s.role != Follower || peer != s.leader || s.config.Reads == ReadLease {
-		return
-	}
-	s.heardAt = s.env.Now() - s.config.ElectionTimeoutMin
-	s.env.SetTimer(ElectionTimer, s.draw(0, s.config.HeartbeatInterval))
-}
-
-// maxDoublings limits the back-off of a candidate. When a partition heals after many
-// failed elections, the servers should not wait for long before one of them runs again.
-// Eight times the timeout is also the default limit in package paxos.
-const maxDoublings = 3
-
-// resetCandidateTimer sets how long a candidate waits for votes, which can depend on
-// the number of elections that it has not won (Raft Refloated).
-func (s *Server) resetCandidateTimer() {
-	shortest, longest := s.config.ElectionTimeoutMin, s.config.ElectionTimeoutMax
-	if s.elections > 0 && s.config.CandidateTimeoutMax > 0 {
-		shortest, longest = s.config.CandidateTimeoutMin, s.config.CandidateTimeoutMax
-	}
-	if s.backsOff() {
-		doublings := min(s.elections-1, maxDoublings)
-		shortest, longest = shortest<<doublings, longest<<doublings
-	}
-	s.env.SetTimer(ElectionTimer, s.backedOff(s.draw(shortest, longest), s.terms.attempts))
-	s.setSolicitTimer()
-}
-
-// setSolicitTimer makes a candidate with a long timeout repeat its requests for votes
-// meanwhile. A request may have been lost, and this may be the only server that can win
-// (§5.1: servers retry RPCs).
-func (s *Server) setSolicitTimer() {
-	if s.backsOff() {
-		s.env.SetTimer(SolicitTimer, s.config.ElectionTimeoutMax)
-	}
-}
-
-// backsOff reports whether the server would wait longer than usual as a candidate.
-func (s *Server) backsOff() bool {
-	return s.config.CandidateBackoff && s.elections > 1 && !s.config.EqualTerms
-}
-
-// electionTimeout handles the election timeout: of a follower that has heard from no
-// leader, or of a candidate that has neither won nor lost (§5.2).
+// electionTimeout converts a follower that has heard from no leader to a candidate. A candidate
+// that has neither won nor lost starts a new election (Figure 2, Followers and Candidates).
 func (s *Server) electionTimeout() {
 	switch {
 	case !s.mayRunForElection():
-		s.leader = 0
-		s.resetElectionTimer()
-		if s.loss.any() {
-			s.env.Note(MarkUnrepaired)
-		}
+		s.skipElection()
 	case s.config.PreVote:
-		s.startPreVote()
+		s.startPreVote() // prevote.go
 	default:
 		s.startElection(false)
 	}
 }
 
-// mayRunForElection reports whether the server may become a candidate. A server that may have
-// lost entries must not. A server that was removed should not, unless its removal is
-// not yet committed: then it may be the only one that has the entry (dissertation
-// §4.2.2).
-func (s *Server) mayRunForElection() bool {
-	return !s.loss.any() && (s.votes.any() || s.configuration().index > s.commitIndex)
+// startElection is the conversion to candidate: increment currentTerm, vote for self, reset the
+// election timer, and send RequestVote to all other servers (Figure 2, Candidates). With handedOver,
+// the leader has asked this server to take over (transfer.go).
+func (s *Server) startElection(handedOver bool) {
+	s.becomeCandidate(Candidate)
+	s.handedOver = handedOver
+	s.saveTermAndVote(s.currentTerm+1, s.env.ID())
+	s.resetCandidateTimer()
+	s.env.Note(BecameCandidate{s.currentTerm})
+	s.requestVotes()
 }
 
-// startElection makes the server a candidate in a new term (§5.2). With transfer, the
-// leader has asked it to (transfer.go).
-func (s *Server) startElection(transfer bool) {
+// becomeCandidate makes the server a candidate or pre-candidate without any votes.
+func (s *Server) becomeCandidate(role Role) {
 	if s.role == Candidate {
 		s.env.Note(MarkSplitVote)
 	}
-	s.role, s.leader = Candidate, 0
-	s.saveTerm(s.term+1, s.env.ID())
-	s.elections++
-	s.forgetVotes()
-	s.resetCandidateTimer()
-	s.env.Note(BecameCandidate{s.term})
-	s.solicit(transfer)
+	s.role = role
+	s.leader = 0
+	for i := range s.peers {
+		s.peers[i].granted = false
+	}
+	s.env.SetTimer(SolicitTimer, s.config.HeartbeatInterval)
 }
 
-// solicit requests votes from the servers that have not given theirs.
-func (s *Server) solicit(transfer bool) {
+// saveTermAndVote sets and saves currentTerm and votedFor, which is zero for no vote.
+func (s *Server) saveTermAndVote(t Term, votedFor node.ID) {
+	if t > s.currentTerm {
+		s.dropBuffered() // early.go
+		s.backoff.countAttempt()
+	}
+	s.currentTerm = t
+	s.votedFor = votedFor
+	s.journal.saveVote(t, votedFor)
+}
+
+// requestVotes sends RequestVote to the servers that have not granted their votes.
+func (s *Server) requestVotes() {
 	request := node.Message(RequestVote{
-		Term: s.term, LastLogIndex: s.log.lastIndex(), LastLogTerm: s.log.lastTerm(), Transfer: transfer,
+		Term:         s.currentTerm,
+		LastLogIndex: s.log.lastIndex(),
+		LastLogTerm:  s.log.lastTerm(),
+		Transfer:     s.handedOver,
 	})
 	for i := range s.peers {
 		if p := &s.peers[i]; !p.granted {
 			// A candidate has voted for itself, so its disk must hold that vote first.
-			s.journal.promise(p.id, request)
+			s.sendWhenDurable(p.id, request)
 		}
 	}
 }
 
-// solicitAgain repeats the requests for votes of a candidate that backs off.
-func (s *Server) solicitAgain() {
-	switch s.role {
-	case Candidate:
-		s.solicit(false)
-	case PreCandidate:
-		s.solicitPreVotes()
-	default:
+// requestVotesAgain repeats the requests as often as a leader sends heartbeats. One of them may
+// have been lost, and this may be the only server that can win (§5.1: servers retry RPCs).
+func (s *Server) requestVotesAgain() {
+	switch {
+	case s.role == PreCandidate:
+		s.requestPreVotes()
+	case s.journal.voteDurable(): // otherwise the first requests have not left yet
+		s.requestVotes()
+	}
+	s.env.SetTimer(SolicitTimer, s.config.HeartbeatInterval)
+}
+
+// receiveRequestVote is the receiver implementation of RequestVote (Figure 2).
+func (s *Server) receiveRequestVote(from node.ID, m RequestVote) {
+	if s.protectsLeader(m) { // checkquorum.go
 		return
 	}
-	s.setSolicitTimer()
-}
-
-func (s *Server) forgetVotes() {
-	for i := range s.peers {
-		s.peers[i].granted = false
-	}
-}
-
-// saveTerm sets and saves the current term and the vote in it, zero for none yet.
-func (s *Server) saveTerm(t Term, votedFor node.ID) {
-	if t > s.term {
-		s.early = nil
-		s.terms.attempts++
-	}
-	s.term, s.votedFor = t, votedFor
-	s.journal.saveVote(t, votedFor)
-}
-
-func (s *Server) receiveRequestVote(from node.ID, m RequestVote) {
-	if s.hearsLeader() && !m.Transfer {
-		return // the candidate doesn't hear from the leader, but this server does
-	}
-	s.transfer.taken = s.transfer.told && m.Transfer && from == s.transfer.to
+	s.noteSuccessor(from, m) // transfer.go
 	s.observeTerm(m.Term, 0)
 	granted := s.grantsVote(from, m)
-	if granted {
-		if s.votedFor != from {
-			s.saveTerm(s.term, from)
-		}
+	// A repeated request doesn't reset the timer. Otherwise, a candidate that receives no
+	// answers would keep all other servers from running.
+	if granted && s.votedFor != from {
+		s.saveTermAndVote(s.currentTerm, from)
 		s.resetElectionTimer()
 	}
-	s.journal.promise(from, RequestVoteReply{Term: s.term, Granted: granted})
+	s.sendWhenDurable(from, RequestVoteReply{Term: s.currentTerm, Granted: granted})
 }
 
-// grantsVote decides whether to vote for a candidate. A server votes at most once per
-// term, first-come-first-served (§5.2), and only if the candidate's log is at least as
-// up-to-date as its own (§5.4.1). A majority stores each committed entry, so a
-// candidate that lacks one is refused by at least one server of every majority. A
-// server that may have lost entries can't compare logs and doesn't vote.
+// grantsVote decides whether to vote for a candidate. A majority stores each committed entry,
+// so a candidate that lacks one is refused by at least one server of every majority.
 func (s *Server) grantsVote(candidate node.ID, m RequestVote) bool {
-	return m.Term == s.term &&
-		(s.votedFor == 0 || s.votedFor == candidate) &&
-		s.log.upToDate(m.LastLogIndex, m.LastLogTerm) &&
-		!s.loss.any()
+	// 1. Reply false if term < currentTerm (§5.1).
+	if m.Term < s.currentTerm {
+		return false
+	}
+	// 2. Grant the vote if votedFor is null or the candidate (§5.2), and the candidate's log is
+	// at least as up-to-date as this one (§5.4.1).
+	return (s.votedFor == 0 || s.votedFor == candidate) &&
+		s.log.candidateIsUpToDate(m.LastLogIndex, m.LastLogTerm) &&
+		!s.Repairing() // repair.go
 }
 
 func (s *Server) receiveRequestVoteReply(from node.ID, m RequestVoteReply) {
 	s.observeTerm(m.Term, 0)
 	p := s.peer(from)
-	if p == nil || s.role != Candidate || m.Term != s.term || !m.Granted {
+	if p == nil || s.role != Candidate || m.Term != s.currentTerm || !m.Granted {
 		return // refused, or an answer from an earlier election
 	}
 	p.granted = true
@@ -188,84 +141,81 @@ func (s *Server) receiveRequestVoteReply(from node.ID, m RequestVoteReply) {
 // countVotes makes the candidate leader if a majority has voted for it. Its own vote
 // counts once its disk holds it.
 func (s *Server) countVotes() {
-	if s.granted(s.journal.voteDurable()) {
+	if s.majorityGranted(s.journal.voteDurable()) {
 		s.becomeLeader()
 	}
 }
 
-// granted reports whether a majority has granted its vote. Own says whether this server
-// votes too.
-func (s *Server) granted(own bool) bool {
-	vote := uint64(0)
-	if own {
-		vote = 1
-	}
-	return s.reached(vote, func(p *peer) uint64 {
-		if p.granted {
-			return 1
-		}
-		return 0
-	}) == 1
-}
-
+// becomeLeader initializes nextIndex and matchIndex, and sends the initial AppendEntries to each
+// server (Figure 2, State and Leaders). It is empty only with Config.SkipNoOp.
 func (s *Server) becomeLeader() {
-	s.role, s.leader = Leader, s.env.ID()
-	s.elections, s.thrift = 0, thrift{}
-	s.terms = terms{wonAfter: s.terms.attempts, inherited: s.log.lastIndex()}
+	s.role = Leader
+	s.leader = s.env.ID()
+	s.env.Note(BecameLeader{s.currentTerm})
 	s.env.StopTimer(ElectionTimer)
+	s.env.StopTimer(SolicitTimer)
 	s.env.SetTimer(HeartbeatTimer, s.config.HeartbeatInterval)
-	s.startQuorumTimer()
-	s.reads = reads{acked: s.reads.round, round: s.reads.round}
-	s.env.Note(BecameLeader{s.term})
-	for i := range s.peers {
-		p := &s.peers[i]
-		*p = peer{id: p.id, votes: p.votes, granted: p.granted, next: s.log.lastIndex() + 1, probing: true, active: true}
-	}
-	// A leader doesn't know which entries of earlier terms are committed until it has
-	// committed one of its own (§5.4.2). So it begins its term with a no-op entry (§8).
-	if !s.config.SkipNoOp {
-		s.appendEntries(s.log.lastIndex()+1, []Entry{{Term: s.term}})
-	}
-	for i := range s.peers {
-		if s.config.EqualTerms {
-			s.greet(&s.peers[i])
-		} else {
-			s.probe(&s.peers[i])
+	for i, p := range s.peers {
+		s.peers[i] = peer{
+			id:         p.id,
+			votes:      p.votes,
+			granted:    p.granted,
+			nextIndex:  s.log.lastIndex() + 1,
+			matchIndex: 0,
 		}
+	}
+
+	s.backoff.win()
+	s.startQuorumChecks() // checkquorum.go
+	s.startProbes()       // probe.go
+	s.resetReads()        // reads.go
+	s.resetThrift()       // thrifty.go
+	s.appendNoOp()        // commit.go
+
+	for i := range s.peers {
+		s.replicateOrHeartbeat(&s.peers[i])
 	}
 }
 
-// observeTerm is a rule for all servers in Figure 2: on a message with a higher term,
-// the server adopts the term and becomes a follower. The leader is zero if the message
+// observeTerm is a rule for all servers: if a request or response contains a term T > currentTerm,
+// set currentTerm = T and convert to follower (Figure 2). The leader is zero if the message
 // doesn't tell it.
 func (s *Server) observeTerm(t Term, leader node.ID) {
-	if t <= s.term {
+	if t <= s.currentTerm {
 		return
 	}
-	was := s.term
-	s.saveTerm(t, 0)
+	was := s.currentTerm
+	s.saveTermAndVote(t, 0)
 	s.leader = leader
-	s.stepDown(was)
+	s.becomeFollower(was)
 }
 
-// stepDown makes the server a follower. Was is the term of its earlier role.
-func (s *Server) stepDown(was Term) {
+// follow handles any message from the leader of currentTerm. A candidate converts to follower,
+// and a follower resets its election timer (Figure 2, Candidates and Followers).
+func (s *Server) follow(leader node.ID) {
+	s.assertNotLeader(leader)
+	s.leader = leader
+	s.heardAt = s.env.Now()
+	s.backoff.reset()
+	s.becomeFollower(s.currentTerm)
+	s.resetElectionTimer()
+	s.askForRepair() // repair.go
+}
+
+// becomeFollower ends any other role. Was is the term in which the server had that role.
+func (s *Server) becomeFollower(was Term) {
 	role := s.role
 	s.role = Follower
 	switch role {
 	case Leader:
 		s.resign()
 	case Candidate, PreCandidate:
-		// The election timer continues: only a vote or a message from the leader resets
-		// it. The back-off ends, because it is for candidates only. This server may be
-		// the only one that can win, and must not wait longer than servers that can't.
-		if s.backsOff() {
-			s.resetElectionTimer()
-		}
+		// The election timer continues: only a vote or a message from the leader resets it.
+		s.env.StopTimer(SolicitTimer)
 	case Follower:
 		return
 	}
-	s.env.Note(SteppedDown{Role: role, Term: was, For: s.term})
+	s.env.Note(SteppedDown{Role: role, Term: was, For: s.currentTerm})
 }
 
 // resign ends everything that only a leader does.

@@ -95,19 +95,19 @@ func TestSingleServerElectsItselfWhenItsVoteIsDurable(t *testing.T) {
 // RequestVote, receiver implementation (Figure 2), for a voter in term 3 with the log
 // 1, 1, 3.
 func TestVote(t *testing.T) {
-	upToDate := RequestVote{Term: 4, LastLogIndex: 3, LastLogTerm: 3}
+	candidateIsUpToDate := RequestVote{Term: 4, LastLogIndex: 3, LastLogTerm: 3}
 	tests := []struct {
 		name    string
 		before  []RequestVote // from server 3
 		request RequestVote   // from server 2
 		want    RequestVoteReply
 	}{
-		{"granted", nil, upToDate, RequestVoteReply{4, true}},
+		{"granted", nil, candidateIsUpToDate, RequestVoteReply{4, true}},
 		{"term of the past (rule 1)", nil, RequestVote{2, 3, 3, false}, RequestVoteReply{3, false}},
 		{"current term, no vote yet", nil, RequestVote{3, 3, 3, false}, RequestVoteReply{3, true}},
-		{"voted for another (rule 2)", []RequestVote{upToDate}, upToDate, RequestVoteReply{4, false}},
-		{"voted for another in an earlier term", []RequestVote{upToDate}, RequestVote{5, 3, 3, false}, RequestVoteReply{5, true}},
-		{"another was refused", []RequestVote{{4, 1, 1, false}}, upToDate, RequestVoteReply{4, true}},
+		{"voted for another (rule 2)", []RequestVote{candidateIsUpToDate}, candidateIsUpToDate, RequestVoteReply{4, false}},
+		{"voted for another in an earlier term", []RequestVote{candidateIsUpToDate}, RequestVote{5, 3, 3, false}, RequestVoteReply{5, true}},
+		{"another was refused", []RequestVote{{4, 1, 1, false}}, candidateIsUpToDate, RequestVoteReply{4, true}},
 		{"shorter log (§5.4.1)", nil, RequestVote{4, 2, 3, false}, RequestVoteReply{4, false}},
 		{"log of an earlier term (§5.4.1)", nil, RequestVote{4, 9, 2, false}, RequestVoteReply{4, false}},
 		{"shorter log of a later term (§5.4.1)", nil, RequestVote{5, 1, 4, false}, RequestVoteReply{5, true}},

@@ -19,7 +19,7 @@ func (s *Server) Insight() node.Insight {
 		in.Followers = make([]node.Progress, len(s.peers))
 		for i := range s.peers {
 			p := &s.peers[i]
-			in.Followers[i] = node.Progress{Server: p.id, Match: uint64(p.match), Next: uint64(p.next)}
+			in.Followers[i] = node.Progress{Server: p.id, Match: uint64(p.matchIndex), Next: uint64(p.nextIndex)}
 		}
 	case Candidate, PreCandidate:
 		if c := s.configuration(); !c.Joint() { // joint consensus needs two majorities, not a number

@@ -238,7 +238,7 @@ func (f *fixture) elect() {
 	f.sync()
 	for _, voter := range f.config.Servers {
 		if voter != f.env.id && f.role == Candidate {
-			f.receive(voter, RequestVoteReply{Term: f.term, Granted: true})
+			f.receive(voter, RequestVoteReply{Term: f.currentTerm, Granted: true})
 		}
 	}
 	require.Equal(f.t, Leader, f.role)

@@ -5,7 +5,7 @@ import "quorumlab/node"
 // Methods to observe a server. The protocol doesn't use them.
 
 // Leads implements node.Leader.
-func (s *Server) Leads() (term uint64, leads bool) { return uint64(s.term), s.role == Leader }
+func (s *Server) Leads() (term uint64, leads bool) { return uint64(s.currentTerm), s.role == Leader }
 
 // Leader returns the leader of the current term, or zero if this server doesn't know it.
 func (s *Server) Leader() node.ID { return s.leader }
@@ -14,7 +14,7 @@ func (s *Server) Leader() node.ID { return s.leader }
 func (s *Server) Role() Role { return s.role }
 
 // Term returns the server's current term, zero before the first election.
-func (s *Server) Term() Term { return s.term }
+func (s *Server) Term() Term { return s.currentTerm }
 
 // FirstIndex returns the index of the first entry in the server's log. Earlier entries
 // are in its snapshot.

@@ -24,6 +24,8 @@ type sending struct {
 	repeats  int  // since its last answer
 }
 
+func (p *peer) getsSnapshot() bool { return p.sending.index > 0 }
+
 // incoming is the part of a snapshot that a follower has received.
 type incoming struct {
 	index Index
@@ -33,20 +35,20 @@ type incoming struct {
 
 // startSnapshot begins to send the newest snapshot to a peer.
 func (s *Server) startSnapshot(p *peer) {
-	if p.sending.index > 0 {
+	if p.getsSnapshot() {
 		return
 	}
 	p.sending = sending{index: s.snapshot.index, term: s.snapshot.term, bytes: s.snapshot.encoded}
 	s.env.Note(MarkSnapshotSent)
-	s.sendPiece(p)
+	s.sendChunk(p)
 }
 
-// sendPiece sends the current chunk.
-func (s *Server) sendPiece(p *peer) {
+// sendChunk sends the current chunk.
+func (s *Server) sendChunk(p *peer) {
 	end := min(p.sending.offset+s.config.SnapshotChunkBytes, p.sending.bytes.Len())
 	p.sending.at = s.env.Now()
 	s.env.Send(p.id, InstallSnapshot{
-		Term:      s.term,
+		Term:      s.currentTerm,
 		LastIndex: p.sending.index,
 		LastTerm:  p.sending.term,
 		Offset:    p.sending.offset,
@@ -68,21 +70,21 @@ func (s *Server) continueSnapshot(p *peer) {
 			s.startSnapshot(p)
 			return
 		}
-		s.sendPiece(p)
+		s.sendChunk(p)
 		return
 	}
-	s.env.Send(p.id, AppendEntries{Term: s.term, Round: s.reads.round}) // an empty message that matches any log
+	s.env.Send(p.id, AppendEntries{Term: s.currentTerm, Round: s.reads.round}) // an empty message that matches any log
 }
 
 func (s *Server) receiveInstallSnapshot(from node.ID, m InstallSnapshot) {
 	s.observeTerm(m.Term, from)
-	if m.Term < s.term {
-		s.journal.promise(from, InstallSnapshotReply{Term: s.term, LastIndex: m.LastIndex})
+	if m.Term < s.currentTerm {
+		s.sendWhenDurable(from, InstallSnapshotReply{Term: s.currentTerm, LastIndex: m.LastIndex})
 		return
 	}
 	s.follow(from)
 	if m.LastIndex <= s.lastApplied {
-		s.journal.promise(from, InstallSnapshotReply{Term: s.term, LastIndex: m.LastIndex, Installed: true})
+		s.sendWhenDurable(from, InstallSnapshotReply{Term: s.currentTerm, LastIndex: m.LastIndex, Installed: true})
 		return
 	}
 	in := &s.incoming
@@ -94,7 +96,7 @@ func (s *Server) receiveInstallSnapshot(from node.ID, m InstallSnapshot) {
 		s.journal.exitOn(s.journal.parts.Collect(&in.Spool, m.Data, m.Done))
 		complete = m.Done
 	}
-	s.journal.promise(from, InstallSnapshotReply{Term: s.term, LastIndex: m.LastIndex, Received: in.Len()})
+	s.sendWhenDurable(from, InstallSnapshotReply{Term: s.currentTerm, LastIndex: m.LastIndex, Received: in.Len()})
 	if complete {
 		s.finishIncoming(from)
 	}
@@ -124,7 +126,7 @@ func (s *Server) finishIncoming(leader node.ID) {
 func (s *Server) receiveInstallSnapshotReply(from node.ID, m InstallSnapshotReply) {
 	s.observeTerm(m.Term, 0)
 	p := s.peer(from)
-	if p == nil || s.role != Leader || m.Term != s.term {
+	if p == nil || s.role != Leader || m.Term != s.currentTerm {
 		return // an answer to the leader of an earlier term
 	}
 	p.active = true
@@ -135,8 +137,8 @@ func (s *Server) receiveInstallSnapshotReply(from node.ID, m InstallSnapshotRepl
 	case m.LastIndex != p.sending.index:
 		// This is about an earlier snapshot, which has already arrived.
 	case m.Installed:
-		p.matched(max(p.match, p.sending.index), s.reads.round)
-		p.next = p.match + 1
+		p.matched(max(p.matchIndex, p.sending.index), s.reads.round)
+		p.nextIndex = p.matchIndex + 1
 		p.sending = sending{}
 		p.probing = false
 		s.advanceCommitIndex()
@@ -147,6 +149,6 @@ func (s *Server) receiveInstallSnapshotReply(from node.ID, m InstallSnapshotRepl
 		}
 	case m.Received != p.sending.offset && m.Received < p.sending.bytes.Len():
 		p.sending.offset = m.Received
-		s.sendPiece(p)
+		s.sendChunk(p)
 	}
 }

@@ -136,7 +136,7 @@ func (v *Invariants) Check(id node.ID, s *Server) error {
 	if err := v.checkService(h, s, restarted, office); err != nil {
 		return err
 	}
-	elected := s.role == Leader && (!sameProcess || h.role != Leader || h.term != s.term)
+	elected := s.role == Leader && (!sameProcess || h.role != Leader || h.term != s.currentTerm)
 	if elected {
 		if err := v.checkElected(h, s); err != nil {
 			return err
@@ -150,7 +150,7 @@ func (v *Invariants) Check(id node.ID, s *Server) error {
 	if office {
 		h.server = s
 		h.role = s.role
-		h.term = s.term
+		h.term = s.currentTerm
 		h.votedFor = s.votedFor
 	}
 	if c := s.configuration().Configuration; h.configuration != c {
@@ -163,8 +163,8 @@ func (v *Invariants) Check(id node.ID, s *Server) error {
 // sameOffice reports whether a server that did not restart has the same role, term and
 // vote as after its last event. It is false while a server is being repaired.
 func (h *recorded) sameOffice(s *Server) bool {
-	return s.role == h.role && s.term == h.term && s.votedFor == h.votedFor && !h.repairing && !s.Repairing() &&
-		(s.role != Leader || h.pledged == voteRecord{s.term, h.id})
+	return s.role == h.role && s.currentTerm == h.term && s.votedFor == h.votedFor && !h.repairing && !s.Repairing() &&
+		(s.role != Leader || h.pledged == voteRecord{s.currentTerm, h.id})
 }
 
 // checkOffice checks terms, votes and elections.
@@ -173,7 +173,7 @@ func (v *Invariants) checkOffice(h *recorded, s *Server, restarted bool) error {
 	if restarted {
 		h.votes = h.votes[:0]
 	}
-	if now := (voteRecord{s.term, s.votedFor}); restarted || now != (voteRecord{h.term, h.votedFor}) {
+	if now := (voteRecord{s.currentTerm, s.votedFor}); restarted || now != (voteRecord{h.term, h.votedFor}) {
 		h.votes = append(h.votes, vote{s.journal.vote, now})
 	}
 	if err := v.checkRepairing(h, s, restarted); err != nil {

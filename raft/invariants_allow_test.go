@@ -22,14 +22,14 @@ func TestInvariantsAcceptWhatIsAllowed(t *testing.T) {
 		{"a crash loses what no server relies on", func(s *scene) node.ID {
 			s.set(2, Follower, 2, 1, 2, 2)
 			r := s.reboot(2)
-			r.term, r.log = 2, logOf(1, 2)
+			r.currentTerm, r.log = 2, logOf(1, 2)
 			return 2
 		}},
 		{"a follower's term and vote go back in a crash", func(s *scene) node.ID {
-			s.servers[3].term, s.servers[3].votedFor = 9, 3
+			s.servers[3].currentTerm, s.servers[3].votedFor = 9, 3
 			require.NoError(s.t, s.check(3))
 			r := s.reboot(3)
-			r.term, r.log = 2, logOf(1)
+			r.currentTerm, r.log = 2, logOf(1)
 			return 3
 		}},
 		{"a log is compacted, and goes on", func(s *scene) node.ID {
@@ -47,16 +47,16 @@ func TestInvariantsAcceptWhatIsAllowed(t *testing.T) {
 		}},
 		{"damage takes what was stored", func(s *scene) node.ID {
 			r := s.reboot(2)
-			r.term, r.log, r.loss = 2, logOf(1), loss{index: 2, term: 2}
+			r.currentTerm, r.log, r.loss = 2, logOf(1), loss{index: 2, term: 2}
 			return 2
 		}},
 		{"match index goes down for a server that was damaged", func(s *scene) node.ID {
-			s.servers[1].peers[0].match = 2
+			s.servers[1].peers[0].matchIndex = 2
 			require.NoError(s.t, s.check(1))
 			r := s.reboot(2)
-			r.term, r.log, r.loss = 2, logOf(1), loss{index: 2, term: 2}
+			r.currentTerm, r.log, r.loss = 2, logOf(1), loss{index: 2, term: 2}
 			require.NoError(s.t, s.check(2))
-			s.servers[1].peers[0].match = 1
+			s.servers[1].peers[0].matchIndex = 1
 			return 1
 		}},
 		{"a configuration is rolled back", func(s *scene) node.ID {
@@ -64,7 +64,7 @@ func TestInvariantsAcceptWhatIsAllowed(t *testing.T) {
 			s.reconfigure(four)
 			require.NoError(s.t, s.check(1))
 			r := s.servers[3]
-			r.appendEntries(2, []Entry{testEntry(2, 2), {Term: 2, Configuration: four}})
+			r.appendToLog(2, []Entry{testEntry(2, 2), {Term: 2, Configuration: four}})
 			require.NoError(s.t, s.check(3))
 			s.set(2, Leader, 3, 1, 2, 3)
 			r.log.truncate(3)
@@ -73,11 +73,11 @@ func TestInvariantsAcceptWhatIsAllowed(t *testing.T) {
 			return 3
 		}},
 		{"match indexes start again with each leader", func(s *scene) node.ID {
-			s.servers[1].peers[0].match = 2
+			s.servers[1].peers[0].matchIndex = 2
 			require.NoError(s.t, s.check(1))
 			s.vote(1, 4)
 			s.servers[1].role = Leader
-			s.servers[1].peers[0].match = 1
+			s.servers[1].peers[0].matchIndex = 1
 			return 1
 		}},
 		{"a leader of a term that has passed need not have what came later", func(s *scene) node.ID {
@@ -85,7 +85,7 @@ func TestInvariantsAcceptWhatIsAllowed(t *testing.T) {
 			s.set(1, Leader, 5, 1, 2, 5)
 			s.commit(1, 3)
 			r := s.reboot(3)
-			r.term, r.votedFor, r.log = 4, 3, logOf(1, 2, 4)
+			r.currentTerm, r.votedFor, r.log = 4, 3, logOf(1, 2, 4)
 			require.NoError(s.t, s.check(3))
 			r.role = Leader
 			return 3
@@ -100,7 +100,7 @@ func TestInvariantsAcceptWhatIsAllowed(t *testing.T) {
 			s.preVote(3)
 			s.letDown(2)
 			r := s.reboot(3)
-			r.term, r.log = 2, logOf(1)
+			r.currentTerm, r.log = 2, logOf(1)
 			require.NoError(s.t, s.check(3))
 			s.servers[2].heardAt = s.servers[2].env.Now()
 			require.NoError(s.t, s.check(2))
@@ -117,10 +117,10 @@ func TestInvariantsAcceptWhatIsAllowed(t *testing.T) {
 		}},
 		{"a reply comes late, when the peer follows another", func(s *scene) node.ID {
 			for _, id := range []node.ID{2, 3} {
-				s.servers[id].term, s.servers[id].votedFor = 3, 2
+				s.servers[id].currentTerm, s.servers[id].votedFor = 3, 2
 				require.NoError(s.t, s.check(id))
 			}
-			s.servers[1].peers[1].match = 2
+			s.servers[1].peers[1].matchIndex = 2
 			return 1
 		}},
 	}

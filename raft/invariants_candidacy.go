@@ -17,16 +17,16 @@ type candidacy struct {
 // begins with a candidate that votes for itself. Asking for pre-votes and granting them
 // doesn't raise a term (dissertation §9.6).
 func (v *Invariants) checkCandidacy(h *recorded, s *Server, restarted bool) error {
-	if s.term > v.newest && !restarted && s.votedFor != h.id {
+	if s.currentTerm > v.newest && !restarted && s.votedFor != h.id {
 		return violation(termsBegin, "server %d is in term %d, for which no server was a candidate: before that, no server was beyond term %d",
-			h.id, s.term, v.newest)
+			h.id, s.currentTerm, v.newest)
 	}
-	v.newest = max(v.newest, s.term)
+	v.newest = max(v.newest, s.currentTerm)
 	if err := v.checkPreVotes(h, s, restarted); err != nil {
 		return err
 	}
-	if own := &h.candidacy; s.role == PreCandidate && s.term > own.asked {
-		own.asked, own.askedAt = s.term, v.looks
+	if own := &h.candidacy; s.role == PreCandidate && s.currentTerm > own.asked {
+		own.asked, own.askedAt = s.currentTerm, v.looks
 	}
 	return nil
 }
@@ -39,7 +39,7 @@ func (v *Invariants) checkCandidacy(h *recorded, s *Server, restarted bool) erro
 // the same term, even from before a restart. No pre-votes are needed if the leader has
 // transferred its leadership.
 func (v *Invariants) checkPreVotes(h *recorded, s *Server, restarted bool) error {
-	stands := s.role == Candidate && s.votedFor == h.id && s.term == h.term+1
+	stands := s.role == Candidate && s.votedFor == h.id && s.currentTerm == h.term+1
 	if restarted || !stands || !s.config.PreVote || v.offers[offer{h.term, h.id}] || h.candidacy.asked > h.term {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (v *Invariants) checkPreVotes(h *recorded, s *Server, restarted bool) error
 		}
 		if len(group) > 0 && could < majority(len(group)) {
 			return violation(preVotes, "server %d is a candidate in term %d, though since it first asked for pre-votes only %d of %v, including itself, did not hear from a leader",
-				h.id, s.term, could, group)
+				h.id, s.currentTerm, could, group)
 		}
 	}
 	return nil

@@ -33,10 +33,10 @@ func (v *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error {
 	case index <= before:
 	case s.role != Leader && h.role != Leader: // a leader may have stepped down in the event in which it committed
 		return violation(stateMachineSafety, "server %d, which is no leader, commits index %d before any leader does", h.id, index)
-	case s.log.term(index) != s.term:
+	case s.log.term(index) != s.currentTerm:
 		// Figure 8: a later leader may lack the entry.
 		return violation(stateMachineSafety, "server %d commits index %d in term %d, though the entry is of term %d and may yet be replaced",
-			h.id, index, s.term, s.log.term(index))
+			h.id, index, s.currentTerm, s.log.term(index))
 	}
 	if known := min(index, before); known > h.agrees {
 		if !v.holdsCommitted(h, known) {
@@ -46,7 +46,7 @@ func (v *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error {
 		h.agrees = known
 	}
 	for i := before + 1; i <= index; i++ {
-		v.committed.push(committedEntry{hash: h.at(i).hash, term: s.term, of: h.at(i).term})
+		v.committed.push(committedEntry{hash: h.at(i).hash, term: s.currentTerm, of: h.at(i).term})
 	}
 	if index > before {
 		for _, c := range h.configurations {
@@ -54,7 +54,7 @@ func (v *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error {
 				v.members = append(v.members, c)
 			}
 		}
-		if err := v.checkOtherLeaders(h, s.term); err != nil {
+		if err := v.checkOtherLeaders(h, s.currentTerm); err != nil {
 			return err
 		}
 	}

@@ -49,13 +49,13 @@ func (h *recorded) forgetConfigurations() {
 // majorities could exist without a common server, and applied entries could be
 // overwritten (Ongaro, raft-dev, 2015).
 func (h *recorded) checkChange(s *Server, i Index) error {
-	leads := s.role == Leader || h.role == Leader && h.term == s.term // a leader may have stepped down in the same event
+	leads := s.role == Leader || h.role == Leader && h.term == s.currentTerm // a leader may have stepped down in the same event
 	if h.server != s || !leads {
 		return nil // the entry is from its disk, or from the leader
 	}
-	if s.log.term(s.commitIndex) != s.term {
+	if s.log.term(s.commitIndex) != s.currentTerm {
 		return violation(stateMachineSafety, "server %d changes the configuration at index %d before an entry of its term %d is committed",
-			h.id, i, s.term)
+			h.id, i, s.currentTerm)
 	}
 	if before := h.configured(); before > s.commitIndex {
 		return violation(configurationChange, "server %d changes the configuration at index %d before the one at index %d is committed",
@@ -93,12 +93,12 @@ func (v *Invariants) checkAlone(h *recorded, s *Server) error {
 			continue
 		}
 		older, newer := other, h
-		if other.term > s.term {
+		if other.term > s.currentTerm {
 			older, newer = h, other
 		}
 		if v.followed(older) {
 			return violation(oneLeaderCommits, "servers %d and %d are leaders of terms %d and %d, each with a majority that follows it",
-				older.id, newer.id, older.server.term, newer.server.term)
+				older.id, newer.id, older.server.currentTerm, newer.server.currentTerm)
 		}
 	}
 	return nil
@@ -111,7 +111,7 @@ func (v *Invariants) followed(leader *recorded) bool {
 	for _, group := range [][]node.ID{c.Voters, c.Old} {
 		listeners := 0
 		for _, other := range v.servers {
-			if other.server != nil && slices.Contains(group, other.id) && other.server.term <= leader.server.term {
+			if other.server != nil && slices.Contains(group, other.id) && other.server.currentTerm <= leader.server.currentTerm {
 				listeners++
 			}
 		}

@@ -21,8 +21,8 @@ type leaderRecord struct {
 // checkTerm: the current term "increases monotonically" (Figure 2). Only a crash can
 // take back a term that was not yet synced.
 func (h *recorded) checkTerm(s *Server, restarted bool) error {
-	if !restarted && s.term < h.term {
-		return violation(termsNeverGoDown, "server %d went from term %d to %d", h.id, h.term, s.term)
+	if !restarted && s.currentTerm < h.term {
+		return violation(termsNeverGoDown, "server %d went from term %d to %d", h.id, h.term, s.currentTerm)
 	}
 	return nil
 }
@@ -34,28 +34,28 @@ func (h *recorded) checkVote(s *Server, restarted bool) error {
 	if restarted {
 		before = h.pledged
 	}
-	if before.votedFor == 0 || s.term > before.term || s.term == before.term && s.votedFor == before.votedFor {
+	if before.votedFor == 0 || s.currentTerm > before.term || s.currentTerm == before.term && s.votedFor == before.votedFor {
 		return nil
 	}
 	return violation(electionSafety, "server %d, now in term %d with its vote for %d, had already voted for %d in term %d",
-		h.id, s.term, s.votedFor, before.votedFor, before.term)
+		h.id, s.currentTerm, s.votedFor, before.votedFor, before.term)
 }
 
 // checkLeader: "at most one leader can be elected in a given term" (Figure 3). A server
 // that is elected again in the same term after a restart counts as a second leader: it
 // doesn't know what it sent before.
 func (v *Invariants) checkLeader(h *recorded, s *Server) error {
-	own := voteRecord{s.term, h.id}
+	own := voteRecord{s.currentTerm, h.id}
 	if s.role != Leader || h.server == s && h.pledged == own {
 		return nil
 	}
-	if r, ok := v.leaders[s.term]; ok && r.server != s {
-		return violation(electionSafety, "servers %d and %d were both elected in term %d", r.leader, h.id, s.term)
+	if r, ok := v.leaders[s.currentTerm]; ok && r.server != s {
+		return violation(electionSafety, "servers %d and %d were both elected in term %d", r.leader, h.id, s.currentTerm)
 	}
 	if s.Repairing() {
-		return violation(leaderCompleteness, "server %d is leader of term %d, though it may have lost entries", h.id, s.term)
+		return violation(leaderCompleteness, "server %d is leader of term %d, though it may have lost entries", h.id, s.currentTerm)
 	}
-	v.leaders[s.term] = leaderRecord{leader: h.id, server: s}
+	v.leaders[s.currentTerm] = leaderRecord{leader: h.id, server: s}
 	h.pledged = own
 	for i := range s.peers {
 		if p := &s.peers[i]; p.granted {
@@ -95,8 +95,8 @@ func (v *Invariants) checkElected(h *recorded, s *Server) error {
 		return err
 	}
 	for i := v.lastCommitted(); i > 0; i-- {
-		if v.commitment(i).term < s.term {
-			if err := v.checkComplete(h, s.term, i); err != nil {
+		if v.commitment(i).term < s.currentTerm {
+			if err := v.checkComplete(h, s.currentTerm, i); err != nil {
 				return err
 			}
 			break
@@ -115,13 +115,13 @@ func (v *Invariants) checkVotes(h *recorded, s *Server) error {
 		votes := 0
 		for _, other := range v.servers {
 			known := other.voteOnDisk()
-			voted := known == voteRecord{s.term, h.id} || known.term > s.term
+			voted := known == voteRecord{s.currentTerm, h.id} || known.term > s.currentTerm
 			if voted && slices.Contains(group, other.id) {
 				votes++
 			}
 		}
 		if len(group) > 0 && votes < majority(len(group)) {
-			return violation(electionSafety, "server %d was elected in term %d by %d of %v", h.id, s.term, votes, group)
+			return violation(electionSafety, "server %d was elected in term %d by %d of %v", h.id, s.currentTerm, votes, group)
 		}
 	}
 	return nil

@@ -31,11 +31,11 @@ type offer struct {
 // pre-vote, and which server a leader has asked to run for election.
 func (v *Invariants) listen(h *recorded, s *Server, restarted bool) {
 	if s.transfer.told {
-		v.offers[offer{s.term, s.transfer.to}], v.offers[offer{s.term, 0}] = true, true
+		v.offers[offer{s.currentTerm, s.transfer.to}], v.offers[offer{s.currentTerm, 0}] = true, true
 	}
 	own := &h.authority
 	switch {
-	case restarted && s.term == 0: // it has never followed a leader
+	case restarted && s.currentTerm == 0: // it has never followed a leader
 		own.heardAt, own.says = s.heardAt, s.heardAt
 	case restarted:
 		own.heardAt, own.says = min(max(own.heardAt, s.heardAt), s.env.Now()), s.heardAt
@@ -56,24 +56,24 @@ func (v *Invariants) listen(h *recorded, s *Server, restarted bool) {
 // restart doesn't shorten the time. Heard is when the server had heard from a leader
 // before this event.
 func (v *Invariants) checkSticks(h *recorded, s *Server, restarted bool, heard time.Duration) error {
-	voted := s.votedFor != h.votedFor || s.term != h.term
+	voted := s.votedFor != h.votedFor || s.currentTerm != h.term
 	if !voted || restarted || s.votedFor == 0 || s.votedFor == h.id {
 		return nil
 	}
 	if s.Repairing() {
-		return violation(leaderCompleteness, "server %d votes for %d in term %d, though it may have lost entries", h.id, s.votedFor, s.term)
+		return violation(leaderCompleteness, "server %d votes for %d in term %d, though it may have lost entries", h.id, s.votedFor, s.currentTerm)
 	}
 	c := v.recorded(s.votedFor)
-	if own := c.voteOnDisk(); c.server != nil && own != (voteRecord{s.term, c.id}) && own.term <= s.term {
-		return violation(electionSafety, "server %d votes in term %d for %d, whose own vote is not on its disk yet", h.id, s.term, c.id)
+	if own := c.voteOnDisk(); c.server != nil && own != (voteRecord{s.currentTerm, c.id}) && own.term <= s.currentTerm {
+		return violation(electionSafety, "server %d votes in term %d for %d, whose own vote is not on its disk yet", h.id, s.currentTerm, c.id)
 	}
-	if !s.config.CheckQuorum || v.offers[offer{s.term - 1, s.votedFor}] {
+	if !s.config.CheckQuorum || v.offers[offer{s.currentTerm - 1, s.votedFor}] {
 		return nil
 	}
 	since := max(0, s.env.Now()-heard) // if the clock was set back, the time is unknown
 	if h.role == Leader || since < s.config.ElectionTimeoutMin {
 		return violation(sticks, "server %d votes for %d in term %d, though it heard from the leader of term %d only %v before",
-			h.id, s.votedFor, s.term, h.term, since)
+			h.id, s.votedFor, s.currentTerm, h.term, since)
 	}
 	return nil
 }
@@ -86,7 +86,7 @@ func (v *Invariants) checkReads(h *recorded, s *Server, restarted bool) error {
 	if s.config.Reads == ReadLog {
 		return nil
 	}
-	if restarted || h.role != Leader || h.term != s.term {
+	if restarted || h.role != Leader || h.term != s.currentTerm {
 		*own = authority{heardAt: own.heardAt, says: own.says, round: s.reads.acked, confirmed: s.reads.acked}
 	}
 	early, assigned := 0, 0
@@ -100,12 +100,12 @@ func (v *Invariants) checkReads(h *recorded, s *Server, restarted bool) error {
 	}
 	if early > own.assigned {
 		return violation(readsOwnRound, "server %d, leader of term %d: a new read waits for round %d, which began before the read arrived",
-			h.id, s.term, own.round)
+			h.id, s.currentTerm, own.round)
 	}
 	own.assigned = assigned
 	if was := own.first; was.round > s.reads.acked && (assigned == 0 || !same(was, s.reads.waiting[0])) {
 		return violation(readsOwnRound, "server %d, leader of term %d: a read no longer waits for round %d, though a majority has answered only round %d",
-			h.id, s.term, was.round, s.reads.acked)
+			h.id, s.currentTerm, was.round, s.reads.acked)
 	}
 	own.first = waitingRead{}
 	if assigned > 0 {
@@ -141,7 +141,7 @@ func (v *Invariants) checkConfirmed(h *recorded, s *Server) error {
 			}
 		}
 		if len(group) > 0 && answered < majority(len(group)) {
-			return violation(readsOwnRound, "server %d, leader of term %d, considers round %d answered, but only %d of %v have answered it", h.id, s.term, acked, answered, group)
+			return violation(readsOwnRound, "server %d, leader of term %d, considers round %d answered, but only %d of %v have answered it", h.id, s.currentTerm, acked, answered, group)
 		}
 	}
 	return nil
@@ -160,7 +160,7 @@ func (v *Invariants) checkAnswered(h *recorded, s *Server) error {
 			p := &s.peers[i]
 			if calls, known := own.calls[p.id]; known && p.round == own.round && v.recorded(p.id).calls == calls {
 				return violation(readsOwnRound, "server %d, leader of term %d, considers round %d answered by server %d, which has not run since the round began",
-					h.id, s.term, own.round, p.id)
+					h.id, s.currentTerm, own.round, p.id)
 			}
 		}
 		return nil
@@ -191,15 +191,15 @@ func (v *Invariants) checkLease(h *recorded, s *Server) error {
 		return nil
 	}
 	if len(own.begun) == 0 || own.begun[0].round > s.reads.acked {
-		return violation(leaseInTime, "server %d, leader of term %d, holds a lease, though none of its rounds was answered", h.id, s.term)
+		return violation(leaseInTime, "server %d, leader of term %d, holds a lease, though none of its rounds was answered", h.id, s.currentTerm)
 	}
 	lasts := time.Duration(float64(s.config.ElectionTimeoutMin) / s.config.ClockDriftBound)
 	if held := now - own.begun[0].at; held > lasts {
 		return violation(leaseInTime, "server %d, leader of term %d, holds a lease %v after the answered round began, though leases last for %v",
-			h.id, s.term, held, lasts)
+			h.id, s.currentTerm, held, lasts)
 	}
-	if v.offers[offer{s.term, 0}] {
-		return violation(leaseInTime, "server %d, leader of term %d, holds a lease, though it has told another server to run for election", h.id, s.term)
+	if v.offers[offer{s.currentTerm, 0}] {
+		return violation(leaseInTime, "server %d, leader of term %d, holds a lease, though it has told another server to run for election", h.id, s.currentTerm)
 	}
 	return nil
 }
@@ -207,9 +207,9 @@ func (v *Invariants) checkLease(h *recorded, s *Server) error {
 // checkUnleased: no server is elected while another one holds a lease.
 func (v *Invariants) checkUnleased(h *recorded, s *Server) error {
 	for _, other := range v.servers {
-		if o := other.server; other != h && o != nil && o.role == Leader && o.term < s.term && o.config.Reads == ReadLease && o.leaseValid() {
+		if o := other.server; other != h && o != nil && o.role == Leader && o.currentTerm < s.currentTerm && o.config.Reads == ReadLease && o.leaseValid() {
 			return violation(leaseAlone, "server %d was elected in term %d, while server %d, leader of term %d, holds a lease",
-				h.id, s.term, other.id, o.term)
+				h.id, s.currentTerm, other.id, o.currentTerm)
 		}
 	}
 	return nil

@@ -120,18 +120,18 @@ func (v *Invariants) checkSource(h *recorded, s *Server, i Index, restarted bool
 	case restarted:
 		return nil // read from its disk
 	case s.role == Leader:
-		if s.log.term(i) != s.term {
-			return violation(followersFollow, "server %d, leader of term %d, added an entry of term %d at index %d", h.id, s.term, s.log.term(i), i)
+		if s.log.term(i) != s.currentTerm {
+			return violation(followersFollow, "server %d, leader of term %d, added an entry of term %d at index %d", h.id, s.currentTerm, s.log.term(i), i)
 		}
 		return nil
 	}
-	r, found := v.leaders[s.term]
+	r, found := v.leaders[s.currentTerm]
 	if !found {
-		return violation(followersFollow, "server %d added the entry at index %d in term %d, which has no leader", h.id, i, s.term)
+		return violation(followersFollow, "server %d added the entry at index %d in term %d, which has no leader", h.id, i, s.currentTerm)
 	}
-	if leader := v.leading(r.leader, s.term); leader != nil && (i > leader.last() || v.hash(leader, i) != h.at(i).hash) {
+	if leader := v.leading(r.leader, s.currentTerm); leader != nil && (i > leader.last() || v.hash(leader, i) != h.at(i).hash) {
 		return violation(followersFollow, "server %d added an entry at index %d that server %d, the leader of its term %d, does not hold",
-			h.id, i, r.leader, s.term)
+			h.id, i, r.leader, s.currentTerm)
 	}
 	return nil
 }
@@ -219,16 +219,16 @@ func (v *Invariants) checkRemoved(h *recorded, s *Server, first Index) error {
 	if first > h.last() {
 		return nil
 	}
-	if s.role == Leader && h.role == Leader && s.term == h.term {
-		return violation(leaderAppendOnly, "server %d, leader of term %d, removed the entry at index %d", h.id, s.term, first)
+	if s.role == Leader && h.role == Leader && s.currentTerm == h.term {
+		return violation(leaderAppendOnly, "server %d, leader of term %d, removed the entry at index %d", h.id, s.currentTerm, first)
 	}
-	if v.holdsCommitted(h, first) && v.commitment(first).term <= s.term {
+	if v.holdsCommitted(h, first) && v.commitment(first).term <= s.currentTerm {
 		return violation(stateMachineSafety, "server %d removed the committed entry at index %d", h.id, first)
 	}
-	if r, found := v.leaders[s.term]; found {
-		if leader := v.leading(r.leader, s.term); leader != nil && first <= leader.last() && v.hash(leader, first) == v.hash(h, first) {
+	if r, found := v.leaders[s.currentTerm]; found {
+		if leader := v.leading(r.leader, s.currentTerm); leader != nil && first <= leader.last() && v.hash(leader, first) == v.hash(h, first) {
 			return violation(followersFollow, "server %d removed the entry at index %d, though server %d, the leader of its term %d, holds it",
-				h.id, first, r.leader, s.term)
+				h.id, first, r.leader, s.currentTerm)
 		}
 	}
 	return nil
@@ -244,9 +244,9 @@ func (v *Invariants) checkAdded(h *recorded, s *Server, i Index) error {
 		return violation(logMatching, "server %d: entry %v at index %d, or what precedes it, differs from another log's entry of that term",
 			h.id, e, i)
 	}
-	if e.Term < s.log.term(i-1) || e.Term > s.term {
+	if e.Term < s.log.term(i-1) || e.Term > s.currentTerm {
 		return violation(termsNeverGoDown, "server %d in term %d: entry %v at index %d follows one of term %d",
-			h.id, s.term, e, i, s.log.term(i-1))
+			h.id, s.currentTerm, e, i, s.log.term(i-1))
 	}
 	h.log.push(recordedEntry{term: e.Term, hash: hash})
 	if e.Configuration != nil {

@@ -21,21 +21,21 @@ func (v *Invariants) checkMatch(h *recorded, s *Server, elected bool) error {
 	}
 	for i := range s.peers {
 		p := &s.peers[i]
-		if i < len(h.match) && h.match[i].index == p.match && h.match[i].peer == p.id {
+		if i < len(h.match) && h.match[i].index == p.matchIndex && h.match[i].peer == p.id {
 			continue // nearly always
 		}
 		before := h.matched(i, p.id)
-		if p.match == before.index {
+		if p.matchIndex == before.index {
 			continue
 		}
 		if err := v.checkReplicated(h, s, p); err != nil {
 			return err
 		}
-		if p.match < before.index && !v.recorded(p.id).damaged && p.match > 0 {
+		if p.matchIndex < before.index && !v.recorded(p.id).damaged && p.matchIndex > 0 {
 			return violation(matchNeverDown, "server %d, leader of term %d: matchIndex of server %d went from %d to %d",
-				h.id, s.term, p.id, before.index, p.match)
+				h.id, s.currentTerm, p.id, before.index, p.matchIndex)
 		}
-		before.index = p.match
+		before.index = p.matchIndex
 	}
 	return nil
 }
@@ -45,16 +45,16 @@ func (v *Invariants) checkMatch(h *recorded, s *Server, elected bool) error {
 // since.
 func (v *Invariants) checkReplicated(h *recorded, s *Server, p *peer) error {
 	other := v.recorded(p.id)
-	if other.term > s.term || other.damaged || p.match == 0 {
+	if other.term > s.currentTerm || other.damaged || p.matchIndex == 0 {
 		return nil
 	}
-	if term := other.voteOnDisk().term; other.server != nil && term < s.term {
+	if term := other.voteOnDisk().term; other.server != nil && term < s.currentTerm {
 		return violation(matchIsTrue, "server %d, leader of term %d, has matchIndex %d for server %d, which is still in term %d",
-			h.id, s.term, p.match, p.id, term)
+			h.id, s.currentTerm, p.matchIndex, p.id, term)
 	}
-	if p.match > h.last() || p.match > other.onDisk() || p.match > other.last() || v.hash(other, p.match) != v.hash(h, p.match) {
+	if p.matchIndex > h.last() || p.matchIndex > other.onDisk() || p.matchIndex > other.last() || v.hash(other, p.matchIndex) != v.hash(h, p.matchIndex) {
 		return violation(matchIsTrue, "server %d, leader of term %d, has matchIndex %d for server %d, whose log ends at %d and is on its disk up to %d",
-			h.id, s.term, p.match, p.id, other.last(), other.onDisk())
+			h.id, s.currentTerm, p.matchIndex, p.id, other.last(), other.onDisk())
 	}
 	return nil
 }

@@ -17,10 +17,10 @@ func (h *recorded) checkHeard(s *Server, restarted bool) error {
 	if !s.config.CheckQuorum || h.sameContacts(s) {
 		return nil
 	}
-	goesOn := !restarted && h.role == Leader && h.term == s.term && h.configuration == s.configuration().Configuration
+	goesOn := !restarted && h.role == Leader && h.term == s.currentTerm && h.configuration == s.configuration().Configuration
 	if goesOn && h.countsAnew(s) && !h.heardMajority(s) {
 		return violation(quorumHeard, "server %d is still leader of term %d, though since its last check it has heard only from %v of configuration %v",
-			h.id, s.term, h.contacts, s.configuration())
+			h.id, s.currentTerm, h.contacts, s.configuration())
 	}
 	h.contacts = h.contacts[:0]
 	for i := range s.peers {

@@ -51,18 +51,18 @@ func (s *scene) check(id node.ID) error {
 // vote for a new leader. The leader of the same term only gets another log.
 func (s *scene) set(id node.ID, role Role, term Term, logTerms ...Term) *Server {
 	s.t.Helper()
-	if r := s.servers[id]; role != Leader || r.role != Leader || r.term != term {
+	if r := s.servers[id]; role != Leader || r.role != Leader || r.currentTerm != term {
 		s.reboot(id)
 	}
 	r := s.servers[id]
 	r.log = logOf(logTerms...)
 	r.journal.durable = r.log.lastIndex()
 	if role == Leader && r.role != Leader {
-		r.term = term
+		r.currentTerm = term
 		require.NoError(s.t, s.check(id))
 		s.vote(id, term)
 	}
-	r.role, r.term = role, term
+	r.role, r.currentTerm = role, term
 	require.NoError(s.t, s.check(id))
 	return r
 }
@@ -72,8 +72,8 @@ func (s *scene) vote(candidate node.ID, term Term) {
 	s.t.Helper()
 	for _, id := range []node.ID{candidate, 1, 2, 3} {
 		r := s.servers[id]
-		if id == candidate || r.term < term {
-			r.role, r.term, r.votedFor = Follower, term, candidate
+		if id == candidate || r.currentTerm < term {
+			r.role, r.currentTerm, r.votedFor = Follower, term, candidate
 			require.NoError(s.t, s.check(id))
 		}
 	}
@@ -83,7 +83,7 @@ func (s *scene) vote(candidate node.ID, term Term) {
 func (s *scene) reconfigure(configurations ...*Configuration) {
 	s.t.Helper()
 	for _, c := range configurations {
-		s.servers[1].appendEntries(s.servers[1].log.lastIndex()+1, []Entry{{Term: s.servers[1].term, Configuration: c}})
+		s.servers[1].appendToLog(s.servers[1].log.lastIndex()+1, []Entry{{Term: s.servers[1].currentTerm, Configuration: c}})
 	}
 }
 
@@ -130,7 +130,7 @@ func (s *scene) preVote(id node.ID) {
 // stand makes a server a candidate.
 func (s *scene) stand(id node.ID, term Term) {
 	r := s.servers[id]
-	r.role, r.term, r.votedFor = Candidate, term, id
+	r.role, r.currentTerm, r.votedFor = Candidate, term, id
 }
 
 // committed is a scene in which server 1, leader of term 2, and server 2 have the log

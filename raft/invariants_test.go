@@ -20,13 +20,13 @@ func TestAnEarlierLeaderMayReplaceWhatIsCommittedLater(t *testing.T) {
 		sleeper := s.set(3, Follower, 2, 1, 1)
 		for _, id := range []node.ID{1, 2} { // vote for 1
 			r := s.reboot(id)
-			r.log, r.term, r.votedFor = logOf(1, 1, 3), 3, 1
+			r.log, r.currentTerm, r.votedFor = logOf(1, 1, 3), 3, 1
 			require.NoError(t, s.check(id))
 		}
 		s.servers[1].role = Leader
 		require.NoError(t, s.check(1))
 		s.commit(1, 3)
-		sleeper.term = term
+		sleeper.currentTerm = term
 		sleeper.log = logOf(1)
 		sleeper.journal.cut(1)
 		if err := s.check(3); term == 2 {
@@ -49,7 +49,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 		}},
 		{"the same server, elected again after it forgot", electionSafety, func(s *scene) node.ID {
 			r := s.reboot(1)
-			r.role, r.term, r.votedFor, r.log = Leader, 2, 1, logOf(1, 2)
+			r.role, r.currentTerm, r.votedFor, r.log = Leader, 2, 1, logOf(1, 2)
 			return 1
 		}},
 		{"two votes in a term", electionSafety, func(s *scene) node.ID {
@@ -73,7 +73,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 		}},
 		{"same entry, other history", logMatching, func(s *scene) node.ID {
 			r := s.reboot(3)
-			r.term, r.log = 2, logOf(2, 2)
+			r.currentTerm, r.log = 2, logOf(2, 2)
 			return 3
 		}},
 		{"leader without a committed entry", leaderCompleteness, func(s *scene) node.ID {
@@ -88,7 +88,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			s.set(3, Follower, 3, 1, 2)
 			s.servers[3].votedFor = 3
 			require.NoError(s.t, s.check(3))
-			s.servers[2].term, s.servers[2].votedFor = 3, 3
+			s.servers[2].currentTerm, s.servers[2].votedFor = 3, 3
 			require.NoError(s.t, s.check(2))
 			s.servers[3].role = Leader
 			require.NoError(s.t, s.check(3))
@@ -123,11 +123,11 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			return 2
 		}},
 		{"term goes down", termsNeverGoDown, func(s *scene) node.ID {
-			s.servers[3].term = 1
+			s.servers[3].currentTerm = 1
 			return 3
 		}},
 		{"vote for itself forgotten", electionSafety, func(s *scene) node.ID {
-			s.reboot(1).term = 1
+			s.reboot(1).currentTerm = 1
 			return 1
 		}},
 		{"vote that made a leader forgotten", electionSafety, func(s *scene) node.ID {
@@ -136,7 +136,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			s.servers[1].peers[0].granted = true
 			require.NoError(s.t, s.check(1))
 			r := s.reboot(2)
-			r.term, r.log = 3, logOf(1, 2)
+			r.currentTerm, r.log = 3, logOf(1, 2)
 			return 2
 		}},
 		{"terms go down along the log", termsNeverGoDown, func(s *scene) node.ID {
@@ -152,13 +152,13 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			return 1
 		}},
 		{"match index goes down", matchNeverDown, func(s *scene) node.ID {
-			s.servers[1].peers[0].match = 2
+			s.servers[1].peers[0].matchIndex = 2
 			require.NoError(s.t, s.check(1))
-			s.servers[1].peers[0].match = 1
+			s.servers[1].peers[0].matchIndex = 1
 			return 1
 		}},
 		{"leader that may have forgotten what it stored", leaderCompleteness, func(s *scene) node.ID {
-			s.servers[3].role, s.servers[3].term, s.servers[3].log = Leader, 3, logOf(1, 2)
+			s.servers[3].role, s.servers[3].currentTerm, s.servers[3].log = Leader, 3, logOf(1, 2)
 			s.servers[3].loss = loss{index: 2, term: 2}
 			return 3
 		}},
@@ -166,7 +166,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			// Server 3 has a different configuration, whose only member it is.
 			r := s.reboot(3)
 			r.configurations = []configured{{0, 0, &Configuration{Voters: []node.ID{3}}}}
-			r.term, r.votedFor, r.log = 3, 3, logOf(1, 2)
+			r.currentTerm, r.votedFor, r.log = 3, 3, logOf(1, 2)
 			require.NoError(s.t, s.check(3))
 			r.role = Leader
 			return 3
@@ -181,7 +181,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 		{"elected by votes for another", electionSafety, func(s *scene) node.ID {
 			s.vote(2, 3)
 			r := s.reboot(3)
-			r.term, r.votedFor, r.log = 3, 3, logOf(1, 2)
+			r.currentTerm, r.votedFor, r.log = 3, 3, logOf(1, 2)
 			require.NoError(s.t, s.check(3))
 			r.role = Leader
 			return 3
@@ -202,13 +202,13 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 		{"committed before it is durable", committedMajority, func(s *scene) node.ID {
 			s.set(2, Follower, 2, 1, 2, 2)
 			s.slow = true
-			s.servers[1].appendEntries(3, []Entry{testEntry(3, 2)})
+			s.servers[1].appendToLog(3, []Entry{testEntry(3, 2)})
 			s.servers[1].commit(3)
 			return 1
 		}},
 		{"durable before the sync has ended", durableIsTrue, func(s *scene) node.ID {
 			s.slow = true
-			s.servers[1].appendEntries(3, []Entry{testEntry(3, 2)})
+			s.servers[1].appendToLog(3, []Entry{testEntry(3, 2)})
 			s.servers[1].journal.durable = 3
 			return 1
 		}},
@@ -233,19 +233,19 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			return 3
 		}},
 		{"match index beyond what the peer stores", matchIsTrue, func(s *scene) node.ID {
-			s.servers[1].peers[1].match = 2
+			s.servers[1].peers[1].matchIndex = 2
 			return 1
 		}},
 		{"match index beyond what the peer's disk holds", matchIsTrue, func(s *scene) node.ID {
 			s.slow = true
-			s.servers[3].appendEntries(2, []Entry{testEntry(2, 2)})
+			s.servers[3].appendToLog(2, []Entry{testEntry(2, 2)})
 			require.NoError(s.t, s.check(3))
-			s.servers[1].peers[1].match = 2
+			s.servers[1].peers[1].matchIndex = 2
 			return 1
 		}},
 		{"match index where the logs differ", matchIsTrue, func(s *scene) node.ID {
 			s.set(3, Follower, 2, 1, 1)
-			s.servers[1].peers[1].match = 2
+			s.servers[1].peers[1].matchIndex = 2
 			return 1
 		}},
 		{"configuration that is not in the log", configurationInLog, func(s *scene) node.ID {
@@ -257,7 +257,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			s.reconfigure(four)
 			require.NoError(s.t, s.check(1))
 			r := s.servers[3]
-			r.appendEntries(2, []Entry{testEntry(2, 2), {Term: 2, Configuration: four}})
+			r.appendToLog(2, []Entry{testEntry(2, 2), {Term: 2, Configuration: four}})
 			require.NoError(s.t, s.check(3))
 			s.set(2, Leader, 3, 1, 2, 3)
 			r.log.truncate(3)
@@ -365,67 +365,69 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			return 1
 		}},
 		{"a vote although the leader was heard", sticks, func(s *scene) node.ID {
-			s.servers[2].term, s.servers[2].votedFor = 3, 2
+			s.servers[2].currentTerm, s.servers[2].votedFor = 3, 2
 			require.NoError(s.t, s.check(2))
 			s.servers[3].config.CheckQuorum = true
-			s.servers[3].term, s.servers[3].votedFor = 3, 2
+			s.servers[3].heardAt = s.servers[3].env.Now()
+			require.NoError(s.t, s.check(3))
+			s.servers[3].currentTerm, s.servers[3].votedFor = 3, 2
 			return 3
 		}},
 		{"a vote for one whose disk does not know of it", electionSafety, func(s *scene) node.ID {
-			s.servers[3].term, s.servers[3].votedFor = 3, 2
+			s.servers[3].currentTerm, s.servers[3].votedFor = 3, 2
 			return 3
 		}},
 		{"a vote of a server that does not know what it has lost", leaderCompleteness, func(s *scene) node.ID {
-			s.servers[2].term, s.servers[2].votedFor = 3, 2
+			s.servers[2].currentTerm, s.servers[2].votedFor = 3, 2
 			require.NoError(s.t, s.check(2))
 			r := s.reboot(3)
-			r.term, r.loss = 2, loss{index: 1, term: 2}
+			r.currentTerm, r.loss = 2, loss{index: 1, term: 2}
 			require.NoError(s.t, s.check(3))
-			r.term, r.votedFor = 3, 2
+			r.currentTerm, r.votedFor = 3, 2
 			return 3
 		}},
 		{"repaired before all is back", repairedTruly, func(s *scene) node.ID {
 			r := s.reboot(2)
-			r.term, r.log, r.loss = 2, logOf(1), loss{index: 2, term: 2}
+			r.currentTerm, r.log, r.loss = 2, logOf(1), loss{index: 2, term: 2}
 			require.NoError(s.t, s.check(2))
 			r.loss = loss{}
 			return 2
 		}},
 		{"repaired before what it does not know of is back", repairedTruly, func(s *scene) node.ID {
 			r := s.reboot(2)
-			r.term, r.log, r.loss = 2, logOf(1), loss{index: 1, term: 2}
+			r.currentTerm, r.log, r.loss = 2, logOf(1), loss{index: 1, term: 2}
 			require.NoError(s.t, s.check(2))
 			r.commit(1)
 			r.loss = loss{}
 			return 2
 		}},
 		{"elected before its own vote is on its disk", electionSafety, func(s *scene) node.ID {
-			s.servers[3].term, s.servers[3].votedFor = 3, 3
+			s.servers[3].currentTerm, s.servers[3].votedFor = 3, 3
 			require.NoError(s.t, s.check(3))
-			s.servers[2].term, s.servers[2].votedFor = 3, 3
+			s.servers[2].currentTerm, s.servers[2].votedFor = 3, 3
 			require.NoError(s.t, s.check(2))
-			s.servers[3].term, s.servers[3].votedFor = 4, 3
+			s.servers[3].currentTerm, s.servers[3].votedFor = 4, 3
 			require.NoError(s.t, s.check(3))
 			s.slow = true
 			r := s.servers[2]
 			r.role = Candidate
-			r.saveTerm(4, 2)
+			r.saveTermAndVote(4, 2)
 			require.NoError(s.t, s.check(2))
 			r.role = Leader
 			return 2
 		}},
 		{"an answer from a term in which the peer never was", matchIsTrue, func(s *scene) node.ID {
-			s.servers[2].term, s.servers[2].votedFor = 3, 2
+			s.servers[2].currentTerm, s.servers[2].votedFor = 3, 2
 			require.NoError(s.t, s.check(2))
-			s.servers[1].role, s.servers[1].term, s.servers[1].votedFor = Follower, 3, 2
+			s.servers[1].role, s.servers[1].currentTerm, s.servers[1].votedFor = Follower, 3, 2
 			require.NoError(s.t, s.check(1))
 			s.servers[2].role = Leader
 			require.NoError(s.t, s.check(2))
-			s.servers[2].peers[1].match = 1
+			s.servers[2].peers[1].matchIndex = 1
 			return 2
 		}},
 		{"a term without a candidate", termsBegin, func(s *scene) node.ID {
-			s.servers[3].term = 3
+			s.servers[3].currentTerm = 3
 			return 3
 		}},
 		{"runs for election without pre-votes", preVotes, func(s *scene) node.ID {
@@ -447,7 +449,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			s.reconfigure(&Configuration{Voters: servers(5), Old: servers(3)})
 			r := s.servers[3]
 			r.log = logOf(1, 2)
-			r.appendEntries(3, []Entry{*s.servers[1].log.at(3)})
+			r.appendToLog(3, []Entry{*s.servers[1].log.at(3)})
 			require.NoError(s.t, s.check(1))
 			s.preVote(3)
 			s.letDown(2)
@@ -529,7 +531,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			s.lease()
 			require.NoError(s.t, s.check(1))
 			for _, id := range []node.ID{2, 3} {
-				s.servers[id].term, s.servers[id].votedFor = 3, 2
+				s.servers[id].currentTerm, s.servers[id].votedFor = 3, 2
 				require.NoError(s.t, s.check(id))
 			}
 			s.servers[2].role = Leader
@@ -537,7 +539,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 		}},
 		{"committed and then lost in a restart", committedMajority, func(s *scene) node.ID {
 			r := s.reboot(2)
-			r.term, r.log = 2, logOf(1)
+			r.currentTerm, r.log = 2, logOf(1)
 			return 2
 		}},
 	}

@@ -92,6 +92,9 @@ func openJournal(env node.Env, j *journal, config Config) (state persistent, err
 	if err := parts.Start(w); err != nil {
 		return state, err
 	}
+	if config.NoGroupCommit {
+		w.SyncEachRecord()
+	}
 	*j = journal{env: env, wal: w, parts: parts}
 	j.writing = append(j.writing, extent{w.Appended(), state.log.lastIndex()})
 	j.saveVote(state.term, state.votedFor)
@@ -229,9 +232,6 @@ func (j *journal) exitOn(err error) {
 		j.env.Exit(err)
 	}
 }
-
-// promise sends m once everything saved so far is durable.
-func (j *journal) promise(to node.ID, m node.Message) { j.wal.Send(to, m) }
 
 // flush starts a sync of what was saved. If a sync is already under way, the next one
 // follows it.

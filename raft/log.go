@@ -107,10 +107,10 @@ func (l *log) conflictIndex(prev Index) Index {
 	return first
 }
 
-// upToDate reports whether a log whose last entry has this index and term is at least
-// as up-to-date as this one: its last term is higher, or it is equal and the log is at
+// candidateIsUpToDate reports whether a log whose last entry has this index and term is at
+// least as up-to-date as this one: its last term is higher, or it is equal and the log is at
 // least as long (§5.4.1).
-func (l *log) upToDate(lastIndex Index, lastTerm Term) bool {
+func (l *log) candidateIsUpToDate(lastIndex Index, lastTerm Term) bool {
 	if lastTerm != l.lastTerm() {
 		return lastTerm > l.lastTerm()
 	}

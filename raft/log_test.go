@@ -32,7 +32,7 @@ func TestUpToDate(t *testing.T) {
 	}
 	for _, test := range tests {
 		l := logOf(test.voter...)
-		require.Equal(t, test.want, l.upToDate(test.lastIndex, test.lastTerm), "%+v", test)
+		require.Equal(t, test.want, l.candidateIsUpToDate(test.lastIndex, test.lastTerm), "%+v", test)
 	}
 }
 

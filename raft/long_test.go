@@ -18,10 +18,10 @@ func TestProbesHoldNoLongEntry(t *testing.T) {
 	f.ask(2, AppendEntries{Term: 1, Entries: []Entry{testEntry(1, 1), longEntry(1)}})
 	f.elect()
 	f.take()
-	probe := f.ask(3, AppendEntriesReply{Term: f.term, PrevLogIndex: 2, ConflictIndex: 2}).(AppendEntries)
+	probe := f.ask(3, AppendEntriesReply{Term: f.currentTerm, PrevLogIndex: 2, ConflictIndex: 2}).(AppendEntries)
 	require.Equal(t, Index(1), probe.PrevLogIndex)
 	require.Empty(t, probe.Entries)
-	f.receive(3, AppendEntriesReply{Term: f.term, PrevLogIndex: 1, Success: true, MatchIndex: 1})
+	f.receive(3, AppendEntriesReply{Term: f.currentTerm, PrevLogIndex: 1, Success: true, MatchIndex: 1})
 	require.Len(t, f.take()[0].message.(AppendEntries).Entries[0].Request.Command, maxChunkBytes+1)
 }
 

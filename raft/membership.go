@@ -130,7 +130,7 @@ func (s *Server) startLearning() {
 	s.change.goal = s.log.lastIndex()
 	s.change.started = s.env.Now()
 	for _, id := range s.change.learners {
-		if p := s.peer(id); p.match == 0 {
+		if p := s.peer(id); p.matchIndex == 0 {
 			s.probe(p)
 		}
 	}
@@ -144,7 +144,7 @@ func (s *Server) checkLearners() {
 	}
 	took := s.env.Now() - s.change.started
 	for _, id := range s.change.learners {
-		if s.peer(id).match >= s.change.goal {
+		if s.peer(id).matchIndex >= s.change.goal {
 			continue
 		}
 		if took > maxLearningTimeouts*s.config.ElectionTimeoutMax {
@@ -181,7 +181,7 @@ func (s *Server) propose() {
 // appendConfiguration appends a configuration to the log and sends it to all members.
 // Its entry holds the number of the change.
 func (s *Server) appendConfiguration(c *Configuration, change uint64) {
-	s.appendEntries(s.log.lastIndex()+1, []Entry{{Term: s.term, Request: rsm.Request{Sequence: change}, Configuration: c}})
+	s.appendToLog(s.log.lastIndex()+1, []Entry{{Term: s.currentTerm, Request: rsm.Request{Sequence: change}, Configuration: c}})
 	s.replicateAll()
 }
 
@@ -203,7 +203,7 @@ func (s *Server) continueChange() {
 	}
 	if !s.votes.any() {
 		s.leader = 0
-		s.stepDown(s.term)
+		s.becomeFollower(s.currentTerm)
 	}
 }
 

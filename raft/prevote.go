@@ -9,18 +9,14 @@ import "quorumlab/node"
 // startPreVote asks the others whether they would vote for this server. It doesn't
 // change the term or vote, so nothing must be durable first.
 func (s *Server) startPreVote() {
-	if s.role == Candidate {
-		s.env.Note(MarkSplitVote)
-	}
-	s.role, s.leader = PreCandidate, 0
-	s.forgetVotes()
+	s.becomeCandidate(PreCandidate)
 	s.resetCandidateTimer()
-	s.solicitPreVotes()
+	s.requestPreVotes()
 	s.countPreVotes() // for a cluster of one server
 }
 
-func (s *Server) solicitPreVotes() {
-	request := node.Message(PreVote{Term: s.term + 1, LastLogIndex: s.log.lastIndex(), LastLogTerm: s.log.lastTerm()})
+func (s *Server) requestPreVotes() {
+	request := node.Message(PreVote{Term: s.currentTerm + 1, LastLogIndex: s.log.lastIndex(), LastLogTerm: s.log.lastTerm()})
 	for i := range s.peers {
 		if p := &s.peers[i]; !p.granted {
 			s.env.Send(p.id, request)
@@ -31,9 +27,9 @@ func (s *Server) solicitPreVotes() {
 // receivePreVote reports whether this server would vote for the sender. It would not
 // while it hears from a leader.
 func (s *Server) receivePreVote(from node.ID, m PreVote) {
-	granted := m.Term > s.term && s.log.upToDate(m.LastLogIndex, m.LastLogTerm) && !s.loss.any() &&
-		!s.heardLeader() && s.role != Leader
-	s.env.Send(from, PreVoteReply{Term: m.Term, Granted: granted, VoterTerm: s.term})
+	granted := m.Term > s.currentTerm && s.log.candidateIsUpToDate(m.LastLogIndex, m.LastLogTerm) && !s.loss.any() &&
+		!s.hearsLeader()
+	s.env.Send(from, PreVoteReply{Term: m.Term, Granted: granted, VoterTerm: s.currentTerm})
 }
 
 func (s *Server) receivePreVoteReply(from node.ID, m PreVoteReply) {
@@ -41,7 +37,7 @@ func (s *Server) receivePreVoteReply(from node.ID, m PreVoteReply) {
 		s.observeTerm(m.VoterTerm, 0)
 	}
 	p := s.peer(from)
-	if p == nil || s.role != PreCandidate || m.Term != s.term+1 || !m.Granted {
+	if p == nil || s.role != PreCandidate || m.Term != s.currentTerm+1 || !m.Granted {
 		return // refused, or an answer to an earlier question
 	}
 	p.granted = true
@@ -49,7 +45,7 @@ func (s *Server) receivePreVoteReply(from node.ID, m PreVoteReply) {
 }
 
 func (s *Server) countPreVotes() {
-	if s.granted(true) {
+	if s.majorityGranted(true) {
 		s.startElection(false)
 	}
 }

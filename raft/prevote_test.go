@@ -183,34 +183,38 @@ func TestCandidateTimeouts(t *testing.T) {
 	}
 }
 
-// A candidate that has backed off becomes a normal follower when it sees a higher term,
-// because it may be the only server that can win. (The swarm found this: two servers
-// that were behind ran for election in turns, while the third one waited.)
-func TestBackingOffIsForCandidates(t *testing.T) {
+// Voters back off like candidates, until they hear from a leader. So no server that can win waits
+// longer than those that can't.
+func TestVotersBackOff(t *testing.T) {
 	config := paperConfig(3)
 	config.CandidateBackoff = true
 	f := bootConfig(t, 1, config)
-	for range 100 {
-		f.expire(ElectionTimer)
+	for _, factor := range []time.Duration{1, 2, 4, 8, 8} {
+		f.ask(2, RequestVote{Term: f.Term() + 1})
+		require.GreaterOrEqual(t, f.env.timers[ElectionTimer], factor*config.ElectionTimeoutMin)
+		require.LessOrEqual(t, f.env.timers[ElectionTimer], factor*config.ElectionTimeoutMax)
 	}
-	require.Greater(t, f.env.timers[ElectionTimer], config.ElectionTimeoutMax)
-	f.sync()
-	f.receive(2, RequestVoteReply{Term: f.Term() + 1})
-	require.Equal(t, Follower, f.Role())
+	f.ask(2, AppendEntries{Term: f.Term()})
 	require.LessOrEqual(t, f.env.timers[ElectionTimer], config.ElectionTimeoutMax)
 }
 
-// A candidate with a long timeout repeats its requests. A request may have been lost,
+// A candidate that receives nothing must not keep the voters from running themselves.
+func TestRepeatedRequestKeepsTheTimer(t *testing.T) {
+	f := boot(t, 1, 3)
+	f.ask(2, RequestVote{Term: 1})
+	delete(f.env.timers, ElectionTimer)
+	require.Equal(t, RequestVoteReply{Term: 1, Granted: true}, f.ask(2, RequestVote{Term: 1}))
+	require.NotContains(t, f.env.timers, ElectionTimer)
+}
+
+// A candidate repeats its requests. A request may have been lost,
 // and no other server may be able to win. (The swarm found this: the only server with
 // the longest log lost one request in each of two elections, and waited for 3 and 4.5
 // seconds.)
-func TestBackingOffCandidateAsksAgain(t *testing.T) {
+func TestCandidateAsksAgain(t *testing.T) {
 	for _, preVote := range []bool{false, true} {
 		config := paperConfig(3)
-		config.CandidateBackoff = true
 		f := bootConfig(t, 1, config)
-		f.expire(ElectionTimer)
-		require.NotContains(t, f.env.timers, SolicitTimer, "the first election is short")
 		f.expire(ElectionTimer)
 		f.sync()
 		question := node.Message(RequestVote{Term: f.Term()})
@@ -219,7 +223,7 @@ func TestBackingOffCandidateAsksAgain(t *testing.T) {
 			f.expire(ElectionTimer)
 			question = PreVote{Term: f.Term() + 1}
 		}
-		require.Equal(t, config.ElectionTimeoutMax, f.env.timers[SolicitTimer])
+		require.Equal(t, config.HeartbeatInterval, f.env.timers[SolicitTimer])
 		f.take()
 		f.expire(SolicitTimer)
 		require.Equal(t, []envelope{{2, question}, {3, question}}, f.take())
@@ -228,9 +232,6 @@ func TestBackingOffCandidateAsksAgain(t *testing.T) {
 		}
 		f.receive(2, RequestVoteReply{Term: f.Term(), Granted: true})
 		require.Equal(t, Leader, f.Role())
-		f.take()
-		f.expire(SolicitTimer)
-		require.Empty(t, f.take(), "a leader doesn't ask for votes")
 		require.NotContains(t, f.env.timers, SolicitTimer)
 	}
 }

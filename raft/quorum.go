@@ -24,7 +24,7 @@ func (s *Server) moreReached(value, own Index) bool {
 		count++
 	}
 	for i := range s.peers {
-		if p := &s.peers[i]; p.votes.voters && p.match > value {
+		if p := &s.peers[i]; p.votes.voters && p.matchIndex > value {
 			count++
 		}
 	}
@@ -67,4 +67,19 @@ func insertSorted(values []uint64, value uint64) []uint64 {
 	}
 	values[i] = value
 	return values
+}
+
+// majorityGranted reports whether a majority has granted its vote. Own says whether this server
+// votes too.
+func (s *Server) majorityGranted(own bool) bool {
+	vote := uint64(0)
+	if own {
+		vote = 1
+	}
+	return s.reached(vote, func(p *peer) uint64 {
+		if p.granted {
+			return 1
+		}
+		return 0
+	}) == 1
 }

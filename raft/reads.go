@@ -45,6 +45,12 @@ type waitingRead struct {
 	request rsm.Request
 }
 
+// resetReads forgets the lease and the unanswered rounds of an earlier term.
+func (s *Server) resetReads() { s.reads = reads{acked: s.reads.round, round: s.reads.round} }
+
+// bypassesLog reports whether the leader answers a request without an entry.
+func (s *Server) bypassesLog(r rsm.Request) bool { return r.ReadOnly && s.config.Reads != ReadLog }
+
 // receiveRead answers a read-only request on the leader, at once or after a round.
 func (s *Server) receiveRead(from node.ID, r rsm.Request) {
 	if s.config.Reads == ReadLease && s.committedOwnEntry() {
@@ -96,6 +102,14 @@ func (s *Server) beginRound() {
 	s.reads.round++
 	if s.config.Reads == ReadLease {
 		s.reads.begun = append(s.reads.begun, roundStart{s.reads.round, s.env.Now()})
+	}
+}
+
+// receiveRound records the newest round that a peer has answered.
+func (s *Server) receiveRound(p *peer, round uint64) {
+	if round > p.round {
+		p.round = round
+		s.confirmReads()
 	}
 }
 

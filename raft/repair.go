@@ -64,29 +64,32 @@ type inquiry struct {
 	bound    Index // the answer: entries beyond it are not committed because of what this server acknowledged before the restart
 }
 
-// inquire asks the leader for the end of its log. The server repeats the question with
-// each message from the leader until it has the answer.
-func (s *Server) inquire() {
+// askForRepair makes a damaged server ask the leader for the end of its log. It repeats the
+// question with each message from the leader until it has the answer.
+func (s *Server) askForRepair() {
+	if !s.loss.any() || s.inquiry.answered {
+		return
+	}
 	if s.inquiry.question == 0 {
 		s.inquiry.question = s.env.Rand().Uint64() | 1
 	}
-	s.env.Send(s.leader, BoundRequest{Term: s.term, Question: s.inquiry.question})
+	s.env.Send(s.leader, BoundRequest{Term: s.currentTerm, Question: s.inquiry.question})
 }
 
 func (s *Server) receiveBoundRequest(from node.ID, m BoundRequest) {
-	if s.role == Leader && m.Term == s.term {
-		s.env.Send(from, Bound{Term: s.term, Question: m.Question, LastIndex: s.log.lastIndex()})
+	if s.role == Leader && m.Term == s.currentTerm {
+		s.env.Send(from, Bound{Term: s.currentTerm, Question: m.Question, LastIndex: s.log.lastIndex()})
 	}
 }
 
 func (s *Server) receiveBound(m Bound) {
 	q := &s.inquiry
 	switch {
-	case m.Term != s.term:
+	case m.Term != s.currentTerm:
 		return
 	case m.Question == 0:
 		s.env.Note(MarkLossReported)
-		s.loss = loss{index: max(s.loss.index, m.LastIndex), term: s.term}
+		s.loss = loss{index: max(s.loss.index, m.LastIndex), term: s.currentTerm}
 		s.journal.saveLoss(s.loss)
 	case m.Question != q.question || !s.loss.any():
 		return
@@ -95,13 +98,24 @@ func (s *Server) receiveBound(m Bound) {
 	s.checkRepaired()
 }
 
+// detectLoss lowers matchIndex if a rejection shows that the follower no longer stores
+// everything that it had acknowledged.
+func (s *Server) detectLoss(p *peer, m AppendEntriesReply) {
+	switch {
+	case m.Lost: // it knows that its disk is damaged
+		p.matchIndex = min(p.matchIndex, m.ConflictIndex-1)
+	case m.PrevLogIndex <= p.matchIndex && m.Round > p.matchRound:
+		s.reportLoss(p)
+	}
+}
+
 // reportLoss tells a follower that it no longer stores entries that it had
 // acknowledged, and resets matchIndex. The follower has rejected a message that was
 // sent after the acknowledgement arrived and only needs the acknowledged entries. A
 // rejection that is merely late belongs to an earlier round.
 func (s *Server) reportLoss(p *peer) {
-	p.match = 0
-	s.env.Send(p.id, Bound{Term: s.term, LastIndex: s.log.lastIndex()})
+	p.matchIndex = 0
+	s.env.Send(p.id, Bound{Term: s.currentTerm, LastIndex: s.log.lastIndex()})
 }
 
 // restored reports whether the log is committed up to the last index that the server

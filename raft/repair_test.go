@@ -106,7 +106,7 @@ func TestRepairByPeers(t *testing.T) {
 // answer delivers a Bound from the leader with this last index.
 func (f *fixture) answer(last Index) {
 	f.t.Helper()
-	f.receive(f.leader, Bound{Term: f.term, Question: f.question(), LastIndex: last})
+	f.receive(f.leader, Bound{Term: f.currentTerm, Question: f.question(), LastIndex: last})
 	f.sync()
 }
 
@@ -114,11 +114,11 @@ func (f *fixture) answer(last Index) {
 func (f *fixture) question() uint64 {
 	f.t.Helper()
 	f.take()
-	f.receive(1, AppendEntries{Term: f.term})
+	f.receive(1, AppendEntries{Term: f.currentTerm})
 	for _, e := range f.take() {
 		if m, ok := e.message.(BoundRequest); ok {
 			require.Equal(f.t, f.leader, e.to)
-			require.Equal(f.t, f.term, m.Term)
+			require.Equal(f.t, f.currentTerm, m.Term)
 			return m.Question
 		}
 	}
@@ -248,10 +248,10 @@ func TestLeaderSendsAgainWhatWasLost(t *testing.T) {
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, PrevLogIndex: 3, MatchIndex: 4})
 	f.take()
 	f.receive(2, AppendEntriesReply{Term: 1, PrevLogIndex: 4, ConflictIndex: 2})
-	require.Equal(t, Index(4), f.peer(2).match)
+	require.Equal(t, Index(4), f.peer(2).matchIndex)
 	require.Empty(t, f.take())
 	f.receive(2, AppendEntriesReply{Term: 1, PrevLogIndex: 4, ConflictIndex: 2, Lost: true})
-	require.Equal(t, Index(1), f.peer(2).match)
+	require.Equal(t, Index(1), f.peer(2).matchIndex)
 	sent := f.take()
 	require.Len(t, sent, 1)
 	require.Equal(t, Index(1), sent[0].message.(AppendEntries).PrevLogIndex)
@@ -341,7 +341,7 @@ func TestRefusalOfWhatWasAcknowledged(t *testing.T) {
 	f.take()
 	f.receive(2, AppendEntriesReply{Term: 1, PrevLogIndex: 2, ConflictIndex: 1, Round: f.reads.round})
 	require.Empty(t, f.take())
-	require.Equal(t, Index(2), f.peer(2).match)
+	require.Equal(t, Index(2), f.peer(2).matchIndex)
 
 	f.expire(HeartbeatTimer)
 	f.take()
@@ -349,7 +349,7 @@ func TestRefusalOfWhatWasAcknowledged(t *testing.T) {
 	sent := f.take()
 	require.Equal(t, envelope{2, Bound{Term: 1, LastIndex: 2}}, sent[0])
 	require.Zero(t, sent[1].message.(AppendEntries).PrevLogIndex, "it begins again")
-	require.Zero(t, f.peer(2).match)
+	require.Zero(t, f.peer(2).matchIndex)
 }
 
 // A server that learns from its leader that it has lost entries doesn't vote until it

@@ -188,7 +188,7 @@ func TestLostMessageIsSentAgain(t *testing.T) {
 // leader replicated nothing for seconds over a link that failed periodically, in step
 // with its heartbeats.
 func TestHeartbeatRepeatsTheProbe(t *testing.T) {
-	leader := newLeader(t)
+	leader := leaderWith(t, func(c *Config) { c.SkipProbes = false })
 	leader.request(1, 1)
 	leader.take() // lost
 	leader.expire(HeartbeatTimer)
@@ -221,7 +221,7 @@ func TestHeartbeatsDoNotRepeatEntries(t *testing.T) {
 // Only one probe is under way at a time. Answers to earlier messages don't change
 // nextIndex.
 func TestRefusals(t *testing.T) {
-	f := newLeader(t)
+	f := leaderWith(t, func(c *Config) { c.SkipProbes = false })
 	for i := range 5 {
 		f.request(1, uint64(i+1))
 	}
@@ -244,10 +244,10 @@ func TestRefusals(t *testing.T) {
 		require.NotEqual(t, node.ID(2), e.to, "sent more although a probe is under way")
 	}
 	f.receive(2, refusal(3, 1)) // nextIndex never goes below matchIndex
-	require.Equal(t, Index(3), p.next)
+	require.Equal(t, Index(3), p.nextIndex)
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, PrevLogIndex: 2, MatchIndex: 6})
 	require.False(t, p.probing)
-	require.Equal(t, Index(8), p.next, "the backlog follows")
+	require.Equal(t, Index(8), p.nextIndex, "the backlog follows")
 	f.take()
 	f.receive(2, refusal(1, 1)) // late
 	f.receive(2, refusal(9, 8)) // the answer to a message from before the probe, beyond nextIndex
@@ -261,8 +261,8 @@ func TestLateReplyDoesNotMoveMatchIndexBack(t *testing.T) {
 	f.request(1, 2)
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 3})
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 2})
-	require.Equal(t, Index(3), f.peer(2).match)
-	require.Equal(t, Index(4), f.peer(2).next)
+	require.Equal(t, Index(3), f.peer(2).matchIndex)
+	require.Equal(t, Index(4), f.peer(2).nextIndex)
 }
 
 func TestRepliesThatDoNotCount(t *testing.T) {
@@ -299,8 +299,10 @@ func TestInFlightBound(t *testing.T) {
 	require.Equal(t, maxInFlight, total)
 
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, PrevLogIndex: 1, MatchIndex: 1 + maxChunkEntries})
+	f.sync()
+	f.expire(FlushTimer) // the commit has made room
 	sent := f.take()
-	require.Len(t, sent, 1)
+	require.Len(t, sent, 1, "S3 has not answered, and gets nothing")
 	require.Equal(t, Index(1+maxInFlight), sent[0].message.(AppendEntries).PrevLogIndex)
 }
 
@@ -334,4 +336,14 @@ func TestAnswersToAFormerTermDoNotCount(t *testing.T) {
 			require.Equal(t, Index(4), f.CommitIndex())
 		})
 	}
+}
+
+// A follower rejects a late message of the leader's earlier term with the current term. That says
+// nothing about its log.
+func TestRejectionOfAnEarlierTerm(t *testing.T) {
+	f := newLeader(t)
+	f.request(1, 1)
+	f.take()
+	f.receive(2, AppendEntriesReply{Term: 1, PrevLogIndex: 2})
+	require.Empty(t, f.take())
 }

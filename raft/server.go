@@ -51,7 +51,7 @@ const (
 	// SnapshotTimer has no delay. It fires when a snapshot is due, after the waiting
 	// messages have been handled.
 	SnapshotTimer
-	// SolicitTimer fires on candidates that back off, to request votes again.
+	// SolicitTimer fires on candidates, to request the missing votes again.
 	SolicitTimer
 	// ThriftyTimer fires on leaders that have held back entries; see Config.ThriftyDelay.
 	ThriftyTimer
@@ -66,43 +66,44 @@ type Server struct {
 
 	// Persistent state on all servers (Figure 2). Each change is saved in the journal
 	// before the server sends a message that depends on it.
-	term     Term
-	votedFor node.ID // in term; zero for none
-	log      log
-	loss     loss     // what damage may have taken
-	snapshot snapshot // the newest; index zero if there is none
+	currentTerm Term
+	votedFor    node.ID // in currentTerm; zero for none
+	log         log
+	loss        loss     // what damage may have taken
+	snapshot    snapshot // the newest; index zero if there is none
 
 	// Volatile state on all servers (Figure 2).
 	role        Role
-	leader      node.ID // of term; zero if unknown
+	leader      node.ID // of currentTerm; zero if unknown
 	commitIndex Index   // index of the highest entry known to be committed
 	lastApplied Index   // index of the highest entry applied
-	appliedHash uint64  // hash of the applied entries, for Invariants
-	unsaved     int     // length of the commands applied since the last snapshot was taken
 
-	heardAt        time.Duration  // when the server last heard from a leader, on its own clock
-	configurations []configured   // the configuration at the beginning of the log, and all later ones in it
-	incoming       incoming       // a snapshot that is being received from the leader
-	saving         *saving        // a snapshot that is being written to the disk
-	rewriteAt      uint64         // finishStart is due once this much is durable; usually zero
-	inquiry        inquiry        // the question of what damage may have taken
+	// State of the additions.
+	appliedHash    uint64        // hash of the applied entries, for Invariants
+	unsaved        int           // length of the commands applied since the last snapshot was taken
+	heardAt        time.Duration // when the server last heard from a leader, on its own clock
+	configurations []configured  // the configuration at the beginning of the log, and all later ones in it
+	incoming       incoming      // a snapshot that is being received from the leader
+	saving         *saving       // a snapshot that is being written to the disk
+	rewriteAt      uint64        // finishStart is due once this much is durable; usually zero
+	inquiry        inquiry       // the question of what damage may have taken
+	backoff        backoff
 	early          []earlyMessage // messages that arrived before their predecessor
 
 	// Volatile state on candidates and leaders.
-	votes     member       // where the server itself votes
-	peers     []peer       // the other servers
-	sent      node.Message // leader: the newest AppendEntries
-	values    []uint64
-	elections int         // candidate: the number of consecutive elections that it has not won
-	batch     []Entry     // leader: requests that are not yet in the log
-	flushing  bool        // FlushTimer is set
-	reads     reads       // leader
-	transfer  transfer    // leader
-	thrift    thrift      // leader
-	change    *membership // leader: the membership change in progress
-	forced    int         // the number of calls of ForceMembership
-
-	terms terms
+	votes      member       // where the server itself votes
+	peers      []peer       // the other servers
+	sent       node.Message // leader: the newest AppendEntries
+	values     []uint64
+	handedOver bool        // candidate: the leader has asked it to take over
+	inherited  Index       // leader: its last entry when it was elected
+	batch      []Entry     // leader: requests that are not yet in the log
+	flushing   bool        // FlushTimer is set
+	reads      reads       // leader
+	transfer   transfer    // leader
+	thrift     thrift      // leader
+	change     *membership // leader: the membership change in progress
+	forced     int         // the number of calls of ForceMembership
 }
 
 // peer is what a candidate or leader knows of another server.
@@ -112,19 +113,20 @@ type peer struct {
 
 	granted bool // candidate: it has granted its vote or pre-vote
 
-	match      Index   // leader: matchIndex, the highest entry known to be replicated on it
-	matchRound uint64  // leader: the round in which match last changed; see reads.go
-	next       Index   // leader: nextIndex, the next entry to send to it
-	resentTo   Index   // leader: the last entry that was repeated after a loss; see terms.go
-	probing    bool    // leader: next is a guess; see replication.go
-	spare      bool    // leader: the last commit didn't need it; see thrifty.go
-	active     bool    // leader: it was heard since the last check of the quorum
-	round      uint64  // leader: the newest round that it has answered; see reads.go
-	sending    sending // leader: a snapshot that is being sent to it
+	matchIndex  Index   // leader: the highest entry known to be replicated on it
+	matchRound  uint64  // leader: the round in which matchIndex last changed; see reads.go
+	nextIndex   Index   // leader: the next entry to send to it
+	flushedFrom Index   // leader: nextIndex before the last flush; see batch.go
+	resentTo    Index   // leader: the last entry that was repeated after a loss; see probe.go
+	probing     bool    // leader: nextIndex is a guess; see probe.go
+	spare       bool    // leader: the last commit didn't need it; see thrifty.go
+	active      bool    // leader: it was heard since the last check of the quorum
+	round       uint64  // leader: the newest round that it has answered; see reads.go
+	sending     sending // leader: a snapshot that is being sent to it
 }
 
 // matched sets matchIndex after the peer has acknowledged entries.
-func (p *peer) matched(index Index, round uint64) { p.match, p.matchRound = index, round }
+func (p *peer) matched(index Index, round uint64) { p.matchIndex, p.matchRound = index, round }
 
 // New returns a server that applies committed commands to machine, which must be new.
 // It panics if the configuration is invalid.
@@ -132,7 +134,7 @@ func New(env node.Env, config Config, machine rsm.StateMachine) *Server {
 	if err := config.Validate(); err != nil {
 		panic(err)
 	}
-	return &Server{env: env, config: config, executor: rsm.NewExecutor(env, machine)}
+	return &Server{env: env, config: config.translated(), executor: rsm.NewExecutor(env, machine)}
 }
 
 // Start implements node.Handler. A server always starts as a follower (§5.2).
@@ -145,7 +147,7 @@ func (s *Server) Start() {
 		s.env.Exit(err)
 		return
 	}
-	s.term = state.term
+	s.currentTerm = state.term
 	s.votedFor = state.votedFor
 	s.log = state.log
 	s.loss = state.loss
@@ -154,12 +156,8 @@ func (s *Server) Start() {
 		s.env.Exit(err)
 		return
 	}
-	// The server may have heard from a leader just before it crashed.
-	s.heardAt = s.env.Now()
+	s.protectFormerLeader()
 	s.resetElectionTimer()
-	if s.config.EqualTerms {
-		s.startOnEqualTerms()
-	}
 	s.journal.flush()
 }
 
@@ -184,7 +182,7 @@ func (s *Server) Receive(from node.ID, m node.Message) {
 		s.receiveRequestVoteReply(from, m)
 	case AppendEntries:
 		s.receiveAppendEntries(from, m)
-		s.takeUp()
+		s.receiveBuffered()
 	case AppendEntriesReply:
 		s.receiveAppendEntriesReply(from, m)
 	case Committed:
@@ -227,7 +225,7 @@ func (s *Server) Timeout(t node.Timer) {
 	case SnapshotTimer:
 		s.takeSnapshot()
 	case SolicitTimer:
-		s.solicitAgain()
+		s.requestVotesAgain()
 	case ThriftyTimer:
 		s.release()
 	}
@@ -255,12 +253,14 @@ func (s *Server) Synced(sync node.Sync, err error) {
 		if s.journal.durable > s.commitIndex {
 			s.advanceCommitIndex()
 		}
-		if !s.config.ParallelWrite && s.role == Leader {
-			s.replicateAll()
-		}
+		s.replicateWritten()
 	}
 	s.journal.flush()
 }
+
+// sendWhenDurable sends a message once the disk holds everything saved so far: the persistent
+// state is "updated on stable storage before responding to RPCs" (Figure 2).
+func (s *Server) sendWhenDurable(to node.ID, m node.Message) { s.journal.wal.Send(to, m) }
 
 // peer returns what is known of another server, or nil if it is no peer.
 func (s *Server) peer(id node.ID) *peer {
@@ -277,7 +277,7 @@ func (s *Server) String() string {
 	var room [128]byte // recordings call String after every event
 	text := append(room[:0], s.role.String()...)
 	field := func(name string, value uint64) { text = strconv.AppendUint(append(text, name...), value, 10) }
-	field(" term=", uint64(s.term))
+	field(" term=", uint64(s.currentTerm))
 	field(" vote=", uint64(s.votedFor))
 	field(" leader=", uint64(s.leader))
 	field(" log=", uint64(s.log.lastIndex()))

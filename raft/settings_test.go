@@ -69,14 +69,14 @@ func TestWithoutPipelining(t *testing.T) {
 	f.request(9, 1)
 	require.Empty(t, sentTo(f, 2), "one at a time")
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, PrevLogIndex: 1, MatchIndex: 2})
+	f.sync()
+	f.expire(FlushTimer)
 	require.Equal(t, [][2]int{{2, 2}}, sentTo(f, 2), "and then what has gathered")
 
 	f.expire(HeartbeatTimer) // the message was lost, which the heartbeat detects
 	require.Equal(t, [][2]int{{4, 0}}, sentTo(f, 2))
 	f.receive(2, AppendEntriesReply{Term: 1, PrevLogIndex: 4, ConflictIndex: 3})
-	require.Equal(t, [][2]int{{2, 1}}, sentTo(f, 2))
-	f.receive(2, AppendEntriesReply{Term: 1, Success: true, PrevLogIndex: 2, MatchIndex: 3})
-	require.Equal(t, [][2]int{{3, 1}}, sentTo(f, 2))
+	require.Equal(t, [][2]int{{2, 2}}, sentTo(f, 2), "a gap needs no probe")
 }
 
 func TestBatching(t *testing.T) {
@@ -185,4 +185,18 @@ func TestWithoutNoOp(t *testing.T) {
 	f.sync()
 	f.receive(2, AppendEntriesReply{Term: 2, Success: true, PrevLogIndex: 1, MatchIndex: 2})
 	require.Equal(t, Index(2), f.Server.CommitIndex(), "but along with the first of its own")
+}
+
+func TestTranslatedOptions(t *testing.T) {
+	require.Equal(t, Config{EqualTerms: true, SkipProbes: true, NoGroupCommit: true}, Config{EqualTerms: true}.translated())
+	require.False(t, Config{EqualTerms: true, Batching: true}.translated().NoGroupCommit)
+}
+
+func TestWithoutReorderBuffer(t *testing.T) {
+	config := paperConfig(3)
+	config.NoReorderBuffer = true
+	f := bootConfig(t, 2, config)
+	f.ask(1, AppendEntries{Term: 1, Entries: testEntries(1, 1)})
+	reply := f.ask(1, AppendEntries{Term: 1, PrevLogIndex: 2, PrevLogTerm: 1, Entries: testEntries(3, 1)})
+	require.Equal(t, AppendEntriesReply{Term: 1, PrevLogIndex: 2, ConflictIndex: 2}, reply)
 }

@@ -249,7 +249,20 @@ func (s *Server) install(saved saving) {
 	}
 	// The journal must record where the log begins. Otherwise, if the snapshot is
 	// damaged later, nothing shows that there was one.
-	s.journal.promise(saved.leader, InstallSnapshotReply{
-		Term: s.term, LastIndex: saved.index, Received: saved.encoded.Len(), Installed: true,
+	s.sendWhenDurable(saved.leader, InstallSnapshotReply{
+		Term: s.currentTerm, LastIndex: saved.index, Received: saved.encoded.Len(), Installed: true,
 	})
+}
+
+// withoutCompacted returns the part of a message behind the entries that the follower has
+// compacted. Those are committed, so they always match (Leader Completeness).
+func (s *Server) withoutCompacted(m AppendEntries) AppendEntries {
+	if m.PrevLogIndex >= s.log.base {
+		return m
+	}
+	skipped := min(int(s.log.base-m.PrevLogIndex), len(m.Entries))
+	m.Entries = m.Entries[skipped:]
+	m.PrevLogIndex = s.log.base
+	m.PrevLogTerm = s.log.baseTerm
+	return m
 }

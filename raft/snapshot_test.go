@@ -118,7 +118,7 @@ func TestSnapshotIsSent(t *testing.T) {
 	f := snapshotLeader(t, 0, 5)
 	whole := f.snapshot.encoded.Whole()
 	f.receive(3, AppendEntriesReply{Term: 1, PrevLogIndex: 0, ConflictIndex: 1})
-	f.peer(3).next = 1 // as if it had rejected everything after that
+	f.peer(3).nextIndex = 1 // as if it had rejected everything after that
 	f.expire(HeartbeatTimer)
 	var got []byte
 	for len(got) < len(whole) {
@@ -143,7 +143,7 @@ func TestSnapshotIsSent(t *testing.T) {
 		require.NotEqual(t, node.ID(3), e.to, "no entries before the snapshot is installed")
 	}
 	f.receive(3, InstallSnapshotReply{Term: 1, LastIndex: 5, Received: len(whole), Installed: true})
-	require.Equal(t, Index(5), f.peer(3).match)
+	require.Equal(t, Index(5), f.peer(3).matchIndex)
 	sent := f.take()
 	require.Len(t, sent, 1)
 	require.Equal(t, Index(5), sent[0].message.(AppendEntries).PrevLogIndex)
@@ -152,7 +152,7 @@ func TestSnapshotIsSent(t *testing.T) {
 
 func TestLostPieceIsSentAgain(t *testing.T) {
 	f := snapshotLeader(t, 0, 5)
-	f.peer(3).next = 1
+	f.peer(3).nextIndex = 1
 	f.expire(HeartbeatTimer)
 	f.take()
 	toThird := func() node.Message {

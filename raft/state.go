@@ -48,7 +48,7 @@ type PeerState struct {
 func (s *Server) State() State {
 	c := s.configuration()
 	state := State{
-		Server: s.env.ID(), Role: s.role.String(), Term: s.term, VotedFor: s.votedFor, Leader: s.leader,
+		Server: s.env.ID(), Role: s.role.String(), Term: s.currentTerm, VotedFor: s.votedFor, Leader: s.leader,
 		FirstIndex: s.FirstIndex(), LastIndex: s.LastIndex(), LastTerm: s.log.lastTerm(), DurableIndex: s.journal.durable,
 		CommitIndex: s.commitIndex, LastApplied: s.lastApplied, SnapshotIndex: s.snapshot.index, Repairing: s.Repairing(),
 		Voters: slices.Clone(c.Voters), Old: slices.Clone(c.Old),
@@ -61,12 +61,12 @@ func (s *Server) State() State {
 		p := &s.peers[i]
 		doing := "replicate"
 		switch {
-		case p.sending.index > 0:
+		case p.getsSnapshot():
 			doing = "snapshot"
 		case p.probing:
 			doing = "probe"
 		}
-		state.Peers = append(state.Peers, PeerState{p.id, p.votes.any(), p.granted, p.match, p.next, doing})
+		state.Peers = append(state.Peers, PeerState{p.id, p.votes.any(), p.granted, p.matchIndex, p.nextIndex, doing})
 	}
 	return state
 }

@@ -15,7 +15,7 @@ var roles = [...]node.Role{
 // Status implements node.StatusReporter.
 func (s *Server) Status() node.Status {
 	status := node.Status{
-		Role: roles[s.role], RoleName: s.role.String(), Term: uint64(s.term), TermName: termName(s.term),
+		Role: roles[s.role], RoleName: s.role.String(), Term: uint64(s.currentTerm), TermName: termName(s.currentTerm),
 		First: uint64(s.FirstIndex()), Last: uint64(s.LastIndex()), Committed: uint64(s.commitIndex), Applied: uint64(s.lastApplied),
 	}
 	if c := s.Configuration(); !c.Joint() {
@@ -77,7 +77,7 @@ func (s *Server) TimerName(t node.Timer) string {
 	case SnapshotTimer:
 		return "snapshot timer"
 	case SolicitTimer:
-		return "candidate back-off timer"
+		return "vote request timer"
 	case ThriftyTimer:
 		return "thrifty timer"
 	}

@@ -18,22 +18,24 @@ type thrift struct {
 	waiting  bool  // ThriftyTimer is set
 }
 
+func (s *Server) resetThrift() { s.thrift = thrift{} }
+
 // chooseSpares is called when the leader has advanced the commit index.
 func (s *Server) chooseSpares() {
 	if s.config.ThriftyDelay == 0 {
 		return
 	}
 	for i := range s.peers {
-		s.peers[i].spare = s.peers[i].match < s.commitIndex
+		s.peers[i].spare = s.peers[i].matchIndex < s.commitIndex
 	}
 	if s.thrift.waiting {
 		s.env.SetTimer(ThriftyTimer, s.config.ThriftyDelay)
 	}
 }
 
-// holdBack is called before a spare follower is sent entries. It makes sure that the follower gets
-// the others later.
-func (s *Server) holdBack() {
+// holdBack returns the last entry that a spare follower gets now. It makes sure that the follower
+// gets the others later.
+func (s *Server) holdBack() Index {
 	switch last := s.sendable(); {
 	case last >= s.thrift.released+maxHeld:
 		s.thrift.released = last
@@ -41,6 +43,7 @@ func (s *Server) holdBack() {
 		s.thrift.waiting = true
 		s.env.SetTimer(ThriftyTimer, s.config.ThriftyDelay)
 	}
+	return s.thrift.released
 }
 
 // release sends the spare followers the entries that are held back.

@@ -39,7 +39,7 @@ func (f *fixture) entriesSent() map[node.ID]int {
 
 // acknowledge makes a follower acknowledge all that it was sent.
 func (f *fixture) acknowledge(id node.ID) {
-	f.receive(id, AppendEntriesReply{Term: f.term, Success: true, MatchIndex: f.peer(id).next - 1})
+	f.receive(id, AppendEntriesReply{Term: f.currentTerm, Success: true, MatchIndex: f.peer(id).nextIndex - 1})
 }
 
 func (f *fixture) waitThriftyDelay() {
@@ -112,13 +112,13 @@ func TestSpareFollowerReplacesTheLeadersSlowDisk(t *testing.T) {
 func TestThriftyTimerOfAnEarlierTerm(t *testing.T) {
 	f := thriftyLeader(t)
 	f.propose()
-	f.receive(2, AppendEntriesReply{Term: f.term + 1})
+	f.receive(2, AppendEntriesReply{Term: f.currentTerm + 1})
 	f.waitThriftyDelay()
 	require.Empty(t, f.entriesSent(), "a follower sends no entries")
 
 	f.elect()
 	for _, id := range []node.ID{2, 3} {
-		f.receive(id, AppendEntriesReply{Term: f.term, Success: true, MatchIndex: f.LastIndex()})
+		f.receive(id, AppendEntriesReply{Term: f.currentTerm, Success: true, MatchIndex: f.LastIndex()})
 	}
 	require.Equal(t, map[node.ID]int{2: 1}, f.propose())
 	f.waitThriftyDelay()
@@ -146,5 +146,5 @@ func TestTransferDoesntWaitForTheThriftyTimer(t *testing.T) {
 	f.propose()
 	f.receive(clientAddress, rsm.TransferLeadership{To: 3})
 	f.acknowledge(3)
-	require.Contains(t, f.take(), envelope{3, TimeoutNow{Term: f.term}})
+	require.Contains(t, f.take(), envelope{3, TimeoutNow{Term: f.currentTerm}})
 }

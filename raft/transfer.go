@@ -41,7 +41,7 @@ func (s *Server) receiveTransferLeadership(from node.ID, m rsm.TransferLeadershi
 		// repeated.
 		s.transfer.admin = from
 		if s.transfer.told {
-			s.env.Send(to, TimeoutNow{Term: s.term})
+			s.env.Send(to, TimeoutNow{Term: s.currentTerm})
 		}
 	default:
 		s.transfer.to, s.transfer.admin = to, from
@@ -56,7 +56,7 @@ func (s *Server) receiveTransferLeadership(from node.ID, m rsm.TransferLeadershi
 func (s *Server) fittest() node.ID {
 	best := peer{}
 	for _, p := range s.peers {
-		if p.votes.any() && (best.id == 0 || p.match > best.match) {
+		if p.votes.any() && (best.id == 0 || p.matchIndex > best.matchIndex) {
 			best = p
 		}
 	}
@@ -66,7 +66,7 @@ func (s *Server) fittest() node.ID {
 // checkTransfer tells the target to run for election once it has all entries.
 func (s *Server) checkTransfer() {
 	p := s.peer(s.transfer.to)
-	if p == nil || s.transfer.told || p.match < s.log.lastIndex() {
+	if p == nil || s.transfer.told || p.matchIndex < s.log.lastIndex() {
 		return
 	}
 	s.transfer.told = true
@@ -74,7 +74,12 @@ func (s *Server) checkTransfer() {
 	// arrives.
 	s.reads.noLease = true
 	s.env.Note(MarkTransfer)
-	s.env.Send(p.id, TimeoutNow{Term: s.term})
+	s.env.Send(p.id, TimeoutNow{Term: s.currentTerm})
+}
+
+// noteSuccessor records whether a candidate is the target of this leader's transfer.
+func (s *Server) noteSuccessor(candidate node.ID, m RequestVote) {
+	s.transfer.taken = s.transfer.told && m.Transfer && candidate == s.transfer.to
 }
 
 // abortTransfer accepts requests again.
@@ -105,7 +110,7 @@ func (s *Server) finishTransfer() {
 }
 
 func (s *Server) receiveTimeoutNow(_ node.ID, m TimeoutNow) {
-	if m.Term != s.term || s.role == Leader || !s.mayRunForElection() {
+	if m.Term != s.currentTerm || s.role == Leader || !s.mayRunForElection() {
 		return // from the leader of an earlier term, or this server may not become a candidate
 	}
 	s.startElection(true)

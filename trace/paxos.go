@@ -27,6 +27,9 @@ var Paxos = Protocol{
 	},
 	Cluster: func(members []node.ID, settings map[string]string) (Cluster, error) {
 		config := paxos.DefaultConfig(members)
+		// Saved traces deliver messages one by one, so each step must send the same ones in every release.
+		config.PromiseFirst = false
+		config.FastRetransmit = false
 		_, config.KeepLeader = settings["keepleader"]
 		_, config.AskFirst = settings["askfirst"]
 		_, config.CheckQuorum = settings["checkquorum"]
@@ -44,8 +47,8 @@ var Paxos = Protocol{
 		}
 		invariants := paxos.NewInvariants()
 		return Cluster{
-			Server:     func(env node.Env) node.Handler { return paxos.New(env, config, &commandList{}) },
-			Called:     func(id node.ID, h node.Handler) error { return invariants.Check(id, h.(*paxos.Server)) },
+			Server:     func(env node.Env) node.Handler { return newPaxosServer(env, config) },
+			Called:     func(id node.ID, h node.Handler) error { return invariants.Check(id, paxosServerOf(h)) },
 			Invariants: invariants.Invariants(),
 		}, config.Validate()
 	},
@@ -53,6 +56,7 @@ var Paxos = Protocol{
 	Timers: []TimerCommand{
 		{"timeout", paxos.LeaderTimer},
 		{"heartbeat", paxos.HeartbeatTimer},
+		{"check", paxos.QuorumTimer},
 	},
 	Log:      "entries=(1.1:A,-,2.3:B)",
 	WriteLog: writePaxosLog,

@@ -22,6 +22,7 @@ var Raft = Protocol{
 	},
 	Cluster: func(members []node.ID, settings map[string]string) (Cluster, error) {
 		config := raft.DefaultConfig(members)
+		config.SkipProbes = false // saved traces deliver these messages one by one
 		_, config.PreVote = settings["prevote"]
 		_, config.CheckQuorum = settings["checkquorum"]
 		config.Reads = map[string]raft.ReadMode{"index": raft.ReadIndex, "lease": raft.ReadLease}[settings["reads"]]

@@ -2,6 +2,7 @@ package paxos
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -53,7 +54,9 @@ func TestAnswersToATrial(t *testing.T) {
 	l.expire(LeaderTimer)
 	l.sent = nil
 	l.receive(2, Prepare{Ballot: b(3, 2), First: 1, Trial: true})
-	l.expect("2 Nack(3.2 promised 4.1)")
+	l.expect("2 Nack(3.2 promised 3.3)")
+	l.receive(2, Prepare{Ballot: b(3, 4), First: 1, Trial: true})
+	l.expect("2 Nack(3.4 promised 3.3)") // that round has begun
 	l.receive(2, Prepare{Ballot: b(3, 4), First: 1})
 	l.expect("2 Promise(3.4 chosen=0 accepted=[])")
 }
@@ -75,4 +78,29 @@ func TestTrialDeposesNoLeader(t *testing.T) {
 	l.receive(4, Nack{Ballot: b(1, 1), Promised: b(2, 4)})
 	_, leads = l.server.Leads()
 	require.False(t, leads, "a promise to another is a reason")
+}
+
+// A refused trial makes a server join the round, but not while it protects a leader.
+func TestRefusedTrial(t *testing.T) {
+	for setBack, want := range map[time.Duration]Ballot{0: b(2, 2), time.Second: b(1, 3)} {
+		l := bootAsking(t)
+		l.clock = time.Hour
+		l.receive(3, Heartbeat{Ballot: b(1, 3)})
+		l.expire(LeaderTimer)
+		l.clock -= setBack
+		l.receive(2, Nack{Ballot: b(2, 1), Promised: b(2, 2)})
+		require.Equal(t, want, l.server.Promised(), "the clock was set back by %v", setBack)
+	}
+}
+
+// After a restart, a former leader waits as long as any other server before it helps to elect one.
+func TestRestartedLeaderRefusesForATimeout(t *testing.T) {
+	l := boot(t, 1, 3)
+	l.lead(2)
+	l.restart()
+	l.receive(3, Prepare{Ballot: b(2, 3), First: 1, Trial: true})
+	l.expect("3 Nack(2.3 promised 1.1)")
+	l.clock += l.config.LeaderTimeoutMin
+	l.receive(3, Prepare{Ballot: b(2, 3), First: 1, Trial: true})
+	l.expect("3 Promise(2.3, trial)")
 }

@@ -47,8 +47,8 @@ func TestWhatBecomesOfATransfer(t *testing.T) {
 		"a third leads":    {func(l *lone) { l.receive(3, Heartbeat{Ballot: b(2, 3)}) }, "not leader leader=3"},
 		"the other leads":  {func(l *lone) { l.receive(2, Heartbeat{Ballot: b(2, 2)}) }, "ok leader=2"},
 		"its own quorum is gone": {func(l *lone) {
-			l.clock += l.config.LeaderTimeoutMax
-			l.expire(HeartbeatTimer)
+			l.expire(QuorumTimer)
+			l.expire(QuorumTimer)
 		}, "not leader leader=0"},
 		"nothing": {func(l *lone) { l.expire(TransferTimer) }, "refused leader=1): the other server did not take over within a leader timeout"},
 	} {

@@ -75,13 +75,26 @@ func (s *Server) offer(to node.ID) {
 	s.env.Send(to, HandOver{Ballot: s.ballot})
 }
 
+// offerAgain is called at each heartbeat.
+func (s *Server) offerAgain() {
+	switch {
+	case s.transfer.to != 0:
+		s.offer(s.transfer.to) // it ignores an offer until it has joined this ballot and knows that it is a member
+	case !s.isMember(s.env.ID()):
+		s.offer(s.fittest()) // this server was removed from the cluster
+	}
+}
+
 // receiveHandOver takes over from the leader of the promised ballot.
 func (s *Server) receiveHandOver(m HandOver) {
 	if m.Ballot != s.promised || s.role != follower {
 		return // that server is no longer the leader
 	}
 	s.handedOver = m.Ballot
-	s.prepare()
+	if s.mayRunForElection() {
+		s.env.Note(HandedOver)
+	}
+	s.startElection()
 }
 
 // finishTransfer is called when the leader becomes a follower. The transfer has

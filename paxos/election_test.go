@@ -94,46 +94,35 @@ func TestARetryIsNotProposedTwice(t *testing.T) {
 	l.expect("1001 " + ok(5, 5))
 }
 
-// No server waits for a leader that was removed from the cluster, whatever its
-// patience.
-func TestRemovedLeaderIsReplaced(t *testing.T) {
+// No server backs off for a proposer that was removed from the cluster.
+func TestRemovedProposerIsReplaced(t *testing.T) {
 	l := boot(t, 1, 3)
-	l.server.patience = 8
-	l.receive(3, Heartbeat{Ballot: b(2, 3), Chosen: 0})
+	for round := range uint64(4) {
+		l.receive(3, Prepare{Ballot: b(round+1, 3), First: 1})
+	}
 	require.GreaterOrEqual(t, l.timers[LeaderTimer], 8*l.config.LeaderTimeoutMin)
-	l.receive(3, Accept{Ballot: b(2, 3), First: 1, Requests: []rsm.Request{membershipRequest(1, []node.ID{1, 2})}})
-	l.receive(3, Accept{Ballot: b(2, 3), First: 2, Requests: make([]rsm.Request, l.config.Window)})
-	l.receive(3, Heartbeat{Ballot: b(2, 3), Chosen: Slot(l.config.Window)})
+	chosen := append([]rsm.Request{membershipRequest(1, []node.ID{1, 2})}, make([]rsm.Request, l.config.Window)...)
+	l.receive(2, CatchUp{First: 1, Requests: chosen, Chosen: Slot(len(chosen))})
 	require.LessOrEqual(t, l.timers[LeaderTimer], l.config.LeaderTimeoutMax)
 }
 
-// A server that has suspected its leader too soon waits longer. After it has heard from
-// a leader for a long time, its timeout is normal again.
-func TestPatience(t *testing.T) {
-	l := boot(t, 1, 3)
-	longest := l.config.LeaderTimeoutMax
-	waits := func() int { return max(1, l.server.patience) }
-	for ballot, patience := range []int{1, 2, 4, 8, 8} {
-		l.receive(2, Heartbeat{Ballot: b(uint64(ballot+1), 2)})
-		require.Equal(t, patience, waits())
-		require.GreaterOrEqual(t, l.timers[LeaderTimer], time.Duration(patience)*l.config.LeaderTimeoutMin)
-		require.LessOrEqual(t, l.timers[LeaderTimer], time.Duration(patience)*longest)
-		l.expire(LeaderTimer)
-		l.receive(2, Heartbeat{Ballot: b(uint64(ballot+1), 2)}) // the leader was alive
+// Proposers and acceptors wait twice as long after each attempt, until they hear from a leader.
+func TestBackoff(t *testing.T) {
+	waits := func(l *lone, factor time.Duration) {
+		t.Helper()
+		require.GreaterOrEqual(t, l.timers[LeaderTimer], factor*l.config.LeaderTimeoutMin)
+		require.LessOrEqual(t, l.timers[LeaderTimer], factor*l.config.LeaderTimeoutMax)
 	}
-	for since := l.server.heardSince; l.clock-since <= calmTimeouts*longest; l.receive(2, Heartbeat{Ballot: b(5, 2)}) {
-		require.Equal(t, 8, waits())
-		l.clock += longest
+	proposer, acceptor := boot(t, 1, 3), boot(t, 2, 3)
+	for _, factor := range []time.Duration{1, 2, 4, 8, 8} {
+		proposer.expire(LeaderTimer)
+		waits(proposer, factor)
+		acceptor.receive(1, Prepare{Ballot: proposer.server.ballot, First: 1})
+		waits(acceptor, factor)
 	}
-	require.Equal(t, 1, waits())
-
-	l = boot(t, 1, 3)
-	for _, patience := range []int{2, 4} { // it is the leader, but gets no answers
-		l.lead(2)
-		l.clock += time.Duration(waits()) * longest
-		l.expire(HeartbeatTimer)
-		require.Equal(t, follower, l.server.role)
-		require.Equal(t, patience, waits())
+	for _, l := range []*lone{proposer, acceptor} {
+		l.receive(3, Heartbeat{Ballot: b(9, 3)})
+		waits(l, 1)
 	}
 }
 

@@ -1,0 +1,75 @@
+package raft
+
+import "quorumlab/node"
+
+// Log replication (§5.3), as a follower sees it. The leader's side is in replication.go.
+
+// receiveAppendEntries is the receiver implementation of AppendEntries (Figure 2).
+func (s *Server) receiveAppendEntries(from node.ID, m AppendEntries) {
+	s.observeTerm(m.Term, from)
+
+	// 1. Reply false if term < currentTerm (§5.1).
+	if m.Term < s.currentTerm {
+		s.sendWhenDurable(from, AppendEntriesReply{Term: s.currentTerm, PrevLogIndex: m.PrevLogIndex})
+		return
+	}
+	buffered := s.bufferIfEarly(from, m) // early.go
+	s.follow(from)
+	if buffered {
+		return
+	}
+	reply := AppendEntriesReply{Term: s.currentTerm, PrevLogIndex: m.PrevLogIndex, Round: m.Round}
+	lastNewEntry := m.PrevLogIndex + Index(len(m.Entries))
+	m = s.withoutCompacted(m) // snapshot.go
+
+	// 2. Reply false if the log has no entry at prevLogIndex whose term matches prevLogTerm (§5.3).
+	if !s.log.matches(m.PrevLogIndex, m.PrevLogTerm) {
+		reply.ConflictIndex = s.log.conflictIndex(m.PrevLogIndex)
+		reply.Lost = s.Repairing()
+		s.sendWhenDurable(from, reply)
+		return
+	}
+
+	// 3. and 4. Delete conflicting entries, and append the new ones.
+	s.mergeEntries(m.PrevLogIndex+1, m.Entries)
+
+	// 5. Raise commitIndex to min(leaderCommit, index of last new entry). Beyond that entry, the
+	// log may differ from the leader's.
+	s.commit(min(m.LeaderCommit, lastNewEntry))
+	s.checkRepaired() // repair.go
+
+	reply.Success = true
+	reply.MatchIndex = lastNewEntry
+	s.sendWhenDurable(from, reply)
+}
+
+// mergeEntries makes the log hold the leader's entries, which begin at index first.
+func (s *Server) mergeEntries(first Index, entries []Entry) {
+	// Entries that the log has already are no conflict. A message that arrives late must not
+	// remove later ones.
+	for len(entries) > 0 && s.log.matches(first, entries[0].Term) {
+		first++
+		entries = entries[1:]
+	}
+	if len(entries) == 0 {
+		return
+	}
+
+	// 3. If an existing entry conflicts with a new one, delete it and all that follow it (§5.3).
+	if first <= s.log.lastIndex() {
+		s.assertUncommitted(first, entries[0])
+		s.env.Note(MarkTruncation)
+		s.log.truncate(first)
+		s.rollBackConfigurations(first) // configuration.go
+	}
+
+	// 4. Append any new entries not already in the log.
+	s.appendToLog(first, entries)
+}
+
+// appendToLog appends entries at index first, in memory and in the journal.
+func (s *Server) appendToLog(first Index, entries []Entry) {
+	s.log.append(entries...)
+	s.journal.saveEntries(first, entries)
+	s.adoptConfigurations(first, entries) // configuration.go
+}

@@ -1,0 +1,61 @@
+package trace
+
+import (
+	"time"
+
+	"quorumlab/node"
+	"quorumlab/paxos"
+)
+
+// checkedAtHeartbeats is a server of Paxos whose quorum timer needs no command. Traces from before
+// release 0.6 have none, and expect a leader without a quorum to step down at a certain heartbeat.
+// This type lets the timer fire there.
+type checkedAtHeartbeats struct {
+	*paxos.Server
+	limit    time.Duration // of the time since the last heartbeat that a quorum has answered
+	maxLimit time.Duration
+}
+
+func newPaxosServer(env node.Env, config paxos.Config) node.Handler {
+	server := paxos.New(env, config, &commandList{})
+	if !config.CheckQuorum {
+		return server
+	}
+	limit := config.LeaderTimeoutMax
+	return &checkedAtHeartbeats{server, limit, limit * time.Duration(config.MaxPatience)}
+}
+
+func paxosServerOf(h node.Handler) *paxos.Server {
+	if checked, ok := h.(*checkedAtHeartbeats); ok {
+		return checked.Server
+	}
+	return h.(*paxos.Server)
+}
+
+// Timeout implements node.Handler.
+func (s *checkedAtHeartbeats) Timeout(t node.Timer) {
+	if t != paxos.HeartbeatTimer || s.State().Unconfirmed <= s.limit {
+		s.Server.Timeout(t)
+		return
+	}
+	for s.Status().Role == node.LeaderRole { // the first check may still count older answers
+		s.Server.Timeout(paxos.QuorumTimer)
+	}
+	s.doubleLimit()
+}
+
+// Receive implements node.Handler. The limit also doubles if the server hears from the leader that
+// it was about to replace.
+func (s *checkedAtHeartbeats) Receive(from node.ID, m node.Message) {
+	before := s.Status()
+	s.Server.Receive(from, m)
+	after := s.Status()
+	switch m.(type) {
+	case paxos.Accept, paxos.Heartbeat:
+		if before.Role == node.CandidateRole && after.Role == node.FollowerRole && after.Term == before.Term {
+			s.doubleLimit()
+		}
+	}
+}
+
+func (s *checkedAtHeartbeats) doubleLimit() { s.limit = min(2*s.limit, s.maxLimit) }
