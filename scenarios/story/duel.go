@@ -9,7 +9,7 @@ var duel = Story{
 	Read: []string{
 		"Lamport, Paxos Made Simple, 2001, §2.4",
 		"Fischer, Lynch & Paterson, Impossibility of Distributed Consensus with One Faulty Process, JACM 1985",
-		"paxos/synod/testdata/duel.golden: the duel, message by message; paxos/detector.go: which server tries, and when",
+		"paxos/synod/testdata/duel.golden: the duel, message by message; paxos/election.go: which server tries, and when",
 	},
 	Question: `Raft's candidates can duel too. What is that called, and what ends it?`,
 	Steps:    []string{"duel"},

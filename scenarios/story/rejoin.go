@@ -17,7 +17,7 @@ var rejoin = Story{
 	Why:     `Terms show servers that they are out of date, so they must follow a higher one. But a server that can't win shouldn't raise the term. PreVote asks before it acts. Our Paxos gets the same effect in another way: a server promises its own ballot last. While it is cut off, it promises nothing, so it can follow the leader again when it returns.`,
 	Read: []string{
 		"Ongaro, Consensus: Bridging Theory and Practice, Stanford 2014, §9.6",
-		"raft/prevote.go; paxos/detector.go; raft/testdata/traces/prevote-rejoin: message by message",
+		"raft/prevote.go; paxos/prevote.go; raft/testdata/traces/prevote-rejoin: message by message",
 		"quorumlab experiment partial-connectivity: the case rejoin, by election rule",
 	},
 	Question: `With CheckQuorum, servers ignore candidates while they hear from a leader, even without PreVote. What happens then to the server that returns?`,

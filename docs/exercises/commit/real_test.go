@@ -20,9 +20,9 @@ func inTheRealRaft() (string, error) {
 	}
 	text := string(source)
 	for _, change := range [][2]string{
-		{`import "quorumlab/node"`, "import (\n\t\"quorumlab/docs/exercises/commit\"\n\t\"quorumlab/node\"\n)"},
-		{`index := Index(s.reached(uint64(s.journal.durable), func(p *peer) uint64 { return uint64(p.match) }))`, `index := s.exercise()`},
-		{` || s.log.term(index) != s.term {`, ` {`},
+		{"package raft\n", "package raft\n\nimport \"quorumlab/docs/exercises/commit\"\n"},
+		{`n := s.majorityMatchIndex()`, `n := s.exercise()`},
+		{` || s.log.term(n) != s.currentTerm {`, ` {`},
 	} {
 		if strings.Count(text, change[0]) != 1 {
 			return "", fmt.Errorf("raft/commit.go has changed: it no longer contains %q", change[0])
@@ -40,7 +40,7 @@ func (s *Server) exercise() Index {
 
 func (s *Server) exerciseIn(in func(m member) bool) Index {
 	l := commit.Leader{
-		Term: uint64(s.term), Commit: uint64(s.commitIndex), Last: uint64(s.log.lastIndex()),
+		Term: uint64(s.currentTerm), Commit: uint64(s.commitIndex), Last: uint64(s.log.lastIndex()),
 		TermOf: func(index uint64) uint64 { return uint64(s.log.term(Index(index))) },
 	}
 	if in(s.votes) {
@@ -48,7 +48,7 @@ func (s *Server) exerciseIn(in func(m member) bool) Index {
 	}
 	for i := range s.peers {
 		if p := &s.peers[i]; in(p.votes) {
-			l.Match = append(l.Match, uint64(p.match))
+			l.Match = append(l.Match, uint64(p.matchIndex))
 		}
 	}
 	for next := commit.Index(l); next > l.Commit; next = commit.Index(l) {
