@@ -112,6 +112,7 @@ import "embed"
 //go:embed internal/worlds/hosts/[^.]*.go
 //go:embed internal/worlds/picture/[^.]*.go
 //go:embed lab/[^.]*.go
+//go:embed lab/internal/assigned/[^.]*.go
 //go:embed lab/internal/insyncload/[^.]*.go
 //go:embed lab/internal/kafkaload/[^.]*.go
 //go:embed lab/internal/mqttload/[^.]*.go

@@ -21,10 +21,10 @@ func (s Summary) evidence() evidence.Evidence {
 
 // checkedForBites returns the result without a verdict if it doesn't satisfy the user's Bites.
 func (r *Result) checkedForBites(s Scenario) *Result {
-	if r.Verdict != linearizability.VerdictOK || !s.hasOwnBites() {
+	if r.Verdict != linearizability.VerdictOK || s.ownBites() == nil {
 		return r
 	}
-	if err := s.Bites(r); err != nil {
+	if err := r.bites(); err != nil {
 		r.Verdict = linearizability.VerdictUnknown
 		r.Err = fmt.Errorf("the run does not test what the scenario is for: %w", err)
 	}

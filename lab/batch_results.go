@@ -45,8 +45,12 @@ func headOf(s Scenario, p Protocol, program string) (resultsHead, error) {
 		}
 	}
 	schedule := ""
-	if s.schedule != nil {
-		schedule = fmt.Sprintf("%x", sha256.Sum256(s.schedule))
+	if listed := s.edits.faults; listed != nil && listed.file != "" {
+		text, err := json.Marshal(listed.schedule)
+		if err != nil {
+			return resultsHead{}, err
+		}
+		schedule = fmt.Sprintf("%x", sha256.Sum256(text))
 	}
 	return resultsHead{
 		Format: resultsFormat, Version: resultsVersion, Scenario: s.Name, Protocol: p.Name,

@@ -233,7 +233,8 @@ func (all *failureKinds) add(s Summary) {
 // schedules in advance.
 func runInBatch(s Scenario, p Protocol, seed uint64) *Result {
 	if err := s.Check(seed); err != nil {
-		return &Result{Scenario: s.drawnFor(seed), Protocol: p, Seed: seed, Verdict: linearizability.VerdictUnknown, Err: err}
+		planned, _ := resolve(s, p, seed)
+		return planned.refused(err)
 	}
 	g := s.guard
 	if g == nil {

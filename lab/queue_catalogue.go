@@ -43,7 +43,7 @@ func queueBase(name, title, story string) Scenario {
 		Faults:   func(*rand.Rand, int) sim.Schedule { return nil },
 		Bites:    func(*Result) error { return nil },
 
-		builtInClients: true,
+		traits: traits{builtInClients: true},
 	}
 }
 

@@ -57,7 +57,6 @@ func (q Queues) Scenario(clients ...QueueClient) Scenario {
 		Servers: 3, World: localNetwork(), Duration: 10 * time.Second, Protocols: []Protocol{Raft, Paxos}, Seeds: 20,
 		Settings: Settings{EqualTerms: true, CandidateBackoff: true},
 		Faults:   func(*rand.Rand, int) sim.Schedule { return nil },
-		Bites:    alwaysBites,
 	}
 	m := Messaging{Declarations: q.declarations(), Push: true, Drain: overloadedDrain + 2*q.longestLease(), HashEvery: 100}
 	for i, client := range append(slices.Clip(clients), q.deadLetterConsumers(clients)...) {
@@ -70,7 +69,7 @@ func (q Queues) Scenario(clients ...QueueClient) Scenario {
 	}
 	s.Workload = m.Workload()
 	s.invalid = cmp.Or(s.invalid, q.validate(), q.validateForScenario())
-	if s.invalid == nil && !s.hasWorkQueue() {
+	if s.invalid == nil && !s.draft(0).hasWorkQueue() {
 		s.invalid = errors.New("the scenario of the Queues needs a Producer and a Consumer")
 	}
 	return s

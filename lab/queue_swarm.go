@@ -68,7 +68,7 @@ type QueueSwarm struct {
 	Member      Length  `json:"memberTimeout"` // how long a group member may be silent
 	CommitFirst bool    `json:"commitFirst"`
 
-	// Push is that of [Messaging]. No seed draws it, so it has to be set.
+	// Push is that of [Messaging].
 	Push bool `json:"push"`
 
 	HashEvery    uint64 `json:"hashEvery"`
@@ -172,6 +172,12 @@ func (c QueueSwarm) withOtherFaults() any { return c }
 
 // DrawQueueSwarm draws a configuration from a seed. Each field has its own random numbers.
 func DrawQueueSwarm(seed uint64) QueueSwarm {
+	c := drawQueueFields(seed)
+	c.drawOptions(seed, nil)
+	return c
+}
+
+func drawQueueFields(seed uint64) QueueSwarm {
 	draw := func(field string) *rand.Rand { return stream(seed, "queue-swarm "+field) }
 	const ms = time.Millisecond
 	c := QueueSwarm{Swarm: drawSwarm(seed)} // without a profile: profiles test the protocol

@@ -10,43 +10,48 @@ import (
 )
 
 func queueSwarm() Scenario {
-	s, err := QueueSwarmScenario(nil)
-	if err != nil {
-		panic(err) // without set fields there is no error
-	}
-	return s
+	return named(Scenario{
+		Name:  queueSwarmName,
+		Title: "A message queue with random faults, queues and clients",
+		Story: `The seed chooses the faults and how often they happen, as in swarm. It also chooses the queues with their delivery contracts, leases, limits and dead letters, the logs with their consumer groups, and the exchanges. Clients crash, are cut off or are paused for longer than their leases. They return, postpone, reject and forget messages, and extend leases. Queues are purged, deleted and declared again, and bindings are removed. Gateways take locks and messages, and expire. Then a quorum is healed, and clients must receive every confirmed message that is left.`,
+	}.withKind(swarmKind{draw: drawQueueRun}))
 }
 
 // QueueSwarmScenario is the scenario queue-swarm: random faults for a message queue and its
 // clients. The typed fields and settings replace drawn values.
 func QueueSwarmScenario(typed map[string]string) (Scenario, error) {
+	return queueSwarm().With(settingsOf(typed)...)
+}
+
+func drawQueueRun(seed uint64, typed fieldValues, version1 bool) (Scenario, error) {
 	set, err := fieldsFor(&QueueSwarm{}, typed, queueAliases)
 	if err != nil {
 		return Scenario{}, err
 	}
-	override := func(c *QueueSwarm, seed uint64) error {
-		for _, field := range sortedKeys(set) {
-			if err := c.Set(field, set[field]); err != nil {
-				return err
-			}
+	c := drawQueueFields(seed)
+	for _, field := range sortedKeys(set) {
+		if err := c.Set(field, set[field]); err != nil {
+			return Scenario{}, err
 		}
-		c.off = keepOff(c, set)
-		c.Swarm.resolveConflicts(set)
-		c.resolveConflicts(seed, set)
-		return c.Validate()
 	}
-	return withSetFields(typed, QueueSwarmScenario, Scenario{
-		Name:  queueSwarmName,
-		Title: "A message queue with random faults, queues and clients",
-		Story: `The seed chooses the faults and how often they happen, as in swarm. It also chooses the queues with their delivery contracts, leases, limits and dead letters, the logs with their consumer groups, and the exchanges. Clients crash, are cut off or are paused for longer than their leases. They return, postpone, reject and forget messages, and extend leases. Queues are purged, deleted and declared again, and bindings are removed. Gateways take locks and messages, and expire. Then a quorum is healed, and clients must receive every confirmed message that is left.`,
-		Vary: func(seed uint64) Scenario {
-			c := DrawQueueSwarm(seed)
-			if err := override(&c, seed); err != nil {
-				return Scenario{invalid: err}
-			}
-			return c.scenario(seed)
-		},
-	})
+	c.off = keepOff(&c, set)
+	c.Swarm.resolveConflicts(set)
+	c.resolveConflicts(seed, set)
+	if err := c.Validate(); err != nil {
+		return Scenario{}, err
+	}
+	if !version1 {
+		c.drawOptions(seed, set)
+	}
+	return c.scenario(seed), nil
+}
+
+// drawOptions is that of Swarm, with the options of the clients.
+func (c *QueueSwarm) drawOptions(seed uint64, set fieldValues) {
+	c.Swarm.drawOptions(seed, set)
+	if _, fixed := set["push"]; !fixed {
+		c.Push = pick(stream(seed, "queue-swarm push"), false, false, true)
+	}
 }
 
 // scenario returns the scenario of a configuration.

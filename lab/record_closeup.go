@@ -79,6 +79,10 @@ type EntryChange struct {
 func Record(s Scenario, p Protocol, seed uint64) (*Result, *CloseUp) {
 	t := NewTape(s, p, seed)
 	t.Record(math.MaxInt64, math.MaxInt)
+	if failed := t.longer; failed != nil {
+		t = newTape(&failed.plan)
+		t.Record(math.MaxInt64, math.MaxInt)
+	}
 	return t.Result(), t.CloseUp
 }
 

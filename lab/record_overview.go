@@ -40,12 +40,19 @@ const overviewSamples = 240
 
 // RunWithOverview is [Run] and [Result.Overview] in one run.
 func RunWithOverview(s Scenario, p Protocol, seed uint64) (*Result, *Overview) {
-	e := setUp(s, p, seed)
-	o := newOverview(e.scenario, e.scenario.length())
+	planned, err := resolve(s, p, seed)
+	o := newOverview(planned.scenario, planned.length())
+	if err != nil {
+		return planned.refused(err), o
+	}
+	e := planned.setUp()
 	e.observe(o, &machineTap{})
-	r := e.runAndCheck()
-	o.end(r.Length)
-	return r, o
+	seen := e.judge(e.run())
+	o.end(seen.Length)
+	if r := e.examine(seen).withRecovery(); r != seen {
+		return r, r.Overview()
+	}
+	return seen, o
 }
 
 // Overview repeats the run and records its overview.

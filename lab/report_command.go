@@ -17,6 +17,9 @@ func (r *Result) Command() string {
 	if r.Scenario.command != "" {
 		return r.Scenario.command
 	}
+	if r.Scenario.edits.version1 && r.Link() != "" { // the command run has other defaults
+		return r.PlayCommand()
+	}
 	return runCommand(r.Scenario, r.Protocol, "--seed", strconv.FormatUint(r.Seed, 10))
 }
 
@@ -30,7 +33,7 @@ func runCommand(s Scenario, p Protocol, arguments ...string) string {
 	return shell.Quorumlab(append([]string{"run", s.Name, "--protocol", p.Name}, arguments...)...) + s.Flags
 }
 
-// Link returns the link with which the player opens this run, such as leader-crash/raft/7. It is empty
+// Link returns the link with which the player opens this run, such as leader-crash/raft/7?v=2. It is empty
 // if no link expresses the run, because its protocol, its settings or its clients are not the built-in
 // ones, because it lacks faults of its scenario, or because this program has a planted bug.
 func (r *Result) Link() string {
@@ -39,36 +42,45 @@ func (r *Result) Link() string {
 	if err != nil || unknown != nil || p.Title != r.Protocol.Title || r.Scenario.outsideOnly != s.outsideOnly || r.Scenario.only != "" || r.Scenario.control != nil {
 		return ""
 	}
-	link := fmt.Sprintf("%s/%s/%d", s.Name, p.Name, r.Seed)
-	separator := "?"
-	set := slices.DeleteFunc(slices.Clone(r.Scenario.set), func(setting string) bool { return setting == ownTerms })
-	if len(set) > 0 {
-		if s, err = s.With(s.savedSettings(set)...); err != nil {
-			return ""
-		}
-		link += "?set=" + strings.Join(set, ";")
-		separator = "&"
+	var parameters []string
+	set := r.plan.set
+	if r.plan.version1 {
+		s = s.ForOldLink()
+		set = slices.DeleteFunc(slices.Clone(set), func(setting string) bool { return setting == "terms=own" })
+	} else {
+		parameters = append(parameters, "v=2")
 	}
-	usual := s.drawnFor(r.Seed).limitedTo(p)
-	own := p.withOwnMessages(usual.faultsOf(r.Seed), r.Seed)
+	if len(set) > 0 {
+		parameters = append(parameters, "set="+strings.Join(set, ";"))
+	}
+	if s, err = s.With(set...); err != nil {
+		return ""
+	}
+	usual, own := linkedRun(s, p, r.Seed)
 	if len(r.Faults) > len(own) && slices.Equal(texts(own), texts(r.Faults[:len(own)])) {
 		added := slices.DeleteFunc(slices.Clone(r.Faults[len(own):]), func(f sim.Fault) bool { return sim.TraitsOf(f).Marker })
 		if s, err = s.WithMoreFaults(r.Seed, added); err != nil {
 			return ""
 		}
-		usual, own = s.limitedTo(p), p.withOwnMessages(s.faultsOf(r.Seed), r.Seed)
-		link += separator + "faults=" + LinkFaults(added)
+		usual, own = linkedRun(s, p, r.Seed)
+		parameters = append(parameters, "faults="+LinkFaults(added))
 	}
-	if !slices.Equal(texts(own), texts(r.Faults)) || !reflect.DeepEqual(linkedParts(usual), linkedParts(r.Scenario)) {
+	if !slices.Equal(texts(own), texts(r.Faults)) || !reflect.DeepEqual(linkedParts(usual), linkedParts(&r.plan)) {
 		return ""
 	}
-	return link
+	return strings.TrimSuffix(fmt.Sprintf("%s/%s/%d?%s", s.Name, p.Name, r.Seed, strings.Join(parameters, "&")), "?")
 }
 
-// linkedParts returns the parts of a scenario that a link determines, without the faults.
-func linkedParts(s Scenario) []any {
+// linkedRun returns the plan and the faults of the run that a link would open.
+func linkedRun(s Scenario, p Protocol, seed uint64) (*plan, sim.Schedule) {
+	planned, _ := resolve(s, p, seed) // an invalid plan differs from that of any run
+	return planned, p.withOwnMessages(planned.schedule, seed)
+}
+
+// linkedParts returns the parts of a plan that a link determines, without the faults.
+func linkedParts(s *plan) []any {
 	config, _ := json.Marshal(s.Config) // without what the user has switched off, which shows in the faults
-	return []any{s.Servers, s.Spares, s.World, s.Clients, s.Settings, s.Duration, s.Changes, s.readsAtEnd, config}
+	return []any{s.Servers, s.Spares, s.World, s.Clients, s.Roam, s.times, s.Settings, s.Duration, s.Transfers, s.Changes, s.readsAtEnd, config}
 }
 
 // PlayCommand is the command line that opens this run in the player, or nothing, see Link.

@@ -115,7 +115,7 @@ const (
 // overload repeats a run in which service didn't resume, and lists the servers that had more to do
 // than they could when service was due. The protocol may be correct, but wasteful.
 func (r *Result) overload() string {
-	from, due := r.Scenario.serviceDue(r.Faults)
+	from, due := r.plan.serviceDue(r.Faults)
 	if r.Failure.Judge != Live || r.repeat != nil || !due {
 		return ""
 	}
@@ -124,8 +124,7 @@ func (r *Result) overload() string {
 		at    time.Duration
 	}
 	syncs, events := make([]peak, r.Scenario.Servers), make([]peak, r.Scenario.Servers)
-	s, p := r.unchecked()
-	e := setUp(s, p, r.Seed)
+	e := r.unchecked().setUp()
 	e.world.Observe(sim.ObserverFunc(func(event *sim.Event) {
 		if event.At < from || event.Machine < 1 || int(event.Machine) > len(syncs) {
 			return

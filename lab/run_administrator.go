@@ -23,6 +23,7 @@ type administrator struct {
 
 // adminRequest is a message that is repeated until a time.
 type adminRequest struct {
+	fault   sim.Fault
 	message node.Message
 	until   time.Duration
 }
@@ -39,19 +40,19 @@ func (a *administrator) Observe(event *sim.Event) {
 	switch t := sim.TraitsOf(f); {
 	case t.Successor != "":
 		for _, to := range w.Targets(f, t.Successor) {
-			a.ask(transferRequest, rsm.TransferLeadership{To: to})
+			a.ask(f, transferRequest, rsm.TransferLeadership{To: to})
 		}
 	case t.Members != "":
 		members, _ := t.Members.Machines()
-		a.ask(changeRequest, rsm.ChangeMembership{ID: a.e.nextChange(), Servers: members})
+		a.ask(f, changeRequest, rsm.ChangeMembership{ID: a.e.nextChange(), Servers: members})
 	}
 }
 
 // ask begins to send a request. The first one adds the machine, so that the run is the same until
 // then as without requests.
-func (a *administrator) ask(kind node.Timer, message node.Message) {
+func (a *administrator) ask(f sim.Fault, kind node.Timer, message node.Message) {
 	w, first := a.e.world, a.requests[transferRequest].until == 0 && a.requests[changeRequest].until == 0
-	a.requests[kind] = adminRequest{message, w.Now() + requestTime}
+	a.requests[kind] = adminRequest{f, message, w.Now() + requestTime}
 	switch {
 	case first:
 		w.AddClient(func(env node.Env) node.Handler {
@@ -74,7 +75,7 @@ func (a *administrator) Timeout(kind node.Timer) {
 	if a.e.world.Now() >= a.requests[kind].until {
 		return
 	}
-	for _, id := range identifiers(a.e.scenario.Servers + a.e.scenario.Spares) {
+	for _, id := range identifiers(a.e.plan.Servers + a.e.plan.Spares) {
 		a.env.Send(id, a.requests[kind].message)
 	}
 	a.env.SetTimer(kind, requestInterval)
@@ -87,9 +88,17 @@ func (a *administrator) Receive(_ node.ID, m node.Message) {
 	switch {
 	case !ok || reply.Status == rsm.NotLeader:
 	case reply.ID == 0:
-		a.requests[transferRequest].until = a.e.world.Now()
+		a.finish(transferRequest, reply)
 	case reply.ID == change.ID && reply.Status == rsm.OK:
-		a.requests[changeRequest].until = a.e.world.Now()
+		a.finish(changeRequest, reply)
+	}
+}
+
+// finish stops repeating a request.
+func (a *administrator) finish(kind node.Timer, reply rsm.AdminReply) {
+	a.requests[kind].until = a.e.world.Now()
+	if log := &a.e.requests; reply.Status == rsm.OK {
+		log.granted = append(log.granted, a.requests[kind].fault)
 	}
 }
 

@@ -20,7 +20,7 @@ import (
 
 // lightlyLoaded is a scenario of three servers with few operations.
 func lightlyLoaded(faults ...sim.Fault) Scenario {
-	return Scenario{Name: "light", Clients: []Load{{Sessions: 1, Think: 100 * time.Millisecond}}, Duration: time.Second}.runnable().WithFaults(faults)
+	return Scenario{Name: "light", Clients: []Load{{Sessions: 1, Think: 100 * time.Millisecond}}, Duration: time.Second}.WithDefaults().WithFaults(faults)
 }
 
 func parsed(t *testing.T, texts ...string) (faults sim.Schedule) {
@@ -139,7 +139,7 @@ func TestHealOfNewMembers(t *testing.T) {
 		faults := parsed(t, "membership,at=500ms,members=S1+S4+S5", "crash,start=1.5s,target=all", "heal,at=2s,target=clients+"+heal)
 		r := Run(lightlyLoaded(faults...), Paxos, 1)
 		assert.Equal(t, linearizability.VerdictOK, r.Verdict, "%s: %s", heal, r.Violation)
-		_, judged := r.Scenario.serviceDue(faults)
+		_, judged := r.plan.serviceDue(faults)
 		assert.Equal(t, due, judged, heal)
 	}
 	assert.False(t, healsNewMembers(parsed(t, "membership,at=1s,members=S1+S4", "wipe,start=2s,target=S4", "heal,at=3s,target=all")))

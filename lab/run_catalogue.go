@@ -222,8 +222,9 @@ func Playground() Scenario {
 	}
 	s.Clients = []Load{{Rate: 1e-6}} // its next request is due in weeks, but an early expiry of its timer sends it
 	s.Faults = func(*rand.Rand, int) sim.Schedule { return nil }
-	s.Duration, s.stopsEarly = 10*time.Second, true
-	return s
+	s.Duration = 10 * time.Second
+	s.interactive = true
+	return named(s)
 }
 
 // Sandbox is the first screen of the player. It is like [Playground], but with the protocols as their papers
@@ -231,7 +232,7 @@ func Playground() Scenario {
 func Sandbox() Scenario {
 	s := Playground()
 	s.Name, s.Title = "sandbox", "Five servers, and you decide what happens"
-	s.Story = `The protocol is that of the paper, without PreVote, CheckQuorum, batching or pipelining. The client sends only your requests.`
+	s.Story = `The protocol is that of the paper, without PreVote, CheckQuorum or pipelining. The client sends only your requests.`
 	s.Settings = Settings{NoPreVote: true, NoCheckQuorum: true, Plain: true}
 	s.World = sim.Config{
 		Network: sim.Network{Latency: sim.Uniform(10*time.Millisecond, 14*time.Millisecond)},
@@ -243,7 +244,7 @@ func Sandbox() Scenario {
 		}
 	}
 	s.Duration = 20 * time.Second
-	return s
+	return named(s)
 }
 
 func writeOf(key string, number int) Invocation {
@@ -287,3 +288,6 @@ func sandboxWithReads() Scenario {
 	}
 	return s
 }
+
+// alwaysBites is the Bites of a named scenario that every run exercises.
+func alwaysBites(*Result) error { return nil }

@@ -18,8 +18,8 @@ type channelDriver interface {
 
 // withChannels returns the servers of a protocol. If the clients want channels, their state machines have them.
 func (e *simulation) withChannels(p Protocol, members []node.ID, machine func() rsm.StateMachine) node.Factory {
-	s := e.scenario
-	offer := channel.Offer{EqualTerms: s.Settings.EqualTerms, BuiltIn: s.builtInClients, Heartbeat: s.clientHeartbeat()}
+	s := e.plan
+	offer := channel.Offer{Push: !s.Settings.Polling, FixedClients: s.fixedClients, BuiltIn: s.builtInClients, Heartbeat: s.clientHeartbeat()}
 	driver, ok := e.pluggedIn().(channelDriver)
 	if !ok || !driver.OfferChannels(offer) {
 		return p.Server(members, machine, s.Settings)
@@ -43,9 +43,9 @@ func (e *simulation) withChannels(p Protocol, members []node.ID, machine func() 
 }
 
 // clientHeartbeat is the time after which an idle consumer makes sure that it has missed nothing.
-func (s *Scenario) clientHeartbeat() time.Duration {
+func (s *plan) clientHeartbeat() time.Duration {
 	election, _ := s.Settings.timeouts()
-	return max(election, 3*s.clientTimes().try/2)
+	return max(election, 3*s.times.try/2)
 }
 
 func withoutComparison(m rsm.StateMachine) rsm.StateMachine {

@@ -21,10 +21,10 @@ const porcupineInterval = 25
 
 // checker returns the checker for the history of a run.
 func (r *Result) checker() linearizability.Checker {
-	switch s := r.Scenario; {
+	switch s := r.plan; {
 	case s.checker != "":
 		return s.checker
-	case s.isSwarm(r.Protocol) && len(s.listedFaults) == 0 && r.Seed%porcupineInterval != 1:
+	case s.isSwarm && len(s.listedFaults) == 0 && r.Seed%porcupineInterval != 1:
 		return linearizability.CheckerFast
 	}
 	return linearizability.CheckerBoth
@@ -59,12 +59,12 @@ type queueDriver interface {
 func (d plugIn) findings(r *Result, end workload.End) workload.Findings {
 	queue, ok := d.Driver.(queueDriver)
 	if !ok {
-		if r.Scenario.asksPorcupine() {
+		if r.plan.asksPorcupine() {
 			r.checks.AddNote("The choice of a checker had no effect, because this workload has its own checks.")
 		}
 		return d.Check(end)
 	}
-	ordersLeases := !r.Scenario.isSwarm(r.Protocol) || r.Scenario.asksPorcupine()
+	ordersLeases := !r.plan.isSwarm || r.plan.asksPorcupine()
 	queue.ChooseCheckers(r.checker(), ordersLeases)
 	found := d.Check(end)
 	seen, judged := queue.Judged()
@@ -76,7 +76,7 @@ func (d plugIn) findings(r *Result, end workload.End) workload.Findings {
 }
 
 // asksPorcupine reports whether the user has chosen a checker that includes Porcupine.
-func (s Scenario) asksPorcupine() bool {
+func (s *plan) asksPorcupine() bool {
 	return s.checker != "" && s.checker != linearizability.CheckerFast
 }
 

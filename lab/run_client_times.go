@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/assigned"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
@@ -19,11 +20,35 @@ type clientTimes struct {
 	adapts   bool          // try grows while all answers are slow
 }
 
-// clientTimes returns the times of the scenario's clients. On equal terms they follow from the other
+// clientOptions are the settings of clients that have no field.
+type clientOptions struct {
+	timeout time.Duration // zero unless the user has set it
+	backoff time.Duration // the mean pause before the first retry
+	tries   int           // one more than the retries; zero is any number
+}
+
+// resolveClients decides how the clients behave.
+func (d *draft) resolveClients() {
+	d.times = d.clientTimes()
+	if d.version1 {
+		d.clientsWait = d.isSet("rate")
+		return
+	}
+	// Early requests would pile up, and could overload a cluster that can bear the rate itself.
+	d.clientsWait = !d.Settings.EarlyRequests && !d.interactive
+	if origin := d.written.origin; origin != nil && !d.isSwarm && assigned.Same(d.Workload, origin.Workload) {
+		sessions, rate := totalLoad(d.Clients)
+		if ownSessions, ownRate := totalLoad(origin.Clients); sessions != ownSessions || rate != ownRate {
+			d.filters = slices.Insert(d.filters, 0, withoutSwaps)
+		}
+	}
+}
+
+// clientTimes returns the times of the clients. They follow from the other
 // times of the scenario. With the defaults, that gives the same as the constants.
-func (s *Scenario) clientTimes() clientTimes {
+func (s *draft) clientTimes() clientTimes {
 	t := clientTimes{try: tryTimeout, pause: redirectPause, patience: patience}
-	if s.Settings.EqualTerms {
+	if !s.fixedClients {
 		election, _ := s.Settings.timeouts()
 		usual, slow := s.answerTimes()
 		// A client asks again before an election is over, and sooner on a very fast network. But it
@@ -32,12 +57,12 @@ func (s *Scenario) clientTimes() clientTimes {
 		t.pause = max(t.try, usual) / 5
 		t.try = max(t.try, 3*slow/2)
 		t.patience = max(patience, 40*election/3, 10*t.try)
-		t.adapts = s.clientTimeout == 0
+		t.adapts = s.clients.timeout == 0
 	}
-	t.try = cmp.Or(s.clientTimeout, t.try)
-	t.backoff = s.clientBackoff
-	t.tries = s.clientTries
-	t.patience = cmp.Or(s.Timeout, max(t.patience, t.timeOfTries()))
+	t.try = cmp.Or(s.clients.timeout, t.try)
+	t.backoff = s.clients.backoff
+	t.tries = s.clients.tries
+	t.patience = cmp.Or(s.written.Timeout, max(t.patience, t.timeOfTries()))
 	return t
 }
 
@@ -67,7 +92,7 @@ func (t clientTimes) config(servers []node.ID, maxPause time.Duration) rsm.Clien
 
 // answerTimes estimates how long the furthest client usually waits for an idle cluster, and how long
 // it waits if each step is slow and has to wait for an earlier command.
-func (s *Scenario) answerTimes() (usual, slow time.Duration) {
+func (s *plan) answerTimes() (usual, slow time.Duration) {
 	var distance time.Duration
 	for _, trip := range s.World.Network.Regions.RoundTrips {
 		distance = max(distance, trip.Time/2)

@@ -14,18 +14,22 @@ import (
 // The Verdict only says whether a checker has objected. Tests, sweeps and studies also add up the evidence
 // of their runs, and don't pass without enough of it.
 func (r *Result) Evidence() evidence.Evidence {
-	s := r.Scenario
-	e := evidence.Evidence{Protocol: r.Protocol.Name, Runs: 1, Waived: s.AllowNoEvidence}
+	if r.recovery != nil {
+		return r.evidenceWithRecovery()
+	}
+	s := &r.plan
+	e := evidence.Evidence{Protocol: r.Protocol.Name, Runs: 1, Waived: r.Scenario.AllowNoEvidence}
 	if r.Err != nil {
 		return e
 	}
 	e.Add(r.checks)
 	e.Operations = r.countOperations()
 	// The clients of a playground wait for the user, and some clients of our queue are checked without a history.
-	mayRecordNothing := len(s.verbs) > 0 || r.Messages != nil && s.isSwarm(r.Protocol)
+	mayRecordNothing := len(s.verbs) > 0 || r.Messages != nil && s.isSwarm
 	e.OwnClients = s.Workload.Driver != nil && s.hasClients() && !mayRecordNothing
 	e.NothingPublished = e.OwnClients && e.Called == 0 && r.Messages != nil
 	r.addFaults(&e)
+	r.addRequests(&e)
 	if !s.unchecked {
 		r.addInvariants(&e)
 	}
@@ -45,21 +49,21 @@ func (r *Result) Evidence() evidence.Evidence {
 // shows each step, and a swarm draws such options on purpose.
 func (r *Result) losesMessagesAsAllowed() bool {
 	hasQueue := r.Messages != nil && len(r.Messages.Depth) > 0
-	if !hasQueue || r.Verdict != linearizability.VerdictOK || r.repeat != nil || r.Scenario.isSwarm(r.Protocol) {
+	if !hasQueue || r.Verdict != linearizability.VerdictOK || r.repeat != nil || r.plan.isSwarm {
 		return false
 	}
 	return r.Messages.Lost+r.Messages.Discarded > 0
 }
 
 // hasClients reports whether some client makes operations.
-func (s Scenario) hasClients() bool {
+func (s *plan) hasClients() bool {
 	return slices.ContainsFunc(s.Clients, func(l Load) bool { return !l.Silent() })
 }
 
 // countOperations counts the operations of the clients, and the final reads.
 func (r *Result) countOperations() evidence.Operations {
 	counts := r.commands.count(r.Operations, r.finalReads)
-	if r.Scenario.Workload.Driver == nil {
+	if r.plan.Workload.Driver == nil {
 		return counts
 	}
 	// A consumer may wait for ever at an empty queue. Only the driver knows if that is wrong.

@@ -19,20 +19,20 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 			e.AddHit(h.Fault.Kind(), 1)
 		}
 	}
-	s := r.Scenario
+	s := &r.plan
 	if s.Faults == nil || r.repeat != nil {
 		return // a script lists its faults itself
 	}
-	swarm := s.isSwarm(r.Protocol)
+	swarm := s.isSwarm
 	if swarm && len(s.listedFaults) == 0 {
 		return
 	}
-	asked := s.askedFaults(r.Seed)
+	asked := s.faultsOf(r.Seed)
 	if e.Hits[evidence.LeaderCrashed] > 0 && slices.ContainsFunc(asked, powersLeader) {
 		e.AddNote("A recovery of the leader means the server that leads by then, not the one that has crashed. Give the crash an end instead.")
 	}
 	fixed := s.fixedFaults(asked)
-	builtIn := setOf(s.builtInFaults(r.Seed))
+	builtIn := setOf(s.namedFaults)
 	if slices.ContainsFunc(r.hits, func(h sim.Hit) bool { return fixed[h.Fault] && r.precedesItsLeader(h.Fault) }) {
 		e.AddNote("A fault of the leader began before the first election had ended, so it hit a random server. Let it begin later.")
 	}
@@ -53,14 +53,14 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 	begun := make(map[sim.Fault]bool)
 	for _, h := range r.hits {
 		begun[h.Fault] = true
-		add(h.Fault, recordOf(h))
+		add(h.Fault, r.requests.corrected(h.Fault, recordOf(h)))
 	}
 	for _, f := range r.Faults {
 		if start, _ := f.Window(); !begun[f] && start >= r.Length && r.Violation == "" {
 			add(f, evidence.Fault{Obstacle: evidence.InSchedule, Why: "It begins after the end of the run. Set a longer duration."})
 		}
 	}
-	injected := setOf(s.faultsOf(r.Seed))
+	injected := setOf(s.schedule)
 	for _, f := range asked {
 		if !injected[f] {
 			add(f, evidence.Fault{Obstacle: evidence.InGuarantees, Why: r.Protocol.Promises().whyLeftOut(f)})
@@ -106,44 +106,16 @@ func recordOf(h sim.Hit) evidence.Fault {
 	return record
 }
 
-// namedSwarms has the names of the built-in scenarios that are drawn from the seed.
-var namedSwarms []string
-
-// isSwarm reports whether we have drawn the faults of a scenario, and not the user. Many of them hit nothing.
-func (s Scenario) isSwarm(p Protocol) bool {
-	if _, configured := s.Config.(interface{ withOtherFaults() any }); configured {
-		return true
-	}
-	return s.varied && (p.Programs != nil || slices.Contains(namedSwarms, s.Name))
-}
-
-// askedFaults returns the faults of a seed before they were limited to a protocol's guarantees.
-func (s Scenario) askedFaults(seed uint64) sim.Schedule {
-	if s.beyondGuarantees != nil {
-		s.Faults = s.beyondGuarantees
-	}
-	return s.faultsOf(seed)
-}
-
-// builtInFaults returns the faults of the built-in scenario with this name, if there is one.
-func (s Scenario) builtInFaults(seed uint64) sim.Schedule {
-	s.Faults = namedFaults[s.Name]
-	if s.Faults == nil {
-		return nil
-	}
-	return s.timetable.of(s.faultsOf(seed))
-}
-
 // fixedFaults returns those of a run's faults that every seed has. Each of them must be able to hit. Of random
 // faults, it is enough that some of each kind are.
-func (s Scenario) fixedFaults(asked sim.Schedule) map[sim.Fault]bool {
+func (s *plan) fixedFaults(asked sim.Schedule) map[sim.Fault]bool {
 	if s.varied {
 		return setOf(s.listedFaults)
 	}
 	const comparedSeeds = 30 // a coin is unlikely to fall the same way so often
 	asked = slices.Clone(asked)
 	for seed := uint64(1); seed <= comparedSeeds && len(asked) > 0; seed++ {
-		if drawn := s.askedFaults(seed); !slices.Equal(drawn, asked) {
+		if drawn := s.faultsOf(seed); !slices.Equal(drawn, asked) {
 			other := setOf(drawn)
 			asked = slices.DeleteFunc(asked, func(f sim.Fault) bool { return !other[f] })
 		}
@@ -189,7 +161,7 @@ func powersLeader(f sim.Fault) bool {
 	return sim.TraitsOf(f).Repairs == sim.PartPower && sim.TargetOf(f) == sim.Leader
 }
 
-// whyLeftOut explains why limitedTo has removed or changed a fault.
+// whyLeftOut explains why keepGuarantees has removed or changed a fault.
 func (g Guarantees) whyLeftOut(f sim.Fault) string {
 	switch t := sim.TraitsOf(f); {
 	case t.Successor != "":

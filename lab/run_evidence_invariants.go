@@ -42,7 +42,7 @@ func (p Protocol) invariantNames() []string {
 // addInvariants adds the invariants that were checked. The evidence has other fields for
 // linearizability and liveness.
 func (r *Result) addInvariants(e *evidence.Evidence) {
-	s := r.Scenario
+	s := &r.plan
 	var inside []string
 	if !s.outsideOnly {
 		inside = r.Protocol.invariantNames()
@@ -57,6 +57,9 @@ func (r *Result) addInvariants(e *evidence.Evidence) {
 			e.AddInvariant(name)
 		}
 	}
+	if why := s.whyNotCompared(r.Protocol); why != "" && s.Servers > 1 && s.needsReplicasCompared(r.Protocol) {
+		e.AddNote(why)
+	}
 	if s.only != "" && !containsFold(all, s.only) {
 		e.AddNote(fmt.Sprintf("Only names %q, which this protocol doesn't list. Check the spelling, or implement node.InvariantLister.", s.only))
 	}
@@ -70,12 +73,12 @@ func (s Scenario) validateOnly(protocols []Protocol) error {
 	var known []string
 	for _, p := range protocols {
 		known = append(known, p.invariantNames()...)
-		run := Result{Scenario: s.drawnFor(1), Protocol: p, hasTerms: true}
+		run := Result{plan: s.draft(1).plan, Protocol: p, hasTerms: true}
 		for _, i := range run.CheckedInvariants() {
 			known = append(known, i.Name)
 		}
 	}
-	if containsFold(known, s.only) || slices.Contains(known, unnamedInvariants) || s.drawnFor(1).bringsServers() {
+	if containsFold(known, s.only) || slices.Contains(known, unnamedInvariants) || s.draft(1).bringsServers() {
 		return nil
 	}
 	slices.Sort(known)

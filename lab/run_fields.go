@@ -13,23 +13,6 @@ import (
 
 // Each entry point uses each field of a scenario, or refuses it. This file has what they share.
 
-// withSet returns the scenario with the settings of its field Set.
-func (s Scenario) withSet() (Scenario, error) {
-	if s.setApplied || len(s.Set) == 0 {
-		return s, nil
-	}
-	var settings []string
-	for _, name := range sortedKeys(s.Set) {
-		settings = append(settings, name+"="+s.Set[name])
-	}
-	changed, err := s.With(settings...)
-	if err != nil {
-		return s, fmt.Errorf("in Set: %w", err)
-	}
-	changed.setApplied = true
-	return changed, nil
-}
-
 // extended returns a protocol with the Invariants and Guarantees of the scenario, unless those describe
 // its Server.
 func (s Scenario) extended(p Protocol) Protocol {
@@ -69,27 +52,17 @@ func (s Scenario) withoutChecks() Scenario {
 	return s
 }
 
-// resolved returns the scenario and the protocol of a single run, with Set, Invariants and Guarantees applied.
-func (s Scenario) resolved(p Protocol) (Scenario, Protocol) {
-	s, err := s.withSet()
-	if err != nil {
-		s.Vary = nil
-		s.invalid = err
-	}
-	return s.withoutChecks(), s.extended(p)
-}
-
 // ForStudy returns the scenario as a study runs it: with the settings of Set, and with Server as the first
-// of its Protocols. An outage while a server is away is then a measurement, and no violation.
+// of its Protocols. An outage while a server is away is then a measurement, and no violation, and
+// no time is added for recovery.
 func (s Scenario) ForStudy() (Scenario, error) {
-	if s.measuresOutages {
+	if s.purpose == forStudy {
 		return s, nil
 	}
 	if s.ownPromises() != nil {
 		return s, errors.New("a study doesn't check Promises; use lab.Test, or measure a mark with MeasureFunc")
 	}
-	s.measuresOutages = true
-	s.Bites = s.ownBites()
+	s.purpose = forStudy
 	if s.Server != nil {
 		s.Protocols = append([]Protocol{s.implementation()}, s.Protocols...)
 	}
@@ -135,91 +108,40 @@ func (s Scenario) validateVaried() error {
 		return nil
 	}
 	unused := slices.DeleteFunc(slices.Clone(drawnFields), func(field string) bool { return !s.has(field) })
-	for seed := uint64(1); seed <= validatedSeeds && len(unused) > 0 && s.withFields == nil; seed++ {
+	for seed := uint64(1); seed <= validatedSeeds && len(unused) > 0 && !s.hasFields(); seed++ {
 		drawn := s.Vary(seed)
 		unused = slices.DeleteFunc(unused, drawn.has)
 	}
 	switch {
 	case len(unused) == 0:
 		return nil
-	case s.withFields != nil:
+	case s.hasFields():
 		return fmt.Errorf("%s has no effect, because the swarm chooses it at random: use Set to fix a value, or WithFaults for faults", unused[0])
 	}
 	return fmt.Errorf("%s has no effect beside Vary: set it in the scenario that Vary returns", unused[0])
 }
 
 // unusedBy returns a note for each field that has no effect on a protocol. It may have one on others.
-func (s Scenario) unusedBy(p Protocol) (notes []string) {
-	if s.isSwarm(p) {
+func (s *draft) unusedBy(p Protocol) (notes []string) {
+	if s.isSwarm {
 		return nil
 	}
 	g := p.Promises()
-	if !g.ChangesMembers && (s.Spares > 0 || s.has("Changes")) {
+	if !g.ChangesMembers && (s.Spares > 0 || !reflect.ValueOf(s.Changes).IsZero()) {
 		notes = append(notes, "Changes and Spares had no effect. Set ChangesMembers in the Guarantees.")
 	}
 	if g.NoLeader && s.Transfers > 0 {
 		notes = append(notes, "Transfers had no effect, because the Guarantees have NoLeader.")
 	}
-	if p.fixed && s.Settings != (Settings{}) && len(s.set) == 0 {
+	if p.fixed && s.choosesProtocolOptions() {
 		notes = append(notes, "Settings had no effect on Server. Use a Protocol, whose Server gets them.")
 	}
 	if s.Workload.Driver != nil && s.hasClients() && p.Programs == nil {
 		for _, field := range []string{"Roam", "Timeout"} {
-			if s.has(field) {
+			if s.written.has(field) {
 				notes = append(notes, field+" had no effect on the clients, because the Workload's Driver makes them. Leave it out.")
 			}
 		}
 	}
 	return notes
-}
-
-// alwaysBites is the default of Scenario.Bites.
-func alwaysBites(*Result) error { return nil }
-
-// builtInBites has the code of the named scenarios' Bites. Those describe the original faults and settings.
-var builtInBites = map[uintptr]bool{0: true, reflect.ValueOf(alwaysBites).Pointer(): true}
-
-// hasOwnBites reports whether the user has set Bites.
-func (s Scenario) hasOwnBites() bool { return !builtInBites[reflect.ValueOf(s.Bites).Pointer()] }
-
-// ownBites returns the Bites that still hold with other faults or settings.
-func (s Scenario) ownBites() func(*Result) error {
-	if s.hasOwnBites() {
-		return s.Bites
-	}
-	return alwaysBites
-}
-
-// bitesWith returns the Bites of a scenario that Vary has drawn, together with those of this one.
-func (s Scenario) bitesWith(drawn Scenario) func(*Result) error {
-	own, other := s.Bites, drawn.Bites
-	switch {
-	case !s.hasOwnBites() || reflect.ValueOf(own).Pointer() == reflect.ValueOf(other).Pointer():
-		return other
-	case other == nil:
-		return own
-	}
-	return func(r *Result) error { return cmp.Or(own(r), other(r)) }
-}
-
-// builtInPromises has the Promises of the named scenarios.
-var builtInPromises []map[string][]string
-
-// ownPromises returns the Promises if the user has set them.
-func (s Scenario) ownPromises() map[string][]string {
-	if slices.ContainsFunc(builtInPromises, func(p map[string][]string) bool { return reflect.DeepEqual(p, s.Promises) }) {
-		return nil
-	}
-	return s.Promises
-}
-
-// registerBuiltIn remembers which parts of a named scenario are not the user's.
-func registerBuiltIn(s Scenario) {
-	builtInBites[reflect.ValueOf(s.Bites).Pointer()] = true
-	if s.Promises != nil {
-		builtInPromises = append(builtInPromises, s.Promises)
-	}
-	if s.Vary != nil {
-		namedSwarms = append(namedSwarms, s.Name)
-	}
 }

@@ -29,7 +29,7 @@ const (
 
 // withFinalReads reads at the end of a run. It returns the result, or that of a run whose reads show a violation.
 func (e *simulation) withFinalReads(r *Result) *Result {
-	s := e.scenario
+	s := e.plan
 	if r.Verdict != linearizability.VerdictOK || s.replayed || s.readsAtEnd || s.Workload.Driver != nil || e.programs != nil {
 		return r
 	}
@@ -38,7 +38,7 @@ func (e *simulation) withFinalReads(r *Result) *Result {
 		return failed
 	}
 	if onlyWrites && len(r.finalReads) > 0 {
-		return s.readBeforeOverwritten(r, e.planned)
+		return s.readBeforeOverwritten(r)
 	}
 	return r
 }
@@ -49,13 +49,8 @@ func (e *simulation) readAtEnd(r *Result) (failed *Result) {
 	if len(e.reader.reads) == 0 {
 		return nil
 	}
-	r.Operations = slices.Clip(r.Operations)
-	if slices.ContainsFunc(r.Operations, func(o Operation) bool { return o.Ended == r.Length }) {
-		r.Operations = slices.Clone(r.Operations) // the recorder will get the answers that are under way
-	}
-	e.world.StopObserving()
-	e.starvation = nil // it observes events
-	e.scenario.readsAtEnd = true
+	r.detachOperations()
+	e.readsAtEnd = true
 	e.leg = e.world.Now()
 	failure := e.run()
 	e.recorder.close()
@@ -74,6 +69,14 @@ func (e *simulation) readAtEnd(r *Result) (failed *Result) {
 	return nil
 }
 
+// detachOperations keeps a result's operations as they are while its simulation goes on.
+func (r *Result) detachOperations() {
+	r.Operations = slices.Clip(r.Operations)
+	if slices.ContainsFunc(r.Operations, func(o Operation) bool { return o.Ended == r.Length }) {
+		r.Operations = slices.Clone(r.Operations) // the recorder will get the answers that are under way
+	}
+}
+
 // explains reports whether the history of the keys of some reads is linearizable.
 func (e *simulation) explains(reads []Operation) bool {
 	keys := e.recorder.commands.lastReads(reads)
@@ -90,30 +93,31 @@ func (e *simulation) explains(reads []Operation) bool {
 			ofKeys = append(ofKeys, o.Operation)
 		}
 	}
-	report, err := linearizability.Check(e.scenario.Workload.Model, ofKeys, historyTimeout)
+	report, err := linearizability.Check(e.plan.Workload.Model, ofKeys, historyTimeout)
 	return err == nil && report.Verdict == linearizability.VerdictOK
 }
 
 // readBeforeOverwritten is for clients that never read. They overwrite what a fault has lost, so the final
 // reads can't show it. It repeats the run with clients that stop before the first fault that could lose a
 // write, and returns that run if it fails.
-func (s Scenario) readBeforeOverwritten(r *Result, planned sim.Schedule) *Result {
+func (s *plan) readBeforeOverwritten(r *Result) *Result {
 	confirmed := slices.IndexFunc(r.Operations, func(o Operation) bool { return isAnswered(&o) })
 	if confirmed < 0 {
 		return r
 	}
+	duration := s.Duration
 	for _, h := range r.hits {
 		start, _ := h.Fault.Window()
 		if len(h.Machines) > 0 && start > r.Operations[confirmed].Ended {
-			s.Duration = min(s.Duration, start)
+			duration = min(duration, start)
 		}
 	}
-	if s.Duration == r.Scenario.Duration {
+	if duration == s.Duration {
 		return r
 	}
-	s.readsAtEnd = true
-	s.stopsEarly = true
-	if shorter := s.setUp(r.Protocol, r.Seed, planned).runAndCheck(); shorter.Failure.Judge == Outside {
+	e := s.lasting(duration).setUp()
+	e.readsAtEnd = true
+	if shorter := e.judge(e.run()); shorter.Failure.Judge == Outside {
 		return shorter
 	}
 	return r
@@ -139,7 +143,7 @@ func (e *simulation) newFinalReader() *finalReader {
 		return f
 	}
 	d.until = 0 // in a run that ends early, the other clients would go on
-	f.reads = readsOf(e.scenario.Workload, e.unreadKeys())
+	f.reads = readsOf(e.plan.Workload, e.unreadKeys())
 	if e.onlyWrites() {
 		f.from = min(lastChange(e.faults)+doneInterval, f.from+longestFinalWait)
 	}
@@ -160,7 +164,7 @@ func lastStart(faults sim.Schedule, until time.Duration) (last time.Duration) {
 // swarm, whose runs must be cheap, it returns only those of which no write was followed by a read.
 func (e *simulation) unreadKeys() []string {
 	operations, kinds := e.recorder.operations, e.recorder.commands
-	swarm := e.scenario.isSwarm(e.protocol)
+	swarm := e.plan.isSwarm
 	recent := operations
 	if !swarm {
 		since := lastStart(e.faults, e.world.Now())
@@ -180,7 +184,7 @@ func (e *simulation) unreadKeys() []string {
 	maps.DeleteFunc(unread, func(_ string, unread bool) bool { return !unread })
 	keys := sortedKeys(unread)
 	if len(keys) > mostFinalReads {
-		stream(e.seed, "final reads").Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+		stream(e.plan.seed, "final reads").Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
 		keys = keys[:mostFinalReads]
 	}
 	return keys
@@ -247,7 +251,7 @@ func (e *simulation) finalLeg() (until time.Duration, more bool) {
 		gaveUp = gaveUp || made[i].Return != 0 && made[i].Outcome == linearizability.OutcomeUnknown
 	}
 	// A late fault may have stopped the client.
-	stalled := len(made) == 0 || now > made[len(made)-1].Called+e.scenario.drain()
+	stalled := len(made) == 0 || now > made[len(made)-1].Called+e.plan.drain()
 	return now + interval, ended < len(f.reads) && !gaveUp && !stalled
 }
 
@@ -257,7 +261,7 @@ func (e *simulation) startFinalReads() {
 	d := *e.driver.(*commandDriver)
 	f.driver = &d
 	d.until = never
-	d.scenario.neverGivesUp = false
+	d.patient = false
 	left := f.reads
 	next := func(*rand.Rand, int) Invocation {
 		read := left[0]
@@ -267,9 +271,13 @@ func (e *simulation) startFinalReads() {
 		}
 		return read
 	}
-	d.scenario.Workload.Client = func() Operations { return next }
+	d.newOperations = func() Operations { return next }
+	e.addClient(&d, Load{Sessions: min(finalSessions, len(f.reads))})
+}
+
+// addClient adds a client machine after the run has begun.
+func (e *simulation) addClient(d *commandDriver, load Load) {
 	e.world.AddClient(func(env node.Env) node.Handler {
-		number := int(env.ID() - workload.ClientID(0))
-		return newClient(env, &d, Load{Sessions: min(finalSessions, len(f.reads))}, number)
+		return newClient(env, d, load, int(env.ID()-workload.ClientID(0)))
 	})
 }

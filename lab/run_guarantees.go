@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"errors"
 	"math/rand/v2"
 	"slices"
 
@@ -70,36 +69,44 @@ func (g Guarantees) MostDown(servers int) int {
 	return most
 }
 
-// limitedTo is the scenario without what a protocol doesn't promise.
-func (s Scenario) limitedTo(p Protocol) Scenario {
-	g := p.Promises()
-	s.unusedFields = s.unusedBy(p)
-	s.invalid = errors.Join(s.invalid, s.validateOptions(p))
-	s.beyondGuarantees = s.Faults
-	s.SafetyOnly = s.SafetyOnly || g.SafetyOnly
-	if !g.ChangesMembers {
-		s.Changes, s.Spares = Changes{}, 0
+// keepGuarantees draws the schedule, and leaves out what the protocol doesn't promise.
+func (d *draft) keepGuarantees() {
+	g := d.protocol.Promises()
+	r := faultStream(d.seed)
+	d.schedule = d.Faults(r, d.Servers)
+	d.SafetyOnly = d.SafetyOnly || g.SafetyOnly
+	if d.purpose == forScript { // it checks each of its faults itself
+		d.leaveOutLoad()
+		return
 	}
-	if g.NoLeader {
-		s.Transfers = 0
+	if !d.mirrors { // otherwise the faults are already those of a run
+		d.unusedFields = d.unusedBy(d.protocol)
+		if !g.ChangesMembers {
+			d.Changes = Changes{}
+			d.Spares = 0
+		}
+		if g.NoLeader {
+			d.Transfers = 0
+		}
+		d.schedule = g.limit(d.schedule, d.Servers, d.Spares, r)
 	}
-	faults, machines := s.Faults, s.Servers+s.Spares
-	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
-		schedule := faults(r, servers)
-		if schedule.Validate() != nil {
-			return schedule // for the error
-		}
-		schedule = g.withoutUnknownRequests(schedule)
-		if !g.RepairsDisks {
-			schedule = slices.DeleteFunc(slices.Clone(schedule), isDamage)
-		}
-		if g.NoDisk {
-			schedule = slices.DeleteFunc(slices.Clone(schedule), isDiskFault)
-		}
-		if most := g.MostDown(servers); most < servers {
-			schedule = healAll(limitDown(schedule, most, servers, r), max(machines, schedule.Servers()))
-		}
-		return schedule
+	d.Spares = max(d.Spares, d.schedule.Servers()-d.Servers)
+}
+
+// limit returns a schedule that stays within the guarantees.
+func (g Guarantees) limit(schedule sim.Schedule, servers, spares int, r *rand.Rand) sim.Schedule {
+	if schedule.Validate() != nil {
+		return schedule // for the error
 	}
-	return s
+	schedule = g.withoutUnknownRequests(schedule)
+	if !g.RepairsDisks {
+		schedule = slices.DeleteFunc(schedule, isDamage)
+	}
+	if g.NoDisk {
+		schedule = slices.DeleteFunc(schedule, isDiskFault)
+	}
+	if most := g.MostDown(servers); most < servers {
+		schedule = healAll(limitDown(schedule, most, servers, r), max(servers+spares, schedule.Servers()))
+	}
+	return schedule
 }

@@ -46,8 +46,8 @@ func TestLimitDown(t *testing.T) {
 	for seed := range uint64(300) {
 		drawn := s.drawnFor(seed)
 		for _, g := range []Guarantees{{NoDisk: true}, {MaxDown: 1}, {MaxDown: NoServer}} {
-			limited := drawn.limitedTo(Protocol{Guarantees: g})
-			schedule := limited.faultsOf(seed)
+			limited := planOf(drawn, Protocol{Guarantees: g}, seed)
+			schedule := limited.schedule
 			require.NoError(t, schedule.ValidateFor(drawn.Servers+drawn.Spares, len(drawn.Clients)), "seed %d", seed)
 			var stopped []node.ID
 			other := 0

@@ -277,12 +277,12 @@ type callLimit struct {
 // mostCalls is the limit for the whole run. Our own protocols have none outside a swarm.
 func (e *simulation) mostCalls() int {
 	switch _, service := e.pluggedIn().(workload.Service); {
-	case service && slices.Contains(builtInNames, e.protocol.Name):
+	case service && slices.Contains(builtInNames, e.plan.protocol.Name):
 		return maxCalls / 10 // its runs are short
-	case e.scenario.Config != nil:
+	case e.plan.Config != nil:
 		return maxCalls
-	case !slices.Contains(builtInNames, e.protocol.Name):
-		return max(maxCalls, int(maxCallsPerSecond*e.scenario.length().Seconds()))
+	case !slices.Contains(builtInNames, e.plan.protocol.Name):
+		return max(maxCalls, int(maxCallsPerSecond*e.plan.length().Seconds()))
 	}
 	return math.MaxInt
 }

@@ -20,12 +20,12 @@ type headStart struct {
 }
 
 // newHeadStart returns nil unless the scenario has a first leader.
-func newHeadStart(w *sim.World, s *Scenario) *headStart {
+func newHeadStart(w *sim.World, s *plan) *headStart {
 	if s.firstLeader == 0 {
 		return nil
 	}
 	h := &headStart{world: w, chosen: s.firstLeader, wait: s.electionTime(), held: make([]*heldTimers, s.Servers+s.Spares)}
-	w.At(max(s.settle(), 2*h.wait), h.end) // the chosen server may be down or cut off
+	w.At(max(s.Settle, 2*h.wait), h.end) // the chosen server may be down or cut off
 	return h
 }
 
@@ -44,10 +44,10 @@ func (h *headStart) server(factory node.Factory) node.Factory {
 	}
 }
 
-// client returns a factory whose clients reach only the chosen server until there is a leader. On its own
-// terms, a server of Paxos starts the first election when it gets a request.
+// client returns a factory whose clients reach only the chosen server until there is a leader. A server
+// of Paxos may otherwise start the first election when it gets a request.
 func (h *headStart) client(factory node.Factory, settings Settings) node.Factory {
-	if h == nil || settings.EqualTerms {
+	if h == nil || !settings.requestsElect() {
 		return factory
 	}
 	return func(env node.Env) node.Handler { return factory(heldRequests{env, h}) }

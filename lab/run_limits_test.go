@@ -36,7 +36,7 @@ func TestTooManyEvents(t *testing.T) {
 	for _, s := range []Scenario{withLimits(t), lightlyLoaded()} {
 		e := setUp(s, Raft, 1)
 		e.mostEvents = 100
-		if r := e.runAndCheck(); s.limited {
+		if r := e.judge(e.run()); s.limited {
 			assertTooLarge(t, r, "more than 100 events")
 		} else {
 			assert.Equal(t, linearizability.VerdictOK, r.Verdict, "scenarios in Go have no limits")

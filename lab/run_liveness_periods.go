@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,7 +19,7 @@ import (
 // checkPeriods requires service in each period with enough healthy servers, and records whether the end of
 // the run shows that service has resumed.
 func (r *Result) checkPeriods() {
-	s := &r.Scenario
+	s := &r.plan
 	switch {
 	case r.Violation != "" || len(r.Operations) == 0 || len(r.periods) == 0:
 		return
@@ -34,7 +33,7 @@ func (r *Result) checkPeriods() {
 		periods = periods[:len(periods)-1] // a stricter check has passed
 	}
 	// A swarm that heals a quorum promises nothing until then, and neither does a scenario with Due.
-	if s.Due == 0 && !(due && s.isSwarm(r.Protocol)) {
+	if s.Due == 0 && !(due && s.isSwarm) {
 		for _, p := range periods {
 			if r.whyNotDue(p) == "" {
 				r.checkPeriod(p)
@@ -51,7 +50,7 @@ func (r *Result) checkPeriods() {
 		r.skipLiveness(r.whyNotDue(last))
 	case r.answeredBetween(from, r.Length), due && (r.endedCalm || s.Workload.Driver != nil):
 		r.checkRefusals(from)
-	case !s.measuresOutages:
+	case s.purpose != forStudy:
 		r.skipLiveness("the clients stop too soon after the last fault. Set a longer duration.")
 	}
 }
@@ -62,7 +61,7 @@ const significantRefusals = 20
 // checkRefusals records that service has resumed, unless all writes or all reads are refused from a time on. Our
 // own commands give a server no reason for that. A user's commands may, as those of a bounded buffer do.
 func (r *Result) checkRefusals(from time.Duration) {
-	s := &r.Scenario
+	s := &r.plan
 	kind, o := "writes", r.firstOfRefusals(from, writeAccess)
 	if o == nil {
 		kind, o = "reads", r.firstOfRefusals(from, readAccess)
@@ -70,7 +69,7 @@ func (r *Result) checkRefusals(from time.Duration) {
 	switch {
 	case o == nil || s.Workload.Driver != nil:
 		r.checks.Resumed = 1
-	case s.measuresOutages || r.Protocol.Programs != nil || !isBuiltInWorkload(s.Workload):
+	case s.purpose == forStudy || r.Protocol.Programs != nil || !isBuiltInWorkload(s.Workload):
 		r.checks.AddNote(fmt.Sprintf("All %s were refused at the end, so service may not have resumed.", kind))
 	default:
 		r.violateLiveness(*o, fmt.Sprintf("Liveness: all %s called after %v, when service was due, were refused\n%s", kind, from, strings.Join(r.States, "\n")))
@@ -104,65 +103,82 @@ func (r *Result) skipLiveness(why string) {
 	r.checks.AddNote("Liveness was not checked at the end, because " + why)
 }
 
-// settle is the time that a service has to recover.
-func (s *Scenario) settle() time.Duration { return cmp.Or(s.Settle, DefaultSettle) }
-
 // dueIn returns when service is due in a period. A server whose clock was set back may wait for a
 // deadline that it has computed before.
-func (s *Scenario) dueIn(p sim.Period) time.Duration {
-	return max(p.From, p.ClocksCaughtUp) + s.settle()
+func (s *plan) dueIn(p sim.Period) time.Duration {
+	return max(p.From, p.ClocksCaughtUp) + s.Settle
 }
 
 // serviceDue is that of the scenario, except if the run shows that the faults were not over: a heal has left
 // too much broken, or a clock is still far behind.
 func (r *Result) serviceDue() (from time.Duration, due bool) {
-	s := &r.Scenario
+	s := &r.plan
 	from, due = s.serviceDue(r.Faults)
-	trusted := s.trustsSchedule || s.isSwarm(r.Protocol) && s.listedFaults == nil
+	trusted := s.trustsSchedule || s.isSwarm && s.listedFaults == nil
 	if !due || trusted || s.Due > 0 || len(r.periods) == 0 {
 		return from, due
 	}
 	last := r.periods[len(r.periods)-1]
-	if last.ClocksCaughtUp > from-s.settle()/2 && r.Protocol.Programs == nil { // programs have a monotonic clock too
+	if last.ClocksCaughtUp > from-s.Settle/2 && r.Protocol.Programs == nil { // programs have a monotonic clock too
 		return from, false
 	}
 	healed, heals := healedTarget(r.Faults)
 	if !heals || healed.Includes(sim.Clients) && serversIn(healed, s.Servers).count() >= r.serversNeeded() {
 		return from, true
 	}
-	return from, !last.ClientDown && len(last.Healthy) >= r.serversNeeded() && last.From+s.settle() <= from
+	return from, !last.ClientDown && len(last.Healthy) >= r.serversNeeded() && last.From+s.Settle <= from
 }
 
 // serversNeeded returns how many servers must be healthy for the protocol to serve.
 func (r *Result) serversNeeded() int {
-	servers := r.Scenario.Servers
-	quorum := max(r.Scenario.Settings.quorums(servers))
+	servers := r.plan.Servers
+	quorum := max(r.plan.Settings.quorums(servers))
 	return max(quorum, servers-r.Protocol.Promises().MostDown(servers))
+}
+
+// workingIn returns the servers that can work together in a period, if only slowly.
+func workingIn(p sim.Period) []node.ID {
+	if p.Disturbed {
+		return p.Slowed
+	}
+	return p.Healthy
+}
+
+// healthyMembers counts the healthy servers of a period, without the spare ones.
+func (r *Result) healthyMembers(p sim.Period) (count int) {
+	for _, id := range workingIn(p) {
+		count += oneIf(int(id) <= r.plan.Servers)
+	}
+	return count
 }
 
 // whyNotDue returns why a correct protocol might not serve in a period, or an empty text.
 func (r *Result) whyNotDue(p sim.Period) string {
-	s := &r.Scenario
-	times := s.clientTimes()
+	s := &r.plan
 	switch {
-	case p.Disturbed:
+	case p.Disturbed && p.Slowed == nil:
 		return "a fault still disturbs running machines. Let it end, or set Due."
 	case p.ClientDown && s.Workload.Driver != nil:
 		return "a client is down, and the others may need it. Let the fault end."
 	case p.ClocksCaughtUp > 0 && s.dueIn(p) >= s.Duration:
 		return "a clock that was set back has not caught up in time. Set a longer duration, or Due."
-	case len(p.Healthy) < r.serversNeeded():
+	case r.healthyMembers(p) < r.serversNeeded():
 		return "too few servers are healthy. Let a fault end."
 	case r.Protocol.Programs != nil || r.Protocol.Scenario != "" || r.ownServers:
 		return "a fault never ends, and this service doesn't say which servers it needs. Let the fault end."
-	case s.Spares > 0 || s.Changes.Every > 0 || slices.ContainsFunc(r.Faults, changesMembers):
+	case s.Changes.Every > 0 || slices.ContainsFunc(r.Faults, changesMembers):
 		return "a fault never ends, and the members may have changed. Let the fault end, or set Due."
 	case r.hasLostData(p):
 		return "a server has lost data, and may need one that is gone. Let the faults end, or set Due."
-	case times.patience < time.Duration(2*(s.Servers-len(p.Healthy))+1)*times.try:
-		return "clients give up before they have asked enough servers. Set a longer Timeout."
 	}
 	return ""
+}
+
+// asksEnough reports whether clients get to the healthy servers of a period before they give up.
+func (r *Result) asksEnough(p sim.Period) bool {
+	s := &r.plan
+	others := s.Servers + s.Spares - r.healthyMembers(p)
+	return s.times.patience >= time.Duration(2*others+1)*s.times.try
 }
 
 // hasLostData reports whether one of a period's healthy servers may have to recover from all the others.
@@ -171,14 +187,15 @@ func (r *Result) hasLostData(p sim.Period) bool {
 	return slices.ContainsFunc(r.hits, func(h sim.Hit) bool {
 		start, _ := h.Fault.Window()
 		loses := losesData(h.Fault) || forgets && h.Crashes > 0
-		return loses && start < p.Until && slices.ContainsFunc(h.Machines, func(id node.ID) bool { return slices.Contains(p.Healthy, id) })
+		return loses && start < p.Until && slices.ContainsFunc(h.Machines, func(id node.ID) bool { return slices.Contains(workingIn(p), id) })
 	})
 }
 
-// checkPeriod requires answers until the end of a period, and answers to writes among them.
+// checkPeriod requires answers until the end of a period, and answers to writes among them. If they may
+// only be slow, checkStandstill decides.
 func (r *Result) checkPeriod(p sim.Period) {
-	from := r.Scenario.dueIn(p)
-	if from >= p.Until || r.Scenario.measuresOutages || r.Violation != "" {
+	from := r.plan.dueIn(p)
+	if from >= p.Until || r.plan.purpose == forStudy || r.Violation != "" {
 		return
 	}
 	what := "operation"
@@ -187,17 +204,23 @@ func (r *Result) checkPeriod(p sim.Period) {
 		what = "write"
 		o = r.firstOfOutage(from, p.Until, true)
 	}
-	if o != nil {
-		r.violateLiveness(*o, fmt.Sprintf("Liveness: an operation called at %v did not succeed, nor did any later %s until %v, though %s had been healthy since %v\n%s",
-			o.Called, what, p.Until, r.Protocol.hosts().Replace(string(sim.Machines(p.Healthy...))), p.From, strings.Join(r.States, "\n")))
+	if o == nil {
+		return
 	}
+	text := fmt.Sprintf("Liveness: an operation called at %v did not succeed, nor did any later %s until %v, though %s had been healthy since %v\n%s",
+		o.Called, what, p.Until, r.Protocol.hosts().Replace(string(sim.Machines(workingIn(p)...))), p.From, strings.Join(r.States, "\n"))
+	if r.plan.mayBeSlow || p.Disturbed || !r.asksEnough(p) {
+		r.excuse(slowness{class: Class{Live, "Liveness"}, text: text, unanswered: o, until: p.Until})
+		return
+	}
+	r.violateLiveness(*o, text)
 }
 
 // firstOfOutage returns an operation which shows that service has stopped between two times, or nil. Such an
 // operation has waited in vain after the last answer, or is one of several that were refused.
 func (r *Result) firstOfOutage(from, until time.Duration, onlyWrites bool) *Operation {
 	// A service with its own clients may refuse for its own reasons, and so may one that still answers reads.
-	ownClients := r.Scenario.Workload.Driver != nil
+	ownClients := r.plan.Workload.Driver != nil
 	mayRefuse := ownClients || onlyWrites
 	lastAnswer := from
 	var failed []*Operation
@@ -211,7 +234,7 @@ func (r *Result) firstOfOutage(from, until time.Duration, onlyWrites bool) *Oper
 			failed = append(failed, o)
 		}
 	}
-	refused, timeout := 0, r.Scenario.timeout()
+	refused, timeout := 0, r.plan.timeout()
 	for _, o := range failed {
 		refused += oneIf(o.Outcome == linearizability.OutcomeFailed && lastAnswer == from)
 		// A driver's history doesn't say when a client gave up, but a later answer shows that it has.
@@ -233,7 +256,7 @@ func (r *Result) noAnswerAfter(o *Operation, until time.Duration) bool {
 // needsAnswer reports whether the servers are to blame if an operation has no answer. They aren't if its client
 // has crashed meanwhile.
 func (r *Result) needsAnswer(o *Operation) bool {
-	if r.Scenario.readsAtEnd && o.Number == 0 {
+	if r.plan.readsAtEnd && o.Number == 0 {
 		return false
 	}
 	return !slices.ContainsFunc(r.hits, func(h sim.Hit) bool {
@@ -245,7 +268,10 @@ func (r *Result) needsAnswer(o *Operation) bool {
 // violateLiveness records a violation that names an operation.
 func (r *Result) violateLiveness(o Operation, what string) {
 	r.violate(Class{Judge: Live, Invariant: "Liveness"}, what)
-	if r.Violation != "" {
+	switch {
+	case r.Violation != "":
 		r.Unanswered = &o
+	case r.slow.unanswered == nil:
+		r.slow.unanswered = &o
 	}
 }

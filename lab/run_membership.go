@@ -62,11 +62,12 @@ type reconfigurer struct {
 	asked    []node.ID // the servers that get the request
 	prepared bool      // for the next planned change
 	probe    *membershipProbe
+	log      *requestLog
 }
 
 // reconfigurer makes the client that changes the membership.
 func (e *simulation) reconfigurer(servers, members []node.ID) node.Factory {
-	s := e.scenario
+	s := e.plan
 	lost, until := lostMachines(e.faults), cmp.Or(s.Changes.Until, s.Duration)
 	if s.Changes.Insist {
 		e.probe.from, _, _ = s.recoveryWindow(e.faults)
@@ -79,7 +80,7 @@ func (e *simulation) reconfigurer(servers, members []node.ID) node.Factory {
 	return func(env node.Env) node.Handler {
 		return &reconfigurer{
 			env: env, machines: servers, asked: servers, members: members, changes: s.Changes, oneByOne: s.Settings.OneByOne,
-			lost: lost, until: until, now: e.world.Now, number: e.nextChange, probe: &e.probe,
+			lost: lost, until: until, now: e.world.Now, number: e.nextChange, probe: &e.probe, log: &e.requests,
 		}
 	}
 }
@@ -172,6 +173,7 @@ func (r *reconfigurer) changed() {
 		r.env.Note(lostReplaced)
 	}
 	r.members = r.request.Servers
+	r.log.changed = true
 }
 
 func (r *reconfigurer) isLost(id node.ID) bool {

@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -116,23 +115,23 @@ func (r *reconfigurer) probeAnswered(reply rsm.AdminReply) {
 
 // recoveryWindow returns when the faults are over, and by when a membership change must have
 // succeeded: when service is due, plus the time for two clients that wait one after the other.
-func (s Scenario) recoveryWindow(faults sim.Schedule) (from, until time.Duration, judged bool) {
-	due, judged := s.serviceDue(faults)
-	settle := cmp.Or(s.Settle, DefaultSettle)
-	return due - settle, due + 2*s.timeout(), judged && s.Due == 0 && !s.SafetyOnly
+func (s *plan) recoveryWindow(faults sim.Schedule) (from, until time.Duration, judged bool) {
+	due, judged := s.afterFaults(faults)
+	from = max(due, s.Due) - s.Settle
+	return from, from + s.Settle + 2*s.timeout(), judged && !s.SafetyOnly && !(s.version1 && s.Due > 0)
 }
 
 // membershipStuck describes why a membership change is overdue, or is empty.
 func (e *simulation) membershipStuck() string {
 	p := &e.probe
-	_, until, judged := e.scenario.recoveryWindow(e.faults)
+	_, until, judged := e.plan.recoveryWindow(e.faults)
 	if !judged || p.from == 0 || p.done || e.world.Now() < until {
 		return ""
 	}
 	if now := e.world.Now(); now >= until+catchUpLimit && now < p.learnt+time.Second {
 		return "" // a new server is still catching up, long after the clients have stopped
 	}
-	for _, id := range identifiers(e.scenario.Servers + e.scenario.Spares) {
+	for _, id := range identifiers(e.plan.Servers + e.plan.Spares) {
 		if _, lost := lostMachines(e.faults)[id]; !lost && !e.world.Healed(id) {
 			return "" // a broken machine may be a member
 		}

@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,17 +48,6 @@ func (w Switches) validate() error {
 	return nil
 }
 
-// switchesOf returns the switches of a run.
-func (s Scenario) switchesOf(p Protocol, seed uint64) Switches {
-	switch {
-	case s.switches != nil:
-		return *s.switches
-	case p.Switches != nil:
-		return p.Switches(seed)
-	}
-	return Switches{}
-}
-
 // checkAffected returns an error for a fault that only programs notice, or only other implementations.
 func (p Protocol) checkAffected(faults sim.Schedule) error {
 	for i, f := range faults {
@@ -93,14 +81,14 @@ func (r *Result) checkWithoutLostServers() {
 			next = min(next, start)
 		}
 	}
-	due := lastChange(r.Faults) + cmp.Or(r.Scenario.Settle, DefaultSettle)
+	due := lastChange(r.Faults) + r.plan.Settle
 	shown := false
 	var called []Operation
 	for _, o := range r.Operations {
 		answered := o.Outcome == linearizability.OutcomeOK
 		switch o.Input.(type) {
 		case linearizability.Write, linearizability.Enqueue, linearizability.Send:
-			shown = shown || answered && o.Called >= max(lost+shownAfter, next-r.Scenario.timeout()) && o.Ended < next
+			shown = shown || answered && o.Called >= max(lost+shownAfter, next-r.plan.timeout()) && o.Ended < next
 		}
 		if o.Called >= due {
 			called = append(called, o)
@@ -154,10 +142,10 @@ func (e *simulation) startPrograms(p Protocol) Protocol {
 	if p.Programs == nil {
 		return p
 	}
-	s := e.scenario
+	s := e.plan
 	e.programs = p.Programs(e.world, Replay{
-		Scenario: s.Name, Protocol: p.Name, Seed: e.seed, Servers: s.Servers, Clients: s.Clients, Duration: s.Duration,
-		Schedule: e.planned, OutsideOnly: s.outsideOnly, branch: s.branch, Switches: s.switchesOf(p, e.seed),
+		Scenario: s.scenario.Name, Protocol: p.Name, Seed: e.plan.seed, Servers: s.Servers, Clients: s.Clients, Duration: s.Duration,
+		Schedule: e.planned, OutsideOnly: s.outsideOnly, branch: s.branch, Switches: s.switches,
 		Failure: s.expected,
 	})
 	p.Server = func([]node.ID, func() rsm.StateMachine, Settings) node.Factory { return e.programs.Server }

@@ -77,7 +77,7 @@ type Settings struct {
 	SnapshotFileBytes int `json:"snapshotFileBytes"`
 	// Reads is the way to answer read-only requests. Empty means through the log.
 	Reads Reads `json:"reads"`
-	// NoPreVote switches off PreVote in Raft and KeepLeader in Paxos. A server that doesn't
+	// NoPreVote lets a server run for election without asking whether it could win. A server that doesn't
 	// hear from the leader can then depose it, even if the others do.
 	NoPreVote bool `json:"noPreVote"`
 	// NoCheckQuorum lets a leader stay leader without hearing from a quorum.
@@ -87,7 +87,7 @@ type Settings struct {
 	// Plain is the same as the setting additions=off, except that a lease keeps the additions that
 	// it needs.
 	//
-	// Without EqualTerms, it switches off only batching, pipelining, and writing to the leader's disk
+	// With terms=own, in a script and in a swarm, it switches off only batching, pipelining, and writing to the leader's disk
 	// in parallel with the followers'. Raft still skips whole terms when it looks for the last
 	// common entry. Otherwise a follower that is thousands of entries behind would need as
 	// many round trips, and no time limit for recovery would hold.
@@ -95,8 +95,8 @@ type Settings struct {
 	// InFlight is the maximum number of uncommitted entries or slots. Zero means the
 	// protocol's default.
 	InFlight int `json:"inFlight"`
-	// CandidateBackoff makes Raft's candidates wait longer after each lost election. With
-	// EqualTerms, it does that for all servers of both protocols.
+	// CandidateBackoff makes servers wait longer after each failed election. Runs have it by default,
+	// except with terms=own and in a script. NoBackoff switches it off.
 	CandidateBackoff bool `json:"candidateBackoff"`
 	// OneByOne allows only membership changes of a single server. Paxos doesn't need this
 	// limit, but gets the same changes.
@@ -114,27 +114,43 @@ type Settings struct {
 	FlexibleQuorums bool `json:"flexibleQuorums"`
 	// Named gives the cluster a name, which the servers store on their disks.
 	Named bool `json:"named"`
+	// NoBatching makes a leader replicate each command by itself.
+	NoBatching bool `json:"noBatching,omitempty"`
+	// NoPipelining makes a leader wait for answers before it sends more commands.
+	NoPipelining bool `json:"noPipelining,omitempty"`
+	// NoParallelWrite makes a leader sync its own log before it sends entries.
+	NoParallelWrite bool `json:"noParallelWrite,omitempty"`
+	// NoReorderBuffer makes a follower of Raft reject entries that have overtaken earlier ones.
+	NoReorderBuffer bool `json:"noReorderBuffer,omitempty"`
+	// EarlyRequests makes clients with a Rate begin before the first election. A server of Paxos then takes
+	// requests before it leads, and the first one makes it run for election.
+	EarlyRequests bool `json:"earlyRequests,omitempty"`
+	// EqualTerms gives Paxos the values of Raft's options, instead of those of its DefaultConfig. Runs have it
+	// by default, except with terms=own and in a script. See docs/terms.md.
+	EqualTerms bool `json:"equalTerms,omitempty"`
 
-	// The swarm doesn't draw the fields from here on, so its files don't have them.
+	// The files of a swarm don't have the fields from here on.
 
 	// ElectionTimeout is the shortest time that a server waits for the leader. It waits up to twice as
 	// long. Zero means 150 ms.
 	ElectionTimeout time.Duration `json:"-"`
 	// Heartbeat is the longest time that a leader stays silent. Zero means a third of ElectionTimeout.
 	Heartbeat time.Duration `json:"-"`
-	// NoBatching makes a leader replicate each command by itself.
-	NoBatching bool `json:"-"`
-	// NoPipelining makes a leader wait for answers before it sends more commands.
-	NoPipelining bool `json:"-"`
-	// NoParallelWrite makes a leader sync its own log before it sends entries.
-	NoParallelWrite bool `json:"-"`
 	// WriteQuorum is the number of servers that must store a command, the leader included. An election then
 	// needs all other servers, and one more. Zero means majorities. See Protocol.TakesWriteQuorum.
 	WriteQuorum int `json:"-"`
-	// EqualTerms gives Raft and Paxos the same options and the same rules wherever their papers
-	// leave a choice, and fits the clients' timeouts to the network. Studies and [Scenario.With]
-	// set it, and CandidateBackoff too. See docs/terms.md.
-	EqualTerms bool `json:"-"`
+	// NoBackoff switches CandidateBackoff off.
+	NoBackoff bool `json:"-"`
+	// Polling makes the consumers of a queue ask for messages, and publishers send one batch at a time.
+	Polling bool `json:"-"`
+
+	variant variant
+}
+
+// variant has options of Raft and Paxos that only the swarm changes.
+type variant struct {
+	probeFirst, promiseLast, slowRetransmit bool // as in step mode
+	thrifty, quickCandidates                bool // as in the queue's server
 }
 
 // timeouts returns the shortest election timeout and the time between heartbeats.
@@ -180,8 +196,6 @@ var Raft = Protocol{
 func raftConfig(servers []node.ID, settings Settings) raft.Config {
 	settings.splitPlain()
 	config := raft.DefaultConfig(servers)
-	config.EqualTerms = settings.EqualTerms
-	config.SkipProbes = false
 	if every := settings.SnapshotEvery; every > 0 {
 		config.SnapshotEntries = every
 		config.SnapshotKeep = every / 4
@@ -196,6 +210,16 @@ func raftConfig(servers []node.ID, settings Settings) raft.Config {
 	config.ParallelWrite = !settings.NoParallelWrite
 	config.ElectionTimeoutMin, config.HeartbeatInterval = settings.timeouts()
 	config.ElectionTimeoutMax = 2 * config.ElectionTimeoutMin
+	config.NoGroupCommit = settings.NoBatching && settings.EqualTerms
+	config.NoReorderBuffer = settings.NoReorderBuffer
+	config.SkipProbes = !settings.variant.probeFirst
+	if settings.variant.thrifty {
+		config.ThriftyDelay = 2 * time.Millisecond
+	}
+	if settings.variant.quickCandidates {
+		config.CandidateTimeoutMin = config.ElectionTimeoutMin / 2
+		config.CandidateTimeoutMax = config.ElectionTimeoutMin
+	}
 	if settings.NoLearning {
 		config.LearningRounds = 0
 	}
@@ -233,7 +257,6 @@ var Paxos = Protocol{
 func paxosConfig(servers []node.ID, settings Settings) paxos.Config {
 	settings.splitPlain()
 	config := paxos.DefaultConfig(servers)
-	config.PromiseFirst, config.FastRetransmit = false, false
 	if every := settings.SnapshotEvery; every > 0 {
 		config.SnapshotSlots = every
 		config.SnapshotKeep = every / 4
@@ -265,10 +288,31 @@ func paxosConfig(servers []node.ID, settings Settings) paxos.Config {
 	case ReadLease:
 		config.Reads = paxos.ReadLease
 	}
+	config.PromiseFirst = !settings.variant.promiseLast
+	config.FastRetransmit = !settings.variant.slowRetransmit
+	config.RedirectUntilElected = !settings.requestsElect()
 	if settings.EqualTerms {
 		equalise(&config, raftConfig(servers, settings))
 	}
 	return config
+}
+
+// requestsElect reports whether a request can make a server of Paxos run for election.
+func (s Settings) requestsElect() bool { return s.EarlyRequests || !s.EqualTerms }
+
+// equalise gives Paxos the values that Raft has with the same settings.
+func equalise(p *paxos.Config, r raft.Config) {
+	p.PreVote = r.PreVote
+	p.AskFirst = r.PreVote
+	p.KeepLeader = r.CheckQuorum
+	if !r.CandidateBackoff {
+		p.MaxPatience = 1
+	}
+	p.NoGroupCommit = r.NoGroupCommit
+	p.Window = r.MaxInFlightEntries
+	p.MaxInFlightSlots = r.MaxInFlightEntries
+	p.SnapshotSlots = r.SnapshotEntries
+	p.SnapshotChunkBytes = r.SnapshotChunkBytes
 }
 
 // typed adapts a checker for one protocol's server type to Invariants.
@@ -295,6 +339,3 @@ func (t typed[S]) CheckAll() error { return t.judge.CheckAll() }
 
 // builtInNames are the names of [AllProtocols].
 var builtInNames []string
-
-// serviceScenarioNames are the names of [ServiceScenarios].
-var serviceScenarioNames []string

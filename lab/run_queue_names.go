@@ -14,9 +14,9 @@ import (
 
 // validateMessaging returns an error if the clients of a queue could never finish, whatever the servers do.
 // The run would otherwise blame the servers for that.
-func (s Scenario) validateMessaging() error {
+func (s *plan) validateMessaging() error {
 	m, ok := s.messaging()
-	if !ok || s.replayed || len(m.Roles) == 0 {
+	if !ok || s.replayed || s.purpose == forScript || len(m.Roles) == 0 {
 		return nil
 	}
 	declared := declaredNames{options: make(map[string]mq.QueueOptions)}

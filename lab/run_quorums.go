@@ -42,20 +42,17 @@ func quorumSize(text string) (settingValue, error) {
 	return v, nil
 }
 
-// setWriteQuorum changes the quorums. A named scenario that expects service during its faults assumes majorities.
-func (s *Scenario) setWriteQuorum(v settingValue) {
+// setWriteQuorum changes the quorums.
+func (s *draft) setWriteQuorum(v settingValue) {
 	s.Settings.WriteQuorum = 0
 	if math.IsNaN(v.number) {
 		return
 	}
 	s.Settings.WriteQuorum = int(v.number)
-	if namedFaults[s.Name] != nil {
-		s.Due = 0
-	}
 }
 
 // validateWriteQuorum returns an error unless the quorum fits the cluster for the whole run.
-func (s *Scenario) validateWriteQuorum(faults sim.Schedule) error {
+func (s *draft) validateWriteQuorum(faults sim.Schedule) error {
 	switch quorum := s.Settings.WriteQuorum; {
 	case quorum == 0:
 	case quorum < 0 || quorum > s.Servers:
@@ -67,7 +64,7 @@ func (s *Scenario) validateWriteQuorum(faults sim.Schedule) error {
 }
 
 // validateOptions returns an error if a protocol lacks what the scenario's settings change.
-func (s *Scenario) validateOptions(p Protocol) error {
+func (s *draft) validateOptions(p Protocol) error {
 	name := cmp.Or(p.Family, p.Name)
 	switch {
 	case s.Settings.WriteQuorum != 0 && !p.TakesWriteQuorum:

@@ -40,9 +40,44 @@ type Replay struct {
 	set    []string // the settings that Scenario.With has changed; a swarm has them in Config
 	branch *branch  // where the run begins to differ from the one described above, or nil
 
-	slowWorkEnds bool // see slowWork; never in the files of releases before 0.5
+	version1     bool // see run_legacy.go
+	mirrors      bool // see Mirror
+	mayBeSlow    bool // as in the original run, whose load shrinking may have removed
+	slowWorkEnds bool // with its fault; never in the files of releases before 0.5
 	finalReads   bool // the run ends with reads of what is unread, because they have shown its failure
 	newSessions  bool // clients open them after a crash; never in the files of releases before 0.5
+}
+
+// follow gives a run the machines, the faults and the length of a replay.
+func (d *draft) follow(f *Replay) {
+	d.replayed = true
+	d.Servers = f.Servers
+	d.Clients = f.Clients
+	d.Duration = f.Duration
+	d.Faults = always(f.Schedule)
+	d.times = d.clientTimes()
+	d.switches = f.Switches
+	d.branch = f.branch
+	d.mirrors = f.mirrors
+	d.readsAtEnd = f.finalReads
+	d.slowWorkLasts = !f.slowWorkEnds
+	d.reusesSessions = !f.newSessions
+	d.trustsSchedule = f.version1 && f.Failure.Judge == Live
+}
+
+// withoutReplay returns a written scenario that has the values of its replay in its fields, where edits
+// can change them.
+func (s Scenario) withoutReplay() Scenario {
+	f := s.edits.replay
+	if f == nil {
+		return s
+	}
+	s.edits.replay = nil
+	values := &Scenario{Servers: f.Servers, Clients: f.Clients, Duration: f.Duration, Faults: always(f.Schedule)}
+	for _, field := range []string{"Servers", "Clients", "Duration", "Faults"} {
+		s.assign(field, values, nil)
+	}
+	return s
 }
 
 // configuration is the configuration of a swarm's run: a pointer to a struct whose fields have
@@ -98,7 +133,7 @@ func (b *branch) faults(schedule sim.Schedule) (before, later sim.Schedule) {
 
 // pass lets virtual time pass up to a moment. If the run reaches its branch, it changes.
 func (e *simulation) pass(until time.Duration) error {
-	b := e.scenario.branch
+	b := e.plan.branch
 	if b == nil || e.branched || until < time.Duration(b.At) {
 		return e.world.Run(until)
 	}

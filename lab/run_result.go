@@ -32,11 +32,15 @@ type Result struct {
 	// Err says why the scenario is invalid or beyond the limits, or is nil. The verdict is unknown then.
 	Err error
 	// TooSlow says what was not done in time, or is empty. Such a run would be a violation of liveness,
-	// but its settings may ask too much of any protocol, see [Scenario.With].
+	// but it did not stand still, and its values may ask too much of any protocol, see [Scenario.With].
 	TooSlow string
 	// Unanswered is the operation that a violation of liveness names, or nil.
 	Unanswered *Operation
 
+	plan       plan
+	recovery   *Result   // of the longer run that has shown it, or nil
+	slow       *slowness // behind TooSlow, or nil
+	requests   requestLog
 	checks     evidence.Evidence // what the checkers add to Evidence
 	hits       []sim.Hit
 	periods    []sim.Period

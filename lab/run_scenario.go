@@ -1,11 +1,7 @@
 package lab
 
 import (
-	"encoding/json"
-	"fmt"
 	"math/rand/v2"
-	"os"
-	"slices"
 	"time"
 
 	"quorumlab/internal/history/evidence"
@@ -17,7 +13,7 @@ import (
 )
 
 // Scenario describes a run: a cluster, its clients, and the faults. Everything random in it
-// comes from the seed of the run.
+// comes from the seed of the run. A field that is left out has a default, see [Scenario.WithDefaults].
 type Scenario struct {
 	Name  string
 	Title string // what one sees, in a line
@@ -25,7 +21,7 @@ type Scenario struct {
 
 	Servers  int        // that the cluster begins with
 	Spares   int        // machines that become members only by a change of the membership
-	World    sim.Config // the seed is the run's
+	World    sim.Config // the seed is the run's; without any time, it is a data centre
 	Workload Workload
 	Clients  []Load
 	// Roam has clients send each operation to a random server instead of the one that answered
@@ -41,7 +37,8 @@ type Scenario struct {
 
 	// Faults returns the fault schedule of a run, for the given number of servers.
 	Faults func(r *rand.Rand, servers int) sim.Schedule
-	// Duration is the time in which clients start operations.
+	// Duration is the time in which clients start operations. Zero means 12 s, or long enough to outlast
+	// the faults. If it is too short to show that the service recovers, a longer run checks that.
 	Duration time.Duration
 	// Bites returns an error if the run did not exercise what the scenario is for.
 	Bites func(r *Result) error
@@ -49,10 +46,10 @@ type Scenario struct {
 	// See sim.World.Marks.
 	Promises map[string][]string
 	// Settle is the time to recover after the last fault has ended or a quorum was healed. Every
-	// operation that starts later must be answered. Zero means DefaultSettle.
+	// operation that starts later must be answered. Zero means DefaultSettle, or more if elections are slow.
 	Settle time.Duration
 	// Timeout is how long a client tries an operation. After that, the outcome is unknown. Zero means
-	// two seconds, or more if a cluster on equal terms needs it.
+	// two seconds, or more if the cluster is slow.
 	// A Workload with a Driver has its own clients, which don't use it.
 	Timeout time.Duration
 	// Due, if it is not zero, is the time from which every operation must be answered, even
@@ -74,8 +71,6 @@ type Scenario struct {
 	// Deprecated: use RepeatedBy.
 	Flags string
 
-	check func(seed uint64) error // see Check
-
 	// The fields from here on say what to test in this situation. The arguments of Run replace Server,
 	// Protocols and Seeds.
 
@@ -92,70 +87,58 @@ type Scenario struct {
 	Protocols []Protocol
 	// Seeds is how many seeds to run.
 	Seeds int
-	// Set fixes fields of a swarm's configuration, by their names in JSON. With Faults, it
-	// has settings instead, see [Scenario.With].
+	// Set has settings by their names, and means the same as [Scenario.With].
 	Set map[string]string
 
-	runsOn         string        // the only protocol that suits it, if that has another Scenario
-	verbs          picture.Verbs // what a sim.Action can make its clients do
-	invalid        error         // why the configuration of this seed can't run, or nil
-	schedule       []byte        // the faults in JSON, if they are from a file
-	neverGivesUp   bool          // clients in closed loops never give up
-	builtInClients bool          // see channel.Offer
-	mirrors        bool          // the faults are those of another run, see Replay.Mirror
-	maxPause       time.Duration // see session.pause; zero means that all pauses are equally long
-	calm           calm
-	slowWork       slowWork
-	stopsEarly     bool    // clients may stop before service is due again, as in a shrunk run
-	branch         *branch // where the run begins to differ from that of its seed, or nil
-
-	set           []string // the settings that With has changed, as name=value
-	mayOverload   bool     // see Result.TooSlow
-	neverCrashes  bool     // its machines have no code for a restart
-	clientsWait   bool     // open-loop clients begin when the first election is probably over
-	original      Settings // before With changed any
-	timetable     timetable
-	burst         addedBurst
-	filtered      filteredClient
-	replacement   *replacement  // nil unless the user has set the faults
-	clientTimeout time.Duration // zero unless the user has set it
-	clientBackoff time.Duration // the mean pause before the first retry
-	clientTries   int           // one more than the retries; zero is any number
-	firstLeader   node.ID       // zero is any
-	inSyncEdits   edits         // those of a run of insync-swarm
-	ignoresDisks  bool          // no answer waits for a sync, so timeouts don't allow for one
-	// withFields returns this swarm with more fixed fields. It is nil for other scenarios.
-	withFields func(more map[string]string) (Scenario, error)
-
-	setApplied     bool     // the settings of Set are in the other fields
-	varied         bool     // Vary has returned this scenario
-	replayed       bool     // it is that of a Replay, which says itself whether it has final reads
-	trustsSchedule bool     // the schedule alone says when service is due, as the saved failure of a Replay may assume
-	reusesSessions bool     // clients begin anew after a crash, as in the replays of releases before 0.5
-	readsAtEnd     bool     // the final reads are part of the run
-	unusedFields   []string // see unusedBy
-	// beyondGuarantees is Faults before limitedTo, or nil.
-	beyondGuarantees func(r *rand.Rand, servers int) sim.Schedule
-
+	edits  edits     // what the With methods have changed
+	origin *Scenario // the named scenario that this one was copied from, or nil
+	traits
 	harness
 }
 
-// harness says how a run is checked and reported. It doesn't change what happens in the run.
+// traits are the parts of our own scenarios for which users have no field.
+type traits struct {
+	invalid        error         // why it can't run, or nil
+	swarm          *swarmKind    // how Vary draws a configuration whose fields can be fixed, or nil
+	varied         bool          // Vary has returned it
+	isSwarm        bool          // we have drawn its faults, and not the user; many of them hit nothing
+	slowedByUser   bool          // it is a swarm whose settings may make any cluster slow
+	stretches      bool          // its times grow if elections are slow
+	runsOn         string        // the only protocol that suits it
+	interactive    bool          // its clients act only when the user asks
+	verbs          picture.Verbs // what a sim.Action can make them do
+	builtInClients bool          // see channel.Offer
+	neverGivesUp   bool          // clients in closed loops never give up
+	maxPause       time.Duration // of a client that finds no leader; zero means that all pauses are equally long
+	neverCrashes   bool          // its machines have no code for a restart
+	ignoresDisks   bool          // no answer waits for a sync, so timeouts don't allow for one
+	slowWorkLasts  bool          // see sim.World.LetSlowWorkOutlastFaults
+	calm           calm
+	inSyncEdits    appliers // those of a run of insync-swarm
+}
+
+// purpose is the entry point that runs a scenario. docs/terms.md lists what depends on it.
+type purpose uint8
+
+const (
+	forRun purpose = iota
+	forTest
+	forStudy
+	forScript
+)
+
+// harness says how a run is checked and reported.
 type harness struct {
-	command     string    // what to type to repeat the run; empty is the command's own run
-	outsideOnly bool      // check only what clients see
-	switches    *Switches // of a replay; otherwise the seed decides
-	limited     bool      // see run_limits.go
-	unchecked   bool      // see Measure
-	only        string    // the one invariant to check; empty is all
-	guard       *guard    // limits of real time and memory, or nil
-	control     *control  // correct code that runs the same scenario, or nil
+	purpose     purpose
+	command     string   // what to type to repeat the run; empty is the command's own run
+	outsideOnly bool     // check only what clients see
+	only        string   // the one invariant to check; empty is all
+	limited     bool     // see run_limits.go
+	guard       *guard   // limits of real time and memory, or nil
+	control     *control // correct code that runs the same scenario, or nil
 
-	checker linearizability.Checker // see WithChecker
-
-	listedFaults    sim.Schedule              // those of WithFaults or WithMoreFaults
-	measuresOutages bool                      // see ForStudy
-	countExplored   func(evidence.Operations) // gets those of an exploration, or is nil
+	checker       linearizability.Checker   // see WithChecker
+	countExplored func(evidence.Operations) // gets those of an exploration, or is nil
 
 	// giveUpAt, if it is not zero, ends a run without a verdict if no check has noticed anything by then.
 	giveUpAt time.Duration
@@ -180,135 +163,6 @@ func (s Scenario) Missed(protocol string, marks map[string]int) []string {
 // DefaultSettle is much longer than an election.
 const DefaultSettle = 3 * time.Second
 
-// drawnFor returns the scenario of the run with the given seed.
-func (s Scenario) drawnFor(seed uint64) Scenario {
-	if s.Vary == nil {
-		return s.runnable()
-	}
-	varied := s.Vary(seed)
-	varied.Name = s.Name
-	varied.Title = s.Title
-	varied.Story = s.Story
-	varied.Flags = s.Flags
-	varied.Promises, varied.harness = s.Promises, s.harness
-	varied.SafetyOnly = varied.SafetyOnly || s.SafetyOnly
-	varied.AllowNoEvidence = varied.AllowNoEvidence || s.AllowNoEvidence
-	varied.Bites = s.bitesWith(varied)
-	varied.varied = true
-	varied.setApplied = true
-	return varied.withoutChecks().runnable()
-}
-
-// faultsOf is the schedule that the scenario draws from a seed.
-func (s Scenario) faultsOf(seed uint64) sim.Schedule {
-	return s.Faults(rand.New(rand.NewPCG(seed, 0)), s.Servers)
-}
-
-// WithFaults returns the scenario with another schedule. It lasts until all faults have ended and the
-// service has had time to recover.
-func (s Scenario) WithFaults(schedule sim.Schedule) Scenario {
-	s.listedFaults = schedule
-	if vary := s.Vary; vary != nil {
-		s.Vary = func(seed uint64) Scenario {
-			drawn := vary(seed)
-			changed := drawn.WithFaults(schedule)
-			if drawn.hasDrawnSlowWork(seed, schedule) {
-				changed.slowWork = drawn.slowWorkOfFaults()
-			}
-			return changed
-		}
-		return s
-	}
-	s.Faults, s.Due = func(*rand.Rand, int) sim.Schedule { return schedule }, 0
-	s.slowWork = slowWorkEnds
-	if c, ok := s.Config.(interface{ withOtherFaults() any }); ok {
-		s.Config = c.withOtherFaults()
-	}
-	s.Bites = s.ownBites()
-	if from, judged := s.serviceDue(schedule); judged {
-		s.Duration = max(s.Duration, from+2*time.Second)
-	}
-	return s
-}
-
-// Check returns an error if a schedule from a file names machines that the cluster of
-// this seed doesn't have.
-func (s Scenario) Check(seed uint64) error {
-	if s.check == nil {
-		return nil
-	}
-	return s.check(seed)
-}
-
-// WithScheduleFile returns the scenario with the faults of a file, see sim.Schedule. Whether the
-// file's machines exist may depend on the seed, see Check.
-func (s Scenario) WithScheduleFile(path string) (Scenario, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return s, err
-	}
-	defer file.Close()
-	schedule, err := sim.ReadSchedule(file)
-	if err != nil {
-		return s, fmt.Errorf("%s: %w", path, err)
-	}
-	vary := s.Vary
-	s.check = func(seed uint64) error {
-		of := s
-		if vary != nil {
-			of = vary(seed)
-		}
-		if err := schedule.ValidateFor(of.Servers+of.Spares, len(of.Clients)); err != nil {
-			return fmt.Errorf("%s: %w", path, err)
-		}
-		if err := of.verbs.Check(schedule); err != nil && !s.hasPrograms() {
-			return fmt.Errorf("%s: %w", path, err)
-		}
-		return nil
-	}
-	if vary == nil { // else a seed may have machines that another has not
-		if err := s.check(0); err != nil {
-			return s, err
-		}
-	}
-	if err := s.drawnFor(0).WithFaults(schedule).validateLimits(schedule); err != nil {
-		return s, fmt.Errorf("%s: %w", path, err)
-	}
-	s = s.WithFaults(schedule)
-	s.limited = true
-	text, err := json.Marshal(schedule)
-	if err != nil {
-		return s, err
-	}
-	s.schedule = text
-	s.Flags += " " + shell.Line("--schedule", path)
-	return s, nil
-}
-
-// forever is how long a fault lasts that isn't meant to end. No run waits for it.
-const forever = time.Hour
-
-// serviceDue returns the time from which every operation must be answered: when all faults have ended
-// or a quorum was healed, and the service has had time to recover. It returns false if a fault
-// never ends and no quorum is healed. Then an outage may last forever.
-func (s Scenario) serviceDue(faults sim.Schedule) (from time.Duration, judged bool) {
-	if s.Due > 0 {
-		return s.Due, true
-	}
-	settle := s.settle()
-	var last time.Duration
-	endless := false
-	for _, f := range faults {
-		start, end := f.Window()
-		if isHeal(f) {
-			return start + settle, healsNewMembers(faults)
-		}
-		endless = endless || end-start >= forever || end == 0
-		last = max(last, end)
-	}
-	return last + settle, !endless
-}
-
 // Replayed returns the scenario for a replay file. Its results show the command that replays the
 // file, with the same Flags.
 func (s Scenario) Replayed(path string) Scenario {
@@ -321,38 +175,6 @@ func (s Scenario) Replayed(path string) Scenario {
 func (s Scenario) RepeatedBy(command string) Scenario {
 	s.command = command
 	return s
-}
-
-// localNetwork is the world of the catalogue: a data centre in which a message
-// takes about a millisecond and a disk sync about as long.
-func localNetwork() sim.Config {
-	return sim.Config{
-		Network: sim.Network{Latency: sim.LogNormal(time.Millisecond, 0.3)},
-		Disk:    sim.DiskTiming{Sync: sim.LogNormal(time.Millisecond, 0.5)},
-	}
-}
-
-// WithMoreFaults returns the scenario of the run with a seed, with faults added to its own. The
-// run is the same until the first of them begins, if that is before the clients stop.
-func (s Scenario) WithMoreFaults(seed uint64, added sim.Schedule) (Scenario, error) {
-	s = s.drawnFor(seed)
-	if err := added.ValidateFor(s.Servers+s.Spares, len(s.Clients)); err != nil {
-		return s, err
-	}
-	if err := s.verbs.Check(added); err != nil {
-		return s, err
-	}
-	own := s.faultsOf(seed)
-	if s.World.ShuffleTies && len(added) > 0 {
-		start, _ := added[0].Window()
-		own = append(slices.Clip(own), sim.Added{Instant: sim.At(start)})
-	}
-	ofOwnFaults := s.slowWorkOfFaults()
-	s = s.WithFaults(slices.Concat(own, added))
-	s.listedFaults = added
-	s.slowWork = ofOwnFaults
-	s.limited = true
-	return s, s.validateLimits(added)
 }
 
 // texts returns faults as links have them.

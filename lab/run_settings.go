@@ -2,7 +2,6 @@ package lab
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,9 +24,7 @@ type Setting struct {
 
 	kind  valueKind
 	needs need
-	// mayOverload means that some values make a correct cluster too slow for the check of liveness.
-	mayOverload bool
-	apply       func(s *Scenario, v settingValue)
+	apply func(s *draft, v settingValue)
 }
 
 // need is what a scenario must have for a setting to make sense.
@@ -43,9 +40,10 @@ const (
 )
 
 // AllSettings lists the settings that [Scenario.With] knows.
-func AllSettings() []Setting {
-	return slices.Concat(clusterSettings, []Setting{faultsSetting, regionsSetting, leaderSetting}, loadSettings, protocolSettings, queueSettings, backlogSettings, logSettings)
-}
+func AllSettings() []Setting { return slices.Clone(settingsTable) }
+
+// settingsTable is in the order in which settings are applied.
+var settingsTable = slices.Concat(clusterSettings, []Setting{faultsSetting, regionsSetting, leaderSetting}, loadSettings, protocolSettings, queueSettings, backlogSettings, logSettings)
 
 // Parse checks a value. It returns the value as links have it, and as a number in the setting's Unit.
 // The number is NaN for a value such as "on".
@@ -65,15 +63,15 @@ func (t Setting) parse(value string) (settingValue, error) {
 // Settable lists the settings that suit the scenario. It is empty for the swarms of Raft and Paxos,
 // which have the fields of their configuration instead.
 func (s Scenario) Settable() []Setting {
-	if s.withFields != nil {
+	if s.hasFields() {
 		return nil
 	}
-	drawn := s.drawnFor(0)
+	drawn := s.draft(0)
 	return slices.DeleteFunc(AllSettings(), func(t Setting) bool { return t.suits(drawn) != nil })
 }
 
 // suits returns an error if a scenario lacks what the setting changes.
-func (t Setting) suits(s Scenario) error {
+func (t Setting) suits(s *draft) error {
 	if decided, err := t.suitsLog(s); decided {
 		return err
 	}
@@ -89,80 +87,101 @@ func (t Setting) suits(s Scenario) error {
 }
 
 // bringsOwnServers reports whether the scenario is that of one of the Services, or of a plug-in with servers.
-func (s Scenario) bringsOwnServers() bool {
-	return s.runsOn != "" || slices.Contains(serviceScenarioNames, s.Name) || s.bringsServers()
-}
+func (s *draft) bringsOwnServers() bool { return s.runsOn != "" || s.bringsServers() }
 
 // With returns the scenario with other settings, each of the form name=value:
 //
 //	s, err := steady.With("servers=7", "latency=5ms", "loss=1%")
 //
-// [AllSettings] lists the names. A swarm takes the fields of its configuration instead.
+// [AllSettings] lists the names. A swarm takes the fields of its configuration too. A setting means
+// the same as the field that it changes, and the order of different settings doesn't matter. If faults
+// is given several times in one call, all those faults happen.
 //
-// A scenario with settings runs on equal terms, as in a study, unless one of them is terms=own. The
-// faults and the length of a named scenario then follow the settings. See docs/terms.md.
-//
-// Settings such as the load can make a correct cluster slower than the check of liveness allows. With
-// one of these, a run that is only too slow passes, and says so in [Result.TooSlow].
+// Values such as the load can make a correct cluster slower than the check of liveness allows. A run that is
+// only too slow then passes, and says so in [Result.TooSlow]. A run that stands still fails.
 func (s Scenario) With(settings ...string) (Scenario, error) {
 	if len(settings) == 0 {
 		return s, nil
 	}
-	if s.withFields != nil {
-		return s.withSwarmFields(settings)
+	changed, err := s.asWritten().withoutReplay().recording(settings)
+	if err == nil {
+		err = changed.validateSettings()
 	}
-	changes, err := parseChanges(settings)
 	if err != nil {
 		return s, err
 	}
-	changed, err := s.withChanges(changes)
-	if err != nil {
-		return s, err
-	}
-	for _, c := range changes {
-		changed.Flags += " " + shell.Line("--set", c.String())
-		if c.Name == faultsSetting.Name {
-			changed = changed.describedWith(c.value.faults) // each seed of Vary gets these from here
-		}
-	}
-	if len(changes) == 1 && changes[0].isTerms() {
-		return changed, nil // a scenario in Go stays without limits
-	}
-	changed.limited = true
-	return changed, changed.validateSettings()
+	return changed.showingEdits(true), nil
 }
 
-// withSwarmFields returns a swarm in which more fields are fixed.
-func (s Scenario) withSwarmFields(settings []string) (Scenario, error) {
-	fields := make(map[string]string)
+// recording returns a written scenario with settings among its edits.
+func (s Scenario) recording(settings []string) (Scenario, error) {
+	if !s.edits.version1 {
+		settings = joinFaults(settings)
+	}
 	for _, setting := range settings {
-		name, value, err := cutSetting(setting)
+		c, err := s.parseSetting(setting)
 		if err != nil {
 			return s, err
 		}
-		if name != faultsSetting.Name {
-			fields[name] = value
-			continue
+		switch c.Name {
+		case faultsName:
+			s.edits.replaceFaults(&listedFaults{schedule: c.value.faults})
+			s.edits.lengthen = false
+			s = s.describedWith(c.value.faults)
+		case "duration":
+			s.edits.lengthen = false
 		}
-		v, err := faultsSetting.parse(value)
-		if err != nil {
-			return s, err
-		}
-		faultsSetting.apply(&s, v)
+		s.edits.add(edit{name: c.Name, value: c.value.text})
+		s.Flags += " " + shell.Line("--set", c.String())
+		s.limited = s.limited || c.Name != termsName
 	}
-	fixed, err := s.withFields(fields)
+	return s, nil
+}
+
+// parseSetting reads a setting. If the scenario may be a swarm, it leaves the fields of that as they are.
+func (s Scenario) parseSetting(setting string) (change, error) {
+	name, value, err := cutSetting(setting)
 	if err != nil {
-		return s, err
+		return change{}, err
 	}
-	s.Vary = fixed.Vary
-	s.Flags = fixed.Flags
-	s.withFields = fixed.withFields
-	s.limited = true
-	if s.replacement == nil {
-		return s, nil
+	c, err := parseChange(name, value)
+	if err == nil && name == regionsSetting.Name && !s.edits.version1 {
+		err = checkRegionNames(c.value.regions)
 	}
-	s.Flags += " " + shell.Line("--set", "faults="+cmp.Or(LinkFaults(s.replacement.faults), emptyFaults))
-	return s.withSwarmFaults()
+	if name != faultsName && (s.hasFields() || err != nil && (!s.hasFaults() || s.purpose == forScript) && isSwarmField(name, value)) {
+		return change{Setting{Name: name}, settingValue{text: value}}, nil
+	}
+	return c, err
+}
+
+// recordingSet returns a written scenario with the settings of its field Set among its edits.
+func (s Scenario) recordingSet() Scenario {
+	if len(s.Set) == 0 {
+		return s
+	}
+	s, err := s.recording(settingsOf(s.Set))
+	if err != nil {
+		s.invalid = fmt.Errorf("in Set: %w", err)
+	}
+	s.Set = nil
+	return s
+}
+
+// withSet is With for the field Set.
+func (s Scenario) withSet() (Scenario, error) {
+	s, err := s.With(settingsOf(s.Set)...)
+	if err != nil {
+		return s, fmt.Errorf("in Set: %w", err)
+	}
+	s.Set = nil
+	return s, nil
+}
+
+func settingsOf(set map[string]string) (settings []string) {
+	for _, name := range sortedKeys(set) {
+		settings = append(settings, name+"="+set[name])
+	}
+	return settings
 }
 
 func cutSetting(setting string) (name, value string, err error) {
@@ -181,116 +200,32 @@ type change struct {
 
 func (c change) String() string { return c.Name + "=" + c.value.text }
 
-func parseChanges(settings []string) ([]change, error) {
-	all := AllSettings()
-	var known []string
-	for _, t := range all {
-		known = append(known, t.Name)
-	}
-	var changes []change
-	for _, setting := range settings {
-		name, value, err := cutSetting(setting)
-		if err != nil {
-			return nil, err
-		}
-		i := slices.Index(known, name)
-		if i < 0 {
-			return nil, fmt.Errorf("%.80q is not a setting; %s", name, names.Suggest(name, known))
-		}
-		v, err := all[i].parse(value)
-		if err != nil {
-			return nil, err
-		}
-		changes = append(changes, change{all[i], v})
-	}
-	return changes, nil
-}
-
-// withChanges applies changes to a scenario, or to each of those that its seeds draw.
-func (s Scenario) withChanges(changes []change) (Scenario, error) {
-	if s.Vary == nil {
-		return s.apply(s.withTerms(changes))
-	}
-	original := s
-	s.Vary = func(seed uint64) Scenario {
-		drawn := original.drawnFor(seed)
-		changed, err := drawn.apply(drawn.withTerms(changes))
-		changed.invalid = errors.Join(changed.invalid, err)
-		return changed
-	}
-	return s, nil
-}
-
-// apply applies changes to a scenario that is already drawn.
-func (s Scenario) apply(changes []change) (Scenario, error) {
-	s = s.WithDefaults()
-	s.Clients = slices.Clone(s.Clients)
-	s.set = slices.Clone(s.set)
-	s.Bites = s.ownBites()
-	s.Promises = s.ownPromises()
-	s.restoreFaults()
-	if len(s.set) == 0 {
-		s.original = s.Settings
-	}
-	for _, c := range changes {
-		if c.isTerms() { // the meaning of other settings depends on it
-			c.apply(&s, c.value)
-			s.set = slices.DeleteFunc(s.set, isTerms)
-		}
-	}
-	for _, c := range changes {
-		if err := c.suits(s); err != nil {
-			return s, err
-		}
-		s.set = append(s.set, c.String())
-		c.editFor(s)(&s, c.value)
-		s.mayOverload = s.mayOverload || c.mayOverload
-	}
-	if slices.ContainsFunc(changes, func(c change) bool { return c.isTerms() || c.Name == "additions" }) {
-		s.resolveOptions()
-	}
-	s.followSettings()
-	if err := cmp.Or(s.replaceFaults(), s.placeLeader()); err != nil {
-		return s, err
-	}
-	return s, s.checkConflicts()
-}
-
 // Changed returns what [Scenario.With] has changed: the settings, as name=value, and the factor by
 // which it has multiplied the times of a named scenario.
 func (s Scenario) Changed() (settings []string, stretch int) {
-	return slices.Clone(s.set), int(s.timetable.factor())
+	if s.Vary != nil {
+		return nil, 1
+	}
+	d := s.draft(0)
+	return d.set, int(d.stretch)
 }
 
-// isSet reports whether [Scenario.With] has changed a setting.
-func (s Scenario) isSet(name string) bool { return s.valueOf(name) != "" }
+// placeOf returns the place of a setting in AllSettings, or -1.
+func placeOf(name string) int {
+	return slices.IndexFunc(settingsTable, func(t Setting) bool { return t.Name == name })
+}
 
-// valueOf returns the value that [Scenario.With] has last given to a setting, or nothing.
-func (s Scenario) valueOf(name string) string {
-	for _, setting := range slices.Backward(s.set) {
-		if value, found := strings.CutPrefix(setting, name+"="); found {
-			return value
+func parseChange(name, value string) (change, error) {
+	i := placeOf(name)
+	if i < 0 {
+		var known []string
+		for _, t := range settingsTable {
+			known = append(known, t.Name)
 		}
+		return change{}, fmt.Errorf("%.80q is not a setting; %s", name, names.Suggest(name, known))
 	}
-	return ""
-}
-
-// checkConflicts returns an error for settings that are valid only one at a time.
-func (s Scenario) checkConflicts() error {
-	timeout, heartbeat := s.Settings.timeouts()
-	switch {
-	case heartbeat >= timeout:
-		return fmt.Errorf("heartbeat: %v is too long; want less than the election-timeout, %v", heartbeat, timeout)
-	case s.Settings.Reads == ReadLease && (s.Settings.NoPreVote || s.Settings.NoCheckQuorum):
-		return errors.New("reads: a lease is safe only with pre-vote=on and check-quorum=on")
-	case s.isSet("rate") && (s.isSet("clients") || s.isSet("think")):
-		return errors.New("rate: replaces the clients that wait for answers; leave out clients and think")
-	case s.Settings.EqualTerms && s.burst.client > 0 && s.Duration < burstStart+burstLength:
-		return fmt.Errorf("duration: %v ends before the burst does; want at least %v", s.Duration, burstStart+burstLength)
-	case s.isSet("overflow") && !s.isSet("queue-limit"):
-		return errors.New("overflow: needs a queue that can be full; also set queue-limit, such as queue-limit=20")
-	}
-	return s.checkLogConflicts()
+	v, err := settingsTable[i].parse(value)
+	return change{settingsTable[i], v}, err
 }
 
 // validatedSeeds is the number of seeds whose runs are validated when settings change. Faults may name
@@ -299,18 +234,31 @@ const validatedSeeds = 20
 
 // validateSettings returns an error if runs with the settings would be invalid or beyond the limits.
 func (s Scenario) validateSettings() error {
+	if !s.hasFaults() { // Test draws a swarm for it, and other entry points refuse that swarm's fields
+		s.edits.list = slices.DeleteFunc(slices.Clone(s.edits.list), func(e edit) bool {
+			_, err := parseChange(e.name, e.value)
+			return e.path == "" && err != nil
+		})
+	}
+	s.Set = nil
+	anyWillDo := s.hasFields() && s.edits.faults == nil // if only some runs are beyond the limits, Run says so
+	var err error
 	for seed := range uint64(validatedSeeds) {
-		drawn := s.drawnFor(seed)
-		faults := drawn.faultsOf(seed)
-		if err := drawn.validateRun(faults); err != nil {
-			return err
+		d := s.draft(seed)
+		d.schedule = d.faultsOf(seed)
+		err = cmp.Or(d.validate(), d.validateMachines())
+		if d.invalid != nil || anyWillDo == (err == nil) {
+			break
 		}
-		if !drawn.isSet("servers") && !drawn.isSet("consumers") {
-			continue
-		}
-		if err := faults.ValidateFor(drawn.Servers+drawn.Spares, len(drawn.Clients)); err != nil {
-			return fmt.Errorf("%s: the scenario's faults need more machines (%w)", strings.Join(drawn.set, " "), err)
-		}
+	}
+	return err
+}
+
+// validateMachines returns an error if settings have taken away machines that the faults name.
+func (d *draft) validateMachines() error {
+	err := d.schedule.ValidateFor(d.Servers+d.Spares, len(d.Clients))
+	if err != nil && (d.isSet("servers") || d.isSet("consumers")) {
+		return fmt.Errorf("%s: the scenario's faults need more machines (%w)", strings.Join(d.set, " "), err)
 	}
 	return nil
 }

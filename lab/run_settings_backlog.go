@@ -13,19 +13,19 @@ var backlogSettings = []Setting{
 	{
 		Name: "burst", About: "the messages that one more publisher sends between 5 s and 6 s",
 		Label: "messages in the burst", Examples: []string{"0", "20", "40", "80"},
-		kind: wholeNumber(0, 10_000), needs: needsQueue, mayOverload: true,
+		kind: wholeNumber(0, 10_000), needs: needsQueue,
 		apply: onQueue(setBurst),
 	},
 	{
 		Name: "queue-limit", About: "the number of messages that can wait in the queue",
 		Label: "limit of the queue", Examples: []string{"2", "5", "10", "20"},
-		kind: wholeNumber(1, 1_000_000), needs: needsQueue, mayOverload: true,
+		kind: wholeNumber(1, 1_000_000), needs: needsQueue,
 		apply: onQueue(setQueueLimit),
 	},
 	{
 		Name: "overflow", About: "what happens at that limit: drop the oldest message, block the publisher, or refuse",
 		Label: "overflow", Examples: []string{"drop", "block", "refuse"},
-		kind: word("drop", "block", "refuse"), needs: needsQueue, mayOverload: true,
+		kind: word("drop", "block", "refuse"), needs: needsQueue,
 		apply: onQueue(setOverflow),
 	},
 }
@@ -39,7 +39,7 @@ const (
 func isBurst(l Load) bool { return len(l.Calls) > 0 && l.Calls[0].At == burstStart }
 
 // setBurst adds a copy of the first publisher. A run that would end too early gets longer.
-func setBurst(s *Scenario, m *queue.Messaging, v settingValue) {
+func setBurst(s *draft, m *queue.Messaging, v settingValue) {
 	removeBurst(s, m)
 	count := int(v.number)
 	if count == 0 {
@@ -56,8 +56,11 @@ func setBurst(s *Scenario, m *queue.Messaging, v settingValue) {
 	}
 	m.Roles = append(m.Roles, publisher)
 	s.Clients = append(s.Clients, load)
-	s.burst = addedBurst{client: len(s.Clients), extension: max(0, burstStart+burstLength-s.Duration)}
-	s.Duration += s.burst.extension
+	s.burst = addedBurst{client: len(s.Clients)}
+	if !s.isSet("duration") || s.version1 {
+		s.burst.extension = max(0, burstStart+burstLength-s.Duration)
+		s.Duration += s.burst.extension
+	}
 }
 
 // addedBurst is what setBurst has changed in a scenario.
@@ -67,7 +70,7 @@ type addedBurst struct {
 }
 
 // removeBurst undoes an earlier setBurst.
-func removeBurst(s *Scenario, m *queue.Messaging) {
+func removeBurst(s *draft, m *queue.Messaging) {
 	if s.burst.client > 0 && s.burst.client <= len(s.Clients) {
 		s.removeClients(m, []int{s.burst.client - 1})
 	}
@@ -83,13 +86,13 @@ func unusedProducer(m queue.Messaging) mq.ProducerID {
 	return highest + 1
 }
 
-func setQueueLimit(_ *Scenario, m *queue.Messaging, v settingValue) {
+func setQueueLimit(_ *draft, m *queue.Messaging, v settingValue) {
 	editQueue(m, func(o *mq.QueueOptions) { o.MaxLength = uint64(v.number) })
 	// A queue refuses a batch as a whole, and a small one would never have room for it.
 	editPublishers(m, func(p *queue.Publisher) { p.Batch = 1 })
 }
 
-func setOverflow(_ *Scenario, m *queue.Messaging, v settingValue) {
+func setOverflow(_ *draft, m *queue.Messaging, v settingValue) {
 	overflow, pause := mq.RejectPublish, 10*time.Millisecond
 	switch v.text {
 	case "drop":

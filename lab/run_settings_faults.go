@@ -4,19 +4,19 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"strings"
-	"time"
 
 	"quorumlab/sim"
 )
+
+const faultsName = "faults"
 
 // emptyFaults is the value of the setting "faults" for an empty schedule.
 const emptyFaults = "none"
 
 var faultsSetting = Setting{
-	Name: "faults", About: "the faults, instead of the scenario's",
+	Name: faultsName, About: "the faults, instead of the scenario's",
 	Label: "faults", Separator: "|",
 	Examples: []string{
 		emptyFaults,
@@ -25,9 +25,6 @@ var faultsSetting = Setting{
 		"constrained-election,start=1s,end=3s,lag=500ms",
 	},
 	kind: faultList,
-	apply: func(s *Scenario, v settingValue) {
-		s.replacement = &replacement{faults: v.faults}
-	},
 }
 
 // LinkFaults returns faults as a link has them.
@@ -55,70 +52,49 @@ func faultList(text string) (settingValue, error) {
 	return settingValue{text: LinkFaults(faults), number: math.NaN(), faults: faults}, faults.Validate()
 }
 
-// replacement has the faults of the setting "faults", and what they have replaced. Other settings change
-// the scenario as it was, so that the order of the settings doesn't matter.
-type replacement struct {
-	faults sim.Schedule
-
-	ownFaults   func(*rand.Rand, int) sim.Schedule
-	ownDue      time.Duration
-	ownDuration time.Duration
-	duration    time.Duration // with the faults
+// joinFaults returns settings in which all faults are in one.
+func joinFaults(settings []string) (joined []string) {
+	at := -1
+	for _, setting := range settings {
+		name, value, _ := cutSetting(setting)
+		switch {
+		case name != faultsName:
+			joined = append(joined, setting)
+		case at < 0:
+			at = len(joined)
+			joined = append(joined, setting)
+		case strings.TrimSpace(value) == emptyFaults:
+		case strings.HasSuffix(joined[at], "="+emptyFaults):
+			joined[at] = setting
+		default:
+			joined[at] += ";" + value
+		}
+	}
+	return joined
 }
 
-// restoreFaults undoes replaceFaults, except for fields that the user has set since then.
-func (s *Scenario) restoreFaults() {
-	r := s.replacement
-	if r == nil {
-		return
-	}
-	if !slices.Equal(texts(s.faultsOf(0)), texts(r.faults)) {
-		s.replacement = nil
-		return
-	}
-	s.Faults = r.ownFaults
-	if s.Due == 0 {
-		s.Due = r.ownDue
-	}
-	if s.Duration == r.duration {
-		s.Duration = r.ownDuration
-	}
-}
-
-// replaceFaults gives a drawn scenario the faults of the setting. Unless its duration is set too, it then
-// lasts long enough to show what follows the last fault.
-func (s *Scenario) replaceFaults() error {
-	if s.replacement == nil {
+// checkSetFaults returns an error if the setting names machines or actions that the run doesn't have.
+func (d *draft) checkSetFaults() error {
+	listed := d.written.edits.faults
+	if !d.isSet(faultsName) || listed == nil {
 		return nil
 	}
-	r := replacement{faults: s.replacement.faults, ownFaults: s.Faults, ownDue: s.Due, ownDuration: s.Duration}
-	*s = s.WithFaults(r.faults).describedWith(r.faults)
-	if s.isSet("duration") || len(r.faults) == 0 {
-		s.Duration = r.ownDuration
-	} else {
-		s.Duration = max(s.Duration, lastChange(r.faults)+s.settle()+2*time.Second)
-	}
-	r.duration = s.Duration
-	s.replacement = &r
-	return s.validateTargets(r.faults)
-}
-
-// validateTargets returns an error if faults name machines or actions that a drawn scenario doesn't have.
-func (s *Scenario) validateTargets(faults sim.Schedule) error {
 	crashes := func(f sim.Fault) bool { return sim.TraitsOf(f).Stops != "" }
-	if s.neverCrashes && slices.ContainsFunc(faults, crashes) {
-		return fmt.Errorf("faults: the machines of %s can't restart after a crash; use pause or partition instead", s.Name)
+	if d.neverCrashes && slices.ContainsFunc(listed.schedule, crashes) {
+		return fmt.Errorf("faults: the machines of %s can't restart after a crash; use pause or partition instead", d.written.Name)
 	}
-	if err := errors.Join(faults.ValidateFor(s.Servers+s.Spares, len(s.Clients)), s.verbs.Check(faults)); err != nil {
+	switch err := d.validateTargets(listed.schedule); {
+	case err == nil:
+		return nil
+	case d.isSwarm && d.Config != nil:
+		return fmt.Errorf("faults: %w; a swarm draws its machines, so set servers and clients too", err)
+	default:
 		return fmt.Errorf("faults: %w", err)
 	}
-	return nil
 }
 
-// describedWith returns the scenario without the title and the story of its own faults, and with the
-// user's faults as those that need evidence.
+// describedWith returns the scenario without the title and the story of its own faults.
 func (s Scenario) describedWith(faults sim.Schedule) Scenario {
-	s.listedFaults = faults
 	s.Story = ""
 	switch {
 	case s.Name == "":
@@ -128,19 +104,4 @@ func (s Scenario) describedWith(faults sim.Schedule) Scenario {
 		s.Title = s.Name + ", with your own faults"
 	}
 	return s
-}
-
-// withSwarmFaults returns a swarm in which each seed has the faults of the setting.
-func (s Scenario) withSwarmFaults() (Scenario, error) {
-	faults := s.replacement.faults
-	s = s.WithFaults(faults).describedWith(faults)
-	draw := s.Vary
-	s.Vary = func(seed uint64) Scenario {
-		drawn := draw(seed)
-		if err := drawn.validateTargets(faults); err != nil {
-			drawn.invalid = fmt.Errorf("%w; a swarm draws its machines, so set servers and clients too", err)
-		}
-		return drawn
-	}
-	return s, s.validateSettings()
 }

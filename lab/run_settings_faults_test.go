@@ -25,7 +25,7 @@ func TestFaultsReplaceTheScenarios(t *testing.T) {
 			s := namedWith(t, named.Name, append(others, "faults="+twoFaults)...).drawnFor(1)
 			assert.Equal(t, twoFaults, LinkFaults(s.faultsOf(1)), "%s %v", named.Name, others)
 			assert.Zero(t, s.Due, named.Name)
-			assert.Greater(t, s.Duration, 9*time.Second+s.settle(), named.Name)
+			assert.Greater(t, s.Duration, 9*time.Second+s.Settle, named.Name)
 			assert.NoError(t, s.Bites(&Result{}), named.Name)
 			assert.Equal(t, named.Name+", with your own faults", s.Title)
 		}
@@ -52,7 +52,7 @@ func TestStepsOfSettingsDontMatter(t *testing.T) {
 			chosen = append(chosen, settings[i])
 		}
 		parts := func(s Scenario) []any {
-			return append(linkedParts(s), s.faultsOf(1), s.Due, s.settle(), s.firstLeader)
+			return append(linkedParts(s.values()), s.faultsOf(1), s.Due, s.Settle, s.values().firstLeader)
 		}
 		assert.Equal(t, parts(namedWith(t, name, chosen...)), parts(stepwise), "%s %v", name, chosen)
 	}

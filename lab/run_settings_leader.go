@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -15,11 +14,11 @@ import (
 // anyLeader is the value of the setting "leader" that leaves the first election to chance.
 const anyLeader = "any"
 
+// leaderSetting is applied after all others, see placeLeader.
 var leaderSetting = Setting{
 	Name: "leader", About: "the server that leads first, or its region",
 	Label: "first leader", Examples: []string{"S1", "S2", "S3"},
 	kind: serverOrRegion, needs: needsConsensus,
-	apply: func(*Scenario, settingValue) {}, // see placeLeader
 }
 
 // serverOrRegion reads S3, 3, or the name of a region.
@@ -39,9 +38,8 @@ func serverNumber(name string) (int, bool) {
 }
 
 // placeLeader finds the server that the setting "leader" means. That depends on other settings.
-func (s *Scenario) placeLeader() error {
+func (s *draft) placeLeader() error {
 	name := s.valueOf("leader")
-	s.firstLeader = 0
 	if name == "" || name == anyLeader {
 		return nil
 	}
@@ -58,12 +56,6 @@ func (s *Scenario) placeLeader() error {
 		return fmt.Errorf("leader: no server is in %s; want S1 to S%d, or one of %s", name, s.Servers, strings.Join(regions, ", "))
 	}
 	s.firstLeader = node.ID(number)
-	own := s.Bites
-	s.Bites = func(r *Result) error { return cmp.Or(r.checkFirstLeader(), own(r)) }
-	return s.validateLeader()
-}
-
-func (s *Scenario) validateLeader() error {
 	if int(s.firstLeader) > s.Servers {
 		return fmt.Errorf("leader: there is no S%d; want S1 to S%d, or more servers", s.firstLeader, s.Servers)
 	}
@@ -72,7 +64,7 @@ func (s *Scenario) validateLeader() error {
 
 // checkFirstLeader returns an error if the run has not begun with the leader that the user has chosen.
 func (r *Result) checkFirstLeader() error {
-	want := r.Scenario.firstLeader
+	want := r.plan.firstLeader
 	switch {
 	case want == 0:
 	case len(r.Leaders) > 0 && r.Leaders[0].Leader != want:

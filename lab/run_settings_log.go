@@ -17,7 +17,7 @@ var logSettings = []Setting{
 	{
 		Name: "partitions", About: "the partitions of a log; publishers choose one at random for each message",
 		Label: "partitions", Examples: []string{"1", "2", "4", "8"},
-		kind: wholeNumber(1, insyncload.MaxPartitions), needs: needsLog, mayOverload: true,
+		kind: wholeNumber(1, insyncload.MaxPartitions), needs: needsLog,
 	},
 	{
 		Name: "commit-interval", About: "the time between the commits of a log's consumer; with 0s it commits each message",
@@ -32,12 +32,12 @@ var logSettings = []Setting{
 	{
 		Name: "min-insync", About: "the fewest in-sync replicas that can commit a message, as Kafka's min.insync.replicas",
 		Label: "minimum of in-sync replicas", Examples: []string{"1", "2", "3"},
-		kind: wholeNumber(1, 15), needs: needsInSync, mayOverload: true,
+		kind: wholeNumber(1, 15), needs: needsInSync,
 	},
 	{
 		Name: "flush", About: "in-sync replicas wait for their disks, which Kafka's usually don't",
 		Label: "flush", Examples: []string{"off", "on"},
-		kind: onOrOff, needs: needsInSync, mayOverload: true,
+		kind: onOrOff, needs: needsInSync,
 	},
 }
 
@@ -54,12 +54,12 @@ func acksLevel(text string) (settingValue, error) {
 	return settingValue{text: text, number: math.NaN()}, nil
 }
 
-// edits has the functions that apply settings, by their names.
-type edits map[string]func(s *Scenario, v settingValue)
+// appliers has the functions that apply settings, by their names.
+type appliers map[string]func(s *draft, v settingValue)
 
 // logEdits returns the settings that a scenario takes because it has a log. Some, such as consumers, are
 // also those of a work queue.
-func (s Scenario) logEdits() edits {
+func (s *draft) logEdits() appliers {
 	if _, ok := s.topic(); ok {
 		return topicEdits()
 	}
@@ -69,8 +69,8 @@ func (s Scenario) logEdits() edits {
 	return s.inSyncEdits
 }
 
-// editFor returns the function that applies a setting to a scenario that it suits.
-func (t Setting) editFor(s Scenario) func(*Scenario, settingValue) {
+// applierFor returns the function that applies a setting to a scenario that it suits.
+func (t Setting) applierFor(s *draft) func(*draft, settingValue) {
 	if edit := s.logEdits()[t.Name]; edit != nil {
 		return edit
 	}
@@ -78,7 +78,7 @@ func (t Setting) editFor(s Scenario) func(*Scenario, settingValue) {
 }
 
 // suitsLog reports whether a setting and a scenario have to do with logs, and if so, whether they fit.
-func (t Setting) suitsLog(s Scenario) (decided bool, err error) {
+func (t Setting) suitsLog(s *draft) (decided bool, err error) {
 	own := s.logEdits()
 	switch {
 	case own[t.Name] != nil:
@@ -94,7 +94,7 @@ func (t Setting) suitsLog(s Scenario) (decided bool, err error) {
 }
 
 // checkLogConflicts returns an error for settings of a log that are valid only one at a time.
-func (s Scenario) checkLogConflicts() error {
+func (s *draft) checkLogConflicts() error {
 	if topic, ok := s.topic(); ok && s.isSet("min-insync") && topic.MinInSync > s.Servers {
 		return fmt.Errorf("min-insync: %d is more than the %d servers, so nothing could be committed; lower it, or set servers", topic.MinInSync, s.Servers)
 	}
@@ -102,7 +102,7 @@ func (s Scenario) checkLogConflicts() error {
 }
 
 // topic returns the configuration of a scenario such as insync-simple.
-func (s Scenario) topic() (t insyncload.Topic, ok bool) {
+func (s *plan) topic() (t insyncload.Topic, ok bool) {
 	if s.Workload.Name != insyncload.TopicWorkload || len(s.Clients) <= topicConsumer {
 		return t, false
 	}
@@ -117,35 +117,35 @@ func (s Scenario) topic() (t insyncload.Topic, ok bool) {
 // The places of a topic's producer and first consumer among its clients.
 const topicProducer, topicConsumer = 1, 2
 
-func topicEdits() edits {
-	onTopic := func(edit func(t *insyncload.Topic, v settingValue)) func(*Scenario, settingValue) {
-		return func(s *Scenario, v settingValue) {
+func topicEdits() appliers {
+	onTopic := func(edit func(t *insyncload.Topic, v settingValue)) func(*draft, settingValue) {
+		return func(s *draft, v settingValue) {
 			t, _ := s.topic()
 			edit(&t, v)
 			s.Workload = t.Workload()
 		}
 	}
-	onLoads := func(edit func(l *Load, v settingValue)) func(*Scenario, settingValue) {
-		return func(s *Scenario, v settingValue) {
+	onLoads := func(edit func(l *Load, v settingValue)) func(*draft, settingValue) {
+		return func(s *draft, v settingValue) {
 			for i := topicConsumer; i < len(s.Clients); i++ {
 				edit(&s.Clients[i], v)
 			}
 		}
 	}
-	return edits{
+	return appliers{
 		"partitions":      onTopic(func(t *insyncload.Topic, v settingValue) { t.Partitions = int(v.number) }),
 		"commit-interval": onTopic(func(t *insyncload.Topic, v settingValue) { t.CommitEvery = v.duration }),
 		"acks":            onTopic(func(t *insyncload.Topic, v settingValue) { t.Acks = acksLevels[v.text] }),
 		"min-insync":      onTopic(func(t *insyncload.Topic, v settingValue) { t.MinInSync = int(v.number) }),
-		"flush": func(s *Scenario, v settingValue) {
+		"flush": func(s *draft, v settingValue) {
 			onTopic(func(t *insyncload.Topic, v settingValue) { t.Flush = v.on })(s, v)
 			s.ignoresDisks = !v.on
 		},
 		"work-time":    onLoads(func(l *Load, v settingValue) { l.Think = v.duration }),
 		"prefetch":     onLoads(func(l *Load, v settingValue) { l.Sessions = int(v.number) }),
-		"servers":      func(s *Scenario, v settingValue) { s.setServers(int(v.number)) },
-		"publish-rate": func(s *Scenario, v settingValue) { s.Clients[topicProducer] = Load{Rate: v.number} },
-		"consumers": func(s *Scenario, v settingValue) {
+		"servers":      func(s *draft, v settingValue) { s.Servers = int(v.number) },
+		"publish-rate": func(s *draft, v settingValue) { s.Clients[topicProducer] = Load{Rate: v.number} },
+		"consumers": func(s *draft, v settingValue) {
 			s.Clients = slices.Concat(s.Clients[:topicConsumer], slices.Repeat(s.Clients[topicConsumer:][:1], int(v.number)))
 		},
 	}

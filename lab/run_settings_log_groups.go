@@ -10,7 +10,7 @@ import (
 // This file applies settings to the logs of package mq.
 
 // hasReplicatedLog reports whether the scenario has publishers and a group that reads a log, with a load for each.
-func (s Scenario) hasReplicatedLog() bool {
+func (s *draft) hasReplicatedLog() bool {
 	m, _ := s.messaging()
 	return len(m.Roles) == len(s.Clients) && len(clientsWith[queue.Publisher](m)) > 0 && len(membersOf(m)) > 0
 }
@@ -30,8 +30,8 @@ func membersOf(m queue.Messaging) (members []int) {
 	return members
 }
 
-func (s Scenario) replicatedLogEdits() edits {
-	all := edits{"partitions": onQueue(setPartitions)}
+func (s *draft) replicatedLogEdits() appliers {
+	all := appliers{"partitions": onQueue(setPartitions)}
 	if m, _ := s.messaging(); !m.Roles[membersOf(m)[0]].(queue.Follower).CommitFirst {
 		all["commit-interval"] = onQueue(setCommitInterval)
 	}
@@ -42,15 +42,15 @@ func (s Scenario) replicatedLogEdits() edits {
 	all["burst"] = onQueue(setBurst)
 	all["work-time"] = onMembers(func(_ *queue.Follower, l *Load, v settingValue) { l.Think = v.duration })
 	all["prefetch"] = onMembers(func(f *queue.Follower, _ *Load, v settingValue) { f.Max = int(v.number) })
-	all["consumers"] = onQueue(func(s *Scenario, m *queue.Messaging, v settingValue) {
+	all["consumers"] = onQueue(func(s *draft, m *queue.Messaging, v settingValue) {
 		s.resizeConsumers(m, membersOf(*m), int(v.number))
 	})
 	return all
 }
 
 // onMembers returns the function of a setting that edits each member of the group.
-func onMembers(edit func(f *queue.Follower, load *Load, v settingValue)) func(*Scenario, settingValue) {
-	return onQueue(func(s *Scenario, m *queue.Messaging, v settingValue) {
+func onMembers(edit func(f *queue.Follower, load *Load, v settingValue)) func(*draft, settingValue) {
+	return onQueue(func(s *draft, m *queue.Messaging, v settingValue) {
 		for _, i := range membersOf(*m) {
 			f := m.Roles[i].(queue.Follower)
 			edit(&f, &s.Clients[i], v)
@@ -59,7 +59,7 @@ func onMembers(edit func(f *queue.Follower, load *Load, v settingValue)) func(*S
 	})
 }
 
-func setCommitInterval(_ *Scenario, m *queue.Messaging, v settingValue) {
+func setCommitInterval(_ *draft, m *queue.Messaging, v settingValue) {
 	m.Push = true // also on own terms
 	for _, i := range membersOf(*m) {
 		f := m.Roles[i].(queue.Follower)
@@ -68,7 +68,7 @@ func setCommitInterval(_ *Scenario, m *queue.Messaging, v settingValue) {
 	}
 }
 
-func setPartitions(_ *Scenario, m *queue.Messaging, v settingValue) {
+func setPartitions(_ *draft, m *queue.Messaging, v settingValue) {
 	m.Push = true // also on own terms
 	log := m.Roles[membersOf(*m)[0]].(queue.Follower).Log
 	m.Declarations = slices.Clone(m.Declarations)

@@ -2,26 +2,24 @@ package lab
 
 import (
 	"math/rand/v2"
-	"reflect"
 	"slices"
 
 	"quorumlab/linearizability"
 )
 
-// leaveOutSwaps removes compare-and-set from the workload. With many concurrent operations, checking
+// withoutSwaps removes compare-and-set from a workload. With many concurrent operations, checking
 // it needs a search that may never end.
-func (s *Scenario) leaveOutSwaps() {
-	s.filterOperations(operationFilter{choose: func(*rand.Rand) func(Invocation) bool {
-		return func(i Invocation) bool {
-			_, swaps := i.Input.(linearizability.CompareAndSwap)
-			return !swaps
-		}
-	}})
-}
+var withoutSwaps = operationFilter{choose: func(*rand.Rand) func(Invocation) bool {
+	return func(i Invocation) bool {
+		_, swaps := i.Input.(linearizability.CompareAndSwap)
+		return !swaps
+	}
+}}
 
 // setReadShare makes a fraction of the operations reads, and the others writes.
-func (s *Scenario) setReadShare(share float64) {
-	s.filterOperations(operationFilter{isReadShare: true, choose: func(r *rand.Rand) func(Invocation) bool {
+func (d *draft) setReadShare(share float64) {
+	d.filters = slices.DeleteFunc(d.filters, func(old operationFilter) bool { return old.isReadShare })
+	d.filters = append(d.filters, operationFilter{isReadShare: true, choose: func(r *rand.Rand) func(Invocation) bool {
 		read := r.Float64() < share
 		return func(i Invocation) bool { return i.ReadOnly == read }
 	}})
@@ -34,32 +32,19 @@ type operationFilter struct {
 	choose      func(r *rand.Rand) (wanted func(Invocation) bool)
 }
 
-// filteredClient is a workload's Client with the filters of the settings.
-type filteredClient struct {
-	original func() Operations
-	filters  []operationFilter
-	code     uintptr // of the resulting function; it differs if the user has set another workload since
-}
-
-// filterOperations adds a filter. A share of reads replaces the earlier one.
-func (s *Scenario) filterOperations(added operationFilter) {
-	f := s.filtered
-	if f.original == nil || f.code != reflect.ValueOf(s.Workload.Client).Pointer() {
-		f = filteredClient{original: s.Workload.Client}
+// filterOperations gives the workload its filters.
+func (d *draft) filterOperations() {
+	original, filters := d.Workload.Client, d.filters
+	if original == nil || filters == nil {
+		return
 	}
-	isReplaced := func(old operationFilter) bool { return old.isReadShare && added.isReadShare }
-	f.filters = append(slices.DeleteFunc(slices.Clone(f.filters), isReplaced), added)
-	s.Workload.Client = f.operations
-	f.code = reflect.ValueOf(s.Workload.Client).Pointer()
-	s.filtered = f
-}
-
-func (f filteredClient) operations() Operations {
-	next := f.original()
-	for _, filter := range f.filters {
-		next = filter.apply(next)
+	d.Workload.Client = func() Operations {
+		next := original()
+		for _, filter := range filters {
+			next = filter.apply(next)
+		}
+		return next
 	}
-	return next
 }
 
 func (f operationFilter) apply(next Operations) Operations {

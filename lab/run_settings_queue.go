@@ -1,9 +1,11 @@
 package lab
 
 import (
+	"reflect"
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/assigned"
 	"quorumlab/lab/queue"
 	"quorumlab/mq"
 )
@@ -12,43 +14,49 @@ var queueSettings = []Setting{
 	{
 		Name: "publish-rate", About: "the messages per second of all publishers together",
 		Label: "messages published per second", Examples: []string{"4", "8", "12", "15"},
-		kind: perSecond(0.1, 10_000), needs: needsQueue, mayOverload: true,
+		kind: perSecond(0.1, 10_000), needs: needsQueue,
 		apply: onQueue(setPublishRate),
 	},
 	{
 		Name: "consumers", About: "the number of consumers",
 		Label: "consumers", Examples: []string{"1", "2", "3", "4"},
-		kind: wholeNumber(1, 64), needs: needsQueue, mayOverload: true,
+		kind: wholeNumber(1, 64), needs: needsQueue,
 		apply: onQueue(setConsumers),
 	},
 	{
 		Name: "work-time", About: "the mean time that a consumer works on a message",
 		Label: "mean time of work on a message", Unit: "ms", Examples: []string{"10ms", "30ms", "50ms", "70ms"},
-		kind: timeSpan(0, time.Minute, time.Millisecond), needs: needsQueue, mayOverload: true,
+		kind: timeSpan(0, time.Minute, time.Millisecond), needs: needsQueue,
 		apply: onConsumers(func(_ *queue.Receiver, load *Load, v settingValue) { load.Think = v.duration }),
 	},
 	{
 		Name: "work-distribution", About: "whether the times of work are exponential or constant",
 		Label: "times of work", Examples: []string{"exponential", "constant"},
-		kind: word("exponential", "constant"), needs: needsQueue, mayOverload: true,
+		kind: word("exponential", "constant"), needs: needsQueue,
 		apply: onConsumers(func(r *queue.Receiver, _ *Load, v settingValue) { r.ConstantWork = v.text == "constant" }),
 	},
 	{
 		Name: "prefetch", About: "the number of messages that a consumer holds at once",
 		Label: "prefetch", Examples: []string{"1", "2", "4", "8"},
-		kind: wholeNumber(1, min(mq.MaxBatch, 1000)), needs: needsQueue, mayOverload: true,
+		kind: wholeNumber(1, min(mq.MaxBatch, 1000)), needs: needsQueue,
 		apply: onConsumers(func(_ *queue.Receiver, load *Load, v settingValue) { load.Sessions = int(v.number) }),
 	},
 	{
 		Name: "lease", About: "the time after which an unacknowledged message is delivered again",
 		Label: "lease", Unit: "ms", Examples: []string{"100ms", "200ms", "400ms", "800ms"},
-		kind: timeSpan(10*time.Millisecond, time.Minute, time.Millisecond), needs: needsQueue, mayOverload: true,
+		kind: timeSpan(10*time.Millisecond, time.Minute, time.Millisecond), needs: needsQueue,
 		apply: onConsumers(func(r *queue.Receiver, _ *Load, v settingValue) { r.Lease = v.duration }),
+	},
+	{
+		Name: "push", About: "the leader pushes messages to consumers, which otherwise ask for them",
+		Label: "push", Examples: []string{"off", "on"},
+		kind: onOrOff, needs: needsQueue,
+		apply: func(s *draft, v settingValue) { s.Settings.Polling = !v.on },
 	},
 }
 
 // messaging returns the roles and declarations of a queue's clients, if the scenario has them.
-func (s Scenario) messaging() (m queue.Messaging, ok bool) {
+func (s *plan) messaging() (m queue.Messaging, ok bool) {
 	if s.Workload.Driver == nil || len(s.verbs) > 0 { // the clients of a playground do only what the user asks for
 		return m, false
 	}
@@ -61,7 +69,7 @@ func (s Scenario) messaging() (m queue.Messaging, ok bool) {
 }
 
 // hasWorkQueue reports whether the scenario has publishers and receivers, with a load for each.
-func (s Scenario) hasWorkQueue() bool {
+func (s *plan) hasWorkQueue() bool {
 	m, _ := s.messaging()
 	return len(m.Roles) == len(s.Clients) && len(clientsWith[queue.Publisher](m)) > 0 && len(clientsWith[queue.Receiver](m)) > 0
 }
@@ -88,20 +96,26 @@ func consumersOf(m queue.Messaging) []int {
 const overloadedDrain = 10 * time.Minute
 
 // onQueue returns the function of a setting that edits the roles of a queue's clients.
-func onQueue(edit func(s *Scenario, m *queue.Messaging, v settingValue)) func(*Scenario, settingValue) {
-	return func(s *Scenario, v settingValue) {
-		m, _ := s.messaging()
+func onQueue(edit func(s *draft, m *queue.Messaging, v settingValue)) func(*draft, settingValue) {
+	return func(s *draft, v settingValue) {
+		before, _ := s.messaging()
+		m := before
 		m.Roles = slices.Clone(m.Roles)
+		loads := slices.Clone(s.Clients)
+		edit(s, &m, v)
+		restated := reflect.DeepEqual(m.Roles, before.Roles) && reflect.DeepEqual(m.Declarations, before.Declarations)
+		if restated && assigned.Same(loads, s.Clients) && !s.version1 {
+			return
+		}
 		m.Drain = max(m.Drain, overloadedDrain)
 		m.HashEvery = max(m.HashEvery, 100) // hashing a long backlog after each command takes quadratic time
-		edit(s, &m, v)
 		s.Workload = m.Workload()
 	}
 }
 
 // onConsumers returns the function of a setting that edits each consumer.
-func onConsumers(edit func(r *queue.Receiver, load *Load, v settingValue)) func(*Scenario, settingValue) {
-	return onQueue(func(s *Scenario, m *queue.Messaging, v settingValue) {
+func onConsumers(edit func(r *queue.Receiver, load *Load, v settingValue)) func(*draft, settingValue) {
+	return onQueue(func(s *draft, m *queue.Messaging, v settingValue) {
 		for _, i := range consumersOf(*m) {
 			r := m.Roles[i].(queue.Receiver)
 			edit(&r, &s.Clients[i], v)
@@ -110,7 +124,7 @@ func onConsumers(edit func(r *queue.Receiver, load *Load, v settingValue)) func(
 	})
 }
 
-func setPublishRate(s *Scenario, m *queue.Messaging, v settingValue) {
+func setPublishRate(s *draft, m *queue.Messaging, v settingValue) {
 	publishers := slices.DeleteFunc(clientsWith[queue.Publisher](*m), func(i int) bool { return isBurst(s.Clients[i]) })
 	for _, i := range publishers {
 		s.Clients[i] = Load{Rate: v.number / float64(len(publishers))}
@@ -119,11 +133,11 @@ func setPublishRate(s *Scenario, m *queue.Messaging, v settingValue) {
 
 // setConsumers adds copies of the first consumer, or removes the last ones. The other clients keep
 // their numbers, because faults may name them.
-func setConsumers(s *Scenario, m *queue.Messaging, v settingValue) {
+func setConsumers(s *draft, m *queue.Messaging, v settingValue) {
 	s.resizeConsumers(m, consumersOf(*m), int(v.number))
 }
 
-func (s *Scenario) resizeConsumers(m *queue.Messaging, consumers []int, wanted int) {
+func (s *draft) resizeConsumers(m *queue.Messaging, consumers []int, wanted int) {
 	for range wanted - len(consumers) {
 		m.Roles = append(m.Roles, m.Roles[consumers[0]])
 		s.Clients = append(s.Clients, s.Clients[consumers[0]])
@@ -131,7 +145,7 @@ func (s *Scenario) resizeConsumers(m *queue.Messaging, consumers []int, wanted i
 	s.removeClients(m, consumers[min(wanted, len(consumers)):])
 }
 
-func (s *Scenario) removeClients(m *queue.Messaging, positions []int) {
+func (s *draft) removeClients(m *queue.Messaging, positions []int) {
 	for _, i := range slices.Backward(positions) {
 		if i == len(m.Roles)-1 {
 			m.Roles = m.Roles[:i]

@@ -16,8 +16,8 @@ import (
 var regionsSetting = Setting{
 	Name: "regions", About: "where the servers are, and after a / the clients; cloud is VA+CA+OR+IR+JP",
 	Label: "regions", Examples: []string{"none", "CA+OR+VA", "cloud", "cloud/JP", "A+B+C:40ms"},
-	kind: regionList, needs: needsConsensus, mayOverload: true,
-	apply: func(s *Scenario, v settingValue) { s.setRegions(v.regions) },
+	kind: regionList, needs: needsConsensus,
+	apply: func(s *draft, v settingValue) { s.setRegions(v.regions) },
 }
 
 // regionList reads SERVERS/CLIENTS:TRIP:TRIP, of which only the servers are needed. A trip is the time of
@@ -75,6 +75,16 @@ func readRegionNames(text string) (names []string, spelled string, err error) {
 		return nil, "", fmt.Errorf("a list of %d regions is too long; want at most %d", len(names), mostRegions)
 	}
 	return names, strings.Join(names, "+"), nil
+}
+
+// checkRegionNames returns an error for a name that is one of our words in other letters.
+func checkRegionNames(regions sim.Regions) error {
+	for _, name := range slices.Concat(regions.Servers, regions.Clients) {
+		if word := strings.ToLower(name); word == "cloud" || word == "none" {
+			return fmt.Errorf("regions: %q would be the name of a single region; type %s", name, word)
+		}
+	}
+	return nil
 }
 
 // readRoundTrips reads the user's round trips. The one for all other pairs has no regions.
@@ -140,17 +150,13 @@ func roundTripsBetween(regions []string, given []sim.RoundTrip) (trips []sim.Rou
 	return trips, nil
 }
 
-// setRegions places the machines. A load that the user has set is spread over the regions again.
-func (s *Scenario) setRegions(regions sim.Regions) {
+// setRegions places the machines. In version 1, the load may have been set before, and is spread again.
+func (s *draft) setRegions(regions sim.Regions) {
 	s.World.Network.Regions = regions
-	if s.clientMachines() == len(s.Clients) {
+	if !s.version1 || s.clientMachines() == len(s.Clients) {
 		return
 	}
-	sessions, rate := 0, 0.0
-	for _, l := range s.Clients {
-		sessions += l.Sessions
-		rate += l.Rate
-	}
+	sessions, rate := totalLoad(s.Clients)
 	switch {
 	case s.isSet("rate"):
 		s.spreadRate(rate)
@@ -161,14 +167,14 @@ func (s *Scenario) setRegions(regions sim.Regions) {
 
 // clientMachines returns how many machines share a load that the user sets. Those of the scenario stay,
 // because faults may name them, and each region gets equally many.
-func (s *Scenario) clientMachines() int {
+func (s *draft) clientMachines() int {
 	regions := s.World.Network.Regions
 	places := len(regions.Clients)
 	if places == 0 {
 		places = len(regions.Servers)
 	}
 	machines := max(1, len(s.Clients))
-	if places == 0 || !s.isSet("regions") {
+	if places == 0 || s.version1 && !s.isSet("regions") {
 		return machines
 	}
 	return (machines + places - 1) / places * places

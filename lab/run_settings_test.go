@@ -108,7 +108,7 @@ func TestOverloadIsNoViolation(t *testing.T) {
 
 func TestLargerClusterRestartsForLonger(t *testing.T) {
 	s := namedWith(t, "rolling-restart", "servers=9")
-	due, _ := s.serviceDue(s.faultsOf(1))
+	due, _ := s.values().serviceDue(s.faultsOf(1))
 	assert.Greater(t, s.Duration, due)
 }
 
@@ -156,7 +156,7 @@ func TestInvalidSettings(t *testing.T) {
 func TestLaterValueReplacesTheEarlier(t *testing.T) {
 	for _, setting := range AllSettings() {
 		t.Run(setting.Name, func(t *testing.T) {
-			suits := func(s Scenario) bool { return setting.suits(s.drawnFor(0)) == nil && s.Vary == nil }
+			suits := func(s Scenario) bool { return setting.suits(s.draft(0)) == nil && s.Vary == nil }
 			all := append([]Scenario{leaderCrash(), queueSimple()}, namedScenarios()...)
 			base, err := all[slices.IndexFunc(all, suits)].With("duration=1.1s")
 			require.NoError(t, err)

@@ -14,8 +14,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/testing/testflags"
-	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/paxos"
 	"quorumlab/raft"
@@ -98,7 +96,7 @@ func TestSettingsCanComeOneByOne(t *testing.T) {
 				want := namedWith(t, name, first, second)
 				got, err := namedWith(t, name, first).With(second)
 				require.NoError(t, err)
-				assert.Equal(t, linkedParts(want), linkedParts(got), "%s %s %s", name, first, second)
+				assert.Equal(t, linkedParts(want.values()), linkedParts(got.values()), "%s %s %s", name, first, second)
 				assert.Equal(t, want.faultsOf(1), got.faultsOf(1), "%s %s %s", name, first, second)
 			}
 		}
@@ -123,7 +121,7 @@ func TestReplayWithoutTermsHasOwnTerms(t *testing.T) {
 
 func TestDefaultClientTimes(t *testing.T) {
 	s := namedWith(t, "steady", equalTerms)
-	assert.Equal(t, clientTimes{try: tryTimeout, pause: redirectPause, patience: patience, adapts: true}, s.clientTimes())
+	assert.Equal(t, clientTimes{try: tryTimeout, pause: redirectPause, patience: patience, adapts: true}, s.values().times)
 }
 
 // If the same server times out first, and delays are constant, clients can't tell the protocols apart.
@@ -145,30 +143,5 @@ func TestSameElectionGivesSameAnswers(t *testing.T) {
 		}
 		require.NotEmpty(t, times[0])
 		assert.Equal(t, times[0], times[1], options)
-	}
-}
-
-// The rules of equal terms are correct under the faults of the swarm.
-func TestSwarmOnEqualTerms(t *testing.T) {
-	testflags.OnlySlow(t)
-	seeds, err := testflags.Chosen(testflags.SlowAmount(40, 500))
-	require.NoError(t, err)
-	s := swarm()
-	draw := s.Vary
-	s.Vary = func(seed uint64) Scenario {
-		drawn := draw(seed)
-		drawn.Settings.splitPlain()
-		drawn.Settings.EqualTerms = true
-		if seed%4 == 0 { // the swarm's loads and disks may be too much for this
-			drawn.Settings.NoBatching = true
-		}
-		drawn.mayOverload = drawn.Settings.NoBatching
-		return drawn
-	}
-	for _, p := range Protocols() {
-		for _, seed := range seeds {
-			r := Run(s, p, seed)
-			assert.NotEqual(t, linearizability.VerdictViolation, r.Verdict, "%s, seed %d: %s", p.Name, seed, r.Violation)
-		}
 	}
 }

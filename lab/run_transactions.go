@@ -27,7 +27,7 @@ func Transactions() Scenario {
 	}
 	s.Duration = 9 * time.Second
 	s.Bites = func(r *Result) error { return atLeast("leader changes", r.LeaderChanges(), 1) }
-	return s
+	return named(s)
 }
 
 // TransactionWorkload runs transactions on lists with short names. A command is a list of steps, as

@@ -11,12 +11,13 @@ import (
 // transferClient is a client machine that asks now and then for a leadership transfer to a
 // random server. It asks all servers at once, because only the leader acts on it.
 type transferClient struct {
-	workload.Idle // it doesn't matter whether a transfer worked
-	env           node.Env
-	servers       []node.ID
-	every         time.Duration // on average
-	until         time.Duration
-	now           func() time.Duration
+	workload.Idle
+	env     node.Env
+	servers []node.ID
+	every   time.Duration // on average
+	until   time.Duration
+	now     func() time.Duration
+	log     *requestLog
 }
 
 const transferTimer node.Timer = 0
@@ -38,4 +39,11 @@ func (c *transferClient) Timeout(node.Timer) {
 		c.env.Send(server, rsm.TransferLeadership{To: to})
 	}
 	c.wait()
+}
+
+// Receive implements node.Handler.
+func (c *transferClient) Receive(_ node.ID, m node.Message) {
+	if reply, ok := m.(rsm.AdminReply); ok && reply.Status == rsm.OK {
+		c.log.transferred = true
+	}
 }

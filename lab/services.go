@@ -9,12 +9,17 @@ import (
 
 // Catalogue lists the scenarios that every protocol can run, simple ones first.
 func Catalogue() []Scenario {
-	return append(append(keyValueScenarios(), rollingRestart(), swarm()), queueScenarios()...)
+	return allNamed(slices.Concat(keyValueScenarios(), []Scenario{rollingRestart(), swarm()}, queueScenarios())...)
 }
 
 // unlisted lists scenarios that are not in the catalogue.
 func unlisted() []Scenario {
-	return append(Stories(), Sandbox(), sandboxWithOneServer(), sandboxWithReads(), Playground(), Transactions(), queueSimple(), logSimple(), insyncSimple(), kafkaSwarm())
+	return slices.Concat(
+		Stories(),
+		allNamed(Sandbox(), sandboxWithOneServer(), sandboxWithReads(), Playground()),
+		[]Scenario{Transactions(), named(queueSimple())},
+		allNamed(logSimple(), insyncSimple(), kafkaSwarm()),
+	)
 }
 
 // Services lists protocols with a scenario of their own: [Synod], which chooses a single value,
@@ -22,7 +27,13 @@ func unlisted() []Scenario {
 func Services() []Protocol { return []Protocol{Synod, InSync, MQTT} }
 
 // ServiceScenarios lists the scenarios of Services, in the same order.
-func ServiceScenarios() []Scenario { return []Scenario{duels(), insyncSwarm(), mqttSwarm()} }
+func ServiceScenarios() []Scenario {
+	all := []Scenario{duels(), insyncSwarm(), mqttSwarm()}
+	for i, p := range Services() {
+		all[i].runsOn = p.Name
+	}
+	return allNamed(all...)
+}
 
 func unreplicated() []Protocol { return []Protocol{Alone, Backup} }
 
@@ -34,19 +45,8 @@ func Protocols() []Protocol { return []Protocol{Raft, Paxos} }
 func AllProtocols() []Protocol { return slices.Concat(Protocols(), unreplicated(), Services()) }
 
 func init() {
-	for _, s := range namedScenarios() {
-		registerBuiltIn(s)
-	}
-	for _, s := range slices.Concat(Catalogue(), Stories(), []Scenario{logSimple(), insyncSimple()}) {
-		if s.Vary == nil {
-			namedFaults[s.Name] = s.Faults
-		}
-	}
 	for _, p := range AllProtocols() {
 		builtInNames = append(builtInNames, p.Name)
-	}
-	for _, p := range Services() {
-		serviceScenarioNames = append(serviceScenarioNames, p.Scenario)
 	}
 }
 
@@ -81,13 +81,11 @@ func ByName(name string) (Scenario, error) {
 
 // Suits returns an error if a scenario cannot run on a protocol.
 func (s Scenario) Suits(p Protocol) error {
-	for _, service := range Services() {
-		if (service.Scenario == s.Name || service.Name == s.runsOn) && p.Name != service.Name {
-			return names.Errorf("protocol", "scenario %s runs on %s only, not on %s", s.Name, service.Name, p.Name)
-		}
+	if s.runsOn != "" && p.Name != s.runsOn {
+		return names.Errorf("protocol", "scenario %s runs on %s only, not on %s", s.Name, s.runsOn, p.Name)
 	}
 	if p.Scenario != "" && p.Scenario != s.Name && p.Name != s.runsOn {
 		return names.Errorf("protocol", "on %s only scenario %s runs, not %s", p.Name, p.Scenario, s.Name)
 	}
-	return s.validateOptions(p)
+	return s.draft(0).validateOptions(p)
 }

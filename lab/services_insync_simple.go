@@ -29,7 +29,6 @@ func insyncSimple() Scenario {
 				atMost("records processed twice", r.Messages.Duplicated, 0),
 			)
 		},
-		runsOn:       InSync.Name,
-		ignoresDisks: true,
+		traits: traits{runsOn: InSync.Name, ignoresDisks: true},
 	}
 }

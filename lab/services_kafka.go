@@ -11,15 +11,15 @@ import (
 
 // kafkaSwarm returns the scenario kafka-swarm: the faults of swarm, with Kafka's commands.
 func kafkaSwarm() Scenario {
-	s, err := kafkaSwarmWith(nil)
-	if err != nil {
-		panic(err) // without set fields there is no error
-	}
-	return s
+	return Scenario{
+		Name:     "kafka-swarm",
+		Title:    "Kafka's topics, groups and transactions with random faults",
+		Story:    `The seed chooses the faults, as in swarm. Producers write records, with and without transactions. A consumer group copies them to another topic, in transactions. Clients crash, pause and repeat old requests. At the end, both topics must have every committed record once, and no other. Another client sends random commands, and a naive reference checks every answer. With an even seed, two more clients use and compact a compacted topic.`,
+		Workload: kafkaload.Swarm(), // for replays, which have the rest in their configuration
+	}.withKind(swarmKind{draw: drawKafkaRun})
 }
 
-// kafkaSwarmWith is that scenario with fields that replace random values.
-func kafkaSwarmWith(typed map[string]string) (Scenario, error) {
+func drawKafkaRun(seed uint64, typed fieldValues, version1 bool) (Scenario, error) {
 	set, err := fieldsFor(&Swarm{}, typed, nil)
 	if err != nil {
 		return Scenario{}, err
@@ -29,24 +29,18 @@ func kafkaSwarmWith(typed map[string]string) (Scenario, error) {
 			return Scenario{}, fmt.Errorf("%s: kafka-swarm always has the same clients, and no profiles; leave it out", field)
 		}
 	}
-	load := kafkaload.Swarm()
-	return withSetFields(typed, kafkaSwarmWith, Scenario{
-		Name:     "kafka-swarm",
-		Title:    "Kafka's topics, groups and transactions with random faults",
-		Story:    `The seed chooses the faults, as in swarm. Producers write records, with and without transactions. A consumer group copies them to another topic, in transactions. Clients crash, pause and repeat old requests. At the end, both topics must have every committed record once, and no other. Another client sends random commands, and a naive reference checks every answer. With an even seed, two more clients use and compact a compacted topic.`,
-		Workload: load, // for replays, which have the rest in their configuration
-		Vary: func(seed uint64) Scenario {
-			c := drawKafkaSwarm(seed)
-			if len(set) > 0 {
-				if err := c.override(set); err != nil {
-					return Scenario{invalid: err}
-				}
-			}
-			s := c.scenario(seed)
-			s.Workload = load
-			return s
-		},
-	})
+	c := drawKafkaSwarm(seed)
+	if len(set) > 0 {
+		if err := c.override(set); err != nil {
+			return Scenario{}, err
+		}
+	}
+	if !version1 {
+		c.drawOptions(seed, set)
+	}
+	s := c.scenario(seed)
+	s.Workload = kafkaload.Swarm()
+	return s, nil
 }
 
 func drawKafkaSwarm(seed uint64) Swarm {

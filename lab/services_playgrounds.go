@@ -36,12 +36,13 @@ func ServicePlaygrounds() []Scenario {
 		`Publish a message with QoS 0, 1 or 2, and watch what each side stores. Then lose a packet. That breaks its connection. Soon the client connects again, and the packet is repeated. Sessions survive crashes.`,
 		1, Workload{Name: "MQTT", Promises: mqttload.Promises, Driver: mqttload.NewPlayground}, mqttload.PlaygroundClients, mqttload.Verbs)
 	broker.runsOn = MQTT.Name
-	return []Scenario{single, queues, log, broker}
+	return allNamed(single, queues, log, broker)
 }
 
 func playground(name, title, story string, servers int, w Workload, clients int, verbs picture.Verbs) Scenario {
 	return Scenario{
-		Name: name, Title: title, Story: story, Servers: servers, Workload: w, verbs: verbs,
+		Name: name, Title: title, Story: story, Servers: servers, Workload: w,
+		traits:   traits{verbs: verbs, interactive: true},
 		Clients:  slices.Repeat([]Load{{Sessions: 1}}, clients),
 		Duration: time.Minute, Settle: 15 * time.Second,
 		World: sim.Config{

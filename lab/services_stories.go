@@ -18,7 +18,7 @@ func Stories() []Scenario {
 		sim.FailedSync{Span: sim.Between(time.Second, 1200*time.Millisecond), Target: sim.AnyOne},
 		sim.Crash{Span: sim.Between(1500*time.Millisecond, 1600*time.Millisecond), Target: sim.All},
 	}
-	return []Scenario{
+	return allNamed(
 		staleLease("stale-lease", "A leader with a slow clock returns old values",
 			"C4 stays with the old leader, while the others write through a new one. The old leader's clock runs at a tenth of the normal speed. So its lease lasts too long, and C4 reads old values.", ReadLease),
 		staleLease("stale-lease-fixed", "A leader with a slow clock asks before it answers",
@@ -37,7 +37,7 @@ func Stories() []Scenario {
 			"The network delays a Kafka producer's commit, so the producer repeats it and begins the next transaction. Then the first copy arrives and commits that one, which the producer wanted to abort.", false),
 		lateCommit("late-commit-fixed", "A late commit is refused",
 			"With KIP-890, each transaction has its own epoch. The late commit has the old one, so it has no effect.", true),
-	}
+	)
 }
 
 // story returns a small cluster in a quiet data centre, with clients that ask all the time.

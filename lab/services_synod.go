@@ -74,7 +74,7 @@ func drawDuel(seed uint64) Scenario {
 	for range pick(draw("clients"), 1, 2, 4) {
 		s.Clients = append(s.Clients, Load{Sessions: 1, Think: pick(draw("think"), 5*ms, 30*ms)})
 	}
-	s.slowWork = slowWorkOutlasts
+	s.slowWorkLasts = true
 	s.Faults = func(*rand.Rand, int) sim.Schedule {
 		var all []Nemesis
 		for _, n := range duelNemeses() {

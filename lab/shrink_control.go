@@ -15,7 +15,7 @@ func (s Scenario) controlFor(f Replay, p Protocol) *control {
 	if s.control != nil {
 		return s.control
 	}
-	if of := f.scenarioFrom(s); p.Scenario != "" || of.Workload.Machine == nil || of.Workload.Machine() == nil {
+	if of := f.scenarioFrom(s).draft(f.Seed); p.Scenario != "" || of.Workload.Machine == nil || of.Workload.Machine() == nil {
 		return nil
 	}
 	other := Raft
@@ -61,7 +61,7 @@ func (r *Result) trigger() (event string) {
 	if r.Failure.Judge != Inside {
 		return ""
 	}
-	e := setUp(r.Scenario, r.Protocol, r.Seed)
+	e := r.plan.setUp()
 	e.world.Observe(sim.ObserverFunc(func(e *sim.Event) {
 		switch e.Kind {
 		case sim.Delivered:

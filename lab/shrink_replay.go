@@ -2,30 +2,32 @@ package lab
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 
 	"quorumlab/linearizability"
-	"quorumlab/sim"
 )
 
 // Freeze returns the run as a Replay.
 func (r *Result) Freeze() Replay {
+	p := &r.plan
 	f := Replay{
-		Scenario:    r.Scenario.Name,
-		Protocol:    r.Protocol.Name,
-		Seed:        r.Seed,
-		Servers:     r.Scenario.Servers,
-		Clients:     slices.Clone(r.Scenario.Clients),
-		Duration:    r.Scenario.Duration,
-		Schedule:    slices.Clone(r.Faults),
-		OutsideOnly: r.Scenario.outsideOnly, Only: r.Scenario.only,
-		Switches:   r.Scenario.switchesOf(r.Protocol, r.Seed),
-		set:        r.Scenario.set,
-		finalReads: r.Scenario.readsAtEnd,
+		Scenario:     r.Scenario.Name,
+		Protocol:     r.Protocol.Name,
+		Seed:         r.Seed,
+		Servers:      r.Scenario.Servers,
+		Clients:      slices.Clone(r.Scenario.Clients),
+		Duration:     r.Scenario.Duration,
+		Schedule:     slices.Clone(r.Faults),
+		OutsideOnly:  p.outsideOnly,
+		Only:         p.only,
+		Switches:     p.switches,
+		set:          p.set,
+		version1:     r.Scenario.edits.version1,
+		finalReads:   p.readsAtEnd,
+		newSessions:  !p.reusesSessions && p.Workload.Driver == nil && r.hasCrashedClients(),
+		slowWorkEnds: p.endsSlowWork() && maySlowWork(r.Faults),
 	}
-	f.newSessions = !r.Scenario.reusesSessions && r.Scenario.Workload.Driver == nil && r.hasCrashedClients()
-	f.slowWorkEnds = r.Scenario.endsSlowWork(r.Protocol) && maySlowWork(r.Faults)
+	f.mayBeSlow = p.mayBeSlow && !f.version1
 	switch c := r.Scenario.Config.(type) {
 	case Swarm:
 		f.Config = &c
@@ -60,76 +62,45 @@ func (f Replay) key() string {
 
 // scenarioFrom returns the replay's scenario, based on the one that it was frozen from.
 func (f Replay) scenarioFrom(base Scenario) Scenario {
-	var s Scenario
-	if f.Config == nil {
-		s = base.drawnFor(f.Seed).withSettingsOf(f)
-	} else {
-		s = f.Config.scenario(f.Seed)
-		s.Name = base.Name
-		s.Title = base.Title
-		s.Story = base.Story
-		s.SafetyOnly = base.SafetyOnly
-		if base.Workload.Machine != nil { // the user's own workload
-			s.Workload = base.Workload
-		}
+	s := base.asWritten().recordingSet()
+	s.edits.version1 = f.version1
+	s.edits.replay = &f
+	if f.Config == nil && s.hasFields() { // in release 0.5, a test with settings drew no swarm
+		s.Vary = nil
 	}
-	s.Vary = nil
-	s.replayed = true
-	s.reusesSessions = !f.newSessions
-	s.trustsSchedule = f.Failure.Judge == Live
-	s.readsAtEnd = f.finalReads
-	s.Servers = f.Servers
-	s.Clients = f.Clients
-	s.Duration = f.Duration
-	s.Faults = func(*rand.Rand, int) sim.Schedule { return f.Schedule }
-	s.Bites = alwaysBites
-	s.stopsEarly = f.Failure.Invariant != noCalls
+	s = s.drawnFor(f.Seed).withSettingsOf(f)
+	s.Bites = nil
+	s.edits.added = nil
+	s.edits.lengthen = false
 	s.outsideOnly = f.OutsideOnly
 	s.only = f.Only
-	s.switches = &f.Switches
 	s.checker = linearizability.CheckerFast // shrinking makes thousands of runs
-	s.branch = f.branch
-	s.slowWork = slowWorkOutlasts
-	if f.slowWorkEnds {
-		s.slowWork = slowWorkEnds
-	}
-	s.command = base.command
-	s.guard = base.guard
-	s.control = base.control
-	s.limited = base.limited
-	s.giveUpAt = base.giveUpAt
-	s.expected = base.expected
 	return s
 }
 
-// withSettingsOf returns the scenario with the settings of a replay, unless it has them already.
+// withSettingsOf returns a drawn scenario with the settings of a replay instead of its own.
 func (s Scenario) withSettingsOf(f Replay) Scenario {
-	if len(f.set) == 0 || slices.Equal(s.set, f.set) {
+	own := s.edits.settings()
+	if slices.Equal(own, f.set) || f.set == nil && f.Config == nil {
 		return s
 	}
-	set := f.set
-	if s.isSet(termsSetting.Name) {
-		set = s.savedSettings(set)
-	}
-	changes, err := parseChanges(set)
-	if err == nil {
-		s, err = s.apply(changes)
-	}
-	s.invalid = err
-	return s
+	changed := s.withAssignments()
+	changed.edits.list = nil
+	changed, err := changed.recording(f.set)
+	changed.invalid = err
+	changed.Flags = s.Flags
+	changed.limited = s.limited
+	return changed
 }
 
 // Run runs the replay on a protocol. The base is the scenario that it was frozen from.
-func (f Replay) Run(base Scenario, p Protocol) *Result {
-	base, p = base.resolved(p)
-	return Run(f.scenarioFrom(base), p, f.Seed)
-}
+func (f Replay) Run(base Scenario, p Protocol) *Result { return Run(f.scenarioFrom(base), p, f.Seed) }
 
 // Mirror makes a run in the process of its programs, with the same world, and without checks. The
 // base is the scenario of the test. The replay is what [Protocol.Programs] got.
 func (f Replay) Mirror(base Scenario, p Protocol) error {
-	s := f.scenarioFrom(base)
-	s.mirrors = true
-	s.expected = f.Failure
-	return setUp(s, p, f.Seed).run()
+	f.mirrors = true
+	base.expected = f.Failure
+	mirrored, _ := resolve(f.scenarioFrom(base), p, f.Seed) // the original run was valid
+	return mirrored.setUp().run()
 }

@@ -45,6 +45,13 @@ type Swarm struct {
 	Changes   sim.Duration `json:"changes"`   // mean time between membership changes; zero means none
 	Spares    int          `json:"spares"`    // machines that can become members
 
+	// These change options of Raft and Paxos as step mode and the queue's server do.
+	ProbeFirst      bool `json:"probeFirst,omitempty"`      // without raft.Config.SkipProbes
+	PromiseLast     bool `json:"promiseLast,omitempty"`     // without paxos.Config.PromiseFirst
+	SlowRetransmit  bool `json:"slowRetransmit,omitempty"`  // without paxos.Config.FastRetransmit
+	Thrifty         bool `json:"thrifty,omitempty"`         // with raft.Config.ThriftyDelay
+	QuickCandidates bool `json:"quickCandidates,omitempty"` // with raft.Config.CandidateTimeoutMin
+
 	// Priorities is the number of times that message priorities change, see
 	// swarm_priorities.go. Zero means no priorities.
 	Priorities int `json:"priorities"`

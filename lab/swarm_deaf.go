@@ -55,7 +55,7 @@ func (c Swarm) deafDue() time.Duration {
 // its messages arrive again. Otherwise the others rightly keep following it. It doesn't apply to
 // schedules that heal servers, nor to the profile Deaf, in which the leader must notice by itself
 // and the fault ends after an hour.
-func deafReplaced(_ Scenario, schedule sim.Schedule) bool {
+func deafReplaced(_ *plan, schedule sim.Schedule) bool {
 	if _, heals := healedTarget(schedule); heals {
 		return true
 	}

@@ -13,6 +13,7 @@ func DrawSwarm(seed uint64) Swarm {
 	c := drawProfiled(seed)
 	c.applyProfile(seed)
 	c.resolve(nil)
+	c.drawOptions(seed, nil)
 	return c
 }
 

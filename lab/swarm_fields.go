@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"quorumlab/internal/text/names"
-	"quorumlab/internal/text/shell"
 	"quorumlab/internal/text/strictjson"
 )
 
@@ -47,7 +47,7 @@ func fieldsOf(t reflect.Type) []configurationField {
 	}
 	var all []configurationField
 	for _, f := range reflect.VisibleFields(t) {
-		if name := f.Tag.Get("json"); name != "" && name != "-" {
+		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" && name != "-" {
 			all = append(all, configurationField{name, f.Index})
 		}
 	}
@@ -68,6 +68,9 @@ func setField(c configuration, field, value string) error {
 			return fmt.Errorf("%s: %w", field, err)
 		}
 		value = share.text
+	}
+	if v, err := onOrOff(value); err == nil && wanted.Type.Kind() == reflect.Bool {
+		value = strconv.FormatBool(v.on)
 	}
 	quoted, err := json.Marshal(value)
 	if err != nil {
@@ -99,14 +102,6 @@ func setField(c configuration, field, value string) error {
 func fieldNames(c configuration) (names []string) {
 	eachField(c, func(name string, _ reflect.Value) { names = append(names, name) })
 	return names
-}
-
-// setFlags returns the flags that set these fields on a command line.
-func setFlags(set map[string]string) (flags string) {
-	for _, field := range sortedKeys(set) {
-		flags += " " + shell.Line("--set", field+"="+set[field])
-	}
-	return flags
 }
 
 // bound is the range of a field.

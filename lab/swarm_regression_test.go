@@ -48,7 +48,7 @@ func TestRareFailures(t *testing.T) {
 			e := setUp(frozen.scenarioFrom(base), p, frozen.Seed)
 			reaches, reached := subject(e), false
 			e.world.Observe(sim.ObserverFunc(func(event *sim.Event) { reached = reached || reaches(event) }))
-			r := e.runAndCheck()
+			r := e.judge(e.run())
 			assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 			assert.True(t, reached, "the run no longer reaches its subject")
 		})
@@ -91,7 +91,7 @@ func changeAskedBeforeAnswer(e *simulation) func(*sim.Event) bool {
 func requestSharesNoOps(e *simulation) func(*sim.Event) bool {
 	return func(event *sim.Event) bool {
 		m, _ := event.Message.(paxos.Accept)
-		return e.scenario.Settings.Plain && len(m.Requests) > 100 && m.Requests[0].Client != 0 && len(m.Requests[1].Command) == 0
+		return e.plan.Settings.Plain && len(m.Requests) > 100 && m.Requests[0].Client != 0 && len(m.Requests[1].Command) == 0
 	}
 }
 

@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -21,51 +20,43 @@ const (
 )
 
 func swarm() Scenario {
-	s, err := SwarmScenario(nil)
-	if err != nil {
-		panic(err) // without set fields there is no error
-	}
-	return s
+	return named(Scenario{
+		Name:     swarmName,
+		Title:    swarmTitle,
+		Story:    `The seed chooses the faults and how often they happen, the size of the cluster, and the speed and quality of its network. In the first phase everything may fail, and only safety is checked. Then a random quorum is healed while the other servers stay broken, and the service must recover.`,
+		Promises: swarmPromises,
+	}.withKind(swarmKind{draw: drawingSwarm(drawProfiled)}))
 }
 
 // SwarmScenario is the scenario swarm: random faults and a random cluster in each run. The fields
 // and settings in set replace random values.
-func SwarmScenario(set map[string]string) (Scenario, error) { return swarmFrom(drawProfiled, set) }
+func SwarmScenario(set map[string]string) (Scenario, error) { return swarm().With(settingsOf(set)...) }
 
-// swarmFrom is SwarmScenario with a function that draws the fields and the profile.
-func swarmFrom(drawFields func(seed uint64) Swarm, typed map[string]string) (Scenario, error) {
-	set, err := fieldsFor(&Swarm{}, typed, commandAliases)
-	if err != nil {
-		return Scenario{}, err
-	}
-	build := func(set map[string]string) (Scenario, error) { return swarmFrom(drawFields, set) }
-	draw := func(seed uint64) (Swarm, error) {
+// drawingSwarm returns how to draw a run of the swarm, given how to draw its fields and its profile.
+func drawingSwarm(drawFields func(seed uint64) Swarm) func(uint64, fieldValues, bool) (Scenario, error) {
+	return func(seed uint64, typed fieldValues, version1 bool) (Scenario, error) {
+		set, err := fieldsFor(&Swarm{}, typed, commandAliases)
+		if err != nil {
+			return Scenario{}, err
+		}
 		c := drawFields(seed)
 		if reads, ok := set["reads"]; ok && reads != string(ReadLease) && c.Theme == contested {
 			c.Theme = drawTheme(seed) // there is no lease to contest
 		}
 		if theme, ok := set["theme"]; ok {
 			if err := c.Set("theme", theme); err != nil {
-				return c, err
+				return Scenario{}, err
 			}
 		}
 		c.applyProfile(seed)
-		err := c.override(set)
-		return c, err
+		if err := c.override(set); err != nil {
+			return Scenario{}, err
+		}
+		if !version1 {
+			c.drawOptions(seed, set)
+		}
+		return c.scenario(seed), nil
 	}
-	return withSetFields(typed, build, Scenario{
-		Name:     swarmName,
-		Title:    swarmTitle,
-		Story:    `The seed chooses the faults and how often they happen, the size of the cluster, and the speed and quality of its network. In the first phase everything may fail, and only safety is checked. Then a random quorum is healed while the other servers stay broken, and the service must recover.`,
-		Promises: swarmPromises,
-		Vary: func(seed uint64) Scenario {
-			c, err := draw(seed)
-			if err != nil {
-				return Scenario{invalid: err}
-			}
-			return c.scenario(seed)
-		},
-	})
 }
 
 // override replaces drawn values by those that the user has set, and adapts the other fields to them.
@@ -78,31 +69,6 @@ func (c *Swarm) override(set map[string]string) error {
 	c.off = keepOff(c, set)
 	c.resolve(set)
 	return c.Validate()
-}
-
-// withSetFields returns a swarm in which the user has set fields, or an error if they are invalid.
-// Whether a run is beyond the limits also depends on what its seed draws. If only some are, Run says so.
-func withSetFields(set map[string]string, build func(set map[string]string) (Scenario, error), s Scenario) (Scenario, error) {
-	s.withFields = func(more map[string]string) (Scenario, error) {
-		all := make(map[string]string)
-		maps.Copy(all, set)
-		maps.Copy(all, more)
-		return build(all)
-	}
-	if len(set) == 0 {
-		return s, nil
-	}
-	s.Flags, s.limited = setFlags(set), true
-	var err error
-	for seed := range uint64(3) {
-		drawn := s.drawnFor(seed)
-		if err = drawn.validateRun(drawn.faultsOf(seed)); err == nil {
-			return s, nil
-		} else if drawn.invalid != nil {
-			break
-		}
-	}
-	return Scenario{}, err
 }
 
 // swarmPromises lists the situations that a batch of runs must reach.
@@ -150,17 +116,21 @@ func (c Swarm) scenario(seed uint64) Scenario {
 			CPU:         sim.CPU{PerMessage: c.CPU},
 			ShuffleTies: c.ShuffleTies,
 		},
-		Workload:     KeyValueWorkload(c.Keys, c.CompareAndSet),
-		Roam:         c.Roam,
-		neverGivesUp: c.Patient,
-		maxPause:     time.Duration(c.MaxPause),
-		calm:         calm{after: time.Duration(c.Duration), lasts: time.Duration(c.Calm)},
-		Spares:       c.Spares,
-		Settings:     c.Settings, Transfers: time.Duration(c.Transfers),
+		Workload: KeyValueWorkload(c.Keys, c.CompareAndSet),
+		Roam:     c.Roam,
+		traits: traits{
+			isSwarm:       true,
+			slowWorkLasts: true, // its delays are short
+			neverGivesUp:  c.Patient,
+			maxPause:      time.Duration(c.MaxPause),
+			calm:          calm{after: time.Duration(c.Duration), lasts: time.Duration(c.Calm)},
+		},
+		Spares:   c.Spares,
+		Settings: c.options(), Transfers: time.Duration(c.Transfers),
 		Changes:  Changes{Every: time.Duration(c.Changes), Frail: c.frail(seed), Insist: true, hasty: slices.Contains([]Theme{Turnover, Migration, shortRun}, c.Theme)},
 		Settle:   time.Duration(c.Recovery),
 		Duration: time.Duration(c.Duration+c.Recovery) + 2*time.Second,
-		Bites:    func(*Result) error { return nil },
+		Bites:    alwaysBites,
 		Config:   c,
 	}
 	if c.Theme == Migration {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // fieldValues has values of a swarm's configuration, by their names in JSON.
@@ -16,13 +17,44 @@ type fieldValues = map[string]string
 type aliases map[string]func(v settingValue) fieldValues
 
 var protocolAliases = aliases{
-	"pre-vote":     func(v settingValue) fieldValues { return fieldValues{"noPreVote": strconv.FormatBool(!v.on)} },
-	"check-quorum": func(v settingValue) fieldValues { return fieldValues{"noCheckQuorum": strconv.FormatBool(!v.on)} },
-	"backoff":      func(v settingValue) fieldValues { return fieldValues{"candidateBackoff": strconv.FormatBool(v.on)} },
+	"pre-vote":       switchesOff("noPreVote"),
+	"check-quorum":   switchesOff("noCheckQuorum"),
+	"batching":       switchesPartOfPlain("noBatching"),
+	"pipelining":     switchesPartOfPlain("noPipelining"),
+	"reorder-buffer": switchesOff("noReorderBuffer"),
+	"backoff":        switchesOn("candidateBackoff"),
+	"early-requests": switchesOn("earlyRequests"),
+	termsName: func(v settingValue) fieldValues {
+		return fieldValues{"equalTerms": strconv.FormatBool(v.text == "equal")}
+	},
 	"additions": func(v settingValue) fieldValues {
 		on, off := strconv.FormatBool(v.on), strconv.FormatBool(!v.on)
-		return fieldValues{"plain": off, "noPreVote": off, "noCheckQuorum": off, "candidateBackoff": on}
+		return fieldValues{"plain": off, "noPreVote": off, "noCheckQuorum": off, "noReorderBuffer": off, "candidateBackoff": on}
 	},
+}
+
+func switchesOn(field string) func(settingValue) fieldValues {
+	return func(v settingValue) fieldValues { return fieldValues{field: strconv.FormatBool(v.on)} }
+}
+
+func switchesOff(field string) func(settingValue) fieldValues {
+	return func(v settingValue) fieldValues { return fieldValues{field: strconv.FormatBool(!v.on)} }
+}
+
+func switchesPartOfPlain(field string) func(settingValue) fieldValues {
+	return func(v settingValue) fieldValues {
+		if v.on {
+			return fieldValues{field: "false", "plain": "false"}
+		}
+		return fieldValues{field: "true"}
+	}
+}
+
+// isSwarmField reports whether the scenario swarm has a field that can have a value.
+func isSwarmField(name, value string) bool {
+	c := Swarm{Servers: 1, Clients: 1, OpenRate: 1, Keys: 1, Duration: Length(time.Second), Recovery: Length(time.Second)}
+	c.Reads = ReadLog
+	return c.Set(name, value) == nil && c.Validate() == nil
 }
 
 var commandAliases = aliases{

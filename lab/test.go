@@ -33,15 +33,15 @@ const (
 // Only s.Server is required. The other fields have these defaults:
 //
 //   - Servers: 3.
-//   - Faults: those of the swarm, which combines all kinds of faults at random. Set fixes fields of
+//   - Faults: those of the swarm, which combines all kinds of faults at random. Set and With fix fields of
 //     its configuration. With Faults of your own (see [Nemesis.Faults] and [Scenario.WithFaults]),
 //     the rest of the network is that of a quiet data centre.
 //   - Workload, Clients: a few clients that read and write a key-value store, which Server has to
 //     replicate (see [rsm.NewKeyValue]). With your own Workload, Server has to understand its
 //     commands; it needs a Machine only for Protocols. If checking its model needs a search, as
 //     with [linearizability.Own], the swarm has three slow clients.
-//   - Duration: a few seconds, or longer if Faults need more time to show that the service
-//     recovers. For the swarm this is the phase with faults. Settle is the time that a healed
+//   - Duration: 12 s, or longer if Faults need more time. If yours is too short to show that the service
+//     recovers, a longer run checks that. For the swarm this is the phase with faults. Settle is the time that a healed
 //     quorum has to answer again.
 //   - Checkers: clients see linearizable results, and the service recovers, unless SafetyOnly is
 //     set. Invariants add checks of the servers' state.
@@ -119,7 +119,7 @@ func Test(t *testing.T, s Scenario) {
 			group := t.Name() + "/" + s.Name // the subtest that -seed repeats
 			runAll := func(t *testing.T, seeds []uint64) {
 				t.Helper()
-				runSubtests(t, seeds, (&Result{Scenario: s, Protocol: p}).followsMessages(), func(t *testing.T, seed uint64) {
+				runSubtests(t, seeds, (&Result{plan: s.draft(seeds[0]).plan, Protocol: p}).followsMessages(), func(t *testing.T, seed uint64) {
 					t.Helper()
 					one := s
 					one.command = seedCommand(group, seed)
@@ -229,7 +229,7 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 		if replay != nil {
 			r = replay.Run(s, p)
 		} else {
-			r = Run(s.withTimeToRecover(seed), p, seed)
+			r = Run(s, p, seed)
 		}
 	}); err != nil {
 		t.Fatalf("seed %d: %v\n%s", seed, err, s.command)
@@ -239,7 +239,7 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 	}
 	switch r.Verdict {
 	case linearizability.VerdictOK:
-		if err := r.Scenario.Bites(r); err != nil {
+		if err := r.bites(); err != nil && !r.isShortRun() {
 			t.Errorf("seed %d does not test what the scenario is for: %v\n%s", seed, err, s.command)
 		}
 		if testflags.Artifacts() {
@@ -270,7 +270,7 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 	}
 	if replay == nil && (seed%proofInterval == 1 || testflags.Given("seed") && !testflags.Given("seeds")) {
 		var unproven error
-		err := others.guardedSeed(s, testLimits(), seed, func(s Scenario) { unproven = s.withTimeToRecover(seed).proveHandlers(p, seed) })
+		err := others.guardedSeed(s, testLimits(), seed, func(s Scenario) { unproven = s.proveHandlers(p, seed) })
 		if err == nil {
 			err = unproven
 		}
@@ -283,7 +283,7 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 
 // validateFaults refuses faults that are malformed, have no target, or can't affect the protocol.
 func (s Scenario) validateFaults(p Protocol, seed uint64) error {
-	drawn := s.drawnFor(seed)
+	drawn := s.draft(seed)
 	faults := drawn.faultsOf(seed)
 	return cmp.Or(faults.ValidateFor(drawn.Servers+drawn.Spares, len(drawn.Clients)), p.checkAffected(faults))
 }
@@ -327,7 +327,7 @@ func (s *Scenario) applySchedule(path string) (*Replay, error) {
 	}
 	if json.Unmarshal(text, &kind) == nil && kind.Schedule != nil || strings.HasPrefix(path, "{") {
 		f, err := ReadReplay(bytes.NewReader(text))
-		if err == nil && f.Scenario != s.Name {
+		if err == nil && f.Scenario != s.Name && !(f.version1 && f.Scenario == "scenario" && s.Name == swarmName) {
 			err = fmt.Errorf("the run is of scenario %s, not %s", f.Scenario, s.Name)
 		}
 		return &f, err

@@ -17,16 +17,17 @@ import (
 func (s Scenario) validateExplored() error {
 	const why = "has no effect, because an exploration has its own clients and no time: leave it out, or use Test"
 	switch {
-	case s.hasOwnBites():
+	case s.ownBites() != nil:
 		return fmt.Errorf("the function Bites %s", why)
 	case s.ownPromises() != nil:
 		return fmt.Errorf("the field Promises %s", why)
-	case s.Vary != nil && s.withFields == nil:
+	case s.Vary != nil && !s.hasFields():
 		return fmt.Errorf("the function Vary %s", why)
 	}
-	for _, name := range sortedKeys(s.Set) {
+	for _, setting := range slices.Concat(s.edits.settings(), settingsOf(s.Set)) {
+		name, value, _ := cutSetting(setting)
 		// An exploration does nothing that is switched off, but it keeps the options of the protocols.
-		if protocolAliases[name] != nil || name != "servers" && !slices.Contains([]string{"off", "0", "0s", "false"}, s.Set[name]) {
+		if protocolAliases[name] != nil || name != "servers" && !slices.Contains([]string{"off", "0", "0s", "false"}, value) {
 			return fmt.Errorf("%q in Set has no effect, because an exploration can only switch faults off: leave it out, or use Test", name)
 		}
 	}
@@ -56,10 +57,10 @@ func (s Scenario) checkWholeRun(t *testing.T, p Protocol) {
 func (s Scenario) wholeRun() Scenario {
 	run := Scenario{
 		Name:       exploreName,
-		Servers:    s.drawnFor(1).Servers,
+		Servers:    s.draft(1).Servers,
 		Workload:   s.Workload,
 		Clients:    s.Clients,
-		Duration:   cmp.Or(s.Duration, 2*time.Second) + s.settle(),
+		Duration:   cmp.Or(s.Duration, 2*time.Second) + cmp.Or(s.Settle, DefaultSettle),
 		SafetyOnly: true,
 	}
 	run.only = s.only

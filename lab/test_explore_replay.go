@@ -36,6 +36,7 @@ func (c *counterexample) result(command string) *Result {
 		},
 		repeat: c.repeat,
 	}
+	r.plan = r.Scenario.draft(c.seed).plan
 	o := &outline{result: r, after: [][]View{make([]View, c.servers)}}
 	w := c.replay(o)
 	c.changes = o.changes()
@@ -115,7 +116,8 @@ func (c *counterexample) repeat(w watcher) { c.replay(w) }
 // replay repeats the schedule under a watcher.
 func (c *counterexample) replay(w watcher) *replayed {
 	machines := &machineTap{}
-	s, p := machines.tapped(c.scenario, c.protocol)
+	s, p := c.scenario, c.protocol
+	machines.tap(&s.Workload, &p)
 	s.guard = nil // it has passed before
 	shown := &replayed{watcher: w, handlers: make([]node.Handler, c.servers)}
 	w.begin(shown, machines.describe)

@@ -25,11 +25,10 @@ func (p Protocol) withMessages(s Scenario) (Protocol, error) {
 		return p, nil
 	}
 	probe := Scenario{
-		Name: "message-types", Servers: s.Servers, Workload: s.Workload, World: localNetwork(), Faults: probeFaults,
-		Bites: alwaysBites, SafetyOnly: true,
+		Name: "message-types", Servers: s.draft(1).Servers, Workload: s.Workload, World: localNetwork(), Faults: probeFaults,
+		SafetyOnly: true,
 	}
 	probe.Duration = probeLength
-	probe = probe.withDefaultClients()
 	found := make(map[string]bool)
 	for seed := range uint64(probeSeeds) {
 		var world *sim.World

@@ -21,11 +21,17 @@ const (
 	moreBatch = 50
 )
 
-// mixesProfiles reports whether a test uses laterMix. A user's Bites, driver or programs may need the
-// long runs for which they were written.
+// mixesProfiles reports whether a test uses laterMix. A user's driver or programs may need the long runs
+// for which they were written.
 func (s Scenario) mixesProfiles() bool {
-	_, themed := s.Set["theme"]
-	return s.Faults == nil && s.Vary == nil && !themed && s.Bites == nil && s.Workload.Driver == nil && !s.hasPrograms()
+	themed := s.Set["theme"] != "" || s.edits.valueOf("theme") != ""
+	return !s.hasFaults() && !themed && s.Workload.Driver == nil && !s.hasPrograms()
+}
+
+// isShortRun reports whether a run is one of laterMix. A user's Bites are written for the long runs.
+func (r *Result) isShortRun() bool {
+	c, drawn := r.plan.Config.(Swarm)
+	return drawn && r.Seed > swarmSeeds && c.Calm == shortCalm
 }
 
 // wantsMoreSeeds reports whether the user has left both the faults and the effort to Test.
@@ -42,8 +48,6 @@ func (s Scenario) searchMore(p Protocol, found *findings) (failed []uint64) {
 		for i, r := range s.runBatch(p, first) {
 			switch {
 			case r == nil:
-			case r.Failure.Invariant == noCalls && s.Clients != nil:
-				// Among so many seeds, a user's slow clients may by chance not call in time. The run doesn't count.
 			case r.Verdict == linearizability.VerdictOK:
 				messages += int(r.Stats.MessagesSent)
 				found.add(r)

@@ -39,7 +39,7 @@ type T interface {
 // return. With -artifacts, the run is written to files, see [Result.WriteArtifacts].
 type Script struct {
 	t        T
-	scenario Scenario // without what records the state machines
+	plan     *plan // without what records the state machines
 	e        *simulation
 	servers  []node.ID
 	clients  []*ScriptClient
@@ -82,20 +82,35 @@ func NewScript(t T, p Protocol, servers int) *Script {
 }
 
 // startScript makes the cluster of a test, with the faults and declarations of its scenario.
-func (s Scenario) startScript(t T, p Protocol) *Script {
+func (s Scenario) startScript(t T, p Protocol, seed uint64) *Script {
 	t.Helper()
-	script := s.newScript(t, p, nil)
+	s, notes := s.withoutUnscripted()
+	planned, err := resolve(s, p, seed)
+	if invalid := planned.World.Validate(); invalid != nil {
+		err = fmt.Errorf("in World: %w", invalid)
+	}
+	if err != nil {
+		t.Fatalf("%v", err)
+		return placeholderScript(t)
+	}
+	script := planned.newScript(t, nil)
+	script.notes = notes
 	script.e.world.Watch(script.e.watch)
 	script.e.world.Observe(script.last)
-	if s.Faults != nil {
-		script.plan(s.faultsOf(s.World.Seed))
+	if s.hasFaults() {
+		script.injectPlanned(planned.schedule)
 	}
 	script.declare()
 	return script
 }
 
-// plan schedules faults at their own times.
-func (s *Script) plan(faults sim.Schedule) {
+// placeholderScript is for a T that continues after Fatalf.
+func placeholderScript(t T) *Script {
+	return Scenario{harness: harness{purpose: forScript}}.startScript(t, Raft, 1)
+}
+
+// injectPlanned schedules faults at their own times.
+func (s *Script) injectPlanned(faults sim.Schedule) {
 	s.t.Helper()
 	planned := slices.DeleteFunc(slices.Clone(faults), func(f sim.Fault) bool { return s.leavesOut(f) || !s.accepts(f) })
 	for _, f := range planned {
@@ -119,21 +134,19 @@ func (s *Script) leavesOut(f sim.Fault) bool {
 // plannedEnd returns until when the scenario's Duration and Faults need the run to go on.
 func (s *Script) plannedEnd() time.Duration {
 	soon := slices.DeleteFunc(slices.Clone(s.e.planned), beginsAfter(longestFinalWait))
-	return max(s.scenario.Duration, min(lastChange(soon), longestFinalWait))
+	return max(s.plan.Duration, min(lastChange(soon), longestFinalWait))
 }
 
 // newScript makes a cluster. A repetition has a tap for its state machines.
-func (s Scenario) newScript(t T, p Protocol, machines *machineTap) *Script {
-	e := &simulation{scenario: s, protocol: p, seed: s.World.Seed, world: sim.New(s.World), mostEvents: maxEvents}
+func (s *plan) newScript(t T, machines *machineTap) *Script {
+	e := &simulation{plan: s, world: sim.New(s.World), mostEvents: maxEvents}
 	if machines != nil {
-		e.scenario, e.protocol = machines.tapped(s, p)
+		e.plan = machines.tapped(*s)
 	}
 	e.recorder = newRecorder(e.world.Now)
-	if !p.Promises().MayForget {
-		e.revealed = newRevealed(e.world, e.recorder.reads)
-	}
+	e.revealed = newRevealed(e.world, e.recorder.reads)
 	script := &Script{
-		t: t, scenario: s, e: e, last: sim.NewRing(reportedEvents), limits: testLimits(), servers: identifiers(s.Servers + s.Spares),
+		t: t, plan: s, e: e, last: sim.NewRing(reportedEvents), limits: testLimits(), servers: identifiers(s.Servers + s.Spares),
 		replicas: make(map[node.ID]*replica), requests: make(map[int]*Request),
 	}
 	if s.replicatesQueue() {
@@ -149,7 +162,7 @@ func (s *Script) pass(what func()) {
 	if s.hangs {
 		return // this T continues after Fatalf
 	}
-	err := s.e.scenario.guarded(s.limits, func(under Scenario) {
+	err := s.plan.scenario.guarded(s.limits, func(under Scenario) {
 		s.e.guard = under.guard
 		defer under.guard.runs()()
 		what()

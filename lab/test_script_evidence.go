@@ -26,7 +26,7 @@ func (sum *scriptEvidence) add(s *Script, r *Result) {
 	sum.mu.Lock()
 	defer sum.mu.Unlock()
 	sum.Add(r.Evidence())
-	safetyOnly := s.e.scenario.SafetyOnly || s.e.protocol.Promises().SafetyOnly
+	safetyOnly := s.e.plan.SafetyOnly || s.e.plan.protocol.Promises().SafetyOnly
 	sum.owesAnswers = sum.owesAnswers || s.unread && s.endsHealthy(r) && !safetyOnly
 }
 
@@ -64,7 +64,7 @@ func printVerbose(t T, text string) {
 
 // faultRecords says what each fault of the script and of its scenario did.
 func (s *Script) faultRecords(r *Result) (all []evidence.Fault) {
-	builtIn := setOf(s.scenario.builtInFaults(r.Seed))
+	builtIn := setOf(s.plan.namedFaults)
 	add := func(f sim.Fault, record evidence.Fault) {
 		if isRepair(f) {
 			return
@@ -94,10 +94,10 @@ func (s *Script) faultRecords(r *Result) (all []evidence.Fault) {
 
 // hits returns what the faults did. The rest of an outage that has ended for some machines is no new fault.
 func (s *Script) hits() (all []sim.Hit) {
-	p := s.e.protocol
+	p := s.e.plan.protocol
 	filters := slices.ContainsFunc(s.schedule(), func(f sim.Fault) bool { return typesOf(f) != "" })
 	if filters && p.rareMessages == nil && s.transcript == nil {
-		p.rareMessages = p.WithMessages(Scenario{Servers: s.e.scenario.Servers}).Messages
+		p.rareMessages = p.WithMessages(Scenario{Servers: s.e.plan.Servers}).Messages
 	}
 	own := s.faults
 	for _, h := range s.e.world.Hits(slices.Concat(p.Messages, p.rareMessages)...) {
@@ -138,7 +138,7 @@ func (s *Script) readAtEnd() bool {
 func (c *ScriptClient) insist(i Invocation) *Request {
 	s := c.script
 	s.t.Helper()
-	due := s.Now() + s.e.scenario.settle()
+	due := s.Now() + s.e.plan.Settle
 	for try := 0; try < finalTries || s.Now() < due; try++ {
 		r := c.start(i)
 		r.await()
@@ -158,7 +158,7 @@ func (c *ScriptClient) insist(i Invocation) *Request {
 
 // finalReads returns a read for each key that was not read after both its last confirmed write and the last fault.
 func (s *Script) finalReads() (reads []Invocation) {
-	w := s.e.scenario.Workload
+	w := s.e.plan.Workload
 	isStore := s.replicatesStore() || !s.raw
 	written, read := make(map[string]int64), make(map[string]int64)
 	since := lastStart(s.schedule(), s.Now())

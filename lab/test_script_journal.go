@@ -49,7 +49,7 @@ func (s *Script) stepWhile(holds func() bool) {
 // repeat repeats the run under a watcher.
 func (s *Script) repeat(w watcher) {
 	machines := &machineTap{}
-	again := s.scenario.newScript(s.t, s.e.protocol, machines)
+	again := s.plan.newScript(s.t, machines)
 	s.addPicture(again)
 	again.e.observe(w, machines)
 	for _, action := range s.journal {

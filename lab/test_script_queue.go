@@ -79,7 +79,7 @@ func (s *Script) isNew(kind, name string, known []string) bool {
 	if slices.Contains(known, name) {
 		return false
 	}
-	if len(s.scenario.scriptMessaging().Declarations) > 0 {
+	if len(s.plan.scriptMessaging().Declarations) > 0 {
 		s.t.Fatalf("the %s %q is not among the Declarations; %s", kind, name, names.Suggest(name, known))
 	}
 	return true

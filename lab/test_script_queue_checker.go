@@ -167,7 +167,7 @@ func (s *Script) checkQueue(r *Result, d *drainer) {
 		r.Verdict = linearizability.VerdictOK
 	}
 	if found.Undecided {
-		r.Scenario.Workload.Promises = nil
+		r.plan.Workload.Promises = nil
 		if len(found.Notes) == 0 {
 			r.checks.AddNote("The search for an order of the operations took too long, so linearizability was not checked.")
 		}

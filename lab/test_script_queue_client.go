@@ -14,7 +14,7 @@ import (
 const notAQueue = "the servers of this script replicate no message queue: use NewQueueScript, or set the Workload to lab.Messaging{}.Workload()"
 
 // scriptMessaging returns what the workload was made from, if that was a Messaging.
-func (s Scenario) scriptMessaging() Messaging {
+func (s *plan) scriptMessaging() Messaging {
 	if s.Workload.Driver == nil {
 		return Messaging{}
 	}
@@ -28,7 +28,7 @@ func (s Scenario) scriptMessaging() Messaging {
 // declare makes the declarations of the scenario.
 func (s *Script) declare() {
 	s.t.Helper()
-	declarations := s.scenario.scriptMessaging().Declarations
+	declarations := s.plan.scriptMessaging().Declarations
 	if len(declarations) == 0 {
 		return
 	}
@@ -174,7 +174,7 @@ func (s *Script) startTimekeeper() {
 	}
 	s.hasTimekeeper = true
 	s.act(func(s *Script) {
-		times := s.scenario.clientTimes()
+		times := s.plan.times
 		config := mq.ClientConfig{Servers: s.servers, TryTimeout: times.try, Pause: times.pause}
 		s.clients = append(s.clients, nil) // it takes a number
 		s.e.world.AddClient(func(env node.Env) node.Handler {

@@ -4,16 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"quorumlab/internal/history/evidence"
-	"quorumlab/mq"
-	"quorumlab/sim"
+	"quorumlab/internal/testing/testflags"
 )
 
 // Script makes the cluster of a scenario, for a test that controls it line by line. It uses these
@@ -35,16 +32,20 @@ import (
 func (s Scenario) Script(t T) *Script {
 	t.Helper()
 	s, err := s.forScript()
-	if err != nil {
+	seeds, wrongFlags := s.scriptSeeds()
+	if err := cmp.Or(err, wrongFlags); err != nil {
 		t.Fatalf("%v", err)
-		return NewScript(t, Raft, 3) // for a T that continues after Fatalf
+		return placeholderScript(t)
 	}
-	script := s.startScript(t, s.Protocols[0])
+	script := s.startScript(t, s.Protocols[0], seeds[0])
 	if len(s.Protocols) > 1 {
 		script.notes = append(script.notes, fmt.Sprintf("The script ran only on %s. Use RunScript to run it on all Protocols.", s.Protocols[0].Name))
 	}
 	if s.Seeds > 1 {
 		script.notes = append(script.notes, "Seeds had no effect. Use RunScript to run the script several times.")
+	}
+	if testflags.Seeds > 1 {
+		script.notes = append(script.notes, "-seeds had no effect. Use RunScript to run the script several times.")
 	}
 	t.Cleanup(script.check)
 	return script
@@ -57,7 +58,8 @@ func (s Scenario) Script(t T) *Script {
 //		cluster.Crash(sim.Leader)
 //	})
 //
-// With Seeds, it runs the script that many times, each with other random numbers. [Scenario.Script]
+// With Seeds or the flag -seeds, it runs the script that many times, each with other random numbers. The
+// flag -seed chooses the first seed. [Scenario.Script]
 // explains the other fields.
 func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Script)) {
 	t.Helper()
@@ -65,14 +67,15 @@ func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Scrip
 		s.Protocols = Protocols()
 	}
 	s, err := s.forScript()
-	if err != nil {
+	seeds, wrongFlags := s.scriptSeeds()
+	if err := cmp.Or(err, wrongFlags); err != nil {
 		t.Fatal(err)
 	}
 	all := make([]scriptEvidence, len(s.Protocols))
 	for i, p := range s.Protocols {
 		t.Run(p.Name, func(t *testing.T) {
 			t.Helper()
-			s.playSeeds(t, p, &all[i], play)
+			s.playSeeds(t, p, seeds, &all[i], play)
 		})
 	}
 	t.Cleanup(func() { // the subtests may be parallel
@@ -82,20 +85,18 @@ func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Scrip
 }
 
 // playSeeds runs a script on one protocol, and adds up its evidence.
-func (s Scenario) playSeeds(t *testing.T, p Protocol, sum *scriptEvidence, play func(*testing.T, *Script)) {
+func (s Scenario) playSeeds(t *testing.T, p Protocol, seeds []uint64, sum *scriptEvidence, play func(*testing.T, *Script)) {
 	t.Helper()
-	for n := range uint64(max(s.Seeds, 1)) {
-		seeded := s
-		seeded.World.Seed += n
+	for _, seed := range seeds {
 		run := func(t *testing.T) {
 			t.Helper()
-			script := seeded.startScript(t, p)
+			script := s.startScript(t, p, seed)
 			script.sum = sum
 			t.Cleanup(script.check)
 			play(t, script)
 		}
-		if s.Seeds > 1 {
-			t.Run(strconv.FormatUint(seeded.World.Seed, 10), run)
+		if s.Seeds > 1 || len(seeds) > 1 {
+			t.Run(strconv.FormatUint(seed, 10), run)
 		} else {
 			run(t)
 		}
@@ -128,49 +129,39 @@ var unusedByScripts = map[string]string{
 	"Vary":           "Set the fields themselves.",
 }
 
-// withoutUnscripted returns the scenario with a note in place of each field that a script can't use.
-func (s Scenario) withoutUnscripted() Scenario {
-	if len(s.set) > 0 && reflect.DeepEqual(s.Clients, mixedClients()) {
-		s.Clients = nil // With has filled them in
-	}
-	for _, field := range sortedKeys(unusedByScripts) {
-		if s.has(field) {
-			s.noteUnscripted(field, unusedByScripts[field])
-			reflect.ValueOf(&s).Elem().FieldByName(field).SetZero()
-		}
-	}
-	for _, name := range []string{"retries", "client-backoff"} {
-		if s.isSet(name) {
-			s.noteUnscripted("The setting "+name, "Its clients ask until their Timeout.")
-		}
-	}
-	switch {
-	case s.Workload.Driver != nil && !s.replicatesQueue():
-		s.noteUnscripted("The Workload's Driver and its checks", "Send requests with Do or Read.")
-		s.Workload.Driver = nil
-	case len(s.scriptMessaging().Roles) > 0:
-		s.noteUnscripted("The Roles", "Call Queue or Log.")
-	}
-	return s
-}
-
-// withoutSwarmFields returns the scenario with a note in place of each entry of Set that only a swarm has.
-func (s Scenario) withoutSwarmFields() Scenario {
-	s.Set = maps.Clone(s.Set)
-	for _, name := range sortedKeys(s.Set) {
-		if slices.ContainsFunc(AllSettings(), func(known Setting) bool { return known.Name == name }) {
+// withoutUnscripted returns a written scenario without what a script can't use, and a note for each such thing.
+func (s Scenario) withoutUnscripted() (_ Scenario, notes []string) {
+	note := func(what, advice string) { notes = append(notes, what+" had no effect on the script. "+advice) }
+	for _, e := range s.edits.list {
+		_, err := parseChange(e.name, e.value)
+		switch i := placeOf(e.name); {
+		case e.path != "":
+			continue
+		case err != nil:
+			note(fmt.Sprintf("%q in Set", e.name), "It is a field of the swarm.")
+		case e.name == "retries", e.name == "client-backoff":
+			note("The setting "+e.name, "Its clients ask until their Timeout.")
+		case settingsTable[i].needs == needsCommands:
+			note("The setting "+e.name, unusedByScripts["Clients"])
+		default:
 			continue
 		}
-		if _, err := SwarmScenario(map[string]string{name: s.Set[name]}); err == nil {
-			s.noteUnscripted(fmt.Sprintf("%q in Set", name), "It is a field of the swarm.")
-			delete(s.Set, name)
+		s.edits.remove(e.name)
+	}
+	all := s.withAssignments()
+	for _, field := range sortedKeys(unusedByScripts) {
+		if all.has(field) {
+			note(field, unusedByScripts[field])
 		}
 	}
-	return s
-}
-
-func (s *Scenario) noteUnscripted(what, advice string) {
-	s.unusedFields = append(slices.Clip(s.unusedFields), what+" had no effect on the script. "+advice)
+	s.Vary = nil
+	switch d := s.draft(0); {
+	case all.Workload.Driver != nil && !d.replicatesQueue():
+		note("The Workload's Driver and its checks", "Send requests with Do or Read.")
+	case len(d.scriptMessaging().Roles) > 0:
+		note("The Roles", "Call Queue or Log.")
+	}
+	return s, notes
 }
 
 // forScript returns the scenario with everything that a script needs.
@@ -191,15 +182,21 @@ func (s Scenario) forScript() (Scenario, error) {
 	if len(s.Protocols) == 0 {
 		return s, errors.New("the scenario has no Server and no Protocols: set one of them")
 	}
-	s, err := s.withScriptDefaults().withoutSwarmFields().withSet()
-	if err != nil {
-		return s, err
+	s.Name = cmp.Or(s.Name, "script")
+	s.purpose = forScript
+	s = s.withoutChecks().asWritten().recordingSet()
+	return s, cmp.Or(s.invalid, s.validateOnly(s.Protocols))
+}
+
+// scriptSeeds returns the seeds that the flags choose, or else those of the scenario.
+func (s Scenario) scriptSeeds() ([]uint64, error) {
+	seeds, err := testflags.Chosen(max(s.Seeds, 1))
+	if first := s.withAssignments().World.Seed; first > 0 && !testflags.Given("seed") {
+		for i := range seeds {
+			seeds[i] = first + uint64(i)
+		}
 	}
-	s = s.withoutUnscripted()
-	if err := s.World.Validate(); err != nil {
-		return s, fmt.Errorf("in World: %w", err)
-	}
-	return s, s.validateOnly(s.Protocols)
+	return seeds, err
 }
 
 // validateScriptFields returns an error for the first field that a script refuses.
@@ -216,30 +213,4 @@ func (s Scenario) validateScriptFields() error {
 		return errors.New("the Workload has no Machine, which Protocols replicate")
 	}
 	return nil
-}
-
-// replicatesQueue reports whether the state machine is that of package mq.
-func (s Scenario) replicatesQueue() bool {
-	if s.Workload.Machine == nil {
-		return false
-	}
-	_, is := s.Workload.Machine().(*mq.Machine)
-	return is
-}
-
-func (s Scenario) withScriptDefaults() Scenario {
-	s.Name = cmp.Or(s.Name, "script")
-	s.Servers = cmp.Or(s.Servers, 3)
-	if s.Workload.Machine == nil {
-		driver := s.Workload.Driver // for its note
-		s.Workload = KeyValueWorkload(1, false)
-		s.Workload.Driver = driver
-	}
-	if s.World.Network.Latency == (sim.Distribution{}) && s.World.Disk.Sync == (sim.Distribution{}) {
-		s.World.Network.Latency = sim.Constant(time.Millisecond)
-		s.World.Disk.Sync = sim.Constant(time.Millisecond)
-	}
-	s.World.Seed = cmp.Or(s.World.Seed, 1)
-	s.World.RestartAfter = cmp.Or(s.World.RestartAfter, restartAfter)
-	return s
 }

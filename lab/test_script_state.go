@@ -45,13 +45,13 @@ func (m recordingMachine) SnapshotPieces() [][]byte {
 // boot adds the servers and records their state machines.
 func (s *Script) boot() {
 	e := s.e
-	inner := e.scenario.Workload.Machine
-	e.scenario.Workload.Machine = func() rsm.StateMachine {
+	inner := e.plan.Workload.Machine
+	watched := func() rsm.StateMachine {
 		r := &replica{machine: inner()}
 		s.replicas[s.booting] = r
 		return r.machine
 	}
-	judged := e.checkInside(e.protocol)
+	judged := e.checkInside(e.plan.protocol, watched)
 	machine := func() rsm.StateMachine {
 		m := judged()
 		if m == nil {
@@ -63,7 +63,7 @@ func (s *Script) boot() {
 		}
 		return recording
 	}
-	factory := e.protocol.Server(s.servers[:e.scenario.Servers:e.scenario.Servers], machine, e.scenario.Settings)
+	factory := e.plan.protocol.Server(s.servers[:e.plan.Servers:e.plan.Servers], machine, e.plan.Settings)
 	for range s.servers {
 		e.world.AddServer(func(env node.Env) node.Handler {
 			s.booting = env.ID()

@@ -47,7 +47,7 @@ func (s Scenario) search(t *testing.T, p Protocol, first uint64, length time.Dur
 		}
 	}, func(seed uint64) {
 		var r *Result
-		err := s.guarded(testLimits(), func(s Scenario) { r = Run(s.withTimeToRecover(seed), p, seed) })
+		err := s.guarded(testLimits(), func(s Scenario) { r = Run(s, p, seed) })
 		ok := err == nil && r.Verdict == linearizability.VerdictOK && r.Scenario.Bites(r) == nil
 		lock.Lock()
 		defer lock.Unlock()

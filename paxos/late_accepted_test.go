@@ -13,13 +13,9 @@ import (
 // than a ballot lasts. They reach servers that are leader again.
 func TestLateAcceptancesAmongThreeServers(t *testing.T) {
 	late := 0
-	for seed := range seedsOf(40, 4) {
+	for seed := range seedsOf(80, 40) {
 		c := newClusterWith(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Uniform(ms/2, 2*ms)}}, 3,
-			func(s *paxos.Config) {
-				s.KeepLeader = false
-				s.FastRetransmit = false // otherwise later answers close the slots first
-				s.MaxPatience = 1        // so that each partition brings a new leader
-			})
+			func(s *paxos.Config) { s.KeepLeader = false })
 		for range 4 {
 			c.addClient(0, 1<<30, 1)
 		}

@@ -25,7 +25,13 @@ type Link struct {
 	Set      []string     // settings that differ from the scenario's, see [lab.Scenario.With]
 	Faults   sim.Schedule // that the user has added to those of the scenario
 	Path     string       // the name of a critical path to mark, or empty
+	// Version is 2 for a run with the defaults of [lab.Run]. Zero means a link from before release 0.6, which
+	// keeps the options and the clients that it had.
+	Version int
 }
+
+// linkVersion is the version of new links.
+const linkVersion = 2
 
 const linkExample = "leader-crash/raft/7"
 
@@ -60,6 +66,11 @@ func ParseLink(text string) (l Link, err error) {
 		}
 		seen[name] = true
 		switch name {
+		case "v":
+			if value != strconv.Itoa(linkVersion) {
+				return l, fmt.Errorf("link: v: %.40q is unknown; want v=%d, or a newer Quorumlab", value, linkVersion)
+			}
+			l.Version = linkVersion
 		case "at":
 			l.At = value
 		case "path":
@@ -126,16 +137,19 @@ func (l Link) resolve() (s lab.Scenario, p lab.Protocol, err error) {
 	if p, err = lab.ProtocolByName(l.Protocol); err != nil {
 		return s, p, Unknown{err}
 	}
+	if l.Version < linkVersion {
+		s = s.ForOldLink()
+	}
 	if s, err = s.With(l.settingsFor(s)...); err != nil {
 		return s, p, fmt.Errorf("set: %w", err)
 	}
 	return s, p, s.Suits(p)
 }
 
-// settingsFor returns the link's settings. A link that names no terms has the packages' own.
+// settingsFor returns the link's settings. An old link that names no terms has the packages' own.
 func (l Link) settingsFor(s lab.Scenario) []string {
 	namesTerms := func(setting string) bool { return strings.HasPrefix(strings.TrimSpace(setting), "terms") }
-	if len(l.Set) == 0 || slices.ContainsFunc(l.Set, namesTerms) || !hasTerms(s) {
+	if l.Version >= linkVersion || len(l.Set) == 0 || slices.ContainsFunc(l.Set, namesTerms) || !hasTerms(s) {
 		return l.Set
 	}
 	return append(slices.Clip(l.Set), "terms=own")
@@ -148,6 +162,9 @@ func hasTerms(s lab.Scenario) bool {
 
 func (l Link) String() string {
 	var parameters []string
+	if l.Version >= linkVersion {
+		parameters = append(parameters, "v="+strconv.Itoa(l.Version))
+	}
 	if l.At != "" {
 		parameters = append(parameters, "at="+l.At)
 	}

@@ -15,6 +15,9 @@ type Period struct {
 	Healthy []node.ID
 	// Disturbed means that there is no such group, although servers run.
 	Disturbed bool
+	// Slowed is the group that would be Healthy without the faults that only make it slow, such as some loss or a
+	// slow disk. It is nil unless the period is Disturbed.
+	Slowed []node.ID
 	// ClientDown means that some clients are down, but not all.
 	ClientDown bool
 	// ClocksCaughtUp is when the last running server whose clock was set back reaches its earlier reading again.
@@ -46,23 +49,52 @@ func (w *World) currentPeriod() Period {
 			p.ClocksCaughtUp = max(p.ClocksCaughtUp, at)
 		}
 	}
-	group := w.largestGroup(running)
 	clients := slices.DeleteFunc(slices.Clone(w.clients), func(m *machine) bool { return m.condition.down })
 	if len(clients) == 0 {
 		clients = w.clients // without any client, the group can't show that it serves
 	}
 	p.ClientDown = len(clients) < len(w.clients)
-	p.Disturbed = w.conditionsVary() || !w.undisturbed(group, running, clients)
-	if !p.Disturbed {
-		for _, m := range group {
-			p.Healthy = append(p.Healthy, m.id)
-		}
+	p.Healthy, p.Disturbed = underFaults{w, w.active}.healthyGroup(running, clients)
+	if p.Disturbed && slices.ContainsFunc(w.active, isMild) {
+		severe := slices.DeleteFunc(slices.Clone(w.active), isMild)
+		p.Slowed, _ = underFaults{w, severe}.healthyGroup(running, clients)
 	}
 	return p
 }
 
+// underFaults is a world as if only some of its faults were active.
+type underFaults struct {
+	*World
+	active []*activeFault
+}
+
+func (w underFaults) healthyGroup(running, clients []*machine) (healthy []node.ID, disturbed bool) {
+	group := w.largestGroup(running)
+	if w.conditionsVary() || !w.undisturbed(group, running, clients) {
+		return nil, true
+	}
+	for _, m := range group {
+		healthy = append(healthy, m.id)
+	}
+	return healthy, false
+}
+
+// isHealthy reports whether none of the faults affects a machine.
+func (w underFaults) isHealthy(m *machine) bool {
+	if m.condition.healthy() {
+		return true
+	}
+	c := machineCondition{down: m.condition.down, paused: m.condition.paused, clock: steadyClock}
+	for _, a := range w.active {
+		if a.effect.machine != nil {
+			a.effect.machine(m, &c)
+		}
+	}
+	return c.healthy()
+}
+
 // conditionsVary reports whether an active fault changes what it does, so that one look says too little.
-func (w *World) conditionsVary() bool {
+func (w underFaults) conditionsVary() bool {
 	unhealed := slices.ContainsFunc(w.servers, func(m *machine) bool { return !m.healed })
 	return slices.ContainsFunc(w.active, func(a *activeFault) bool {
 		switch a.fault.(type) {
@@ -74,7 +106,7 @@ func (w *World) conditionsVary() bool {
 }
 
 // largestGroup returns a server with all that it is connected with. It chooses the one with the most.
-func (w *World) largestGroup(servers []*machine) (largest []*machine) {
+func (w underFaults) largestGroup(servers []*machine) (largest []*machine) {
 	for _, m := range servers {
 		group := slices.DeleteFunc(slices.Clone(servers), func(peer *machine) bool { return !w.connected(m, peer) })
 		if len(group) > len(largest) {
@@ -88,9 +120,9 @@ func (w *World) largestGroup(servers []*machine) (largest []*machine) {
 }
 
 // undisturbed reports whether a group of the running servers is as [Period.Healthy] describes it.
-func (w *World) undisturbed(group, running, clients []*machine) bool {
+func (w underFaults) undisturbed(group, running, clients []*machine) bool {
 	for _, peer := range slices.Concat(group, clients) {
-		if !peer.condition.healthy() || slices.ContainsFunc(group, func(m *machine) bool { return !w.connected(m, peer) }) {
+		if !w.isHealthy(peer) || slices.ContainsFunc(group, func(m *machine) bool { return !w.connected(m, peer) }) {
 			return false
 		}
 	}
@@ -104,12 +136,12 @@ func (w *World) undisturbed(group, running, clients []*machine) bool {
 }
 
 // connected reports whether no fault affects the links between two machines.
-func (w *World) connected(a, b *machine) bool {
+func (w underFaults) connected(a, b *machine) bool {
 	return a == b || w.faultsOn(a, b) == linkCondition{} && w.faultsOn(b, a) == linkCondition{}
 }
 
 // faultsOn returns what the active faults do to a link.
-func (w *World) faultsOn(from, to *machine) linkCondition {
+func (w underFaults) faultsOn(from, to *machine) linkCondition {
 	w.scratchLink = linkCondition{}
 	if from.links[to.index].mayFail() {
 		for _, a := range w.active {

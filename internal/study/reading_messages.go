@@ -29,7 +29,7 @@ func (r *run) whyTooShort(measures []Measure) string {
 	switch {
 	case len(r.Messages.Messages) == 0:
 		return "no message was published; " + advice
-	case indexOf(measures, Throughput) >= 0 && r.Scenario.Settings.EqualTerms && r.flowsTooLate():
+	case indexOf(measures, Throughput) >= 0 && !r.Scenario.Settings.Polling && r.flowsTooLate():
 		return "the messages began too late to measure their throughput; " + advice
 	}
 	return ""

@@ -35,7 +35,7 @@ func describeServers(s lab.Scenario) string { return names.Count(s.Servers, "ser
 // saidInWords are the settings that a caption describes anyway, or that a reader doesn't need.
 var saidInWords = []string{
 	"servers", "clients", "rate", "publish-rate", "faults", "duration",
-	"terms", "additions", "pre-vote", "check-quorum", "backoff", "batching", "pipelining",
+	"terms", "additions", "pre-vote", "check-quorum", "backoff", "batching", "pipelining", "reorder-buffer",
 }
 
 // describeSettings names the other fixed settings. Each has the last value that it was given.

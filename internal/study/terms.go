@@ -11,9 +11,12 @@ import (
 	"quorumlab/sim"
 )
 
-// termsSetting returns the setting that gives the study equal terms. It is empty if the user has
-// chosen the terms, or the scenario has no such setting.
+// termsSetting restates the default terms if a function changes the scenario. The function then sees the default
+// options in their fields, and can switch them off there.
 func (s Study) termsSetting() []string {
+	if !s.Vary.isFunction() && !s.By.isFunction() {
+		return nil
+	}
 	isTerms := func(t lab.Setting) bool { return t.Name == "terms" }
 	set, _ := drawn(s.Scenario, s.FirstSeed).Changed()
 	chosen := slices.Contains(set, "terms=own") || s.Vary.name == "terms" || s.By.name == "terms"
@@ -23,22 +26,23 @@ func (s Study) termsSetting() []string {
 	return []string{"terms=equal"}
 }
 
+func (v Variable) isFunction() bool { return v.isSet() && !v.setting }
+
 // options are the parts of Raft and Paxos that settings switch on and off.
 var options = []struct {
 	name string
 	isOn func(s lab.Settings) bool
 }{
-	{"PreVote", func(s lab.Settings) bool { return !s.NoPreVote && !hasPlainElections(s) }},
-	{"CheckQuorum", func(s lab.Settings) bool { return !s.NoCheckQuorum && !hasPlainElections(s) }},
-	{"back-off", func(s lab.Settings) bool { return s.CandidateBackoff && !(s.Plain && s.EqualTerms) }},
-	{"batching", func(s lab.Settings) bool { return !s.NoBatching && (!s.Plain || s.EqualTerms) }},
-	{"pipelining", func(s lab.Settings) bool { return !s.Plain && !s.NoPipelining }},
-	{"parallel writes", func(s lab.Settings) bool { return !s.Plain && !s.NoParallelWrite }},
+	{"PreVote", func(s lab.Settings) bool { return !s.NoPreVote }},
+	{"CheckQuorum", func(s lab.Settings) bool { return !s.NoCheckQuorum }},
+	{"back-off", func(s lab.Settings) bool { return s.CandidateBackoff }},
+	{"batching", func(s lab.Settings) bool { return !s.NoBatching }},
+	{"pipelining", func(s lab.Settings) bool { return !s.NoPipelining }},
+	{"parallel writes", func(s lab.Settings) bool { return !s.NoParallelWrite }},
+	{reorderBuffer, func(s lab.Settings) bool { return !s.NoReorderBuffer }},
 }
 
-func hasPlainElections(s lab.Settings) bool {
-	return s.Plain && s.EqualTerms && s.Reads != lab.ReadLease
-}
+const reorderBuffer = "Raft's reorder buffer"
 
 // ours returns the names of the study's protocols that are our Raft or Paxos.
 func (t *Table) ours() (names []string) {
@@ -51,11 +55,10 @@ func (t *Table) ours() (names []string) {
 }
 
 // comparesOurs reports whether the study has both Raft and Paxos.
-func (t *Table) comparesOurs() bool {
-	has := func(ours lab.Protocol) bool {
-		return slices.ContainsFunc(t.plan.study.Protocols, func(p lab.Protocol) bool { return p.Family == ours.Family })
-	}
-	return has(lab.Raft) && has(lab.Paxos)
+func (t *Table) comparesOurs() bool { return t.has(lab.Raft) && t.has(lab.Paxos) }
+
+func (t *Table) has(ours lab.Protocol) bool {
+	return slices.ContainsFunc(t.plan.study.Protocols, func(p lab.Protocol) bool { return p.Family == ours.Family })
 }
 
 // options says which terms and options the runs had. Other protocols than ours may not have them.
@@ -70,6 +73,8 @@ func (t *Table) options() []string {
 		return []string{sentence}
 	case t.anyRun(func(o *outcome) bool { return !o.settings.EqualTerms }):
 		return []string{sentence, "Runs with terms=own and those of a swarm are not on equal terms. For example, Paxos always backs off there."}
+	case t.anyRun(func(o *outcome) bool { return o.settings.EarlyRequests }):
+		return []string{sentence, "Runs with early-requests=on are not on equal terms: only Paxos takes requests before it has a leader."}
 	}
 	return []string{fmt.Sprintf("%s ran on equal terms, with %s.", list(ours), t.optionStates())}
 }
@@ -78,6 +83,9 @@ func (t *Table) options() []string {
 func (t *Table) optionStates() string {
 	var on, off, varied []string
 	for _, option := range options {
+		if option.name == reorderBuffer && !t.has(lab.Raft) {
+			continue
+		}
 		someOn := t.anyRun(func(o *outcome) bool { return option.isOn(o.settings) })
 		someOff := t.anyRun(func(o *outcome) bool { return !option.isOn(o.settings) })
 		switch {
@@ -121,6 +129,9 @@ func (t *Table) termsWarnings() (all []string) {
 	if slices.ContainsFunc(t.Rows, t.mayShowPlacement) {
 		all = append(all, "The leaders may be in different regions: among rivals, our Paxos prefers the server with the highest number. The setting \"leader\" chooses the first one.")
 	}
+	if slices.ContainsFunc(t.Rows, t.mayShowRhythm) {
+		all = append(all, "With constant times, clients that never pause can lock into a fast or a slow rhythm. Check the difference with some jitter, such as latency=lognormal(2ms,0.05).")
+	}
 	if slices.ContainsFunc(t.Rows, t.mayShowRepairs) {
 		all = append(all, "A part of the difference may be our code's: Raft's leader sends a server what it has missed, and in Paxos that server asks for it.")
 	}
@@ -154,6 +165,18 @@ func (t *Table) mayShowPlacement(row Row) bool {
 	return !slices.ContainsFunc(set, choosesLeader) || t.anyRun(func(o *outcome) bool { return o.ChangesLeader })
 }
 
+// mayShowRhythm reports whether the protocols differ in runs in which nothing is random after the election.
+func (t *Table) mayShowRhythm(row Row) bool {
+	s := drawn(row.at.scenario, t.plan.study.FirstSeed).WithDefaults()
+	varies := func(d sim.Distribution) bool {
+		median, p99 := d.Typical()
+		return median != p99
+	}
+	neverPauses := func(l lab.Load) bool { return l.Sessions > 0 && l.Think == 0 }
+	jitters := varies(s.World.Network.Latency) || varies(s.World.Disk.Sync) || varies(s.World.CPU.PerMessage)
+	return row.differs() && !jitters && slices.ContainsFunc(s.Clients, neverPauses)
+}
+
 // mayShowRepairs reports whether the protocols differ in runs in which servers may miss commands, and
 // get them later.
 func (t *Table) mayShowRepairs(row Row) bool {
@@ -170,7 +193,7 @@ func (t *Table) mayShowRepairs(row Row) bool {
 	return s.World.Network.Loss > 0 || slices.ContainsFunc(s.Faults(rand.New(rand.NewPCG(seed, 0)), s.Servers), isRepaired)
 }
 
-// savedOptions are the options that a result names, and that the JSON of lab.Settings lacks.
+// savedOptions are the options that a result names, and that the JSON of lab.Settings lacked in release 0.5.
 type savedOptions struct {
 	EqualTerms      bool `json:"equalTerms,omitempty"`
 	NoBatching      bool `json:"noBatching,omitempty"`
@@ -187,5 +210,17 @@ func (o savedOptions) addTo(s lab.Settings) lab.Settings {
 	s.NoBatching = o.NoBatching
 	s.NoPipelining = o.NoPipelining
 	s.NoParallelWrite = o.NoParallelWrite
+	if !s.Plain {
+		return s
+	}
+	// That release didn't resolve Plain.
+	s.NoPipelining = true
+	s.NoParallelWrite = true
+	s.NoBatching = s.NoBatching || !s.EqualTerms
+	if s.EqualTerms {
+		s.CandidateBackoff = false
+		s.NoPreVote = s.Reads != lab.ReadLease
+		s.NoCheckQuorum = s.Reads != lab.ReadLease
+	}
 	return s
 }

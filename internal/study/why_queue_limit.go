@@ -98,9 +98,8 @@ func (r *run) addQueue(l *load, flow served.Span) {
 	withLeader := flow.Length().Seconds() * max(1-l.Leaderless, 0.5)
 	l.Busy[critical.Prefetch] = min(1, covered(queued, flow).Seconds()/withLeader)
 	l.Busy[critical.PublisherWindow] = min(1, covered(unsent, flow).Seconds()/withLeader)
-	if r.Scenario.Settings.EqualTerms { // a message then also waits for the publisher's processor
-		l.Busy[critical.PublisherWindow] = max(0, l.Busy[critical.PublisherWindow]-l.Busy[critical.ClientProcessor])
-	}
+	// A message also waits for the publisher's processor.
+	l.Busy[critical.PublisherWindow] = max(0, l.Busy[critical.PublisherWindow]-l.Busy[critical.ClientProcessor])
 	l.Busy[critical.ConsumerWork] = min(1, r.busiestConsumer(flow).Seconds()/withLeader)
 }
 

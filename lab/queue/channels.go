@@ -23,7 +23,7 @@ type channels struct {
 // OfferChannels reports whether the clients use channels if the servers have them.
 func (c *driver) OfferChannels(o channel.Offer) bool {
 	c.channels.Offer = o
-	c.channels.wanted = len(c.Roles) > 0 && (c.Push || o.EqualTerms)
+	c.channels.wanted = len(c.Roles) > 0 && o.Push
 	return c.channels.wanted
 }
 

@@ -61,7 +61,7 @@ const usualTry = 100 * time.Millisecond
 
 func (f Follower) newPushFollower(env node.Env, c *driver, number int, load workload.Load, open openChannel) node.Handler {
 	p := &pushFollower{Follower: f, env: env, driver: c, number: number, load: load}
-	if c.channels.BuiltIn && c.channels.EqualTerms { // the sessions of a named scenario follow the settings
+	if c.channels.BuiltIn && !c.channels.FixedClients { // the sessions of a named scenario follow the settings
 		p.SessionTimeout = min(mq.MaxSessionTimeout, time.Duration(float64(f.SessionTimeout)*max(1, float64(c.TryTimeout)/float64(usualTry))))
 	}
 	p.Max = max(f.Max, 1)

@@ -63,7 +63,7 @@ func (p *pipelinedPublisher) Timeout(t node.Timer) {
 func (p *pipelinedPublisher) awaitsStart() bool {
 	const formingTries = 6 // the consumers have had enough time then, so a fault is in their way
 	c := p.driver
-	if p.outbox.made > 0 || p.load.Calls != nil || !p.Spread && !c.channels.EqualTerms {
+	if p.outbox.made > 0 || p.load.Calls != nil || !p.Spread && c.channels.FixedClients {
 		return false
 	}
 	return !p.ready || c.Now() < p.readyAt+formingTries*c.TryTimeout && p.lacksConsumer()

@@ -1,0 +1,113 @@
+package lab
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"quorumlab/sim"
+)
+
+// resolveFaults chooses the faults, and makes the run long enough for them.
+func (d *draft) resolveFaults() {
+	e := &d.written.edits
+	if !d.ownFaults && !d.isSwarm {
+		d.adaptNamedFaults()
+	}
+	d.resolveDue()
+	if e.faults != nil {
+		d.replaceFaults(e.faults.schedule)
+	}
+	if e.replay != nil {
+		d.follow(e.replay)
+	} else if d.ownFaults && !d.ownDuration && d.purpose != forScript {
+		d.outlast(!d.isSwarm && !d.hasPrograms)
+	}
+	for _, added := range e.added {
+		d.addFaults(added)
+	}
+	if e.lengthen {
+		d.outlast(false)
+	}
+	d.unchanged = d.unchanged && !d.ownFaults
+}
+
+// adaptNamedFaults makes the faults of a named scenario follow the user's values. The user's loss replaces
+// the scenario's own.
+func (d *draft) adaptNamedFaults() {
+	draw, stretch := d.Faults, d.stretch
+	setsLoss := d.isSet("loss") || d.World.Network.Loss != d.written.origin.World.Network.Loss
+	noLoss := setsLoss && !d.fixedClients
+	d.Faults = func(r *rand.Rand, servers int) (adapted sim.Schedule) {
+		for _, f := range draw(r, servers) {
+			if noLoss {
+				f = withField(f, "Loss", 0.0)
+			}
+			start, end := f.Window()
+			adapted = append(adapted, moved(f, start*stretch, end*stretch))
+		}
+		return adapted
+	}
+	d.namedFaults = d.faultsOf(d.seed)
+	d.unchanged = d.unchanged && slices.Equal(d.namedFaults, draw(faultStream(d.seed), d.Servers))
+}
+
+// resolveDue adapts the Due of a named scenario, which is written for its own faults and for majorities.
+func (d *draft) resolveDue() {
+	e := &d.written.edits
+	switch {
+	case d.hasOwnDue():
+	case d.ownFaults, e.faults != nil, e.added != nil, d.Settings.WriteQuorum > 0:
+		d.Due = 0
+	default:
+		d.Due *= d.stretch
+	}
+}
+
+// hasOwnDue reports whether the user has set Due.
+func (d *draft) hasOwnDue() bool {
+	s := d.written
+	return s.Due > 0 && (s.origin == nil || s.Due != s.origin.Due)
+}
+
+// replaceFaults gives the run a list of faults. Users who stall a disk until 2 s expect it to work from
+// then on. But a run of a swarm must stay the same if it gets its own faults from a file.
+func (d *draft) replaceFaults(faults sim.Schedule) {
+	if d.slowWorkLasts {
+		drawn := texts(d.faultsOf(d.seed))
+		others := slices.DeleteFunc(slices.Clone(faults), func(f sim.Fault) bool { return slices.Contains(drawn, sim.FaultText(f)) })
+		d.slowWorkLasts = maySlowWork(faults) && !maySlowWork(others)
+	}
+	d.namedFaults = nil
+	d.listFaults(faults, faults)
+}
+
+func (d *draft) addFaults(added addedFaults) {
+	own := d.faultsOf(added.seed)
+	if d.World.ShuffleTies && len(added.schedule) > 0 {
+		start, _ := added.schedule[0].Window()
+		own = append(slices.Clip(own), sim.Added{Instant: sim.At(start)})
+	}
+	d.listFaults(slices.Concat(own, added.schedule), added.schedule)
+}
+
+// listFaults makes all the faults of the run. The listed ones are the user's, and need evidence.
+func (d *draft) listFaults(all, listed sim.Schedule) {
+	d.Faults = always(all)
+	d.listedFaults = listed
+	d.ownFaults = true
+	if c, ok := d.Config.(interface{ withOtherFaults() any }); ok {
+		d.Config = c.withOtherFaults()
+	}
+}
+
+// maySlowWork reports whether a schedule may make syncs or calls take longer.
+func maySlowWork(faults sim.Schedule) bool {
+	return slices.ContainsFunc(faults, func(f sim.Fault) bool {
+		traits := sim.TraitsOf(f)
+		return traits.Affects == sim.PartDisk || traits.Delays && !traits.Pauses
+	})
+}
+
+// endsSlowWork reports whether slow work ends with its fault. The faults that are drawn for programs
+// stall a single sync, by ending before it does.
+func (p *plan) endsSlowWork() bool { return p.protocol.Programs == nil && !p.slowWorkLasts }

@@ -1,0 +1,92 @@
+package lab
+
+import "quorumlab/lab/internal/assigned"
+
+// chooseTerms sets the options that a run has unless the user changes them. With terms=own, Raft and Paxos
+// have those of their DefaultConfig.
+func (d *draft) chooseTerms() {
+	terms := d.written.edits.valueOf(termsName)
+	_, drawn := d.Config.(interface{ withOtherFaults() any })
+	switch {
+	case terms == "own":
+		d.Settings.EqualTerms = false
+	case terms == "equal", !drawn && !d.version1 && d.purpose != forScript:
+		d.Settings.EqualTerms = true
+		d.Settings.CandidateBackoff = true
+	}
+	d.fixedClients = d.version1 && !d.Settings.EqualTerms
+}
+
+// resolveOptions replaces the fields that stand for others, so that no reader has to know them.
+func (d *draft) resolveOptions() {
+	d.edited = d.Settings
+	d.unchanged = d.hasNamedValues()
+	if d.Settings.NoBackoff {
+		d.Settings.CandidateBackoff = false
+	}
+	if m, isQueue := d.messaging(); isQueue && !m.Push && !d.isSet("push") && (!d.Settings.EqualTerms || d.isSwarm) {
+		d.Settings.Polling = true
+	}
+	if d.version1 {
+		d.keepOldOptions()
+		return
+	}
+	plain := d.Settings.Plain
+	d.Settings.splitPlain()
+	d.Settings.Plain = plain // for a user's protocol
+}
+
+// chosenOptions returns the options without those that only follow from others.
+func (d *draft) chosenOptions() Settings {
+	chosen := d.edited
+	if !d.isSet(termsName) {
+		chosen.EqualTerms = chosen.EqualTerms && d.written.Settings.EqualTerms
+		chosen.CandidateBackoff = chosen.CandidateBackoff && (d.written.Settings.CandidateBackoff || d.isSet("backoff"))
+	}
+	return chosen
+}
+
+// choosesProtocolOptions reports whether the user has set an option that only servers read.
+func (d *draft) choosesProtocolOptions() bool {
+	chosen := d.edited
+	return chosen != Settings{
+		EqualTerms:       chosen.EqualTerms,
+		CandidateBackoff: chosen.CandidateBackoff,
+		EarlyRequests:    chosen.EarlyRequests,
+		Polling:          chosen.Polling,
+	}
+}
+
+// hasNamedValues reports whether the run has the cluster and the clients of a named scenario.
+func (d *draft) hasNamedValues() bool {
+	origin := d.written.origin
+	if origin == nil {
+		return false
+	}
+	options := origin.Settings
+	options.EqualTerms = d.Settings.EqualTerms
+	options.CandidateBackoff = d.Settings.CandidateBackoff
+	return d.Servers == origin.Servers && d.Duration == origin.Duration && d.Settings == options &&
+		assigned.Same(d.World, origin.World) && assigned.Same(d.Clients, origin.Clients) &&
+		assigned.Same(d.Workload, origin.Workload) && d.clients == clientOptions{} && d.filters == nil && !d.isSet("leader")
+}
+
+// splitPlain replaces Plain by the fields that it stands for.
+func (s *Settings) splitPlain() {
+	if !s.Plain {
+		return
+	}
+	s.Plain = false
+	s.NoPipelining = true
+	s.NoParallelWrite = true
+	if !s.EqualTerms {
+		s.NoBatching = true
+		return
+	}
+	s.CandidateBackoff = false
+	s.NoReorderBuffer = true
+	if s.Reads != ReadLease {
+		s.NoPreVote = true
+		s.NoCheckQuorum = true
+	}
+}

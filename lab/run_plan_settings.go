@@ -1,0 +1,97 @@
+package lab
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"quorumlab/lab/internal/assigned"
+)
+
+// applyEdits applies the settings in the order of their table, so the user's order doesn't matter. Only an
+// assignment has its place: it wins over the earlier settings of its field, and later ones win over it.
+func (d *draft) applyEdits() {
+	var pending []change
+	for _, e := range d.written.edits.list {
+		if e.path != "" {
+			pending = d.applyBefore(e.path, pending)
+			assigned.Field(&d.plan, e.path).Set(e.assigned)
+			d.Clients = slices.Clone(d.Clients)
+			continue
+		}
+		c, err := parseChange(e.name, e.value)
+		if err != nil {
+			d.refuse(err)
+			continue
+		}
+		d.set = append(d.set, c.String())
+		if d.version1 { // it kept the user's order
+			d.apply(c)
+			continue
+		}
+		pending = slices.DeleteFunc(pending, func(old change) bool { return old.Name == c.Name })
+		pending = append(pending, c)
+	}
+	d.apply(pending...)
+	d.refuse(d.placeLeader())
+	d.refuse(d.checkConflicts())
+}
+
+// applyBefore applies the settings that come before the assignment of a field, and returns the others.
+// Those of the load build on each other, so they wait as long as they can.
+func (d *draft) applyBefore(path string, pending []change) (waiting []change) {
+	var due []change
+	for _, c := range pending {
+		if c.needs < needsCommands || path == "Clients" || path == "Workload" {
+			due = append(due, c)
+		} else {
+			waiting = append(waiting, c)
+		}
+	}
+	d.apply(due...)
+	return waiting
+}
+
+func (d *draft) apply(changes ...change) {
+	slices.SortFunc(changes, func(a, b change) int { return placeOf(a.Name) - placeOf(b.Name) })
+	for _, c := range changes {
+		if err := c.suits(d); err != nil {
+			d.refuse(err)
+		} else if apply := c.applierFor(d); apply != nil {
+			apply(d, c.value)
+		}
+	}
+}
+
+// isSet reports whether the user has given a setting.
+func (d *draft) isSet(name string) bool { return d.valueOf(name) != "" }
+
+// valueOf returns the last value of a setting so far, or nothing.
+func (d *draft) valueOf(name string) string {
+	for _, setting := range slices.Backward(d.set) {
+		if value, found := strings.CutPrefix(setting, name+"="); found {
+			return value
+		}
+	}
+	return ""
+}
+
+// checkConflicts returns an error for settings that are valid only one at a time.
+func (s *draft) checkConflicts() error {
+	timeout, heartbeat := s.Settings.timeouts()
+	switch {
+	case heartbeat >= timeout:
+		return fmt.Errorf("heartbeat: %v is too long; want less than the election-timeout, %v", heartbeat, timeout)
+	case s.Settings.Reads == ReadLease && (s.Settings.NoPreVote || s.Settings.NoCheckQuorum) && s.set != nil:
+		return errors.New("reads: a lease is safe only with pre-vote=on and check-quorum=on")
+	case s.isSet("rate") && (s.isSet("clients") || s.isSet("think")):
+		return errors.New("rate: replaces the clients that wait for answers; leave out clients and think")
+	case !s.fixedClients && s.burst.client > 0 && s.Duration < burstStart+burstLength:
+		return fmt.Errorf("duration: %v ends before the burst does; want at least %v", s.Duration, burstStart+burstLength)
+	case s.isSet("overflow") && !s.isSet("queue-limit"):
+		return errors.New("overflow: needs a queue that can be full; also set queue-limit, such as queue-limit=20")
+	}
+	return cmp.Or(s.checkLogConflicts(), s.checkSetFaults())
+}

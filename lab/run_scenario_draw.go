@@ -1,0 +1,116 @@
+package lab
+
+import (
+	"cmp"
+
+	"quorumlab/lab/internal/assigned"
+)
+
+// swarmKind draws the runs of a swarm, in whose configuration settings can fix fields.
+type swarmKind struct {
+	vary func(seed uint64) Scenario // without settings; if the user replaces it, the scenario is no longer this swarm
+	draw func(seed uint64, fixed map[string]string, version1 bool) (Scenario, error)
+	// leaves, if set, reports whether a setting changes the drawn scenario instead of fixing a field.
+	leaves func(setting string) bool
+}
+
+// withKind returns the scenario as a swarm.
+func (s Scenario) withKind(kind swarmKind) Scenario {
+	kind.vary = func(seed uint64) Scenario {
+		drawn, _ := kind.drawWith(seed, edits{})
+		return drawn
+	}
+	s.swarm = &kind
+	s.Vary = kind.vary
+	return s
+}
+
+// hasFields reports whether settings fix the fields of a swarm.
+func (s Scenario) hasFields() bool {
+	return s.swarm != nil && assigned.Same(s.asWritten().Vary, s.swarm.vary)
+}
+
+// drawWith returns the run of a seed, and the edits that have not become a part of it.
+func (k *swarmKind) drawWith(seed uint64, all edits) (Scenario, edits) {
+	left := all
+	fixed := make(map[string]string)
+	for _, e := range all.list {
+		if e.path == "" && e.name != faultsName && (k.leaves == nil || !k.leaves(e.name)) {
+			fixed[e.name] = e.value
+			left.remove(e.name)
+		}
+	}
+	drawn, err := k.draw(seed, fixed, all.version1)
+	drawn.invalid = err
+	drawn.slowedByUser = slowAnyCluster(all)
+	return drawn, left
+}
+
+// drawnFor returns the written scenario of the run with a seed. It has neither Vary nor Set.
+func (s Scenario) drawnFor(seed uint64) Scenario {
+	s = s.asWritten().recordingSet()
+	var drawn Scenario
+	switch f := s.edits.replay; {
+	case f != nil && f.Config != nil:
+		drawn = s.withOwnLoad(f.Config.scenario(seed))
+	case s.Vary == nil:
+		return s
+	case s.hasFields():
+		drawn, s.edits = s.swarm.drawWith(seed, s.edits)
+		drawn = named(drawn)
+	case s.origin != nil && assigned.Same(s.Vary, s.origin.Vary):
+		drawn = named(s.Vary(seed))
+		drawn.isSwarm = true
+	default:
+		drawn = s.Vary(seed).asWritten().recordingSet()
+		drawn.isSwarm = drawn.isSwarm || s.origin != nil && s.origin.Vary != nil
+	}
+	return s.passOn(drawn)
+}
+
+// withOwnLoad returns a run of a swarm with the workload and the clients of this scenario, if it has any.
+func (s Scenario) withOwnLoad(drawn Scenario) Scenario {
+	if !isEmptyWorkload(s.Workload) {
+		drawn.Workload = s.Workload
+	}
+	if s.Clients != nil {
+		drawn.Clients = s.Clients
+	}
+	return drawn
+}
+
+// passOn returns a drawn scenario with the parts of this one that hold for every seed.
+func (s Scenario) passOn(drawn Scenario) Scenario {
+	drawn.Name = s.Name
+	drawn.Title = s.Title
+	drawn.Story = s.Story
+	drawn.Flags = s.Flags
+	drawn.Vary = nil
+	drawn.Promises = s.Promises
+	drawn.Server = s.Server
+	drawn.Invariants = s.Invariants
+	drawn.Guarantees = s.Guarantees
+	drawn.SafetyOnly = drawn.SafetyOnly || s.SafetyOnly
+	drawn.AllowNoEvidence = drawn.AllowNoEvidence || s.AllowNoEvidence
+	if own := s.ownBites(); own != nil && !assigned.Same(own, drawn.Bites) {
+		drawn.Bites = allBites(own, drawn.ownBites())
+	}
+	drawn.edits = drawn.edits.then(s.edits)
+	drawn.invalid = cmp.Or(s.invalid, drawn.invalid)
+	drawn.runsOn = cmp.Or(drawn.runsOn, s.runsOn)
+	drawn.varied = true
+	drawn.harness = s.harness
+	return drawn
+}
+
+// allBites returns Bites that require each of some others, which may be nil.
+func allBites(all ...func(*Result) error) func(*Result) error {
+	return func(r *Result) (err error) {
+		for _, bites := range all {
+			if bites != nil && err == nil {
+				err = bites(r)
+			}
+		}
+		return err
+	}
+}

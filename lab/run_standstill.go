@@ -1,0 +1,202 @@
+package lab
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"quorumlab/lab/workload"
+	"quorumlab/node"
+)
+
+// A run that misses a time limit under demanding values or a mild fault may be slow, or may stand still. To
+// tell these apart, it goes on without load, and with one client that never gives up. If that doesn't help,
+// our Raft and Paxos show whether a quorum could work under the same conditions.
+
+// slowness is a missed time limit that is not yet a violation.
+type slowness struct {
+	class      Class
+	text       string
+	unanswered *Operation    // or nil
+	until      time.Duration // the end of the period in which it was seen
+}
+
+const (
+	shortestWait = time.Minute
+	longestWait  = 50 * time.Minute // less than forever
+	// A protocol may take this many times as long as Raft and Paxos.
+	slowerThanControl = 10
+	// waitEvents limits the cost of waiting.
+	waitEvents = 5_000_000
+)
+
+// excuse records a missed time limit, if it is the first.
+func (r *Result) excuse(s slowness) {
+	if r.slow == nil || r.slow.until < s.until {
+		r.slow = &s
+	}
+	firstLine, _, _ := strings.Cut(visible(s.text), "\n")
+	r.TooSlow = cmp.Or(r.TooSlow, firstLine)
+}
+
+// checkStandstill turns a missed time limit into a violation if the service has stopped for good.
+func (e *simulation) checkStandstill(r *Result) {
+	if r.slow == nil || r.Violation != "" || r.Err != nil || e.plan.purpose == forStudy || e.programs != nil {
+		return
+	}
+	r.detachOperations()
+	w := &waiter{e: e}
+	if r.slow.until < r.Length || e.plan.Workload.Driver != nil { // a driver can check only once
+		w = e.plan.frozenAt(r.slow.until).runAndWait()
+	}
+	first := min(max(shortestWait, 100*e.plan.electionTime()), longestWait)
+	if w.recoversWithin(first) {
+		return
+	}
+	needed, possible := w.e.plan.timeOfControls(r)
+	if possible && w.recoversWithin(slowerThanControl*needed) || w.progresses() {
+		return
+	}
+	if !possible || w.interrupted {
+		r.TooSlow += fmt.Sprintf(". It had not recovered %v later, but perhaps no protocol could", w.waited())
+		r.checks.AddNote("The service may have stood still. A longer run could not tell, because no protocol is known to work with these values.")
+		return
+	}
+	headline, states, _ := strings.Cut(r.slow.text, "\n")
+	r.TooSlow = ""
+	r.Unanswered = r.slow.unanswered
+	r.fail(r.slow.class, strings.TrimSpace(fmt.Sprintf("%s. It was not just slow: without load, it still stood still %v later\n%s", headline, w.waited(), states)))
+}
+
+// frozenAt returns the plan of a run in which no fault begins or ends from a time on.
+func (p *plan) frozenAt(at time.Duration) *plan {
+	frozen := p.lasting(min(p.Duration, at))
+	frozen.schedule = nil
+	for _, f := range p.schedule {
+		switch start, end := f.Window(); {
+		case start >= at:
+		case end >= at:
+			frozen.schedule = append(frozen.schedule, moved(f, start, at+2*forever))
+		default:
+			frozen.schedule = append(frozen.schedule, f)
+		}
+	}
+	return frozen
+}
+
+// timeOfControls returns how long Raft and Paxos need to recover in this run, or false if one of them doesn't.
+// A service that they can't replicate is its own control: it is able to work if it has done so before.
+func (p *plan) timeOfControls(r *Result) (longest time.Duration, possible bool) {
+	if _, isQueue := p.messaging(); p.Workload.Driver != nil && !isQueue {
+		return 0, p.runsOn == "" && r.answeredBetween(0, r.Length)
+	}
+	for _, protocol := range []Protocol{Raft, Paxos} {
+		control := *p
+		control.protocol = protocol
+		control.schedule = p.protocol.translated(p.schedule)
+		if p.Workload.Driver == nil && (p.protocol.fixed || p.Workload.Machine == nil) {
+			control.Workload = KeyValueWorkload(defaultKeys, false)
+		}
+		w := control.runAndWait()
+		if !w.recoversWithin(longestWait/slowerThanControl) && !(p.Workload.Driver != nil && w.progresses()) {
+			return 0, false
+		}
+		longest = max(longest, w.waited())
+	}
+	return longest, true
+}
+
+// waiter continues a simulation after its clients have stopped.
+type waiter struct {
+	e           *simulation
+	from        time.Duration // zero until it begins
+	first       int           // the place in the history of its client's first operation
+	interrupted bool          // by a failure, or by waitEvents
+}
+
+// runAndWait makes a run without checks, and returns its waiter.
+func (p *plan) runAndWait() *waiter {
+	e := p.withoutChecks().setUp()
+	return &waiter{e: e, interrupted: e.run() != nil}
+}
+
+func (w *waiter) begin() {
+	e := w.e
+	w.from = e.world.Now()
+	w.first = len(e.recorder.operations)
+	most := e.world.Events() + waitEvents
+	e.world.Watch(func(node.ID, node.Handler) error {
+		if e.world.Events() > most {
+			return errTooLarge
+		}
+		return e.guard.called()
+	})
+	if usual, ok := e.driver.(*commandDriver); ok {
+		patient := *usual
+		patient.plan = e.plan.withPatientClients()
+		patient.until = never
+		patient.patient = true
+		e.addClient(&patient, Load{Sessions: 1, Think: doneInterval})
+	}
+}
+
+// withPatientClients returns the plan with clients that leave the servers enough time, and ask any number of times.
+func (p plan) withPatientClients() *plan {
+	_, slow := p.answerTimes()
+	p.times = clientTimes{try: max(tryTimeout, 2*slow), pause: p.times.pause, patience: longestWait, adapts: true}
+	return &p
+}
+
+func (w *waiter) waited() time.Duration { return (w.e.world.Now() - w.from).Round(time.Second) }
+
+// recoversWithin waits until the service has recovered, or until it has waited for a time in all.
+func (w *waiter) recoversWithin(limit time.Duration) bool {
+	defer w.e.guard.runs()()
+	if w.from == 0 {
+		w.begin()
+	}
+	for !w.interrupted && w.waited() < limit {
+		if w.hasRecovered() {
+			return true
+		}
+		w.interrupted = w.e.world.Run(w.e.world.Now()+time.Second) != nil
+	}
+	return false
+}
+
+// hasRecovered reports whether the clients are served, and no server is left behind.
+func (w *waiter) hasRecovered() bool {
+	return w.isServed() && !w.e.catchingUp()
+}
+
+// isServed reports whether a driver's clients are done, or enough operations in a row were answered to
+// include both reads and writes.
+func (w *waiter) isServed() bool {
+	if w.e.pluggedIn() != nil {
+		return w.e.driver.Done()
+	}
+	inRow := 0
+	for _, o := range w.e.recorder.operations[w.first:] {
+		inRow = (inRow + 1) * oneIf(isAnswered(&o))
+		if inRow == expectedCalls {
+			return true
+		}
+	}
+	return false
+}
+
+// progresses reports whether clients that are not served yet have had an answer in the second half of the wait.
+// It ends the wait.
+func (w *waiter) progresses() bool {
+	if w.isServed() {
+		return false // a server is left behind
+	}
+	operations := w.e.recorder.operations
+	if driver := w.e.pluggedIn(); driver != nil {
+		operations = driver.Check(workload.End{Faults: w.e.faults, Failed: true}).Operations
+	}
+	half := w.from + w.waited()/2
+	return slices.ContainsFunc(operations, func(o Operation) bool { return isAnswered(&o) && o.Ended > half })
+}

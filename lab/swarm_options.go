@@ -1,0 +1,50 @@
+package lab
+
+import "time"
+
+// drawOptions draws the options that links of version 1 don't have, unless the user has set them. It is called
+// last, and they conflict with no other field. So the other fields are the same in both versions.
+func (c *Swarm) drawOptions(seed uint64, set fieldValues) {
+	draw := func(field string, option *bool, oneIn int) {
+		if _, fixed := set[field]; !fixed {
+			*option = stream(seed, "swarm "+field).IntN(oneIn) == 0
+		}
+	}
+	draw("earlyRequests", &c.EarlyRequests, 2)
+	draw("noReorderBuffer", &c.NoReorderBuffer, 4)
+	draw("probeFirst", &c.ProbeFirst, 4)
+	draw("promiseLast", &c.PromiseLast, 4)
+	draw("slowRetransmit", &c.SlowRetransmit, 4)
+	draw("thrifty", &c.Thrifty, 4)
+	draw("quickCandidates", &c.QuickCandidates, 4)
+
+	// The load of a plain run is light, so it also suits any part of what plain switches off.
+	if _, fixed := set["plain"]; c.Plain && !fixed && pick(stream(seed, "swarm partly plain"), false, true) {
+		c.Plain = false
+		draw("noBatching", &c.NoBatching, 2)
+		draw("noPipelining", &c.NoPipelining, 2)
+		draw("noParallelWrite", &c.NoParallelWrite, 2)
+	}
+	// On equal terms, each unbatched command has its own sync. A slow disk would never catch up.
+	if sync, _ := c.Sync.Typical(); sync <= time.Millisecond || !c.Plain && !c.NoBatching {
+		draw("equalTerms", &c.EqualTerms, 2)
+	}
+}
+
+// options returns the settings of the protocol. In a swarm, plain means the same with both terms.
+func (c Swarm) options() Settings {
+	s := c.Settings
+	s.variant = variant{
+		probeFirst:      c.ProbeFirst,
+		promiseLast:     c.PromiseLast,
+		slowRetransmit:  c.SlowRetransmit,
+		thrifty:         c.Thrifty,
+		quickCandidates: c.QuickCandidates,
+	}
+	if s.EqualTerms {
+		s.EqualTerms = false
+		s.splitPlain()
+		s.EqualTerms = true
+	}
+	return s
+}
