@@ -116,6 +116,9 @@ import "embed"
 //go:embed lab/internal/insyncload/[^.]*.go
 //go:embed lab/internal/kafkaload/[^.]*.go
 //go:embed lab/internal/mqttload/[^.]*.go
+//go:embed lab/internal/revealed/[^.]*.go
+//go:embed lab/internal/schedules/[^.]*.go
+//go:embed lab/internal/starvation/[^.]*.go
 //go:embed lab/queue/[^.]*.go
 //go:embed lab/workload/[^.]*.go
 //go:embed linearizability/[^.]*.go

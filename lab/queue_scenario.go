@@ -55,8 +55,8 @@ type Consumer struct {
 func (q Queues) Scenario(clients ...QueueClient) Scenario {
 	s := Scenario{
 		Servers: 3, World: localNetwork(), Duration: 10 * time.Second, Protocols: []Protocol{Raft, Paxos}, Seeds: 20,
-		Settings: Settings{EqualTerms: true, CandidateBackoff: true},
-		Faults:   func(*rand.Rand, int) sim.Schedule { return nil },
+		traits: traits{alwaysEqual: true},
+		Faults: func(*rand.Rand, int) sim.Schedule { return nil },
 	}
 	m := Messaging{Declarations: q.declarations(), Push: true, Drain: overloadedDrain + 2*q.longestLease(), HashEvery: 100}
 	for i, client := range append(slices.Clip(clients), q.deadLetterConsumers(clients)...) {

@@ -8,12 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 )
 
 func TestWindow(t *testing.T) {
 	testflags.OnlySlow(t)
-	r, o := RunWithOverview(leaderCrash(), Raft, 7)
+	r, o := RunWithOverview(mustFind("leader-crash"), Raft, 7)
 	times, again := o.Times, r.Overview()
 	assert.Equal(t, again.Times, times)
 	assert.Equal(t, again.Tracks, o.Tracks)
@@ -47,7 +48,7 @@ func TestWindow(t *testing.T) {
 func TestCloseUpFollowsLogs(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, p := range Protocols() {
-		r, o := RunWithOverview(leaderCrash(), p, 3)
+		r, o := RunWithOverview(mustFind("leader-crash"), p, 3)
 		times := o.Times
 		c := r.CloseUp(uint64(len(times)-5000), uint64(len(times)))
 		known := make([]map[uint64]Entry, c.Servers)
@@ -61,9 +62,9 @@ func TestCloseUpFollowsLogs(t *testing.T) {
 			known[change.Server][change.Place] = change.Entry
 		}
 		for i := range c.Servers {
-			final := viewOf(c.world.Handler(identifiers(c.Servers)[i]))
+			final := viewOf(c.world.Handler(schedules.Servers(c.Servers)[i]))
 			for place := max(final.First, final.Last-20); place <= final.Last; place++ {
-				require.Equal(t, c.describe(logEntryOf(c.world.Handler(identifiers(c.Servers)[i]), place)), known[i][place], "%s: S%d, place %d", p.Name, i+1, place)
+				require.Equal(t, c.describe(logEntryOf(c.world.Handler(schedules.Servers(c.Servers)[i]), place)), known[i][place], "%s: S%d, place %d", p.Name, i+1, place)
 			}
 		}
 	}
@@ -72,7 +73,7 @@ func TestCloseUpFollowsLogs(t *testing.T) {
 // TestPartEndsEarly: the recording of a part doesn't repeat the rest of the run, and misses nothing.
 func TestPartEndsEarly(t *testing.T) {
 	testflags.OnlySlow(t)
-	r, whole := Record(leaderCrash(), Raft, 3)
+	r, whole := Record(mustFind("leader-crash"), Raft, 3)
 	times := r.Overview().Times
 	for _, last := range []int{100, len(times) - 100} {
 		part := r.CloseUp(1, uint64(last))

@@ -12,6 +12,6 @@ import (
 // This run sends a snapshot of a queue, whose size depends on the checks.
 func TestRepeatedRunIsTheSame(t *testing.T) {
 	testflags.OnlySlow(t)
-	r := Run(queueFailover(), Raft, 1)
+	r := Run(mustFind("queue-failover"), Raft, 1)
 	assert.True(t, r.Observe(func(*sim.World) {}))
 }

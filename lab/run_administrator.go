@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -75,7 +76,7 @@ func (a *administrator) Timeout(kind node.Timer) {
 	if a.e.world.Now() >= a.requests[kind].until {
 		return
 	}
-	for _, id := range identifiers(a.e.plan.Servers + a.e.plan.Spares) {
+	for _, id := range schedules.Servers(a.e.plan.Servers + a.e.plan.Spares) {
 		a.env.Send(id, a.requests[kind].message)
 	}
 	a.env.SetTimer(kind, requestInterval)

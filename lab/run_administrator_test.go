@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -130,7 +131,7 @@ func TestInvalidFault(t *testing.T) {
 func TestWipesOfRolesKeepToMaxDown(t *testing.T) {
 	faults := parsed(t, "crash,start=1s,end=3s,target=S2", "wipe,start=1s,end=2s,target=leader", "wipe,start=1.5s,end=2s,target=one", "wipe,start=4s,end=5s,target=all")
 	assert.Equal(t, parsed(t, "crash,start=1s,end=3s,target=S2", "wipe,start=1s,end=2s,target=S2", "wipe,start=4s,end=5s,target=S2"),
-		limitDown(faults, 1, 3, stream(1, "")))
+		schedules.LimitDown(faults, 1, 3, stream(1, "")))
 }
 
 // TestHealOfNewMembers: service is due only if the heal repairs a majority of the new members.
@@ -142,7 +143,7 @@ func TestHealOfNewMembers(t *testing.T) {
 		_, judged := r.plan.serviceDue(faults)
 		assert.Equal(t, due, judged, heal)
 	}
-	assert.False(t, healsNewMembers(parsed(t, "membership,at=1s,members=S1+S4", "wipe,start=2s,target=S4", "heal,at=3s,target=all")))
+	assert.False(t, schedules.HealsNewMembers(parsed(t, "membership,at=1s,members=S1+S4", "wipe,start=2s,target=S4", "heal,at=3s,target=all")))
 }
 
 // TestClientsAskFormerMembers: one operation may use up its time with them, but not all.

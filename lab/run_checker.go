@@ -21,7 +21,7 @@ const porcupineInterval = 25
 
 // checker returns the checker for the history of a run.
 func (r *Result) checker() linearizability.Checker {
-	switch s := r.plan; {
+	switch s := r.planned(); {
 	case s.checker != "":
 		return s.checker
 	case s.isSwarm && len(s.listedFaults) == 0 && r.Seed%porcupineInterval != 1:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
 )
 
@@ -168,7 +169,7 @@ func (g Guarantees) whyLeftOut(f sim.Fault) string {
 		return "It was left out, because the Guarantees have NoLeader. Remove one of the two."
 	case t.Members != "":
 		return "It was left out. Set ChangesMembers in the Guarantees."
-	case isDiskFault(f) && g.NoDisk:
+	case schedules.IsDiskFault(f) && g.NoDisk:
 		return "It was left out, because the Guarantees have NoDisk. Remove one of the two."
 	case t.Damages:
 		return "It was left out. Set RepairsDisks in the Guarantees."

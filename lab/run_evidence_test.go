@@ -17,6 +17,7 @@ import (
 
 	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -42,8 +43,8 @@ func TestEachKindOfFaultRecordsItsHits(t *testing.T) {
 		if traits := sim.TraitsOf(f); isRepair(f) || traits.OnlyPrograms || traits.Does != "" {
 			continue
 		}
-		f = withField(f, "Nth", 1)
-		s := steady().WithFaults(sim.Schedule{f, election})
+		f = schedules.WithField(f, "Nth", 1)
+		s := mustFind("steady").WithFaults(sim.Schedule{f, election})
 		s.Duration = 2 * time.Second
 		hit := false
 		for seed := uint64(1); seed <= 100 && !hit; seed++ {
@@ -141,7 +142,6 @@ func TestLivenessThatIsNotDue(t *testing.T) {
 		"crash,start=1s,target=S1+S2 heal,at=2s,target=S3+clients": "too few servers",
 		"disturbance,start=1s,loss=1 heal,at=2s,target=all":        "still disturbs",
 		"clock-jump,at=1s,target=S2,by=-1m":                        "set back",
-		"crash,start=6s,target=S1":                                 "stop too soon",
 		"crash,start=1s,target=S1 wipe,start=1s,end=2s,target=S2":  "lost data",
 	} {
 		r := Run(smallWithFaults(t, strings.Fields(faults)...), Alone, 1)
@@ -149,6 +149,8 @@ func TestLivenessThatIsNotDue(t *testing.T) {
 		assert.Zero(t, r.Evidence().Resumed, faults)
 		assert.Contains(t, evidence.Judge(r.Evidence(), evidence.Options{}).String(), note)
 	}
+	late := Run(smallWithFaults(t, "crash,start=6s,target=S1"), Alone, 1)
+	assert.Equal(t, Live, late.Failure.Judge, "the clients stop too soon, so a longer run has to show it")
 }
 
 func TestRunWithoutClients(t *testing.T) {
@@ -198,13 +200,13 @@ func TestFinalReadsCountInNoMeasure(t *testing.T) {
 }
 
 func TestOwnBitesAreKept(t *testing.T) {
-	s := leaderCrash()
+	s := mustFind("leader-crash")
 	assert.NoError(t, s.WithFaults(nil).Bites(&Result{}), "those of a named scenario describe its faults")
 	for _, s := range []Scenario{s, swarm()} {
 		s.Bites = func(*Result) error { return errors.New("never") }
 		changed, err := s.WithFaults(nil).With("servers=3")
 		require.NoError(t, err)
-		assert.Error(t, changed.drawnFor(1).Bites(&Result{}), s.Name)
+		assert.Error(t, changed.shownFor(1).Bites(&Result{}), s.Name)
 	}
 }
 
@@ -228,7 +230,7 @@ func TestMergeOfResultsWithoutEvidence(t *testing.T) {
 }
 
 func TestRestartedClientOpensNewSessions(t *testing.T) {
-	s := steady().WithFaults(parsed(t, "crash,start=250ms,end=300ms,target=clients"))
+	s := mustFind("steady").WithFaults(parsed(t, "crash,start=250ms,end=300ms,target=clients")).ForOldLink()
 	r := Run(s, Raft, 1)
 	require.Empty(t, r.Violation)
 	saved := r.Freeze()

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/rsm"
-	"quorumlab/sim"
 )
 
 // A lost write shows only when it is read. So after a run that has passed, one more client reads the
@@ -145,19 +145,9 @@ func (e *simulation) newFinalReader() *finalReader {
 	d.until = 0 // in a run that ends early, the other clients would go on
 	f.reads = readsOf(e.plan.Workload, e.unreadKeys())
 	if e.onlyWrites() {
-		f.from = min(lastChange(e.faults)+doneInterval, f.from+longestFinalWait)
+		f.from = min(schedules.LastChange(e.faults)+doneInterval, f.from+longestFinalWait)
 	}
 	return f
-}
-
-// lastStart returns when the last fault up to a time has begun. Earlier reads can't show what it has lost.
-func lastStart(faults sim.Schedule, until time.Duration) (last time.Duration) {
-	for _, f := range faults {
-		if start, _ := f.Window(); start <= until {
-			last = max(last, start)
-		}
-	}
-	return last
 }
 
 // unreadKeys returns the keys that were not read after both their last confirmed write and the last fault. In a
@@ -167,7 +157,7 @@ func (e *simulation) unreadKeys() []string {
 	swarm := e.plan.isSwarm
 	recent := operations
 	if !swarm {
-		since := lastStart(e.faults, e.world.Now())
+		since := schedules.LastStart(e.faults, e.world.Now())
 		for len(recent) > 0 && recent[0].Called < since {
 			recent = recent[1:]
 		}

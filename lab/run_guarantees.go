@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
 )
 
@@ -100,13 +101,13 @@ func (g Guarantees) limit(schedule sim.Schedule, servers, spares int, r *rand.Ra
 	}
 	schedule = g.withoutUnknownRequests(schedule)
 	if !g.RepairsDisks {
-		schedule = slices.DeleteFunc(schedule, isDamage)
+		schedule = slices.DeleteFunc(schedule, schedules.IsDamage)
 	}
 	if g.NoDisk {
-		schedule = slices.DeleteFunc(schedule, isDiskFault)
+		schedule = slices.DeleteFunc(schedule, schedules.IsDiskFault)
 	}
 	if most := g.MostDown(servers); most < servers {
-		schedule = healAll(limitDown(schedule, most, servers, r), max(servers+spares, schedule.Servers()))
+		schedule = schedules.HealAll(schedules.LimitDown(schedule, most, servers, r), max(servers+spares, schedule.Servers()))
 	}
 	return schedule
 }

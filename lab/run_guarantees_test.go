@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -44,7 +45,7 @@ func TestLimitDown(t *testing.T) {
 	s := swarm()
 	stopping := 0
 	for seed := range uint64(300) {
-		drawn := s.drawnFor(seed)
+		drawn := s.shownFor(seed)
 		for _, g := range []Guarantees{{NoDisk: true}, {MaxDown: 1}, {MaxDown: NoServer}} {
 			limited := planOf(drawn, Protocol{Guarantees: g}, seed)
 			schedule := limited.schedule
@@ -52,22 +53,22 @@ func TestLimitDown(t *testing.T) {
 			var stopped []node.ID
 			other := 0
 			for _, f := range schedule {
-				by := stoppedBy(f, drawn.Servers)
-				stopped, other = append(stopped, by.named...), other+by.other
-				require.False(t, g.NoDisk && isDiskFault(f), "%v", f)
+				by := schedules.ServersIn(sim.TraitsOf(f).Stops, drawn.Servers)
+				stopped, other = append(stopped, by.Named...), other+by.Other
+				require.False(t, g.NoDisk && schedules.IsDiskFault(f), "%v", f)
 			}
 			slices.Sort(stopped)
 			stopped = slices.Compact(stopped)
 			require.LessOrEqual(t, len(stopped)+other, g.MostDown(drawn.Servers), "seed %d, %+v: %v", seed, g, schedule)
 			stopping += len(stopped)
-			if target, heals := healedTarget(schedule); heals {
-				for _, id := range identifiers(drawn.Servers) {
-					_, lost := lostMachines(schedule)[id]
+			if target, heals := schedules.HealedTarget(schedule); heals {
+				for _, id := range schedules.Servers(drawn.Servers) {
+					_, lost := schedules.LostMachines(schedule)[id]
 					require.True(t, lost || target.Includes(sim.All) || target.Includes(sim.Machine(id)), "seed %d: %s is not healed", seed, target)
 				}
 			}
 			limited.Faults = func(*rand.Rand, int) sim.Schedule { return schedule }
-			require.True(t, reflect.DeepEqual(schedule, limited.limitedTo(Protocol{Guarantees: g}).faultsOf(seed+1)), "seed %d", seed)
+			require.True(t, reflect.DeepEqual(schedule, g.limit(limited.schedule, limited.Servers, limited.Spares, faultStream(seed+1))), "seed %d", seed)
 		}
 	}
 	assert.Greater(t, stopping, 300)
@@ -80,7 +81,7 @@ func TestLimitCrashes(t *testing.T) {
 		return sim.Crash{Span: sim.Between(from*time.Millisecond, to*time.Millisecond), Target: target}
 	}
 	limited := func(schedule ...sim.Fault) sim.Schedule {
-		return limitDown(schedule, 1, 3, rand.New(rand.NewPCG(1, 1)))
+		return schedules.LimitDown(schedule, 1, 3, rand.New(rand.NewPCG(1, 1)))
 	}
 	apart := sim.Schedule{crash(sim.Leader, 1000, 2000), crash(sim.Follower, 2500, 3000)}
 	assert.Equal(t, apart, limited(apart...))

@@ -13,6 +13,7 @@ import (
 
 	"quorumlab/internal/system/watchdog"
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/node"
@@ -154,7 +155,7 @@ func (s Scenario) guarded(l limits, run func(s Scenario)) error {
 	if s.hasPrograms() {
 		l.call = max(l.call, programsLimit)
 		if testflags.Debug != "" { // a debugger stops them
-			l.call = forever
+			l.call = schedules.Forever
 		}
 	}
 	g := &guard{limits: l, main: make(chan string, 1)}

@@ -27,7 +27,7 @@ func TestCheckedInvariants(t *testing.T) {
 		{"no leader", keys, leaderless, nil, []string{ReplicasAgree}},
 		{"its own machine", keys, implementation(nil, nil), nil, []string{ReplicasAgree}},
 		{"a queue", queue, Raft, []string{StateEquality, RightAnswer}, []string{ReplicasAgree}},
-		{"no promises", keys, Alone, nil, []string{OneLeaderPerTerm, ReplicasAgree, DamageHasACause}},
+		{"no promises", keys, Alone, []string{OneLeaderPerTerm}, []string{ReplicasAgree, DamageHasACause}},
 	} {
 		var names []string
 		r := Result{Scenario: c.scenario, Protocol: c.protocol, hasTerms: true}
@@ -47,7 +47,7 @@ func TestTermsAreReported(t *testing.T) {
 		server := Raft.Server(servers, machine, settings)
 		return func(env node.Env) node.Handler { return struct{ node.Handler }{server(env)} }
 	}}
-	s := steady()
+	s := mustFind("steady")
 	s.Duration, s.Settle = 100*time.Millisecond, time.Millisecond
 	lists := func(p Protocol) bool {
 		return slices.ContainsFunc(Run(s, p, 1).CheckedInvariants(), func(i node.Invariant) bool { return i.Name == OneLeaderPerTerm })

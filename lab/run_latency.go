@@ -75,7 +75,7 @@ func (r *Result) LongestGap() time.Duration {
 		return r.longestGapFrom(0)
 	}
 	// Clients that called too early are waiting to try again. If they take longer than one try, that is a gap.
-	start := from + r.plan.times.try
+	start := from + r.planned().times.try
 	if i := slices.IndexFunc(r.Operations, func(o Operation) bool { return o.Called >= from }); i >= 0 {
 		start = min(start, r.Operations[i].Called)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/node"
@@ -122,8 +123,8 @@ func (r *Result) serviceDue() (from time.Duration, due bool) {
 	if last.ClocksCaughtUp > from-s.Settle/2 && r.Protocol.Programs == nil { // programs have a monotonic clock too
 		return from, false
 	}
-	healed, heals := healedTarget(r.Faults)
-	if !heals || healed.Includes(sim.Clients) && serversIn(healed, s.Servers).count() >= r.serversNeeded() {
+	healed, heals := schedules.HealedTarget(r.Faults)
+	if !heals || healed.Includes(sim.Clients) && schedules.ServersIn(healed, s.Servers).Count() >= r.serversNeeded() {
 		return from, true
 	}
 	return from, !last.ClientDown && len(last.Healthy) >= r.serversNeeded() && last.From+s.Settle <= from
@@ -166,7 +167,7 @@ func (r *Result) whyNotDue(p sim.Period) string {
 		return "too few servers are healthy. Let a fault end."
 	case r.Protocol.Programs != nil || r.Protocol.Scenario != "" || r.ownServers:
 		return "a fault never ends, and this service doesn't say which servers it needs. Let the fault end."
-	case s.Changes.Every > 0 || slices.ContainsFunc(r.Faults, changesMembers):
+	case s.Changes.Every > 0 || slices.ContainsFunc(r.Faults, schedules.ChangesMembers):
 		return "a fault never ends, and the members may have changed. Let the fault end, or set Due."
 	case r.hasLostData(p):
 		return "a server has lost data, and may need one that is gone. Let the faults end, or set Due."
@@ -186,7 +187,7 @@ func (r *Result) hasLostData(p sim.Period) bool {
 	forgets := r.Protocol.Promises().NoDisk
 	return slices.ContainsFunc(r.hits, func(h sim.Hit) bool {
 		start, _ := h.Fault.Window()
-		loses := losesData(h.Fault) || forgets && h.Crashes > 0
+		loses := schedules.LosesData(h.Fault) || forgets && h.Crashes > 0
 		return loses && start < p.Until && slices.ContainsFunc(h.Machines, func(id node.ID) bool { return slices.Contains(workingIn(p), id) })
 	})
 }

@@ -48,7 +48,10 @@ func TestClientTimeout(t *testing.T) {
 		Clients: []lab.Load{{Sessions: 1, Think: time.Second}},
 		World:   sim.Config{Network: sim.Network{Latency: sim.Constant(1200 * time.Millisecond)}},
 	}.WithFaults(nil)
-	assert.Contains(t, lab.Run(s, lab.Raft, 1).Violation, "was not answered within 2s")
+	assert.Empty(t, lab.Run(s, lab.Raft, 1).TooSlow, "the default follows the network")
+
+	s.Timeout = 2 * time.Second
+	assert.Contains(t, lab.Run(s, lab.Raft, 1).TooSlow, "was not answered within 2s")
 
 	s.Timeout = 3 * time.Second
 	r := lab.Run(s, lab.Raft, 1)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -68,13 +69,13 @@ type reconfigurer struct {
 // reconfigurer makes the client that changes the membership.
 func (e *simulation) reconfigurer(servers, members []node.ID) node.Factory {
 	s := e.plan
-	lost, until := lostMachines(e.faults), cmp.Or(s.Changes.Until, s.Duration)
+	lost, until := schedules.LostMachines(e.faults), cmp.Or(s.Changes.Until, s.Duration)
 	if s.Changes.Insist {
 		e.probe.from, _, _ = s.recoveryWindow(e.faults)
 		e.probe.applied = e.applied
 		e.probe.members = func() []node.ID { return membersBy(e.world.Handler(e.world.Leader())) }
 		if !s.Settings.NoLearning {
-			e.probe.candidates = slices.DeleteFunc(undamaged(servers, e.faults), func(id node.ID) bool { return slices.Contains(s.Changes.Frail, id) })
+			e.probe.candidates = slices.DeleteFunc(schedules.Undamaged(servers, e.faults), func(id node.ID) bool { return slices.Contains(s.Changes.Frail, id) })
 		}
 	}
 	return func(env node.Env) node.Handler {
@@ -190,7 +191,7 @@ func (r *reconfigurer) choose() (servers []node.ID, ok bool) {
 	}
 	for range 20 {
 		servers = r.vary(random, current)
-		if n := differences(current, servers); r.allowed(servers) && n > 0 && !(r.oneByOne && n > 1) {
+		if n := schedules.Differences(current, servers); r.allowed(servers) && n > 0 && !(r.oneByOne && n > 1) {
 			return servers, true
 		}
 	}
@@ -246,16 +247,6 @@ func (r *reconfigurer) allowed(servers []node.ID) bool {
 		least = 3
 	}
 	return len(servers) >= least && frail <= (len(servers)-1)/2
-}
-
-// differences counts the servers that are members in only one of two memberships.
-func differences(a, b []node.ID) (count int) {
-	for _, id := range slices.Concat(a, b) {
-		if slices.Contains(a, id) != slices.Contains(b, id) {
-			count++
-		}
-	}
-	return count
 }
 
 // move is a planned change: the cluster moves to other machines, and one member stays.

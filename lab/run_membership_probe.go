@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -131,8 +132,8 @@ func (e *simulation) membershipStuck() string {
 	if now := e.world.Now(); now >= until+catchUpLimit && now < p.learnt+time.Second {
 		return "" // a new server is still catching up, long after the clients have stopped
 	}
-	for _, id := range identifiers(e.plan.Servers + e.plan.Spares) {
-		if _, lost := lostMachines(e.faults)[id]; !lost && !e.world.Healed(id) {
+	for _, id := range schedules.Servers(e.plan.Servers + e.plan.Spares) {
+		if _, lost := schedules.LostMachines(e.faults)[id]; !lost && !e.world.Healed(id) {
 			return "" // a broken machine may be a member
 		}
 	}

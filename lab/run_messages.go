@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/worlds/describe"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/paxos"
 	"quorumlab/raft"
@@ -62,7 +63,7 @@ func withTypes(schedule sim.Schedule, replaced func(types string) string) sim.Sc
 			continue
 		}
 		if types := reflect.ValueOf(f).FieldByName("Types"); types.IsValid() {
-			schedule[i] = withField(f, "Types", replaced(types.String()))
+			schedule[i] = schedules.WithField(f, "Types", replaced(types.String()))
 		}
 	}
 	return schedule
@@ -114,3 +115,20 @@ const betweenServers = 6
 
 // checkedFiles lists the files of Raft and Paxos in which servers notice any damage.
 var checkedFiles = slices.Concat(raft.FaultTargets().Files, paxos.FaultTargets().Files)
+
+// translated replaces the protocol's message types in a schedule with those of Raft and Paxos.
+// Otherwise such faults would not affect the control.
+func (p Protocol) translated(schedule sim.Schedule) sim.Schedule {
+	return withTypes(schedule, func(own string) string {
+		first, _, _ := strings.Cut(own, "+")
+		for purpose, types := range p.purposes {
+			if first != "" && slices.Contains(strings.Split(types, "+"), first) {
+				return messagesFor(node.Purpose(purpose))
+			}
+		}
+		if at := slices.Index(p.Messages, first); at >= 0 {
+			return filtered[at%betweenServers]
+		}
+		return own
+	})
+}

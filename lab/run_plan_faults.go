@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
 )
 
@@ -19,11 +20,13 @@ func (d *draft) resolveFaults() {
 	}
 	if e.replay != nil {
 		d.follow(e.replay)
-	} else if d.ownFaults && !d.ownDuration && d.purpose != forScript {
-		d.outlast(!d.isSwarm && !d.hasPrograms)
 	}
+	d.outlastOwnFaults()
 	for _, added := range e.added {
 		d.addFaults(added)
+		if !d.version1 {
+			d.outlastOwnFaults()
+		}
 	}
 	if e.lengthen {
 		d.outlast(false)
@@ -40,10 +43,10 @@ func (d *draft) adaptNamedFaults() {
 	d.Faults = func(r *rand.Rand, servers int) (adapted sim.Schedule) {
 		for _, f := range draw(r, servers) {
 			if noLoss {
-				f = withField(f, "Loss", 0.0)
+				f = schedules.WithField(f, "Loss", 0.0)
 			}
 			start, end := f.Window()
-			adapted = append(adapted, moved(f, start*stretch, end*stretch))
+			adapted = append(adapted, schedules.Moved(f, start*stretch, end*stretch))
 		}
 		return adapted
 	}

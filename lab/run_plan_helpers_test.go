@@ -19,3 +19,14 @@ func setUp(s Scenario, p Protocol, seed uint64) *simulation { return planOf(s, p
 func (s Scenario) values() *plan { return &s.draft(0).plan }
 
 func (s Scenario) faultsOf(seed uint64) sim.Schedule { return s.draft(seed).faultsOf(seed) }
+
+func mustFind(name string) Scenario {
+	s, err := ByName(name)
+	if err != nil {
+		panic(err)
+	}
+	return s
+}
+
+// shownFor returns the scenario of a seed with its resolved values.
+func (s Scenario) shownFor(seed uint64) Scenario { return s.drawnFor(seed).showingEdits(true) }

@@ -10,7 +10,8 @@ func (d *draft) chooseTerms() {
 	switch {
 	case terms == "own":
 		d.Settings.EqualTerms = false
-	case terms == "equal", !drawn && !d.version1 && d.purpose != forScript:
+		d.Settings.CandidateBackoff = d.Settings.CandidateBackoff || d.alwaysEqual && d.version1
+	case terms == "equal", d.alwaysEqual, !drawn && !d.version1 && d.purpose != forScript:
 		d.Settings.EqualTerms = true
 		d.Settings.CandidateBackoff = true
 	}

@@ -70,12 +70,20 @@ func (d *draft) isSet(name string) bool { return d.valueOf(name) != "" }
 
 // valueOf returns the last value of a setting so far, or nothing.
 func (d *draft) valueOf(name string) string {
-	for _, setting := range slices.Backward(d.set) {
-		if value, found := strings.CutPrefix(setting, name+"="); found {
-			return value
-		}
+	if i := d.lastPlaceOf(name); i >= 0 {
+		return d.set[i][len(name)+1:]
 	}
 	return ""
+}
+
+// lastPlaceOf returns where the user has last given a setting, or -1.
+func (d *draft) lastPlaceOf(name string) int {
+	for i, setting := range slices.Backward(d.set) {
+		if strings.HasPrefix(setting, name+"=") {
+			return i
+		}
+	}
+	return -1
 }
 
 // checkConflicts returns an error for settings that are valid only one at a time.

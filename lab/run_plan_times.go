@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
 )
 
@@ -16,9 +17,6 @@ const (
 	// timeToShow is how long clients go on after service is due, to show that it has resumed.
 	timeToShow = 2 * time.Second
 )
-
-// forever is how long a fault lasts that isn't meant to end. No run waits for it.
-const forever = time.Hour
 
 // stretchTimes multiplies the times that the user has not set, if elections are slow.
 func (d *draft) stretchTimes() {
@@ -50,7 +48,7 @@ func timeForServers(origin *Scenario, servers int) time.Duration {
 	if servers <= origin.Servers || origin.Faults == nil {
 		return 0
 	}
-	later := lastChange(origin.Faults(faultStream(0), servers)) - lastChange(origin.Faults(faultStream(0), origin.Servers))
+	later := schedules.LastChange(origin.Faults(faultStream(0), servers)) - schedules.LastChange(origin.Faults(faultStream(0), origin.Servers))
 	if later <= time.Second {
 		return 0
 	}
@@ -60,12 +58,21 @@ func timeForServers(origin *Scenario, servers int) time.Duration {
 // stretchNamed multiplies the length of a named scenario. If the user has set it, the faults have to fit.
 func (d *draft) stretchNamed(factor time.Duration) {
 	if d.ownDuration {
-		last := lastChange(d.written.origin.Faults(faultStream(0), max(d.Servers, 1)))
+		last := schedules.LastChange(d.written.origin.Faults(faultStream(0), max(d.Servers, 1)))
 		d.stretch = max(1, min(factor, d.Duration/cmp.Or(last, d.Duration)))
 		return
 	}
 	d.stretch = factor
 	d.Duration *= factor
+}
+
+// outlastOwnFaults lengthens a Duration that the user has not set. A swarm and a playground don't wait for
+// endless faults, which are a usual part of their runs.
+func (d *draft) outlastOwnFaults() {
+	if d.ownFaults && !d.ownDuration && !d.replayed && d.purpose != forScript {
+		keepsEnd := d.Config != nil && d.isSwarm || d.hasPrograms || d.interactive && !d.isSet(faultsName)
+		d.outlast(!keepsEnd)
+	}
 }
 
 // outlast makes the run long enough to show that the service recovers from its faults. It waits
@@ -74,7 +81,7 @@ func (d *draft) outlast(all bool) {
 	faults := d.faultsOf(d.seed)
 	from, ends := d.afterFaults(faults)
 	if all && len(faults) > 0 {
-		from = lastChange(faults) + d.Settle
+		from = schedules.LastChange(faults) + d.Settle
 	}
 	if ends || all {
 		d.Duration = max(d.Duration, max(from, d.Due)+timeToShow)
@@ -87,17 +94,12 @@ func (p *plan) afterFaults(faults sim.Schedule) (from time.Duration, ends bool) 
 	var last time.Duration
 	for _, f := range faults {
 		start, end := f.Window()
-		if isHeal(f) {
-			return start + p.Settle, healsNewMembers(faults)
+		if schedules.IsHeal(f) {
+			return start + p.Settle, schedules.HealsNewMembers(faults)
 		}
 		last = max(last, end)
 	}
-	return last + p.Settle, !slices.ContainsFunc(faults, isEndless)
-}
-
-func isEndless(f sim.Fault) bool {
-	start, end := f.Window()
-	return end == 0 || end-start >= forever
+	return last + p.Settle, !slices.ContainsFunc(faults, schedules.IsEndless)
 }
 
 // serviceDue returns the time from which every operation must be answered, or false if there is none.
@@ -126,11 +128,4 @@ func (s *plan) electionTime() time.Duration {
 		return 2*timeout + 6*answer
 	}
 	return 2*timeout + 3*answer
-}
-
-// moved returns a fault at another time. Faults without a duration have no end.
-func moved(f sim.Fault, start, end time.Duration) sim.Fault {
-	f = withField(f, "At", sim.Duration(start))
-	f = withField(f, "Start", sim.Duration(start))
-	return withField(f, "End", sim.Duration(end))
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -71,7 +72,7 @@ func (p Protocol) performs(action string) bool {
 // the next fault, they have accepted changes.
 func (r *Result) checkWithoutLostServers() {
 	const shownAfter = 3 * time.Second
-	lost, next := time.Duration(0), forever
+	lost, next := time.Duration(0), schedules.Forever
 	for _, f := range r.Faults {
 		if start, end := f.Window(); end == 0 && (sim.TraitsOf(f).Stops == "" || sim.TraitsOf(f).Triggered) {
 			return
@@ -81,7 +82,7 @@ func (r *Result) checkWithoutLostServers() {
 			next = min(next, start)
 		}
 	}
-	due := lastChange(r.Faults) + r.plan.Settle
+	due := schedules.LastChange(r.Faults) + r.plan.Settle
 	shown := false
 	var called []Operation
 	for _, o := range r.Operations {

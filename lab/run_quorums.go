@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"quorumlab/internal/text/names"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
 )
 
@@ -57,7 +58,7 @@ func (s *draft) validateWriteQuorum(faults sim.Schedule) error {
 	case quorum == 0:
 	case quorum < 0 || quorum > s.Servers:
 		return fmt.Errorf("write-quorum: %d does not fit %s; want 1 to %d, or more servers", quorum, names.Count(s.Servers, "server"), s.Servers)
-	case s.Changes.Every > 0 || slices.ContainsFunc(faults, changesMembers):
+	case s.Changes.Every > 0 || slices.ContainsFunc(faults, schedules.ChangesMembers):
 		return errors.New("write-quorum: needs members that stay the same; leave out the changes of the membership")
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
 )
@@ -55,8 +56,8 @@ func (r *Result) needsRecovery() bool {
 func (p *plan) recoveryFrom() (from time.Duration, ends bool) {
 	from, ends = p.serviceDue(p.schedule)
 	if !ends {
-		reached := slices.DeleteFunc(slices.Clone(p.schedule), beginsAfter(p.length()))
-		from = lastChange(reached) + p.Settle
+		reached := slices.DeleteFunc(slices.Clone(p.schedule), schedules.BeginsAfter(p.length()))
+		from = schedules.LastChange(reached) + p.Settle
 	}
 	return from, ends
 }
@@ -68,6 +69,9 @@ func (p *plan) withTimeToRecover() *plan {
 	wait := timeToCall(p.Clients)
 	switch {
 	case wait < longestWaitForCall:
+		if sessions, _ := totalLoad(p.Clients); sessions > 0 && p.Workload.Driver == nil {
+			wait += max(0, p.timeout()-timeToShow/2) // a session calls again only when it has given up
+		}
 		return p.lasting(max(p.Duration, from+wait))
 	case p.Workload.Driver != nil:
 		return p.lasting(max(p.Duration, from+timeToShow))
@@ -116,7 +120,7 @@ func (r *Result) evidenceWithRecovery() evidence.Evidence {
 		e.Operations = own
 		e.Linearizable = maps.Clone(r.checks.Linearizable)
 	}
-	isLate := func(h sim.Hit) bool { return beginsAfter(r.plan.Duration)(h.Fault) && !isRepair(h.Fault) }
+	isLate := func(h sim.Hit) bool { return schedules.BeginsAfter(r.plan.Duration)(h.Fault) && !isRepair(h.Fault) }
 	if slices.ContainsFunc(r.recovery.hits, isLate) {
 		e.AddNote("A fault begins after the end of Duration, so only the check of recovery saw its effect. Set a longer duration to measure it.")
 	}

@@ -65,6 +65,14 @@ type Result struct {
 	queueHistory   func() linearizability.History // or nil
 }
 
+// planned returns the plan of the run, also for a Result that its caller has put together.
+func (r *Result) planned() *plan {
+	if r.plan.Faults == nil {
+		return &r.Scenario.draft(r.Seed).plan
+	}
+	return &r.plan
+}
+
 // LeaderChanges returns how often a new leader replaced an earlier one.
 func (r *Result) LeaderChanges() int { return max(0, len(r.Leaders)-1) }
 

@@ -103,6 +103,7 @@ type traits struct {
 	varied         bool          // Vary has returned it
 	isSwarm        bool          // we have drawn its faults, and not the user; many of them hit nothing
 	slowedByUser   bool          // it is a swarm whose settings may make any cluster slow
+	alwaysEqual    bool          // it has equal terms in scripts and in version 1 too
 	stretches      bool          // its times grow if elections are slow
 	runsOn         string        // the only protocol that suits it
 	interactive    bool          // its clients act only when the user asks

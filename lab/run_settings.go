@@ -118,6 +118,7 @@ func (s Scenario) recording(settings []string) (Scenario, error) {
 	if !s.edits.version1 {
 		settings = joinFaults(settings)
 	}
+	otherFlags := strings.Replace(s.Flags, s.setFlags(), "", 1)
 	for _, setting := range settings {
 		c, err := s.parseSetting(setting)
 		if err != nil {
@@ -132,10 +133,31 @@ func (s Scenario) recording(settings []string) (Scenario, error) {
 			s.edits.lengthen = false
 		}
 		s.edits.add(edit{name: c.Name, value: c.value.text})
-		s.Flags += " " + shell.Line("--set", c.String())
 		s.limited = s.limited || c.Name != termsName
 	}
+	s.Flags = otherFlags + s.setFlags()
 	return s, nil
+}
+
+// setFlags returns the settings as flags of the command. Those of a swarm are sorted, with its faults last, because
+// the parts of a sweep are merged only if their flags are equal.
+func (s Scenario) setFlags() (flags string) {
+	settings := s.edits.settings()
+	if s.hasFields() {
+		last := make(map[string]string)
+		for _, e := range s.edits.list {
+			last[e.name] = e.value
+		}
+		delete(last, faultsName)
+		settings = settingsOf(last)
+		if faults := s.edits.valueOf(faultsName); faults != "" {
+			settings = append(settings, faultsName+"="+faults)
+		}
+	}
+	for _, setting := range settings {
+		flags += " " + shell.Line("--set", setting)
+	}
+	return flags
 }
 
 // parseSetting reads a setting. If the scenario may be a swarm, it leaves the fields of that as they are.
@@ -153,6 +175,10 @@ func (s Scenario) parseSetting(setting string) (change, error) {
 	}
 	return c, err
 }
+
+// isSwarmField reports whether the scenario swarm has a field that can have a value. That part of the
+// package sets it.
+var isSwarmField func(name, value string) bool
 
 // recordingSet returns a written scenario with the settings of its field Set among its edits.
 func (s Scenario) recordingSet() Scenario {

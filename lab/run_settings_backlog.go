@@ -57,7 +57,7 @@ func setBurst(s *draft, m *queue.Messaging, v settingValue) {
 	m.Roles = append(m.Roles, publisher)
 	s.Clients = append(s.Clients, load)
 	s.burst = addedBurst{client: len(s.Clients)}
-	if !s.isSet("duration") || s.version1 {
+	if s.lastPlaceOf("burst") > s.lastPlaceOf("duration") { // a later duration is meant as it is
 		s.burst.extension = max(0, burstStart+burstLength-s.Duration)
 		s.Duration += s.burst.extension
 	}

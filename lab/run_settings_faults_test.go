@@ -2,6 +2,8 @@ package lab
 
 import (
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,7 +24,7 @@ func TestFaultsReplaceTheScenarios(t *testing.T) {
 			if named.Vary != nil && others != nil {
 				continue
 			}
-			s := namedWith(t, named.Name, append(others, "faults="+twoFaults)...).drawnFor(1)
+			s := namedWith(t, named.Name, append(others, "faults="+twoFaults)...).shownFor(1)
 			assert.Equal(t, twoFaults, LinkFaults(s.faultsOf(1)), "%s %v", named.Name, others)
 			assert.Zero(t, s.Due, named.Name)
 			assert.Greater(t, s.Duration, 9*time.Second+s.Settle, named.Name)
@@ -49,6 +51,9 @@ func TestStepsOfSettingsDontMatter(t *testing.T) {
 			var err error
 			stepwise, err = stepwise.With(settings[i])
 			require.NoError(t, err)
+			if strings.HasPrefix(settings[i], "faults=") { // a later call replaces the faults, and one call joins them
+				chosen = slices.DeleteFunc(chosen, func(s string) bool { return strings.HasPrefix(s, "faults=") })
+			}
 			chosen = append(chosen, settings[i])
 		}
 		parts := func(s Scenario) []any {
@@ -81,7 +86,7 @@ func TestFaultsOfTheSettingNeedEvidence(t *testing.T) {
 func TestSwarmKeepsFaultsWithMoreFields(t *testing.T) {
 	s, err := namedWith(t, "swarm", "faults="+twoFaults).With("servers=3")
 	require.NoError(t, err)
-	assert.Equal(t, twoFaults, LinkFaults(s.drawnFor(7).faultsOf(7)))
+	assert.Equal(t, twoFaults, LinkFaults(s.shownFor(7).faultsOf(7)))
 	assert.Equal(t, " --set servers=3 --set 'faults="+twoFaults+"'", s.Flags)
 }
 
@@ -104,7 +109,7 @@ func TestSettingsExplainTheirMistakes(t *testing.T) {
 		"write-quorum: needs members that stay":     {"write-quorum=2", "faults=membership,at=1s,members=S1+S2"},
 		`retries: "-1" does not fit`:                {"retries=-1"},
 	} {
-		_, err := steady().With(settings...)
+		_, err := mustFind("steady").With(settings...)
 		assert.ErrorContains(t, err, want)
 	}
 	_, err := swarm().With("faults=crash,start=1s,target=S7")

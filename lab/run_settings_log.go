@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorumlab/lab/internal/insyncload"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/scenarios/insync"
 )
 
@@ -106,7 +107,7 @@ func (s *plan) topic() (t insyncload.Topic, ok bool) {
 	if s.Workload.Name != insyncload.TopicWorkload || len(s.Clients) <= topicConsumer {
 		return t, false
 	}
-	ctx := s.driverContext(identifiers(max(1, s.Servers)), new(uint64), func() time.Duration { return 0 })
+	ctx := s.driverContext(schedules.Servers(max(1, s.Servers)), new(uint64), func() time.Duration { return 0 })
 	d, ok := s.Workload.Driver(ctx).(interface{ Configuration() insyncload.Topic })
 	if !ok {
 		return t, false

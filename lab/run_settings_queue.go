@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorumlab/lab/internal/assigned"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/queue"
 	"quorumlab/mq"
 )
@@ -45,7 +46,7 @@ var queueSettings = []Setting{
 		Name: "lease", About: "the time after which an unacknowledged message is delivered again",
 		Label: "lease", Unit: "ms", Examples: []string{"100ms", "200ms", "400ms", "800ms"},
 		kind: timeSpan(10*time.Millisecond, time.Minute, time.Millisecond), needs: needsQueue,
-		apply: onConsumers(func(r *queue.Receiver, _ *Load, v settingValue) { r.Lease = v.duration }),
+		apply: onQueue(setLease),
 	},
 	{
 		Name: "push", About: "the leader pushes messages to consumers, which otherwise ask for them",
@@ -60,7 +61,7 @@ func (s *plan) messaging() (m queue.Messaging, ok bool) {
 	if s.Workload.Driver == nil || len(s.verbs) > 0 { // the clients of a playground do only what the user asks for
 		return m, false
 	}
-	ctx := s.driverContext(identifiers(s.Servers), new(uint64), func() time.Duration { return 0 })
+	ctx := s.driverContext(schedules.Servers(s.Servers), new(uint64), func() time.Duration { return 0 })
 	d, ok := s.Workload.Driver(ctx).(interface{ Configuration() queue.Messaging })
 	if !ok {
 		return m, false
@@ -122,6 +123,19 @@ func onConsumers(edit func(r *queue.Receiver, load *Load, v settingValue)) func(
 			m.Roles[i] = r
 		}
 	})
+}
+
+// setLease changes the lease where the scenario has it: in a consumer, or else in the options of its queue.
+func setLease(s *draft, m *queue.Messaging, v settingValue) {
+	for _, i := range consumersOf(*m) {
+		r := m.Roles[i].(queue.Receiver)
+		if r.Lease == 0 && !s.version1 {
+			editQueue(m, func(o *mq.QueueOptions) { o.Lease = v.duration })
+			continue
+		}
+		r.Lease = v.duration
+		m.Roles[i] = r
+	}
 }
 
 func setPublishRate(s *draft, m *queue.Messaging, v settingValue) {

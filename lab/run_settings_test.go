@@ -44,7 +44,7 @@ func TestEachSetting(t *testing.T) {
 				common = []string{"duration=500ms", "cpu=1ms"}
 			}
 			p := suitableProtocol(namedWith(t, name), 0)
-			if setting.Name == "write-quorum" {
+			if setting.Name == "write-quorum" || setting.Name == "terms" {
 				p = Paxos
 			}
 			run := func(value string) *Result {
@@ -116,7 +116,7 @@ func TestSwarmsTakeTheirFields(t *testing.T) {
 	for _, name := range []string{"swarm", "queue-swarm", "kafka-swarm"} {
 		s, err := namedWith(t, name, "servers=4").With("loss=0.01")
 		require.NoError(t, err)
-		assert.Equal(t, 4, s.drawnFor(7).Servers, name)
+		assert.Equal(t, 4, s.shownFor(7).Servers, name)
 		assert.Equal(t, " --set loss=0.01 --set servers=4", s.Flags)
 	}
 }
@@ -157,7 +157,7 @@ func TestLaterValueReplacesTheEarlier(t *testing.T) {
 	for _, setting := range AllSettings() {
 		t.Run(setting.Name, func(t *testing.T) {
 			suits := func(s Scenario) bool { return setting.suits(s.draft(0)) == nil && s.Vary == nil }
-			all := append([]Scenario{leaderCrash(), queueSimple()}, namedScenarios()...)
+			all := append([]Scenario{mustFind("leader-crash"), queueSimple()}, namedScenarios()...)
 			base, err := all[slices.IndexFunc(all, suits)].With("duration=1.1s")
 			require.NoError(t, err)
 			if setting.Name == "overflow" {

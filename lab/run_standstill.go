@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
 )
@@ -78,7 +79,7 @@ func (p *plan) frozenAt(at time.Duration) *plan {
 		switch start, end := f.Window(); {
 		case start >= at:
 		case end >= at:
-			frozen.schedule = append(frozen.schedule, moved(f, start, at+2*forever))
+			frozen.schedule = append(frozen.schedule, schedules.Moved(f, start, at+2*schedules.Forever))
 		default:
 			frozen.schedule = append(frozen.schedule, f)
 		}

@@ -31,22 +31,19 @@ func TestStarvation(t *testing.T) {
 		faults []string
 		filter func(node.Env, paced, node.Message) node.Message
 	}{
-		{followerStarves, Raft, []string{"transfer,at=500ms,target=S1"}, ignores(func(env node.Env, _ paced, m node.Message) bool {
+		{"Follower Starves", Raft, []string{"transfer,at=500ms,target=S1"}, ignores(func(env node.Env, _ paced, m node.Message) bool {
 			entries, ok := m.(raft.AppendEntries)
 			return ok && env.ID() == 3 && entries.PrevLogIndex > 8
 		})},
-		{transferStarves, Paxos, transfers, ignores(func(_ node.Env, _ paced, m node.Message) bool {
+		{"Transfer Starves", Paxos, transfers, ignores(func(_ node.Env, _ paced, m node.Message) bool {
 			_, ok := m.(paxos.HandOver)
 			return ok
 		})},
-		{transferStarves, Raft, transfers, func(_ node.Env, _ paced, m node.Message) node.Message {
-			if vote, ok := m.(raft.RequestVote); ok {
-				vote.Transfer = false
-				return vote
-			}
-			return m
-		}},
-		{changeStarves, Raft, []string{"membership,at=1s,members=S1+S2"}, ignores(func(_ node.Env, _ paced, m node.Message) bool {
+		{"Transfer Starves", Raft, transfers, ignores(func(_ node.Env, _ paced, m node.Message) bool {
+			vote, ok := m.(raft.RequestVote)
+			return ok && vote.Transfer
+		})},
+		{"Change Starves", Raft, []string{"membership,at=1s,members=S1+S2"}, ignores(func(_ node.Env, _ paced, m node.Message) bool {
 			_, ok := m.(rsm.ChangeMembership)
 			return ok
 		})},
@@ -84,8 +81,8 @@ func TestTransferToNewMember(t *testing.T) {
 	}
 }
 
-// TestBacklogIsNoStarvation: the followers keep up with what the leader commits, but the change is
-// behind hundreds of entries, of which two are sent in each round trip.
+// TestBacklogIsNoStarvation: hundreds of requests wait, of which two are sent in each round trip.
+// They wait outside the log, so the change goes first.
 func TestBacklogIsNoStarvation(t *testing.T) {
 	s := lightlyLoaded(parsed(t, "membership,at=2s,members=S1+S2")...)
 	s.Clients, s.Duration = []Load{{Rate: 250}}, 3*time.Second
@@ -93,6 +90,8 @@ func TestBacklogIsNoStarvation(t *testing.T) {
 	s.Settings.InFlight = 2
 	e := setUp(s, Raft, 1)
 	require.NoError(t, e.world.Run(5*time.Second))
-	require.NotNil(t, e.starvation.change, "the change must still be waiting")
-	assert.Nil(t, e.starvation.broken)
+	leader := e.world.Handler(e.world.Leader()).(*raft.Server)
+	require.Greater(t, len(e.recorder.operations), int(leader.LastIndex())+200, "there must be a backlog")
+	assert.Len(t, e.requests.granted, 1)
+	assert.Nil(t, e.starvation.Broken)
 }

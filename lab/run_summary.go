@@ -106,7 +106,7 @@ func (r *Result) Summary() Summary {
 	if r.Err != nil {
 		s.Error = r.Err.Error()
 	}
-	try := r.plan.times.try
+	try := r.planned().times.try
 	for _, o := range r.Operations {
 		if r.Messages == nil && o.Latency() >= try {
 			s.Retried++

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -58,7 +59,7 @@ func TestReturningServersDoNotDeposeTheLeader(t *testing.T) {
 				deposed, seeds := 0, uint64(200)
 				for seed := range seeds {
 					w := sim.New(sim.Config{Seed: seed, Network: localNetwork().Network, Disk: localNetwork().Disk})
-					servers := identifiers(test.servers)
+					servers := schedules.Servers(test.servers)
 					factory := p.Server(servers, func() rsm.StateMachine { return rsm.NewKeyValue() }, Settings{})
 					for range servers {
 						w.AddServer(factory)

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/paxos"
 	"quorumlab/raft"
@@ -69,8 +70,8 @@ func TestSameOptionsAreEqual(t *testing.T) {
 				continue
 			}
 			for _, row := range rows {
-				ofRaft := values(raftConfig(identifiers(5), settings), row.raft)
-				ofPaxos := values(paxosConfig(identifiers(5), settings), row.paxos)
+				ofRaft := values(raftConfig(schedules.Servers(5), settings), row.raft)
+				ofPaxos := values(paxosConfig(schedules.Servers(5), settings), row.paxos)
 				if ofRaft == nil || ofPaxos == nil {
 					assert.Subset(t, []string{"0", "0s"}, append(ofRaft, ofPaxos...), "%v", row)
 				} else {
@@ -82,9 +83,11 @@ func TestSameOptionsAreEqual(t *testing.T) {
 }
 
 func TestPlainIsAdditionsOff(t *testing.T) {
-	plain, err := Scenario{Settings: Settings{Plain: true}}.With(equalTerms)
-	require.NoError(t, err)
-	assert.Equal(t, namedWith(t, "steady", "additions=off").Settings, plain.Settings)
+	plain := Scenario{Settings: Settings{Plain: true}}.values().Settings
+	set := namedWith(t, "steady", "additions=off").values().Settings
+	assert.Equal(t, raftConfig(nil, set), raftConfig(nil, plain))
+	assert.Equal(t, paxosConfig(nil, set), paxosConfig(nil, plain))
+	assert.True(t, raftConfig(nil, plain).NoReorderBuffer)
 }
 
 // A study adds its settings after the fixed ones, and a link has them all at once.
@@ -112,7 +115,7 @@ func TestOwnFaultsAreNotMoved(t *testing.T) {
 
 func TestReplayWithoutTermsHasOwnTerms(t *testing.T) {
 	set := []string{"latency=75ms", "additions=off", "duration=3s"}
-	own := Run(namedWith(t, "leader-crash", append(set, ownTerms)...), Paxos, 1)
+	own := Run(namedWith(t, "leader-crash", append(set, ownTerms)...).ForOldLink(), Paxos, 1)
 	replay := own.Freeze()
 	replay.set = set
 	assert.Equal(t, own.Fingerprint, replay.Run(namedWith(t, "leader-crash"), Paxos).Fingerprint)

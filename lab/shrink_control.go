@@ -1,11 +1,7 @@
 package lab
 
 import (
-	"slices"
-	"strings"
-
 	"quorumlab/linearizability"
-	"quorumlab/node"
 	"quorumlab/sim"
 )
 
@@ -30,23 +26,6 @@ func (s Scenario) controlFor(f Replay, p Protocol) *control {
 		f.Schedule = p.translated(f.Schedule)
 		return f.Passes(s, other), nil
 	}}
-}
-
-// translated replaces the protocol's message types in a schedule with those of Raft and Paxos.
-// Otherwise such faults would not affect the control.
-func (p Protocol) translated(schedule sim.Schedule) sim.Schedule {
-	return withTypes(schedule, func(own string) string {
-		first, _, _ := strings.Cut(own, "+")
-		for purpose, types := range p.purposes {
-			if first != "" && slices.Contains(strings.Split(types, "+"), first) {
-				return messagesFor(node.Purpose(purpose))
-			}
-		}
-		if at := slices.Index(p.Messages, first); at >= 0 {
-			return filtered[at%betweenServers]
-		}
-		return own
-	})
 }
 
 // Passes reports whether a protocol passes the replay.

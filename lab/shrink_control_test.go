@@ -57,7 +57,7 @@ func TestWhoIsTheControl(t *testing.T) {
 		{swarm(), Raft, "Paxos"},
 		{swarm(), Paxos, "Raft"},
 		{queueSwarm(), Raft, "Paxos"},
-		{steady(), Protocol{Name: "own"}, "Raft"},
+		{mustFind("steady"), Protocol{Name: "own"}, "Raft"},
 		{duels(), Synod, ""},
 		{insyncSwarm(), InSync, ""},
 		{mqttSwarm(), MQTT, ""},
@@ -102,7 +102,7 @@ func TestShrinkKeepsTheBug(t *testing.T) {
 		server := Raft.Server(servers, machine, settings)
 		return func(env node.Env) node.Handler { return twoBugs{server(env).(*raft.Server), env} }
 	}}
-	s := steady().WithFaults(sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 0), Target: sim.Leader}})
+	s := mustFind("steady").WithFaults(sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 0), Target: sim.Leader}})
 	r := Run(s, both, 1)
 	require.Contains(t, r.Violation, "by a vote")
 	small, done, err := Shrink(t.Context(), r.Freeze(), s, both, Budget{Runs: 60}, func(Shrinking) {})
@@ -132,7 +132,7 @@ func TestShrinkCutsAfterNotice(t *testing.T) {
 		server := Raft.Server(servers, machine, settings)
 		return func(env node.Env) node.Handler { return damagedLater{server(env).(*raft.Server), env} }
 	}}
-	s := steady()
+	s := mustFind("steady")
 	s.Duration, s.Clients = 4*time.Second, []Load{{Sessions: 1, Think: 100 * time.Millisecond}}
 	r := Run(s, p, 1)
 	require.Equal(t, DamageHasACause, r.Failure.Invariant)

@@ -5,6 +5,7 @@ import (
 	"sort"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
 )
 
@@ -70,7 +71,7 @@ func (s *shrinker) dropLateFaults() {
 		}
 		return s.try(func(f *Replay) {
 			*f = whole.clone()
-			f.Schedule = slices.DeleteFunc(f.Schedule, beginsAfter(starts[i]-1))
+			f.Schedule = slices.DeleteFunc(f.Schedule, schedules.BeginsAfter(starts[i]-1))
 			f.Duration = max(min(f.Duration, end), time.Millisecond)
 			f.dropCalls(func(c Call) bool { return c.At >= f.Duration })
 		})

@@ -15,7 +15,7 @@ import (
 // seconds. Each pause is a millisecond longer than the last one, so its length is its number.
 func rowOfFaults(t *testing.T, fails func(r *Result) bool) *shrinker {
 	const faults = 16
-	base := steady()
+	base := mustFind("steady")
 	f := Replay{Scenario: base.Name, Protocol: Raft.Name, Seed: 1, Servers: 3, Clients: make([]Load, 1)}
 	for n := 1; n <= faults; n++ {
 		at := time.Duration(n) * 2 * time.Second

@@ -35,7 +35,7 @@ func TestPlainIsValid(t *testing.T) {
 
 // lucky returns a search that starts from a short run with one fault. The function says which runs fail.
 func lucky(t *testing.T, fails func(r *Result) bool) *shrinker {
-	base := steady()
+	base := mustFind("steady")
 	base.Duration, base.Clients = 500*time.Millisecond, []Load{{Sessions: 1, Think: 100 * time.Millisecond}}
 	f := Run(base, Raft, 1).Freeze()
 	f.Schedule = sim.Schedule{sim.Crash{Span: sim.Span{Start: 1}, Target: "S1"}}

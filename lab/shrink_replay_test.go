@@ -104,7 +104,7 @@ func TestReadReplay(t *testing.T) {
 
 	for _, c := range []struct{ old, new, want string }{
 		{`"version":1,"scenario"`, `"version":0,"scenario"`, "version: 0 is older than 1"},
-		{`"version":1,"scenario"`, `"version":2,"scenario"`, "version: 2 is newer than 1"},
+		{`"version":1,"scenario"`, `"version":3,"scenario"`, "version: 3 is newer than 2"},
 		{`"version":1,"scenario"`, `"scenario"`, "version: missing"},
 		{`"version":1,"scenario"`, `"version":"x","scenario"`, `version: "x" does not fit; want a whole number`},
 		{`"version":1,"scenario"`, `"version":null,"scenario"`, "version: missing"},

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -32,7 +33,7 @@ func (c Swarm) frail(seed uint64) []node.ID {
 
 // shuffled returns the first members in random order.
 func (c Swarm) shuffled(seed uint64) []node.ID {
-	all := identifiers(c.Servers)
+	all := schedules.Servers(c.Servers)
 	stream(seed, "frail").Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	return all
 }
@@ -108,7 +109,7 @@ func (c *Swarm) diskFaults(frail []sim.Target, seed uint64, until time.Duration,
 	for _, f := range lies {
 		at := lost[sim.TargetOf(f)]
 		if start, _ := f.Window(); start < at {
-			schedule = append(schedule, withField(f, "End", sim.Duration(at)))
+			schedule = append(schedule, schedules.WithField(f, "End", sim.Duration(at)))
 		}
 	}
 	for _, target := range frail {
@@ -142,12 +143,12 @@ func firstCrash(schedule sim.Schedule, from, limit time.Duration) time.Duration 
 // not receive deposes every leader (dissertation §9.6), or stays leader forever (§6.2).
 func (c *Swarm) heal(seed uint64, at time.Duration, damage sim.Schedule) sim.Heal {
 	target := sim.Majority
-	switch lost := lostMachines(damage); {
+	switch lost := schedules.LostMachines(damage); {
 	case c.Changes > 0 || c.NoPreVote || c.NoCheckQuorum:
 		target = sim.All
 		if len(lost) > 0 {
 			target = ""
-			for _, id := range identifiers(c.Servers + c.Spares) {
+			for _, id := range schedules.Servers(c.Servers + c.Spares) {
 				if _, gone := lost[id]; !gone {
 					target = join(target, sim.Machine(id))
 				}
@@ -168,4 +169,11 @@ func targets(ids []node.ID) (all []sim.Target) {
 		all = append(all, sim.Machine(id))
 	}
 	return all
+}
+
+func join(a, b sim.Target) sim.Target {
+	if a == "" {
+		return b
+	}
+	return a + "+" + b
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -30,7 +31,7 @@ func TestContests(t *testing.T) {
 			voters := slices.Collect(k.voters.Parts())
 			assert.Len(t, voters, servers/2)
 			all := slices.Sorted(join(join(k.leaderSide(), k.candidate), k.voters).Parts())
-			assert.Equal(t, targets(identifiers(servers)), all)
+			assert.Equal(t, targets(schedules.Servers(servers)), all)
 			if i > 0 {
 				assert.Equal(t, contests[i-1].candidate, k.leader)
 			}
@@ -69,7 +70,7 @@ func TestContestLoad(t *testing.T) {
 	for rate, want := range map[string]int{"0": 2, "100": 3} {
 		s, err := SwarmScenario(map[string]string{"theme": "contested", "openRate": rate})
 		require.NoError(t, err)
-		clients := s.drawnFor(1).Clients
+		clients := s.shownFor(1).Clients
 		require.Len(t, clients, want)
 		assert.Zero(t, clients[want-1].Rate)
 	}
@@ -81,6 +82,6 @@ func TestContestsNeedLeases(t *testing.T) {
 	for reads, want := range map[string]bool{"lease": true, "quorum": false, "log": false} {
 		s, err := SwarmScenario(map[string]string{"reads": reads})
 		require.NoError(t, err)
-		assert.Equal(t, want, s.drawnFor(seed).Config.(Swarm).Theme == contested, reads)
+		assert.Equal(t, want, s.shownFor(seed).Config.(Swarm).Theme == contested, reads)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
 )
 
@@ -56,7 +57,7 @@ func (c Swarm) deafDue() time.Duration {
 // schedules that heal servers, nor to the profile Deaf, in which the leader must notice by itself
 // and the fault ends after an hour.
 func deafReplaced(_ *plan, schedule sim.Schedule) bool {
-	if _, heals := healedTarget(schedule); heals {
+	if _, heals := schedules.HealedTarget(schedule); heals {
 		return true
 	}
 	for _, f := range schedule {

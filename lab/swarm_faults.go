@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/raft"
 	"quorumlab/sim"
@@ -14,7 +15,7 @@ import (
 // drifts lets each server's clock run at its own rate.
 func (c Swarm) drifts(seed uint64, until time.Duration) (schedule sim.Schedule) {
 	rates := c.clockRates(seed)
-	for _, id := range identifiers(c.Servers + c.Spares) {
+	for _, id := range schedules.Servers(c.Servers + c.Spares) {
 		if rates[id] != 0 {
 			schedule = append(schedule, sim.ClockDrift{Span: sim.Between(0, until), Target: sim.Machine(id), Rate: rates[id]})
 		}
@@ -32,7 +33,7 @@ func (c Swarm) clockRates(seed uint64) map[node.ID]float64 {
 	fastest := math.Floor(1000*math.Sqrt(bound))/1000 - 1
 	slowest := math.Ceil(1000/math.Sqrt(bound))/1000 - 1
 	r, rates := stream(seed, "drift"), make(map[node.ID]float64)
-	for _, id := range identifiers(c.Servers + c.Spares) {
+	for _, id := range schedules.Servers(c.Servers + c.Spares) {
 		rate := pick(r, slowest, 0, fastest)
 		switch {
 		case c.Theme == Leases && rate == 0:

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
 )
 
@@ -34,7 +35,7 @@ func priorities(r *rand.Rand, servers, changes int, until time.Duration) (schedu
 		if c.wait > 0 && at > c.since {
 			schedule = append(schedule, sim.Filter{
 				Span: sim.Between(c.since, at), Types: filtered[i%len(filtered)],
-				To: sim.Machine(identifiers(servers)[i/len(filtered)]), Delay: sim.Constant(c.wait),
+				To: sim.Machine(schedules.Servers(servers)[i/len(filtered)]), Delay: sim.Constant(c.wait),
 			})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -174,7 +175,7 @@ func (c Swarm) migration(seed uint64) (faults sim.Schedule, moves []move) {
 	const ms = time.Millisecond
 	members := c.shuffled(seed)
 	stays, here := members[0], members[1:]
-	there := identifiers(c.Servers + c.Spares)[c.Servers:]
+	there := schedules.Servers(c.Servers + c.Spares)[c.Servers:]
 	if len(here) == 0 || len(there) < len(here) {
 		return nil, nil // there are too few machines
 	}
@@ -250,7 +251,7 @@ func (c Swarm) lags(seed uint64, phase time.Duration) (schedule sim.Schedule) {
 func survey(faults sim.Schedule) Load {
 	var ends []time.Duration
 	for _, f := range faults {
-		if start, end := f.Window(); end > 0 && end < start+forever {
+		if start, end := f.Window(); end > 0 && end < start+schedules.Forever {
 			ends = append(ends, end)
 		}
 	}

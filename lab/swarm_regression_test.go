@@ -68,7 +68,7 @@ func startDropsLog(e *simulation) func(*sim.Event) bool {
 		if event.Kind != sim.Synced {
 			return false
 		}
-		was, now := before[id], e.starvation.status(id)
+		was, now := before[id], statusOf(e.world.Handler(id))
 		dropped := started[id] && now.Applied > was.Applied && now.Applied == now.Last && now.Last < was.Last
 		before[id], started[id] = now, false
 		return dropped
@@ -80,9 +80,9 @@ func startDropsLog(e *simulation) func(*sim.Event) bool {
 func changeAskedBeforeAnswer(e *simulation) func(*sim.Event) bool {
 	return func(event *sim.Event) bool {
 		m, asked := event.Message.(rsm.ChangeMembership)
-		earlier := e.starvation.change
-		return asked && event.Kind == sim.Delivered && event.Machine == e.starvation.leader && earlier != nil &&
-			m.ID > earlier.request.ID && slices.Equal(e.starvation.status(event.Machine).Members, earlier.request.Servers)
+		earlier := e.starvation.Change()
+		return asked && event.Kind == sim.Delivered && event.Machine == e.starvation.Leader() && earlier != nil &&
+			m.ID > earlier.ID && slices.Equal(statusOf(e.world.Handler(event.Machine)).Members, earlier.Servers)
 	}
 }
 
@@ -98,15 +98,21 @@ func requestSharesNoOps(e *simulation) func(*sim.Event) bool {
 // newServerWaitsForQuorum: for two seconds, the old members can't choose a change, so the Paxos leader
 // sends nothing to the new server. The checker took that server for a starving follower.
 func newServerWaitsForQuorum(e *simulation) func(*sim.Event) bool {
+	var asked time.Duration
+	addressed := make(map[node.ID]time.Duration)
 	return func(event *sim.Event) bool {
 		s := e.starvation
-		if s.change == nil {
+		if s.Change() == nil {
+			asked = event.At
 			return false
 		}
-		leader := s.status(s.leader)
-		return slices.ContainsFunc(s.change.request.Servers, func(id node.ID) bool {
-			silent := event.At - max(s.change.from, s.addressed[id])
-			return !slices.Contains(leader.Members, id) && s.status(id).Applied < leader.Committed && silent > 2*time.Second
+		if event.Kind == sim.Sent && event.Machine == s.Leader() {
+			addressed[event.Peer] = event.At
+		}
+		leader := statusOf(e.world.Handler(s.Leader()))
+		return slices.ContainsFunc(s.Change().Servers, func(id node.ID) bool {
+			silent := event.At - max(asked, addressed[id])
+			return !slices.Contains(leader.Members, id) && statusOf(e.world.Handler(id)).Applied < leader.Committed && silent > 2*time.Second
 		})
 	}
 }
@@ -118,7 +124,7 @@ func transferBeginsBeforeLook(e *simulation) func(*sim.Event) bool {
 	return func(event *sim.Event) bool {
 		switch m := event.Message.(type) {
 		case rsm.TransferLeadership:
-			if event.Kind == sim.Delivered && event.Machine == e.world.Leader() && event.Machine != e.starvation.leader && m.To != event.Machine {
+			if event.Kind == sim.Delivered && event.Machine == e.world.Leader() && event.Machine != e.starvation.Leader() && m.To != event.Machine {
 				unseen = event.Machine
 			}
 		case rsm.AdminReply:
@@ -152,7 +158,7 @@ func batchCommitsDescribedGroup(*simulation) func(*sim.Event) bool {
 // its snapshot for the hash of its state. The reference got that command twice.
 func exitOnUnreadableSnapshot(e *simulation) func(*sim.Event) bool {
 	return func(event *sim.Event) bool {
-		return event.Kind == sim.Exited && event.Machine == e.starvation.leader && strings.Contains(event.Err.Error(), "raft-snapshot~")
+		return event.Kind == sim.Exited && event.Machine == e.starvation.Leader() && strings.Contains(event.Err.Error(), "raft-snapshot~")
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"quorumlab/sim"
 )
 
 // fieldValues has values of a swarm's configuration, by their names in JSON.
@@ -50,9 +52,11 @@ func switchesPartOfPlain(field string) func(settingValue) fieldValues {
 	}
 }
 
-// isSwarmField reports whether the scenario swarm has a field that can have a value.
-func isSwarmField(name, value string) bool {
-	c := Swarm{Servers: 1, Clients: 1, OpenRate: 1, Keys: 1, Duration: Length(time.Second), Recovery: Length(time.Second)}
+func init() { isSwarmField = swarmTakes }
+
+// swarmTakes implements isSwarmField.
+func swarmTakes(name, value string) bool {
+	c := Swarm{Servers: 1, Clients: 1, OpenRate: 1, Keys: 1, Duration: sim.Duration(time.Second), Recovery: sim.Duration(time.Second)}
 	c.Reads = ReadLog
 	return c.Set(name, value) == nil && c.Validate() == nil
 }

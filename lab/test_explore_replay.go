@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/scenarios/explore"
@@ -198,7 +199,7 @@ func (w *replayed) Affected(f sim.Fault) (machines []node.ID, links [][2]node.ID
 		return machines, nil
 	}
 	alone, _ := side.Machines()
-	for _, id := range identifiers(len(w.handlers)) {
+	for _, id := range schedules.Servers(len(w.handlers)) {
 		if id != alone[0] {
 			links = append(links, [2]node.ID{alone[0], id}, [2]node.ID{id, alone[0]})
 		}

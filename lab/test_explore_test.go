@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/raft"
 	"quorumlab/rsm"
@@ -49,7 +50,7 @@ func (f forgetful) Start() {
 }
 
 func newRaft(env node.Env, reads raft.ReadMode) *raft.Server {
-	config := raft.DefaultConfig(identifiers(3))
+	config := raft.DefaultConfig(schedules.Servers(3))
 	config.Reads = reads
 	return raft.New(env, config, rsm.NewKeyValue())
 }

@@ -10,6 +10,7 @@ import (
 
 	"quorumlab/examples/abd"
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 )
@@ -32,7 +33,7 @@ func registerOperation(r *rand.Rand, number int) Invocation {
 // TestMoreSeedsFindLateMessages: a read that doesn't write back shows only if a write is late on two servers.
 func TestMoreSeedsFindLateMessages(t *testing.T) {
 	s, err := Scenario{
-		Server:     func(env node.Env) node.Handler { return abd.NewHasty(env, identifiers(3)) },
+		Server:     func(env node.Env) node.Handler { return abd.NewHasty(env, schedules.Servers(3)) },
 		Workload:   Workload{Model: linearizability.Register(), Client: func() Operations { return registerOperation }},
 		Guarantees: Guarantees{NoLeader: true, SafetyOnly: true},
 	}.completed()
@@ -68,11 +69,11 @@ func TestFirstSeedsAreThoseOfTheSwarm(t *testing.T) {
 
 func TestChoicesRuleOutMoreSeeds(t *testing.T) {
 	assert.True(t, Scenario{}.mixesProfiles())
+	assert.True(t, Scenario{Bites: alwaysBites}.mixesProfiles())
 	for name, s := range map[string]Scenario{
 		"seeds":  Scenario{}.WithSeeds(100),
 		"faults": Scenario{}.WithFaults(nil),
 		"theme":  {Set: map[string]string{"theme": "votes"}},
-		"bites":  {Bites: func(*Result) error { return nil }},
 	} {
 		assert.False(t, s.wantsMoreSeeds(), name)
 	}

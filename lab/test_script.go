@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/revealed"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/mq"
 	"quorumlab/node"
 	"quorumlab/scenarios/mqjudge"
@@ -133,8 +135,8 @@ func (s *Script) leavesOut(f sim.Fault) bool {
 
 // plannedEnd returns until when the scenario's Duration and Faults need the run to go on.
 func (s *Script) plannedEnd() time.Duration {
-	soon := slices.DeleteFunc(slices.Clone(s.e.planned), beginsAfter(longestFinalWait))
-	return max(s.plan.Duration, min(lastChange(soon), longestFinalWait))
+	soon := slices.DeleteFunc(slices.Clone(s.e.planned), schedules.BeginsAfter(longestFinalWait))
+	return max(s.plan.Duration, min(schedules.LastChange(soon), longestFinalWait))
 }
 
 // newScript makes a cluster. A repetition has a tap for its state machines.
@@ -144,9 +146,9 @@ func (s *plan) newScript(t T, machines *machineTap) *Script {
 		e.plan = machines.tapped(*s)
 	}
 	e.recorder = newRecorder(e.world.Now)
-	e.revealed = newRevealed(e.world, e.recorder.reads)
+	e.revealed = revealed.New(e.world, e.recorder.reads, s.protocol.Promises().MayForget)
 	script := &Script{
-		t: t, plan: s, e: e, last: sim.NewRing(reportedEvents), limits: testLimits(), servers: identifiers(s.Servers + s.Spares),
+		t: t, plan: s, e: e, last: sim.NewRing(reportedEvents), limits: testLimits(), servers: schedules.Servers(s.Servers + s.Spares),
 		replicas: make(map[node.ID]*replica), requests: make(map[int]*Request),
 	}
 	if s.replicatesQueue() {

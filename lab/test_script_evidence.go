@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/rsm"
 	"quorumlab/sim"
 )
@@ -161,7 +162,7 @@ func (s *Script) finalReads() (reads []Invocation) {
 	w := s.e.plan.Workload
 	isStore := s.replicatesStore() || !s.raw
 	written, read := make(map[string]int64), make(map[string]int64)
-	since := lastStart(s.schedule(), s.Now())
+	since := schedules.LastStart(s.schedule(), s.Now())
 	for i, o := range s.e.recorder.operations {
 		request, key := s.requests[i].request, ""
 		if isStore {

@@ -194,7 +194,7 @@ func TestScriptUsesOrRefusesEachField(t *testing.T) {
 		assert.NotEqual(t, usual, outcome(s), field.Name)
 	}
 	assert.Len(t, outcome(Scenario{Set: set.Set}), 2)
-	assert.Contains(t, fmt.Sprint(outcome(Scenario{Set: map[string]string{"rate": "5"}})[1]), "Clients had no effect")
+	assert.Contains(t, fmt.Sprint(outcome(Scenario{Set: map[string]string{"rate": "5"}})[1]), "rate had no effect")
 	assert.Contains(t, fmt.Sprint(outcome(Scenario{Set: map[string]string{"pause": "off"}})[1]), `"pause" in Set had no effect`)
 	assert.Contains(t, outcome(Scenario{Set: map[string]string{"puase": "off"}})[0], "in Set: ")
 }

@@ -3,6 +3,7 @@ package lab
 import (
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
 )
 
@@ -65,7 +66,7 @@ func (s *Script) addTimes(begun []Affected) {
 	own := s.faults
 	for i := range begun {
 		if len(own) > 0 && own[0].fault == begun[i].Fault {
-			begun[i].Fault = withField(own[0].fault, "Span", own[0].span)
+			begun[i].Fault = schedules.WithField(own[0].fault, "Span", own[0].span)
 			own = own[1:]
 		}
 	}
@@ -103,7 +104,7 @@ func (f *scriptFault) endAt(now time.Duration) {
 func (s *Script) schedule() (all sim.Schedule) {
 	all = append(all, s.e.planned...)
 	for _, f := range s.faults {
-		all = append(all, withField(f.fault, "Span", f.span))
+		all = append(all, schedules.WithField(f.fault, "Span", f.span))
 	}
 	return all
 }

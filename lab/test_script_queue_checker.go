@@ -168,6 +168,7 @@ func (s *Script) checkQueue(r *Result, d *drainer) {
 	}
 	if found.Undecided {
 		r.plan.Workload.Promises = nil
+		r.Scenario.Workload.Promises = nil
 		if len(found.Notes) == 0 {
 			r.checks.AddNote("The search for an order of the operations took too long, so linearizability was not checked.")
 		}

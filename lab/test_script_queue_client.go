@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/workload"
 	"quorumlab/mq"
 	"quorumlab/node"
@@ -18,7 +19,7 @@ func (s *plan) scriptMessaging() Messaging {
 	if s.Workload.Driver == nil {
 		return Messaging{}
 	}
-	ctx := s.driverContext(identifiers(s.Servers), new(uint64), func() time.Duration { return 0 })
+	ctx := s.driverContext(schedules.Servers(s.Servers), new(uint64), func() time.Duration { return 0 })
 	if d, ok := s.Workload.Driver(ctx).(interface{ Configuration() Messaging }); ok {
 		return d.Configuration()
 	}

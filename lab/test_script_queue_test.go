@@ -211,7 +211,7 @@ func assertNotAccused(t *testing.T, h linearizability.History, seed uint64) {
 func TestHistoriesOfQueuesAreDecided(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, s := range []Scenario{
-		queueSteady(), queueConsumerCrash(), queueFailover(), lostAcknowledgement(), slowConsumer(), queueAsMutex(),
+		mustFind("queue-steady"), mustFind("queue-consumer-crash"), mustFind("queue-failover"), lostAcknowledgement(), slowConsumer(), queueAsMutex(),
 		poisonMessage(), poisonedPrefetch(),
 	} {
 		r := Run(s, Raft, 1)

@@ -1,5 +1,7 @@
 package paxos
 
+import "slices"
+
 // In the paper, any server may run for election. Here, damaged and removed servers may not.
 
 // mayRunForElection reports whether the server may prepare a ballot.
@@ -13,6 +15,14 @@ func (s *Server) skipElection() {
 	s.handedOver = 0
 	s.resetElectionTimer()
 	s.announce()
+}
+
+// mayBeRemoved reports whether a proposer is about to learn of its own removal. The removed servers
+// may be a quorum of the old members, and would depose the leader of the new ones for nothing. A proposer
+// that may withdraw does so when that leader refuses.
+func (s *Server) mayBeRemoved() bool {
+	newest := s.memberships[len(s.memberships)-1]
+	return s.catchingUp && !slices.Contains(newest.Servers, s.env.ID()) && !s.mayWithdraw()
 }
 
 // isOutbidByRemoved reports whether a leader is refused because of a removed server's ballot. That

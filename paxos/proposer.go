@@ -125,6 +125,7 @@ func (s *Server) countPromises() {
 		s.countPreVotes() // prevote.go
 	case s.ownPromise == 0:
 		s.promiseLast() // withdraw.go
+	case s.mayBeRemoved(): // eligible.go
 	case s.missing(&s.memberships[0]) <= 0 && s.counts(s.promises[self]):
 		s.becomeLeader(s.inherit(s.chosen + 1))
 	}

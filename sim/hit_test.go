@@ -34,9 +34,13 @@ func TestPeriods(t *testing.T) {
 		require.NoError(t, w.Run(4*time.Second))
 		healthy, _ := want.Machines()
 		all := []node.ID{1, 2, 3, 4, 5}
+		var slowed []node.ID
+		if f.Kind() == "slow-disk" { // the only mild one
+			slowed = all
+		}
 		assert.Equal(t, []Period{
 			{Until: time.Second, Healthy: all},
-			{From: time.Second, Until: 3 * time.Second, Healthy: healthy, Disturbed: want == ""},
+			{From: time.Second, Until: 3 * time.Second, Healthy: healthy, Disturbed: want == "", Slowed: slowed},
 			{From: 3 * time.Second, Until: 4 * time.Second, Healthy: all},
 		}, w.Periods(), text)
 	}

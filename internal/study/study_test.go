@@ -182,7 +182,7 @@ func TestRedeliveriesUnderOverload(t *testing.T) {
 
 // With this timeout, only Paxos has a leader when the crashes come.
 func TestFaultsThatMissGiveNoVerdict(t *testing.T) {
-	table := measured(t, Study{Scenario: scenario(t, "leader-crash", "election-timeout=5s", "terms=own"), Measure: []Measure{LongestGap}, Seeds: 5})
+	table := measured(t, Study{Scenario: scenario(t, "leader-crash", "election-timeout=5s", "terms=own", "duration=12s"), Measure: []Measure{LongestGap}, Seeds: 5})
 	assert.Equal(t, Undecided, table.Verdict(LongestGap))
 	assert.Contains(t, table.Caption(), "before there was")
 	assert.True(t, math.IsNaN(float64(table.Panels()[0].Curves[0].Points[0].Y)), "the figure leaves the point out")
@@ -325,7 +325,7 @@ func TestFunctionsGetACopy(t *testing.T) {
 func TestOptionsAreNamed(t *testing.T) {
 	s := Study{Scenario: scenario(t, "steady", "duration=1s", "pre-vote=off"), Vary: Vary("batching", true, false), Seeds: 3}
 	assert.Contains(t, measured(t, s).Sentence(),
-		"Raft and Paxos ran on equal terms, with CheckQuorum, back-off, pipelining and parallel writes on, and with PreVote off, and with batching on in some runs.")
+		"Raft and Paxos ran on equal terms, with CheckQuorum, back-off, pipelining, parallel writes and Raft's reorder buffer on, and with PreVote off, and with batching on in some runs.")
 }
 
 func TestSettingWithoutEffect(t *testing.T) {
@@ -356,7 +356,7 @@ func TestPanels(t *testing.T) {
 	assert.Equal(t, "loss=1%", panels[1].Heading)
 	assert.Equal(t, Axis{Label: "latency of the network (ms)", Unit: "ms", Log: true, Min: 0.1, Max: 10, Ticks: []float64{0.1, 1, 10}}, panels[1].X)
 	assert.Equal(t, panels[0].Y, panels[1].Y)
-	assert.Equal(t, []string{"loss=0.01", "latency=100us", "terms=equal"}, panels[1].Curves[0].Points[0].Settings)
+	assert.Equal(t, []string{"loss=0.01", "latency=100us"}, panels[1].Curves[0].Points[0].Settings)
 
 	s.Protocols = []lab.Protocol{lab.Raft}
 	panels = measured(t, s).Panels()

@@ -188,7 +188,7 @@ func TestSlowestIsTheSlowestInTheHistory(t *testing.T) {
 	_, found := traced.Find("outage:1")
 	assert.False(t, found)
 
-	r.Seed++
+	r.Fingerprint++
 	_, err = Trace(r)
 	assert.Error(t, err, "another run has other causes")
 }

@@ -23,7 +23,7 @@ import (
 type bench struct {
 	servers  int
 	world    sim.Config
-	settings lab.Settings // only Reads and SnapshotEvery; see equalOptions
+	settings lab.Settings // only Reads and SnapshotEvery
 	clients  []lab.Load
 	reads    bool // clients read instead of write
 	counts   bool // messages and syncs are counted
@@ -42,12 +42,6 @@ type bench struct {
 	machine func() rsm.StateMachine
 }
 
-// equalOptions returns the settings of a measurement, which has the same terms as a study.
-func equalOptions(s lab.Settings) lab.Settings {
-	s.EqualTerms = true
-	s.CandidateBackoff = true
-	return s
-}
 
 // dataCentre is the world of most aspects. A message takes about 1 ms, a disk sync about 1 ms,
 // and handling a message takes 20 µs.
@@ -110,7 +104,9 @@ func (b bench) run(p lab.Protocol, seed uint64) (*observed, error) {
 		workload.Machine = b.machine
 	}
 	s := lab.Scenario{
-		Servers: b.servers, World: b.world, Settings: equalOptions(b.settings), Workload: workload, Clients: b.clients,
+		Servers: b.servers, World: b.world, Settings: b.settings, Workload: workload,
+		Clients: append([]lab.Load{}, b.clients...), // nil would mean the default clients
+
 		Duration: b.warm + b.span,
 		Faults:   b.faults,
 	}

@@ -188,13 +188,15 @@ func TestBadInput(t *testing.T) {
 // the packages fails here until it is paired, or listed as having no counterpart.
 func TestEqualOptions(t *testing.T) {
 	renamed := map[string]string{
-		"ElectionTimeoutMin": "LeaderTimeoutMin", "ElectionTimeoutMax": "LeaderTimeoutMax", "PreVote": "AskFirst",
+		"ElectionTimeoutMin": "LeaderTimeoutMin", "ElectionTimeoutMax": "LeaderTimeoutMax",
 		"SnapshotEntries": "SnapshotSlots", "MaxInFlightEntries": "MaxInFlightSlots",
 	}
 	alone := []map[string]any{
-		{"CandidateBackoff": true, "CandidateTimeoutMin": "0", "CandidateTimeoutMax": "0", "FastBackup": true, "SkipNoOp": false, "JointConsensus": true, "ThriftyDelay": "0"},
+		{"CandidateBackoff": true, "CandidateTimeoutMin": "0", "CandidateTimeoutMax": "0", "FastBackup": true, "SkipNoOp": false, "JointConsensus": true, "ThriftyDelay": "0",
+			"SkipProbes": true, "NoReorderBuffer": false},
 		// Raft's back-off ends at 8 times its timeout too, and its CheckQuorum includes KeepLeader.
-		{"MaxPatience": 8, "KeepLeader": true, "Window": 4096, "Phase1Quorum": 0, "Phase2Quorum": 0, "Reconfiguration": 0},
+		{"MaxPatience": 8, "KeepLeader": true, "Window": 4096, "Phase1Quorum": 0, "Phase2Quorum": 0, "Reconfiguration": 0,
+			"AskFirst": true, "PromiseFirst": true, "RedirectUntilElected": true, "FastRetransmit": true},
 	}
 	for _, settings := range []lab.Settings{{}, {Reads: lab.ReadQuorum}, {Reads: lab.ReadLease}, {SnapshotEvery: 500}} {
 		var options [2]map[string]string

@@ -101,7 +101,7 @@ func paxosWithLogs(seed uint64) *sim.World {
 			}
 			own := config
 			if i != 0 { // s1 is the first to miss a leader
-				own.LeaderTimeoutMin, own.LeaderTimeoutMax = never, 2*never
+				own.LeaderTimeoutMax = 1000 * never // the minimum is also how long a restarted server refuses promises
 			}
 			return paxos.New(env, own, emptyMachine{})
 		})

@@ -119,6 +119,9 @@ func (r *Run) usualWait() time.Duration {
 
 // Availability returns the share of the window without an outage, in percent.
 func (r *Run) Availability(threshold time.Duration) float64 {
+	if len(r.Requests) > 0 && !slices.ContainsFunc(r.Requests, func(j Job) bool { return j.Outcome == data.OK }) {
+		return 0 // also while the clients waited for a first leader
+	}
 	var down time.Duration
 	for _, outage := range r.Outages(threshold) {
 		down += outage.Within(r.Window)

@@ -1,4 +1,10 @@
-package lab
+// Package starvation finds work that never completes while clients keep the cluster busy, or that is given up
+// without a reason. It goes away when the clients stop, so the checks at the end of a run miss it.
+// These checks run all the time, also between faults, for servers that implement node.PaceReporter.
+//
+// A cluster that is only slow or overloaded must pass. So the limits are in rounds (sim.Rounds) as well
+// as in time, and they count only while the leader stays and nothing disturbs the servers concerned.
+package starvation
 
 import (
 	"fmt"
@@ -9,13 +15,6 @@ import (
 	"quorumlab/rsm"
 	"quorumlab/sim"
 )
-
-// Starvation is work that never completes while clients keep the cluster busy, or that is given up
-// without a reason. It goes away when the clients stop, so the checks at the end of a run miss it.
-// These checks run all the time, also between faults, for servers that implement node.PaceReporter.
-//
-// A cluster that is only slow or overloaded must pass. So the limits are in rounds (sim.Rounds) as well
-// as in time, and they count only while the leader stays and nothing disturbs the servers concerned.
 
 // The invariants.
 const (
@@ -34,8 +33,8 @@ const (
 	snapshotRestarts = 2
 )
 
-// starvation watches a run.
-type starvation struct {
+// Checker watches a run.
+type Checker struct {
 	world   *sim.World
 	servers int
 	next    time.Duration // of the next look
@@ -50,9 +49,12 @@ type starvation struct {
 	lags      map[node.ID]*lag // of the followers that are behind
 	change    *changeAttempt   // or nil
 	transfers transfers
-	broken    *node.Violation
-	at        time.Duration // when it broke
+	Broken    *node.Violation
+	At        time.Duration // when it broke
 }
+
+// New returns a checker for the servers of a world.
+func New(w *sim.World, servers int) *Checker { return &Checker{world: w, servers: servers} }
 
 // stall is a time without progress in which nothing has disturbed some servers.
 type stall struct {
@@ -86,10 +88,10 @@ type lag struct {
 	restarts int // of snapshots
 }
 
-// afterCall is called after each call of a server's handler.
-func (s *starvation) afterCall() {
+// AfterCall is called after each call of a server's handler.
+func (s *Checker) AfterCall() {
 	now := s.world.Now()
-	if s.broken != nil {
+	if s.Broken != nil {
 		return
 	}
 	if s.transfers.attempt != nil {
@@ -122,7 +124,7 @@ func (s *starvation) afterCall() {
 }
 
 // findPace notes whether a server promises a pace.
-func (s *starvation) findPace() {
+func (s *Checker) findPace() {
 	for id := node.ID(1); int(id) <= s.servers && !s.paced; id++ {
 		if s.paceOf(id).Retry > 0 {
 			s.paced = true
@@ -131,8 +133,8 @@ func (s *starvation) findPace() {
 	}
 }
 
-// expectRequests is called after each call of a client that may be an administrator.
-func (s *starvation) expectRequests() {
+// ExpectRequests is called after each call of a client that may be an administrator.
+func (s *Checker) ExpectRequests() {
 	if !s.administered {
 		s.administered = true
 		s.beginObserving()
@@ -140,7 +142,7 @@ func (s *starvation) expectRequests() {
 }
 
 // beginObserving observes events if transfers and changes have to be checked. Other runs don't pay for it.
-func (s *starvation) beginObserving() {
+func (s *Checker) beginObserving() {
 	if s.paced && s.administered {
 		s.addressed = make([]time.Duration, s.servers+1)
 		s.transfers.requests = make([]transferRequests, s.servers+1)
@@ -151,7 +153,7 @@ func (s *starvation) beginObserving() {
 // isFollower reports whether the leader has to keep a server up to date. That is so for a member. A
 // server that is to become one counts only while the leader sends it messages: Paxos turns to it once
 // the old members have chosen the change. If a leader never does, the change starves.
-func (s *starvation) isFollower(id node.ID, leader node.Status) bool {
+func (s *Checker) isFollower(id node.ID, leader node.Status) bool {
 	switch {
 	case id == s.leader:
 		return false
@@ -162,7 +164,7 @@ func (s *starvation) isFollower(id node.ID, leader node.Status) bool {
 }
 
 // followLeader forgets what was expected of an earlier leader.
-func (s *starvation) followLeader() {
+func (s *Checker) followLeader() {
 	id, term := s.world.Leader(), uint64(0)
 	s.pace = s.paceOf(id)
 	if s.pace.Retry == 0 {
@@ -179,9 +181,14 @@ func (s *starvation) followLeader() {
 	s.lags = make(map[node.ID]*lag)
 }
 
-func (s *starvation) status(id node.ID) node.Status { return statusOf(s.world.Handler(id)) }
+func (s *Checker) status(id node.ID) node.Status {
+	if reporter, ok := s.world.Handler(id).(node.StatusReporter); ok {
+		return reporter.Status()
+	}
+	return node.Status{}
+}
 
-func (s *starvation) paceOf(id node.ID) node.Pace {
+func (s *Checker) paceOf(id node.ID) node.Pace {
 	if p, ok := s.world.Handler(id).(node.PaceReporter); ok {
 		return p.Pace()
 	}
@@ -190,7 +197,7 @@ func (s *starvation) paceOf(id node.ID) node.Pace {
 
 // lookAtFollower requires that a follower which is behind applies entries or receives more of a
 // snapshot.
-func (s *starvation) lookAtFollower(now time.Duration, id node.ID, applied, committed uint64) {
+func (s *Checker) lookAtFollower(now time.Duration, id node.ID, applied, committed uint64) {
 	l, received := s.lags[id], s.paceOf(id).Received
 	switch {
 	case l == nil:
@@ -215,7 +222,7 @@ func (s *starvation) lookAtFollower(now time.Duration, id node.ID, applied, comm
 }
 
 // Observe follows the requests of administrators, their answers, and where the leader sends messages.
-func (s *starvation) Observe(e *sim.Event) {
+func (s *Checker) Observe(e *sim.Event) {
 	if !s.isServer(e.Machine) {
 		return
 	}
@@ -243,14 +250,17 @@ func (s *starvation) Observe(e *sim.Event) {
 	}
 }
 
-func (s *starvation) isServer(id node.ID) bool { return id >= 1 && int(id) <= s.servers }
+func (s *Checker) isServer(id node.ID) bool { return id >= 1 && int(id) <= s.servers }
 
 // violate records the first violation. The run goes on, because a wrong answer to a client would be
 // better evidence.
-func (s *starvation) violate(invariant string, from time.Duration, format string, details ...any) {
-	if s.broken == nil {
-		s.at = s.world.Now()
-		s.broken = &node.Violation{Invariant: invariant, Detail: fmt.Sprintf(format, details...) + fmt.Sprintf(
+func (s *Checker) violate(invariant string, from time.Duration, format string, details ...any) {
+	if s.Broken == nil {
+		s.At = s.world.Now()
+		s.Broken = &node.Violation{Invariant: invariant, Detail: fmt.Sprintf(format, details...) + fmt.Sprintf(
 			" from %v to %v, although no message between them was lost", from.Round(time.Millisecond), s.world.Now().Round(time.Millisecond))}
 	}
 }
+
+// Leader returns the leader at the last look, or zero.
+func (s *Checker) Leader() node.ID { return s.leader }

@@ -1,4 +1,4 @@
-package lab
+package starvation
 
 import (
 	"slices"
@@ -63,7 +63,7 @@ type transferAttempt struct {
 
 // transferAsked is called before a server handles a request. All servers are followed, because a new
 // leader may get a request before the next look finds it.
-func (s *starvation) transferAsked(server, to node.ID) {
+func (s *Checker) transferAsked(server, to node.ID) {
 	t, now, leader := &s.transfers, s.world.Now(), s.status(server)
 	r := &t.requests[server]
 	*r = transferRequests{term: leader.Term, handling: true, underWay: r.underWay && r.term == leader.Term}
@@ -79,7 +79,7 @@ func (s *starvation) transferAsked(server, to node.ID) {
 }
 
 // lookAtTransfer is called after each call of a server's handler during an attempt.
-func (s *starvation) lookAtTransfer(now time.Duration) {
+func (s *Checker) lookAtTransfer(now time.Duration) {
 	t, a := &s.transfers, s.transfers.attempt
 	leader, successor, received := s.status(a.leader), s.status(a.to), s.paceOf(a.to).Received
 	damage, reports := s.world.Handler(a.to).(node.DamageReporter)

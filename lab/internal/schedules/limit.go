@@ -1,4 +1,4 @@
-package lab
+package schedules
 
 import (
 	"cmp"
@@ -22,21 +22,21 @@ import (
 // no faults but crashes.
 const recoveryTime = 500 * time.Millisecond
 
-// limitDown returns a schedule in which at most some of the servers are down or recovering at
+// LimitDown returns a schedule in which at most some of the servers are down or recovering at
 // once.
-func limitDown(schedule sim.Schedule, most, servers int, r *rand.Rand) sim.Schedule {
+func LimitDown(schedule sim.Schedule, most, servers int, r *rand.Rand) sim.Schedule {
 	cutOff, cut := firstEndlessCut(schedule)
 	schedule = slices.DeleteFunc(slices.Clone(schedule), func(f sim.Fault) bool {
 		start, _ := f.Window()
-		return cut && start >= cutOff && (stoppedBy(f, servers).count() > 0 || most == 0 && cutsForever(f))
+		return cut && start >= cutOff && (stoppedBy(f, servers).Count() > 0 || most == 0 && cutsForever(f))
 	})
 	for i, f := range schedule { // a crash of too many becomes one of fewer
-		if crashesOnce(f) && stoppedBy(f, servers).count() > most {
+		if crashesOnce(f) && stoppedBy(f, servers).Count() > most {
 			target := sim.AnyOne
 			if most == (servers-1)/2 {
 				target = sim.Minority
 			}
-			schedule[i] = withField(f, "Target", target)
+			schedule[i] = WithField(f, "Target", target)
 		}
 	}
 	if most > 0 && fewDown(schedule, most, servers) {
@@ -57,17 +57,17 @@ func limitDown(schedule sim.Schedule, most, servers int, r *rand.Rand) sim.Sched
 func confine(f sim.Fault, stoppable []node.ID, servers int, r *rand.Rand) sim.Fault {
 	stopped, traits := stoppedBy(f, servers), sim.TraitsOf(f)
 	switch {
-	case stopped.count() == 0:
+	case stopped.Count() == 0:
 		return f
 	case sim.TargetOf(f) == "":
 		return traits.Instead
 	case len(stoppable) == 0:
 		return nil
-	case stopped.count() == 1 && (crashesOnce(f) || traits.Wipes && stopped.other == 1):
-		return withField(f, "Target", sim.Machine(pick(r, stoppable...)))
-	case !traits.Wipes || stopped.other > 0:
-		return withField(f, "Target", sim.Machines(stoppable...))
-	case slices.ContainsFunc(stopped.named, func(id node.ID) bool { return !slices.Contains(stoppable, id) }):
+	case stopped.Count() == 1 && (crashesOnce(f) || traits.Wipes && stopped.Other == 1):
+		return WithField(f, "Target", sim.Machine(stoppable[r.IntN(len(stoppable))]))
+	case !traits.Wipes || stopped.Other > 0:
+		return WithField(f, "Target", sim.Machines(stoppable...))
+	case slices.ContainsFunc(stopped.Named, func(id node.ID) bool { return !slices.Contains(stoppable, id) }):
 		return nil
 	}
 	return f
@@ -81,38 +81,38 @@ func crashesOnce(f sim.Fault) bool {
 
 // stopped is which servers a fault may stop.
 type stopped struct {
-	named []node.ID
-	other int // the number of those that it doesn't name
+	Named []node.ID
+	Other int // the number of those that it doesn't name
 }
 
-func (s stopped) count() int { return len(s.named) + s.other }
+func (s stopped) Count() int { return len(s.Named) + s.Other }
 
 // stoppedBy finds out which servers a fault may stop.
-func stoppedBy(f sim.Fault, servers int) stopped { return serversIn(sim.TraitsOf(f).Stops, servers) }
+func stoppedBy(f sim.Fault, servers int) stopped { return ServersIn(sim.TraitsOf(f).Stops, servers) }
 
-// serversIn finds out which servers a target may select.
-func serversIn(target sim.Target, servers int) (s stopped) {
+// ServersIn finds out which servers a target may select.
+func ServersIn(target sim.Target, servers int) (s stopped) {
 	if target == "" {
 		return s
 	}
 	machines, _ := target.Machines()
 	for _, id := range machines {
-		if id < workload.ClientID(1) && !slices.Contains(s.named, id) {
-			s.named = append(s.named, id)
+		if id < workload.ClientID(1) && !slices.Contains(s.Named, id) {
+			s.Named = append(s.Named, id)
 		}
 	}
 	for part := range target.Parts() {
 		switch part {
 		case sim.All:
-			s.other += servers
+			s.Other += servers
 		case sim.Followers:
-			s.other += servers - 1
+			s.Other += servers - 1
 		case sim.Majority:
-			s.other += servers/2 + 1
+			s.Other += servers/2 + 1
 		case sim.Minority, sim.LeaderMinority:
-			s.other += (servers - 1) / 2
+			s.Other += (servers - 1) / 2
 		case sim.AnyOne, sim.Leader, sim.Follower:
-			s.other++
+			s.Other++
 		}
 	}
 	return s
@@ -125,12 +125,12 @@ func fewDown(schedule sim.Schedule, most, servers int) bool {
 	onlyCrashes := true
 	for _, f := range schedule {
 		s := stoppedBy(f, servers)
-		all.named, all.other = append(all.named, s.named...), all.other+s.other
-		onlyCrashes = onlyCrashes && (crashesOnce(f) || isHeal(f))
+		all.Named, all.Other = append(all.Named, s.Named...), all.Other+s.Other
+		onlyCrashes = onlyCrashes && (crashesOnce(f) || IsHeal(f))
 	}
-	slices.SortFunc(all.named, cmp.Compare)
-	all.named = slices.Compact(all.named)
-	if all.count() <= most {
+	slices.SortFunc(all.Named, cmp.Compare)
+	all.Named = slices.Compact(all.Named)
+	if all.Count() <= most {
 		return true
 	}
 	return onlyCrashes && !slices.ContainsFunc(schedule, func(f sim.Fault) bool {
@@ -139,7 +139,7 @@ func fewDown(schedule sim.Schedule, most, servers int) bool {
 		for _, other := range schedule {
 			start, end := other.Window()
 			if start <= at && (end == 0 || at < end+recoveryTime) {
-				down += stoppedBy(other, servers).count()
+				down += stoppedBy(other, servers).Count()
 			}
 		}
 		return down > most
@@ -150,14 +150,14 @@ func fewDown(schedule sim.Schedule, most, servers int) bool {
 // others that the schedule names, then any.
 func chooseStoppable(schedule sim.Schedule, most, servers int, r *rand.Rand) (stoppable []node.ID) {
 	var order []node.ID
-	lost := lostMachines(schedule)
-	for _, id := range identifiers(servers) {
+	lost := LostMachines(schedule)
+	for _, id := range Servers(servers) {
 		if _, gone := lost[id]; gone {
 			order = append(order, id)
 		}
 	}
 	for _, f := range schedule {
-		order = append(order, stoppedBy(f, servers).named...)
+		order = append(order, stoppedBy(f, servers).Named...)
 	}
 	for _, i := range r.Perm(servers) {
 		order = append(order, node.ID(i+1))
@@ -170,20 +170,20 @@ func chooseStoppable(schedule sim.Schedule, most, servers int, r *rand.Rand) (st
 	return stoppable
 }
 
-// healAll returns a schedule that heals every machine that is not lost: a server that recovers
+// HealAll returns a schedule that heals every machine that is not lost: a server that recovers
 // may need any of the others.
-func healAll(schedule sim.Schedule, machines int) sim.Schedule {
+func HealAll(schedule sim.Schedule, machines int) sim.Schedule {
 	schedule = slices.Clone(schedule)
 	target := sim.All
-	if lost := lostMachines(schedule); len(lost) > 0 {
-		target = sim.Machines(slices.DeleteFunc(identifiers(machines), func(id node.ID) bool {
+	if lost := LostMachines(schedule); len(lost) > 0 {
+		target = sim.Machines(slices.DeleteFunc(Servers(machines), func(id node.ID) bool {
 			_, gone := lost[id]
 			return gone
 		})...)
 	}
 	for i, f := range schedule {
-		if isHeal(f) {
-			schedule[i] = withField(f, "Target", target+"+"+sim.Clients)
+		if IsHeal(f) {
+			schedule[i] = WithField(f, "Target", target+"+"+sim.Clients)
 		}
 	}
 	return schedule
@@ -192,7 +192,7 @@ func healAll(schedule sim.Schedule, machines int) sim.Schedule {
 // firstEndlessCut returns when a schedule that heals nothing first cuts a server off for good, if it
 // does. From then on, that server is one of those that are down.
 func firstEndlessCut(schedule sim.Schedule) (from time.Duration, cut bool) {
-	if _, heals := healedTarget(schedule); heals {
+	if _, heals := HealedTarget(schedule); heals {
 		return 0, false
 	}
 	for _, f := range schedule {
@@ -206,8 +206,8 @@ func firstEndlessCut(schedule sim.Schedule) (from time.Duration, cut bool) {
 // cutsForever reports whether a fault cuts servers off until after the run.
 func cutsForever(f sim.Fault) bool {
 	start, end := f.Window()
-	return sim.TraitsOf(f).Cuts != "" && (end == 0 || end-start >= forever)
+	return sim.TraitsOf(f).Cuts != "" && (end == 0 || end-start >= Forever)
 }
 
-// isDiskFault reports whether a fault concerns only servers that use their disk.
-func isDiskFault(f sim.Fault) bool { return sim.TraitsOf(f).Affects == sim.PartDisk }
+// IsDiskFault reports whether a fault concerns only servers that use their disk.
+func IsDiskFault(f sim.Fault) bool { return sim.TraitsOf(f).Affects == sim.PartDisk }

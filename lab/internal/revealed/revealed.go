@@ -1,4 +1,5 @@
-package lab
+// Package revealed checks any protocol by what its servers show of themselves.
+package revealed
 
 import (
 	"cmp"
@@ -10,32 +11,30 @@ import (
 	"quorumlab/sim"
 )
 
-// Invariants that are checked for any protocol.
+// The names of the invariants. Package lab explains them.
 const (
-	// ReplicasAgree: after the same writes, replicas apply the same next write and give the same
-	// answer. Reads don't count, because a leader may answer them alone. Protocols without a
-	// leader are not checked: their servers may apply independent commands in different orders.
-	ReplicasAgree = "Replicas Agree"
-	// OneLeaderPerTerm: a term has at most one leader, see node.Status.
+	ReplicasAgree    = "Replicas Agree"
 	OneLeaderPerTerm = "One Leader per Term"
-	// DamageHasACause: a server finds damage only on a disk that a fault has damaged.
-	DamageHasACause = "Damage Has a Cause"
-	// NoPanic: the program of a server never panics. Without other invariants, the server then
-	// restarts and the run goes on.
-	NoPanic = "No Panic"
+	DamageHasACause  = "Damage Has a Cause"
 )
 
-// revealed checks any protocol by what its servers show of themselves. It doesn't end the run,
+// Checker checks any protocol by what its servers show of themselves. It doesn't end the run,
 // because a wrong answer to a client would be better evidence.
-type revealed struct {
-	world   faulty
-	reads   map[string]bool   // commands that change nothing
-	next    map[uint64]step   // by the history of commands before it
-	saved   map[uint64]uint64 // the history of commands in a snapshot, by its content
-	leaders map[uint64]node.ID
-	newest  Leadership // seen last
-	broken  *node.Violation
-	at      time.Duration // when it broke
+type Checker struct {
+	world     faulty
+	mayForget bool              // losing data needs no cause
+	reads     map[string]bool   // commands that change nothing
+	next      map[uint64]step   // by the history of commands before it
+	saved     map[uint64]uint64 // the history of commands in a snapshot, by its content
+	leaders   map[uint64]node.ID
+	Newest    leadership // seen last
+	Broken    *node.Violation
+	At        time.Duration // when it broke
+}
+
+type leadership struct {
+	Leader node.ID
+	Term   uint64
 }
 
 // step is a command that a replica has applied. The history is a hash of it, its answer and
@@ -45,46 +44,47 @@ type step struct {
 	command string // for the message
 }
 
-// faulty is what revealed asks a world.
+// faulty is what a Checker asks a world.
 type faulty interface {
 	Now() time.Duration
 	DiskDamaged(id node.ID) bool
 }
 
-func newRevealed(w faulty, reads map[string]bool) *revealed {
-	return &revealed{
-		world: w, reads: reads,
+// New returns a checker. The reads are the commands that change nothing.
+func New(w faulty, reads map[string]bool, mayForget bool) *Checker {
+	return &Checker{
+		world: w, reads: reads, mayForget: mayForget,
 		next: make(map[uint64]step), saved: make(map[uint64]uint64), leaders: make(map[uint64]node.ID),
 	}
 }
 
-func (r *revealed) violate(invariant, format string, details ...any) {
-	if r.broken != nil {
+func (r *Checker) violate(invariant, format string, details ...any) {
+	if r.Broken != nil {
 		return
 	}
 	detail := fmt.Sprintf(format, details...)
 	if now := r.world.Now(); now > 0 {
 		detail = fmt.Sprintf("%v: %s", now.Round(time.Microsecond), detail)
 	}
-	r.broken, r.at = &node.Violation{Invariant: invariant, Detail: detail}, r.world.Now()
+	r.Broken, r.At = &node.Violation{Invariant: invariant, Detail: detail}, r.world.Now()
 }
 
-// afterCall checks a server whose handler has just been called.
-func (r *revealed) afterCall(id node.ID, h node.Handler) {
+// AfterCall checks a server whose handler has just been called.
+func (r *Checker) AfterCall(id node.ID, h node.Handler) {
 	if l, ok := h.(node.Leader); ok {
-		if term, leads := l.Leads(); leads && (r.newest.Term != term || r.newest.Leader != id) {
-			r.newest = Leadership{Leader: id, Term: term}
+		if term, leads := l.Leads(); leads && (r.Newest.Term != term || r.Newest.Leader != id) {
+			r.Newest = leadership{Leader: id, Term: term}
 			r.lookAtTerm(id, h)
 		}
 	}
-	if d, ok := h.(node.DamageReporter); ok && d.Damaged() && !r.world.DiskDamaged(id) {
+	if d, ok := h.(node.DamageReporter); ok && !r.mayForget && d.Damaged() && !r.world.DiskDamaged(id) {
 		r.violate(DamageHasACause, "%s has lost what its disk held, and no fault has damaged that disk", sim.Name(id))
 	}
 }
 
 // lookAtTerm checks that a leader is the only one in its term. Leads may return a round that
 // several servers share; the Term of node.Status may not.
-func (r *revealed) lookAtTerm(id node.ID, h node.Handler) {
+func (r *Checker) lookAtTerm(id node.ID, h node.Handler) {
 	s, reports := h.(node.StatusReporter)
 	if !reports {
 		return
@@ -99,8 +99,8 @@ func (r *revealed) lookAtTerm(id node.ID, h node.Handler) {
 	r.leaders[term] = id
 }
 
-// follow returns the state machine of a replica with a check of every command.
-func (r *revealed) follow(inner rsm.StateMachine) rsm.StateMachine {
+// Follow returns the state machine of a replica with a check of every command.
+func (r *Checker) Follow(inner rsm.StateMachine) rsm.StateMachine {
 	if inner == nil {
 		return nil
 	}
@@ -127,7 +127,7 @@ func (r *revealed) follow(inner rsm.StateMachine) rsm.StateMachine {
 // followed is a state machine whose commands are checked.
 type followed struct {
 	rsm.StateMachine
-	judge   *revealed
+	judge   *Checker
 	history uint64 // all commands and answers so far, hashed
 }
 

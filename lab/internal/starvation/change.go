@@ -1,9 +1,10 @@
-package lab
+package starvation
 
 import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -26,11 +27,11 @@ type changeAttempt struct {
 }
 
 // changeAsked is called before the leader handles a request.
-func (s *starvation) changeAsked(m rsm.ChangeMembership) {
+func (s *Checker) changeAsked(m rsm.ChangeMembership) {
 	leader := s.status(s.leader)
 	before := leader.Members
 	unknown := func(id node.ID) bool { return !s.isServer(id) }
-	if s.change != nil || len(before) == 0 || differences(before, m.Servers) == 0 || slices.ContainsFunc(m.Servers, unknown) {
+	if s.change != nil || len(before) == 0 || schedules.Differences(before, m.Servers) == 0 || slices.ContainsFunc(m.Servers, unknown) {
 		return
 	}
 	rounds := s.world.Rounds(slices.Concat(before, m.Servers, []node.ID{s.leader})...)
@@ -41,9 +42,9 @@ func (s *starvation) changeAsked(m rsm.ChangeMembership) {
 }
 
 // lookAtChange requires that a change completes once the servers keep up with the leader.
-func (s *starvation) lookAtChange(now time.Duration, leader node.Status) {
+func (s *Checker) lookAtChange(now time.Duration, leader node.Status) {
 	c := s.change
-	if len(leader.Members) > 0 && differences(leader.Members, c.before) > 0 && differences(leader.Members, c.request.Servers) > 0 {
+	if len(leader.Members) > 0 && schedules.Differences(leader.Members, c.before) > 0 && schedules.Differences(leader.Members, c.request.Servers) > 0 {
 		s.change = nil // another change was made
 		return
 	}
@@ -73,7 +74,7 @@ func (c *changeAttempt) waitsForBacklog(leader node.Status) bool {
 
 // changeWaitsForFollowers reports whether a new member is still catching up, or so many old members
 // that the others are no majority.
-func (s *starvation) changeWaitsForFollowers(leader node.Status) bool {
+func (s *Checker) changeWaitsForFollowers(leader node.Status) bool {
 	c := s.change
 	behind := func(id node.ID) bool { return s.status(id).Applied < c.committed }
 	for _, id := range c.request.Servers {
@@ -83,4 +84,12 @@ func (s *starvation) changeWaitsForFollowers(leader node.Status) bool {
 	}
 	keepUp := slices.DeleteFunc(slices.Clone(c.before), behind)
 	return len(keepUp) <= len(c.before)/2
+}
+
+// Change returns the change that the checker waits for, or nil.
+func (s *Checker) Change() *rsm.ChangeMembership {
+	if s.change == nil {
+		return nil
+	}
+	return &s.change.request
 }

@@ -1,0 +1,239 @@
+package lab_test
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/study"
+	"quorumlab/internal/tools/lookup"
+	"quorumlab/lab"
+	"quorumlab/linearizability"
+	"quorumlab/mq"
+	"quorumlab/play"
+	"quorumlab/sim"
+)
+
+// meaning is what must not depend on how a scenario is written: its events, and its checks.
+type meaning struct {
+	Fingerprint uint64
+	Duration    time.Duration
+	Verdict     linearizability.Verdict
+	Failure     lab.Class
+	TooSlow     bool
+	Resumed     int
+	Invariants  int
+	Err         string
+}
+
+func meaningOf(r *lab.Result) meaning {
+	if r.Err != nil {
+		return meaning{Err: r.Err.Error()}
+	}
+	e := r.Evidence()
+	return meaning{r.Fingerprint, r.Scenario.Duration, r.Verdict, r.Failure, r.TooSlow != "", e.Resumed, len(e.Invariants), ""}
+}
+
+// runOf runs Paxos, which has all options.
+func runOf(s lab.Scenario) meaning {
+	return meaningOf(lab.Run(s.WithChecker(linearizability.CheckerFast), lab.Paxos, 1))
+}
+
+func TestRenamingChangesNothing(t *testing.T) {
+	forBases(t, func(t *testing.T, s lab.Scenario) {
+		edits := append(sampled(settingEdits(s)), settingEdit("loss=0"))
+		forEdits(t, s, edits, func(t *testing.T, e edit, edited lab.Scenario) {
+			renamed := s
+			renamed.Name = []string{"mine", "duels", "leader-crash"}[len(e.name)%3]
+			renamed, err := e.apply(renamed)
+			require.NoError(t, err)
+			assert.Equal(t, runOf(edited), runOf(renamed))
+		})
+	})
+}
+
+func TestRestatingChangesNothing(t *testing.T) {
+	common := "servers=3 duration=2s latency=lognormal(1ms,0.3) sync=lognormal(1ms,0.5) cpu=0s loss=0 regions=none leader=any " +
+		"election-timeout=150ms heartbeat=50ms reads=log write-quorum=majority batching=on pipelining=on pre-vote=on check-quorum=on " +
+		"backoff=on reorder-buffer=on early-requests=off additions=on terms=equal faults=" + sim.FaultText(shortCrash)
+	own := map[string]string{
+		"key-value": "clients=2 think=40ms client-backoff=0s",
+		"queue":     "publish-rate=15 consumers=1 work-time=10ms work-distribution=exponential prefetch=1 lease=800ms push=on burst=0",
+	}
+	// These have no value that a scenario has without them.
+	without := []string{"rate", "read-share", "client-timeout", "retries", "queue-limit", "overflow"}
+	for name, settings := range own {
+		s := bases(t)[name]
+		var edits []edit
+		for setting := range strings.FieldsSeq(common + " " + settings) {
+			edits = append(edits, settingEdit(setting))
+		}
+		for _, setting := range s.Settable() {
+			isRestated := slices.ContainsFunc(edits, func(e edit) bool { return e.things[0] == setting.Name })
+			assert.True(t, isRestated || slices.Contains(without, setting.Name), "restate %s", setting.Name)
+		}
+		want := runOf(s)
+		forEdits(t, s, append(edits, restatedFields(s)...), func(t *testing.T, _ edit, edited lab.Scenario) {
+			assert.Equal(t, want, runOf(edited), name)
+		})
+	}
+}
+
+// restatedFields returns assignments of the values that the fields have in a run.
+func restatedFields(s lab.Scenario) (all []edit) {
+	for field, value := range reflect.ValueOf(lab.Run(s, lab.Paxos, 1).Scenario).Fields() {
+		if field.IsExported() && !value.IsZero() {
+			all = append(all, edit{name: field.Name, apply: func(s lab.Scenario) (lab.Scenario, error) {
+				reflect.ValueOf(&s).Elem().FieldByIndex(field.Index).Set(value)
+				return s, nil
+			}})
+		}
+	}
+	return all
+}
+
+func TestSpellingsAgree(t *testing.T) {
+	for _, setting := range lab.AllSettings() {
+		assert.Contains(t, fieldOf, setting.Name)
+	}
+	forBases(t, func(t *testing.T, s lab.Scenario) {
+		forEdits(t, s, sampled(settingEdits(s)), func(t *testing.T, e edit, with lab.Scenario) {
+			want := runOf(with)
+			name, value, _ := strings.Cut(e.name, "=")
+
+			set := s
+			set.Set = map[string]string{name: value}
+			assert.Equal(t, want, runOf(set), "Set")
+
+			// A field can't tell a loss of zero from none, and only the first replaces that of lossy.
+			if path := fieldOf[name]; path != "" && !(s.Name == "lossy" && e.name == "loss=0") {
+				field := s
+				reflect.ValueOf(&field).Elem().FieldByName(path).Set(reflect.ValueOf(with).FieldByName(path))
+				assert.Equal(t, want, runOf(field), "the field")
+			}
+			if s.Name != "" {
+				command, err := lookup.Scenario(s.Name, append(slices.Clip(lighter[s.Name]), e.name))
+				require.NoError(t, err)
+				r := lab.Run(command, lab.Paxos, 1)
+				assert.Equal(t, want, meaningOf(r), "--set")
+				link, err := play.ParseLink(r.Link())
+				require.NoError(t, err)
+				linked, _, err := link.Setting()
+				require.NoError(t, err)
+				assert.Equal(t, want, runOf(linked), "the link")
+			}
+		})
+	})
+}
+
+// The settings of a queue mean the same as the arguments of Queues.Scenario.
+func TestQueueSpellingsAgree(t *testing.T) {
+	type parts struct {
+		mq.QueueOptions
+		lab.Producer
+		consumers []lab.Consumer
+	}
+	scenario := func(change func(*parts)) lab.Scenario {
+		p := parts{Producer: lab.Producer{Queue: "jobs", Rate: 30}, consumers: []lab.Consumer{{Queue: "jobs", Work: 20 * milli}}}
+		change(&p)
+		clients := []lab.QueueClient{p.Producer}
+		for _, c := range p.consumers {
+			clients = append(clients, c)
+		}
+		return lab.Queues{"jobs": p.QueueOptions}.Scenario(clients...).WithFaults(sim.Schedule{shortCrash})
+	}
+	for settings, change := range map[string]func(*parts){
+		"publish-rate=8":               func(p *parts) { p.Rate = 8 },
+		"consumers=2":                  func(p *parts) { p.consumers = slices.Repeat(p.consumers, 2) },
+		"work-time=5ms":                func(p *parts) { p.consumers[0].Work = 5 * milli },
+		"work-distribution=constant":   func(p *parts) { p.consumers[0].ConstantWork = true },
+		"prefetch=4":                   func(p *parts) { p.consumers[0].Prefetch = 4 },
+		"lease=100ms":                  func(p *parts) { p.Lease = 100 * milli },
+		"queue-limit=2":                func(p *parts) { p.MaxLength = 2 },
+		"queue-limit=2 overflow=drop":  func(p *parts) { p.MaxLength, p.Overflow = 2, mq.DropHead },
+		"queue-limit=2 overflow=block": func(p *parts) { p.MaxLength, p.Overflow = 2, mq.RejectPublish },
+	} {
+		with, err := scenario(func(*parts) {}).With(strings.Fields(settings)...)
+		require.NoError(t, err)
+		assert.Equal(t, runOf(scenario(change)), runOf(with), settings)
+	}
+}
+
+func TestEditsCommute(t *testing.T) {
+	forBases(t, func(t *testing.T, s lab.Scenario) {
+		for _, pair := range sampled(pairsOf(t, s, 200)) {
+			forEdits(t, s, []edit{both(pair[0], pair[1])}, func(t *testing.T, _ edit, edited lab.Scenario) {
+				reversed, err := both(pair[1], pair[0]).apply(s)
+				if err != nil {
+					t.Skip(err) // the second value is valid only after the first
+				}
+				assert.Equal(t, runOf(edited), runOf(reversed))
+			})
+		}
+	})
+}
+
+// seenBy returns the run of seed 1 that an entry point gives to Bites.
+func seenBy(t *testing.T, s lab.Scenario, enter func(lab.Scenario)) *lab.Result {
+	var seen atomic.Pointer[lab.Result]
+	s.Protocols = []lab.Protocol{lab.Paxos}
+	s.Seeds = 1
+	s.AllowNoEvidence = true
+	s.Promises = nil
+	s.Bites = func(r *lab.Result) error {
+		if r.Seed == 1 {
+			seen.Store(r)
+		}
+		return nil
+	}
+	enter(s)
+	require.NotNil(t, seen.Load())
+	return seen.Load()
+}
+
+func TestEntryPointsAgree(t *testing.T) {
+	forBases(t, func(t *testing.T, s lab.Scenario) {
+		s.Transfers = time.Hour // for TransfersUntil
+		forEdits(t, s, sampled(allEdits(t, s)), func(t *testing.T, _ edit, s lab.Scenario) {
+			s = s.WithChecker(linearizability.CheckerFast)
+			r := lab.Run(s, lab.Paxos, 1)
+			if r.Verdict != linearizability.VerdictOK {
+				require.NotEmpty(t, r.TooSlow, "%v %v", r.Violation, r.Err)
+				t.Skip("a test would have no verdict")
+			}
+			want := meaningOf(r)
+			assert.Equal(t, want, meaningOf(seenBy(t, s, func(s lab.Scenario) { lab.Test(t, s) })), "Test")
+			assert.Equal(t, want, meaningOf(lab.Run(r.Scenario, r.Protocol, 1)), "the result's scenario")
+			recorded, _ := lab.Record(s, lab.Paxos, 1)
+			assert.Equal(t, want, meaningOf(recorded), "the player")
+
+			// These two add no time for recovery.
+			studied := seenBy(t, s, func(s lab.Scenario) {
+				_, err := study.Run(t.Context(), study.Study{Scenario: s, Seeds: study.FewestSeeds}, 1, nil)
+				require.NoError(t, err)
+			})
+			assert.Equal(t, r.Fingerprint, studied.Fingerprint, "a study")
+			assert.Len(t, studied.Operations, len(r.Operations), "a study")
+			assert.Equal(t, r.Fingerprint, r.Freeze().Run(s, lab.Paxos).Fingerprint, "a replay")
+		})
+	})
+}
+
+// A test without Faults draws the same swarm for With as for Set.
+func TestSettingsKeepTheSwarm(t *testing.T) {
+	edits := append(sampled(settingEdits(lab.Scenario{})), settingEdit("servers=3"), settingEdit("crash=off"))
+	edits = slices.DeleteFunc(edits, func(e edit) bool { return e.changes("faults", "leader", "write-quorum") })
+	forEdits(t, lab.Scenario{}, edits, func(t *testing.T, e edit, with lab.Scenario) {
+		name, value, _ := strings.Cut(e.name, "=")
+		test := func(s lab.Scenario) { lab.Test(t, s.WithChecker(linearizability.CheckerFast)) }
+		got := seenBy(t, with, test)
+		assert.NotEmpty(t, got.Faults)
+		assert.Equal(t, meaningOf(seenBy(t, lab.Scenario{Set: map[string]string{name: value}}, test)), meaningOf(got))
+	})
+}

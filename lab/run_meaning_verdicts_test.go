@@ -1,0 +1,163 @@
+package lab_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/history/evidence"
+	"quorumlab/lab"
+	"quorumlab/linearizability"
+	"quorumlab/node"
+	"quorumlab/raft"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// flawed is a server of Raft with one of several flaws, which begin at flawsBegin.
+type flawed struct {
+	*raft.Server
+	env  node.Env
+	flaw string
+}
+
+const flawsBegin = 1700 * milli
+
+func (s *flawed) has(flaw string) bool { return s.flaw == flaw && s.env.Now() > flawsBegin }
+
+func (s *flawed) Receive(from node.ID, m node.Message) {
+	if !s.has("hangs") {
+		s.Server.Receive(from, m)
+	}
+}
+
+func (s *flawed) Leads() (uint64, bool) {
+	term, leads := s.Server.Leads()
+	return term, leads || s.has("two leaders")
+}
+
+// flawedMachine leaves out every third command on some servers.
+type flawedMachine struct {
+	rsm.StateMachine
+	fresh   func() rsm.StateMachine
+	skips   func() bool
+	applied int
+}
+
+func (m *flawedMachine) Apply(command []byte) []byte {
+	m.applied++
+	if m.applied%3 == 0 && m.skips() {
+		return m.fresh().Apply(command)
+	}
+	return m.StateMachine.Apply(command)
+}
+
+// withFlaw returns a protocol without invariants of its own, so only the lab's checks can notice the flaw.
+func withFlaw(flaw string) lab.Protocol {
+	server := func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory {
+		return func(env node.Env) node.Handler {
+			s := &flawed{env: env, flaw: flaw}
+			own := machine
+			if flaw == "diverges" || flaw == "loses writes" {
+				skips := func() bool { return flaw == "loses writes" || env.ID() == 3 }
+				own = func() rsm.StateMachine { return &flawedMachine{StateMachine: machine(), fresh: machine, skips: skips} }
+			}
+			s.Server = lab.Raft.Server(servers, own, settings)(env).(*raft.Server)
+			return s
+		}
+	}
+	return lab.Protocol{Name: "flawed", Server: server}
+}
+
+// hides reports whether an edit names the check that finds a flaw, or takes away what the flaw needs.
+func hides(e edit, flaw string) bool {
+	switch flaw {
+	case "hangs":
+		return e.changes("SafetyOnly")
+	case "diverges", "loses writes":
+		return strings.Contains(e.name, "read-share=1")
+	}
+	return false
+}
+
+var mildFaults = []string{
+	"disturbance,start=0s,loss=0.01", "disturbance,start=1s,loss=0.3,duplication=0.3", "slow-network,start=1s,target=S1,latency=50ms",
+	"slow-disk,start=1s,target=all,perSync=30ms", "slow-cpu,start=1s,target=S2,perMessage=1ms", "clock-drift,start=0s,target=S1,rate=0.1",
+	"crash,start=1s,target=S2;disturbance,start=1s,loss=0.1",
+}
+
+// hardEdits make a correct cluster slow, or make it hard to see that it works.
+func hardEdits() (all []edit) {
+	for setting := range strings.FieldsSeq("latency=200ms loss=0.3 cpu=3ms sync=200ms election-timeout=5s heartbeat=140ms " +
+		"rate=0.5 think=5s client-timeout=3ms duration=100ms work-time=300ms") {
+		all = append(all, settingEdit(setting))
+	}
+	for _, faults := range mildFaults {
+		all = append(all, settingEdit("faults="+faults))
+	}
+	return all
+}
+
+func TestNoEditHidesAFlaw(t *testing.T) {
+	for _, name := range []string{"key-value", "queue"} {
+		for _, flaw := range []string{"hangs", "diverges", "loses writes", "two leaders"} {
+			t.Run(name+"/"+flaw, func(t *testing.T) {
+				s := bases(t)[name]
+				edits := append(singlesAndPairs(t, s), sampled(hardEdits())...)
+				edits = slices.DeleteFunc(edits, func(e edit) bool { return hides(e, flaw) || e.changes("write-quorum") })
+				forEdits(t, s, edits, func(t *testing.T, _ edit, s lab.Scenario) {
+					r := lab.Run(s, withFlaw(flaw), 1)
+					require.Equal(t, linearizability.VerdictViolation, r.Verdict, "%v %v %v", r.TooSlow, r.Err, r.Evidence().Notes)
+					assert.Equal(t, r.Failure, r.Freeze().Run(s, withFlaw(flaw)).Failure, "its replay")
+					recorded, _ := lab.Record(s, withFlaw(flaw), 1)
+					assert.Equal(t, r.Violation, recorded.Violation, "the player")
+				})
+			})
+		}
+	}
+}
+
+func TestNoEditAccusesRaftOrPaxos(t *testing.T) {
+	hard := hardEdits()
+	for setting := range strings.FieldsSeq("faults=crash,start=20s,target=leader faults=crash,start=1s,end=40s,target=all " +
+		"loss=0.7 latency=2s election-timeout=3ms servers=1 servers=2") {
+		hard = append(hard, settingEdit(setting))
+	}
+	forBases(t, func(t *testing.T, s lab.Scenario) {
+		extreme := slices.Clone(hard)
+		for i, pair := range pairsOf(t, s, 3*len(hard)) {
+			if !pair[0].changes("Due") { // the user's own limit is never excused
+				extreme = append(extreme, both(pair[0], hard[i%len(hard)]))
+			}
+		}
+		forEdits(t, s, append(singlesAndPairs(t, s), sampled(extreme)...), func(t *testing.T, e edit, s lab.Scenario) {
+			for _, p := range lab.Protocols() {
+				r := lab.Run(s.WithChecker(linearizability.CheckerFast), p, uint64(len(e.name)))
+				assert.Empty(t, r.Violation, p.Name)
+			}
+		})
+	})
+}
+
+// Where no protocol can work, a run can't tell whether this one could.
+func TestHopelessRunSaysSo(t *testing.T) {
+	s, err := bases(t)["key-value"].With("loss=0.99")
+	require.NoError(t, err)
+	r := lab.Run(s, lab.Raft, 1)
+	assert.Empty(t, r.Violation)
+	assert.Contains(t, r.TooSlow, "perhaps no protocol could")
+	assert.Zero(t, r.Evidence().Resumed)
+}
+
+func TestChangeThatNeverHappensIsReported(t *testing.T) {
+	change := sim.Membership{Instant: sim.At(second), Members: "S1+S4+S5"}
+	for _, oneByOne := range []bool{false, true} {
+		s := bases(t)["key-value"].WithFaults(sim.Schedule{change})
+		s.Settings.OneByOne = oneByOne // Raft then refuses it
+		judged := evidence.Judge(lab.Run(s, lab.Raft, 1).Evidence(), evidence.Options{}).String()
+		assert.Equal(t, oneByOne, strings.Contains(judged, "had no effect"), judged)
+	}
+}
