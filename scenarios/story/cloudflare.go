@@ -23,13 +23,13 @@ This story cuts one link in the same way, between the leader and one other serve
 		"quorumlab experiment partial-connectivity: chained, which settles, chained-idle, which doesn't, and five other shapes",
 	},
 	Question: `The report calls the failure Byzantine. Did any server lie?`,
-	Runs:     []string{"cloudflare-2020/raft/1?at=fault", "cloudflare-2020-fixed/raft/1?at=fault"},
+	Runs:     []string{"cloudflare-2020/raft/11?v=2&at=fault", "cloudflare-2020-fixed/raft/11?v=2&at=fault"},
 	Acts: []Act{
 		{Name: "plain Raft", Wrong: true, Promise: "the working leader is deposed, and clients wait, until the middle server leads", play: playChain(lab.Raft, plain, untilTheMiddleLeads)},
 		{Name: "Raft with PreVote and CheckQuorum", Promise: stays, play: playChain(lab.Raft, lab.Settings{}, nil)},
 		{Name: "Raft with PreVote alone", Promise: stays, play: playChain(lab.Raft, lab.Settings{NoCheckQuorum: true}, nil)},
 		{Name: "Paxos without KeepLeader", Wrong: true, Promise: "leaders change as long as the link is broken", play: playChain(lab.Paxos, plain, untilTheEnd)},
-		{Name: "Paxos with KeepLeader and CheckQuorum", Promise: stays, play: playChain(lab.Paxos, lab.Settings{}, nil)},
+		{Name: "Paxos with PreVote, KeepLeader and CheckQuorum", Promise: stays, play: playChain(lab.Paxos, lab.Settings{}, nil)},
 	},
 }
 
@@ -38,7 +38,7 @@ const (
 	chainFrom, chainUntil = time.Second, 5 * time.Second
 )
 
-var plain = lab.Settings{NoPreVote: true, NoCheckQuorum: true}
+var plain = lab.Settings{NoPreVote: true, NoCheckQuorum: true, NoBackoff: true}
 
 // untilTheMiddleLeads reports whether clients waited, and elections went on until the middle server won one.
 func untilTheMiddleLeads(e elections, middle node.ID) bool {

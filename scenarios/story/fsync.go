@@ -11,7 +11,7 @@ var fsyncFailure = Story{
 		"sim/failedsync.go: the fault; raft/journal.go and paxos/storage.go: what the servers do",
 	},
 	Question: `The server exits and reads its files again when it restarts. What if the pages are still in the cache of the operating system, which has not crashed?`,
-	Runs:     []string{"fsync-failure-fixed/raft/1?at=fault"},
+	Runs:     []string{"fsync-failure-fixed/raft/1?v=2&at=fault"},
 	Acts: []Act{
 		{Name: "Raft: a server exits after a failed sync", Promise: "syncs fail, and nothing is lost", play: measured("storage-faults", 4, "raft/failed-sync")},
 		{Name: "Paxos: the same", Promise: "syncs fail, and nothing is lost", play: measured("storage-faults", 4, "paxos/failed-sync")},

@@ -27,7 +27,7 @@ Jepsen reported this in November 2024, and had reproduced it in Bufstream and in
 		"internal/queue/topics/transaction.go: both protocols; examples/pipeline: transactions with franz-go",
 	},
 	Question: `Your client library only knows the old protocol. What could it do after a commit has timed out, so that a late copy does no harm?`,
-	Runs:     []string{"late-commit/raft/1?at=fault", "late-commit-fixed/raft/1?at=fault"},
+	Runs:     []string{"late-commit/raft/1?v=2&at=fault", "late-commit-fixed/raft/1?v=2&at=fault"},
 	Acts: []Act{
 		{Name: "all transactions of a producer have one epoch", Wrong: true, Promise: "a consumer gets a record that its producer never committed", play: playLateCommit("late-commit", "aborted-read")},
 		{Name: "each transaction has its own epoch (KIP-890)", Promise: "the late commit is refused, and consumers get only the first record", play: playLateCommit("late-commit-fixed", "")},

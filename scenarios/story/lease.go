@@ -23,7 +23,7 @@ var staleLease = Story{
 		"raft/reads.go and paxos/reads.go; quorumlab experiment read-safety: how often it happens",
 	},
 	Question: `A leader could give up its lease when it notices that its clock is wrong. How could it notice?`,
-	Runs:     []string{"stale-lease/raft/1?at=violation", "stale-lease-fixed/raft/1?at=end"},
+	Runs:     []string{"stale-lease/raft/1?v=2&at=violation", "stale-lease-fixed/raft/1?v=2&at=end"},
 	Acts: []Act{
 		{Name: "Raft, lease, clock within the bound", Promise: "no stale read", play: playLease(lab.Raft, lab.ReadLease, false, false)},
 		{Name: "Raft, lease, clock beyond the bound", Wrong: true, Promise: "a stale read, which the checker finds", play: playLease(lab.Raft, lab.ReadLease, true, true)},
