@@ -40,7 +40,7 @@ func TestActionsKeepThePastOfEveryRun(t *testing.T) {
 // checkActionsKeepThePast does each action in one of some runs, or in all of them.
 func checkActionsKeepThePast(t *testing.T, inAll bool) {
 	var e Engine
-	links := []string{"steady/raft/7", "swarm/raft/3", "swarm/paxos/4", "queue-steady/raft/1", "duels/synod/2"}
+	links := []string{"steady/raft/7?v=2", "swarm/raft/3?v=2", "swarm/paxos/4?v=2", "queue-steady/raft/1?v=2", "duels/synod/2?v=2"}
 	for number, link := range links {
 		before := call[Recording](t, &e, "run", map[string]string{"link": link})
 		for i, a := range actions {
@@ -76,7 +76,7 @@ func (e *Engine) kept(t *testing.T, link string) *Run {
 func TestSavedRunsAreTheSame(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	for _, link := range []string{"leader-crash/raft/7", "swarm/raft/3", "swarm/paxos/4"} {
+	for _, link := range []string{"leader-crash/raft/7?v=2", "swarm/raft/3?v=2", "swarm/paxos/4?v=2"} {
 		r := call[Recording](t, &e, "act", actArguments{link, time.Second, request{Kind: "crash", Server: 1}})
 		r = call[Recording](t, &e, "act", actArguments{r.Link, 1500 * time.Millisecond, request{Kind: "restart", Server: 1}})
 		s, err := lab.ByName(r.Scenario)
@@ -106,7 +106,7 @@ func TestSavedRunsAreTheSame(t *testing.T) {
 func TestRestartEndsACrash(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	const link = "steady/raft/1"
+	const link = "steady/raft/1?v=2"
 	r := call[Recording](t, &e, "act", actArguments{link, time.Second, request{Kind: "crash", Server: 1}})
 	r = call[Recording](t, &e, "act", actArguments{r.Link, 2 * time.Second, request{Kind: "restart", Server: 1}})
 	up := func(r Recording) (changes []string) {
@@ -123,25 +123,25 @@ func TestRestartEndsACrash(t *testing.T) {
 	r = call[Recording](t, &e, "remove", map[string]any{"link": r.Link, "index": 2})
 	assert.Equal(t, []string{"true", "false"}, up(r))
 	r = call[Recording](t, &e, "remove", map[string]any{"link": r.Link, "index": 1})
-	assert.Equal(t, link, strings.Split(r.Link, "?")[0])
+	assert.Equal(t, link, strings.Split(r.Link, "&")[0])
 	assert.Empty(t, r.Faults)
-	_, err := e.Call("remove", []byte(`{"link":"leader-crash/raft/7","index":1}`))
+	_, err := e.Call("remove", []byte(`{"link":"leader-crash/raft/7?v=2","index":1}`))
 	assert.ErrorContains(t, err, "was not added by you")
 }
 
 func TestFaultsNameTheirLinks(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	r := call[Recording](t, &e, "act", actArguments{"steady/raft/1", time.Second, request{Kind: "cut", Server: 1, Peer: 2, OneWay: true}})
+	r := call[Recording](t, &e, "act", actArguments{"steady/raft/1?v=2", time.Second, request{Kind: "cut", Server: 1, Peer: 2, OneWay: true}})
 	assert.Equal(t, [][2]int{{1, 2}}, r.Faults[0].Links)
-	r = call[Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?faults=partition,start=1s,end=2s,side=S1+S2+S3+S4"})
+	r = call[Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=2&faults=partition,start=1s,end=2s,side=S1+S2+S3+S4"})
 	assert.Equal(t, [][2]int{{0, 4}, {1, 4}, {2, 4}, {3, 4}, {4, 0}, {4, 1}, {4, 2}, {4, 3}}, r.Faults[0].Links)
 }
 
 func TestRecoveriesNameWhatTheyRepair(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	r := call[Recording](t, &e, "act", actArguments{"steady/raft/1", time.Second, request{Kind: "cut", Server: 1, Peer: 2}})
+	r := call[Recording](t, &e, "act", actArguments{"steady/raft/1?v=2", time.Second, request{Kind: "cut", Server: 1, Peer: 2}})
 	r = call[Recording](t, &e, "act", actArguments{r.Link, 2 * time.Second, request{Kind: "heal", Server: 2, Peer: 1, OneWay: true}})
 	assert.Equal(t, sim.PartLinks, r.Faults[1].Repairs)
 	assert.Equal(t, [][2]int{{2, 1}}, r.Faults[1].Links)
@@ -154,7 +154,7 @@ func TestPlayground(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range []string{"raft", "paxos"} {
 		var e Engine
-		r := call[Recording](t, &e, "run", map[string]string{"link": "playground/" + protocol + "/1"})
+		r := call[Recording](t, &e, "run", map[string]string{"link": "playground/" + protocol + "/1?v=2"})
 		require.Equal(t, "ok", r.Verdict, r.Failure)
 		assert.Less(t, r.Events, uint64(10_000))
 		ask := request{Kind: "request", Server: len(r.Servers)}
@@ -188,7 +188,7 @@ func TestPlayground(t *testing.T) {
 func TestLinksOfTheLeader(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	r := call[Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?faults=partition,start=1s,end=2s,side=leader"})
+	r := call[Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=2&faults=partition,start=1s,end=2s,side=leader"})
 	leader := -1
 	for server, turns := range r.Roles {
 		for _, turn := range turns {

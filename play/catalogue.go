@@ -26,7 +26,7 @@ type Scenario struct {
 	Subject string `json:"subject"`
 	// Playground means that nothing happens until the user acts.
 	Playground bool `json:"playground"`
-	// HasTerms means that links can ask for equal terms.
+	// HasTerms means that new runs are on equal terms, unless their link has terms=own.
 	HasTerms bool `json:"hasTerms"`
 }
 

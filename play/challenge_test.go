@@ -21,14 +21,14 @@ type rightAnswer struct {
 }
 
 const (
-	inRaft   = "sandbox/raft/1?at=19s&faults="
-	inPaxos  = "sandbox/paxos/1?at=19s&faults="
-	inBackup = "sandbox-reads/backup/1?at=19s&faults="
-	inReads  = "sandbox-reads/raft/1?at=19s&faults="
-	inQueue  = "queue-sandbox/raft/1?at=50s&faults="
-	inAMQP   = "queue-playground/raft/1?at=50s&faults="
-	inMQTT   = "mqtt-playground/mqtt/1?at=50s&faults="
-	inLog    = "log-playground/insync/1?at=50s&faults="
+	inRaft   = "sandbox/raft/1?v=2&at=19s&faults="
+	inPaxos  = "sandbox/paxos/1?v=2&at=19s&faults="
+	inBackup = "sandbox-reads/backup/1?v=2&at=19s&faults="
+	inReads  = "sandbox-reads/raft/1?v=2&at=19s&faults="
+	inQueue  = "queue-sandbox/raft/1?v=2&at=50s&faults="
+	inAMQP   = "queue-playground/raft/1?v=2&at=50s&faults="
+	inMQTT   = "mqtt-playground/mqtt/1?v=2&at=50s&faults="
+	inLog    = "log-playground/insync/1?v=2&at=50s&faults="
 
 	bothProposers = "step/synod/-1/cluster+n=5+proposers=2;"
 	onlyS3HasA    = "deliver+from=1+to=3;deliver+from=1+to=4;deliver+from=3+to=1;deliver+from=4+to=1;deliver+from=1+to=3;"
@@ -45,7 +45,7 @@ var rightAnswers = []rightAnswer{
 	{"one-message", "the leader is one of the two", inRaft + "crash,start={0},target=S1+S2;request,at={10},from=C1", 400, 460, 20},
 	{"one-message", "a restart before the answer arrives", inRaft + "crash,start=390ms,end={0},target=S4+S5;request,at=400ms,from=C1,to=S1", 443, 449, 3},
 
-	{"a-bad-network", "hint", inRaft + "request,at=400ms,from=C1;drop,at={0},from=S1,to=C1;drop,at={98},from=S1,to=C1", 463, 472, 3},
+	{"a-bad-network", "hint", inRaft + "request,at=400ms,from=C1;drop,at={0},from=S1,to=C1;drop,at={130},from=S1,to=C1", 463, 472, 3},
 
 	{"what-is-correct", "hint", inBackup + "partition,start={0},side=S1;request,at={5},from=C1,to=S1;request,at={150},from=C1,to=S2", 300, 340, 7},
 	{"what-is-correct", "both servers restart", inBackup + "request,at=300ms,from=C1,to=S1;crash,start={0},end={20},target=S1+S2;request,at={600},from=C1", 340, 400, 20},
@@ -68,6 +68,8 @@ var rightAnswers = []rightAnswer{
 		"recovery,at={15},target=S5,of=power;expiry,at={16},target=S5", 445, 900, 35},
 	{"paxos", "hint, without waiting", inPaxos + "crash,start=391ms,target=S5;request,at=392ms,from=C1;crash,start={0},target=S1;" +
 		"recovery,at={1},target=S5,of=power;expiry,at={2},target=S5", 493, 525, 8},
+	{"paxos", "a heartbeat is under way", inPaxos + "crash,start=391ms,end={5},target=S5;request,at=392ms,from=C1;crash,start={0},target=S1;" +
+		"expiry,at={6},target=S5", 460, 520, 5},
 	{"paxos", "a follower was cut off", inPaxos + "partition,start=391ms,side=S5;request,at=392ms,from=C1;crash,start={0},target=S1;" +
 		"recovery,at={15},target=all,of=links;expiry,at={16},target=S5", 480, 880, 100},
 

@@ -209,17 +209,17 @@ var longRuns = []struct {
 	lesson, link string
 	claims       []claim
 }{
-	{"06-raft", "rolling-restart/raft/1", []claim{
+	{"06-raft", "rolling-restart/raft/1?v=2", []claim{
 		says("a follower crashed", "crashed", "started", "crashed"),
 		says("a new leader: the leader crashed", "crashed", "became leader"),
 	}},
-	{"08-cut-off", "minority-partition/raft/1?at=fault", []claim{
+	{"08-cut-off", "minority-partition/raft/1?v=2&at=fault", []claim{
 		says("Here both are followers", "!became leader", "fault ended", "fault began", "became leader", "fault ended"),
 	}},
-	{"08-cut-off", "majority-partition/raft/1?at=fault", []claim{
+	{"08-cut-off", "majority-partition/raft/1?v=2&at=fault", []claim{
 		says("no client gets a reply, and operations end as *unknown*", "fault began", `!: ok .* after \d\d+ms`, ": unknown", "fault ended"),
 	}},
-	{"10-a-replicated-queue", "queue-failover/raft/1", []claim{
+	{"10-a-replicated-queue", "queue-failover/raft/1?v=2", []claim{
 		says("The leader crashes and restarts. Later, the leader is cut off", "crashed", "became leader", "started", "fault began.*cut off", "became leader", "verdict: ok"),
 	}},
 }

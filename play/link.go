@@ -13,10 +13,10 @@ import (
 
 // Link names a run and a position in it. As text it is the part of the page's address after '#':
 //
-//	leader-crash/raft/7
-//	leader-crash/raft/7?at=election&faults=crash,start=3s,target=S1
-//	steady/paxos/1?set=servers=7;latency=5ms
-//	leader-crash/raft/7?path=slowest
+//	leader-crash/raft/7?v=2
+//	leader-crash/raft/7?v=2&at=election&faults=crash,start=3s,target=S1
+//	steady/paxos/1?v=2&set=servers=7;latency=5ms
+//	leader-crash/raft/7?v=2&path=slowest
 type Link struct {
 	Scenario string
 	Protocol string
@@ -33,7 +33,12 @@ type Link struct {
 // linkVersion is the version of new links.
 const linkVersion = 2
 
-const linkExample = "leader-crash/raft/7"
+// NewLink returns the link of the run that [lab.Run] makes of a named scenario.
+func NewLink(scenario, protocol string, seed uint64) Link {
+	return Link{Scenario: scenario, Protocol: protocol, Seed: seed, Version: linkVersion}
+}
+
+const linkExample = "leader-crash/raft/7?v=2"
 
 // maxLink limits the length of a link. Browsers take at least 64,000 characters.
 const maxLink = 32_000

@@ -13,6 +13,7 @@ import (
 func TestLinkReadsWhatItWrites(t *testing.T) {
 	for _, text := range []string{
 		"leader-crash/raft/7",
+		"leader-crash/raft/7?v=2&at=vote&set=servers=3",
 		"swarm/paxos/18446744073709551615?at=fault:2",
 		"leader-crash/raft/7?at=1.25s&faults=crash,start=3s,target=S1;partition,start=2s,end=4s,side=S1+S2,other=clients,direction=outward",
 		"leader-crash/raft/7?faults=slow-disk,start=1s,target=S1,perSync=uniform(1ms,5ms),factor=2",
@@ -38,7 +39,7 @@ func TestLinkReadsCommas(t *testing.T) {
 
 func TestLinkErrorsNameTheField(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                                                     "link: \"\" is not of the form scenario/protocol/seed, such as leader-crash/raft/7",
+		"":                                                     "link: \"\" is not of the form scenario/protocol/seed, such as leader-crash/raft/7?v=2",
 		"leader-crash/raft/x":                                  "seed: \"x\" is not a whole number",
 		"leader/raft/7":                                        "scenario: \"leader\" is unknown",
 		"leader-crash/craft/7":                                 "protocol: \"craft\" is unknown",

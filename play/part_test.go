@@ -20,7 +20,7 @@ func TestPart(t *testing.T) {
 		closeUp := Record(s, p, 7)
 		times := r.Overview().Times
 		require.Len(t, times, int(closeUp.Events))
-		const first, last = 11_500, 13_200
+		const first, last = 11_200, 13_200
 		part := Part(r, times, first, last, times[12_000])
 		details := part.Details()
 		require.Len(t, details, 3, "in chunks")
@@ -43,6 +43,7 @@ func TestPart(t *testing.T) {
 				marks = append(marks, m)
 			}
 		}
+		require.NotEmpty(t, marks, "the part should have an election")
 		assert.Equal(t, marks, part.Marks)
 
 		outside := Part(r, times, uint64(len(times)+1), uint64(len(times)), r.Length)

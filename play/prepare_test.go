@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,15 +28,15 @@ func TestManyContinuedRunsAreTheSame(t *testing.T) {
 
 func compareContinuedRuns(t *testing.T, runs int) {
 	links := []string{
-		"playground/raft/1", "swarm/raft/3", "duels/synod/2", "steady/paxos/2", "queue-steady/raft/1", "swarm/paxos/4",
-		"leader-crash/raft/7", "lossy/paxos/5", "rolling-restart/raft/6", "queue-swarm/paxos/2", "transactions/raft/1", "swarm/raft/62",
+		"playground/raft/1?v=2", "swarm/raft/3?v=2", "duels/synod/2?v=2", "steady/paxos/2?v=2", "queue-steady/raft/1?v=2", "swarm/paxos/4?v=2",
+		"leader-crash/raft/7?v=2", "lossy/paxos/5?v=2", "rolling-restart/raft/6?v=2", "queue-swarm/paxos/2?v=2", "transactions/raft/1?v=2", "swarm/raft/62?v=2",
 	}
 	draw, continued := rand.New(rand.NewPCG(1, 0)), 0
 	for number := range runs {
 		var e Engine
 		link := links[number%len(links)]
 		if number >= len(links) {
-			link = fmt.Sprintf("%s%d", link, number) // another seed
+			link = strings.Replace(link, "?", fmt.Sprintf("%d?", number), 1) // another seed
 		}
 		for range 1 + number%3 {
 			before := call[Recording](t, &e, "run", map[string]any{"link": link, "soon": true})
@@ -96,7 +97,7 @@ func asJSON(t *testing.T, value any) []byte {
 func TestRestOfARun(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	ask := map[string]any{"link": "leader-crash/raft/7?at=election", "soon": true}
+	ask := map[string]any{"link": "leader-crash/raft/7?v=2&at=election", "soon": true}
 	begin := call[Recording](t, &e, "run", ask)
 	assert.Greater(t, begin.Recorded, begin.Position.At)
 	assert.Equal(t, "unknown", begin.Verdict)
@@ -110,7 +111,7 @@ func TestRestOfARun(t *testing.T) {
 	assert.Equal(t, begin.Length, end.Recording.Length)
 
 	// A run from which a fault is removed may not have begun.
-	ask = map[string]any{"link": "leader-crash/raft/7?faults=crash,start=1s,target=S1", "index": 1, "soon": true}
+	ask = map[string]any{"link": "leader-crash/raft/7?v=2&faults=crash,start=1s,target=S1", "index": 1, "soon": true}
 	without := call[Recording](t, new(Engine), "remove", ask)
-	assert.Equal(t, "leader-crash/raft/7", without.Link)
+	assert.Equal(t, "leader-crash/raft/7?v=2", without.Link)
 }

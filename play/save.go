@@ -12,7 +12,7 @@ import (
 type Saved struct {
 	Name string `json:"name"`
 	Text string `json:"text"`
-	// Command runs the file, with the same fingerprint.
+	// Command repeats the run, with the same fingerprint.
 	Command string `json:"command"`
 }
 
@@ -26,7 +26,7 @@ func (k *cachedRun) save(l Link, as string) (Saved, error) {
 		return Saved{Name: "link.txt", Text: l.String(), Command: l.Command()}, nil
 	case "schedule":
 		content = r.result.Faults
-		s.Command = shell.Quorumlab("run", l.Scenario, "--protocol", l.Protocol, "--seed", r.Seed, "--schedule", s.Name)
+		s.Command = scheduleCommand(l, s.Name)
 	case "replay":
 		content = r.result.Freeze()
 		s.Command = shell.Quorumlab("replay", s.Name)
@@ -36,4 +36,13 @@ func (k *cachedRun) save(l Link, as string) (Saved, error) {
 	text, err := json.MarshalIndent(content, "", "  ")
 	s.Text = string(text) + "\n"
 	return s, err
+}
+
+// scheduleCommand returns the command line that repeats a run whose faults are saved in a file. If the scenario
+// and the file don't describe the whole run, the command has the link instead.
+func scheduleCommand(l Link, file string) string {
+	if l.Version < linkVersion || len(l.Set) > 0 {
+		return shell.Quorumlab("run", l.String())
+	}
+	return shell.Quorumlab("run", l.Scenario, "--protocol", l.Protocol, "--seed", fmt.Sprint(l.Seed), "--schedule", file)
 }

@@ -26,20 +26,20 @@ func newPlay() *cobra.Command {
 		Long: `Serve a page on this computer in which you watch a run and change it: crash a
 server, cut a link, and see what happens. Stop it with Ctrl-C.
 
-LINK is the part of the page's address after #, such as leader-crash/raft/7, or
-the whole address. FILE is a replay file or a schedule. The faults of a schedule
-happen in a quiet cluster.
+LINK is the part of the page's address after #, such as leader-crash/raft/7?v=2,
+or the whole address. FILE is a replay file or a schedule. The faults of a
+schedule happen in a quiet cluster.
 
 --out DIR writes the page into a folder instead. It works on any web server, and
 when you open index.html from the folder. --out needs the Go toolchain.`,
 		Example: `  quorumlab play
-  quorumlab play leader-crash/raft/7 --at election
+  quorumlab play 'leader-crash/raft/7?v=2' --at election
   quorumlab play step/figure-8-overwritten
   quorumlab play out/swarm-raft-7-replay.json
   quorumlab play --out site`,
 		Args: func(_ *cobra.Command, arguments []string) error {
 			if len(arguments) > 1 {
-				return fmt.Errorf("play takes one link or file, but got %d; a link looks like leader-crash/raft/7", len(arguments))
+				return fmt.Errorf("play takes one link or file, but got %d; a link looks like leader-crash/raft/7?v=2", len(arguments))
 			}
 			return nil
 		},

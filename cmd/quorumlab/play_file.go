@@ -31,7 +31,9 @@ func isFile(argument string) bool {
 func openFile(c *cobra.Command, path, at, patches string) (link string, recording http.Handler, err error) {
 	if faults, isSchedule, err := scheduleIn(path); isSchedule || err != nil {
 		// A schedule has no scenario. In the quiet cluster, nothing else happens.
-		return play.Link{Scenario: lab.Playground().Name, Protocol: lab.Raft.Name, Seed: 1, Faults: faults}.String(), nil, err
+		quiet := play.NewLink(lab.Playground().Name, lab.Raft.Name, 1)
+		quiet.Faults = faults
+		return quiet.String(), nil, err
 	}
 	replay, s, p, err := readReplay(path)
 	if err != nil {

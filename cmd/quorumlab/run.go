@@ -67,7 +67,7 @@ shows them. The swarms choose a random configuration for each seed. There, --set
 fixes one of its fields, and an unknown name lists all fields.
 
 Instead of a scenario, you can run a link of the player, such as
-leader-crash/raft/7, or the address of its page.
+leader-crash/raft/7?v=2, or the address of its page.
 
 Both Porcupine and a fast checker check that the results are linearizable. In
 swarms, Porcupine checks only every 25th seed. --checker chooses for all runs.
@@ -89,7 +89,7 @@ if one of your faults can't hit anything.
   quorumlab run swarm --protocol raft --for 10m
   quorumlab run leader-crash --protocol raft --seeds 100 --out out
   quorumlab run swarm --protocol raft --seeds 100000 --shard 1/4 --results sweep-1.jsonl
-  quorumlab run 'leader-crash/raft/7?faults=crash,start=1s,target=S1'
+  quorumlab run 'leader-crash/raft/7?v=2&faults=crash,start=1s,target=S1'
   quorumlab run swarm --protocol raft --seed 3 --set servers=5 --set crash=1s/200ms`,
 		Args: func(c *cobra.Command, arguments []string) error {
 			switch {

@@ -176,16 +176,16 @@ func TestSliders(t *testing.T) {
 		t.Helper()
 		do(t, ctx, focus(selector), chromedp.KeyEvent(keys))
 	}
-	until(t, ctx, summary+`.includes("waited 0.14 s")`)
+	until(t, ctx, summary+`.includes("waited 0.11 s")`)
 	before := ask[string](t, ctx, plots)
 	move(`[name=publish-rate]`, strings.Repeat(kb.ArrowRight, 4))
-	until(t, ctx, summary+`.includes("waited 0.99 s") && `+first+`.textContent.includes("Producer: 9 a second")`)
+	until(t, ctx, summary+`.includes("waited 1.11 s") && `+first+`.textContent.includes("Producer: 9 a second")`)
 	if ask[string](t, ctx, plots) == before {
 		t.Error("the plots haven't changed")
 	}
 	move(`[name=publish-rate]`, strings.Repeat(kb.ArrowRight, 6))
 	move(`[name=consumers]`, kb.ArrowRight)
-	until(t, ctx, summary+`.includes("waited 0.15 s") && `+first+`.querySelectorAll(".consumer").length === 2`)
+	until(t, ctx, summary+`.includes("waited 0.09 s") && `+first+`.querySelectorAll(".consumer").length === 2`)
 
 	resize(t, ctx, 390, 844)
 	until(t, ctx, verdict+`.startsWith("Challenge: not solved yet. An order waits")`)

@@ -110,7 +110,7 @@ func setValue(selector, value string) chromedp.Action {
 
 // TestClickSurvivesAChange holds a button down while the leader crashes, which changes the buttons beside it.
 func TestClickSurvivesAChange(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?at=400ms&faults=crash,start=500ms,target=S1")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=2&at=400ms&faults=crash,start=500ms,target=S1")
 	const button = `#actions [data-action="request"]`
 	mouse := func(kind input.MouseType) chromedp.Action {
 		return atMiddleOf(button, func(x, y float64) chromedp.Action {

@@ -63,7 +63,7 @@ func TestFromThePlotToTheMoment(t *testing.T) {
 	await(t, ctx, `!location.hash.includes("path=")`)
 
 	do(t, ctx, setValue("#seed", "9"))
-	await(t, ctx, `location.hash.startsWith("#steady/raft/9?set=servers=3;")`)
+	await(t, ctx, `location.hash.startsWith("#steady/raft/9?v=2&set=servers=3;")`)
 }
 
 // TestExampleOfFaults has values so far apart that curves would get a logarithmic axis.

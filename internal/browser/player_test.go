@@ -102,7 +102,7 @@ func picture(t *testing.T, ctx context.Context, name string) {
 
 // TestPlayerKeys presses keys without clicking anywhere first.
 func TestPlayerKeys(t *testing.T) {
-	ctx := visit(t, player(t)+"/#leader-crash/raft/7?at=event:5000")
+	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=2&at=event:5000")
 	for _, step := range []struct {
 		key, want string
 	}{
@@ -128,7 +128,7 @@ func TestPlayerKeys(t *testing.T) {
 
 // TestPlayerPositions compares where the page opens a link with where the command does.
 func TestPlayerPositions(t *testing.T) {
-	link, err := play.ParseLink("leader-crash/raft/7")
+	link, err := play.ParseLink("leader-crash/raft/7?v=2")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,16 +136,16 @@ func TestPlayerPositions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx := visit(t, player(t)+"/#leader-crash/raft/7")
+	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=2")
 	for _, name := range []string{"election", "election:2", "vote:3", "commit:7", "fault:2", "end:1", "crash", "event:512", "1.25s", "0h0m2s30ms"} {
 		want, err := run.Find(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		do(t, ctx, chromedp.Evaluate(fmt.Sprintf(`location.hash = "leader-crash/raft/7?at=%s"`, name), nil))
+		do(t, ctx, chromedp.Evaluate(fmt.Sprintf(`location.hash = "leader-crash/raft/7?v=2&at=%s"`, name), nil))
 		await(t, ctx, fmt.Sprintf(`play.state.events[0] === %d && play.state.time === %d`, want.Event, want.At))
 	}
-	do(t, ctx, chromedp.Evaluate(`location.hash = "leader-crash/raft/7?at=election:99"`, nil))
+	do(t, ctx, chromedp.Evaluate(`location.hash = "leader-crash/raft/7?v=2&at=election:99"`, nil))
 	await(t, ctx, `document.querySelector("#problem").textContent.includes("election:99")`)
 }
 
@@ -153,7 +153,7 @@ func TestPlayerPositions(t *testing.T) {
 // scrolling sideways, with targets that a finger can hit.
 func TestPlayerFits(t *testing.T) {
 	address := player(t)
-	for _, link := range []string{"sandbox/raft/1?at=commit", "leader-crash/raft/7?at=election:2", "leader-crash/paxos/7?at=crash", "leader-crash/raft/7?at=election:2~vs~leader-crash/paxos/7"} {
+	for _, link := range []string{"sandbox/raft/1?v=2&at=commit", "leader-crash/raft/7?v=2&at=election:2", "leader-crash/paxos/7?v=2&at=crash", "leader-crash/raft/7?v=2&at=election:2~vs~leader-crash/paxos/7?v=2"} {
 		ctx := visit(t, address+"/#"+link)
 		for _, size := range [][2]int64{{1400, 900}, {1280, 720}, {390, 844}} {
 			resize(t, ctx, size[0], size[1])
@@ -179,7 +179,7 @@ func TestPlayerFits(t *testing.T) {
 
 // TestPlayerLabels checks that everything has a name for screen readers.
 func TestPlayerLabels(t *testing.T) {
-	ctx := visit(t, player(t)+"/#steady/raft/1")
+	ctx := visit(t, player(t)+"/#steady/raft/1?v=2")
 	nameless := ask[[]string](t, ctx, `[...document.querySelectorAll("button,input,select,textarea,canvas,summary,[role=group],dialog")].filter(e => !(e.getAttribute("aria-label") || e.ariaLabel || e.getAttribute("aria-labelledby") || e.getAttribute("aria-hidden") || e.textContent.trim() && !e.matches("select") || e.closest("label"))).map(e => e.outerHTML.slice(0, 80))`)
 	if len(nameless) > 0 {
 		t.Errorf("without a name: %q", nameless)
@@ -188,7 +188,7 @@ func TestPlayerLabels(t *testing.T) {
 
 // TestPlayerPair moves two runs with one cursor.
 func TestPlayerPair(t *testing.T) {
-	ctx := visit(t, player(t)+"/#leader-crash/raft/7?at=crash~vs~leader-crash/paxos/7")
+	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=2&at=crash~vs~leader-crash/paxos/7?v=2")
 	press(t, ctx, kb.ArrowRight, kb.ArrowRight, kb.ArrowRight, kb.ArrowLeft)
 	apart := ask[[]float64](t, ctx, `play.state.runs.map((run, i) => run.time(play.state.events[i] + 1) - play.state.time)`)
 	for i, next := range apart {
@@ -204,7 +204,7 @@ func TestPlayerPair(t *testing.T) {
 
 // TestPlayerPairSharesFaults crashes the leader of each run with one click, and removes both crashes with another.
 func TestPlayerPairSharesFaults(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?at=400ms~vs~sandbox/paxos/1")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=2&at=400ms~vs~sandbox/paxos/1?v=2")
 	leaders := ask[string](t, ctx, `play.state.runs.map((run, i) => play.leaders(play.sceneOf(run, play.state.events[i], play.state.time))[0]).join()`)
 	do(t, ctx, click(`#actions [data-action="crash"]`))
 	await(t, ctx, `play.state.runs.every((run) => run.recording.faults.length === 1)`)
@@ -218,7 +218,7 @@ func TestPlayerPairSharesFaults(t *testing.T) {
 
 // TestPlayerPicture exports a picture whose title contains markup.
 func TestPlayerPicture(t *testing.T) {
-	ctx := visit(t, player(t)+"/#leader-crash/raft/7?at=election:2")
+	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=2&at=election:2")
 	const title = `<b>"Terms" & votes</b>`
 	do(t, ctx, chromedp.Evaluate(fmt.Sprintf(`document.querySelector("#lecture-title").value = %q`, title), nil))
 	svg := ask[string](t, ctx, `play.picture().text`)
@@ -246,10 +246,10 @@ func TestPlayerPicture(t *testing.T) {
 func TestPlayerWrongLink(t *testing.T) {
 	address := player(t)
 	for link, want := range map[string]string{
-		"leader-crash/raft":        "scenario/protocol/seed",
-		"leader-crash/raft/seven":  "seed",
-		"no-such-scenario/raft/7":  "no-such-scenario",
-		"steady/raft/7?faults=fly": "fly",
+		"leader-crash/raft":            "scenario/protocol/seed",
+		"leader-crash/raft/seven":      "seed",
+		"no-such-scenario/raft/7?v=2":  "no-such-scenario",
+		"steady/raft/7?v=2&faults=fly": "fly",
 	} {
 		ctx := visit(t, address+"/#"+link)
 		if got := ask[string](t, ctx, `document.querySelector("#problem:not([hidden])").textContent`); !strings.Contains(got, want) {
@@ -375,7 +375,7 @@ func TestPlayerRecordings(t *testing.T) {
 // and sends the link to someone else.
 func TestStudent(t *testing.T) {
 	address := player(t)
-	ctx := visit(t, address+"/#steady/raft/7")
+	ctx := visit(t, address+"/#steady/raft/7?v=2")
 	do(t, ctx, click("#play"))
 	await(t, ctx, `play.state.time > 0`)
 	press(t, ctx, " ", "e")
@@ -428,27 +428,17 @@ func TestLatestLinkCounts(t *testing.T) {
 					play.call = async (name, values) => {
 						const answer = await call(name, values);
 						if (name !== "run" || held.length === 2) return answer;
-						location.hash = "steady/paxos/2?at=400ms";
+						location.hash = "steady/paxos/2?v=2&at=400ms";
 						await new Promise(release => { if (held.push(release) === 2) ` + order + `.forEach(r => r()); });
 						return answer;
 					};
 				})`).Do(ctx)
 				return err
-			}), chromedp.Navigate(address+"/#steady/raft/1"))
+			}), chromedp.Navigate(address+"/#steady/raft/1?v=2"))
 			await(t, ctx, `play.state.runs.length > 0`)
-			if got := ask[string](t, ctx, `play.link() + " " + play.state.time`); !strings.HasPrefix(got, "steady/paxos/2") || !strings.HasSuffix(got, " 400000000") {
+			if got := ask[string](t, ctx, `play.link() + " " + play.state.time`); !strings.HasPrefix(got, "steady/paxos/2?v=2") || !strings.HasSuffix(got, " 400000000") {
 				t.Errorf("the page shows %s", got)
 			}
 		})
 	}
-}
-
-// TestPlayerComparesOnEqualTerms chooses the other protocol in the menu.
-func TestPlayerComparesOnEqualTerms(t *testing.T) {
-	ctx := visit(t, player(t)+"/#steady/raft/1?set=duration=1s")
-	do(t, ctx, click("#compare summary"))
-	await(t, ctx, `document.querySelector("#compare").open`)
-	do(t, ctx, click("#compare .menu button:first-child"))
-	await(t, ctx, `play.state.runs.map((run) => run.recording.link).join() ===
-		"steady/raft/1?set=duration=1s;terms=equal,steady/paxos/1?set=duration=1s;terms=equal"`)
 }

@@ -98,7 +98,7 @@ func TestWhileTheEngineLoads(t *testing.T) {
 	t.Cleanup(server.Close)
 	t.Cleanup(func() { close(done) })
 	for scenario, want := range map[string]bool{"queue-poison": false, "leader-crash": true} {
-		ctx := read(t, server.URL+"/#"+scenario+"/raft/1")
+		ctx := read(t, server.URL+"/#"+scenario+"/raft/1?v=2")
 		until(t, ctx, fmt.Sprintf(`document.querySelector("#scenario").value === %q`, scenario))
 		if got := ask[bool](t, ctx, `Boolean(document.querySelector(".cluster"))`); got != want {
 			t.Errorf("%s shows a cluster: %t", scenario, got)
@@ -108,7 +108,7 @@ func TestWhileTheEngineLoads(t *testing.T) {
 
 // TestEmbedded goes through an election beside a lesson, with one sentence for each step.
 func TestEmbedded(t *testing.T) {
-	ctx := visit(t, player(t)+"/?embed#sandbox/raft/1")
+	ctx := visit(t, player(t)+"/?embed#sandbox/raft/1?v=2")
 	if ask[bool](t, ctx, `playedAtFirst`) {
 		t.Error("it plays by itself")
 	}
@@ -136,7 +136,7 @@ func TestEmbedded(t *testing.T) {
 
 // TestStepsOfAStaleRead steps through the run of lesson 3, which has 50 heartbeats.
 func TestStepsOfAStaleRead(t *testing.T) {
-	ctx := visit(t, player(t)+"/?embed#sandbox-reads/backup/1?at=300ms&faults=request,at=300ms,from=C1,to=S1;request,at=400ms,from=C1,to=S1;"+
+	ctx := visit(t, player(t)+"/?embed#sandbox-reads/backup/1?v=2&at=300ms&faults=request,at=300ms,from=C1,to=S1;request,at=400ms,from=C1,to=S1;"+
 		"partition,start=500ms,side=S1;request,at=900ms,from=C1,to=S2;request,at=1s,from=C1,to=S1")
 	told := ""
 	for range 36 {
@@ -153,7 +153,7 @@ func TestStepsOfAStaleRead(t *testing.T) {
 
 // TestGestures looks at a message with one click and loses it with another, draws a wall, and writes to both leaders.
 func TestGestures(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?at=election")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=2&at=election")
 	seek(t, ctx, ask[float64](t, ctx, `play.state.time / 1e6 + 8`))
 	// at returns places in the picture, given those that it draws.
 	at := func(places string) [][2]float64 {
@@ -198,7 +198,7 @@ func TestGestures(t *testing.T) {
 
 // TestLogsShowWhereTheyDiffer opens a run in which the old leader has appended many entries since.
 func TestLogsShowWhereTheyDiffer(t *testing.T) {
-	ctx := visit(t, player(t)+"/#minority-partition/raft/1?at=election:2")
+	ctx := visit(t, player(t)+"/#minority-partition/raft/1?v=2&at=election:2")
 	seek(t, ctx, ask[float64](t, ctx, `play.state.time / 1e6 + 1000`))
 	await(t, ctx, `(() => {
 		const {servers} = `+scene+`, columns = play.logColumns(servers, 7), terms = i => new Set(servers.map(s => s.entry(i)?.term)).size;
@@ -208,7 +208,7 @@ func TestLogsShowWhereTheyDiffer(t *testing.T) {
 
 // TestNoLinkCrossesAWall tries every division of five servers into two sides.
 func TestNoLinkCrossesAWall(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/2")
+	ctx := visit(t, player(t)+"/#sandbox/raft/2?v=2")
 	wrong := ask[[]string](t, ctx, `[...Array(15).keys()].flatMap((n) => [true, false].flatMap((clients) => {
 		const all = [0, 1, 2, 3, 4], apart = (a, b) => (n + 1 >> a & 1) !== (n + 1 >> b & 1), pairs = all.flatMap(a => all.slice(a + 1).map(b => [a, b]));
 		const cut = new Set(pairs.filter(p => apart(...p)).flatMap(([a, b]) => [a + " " + b, b + " " + a])), {ring, walls} = play.divide(play.ring(5, clients, 2, 600, 400), play.sides(5, cut));
@@ -221,7 +221,7 @@ func TestNoLinkCrossesAWall(t *testing.T) {
 
 // TestWipedDisk wipes the disk of a server that stays down for longer.
 func TestWipedDisk(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?at=450ms&faults=crash,start=400ms,target=S2;wipe,start=500ms,end=600ms,target=S2")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=2&at=450ms&faults=crash,start=400ms,target=S2;wipe,start=500ms,end=600ms,target=S2")
 	await(t, ctx, scene+`.servers[1].last === 1`)
 	seek(t, ctx, 700)
 	await(t, ctx, scene+`.servers[1].last === 0`)
@@ -230,7 +230,7 @@ func TestWipedDisk(t *testing.T) {
 // TestLectureTitles: lectures in the same scenario have their own titles, which survive an action.
 func TestLectureTitles(t *testing.T) {
 	const title = `document.querySelector("#lecture-title").value`
-	address := player(t) + "/#sandbox/raft/1?at=500ms&faults=crash,start=400ms,target="
+	address := player(t) + "/#sandbox/raft/1?v=2&at=500ms&faults=crash,start=400ms,target="
 	ctx := visit(t, address+"S2")
 	do(t, ctx, chromedp.Evaluate(title+` = "A follower crashes"; document.querySelector("#lecture-title").dispatchEvent(new Event("input"))`, nil))
 	invite(t, ctx, "restart", "of=power")
@@ -240,7 +240,7 @@ func TestLectureTitles(t *testing.T) {
 }
 
 func TestTitleWithAddedFaults(t *testing.T) {
-	ctx := visit(t, player(t)+"/#steady/raft/1?faults=crash,start=1s,target=S1")
+	ctx := visit(t, player(t)+"/#steady/raft/1?v=2&faults=crash,start=1s,target=S1")
 	if got := ask[string](t, ctx, `document.querySelector("#runs h2").textContent + document.title + play.captions().title`); strings.Contains(got, "Nothing goes wrong") || !strings.Contains(got, "S1 down") {
 		t.Errorf("the titles are %q", got)
 	}

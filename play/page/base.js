@@ -12,6 +12,9 @@ const play = {};
   play.live = false;
   play.call = async (name, values) => (await engine)(name, values || {});
 
+  // newLink returns the link of a new run, as NewLink in package play does. Semicolons separate the settings.
+  play.newLink = (scenario, protocol, seed, settings = "") => `${scenario}/${protocol}/${seed}?v=2${settings && `&set=${settings}`}`;
+
   // make returns an element. Attributes that are functions are listeners; children are elements or
   // text. Text always stays text.
   play.make = (tag, attributes, ...children) => {

@@ -12,19 +12,19 @@
 
   /**
    * besideProtocol returns the menu's entry that shows a run beside another protocol with the same settings.
+   * The run is made again if it has terms=own, or a link without a version.
    * @param {{recording: {scenario: string, protocol: string, seed: string, link: string}}} run
    * @param {{name: string, family: string}} other
-   * @param {boolean} needsEqualTerms if the run lacks them, it is made again
+   * @param {boolean} hasTerms whether the scenario has the setting "terms"
    */
-  function besideProtocol(run, other, needsEqualTerms) {
+  function besideProtocol(run, other, hasTerms) {
     const { scenario, protocol, seed, link } = run.recording;
     const settings = link.match(/[?&]set=([^&]*)/)?.[1].split(";") ?? [];
-    const again = needsEqualTerms && !settings.includes("terms=equal");
-    if (again) settings.push("terms=equal");
-    const query = settings.length > 0 ? `?set=${settings.join(";")}` : "";
-    const load = (/** @type {string} */ name) => play.load(`${scenario}/${name}/${seed}${query}`);
+    const shared = settings.filter((setting) => setting !== "terms=own");
+    const again = !/[?&]v=/.test(link) || shared.length < settings.length;
+    const load = (/** @type {string} */ name) => play.load(play.newLink(scenario, name, seed, shared.join(";")));
     const open = async () => show([again ? await load(protocol) : run, await load(other.name)]);
-    return [again ? `${other.family}, both anew on equal terms` : other.family, () => play.busy(open)];
+    return [again ? `${other.family}, both anew${hasTerms ? " on equal terms" : ""}` : other.family, () => play.busy(open)];
   }
 
   function choices() {
@@ -33,7 +33,7 @@
     const runs = play.recent().filter((r) => r !== run).map((r) => [describe(r) + (r.recording.scenario === scenario ? "" : ` (${r.recording.scenario})`), () => show([run, r])]);
     const known = play.catalogue.scenarios.find((s) => s.name === scenario);
     const protocols = play.catalogue.protocols.filter((p) => p.name !== protocol && known.protocols.includes(p.name))
-      .map((p) => besideProtocol(run, p, known.hasTerms && !known.playground));
+      .map((p) => besideProtocol(run, p, known.hasTerms));
     return [...runs, ...protocols];
   }
 

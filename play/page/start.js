@@ -81,7 +81,7 @@
     // Another seed keeps the settings, so that the user can go through the runs of a study's point.
     const scenario = play.find("#scenario").value, shown = state.runs[0]?.recording;
     const settings = shown?.scenario === scenario && shown.protocol === protocol ? settingsOf(shown) : "";
-    const run = await play.load(`${scenario}/${protocol}/${seed}${settings && `?set=${settings}`}`), begins = () => run.recording.marks.some((m) => m.kind === election);
+    const run = await play.load(play.newLink(scenario, protocol, seed, settings)), begins = () => run.recording.marks.some((m) => m.kind === election);
     if (play.isQuiet(run)) return play.replace([run], "").then(play.start);
     if (!begins()) await run.rest;
     return play.replace([run], begins() ? election : "");

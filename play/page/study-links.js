@@ -31,8 +31,7 @@
   function attributes(curve, point, part = "") {
     const choice = JSON.stringify({ point: point.id, part, seed: point.seed });
     const settings = [...request.set, ...(point.settings ?? [])];
-    const query = settings.length > 0 ? `?set=${settings.join(";")}` : "";
-    const first = `${request.scenario}/${curve.protocol}/${point.seed ?? (request.seed || 1)}${query}`;
+    const first = play.newLink(request.scenario, curve.protocol, point.seed ?? (request.seed || 1), settings.join(";"));
     return { href: bestKnown(choice) ?? inPlayer(first), "data-run": choice, "data-point": point.id, "data-part": part };
   }
 

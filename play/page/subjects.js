@@ -13,7 +13,7 @@
   /** Returns the link with which a subject begins. @param {string} subject */
   play.firstLinkOf = (subject) => {
     const { name, protocols } = play.catalogue.scenarios.find((/** @type {MenuScenario} */ s) => s.subject === subject);
-    return `${name}/${protocols[0]}/1`;
+    return play.newLink(name, protocols[0], 1);
   };
 
   /** Marks the button of a scenario's subject, or none. @param {string} [name] */

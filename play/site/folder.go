@@ -106,7 +106,7 @@ func firstAnswers() ([]byte, error) {
 	if err := ask(&c, "catalogue", "{}"); err != nil {
 		return nil, err
 	}
-	first := fmt.Sprintf(`"link":"%s/%s/1"`, c.Scenarios[0].Name, c.Scenarios[0].Protocols[0])
+	first := fmt.Sprintf(`"link":"%s"`, play.NewLink(c.Scenarios[0].Name, c.Scenarios[0].Protocols[0], 1))
 	var r play.Recording
 	if err := ask(&r, "run", "{"+first+`,"soon":true}`); err != nil {
 		return nil, err

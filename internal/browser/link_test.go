@@ -1,0 +1,51 @@
+package browser
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// awaitRuns waits until the player shows the runs of some links, at any position.
+func awaitRuns(t *testing.T, ctx context.Context, links string) {
+	t.Helper()
+	await(t, ctx, fmt.Sprintf(`play.state.runs.map((run) => play.address.split(run.recording.link).base).join("~vs~") === %q`, links))
+}
+
+func TestPlayerMakesNewLinks(t *testing.T) {
+	ctx := visitCalmly(t, player(t)+"/")
+	awaitRuns(t, ctx, "sandbox/raft/1?v=2")
+	do(t, ctx, click(`[data-subject="queues"]`))
+	awaitRuns(t, ctx, "queue-sandbox/raft/1?v=2")
+}
+
+func TestOldLinkStaysOldUntilAnotherRunIsChosen(t *testing.T) {
+	ctx := visitCalmly(t, player(t)+"/#steady/raft/1?set=duration=1s")
+	do(t, ctx, chromedp.KeyEvent("e"))
+	await(t, ctx, `location.hash.startsWith("#steady/raft/1?set=duration=1s&at=election")`)
+	do(t, ctx, chromedp.KeyEvent("2"), chromedp.KeyEvent("k"))
+	await(t, ctx, `location.hash.startsWith("#steady/raft/1?set=duration=1s&faults=crash,")`)
+	do(t, ctx, chromedp.Evaluate(`play.find("#seed").value = 2; play.find("#seed").dispatchEvent(new Event("change"))`, nil))
+	awaitRuns(t, ctx, "steady/raft/2?v=2&set=duration=1s")
+}
+
+// TestPlayerComparesOnEqualTerms chooses the other protocol in the menu.
+func TestPlayerComparesOnEqualTerms(t *testing.T) {
+	const entry = "#compare .menu button:first-child"
+	address := player(t)
+	for query, label := range map[string]string{
+		"v=2&set=duration=1s":           "Paxos",
+		"v=2&set=duration=1s;terms=own": "Paxos, both anew on equal terms",
+		"set=duration=1s":               "Paxos, both anew on equal terms",
+	} {
+		t.Run(query, func(t *testing.T) {
+			ctx := visit(t, address+"/#steady/raft/1?"+query)
+			do(t, ctx, click("#compare summary"))
+			await(t, ctx, fmt.Sprintf(`play.find(%q)?.textContent === %q`, entry, label))
+			do(t, ctx, click(entry))
+			awaitRuns(t, ctx, "steady/raft/1?v=2&set=duration=1s~vs~steady/paxos/1?v=2&set=duration=1s")
+		})
+	}
+}
