@@ -362,6 +362,7 @@ import "embed"
 //go:embed scenarios/planted/patches/read-from-leader.patch
 //go:embed scenarios/planted/patches/read-index-before-own-commit.patch
 //go:embed scenarios/planted/patches/read-joins-earlier-round.patch
+//go:embed scenarios/planted/patches/refused-trial-promises.patch
 //go:embed scenarios/planted/patches/reply-before-sync.patch
 //go:embed scenarios/planted/patches/reports-of-an-earlier-configuration.patch
 //go:embed scenarios/planted/patches/request-stuck.patch

@@ -1,0 +1,66 @@
+package lab
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"quorumlab/lab/internal/schedules"
+	"quorumlab/paxos"
+	"quorumlab/raft"
+)
+
+// optionValues has the values that each boolean or mode option was seen with.
+type optionValues map[string]map[string]bool
+
+func (v optionValues) add(config any) {
+	for field, value := range reflect.ValueOf(config).Fields() {
+		if value.Kind() != reflect.Bool && value.Kind() != reflect.Uint8 {
+			continue
+		}
+		name := fmt.Sprintf("%T.%s", config, field.Name)
+		if v[name] == nil {
+			v[name] = make(map[string]bool)
+		}
+		v[name][fmt.Sprint(value)] = true
+	}
+}
+
+func (v optionValues) addBoth(s Settings) {
+	v.add(raftConfig(schedules.Servers(3), s))
+	v.add(paxosConfig(schedules.Servers(3), s))
+}
+
+func TestSwarmDrawsEachOption(t *testing.T) {
+	drawn := make(optionValues)
+	for seed := range uint64(200) {
+		for _, s := range []Scenario{swarm(), queueSwarm()} {
+			options := planOf(s, Raft, seed).Settings
+			drawn.addBoth(options)
+			drawn.add(options)
+			drawn.add(options.variant)
+		}
+	}
+	fixed := []string{
+		"raft.Config.EqualTerms", "paxos.Config.EqualTerms", "lab.Settings.NoBackoff", // they stand for others
+		"raft.Config.FastBackup", "raft.Config.SkipNoOp", // neither a study nor serve can change them
+	}
+	for name, values := range drawn {
+		assert.Equal(t, slices.Contains(fixed, name), len(values) == 1, "%s has the values %v", name, values)
+	}
+
+	used := make(optionValues)
+	used.add(raft.DefaultConfig(nil))
+	used.add(paxos.DefaultConfig(nil))
+	for _, setting := range protocolSettings {
+		for _, value := range setting.Examples {
+			used.addBoth(namedWith(t, "steady", setting.Name+"="+value).values().Settings)
+		}
+	}
+	for name, values := range used {
+		assert.Subset(t, drawn[name], values, name)
+	}
+}
