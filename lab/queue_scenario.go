@@ -58,6 +58,7 @@ func (q Queues) Scenario(clients ...QueueClient) Scenario {
 		traits: traits{alwaysEqual: true},
 		Faults: func(*rand.Rand, int) sim.Schedule { return nil },
 	}
+	s.usualDuration = s.Duration
 	m := Messaging{Declarations: q.declarations(), Push: true, Drain: overloadedDrain + 2*q.longestLease(), HashEvery: 100}
 	for i, client := range append(slices.Clip(clients), q.deadLetterConsumers(clients)...) {
 		c, err := clientRoleOf(client, i+1, q)

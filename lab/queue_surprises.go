@@ -73,6 +73,7 @@ func unknownReceive() Scenario {
 		clients = append(clients, receives(Receiver{Queue: workQueue, Poll: 5 * time.Millisecond}, 8, 0))
 	}
 	s = s.withClients(declarations, clients...)
+	s.showsPolling = true
 	s.Faults = func(r *rand.Rand, _ int) (schedule sim.Schedule) {
 		for _, consumer := range []sim.Target{"C3", "C4", "C5", "C6"} {
 			for i := range 6 {
@@ -100,6 +101,7 @@ func queueAsMutex() Scenario {
 		clientRole{Publisher{ProducerConfig: mq.ProducerConfig{Producer: 1, Key: workQueue}}, Load{Calls: []Call{{At: 10 * time.Millisecond, Number: 1}}}},
 		receives(Receiver{Queue: workQueue, Return: 1, Poll: 5 * time.Millisecond}, 1, 60*time.Millisecond),
 		receives(Receiver{Queue: workQueue, Return: 1, Poll: 5 * time.Millisecond}, 1, 60*time.Millisecond))
+	s.showsPolling = true
 	s.Faults = func(r *rand.Rand, _ int) (schedule sim.Schedule) {
 		for i := range 40 {
 			start := moment(r, 200*time.Millisecond+time.Duration(i)*180*time.Millisecond)

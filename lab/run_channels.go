@@ -19,7 +19,12 @@ type channelDriver interface {
 // withChannels returns the servers of a protocol. If the clients want channels, their state machines have them.
 func (e *simulation) withChannels(p Protocol, members []node.ID, machine func() rsm.StateMachine) node.Factory {
 	s := e.plan
-	offer := channel.Offer{Push: !s.Settings.Polling, FixedClients: s.fixedClients, BuiltIn: s.builtInClients, Heartbeat: s.clientHeartbeat()}
+	offer := channel.Offer{
+		Push:         !s.Settings.Polling,
+		FixedClients: s.fixedClients,
+		BuiltIn:      s.builtInClients && (!s.showsPolling || s.version1),
+		Heartbeat:    s.clientHeartbeat(),
+	}
 	driver, ok := e.pluggedIn().(channelDriver)
 	if !ok || !driver.OfferChannels(offer) {
 		return p.Server(members, machine, s.Settings)

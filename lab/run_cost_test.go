@@ -35,11 +35,11 @@ type budget struct {
 }
 
 var budgets = []budget{
-	{"leader-crash", lab.Raft, 1, cost{62963, 33884, 6619}},
-	{"leader-crash", lab.Paxos, 1, cost{64258, 38973, 7749}},
-	{"swarm", lab.Raft, 8, cost{69014, 93318, 8437}},
-	{"swarm", lab.Paxos, 4, cost{19276, 46276, 4204}},
-	{"queue-swarm", lab.Raft, 2, cost{21086, 165156, 14946}},
+	{"leader-crash", lab.Raft, 1, cost{62820, 33262, 6554}},
+	{"leader-crash", lab.Paxos, 1, cost{63409, 38361, 7540}},
+	{"swarm", lab.Raft, 8, cost{74832, 98154, 9231}},
+	{"swarm", lab.Paxos, 4, cost{19148, 45555, 3882}},
+	{"queue-swarm", lab.Raft, 2, cost{21899, 230467, 17515}},
 }
 
 const (

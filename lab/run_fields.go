@@ -123,8 +123,11 @@ func (s Scenario) validateVaried() error {
 
 // unusedBy returns a note for each field that has no effect on a protocol. It may have one on others.
 func (s *draft) unusedBy(p Protocol) (notes []string) {
+	if s.ignored != "" {
+		notes = append(notes, s.ignored+" had no effect beside Vary. Use With or WithFaults.")
+	}
 	if s.isSwarm {
-		return nil
+		return notes
 	}
 	g := p.Promises()
 	if !g.ChangesMembers && (s.Spares > 0 || !reflect.ValueOf(s.Changes).IsZero()) {

@@ -80,11 +80,14 @@ func (r *Result) checkRefusals(from time.Duration) {
 // firstOfRefusals returns the first refusal after a time, if a kind of operation has succeeded only before it.
 // Otherwise it returns nil. A kind that has never succeeded is missing from the evidence anyway.
 func (r *Result) firstOfRefusals(from time.Duration, kind access) (first *Operation) {
-	refused := 0
+	refused, enough := 0, significantRefusals
+	if r.plan.mayBeSlow { // it has fewer operations, and checkStandstill makes more
+		enough = significantCalls
+	}
 	for i := len(r.Operations) - 1; i >= 0; i-- {
 		switch o := &r.Operations[i]; {
 		case r.commands.accessOf(o.Input) != kind:
-		case isAnswered(o) && o.Called < from && refused >= significantRefusals:
+		case isAnswered(o) && o.Called < from && refused >= enough:
 			return first
 		case isAnswered(o):
 			return nil
@@ -124,17 +127,16 @@ func (r *Result) serviceDue() (from time.Duration, due bool) {
 		return from, false
 	}
 	healed, heals := schedules.HealedTarget(r.Faults)
-	if !heals || healed.Includes(sim.Clients) && schedules.ServersIn(healed, s.Servers).Count() >= r.serversNeeded() {
+	if !heals || healed.Includes(sim.Clients) && schedules.ServersIn(healed, s.Servers).Count() >= s.serversNeeded() {
 		return from, true
 	}
-	return from, !last.ClientDown && len(last.Healthy) >= r.serversNeeded() && last.From+s.Settle <= from
+	return from, !last.ClientDown && len(last.Healthy) >= s.serversNeeded() && last.From+s.Settle <= from
 }
 
 // serversNeeded returns how many servers must be healthy for the protocol to serve.
-func (r *Result) serversNeeded() int {
-	servers := r.plan.Servers
-	quorum := max(r.plan.Settings.quorums(servers))
-	return max(quorum, servers-r.Protocol.Promises().MostDown(servers))
+func (s *plan) serversNeeded() int {
+	quorum := max(s.Settings.quorums(s.Servers))
+	return max(quorum, s.Servers-s.protocol.Promises().MostDown(s.Servers))
 }
 
 // workingIn returns the servers that can work together in a period, if only slowly.
@@ -145,10 +147,10 @@ func workingIn(p sim.Period) []node.ID {
 	return p.Healthy
 }
 
-// healthyMembers counts the healthy servers of a period, without the spare ones.
-func (r *Result) healthyMembers(p sim.Period) (count int) {
-	for _, id := range workingIn(p) {
-		count += oneIf(int(id) <= r.plan.Servers)
+// countMembers counts some servers, without the spare ones.
+func (s *plan) countMembers(servers []node.ID) (count int) {
+	for _, id := range servers {
+		count += oneIf(int(id) <= s.Servers)
 	}
 	return count
 }
@@ -163,7 +165,7 @@ func (r *Result) whyNotDue(p sim.Period) string {
 		return "a client is down, and the others may need it. Let the fault end."
 	case p.ClocksCaughtUp > 0 && s.dueIn(p) >= s.Duration:
 		return "a clock that was set back has not caught up in time. Set a longer duration, or Due."
-	case r.healthyMembers(p) < r.serversNeeded():
+	case s.countMembers(workingIn(p)) < s.serversNeeded():
 		return "too few servers are healthy. Let a fault end."
 	case r.Protocol.Programs != nil || r.Protocol.Scenario != "" || r.ownServers:
 		return "a fault never ends, and this service doesn't say which servers it needs. Let the fault end."
@@ -178,7 +180,7 @@ func (r *Result) whyNotDue(p sim.Period) string {
 // asksEnough reports whether clients get to the healthy servers of a period before they give up.
 func (r *Result) asksEnough(p sim.Period) bool {
 	s := &r.plan
-	others := s.Servers + s.Spares - r.healthyMembers(p)
+	others := s.Servers + s.Spares - s.countMembers(workingIn(p))
 	return s.times.patience >= time.Duration(2*others+1)*s.times.try
 }
 
@@ -255,14 +257,16 @@ func (r *Result) noAnswerAfter(o *Operation, until time.Duration) bool {
 }
 
 // needsAnswer reports whether the servers are to blame if an operation has no answer. They aren't if its client
-// has crashed meanwhile.
+// was down or paused meanwhile.
 func (r *Result) needsAnswer(o *Operation) bool {
 	if r.plan.readsAtEnd && o.Number == 0 {
 		return false
 	}
 	return !slices.ContainsFunc(r.hits, func(h sim.Hit) bool {
 		_, end := h.Fault.Window()
-		return slices.Contains(h.Machines, workload.ClientID(o.Machine)) && sim.TraitsOf(h.Fault).Stops != "" && (end == 0 || o.Called < end)
+		traits := sim.TraitsOf(h.Fault)
+		stops := traits.Stops != "" || traits.Pauses
+		return slices.Contains(h.Machines, workload.ClientID(o.Machine)) && stops && (end == 0 || o.Called < end)
 	})
 }
 

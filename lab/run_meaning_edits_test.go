@@ -140,6 +140,9 @@ func fieldEdits(t *testing.T, s lab.Scenario) (all []edit) {
 		}
 		require.False(t, value.IsZero(), "give the field %s a value in harmless", field.Name)
 		things := []string{field.Name}
+		if field.Name == "Set" {
+			things = append(things, "loss")
+		}
 		for setting, path := range fieldOf {
 			if path == field.Name || setting == "terms" && field.Name == "Settings" {
 				things = append(things, setting)
@@ -171,7 +174,7 @@ func methodEdits(t *testing.T) (all []edit) {
 		"WithControl":      {nil, []any{func(lab.Replay) (bool, error) { return true, nil }}},
 		"WithFaults":       {ofFaults, []any{sim.Schedule{otherFault}}},
 		"WithScheduleFile": {ofFaults, []any{file}},
-		"WithMoreFaults":   {append(ofFaults, "loss"), []any{uint64(1), sim.Schedule{otherFault}}}, // it also applies Set
+		"WithMoreFaults":   {ofFaults, []any{uint64(1), sim.Schedule{otherFault}}},
 	}
 	for method := range reflect.TypeFor[lab.Scenario]().Methods() {
 		call, known := calls[method.Name]

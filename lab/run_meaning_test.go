@@ -1,6 +1,7 @@
 package lab_test
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -236,4 +237,38 @@ func TestSettingsKeepTheSwarm(t *testing.T) {
 		assert.NotEmpty(t, got.Faults)
 		assert.Equal(t, meaningOf(seenBy(t, lab.Scenario{Set: map[string]string{name: value}}, test)), meaningOf(got))
 	})
+}
+
+func TestLaterEditsWinOverSet(t *testing.T) {
+	s, err := lab.Scenario{Set: map[string]string{"servers": "5", "faults": "none", "duration": "1s"}}.With("servers=4")
+	require.NoError(t, err)
+	s = s.WithFaults(sim.Schedule{shortCrash})
+	r := lab.Run(s, lab.Raft, 1)
+	assert.Equal(t, 4, r.Scenario.Servers)
+	assert.Equal(t, 1, r.Stats.Crashes)
+
+	s.Set["servers"] = "3"
+	assert.Equal(t, 3, lab.Run(s, lab.Raft, 1).Scenario.Servers)
+}
+
+func TestUnsetDurationOutlastsTheFaults(t *testing.T) {
+	queue := lab.Queues{"jobs": {}}.Scenario(lab.Producer{Queue: "jobs", Rate: 5}, lab.Consumer{Queue: "jobs"})
+	for _, s := range []lab.Scenario{{Clients: []lab.Load{{Rate: 5}}}, queue} {
+		for _, end := range []time.Duration{0, 21 * second} {
+			late := sim.Crash{Span: sim.Between(20*second, end), Target: sim.Leader}
+			want := runOf(s.WithFaults(sim.Schedule{late}))
+			assert.Greater(t, want.Duration, 21*second)
+			s.Faults = listed(late)
+			assert.Equal(t, want, runOf(s))
+		}
+	}
+}
+
+func TestVaryMayReturnASwarm(t *testing.T) {
+	swarm, err := lab.ByName("swarm")
+	require.NoError(t, err)
+	assert.Equal(t, runOf(swarm), runOf(lab.Scenario{Vary: func(uint64) lab.Scenario { return swarm }}))
+
+	swarm.Servers = 3
+	assert.Contains(t, fmt.Sprint(lab.Run(swarm, lab.Raft, 1).Evidence().Notes), "Servers had no effect")
 }

@@ -29,7 +29,13 @@ const flawsBegin = 1700 * milli
 func (s *flawed) has(flaw string) bool { return s.flaw == flaw && s.env.Now() > flawsBegin }
 
 func (s *flawed) Receive(from node.ID, m node.Message) {
-	if !s.has("hangs") {
+	request, isRequest := m.(rsm.Request)
+	switch {
+	case s.has("hangs"):
+	case s.has("stays behind") && s.env.ID() == 3 && !isRequest:
+	case s.has("refuses writes") && isRequest && !request.ReadOnly:
+		s.env.Send(from, rsm.Reply{Client: request.Client, Sequence: request.Sequence, Status: rsm.Refused})
+	default:
 		s.Server.Receive(from, m)
 	}
 }
@@ -133,13 +139,29 @@ func TestNoEditAccusesRaftOrPaxos(t *testing.T) {
 				extreme = append(extreme, both(pair[0], hard[i%len(hard)]))
 			}
 		}
-		forEdits(t, s, append(singlesAndPairs(t, s), sampled(extreme)...), func(t *testing.T, e edit, s lab.Scenario) {
+		forEdits(t, s, slices.Concat(singlesAndPairs(t, s), sampled(extreme), methodEdits(t)[:1]), func(t *testing.T, e edit, s lab.Scenario) {
 			for _, p := range lab.Protocols() {
 				r := lab.Run(s.WithChecker(linearizability.CheckerFast), p, uint64(len(e.name)))
 				assert.Empty(t, r.Violation, p.Name)
 			}
 		})
 	})
+}
+
+// Neither demanding values nor an endless fault elsewhere excuse a part of the service that has stopped.
+func TestPartialStandstill(t *testing.T) {
+	for flaw, settings := range map[string][]string{
+		"refuses writes": {"batching=off", "retries=0", "latency=50ms", "loss=6%"},
+		"stays behind":   {"loss=0.2", "faults=clock-drift,start=1s,target=S1,rate=0.001", "faults=crash,start=1s,target=C1", "faults=disturbance,start=1s,loss=0.01"},
+		"hangs":          {"faults=pause,start=1s,target=C1"},
+	} {
+		for _, setting := range settings {
+			s, err := lab.Scenario{Duration: 3 * second}.With(setting)
+			require.NoError(t, err)
+			assert.NotEmpty(t, lab.Run(s, withFlaw(flaw), 1).Violation, "%s, %s", flaw, setting)
+			assert.Empty(t, lab.Run(s, lab.Raft, 1).Violation, setting)
+		}
+	}
 }
 
 // Where no protocol can work, a run can't tell whether this one could.

@@ -141,7 +141,7 @@ func copyFields(s *Scenario, p Protocol, seed uint64) *draft {
 	}}
 	d.isSwarm = d.isSwarm || d.varied && d.hasPrograms
 	d.version1 = s.edits.version1 || d.hasPrograms
-	d.ownDuration = s.Duration != 0 && (s.origin == nil || s.Duration != s.origin.Duration)
+	d.ownDuration = s.Duration != 0 && s.Duration != s.usualDuration
 	d.ownFaults = s.origin == nil || !assigned.Same(s.Faults, s.origin.Faults)
 	if p.Switches != nil {
 		d.switches = p.Switches(seed)

@@ -42,7 +42,7 @@ func TestWriteQuorumIsRefusedWithoutTheOption(t *testing.T) {
 func TestEachWriteQuorumPasses(t *testing.T) {
 	testflags.OnlySlow(t)
 	reads := []string{"log", "quorum", "lease"}
-	for i, named := range append(keyValueScenarios(), mustFind("rolling-restart")) {
+	for i, named := range append(allNamed(keyValueScenarios()...), mustFind("rolling-restart")) {
 		for quorum := 1; quorum <= 5; quorum++ {
 			for seed := range uint64(testflags.SlowAmount(1, 12)) {
 				s, err := named.With(fmt.Sprint("write-quorum=", quorum), "reads="+reads[(i+quorum+int(seed))%3])

@@ -101,6 +101,8 @@ type traits struct {
 	invalid        error         // why it can't run, or nil
 	swarm          *swarmKind    // how Vary draws a configuration whose fields can be fixed, or nil
 	varied         bool          // Vary has returned it
+	ignored        string        // a field beside that Vary, which has no effect
+	usualDuration  time.Duration // what its constructor has put into Duration
 	isSwarm        bool          // we have drawn its faults, and not the user; many of them hit nothing
 	slowedByUser   bool          // it is a swarm whose settings may make any cluster slow
 	alwaysEqual    bool          // it has equal terms in scripts and in version 1 too
@@ -109,6 +111,7 @@ type traits struct {
 	interactive    bool          // its clients act only when the user asks
 	verbs          picture.Verbs // what a sim.Action can make them do
 	builtInClients bool          // see channel.Offer
+	showsPolling   bool          // its consumers poll as their roles say, although they are built in
 	neverGivesUp   bool          // clients in closed loops never give up
 	maxPause       time.Duration // of a client that finds no leader; zero means that all pauses are equally long
 	neverCrashes   bool          // its machines have no code for a restart

@@ -58,14 +58,37 @@ func (s Scenario) drawnFor(seed uint64) Scenario {
 	case s.hasFields():
 		drawn, s.edits = s.swarm.drawWith(seed, s.edits)
 		drawn = named(drawn)
-	case s.origin != nil && assigned.Same(s.Vary, s.origin.Vary):
+	case s.isNamedSwarm():
 		drawn = named(s.Vary(seed))
 		drawn.isSwarm = true
 	default:
 		drawn = s.Vary(seed).asWritten().recordingSet()
+		if drawn.isNamedSwarm() { // any other Vary may be a copy of this one
+			drawn = drawn.drawnFor(seed)
+		}
 		drawn.isSwarm = drawn.isSwarm || s.origin != nil && s.origin.Vary != nil
 	}
 	return s.passOn(drawn)
+}
+
+// isNamedSwarm reports whether a written scenario has the Vary of one of ours.
+func (s Scenario) isNamedSwarm() bool {
+	return s.Vary != nil && s.origin != nil && assigned.Same(s.Vary, s.origin.Vary)
+}
+
+// ignoredBeside returns the first field that is set beside Vary, and that a drawn scenario doesn't get. Test and
+// studies refuse such a field.
+func (s Scenario) ignoredBeside(drawn *Scenario) string {
+	if s.purpose != forRun || s.edits.replay != nil || s.hasPrograms() {
+		return ""
+	}
+	ours := s.isNamedSwarm()
+	for _, field := range drawnFields {
+		if s.has(field) && (ours && assigned.Differs(&s, s.origin, field) || !drawn.has(field)) {
+			return field
+		}
+	}
+	return ""
 }
 
 // withOwnLoad returns a run of a swarm with the workload and the clients of this scenario, if it has any.
@@ -99,6 +122,7 @@ func (s Scenario) passOn(drawn Scenario) Scenario {
 	drawn.invalid = cmp.Or(s.invalid, drawn.invalid)
 	drawn.runsOn = cmp.Or(drawn.runsOn, s.runsOn)
 	drawn.varied = true
+	drawn.ignored = s.ignoredBeside(&drawn)
 	drawn.harness = s.harness
 	return drawn
 }

@@ -18,9 +18,10 @@ type edits struct {
 	list     []edit        // oldest first
 	faults   *listedFaults // replace those of the scenario, or nil
 	added    []addedFaults
-	lengthen bool    // the run outlasts these faults even if Duration is set
-	replay   *Replay // fixes the machines, the faults and the length, or nil
-	version1 bool    // see run_legacy.go
+	fromSet  map[string]string // the entries of Scenario.Set that are in the list
+	lengthen bool              // the run outlasts these faults even if Duration is set
+	replay   *Replay           // fixes the machines, the faults and the length, or nil
+	version1 bool              // see run_legacy.go
 
 	written, shown *Scenario // nil unless the fields show resolved values
 }
@@ -113,6 +114,14 @@ func (e *edits) remove(setting string) {
 	e.list = slices.DeleteFunc(slices.Clone(e.list), func(old edit) bool { return old.name == setting })
 }
 
+// unset takes a setting back.
+func (e *edits) unset(setting string) {
+	if setting == faultsName && e.valueOf(setting) != "" {
+		e.faults = nil
+	}
+	e.remove(setting)
+}
+
 // settings returns the settings, as name=value.
 func (e *edits) settings() (all []string) {
 	for _, one := range e.list {
@@ -187,6 +196,7 @@ func (s Scenario) hasFaults() bool {
 // named marks a scenario as one of ours. Its Faults, Duration, Due, Bites and Promises then follow
 // what the user changes, as long as the user leaves them alone.
 func named(s Scenario) Scenario {
+	s.usualDuration = s.Duration
 	origin := s
 	origin.Clients = slices.Clone(s.Clients)
 	s.origin = &origin

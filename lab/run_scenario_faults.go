@@ -35,7 +35,7 @@ func (s Scenario) WithFaults(schedule sim.Schedule) Scenario {
 
 func (s Scenario) withListedFaults(faults *listedFaults) Scenario {
 	showsDefaults := s.Servers > 0 && s.asWritten().Servers == 0
-	s = s.asWritten().withoutReplay()
+	s = s.forEditing()
 	s.edits.replaceFaults(faults)
 	s.edits.lengthen = true
 	return s.showingEdits(showsDefaults)

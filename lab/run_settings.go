@@ -3,6 +3,7 @@ package lab
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -103,7 +104,7 @@ func (s Scenario) With(settings ...string) (Scenario, error) {
 	if len(settings) == 0 {
 		return s, nil
 	}
-	changed, err := s.asWritten().withoutReplay().recording(settings)
+	changed, err := s.forEditing().recording(settings)
 	if err == nil {
 		err = changed.validateSettings()
 	}
@@ -182,25 +183,51 @@ var isSwarmField func(name, value string) bool
 
 // recordingSet returns a written scenario with the settings of its field Set among its edits.
 func (s Scenario) recordingSet() Scenario {
-	if len(s.Set) == 0 {
+	added := maps.Clone(s.Set)
+	for name, value := range s.edits.fromSet {
+		if s.Set[name] == value {
+			delete(added, name)
+		} else {
+			s.edits.unset(name)
+		}
+	}
+	s.Set = nil
+	s.edits.fromSet = nil
+	if len(added) == 0 {
 		return s
 	}
-	s, err := s.recording(settingsOf(s.Set))
+	s, err := s.recording(settingsOf(added))
 	if err != nil {
 		s.invalid = fmt.Errorf("in Set: %w", err)
 	}
-	s.Set = nil
 	return s
+}
+
+// forEditing returns the written scenario, to which a With method can add. That wins over what is in Set now.
+func (s Scenario) forEditing() Scenario {
+	s = s.asWritten().withoutReplay()
+	recorded := s.recordingSet()
+	if recorded.invalid != nil {
+		return s // the run reports it
+	}
+	recorded.Set = s.Set
+	recorded.edits.fromSet = maps.Clone(s.Set)
+	return recorded
 }
 
 // withSet is With for the field Set.
 func (s Scenario) withSet() (Scenario, error) {
-	s, err := s.With(settingsOf(s.Set)...)
-	if err != nil {
+	if len(s.Set) == 0 {
+		return s, nil
+	}
+	s = s.asWritten().recordingSet()
+	if s.invalid != nil {
+		return s, s.invalid
+	}
+	if err := s.validateSettings(); err != nil {
 		return s, fmt.Errorf("in Set: %w", err)
 	}
-	s.Set = nil
-	return s, nil
+	return s.showingEdits(true), nil
 }
 
 func settingsOf(set map[string]string) (settings []string) {
@@ -266,7 +293,7 @@ func (s Scenario) validateSettings() error {
 			return e.path == "" && err != nil
 		})
 	}
-	s.Set = nil
+	s.Set = s.edits.fromSet
 	anyWillDo := s.hasFields() && s.edits.faults == nil // if only some runs are beyond the limits, Run says so
 	var err error
 	for seed := range uint64(validatedSeeds) {

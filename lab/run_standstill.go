@@ -3,12 +3,14 @@ package lab
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/workload"
+	"quorumlab/linearizability"
 	"quorumlab/node"
 )
 
@@ -199,5 +201,15 @@ func (w *waiter) progresses() bool {
 		operations = driver.Check(workload.End{Faults: w.e.faults, Failed: true}).Operations
 	}
 	half := w.from + w.waited()/2
-	return slices.ContainsFunc(operations, func(o Operation) bool { return isAnswered(&o) && o.Ended > half })
+	served := make(map[access]bool)
+	for _, o := range operations {
+		kind := otherAccess
+		if isBuiltInWorkload(w.e.plan.Workload) { // a server has no reason to refuse all its writes, or all its reads
+			kind = w.e.recorder.commands.accessOf(o.Input)
+		}
+		if o.Ended > half && o.Outcome != linearizability.OutcomeUnknown {
+			served[kind] = served[kind] || isAnswered(&o)
+		}
+	}
+	return len(served) > 0 && !slices.Contains(slices.Collect(maps.Values(served)), false)
 }

@@ -25,14 +25,19 @@ import (
 type termsRow struct {
 	kind        string
 	raft, paxos []string
+	values      []string // of an option that only one protocol has
 }
 
 func termsTable(t *testing.T) (rows []termsRow) {
 	page, err := os.ReadFile("../docs/terms.md")
 	require.NoError(t, err)
 	field := regexp.MustCompile(`\w+`)
-	for _, cells := range regexp.MustCompile(`(?m)^\| (same|protocol|our code) \|(.*?)\|(.*?)\|`).FindAllStringSubmatch(string(page), -1) {
-		rows = append(rows, termsRow{cells[1], field.FindAllString(cells[2], -1), field.FindAllString(cells[3], -1)})
+	for _, cells := range regexp.MustCompile(`(?m)^\| (same|protocol|our code) \|(.*?)\|(.*?)\|( on\b)?`).FindAllStringSubmatch(string(page), -1) {
+		values := []string{"0", "0s"}
+		if cells[4] != "" {
+			values = []string{"true"}
+		}
+		rows = append(rows, termsRow{cells[1], field.FindAllString(cells[2], -1), field.FindAllString(cells[3], -1), values})
 	}
 	return rows
 }
@@ -65,7 +70,7 @@ func TestSameOptionsAreEqual(t *testing.T) {
 	rows := slices.DeleteFunc(termsTable(t), func(row termsRow) bool { return row.kind != "same" })
 	for _, setting := range protocolSettings {
 		for _, example := range setting.Examples {
-			settings := namedWith(t, "steady", setting.Name+"="+example, equalTerms).Settings
+			settings := namedWith(t, "steady", setting.Name+"="+example, equalTerms, "early-requests=off").Settings
 			if settings.WriteQuorum != 0 { // Raft is then not compared, see TestWriteQuorumIsRefusedWithoutTheOption
 				continue
 			}
@@ -73,7 +78,7 @@ func TestSameOptionsAreEqual(t *testing.T) {
 				ofRaft := values(raftConfig(schedules.Servers(5), settings), row.raft)
 				ofPaxos := values(paxosConfig(schedules.Servers(5), settings), row.paxos)
 				if ofRaft == nil || ofPaxos == nil {
-					assert.Subset(t, []string{"0", "0s"}, append(ofRaft, ofPaxos...), "%v", row)
+					assert.Subset(t, row.values, append(ofRaft, ofPaxos...), "%v", row)
 				} else {
 					assert.Equal(t, ofRaft, ofPaxos, "%v with %s=%s", row, setting.Name, example)
 				}

@@ -117,9 +117,10 @@ func Test(t *testing.T, s Scenario) {
 				length -= testflags.For / exploreShare
 			}
 			group := t.Name() + "/" + s.Name // the subtest that -seed repeats
+			inOrder := (&Result{plan: s.draft(seeds[0]).plan, Protocol: p}).followsMessages()
 			runAll := func(t *testing.T, seeds []uint64) {
 				t.Helper()
-				runSubtests(t, seeds, (&Result{plan: s.draft(seeds[0]).plan, Protocol: p}).followsMessages(), func(t *testing.T, seed uint64) {
+				runSubtests(t, seeds, inOrder, func(t *testing.T, seed uint64) {
 					t.Helper()
 					one := s
 					one.command = seedCommand(group, seed)

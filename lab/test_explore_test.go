@@ -65,7 +65,7 @@ func TestExplorationExplainsAFailureInAFewSteps(t *testing.T) {
 	assert.LessOrEqual(t, len(found.Schedule), 5, text)
 	assert.Contains(t, text, "crashes, loses what it wrote in this step, and restarts")
 	assert.Contains(t, text, "election timer fires")
-	assert.Contains(t, text, "S3 becomes leader of term 1\n       S1: follower, term 1, log up to 1, committed up to 0\n")
+	assert.Contains(t, text, "S2 becomes leader of term 1\n       S1: follower, term 1, log up to 1, committed up to 0\n")
 
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	again, _ := exploreOne(t, Scenario{Server: newForgetful}, 50)
@@ -79,8 +79,8 @@ func TestCounterexampleIsShownAsARun(t *testing.T) {
 	require.NotNil(t, found)
 	r := found.result("go test")
 	assert.Equal(t, time.Duration(len(found.Schedule)), r.Length/explore.StepLength)
-	assert.Equal(t, []string{"S1 down", "S3 cut off", "S3 down"}, labels(r.Faults))
-	require.Len(t, r.Operations, 1)
+	assert.Equal(t, []string{"S3 down"}, labels(r.Faults))
+	require.Len(t, r.Operations, 2)
 	assert.Equal(t, 2*explore.StepLength, r.Operations[0].Called, "in step 2")
 
 	whole := r.CloseUp(1, math.MaxUint64)

@@ -78,3 +78,14 @@ func TestChoicesRuleOutMoreSeeds(t *testing.T) {
 		assert.False(t, s.wantsMoreSeeds(), name)
 	}
 }
+
+// The test that most users write leaves the seeds to Test, and passes.
+func TestMoreSeedsWithoutAFailure(t *testing.T) {
+	testflags.OnlySlow(t)
+	Test(t, Scenario{
+		Server:     func(env node.Env) node.Handler { return abd.New(env, schedules.Servers(3)) },
+		Workload:   Workload{Model: linearizability.Register(), Client: func() Operations { return registerOperation }},
+		Clients:    []Load{{Rate: 5}},
+		Guarantees: Guarantees{NoLeader: true, SafetyOnly: true},
+	})
+}

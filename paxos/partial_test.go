@@ -45,7 +45,10 @@ const cutStart, cutEnd = 2 * seconds, 12 * seconds
 
 var cutSpan = sim.Between(cutStart, cutEnd)
 
-var plain = func(c *paxos.Config) { c.KeepLeader, c.AskFirst, c.CheckQuorum = false, false, false }
+var plain = func(c *paxos.Config) {
+	c.KeepLeader, c.AskFirst, c.CheckQuorum = false, false, false
+	c.MaxPatience = 1
+}
 var keepOnly = func(c *paxos.Config) { c.KeepLeader, c.CheckQuorum = true, false }
 var both = func(*paxos.Config) {}
 

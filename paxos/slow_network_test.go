@@ -27,7 +27,7 @@ func (r *leaderCounter) Observe(e *sim.Event) {
 
 // The network's round trip takes up to four times the longest timeout. After some
 // seconds, a leader lasts, and so does the next one after it has crashed. If servers
-// never increase their timeouts, leaders change forever.
+// never increase their timeouts, each ballot ends before its promises arrive.
 func TestANetworkSlowerThanTheTimeouts(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, n := range []int{3, 5} {
@@ -53,7 +53,14 @@ func TestANetworkSlowerThanTheTimeouts(t *testing.T) {
 					c, r = newClusterWith(world, n, func(s *paxos.Config) { s.MaxPatience = 1 }), &leaderCounter{}
 					c.Observe(r)
 					require.NoError(t, c.Run(80*seconds))
-					require.Greater(t, r.count, 10)
+					if median, p99 := latency.Typical(); median == p99 { // otherwise a lucky election can succeed
+						require.Zero(t, r.count)
+					}
+
+					c, r = newClusterWith(world, n, func(s *paxos.Config) { s.MaxPatience, s.PromiseFirst = 1, false }), &leaderCounter{}
+					c.Observe(r)
+					require.NoError(t, c.Run(80*seconds))
+					require.Positive(t, r.count, "a ballot without a timeout can be won")
 				}
 			})
 		}

@@ -145,11 +145,11 @@ func TestChained(t *testing.T) {
 	testflags.OnlySlow(t)
 	kept := []link{{1, 2}, {1, 3}}
 	changes := 0
-	for seed := range uint64(6) {
+	for seed := range uint64(30) {
 		changes += underPartitionOf(t, seed, plain, 3, 2, kept).elections
 	}
-	t.Logf("%+v: %d changes in 6 runs", plain, changes)
-	require.Greater(t, changes, 2, "each stands against the other, until by chance S1 leads")
+	t.Logf("%+v: %d changes in 30 runs", plain, changes)
+	require.Greater(t, changes, 10, "each stands against the other, until by chance S1 leads")
 	o := underPartition(t, both, 3, 2, kept)
 	t.Logf("%+v: %+v", both, o)
 	require.Equal(t, -1, o.elections, "no change at all")

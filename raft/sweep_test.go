@@ -111,7 +111,7 @@ func sweepConfig(seed uint64, members []node.ID) raft.Config {
 	config.Reads = raft.ReadMode(random.IntN(3))
 	config.EagerCommit = random.IntN(2) == 0
 	config.Batching = random.IntN(3) > 0
-	config.Pipelining = random.IntN(3) > 0
+	config.Pipelining = random.IntN(3) > 0 || !config.Batching // see MaxInFlightEntries
 	config.ParallelWrite = random.IntN(3) > 0
 	config.FastBackup = random.IntN(3) > 0
 	config.LearningRounds = random.IntN(3)

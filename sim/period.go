@@ -18,7 +18,7 @@ type Period struct {
 	// Slowed is the group that would be Healthy without the faults that only make it slow, such as some loss or a
 	// slow disk. It is nil unless the period is Disturbed.
 	Slowed []node.ID
-	// ClientDown means that some clients are down, but not all.
+	// ClientDown means that some clients are down or paused, but not all.
 	ClientDown bool
 	// ClocksCaughtUp is when the last running server whose clock was set back reaches its earlier reading again.
 	// That may be after the period. It is zero if no clock is behind during the period.
@@ -49,7 +49,7 @@ func (w *World) currentPeriod() Period {
 			p.ClocksCaughtUp = max(p.ClocksCaughtUp, at)
 		}
 	}
-	clients := slices.DeleteFunc(slices.Clone(w.clients), func(m *machine) bool { return m.condition.down })
+	clients := slices.DeleteFunc(slices.Clone(w.clients), func(m *machine) bool { return m.condition.down || m.condition.paused })
 	if len(clients) == 0 {
 		clients = w.clients // without any client, the group can't show that it serves
 	}

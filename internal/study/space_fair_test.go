@@ -30,7 +30,7 @@ var sensitiveCases = []string{
 func generatedCases(t *testing.T) (lines []string) {
 	const pairs = 25
 	r := rand.New(rand.NewPCG(2, 2))
-	tested := map[string]bool{"terms": true, "write-quorum": true} // Raft has no write quorum
+	tested := map[string]bool{"terms": true, "early-requests": true, "write-quorum": true} // these are unequal on purpose
 	for _, names := range [][]string{{"steady", "leader-crash"}, {"queue-steady", "queue-failover"}, {"log-simple", "log-groups"}} {
 		var singles []string
 		for _, setting := range scenario(t, names[0]).Settable() {

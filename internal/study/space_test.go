@@ -6,6 +6,7 @@ package study
 import (
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -71,14 +72,16 @@ func shortened(line string) (lab.Scenario, error) {
 	if err != nil {
 		return s, err
 	}
-	switch s.Name {
-	case "steady", "lossy", "queue-steady":
-		s.Duration = 2 * time.Second
-	case "leader-crash":
-		s.Duration = 6500 * ms
+	short := map[string]time.Duration{"steady": 2 * time.Second, "lossy": 2 * time.Second, "queue-steady": 2 * time.Second, "leader-crash": 6500 * ms}[s.Name]
+	if s.Name == "leader-crash" {
 		s.Clients = []lab.Load{{Sessions: 2, Think: 100 * ms}, {Rate: 20}}
 	}
-	return s.With(words[1:]...)
+	s, err = s.With(words[1:]...)
+	if needsItsLength := regexp.MustCompile(`duration=|faults=[^n]|burst=[^0]`); short > 0 && !needsItsLength.MatchString(line) {
+		_, stretch := s.Changed()
+		s.Duration = short * time.Duration(stretch)
+	}
+	return s, err
 }
 
 func mustShorten(t *testing.T, line string) lab.Scenario {

@@ -17,6 +17,8 @@ import (
 type candidacies struct {
 	opening []nameID // the first of each successful election
 	binding []nameID // the last that says it is a candidacy, such as RequestVote after PreVote
+	// retries are the timeouts at which a candidate only asks again. They begin no attempt.
+	retries map[index]bool
 }
 
 // attempt is a timeout of a server that wants to lead, and all that follows from it without another timeout.
@@ -54,7 +56,7 @@ func (r *Run) chainTo(electing index) (chain []index) {
 }
 
 func (r *Run) findCandidacies() *candidacies {
-	found := &candidacies{}
+	found := &candidacies{retries: r.findRetries()}
 	for _, l := range r.Leaders {
 		chain := r.chainTo(r.electingCall(l))
 		timeout := slices.IndexFunc(chain, func(c index) bool { return r.calls[c].delayed })
@@ -75,6 +77,33 @@ func (r *Run) findCandidacies() *candidacies {
 		}
 	}
 	return found
+}
+
+// findRetries returns the timeouts that repeat a server's last candidacy. A new attempt may look like the
+// last, as a PreVote does, so a timer that has ever caused a new candidacy never counts.
+func (r *Run) findRetries() map[index]bool {
+	type candidacy struct {
+		name nameID
+		term uint64
+	}
+	last := make(map[node.ID]candidacy)
+	opensAttempts := make(map[nameID]bool)
+	retries := make(map[index]bool)
+	for _, m := range r.messages {
+		if !m.candidacy || m.cause == none {
+			continue
+		}
+		this := candidacy{m.name, m.term}
+		switch cause := &r.calls[m.cause]; {
+		case !cause.delayed:
+		case this != last[m.from]:
+			opensAttempts[cause.name] = true
+		case !opensAttempts[cause.name]:
+			retries[m.cause] = true
+		}
+		last[m.from] = this
+	}
+	return retries
 }
 
 // opens reports whether a message is the first of an attempt. If no election has succeeded, it has to say so.
@@ -110,7 +139,7 @@ func (r *Run) attemptsBegunIn(period served.Span) []*attempt {
 		c := &r.calls[i]
 		var a *attempt
 		switch {
-		case !isServer(c.machine), c.delayed && c.leads:
+		case !isServer(c.machine), c.delayed && c.leads, r.candidacies.retries[i]:
 		case c.delayed:
 			a = &attempt{Span: served.Span{Start: c.at}, server: c.machine}
 			timeouts = append(timeouts, a)
@@ -159,7 +188,7 @@ func (r *Run) startOfElection(electing index, attempts []*attempt) time.Duration
 func (r *Run) winningTimeout(chain []index) index {
 	opened := len(r.candidacies.opening) == 0 // a single server sends nothing
 	for _, c := range slices.Backward(chain) {
-		if opened && r.calls[c].delayed {
+		if opened && r.calls[c].delayed && !r.candidacies.retries[c] {
 			return c
 		}
 		opened = opened || r.isFromServer(c) && r.candidacies.opens(r.messageOf(&r.calls[c]))
@@ -200,7 +229,7 @@ func (r *Run) whyFailed(election failedElection) (part Part, detail string) {
 	var furthest nameID
 	hasRivals := false
 	for _, m := range r.sentIn(served.Span{Start: election.Start, End: election.End - 1}) {
-		if !m.candidacy {
+		if !m.candidacy || r.candidacies.retries[m.cause] {
 			continue
 		}
 		if !slices.Contains(r.candidacies.binding, m.name) {
