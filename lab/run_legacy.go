@@ -34,7 +34,7 @@ func (d *draft) fillOldDefaults() {
 	if complete && (d.purpose == forRun || d.varied) {
 		return
 	}
-	if reflect.ValueOf(d.World).IsZero() {
+	if reflect.ValueOf(d.World).IsZero() && !d.choseTimes() {
 		d.World = localNetwork()
 	}
 	d.fillLoad(keys)

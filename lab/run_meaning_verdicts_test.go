@@ -183,3 +183,18 @@ func TestChangeThatNeverHappensIsReported(t *testing.T) {
 		assert.Equal(t, oneByOne, strings.Contains(judged, "had no effect"), judged)
 	}
 }
+
+// A time of zero looks like no time at all, which would get a default.
+func TestSettingsOfZeroAreKept(t *testing.T) {
+	swarm, err := lab.ByName("swarm")
+	require.NoError(t, err)
+	scenarios := bases(t)
+	scenarios["swarm"] = swarm
+	for name, s := range scenarios {
+		s, err := s.With("latency=0s", "sync=0s", "cpu=0s")
+		require.NoError(t, err, name)
+		world := lab.Run(s, lab.Raft, 1).Scenario.World
+		assert.Zero(t, world.Network.Latency, name)
+		assert.Zero(t, world.Disk.Sync, name)
+	}
+}

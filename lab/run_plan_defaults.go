@@ -2,6 +2,8 @@ package lab
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 	"time"
 
 	"quorumlab/mq"
@@ -41,7 +43,7 @@ func (d *draft) fillDefaults() {
 	case d.version1:
 		d.fillOldDefaults()
 	default:
-		if !hasTimes(d.World) {
+		if !hasTimes(d.World) && !d.choseTimes() {
 			d.World.Network.Latency = localNetwork().Network.Latency
 			d.World.Disk.Sync = localNetwork().Disk.Sync
 		}
@@ -64,7 +66,7 @@ func (d *draft) fillScriptDefaults() {
 	if d.Workload.Machine == nil {
 		d.Workload = KeyValueWorkload(1, false)
 	}
-	if d.World.Network.Latency == (sim.Distribution{}) && d.World.Disk.Sync == (sim.Distribution{}) {
+	if d.World.Network.Latency == (sim.Distribution{}) && d.World.Disk.Sync == (sim.Distribution{}) && !d.choseTimes() {
 		d.World.Network.Latency = sim.Constant(time.Millisecond)
 		d.World.Disk.Sync = sim.Constant(time.Millisecond)
 	}
@@ -76,6 +78,14 @@ func (d *draft) fillScriptDefaults() {
 func hasTimes(w sim.Config) bool {
 	var none sim.Distribution
 	return w.Network.Latency != none || w.Disk.Sync != none || w.CPU != sim.CPU{} || len(w.Network.Regions.RoundTrips) > 0
+}
+
+// choseTimes reports whether a swarm or an applied setting has chosen the world's times. Zero is then meant.
+func (d *draft) choseTimes() bool {
+	return d.isSwarm && !d.hasPrograms || slices.ContainsFunc(d.set, func(applied string) bool {
+		name, _, _ := strings.Cut(applied, "=")
+		return name == "latency" || name == "sync" || name == "cpu"
+	})
 }
 
 // localNetwork is the world of the catalogue: a data centre in which a message

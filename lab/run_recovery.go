@@ -122,7 +122,7 @@ func (r *Result) evidenceWithRecovery() evidence.Evidence {
 	}
 	isLate := func(h sim.Hit) bool { return schedules.BeginsAfter(r.plan.Duration)(h.Fault) && !isRepair(h.Fault) }
 	if slices.ContainsFunc(r.recovery.hits, isLate) {
-		e.AddNote("A fault begins after the end of Duration, so only the check of recovery saw its effect. Set a longer duration to measure it.")
+		e.AddNote("Only the check of recovery saw a fault that begins after the end of the run. Set a longer duration to measure it.")
 	}
 	return e
 }

@@ -245,7 +245,7 @@ func TestPlotOfTheLessonOnPaxos(t *testing.T) {
 		"The leader of three servers crashes.":              "3 servers.*leader down",
 		"the mean of 200 runs":                              "mean of the runs.*200 seeds",
 		"203 ms for Raft, and 198 ms for Paxos. Nearly all": `1 ms Raft noticing the failure: 1[789]\d 203 Paxos noticing the failure: 1[789]\d 198`,
-		"20 ms, Raft takes 75 ms longer. One part explains": "20ms, Raft takes 75 ms longer. 71 ms of that are elections after a split vote",
+		"20 ms, Raft takes 75 ms longer. One part explains": "20ms, Raft takes 75 ms longer. 75 ms of that are elections after a split vote",
 		"split only in 20 % of the runs":                    "split vote, in 20 % of the runs",
 	} {
 		assert.True(t, strings.Contains(lesson, said), "the lesson no longer says: %s", said)

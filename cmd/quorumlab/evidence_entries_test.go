@@ -96,6 +96,7 @@ func typedRun(flags ...string) func(*testing.T, lab.Scenario) {
 		path := filepath.Join(t.TempDir(), "faults.json")
 		require.NoError(t, os.WriteFile(path, text, 0o644))
 		command := []string{"run", "steady", "--protocol", s.Protocols[0].Name, "--schedule", path, "--set", fmt.Sprint("servers=", s.Servers)}
+		command = append(command, "--set", fmt.Sprint("duration=", s.Duration))
 		if s.AllowNoEvidence {
 			command = append(command, "--allow-no-evidence")
 		}

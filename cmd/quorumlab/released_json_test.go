@@ -37,7 +37,7 @@ func TestJSONFieldsAreKept(t *testing.T) {
 		{"list --json", exitOK},
 		{"run swarm --protocol backup --seed 6 --json --out " + t.TempDir(), exitViolation},
 		{"run queue-swarm --protocol backup --seed 13 --json", exitViolation},
-		{"run steady --protocol backup --seed 1 --json --schedule " + released + "/schedule.json", exitViolation},
+		{"run steady --protocol backup --seed 2 --json --schedule " + released + "/schedule.json", exitViolation},
 		{"run swarm --protocol backup --seed 16 --seeds 2 --json", exitViolation},
 		{"replay --json " + released + "/swarm-backup-15-shrunk.json", exitViolation},
 		{"shrink --json --runs 5 --out " + t.TempDir() + "/small.json " + released + "/swarm-backup-15-shrunk.json", exitOK},

@@ -238,7 +238,7 @@ func TestViolation(t *testing.T) {
 	text, err := os.ReadFile(shrunk)
 	require.NoError(t, err)
 	old := filepath.Join(dir, "old.json")
-	require.NoError(t, os.WriteFile(old, []byte(strings.Replace(string(text), `"version": 1`, `"version": 0`, 1)), 0o644))
+	require.NoError(t, os.WriteFile(old, []byte(strings.Replace(string(text), `"version": 2`, `"version": 0`, 1)), 0o644))
 	for _, command := range []string{"replay", "shrink"} {
 		code, _, complaint = call(command, old)
 		assert.Equal(t, exitUsage, code)

@@ -140,7 +140,7 @@ func TestPositionOfTheDiagram(t *testing.T) {
 	require.Equal(t, exitOK, code, complaint)
 	picture, err := os.ReadFile(dir + "/leader-crash-raft-5-spacetime.svg")
 	require.NoError(t, err)
-	assert.Contains(t, string(picture), "2.3732513s")
+	assert.Contains(t, string(picture), "2.375903958s")
 	for _, wrong := range []string{"election:0", "soon", "election:99"} {
 		code, _, complaint = call("run", "leader-crash", "--seed", "5", "--out", dir, "--at", wrong)
 		assert.Equal(t, exitUsage, code, wrong)
