@@ -76,6 +76,9 @@ func resolve(s Scenario, p Protocol, seed uint64) (*plan, error) {
 	d.filterOperations()
 	d.scenario = d.written.withoutChecks().showing(d.showRun)
 	resolved := d.plan
+	if d.mirrors { // the original run was valid, and each new map takes one of the programs' random numbers
+		return &resolved, nil
+	}
 	return &resolved, cmp.Or(d.validate(), d.validateOptions(d.protocol))
 }
 
@@ -143,7 +146,7 @@ func copyFields(s *Scenario, p Protocol, seed uint64) *draft {
 	d.version1 = s.edits.version1 || d.hasPrograms
 	d.ownDuration = s.Duration != 0 && s.Duration != s.usualDuration
 	d.ownFaults = s.origin == nil || !assigned.Same(s.Faults, s.origin.Faults)
-	if p.Switches != nil {
+	if p.Switches != nil && s.edits.replay == nil {
 		d.switches = p.Switches(seed)
 	}
 	return d

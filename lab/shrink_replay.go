@@ -101,6 +101,9 @@ func (f Replay) Run(base Scenario, p Protocol) *Result { return Run(f.scenarioFr
 func (f Replay) Mirror(base Scenario, p Protocol) error {
 	f.mirrors = true
 	base.expected = f.Failure
-	mirrored, _ := resolve(f.scenarioFrom(base), p, f.Seed) // the original run was valid
+	mirrored, err := resolve(f.scenarioFrom(base), p, f.Seed)
+	if err != nil {
+		return err
+	}
 	return mirrored.setUp().run()
 }
