@@ -42,7 +42,6 @@ type bench struct {
 	machine func() rsm.StateMachine
 }
 
-
 // dataCentre is the world of most aspects. A message takes about 1 ms, a disk sync about 1 ms,
 // and handling a message takes 20 µs.
 func dataCentre() sim.Config {
