@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/study"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/tools/lookup"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
@@ -176,6 +177,28 @@ func TestEditsCommute(t *testing.T) {
 				}
 				assert.Equal(t, runOf(edited), runOf(reversed))
 			})
+		}
+	})
+}
+
+// Few pairs of settings have anything to do with each other, so a sample would miss them. This test
+// makes no runs, and so can try them all.
+func TestAllSettingsCommute(t *testing.T) {
+	testflags.OnlySlow(t)
+	forBases(t, func(t *testing.T, s lab.Scenario) {
+		values := func(s lab.Scenario) []any { return []any{s.Servers, s.World, s.Clients, s.Settings, s.Duration} }
+		var all []edit
+		for _, setting := range s.Settable() {
+			all = append(all, settingEdit(setting.Name+"="+setting.Examples[1]))
+		}
+		for i, a := range all {
+			for _, b := range all[:i] {
+				edited, err := both(a, b).apply(s)
+				reversed, reversedErr := both(b, a).apply(s)
+				if err == nil && reversedErr == nil && !a.changes(b.things...) {
+					require.Equal(t, values(edited), values(reversed), "%s and %s", a.name, b.name)
+				}
+			}
 		}
 	})
 }

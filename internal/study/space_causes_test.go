@@ -219,16 +219,28 @@ func (a *orderedAcceptor) Receive(from node.ID, m node.Message) {
 	a.leadingHandler.Receive(from, m)
 	a.answers.chosen = paxos.Slot(a.Status().Committed)
 	a.answers.complete = max(a.answers.complete, a.answers.chosen)
+	e, _ := m.(envelope)
+	if accept, ok := e.Message.(paxos.Accept); ok && a.answers.waitedLikeRaft() {
+		a.answers.complete = max(a.answers.complete, accept.Chosen)
+	}
 	a.answers.release()
+}
+
+// waitedLikeRaft reports whether a follower of Raft would have asked for the lost message by now. An
+// acceptor is in no hurry to get a value that is chosen. Without this limit, the control would keep it
+// silent until the next heartbeat, and so for longer than any follower.
+func (o *orderedAnswers) waitedLikeRaft() bool {
+	return len(o.held) >= 3 && o.Now()-o.heldSince > 5*time.Millisecond
 }
 
 // orderedAnswers holds back each Accepted that lies behind a hole.
 type orderedAnswers struct {
 	node.Env
-	ballot   paxos.Ballot
-	chosen   paxos.Slot
-	complete paxos.Slot // the acceptor has all slots up to here
-	held     []paxos.Accepted
+	ballot    paxos.Ballot
+	chosen    paxos.Slot
+	complete  paxos.Slot // the acceptor has all slots up to here
+	held      []paxos.Accepted
+	heldSince time.Duration // when it last answered, or began to hold back
 }
 
 func (o *orderedAnswers) Send(to node.ID, m node.Message) {
@@ -243,6 +255,9 @@ func (o *orderedAnswers) Send(to node.ID, m node.Message) {
 		o.complete = o.chosen
 		o.held = nil
 	}
+	if len(o.held) == 0 {
+		o.heldSince = o.Now()
+	}
 	o.held = append(o.held, accepted)
 	slices.SortStableFunc(o.held, func(a, b paxos.Accepted) int { return cmp.Compare(a.First, b.First) })
 	o.release()
@@ -252,6 +267,7 @@ func (o *orderedAnswers) release() {
 	for len(o.held) > 0 && o.held[0].First <= o.complete+1 {
 		m := o.held[0]
 		o.held = o.held[1:]
+		o.heldSince = o.Now()
 		o.complete = max(o.complete, m.Last)
 		m.First = 1 // the answer covers all earlier slots
 		o.Env.Send(m.Ballot.Server(), envelope{m})
