@@ -25,8 +25,11 @@ func (c *Swarm) drawOptions(seed uint64, set fieldValues) {
 		draw("noPipelining", &c.NoPipelining, 2)
 		draw("noParallelWrite", &c.NoParallelWrite, 2)
 	}
-	// On equal terms, each unbatched command has its own sync. A slow disk would never catch up.
-	if sync, _ := c.Sync.Typical(); sync <= time.Millisecond || !c.Plain && !c.NoBatching {
+	// On equal terms, each unbatched command has its own sync. A slow disk would never catch up. Even a fast one
+	// needs many seconds when a repair fills Paxos's default window with no-ops.
+	sync, _ := c.Sync.Typical()
+	bearsSingleSyncs := sync <= time.Millisecond && c.InFlight > 0
+	if bearsSingleSyncs || !c.Plain && !c.NoBatching {
 		draw("equalTerms", &c.EqualTerms, 2)
 	}
 }

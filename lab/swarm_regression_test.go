@@ -195,3 +195,15 @@ func exitDuringRepair(e *simulation) func(*sim.Event) bool {
 		return exited != nil && !exited.Repairing() // its handler has gone on after the exit
 	}
 }
+
+
+// Without group commit, each no-op that fills a window costs a sync. With 4,096 of them, Paxos was accused.
+func TestSwarmDrawsNoLargeWindowWithSingleSyncs(t *testing.T) {
+	s, err := ByName("swarm")
+	require.NoError(t, err)
+	for seed := range uint64(500) {
+		if options := s.draft(seed).Settings; options.EqualTerms && options.NoBatching {
+			assert.Positive(t, options.InFlight, "seed %d", seed)
+		}
+	}
+}
