@@ -196,7 +196,6 @@ func exitDuringRepair(e *simulation) func(*sim.Event) bool {
 	}
 }
 
-
 // Without group commit, each no-op that fills a window costs a sync. With 4,096 of them, Paxos was accused.
 func TestSwarmDrawsNoLargeWindowWithSingleSyncs(t *testing.T) {
 	s, err := ByName("swarm")
