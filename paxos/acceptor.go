@@ -145,7 +145,7 @@ func (s *Server) refuse(proposer node.ID, b Ballot) {
 
 // promise raises the promise. It returns false if the disk fails.
 func (s *Server) promise(b Ballot) bool {
-	if !s.storePromise(b, s.ceiling) {
+	if !s.savePromise(b, s.ceiling) {
 		return false
 	}
 	if b.Round() > s.promised.Round() {

@@ -50,7 +50,7 @@ func (s *Server) resumeBatch() {
 // flushBatch proposes the waiting values, as far as there is room.
 func (s *Server) flushBatch() {
 	s.flushing = false
-	s.askQuorum() // reads.go
+	s.startReads() // reads.go
 	for n := s.room(); n > 0; n = s.room() {
 		values := s.take(n)
 		if len(values) == 0 || !s.propose(values) {

@@ -109,7 +109,7 @@ func (s *Server) confirming() bool {
 func (s *Server) checkChange() {
 	m := &s.memberships[0]
 	if s.change.from != 0 && s.change.id < m.ID { // inherited from another leader
-		s.refuseChange(fmt.Sprintf("a later change, number %d, was made already", m.ID))
+		s.giveUpChange(fmt.Sprintf("a later change, number %d, was made already", m.ID))
 	}
 	if !s.confirming() {
 		return

@@ -24,8 +24,8 @@ type heartbeats struct {
 	offered   bool            // the leader has asked another server to take over, so it has no lease
 }
 
-// beginHeartbeats resets the rounds for a new ballot.
-func (s *Server) beginHeartbeats() {
+// startHeartbeats resets the rounds for a new ballot.
+func (s *Server) startHeartbeats() {
 	s.heartbeats = heartbeats{answered: make([]uint64, len(s.roster)), at: s.env.Now()}
 }
 

@@ -59,7 +59,7 @@ func (s *Server) becomeLeader(inherited []Proposal) {
 	s.startQuorumChecks() // checkquorum.go
 	s.startMemberships()  // membership.go
 	s.startPipeline()     // pipeline.go
-	s.beginHeartbeats()   // heartbeat.go
+	s.startHeartbeats()   // heartbeat.go
 
 	s.flushBatch()
 	if len(s.open) == 0 || !s.acceptsLeaveAtOnce() {

@@ -39,12 +39,12 @@ func (s *Server) learn(m rsm.ChangeMembership) {
 		return
 	}
 	s.enrollMore()
-	s.beginLearning()
+	s.startLearning()
 	s.sendHeartbeat(0)
 }
 
-// beginLearning begins a round.
-func (s *Server) beginLearning() {
+// startLearning begins a round.
+func (s *Server) startLearning() {
 	s.change.round++
 	s.change.target, s.change.began = s.chosen, s.env.Now()
 }
@@ -63,13 +63,13 @@ func (s *Server) checkLearners() {
 	case learning && took <= learningTimeouts*s.config.LeaderTimeoutMax:
 		// The round continues.
 	case learning:
-		s.refuseChange("the new servers do not learn")
+		s.giveUpChange("the new servers do not learn")
 	case took <= s.config.LeaderTimeoutMin:
 		s.endLearning()
 	case s.change.round >= s.config.LearningRounds:
-		s.refuseChange("the new servers are too slow to catch up")
+		s.giveUpChange("the new servers are too slow to catch up")
 	default:
-		s.beginLearning()
+		s.startLearning()
 	}
 }
 
@@ -83,8 +83,8 @@ func (s *Server) endLearning() {
 	s.proposeWaiting()
 }
 
-// refuseChange gives up a change.
-func (s *Server) refuseChange(why string) {
+// giveUpChange gives up a change.
+func (s *Server) giveUpChange(why string) {
 	s.endChange(rsm.AdminReply{Status: rsm.Refused, Reason: "paxos: " + why})
 	s.enroll()
 }

@@ -55,8 +55,8 @@ func (s *Server) receiveRead(from node.ID, r rsm.Request) {
 	s.scheduleFlush()
 }
 
-// askQuorum begins a round of heartbeats if a read is waiting for it.
-func (s *Server) askQuorum() {
+// startReads begins a round of heartbeats if a read is waiting for it.
+func (s *Server) startReads() {
 	if n := len(s.reads); n > 0 && s.reads[n-1].round > s.heartbeats.round {
 		s.sendHeartbeat(0)
 	}

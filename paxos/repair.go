@@ -29,7 +29,7 @@ func (s *Server) raiseCeiling(slot Slot) bool {
 		return true
 	}
 	ceiling := slot + Slot(s.config.Window)
-	if !s.storePromise(s.promised, ceiling) {
+	if !s.savePromise(s.promised, ceiling) {
 		return false
 	}
 	s.ceiling = ceiling

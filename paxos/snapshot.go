@@ -80,7 +80,7 @@ func (s *Server) takeSnapshot() {
 	s.snapshot, s.snapshotAt = snapshot, s.applied
 	s.length, s.received = s.snapshot.Len(), false
 	s.forgetHanded()
-	if s.storeSnapshot() {
+	if s.saveSnapshot() {
 		s.slots.discard(s.snapshotAt - s.kept())
 	}
 }
@@ -147,9 +147,9 @@ func (s *Server) kept() Slot {
 	return keep
 }
 
-// storeSnapshot writes the snapshot. If it has several parts, it is committed once they
+// saveSnapshot writes the snapshot. If it has several parts, it is committed once they
 // are durable. Those of a received one already are.
-func (s *Server) storeSnapshot() bool {
+func (s *Server) saveSnapshot() bool {
 	if !s.written(s.parts.Write(s.snapshot)) {
 		return false
 	}
@@ -392,7 +392,7 @@ func (s *Server) install(encoded blob.List) {
 	if s.since() != since {
 		s.voidStopped()
 	}
-	if !s.storeSnapshot() {
+	if !s.saveSnapshot() {
 		return
 	}
 	s.env.Note(SnapshotInstalled)

@@ -190,8 +190,8 @@ func (s *Server) replayChosen(chosen Slot) {
 	}
 }
 
-// storePromise writes the promise and the ceiling.
-func (s *Server) storePromise(b Ballot, ceiling Slot) bool {
+// savePromise writes the promise and the ceiling.
+func (s *Server) savePromise(b Ballot, ceiling Slot) bool {
 	s.record = appendPromise(s.record[:0], b, ceiling)
 	return s.written(s.log.ReplaceCopies(promiseName, s.record))
 }

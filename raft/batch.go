@@ -47,7 +47,7 @@ func (s *Server) flushBatch() {
 		s.dropFromBatch(n)
 	}
 	s.replaceHeartbeat(readsWait)
-	s.confirmReads() // for a cluster of one server
+	s.answerReads() // for a cluster of one server
 }
 
 // replaceHeartbeat postpones the next heartbeat if the flush has sent each peer a message. If

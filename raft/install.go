@@ -120,7 +120,7 @@ func (s *Server) finishIncoming(leader node.ID) {
 		s.env.Note(SnapshotRefused{leader, &ClusterError{What: "the snapshot", Server: s.config.Cluster, Other: snap.cluster}})
 		return
 	}
-	s.save(snap, leader)
+	s.saveSnapshot(snap, leader)
 }
 
 func (s *Server) receiveInstallSnapshotReply(from node.ID, m InstallSnapshotReply) {

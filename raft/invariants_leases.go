@@ -187,7 +187,7 @@ func (v *Invariants) checkLease(h *recorded, s *Server) error {
 	for len(own.begun) > 1 && own.begun[1].round <= s.reads.acked {
 		own.begun = own.begun[1:]
 	}
-	if !s.leaseValid() {
+	if !s.holdsLease() {
 		return nil
 	}
 	if len(own.begun) == 0 || own.begun[0].round > s.reads.acked {
@@ -207,7 +207,7 @@ func (v *Invariants) checkLease(h *recorded, s *Server) error {
 // checkUnleased: no server is elected while another one holds a lease.
 func (v *Invariants) checkUnleased(h *recorded, s *Server) error {
 	for _, other := range v.servers {
-		if o := other.server; other != h && o != nil && o.role == Leader && o.currentTerm < s.currentTerm && o.config.Reads == ReadLease && o.leaseValid() {
+		if o := other.server; other != h && o != nil && o.role == Leader && o.currentTerm < s.currentTerm && o.config.Reads == ReadLease && o.holdsLease() {
 			return violation(leaseAlone, "server %d was elected in term %d, while server %d, leader of term %d, holds a lease",
 				h.id, s.currentTerm, other.id, o.currentTerm)
 		}

@@ -62,9 +62,9 @@ func (s *Server) receiveChangeMembership(from node.ID, m rsm.ChangeMembership) {
 		return // a copy of the current request
 	}
 	now := s.configuration()
-	switch reason := s.objection(m); {
+	switch reason := s.validateChange(m); {
 	case reason != "":
-		s.refuse(from, m, reason)
+		s.refuseChange(from, m, reason)
 	case sameServers(m.Servers, now.Voters):
 		s.env.Send(from, rsm.AdminReply{ID: m.ID, Status: rsm.OK, Leader: s.env.ID()})
 	default:
@@ -79,8 +79,8 @@ func (s *Server) receiveChangeMembership(from node.ID, m rsm.ChangeMembership) {
 	}
 }
 
-// objection returns the reason why a change must be refused, or "".
-func (s *Server) objection(m rsm.ChangeMembership) string {
+// validateChange returns the reason why a change must be refused, or "".
+func (s *Server) validateChange(m rsm.ChangeMembership) string {
 	now := s.configuration()
 	if err := validateServers(m.Servers); err != nil {
 		return "Servers: " + err.Error()
@@ -99,7 +99,7 @@ func (s *Server) objection(m rsm.ChangeMembership) string {
 	return ""
 }
 
-func (s *Server) refuse(admin node.ID, m rsm.ChangeMembership, reason string) {
+func (s *Server) refuseChange(admin node.ID, m rsm.ChangeMembership, reason string) {
 	s.env.Send(admin, rsm.AdminReply{ID: m.ID, Status: rsm.Refused, Leader: s.env.ID(), Reason: reason})
 }
 
@@ -163,7 +163,7 @@ func (s *Server) checkLearners() {
 }
 
 func (s *Server) giveUpChange(reason string) {
-	s.refuse(s.change.admin, s.change.request, reason)
+	s.refuseChange(s.change.admin, s.change.request, reason)
 	s.change = nil
 	s.updatePeers()
 }

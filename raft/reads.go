@@ -54,7 +54,7 @@ func (s *Server) bypassesLog(r rsm.Request) bool { return r.ReadOnly && s.config
 // receiveRead answers a read-only request on the leader, at once or after a round.
 func (s *Server) receiveRead(from node.ID, r rsm.Request) {
 	if s.config.Reads == ReadLease && s.committedOwnEntry() {
-		if s.leaseValid() {
+		if s.holdsLease() {
 			s.executor.Read(from, r)
 			return
 		}
@@ -64,8 +64,8 @@ func (s *Server) receiveRead(from node.ID, r rsm.Request) {
 	s.startReads()
 }
 
-// leaseValid reports whether the lease rules out another leader.
-func (s *Server) leaseValid() bool {
+// holdsLease reports whether the lease rules out another leader.
+func (s *Server) holdsLease() bool {
 	now := s.env.Now()
 	return !s.reads.noLease && now >= s.reads.leaseFrom && now < s.reads.leaseUntil
 }
@@ -109,13 +109,13 @@ func (s *Server) beginRound() {
 func (s *Server) receiveRound(p *peer, round uint64) {
 	if round > p.round {
 		p.round = round
-		s.confirmReads()
+		s.answerReads()
 	}
 }
 
-// confirmReads answers the reads whose round a majority has answered, and extends the
+// answerReads answers the reads whose round a majority has answered, and extends the
 // lease.
-func (s *Server) confirmReads() {
+func (s *Server) answerReads() {
 	if s.reads.acked == s.reads.round {
 		return // no read waits for a round
 	}

@@ -138,7 +138,7 @@ func (s *Server) takeSnapshot() {
 	}
 	s.release() // a spare follower would need the snapshot for entries that were held back
 	s.env.Note(MarkSnapshotTaken)
-	s.save(snapshot{
+	s.saveSnapshot(snapshot{
 		cluster:       s.config.Cluster,
 		index:         s.lastApplied,
 		term:          s.log.term(s.lastApplied),
@@ -148,8 +148,8 @@ func (s *Server) takeSnapshot() {
 	}, 0)
 }
 
-// save starts to write a snapshot to the disk.
-func (s *Server) save(snap snapshot, leader node.ID) {
+// saveSnapshot starts to write a snapshot to the disk.
+func (s *Server) saveSnapshot(snap snapshot, leader node.ID) {
 	if snap.encoded == nil {
 		snap.encoded = encodeSnapshot(snap)
 		snap.length = snap.encoded.Len()
