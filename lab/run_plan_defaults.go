@@ -11,6 +11,7 @@ import (
 )
 
 const (
+	defaultName     = "scenario"
 	defaultServers  = 3
 	defaultDuration = 12 * time.Second
 	// With fewer keys, an outage leaves so many unknown outcomes on each that Porcupine gives up.

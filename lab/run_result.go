@@ -37,17 +37,18 @@ type Result struct {
 	// Unanswered is the operation that a violation of liveness names, or nil.
 	Unanswered *Operation
 
-	plan       plan
-	recovery   *Result   // of the longer run that has shown it, or nil
-	slow       *slowness // behind TooSlow, or nil
-	requests   requestLog
-	checks     evidence.Evidence // what the checkers add to Evidence
-	hits       []sim.Hit
-	periods    []sim.Period
-	commands   commandKinds
-	finalReads []Operation // unless they are among Operations
-	ownServers bool        // the workload's driver has made the servers
-	endedCalm  bool        // see untilCalm
+	plan        plan
+	recovery    *Result   // of the longer run that has shown it, or nil
+	slow        *slowness // behind TooSlow, or nil
+	requests    requestLog
+	checks      evidence.Evidence // what the checkers add to Evidence
+	hits        []sim.Hit
+	periods     []sim.Period
+	commands    commandKinds
+	finalReads  []Operation // unless they are among Operations
+	ownServers  bool        // the workload's driver has made the servers
+	endedCalm   bool        // see untilCalm
+	serverCalls int
 
 	seenAt          time.Duration     // when a plug-in's clients saw the violation, or zero
 	noticedAt       time.Duration     // when a check found it during the run, or zero

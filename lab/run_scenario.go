@@ -146,6 +146,8 @@ type harness struct {
 
 	// giveUpAt, if it is not zero, ends a run without a verdict if no check has noticed anything by then.
 	giveUpAt time.Duration
+	// giveUpAfter, if it is not zero, ends a run without a verdict after so many calls of servers.
+	giveUpAfter int
 	// expected is the failure that shrinking looks for in a run of programs, or zero. See Protocol.Programs.
 	expected Class
 }

@@ -145,3 +145,46 @@ func TestShrinkCutsAfterNotice(t *testing.T) {
 	s.giveUpAt = 900 * time.Millisecond
 	assert.ErrorIs(t, Run(s, p, 1).Err, errGivenUp)
 }
+
+// stormy is a server that sends messages without end, if it hasn't crashed in the first second.
+type stormy struct {
+	env     node.Env
+	started time.Duration
+}
+
+func (s *stormy) Start() {
+	s.started = s.env.Now()
+	s.env.SetTimer(0, time.Second)
+}
+
+func (s *stormy) Timeout(node.Timer) {
+	if s.started > 0 {
+		panic("restarted")
+	}
+	s.Receive(s.env.ID(), rsm.Reply{})
+}
+
+func (s *stormy) Receive(from node.ID, m node.Message) {
+	if from == s.env.ID() {
+		s.env.Send(from, m)
+		s.env.Send(from, m)
+	}
+}
+
+func (*stormy) Synced(node.Sync, error) {}
+
+func TestShrinkGivesUpAStorm(t *testing.T) {
+	p := Protocol{Name: "stormy", Server: func([]node.ID, func() rsm.StateMachine, Settings) node.Factory {
+		return func(env node.Env) node.Handler { return &stormy{env: env} }
+	}}
+	s := Scenario{Servers: 1}.WithFaults(sim.Schedule{sim.Crash{Span: sim.Between(time.Second/4, time.Second/2), Target: "S1"}})
+	r := Run(s, p, 1)
+	require.Contains(t, r.Violation, "restarted")
+	search := newShrinker(t.Context(), r.Freeze(), s, r, Budget{}, func(Shrinking) {})
+
+	smaller := r.Freeze()
+	smaller.Schedule = nil
+	attempted := search.attempt(smaller).result
+	require.NotNil(t, attempted, "a scenario needs no name to be shrunk")
+	assert.ErrorIs(t, attempted.Err, errGivenUp)
+}

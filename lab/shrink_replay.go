@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -11,7 +12,7 @@ import (
 func (r *Result) Freeze() Replay {
 	p := &r.plan
 	f := Replay{
-		Scenario:     r.Scenario.Name,
+		Scenario:     cmp.Or(r.Scenario.Name, defaultName),
 		Protocol:     r.Protocol.Name,
 		Seed:         r.Seed,
 		Servers:      r.Scenario.Servers,
