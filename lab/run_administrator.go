@@ -45,7 +45,7 @@ func (a *administrator) Observe(event *sim.Event) {
 		}
 	case t.Members != "":
 		members, _ := t.Members.Machines()
-		a.ask(f, changeRequest, rsm.ChangeMembership{ID: a.e.nextChange(), Servers: members})
+		a.ask(f, changeRequest, a.e.requests.newChange(members))
 	}
 }
 
@@ -105,12 +105,6 @@ func (a *administrator) finish(kind node.Timer, reply rsm.AdminReply) {
 
 // TimerName implements node.TimerNamer.
 func (a *administrator) TimerName(node.Timer) string { return "request timer" }
-
-// nextChange returns the number of a new change of the membership. All administrators share them.
-func (e *simulation) nextChange() uint64 {
-	e.changes++
-	return e.changes
-}
 
 // withoutUnknownRequests returns a schedule without the requests that a protocol doesn't promise to
 // understand.

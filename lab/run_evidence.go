@@ -28,6 +28,7 @@ func (r *Result) Evidence() evidence.Evidence {
 	mayRecordNothing := len(s.verbs) > 0 || r.Messages != nil && s.isSwarm
 	e.OwnClients = s.Workload.Driver != nil && s.hasClients() && !mayRecordNothing
 	e.NothingPublished = e.OwnClients && e.Called == 0 && r.Messages != nil
+	e.NothingCalled = e.Called == 0 && s.Workload.Driver == nil && s.hasClients() && !s.keepsLength()
 	r.addFaults(&e)
 	r.addRequests(&e)
 	if !s.unchecked {
@@ -87,6 +88,7 @@ const (
 	otherAccess access = iota // such as an acknowledgement, or a command that only its driver knows
 	readAccess
 	writeAccess
+	anyAccess // selects all operations
 )
 
 // commandKinds says of each linearizability.Command in a history whether it is read-only. Other inputs

@@ -4,15 +4,24 @@ import (
 	"slices"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/node"
+	"quorumlab/rsm"
 	"quorumlab/sim"
 )
 
 // requestLog says which requests to change the members or the leader have succeeded. Such a request
 // reaches the servers even if they never do what it asks.
 type requestLog struct {
+	members     [][]node.ID // of each change that was asked for
 	granted     []sim.Fault // of the schedule
 	changed     bool        // one of Scenario.Changes
 	transferred bool        // one of Scenario.Transfers
+}
+
+// newChange returns a request for other members. All administrators share the numbers of such requests.
+func (l *requestLog) newChange(members []node.ID) rsm.ChangeMembership {
+	l.members = append(l.members, members)
+	return rsm.ChangeMembership{ID: uint64(len(l.members)), Servers: members}
 }
 
 // corrected returns the evidence of a fault, without a hit if it is a request that has not succeeded.
@@ -27,17 +36,20 @@ func (l requestLog) corrected(f sim.Fault, record evidence.Fault) evidence.Fault
 // addRequests adds what the user has scheduled outside of Faults.
 func (r *Result) addRequests(e *evidence.Evidence) {
 	s := &r.plan
-	if s.isSwarm || r.repeat != nil {
+	if r.repeat != nil {
 		return
 	}
-	if s.Changes.Every > 0 {
+	if s.Changes.Every > 0 && s.isChosen("changes") {
 		e.AddFault(evidence.Fault{Name: "a change of members (Changes)", Planned: 1, Hit: oneIf(r.requests.changed)})
 	}
-	if s.Transfers > 0 {
+	if s.Transfers > 0 && s.isChosen("transfers") {
 		e.AddFault(evidence.Fault{Name: "a leadership transfer (Transfers)", Planned: 1, Hit: oneIf(r.requests.transferred)})
 	}
 	isLate := func(l Load) bool { return len(l.Calls) > 0 && l.Calls[len(l.Calls)-1].At >= s.Duration }
-	if slices.ContainsFunc(s.Clients, isLate) && !s.replayed {
+	if slices.ContainsFunc(s.Clients, isLate) && !s.replayed && !s.isSwarm {
 		e.AddNote("Some Calls of a client are due after the end of the run. Set a longer duration.")
 	}
 }
+
+// isChosen reports whether the user has chosen a value that a swarm would draw.
+func (p *plan) isChosen(field string) bool { return !p.isSwarm || p.fixedFields[field] != "" }

@@ -107,6 +107,9 @@ func (s Scenario) validateVaried() error {
 	if s.Vary == nil || s.hasPrograms() {
 		return nil
 	}
+	if s.Invariants == nil && !s.hasFields() && s.Vary(1).Invariants != nil {
+		return errors.New("the scenario that Vary returns has Invariants, which have no effect there: set them beside Vary")
+	}
 	unused := slices.DeleteFunc(slices.Clone(drawnFields), func(field string) bool { return !s.has(field) })
 	for seed := uint64(1); seed <= validatedSeeds && len(unused) > 0 && !s.hasFields(); seed++ {
 		drawn := s.Vary(seed)
@@ -124,17 +127,18 @@ func (s Scenario) validateVaried() error {
 // unusedBy returns a note for each field that has no effect on a protocol. It may have one on others.
 func (s *draft) unusedBy(p Protocol) (notes []string) {
 	if s.ignored != "" {
-		notes = append(notes, s.ignored+" had no effect beside Vary. Use With or WithFaults.")
+		notes = append(notes, s.ignored)
+	}
+	g := p.Promises()
+	hasChanges := s.Changes.Every > 0 || !s.isSwarm && (s.Spares > 0 || !reflect.ValueOf(s.Changes).IsZero())
+	if !g.ChangesMembers && hasChanges && s.isChosen("changes") {
+		notes = append(notes, "Changes and Spares had no effect. Set ChangesMembers in the Guarantees.")
+	}
+	if g.NoLeader && s.Transfers > 0 && s.isChosen("transfers") {
+		notes = append(notes, "Transfers had no effect, because the Guarantees have NoLeader.")
 	}
 	if s.isSwarm {
 		return notes
-	}
-	g := p.Promises()
-	if !g.ChangesMembers && (s.Spares > 0 || !reflect.ValueOf(s.Changes).IsZero()) {
-		notes = append(notes, "Changes and Spares had no effect. Set ChangesMembers in the Guarantees.")
-	}
-	if g.NoLeader && s.Transfers > 0 {
-		notes = append(notes, "Transfers had no effect, because the Guarantees have NoLeader.")
 	}
 	if p.fixed && s.choosesProtocolOptions() {
 		notes = append(notes, "Settings had no effect on Server. Use a Protocol, whose Server gets them.")

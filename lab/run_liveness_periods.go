@@ -30,7 +30,7 @@ func (r *Result) checkPeriods() {
 	}
 	from, due := r.serviceDue()
 	periods := r.periods
-	if due {
+	if due && !r.allowsUnluckyOperations() {
 		periods = periods[:len(periods)-1] // a stricter check has passed
 	}
 	// A swarm that heals a quorum promises nothing until then, and neither does a scenario with Due.
@@ -134,9 +134,23 @@ func (r *Result) serviceDue() (from time.Duration, due bool) {
 }
 
 // serversNeeded returns how many servers must be healthy for the protocol to serve.
-func (s *plan) serversNeeded() int {
-	quorum := max(s.Settings.quorums(s.Servers))
-	return max(quorum, s.Servers-s.protocol.Promises().MostDown(s.Servers))
+func (s *plan) serversNeeded() int { return s.neededOf(s.Servers) }
+
+// neededOf is serversNeeded for another number of members.
+func (s *plan) neededOf(members int) int {
+	quorum := max(s.Settings.quorums(members))
+	return max(quorum, members-s.protocol.Promises().MostDown(members))
+}
+
+// mayLackMembers reports whether a change has asked for members of which too few work in a period.
+func (r *Result) mayLackMembers(p sim.Period) bool {
+	return slices.ContainsFunc(r.requests.members, func(members []node.ID) bool {
+		working := 0
+		for _, id := range members {
+			working += oneIf(slices.Contains(workingIn(p), id))
+		}
+		return working < r.plan.neededOf(len(members))
+	})
 }
 
 // workingIn returns the servers that can work together in a period, if only slowly.
@@ -169,7 +183,7 @@ func (r *Result) whyNotDue(p sim.Period) string {
 		return "too few servers are healthy. Let a fault end."
 	case r.Protocol.Programs != nil || r.Protocol.Scenario != "" || r.ownServers:
 		return "a fault never ends, and this service doesn't say which servers it needs. Let the fault end."
-	case s.Changes.Every > 0 || slices.ContainsFunc(r.Faults, schedules.ChangesMembers):
+	case r.mayLackMembers(p):
 		return "a fault never ends, and the members may have changed. Let the fault end, or set Due."
 	case r.hasLostData(p):
 		return "a server has lost data, and may need one that is gone. Let the faults end, or set Due."
@@ -194,43 +208,49 @@ func (r *Result) hasLostData(p sim.Period) bool {
 	})
 }
 
-// checkPeriod requires answers until the end of a period, and answers to writes among them. If they may
+// checkPeriod requires answers until the end of a period, to both writes and reads. If they may
 // only be slow, checkStandstill decides.
 func (r *Result) checkPeriod(p sim.Period) {
 	from := r.plan.dueIn(p)
 	if from >= p.Until || r.plan.purpose == forStudy || r.Violation != "" {
 		return
 	}
-	what := "operation"
-	o := r.firstOfOutage(from, p.Until, false)
-	if o == nil {
-		what = "write"
-		o = r.firstOfOutage(from, p.Until, true)
-	}
+	o, what := r.findOutage(from, p.Until)
 	if o == nil {
 		return
 	}
 	text := fmt.Sprintf("Liveness: an operation called at %v did not succeed, nor did any later %s until %v, though %s had been healthy since %v\n%s",
 		o.Called, what, p.Until, r.Protocol.hosts().Replace(string(sim.Machines(workingIn(p)...))), p.From, strings.Join(r.States, "\n"))
-	if r.plan.mayBeSlow || p.Disturbed || !r.asksEnough(p) {
+	if r.plan.mayBeSlow || p.Disturbed || !r.asksEnough(p) || r.requests.members != nil {
 		r.excuse(slowness{class: Class{Live, "Liveness"}, text: text, unanswered: o, until: p.Until})
 		return
 	}
 	r.violateLiveness(*o, text)
 }
 
+// findOutage is firstOfOutage for all operations, and then for each kind. It also returns the kind's name.
+func (r *Result) findOutage(from, until time.Duration) (o *Operation, kind string) {
+	if o = r.firstOfOutage(from, until, anyAccess); o != nil {
+		return o, "operation"
+	}
+	if o = r.firstOfOutage(from, until, writeAccess); o != nil {
+		return o, "write"
+	}
+	return r.firstOfOutage(from, until, readAccess), "read"
+}
+
 // firstOfOutage returns an operation which shows that service has stopped between two times, or nil. Such an
 // operation has waited in vain after the last answer, or is one of several that were refused.
-func (r *Result) firstOfOutage(from, until time.Duration, onlyWrites bool) *Operation {
-	// A service with its own clients may refuse for its own reasons, and so may one that still answers reads.
+func (r *Result) firstOfOutage(from, until time.Duration, kind access) *Operation {
+	// A service with its own clients may refuse for its own reasons, and so may one that answers another kind.
 	ownClients := r.plan.Workload.Driver != nil
-	mayRefuse := ownClients || onlyWrites
+	mayRefuse := ownClients || kind != anyAccess
 	lastAnswer := from
 	var failed []*Operation
 	for i := range r.Operations {
 		o := &r.Operations[i]
 		switch access := r.commands.accessOf(o.Input); {
-		case o.Ended < from || o.Called > until || onlyWrites && access != writeAccess:
+		case o.Ended < from || o.Called > until || kind != anyAccess && access != kind:
 		case o.Ended <= until && (isAnswered(o) || mayRefuse && o.Outcome == linearizability.OutcomeFailed):
 			lastAnswer = max(lastAnswer, o.Ended)
 		case !(ownClients && access == readAccess) && r.needsAnswer(o):

@@ -295,3 +295,28 @@ func TestVaryMayReturnASwarm(t *testing.T) {
 	swarm.Servers = 3
 	assert.Contains(t, fmt.Sprint(lab.Run(swarm, lab.Raft, 1).Evidence().Notes), "Servers had no effect")
 }
+
+func varying(s lab.Scenario) lab.Scenario {
+	return lab.Scenario{Vary: func(uint64) lab.Scenario { return s }}
+}
+
+func TestVaryLosesNothingSilently(t *testing.T) {
+	forBases(t, func(t *testing.T, s lab.Scenario) {
+		assert.Equal(t, runOf(s), runOf(varying(varying(s))))
+
+		beside := varying(s)
+		beside.Faults = listed(otherFault)
+		assert.Contains(t, fmt.Sprint(lab.Run(beside, lab.Raft, 1).Evidence().Notes), "have replaced those beside it")
+
+		s.Invariants = harmless.Invariants
+		assert.Contains(t, fmt.Sprint(lab.Run(varying(s), lab.Raft, 1).Evidence().Notes), "Invariants had no effect")
+		_, err := varying(s).ForStudy()
+		assert.ErrorContains(t, err, "set them beside Vary")
+	})
+}
+
+func TestNegativeLoadIsRefused(t *testing.T) {
+	for field, load := range map[string]lab.Load{"rate": {Rate: -1}, "sessions": {Sessions: -1}, "think": {Sessions: 1, Think: -1}} {
+		assert.ErrorContains(t, lab.Run(lab.Scenario{Clients: []lab.Load{load}}, lab.Raft, 1).Err, field)
+	}
+}

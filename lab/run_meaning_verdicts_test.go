@@ -1,9 +1,11 @@
 package lab_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -33,6 +35,8 @@ func (s *flawed) Receive(from node.ID, m node.Message) {
 	switch {
 	case s.has("hangs"):
 	case s.has("stays behind") && s.env.ID() == 3 && !isRequest:
+	case s.has("ignores reads") && isRequest && request.ReadOnly:
+	case s.has("ignores writes") && isRequest && !request.ReadOnly:
 	case s.has("refuses writes") && isRequest && !request.ReadOnly:
 		s.env.Send(from, rsm.Reply{Client: request.Client, Sequence: request.Sequence, Status: rsm.Refused})
 	default:
@@ -164,6 +168,69 @@ func TestPartialStandstill(t *testing.T) {
 	}
 }
 
+// opaque returns a protocol whose servers reveal nothing, so only their clients can notice a flaw.
+func opaque(p lab.Protocol) lab.Protocol {
+	inner := p.Server
+	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory {
+		server := inner(servers, machine, settings)
+		return func(env node.Env) node.Handler { return struct{ node.Handler }{server(env)} }
+	}
+	p.Guarantees.ChangesMembers = true
+	return p
+}
+
+func TestNoEndlessFaultHidesAStandstill(t *testing.T) {
+	endless := append(slices.Clone(mildFaults),
+		"crash,start=1s,target=S2", "full-disk,start=1s,target=S2", "partition,start=1s,side=S2,other=C1",
+		"partition,start=1s,side=S2,other=S1", "clock-strobe,start=1s,target=S2,by=1ms,every=100ms",
+		"disk-errors,start=1s,target=S2,write=0.001", "pause,start=2s,target=all")
+	var edits []edit
+	for _, fault := range endless {
+		for _, other := range []string{"", ";membership,at=500ms,members=S1+S2+S3+S4", ";heal,at=1200ms,target=all", ";crash,start=1s,target=S5"} {
+			edits = append(edits, settingEdit("faults="+fault+other))
+		}
+	}
+	s := lab.Scenario{Servers: 5, Duration: 3 * second, Clients: []lab.Load{{Rate: 20}}, Changes: lab.Changes{Every: time.Hour}}
+	forEdits(t, s, edits, func(t *testing.T, _ edit, s lab.Scenario) {
+		s = s.WithChecker(linearizability.CheckerFast)
+		for _, flaw := range []string{"hangs", "ignores reads", "ignores writes"} {
+			p := opaque(withFlaw(flaw))
+			r := lab.Run(s, p, 1)
+			require.Equal(t, lab.Live, r.Failure.Judge, "%s: %v %v", flaw, r.TooSlow, r.Evidence().Notes)
+			assert.Equal(t, r.Failure, r.Freeze().Run(s, p).Failure, "the replay of %s", flaw)
+		}
+		for _, p := range append(lab.Protocols(), opaque(withFlaw("none"))) {
+			assert.Empty(t, lab.Run(s, p, 1).Violation, p.Name)
+		}
+	})
+}
+
+// The first election takes longer than the run, so only a longer one has operations.
+func TestLateElectionHidesNoLostWrite(t *testing.T) {
+	for _, settings := range []string{"latency=400ms", "election-timeout=5s faults=crash,start=1s,target=S2"} {
+		for _, safetyOnly := range []bool{false, true} {
+			s, err := lab.Scenario{Duration: 4 * second, Clients: []lab.Load{{Rate: 20}}, SafetyOnly: safetyOnly}.With(strings.Fields(settings)...)
+			require.NoError(t, err)
+			assert.NotEmpty(t, lab.Run(s, withFlaw("loses writes"), 1).Violation, settings)
+			assert.Positive(t, lab.Run(s, withFlaw("stays behind"), 1).Evidence().Called, settings)
+			assert.Contains(t, fmt.Sprint(lab.Run(s, lab.Raft, 1).Evidence().Notes), "only in the check of recovery", settings)
+		}
+	}
+}
+
+func TestClientsWithoutCallsGiveNoVerdict(t *testing.T) {
+	s, err := lab.Scenario{Duration: second, Clients: []lab.Load{{Rate: 20}}}.With("faults=crash,start=1ms,target=C1")
+	require.NoError(t, err)
+	assert.False(t, evidence.Judge(lab.Run(s, lab.Raft, 1).Evidence(), evidence.Options{}).Passes())
+}
+
+func TestDueBlamesNoServerForAConsumer(t *testing.T) {
+	s, err := bases(t)["queue"].With("faults=crash,start=1s,target=C2")
+	require.NoError(t, err)
+	s.Due = 5 * second
+	assert.Equal(t, linearizability.VerdictUnknown, lab.Run(s, lab.Raft, 1).Verdict)
+}
+
 // Where no protocol can work, a run can't tell whether this one could.
 func TestHopelessRunSaysSo(t *testing.T) {
 	s, err := bases(t)["key-value"].With("loss=0.99")
@@ -182,6 +249,17 @@ func TestChangeThatNeverHappensIsReported(t *testing.T) {
 		judged := evidence.Judge(lab.Run(s, lab.Raft, 1).Evidence(), evidence.Options{}).String()
 		assert.Equal(t, oneByOne, strings.Contains(judged, "had no effect"), judged)
 	}
+}
+
+func TestSwarmReportsChosenChanges(t *testing.T) {
+	swarm, err := lab.ByName("swarm")
+	require.NoError(t, err)
+	swarm, err = swarm.With("changes=1s", "duration=1s")
+	require.NoError(t, err)
+	assert.Contains(t, fmt.Sprint(lab.Run(swarm, withFlaw("none"), 1).Evidence().Notes), "Set ChangesMembers")
+
+	_, err = lab.Scenario{}.With("changes=often")
+	assert.ErrorContains(t, err, "often")
 }
 
 // A time of zero looks like no time at all, which would get a default.

@@ -55,7 +55,6 @@ type reconfigurer struct {
 	lost     map[node.ID]time.Duration // when each machine was lost
 	until    time.Duration
 	now      func() time.Duration
-	number   func() uint64 // of a new change
 
 	members  []node.ID // as of the last change known to have succeeded
 	request  rsm.ChangeMembership
@@ -81,7 +80,7 @@ func (e *simulation) reconfigurer(servers, members []node.ID) node.Factory {
 	return func(env node.Env) node.Handler {
 		return &reconfigurer{
 			env: env, machines: servers, asked: servers, members: members, changes: s.Changes, oneByOne: s.Settings.OneByOne,
-			lost: lost, until: until, now: e.world.Now, number: e.nextChange, probe: &e.probe, log: &e.requests,
+			lost: lost, until: until, now: e.world.Now, probe: &e.probe, log: &e.requests,
 		}
 	}
 }
@@ -122,7 +121,7 @@ func (r *reconfigurer) Timeout(node.Timer) {
 			return
 		}
 		r.asked = r.machines
-		r.request = rsm.ChangeMembership{ID: r.number(), Servers: servers}
+		r.request = r.log.newChange(servers)
 		r.send()
 	}
 }
@@ -284,6 +283,6 @@ func (r *reconfigurer) move() {
 		return
 	}
 	r.changes.moves, r.asked = r.changes.moves[1:], next.decide
-	r.request = rsm.ChangeMembership{ID: r.number(), Servers: next.members}
+	r.request = r.log.newChange(next.members)
 	r.send()
 }

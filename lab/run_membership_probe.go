@@ -55,7 +55,7 @@ func (r *reconfigurer) sendProbe() {
 			r.env.SetTimer(0, requestInterval/4)
 			return
 		}
-		r.request = rsm.ChangeMembership{ID: r.number(), Servers: r.step()}
+		r.request = r.log.newChange(r.step())
 	}
 	r.send()
 }

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -27,7 +28,7 @@ func (r *Result) withRecovery() *Result {
 		return longer
 	case linearizability.VerdictOK:
 		r.recovery = longer
-		r.TooSlow = longer.TooSlow
+		r.TooSlow = cmp.Or(r.TooSlow, longer.TooSlow)
 	default:
 		r.checks.AddNote("A longer run was to show that the service recovers, but got no verdict.")
 	}
@@ -37,19 +38,20 @@ func (r *Result) withRecovery() *Result {
 // needsRecovery reports whether a run has passed without enough calls after service was due.
 func (r *Result) needsRecovery() bool {
 	p := &r.plan
-	keepsLength := p.purpose == forStudy || p.replayed || p.hasPrograms || p.interactive
-	if keepsLength || r.Verdict != linearizability.VerdictOK || r.TooSlow != "" || r.endedCalm || !p.hasClients() {
+	if p.keepsLength() || r.Verdict != linearizability.VerdictOK || r.endedCalm || !p.hasClients() {
 		return false
 	}
-	from, ends := p.recoveryFrom()
-	switch {
-	case p.SafetyOnly && !ends:
-		return false
-	case p.Workload.Driver != nil: // its clients go on until their work is done
+	from, _ := p.recoveryFrom()
+	if p.Workload.Driver != nil { // its clients go on until their work is done
 		return !p.isSwarm && p.Duration < from
 	}
 	late := len(r.Operations) - significantCalls
 	return late < 0 || r.Operations[late].Called < from || p.Duration < from+stillServing
+}
+
+// keepsLength reports whether no longer run may follow.
+func (p *plan) keepsLength() bool {
+	return p.purpose == forStudy || p.replayed || p.hasPrograms || p.interactive
 }
 
 // recoveryFrom returns when service is due. If a fault never ends, the other servers may still have to serve.
@@ -116,9 +118,12 @@ func timeToCall(clients []Load) time.Duration {
 // first one, unless those show too little.
 func (r *Result) evidenceWithRecovery() evidence.Evidence {
 	e := r.recovery.Evidence()
-	if own := r.countOperations(); own.WritesConfirmed > 0 && own.ReadsAnswered > 0 {
+	switch own := r.countOperations(); {
+	case own.WritesConfirmed > 0 && own.ReadsAnswered > 0:
 		e.Operations = own
 		e.Linearizable = maps.Clone(r.checks.Linearizable)
+	case own.Answered == 0 && e.Answered > 0:
+		e.AddNote("Operations were answered only in the check of recovery, after the end of the run. Set a longer duration.")
 	}
 	isLate := func(h sim.Hit) bool { return schedules.BeginsAfter(r.plan.Duration)(h.Fault) && !isRepair(h.Fault) }
 	if slices.ContainsFunc(r.recovery.hits, isLate) {

@@ -62,7 +62,7 @@ type Scenario struct {
 	AllowNoEvidence bool
 
 	// Vary, if set, returns the scenario of a run from its seed. The cluster, the clients, the
-	// faults and all times then come from that scenario.
+	// faults and all times then come from that scenario. What to test, such as Invariants, comes from this one.
 	Vary func(seed uint64) Scenario
 	// Config is the configuration that the scenario was made from, or nil. It can be printed as JSON.
 	Config any
@@ -98,25 +98,26 @@ type Scenario struct {
 
 // traits are the parts of our own scenarios for which users have no field.
 type traits struct {
-	invalid        error         // why it can't run, or nil
-	swarm          *swarmKind    // how Vary draws a configuration whose fields can be fixed, or nil
-	varied         bool          // Vary has returned it
-	ignored        string        // a field beside that Vary, which has no effect
-	usualDuration  time.Duration // what its constructor has put into Duration
-	isSwarm        bool          // we have drawn its faults, and not the user; many of them hit nothing
-	slowedByUser   bool          // it is a swarm whose settings may make any cluster slow
-	alwaysEqual    bool          // it has equal terms in scripts and in version 1 too
-	stretches      bool          // its times grow if elections are slow
-	runsOn         string        // the only protocol that suits it
-	interactive    bool          // its clients act only when the user asks
-	verbs          picture.Verbs // what a sim.Action can make them do
-	builtInClients bool          // see channel.Offer
-	showsPolling   bool          // its consumers poll as their roles say, although they are built in
-	neverGivesUp   bool          // clients in closed loops never give up
-	maxPause       time.Duration // of a client that finds no leader; zero means that all pauses are equally long
-	neverCrashes   bool          // its machines have no code for a restart
-	ignoresDisks   bool          // no answer waits for a sync, so timeouts don't allow for one
-	slowWorkLasts  bool          // see sim.World.LetSlowWorkOutlastFaults
+	invalid        error             // why it can't run, or nil
+	swarm          *swarmKind        // how Vary draws a configuration whose fields can be fixed, or nil
+	varied         bool              // Vary has returned it
+	ignored        string            // a note about a field that this Vary leaves without effect
+	usualDuration  time.Duration     // what its constructor has put into Duration
+	isSwarm        bool              // we have drawn its faults, and not the user; many of them hit nothing
+	fixedFields    map[string]string // of that swarm, by the user's settings
+	slowedByUser   bool              // it is a swarm whose settings may make any cluster slow
+	alwaysEqual    bool              // it has equal terms in scripts and in version 1 too
+	stretches      bool              // its times grow if elections are slow
+	runsOn         string            // the only protocol that suits it
+	interactive    bool              // its clients act only when the user asks
+	verbs          picture.Verbs     // what a sim.Action can make them do
+	builtInClients bool              // see channel.Offer
+	showsPolling   bool              // its consumers poll as their roles say, although they are built in
+	neverGivesUp   bool              // clients in closed loops never give up
+	maxPause       time.Duration     // of a client that finds no leader; zero means that all pauses are equally long
+	neverCrashes   bool              // its machines have no code for a restart
+	ignoresDisks   bool              // no answer waits for a sync, so timeouts don't allow for one
+	slowWorkLasts  bool              // see sim.World.LetSlowWorkOutlastFaults
 	calm           calm
 	inSyncEdits    appliers // those of a run of insync-swarm
 }

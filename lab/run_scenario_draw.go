@@ -2,6 +2,7 @@ package lab
 
 import (
 	"cmp"
+	"slices"
 
 	"quorumlab/lab/internal/assigned"
 )
@@ -42,6 +43,7 @@ func (k *swarmKind) drawWith(seed uint64, all edits) (Scenario, edits) {
 	}
 	drawn, err := k.draw(seed, fixed, all.version1)
 	drawn.invalid = err
+	drawn.fixedFields = fixed
 	drawn.slowedByUser = slowAnyCluster(all)
 	return drawn, left
 }
@@ -63,7 +65,7 @@ func (s Scenario) drawnFor(seed uint64) Scenario {
 		drawn.isSwarm = true
 	default:
 		drawn = s.Vary(seed).asWritten().recordingSet()
-		if drawn.isNamedSwarm() { // any other Vary may be a copy of this one
+		if drawn.isNamedSwarm() || drawn.onlyVaries() && !assigned.Same(drawn.Vary, s.Vary) {
 			drawn = drawn.drawnFor(seed)
 		}
 		drawn.isSwarm = drawn.isSwarm || s.origin != nil && s.origin.Vary != nil
@@ -76,19 +78,37 @@ func (s Scenario) isNamedSwarm() bool {
 	return s.Vary != nil && s.origin != nil && assigned.Same(s.Vary, s.origin.Vary)
 }
 
-// ignoredBeside returns the first field that is set beside Vary, and that a drawn scenario doesn't get. Test and
-// studies refuse such a field.
+// onlyVaries reports whether a scenario leaves its whole run to Vary. One that has further values may be an
+// edited copy, whose Vary has already done its work.
+func (s Scenario) onlyVaries() bool {
+	return s.Vary != nil && !slices.ContainsFunc(drawnFields, s.has)
+}
+
+// ignoredBeside returns a note about a field that has no effect, because it is on the wrong side of Vary.
 func (s Scenario) ignoredBeside(drawn *Scenario) string {
-	if s.purpose != forRun || s.edits.replay != nil || s.hasPrograms() {
+	if s.edits.replay != nil || s.hasPrograms() {
 		return ""
 	}
-	ours := s.isNamedSwarm()
-	for _, field := range drawnFields {
-		if s.has(field) && (ours && assigned.Differs(&s, s.origin, field) || !drawn.has(field)) {
-			return field
+	if s.purpose == forRun { // Test and studies have refused these fields
+		ours := s.isNamedSwarm()
+		for _, field := range drawnFields {
+			if s.has(field) && (ours && assigned.Differs(&s, s.origin, field) || !drawn.has(field)) {
+				return field + " had no effect beside Vary. Use With or WithFaults."
+			}
+		}
+		if s.Invariants == nil && drawn.Invariants != nil {
+			return "Invariants had no effect in the scenario that Vary returns. Set them beside Vary."
 		}
 	}
-	return ""
+	if s.hasOwnFaults() && !assigned.Same(s.Faults, drawn.Faults) {
+		return "The Faults that Vary returns have replaced those beside it. To keep those, use WithFaults."
+	}
+	return drawn.ignored
+}
+
+// hasOwnFaults reports whether the user has set the field Faults.
+func (s Scenario) hasOwnFaults() bool {
+	return s.Faults != nil && (s.origin == nil || !assigned.Same(s.Faults, s.origin.Faults))
 }
 
 // withOwnLoad returns a run of a swarm with the workload and the clients of this scenario, if it has any.
@@ -104,6 +124,7 @@ func (s Scenario) withOwnLoad(drawn Scenario) Scenario {
 
 // passOn returns a drawn scenario with the parts of this one that hold for every seed.
 func (s Scenario) passOn(drawn Scenario) Scenario {
+	drawn.ignored = s.ignoredBeside(&drawn)
 	drawn.Name = s.Name
 	drawn.Title = s.Title
 	drawn.Story = s.Story
@@ -122,7 +143,6 @@ func (s Scenario) passOn(drawn Scenario) Scenario {
 	drawn.invalid = cmp.Or(s.invalid, drawn.invalid)
 	drawn.runsOn = cmp.Or(drawn.runsOn, s.runsOn)
 	drawn.varied = true
-	drawn.ignored = s.ignoredBeside(&drawn)
 	drawn.harness = s.harness
 	return drawn
 }

@@ -171,15 +171,23 @@ func (s Scenario) parseSetting(setting string) (change, error) {
 	if err == nil && name == regionsSetting.Name && !s.edits.version1 {
 		err = checkRegionNames(c.value.regions)
 	}
-	if name != faultsName && (s.hasFields() || err != nil && (!s.hasFaults() || s.purpose == forScript) && isSwarmField(name, value)) {
-		return change{Setting{Name: name}, settingValue{text: value}}, nil
+	field := change{Setting{Name: name}, settingValue{text: value}}
+	switch {
+	case name == faultsName:
+	case s.hasFields():
+		return field, nil
+	case err != nil && (!s.hasFaults() || s.purpose == forScript):
+		exists, invalid := checkSwarmField(name, value)
+		if invalid == nil || exists && placeOf(name) < 0 {
+			return field, invalid
+		}
 	}
 	return c, err
 }
 
-// isSwarmField reports whether the scenario swarm has a field that can have a value. That part of the
-// package sets it.
-var isSwarmField func(name, value string) bool
+// checkSwarmField reports whether the scenario swarm has a field, and why it can't have a value. That part
+// of the package sets it.
+var checkSwarmField func(name, value string) (exists bool, err error)
 
 // recordingSet returns a written scenario with the settings of its field Set among its edits.
 func (s Scenario) recordingSet() Scenario {

@@ -52,13 +52,17 @@ func switchesPartOfPlain(field string) func(settingValue) fieldValues {
 	}
 }
 
-func init() { isSwarmField = swarmTakes }
+func init() { checkSwarmField = swarmTakes }
 
-// swarmTakes implements isSwarmField.
-func swarmTakes(name, value string) bool {
+// swarmTakes implements checkSwarmField.
+func swarmTakes(name, value string) (exists bool, err error) {
 	c := Swarm{Servers: 1, Clients: 1, OpenRate: 1, Keys: 1, Duration: sim.Duration(time.Second), Recovery: sim.Duration(time.Second)}
 	c.Reads = ReadLog
-	return c.Set(name, value) == nil && c.Validate() == nil
+	err = c.Set(name, value)
+	if err == nil {
+		err = c.Validate()
+	}
+	return slices.Contains(fieldNames(&c), name), err
 }
 
 var commandAliases = aliases{

@@ -22,6 +22,8 @@ type Evidence struct {
 	OwnClients bool `json:"ownClients,omitempty"`
 	// NothingPublished means that these are the clients of a queue or log, and that in some run they sent no message.
 	NothingPublished bool `json:"nothingPublished,omitempty"`
+	// NothingCalled means that some run ended before its clients had made an operation.
+	NothingCalled bool `json:"nothingCalled,omitempty"`
 
 	// Hits counts what faults did, by a constant such as LeaderCrashed, or else by the kind of fault.
 	Hits map[string]int `json:"hits,omitempty"`
@@ -99,6 +101,7 @@ func (e *Evidence) Add(other Evidence) {
 	e.Operations.Add(other.Operations)
 	e.OwnClients = e.OwnClients || other.OwnClients
 	e.NothingPublished = e.NothingPublished || other.NothingPublished
+	e.NothingCalled = e.NothingCalled || other.NothingCalled
 	e.Hits = addCounts(e.Hits, other.Hits)
 	for _, f := range other.Faults {
 		e.AddFault(f)

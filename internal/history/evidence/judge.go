@@ -115,6 +115,8 @@ func (e Evidence) missingAnswers() string {
 		return "No message was published. Raise the producer's rate, or use milder faults: a producer begins when it and its consumers have reached the leader."
 	case e.Called == 0 && e.OwnClients:
 		return "No operation was answered, because the workload's clients recorded none. Return them in Findings.Operations."
+	case e.Called == 0 && e.NothingCalled:
+		return "No operation was answered, because the clients made none. Set a longer duration, or use milder faults."
 	case e.Called > 0 && e.Answered == 0:
 		return fmt.Sprintf("No operation was answered: %s timed out or got a refusal.", count(e.Called, "operation")) + advice
 	case e.Writes > 0 && e.WritesConfirmed == 0:
