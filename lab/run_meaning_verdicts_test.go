@@ -10,7 +10,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/examples/vr"
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
 	"quorumlab/node"
@@ -152,6 +154,23 @@ func TestNoEditAccusesRaftOrPaxos(t *testing.T) {
 	})
 }
 
+// Viewstamped Replication stands for a user's correct protocol. Unlike ours, it never adapts its timeouts.
+func TestNoEditAccusesFixedTimeouts(t *testing.T) {
+	viewstamped := lab.Protocol{
+		Name: "vr", Guarantees: lab.Guarantees{NoDisk: true},
+		Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
+			return func(env node.Env) node.Handler { return vr.New(env, servers, machine()) }
+		},
+	}
+	for _, name := range []string{"key-value", "queue"} {
+		s := bases(t)[name]
+		edits := slices.Concat(hardEdits(), settingEdits(s), []edit{settingEdit("loss=0.5"), settingEdit("loss=0.7"), settingEdit("regions=A+B+C:500ms")})
+		forEdits(t, s, append(sampled(edits), settingEdit("latency=300ms")), func(t *testing.T, _ edit, s lab.Scenario) {
+			assert.Empty(t, lab.Run(s.WithChecker(linearizability.CheckerFast), viewstamped, 1).Violation, name)
+		})
+	}
+}
+
 // Neither demanding values nor an endless fault elsewhere excuse a part of the service that has stopped.
 func TestPartialStandstill(t *testing.T) {
 	for flaw, settings := range map[string][]string{
@@ -191,7 +210,7 @@ func TestNoEndlessFaultHidesAStandstill(t *testing.T) {
 		}
 	}
 	s := lab.Scenario{Servers: 5, Duration: 3 * second, Clients: []lab.Load{{Rate: 20}}, Changes: lab.Changes{Every: time.Hour}}
-	forEdits(t, s, edits, func(t *testing.T, _ edit, s lab.Scenario) {
+	forEdits(t, s, append(sampled(edits), settingEdit("faults=full-disk,start=1s,target=S1")), func(t *testing.T, _ edit, s lab.Scenario) {
 		s = s.WithChecker(linearizability.CheckerFast)
 		for _, flaw := range []string{"hangs", "ignores reads", "ignores writes"} {
 			p := opaque(withFlaw(flaw))
@@ -207,6 +226,7 @@ func TestNoEndlessFaultHidesAStandstill(t *testing.T) {
 
 // The first election takes longer than the run, so only a longer one has operations.
 func TestLateElectionHidesNoLostWrite(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, settings := range []string{"latency=400ms", "election-timeout=5s faults=crash,start=1s,target=S2"} {
 		for _, safetyOnly := range []bool{false, true} {
 			s, err := lab.Scenario{Duration: 4 * second, Clients: []lab.Load{{Rate: 20}}, SafetyOnly: safetyOnly}.With(strings.Fields(settings)...)

@@ -67,6 +67,11 @@ func (e *simulation) checkStandstill(r *Result) {
 		r.checks.AddNote("The service may have stood still. A longer run could not tell, because no protocol is known to work with these values.")
 		return
 	}
+	if w.e.plan.recoversWithoutDelays(first) {
+		r.TooSlow += ". It recovered only when messages and disks were made fast"
+		r.checks.AddNote("The service stood still until messages and disks were made fast. Its timeouts may be too short for these delays.")
+		return
+	}
 	headline, states, _ := strings.Cut(r.slow.text, "\n")
 	r.TooSlow = ""
 	r.Unanswered = r.slow.unanswered
@@ -109,6 +114,14 @@ func (p *plan) timeOfControls(r *Result) (longest time.Duration, possible bool) 
 		longest = max(longest, w.waited())
 	}
 	return longest, true
+}
+
+// recoversWithoutDelays reports whether delays explain an outage. Our Raft and Paxos lengthen their timeouts,
+// but a correct protocol may have fixed ones.
+func (p *plan) recoversWithoutDelays(limit time.Duration) bool {
+	w := p.runAndWait()
+	w.e.world.EndDelays()
+	return w.recoversWithin(limit)
 }
 
 // waiter continues a simulation after its clients have stopped.

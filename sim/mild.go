@@ -1,6 +1,9 @@
 package sim
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // isMild reports whether a fault only makes its machines slow. Beyond these limits, it is as good as a
 // partition or a crash.
@@ -34,4 +37,37 @@ func isMild(a *activeFault) bool {
 func isShort(delay Distribution) bool {
 	median, _ := delay.Typical()
 	return median <= time.Second
+}
+
+// EndDelays makes messages and syncs take a millisecond from now on, and ends the faults that only delay
+// them. Other faults go on. This shows whether a service has stopped because its timeouts are too short.
+func (w *World) EndDelays() {
+	fast := w.config
+	fast.Network.Latency = Constant(time.Millisecond)
+	fast.Network.Regions = Regions{}
+	fast.Network.Bandwidth = 0
+	fast.Disk.Sync = Constant(time.Millisecond)
+	fast.CPU = CPU{}
+	w.configure(fast)
+	for _, m := range w.machines {
+		for _, l := range m.links {
+			l.distance = 0
+		}
+	}
+	for _, a := range slices.Clone(w.active) {
+		if onlyDelays(a.fault) {
+			w.endFault(a)
+		}
+	}
+	w.refreshLinks(true)
+}
+
+func onlyDelays(f Fault) bool {
+	switch f := f.(type) {
+	case SlowNetwork, SlowCPU, SlowDisk, Bandwidth:
+		return true
+	case Filter:
+		return f.Drop == 0 && !f.Delay.isZero()
+	}
+	return false
 }

@@ -122,13 +122,18 @@ func New(config Config) *World {
 	if err := config.Validate(); err != nil {
 		panic("sim: " + err.Error())
 	}
-	w := &World{config: config}
-	w.costless = config.CPU.PerMessage.isZero() && config.CPU.PerByte == 0
-	w.steady = config.Network.Latency.body.shape == constant && config.Network.Latency.share == 0
-	w.latency = int64(config.Network.Latency.sample(new(stream)))
+	w := new(World)
+	w.configure(config)
 	w.queue.shuffle = config.ShuffleTies
 	w.queue.ties = streamOf(config.Seed, purposeTies)
 	return w
+}
+
+func (w *World) configure(config Config) {
+	w.config = config
+	w.costless = config.CPU.PerMessage.isZero() && config.CPU.PerByte == 0
+	w.steady = config.Network.Latency.body.shape == constant && config.Network.Latency.share == 0
+	w.latency = int64(config.Network.Latency.sample(new(stream)))
 }
 
 // Now returns the virtual time.

@@ -107,8 +107,9 @@ var viewstamped = lab.Protocol{
 	},
 }
 
-// onceAccused are schedules that have shown false violations: with a heal of a minority, or a clock that is behind.
-var onceAccused = []int{633, 895, 1300, 1431, 1535}
+// onceAccused are schedules that have shown false violations: with a heal of a minority, a clock that is
+// behind, or delays beyond a fixed timeout.
+var onceAccused = []int{503, 555, 633, 895, 1300, 1384, 1431, 1535, 1743, 1768, 1852, 1977}
 
 // TestNoFalseAccusation gives generated schedules to correct protocols. Test runs each of them on three
 // protocols, and the other entry points take turns.
