@@ -113,12 +113,16 @@ import "embed"
 //go:embed internal/worlds/picture/[^.]*.go
 //go:embed lab/[^.]*.go
 //go:embed lab/internal/assigned/[^.]*.go
+//go:embed lab/internal/ddmin/[^.]*.go
 //go:embed lab/internal/insyncload/[^.]*.go
 //go:embed lab/internal/kafkaload/[^.]*.go
 //go:embed lab/internal/mqttload/[^.]*.go
+//go:embed lab/internal/peek/[^.]*.go
+//go:embed lab/internal/replicas/[^.]*.go
 //go:embed lab/internal/revealed/[^.]*.go
 //go:embed lab/internal/schedules/[^.]*.go
 //go:embed lab/internal/starvation/[^.]*.go
+//go:embed lab/internal/synodservice/[^.]*.go
 //go:embed lab/queue/[^.]*.go
 //go:embed lab/workload/[^.]*.go
 //go:embed linearizability/[^.]*.go

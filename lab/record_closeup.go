@@ -10,6 +10,7 @@ import (
 
 	"quorumlab/internal/worlds/describe"
 	"quorumlab/internal/worlds/picture"
+	"quorumlab/lab/internal/peek"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -327,5 +328,5 @@ func describeHandler(h node.Handler) string {
 	if s, ok := h.(fmt.Stringer); ok {
 		return s.String() // stateOf is slower, and recordings describe servers after every event
 	}
-	return stateOf(h)
+	return peek.State(h)
 }

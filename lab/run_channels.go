@@ -54,8 +54,8 @@ func (s *plan) clientHeartbeat() time.Duration {
 }
 
 func withoutComparison(m rsm.StateMachine) rsm.StateMachine {
-	if compared, ok := m.(interface{ unwrapped() rsm.StateMachine }); ok {
-		return compared.unwrapped()
+	if compared, ok := m.(interface{ Unwrapped() rsm.StateMachine }); ok {
+		return compared.Unwrapped()
 	}
 	return m
 }

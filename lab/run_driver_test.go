@@ -34,7 +34,7 @@ func (c cannedService) scenario() Scenario {
 func TestVerdictsOfPlugIns(t *testing.T) {
 	complete := workload.Findings{Complete: true}
 	both := workload.Findings{Complete: true, Violations: []workload.Violation{{Invariant: "Deep", Inside: true}, {Invariant: "Seen"}}}
-	broken := &replicas{broken: &node.Violation{Invariant: "Own"}}
+	broken := complainer{&node.Violation{Invariant: "Own"}}
 	const ok, unknown, violation = linearizability.VerdictOK, linearizability.VerdictUnknown, linearizability.VerdictViolation
 	for name, c := range map[string]struct {
 		service cannedService

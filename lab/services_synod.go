@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"quorumlab/lab/internal/synodservice"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/paxos/synod"
@@ -21,9 +22,9 @@ var Synod = Protocol{
 	Title:    "Paxos for a single value (Lamport 1998)",
 	Server: func(servers []node.ID, _ func() rsm.StateMachine, _ Settings) node.Factory {
 		roles := synodRoles(servers)
-		return func(env node.Env) node.Handler { return newSynodAdapter(env, roles) }
+		return func(env node.Env) node.Handler { return synodservice.New(env, roles) }
 	},
-	Invariants: func() Invariants { return &synodInvariants{} },
+	Invariants: func() Invariants { return &synodservice.Invariants{} },
 	least:      3,
 }
 

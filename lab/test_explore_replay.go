@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/peek"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/linearizability"
 	"quorumlab/node"
@@ -50,7 +51,7 @@ func (c *counterexample) result(command string) *Result {
 	for i := range c.servers {
 		state := "down"
 		if h := w.Handler(node.ID(i + 1)); h != nil {
-			state = stateOf(h)
+			state = peek.State(h)
 		}
 		r.States = append(r.States, sim.Name(node.ID(i+1))+": "+state)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/peek"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -104,7 +105,7 @@ func (s *Script) State(server node.ID) string {
 	}
 	r := s.replicas[server]
 	if r == nil || r.machine == nil {
-		return stateOf(h)
+		return peek.State(h)
 	}
 	if text, ok := r.machine.(fmt.Stringer); ok {
 		return text.String()

@@ -1,4 +1,5 @@
-package lab
+// Package replicas compares the state machines of a cluster with each other, and with a reference.
+package replicas
 
 import (
 	"encoding/binary"
@@ -12,13 +13,18 @@ import (
 	"quorumlab/rsm"
 )
 
-// replicas checks that all replicas apply the same commands with the same answers, and have the
+// Checker checks that all replicas apply the same commands with the same answers, and have the
 // same state after each. It only looks at state machines, and knows nothing about the protocol.
-type replicas struct {
+type Checker struct {
 	every     uint64 // number of commands between comparisons of whole states; zero means never
 	reference workload.Reference
 	after     []outcome // the outcome after 1, 2, 3, ... commands, as first seen
 	broken    *node.Violation
+}
+
+// New returns a checker that also compares whole states after every so many commands.
+func New(reference workload.Reference, every uint64) *Checker {
+	return &Checker{reference: reference, every: every}
 }
 
 // outcome has hashes of the last command, its answer, and everything so far.
@@ -31,11 +37,11 @@ const StateEquality = "State Equality"
 // RightAnswer is the invariant that commands get the right answers.
 const RightAnswer = "Right Answer"
 
-// Check implements Invariants.
-func (r *replicas) Check(node.ID, node.Handler) error { return r.CheckAll() }
+// Check implements lab.Invariants.
+func (r *Checker) Check(node.ID, node.Handler) error { return r.CheckAll() }
 
-// CheckAll implements Invariants.
-func (r *replicas) CheckAll() error {
+// CheckAll implements lab.Invariants.
+func (r *Checker) CheckAll() error {
 	if r.broken != nil {
 		return r.broken
 	}
@@ -43,7 +49,7 @@ func (r *replicas) CheckAll() error {
 }
 
 // compare takes the outcome after a number of commands on one replica.
-func (r *replicas) compare(commands uint64, o outcome, command []byte) {
+func (r *Checker) compare(commands uint64, o outcome, command []byte) {
 	switch {
 	case commands == uint64(len(r.after))+1:
 		r.after = append(r.after, o)
@@ -67,14 +73,14 @@ func (o outcome) differsIn(other outcome) string {
 }
 
 // checked records a wrong answer, if it is the first.
-func (r *replicas) checked(wrong error) {
+func (r *Checker) checked(wrong error) {
 	if wrong != nil && r.broken == nil {
 		r.broken = &node.Violation{Invariant: RightAnswer, Detail: wrong.Error()}
 	}
 }
 
-// machine wraps the state machine of a replica.
-func (r *replicas) machine(inner rsm.StateMachine) rsm.StateMachine {
+// Wrap wraps the state machine of a replica.
+func (r *Checker) Wrap(inner rsm.StateMachine) rsm.StateMachine {
 	m := &comparedMachine{StateMachine: inner, replicas: r}
 	if s, ok := inner.(storable); ok {
 		return storedMachine{stampedMachine{m, s}, s}
@@ -89,13 +95,13 @@ func (r *replicas) machine(inner rsm.StateMachine) rsm.StateMachine {
 // commands.
 type comparedMachine struct {
 	rsm.StateMachine
-	replicas *replicas
+	replicas *Checker
 	commands uint64
 	hash     uint64 // of all commands and answers
 }
 
-// unwrapped returns the machine without the comparison.
-func (m *comparedMachine) unwrapped() rsm.StateMachine { return m.StateMachine }
+// Unwrapped returns the machine without the comparison.
+func (m *comparedMachine) Unwrapped() rsm.StateMachine { return m.StateMachine }
 
 // stampedMachine is a comparedMachine that depends on time.
 type stampedMachine struct {

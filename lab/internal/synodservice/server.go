@@ -1,16 +1,18 @@
-package lab
+// Package synodservice lets the lab's clients use the Synod, which chooses a single value.
+package synodservice
 
 import (
 	"slices"
 
+	"quorumlab/lab/internal/peek"
 	"quorumlab/node"
 	"quorumlab/paxos/synod"
 	"quorumlab/rsm"
 )
 
-// synodAdapter lets clients talk to a machine of the Synod. A proposer starts when a client gives
+// server lets clients talk to a machine of the Synod. A proposer starts when a client gives
 // it a value. Machines that know the chosen value answer the waiting clients.
-type synodAdapter struct {
+type server struct {
 	env   node.Env
 	roles synod.Config
 	role  node.Handler // nil for a proposer without a value
@@ -26,8 +28,9 @@ type pendingRequest struct {
 	request rsm.Request
 }
 
-func newSynodAdapter(env node.Env, roles synod.Config) *synodAdapter {
-	d := &synodAdapter{roles: roles}
+// New returns the machine with the role that its ID has.
+func New(env node.Env, roles synod.Config) node.Handler {
+	d := &server{roles: roles}
 	d.env = &recordingEnv{env, d}
 	switch id := env.ID(); {
 	case slices.Contains(roles.Acceptors, id):
@@ -41,7 +44,7 @@ func newSynodAdapter(env node.Env, roles synod.Config) *synodAdapter {
 // recordingEnv is an environment that records the messages sent, for the invariants.
 type recordingEnv struct {
 	node.Env
-	adapter *synodAdapter
+	adapter *server
 }
 
 // Send implements node.Env.
@@ -51,14 +54,14 @@ func (o *recordingEnv) Send(to node.ID, m node.Message) {
 }
 
 // Start implements node.Handler.
-func (d *synodAdapter) Start() {
+func (d *server) Start() {
 	if d.role != nil {
 		d.role.Start()
 	}
 }
 
 // Receive implements node.Handler.
-func (d *synodAdapter) Receive(from node.ID, m node.Message) {
+func (d *server) Receive(from node.ID, m node.Message) {
 	if r, ok := m.(rsm.Request); ok {
 		d.receiveRequest(from, r)
 	} else if d.role != nil {
@@ -69,7 +72,7 @@ func (d *synodAdapter) Receive(from node.ID, m node.Message) {
 
 // receiveRequest handles a client's request. Reads go to a learner. It asks the proposers to
 // propose the client's value, because there may be no other.
-func (d *synodAdapter) receiveRequest(from node.ID, r rsm.Request) {
+func (d *server) receiveRequest(from node.ID, r rsm.Request) {
 	id := d.env.ID()
 	isProposer, isLearner := slices.Contains(d.roles.Proposers, id), slices.Contains(d.roles.Learners, id)
 	switch to := d.addressee(r); {
@@ -91,7 +94,7 @@ func (d *synodAdapter) receiveRequest(from node.ID, r rsm.Request) {
 }
 
 // addressee returns the proposer that a value belongs to, or a learner for reads.
-func (d *synodAdapter) addressee(r rsm.Request) node.ID {
+func (d *server) addressee(r rsm.Request) node.ID {
 	to := d.roles.Proposers
 	if r.ReadOnly {
 		to = d.roles.Learners
@@ -103,7 +106,7 @@ func (d *synodAdapter) addressee(r rsm.Request) node.ID {
 }
 
 // propose starts a proposer, unless it already has a value.
-func (d *synodAdapter) propose(r rsm.Request) {
+func (d *server) propose(r rsm.Request) {
 	if d.role == nil {
 		value := synod.Value(r.Command)
 		d.values = append(d.values, value)
@@ -113,7 +116,7 @@ func (d *synodAdapter) propose(r rsm.Request) {
 }
 
 // known returns the chosen value, or none.
-func (d *synodAdapter) known() synod.Value {
+func (d *server) known() synod.Value {
 	switch role := d.role.(type) {
 	case *synod.Learner:
 		return role.Learned()
@@ -126,7 +129,7 @@ func (d *synodAdapter) known() synod.Value {
 }
 
 // answer answers the waiting clients if the value is known.
-func (d *synodAdapter) answer() {
+func (d *server) answer() {
 	value := d.known()
 	if value == "" {
 		return
@@ -138,28 +141,28 @@ func (d *synodAdapter) answer() {
 }
 
 // Timeout implements node.Handler.
-func (d *synodAdapter) Timeout(t node.Timer) {
+func (d *server) Timeout(t node.Timer) {
 	d.role.Timeout(t)
 	d.answer()
 }
 
 // Synced implements node.Handler.
-func (d *synodAdapter) Synced(s node.Sync, err error) {
+func (d *server) Synced(s node.Sync, err error) {
 	d.role.Synced(s, err)
 	d.answer()
 }
 
 // Legend implements node.LegendReporter.
-func (d *synodAdapter) Legend() node.Legend { return synod.Legend() }
+func (d *server) Legend() node.Legend { return synod.Legend() }
 
 // MessageTypes implements node.MessageLister.
-func (d *synodAdapter) MessageTypes() []string { return (*synod.Proposer)(nil).MessageTypes() }
+func (d *server) MessageTypes() []string { return (*synod.Proposer)(nil).MessageTypes() }
 
 // MessagePurposes implements node.PurposeLister.
-func (d *synodAdapter) MessagePurposes() [node.Purposes]string { return synod.FaultTargets().Messages }
+func (d *server) MessagePurposes() [node.Purposes]string { return synod.FaultTargets().Messages }
 
 // Insight implements node.InsightReporter.
-func (d *synodAdapter) Insight() node.Insight {
+func (d *server) Insight() node.Insight {
 	if role, ok := d.role.(node.InsightReporter); ok {
 		return role.Insight()
 	}
@@ -167,19 +170,19 @@ func (d *synodAdapter) Insight() node.Insight {
 }
 
 // String returns the role's state.
-func (d *synodAdapter) String() string {
+func (d *server) String() string {
 	if d.role == nil {
 		return "proposer without a value"
 	}
-	return stateOf(d.role)
+	return peek.State(d.role)
 }
 
-// synodInvariants passes messages and values to the invariants of the Synod.
-type synodInvariants struct{ judge *synod.Invariants }
+// Invariants passes messages and values to the invariants of the Synod.
+type Invariants struct{ judge *synod.Invariants }
 
-// Check implements Invariants.
-func (v *synodInvariants) Check(id node.ID, server node.Handler) error {
-	d := server.(*synodAdapter)
+// Check implements lab.Invariants.
+func (v *Invariants) Check(id node.ID, h node.Handler) error {
+	d := h.(*server)
 	if v.judge == nil {
 		v.judge = synod.NewInvariants(d.roles)
 	}
@@ -200,7 +203,7 @@ func (v *synodInvariants) Check(id node.ID, server node.Handler) error {
 }
 
 // Invariants implements node.InvariantLister.
-func (*synodInvariants) Invariants() []node.Invariant { return (*synod.Invariants)(nil).Invariants() }
+func (*Invariants) Invariants() []node.Invariant { return (*synod.Invariants)(nil).Invariants() }
 
-// CheckAll implements Invariants.
-func (v *synodInvariants) CheckAll() error { return nil }
+// CheckAll implements lab.Invariants.
+func (v *Invariants) CheckAll() error { return nil }

@@ -1,4 +1,4 @@
-package lab
+package ddmin
 
 import (
 	"slices"
@@ -27,7 +27,7 @@ func TestMinimize(t *testing.T) {
 			return !slices.ContainsFunc(needed, func(n int) bool { return !in(n) })
 		}
 		runs := 0
-		left := minimize(all, func(n int, candidate func(int) []int) int {
+		left := Minimize(all, func(n int, candidate func(int) []int) int {
 			for i := range n {
 				if runs++; fails(candidate(i)) {
 					return i
@@ -45,6 +45,6 @@ func TestMinimize(t *testing.T) {
 
 // TestMinimizeGivesUp: the list stays unchanged if no more tries are allowed.
 func TestMinimizeGivesUp(t *testing.T) {
-	assert.Equal(t, []int{1, 2, 3}, minimize([]int{1, 2, 3}, func(int, func(int) []int) int { return -1 }))
-	assert.Empty(t, minimize([]int{1, 2, 3}, func(n int, _ func(int) []int) int { return n - 1 }))
+	assert.Equal(t, []int{1, 2, 3}, Minimize([]int{1, 2, 3}, func(int, func(int) []int) int { return -1 }))
+	assert.Empty(t, Minimize([]int{1, 2, 3}, func(n int, _ func(int) []int) int { return n - 1 }))
 }
