@@ -44,6 +44,9 @@ func (d *draft) resolveClients() {
 	}
 }
 
+// slowestAnswer limits what clients allow for. With a very long tail of delays, a run would wait for days.
+const slowestAnswer = 5 * time.Minute
+
 // clientTimes returns the times of the clients. They follow from the other
 // times of the scenario. With the defaults, that gives the same as the constants.
 func (s *draft) clientTimes() clientTimes {
@@ -55,7 +58,7 @@ func (s *draft) clientTimes() clientTimes {
 		// always leaves a working cluster enough time.
 		t.try = min(2*election/3, max(20*usual, election/50))
 		t.pause = max(t.try, usual) / 5
-		t.try = max(t.try, 3*slow/2)
+		t.try = max(t.try, 3*min(slow, slowestAnswer)/2)
 		t.patience = max(patience, 40*election/3, 10*t.try)
 		t.adapts = s.clients.timeout == 0
 	}

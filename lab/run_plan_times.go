@@ -114,8 +114,10 @@ func (p *plan) serviceDue(faults sim.Schedule) (from time.Duration, judged bool)
 // must finish their work get the time for it after the faults.
 func (p *plan) length() time.Duration {
 	end := p.Duration
-	if due, judged := p.serviceDue(p.schedule); judged && p.Workload.Driver != nil && !p.isSwarm && !p.version1 {
-		end = max(end, due)
+	if p.Workload.Driver != nil && !p.isSwarm && !p.version1 {
+		if due, judged := p.serviceDue(p.schedule); judged {
+			end = max(end, due)
+		}
 	}
 	return end + max(p.drain(), p.Workload.Drain)
 }

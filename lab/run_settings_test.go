@@ -98,7 +98,7 @@ func suitableProtocol(s Scenario, turn int) Protocol {
 }
 
 func TestOverloadIsNoViolation(t *testing.T) {
-	r := Run(namedWith(t, "steady", "latency=2s", "duration=6s", "terms=own"), Raft, 1)
+	r := Run(namedWith(t, "steady", "latency=2s", "duration=6s", "terms=own", "rate=10"), Raft, 1)
 	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 	assert.Contains(t, r.Summary().TooSlow, "was not answered")
 

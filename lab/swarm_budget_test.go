@@ -148,6 +148,7 @@ func TestAdministratorKeepsAQuorum(t *testing.T) {
 				Name: "changes", Servers: 5, Spares: 3, Workload: lab.KeyValueWorkload(1, false),
 				Settings: lab.Settings{OneByOne: oneByOne},
 				Changes:  lab.Changes{Every: 100 * time.Millisecond, Frail: frail},
+				Clients:  []lab.Load{},
 				Duration: 10 * time.Second,
 				Faults: func(*rand.Rand, int) sim.Schedule {
 					return sim.Schedule{sim.Wipe{Span: sim.Span{Start: sim.Duration(time.Second)}, Target: "S2"}}

@@ -78,7 +78,7 @@ func printTimeline(w io.Writer, r *lab.Result) {
 	}
 	fmt.Fprint(w, r.Summary().Queue.String())
 	if link := r.Link(); link != "" {
-		fmt.Fprintf(w, "  to watch it: go run ./cmd/quorumlab play %s\n", link)
+		fmt.Fprintf(w, "  to watch it: go run ./cmd/quorumlab play %q\n", link)
 	}
 	fmt.Fprintln(w)
 }
