@@ -37,6 +37,7 @@ func TestRareFailures(t *testing.T) {
 		"kafka-answer":          exitOnUnreadableSnapshot,
 		"diverges-before-start": divergesBeforeLogStart,
 		"repair-not-written":    exitDuringRepair,
+		"vote-not-written":      exitAsCandidate,
 		"promise-goes-down":     exitOnUnreadableCopy("paxos-promise-2"),
 	} {
 		t.Run(file, func(t *testing.T) {
@@ -193,6 +194,15 @@ func exitDuringRepair(e *simulation) func(*sim.Event) bool {
 			exited = s
 		}
 		return exited != nil && !exited.Repairing() // its handler has gone on after the exit
+	}
+}
+
+// exitAsCandidate: a Raft server begins an election, and its disk is full. The invariant took the new term for
+// durable, and demanded too much of a later repair.
+func exitAsCandidate(e *simulation) func(*sim.Event) bool {
+	return func(event *sim.Event) bool {
+		s, ok := e.world.Handler(event.Machine).(*raft.Server)
+		return ok && s.Role() == raft.Candidate && event.Kind == sim.Exited
 	}
 }
 

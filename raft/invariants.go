@@ -173,7 +173,9 @@ func (v *Invariants) checkOffice(h *recorded, s *Server, restarted bool) error {
 	if restarted {
 		h.votes = h.votes[:0]
 	}
-	if now := (voteRecord{s.currentTerm, s.votedFor}); restarted || now != (voteRecord{h.term, h.votedFor}) {
+	now := voteRecord{s.currentTerm, s.votedFor}
+	changed := restarted || now != voteRecord{h.term, h.votedFor}
+	if changed && !s.journal.wal.Failed() { // a failed write would look like one that is already durable
 		h.votes = append(h.votes, vote{s.journal.vote, now})
 	}
 	if err := v.checkRepairing(h, s, restarted); err != nil {

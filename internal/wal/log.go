@@ -282,6 +282,9 @@ func (l *Log) Durable() uint64 { return l.durable.records }
 // Written returns the number of writes since the process started, to pass to Covers.
 func (l *Log) Written() uint64 { return l.written.writes }
 
+// Failed reports whether a write or a sync has failed. Written then counts no further writes.
+func (l *Log) Failed() bool { return l.failed != nil }
+
 // Covers reports whether the given number of writes, returned by Written, is durable.
 func (l *Log) Covers(written uint64) bool { return l.durable.writes >= written }
 
