@@ -130,6 +130,28 @@ func (l *answerLog) add(from node.ID, at, took time.Duration) {
 	l.count++
 }
 
+// firstTry is when an operation was first sent to a server.
+type firstTry struct {
+	to node.ID
+	at time.Duration
+}
+
+func (s *session) noteTry(to node.ID) {
+	if !slices.ContainsFunc(s.tried, func(t firstTry) bool { return t.to == to }) {
+		s.tried = append(s.tried, firstTry{to, s.askedAt})
+	}
+}
+
+// waitedSince returns since when a session has waited for the server that answers it. If timeouts at silent
+// servers counted too, each longer timeout would lead to a still longer one.
+func (c *client) waitedSince(s *session, from node.ID) time.Duration {
+	i := slices.IndexFunc(s.tried, func(t firstTry) bool { return t.to == from })
+	if i < 0 || s.timeouts == 0 || c.plan.version1 {
+		return s.calledAt
+	}
+	return s.tried[i].at
+}
+
 // tryTimeout returns how long the client waits for the answer to its next request. Repeating requests
 // would only add to the load of a busy cluster. The fastest recent answer counts, because the others
 // may include timeouts.

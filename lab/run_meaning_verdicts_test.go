@@ -37,6 +37,7 @@ func (s *flawed) Receive(from node.ID, m node.Message) {
 	switch {
 	case s.has("hangs"):
 	case s.has("stays behind") && s.env.ID() == 3 && !isRequest:
+	case s.has("silent followers") && isRequest && s.Role() != raft.Leader:
 	case s.has("ignores reads") && isRequest && request.ReadOnly:
 	case s.has("ignores writes") && isRequest && !request.ReadOnly:
 	case s.has("refuses writes") && isRequest && !request.ReadOnly:
@@ -172,6 +173,12 @@ func TestNoEditAccusesFixedTimeouts(t *testing.T) {
 			assert.Empty(t, lab.Run(s.WithChecker(linearizability.CheckerFast), viewstamped, 1).Violation, name)
 		})
 	}
+}
+
+// A correct server need not redirect clients.
+func TestSilentFollowersAreNotAccused(t *testing.T) {
+	s := lab.Scenario{Servers: 5, Roam: true, Duration: time.Minute, Clients: []lab.Load{{Sessions: 1, Think: 50 * milli}}}
+	assert.Empty(t, lab.Run(s, withFlaw("silent followers"), 1).Violation)
 }
 
 // Neither demanding values nor an endless fault elsewhere excuse a part of the service that has stopped.
