@@ -225,9 +225,17 @@ func (r *raw) mean() naiveValue {
 // flow returns from when on rates count, and how many jobs were done after that.
 func (r *raw) flow() (start time.Duration, done float64) {
 	start = r.beforeFault(r.from, r.from+(r.to-r.from)/2)
+	heldUp := false // by a fault from before the window
+	for _, f := range r.Faults {
+		begins, ends := f.Window()
+		heldUp = heldUp || begins < r.from && ends > 0 && ends < r.to
+	}
 	for _, w := range r.jobs {
 		if w.done && w.end > r.from {
 			start = min(start, w.end)
+			if heldUp {
+				start = min(start, r.from+w.end-w.start)
+			}
 		}
 	}
 	for _, w := range r.jobs {
@@ -308,6 +316,9 @@ func (r *raw) gap() (v naiveValue) {
 func (r *raw) availability() naiveValue {
 	if len(r.requests) == 0 {
 		return exactly(math.NaN())
+	}
+	if !slices.ContainsFunc(r.requests, func(w wait) bool { return w.done }) {
+		return exactly(0)
 	}
 	up, shortest := r.to-r.from, max(100, r.usualWait())
 	for _, g := range r.gaps() {

@@ -300,7 +300,7 @@ var nightlyFailures = []string{
 
 func TestFailures(t *testing.T) {
 	needsSimulator(t)
-	// The connection may break before or after the worker has written.
+	// The connection may break before or after the worker has written. The delivery may overtake the confirmation.
 	const broken = `the connection of worker1 broke after `
 	const writtenAndBroken = `(written, .*` + broken + `|` + broken + `.*written, )`
 	for name, want := range map[string]string{
@@ -322,7 +322,7 @@ func TestFailures(t *testing.T) {
 		"stops-publishing":    `(?s)Publishers Return.*The last message:\s+[123] published`,
 		"panics":              `(?s)panic: .*channel/connection is not open.*set RestartAfterPanic`,
 		"poison":              `(?s)Queues Drain.*wait there:\s+20 published[^\n]*requeued, delivered again`,
-		"twice":               `\d+ published, confirmed, delivered, .*` + writtenAndBroken + `.*delivered again, .*written again`,
+		"twice":               `\d+ published, (confirmed, delivered, .*` + writtenAndBroken + `|delivered, .*` + writtenAndBroken + `.*confirmed, ).*delivered again, .*written again`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if slices.Contains(nightlyFailures, name) {
