@@ -18,7 +18,7 @@ type Disturbance struct {
 func (Disturbance) Kind() string { return "disturbance" }
 
 func (d Disturbance) traits() Traits {
-	return Traits{Affects: PartLinks, Duplicates: d.Duplication > 0}
+	return Traits{Affects: PartLinks, DrawsMessages: true, Duplicates: d.Duplication > 0}
 }
 
 // Label implements Fault.

@@ -51,7 +51,8 @@
 // dropped. Faults can cut links in one or both directions, in the usual shapes of
 // partitions ([Shape]), permanently or on and off. They can clog links, which delays
 // messages without losing them, slow links down, and drop or delay messages by type
-// ([Filter]).
+// ([Filter]) or one by one ([OneMessage]). [BareQuorums] and [Stragglers] choose the
+// losses and late copies that matter most to a protocol with quorums.
 //
 // # Disks
 //

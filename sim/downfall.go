@@ -89,6 +89,7 @@ func (f Downfall) validate() error {
 
 func (f Downfall) begin(w *World, s *stream) effect {
 	d := &downfall{fault: f, world: w, tally: w.beginning, draws: *s, struck: make(map[*machine]machineSet)}
+	d.led = w.sparesTermZero
 	for _, m := range w.servers {
 		d.isNew(m) // existing leaders are not hit
 	}
@@ -99,6 +100,10 @@ func (f Downfall) begin(w *World, s *stream) effect {
 	}}
 }
 
+// SpareLeadersOfTermZero makes each [Downfall] ignore a leader whose term is zero. Runs that were saved
+// before release 0.6 need this.
+func (w *World) SpareLeadersOfTermZero() { w.sparesTermZero = true }
+
 // downfall is an active Downfall.
 type downfall struct {
 	fault  Downfall
@@ -106,6 +111,7 @@ type downfall struct {
 	tally  *tally
 	draws  stream
 	term   uint64                  // the highest in which a server has led
+	led    bool                    // whether any has; the first term may be zero
 	struck map[*machine]machineSet // the failed leaders, and the servers that each can still reach
 	over   bool
 }
@@ -117,14 +123,15 @@ func (d *downfall) isNew(m *machine) bool {
 		return false
 	}
 	term, leads := leader.Leads()
-	if !leads || term <= d.term {
+	if !leads || d.led && term <= d.term {
 		return false
 	}
 	d.term = term
+	d.led = true
 	return true
 }
 
-// look checks whether a machine has become leader in the call that just ended.
+// check checks whether a machine has become leader in the call that just ended.
 func (d *downfall) check(m *machine) {
 	if m.healed || !d.isNew(m) {
 		return

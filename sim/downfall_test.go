@@ -107,3 +107,17 @@ func TestDownfallSparesTheHealed(t *testing.T) {
 	require.NoError(t, w.Run(time.Second))
 	require.Zero(t, w.Stats().Crashes)
 }
+
+func TestDownfallHitsTermZeroOnce(t *testing.T) {
+	crashes := func(prepare func(*World)) int {
+		w := withLeaders(t, Downfall{By: ByCrash, Length: Constant(ms)}, nil)
+		prepare(w)
+		for _, at := range []time.Duration{20 * ms, 40 * ms} {
+			callAt(w, at, 1, func(node.Env) { w.machine(1).handler.(*leading).leads = true })
+		}
+		require.NoError(t, w.Run(time.Second))
+		return w.Stats().Crashes
+	}
+	require.Equal(t, 1, crashes(func(*World) {}))
+	require.Zero(t, crashes((*World).SpareLeadersOfTermZero))
+}

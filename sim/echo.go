@@ -17,7 +17,7 @@ type Echo struct {
 // Kind implements Fault.
 func (Echo) Kind() string { return "echo" }
 
-func (Echo) traits() Traits { return Traits{Affects: PartLinks, Duplicates: true} }
+func (Echo) traits() Traits { return Traits{Affects: PartLinks, Duplicates: true, DrawsMessages: true} }
 
 // Label implements Fault.
 func (Echo) Label() string { return "late copies" }
@@ -48,9 +48,13 @@ func (w *World) echoes(l *link, slot uint32, draw stream, leaves int64, kind int
 		if arrives < 0 {
 			arrives = leaves + l.delay(w, draw, kind)
 		}
-		w.stats.MessagesDuplicated++
-		e := w.queue.slab[slot]
-		e.duplicate, e.corrupt = true, false
-		w.queue.schedule(w.now, l.arrivesAt(arrives+late), e)
+		w.sendCopy(w.queue.slab[slot], arrives+late)
 	}
+}
+
+// sendCopy schedules the arrival of a copy of a message.
+func (w *World) sendCopy(e event, arrives int64) {
+	w.stats.MessagesDuplicated++
+	e.duplicate, e.corrupt = true, false
+	w.queue.schedule(w.now, e.link.arrivesAt(arrives), e)
 }

@@ -149,6 +149,14 @@ func probability(field string, p float64) error {
 	return nil
 }
 
+// notNegative checks that a field is zero or more.
+func notNegative[T int | Duration](field string, value T) error {
+	if value < 0 {
+		return names.Errorf(field, "%v is negative", value)
+	}
+	return nil
+}
+
 // either returns the probability that at least one of two independent events happens.
 //
 // The conversion prevents the compiler from fusing the product with the subtraction,

@@ -32,7 +32,9 @@ type Filter struct {
 // Kind implements Fault.
 func (Filter) Kind() string { return "filter" }
 
-func (Filter) traits() Traits { return Traits{Affects: PartLinks, ByType: true} }
+func (f Filter) traits() Traits {
+	return Traits{Affects: PartLinks, ByType: true, DrawsMessages: f.Drop < 1}
+}
 
 // Label implements Fault.
 func (f Filter) Label() string { return f.messages() + " filtered" }

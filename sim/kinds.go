@@ -18,6 +18,7 @@ var kinds = func() map[string]reflect.Type {
 		LostWrite{}, StaleFile{}, MisdirectedWrite{}, BitRot{},
 		Heal{}, Recovery{}, Expiry{}, Request{}, Drop{}, Action{}, Added{},
 		Transfer{}, Membership{},
+		BareQuorums{}, Stragglers{}, OneMessage{},
 	} {
 		all[f.Kind()] = reflect.TypeOf(f)
 	}

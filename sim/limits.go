@@ -27,7 +27,8 @@ func (s Schedule) ValidateLimits(length time.Duration) error {
 			end = length
 		}
 		all.add(start, end)
-		if _, ok := f.(Echo); ok {
+		switch f.(type) {
+		case Echo, Stragglers:
 			echoes.add(start, end)
 		}
 		if err := validateLimits(f, max(0, end-start), &switches); err != nil {

@@ -28,7 +28,7 @@ func isMild(a *activeFault) bool {
 		return f.BytesPerSecond >= leastBandwidth
 	case ClockDrift:
 		return f.Rate >= -0.5 && f.Rate <= 1
-	case Echo, ClockSkew:
+	case Echo, Stragglers, OneMessage, ClockSkew:
 		return true
 	}
 	return false

@@ -109,6 +109,10 @@ func (w *World) send(l *link, message node.Message, seal uint32) {
 
 // transmit sends a message on a link that can do more than delay or lose it.
 func (w *World) transmit(l *link, slot uint32, draw stream, size, kind int) {
+	if l.rules != nil && w.showToRules(departing{link: l, slot: slot, draw: draw, kind: kind}) {
+		w.queue.release(slot)
+		return
+	}
 	if l.cut {
 		w.lose(slot, Cut)
 		return
@@ -165,6 +169,9 @@ func (w *World) arrive(e *event, slot uint32) {
 		w.lose(slot, Cut)
 	case l.clogged:
 		w.hold(slot, 0)
+	case l.rules != nil && e.isStopped():
+		w.stats.MessagesFiltered++
+		w.lose(slot, Filtered)
 	case !m.up:
 		w.lose(slot, MachineDown)
 	case e.corrupt:

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,8 +29,16 @@ func (w *World) obstacleInFault(a *activeFault) string {
 		return "Its probabilities and amounts change nothing. Set one of them."
 	case lasts && !a.changes && (len(w.servers) == 1 || !endsMayDiffer(a.fault)):
 		return "It selects no link between two machines. Choose targets that leave a machine on each side."
+	case w.needsAllServers(a.fault):
+		return "Its quorum includes every server. Choose a smaller quorum, or add servers."
 	}
 	return ""
+}
+
+// needsAllServers reports whether a fault has a quorum that leaves no server out.
+func (w *World) needsAllServers(f Fault) bool {
+	bare, ok := f.(BareQuorums)
+	return ok && cmp.Or(bare.Quorum, len(w.servers)/2+1) >= len(w.servers)
 }
 
 // hasNoStrength reports whether the values of a fault leave everything as it is.
@@ -40,6 +49,10 @@ func hasNoStrength(f Fault) bool {
 	case Disturbance:
 		return f.Loss+f.Duplication+f.Reordering+f.Corruption == 0
 	case Echo:
+		return f.Probability == 0
+	case BareQuorums:
+		return f.Probability == 0
+	case Stragglers:
 		return f.Probability == 0
 	case Restart:
 		return f.Probability == 0
@@ -65,6 +78,8 @@ func endsMayDiffer(f Fault) bool {
 	case Partition:
 		one, other = f.Side, f.Other
 	case Filter:
+		one, other = f.From, f.To
+	case OneMessage:
 		one, other = f.From, f.To
 	case Clog:
 		one, other = f.From, f.To

@@ -19,6 +19,9 @@ type rule struct {
 	seed  uint64
 	alone rules // the list of a link with no other rule, which most are
 
+	sent  func(m departing) (taken bool) // sees each message before anything can drop it; may be nil
+	stops func(e *event) bool            // decides whether an arriving message is dropped; may be nil
+
 	applied bool // it has dropped, delayed or copied a message
 }
 
@@ -63,7 +66,7 @@ func (r *rule) drops(w *World, message stream, kind int) bool {
 
 // delays draws the additional delay of a message, in nanoseconds.
 func (r *rule) delays(w *World, message stream, kind int) int64 {
-	if !r.concerns(w, kind) {
+	if !r.concerns(w, kind) || r.sent != nil {
 		return 0
 	}
 	s := r.draw(message, ruleDelay)

@@ -96,7 +96,7 @@ const (
 	Cut                           // the link was cut when the message was sent or would have arrived
 	MachineDown                   // the receiver was down
 	Corrupt                       // it arrived damaged, according to its checksum
-	Filtered                      // a Filter dropped it
+	Filtered                      // a fault that selects messages, such as Filter, dropped it
 	Overflow                      // too many messages were waiting on a link with limited bandwidth
 )
 

@@ -39,6 +39,9 @@ type Traits struct {
 	AroundLeader bool
 	// Duplicates means that messages may arrive twice.
 	Duplicates bool
+	// DrawsMessages means that the fault may lose, delay or repeat some messages at random. Shrinking
+	// tries to replace it by a few faults of the type [OneMessage].
+	DrawsMessages bool
 	// ByType means that the fault selects messages by its field Types. Package lab translates that
 	// field to the message types of the protocol under test.
 	ByType bool

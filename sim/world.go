@@ -94,6 +94,7 @@ type World struct {
 	wiring func(from, to node.ID) Wiring // or nil
 
 	slowWorkOutlasts bool // see LetSlowWorkOutlastFaults
+	sparesTermZero   bool // see SpareLeadersOfTermZero
 
 	types       []string       // names of the message types seen so far, in order of appearance
 	typesAt     []uintptr      // addresses of their type descriptors
