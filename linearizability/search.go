@@ -80,10 +80,17 @@ func (m Model) search(h History, inputs []Input) (porcupine.Model, []porcupine.O
 		Init: func() any { return state{value: m.initial} },
 		Step: func(s, input, _ any) (bool, any) {
 			next := input.(step)
+			var fits bool
+			var after state
 			if next.op.Outcome == OutcomeUnknown {
-				return m.placeUnknown(s.(state), next, answers)
+				fits, after = m.placeUnknown(s.(state), next, answers)
+			} else {
+				fits, after = m.placeAnswered(s.(state), next)
 			}
-			return m.placeAnswered(s.(state), next)
+			if !fits {
+				return false, s // most steps end here, and a new state would be allocated
+			}
+			return true, after
 		},
 		Equal: func(a, b any) bool { return a.(state).value == b.(state).value },
 		Hash:  func(s any) uint64 { return maphash.Comparable(hashSeed, s.(state).value) },

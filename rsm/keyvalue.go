@@ -33,20 +33,24 @@ type cell struct {
 	answer []byte // answerFound, then the value
 }
 
-// newAnswer returns the answer of a cell. It allocates answers in blocks of roomBytes,
+// newAnswer returns the answer of a cell. It allocates answers in blocks of up to roomBytes,
 // because one allocation per answer would cost more than the rest of a Put. The
 // disadvantage is that a long-lived answer keeps its whole block in memory.
 func (s *KeyValue) newAnswer(value []byte) []byte {
 	size := 1 + len(value)
 	if size > cap(s.room)-len(s.room) {
-		s.room = make([]byte, 0, max(size, roomBytes))
+		s.room = make([]byte, 0, max(size, min(2*cap(s.room)+firstRoomBytes, roomBytes)))
 	}
 	begin := len(s.room)
 	s.room = append(append(s.room, answerFound), value...)
 	return s.room[begin:len(s.room):len(s.room)]
 }
 
-const roomBytes = 4096
+// The first blocks are small, because most simulated stores get only a few values.
+const (
+	firstRoomBytes = 128
+	roomBytes      = 4096
+)
 
 func (c *cell) value() []byte { return c.answer[1:] }
 
