@@ -45,10 +45,19 @@ type Command struct {
 	Page  string
 	Line  int
 	Words []string // the arguments, without quotes
-	Exit  int      // expected exit code, from a comment such as "# exit code 1"
+	Exit  int      // expected exit code, from a comment such as <!-- exit: 1 --> above its block
 }
 
-var exitCode = regexp.MustCompile(`# exit code (\d)`)
+// exitCodes returns the exit codes that the page expects, by the numbers of their commands' lines.
+func (p Page) exitCodes() map[int]int {
+	codes := make(map[int]int)
+	for _, block := range p.Marked("exit") {
+		for i, code := range strings.Fields(block.Argument) {
+			codes[block.Line+i], _ = strconv.Atoi(code)
+		}
+	}
+	return codes
+}
 
 var code = regexp.MustCompile("`([^`]+)`")
 
@@ -56,6 +65,7 @@ var code = regexp.MustCompile("`([^`]+)`")
 // inline code, or in fenced blocks marked as sh or without a language.
 func (p Page) Commands(beginnings ...string) (all []Command) {
 	fenced, shell := false, false
+	exitCodes := p.exitCodes()
 	for i, line := range p.Lines {
 		if language, isFence := strings.CutPrefix(line, "```"); isFence {
 			fenced = !fenced
@@ -74,11 +84,7 @@ func (p Page) Commands(beginnings ...string) (all []Command) {
 		for _, part := range parts {
 			for _, beginning := range beginnings {
 				if rest, ok := strings.CutPrefix(strings.TrimSpace(part), beginning); ok {
-					c := Command{Page: p.Path, Line: i + 1, Words: words(rest)}
-					if m := exitCode.FindStringSubmatch(part); m != nil {
-						c.Exit, _ = strconv.Atoi(m[1])
-					}
-					all = append(all, c)
+					all = append(all, Command{Page: p.Path, Line: i + 1, Words: words(rest), Exit: exitCodes[i+1]})
 				}
 			}
 		}
@@ -110,7 +116,7 @@ func (p Page) Code(language string) (all []Block) {
 	return all
 }
 
-// words splits a command line like a shell, but only handles quotes and comments.
+// words splits a command line like a shell, but only handles quotes.
 func words(line string) (all []string) {
 	word, inside, quote := "", false, rune(0)
 	for _, r := range line {
@@ -126,8 +132,6 @@ func words(line string) (all []string) {
 				all = append(all, word)
 			}
 			word, inside = "", false
-		case r == '#' && !inside:
-			return all
 		default:
 			word, inside = word+string(r), true
 		}
