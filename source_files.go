@@ -51,6 +51,7 @@ import "embed"
 //go:embed internal/system/cputime/[^.]*.go
 //go:embed internal/system/embeds/[^.]*.go
 //go:embed internal/system/folder/[^.]*.go
+//go:embed internal/system/outfile/[^.]*.go
 //go:embed internal/system/parallel/[^.]*.go
 //go:embed internal/system/resources/[^.]*.go
 //go:embed internal/system/shard/[^.]*.go

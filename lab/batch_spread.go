@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"quorumlab/internal/system/outfile"
 )
 
 // scatter has the values of all runs for each of the numbers in scattered, in milliseconds.
@@ -86,15 +88,16 @@ func (w *Sweep) WritePictures(dir string, s Scenario, p Protocol) (written []str
 	}
 	for _, a := range pictures {
 		path := filepath.Join(dir, name+a.Name)
-		if err := a.Write(path); err != nil {
+		err := outfile.Save(path, func(path string) error {
+			if err := a.Write(path); err != nil || !isSVG(a) {
+				return err
+			}
+			return appendText(path, "<!-- command "+mark+" -->\n")
+		})
+		if err != nil {
 			return written, err
 		}
 		written = append(written, path)
-		if isSVG(a) {
-			if err := appendText(path, "<!-- command "+mark+" -->\n"); err != nil {
-				return written, err
-			}
-		}
 	}
 	return written, nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/renameio/v2/maybe"
 
+	"quorumlab/internal/system/outfile"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
 )
@@ -47,6 +48,7 @@ func DrawViolationsWith(f func(r *Result) ([]byte, error)) { drawViolation = f }
 // For a violation it adds the last events before it, a replay file, and the operations that prove
 // it. File names begin with scenario, protocol and seed. If the folder has files with these names from
 // another command, a number follows, so that they are not overwritten. No file is left half-written.
+// A file that you have changed is kept, with .old-1 in its name. The file .quorumlab-written has the checksums for this.
 //
 // Pages and pictures need import _ "quorumlab/report". Without it, a text file says so.
 func (r *Result) WriteArtifacts(dir string) ([]string, error) {
@@ -136,14 +138,24 @@ func commandMark(command string) string {
 // artifactPrefix begins the names of a run's files. A shell would take a leading dash for a flag.
 func (r *Result) artifactPrefix() string { return cmp.Or(r.Scenario.Name, "scenario") }
 
+func (r *Result) artifactName() string {
+	return fmt.Sprintf("%s-%s-%d", r.artifactPrefix(), r.Protocol.Name, r.Seed)
+}
+
+// unusedFolder returns the folder of a test, or a new one in it if another run of that test has files of the same names.
+func (r *Result) unusedFolder(dir string) (string, error) {
+	dir = outfile.FolderWithout(dir, r.artifactName()+"-history.jsonl")
+	return dir, os.MkdirAll(dir, 0o755)
+}
+
 func (r *Result) write(dir string, files []Artifact) (written []string, err error) {
-	name := fmt.Sprintf("%s-%s-%d", r.artifactPrefix(), r.Protocol.Name, r.Seed)
+	name := r.artifactName()
 	if page, err := os.ReadFile(filepath.Join(dir, name+"-"+reportPage)); err == nil && !bytes.Contains(page, []byte(r.CommandMark())) {
 		name += "-" + r.CommandMark()
 	}
 	for _, f := range files {
 		path := filepath.Join(dir, name+"-"+f.Name)
-		if err := f.Write(path); err != nil {
+		if err := outfile.Save(path, f.Write); err != nil {
 			return written, err
 		}
 		written = append(written, path)

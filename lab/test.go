@@ -59,7 +59,7 @@ const (
 // of the same kind if the first one stays large. The report contains what is broken, the smallest
 // run that shows it, in words and as a replay file, the states of the servers (from their String
 // method, if they have one), the last events, and when it went wrong (see [FindCause]). Files are
-// written to the ArtifactDir of the protocol's test. A link named latest points to it.
+// written to the ArtifactDir of the protocol's test.
 //
 // If an earlier version of the implementation failed, Test says how sure you can be that this is fixed.
 //
@@ -292,7 +292,11 @@ func (s Scenario) validateFaults(p Protocol, seed uint64) error {
 // writeArtifacts writes the files of a run.
 func writeArtifacts(t *testing.T, r *Result) {
 	t.Helper()
-	written, err := r.WriteArtifacts(testflags.ArtifactDir(t))
+	dir, err := r.unusedFolder(testflags.ArtifactDir(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	written, err := r.WriteArtifacts(dir)
 	if err != nil {
 		t.Fatal(err)
 	}

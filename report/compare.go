@@ -10,6 +10,7 @@ import (
 	"quorumlab/internal/system/parallel"
 	"quorumlab/lab"
 
+	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/text/shell"
 	"quorumlab/linearizability"
 	"quorumlab/plots"
@@ -103,7 +104,7 @@ func (p *Pair) draw(dir string, overviews []*lab.Overview) error {
 		p.Insets = append(p.Insets, Inset{title, Inline(inset), caption})
 		slide := f.Slides()[0]
 		for _, extension := range []string{".png", ".svg", ".pdf", ".csv"} {
-			if err := slide.Save(filepath.Join(dir, name+extension)); err != nil {
+			if err := outfile.Save(filepath.Join(dir, name+extension), slide.Save); err != nil {
 				return err
 			}
 		}
@@ -111,7 +112,8 @@ func (p *Pair) draw(dir string, overviews []*lab.Overview) error {
 	}
 	for i, r := range p.Results {
 		runs = append(runs, r.Plot())
-		if err := (drawn{r}).spaceTime(lab.Window{}, overviews[i]).Save(filepath.Join(dir, r.SpaceTimeName())); err != nil {
+		diagram := drawn{r}.spaceTime(lab.Window{}, overviews[i])
+		if err := outfile.Save(filepath.Join(dir, r.SpaceTimeName()), diagram.Save); err != nil {
 			return err
 		}
 	}

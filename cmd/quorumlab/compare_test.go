@@ -100,8 +100,7 @@ func TestResultsStay(t *testing.T) {
 	for _, line := range lines {
 		code, _, complaint := call(append(strings.Fields(line), "--out", dir)...)
 		require.Equal(t, exitOK, code, "%s: %s", line, complaint)
-		entries, err := os.ReadDir(dir)
-		require.NoError(t, err)
+		entries := resultsIn(t, dir)
 		for _, e := range entries {
 			content, err := os.ReadFile(filepath.Join(dir, e.Name()))
 			require.NoError(t, err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/tools/cli"
 	"quorumlab/scenarios/experiment"
 )
@@ -139,7 +140,7 @@ func (f *experimentFlags) run(c *cobra.Command, chosen []experiment.Experiment) 
 	if f.out != "" {
 		page := filepath.Join(f.out, "experiments.html")
 		for _, path := range []string{page, filepath.Join(f.out, pageName("experiment", c.Flags().Args(), uint64(f.seed)))} {
-			if err := experiment.WritePage(path, results); err != nil {
+			if err := outfile.Save(path, func(path string) error { return experiment.WritePage(path, results) }); err != nil {
 				return err
 			}
 		}

@@ -71,6 +71,7 @@ func runGrade(c *cobra.Command, dir string, f grade.Options) error {
 	}
 	ctx, stop := untilStopped()
 	defer stop()
+	f.OutIsNamed = c.Flags().Changed("out")
 	f.Progress = func(done, all int, student string) {
 		fmt.Fprintf(c.ErrOrStderr(), "%d of %d: %s\n", done+1, all, printable(student))
 	}

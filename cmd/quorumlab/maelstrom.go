@@ -202,7 +202,11 @@ func newMaelstromServe() *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("--port: %w", err)
 			}
-			fmt.Fprintf(c.OutOrStdout(), "Open http://%v/latest/report.html\n", listener.Addr())
+			page := "latest/report.html"
+			if _, err := store.Stat(page); err != nil { // not all systems have links
+				page = ""
+			}
+			fmt.Fprintf(c.OutOrStdout(), "Open http://%v/%s\n", listener.Addr(), page)
 			return (&http.Server{Handler: http.FileServerFS(store.FS()), ReadHeaderTimeout: time.Minute}).Serve(listener)
 		},
 	}

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/system/outfile"
 )
 
 // call runs the command.
@@ -142,4 +145,11 @@ func TestMain(m *testing.M) {
 	}
 	logEvery = time.Hour // no progress messages, however slow the machine is
 	os.Exit(m.Run())
+}
+
+// resultsIn lists a folder without the record of what was written there.
+func resultsIn(t *testing.T, dir string) []os.DirEntry {
+	entries, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	return slices.DeleteFunc(entries, func(e os.DirEntry) bool { return e.Name() == outfile.RecordName })
 }

@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"path/filepath"
 
+	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/system/parallel"
 	"quorumlab/report"
 	"quorumlab/scenarios/comparison"
@@ -69,11 +70,12 @@ func writePage(dir string, names []string, s compareResults) error {
 		data.Tables = append(data.Tables, m)
 	}
 	page := report.Page{Title: fmt.Sprintf("Raft or Paxos? Quorumlab, seed %d", s.Comparison.Seed), Template: pageBody, Data: data}
-	var paths []string
 	for _, name := range names {
-		paths = append(paths, filepath.Join(dir, name))
+		if err := outfile.Save(filepath.Join(dir, name), func(path string) error { return page.Save(path) }); err != nil {
+			return err
+		}
 	}
-	return page.Save(paths...)
+	return nil
 }
 
 // drawTables writes the pictures of all aspects, at the same time.

@@ -101,8 +101,7 @@ func TestRunJSON(t *testing.T) {
 	for _, a := range artifacts {
 		names = append(names, a.(string))
 	}
-	entries, err := os.ReadDir(dir)
-	require.NoError(t, err)
+	entries := resultsIn(t, dir)
 	require.Len(t, entries, len(names), "nothing but the artifacts is left")
 	for _, e := range entries {
 		assert.Contains(t, names, filepath.Join(dir, e.Name()))

@@ -13,6 +13,8 @@ import (
 	"quorumlab/lab"
 
 	"github.com/spf13/cobra"
+
+	"quorumlab/internal/system/outfile"
 )
 
 // shrinkFlags are the flags of shrink.
@@ -121,7 +123,7 @@ func (f *shrinkFlags) run(c *cobra.Command, path string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
-	if err := smallest.WriteFile(out); err != nil {
+	if err := f.save(smallest, out); err != nil {
 		return err
 	}
 	if f.json {
@@ -132,6 +134,14 @@ func (f *shrinkFlags) run(c *cobra.Command, path string) error {
 	}
 	_, err = fmt.Fprintln(c.OutOrStdout(), "Interrupted. To continue:", commandOnFile("shrink", out, f.dir))
 	return err
+}
+
+// save writes the result. Only a file that the user has named is replaced whatever it contains.
+func (f *shrinkFlags) save(smallest lab.Replay, path string) error {
+	if f.out != "" {
+		return smallest.WriteFile(path)
+	}
+	return outfile.Save(path, smallest.WriteFile)
 }
 
 func printShrunk(w io.Writer, from, to lab.Replay, done lab.Shrinking, path, patches string) error {

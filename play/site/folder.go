@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/system/outfile"
 	"quorumlab/play"
 	"quorumlab/play/page"
 )
@@ -24,8 +25,8 @@ var engineScript string
 //go:embed worker.js
 var workerScript string
 
-// Write writes the page and the course into a folder that works on any web server, and without one. It replaces an
-// earlier one as a whole, but no folder with other files.
+// Write writes the page and the course into a folder that works on any web server, and without one. The folder
+// may have an earlier site. Pages and pictures that the user has added to it or changed are kept.
 func Write(ctx context.Context, dir string) error {
 	if err := replaceable(dir); err != nil {
 		return err
@@ -34,36 +35,30 @@ func Write(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	next, err := os.MkdirTemp(filepath.Dir(filepath.Clean(dir)), ".quorumlab-")
-	if err != nil {
+	// The engine comes first, because it marks the folder as a site, even if the disk is full afterwards.
+	if err := writeFile(dir, engineName, files[engineName]); err != nil {
 		return err
 	}
-	defer os.RemoveAll(next)
-	if err := os.Chmod(next, 0o755); err != nil {
-		return err
-	}
-	for name, content := range files {
-		file := filepath.Join(next, filepath.FromSlash(name))
-		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, content, 0o644)); err != nil {
+	delete(files, engineName)
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if err := writeFile(dir, name, files[name]); err != nil {
 			return err
 		}
 	}
-	return replace(dir, next)
+	return nil
 }
 
-// replace puts the folder next in the place of dir.
-func replace(dir, next string) error {
-	old := next + "-old"
-	if err := os.Rename(dir, old); err != nil && !errors.Is(err, fs.ErrNotExist) {
+const engineName = "engine.js"
+
+func writeFile(dir, name string, content []byte) error {
+	file := filepath.Join(dir, filepath.FromSlash(name))
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err
 	}
-	if err := os.Rename(next, dir); err != nil {
-		return errors.Join(err, os.Rename(old, dir))
-	}
-	return os.RemoveAll(old)
+	return outfile.WriteFile(file, content)
 }
 
-// replaceable returns an error if a folder contains anything but a page that was written before.
+// replaceable returns an error if a folder is neither empty nor looks like a site. Its files would be published by mistake.
 func replaceable(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(entries) == 0 {
@@ -73,6 +68,9 @@ func replaceable(dir string) error {
 		return err
 	}
 	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if strings.HasPrefix(path.Base(name), outfile.RecordName) {
+			return err
+		}
 		top, _, below := strings.Cut(name, "/")
 		ours := slices.Contains([]string{".html", ".css", ".js", ".svg"}, path.Ext(name)) || below && path.Ext(name) == ".png"
 		if entry != nil && entry.IsDir() {
@@ -86,7 +84,7 @@ func replaceable(dir string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := os.Stat(filepath.Join(dir, "engine.js")); err != nil {
+	if _, err := os.Stat(filepath.Join(dir, engineName)); err != nil {
 		return fmt.Errorf("%s: has other files; choose a new or an empty folder", dir)
 	}
 	return nil
@@ -139,7 +137,7 @@ func contents(ctx context.Context) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	files["engine.js"] = fmt.Appendf(nil, "const KNOWN = %s;\nconst WORKER = %s;\n%s", known, worker, engineScript)
+	files[engineName] = fmt.Appendf(nil, "const KNOWN = %s;\nconst WORKER = %s;\n%s", known, worker, engineScript)
 	err = fs.WalkDir(page.Files, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			files[name], err = page.Files.ReadFile(name)

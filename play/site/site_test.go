@@ -75,9 +75,4 @@ func TestOtherFoldersAreSafe(t *testing.T) {
 	assert.NoError(t, replaceable(write("index.html", "engine.js")))
 	assert.ErrorContains(t, replaceable(write("index.html")), "choose a new or an empty folder")
 	assert.ErrorContains(t, replaceable(write("index.html", "engine.js", "thesis.doc")), "thesis.doc")
-
-	old, next := write("index.html", "engine.js"), write("index.html", "engine.js", "new.js")
-	require.NoError(t, replace(old, next))
-	assert.FileExists(t, filepath.Join(old, "new.js"))
-	assert.NoDirExists(t, next)
 }

@@ -108,7 +108,7 @@ func (o Options) convert(t testing.TB) (maelstrom.Options, error) {
 		c.ConsistencyModels = o.ConsistencyModels
 	}
 	if testflags.Artifacts() {
-		c.Out = t.ArtifactDir()
+		c.Out = testflags.ArtifactDir(t)
 	}
 	c.Command = func(flags ...string) string {
 		if flags[0] != "--seed" {

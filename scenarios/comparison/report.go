@@ -11,8 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/google/renameio/v2/maybe"
-
+	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/text/shell"
 	"quorumlab/internal/text/table"
 )
@@ -138,7 +137,7 @@ func (t *Table) Draw(dir string, seed uint64) (names []string, err error) {
 		f.Caption = strings.TrimSpace(f.Caption + " " + t.options() + "\n" + shell.WithoutPath(t.Command(seed)))
 		slide := f.Slides()[0]
 		for _, extension := range []string{".svg", ".png", ".pdf"} {
-			if err := slide.Save(filepath.Join(dir, p.Name+extension)); err != nil {
+			if err := outfile.Save(filepath.Join(dir, p.Name+extension), slide.Save); err != nil {
 				return nil, err
 			}
 		}
@@ -167,5 +166,5 @@ func (t *Table) saveCSV(path string) error {
 	if err != nil {
 		return err
 	}
-	return maybe.WriteFile(path, file.Bytes(), 0o644)
+	return outfile.WriteFile(path, file.Bytes())
 }

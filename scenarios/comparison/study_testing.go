@@ -3,13 +3,12 @@ package comparison
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
 
 	"quorumlab/internal/study"
+	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/shell"
 	_ "quorumlab/report" // draws the page of a run that has failed
@@ -49,24 +48,12 @@ func Test(t testing.TB, s Study) *Results {
 		fmt.Fprintf(t.Output(), "To get the figure: %s\n", results.Command)
 		return results
 	}
-	paths, err := results.Save(folderWithout(testflags.ArtifactDir(t), results.table.FileName()+".svg"))
+	paths, err := results.Save(outfile.FolderWithout(testflags.ArtifactDir(t), results.table.FileName()+".svg"))
 	if err != nil {
 		t.Fatalf("comparison.Test: %v", err)
 	}
 	fmt.Fprintf(t.Output(), "The figure and its numbers:\n  %s\n", strings.Join(paths, "\n  "))
 	return results
-}
-
-// folderWithout returns a folder, or a numbered one in it, that doesn't have a file yet. The figures of two
-// studies in one test can have the same name.
-func folderWithout(folder, file string) string {
-	free := folder
-	for number := 2; ; number++ {
-		if _, err := os.Stat(filepath.Join(free, file)); err != nil {
-			return free
-		}
-		free = filepath.Join(folder, strconv.Itoa(number))
-	}
 }
 
 // explain returns what clients saw in a failed run, and where to find its report.

@@ -14,8 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/google/renameio/v2/maybe"
-
+	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/text/shell"
 	"quorumlab/internal/text/table"
 	"quorumlab/plots"
@@ -217,7 +216,7 @@ func (r *Result) Save(dir string) (paths []string, err error) {
 	}
 	for extension, content := range map[string][]byte{".json": append(object, '\n'), ".csv": sheet, ".md": r.markdown()} {
 		path := filepath.Join(dir, r.Experiment.Name+extension)
-		if err := maybe.WriteFile(path, content, 0o644); err != nil {
+		if err := outfile.WriteFile(path, content); err != nil {
 			return nil, err
 		}
 		paths = append(paths, path)
@@ -225,7 +224,7 @@ func (r *Result) Save(dir string) (paths []string, err error) {
 	for _, p := range r.figures() {
 		for _, extension := range []string{".png", ".svg"} {
 			path := filepath.Join(dir, p.Name+extension)
-			if err := p.Figure.Save(path); err != nil {
+			if err := outfile.Save(path, p.Figure.Save); err != nil {
 				return nil, err
 			}
 			paths = append(paths, path)

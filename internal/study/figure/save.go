@@ -8,6 +8,7 @@ import (
 	"github.com/google/renameio/v2/maybe"
 
 	"quorumlab/internal/study"
+	"quorumlab/internal/system/outfile"
 	"quorumlab/plots"
 )
 
@@ -55,7 +56,7 @@ func (f *files) add(ending string, save func(path string) error) {
 	if f.err != nil {
 		return
 	}
-	f.err = save(f.base + ending)
+	f.err = outfile.Save(f.base+ending, save)
 	if f.err == nil {
 		f.written = append(f.written, f.base+ending)
 	}

@@ -4,43 +4,40 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"testing"
 	"unicode"
+
+	"quorumlab/internal/system/outfile"
 )
 
-// ArtifactDir returns t.ArtifactDir(), if possible by a path that is the same in every run. The go command names
-// that folder with a random number, so a link named "latest" points to it, in a folder named after the test.
-func ArtifactDir(t testing.TB) string {
+// ArtifactDir returns t.ArtifactDir(). The go command names that folder with a random number, so the link
+// _artifacts/TEST/latest points to it, for a browser's reload button. Tests don't print the link: Windows may not allow
+// it, and a test of the same name in another package moves it.
+func ArtifactDir(t interface{ ArtifactDir() string }) string {
 	dir := t.ArtifactDir()
-	if !Artifacts() {
-		return dir
+	if named, ok := t.(interface{ Name() string }); ok && Artifacts() {
+		_ = linkLatest(dir, named.Name())
 	}
-	link, err := linkLatest(dir, t.Name())
-	if err != nil { // such as on Windows, where links need a privilege
-		return dir
-	}
-	return link
+	return dir
 }
 
-func linkLatest(dir, test string) (link string, err error) {
-	parent := filepath.Dir(dir)
-	if filepath.Base(parent) == "_artifacts" { // the go command leaves out the test in the root of a module
-		parent = filepath.Join(parent, strings.Map(portable, test))
+func linkLatest(dir, test string) error {
+	// Go 1.27 puts folders for the package and the test in between, and Go 1.26 doesn't.
+	root := dir
+	for filepath.Base(root) != "_artifacts" {
+		if root == filepath.Dir(root) {
+			return os.ErrNotExist
+		}
+		root = filepath.Dir(root)
 	}
+	parent := filepath.Join(root, strings.Map(portable, test))
 	target, err := filepath.Rel(parent, dir)
 	if err != nil {
-		return "", err
+		return err
 	}
-	err = os.MkdirAll(parent, 0o777)
-	if err != nil {
-		return "", err
+	if err := os.MkdirAll(parent, 0o777); err != nil {
+		return err
 	}
-	link = filepath.Join(parent, "latest")
-	_, err = os.Readlink(link)
-	if err == nil {
-		_ = os.Remove(link) // if it stays, Symlink fails
-	}
-	return link, os.Symlink(target, link)
+	return outfile.Link(target, filepath.Join(parent, "latest"))
 }
 
 // portable replaces the characters that some file systems refuse in names.

@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/renameio/v2/maybe"
-
+	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/text/shell"
 	"quorumlab/report"
 )
@@ -32,7 +31,7 @@ func (j *job) writeCore(r *Result) error {
 	figure.Caption = shell.WithoutPath(j.command())
 	for _, name := range []string{"core.png", "core.svg"} {
 		path := filepath.Join(j.Out, name)
-		if err := figure.Save(path); err != nil {
+		if err := outfile.Save(path, figure.Save); err != nil {
 			return fmt.Errorf("--out: %w", err)
 		}
 		r.Written = append(r.Written, path)
@@ -61,7 +60,7 @@ func (j *job) writeCycles(r *Result) error {
 func (j *job) write(r *Result, content []byte, names ...string) error {
 	for _, name := range names {
 		path := filepath.Join(j.Out, name)
-		if err := maybe.WriteFile(path, content, 0o644); err != nil {
+		if err := outfile.WriteFile(path, content); err != nil {
 			return fmt.Errorf("--out: %w", err)
 		}
 		r.Written = append(r.Written, path)

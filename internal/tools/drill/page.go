@@ -9,8 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/google/renameio/v2/maybe"
-
+	"quorumlab/internal/system/outfile"
 	"quorumlab/linearizability"
 	"quorumlab/plots"
 	"quorumlab/report"
@@ -48,10 +47,10 @@ func (d *drill) write() error {
 	if err := errors.Join(err, linearizability.WriteHistory(&history, d.operations())); err != nil {
 		return err
 	}
-	err = errors.Join(d.writePage(path("report.html")),
-		maybe.WriteFile(path("history.jsonl"), history.Bytes(), 0o644), maybe.WriteFile(path("faults.json"), faults, 0o644))
+	err = errors.Join(outfile.Save(path("report.html"), d.writePage),
+		outfile.WriteFile(path("history.jsonl"), history.Bytes()), outfile.WriteFile(path("faults.json"), faults))
 	for _, m := range d.cluster.all {
-		err = errors.Join(err, maybe.WriteFile(path(m.Name+".log"), output(m), 0o644))
+		err = errors.Join(err, outfile.WriteFile(path(m.Name+".log"), output(m)))
 	}
 	return err
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/google/renameio/v2/maybe"
 
 	"quorumlab"
+	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/tools/cli"
 	"quorumlab/scenarios/planted"
 )
@@ -27,6 +28,7 @@ import (
 // Options are the flags of the command, and the ways to reach its user.
 type Options struct {
 	Out        string        // path of the table; pages are written to a folder beside it
+	OutIsNamed bool          // the user has chosen Out, so any file there may be replaced
 	Exercise   string        // the only one that counts, or empty
 	Gradescope string        // path of Gradescope's results.json, or empty; the folder is then one student's
 	Seeds      int           // for each stage; zero: the exercise decides
@@ -84,7 +86,7 @@ func Folder(ctx context.Context, dir string, o Options) (scores []Score, err err
 			scores = append(scores, Score{total.student, total.exercise, fmt.Sprintf("%d of %d", total.points, total.of)})
 		}
 	}
-	if err := maybe.WriteFile(o.Out, formatTable(rows, filepath.Dir(o.Out)), 0o644); err != nil {
+	if err := g.writeTable(rows); err != nil {
 		return nil, fmt.Errorf("--out: %w", err)
 	}
 	if o.Gradescope == "" || ctx.Err() != nil { // half a result would count as a grade
@@ -94,6 +96,14 @@ func Folder(ctx context.Context, dir string, o Options) (scores []Score, err err
 		return nil, fmt.Errorf("--gradescope: %w", err)
 	}
 	return scores, nil
+}
+
+func (g *grader) writeTable(rows []tableRow) error {
+	table := formatTable(rows, filepath.Dir(g.Out))
+	if g.OutIsNamed {
+		return maybe.WriteFile(g.Out, table, 0o644)
+	}
+	return outfile.WriteFile(g.Out, table)
 }
 
 // read reads the submissions.
@@ -227,10 +237,11 @@ func (g *grader) gradeSolution(ctx context.Context, student string, work solutio
 		return []tableRow{row}, row.explain(pages)
 	}
 	results := filepath.Join(g.dir, "results.jsonl")
-	if err := os.RemoveAll(results); err != nil {
+	newPages := filepath.Join(g.dir, "pages") // the test can't tell the teacher if a file is in the way
+	if err := errors.Join(os.RemoveAll(results), os.RemoveAll(newPages)); err != nil {
 		return nil, err
 	}
-	arguments := []string{"-test.run=^TestGrade$", "-test.timeout=0", "-grade", "-grade.results=" + results, "-grade.pages=" + pages}
+	arguments := []string{"-test.run=^TestGrade$", "-test.timeout=0", "-grade", "-grade.results=" + results, "-grade.pages=" + newPages}
 	if g.Seeds > 0 && slices.Contains(seeded, work.exercise) {
 		arguments = append(arguments, fmt.Sprintf("-quorumlab.seeds=%d", g.Seeds))
 	}

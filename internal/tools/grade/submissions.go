@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"quorumlab"
+	"quorumlab/internal/system/outfile"
 )
 
 // exercises are the exercises that can be graded, by the name of their package.
@@ -70,7 +71,7 @@ func readSubmissions(dir string, written ...string) ([]submission, error) {
 	list := func(folder string) ([]fs.DirEntry, error) {
 		entries, err := fs.ReadDir(files, folder)
 		return slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
-			ours := func(w string) bool { return sameFile(w, filepath.Join(dir, folder, e.Name())) }
+			ours := func(w string) bool { return sameFile(w, filepath.Join(dir, folder, outfile.OriginalName(e.Name()))) }
 			return e.Name()[0] == '.' || slices.Contains(systemFiles, e.Name()) || slices.ContainsFunc(written, ours)
 		}), err
 	}

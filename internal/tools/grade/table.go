@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/csv"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"quorumlab/internal/system/outfile"
 )
 
 // tableRow is a line of the table.
@@ -30,20 +33,23 @@ func (r *tableRow) text() string {
 	return strings.TrimSpace(r.why + "\nwarning: " + r.warning)
 }
 
-// explain writes a long explanation to a file, unless there is a page already.
-func (r *tableRow) explain(dir string) error {
-	if r.page != "" || !strings.Contains(strings.TrimSpace(r.why), "\n") {
+// explain copies the row's page into a folder. Without a page, it writes a long explanation there.
+func (r *tableRow) explain(dir string) (err error) {
+	name, content := r.exercise+".txt", []byte(r.why)
+	switch {
+	case r.page != "":
+		name = filepath.Base(r.page)
+		content, err = os.ReadFile(r.page)
+	case !strings.Contains(strings.TrimSpace(r.why), "\n"):
 		return nil
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	name := r.exercise + ".txt"
-	if r.stage != "" {
+	case r.stage != "":
 		name = r.exercise + "-" + r.stage + ".txt"
 	}
+	if err := errors.Join(err, os.MkdirAll(dir, 0o755)); err != nil {
+		return err
+	}
 	r.page = filepath.Join(dir, name)
-	return os.WriteFile(r.page, []byte(r.why), 0o644)
+	return outfile.WriteFile(r.page, content)
 }
 
 // result is the result of a whole exercise.

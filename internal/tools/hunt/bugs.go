@@ -202,6 +202,8 @@ func (f Options) runHunter(ctx context.Context, program string, search Search) (
 	}
 	if err != nil || !done {
 		found.Unshrunk = "the program ended during shrinking: " + cli.HowEnded(err, stderr.String())
+	} else {
+		_, _ = stderr.WriteTo(os.Stderr) // it says which of the user's files were renamed
 	}
 	if found.Replay == "" {
 		return found, nil // the run did not end

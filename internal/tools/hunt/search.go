@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/tools/cli"
 	"quorumlab/internal/tools/lookup"
 	"quorumlab/lab"
@@ -109,7 +110,7 @@ func (f Search) shrink(ctx context.Context, found *Catch, s lab.Scenario, r *lab
 		if err := cli.MakeFolder(filepath.Dir(name)); err != nil { // the bug's name may have folders
 			return err
 		}
-		if err := replay.WriteFile(name + "-found.json"); err != nil {
+		if err := outfile.Save(name+"-found.json", replay.WriteFile); err != nil {
 			return err
 		}
 	}
@@ -137,7 +138,7 @@ func (f Search) shrink(ctx context.Context, found *Catch, s lab.Scenario, r *lab
 		found.Replay = ""
 		return nil
 	}
-	return smallest.WriteFile(found.Replay)
+	return outfile.Save(found.Replay, smallest.WriteFile)
 }
 
 // setRun describes a run, which is in a file.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/renameio/v2/maybe"
 
+	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/tools/maelstrom/process"
 	"quorumlab/lab"
 	"quorumlab/lab/workload"
@@ -36,10 +37,7 @@ func (t *test) writeFiles(report *Report, shown, shrunk *run) (err error) {
 		err = errors.Join(t.writeRun(shrunkFolder(report.Folder), shrunk, report.againShrunk()), shrunk.Freeze().WriteFile(replayFile(report.Folder)))
 	}
 	latest := filepath.Join(t.Out, "latest")
-	if _, isNoLink := os.Readlink(latest); isNoLink == nil {
-		_ = os.Remove(latest)
-	}
-	_ = os.Symlink(filepath.Join(t.Workload, filepath.Base(report.Folder)), latest) // not all systems have links
+	_ = outfile.Link(filepath.Join(t.Workload, filepath.Base(report.Folder)), latest) // not all systems have links
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"quorumlab/docs/exercises/grading"
 	"quorumlab/docs/exercises/grading/internal/ending"
 	"quorumlab/docs/exercises/grading/internal/steer"
+	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/shell"
 	"quorumlab/lab"
@@ -99,7 +100,7 @@ func (t *trial) counterexample(text string, write func(page string) error) *grad
 	shown := &grading.Counterexample{Text: text}
 	page, err := grading.Page(t.Name + "-" + t.stage.Name + ".html")
 	if err == nil {
-		err = write(page)
+		err = outfile.Save(page, write)
 	}
 	if err != nil {
 		shown.Text += fmt.Sprintf("There is no page: %v\n", err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorumlab/docs/exercises/grading"
+	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/text/shell"
 	"quorumlab/internal/worlds/picture"
 	"quorumlab/lab"
@@ -40,7 +41,8 @@ func (s stage) report(failed *run) error {
 
 	page, err := grading.Page("orders-" + s.name + ".html")
 	if err == nil {
-		err = s.runInLab(failed, steps).WriteReport(page, lab.Window{})
+		result := s.runInLab(failed, steps)
+		err = outfile.Save(page, func(page string) error { return result.WriteReport(page, lab.Window{}) })
 	}
 	if err != nil {
 		return fmt.Errorf("%sThere is no page: %w", b.String(), err)

@@ -1,0 +1,131 @@
+package outfile
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// RecordName is the file that lists what Quorumlab has written into its folder. After recordHead, each line has a
+// quoted name and a checksum. The lines are sorted, so that equal results give equal folders.
+//
+// A line can get lost, as in a crash or when two processes write at once. That costs only a needless copy.
+const RecordName = ".quorumlab-written"
+
+const recordHead = "# Quorumlab wrote these files, and replaces them only while they have these checksums. Version 1."
+
+// recordLock guards all records. Pictures are drawn in parallel.
+var recordLock sync.Mutex
+
+// checksum returns the SHA-256 of a file's content, or of the path in a link. It is empty if neither can be read.
+func checksum(path string) string {
+	sum := sha256.New()
+	if target, err := os.Readlink(path); err == nil {
+		sum.Write([]byte("link to " + target))
+		return hex.EncodeToString(sum.Sum(nil))
+	}
+	if err := copyRegular(sum, path); err != nil {
+		return ""
+	}
+	return hex.EncodeToString(sum.Sum(nil))
+}
+
+// copyRegular reads a file. It follows no link, and doesn't wait for a pipe.
+func copyRegular(to io.Writer, path string) error {
+	info, err := os.Lstat(path)
+	if err != nil {
+		return err
+	}
+	if !info.Mode().IsRegular() {
+		return fs.ErrInvalid
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	_, err = io.Copy(to, file)
+	return err
+}
+
+// locate returns the record of a file, and how its line there begins.
+func locate(path string) (recordPath, key string) {
+	folder, name := filepath.Split(path)
+	return folder + RecordName, strconv.Quote(name) + " "
+}
+
+// isRecorded reports whether a file had this checksum when Quorumlab last wrote it.
+func isRecorded(path, sum string) bool {
+	recordLock.Lock()
+	defer recordLock.Unlock()
+	recordPath, key := locate(path)
+	lines, _ := readRecord(recordPath)
+	return slices.Contains(lines, key+sum)
+}
+
+// record notes that Quorumlab has written a file. If that fails, the file counts as the user's, which is safe.
+func record(path, sum string) {
+	if sum == "" {
+		return
+	}
+	recordLock.Lock()
+	defer recordLock.Unlock()
+	recordPath, key := locate(path)
+	lines, err := readRecord(recordPath)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		kept, _ := moveAside(recordPath)
+		if kept == "" {
+			return
+		}
+		announce(recordPath, kept)
+	}
+	if slices.Contains(lines, key+sum) {
+		return
+	}
+	lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, key) })
+	at, _ := slices.BinarySearch(lines, key)
+	writeRecord(recordPath, slices.Insert(lines, at, key+sum))
+}
+
+// readRecord returns the lines after the head, or an error if the file has anything else.
+func readRecord(path string) ([]string, error) {
+	var text strings.Builder
+	if err := copyRegular(&text, path); err != nil {
+		return nil, err
+	}
+	return parseRecord(text.String())
+}
+
+func parseRecord(text string) (lines []string, err error) {
+	for line := range strings.Lines(text) {
+		line = strings.TrimRight(line, "\r\n") // git may have converted the file
+		if line == recordHead {
+			continue
+		}
+		name, err := strconv.QuotedPrefix(line)
+		if err != nil || len(line) != len(name)+len(" ")+hex.EncodedLen(sha256.Size) {
+			return nil, fs.ErrInvalid
+		}
+		lines = append(lines, line)
+	}
+	return lines, nil
+}
+
+// writeRecord replaces a record at once. It doesn't sync, which would double the time for writing small files.
+func writeRecord(path string, lines []string) {
+	temporary := path + "-" + rand.Text()
+	defer os.Remove(temporary)
+	text := recordHead + "\n" + strings.Join(lines, "\n") + "\n"
+	if err := os.WriteFile(temporary, []byte(text), 0o644); err == nil {
+		_ = os.Rename(temporary, path)
+	}
+}
