@@ -115,6 +115,7 @@ import "embed"
 //go:embed lab/[^.]*.go
 //go:embed lab/internal/assigned/[^.]*.go
 //go:embed lab/internal/ddmin/[^.]*.go
+//go:embed lab/internal/expect/[^.]*.go
 //go:embed lab/internal/insyncload/[^.]*.go
 //go:embed lab/internal/kafkaload/[^.]*.go
 //go:embed lab/internal/mqttload/[^.]*.go

@@ -264,6 +264,9 @@ func (r *Result) ShortCause() *Cause {
 	if r.followsMessages() { // the story of the messages names the cause
 		return nil
 	}
+	if r.premise(false).scope != anyRun { // its faults are given
+		return nil
+	}
 	messages := reportMessages
 	if r.Protocol.Programs != nil {
 		messages = programMessages

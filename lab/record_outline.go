@@ -27,6 +27,7 @@ func (r *Result) Plot() data.Run {
 		start, end := r.FaultSpan(f)
 		run.Faults = append(run.Faults, data.Band{Start: start, End: end, Label: r.FaultLabel(f)})
 	}
+	run.Faults = append(run.Faults, r.BrokenSpans()...)
 	for _, l := range r.Leaders {
 		run.LeaderChanges = append(run.LeaderChanges, l.At)
 	}

@@ -47,9 +47,9 @@ func RunWithOverview(s Scenario, p Protocol, seed uint64) (*Result, *Overview) {
 	}
 	e := planned.setUp()
 	e.observe(o, &machineTap{})
-	seen := e.judge(e.run())
+	seen := e.judgeAsDescribed(e.run())
 	o.end(seen.Length)
-	if r := e.examine(seen).withRecovery(); r != seen {
+	if r := e.checkFurther(seen); r != seen {
 		return r, r.Overview()
 	}
 	return seen, o

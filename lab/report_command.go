@@ -27,7 +27,7 @@ func (r *Result) Command() string {
 // ones; for others it is the command line of this program.
 func runCommand(s Scenario, p Protocol, arguments ...string) string {
 	_, err := ByName(s.Name)
-	if _, unknown := ProtocolByName(p.Name); err != nil || unknown != nil {
+	if _, unknown := ProtocolByName(p.Name); err != nil || unknown != nil || len(s.Schedule)+len(s.Expect) > 0 {
 		return shell.Self()
 	}
 	return shell.Quorumlab(append([]string{"run", s.Name, "--protocol", p.Name}, arguments...)...) + s.Flags
@@ -41,6 +41,9 @@ func (r *Result) Link() string {
 	p, unknown := ProtocolByName(r.Protocol.Name)
 	if err != nil || unknown != nil || p.Title != r.Protocol.Title || r.Scenario.outsideOnly != s.outsideOnly || r.Scenario.only != "" || r.Scenario.control != nil {
 		return ""
+	}
+	if r.Failure.Judge == Expected {
+		return "" // named scenarios expect nothing
 	}
 	var parameters []string
 	set := r.plan.set

@@ -15,6 +15,21 @@ import (
 	"quorumlab/sim"
 )
 
+// headline says briefly what is broken.
+func (r *Result) headline() string {
+	if r.Failure.Judge == Expected {
+		return r.Violation
+	}
+	what, _, _ := strings.Cut(r.Violation, "\n")
+	if !r.followsMessages() { // the users of mqsim see only one kind of checker
+		what = fmt.Sprintf("%v: %s", r.Failure.Judge, what)
+	}
+	for _, x := range r.brokenExpectations() {
+		what += "\nalso " + x.violation()
+	}
+	return what
+}
+
 // beginReport begins a failure report with what is broken. Call part to add a section.
 func (r *Result) beginReport() (b *strings.Builder, part func(title, text string)) {
 	b = new(strings.Builder)

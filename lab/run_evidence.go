@@ -31,6 +31,7 @@ func (r *Result) Evidence() evidence.Evidence {
 	e.NothingCalled = e.Called == 0 && s.Workload.Driver == nil && s.hasClients() && !s.keepsLength()
 	r.addFaults(&e)
 	r.addRequests(&e)
+	r.addExpectations(&e)
 	if !s.unchecked {
 		r.addInvariants(&e)
 	}

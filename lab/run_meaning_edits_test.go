@@ -122,6 +122,8 @@ var harmless = lab.Scenario{
 	Settings:  lab.Settings{EagerCommit: true},
 	Transfers: 3 * second, TransfersUntil: second, Changes: lab.Changes{Every: second},
 	Faults:   listed(otherFault),
+	Schedule: sim.Schedule{sim.Pause{Span: sim.Between(second, 1100*milli), Target: "S1"}},
+	Expect:   []lab.Expectation{lab.Check("nothing", func(*lab.CheckT, *lab.Result) {})},
 	Duration: 2500 * milli, Settle: 4 * second, Timeout: 5 * second, Due: 20 * second,
 	Bites:      func(*lab.Result) error { return nil },
 	Promises:   map[string][]string{},
@@ -140,6 +142,9 @@ func fieldEdits(t *testing.T, s lab.Scenario) (all []edit) {
 		}
 		require.False(t, value.IsZero(), "give the field %s a value in harmless", field.Name)
 		things := []string{field.Name}
+		if field.Name == "Schedule" { // WithFaults replaces both
+			things = append(things, "Faults", "faults")
+		}
 		if field.Name == "Set" {
 			things = append(things, "loss")
 		}

@@ -34,8 +34,9 @@ type plan struct {
 	Clients     []Load
 	Roam        bool
 	times       clientTimes
-	clientsWait bool // open loops begin after the first election
-	readsAtEnd  bool // the final reads are part of the run
+	clientsWait bool            // open loops begin after the first election
+	readsAtEnd  bool            // the final reads are part of the run
+	queueProbes []time.Duration // see queueProber
 
 	// The faults.
 	schedule       sim.Schedule
@@ -49,11 +50,12 @@ type plan struct {
 	Due      time.Duration
 
 	// The checks.
-	SafetyOnly bool
-	mayBeSlow  bool // see run_slowness.go
-	unchecked  bool // see Measure
-	replayed   bool // a replay keeps its length
-	mirrors    bool // see Replay.Mirror
+	expectations []Expectation
+	SafetyOnly   bool
+	mayBeSlow    bool // see run_slowness.go
+	unchecked    bool // see Measure
+	replayed     bool // a replay keeps its length
+	mirrors      bool // see Replay.Mirror
 
 	// For reports and the evidence.
 	scenario     Scenario                           // shows these values
@@ -79,7 +81,7 @@ func resolve(s Scenario, p Protocol, seed uint64) (*plan, error) {
 	if d.mirrors { // the original run was valid, and each new map takes one of the programs' random numbers
 		return &resolved, nil
 	}
-	return &resolved, cmp.Or(d.validate(), d.validateOptions(d.protocol))
+	return &resolved, cmp.Or(d.validate(), d.validateOptions(d.protocol), d.validateExpectations())
 }
 
 // draft is a plan while it is being resolved.
@@ -99,7 +101,7 @@ type draft struct {
 
 // newDraft resolves a drawn scenario, except for what depends on the protocol's guarantees.
 func newDraft(s Scenario, p Protocol, seed uint64) *draft {
-	if err := s.validateSigns(); err != nil {
+	if err := cmp.Or(s.validateSigns(), s.validateSchedule()); err != nil {
 		s = Scenario{Name: s.Name, traits: traits{invalid: err}, harness: s.harness}
 	}
 	d := copyFields(&s, p, seed)
@@ -111,6 +113,7 @@ func newDraft(s Scenario, p Protocol, seed uint64) *draft {
 	d.resolveClients()
 	d.stretchTimes()
 	d.resolveFaults()
+	d.outlastExpectations()
 	d.resolveSlowness()
 	return d
 }
@@ -139,6 +142,7 @@ func copyFields(s *Scenario, p Protocol, seed uint64) *draft {
 		Settle:         s.Settle,
 		Due:            s.Due,
 		SafetyOnly:     s.SafetyOnly,
+		expectations:   s.Expect,
 		traits:         s.traits,
 		harness:        s.harness,
 	}}
@@ -158,6 +162,11 @@ func (d *draft) refuse(err error) { d.invalid = cmp.Or(d.invalid, err) }
 // showFaults puts the faults into a scenario's fields, with what follows from them.
 func (d *draft) showFaults(s *Scenario) {
 	s.Faults = d.Faults
+	if d.replayed {
+		s.Schedule = nil // shrinking may have removed some
+	} else if len(s.Schedule) > 0 {
+		s.Faults = d.unscheduledFaults
+	}
 	s.Duration = d.Duration
 	s.Due = d.Due
 	s.Config = d.Config

@@ -18,6 +18,7 @@ func (d *draft) resolveFaults() {
 	if e.faults != nil {
 		d.replaceFaults(e.faults.schedule)
 	}
+	d.addSchedule(d.written.Schedule)
 	if e.replay != nil {
 		d.follow(e.replay)
 	}
@@ -59,7 +60,7 @@ func (d *draft) resolveDue() {
 	e := &d.written.edits
 	switch {
 	case d.hasOwnDue():
-	case d.ownFaults, e.faults != nil, e.added != nil, d.Settings.WriteQuorum > 0:
+	case d.ownFaults, e.faults != nil, e.added != nil, len(d.written.Schedule) > 0, d.Settings.WriteQuorum > 0:
 		d.Due = 0
 	default:
 		d.Due *= d.stretch
@@ -81,7 +82,30 @@ func (d *draft) replaceFaults(faults sim.Schedule) {
 		d.slowWorkLasts = maySlowWork(faults) && !maySlowWork(others)
 	}
 	d.namedFaults = nil
-	d.listFaults(faults, faults)
+	d.listFaults(always(faults), faults)
+}
+
+// addSchedule adds the faults of the field Schedule to the others.
+func (d *draft) addSchedule(schedule sim.Schedule) {
+	if len(schedule) == 0 {
+		return
+	}
+	draw := d.Faults
+	all := func(r *rand.Rand, servers int) sim.Schedule { return slices.Concat(draw(r, servers), schedule) }
+	d.listFaults(all, slices.Concat(d.listedFaults, schedule))
+	d.slowWorkLasts = d.slowWorkLasts && !maySlowWork(schedule)
+}
+
+// unscheduledFaults draws the faults without those of the field Schedule.
+func (d *draft) unscheduledFaults(r *rand.Rand, servers int) sim.Schedule {
+	faults := slices.Clone(d.Faults(r, servers))
+	for _, f := range d.written.Schedule {
+		i := slices.Index(faults, f)
+		if i >= 0 {
+			faults = slices.Delete(faults, i, i+1)
+		}
+	}
+	return faults
 }
 
 func (d *draft) addFaults(added addedFaults) {
@@ -90,12 +114,12 @@ func (d *draft) addFaults(added addedFaults) {
 		start, _ := added.schedule[0].Window()
 		own = append(slices.Clip(own), sim.Added{Instant: sim.At(start)})
 	}
-	d.listFaults(slices.Concat(own, added.schedule), added.schedule)
+	d.listFaults(always(slices.Concat(own, added.schedule)), slices.Concat(d.written.Schedule, added.schedule))
 }
 
 // listFaults makes all the faults of the run. The listed ones are the user's, and need evidence.
-func (d *draft) listFaults(all, listed sim.Schedule) {
-	d.Faults = always(all)
+func (d *draft) listFaults(all func(*rand.Rand, int) sim.Schedule, listed sim.Schedule) {
+	d.Faults = all
 	d.listedFaults = listed
 	d.ownFaults = true
 	if c, ok := d.Config.(interface{ withOtherFaults() any }); ok {

@@ -75,6 +75,20 @@ func (d *draft) outlastOwnFaults() {
 	}
 }
 
+// outlastExpectations lengthens a Duration that the user has not set, until each span has ended.
+func (d *draft) outlastExpectations() {
+	for _, x := range d.expectations {
+		if !x.isTimed() {
+			continue
+		}
+		d.calm = calm{} // or a swarm's run could end early
+		start, end := x.span.Window()
+		if !d.ownDuration && !d.replayed {
+			d.Duration = max(d.Duration, cmp.Or(end, start+timeToShow))
+		}
+	}
+}
+
 // outlast makes the run long enough to show that the service recovers from its faults. It waits
 // for the beginning of an endless fault only if all is true.
 func (d *draft) outlast(all bool) {

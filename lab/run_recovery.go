@@ -118,6 +118,7 @@ func timeToCall(clients []Load) time.Duration {
 // first one, unless those show too little.
 func (r *Result) evidenceWithRecovery() evidence.Evidence {
 	e := r.recovery.Evidence()
+	r.addExpectations(&e)
 	switch own := r.countOperations(); {
 	case own.WritesConfirmed > 0 && own.ReadsAnswered > 0:
 		e.Operations = own

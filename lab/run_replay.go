@@ -40,6 +40,8 @@ type Replay struct {
 	set    []string // the settings that Scenario.With has changed; a swarm has them in Config
 	branch *branch  // where the run begins to differ from the one described above, or nil
 
+	queueProbes []time.Duration // see queueProber
+
 	version1     bool // see run_legacy.go
 	mirrors      bool // see Mirror
 	mayBeSlow    bool // as in the original run, whose load shrinking may have removed
@@ -59,10 +61,25 @@ func (d *draft) follow(f *Replay) {
 	d.switches = f.Switches
 	d.branch = f.branch
 	d.mirrors = f.mirrors
+	d.queueProbes = f.queueProbes
+	d.expectations = f.expectationsAmong(d.expectations)
 	d.readsAtEnd = f.finalReads
 	d.slowWorkLasts = !f.slowWorkEnds
 	d.reusesSessions = !f.newSessions
 	d.trustsSchedule = f.version1 && f.Failure.Judge == Live
+}
+
+// expectationsAmong returns those that a replay checks. The replay of a failure may have been shrunk, and then still
+// suits only the expectation that it broke. If that one has been edited since, all count.
+func (f Replay) expectationsAmong(all []Expectation) []Expectation {
+	if f.Failure == (Class{}) {
+		return all
+	}
+	broken := slices.DeleteFunc(slices.Clone(all), func(x Expectation) bool { return x.class() != f.Failure })
+	if len(broken) == 0 && f.Failure.Judge == Expected {
+		return all
+	}
+	return broken
 }
 
 // withoutReplay returns a written scenario that has the values of its replay in its fields, where edits
@@ -73,6 +90,7 @@ func (s Scenario) withoutReplay() Scenario {
 		return s
 	}
 	s.edits.replay = nil
+	s.Schedule = nil
 	values := &Scenario{Servers: f.Servers, Clients: f.Clients, Duration: f.Duration, Faults: always(f.Schedule)}
 	for _, field := range []string{"Servers", "Clients", "Duration", "Faults"} {
 		s.assign(field, values, nil)

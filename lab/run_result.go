@@ -29,7 +29,8 @@ type Result struct {
 	Marks       map[string]int         // situations reached, see sim.World.Marks
 	States      []string               // of each server at the end
 	Report      linearizability.Report // of the linearizability checker
-	// Err says why the scenario is invalid or beyond the limits, or is nil. The verdict is unknown then.
+	// Err says why the scenario is invalid or beyond the limits, or why an expectation was not checked.
+	// The verdict is unknown then.
 	Err error
 	// TooSlow says what was not done in time, or is empty. Such a run would be a violation of liveness,
 	// but it did not stand still, and its values may ask too much of any protocol, see [Scenario.With].
@@ -49,6 +50,8 @@ type Result struct {
 	ownServers  bool        // the workload's driver has made the servers
 	endedCalm   bool        // see untilCalm
 	serverCalls int
+
+	expectations []checkedExpectation
 
 	seenAt          time.Duration     // when a plug-in's clients saw the violation, or zero
 	noticedAt       time.Duration     // when a check found it during the run, or zero
@@ -84,8 +87,11 @@ func (r *Result) MessagesPerOperation() float64 {
 }
 
 // FailedAt returns when the failure became visible: with the last of the operations that show it,
-// if clients saw it, and otherwise at the end of the run.
+// if clients saw it, when an expectation broke, and otherwise at the end of the run.
 func (r *Result) FailedAt() time.Duration {
+	if r.Failure.Judge == Expected {
+		return r.seenAt
+	}
 	if r.Failure.Judge != Outside {
 		return r.Length
 	}

@@ -35,10 +35,14 @@ type Scenario struct {
 	// Changes says how the membership changes; the zero value is never.
 	Changes Changes
 
-	// Faults returns the fault schedule of a run, for the given number of servers.
+	// Schedule lists the faults that every run has. An empty list that is not nil means that there are none.
+	Schedule sim.Schedule
+	// Faults draws further faults for a run, given the number of servers.
 	Faults func(r *rand.Rand, servers int) sim.Schedule
+	// Expect lists what each run has to show, beyond correct answers and a service that recovers.
+	Expect []Expectation
 	// Duration is the time in which clients start operations. Zero means 12 s, or long enough to outlast
-	// the faults. If it is too short to show that the service recovers, a longer run checks that.
+	// the faults and expectations. If it is too short to show that the service recovers, a longer run checks that.
 	Duration time.Duration
 	// Bites returns an error if the run did not exercise what the scenario is for.
 	Bites func(r *Result) error
@@ -63,6 +67,7 @@ type Scenario struct {
 
 	// Vary, if set, returns the scenario of a run from its seed. The cluster, the clients, the
 	// faults and all times then come from that scenario. What to test, such as Invariants, comes from this one.
+	// The Schedule and Expect of both add up.
 	Vary func(seed uint64) Scenario
 	// Config is the configuration that the scenario was made from, or nil. It can be printed as JSON.
 	Config any
@@ -83,7 +88,7 @@ type Scenario struct {
 	// Invariants, if it is not nil, checks the state of that implementation's servers. Without a Server,
 	// it checks each protocol, in addition to the protocol's own invariants.
 	Invariants func() Invariants
-	// Protocols are further implementations to test.
+	// Protocols are further implementations to test. Without them and Server, a test runs Raft and Paxos.
 	Protocols []Protocol
 	// Seeds is how many seeds to run.
 	Seeds int

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorumlab/lab/internal/assigned"
+	"quorumlab/sim"
 )
 
 // swarmKind draws the runs of a swarm, in whose configuration settings can fix fields.
@@ -139,12 +140,28 @@ func (s Scenario) passOn(drawn Scenario) Scenario {
 	if own := s.ownBites(); own != nil && !assigned.Same(own, drawn.Bites) {
 		drawn.Bites = allBites(own, drawn.ownBites())
 	}
+	if s.edits.faults != nil {
+		drawn.Schedule = nil
+	}
+	drawn.Schedule = union(drawn.Schedule, s.Schedule, func(a, b sim.Fault) bool { return a == b })
+	drawn.Expect = union(drawn.Expect, s.Expect, assigned.Same)
 	drawn.edits = drawn.edits.then(s.edits)
 	drawn.invalid = cmp.Or(s.invalid, drawn.invalid)
 	drawn.runsOn = cmp.Or(drawn.runsOn, s.runsOn)
 	drawn.varied = true
 	drawn.harness = s.harness
 	return drawn
+}
+
+// union adds to a drawn list. Vary may return a copy of its scenario, which has these elements already.
+func union[T any](drawn, added []T, equal func(a, b T) bool) []T {
+	all := slices.Clip(drawn)
+	for _, a := range added {
+		if !slices.ContainsFunc(drawn, func(d T) bool { return equal(a, d) }) {
+			all = append(all, a)
+		}
+	}
+	return all
 }
 
 // allBites returns Bites that require each of some others, which may be nil.

@@ -36,7 +36,7 @@ type edit struct {
 
 // shownFields are those in which a scenario may show resolved values.
 var shownFields = []string{
-	"Servers", "Spares", "World", "Workload", "Clients", "Settings", "Transfers", "Changes", "Faults", "Duration",
+	"Servers", "Spares", "World", "Workload", "Clients", "Settings", "Transfers", "Changes", "Schedule", "Faults", "Duration",
 	"Bites", "Promises", "Settle", "Due", "SafetyOnly", "Vary", "Config",
 }
 
@@ -186,11 +186,13 @@ func (s Scenario) showingEdits(defaults bool) Scenario {
 	return s.showing(d.showFaults)
 }
 
-// hasFaults reports whether the user has said which faults happen, even if these are none.
+// hasFaults reports whether the user has said which faults happen, even if these are none. An expectation about
+// a span of time says so too, because it can't be meant for unknown faults.
 func (s Scenario) hasFaults() bool {
 	s = s.asWritten()
 	_, inSet := s.Set[faultsName]
-	return s.Faults != nil || s.Vary != nil || s.edits.faults != nil || s.edits.added != nil || inSet
+	listed := s.Schedule != nil || s.edits.faults != nil || s.edits.added != nil || inSet
+	return listed || s.Faults != nil || s.Vary != nil || slices.ContainsFunc(s.Expect, Expectation.isTimed)
 }
 
 // named marks a scenario as one of ours. Its Faults, Duration, Due, Bites and Promises then follow

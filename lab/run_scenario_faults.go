@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"reflect"
 	"slices"
 
 	"quorumlab/internal/text/shell"
@@ -27,8 +28,8 @@ func always(schedule sim.Schedule) func(*rand.Rand, int) sim.Schedule {
 	return func(*rand.Rand, int) sim.Schedule { return schedule }
 }
 
-// WithFaults returns the scenario with another schedule. It lasts until all faults have ended and the
-// service has had time to recover.
+// WithFaults returns the scenario with other faults instead of its Schedule and Faults. It lasts until they have ended
+// and the service has had time to recover.
 func (s Scenario) WithFaults(schedule sim.Schedule) Scenario {
 	return s.withListedFaults(&listedFaults{schedule: schedule})
 }
@@ -36,6 +37,7 @@ func (s Scenario) WithFaults(schedule sim.Schedule) Scenario {
 func (s Scenario) withListedFaults(faults *listedFaults) Scenario {
 	showsDefaults := s.Servers > 0 && s.asWritten().Servers == 0
 	s = s.forEditing()
+	s.Schedule = nil
 	s.edits.replaceFaults(faults)
 	s.edits.lengthen = true
 	return s.showingEdits(showsDefaults)
@@ -97,4 +99,14 @@ func (p *plan) validateTargets(faults sim.Schedule) error {
 		return err
 	}
 	return p.verbs.Check(faults)
+}
+
+// validateSchedule returns an error for an entry that is no fault, although it compiles.
+func (s *Scenario) validateSchedule() error {
+	for i, f := range s.Schedule {
+		if reflect.ValueOf(f).Kind() != reflect.Struct {
+			return fmt.Errorf("fault %d of the Schedule is %T; want a value such as sim.Crash{…}, without &", i+1, f)
+		}
+	}
+	return nil
 }

@@ -127,6 +127,7 @@ func (s Scenario) recording(settings []string) (Scenario, error) {
 		}
 		switch c.Name {
 		case faultsName:
+			s.Schedule = nil
 			s.edits.replaceFaults(&listedFaults{schedule: c.value.faults})
 			s.edits.lengthen = false
 			s = s.describedWith(c.value.faults)

@@ -24,6 +24,7 @@ func (r *Result) Freeze() Replay {
 		Switches:     p.switches,
 		set:          p.set,
 		version1:     r.Scenario.edits.version1,
+		queueProbes:  p.queueProbes,
 		finalReads:   p.readsAtEnd,
 		newSessions:  !p.reusesSessions && p.Workload.Driver == nil && r.hasCrashedClients(),
 		slowWorkEnds: p.endsSlowWork() && maySlowWork(r.Faults),

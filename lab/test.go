@@ -30,12 +30,13 @@ const (
 )
 
 // Test runs an implementation in a scenario with many seeds, on all cores, and checks the results.
-// Only s.Server is required. The other fields have these defaults:
+// A scenario says what happens in its Schedule, and what must follow in Expect. Its other fields have these defaults:
 //
+//   - Protocols: Raft and Paxos, unless there is a Server.
 //   - Servers: 3.
 //   - Faults: those of the swarm, which combines all kinds of faults at random. Set and With fix fields of
-//     its configuration. With Faults of your own (see [Nemesis.Faults] and [Scenario.WithFaults]),
-//     the rest of the network is that of a quiet data centre.
+//     its configuration. With a Schedule, with Faults of your own (see [Nemesis.Faults]), or with an
+//     expectation about a span of time, there is no swarm, and the network is that of a quiet data centre.
 //   - Workload, Clients: a few clients that read and write a key-value store, which Server has to
 //     replicate (see [rsm.NewKeyValue]). With your own Workload, Server has to understand its
 //     commands; it needs a Machine only for Protocols. If checking its model needs a search, as
@@ -251,11 +252,7 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 			t.Fail() // the name of the test says which seed it is
 			break
 		}
-		what, _, _ := strings.Cut(r.Violation, "\n")
-		if !r.followsMessages() { // the users of mqsim see only one kind of checker
-			what = fmt.Sprintf("%v: %s", r.Failure.Judge, what)
-		}
-		t.Errorf("seed %d: %s\n%s", seed, what, s.command)
+		t.Errorf("seed %d: %s\n%s", seed, r.headline(), s.command)
 	default:
 		why := fmt.Sprintf(" within %v; use fewer or slower clients, or several keys, which are checked separately", historyTimeout)
 		if r.Scenario.Workload.Driver != nil {

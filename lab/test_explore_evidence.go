@@ -19,6 +19,10 @@ func (s Scenario) validateExplored() error {
 	switch {
 	case s.ownBites() != nil:
 		return fmt.Errorf("the function Bites %s", why)
+	case len(s.Expect) > 0:
+		return fmt.Errorf("the field Expect %s", why)
+	case s.Schedule != nil:
+		return fmt.Errorf("the field Schedule %s", why)
 	case s.ownPromises() != nil:
 		return fmt.Errorf("the field Promises %s", why)
 	case s.Vary != nil && !s.hasFields():

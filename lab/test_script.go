@@ -97,6 +97,7 @@ func (s Scenario) startScript(t T, p Protocol, seed uint64) *Script {
 	}
 	script := planned.newScript(t, nil)
 	script.notes = notes
+	script.e.recordForExpectations()
 	script.e.world.Watch(script.e.watch)
 	script.e.world.Observe(script.last)
 	if s.hasFaults() {

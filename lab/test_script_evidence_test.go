@@ -160,6 +160,8 @@ func TestScriptUsesOrRefusesEachField(t *testing.T) {
 		Settings: Settings{EagerCommit: true}, Transfers: ms, TransfersUntil: ms, Changes: Changes{Every: ms},
 		Duration: time.Minute, Settle: 10 * time.Second, Timeout: ms, Due: ms, AllowNoEvidence: true, Seeds: 2,
 		Faults:     func(*rand.Rand, int) sim.Schedule { return sim.Schedule{sim.Pause{Target: "S3"}} },
+		Schedule:   sim.Schedule{sim.Pause{Target: "S3"}},
+		Expect:     []Expectation{LeaderStays(sim.Between(time.Second, 0))},
 		Bites:      func(*Result) error { return errors.New("no") },
 		Promises:   map[string][]string{"raft": {"mark"}},
 		Vary:       func(uint64) Scenario { return Scenario{} },

@@ -22,10 +22,10 @@ import (
 //     store. Without a Model, answers are compared with those of the machine itself. With the Workload of
 //     a [Messaging], they replicate a message queue, and the script begins with its Declarations.
 //   - Settings, Set and World: by default all messages and syncs take a millisecond.
-//   - Faults happen beside those of the script. The run lasts at least for Duration, and includes the
-//     faults of the first minute.
+//   - Schedule and Faults happen beside the faults of the script. The run lasts at least for Duration, and
+//     includes the faults of the first minute.
 //   - Timeout is how long a client tries a request, and Settle how long the final reads are tried.
-//   - Invariants, Guarantees, SafetyOnly, Bites and AllowNoEvidence, as in [Test].
+//   - Expect, Invariants, Guarantees, SafetyOnly, Bites and AllowNoEvidence, as in [Test].
 //
 // A script sends all requests itself. Clients, and the other fields that would send some, only get a note. So a
 // script can share its scenario with [Test]. It refuses your own Promises, which need many runs.

@@ -42,9 +42,11 @@ type Recording struct {
 	Roles      [][]Turn         `json:"roles"`   // by server
 	Invariants []node.Invariant `json:"invariants"`
 	Broken     *Broken          `json:"broken"`
-	Position   Position         `json:"position"`
-	Live       bool             `json:"live"` // whether the engine can change the run
-	Play       string           `json:"play"` // the command that opens it, or empty
+	// Expected has the spans of broken expectations.
+	Expected []expectedSpan `json:"expected,omitempty"`
+	Position Position       `json:"position"`
+	Live     bool           `json:"live"` // whether the engine can change the run
+	Play     string         `json:"play"` // the command that opens it, or empty
 	// Requests means that the clients send a request to any server on demand, see sim.Request.
 	Requests bool `json:"requests"`
 	// Picture is nil unless the run has a service that describes itself.
@@ -86,6 +88,12 @@ type Turn struct {
 	Role     node.Role     `json:"role"`
 	RoleName string        `json:"roleName"`
 	Term     string        `json:"term"`
+}
+
+type expectedSpan struct {
+	Start time.Duration `json:"start"`
+	End   time.Duration `json:"end"`
+	Label string        `json:"label"`
 }
 
 // Broken says which invariant a run breaks, and when.
@@ -143,6 +151,9 @@ func describeRun(run *Run, own int) *Run {
 		run.FailedAt = r.FailedAt()
 		run.Broken = &Broken{r.Failure.Invariant, run.FailedAt, run.eventAt(run.FailedAt)}
 		run.Why = r.Report.Explain().String()
+	}
+	for _, span := range r.BrokenSpans() {
+		run.Expected = append(run.Expected, expectedSpan(span))
 	}
 	run.Chunk, run.Picture = chunk, run.outline()
 	for i := 0; i < len(run.times); i += chunk {

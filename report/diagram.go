@@ -64,6 +64,7 @@ func (r drawn) diagram(s lab.Stretch, o *lab.Overview, c *lab.CloseUp) *diagram 
 		start, end := r.FaultSpan(f)
 		d.Faults = append(d.Faults, plots.Band{Start: start, End: end, Label: r.FaultLabel(f)})
 	}
+	d.Faults = append(d.Faults, r.BrokenSpans()...)
 	d.chooseMachines()
 	blamed := make(map[int64]bool)
 	for _, op := range r.Report.Core {

@@ -169,9 +169,14 @@ func (s machineSet) without(other machineSet) machineSet {
 // resolve returns the machines that a target means at this moment.
 func (w *World) resolve(t Target, s *stream) machineSet {
 	set := make(machineSet, len(w.machines))
+	watched := w.roleChosen != nil && w.beginning != nil
+	var chosen []node.ID // by one part
 	add := func(machines ...*machine) {
 		for _, m := range machines {
 			set[m.index] = true
+			if watched && m.isServer() {
+				chosen = append(chosen, m.id)
+			}
 		}
 	}
 	for part := range t.Parts() {
@@ -209,12 +214,20 @@ func (w *World) resolve(t Target, s *stream) machineSet {
 				add(m)
 			}
 		}
+		if watched {
+			w.roleChosen(part, chosen)
+			chosen = nil
+		}
 	}
 	if w.beginning != nil {
 		w.beginning.aim(set)
 	}
 	return set
 }
+
+// WatchRoles sets a function that is called when a fault begins, with each part of its targets and the servers that this
+// part means. The first server of a LeaderMinority is the leader.
+func (w *World) WatchRoles(chosen func(role Target, servers []node.ID)) { w.roleChosen = chosen }
 
 // Targets returns the machines that a fault's target would mean if the fault began now. A
 // script uses it to end a fault for some of them only.

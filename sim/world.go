@@ -74,12 +74,15 @@ type World struct {
 	more         places         // of the events of faults that are added later
 	planned      []*activeFault // those of schedules, even if they have begun
 	active       []*activeFault
-	linksChanged func()      // see WatchLinks; may be nil
-	linkVersion  uint32      // changes with the effects of the active faults on links
-	metered      bool        // the bandwidth of links has changed, so that each link must see every change of it
-	downfalls    []*downfall // the active faults that wait for new leaders
-	traps        []*Trap     // of all crash points that have begun
-	restarts     []*restart  // the active faults that react to messages
+	linksChanged func() // see WatchLinks; may be nil
+
+	roleChosen func(Target, []node.ID) // see WatchRoles; may be nil
+
+	linkVersion uint32      // changes with the effects of the active faults on links
+	metered     bool        // the bandwidth of links has changed, so that each link must see every change of it
+	downfalls   []*downfall // the active faults that wait for new leaders
+	traps       []*Trap     // of all crash points that have begun
+	restarts    []*restart  // the active faults that react to messages
 
 	// Faults compute the condition of a machine here. They get its address, so a local variable
 	// would be allocated each time.
@@ -171,6 +174,7 @@ func (w *World) StopObserving() {
 	w.observers = nil
 	w.causes = nil
 	w.linksChanged = nil
+	w.roleChosen = nil
 	w.listening = 0
 }
 

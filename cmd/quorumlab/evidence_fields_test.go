@@ -70,6 +70,8 @@ func fieldProbes() map[string]fieldProbe {
 		"TransfersUntil":  {value: time.Second, needs: func(s *lab.Scenario) { s.Transfers = time.Second }},
 		"Changes":         {value: lab.Changes{Every: time.Second, Until: 3 * time.Second}},
 		"Faults":          {value: outage},
+		"Schedule":        {value: outage(nil, 0)},
+		"Expect":          {value: []lab.Expectation{lab.Check("the impossible", func(t *lab.CheckT, _ *lab.Result) { t.FailNow() })}},
 		"Duration":        {value: 15 * time.Second},
 		"Bites":           {value: func(*lab.Result) error { return errors.New("never") }},
 		"Promises":        {value: map[string][]string{"spied": {"never marked"}}},

@@ -74,7 +74,9 @@ func (s Study) waiver() string {
 // does, then an outage in all runs of a study is a measurement.
 func (p *Plan) answersUndisturbed(protocol lab.Protocol) bool {
 	s := drawn(p.study.Scenario, p.study.FirstSeed)
+	s.Schedule = nil
 	s.Faults = nil
+	s.Expect = nil
 	s.World = sim.Config{}
 	s.Settings = lab.Settings{}
 	r := lab.Run(s, protocol, p.study.FirstSeed)

@@ -2,7 +2,6 @@ package study
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 
@@ -83,8 +82,8 @@ func describeLoad(s lab.Scenario) string {
 func (t *Table) describeFaults(s lab.Scenario) string {
 	const fewToName = 2
 	var labels, kinds []string
-	for i := 0; i < min(t.Seeds, DefaultSeeds) && s.Faults != nil; i++ {
-		for _, f := range s.Faults(rand.New(rand.NewPCG(t.plan.study.FirstSeed+uint64(i), 0)), s.Servers) {
+	for i := range min(t.Seeds, DefaultSeeds) {
+		for _, f := range faultsOf(s, t.plan.study.FirstSeed+uint64(i)) {
 			labels = append(labels, f.Label())
 			kinds = append(kinds, f.Kind())
 		}

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
 
 	"quorumlab/internal/text/names"
 	"quorumlab/lab"
+	"quorumlab/sim"
 )
 
 // Study is a question. comparison.Study has the same fields, and explains them.
@@ -216,10 +218,24 @@ func SimpleScenarios() (all []lab.Scenario) {
 
 // drawn returns the scenario of the run with a seed.
 func drawn(s lab.Scenario, seed uint64) lab.Scenario {
-	if s.Vary != nil {
-		return s.Vary(seed)
+	if s.Vary == nil {
+		return s
 	}
-	return s
+	one := s.Vary(seed)
+	for _, f := range s.Schedule {
+		if !slices.Contains(one.Schedule, f) {
+			one.Schedule = append(slices.Clip(one.Schedule), f)
+		}
+	}
+	return one
+}
+
+// faultsOf returns the faults of a drawn scenario.
+func faultsOf(s lab.Scenario, seed uint64) sim.Schedule {
+	if s.Faults == nil {
+		return s.Schedule
+	}
+	return slices.Concat(s.Faults(rand.New(rand.NewPCG(seed, 0)), s.Servers), s.Schedule)
 }
 
 // namesOf returns a different name for each protocol.

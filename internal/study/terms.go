@@ -2,7 +2,6 @@ package study
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 
@@ -190,7 +189,7 @@ func (t *Table) mayShowRepairs(row Row) bool {
 		affects := sim.TraitsOf(f).Affects
 		return affects == sim.PartLinks || affects != sim.PartClock && end > 0 && end < s.Duration
 	}
-	return s.World.Network.Loss > 0 || slices.ContainsFunc(s.Faults(rand.New(rand.NewPCG(seed, 0)), s.Servers), isRepaired)
+	return s.World.Network.Loss > 0 || slices.ContainsFunc(faultsOf(s, seed), isRepaired)
 }
 
 // savedOptions are the options that a result names, and that the JSON of lab.Settings lacked in release 0.5.

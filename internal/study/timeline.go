@@ -3,7 +3,6 @@ package study
 import (
 	"cmp"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -186,10 +185,8 @@ func (p *Plan) validateTimeline() error {
 func mostFaultStarts(s lab.Scenario, firstSeed uint64) (most int) {
 	const draws = 100
 	for i := range uint64(draws) {
-		if one := drawn(s, firstSeed+i); one.Faults != nil {
-			faults := one.Faults(rand.New(rand.NewPCG(firstSeed+i, 0)), one.Servers)
-			most = max(most, len(faultStarts(faults, one.Duration)))
-		}
+		one := drawn(s, firstSeed+i)
+		most = max(most, len(faultStarts(faultsOf(one, firstSeed+i), one.Duration)))
 	}
 	return most
 }

@@ -58,6 +58,15 @@
         if (at + room < width) { pen.text(at + 3, top - size * 0.6, f.label, { fill: play.colour("bad"), size }); free = at + room + size; }
       }
 
+      // The span of a broken expectation is a bar along the bottom, because a fault often has the same span.
+      for (const span of run.recording.expected ?? []) {
+        if (span.start > end || span.end < start) continue;
+        const from = Math.max(x(span.start), left);
+        const to = Math.min(x(span.end), width);
+        pen.box(from, bottom - 3, Math.max(to - from, 3), 3, { fill: play.colour("bad") });
+        pen.text(from + 3, bottom - 6, span.label, { fill: play.colour("bad"), size });
+      }
+
       // Servers, with their roles. The leader's line is thick, a server that is down has a dotted one.
       run.recording.roles.forEach((turns, m) => {
         turns.forEach((turn, i) => {

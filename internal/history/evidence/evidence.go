@@ -34,6 +34,8 @@ type Evidence struct {
 	Linearizable map[string]int `json:"linearizable,omitempty"`
 	// Invariants are the sorted names of those that were checked.
 	Invariants []string `json:"invariants,omitempty"`
+	// Expectations are sorted by their claims.
+	Expectations []Expectation `json:"expectations,omitempty"`
 	// Resumed counts the runs in which service was due after the last fault, and clients got it.
 	Resumed int `json:"resumed"`
 	// Notes has sentences about what was not checked, each with its number of runs.
@@ -109,6 +111,9 @@ func (e *Evidence) Add(other Evidence) {
 	e.Linearizable = addCounts(e.Linearizable, other.Linearizable)
 	for _, name := range other.Invariants {
 		e.AddInvariant(name)
+	}
+	for _, x := range other.Expectations {
+		e.AddExpectation(x)
 	}
 	e.Resumed += other.Resumed
 	e.Notes = addCounts(e.Notes, other.Notes)

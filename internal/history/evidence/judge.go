@@ -81,6 +81,7 @@ func Judge(e Evidence, o Options) Judgement {
 			j.Notes = append(j.Notes, fmt.Sprintf("The fault %q goes beyond the protocol's promises. %s", f.Name, f.Why))
 		}
 	}
+	e.judgeExpectations(&j)
 	for _, note := range slices.Sorted(maps.Keys(e.Notes)) {
 		if runs := e.Notes[note]; runs < e.Runs {
 			note += fmt.Sprintf(" (%d of %s)", runs, names.Count(e.Runs, "run"))

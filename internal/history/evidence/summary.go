@@ -17,6 +17,9 @@ func (e Evidence) summary(unit string) string {
 	if len(e.Invariants) > 0 {
 		parts = append(parts, count(len(e.Invariants), "invariant")+" held")
 	}
+	if n := e.expectationsMet(); n > 0 {
+		parts = append(parts, count(n, "expectation")+" met")
+	}
 	if e.Resumed > 0 {
 		parts = append(parts, e.describeService())
 	}

@@ -1,0 +1,70 @@
+package expect
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"quorumlab/linearizability"
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// Request is an operation with all its retries.
+type Request struct {
+	Client        node.ID
+	Key           string
+	Input         linearizability.Input
+	Called, Ended time.Duration
+	Outcome       linearizability.Outcome
+}
+
+func (q Request) String() string {
+	what := fmt.Sprintf("%.60s", fmt.Sprint(q.Input))
+	if q.Key != "" {
+		what += " on " + q.Key
+	}
+	return fmt.Sprintf("%s asked for %s at %s", sim.Name(q.Client), what, rounded(q.Called))
+}
+
+// AnswersWithin checks the latency of each request that is called in a span.
+func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
+	start, end := Window(span, r.Duration)
+	outcome := untested("No client made a request in that span. Choose a longer span, or add a client with a Rate.")
+	for _, q := range r.Requests {
+		if q.Called < start || q.Called >= end {
+			continue
+		}
+		switch one := r.answered(q, limit); {
+		case one.Status == Broken:
+			return one
+		case one.Status != Untested && outcome.Status != Undecided:
+			outcome = one
+		}
+	}
+	if start >= end || end > r.Duration {
+		return endsTooEarly
+	}
+	return outcome
+}
+
+func (r *Run) answered(q Request, limit time.Duration) Outcome {
+	due := q.Called + limit
+	switch answered := q.Outcome == linearizability.OutcomeOK; {
+	case answered && q.Ended <= due:
+		return Outcome{}
+	case r.crashed(q.Client, q.Called, min(due, q.Ended)):
+		return Outcome{Status: Untested}
+	case answered:
+		return broken(due, "%v and waited %s", q, rounded(q.Ended-q.Called))
+	case q.Outcome == linearizability.OutcomeFailed:
+		return broken(min(due, q.Ended), "%v and was refused", q)
+	case q.Ended >= due:
+		return broken(due, "%v and got no answer", q)
+	}
+	return Outcome{Status: Undecided, Text: "A client gave up before that time was over. Set a longer Timeout, or expect an earlier answer."}
+}
+
+func (r *Recorder) crashed(id node.ID, from, to time.Duration) bool {
+	return slices.ContainsFunc(r.crashes[id], func(at time.Duration) bool { return from <= at && at <= to })
+}

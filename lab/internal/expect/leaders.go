@@ -1,0 +1,128 @@
+package expect
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// leader is a running server that considers itself the leader.
+type leader struct {
+	id   node.ID
+	term uint64
+}
+
+// leaders has all of them, from a moment until the next change.
+type leaders struct {
+	since time.Duration
+	all   []leader
+}
+
+// newest returns the leader with the highest term, or zero.
+func (l leaders) newest() leader {
+	if len(l.all) == 0 {
+		return leader{}
+	}
+	return slices.MaxFunc(l.all, func(a, b leader) int { return cmp.Compare(a.term, b.term) })
+}
+
+func (l leaders) has(id node.ID) bool {
+	return slices.ContainsFunc(l.all, func(one leader) bool { return one.id == id })
+}
+
+// leaderLog has each change of the leaders.
+type leaderLog struct {
+	reported bool // the servers implement node.Leader
+	states   []leaders
+}
+
+// set records whether a server leads.
+func (l *leaderLog) set(now time.Duration, server leader, leads bool) {
+	last := l.states[len(l.states)-1]
+	if leads && slices.Contains(last.all, server) || !leads && !last.has(server.id) {
+		return
+	}
+	all := slices.DeleteFunc(slices.Clone(last.all), func(old leader) bool { return old.id == server.id })
+	if leads {
+		all = append(all, server)
+	}
+	l.states = append(l.states, leaders{now, all})
+}
+
+// between returns the leaders after the events at the start, and each change before the end.
+func (l *leaderLog) between(start, end time.Duration) (states []leaders) {
+	for _, s := range l.states {
+		if s.since <= start {
+			states = []leaders{{start, s.all}}
+		} else if s.since < end {
+			states = append(states, s)
+		}
+	}
+	return states
+}
+
+var needsLeads = untested("The servers don't say whether they lead. Give them the method Leads of node.Leader.")
+
+// LeaderCount checks how many of some servers lead, at each moment of a span.
+func (r *Run) LeaderCount(span sim.Span, target sim.Target, want int) Outcome {
+	start, end := Window(span, r.Duration)
+	servers, whyNone := r.resolve(target, start, end)
+	switch {
+	case !r.leaders.reported:
+		return needsLeads
+	case start >= min(end, r.Length):
+		return endsTooEarly
+	case servers == nil:
+		return untested("%s", whyNone)
+	}
+	for _, state := range r.leaders.between(start, end) {
+		leading := slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool { return !state.has(id) })
+		switch at := state.since; len(leading) {
+		case want:
+		case 0:
+			return broken(at, "there was none among %s at %s", list(servers), rounded(at))
+		case 1:
+			return broken(at, "%s was leader at %s", list(leading), rounded(at))
+		default:
+			return broken(at, "%s were leaders at %s", list(leading), rounded(at))
+		}
+	}
+	if end > r.Length {
+		return endsTooEarly
+	}
+	return Outcome{}
+}
+
+// LeaderStays checks that one server leads throughout a span, in one term, and that no other is elected.
+func (r *Run) LeaderStays(span sim.Span) Outcome {
+	start, end := Window(span, r.Duration)
+	states := r.leaders.between(start, end)
+	first := states[0].newest()
+	switch {
+	case !r.leaders.reported:
+		return needsLeads
+	case start >= min(end, r.Length):
+		return endsTooEarly
+	case first.id == 0:
+		return broken(start, "there was no leader at %s", rounded(start))
+	}
+	for _, state := range states {
+		at := state.since
+		elected := slices.IndexFunc(state.all, func(l leader) bool { return !slices.Contains(states[0].all, l) })
+		switch {
+		case elected >= 0:
+			return broken(at, "%s was elected at %s", sim.Name(state.all[elected].id), rounded(at))
+		case r.crashed(first.id, at, at):
+			return broken(at, "%s crashed at %s", sim.Name(first.id), rounded(at))
+		case !state.has(first.id):
+			return broken(at, "%s stepped down at %s", sim.Name(first.id), rounded(at))
+		}
+	}
+	if end > r.Length {
+		return endsTooEarly
+	}
+	return Outcome{}
+}

@@ -1,0 +1,66 @@
+package expect
+
+import (
+	"slices"
+	"time"
+
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// Recorder follows a run.
+type Recorder struct {
+	world   *sim.World
+	servers []node.ID
+	down    map[node.ID]bool
+	crashes map[node.ID][]time.Duration
+
+	choices []choice
+	leaders leaderLog
+	wire    wireLog
+	due     []time.Duration // the moments that still need a sample, in their order
+	samples map[time.Duration][]replica
+}
+
+// NewRecorder begins to follow a world that has not run yet. It samples the servers at the given moments.
+func NewRecorder(w *sim.World, servers []node.ID, moments []time.Duration) *Recorder {
+	r := &Recorder{
+		world:   w,
+		servers: servers,
+		down:    make(map[node.ID]bool),
+		crashes: make(map[node.ID][]time.Duration),
+		leaders: leaderLog{states: []leaders{{}}},
+		wire:    wireLog{calls: make(map[requestID]call), lost: make(map[uint64]bool)},
+		due:     slices.Sorted(slices.Values(moments)),
+		samples: make(map[time.Duration][]replica),
+	}
+	w.Observe(r)
+	w.WatchRoles(r.addChoice)
+	return r
+}
+
+// Observe implements sim.Observer. The event has had no effect yet.
+func (r *Recorder) Observe(e *sim.Event) {
+	r.sampleBefore(e.At)
+	switch e.Kind {
+	case sim.Started:
+		r.down[e.Machine] = false
+	case sim.Crashed, sim.Exited:
+		r.down[e.Machine] = true
+		r.crashes[e.Machine] = append(r.crashes[e.Machine], e.At)
+		r.leaders.set(e.At, leader{id: e.Machine}, false)
+	case sim.Sent, sim.Delivered, sim.Dropped:
+		if int(max(e.Machine, e.Peer)) > len(r.servers) {
+			r.wire.add(e)
+		}
+	}
+}
+
+// AfterCall is called after each call of a server's handler.
+func (r *Recorder) AfterCall(id node.ID, h node.Handler) {
+	if server, ok := h.(node.Leader); ok && !r.down[id] {
+		term, leads := server.Leads()
+		r.leaders.reported = true
+		r.leaders.set(r.world.Now(), leader{id, term}, leads)
+	}
+}

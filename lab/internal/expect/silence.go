@@ -1,0 +1,89 @@
+package expect
+
+import (
+	"slices"
+	"time"
+
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// wireLog has the messages between clients and servers. A history doesn't say which server has answered.
+type wireLog struct {
+	calls    map[requestID]call
+	requests []exchange
+	answers  []exchange
+	lost     map[uint64]bool // the requests that the network has dropped, by their message
+}
+
+type requestID struct {
+	session  rsm.ClientID
+	sequence uint64
+}
+
+// call is the first try of a request.
+type call struct {
+	called  time.Duration
+	command []byte
+}
+
+// exchange is a request to a server, or its answer.
+type exchange struct {
+	call
+	server  node.ID
+	at      time.Duration
+	message uint64
+}
+
+// add records an event of a message between a client and a server. Clients have the higher IDs.
+func (l *wireLog) add(e *sim.Event) {
+	server := min(e.Machine, e.Peer)
+	switch m := e.Message.(type) {
+	case rsm.Request:
+		id := requestID{m.Client, m.Sequence}
+		if _, known := l.calls[id]; !known {
+			l.calls[id] = call{e.At, m.Command}
+		}
+		switch e.Kind {
+		case sim.Sent:
+			l.requests = append(l.requests, exchange{l.calls[id], server, e.At, e.MessageID})
+		case sim.Dropped:
+			l.lost[e.MessageID] = e.Reason != sim.MachineDown
+		}
+	case rsm.Reply:
+		first, known := l.calls[requestID{m.Client, m.Sequence}]
+		if known && e.Kind == sim.Delivered && m.Status == rsm.OK {
+			l.answers = append(l.answers, exchange{first, server, e.At, e.MessageID})
+		}
+	}
+}
+
+// NoAnswersFrom checks that some servers answer no request of a span before it ends. An earlier request may have been
+// committed in time.
+func (r *Run) NoAnswersFrom(span sim.Span, target sim.Target) Outcome {
+	start, end := Window(span, r.Duration)
+	servers, whyNone := r.resolve(target, start, end)
+	concerns := func(x exchange) bool {
+		return start <= x.called && x.at < end && slices.Contains(servers, x.server)
+	}
+	for _, x := range r.wire.answers {
+		if concerns(x) {
+			return broken(x.at, "%s answered %s at %s", sim.Name(x.server), r.Describe(x.command), rounded(x.at))
+		}
+	}
+	unasked := slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool {
+		return slices.ContainsFunc(r.wire.requests, func(x exchange) bool { return concerns(x) && x.server == id })
+	})
+	switch {
+	case start >= end || end > r.Duration:
+		return endsTooEarly
+	case servers == nil:
+		return untested("%s", whyNone)
+	case len(unasked) > 0:
+		return untested("No client sent a new rsm.Request to %s in that span. Let a client ask each of these servers.", list(unasked))
+	case !slices.ContainsFunc(r.wire.requests, func(x exchange) bool { return concerns(x) && !r.wire.lost[x.message] }):
+		return untested("No request reached these servers in that span. Don't cut them off from the clients.")
+	}
+	return Outcome{}
+}

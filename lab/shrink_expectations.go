@@ -1,0 +1,55 @@
+package lab
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"time"
+
+	"quorumlab/sim"
+)
+
+// An expectation is written for certain faults. Without its partition, a minority answers, and "no answers" is broken
+// for a reason that is no bug.
+
+// premise is what a broken expectation is about.
+type premise struct {
+	scope  scope
+	plan   *plan
+	faults sim.Schedule
+	until  time.Duration // the end of the span, which a replay needs to show that a bug is fixed
+}
+
+// premise returns what a smaller run has to keep. If a control shows that correct code meets the expectation in each
+// smaller run, the random faults of a swarm or beside a list may go.
+func (r *Result) premise(controlled bool) premise {
+	broken := r.brokenExpectations()
+	if r.Failure.Judge != Expected || len(broken) == 0 || broken[0].scope == anyRun {
+		return premise{}
+	}
+	x, p := broken[0], &r.plan
+	knowsRandom := (p.isSwarm || len(p.listedFaults) > 0) && containsAll(r.Faults, p.listedFaults)
+	_, end := x.span.Window()
+	kept := slices.DeleteFunc(slices.Clone(r.Faults), func(f sim.Fault) bool {
+		start, _ := f.Window()
+		isLater := end > 0 && start >= end && start > x.At
+		return isLater || controlled && knowsRandom && !slices.Contains(p.listedFaults, f)
+	})
+	return premise{x.scope, p, kept, min(cmp.Or(end, p.Duration), p.Duration)}
+}
+
+// isKept is the precondition that a run has the premise.
+func (s premise) isKept(p *plan, faults sim.Schedule) bool {
+	if s.scope == anyRun {
+		return true
+	}
+	sameCluster := p.Servers == s.plan.Servers && reflect.DeepEqual(p.Config, s.plan.Config)
+	if s.scope == thisRun && (p.Duration != s.until || !reflect.DeepEqual(p.Clients, s.plan.Clients)) {
+		return false
+	}
+	return sameCluster && p.Duration >= s.until && containsAll(faults, s.faults)
+}
+
+func containsAll(faults, some sim.Schedule) bool {
+	return !slices.ContainsFunc(some, func(f sim.Fault) bool { return !slices.Contains(faults, f) })
+}
