@@ -1,0 +1,31 @@
+package quorumlab
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// TestMain catches go test -grade PACKAGE. The go command reads no package after a flag that it doesn't know. It
+// tests the current folder instead, which would pass.
+func TestMain(m *testing.M) {
+	i := slices.IndexFunc(os.Args, func(word string) bool {
+		return strings.HasPrefix(word, "-") && !strings.HasPrefix(word, "-test.")
+	})
+	if i >= 0 {
+		fmt.Printf("Nothing was tested. The package comes first, before %s, as in: go test ./docs/exercises/commit -grade\n", os.Args[i])
+		os.Exit(2)
+	}
+	m.Run()
+}
+
+func TestFlagBeforePackage(t *testing.T) {
+	out, err := exec.Command(os.Args[0], "-test.run=^$", "-grade", "./docs/exercises/commit").CombinedOutput()
+	assert.Error(t, err)
+	assert.Contains(t, string(out), "The package comes first")
+}
