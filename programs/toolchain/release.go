@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"go/version"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 )
@@ -15,6 +16,10 @@ var releases = []string{"1.26", "1.27"}
 
 // substitute replaces a Go that doesn't work. It is of the newest release, which accepts the most modules.
 const substitute = "go1.27.3"
+
+// oldestOnLinux is the first release in which an overlay can add a package to the standard library. On Linux,
+// quorumlab test adds its kernel that way.
+const oldestOnLinux = "1.26.5"
 
 // Supported returns a toolchain to which the overlay applies, and which can build a module with the given go
 // line, such as "1.22". That is [Installed] if possible. Otherwise the go command gets one through GOTOOLCHAIN,
@@ -37,6 +42,8 @@ func Supported(ctx context.Context, goLine string) (g Go, note string, err error
 		reason = installed.describeUnsupported()
 	case !installed.accepts(goLine):
 		reason = fmt.Sprintf("your go.mod needs Go %s, but the go command is %s", goLine, installed.Version)
+	case runtime.GOOS == "linux" && !installed.accepts(oldestOnLinux):
+		reason = fmt.Sprintf("on Linux, this needs Go %s or later, but the go command is %s", oldestOnLinux, installed.Version)
 	default:
 		return installed, "", nil
 	}
@@ -87,5 +94,5 @@ func (g Go) checkRelease() error {
 	if g.isSupported() {
 		return nil
 	}
-	return fmt.Errorf("%s. Put GOTOOLCHAIN=%s before your command, and Go downloads that release", g.describeUnsupported(), substitute)
+	return fmt.Errorf("%s. Put GOTOOLCHAIN=%s before your command in bash or zsh, and Go downloads that release", g.describeUnsupported(), substitute)
 }

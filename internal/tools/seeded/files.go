@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,7 +15,7 @@ import (
 )
 
 // outsideFiles follows what a run does to files outside its temporary folder. The next run of the seed draws the
-// same names, so the new files have to go. A file that was there before is never removed.
+// same names, so the new files are moved away. A file that was there before stays.
 type outsideFiles struct {
 	isNew map[string]bool // by path
 	// movedOld is set once the run has renamed a file that was there before. Any later target may be that file.
@@ -73,55 +72,8 @@ func (f *outsideFiles) created() (paths []string) {
 	return paths
 }
 
-// remove removes the new files, and the new folders that have nothing else.
-func (f *outsideFiles) remove() {
-	for _, path := range f.created() {
-		_ = os.Remove(path) // the test may have done so
-	}
-}
-
-// backUp copies the files that a run has left, if it is the test's first run to change some old file. These files are
-// about to be removed, and may have the only copy of the old content.
-func (t *test) backUp(temporary string, outside *outsideFiles) error {
-	if !t.backups.noteChanges(outside) {
-		return nil
-	}
-	sources := t.filesLeft(temporary, outside.created())
-	if len(sources) == 0 {
-		return nil
-	}
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return err
-	}
-	if t.backups.folder == "" {
-		t.backups.folder = filepath.Join(cache, "quorumlab", "backups", fmt.Sprintf("%.40s-%016x", t.name, rand.Uint64()))
-	}
-	t.backups.count++
-	return copyFiles(filepath.Join(t.backups.folder, fmt.Sprint(t.backups.count)), sources)
-}
-
-// backups is what backUp remembers about a test. Only a run that is alone changes it.
-type backups struct {
-	changed map[string]bool // old paths
-	folder  string          // with a folder for each backup; the command never removes it
-	count   int
-}
-
-// noteChanges reports whether a run has changed an old path that earlier runs have not.
-func (b *backups) noteChanges(outside *outsideFiles) bool {
-	before := len(b.changed)
-	for path, isNew := range outside.isNew {
-		if isNew || outside.inReplacedFolder(path) {
-			continue
-		}
-		if b.changed == nil {
-			b.changed = map[string]bool{}
-		}
-		b.changed[path] = true
-	}
-	return len(b.changed) > before
-}
+// changedOld reports whether the run has changed a path that was there before.
+func (f *outsideFiles) changedOld() bool { return len(f.created()) < len(f.isNew) }
 
 // removeFolder removes the folder of a run, even if the test has made parts of it read-only.
 func removeFolder(folder string) {
@@ -177,13 +129,18 @@ func (t *test) filesLeft(temporary string, outside []string) map[string]string {
 		if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
 			continue
 		}
-		if name, inPackage := strings.CutPrefix(path, t.folder+string(filepath.Separator)); inPackage {
-			sources[filepath.Join("package", name)] = path
-		} else {
-			sources[filepath.Join("elsewhere", path[len(filepath.VolumeName(path)):])] = path
-		}
+		sources[t.nameOfCopy(path)] = path
 	}
 	return sources
+}
+
+// nameOfCopy returns the relative path under which a file from outside the temporary folder is kept.
+func (t *test) nameOfCopy(path string) string {
+	if name, inPackage := strings.CutPrefix(path, t.folder+string(filepath.Separator)); inPackage {
+		return filepath.Join("package", name)
+	}
+	volume := filepath.VolumeName(path)
+	return filepath.Join("elsewhere", strings.Trim(volume, `\/?.:`), path[len(volume):])
 }
 
 // removeOlder removes the old entries of a folder, as far as it can.
@@ -210,5 +167,5 @@ func copyFile(target, source string) error {
 		return err
 	}
 	_, err = io.Copy(to, from)
-	return errors.Join(err, to.Close())
+	return errors.Join(err, to.Sync(), to.Close()) // the original may be removed next
 }

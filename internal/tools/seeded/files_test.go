@@ -35,6 +35,11 @@ func TestFilesOfRuns(t *testing.T) {
 	assert.Equal(t, VerdictOK, all["TestFilesLeftBehind"].Verdict)
 	left, _ := filepath.Glob(filepath.Join(shared, "*"))
 	assert.Equal(t, old, left)
+	_, backups, _ := strings.Cut(all["TestFilesLeftBehind"].Notes[0], "They are in ")
+	for _, name := range []string{"*/b/state", "link", "fixed"} {
+		moved, _ := filepath.Glob(filepath.Join(backups, "*", "elsewhere", shared, name))
+		assert.Len(t, moved, o.Seeds+1, "each run has left %s, and seed 1 runs twice", name)
+	}
 
 	failure := all["TestFilesOfFailure"].Causes[0]
 	_, page, _ := strings.Cut(failure.Cause, "see ")
@@ -63,15 +68,15 @@ func TestOldContentSurvives(t *testing.T) {
 	o.Seeds = 2
 	o.Arguments = []string{"-shared", shared}
 	notes := results(t, o, VerdictOK)["TestOldContent"].Notes
-	_, backups, found := strings.Cut(notes[0], "a copy is in ")
+	_, backups, found := strings.Cut(notes[0], "They are in ")
 	require.True(t, found, notes)
 	for want, path := range map[string]string{
 		"golden/a": filepath.Join(shared, "golden/a"),
 		"aliased":  filepath.Join(shared, "aliased"),
 		"renamed":  filepath.Join(shared, "reserved"),
 		"unlinked": filepath.Join(shared, "unlinked"),
-		"copied":   filepath.Join(backups, "1", "elsewhere", shared, "copy"),
-		"stashed":  filepath.Join(backups, "1", "stash"),
+		"copied":   filepath.Join(backups, "1-seed-2", "elsewhere", shared, "copy"),
+		"stashed":  filepath.Join(backups, "1-seed-2", "tmp", "stash"),
 	} {
 		text, err := os.ReadFile(path)
 		assert.NoError(t, err)
@@ -104,4 +109,15 @@ func TestOldFilesAreNeverRemoved(t *testing.T) {
 		}
 		assert.Equal(t, want, filepath.ToSlash(strings.Join(f.created(), " ")), steps)
 	}
+}
+
+func TestMoveByCopy(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("log", []byte("records"), 0o644))
+	require.Error(t, moveByCopy(filepath.Join("log", "impossible"), "log", 0))
+	require.NoError(t, moveByCopy("kept", "log", 0))
+	text, err := os.ReadFile("kept")
+	require.NoError(t, err)
+	assert.Equal(t, "records", string(text))
+	assert.NoFileExists(t, "log")
 }

@@ -135,7 +135,8 @@ func TestStaleChild(t *testing.T) {
 
 func TestFindProgram(t *testing.T) {
 	const main = "package main\nfunc main() {}\n"
-	module := t.TempDir()
+	module, err := filepath.EvalSymlinks(t.TempDir())
+	require.NoError(t, err)
 	for name, text := range map[string]string{
 		"go.mod": "module course\n", "main/a.go": main, "main/b.go": main, "main/flags.go": "package main\n", "main/a_test.go": "package main\n",
 		"cmd/server/main.go": main, "cmd/b/main.go": main, "main/script": "#!/bin/sh\n",

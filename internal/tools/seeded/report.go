@@ -193,7 +193,10 @@ func (t *tally) conclude(r *Result) {
 // describeFirstRun adds the output and the notes of the lowest seed.
 func (t *tally) describeFirstRun(r *Result) {
 	if t.backups.folder != "" { // also after an interrupt of the first run
-		r.Notes = append(r.Notes, "the test has changed files that were there before. Its new files may have their old content, so a copy is in "+t.backups.folder)
+		r.Notes = append(r.Notes, "the files that its runs have left were moved, and stay until you remove them. They are in "+t.backups.folder)
+	}
+	if t.backups.err != nil {
+		r.Notes = append(r.Notes, fmt.Sprintf("not all files that its runs have left could be moved: %v", t.backups.err))
 	}
 	if t.first == nil {
 		return
@@ -208,7 +211,7 @@ func (t *tally) describeFirstRun(r *Result) {
 		r.Notes = append(r.Notes, fmt.Sprintf("not all files of the test were kept: %v", err))
 	}
 	if t.sharesFiles.Load() {
-		r.Notes = append(r.Notes, "the test writes files outside os.TempDir(), so its seeds run one at a time, and its new files are removed after each")
+		r.Notes = append(r.Notes, "the test writes files outside os.TempDir(), so its seeds run one at a time")
 	}
 	if t.first.busyAt != "" {
 		r.Notes = append(r.Notes, fmt.Sprintf("a goroutine ran for long without sleeping, at %s. If that loop polls, a sleep makes runs faster", t.shorten(t.first.busyAt)))

@@ -83,10 +83,9 @@ func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 		return nil, errors.Join(ctx.Err(), stopServing(), fmt.Errorf("the test binary can't be started: %w", err))
 	}
 	_ = c.Wait() // its state says more
-	if err := t.backUp(temporary, &printed.outside); err != nil {
-		return nil, errors.Join(stopServing(), fmt.Errorf("%s has changed existing files, and its new files can't be backed up: %w", t.name, err))
+	if p.alone {
+		defer func() { t.backups.err = cmp.Or(t.backups.err, t.clearAway(p.seed, temporary, &printed.outside)) }()
 	}
-	defer printed.outside.remove()
 	if err := cmp.Or(ctx.Err(), stopServing()); err != nil {
 		return nil, err
 	}

@@ -36,7 +36,9 @@ func TestChoiceOfGo(t *testing.T) {
 		offline  = "echo no such host >&2; exit 1"
 		ignores  = ":"
 	)
-	for _, c := range []struct{ installed, behaviour, goLine, root, text string }{
+	type choice struct{ installed, behaviour, goLine, root, text string }
+	choices := []choice{
+		{"go1.26.5", offline, "1.26.0", "/installed", "^$"},
 		{"go1.26.8", offline, "1.15", "/installed", "^$"},
 		{"go1.26.8 X:nodwarf5", offline, "1.26.8", "/installed", "^$"},
 		{"go1.27.9", offline, "1.27.9", "/installed", "^$"},
@@ -47,7 +49,13 @@ func TestChoiceOfGo(t *testing.T) {
 		{"go1.25.10", offline, "", "", "no such host\nInstall go1.27"},
 		{"go1.18.1", ignores, "", "", "ignores GOTOOLCHAIN\nInstall go1.27"},
 		{"", ignores, "", "", "older than go1.16.*\nInstall go1.27"},
-	} {
+	}
+	if runtime.GOOS == "linux" {
+		choices = append(choices,
+			choice{"go1.26.0", switches, "1.26.0", "/downloaded", "needs Go 1.26.5 or later"},
+			choice{"go1.26.4", offline, "", "", "needs Go 1.26.5 or later.*\nInstall go1.27"})
+	}
+	for _, c := range choices {
 		t.Setenv("PATH", folderWith(t, map[string]string{"go": fmt.Sprintf(script, c.behaviour, c.installed)}))
 		t.Setenv("GOTOOLCHAIN", "local")
 		g, text, err := toolchain.Supported(t.Context(), c.goLine)

@@ -1,0 +1,97 @@
+package seeded
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// backups has the files that the runs of a test have left. Any of them may have the only copy of a user's data, so
+// the command never removes them. Only a run that is alone changes this.
+type backups struct {
+	folder string // with a folder for each run, or empty
+	count  int
+	err    error // about the first file that was not saved
+}
+
+// clearAway moves the new files of a run into the backups. A file that can't be moved stays where it is.
+func (t *test) clearAway(seed uint64, temporary string, outside *outsideFiles) error {
+	created := slices.DeleteFunc(outside.created(), func(path string) bool {
+		_, err := os.Lstat(path)
+		return err != nil // the test has removed it
+	})
+	var stashed map[string]string
+	if outside.changedOld() { // its content may be in the temporary folder now
+		stashed = t.filesLeft(temporary, nil)
+	}
+	if len(created)+len(stashed) == 0 {
+		return nil
+	}
+	folder, err := t.backups.nextFolder(t.name, seed)
+	if err != nil {
+		return err
+	}
+	for name, path := range stashed {
+		err = errors.Join(err, move(filepath.Join(folder, "tmp", name), path))
+	}
+	for _, path := range created {
+		err = errors.Join(err, move(filepath.Join(folder, t.nameOfCopy(path)), path))
+	}
+	return err
+}
+
+// nextFolder returns an unused path for the files of a run.
+func (b *backups) nextFolder(test string, seed uint64) (string, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	if b.folder == "" {
+		b.folder = filepath.Join(cache, "quorumlab", "backups", fmt.Sprintf("%.40s-%016x", test, rand.Uint64()))
+	}
+	b.count++
+	return filepath.Join(b.folder, fmt.Sprintf("%d-seed-%d", b.count, seed)), nil
+}
+
+// move moves a file, a link or an empty folder. A folder with content stays.
+func move(target, source string) error {
+	info, err := os.Lstat(source)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // it was moved under another name, through a link
+	}
+	if err := cmp.Or(err, os.MkdirAll(filepath.Dir(target), 0o700)); err != nil {
+		return err
+	}
+	if info.IsDir() {
+		_ = os.Remove(source)
+		return os.MkdirAll(target, 0o700)
+	}
+	if err := os.Rename(source, target); err == nil {
+		return nil
+	}
+	return moveByCopy(target, source, info.Mode())
+}
+
+// moveByCopy moves a file to another file system. Sockets and pipes have nothing to copy.
+func moveByCopy(target, source string, mode fs.FileMode) error {
+	switch {
+	case mode.IsRegular():
+		if err := copyFile(target, source); err != nil {
+			return err
+		}
+	case mode.Type() == fs.ModeSymlink:
+		destination, err := os.Readlink(source)
+		if err != nil {
+			return err
+		}
+		if err := os.Symlink(destination, target); err != nil {
+			return err
+		}
+	}
+	return os.Remove(source)
+}
