@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -77,6 +78,8 @@ func TestInsecureSaysWhoCanGetIn(t *testing.T) {
 	assert.Contains(t, logOf(server.Config{Ports: at(server.Kafka, "0.0.0.0")}), "without a password")
 	assert.Contains(t, logOf(server.Config{Ports: at(server.MQTT, "0.0.0.0"), Users: users}), "sent without encryption")
 	assert.Contains(t, logOf(server.Config{ID: 1, Peers: []string{"1=0.0.0.0:70000"}}), "can act as a server")
+	assert.Contains(t, logOf(server.Config{ID: 1, Peers: []string{"1=:70000"}, Users: users}), "any program on this computer can act as a server")
+	assert.Empty(t, logOf(server.Config{ID: 1, Peers: []string{"1=:70000"}}))
 	assert.Empty(t, logOf(server.Config{Ports: at(server.AMQP, "127.0.0.1")}))
 }
 
@@ -131,6 +134,9 @@ func TestServeRefusesBadUsers(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		_, err := server.Start(t.Context(), server.Config{Protocol: "raft", Users: path})
 		assert.ErrorContains(t, err, want)
+		if runtime.GOOS == "windows" {
+			continue // its files have no such modes
+		}
 		require.NoError(t, os.Chmod(path, 0o644))
 		_, err = server.Start(t.Context(), server.Config{Protocol: "raft", Users: path})
 		assert.ErrorContains(t, err, "chmod 600")

@@ -27,6 +27,7 @@ func (c *Config) members(security security) (*members, error) {
 	if c.Join && c.ID == 0 {
 		return nil, errors.New("--join: add --id with a number higher than any before, and --peers with all servers")
 	}
+	security.warnOfOpenPeers()
 	if len(c.Peers) == 0 && c.ID == 0 {
 		m.all = []node.ID{1, 2, 3}
 		for _, id := range m.all {

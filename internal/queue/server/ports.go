@@ -61,10 +61,10 @@ func (s *Server) openPorts() error {
 
 // portError explains why a port can't be opened.
 func portError(flag string, err error) error {
-	if errors.Is(err, syscall.EADDRINUSE) {
+	if errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, windowsAddressInUse) {
 		return fmt.Errorf("%s: another program uses this port, perhaps another queue; stop it, or choose another port: %w", flag, err)
 	}
-	if errors.Is(err, syscall.EADDRNOTAVAIL) {
+	if errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, windowsAddressNotAvailable) {
 		return fmt.Errorf("%s: the address is of another computer; check it, and --id: %w", flag, err)
 	}
 	return fmt.Errorf("%s: %w", flag, err)
@@ -121,3 +121,9 @@ func (s *Server) closePorts() error {
 	}
 	return all
 }
+
+// The sockets of Windows have their own errors, WSAEADDRINUSE and WSAEADDRNOTAVAIL, which package syscall doesn't name.
+const (
+	windowsAddressInUse        syscall.Errno = 10048
+	windowsAddressNotAvailable syscall.Errno = 10049
+)

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"quorumlab/host"
+	"quorumlab/internal/text/shell"
 	"quorumlab/internal/text/userfile"
 )
 
@@ -61,6 +62,13 @@ func (s security) permits(flag, address string) error {
 	return nil
 }
 
+// warnOfOpenPeers tells an operator who has set passwords what they don't protect.
+func (s security) warnOfOpenPeers() {
+	if s.users != nil && s.tls == nil && !s.private {
+		s.log.Warn("--users protects only the ports for clients: any program on this computer " + s.exposure(peersFlag) + "; add --tls DIR")
+	}
+}
+
 // exposure says what a stranger can do at the port of a flag.
 func (s security) exposure(flag string) string {
 	switch {
@@ -90,7 +98,7 @@ func readUsers(path string) (map[string]string, error) {
 	}
 	defer file.Close()
 	if info, err := file.Stat(); err == nil && info.Mode().Perm()&0o077 != 0 && runtime.GOOS != "windows" {
-		return nil, fmt.Errorf("other users of this computer can read %s; run chmod 600 %[1]s", path)
+		return nil, fmt.Errorf("other users of this computer can read %s; run %s", path, shell.Line("chmod", "600", path))
 	}
 	text, err := userfile.ReadAll(file, maxUsersFile)
 	if err != nil {
