@@ -3,12 +3,15 @@ package internal_test
 import (
 	"context"
 	"fmt"
+	"runtime"
+	"slices"
 	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
 	"quorumlab/internal/system/parallel"
+	"quorumlab/internal/system/watchdog"
 )
 
 func TestParallelMap(t *testing.T) {
@@ -45,4 +48,19 @@ func TestParallelFor(t *testing.T) {
 	calls := 0
 	assert.ErrorIs(t, parallel.For(ctx, 1, 9, func(int) error { calls++; cancel(); return nil }, nil), context.Canceled)
 	assert.Equal(t, 1, calls)
+}
+
+func TestParallelEndsLikeItsCalls(t *testing.T) {
+	for want, end := range map[any]func(){"wrong": func() { panic("wrong") }, nil: runtime.Goexit} {
+		calls := 0
+		ending := watchdog.Catch(func() {
+			parallel.Each(1, slices.Values([]int{1, 2, 3}), func(int) {
+				calls++
+				end()
+			})
+		})
+		assert.False(t, ending.Returned)
+		assert.Equal(t, want, ending.Panic)
+		assert.Equal(t, 1, calls)
+	}
 }

@@ -7,23 +7,39 @@ import (
 	"iter"
 	"runtime"
 	"sync"
+	"sync/atomic"
+
+	"quorumlab/internal/system/watchdog"
 )
 
 // Each calls do for every item, on several workers, and waits for the calls. Zero workers means one
 // for each core. An item is produced only when a worker is free, so the sequence can end because of
 // what earlier calls have found.
+//
+// If a call panics or ends its goroutine, as t.FailNow does, Each starts no further calls. It waits for the running
+// ones, and then does the same in the goroutine of its caller.
 func Each[T any](workers int, items iter.Seq[T], do func(T)) {
 	busy := make(chan struct{}, cmp.Or(workers, runtime.GOMAXPROCS(0)))
 	var running sync.WaitGroup
+	var failure atomic.Pointer[watchdog.Ending]
+	ended := func(e watchdog.Ending) {
+		if !e.Returned {
+			failure.CompareAndSwap(nil, new(e))
+		}
+		<-busy
+	}
 	busy <- struct{}{}
 	for item := range items {
-		running.Go(func() {
-			defer func() { <-busy }()
-			do(item)
-		})
+		running.Go(func() { watchdog.Observe(func() { do(item) }, ended) })
 		busy <- struct{}{}
+		if failure.Load() != nil {
+			break
+		}
 	}
 	running.Wait()
+	if e := failure.Load(); e != nil {
+		e.Repeat()
+	}
 }
 
 // First calls find with 0 to n-1, until a call reports true. It returns the value of the lowest such

@@ -4,36 +4,16 @@ package watchdog
 
 import (
 	"runtime"
-	"runtime/debug"
 	"runtime/metrics"
 	"time"
 )
-
-// Ending says how a function ended. If it neither returned nor panicked, it ended its goroutine, as
-// t.FailNow and runtime.Goexit do.
-type Ending struct {
-	Returned bool
-	Panic    any
-	Stack    []byte // of the panic
-}
 
 // Run runs a function in its own goroutine, and looks after it at regular intervals. The argument
 // still is how long its progress has stayed the same. If check returns an error, Run abandons the
 // function and returns that error.
 func Run[P comparable](run func(), interval time.Duration, progress func() P, check func(now P, still time.Duration) error) (Ending, error) {
 	ended := make(chan Ending, 1)
-	go func() {
-		var e Ending
-		defer func() {
-			e.Panic = recover()
-			if e.Panic != nil {
-				e.Stack = debug.Stack()
-			}
-			ended <- e
-		}()
-		run()
-		e.Returned = true
-	}()
+	go Observe(run, func(e Ending) { ended <- e })
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	var last P

@@ -11,7 +11,9 @@ import (
 // return or filled the memory. The runs are abandoned then, and the program must end.
 func Guarded(s lab.Scenario, run func(s lab.Scenario)) (stopped *node.Violation) {
 	defer recoverViolation(&stopped)
-	errors.As(s.Guarded(lab.CallLimit, run), &stopped)
+	if err := s.Guarded(lab.CallLimit, run); err != nil && !errors.As(err, &stopped) {
+		panic(err) // the command has no code of users, so the mistake is ours
+	}
 	return stopped
 }
 
