@@ -138,8 +138,8 @@ func TestReading(t *testing.T) {
 	p := docs.Page{Path: "x.md", Lines: strings.Split("# A page, isn't it? `x`\n[a](b.md#c) [w](https://w) ![](p.png)\n<!-- exit: 1 -->\n```\n"+
 		"go run ./x a 'b c' --d \"\"\n$ no\n[no](link)\n```\n```go\ngo run ./x no\n```\n| run | `go run ./x d`, `no` |", "\n")}
 	assert.Equal(t, []docs.Command{
-		{Page: "x.md", Line: 5, Words: []string{"a", "b c", "--d", ""}, Exit: 1},
-		{Page: "x.md", Line: 12, Words: []string{"d"}},
+		{Page: "x.md", Line: 5, Text: `go run ./x a 'b c' --d ""`, Words: []string{"a", "b c", "--d", ""}, Exit: 1},
+		{Page: "x.md", Line: 12, Text: "go run ./x d", Words: []string{"d"}},
 	}, p.Commands("go run ./x "))
 	assert.Equal(t, []docs.Link{{Line: 2, Target: "b.md", Anchor: "c"}, {Line: 2, Target: "p.png"}}, p.Links())
 	assert.Equal(t, map[string]bool{"a-page-isnt-it-x": true}, p.Anchors())
@@ -149,7 +149,7 @@ func TestMarkedBlocks(t *testing.T) {
 	p := docs.Page{Lines: strings.Split("```\nold\n```\n<!-- exit: 0 1 -->\n```\na b\nc\n```\n`d`\n<!-- output: nightly -->\n```text\none\n```", "\n")}
 	assert.Equal(t, []docs.MarkedBlock{{Block: docs.Block{Line: 12, Text: "one\n"}, Argument: "nightly"}}, p.Marked("output"))
 	assert.Empty(t, p.Marked("file"))
-	assert.Equal(t, []docs.Command{{Line: 6, Words: []string{"a", "b"}}, {Line: 7, Words: []string{"c"}, Exit: 1}}, p.CommandsAbove(12))
+	assert.Equal(t, []docs.Command{{Line: 6, Text: "a b", Words: []string{"a", "b"}}, {Line: 7, Text: "c", Words: []string{"c"}, Exit: 1}}, p.CommandsAbove(12))
 }
 
 func TestExcerpt(t *testing.T) {

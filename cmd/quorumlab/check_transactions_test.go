@@ -40,7 +40,7 @@ func TestCheckTransactions(t *testing.T) {
 		{"FILE --model bank --initial 90", money, exitViolation, "T1 read a total of 100 instead of 90"},
 		{"FILE --model bank --consistency serializable", money, exitUsage, "--consistency: does not apply to bank"},
 	} {
-		arguments := strings.Fields(strings.Replace(c.arguments, "FILE", historyFile(t, c.content), 1))
+		arguments := wordsOf(strings.Replace(c.arguments, "FILE", historyFile(t, c.content), 1))
 		code, out, complaint := call(append([]string{"check"}, arguments...)...)
 		assert.Equal(t, c.code, code, "%s\n%s%s", c.arguments, out, complaint)
 		assert.Contains(t, out+complaint, c.want)

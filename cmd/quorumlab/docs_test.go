@@ -50,6 +50,8 @@ func TestDocumentedCommands(t *testing.T) {
 		for line := range strings.Lines(c.Example) {
 			if words, ok := strings.CutPrefix(strings.TrimSpace(line), programName+" "); ok {
 				words, _, _ = strings.Cut(words, " > ")
+				words, _, _ = strings.Cut(words, " | ")
+				assert.True(t, docs.IsPortable(words), "not every shell understands %s", line)
 				checkCommand(t, strings.Fields(words), line)
 			}
 		}
@@ -96,6 +98,7 @@ func checkCommand(t *testing.T, line []string, where any) {
 		return
 	}
 	words, _ := c.ValidArgsFunction(c, nil, "")
+	words = append(words, "NAME") // which the reader replaces
 	for _, name := range names {
 		if strings.Contains(name, "/") {
 			_, err := play.ParseLink(strings.Trim(name, "'"))

@@ -90,8 +90,7 @@ NO_COLOR=1 turns off colours.`,
 		Example: `  quorumlab play
   quorumlab list
   quorumlab run leader-crash --protocol raft --seed 7 --out out
-  quorumlab compare
-  source <(quorumlab completion bash)`,
+  quorumlab compare`,
 		Version:           version(),
 		SilenceErrors:     true,
 		SilenceUsage:      true,
@@ -180,7 +179,10 @@ func finishDefaults(root *cobra.Command) {
 		case "completion":
 			c.Short = "Print a script that completes commands in your shell"
 			c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() } // without it, the library ignores Args
-			c.Example = "  source <(quorumlab completion bash)\n  quorumlab completion fish > ~/.config/fish/completions/quorumlab.fish"
+			c.Example = `  source <(quorumlab completion bash)
+  source <(quorumlab completion zsh)
+  quorumlab completion powershell | Out-String | Invoke-Expression
+  quorumlab completion fish > ~/.config/fish/completions/quorumlab.fish`
 			c.Args = func(_ *cobra.Command, arguments []string) error {
 				if len(arguments) > 0 {
 					return fmt.Errorf("shell: %q is unknown; want bash, fish, powershell or zsh", arguments[0])

@@ -23,6 +23,17 @@ func call(arguments ...string) (code int, out, errOut string) {
 	return code, o.String(), e.String()
 }
 
+// wordsOf splits a command line at its spaces, except those in the path of the temporary folder. On Windows, that
+// has the user's name.
+func wordsOf(line string) []string {
+	const placeholder = "\x00"
+	words := strings.Fields(strings.ReplaceAll(line, os.TempDir(), placeholder))
+	for i, word := range words {
+		words[i] = strings.ReplaceAll(word, placeholder, os.TempDir())
+	}
+	return words
+}
+
 func TestBadInput(t *testing.T) {
 	_, err := os.Stat("nowhere")
 	none := errors.Unwrap(err).Error() // how this system says that there is no such file
@@ -126,7 +137,7 @@ func TestBadInput(t *testing.T) {
 		{"shrink", []string{"shrink takes one file, but got 0", "run --out"}},
 	} {
 		t.Run(c.arguments, func(t *testing.T) {
-			code, out, complaint := call(strings.Fields(c.arguments)...)
+			code, out, complaint := call(wordsOf(c.arguments)...)
 			assert.Equal(t, exitUsage, code)
 			assert.Empty(t, out)
 			assert.Equal(t, 1, strings.Count(complaint, "\n"), "one line: %q", complaint)

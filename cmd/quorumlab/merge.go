@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -70,7 +71,7 @@ passed that it would have shown again with 95 % confidence.
 			}
 			return nil
 		},
-		RunE: func(c *cobra.Command, arguments []string) error { return f.run(c, arguments) },
+		RunE: func(c *cobra.Command, arguments []string) error { return f.run(c, expandPatterns(arguments)) },
 	}
 	c.ValidArgsFunction = files("jsonl")
 	c.Flags().StringVar(&f.open, "open", "", "update the list of open failures in `FILE`")
@@ -92,6 +93,18 @@ func (f *mergeFlags) run(c *cobra.Command, paths []string) error {
 		return f.mergeTests(c, paths)
 	}
 	return f.mergeSweeps(c, paths)
+}
+
+// expandPatterns replaces a pattern such as sweep-*.jsonl by its files. The shells of Windows leave that to the program.
+func expandPatterns(arguments []string) (paths []string) {
+	for _, argument := range arguments {
+		matches, _ := filepath.Glob(argument)
+		if _, err := os.Stat(argument); err == nil || len(matches) == 0 {
+			matches = []string{argument}
+		}
+		paths = append(paths, matches...)
+	}
+	return paths
 }
 
 // writerOf has the command that writes each format of results.

@@ -20,7 +20,7 @@ import (
 // mustCall runs a command line, and requires its exit code.
 func mustCall(t *testing.T, want int, line string) string {
 	t.Helper()
-	code, out, errOut := call(strings.Fields(line)...)
+	code, out, errOut := call(wordsOf(line)...)
 	require.Equal(t, want, code, "%s\n%s%s", line, out, errOut)
 	return out
 }

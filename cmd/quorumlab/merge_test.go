@@ -78,3 +78,8 @@ func TestMergePassesOnlyWhatHasPassed(t *testing.T) {
 		assert.Equal(t, want, code, "%q: %s%s", lines, out, errOut)
 	}
 }
+
+func TestMergeExpandsPatterns(t *testing.T) {
+	t.Chdir(handIn(t, map[string]string{"a1": "", "a2": "", "b1": "", "b[1]": ""}))
+	assert.Equal(t, []string{"a1", "a2", "b[1]", "c*"}, expandPatterns([]string{"a*", "b[1]", "c*"}))
+}

@@ -273,9 +273,11 @@ func TestReadDir(t *testing.T) {
 	for _, name := range []string{"one.patch", "below/three.patch"} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, filepath.FromSlash(name)), patch, 0o644))
 	}
-	require.NoError(t, os.Symlink("nowhere", filepath.Join(dir, "gone.patch")))
+	noLink := os.Symlink("nowhere", filepath.Join(dir, "gone.patch")) // on Windows, it needs a privilege
 	bugs, err = planted.ReadDir(dir)
-	assert.ErrorContains(t, err, "gone: ", "the others are read")
+	if noLink == nil {
+		assert.ErrorContains(t, err, "gone: ", "the others are read")
+	}
 	var names []string
 	for _, b := range bugs {
 		names = append(names, b.Name)

@@ -44,6 +44,7 @@ func Pages(root string) (pages []Page, err error) {
 type Command struct {
 	Page  string
 	Line  int
+	Text  string   // as it is typed
 	Words []string // the arguments, without quotes
 	Exit  int      // expected exit code, from a comment such as <!-- exit: 1 --> above its block
 }
@@ -67,7 +68,7 @@ func (p Page) Commands(beginnings ...string) (all []Command) {
 	fenced, shell := false, false
 	exitCodes := p.exitCodes()
 	for i, line := range p.Lines {
-		if language, isFence := strings.CutPrefix(line, "```"); isFence {
+		if language, isFence := strings.CutPrefix(strings.TrimSpace(line), "```"); isFence {
 			fenced = !fenced
 			shell = fenced && (language == "" || language == "sh")
 			continue
@@ -84,7 +85,7 @@ func (p Page) Commands(beginnings ...string) (all []Command) {
 		for _, part := range parts {
 			for _, beginning := range beginnings {
 				if rest, ok := strings.CutPrefix(strings.TrimSpace(part), beginning); ok {
-					all = append(all, Command{Page: p.Path, Line: i + 1, Words: words(rest), Exit: exitCodes[i+1]})
+					all = append(all, Command{Page: p.Path, Line: i + 1, Text: strings.TrimSpace(part), Words: words(rest), Exit: exitCodes[i+1]})
 				}
 			}
 		}

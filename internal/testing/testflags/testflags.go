@@ -34,7 +34,7 @@ func init() {
 	}
 	flag.Uint64Var(&Seed, prefix+"seed", 0, "first `seed` to run; without -seeds the only one")
 	flag.IntVar(&Seeds, prefix+"seeds", 0, "`number` of seeds to run of each scenario (default: what the test says; fewer with -short)")
-	flag.DurationVar(&For, prefix+"for", 0, "run seeds of each scenario for this `time`, such as 10m, instead of a fixed number")
+	flag.DurationVar(&For, prefix+"for", 0, "run further seeds of each scenario for this `time`, such as 10m; add -timeout 0")
 	flag.StringVar(&Schedule, prefix+"schedule", "", "`file` with a fault schedule, or with a whole run to replay, instead of random faults")
 	flag.StringVar(&Results, prefix+"results", "", "`file` to which the summary of each seed is added, for quorumlab merge")
 	flag.BoolVar(&Shrink, prefix+"shrink", true, "shrink a failing run")

@@ -1,5 +1,5 @@
 // Package shell builds all command lines that the project prints. Each works when it is
-// pasted into a shell, however this program was started.
+// pasted into bash, zsh or PowerShell, however this program was started.
 package shell
 
 import (
@@ -20,7 +20,7 @@ func Quorumlab(arguments ...string) string {
 	if testing.Testing() || built().Path != command { // a page, a test, or another program that uses our packages
 		return Line(append([]string{"go", "run", command}, arguments...)...)
 	}
-	return Line(append(program(os.Args[0]), arguments...)...)
+	return invocation(append(program(os.Args[0]), arguments...)...)
 }
 
 // Self returns the command line that started this program.
@@ -28,7 +28,7 @@ func Self() string {
 	if testing.Testing() {
 		return GoTest("")
 	}
-	return Line(append(program(os.Args[0]), os.Args[1:]...)...)
+	return invocation(append(program(os.Args[0]), os.Args[1:]...)...)
 }
 
 // WithoutPath returns a command line for a file that users pass on, such as the caption of a picture. It starts
@@ -43,11 +43,11 @@ func WithoutPath(line string) string {
 
 // renamed replaces the program of a command line.
 func renamed(line, old, name string) string {
-	arguments, found := strings.CutPrefix(line, Line(old))
+	arguments, found := strings.CutPrefix(line, invocation(old))
 	if !found || arguments != "" && arguments[0] != ' ' {
 		return line
 	}
-	return Line(name) + arguments
+	return invocation(name) + arguments
 }
 
 // temporary matches the folder of a program built by go run, in $GOTMPDIR or $GOCACHE.
@@ -86,10 +86,24 @@ func setting(key string) string {
 func Line(words ...string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {
-		quoted[i] = quote(word, runtime.GOOS)
+		quoted[i] = quote(word)
 	}
 	return strings.Join(quoted, " ")
 }
+
+// invocation is Line for words that begin with the path of a program.
+func invocation(words ...string) string {
+	if forPowerShell && quote(words[0]) != words[0] {
+		return "& " + Line(words...) // PowerShell would take the quoted path for a text
+	}
+	return Line(words...)
+}
+
+// SameWords reports whether two command lines differ only in their quotes. Files keep such lines, and may come
+// from another system or release.
+func SameWords(a, b string) bool { return quotes.Replace(a) == quotes.Replace(b) }
+
+var quotes = strings.NewReplacer(`\'`, "", `\"`, "", `'`, "", `"`, "")
 
 // File returns a file name as a positional argument.
 func File(name string) string {
@@ -99,18 +113,39 @@ func File(name string) string {
 	return filepath.ToSlash(name)
 }
 
-// plain matches words that no shell changes. Some characters are special only at the
-// beginning.
-var plain = regexp.MustCompile(`^[\w%+:./-][\w%+:./=@~-]*$`)
+// forPowerShell decides the few cases in which no text suits all shells. Git Bash sets MSYSTEM.
+var forPowerShell = runtime.GOOS == "windows" && os.Getenv("MSYSTEM") == ""
 
-// quote quotes a word as one argument, for a POSIX shell, or for cmd.exe and
-// PowerShell.
-func quote(word, system string) string {
+var (
+	// plain matches words without special characters. Some are special only at the beginning.
+	plain = regexp.MustCompile(`^[\w%+:./-][\w%+:./=@~-]*$`)
+	// splitFlag matches flags that PowerShell takes apart, such as -quorumlab.seed.
+	splitFlag = regexp.MustCompile(`^-[A-Za-z_].*[.:]`)
+	// apostrophe matches what ends single quotes. PowerShell accepts the typographic ones too.
+	apostrophe = regexp.MustCompile(`['‘’‚‛]`)
+)
+
+// specialInDoubleQuotes has the characters that some shell doesn't leave alone there.
+const specialInDoubleQuotes = "\"“”„$`\\!"
+
+// quote quotes a word as one argument, if possible in a way that bash, zsh and PowerShell all understand.
+func quote(word string) string {
 	switch {
-	case plain.MatchString(word), system == "windows" && plain.MatchString(strings.ReplaceAll(word, `\`, "/")):
+	case needsNoQuotes(word):
 		return word
-	case system == "windows":
-		return `"` + strings.ReplaceAll(word, `"`, `\"`) + `"`
+	case !apostrophe.MatchString(word):
+		return "'" + word + "'"
+	case !strings.ContainsAny(word, specialInDoubleQuotes):
+		return `"` + word + `"`
+	case forPowerShell:
+		return "'" + apostrophe.ReplaceAllString(word, "$0$0") + "'"
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+func needsNoQuotes(word string) bool {
+	if forPowerShell {
+		word = strings.ReplaceAll(word, `\`, "/")
+	}
+	return plain.MatchString(word) && !splitFlag.MatchString(word)
 }

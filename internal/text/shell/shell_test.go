@@ -1,34 +1,48 @@
 package shell
 
 import (
-	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
+	"quorumlab/internal/testing/docs"
+	"quorumlab/internal/testing/testflags"
+
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 // words are arguments that a shell would change if they were not quoted.
 var words = []string{
 	"", "plain", "--set=crash=1s/200ms", "two words", "f(1).json", "it's", `"quoted"`, "$HOME", "`id`", "a;b", "a&b", "a|b", "a>b", "*", "?", "[a]",
-	"{a,b}", "~", "~/x", "a~b", "#a", "!a", "=ls", "a=b", "@a", "%1", "^a$/^b$", `back\slash`, `C:\x y`, "line\nline", "tab\there", "größe.json", "-x",
+	"{a,b}", "~", "~/x", "a~b", "#a", "!a", "=ls", "a=b", "@a", "%1", "^a$/^b$", `back\slash`, `C:\x y`, "tab\there", "größe.json", "-x",
+	"-quorumlab.seed", "-a=b.c", "--a=b.c", "-a:", "-a=1,2", "a,b", "1kb", "007", "-1.50", "--", `{"a":"\"b\""}`, "Ada’s", "“a”",
+}
+
+// hardWords have no form that all shells understand.
+var hardWords = []string{`it's "$5"`, `it's!`, `C:\O'Neil`, `Ada’s $5`}
+
+// quoteFor makes a test quote for PowerShell or for the other shells.
+func quoteFor(t *testing.T, powerShell bool) {
+	before := forPowerShell
+	t.Cleanup(func() { forPowerShell = before })
+	forPowerShell = powerShell
 }
 
 func TestLineInShells(t *testing.T) {
-	tried := false
-	for _, name := range []string{"sh", "bash", "zsh"} {
-		path, err := exec.LookPath(name)
-		if err != nil {
-			continue
-		}
-		tried = true
-		out, err := exec.Command(path, "-c", `show() { for a in "$@"; do printf '%s\001' "$a"; done; }; `+Line(append([]string{"show"}, words...)...)).Output()
-		require.NoError(t, err, name)
-		assert.Equal(t, words, strings.Split(strings.TrimSuffix(string(out), "\x01"), "\x01"), name)
-	}
-	if !tried {
-		t.Skip("there is no POSIX shell")
+	for _, shell := range []string{"sh", "bash", "zsh", "pwsh"} {
+		t.Run(shell, func(t *testing.T) {
+			all := slices.Concat(words, hardWords)
+			if shell == "pwsh" || shell == "zsh" {
+				testflags.OnlySlow(t) // one starts slowly, and the other uses the terminal
+			}
+			if shell != "pwsh" { // which gets its input line by line
+				all = append(all, "line\nline")
+			}
+			quoteFor(t, false)
+			forAll := Line(words...)
+			quoteFor(t, shell == "pwsh")
+			assert.Equal(t, [][]string{words, all}, docs.Paste(t, shell, t.TempDir(), []string{forAll, Line(all...)}))
+		})
 	}
 }
 
@@ -36,12 +50,20 @@ func TestQuote(t *testing.T) {
 	for _, c := range []struct{ word, posix, windows string }{
 		{"out/a.json", "out/a.json", "out/a.json"},
 		{`out\a.json`, `'out\a.json'`, `out\a.json`},
-		{"my runs/a(1).json", "'my runs/a(1).json'", `"my runs/a(1).json"`},
-		{`a"b`, `'a"b'`, `"a\"b"`},
+		{"my runs/a(1).json", "'my runs/a(1).json'", "'my runs/a(1).json'"},
+		{"-quorumlab.seed", "'-quorumlab.seed'", "'-quorumlab.seed'"},
+		{"it's", `"it's"`, `"it's"`},
+		{"it's $5", `'it'\''s $5'`, "'it''s $5'"},
 	} {
-		assert.Equal(t, c.posix, quote(c.word, "linux"))
-		assert.Equal(t, c.windows, quote(c.word, "windows"))
+		quoteFor(t, false)
+		assert.Equal(t, c.posix, quote(c.word))
+		quoteFor(t, true)
+		assert.Equal(t, c.windows, quote(c.word))
+		assert.True(t, SameWords(c.posix, c.windows), c.word)
 	}
+	assert.Equal(t, `& 'C:\my tools\ql.exe' list`, invocation(`C:\my tools\ql.exe`, "list"))
+	assert.True(t, SameWords(`--set "a=b(1,2)"`, Line("--set", "a=b(1,2)")), "release 0.5 wrote this on Windows")
+	assert.False(t, SameWords("--set a=1", "--set a=2"))
 }
 
 func TestFile(t *testing.T) {
@@ -68,9 +90,9 @@ func TestProgram(t *testing.T) {
 func TestRenamedProgram(t *testing.T) {
 	const path = "/home/a b/ql"
 	for line, want := range map[string]string{
-		Line(path, "run", "steady"): "quorumlab run steady",
-		Line(path):                  "quorumlab",
-		"go run quorumlab":          "go run quorumlab",
+		invocation(path, "run", "steady"): "quorumlab run steady",
+		invocation(path):                  "quorumlab",
+		"go run quorumlab":                "go run quorumlab",
 	} {
 		if got := renamed(line, path, "quorumlab"); got != want {
 			t.Errorf("%s became %s; want %s", line, got, want)

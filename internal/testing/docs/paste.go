@@ -1,0 +1,60 @@
+package docs
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+var (
+	quoted = regexp.MustCompile("'[^'\"]*'|\"[^\"$`\\\\!]*\"")
+	// unportable matches special characters, a variable before a command, and a flag that PowerShell takes apart.
+	unportable = regexp.MustCompile("[#$`\\\\&;<(){}\\[\\]?!^'\"]|^\\w+=| [=@~]| -\\w\\S*[.,]")
+)
+
+// IsPortable reports whether a command line has only syntax that means the same in bash, interactive zsh and PowerShell.
+func IsPortable(line string) bool {
+	return !unportable.MatchString(quoted.ReplaceAllString(line, "word"))
+}
+
+// shellFlags make a shell read commands as if a user typed them, without that user's settings.
+var shellFlags = map[string][]string{
+	"sh":   nil,
+	"bash": {"--norc", "-H", "-o", "history"},
+	"zsh":  {"-f", "-i", "+Z", "+m"},
+	"pwsh": {"-NoProfile", "-NonInteractive", "-Command", "$input | ForEach-Object { Invoke-Expression $_ }"},
+}
+
+// recorder is a program that notes its arguments. PowerShell would pass other ones to a function.
+const recorder = "{ printf '%s\\001' \"$@\"; printf '\\002'; } >>.arguments\n"
+
+// Paste types lines into a real shell, in the given folder. It puts a program before each that only notes its
+// arguments, and returns those. It skips the test if the shell is not installed.
+func Paste(t testing.TB, shell, dir string, lines []string) (arguments [][]string) {
+	t.Helper()
+	if _, err := exec.LookPath(shell); err != nil || runtime.GOOS == "windows" {
+		t.Skipf("needs %s on Linux or macOS", shell)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "recorder"), []byte(recorder), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	c := exec.Command(shell, shellFlags[shell]...)
+	c.Dir = dir
+	c.Env = append(os.Environ(), "HOME="+dir, "HISTFILE=", "POWERSHELL_TELEMETRY_OPTOUT=1", "POWERSHELL_UPDATECHECK=Off")
+	c.Stdin = strings.NewReader("sh recorder " + strings.Join(lines, "\nsh recorder ") + "\n")
+	if out, err := c.CombinedOutput(); err != nil {
+		t.Errorf("%s: %v\n%s", shell, err, out)
+	}
+	noted, err := os.ReadFile(filepath.Join(dir, ".arguments"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for call := range strings.SplitSeq(strings.TrimSuffix(string(noted), "\x01\x02"), "\x01\x02") {
+		arguments = append(arguments, strings.Split(call, "\x01"))
+	}
+	return arguments
+}
