@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/text/shell"
 	"quorumlab/linearizability"
 )
 
@@ -79,7 +80,7 @@ func (m *Merged) AllowNoEvidence() {
 // evidenceBeside returns the evidence of each protocol that has run the same scenario as a sweep.
 func (m *Merger) evidenceBeside(sweep *Merged) (all []evidence.Evidence) {
 	for _, other := range m.all {
-		if other.Scenario == sweep.Scenario && other.Flags == sweep.Flags && other.schedule == sweep.schedule {
+		if other.Scenario == sweep.Scenario && shell.SameWords(other.Flags, sweep.Flags) && other.schedule == sweep.schedule {
 			all = append(all, other.Evidence)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"quorumlab/internal/system/shard"
+	"quorumlab/internal/text/shell"
 )
 
 // Merged is what files of results say together about one scenario on one protocol, run by one program.
@@ -139,7 +140,7 @@ func (m *Merger) Sweeps() []*Merged {
 // mergedFor finds the summary of runs with this description, or adds one.
 func (m *Merger) mergedFor(h resultsHead) *Merged {
 	i := slices.IndexFunc(m.all, func(w *Merged) bool {
-		return w.Scenario == h.Scenario && w.Protocol == h.Protocol && w.Flags == h.Flags && w.Program == h.Program && w.schedule == h.Schedule
+		return w.Scenario == h.Scenario && w.Protocol == h.Protocol && shell.SameWords(w.Flags, h.Flags) && w.Program == h.Program && w.schedule == h.Schedule
 	})
 	if i >= 0 {
 		return m.all[i]

@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/renameio/v2/maybe"
 
+	"quorumlab/internal/text/shell"
 	"quorumlab/linearizability"
 )
 
@@ -54,7 +55,7 @@ func (o OpenFailure) IsFixed() bool {
 // sameRuns reports whether two entries are about the same runs, and sameKind whether they are about the same
 // kind of failure too.
 func (o OpenFailure) sameRuns(other OpenFailure) bool {
-	return o.Test == other.Test && o.Scenario == other.Scenario && o.Protocol == other.Protocol && o.Flags == other.Flags
+	return o.Test == other.Test && o.Scenario == other.Scenario && o.Protocol == other.Protocol && shell.SameWords(o.Flags, other.Flags)
 }
 
 func (o OpenFailure) sameKind(other OpenFailure) bool {

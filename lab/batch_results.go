@@ -9,10 +9,10 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
-	"strings"
 	"sync"
 
 	"quorumlab/internal/system/shard"
+	"quorumlab/internal/text/shell"
 	"quorumlab/sim"
 )
 
@@ -241,7 +241,7 @@ func (h resultsHead) matches(want resultsHead) error {
 		return fmt.Errorf("scenario: the results are of %q, not %q", h.Scenario, want.Scenario)
 	case h.Protocol != want.Protocol:
 		return fmt.Errorf("protocol: the results are of %q, not %q", h.Protocol, want.Protocol)
-	case h.Flags != want.Flags && (h.Version > 1 || h.Flags != strings.ReplaceAll(want.Flags, "'", "")): // version 1 did not quote
+	case !shell.SameWords(h.Flags, want.Flags):
 		return fmt.Errorf("flags: the results are of runs with %q, not %q", h.Flags, want.Flags)
 	case h.Version == 1:
 		return nil

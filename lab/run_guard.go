@@ -145,6 +145,7 @@ func (g *guard) finish() {
 // hanging handlers and for memory. It returns a *node.Violation if a call of a handler exceeds
 // the given real time or the runs fill the memory, and abandons them. If the handler that fills
 // the memory doesn't return, nothing can stop it: then Guarded panics with the *node.Violation.
+// It returns another error if a function panics that is no handler, such as Faults or a model.
 func (s Scenario) Guarded(call time.Duration, run func(s Scenario)) error {
 	l := testLimits()
 	l.call = call
@@ -218,18 +219,17 @@ const (
 const looksBeforeExit = 10
 
 // strayGoroutine explains a panic that no handler raised.
-const strayGoroutine = "No handler was being called. A handler may have started a goroutine that uses its environment: go test -race finds that."
+const strayGoroutine = "No handler was being called. If none of these calls is yours, a handler may have started a goroutine that uses its environment: go test -race finds that."
 
-// end returns the error of a guarded function that has ended. It repeats a panic that no handler
-// raised, so that the output names the test.
+// end returns the error of a guarded function that has ended.
 func (g *guard) end(e watchdog.Ending) error {
 	switch _, ofDriver := e.Panic.(driverPanic); {
 	case ofDriver:
 		return fmt.Errorf("%v\n%s", e.Panic, e.Stack)
 	case e.Panic != nil:
-		panic(fmt.Sprintf("%v\n%s\n%s", e.Panic, strayGoroutine, e.Stack))
+		return fmt.Errorf("%w\n%s", newCallbackError("a run", e), strayGoroutine)
 	case !e.Returned:
-		return &node.Violation{Invariant: handlersReturn, Detail: "a handler ended its goroutine, as t.FailNow, require and runtime.Goexit do; use panic instead"}
+		return &node.Violation{Invariant: handlersReturn, Detail: "a handler ended its goroutine, or another function of yours did, as t.FailNow, require and runtime.Goexit do; use panic instead"}
 	case g.ended.Load():
 		return g.full.Load()
 	}

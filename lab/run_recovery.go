@@ -2,6 +2,7 @@ package lab
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -136,6 +137,9 @@ func (r *Result) evidenceWithRecovery() evidence.Evidence {
 // bites calls the scenario's Bites. It is enough if the longer run has exercised the scenario.
 func (r *Result) bites() error {
 	err := r.Scenario.Bites(r)
+	if _, broken := errors.AsType[*callbackError](err); broken {
+		return err
+	}
 	if err != nil && r.recovery != nil && r.Scenario.Bites(r.recovery) == nil {
 		return nil
 	}

@@ -169,7 +169,7 @@ func allBites(all ...func(*Result) error) func(*Result) error {
 	return func(r *Result) (err error) {
 		for _, bites := range all {
 			if bites != nil && err == nil {
-				err = bites(r)
+				err = callUser("Bites", func() error { return bites(r) })
 			}
 		}
 		return err

@@ -306,7 +306,7 @@ func TestWithScheduleFile(t *testing.T) {
 	assert.Equal(t, 1, r.Stats.Crashes)
 	assert.GreaterOrEqual(t, r.LeaderChanges(), 1)
 	assert.GreaterOrEqual(t, r.Length, 14*time.Second, "long enough to see the service come back")
-	assert.Contains(t, r.Command(), "--schedule "+path)
+	assert.Contains(t, r.Command(), shell.Line("--schedule", path))
 
 	require.NoError(t, os.WriteFile(path, []byte(`{"version":1,"faults":[{"kind":"crush","start":"2s"}]}`), 0o644))
 	_, err = s.WithScheduleFile(path)

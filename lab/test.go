@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/system/watchdog"
 	"quorumlab/internal/testing/testflags"
-	"quorumlab/internal/text/shell"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
 )
@@ -71,14 +71,16 @@ const (
 // the memory, or fail with more than half a million messages each, Test skips the other seeds,
 // unless -seeds or -results is set.
 //
-// Flags: -seed N runs this seed. -seeds N runs N seeds, starting with -seed or 1. -for 10m runs seeds
+// Flags: -seed N runs this seed. -seeds N runs N seeds, starting with -seed or 1. -for 10m adds further seeds
 // for ten minutes, for each protocol of each test, or until ten have failed. A tenth of this time is for
-// small clusters. -schedule FILE injects the faults in a file, or replays the run in it; instead of FILE
+// small clusters. The test fails at once if go test would stop it earlier, so add -timeout 0.
+// -schedule FILE injects the faults in a file, or replays the run in it; instead of FILE
 // you can pass the JSON itself. -results FILE adds the summary of each seed to a file, for quorumlab
 // merge. -shrink=false reports a failure as it is. If the package under test has a flag with the same name, use the full name: -quorumlab.seed,
 // and so on.
 func Test(t *testing.T, s Scenario) {
 	t.Helper()
+	defer failOnPanic(t)
 	wantsMore := s.wantsMoreSeeds()
 	s, err := s.completed()
 	if err != nil {
@@ -95,6 +97,7 @@ func Test(t *testing.T, s Scenario) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	requireTime(t, len(s.Protocols))
 	root, explores := t.Name(), replay == nil && (!testflags.Given("seed") || exploreAsked())
 	var tested []*findings
 	for _, p := range s.Protocols {
@@ -113,6 +116,8 @@ func Test(t *testing.T, s Scenario) {
 			var found findings
 			tested = append(tested, &found)
 			defer func() { found.failed = t.Failed() }()
+			defer failOnPanic(t)
+			requireTime(t, 1)
 			explores, length := explores && s.unexplored(p) == "", testflags.For
 			if explores {
 				length -= testflags.For / exploreShare
@@ -132,8 +137,16 @@ func Test(t *testing.T, s Scenario) {
 				t.Helper()
 				group = t.Name()
 				all := seeds
-				if testflags.For > 0 { // the first seed also shows whether the implementation is deterministic
-					all = append(seeds[:1:1], s.search(t, p, seeds[0]+1, length, &found)...)
+				if testflags.For > 0 {
+					last := seeds[len(seeds)-1]
+					if wantsMore {
+						last = lastSeed
+					}
+					failed := s.search(t, p, last+1, length, &found)
+					if len(failed) > 0 { // also if they pass when they run again
+						t.Errorf("these seeds have failed: %v", failed)
+					}
+					all = slices.Concat(seeds, failed)
 				}
 				runAll(t, all)
 			})
@@ -221,9 +234,10 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 		t.Skip("other seeds have failed, and each took very long; set -seeds to run all")
 		return nil
 	}
+	defer failOnPanic(t)
 	if replay == nil {
-		if err := s.validateFaults(p, seed); err != nil {
-			t.Fatalf("seed %d: %v", seed, err)
+		if err := callUser("Faults or Vary", func() error { return s.validateFaults(p, seed) }); err != nil {
+			t.Fatalf("seed %d: %v\n%s", seed, err, s.command)
 		}
 	}
 	var r *Result
@@ -241,7 +255,7 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 	}
 	switch r.Verdict {
 	case linearizability.VerdictOK:
-		if err := r.bites(); err != nil && !r.isShortRun() {
+		if err := r.bitesInTest(); err != nil {
 			t.Errorf("seed %d does not test what the scenario is for: %v\n%s", seed, err, s.command)
 		}
 		if testflags.Artifacts() {
@@ -277,6 +291,21 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 		}
 	}
 	return r
+}
+
+// bitesInTest calls the scenario's Bites, unless they weren't written for this run.
+func (r *Result) bitesInTest() error {
+	if r.isShortRun() {
+		return nil
+	}
+	return r.bites()
+}
+
+// failOnPanic, when deferred, keeps a panic in a function of the user from ending all other tests.
+func failOnPanic(t T) {
+	if value := recover(); value != nil {
+		t.Fatalf("%v", newCallbackError("the test", watchdog.Recovered(value)))
+	}
 }
 
 // validateFaults refuses faults that are malformed, have no target, or can't affect the protocol.
@@ -342,26 +371,4 @@ func (s *Scenario) applySchedule(path string) (*Replay, error) {
 // Faults turns a nemesis into the Faults of a [Scenario]. They begin before a given time.
 func (n Nemesis) Faults(until time.Duration) func(r *rand.Rand, servers int) sim.Schedule {
 	return func(r *rand.Rand, _ int) sim.Schedule { return n(r.Uint64(), until) }
-}
-
-// seedCommand is the command line that runs one seed of a group of subtests.
-func seedCommand(group string, seed uint64) string {
-	arguments := []string{testflags.Name("seed"), strconv.FormatUint(seed, 10), "-artifacts"}
-	if testflags.Schedule != "" {
-		arguments = append(arguments, testflags.Name("schedule"), testflags.Schedule)
-	}
-	return shell.GoTest(group, arguments...)
-}
-
-// longestArgument is a length that the shells of all systems accept.
-const longestArgument = 30_000
-
-// replayCommand is the command line that replays a run in a test. It contains the whole run, unless
-// that is too long.
-func replayCommand(test string, f Replay) string {
-	schedule, run := testflags.Name("schedule"), oneLine(f)
-	if len(run) > longestArgument {
-		return shell.GoTest(test, schedule) + ` "$PWD/FILE", with this in FILE:` + "\n" + run
-	}
-	return shell.GoTest(test, schedule, run)
 }

@@ -36,7 +36,7 @@ func (r *Result) isShortRun() bool {
 
 // wantsMoreSeeds reports whether the user has left both the faults and the effort to Test.
 func (s Scenario) wantsMoreSeeds() bool {
-	chosen := s.Seeds != 0 || testflags.Seeds != 0 || testflags.Given("seed") || testflags.For != 0 || testing.Short()
+	chosen := s.Seeds != 0 || testflags.Seeds != 0 || testflags.Given("seed") || testing.Short()
 	return s.mixesProfiles() && !chosen && testflags.Schedule == ""
 }
 

@@ -1,13 +1,16 @@
 package lab
 
 import (
+	"flag"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"quorumlab/internal/system/parallel"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/linearizability"
 )
 
@@ -18,15 +21,21 @@ const (
 	reportTime = time.Minute
 )
 
-// endOf returns when a search of the given length ends, so that go test doesn't stop it.
-func endOf(t *testing.T, length time.Duration) time.Time {
+// requireTime ends a test if go test would stop it before some protocols have had the time of -for. All tests of
+// a package share one timeout. A search that was cut short would pass without having done what the user asked for.
+func requireTime(t *testing.T, protocols int) {
 	t.Helper()
-	end := time.Now().Add(length)
-	if limit, ok := t.Deadline(); ok && limit.Add(-reportTime).Before(end) {
-		t.Logf("-for: go test would stop this test in %v; add -timeout 0", time.Until(limit).Round(time.Second))
-		return limit.Add(-reportTime)
+	deadline, limited := t.Deadline()
+	if !limited || testflags.For == 0 {
+		return
 	}
-	return end
+	if strings.Contains(flag.Lookup("test.run").Value.String(), "/") {
+		protocols = 1 // it may select only one
+	}
+	left := time.Until(deadline)
+	if testflags.For > (left-reportTime)/time.Duration(protocols) {
+		t.Fatalf("-for: each protocol needs %v, and a report %v, but go test stops in %v; add -timeout 0", testflags.For, reportTime, left.Round(time.Second))
+	}
 }
 
 // search runs seeds on all cores for the given time. It returns those that failed, which Test runs
@@ -34,7 +43,7 @@ func endOf(t *testing.T, length time.Duration) time.Time {
 func (s Scenario) search(t *testing.T, p Protocol, first uint64, length time.Duration, found *findings) (failed []uint64) {
 	t.Helper()
 	began := time.Now()
-	end := endOf(t, length)
+	end := began.Add(length)
 	var lock sync.Mutex // of end, passed and failed
 	passed := 0
 	goesOn := func() bool {
@@ -48,7 +57,7 @@ func (s Scenario) search(t *testing.T, p Protocol, first uint64, length time.Dur
 	}, func(seed uint64) {
 		var r *Result
 		err := s.guarded(testLimits(), func(s Scenario) { r = Run(s, p, seed) })
-		ok := err == nil && r.Verdict == linearizability.VerdictOK && r.Scenario.Bites(r) == nil
+		ok := err == nil && r.Verdict == linearizability.VerdictOK && r.bitesInTest() == nil
 		lock.Lock()
 		defer lock.Unlock()
 		if ok {
@@ -61,7 +70,7 @@ func (s Scenario) search(t *testing.T, p Protocol, first uint64, length time.Dur
 			end = began // a handler that doesn't return would block every core
 		}
 	})
-	t.Logf("-for: %d seeds passed and %d failed in %v", passed, len(failed), time.Since(began).Round(time.Second))
+	t.Logf("-for: %d further seeds passed and %d failed in %v", passed, len(failed), time.Since(began).Round(time.Second))
 	slices.Sort(failed)
 	return failed
 }

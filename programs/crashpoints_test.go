@@ -28,10 +28,9 @@ func TestKillBetweenCalls(t *testing.T) {
 	out := failing(t, "TestInPlace", "-shrink")
 	assert.Regexp(t, `Faults:\s+(kill|crash) of S1 after points_test.go:36\b[^\n]*\n\s*\n`, out)
 	assert.Contains(t, out, "of S1 after truncating k")
-	command := replayCommand.FindStringSubmatch(out)
-	require.NotNil(t, command, out)
-	require.Contains(t, command[1], `"after":"points_test.go:36"`)
-	assert.Contains(t, failing(t, "TestInPlace", "-schedule", command[1]), "outside: Linearizability")
+	run := smallestRun(t, out)
+	require.Contains(t, run, `"after":"points_test.go:36"`)
+	assert.Contains(t, failing(t, "TestInPlace", "-schedule", run), "outside: Linearizability")
 }
 
 func TestEveryCrashPoint(t *testing.T) {

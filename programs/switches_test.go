@@ -22,7 +22,7 @@ func TestSwitches(t *testing.T) {
 	for seed, fails := range map[string]bool{"1": false, "2": false, "3": true, "4": true} {
 		assert.Equal(t, fails, strings.Contains(out, "seed "+seed+": outside: Check: the count is"), "seed %s\n%s", seed, out)
 	}
-	assert.Regexp(t, `-schedule '.*"switches":\{"by":"(random|pct)","every":\d+\}`, out)
+	assert.Regexp(t, `"switches":\{"by":"(random|pct)","every":\d+\}`, smallestRun(t, out))
 	passing(t, "TestTwoLocksWithoutSwitches")
 }
 

@@ -1,6 +1,8 @@
 package programs_test
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -65,5 +67,17 @@ func passing(t *testing.T, test string, flags ...string) string {
 	return string(out)
 }
 
-// replayCommand matches the command that repeats the smallest run of a report, and the run in it.
-var replayCommand = regexp.MustCompile(`go test quorumlab/programs/testdata/broken -run \S+ -schedule '(.*)'`)
+// replayCommand matches the command that repeats the smallest run of a report, and its file.
+var replayCommand = regexp.MustCompile(`go test quorumlab/programs/testdata/broken -run \S+ -schedule '?(.*\.json)'?`)
+
+// smallestRun returns the replay file that a report names, as one line of JSON.
+func smallestRun(t *testing.T, report string) string {
+	t.Helper()
+	command := replayCommand.FindStringSubmatch(report)
+	require.NotNil(t, command, report)
+	text, err := os.ReadFile(command[1])
+	require.NoError(t, err)
+	var line bytes.Buffer
+	require.NoError(t, json.Compact(&line, text))
+	return line.String()
+}

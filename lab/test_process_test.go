@@ -1,0 +1,153 @@
+package lab
+
+// These tests need their own process, to see how go test ends or what its flags do.
+
+import (
+	"errors"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// inChild reports whether this process was started by runChild.
+func inChild() bool { return os.Getenv("QUORUMLAB_CHILD_TEST") != "" }
+
+// runChild runs the calling test in a new process, where it may fail and have flags, and returns its output.
+func runChild(t *testing.T, flags ...string) string {
+	child := exec.Command(os.Args[0], append([]string{"-test.v", "-test.run=^" + t.Name() + "$"}, flags...)...)
+	child.Env = append(os.Environ(), "QUORUMLAB_CHILD_TEST=1")
+	out, err := child.CombinedOutput()
+	require.NotNil(t, child.ProcessState, err)
+	return string(out)
+}
+
+func quickScenario() Scenario {
+	s := Scenario{Servers: 1, Duration: time.Second, Clients: []Load{{Rate: 20}}, Protocols: []Protocol{Raft}, SafetyOnly: true}
+	return s.WithFaults(nil).WithSeeds(3)
+}
+
+// unrestorable is a state machine with another Restore.
+type unrestorable struct{ restore func() error }
+
+func (unrestorable) Apply([]byte) []byte    { return []byte("done") }
+func (unrestorable) Read([]byte) []byte     { return nil }
+func (unrestorable) Snapshot() []byte       { return nil }
+func (u unrestorable) Restore([]byte) error { return u.restore() }
+
+func scriptWithRestore(t *testing.T, restore func() error) {
+	work := Workload{Machine: func() rsm.StateMachine { return unrestorable{restore} }}
+	Scenario{Protocols: []Protocol{Raft}, Workload: work}.Script(t).Do([]byte("add"))
+}
+
+// callbacks are tests in which a function of the user makes a mistake.
+var callbacks = map[string]func(t *testing.T, mistake func()){
+	"Bites": func(t *testing.T, mistake func()) {
+		s := quickScenario()
+		s.Bites = func(*Result) error { mistake(); return nil }
+		Test(t, s)
+	},
+	"Faults": func(t *testing.T, mistake func()) {
+		s := Scenario{Protocols: []Protocol{Raft}, Seeds: 2}
+		s.Faults = func(*rand.Rand, int) sim.Schedule { mistake(); return nil }
+		Test(t, s)
+	},
+	"Vary": func(t *testing.T, mistake func()) {
+		s := Scenario{Protocols: []Protocol{Raft}, Seeds: 2}
+		s.Vary = func(seed uint64) Scenario {
+			if seed == 2 {
+				mistake()
+			}
+			return Scenario{Duration: time.Second, Clients: []Load{{Rate: 20}}}.WithFaults(nil)
+		}
+		Test(t, s)
+	},
+	"BitesOfScript": func(t *testing.T, mistake func()) {
+		s := Scenario{Protocols: []Protocol{Raft}, Bites: func(*Result) error { mistake(); return nil }}
+		s.Script(t).Put("x", "1")
+	},
+	"Restore": func(t *testing.T, mistake func()) {
+		scriptWithRestore(t, func() error { mistake(); return nil })
+	},
+}
+
+func TestBrokenCallbackFailsOnlyItsTest(t *testing.T) {
+	if inChild() {
+		for name, test := range callbacks {
+			t.Run(name+"-panic", func(t *testing.T) { test(t, func() { panic("wrong " + name) }) })
+			t.Run(name+"-require", func(t *testing.T) { test(t, t.FailNow) })
+		}
+		t.Run("error", func(t *testing.T) { scriptWithRestore(t, func() error { return errors.New("not written yet") }) })
+		t.Run("last", func(*testing.T) {})
+		return
+	}
+	out := runChild(t)
+	require.Contains(t, out, "--- PASS: "+t.Name()+"/last")
+	for name := range callbacks {
+		assert.Contains(t, out, "--- FAIL: "+t.Name()+"/"+name+"-panic ")
+		assert.Contains(t, out, "--- FAIL: "+t.Name()+"/"+name+"-require ")
+		assert.Contains(t, out, "wrong "+name+"\n")
+	}
+	assert.Regexp(t, `seed 2.*panic in Bites: wrong Bites\n.*test_process_test.go:\d+`, out)
+	assert.Regexp(t, `go test .*Bites-require.* -seed 2`, out)
+	assert.Regexp(t, `Restore of lab.unrestorable .*: not written yet`, out)
+	assert.NotContains(t, out, "took too long")
+}
+
+func TestForKeepsARedTestRed(t *testing.T) {
+	if inChild() {
+		s := quickScenario()
+		s.Protocols = []Protocol{Raft, Paxos}
+		s.Bites = func(r *Result) error {
+			if r.Protocol.Name == Paxos.Name && r.Seed == 3 {
+				return errors.New("the last seed is wrong")
+			}
+			return nil
+		}
+		Test(t, s)
+		return
+	}
+	for flags, want := range map[string]string{
+		"-for 1ns":                   "the last seed is wrong",
+		"-for 10m -test.timeout 10m": "add -timeout 0",
+		"-for 5m -test.timeout 10m":  "add -timeout 0", // the second protocol doesn't fit
+	} {
+		out := runChild(t, strings.Fields(flags)...)
+		assert.Contains(t, out, want, flags)
+		assert.Contains(t, out, "--- FAIL: "+t.Name()+" ", flags)
+	}
+}
+
+func TestTwoScriptsKeepTheirFiles(t *testing.T) {
+	testflags.OnlySlow(t) // it draws
+	values := []string{"apple", "cherry"}
+	if inChild() {
+		for _, value := range values {
+			NewScript(t, Raft, 1).Put("x", value)
+		}
+		return
+	}
+	dir := t.TempDir()
+	out := runChild(t, "-test.artifacts", "-test.outputdir", dir)
+	var histories []byte
+	for _, pattern := range []string{"*-history.jsonl", "2/*-history.jsonl"} {
+		found, _ := filepath.Glob(filepath.Join(dir, "_artifacts", t.Name(), "latest", pattern))
+		require.Len(t, found, 1, out)
+		history, err := os.ReadFile(found[0])
+		require.NoError(t, err)
+		histories = append(histories, history...)
+	}
+	for _, value := range values {
+		assert.Contains(t, string(histories), value)
+	}
+}
