@@ -3,6 +3,7 @@ package lab_test
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -54,6 +55,20 @@ func TestCatalogueDoesWhatItSays(t *testing.T) {
 			}
 			assert.Equal(t, want, strings.Join(crashes, ", "), "%s, %s", s.Name, p.Name)
 		}
+	}
+}
+
+// TestNamedScenariosPass also checks their Bites, and at night their Promises.
+func TestNamedScenariosPass(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, s := range lab.Catalogue() {
+		if s.Vary != nil {
+			continue // see .ci/swarms
+		}
+		t.Run(s.Name, func(t *testing.T) {
+			s.Promises = maps.Clone(s.Promises) // Test checks only the user's own
+			lab.Test(t, s.WithSeeds(testflags.SlowAmount(1, 100)))
+		})
 	}
 }
 

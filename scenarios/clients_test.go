@@ -14,7 +14,7 @@ import (
 
 // A client reads what it wrote, and what others wrote before.
 func TestReadsSeeEarlierWrites(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		a, b := s.Client(), s.Client()
 		a.Put("x", "1")
 		assert.Equal(t, "1", b.Get("x"))
@@ -25,7 +25,7 @@ func TestReadsSeeEarlierWrites(t *testing.T) {
 
 // Two clients race for a key, and only one wins.
 func TestTwoClientsRace(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		a, b := s.Start(rsm.PutIfAbsent("x", "a")), s.Start(rsm.PutIfAbsent("x", "b"))
 		require.True(t, a.Wait() && b.Wait())
 		assert.NotEqual(t, a.Answer(), b.Answer())
@@ -34,7 +34,7 @@ func TestTwoClientsRace(t *testing.T) {
 
 // Twenty clients increment a counter at once.
 func TestManyClientsCount(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		var last *lab.Request
 		for range 20 {
 			last = s.Start(rsm.Add(1))
@@ -47,7 +47,7 @@ func TestManyClientsCount(t *testing.T) {
 
 // A request that arrives twice is applied once.
 func TestRepeatedRequest(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		c := s.Client()
 		c.Do(rsm.Add(1))
 		c.Repeat()
@@ -57,11 +57,35 @@ func TestRepeatedRequest(t *testing.T) {
 
 // A repeated request is recognised by the next leader.
 func TestRepeatedRequestAfterCrash(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		c := s.Client()
 		c.Do(rsm.Add(1))
 		s.Crash(sim.Leader)
 		c.Repeat()
+		assert.EqualValues(t, 1, count(t, s))
+	})
+}
+
+// Twenty increments count twenty, although messages are lost, duplicated and late.
+func TestCountingOnABadNetwork(t *testing.T) {
+	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
+		s.Begin(sim.Disturbance{Loss: 0.1, Duplication: 0.5, Reordering: 0.2})
+		for range 20 {
+			s.Do(rsm.Add(1))
+		}
+		assert.EqualValues(t, 20, count(t, s))
+	})
+}
+
+// A reply is lost. The retry is answered, and not applied again.
+func TestLostReply(t *testing.T) {
+	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
+		s.WaitForLeader()
+		r := s.Start(rsm.Add(1))
+		s.CutOneWay(sim.All, sim.Clients)
+		s.Wait(500 * time.Millisecond)
+		s.Heal()
+		assert.True(t, r.Wait())
 		assert.EqualValues(t, 1, count(t, s))
 	})
 }

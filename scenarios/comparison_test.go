@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/scenarios/comparison"
 )
 
@@ -60,8 +61,8 @@ func compare(t *testing.T, name string, usualSeeds int, cases ...string) *compar
 	parallel(t)
 	aspect, err := comparison.ByName(name)
 	require.NoError(t, err)
-	aspect.Cases, aspect.Trials = cases, cmp.Or(int(*seeds), usualSeeds)
-	measured, err := comparison.Run(t.Context(), comparison.Options{Aspects: []comparison.Aspect{aspect}, Seed: *firstSeed})
+	aspect.Cases, aspect.Trials = cases, cmp.Or(testflags.Seeds, usualSeeds)
+	measured, err := comparison.Run(t.Context(), comparison.Options{Aspects: []comparison.Aspect{aspect}, Seed: firstSeed()})
 	require.NoError(t, err)
 	require.NoError(t, measured.WriteText(t.Output()))
 	for _, picture := range measured.Tables[0].Pictures() {

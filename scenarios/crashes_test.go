@@ -1,65 +1,68 @@
 package scenarios_test
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 
 	"quorumlab/lab"
-	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
 )
 
-// The leader crashes, and so does the next one. Each time, clients wait for an election.
+// The leader crashes, and so does the next one. The others miss its heartbeats, so each time they have a new
+// leader within a second.
 func TestLeaderCrash(t *testing.T) {
-	run(t, lab.Scenario{
-		Name:     "leader-crash",
+	lab.Test(t, lab.Scenario{
 		Servers:  5,
-		World:    dataCentre,
 		Workload: lab.KeyValueWorkload(16, true),
-		Clients:  fiveClients,
-		Duration: 12 * time.Second,
-		Faults: func(r *rand.Rand, _ int) sim.Schedule {
-			first, second := soonAfter(r, 2*time.Second), soonAfter(r, 5*time.Second)
-			return sim.Schedule{
-				sim.Crash{Span: sim.Between(first, first+2*time.Second), Target: sim.Leader},
-				sim.Crash{Span: sim.Between(second, second+2*time.Second), Target: sim.Leader},
-			}
+		Seeds:    2,
+		Schedule: sim.Schedule{
+			sim.Crash{Span: sim.Between(2*time.Second, 4*time.Second), Target: sim.Leader},
+			sim.Crash{Span: sim.Between(5*time.Second, 7*time.Second), Target: sim.Leader},
 		},
-	}, func(t *testing.T, r *lab.Result) {
-		assert.Equal(t, 2, r.Stats.Crashes)
-		assert.GreaterOrEqual(t, r.LeaderChanges(), 2)
+		Expect: []lab.Expectation{
+			lab.LeaderStays(sim.Between(3*time.Second, 5*time.Second)),
+			lab.LeaderStays(sim.Between(6*time.Second, 9*time.Second)),
+			lab.AnswersWithin(sim.Between(2*time.Second, 9*time.Second), time.Second),
+			lab.CaughtUpBy(8*time.Second, sim.All),
+			lab.Check("an election after each crash", func(t *lab.CheckT, r *lab.Result) {
+				assert.Equal(t, 2, r.Stats.Crashes)
+				assert.GreaterOrEqual(t, r.LeaderChanges(), 2)
+			}),
+		},
 	})
 }
 
-// Every server restarts, one at a time, as in an upgrade. No increment of the counter may be lost.
+// Every server restarts, one at a time, as in an upgrade. A majority is always up, so clients only wait for
+// elections. The history would show a lost increment of the counter.
 func TestRollingRestart(t *testing.T) {
-	run(t, lab.Scenario{
-		Name:     "rolling-restart",
+	lab.Test(t, lab.Scenario{
 		Servers:  5,
-		World:    dataCentre,
 		Workload: lab.CounterWorkload(),
-		Clients:  fiveClients,
-		Duration: 14 * time.Second,
-		Faults: func(r *rand.Rand, servers int) (faults sim.Schedule) {
-			for i, server := range r.Perm(servers) {
-				start := soonAfter(r, time.Duration(i+1)*1500*ms)
-				faults = append(faults, sim.Crash{Span: sim.Between(start, start+500*ms), Target: sim.Machine(node.ID(server + 1))})
-			}
-			return faults
+		Seeds:    2,
+		Schedule: sim.Schedule{
+			sim.Crash{Span: sim.Between(time.Second, 1500*time.Millisecond), Target: "S1"},
+			sim.Crash{Span: sim.Between(2*time.Second, 2500*time.Millisecond), Target: "S2"},
+			sim.Crash{Span: sim.Between(3*time.Second, 3500*time.Millisecond), Target: "S3"},
+			sim.Crash{Span: sim.Between(4*time.Second, 4500*time.Millisecond), Target: "S4"},
+			sim.Crash{Span: sim.Between(5*time.Second, 5500*time.Millisecond), Target: "S5"},
 		},
-	}, func(t *testing.T, r *lab.Result) {
-		assert.Equal(t, 5, r.Stats.Crashes)
-		assert.Positive(t, r.LeaderChanges())
+		Expect: []lab.Expectation{
+			lab.AnswersWithin(sim.Between(time.Second, 7*time.Second), time.Second),
+			lab.CaughtUpBy(7*time.Second, sim.All),
+			lab.Check("a restart of each server, also of a leader", func(t *lab.CheckT, r *lab.Result) {
+				assert.Equal(t, 5, r.Stats.Crashes)
+				assert.Positive(t, r.LeaderChanges())
+			}),
+		},
 	})
 }
 
 // The leader crashes, and another server takes over.
 func TestAnotherLeaderTakesOver(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		old := s.Leader()
 		s.Crash(sim.Leader)
@@ -70,7 +73,7 @@ func TestAnotherLeaderTakesOver(t *testing.T) {
 
 // The old leader returns as a follower.
 func TestOldLeaderReturnsAsFollower(t *testing.T) {
-	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
 		s.Crash(sim.Leader)
 		leader := s.WaitForLeader(old)
@@ -82,7 +85,7 @@ func TestOldLeaderReturnsAsFollower(t *testing.T) {
 
 // A committed entry survives its leader.
 func TestCommittedEntrySurvivesItsLeader(t *testing.T) {
-	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		for _, value := range []string{"1", "2", "3"} {
 			s.Put("x", value)
 			s.Crash(sim.Leader)
@@ -94,7 +97,7 @@ func TestCommittedEntrySurvivesItsLeader(t *testing.T) {
 
 // Requests that are under way when the leader crashes are answered.
 func TestPendingRequestsSurviveTheLeader(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.WaitForLeader()
 		var all []*lab.Request
 		for range 10 {
@@ -110,7 +113,7 @@ func TestPendingRequestsSurviveTheLeader(t *testing.T) {
 
 // A value stays readable while the servers restart one after the other.
 func TestValueSurvivesRestarts(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		for _, server := range []sim.Target{"S1", "S2", "S3"} {
 			s.Crash(server)
@@ -123,13 +126,14 @@ func TestValueSurvivesRestarts(t *testing.T) {
 
 // A paused leader is replaced. It does not know that, but must not answer with the old value.
 func TestPausedLeader(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		old := s.Leader()
 		s.Pause(sim.Leader)
 		s.WaitForLeader(old)
 		s.Put("x", "2")
 		s.Resume(sim.Machine(old))
-		assert.NotEqual(t, "1", s.Client(old).StartRead(rsm.Get("x")).Value())
+		value, _ := s.Client(old).TryGet("x")
+		assert.NotEqual(t, "1", value)
 	})
 }

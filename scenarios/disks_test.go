@@ -1,7 +1,6 @@
 package scenarios_test
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -12,33 +11,28 @@ import (
 	"quorumlab/sim"
 )
 
-// The disks become slow, and then all servers lose power. Data that was not synced may be lost,
-// but no acknowledged write.
+// The disks become slow, and then all servers lose power. Data that was not synced may be lost. No acknowledged
+// write is, because a majority syncs it before the answer.
 func TestPowerCut(t *testing.T) {
-	run(t, lab.Scenario{
-		Name:     "power-cut",
-		Title:    "All servers lose power",
-		Servers:  3,
-		World:    dataCentre,
-		Workload: lab.KeyValueWorkload(16, false),
-		Clients:  fiveClients,
-		Duration: 8 * time.Second,
-		Faults: func(r *rand.Rand, _ int) sim.Schedule {
-			cut := soonAfter(r, 2*time.Second)
-			return sim.Schedule{
-				sim.SlowDisk{Span: sim.Between(time.Second, cut), Target: sim.All, PerSync: sim.Constant(50 * ms)},
-				sim.Crash{Span: sim.Between(cut, cut+time.Second), Target: sim.All},
-			}
+	lab.Test(t, lab.Scenario{
+		Seeds: 2,
+		Schedule: sim.Schedule{
+			sim.SlowDisk{Span: sim.Between(time.Second, 2*time.Second), Target: sim.All, PerSync: sim.Constant(50 * time.Millisecond)},
+			sim.Crash{Span: sim.Between(2*time.Second, 3*time.Second), Target: sim.All},
 		},
-	}, func(t *testing.T, r *lab.Result) {
-		assert.Equal(t, 3, r.Stats.Crashes)
-		assert.Greater(t, r.LongestGap(), time.Second)
+		Expect: []lab.Expectation{
+			lab.AnswersWithin(sim.Between(4*time.Second, 6*time.Second), 200*time.Millisecond),
+			lab.Check("an outage as long as the cut", func(t *lab.CheckT, r *lab.Result) {
+				assert.Equal(t, 3, r.Stats.Crashes)
+				assert.Greater(t, r.LongestGap(), time.Second)
+			}),
+		},
 	})
 }
 
 // An acknowledged write survives the crash of all servers.
 func TestAcknowledgedWriteSurvives(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		s.Crash(sim.All)
 		s.Restart(sim.All)
@@ -48,7 +42,7 @@ func TestAcknowledgedWriteSurvives(t *testing.T) {
 
 // A write is not acknowledged before it is synced.
 func TestCrashBeforeSync(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.WaitForLeader()
 		r := s.Start(rsm.Put("x", "1"))
 		s.Wait(1500 * time.Microsecond) // the request takes one millisecond, the sync another
@@ -61,7 +55,7 @@ func TestCrashBeforeSync(t *testing.T) {
 
 // The service goes on while the leader's disk is full.
 func TestFullDisk(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.WaitForLeader()
 		end := s.Begin(sim.FullDisk{Target: sim.Leader})
 		s.Put("x", "1")
@@ -72,11 +66,11 @@ func TestFullDisk(t *testing.T) {
 
 // One slow disk does not slow the service, because the other two servers are a majority.
 func TestOneSlowDisk(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.WaitForLeader()
 		s.Begin(sim.SlowDisk{Target: sim.Follower, PerSync: sim.Constant(time.Second)})
 		before := s.Now()
 		s.Put("x", "1")
-		assert.Less(t, s.Now()-before, 100*ms)
+		assert.Less(t, s.Now()-before, 100*time.Millisecond)
 	})
 }

@@ -10,25 +10,28 @@ import (
 	"quorumlab/sim"
 )
 
-// Without faults, the first leader stays, and no message is lost.
+// Nothing fails. Heartbeats keep the followers from starting an election, so the first leader stays.
 func TestSteady(t *testing.T) {
-	run(t, lab.Scenario{
-		Name:     "steady",
+	steady := sim.Between(time.Second, 6*time.Second)
+	lab.Test(t, lab.Scenario{
 		Servers:  5,
-		World:    dataCentre,
 		Workload: lab.KeyValueWorkload(16, true),
-		Clients:  fiveClients,
 		Duration: 6 * time.Second,
-		Faults:   noFaults,
-	}, func(t *testing.T, r *lab.Result) {
-		assert.Zero(t, r.LeaderChanges())
-		assert.Zero(t, r.Stats.MessagesDropped)
+		Seeds:    2,
+		Expect: []lab.Expectation{
+			lab.LeaderStays(steady),
+			lab.AnswersWithin(steady, 50*time.Millisecond),
+			lab.Check("one election, and no lost message", func(t *lab.CheckT, r *lab.Result) {
+				assert.Zero(t, r.LeaderChanges())
+				assert.Zero(t, r.Stats.MessagesDropped)
+			}),
+		},
 	})
 }
 
 // Five servers elect one leader.
 func TestElection(t *testing.T) {
-	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.WaitForLeader()
 		assert.Len(t, s.Followers(), 4)
 	})
@@ -36,7 +39,7 @@ func TestElection(t *testing.T) {
 
 // The leader stays while nothing fails.
 func TestLeaderStays(t *testing.T) {
-	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		leader := s.WaitForLeader()
 		s.Wait(5 * time.Second)
 		assert.Equal(t, leader, s.Leader())
@@ -45,7 +48,7 @@ func TestLeaderStays(t *testing.T) {
 
 // All servers boot at the same moment, and one of them wins.
 func TestAllBootAtOnce(t *testing.T) {
-	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Crash(sim.All)
 		s.Restart(sim.All)
 		s.WaitForLeader()
@@ -55,7 +58,7 @@ func TestAllBootAtOnce(t *testing.T) {
 
 // Without a majority there is no leader.
 func TestNoLeaderWithoutMajority(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.WaitForLeader()
 		s.Crash(sim.Leader)
 		s.Crash("S1+S2+S3")
@@ -69,7 +72,7 @@ func TestNoLeaderWithoutMajority(t *testing.T) {
 
 // A leader can hand over to a follower.
 func TestLeadershipTransfer(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		to := s.Followers()[0]
 		s.TransferLeadership(to)
@@ -79,7 +82,7 @@ func TestLeadershipTransfer(t *testing.T) {
 
 // A follower does not answer clients. It sends them to the leader.
 func TestFollowerDoesNotAnswer(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		_, answered := s.Client(s.Followers()[0]).TryGet("x")
 		assert.False(t, answered)

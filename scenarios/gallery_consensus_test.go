@@ -275,7 +275,8 @@ func answeredPerSecond(r *lab.Result, from time.Duration) float64 {
 // leaderCrashesAt crashes the leader for good, soon after a time.
 func leaderCrashesAt(at time.Duration) func(*rand.Rand, int) sim.Schedule {
 	return func(r *rand.Rand, _ int) sim.Schedule {
-		return sim.Schedule{sim.Crash{Span: sim.Between(soonAfter(r, at), 0), Target: sim.Leader}}
+		start := at + time.Duration(r.Int64N(int64(500*ms))).Round(time.Microsecond)
+		return sim.Schedule{sim.Crash{Span: sim.Between(start, 0), Target: sim.Leader}}
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -26,19 +27,21 @@ import (
 	"quorumlab/scenarios/comparison"
 )
 
+const ms = time.Millisecond
+
 var update = flag.Bool("update", false, "write the page and the figures of the gallery again")
 
 // gallery runs a study. By default it takes a fifth of the seeds, which is enough to check its sentences.
 func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 	t.Helper()
 	parallel(t)
-	allSeeds := artifacts() || testflags.Slow() || *update
+	allSeeds := testflags.Artifacts() || testflags.Slow() || *update
 	s.Seeds = cmp.Or(s.Seeds, 20)
 	if !allSeeds {
 		s.Seeds = max(4, s.Seeds/5)
 	}
-	if given("seed") || given("seeds") {
-		s.FirstSeed, s.Seeds = *firstSeed, max(3, cmp.Or(int(*seeds), s.Seeds))
+	if testflags.Given("seed") || testflags.Given("seeds") {
+		s.FirstSeed, s.Seeds = firstSeed(), max(3, cmp.Or(testflags.Seeds, s.Seeds))
 		return comparison.Test(t, s)
 	}
 	results := comparison.Test(t, s)

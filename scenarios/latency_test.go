@@ -16,7 +16,7 @@ import (
 // An operation goes from the client to the leader, to a majority, and back. If only the network takes
 // time, that is exactly four delays, with any number of servers.
 func TestLatencyIsFourDelays(t *testing.T) {
-	const delay = 7 * ms
+	const delay = 7 * time.Millisecond
 	for _, p := range lab.Protocols() {
 		for _, servers := range []int{3, 5, 7} {
 			t.Run(fmt.Sprintf("%s/%d servers", p.Name, servers), func(t *testing.T) {
@@ -26,7 +26,7 @@ func TestLatencyIsFourDelays(t *testing.T) {
 					Workload: lab.KeyValueWorkload(4, true),
 					Clients:  []lab.Load{{Sessions: 1}},
 					Duration: 5 * time.Second,
-				}, p, *firstSeed)
+				}, p, 1)
 				require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 
 				afterElection := slices.DeleteFunc(r.Operations, func(o lab.Operation) bool { return o.Called < time.Second })

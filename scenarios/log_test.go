@@ -1,7 +1,6 @@
 package scenarios_test
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -13,66 +12,55 @@ import (
 	"quorumlab/sim"
 )
 
-// One member of a consumer group crashes, and the other is paused. The partitions are assigned
-// again each time, and no record is lost.
+// One member of a consumer group crashes, and the other is paused. No record is lost, because the member that gets
+// a partition continues at its last commit.
 func TestLogGroups(t *testing.T) {
-	run(t, messaging(lab.Scenario{
-		Name:     "log-groups",
-		Servers:  3,
-		World:    dataCentre,
-		Duration: 4 * time.Second,
-		Faults: func(r *rand.Rand, _ int) sim.Schedule {
-			first, second := soonAfter(r, 800*ms), soonAfter(r, 2*time.Second)
-			return sim.Schedule{
-				sim.Crash{Span: sim.Between(first, first+800*ms), Target: "C4"},
-				sim.Pause{Span: sim.Between(second, second+900*ms), Target: "C5"},
-			}
+	member := lab.Follower{Log: "events", Max: 8, Group: "group", SessionTimeout: 600 * time.Millisecond}
+	working := lab.Load{Sessions: 1, Think: 5 * time.Millisecond}
+	lab.Test(t, lab.Scenario{
+		Workload: groupOfTwo(member),
+		Clients:  []lab.Load{{Rate: 20}, {Rate: 20}, working, working, {Sessions: 1}},
+		Duration: 7 * time.Second,
+		Seeds:    2,
+		Schedule: sim.Schedule{
+			sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: "C3"},
+			sim.Pause{Span: sim.Between(3*time.Second, 4*time.Second), Target: "C4"},
 		},
-	},
-		[]mq.Command{mq.DeclareLog{Log: "events", Options: mq.LogOptions{Partitions: 3}}},
-		appender(1, 0, 40),
-		appender(2, 1, 40),
-		appender(3, 2, 40),
-		client{lab.Follower{Log: "events", Max: 8, Group: "group", SessionTimeout: 600 * ms}, lab.Load{Sessions: 1, Think: 5 * ms}},
-		client{lab.Follower{Log: "events", Max: 8, Group: "group", SessionTimeout: 600 * ms}, lab.Load{Sessions: 1, Think: 5 * ms}},
-		client{lab.Follower{Log: "events", Max: 8}, lab.Load{Sessions: 1}}, // in no group
-	), func(t *testing.T, r *lab.Result) {
-		assert.GreaterOrEqual(t, r.Messages.Delivered, 100)
-		assert.Zero(t, r.Messages.Lost)
+		Expect: []lab.Expectation{
+			lab.Check("no lost record", func(t *lab.CheckT, r *lab.Result) {
+				assert.GreaterOrEqual(t, r.Messages.Delivered, 100)
+				assert.Zero(t, r.Messages.Lost)
+			}),
+		},
 	})
 }
 
 // Members commit their offsets before they process the records. If they crash in between, these
 // records are never processed.
 func TestLogCommitFirst(t *testing.T) {
-	run(t, messaging(lab.Scenario{
-		Name:     "log-commit-first",
-		Servers:  3,
-		World:    dataCentre,
-		Duration: 3 * time.Second,
-		Faults: func(r *rand.Rand, _ int) (faults sim.Schedule) {
-			for i := range time.Duration(4) {
-				start := soonAfter(r, 500*ms+i*600*ms)
-				faults = append(faults, sim.Crash{Span: sim.Between(start, start+200*ms), Target: oneOf(r, "C3", "C4")})
-			}
-			return faults
+	member := lab.Follower{Log: "events", Max: 8, Group: "group", SessionTimeout: 600 * time.Millisecond, CommitFirst: true}
+	working := lab.Load{Sessions: 1, Think: 50 * time.Millisecond}
+	lab.Test(t, lab.Scenario{
+		Workload: groupOfTwo(member),
+		Clients:  []lab.Load{{Rate: 20}, {Rate: 20}, working, working, {Sessions: 1}},
+		Duration: 7 * time.Second,
+		Seeds:    2,
+		Schedule: sim.Schedule{
+			sim.Crash{Span: sim.Between(2*time.Second, 2200*time.Millisecond), Target: "C3+C4"},
+			sim.Crash{Span: sim.Between(3500*time.Millisecond, 3700*time.Millisecond), Target: "C3+C4"},
 		},
-	},
-		[]mq.Command{mq.DeclareLog{Log: "events", Options: mq.LogOptions{Partitions: 2}}},
-		appender(1, 0, 80),
-		appender(2, 1, 80),
-		client{lab.Follower{Log: "events", Max: 8, Group: "group", SessionTimeout: 400 * ms, CommitFirst: true}, lab.Load{Sessions: 1, Think: 20 * ms}},
-		client{lab.Follower{Log: "events", Max: 8, Group: "group", SessionTimeout: 400 * ms, CommitFirst: true}, lab.Load{Sessions: 1, Think: 20 * ms}},
-		client{lab.Follower{Log: "events", Max: 8}, lab.Load{Sessions: 1}}, // in no group
-	), func(t *testing.T, r *lab.Result) {
-		assert.Positive(t, r.Messages.Lost)
-		assert.Zero(t, r.Messages.Duplicated)
+		Expect: []lab.Expectation{
+			lab.Check("lost records, and no duplicates", func(t *lab.CheckT, r *lab.Result) {
+				assert.Positive(t, r.Messages.Lost)
+				assert.Zero(t, r.Messages.Duplicated)
+			}),
+		},
 	})
 }
 
 // Unlike a queue, a log keeps its records for every reader.
 func TestLogKeepsRecords(t *testing.T) {
-	script(t, broker, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Workload: lab.Messaging{HashEvery: 1}.Workload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		_, err := lab.Ask(s, mq.DeclareLog{Log: "events", Options: mq.LogOptions{Partitions: 1}})
 		require.NoError(t, err)
 		_, err = lab.Ask(s, mq.Append{Log: "events", Records: []mq.Record{{Body: []byte("a")}}})
@@ -87,7 +75,7 @@ func TestLogKeepsRecords(t *testing.T) {
 
 // When a member joins, the partitions are assigned again, and the old generation ends.
 func TestLogRebalances(t *testing.T) {
-	script(t, broker, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Workload: lab.Messaging{HashEvery: 1}.Workload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		_, err := lab.Ask(s, mq.DeclareLog{Log: "events", Options: mq.LogOptions{Partitions: 2}})
 		require.NoError(t, err)
 		alone, err := lab.Ask(s, mq.Join{Log: "events", Group: "g", Member: 1})
@@ -100,8 +88,17 @@ func TestLogRebalances(t *testing.T) {
 	})
 }
 
-// appender returns a client that appends to a partition of the log "events".
-func appender(name mq.ProducerID, partition uint32, perSecond float64) client {
-	config := mq.ProducerConfig{Producer: name, Log: "events", Partition: partition, Batch: 4}
-	return client{lab.Publisher{ProducerConfig: config}, lab.Load{Rate: perSecond}}
+// groupOfTwo returns a log with two partitions. C1 and C2 append to them, and C3 and C4 are members of a group.
+// C5 reads everything by itself.
+func groupOfTwo(member lab.Follower) lab.Workload {
+	return lab.Messaging{
+		Declarations: []mq.Command{mq.DeclareLog{Log: "events", Options: mq.LogOptions{Partitions: 2}}},
+		Roles: []lab.Role{
+			lab.Publisher{ProducerConfig: mq.ProducerConfig{Producer: 1, Log: "events", Partition: 0}},
+			lab.Publisher{ProducerConfig: mq.ProducerConfig{Producer: 2, Log: "events", Partition: 1}},
+			member,
+			member,
+			lab.Follower{Log: "events", Max: 8},
+		},
+	}.Workload()
 }

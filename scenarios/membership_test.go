@@ -13,7 +13,7 @@ import (
 
 // A server is added and catches up.
 func TestAddServer(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3, Spares: 2}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3, Spares: 2}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		s.ChangeMembership(1, 2, 3, 4)
 		s.WaitForSameState(1, 4)
@@ -22,7 +22,7 @@ func TestAddServer(t *testing.T) {
 
 // A removed server is not missed. Of the two that remain, both are needed.
 func TestRemoveServer(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		s.ChangeMembership(1, 2)
 		s.Crash("S3")
@@ -34,7 +34,7 @@ func TestRemoveServer(t *testing.T) {
 
 // The leader is removed, and the others elect a new one.
 func TestRemoveLeader(t *testing.T) {
-	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
 		s.ChangeMembership(s.Followers()...)
 		s.WaitForLeader(old)
@@ -45,7 +45,7 @@ func TestRemoveLeader(t *testing.T) {
 
 // A spare replaces a crashed server.
 func TestReplaceCrashedServer(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3, Spares: 2}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3, Spares: 2}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		gone := s.Followers()[0]
 		s.Crash(sim.Machine(gone))
@@ -56,7 +56,7 @@ func TestReplaceCrashedServer(t *testing.T) {
 
 // A spare replaces a server that has lost its disk.
 func TestReplaceServerThatLostItsDisk(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3, Spares: 2}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3, Spares: 2}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		lost := s.Followers()[0]
 		s.Crash(sim.Machine(lost))
@@ -68,7 +68,7 @@ func TestReplaceServerThatLostItsDisk(t *testing.T) {
 
 // All servers are replaced, and the data stays.
 func TestReplaceAllServers(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3, Spares: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3, Spares: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		s.ChangeMembership(4, 5, 6)
 		s.WaitForLeader(1, 2, 3)

@@ -9,16 +9,38 @@ import (
 	"quorumlab/sim"
 )
 
+// The leader is cut off with one follower. They are no majority, so the other three take over.
+func TestCutOff(t *testing.T) {
+	cut := sim.Between(time.Second, 4*time.Second)
+	later := sim.Between(2*time.Second, 4*time.Second)
+	lab.Test(t, lab.Scenario{
+		Name:     "cut-off",
+		Servers:  5,
+		Seeds:    3,
+		Schedule: sim.Schedule{sim.Partition{Span: cut, Side: sim.LeaderMinority}},
+		Expect: []lab.Expectation{
+			lab.NoAnswersFrom(cut, sim.Minority),
+			lab.LeaderCount(later, sim.Majority, 1),
+			lab.AnswersWithin(later, 500*time.Millisecond),
+			lab.CaughtUpBy(5*time.Second, sim.All),
+		},
+	})
+}
+
+// The leader crashes, a later leader is cut off, and then most disks are slow. A majority can always work, so
+// no client waits for long.
 func TestBadDay(t *testing.T) {
-	scenario := lab.Scenario{
-		Name:      "bad-day",
-		Protocols: []lab.Protocol{lab.Raft, lab.Paxos},
-		Servers:   5,
-		Seeds:     3,
-	}
-	lab.Test(t, scenario.WithFaults(sim.Schedule{
-		sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader},
-		sim.Partition{Span: sim.Between(3*time.Second, 4*time.Second), Side: sim.Leader},
-		sim.SlowDisk{Span: sim.Between(5*time.Second, 6*time.Second), Target: "majority", Factor: 20},
-	}))
+	lab.Test(t, lab.Scenario{
+		Name:    "bad-day",
+		Servers: 5,
+		Seeds:   2,
+		Schedule: sim.Schedule{
+			sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader},
+			sim.Partition{Span: sim.Between(3*time.Second, 4*time.Second), Side: sim.Leader},
+			sim.SlowDisk{Span: sim.Between(5*time.Second, 6*time.Second), Target: sim.Majority, Factor: 20},
+		},
+		Expect: []lab.Expectation{
+			lab.AnswersWithin(sim.Between(time.Second, 0), time.Second),
+		},
+	})
 }

@@ -1,7 +1,6 @@
 package scenarios_test
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -11,79 +10,83 @@ import (
 	"quorumlab/sim"
 )
 
-// A random minority is cut off, and later the leader with a minority. The majority goes on.
+// A random minority is cut off, and later the leader with a minority. A minority can't commit, so it must not
+// answer. The majority elects its own leader, and goes on.
 func TestMinorityPartition(t *testing.T) {
-	run(t, lab.Scenario{
-		Name:     "minority-partition",
-		Servers:  5,
-		World:    dataCentre,
-		Workload: lab.KeyValueWorkload(16, false),
-		Clients:  fiveClients,
-		Duration: 12 * time.Second,
-		Faults: func(r *rand.Rand, _ int) sim.Schedule {
-			first, second := soonAfter(r, 2*time.Second), soonAfter(r, 5*time.Second)
-			return sim.Schedule{
-				sim.Partition{Span: sim.Between(first, first+2*time.Second), Side: sim.Minority},
-				sim.Partition{Span: sim.Between(second, second+2*time.Second), Side: sim.LeaderMinority},
-			}
+	first := sim.Between(time.Second, 3*time.Second)
+	second := sim.Between(4*time.Second, 7*time.Second)
+	elected := sim.Between(5*time.Second, 7*time.Second)
+	lab.Test(t, lab.Scenario{
+		Servers: 5,
+		Seeds:   2,
+		Schedule: sim.Schedule{
+			sim.Partition{Span: first, Side: sim.Minority},
+			sim.Partition{Span: second, Side: sim.LeaderMinority},
 		},
-	}, func(t *testing.T, r *lab.Result) {
-		assert.Positive(t, r.Stats.MessagesDropped)
-		assert.Positive(t, r.LeaderChanges())
+		Expect: []lab.Expectation{
+			lab.NoAnswersFrom(first, sim.Minority),
+			lab.NoAnswersFrom(second, sim.Minority),
+			lab.LeaderCount(elected, sim.Minority, 0),
+			lab.LeaderCount(elected, sim.Majority, 1),
+			lab.AnswersWithin(elected, 500*time.Millisecond),
+			lab.CaughtUpBy(8*time.Second, sim.All),
+			lab.Check("lost messages and a new leader", func(t *lab.CheckT, r *lab.Result) {
+				assert.Positive(t, r.Stats.MessagesDropped)
+				assert.Positive(t, r.LeaderChanges())
+			}),
+		},
 	})
 }
 
-// For four seconds, clients reach only a minority. The only safe thing is not to answer.
+// For four seconds, clients reach only a minority. The majority has a leader, which may change the data. So the only
+// safe thing is not to answer.
 func TestMajorityPartition(t *testing.T) {
-	run(t, lab.Scenario{
-		Name:     "majority-partition",
-		Servers:  5,
-		World:    dataCentre,
-		Workload: lab.KeyValueWorkload(16, false),
-		Clients:  fiveClients,
-		Duration: 12 * time.Second,
-		Faults: func(r *rand.Rand, _ int) sim.Schedule {
-			start := soonAfter(r, 2*time.Second)
-			return sim.Schedule{
-				sim.Partition{Span: sim.Between(start, start+4*time.Second), Side: sim.LeaderMinority + "+" + sim.Clients, Other: sim.All},
-			}
+	cut := sim.Between(2*time.Second, 6*time.Second)
+	lab.Test(t, lab.Scenario{
+		Servers: 5,
+		Seeds:   2,
+		Schedule: sim.Schedule{
+			sim.Partition{Span: cut, Side: sim.LeaderMinority + "+" + sim.Clients, Other: sim.All},
 		},
-	}, func(t *testing.T, r *lab.Result) {
-		assert.Positive(t, r.Stats.MessagesDropped)
-		assert.GreaterOrEqual(t, r.LongestGap(), 3900*ms)
-		assert.Positive(t, r.Summary().Operations.Unknown, "these requests are in a log, and may still be applied")
+		Expect: []lab.Expectation{
+			lab.NoAnswersFrom(cut, sim.All),
+			lab.LeaderCount(sim.Between(3*time.Second, 6*time.Second), sim.Majority, 1),
+			lab.Check("an outage with unknown outcomes", func(t *lab.CheckT, r *lab.Result) {
+				assert.Positive(t, r.Stats.MessagesDropped)
+				assert.GreaterOrEqual(t, r.LongestGap(), 3900*time.Millisecond)
+				assert.Positive(t, r.Summary().Operations.Unknown, "these requests are in a log, and may still be applied")
+			}),
+		},
 	})
 }
 
-// An old leader can send but not receive, so it never steps down. When its successor crashes,
-// the others must ignore the old heartbeats and elect a third leader.
+// An old leader can send but not receive, so it never steps down. When its successor crashes, the others
+// elect a third leader, because they ignore the heartbeats of an old term.
 func TestDeafLeader(t *testing.T) {
-	run(t, lab.Scenario{
-		Name:     "deaf-leader",
+	lab.Test(t, lab.Scenario{
 		Servers:  5,
-		World:    dataCentre,
-		Workload: lab.KeyValueWorkload(16, false),
-		Clients:  fiveClients,
-		Duration: 12 * time.Second,
-		Due:      8 * time.Second, // from then on, every operation must be answered
 		Settings: lab.Settings{NoCheckQuorum: true},
-		Faults: func(r *rand.Rand, _ int) sim.Schedule {
-			start := soonAfter(r, 2*time.Second)
-			return sim.Schedule{
-				sim.Partition{Span: sim.Between(start, start+1500*ms), Side: sim.Leader},
-				sim.Partition{Span: sim.Between(start, 0), Side: sim.Leader, Direction: sim.Inward}, // for ever
-				sim.Crash{Span: sim.Between(start+2*time.Second, start+3*time.Second), Target: sim.Leader},
-			}
+		Due:      8 * time.Second, // from then on, every operation must be answered
+		Seeds:    2,
+		Schedule: sim.Schedule{
+			sim.Partition{Span: sim.Between(2*time.Second, 3500*time.Millisecond), Side: sim.Leader},
+			sim.Partition{Span: sim.Between(2*time.Second, 0), Side: sim.Leader, Direction: sim.Inward}, // for ever
+			sim.Crash{Span: sim.Between(4*time.Second, 5*time.Second), Target: sim.Leader},
 		},
-	}, func(t *testing.T, r *lab.Result) {
-		assert.Equal(t, 1, r.Stats.Crashes)
-		assert.GreaterOrEqual(t, r.LeaderChanges(), 2)
+		Expect: []lab.Expectation{
+			lab.NoAnswersFrom(sim.Between(2*time.Second, 0), sim.Leader),
+			lab.LeaderCount(sim.Between(6*time.Second, 0), sim.All, 2), // the deaf one, and the real one
+			lab.Check("a third leader", func(t *lab.CheckT, r *lab.Result) {
+				assert.Equal(t, 1, r.Stats.Crashes)
+				assert.GreaterOrEqual(t, r.LeaderChanges(), 2)
+			}),
+		},
 	})
 }
 
 // Two of four servers are no majority.
 func TestEvenSplitCommitsNothing(t *testing.T) {
-	script(t, lab.Scenario{Servers: 4}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 4}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		s.Partition("S1+S2", "S3+S4")
 		assert.False(t, s.TryPut("x", "2"))
@@ -94,7 +97,7 @@ func TestEvenSplitCommitsNothing(t *testing.T) {
 
 // A leader that is cut off acknowledges no write.
 func TestDeposedLeaderAcknowledgesNoWrite(t *testing.T) {
-	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
 		s.Cut(sim.Leader)
 		assert.False(t, s.Client(old).TryPut("x", "1"))
@@ -103,7 +106,7 @@ func TestDeposedLeaderAcknowledgesNoWrite(t *testing.T) {
 
 // A leader that is cut off answers no read, because its value may be stale.
 func TestDeposedLeaderAnswersNoRead(t *testing.T) {
-	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		old := s.Leader()
 		s.Cut(sim.Leader)
@@ -115,7 +118,7 @@ func TestDeposedLeaderAnswersNoRead(t *testing.T) {
 
 // A follower that was cut off does not depose the leader.
 func TestReturningFollowerKeepsTheLeader(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		leader := s.WaitForLeader()
 		away := sim.Machine(s.Followers()[0])
 		s.Cut(away)

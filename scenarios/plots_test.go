@@ -6,7 +6,6 @@ package scenarios_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -26,19 +25,15 @@ import (
 // Ready-made plots of two runs: what clients notice when the leader crashes.
 func TestPlotOutage(t *testing.T) {
 	s := lab.Scenario{
-		Title:    "The leader crashes",
-		Servers:  3,
-		World:    dataCentre,
-		Workload: lab.KeyValueWorkload(16, false),
+		Title:   "The leader crashes",
+		Servers: 3,
 		// Requests keep arriving during the outage, so it delays about 3 % of them. If most clients waited for
 		// each answer, that would be about 1 %, and chance would decide whether p99 shows the outage.
 		Clients:  []lab.Load{{Rate: 200}},
 		Duration: 7 * time.Second,
-		Faults: func(*rand.Rand, int) sim.Schedule {
-			return sim.Schedule{sim.Crash{Span: sim.Between(2*time.Second, 3*time.Second), Target: sim.Leader}}
-		},
+		Schedule: sim.Schedule{sim.Crash{Span: sim.Between(2*time.Second, 3*time.Second), Target: sim.Leader}},
 	}
-	raft, paxos := lab.Run(s, lab.Raft, *firstSeed), lab.Run(s, lab.Paxos, *firstSeed)
+	raft, paxos := lab.Run(s, lab.Raft, firstSeed()), lab.Run(s, lab.Paxos, firstSeed())
 	printRuns(t, raft, paxos)
 	for _, r := range []*lab.Result{raft, paxos} {
 		require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
@@ -55,13 +50,9 @@ func TestPlotTimeWithoutLeader(t *testing.T) {
 	const crash, crashes = time.Second, 20
 	s := lab.Scenario{
 		Servers:  3,
-		World:    dataCentre,
-		Workload: lab.KeyValueWorkload(16, false),
-		Clients:  []lab.Load{{Sessions: 1, Think: 10 * ms}},
+		Clients:  []lab.Load{{Sessions: 1, Think: 10 * time.Millisecond}},
 		Duration: 6 * time.Second,
-		Faults: func(*rand.Rand, int) sim.Schedule {
-			return sim.Schedule{sim.Crash{Span: sim.Between(crash, 2*time.Second), Target: sim.Leader}}
-		},
+		Schedule: sim.Schedule{sim.Crash{Span: sim.Between(crash, 2*time.Second), Target: sim.Leader}},
 	}
 	x := plots.Axis{Label: "time since the crash (ms)", Max: 600}
 	y := plots.Axis{Label: "fraction of crashes", Max: 1}
@@ -70,7 +61,7 @@ func TestPlotTimeWithoutLeader(t *testing.T) {
 	for _, p := range lab.Protocols() {
 		var leaderless, waited []float64
 		for i := range uint64(crashes) {
-			r := lab.Run(s, p, *firstSeed+i)
+			r := lab.Run(s, p, firstSeed()+i)
 			require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 			next := slices.IndexFunc(r.Leaders, func(l lab.Leadership) bool { return l.At > crash })
 			require.Positive(t, next)
@@ -99,11 +90,11 @@ func TestPlotLoss(t *testing.T) {
 		for _, percent := range []float64{0, 1, 2, 5, 10} {
 			r := lab.Run(lab.Scenario{
 				Servers:  3,
-				World:    sim.Config{Network: sim.Network{Latency: sim.Constant(5 * ms), Loss: percent / 100}},
+				World:    sim.Config{Network: sim.Network{Latency: sim.Constant(5 * time.Millisecond), Loss: percent / 100}},
 				Workload: lab.KeyValueWorkload(16, false),
 				Clients:  []lab.Load{{Sessions: 4}},
 				Duration: 5 * time.Second,
-			}, p, *firstSeed)
+			}, p, firstSeed())
 			require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 			answered := slices.DeleteFunc(r.Operations, func(o lab.Operation) bool {
 				return o.Outcome != linearizability.OutcomeOK || o.Called < time.Second // leave out the first election
@@ -120,14 +111,14 @@ func TestPlotLoss(t *testing.T) {
 
 // save draws a figure. With -artifacts it is kept, as SVG, PNG and PDF.
 func save(t *testing.T, name string, f *plots.Figure) {
-	command := fmt.Sprintf("go test ./scenarios -run %s -seed %d -artifacts", t.Name(), *firstSeed)
-	if *seeds > 0 {
-		command += fmt.Sprint(" -seeds ", *seeds)
+	command := fmt.Sprintf("go test ./scenarios -run %s -seed %d -artifacts", t.Name(), firstSeed())
+	if testflags.Seeds > 0 {
+		command += fmt.Sprint(" -seeds ", testflags.Seeds)
 	}
 	f.Caption = strings.TrimSpace(f.Caption + "\n" + command)
 	path := filepath.Join(testflags.ArtifactDir(t), name)
 	require.NoError(t, f.Save(path+".svg"))
-	if artifacts() {
+	if testflags.Artifacts() {
 		require.NoError(t, f.Save(path+".png"))
 		require.NoError(t, f.Save(path+".pdf"))
 		fmt.Fprintln(t.Output(), "open", path+".png")

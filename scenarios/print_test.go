@@ -13,11 +13,9 @@ import (
 	"quorumlab/sim"
 )
 
-// printRuns prints with -v what happened in runs of the same seed, and compares them. A run is nil
-// if -run has left out its protocol.
+// printRuns prints with -v what happened in runs of the same seed, and compares them.
 func printRuns(t *testing.T, runs ...*lab.Result) {
-	runs = slices.DeleteFunc(runs, func(r *lab.Result) bool { return r == nil })
-	if !testing.Verbose() || len(runs) == 0 {
+	if !testing.Verbose() {
 		return
 	}
 	w := tabwriter.NewWriter(t.Output(), 0, 0, 3, ' ', 0)
@@ -52,7 +50,7 @@ func printRuns(t *testing.T, runs ...*lab.Result) {
 	fmt.Fprintln(w)
 }
 
-// printTimeline prints the faults and the leaders of a run, and what became of a queue's messages.
+// printTimeline prints the faults and the leaders of a run.
 func printTimeline(w io.Writer, r *lab.Result) {
 	type event struct {
 		at   time.Duration
@@ -75,10 +73,6 @@ func printTimeline(w io.Writer, r *lab.Result) {
 	}
 	if len(events) > most {
 		fmt.Fprintf(w, "  and %d more\n", len(events)-most)
-	}
-	fmt.Fprint(w, r.Summary().Queue.String())
-	if link := r.Link(); link != "" {
-		fmt.Fprintf(w, "  to watch it: go run ./cmd/quorumlab play %q\n", link)
 	}
 	fmt.Fprintln(w)
 }

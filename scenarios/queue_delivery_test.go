@@ -14,7 +14,7 @@ import (
 
 // Messages arrive in the order in which they were published.
 func TestQueueOrder(t *testing.T) {
-	script(t, broker, func(t *testing.T, s *lab.Script) {
+	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
 		declare(t, s, mq.QueueOptions{})
 		publish(t, s, "work", "a", "b", "c")
 		got, _ := receive(t, s, "work", 1)
@@ -24,7 +24,7 @@ func TestQueueOrder(t *testing.T) {
 
 // A message goes to one consumer.
 func TestQueueDeliversToOneConsumer(t *testing.T) {
-	script(t, broker, func(t *testing.T, s *lab.Script) {
+	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
 		declare(t, s, mq.QueueOptions{})
 		publish(t, s, "work", "a")
 		receive(t, s, "work", 1)
@@ -35,11 +35,11 @@ func TestQueueDeliversToOneConsumer(t *testing.T) {
 
 // A message is delivered again when its lease has ended.
 func TestQueueLeaseEnds(t *testing.T) {
-	script(t, broker, func(t *testing.T, s *lab.Script) {
-		declare(t, s, mq.QueueOptions{Lease: 100 * ms})
+	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
+		declare(t, s, mq.QueueOptions{Lease: 100 * time.Millisecond})
 		publish(t, s, "work", "a")
 		receive(t, s, "work", 1)
-		s.Wait(200 * ms)
+		s.Wait(200 * time.Millisecond)
 		got, leases := receive(t, s, "work", 2)
 		assert.Equal(t, []string{"a"}, got)
 		assert.EqualValues(t, 2, leases[0].Attempt)
@@ -48,8 +48,8 @@ func TestQueueLeaseEnds(t *testing.T) {
 
 // An acknowledged message is not delivered again.
 func TestQueueAcknowledge(t *testing.T) {
-	script(t, broker, func(t *testing.T, s *lab.Script) {
-		declare(t, s, mq.QueueOptions{Lease: 100 * ms})
+	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
+		declare(t, s, mq.QueueOptions{Lease: 100 * time.Millisecond})
 		publish(t, s, "work", "a")
 		_, leases := receive(t, s, "work", 1)
 		require.NoError(t, lab.Tell(s, mq.Acknowledge{Queue: "work", Consumer: 1, Leases: leases}))
@@ -61,11 +61,11 @@ func TestQueueAcknowledge(t *testing.T) {
 
 // An acknowledgement after the lease is refused.
 func TestQueueLateAcknowledgement(t *testing.T) {
-	script(t, broker, func(t *testing.T, s *lab.Script) {
-		declare(t, s, mq.QueueOptions{Lease: 100 * ms})
+	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
+		declare(t, s, mq.QueueOptions{Lease: 100 * time.Millisecond})
 		publish(t, s, "work", "a")
 		_, leases := receive(t, s, "work", 1)
-		s.Wait(200 * ms)
+		s.Wait(200 * time.Millisecond)
 		receive(t, s, "work", 2)
 		assert.Error(t, lab.Tell(s, mq.Acknowledge{Queue: "work", Consumer: 1, Leases: leases}))
 	})
@@ -73,7 +73,7 @@ func TestQueueLateAcknowledgement(t *testing.T) {
 
 // A returned message is delivered again at once.
 func TestQueueReturn(t *testing.T) {
-	script(t, broker, func(t *testing.T, s *lab.Script) {
+	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
 		declare(t, s, mq.QueueOptions{})
 		publish(t, s, "work", "a", "b")
 		_, leases := receive(t, s, "work", 1)
@@ -85,7 +85,7 @@ func TestQueueReturn(t *testing.T) {
 
 // A message that is published twice under one number is stored once.
 func TestQueueDeduplicates(t *testing.T) {
-	script(t, broker, func(t *testing.T, s *lab.Script) {
+	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
 		declare(t, s, mq.QueueOptions{})
 		for range 2 {
 			_, err := lab.Ask(s, mq.Publish{Key: "work", Number: mq.Number{Producer: 1, Sequence: 1}, Messages: [][]byte{[]byte("a")}})
@@ -98,7 +98,7 @@ func TestQueueDeduplicates(t *testing.T) {
 
 // Messages and leases survive the leader.
 func TestQueueLeasesSurviveTheLeader(t *testing.T) {
-	script(t, broker, func(t *testing.T, s *lab.Script) {
+	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
 		declare(t, s, mq.QueueOptions{Lease: time.Minute})
 		publish(t, s, "work", "a")
 		receive(t, s, "work", 1)
@@ -111,8 +111,8 @@ func TestQueueLeasesSurviveTheLeader(t *testing.T) {
 
 // With at-most-once delivery, a message that is not acknowledged is lost.
 func TestQueueAtMostOnce(t *testing.T) {
-	script(t, broker, func(t *testing.T, s *lab.Script) {
-		declare(t, s, mq.QueueOptions{Contract: mq.AtMostOnce, Lease: 100 * ms})
+	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
+		declare(t, s, mq.QueueOptions{Contract: mq.AtMostOnce, Lease: 100 * time.Millisecond})
 		publish(t, s, "work", "a")
 		receive(t, s, "work", 1)
 		s.Wait(time.Second)

@@ -1,7 +1,6 @@
 package scenarios_test
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -16,102 +15,94 @@ import (
 
 // A consumer is cut off before it can acknowledge, so the other one does the same work again.
 func TestQueueLostAcknowledgement(t *testing.T) {
-	run(t, messaging(lab.Scenario{
-		Name:     "queue-lost-acknowledgement",
-		Servers:  3,
-		World:    sim.Config{Network: sim.Network{Latency: sim.Constant(ms)}},
-		Duration: 6 * time.Second,
-		Faults: func(r *rand.Rand, _ int) (faults sim.Schedule) {
-			for _, at := range []time.Duration{1000 * ms, 2500 * ms, 4000 * ms} {
-				start := soonAfter(r, at)
-				faults = append(faults, sim.Partition{Span: sim.Between(start, start+800*ms), Side: "C2", Other: sim.All})
-			}
-			return faults
-		},
-	},
-		[]mq.Command{mq.DeclareQueue{Queue: "work", Options: mq.QueueOptions{Lease: 300 * ms}}},
-		publisher(1, 120),
-		client{lab.Receiver{Queue: "work"}, lab.Load{Sessions: 8, Think: 60 * ms}},
-		client{lab.Receiver{Queue: "work"}, lab.Load{Sessions: 8, Think: 60 * ms}},
-	), func(t *testing.T, r *lab.Result) {
-		assert.Positive(t, r.Messages.WorkedTwice())
-		assert.Zero(t, r.Messages.Lost)
-	})
+	queues := lab.Queues{"work": {Lease: 300 * time.Millisecond}}
+	s := queues.Scenario(
+		lab.Producer{Queue: "work", Rate: 40},
+		lab.Consumer{Queue: "work", Prefetch: 8, Work: 200 * time.Millisecond, ConstantWork: true, Parallel: true}, // C2
+		lab.Consumer{Queue: "work", Prefetch: 8, Work: 200 * time.Millisecond, ConstantWork: true, Parallel: true}, // C3
+	)
+	s.Seeds = 2
+	s.Schedule = sim.Schedule{
+		sim.Partition{Span: sim.Between(time.Second, 2*time.Second), Side: "C2", Other: sim.All},
+		sim.Partition{Span: sim.Between(3*time.Second, 4*time.Second), Side: "C2", Other: sim.All},
+	}
+	s.Expect = []lab.Expectation{
+		lab.Check("repeated work, and no loss", func(t *lab.CheckT, r *lab.Result) {
+			assert.Positive(t, r.Messages.WorkedTwice())
+			assert.Zero(t, r.Messages.Lost)
+		}),
+	}
+	lab.Test(t, s)
 }
 
 // A consumer is paused for longer than its lease. The queue refuses its acknowledgements, but the
 // work has been done twice.
 func TestQueueSlowConsumer(t *testing.T) {
-	run(t, messaging(lab.Scenario{
-		Name:     "queue-slow-consumer",
-		Servers:  3,
-		World:    dataCentre,
-		Duration: 3 * time.Second,
-		Faults: func(r *rand.Rand, _ int) sim.Schedule {
-			start := soonAfter(r, time.Second)
-			return sim.Schedule{sim.Pause{Span: sim.Between(start, start+800*ms), Target: "C2"}}
-		},
-	},
-		[]mq.Command{mq.DeclareQueue{Queue: "work", Options: mq.QueueOptions{Lease: 200 * ms}}},
-		publisher(1, 120),
-		client{lab.Receiver{Queue: "work"}, lab.Load{Sessions: 8, Think: 60 * ms}},
-		client{lab.Receiver{Queue: "work"}, lab.Load{Sessions: 8, Think: 60 * ms}},
-	), func(t *testing.T, r *lab.Result) {
-		assert.Positive(t, r.Messages.Refused)
-		assert.Positive(t, r.Messages.WorkedTwice())
-	})
+	queues := lab.Queues{"work": {Lease: 200 * time.Millisecond}}
+	s := queues.Scenario(
+		lab.Producer{Queue: "work", Rate: 30},
+		lab.Consumer{Queue: "work", Prefetch: 8, Work: 20 * time.Millisecond, Parallel: true}, // C2
+		lab.Consumer{Queue: "work", Prefetch: 8, Work: 20 * time.Millisecond, Parallel: true}, // C3
+	)
+	s.Seeds = 2
+	s.Schedule = sim.Schedule{
+		sim.Pause{Span: sim.Between(time.Second, 2*time.Second), Target: "C2"},
+	}
+	s.Expect = []lab.Expectation{
+		lab.Check("late acknowledgements of repeated work", func(t *lab.CheckT, r *lab.Result) {
+			assert.Positive(t, r.Messages.Refused)
+			assert.Positive(t, r.Messages.WorkedTwice())
+		}),
+	}
+	lab.Test(t, s)
 }
 
-// With at-most-once delivery, crashing consumers lose messages. The history is still linearizable.
+// With at-most-once delivery, the queue forgets a message when it sends it. So a consumer that crashes loses
+// messages, and the history is still linearizable.
 func TestQueueUnknownReceive(t *testing.T) {
-	run(t, messaging(lab.Scenario{
-		Name:     "queue-unknown-receive",
-		Servers:  3,
-		World:    sim.Config{Network: sim.Network{Latency: sim.Constant(5 * ms)}},
-		Duration: 3 * time.Second,
-		Faults: func(r *rand.Rand, _ int) (faults sim.Schedule) {
-			for _, consumer := range []sim.Target{"C3", "C4", "C5", "C6"} {
-				for i := range time.Duration(6) {
-					start := soonAfter(r, 300*ms+i*450*ms)
-					faults = append(faults, sim.Crash{Span: sim.Between(start, start+50*ms), Target: consumer})
-				}
-			}
-			return faults
-		},
-	},
-		[]mq.Command{mq.DeclareQueue{Queue: "work", Options: mq.QueueOptions{Contract: mq.AtMostOnce}}},
-		publisher(1, 150),
-		publisher(2, 150),
-		client{lab.Receiver{Queue: "work", Poll: 5 * ms}, lab.Load{Sessions: 8}},
-		client{lab.Receiver{Queue: "work", Poll: 5 * ms}, lab.Load{Sessions: 8}},
-		client{lab.Receiver{Queue: "work", Poll: 5 * ms}, lab.Load{Sessions: 8}},
-		client{lab.Receiver{Queue: "work", Poll: 5 * ms}, lab.Load{Sessions: 8}},
-	), func(t *testing.T, r *lab.Result) {
-		assert.Positive(t, r.Messages.Lost)
-		assert.Zero(t, r.Messages.Duplicated)
-	})
+	queues := lab.Queues{"work": {Contract: mq.AtMostOnce}}
+	s := queues.Scenario(
+		lab.Producer{Queue: "work", Rate: 30},
+		lab.Consumer{Queue: "work", Prefetch: 8, Work: 5 * time.Millisecond, Parallel: true}, // C2
+	)
+	s.Seeds = 2
+	s.Schedule = sim.Schedule{
+		sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: "C2"},
+	}
+	s.Expect = []lab.Expectation{
+		lab.Check("losses, and no duplicates", func(t *lab.CheckT, r *lab.Result) {
+			assert.Positive(t, r.Messages.Lost)
+			assert.Zero(t, r.Messages.Duplicated)
+		}),
+	}
+	lab.Test(t, s)
 }
 
-// A queue with one message is used as a lock. When the holder is paused, two clients hold the lock.
+// A queue with one message is used as a lock. A paused holder does not notice that its lease has ended, so two
+// clients hold the lock.
 func TestQueueAsMutex(t *testing.T) {
-	run(t, messaging(lab.Scenario{
-		Name:     "queue-as-mutex",
-		Servers:  3,
-		World:    dataCentre,
-		Duration: 8 * time.Second,
-		Faults: func(r *rand.Rand, _ int) (faults sim.Schedule) {
-			for i := range time.Duration(40) {
-				start := soonAfter(r, 200*ms+i*180*ms)
-				faults = append(faults, sim.Pause{Span: sim.Between(start, start+300*ms), Target: oneOf(r, "C2", "C3")})
-			}
-			return faults
+	options := mq.QueueOptions{Lease: 150 * time.Millisecond, DeliveryLimit: mq.NoDeliveryLimit}
+	holder := lab.Receiver{Queue: "lock", Return: 1, ConstantWork: true}
+	holding := lab.Load{Sessions: 1, Think: 60 * time.Millisecond}
+	lab.Test(t, lab.Scenario{
+		Workload: lab.Messaging{
+			Declarations: []mq.Command{mq.DeclareQueue{Queue: "lock", Options: options}},
+			Roles:        []lab.Role{lab.Publisher{ProducerConfig: mq.ProducerConfig{Producer: 1, Key: "lock"}}, holder, holder},
+		}.Workload(),
+		Clients: []lab.Load{{Calls: []lab.Call{{At: 10 * time.Millisecond, Number: 1}}}, holding, holding},
+		Seeds:   2,
+		Schedule: sim.Schedule{
+			sim.Pause{Span: sim.Between(time.Second, 1500*time.Millisecond), Target: "C3"},
+			sim.Pause{Span: sim.Between(2*time.Second, 2500*time.Millisecond), Target: "C2"},
+			sim.Pause{Span: sim.Between(3*time.Second, 3500*time.Millisecond), Target: "C3"},
+			sim.Pause{Span: sim.Between(4*time.Second, 4500*time.Millisecond), Target: "C2"},
+			sim.Pause{Span: sim.Between(5*time.Second, 5500*time.Millisecond), Target: "C3"},
+			sim.Pause{Span: sim.Between(6*time.Second, 6500*time.Millisecond), Target: "C2"},
 		},
-	},
-		[]mq.Command{mq.DeclareQueue{Queue: "work", Options: mq.QueueOptions{Lease: 150 * ms, DeliveryLimit: mq.NoDeliveryLimit}}},
-		client{lab.Publisher{ProducerConfig: mq.ProducerConfig{Producer: 1, Key: "work"}}, lab.Load{Calls: []lab.Call{{At: 10 * ms, Number: 1}}}},
-		client{lab.Receiver{Queue: "work", Return: 1, Poll: 5 * ms}, lab.Load{Sessions: 1, Think: 60 * ms}},
-		client{lab.Receiver{Queue: "work", Return: 1, Poll: 5 * ms}, lab.Load{Sessions: 1, Think: 60 * ms}},
-	), func(t *testing.T, r *lab.Result) {
-		assert.Positive(t, r.Messages.WorksAtOnce())
+		Expect: []lab.Expectation{
+			lab.Check("two holders at once", func(t *lab.CheckT, r *lab.Result) {
+				assert.Positive(t, r.Messages.WorksAtOnce())
+			}),
+		},
 	})
 }

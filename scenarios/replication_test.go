@@ -13,7 +13,7 @@ import (
 
 // Every server applies the same commands in the same order.
 func TestSameCommandsInSameOrder(t *testing.T) {
-	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		s.Put("x", "2")
 		s.WaitForSameState()
@@ -25,7 +25,7 @@ func TestSameCommandsInSameOrder(t *testing.T) {
 
 // A minority commits nothing.
 func TestMinorityCommitsNothing(t *testing.T) {
-	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		s.Crash("S1+S2+S3")
 		assert.False(t, s.TryPut("x", "2"))
@@ -36,7 +36,7 @@ func TestMinorityCommitsNothing(t *testing.T) {
 
 // Logs that differ become equal.
 func TestDivergentLogsBecomeEqual(t *testing.T) {
-	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
 		s.Cut(sim.Leader)
 		s.Client(old).Start(rsm.Put("x", "lost")).Wait()
@@ -49,7 +49,7 @@ func TestDivergentLogsBecomeEqual(t *testing.T) {
 
 // A long log of uncommitted entries is replaced.
 func TestUncommittedEntriesAreReplaced(t *testing.T) {
-	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
 		s.Partition(sim.Machines(old, s.Followers()[0]), sim.All)
 		for range 50 {
@@ -66,7 +66,7 @@ func TestUncommittedEntriesAreReplaced(t *testing.T) {
 // Two leaders write different entries at the same index, as in Figure 8 of the Raft paper. At most one
 // of them is applied. The command "quorumlab story figure-8" shows the paper's exact sequence.
 func TestFigure8(t *testing.T) {
-	script(t, lab.Scenario{Servers: 5}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		first := s.WaitForLeader()
 		near := s.Followers()[0]
 		s.Partition(sim.Machines(first, near), sim.All)
@@ -74,7 +74,7 @@ func TestFigure8(t *testing.T) {
 		second := s.WaitForLeader(first)             // of the three others
 		s.Cut(sim.Machine(second))
 		s.Client(second).Start(rsm.Put("x", "second")) // on one
-		s.Wait(10 * ms)
+		s.Wait(10 * time.Millisecond)
 		s.Crash(sim.Machine(second))
 		s.Reconnect(sim.Machines(first, near))
 		s.Wait(time.Second) // a third leader copies what it has to the others
@@ -87,7 +87,7 @@ func TestFigure8(t *testing.T) {
 
 // A follower that crashed catches up.
 func TestFollowerCatchesUp(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		away := s.Followers()[0]
 		s.Crash(sim.Machine(away))
@@ -100,7 +100,7 @@ func TestFollowerCatchesUp(t *testing.T) {
 
 // A follower that is far behind gets a snapshot.
 func TestFollowerGetsASnapshot(t *testing.T) {
-	script(t, lab.Scenario{Servers: 3, Settings: lab.Settings{SnapshotEvery: 10}}, func(t *testing.T, s *lab.Script) {
+	lab.Scenario{Servers: 3, Settings: lab.Settings{SnapshotEvery: 10}}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		away := s.Followers()[0]
 		s.Crash(sim.Machine(away))

@@ -3,7 +3,6 @@ package scenarios_test
 import (
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/lab"
@@ -43,12 +42,11 @@ func TestDuelsOnALog(t *testing.T) {
 	swarm(t, "duels", 1, lab.Raft, lab.Paxos)
 }
 
-// swarm runs a built-in scenario. Its Bites checks that each run has tested something.
+// swarm runs a built-in scenario.
 func swarm(t *testing.T, name string, seeds int, protocols ...lab.Protocol) {
 	s, err := lab.ByName(name)
 	require.NoError(t, err)
 	s.Protocols = protocols
-	runSeeds(t, s, seeds, func(t *testing.T, r *lab.Result) {
-		assert.NoError(t, r.Scenario.Bites(r))
-	})
+	s.Seeds = seeds
+	lab.Test(t, s)
 }

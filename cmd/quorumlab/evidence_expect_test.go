@@ -1,0 +1,45 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab"
+	"quorumlab/sim"
+)
+
+func TestExpectationsAtEachEntryPoint(t *testing.T) {
+	testflags.OnlySlow(t)
+	later := sim.Between(2*time.Second, 3*time.Second)
+	cases := map[string]struct {
+		expect lab.Expectation
+		want   string // empty for a pass
+	}{
+		"met":      {lab.LeaderCount(later, sim.Followers, 1), ""},
+		"broken":   {lab.LeaderCount(later, sim.Leader, 1), "expected 1 leader among the leader between 2 s and 3 s, but there was none"},
+		"untested": {lab.LeaderCount(later, sim.Minority, 0), "was not checked"},
+		"own":      {lab.Check("no crash", func(t *lab.CheckT, r *lab.Result) { assert.Zero(t, r.Stats.Crashes) }), "expected no crash, but"},
+	}
+	subtests := make(map[string]func(*testing.T))
+	for _, entry := range entryPoints {
+		if entry.typed || entry.name == "Explore" {
+			continue
+		}
+		for name, c := range cases {
+			s := lightScenario(lab.Raft)
+			s.SafetyOnly = true // no setting excuses an expectation
+			s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 3*time.Second), Target: sim.Leader}}
+			s.Expect = []lab.Expectation{c.expect}
+			subtests[entry.name+"/"+name] = func(t *testing.T) { entry.test(t, usableBy(entry, s)) }
+		}
+	}
+	for name, got := range runApart(t, subtests) {
+		_, kind, _ := strings.Cut(name, "/")
+		assert.Equal(t, cases[kind].want == "", got.passed, "%s: %s", name, got.output)
+		assert.Contains(t, got.output, cases[kind].want, name)
+	}
+}

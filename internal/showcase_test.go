@@ -1,0 +1,48 @@
+package internal_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+)
+
+// TestScenariosCanBeCopied gives each file of fault scenarios a package of its own, in another module. Running them all
+// takes as many links, so that waits for the night.
+func TestScenariosCanBeCopied(t *testing.T) {
+	testflags.OnlySlow(t)
+	clone, err := filepath.Abs("..")
+	require.NoError(t, err)
+	module := t.TempDir()
+	copyFile := func(from, folder string) {
+		content, err := os.ReadFile(from)
+		require.NoError(t, err)
+		require.NoError(t, os.MkdirAll(filepath.Join(module, folder), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(module, folder, filepath.Base(from)), content, 0o644))
+	}
+	runGo := func(arguments ...string) {
+		command := exec.Command("go", arguments...)
+		command.Dir = module
+		output, err := command.CombinedOutput()
+		require.NoError(t, err, "%s", output)
+	}
+	files, err := filepath.Glob(filepath.Join(clone, "scenarios", "*_test.go"))
+	require.NoError(t, err)
+	drawsFigures := regexp.MustCompile(`^(gallery.*|plots|comparison|print|flags)$`)
+	for _, file := range files {
+		if name := strings.TrimSuffix(filepath.Base(file), "_test.go"); !drawsFigures.MatchString(name) {
+			copyFile(file, name)
+		}
+	}
+	copyFile(filepath.Join(clone, "go.mod"), "") // with our versions, it needs no network
+	copyFile(filepath.Join(clone, "go.sum"), "")
+	runGo("mod", "edit", "-module", "mine", "-require", "quorumlab@v0.0.0", "-replace", "quorumlab="+clone)
+	runGo("list", "-export", "-test", "./...")
+	runGo("test", "-vet=off", testflags.SlowAmount("./partitions", "./..."))
+}

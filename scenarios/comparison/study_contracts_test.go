@@ -1,0 +1,63 @@
+package comparison_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/lab"
+	"quorumlab/mq"
+	"quorumlab/scenarios/comparison"
+	"quorumlab/sim"
+)
+
+// overworked has two consumers that manage two messages a second each, so their prefetch is soon full.
+func overworked(contract mq.Contract, prefetch int) lab.Scenario {
+	consumer := lab.Consumer{Queue: "orders", Prefetch: prefetch, Work: 500 * time.Millisecond, ConstantWork: true}
+	queues := lab.Queues{"orders": {Contract: contract}}
+	return queues.Scenario(lab.Producer{Queue: "orders", Rate: 20}, consumer, consumer)
+}
+
+func TestAtMostOnceLosesThePrefetch(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault sim.Fault
+		times int
+	}{
+		"restart":        {sim.Crash{Span: sim.Between(6*time.Second, 7*time.Second), Target: "C2"}, 1},
+		"both restart":   {sim.Crash{Span: sim.Between(6*time.Second, 7*time.Second), Target: "C2+C3"}, 2},
+		"gone for good":  {sim.Crash{Span: sim.Between(6*time.Second, 0), Target: "C2"}, 1},
+		"pause":          {sim.Pause{Span: sim.Between(6*time.Second, 6200*time.Millisecond), Target: "C2"}, 0},
+		"server is gone": {sim.Crash{Span: sim.Between(6*time.Second, 0), Target: "follower"}, 0},
+	} {
+		for _, prefetch := range []int{1, 20} {
+			t.Run(fmt.Sprint(name, " ", prefetch), func(t *testing.T) {
+				r := lab.Run(overworked(mq.AtMostOnce, prefetch).WithFaults(sim.Schedule{c.fault}), lab.Raft, 1)
+				require.Empty(t, r.Violation)
+				assert.Equal(t, c.times*prefetch, r.Messages.Lost+r.Messages.Discarded)
+				if c.times > 0 {
+					assert.Contains(t, fmt.Sprint(r.Evidence().Notes), "messages were lost")
+				}
+			})
+		}
+	}
+}
+
+// TestNoContractOutrunsItsConsumers: a message in a prefetch is not done, even if its queue has forgotten it.
+func TestNoContractOutrunsItsConsumers(t *testing.T) {
+	for _, contract := range []mq.Contract{mq.AtMostOnce, mq.AtLeastOnce, mq.EffectivelyOnce} {
+		for _, prefetch := range []int{20, 1000} {
+			results := comparison.Test(t, comparison.Study{
+				Scenario:  overworked(contract, prefetch),
+				Protocols: []lab.Protocol{lab.Raft},
+				Measure:   []comparison.Measure{comparison.Throughput, comparison.Losses, comparison.Mean},
+				Seeds:     3,
+			})
+			assert.InEpsilon(t, 4, results.At(lab.Raft, comparison.Throughput).Value, 0.1)
+			assert.Zero(t, results.At(lab.Raft, comparison.Losses).Value)
+			assert.True(t, results.At(lab.Raft, comparison.Mean).Overloaded)
+		}
+	}
+}
