@@ -282,7 +282,7 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 	}
 	if replay == nil && (seed%proofInterval == 1 || testflags.Given("seed") && !testflags.Given("seeds")) {
 		var unproven error
-		err := others.guardedSeed(s, testLimits(), seed, func(s Scenario) { unproven = s.proveHandlers(p, seed) })
+		err := others.guardedSeed(s, testLimits(), seed, func(s Scenario) { unproven = s.proveHandlers(p, seed, max(r.Length, r.plan.Duration)) })
 		if err == nil {
 			err = unproven
 		}
