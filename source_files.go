@@ -535,6 +535,7 @@ var Exercises embed.FS
 //go:embed docs/drill.svg
 //go:embed docs/election.svg
 //go:embed docs/evidence.md
+//go:embed docs/expectations.md
 //go:embed docs/extending.md
 //go:embed docs/faults.md
 //go:embed docs/faults.png

@@ -15,7 +15,7 @@
 //
 //	flags and defaults              [Test]
 //	what my service promises        [Guarantees]
-//	my own faults                   [Scenario.WithFaults]
+//	my own faults and claims        [Scenario.Schedule], [Expectation]
 //	my own commands                 [Workload]
 //	my own clients and checker      package [quorumlab/lab/workload]
 //	one exact sequence              [Scenario.Script]

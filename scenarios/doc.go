@@ -2,8 +2,8 @@
 // teaching. You use it through its tests, which have one short file for each subject:
 //
 //	all scenarios:                         go test ./scenarios
-//	what happened, and Raft beside Paxos:  go test ./scenarios -run LeaderCrash -v
-//	one run, with its page and plots:      go test ./scenarios -run LeaderCrash/raft -v -artifacts
+//	one scenario, and what was checked:    go test ./scenarios -run LeaderCrash -v
+//	one run, with its page and plots:      go test ./scenarios -run LeaderCrash/raft -seed 1 -v -artifacts
 //	random faults:                         go test ./scenarios -run Swarm -seed 7 -seeds 100
 //	measurements of both protocols:        go test ./scenarios -run Compare -v
 //	studies, each with its figure:         go test ./scenarios -run Gallery -v -artifacts
@@ -12,6 +12,9 @@
 //
 // Files are written to the folder _artifacts. Read first_test.go, and then change a fault in
 // crashes_test.go and see what happens. To test a protocol of your own, see [lab.Test].
+//
+// Each file of fault scenarios uses only the public API and no other file, so you can copy it into your
+// own module.
 //
 // The exported names only forward to packages [lab] and [report], and are deprecated.
 package scenarios
