@@ -38,8 +38,10 @@ func TestExpectationsAtEachEntryPoint(t *testing.T) {
 		}
 	}
 	for name, got := range runApart(t, subtests) {
-		_, kind, _ := strings.Cut(name, "/")
+		entry, kind, _ := strings.Cut(name, "/")
 		assert.Equal(t, cases[kind].want == "", got.passed, "%s: %s", name, got.output)
-		assert.Contains(t, got.output, cases[kind].want, name)
+		if entry != "merge" { // it lists only the kinds of failures
+			assert.Contains(t, got.output, cases[kind].want, name)
+		}
 	}
 }
