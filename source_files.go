@@ -44,6 +44,7 @@ import "embed"
 //go:embed internal/released/api/[^.]*.go
 //go:embed internal/study/README.md
 //go:embed internal/study/[^.]*.go
+//go:embed internal/study/control/[^.]*.go
 //go:embed internal/study/critical/[^.]*.go
 //go:embed internal/study/figure/[^.]*.go
 //go:embed internal/study/served/[^.]*.go

@@ -84,7 +84,7 @@ var fieldOf = map[string]string{
 	"batching": "Settings", "pipelining": "Settings", "pre-vote": "Settings", "check-quorum": "Settings", "backoff": "Settings",
 	"reorder-buffer": "Settings", "early-requests": "Settings", "additions": "Settings", "push": "Settings",
 	"work-distribution": "Workload", "lease": "Workload", "queue-limit": "Workload", "overflow": "Workload", "commit-interval": "Workload",
-	"terms": "", "leader": "", "read-share": "", "client-timeout": "", "retries": "", "client-backoff": "",
+	"terms": "", "leader": "", "read-share": "", "value-size": "", "client-timeout": "", "retries": "", "client-backoff": "",
 	"consumers": "", "burst": "", "partitions": "", "acks": "", "min-insync": "", "flush": "",
 }
 

@@ -69,7 +69,7 @@ func TestRestatingChangesNothing(t *testing.T) {
 		"queue":     "publish-rate=15 consumers=1 work-time=10ms work-distribution=exponential prefetch=1 lease=800ms push=on burst=0",
 	}
 	// These have no value that a scenario has without them.
-	without := []string{"rate", "read-share", "client-timeout", "retries", "queue-limit", "overflow"}
+	without := []string{"rate", "read-share", "value-size", "client-timeout", "retries", "queue-limit", "overflow"}
 	for name, settings := range own {
 		s := bases(t)[name]
 		var edits []edit

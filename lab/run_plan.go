@@ -76,6 +76,7 @@ func resolve(s Scenario, p Protocol, seed uint64) (*plan, error) {
 	d.keepGuarantees()
 	d.lengthenForPrograms()
 	d.filterOperations()
+	d.padValues()
 	d.scenario = d.written.withoutChecks().showing(d.showRun)
 	resolved := d.plan
 	if d.mirrors { // the original run was valid, and each new map takes one of the programs' random numbers
@@ -96,6 +97,7 @@ type draft struct {
 	edited      Settings      // before resolveOptions
 	clients     clientOptions
 	filters     []operationFilter
+	valueSize   int
 	burst       addedBurst
 }
 

@@ -33,6 +33,7 @@ func (d *draft) resolveFaults() {
 		d.outlast(false)
 	}
 	d.unchanged = d.unchanged && !d.ownFaults
+	d.locateFaults()
 }
 
 // adaptNamedFaults makes the faults of a named scenario follow the user's values. The user's loss replaces

@@ -69,7 +69,7 @@ func (d *draft) hasNamedValues() bool {
 	options.CandidateBackoff = d.Settings.CandidateBackoff
 	return d.Servers == origin.Servers && d.Duration == origin.Duration && d.Settings == options &&
 		assigned.Same(d.World, origin.World) && assigned.Same(d.Clients, origin.Clients) &&
-		assigned.Same(d.Workload, origin.Workload) && d.clients == clientOptions{} && d.filters == nil && !d.isSet("leader")
+		assigned.Same(d.Workload, origin.Workload) && d.clients == clientOptions{} && d.filters == nil && d.valueSize == 0 && !d.isSet("leader")
 }
 
 // splitPlain replaces Plain by the fields that it stands for.

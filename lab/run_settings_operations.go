@@ -1,10 +1,14 @@
 package lab
 
 import (
+	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
 	"quorumlab/linearizability"
+	"quorumlab/rsm"
 )
 
 // withoutSwaps removes compare-and-set from a workload. With many concurrent operations, checking
@@ -57,4 +61,45 @@ func (f operationFilter) apply(next Operations) Operations {
 		}
 		return drawn
 	}
+}
+
+// largestValue keeps a run in memory: each server has each value in its log and on its disk.
+const largestValue = 65_536
+
+// setValueSize makes each value that a client writes at least so many bytes long.
+func (d *draft) setValueSize(size int) {
+	if d.Workload.Name != KeyValueWorkload(1, false).Name {
+		d.refuse(errors.New("value-size: this scenario has no key-value store; choose one such as steady"))
+	}
+	d.valueSize = size
+}
+
+// padValues gives the workload the size of its values.
+func (d *draft) padValues() {
+	original, size := d.Workload.Client, d.valueSize
+	if original == nil || size == 0 {
+		return
+	}
+	d.Workload.Client = func() Operations {
+		next := original()
+		return func(r *rand.Rand, number int) Invocation { return padded(next(r, number), size) }
+	}
+}
+
+func padded(i Invocation, size int) Invocation {
+	pad := func(value any) string {
+		text := fmt.Sprint(value)
+		return text + strings.Repeat(".", max(0, size-len(text)))
+	}
+	switch input := i.Input.(type) {
+	case linearizability.Write:
+		value := pad(input.Value)
+		i.Input = linearizability.Write{Value: value}
+		i.Command = rsm.Put(i.Key, value)
+	case linearizability.CompareAndSwap:
+		old, value := pad(input.Old), pad(input.New)
+		i.Input = linearizability.CompareAndSwap{Old: old, New: value}
+		i.Command = rsm.CompareAndSet(i.Key, old, value)
+	}
+	return i
 }

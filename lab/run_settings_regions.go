@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"regexp"
 	"slices"
 	"strings"
@@ -178,4 +179,30 @@ func (s *draft) clientMachines() int {
 		return machines
 	}
 	return (machines + places - 1) / places * places
+}
+
+// locateFaults replaces the regions in targets with their machines, so that no check has to know regions.
+func (d *draft) locateFaults() {
+	if len(d.World.Network.Regions.Servers) == 0 || d.purpose == forScript { // its clients come later
+		return
+	}
+	draw := d.Faults
+	d.Faults = func(r *rand.Rand, servers int) sim.Schedule { return d.located(draw(r, servers), len(d.Clients)) }
+	d.listedFaults = d.located(d.listedFaults, len(d.Clients))
+}
+
+func (p *plan) located(faults sim.Schedule, clients int) sim.Schedule {
+	faults = slices.Clone(faults)
+	for i, f := range faults {
+		faults[i] = p.World.Network.Regions.Locate(f, p.Servers+p.Spares, clients)
+	}
+	return faults
+}
+
+// validateFaults returns an error for a malformed fault, or one that names a region without machines.
+func (d *draft) validateFaults() error {
+	if d.isSwarm && len(d.listedFaults) == 0 {
+		return d.schedule.Validate()
+	}
+	return d.located(d.schedule, len(d.Clients)).ValidateFor(math.MaxInt16, math.MaxInt16)
 }

@@ -83,6 +83,12 @@ var loadSettings = []Setting{
 		apply: func(s *draft, v settingValue) { s.setReadShare(v.number / 100) },
 	},
 	{
+		Name: "value-size", About: "the bytes of each value that a client writes; they take time only if the bandwidth is limited",
+		Label: "size of a value (bytes)", Examples: []string{"16", "128", "1024", "8192"},
+		kind: wholeNumber(8, largestValue), needs: needsCommands,
+		apply: func(s *draft, v settingValue) { s.setValueSize(int(v.number)) },
+	},
+	{
 		Name: "client-timeout", About: "the time after which a client asks again; otherwise it fits the network",
 		Label: "timeout of the clients", Unit: "ms", Examples: []string{"25ms", "50ms", "100ms", "400ms"},
 		kind: timeSpan(time.Millisecond, time.Minute, time.Millisecond), needs: needsConsensus,

@@ -6,6 +6,7 @@ type Content struct {
 	Heartbeat bool // a leader's sign of life, without entries
 	Rejection bool // refuses an earlier message, or says that entries are missing
 	Candidacy bool // the sender runs for election
+	PreVote   bool // with Candidacy: it only asks whether it could win
 	Vote      bool // grants or refuses a vote or promise
 }
 

@@ -15,7 +15,7 @@ func (m Nack) Content() node.Content { return node.Content{Rejection: true, Vote
 func (m Missing) Content() node.Content { return node.Content{Rejection: true} }
 
 // Content implements node.ContentReporter.
-func (m Prepare) Content() node.Content { return node.Content{Candidacy: true} }
+func (m Prepare) Content() node.Content { return node.Content{Candidacy: true, PreVote: m.Trial} }
 
 // Content implements node.ContentReporter.
 func (m Promise) Content() node.Content { return node.Content{Vote: true} }

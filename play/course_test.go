@@ -242,19 +242,23 @@ func TestPlotOfTheLessonOnPaxos(t *testing.T) {
 	labels := strings.Join(strings.Fields(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(string(figure), " ")), " ")
 	lesson := lessons(t)["07-paxos"]
 	for said, drawn := range map[string]string{
-		"The leader of three servers crashes.":              "3 servers.*leader down",
-		"the mean of 200 runs":                              "mean of the runs.*200 seeds",
-		"203 ms for Raft, and 198 ms for Paxos. Nearly all": `1 ms Raft noticing the failure: 1[789]\d 203 Paxos noticing the failure: 1[789]\d 198`,
-		"20 ms, Raft takes 75 ms longer. One part explains": "20ms, Raft takes 75 ms longer. 75 ms of that are elections after a split vote",
-		"split only in 20 % of the runs":                    "split vote, in 20 % of the runs",
+		"The leader of three servers crashes.":                "3 servers.*leader down",
+		"the mean of 100 runs":                                "mean of the runs.*100 seeds",
+		"200 ms for Raft, and 202 ms for Paxos. Nearly all":   `1 ms Raft noticing the failure: 1[789]\d 200 Paxos noticing the failure: 1[789]\d 202`,
+		"20 ms, Raft takes 558 ms, and Paxos 366 ms.":         "Split votes. With latency=20ms.* 558 ms for Raft and 366 ms for Paxos",
+		"one candidate at a time, and the difference is gone": "With one candidate at a time, they are alike",
+		"split only in 30 of 100 runs":                        `split votes \(seen in 30 of 100 runs`,
 	} {
 		assert.True(t, strings.Contains(lesson, said), "the lesson no longer says: %s", said)
 		assert.Regexp(t, drawn, labels)
 	}
 	gallery, err := quorumlab.Docs.ReadFile("docs/gallery/README.md")
 	require.NoError(t, err)
-	share := regexp.MustCompile(`in \d+ % of the runs`).FindString(labels)
+	share := regexp.MustCompile(`in \d+ of \d+ runs`).FindString(labels)
 	assert.True(t, strings.Contains(string(gallery), "that happens "+share), "the gallery should say: %s", share)
+	inReadme, err := quorumlab.Docs.ReadFile("docs/outage.svg")
+	require.NoError(t, err)
+	assert.True(t, strings.Contains(string(inReadme), share), "the README should have the same study")
 }
 
 // TestOtherEndings checks what lessons say would happen if an example went on in another way.

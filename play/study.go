@@ -1,9 +1,11 @@
 package play
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 
 	"quorumlab/internal/study"
@@ -55,6 +57,12 @@ type runningStudy struct {
 	plan    *study.Plan
 	done    int          // the number of its runs that have ended
 	table   *study.Table // that the page has, or nil
+
+	// After the last run come those of the control experiments.
+	nextControl func() (int, bool) // makes one, and reports whether there was any
+	stop        func()             // frees nextControl
+	controls    int                // the number that have ended
+	complete    *study.Table       // nil until all have
 }
 
 // maxCachedStudies lets a few tabs share an engine, and the browser's Back show a study at once.
@@ -65,6 +73,8 @@ type studyProgress struct {
 	Done    int    `json:"done"`
 	Runs    int    `json:"runs"`
 	Command string `json:"command"`
+	// Controls counts the runs of control experiments. Done stays below Runs until these have ended too.
+	Controls int `json:"controls"`
 	// Results is nil if the page already has those of the seeds that have ended.
 	Results *studyResults `json:"results"`
 	// Failed is the link of a run that is not correct, and Failure says why. The study ends there.
@@ -135,9 +145,17 @@ func (e *Engine) answerStudy(name string, input []byte) (any, error) {
 		return nil, err
 	}
 	progress.Done = s.done
-	if seeds := s.done / s.plan.RunsPerSeed(); seeds > a.Known && seeds >= firstPictureSeeds {
-		s.table = s.plan.Table()
-		progress.Results = resultsOf(s.table, s.done == s.plan.Runs())
+	progress.Controls = s.controls
+	if s.complete == nil {
+		progress.Done = min(s.done, s.plan.Runs()-1)
+	}
+	if seeds := progress.Done / s.plan.RunsPerSeed(); seeds > a.Known && seeds >= firstPictureSeeds {
+		s.table = s.complete
+		if s.table == nil {
+			s.table = s.plan.Table()
+		}
+		progress.Results = resultsOf(s.table, s.complete != nil)
+		progress.Results.Seeds = seeds
 	}
 	return progress, nil
 }
@@ -150,10 +168,38 @@ func (s *runningStudy) advance() error {
 		}
 		s.done++
 	}
-	if s.done == s.plan.Runs() {
-		return s.plan.CheckSlowProtocols()
+	if s.done < s.plan.Runs() {
+		return nil
+	}
+	if s.nextControl == nil {
+		if err := s.plan.CheckSlowProtocols(); err != nil {
+			return err
+		}
+		s.nextControl, s.stop = iter.Pull(s.investigate)
+	}
+	if done, more := s.nextControl(); more {
+		s.controls = done
 	}
 	return nil
+}
+
+// investigate makes the control experiments. After each run, it yields how many have ended.
+func (s *runningStudy) investigate(yield func(int) bool) {
+	table := s.plan.Table()
+	err := table.Investigate(func(n int, run func(int) error) error {
+		for i := range n {
+			if err := run(i); err != nil {
+				return err
+			}
+			if !yield(s.controls + 1) {
+				return context.Canceled
+			}
+		}
+		return nil
+	})
+	if err == nil {
+		s.complete = table
+	}
 }
 
 // link returns the link to a run of a point.
@@ -213,9 +259,10 @@ func (e *Engine) study(r study.Request) (*runningStudy, error) {
 		return nil, err
 	}
 	if len(e.studies) == maxCachedStudies {
+		e.studies[0].stop()
 		e.studies = e.studies[1:]
 	}
-	s := &runningStudy{request: string(key), plan: plan}
+	s := &runningStudy{request: string(key), plan: plan, stop: func() {}}
 	e.studies = append(e.studies, s)
 	return s, nil
 }

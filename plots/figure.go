@@ -34,7 +34,8 @@ type Figure struct {
 	numbers [][]string
 	listed  func() [][]string
 
-	columns int // of panels; zero means one
+	columns   int       // of panels; zero means one
+	mostPitch vg.Length // of stacked bars; zero means widestPitch
 }
 
 // titled returns the title of a picture of runs.
@@ -105,7 +106,7 @@ func (f *Figure) blocks(width vg.Length) []block {
 	if f.Finding != "" {
 		stack = append(stack, textBlock(f.Finding, findingText, width), space(panelGap))
 	}
-	stack = append(append(stack, stackBlocks(f.stacks, f.parts, width)...), legendBlock(f.legend, width))
+	stack = append(append(stack, stackBlocks(f.stacks, f.parts, width, f.mostPitch)...), legendBlock(f.legend, width))
 	notes := f.notes
 	add := func(parts []block, homeless int) {
 		stack = append(append(stack, space(panelGap)), parts...)

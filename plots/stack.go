@@ -1,6 +1,7 @@
 package plots
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -51,7 +52,9 @@ func (c Chart) stack() stack {
 	for _, x := range slices.Compact(xs) {
 		group := barGroup{name: c.X.name(x)}
 		for _, curve := range c.Curves {
-			group.bars = append(group.bars, curve.barAt(x))
+			if slices.ContainsFunc(curve.Points, func(p Point) bool { return p.X == x }) {
+				group.bars = append(group.bars, curve.barAt(x))
+			}
 		}
 		s.groups = append(s.groups, group)
 	}
@@ -111,6 +114,10 @@ func (s stack) sections() (all []section) {
 	var shortest float64 // of the last section
 	for _, g := range s.groups {
 		reach, last := g.reach(), len(all)-1
+		hasParts := slices.ContainsFunc(g.bars, func(b stackedBar) bool { return len(b.segments) > 0 })
+		if !hasParts && last >= 0 && reach < all[last].reach { // it has nothing to read but its length
+			reach = 0
+		}
 		if last < 0 || reach > 0 && max(all[last].reach, reach) > widestSpan*min(shortest, reach) {
 			all = append(all, section{})
 			last++
@@ -142,12 +149,12 @@ type stackLayout struct {
 const (
 	barsHeight  = 3.4 * vg.Inch // that all bars of a figure should fit into
 	widestPitch = 36 * point
-	tightPitch  = 15 * point
+	tightPitch  = 20 * point // a lower bar has no room for the numbers of its parts
 	totalRoom   = 44 * point // right of the axis, for the number at the end of a bar
 	columnGap   = 10 * point
 )
 
-func layOutStacks(stacks []stack, width vg.Length) stackLayout {
+func layOutStacks(stacks []stack, width, mostPitch vg.Length) stackLayout {
 	l := stackLayout{columns: 1, text: tickText}
 	l.measureNames(stacks, width)
 	if len(stacks) > 1 && l.groups+l.names+totalRoom < width/4 {
@@ -159,8 +166,8 @@ func layOutStacks(stacks []stack, width vg.Length) stackLayout {
 			bars += float64(len(g.bars)) + 0.4
 		}
 	}
-	l.pitch = min(max(barsHeight/vg.Length(bars), tightPitch), widestPitch)
-	if l.pitch < 20*point {
+	l.pitch = min(max(barsHeight/vg.Length(bars), tightPitch), cmp.Or(mostPitch, widestPitch))
+	if l.pitch == tightPitch {
 		l.text = gridText
 		l.measureNames(stacks, width)
 	}
@@ -172,7 +179,7 @@ func (l *stackLayout) measureNames(stacks []stack, width vg.Length) {
 	l.groups, l.names = 0, 0
 	for _, s := range stacks {
 		for _, g := range s.groups {
-			l.groups = max(l.groups, min(l.text.Width(g.name), width/4))
+			l.groups = max(l.groups, min(l.text.Width(g.name), width/5))
 			for _, b := range g.bars {
 				l.names = max(l.names, min(l.text.Width(b.name), width/4))
 			}
@@ -181,11 +188,11 @@ func (l *stackLayout) measureNames(stacks []stack, width vg.Length) {
 }
 
 // stackBlocks returns the legend of the parts, and the rows of stacks.
-func stackBlocks(stacks []stack, parts []legendEntry, width vg.Length) []block {
+func stackBlocks(stacks []stack, parts []legendEntry, width, mostPitch vg.Length) []block {
 	if len(stacks) == 0 {
 		return nil
 	}
-	l := layOutStacks(stacks, width)
+	l := layOutStacks(stacks, width, mostPitch)
 	blocks := []block{legendBlock(parts, width)}
 	for row := range slices.Chunk(stacks, l.columns) {
 		var columns [][]block
@@ -286,7 +293,6 @@ func writeAround(c draw.Canvas, style text.Style, left, middle vg.Length, line s
 func (l stackLayout) drawBar(c draw.Canvas, p *plot.Plot, b stackedBar, middle vg.Length) {
 	at := func(value float64) vg.Length { return c.X(min(max(p.X.Norm(value), 0), 1)) }
 	half := 0.43 * l.pitch
-	isRoomy := l.pitch >= 22*point // for a text above the interval
 	if math.IsNaN(b.total) {
 		missing := "no valid number"
 		if b.overloaded {
@@ -304,9 +310,7 @@ func (l stackLayout) drawBar(c draw.Canvas, p *plot.Plot, b stackedBar, middle v
 	for _, s := range b.segments {
 		left, right := at(sum), at(sum+s.value)
 		s.fill.draw(&c, left, middle-half, right, middle+half)
-		if isRoomy {
-			s.label(c, left, right, middle+1)
-		}
+		s.label(c, left, right, middle+1)
 		sum += s.value
 	}
 	end, total := at(b.total), roundedText(b.total)
@@ -314,11 +318,8 @@ func (l stackLayout) drawBar(c draw.Canvas, p *plot.Plot, b stackedBar, middle v
 	switch {
 	case b.atLeast || b.overloaded:
 		total = "≥ " + total
-	case b.high > b.low && isRoomy:
-		drawInterval(c, at(b.low), at(b.high), middle-half+3, isCut)
-	case b.high > b.low:
-		drawInterval(c, at(b.low), at(b.high), middle, isCut)
-		end = at(b.high)
+	case b.high > b.low: // below the numbers
+		drawInterval(c, at(b.low), at(b.high), middle-max(half-3, 7), isCut)
 	}
 	style := l.text
 	for style.Font.Size > 8 && end+padding+style.Width(total) > c.Max.X+totalRoom {

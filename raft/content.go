@@ -11,7 +11,7 @@ func (m AppendEntries) Content() node.Content {
 func (m AppendEntriesReply) Content() node.Content { return node.Content{Rejection: !m.Success} }
 
 // Content implements node.ContentReporter.
-func (m PreVote) Content() node.Content { return node.Content{Candidacy: true} }
+func (m PreVote) Content() node.Content { return node.Content{Candidacy: true, PreVote: true} }
 
 // Content implements node.ContentReporter.
 func (m RequestVote) Content() node.Content { return node.Content{Candidacy: true} }

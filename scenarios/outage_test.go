@@ -1,7 +1,6 @@
 package scenarios_test
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -19,7 +18,7 @@ func TestOutage(t *testing.T) {
 			Servers:  3,
 			Duration: 3 * time.Second,
 			Clients:  []lab.Load{{Rate: 100}},
-			Faults:   func(*rand.Rand, int) sim.Schedule { return sim.Schedule{crash} },
+			Schedule: sim.Schedule{crash},
 		},
 		Vary:    comparison.Vary("latency", "1ms", "10ms", "20ms"),
 		Measure: []comparison.Measure{comparison.LongestGap},

@@ -99,7 +99,7 @@ func (w *World) beginAndTally(a *activeFault, s *stream) {
 	a.symptoms, _ = w.symptomsOf(a.fault)
 	a.fileExists = w.hasFile(fileOf(a.fault))
 	w.beginning = &a.tally
-	a.effect = a.fault.begin(w, s)
+	a.effect = w.locate(a.fault).begin(w, s)
 	w.beginning = nil
 	a.shielded = !slices.ContainsFunc(w.machines, func(m *machine) bool {
 		return !m.healed && (m.isServer() || a.targets.has(m))

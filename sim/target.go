@@ -13,7 +13,8 @@ import (
 )
 
 // Target is the set of machines that a fault affects: machines by name ("S1", "C2"), a role
-// that a machine has when the fault begins ("leader"), or several of these joined by "+".
+// that a machine has when the fault begins ("leader"), a region ("JP", or "region:east" if its name
+// is not in capitals; see [Regions.Locate]), or several of these joined by "+".
 type Target string
 
 // The roles that a target can name. A role that chooses at random uses the fault's own random
@@ -113,8 +114,9 @@ func (t Target) validate(field string) error {
 		return names.Errorf(field, "missing; want a machine such as S1 or C1, or one of %v", roles)
 	}
 	for part := range t.Parts() {
-		if _, ok := part.machine(); !ok && !slices.Contains(roles, part) {
-			return names.Errorf(field, "%q is neither a machine such as S1 or C1 nor one of %v", part, roles)
+		_, isRegion := part.region()
+		if _, ok := part.machine(); !ok && !isRegion && !slices.Contains(roles, part) {
+			return names.Errorf(field, "%q is neither a machine such as S1 or C1 nor one of %v; for a region, write region:NAME", part, roles)
 		}
 	}
 	return nil
@@ -140,7 +142,10 @@ func (t Target) links() string {
 func (t Target) exists(servers, clients int) error {
 	for part := range t.Parts() {
 		id, named := part.machine()
+		region, isRegion := part.region()
 		switch {
+		case isRegion:
+			return fmt.Errorf("no server is in a region %.40q; name one that the setting regions has, a machine such as S1, or one of %v", region, roles)
 		case named && id < firstClient && int(id) > servers:
 			return fmt.Errorf("there is no %s; there are %d servers", part, servers)
 		case named && id > firstClient+node.ID(clients)-1:
@@ -233,6 +238,9 @@ func (w *World) WatchRoles(chosen func(role Target, servers []node.ID)) { w.role
 // script uses it to end a fault for some of them only.
 func (w *World) Targets(f Fault, t Target) []node.ID {
 	s := streamOf(w.config.Seed, purposeFault, identity(f))
+	if regions := w.config.Network.Regions; len(regions.Servers) > 0 {
+		t = Target(regions.expand(t, machinesFor(f, len(w.servers), len(w.clients))))
+	}
 	set := w.resolve(t, &s)
 	var all []node.ID
 	for _, m := range w.machines {

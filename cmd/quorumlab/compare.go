@@ -40,11 +40,13 @@ func newCompare() *cobra.Command {
 		Use:   "compare [SCENARIO or ASPECT ...]",
 		Short: "Compare Raft and Paxos",
 		Long: `With --vary or --measure, compare runs a study of one scenario. It varies a
-setting, and measures Raft and Paxos with many seeds at each value. It prints a
-table with 95 % intervals, and says whether the protocols are alike, different
-or undecided. It writes a figure as SVG, PNG and PDF, and its numbers as CSV.
+setting, and measures Raft and Paxos with many seeds at each value. It says
+whether the protocols are alike, different or undecided, and prints a table with
+95 % intervals. It writes a figure as SVG, PNG and PDF, its numbers as CSV, and
+a text file with the method and the checks, which --details also prints.
 --why splits each time into its parts, such as network, disk or failed
-elections, and names what limits the throughput. --distribution and --timeline
+elections, and names what limits the throughput. To find a cause, it repeats the
+seeds without a fault, or with one rule changed. --distribution and --timeline
 add a figure and a table each.
 "list settings" and "list measures" show the names. With --json it prints an
 object with the fields verdict, study and artifacts. To split a study among

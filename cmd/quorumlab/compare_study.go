@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -38,7 +37,7 @@ func addStudyFlags(c *cobra.Command, r *study.Request) {
 	flags.StringSliceVar(&r.Protocol, "protocol", nil, "the protocols of a study, as a `LIST` (default raft,paxos)")
 	flags.IntVar(&r.Seeds, "seeds", study.DefaultSeeds, "number of seeds for each point of a study")
 	flags.Float64Var(&r.Margin, "margin", study.DefaultMargin, "largest difference that a study calls alike, as a `FRACTION`")
-	flags.BoolVar(&r.Why, "why", false, "split each time of a study into its parts, and say which of them differ")
+	flags.BoolVar(&r.Why, "why", false, "split each time of a study into its parts, and look for the cause with control experiments")
 	flags.BoolVar(&r.AllowNoEvidence, "allow-no-evidence", false, "let a study pass even if a fault can't hit anything")
 }
 
@@ -96,7 +95,7 @@ func (f *compareFlags) runPart(ctx context.Context, c *cobra.Command) error {
 
 // reportStudy prints the table of a study, and writes its files.
 func (f *compareFlags) reportStudy(c *cobra.Command, table *study.Table) error {
-	written, err := figure.Save(table, f.study.Command(), f.out)
+	saved, err := figure.Save(table, f.study.Command(), f.out)
 	if err != nil {
 		return err
 	}
@@ -105,9 +104,13 @@ func (f *compareFlags) reportStudy(c *cobra.Command, table *study.Table) error {
 		verdict = linearizability.VerdictUnknown
 	}
 	if f.json {
-		err = json.NewEncoder(c.OutOrStdout()).Encode(map[string]any{"verdict": verdict.String(), "study": table, "artifacts": written})
+		err = json.NewEncoder(c.OutOrStdout()).Encode(map[string]any{"verdict": verdict.String(), "study": table, "artifacts": saved.Paths})
 	} else {
-		_, err = fmt.Fprintf(c.OutOrStdout(), "%s\n\n%v\nThe figure and its numbers:\n  %s\n", table.Title(), table, strings.Join(written, "\n  "))
+		text := table.Summary
+		if f.details {
+			text = table.String
+		}
+		_, err = fmt.Fprintf(c.OutOrStdout(), "%s\n%v", table.Report(text()), saved)
 	}
 	return errors.Join(err, exitWith(verdict))
 }
@@ -117,8 +120,6 @@ func (f *compareFlags) validateStudy(c *cobra.Command, arguments []string) (s st
 	switch {
 	case len(arguments) != 1:
 		return s, fmt.Errorf("a study takes one scenario, but got %d; type for example: %s compare steady --vary servers=3,5,7", len(arguments), programName)
-	case f.details:
-		return s, errors.New("--details: a study always prints all its numbers; leave out --details")
 	case f.shard != "" && f.results == "":
 		return s, errors.New("--shard: needs --results, the file for this part")
 	case f.seed == 0:

@@ -27,8 +27,8 @@ func TestStudyWritesItsFiles(t *testing.T) {
 	require.Len(t, printed.Study.Points, 4)
 	assert.InDelta(t, 5, printed.Study.Points[0].Value, 0.5, "four messages and a sync")
 
-	require.Len(t, printed.Artifacts, 5)
-	for extension, beginning := range map[string]string{".png": "\x89PNG", ".pdf": "%PDF", ".csv": "servers,protocol,measure", ".svg": "<"} {
+	require.Len(t, printed.Artifacts, 6)
+	for extension, beginning := range map[string]string{".png": "\x89PNG", ".pdf": "%PDF", ".csv": "servers,protocol,measure", ".svg": "<", ".txt": "Raft and Paxos, by servers"} {
 		content, err := os.ReadFile(filepath.Join(dir, "steady-p50-by-servers"+extension))
 		require.NoError(t, err)
 		assert.True(t, strings.HasPrefix(string(content), beginning), extension)
@@ -70,7 +70,7 @@ func TestStudyOfTheManual(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root(t), "docs", "studies.md"))
 	require.NoError(t, err)
 	_, out, _ := call("compare", "steady", "--vary", "servers=3,5,7,9", "--measure", "p50,p99", "--out", t.TempDir())
-	printed, _, _ := strings.Cut(out, "\nThe figure and its numbers")
+	printed, _, _ := strings.Cut(out, "\nThe figure, also")
 	assert.Contains(t, printed, "Raft and Paxos are alike in p50 latency and p99 latency.")
 	assert.True(t, strings.Contains(string(page), printed), "the page must show:\n%s", printed)
 	for _, s := range lab.AllSettings() {

@@ -26,9 +26,10 @@ import (
 
 // mergeFlags are the flags of merge.
 type mergeFlags struct {
-	open string
-	out  string
-	json bool
+	open    string
+	out     string
+	json    bool
+	details bool
 
 	allowNoEvidence bool
 }
@@ -76,6 +77,7 @@ passed that it would have shown again with 95 % confidence.
 	c.ValidArgsFunction = files("jsonl")
 	c.Flags().StringVar(&f.open, "open", "", "update the list of open failures in `FILE`")
 	c.Flags().StringVar(&f.out, "out", "out", "write the figure of a study to `DIR`")
+	c.Flags().BoolVar(&f.details, "details", false, "print all tables of a study, its method and its checks")
 	c.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
 	evidenceFlag(c, &f.allowNoEvidence)
 	return c

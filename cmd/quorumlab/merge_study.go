@@ -22,7 +22,7 @@ func (f *mergeFlags) mergeStudy(c *cobra.Command, paths []string) error {
 		fmt.Fprintln(c.ErrOrStderr(), "These results are from another build of quorumlab, and only that build can continue them. "+
 			"This build may measure other numbers; CHANGELOG.md lists the corrected results.")
 	}
-	compare := compareFlags{out: f.out, json: f.json, study: origin.Request}
+	compare := compareFlags{out: f.out, json: f.json, details: f.details, study: origin.Request}
 	if incomplete, is := errors.AsType[*study.Incomplete](err); is {
 		return errors.Join(f.printIncomplete(c, incomplete), verdictError(exitUnknown))
 	}

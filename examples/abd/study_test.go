@@ -22,8 +22,8 @@ func TestWhy(t *testing.T) {
 		Seeds:    5,
 		Why:      true,
 	})
-	text := results.String()
-	if !strings.Contains(text, "24 ms of that are messages in the network") || strings.Contains(text, "unassigned") {
+	text := strings.ReplaceAll(results.String(), "\n", " ")
+	if !strings.Contains(text, "30 ms instead of 6 ms on messages in the network") || strings.Contains(text, "unassigned") {
 		t.Error("want six messages of 4 ms more each, and no time without a cause")
 	}
 }

@@ -114,8 +114,7 @@ func (t *Table) Checks() (lines []string) {
 		}
 		sentences := []string{fmt.Sprintf("%s, %s.", j.Protocol, strings.TrimSuffix(j.Summary, "."))}
 		for _, note := range j.Notes {
-			lacksNote := func(other judged) bool { return !other.Passes() || !slices.Contains(other.Notes, note) }
-			if slices.ContainsFunc(t.judged, lacksNote) {
+			if !t.allHaveNote(note) {
 				sentences = append(sentences, note)
 			} else if i == 0 {
 				shared = append(shared, note)
@@ -124,4 +123,22 @@ func (t *Table) Checks() (lines []string) {
 		lines = append(lines, strings.Join(sentences, " "))
 	}
 	return append(lines, shared...)
+}
+
+// evidenceNotes returns only the notes of Checks, such as that a fault has hit nothing.
+func (t *Table) evidenceNotes() (notes []string) {
+	for i, j := range t.judged {
+		for _, note := range j.Notes {
+			if !t.allHaveNote(note) && j.Passes() {
+				notes = append(notes, j.Protocol+": "+note)
+			} else if i == 0 && j.Passes() {
+				notes = append(notes, note)
+			}
+		}
+	}
+	return notes
+}
+
+func (t *Table) allHaveNote(note string) bool {
+	return !slices.ContainsFunc(t.judged, func(j judged) bool { return !j.Passes() || !slices.Contains(j.Notes, note) })
 }

@@ -24,12 +24,12 @@ type distribution struct {
 	bySeed     []latencies // if they are of operations
 }
 
-// distributionOfRuns returns the distribution of one number for each run. Numbers that are not finite are left out.
+// distributionOfRuns returns the distribution of one number for each run. Runs without a number are left out.
 func distributionOfRuns(readings []reading, seeds []uint64) distribution {
 	var order []int
 	d := distribution{exactBelow: math.Inf(1)}
 	for i, r := range readings {
-		if !isFinite(r.value) {
+		if math.IsNaN(r.value) {
 			continue
 		}
 		order = append(order, i)

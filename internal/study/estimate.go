@@ -22,6 +22,8 @@ type Estimate struct {
 
 	// bounds returns the interval for a level of confidence.
 	bounds func(level float64) (low, high float64)
+	// quantileAt returns the value of a quantile whose rank is off by some standard errors. It is nil for a mean.
+	quantileAt func(errors float64) float64
 	// bySeed has a number for each seed that rises with its effect on the value. Protocols get the same
 	// faults from the same seed, so these numbers are correlated, which makes their difference more certain.
 	bySeed []float64
@@ -103,9 +105,10 @@ func (d distribution) quantileOfOperations(q float64) Estimate {
 	standardError := max(standardErrorOf(above), standardErrorOf(notBelow), independent)
 
 	e := Estimate{Value: value, AtLeast: value >= d.exactBelow, bySeed: above, standardError: standardError}
+	e.quantileAt = func(errors float64) float64 { return latency.Quantile(all, q+errors*standardError) }
 	e.bounds = func(level float64) (low, high float64) {
 		errors := studentT(level, len(bySeed)-1)
-		return latency.Quantile(all, q-errors*standardError), latency.Quantile(all, q+errors*standardError)
+		return e.quantileAt(-errors), e.quantileAt(errors)
 	}
 	return e.withInterval()
 }
@@ -170,9 +173,6 @@ func (d Difference) needsSeeds() bool {
 // Compare compares two estimates from the same seeds. The margin is the largest difference that counts as
 // alike. The verdict is one of a number of comparisons, all of which must be right together with 95 %
 // confidence (Bonferroni's correction).
-//
-// The interval is put together from those of the two estimates, which need not be symmetric (Zou and Donner,
-// "Construction of confidence limits about effect measures", 2008). For means it is that of the paired t-test.
 func Compare(a, b Estimate, margin float64, comparisons int) Difference {
 	d := Difference{Value: b.Value - a.Value, Low: math.NaN(), High: math.NaN(), Verdict: Undecided}
 	if math.IsNaN(d.Value) || a.partial || b.partial || len(a.bySeed) != len(b.bySeed) || len(a.bySeed) < FewestSeeds {
@@ -180,14 +180,15 @@ func Compare(a, b Estimate, margin float64, comparisons int) Difference {
 	}
 	d.noEvents = a.Value == 0 && b.Value == 0 && margin == 0
 	level := 1 - (1-confidence)/float64(comparisons)
-	lowA, highA := a.bounds(level)
-	lowB, highB := b.bounds(level)
-	r := correlation(a, b)
-	combined := func(x, y float64) float64 { return math.Sqrt(max(0, x*x+y*y-2*r*x*y)) }
+	if a.quantileAt != nil && b.quantileAt != nil {
+		d.Low, d.High = intervalOfQuantiles(a, b, level)
+	} else {
+		d.Low, d.High = intervalOfMeans(a, b, level)
+	}
 	// Without this, rounding alone could make a certain difference of two equal numbers.
 	rounding := 1e-6 * max(math.Abs(a.Value), math.Abs(b.Value))
-	d.Low = d.Value - combined(b.Value-lowB, highA-a.Value) - rounding
-	d.High = d.Value + combined(highB-b.Value, a.Value-lowA) + rounding
+	d.Low -= rounding
+	d.High += rounding
 	if a.AtLeast {
 		d.Low = math.Inf(-1)
 	}
@@ -201,4 +202,40 @@ func Compare(a, b Estimate, margin float64, comparisons int) Difference {
 		d.Verdict = Different
 	}
 	return d
+}
+
+// intervalOfMeans returns that of b - a. It is put together from those of the two estimates, which need not be
+// symmetric (Zou and Donner, "Construction of confidence limits about effect measures", 2008). If they are, it is
+// that of the paired t-test.
+func intervalOfMeans(a, b Estimate, level float64) (low, high float64) {
+	lowA, highA := a.bounds(level)
+	lowB, highB := b.bounds(level)
+	r := correlation(a, b)
+	combined := func(x, y float64) float64 { return math.Sqrt(max(0, x*x+y*y-2*r*x*y)) }
+	difference := b.Value - a.Value
+	return difference - combined(b.Value-lowB, highA-a.Value), difference + combined(highB-b.Value, a.Value-lowA)
+}
+
+// intervalOfQuantiles returns that of b - a. A distribution may have a cliff, where a slightly higher rank has a
+// tenfold value. So only the errors of the two ranks are taken to be normal, and this follows the ellipse of those.
+func intervalOfQuantiles(a, b Estimate, level float64) (low, high float64) {
+	const steps = 120
+	errors := studentT(level, len(a.bySeed)-1)
+	phase := math.Acos(min(max(correlation(a, b), -1), 1))
+	low = b.Value - a.Value
+	high = low
+	for step := range steps {
+		angle := 2 * math.Pi * float64(step) / steps
+		difference := b.quantileAt(errors*math.Cos(angle+phase)) - a.quantileAt(errors*math.Cos(angle))
+		low = min(low, difference)
+		high = max(high, difference)
+	}
+	// The correlation was measured at the two values, and need not hold on the other side of a cliff.
+	contains := func(e Estimate, value float64) bool {
+		return e.quantileAt(-errors) <= value && value <= e.quantileAt(errors)
+	}
+	if contains(a, b.Value) || contains(b, a.Value) {
+		return min(low, 0), max(high, 0)
+	}
+	return low, high
 }

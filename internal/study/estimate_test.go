@@ -52,3 +52,36 @@ func TestIntervalOfAPercentile(t *testing.T) {
 	}
 	assert.InDelta(t, 0.95, float64(covered)/float64(studies), 0.04)
 }
+
+// About 1 % of the operations are slow in both protocols, and the seed decides how many. The two percentiles often
+// lie on different sides of that cliff.
+func TestPercentilesAtACliffAreRarelyDifferent(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	studies, different, apart := testflags.Amount(40, 400), 0, 0
+	for range studies {
+		var bySeed [2][]latencies
+		for range 10 {
+			shared := r.IntN(9)
+			for protocol := range bySeed {
+				l := latencies{sorted: make([]float64, 500), exactBelow: math.Inf(1)}
+				slow := shared + r.IntN(3)
+				for i := range l.sorted {
+					l.sorted[i] = 9 + float64(i)/500
+					if i >= len(l.sorted)-slow {
+						l.sorted[i] += 100
+					}
+				}
+				bySeed[protocol] = append(bySeed[protocol], l)
+			}
+		}
+		d := Compare(quantileOf(bySeed[0], 0.99), quantileOf(bySeed[1], 0.99), 1, 1)
+		if math.Abs(d.Value) > 50 {
+			apart++
+		}
+		if d.Verdict == Different {
+			different++
+		}
+	}
+	assert.Greater(t, apart, studies/20)
+	assert.LessOrEqual(t, different, studies/100)
+}

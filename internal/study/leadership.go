@@ -22,6 +22,8 @@ type leadership struct {
 	quorum  int // zero is a majority of the members
 	cut     map[[2]node.ID]bool
 	canLead bool // the servers say whether they lead
+	// linksChanged is called too, because a world has only one watcher of its links. It may be nil.
+	linksChanged func(connected func(from, to node.ID) bool)
 
 	lastEvent  time.Duration
 	hasLeader  bool
@@ -56,6 +58,9 @@ func (l *leadership) Observe(e *sim.Event) {
 
 func (l *leadership) noteLinks(connected func(from, to node.ID) bool) {
 	l.advance(l.world.Now())
+	if l.linksChanged != nil {
+		l.linksChanged(connected)
+	}
 	clear(l.cut)
 	for _, a := range l.servers {
 		for _, b := range l.servers {

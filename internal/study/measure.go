@@ -1,6 +1,8 @@
 package study
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,13 +30,14 @@ type Measure struct {
 	periods func(r *run) []period
 
 	// margin, if it is not zero, is the largest difference that counts as alike, in the unit of the measure.
-	margin     float64
-	most       float64 // the highest possible value, or zero if there is none
-	isLatency  bool
-	isBacklog  bool
-	isOwn      bool // a user's function computes it
-	needs      need
-	needsQueue bool
+	margin       float64
+	most         float64 // the highest possible value, or zero if there is none
+	moreIsBetter bool
+	isLatency    bool
+	isBacklog    bool
+	isOwn        bool // a user's function computes it
+	needs        need
+	needsQueue   bool
 }
 
 // String returns the name that --measure takes.
@@ -53,7 +56,7 @@ func (m Measure) growsWithBacklog() bool { return m.isLatency || m.isBacklog }
 func AvailabilityWith(threshold time.Duration) Measure {
 	m := Measure{
 		name: "availability", about: "the share of the time without an outage: 100 ms without any answer, or 1 s with availability-1s",
-		label: "availability", unit: "%", margin: 1, most: 100,
+		label: "availability", unit: "%", margin: 1, most: 100, moreIsBetter: true,
 		of:      func(r *run) reading { return r.availability(threshold) },
 		periods: func(r *run) []period { return r.outagePeriods(threshold) },
 	}
@@ -82,7 +85,11 @@ func Percentile(percent float64) Measure {
 func MeasureFunc(label, unit string, of func(r *lab.Result) float64) Measure {
 	m := Measure{name: label, label: label, unit: unit, isOwn: true}
 	if of != nil {
-		m.of = func(r *run) reading { return reading{value: of(r.Result)} }
+		m.of = func(r *run) (read reading) {
+			err := callUser(fmt.Sprintf("the MeasureFunc %q", label), func() { read.value = of(r.Result) })
+			r.userError = cmp.Or(r.userError, err)
+			return read
+		}
 	}
 	return m
 }
@@ -97,13 +104,13 @@ var (
 	Throughput = Measure{
 		name: "throughput", about: "answered operations, or acknowledged messages, per second",
 		label: "throughput", unit: "operations/s", queueUnit: "messages/s",
-		of: (*run).throughput,
+		moreIsBetter: true, of: (*run).throughput,
 	}
 	Availability = AvailabilityWith(served.DefaultOutage)
 	Answered     = Measure{
 		name: "answered", about: "the share of the requests that get an answer; a refusal is none",
 		label: "answered requests", unit: "%",
-		margin: 1, most: 100, of: (*run).answered,
+		margin: 1, most: 100, moreIsBetter: true, of: (*run).answered,
 	}
 	LongestGap = Measure{
 		name: "gap", about: "the longest time in which clients wait, and none gets an answer",
@@ -139,6 +146,11 @@ var (
 		name: "bytes", about: "the bytes of these messages",
 		label: "bytes per command", queueLabel: "bytes per acknowledged message",
 		needs: needsTraffic, of: func(r *run) reading { return r.perJob(func(s sending) int { return s.bytes }) },
+	}
+	FollowerLag = Measure{
+		name: "follower-lag", about: "the mean number of committed entries that the slowest server has not yet applied",
+		label: "mean lag of the slowest follower", unit: "entries",
+		needs: needsFollowers, of: (*run).followerLag,
 	}
 	Backlog = Measure{
 		name: "backlog", about: "the mean number of messages that are published and not yet acknowledged",
@@ -181,7 +193,7 @@ var (
 func Measures() []Measure {
 	return []Measure{
 		Percentile(50), Percentile(99), Mean, Throughput, Availability, Answered, LongestGap, Leaderless, FirstLeader,
-		Elections, FailedElections, Messages, Bytes, Backlog, Redeliveries, Losses,
+		Elections, FailedElections, Messages, Bytes, FollowerLag, Backlog, Redeliveries, Losses,
 		Duplicates, OutOfOrder, Lag, ConfirmTime,
 	}
 }

@@ -23,7 +23,10 @@ const grid = 500 * time.Microsecond
 type raw struct {
 	*lab.Result
 	trace    []sim.Event
-	led      []bool        // at each point of the grid
+	led      []bool    // at each point of the grid
+	lags     []float64 // likewise
+	applied  map[node.ID]uint64
+	highest  uint64        // that any server has committed
 	terms    []uint64      // that some server had at a point of the grid, while clients were calling
 	firstLed time.Duration // the first event at which a server led
 	ledAtEnd time.Duration // the first event with a working leader after the clients have stopped; the grid may miss it
@@ -50,7 +53,7 @@ func exactly(value float64) naiveValue { return naiveValue{value: value} }
 func inMs(d time.Duration) float64 { return d.Seconds() * 1000 }
 
 func rawRun(s lab.Scenario, p lab.Protocol, seed uint64) *raw {
-	r := &raw{}
+	r := &raw{applied: make(map[node.ID]uint64)}
 	r.Result = lab.Observe(s.WithChecker(linearizability.CheckerFast), p, seed, func(w *sim.World) {
 		var faults sim.Schedule
 		w.Observe(sim.ObserverFunc(func(e *sim.Event) {
@@ -69,6 +72,7 @@ func rawRun(s lab.Scenario, p lab.Protocol, seed uint64) *raw {
 		look = func() {
 			r.led = append(r.led, isLed(w, s.Servers, s.Settings.WriteQuorum, faults))
 			if w.Now() <= s.Duration {
+				r.noteLag(w, s.Servers)
 				r.noteTerms(w, s.Servers)
 			}
 			w.At(w.Now()+grid, look)
@@ -90,6 +94,29 @@ func (r *raw) noteTerms(w *sim.World, servers int) {
 			}
 		}
 	}
+}
+
+func (r *raw) noteLag(w *sim.World, servers int) {
+	lowest := uint64(math.MaxUint64)
+	for id := node.ID(1); int(id) <= servers; id++ {
+		if server, ok := w.Handler(id).(node.StatusReporter); ok {
+			r.applied[id] = server.Status().Applied
+			r.highest = max(r.highest, server.Status().Committed)
+		}
+		lowest = min(lowest, r.applied[id])
+	}
+	r.lags = append(r.lags, float64(r.highest-lowest))
+}
+
+func (r *raw) followerLag() naiveValue {
+	lags := r.lags[r.from/grid:]
+	var v naiveValue
+	for i, lag := range lags[1:] {
+		v.value += lag / float64(len(lags)-1)
+		v.tolerance += math.Abs(lag-lags[i]) / float64(len(lags)-1) // the grid sees each change late
+	}
+	v.tolerance += 0.01 + v.value/500
+	return v
 }
 
 func isLed(w *sim.World, servers, writeQuorum int, faults sim.Schedule) bool {
@@ -615,6 +642,7 @@ func (r *raw) lag() naiveValue {
 
 // naive has the second calculation of each measure, except for percentiles.
 var naive = map[string]func(*raw) naiveValue{
+	"follower-lag":     (*raw).followerLag,
 	"mean":             (*raw).mean,
 	"throughput":       (*raw).throughput,
 	"availability":     (*raw).availability,

@@ -49,7 +49,7 @@ func (t *Table) Caption() string {
 		sentences = append(sentences, t.worded(lastQuarter))
 	}
 	sentences = slices.Concat(t.setup(), sentences, t.options(), t.warnings(), t.bounds())
-	if t.anyEstimate(func(_ Measure, e Estimate) bool { return math.IsNaN(e.Value) }) {
+	if t.anyEstimate(func(_ Measure, e Estimate) bool { return math.IsNaN(e.Value) || e.missing == infinite }) {
 		sentences = append(sentences, "Points without a valid number are left out.")
 	}
 	return strings.Join(sentences, " ")
@@ -96,15 +96,24 @@ func (t *Table) hidesUnanswered() bool {
 	return slices.Max(excess) > 0 && indexOf(t.plan.study.Measure, Answered) < 0
 }
 
-// Notes lists what a reader must know in order not to misread the numbers.
-func (t *Table) Notes() (notes []string) {
+// Notes lists the cautions, and what explains the method further.
+func (t *Table) Notes() []string {
+	notes := append(t.cautions(), t.whyNotes()...)
+	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.Value == 0 && e.High > 0 }) {
+		notes = append(notes, "An event that no run has shown may still be rare, so the interval of a zero reaches above it.")
+	}
+	return notes
+}
+
+// cautions lists what a reader must know in order not to misread the numbers.
+func (t *Table) cautions() (notes []string) {
 	s := t.plan.study
-	notes = slices.Concat(t.NoVerdict(), t.warnings(), t.bounds(), t.timelineNotes(), t.whyNotes())
+	notes = slices.Concat(t.NoVerdict(), t.warnings(), t.bounds(), t.timelineNotes(), t.whyWarnings())
 	if t.hidesUnanswered() {
 		notes = append(notes, "At some points, more than 1 % of the requests were refused or got no answer. The measure \"answered\" shows how many.")
 	}
-	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.Value == 0 && e.High > 0 }) {
-		notes = append(notes, "An event that no run has shown may still be rare, so the interval of a zero reaches above it.")
+	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.missing == infinite }) {
+		notes = append(notes, "A MeasureFunc has returned an infinite number, so the mean is infinite too. Its distribution shows the other runs.")
 	}
 	if t.anyEstimate(func(m Measure, e Estimate) bool { return m.quantile > 0 && e.missing == tooLittleData }) {
 		notes = append(notes, fmt.Sprintf("A percentile is shown only with %d operations beyond it. Use more seeds or longer runs.", latency.LeastBeyond))

@@ -10,12 +10,15 @@ import (
 // Panel is a pair of axes with its curves. Package comparison and the player both draw from it, so their
 // figures agree.
 type Panel struct {
-	Heading  string  `json:"heading"`
-	X        Axis    `json:"x"`
-	Y        Axis    `json:"y"`
-	Curves   []Curve `json:"curves"`
-	Formulas []Curve `json:"formulas"`
-	Shades   []Shade `json:"shades,omitempty"` // of a timeline
+	Heading  string    `json:"heading"`
+	X        Axis      `json:"x"`
+	Y        Axis      `json:"y"`
+	Curves   []Curve   `json:"curves"`
+	Formulas []Curve   `json:"formulas"`
+	Shades   []Shade   `json:"shades,omitempty"` // of a timeline
+	Controls []Control `json:"controls,omitempty"`
+	// HasFinding means that the Explanation of the table is about this panel.
+	HasFinding bool `json:"-"`
 
 	by int // the index of its value of By
 }
@@ -109,9 +112,11 @@ func (t *Table) Panels() (panels []Panel) {
 				own.Heading = by
 				own.by = s.By.index(rows[0].By)
 				own.Curves = t.curves(rows, "")
+				t.addControls(&own, rows, "")
 				panels = append(panels, own)
 			} else {
 				together.Curves = append(together.Curves, t.curves(rows, by)...)
+				t.addControls(&together, rows, by)
 			}
 		}
 		if !separate {
@@ -126,33 +131,38 @@ func (t *Table) Panels() (panels []Panel) {
 
 // curves returns a curve for each protocol, through rows with all values of Vary.
 func (t *Table) curves(rows []Row, by string) (curves []Curve) {
-	s := t.plan.study
 	for protocol := range t.Protocols {
 		c := t.newCurve(protocol, by)
 		for i, row := range rows {
-			e := row.Estimates[protocol]
-			point := Point{
-				X: float64(i), Y: Number(e.Value), Low: Number(e.Low), High: Number(e.High), AtLeast: e.AtLeast,
-				Overloaded: e.Overloaded, Text: e.String(), Settings: s.settingsAt(row.at.vary, row.at.by),
-			}
+			point := t.pointAt(row, i, row.Estimates[protocol])
 			point.Name = t.pointName(row.at, protocol)
-			t.explainPoint(&point, row, protocol)
-			if math.IsInf(e.Value, 0) {
-				point.Y = Number(math.NaN())
-			}
-			if e.AtLeast { // an interval would promise an upper end
-				point.Low, point.High = point.Y, point.Y
-			}
 			point.Busy = t.busyShares(row, protocol)
-			if s.Vary.isNumeric() {
-				point.X = row.at.vary.number
-			}
+			t.explainPoint(&point, row, protocol)
 			c.Points = append(c.Points, point)
 		}
 		slices.SortStableFunc(c.Points, func(a, b Point) int { return cmp.Compare(a.X, b.X) })
 		curves = append(curves, c)
 	}
 	return curves
+}
+
+// pointAt returns the point of an estimate, in the row with a place among the values of Vary.
+func (t *Table) pointAt(row Row, place int, e Estimate) Point {
+	s := t.plan.study
+	point := Point{
+		X: float64(place), Y: Number(e.Value), Low: Number(e.Low), High: Number(e.High), AtLeast: e.AtLeast,
+		Overloaded: e.Overloaded, Text: e.String(), Settings: s.settingsAt(row.at.vary, row.at.by),
+	}
+	if math.IsInf(e.Value, 0) {
+		point.Y = Number(math.NaN())
+	}
+	if e.AtLeast || math.IsInf(e.Value, 0) { // an interval would promise an upper end
+		point.Low, point.High = point.Y, point.Y
+	}
+	if s.Vary.isNumeric() {
+		point.X = row.at.vary.number
+	}
+	return point
 }
 
 func (t *Table) pointName(at position, protocol int) string {
@@ -242,7 +252,7 @@ func (t *Table) yAxis(m Measure) Axis {
 	// One wide interval must not flatten the curves.
 	ends = append(ends, t.predictions(m)...)
 	axis.Min, axis.Max = min(lowest, slices.Min(ends)), max(highest, min(slices.Max(ends), 2*highest))
-	if lowest == 0 || !t.plan.study.Vary.isNumeric() { // rare events, and error bars, need their whole interval
+	if lowest <= 0 || !t.plan.study.Vary.isNumeric() { // rare events, signed numbers and error bars need their whole interval
 		axis.Max = max(highest, slices.Max(ends))
 	}
 	switch {

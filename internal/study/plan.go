@@ -18,15 +18,28 @@ import (
 // Run makes all runs of a study, on one worker for each core unless a number is given. If several runs fail,
 // it returns the error of the first one in their order. Progress may be nil.
 func Run(ctx context.Context, s Study, workers int, progress func(done, all int)) (*Table, error) {
-	var finished *Plan
+	var table *Table
 	err := s.withPlan(func(plan *Plan) error {
-		finished = plan
-		return plan.runAll(ctx, workers, progress)
+		if err := plan.runAll(ctx, workers, progress); err != nil {
+			return err
+		}
+		table = plan.Table()
+		return table.Investigate(parallelRunner(ctx, workers, progress))
 	})
 	if err != nil {
 		return nil, err
 	}
-	return finished.Table(), nil
+	return table, nil
+}
+
+func parallelRunner(ctx context.Context, workers int, progress func(done, all int)) Runner {
+	return func(n int, run func(i int) error) error {
+		return parallel.For(ctx, workers, n, run, func(done int) {
+			if progress != nil {
+				progress(done, n)
+			}
+		})
+	}
 }
 
 // withPlan plans a study, and guards its runs against code that hangs.
@@ -45,11 +58,7 @@ func (s Study) withPlan(do func(*Plan) error) (err error) {
 }
 
 func (p *Plan) runAll(ctx context.Context, workers int, progress func(done, all int)) error {
-	err := parallel.For(ctx, workers, p.Runs(), p.Run, func(done int) {
-		if progress != nil {
-			progress(done, p.Runs())
-		}
-	})
+	err := parallelRunner(ctx, workers, progress)(p.Runs(), p.Run)
 	if err != nil {
 		return err
 	}
@@ -139,10 +148,7 @@ func (p *Plan) Run(number int) error {
 		scenario = scenario.WithChecker(checkerOf(number / p.RunsPerSeed()))
 	}
 	result := lab.Observe(scenario, p.study.Protocols[protocol], seed, func(w *sim.World) {
-		seen = observe(w, drawn(at.scenario, seed), p.study.Measure)
-		if p.study.Why {
-			seen.recordCauses(w, drawn(at.scenario, seed))
-		}
+		seen = p.observe(w, at, p.study.Protocols[protocol], seed)
 	})
 	err := p.failureOf(result, protocol, p.describe(at))
 	if isUndecided(result) {
@@ -152,7 +158,13 @@ func (p *Plan) Run(number int) error {
 	if err != nil {
 		return err
 	}
-	if err := result.Scenario.Bites(result); err != nil {
+	stopped := func(err error) error {
+		return &CallbackError{seed, fmt.Sprintf("%s: %v", p.nameRun(result, protocol, p.describe(at)), err)}
+	}
+	if failure := callUser("Bites", func() { err = result.Scenario.Bites(result) }); failure != nil {
+		return stopped(failure)
+	}
+	if err != nil {
 		why := fmt.Sprintf("%s: no verdict, because the run did not exercise the scenario: %v", p.nameRun(result, protocol, p.describe(at)), err)
 		p.outcomes[number] = uncheckedOutcome(result, len(p.study.Measure), why)
 		return nil
@@ -163,9 +175,23 @@ func (p *Plan) Run(number int) error {
 		p.outcomes[number] = uncheckedOutcome(result, len(p.study.Measure), why)
 		return nil
 	}
-	p.outcomes[number] = measured.outcome(p.study.Measure)
-	p.outcomes[number].Timeline = measured.timeline(p.study)
+	o := measured.outcome(p.study.Measure)
+	if measured.userError != nil {
+		return stopped(measured.userError)
+	}
+	o.Timeline = measured.timeline(p.study)
+	p.outcomes[number] = o
 	return nil
+}
+
+// observe begins to record what the study needs of a run.
+func (p *Plan) observe(w *sim.World, at position, protocol lab.Protocol, seed uint64) events {
+	s := withQuorumOf(protocol, drawn(at.scenario, seed))
+	seen := observe(w, s, p.study.Measure)
+	if p.study.Why {
+		seen.recordCauses(w, s)
+	}
+	return seen
 }
 
 // seedOf returns the seed with an index from zero.

@@ -10,6 +10,7 @@ const (
 	tooLittleData = "not enough data"
 	notChecked    = "not checked"
 	faultsMissed  = "faults missed"
+	infinite      = "infinite"
 )
 
 // estimate estimates a measure, which has an index among the values of each outcome.
@@ -82,6 +83,10 @@ func (t *Table) validRuns(position, protocol int) (valid []*outcome, seeds []uin
 
 func meanOfReadings(bySeed []*outcome, m Measure, index int) Estimate {
 	values := collect(bySeed, func(o *outcome) float64 { return o.values[index] })
+	if m.isOwn && slices.ContainsFunc(values, func(v float64) bool { return math.IsInf(v, 0) }) {
+		value := mean(slices.DeleteFunc(values, math.IsNaN)) // NaN if there are both signs
+		return Estimate{Value: value, Low: value, High: value, missing: infinite}
+	}
 	var e Estimate
 	if whole, ok := m.shareOf(values); ok {
 		e = shareOf(values, whole)
@@ -113,10 +118,12 @@ func (m Measure) shareOf(values []float64) (whole float64, ok bool) {
 	return whole, m.isOwn && countOf(values, 0)+countOf(values, whole) == len(values)
 }
 
-// withoutMean returns an overloaded estimate as it is shown. Its mean only says how long the runs were.
-func (e Estimate) withoutMean() Estimate {
-	e.Value = math.Inf(1)
-	e.High = math.Inf(1)
+// asShown makes the mean of an overloaded point infinite. Its value only says how long the runs were.
+func (e Estimate) asShown(m Measure) Estimate {
+	if e.Overloaded && m.quantile == 0 {
+		e.Value = math.Inf(1)
+		e.High = math.Inf(1)
+	}
 	return e
 }
 

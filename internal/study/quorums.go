@@ -43,3 +43,11 @@ func (t *Table) leftOutWarnings() (all []string) {
 	}
 	return all
 }
+
+// withQuorumOf returns a drawn scenario whose WriteQuorum is the one that FlexibleQuorums gives a protocol.
+func withQuorumOf(p lab.Protocol, s lab.Scenario) lab.Scenario {
+	if s.Settings.FlexibleQuorums && s.Settings.WriteQuorum == 0 && p.Family == lab.Paxos.Family {
+		s.Settings.WriteQuorum = max(1, s.Servers/2)
+	}
+	return s
+}

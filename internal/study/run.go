@@ -20,6 +20,8 @@ type run struct {
 	served *served.Run
 	paths  *critical.Run   // nil unless the causes were recorded
 	stalls map[int][]stall // see stallsOf
+
+	userError error // of a MeasureFunc that has not returned
 }
 
 // events is what a result doesn't have. A part is nil if no measure needs it.
@@ -27,6 +29,7 @@ type events struct {
 	traffic    *traffic
 	leadership *leadership
 	elections  *elections
+	followers  *followers
 	causes     *critical.Recorder
 }
 
@@ -37,6 +40,7 @@ const (
 	needsTraffic need = 1 << iota
 	needsLeadership
 	needsElections
+	needsFollowers
 )
 
 // observe begins to record what some measures need, in a run of a drawn scenario.
@@ -53,6 +57,9 @@ func observe(w *sim.World, s lab.Scenario, measures []Measure) (e events) {
 	}
 	if needs&needsElections != 0 {
 		e.elections = observeElections(w)
+	}
+	if needs&needsFollowers != 0 {
+		e.followers = observeFollowers(w, s.Servers)
 	}
 	return e
 }

@@ -1,9 +1,7 @@
 package study
 
 import (
-	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 )
@@ -12,72 +10,49 @@ import (
 func (t *Table) Sentence() string {
 	var sentences []string
 	for other := 1; other < len(t.Protocols); other++ {
-		sentences = append(sentences, t.verdicts(other)...)
+		for _, f := range t.findings() {
+			if f.kind == ofProtocols && max(f.subject.protocol, f.other.protocol) == other {
+				sentences = append(sentences, t.verdictSentence(f))
+			}
+		}
+		sentences = append(sentences, t.agreements(other)...)
 	}
 	return strings.Join(append(sentences, t.options()...), " ")
 }
 
-// verdicts sums up how a protocol compares with the first. The table has the single points.
-func (t *Table) verdicts(other int) (sentences []string) {
+// agreements sums up the measures in which a protocol is not different from the first.
+func (t *Table) agreements(other int) (sentences []string) {
 	pair := t.Protocols[0] + " and " + t.Protocols[other]
-	var alike []string
-	undecided := 0
+	var alike, partly, undecided []string
+	needsSeeds := false
 	for _, m := range t.plan.study.Measure {
-		rows := make(map[Verdict][]Row)
-		for _, row := range t.rowsOf(m) {
-			verdict := row.Differences[other-1].Verdict
-			rows[verdict] = append(rows[verdict], row)
-		}
-		undecided += len(rows[Undecided])
-		if len(rows[Alike]) == len(t.plan.positions) {
+		switch open := t.rowsWith(Undecided, m, other); {
+		case len(t.rowsWith(Different, m, other)) > 0:
+			continue
+		case len(open) == 0:
 			alike = append(alike, t.labelOf(m))
+		case len(open) < len(t.plan.positions):
+			partly = append(partly, t.labelOf(m))
+		default:
+			undecided = append(undecided, t.labelOf(m))
 		}
-		if len(rows[Different]) > 0 {
-			sentences = append(sentences, fmt.Sprintf("%s are different in %s%s.", pair, t.labelOf(m), t.largestDifference(rows[Different], other)))
-		}
+		needsSeeds = needsSeeds || slices.ContainsFunc(t.rowsOf(m), func(r Row) bool { return r.Differences[other-1].needsSeeds() })
 	}
 	if len(alike) > 0 {
 		sentences = append(sentences, fmt.Sprintf("%s are alike in %s.", pair, list(alike)))
 	}
-	switch {
-	case undecided == len(t.Rows):
-		sentences = append(sentences, fmt.Sprintf("It is undecided whether %s differ.", pair))
-	case len(sentences) == 0:
-		sentences = append(sentences, fmt.Sprintf("%s are alike wherever the runs decide it.", pair))
+	if len(partly) > 0 {
+		sentences = append(sentences, fmt.Sprintf("In %s, %s are alike wherever the runs decide it.", list(partly), pair))
 	}
-	if slices.ContainsFunc(t.Rows, func(r Row) bool { return r.Differences[other-1].needsSeeds() }) {
+	if len(undecided) == len(t.plan.study.Measure) {
+		sentences = append(sentences, fmt.Sprintf("It is undecided whether %s differ.", pair))
+	} else if len(undecided) > 0 {
+		sentences = append(sentences, fmt.Sprintf("It is undecided whether %s differ in %s.", pair, list(undecided)))
+	}
+	if needsSeeds {
 		sentences = append(sentences, "More seeds may decide what is undecided.")
 	}
 	return sentences
-}
-
-// largestDifference ends a sentence. It says where and how far a protocol is furthest from the first.
-func (t *Table) largestDifference(rows []Row, other int) string {
-	ratio := func(r Row) float64 {
-		a, b := math.Abs(r.Estimates[0].Value), math.Abs(r.Estimates[other].Value)
-		return max(a, b) / min(a, b)
-	}
-	row := slices.MaxFunc(rows, func(a, b Row) int { return cmp.Compare(ratio(a), ratio(b)) })
-	where := t.plan.describe(row.at)
-	if len(rows) > 1 {
-		where = ", most with " + where
-	} else if where != "" {
-		where = " with " + where
-	}
-	difference, higher := row.Differences[other-1].Value, 0
-	if difference > 0 {
-		higher = other
-	}
-	if row.Estimates[higher].Overloaded {
-		return fmt.Sprintf("%s: only %s is overloaded", where, t.Protocols[higher])
-	}
-	unit := t.unitOf(row.Measure)
-	if unit == "%" {
-		unit = "percentage points"
-	}
-	size := math.Abs(difference)
-	amount := valueText(Estimate{Value: size, Low: size, High: size, AtLeast: row.Estimates[higher].AtLeast})
-	return fmt.Sprintf("%s: it is %s higher for %s", where, strings.TrimSpace(amount+" "+unit), t.Protocols[higher])
 }
 
 func (t *Table) anyRun(matches func(*outcome) bool) bool {

@@ -68,15 +68,13 @@ func TestEachDifferenceHasACause(t *testing.T) {
 	for _, line := range lines {
 		t.Run(line, func(t *testing.T) {
 			s := Study{Scenario: mustShorten(t, line), Protocols: withoutFormats(), Seeds: 8}
-			left, numbers := differences(t, s, measuresFor(s.Scenario), repeats)
-			for _, c := range knownCauses {
-				if len(left) > 0 && c.mayApply(s.Scenario) {
-					t.Logf("%v; the control is %s", numbers, c.name)
-					c.remove(&s)
-					left, numbers = differences(t, s, left, repeats)
-				}
+			// Each study of the lag says that it depends on our code.
+			measures := slices.DeleteFunc(measuresFor(s.Scenario), func(m Measure) bool { return m.name == FollowerLag.name })
+			left, numbers := differences(t, s, measures, repeats)
+			if len(left) > 0 {
+				t.Log(numbers)
+				assert.Subset(t, unexplained[line], withoutKnownCause(t, s.Scenario, left), "no known cause explains this")
 			}
-			assert.Empty(t, numbers, "no known cause explains this")
 		})
 	}
 }
@@ -97,21 +95,35 @@ func differences(t *testing.T, s Study, measures []Measure, repeats int) (_ []Me
 	return measures, numbers
 }
 
-// Each known cause makes a difference somewhere, and its control makes the protocols alike there.
-func TestEachCauseHasAControl(t *testing.T) {
-	testflags.OnlySlow(t)
-	for _, c := range knownCauses {
-		t.Run(c.name, func(t *testing.T) {
-			s := Study{Scenario: mustShorten(t, c.example), Protocols: withoutFormats(), Measure: []Measure{c.shownBy}, Seeds: c.seeds}
-			table := measured(t, s)
-			t.Log(table.Numbers())
-			assert.Equal(t, Different, table.Verdict(c.shownBy))
-			c.remove(&s)
-			table = measured(t, s)
-			t.Log(table.Numbers())
-			assert.Equal(t, Alike, table.Verdict(c.shownBy))
-		})
+// unexplained lists the differences that no control is shown to remove. docs/terms.md reports them.
+var unexplained = map[string][]string{}
+
+// withoutKnownCause returns the measures that no experiment on the protocols' rules explains. An undecided
+// experiment explains nothing, so it gets more seeds.
+func withoutKnownCause(t *testing.T, s lab.Scenario, measures []Measure) (left []string) {
+	const mostSeeds = 128
+	for seeds := 8; len(measures) > 0; seeds *= 4 {
+		table := measuredWith(t, Study{Scenario: s, Seeds: seeds, Why: true}, measures)
+		in := table.newInvestigation(parallelRunner(t.Context(), 0, nil))
+		measures = nil
+		for _, f := range table.findings() {
+			in.findKnownCause(f)
+			switch row := f.subject.row; {
+			case f.explained != nil, row.Differences[0].Verdict == Alike:
+			case seeds < mostSeeds && (f.needsSeeds || !row.differs()):
+				measures = append(measures, row.Measure)
+			default:
+				t.Log(table.titledTable(row.Measure), table.tablesOfExperiments(row.Measure))
+				left = append(left, row.Measure.name)
+			}
+		}
 	}
+	return left
+}
+
+// withoutFormats returns Raft and Paxos without the one cause that is in every run: the formats of their messages.
+func withoutFormats() []lab.Protocol {
+	return []lab.Protocol{formats.rules.Apply(lab.Raft), formats.rules.Apply(lab.Paxos)}
 }
 
 func TestBytesDifferByOurFormats(t *testing.T) {

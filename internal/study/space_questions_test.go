@@ -137,3 +137,32 @@ func TestStalledLeaderStopsBothPlainProtocols(t *testing.T) {
 		assert.InEpsilon(t, 1000, table.PartAt(p, LongestGap, "disk").Value, 0.05, p.Name)
 	}
 }
+
+// Five servers with FlexibleQuorums commit with two. Raft has no such option.
+func TestFlexibleQuorumKeepsItsLeader(t *testing.T) {
+	s := mustShorten(t, "steady leader=S1 clients=1 duration=1s faults=crash,start=500ms,end=900ms,target=S3+S4+S5")
+	s.Settings.FlexibleQuorums = true
+	table := measured(t, Study{Scenario: s, Measure: []Measure{Leaderless}, Seeds: 3})
+	assert.Zero(t, table.At(lab.Paxos, Leaderless).Value)
+	assert.GreaterOrEqual(t, table.At(lab.Raft, Leaderless).Value, 400.0)
+}
+
+// A value passes two links: to the leader, and from there to a follower.
+func TestLargeValuesWaitForTheirLinks(t *testing.T) {
+	s := mustShorten(t, "steady servers=3 latency=1ms sync=1ms clients=1 read-share=0 duration=600ms faults=bandwidth,start=0s,bytesPerSecond=1000000")
+	table := measured(t, Study{Scenario: s, Vary: Vary("value-size", 100, 3100), Measure: []Measure{p50}, Seeds: 3})
+	for _, p := range lab.Protocols() {
+		assert.InDelta(t, 2*3, table.At(p, p50, 3100).Value-table.At(p, p50, 100).Value, 0.02)
+	}
+}
+
+// By Little's law, a follower that hears of each commit later lags by the rate times that delay more.
+func TestFollowerLagIsRateTimesDelay(t *testing.T) {
+	testflags.OnlySlow(t)
+	const near, far = "A+A+B/A:2ms", "A+A+B/A:82ms"
+	s := mustShorten(t, "steady servers=3 latency=1ms sync=1ms leader=S1 rate=500 duration=4s")
+	table := measured(t, Study{Scenario: s, Vary: Vary("regions", near, far), Measure: []Measure{FollowerLag}, Seeds: 3})
+	for _, p := range lab.Protocols() {
+		assert.InEpsilon(t, 500*0.04, table.At(p, FollowerLag, far).Value-table.At(p, FollowerLag, near).Value, 0.1)
+	}
+}

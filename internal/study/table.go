@@ -27,6 +27,10 @@ type Table struct {
 	hidesSplitVotes bool
 
 	timelines func() *timelines // computed when they are first needed
+	findings  func() []*finding // likewise
+
+	investigated bool     // the findings have their experiments
+	obstacles    []string // why some of these could not be made
 }
 
 // Row has one measure of all protocols, at one value of each variable.
@@ -40,6 +44,7 @@ type Row struct {
 
 	at         position
 	index      int         // in Table.Rows
+	measured   []Estimate  // Estimates, with the finite means of overloaded points
 	breakdowns []breakdown // of each protocol, if the study says why and the measure is a time
 }
 
@@ -51,6 +56,7 @@ func (p *Plan) Table() *Table {
 	}
 	t := &Table{Protocols: p.names, Seeds: ended / p.RunsPerSeed(), plan: p, judged: p.judge()}
 	t.timelines = sync.OnceValue(t.newTimelines)
+	t.findings = sync.OnceValue(t.newFindings)
 	t.hidesSplitVotes = t.anyRun(func(o *outcome) bool { return o.Causes != nil && o.Causes.HidesSplitVotes })
 	for m, measure := range p.study.Measure {
 		for i, at := range p.positions {
@@ -64,10 +70,9 @@ func (p *Plan) Table() *Table {
 			}
 			row.Differences = p.differences(row)
 			row.breakdowns = t.breakdownsOf(row, i, m)
-			for protocol, e := range row.Estimates {
-				if e.Overloaded && measure.quantile == 0 {
-					row.Estimates[protocol] = e.withoutMean()
-				}
+			row.measured = slices.Clone(row.Estimates)
+			for protocol, e := range row.measured {
+				row.Estimates[protocol] = e.asShown(measure)
 			}
 			t.Rows = append(t.Rows, row)
 		}
@@ -79,10 +84,18 @@ func (p *Plan) Table() *Table {
 func (p *Plan) differences(row Row) (all []Difference) {
 	first := row.Estimates[0]
 	for _, other := range row.Estimates[1:] {
-		margin := cmp.Or(row.Measure.margin, p.study.Margin*max(math.Abs(first.Value), math.Abs(other.Value)))
-		all = append(all, Compare(first, other, margin, p.comparisons()))
+		all = append(all, p.compare(row.Measure, first, other, p.comparisons()))
 	}
 	return all
+}
+
+// compare is Compare with the margin of a measure.
+func (p *Plan) compare(m Measure, a, b Estimate, comparisons int) Difference {
+	return Compare(a, b, p.marginOf(m, a, b), comparisons)
+}
+
+func (p *Plan) marginOf(m Measure, a, b Estimate) float64 {
+	return cmp.Or(m.margin, p.study.Margin*max(math.Abs(a.Value), math.Abs(b.Value)))
 }
 
 // comparisons returns the number of verdicts in the study.
@@ -95,6 +108,16 @@ func (t *Table) outcomesAt(position, protocol int) (all []*outcome) {
 	}
 	return all
 }
+
+// runsAt returns the outcomes of all protocols at a position, as far as they have their causes.
+func (t *Table) runsAt(position int) (all []*outcome) {
+	for protocol := range t.Protocols {
+		all = append(all, t.outcomesAt(position, protocol)...)
+	}
+	return slices.DeleteFunc(all, func(o *outcome) bool { return o.Causes == nil })
+}
+
+func (t *Table) positionOf(row Row) int { return row.index % len(t.plan.positions) }
 
 // At returns the estimate of a measure for a protocol. The values are one of Vary and one of By, as far as
 // the study has these. At panics if the study has no such point.
@@ -134,7 +157,7 @@ func (t *Table) Verdict(m Measure, values ...any) Verdict {
 
 // LacksNumber reports whether some protocol has no number for a measure, at values as for At.
 func (t *Table) LacksNumber(m Measure, values ...any) bool {
-	return slices.ContainsFunc(t.row(m, values).Estimates, func(e Estimate) bool { return math.IsNaN(e.Value) })
+	return slices.ContainsFunc(t.row(m, values).Estimates, func(e Estimate) bool { return math.IsNaN(e.Value) || e.missing == infinite })
 }
 
 func (t *Table) row(m Measure, values []any) Row {

@@ -70,12 +70,22 @@ func (t *Table) options() []string {
 	switch {
 	case !t.comparesOurs():
 		return []string{sentence}
-	case t.anyRun(func(o *outcome) bool { return !o.settings.EqualTerms }):
-		return []string{sentence, "Runs with terms=own and those of a swarm are not on equal terms. For example, Paxos always backs off there."}
-	case t.anyRun(func(o *outcome) bool { return o.settings.EarlyRequests }):
-		return []string{sentence, "Runs with early-requests=on are not on equal terms: only Paxos takes requests before it has a leader."}
+	case t.unequalTerms() != "":
+		return []string{sentence, t.unequalTerms()}
 	}
 	return []string{fmt.Sprintf("%s ran on equal terms, with %s.", list(ours), t.optionStates())}
+}
+
+// unequalTerms returns a warning if the study compares Raft and Paxos on other terms than equal ones.
+func (t *Table) unequalTerms() string {
+	switch {
+	case !t.comparesOurs():
+	case t.anyRun(func(o *outcome) bool { return !o.settings.EqualTerms }):
+		return "Runs with terms=own and those of a swarm are not on equal terms. For example, Paxos always backs off there."
+	case t.anyRun(func(o *outcome) bool { return o.settings.EarlyRequests }):
+		return "Runs with early-requests=on are not on equal terms: only Paxos takes requests before it has a leader."
+	}
+	return ""
 }
 
 // optionStates lists the options that were on, and those that were off.
@@ -125,16 +135,27 @@ func (t *Table) termsWarnings() (all []string) {
 	if indexOf(t.plan.study.Measure, Bytes) >= 0 {
 		all = append(all, "Bytes depend on our formats of messages, which are longer in Raft.")
 	}
-	if slices.ContainsFunc(t.Rows, t.mayShowPlacement) {
+	if indexOf(t.plan.study.Measure, FollowerLag) >= 0 {
+		all = append(all, "The lag depends on how our implementations announce commits and repair logs, which the papers leave open.")
+	}
+	unexplained := slices.DeleteFunc(slices.Clone(t.Rows), t.hasKnownCause)
+	if slices.ContainsFunc(unexplained, t.mayShowPlacement) {
 		all = append(all, "The leaders may be in different regions: among rivals, our Paxos prefers the server with the highest number. The setting \"leader\" chooses the first one.")
 	}
-	if slices.ContainsFunc(t.Rows, t.mayShowRhythm) {
+	if slices.ContainsFunc(unexplained, t.mayShowRhythm) {
 		all = append(all, "With constant times, clients that never pause can lock into a fast or a slow rhythm. Check the difference with some jitter, such as latency=lognormal(2ms,0.05).")
 	}
-	if slices.ContainsFunc(t.Rows, t.mayShowRepairs) {
-		all = append(all, "A part of the difference may be our code's: Raft's leader sends a server what it has missed, and in Paxos that server asks for it.")
+	if slices.ContainsFunc(unexplained, t.mayShowRepairs) {
+		all = append(all, "Our implementations catch up in different ways, and no experiment tests that: Raft's leader sends a server what it has missed, and in Paxos that server asks for it.")
 	}
 	return all
+}
+
+// hasKnownCause reports whether an experiment on the protocols' rules explains a row.
+func (t *Table) hasKnownCause(row Row) bool {
+	return slices.ContainsFunc(t.findings(), func(f *finding) bool {
+		return f.explained != nil && f.explained.subject.rules != 0 && f.subject.row.index == row.index
+	})
 }
 
 func (r Row) differs() bool {
@@ -147,7 +168,7 @@ func (r Row) differsByElections() bool {
 		return false
 	}
 	elections := 0.0
-	for _, part := range []critical.Part{critical.SplitVotes, critical.FailedElections} {
+	for _, part := range []critical.Part{critical.SplitVotes, critical.FailedElections, critical.FailedPreVotes} {
 		elections += r.breakdowns[1].estimate(part).Value - r.breakdowns[0].estimate(part).Value
 	}
 	return elections/r.Differences[0].Value > 0.9

@@ -19,26 +19,66 @@ import (
 // lineWidth is that of wrapped text. It leaves room for the indentation of go test.
 const lineWidth = 76
 
-// String returns a table for each measure, the sentence, and how the numbers were measured.
-func (t *Table) String() string {
-	var b strings.Builder
-	fmt.Fprintln(&b, t.Numbers())
-	for _, paragraph := range slices.Concat([]string{t.Sentence()}, t.Explanations(), []string{t.Method()}, t.Notes(), t.Checks()) {
-		if paragraph != "" {
-			fmt.Fprintf(&b, "%s\n\n", wrap(paragraph))
-		}
+// Summary returns what a reader needs: the answer, its tables, and any warning that changes their meaning.
+func (t *Table) Summary() string {
+	var tables []string
+	for _, m := range t.plan.study.Measure {
+		tables = append(tables, t.titledTable(m))
 	}
-	return strings.Map(printable, strings.TrimSuffix(b.String(), "\n"))
+	numbers := strings.Join(append(tables, t.viewTables()...), "\n")
+	return layOut(t.Answer(), numbers, slices.Concat(t.cautions(), t.evidenceNotes(), []string{t.basis()}))
+}
+
+// String returns the answer, all tables, and how the numbers were measured and checked.
+func (t *Table) String() string {
+	method := []string{strings.Join(t.options(), " "), t.Method()}
+	return layOut(t.Answer(), t.Numbers(), slices.Concat(t.smallerDifferences(), method, t.Notes(), t.Checks()))
+}
+
+// Report returns a text of the study below its title.
+func (t *Table) Report(text string) string {
+	return strings.Map(printable, t.Title()) + "\n\n" + text
+}
+
+// layOut puts paragraphs before and after some tables.
+func layOut(before []string, tables string, after []string) string {
+	wrapAll := func(paragraphs []string) (wrapped []string) {
+		for _, p := range paragraphs {
+			if p != "" {
+				wrapped = append(wrapped, wrap(p)+"\n")
+			}
+		}
+		return wrapped
+	}
+	blocks := slices.Concat(wrapAll(before), []string{tables}, wrapAll(after))
+	return strings.Map(printable, strings.Join(blocks, "\n"))
+}
+
+// basis is the short form of the method, the terms and the checks.
+func (t *Table) basis() string {
+	sentences := []string{fmt.Sprintf("Brackets have 95 %% intervals from %d seeds.", t.Seeds)}
+	if unequal := t.unequalTerms(); unequal != "" {
+		sentences = append(sentences, unequal)
+	} else if t.comparesOurs() {
+		sentences = append(sentences, list(t.ours())+" ran on equal terms.")
+	}
+	if t.judged != nil && len(t.NoVerdict()) == 0 {
+		sentences = append(sentences, fmt.Sprintf("All %d runs passed their checks.", t.plan.Runs()))
+	}
+	return strings.Join(sentences, " ")
 }
 
 // Numbers returns only the tables.
 func (t *Table) Numbers() string {
 	var tables []string
 	for _, m := range t.plan.study.Measure {
-		tables = append(tables, fmt.Sprintf("%s\n%s", withUnit(t.labelOf(m), t.unitOf(m)), t.tableOf(m)))
-		tables = append(tables, t.tablesOfCauses(m)...)
+		tables = slices.Concat(tables, []string{t.titledTable(m)}, t.tablesOfCauses(m), t.tablesOfExperiments(m))
 	}
 	return strings.Join(append(tables, t.viewTables()...), "\n")
+}
+
+func (t *Table) titledTable(m Measure) string {
+	return fmt.Sprintf("%s\n%s", withUnit(t.labelOf(m), t.unitOf(m)), t.tableOf(m))
 }
 
 // printable replaces control characters, which a terminal would obey. Names come from users.
@@ -87,7 +127,7 @@ func (t *Table) valueCells(row Row) (cells []any) {
 
 // String returns the value and its interval: "4.91 (4.88 to 4.95)". If all runs agree, it has no interval.
 func (e Estimate) String() string {
-	if math.IsNaN(e.Value) || e.AtLeast || e.High-e.Low <= 1e-9*math.Abs(e.Value) {
+	if !isFinite(e.Value) || e.AtLeast || e.High-e.Low <= 1e-9*math.Abs(e.Value) {
 		return valueText(e)
 	}
 	return fmt.Sprintf("%s (%.*f to %.*f)", valueText(e), e.decimals(), e.Low, e.decimals(), e.High)
@@ -97,8 +137,11 @@ func valueText(e Estimate) string {
 	if math.IsNaN(e.Value) {
 		return cmp.Or(e.missing, tooLittleData)
 	}
-	if math.IsInf(e.Value, 1) {
+	if math.IsInf(e.Value, 0) && e.Overloaded {
 		return cmp.Or(e.boundText, "overloaded")
+	}
+	if math.IsInf(e.Value, 0) {
+		return cmp.Or(e.boundText, infinite)
 	}
 	text := strconv.FormatFloat(e.Value, 'f', e.decimals(), 64)
 	if e.AtLeast {
@@ -227,16 +270,18 @@ func (t *Table) records() (all []record) {
 // MarshalJSON implements json.Marshaler.
 func (t *Table) MarshalJSON() ([]byte, error) {
 	return json.Marshal(t.addViews(map[string]any{
-		"title":     t.Title(),
-		"seed":      t.plan.study.FirstSeed,
-		"seeds":     t.Seeds,
-		"points":    t.records(),
-		"sentence":  t.Sentence(),
-		"why":       append([]string{}, t.Explanations()...),
-		"method":    t.Method(),
-		"notes":     append([]string{}, t.Notes()...),
-		"evidence":  append([]judged{}, t.judged...),
-		"noVerdict": append([]string{}, t.NoVerdict()...),
+		"title":       t.Title(),
+		"seed":        t.plan.study.FirstSeed,
+		"seeds":       t.Seeds,
+		"points":      t.records(),
+		"sentence":    t.Sentence(),
+		"why":         append([]string{}, t.Explanations()...),
+		"answer":      append([]string{}, t.Answer()...),
+		"experiments": append([]experimentRecord{}, t.experimentRecords()...),
+		"method":      t.Method(),
+		"notes":       append([]string{}, t.Notes()...),
+		"evidence":    append([]judged{}, t.judged...),
+		"noVerdict":   append([]string{}, t.NoVerdict()...),
 	}))
 }
 

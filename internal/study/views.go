@@ -116,6 +116,9 @@ func pointOf(e Estimate) Point {
 	if e.AtLeast || !isFinite(e.High-e.Low) {
 		p.Low, p.High = Number(math.NaN()), Number(math.NaN())
 	}
+	if math.IsInf(e.Value, 0) { // it has no place on an axis
+		p.Y = Number(math.NaN())
+	}
 	p.Text = plainText(e)
 	return p
 }

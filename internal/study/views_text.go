@@ -2,6 +2,7 @@ package study
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -70,7 +71,7 @@ func (t *Table) distributionRecords(m Measure) (all []distributionRecord) {
 		r := distributionRecord{pointName: name, Measure: m.name, Unit: t.unitOf(m), Over: over, Count: len(d.sorted)}
 		for _, percent := range percents {
 			p := pointOf(d.quantile(percent / 100))
-			if !isFinite(float64(p.Y)) {
+			if !isFinite(float64(p.Y)) && p.Text != infinite {
 				p.Text = "-"
 			}
 			r.Percentiles = append(r.Percentiles, percentile{percent, p.Y, p.Low, p.High, p.AtLeast, p.Text})
@@ -226,7 +227,11 @@ func (o *outcome) cells(measures []Measure) (cells []string) {
 	var bounds []string
 	for i, m := range measures {
 		read := o.reading(m, i)
-		cells = append(cells, Number(read.value).text())
+		text := Number(read.value).text()
+		if math.IsInf(read.value, 0) {
+			text = strings.TrimPrefix(fmt.Sprint(read.value), "+")
+		}
+		cells = append(cells, text)
 		if read.atLeast {
 			bounds = append(bounds, m.name)
 		}

@@ -17,6 +17,7 @@ func (e *events) recordCauses(w *sim.World, s lab.Scenario) {
 		e.leadership = observeLeadership(w, s)
 	}
 	e.causes = critical.Record(w)
+	e.leadership.linksChanged = e.causes.NoteLinks
 }
 
 func (r *run) periodsWithoutLeader() critical.Leadership {
@@ -136,10 +137,16 @@ type causes struct {
 	Load *load      `json:"load,omitempty"`
 	// HidesSplitVotes means that they count as failed elections.
 	HidesSplitVotes bool `json:"hidesSplitVotes,omitempty"`
+
+	// Only experiments need these, so files don't have them.
+	elections       split // the time without a leader, which says what to try first
+	faults          sim.Schedule
+	hasLossyNetwork bool
 }
 
 func (r *run) causesOf(measures []Measure) *causes {
-	c := &causes{Splits: make(map[int]split)}
+	c := &causes{Splits: make(map[int]split), faults: r.Faults}
+	c.hasLossyNetwork = r.Scenario.World.Network.Loss+r.Scenario.World.Network.Corruption > 0
 	var jobs []critical.Path
 	if slices.ContainsFunc(measures, func(m Measure) bool { return m.growsWithBacklog() || m.hasLimit() }) {
 		jobs = r.pathsOf(r.jobPeriods())
@@ -157,6 +164,13 @@ func (r *run) causesOf(measures []Measure) *causes {
 		}
 	}
 	c.HidesSplitVotes = !r.paths.TellsSplitVotes()
+	if r.Protocol.Family == lab.Raft.Family {
+		periods := r.leaderlessPeriods()
+		if indexOf(measures, FirstLeader) >= 0 || indexOf(measures, FailedElections) >= 0 {
+			periods = append(periods, r.firstLeaderPeriod()...)
+		}
+		c.elections = totalSplit(r.pathsOf(periods))
+	}
 	return c
 }
 

@@ -1,6 +1,7 @@
 package study
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"sort"
@@ -27,22 +28,30 @@ func (t *Table) breakdownsOf(row Row, position, measure int) (all []breakdown) {
 	}
 	for protocol, e := range row.Estimates {
 		valid, _ := t.validRuns(position, protocol)
-		var b breakdown
-		switch {
-		case math.IsNaN(e.Value) || e.Overloaded || slices.ContainsFunc(valid, func(o *outcome) bool { return o.Causes == nil }):
-		case row.Measure.quantile > 0:
-			b = breakdownOfQuantile(valid, e, row.Measure.quantile)
-		default:
-			b = breakdownOfMean(valid, e, measure, t.hidesSplitVotes)
-		}
-		if b.mean != nil && row.Measure.unit != "ms" { // availability is explained by the length of its outages
-			b.total = studentMean(collectSplits(b.bySeed, split.total))
-			b.total.partial = e.partial
-		}
-		all = append(all, b)
+		all = append(all, t.breakdownOf(valid, e, row.Measure, measure))
 	}
 	return all
 }
+
+// breakdownOf returns that of the valid runs of a point, for the measure with an index.
+func (t *Table) breakdownOf(valid []*outcome, e Estimate, m Measure, index int) (b breakdown) {
+	switch {
+	case !m.hasParts(), math.IsNaN(e.Value), e.Overloaded:
+	case slices.ContainsFunc(valid, func(o *outcome) bool { return o.Causes == nil }):
+	case m.quantile > 0:
+		b = breakdownOfQuantile(valid, e, m.quantile)
+	default:
+		b = breakdownOfMean(valid, e, index, t.hidesSplitVotes)
+	}
+	if b.mean != nil && m.unit != "ms" { // availability is explained by the length of its outages
+		b.total = studentMean(collectSplits(b.bySeed, split.total))
+		b.total.partial = e.partial
+	}
+	return b
+}
+
+// amount returns that of a part, which the point need not have.
+func (b breakdown) amount(part critical.Part) *amount { return cmp.Or(b.mean[part], &amount{}) }
 
 func collectSplits(bySeed []split, of func(split) float64) []float64 {
 	all := make([]float64, len(bySeed))

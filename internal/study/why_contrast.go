@@ -9,23 +9,26 @@ import (
 	"quorumlab/internal/study/critical"
 )
 
-// contrast compares the parts of two points. The slower one has the higher total.
-type contrast struct {
-	slower, faster side
-	total          Difference // slower minus faster
-	// claims are the parts whose difference is large enough to matter and beyond chance, the largest first.
-	claims []claim
-}
-
-// side is a point of a contrast.
+// side is one point of a table.
 type side struct {
 	row      Row
 	protocol int
 }
 
-func (s side) breakdown() breakdown { return s.row.breakdowns[s.protocol] }
+func (s side) is(other side) bool {
+	return s.row.index == other.row.index && s.protocol == other.protocol
+}
 
-// claim says that a part takes longer at one side of a contrast.
+func (s side) estimate() Estimate { return s.row.measured[s.protocol] }
+
+func (s side) breakdown() breakdown {
+	if s.row.breakdowns == nil {
+		return breakdown{}
+	}
+	return s.row.breakdowns[s.protocol]
+}
+
+// claim says that a part takes longer at one point than at another.
 type claim struct {
 	part critical.Part
 	Difference
@@ -35,86 +38,34 @@ type claim struct {
 const (
 	leastOfTime       = 0.01 // as a share of the slower time
 	leastOfDifference = 0.1  // and of the difference in total
-	leastOfEqualTime  = 0.05 // as a share of the time, if the totals may be equal
 )
 
-// contrastOf compares two points, as one of a number of such comparisons. Together, they claim a part that
-// doesn't differ in at most one study of twenty. The result is false if a point has no parts.
-func (t *Table) contrastOf(a, b side, comparisons int) (c contrast, ok bool) {
-	if a.breakdown().mean == nil || b.breakdown().mean == nil {
-		return c, false
+// claimsOf returns the parts whose difference is large enough to matter and beyond chance, the largest first. A
+// number of such comparisons together claim a part that doesn't differ in at most one study of twenty.
+func claimsOf(slower, faster breakdown, comparisons int) (claims []claim) {
+	if slower.mean == nil || faster.mean == nil {
+		return nil
 	}
-	c.slower, c.faster = a, b
-	if a.breakdown().total.Value < b.breakdown().total.Value {
-		c.slower, c.faster = b, a
-	}
-	slower, faster := c.slower.breakdown(), c.faster.breakdown()
-	c.total = Compare(faster.total, slower.total, t.plan.study.Margin*slower.total.Value, comparisons)
-	least := leastOfEqualTime * slower.total.Value
-	if c.total.isCertain() {
-		least = max(leastOfTime*slower.total.Value, leastOfDifference*c.total.Value)
-	}
+	least := max(leastOfTime*slower.total.Value, leastOfDifference*(slower.total.Value-faster.total.Value))
 	parts := ranked(append(slower.mean.parts(), faster.mean.parts()...))
 	for _, part := range parts {
 		d := Compare(faster.estimate(part), slower.estimate(part), 0, comparisons*len(parts))
 		if d.isCertain() && math.Abs(d.Value) >= least {
-			c.claims = append(c.claims, claim{part, d})
+			claims = append(claims, claim{part, d})
 		}
 	}
-	slices.SortStableFunc(c.claims, func(a, b claim) int { return cmp.Compare(b.Value, a.Value) })
-	return c, true
+	slices.SortStableFunc(claims, func(a, b claim) int { return cmp.Compare(b.Value, a.Value) })
+	return claims
 }
 
-// betweenProtocols returns the contrasts of each further protocol with the first that have something to say.
-func (t *Table) betweenProtocols(m Measure) (all []contrast) {
-	for _, row := range t.rowsOf(m) {
-		for other := 1; other < len(row.breakdowns); other++ {
-			c, ok := t.contrastOf(side{row, 0}, side{row, other}, t.plan.comparisons())
-			isDifferent := row.Differences[other-1].Verdict == Different && c.total.isCertain()
-			if ok && (len(c.claims) > 0 || isDifferent) {
-				all = append(all, c)
-			}
-		}
+// largestPart returns the claim for a point that is compared with no other, if it has parts.
+func largestPart(s split) []claim {
+	if len(s.parts()) == 0 {
+		return nil
 	}
-	return all
+	part := slices.MaxFunc(s.parts(), func(a, b critical.Part) int { return cmp.Compare(s.time(a), s.time(b)) })
+	return []claim{{part, Difference{Value: s.time(part)}}}
 }
-
-// alongCurves returns the contrast between the highest and the lowest point of each curve, if they are different.
-// It leaves out a protocol whose curve rises for the same main reason as that of an earlier one.
-func (t *Table) alongCurves(m Measure) (all []contrast) {
-	s := t.plan.study
-	values := len(s.Vary.orOne())
-	// Any two points could be the extremes.
-	comparisons := len(s.Measure) * len(s.By.orOne()) * len(t.Protocols) * values * (values - 1) / 2
-	for rows := range slices.Chunk(t.rowsOf(m), values) {
-		var ofCurves []contrast
-		for protocol := range rows[0].breakdowns {
-			lowest, highest, ok := lowestAndHighest(rows, protocol)
-			if !ok {
-				continue
-			}
-			c, _ := t.contrastOf(lowest, highest, comparisons)
-			if c.total.Verdict == Different && len(c.claims) > 0 && !slices.ContainsFunc(ofCurves, c.hasSameCause) {
-				ofCurves = append(ofCurves, c)
-			}
-		}
-		all = append(all, ofCurves...)
-	}
-	return all
-}
-
-func lowestAndHighest(rows []Row, protocol int) (lowest, highest side, ok bool) {
-	rows = slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.breakdowns[protocol].mean == nil })
-	if len(rows) < 2 {
-		return lowest, highest, false
-	}
-	slices.SortStableFunc(rows, func(a, b Row) int {
-		return cmp.Compare(a.breakdowns[protocol].total.Value, b.breakdowns[protocol].total.Value)
-	})
-	return side{rows[0], protocol}, side{rows[len(rows)-1], protocol}, true
-}
-
-func (c contrast) hasSameCause(other contrast) bool { return c.claims[0].part == other.claims[0].part }
 
 // detailsOf returns the details of a part that make up most of the time which one split has more. There are
 // none if the splits have different details anyway, as the messages of two protocols do.

@@ -149,7 +149,7 @@ func (l load) clusterLimit() (limit, sentence string) {
 		return list(limits), fmt.Sprintf("%s %s busy all the time.", list(limits), isOrAre(limits))
 	case len(l.PhaseLimits) > 0:
 		limit = list(l.PhaseLimits)
-		return limit, fmt.Sprintf("the limit changes with the faults: %s %s busy all the time in a part of the run.", limit, isOrAre(l.PhaseLimits))
+		return limit, fmt.Sprintf("the limit changes over time: %s %s busy all the time in a part of the run.", limit, isOrAre(l.PhaseLimits))
 	case l.Unanswered >= notable:
 		return "unanswered requests", "nothing in the cluster is busy all the time, but some requests get no answer."
 	case !l.Waits:

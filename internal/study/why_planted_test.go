@@ -2,6 +2,7 @@ package study
 
 import (
 	"math"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -212,8 +213,8 @@ func TestPlantedCausesAreNamed(t *testing.T) {
 		size     float64
 		mentions string
 	}{
-		{"slower disk", idle, Mean, plant{syncs: 3}, critical.Disk, 6, "(3 in a row instead of 1)"},
-		{"extra round trip", idle, p50, extraRoundTrip, critical.Network, 4, "mostly “detour” (6 in a row instead of 4)"},
+		{"slower disk", idle, Mean, plant{syncs: 3}, critical.Disk, 6, "3 in a row instead of 1)"},
+		{"extra round trip", idle, p50, extraRoundTrip, critical.Network, 4, "mostly “detour”; 6 in a row instead of 4)"},
 		{"extra round trip under load", busy, Mean, extraRoundTrip, critical.Network, 4 * math.Exp(0.02), "“detour”"},
 		{"forwarded request", busy, p50, forwardedRequest, critical.Network, 4, "“detour”"},
 		{"longer batch", idle, Mean, longerTimer(raft.FlushTimer, 5*ms), critical.Timers, 5, "mostly “flush timer”"},
@@ -237,13 +238,13 @@ func TestPlantedCausesAreNamed(t *testing.T) {
 				Why:       true,
 			})
 			t.Log(table.Explanation())
-			found := table.betweenProtocols(c.measure)
+			found := table.differencesInParts()
 			require.Len(t, found, 1, table.Numbers())
 			require.NotEmpty(t, found[0].claims, table.Numbers())
-			assert.Zero(t, found[0].slower.protocol)
+			assert.Zero(t, found[0].subject.protocol)
 			assert.Equal(t, c.part, found[0].claims[0].part, table.Numbers())
 			assert.InEpsilon(t, c.size, found[0].claims[0].Value, 0.1, table.Numbers())
-			assert.Contains(t, table.Explanation(), c.mentions)
+			assert.Contains(t, table.explain(found[0]), c.mentions)
 		})
 	}
 }
@@ -277,15 +278,32 @@ func TestRaftIsNotExplainedAgainstItself(t *testing.T) {
 		require.NoError(t, err)
 		plan.seedOffset = 1_000_000
 		require.NoError(t, plan.runAll(t.Context(), 0, nil))
-		table, claims := plan.Table(), 0
-		for _, m := range plan.study.Measure {
-			for _, c := range table.betweenProtocols(m) {
-				claims += len(c.claims)
-				t.Log(table.explain(c))
-			}
-		}
-		explained += min(claims, 1)
+		explained += min(len(plan.Table().differencesInParts()), 1)
 	}
 	t.Logf("%d of %d studies have an explanation", explained, studies)
 	assert.Less(t, binomialAtMost(explained-1, studies, 1-confidence), 0.99)
+}
+
+// Each measure is judged as if it were the only one of its study. The outage delays about 1 % of the operations, so
+// p99 lies at a cliff.
+func TestRaftIsRarelyDifferentFromItself(t *testing.T) {
+	testflags.OnlyNightly(t)
+	const runs, studies = 1000, 1000
+	s := mustShorten(t, "steady servers=3 clients=2 duration=2750ms faults=crash,start=1s,end=2s,target=leader")
+	measures := measuresFor(s)
+	pool := withLeader(measuredWith(t, Study{Scenario: s, Protocols: onlyRaft, Seeds: runs}, measures).outcomesAt(0, 0))
+	plan := Plan{study: Study{Margin: DefaultMargin}}
+	r := rand.New(rand.NewPCG(1, 1))
+	for index, m := range measures {
+		different := 0
+		for range studies {
+			r.Shuffle(len(pool), func(i, j int) { pool[i], pool[j] = pool[j], pool[i] })
+			a, b := estimate(pool[:DefaultSeeds], m, index), estimate(pool[DefaultSeeds:2*DefaultSeeds], m, index)
+			if plan.compare(m, a, b, 1).Verdict == Different {
+				different++
+			}
+		}
+		t.Logf("%v is %v, and different in %d of %d studies", m, estimate(pool[:DefaultSeeds], m, index), different, studies)
+		assert.Less(t, binomialAtMost(different-1, studies, 1-confidence), 0.999, m.name)
+	}
 }

@@ -22,9 +22,10 @@ import (
 
 type wantedParts = map[critical.Part]float64
 
+// whyStudy returns the parts of some measures. It makes no experiments.
 func whyStudy(t *testing.T, line string, seeds int, measures ...Measure) *Table {
 	t.Helper()
-	return measured(t, Study{Scenario: mustShorten(t, line), Measure: measures, Seeds: seeds, Why: true})
+	return measuredWith(t, Study{Scenario: mustShorten(t, line), Measure: measures, Seeds: seeds, Why: true}, measures)
 }
 
 // With constant delays, each part of an operation equals its formula.
@@ -76,7 +77,7 @@ func TestPartsOfAnOutageEqualTheirFormulas(t *testing.T) {
 	assert.InEpsilon(t, split/(1-split)*(T+T/3), part(lab.Raft, critical.SplitVotes).Value, 0.15)
 	assert.InDelta(t, split, table.Rows[0].breakdowns[0].mean[critical.SplitVotes].Share, 0.04)
 	assert.Zero(t, part(lab.Paxos, critical.SplitVotes).Value)
-	assert.Regexp(t, `^Raft takes \d+ ms longer\. .* elections after a split vote, in 2\d % of the runs\.`, table.Explanation())
+	assert.Regexp(t, `^Split votes\. .* split votes \(seen in 2\d\d of 1000 runs\), and Paxos none\. With one candidate at a time, they are alike`, table.Explanation())
 }
 
 // In any run, a path has no gap or overlap, and the parts of each measure add up to it.
@@ -106,7 +107,7 @@ func TestPartsAddUp(t *testing.T) {
 		t.Run(line, func(t *testing.T) {
 			s := mustShorten(t, line)
 			s.AllowNoEvidence = true
-			table := measured(t, Study{Scenario: s, Measure: measures, Seeds: 3, Why: true})
+			table := measuredWith(t, Study{Scenario: s, Seeds: 3, Why: true}, measures)
 			for _, row := range table.Rows {
 				for protocol, e := range row.Estimates {
 					b := row.breakdowns[protocol]
@@ -170,9 +171,9 @@ func TestFaultsAreNamed(t *testing.T) {
 		{"pause,start=1s,end=1080ms,target=C1", critical.Paused, 80},
 		{"slow-disk,start=1s,end=2s,target=all,perSync=60ms", critical.Disk, 61},
 		{"slow-network,start=1s,end=2s,target=leader,latency=10ms", critical.Network, 44},
-		{"partition,start=1s,end=2s,side=C1", critical.ClientTimeouts, 1000},
+		{"partition,start=1s,end=2s,side=C1", critical.CutOff, 1000},
 		// The client gives up in these, so no answer leads back to the cause.
-		{"partition,start=1s,end=2s,side=C1 retries=0", critical.ClientTimeouts, 1000},
+		{"partition,start=1s,end=2s,side=C1 retries=0", critical.CutOff, 1000},
 		{"slow-disk,start=1s,end=2s,target=all,perSync=10s check-quorum=off retries=0 client-timeout=2s duration=3s", critical.Disk, 1000},
 		{"slow-cpu,start=1s,end=2s,target=S1,perMessage=1s servers=1 retries=0 client-timeout=200ms", critical.OtherWork, 800}, // behind its first request
 	} {
@@ -247,7 +248,9 @@ func TestDifferenceSuggestsWhy(t *testing.T) {
 	s.Why = true
 	table := measured(t, s)
 	assert.NotContains(t, table.String(), "set Why")
-	assert.Equal(t, []string{"planted takes 2 ms longer. 2 ms of that are messages in the network, mostly “detour” (6 in a row instead of 4)."}, table.Explanations())
+	const want = "The mean latency is 5 ms for Raft and 7 ms for planted. planted spends 6 ms on messages in the network " +
+		"(the extra time is mostly “detour”; 6 in a row instead of 4), and Raft 4 ms. No known cause explains the difference."
+	assert.Equal(t, []string{want}, table.Explanations())
 }
 
 func TestShardsKeepTheCauses(t *testing.T) {
@@ -265,7 +268,9 @@ func TestShardsKeepTheCauses(t *testing.T) {
 	require.NoError(t, err)
 	whole := measured(t, s)
 	require.NotEmpty(t, whole.Explanations())
-	assert.Equal(t, whole.String(), merged.String())
+	assert.Equal(t, whole.Numbers(), merged.Numbers())
+	assert.Equal(t, whole.Answer(), merged.Answer())
+	assert.Contains(t, merged.Summary(), "no control experiments")
 }
 
 // The causes of a run come from a file, which may be damaged.

@@ -21,11 +21,9 @@ type TimePart struct {
 }
 
 // parts returns those of a protocol's point. For availability, they add up to the length of its outages.
-func (r Row) parts(protocol int) (all []TimePart) {
-	if r.breakdowns == nil {
-		return nil
-	}
-	b := r.breakdowns[protocol]
+func (r Row) parts(protocol int) []TimePart { return side{r, protocol}.breakdown().timeParts() }
+
+func (b breakdown) timeParts() (all []TimePart) {
 	for _, part := range b.mean.parts() {
 		e := b.estimate(part)
 		all = append(all, TimePart{string(part), Number(e.Value), Number(e.Low), Number(e.High), Number(100 * b.mean[part].Share)})

@@ -195,11 +195,13 @@
   /**
    * @param {number} done
    * @param {number} runs
+   * @param {number} [controls] runs of control experiments
    */
-  function showProgress(done, runs) {
+  function showProgress(done, runs, controls) {
     part("progress").hidden = false;
     play.find("#study-progress progress").value = done / runs;
-    play.find("#study-progress span").textContent = done < runs ? `${done} of ${runs} runs` : `All ${runs} runs are checked.`;
+    const underWay = controls ? `Looking for the cause: run ${controls} of the experiments` : `${done} of ${runs} runs`;
+    play.find("#study-progress span").textContent = done < runs ? underWay : `All ${runs} runs are checked.`;
   }
 
   /** @param {string} why */
@@ -239,7 +241,7 @@
         }
         complete = progress.done === progress.runs;
         part("command").textContent = progress.command;
-        showProgress(progress.done, progress.runs);
+        showProgress(progress.done, progress.runs, progress.controls);
         if (progress.results) {
           known = progress.results.seeds;
           await showResults(progress.results, complete);

@@ -37,7 +37,7 @@ var crashCases = namedCases[crashCase]{
 
 // outageParts are those of an outage that ends with a new leader.
 var outageParts = []critical.Part{
-	critical.Noticing, critical.SplitVotes, critical.FailedElections, critical.Election,
+	critical.Noticing, critical.FailedPreVotes, critical.SplitVotes, critical.FailedElections, critical.Election,
 	critical.Finding, critical.FirstWork, critical.Unassigned,
 }
 

@@ -39,7 +39,8 @@ type Study struct {
 	// default is 0.1. Availability and Answered always have a margin of one percentage point.
 	Margin float64
 	// Why splits each time into its parts, such as network, disk or failed elections, and says which parts
-	// differ. For Throughput, it names what is busy all the time. The runs stay the same.
+	// differ. For Throughput, it names what is busy all the time. To find a cause, it repeats the seeds of a point
+	// without a fault, or with one rule of Raft or Paxos changed. The study's own runs and numbers stay the same.
 	Why bool
 
 	// Distribution adds a figure and a table that show how each measure varies between the runs. For
@@ -185,10 +186,10 @@ func (r *Results) Verdict(m Measure, values ...any) Verdict {
 	return r.table.Verdict(m, values...)
 }
 
-// String returns the table, and the sentence that sums it up.
+// String returns the answer, all tables, the method and the checks.
 func (r *Results) String() string { return r.table.String() }
 
-// Figure draws the results.
+// Figure draws all results in one picture. [plots.Figure.Pages] divides a high one for slides.
 func (r *Results) Figure() *plots.Figure { return figure.Draw(r.table, r.Command) }
 
 // Views draws the distribution and the timeline, as far as the study has them. Those are their names too.
@@ -200,7 +201,9 @@ func (r *Results) Views() (pictures []Picture) {
 }
 
 // Save writes each figure as SVG, PNG and PDF into a folder, and its numbers as CSV. One more CSV file has a row
-// for each run. Save returns their paths.
+// for each run, and a text file has [Results.String]. A figure that doesn't fit a slide continues in further
+// files. Save returns all paths.
 func (r *Results) Save(dir string) (paths []string, err error) {
-	return figure.Save(r.table, r.Command, dir)
+	saved, err := figure.Save(r.table, r.Command, dir)
+	return saved.Paths, err
 }

@@ -43,6 +43,9 @@ var (
 	Messages = study.Messages
 	// Bytes is the size of those messages per command, as node.Sizer estimates it.
 	Bytes = study.Bytes
+	// FollowerLag is the number of committed entries that the slowest member has not yet applied, as a mean over
+	// time. A server that is down counts too. It needs Applied in node.Status.
+	FollowerLag = study.FollowerLag
 )
 
 // The measures of a scenario with a queue.
@@ -76,7 +79,8 @@ func AvailabilityWith(shortestOutage time.Duration) Measure {
 
 // MeasureFunc measures anything else. The study reports the mean of what the function returns for each run.
 // The function gets whole runs, including their first election, and is called from several goroutines.
-// For a share of the runs, return 0 or 1, or with the unit "%", 0 or 100.
+// For a share of the runs, return 0 or 1, or with the unit "%", 0 or 100. A run with NaN is left out. One with an
+// infinite number makes the mean infinite, so that it exceeds every limit.
 func MeasureFunc(label, unit string, of func(r *lab.Result) float64) Measure {
 	return study.MeasureFunc(label, unit, of)
 }

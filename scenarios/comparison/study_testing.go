@@ -4,22 +4,22 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"testing"
 
 	"quorumlab/internal/study"
+	"quorumlab/internal/study/figure"
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/shell"
 	_ "quorumlab/report" // draws the page of a run that has failed
 )
 
-// Test runs a study, and prints its table and what it shows. Every run is checked, and a violation ends the
+// Test runs a study, and prints its answer and its table. Every run is checked, and a violation ends the
 // test. A point without a verdict fails it, but the other points are still shown.
 // It returns the results, so that the test can assert on them.
 //
-// With go test -artifacts, it writes the figure as SVG, PNG and PDF into the test's ArtifactDir, and its
-// numbers as CSV. The flags -seeds and -seed replace Seeds and FirstSeed.
+// With go test -artifacts, it writes the figure as SVG, PNG and PDF into the test's ArtifactDir, its
+// numbers as CSV, and all details as text. The flags -seeds and -seed replace Seeds and FirstSeed.
 func Test(t testing.TB, s Study) *Results {
 	t.Helper()
 	var flags []string
@@ -35,6 +35,10 @@ func Test(t testing.TB, s Study) *Results {
 	if failure, ok := errors.AsType[*study.Failure](err); ok {
 		t.Fatalf("%v\n%s", failure, explain(t, failure))
 	}
+	if stopped, ok := errors.AsType[*study.CallbackError](err); ok {
+		again := shell.GoTest(t.Name(), testflags.Name("seed"), strconv.FormatUint(stopped.Seed, 10))
+		t.Fatalf("%v\nTo begin with this seed: %s", stopped, again)
+	}
 	if results == nil {
 		t.Fatalf("comparison.Test: %v", err)
 	}
@@ -43,16 +47,16 @@ func Test(t testing.TB, s Study) *Results {
 	}
 	results.test = t
 	results.Command = shell.GoTest(t.Name(), append(flags, "-artifacts")...)
-	fmt.Fprintf(t.Output(), "%s\n\n%v\n", results.table.Title(), results)
+	fmt.Fprintln(t.Output(), results.table.Report(results.table.Summary()))
 	if !testflags.Artifacts() {
 		fmt.Fprintf(t.Output(), "To get the figure: %s\n", results.Command)
 		return results
 	}
-	paths, err := results.Save(outfile.FolderWithout(testflags.ArtifactDir(t), results.table.FileName()+".svg"))
+	saved, err := figure.Save(results.table, results.Command, outfile.FolderWithout(testflags.ArtifactDir(t), results.table.FileName()+".svg"))
 	if err != nil {
 		t.Fatalf("comparison.Test: %v", err)
 	}
-	fmt.Fprintf(t.Output(), "The figure and its numbers:\n  %s\n", strings.Join(paths, "\n  "))
+	fmt.Fprint(t.Output(), saved)
 	return results
 }
 

@@ -8,6 +8,7 @@ import (
 	"quorumlab/internal/study/served"
 	"quorumlab/lab"
 	"quorumlab/node"
+	"quorumlab/sim"
 )
 
 // A protocol need not say what an election is. The path to each new leader shows how a server begins one: a
@@ -24,8 +25,10 @@ type candidacies struct {
 // attempt is a timeout of a server that wants to lead, and all that follows from it without another timeout.
 type attempt struct {
 	served.Span
-	server node.ID
-	binds  bool // it has reached another server with a binding candidacy, which can depose a leader
+	server  node.ID
+	binds   bool      // it has reached another server with a binding candidacy, which can depose a leader
+	first   index     // its timeout
+	reached []node.ID // the servers that have handled one of its messages
 }
 
 // electingCall returns the call in which a server became leader.
@@ -111,6 +114,33 @@ func (c *candidacies) opens(m *message) bool {
 	return slices.Contains(c.opening, m.name) || len(c.opening) == 0 && m.candidacy
 }
 
+// binds reports whether a message asks for a real vote.
+func (c *candidacies) binds(m *message) bool {
+	return m.candidacy && !m.preVote && (len(c.binding) == 0 || slices.Contains(c.binding, m.name))
+}
+
+// delays reports whether an attempt may have delayed the server that is elected at the end of a period. The others
+// have only failed while that server's own timer was running, for example on the far side of a partition.
+func (r *Run) delays(a *attempt, electing index, period served.Span) bool {
+	winner := r.calls[electing].machine
+	starts := r.machine(winner).starts
+	wasDown := slices.ContainsFunc(starts, func(start index) bool { return a.first < start && start < electing })
+	mayBind := a.binds || len(r.candidacies.binding) == 0
+	hasDeposed := a.binds && a.End <= period.Start
+	return a.server == winner || wasDown || hasDeposed || mayBind && slices.Contains(a.reached, winner)
+}
+
+// wasDeposed reports whether a message has made a leader step down before a moment.
+func (r *Run) wasDeposed(l lab.Leadership, before time.Duration) bool {
+	calls := r.callsOf(l.Leader, served.Span{Start: l.At + 1, End: served.Forever})
+	next := slices.IndexFunc(calls, func(c index) bool { return !r.calls[c].leads })
+	if next < 0 || r.calls[calls[next]].event == sim.Started {
+		return false
+	}
+	last := r.calls[calls[next]].before
+	return last != none && r.isFromServer(last) && r.calls[last].at < before
+}
+
 // TellsSplitVotes reports whether the protocol says enough of itself to tell a split vote from other failed
 // elections, as far as the run has had any.
 func (r *Run) TellsSplitVotes() bool {
@@ -121,10 +151,12 @@ func (r *Run) TellsSplitVotes() bool {
 // last leader, although they may have ended before it learned of them.
 func (r *Run) attempts(period served.Span) []*attempt {
 	since := period
+	deposed := false
 	if earlier := r.electedIn(served.Span{Start: -1, End: period.Start}); len(earlier) > 0 {
 		since.Start = min(period.Start, earlier[len(earlier)-1].At+1)
+		deposed = r.wasDeposed(earlier[len(earlier)-1], period.End)
 	}
-	isOver := func(a *attempt) bool { return a.End < period.Start && !a.binds }
+	isOver := func(a *attempt) bool { return a.End < period.Start && !(a.binds && deposed) }
 	return slices.DeleteFunc(r.attemptsBegunIn(since), isOver)
 }
 
@@ -141,13 +173,16 @@ func (r *Run) attemptsBegunIn(period served.Span) []*attempt {
 		switch {
 		case !isServer(c.machine), c.delayed && c.leads, r.candidacies.retries[i]:
 		case c.delayed:
-			a = &attempt{Span: served.Span{Start: c.at}, server: c.machine}
+			a = &attempt{Span: served.Span{Start: c.at}, server: c.machine, first: i}
 			timeouts = append(timeouts, a)
 		case c.cause >= first:
 			a = ofCall[c.cause-first]
 		}
 		if a != nil {
 			a.End = c.at
+			if !slices.Contains(a.reached, c.machine) {
+				a.reached = append(a.reached, c.machine)
+			}
 		}
 		ofCall[i-first] = a
 	}
@@ -158,7 +193,7 @@ func (r *Run) attemptsBegunIn(period served.Span) []*attempt {
 		}
 		a := ofCall[m.cause-first]
 		asks[a] = asks[a] || r.candidacies.opens(&m)
-		a.binds = a.binds || m.candidacy && !m.dropped && slices.Contains(r.candidacies.binding, m.name)
+		a.binds = a.binds || !m.dropped && r.candidacies.binds(&m)
 	}
 	return slices.DeleteFunc(timeouts, func(a *attempt) bool { return !asks[a] })
 }
@@ -226,14 +261,14 @@ func (r *Run) whyFailed(election failedElection) (part Part, detail string) {
 	terms := make(map[node.ID]uint64)      // of each candidate
 	reached := make(map[node.ID]bool)      // the candidates, and the servers that they have reached
 	candidates := make(map[uint64]node.ID) // by term
-	var furthest nameID
+	hasPreVotes := false
 	hasRivals := false
 	for _, m := range r.sentIn(served.Span{Start: election.Start, End: election.End - 1}) {
 		if !m.candidacy || r.candidacies.retries[m.cause] {
 			continue
 		}
-		if !slices.Contains(r.candidacies.binding, m.name) {
-			furthest = m.name
+		if !r.candidacies.binds(&m) {
+			hasPreVotes = true
 			continue
 		}
 		if term, known := terms[m.from]; known && term != m.term {
@@ -257,8 +292,8 @@ func (r *Run) whyFailed(election failedElection) (part Part, detail string) {
 		return SplitVotes, ""
 	case len(candidates) > 0 && candidates[0] == 0:
 		return FailedElections, "ones of a single candidate"
-	case len(candidates) == 0 && furthest != 0:
-		return FailedElections, "ones that got no further than " + r.quotedNames[furthest]
+	case len(candidates) == 0 && hasPreVotes:
+		return FailedPreVotes, ""
 	}
 	return FailedElections, r.markIn(election.Span)
 }

@@ -10,6 +10,7 @@
 //	run.go        a recorded run, and what its servers know of each other
 //	walk.go       from a call to its cause
 //	operation.go  an operation, as its client sees it; service.go follows it among the servers
+//	client.go     why a client has to ask again
 //	unanswered.go an operation whose client has given up
 //	outage.go     a time without answers or without a leader; attempts.go finds its elections
 //	stream.go     such a time for the clients of a queue

@@ -32,6 +32,7 @@ func (r *Run) operation(j served.Job) (p Path, arrived time.Duration) {
 		}
 		p = w.path(client)
 	}
+	r.assignCutOff(&p, client, server)
 
 	// Whatever else has happened meanwhile, the operation could not have ended without a leader.
 	unserved := served.Span{Start: j.Start, End: answered}
@@ -110,7 +111,7 @@ func (w *walk) followTries(contacts []contact) (arrived time.Duration) {
 		if isServer(k.message.to) { // a try, which follows a timeout unless a reply has caused it
 			last--
 			if last >= 0 && contacts[last].call != k.call {
-				w.wait(&w.calls[contacts[last].call], &w.calls[k.call], on(k.message.from, ClientTimeouts, ""))
+				w.wait(&w.calls[contacts[last].call], &w.calls[k.call], w.stepAfter(contacts[last].message, k.message))
 			}
 			continue
 		}

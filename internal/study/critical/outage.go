@@ -1,10 +1,12 @@
 package critical
 
 import (
+	"slices"
 	"time"
 
 	"quorumlab/internal/study/served"
 	"quorumlab/lab"
+	"quorumlab/lab/workload"
 	"quorumlab/node"
 )
 
@@ -33,6 +35,13 @@ func (r *Run) Outage(gap served.Span) Path {
 		if ended {
 			p.assign(served.Span{Start: at, End: arrived}, Finding, "")
 			p.enclose(served.Span{Start: max(at, arrived), End: gap.End}, FirstWork)
+			// If a partition outlasts the election, the client has not waited for that.
+			link := clientLink{workload.ClientID(max(last.Machine(), 1)), elected[len(elected)-1].Leader}
+			for _, cut := range overlapping(r.cuts[link], served.Span{Start: at, End: arrived}) {
+				if cut.End <= gap.End {
+					p.assign(cut, CutOff, "")
+				}
+			}
 		}
 	}
 	r.assignNoQuorum(&p)
@@ -95,7 +104,7 @@ func (r *Run) electing(since time.Duration, l lab.Leadership, election Part) Pat
 	if electing == none {
 		return p
 	}
-	attempts := r.attempts(period)
+	attempts := slices.DeleteFunc(r.attempts(period), func(a *attempt) bool { return !r.delays(a, electing, period) })
 	began := r.startOfElection(electing, attempts)
 	r.assignAttempts(&p, attempts, began)
 	p.enclose(served.Span{Start: began, End: l.At}, election)

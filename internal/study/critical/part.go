@@ -16,6 +16,7 @@ const (
 	Paused         Part = "paused machine"
 	NoLeader       Part = "waiting for a leader"
 	ClientTimeouts Part = "client's timeouts"
+	CutOff         Part = "client cut off"
 )
 
 // The parts of an outage that ends with a new leader. Other outages have the parts of an operation.
@@ -25,6 +26,7 @@ const (
 	FirstTimeout    Part = "first timeout" // instead of Noticing, in a cluster that has never had a leader
 	SplitVotes      Part = "split votes"
 	FailedElections Part = "failed elections"
+	FailedPreVotes  Part = "failed pre-votes"
 	Election        Part = "successful election"
 	Finding         Part = "clients finding the leader"
 	FirstWork       Part = "new leader's first work"
@@ -44,7 +46,7 @@ const (
 // Unassigned is the time for which no cause is known.
 const Unassigned Part = "unassigned"
 
-// description is a part with its words in a sentence, after "75 ms of that are".
+// description is a part with its words in a sentence, after "Raft spends 75 ms on".
 type description struct {
 	part   Part
 	phrase string
@@ -61,10 +63,12 @@ var descriptions = []description{
 	{Paused, "waiting for a paused machine"},
 	{NoLeader, "waiting for a leader"},
 	{ClientTimeouts, "the client's own timeouts"},
+	{CutOff, "waiting while the client can't reach the server"},
 	{NoQuorum, "waiting for enough servers"},
 	{Noticing, "noticing the failure"},
 	{FirstTimeout, "waiting for the first timeout"},
-	{SplitVotes, "elections after a split vote"},
+	{FailedPreVotes, "failed pre-votes"},
+	{SplitVotes, "split votes"},
 	{FailedElections, "failed elections"},
 	{Election, "the successful election"},
 	{Finding, "clients finding the new leader"},

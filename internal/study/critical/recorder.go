@@ -49,7 +49,9 @@ type message struct {
 	request   int32 // the number of its requestID, from 1; zero unless it is an rsm.Request or an rsm.Reply
 	redirects bool
 	candidacy bool
+	preVote   bool
 	dropped   bool
+	lost      bool   // dropped, although its link and its receiver worked
 	term      uint64 // of a candidate, if it reports one
 }
 
@@ -59,10 +61,11 @@ type requestID struct {
 	sequence uint64
 }
 
-// loss is a message between servers that the network has dropped, although its link and receiver worked.
+// loss is a message that the network has dropped, although its link and receiver worked.
 type loss struct {
 	at       time.Duration
 	from, to node.ID
+	name     nameID
 }
 
 // mark is a node.Mark that a server has noted.
@@ -104,13 +107,15 @@ type Recorder struct {
 	world    *sim.World
 	calls    []call
 	messages []message // by ID - 1
-	losses   []loss
+	losses   []loss    // between servers
 	marks    []mark
 	servers  []machine // by ID - 1
 	clients  []machine
 	requests map[requestID]int32
 	// lostAnswers has the numbers of the requests whose answers were dropped.
 	lostAnswers map[int32]bool
+	lostReplies map[int32][]loss // by request, including redirects
+	cuts        map[clientLink][]served.Span
 
 	names  []string
 	byName map[string]nameID
@@ -128,6 +133,8 @@ func Record(w *sim.World) *Recorder {
 		world:       w,
 		requests:    make(map[requestID]int32),
 		lostAnswers: make(map[int32]bool),
+		lostReplies: make(map[int32][]loss),
+		cuts:        make(map[clientLink][]served.Span),
 		names:       []string{""},
 		byName:      make(map[string]nameID),
 	}
@@ -188,7 +195,9 @@ func (r *Recorder) addMessage(e *sim.Event) {
 		m.request = r.numberOf(requestID{content.Client, content.Sequence})
 		m.redirects = content.Status == rsm.NotLeader
 	case node.ContentReporter:
-		m.candidacy = content.Content().Candidacy
+		described := content.Content()
+		m.candidacy = described.Candidacy
+		m.preVote = described.PreVote
 	}
 	if m.candidacy {
 		if reporter, ok := r.world.Handler(m.from).(node.StatusReporter); ok {
@@ -204,11 +213,15 @@ func (r *Recorder) addMessage(e *sim.Event) {
 func (r *Recorder) addDrop(e *sim.Event) {
 	m := &r.messages[e.MessageID-1]
 	m.dropped = true
+	m.lost = e.Reason != sim.Cut && e.Reason != sim.MachineDown
+	if m.lost && !isServer(m.to) {
+		r.lostReplies[m.request] = append(r.lostReplies[m.request], loss{e.At, m.from, m.to, m.name})
+	}
 	switch {
 	case !isServer(m.to) && !m.redirects:
 		r.lostAnswers[m.request] = true
-	case isServer(m.from) && isServer(m.to) && e.Reason != sim.Cut && e.Reason != sim.MachineDown:
-		r.losses = append(r.losses, loss{e.At, m.from, m.to})
+	case isServer(m.from) && isServer(m.to) && m.lost:
+		r.losses = append(r.losses, loss{e.At, m.from, m.to, m.name})
 	}
 }
 

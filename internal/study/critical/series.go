@@ -29,12 +29,14 @@ var fills = map[Part]int{
 	Paused:         hatched + olive,
 	NoLeader:       hatched + wine,
 	ClientTimeouts: hatched + teal,
+	CutOff:         hatched + purple,
 
 	NoQuorum:        hatched + indigo,
 	Noticing:        sand,
 	FirstTimeout:    hatched + sand,
 	SplitVotes:      rose,
 	FailedElections: hatched + rose,
+	FailedPreVotes:  dotted + rose,
 	Election:        green,
 	Finding:         teal,
 	FirstWork:       wine,
@@ -43,7 +45,7 @@ var fills = map[Part]int{
 }
 
 // Series returns the number of the fill of a part. Those that are not in the table, such as the parts of a queue, are
-// dotted. One that only another release knows gets the spare fill.
+// dotted. One that only another release knows is grey.
 func (p Part) Series() int {
 	if fill, ok := fills[p]; ok {
 		return fill
@@ -55,5 +57,5 @@ func (p Part) Series() int {
 	if i := slices.Index(others, p); i >= 0 {
 		return dotted + i
 	}
-	return hatched + purple
+	return grey
 }

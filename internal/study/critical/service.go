@@ -99,10 +99,13 @@ func (r *Run) isFromServer(c index) bool {
 // previous adds the steps that lead to a call, and returns the call at which they begin.
 func (s service) previous(at index) index {
 	c := &s.calls[at]
-	switch {
-	case c.delayed && s.followsLoss(c):
-		return s.waitFor(at, on(c.machine, LostMessages, ""))
-	case s.isTick(c):
+	if c.delayed && s.followsLoss(c) {
+		if first := s.firstSending(at); first != none {
+			s.wait(&s.calls[first], c, on(c.machine, LostMessages, ""))
+			return first
+		}
+	}
+	if s.isTick(c) {
 		if news := s.lastNews(at); news != none {
 			s.wait(&s.calls[news], c, s.timerStep(c))
 			return news
@@ -191,11 +194,30 @@ func (s service) followsLoss(c *call) bool {
 		if l.at > c.at {
 			break
 		}
-		if l.from == c.machine && l.to == peer || l.from == peer && l.to == c.machine {
+		isOnLink := l.from == c.machine && l.to == peer || l.from == peer && l.to == c.machine
+		if isOnLink && s.needs(l.name, c) {
 			return true
 		}
 	}
 	return false
+}
+
+// needs reports whether the path has a type of message, from a call on. It doesn't wait for any other type.
+func (s service) needs(name nameID, c *call) bool {
+	hasType := func(step Step) bool { return step.Message != 0 && s.messages[step.Message-1].name == name }
+	return c.message != 0 && c.name == name || slices.ContainsFunc(s.steps, hasType)
+}
+
+// firstSending returns the call in which a server first tried to send what it sends again at a timeout. If there is
+// none, the request would have waited for that timer anyway.
+func (s service) firstSending(timeout index) index {
+	c := &s.calls[timeout]
+	for _, m := range s.sentIn(served.Span{Start: s.period.Start, End: c.at}) {
+		if m.from == c.machine && isServer(m.to) && m.cause < timeout && s.knows(m.cause) && s.needs(m.name, c) {
+			return m.cause
+		}
+	}
+	return none
 }
 
 // nextPeer returns the server that has sent the message of a call, or else the next one on the path, or zero.

@@ -67,6 +67,13 @@ func (w *walk) followUnanswered(request int32, client node.ID) {
 			break
 		}
 	}
+	for _, k := range slices.Backward(contacts) {
+		step := on(client, ClientTimeouts, "")
+		if isServer(k.message.to) && w.wasLost(k.message, w.at) {
+			step = on(client, LostMessages, untilClientTimeout)
+		}
+		w.back(w.calls[k.call].at, step)
+	}
 	w.back(w.period.Start, on(client, ClientTimeouts, ""))
 }
 

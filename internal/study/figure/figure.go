@@ -3,15 +3,35 @@ package figure
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"quorumlab/internal/study"
 	"quorumlab/plots"
 )
 
-// Draw returns the figure of a study. Its caption ends with the command that makes it.
+// Draw returns the whole figure of a study. Its caption ends with the command that makes it.
 func Draw(t *study.Table, command string) *plots.Figure {
-	f := plots.Charts(t.Title(), Charts(t.Panels())...)
+	f := draw(t, t.Panels(), command)
+	if pages := f.Pages(); len(pages) == 1 {
+		return pages[0]
+	}
+	return f
+}
+
+// drawPages returns the figure in pictures that fit a slide. The first has the panel that its finding is about.
+func drawPages(t *study.Table, command string) []*plots.Figure {
+	panels := t.Panels()
+	pages := draw(t, panels, command).Pages()
+	i := slices.IndexFunc(panels, func(p study.Panel) bool { return p.HasFinding })
+	if len(pages) == 1 || i <= 0 {
+		return pages
+	}
+	return draw(t, slices.Concat(panels[i:i+1], panels[:i], panels[i+1:]), command).Pages()
+}
+
+func draw(t *study.Table, panels []study.Panel, command string) *plots.Figure {
+	f := plots.Charts(t.Title(), Charts(panels)...)
 	f.Finding = t.Explanation()
 	f.Caption = strings.TrimSpace(t.Caption() + "\n" + command)
 	return f
@@ -25,11 +45,17 @@ func Charts(panels []study.Panel) (charts []plots.Chart) {
 	var busy []plots.Chart
 	for _, panel := range panels {
 		stacked, hasParts := stackedChart(panel)
-		if hasParts {
+		switch {
+		case hasParts && len(panel.Formulas) > 0: // bars have no place for a formula
+			charts = append(charts, stacked, chartOf(panel))
+		case hasParts:
 			charts = append(charts, stacked)
-		}
-		if !hasParts || len(panel.Formulas) > 0 { // bars have no place for a formula
+		case len(panel.Controls) == 0:
 			charts = append(charts, chartOf(panel))
+		case len(panel.Curves[0].Points) == 1: // the chart of the controls has all points
+			charts = append(charts, controlCharts(panel)...)
+		default:
+			charts = slices.Concat(charts, []plots.Chart{chartOf(panel)}, controlCharts(panel))
 		}
 		busy = append(busy, busyCharts(panel)...)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/google/renameio/v2/maybe"
 
@@ -12,39 +13,68 @@ import (
 	"quorumlab/plots"
 )
 
-// Save writes each figure as SVG, PNG and PDF, its numbers as CSV, and a CSV file with a row for each run. It
-// returns their paths.
-func Save(t *study.Table, command, dir string) (written []string, err error) {
+// Saved describes the files of a study.
+type Saved struct {
+	Paths []string
+
+	pictures []string // one path for each
+	details  string
+	missing  string // from the font
+}
+
+// String names the pictures and the text file, for the end of a study's output.
+func (s Saved) String() string {
+	text := fmt.Sprintf("The figure, also as SVG, PDF and CSV:\n  %s\n", strings.Join(s.pictures, "\n  "))
+	if len(s.missing) > 0 {
+		text += fmt.Sprintf("The font of PNG and PDF lacks the characters %.12q, and shows boxes. Use the SVG.\n", s.missing)
+	}
+	return text + fmt.Sprintf("All tables, the options, the method and the checks:\n  %s\n", s.details)
+}
+
+// Save writes each figure as SVG, PNG and PDF, its numbers as CSV, a CSV file with a row for each run, and the full
+// text. A figure that doesn't fit a slide continues in files that end in -2, -3 and so on.
+func Save(t *study.Table, command, dir string) (Saved, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, err
+		return Saved{}, err
 	}
 	out := files{base: filepath.Join(dir, t.FileName())}
-	out.draw(Draw(t, command), ".svg", ".png", ".pdf")
+	out.draw("", drawPages(t, command))
 	out.write(".csv", t.CSV())
 	out.write("-runs.csv", t.RunsCSV())
 	for _, v := range t.Views() {
-		name := "-" + v.Name
-		out.draw(DrawView(t, v, command), name+".svg", name+".png", name+".pdf")
-		out.write(name+".csv", v.CSV())
+		out.draw("-"+v.Name, DrawView(t, v, command).Pages())
+		out.write("-"+v.Name+".csv", v.CSV())
 	}
-	return out.written, out.err
+	out.details = out.base + ".txt"
+	out.write(".txt", []byte(t.Report(t.String())))
+	return out.Saved, out.err
 }
 
 // files writes files whose paths begin alike, until the first error.
 type files struct {
-	base    string
-	written []string
-	err     error
+	Saved
+	base string
+	err  error
 }
 
-func (f *files) draw(figure *plots.Figure, endings ...string) {
-	for _, ending := range endings {
-		f.add(ending, func(path string) error {
-			if err := figure.Save(path); err != nil {
-				return fmt.Errorf("figure: %w", err)
-			}
-			return nil
-		})
+func (f *files) draw(name string, pages []*plots.Figure) {
+	for i, page := range pages {
+		ending := name
+		if i > 0 {
+			ending += fmt.Sprint("-", i+1)
+		}
+		for _, extension := range []string{".svg", ".png", ".pdf"} {
+			f.add(ending+extension, func(path string) error {
+				if err := page.Save(path); err != nil {
+					return fmt.Errorf("figure: %w", err)
+				}
+				return nil
+			})
+		}
+		f.pictures = append(f.pictures, f.base+ending+".png")
+		if len(f.missing) == 0 {
+			f.missing = page.MissingLetters()
+		}
 	}
 }
 
@@ -58,6 +88,6 @@ func (f *files) add(ending string, save func(path string) error) {
 	}
 	f.err = outfile.Save(f.base+ending, save)
 	if f.err == nil {
-		f.written = append(f.written, f.base+ending)
+		f.Paths = append(f.Paths, f.base+ending)
 	}
 }

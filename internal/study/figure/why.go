@@ -2,7 +2,6 @@ package figure
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -38,9 +37,13 @@ func withPoint(curves []plots.Curve, name string, p plots.Point) []plots.Curve {
 
 // stackedChart returns the stacked bars of a panel. It returns false if no point has parts.
 func stackedChart(p study.Panel) (chart plots.Chart, ok bool) {
+	if len(p.Controls) > 0 {
+		p = withControlBars(p)
+	}
 	chart = plots.Chart{Heading: p.Heading, X: xAxis(p.X), Y: plots.Axis{Label: p.Y.Label, Max: p.Y.Max}}
-	for _, tick := range p.X.Ticks {
-		chart.X.Labels = append(chart.X.Labels, fmt.Sprintf("%.9g %s", tick, p.X.Unit))
+	chart.X.Labels = p.X.Labels
+	for _, tick := range p.X.Ticks[len(p.X.Labels):] {
+		chart.X.Labels = append(chart.X.Labels, placeName(p.X, tick))
 	}
 	for _, c := range p.Curves {
 		curve := measured(c)

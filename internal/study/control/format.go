@@ -1,0 +1,44 @@
+package control
+
+import (
+	"reflect"
+
+	"quorumlab/lab/workload"
+	"quorumlab/node"
+	"quorumlab/paxos"
+	"quorumlab/raft"
+	"quorumlab/rsm"
+)
+
+func (g *gate) transmit(to node.ID, m node.Message) {
+	if g.rules&OneFormat != 0 && to < workload.ClientID(1) {
+		m = envelope{m}
+	}
+	g.Env.Send(to, m)
+}
+
+// envelope gives a message another size.
+type envelope struct{ node.Message }
+
+func (e envelope) TypeName() string      { return reflect.TypeOf(e.Message).Name() }
+func (e envelope) Content() node.Content { return contentOf(e.Message) }
+
+// Size is that of Paxos's format, so that the numbers of Paxos stay where they are.
+func (e envelope) Size() int {
+	switch m := e.Message.(type) {
+	case raft.AppendEntries:
+		requests := make([]rsm.Request, len(m.Entries))
+		for i, entry := range m.Entries {
+			requests[i] = entry.Request
+		}
+		if len(requests) == 0 {
+			return paxos.Heartbeat{}.Size()
+		}
+		return paxos.Accept{Requests: requests}.Size()
+	case raft.AppendEntriesReply:
+		return paxos.Accepted{}.Size()
+	case node.Sizer:
+		return m.Size()
+	}
+	return paxos.Accepted{}.Size()
+}

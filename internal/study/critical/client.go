@@ -1,0 +1,69 @@
+package critical
+
+import (
+	"slices"
+	"sort"
+	"time"
+
+	"quorumlab/internal/study/served"
+	"quorumlab/lab/workload"
+	"quorumlab/node"
+)
+
+// A client's timeout only ends a wait. This file finds out what the client has been waiting for.
+
+// clientLink joins a client and a server.
+type clientLink struct{ client, server node.ID }
+
+// NoteLinks records which clients are cut off from which servers. It is for sim.World.WatchLinks.
+func (r *Recorder) NoteLinks(connected func(from, to node.ID) bool) {
+	for c := range r.clients {
+		for s := range r.servers {
+			link := clientLink{workload.ClientID(c + 1), node.ID(s + 1)}
+			spans := r.cuts[link]
+			wasCut := len(spans) > 0 && spans[len(spans)-1].End == served.Forever
+			switch isCut := !connected(link.client, link.server) || !connected(link.server, link.client); {
+			case isCut && !wasCut:
+				r.cuts[link] = append(spans, served.Span{Start: r.world.Now(), End: served.Forever})
+			case wasCut && !isCut:
+				spans[len(spans)-1].End = r.world.Now()
+			}
+		}
+	}
+}
+
+// assignCutOff names the time in which a client can't reach the server that it needs. Zero means the last leader.
+func (r *Run) assignCutOff(p *Path, client, server node.ID) {
+	if server == 0 {
+		server = 1
+		if elected := r.electedIn(served.Span{Start: -1, End: p.End}); len(elected) > 0 {
+			server = elected[len(elected)-1].Leader
+		}
+	}
+	for _, cut := range overlapping(r.cuts[clientLink{client, server}], p.Span) {
+		p.change(cut, func(s *Step) {
+			if s.Part == ClientTimeouts || s.Part == Unassigned {
+				s.Part = CutOff
+			}
+		})
+	}
+}
+
+// stepAfter says what a client waits for between a message and its next try.
+func (r *Run) stepAfter(last, next *message) Step {
+	if isServer(last.to) && r.wasLost(last, next.sent) {
+		return on(next.from, LostMessages, untilClientTimeout)
+	}
+	return on(next.from, ClientTimeouts, "")
+}
+
+const untilClientTimeout = "until the client asks again"
+
+// wasLost reports whether the network has lost a try, or a reply to it before a moment.
+func (r *Run) wasLost(try *message, before time.Duration) bool {
+	replies := r.lostReplies[try.request]
+	first := sort.Search(len(replies), func(i int) bool { return replies[i].at >= try.sent })
+	end := sort.Search(len(replies), func(i int) bool { return replies[i].at > before })
+	isReply := func(l loss) bool { return l.from == try.to && l.to == try.from }
+	return try.lost || slices.ContainsFunc(replies[first:max(first, end)], isReply)
+}

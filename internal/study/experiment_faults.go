@@ -1,0 +1,194 @@
+package study
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"quorumlab/internal/study/critical"
+	"quorumlab/sim"
+)
+
+// mostSuspects limits the faults that are left out one by one. More are grouped by their kind.
+const mostSuspects = 6
+
+// findFaults repeats the subject of a finding without its faults, and blames those that change its number.
+func (in *investigation) findFaults(f *finding) {
+	s := in.suspectsAt(in.positionOf(f.subject.row))
+	isAnswered := f.explained != nil || f.kind == ofCurve && !f.isFlat && len(s.singles) == 1
+	if len(s.singles) == 0 || isAnswered && !slices.ContainsFunc(f.claims, claim.blamesFault) {
+		return
+	}
+	all := in.try(f, s.all, f.subject)
+	f.withoutFaults = &all
+	// The subject is the worst of all points, so chance has had that many tries.
+	if !in.hasEffect(all, len(in.Rows)*len(in.Protocols)) {
+		return
+	}
+	explainsMost := func(c controlled) bool { return c.shift()/all.shift() >= 0.5 }
+	for _, suspects := range [][]experiment{s.singles, s.groups} {
+		if len(s.singles) > 1 && !slices.ContainsFunc(f.blamed, explainsMost) {
+			in.blame(f, suspects, len(s.singles)+len(s.groups))
+		}
+	}
+	if !slices.ContainsFunc(f.blamed, explainsMost) {
+		f.blamed = append(f.blamed, all)
+		f.isShared = all.cause == anyFaults
+	}
+	slices.SortStableFunc(f.blamed, func(a, b controlled) int { return cmp.Compare(math.Abs(b.shift()), math.Abs(a.shift())) })
+	if f.kind == ofProtocols && f.explained == nil {
+		worst := f.blamed[0]
+		in.explains(f, pair{worst, in.try(f, worst.experiment, f.other)})
+	}
+}
+
+// blame adds the suspects that move a number the way that all faults together do.
+func (in *investigation) blame(f *finding, suspects []experiment, comparisons int) {
+	for _, e := range suspects[:min(len(suspects), mostSuspects)] {
+		c := in.try(f, e, f.subject)
+		if in.hasEffect(c, comparisons*len(in.findings())) && c.shift()*f.withoutFaults.shift() > 0 {
+			f.blamed = append(f.blamed, c)
+		}
+	}
+}
+
+// effectOf compares a point with and without an experiment.
+func (t *Table) effectOf(c controlled, comparisons int) Difference {
+	return t.plan.compare(c.original.row.Measure, c.original.estimate(), c.estimate, comparisons)
+}
+
+// hasEffect reports whether an experiment has moved a number beyond chance, and by more than the margin.
+func (t *Table) hasEffect(c controlled, comparisons int) bool {
+	margin := t.plan.marginOf(c.original.row.Measure, c.original.estimate(), c.estimate)
+	return t.effectOf(c, comparisons).isCertain() && math.Abs(c.shift()) > margin
+}
+
+// blamesFault reports whether the name of a part already accuses a fault.
+func (c claim) blamesFault() bool {
+	return slices.Contains([]critical.Part{critical.LostMessages, critical.CutOff, critical.Paused, critical.NoQuorum}, c.part)
+}
+
+// confirms reports whether most of a claim's time goes away without a fault that is blamed. It isn't enough that
+// the same time gets another name.
+func (f *finding) confirms(c claim) bool {
+	removes := func(without controlled) bool {
+		before, after := f.subject.breakdown().mean, without.breakdown.mean
+		return after != nil && min(before.time(c.part)-after.time(c.part), before.total()-after.total()) >= c.Value/2
+	}
+	return c.Value > 0 && slices.ContainsFunc(f.blamed, removes)
+}
+
+// isHarmful is false for the entries of a schedule that repair something, or only tell clients what to do.
+func isHarmful(f sim.Fault) bool {
+	t := sim.TraitsOf(f)
+	return t.Heals == "" && t.Repairs == "" && t.Does == "" && !t.Marker
+}
+
+// suspects are the experiments that leave out faults.
+type suspects struct {
+	singles []experiment
+	// groups are faults with one name. Of two crashes of the leader, neither alone decides the longest gap.
+	groups []experiment
+	all    experiment
+}
+
+const anyFaults = "any faults"
+
+func leavingOutOne(name string, place int) experiment {
+	e := leavingOut(name, func(other int, _ sim.Fault) bool { return other == place })
+	e.isOneFault = true
+	return e
+}
+
+func leavingOut(name string, removes func(place int, f sim.Fault) bool) experiment {
+	return experiment{cause: name, control: "without " + name, removes: removes}
+}
+
+// suspectsAt returns those of a position, from the faults that its runs really had.
+func (t *Table) suspectsAt(position int) (s suspects) {
+	runs := t.runsAt(position)
+	schedules := collect(runs, func(o *outcome) sim.Schedule { return o.Causes.faults })
+	s.singles, s.groups = suspectsByPlace(schedules)
+	if s.singles == nil || len(s.singles) > mostSuspects {
+		s.singles, s.groups = suspectsByKind(schedules), nil
+	}
+	s.all = leavingOut(anyFaults, func(int, sim.Fault) bool { return true })
+	switch {
+	case slices.ContainsFunc(runs, func(o *outcome) bool { return o.Causes.hasLossyNetwork }):
+		loss := experiment{cause: "lost messages", control: "without the network's loss", noLoss: true}
+		s.singles = slices.Insert(s.singles, 0, loss)
+		s.all.control += " or loss"
+		s.all.noLoss = true
+	case len(s.groups) == 1 && s.groups[0].removesAll(schedules[0]):
+		s.all, s.groups = s.groups[0], nil
+	}
+	if len(s.singles) == 1 {
+		s.all = s.singles[0]
+	}
+	return s
+}
+
+func (e experiment) removesAll(faults sim.Schedule) bool {
+	e.apply(&sim.Config{}, &faults)
+	return !slices.ContainsFunc(faults, isHarmful)
+}
+
+// suspectsByPlace returns nothing unless all schedules have the same kinds in the same order.
+func suspectsByPlace(schedules []sim.Schedule) (singles, groups []experiment) {
+	first := schedules[0]
+	sameKind := func(a, b sim.Fault) bool { return a.Kind() == b.Kind() }
+	if slices.ContainsFunc(schedules, func(s sim.Schedule) bool { return !slices.EqualFunc(s, first, sameKind) }) {
+		return nil, nil
+	}
+	names := make([]string, len(first))
+	counts := make(map[string]int)
+	for place := range first {
+		names[place] = faultName(schedules, place)
+		counts[names[place]]++
+	}
+	for place, name := range names {
+		switch {
+		case !isHarmful(first[place]):
+		case counts[name] == 1:
+			singles = append(singles, leavingOutOne("the fault "+name, place))
+		default:
+			singles = append(singles, leavingOutOne(fmt.Sprintf("fault %d %s", place+1, name), place))
+			if slices.Index(names, name) == place {
+				hasName := func(other int, _ sim.Fault) bool { return names[other] == name }
+				groups = append(groups, leavingOut(fmt.Sprintf("the %d faults %s", counts[name], name), hasName))
+			}
+		}
+	}
+	return singles, groups
+}
+
+// faultName returns the kind of the fault at a place, and its label if all seeds have the same.
+func faultName(schedules []sim.Schedule, place int) string {
+	f := schedules[0][place]
+	switch {
+	case slices.ContainsFunc(schedules, func(s sim.Schedule) bool { return s[place].Label() != f.Label() }):
+		return "“" + f.Kind() + "”"
+	case strings.Contains(strings.ReplaceAll(f.Label(), " ", "-"), f.Kind()):
+		return "“" + f.Label() + "”"
+	}
+	return "“" + f.Kind() + ": " + f.Label() + "”"
+}
+
+// suspectsByKind returns the most frequent kinds first.
+func suspectsByKind(schedules []sim.Schedule) (all []experiment) {
+	var kinds []string
+	counts := make(map[string]int)
+	for _, f := range slices.Concat(schedules...) {
+		if isHarmful(f) && counts[f.Kind()] == 0 {
+			kinds = append(kinds, f.Kind())
+		}
+		counts[f.Kind()]++
+	}
+	slices.SortStableFunc(kinds, func(a, b string) int { return counts[b] - counts[a] })
+	for _, kind := range kinds {
+		all = append(all, leavingOut("the faults “"+kind+"”", func(_ int, f sim.Fault) bool { return f.Kind() == kind }))
+	}
+	return all
+}

@@ -1,0 +1,124 @@
+package study
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Control is an experiment that has shown a cause. A figure has it beside the point that it repeats.
+type Control struct {
+	Label string `json:"label"`
+	// Curves have one point each, at the X of the original.
+	Curves []Curve `json:"curves"`
+}
+
+// mostBlamed limits the faults in a paragraph and its figure. The table of experiments has all.
+const mostBlamed = 3
+
+// proofs returns the experiments that a finding's paragraph names, each with its points.
+func (f *finding) proofs() (all [][]controlled) {
+	if p := f.explained; p != nil {
+		return [][]controlled{p.inOrder()}
+	}
+	for _, c := range f.blamed[:min(len(f.blamed), mostBlamed)] {
+		all = append(all, []controlled{c})
+	}
+	return all
+}
+
+// inOrder returns the two points in the order of their protocols.
+func (p pair) inOrder() []controlled {
+	if p.other.original.protocol < p.subject.original.protocol {
+		return []controlled{p.other, p.subject}
+	}
+	return []controlled{p.subject, p.other}
+}
+
+// addControls adds those of some rows to their panel. By is the suffix of the names of their curves.
+func (t *Table) addControls(panel *Panel, rows []Row, by string) {
+	if !t.investigated {
+		return
+	}
+	for _, f := range t.findings() {
+		place := slices.IndexFunc(rows, func(r Row) bool { return r.index == f.subject.row.index })
+		if place < 0 {
+			continue
+		}
+		panel.HasFinding = panel.HasFinding || f == t.mainFinding()
+		for _, points := range f.proofs() {
+			control := Control{Label: points[0].control}
+			for _, c := range points {
+				curve := t.newCurve(c.original.protocol, by)
+				curve.Points = []Point{t.controlPoint(c, place)}
+				control.Curves = append(control.Curves, curve)
+			}
+			panel.Controls = append(panel.Controls, control)
+		}
+	}
+}
+
+func (t *Table) controlPoint(c controlled, place int) Point {
+	row := c.original.row
+	point := t.pointAt(row, place, c.estimate.asShown(row.Measure))
+	// With parts, a very short bar would get a scale of its own, and look as long as the original.
+	if row.Measure.hasBars() && c.estimate.Value > c.original.estimate().Value/10 {
+		point.Parts = c.breakdown.timeParts()
+	}
+	return point
+}
+
+// experimentRecord is one point of an experiment, as JSON has it. Fields are added over time and never renamed.
+type experimentRecord struct {
+	pointName
+	Measure string `json:"measure"`
+	Control string `json:"control"`
+	Value   Number `json:"value"`
+	Low     Number `json:"low"`
+	High    Number `json:"high"`
+	AtLeast bool   `json:"atLeast"`
+	// Cause is what the experiment has shown to be one, or empty.
+	Cause string `json:"cause"`
+
+	before, after Estimate
+}
+
+func (t *Table) experimentRecords() (all []experimentRecord) {
+	names := t.pointNames()
+	for _, f := range t.findings() {
+		for _, c := range f.tried {
+			row, protocol := c.original.row, c.original.protocol
+			e := c.estimate.asShown(row.Measure)
+			all = append(all, experimentRecord{
+				pointName: names[t.positionOf(row)*len(t.Protocols)+protocol],
+				Measure:   row.Measure.name, Control: c.control, Cause: f.causeShownBy(c),
+				Value: Number(e.Value), Low: Number(e.Low), High: Number(e.High), AtLeast: e.AtLeast,
+				before: row.Estimates[protocol], after: e,
+			})
+		}
+	}
+	return all
+}
+
+func (f *finding) causeShownBy(c controlled) string {
+	isSame := func(other controlled) bool { return other.control == c.control }
+	switch {
+	case f.explained != nil && isSame(f.explained.subject):
+		return f.explained.subject.cause
+	case c.original.protocol == f.subject.protocol && slices.ContainsFunc(f.blamed, isSame):
+		return c.cause
+	}
+	return ""
+}
+
+// tablesOfExperiments returns the table of all that were made for a measure, if there are any.
+func (t *Table) tablesOfExperiments(m Measure) []string {
+	records := slices.DeleteFunc(t.experimentRecords(), func(r experimentRecord) bool { return r.Measure != m.name })
+	if len(records) == 0 {
+		return nil
+	}
+	rows := t.tableOfPoints("as it is", "repeated", "experiment")
+	for _, r := range records {
+		rows.Add(append(t.cellsOf(r.pointName), valueText(r.before), r.after, r.Control)...)
+	}
+	return []string{fmt.Sprintf("experiments on the %s\n%s", withUnit(t.labelOf(m), t.unitOf(m)), rows)}
+}

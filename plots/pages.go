@@ -1,0 +1,129 @@
+package plots
+
+import (
+	"fmt"
+	"slices"
+
+	"gonum.org/v1/plot/vg"
+)
+
+// pageHeight is that of a slide in the usual programs, whose width is 10 inches for 4:3, and more for 16:9.
+const pageHeight = 7.5 * vg.Inch
+
+// Pages divides a figure of [Charts] into pictures of at most 10 by 7.5 inches, which fit any slide at their real
+// size. It first makes bars and panels lower. Only the first picture has the Finding. Set all texts before the call.
+func (f *Figure) Pages() (pages []*Figure) {
+	if whole, fits := f.lowered(); fits || len(f.stacks)+len(f.panels) == 0 {
+		return []*Figure{whole}
+	}
+	b := book{whole: f}
+	b.turnPage()
+	for _, s := range f.stacks {
+		b.addStack(s)
+	}
+	for row := range slices.Chunk(f.panels, max(f.columns, 1)) {
+		b.add(func(page *Figure) {
+			page.panels = slices.Concat(page.panels, row)
+			page.legend = f.legend
+			page.key = f.key
+		})
+	}
+	for i, page := range b.pages {
+		page.Title = f.Title
+		if len(b.pages) > 1 {
+			page.Title += fmt.Sprintf(" (%d of %d)", i+1, len(b.pages))
+		}
+		lowered, _ := page.lowered()
+		pages = append(pages, lowered)
+	}
+	return pages
+}
+
+// lowered returns the figure with bars and panels that are just low enough for a page, or else as low as is legible.
+func (f *Figure) lowered() (_ *Figure, fits bool) {
+	low := *f
+	low.panels = slices.Clone(f.panels)
+	for pitch := widestPitch; low.height() > pageHeight && pitch >= tightPitch; pitch -= 2 {
+		low.mostPitch = pitch
+		share := (pitch - tightPitch) / (widestPitch - tightPitch)
+		for i, p := range f.panels {
+			low.panels[i] = p.withHeight(min(p.height, gridHeight+share*(p.height-gridHeight)))
+		}
+		alignColumns(low.panels, max(low.columns, 1))
+	}
+	return &low, low.height() <= pageHeight
+}
+
+func (p panel) withHeight(height vg.Length) panel {
+	own := *p.plot
+	own.Y.Label.Text = wrapLabel(own.Y.Label.Text, own.Y.Label.TextStyle, height-tickRoom/2)
+	p.plot = &own
+	p.height = height
+	return p
+}
+
+// book collects the pages of a figure.
+type book struct {
+	whole *Figure
+	pages []Figure
+}
+
+func (b *book) turnPage() {
+	f := b.whole
+	page := Figure{Title: f.Title + " (10 of 10)", Caption: f.Caption, notes: f.notes, columns: f.columns, parts: f.parts, numbers: f.numbers}
+	if len(b.pages) == 0 {
+		page.Finding = f.Finding
+	}
+	b.pages = append(b.pages, page)
+}
+
+func (b *book) last() *Figure { return &b.pages[len(b.pages)-1] }
+
+// tryToAdd changes the last page if it has room for that.
+func (b *book) tryToAdd(change func(page *Figure)) bool {
+	page := *b.last()
+	change(&page)
+	_, fits := page.lowered()
+	if fits {
+		*b.last() = page
+	}
+	return fits
+}
+
+func (b *book) needEmptyPage() {
+	if len(b.last().stacks)+len(b.last().panels) > 0 {
+		b.turnPage()
+	}
+}
+
+// add puts something on the last page, or else on a new one.
+func (b *book) add(change func(page *Figure)) {
+	if !b.tryToAdd(change) {
+		b.needEmptyPage()
+		change(b.last())
+	}
+}
+
+// addStack divides a stack only if it is too high for an empty page.
+func (b *book) addStack(s stack) {
+	adding := func(groups []barGroup) func(*Figure) {
+		part := s
+		part.groups = groups
+		return func(page *Figure) { page.stacks = append(slices.Clip(page.stacks), part) }
+	}
+	if b.tryToAdd(adding(s.groups)) {
+		return
+	}
+	const mostGroups = int(pageHeight / tightPitch)
+	for rest := s.groups; len(rest) > 0; {
+		b.needEmptyPage()
+		n := min(len(rest), mostGroups)
+		for n > 1 && !b.tryToAdd(adding(rest[:n])) {
+			n--
+		}
+		if n == 1 {
+			b.add(adding(rest[:1]))
+		}
+		rest = rest[n:]
+	}
+}

@@ -1,0 +1,42 @@
+package plots
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestPagesFitASlideAndLoseNothing(t *testing.T) {
+	for _, c := range []struct{ stacks, values, lines int }{{1, 3, 0}, {1, 4, 3}, {1, 30, 0}, {5, 4, 1}, {0, 3, 12}} {
+		line := Curve{Name: "Raft", Style: Marked}
+		for x := range c.values {
+			line.Points = append(line.Points, Point{X: float64(x), Y: 5})
+		}
+		bars := line
+		bars.Parts = []Curve{line}
+		f := Charts("title", slices.Concat(
+			slices.Repeat([]Chart{{Curves: []Curve{bars, bars}}}, c.stacks),
+			slices.Repeat([]Chart{{Curves: []Curve{line}}}, c.lines))...)
+		f.Finding = "finding"
+		groups, panels := 0, 0
+		for i, page := range f.Pages() {
+			assert.LessOrEqual(t, page.height(), pageHeight, fmt.Sprint(c))
+			assert.Equal(t, i == 0, page.Finding != "")
+			panels += len(page.panels)
+			for _, s := range page.stacks {
+				groups += len(s.groups)
+			}
+		}
+		assert.Equal(t, c.stacks*c.values, groups)
+		assert.Equal(t, c.lines, panels)
+	}
+}
+
+func TestMissingLetters(t *testing.T) {
+	chart := Chart{Y: Axis{Label: "≥ 5 µs"}, Curves: []Curve{{Name: "“Выборы”", Points: []Point{{X: 1, Y: 1}}}}}
+	assert.Empty(t, Charts("Größe", chart).MissingLetters())
+	chart.X.Label = "时间"
+	assert.Equal(t, "选举时间", Charts("选举", chart).MissingLetters())
+}
