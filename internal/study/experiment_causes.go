@@ -67,7 +67,7 @@ func (p pair) evensOutLargestPart(claims []claim) bool {
 	}
 	// One wait can have several names in two protocols, so this only tells elections from the rest.
 	inElections := func(s split) float64 {
-		return s.time(critical.SplitVotes) + s.time(critical.FailedElections) + s.time(critical.FailedPreVotes) + s.time(critical.NoLeader)
+		return s.time(critical.SplitVotes, critical.FailedElections, critical.FailedPreVotes, critical.NoLeader)
 	}
 	before := inElections(p.subject.original.breakdown().mean) - inElections(p.other.original.breakdown().mean)
 	return before < claims[0].Value/2 || inElections(a)-inElections(b) < before/2
@@ -116,7 +116,7 @@ func (t *Table) likelyCauses(raft side) (likely []experiment) {
 	}
 
 	elections := t.electionsAt(raft)
-	failed := elections.time(critical.FailedElections) + elections.time(critical.FailedPreVotes)
+	failed := elections.time(critical.FailedElections, critical.FailedPreVotes)
 	isAboutLeaders := m.needs&needsLeadership != 0 || m.name == Elections.name
 	losesLeader := slices.ContainsFunc(runs, func(o *outcome) bool { return o.ChangesLeader || !o.hasLeader })
 	switch {

@@ -136,14 +136,14 @@ func reachAround(valid []*outcome, value, q float64) float64 {
 	return min(distances[min(wanted, len(distances))-1], value/4)
 }
 
-// estimate returns the time of a part. For a mean, it has Student's interval. For a percentile, it is that of
+// estimate returns the time of some parts. For a mean, it has Student's interval. For a percentile, it is that of
 // a ratio, and the uncertainty of the percentile itself may lie in any part that it has.
-func (b breakdown) estimate(part critical.Part) Estimate {
-	value := b.mean.time(part)
+func (b breakdown) estimate(parts ...critical.Part) Estimate {
+	value := b.mean.time(parts...)
 	bySeed := make([]float64, len(b.bySeed))
 	shifted := make([]float64, len(b.bySeed))
 	for i, s := range b.bySeed {
-		bySeed[i] = value + s.time(part) - value*b.weights[i]
+		bySeed[i] = value + s.time(parts...) - value*b.weights[i]
 		shifted[i] = bySeed[i]
 		if b.shifts != nil && value > 0 {
 			shifted[i] += b.shifts[i]

@@ -31,11 +31,13 @@ func (s split) of(part critical.Part) *amount {
 	return a
 }
 
-func (s split) time(part critical.Part) float64 {
-	if a := s[part]; a != nil {
-		return a.Time
+func (s split) time(parts ...critical.Part) (ms float64) {
+	for _, part := range parts {
+		if a := s[part]; a != nil {
+			ms += a.Time
+		}
 	}
-	return 0
+	return ms
 }
 
 // addPath adds the steps of a path with a weight. Their times are stretched by a factor.

@@ -45,7 +45,11 @@ func (t *Table) PartAt(p lab.Protocol, m Measure, name string, values ...any) Es
 	if row.breakdowns[i].mean == nil {
 		return missingEstimate(row.Estimates[i].missing)
 	}
-	e := row.breakdowns[i].estimate(part)
+	parts := []critical.Part{part}
+	if part == critical.FailedElections { // tests of release 0.5 ask for both by this name
+		parts = append(parts, critical.FailedPreVotes)
+	}
+	e := row.breakdowns[i].estimate(parts...)
 	e.partial = row.Estimates[i].partial
 	if e.AtLeast {
 		e.High = math.Inf(1)

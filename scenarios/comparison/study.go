@@ -155,7 +155,8 @@ func (r *Results) Percentile(p lab.Protocol, m Measure, percent float64, values 
 }
 
 // Part is [Results.At] for one part of a time, in a study with Why. The part has the name that the table shows, such
-// as "disk" or "split votes". Part panics if no time can have such a part.
+// as "disk" or "split votes". Part panics if no time can have such a part. Here, "failed elections" includes
+// the "failed pre-votes".
 func (r *Results) Part(p lab.Protocol, m Measure, part string, values ...any) Estimate {
 	if r.test != nil {
 		r.test.Helper()
