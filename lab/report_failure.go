@@ -63,6 +63,7 @@ func (r *Result) Account() string {
 	b, part := r.beginReport()
 	part(fmt.Sprintf("Run: %s on %s, seed %d, %s, %s, %s. Configuration:", r.Scenario.Name, r.Protocol.Name, r.Seed,
 		names.Count(r.Scenario.Servers, "server"), names.Count(len(r.Scenario.Clients), "client"), names.Count(len(r.Operations), "operation")), r.Configuration())
+	part("Note:", r.plan.describeProbes())
 	part("To see it again:", r.Command())
 	part("To watch it in the browser:", r.PlayCommand())
 	faults := r.Protocol.hosts().Replace(r.Faults.String())

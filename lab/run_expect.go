@@ -149,10 +149,11 @@ func validatePositive(what string, d time.Duration) error {
 }
 
 func validateServers(servers sim.Target) error {
-	if servers.Includes(sim.Clients) {
-		return errors.New("clients are no servers; want servers such as S1+S2, or a role such as leader")
+	isTarget := sim.Schedule{sim.Pause{Target: servers}}.Validate() == nil
+	if !isTarget || servers.Includes(sim.Clients) {
+		return fmt.Errorf("%q are no servers; want names such as S1+S2, or a role such as leader", servers)
 	}
-	return errors.Unwrap(sim.Schedule{sim.Pause{Target: servers}}.Validate())
+	return nil
 }
 
 // validateExpectations returns an error for the first one that is invalid, or names a server that the run lacks.

@@ -12,13 +12,14 @@ import (
 )
 
 // Clients follow the leader, so they may never ask the servers that are expected to be silent. A further client has to
-// do that. It gets a run of its own, so that an expectation changes no measure.
+// do that. It gets a run of its own, so that an expectation changes no measure. It shares the faults of C1, or it could reach
+// servers that none of the user's clients can.
 
 const (
 	// probeRounds is how often it asks each server during a span.
 	probeRounds = 16
-	// firstWriteProbe is the lowest Number of operations that ask one server after the other, as those of a survey
-	// do, but are writes.
+	// These are the lowest Numbers of its operations. Like those of a survey, they ask one server after the other.
+	firstReadProbe  = firstSurvey + 1<<27
 	firstWriteProbe = firstSurvey + 1<<28
 )
 
@@ -87,10 +88,20 @@ func (p *plan) probeMoments() (moments []time.Duration) {
 func probeLoad(moments []time.Duration, servers int) (load Load) {
 	for round, at := range moments {
 		for i := round * servers; i < (round+1)*servers; i++ {
-			load.Calls = append(load.Calls, Call{At: at, Number: firstSurvey + i}, Call{At: at, Number: firstWriteProbe + i})
+			load.Calls = append(load.Calls, Call{At: at, Number: firstReadProbe + i}, Call{At: at, Number: firstWriteProbe + i})
 		}
 	}
 	return load
+}
+
+func isProbeLoad(l Load) bool { return len(l.Calls) > 0 && l.Calls[0].Number >= firstReadProbe }
+
+// describeProbes explains a client that the user has not asked for, if the run has one.
+func (p *plan) describeProbes() string {
+	if p.queueProbes == nil && !slices.ContainsFunc(p.Clients, isProbeLoad) {
+		return ""
+	}
+	return "NoAnswersFrom has added the last client, which asks each server. The faults of C1 hit it too."
 }
 
 // queueProber does the same for a queue, whose checkers must know of every change. So it asks a harmless question, once

@@ -42,7 +42,7 @@ func TestExpectationsTellCorrectServersFromWrongOnes(t *testing.T) {
 				r := lab.Run(s, c.wrong, seed)
 				assert.Regexp(t, c.message, r.Violation)
 				require.Equal(t, lab.Class{Judge: lab.Expected, Invariant: c.expect.String()}, r.Failure)
-				assert.Equal(t, "expected "+c.expect.String(), r.Plot().Faults[1].Label)
+				assert.Equal(t, "not met: "+c.expect.String(), r.Plot().Faults[1].Label)
 			}
 			assert.Equal(t, lab.Run(plain, lab.Raft, 1).Fingerprint, lab.Run(s, lab.Raft, 1).Fingerprint)
 		})
@@ -54,10 +54,10 @@ func TestShrinkingKeepsWhatIsExpectedAbout(t *testing.T) {
 	for name, c := range symptoms() {
 		t.Run(name, func(t *testing.T) {
 			s := c.scenario()
-			s.Schedule = append(s.Schedule, sim.Pause{Span: sim.Between(7*second, 8*second), Target: "S2"})
-			s.Faults = listed(sim.SlowDisk{Span: sim.Between(500*milli, 600*milli), Target: "S3", Factor: 2})
+			s.Schedule = sim.Schedule{sim.Pause{Span: sim.Between(7*second, 8*second), Target: "S2"}}
+			s.Faults = listed(c.fault)
 			r := lab.Run(s, c.wrong, 1)
-			small, search, err := lab.Shrink(t.Context(), r.Freeze(), s, c.wrong, lab.Budget{Runs: 40}, nil)
+			small, search, err := lab.Shrink(t.Context(), r.Freeze(), s, c.wrong, lab.Budget{Runs: testflags.SlowAmount(15, 200)}, nil)
 			require.NoError(t, err)
 			assert.Equal(t, sim.Schedule{c.fault}, small.Schedule)
 			assert.Equal(t, 3, small.Servers)
@@ -169,6 +169,8 @@ func TestUntestedExpectationHasNoVerdict(t *testing.T) {
 		{lab.NoAnswersFrom(cutSpan, sim.Minority), idle, `the role "minority"`},
 		{lab.NoAnswersFrom(cutSpan, "S1"), with(sim.Partition{Span: cutSpan, Side: "S1", Other: sim.Clients}), "No request reached"},
 		{lab.AnswersWithin(cutSpan, 5*second), with(sim.Crash{Span: cutSpan, Target: sim.All}), "longer Timeout"},
+		{lab.NoAnswersFrom(sim.Between(second, second+2*milli), sim.All), short, "so soon"},
+		{lab.NoAnswersFrom(sim.Between(0, 100*milli), sim.All), short, "so soon"},
 		{lab.Check("a panic", func(_ *lab.CheckT, r *lab.Result) { _ = r.Leaders[99] }), short, "index out of range"},
 		{lab.Check("an exit", func(*lab.CheckT, *lab.Result) { runtime.Goexit() }), short, "Use the t that the Check gets"},
 	} {
@@ -198,9 +200,9 @@ func TestInvalidExpectations(t *testing.T) {
 		"moment is 0s":      expecting(lab.CaughtUpBy(0, sim.All)),
 		"S4 is no server":   expecting(lab.NoAnswersFrom(cutSpan, "S1+S4")),
 		"C1 is no server":   expecting(lab.NoAnswersFrom(cutSpan, "C1")),
-		"clients are no":    expecting(lab.NoAnswersFrom(cutSpan, sim.Clients)),
+		`"clients" are no`:  expecting(lab.NoAnswersFrom(cutSpan, sim.Clients)),
 		`"S1,S2"`:           expecting(lab.NoAnswersFrom(cutSpan, "S1,S2")),
-		"missing":           expecting(lab.LeaderCount(cutSpan, "", 1)),
+		`"" are no`:         expecting(lab.LeaderCount(cutSpan, "", 1)),
 		"is negative":       expecting(lab.LeaderCount(cutSpan, sim.All, -1)),
 		"needs a claim":     expecting(lab.Check("x", nil)),
 		"is <nil>":          {Schedule: sim.Schedule{nil}},
@@ -267,5 +269,34 @@ func TestScheduleOrTimedExpectationDrawsNoSwarm(t *testing.T) {
 		}))
 		lab.Test(t, s)
 		assert.Equal(t, []string{"raft", "paxos"}, protocols)
+	}
+}
+
+func TestExpectationsKnowTheRolesOfScripts(t *testing.T) {
+	s := lab.Scenario{Expect: []lab.Expectation{lab.LeaderCount(laterSpan, sim.Leader, 0), lab.LeaderCount(laterSpan, sim.Majority, 1)}}
+	s.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+		cluster.Put("x", "1")
+		cluster.Cut(sim.LeaderMinority)
+	})
+}
+
+func TestExpectationAsksFromWhereTheClientsAre(t *testing.T) {
+	for _, queue := range []bool{false, true} {
+		cut := sim.Partition{Span: cutSpan, Side: "leader+C1", Other: sim.All}
+		if queue {
+			cut.Side += "+C2"
+		}
+		requirePass(t, lab.Run(symptom{fault: cut, expect: lab.NoAnswersFrom(cutSpan, sim.All), queue: queue}.scenario(), lab.Raft, 1))
+	}
+}
+
+func TestExpectationsSeeTotalOutage(t *testing.T) {
+	for want, x := range map[string]lab.Expectation{
+		"still waited at 1.6 s":    lab.AnswersWithin(sim.Between(1500*milli, 4*second), 100*milli),
+		"had applied the log only": lab.CaughtUpBy(2510*milli, sim.All),
+	} {
+		s := expecting(x, sim.Crash{Span: sim.Between(second, 2500*milli), Target: sim.All})
+		s.Clients = []lab.Load{{Sessions: 1, Think: 20 * milli}}
+		assert.Contains(t, lab.Run(s, lab.Raft, 1).Violation, want)
 	}
 }

@@ -52,12 +52,15 @@ func (e *simulation) checkExpectations(r *Result, until time.Duration) {
 }
 
 func (e *simulation) seenIn(r *Result, until time.Duration) *expect.Run {
+	answerTime, _ := e.plan.answerTimes()
 	return &expect.Run{
-		Recorder: e.seen,
-		Duration: min(until, r.Length),
-		Length:   r.Length,
-		Requests: r.awaitedRequests(),
-		Describe: e.plan.describeCommand,
+		AnswerTime: answerTime,
+		StartTime:  e.plan.firstElection(),
+		Recorder:   e.seen,
+		Duration:   min(until, r.Length),
+		Length:     r.Length,
+		Requests:   r.awaitedRequests(),
+		Describe:   e.plan.describeCommand,
 	}
 }
 
@@ -83,7 +86,7 @@ func (r *Result) BrokenSpans() (bands []data.Band) {
 	for _, x := range r.brokenExpectations() {
 		if x.isTimed() {
 			start, end := expect.Window(x.span, r.plan.Duration)
-			bands = append(bands, data.Band{Start: start, End: end, Label: "expected " + x.text})
+			bands = append(bands, data.Band{Start: start, End: end, Label: "not met: " + x.text, Broken: true})
 		}
 	}
 	return bands

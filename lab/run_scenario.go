@@ -61,8 +61,8 @@ type Scenario struct {
 	Due time.Duration
 	// SafetyOnly means that the service need not recover.
 	SafetyOnly bool
-	// AllowNoEvidence lets a test pass although no operation was answered, no write was confirmed, or
-	// one of its faults can't hit anything. See [Result.Evidence].
+	// AllowNoEvidence lets a test pass although no operation was answered, no write was confirmed,
+	// one of its faults can't hit anything, or nothing put an expectation to the test. See [Result.Evidence].
 	AllowNoEvidence bool
 
 	// Vary, if set, returns the scenario of a run from its seed. The cluster, the clients, the

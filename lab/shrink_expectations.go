@@ -20,20 +20,21 @@ type premise struct {
 	until  time.Duration // the end of the span, which a replay needs to show that a bug is fixed
 }
 
-// premise returns what a smaller run has to keep. If a control shows that correct code meets the expectation in each
-// smaller run, the random faults of a swarm or beside a list may go.
+// premise returns what a smaller run has to keep. Only the user knows which faults an expectation is about, so all
+// stay that can have mattered. A Check can't be about the faults that a swarm has drawn. Those may go, if a control shows
+// that correct code passes without them.
 func (r *Result) premise(controlled bool) premise {
 	broken := r.brokenExpectations()
 	if r.Failure.Judge != Expected || len(broken) == 0 || broken[0].scope == anyRun {
 		return premise{}
 	}
 	x, p := broken[0], &r.plan
-	knowsRandom := (p.isSwarm || len(p.listedFaults) > 0) && containsAll(r.Faults, p.listedFaults)
+	dropsDrawn := controlled && p.isSwarm && !x.isTimed() && containsAll(r.Faults, p.listedFaults)
 	_, end := x.span.Window()
 	kept := slices.DeleteFunc(slices.Clone(r.Faults), func(f sim.Fault) bool {
 		start, _ := f.Window()
 		isLater := end > 0 && start >= end && start > x.At
-		return isLater || controlled && knowsRandom && !slices.Contains(p.listedFaults, f)
+		return isLater || dropsDrawn && !slices.Contains(p.listedFaults, f)
 	})
 	return premise{x.scope, p, kept, min(cmp.Or(end, p.Duration), p.Duration)}
 }

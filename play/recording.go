@@ -153,7 +153,7 @@ func describeRun(run *Run, own int) *Run {
 		run.Why = r.Report.Explain().String()
 	}
 	for _, span := range r.BrokenSpans() {
-		run.Expected = append(run.Expected, expectedSpan(span))
+		run.Expected = append(run.Expected, expectedSpan{span.Start, span.End, span.Label})
 	}
 	run.Chunk, run.Picture = chunk, run.outline()
 	for i := 0; i < len(run.times); i += chunk {

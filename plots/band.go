@@ -21,13 +21,18 @@ func edges(b Band, c *draw.Canvas, p *plot.Plot) (left, right vg.Length) {
 	return left, right
 }
 
-// shade draws faults as translucent bands over the whole height of a panel.
+// shade draws faults as translucent bands over the whole height of a panel, and broken expectations as lines
+// along its top.
 type shade []Band
 
 func (s shade) Plot(c draw.Canvas, p *plot.Plot) {
 	for _, band := range s {
 		left, right := edges(band, &c, p)
-		fillRectangle(&c, bandGrey, left, c.Min.Y, right, c.Max.Y)
+		if band.Broken {
+			fillRectangle(&c, vermillion, left, c.Max.Y-lineWidth, right, c.Max.Y)
+		} else {
+			fillRectangle(&c, bandGrey, left, c.Min.Y, right, c.Max.Y)
+		}
 	}
 }
 
@@ -64,6 +69,7 @@ type bar struct {
 	text        vg.Length // where the label starts
 	scale       vg.Length // of its font
 	isCovered   bool      // by the label of a previous bar
+	isBroken    bool      // see Band.Broken
 }
 
 // arrange puts faults into a limited number of lanes so that no labels collide. Successive faults with
@@ -100,7 +106,7 @@ func arrange(faults []Band, c *draw.Canvas, p *plot.Plot, most int) (bars []bar,
 			i = len(open)
 			open = append(open, lane{barEnd: vg.Length(math.Inf(-1)), textEnd: vg.Length(math.Inf(-1))})
 		}
-		placed := bar{lane: i, left: left, right: right, scale: scale}
+		placed := bar{lane: i, left: left, right: right, scale: scale, isBroken: fault.Broken}
 		if fits(open[i]) {
 			placed.label, placed.text = label, text
 			open[i].textEnd = text + width
@@ -129,10 +135,14 @@ func labelStart(left, right, width vg.Length, c *draw.Canvas) vg.Length {
 func drawLanes(c draw.Canvas, bars []bar) {
 	bottom := func(b bar) vg.Length { return c.Max.Y - vg.Length(b.lane+1)*laneHeight }
 	for _, b := range bars {
+		colour := laneGrey
+		if b.isBroken {
+			colour = laneRed
+		}
 		if b.isCovered {
-			fillRectangle(&c, laneGrey, b.left, bottom(b)-0.5, b.right, bottom(b)+1.5)
+			fillRectangle(&c, colour, b.left, bottom(b)-0.5, b.right, bottom(b)+1.5)
 		} else {
-			fillRectangle(&c, laneGrey, b.left, bottom(b)+1, b.right, bottom(b)+laneHeight-1)
+			fillRectangle(&c, colour, b.left, bottom(b)+1, b.right, bottom(b)+laneHeight-1)
 		}
 	}
 	for _, b := range bars {

@@ -61,6 +61,7 @@ var (
 	// marks.
 	bandGrey = color.NRGBA{R: 185, G: 185, B: 185, A: 110}
 	laneGrey = color.NRGBA{R: 200, G: 200, B: 200, A: 255}
+	laneRed  = color.NRGBA{R: 245, G: 185, B: 150, A: 255}
 )
 
 var (

@@ -34,10 +34,11 @@ type machine struct {
 	handler     node.Handler // nil while down
 	incarnation uint32       // number of crashes and exits so far; events of earlier incarnations are ignored
 	up          bool
-	booting     bool // reading its disk before the handler starts
-	booted      bool // has read its disk, but was paused before the handler could start
-	stopped     bool // by the script
-	healed      bool // no longer affected by faults
+	booting     bool     // reading its disk before the handler starts
+	booted      bool     // has read its disk, but was paused before the handler could start
+	stopped     bool     // by the script
+	healed      bool     // no longer affected by faults
+	host        *machine // see Colocate; usually nil
 	condition   machineCondition
 	clock       clock
 	highest     int64 // reading of the clock before any of its changes

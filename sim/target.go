@@ -224,14 +224,22 @@ func (w *World) resolve(t Target, s *stream) machineSet {
 			chosen = nil
 		}
 	}
+	for _, m := range w.clients {
+		if m.host != nil && set.has(m.host) {
+			add(m)
+		}
+	}
 	if w.beginning != nil {
 		w.beginning.aim(set)
 	}
 	return set
 }
 
+// Colocate makes each fault that names one client hit another one too. Without the host, it does nothing.
+func (w *World) Colocate(guest, host node.ID) { w.known(guest).host = w.machine(host) }
+
 // WatchRoles sets a function that is called when a fault begins, with each part of its targets and the servers that this
-// part means. The first server of a LeaderMinority is the leader.
+// part means.
 func (w *World) WatchRoles(chosen func(role Target, servers []node.ID)) { w.roleChosen = chosen }
 
 // Targets returns the machines that a fault's target would mean if the fault began now. A

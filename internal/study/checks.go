@@ -56,7 +56,9 @@ func (p *Plan) judge() (all []judged) {
 	}
 	for i, sum := range sums {
 		options := evidence.Options{Unit: "run", Waiver: p.study.waiver(), Others: sums, OutageExpected: true}
-		faultsMiss := !evidence.Judge(sum, options).Passes()
+		ofFaults := sum
+		ofFaults.Expectations = nil
+		faultsMiss := !evidence.Judge(ofFaults, options).Passes()
 		options.OutageExpected = sum.Idle() && p.answersUndisturbed(p.study.Protocols[i])
 		all = append(all, judged{p.names[i], evidence.Judge(sum, options), faultsMiss, sum.Runs})
 	}

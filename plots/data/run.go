@@ -70,4 +70,6 @@ type Band struct {
 	Start, End time.Duration
 	// Label is a short name, such as "partition n1 | n2 n3".
 	Label string
+	// Broken means that this is no fault, but the span of a broken expectation.
+	Broken bool
 }

@@ -45,7 +45,30 @@ func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
 	if start >= end || end > r.Duration {
 		return endsTooEarly
 	}
+	if q := r.stuck(start, min(start+limit, end)); q != nil && q.Ended > start+limit && outcome.Status == Met {
+		return broken(start+limit, "%v and still waited at %s", q, rounded(start+limit))
+	}
 	return outcome
+}
+
+// stuck returns a request that has waited throughout a time in which no other was made or answered, or nil. Clients
+// that wait for each answer make no requests during an outage, and would otherwise hide it.
+func (r *Run) stuck(from, to time.Duration) (waiting *Request) {
+	isWithin := func(at time.Duration) bool { return from <= at && at < to }
+	for i, q := range r.Requests {
+		if isWithin(q.Called) || isWithin(q.Ended) && q.Outcome == linearizability.OutcomeOK {
+			return nil
+		}
+		if q.Called < from && q.Ended > to && !r.crashed(q.Client, q.Called, to) {
+			waiting = &r.Requests[i]
+		}
+	}
+	return waiting
+}
+
+// answersBy reports whether some request was answered by a time.
+func (r *Run) answersBy(at time.Duration) bool {
+	return slices.ContainsFunc(r.Requests, func(q Request) bool { return q.Outcome == linearizability.OutcomeOK && q.Ended <= at })
 }
 
 func (r *Run) answered(q Request, limit time.Duration) Outcome {

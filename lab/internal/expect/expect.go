@@ -46,7 +46,9 @@ type Run struct {
 	Duration time.Duration // the time in which clients call
 	Length   time.Duration
 	Requests []Request
-	Describe func(command []byte) string
+	// Without faults, a request takes about AnswerTime, and the cluster is ready after StartTime at the latest.
+	AnswerTime, StartTime time.Duration
+	Describe              func(command []byte) string
 }
 
 // Window returns the times of a span. It includes its start, but not its end. An endless one ends when the clients stop.

@@ -15,11 +15,12 @@ type Recorder struct {
 	down    map[node.ID]bool
 	crashes map[node.ID][]time.Duration
 
-	choices []choice
-	leaders leaderLog
-	wire    wireLog
-	due     []time.Duration // the moments that still need a sample, in their order
-	samples map[time.Duration][]replica
+	choices  []choice
+	leaders  leaderLog
+	wire     wireLog
+	due      []time.Duration // the moments that still need a sample, in their order
+	samples  map[time.Duration]sample
+	furthest replica
 }
 
 // NewRecorder begins to follow a world that has not run yet. It samples the servers at the given moments.
@@ -32,10 +33,10 @@ func NewRecorder(w *sim.World, servers []node.ID, moments []time.Duration) *Reco
 		leaders: leaderLog{states: []leaders{{}}},
 		wire:    wireLog{calls: make(map[requestID]call), lost: make(map[uint64]bool)},
 		due:     slices.Sorted(slices.Values(moments)),
-		samples: make(map[time.Duration][]replica),
+		samples: make(map[time.Duration]sample),
 	}
 	w.Observe(r)
-	w.WatchRoles(r.addChoice)
+	w.WatchRoles(r.AddChoice)
 	return r
 }
 
@@ -46,6 +47,9 @@ func (r *Recorder) Observe(e *sim.Event) {
 	case sim.Started:
 		r.down[e.Machine] = false
 	case sim.Crashed, sim.Exited:
+		if e.Kind == sim.Crashed && len(r.due) > 0 {
+			r.sample() // the server is about to forget
+		}
 		r.down[e.Machine] = true
 		r.crashes[e.Machine] = append(r.crashes[e.Machine], e.At)
 		r.leaders.set(e.At, leader{id: e.Machine}, false)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -18,14 +17,22 @@ type replica struct {
 	members []node.ID
 }
 
+// sample has the servers at a moment.
+type sample struct {
+	servers  []replica
+	furthest replica // until then; it may have crashed since
+}
+
 // sampleBefore takes the samples that were due before a time. No server has changed since then.
 func (r *Recorder) sampleBefore(now time.Duration) {
 	for len(r.due) > 0 && r.due[0] < now {
-		r.samples[r.due[0]] = r.sample()
+		all := r.sample()
+		r.samples[r.due[0]] = sample{all, r.furthest}
 		r.due = r.due[1:]
 	}
 }
 
+// sample returns the servers, and notes how far they have come.
 func (r *Recorder) sample() (all []replica) {
 	for _, id := range r.servers {
 		var status node.Status
@@ -35,6 +42,7 @@ func (r *Recorder) sample() (all []replica) {
 		}
 		all = append(all, replica{id, h != nil, status.Applied, slices.Clone(status.Members)})
 	}
+	r.furthest = furthest(append(all, r.furthest))
 	return all
 }
 
@@ -49,27 +57,26 @@ func (r *Run) CaughtUp(earlier, by time.Duration, target sim.Target) Outcome {
 		return endsTooEarly
 	}
 	r.sampleBefore(r.Length + 1)
-	goal := furthest(r.samples[earlier])
+	goal := r.samples[earlier].furthest
 	servers, whyNone := r.resolve(target, by, by)
-	if members := furthest(r.samples[by]).members; target == sim.All && len(members) > 0 {
+	if members := r.samples[by].furthest.members; target == sim.All && len(members) > 0 {
 		servers = members // spares apply nothing
 	}
-	isAnswered := func(q Request) bool { return q.Outcome == linearizability.OutcomeOK && q.Ended <= earlier }
 	switch {
 	case servers == nil:
 		return untested("%s", whyNone)
-	case !slices.ContainsFunc(r.Requests, isAnswered):
+	case !r.answersBy(earlier):
 		return untested("No request was answered by %s, so there was nothing to catch up with. Choose a later time.", rounded(earlier))
 	case goal.applied == 0:
-		return untested("No running server reported an applied entry at %s. Report Applied in the method Status of node.StatusReporter, or choose a later time.", rounded(earlier))
+		return untested("The servers don't say what they have applied. Report Applied in the method Status of node.StatusReporter.")
 	}
-	for _, server := range r.samples[by] {
+	for _, server := range r.samples[by].servers {
 		switch {
 		case !slices.Contains(servers, server.id):
 		case !server.up:
 			return broken(by, "%s was down", sim.Name(server.id))
 		case server.applied < goal.applied:
-			const behind = "%s had applied the log only up to entry %d, and %s had reached entry %d at %s"
+			const behind = "%s had applied the log only up to entry %d, and %s had reached entry %d by %s"
 			return broken(by, behind, sim.Name(server.id), server.applied, sim.Name(goal.id), goal.applied, rounded(earlier))
 		}
 	}

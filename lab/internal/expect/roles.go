@@ -17,8 +17,8 @@ type choice struct {
 	implied bool // the fault names another role, which determines this one
 }
 
-// addChoice records a fault's role, and the roles that follow from it.
-func (r *Recorder) addChoice(role sim.Target, servers []node.ID) {
+// AddChoice records a fault's role, and the roles that follow from it.
+func (r *Recorder) AddChoice(role sim.Target, servers []node.ID) {
 	now := r.world.Now()
 	r.choices = append(r.choices, choice{now, role, servers, false})
 	imply := func(role sim.Target, servers []node.ID) {
@@ -34,7 +34,7 @@ func (r *Recorder) addChoice(role sim.Target, servers []node.ID) {
 	case sim.Majority:
 		imply(sim.Minority, r.except(servers))
 	case sim.LeaderMinority:
-		leader := servers[:min(1, len(servers))]
+		leader := slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool { return id != r.world.Leader() })
 		imply(sim.Leader, leader)
 		imply(sim.Followers, r.except(leader))
 		imply(sim.Minority, servers)

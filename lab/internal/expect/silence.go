@@ -80,6 +80,8 @@ func (r *Run) NoAnswersFrom(span sim.Span, target sim.Target) Outcome {
 		return endsTooEarly
 	case servers == nil:
 		return untested("%s", whyNone)
+	case end-start < r.AnswerTime, end < r.StartTime && !r.answersBy(end):
+		return untested("Even a healthy cluster may not answer so soon. Choose a longer or later span.")
 	case len(unasked) > 0:
 		return untested("No client sent a new rsm.Request to %s in that span. Let a client ask each of these servers.", list(unasked))
 	case !slices.ContainsFunc(r.wire.requests, func(x exchange) bool { return concerns(x) && !r.wire.lost[x.message] }):
