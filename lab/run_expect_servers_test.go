@@ -41,6 +41,8 @@ func (s ailing) Receive(from node.ID, m node.Message) {
 	case s.symptom == "slow catch-up" && s.booted > second && s.env.Now() < s.booted+1500*milli:
 	case s.symptom == "follower answers" && isRequest && !leads && isCut(s.env):
 		s.env.Send(from, rsm.Reply{Client: request.Client, Sequence: request.Sequence, Status: rsm.OK})
+	case s.symptom == "refuses" && isRequest && isCut(s.env):
+		s.env.Send(from, rsm.Reply{Client: request.Client, Sequence: request.Sequence, Status: rsm.Refused})
 	default:
 		s.Server.Receive(from, m)
 	}

@@ -300,3 +300,30 @@ func TestExpectationsSeeTotalOutage(t *testing.T) {
 		assert.Contains(t, lab.Run(s, lab.Raft, 1).Violation, want)
 	}
 }
+
+func TestEdgesOfExpectations(t *testing.T) {
+	crash := func(span sim.Span, target sim.Target) sim.Fault { return sim.Crash{Span: span, Target: target} }
+	busy := func(s lab.Scenario) lab.Scenario {
+		s.Clients = []lab.Load{{Rate: 300}}
+		s.Duration = 2 * second
+		s.Set = map[string]string{"latency": "10ms"}
+		return s
+	}
+	early := sim.Between(second, 1500*milli)
+	again := sim.Between(5*second, 7*second)
+	for name, c := range map[string]struct {
+		scenario  lab.Scenario
+		violation string
+	}{
+		"clients give up":    {expecting(lab.AnswersWithin(cutSpan, second), crash(cutSpan, sim.All)), "got no answer"},
+		"client crashes":     {busy(expecting(lab.AnswersWithin(early, second), crash(sim.Between(1400*milli, 2*second), "C1"))), "^$"},
+		"answers under way":  {busy(expecting(lab.NoAnswersFrom(early, sim.Leader), sim.Partition{Span: early, Side: sim.Leader})), "^$"},
+		"leader is paused":   {expecting(lab.LeaderStays(cutSpan), sim.Pause{Span: laterSpan, Target: sim.Leader}), "was elected"},
+		"role of last fault": {expecting(lab.CaughtUpBy(6*second, sim.Followers), crash(cutSpan, sim.Leader), crash(again, sim.Leader)), "^$"},
+	} {
+		r := lab.Run(c.scenario, lab.Raft, 1)
+		require.NoError(t, r.Err, name)
+		assert.Regexp(t, c.violation, r.Violation, name)
+	}
+	assert.Contains(t, lab.Run(expecting(lab.AnswersWithin(cutSpan, second)), raftWith("refuses"), 1).Violation, "was refused")
+}
