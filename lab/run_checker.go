@@ -64,7 +64,7 @@ func (d plugIn) findings(r *Result, end workload.End) workload.Findings {
 		}
 		return d.Check(end)
 	}
-	ordersLeases := !r.plan.isSwarm || r.plan.asksPorcupine()
+	ordersLeases := !r.plan.isSwarm || r.plan.ordersLeases || r.checker() != linearizability.CheckerFast
 	queue.ChooseCheckers(r.checker(), ordersLeases)
 	found := d.Check(end)
 	seen, judged := queue.Judged()
@@ -84,7 +84,11 @@ func (s *plan) asksPorcupine() bool {
 func (r *Result) recordQueueChecks(found mqjudge.Findings) {
 	r.Err = found.Err
 	for _, a := range found.Accepted {
-		r.recordChecker(a.Report, a.Answered)
+		if a.InWindows {
+			r.checks.AddLinearizable("fast checker, and Porcupine in windows", a.Answered)
+		} else {
+			r.recordChecker(a.Report, a.Answered)
+		}
 	}
 	for _, note := range found.Notes {
 		r.checks.AddNote(note)

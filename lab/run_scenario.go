@@ -148,6 +148,7 @@ type harness struct {
 	control     *control // correct code that runs the same scenario, or nil
 
 	checker       linearizability.Checker   // see WithChecker
+	ordersLeases  bool                      // see mqjudge.Case; most runs of a swarm leave that out
 	countExplored func(evidence.Operations) // gets those of an exploration, or is nil
 
 	// giveUpAt, if it is not zero, ends a run without a verdict if no check has noticed anything by then.

@@ -77,6 +77,7 @@ func (f Replay) scenarioFrom(base Scenario) Scenario {
 	s.outsideOnly = f.OutsideOnly
 	s.only = f.Only
 	s.checker = linearizability.CheckerFast // shrinking makes thousands of runs
+	s.ordersLeases = f.Failure.Invariant == "Linearizability"
 	return s
 }
 

@@ -45,7 +45,8 @@
 // client with queues of its own, package mq/reference predicts all answers (walks.go). Only
 // such a client may use the options that unfamiliar.go lists; otherwise some or all rules are left out.
 //
-// Package linearizability also checks histories that are plain queues or logs. This package
+// Package linearizability also checks the history of each queue and log, and Porcupine gets a long one in
+// windows (windows.go). This package
 // shares with package mq the types of commands and answers, their names and limits, and
 // mq.Partition. It works out bindings itself (topology.go).
 package mqjudge

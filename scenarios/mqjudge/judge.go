@@ -107,6 +107,8 @@ type Findings struct {
 type Accepted struct {
 	Report   linearizability.Report
 	Answered int
+	// InWindows means that the Report is the fast checker's, and that Porcupine has checked a few messages at a time.
+	InWindows bool
 }
 
 // Finding is a broken promise.

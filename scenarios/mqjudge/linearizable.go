@@ -17,8 +17,8 @@ const (
 	// leasedTimeout is for a queue with leases that the fast checker can't decide. A longer search rarely
 	// succeeds, and the rules have checked the queue too.
 	leasedTimeout = time.Second
-	// mostCrossChecked is the most messages for which Porcupine is asked too. It has to try each order of
-	// concurrent publishes, so with more it would nearly always run out of steps.
+	// mostCrossChecked is the most messages for which Porcupine gets the whole history. With more it would
+	// nearly always run out of steps, so it gets windows.
 	mostCrossChecked = 100
 )
 
@@ -67,9 +67,14 @@ func (j checker) decide(model linearizability.Model, h linearizability.History, 
 	chosen := j.Checker
 	if chosen == linearizability.CheckerBoth && messages > mostCrossChecked {
 		chosen = linearizability.CheckerFast
-		j.note("A queue had more than %d messages, which is too many for Porcupine. The fast checker decided alone.", mostCrossChecked)
 	}
 	report, err := chosen.Check(model, h, timeout)
+	inWindows := false
+	needsWindows := chosen != j.Checker || report.OverBudget && messages > 0
+	if needsWindows && report.Verdict == linearizability.VerdictOK && report.Judge == linearizability.JudgeMonitor {
+		inWindows, err = crossCheckWindows(model, h)
+		report.OverBudget = !inWindows
+	}
 	switch {
 	case errors.Is(err, linearizability.ErrCertificate) || chosen.Validate() != nil:
 		j.found.Err = err
@@ -82,11 +87,29 @@ func (j checker) decide(model linearizability.Model, h linearizability.History, 
 		}
 		j.blame("Linearizability", "%d operations on key %q that no order explains", len(report.Core), report.Key)
 	case report.Verdict == linearizability.VerdictOK:
-		j.found.Accepted = append(j.found.Accepted, Accepted{report, answered})
+		j.found.Accepted = append(j.found.Accepted, Accepted{report, answered, inWindows})
 	default:
 		return false
 	}
 	return true
+}
+
+// crossCheckWindows gives Porcupine the windows of a history that the fast checker has accepted. It reports
+// whether Porcupine accepts them all within its budget. A wrong window is an error of the checkers.
+func crossCheckWindows(model linearizability.Model, h linearizability.History) (agreed bool, err error) {
+	for window := range windows(h, windowSize) {
+		report, err := linearizability.CheckerBoth.Check(model, window, leasedTimeout)
+		switch {
+		case err != nil:
+			return false, err
+		case report.Verdict == linearizability.VerdictViolation:
+			return false, fmt.Errorf("%w: the checkers disagree on queue %q: the fast checker accepts its history, but this part is not linearizable:\n%v",
+				linearizability.ErrCertificate, report.Key, report)
+		case report.OverBudget || report.Verdict != linearizability.VerdictOK:
+			return false, nil
+		}
+	}
+	return true, nil
 }
 
 // note records what was not checked.
