@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/queue"
 	"quorumlab/mq"
 	"quorumlab/sim"
 )
@@ -47,6 +48,43 @@ type Consumer struct {
 	CrashOnPoison bool
 }
 
+// Job is a message in the hands of a handler, see [Consumer.Handle]. Its methods are Work, Effect, EffectOnce,
+// Publish, Extend, Acknowledge and Reject. [queue.Job] explains them.
+type Job = queue.Job
+
+// Handle returns a consumer that calls your function for each message, after its Work. The function decides what
+// happens to the message:
+//
+//	func charge(job *lab.Job) {
+//		job.EffectOnce("charge", job.Text)
+//		job.Acknowledge()
+//	}
+//
+// Say what you expect with [ExactlyOnce], [AtLeastOnce] or [AtMostOnce]. If the scenario has no faults, [Test]
+// crashes the consumer at the start of the function and after each of its calls.
+func (c Consumer) Handle(handler func(job *Job)) QueueClient {
+	handled := handledConsumer{Consumer: c}
+	if handler != nil {
+		handled.role = c.receiver().Handle(handler)
+	}
+	return handled
+}
+
+// handledConsumer is a Consumer with a handler.
+type handledConsumer struct {
+	Consumer
+	role Role // nil if the handler is
+}
+
+func (c handledConsumer) clientRole(number int, queues Queues) (clientRole, error) {
+	client, err := c.Consumer.clientRole(number, queues)
+	if c.role == nil {
+		return client, errors.New("the handler is nil; give Handle a function")
+	}
+	client.role = c.role
+	return client, err
+}
+
 // Scenario returns a scenario in which clients use the queues. The first client is the machine C1, the second
 // C2, and so on. A queue that only gets dead letters needs no consumer; the scenario adds one.
 //
@@ -56,7 +94,7 @@ func (q Queues) Scenario(clients ...QueueClient) Scenario {
 	s := Scenario{
 		Servers: 3, World: localNetwork(), Duration: 10 * time.Second, Protocols: []Protocol{Raft, Paxos}, Seeds: 20,
 		traits: traits{alwaysEqual: true},
-		Faults: func(*rand.Rand, int) sim.Schedule { return nil },
+		Faults: unchosenFaults,
 	}
 	s.usualDuration = s.Duration
 	m := Messaging{Declarations: q.declarations(), Push: true, Drain: overloadedDrain + 2*q.longestLease(), HashEvery: 100}
@@ -75,6 +113,9 @@ func (q Queues) Scenario(clients ...QueueClient) Scenario {
 	}
 	return s
 }
+
+// unchosenFaults are those of a scenario of queues until the user chooses some.
+func unchosenFaults(*rand.Rand, int) sim.Schedule { return nil }
 
 func clientRoleOf(client QueueClient, number int, queues Queues) (clientRole, error) {
 	if client == nil {
@@ -177,8 +218,8 @@ func (q Queues) longestLease() (longest time.Duration) {
 func (q Queues) deadLetterConsumers(clients []QueueClient) (added []QueueClient) {
 	consumed := make(map[string]bool)
 	for _, client := range clients {
-		if c, ok := client.(Consumer); ok {
-			consumed[c.Queue] = true
+		if c, ok := client.(interface{ receiver() Receiver }); ok {
+			consumed[c.receiver().Queue] = true
 		}
 	}
 	for _, name := range sortedKeys(q) {
@@ -221,8 +262,11 @@ func (c Consumer) clientRole(int, Queues) (clientRole, error) {
 	if c.Prefetch < 0 || c.Prefetch > mq.MaxBatch {
 		err = fmt.Errorf("the Consumer's Prefetch is %d; want 1 to %d", c.Prefetch, mq.MaxBatch)
 	}
-	role := Receiver{Queue: c.Queue, Serial: !c.Parallel, ConstantWork: c.ConstantWork, CrashOnPoison: c.CrashOnPoison}
-	return receives(role, max(c.Prefetch, 1), c.Work), err
+	return receives(c.receiver(), max(c.Prefetch, 1), c.Work), err
+}
+
+func (c Consumer) receiver() Receiver {
+	return Receiver{Queue: c.Queue, Serial: !c.Parallel, ConstantWork: c.ConstantWork, CrashOnPoison: c.CrashOnPoison}
 }
 
 // validateTime also refuses a number that lacks its unit.

@@ -13,7 +13,8 @@ import (
 
 // CrashPoint strikes a program of package programs between two calls: just after one that changes a file,
 // syncs, sends or receives. No time passes there, so a fault at a fixed time can't. It strikes each target
-// at most once, and does nothing to other machines than those of programs.
+// at most once. It also strikes a queue's consumer with a handler, after a call of a method of its lab.Job.
+// It does nothing to other machines.
 //
 // Calls are counted from the start of the fault, and again from each start of the program.
 type CrashPoint struct {
@@ -141,6 +142,9 @@ type Trap struct {
 	line       string   // after which it has struck
 	call       int
 }
+
+// AllowTraps says that some machines look for their Traps, although the world has no Driver.
+func (w *World) AllowTraps() { w.allowsTraps = true }
 
 // Traps returns the traps that wait for the program of a machine, the oldest first.
 func (w *World) Traps(id node.ID) (waiting []*Trap) {

@@ -19,8 +19,8 @@ func (w *World) obstacleInFault(a *activeFault) string {
 	switch {
 	case traits.Affects == "":
 		return ""
-	case traits.OnlyPrograms && w.driver == nil:
-		return "It affects only the programs of package programs. Leave it out."
+	case traits.OnlyPrograms && w.driver == nil && !w.allowsTraps:
+		return "It affects only the programs of package programs, and consumers with a handler. Leave it out."
 	case a.noMachine:
 		return "Its target selects no machine in a cluster of this size. Choose another target, or add servers."
 	case a.shielded:

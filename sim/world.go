@@ -82,7 +82,8 @@ type World struct {
 	metered     bool        // the bandwidth of links has changed, so that each link must see every change of it
 	downfalls   []*downfall // the active faults that wait for new leaders
 	traps       []*Trap     // of all crash points that have begun
-	restarts    []*restart  // the active faults that react to messages
+	allowsTraps bool
+	restarts    []*restart // the active faults that react to messages
 
 	// Faults compute the condition of a machine here. They get its address, so a local variable
 	// would be allocated each time.

@@ -109,7 +109,7 @@ func (c *driver) blocked(command mq.Command, waited time.Duration) {
 // lastHeartbeat is how long a run goes on after the queues are empty. Then each consumer that is left knows
 // that it has missed no delivery.
 func (c *driver) lastHeartbeat() time.Duration {
-	if !c.channels.used {
+	if !c.channels.used && c.handlers == nil {
 		return 0
 	}
 	return c.channels.Heartbeat + c.TryTimeout

@@ -155,7 +155,7 @@ func (f *pushFollower) rejoinIf(refused bool, generation uint64) {
 	if !refused || !f.reading || generation != f.generation {
 		return
 	}
-	if f.driver.draining() {
+	if f.driver.hurrying() {
 		f.SessionTimeout = max(f.sessionTimeout(), drainingSession)
 	}
 	f.begin()
@@ -199,7 +199,7 @@ func (f *pushFollower) beat() {
 		f.beating = true
 		f.channel.Send(mq.Heartbeat{Log: f.Log, Group: f.Group, Member: f.member(), Generation: f.generation})
 	}
-	if f.driver.draining() {
+	if f.driver.hurrying() {
 		f.commitAll()
 	}
 }
@@ -315,13 +315,13 @@ func (f *pushFollower) worked() {
 	})
 	r.from.held--
 	r.from.processed = r.Offset + 1
-	if f.CommitEvery == 0 || f.driver.draining() {
+	if f.CommitEvery == 0 || f.driver.hurrying() {
 		f.commitAll()
 	}
 	if slices.Contains(f.partitions, r.from) {
 		f.followSoon(r.from)
 	}
-	if f.reading && f.Leave > 0 && !f.driver.draining() && f.env.Rand().Float64() < f.Leave {
+	if f.reading && f.Leave > 0 && !f.driver.hurrying() && f.env.Rand().Float64() < f.Leave {
 		f.commitAll()
 		f.channel.Send(mq.Leave{Log: f.Log, Group: f.Group, Member: f.member()})
 		f.begin()

@@ -30,5 +30,13 @@ func (c *driver) unprocessed(faults sim.Schedule) (held, lost []mqjudge.Work) {
 			}
 		}
 	}
+	if c.handlers != nil {
+		lost = append(lost, c.handlers.lost...)
+	}
 	return held, lost
+}
+
+// worksWithoutLease reports whether a consumer is still working on a message that its queue has forgotten.
+func (c *driver) worksWithoutLease() bool {
+	return slices.ContainsFunc(c.withoutLeases, func(r *receiver) bool { return len(r.jobs) > 0 && r.wakesAt >= c.Now() })
 }

@@ -19,7 +19,7 @@ func (j checker) intendedCommands() {
 			return
 		}
 		plan, made := j.Plans[a.Machine]
-		if !made {
+		if !made || j.isByHandler(a) {
 			continue
 		}
 		if got := planOf(a.Command, plan); !reflect.DeepEqual(got, plan) {
@@ -27,6 +27,12 @@ func (j checker) intendedCommands() {
 			return
 		}
 	}
+}
+
+// isByHandler reports whether a command publishes a message of a consumer's handler, which uses no producer.
+func (j checker) isByHandler(a Asked) bool {
+	c, publishes := a.Command.(mq.Publish)
+	return publishes && len(c.Messages) == 1 && j.Transcript.Made[string(c.Messages[0])].ByHandler
 }
 
 // planOf returns the constant part of a producer's or consumer's command. For other commands it

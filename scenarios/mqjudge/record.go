@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"quorumlab/internal/history/effects"
 )
 
 // Record is what became of the messages of a run, as plain data.
@@ -42,6 +44,24 @@ type Record struct {
 	IdleMembers int
 	// TooFewInSync has the periods in which a partition had fewer in-sync replicas than its minimum, in order.
 	TooFewInSync []Period
+	// Drained means that the queues were empty at the end.
+	Drained bool
+	// UsualUntil is how long the consumers kept their usual pace. After that they hurried, to empty the queues.
+	// Zero means until the producers stopped.
+	UsualUntil time.Duration
+	// Journal has what the handlers of consumers did, or is nil. [Record.Effects] reads it.
+	Journal effects.Journal
+}
+
+// Effects returns how often each confirmed message of a producer has had an effect, by the text of the message.
+func (r *Record) Effects(name string) map[string]int {
+	counts := make(map[string]int)
+	for _, m := range r.Messages {
+		if m.Confirmed > 0 && !m.ByHandler {
+			counts[m.Value] = len(r.Journal.Of(m.Value).Effects[name])
+		}
+	}
+	return counts
 }
 
 // Period is a part of a run's time.
@@ -90,7 +110,7 @@ type Series struct {
 // Record works out what became of the messages.
 func (m *Evidence) Record() *Record {
 	t := tracer{
-		Evidence: m, record: &Record{Worked: m.Transcript.Work}, traces: make(map[queueValue]*Trace),
+		Evidence: m, record: &Record{Worked: m.Transcript.Work, Drained: m.Drained}, traces: make(map[queueValue]*Trace),
 		depth: make(map[string][]step), again: make(map[string][]step), dead: make(map[string][]step),
 	}
 	for _, e := range m.enqueues {

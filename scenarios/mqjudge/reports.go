@@ -37,7 +37,7 @@ func (j checker) reportsToOwners() {
 		observations[t.Answer] = append(observations[t.Answer], response{t.What, late})
 	}
 	for place, a := range j.Transcript.Asked {
-		if !slices.Contains(j.Tell, a.Machine) || a.End == 0 {
+		if !slices.Contains(j.Tell, a.Machine) || a.End == 0 || j.isByHandler(a) {
 			continue
 		}
 		if want := a.expectedReports(); !matchesReports(want, observations[place]) {

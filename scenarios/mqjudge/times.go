@@ -41,6 +41,9 @@ func (t *tracer) timeMessages() {
 			if w.Began >= d.ended && w.Ended <= last.settled {
 				times.Began = w.Began
 				times.Ended = w.Ended
+			} else if w.Began >= d.ended && w.Began <= last.settled && times.Ended == d.ended { // a handler goes on after it has settled
+				times.Began = w.Began
+				times.Ended = last.settled
 			}
 		}
 		first, known := firstLeases[queueMessage{d.queue, d.lease.Message}]

@@ -1,6 +1,7 @@
 package mqjudge
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -30,6 +31,10 @@ type Trace struct {
 	Discarded bool
 	// Held means that it was delivered at most once, and the run ended before its consumer had processed it.
 	Held bool
+	// Removed is when its queue gave it up, for example because it was full. Only scenarios record that.
+	Removed time.Duration
+	// ByHandler means that a consumer's handler has published it, and not a producer.
+	ByHandler bool
 }
 
 // good reports whether a consumer could have processed this dead letter, see [Record.DeadGood].
@@ -61,7 +66,10 @@ func (t *tracer) trace(queue, value string) *Trace {
 	name := queueValue{queue, value}
 	if t.traces[name] == nil {
 		making := t.Transcript.Made[value]
-		t.traces[name] = &Trace{Queue: queue, Value: value, Machine: making.Machine, Made: making.At, Poison: making.Poison}
+		t.traces[name] = &Trace{
+			Queue: queue, Value: value, Machine: making.Machine, Made: making.At, Poison: making.Poison,
+			Removed: t.Transcript.removed[name].at, ByHandler: making.ByHandler,
+		}
 		t.names = append(t.names, name)
 	}
 	return t.traces[name]
@@ -204,7 +212,7 @@ func (t *tracer) overflowed(trace *Trace) bool {
 	return trace.Reason == mq.ReasonLength || options.MaxLength > 0 && vanished
 }
 
-// deepen adds a message to the depth of its queue, from its confirmation until it was settled.
+// deepen adds a message to the depth of its queue, from its confirmation until it was settled or given up.
 func (t *tracer) deepen(trace *Trace) {
 	options, isQueue := t.Topology.Queues[trace.Queue]
 	if !isQueue || trace.Confirmed == 0 {
@@ -214,6 +222,7 @@ func (t *tracer) deepen(trace *Trace) {
 	if options.Contract == mq.AtMostOnce {
 		gone = trace.Delivered
 	}
+	gone = cmp.Or(gone, trace.Removed)
 	t.depth[trace.Queue] = append(t.depth[trace.Queue], step{trace.Confirmed, 1})
 	if gone > 0 {
 		t.depth[trace.Queue] = append(t.depth[trace.Queue], step{max(gone, trace.Confirmed), -1})

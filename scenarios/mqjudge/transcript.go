@@ -24,6 +24,7 @@ type Transcript struct {
 	clock    int64
 	sessions int
 	channels []*Channel
+	removed  map[queueValue]givenUp
 	answered map[int]int    // the index in Asked of each client's last answer
 	meant    map[int]string // what each client is about to ask
 }
@@ -32,7 +33,7 @@ type Transcript struct {
 func NewTranscript(now func() time.Duration) *Transcript {
 	return &Transcript{
 		now: now, Made: make(map[string]Making), Leased: make(map[string]map[uint64]time.Duration),
-		answered: make(map[int]int), meant: make(map[int]string),
+		answered: make(map[int]int), meant: make(map[int]string), removed: make(map[queueValue]givenUp),
 	}
 }
 
@@ -61,6 +62,22 @@ type Making struct {
 	Poison  bool // no consumer can process it
 	// Blocked is how long it waited for room in a full queue, in the service's time.
 	Blocked time.Duration
+	// ByHandler means that a consumer's handler has made it. Unlike a producer, that forgets it in a crash.
+	ByHandler bool
+}
+
+// givenUp is when a queue has given up a message, in virtual time and in the service's time.
+type givenUp struct{ at, serviceTime time.Duration }
+
+// Remove records that a queue has given up a message, and reports whether that is news. No check uses it,
+// because no client sees it. See [Trace.Removed].
+func (t *Transcript) Remove(m mq.Movement) (isNew bool) {
+	name := queueValue{m.Queue, m.Body}
+	if before, known := t.removed[name]; known && before.serviceTime >= m.At {
+		return false
+	}
+	t.removed[name] = givenUp{t.now(), m.At}
+	return true
 }
 
 func (t *Transcript) tick() int64 {

@@ -56,6 +56,7 @@ func (j checker) unsent() {
 	}
 	for _, value := range slices.Sorted(maps.Keys(j.Transcript.Made)) {
 		switch making := j.Transcript.Made[value]; {
+		case making.ByHandler:
 		case !sent[value]:
 			j.blame(lostMessage, "C%d never sent %s, made at %v", making.Machine, value, making.At)
 			return

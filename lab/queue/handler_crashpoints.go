@@ -1,0 +1,206 @@
+package queue
+
+import (
+	"fmt"
+	"hash/fnv"
+	"math/rand/v2"
+	"path"
+	"reflect"
+	"runtime"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+
+	"quorumlab/lab/workload"
+	"quorumlab/sim"
+)
+
+// site is where a handler makes a call: the lines of the user's functions, the innermost first.
+type site struct {
+	lines   []string
+	isStart bool // it is the head of the handler, and not a call
+}
+
+// stack has the program counters of a site.
+type stack [32]uintptr
+
+func siteOfFunction(f func(*Job)) *site {
+	entry := reflect.ValueOf(f).Pointer()
+	frame, _ := runtime.CallersFrames([]uintptr{entry + 1}).Next()
+	return &site{lines: []string{fmt.Sprintf("%s:%d", frame.File, frame.Line)}, isStart: true}
+}
+
+// callingSite returns the site of the running handler.
+func (h *handlers) callingSite() *site {
+	var counters stack
+	depth := runtime.Callers(2, counters[:])
+	if h.sites[counters] == nil {
+		h.sites[counters] = siteOf(slices.Clone(counters[:depth]))
+	}
+	return h.sites[counters]
+}
+
+func siteOf(counters []uintptr) *site {
+	machinery := []string{reflect.TypeFor[Job]().PkgPath() + ".", "runtime.", "iter."}
+	s := new(site)
+	frames := runtime.CallersFrames(counters)
+	for more := true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		isUsers := !slices.ContainsFunc(machinery, func(prefix string) bool { return strings.HasPrefix(frame.Function, prefix) })
+		if isUsers || !more && s.lines == nil {
+			s.lines = append(s.lines, fmt.Sprintf("%s:%d", frame.File, frame.Line))
+		}
+	}
+	return s
+}
+
+func (s *site) line() string { return path.Base(s.lines[0]) }
+
+// has reports whether a line, such as "orders.go:96", is one of the site's.
+func (s *site) has(line string) bool {
+	return slices.ContainsFunc(s.lines, func(own string) bool { return own == line || strings.HasSuffix(own, "/"+line) })
+}
+
+// place is a crash point: a site, with the way on which a job has come to it. So each branch of a handler and
+// each round of a loop has its own places.
+type place struct {
+	before *place // nil at the start
+	site   *site
+}
+
+func (p *place) String() string {
+	if p.site.isStart {
+		return "at the start of its handler"
+	}
+	return "after " + p.site.line()
+}
+
+// visit is a task at a place.
+type visit struct {
+	*place
+	at, taskBegan time.Duration
+}
+
+// pass lets the machine crash if a fault waits for this site.
+func (t *task) pass(s *site) {
+	h := t.driver.handlers
+	reached := place{t.place, s}
+	if h.places[reached] == nil {
+		h.places[reached] = &reached
+	}
+	t.place = h.places[reached]
+	t.visits = append(t.visits, visit{t.place, t.driver.Now(), t.began})
+	for _, trap := range h.world.Traps(t.env.ID()) {
+		if t.traps[trap] == nil {
+			t.traps[trap] = &trapCount{firstVisit: len(t.visits) - 1}
+		}
+		count := t.traps[trap]
+		count.add(trap.Fault, s)
+		if count.calls == max(trap.Fault.Call, 1) {
+			t.strike(trap, s.line(), countVisits(t.visits[count.firstVisit:], s.line()))
+		}
+	}
+}
+
+// strike crashes the machine in this instant, but after its current call.
+func (t *task) strike(trap *sim.Trap, line string, call int) {
+	world, id := t.driver.handlers.world, t.env.ID()
+	t.frozen = true
+	world.At(world.Now(), func() {
+		t.frozen = t.crashed
+		if slices.Contains(world.Traps(id), trap) {
+			world.Strike(trap, line, call)
+		}
+	})
+	t.wait(atOnce)
+}
+
+// trapCount counts the calls that a sim.CrashPoint selects.
+type trapCount struct {
+	firstVisit int
+	sites      []*site // in the order of their first calls
+	calls      int
+}
+
+// add counts the start of a handler only if the fault names its line.
+func (c *trapCount) add(f sim.CrashPoint, s *site) {
+	if !s.isStart && !slices.Contains(c.sites, s) {
+		c.sites = append(c.sites, s)
+	}
+	selected := !s.isStart
+	switch {
+	case f.After != "":
+		selected = s.has(f.After)
+	case f.Site > 0:
+		selected = slices.Index(c.sites, s) == f.Site-1
+	}
+	if selected {
+		c.calls++
+	}
+}
+
+func countVisits(visits []visit, line string) (n int) {
+	for _, v := range visits {
+		if v.site.has(line) {
+			n++
+		}
+	}
+	return n
+}
+
+// CrashPoints returns a crash for each place that a handler has passed in the run, at a random one of its visits.
+// A place has the same name in all runs of a scenario.
+func (c *driver) CrashPoints(r *rand.Rand, downtime time.Duration) map[string]sim.CrashPoint {
+	names := make(map[*place]string)
+	seen := make(map[string]int)
+	chosen := make(map[string][]visit) // the last one is meant
+	targets := make(map[string]sim.Target)
+	for _, w := range c.handlers.workers {
+		for i, v := range w.visits {
+			if names[v.place] == "" {
+				names[v.place] = c.nameOf(v.place, names[v.before])
+			}
+			name := names[v.place]
+			seen[name]++
+			if r.IntN(seen[name]) == 0 {
+				chosen[name] = w.visits[:i+1]
+				targets[name] = sim.Machine(workload.ClientID(w.number))
+			}
+		}
+	}
+	crashes := make(map[string]sim.CrashPoint)
+	for name, visits := range chosen {
+		crashes[name] = crashAtLast(visits, targets[name], downtime)
+	}
+	return crashes
+}
+
+// nameOf returns a short name that doesn't depend on where the source is stored.
+func (c *driver) nameOf(p *place, before string) string {
+	if p.site.isStart {
+		return fmt.Sprint(slices.IndexFunc(c.Roles, func(role Role) bool { return handlerOf(role) != nil && handlerOf(role).start == p.site }))
+	}
+	hash := fnv.New64a()
+	fmt.Fprintln(hash, before)
+	for _, line := range p.site.lines {
+		fmt.Fprintln(hash, path.Base(line))
+	}
+	return fmt.Sprint(hash.Sum64())
+}
+
+// crashAtLast returns the fault that strikes at the last of a worker's visits. It begins with that job, so that
+// it still strikes if shrinking removes earlier messages.
+func crashAtLast(visits []visit, target sim.Target, downtime time.Duration) sim.CrashPoint {
+	last := visits[len(visits)-1]
+	start := (last.taskBegan - 1).Truncate(time.Millisecond)
+	first := sort.Search(len(visits), func(i int) bool { return visits[i].at >= start })
+	return sim.CrashPoint{
+		Span:   sim.Between(start, last.at.Truncate(time.Millisecond)+2*downtime),
+		Target: target,
+		After:  last.site.line(),
+		Call:   countVisits(visits[first:], last.site.line()),
+		Length: sim.Duration(downtime),
+	}
+}

@@ -1,0 +1,112 @@
+package queue
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"quorumlab/internal/text/names"
+	"quorumlab/mq"
+	"quorumlab/node"
+	"quorumlab/scenarios/mqjudge"
+)
+
+const (
+	longestText = 1000
+	// mostDescendants ends handlers that publish to each other for ever.
+	mostDescendants = 1000
+	// fullPause is the time until a publish to a full queue is repeated.
+	fullPause = 100 * time.Millisecond
+	// firstWorkerProducer is above the IDs of all publishers.
+	firstWorkerProducer = 1 << 32
+)
+
+// publishes sends the messages of a worker's tasks, one after the other.
+type publishes struct {
+	session *mq.Session
+	next    mq.Number
+	waiting []*task // the first one uses the session
+	answer  []byte
+}
+
+// newPublishes gives each boot its own ID as a producer, because a consumer remembers nothing after a crash.
+func newPublishes(r *receiver, boot int) publishes {
+	return publishes{
+		session: mq.NewSession(r.env, r.driver.clientConfig(0), publishTimer),
+		next:    mq.Number{Producer: firstWorkerProducer + mq.ProducerID(boot), Sequence: 1},
+	}
+}
+
+// receive reports whether a message was the answer to a publish.
+func (p *publishes) receive(from node.ID, m node.Message) bool {
+	answer, ok := answerOf(p.session, from, m)
+	if ok {
+		p.answer = answer
+		p.waiting[0].wakeUp()
+	}
+	return ok
+}
+
+func (t *task) validatePublish(queue, text string) error {
+	c := t.driver
+	options, declared := c.topology.Queues[queue]
+	consumes := func(role Role) bool {
+		r, ok := role.(Receiver)
+		return ok && r.Queue == queue
+	}
+	switch {
+	case !declared:
+		return fmt.Errorf("the queue %.80q is not declared; %s", queue, names.Suggest(queue, sortedKeys(c.topology.Queues)))
+	case options.TTL == 0 && !slices.ContainsFunc(c.Roles, consumes):
+		return fmt.Errorf("the queue %q has no consumer; add one", queue)
+	case len(text) > longestText:
+		return fmt.Errorf("the text has %d bytes; want at most %d", len(text), longestText)
+	case t.message.descendants >= mostDescendants:
+		return fmt.Errorf("one message has led to %d others; end the chain earlier", mostDescendants)
+	}
+	return nil
+}
+
+// publish returns when a new message is confirmed.
+func (t *task) publish(queue, text string) {
+	p := &t.publishes
+	p.waiting = append(p.waiting, t)
+	if len(p.waiting) > 1 {
+		t.wait(untilAnswered)
+	}
+	command := mq.Publish{Key: queue, Number: p.next, Messages: [][]byte{[]byte(t.makeMessage(text))}}
+	t.tell("published %q to %s", text, queue)
+	for errors.Is(t.send(command), mq.ErrQueueFull) {
+		t.sleep(fullPause)
+	}
+	p.next.Sequence++
+	p.waiting = p.waiting[1:]
+	if len(p.waiting) > 0 {
+		p.waiting[0].wakeUp()
+	}
+}
+
+// makeMessage returns the body for a text. The checkers need bodies that differ, so it adds a number.
+func (t *task) makeMessage(text string) (body string) {
+	c := t.driver
+	made := &c.outboxes[t.number-1].made
+	*made++
+	body = fmt.Sprintf("%s/C%d-%d", text, t.number, *made)
+	c.record.Made[body] = mqjudge.Making{At: c.Now(), Machine: t.number, Poison: t.message.poison, ByHandler: true}
+	c.handlers.messages[body] = &handledMessage{text: text, origin: t.message.origin}
+	t.message.descendants++
+	return body
+}
+
+// send makes one attempt. Its only error is a full queue.
+func (t *task) send(c mq.Publish) error {
+	t.publishes.session.Ask(c)
+	t.wait(untilAnswered)
+	_, err := c.Result(t.publishes.answer)
+	if err != nil && !errors.Is(err, mq.ErrQueueFull) {
+		t.env.Exit(err) // the service has lost the declarations, or the numbers in use
+		t.wait(untilAnswered)
+	}
+	return err
+}

@@ -1,0 +1,206 @@
+package queue
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"math"
+	"time"
+
+	"quorumlab/mq"
+	"quorumlab/scenarios/mqjudge"
+)
+
+// task is a delivery that waits for its handler, or is being handled. The handler runs in a coroutine: it runs
+// only while the simulator waits for it, so the run stays deterministic.
+type task struct {
+	*worker
+	delivery mq.Delivery
+	message  *handledMessage
+
+	resume func() (struct{}, bool) // nil until the task begins
+	stop   func()
+	yield  func(struct{}) bool
+
+	due      time.Duration // when it goes on, by the machine's clock
+	began    time.Duration
+	active   bool   // its handler may make a call now
+	place    *place // the last one that it has passed
+	calls    int
+	answer   error // of the last settlement
+	settling bool  // it waits for that
+	released bool  // it has sent an acknowledgement or a rejection
+	acted    bool  // it has had an effect
+}
+
+// The due times of a task that waits for the queue, and of one that has its answer.
+const (
+	untilAnswered = time.Duration(math.MaxInt64)
+	atOnce        = time.Duration(math.MinInt64)
+)
+
+// mostCalls ends an endless loop in a handler.
+const mostCalls = 10_000
+
+// errStopped unwinds the handler of a machine that has crashed.
+var errStopped = errors.New("the consumer has crashed, or its job is over")
+
+func (t *task) begin() {
+	t.began = t.driver.Now()
+	t.due = t.env.Now()
+	t.resume, t.stop = iter.Pull(t.run)
+}
+
+func (t *task) run(yield func(struct{}) bool) {
+	defer func() {
+		t.active = false
+		if p := recover(); p != nil && !t.stopped {
+			panic(fmt.Sprintf("%v (in the handler, at %s)", p, t.driver.handlers.callingSite().line())) // the coroutine's stack ends here
+		}
+	}()
+	t.yield = yield
+	t.sleep(t.timeBeforeHandler())
+	if t.message.poison && t.CrashOnPoison {
+		t.env.Exit(fmt.Errorf("cannot process %s", t.delivery.Body))
+		t.wait(untilAnswered)
+	}
+	t.pass(t.handler.start)
+	t.active = true
+	t.handler.handle(&Job{Text: t.message.text, Attempt: int(t.delivery.Attempt), Poison: t.message.poison, task: t})
+}
+
+// timeBeforeHandler doesn't shrink while the queues are drained, because that could hide a lease that ends too early.
+func (t *task) timeBeforeHandler() time.Duration {
+	if t.ConstantWork {
+		return t.load.Think
+	}
+	return time.Duration(t.env.Rand().ExpFloat64() * float64(t.load.Think))
+}
+
+// call makes a call of the handler, and then passes its crash point. After a crash, deferred calls do nothing.
+func (t *task) call(do func()) {
+	if !t.active {
+		panic(errStopped)
+	}
+	t.calls++
+	if t.calls > mostCalls {
+		panic(fmt.Sprintf("more than %d calls for one job; end the loop earlier", mostCalls))
+	}
+	t.active = false
+	do()
+	t.pass(t.driver.handlers.callingSite())
+	t.active = true
+}
+
+// wait returns to the simulator until the task is due.
+func (t *task) wait(due time.Duration) {
+	t.due = due
+	if alive := t.yield(struct{}{}); !alive {
+		panic(errStopped)
+	}
+}
+
+func (t *task) sleep(d time.Duration) {
+	if d > 0 {
+		t.wait(t.env.Now() + d)
+	}
+}
+
+// tell adds a sentence about this consumer to the story of the message.
+func (t *task) tell(format string, arguments ...any) {
+	t.message.life.Add(t.driver.Now(), fmt.Sprintf("C%d %s.", t.number, fmt.Sprintf(format, arguments...)))
+}
+
+func (t *task) haveEffect(name string) {
+	effects := t.message.life.Effects
+	again := ""
+	if len(effects[name]) > 0 {
+		again = " again"
+	}
+	effects[name] = append(effects[name], t.driver.Now())
+	t.acted = true
+	t.tell("had the effect %q%s", name, again)
+	t.env.Note(fmt.Sprintf("effect %q for %q%s", name, t.message.text, again))
+}
+
+func (t *task) haveEffectOnce(name, key string) (first bool) {
+	used := t.driver.handlers.usedKeys
+	if used[effectKey{name, key}] {
+		t.tell("skipped the effect %q, because the key %q was already used", name, key)
+		return false
+	}
+	used[effectKey{name, key}] = true
+	t.haveEffect(name)
+	return true
+}
+
+// settle sends a settlement, and waits for its answer.
+func (t *task) settle(how mq.Settlement, timeout time.Duration) error {
+	switch {
+	case !t.leases:
+		return nil
+	case t.released && t.answer == nil:
+		return mq.ErrSettled
+	case t.released:
+		return t.answer
+	}
+	t.released = how != mq.Extending
+	t.settling = true
+	t.due = untilAnswered
+	t.sayFor(t.delivery.Lease, how, timeout)
+	t.wait(t.due) // a consumer that knows the lease to be over has answered already
+	switch {
+	case t.answer != nil && how == mq.Extending:
+		t.tell("could not extend the lease, because it had ended")
+	case t.answer != nil:
+		t.tell("was too late to acknowledge or reject it, because the lease had ended")
+	case how == mq.Extending:
+		t.tell("extended the lease by %v", timeout)
+	case how == mq.Rejecting:
+		t.tell("rejected it")
+	default:
+		t.tell("acknowledged it")
+	}
+	return t.answer
+}
+
+// finish ends a task whose handler has returned.
+func (t *task) finish() {
+	t.recordWork()
+	if t.released {
+		return
+	}
+	if t.leases {
+		t.tell("returned from its handler without an acknowledgement")
+	}
+	t.consumer.Forget(t.delivery.Lease)
+}
+
+// recordCrash records that the machine has crashed while it had the task.
+func (t *task) recordCrash() {
+	if t.acted || t.released {
+		t.recordWork()
+	}
+	where := "before its handler began"
+	if t.place != nil {
+		where = t.place.String()
+	}
+	switch {
+	case !t.leases:
+		t.tell("crashed %s. The queue delivers at most once", where)
+		t.driver.handlers.lost = append(t.driver.handlers.lost, mqjudge.Work{Queue: t.Queue, Value: string(t.delivery.Body)})
+	case !t.released:
+		t.tell("crashed %s, and had not acknowledged", where)
+	case t.settling:
+		t.tell("crashed %s, while its acknowledgement or rejection was under way", where)
+	default:
+		t.tell("crashed %s", where)
+	}
+	t.message.life.Disturbed = true
+}
+
+func (t *task) recordWork() {
+	t.driver.record.Work = append(t.driver.record.Work, mqjudge.Work{
+		Machine: t.number, Queue: t.Queue, Value: string(t.delivery.Body), Began: t.began, Ended: t.driver.Now(),
+	})
+}

@@ -1,0 +1,107 @@
+package queue
+
+import (
+	"slices"
+
+	"quorumlab/mq"
+	"quorumlab/sim"
+)
+
+// worker runs the handler of a receiver, from a boot of its machine until the next crash.
+type worker struct {
+	*receiver
+	tasks     []*task // in the order of their deliveries
+	publishes publishes
+	visits    []visit
+	traps     map[*sim.Trap]*trapCount
+	frozen    bool // its machine is about to crash, or has crashed
+	crashed   bool
+	stopped   bool // its coroutines have ended
+}
+
+func newWorker(r *receiver) *worker {
+	w := &worker{receiver: r, traps: make(map[*sim.Trap]*trapCount)}
+	h := r.driver.handlers
+	for _, earlier := range h.workers {
+		if earlier.number == r.number {
+			earlier.stopTasks()
+		}
+	}
+	h.workers = append(h.workers, w)
+	w.publishes = newPublishes(r, len(h.workers))
+	return w
+}
+
+// add takes a delivery. Handlers run only at a timer, so they never call a client from its own callback.
+func (w *worker) add(d mq.Delivery) {
+	w.tasks = append(w.tasks, &task{worker: w, delivery: d, message: w.driver.messageOf(string(d.Body))})
+	w.driver.noteHandlerActivity()
+	w.env.SetTimer(workTimer, 0)
+}
+
+// answered passes the answer to a settlement to its task.
+func (w *worker) answered(l mq.Lease, err error) {
+	for _, t := range w.tasks {
+		if t.delivery.Lease == l && t.settling {
+			t.settling = false
+			t.answer = err
+			t.wakeUp()
+		}
+	}
+}
+
+// wakeUp lets a task go on, even if the clock jumps back.
+func (t *task) wakeUp() {
+	t.due = atOnce
+	t.env.SetTimer(workTimer, 0)
+}
+
+// proceed runs the tasks that are due, and sets the timer for the next one.
+func (w *worker) proceed() {
+	next := untilAnswered
+	for i := 0; i < len(w.tasks) && !w.frozen && (i == 0 || !w.Serial); {
+		t := w.tasks[i]
+		if t.resume == nil {
+			t.begin()
+		}
+		if t.due > w.env.Now() {
+			next = min(next, t.due)
+			i++
+			continue
+		}
+		w.driver.noteHandlerActivity()
+		_, waits := t.resume()
+		if !waits {
+			w.tasks = slices.Delete(w.tasks, i, i+1)
+			t.finish()
+		}
+	}
+	switch {
+	case w.stopped:
+	case w.frozen:
+		w.env.SetTimer(workTimer, 1) // in case the fault ends before it strikes
+	case slices.ContainsFunc(w.tasks, func(t *task) bool { return t.due == atOnce }):
+		w.env.SetTimer(workTimer, 0)
+	case next != untilAnswered:
+		w.env.SetTimer(workTimer, next-w.env.Now())
+	}
+}
+
+// crash records the end of the machine. That may happen inside a task, so the coroutines end later.
+func (w *worker) crash() {
+	w.frozen = true
+	w.crashed = true
+	for _, t := range w.tasks {
+		t.recordCrash()
+	}
+}
+
+func (w *worker) stopTasks() {
+	w.frozen = true
+	w.stopped = true
+	for _, t := range w.tasks {
+		if t.stop != nil {
+			t.stop()
+		}
+	}
+}

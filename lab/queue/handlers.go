@@ -1,0 +1,165 @@
+package queue
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"quorumlab/internal/history/effects"
+	"quorumlab/lab/workload"
+	"quorumlab/mq"
+	"quorumlab/scenarios/mqjudge"
+	"quorumlab/sim"
+)
+
+// handlers is what the handlers of a run share: the world outside their machines, and the record of what they did.
+type handlers struct {
+	world    *sim.World
+	workers  []*worker // also those from before a crash
+	usedKeys map[effectKey]bool
+	messages map[string]*handledMessage // by body
+	journal  effects.Journal
+	lost     []mqjudge.Work // in a crash, without a lease
+	activeAt time.Duration  // when a handler last got a message or ran
+
+	sites  map[stack]*site
+	places map[place]*place
+}
+
+type effectKey struct{ name, key string }
+
+// handledMessage is a message of a producer, or of a handler.
+type handledMessage struct {
+	*origin
+	text     string
+	received bool
+}
+
+// origin is the producer's message from which others follow.
+type origin struct {
+	life        *effects.Life
+	poison      bool
+	descendants int
+}
+
+func handlerOf(role Role) *handler {
+	r, _ := role.(Receiver)
+	return r.handler
+}
+
+// HandlerClients returns the numbers of the clients that have a handler.
+func (c *driver) HandlerClients() (numbers []int) {
+	for i, role := range c.Roles {
+		if handlerOf(role) != nil {
+			numbers = append(numbers, i+1)
+		}
+	}
+	return numbers
+}
+
+// StartHandlers must be called before a client with a handler boots.
+func (c *driver) StartHandlers(w *sim.World) {
+	c.handlers = &handlers{
+		world:    w,
+		usedKeys: make(map[effectKey]bool),
+		messages: make(map[string]*handledMessage),
+		journal:  make(effects.Journal),
+		sites:    make(map[stack]*site),
+		places:   make(map[place]*place),
+	}
+	w.AllowTraps()
+	w.Observe(sim.ObserverFunc(c.handlers.crashed), sim.Crashed, sim.Exited)
+}
+
+// StopHandlers ends the coroutines of the handlers that have not returned.
+func (c *driver) StopHandlers() {
+	for _, w := range c.handlers.workers {
+		w.stopTasks()
+	}
+}
+
+func (h *handlers) crashed(e *sim.Event) {
+	for _, w := range h.workers {
+		if workload.ClientID(w.number) == e.Machine && !w.crashed {
+			w.crash()
+		}
+	}
+}
+
+// noteHandlerActivity takes back an audit that has found the queues empty. A message without a lease may have
+// been on its way, and its handler may publish.
+func (c *driver) noteHandlerActivity() {
+	c.handlers.activeAt = c.Now()
+	c.drained = false
+}
+
+// idleSince reports whether no handler has had a message since a moment. That is true if there are none.
+func (h *handlers) idleSince(at time.Duration) bool {
+	return h == nil || h.activeAt < at && !h.hasTask(func(*task) bool { return true })
+}
+
+func (h *handlers) hasTask(matches func(*task) bool) bool {
+	return slices.ContainsFunc(h.workers, func(w *worker) bool { return !w.crashed && slices.ContainsFunc(w.tasks, matches) })
+}
+
+// HandlersAreBusy reports whether the handlers keep the queues from draining, and not the servers: one of them
+// works, or has run within the longest lease.
+func (c *driver) HandlersAreBusy() bool {
+	h := c.handlers
+	lease := longestLease(c.Messaging) + time.Second
+	for _, said := range c.record.Said {
+		lease = max(lease, said.Timeout)
+	}
+	works := func(t *task) bool { return t.resume != nil && t.due != untilAnswered }
+	return h.activeAt > 0 && c.Now() < h.activeAt+lease || h.hasTask(works)
+}
+
+func (c *driver) messageOf(body string) *handledMessage {
+	h := c.handlers
+	if h.messages[body] == nil {
+		making := c.record.Made[body]
+		life := h.journal.Of(body)
+		life.Add(making.At, fmt.Sprintf("C%d published %q.", making.Machine, body))
+		h.journal[body] = life
+		h.messages[body] = &handledMessage{text: body, origin: &origin{life: life, poison: making.Poison}}
+	}
+	return h.messages[body]
+}
+
+// tellDelivery adds a delivery to the story of its message.
+func (r *receiver) tellDelivery(d mq.Delivery) {
+	m := r.driver.messageOf(string(d.Body))
+	sentence := fmt.Sprintf("C%d received %q from %s", r.number, m.text, r.Queue)
+	switch {
+	case d.Attempt > 1:
+		sentence = fmt.Sprintf("The lease had ended, and %s (attempt %d)", sentence, d.Attempt)
+	case d.Death != nil:
+		sentence += ", as a dead letter"
+	case m.received:
+		sentence = "The producer had sent it again, and " + sentence
+	}
+	if r.handler == nil {
+		sentence += ". This consumer has no handler"
+	}
+	m.life.Add(r.driver.Now(), sentence+".")
+	m.life.Disturbed = m.life.Disturbed || m.received || d.Attempt > 1
+	m.received = true
+}
+
+func (c *driver) tellRemoval(m mq.Movement) {
+	message := c.messageOf(m.Body)
+	message.life.Add(c.Now(), fmt.Sprintf("The queue %s gave up %q (%v).", m.Queue, message.text, m.Reason))
+	message.life.Disturbed = true
+}
+
+// completeJournal adds the messages that were delivered at most once, and never arrived.
+func (c *driver) completeJournal() effects.Journal {
+	for _, t := range c.messages.Messages {
+		if c.drained && t.Confirmed > 0 && t.Deliveries == 0 && t.Removed == 0 {
+			m := c.messageOf(t.Value)
+			m.life.Add(c.drainedAt, fmt.Sprintf("The queue %s was empty. It had sent %q to a consumer that never got it.", t.Queue, m.text))
+			m.life.Disturbed = true
+		}
+	}
+	return c.handlers.journal
+}

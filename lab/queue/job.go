@@ -1,0 +1,93 @@
+package queue
+
+import (
+	"fmt"
+	"time"
+
+	"quorumlab/mq"
+)
+
+// Job is one delivery of a message to a consumer's handler. The consumer can crash before and after each call of
+// a method. If the handler returns without Acknowledge or Reject, the message comes again when its lease ends.
+//
+// The same function handles the messages of all runs, also of several at once. So it must keep nothing between
+// two jobs, and must not use goroutines, the real time or random numbers.
+type Job struct {
+	// Text is what was published. A producer's messages have unique texts, such as "C1-7".
+	Text string
+	// Attempt is 1 for the first delivery of the message.
+	Attempt int
+	// Poison is true for the messages that a producer has poisoned, and for those that their handlers publish.
+	Poison bool
+
+	task *task
+}
+
+// Work lets virtual time pass.
+func (j *Job) Work(d time.Duration) {
+	if d != 0 {
+		requireTime("Work", d)
+	}
+	j.task.call(func() { j.task.sleep(d) })
+}
+
+// Effect does something outside the machine, such as charging a card. It takes no time, and no crash undoes it.
+// It counts for the producer's message that the job follows from, also through several queues.
+func (j *Job) Effect(name string) {
+	j.task.call(func() { j.task.haveEffect(name) })
+}
+
+// EffectOnce is Effect with an idempotency key. It does nothing if any consumer has already called it with this
+// name and key. The check and the effect are one atomic step. It reports whether it had the effect.
+func (j *Job) EffectOnce(name, key string) (first bool) {
+	j.task.call(func() { first = j.task.haveEffectOnce(name, key) })
+	return first
+}
+
+// Publish publishes a message to a queue, and waits for the confirmation. Each call makes a new message, also
+// in a queue with the contract mq.EffectivelyOnce.
+func (j *Job) Publish(queue, text string) {
+	if err := j.task.validatePublish(queue, text); err != nil {
+		panic(fmt.Errorf("Job.Publish: %w", err))
+	}
+	j.task.call(func() { j.task.publish(queue, text) })
+}
+
+// Extend lets the lease end a time from now, and waits for the queue's answer. Its errors are those of Acknowledge.
+func (j *Job) Extend(d time.Duration) error {
+	requireTime("Extend", d)
+	return j.settle(mq.Extending, d)
+}
+
+// Acknowledge removes the message from its queue, and waits for the answer. The error is mq.ErrLeaseExpired if
+// the lease has ended, and mq.ErrSettled if the message is already gone. A queue that delivers at most once has
+// no leases, so the call does nothing there.
+func (j *Job) Acknowledge() error { return j.settle(mq.Acknowledging, 0) }
+
+// Reject is like Acknowledge, but the message becomes a dead letter if its queue has DeadLetters.
+func (j *Job) Reject() error { return j.settle(mq.Rejecting, 0) }
+
+func (j *Job) settle(how mq.Settlement, timeout time.Duration) (err error) {
+	j.task.call(func() { err = j.task.settle(how, timeout) })
+	return err
+}
+
+// requireTime also refuses a number that lacks its unit.
+func requireTime(method string, d time.Duration) {
+	if d < time.Microsecond || d > time.Hour {
+		panic(fmt.Errorf("Job.%s: the time is %v; want 1µs to 1h, such as 50*time.Millisecond", method, d))
+	}
+}
+
+// Handle returns a receiver that calls a function for each message, after the work of its load. The function
+// decides what happens to the message, so the fractions, such as Return, have no effect.
+func (r Receiver) Handle(handle func(*Job)) Receiver {
+	r.handler = &handler{handle, siteOfFunction(handle)}
+	return r
+}
+
+// handler is a user's function. A pointer to it keeps Receiver comparable.
+type handler struct {
+	handle func(*Job)
+	start  *site
+}
