@@ -16,9 +16,10 @@ type Estimate struct {
 	// Overloaded means that the backlog was still growing when the runs ended. A mean is infinite then.
 	Overloaded bool
 
-	boundText string // how a lower bound was printed before WithoutUpperLimit
-	missing   string // why the numbers are NaN
-	unsettled bool   // the runs are too short for the backlog to reach its steady state
+	boundText  string // how a lower bound was printed before WithoutUpperLimit
+	missing    string // why the numbers are NaN
+	unsettled  bool   // the runs are too short for the backlog to reach its steady state
+	recovering bool   // they end while the backlog of a fault shrinks
 
 	// bounds returns the interval for a level of confidence.
 	bounds func(level float64) (low, high float64)

@@ -2,6 +2,7 @@ package study
 
 import (
 	"slices"
+	"time"
 
 	"quorumlab/internal/study/served"
 	"quorumlab/lab"
@@ -28,6 +29,8 @@ type backlogTrend struct {
 	Means [batches]float64 `json:"means"`
 	// Disturbed means that a fault began or ended in the window, which also changes the backlog.
 	Disturbed bool `json:"disturbed,omitempty"`
+	// Recovering means that the run ends while the backlog of a fault shrinks.
+	Recovering bool `json:"recovering,omitempty"`
 }
 
 // backlogTrend returns the zero value for a run whose backlog can't show an overload.
@@ -36,18 +39,17 @@ func (r *run) backlogTrend() (trend backlogTrend) {
 		return trend // clients that wait for each answer slow down with the cluster
 	}
 	flow := r.served.Flow()
-	stretch, faulty := sinceLastChange(r.Faults, flow)
-	trend.Disturbed = stretch != flow
-	if stretch.Length() < flow.Length()/4 {
-		stretch, faulty = flow, true
-	}
+	phases := phasesOf(r.Faults, flow)
+	stretch, faulty := lastingStretch(phases, flow)
+	trend.Disturbed = len(phases) > 1
+	trend.Recovering = r.endsRecovering(phases)
 	width := stretch.Length() / batches
-	lastQuarter := served.Span{Start: stretch.End - 2*width, End: stretch.End}
-	isOutage := r.served.Completed(r.served.Window) == 0 || faulty && r.served.Completed(lastQuarter) == 0
+	lastBatches := served.Span{Start: stretch.End - 2*width, End: stretch.End}
+	isOutage := r.served.Completed(r.served.Window) == 0 || faulty && r.served.Completed(lastBatches) == 0
 	if width == 0 || isOutage {
 		return trend
 	}
-	jobs := r.served.Jobs
+	jobs := r.served.Waiting()
 	if !faulty && r.Scenario.World.Network.Loss == 0 {
 		jobs = withoutGivingUp(jobs)
 	}
@@ -59,20 +61,67 @@ func (r *run) backlogTrend() (trend backlogTrend) {
 	return trend
 }
 
-// sinceLastChange returns the end of a span in which no fault begins or ends, and whether one is active then.
-func sinceLastChange(faults sim.Schedule, whole served.Span) (rest served.Span, faulty bool) {
-	rest = whole
+// phase is a time in which no fault begins or ends.
+type phase struct {
+	served.Span
+	active sim.Schedule
+}
+
+// phasesOf cuts a span at each start and end of a fault.
+func phasesOf(faults sim.Schedule, whole served.Span) (phases []phase) {
+	ends := []time.Duration{whole.End}
 	for _, f := range faults {
-		switch start, end := f.Window(); {
-		case start >= whole.End:
-		case end == 0 || end >= whole.End:
-			rest.Start = max(rest.Start, start)
-			faulty = true
-		default:
-			rest.Start = max(rest.Start, end)
+		start, end := f.Window()
+		ends = append(ends, start, end)
+	}
+	slices.Sort(ends)
+	from := whole.Start
+	for _, until := range slices.Compact(ends) {
+		if until <= from && until != whole.End || until > whole.End {
+			continue
+		}
+		p := phase{Span: served.Span{Start: from, End: until}}
+		for _, f := range faults {
+			if start, end := f.Window(); start <= from && (end == 0 || end >= until) {
+				p.active = append(p.active, f)
+			}
+		}
+		phases = append(phases, p)
+		from = until
+	}
+	return phases
+}
+
+// lastingStretch returns the time that shows best whether the backlog would grow for ever, and whether it has
+// faults. That is the longest phase with the same faults as the last one, because the backlog of an outage that is
+// over says nothing about that. But if faults come and go in each batch, they are part of the steady state.
+func lastingStretch(phases []phase, whole served.Span) (stretch served.Span, faulty bool) {
+	if !slices.ContainsFunc(phases, func(p phase) bool { return p.Length() > whole.Length()/batches }) {
+		return whole, true
+	}
+	longest := phases[len(phases)-1]
+	for _, p := range phases {
+		if p.Length() > longest.Length() && slices.Equal(p.active, longest.active) {
+			longest = p
 		}
 	}
-	return rest, faulty
+	return longest.Span, len(longest.active) > 0
+}
+
+// endsRecovering reports whether the backlog has shrunk in the last phase, but is still far above that of the first.
+func (r *run) endsRecovering(phases []phase) bool {
+	const far = 5
+	jobs, last := r.served.Waiting(), phases[len(phases)-1]
+	at := func(moment time.Duration) float64 {
+		return served.Backlog(jobs, served.Span{Start: moment - 1, End: moment})
+	}
+	return len(phases) > 1 && at(last.End) < at(last.Start) && at(last.End) > far*max(1, served.Backlog(jobs, phases[0].Span))
+}
+
+// isRecovering reports whether most runs of a point are.
+func isRecovering(bySeed []backlogTrend) bool {
+	others := slices.DeleteFunc(slices.Clone(bySeed), func(t backlogTrend) bool { return t.Recovering })
+	return 2*len(others) < len(bySeed)
 }
 
 // withoutGivingUp lets the jobs without an answer wait for ever. If nothing loses requests, they are still in

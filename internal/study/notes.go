@@ -19,14 +19,17 @@ func (t *Table) warnings() (all []string) {
 		all = append(all, "Some faults begin after the clients have stopped, so they are not measured.")
 	}
 	if t.anyRun(func(o *outcome) bool { return o.dropsMessages }) {
-		all = append(all, "Some messages were refused or never delivered. Times and backlog leave them out.")
+		all = append(all, "Some messages were refused or never delivered. Times leave them out.")
 	}
 	if t.anyRun(func(o *outcome) bool { return o.Discards }) {
-		discarded := "A queue has discarded some messages without an acknowledgement, for example at its delivery limit or because it delivers at most once. Times and backlog leave them out."
+		discarded := "A queue has discarded some messages without an acknowledgement, for example at its delivery limit or because it delivers at most once. Times leave them out."
 		if t.plan.isLog {
 			discarded = "The log has lost some confirmed records after they were read."
 		}
 		all = append(all, discarded+" The measure \"losses\" counts them.")
+	}
+	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.recovering }) {
+		all = append(all, "The service is still recovering from a fault when some runs end. A longer duration shows all that the fault costs.")
 	}
 	if t.anyRun(func(o *outcome) bool { return o.LateLeader }) {
 		all = append(all, "Some runs had no leader for their first half, which is not measured. The measure \"first-leader\" shows that time.")
@@ -44,9 +47,6 @@ func (t *Table) Caption() string {
 	sentences := []string{fmt.Sprintf("Bands and error bars are 95 %% intervals from %d seeds.", t.Seeds)}
 	if t.anyRun(func(o *outcome) bool { return o.hasLeader }) {
 		sentences = append(sentences, "Operations before the first leader are left out.")
-	}
-	if t.measuresQueueLatency() {
-		sentences = append(sentences, t.worded(lastQuarter))
 	}
 	sentences = slices.Concat(t.setup(), sentences, t.options(), t.warnings(), t.bounds())
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return math.IsNaN(e.Value) || e.missing == infinite }) {
@@ -78,7 +78,7 @@ func (t *Table) whyAtLeast(m Measure, e Estimate) string {
 	switch {
 	case e.unsettled:
 		return "the backlog needs a longer duration to settle"
-	case !m.isLatency:
+	case !m.isLatency && !m.needsQueue:
 		return "some runs ended before their outage did"
 	case t.plan.isQueue:
 		return t.worded("some messages were not acknowledged before the end of the run")

@@ -34,6 +34,7 @@ func estimate(bySeed []*outcome, m Measure, index int) Estimate {
 		e.High *= startFactor(trends)
 		growth := growthOf(trends)
 		e.Overloaded = growth == overloaded
+		e.recovering = growth == steady && isRecovering(trends)
 		e.unsettled = growth == unsettled
 		e.AtLeast = e.AtLeast || growth != steady
 	}

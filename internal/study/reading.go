@@ -2,9 +2,11 @@ package study
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/plots/data"
 )
 
 // reading is a measure of one run.
@@ -128,25 +130,38 @@ func (r *run) perJob(cost func(sending) int) reading {
 }
 
 func (r *run) backlog() reading {
-	return reading{value: served.Backlog(r.served.Jobs, r.served.Window)}
+	return reading{value: served.Backlog(r.served.Waiting(), r.served.Window)}
 }
 
-// redeliveries counts only until the clients stop. After that, consumers work too fast for a lease to end.
+// redeliveries counts only until the consumers hurry. After that, they work too fast for a lease to end.
 func (r *run) redeliveries() reading {
 	first, repeated := 0, r.repeatedRecords()
 	for _, m := range r.Messages.Messages {
-		if m.Deliveries > 0 && m.Delivered <= r.served.Window.End {
+		if m.Deliveries > 0 && m.Delivered <= r.served.FollowedUntil {
 			first++
 		}
 	}
 	for _, at := range r.Messages.Redelivered {
-		if at <= r.served.Window.End {
+		if at <= r.served.FollowedUntil {
 			repeated++
 		}
 	}
-	return perHundred(repeated, first)
+	return r.boundedIfCutShort(perHundred(repeated, first))
 }
 
 func (r *run) losses() reading {
-	return perHundred(r.Messages.Lost+r.Messages.Discarded, r.Messages.Confirmed)
+	if handled := r.messagesWithEffects(); len(handled) > 0 {
+		return lostEffects(handled)
+	}
+	return r.boundedIfCutShort(perHundred(r.Messages.Lost+r.Messages.Discarded, r.Messages.Confirmed))
+}
+
+// boundedIfCutShort makes a count a lower bound if a message from the window was still being repeated when the
+// consumers began to hurry.
+func (r *run) boundedIfCutShort(count reading) reading {
+	count.atLeast = slices.ContainsFunc(r.served.Jobs, func(j served.Job) bool {
+		m := &r.Messages.Messages[j.Message()]
+		return j.Outcome == data.Unknown && m.Times.Redelivery > 0 && m.Times.Received-m.Times.Redelivery <= r.served.Window.End
+	})
+	return count
 }

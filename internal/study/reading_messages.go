@@ -77,24 +77,12 @@ func (r *run) confirmTime() reading {
 	return reading{value: mean(waits)}
 }
 
-// lag leaves out dead letters and lost messages, as backlog does. Without acknowledgements or commits, it ends
-// with the delivery.
+// lag is the backlog from the confirmation on. In a log, it ends with the commit.
 func (r *run) lag() reading {
-	acknowledges := make(map[string]bool) // by queue
-	for _, m := range r.Messages.Messages {
-		acknowledges[m.Queue] = acknowledges[m.Queue] || m.Settled > 0
-	}
 	var behind []served.Job
-	for _, m := range r.Messages.Messages {
-		end := m.Settled
-		if !acknowledges[m.Queue] {
-			end = cmp.Or(m.Committed, m.Delivered)
-		}
-		if m.Held {
-			end = r.Length
-		}
-		if m.Confirmed > 0 && !m.Dead {
-			behind = append(behind, served.Job{Span: served.Span{Start: m.Confirmed, End: end}})
+	for _, j := range r.served.Waiting() {
+		if m := &r.Messages.Messages[j.Message()]; m.Confirmed > 0 {
+			behind = append(behind, served.Job{Span: served.Span{Start: m.Confirmed, End: cmp.Or(m.Committed, j.End)}})
 		}
 	}
 	return reading{value: served.Backlog(behind, r.served.Window)}
@@ -103,10 +91,10 @@ func (r *run) lag() reading {
 // processing identifies the work on a message. Each group of a log does its own.
 type processing struct{ queue, group, value string }
 
-// workInTime returns the work that has ended before the clients stopped, in the order of the ends. After that,
-// consumers work too fast to overtake each other, or to outlast a lease.
+// workInTime returns the work that has ended before the consumers hurried, in the order of the ends. After that,
+// they work too fast to overtake each other, or to outlast a lease.
 func (r *run) workInTime() []mqjudge.Work {
-	work := slices.DeleteFunc(slices.Clone(r.Messages.Worked), func(w mqjudge.Work) bool { return w.Ended > r.served.Window.End })
+	work := slices.DeleteFunc(slices.Clone(r.Messages.Worked), func(w mqjudge.Work) bool { return w.Ended > r.served.FollowedUntil })
 	slices.SortStableFunc(work, func(a, b mqjudge.Work) int { return cmp.Compare(a.Ended, b.Ended) })
 	return work
 }
@@ -124,9 +112,12 @@ func firstWork(all []mqjudge.Work) (first []mqjudge.Work) {
 }
 
 func (r *run) duplicates() reading {
+	if handled := r.messagesWithEffects(); len(handled) > 0 {
+		return doubledEffects(handled)
+	}
 	all := r.workInTime()
 	first := firstWork(all)
-	return perHundred(len(all)-len(first), len(first))
+	return r.boundedIfCutShort(perHundred(len(all)-len(first), len(first)))
 }
 
 // repeatedRecords returns how often groups have processed a record of a log again.

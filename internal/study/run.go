@@ -20,6 +20,7 @@ type run struct {
 	served *served.Run
 	paths  *critical.Run   // nil unless the causes were recorded
 	stalls map[int][]stall // see stallsOf
+	away   map[int][]stall // see awayOf
 
 	userError error // of a MeasureFunc that has not returned
 }
@@ -31,6 +32,7 @@ type events struct {
 	elections  *elections
 	followers  *followers
 	causes     *critical.Recorder
+	absences   *absences
 }
 
 // need is a set of the parts of events.
@@ -116,24 +118,17 @@ func (r *run) latencies() latencies {
 	return l
 }
 
-// cohort returns the period in which the jobs begin whose latency counts. For a queue, it leaves out the last
-// quarter of the window, whose messages have too little time to be acknowledged. Leaving out only those that
-// were not would leave out the slow ones.
-func (r *run) cohort() served.Span {
-	cohort := r.served.Window
-	if r.Messages != nil {
-		cohort.End -= cohort.Length() / 4
-	}
-	return cohort
+// counts reports whether the latency of a job is measured. A handler may publish after the clients have stopped.
+func (r *run) counts(j served.Job) bool {
+	return r.served.Window.Contains(j.Start) || r.Messages != nil && j.Start > r.served.Window.End
 }
 
 // messageLatencies returns those of a queue. Unlike a request without an answer, a message that is still
 // waiting need not be slower than all others.
 func (r *run) messageLatencies() latencies {
-	cohort := r.cohort()
 	l := latencies{exactBelow: math.Inf(1)}
 	for _, j := range r.served.Jobs {
-		if !cohort.Contains(j.Start) {
+		if !r.counts(j) {
 			continue
 		}
 		took := milliseconds(j.Length())

@@ -66,9 +66,6 @@ func (t *Table) Method() string {
 	if t.anyRun(func(o *outcome) bool { return o.hasLeader }) {
 		method += " Operations before the first leader, and those that queued up behind them, are left out."
 	}
-	if t.measuresQueueLatency() {
-		method += " " + t.worded(lastQuarter)
-	}
 	if t.plan.comparisons() == 0 {
 		return method
 	}
@@ -80,12 +77,6 @@ func (t *Table) Method() string {
 		method += fmt.Sprintf(", corrected for %d comparisons", n)
 	}
 	return method + "."
-}
-
-const lastQuarter = "The time to acknowledgement leaves out messages from the last quarter of each run."
-
-func (t *Table) measuresQueueLatency() bool {
-	return t.plan.isQueue && slices.ContainsFunc(t.plan.study.Measure, func(m Measure) bool { return m.isLatency })
 }
 
 // list joins words as a sentence does: "a, b and c".

@@ -26,6 +26,7 @@ type timeline struct {
 	// The others are empty unless a measure needs them.
 	Done       spans `json:"done,omitzero"`
 	Unfinished spans `json:"unfinished,omitzero"`
+	GivenUp    spans `json:"givenUp,omitzero"`
 	Leaderless spans `json:"leaderless,omitzero"`
 	CanLead    bool  `json:"canLead,omitempty"`
 }
@@ -54,7 +55,7 @@ func (l *timeline) isValid() bool {
 	isPaired := func(s spans) bool { return len(s.Starts) == len(s.Ends) }
 	const longest = 1e12
 	hasZero := -longest < l.From && l.From <= 0 && 0 < l.Until && l.Until < longest
-	return hasZero && slices.IsSorted(l.Completed) && isPaired(l.Done) && isPaired(l.Unfinished) && isPaired(l.Leaderless)
+	return hasZero && slices.IsSorted(l.Completed) && isPaired(l.Done) && isPaired(l.Unfinished) && isPaired(l.GivenUp) && isPaired(l.Leaderless)
 }
 
 // faultStarts returns the different moments at which faults begin while clients work, in ascending order. A fault
@@ -121,7 +122,7 @@ func (r *run) timeline(s Study) *timeline {
 
 	needsSpans := slices.ContainsFunc(s.Measure, Measure.growsWithBacklog)
 	byEnd := func(a, b served.Job) int { return cmp.Compare(a.End, b.End) }
-	for _, j := range slices.SortedStableFunc(slices.Values(r.served.Jobs), byEnd) {
+	for _, j := range slices.SortedStableFunc(slices.Values(r.served.Waiting()), byEnd) {
 		if j.Outcome == data.OK {
 			l.Completed = append(l.Completed, milliseconds(j.End-zero))
 		}
@@ -129,6 +130,8 @@ func (r *run) timeline(s Study) *timeline {
 		case !needsSpans:
 		case j.Outcome == data.OK:
 			l.Done.add(j.Span, zero)
+		case j.Outcome == data.Failed:
+			l.GivenUp.add(j.Span, zero)
 		default:
 			l.Unfinished.add(j.Span, zero)
 		}

@@ -58,7 +58,9 @@ func (a aligned) estimate(m Measure, from, until float64) Estimate {
 	case m.isLatency:
 		return latencyBetween(runs, m, from, until)
 	case m.isBacklog:
-		backlogs := each(func(l *timeline) float64 { return l.Done.meanOpen(from, until) + l.Unfinished.meanOpen(from, until) })
+		backlogs := each(func(l *timeline) float64 {
+			return l.Done.meanOpen(from, until) + l.Unfinished.meanOpen(from, until) + l.GivenUp.meanOpen(from, until)
+		})
 		return studentMean(backlogs).between(0, math.Inf(1))
 	case m.name == Leaderless.name && !runs[0].CanLead:
 		return noEstimate()

@@ -36,9 +36,6 @@ func (t *Table) Views() (views []View) {
 
 func (t *Table) view(name string, panels []Panel, method []string) View {
 	sentences := slices.Concat(t.setup(), method, t.options(), t.warnings())
-	if name == "distribution" && t.measuresQueueLatency() {
-		sentences = append(sentences, t.worded(lastQuarter))
-	}
 	for p := range pointsOf(panels) {
 		if p.AtLeast {
 			sentences = append(sentences, "Arrows mark lower bounds: a run ended, or a client gave up, before the time that is measured.")

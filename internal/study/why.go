@@ -18,6 +18,9 @@ func (e *events) recordCauses(w *sim.World, s lab.Scenario) {
 	}
 	e.causes = critical.Record(w)
 	e.leadership.linksChanged = e.causes.NoteLinks
+	if IsQueue(s) {
+		e.absences = observeAbsences(w, len(s.Clients))
+	}
 }
 
 func (r *run) periodsWithoutLeader() critical.Leadership {
@@ -76,13 +79,13 @@ func (r *run) pathOf(p period) critical.Path {
 
 // jobPeriods returns the jobs whose latency counts.
 func (r *run) jobPeriods() []period {
-	kind, cohort := ofOperation, r.cohort()
+	kind := ofOperation
 	if r.Messages != nil {
 		kind = ofMessage
 	}
 	periods := make([]period, 0, len(r.served.Jobs))
 	for _, j := range r.served.Jobs {
-		if cohort.Contains(j.Start) {
+		if r.counts(j) {
 			periods = append(periods, period{kind, j, j.Span})
 		}
 	}

@@ -2,7 +2,6 @@ package study
 
 import (
 	"slices"
-	"time"
 
 	"quorumlab/internal/study/critical"
 	"quorumlab/internal/study/served"
@@ -12,15 +11,8 @@ import (
 // a run hides them if they take turns.
 func (r *run) limitsOfPhases(flow served.Span, jobs []critical.Path) (limits []string) {
 	const mostPhases = 10 // shorter ones say little, and each costs a pass over the run
-	edges := []time.Duration{flow.Start, flow.End}
-	for _, f := range r.Faults {
-		start, end := f.Window()
-		edges = append(edges, start, end)
-	}
-	edges = slices.DeleteFunc(edges, func(at time.Duration) bool { return !flow.Contains(at) })
-	slices.Sort(edges)
-	for i, end := range edges[1:] {
-		phase := served.Span{Start: edges[i], End: end}
+	for _, p := range phasesOf(r.Faults, flow) {
+		phase := p.Span
 		if phase == flow || phase.Length() < flow.Length()/mostPhases {
 			continue
 		}

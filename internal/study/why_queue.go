@@ -36,6 +36,7 @@ func (r *run) messagePath(j served.Job) critical.Path {
 	p.add(t.Queued, critical.InQueue, server)
 	p.add(t.Redelivery, critical.Redelivery, server)
 	p.add(t.Unknown, critical.Unassigned, server)
+	delivering := len(p.steps)
 	p.add(replication-storing, critical.Replication, server)
 	p.addUntil(t.Received, critical.NoLeader, server)
 
@@ -45,6 +46,7 @@ func (r *run) messagePath(j served.Job) critical.Path {
 	end := max(j.End, m.Settled)
 	p.add(p.skipStalls(r.stallsOf(t.Consumer), end, 0), critical.Replication, r.leaderAt(end))
 	p.addUntil(end, critical.NoLeader, consumer)
+	p.reassign(delivering, r.awayOf(t.Consumer), consumer)
 	return critical.Path{Span: served.Span{Start: j.Start, End: p.at}, Steps: p.steps}.Within(j.Span)
 }
 
@@ -100,6 +102,37 @@ func (r *run) stallsOf(client int) []stall {
 	}
 	r.stalls[client] = stalls
 	return stalls
+}
+
+// awayOf returns the periods in which no message reaches a consumer, in order and without overlaps.
+func (r *run) awayOf(consumer int) (stalls []stall) {
+	if known, ok := r.away[consumer]; ok {
+		return known
+	}
+	for _, period := range r.absences.of(consumer) {
+		stalls = withStall(stalls, stall{period, critical.NoConsumer})
+	}
+	id := workload.ClientID(consumer)
+	for _, period := range slices.Concat(r.paths.Unreached(id), r.paths.Unheard(id)) {
+		stalls = withStall(stalls, stall{period, critical.LostMessages})
+	}
+	if r.away == nil {
+		r.away = make(map[int][]stall)
+	}
+	r.away[consumer] = stalls
+	return stalls
+}
+
+// stallsIn returns the parts of some stalls that lie in a span.
+func stallsIn(span served.Span, stalls []stall) (parts []stall) {
+	first := sort.Search(len(stalls), func(i int) bool { return stalls[i].End > span.Start })
+	for _, s := range stalls[first:] {
+		if s.Start >= span.End {
+			break
+		}
+		parts = append(parts, stall{served.Span{Start: max(s.Start, span.Start), End: min(s.End, span.End)}, s.part})
+	}
+	return parts
 }
 
 // withStall adds the parts of a stall that no other one covers.
@@ -186,4 +219,24 @@ func (p *messageSteps) add(length time.Duration, part critical.Part, machine nod
 		p.skips -= skipped
 	}
 	p.addUntil(p.at+length, part, machine)
+}
+
+// reassign gives the time in which the consumer was away to that cause, from a step on. A consumer that is only cut
+// off goes on with its work.
+func (p *messageSteps) reassign(first int, away []stall, consumer node.ID) {
+	if len(away) == 0 {
+		return
+	}
+	later := slices.Clone(p.steps[first:])
+	p.steps = p.steps[:first]
+	for _, step := range later {
+		p.at = step.Start
+		for _, s := range stallsIn(step.Span, away) {
+			if step.Part == critical.Replication || s.part == critical.NoConsumer {
+				p.addUntil(s.Start, step.Part, step.From)
+				p.addUntil(s.End, s.part, consumer)
+			}
+		}
+		p.addUntil(step.End, step.Part, step.From)
+	}
 }

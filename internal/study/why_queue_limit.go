@@ -9,7 +9,6 @@ import (
 	"quorumlab/internal/study/served"
 	"quorumlab/internal/text/latency"
 	"quorumlab/linearizability"
-	"quorumlab/plots/data"
 )
 
 // queueLoad says why a queue's consumers get less than is published. The numbers are shares.
@@ -18,6 +17,7 @@ type queueLoad struct {
 	Overflowed  float64 `json:"overflowed,omitempty"` // of the messages: a full queue has dropped or refused them
 	Dropped     float64 `json:"dropped,omitempty"`    // of the messages: they are never done, for any reason
 	Overdue     float64 `json:"overdue,omitempty"`    // of the messages: they wait unusually long when the clients stop
+	Away        float64 `json:"away,omitempty"`       // of the time: a message waits while its consumer is down, paused or cut off
 	IdleMembers bool    `json:"idleMembers,omitempty"`
 }
 
@@ -27,6 +27,7 @@ func (q *queueLoad) add(one queueLoad, runs int) {
 	q.Overflowed += one.Overflowed / float64(runs)
 	q.Dropped += one.Dropped / float64(runs)
 	q.Overdue += one.Overdue / float64(runs)
+	q.Away += one.Away / float64(runs)
 	q.IdleMembers = q.IdleMembers || one.IdleMembers
 }
 
@@ -61,8 +62,9 @@ func (r *run) expiredShare(period served.Span) float64 {
 func (r *run) overdueMessages() (n int) {
 	sample := served.Latencies(r.served.Jobs, r.served.Window)
 	usual := 3 * latency.Quantile(sample.Sorted[:sample.Answered], 0.1)
+	stop := r.served.Window.End
 	for _, j := range r.served.Jobs {
-		if j.Outcome == data.Unknown && j.Length() > usual {
+		if j.End >= stop && stop-j.Start > usual {
 			n++
 		}
 	}
@@ -84,31 +86,61 @@ func (r *run) addQueue(l *load, flow served.Span) {
 	}
 	l.KeepsUp = float64(r.served.Completed(flow)) >= nearlyAll*float64(published)
 
-	var queued, unsent []served.Span
+	outages := make(map[int][]stall) // by client
+	for i := range r.Scenario.Clients {
+		outages[i+1] = r.outagesOf(i + 1)
+	}
+	var queued, unsent, abandoned []served.Span
 	for _, j := range r.served.Jobs {
+		away := outages[r.Messages.Messages[j.Message()].Times.Consumer]
+		for _, s := range stallsIn(j.Span, away) {
+			abandoned = append(abandoned, s.Span)
+		}
 		for _, s := range r.messagePath(j).Steps {
 			switch s.Part {
 			case critical.InQueue:
-				queued = append(queued, s.Span)
+				queued = append(queued, outside(s.Span, away)...)
 			case critical.InPublisher:
 				unsent = append(unsent, s.Span)
 			}
 		}
 	}
+	l.Queue.Away = covered(abandoned, flow).Seconds() / flow.Length().Seconds()
 	withLeader := flow.Length().Seconds() * max(1-l.Leaderless, 0.5)
 	l.Busy[critical.Prefetch] = min(1, covered(queued, flow).Seconds()/withLeader)
 	l.Busy[critical.PublisherWindow] = min(1, covered(unsent, flow).Seconds()/withLeader)
 	// A message also waits for the publisher's processor.
 	l.Busy[critical.PublisherWindow] = max(0, l.Busy[critical.PublisherWindow]-l.Busy[critical.ClientProcessor])
-	l.Busy[critical.ConsumerWork] = min(1, r.busiestConsumer(flow).Seconds()/withLeader)
+	l.Busy[critical.ConsumerWork] = min(1, r.busiestConsumer(flow, outages).Seconds()/withLeader)
+}
+
+// outagesOf is awayOf without single lost messages, and without those that were sent to a failed leader.
+func (r *run) outagesOf(consumer int) []stall {
+	const shortestCut = 500 * time.Millisecond
+	return slices.DeleteFunc(slices.Clone(r.awayOf(consumer)), func(s stall) bool {
+		length := s.Length()
+		for _, without := range r.paths.Leaderless {
+			length -= s.Within(without)
+		}
+		return s.part == critical.LostMessages && length < shortestCut
+	})
+}
+
+// outside returns the parts of a span that lie in no stall.
+func outside(span served.Span, stalls []stall) (parts []served.Span) {
+	for _, s := range stallsIn(span, stalls) {
+		parts = append(parts, served.Span{Start: span.Start, End: s.Start})
+		span.Start = s.End
+	}
+	return append(parts, span)
 }
 
 // busiestConsumer returns the longest time that a consumer has worked. One that works on several messages
 // at once doesn't count, because only its prefetch limits it.
-func (r *run) busiestConsumer(flow served.Span) (longest time.Duration) {
+func (r *run) busiestConsumer(flow served.Span, outages map[int][]stall) (longest time.Duration) {
 	work := make(map[int][]served.Span)
 	for _, w := range r.Messages.Worked {
-		work[w.Machine] = append(work[w.Machine], served.Span{Start: w.Began, End: w.Ended})
+		work[w.Machine] = append(work[w.Machine], outside(served.Span{Start: w.Began, End: w.Ended}, outages[w.Machine])...)
 	}
 	for _, spans := range work {
 		var sum time.Duration
@@ -159,6 +191,8 @@ func (l load) queueLimit() (limit, sentence string) {
 		return string(critical.Prefetch), "the prefetch is the limit: messages wait in the queue, because no consumer may hold another one."
 	case l.Busy[critical.PublisherWindow] >= saturated:
 		return string(critical.PublisherWindow), "the publishers are the limit: they wait for each confirmation before they send more."
+	case l.Queue.Away >= notable:
+		return "absent consumers", "nothing is busy all the time, but messages wait while their consumer is down, paused or cut off."
 	case l.Queue.Overflowed >= notable:
 		return "the queue's length", "the queue's length is the limit: at times the queue is full, and drops or refuses messages."
 	case l.Queue.Dropped >= notable:

@@ -41,6 +41,7 @@ const (
 	Redelivery  Part = "redelivery" // from its first lease until its last
 	InPrefetch  Part = "waiting in a prefetch"
 	Work        Part = "work"
+	NoConsumer  Part = "waiting for the consumer" // that has the message, and is paused
 )
 
 // Unassigned is the time for which no cause is known.
@@ -80,6 +81,7 @@ var descriptions = []description{
 	{Redelivery, "deliveries that had to be repeated"},
 	{InPrefetch, "waiting in a consumer's prefetch"},
 	{Work, "a consumer's work"},
+	{NoConsumer, "waiting for a paused consumer"},
 	{Unassigned, "time that can't be assigned"},
 }
 

@@ -60,11 +60,20 @@ func (r *Run) firstAwaited(gap served.Span) time.Duration {
 
 // Unheard returns the periods in which no server hears from a client, in order. Each begins with a message that is
 // lost, and ends when the client sends one that arrives.
-func (r *Run) Unheard(client node.ID) (periods []served.Span) {
+func (r *Run) Unheard(client node.ID) []served.Span {
+	return r.lossPeriods(func(m *message) bool { return m.from == client && isServer(m.to) })
+}
+
+// Unreached is Unheard for the messages to a client.
+func (r *Run) Unreached(client node.ID) []served.Span {
+	return r.lossPeriods(func(m *message) bool { return m.to == client && isServer(m.from) })
+}
+
+func (r *Run) lossPeriods(includes func(*message) bool) (periods []served.Span) {
 	lost := false
 	for i := range r.messages {
 		m := &r.messages[i]
-		if m.from != client || !isServer(m.to) {
+		if !includes(m) {
 			continue
 		}
 		if lost {

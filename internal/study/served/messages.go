@@ -3,6 +3,7 @@ package served
 import (
 	"cmp"
 	"iter"
+	"slices"
 	"time"
 
 	"quorumlab/linearizability"
@@ -15,7 +16,7 @@ func (h History) EachMessage() iter.Seq[Job] {
 	return func(yield func(Job) bool) {
 		acknowledges := make(map[string]bool) // by queue
 		for _, m := range h.Messages.Messages {
-			acknowledges[m.Queue] = acknowledges[m.Queue] || m.Settled > 0 || m.Held
+			acknowledges[m.Queue] = acknowledges[m.Queue] || m.Settled > 0 || m.Held || m.Removed > 0
 		}
 		unanswered := h.unansweredAcknowledgements()
 		for i, m := range h.Messages.Messages {
@@ -38,21 +39,30 @@ func (h History) EachMessage() iter.Seq[Job] {
 	}
 }
 
-// messageJobs returns the messages that a queue has not dropped. Those that are still there when the clients
-// stop count as not done, because from then on consumers work faster than the scenario says, to empty the queue.
-func (h History) messageJobs(stop time.Duration) (jobs []Job) {
-	for j := range h.EachMessage() {
+// addMessages sorts the stored messages of a queue into Jobs and GivenUp. One that is still there when the
+// consumers begin to hurry counts as not done, and its time is a lower bound.
+func (r *Run) addMessages() {
+	for j := range r.EachMessage() {
+		m := &r.Messages.Messages[j.message]
+		isGone := j.Outcome == data.Unknown && !m.Held // the run has emptied the queue, so it is not waiting
 		switch {
-		case j.Outcome == data.Failed:
-		case j.Outcome == data.Unknown && !h.Messages.Messages[j.message].Held: // the run has emptied the queue, so it is not waiting
-		case j.End > stop:
-			jobs = append(jobs, Job{Span{j.Start, max(j.Start, stop)}, data.Unknown, j.client, j.message})
+		case j.Outcome == data.Failed || isGone:
+			j.End = max(j.Start, cmp.Or(m.Removed, m.Times.Ended, m.Confirmed))
+			j.Outcome = data.Failed
+			r.GivenUp = append(r.GivenUp, j)
+		case j.End > r.FollowedUntil:
+			j.End = max(j.Start, r.FollowedUntil)
+			j.Outcome = data.Unknown
+			r.Jobs = append(r.Jobs, j)
 		default:
-			jobs = append(jobs, j)
+			r.Jobs = append(r.Jobs, j)
 		}
 	}
-	return sortedByStart(jobs)
+	r.Jobs = sortedByStart(r.Jobs)
 }
+
+// Waiting returns all that make up the backlog.
+func (r *Run) Waiting() []Job { return slices.Concat(r.Jobs, r.GivenUp) }
 
 // unansweredAcknowledgements returns when consumers sent acknowledgements that got no answer, by queue and message.
 // It has only those after which the message was not delivered again, because they have taken effect.

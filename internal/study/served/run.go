@@ -68,6 +68,10 @@ type Run struct {
 	Jobs []Job
 	// Window is the part of the run that is measured.
 	Window Span
+	// GivenUp are the messages that a queue has dropped, lost or made dead letters, each until that happened.
+	GivenUp []Job
+	// FollowedUntil is how long the messages of a queue are followed, also beyond the window.
+	FollowedUntil time.Duration
 }
 
 // New prepares a history.
@@ -75,7 +79,8 @@ func New(h History) *Run {
 	r := &Run{History: h, Requests: h.requests()}
 	r.Window.End = min(h.Duration, h.Length)
 	if h.Messages != nil {
-		r.Jobs = h.messageJobs(r.Window.End)
+		r.FollowedUntil = max(r.Window.End, h.Messages.UsualUntil)
+		r.addMessages()
 	} else {
 		r.Jobs = slices.DeleteFunc(slices.Clone(r.Requests), func(j Job) bool { return j.Outcome == data.Failed })
 	}

@@ -88,6 +88,7 @@ type topicDriver struct {
 	coordinator *coordinator
 	producer    *topicProducer
 	consumers   int
+	overtime    time.Duration // see KeepPace
 
 	records []*record
 	byValue map[string]*record
@@ -160,6 +161,12 @@ func (d *topicDriver) committed(c commit) {
 	})
 }
 
+// KeepPace lets the consumers go on as usual for a time after the producer has stopped. Then they hurry.
+func (d *topicDriver) KeepPace(overtime time.Duration) (until time.Duration) {
+	d.overtime = overtime
+	return d.Until + overtime
+}
+
 // Done implements workload.Driver: the producer has stopped, and the group has committed all that it can read.
 func (d *topicDriver) Done() bool {
 	if d.producer != nil && !d.producer.isQuiet() {
@@ -217,6 +224,7 @@ func (d *topicDriver) Messages() *mqjudge.Record {
 		traces[i].Discarded = r.Confirmed > 0 && r.Deliveries > 0 && led[r.partition] && !kept[r.Value]
 	}
 	all := mqjudge.LogRecord(traces, d.worked, d.Done())
+	all.UsualUntil = d.Until + d.overtime
 	all.IdleMembers = max(0, d.consumers-d.Partitions)
 	for _, p := range d.tooFewInSync {
 		all.TooFewInSync = append(all.TooFewInSync, mqjudge.Period{Start: p.Start, End: cmp.Or(p.End, d.Now())})

@@ -170,7 +170,7 @@ func (c *topicConsumer) proceed() {
 		c.working = true
 		c.began = c.Now()
 		length := time.Duration(c.env.Rand().ExpFloat64() * float64(c.load.Think))
-		c.env.SetTimer(workTimer, min(length, max(0, c.Until+1-c.Now()))) // the rest is only drained
+		c.env.SetTimer(workTimer, min(length, max(0, c.Until+c.overtime+1-c.Now()))) // the rest is only drained
 	}
 	for _, p := range c.owned {
 		if p.attempt == 0 && !c.revoked && c.room(p) > 0 {
