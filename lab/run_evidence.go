@@ -41,6 +41,9 @@ func (r *Result) Evidence() evidence.Evidence {
 	if r.losesMessagesAsAllowed() {
 		e.AddNote("Confirmed messages were lost, which the options of their queue allow. The measure losses counts them.")
 	}
+	if r.handlers != nil && len(s.expectations) == 0 && s.purpose == forTest {
+		e.AddNote("The effects of the handlers were not checked. Add lab.ExactlyOnce, AtLeastOnce or AtMostOnce to Expect.")
+	}
 	for _, note := range s.unusedFields {
 		e.AddNote(note)
 	}

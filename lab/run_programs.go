@@ -50,11 +50,11 @@ func (w Switches) validate() error {
 }
 
 // checkAffected returns an error for a fault that only programs notice, or only other implementations.
-func (p Protocol) checkAffected(faults sim.Schedule) error {
+func (p Protocol) checkAffected(faults sim.Schedule, hasHandlers bool) error {
 	for i, f := range faults {
 		switch t := sim.TraitsOf(f); {
-		case p.Programs == nil && t.OnlyPrograms:
-			return fmt.Errorf("fault %d (%v) affects only the programs of package programs; leave it out", i+1, f)
+		case p.Programs == nil && !hasHandlers && t.OnlyPrograms:
+			return fmt.Errorf("fault %d (%v) affects only the programs of package programs, and consumers with a handler; leave it out", i+1, f)
 		case p.Programs != nil && (t.OnlyHandlers || t.Successor != "" || t.Members != "" || t.Does != "" && !p.performs(t.Does)):
 			return fmt.Errorf("fault %d (%v) can't affect a program; leave it out", i+1, p.hosts().Replace(f.String()))
 		}
@@ -131,8 +131,11 @@ func (e *simulation) programsLogs() map[string][]byte {
 	return nil
 }
 
-// close ends the programs of the run.
+// close ends the programs and the handlers of the run.
 func (e *simulation) close() {
+	if h := handlersOf(e.pluggedIn()); h != nil {
+		h.StopHandlers()
+	}
 	if e.programs != nil {
 		e.programs.Close()
 	}

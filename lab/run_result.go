@@ -65,6 +65,7 @@ type Result struct {
 
 	repeat func(w watcher) // repeats a run that no seed determines, or nil
 
+	handlers       handlerDriver                  // or nil
 	uncheckedQueue string                         // why the clients of a queue got no verdict, if that is known
 	queueHistory   func() linearizability.History // or nil
 }

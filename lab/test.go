@@ -64,6 +64,8 @@ const (
 //
 // If an earlier version of the implementation failed, Test says how sure you can be that this is fixed.
 //
+// In a scenario of [Queues] without faults, Test crashes each consumer's handler at each place, see [Consumer.Handle].
+//
 // Test also tries small clusters without random times, see [Explore], unless there are Faults.
 //
 // Test repeats some runs to check that the implementation is deterministic and doesn't modify
@@ -245,7 +247,7 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 		if replay != nil {
 			r = replay.Run(s, p)
 		} else {
-			r = Run(s, p, seed)
+			r = s.withCrashPoints(Run(s, p, seed), p)
 		}
 	}); err != nil {
 		t.Fatalf("seed %d: %v\n%s", seed, err, s.command)
@@ -312,7 +314,7 @@ func failOnPanic(t T) {
 func (s Scenario) validateFaults(p Protocol, seed uint64) error {
 	drawn := s.draft(seed)
 	faults := drawn.faultsOf(seed)
-	return cmp.Or(faults.ValidateFor(drawn.Servers+drawn.Spares, len(drawn.Clients)), p.checkAffected(faults))
+	return cmp.Or(faults.ValidateFor(drawn.Servers+drawn.Spares, len(drawn.Clients)), p.checkAffected(faults, drawn.handlerMachines() != nil))
 }
 
 // writeArtifacts writes the files of a run.

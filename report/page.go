@@ -36,8 +36,9 @@ type runPage struct {
 	Result   *lab.Result
 	Summary  lab.Summary
 	Command  string
-	Figures  string // see labeller
-	Note     string // says which part of the run is in the player
+	Figures  string  // see labeller
+	Note     string  // says which part of the run is in the player
+	Pieces   []piece // of a long script
 	Pictures []reportPicture
 	Slowest  *slowest
 	Core     string
@@ -85,11 +86,15 @@ func (r drawn) writeReport(path string, w lab.Window, o *lab.Overview, pictures 
 	if below.Pictures, err = inlinePictures(pictures); err != nil {
 		return err
 	}
-	recordings, slowest, err := r.recordWithSlowest(o, s)
+	var recordings []page.Recording
+	if isScript := !r.Seeded() && !r.Protocol.Recorded; isScript && w == (lab.Window{}) {
+		recordings, err = r.recordScript(o, &below)
+	} else {
+		recordings, below.Slowest, err = r.recordWithSlowest(o, s)
+	}
 	if err != nil {
 		return err
 	}
-	below.Slowest = slowest
 	report, err := runsReport(below)
 	if err != nil {
 		return err

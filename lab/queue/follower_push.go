@@ -315,7 +315,7 @@ func (f *pushFollower) worked() {
 	})
 	r.from.held--
 	r.from.processed = r.Offset + 1
-	if f.CommitEvery == 0 || f.driver.hurrying() {
+	if f.CommitEvery == 0 || f.driver.draining() {
 		f.commitAll()
 	}
 	if slices.Contains(f.partitions, r.from) {

@@ -12,7 +12,7 @@ import (
 // LogRecord returns the Record of a log with one group, whose clients keep the traces themselves. It is
 // drained if the group has processed all that the log has.
 func LogRecord(traces []Trace, worked []Work, drained bool) *Record {
-	r := &Record{Messages: traces, Worked: worked, Reordered: reordered(traces)}
+	r := &Record{Messages: traces, Worked: worked, Reordered: reordered(traces), Drained: drained}
 	lag := make(map[string][]step)
 	for i, t := range traces {
 		r.count(&traces[i], drained)

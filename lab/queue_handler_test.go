@@ -1,0 +1,230 @@
+package lab
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/linearizability"
+	"quorumlab/mq"
+	"quorumlab/sim"
+)
+
+func chargeOnce(job *Job) {
+	job.EffectOnce("charge", job.Text)
+	job.Acknowledge()
+}
+
+func chargeThenAcknowledge(job *Job) {
+	job.Effect("charge")
+	job.Acknowledge()
+}
+
+// handledBy returns a short scenario that expects one charge for each order. The queue "later" charges once for each text.
+func handledBy(handler func(*Job), options mq.QueueOptions) Scenario {
+	if options.Contract != mq.AtMostOnce {
+		options.Lease = 300 * time.Millisecond
+	}
+	s := Queues{"orders": options, "later": {Lease: 300 * time.Millisecond}}.Scenario(
+		Producer{Queue: "orders", Rate: 8}, Consumer{Queue: "orders"}.Handle(handler), Consumer{Queue: "later"}.Handle(chargeOnce))
+	s.Servers = 1
+	s.Duration = time.Second
+	s.Expect = []Expectation{ExactlyOnce("orders", "charge")}
+	return s
+}
+
+func crashedEverywhere(s Scenario) *Result { return s.withCrashPoints(Run(s, Raft, 1), Raft) }
+
+func TestCrashPointsFindEachMistake(t *testing.T) {
+	const lost, doubled = "never had it", "had it 2 times"
+	for name, c := range map[string]struct {
+		handler func(*Job)
+		options mq.QueueOptions
+		want    []string
+	}{
+		"idempotent":        {handler: chargeOnce},
+		"acknowledge last":  {handler: chargeThenAcknowledge, want: []string{doubled, "and had not acknowledged", "The lease had ended", `"charge" again`}},
+		"acknowledge first": {handler: func(j *Job) { j.Acknowledge(); j.Effect("charge") }, want: []string{lost, "crashed after queue_handler_test.go:"}},
+		"no leases":         {chargeOnce, mq.QueueOptions{Contract: mq.AtMostOnce}, []string{lost, "at the start of its handler"}},
+		"one delivery":      {chargeOnce, mq.QueueOptions{DeliveryLimit: 1}, []string{lost, "gave up"}},
+		"dead letters":      {handler: chargeOnce, options: mq.QueueOptions{DeliveryLimit: 1, DeadLetters: "later"}},
+		"deferred":          {handler: func(j *Job) { defer j.Acknowledge(); j.Work(time.Millisecond); j.EffectOnce("charge", j.Text) }},
+		"recovers":          {handler: func(j *Job) { defer func() { _ = recover(); j.Reject() }(); chargeOnce(j) }},
+		"passed on":         {handler: func(j *Job) { j.Publish("later", j.Text); j.Acknowledge() }},
+		"new key each time": {handler: func(j *Job) { j.Publish("later", fmt.Sprint(j.Text, j.Attempt)); j.Acknowledge() }, want: []string{doubled}},
+		"marked first": {want: []string{lost, `skipped the effect "mark"`}, handler: func(j *Job) {
+			if j.EffectOnce("mark", j.Text) {
+				j.Effect("charge")
+			}
+			j.Acknowledge()
+		}},
+		"wrong only after a crash": {want: []string{lost, "attempt 2"}, handler: func(j *Job) {
+			if j.Attempt > 1 {
+				j.Acknowledge()
+			}
+			chargeOnce(j)
+		}},
+		"wrong for one message": {want: []string{`"C1-2" ` + lost}, handler: func(j *Job) {
+			if j.Text == "C1-2" {
+				j.Acknowledge()
+			}
+			chargeOnce(j)
+		}},
+	} {
+		s := handledBy(c.handler, c.options)
+		require.Equal(t, linearizability.VerdictOK, Run(s, Raft, 1).Verdict, name)
+		r := crashedEverywhere(s)
+		require.NoError(t, r.Err, name)
+		assert.Equal(t, c.want == nil, r.Verdict == linearizability.VerdictOK, "%s: %s", name, r.Violation)
+		for _, text := range c.want {
+			assert.Contains(t, r.Violation, text, name)
+		}
+	}
+}
+
+func TestCrashPointsAreCountedAndCanBeLeftOut(t *testing.T) {
+	assert.Equal(t, 3, crashedEverywhere(handledBy(chargeOnce, mq.QueueOptions{})).Evidence().Hits["crash-point"])
+	s := handledBy(chargeThenAcknowledge, mq.QueueOptions{})
+	s.Schedule = sim.Schedule{}
+	assert.Equal(t, linearizability.VerdictOK, crashedEverywhere(s).Verdict)
+}
+
+func TestEachBoundOnEffects(t *testing.T) {
+	acknowledgeFirst := func(j *Job) { j.Acknowledge(); j.Effect("charge") }
+	for i, handler := range []func(*Job){chargeThenAcknowledge, acknowledgeFirst} {
+		for k, bound := range []func(string, string) Expectation{AtLeastOnce, AtMostOnce} {
+			s := handledBy(handler, mq.QueueOptions{})
+			s.Expect = []Expectation{bound("orders", "charge")}
+			assert.Equal(t, i == k, crashedEverywhere(s).Verdict == linearizability.VerdictOK, "%d: %v", i, s.Expect)
+		}
+	}
+}
+
+func TestHandlerSeesTheEndOfItsLease(t *testing.T) {
+	for _, extends := range []bool{false, true} {
+		r := Run(handledBy(func(j *Job) {
+			if extends || j.Attempt > 1 {
+				assert.NoError(t, j.Extend(time.Second))
+			}
+			j.Work(400 * time.Millisecond)
+			j.Effect("charge")
+			if err := j.Acknowledge(); err != nil {
+				assert.ErrorIs(t, err, mq.ErrLeaseExpired)
+				j.Effect("late")
+			}
+		}, mq.QueueOptions{}), Raft, 1)
+		assert.Equal(t, 1+oneIf(!extends), r.Messages.Effects("charge")["C1-1"])
+		assert.Equal(t, oneIf(!extends), r.Messages.Effects("late")["C1-1"])
+	}
+}
+
+func TestMistakesWithHandlersAreExplained(t *testing.T) {
+	with := func(handler func(*Job)) Scenario { return handledBy(handler, mq.QueueOptions{}) }
+	expecting := func(x Expectation) Scenario {
+		s := with(chargeOnce)
+		s.Expect = []Expectation{x}
+		return s
+	}
+	seen := make(map[string]bool)
+	for want, s := range map[string]Scenario{
+		"the handler is nil":                 with(nil),
+		"Job.Work: the time is 50ns":         with(func(j *Job) { j.Work(50) }),
+		`"latr" is not declared`:             with(func(j *Job) { j.Publish("latr", "") }),
+		"handler, at queue_handler_test.go:": with(func(*Job) { panic("oh") }),
+		"did you mean":                       expecting(ExactlyOnce("orders", "chrage")),
+		"No message has had this effect":     expecting(AtMostOnce("orders", "ship")),
+		"messages begin: orders":             expecting(ExactlyOnce("later", "charge")),
+		"has no handler; want C2+C3":         with(chargeOnce).WithFaults(sim.Schedule{sim.CrashPoint{Target: "C1"}}),
+		"keep nothing between": with(func(j *Job) {
+			if !seen[j.Text] {
+				j.Effect("charge")
+			}
+			seen[j.Text] = true
+			j.Acknowledge()
+		}),
+	} {
+		r := crashedEverywhere(s)
+		assert.NotEqual(t, linearizability.VerdictOK, r.Verdict, want)
+		assert.Contains(t, fmt.Sprint(r.Err, r.Violation), want)
+	}
+}
+
+func TestBusyHandlerGetsNoVerdictAndEnds(t *testing.T) {
+	testflags.OnlySlow(t)
+	r := Run(handledBy(func(j *Job) { j.Work(time.Hour) }, mq.QueueOptions{}), Raft, 1)
+	assert.Equal(t, linearizability.VerdictUnknown, r.Verdict, r.Violation)
+	assert.Equal(t, busyHandlers, r.uncheckedQueue)
+	stacks := make([]byte, 1<<20)
+	assert.False(t, bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("queue.(*Job).Work")))
+}
+
+func TestHandlerFailureShrinksAndReplays(t *testing.T) {
+	testflags.OnlySlow(t)
+	s := handledBy(chargeThenAcknowledge, mq.QueueOptions{})
+	small, spent, err := Shrink(t.Context(), crashedEverywhere(s).Freeze(), s, Raft, Budget{Runs: 300}, nil)
+	require.NoError(t, err)
+	assert.Equal(t, 1, spent.Faults)
+	read, err := ReadReplay(strings.NewReader(oneLine(small)))
+	require.NoError(t, err)
+	r := read.Run(s, Raft)
+	assert.Equal(t, small.Violation, r.Violation)
+	assert.Len(t, r.Messages.Messages, 1)
+}
+
+// Correct handlers in two stages pass with any queue, consumer and faults, and each run can be repeated.
+func TestCorrectHandlersAreNeverAccused(t *testing.T) {
+	testflags.OnlySlow(t)
+	const ms = time.Millisecond
+	passOn := func(j *Job) {
+		j.Extend(time.Second)
+		j.Work(20 * ms)
+		j.Publish("later", j.Text)
+		j.Acknowledge()
+	}
+	for seed := range uint64(testflags.SlowAmount(25, 600)) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		queues, clients := Queues{}, []QueueClient{Producer{Queue: "orders", Rate: 15, Reconnect: pick(r, 0, 100*ms)}}
+		for i, name := range []string{"orders", "later", "orders"} {
+			options := pick(r, mq.QueueOptions{}, mq.QueueOptions{Contract: mq.EffectivelyOnce}, mq.QueueOptions{MaxLength: 2, Overflow: mq.RejectPublish})
+			options.Lease = pick(r, 300*ms, time.Second)
+			queues[name] = options
+			consumer := Consumer{Queue: name, Prefetch: pick(r, 1, 4), Parallel: r.IntN(2) == 0, Work: pick(r, 0, 10*ms)}
+			clients = append(clients, consumer.Handle([]func(*Job){passOn, chargeOnce}[i%2]))
+		}
+		s := queues.Scenario(clients...)
+		s.Duration = 3 * time.Second
+		s.Set = map[string]string{"push": pick(r, "on", "off"), "loss": pick(r, "0", "0.03"), "cpu": pick(r, "0s", "50us")}
+		s.Expect = []Expectation{ExactlyOnce("orders", "charge")}
+		for range 5 {
+			start := time.Duration(1000+r.IntN(2000)) * ms
+			span, target := sim.Between(start, start+pick(r, 5*ms, 600*ms)), pick(r, sim.Leader, "C1", "C2", "C3", "C4")
+			s.Schedule = append(s.Schedule, pick[sim.Fault](r,
+				sim.Crash{Span: span, Target: target}, sim.Pause{Span: span, Target: target}, sim.Partition{Span: span, Side: target, Other: sim.All},
+				sim.CrashPoint{Span: span, Target: pick(r, sim.Clients, "C2", "C3"), Call: r.IntN(6), Site: r.IntN(3)}))
+		}
+		p := pick(r, Raft, Paxos)
+		result := Run(s, p, seed)
+		require.Equal(t, linearizability.VerdictOK, result.Verdict, "seed %d: %v %s", seed, result.Err, result.Violation)
+		require.Equal(t, result.Fingerprint, result.Freeze().Run(s, p).Fingerprint, "seed %d", seed)
+	}
+}
+
+func TestPorcupineChecksEachNamedQueue(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, s := range append(queueScenarios(), queueSimple()) {
+		if !strings.HasPrefix(s.Name, "queue-") {
+			continue
+		}
+		checked := Run(s, Raft, 1).Evidence().Linearizable
+		assert.NotEmpty(t, checked, s.Name)
+		assert.NotContains(t, checked, "fast checker", s.Name)
+	}
+}

@@ -1,0 +1,118 @@
+package lab
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"quorumlab/lab/internal/schedules"
+	"quorumlab/lab/workload"
+	"quorumlab/mq"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// pacedDriver has consumers that hurry at the end of a run, to empty their queues.
+type pacedDriver interface {
+	// KeepPace delays that for at least a time after the producers have stopped, and returns the new moment.
+	KeepPace(d time.Duration) (until time.Duration)
+}
+
+// handlerDriver has consumers that may run a user's function. Only HandlerClients works if none does.
+type handlerDriver interface {
+	HandlerClients() []int
+	StartHandlers(w *sim.World)
+	StopHandlers()
+	HandlersAreBusy() bool
+	CrashPoints(r *rand.Rand, downtime time.Duration) map[string]sim.CrashPoint
+}
+
+// handlersOf returns nil for a driver without handlers.
+func handlersOf(d workload.Driver) handlerDriver {
+	if h, ok := d.(handlerDriver); ok && len(h.HandlerClients()) > 0 {
+		return h
+	}
+	return nil
+}
+
+// prepareConsumers is called before the clients boot.
+func (e *simulation) prepareConsumers() {
+	p := e.plan
+	if h := handlersOf(e.pluggedIn()); h != nil {
+		h.StartHandlers(e.world)
+	}
+	paced, ok := e.pluggedIn().(pacedDriver)
+	if !ok || p.isSwarm || p.version1 || len(p.verbs) > 0 {
+		return
+	}
+	e.overtime = paced.KeepPace(p.Duration) - p.Duration
+	if p.mayBeSlow && p.builtInClients { // their Drain is meant for the values of the named scenario
+		e.overtime += max(0, overloadedDrain-p.Workload.Drain)
+	}
+}
+
+// withMovements returns state machines that tell a queue's driver which messages they give up.
+func (e *simulation) withMovements(machine func() rsm.StateMachine) func() rsm.StateMachine {
+	driver, ok := e.pluggedIn().(interface{ Moved(mq.Movement) })
+	if !ok || machine == nil {
+		return machine
+	}
+	return func() rsm.StateMachine {
+		made := machine()
+		if queue, ok := made.(*mq.Machine); ok {
+			queue.Follow(driver.Moved)
+		}
+		return made
+	}
+}
+
+// busyHandlers says why a run has no verdict.
+const busyHandlers = "The handlers were still busy at the end, so it is unknown whether something was lost. " +
+	"Lower the Rate or the Duration, add consumers, or let the handler acknowledge each message within its lease."
+
+// handlerMachines returns the clients that have a handler.
+func (p *plan) handlerMachines() (machines []node.ID) {
+	if p.Workload.Driver == nil || p.hasPrograms {
+		return nil
+	}
+	ctx := p.driverContext(schedules.Servers(p.Servers), new(uint64), func() time.Duration { return 0 })
+	if h := handlersOf(p.Workload.Driver(ctx)); h != nil {
+		for _, number := range h.HandlerClients() {
+			machines = append(machines, workload.ClientID(number))
+		}
+	}
+	return machines
+}
+
+// validateCrashPoints returns an error for one that can't strike, in a scenario with handlers.
+func (p *plan) validateCrashPoints() error {
+	for i, f := range p.schedule {
+		traits := sim.TraitsOf(f)
+		if !traits.OnlyPrograms {
+			continue
+		}
+		handlers := p.handlerMachines()
+		isTarget := func(id node.ID) bool { return traits.Stops.Includes(sim.Machine(id)) }
+		switch {
+		case handlers == nil:
+			return nil
+		case traits.Stops == "":
+			return fmt.Errorf("fault %d (%v): a consumer with a handler can only crash; leave out By", i+1, f)
+		case !traits.Stops.Includes(sim.Clients) && !slices.ContainsFunc(handlers, isTarget):
+			return fmt.Errorf("fault %d (%v): its target has no handler; want %s", i+1, f, sim.Machines(handlers...))
+		}
+	}
+	return nil
+}
+
+// lengthToProve returns for how long two runs are compared. A queue may take ten minutes to drain, but rarely does.
+func (p *plan) lengthToProve() time.Duration {
+	if p.Workload.Drain < overloadedDrain || !driverIs[pacedDriver](p) {
+		return p.length()
+	}
+	e := p.withoutChecks().setUp()
+	_ = e.run() // the checked run has reported it
+	return e.world.Now()
+}

@@ -1,0 +1,73 @@
+package lab
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"quorumlab/lab/internal/assigned"
+	"quorumlab/linearizability"
+	"quorumlab/sim"
+)
+
+// mostCrashPoints limits the further runs of one seed. Each seed chooses others.
+const mostCrashPoints = 100
+
+var errStatefulHandler = errors.New("the run differs when it is repeated. A handler must keep nothing between two jobs, " +
+	"and must not use the real time or random numbers; to remember a key, use EffectOnce")
+
+// leavesFaultsOpen reports whether the user has said nothing about the faults of a scenario of queues.
+func (s Scenario) leavesFaultsOpen() bool {
+	s = s.asWritten()
+	if assigned.Same(s.Faults, unchosenFaults) {
+		s.Faults = nil
+	}
+	s.Expect = nil
+	return !s.hasFaults()
+}
+
+// withCrashPoints repeats a run that has passed without faults, with a crash at each place of its handlers. A crash
+// may lead a handler to new places, and those get a further crash. It returns the first run that doesn't pass, or
+// else the given one.
+func (s Scenario) withCrashPoints(r *Result, p Protocol) *Result {
+	ranToItsEnd := r.Verdict == linearizability.VerdictOK || r.Failure.Judge == Expected
+	if r.handlers != nil && ranToItsEnd && !r.Observe(func(*sim.World) {}) {
+		return r.plan.refused(errStatefulHandler)
+	}
+	if r.handlers == nil || r.Verdict != linearizability.VerdictOK || len(r.Faults) > 0 || !s.leavesFaultsOpen() {
+		return r
+	}
+	random := stream(r.Seed, "crash points")
+	known := make(map[string]bool)
+	var untried []Replay
+	addPlacesOf := func(run *Result) {
+		crashes := run.handlers.CrashPoints(random, restartAfter)
+		for _, place := range sortedKeys(crashes) {
+			if !known[place] {
+				known[place] = true
+				untried = append(untried, r.Freeze().with(run.Faults, sim.Schedule{crashes[place]}))
+			}
+		}
+	}
+	addPlacesOf(r)
+	missed := false
+	for tried := 0; tried < mostCrashPoints && len(untried) > 0; tried++ {
+		next := random.IntN(len(untried))
+		crashed := untried[next].Run(s, p)
+		untried = slices.Delete(untried, next, next+1)
+		switch {
+		case crashed.Verdict != linearizability.VerdictOK:
+			return crashed
+		case crashed.Stats.Crashes < len(crashed.Faults):
+			missed = true
+		default:
+			cmp.Or(r.recovery, r).checks.AddHit(sim.CrashPoint{}.Kind(), 1)
+			addPlacesOf(crashed)
+		}
+	}
+	if missed || len(untried) > 0 {
+		cmp.Or(r.recovery, r).checks.AddNote(fmt.Sprintf("Not each place of the handlers got a crash. A seed tries at most %d, chosen at random.", mostCrashPoints))
+	}
+	return r
+}

@@ -1,0 +1,90 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"quorumlab/lab"
+	"quorumlab/play/page"
+)
+
+// A script may wait for minutes, in which its servers only exchange heartbeats. If it has too many events for one
+// recording, the page gets one for each group of steps, and none for the time between them.
+
+const (
+	scriptEvents     = 2 * reportEvents // enough for a wait of a minute
+	mostScriptPieces = 12
+	afterStep        = time.Second // shows what follows from a step, such as an election
+)
+
+// piece is a link to one recording of a script.
+type piece struct{ Address, Label string }
+
+// scriptStretches returns those that have the steps of a script. It reports whether they have all.
+func (r drawn) scriptStretches(times []time.Duration) (all []lab.Stretch, complete bool) {
+	if len(times) <= scriptEvents {
+		return []lab.Stretch{r.Stretch(lab.Window{}, times, scriptEvents)}, true
+	}
+	for _, step := range r.stepTimes() {
+		s := r.Between(step, min(step+afterStep, r.Length), times)
+		s.First = max(s.First-1, 1) // a recording begins at its first event
+		s.Last = min(s.Last, s.First+reportEvents)
+		s.Focus = step
+		last := len(all) - 1
+		switch {
+		case last >= 0 && step <= all[last].End+afterStep && s.Last-all[last].First < scriptEvents:
+			all[last].Last = s.Last
+			all[last].End = s.End
+		case len(all) == mostScriptPieces:
+			return all, false
+		default:
+			all = append(all, s)
+		}
+	}
+	return all, true
+}
+
+// stepTimes returns when operations and faults began and ended, in order.
+func (r drawn) stepTimes() []time.Duration {
+	steps := []time.Duration{0}
+	for _, o := range r.Operations {
+		steps = append(steps, o.Called, o.Ended)
+	}
+	for _, f := range r.Faults {
+		start, end := r.FaultSpan(f)
+		steps = append(steps, min(start, r.Length), min(end, r.Length))
+	}
+	slices.Sort(steps)
+	return slices.Compact(steps)
+}
+
+// recordScript returns the recordings of a script, and adds their links to its page. The one without a name is
+// shown first. That is the beginning, or the time of the violation.
+func (r drawn) recordScript(o *lab.Overview, below *runPage) (recordings []page.Recording, err error) {
+	stretches, complete := r.scriptStretches(o.Times)
+	opening := stretches[0]
+	if len(o.Times) > scriptEvents && r.Violation != "" {
+		opening = r.Stretch(lab.Window{}, o.Times, reportEvents)
+	}
+	recordings, below.Slowest, err = r.recordWithSlowest(o, opening)
+	below.Note = ""
+	if err != nil || len(o.Times) <= scriptEvents {
+		return recordings, err
+	}
+	below.Note = "the steps in parts, without the idle time"
+	if !complete {
+		below.Note = "only the first steps, in parts"
+	}
+	for i, s := range stretches {
+		runs, _ := recordParts([]*lab.Result{r.Result}, []*lab.Overview{o}, []lab.Stretch{s})
+		recording, err := pack(fmt.Sprint("part", i+1), runs)
+		if err != nil {
+			return nil, err
+		}
+		recordings = append(recordings, recording)
+		label := fmt.Sprintf("%v to %v", s.Start.Round(time.Millisecond), s.End.Round(time.Millisecond))
+		below.Pieces = append(below.Pieces, piece{"#" + recording.Name, label})
+	}
+	return recordings, nil
+}

@@ -1,0 +1,88 @@
+package scenarios_test
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"quorumlab/lab"
+	"quorumlab/scenarios/comparison"
+	"quorumlab/sim"
+)
+
+var chargeHandlers = map[string]func(*lab.Job){
+	"acknowledge first": func(job *lab.Job) {
+		job.Acknowledge()
+		job.Work(100 * time.Millisecond) // a crash here loses the charge
+		job.Effect("charge")
+	},
+	"acknowledge last": func(job *lab.Job) {
+		job.Effect("charge")
+		job.Work(100 * time.Millisecond) // a crash here repeats it
+		job.Acknowledge()
+	},
+	"idempotent": func(job *lab.Job) {
+		job.EffectOnce("charge", job.Text) // the bank remembers the key
+		job.Work(100 * time.Millisecond)
+		job.Acknowledge()
+	},
+}
+
+func shopWith(handler string) lab.Scenario {
+	return lab.Queues{"orders": {Lease: 300 * time.Millisecond}}.Scenario(
+		lab.Producer{Queue: "orders", Rate: 10},
+		lab.Consumer{Queue: "orders", Prefetch: 20, Parallel: true}.Handle(chargeHandlers[handler]),
+	)
+}
+
+// The scenario has no faults, so lab.Test crashes the consumer at each place of its handler.
+func TestChargedOnce(t *testing.T) {
+	scenario := shopWith("idempotent")
+	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
+	lab.Test(t, scenario.WithSeeds(1))
+}
+
+// With r crashes a second, a handler survives its 100 ms with the probability p = exp(-r/10). So acknowledging
+// first loses 1-p of the charges. Acknowledging last needs 1/p attempts, and each of them charges the card.
+func TestThreeHandlers(t *testing.T) {
+	lost := comparison.Formula{Name: "1 − p", Measure: comparison.Losses, At: func(r float64) float64 { return 100 * (1 - math.Exp(-r/10)) }}
+	doubled := comparison.Formula{Name: "1/p − 1", Measure: comparison.Duplicates, At: func(r float64) float64 { return 100 * (math.Exp(r/10) - 1) }}
+	handlers, rates := []string{"acknowledge first", "acknowledge last", "idempotent"}, []float64{1, 2, 4}
+	results := comparison.Test(t, comparison.Study{
+		Title:     "A consumer crashes. How many cards are charged never, and how many again?",
+		Scenario:  shopWith("idempotent"),
+		Protocols: []lab.Protocol{lab.Raft},
+		Vary:      comparison.VaryFunc("crashes per second", crashConsumerAtRandom, rates...),
+		By:        comparison.VaryFunc("handler", func(s *lab.Scenario, name string) { s.Workload = shopWith(name).Workload }, handlers...),
+		Measure:   []comparison.Measure{comparison.Losses, comparison.Duplicates},
+		Formulas:  []comparison.Formula{lost, doubled},
+		Seeds:     5,
+	})
+	for culprit, formula := range map[string]comparison.Formula{"acknowledge first": lost, "acknowledge last": doubled} {
+		for _, handler := range handlers {
+			for _, rate := range rates {
+				got, want := results.At(lab.Raft, formula.Measure, rate, handler), formula.At(rate)
+				if handler == culprit && (want < got.Low || want > got.High) {
+					t.Errorf("%s, %v crashes a second: %v %v, want %.1f", handler, rate, got, formula.Measure, want)
+				}
+				if handler != culprit && got.Value != 0 {
+					t.Errorf("%s, %v crashes a second: %v %v, want none", handler, rate, got, formula.Measure)
+				}
+			}
+		}
+	}
+}
+
+// crashConsumerAtRandom lets C2 run for exponential times, and restarts it after a millisecond.
+func crashConsumerAtRandom(s *lab.Scenario, perSecond float64) {
+	const duration = 8 * time.Second
+	s.Duration = duration
+	s.Faults = func(r *rand.Rand, _ int) (crashes sim.Schedule) {
+		uptime := func() time.Duration { return time.Duration(r.ExpFloat64() / perSecond * float64(time.Second)) }
+		for at := uptime(); at < duration; at += time.Millisecond + uptime() {
+			crashes = append(crashes, sim.Crash{Span: sim.Between(at, at+time.Millisecond), Target: "C2"})
+		}
+		return crashes
+	}
+}

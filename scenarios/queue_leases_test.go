@@ -1,0 +1,42 @@
+package scenarios_test
+
+import (
+	"testing"
+	"time"
+
+	"quorumlab/lab"
+)
+
+// A consumer that needs longer for one message keeps only that one.
+func TestQueueExtendsOneLease(t *testing.T) {
+	lab.Queues{"orders": {Lease: time.Second}}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+		orders := cluster.Queue("orders")
+		orders.Publish("piano")
+		orders.Publish("book")
+		piano := orders.Receive()
+		orders.Receive()
+		piano.Extend(5 * time.Second)
+		cluster.Wait(2 * time.Second)
+		book := orders.Receive()
+		if book.Text != "book" {
+			t.Errorf("received %q, want the book again", book.Text)
+		}
+		book.Acknowledge()
+		piano.Acknowledge()
+	})
+}
+
+// Extend can also bring the end of a lease forward. That is how a consumer asks for another attempt in a second.
+func TestQueueShortensALease(t *testing.T) {
+	lab.Queues{"orders": {Lease: time.Minute}}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+		orders := cluster.Queue("orders")
+		orders.Publish("book")
+		orders.Receive().Extend(time.Second)
+		cluster.Wait(2 * time.Second)
+		book := orders.Receive()
+		if book.Attempt != 2 {
+			t.Errorf("this is attempt %d, want 2", book.Attempt)
+		}
+		book.Acknowledge()
+	})
+}
