@@ -16,6 +16,7 @@ import "embed"
 //go:embed internal/[^.]*.go
 //go:embed internal/blob/[^.]*.go
 //go:embed internal/history/README.md
+//go:embed internal/history/effects/[^.]*.go
 //go:embed internal/history/evidence/[^.]*.go
 //go:embed internal/history/historyfile/[^.]*.go
 //go:embed internal/history/notation/[^.]*.go
@@ -563,6 +564,7 @@ var Exercises embed.FS
 //go:embed docs/gallery/slow-leader.svg
 //go:embed docs/gallery/waiting.svg
 //go:embed docs/glossary.md
+//go:embed docs/handlers.svg
 //go:embed docs/history.jsonl
 //go:embed docs/how-it-works.md
 //go:embed docs/http.md

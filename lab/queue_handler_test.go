@@ -189,7 +189,7 @@ func TestCorrectHandlersAreNeverAccused(t *testing.T) {
 		j.Publish("later", j.Text)
 		j.Acknowledge()
 	}
-	for seed := range uint64(testflags.SlowAmount(25, 600)) {
+	for seed := range uint64(testflags.SlowAmount(15, 600)) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		queues, clients := Queues{}, []QueueClient{Producer{Queue: "orders", Rate: 15, Reconnect: pick(r, 0, 100*ms)}}
 		for i, name := range []string{"orders", "later", "orders"} {

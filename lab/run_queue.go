@@ -106,13 +106,3 @@ func (p *plan) validateCrashPoints() error {
 	}
 	return nil
 }
-
-// lengthToProve returns for how long two runs are compared. A queue may take ten minutes to drain, but rarely does.
-func (p *plan) lengthToProve() time.Duration {
-	if p.Workload.Drain < overloadedDrain || !driverIs[pacedDriver](p) {
-		return p.length()
-	}
-	e := p.withoutChecks().setUp()
-	_ = e.run() // the checked run has reported it
-	return e.world.Now()
-}

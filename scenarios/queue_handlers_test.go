@@ -43,11 +43,12 @@ func TestChargedOnce(t *testing.T) {
 	lab.Test(t, scenario.WithSeeds(1))
 }
 
-// With r crashes a second, a handler survives its 100 ms with the probability p = exp(-r/10). So acknowledging
+// With r crashes a second, a handler survives a time t with the probability p = exp(-rt). So acknowledging
 // first loses 1-p of the charges. Acknowledging last needs 1/p attempts, and each of them charges the card.
 func TestThreeHandlers(t *testing.T) {
-	lost := comparison.Formula{Name: "1 − p", Measure: comparison.Losses, At: func(r float64) float64 { return 100 * (1 - math.Exp(-r/10)) }}
-	doubled := comparison.Formula{Name: "1/p − 1", Measure: comparison.Duplicates, At: func(r float64) float64 { return 100 * (math.Exp(r/10) - 1) }}
+	const work, answer = 0.1, 0.003 // seconds; the first handler also waits for the answer to its acknowledgement
+	lost := comparison.Formula{Name: "1 − exp(−rt)", Measure: comparison.Losses, At: func(r float64) float64 { return 100 * (1 - math.Exp(-r*(work+answer))) }}
+	doubled := comparison.Formula{Name: "exp(rt) − 1", Measure: comparison.Duplicates, At: func(r float64) float64 { return 100 * (math.Exp(r*work) - 1) }}
 	handlers, rates := []string{"acknowledge first", "acknowledge last", "idempotent"}, []float64{1, 2, 4}
 	results := comparison.Test(t, comparison.Study{
 		Title:     "A consumer crashes. How many cards are charged never, and how many again?",
@@ -57,7 +58,7 @@ func TestThreeHandlers(t *testing.T) {
 		By:        comparison.VaryFunc("handler", func(s *lab.Scenario, name string) { s.Workload = shopWith(name).Workload }, handlers...),
 		Measure:   []comparison.Measure{comparison.Losses, comparison.Duplicates},
 		Formulas:  []comparison.Formula{lost, doubled},
-		Seeds:     5,
+		Seeds:     10,
 	})
 	for culprit, formula := range map[string]comparison.Formula{"acknowledge first": lost, "acknowledge last": doubled} {
 		for _, handler := range handlers {
@@ -76,7 +77,8 @@ func TestThreeHandlers(t *testing.T) {
 
 // crashConsumerAtRandom lets C2 run for exponential times, and restarts it after a millisecond.
 func crashConsumerAtRandom(s *lab.Scenario, perSecond float64) {
-	const duration = 8 * time.Second
+	const duration = 20 * time.Second
+	s.Servers = 1
 	s.Duration = duration
 	s.Faults = func(r *rand.Rand, _ int) (crashes sim.Schedule) {
 		uptime := func() time.Duration { return time.Duration(r.ExpFloat64() / perSecond * float64(time.Second)) }

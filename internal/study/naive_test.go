@@ -32,7 +32,9 @@ type raw struct {
 	ledAtEnd time.Duration // the first event with a working leader after the clients have stopped; the grid may miss it
 	requests []wait
 	jobs     []wait
+	dropped  []wait
 	from, to time.Duration
+	hurried  time.Duration // the consumers of a queue
 }
 
 // wait is a request or a message.
@@ -159,15 +161,18 @@ func (r *raw) readHistory() {
 	if r.Messages == nil {
 		return
 	}
+	r.hurried = max(r.to, r.Messages.UsualUntil)
 	for _, m := range r.Messages.Messages {
 		if r.isLog() {
 			m.Settled = r.firstEnd(m.Value)
 		}
 		switch {
-		case m.Settled > r.to:
-			r.jobs = append(r.jobs, wait{m.Made, max(m.Made, r.to), false})
+		case m.Settled > r.hurried:
+			r.jobs = append(r.jobs, wait{m.Made, r.hurried, false})
 		case m.Settled > 0:
 			r.jobs = append(r.jobs, wait{m.Made, m.Settled, true})
+		default:
+			r.dropped = append(r.dropped, wait{m.Made, max(m.Removed, m.Confirmed), false})
 		}
 	}
 }
@@ -212,11 +217,7 @@ func (r *raw) startOfWindow() time.Duration {
 }
 
 func (r *raw) latencies() (all []float64, atLeast bool) {
-	last := r.to
-	if r.Messages != nil {
-		last -= (r.to - r.from) / 4
-	}
-	counted := slices.DeleteFunc(slices.Clone(r.jobs), func(w wait) bool { return w.start < r.from || w.start > last })
+	counted := slices.DeleteFunc(slices.Clone(r.jobs), func(w wait) bool { return w.start < r.from || w.start > r.to })
 	for _, w := range counted {
 		took := w.end - w.start
 		for i := 0; i < len(counted) && !w.done && r.Messages == nil; i++ {
@@ -478,10 +479,10 @@ func (r *raw) bytes() naiveValue {
 }
 
 func (r *raw) backlog() naiveValue {
-	waiting, looks := 0.0, 0.0
+	waiting, looks, all := 0.0, 0.0, slices.Concat(r.jobs, r.dropped)
 	for at := r.from; at < r.to; at += grid {
 		looks++
-		for _, w := range r.jobs {
+		for _, w := range all {
 			if w.start <= at && at < w.end {
 				waiting++
 			}
@@ -507,7 +508,7 @@ func (r *raw) deliveries(until time.Duration) map[any]int {
 }
 
 func (r *raw) redeliveries() naiveValue {
-	delivered, again := r.deliveries(r.to), 0
+	delivered, again := r.deliveries(r.hurried), 0
 	for _, times := range delivered {
 		again += times - 1
 	}
@@ -570,10 +571,10 @@ func (r *raw) firstEnd(value string) (first time.Duration) {
 	return first
 }
 
-// processed returns the messages that consumers had processed when the clients stopped.
+// processed returns the messages that consumers had processed when they began to hurry.
 func (r *raw) processed() (all []wait, publishers []int) {
 	for _, m := range r.Messages.Messages {
-		if end := r.firstEnd(m.Value); end > 0 && end <= r.to {
+		if end := r.firstEnd(m.Value); end > 0 && end <= r.hurried {
 			all = append(all, wait{m.Made, end, true})
 			publishers = append(publishers, m.Machine)
 		}
@@ -585,7 +586,7 @@ func (r *raw) duplicates() naiveValue {
 	once, _ := r.processed()
 	times := 0
 	for _, w := range r.Messages.Worked {
-		if w.Ended <= r.to {
+		if w.Ended <= r.hurried {
 			times++
 		}
 	}
@@ -627,7 +628,7 @@ func (r *raw) lag() naiveValue {
 	for at := r.from; at < r.to; at += grid {
 		looks++
 		for _, m := range r.Messages.Messages {
-			if m.Confirmed > 0 && m.Confirmed <= at && at < m.Settled {
+			if m.Confirmed > 0 && m.Confirmed <= at && at < max(m.Settled, m.Removed) {
 				behind++
 			}
 		}

@@ -160,12 +160,13 @@ func TestOverloadedQueue(t *testing.T) {
 }
 
 // A queue for two messages holds at most those, and one that is being processed.
-func TestDroppedMessagesAreNoBacklog(t *testing.T) {
+func TestDroppedMessagesLeaveTheBacklog(t *testing.T) {
 	table := measured(t, Study{
 		Scenario:  scenario(t, "queue-simple", "publish-rate=40", "queue-limit=2", "duration=4s"),
 		Protocols: []lab.Protocol{lab.Raft}, Measure: []Measure{Backlog, Mean, Losses}, Seeds: 3,
 	})
 	assert.Less(t, table.At(lab.Raft, Backlog).Value, 3.0)
+	assert.InEpsilon(t, 34.0/15, table.At(lab.Raft, Backlog).Value, 0.1, "the mean of an M/M/1/3 queue at twice its capacity")
 	assert.False(t, table.At(lab.Raft, Mean).AtLeast)
 	assert.InDelta(t, 55, table.At(lab.Raft, Losses).Value, 15)
 	assert.Contains(t, table.Caption(), "never delivered")

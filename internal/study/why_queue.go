@@ -8,6 +8,7 @@ import (
 
 	"quorumlab/internal/study/critical"
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/text/latency"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
 	"quorumlab/plots/data"
@@ -94,7 +95,10 @@ func (r *run) stallsOf(client int) []stall {
 	for _, period := range r.Messages.TooFewInSync {
 		stalls = withStall(stalls, stall{served.Span(period), critical.NoQuorum})
 	}
+	sample := served.Latencies(r.served.Requests, r.served.Window)
+	usual := latency.Quantile(sample.Sorted[:sample.Answered], 0.1)
 	for _, period := range r.paths.Unheard(workload.ClientID(client)) {
+		period.End = r.repeatedAt(client, period, usual)
 		stalls = withStall(stalls, stall{period, critical.LostMessages})
 	}
 	if r.stalls == nil {
@@ -102,6 +106,22 @@ func (r *run) stallsOf(client int) []stall {
 	}
 	r.stalls[client] = stalls
 	return stalls
+}
+
+// repeatedAt estimates when a client sent the first request of a period of lost messages again. Later messages may
+// arrive before that, but they wait for it.
+func (r *run) repeatedAt(client int, lost served.Span, usual time.Duration) time.Duration {
+	requests := r.served.Requests
+	first := sort.Search(len(requests), func(i int) bool { return requests[i].Start >= lost.Start })
+	for _, j := range requests[first:] {
+		if j.Start >= lost.End {
+			break
+		}
+		if j.Machine() == client && j.Outcome == data.OK {
+			return max(lost.End, j.End-usual)
+		}
+	}
+	return lost.End
 }
 
 // awayOf returns the periods in which no message reaches a consumer, in order and without overlaps.

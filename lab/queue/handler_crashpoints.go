@@ -190,11 +190,16 @@ func (c *driver) nameOf(p *place, before string) string {
 	return fmt.Sprint(hash.Sum64())
 }
 
-// crashAtLast returns the fault that strikes at the last of a worker's visits. It begins with that job, so that
-// it still strikes if shrinking removes earlier messages.
+// crashAtLast returns the fault that strikes at the last of a worker's visits. It counts only the calls of that
+// job, so that it still strikes if shrinking removes the other messages.
 func crashAtLast(visits []visit, target sim.Target, downtime time.Duration) sim.CrashPoint {
 	last := visits[len(visits)-1]
 	start := (last.taskBegan - 1).Truncate(time.Millisecond)
+	for _, v := range visits {
+		if v.at < last.at && v.taskBegan != last.taskBegan && v.site.has(last.site.line()) {
+			start = max(start, v.at+1)
+		}
+	}
 	first := sort.Search(len(visits), func(i int) bool { return visits[i].at >= start })
 	return sim.CrashPoint{
 		Span:   sim.Between(start, last.at.Truncate(time.Millisecond)+2*downtime),

@@ -32,7 +32,7 @@ type effectKey struct{ name, key string }
 type handledMessage struct {
 	*origin
 	text     string
-	received bool
+	attempt uint32 // of the last delivery that has arrived
 }
 
 // origin is the producer's message from which others follow.
@@ -131,19 +131,21 @@ func (r *receiver) tellDelivery(d mq.Delivery) {
 	m := r.driver.messageOf(string(d.Body))
 	sentence := fmt.Sprintf("C%d received %q from %s", r.number, m.text, r.Queue)
 	switch {
+	case d.Attempt > m.attempt+1:
+		sentence = fmt.Sprintf("The lease had ended, and %s (attempt %d; attempt %d had not arrived)", sentence, d.Attempt, d.Attempt-1)
 	case d.Attempt > 1:
 		sentence = fmt.Sprintf("The lease had ended, and %s (attempt %d)", sentence, d.Attempt)
 	case d.Death != nil:
 		sentence += ", as a dead letter"
-	case m.received:
+	case m.attempt > 0:
 		sentence = "The producer had sent it again, and " + sentence
 	}
 	if r.handler == nil {
 		sentence += ". This consumer has no handler"
 	}
 	m.life.Add(r.driver.Now(), sentence+".")
-	m.life.Disturbed = m.life.Disturbed || m.received || d.Attempt > 1
-	m.received = true
+	m.life.Disturbed = m.life.Disturbed || m.attempt > 0 || d.Attempt > 1
+	m.attempt = d.Attempt
 }
 
 func (c *driver) tellRemoval(m mq.Movement) {

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"quorumlab/mq"
@@ -36,28 +37,24 @@ func (c *driver) draining() bool { return c.Now() >= c.Until }
 // hurrying reports whether consumers acknowledge every message, and hardly work on it.
 func (c *driver) hurrying() bool { return c.Now() >= c.Until+c.overtime }
 
-// hurrying is true earlier for a receiver that keeps every message, because waiting would end none.
-func (r *receiver) hurrying() bool {
-	return r.driver.hurrying() || r.driver.draining() && r.keepsAll()
+// wouldKeep reports whether a message would stay in its queue for ever. The receiver acknowledges such a message as
+// soon as the publishers have stopped.
+func (r *receiver) wouldKeep(poison bool) bool {
+	options := r.driver.topology.Queues[r.Queue]
+	return (poison || r.Return+r.Forget+r.Postpone >= 1) && options.DeliveryLimit == mq.NoDeliveryLimit && options.TTL == 0
 }
 
-func (r Receiver) keepsAll() bool { return r.Return+r.Forget+r.Postpone >= 1 }
-
-// usualUntil returns when the first consumer hurries. Handlers never do.
+// usualUntil returns when the first consumer hurried. Handlers never do.
 func (c *driver) usualUntil() time.Duration {
-	until := c.Now()
-	for _, role := range c.Roles {
-		switch role := role.(type) {
-		case Follower:
-			until = min(until, c.Until+c.overtime)
-		case Receiver:
-			if role.keepsAll() {
-				return c.Until
-			}
-			if role.handler == nil {
-				until = min(until, c.Until+c.overtime)
-			}
-		}
+	hurries := func(role Role) bool {
+		_, publishes := role.(Publisher)
+		return !publishes && handlerOf(role) == nil
 	}
-	return until
+	switch {
+	case c.cutShort:
+		return c.Until
+	case slices.ContainsFunc(c.Roles, hurries):
+		return c.Until + c.overtime
+	}
+	return c.Now()
 }

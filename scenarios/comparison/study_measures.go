@@ -57,7 +57,8 @@ var (
 	// Losses is the number of confirmed messages that are never delivered, per 100 messages. It includes those that a
 	// queue discards without an acknowledgement, and the records that a log lacks at the end.
 	Losses = study.Losses
-	// Duplicates is how often consumers process a message again, per 100 messages.
+	// Duplicates is how often consumers process a message again, per 100 messages. If they have handlers with
+	// effects, Duplicates and Losses count the effects that are repeated and those that are missing.
 	Duplicates = study.Duplicates
 	// OutOfOrder is the number of messages that are processed after a later one of their publisher, per 100 messages.
 	OutOfOrder = study.OutOfOrder

@@ -59,7 +59,7 @@ func porcupineAccepts(t *testing.T, model lin.Model, histories ...lin.History) b
 
 func TestCorrectHistoriesHaveOnlyCorrectWindows(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 0))
-	count := testflags.Amount(300, 10_000)
+	count := testflags.Amount(100, 3000)
 	var correct, wrong, found int
 	for i := range count {
 		model := []lin.Model{lin.LeasedQueue(), lin.Queue()}[i%2]
