@@ -67,7 +67,7 @@ func (t *Table) hasEffect(c controlled, comparisons int) bool {
 
 // blamesFault reports whether the name of a part already accuses a fault.
 func (c claim) blamesFault() bool {
-	return slices.Contains([]critical.Part{critical.LostMessages, critical.CutOff, critical.Paused, critical.NoQuorum}, c.part)
+	return slices.Contains([]critical.Part{critical.LostMessages, critical.CutOff, critical.Paused, critical.NoQuorum, critical.NoConsumer}, c.part)
 }
 
 // confirms reports whether most of a claim's time goes away without a fault that is blamed. It isn't enough that
