@@ -180,3 +180,13 @@ func TestOutageOfAClientIsNotReplication(t *testing.T) {
 		}
 	}
 }
+
+func TestLongOutageOfTheServersIsNoLimitOfThePublishers(t *testing.T) {
+	testflags.OnlySlow(t)
+	s := onRaft(scenario(t, "queue-simple", "duration=30s", "faults=crash,target=all,start=500ms,end=27s"), 3, Throughput)
+	s.Why = true
+	table := measured(t, s)
+	l, _ := table.meanLoad(table.Rows[0], 0)
+	limit, _ := l.queueLimit()
+	assert.Equal(t, "late messages", limit)
+}

@@ -60,9 +60,11 @@ func (r *run) expiredShare(period served.Span) float64 {
 // overdueMessages counts those that are not done when the clients stop, after three times the latency of the
 // fastest tenth. Younger ones are just under way.
 func (r *run) overdueMessages() (n int) {
-	sample := served.Latencies(r.served.Jobs, r.served.Window)
-	usual := 3 * latency.Quantile(sample.Sorted[:sample.Answered], 0.1)
 	stop := r.served.Window.End
+	done := slices.DeleteFunc(slices.Clone(r.served.Jobs), func(j served.Job) bool { return j.End > stop })
+	sample := served.Latencies(done, r.served.Window)
+	usual := 3 * latency.Quantile(sample.Sorted[:sample.Answered], 0.1)
+	usual = min(usual, r.served.Window.Length()/4) // after a long outage, even the fastest tenth has waited
 	for _, j := range r.served.Jobs {
 		if j.End >= stop && stop-j.Start > usual {
 			n++

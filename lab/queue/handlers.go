@@ -31,7 +31,7 @@ type effectKey struct{ name, key string }
 // handledMessage is a message of a producer, or of a handler.
 type handledMessage struct {
 	*origin
-	text     string
+	text    string
 	attempt uint32 // of the last delivery that has arrived
 }
 
