@@ -22,7 +22,11 @@ func (r *Result) withRecovery() *Result {
 	if !r.needsRecovery() {
 		return r
 	}
-	e := r.plan.withTimeToRecover().setUp()
+	planned := r.plan.withTimeToRecover()
+	if r.Messages != nil { // Porcupine has just seen most of the same windows
+		planned.checker = cmp.Or(planned.checker, linearizability.CheckerFast)
+	}
+	e := planned.setUp()
 	longer := e.examine(e.judge(e.run()))
 	switch longer.Verdict {
 	case linearizability.VerdictViolation:

@@ -20,6 +20,8 @@ const (
 	// mostCrossChecked is the most messages for which Porcupine gets the whole history. With more it would
 	// nearly always run out of steps, so it gets windows.
 	mostCrossChecked = 100
+	// mostConcurrent does the same for publishes that are under way at once.
+	mostConcurrent = 4
 )
 
 // leasedQueues checks that the queues other than plain ones are linearizable. It comes last, because a broken rule says more.
@@ -55,22 +57,23 @@ func (j checker) linearizable(model linearizability.Model, h linearizability.His
 
 // decide checks a history, and reports whether there is a verdict.
 func (j checker) decide(model linearizability.Model, h linearizability.History, timeout time.Duration) bool {
-	answered, messages := 0, 0
+	answered := 0
+	var enqueues linearizability.History
 	for _, op := range h {
 		if op.Outcome == linearizability.OutcomeOK {
 			answered++
 		}
 		if _, is := op.Input.(linearizability.Enqueue); is {
-			messages++
+			enqueues = append(enqueues, op)
 		}
 	}
 	chosen := j.Checker
-	if chosen == linearizability.CheckerBoth && messages > mostCrossChecked {
+	if chosen == linearizability.CheckerBoth && !fitsPorcupine(enqueues) {
 		chosen = linearizability.CheckerFast
 	}
 	report, err := chosen.Check(model, h, timeout)
 	inWindows := false
-	needsWindows := chosen != j.Checker || report.OverBudget && messages > 0
+	needsWindows := chosen != j.Checker || report.OverBudget && len(enqueues) > 0
 	if needsWindows && report.Verdict == linearizability.VerdictOK && report.Judge == linearizability.JudgeMonitor {
 		inWindows, err = crossCheckWindows(model, h)
 		report.OverBudget = !inWindows
@@ -92,6 +95,20 @@ func (j checker) decide(model linearizability.Model, h linearizability.History, 
 		return false
 	}
 	return true
+}
+
+// fitsPorcupine reports whether Porcupine is likely to finish the whole history with these enqueues.
+func fitsPorcupine(enqueues linearizability.History) bool {
+	isCrowded := func(op linearizability.Operation) bool {
+		open := 0
+		for _, other := range enqueues {
+			if other.Call <= op.Call && (other.Return >= op.Call || other.Outcome == linearizability.OutcomeUnknown) {
+				open++
+			}
+		}
+		return open > mostConcurrent
+	}
+	return len(enqueues) <= mostCrossChecked && !slices.ContainsFunc(enqueues, isCrowded)
 }
 
 // crossCheckWindows gives Porcupine the windows of a history that the fast checker has accepted. It reports
