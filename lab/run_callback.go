@@ -18,16 +18,20 @@ type callbackError struct {
 
 func (e *callbackError) Error() string {
 	if e.ending.Panic != nil {
-		return fmt.Sprintf("panic in %s: %v\n%s", e.name, e.ending.Panic, e.callsOf("panic"))
+		return fmt.Sprintf("panic in %s: %v%s", e.name, e.ending.Panic, e.callsOf("panic"))
 	}
-	return fmt.Sprintf("%s ended its goroutine, as t.FailNow, require and runtime.Goexit do\n%s", e.name, e.callsOf("runtime.Goexit"))
+	return fmt.Sprintf("%s ended its goroutine, as t.FailNow, require and runtime.Goexit do%s", e.name, e.callsOf("runtime.Goexit"))
 }
 
-// callsOf lists the calls that led to a function of the runtime.
+// callsOf lists the calls that led to a function of the runtime, each on a new line.
 func (e *callbackError) callsOf(function string) string {
 	_, calls, _ := bytes.Cut(e.ending.Stack, []byte("\n"+function+"("))
 	calls, _, _ = bytes.Cut(calls, []byte("\nquorumlab/internal/system/watchdog."))
-	return "  " + strings.Join(frames(calls), "\n  ")
+	var lines strings.Builder
+	for _, frame := range frames(calls) {
+		lines.WriteString("\n  " + frame)
+	}
+	return lines.String()
 }
 
 // callUser calls code that runs a function of the user. If that doesn't return, the result is a *callbackError.

@@ -76,6 +76,10 @@ var callbacks = map[string]func(t *testing.T, mistake func()){
 		s := Scenario{Protocols: []Protocol{Raft}, Bites: func(*Result) error { mistake(); return nil }}
 		s.Script(t).Put("x", "1")
 	},
+	"FaultsOfScript": func(t *testing.T, mistake func()) {
+		s := Scenario{Faults: func(*rand.Rand, int) sim.Schedule { mistake(); return nil }}
+		s.RunScript(t, func(*testing.T, *Script) {})
+	},
 	"Restore": func(t *testing.T, mistake func()) {
 		scriptWithRestore(t, func() error { mistake(); return nil })
 	},

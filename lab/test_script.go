@@ -86,6 +86,7 @@ func NewScript(t T, p Protocol, servers int) *Script {
 // startScript makes the cluster of a test, with the faults and declarations of its scenario.
 func (s Scenario) startScript(t T, p Protocol, seed uint64) *Script {
 	t.Helper()
+	defer failOnPanic(t)
 	s, notes := s.withoutUnscripted()
 	planned, err := resolve(s, p, seed)
 	if invalid := planned.World.Validate(); invalid != nil {

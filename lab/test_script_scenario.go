@@ -31,6 +31,7 @@ import (
 // script can share its scenario with [Test]. It refuses your own Promises, which need many runs.
 func (s Scenario) Script(t T) *Script {
 	t.Helper()
+	defer failOnPanic(t)
 	s, err := s.forScript()
 	seeds, wrongFlags := s.scriptSeeds()
 	if err := cmp.Or(err, wrongFlags); err != nil {
@@ -63,6 +64,7 @@ func (s Scenario) Script(t T) *Script {
 // explains the other fields.
 func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Script)) {
 	t.Helper()
+	defer failOnPanic(t)
 	if s.Server == nil && len(s.Protocols) == 0 {
 		s.Protocols = Protocols()
 	}

@@ -32,3 +32,10 @@ func TestFor(t *testing.T) {
 
 	assert.Empty(t, s.search(t, Raft, 1, time.Nanosecond, &found))
 }
+
+func TestForKeepsTheLaterSeeds(t *testing.T) {
+	without := Scenario{}.wantsMoreSeeds()
+	defer func(before time.Duration) { testflags.For = before }(testflags.For)
+	testflags.For = time.Second
+	assert.Equal(t, without, Scenario{}.wantsMoreSeeds())
+}
