@@ -15,6 +15,9 @@ type challenge struct {
 	// reached returns when the run has done it. A challenge in step mode has shown instead.
 	reached func(r *Run) (at time.Duration, ok bool)
 	shown   func(s Steps) bool
+	// missing says what a run still needs if it hasn't. In step mode, unshown does.
+	missing func(r *Run) string
+	unshown func(s Steps) string
 	// lacks belongs to a challenge in a figure with sliders. It says what is still wrong, or nothing.
 	lacks func(b *backlog) string
 }
@@ -26,6 +29,8 @@ type verdict struct {
 }
 
 const notYet = "Challenge: not solved yet."
+
+func unsolved(missing string) verdict { return verdict{Text: notYet + " " + missing} }
 
 // answerChallenge judges a link. Only what has happened up to its position counts, so that the student
 // sees the result before being told.
@@ -59,7 +64,7 @@ func (e *Engine) answerChallenge(name string, input []byte) (any, error) {
 	case err != nil:
 		return nil, err
 	case !ok:
-		return verdict{Text: notYet}, nil
+		return unsolved(c.missing(run)), nil
 	case at > now.At:
 		return verdict{Text: "Challenge: play on, and see what happens."}, nil
 	}
@@ -72,15 +77,18 @@ func judgeBacklog(c challenge, link string) (verdict, error) {
 		return verdict{}, err
 	}
 	if lack := c.lacks(b); lack != "" {
-		return verdict{Text: notYet + " " + lack}, nil
+		return unsolved(lack), nil
 	}
 	return verdict{true, "Solved. " + c.solved}, nil
 }
 
 func (e *Engine) judgeSteps(c challenge, link string) (verdict, error) {
 	steps, err := e.stepsOf(link)
-	if err != nil || !c.shown(steps) {
-		return verdict{Text: notYet}, err
+	if err != nil {
+		return verdict{}, err
+	}
+	if !c.shown(steps) {
+		return unsolved(c.unshown(steps)), nil
 	}
 	return verdict{true, "Solved. " + c.solved}, nil
 }

@@ -15,23 +15,23 @@ import (
 
 // challenges has the challenge of each lesson in docs/course, by the name of its file.
 var challenges = map[string]challenge{
-	"one-message":     {within: "sandbox/raft/", reached: answeredByThree, solved: "Three of five servers are enough."},
-	"a-bad-network":   {within: "sandbox/raft/", reached: sentThreeTimes, solved: "The request arrived three times, and was applied once."},
-	"what-is-correct": {within: "sandbox-reads/backup/", reached: lostWrite, solved: "A write was confirmed, and a later read found nothing."},
-	"one-value":       {within: "step/synod/", shown: chosenDespiteA, solved: "B is chosen. A was accepted, but never by a majority."},
-	"a-leader":        {within: "sandbox/raft/", reached: twoLeaders, solved: "Two servers believe that they lead, in different terms."},
-	"raft":            {within: "sandbox/raft/", reached: overwritten, solved: "A leader replaced an entry that was never committed."},
-	"paxos":           {within: "sandbox/paxos/", reached: electedWithoutValue, solved: "The new leader learns the command from the acceptors."},
-	"cut-off":         {within: "sandbox-reads/raft/", reached: readWaits, solved: "The old leader can't confirm that it leads, so it doesn't answer."},
-	"snapshots":       {within: "step/raft/", shown: firstLeaderInstallsSnapshot, solved: "S1 has the result of commands whose entries it never got."},
-	"members":         {within: "step/raft/", shown: committedWithoutOldMembers, solved: "The cluster works without any of its first three servers."},
+	"one-message":     {within: "sandbox/raft/", reached: answeredByThree, missing: missingForThree, solved: "Three of five servers are enough."},
+	"a-bad-network":   {within: "sandbox/raft/", reached: sentThreeTimes, missing: missingRepetition, solved: "The request arrived three times, and was applied once."},
+	"what-is-correct": {within: "sandbox-reads/backup/", reached: lostWrite, missing: missingLostWrite, solved: "A write was confirmed, and a later read found nothing."},
+	"one-value":       {within: "step/synod/", shown: chosenDespiteA, unshown: missingChoice, solved: "B is chosen. A was accepted, but never by a majority."},
+	"a-leader":        {within: "sandbox/raft/", reached: twoLeaders, missing: missingSecondLeader, solved: "Two servers believe that they lead, in different terms."},
+	"raft":            {within: "sandbox/raft/", reached: overwritten, missing: missingOverwrite, solved: "A leader replaced an entry that was never committed."},
+	"paxos":           {within: "sandbox/paxos/", reached: electedWithoutValue, missing: missingElection, solved: "The new leader learns the command from the acceptors."},
+	"cut-off":         {within: "sandbox-reads/raft/", reached: readWaits, missing: missingWaitingRead, solved: "The old leader can't confirm that it leads, so it doesn't answer."},
+	"snapshots":       {within: "step/raft/", shown: firstLeaderInstallsSnapshot, unshown: missingSnapshot, solved: "S1 has the result of commands whose entries it never got."},
+	"members":         {within: "step/raft/", shown: committedWithoutOldMembers, unshown: missingCommit, solved: "The cluster works without any of its first three servers."},
 
 	"why-queues":         {within: "queue-simple/", lacks: overloadIsHandled, solved: "A short queue keeps the wait short, and the producer knows which orders were refused."},
-	"a-queue":            {within: "queue-", reached: processedTwice, solved: "One message was processed twice: at least once, not exactly once."},
-	"a-replicated-queue": {within: "queue-", reached: outlivesLeader, solved: "The message outlived the leader that confirmed it."},
-	"routing":            {within: "queue-playground/", reached: copiedByDirect, solved: "Two bindings with the same key made two copies."},
-	"mqtt":               {within: "mqtt-playground/", reached: processedTwice, solved: "The subscriber got one message twice, as QoS 1 allows."},
-	"a-log":              {within: "log-playground/", reached: processedTwice, solved: "The group went back to its last commit."},
+	"a-queue":            {within: "queue-", reached: processedTwice, missing: missingSecondProcessing, solved: "One message was processed twice: at least once, not exactly once."},
+	"a-replicated-queue": {within: "queue-", reached: outlivesLeader, missing: missingSurvivor, solved: "The message outlived the leader that confirmed it."},
+	"routing":            {within: "queue-playground/", reached: copiedByDirect, missing: missingCopy, solved: "Two bindings with the same key made two copies."},
+	"mqtt":               {within: "mqtt-playground/", reached: processedTwice, missing: missingSecondProcessing, solved: "The subscriber got one message twice, as QoS 1 allows."},
+	"a-log":              {within: "log-playground/", reached: processedTwice, missing: missingSecondProcessing, solved: "The group went back to its last commit."},
 }
 
 // turnAt returns the role of a server at a time.
@@ -107,10 +107,13 @@ func lostWrite(r *Run) (time.Duration, bool) {
 	return 0, false
 }
 
+func hasAcceptedA(s Steps) bool {
+	return slices.ContainsFunc(s.View.Servers, func(server trace.Server) bool { return lastState(server).Accepted == "A" })
+}
+
 func chosenDespiteA(s Steps) bool {
-	hasA := slices.ContainsFunc(s.View.Servers, func(server trace.Server) bool { return lastState(server).Accepted == "A" })
 	chosen := s.View.Chosen
-	return hasA && len(chosen) == 1 && chosen[0].Value == "B"
+	return hasAcceptedA(s) && len(chosen) == 1 && chosen[0].Value == "B"
 }
 
 // lastState returns the state of a server, or that in which it has crashed.

@@ -1,6 +1,7 @@
 package play
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -72,6 +73,22 @@ func (s *slots) lacksChosen(server int) bool {
 // electedWithoutValue looks for a server that lacks a chosen value while it runs for election, and wins
 // that election. It may get the value just before it wins, together with the promises.
 func electedWithoutValue(r *Run) (time.Duration, bool) {
+	c := r.candidacies()
+	return c.wonAt, c.wonAt > 0
+}
+
+// candidacies is what becomes of the servers that lack a chosen value.
+type candidacies struct {
+	chosen     bool          // any value is
+	wonAt      time.Duration // when such a server first wins, or zero
+	loser      string        // the last one that has run for election
+	winner     string        // the first server that wins after that
+	caughtUp   string        // a candidate that had lacked a value when it restarted, but no longer does
+	early      string        // a server that has replaced the first leader before any value was chosen
+	passedOver string        // a running server that lacked a value when another one won
+}
+
+func (r *Run) candidacies() (c candidacies) {
 	logs := slots{
 		majority: len(r.Servers)/2 + 1,
 		entries:  make(map[logPlace]lab.Entry),
@@ -79,22 +96,44 @@ func electedWithoutValue(r *Run) (time.Duration, bool) {
 		chosen:   make(map[uint64]string),
 	}
 	lacked := make([]bool, len(r.Servers))
+	missed := make([]bool, len(r.Servers))
+	roles := make([]node.Role, len(r.Servers))
 	changes := r.closeUp.Entries
 	for _, s := range r.closeUp.States {
 		for len(changes) > 0 && changes[0].Event <= s.Event {
 			logs.apply(changes[0])
 			changes = changes[1:]
 		}
+		c.chosen = len(logs.chosen) > 0
+		name, was := r.Servers[s.Server], roles[s.Server]
+		roles[s.Server] = s.View.Kind
+		lacks := logs.lacksChosen(s.Server)
+		missed[s.Server] = missed[s.Server] || lacks && was == node.NoRole
 		switch {
 		case s.View.Kind == node.LeaderRole && lacked[s.Server]:
-			return r.closeUp.Events[s.Event].At, true
-		case s.View.Kind == node.CandidateRole:
-			lacked[s.Server] = lacked[s.Server] || logs.lacksChosen(s.Server)
-		default:
+			c.wonAt = r.closeUp.Events[s.Event].At
+			return c
+		case s.View.Kind == node.LeaderRole && was != node.LeaderRole:
+			if c.winner != "" && !c.chosen {
+				c.early = name
+			}
+			c.winner = cmp.Or(c.winner, name)
+			for other, role := range roles {
+				if role == node.FollowerRole && logs.lacksChosen(other) {
+					c.passedOver = r.Servers[other]
+				}
+			}
+		case s.View.Kind != node.CandidateRole:
 			lacked[s.Server] = false
+		case lacks:
+			lacked[s.Server] = true
+			c.loser = name
+			c.winner = ""
+		case missed[s.Server]:
+			c.caughtUp = name
 		}
 	}
-	return 0, false
+	return c
 }
 
 func firstLeaderInstallsSnapshot(s Steps) bool {
@@ -103,10 +142,11 @@ func firstLeaderInstallsSnapshot(s Steps) bool {
 	})
 }
 
+const oldMembers = 3
+
 // committedWithoutOldMembers looks for a command that raises the highest commit index of the run while
 // the first three servers are down.
 func committedWithoutOldMembers(s Steps) bool {
-	const oldMembers = 3
 	isUp := func(server trace.Server) bool { return server.Up }
 	world := trace.New(trace.Raft)
 	var highest uint64

@@ -157,3 +157,12 @@ func runWithTerms(terms ...uint64) *Run {
 	}
 	return &Run{closeUp: closeUp}
 }
+
+// TestHintOfPaxosAtTheWrongMoment follows the hint of the lesson where it doesn't work.
+func TestHintOfPaxosAtTheWrongMoment(t *testing.T) {
+	testflags.OnlySlow(t)
+	const hint = inPaxos + "crash,start=390ms,target=%[1]s;request,at=400ms,from=C1;crash,start=485ms,target=S1;" +
+		"recovery,at=486ms,target=%[1]s,of=power;expiry,at=%dms,target=%[1]s"
+	assert.Contains(t, judge(t, "paxos", fmt.Sprintf(hint, "S3", 487)).Text, "S3 is elected before any command is chosen")
+	assert.Contains(t, judge(t, "paxos", fmt.Sprintf(hint, "S5", 900)).Text, "S5 ")
+}

@@ -75,6 +75,11 @@ func timedLines(t *testing.T, link string) (lines []timedLine) {
 		for _, s := range steps.View.Servers {
 			lines = append(lines, timedLine{time.Duration(steps.At), "now: " + s.Name + " " + s.Text})
 		}
+		if now := steps.Moments[steps.At-1]; strings.HasPrefix(now.Do, "find") {
+			for text := range strings.Lines(now.Results) {
+				lines = append(lines, timedLine{time.Duration(steps.At), "now: " + text})
+			}
+		}
 		for i, m := range steps.Moments[steps.At:] {
 			for text := range strings.SplitSeq(m.Results, "\n") {
 				lines = append(lines, timedLine{time.Duration(steps.At + i + 1), text})
@@ -294,6 +299,13 @@ func judge(t *testing.T, name, link string) verdict {
 	return v
 }
 
+func saysWhatIsMissing(t *testing.T, name, link string) {
+	v := judge(t, name, link)
+	t.Log(v.Text)
+	assert.False(t, v.Solved, link)
+	assert.Regexp(t, "^"+notYet+` \w.*\.$`, v.Text, link)
+}
+
 var position = regexp.MustCompile(`at=[^&,]+&`)
 
 // TestChallenges: the solution solves a challenge, once the student has seen it happen. Its start, the
@@ -311,7 +323,7 @@ func TestChallenges(t *testing.T) {
 			links := linksOf(section)
 			require.Len(t, links, 2, "a start and a solution")
 			start, solution := links[0], links[1]
-			assert.Equal(t, verdict{Text: notYet}, judge(t, name, start))
+			saysWhatIsMissing(t, name, start)
 			assert.Equal(t, verdict{true, "Solved. " + challenges[name].solved}, judge(t, name, solution))
 			if early := position.ReplaceAllString(solution, "at=1ms&"); early != solution {
 				assert.Contains(t, judge(t, name, early).Text, "play on")
@@ -323,7 +335,7 @@ func TestChallenges(t *testing.T) {
 				assert.False(t, judge(t, name, position.ReplaceAllString(link, "at=19s&")).Solved, link)
 			}
 			for _, link := range nearMisses[name] {
-				assert.Equal(t, verdict{Text: notYet}, judge(t, name, link), link)
+				saysWhatIsMissing(t, name, link)
 			}
 		})
 	}

@@ -49,7 +49,7 @@ func TestStudentSolvesAChallenge(t *testing.T) {
 	do(t, ctx, leaveBy(click(`//a[text()="Course"]`)), visible(`//a[text()="5 A leader"]`))
 	picture(t, ctx, "course")
 	do(t, ctx, leaveBy(click(`//a[text()="5 A leader"]`)), click(begin))
-	until(t, ctx, verdict+` === "Challenge: not solved yet."`)
+	until(t, ctx, verdict+`.startsWith("Challenge: not solved yet.")`)
 	until(t, ctx, frame+`.eval("play.settled() && !play.link().includes('crash')")`)
 	do(t, ctx, chromedp.Evaluate(frame+`.document.querySelector('[data-action="split"]').click()`, nil))
 	until(t, ctx, frame+`.location.hash.includes("partition")`)
@@ -159,7 +159,7 @@ func TestLessons(t *testing.T) {
 		picture(t, ctx, fmt.Sprint("lesson-", i+1, "-phone"))
 		t.Log(lesson)
 		do(t, ctx, click(begin))
-		until(t, ctx, verdict+` === "Challenge: not solved yet." && document.querySelector("aside").getBoundingClientRect().top === 0`)
+		until(t, ctx, verdict+`.startsWith("Challenge: not solved yet.") && document.querySelector("aside").getBoundingClientRect().top === 0`)
 		picture(t, ctx, fmt.Sprint("lesson-", i+1, "-phone-player"))
 	}
 }
@@ -202,7 +202,7 @@ func TestSliders(t *testing.T) {
 func TestCourseWithoutAServer(t *testing.T) {
 	ctx := read(t, "file://"+publish(t)+"/course/09-a-queue.html")
 	do(t, ctx, click(begin))
-	until(t, ctx, verdict+` === "Challenge: not solved yet."`)
+	until(t, ctx, verdict+`.startsWith("Challenge: not solved yet.")`)
 	do(t, ctx, chromedp.Evaluate(frame+`.postMessage({open: [...document.querySelectorAll("a.run")].at(-1).hash, challenge: "a-queue"}, "*")`, nil))
 	until(t, ctx, verdict+`.startsWith("Solved.")`)
 }

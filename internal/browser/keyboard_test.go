@@ -199,7 +199,7 @@ func TestChallengesByKeyboard(t *testing.T) {
 			ctx := read(t, address+"/course/"+lesson+".html")
 			do(t, ctx, emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-reduced-motion", Value: "reduce"}}))
 			do(t, ctx, typeInto(begin, kb.Enter))
-			until(t, ctx, verdict+` === "Challenge: not solved yet." && document.activeElement.matches("iframe")`)
+			until(t, ctx, verdict+`.startsWith("Challenge: not solved yet.") && document.activeElement.matches("iframe")`)
 			solve(typist{t, ctx})
 			until(t, ctx, verdict+`.startsWith("Solved.")`)
 			for !ask[bool](t, ctx, `document.activeElement.id === "close"`) {
