@@ -69,3 +69,6 @@ func (m UpdateReply) Explain() string {
 
 // Explain implements node.Explainer.
 func (m State) Explain() string { return "the whole state" }
+
+// Refuses implements node.Refuser.
+func (m UpdateReply) Refuses() bool { return !m.Joined }

@@ -43,3 +43,10 @@ type Explainer interface {
 	// Explain completes the sentence "S1 receives ... from S2", for example with "a heartbeat".
 	Explain() string
 }
+
+// Refuser is implemented by messages that can say no, such as the answer to a request for a vote.
+// Pictures give a refusal its own mark.
+type Refuser interface {
+	// Refuses reports whether this message refuses the request that it answers.
+	Refuses() bool
+}

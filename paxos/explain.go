@@ -77,3 +77,6 @@ func slotRange(first, last Slot) string {
 	}
 	return fmt.Sprintf("slot %d", first)
 }
+
+// Refuses implements node.Refuser.
+func (m Nack) Refuses() bool { return true }

@@ -38,9 +38,10 @@ type Event struct {
 	ID      uint64        `json:"id,omitempty"` // of the message, the same for its duplicates
 	Name    string        `json:"n,omitempty"`  // of the message type or the timer
 	Text    string        `json:"x,omitempty"`
-	Plain   string        `json:"s,omitempty"` // see node.Explainer
-	Label   string        `json:"l,omitempty"` // beside the message in pictures
-	Beat    bool          `json:"h,omitempty"` // the message is a heartbeat
+	Plain   string        `json:"s,omitempty"`  // see node.Explainer
+	Label   string        `json:"l,omitempty"`  // beside the message in pictures
+	Beat    bool          `json:"h,omitempty"`  // the message is a heartbeat
+	Refusal bool          `json:"no,omitempty"` // see node.Refuser
 
 	Reason string `json:"r,omitempty"` // why the message was dropped
 	Fault  string `json:"f,omitempty"` // the label of the fault that begins or ends
@@ -205,6 +206,7 @@ func (r *Run) event(i int) Event {
 		if m, ok := e.Message.(node.Explainer); ok {
 			shown.Plain = m.Explain()
 		}
+		shown.Refusal = describe.IsRefusal(e.Message)
 		shown.Label = describe.Label(e.Message, r.commandText)
 		if m, ok := e.Message.(node.ContentReporter); ok {
 			shown.Beat = m.Content().Heartbeat

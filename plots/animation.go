@@ -30,6 +30,7 @@ const (
 	animationWidth  = 640.0
 	animationHeight = 420.0
 	serverRadius    = 32.0
+	refusalScale    = 1.6
 )
 
 // roleColours are the fills of servers, by Part.
@@ -43,6 +44,7 @@ type moving struct {
 	shown    []time.Duration // the same in the picture
 	length   time.Duration
 	allTypes []string // of messages, in the order of their colours
+	refusals bool     // one was drawn
 }
 
 // Save writes the picture to an SVG file.
@@ -74,8 +76,21 @@ func (a Animation) SVG() []byte {
 		m.server(i)
 	}
 	m.captions()
+	m.legend(types)
+	m.WriteString("</svg>\n")
+	return []byte(m.String())
+}
+
+// legend draws the types of messages, and the mark of a refusal if there is one.
+func (m *moving) legend(types []string) {
+	if m.refusals {
+		types = append(types, "refusal")
+	}
 	for i, name := range types {
 		x := animationWidth * (float64(i) + 0.5) / float64(len(types))
+		if m.refusals && i == len(types)-1 {
+			m.WriteString(refusalAt(x, animationHeight-32, refusalScale))
+		}
 		for j, typ := range []string{name, name + "Reply"} {
 			if slices.Contains(m.allTypes, typ) {
 				fmt.Fprintf(m, `<circle cx="%.0f" cy="%g" r="7" %s/>`, x+20*float64(j)-10, animationHeight-32, m.messagePaint(typ))
@@ -83,8 +98,6 @@ func (a Animation) SVG() []byte {
 		}
 		fmt.Fprintf(m, `<text class="role" x="%.0f" y="%g">%s</text>`+"\n", x, animationHeight-8, html.EscapeString(name))
 	}
-	m.WriteString("</svg>\n")
-	return []byte(m.String())
 }
 
 // setTimes decides when each event happens in the picture.
@@ -148,13 +161,19 @@ func (m *moving) messages() (types []string) {
 			continue
 		}
 		name := strings.TrimSuffix(a.Type, "Reply")
-		if !slices.Contains(types, name) {
+		if !a.Refusal && !slices.Contains(types, name) {
 			types = append(types, name)
 		}
 		x1, y1 := m.place(a.From)
 		x2, y2 := m.place(a.To)
-		fmt.Fprintf(m, `<circle r="7" %s opacity="0"><animateMotion dur="%.2fs" repeatCount="indefinite" calcMode="linear" path="M%.0f %.0fL%.0f %.0f" keyPoints="0;0;1;1" keyTimes="0;%.4f;%.4f;1"/>%s</circle>`+"\n",
-			m.messagePaint(a.Type), m.length.Seconds(), x1, y1, x2, y2, from, to, m.showBetween(a.Sent, a.Arrived))
+		motion := fmt.Sprintf(`<animateMotion dur="%.2fs" repeatCount="indefinite" calcMode="linear" path="M%.0f %.0fL%.0f %.0f" keyPoints="0;0;1;1" keyTimes="0;%.4f;%.4f;1"/>%s`,
+			m.length.Seconds(), x1, y1, x2, y2, from, to, m.showBetween(a.Sent, a.Arrived))
+		if a.Refusal {
+			m.refusals = true
+			fmt.Fprintf(m, `<g opacity="0">%s%s</g>`+"\n", refusalAt(0, 0, refusalScale), motion)
+			continue
+		}
+		fmt.Fprintf(m, `<circle r="7" %s opacity="0">%s</circle>`+"\n", m.messagePaint(a.Type), motion)
 	}
 	return types
 }

@@ -56,3 +56,14 @@ func TestAnimation(t *testing.T) {
 	}
 	assert.Error(t, a.Save(filepath.Join(t.TempDir(), "election.png")))
 }
+
+func TestRefusalsHaveAMark(t *testing.T) {
+	a := crashAndElection()
+	assert.NotContains(t, string(a.SVG())+string(Diagram(a).SVG(800)), "refusal")
+	a.Arrows[3].Refusal = true
+	for _, svg := range [][]byte{a.SVG(), Diagram(a).SVG(800)} {
+		wellFormed(t, svg)
+		assert.Equal(t, 2, strings.Count(string(svg), refusalSign), "the message and the legend")
+		assert.Contains(t, string(svg), ">refusal<")
+	}
+}

@@ -86,6 +86,7 @@ type Arrow struct {
 	Fate          Fate
 	Reason        string // why it was lost
 	Event         int    // the number by which a page finds it, or zero
+	Refusal       bool   // it gets a stop sign
 }
 
 // Fate is the end of a message.

@@ -38,6 +38,9 @@ func (p *diagramPainter) arrowSamples() (all []diagramSample) {
 	for _, i := range p.drawn(p.names) {
 		line(p.names[i], fmt.Sprintf("m t%d", i), 28)
 	}
+	if slices.ContainsFunc(p.Arrows, isRefusal) {
+		all = append(all, diagramSample{"refusal", func(p *diagramPainter, x, y float64) { p.paintRefusal(x+18, y) }})
+	}
 	is := func(fate Fate) func(Arrow) bool { return func(a Arrow) bool { return a.Fate == fate } }
 	if slices.ContainsFunc(p.Arrows, is(Lost)) {
 		line("lost message", "m lost", 26)

@@ -170,6 +170,9 @@ func (p *diagramPainter) paintArrow(a Arrow) {
 		tags = append(tags, "data-e", a.Event)
 	}
 	p.titled(title, "line", tags...)
+	if a.Refusal {
+		p.paintRefusal((x1+x2)/2, (y1+y2)/2)
+	}
 }
 
 // place returns the x coordinate of a time, even outside the window.

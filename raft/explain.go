@@ -83,3 +83,15 @@ func (m AppendEntriesReply) Explain() string {
 
 // Explain implements node.Explainer.
 func (m InstallSnapshot) Explain() string { return "a part of a snapshot" }
+
+// Refuses implements node.Refuser.
+func (m RequestVoteReply) Refuses() bool { return !m.Granted }
+
+// Refuses implements node.Refuser.
+func (m PreVoteReply) Refuses() bool { return !m.Granted }
+
+// Refuses implements node.Refuser.
+func (m AppendEntriesReply) Refuses() bool { return !m.Success }
+
+// Refuses implements node.Refuser. The follower has taken nothing of the snapshot.
+func (m InstallSnapshotReply) Refuses() bool { return !m.Installed && m.Received == 0 }

@@ -54,3 +54,6 @@ func (r AdminReply) String() string {
 	}
 	return s
 }
+
+// Refuses implements node.Refuser.
+func (r AdminReply) Refuses() bool { return r.Status != OK }

@@ -91,3 +91,6 @@ func (r Reply) Explain() string {
 	}
 	return fmt.Sprintf("a redirect to S%d", r.Leader)
 }
+
+// Refuses implements node.Refuser. A redirect is a refusal too.
+func (r Reply) Refuses() bool { return r.Status != OK }

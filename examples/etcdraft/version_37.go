@@ -80,3 +80,6 @@ func proposal(data [][]byte) *pb.Message {
 	}
 	return m
 }
+
+
+func rejects(m *pb.Message) bool { return m.GetReject() }

@@ -80,3 +80,6 @@ func (m Nack) Explain() string { return fmt.Sprintf("a rejection of %v", m.Numbe
 
 // Explain implements node.Explainer.
 func (m Ask) Explain() string { return "a request to propose again" }
+
+// Refuses implements node.Refuser.
+func (m Nack) Refuses() bool { return true }

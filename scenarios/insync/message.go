@@ -131,3 +131,12 @@ type (
 func (b *Broker) Legend() node.Legend {
 	return node.Legend{Replies: []string{"Produced", "Polled", "Decided", "Fetched"}}
 }
+
+// Refuses implements node.Refuser.
+func (m Produced) Refuses() bool { return m.Status != OK }
+
+// Refuses implements node.Refuser.
+func (m Polled) Refuses() bool { return m.Status != OK }
+
+// Refuses implements node.Refuser.
+func (m Fetched) Refuses() bool { return m.Diverges }

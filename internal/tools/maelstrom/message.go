@@ -122,6 +122,7 @@ func (m *message) String() string {
 }
 
 func (m *message) TypeName() string { return excerpt(cmp.Or(m.kind, "message"), 40) }
+func (m *message) Refuses() bool    { return m.kind == "error" }
 func (m *message) Size() int        { return len(m.body) }
 func (m *message) Explain() string  { return fmt.Sprintf("%s (%s → %s)", m.TypeName(), m.src, m.dest) }
 

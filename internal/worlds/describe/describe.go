@@ -38,3 +38,9 @@ func Timer(handler any, t node.Timer) string {
 	}
 	return fmt.Sprintf("timer %d", t)
 }
+
+// IsRefusal reports whether a message says that it is a refusal.
+func IsRefusal(m any) bool {
+	refuser, ok := m.(node.Refuser)
+	return ok && refuser.Refuses()
+}

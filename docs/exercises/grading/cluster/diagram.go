@@ -35,6 +35,7 @@ type row struct {
 	X, Y         float64
 	FromX, FromY float64 // where its message was sent
 	HasMessage   bool
+	Refusal      bool
 	Forbidden    bool
 }
 
@@ -49,6 +50,7 @@ func writeDiagram(path, title string, s steer.Story) error {
 		d.Rows = append(d.Rows, row{
 			Text: step.Text, X: x(step.Server), Y: y(i + 1),
 			FromX: x(step.Sender), FromY: y(step.SentIn), HasMessage: step.Sender != 0,
+			Refusal:   step.Refusal,
 			Forbidden: i+1 == s.Step,
 		})
 	}

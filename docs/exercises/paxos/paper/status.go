@@ -48,3 +48,6 @@ func (s *State) TimerName(t node.Timer) string {
 	}
 	return fmt.Sprint("timer ", t)
 }
+
+// Refuses implements node.Refuser.
+func (Nack) Refuses() bool { return true }

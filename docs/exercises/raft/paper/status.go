@@ -41,3 +41,9 @@ func (s *State) TimerName(t node.Timer) string {
 	}
 	return fmt.Sprint("timer ", t)
 }
+
+// Refuses implements node.Refuser.
+func (m RequestVoteReply) Refuses() bool { return !m.VoteGranted }
+
+// Refuses implements node.Refuser.
+func (m AppendEntriesReply) Refuses() bool { return !m.Success }

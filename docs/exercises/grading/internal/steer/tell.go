@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorumlab/docs/exercises/grading/internal/steps"
+	"quorumlab/internal/worlds/describe"
 	"quorumlab/node"
 )
 
@@ -22,10 +23,11 @@ type Story struct {
 
 // Step is a step of a story. The first one has the number 1.
 type Step struct {
-	Server node.ID
-	Text   string
-	Sender node.ID // of the message that arrives, or zero
-	SentIn int     // the number of the step that sent it
+	Server  node.ID
+	Text    string
+	Sender  node.ID // of the message that arrives, or zero
+	SentIn  int     // the number of the step that sent it
+	Refusal bool    // that message is one
 }
 
 // TellBroken shortens a run that breaks a guarantee, and tells it.
@@ -127,6 +129,7 @@ func (n *narrator) gets(m *message) {
 	step := &n.steps[len(n.steps)-1]
 	step.Sender = m.from
 	step.SentIn = m.step
+	step.Refusal = describe.IsRefusal(m.body)
 	again := ""
 	if m.arrived {
 		again = " again"
