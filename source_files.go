@@ -158,6 +158,7 @@ import "embed"
 //go:embed paxos/synod/testdata/traces/duel
 //go:embed paxos/synod/testdata/traces/highest-number
 //go:embed paxos/synod/testdata/traces/promise
+//go:embed paxos/testdata/traces/exam-paxos
 //go:embed paxos/testdata/traces/gap
 //go:embed paxos/testdata/traces/howard-mortier
 //go:embed paxos/testdata/traces/phases
@@ -215,6 +216,7 @@ import "embed"
 //go:embed play/page/spacetime.js
 //go:embed play/page/start.js
 //go:embed play/page/state.js
+//go:embed play/page/step-answer.js
 //go:embed play/page/step-chosen.js
 //go:embed play/page/step-scene.js
 //go:embed play/page/step.css
@@ -278,6 +280,7 @@ import "embed"
 //go:embed raft/[^.]*.go
 //go:embed raft/testdata/traces/checkquorum
 //go:embed raft/testdata/traces/election
+//go:embed raft/testdata/traces/exam-raft
 //go:embed raft/testdata/traces/figure-7
 //go:embed raft/testdata/traces/figure-8
 //go:embed raft/testdata/traces/figure-8-committed
@@ -457,6 +460,7 @@ import "embed"
 //go:embed sim/[^.]*.go
 //go:embed trace/[^.]*.go
 //go:embed trace/internal/draft/[^.]*.go
+//go:embed trace/internal/exam/[^.]*.go
 //go:embed trace/tracetest/[^.]*.go
 //go:embed transactions/[^.]*.go
 var Source embed.FS
@@ -595,6 +599,7 @@ var Exercises embed.FS
 //go:embed docs/teaching.png
 //go:embed docs/terms.md
 //go:embed docs/tested.md
+//go:embed docs/traces.md
 //go:embed docs/transactions.json
 //go:embed docs/why.md
 var Docs embed.FS

@@ -24,7 +24,12 @@ import (
 //
 // The error names the invalid proposal, or comes from the disk.
 func WriteLog(env node.Env, chosen Slot, accepted ...Proposal) error {
-	var promised Ballot
+	return WriteLogAndPromise(env, 0, chosen, accepted...)
+}
+
+// WriteLogAndPromise is like WriteLog, for a server that may have promised a higher ballot than
+// it has accepted.
+func WriteLogAndPromise(env node.Env, promised Ballot, chosen Slot, accepted ...Proposal) error {
 	var before Slot
 	for i, p := range accepted {
 		if p.Slot <= before {

@@ -168,6 +168,11 @@ var claims = map[string][][]claim{
 		says("its log is too short", "S1 ← S3 AppendEntriesReply.*rejected", "S3 has entry 2"),
 	}, {
 		says("C3 has received the message in the meantime", "m1 processed to C2", `C2 .*acknowledge.*: ok false`),
+	}, {
+		says("S1, S2 or S5 can be elected.", "now: yes: S1, S2 or S5 can be elected"),
+		says("only S1 refuses it because of its log", "yes: S5", "S1 refuses:", "!refuses:", "yes: at index 2"),
+	}, {
+		says("A or B can be chosen.", "now: yes: A or B can be chosen", "S2 and S3, where B", "no: a new value"),
 	}},
 }
 

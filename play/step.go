@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"quorumlab/trace"
@@ -21,6 +22,8 @@ type Steps struct {
 	View     trace.View `json:"view"`
 	// Before is the view at the moment before, or nil at the first one.
 	Before *trace.View `json:"before"`
+	// Warnings are those of the current command, and of the typed state.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Command is a command of a trace.
@@ -132,6 +135,7 @@ func StepThrough(p trace.Protocol, text string, at int, do string) (Steps, error
 // one if there is no moment At.
 func (s *Steps) run(p trace.Protocol, script *trace.Script) error {
 	w := trace.New(p)
+	opening := afterLogs(*script) // the page skips the moments before it, so it has their warnings too
 	add := func(command int, do, results string) {
 		delivered, answered := w.LastStep()
 		s.Moments = append(s.Moments, Moment{command, do, results, delivered, answered})
@@ -150,20 +154,29 @@ func (s *Steps) run(p trace.Protocol, script *trace.Script) error {
 		if err != nil {
 			return fmt.Errorf("line %d: %w", step.Line, err)
 		}
-		if s.Differs == 0 && step.Results != "" && step.Results != results {
-			s.Differs = step.Line
+		if !w.Matches(step.Results) {
+			if s.Differs == 0 && step.Results != "" {
+				s.Differs = step.Line
+			}
+			step.Results = results
 		}
-		step.Results = results
 		s.Commands = append(s.Commands, Command{step.Text(), comment(step.Before)})
 		if len(s.Moments) == before {
 			add(i, step.Text(), results)
 		}
 		s.Moments[len(s.Moments)-1].Do = step.Text()
+		if before < s.At && (s.At <= len(s.Moments) || s.At == opening) {
+			s.Warnings = append(s.Warnings, w.Warnings()...)
+		}
 	}
 	if s.At < 1 || s.At > len(s.Moments) { // only now is it known which moment is the last
 		*s = Steps{Protocol: s.Protocol, Differs: s.Differs, At: len(s.Moments)}
 		return s.run(p, script)
 	}
+	if why := s.View.Impossible; why != "" && !slices.Contains(s.Warnings, why) {
+		s.Warnings = append(s.Warnings, why)
+	}
+	s.Warnings = slices.Compact(s.Warnings)
 	s.Trace = script.String()
 	return nil
 }

@@ -158,3 +158,29 @@ func TestMomentsSayWhatHappened(t *testing.T) {
 	}
 	assert.Equal(t, 1, answers)
 }
+
+func TestRefusalsInStepMode(t *testing.T) {
+	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
+		s, err := StepThrough(p, "cluster n=3\ntimeout server=3\ndrop\ntimeout server=1\ndeliver max=2", -1, "")
+		require.NoError(t, err)
+		require.Len(t, s.View.Messages, 2)
+		require.False(t, s.View.Messages[0].Refusal)
+		require.True(t, s.View.Messages[1].Refusal)
+	}
+}
+
+func TestTheLinkOfAnAnswerOpensBeforeItsRun(t *testing.T) {
+	asked, err := StepThrough(trace.Raft, "cluster n=3\ntimeout server=1\ndeliver\nfind leader=2", -1, "")
+	require.NoError(t, err)
+	run := asked.View.Runs[0]
+	opened, err := (&Engine{}).stepsOf(run.Link)
+	require.NoError(t, err)
+	require.Equal(t, asked.View.Servers, opened.View.Servers)
+	require.Equal(t, run.Commands[0], opened.Moments[opened.At].Do)
+}
+
+func TestWarningsOfSkippedMoments(t *testing.T) {
+	s, err := StepThrough(trace.Paxos, "cluster n=3\nlog server=1 term=3 entries=()\nlog server=2 entries=()", 0, "")
+	require.NoError(t, err)
+	require.Len(t, s.Warnings, 1)
+}

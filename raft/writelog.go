@@ -17,6 +17,11 @@ import (
 //
 // The error names the invalid entry, or comes from the disk.
 func WriteLog(env node.Env, term Term, entries ...Entry) error {
+	return WriteLogAndVote(env, term, 0, entries...)
+}
+
+// WriteLogAndVote is like WriteLog, for a server that has voted in its term.
+func WriteLogAndVote(env node.Env, term Term, votedFor node.ID, entries ...Entry) error {
 	before := Term(1)
 	for i := range entries {
 		if entries[i].Term < before {
@@ -34,7 +39,7 @@ func WriteLog(env node.Env, term Term, entries ...Entry) error {
 	if err != nil || len(records) > 0 {
 		return err
 	}
-	if err := log.ReplaceCopies(voteName, voteRecord{term: term}.encode(nil)); err != nil {
+	if err := log.ReplaceCopies(voteName, voteRecord{term, votedFor}.encode(nil)); err != nil {
 		return err
 	}
 	for first := Index(1); len(entries) > 0; {

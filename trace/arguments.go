@@ -17,6 +17,9 @@ type arguments struct {
 	usage string // the whole command
 	all   []argument
 	err   error
+
+	command  string // as it was typed, with single spaces
+	warnings []string
 }
 
 type argument struct {
@@ -27,7 +30,7 @@ type argument struct {
 
 // parseCommand splits a command. Letter case and additional spaces don't matter.
 func parseCommand(text string) (name string, a *arguments, err error) {
-	a = &arguments{}
+	a = &arguments{command: strings.Join(strings.Fields(text), " ")}
 	name, rest, _ := strings.Cut(strings.TrimSpace(strings.Map(toSpace, text)), " ")
 	if name == "" {
 		return "", nil, errors.New("type a command")
@@ -101,6 +104,30 @@ func (a *arguments) find(name string) *argument {
 
 func (a *arguments) has(name string) bool { return a.find(name) != nil }
 
+// isBare reports whether an argument is there, without a value.
+func (a *arguments) isBare(name string) bool { return a.has(name) && len(a.find(name).values) == 0 }
+
+// oneOf returns which of some arguments is there, or nothing.
+func (a *arguments) oneOf(names ...string) (found string) {
+	for _, name := range names {
+		if !a.has(name) {
+			continue
+		}
+		if found != "" {
+			a.fail("type either %s or %s", found, name)
+		}
+		found = name
+	}
+	return found
+}
+
+// withoutEffect warns of an argument if it is there.
+func (a *arguments) withoutEffect(name, why string) {
+	if a.has(name) {
+		a.warnings = append(a.warnings, name+" has no effect: "+why)
+	}
+}
+
 // list returns all values of an argument.
 func (a *arguments) list(name string) []string {
 	one := a.find(name)
@@ -172,6 +199,17 @@ func (a *arguments) servers(name string) []node.ID {
 	return ids
 }
 
+// machines is like servers, and warns of those that don't exist.
+func (a *arguments) machines(name string) []node.ID {
+	ids := a.servers(name)
+	for _, id := range ids {
+		if int(id) > len(a.world.machines) {
+			a.warnings = append(a.warnings, fmt.Sprintf("the %d in %s has no effect: there is no S%[1]d", id, name))
+		}
+	}
+	return ids
+}
+
 // message returns the place of a message under way, given its sender, its receiver, and its
 // number among the messages between them.
 func (a *arguments) message() int {
@@ -220,4 +258,15 @@ func (a *arguments) settings(known []Setting) map[string]string {
 		}
 	}
 	return settings
+}
+
+// isNone reports whether a value stands for no vote or no promise.
+func isNone(text string) bool {
+	return slices.Contains([]string{"none", "-", "0", "0.0"}, strings.ToLower(text))
+}
+
+// parseValue reads a value of a command, which is a letter.
+func parseValue(text string) (value string, ok bool) {
+	value = strings.ToUpper(text)
+	return value, len(value) == 1 && value[0] >= 'A' && value[0] <= 'Z'
 }

@@ -12,6 +12,7 @@ import (
 	"quorumlab/internal/worlds/fakemachine"
 	"quorumlab/node"
 	"quorumlab/rsm"
+	"quorumlab/trace/internal/exam"
 )
 
 // Limits of a trace, far above what a person can follow.
@@ -53,19 +54,23 @@ func (p Protocol) commands() []command {
 	}
 	all = append(all,
 		command{"fire", (*World).runFire, []form{{"server=1 timer=NAME", "another timer fires, given its name or number"}}},
-		command{"request", (*World).runRequest, []form{{"server=1", "a client's request arrives"}}},
+		command{"request", (*World).runRequest, []form{{"server=1 [value=A]", "a client's request arrives"}}},
 		command{"read", (*World).runRead, []form{{"server=1", "a client's read-only request arrives"}}},
 		command{"change", (*World).runChange, []form{{"server=1 servers=(1,2,3)", "a request to change the members arrives"}}},
 	)
 	if p.Force != nil {
 		all = append(all, command{"force", (*World).runForce, []form{{"server=1 servers=(1,2,3)", "the same without checking whether it is allowed, to show the consequences"}}})
 	}
-	return append(all,
+	deliveries := []form{
+		{"[max=2] [only=(1,2)]", "messages and their answers arrive, oldest first; at most max, or only among these servers"},
+		{"from=1 to=2 [nth=2]", "one message arrives, the oldest or nth from S1 to S2"},
+	}
+	if p.shortensMessages() {
+		deliveries = append(deliveries, form{"from=1 to=2 upto=4", "the same, as if the leader had sent no entry after this index"})
+	}
+	all = append(all,
 		command{"transfer", (*World).runTransfer, []form{{"server=1 to=2", "a request to transfer the leadership arrives"}}},
-		command{"deliver", (*World).runDeliver, []form{
-			{"[max=2] [only=(1,2)]", "messages and their answers arrive, oldest first; at most max, or only among these servers"},
-			{"from=1 to=2 [nth=2]", "one message arrives, the oldest or nth from S1 to S2"},
-		}},
+		command{"deliver", (*World).runDeliver, deliveries},
 		command{"duplicate", (*World).runDuplicate, []form{{"from=1 to=2 [nth=2]", "the same, and the message stays under way"}}},
 		command{"drop", (*World).runDrop, []form{
 			{"", "all messages under way are lost"},
@@ -79,14 +84,20 @@ func (p Protocol) commands() []command {
 		command{"start", (*World).runStart, []form{{"server=1", "a stopped server restarts"}}},
 		command{"state", (*World).runState, []form{{"", "prints one line for each server"}}},
 	)
+	if p.dialect != nil {
+		all = append(all, command{"find", (*World).runFind, p.dialect.questions})
+	}
+	return all
 }
+
+func (p Protocol) shortensMessages() bool { return p.dialect != nil && p.dialect.shorten != nil }
 
 // Usage lists the commands of a protocol, one on each line.
 func (p Protocol) Usage() string {
 	var b strings.Builder
 	for _, c := range p.commands() {
 		for _, f := range c.forms {
-			fmt.Fprintf(&b, "%-42s %s\n", strings.TrimSpace(c.name+" "+f.arguments), f.about)
+			fmt.Fprintf(&b, "%-46s %s\n", strings.TrimSpace(c.name+" "+f.arguments), f.about)
 		}
 	}
 	return b.String()
@@ -126,10 +137,30 @@ func (w *World) Do(text string) (results string, err error) {
 	a.world, a.usage = w, all[i].usage()
 	w.output.Reset()
 	w.delivered, w.answered = 0, false
-	if err := all[i].run(w, a); err != nil {
+	w.runs = nil
+	if err := w.run(all[i], a); err != nil {
 		return "", err
 	}
-	return cmp.Or(w.output.String(), "ok\n"), nil
+	return w.results(), nil
+}
+
+func (w *World) run(c command, a *arguments) error {
+	typed := w.typed
+	if !slices.Contains(typingCommands, c.name) {
+		w.checkTyped()
+	}
+	w.typed.begun = typed.begun || !slices.Contains(setupCommands, c.name)
+	if err := c.run(w, a); err != nil {
+		w.typed = typed
+		return err
+	}
+	for _, warning := range a.warnings {
+		w.warn("%s", warning)
+	}
+	if c.name != "find" {
+		w.history = append(w.history, a.command)
+	}
+	return nil
 }
 
 func (w *World) runCluster(a *arguments) error {
@@ -149,6 +180,10 @@ func (w *World) runCluster(a *arguments) error {
 	}
 	fresh := New(w.protocol)
 	fresh.cluster = cluster
+	fresh.members = members
+	fresh.settings = settings
+	fresh.typed = typedState{disks: make(exam.State, n), entries: make([]string, n)}
+	fresh.spent = w.spent
 	for i := range machines {
 		fresh.machines = append(fresh.machines, newMachine(w, node.ID(i+1), cluster.Server))
 	}
@@ -157,27 +192,6 @@ func (w *World) runCluster(a *arguments) error {
 	for _, m := range w.machines {
 		m.boot()
 	}
-	return nil
-}
-
-func (w *World) runLog(a *arguments) error {
-	m := a.machine("server")
-	term := a.number("term", 0, 0, maxNumber)
-	entries := a.list("entries")
-	if len(entries) > maxEntries {
-		a.fail("entries has %d values; type at most %d", len(entries), maxEntries)
-	}
-	if err := a.end(); err != nil {
-		return err
-	}
-	fresh := newMachine(w, m.ID(), m.create)
-	if err := w.protocol.WriteLog(fresh, uint64(term), entries); err != nil {
-		return err
-	}
-	fresh.Storage.Sync()
-	fresh.Storage.EndSync(nil)
-	w.machines[m.ID()-1] = fresh
-	fresh.boot()
 	return nil
 }
 
@@ -207,10 +221,22 @@ func (w *World) runRead(a *arguments) error    { return w.runClientRequest(a, tr
 
 func (w *World) runClientRequest(a *arguments, readOnly bool) error {
 	m := a.running("server")
+	var command []byte
+	if !readOnly && a.has("value") {
+		value, ok := parseValue(a.text("value"))
+		if !ok {
+			a.fail("value is %q; type a letter, for example: value=A", a.text("value"))
+		}
+		command = []byte(value)
+	}
 	if err := a.end(); err != nil {
 		return err
 	}
-	w.sendFromClient(m, w.request(readOnly))
+	request := w.request(readOnly)
+	if command != nil {
+		request.Command = command
+	}
+	w.sendFromClient(m, request)
 	return nil
 }
 
@@ -220,6 +246,7 @@ func (w *World) runChange(a *arguments) error {
 		return err
 	}
 	w.sequence++
+	w.reconfigured = true
 	w.sendFromClient(m, rsm.ChangeMembership{ID: w.sequence, Servers: servers})
 	return nil
 }
@@ -229,6 +256,7 @@ func (w *World) runForce(a *arguments) error {
 	if err := a.end(); err != nil {
 		return err
 	}
+	w.reconfigured = true
 	m.event(false, func() { w.protocol.Force(m.Handler, client, rsm.ChangeMembership{Servers: servers}) })
 	return nil
 }
@@ -244,24 +272,39 @@ func (w *World) runTransfer(a *arguments) error {
 
 func (w *World) runDeliver(a *arguments) error {
 	if a.has("from") || a.has("to") {
-		i := a.message()
-		if err := a.end(); err != nil {
-			return err
-		}
-		m := w.messages[i]
-		w.messages = slices.Delete(w.messages, i, i+1)
-		w.arrive(m)
-		return nil
+		return w.runDeliverOne(a)
 	}
 	most := a.number("max", maxMessages, 0, maxMessages)
 	var only []node.ID
 	if a.has("only") {
-		only = a.servers("only")
+		only = a.machines("only")
 	}
 	if err := a.end(); err != nil {
 		return err
 	}
-	w.deliver(most, only)
+	w.deliverUntil(most, only, func() bool { return false })
+	return nil
+}
+
+func (w *World) runDeliverOne(a *arguments) error {
+	i := a.message()
+	upTo := 0
+	if w.protocol.shortensMessages() {
+		upTo = a.number("upto", 0, 1, maxNumber)
+	}
+	if err := a.end(); err != nil {
+		return err
+	}
+	m := w.messages[i]
+	if upTo > 0 {
+		shorter, ok := w.protocol.dialect.shorten(m.Message, upTo)
+		if !ok {
+			a.withoutEffect("upto", "the message has no entry after that index")
+		}
+		m.Message = shorter
+	}
+	w.messages = slices.Delete(w.messages, i, i+1)
+	w.arrive(m)
 	return nil
 }
 
@@ -276,8 +319,11 @@ func (w *World) runDuplicate(a *arguments) error {
 
 func (w *World) runDrop(a *arguments) error {
 	if !a.has("from") && !a.has("to") {
+		if err := a.end(); err != nil {
+			return err
+		}
 		w.messages = nil
-		return a.end()
+		return nil
 	}
 	i := a.message()
 	if err := a.end(); err != nil {
@@ -299,7 +345,7 @@ func (w *World) runWait(a *arguments) error {
 }
 
 func (w *World) runCut(a *arguments) error {
-	servers := a.servers("servers")
+	servers := a.machines("servers")
 	if err := a.end(); err != nil {
 		return err
 	}

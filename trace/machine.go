@@ -136,3 +136,11 @@ func (m *machine) report() {
 	m.sent = nil
 	m.Exited = nil
 }
+
+// status returns the status of the handler, or the zero value if it has none or is down.
+func (m *machine) status() node.Status {
+	if reporter, ok := m.Handler.(node.StatusReporter); ok {
+		return reporter.Status()
+	}
+	return node.Status{}
+}

@@ -3,13 +3,10 @@ package trace
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"strconv"
-	"strings"
 
 	"quorumlab/node"
 	"quorumlab/paxos"
-	"quorumlab/rsm"
 )
 
 // Paxos is package paxos as in the papers. Settings add what makes it practical.
@@ -58,29 +55,7 @@ var Paxos = Protocol{
 		{"heartbeat", paxos.HeartbeatTimer},
 		{"check", paxos.QuorumTimer},
 	},
-	Log:      "entries=(1.1:A,-,2.3:B)",
+	Log:      "[promised=3.2] entries=(1.1:A,-,2.3:B)",
 	WriteLog: writePaxosLog,
-}
-
-// writePaxosLog writes accepted values, slot by slot: 1.2:A is the value A in the ballot 1.2,
-// and - is a slot without one.
-func writePaxosLog(env node.Env, _ uint64, values []string) error {
-	var accepted []paxos.Proposal
-	for i, text := range values {
-		if text == "-" {
-			continue
-		}
-		ballot, value, _ := strings.Cut(strings.ToUpper(text), ":")
-		first, second, _ := strings.Cut(ballot, ".")
-		round, _ := strconv.ParseUint(first, 10, 64)
-		server, _ := strconv.ParseUint(second, 10, 64)
-		if round < 1 || round > maxNumber || server < 1 || server > maxServers || len(value) != 1 || value[0] < 'A' || value[0] > 'Z' {
-			return fmt.Errorf("entries has the value %q; type ballots with values, or - for none, for example: entries=(1.1:A,-,2.3:B)", text)
-		}
-		accepted = append(accepted, paxos.Proposal{
-			Slot: paxos.Slot(i + 1), Ballot: paxos.Ballot(1000*round + server),
-			Request: rsm.Request{Client: rsm.ClientID(value[0] - 'A' + 1), Sequence: 1, Command: []byte(value)},
-		})
-	}
-	return paxos.WriteLog(env, 0, accepted...)
+	dialect:  paxosDialect,
 }

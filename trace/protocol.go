@@ -35,6 +35,8 @@ type Protocol struct {
 	WriteLog func(env node.Env, term uint64, entries []string) error
 	// Force changes the members without checking whether this is allowed.
 	Force func(h node.Handler, from node.ID, m rsm.ChangeMembership)
+
+	dialect *dialect // only in Raft and Paxos
 }
 
 // Cluster is what a World needs to run one cluster.

@@ -19,10 +19,12 @@ var Raft = Protocol{
 		{"checkquorum", "leaders that don't hear from a majority step down"},
 		{"reads=index|lease", "reads don't go through the log"},
 		{"snapshot=NUMBER", "servers take a snapshot after this number of entries"},
+		{"skipnoop", "a new leader appends no entry of its own, as in Figure 2"},
 	},
 	Cluster: func(members []node.ID, settings map[string]string) (Cluster, error) {
 		config := raft.DefaultConfig(members)
 		config.SkipProbes = false // saved traces deliver these messages one by one
+		_, config.SkipNoOp = settings["skipnoop"]
 		_, config.PreVote = settings["prevote"]
 		_, config.CheckQuorum = settings["checkquorum"]
 		config.Reads = map[string]raft.ReadMode{"index": raft.ReadIndex, "lease": raft.ReadLease}[settings["reads"]]
@@ -30,6 +32,9 @@ var Raft = Protocol{
 		config.SnapshotKeep, config.SnapshotChunkBytes = 0, 20
 		if config.Reads == raft.ReadLease && !config.CheckQuorum {
 			return Cluster{}, errors.New("lease reads need a leader that checks its quorum; type: cluster checkquorum reads=lease")
+		}
+		if config.Reads != raft.ReadLog && config.SkipNoOp {
+			return Cluster{}, errors.New("reads without the log need the leader's no-op; type either reads or skipnoop")
 		}
 		invariants := raft.NewInvariants()
 		return Cluster{
@@ -50,23 +55,8 @@ var Raft = Protocol{
 		c := s.Configuration()
 		return fmt.Sprintf("%v first=%d members=%v", s, s.FirstIndex(), &c)
 	},
-	Log:      "term=3 entries=(1,1,3)",
+	Log:      "term=3 [vote=2] entries=(1,1,3)",
 	WriteLog: writeRaftLog,
+	dialect:  raftDialect,
 	Force:    func(h node.Handler, from node.ID, m rsm.ChangeMembership) { h.(*raft.Server).ForceMembership(from, m) },
-}
-
-// writeRaftLog writes entries with the given terms. There is only one entry with the same
-// index and term.
-func writeRaftLog(env node.Env, term uint64, terms []string) error {
-	var entries []raft.Entry
-	for i, text := range terms {
-		t, err := strconv.ParseUint(text, 10, 8)
-		if err != nil || t == 0 {
-			return fmt.Errorf("entries has the value %q; type the terms of the entries, for example: entries=(1,1,2)", text)
-		}
-		entries = append(entries, raft.Entry{Term: raft.Term(t), Request: rsm.Request{
-			Client: rsm.ClientID(t), Sequence: uint64(i + 1), Command: []byte{byte(t), byte(i + 1)},
-		}})
-	}
-	return raft.WriteLog(env, raft.Term(term), entries...)
 }

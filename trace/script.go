@@ -131,7 +131,7 @@ func (r *reader) results() string {
 	return b.String()
 }
 
-// Run executes the commands and records their results. The error names the line.
+// Run executes the commands and records their results, unless the saved ones match. The error names the line.
 func (s *Script) Run(w *World) error {
 	for i := range s.Steps {
 		step := &s.Steps[i]
@@ -139,7 +139,9 @@ func (s *Script) Run(w *World) error {
 		if err != nil {
 			return fmt.Errorf("line %d: %w", step.Line, err)
 		}
-		step.Results = results
+		if !w.Matches(step.Results) {
+			step.Results = results
+		}
 	}
 	return nil
 }

@@ -114,3 +114,10 @@ func FuzzScript(f *testing.F) {
 		}
 	})
 }
+
+
+func TestTheManualListsTheCommands(t *testing.T) {
+	page, err := os.ReadFile("../docs/traces.md")
+	require.NoError(t, err)
+	require.Contains(t, strings.ReplaceAll(string(page), "\r", ""), trace.Raft.Usage())
+}

@@ -28,6 +28,10 @@ type View struct {
 	Legend node.Legend `json:"legend"`
 	// Chosen is nil unless the protocol is Synod. Only its drafts can choose more than one value.
 	Chosen []Choice `json:"chosen,omitzero"`
+	// Impossible says why no run leads to the state that was typed. The invariants mean nothing then.
+	Impossible string `json:"impossible,omitempty"`
+	// Runs are those that the last command has found, if it was find.
+	Runs []Run `json:"runs,omitempty"`
 }
 
 // Server is a server in its current state.
@@ -75,6 +79,8 @@ type UnderWay struct {
 
 	Label  string `json:"label"`  // beside the message in pictures; may be empty
 	Fields string `json:"fields"` // a line "name: value" for each
+
+	Refusal bool `json:"refusal,omitempty"` // see node.Refuser
 }
 
 // Action is something that may happen.
@@ -90,6 +96,13 @@ func (w *World) View() View {
 	v := View{Servers: []Server{}, Messages: []UnderWay{}, Timers: []Action{}, Actions: []Action{}, Invariants: append([]node.Invariant{}, w.cluster.Invariants...)}
 	v.Types, v.Legend = append([]string{}, w.types...), w.legend
 	v.Chosen = w.choices()
+	v.Runs = w.runs
+	switch {
+	case w.excused != nil:
+		v.Impossible = w.excused.Error()
+	case w.typed.flaw != nil && !w.typed.unchecked:
+		v.Impossible = w.typed.impossible().Error()
+	}
 	if w.broken != nil {
 		v.Broken = oneLine(w.broken.Error())
 		v.Violation, _ = errors.AsType[*node.Violation](w.broken)
@@ -186,6 +199,7 @@ func (w *World) describeMessage(m Message, nth int) UnderWay {
 		Number: m.Number, From: int(m.From) - 1, To: int(m.To) - 1,
 		Type: describe.Type(m.Message), Text: oneLine(describe.Value(m.Message)),
 		Label: describe.Label(m.Message, commandText), Fields: describe.Fields(m.Message, commandText),
+		Refusal: describe.IsRefusal(m.Message),
 	}
 	if explainer, ok := m.Message.(node.Explainer); ok {
 		u.Plain = explainer.Explain()

@@ -26,6 +26,15 @@ type World struct {
 	types      []string  // see View
 	legend     node.Legend
 
+	members      []node.ID // of the command cluster
+	settings     map[string]string
+	reconfigured bool     // a command has tried to change the members
+	history      []string // the commands since the cluster began, without find
+	typed        typedState
+	excused      error                           // why the first violation doesn't count
+	spent        struct{ questions, states int } // by find, also in the clusters before this one
+	runs         []Run                           // that the last command has found
+
 	output strings.Builder // by the current command
 	watch  func(Part)      // see Watch
 
@@ -44,6 +53,10 @@ func (m Message) String() string {
 	return fmt.Sprintf("S%d -> S%d %s", m.From, m.To, describe.Value(m.Message))
 }
 
+func (m Message) isAmong(servers []node.ID) bool {
+	return slices.Contains(servers, m.From) && slices.Contains(servers, m.To)
+}
+
 // client is the ID of the machine from which all requests come.
 const client node.ID = 1001
 
@@ -51,7 +64,7 @@ const client node.ID = 1001
 func New(p Protocol) *World { return &World{protocol: p, commands: p.commands()} }
 
 // Broken returns the first violation of an invariant, or nil. Afterwards, the invariants
-// are not checked any more.
+// are not checked any more. What follows from an impossible typed state is only a warning.
 func (w *World) Broken() error { return w.broken }
 
 // Part is a part of a command that delivers messages: one of them.
@@ -87,6 +100,7 @@ func noteText(note any) string {
 
 // check checks the invariants after a call of a handler.
 func (w *World) check(m *machine) {
+	w.checkTermIsNew(m)
 	if w.cluster.Called == nil {
 		return
 	}
@@ -96,12 +110,29 @@ func (w *World) check(m *machine) {
 }
 
 func (w *World) fail(err error) {
-	if w.broken == nil {
-		w.broken = err
-		w.cluster.Called = nil
-		w.cluster.Sent = nil
-		w.printLine("  VIOLATION %v", err)
+	if w.broken != nil || w.excused != nil {
+		return
 	}
+	w.cluster.Called = nil
+	w.cluster.Sent = nil
+	w.excused = w.excuse()
+	if w.excused == nil {
+		w.broken = err
+		w.printLine(violationLine+"%v", err)
+		return
+	}
+	if w.typed.flaw == nil {
+		w.warn("%v", w.excused)
+	}
+	w.warn("the invariants are no longer checked, because the typed state breaks one: %v", err)
+}
+
+// hasSetting reports whether the cluster has one of some settings.
+func (w *World) hasSetting(names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
+		_, has := w.settings[name]
+		return has
+	})
 }
 
 // send puts a message under way. The trace shows messages to others than servers at once.
@@ -147,17 +178,18 @@ func (w *World) arrive(m Message) {
 	}
 }
 
-// deliver delivers messages and their answers, oldest first. Messages to or from other
-// servers than those in only stay under way, but count as well.
-func (w *World) deliver(most int, only []node.ID) {
+// deliverUntil delivers messages and their answers, oldest first. Messages to or from other
+// servers than those in only stay under way, but count as well. It returns the count.
+func (w *World) deliverUntil(most int, only []node.ID, done func() bool) (count int) {
 	command := "deliver"
 	if only != nil {
 		command += " only=" + serverList(only)
 	}
 	next := 0 // those before it stay under way
-	for i := 1; i <= most && next < len(w.messages); i++ {
+	for count < most && next < len(w.messages) && !done() {
+		count++
 		m := w.messages[next]
-		if only != nil && !(slices.Contains(only, m.From) && slices.Contains(only, m.To)) {
+		if only != nil && !m.isAmong(only) {
 			next++
 			continue
 		}
@@ -165,9 +197,10 @@ func (w *World) deliver(most int, only []node.ID) {
 		before := w.output.Len()
 		w.arrive(m)
 		if w.watch != nil {
-			w.watch(Part{fmt.Sprintf("%s max=%d", command, i), w.output.String()[before:]})
+			w.watch(Part{fmt.Sprintf("%s max=%d", command, count), w.output.String()[before:]})
 		}
 	}
+	return count
 }
 
 // Messages returns the messages under way, oldest first.

@@ -198,3 +198,36 @@ func shootStep(t *testing.T, ctx context.Context, name string) {
 		return []chromedp.Action{chromedp.CaptureScreenshot(picture)}
 	})
 }
+
+
+func TestWatchAnAnswer(t *testing.T) {
+	ctx, complaints := openSteps(t, "exam-raft/7")
+	do(t, ctx, poll(told+` === "Yes: S1, S2 or S5 can be elected."`))
+	shootStep(t, ctx, "answer")
+	do(t, ctx, poll(`!document.querySelectorAll(".step-answer a")[2].click()`), poll(`document.querySelector(".step-where").textContent.startsWith("6 of")`))
+	do(t, ctx, clickOn("To the end"), poll(told+`.includes("leader")`))
+	do(t, ctx, chromedp.Evaluate(`history.back()`, nil), stepped("7 of 8"))
+	do(t, ctx, chromedp.Evaluate(`location.hash = "step/raft/3/cluster+n=3;log+server=1+term=5+entries=(1,5);timeout+server=2"`, nil),
+		poll(`document.querySelector(".step-answer").textContent.includes("impossible")`))
+	if all := complaints(); len(all) > 0 {
+		t.Error(all)
+	}
+}
+
+// TestARefusalHasItsOwnShape draws a vote and a refusal with a pen that notes only shapes.
+func TestARefusalHasItsOwnShape(t *testing.T) {
+	ctx, _ := openSteps(t, "raft/-1/cluster+n=3;timeout+server=3;drop;timeout+server=1;deliver+max=2")
+	shootStep(t, ctx, "refusal")
+	do(t, ctx, chromedp.Evaluate(`void play.call("step", { protocol: "raft", at: -1, trace: play.step.link().split("/")[3].replaceAll("+", " ").replaceAll(";", "\n") }).then(({ view }) => {
+		const scene = play.stepScene(view);
+		const shapes = scene.messages.map((m) => {
+			const calls = [];
+			play.drawMessage(new Proxy({}, { get: (_, name) => (...values) => calls.push(name, values.slice(0, -1)) }), scene, m, 0, 0, 8);
+			return String(calls);
+		});
+		window.drawn = new Set(shapes).size + " shapes: " + scene.types.map((kind) => kind.text);
+	})`, nil), poll(`window.drawn`))
+	if got := ask[string](t, ctx, `window.drawn`); got != "2 shapes: refusal,RequestVoteReply" {
+		t.Error(got)
+	}
+}

@@ -83,7 +83,7 @@
       const tail = along(at, a, Math.min(r * 4 / (distance(at, a) || 1), 1));
       if (message.marked || message.id === selected.id) pen.circle(...at, r + 6, { fill: play.colour("accent"), stroke: play.colour("accent"), width: 2, alpha: 0.3 });
       pen.line([tail, at], { stroke: play.message(scene, message.name).colour, width: r * 0.55, alpha: 0.35 });
-      play.drawMessage(pen, scene, message.name, ...at, r);
+      play.drawMessage(pen, scene, message, ...at, r);
       if (!message.gone) placed.push({ message, at });
     }
     return placed;
@@ -115,7 +115,7 @@
     play.drawMessageLabels(pen, ring, messages, walls, width, height - keyHeight);
     if (keyHeight) {
       /** @type {KeyItem[]} */
-      const key = scene.types.map((text) => ({ text, draw: (x, y) => play.drawMessage(pen, scene, text, x, y, small * 0.38) }));
+      const key = scene.types.map((kind) => ({ text: kind.text, draw: (x, y) => play.drawMessage(pen, scene, kind, x, y, small * 0.38) }));
       if (scene.hasTimers) key.unshift({ text: scene.words.timer, draw: (x, y) => drawTimer(pen, [x, y], small * 0.42, 0.72, { stroke: play.colour("timer"), width: 2.5 }) });
       play.drawKey(pen, play.keyRows(key, width, small).slice(0, 2), width, height - keyHeight + small * 0.4, small);
     }

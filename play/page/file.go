@@ -68,7 +68,7 @@ var (
 	elsewhere = regexp.MustCompile(`<(script src|link rel="stylesheet" href|link rel="icon" href)="([^"]*)">(</script>)?\n`)
 	siteLink  = regexp.MustCompile(`<a href="(course/|docs/|study\.html).*\n`) // these pages exist only on the site
 	// omitted are the files that only a page with an engine needs.
-	omitted = map[string]bool{"engine.js": true, "step.js": true, "step-scene.js": true, "step-chosen.js": true, "lesson.js": true, "lesson-steps.js": true, "step.css": true}
+	omitted = map[string]bool{"engine.js": true, "step.js": true, "step-scene.js": true, "step-chosen.js": true, "step-answer.js": true, "lesson.js": true, "lesson-steps.js": true, "step.css": true}
 )
 
 // Player returns the page as a single file without recordings. They belong in the place of the template

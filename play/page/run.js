@@ -26,7 +26,7 @@
       for (const s of detail.insights || []) this.insights[s.m].push(s);
       this.hasLogs = this.states.some((all) => all.some((s) => s.v.first));
       this.hasTimers = this.insights.some((all) => all.some((s) => s.deadline));
-      this.types = new Set(); // of its messages
+      this.kinds = new Map(); // of its messages: each type, and its refusals
       this.flights = new Set();
       this.events.forEach((e, i) => this.follow(run, e, this.first + i, detail.sentAt || {}));
     }
@@ -35,15 +35,15 @@
     // and a message may arrive twice.
     follow(run, e, number, sentAt) {
       if (e.k !== "sent" && e.k !== "delivered" && e.k !== "dropped") return;
-      this.types.add(e.n);
+      this.kinds.set(e.no ? `no ${e.n}` : e.n, { name: e.n, refusal: e.no });
       const cause = this.events[number - this.first - 1];
-      if (e.k === "sent" && cause && cause.k === "delivered" && cause.h && cause.p === e.p) e.h = true; // it answers a heartbeat
+      if (e.k === "sent" && cause && cause.k === "delivered" && cause.h && cause.p === e.p && !e.no) e.h = true; // it answers a heartbeat; a refusal is no routine
       if (!run.flights.has(e.id)) run.flights.set(e.id, []);
       const same = run.flights.get(e.id);
       if (e.k === "sent") {
         if (!same.length) same.push({});
         for (const f of same) {
-          Object.assign(f, { from: e.m, to: e.p, name: e.n, sent: e.t, left: number, event: e });
+          Object.assign(f, { from: e.m, to: e.p, name: e.n, refusal: e.no, sent: e.t, left: number, event: e });
           this.flights.add(f);
         }
         return;
@@ -55,7 +55,7 @@
       }
       // A dropped message is an event of its sender, a delivered one of its receiver.
       const [from, to] = e.k === "dropped" ? [e.m, e.p] : [e.p, e.m];
-      if (flight.left === undefined) Object.assign(flight, { from, to, name: e.n, sent: sentAt[e.id] === undefined ? e.t : sentAt[e.id], left: this.first - 1, event: e });
+      if (flight.left === undefined) Object.assign(flight, { from, to, name: e.n, refusal: e.no, sent: sentAt[e.id] === undefined ? e.t : sentAt[e.id], left: this.first - 1, event: e });
       e.h = flight.event.h;
       flight.end = e.t;
       flight.arrived = number;

@@ -30,6 +30,7 @@
  * @property {number} from a server, or a higher number for a client
  * @property {number} to
  * @property {string} name of its type
+ * @property {boolean} [refusal]
  * @property {string} text
  * @property {string} [label] beside it in the picture
  * @property {string} [fields] a line "name: value" for each, if they are known
@@ -39,6 +40,7 @@
  * @property {boolean} [routine] a heartbeat, or the answer to one
  * @property {boolean} [marked] it is selected, or the next step delivers it
  */
+/** @typedef {{text: string, name?: string, refusal?: boolean}} MessageKind */
 /** @typedef {{vote: string, entry: string, committed: string, timer: string, match: string, next: string, term: string}} Words */
 /**
  * @typedef {object} Scene
@@ -49,7 +51,7 @@
  * @property {Set<string>} slow links on which some messages are lost or late
  * @property {boolean} hasLogs
  * @property {boolean} hasTimers
- * @property {string[]} types of the messages, for the key
+ * @property {MessageKind[]} types of the messages, for the key
  * @property {Words} words
  * @property {{messages: string[], legend: object}} recording for play.message
  * @property {boolean} [still] messages wait for the user
@@ -100,7 +102,7 @@
         const took = f.end === undefined ? usual : f.end - f.sent, takes = Math.max(f.lost ? Math.max(took, usual) : took, 1);
         const lostAt = f.lost ? took / takes || 0.5 : undefined;
         const label = play.shows("key") ? f.event.l : !f.event.h && play.plainWords(f.event);
-        found.set(f, { id: f.event.id, from: f.from, to: f.to, name: f.name, text: f.event.x, label, part: (time - f.sent) / takes, lostAt, gone, routine: f.event.h });
+        found.set(f, { id: f.event.id, from: f.from, to: f.to, name: f.name, refusal: f.refusal, text: f.event.x, label, part: (time - f.sent) / takes, lostAt, gone, routine: f.event.h });
       }
     }
     return [...found.values()];
@@ -108,14 +110,14 @@
 
   /**
    * Lists the message types for the key. Beside a lesson, these are the ones that the student has seen.
-   * @type {(run: any, event: number) => string[]}
+   * @type {(run: any, event: number) => MessageKind[]}
    */
   function typesAt(run, event) {
     const part = run.part(event);
     if (!part || !play.shows("key")) return [];
     const { since } = play.introduced;
-    const seen = since === undefined ? part.types : new Set([...part.flights].filter((f) => f.left <= event && !(f.end < since) && play.showsMessage(f.event)).map((f) => f.name));
-    return run.recording.messages.filter((/** @type {string} */ name) => seen.has(name));
+    const seen = since === undefined ? [...part.kinds.values()] : [...part.flights].filter((f) => f.left <= event && !(f.end < since) && play.showsMessage(f.event));
+    return play.messageKinds(run.recording, seen);
   }
 
   /** @type {{key: unknown[], scene: Scene}[]} */

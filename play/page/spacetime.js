@@ -121,8 +121,9 @@
 
   // drawLessonKey names the messages that are in sight, in plain words until the lesson has introduced their types.
   function drawLessonKey(pen, run, flights, width, size) {
-    const types = new Map([...flights].map((f) => [play.shows("key") ? f.name : play.plainWords(f.event), f.name]));
-    const items = [...types].map(([text, name]) => ({ text, draw: (x, y) => play.drawMessage(pen, run, name, x, y, size * 0.38) }));
+    const named = play.messageKinds(run.recording, [...flights]).map((kind) => [kind.text, kind]);
+    const types = new Map(play.shows("key") ? named : [...flights].map((f) => [play.plainWords(f.event), f]));
+    const items = [...types].map(([text, kind]) => ({ text, draw: (x, y) => play.drawMessage(pen, run, kind, x, y, size * 0.38) }));
     play.drawKey(pen, play.keyRows(items, width, size).slice(0, 2), width, 0, size);
   }
 
@@ -132,8 +133,8 @@
     for (const f of flights) {
       const a = [x(f.sent), y(f.from)], b = [x(f.end === undefined ? f.sent + play.usualDelay : f.end), y(f.to)], colour = play.message(run, f.name).colour;
       pen.line([a, b], { stroke: colour, width: busy ? 0.6 : 1.3, dash: f.lost ? [4, 3] : [] });
+      if (symbols || f.refusal) play.drawMessage(pen, run, f, (a[0] + b[0]) / 2, (a[1] + b[1]) / 2, size * 0.27);
       if (busy) continue;
-      if (symbols) play.drawMessage(pen, run, f.name, (a[0] + b[0]) / 2, (a[1] + b[1]) / 2, size * 0.27);
       if (f.lost) play.cross(pen, b[0], b[1], size * 0.3, { stroke: play.colour("bad"), width: 2 });
       else if (f.end !== undefined) {
         const angle = Math.atan2(b[1] - a[1], b[0] - a[0]), r = size * 0.55, wing = (turn) => [b[0] - r * Math.cos(angle + turn), b[1] - r * Math.sin(angle + turn)];

@@ -24,12 +24,12 @@
     const servers = view.servers.map(serverOf), types = [...new Set([...view.types, ...waiting.map((m) => m.type)])];
     const messages = waiting.map((m) => {
       const row = waiting.filter((other) => other.from === m.from && other.to === m.to);
-      return { id: m.id, from: m.from, to: m.to, name: m.type, text: m.text, label: m.label, fields: m.fields, marked: m.id === marked, part: 0.78 - row.indexOf(m) * Math.min(0.3, 0.75 / row.length) };
+      return { id: m.id, from: m.from, to: m.to, name: m.type, refusal: m.refusal, text: m.text, label: m.label, fields: m.fields, marked: m.id === marked, part: 0.78 - row.indexOf(m) * Math.min(0.3, 0.75 / row.length) };
     });
     return {
       servers, messages, clients: "", still: true, slow: new Set(), words: play.wordsOf(view.legend), recording: { messages: types, legend: view.legend },
       cut: new Set(all.flatMap((a) => all.filter((b) => view.servers[a].cut !== view.servers[b].cut).map((b) => `${a} ${b}`))),
-      hasLogs: servers.some((s) => s.first), hasTimers: servers.some((s) => s.timer), types: types.filter((name) => waiting.some((m) => m.type === name)),
+      hasLogs: servers.some((s) => s.first), hasTimers: servers.some((s) => s.timer), types: play.messageKinds({ messages: types, legend: view.legend }, messages),
     };
   };
 
@@ -41,6 +41,7 @@
     const moment = moments[at - 1], scene = play.stepScene(view), [command] = moment.do.split(" ");
     const situation = play.describeSituation(scene, false) || (command === "state" ? "The servers stay as they are." : "The servers wait for the next step.");
     if (view.broken && !before?.broken) return view.broken;
+    if (command.toLowerCase() === "find") return `${moment.results[0].toUpperCase()}${moment.results.split("\n")[0].slice(1)}.`;
     if (!before || ["cluster", "log", "state"].includes(command)) return situation;
     /** @type {(one: any, other: any) => any[]} */
     const only = (one, other) => one.messages.filter((/** @type {any} */ m) => !other.messages.some((/** @type {any} */ o) => o.id === m.id));

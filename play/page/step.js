@@ -118,7 +118,8 @@
     if (on) next();
   }
 
-  function showInvariants({ invariants, broken, violation }) {
+  function showInvariants({ invariants, broken, violation, impossible }) {
+    if (impossible) return [make("p", { class: "note" }, "They don't apply, because the typed state is impossible.")];
     const all = invariants.map((v) => ({ ...v, holds: v.name !== violation?.Invariant })), bad = all.find((v) => !v.holds);
     if (bad) bad.failure = violation.Detail;
     else if (broken) all.unshift({ name: broken, text: broken, holds: false });
@@ -150,11 +151,12 @@
     if (selected.kind === "message" ? !message : selected.server >= servers.length) selected = { kind: "none" };
     if (now.view.broken) play.showTools(true);
     fill(find("chosen"), now.view.chosen ?? null, play.chosenBoxes);
+    fill(find("answer"), play.stepAnswer(now), play.showAnswer);
     paint(moves);
     fill(find("choices"), choices(), showChoices);
     play.setText(find("facts"), message ? message.text : selected.kind === "server" ? describe(servers[selected.server])
       : "Click a message to see its fields, and to deliver or lose it. Click a server to expire its timer. Drag a wall across the cluster.");
-    fill(find("invariants"), { invariants: now.view.invariants, broken: now.view.broken, violation: now.view.violation }, showInvariants);
+    fill(find("invariants"), { invariants: now.view.invariants, broken: now.view.broken, violation: now.view.violation, impossible: now.view.impossible }, showInvariants);
     fill(find("history"), { here: moment.command, protocol: now.protocol, trace: now.trace }, showSteps);
     for (const button of find("history").querySelectorAll("[data-at]")) {
       const at = Number(button.dataset.at), is = at === now.at;
@@ -262,6 +264,7 @@
       make("div", { class: "run" }, ...views.map((view) => view.root)),
       make("dl", { class: "step-chosen", "aria-live": "polite" }),
       make("p", { class: "step-told sentence", role: "status", "aria-live": "polite" }, "Loading …"),
+      make("div", { class: "step-answer", role: "region", "aria-label": "Answer and warnings", tabindex: 0 }),
       make("div", { class: "step-choices actions", role: "group", "aria-label": "What can happen next" }), make("p", { class: "step-facts note" }),
       make("div", { class: "step-controls transport", role: "group", "aria-label": "Steps" },
         icon("back", "Previous step (Backspace)", "back", () => stepBy(-1)), icon("play", "Play or pause", "play", () => setPlaying(!playing)), icon("next", "Next step (Enter)", "forward", () => stepBy(1)),

@@ -20,14 +20,37 @@
     (pen, x, y, r, s) => pen.line([[x, y - r * 1.2], [x + r * 1.2, y], [x, y + r * 1.2], [x - r * 1.2, y], [x, y - r * 1.2]], s),
     (pen, x, y, r, s) => pen.line([[x, y - r * 1.15], [x + r * 1.15, y + r * 0.85], [x - r * 1.15, y + r * 0.85], [x, y - r * 1.15]], s),
   ];
+  const isReply = (legend, name) => name === "Reply" || (legend.replies || []).includes(name);
   // message returns the style of a message type in a run. Replies are hollow: those to clients, which all
   // protocols have, and those in the legend. After seven types, the colours come again with other shapes.
   play.message = (run, name) => {
     const { messages, legend } = run.recording, known = messages.indexOf(name), i = known < 0 ? messages.length : known;
-    const hollow = name === "Reply" || (legend.replies || []).includes(name);
+    const hollow = isReply(legend, name);
     return { colour: play.colour(`message-${i % 7}`), draw: shapes[i % shapes.length], hollow };
   };
-  play.drawMessage = (pen, run, name, x, y, r) => {
+
+  // A refusal of any type is a stop sign with a bar. A cross would look like a lost message.
+  const octagon = Array.from({ length: 9 }, (_, i) => [Math.cos((i + 0.5) * Math.PI / 4), Math.sin((i + 0.5) * Math.PI / 4)]);
+  function drawRefusal(pen, x, y, r) {
+    pen.line(octagon.map(([dx, dy]) => [x + dx * r, y + dy * r]), { fill: play.colour("bad"), stroke: play.colour("paper"), width: 1 });
+    pen.box(x - r * 0.6, y - r * 0.2, r * 1.2, r * 0.4, { fill: play.colour("paper") });
+  }
+
+  // messageKinds returns the entries of a legend for some messages. The refusal comes first, so that it always has
+  // room. It names the types that only refuse, such as Nack.
+  play.messageKinds = ({ messages: types, legend }, messages) => {
+    const has = (name, refusal) => messages.some((m) => m.name === name && Boolean(m.refusal) === refusal);
+    const kinds = types.filter((name) => has(name, false)).map((name) => ({ name, text: name }));
+    if (!messages.some((m) => m.refusal)) return kinds;
+    const own = types.filter((name) => has(name, true) && !has(name, false) && !isReply(legend, name));
+    return [{ refusal: true, text: own.length ? `refusal (${own.join(", ")})` : "refusal" }, ...kinds];
+  };
+
+  play.drawMessage = (pen, run, { name, refusal }, x, y, r) => {
+    if (refusal) {
+      drawRefusal(pen, x, y, Math.max(r * 1.4, 6.5));
+      return;
+    }
     const m = play.message(run, name);
     m.draw(pen, x, y, r, { fill: m.hollow ? play.colour("paper") : m.colour, stroke: m.hollow ? m.colour : play.colour("paper"), width: m.hollow ? 2.5 : 1 });
   };
@@ -35,11 +58,11 @@
   // legend lists the most important message types near an event, in a line of some width.
   play.legend = (pen, run, event, x, y, width, size) => {
     const part = run.part(event);
-    for (const name of run.recording.messages.filter((type) => part && part.types.has(type))) {
-      const need = play.textWidth(name, size) + 2.4 * size;
+    for (const kind of play.messageKinds(run.recording, part ? [...part.kinds.values()] : [])) {
+      const need = play.textWidth(kind.text, size) + 2.4 * size;
       if (x + need > width) return;
-      play.drawMessage(pen, run, name, x + size * 0.5, y - size * 0.35, size * 0.38);
-      pen.text(x + size * 1.2, y, name, { fill: play.colour("muted"), size });
+      play.drawMessage(pen, run, kind, x + size * 0.5, y - size * 0.35, size * 0.38);
+      pen.text(x + size * 1.2, y, kind.text, { fill: play.colour("muted"), size });
       x += need;
     }
   };

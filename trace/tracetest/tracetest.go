@@ -11,18 +11,31 @@ import (
 )
 
 // Run runs the traces in a folder and compares their results. With the flag -rewrite, it
-// writes the results into the files.
+// writes the results into the files. It logs warnings, and a link to each run that find has found.
 func Run(t *testing.T, p trace.Protocol, folder string) {
 	datadriven.Walk(t, folder, func(t *testing.T, path string) {
 		world := trace.New(p)
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			command := []string{d.Cmd}
 			for _, a := range d.CmdArgs {
-				command = append(command, a.String())
+				text := a.String()
+				if strings.HasSuffix(text, "=") { // otherwise the next argument would become its value
+					text += "()"
+				}
+				command = append(command, text)
 			}
 			results, err := world.Do(strings.Join(command, " "))
 			if err != nil {
 				d.Fatalf(t, "%v", err)
+			}
+			for _, warning := range world.Warnings() {
+				t.Logf("%s: warning: %s", d.Pos, warning)
+			}
+			for _, run := range world.View().Runs {
+				t.Logf("%s: %s: quorumlab play '%s'", d.Pos, run.Shows, run.Link)
+			}
+			if !d.Rewrite && world.Matches(d.Expected) {
+				return d.Expected
 			}
 			return results
 		})

@@ -1,0 +1,26 @@
+package trace
+
+import (
+	"quorumlab/node"
+	"quorumlab/trace/internal/exam"
+)
+
+// dialect is what the commands log and find know of Raft or Paxos.
+type dialect struct {
+	term         string // "term" or "ballot"
+	termArgument string // of the command log
+	pledges      string // what keeps a term from having a second leader, and how to type it
+	place        string // "index" or "slot"
+	decided      string // "committed" or "chosen"
+	questions    []form
+
+	termText func(term uint64) string
+	// nextTerm returns the term in which a server runs for election.
+	nextTerm func(term uint64, server int) uint64
+	// readDisk reads the arguments of the command log. The function that it returns writes them to a disk.
+	readDisk func(a *arguments, entries []string) (exam.Server, func(node.Env) error)
+	check    func(exam.State) error
+	// shorten removes the entries after an index from a message. It is nil in Paxos, whose slots are independent.
+	shorten func(m node.Message, index int) (shorter node.Message, ok bool)
+	solver  func(q *question) solver
+}

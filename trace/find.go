@@ -1,0 +1,166 @@
+package trace
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"quorumlab/trace/internal/exam"
+)
+
+// Limits of the command find, far above those of a question on paper.
+const (
+	maxFindServers = 11
+	maxFindEntries = 100
+	maxElections   = 9
+	maxQuestions   = 200 // in the whole trace
+	defaultStates  = 200_000
+	maxStates      = 5_000_000 // in the whole trace
+)
+
+// question is a command find that is being answered. It leaves the world as it is.
+type question struct {
+	*dialect
+	world *World
+	state exam.State
+	busy  bool // the world has more than these disks: a leader, a candidate or messages
+	// assumed are commands that type the terms or promises which the user has left out. Each run begins with them.
+	assumed []string
+
+	elections int // zero means the default of the question
+	search    exam.Search
+}
+
+// solver answers questions for one protocol.
+type solver interface {
+	// leader says whether a server that is present can be elected.
+	leader(server int) finding
+	// refusal says why a server refuses a candidate, or nothing.
+	refusal(voter, candidate int) string
+	// skipTerm makes a candidate pass over its next term, which another server has reached.
+	skipTerm(r *rehearsal, candidate, other int)
+	// valueAt returns what a server has at an index: the term of an entry, a value, or nothing.
+	valueAt(s exam.Server, index int) string
+	// readValue reads such a value, and valueName puts it into words. Both also know newValue.
+	readValue(text string, held []string) (value string, ok bool)
+	valueName(value string) string
+	// decide says whether a value can be decided at an index, and lose whether any other one can.
+	decide(index int, value string) finding
+	lose(index int, value string) finding
+}
+
+// newValue stands for anything that no log has at an index yet.
+const newValue = "new"
+
+func (w *World) runFind(a *arguments) error {
+	q := &question{dialect: w.protocol.dialect, world: w, busy: w.isBusy()}
+	q.elections = a.number("elections", 0, 1, maxElections)
+	states := min(a.number("states", defaultStates, 1, maxStates), maxStates-w.spent.states)
+	q.search = exam.Search{NoOp: !w.hasSetting("skipnoop"), States: states}
+	if err := q.readState(); err != nil {
+		return err
+	}
+	ask := q.read(a)
+	if err := a.end(); err != nil {
+		return err
+	}
+	ask()
+	w.spent.questions++
+	w.spent.states += states - max(q.search.States, 0)
+	return nil
+}
+
+// read reads the arguments, and returns the function that prints the answer.
+func (q *question) read(a *arguments) (ask func()) {
+	s := q.solver(q)
+	raft, isRaft := s.(raftSolver)
+	if !isRaft {
+		a.withoutEffect("elections", "in Paxos, one election reaches all that several can")
+		a.withoutEffect("states", "in Paxos, every majority is tried")
+	}
+	switch {
+	case a.isBare("leader"):
+		return func() { q.askLeaders(s) }
+	case a.has("leader"):
+		server := a.number("leader", -1, 1, len(q.state)) - 1
+		return func() { q.report(q.askLeader(s, server)) }
+	case isRaft && a.has("logs"):
+		return raft.readLogs(a)
+	case a.has("index") || a.has("slot"):
+		return q.readPlace(a, s)
+	}
+	a.fail("find needs one of its questions; type: %s", a.usage)
+	return nil
+}
+
+// readPlace reads a question about one index. Each protocol also understands the words of the other.
+func (q *question) readPlace(a *arguments, s solver) (ask func()) {
+	index := a.number(a.oneOf("index", "slot"), -1, 1, maxFindEntries)
+	held := q.valuesAt(s, index)
+	name := a.oneOf("lost", "committed", "chosen")
+	if name == "" || name != "lost" && a.isBare(name) {
+		return func() { q.askValues(s, index, held) }
+	}
+	text := a.text(name)
+	value, ok := s.readValue(text, held)
+	switch {
+	case name == "lost" && len(held) == 0:
+		a.fail("no server has anything at %s %d; type another %[1]s", q.place, index)
+	case name == "lost" && !slices.Contains(held, value):
+		a.fail("lost is %q, which no server has at %s %d; type lost=%s", text, q.place, index, strings.Join(held, " or lost="))
+	case name == "lost":
+		return func() { q.report(s.lose(index, value).about(q.entryName(s, index, value), "be lost")) }
+	case !ok:
+		a.fail("%s is %q; type %[1]s=%[3]s", name, text, strings.Join(append(held, newValue), " or "+name+"="))
+	}
+	return func() { q.report(s.decide(index, value).about(q.entryName(s, index, value), "be "+q.decided)) }
+}
+
+func (q *question) entryName(s solver, index int, value string) string {
+	return fmt.Sprintf("at %s %d, %s", q.place, index, s.valueName(value))
+}
+
+// valuesAt returns the different values at an index.
+func (q *question) valuesAt(s solver, index int) (values []string) {
+	for _, server := range q.state {
+		if value := s.valueAt(server, index); value != "" && !slices.Contains(values, value) {
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
+func (q *question) askValues(s solver, index int, held []string) {
+	var all []finding
+	for _, value := range append(held, newValue) {
+		all = append(all, s.decide(index, value).about(s.valueName(value), "be "+q.decided))
+	}
+	q.reportAll(all, "nothing", fmt.Sprintf("be %s at %s %d", q.decided, q.place, index))
+}
+
+func (q *question) askLeaders(s solver) {
+	var all []finding
+	for server := range q.state {
+		all = append(all, q.askLeader(s, server))
+	}
+	q.reportAll(all, "no server", "be elected")
+}
+
+func (q *question) askLeader(s solver, candidate int) finding {
+	name := exam.Names(candidate)
+	if why := q.state[candidate].Absent; why != "" {
+		return finding{verdict: no, reasons: []string{name + " is " + why}}.about(name, "be elected")
+	}
+	f := s.leader(candidate)
+	for _, voter := range q.state.Present() {
+		if why := s.refusal(voter, candidate); why != "" {
+			f.reasons = append(f.reasons, exam.Names(voter)+" "+why)
+		}
+	}
+	return f.about(name, "be elected")
+}
+
+func (q *question) withoutMajority() finding {
+	f := finding{verdict: no, searched: "every majority"}
+	return f.because("a leader needs %d of %d servers, but only %d can take part", q.state.Majority(), len(q.state), len(q.state.Present()))
+}

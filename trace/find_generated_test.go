@@ -1,0 +1,214 @@
+package trace_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/node"
+	"quorumlab/paxos"
+	"quorumlab/raft"
+	"quorumlab/rsm"
+	"quorumlab/scenarios/explore"
+	"quorumlab/trace"
+)
+
+// realRun is a random run with many leaders and lost messages.
+type realRun struct {
+	commands string
+	handlers []node.Handler
+}
+
+func randomRun(t *testing.T, p trace.Protocol, r *rand.Rand, servers int, setting string) realRun {
+	run := realRun{fmt.Sprintf("cluster n=%d %s", servers, setting), make([]node.Handler, servers)}
+	watched := p
+	watched.Cluster = func(members []node.ID, settings map[string]string) (trace.Cluster, error) {
+		c, err := p.Cluster(members, settings)
+		c.Called = func(id node.ID, h node.Handler) error {
+			run.handlers[id-1] = h
+			return nil
+		}
+		return c, err
+	}
+	w, _ := worldAfter(t, watched, run.commands)
+	try := func(format string, arguments ...any) {
+		command := fmt.Sprintf(format, arguments...)
+		if _, err := w.Do(command); err == nil {
+			run.commands += ";" + command
+		}
+	}
+	for range 1 + r.IntN(8) {
+		order := r.Perm(servers)
+		c := order[0] + 1
+		try("%s", []string{"drop", "drop", "wait ms=500"}[r.IntN(3)])
+		try("timeout server=%d", c)
+		for _, v := range order[1 : servers/2+1] {
+			try("deliver from=%d to=%d", c, v+1)
+			try("deliver from=%d to=%d", v+1, c)
+		}
+		for range r.IntN(3) {
+			try("request server=%d value=%c", c, 'A'+r.IntN(6))
+		}
+		for i := r.IntN(1 + r.IntN(8*servers)); i > 0 && len(w.Messages()) > 0; i-- {
+			m := w.Messages()[r.IntN(len(w.Messages()))]
+			try("deliver from=%d to=%d nth=%d", m.From, m.To, 1+r.IntN(4)/3)
+		}
+		try("crash server=%d", r.IntN(2*servers))
+	}
+	return run
+}
+
+// diskOf returns what a user would type for a server: its term and vote or its promise, and its entries.
+func diskOf(h node.Handler) (pledge string, entries []string) {
+	if s, ok := h.(*raft.Server); ok {
+		for i := range s.LastIndex() {
+			entries = append(entries, fmt.Sprint(s.Entry(i+1).Term))
+		}
+		return fmt.Sprintf("term=%d vote=%d", s.Term(), s.State().VotedFor), entries
+	}
+	s := h.(*paxos.Server)
+	for i := range s.Last() {
+		p := s.At(i + 1)
+		text := fmt.Sprintf("%v:%.1s", p.Ballot, string(p.Request.Command)+"N")
+		if p.Ballot == 0 {
+			text = "-"
+		}
+		entries = append(entries, text)
+	}
+	return fmt.Sprintf("promised=%v", s.Promised()), entries
+}
+
+func (run realRun) typed(edit func(pledge string) string) string {
+	var disks []string
+	for _, h := range run.handlers {
+		pledge, entries := diskOf(h)
+		disks = append(disks, edit(pledge)+" entries=("+strings.Join(entries, ",")+")")
+	}
+	return typed(disks...)
+}
+
+// TestStatesOfRealRuns: no such state is impossible, and the servers follow every plan. The answer is the same
+// with and without terms and votes.
+func TestStatesOfRealRuns(t *testing.T) {
+	settings := map[string][]string{"raft": {"", "skipnoop", "", "prevote", "checkquorum"}, "paxos": {"", "keepleader", "", "askfirst", ""}}
+	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
+		for seed := range testflags.Amount(1, testflags.SlowAmount(15, 200)) {
+			r := rand.New(rand.NewPCG(uint64(seed), 1))
+			setting := settings[p.Name][seed%5]
+			run := randomRun(t, p, r, 3+seed%3, setting)
+			states := []string{
+				withSetting(run.typed(func(pledge string) string { return pledge }), setting),
+				withSetting(run.typed(func(pledge string) string { return strings.Fields(pledge)[0] }), setting),
+				withSetting(run.typed(func(string) string { return "" }), setting),
+			}
+			for _, question := range []string{"leader", fmt.Sprintf("index=%d", 1+r.IntN(3))} {
+				answer := ask(t, p, run.commands, question)
+				require.NotContains(t, answer, "didn't follow", run.commands)
+				var summaries []string
+				for _, state := range states {
+					answer := ask(t, p, state, question)
+					require.NotContains(t, answer, "unknown", state)
+					summaries = append(summaries, strings.Split(answer, "\n")[0])
+				}
+				require.Len(t, slices.Compact(summaries), 1, states[0])
+			}
+			if p.Name == "raft" && setting != "prevote" {
+				answer := ask(t, p, states[0], "logs")
+				require.Regexp(t, "^yes", answer, states[0])
+			}
+		}
+	}
+}
+
+// witness is an explore.Judge that only looks.
+type witness func(id node.ID, h node.Handler)
+
+func (witness) Sent(explore.Letter) error { return nil }
+
+func (w witness) Called(id node.ID, h node.Handler) error {
+	w(id, h)
+	return nil
+}
+
+// TestAgreesWithEverySchedule compares the answers for one election with every order of the real messages.
+func TestAgreesWithEverySchedule(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
+		for seed := range testflags.SlowAmount[uint64](2, 30) {
+			run := randomRun(t, p, rand.New(rand.NewPCG(seed, 2)), 3, "")
+			state := run.typed(func(string) string { return map[string]string{"raft": "term=20", "paxos": "promised=20.1"}[p.Name] })
+			var found []string
+			for _, question := range []string{"leader", "index=1", "index=2", "index=3"} {
+				w, _ := worldAfter(t, p, state+";find elections=1 "+question)
+				for _, yes := range w.View().Runs {
+					subject, _, _ := strings.Cut(yes.Shows, " can ")
+					found = append(found, question+": "+strings.NewReplacer("the entry of term ", "", " entry", "", " value", "").Replace(subject))
+				}
+			}
+			require.ElementsMatch(t, everyOutcome(t, p, run), found, state)
+		}
+	}
+}
+
+// everyOutcome returns each leader, and what it has at the first three indexes. It can commit that.
+func everyOutcome(t *testing.T, p trace.Protocol, run realRun) (outcomes []string) {
+	cluster, err := p.Cluster([]node.ID{1, 2, 3}, nil)
+	require.NoError(t, err)
+	var seen sync.Map
+	note := witness(func(id node.ID, h node.Handler) {
+		status := h.(node.StatusReporter).Status()
+		if status.Role != node.LeaderRole {
+			return
+		}
+		seen.Store(fmt.Sprintf("leader: S%d", id), true)
+		for index := uint64(1); index <= 3; index++ {
+			value := "a new"
+			if index <= status.Last {
+				e := h.(node.LogReporter).LogEntry(index)
+				if e.Command != "" {
+					value = map[string]string{"raft": fmt.Sprint(e.Term), "paxos": e.Command}[p.Name]
+				}
+			}
+			seen.Store(fmt.Sprintf("index=%d: %s", index, value), true)
+		}
+	})
+	system := explore.System{Timeouts: 1, Judge: func() explore.Judge { return note }}
+	for _, h := range run.handlers {
+		system.Machines = append(system.Machines, func(env node.Env) node.Handler {
+			assert.NoError(t, copyDisk(env, h))
+			return cluster.Server(env)
+		})
+	}
+	report := explore.Search(system, explore.Bounds{})
+	require.NoError(t, report.Failure)
+	require.True(t, report.Exhausted)
+	for outcome := range seen.Range {
+		outcomes = append(outcomes, outcome.(string))
+	}
+	return outcomes
+}
+
+// copyDisk writes the entries of a server, with the term 20 or the promise 20.1.
+func copyDisk(env node.Env, h node.Handler) error {
+	_, entries := diskOf(h)
+	s, ok := h.(*paxos.Server)
+	if !ok {
+		return trace.Raft.WriteLog(env, 20, entries)
+	}
+	var accepted []paxos.Proposal
+	for i, text := range entries {
+		if _, value, ok := strings.Cut(text, ":"); ok {
+			p := s.At(paxos.Slot(i + 1))
+			p.Request = rsm.Request{Client: 1, Sequence: 1, Command: []byte(value)}
+			accepted = append(accepted, p)
+		}
+	}
+	return paxos.WriteLogAndPromise(env, 20_001, 0, accepted...)
+}

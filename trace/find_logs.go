@@ -1,0 +1,81 @@
+package trace
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"quorumlab/trace/internal/exam"
+)
+
+// readLogs reads the question whether Raft can produce some logs. Without logs, it is about the current ones, and
+// the run begins with a new cluster.
+func (s raftSolver) readLogs(a *arguments) (ask func()) {
+	a.withoutEffect("elections", "the terms of the logs limit the elections")
+	anew := a.isBare("logs")
+	goal := make(exam.State, len(s.state))
+	texts := a.list("logs")
+	if !anew && len(texts) != len(goal) {
+		a.fail("logs has %d values; type one for each of the %d servers, and - for an empty log, as in: logs=(1-1-2,1,-)", len(texts), len(goal))
+		return nil
+	}
+	for i := range goal {
+		goal[i] = exam.Server{Term: exam.AnyTerm, Log: s.state[i].Log}
+		if anew {
+			continue
+		}
+		log, err := parseTerms(strings.Fields(strings.ReplaceAll(texts[i], "-", " ")))
+		if err != nil || len(log) > maxFindEntries {
+			a.fail("logs has the value %.40q; type up to %d terms from 1 to 255 with - between them, as in: logs=(1-1-2,1,-)", texts[i], maxFindEntries)
+		}
+		goal[i].Log = log
+	}
+	return func() { s.report(s.reach(goal, anew).about("these logs", "arise")) }
+}
+
+func (s raftSolver) reach(goal exam.State, anew bool) finding {
+	if err := exam.CheckRaft(goal); err != nil {
+		return finding{verdict: no}.because("they are impossible: %v", err)
+	}
+	if anew {
+		s.state = make(exam.State, len(goal))
+		s.assumed = nil
+		s.busy = false
+	}
+	plan, found := s.search.Reach(s.state, goal)
+	if !found {
+		return s.notReached(goal)
+	}
+	r := s.rehearse()
+	if anew {
+		r.do("%s", s.world.history[0])
+	}
+	r.follow(plan)
+	differs := slices.ContainsFunc(s.state.Present(), func(i int) bool { return !slices.Equal(r.disk(i).Log, goal[i].Log) })
+	f := r.finish(!differs)
+	for _, round := range plan {
+		f = f.because("in term %d, %s", round.Term, s.leaders(exam.Plan{round}))
+	}
+	return f
+}
+
+func (s raftSolver) notReached(goal exam.State) finding {
+	switch {
+	case s.search.GaveUp():
+		return s.gaveUp()
+	case s.busy:
+		return finding{verdict: unknown}.because("new leaders can't produce them, but a current leader or a message under way may; ask before the first step")
+	case !s.search.NoOp:
+		return finding{verdict: no, searched: fmt.Sprintf("every order of leaders up to the newest term, and %d more. %s", exam.LateLeaders, s.moves())}
+	}
+	f := finding{verdict: no, searched: "every order of leaders, with any requests. " + s.moves()}
+	s.search.NoOp = false
+	_, found := s.search.Reach(s.state, goal)
+	switch {
+	case found:
+		return f.because("but they can if leaders append no no-op, as in Figure 2; to see that, type: cluster n=%d skipnoop", len(goal))
+	case s.search.GaveUp():
+		return f.because("they may arise if leaders append no no-op, as in Figure 2; to ask that, type: cluster n=%d skipnoop", len(goal))
+	}
+	return f
+}

@@ -1,0 +1,123 @@
+package trace
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"quorumlab/trace/internal/exam"
+)
+
+// paxosSolver answers questions about Paxos.
+type paxosSolver struct{ *question }
+
+const noOp = "no-op"
+
+func (s paxosSolver) leader(candidate int) finding {
+	present := s.state.Present()
+	if len(present) < s.state.Majority() {
+		return s.withoutMajority()
+	}
+	others := slices.DeleteFunc(present, func(server int) bool { return server == candidate })
+	voters := append(others[:s.state.Majority()-1], candidate)
+	r := s.rehearse()
+	r.follow(exam.Plan{{Leader: candidate, Voters: voters}})
+	return r.finish(r.leads(candidate)).because("it needs only a ballot that is high enough, whatever its log")
+}
+
+func (s paxosSolver) refusal(voter, candidate int) string {
+	ballot := s.nextTerm(s.state[candidate].Term, candidate)
+	if promised := s.state[voter].Term; promised > ballot {
+		return fmt.Sprintf("refuses at first, in ballot %s: it has promised %s", s.termText(ballot), s.termText(promised))
+	}
+	return ""
+}
+
+// skipTerm lets the other server outbid the candidate, which would repeat its ballot after a timeout.
+func (paxosSolver) skipTerm(r *rehearsal, candidate, other int) {
+	r.do("timeout server=%d", other+1)
+	r.do("deliver from=%d to=%d", other+1, candidate+1)
+}
+
+func (paxosSolver) valueAt(server exam.Server, slot int) string {
+	if server.Log.At(slot) == 0 {
+		return ""
+	}
+	return server.Values[slot-1]
+}
+
+func (paxosSolver) readValue(text string, held []string) (string, bool) {
+	if value := strings.ToLower(text); value == newValue || slices.Contains(held, value) {
+		return value, true
+	}
+	return parseValue(text)
+}
+
+func (paxosSolver) valueName(value string) string {
+	if value == newValue {
+		return "a new value"
+	}
+	return value
+}
+
+func (s paxosSolver) decide(slot int, value string) finding {
+	quorums := s.state.Quorums(slot)
+	if i := slices.IndexFunc(quorums, func(q exam.Quorum) bool { return q.Value == value }); i >= 0 {
+		return s.choose(quorums[i], slot, value, nil)
+	}
+	free := slices.DeleteFunc(slices.Clone(quorums), func(q exam.Quorum) bool { return q.Value != "" })
+	i := slices.IndexFunc(free, func(q exam.Quorum) bool { return !q.Gap })
+	_, canBeSent := parseValue(value)
+	switch {
+	case len(free) == 0:
+		return s.notFound(quorums)
+	case value == newValue:
+		return s.choose(free[max(i, 0)], slot, "", nil)
+	case i >= 0 && canBeSent:
+		return s.choose(free[i], slot, value, nil)
+	}
+	return finding{verdict: unknown}.because("%s report nothing, so Paxos allows any value, but these servers would propose a no-op or a new command", exam.Names(free[0].Servers...))
+}
+
+func (s paxosSolver) lose(slot int, value string) finding {
+	quorums := s.state.Quorums(slot)
+	holders := s.state.Where(func(v exam.Server) bool { return v.Absent == "" && s.valueAt(v, slot) == value })
+	f := s.notFound(quorums)
+	for _, q := range quorums {
+		switch {
+		case q.Value == "" && q.Gap && value == noOp:
+			f = finding{verdict: unknown}.because("%s report nothing, so Paxos allows any value, but these servers would propose a no-op again", exam.Names(q.Servers...))
+		case q.Value != value:
+			return s.choose(q, slot, q.Value, holders)
+		}
+	}
+	return f
+}
+
+// choose lets a quorum choose a value. The empty value stands for a no-op or a new command.
+func (s paxosSolver) choose(q exam.Quorum, slot int, value string, others []int) finding {
+	leader := slices.MaxFunc(q.Servers, func(a, b int) int { return cmp.Compare(s.state[a].Term, s.state[b].Term) })
+	r := s.rehearse()
+	disk, chosen := r.decide(exam.Plan{{Leader: leader, Voters: q.Servers}}, slot, value, others)
+	got := s.valueAt(disk, slot)
+	isNew := got == noOp || !slices.Contains(s.valuesAt(s, slot), got)
+	f := r.finish(chosen && (got == value || value == "" && isNew))
+	if q.Value == "" {
+		return f.because("%s gets the promises of %s, which report nothing there, so it may propose any value", exam.Names(leader), exam.Names(q.Servers...))
+	}
+	return f.because("%s gets the promises of %s, where %s has the highest ballot", exam.Names(leader), exam.Names(q.Servers...), value)
+}
+
+func (s paxosSolver) notFound(quorums []exam.Quorum) finding {
+	if len(quorums) == 0 {
+		return s.withoutMajority()
+	}
+	var values []string
+	for _, q := range quorums {
+		values = append(values, q.Value)
+	}
+	slices.Sort(values)
+	f := finding{verdict: no, searched: "the promises of every majority, which covers any number of new ballots"}
+	return f.because("in every majority, the highest ballot has the value %s", exam.Join(slices.Compact(values), "or"))
+}

@@ -1,0 +1,147 @@
+package trace
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"quorumlab/trace/internal/exam"
+)
+
+// raftSolver answers questions about Raft. A value is the term of an entry.
+type raftSolver struct{ *question }
+
+// entryElections is the default for questions about an entry. The first leader can shorten the logs that stand in
+// the way of the second.
+const entryElections = 2
+
+func (s raftSolver) leader(candidate int) finding {
+	elections := cmp.Or(s.elections, 1)
+	f := s.notFound(elections)
+	plan := s.search.Elect(s.state, elections, func(server int, _ exam.Log) bool { return server == candidate })
+	switch {
+	case plan != nil:
+		r := s.rehearse()
+		r.follow(plan)
+		f = r.finish(r.leads(candidate))
+	case s.search.GaveUp():
+		f = s.gaveUp()
+	}
+	if len(plan) > 1 {
+		f = f.because("%s. But as the logs are now:", s.leaders(plan))
+	}
+	voters := s.state.Where(func(v exam.Server) bool { return v.Absent == "" && !v.Log.Beats(s.state[candidate].Log) })
+	return f.because("it needs %d of %d votes, and can get %d: %s", s.state.Majority(), len(s.state), len(voters), exam.Names(voters...))
+}
+
+func (s raftSolver) refusal(voter, candidate int) string {
+	v, c := s.state[voter], s.state[candidate]
+	switch {
+	case v.Log.Beats(c.Log) && len(c.Log) == 0:
+		return fmt.Sprintf("refuses: it has entries, and %s has none", exam.Names(candidate))
+	case v.Log.LastTerm() > c.Log.LastTerm():
+		return fmt.Sprintf("refuses: its last entry has a higher term (%d > %d)", v.Log.LastTerm(), c.Log.LastTerm())
+	case v.Log.Beats(c.Log):
+		return fmt.Sprintf("refuses: its log ends in the same term, and is longer (%d > %d)", len(v.Log), len(c.Log))
+	case v.Term > c.Term+1:
+		return fmt.Sprintf("refuses at first, in term %d: it is already in term %d", c.Term+1, v.Term)
+	case v.Term == c.Term+1 && v.Vote > 0:
+		return fmt.Sprintf("refuses at first, in term %d: it has voted for S%d", v.Term, v.Vote)
+	}
+	return ""
+}
+
+func (raftSolver) skipTerm(r *rehearsal, candidate, _ int) { r.do("timeout server=%d", candidate+1) }
+
+func (raftSolver) valueAt(server exam.Server, index int) string {
+	if server.Log.At(index) == 0 {
+		return ""
+	}
+	return fmt.Sprint(server.Log.At(index))
+}
+
+func (raftSolver) readValue(text string, held []string) (string, bool) {
+	value := strings.ToLower(text)
+	return value, value == newValue || slices.Contains(held, value)
+}
+
+func (raftSolver) valueName(value string) string {
+	if value == newValue {
+		return "a new entry"
+	}
+	return "the entry of term " + value
+}
+
+func (s raftSolver) decide(index int, value string) finding {
+	if value == newValue {
+		newest := s.state.NewestEntry()
+		return s.commit(index, func(term uint64) bool { return term == 0 || term > newest }, nil)
+	}
+	wanted, _ := strconv.ParseUint(value, 10, 64) // it comes from valueAt
+	return s.commit(index, func(term uint64) bool { return term == wanted }, nil)
+}
+
+func (s raftSolver) lose(index int, value string) finding {
+	lost, _ := strconv.ParseUint(value, 10, 64) // it comes from valueAt
+	holders := s.state.Where(func(v exam.Server) bool { return v.Absent == "" && v.Log.At(index) == lost })
+	return s.commit(index, func(term uint64) bool { return term != lost }, holders)
+}
+
+// commit looks for a leader with a wanted term at an index, or zero for no entry, and lets it commit that index.
+func (s raftSolver) commit(index int, wanted func(term uint64) bool, others []int) finding {
+	if len(s.state.Present()) < s.state.Majority() {
+		return s.withoutMajority()
+	}
+	for _, server := range s.state {
+		if term := server.Log.At(index); term != 0 && !wanted(term) && s.state.Safe(index, term) {
+			f := finding{verdict: no, searched: "every run, with any number of elections"}
+			return f.because("every majority has a server with the entry of term %d, which refuses each candidate without it", term)
+		}
+	}
+	elections := cmp.Or(s.elections, entryElections)
+	plan := s.search.Elect(s.state, elections, func(_ int, log exam.Log) bool { return wanted(log.At(index)) })
+	switch {
+	case plan == nil && s.search.GaveUp():
+		return s.gaveUp()
+	case plan == nil:
+		return s.notFound(elections).because("no server with the log for that gets the votes of a majority")
+	}
+	r := s.rehearse()
+	disk, committed := r.decide(plan, index, "", others)
+	term := disk.Log.At(index)
+	f := r.finish(committed && wanted(term))
+	if f.verdict != yes {
+		return f
+	}
+	return f.because("%s, and commits an entry of term %d there", s.leaders(plan), term)
+}
+
+// leaders tells the elections of a plan.
+func (raftSolver) leaders(plan exam.Plan) string {
+	var all []string
+	for _, round := range plan {
+		voters := slices.Sorted(slices.Values(round.Voters))
+		all = append(all, fmt.Sprintf("%s is elected by %s", exam.Names(round.Leader), exam.Names(voters...)))
+	}
+	return strings.Join(all, "; then ")
+}
+
+func (s raftSolver) notFound(elections int) finding {
+	if elections == 1 {
+		return finding{verdict: no, searched: "every next leader (elections=1), in any term and with any majority"}
+	}
+	return finding{verdict: no, searched: fmt.Sprintf("every run with up to %d new leaders (elections=%[1]d). %s", elections, s.moves())}
+}
+
+func (s raftSolver) moves() string {
+	if s.search.NoOp {
+		return "Each appends a no-op, and copies its log up to any index to any servers"
+	}
+	return "Each may append entries, and copies its log up to any index to any servers"
+}
+
+func (raftSolver) gaveUp() finding {
+	return finding{verdict: unknown}.because("the search has run out of states; to search longer, type a higher number, up to states=%d", maxStates)
+}

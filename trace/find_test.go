@@ -1,0 +1,153 @@
+package trace_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/trace"
+)
+
+// worldAfter runs commands with semicolons between them, and returns all their results.
+func worldAfter(t testing.TB, p trace.Protocol, commands string) (w *trace.World, all string) {
+	w = trace.New(p)
+	for command := range strings.SplitSeq(commands, ";") {
+		results, err := w.Do(command)
+		require.NoError(t, err, commands)
+		all += results
+	}
+	return w, all
+}
+
+// typed returns the commands for a cluster, given the arguments of each log.
+func typed(disks ...string) string {
+	text := fmt.Sprintf("cluster n=%d", len(disks))
+	for i, disk := range disks {
+		text += fmt.Sprintf(";log server=%d %s", i+1, disk)
+	}
+	return text
+}
+
+// raftLogs types logs with a digit for each entry.
+func raftLogs(arguments string, logs ...string) string {
+	var disks []string
+	for _, log := range logs {
+		disks = append(disks, arguments+" entries=("+strings.Join(strings.Split(log, ""), ",")+")")
+	}
+	return typed(disks...)
+}
+
+func withSetting(commands, setting string) string {
+	return strings.Replace(commands, "cluster", "cluster "+setting, 1)
+}
+
+// ask returns the answer to a question, after it has followed the link of each run.
+func ask(t testing.TB, p trace.Protocol, state, question string) string {
+	w, _ := worldAfter(t, p, state)
+	before := w.View()
+	answer, err := w.Do("find " + question)
+	require.NoError(t, err, state)
+	require.Equal(t, before.Servers, w.View().Servers)
+	for _, run := range w.View().Runs {
+		_, results := worldAfter(t, p, strings.ReplaceAll(strings.SplitN(run.Link, "/", 4)[3], "+", " "))
+		require.NotRegexp(t, "VIOLATION|WARNING", results, run.Link)
+	}
+	return answer
+}
+
+var (
+	figure7 = raftLogs("term=7", "1114455666", "111445566", "1114", "11144556666", "111445566677", "1114444", "11122233333")
+	// The second question of the quiz in Ongaro's dissertation.
+	quiz = raftLogs("term=4", "1122224", "1113", "11222", "1", "112222")
+	// Wikipedia's example of Paxos in which a majority has a value from several ballots.
+	severalBallots = typed("promised=3.3 entries=(1.1:A)", "entries=(2.2:B)", "entries=(3.3:A)", "entries=(3.3:A)", "promised=3.3")
+)
+
+func TestQuestionsOnRaft(t *testing.T) {
+	for _, c := range [][3]string{
+		{figure7 + ";stop server=1", "leader", "^yes: S2, S4 or S5 can be elected\n.*runs with S1, which is down"},
+		{figure7, "leader=2", `^yes.*S4 refuses: .*longer \(11 > 9\).*S5 refuses: .*higher term \(7 > 6\)`},
+		{figure7, "leader=7", "^no.*can get 1: S7.*searched: .*elections=1"},
+		{figure7, "leader=7 elections=2", "^yes"},
+		{figure7, "index=9 lost=6", "^no.*any number of elections"},
+		{figure7, "index=10 lost=6", "^yes.*S2 is elected"},
+		{figure7, "index=11", "^yes: the entry of term 6, the entry of term 7 or a new entry can"},
+		{figure7, "index=11 committed=3 states=5", "^unknown"},
+		{figure7, "logs", "^yes"},
+		{figure7 + ";cut servers=(1,2,4)", "leader", "^yes: S5 can"},
+		{quiz, "index=2 lost=1", "^no"},
+		{quiz, "index=3 lost=2", "^yes.*S2 is elected"},
+		{raftLogs("term=4", "124", "12", "12", "1", "13"), "index=2 lost=2", "^yes"}, // Figure 8 (c)
+		{raftLogs("term=4", "124", "124", "124", "1", "13"), "index=2 lost=2", "^no"},
+		{raftLogs("term=4", "13", "2", "114", "114", "1"), "index=1 committed=2 elections=1", "^no"},
+		{raftLogs("term=4", "13", "2", "114", "114", "1"), "index=1 committed=2", "^yes.*; then S2 is elected"},
+		{raftLogs("", "15", "1", "1"), "index=2 lost=5", "^yes.*assumed.*term=5"},
+		{typed("term=2 vote=1", "term=2 vote=1", "term=1"), "leader=3", "^yes.*S2 refuses at first, in term 2: it has voted for S1"},
+		{"cluster n=3", "logs=(1,1-1-2,1-1-3)", "^yes"},
+		{"cluster n=3", "logs=(1-2,2-2,-)", "^no.*Log Matching"},
+		{"cluster n=3", "logs=(1-2,1-2,1-3)", "^no.*skipnoop"},
+		{"cluster n=3 skipnoop", "logs=(1-2,1-2,1-3)", "^yes"},
+		{"cluster n=3 prevote", "logs=(3,3,3)", "^unknown"},
+		{"cluster n=3;timeout server=1;deliver", "logs=(1-1,1,1)", "^unknown"},
+		{"cluster n=3;timeout server=1;deliver", "index=1 lost=1", "^no.*not searched: .*current leader"},
+		{"cluster n=3;stop server=1;stop server=2", "index=1", "^no: nothing"},
+		{"cluster n=1", "index=3", "^yes: a new entry"},
+	} {
+		answer := ask(t, trace.Raft, c[0], c[1])
+		assert.Regexp(t, "(?s)"+c[2], answer, "%s;find %s", c[0], c[1])
+	}
+}
+
+func TestQuestionsOnPaxos(t *testing.T) {
+	gap := typed("entries=(1.1:A,1.1:B)", "entries=(-,1.1:B)", "entries=()")
+	for _, c := range [][3]string{
+		{severalBallots, "slot=1 lost=A", "^yes.*S1, S2 and S5, where B"},
+		{severalBallots, "slot=1", "^yes: A or B can.*no: a new value"},
+		{severalBallots, "index=1 chosen=c", "^no"},
+		{severalBallots, "slot=3 chosen=c", "^yes.*value=C"},
+		{severalBallots, "leader=2", "^yes.*S1 refuses at first, in ballot 3.2: it has promised 3.3"},
+		{severalBallots + ";stop server=2", "slot=1 lost=A", "^no.*runs with S2"},
+		{strings.ReplaceAll(severalBallots, "promised=3.3 ", ""), "slot=1 lost=A", "^yes"},
+		{typed("entries=(5.1:A)", "entries=()", "entries=()") + ";stop server=1", "slot=1 lost=A", "^yes.*assumed"},
+		{typed("promised=1.2", "entries=(2.1:A)", "promised=2.1"), "leader=1", "^yes"},
+		{gap, "slot=1", "^yes: A or a new value"},
+		{gap, "slot=1 chosen=Z", "^unknown"},
+		{gap, "slot=2 lost=B", "^no"},
+	} {
+		answer := ask(t, trace.Paxos, c[0], c[1])
+		assert.Regexp(t, "(?s)"+c[2], answer, "%s;find %s", c[0], c[1])
+	}
+}
+
+func TestWrongQuestions(t *testing.T) {
+	for _, c := range [][3]string{
+		{quiz, "", "type: find leader"},
+		{quiz, "leader=6", "type a number from 1 to 5"},
+		{quiz, "leader=1 index=1", `no argument "index"`},
+		{quiz, "index=0", "type a number from 1 to 100"},
+		{quiz, "index=-4 lost=1", "type a number from 1 to 100"},
+		{quiz, "index=3 lost=9", "type lost=2 or lost=1"},
+		{quiz, "index=9 lost=1", "no server has anything at index 9"},
+		{quiz, "index=1 committed=x", "type committed=1 or committed=new"},
+		{quiz, "index=1 lost=1 committed=1", "type either"},
+		{quiz, "logs=(1,1)", "one for each of the 5 servers"},
+		{quiz, "logs=(1,1,1,1,x)", `logs has the value "x"`},
+		{"cluster n=12", "leader", "at most 11 servers"},
+		{"cluster machines=4", "leader", "members that don't change"},
+		{"cluster snapshot=2", "leader", "without snapshot="},
+		{"cluster;timeout server=1;log server=1 term=1", "leader", "before the first step"},
+	} {
+		w, _ := worldAfter(t, trace.Raft, c[0])
+		_, err := w.Do("find " + c[1])
+		assert.ErrorContains(t, err, c[2], c[1])
+	}
+}
+
+func BenchmarkFigure7(b *testing.B) {
+	for b.Loop() {
+		worldAfter(b, trace.Raft, figure7+";find leader")
+	}
+}

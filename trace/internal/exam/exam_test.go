@@ -1,0 +1,264 @@
+package exam
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+)
+
+// figure2 is a second model of three Raft servers, which takes no shortcuts: leaders overlap, and their messages
+// arrive at any later time. A log has a byte for each term.
+type figure2 struct {
+	term, vote [3]byte
+	leads      [3]bool
+	log        [3]string
+	sent       [8]string // the log of the leader of each term
+}
+
+type bounds struct {
+	terms   byte
+	entries int // that requests may make a log long
+	noOp    bool
+}
+
+func (f figure2) inTerm(server int, term byte) figure2 {
+	if term > f.term[server] {
+		f.term[server], f.vote[server], f.leads[server] = term, 0, false
+	}
+	return f
+}
+
+func (f figure2) appended(leader int, entries int) figure2 {
+	f.log[leader] += strings.Repeat(string(f.term[leader]), entries)
+	f.sent[f.term[leader]] = f.log[leader]
+	return f
+}
+
+func rank(log string) int {
+	if log == "" {
+		return 0
+	}
+	return 100*int(log[len(log)-1]) + len(log)
+}
+
+func (f figure2) next(b bounds) (all []figure2) {
+	for i := range 3 {
+		if f.term[i] < b.terms {
+			candidate := f.inTerm(i, f.term[i]+1)
+			candidate.vote[i] = byte(i + 1)
+			all = append(all, candidate)
+		}
+		if f.leads[i] && len(f.log[i]) < b.entries {
+			all = append(all, f.appended(i, 1))
+		}
+		all = append(all, f.votesFor(i, b)...)
+		for term := f.term[i]; term <= b.terms; term++ {
+			for n := 1; n <= len(f.sent[term]); n++ {
+				follower := f.inTerm(i, term)
+				if !strings.HasPrefix(f.log[i], f.sent[term][:n]) {
+					follower.log[i] = f.sent[term][:n]
+				}
+				all = append(all, follower)
+			}
+		}
+	}
+	return all
+}
+
+func (f figure2) votesFor(c int, b bounds) (all []figure2) {
+	for v := range 3 {
+		asked := f.inTerm(v, f.term[c])
+		if f.leads[c] || f.vote[c] != byte(c+1) || asked.term[v] != f.term[c] || asked.vote[v] != 0 {
+			continue
+		}
+		if rank(f.log[v]) > rank(f.log[c]) {
+			all = append(all, asked)
+			continue
+		}
+		asked.vote[v] = byte(c + 1)
+		all = append(all, asked)
+		asked.leads[c] = true
+		if b.noOp {
+			asked = asked.appended(c, 1)
+		}
+		all = append(all, asked.appended(c, 0))
+	}
+	return all
+}
+
+func (f figure2) reachable(b bounds) []figure2 {
+	all, seen := []figure2{f}, map[figure2]bool{f: true}
+	for i := 0; i < len(all); i++ {
+		for _, next := range all[i].next(b) {
+			if !seen[next] {
+				seen[next] = true
+				all = append(all, next)
+			}
+		}
+	}
+	return all
+}
+
+func stateOf(logs ...string) (s State) {
+	for _, text := range logs {
+		server := Server{Term: AnyTerm}
+		for _, term := range []byte(text) {
+			server.Log = append(server.Log, uint64(term))
+		}
+		s = append(s, server)
+	}
+	return s
+}
+
+// everyTriple returns all logs of three servers within bounds, apart from the order of the servers.
+func everyTriple(b bounds) (all [][3]string) {
+	logs := []string{""}
+	for i := 0; len(logs[i]) < b.entries; i++ {
+		for term := byte(max(rank(logs[i])/100, 1)); term <= b.terms; term++ {
+			logs = append(logs, logs[i]+string(term))
+		}
+	}
+	for i := range logs {
+		for j := range i + 1 {
+			for k := range j + 1 {
+				all = append(all, [3]string{logs[i], logs[j], logs[k]})
+			}
+		}
+	}
+	return all
+}
+
+func TestEveryReachableState(t *testing.T) {
+	for _, noOp := range []bool{true, false} {
+		b := bounds{testflags.Amount[byte](2, 3), 2, noOp}
+		arises := make(map[[3]string]bool)
+		for _, f := range (figure2{}).reachable(b) {
+			arises[f.log] = true
+			s := stateOf(f.log[:]...)
+			for i := range s {
+				s[i].Term, s[i].Vote = uint64(f.term[i]), int(f.vote[i])
+				if s[i].Vote == 0 {
+					s[i].Vote = NoVote
+				}
+			}
+			if err := CheckRaft(s); err != nil {
+				t.Fatalf("%+v: %v", s, err)
+			}
+		}
+		for _, logs := range everyTriple(b) {
+			goal := stateOf(logs[:]...)
+			if CheckRaft(goal) != nil {
+				require.False(t, arises[logs], "%q", logs)
+				continue
+			}
+			search := Search{NoOp: noOp, States: 1e6}
+			plan, found := search.Reach(make(State, 3), goal)
+			require.False(t, search.GaveUp())
+			if !slices.ContainsFunc(plan, func(r Round) bool { return r.Term > uint64(b.terms) }) {
+				require.Equal(t, arises[logs], found, "%q, no-op: %v", logs, noOp)
+			}
+		}
+	}
+}
+
+// TestTwoElections compares which entries the leaders of two further terms can have.
+func TestTwoElections(t *testing.T) {
+	const terms, entries = 4, 3
+	triples := slices.DeleteFunc(everyTriple(bounds{terms: terms, entries: entries}), func(logs [3]string) bool {
+		return CheckRaft(stateOf(logs[:]...)) != nil
+	})
+	needTwo := 0
+	stride := testflags.Amount(1001, testflags.SlowAmount(61, 3))
+	for i := 0; i < len(triples); i += stride {
+		needTwo += compareElections(t, triples[i], bounds{terms + 2, entries, i%2 == 0})
+	}
+	needTwo += compareElections(t, [3]string{"\x01\x03", "\x02", "\x04"}, bounds{terms + 2, entries, true})
+	require.Positive(t, needTwo)
+}
+
+// compareElections returns the number of answers that need a second election.
+func compareElections(t *testing.T, logs [3]string, b bounds) (needTwo int) {
+	old := b.terms - 2
+	oldTermAt := func(log Log, index int) uint64 { return log.before(stateOf(logs[:]...).NewestEntry() + 1).At(index) }
+	leaderLogs := make(map[string]bool)
+	for _, f := range (figure2{term: [3]byte{old, old, old}, log: logs}).reachable(b) {
+		for i, leads := range f.leads {
+			if leads {
+				leaderLogs[f.log[i]] = true
+			}
+		}
+	}
+	s := stateOf(logs[:]...)
+	for index := 1; index <= b.entries; index++ {
+		possible := make(map[uint64]bool)
+		for log := range leaderLogs {
+			possible[oldTermAt(stateOf(log)[0].Log, index)] = true
+		}
+		for term := range uint64(old) + 1 {
+			search := Search{NoOp: b.noOp, States: 1e6}
+			plan := search.Elect(s, 2, func(_ int, log Log) bool { return oldTermAt(log, index) == term })
+			require.Equal(t, possible[term], plan != nil, "%q: term %d at index %d", logs, term, index)
+			if term != 0 && s.Safe(index, term) {
+				require.Equal(t, map[uint64]bool{term: true}, possible, "%q at index %d", logs, index)
+			}
+			needTwo += len(plan) / 2
+		}
+	}
+	return needTwo
+}
+
+// acceptors is a model of Paxos for one slot. A value is a letter, and zero is none.
+type acceptors struct {
+	promised, accepted [3]byte
+	proposed           [6]byte // by ballot
+}
+
+func (a acceptors) next(ballots byte) (all []acceptors) {
+	for ballot := byte(1); ballot <= ballots; ballot++ {
+		for i := range 3 {
+			if a.promised[i] > ballot {
+				continue
+			}
+			b := a
+			b.promised[i] = ballot
+			all = append(all, b)
+			if a.proposed[ballot] != 0 {
+				b.accepted[i] = ballot
+				all = append(all, b)
+				continue
+			}
+			j := (i + 1) % 3
+			reported := a.proposed[max(a.accepted[i], a.accepted[j])]
+			for _, value := range []byte("ABC") {
+				if a.promised[j] == ballot && (reported == 0 || reported == value) {
+					b.proposed[ballot] = value
+					all = append(all, b)
+				}
+			}
+		}
+	}
+	return all
+}
+
+func TestEveryReachableStateOfPaxos(t *testing.T) {
+	all, seen := []acceptors{{}}, make(map[acceptors]bool)
+	for i := 0; i < len(all); i++ {
+		var s State
+		for j, ballot := range all[i].accepted {
+			s = append(s, Server{Term: uint64(all[i].promised[j]), Log: Log{uint64(ballot)}, Values: []string{string(all[i].proposed[ballot])}})
+		}
+		if err := CheckPaxos(s); err != nil {
+			t.Fatalf("%+v: %v", s, err)
+		}
+		for _, next := range all[i].next(testflags.Amount[byte](3, 4)) {
+			if !seen[next] {
+				seen[next] = true
+				all = append(all, next)
+			}
+		}
+	}
+}

@@ -1,0 +1,105 @@
+package exam
+
+import (
+	"slices"
+
+	"quorumlab/paxos"
+)
+
+// The rules that every state of Paxos keeps, as long as the members don't change.
+const (
+	acceptingPromises = "accepting a ballot also promises it"
+	oneValue          = "a ballot has one value in each slot (Paxos Made Simple §2.2)"
+	chosenStays       = "once a value is chosen, every higher ballot has that value (P2b, Paxos Made Simple §2.2)"
+	promisedFirst     = "a proposer needs the promises of a majority before it proposes (Paxos Made Simple §2.2)"
+	adoptsHighest     = "a proposer takes the reported value with the highest ballot (P2c, Paxos Made Simple §2.2)"
+)
+
+// proposal is a value that a server has accepted.
+type proposal struct {
+	server, slot int
+	ballot       uint64
+	value        string
+}
+
+// CheckPaxos returns a rule that a state breaks. A state that breaks none may still be out of reach.
+func CheckPaxos(s State) error {
+	var all []proposal
+	for i, server := range s {
+		for j, ballot := range server.Log {
+			if ballot != 0 {
+				all = append(all, proposal{i, j + 1, ballot, server.Values[j]})
+			}
+		}
+	}
+	for _, check := range []func(proposal) error{s.checkRivals, s.checkPromises, s.checkAdopted} {
+		for _, p := range all {
+			if err := check(p); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s State) checkRivals(p proposal) error {
+	holders := s.Where(func(v Server) bool { return v.Log.At(p.slot) == p.ballot })
+	for i, other := range s {
+		ballot := other.Log.At(p.slot)
+		switch {
+		case ballot < p.ballot || other.Values[p.slot-1] == p.value:
+		case ballot == p.ballot:
+			return impossible(oneValue, "%s have different values of ballot %v in slot %d", Names(p.server, i), paxos.Ballot(ballot), p.slot)
+		case len(holders) >= s.Majority():
+			return impossible(chosenStays, "%s have chosen %s in slot %d with ballot %v, but %s has %s with ballot %v",
+				Names(holders...), p.value, p.slot, paxos.Ballot(p.ballot), Names(i), other.Values[p.slot-1], paxos.Ballot(ballot))
+		}
+	}
+	return nil
+}
+
+func (s State) checkPromises(p proposal) error {
+	ballot := paxos.Ballot(p.ballot)
+	if own := s[p.server].Term; own < p.ballot {
+		return impossible(acceptingPromises, "%s has accepted ballot %v, but promised only %v", Names(p.server), ballot, paxos.Ballot(own))
+	}
+	promised := s.Where(func(v Server) bool { return v.Term >= p.ballot })
+	if len(promised) < s.Majority() {
+		return impossible(promisedFirst, "%s has accepted ballot %v, but only %s promised that much", Names(p.server), ballot, Names(promised...))
+	}
+	return nil
+}
+
+// checkAdopted looks for a majority whose reports allow a proposal. A server that still holds a lower ballot
+// has reported that one. The others may have reported the proposal's own value, from a ballot that is
+// overwritten by now. Such a ballot needs a majority too, so this goes through the ballots from below.
+func (s State) checkAdopted(p proposal) error {
+	var earlier []uint64
+	for _, v := range s {
+		ballot := v.Log.At(p.slot)
+		if ballot == 0 || ballot >= p.ballot {
+			continue
+		}
+		if v.Values[p.slot-1] != p.value {
+			ballot++ // of all ballots up to the next known one, the lowest needs the fewest promises
+		}
+		earlier = append(earlier, ballot)
+	}
+	slices.Sort(earlier)
+	var highest uint64 // that can have had the value
+	for _, ballot := range append(earlier, p.ballot) {
+		allowing := s.Where(func(v Server) bool {
+			held := v.Log.At(p.slot)
+			return v.Term >= ballot && (held <= highest || held >= ballot)
+		})
+		taken := slices.ContainsFunc(s, func(v Server) bool { return v.Log.At(p.slot) == ballot && v.Values[p.slot-1] != p.value })
+		if len(allowing) >= s.Majority() && !taken {
+			highest = ballot
+		}
+	}
+	if highest != p.ballot {
+		return impossible(adoptsHighest, "%s has %s with ballot %v in slot %d, but every majority that promised this ballot reported another value",
+			Names(p.server), p.value, paxos.Ballot(p.ballot), p.slot)
+	}
+	return nil
+}

@@ -1,0 +1,37 @@
+package exam
+
+import "math/bits"
+
+// Quorum is a bare majority, and what its promises report of a slot.
+type Quorum struct {
+	Servers []int
+	Value   string // with the highest ballot; empty if the leader is free
+	Gap     bool   // a later slot has a value
+}
+
+// Quorums returns every bare majority of the present servers. No other value than theirs can ever be chosen.
+// A larger majority reports what one of its parts does. A later leader hears either of a new proposal, which
+// has one of these values, or of nothing new.
+func (s State) Quorums(slot int) (all []Quorum) {
+	present := s.Present()
+	for set := range uint(1) << len(present) {
+		if bits.OnesCount(set) != s.Majority() {
+			continue
+		}
+		var q Quorum
+		var highest uint64
+		for bit, i := range present {
+			if set&(1<<bit) == 0 {
+				continue
+			}
+			q.Servers = append(q.Servers, i)
+			q.Gap = q.Gap || len(s[i].Log) > slot
+			if ballot := s[i].Log.At(slot); ballot > highest {
+				highest = ballot
+				q.Value = s[i].Values[slot-1]
+			}
+		}
+		all = append(all, q)
+	}
+	return all
+}

@@ -1,0 +1,142 @@
+package exam
+
+import "slices"
+
+// LateLeaders is the number of leaders that Reach tries after the newest term of the logs. They can only copy
+// entries, so there are none if each leader appends a no-op.
+const LateLeaders = 2
+
+// Reach returns a plan after which the servers have the logs of a goal. The goal must pass CheckRaft.
+func (x *Search) Reach(s, goal State) (plan Plan, found bool) {
+	r := reach{Search: x, goal: goal, leaders: goal.leaderLogs(), last: goal.NewestEntry()}
+	if !x.NoOp {
+		for _, server := range s {
+			r.last = max(r.last, server.Term)
+		}
+		r.last += LateLeaders
+	}
+	for _, thorough := range []bool{false, true} {
+		r.thorough = thorough
+		x.seen = make(map[string]bool)
+		if plan, found := r.from(s, s.NewestEntry()+1); found {
+			return plan, true
+		}
+	}
+	return nil, false
+}
+
+// reach is a search for given logs, term by term.
+type reach struct {
+	*Search
+	goal    State
+	leaders []Log  // of the goal
+	last    uint64 // term
+	// thorough adds the leaders that leave no entry, and the copies without an obvious use. Few goals need them.
+	thorough bool
+}
+
+func (r *reach) from(s State, term uint64) (Plan, bool) {
+	if slices.EqualFunc(s, r.goal, func(a, b Server) bool { return slices.Equal(a.Log, b.Log) }) {
+		return nil, true
+	}
+	if term > r.last || r.GaveUp() || !r.hasOldEntries(s, term) || !r.visit(s, term) {
+		return nil, false
+	}
+	if i := slices.IndexFunc(r.leaders, func(l Log) bool { return l.LastTerm() == term }); i >= 0 {
+		return r.withLeader(s, r.leaders[i])
+	}
+	r.States--
+	if plan, found := r.from(s, term+1); found || !r.thorough {
+		return plan, found
+	}
+	for _, round := range s.elections(term) {
+		for _, log := range r.appends(s[round.Leader].Log, term) {
+			if plan, found := r.complete(s, round, log); found {
+				return plan, true
+			}
+		}
+	}
+	return nil, false
+}
+
+// hasOldEntries reports whether the goal's entries from before a term exist. No later leader can create them.
+func (r *reach) hasOldEntries(s State, term uint64) bool {
+	for _, wanted := range r.goal {
+		old := wanted.Log.before(term)
+		if !slices.ContainsFunc(s, func(v Server) bool { return v.Log.HasPrefix(old) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// withLeader elects a server that can write a log. It first tries those that keep most of it.
+func (r *reach) withLeader(s State, log Log) (Plan, bool) {
+	rounds := s.elections(log.LastTerm())
+	kept := func(round Round) int { return r.goal[round.Leader].Log.common(log) }
+	slices.SortStableFunc(rounds, func(a, b Round) int { return kept(b) - kept(a) })
+	for _, round := range rounds {
+		if !slices.Equal(s[round.Leader].Log, log.before(round.Term)) {
+			continue
+		}
+		if plan, found := r.complete(s, round, log); found {
+			return plan, true
+		}
+	}
+	return nil, false
+}
+
+func (r *reach) complete(s State, round Round, log Log) (Plan, bool) {
+	if !r.mayHave(round.Leader, log, round.Term) {
+		return nil, false
+	}
+	lengths := func(i int) []int { return r.lengths(i, s[i].Log, log, round.Term) }
+	for done, after := range r.copies(s, round, log, lengths) {
+		if rest, found := r.from(after, round.Term+1); found {
+			return append(Plan{done}, rest...), true
+		}
+	}
+	return nil, false
+}
+
+// lengths returns how much of a leader's log a follower may get. What it has in the goal comes first.
+func (r *reach) lengths(server int, follower, leader Log, term uint64) (lengths []int) {
+	for _, n := range everyLength(follower, leader) {
+		after := follower
+		if n > 0 {
+			after = leader[:n]
+		}
+		switch {
+		case !r.mayHave(server, after, term):
+		case n == r.goal[server].Log.common(leader):
+			lengths = slices.Insert(lengths, 0, n)
+		case n == 0 || r.thorough || r.leadsLater(after, term):
+			lengths = append(lengths, n)
+		}
+	}
+	return lengths
+}
+
+// leadsLater reports whether a server with a log is elected after a term.
+func (r *reach) leadsLater(log Log, term uint64) bool {
+	return slices.ContainsFunc(r.leaders, func(l Log) bool { return l.LastTerm() > term && slices.Equal(l.before(l.LastTerm()), log) })
+}
+
+// mayHave reports whether a server can still get its log of the goal, if it has some log at the end of a term.
+func (r *reach) mayHave(server int, log Log, term uint64) bool {
+	wanted := r.goal[server].Log
+	if slices.Equal(log, wanted) {
+		return true
+	}
+	otherTerms := r.last - term
+	for _, later := range r.leaders {
+		if later.LastTerm() <= term {
+			continue
+		}
+		if later.HasPrefix(wanted) {
+			return len(wanted) > 0
+		}
+		otherTerms--
+	}
+	return r.thorough && otherTerms > 0 && len(wanted) > 0
+}

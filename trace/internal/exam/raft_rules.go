@@ -1,0 +1,132 @@
+package exam
+
+import "slices"
+
+// The rules that every state of Raft keeps, as long as the members don't change.
+const (
+	TermsInOrder     = "the terms in a log never decrease, and none is above the server's own term (Raft §5.3)"
+	logMatching      = "two logs with an entry of the same index and term are the same up to there (Log Matching, Raft §5.3)"
+	oneLeader        = "a term has one leader, which only appends to its log (Election Safety, Raft §5.2)"
+	electedInTerm    = "a leader needs the votes of a majority in its term (Raft §5.2)"
+	votesForItself   = "a candidate moves to its term and votes for itself before it asks for votes (Raft §5.2)"
+	votesForUpToDate = "a server votes only for a log that is at least as up-to-date as its own (Leader Completeness, Raft §5.4.1)"
+)
+
+// CheckRaft returns a rule that a state breaks. A state that breaks none may still be out of reach.
+func CheckRaft(s State) error {
+	for _, check := range []func() error{s.checkOrder, s.checkMatching, s.checkElections, s.checkVotes} {
+		if err := check(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s State) checkOrder() error {
+	for i, server := range s {
+		if !slices.IsSorted(server.Log.with(server.Term)) {
+			return impossible(TermsInOrder, "the terms of %s are out of order", Names(i))
+		}
+	}
+	return nil
+}
+
+func (s State) checkMatching() error {
+	for j, b := range s {
+		for i, a := range s[:j] {
+			common := a.Log.common(b.Log)
+			for index := common + 1; index <= len(a.Log); index++ {
+				if term := a.Log.At(index); term == b.Log.At(index) {
+					return impossible(logMatching, "%s both have an entry of term %d at index %d, but differ at index %d", Names(i, j), term, index, common+1)
+				}
+			}
+			for _, term := range a.Log[common:] {
+				inA, _ := slices.BinarySearch(a.Log, term)
+				inB, found := slices.BinarySearch(b.Log, term)
+				if found && inA != inB {
+					return impossible(oneLeader, "term %d begins at index %d on %s, but at index %d on %s", term, inA+1, Names(i), inB+1, Names(j))
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// checkElections checks that each term with an entry can have had a leader.
+func (s State) checkElections() error {
+	for _, log := range slices.Backward(s.leaderLogs()) {
+		term := log.LastTerm()
+		reached := s.Where(func(v Server) bool { return v.Term >= term })
+		if len(reached) < s.Majority() {
+			return impossible(electedInTerm, "there is an entry of term %d, but only %s reached that term", term, Names(reached...))
+		}
+		if len(s.winners(term, func(Server) bool { return true }, 0)) == 0 {
+			return impossible(electedInTerm, "there is an entry of term %d, but the votes of that term give no server a majority", term)
+		}
+		elected := log.before(term)
+		// A server in a later term may have got its entries after the election, as in Figure 8 (c).
+		willing := func(v Server) bool { return v.Term > term || !v.Log.before(term).Beats(elected) }
+		if len(s.winners(term, willing, s.hiddenRefusals(term, elected))) == 0 {
+			better := s.Where(func(v Server) bool { return v.Log.before(term).Beats(elected) })
+			return impossible(votesForUpToDate, "the leader of term %d was elected with the log %v, but the entries on %s leave it no majority", term, elected, Names(better...))
+		}
+	}
+	return nil
+}
+
+// winners returns the servers that can have won a term. A number of the willing voters is known to have refused.
+func (s State) winners(term uint64, willing func(Server) bool, refusals int) (servers []int) {
+	for i, candidate := range s {
+		votes := func(v Server) bool { return v.mayHaveVoted(term, i) && willing(v) }
+		if votes(candidate) && len(s.Where(votes))-refusals >= s.Majority() {
+			servers = append(servers, i)
+		}
+	}
+	return servers
+}
+
+func (s Server) mayHaveVoted(term uint64, candidate int) bool {
+	return s.Term > term || s.Term == term && (s.Vote == 0 || s.Vote == candidate+1)
+}
+
+// hiddenRefusals returns how many of the servers that are now beyond a term can't have voted for its leader.
+// Older entries that still exist were on some disk during the election, and conflicting ones on different disks.
+func (s State) hiddenRefusals(term uint64, elected Log) (refusals int) {
+	var held, needed []Log
+	for _, v := range s {
+		old := v.Log.before(term)
+		switch {
+		case v.Term <= term:
+			held = append(held, old)
+		case old.Beats(elected):
+			needed = append(needed, old)
+		}
+	}
+	slices.SortFunc(needed, func(a, b Log) int { return len(b) - len(a) })
+	for _, log := range needed {
+		if !slices.ContainsFunc(held, func(h Log) bool { return h.HasPrefix(log) }) {
+			held = append(held, log)
+			refusals++
+		}
+	}
+	return refusals
+}
+
+func (s State) checkVotes() error {
+	for i, voter := range s {
+		if voter.Vote < 1 || voter.Vote > len(s) {
+			continue
+		}
+		c := voter.Vote - 1
+		if voter.Term == 0 || !s[c].mayHaveVoted(voter.Term, c) {
+			return impossible(votesForItself, "%s has voted for %s in term %d, but %[2]s was no candidate in that term", Names(i), Names(c), voter.Term)
+		}
+		// Only another leader can have changed one of the two logs since the vote.
+		winners := s.winners(voter.Term, func(Server) bool { return true }, 0)
+		changed := s[c].Term > voter.Term || slices.ContainsFunc(winners, func(w int) bool { return w != c })
+		if !changed && voter.Log.before(voter.Term).Beats(s[c].Log.before(voter.Term)) {
+			return impossible(votesForUpToDate, "%s has voted for %s in term %d, although its own log was more up-to-date", Names(i), Names(c), voter.Term)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,96 @@
+package trace
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"quorumlab/node"
+	"quorumlab/raft"
+	"quorumlab/rsm"
+	"quorumlab/trace/internal/exam"
+)
+
+var raftDialect = &dialect{
+	term:         "term",
+	termArgument: "term",
+	pledges:      "the terms and votes that elected it, with term= and vote=",
+	place:        "index",
+	decided:      "committed",
+	questions: []form{
+		{"leader[=2] [elections=1]", "who can be elected, or can this server? Who refuses, and why?"},
+		{"index=3 lost=2 [elections=2]", "can the entry of term 2 at this index be lost?"},
+		{"index=3 [committed=2] [elections=2]", "which entry can be committed there, or can that of term 2?"},
+		{"logs[=(1,1-1-2,-)] [states=200000]", "can the current logs arise in a new cluster, or these from now on?"},
+	},
+	termText: func(term uint64) string { return fmt.Sprint(term) },
+	nextTerm: func(term uint64, _ int) uint64 { return term + 1 },
+	readDisk: readRaftDisk,
+	check:    exam.CheckRaft,
+	shorten:  shortenAppendEntries,
+	solver:   func(q *question) solver { return raftSolver{q} },
+}
+
+func readRaftDisk(a *arguments, entries []string) (exam.Server, func(node.Env) error) {
+	log, _ := parseTerms(entries) // writing reports the error
+	disk := exam.Server{Term: exam.AnyTerm, Log: log}
+	term := log.LastTerm()
+	if a.has("term") || a.has("vote") {
+		term = uint64(a.number("term", -1, 0, maxNumber))
+		disk.Term = term
+	}
+	switch {
+	case !a.has("vote"):
+	case isNone(a.text("vote")):
+		disk.Vote = exam.NoVote
+	default:
+		disk.Vote = a.number("vote", -1, 1, len(a.world.machines))
+		return disk, func(env node.Env) error { return writeRaftDisk(env, term, node.ID(disk.Vote), entries) }
+	}
+	return disk, func(env node.Env) error { return a.world.protocol.WriteLog(env, term, entries) }
+}
+
+func parseTerms(texts []string) (log exam.Log, err error) {
+	for _, text := range texts {
+		term, err := strconv.ParseUint(text, 10, 8)
+		if err != nil || term == 0 {
+			return nil, fmt.Errorf("entries has the value %q; type the terms of the entries, for example: entries=(1,1,2)", text)
+		}
+		log = append(log, term)
+	}
+	return log, nil
+}
+
+func writeRaftLog(env node.Env, term uint64, terms []string) error {
+	return writeRaftDisk(env, term, 0, terms)
+}
+
+// writeRaftDisk writes entries with the given terms. There is only one entry with the same
+// index and term.
+func writeRaftDisk(env node.Env, term uint64, vote node.ID, terms []string) error {
+	log, err := parseTerms(terms)
+	if err != nil {
+		return err
+	}
+	var entries []raft.Entry
+	for i, t := range log {
+		entries = append(entries, raft.Entry{Term: raft.Term(t), Request: rsm.Request{
+			Client: rsm.ClientID(t), Sequence: uint64(i + 1), Command: []byte{byte(t), byte(i + 1)},
+		}})
+	}
+	err = raft.WriteLogAndVote(env, raft.Term(term), vote, entries...)
+	if err != nil && !slices.IsSorted(append(log, term)) {
+		return fmt.Errorf("%w. This state is impossible. The rule: %s", err, exam.TermsInOrder)
+	}
+	return err
+}
+
+func shortenAppendEntries(message node.Message, index int) (node.Message, bool) {
+	m, ok := message.(raft.AppendEntries)
+	kept := max(index-int(m.PrevLogIndex), 0)
+	if !ok || kept >= len(m.Entries) {
+		return message, false
+	}
+	m.Entries = m.Entries[:kept]
+	return m, true
+}

@@ -1,0 +1,154 @@
+package trace
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"quorumlab/node"
+	"quorumlab/trace/internal/exam"
+)
+
+// typedState is what a World knows of the state that the command log has written. The protocol is not to blame
+// for what follows from a state that it never reaches.
+type typedState struct {
+	disks   exam.State // as typed, of the members
+	entries []string   // as the value of that argument; empty for an untouched disk
+	newest  uint64     // the highest term of their entries
+
+	begun     bool  // the servers have done something since they started
+	replaced  bool  // a disk was typed after that
+	retyped   bool  // a disk was typed twice before that
+	unchecked bool  // a disk was typed since the last check
+	flaw      error // why the state is impossible, or nil
+}
+
+// typingCommands may come while a state is only half typed.
+var typingCommands = []string{"cluster", "log", "stop"}
+
+// setupCommands leave the servers with nothing but their disks.
+var setupCommands = []string{"cluster", "log", "find", "state", "stop", "start", "crash", "cut", "heal", "wait", "drop"}
+
+func (w *World) runLog(a *arguments) error {
+	m := a.machine("server")
+	var entries []string
+	d := w.protocol.dialect
+	if d == nil || a.has("entries") || !a.has(d.termArgument) {
+		entries = a.list("entries")
+	}
+	if len(entries) > maxEntries {
+		a.fail("entries has %d values; type at most %d", len(entries), maxEntries)
+	}
+	read := readOwnDisk
+	if d != nil {
+		read = d.readDisk
+	}
+	disk, write := read(a, entries)
+	if err := a.end(); err != nil {
+		return err
+	}
+	fresh := newMachine(w, m.ID(), m.create)
+	if err := write(fresh); err != nil {
+		return err
+	}
+	fresh.Storage.Sync()
+	fresh.Storage.EndSync(nil)
+	w.machines[m.ID()-1] = fresh
+	if d != nil {
+		w.noteTyped(int(m.ID())-1, disk, "("+strings.Join(entries, ",")+")")
+	}
+	fresh.boot()
+	if !slices.Contains(w.typed.entries, "") && !w.typed.retyped { // otherwise more may follow
+		w.checkTyped()
+	}
+	return nil
+}
+
+// readOwnDisk reads the command log for a user's protocol.
+func readOwnDisk(a *arguments, entries []string) (exam.Server, func(node.Env) error) {
+	term := a.number("term", 0, 0, maxNumber)
+	return exam.Server{}, func(env node.Env) error { return a.world.protocol.WriteLog(env, uint64(term), entries) }
+}
+
+func (w *World) noteTyped(server int, disk exam.Server, entries string) {
+	t := &w.typed
+	if t.begun || server >= len(t.disks) {
+		t.replaced = true
+		return
+	}
+	again := t.entries[server] != ""
+	t.disks[server] = disk
+	t.entries[server] = entries
+	t.newest = t.disks.NewestEntry()
+	t.unchecked = true
+	if again || t.flaw != nil {
+		t.retyped = true
+		w.renewChecks()
+	}
+}
+
+// renewChecks makes the invariants forget the disks that were typed before.
+func (w *World) renewChecks() {
+	cluster, err := w.protocol.Cluster(w.members, w.settings)
+	if err != nil {
+		return // it has worked before
+	}
+	w.cluster = cluster
+	w.excused = nil
+	for _, m := range w.machines {
+		switch {
+		case m.Handler != nil:
+			w.check(m)
+		case m.stopped != nil: // the invariants count its promises too
+			stopped := m.stopped
+			m.boot()
+			m.Crash()
+			m.stopped = stopped
+		}
+	}
+}
+
+// checkTyped warns if the typed state has become impossible.
+func (w *World) checkTyped() {
+	t := &w.typed
+	if !t.unchecked {
+		return
+	}
+	before := t.flaw
+	t.unchecked = false
+	t.flaw = w.protocol.dialect.check(t.disks)
+	if t.flaw != nil && (before == nil || before.Error() != t.flaw.Error()) {
+		w.warn("%v", t.impossible())
+	}
+}
+
+func (t *typedState) impossible() error {
+	return fmt.Errorf("the typed state is impossible: %w", t.flaw)
+}
+
+// checkTermIsNew notices an election that only votes or promises which were not typed would have prevented.
+func (w *World) checkTermIsNew(m *machine) {
+	t := &w.typed
+	if t.newest == 0 || t.flaw != nil {
+		return
+	}
+	if status := m.status(); status.Role == node.LeaderRole && status.Term <= t.newest {
+		d := w.protocol.dialect
+		t.flaw = fmt.Errorf("S%d wins %s %s, although the logs show that %[2]s %[4]s has had a leader. Type %s",
+			m.ID(), d.term, d.termText(status.Term), d.termText(t.newest), d.pledges)
+		w.warn("%v", t.impossible())
+	}
+}
+
+// excuse returns why a violation is not the protocol's fault, or nil.
+func (w *World) excuse() error {
+	w.checkTyped()
+	switch {
+	case w.typed.flaw != nil:
+		return w.typed.impossible()
+	case w.typed.replaced:
+		return errors.New("the typed state is impossible: log has replaced a disk during the run. The rule: a server keeps what it has saved")
+	}
+	return nil
+}
