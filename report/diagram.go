@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"quorumlab/internal/text/shell"
-	"quorumlab/internal/worlds/describe"
 	"quorumlab/internal/worlds/hosts"
 	"quorumlab/lab"
 
@@ -221,9 +220,10 @@ func (d *diagram) send(index int, e *sim.Event, from, to node.ID, at time.Durati
 	if !known || !knownToo {
 		return 0, false
 	}
+	refuser, canRefuse := e.Message.(node.Refuser)
 	d.Arrows = append(d.Arrows, plots.Arrow{
 		From: source, To: target, Sent: at, Type: lab.MessageName(e.Message), Label: lab.MessageText(e.Message), Fate: plots.UnderWay, Event: index + 1,
-		Refusal: describe.IsRefusal(e.Message),
+		Refusal: canRefuse && refuser.Refuses(),
 	})
 	d.flights[e.MessageID] = len(d.Arrows) - 1
 	return len(d.Arrows) - 1, true

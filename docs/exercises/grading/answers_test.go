@@ -94,6 +94,7 @@ func TestSubtleMistakes(t *testing.T) {
 			"saves its vote only together with a new term", "lets a read join the round of an earlier one",
 			"ignores a snapshot if its log is as long", "discards its whole log for a snapshot from the leader",
 			"confirms its whole log if the entries begin in its snapshot", "keeps a read until it leads again",
+			"names a round after the client's request", "repeats the round of an older term in a refusal",
 		},
 	}
 	for _, g := range graders {

@@ -35,6 +35,15 @@ var paxosMistakes = []answer{
 	{"snapshots", "installs an old snapshot", "	if m.Instance <= s.Applied {\n		return\n	}\n", ""},
 	{"snapshots", "never sends a snapshot", "	s.Env.Send(to, paper.Snapshot{Instance: s.Log[0].Instance, Data: s.Snapshot})\n", ""},
 	{"snapshots", "does not restore the state after a restart", "	if len(s.Snapshot) > 0 {\n		s.restore()\n	}\n", "	s.Applied = s.Log[0].Instance\n"},
+
+	{"one-value", "gives a chosen value the lowest ballot",
+		"paper.Chosen{Proposal: s.Entry(i).Proposal}", "paper.Chosen{Proposal: paper.Proposal{Instance: i, Value: s.Entry(i).Value}}",
+		"e.Instance >= m.Instance && e.Ballot > 0", "e.Instance >= m.Instance && (e.Ballot > 0 || e.Chosen)",
+		"p.Ballot > newest[p.Instance].Ballot", "p.Ballot >= newest[p.Instance].Ballot",
+	},
+	{"one-value", "announces what another ballot has chosen",
+		"	if s.Applied < m.Applied {", "for i := s.Applied + 1; i <= min(m.Applied, s.Last()); i++ {\nif e := s.Entry(i); e.Ballot == m.Ballot {\ne.Chosen = true\n}\n}\ns.apply()\n	if s.Applied < m.Applied {",
+	},
 }
 
 // paxosVariants are other correct solutions.
@@ -43,4 +52,9 @@ var paxosVariants = []answer{
 	{"persistence", "persists what it learns", "Chosen: true}\n", "Chosen: true}\n		s.Persist()\n"},
 	{"snapshots", "learns from the leader after a restart", "	s.apply()\n	s.pause()\n", "	for i := range s.Log {\n		s.Log[i].Chosen = false\n	}\n	s.pause()\n"},
 	{"snapshots", "gives no reason for refusals", "		s.promise(m.Promised)\n", ""},
+	{"snapshots", "learns from heartbeats, as in lesson 7",
+		"	if s.Applied < m.Applied {", "for i := s.Applied + 1; i <= min(m.Applied, s.Last()); i++ {\nif e := s.Entry(i); e.Ballot == m.Ballot {\ne.Chosen = true\n}\n}\ns.apply()\n	if s.Applied < m.Applied {",
+		"	case paper.Chosen:\n", "	case paper.Chosen:\nif s.Role == node.LeaderRole && m.Ballot != s.Ballot {\nreturn\n}\n",
+		"	case paper.Snapshot:\n", "	case paper.Snapshot:\nif s.Role == node.LeaderRole {\nreturn\n}\n",
+	},
 }

@@ -2,6 +2,8 @@ package grading_test
 
 // firstWrongSteps has the rule that the first wrong step of a mistake must be blamed for.
 var firstWrongSteps = map[string]string{
+	"raft: has the lease of lesson 8": "A Higher Term Wins", // correct, but not as in Figure 2
+
 	"paxos: ignores what was accepted":                   "What a Proposer May Propose",
 	"paxos: takes the value of any promise":              "What a Proposer May Propose",
 	"paxos: reports nothing":                             "What a Promise Says",

@@ -141,6 +141,10 @@ func (x *Exercise) FirstLoss(make Maker, percent int) (stage, rule string, after
 		if f := x.hunter(x.scenario(s), s, make, noSteps).hunt(s.Seeds * percent / 100); f != nil {
 			return s.Name, f.rule, 100 * float64(f.run.Seed) / float64(s.Seeds)
 		}
+		bare := s.withBareQuorums()
+		if f := x.hunter(x.scenario(bare), bare, make, noSteps).hunt(s.Seeds * percent / 100 / seedsPerBareRun); f != nil {
+			return s.Name, f.rule, 100 * float64(f.run.Seed*seedsPerBareRun) / float64(s.Seeds)
+		}
 	}
 	return "", "", 0
 }

@@ -43,7 +43,10 @@ func (t *trial) try() error {
 	if err := t.steer(seeds * t.stage.Steered); err != nil || seeds <= firstSeeds {
 		return err
 	}
-	return t.simulate(t.stage, firstSeeds, seeds)
+	if err := t.simulate(t.stage, firstSeeds, seeds); err != nil {
+		return err
+	}
+	return t.simulate(t.stage.withBareQuorums(), 0, seeds/seedsPerBareRun)
 }
 
 // trySimple runs the stage with its simple plot. Nothing is shrunk, because a student should first

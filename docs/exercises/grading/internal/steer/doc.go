@@ -23,7 +23,8 @@
 // (search.go). So a mistake that needs three rare events costs the sum of their odds, not the product.
 //
 // Some mistakes do harm only after a long chain of steps that are neither rare nor forbidden. So the search
-// begins with runs that follow a script (scripts.go and scripts_held.go).
+// begins with runs that follow a script (scripts.go and scripts_held.go). Further runs leave a server
+// behind, and give it earlier requests and messages again (moves_past.go).
 //
 // Other mistakes show only beyond a limit of the solution, such as 32 entries in a message. Probes measure
 // these limits (limits.go), and long runs have backlogs of about that size (scripts_long.go).

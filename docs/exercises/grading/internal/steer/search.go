@@ -41,12 +41,13 @@ type plan struct {
 }
 
 // Search makes runs until one breaks a guarantee. Its runs of random moves take the given number of
-// steps, and its scripts about a fifth of that. If the solution has limits, long runs replace some of the
-// random moves.
+// steps, its scripts about a fifth of that, and the runs that repeat the past a sixth. If the solution
+// has limits, long runs replace some of the random moves.
 func (s *System) Search(steps int) (found Result) {
 	searches := []func() Result{
 		func() Result { return s.searchScripts(driveScript, steps/8) },
 		func() Result { return s.searchScripts(driveHeldScript, steps/16) },
+		func() Result { return s.searchScripts(drivePast, steps/6) },
 		func() (long Result) {
 			long, steps = s.searchLimits(steps)
 			return long
