@@ -107,7 +107,7 @@ func TestStepLinks(t *testing.T) {
 		assert.Equal(t, want, got, text)
 	}
 	for text, want := range map[string]string{
-		"step/figure-9":                 `link: there is no example "figure-9"; choose one of checkquorum election figure-7`,
+		"step/figure-9":                 `link: there is no example "figure-9"; choose one of checkquorum election exam-raft figure-7`,
 		"step/figure-7/x":               `link: "x" is not the number of a moment, as in step/figure-7/12`,
 		"step/zab/1/cluster":            `link: protocol "zab" has no step mode; choose raft or paxos or synod`,
 		"step/raft/1/cluster;fly":       `link: line 2: there is no command "fly"; type one of: cluster log timeout`,

@@ -171,7 +171,9 @@ func (p *diagramPainter) paintArrow(a Arrow) {
 	}
 	p.titled(title, "line", tags...)
 	if a.Refusal {
-		p.paintRefusal((x1+x2)/2, (y1+y2)/2)
+		// The sign stays beside the sender. In the middle, it could lie on a third lifeline.
+		part := min(0.5, (lifelineHeight/2-arrowInset)/max(y2-y1, y1-y2, 1))
+		p.paintRefusal(x1+part*(x2-x1), y1+part*(y2-y1))
 	}
 }
 

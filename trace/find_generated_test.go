@@ -127,6 +127,46 @@ func TestStatesOfRealRuns(t *testing.T) {
 	}
 }
 
+// TestInventedStates: a state is either refused, or has answers. Neither kind leads to a violation.
+func TestInventedStates(t *testing.T) {
+	for seed := range testflags.Amount(4, testflags.SlowAmount(80, 2000)) {
+		r := rand.New(rand.NewPCG(uint64(seed), 3))
+		p := []trace.Protocol{trace.Raft, trace.Paxos}[seed%2]
+		disks := make([]string, 2+r.IntN(4))
+		for i := range disks {
+			disks[i] = inventDisk(p, r, len(disks))
+		}
+		state := typed(disks...) + []string{"", "", ";stop server=1"}[r.IntN(3)]
+		w, _ := worldAfter(t, p, state+";state")
+		if w.View().Impossible == "" {
+			require.NotContains(t, ask(t, p, state, "leader")+ask(t, p, state, "index=1"), "unknown", state)
+		}
+		for _, command := range strings.Split(randomRun(t, p, r, len(disks), "").commands, ";")[1:] {
+			_, _ = w.Do(command) // some don't fit this state
+		}
+		require.NoError(t, w.Broken(), state)
+	}
+}
+
+func inventDisk(p trace.Protocol, r *rand.Rand, servers int) string {
+	var entries []string
+	term := 1
+	for range r.IntN(3) {
+		term += r.IntN(2)
+		entry := fmt.Sprint(term)
+		if p.Name == "paxos" {
+			entry += fmt.Sprintf(".%d:%c", 1+r.IntN(servers), 'A'+r.IntN(2))
+		}
+		entries = append(entries, entry)
+	}
+	term += r.IntN(3)
+	pledges := []string{"", fmt.Sprintf("promised=%d.%d", term, 1+r.IntN(servers))}
+	if p.Name == "raft" {
+		pledges = []string{"", fmt.Sprintf("term=%d", term), fmt.Sprintf("term=%d vote=%d", term, r.IntN(servers+1))}
+	}
+	return pledges[r.IntN(len(pledges))] + " entries=(" + strings.Join(entries, ",") + ")"
+}
+
 // witness is an explore.Judge that only looks.
 type witness func(id node.ID, h node.Handler)
 

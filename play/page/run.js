@@ -37,7 +37,7 @@
       if (e.k !== "sent" && e.k !== "delivered" && e.k !== "dropped") return;
       this.kinds.set(e.no ? `no ${e.n}` : e.n, { name: e.n, refusal: e.no });
       const cause = this.events[number - this.first - 1];
-      if (e.k === "sent" && cause && cause.k === "delivered" && cause.h && cause.p === e.p && !e.no) e.h = true; // it answers a heartbeat; a refusal is no routine
+      if (e.k === "sent" && cause && cause.k === "delivered" && cause.h && cause.p === e.p) e.h = true; // it answers a heartbeat
       if (!run.flights.has(e.id)) run.flights.set(e.id, []);
       const same = run.flights.get(e.id);
       if (e.k === "sent") {

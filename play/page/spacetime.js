@@ -133,7 +133,9 @@
     for (const f of flights) {
       const a = [x(f.sent), y(f.from)], b = [x(f.end === undefined ? f.sent + play.usualDelay : f.end), y(f.to)], colour = play.message(run, f.name).colour;
       pen.line([a, b], { stroke: colour, width: busy ? 0.6 : 1.3, dash: f.lost ? [4, 3] : [] });
-      if (symbols || f.refusal) play.drawMessage(pen, run, f, (a[0] + b[0]) / 2, (a[1] + b[1]) / 2, size * 0.27);
+      // A refusal stays beside its sender. In the middle, it could lie on the line of a third server.
+      const part = f.refusal ? 0.5 / Math.max(Math.abs(b[1] - a[1]) / (y(1) - y(0)), 1) : 0.5;
+      if (symbols || f.refusal) play.drawMessage(pen, run, f, ...play.geometry.along(a, b, part), size * 0.27);
       if (busy) continue;
       if (f.lost) play.cross(pen, b[0], b[1], size * 0.3, { stroke: play.colour("bad"), width: 2 });
       else if (f.end !== undefined) {

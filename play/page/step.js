@@ -42,12 +42,22 @@
   async function openText(text) {
     const tries = [];
     for (const protocol of [now.protocol, ...protocols.map((p) => p.name).filter((n) => n !== now.protocol)]) {
-      try { tries.push(await play.call("step", { protocol, trace: text, at: 0 })); } catch (e) { tries.push({ error: e.message }); }
+      try { tries.push(await play.call("step", { protocol, trace: text, at: 0 })); } catch (e) { tries.push({ protocol, error: e.message }); }
     }
     const best = tries.find((t) => !t.error && !t.differs) || tries.find((t) => !t.error);
-    if (!best) throw new Error(tries[0].error);
+    if (!best) throw new Error(await likelyError(tries, text));
     name = "";
     return start(best.protocol, text);
+  }
+
+  // likelyError returns the error of a protocol that refuses only a question, or else that of the first one.
+  async function likelyError(tries, text) {
+    const trace = text.split(/^\s*find\b/im)[0];
+    for (const { protocol, error } of tries) {
+      const fits = await play.call("step", { protocol, trace, at: 0 }).catch(() => false);
+      if (fits) return error;
+    }
+    return tries[0].error;
   }
 
   function tell(text, bad) {

@@ -48,7 +48,7 @@
 
   play.drawMessage = (pen, run, { name, refusal }, x, y, r) => {
     if (refusal) {
-      drawRefusal(pen, x, y, Math.max(r * 1.4, 6.5));
+      drawRefusal(pen, x, y, Math.max(r * 1.4, 5.5));
       return;
     }
     const m = play.message(run, name);

@@ -20,6 +20,9 @@ func drivePast(w *world, r *rand.Rand) {
 	}
 	m := d.anyServer()
 	d.serve(oneOf(r, m, m, m, d.anyServer()))
+	for range oneOf(r, 0, 0, 4, 10) { // its counters get higher than in a later life
+		d.wake(m)
+	}
 	for range oneOf(r, 0, 0, 1, 1, 2) {
 		if w.Restarts && d.chance(0.6) {
 			d.do(action{kind: restart, server: m.id})

@@ -41,13 +41,17 @@ type plan struct {
 }
 
 // Search makes runs until one breaks a guarantee. Its runs of random moves take the given number of
-// steps, its scripts about a fifth of that, and the runs that repeat the past a sixth. If the solution
-// has limits, long runs replace some of the random moves.
+// steps, its scripts about a fifth of that, and the runs that repeat the past up to half. If the
+// solution has limits, long runs replace some of the random moves.
 func (s *System) Search(steps int) (found Result) {
+	pastSteps := steps / 8
+	if s.ReadsSkipLog { // such reads rest on nothing but the age of answers
+		pastSteps = steps / 2
+	}
 	searches := []func() Result{
 		func() Result { return s.searchScripts(driveScript, steps/8) },
 		func() Result { return s.searchScripts(driveHeldScript, steps/16) },
-		func() Result { return s.searchScripts(drivePast, steps/6) },
+		func() Result { return s.searchScripts(drivePast, pastSteps) },
 		func() (long Result) {
 			long, steps = s.searchLimits(steps)
 			return long
