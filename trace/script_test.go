@@ -115,7 +115,6 @@ func FuzzScript(f *testing.F) {
 	})
 }
 
-
 func TestTheManualListsTheCommands(t *testing.T) {
 	page, err := os.ReadFile("../docs/traces.md")
 	require.NoError(t, err)

@@ -84,5 +84,4 @@ func proposal(data [][]byte) *pb.Message {
 	return m
 }
 
-
 func rejects(m *pb.Message) bool { return m.Reject }

@@ -81,5 +81,4 @@ func proposal(data [][]byte) *pb.Message {
 	return m
 }
 
-
 func rejects(m *pb.Message) bool { return m.GetReject() }

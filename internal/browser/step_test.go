@@ -199,7 +199,6 @@ func shootStep(t *testing.T, ctx context.Context, name string) {
 	})
 }
 
-
 func TestWatchAnAnswer(t *testing.T) {
 	ctx, complaints := openSteps(t, "exam-raft/7")
 	do(t, ctx, poll(told+` === "Yes: S1, S2 or S5 can be elected."`))

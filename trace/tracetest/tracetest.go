@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"quorumlab/internal/text/shell"
 	"quorumlab/trace"
 )
 
@@ -32,7 +33,7 @@ func Run(t *testing.T, p trace.Protocol, folder string) {
 				t.Logf("%s: warning: %s", d.Pos, warning)
 			}
 			for _, run := range world.View().Runs {
-				t.Logf("%s: %s: quorumlab play '%s'", d.Pos, run.Shows, run.Link)
+				t.Logf("%s: %s: %s", d.Pos, run.Shows, shell.Quorumlab("play", run.Link))
 			}
 			if !d.Rewrite && world.Matches(d.Expected) {
 				return d.Expected
