@@ -118,7 +118,7 @@ func (m Model) decideInSteps(h History, steps int) (verdict Verdict, left int) {
 		}
 		return step(s, input, output)
 	}
-	linearizable := checkOperations(model, operations, 0) == porcupine.Ok
+	linearizable := m.checkOperations(model, operations, 0) == porcupine.Ok
 	switch {
 	case linearizable:
 		return VerdictOK, steps

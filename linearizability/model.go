@@ -37,6 +37,8 @@ type Model struct {
 	// own because no answer in the history distinguishes the two. The more inputs
 	// become equal, the smaller the search.
 	alike func(h History) []Input
+	// own means that apply calls code of the user, which may panic.
+	own bool
 }
 
 // String returns the name of the model.

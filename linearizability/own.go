@@ -25,6 +25,7 @@ func (c Command) String() string { return c.Text }
 func Own[S comparable](name string, initial S, apply func(state S, command string) (next S, answer string), reads func(command string) bool) Model {
 	return Model{
 		name:    name,
+		own:     true,
 		initial: initial,
 		apply: func(state any, in Input) (next, answer any) {
 			return apply(state.(S), in.(Command).Text)

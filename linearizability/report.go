@@ -133,7 +133,7 @@ func (r *Report) explain(clock budget) {
 		operations[i].ClientId, _ = slices.BinarySearch(clients, op.Client)
 	}
 	search, guard := guarded(model, MaxSearchMemory)
-	verdict, picture := checkOperationsVerbose(search, operations, clock.share(1))
+	verdict, picture := r.model.checkOperationsVerbose(search, operations, clock.share(1))
 	if verdict != porcupine.Illegal || guard.full.Load() {
 		return
 	}
@@ -157,7 +157,7 @@ func (r *Report) endOrderAtLastAnswer(model porcupine.Model, operations []porcup
 		}
 		return place(state, input, output)
 	}
-	verdict, found := checkOperationsVerbose(model, operations, clock.share(1))
+	verdict, found := r.model.checkOperationsVerbose(model, operations, clock.share(1))
 	if verdict != porcupine.Illegal {
 		return
 	}

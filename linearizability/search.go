@@ -42,7 +42,7 @@ func (m Model) decide(h History, limit time.Duration) Verdict {
 func (m Model) decideWithin(h History, limit time.Duration, memory uint64) Verdict {
 	model, operations := m.search(h, m.alike(h))
 	model, guard := guarded(model, memory)
-	verdict := checkOperations(model, operations, limit)
+	verdict := m.checkOperations(model, operations, limit)
 	if guard.full.Load() {
 		return VerdictUnknown
 	}
