@@ -3,8 +3,10 @@ package lab
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -227,4 +229,39 @@ func TestPorcupineChecksEachNamedQueue(t *testing.T) {
 		assert.NotEmpty(t, checked, s.Name)
 		assert.NotContains(t, checked, "fast checker", s.Name)
 	}
+}
+
+func TestRunWaitsForHandlersThatHaveAcknowledged(t *testing.T) {
+	s := handledBy(func(j *Job) {
+		j.Acknowledge()
+		j.Work(3 * time.Second)
+		j.Publish("later", j.Text)
+	}, mq.QueueOptions{})
+	s.Clients[0] = Load{Calls: []Call{{At: 500 * time.Millisecond, Number: 1}}} // another one would keep the queue from being empty
+	r := Run(s, Raft, 1)
+	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
+}
+
+func TestCrashRunsNoDeferredCall(t *testing.T) {
+	s := handledBy(func(j *Job) {
+		defer j.Effect("charge")
+		j.Acknowledge()
+	}, mq.QueueOptions{})
+	s.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2"}}
+	assert.Contains(t, Run(s, Raft, 1).Violation, "never had it")
+}
+
+func TestPoisonNeedsNoEffect(t *testing.T) {
+	s := Queues{"orders": {}}.Scenario(Producer{Queue: "orders", Rate: 20, Poison: 0.5}, Consumer{Queue: "orders"}.Handle(func(j *Job) {
+		if j.Poison {
+			j.Reject()
+			return
+		}
+		chargeOnce(j)
+	}))
+	s.Duration = time.Second
+	s.Expect = []Expectation{ExactlyOnce("orders", "charge")}
+	r := Run(s, Raft, 1)
+	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
+	assert.Contains(t, slices.Collect(maps.Values(r.Messages.Effects("charge"))), 0)
 }
