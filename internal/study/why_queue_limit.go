@@ -9,6 +9,7 @@ import (
 	"quorumlab/internal/study/served"
 	"quorumlab/internal/text/latency"
 	"quorumlab/linearizability"
+	"quorumlab/sim"
 )
 
 // queueLoad says why a queue's consumers get less than is published. The numbers are shares.
@@ -58,19 +59,26 @@ func (r *run) expiredShare(period served.Span) float64 {
 }
 
 // overdueMessages counts those that are not done when the clients stop, after three times the latency of the
-// fastest tenth. Younger ones are just under way.
+// fastest tenth of those that no fault has held up. Younger ones are just under way.
 func (r *run) overdueMessages() (n int) {
 	stop := r.served.Window.End
-	done := slices.DeleteFunc(slices.Clone(r.served.Jobs), func(j served.Job) bool { return j.End > stop })
+	done := slices.DeleteFunc(slices.Clone(r.served.Jobs), func(j served.Job) bool { return j.End > stop || r.outlastsFault(j) })
 	sample := served.Latencies(done, r.served.Window)
 	usual := 3 * latency.Quantile(sample.Sorted[:sample.Answered], 0.1)
-	usual = min(usual, r.served.Window.Length()/4) // after a long outage, even the fastest tenth has waited
 	for _, j := range r.served.Jobs {
 		if j.End >= stop && stop-j.Start > usual {
 			n++
 		}
 	}
 	return n
+}
+
+// outlastsFault reports whether a fault ends while a job is under way.
+func (r *run) outlastsFault(j served.Job) bool {
+	return slices.ContainsFunc(r.Faults, func(f sim.Fault) bool {
+		_, end := f.Window()
+		return j.Contains(end)
+	})
 }
 
 // addQueue adds to a load what only a queue has.
