@@ -56,7 +56,7 @@ func (s Scenario) search(t *testing.T, p Protocol, first uint64, length time.Dur
 		}
 	}, func(seed uint64) {
 		var r *Result
-		err := s.guarded(testLimits(), func(s Scenario) { r = Run(s, p, seed) })
+		err := s.guarded(testLimits(), func(s Scenario) { r = s.withCrashPoints(Run(s, p, seed), p) })
 		ok := err == nil && r.Verdict == linearizability.VerdictOK && r.bitesInTest() == nil
 		lock.Lock()
 		defer lock.Unlock()

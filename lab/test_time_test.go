@@ -2,6 +2,7 @@ package lab
 
 import (
 	"errors"
+	"math"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/mq"
 )
 
 // With -for, Test runs seeds until the time is over or enough have failed.
@@ -38,4 +40,11 @@ func TestForKeepsTheLaterSeeds(t *testing.T) {
 	defer func(before time.Duration) { testflags.For = before }(testflags.For)
 	testflags.For = time.Second
 	assert.Equal(t, without, Scenario{}.wantsMoreSeeds())
+}
+
+// A seed that fails with -seed must not count as passed.
+func TestForCrashesHandlers(t *testing.T) {
+	s := handledBy(chargeThenAcknowledge, mq.QueueOptions{})
+	const first = math.MaxUint64 - 1 // the search ends after it
+	assert.Equal(t, []uint64{first}, s.search(t, Raft, first, time.Hour, &findings{}))
 }
