@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"quorumlab/internal/text/shell"
 	"quorumlab/lab"
 )
 
@@ -174,7 +175,7 @@ func (c *coordinator) report() error {
 	for _, seed := range slices.Sorted(maps.Keys(c.file.crashes)) {
 		fmt.Fprintf(c.out, "seed %d: %s\n", seed, c.file.crashes[seed])
 	}
-	fmt.Fprintf(c.out, "To see the kinds of failures: quorumlab merge %s\n", c.results)
+	fmt.Fprintln(c.out, "To see the kinds of failures:", shell.Line("quorumlab", "merge", shell.File(c.results)))
 	if m.Failing.Times > 0 {
 		return errFailed
 	}

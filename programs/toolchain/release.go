@@ -48,7 +48,7 @@ func Supported(ctx context.Context, goLine string) (g Go, note string, err error
 		return installed, "", nil
 	}
 	if !(Go{Version: substitute}).accepts(goLine) {
-		return Go{}, "", fmt.Errorf("your go.mod needs Go %s, but this version of Quorumlab would use %s. In your module, type: go mod edit -go=%s -toolchain=none",
+		return Go{}, "", fmt.Errorf("your go.mod needs Go %s, but this version of Quorumlab would use %s. In your module, type: go mod edit -go %s -toolchain none",
 			goLine, substitute, releases[0])
 	}
 	g, err = getSubstitute(ctx)

@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -40,7 +41,10 @@ func pattern(test string) string {
 	for i, part := range parts {
 		parts[i] = "^" + regexp.QuoteMeta(part) + "$"
 	}
-	return strings.Join(parts, "/")
+	// Shells disagree on how to quote an apostrophe beside a dollar sign.
+	return apostrophe.ReplaceAllStringFunc(strings.Join(parts, "/"), func(mark string) string {
+		return fmt.Sprintf(`\x{%x}`, []rune(mark)[0])
+	})
 }
 
 // GoFlag returns the value of a flag on the command line of go test, such as -modfile, or "". Test

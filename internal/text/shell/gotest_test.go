@@ -13,6 +13,13 @@ func TestGoTest(t *testing.T) {
 	assert.Equal(t, own+" quorumlab/internal/text/shell -run '^TestX$/^a\\(b\\)#01$' -seed 7", GoTest("TestX/a(b)#01", "-seed", "7"))
 }
 
+func TestPatternSuitsEachShell(t *testing.T) {
+	for _, name := range []string{"leader's_crash", "‘a’", `a\'b`} {
+		assert.Regexp(t, pattern(name), name)
+		assert.NotRegexp(t, apostrophe, pattern(name))
+	}
+}
+
 func TestFlagIn(t *testing.T) {
 	for command, want := range map[string]string{
 		"go test .":                              "",

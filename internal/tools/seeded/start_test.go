@@ -45,7 +45,7 @@ func TestChoiceOfGo(t *testing.T) {
 		{"go1.25.10", switches, "", "/downloaded", "use go1.27.*the go command is go1.25.10"},
 		{"go1.99.0", switches, "1.22", "/downloaded", "use go1.27.*the go command is go1.99.0"},
 		{"go1.26.8", switches, "1.27", "/downloaded", "go.mod needs Go 1.27"},
-		{"go1.99.0", switches, "1.99.0", "", "type: go mod edit -go=1.26"},
+		{"go1.99.0", switches, "1.99.0", "", "type: go mod edit -go 1.26"},
 		{"go1.25.10", offline, "", "", "no such host\nInstall go1.27"},
 		{"go1.18.1", ignores, "", "", "ignores GOTOOLCHAIN\nInstall go1.27"},
 		{"", ignores, "", "", "older than go1.16.*\nInstall go1.27"},
