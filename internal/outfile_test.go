@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -38,6 +40,7 @@ func TestOutfileReplacesOnlyItsOwn(t *testing.T) {
 		"we:1 user:2 we:1":        "a.old-1.txt=2 a.txt=1",
 		"we:1 we:2 user:1 we:3":   "a.old-1.txt=1 a.txt=3",
 		"user:1 we:2 user:3 we:2": "a.old-1.txt=1 a.old-2.txt=3 a.txt=2",
+		"we:1 protect we:2 we:3":  "a.old-1.txt=1 a.txt=3",
 		"user:1 we:1":             "a.txt=1",
 		"user:1 fail:2":           "a.txt=1",
 		"user:1 fail:2 we:3":      "a.old-1.txt=1 a.txt=3",
@@ -53,6 +56,8 @@ func TestOutfileReplacesOnlyItsOwn(t *testing.T) {
 				require.NoError(t, outfile.WriteFile(path, content))
 			case "user":
 				require.NoError(t, os.WriteFile(path, content, 0o644))
+			case "protect":
+				require.NoError(t, os.Chmod(path, 0o444))
 			case "record":
 				require.NoError(t, os.WriteFile(filepath.Join(dir, outfile.RecordName), content, 0o644))
 			case "fail":
@@ -74,6 +79,28 @@ func TestOutfileInParallel(t *testing.T) {
 		require.NoError(t, errors.Join(failures...))
 	}
 	assert.NotContains(t, describeFolder(t, dir), "first")
+}
+
+func TestOutfileLocksOutOtherProcesses(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows can't lock a folder")
+	}
+	const processes, files = 4, 50
+	if dir := os.Getenv("OUTFILE_FOLDER"); dir != "" {
+		for i := range files {
+			require.NoError(t, outfile.Link("result", filepath.Join(dir, fmt.Sprint(os.Getpid(), "-", i))))
+		}
+		return
+	}
+	dir := t.TempDir()
+	t.Setenv("OUTFILE_FOLDER", dir)
+	failures := parallel.Map(processes, func(int) error {
+		return exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$").Run()
+	})
+	require.NoError(t, errors.Join(failures...))
+	record, err := os.ReadFile(filepath.Join(dir, outfile.RecordName))
+	require.NoError(t, err)
+	assert.Equal(t, 1+processes*files, strings.Count(string(record), "\n"))
 }
 
 func TestOutfileLink(t *testing.T) {

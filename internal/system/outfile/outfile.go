@@ -60,7 +60,7 @@ func Link(target, path string) error {
 func FolderWithout(folder, file string) string {
 	free := folder
 	for number := 2; ; number++ {
-		if _, err := os.Lstat(filepath.Join(free, file)); err != nil {
+		if !exists(filepath.Join(free, file)) {
 			return free
 		}
 		free = filepath.Join(folder, strconv.Itoa(number))
@@ -77,7 +77,8 @@ func makeRoom(path string) (kept string, err error) {
 		return "", err
 	case info.IsDir():
 		return "", fmt.Errorf("cannot write %s, because a folder has that name; rename the folder", path)
-	case isRecorded(path, checksum(path)):
+	case info.Mode().Perm()&0o200 == 0: // the user has protected it
+	case isRecorded(path, checksum):
 		return "", nil
 	}
 	return moveAside(path)
@@ -104,7 +105,7 @@ func moveAside(path string) (string, error) {
 func reserveName(path string) (string, error) {
 	extension := filepath.Ext(strings.TrimPrefix(filepath.Base(path), "."))
 	for number := 1; ; number++ {
-		name := fmt.Sprintf("%s.old-%d%s", strings.TrimSuffix(path, extension), number, extension)
+		name := keptName(strings.TrimSuffix(path, extension), number) + extension
 		file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err == nil {
 			return name, file.Close()
@@ -114,6 +115,8 @@ func reserveName(path string) (string, error) {
 		}
 	}
 }
+
+func keptName(stem string, number int) string { return fmt.Sprintf("%s.old-%d", stem, number) }
 
 var keptSuffix = regexp.MustCompile(`\.old-\d+(\.\w+)?$`)
 

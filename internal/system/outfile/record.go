@@ -1,6 +1,7 @@
 package outfile
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
@@ -13,18 +14,34 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
+
+	"github.com/gofrs/flock"
 )
 
 // RecordName is the file that lists what Quorumlab has written into its folder. After recordHead, each line has a
 // quoted name and a checksum. The lines are sorted, so that equal results give equal folders.
 //
-// A line can get lost, as in a crash or when two processes write at once. That costs only a needless copy.
+// A line can get lost, as in a crash or where folders can't be locked. That costs only a needless copy.
 const RecordName = ".quorumlab-written"
 
 const recordHead = "# Quorumlab wrote these files, and replaces them only while they have these checksums. Version 1."
 
 // recordLock guards all records. Pictures are drawn in parallel.
 var recordLock sync.Mutex
+
+// lockWait is far longer than any process needs to change a record.
+const lockWait = 5 * time.Second
+
+// lockFolder keeps other processes from changing a record, if the system can lock a folder. A lock file would stay
+// among the results.
+func lockFolder(folder string) (unlock func()) {
+	ctx, cancel := context.WithTimeout(context.Background(), lockWait)
+	defer cancel()
+	lock := flock.New(folder, flock.SetFlag(os.O_RDONLY))
+	_, _ = lock.TryLockContext(ctx, time.Millisecond)
+	return func() { _ = lock.Close() }
+}
 
 // checksum returns the SHA-256 of a file's content, or of the path in a link. It is empty if neither can be read.
 func checksum(path string) string {
@@ -63,22 +80,25 @@ func locate(path string) (recordPath, key string) {
 	return folder + RecordName, strconv.Quote(name) + " "
 }
 
-// isRecorded reports whether a file had this checksum when Quorumlab last wrote it.
-func isRecorded(path, sum string) bool {
+// isRecorded reports whether a file has the checksum that it had when Quorumlab last wrote it.
+func isRecorded(path string, sumOf func(path string) string) bool {
 	recordLock.Lock()
 	defer recordLock.Unlock()
 	recordPath, key := locate(path)
 	lines, _ := readRecord(recordPath)
-	return slices.Contains(lines, key+sum)
+	return slices.ContainsFunc(lines, func(line string) bool {
+		sum, found := strings.CutPrefix(line, key)
+		return found && sum == sumOf(path)
+	})
 }
 
 // record notes that Quorumlab has written a file. If that fails, the file counts as the user's, which is safe.
+// An empty checksum removes the file's line.
 func record(path, sum string) {
-	if sum == "" {
-		return
-	}
 	recordLock.Lock()
 	defer recordLock.Unlock()
+	unlock := lockFolder(filepath.Dir(path))
+	defer unlock()
 	recordPath, key := locate(path)
 	lines, err := readRecord(recordPath)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -92,8 +112,11 @@ func record(path, sum string) {
 		return
 	}
 	lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, key) })
-	at, _ := slices.BinarySearch(lines, key)
-	writeRecord(recordPath, slices.Insert(lines, at, key+sum))
+	if sum != "" {
+		at, _ := slices.BinarySearch(lines, key)
+		lines = slices.Insert(lines, at, key+sum)
+	}
+	writeRecord(recordPath, lines)
 }
 
 // readRecord returns the lines after the head, or an error if the file has anything else.
@@ -124,7 +147,7 @@ func parseRecord(text string) (lines []string, err error) {
 func writeRecord(path string, lines []string) {
 	temporary := path + "-" + rand.Text()
 	defer os.Remove(temporary)
-	text := recordHead + "\n" + strings.Join(lines, "\n") + "\n"
+	text := strings.Join(append([]string{recordHead}, lines...), "\n") + "\n"
 	if err := os.WriteFile(temporary, []byte(text), 0o644); err == nil {
 		_ = os.Rename(temporary, path)
 	}

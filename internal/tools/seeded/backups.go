@@ -20,7 +20,7 @@ type backups struct {
 }
 
 // clearAway moves the new files of a run into the backups. A file that can't be moved stays where it is.
-func (t *test) clearAway(seed uint64, temporary string, outside *outsideFiles) error {
+func (t *test) clearAway(seed uint64, temporary string, outside *outsideFiles) (err error) {
 	created := slices.DeleteFunc(outside.created(), func(path string) bool {
 		_, err := os.Lstat(path)
 		return err != nil // the test has removed it
@@ -32,6 +32,11 @@ func (t *test) clearAway(seed uint64, temporary string, outside *outsideFiles) e
 	if len(created)+len(stashed) == 0 {
 		return nil
 	}
+	defer func() {
+		if err != nil && len(stashed) > 0 {
+			err = errors.Join(err, rescue(temporary))
+		}
+	}()
 	folder, err := t.backups.nextFolder(t.name, seed)
 	if err != nil {
 		return err
@@ -41,6 +46,33 @@ func (t *test) clearAway(seed uint64, temporary string, outside *outsideFiles) e
 	}
 	for _, path := range created {
 		err = errors.Join(err, move(filepath.Join(folder, t.nameOfCopy(path)), path))
+	}
+	return err
+}
+
+// rescue moves the temporary folder of a run out of the command's own, which will be removed. That needs no
+// space, so it works when the cache folder is full or read-only. The error says where the files are.
+func rescue(temporary string) error {
+	folder, err := os.MkdirTemp("", "quorumlab-backups-")
+	if err != nil {
+		return err
+	}
+	if err := os.Rename(temporary, filepath.Join(folder, "tmp")); err != nil {
+		return err
+	}
+	return fmt.Errorf("temporary files are in %s instead", folder)
+}
+
+// withBackups adds to an error where files were moved, because no report will say so.
+func withBackups(err error, tallies []*tally) error {
+	if err == nil {
+		return nil
+	}
+	for _, t := range tallies {
+		if t.backups.folder != "" {
+			err = fmt.Errorf("%w; the files that %s has left were moved to %s", err, t.name, t.backups.folder)
+		}
+		err = errors.Join(err, t.backups.err)
 	}
 	return err
 }
@@ -84,6 +116,7 @@ func moveByCopy(target, source string, mode fs.FileMode) error {
 		if err := copyFile(target, source); err != nil {
 			return err
 		}
+		_ = os.Chmod(target, mode.Perm()) // not every file system has permissions
 	case mode.Type() == fs.ModeSymlink:
 		destination, err := os.Readlink(source)
 		if err != nil {

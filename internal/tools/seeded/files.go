@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"quorumlab/internal/system/outfile"
 )
 
 // outsideFiles follows what a run does to files outside its temporary folder. The next run of the seed draws the
@@ -106,7 +108,7 @@ func (t *test) keepFiles(p plan, temporary string, outside []string) (string, er
 	removeOlder(all, keptFor)
 	key := sha256.Sum256(fmt.Appendln(nil, t.folder, t.flags(), t.options.Switches))
 	folder := filepath.Join(all, fmt.Sprintf("%.40s-%d-%x", t.name, p.seed, key[:4]))
-	return folder, errors.Join(os.RemoveAll(folder), copyFiles(folder, sources))
+	return folder, outfile.SaveFolder(folder, func(folder string) error { return copyFiles(folder, sources) })
 }
 
 func copyFiles(folder string, sources map[string]string) (err error) {
@@ -143,12 +145,12 @@ func (t *test) nameOfCopy(path string) string {
 	return filepath.Join("elsewhere", strings.Trim(volume, `\/?.:`), path[len(volume):])
 }
 
-// removeOlder removes the old entries of a folder, as far as it can.
+// removeOlder removes the old entries of a folder, unless the user has changed them.
 func removeOlder(folder string, age time.Duration) {
 	entries, _ := os.ReadDir(folder)
 	for _, entry := range entries {
 		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > age {
-			removeFolder(filepath.Join(folder, entry.Name()))
+			_ = outfile.RemoveUnchanged(filepath.Join(folder, entry.Name()))
 		}
 	}
 }

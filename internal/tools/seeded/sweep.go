@@ -35,10 +35,12 @@ func Test(ctx context.Context, o Options) (*Report, error) {
 	}
 	s := &sweep{Options: o, tallies: tallies}
 	s.allowed, _ = parseSwitches(o.Switches) // it is valid
+	run := s.runAndReport
 	if o.Results != nil {
-		return s.resume(ctx)
+		run = s.resume
 	}
-	return s.runAndReport(ctx)
+	report, err := run(ctx)
+	return report, withBackups(err, tallies)
 }
 
 func (s *sweep) runAndReport(ctx context.Context) (*Report, error) {

@@ -4,7 +4,8 @@ import (
 	"bytes"
 	_ "embed"
 	"html/template"
-	"os"
+
+	"github.com/google/renameio/v2/maybe"
 
 	"quorumlab/docs/exercises/grading/internal/steer"
 	"quorumlab/docs/exercises/grading/internal/steps"
@@ -63,5 +64,5 @@ func writeDiagram(path, title string, s steer.Story) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(path, b.Bytes(), 0o644)
+	return maybe.WriteFile(path, b.Bytes(), 0o644)
 }

@@ -1,0 +1,67 @@
+package seeded
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// testWithLog returns a test with its own cache folder, and the temporary folder of a run that has left a log.
+func testWithLog(t *testing.T, cache string) (*test, string) {
+	temporary := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(temporary, "log"), []byte("entries"), 0o644))
+	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
+		t.Setenv(name, cache)
+	}
+	return &test{binary: &binary{}, name: "TestLog"}, temporary
+}
+
+func TestKeptFilesSurviveOnceChanged(t *testing.T) {
+	for _, changed := range []string{"log", "notes"} {
+		tested, temporary := testWithLog(t, t.TempDir())
+		keep := func() string {
+			folder, err := tested.keepFiles(plan{}, temporary, nil)
+			require.NoError(t, err)
+			return folder
+		}
+		folder := keep()
+		require.Equal(t, folder, keep())
+		require.NoDirExists(t, folder+".old-1")
+
+		require.NoError(t, os.WriteFile(filepath.Join(folder, changed), []byte("mine"), 0o644))
+		removeOlder(filepath.Dir(folder), -keptFor)
+		keep()
+		removeOlder(filepath.Dir(folder), -keptFor)
+		assert.NoDirExists(t, folder)
+		content, err := os.ReadFile(filepath.Join(folder+".old-1", changed))
+		require.NoError(t, err)
+		assert.Equal(t, "mine", string(content))
+	}
+}
+
+func TestBackupsWithoutCacheFolder(t *testing.T) {
+	tested, temporary := testWithLog(t, "")
+	system := t.TempDir()
+	t.Setenv("TMPDIR", system)
+	t.Setenv("TMP", system)
+	var outside outsideFiles
+	outside.change("log", true)
+
+	failure := tested.clearAway(1, temporary, &outside)
+	rescued, err := filepath.Glob(filepath.Join(system, "*", "tmp", "log"))
+	require.NoError(t, err)
+	require.Len(t, rescued, 1)
+	assert.ErrorContains(t, failure, filepath.Dir(filepath.Dir(rescued[0])))
+}
+
+func TestBackupsAreNamedInErrors(t *testing.T) {
+	tallies := []*tally{{test: &test{name: "TestLog", backups: backups{folder: "there"}}}}
+	full := errors.New("the disk is full")
+	assert.ErrorIs(t, withBackups(full, tallies), full)
+	assert.ErrorContains(t, withBackups(full, tallies), "moved to there")
+	assert.NoError(t, withBackups(nil, tallies))
+}
