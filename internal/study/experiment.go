@@ -195,7 +195,7 @@ type support int
 
 const (
 	unsupported support = iota
-	suggested           // the values fit, but their intervals are too wide
+	suggested           // the values nearly fit, but their intervals are too wide
 	shown
 )
 
@@ -211,7 +211,7 @@ func supportWithin(d Difference, limit float64) support {
 	switch {
 	case d.Low >= -limit && d.High <= limit:
 		return shown
-	case math.Abs(d.Value) <= limit && isFinite(d.High-d.Low):
+	case math.Abs(d.Value) <= 1.5*limit && d.Low < limit && d.High > -limit && isFinite(d.High-d.Low):
 		return suggested
 	}
 	return unsupported
@@ -225,10 +225,15 @@ func (t *Table) supportOfStaying(c controlled, halfOfDifference float64) support
 	margin := t.plan.marginOf(m, before, c.estimate)
 	moved := Compare(before, c.estimate, margin, 1)
 	limit := min(margin, halfOfDifference)
-	if !moved.isCertain() { // a count near zero moves by a large share of itself
+	// A count near zero moves by a large share of itself, and the margin of a percentage is narrow.
+	if !moved.isCertain() || m.margin > 0 {
 		limit = max(limit, halfOfDifference/5)
 	}
-	if math.Abs(moved.Value) > limit {
+	switch {
+	case math.Abs(moved.Value) <= limit:
+	case moved.Low < limit && moved.High > -limit:
+		return suggested
+	default:
 		return unsupported
 	}
 	return supportWithin(moved, max(margin, halfOfDifference))

@@ -47,7 +47,7 @@ func (in *investigation) findKnownCause(f *finding) {
 
 // explains judges an experiment on a difference, and adds it to the finding.
 func (in *investigation) explains(f *finding, p pair) bool {
-	if !p.evensOutLargestPart(f.claims) {
+	if !p.evensOutElections(f.claims) {
 		return false
 	}
 	switch support := in.supportOf(p); {
@@ -59,13 +59,13 @@ func (in *investigation) explains(f *finding, p pair) bool {
 	return f.explained != nil
 }
 
-// evensOutLargestPart is false if an experiment only makes up for a difference by wasting time elsewhere.
-func (p pair) evensOutLargestPart(claims []claim) bool {
+// evensOutElections is false if an experiment only makes up for a difference in elections by wasting time elsewhere.
+func (p pair) evensOutElections(claims []claim) bool {
 	a, b := p.subject.breakdown.mean, p.other.breakdown.mean
 	if len(claims) == 0 || a == nil || b == nil {
 		return true
 	}
-	// One wait can have several names in two protocols, so this only tells elections from the rest.
+	// One wait can have several names in two protocols, so other parts are not compared.
 	inElections := func(s split) float64 {
 		return s.time(critical.SplitVotes, critical.FailedElections, critical.FailedPreVotes, critical.NoLeader)
 	}

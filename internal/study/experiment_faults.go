@@ -24,7 +24,7 @@ func (in *investigation) findFaults(f *finding) {
 	all := in.try(f, s.all, f.subject)
 	f.withoutFaults = &all
 	// The subject is the worst of all points, so chance has had that many tries.
-	if !in.hasEffect(all, len(in.Rows)*len(in.Protocols)) {
+	if !in.hasEffect(all, len(in.Rows)) {
 		return
 	}
 	explainsMost := func(c controlled) bool { return c.shift()/all.shift() >= 0.5 }
@@ -38,6 +38,9 @@ func (in *investigation) findFaults(f *finding) {
 		f.isShared = all.cause == anyFaults
 	}
 	slices.SortStableFunc(f.blamed, func(a, b controlled) int { return cmp.Compare(math.Abs(b.shift()), math.Abs(a.shift())) })
+	if f.kind == ofPoint {
+		f.claims = largestPart(f.subject.breakdown().mean, f.blamed[0].breakdown.mean)
+	}
 	if f.kind == ofProtocols && f.explained == nil {
 		worst := f.blamed[0]
 		in.explains(f, pair{worst, in.try(f, worst.experiment, f.other)})

@@ -44,7 +44,7 @@ func TestEachKnownCauseIsFound(t *testing.T) {
 		{holes, "steady latency=exponential(1ms) sync=0s clients=64 think=0s duration=400ms", p50, 20},
 		{snapshots, "queue-failover publish-rate=500 duration=3s leader=S3 faults=crash,start=1s,end=1.5s,target=S1+S2", Messages, 4},
 	}
-	for _, c := range cases[:testflags.Amount(1, len(cases))] {
+	for _, c := range cases[:testflags.Amount(1, testflags.SlowAmount(3, len(cases)))] {
 		t.Run(c.want.cause, func(t *testing.T) {
 			table := measured(t, Study{Scenario: mustShorten(t, c.line), Measure: []Measure{c.measure}, Seeds: c.seeds, Why: true})
 			require.True(t, strings.HasPrefix(table.Summary(), capitalised(c.want.cause)+"."), "%v", table)
@@ -264,4 +264,12 @@ func TestManyFaultsAreGrouped(t *testing.T) {
 	table := measured(t, Study{Scenario: s, Protocols: onlyRaft, Measure: []Measure{LongestGap}, Seeds: 5, Why: true})
 	assert.Len(t, table.findings()[0].tried, 1)
 	assert.Equal(t, []string{"the faults “pause”"}, blamedIn(table.findings()[0]))
+}
+
+// Neither fault alone is the cause: only both together leave no quorum.
+func TestTwoFaultsThatActTogether(t *testing.T) {
+	s := mustShorten(t, "steady servers=3 leader=S1 clients=1 think=2ms duration=1s faults=crash,start=500ms,end=800ms,target=S2;pause,start=500ms,end=800ms,target=S3")
+	table := measured(t, Study{Scenario: s, Protocols: onlyRaft, Measure: []Measure{LongestGap}, Seeds: 6, Why: true})
+	assert.ElementsMatch(t, []string{"the fault “crash: S2 down”", "the fault “S3 paused”"}, blamedIn(table.findings()[0]))
+	assert.NotContains(t, table.Explanation(), "The cause is")
 }

@@ -12,7 +12,7 @@ type finding struct {
 	// subject is the worse of two points, and other the better one. A finding of one point has no other.
 	subject, other side
 	claims         []claim // where the time goes, the largest part first
-	isFlat         bool    // the ends of a curve are alike
+	isFlat         bool    // the variable hardly matters
 
 	// The rest comes from experiments.
 	explained     *pair        // has removed the difference between two protocols, or is nil
@@ -22,6 +22,20 @@ type finding struct {
 	isShared      bool // faults of several names explain most only together
 	needsSeeds    bool // an experiment may explain the difference, but doesn't show that
 	isIncomplete  bool // an experiment could not be made
+}
+
+// hasOneCause reports whether the first blamed fault makes most of a point's number, and no other comes close.
+func (f *finding) hasOneCause() bool {
+	if f.kind != ofPoint || len(f.blamed) == 0 || f.isShared {
+		return false
+	}
+	first := f.blamed[0]
+	isClose := func(c controlled) bool { return c.shift()/first.shift() >= 0.5 }
+	makesMost := first.estimate.Value <= f.subject.estimate().Value/2
+	if f.subject.row.Measure.moreIsBetter { // what needs a cause is then the loss
+		makesMost = first.shift() > 0
+	}
+	return makesMost && !slices.ContainsFunc(f.blamed[1:], isClose)
 }
 
 type findingKind int
@@ -129,7 +143,7 @@ func (t *Table) steepestCurve(m Measure) (found []*finding) {
 	largest := 0.0
 	for protocol := 0; protocol < len(t.Protocols) && found == nil; protocol++ {
 		for i, rows := range curves {
-			if i == len(t.plan.study.By.orOne()) && found != nil { // the question is about Vary
+			if i == len(t.plan.study.By.orOne()) && found != nil && !found[0].isFlat { // the question is about Vary
 				break
 			}
 			points := pointsToCompare(rows, protocol)
@@ -183,7 +197,13 @@ func (t *Table) worstPoint(m Measure) []*finding {
 	for protocol := range t.Protocols {
 		if points := pointsToCompare(t.rowsOf(m), protocol); len(points) > 0 {
 			worst := slices.MaxFunc(points, byBadness)
-			return []*finding{{kind: ofPoint, subject: worst, claims: largestPart(worst.breakdown().mean)}}
+			mayDiffer := func(row Row) bool {
+				e := row.measured[protocol]
+				isSame := e.Value == worst.estimate().Value && !e.AtLeast
+				return !isSame && t.plan.compare(m, e, worst.estimate(), 1).Verdict != Alike
+			}
+			isFlat := !slices.ContainsFunc(t.rowsOf(m), mayDiffer)
+			return []*finding{{kind: ofPoint, subject: worst, isFlat: isFlat, claims: largestPart(worst.breakdown().mean, nil)}}
 		}
 	}
 	return nil

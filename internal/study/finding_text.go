@@ -72,7 +72,7 @@ func (t *Table) explain(f *finding) string {
 	switch {
 	case f.explained != nil:
 		sentences = []string{capitalised(f.explained.subject.cause) + "."}
-	case f.kind == ofPoint && len(f.blamed) > 0 && !f.isShared:
+	case f.hasOneCause():
 		sentences = []string{"The cause is " + f.blamed[0].cause + "."}
 	}
 	sentences = slices.Concat(sentences, []string{t.opening(f)}, t.partSentences(f))
@@ -106,10 +106,14 @@ func (t *Table) opening(f *finding) string {
 		return fmt.Sprintf("For %s, the %s %s with %s, and %s with %s.", withSettings(name, shared), lead,
 			t.quantity(m, f.other.estimate()), others, value, own)
 	}
-	if len(t.plan.positions) > 1 && !t.plan.study.Why {
-		return fmt.Sprintf("The runs show no clear change in the %s.", t.labelOf(m))
+	sentence := fmt.Sprintf("For %s, the %s %s.", withSettings(name, where), t.labelAndVerb(m), value)
+	switch {
+	case len(t.plan.positions) == 1:
+		return sentence
+	case f.isFlat:
+		return sentence + " The other values give about the same."
 	}
-	return fmt.Sprintf("For %s, the %s %s.", withSettings(name, where), t.labelAndVerb(m), value)
+	return sentence + " It is undecided whether the other values change that."
 }
 
 // verdictSentence says where two protocols differ most.
@@ -223,7 +227,7 @@ func (t *Table) faultSentences(f *finding) (sentences []string) {
 	}
 	for i, points := range f.proofs() {
 		control := points[0].control
-		if i == 0 && f.kind == ofPoint && !f.isShared && points[0].isOneFault { // the paragraph begins with its name
+		if i == 0 && f.hasOneCause() && points[0].isOneFault { // the paragraph begins with its name
 			control = "without that fault"
 		}
 		sentences = append(sentences, fmt.Sprintf("%s, %s is %s.", capitalised(control), subject, t.quantity(m, points[0].estimate)))

@@ -58,13 +58,14 @@ func claimsOf(slower, faster breakdown, comparisons int) (claims []claim) {
 	return claims
 }
 
-// largestPart returns the claim for a point that is compared with no other, if it has parts.
-func largestPart(s split) []claim {
+// largestPart returns the part that a split has most of, beyond what another one has. That may be nil.
+func largestPart(s, beyond split) []claim {
 	if len(s.parts()) == 0 {
 		return nil
 	}
-	part := slices.MaxFunc(s.parts(), func(a, b critical.Part) int { return cmp.Compare(s.time(a), s.time(b)) })
-	return []claim{{part, Difference{Value: s.time(part)}}}
+	extra := func(part critical.Part) float64 { return s.time(part) - beyond.time(part) }
+	part := slices.MaxFunc(s.parts(), func(a, b critical.Part) int { return cmp.Compare(extra(a), extra(b)) })
+	return []claim{{part, Difference{Value: extra(part)}}}
 }
 
 // detailsOf returns the details of a part that make up most of the time which one split has more. There are

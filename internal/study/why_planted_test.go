@@ -288,14 +288,17 @@ func TestRaftIsNotExplainedAgainstItself(t *testing.T) {
 // p99 lies at a cliff.
 func TestRaftIsRarelyDifferentFromItself(t *testing.T) {
 	testflags.OnlyNightly(t)
-	const runs, studies = 1000, 1000
+	const runs = 1000
 	s := mustShorten(t, "steady servers=3 clients=2 duration=2750ms faults=crash,start=1s,end=2s,target=leader")
 	measures := measuresFor(s)
 	pool := withLeader(measuredWith(t, Study{Scenario: s, Protocols: onlyRaft, Seeds: runs}, measures).outcomesAt(0, 0))
 	plan := Plan{study: Study{Margin: DefaultMargin}}
 	r := rand.New(rand.NewPCG(1, 1))
 	for index, m := range measures {
-		different := 0
+		studies, different := 10_000, 0
+		if m.quantile > 0 { // each has to sort all operations
+			studies = 500
+		}
 		for range studies {
 			r.Shuffle(len(pool), func(i, j int) { pool[i], pool[j] = pool[j], pool[i] })
 			a, b := estimate(pool[:DefaultSeeds], m, index), estimate(pool[DefaultSeeds:2*DefaultSeeds], m, index)

@@ -17,11 +17,16 @@ const mostClaims = 2
 
 // partSentences say where the time of a finding goes.
 func (t *Table) partSentences(f *finding) (sentences []string) {
+	named := 0.0
 	for _, c := range f.claims[:min(len(f.claims), mostClaims)] {
 		if c.blamesFault() && !f.confirms(c) {
 			break // a smaller part would be taken for the whole story
 		}
 		sentences = append(sentences, t.partSentence(f, c))
+		named += max(c.Value, 0)
+	}
+	if f.kind != ofPoint && sentences != nil && named < (f.subject.breakdown().mean.total()-f.other.breakdown().mean.total())/2 {
+		return append(sentences, "Most of the difference lies in other parts.")
 	}
 	if f.kind == ofProtocols && f.explained == nil && len(f.claims) == 0 && f.subject.breakdown().mean != nil && f.other.breakdown().mean != nil {
 		return []string{"More seeds may show in which part they differ."}
@@ -41,6 +46,10 @@ func (t *Table) partSentence(f *finding, c claim) string {
 		name = "On average, " + name
 	}
 	switch {
+	case f.kind == ofPoint && len(f.blamed) > 0 && m.hasBars():
+		return fmt.Sprintf("Of that, %s are %s.", timeText(more.Time), what)
+	case f.kind == ofPoint && len(f.blamed) > 0:
+		return fmt.Sprintf("The outages include %s.", what)
 	case f.kind == ofPoint && m.hasBars():
 		return fmt.Sprintf("Its largest part, %s, is %s.", timeText(more.Time), what)
 	case f.kind == ofPoint:
