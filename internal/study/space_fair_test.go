@@ -96,7 +96,9 @@ func differences(t *testing.T, s Study, measures []Measure, repeats int) (_ []Me
 }
 
 // unexplained lists the differences that no control is shown to remove. docs/terms.md reports them.
-var unexplained = map[string][]string{}
+var unexplained = map[string][]string{
+	"leader-crash latency=200ms": {"availability"}, // one candidate at a time removes it, but moves Paxos too
+}
 
 // withoutKnownCause returns the measures that no experiment on the protocols' rules explains. An undecided
 // experiment explains nothing, so it gets more seeds.
