@@ -142,6 +142,7 @@ type stackLayout struct {
 	text        text.Style
 	groups      vg.Length // the width for the names of groups
 	names       vg.Length // and for those of bars
+	mostGroups  vg.Length // longer names of groups are wrapped
 	columnWidth vg.Length
 }
 
@@ -155,7 +156,10 @@ const (
 )
 
 func layOutStacks(stacks []stack, width, mostPitch vg.Length) stackLayout {
-	l := stackLayout{columns: 1, text: tickText}
+	l := stackLayout{columns: 1, text: tickText, mostGroups: width / 5}
+	if len(stacks) > 1 && mostPitch == tightPitch { // a second column may save a page
+		l.mostGroups = width / 8
+	}
 	l.measureNames(stacks, width)
 	if len(stacks) > 1 && l.groups+l.names+totalRoom < width/4 {
 		l.columns = 2
@@ -179,7 +183,7 @@ func (l *stackLayout) measureNames(stacks []stack, width vg.Length) {
 	l.groups, l.names = 0, 0
 	for _, s := range stacks {
 		for _, g := range s.groups {
-			l.groups = max(l.groups, min(l.text.Width(g.name), width/5))
+			l.groups = max(l.groups, min(l.text.Width(g.name), l.mostGroups))
 			for _, b := range g.bars {
 				l.names = max(l.names, min(l.text.Width(b.name), width/4))
 			}

@@ -53,6 +53,7 @@ func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 		svg, err := picture.Figure.SVG()
 		require.NoError(t, err)
 		name := figureOf(t.Name(), picture.Name)
+		assert.Len(t, picture.Figure.Pages(), 1, "%s has to fit a slide", name)
 		legible.Check(t, name, svg)
 		keepInDocs(t, name, string(svg))
 	}

@@ -79,7 +79,7 @@ func (t *Table) explain(f *finding) string {
 	if f.explained != nil {
 		return strings.Join(append(sentences, t.proof(*f.explained)), " ")
 	}
-	return strings.Join(slices.Concat(sentences, t.lackOfCause(f), t.faultSentences(f)), " ")
+	return strings.Join(slices.Concat(sentences, t.lackOfCause(f), t.faultSentences(f), t.otherPoints(f)), " ")
 }
 
 // opening states the numbers of a finding.
@@ -106,14 +106,22 @@ func (t *Table) opening(f *finding) string {
 		return fmt.Sprintf("For %s, the %s %s with %s, and %s with %s.", withSettings(name, shared), lead,
 			t.quantity(m, f.other.estimate()), others, value, own)
 	}
-	sentence := fmt.Sprintf("For %s, the %s %s.", withSettings(name, where), t.labelAndVerb(m), value)
-	switch {
-	case len(t.plan.positions) == 1:
-		return sentence
-	case f.isFlat:
-		return sentence + " The other values give about the same."
+	return fmt.Sprintf("For %s, the %s %s.", withSettings(name, where), t.labelAndVerb(m), value)
+}
+
+// otherPoints says whether the finding of one point holds for the others too.
+func (t *Table) otherPoints(f *finding) []string {
+	if f.kind != ofPoint || len(t.plan.positions) == 1 {
+		return nil
 	}
-	return sentence + " It is undecided whether the other values change that."
+	var names []string
+	for _, v := range t.variables() {
+		names = append(names, v.column())
+	}
+	if f.isFlat {
+		return []string{"Varying " + list(names) + " hardly changes the result."}
+	}
+	return []string{"It is undecided whether varying " + list(names) + " changes the result."}
 }
 
 // verdictSentence says where two protocols differ most.

@@ -24,12 +24,22 @@ func Run(ctx context.Context, s Study, workers int, progress func(done, all int)
 			return err
 		}
 		table = plan.Table()
-		return table.Investigate(parallelRunner(ctx, workers, progress))
+		return table.Investigate(parallelRunner(ctx, workers, countingOn(plan.Runs(), progress)))
 	})
 	if err != nil {
 		return nil, err
 	}
 	return table, nil
+}
+
+// countingOn returns a function that adds batches of runs to those that have ended. Progress may be nil.
+func countingOn(ended int, progress func(done, all int)) func(done, all int) {
+	return func(done, all int) {
+		ended++
+		if progress != nil {
+			progress(ended, ended+all-done)
+		}
+	}
 }
 
 func parallelRunner(ctx context.Context, workers int, progress func(done, all int)) Runner {
