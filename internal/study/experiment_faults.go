@@ -172,11 +172,11 @@ func faultName(schedules []sim.Schedule, place int) string {
 	f := schedules[0][place]
 	switch {
 	case slices.ContainsFunc(schedules, func(s sim.Schedule) bool { return s[place].Label() != f.Label() }):
-		return "“" + f.Kind() + "”"
+		return fmt.Sprintf("“%s”", f.Kind())
 	case strings.Contains(strings.ReplaceAll(f.Label(), " ", "-"), f.Kind()):
-		return "“" + f.Label() + "”"
+		return fmt.Sprintf("“%s”", f.Label())
 	}
-	return "“" + f.Kind() + ": " + f.Label() + "”"
+	return fmt.Sprintf("“%s: %s”", f.Kind(), f.Label())
 }
 
 // suspectsByKind returns the most frequent kinds first.

@@ -68,13 +68,14 @@ func rawRun(s lab.Scenario, p lab.Protocol, seed uint64) *raw {
 			}
 			if e.Kind == sim.FaultBegan {
 				faults = append(faults, e.Note.(sim.Fault))
+				r.currentLag(w, s.Servers) // a crash keeps the grid from seeing what was applied last
 			}
 		}))
 		var look func()
 		look = func() {
 			r.led = append(r.led, isLed(w, s.Servers, s.Settings.WriteQuorum, faults))
 			if w.Now() <= s.Duration {
-				r.noteLag(w, s.Servers)
+				r.lags = append(r.lags, r.currentLag(w, s.Servers))
 				r.noteTerms(w, s.Servers)
 			}
 			w.At(w.Now()+grid, look)
@@ -98,7 +99,7 @@ func (r *raw) noteTerms(w *sim.World, servers int) {
 	}
 }
 
-func (r *raw) noteLag(w *sim.World, servers int) {
+func (r *raw) currentLag(w *sim.World, servers int) float64 {
 	lowest := uint64(math.MaxUint64)
 	for id := node.ID(1); int(id) <= servers; id++ {
 		if server, ok := w.Handler(id).(node.StatusReporter); ok {
@@ -107,7 +108,7 @@ func (r *raw) noteLag(w *sim.World, servers int) {
 		}
 		lowest = min(lowest, r.applied[id])
 	}
-	r.lags = append(r.lags, float64(r.highest-lowest))
+	return float64(r.highest - lowest)
 }
 
 func (r *raw) followerLag() naiveValue {
