@@ -181,10 +181,13 @@ type switchedOff struct {
 func keepOff(c configuration, set map[string]string) switchedOff {
 	off := make(map[string]bool)
 	eachField(c, func(name string, v reflect.Value) {
-		_, fixed := set[name]
-		_, fault := v.Interface().(Often)
-		off[name] = fixed && fault && v.IsZero()
+		if _, fixed := set[name]; fixed && v.Type() == reflect.TypeFor[Often]() && v.IsZero() {
+			off[name] = true
+		}
 	})
+	if len(off) == 0 {
+		return switchedOff{}
+	}
 	eachField(c, func(name string, v reflect.Value) {
 		if _, fixed := set[name]; !fixed && slices.ContainsFunc(sameKind[name], func(other string) bool { return off[other] }) {
 			v.SetZero()

@@ -58,10 +58,10 @@ func fieldsOf(t reflect.Type) []configurationField {
 // setField changes one field, named exactly as in JSON. The value is in JSON too, but a string
 // needs no quotes, and a fraction may be a percentage.
 func setField(c configuration, field, value string) error {
-	if known := fieldNames(c); !slices.Contains(known, field) {
-		return fmt.Errorf("%q is not a field of the swarm; %s", field, names.Suggest(field, known))
+	wanted, known := fieldNamed(reflect.TypeOf(c).Elem(), field)
+	if !known {
+		return fmt.Errorf("%q is not a field of the swarm; %s", field, names.Suggest(field, fieldNames(c)))
 	}
-	wanted, _ := fieldNamed(reflect.TypeOf(c).Elem(), field)
 	if wanted.Type.Kind() == reflect.Float64 && strings.HasSuffix(value, "%") {
 		share, err := fraction(value)
 		if err != nil {
@@ -127,7 +127,7 @@ const mostFaults = 10_000
 // validateFaults returns an error for the first kind of fault that happens too often, or whose times would overflow.
 func validateFaults(c configuration, phase time.Duration) (err error) {
 	eachField(c, func(name string, v reflect.Value) {
-		often, ok := v.Interface().(Often)
+		often, ok := reflect.TypeAssert[Often](v)
 		switch {
 		case !ok || err != nil:
 		case max(often.Every, often.For) > 10*365*24*time.Hour:
@@ -217,9 +217,9 @@ func alwaysWritten(t reflect.Type) (names []string) {
 
 // fieldNamed finds the field of a struct by its name in files.
 func fieldNamed(t reflect.Type, name string) (reflect.StructField, bool) {
-	for _, field := range reflect.VisibleFields(t) {
-		if tagged, _, _ := strings.Cut(field.Tag.Get("json"), ","); tagged == name && name != "" && name != "-" {
-			return field, true
+	for _, field := range fieldsOf(t) {
+		if field.name == name {
+			return t.FieldByIndex(field.index), true
 		}
 	}
 	return reflect.StructField{}, false

@@ -3,6 +3,7 @@ package lab
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -90,11 +91,10 @@ func fieldsFor(c configuration, set fieldValues, ofClients aliases) (fieldValues
 	}
 	known := maps.Clone(protocolAliases)
 	maps.Copy(known, ofClients)
-	settings, own := AllSettings(), fieldNames(c)
 	translated, direct := fieldValues{}, fieldValues{}
 	for _, name := range sortedKeys(set) { // additions is the first
-		i := slices.IndexFunc(settings, func(s Setting) bool { return s.Name == name })
-		if i < 0 || slices.Contains(own, name) {
+		i := placeOf(name)
+		if _, own := fieldNamed(reflect.TypeOf(c).Elem(), name); i < 0 || own {
 			direct[name] = set[name]
 			continue
 		}
@@ -102,7 +102,7 @@ func fieldsFor(c configuration, set fieldValues, ofClients aliases) (fieldValues
 			return nil, fmt.Errorf("%s: this swarm can't change it; choose another scenario, or set one of its fields or %s",
 				name, strings.Join(sortedKeys(known), ", "))
 		}
-		value, err := settings[i].parse(set[name])
+		value, err := settingsTable[i].parse(set[name])
 		if err != nil {
 			return nil, err
 		}

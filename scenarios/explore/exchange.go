@@ -59,8 +59,10 @@ func (w *world) requests() []Request {
 }
 
 // events returns the steps that are possible, without what can go wrong.
-func (w *world) events() (all []Step) {
-	for _, r := range w.requests() {
+func (w *world) events() []Step {
+	requests := w.requests()
+	all := make([]Step, 0, (len(requests)+1)*len(w.machines))
+	for _, r := range requests {
 		for _, m := range w.machines {
 			all = append(all, Step{kind: request, machine: m.ID(), from: r.From})
 		}
@@ -211,7 +213,8 @@ func (w *world) post(l Letter, toClient bool) {
 	}
 }
 
-// settle delivers messages until none is under way.
+// settle delivers messages until none is under way. A cut lasts to the end, so a machine that misses one
+// round of a step also misses the later ones.
 func (w *world) settle(faults stepFaults) {
 	for round := 0; round < maxRounds && w.failure == nil; round++ {
 		if faults.cut != 0 && round == int(faults.rounds) {
