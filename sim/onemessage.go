@@ -37,7 +37,7 @@ const (
 func (OneMessage) Kind() string { return "one-message" }
 
 func (f OneMessage) traits() Traits {
-	return Traits{Affects: PartLinks, ByType: true, Duplicates: f.Is == Repeated, OnlyHandlers: true}
+	return Traits{Affects: PartLinks, ByType: true, NamesMessage: true, Duplicates: f.Is == Repeated, OnlyHandlers: true}
 }
 
 // Label implements Fault.

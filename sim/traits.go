@@ -42,6 +42,8 @@ type Traits struct {
 	// DrawsMessages means that the fault may lose, delay or repeat some messages at random. Shrinking
 	// tries to replace it by a few faults of the type [OneMessage].
 	DrawsMessages bool
+	// NamesMessage means that the fault affects a single message, which a run with another seed may not have.
+	NamesMessage bool
 	// ByType means that the fault selects messages by its field Types. Package lab translates that
 	// field to the message types of the protocol under test.
 	ByType bool
