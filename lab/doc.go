@@ -10,7 +10,7 @@
 //		})
 //	}
 //
-// This runs 2,000 seeds of random faults; put your own [node.Handler] in place of examples/vr. A
+// This runs 3,000 seeds of random faults; put your own [node.Handler] in place of examples/vr. A
 // failure is shrunk, and printed with a command that repeats it.
 //
 //	flags and defaults              [Test]

@@ -33,9 +33,7 @@ func (c Swarm) frail(seed uint64) []node.ID {
 
 // shuffled returns the first members in random order.
 func (c Swarm) shuffled(seed uint64) []node.ID {
-	all := schedules.Servers(c.Servers)
-	stream(seed, "frail").Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	return all
+	return randomOrder(stream(seed, "frail"), c.Servers)
 }
 
 // quorum returns the number of servers needed both to elect a leader and to commit.

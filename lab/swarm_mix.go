@@ -10,8 +10,14 @@ import (
 // which shows more bugs to clients in the same CPU time. Most of these runs are short. The others mostly
 // have profiles that lead a cluster through several steps, which random faults seldom do.
 
-// swarmSeeds is the last seed for which a Test has the same profile as the scenario swarm.
-const swarmSeeds = 100
+const (
+	// swarmSeeds is the last seed for which a Test has the same profile as the scenario swarm.
+	swarmSeeds = 100
+	// The seeds up to lastMixedSeed have laterMix, and those up to lastBareSeed the profile bare. In a
+	// longer search, the two keep taking turns.
+	lastMixedSeed = 2000
+	lastBareSeed  = 3000
+)
 
 // laterMix is the share of each profile among the later seeds. The remaining seeds keep their profile.
 var laterMix = []struct {
@@ -32,6 +38,10 @@ var laterMix = []struct {
 func drawForTest(seed uint64) Swarm {
 	c := drawProfiled(seed)
 	if seed <= swarmSeeds {
+		return c
+	}
+	if (seed-1)%lastBareSeed >= lastMixedSeed {
+		c.Theme = bareRun
 		return c
 	}
 	left := stream(seed, "swarm later mix").IntN(1000)

@@ -326,13 +326,18 @@ func profiles() []profile {
 		{contested, (*Swarm).contestLeases, Swarm.contestFaults},
 		// A few operations, while many single messages are lost or late. See swarm_short.go.
 		{shortRun, nil, Swarm.shortFaults},
+		// Just enough servers take part in each step, and old messages come back. See swarm_bare.go.
+		{bareRun, nil, Swarm.bareFaults},
 	}
 }
 
 // applyProfile changes the configuration as its profile says.
 func (c *Swarm) applyProfile(seed uint64) {
-	if c.Theme == shortRun {
-		c.shorten(seed) // the only profile whose changes are random
+	switch c.Theme { // the only profiles whose changes are random
+	case shortRun:
+		c.shorten(seed)
+	case bareRun:
+		c.drawBare(seed)
 	}
 	if p := c.Theme.profile(); p.change != nil {
 		p.change(c)

@@ -147,7 +147,7 @@ func (c Swarm) scenario(seed uint64) Scenario {
 		// Don't add any when clients must get answers.
 		s.Changes.Until = time.Duration(c.Duration)
 	}
-	if slices.Contains([]Theme{Holes, Stops, Answered, Stale, Busy, shortRun}, c.Theme) {
+	if slices.Contains([]Theme{Holes, Stops, Answered, Stale, Busy, shortRun, bareRun}, c.Theme) {
 		// Most of these profiles transfer the leadership very often. In Busy, messages and disks
 		// take about as long as an election timeout, so each transfer may cause an outage.
 		s.TransfersUntil = time.Duration(c.Duration)

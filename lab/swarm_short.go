@@ -69,8 +69,14 @@ func (c Swarm) shortPattern(seed uint64) pattern {
 
 // shorten draws the configuration of a short run.
 func (c *Swarm) shorten(seed uint64) {
-	const s, ms = time.Second, time.Millisecond
 	r := stream(seed, "swarm short")
+	c.drawSmall(r)
+	c.shortPattern(seed).change(c, r)
+}
+
+// drawSmall draws a small cluster with few operations, and without faults.
+func (c *Swarm) drawSmall(r *rand.Rand) {
+	const s, ms = time.Second, time.Millisecond
 	c.noFaults()
 	c.Servers = 3
 	c.Priorities = 0
@@ -95,7 +101,6 @@ func (c *Swarm) shorten(seed uint64) {
 	// With so few operations, only small limits are reached.
 	c.SnapshotEvery = pick(r, 0, 0, 2, 5)
 	c.InFlight = pick(r, 0, 2, 8)
-	c.shortPattern(seed).change(c, r)
 }
 
 // shortFaults returns the faults of the seed's pattern.

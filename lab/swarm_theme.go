@@ -36,6 +36,7 @@ const (
 	lagging   Theme = "lagging"
 	contested Theme = "contested"
 	shortRun  Theme = "short"
+	bareRun   Theme = "bare"
 )
 
 func (t Theme) validate() error {

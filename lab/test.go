@@ -33,7 +33,8 @@ const (
 // A scenario says what happens in its Schedule, and what must follow in Expect. Its other fields have these defaults:
 //
 //   - Protocols: Raft and Paxos, unless there is a Server.
-//   - Servers: 3.
+//   - Servers: 3. Without faults of your own, some seeds run each of the Protocols with 4 and 5 servers. A size
+//     that doesn't work even without faults is skipped, with a note.
 //   - Faults: those of the swarm, which combines all kinds of faults at random. Set and With fix fields of
 //     its configuration. With a Schedule, with Faults of your own (see [Nemesis.Faults]), or with an
 //     expectation about a span of time, there is no swarm, and the network is that of a quiet data centre.
@@ -48,7 +49,7 @@ const (
 //     set. Invariants add checks of the servers' state.
 //
 // It runs 100 seeds, or 10 with -short. If the 100 seeds pass with the default faults, the subtest named
-// more continues up to seed 2,000, mostly with short runs in which many messages are lost or late.
+// more continues up to seed 3,000, mostly with short runs in which many messages are lost or late.
 // See [Scenario.WithSeeds] for an exact number.
 //
 // A pass needs evidence. The test fails if no seed has an answered operation, if no write is confirmed, or
@@ -84,6 +85,7 @@ func Test(t *testing.T, s Scenario) {
 	t.Helper()
 	defer failOnPanic(t)
 	wantsMore := s.wantsMoreSeeds()
+	variesSize := s.leavesSizeOpen()
 	s, err := s.completed()
 	if err != nil {
 		t.Fatalf("lab.Test: %v", err)
@@ -115,6 +117,10 @@ func Test(t *testing.T, s Scenario) {
 		// Each function calls Helper, so that a failure names the line that called Test.
 		t.Run(p.Name, func(t *testing.T) {
 			t.Helper()
+			s := s
+			if variesSize && replay == nil {
+				s = s.withLargerClusters(t, p)
+			}
 			var found findings
 			tested = append(tested, &found)
 			defer func() { found.failed = t.Failed() }()
@@ -142,7 +148,7 @@ func Test(t *testing.T, s Scenario) {
 				if testflags.For > 0 {
 					last := seeds[len(seeds)-1]
 					if wantsMore {
-						last = lastSeed
+						last = lastBareSeed
 					}
 					failed := s.search(t, p, last+1, length, &found)
 					if len(failed) > 0 { // also if they pass when they run again

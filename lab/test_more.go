@@ -12,9 +12,7 @@ import (
 const (
 	// moreName is the name of the subtest with the seeds after swarmSeeds.
 	moreName = "more"
-	// lastSeed is the last of them.
-	lastSeed = 2000
-	// moreMessages ends them early if runs are large. Our Raft and Paxos stay below it. Unlike
+	// moreMessages ends a range of them early if runs are large. Our Raft and Paxos stay below it. Unlike
 	// a limit of time, it gives the same result on every machine.
 	moreMessages = 8_000_000
 	// moreBatch is the number of seeds between two looks at the results.
@@ -28,7 +26,7 @@ func (s Scenario) mixesProfiles() bool {
 	return !s.hasFaults() && !themed && s.Workload.Driver == nil && !s.hasPrograms()
 }
 
-// isShortRun reports whether a run is one of laterMix. A user's Bites are written for the long runs.
+// isShortRun reports whether a run is one of laterMix, or bare. A user's Bites are written for the long runs.
 func (r *Result) isShortRun() bool {
 	c, drawn := r.plan.Config.(Swarm)
 	return drawn && r.Seed > swarmSeeds && c.Calm == shortCalm
@@ -43,8 +41,17 @@ func (s Scenario) wantsMoreSeeds() bool {
 // searchMore runs the seeds after swarmSeeds, until a batch has failures. It returns the seeds that
 // failed, which Test runs again to report them, and adds the others to the findings.
 func (s Scenario) searchMore(p Protocol, found *findings) (failed []uint64) {
+	failed = s.searchSeeds(p, found, lastMixedSeed+1, lastBareSeed) // these find most in the same time
+	if failed != nil {
+		return failed
+	}
+	return s.searchSeeds(p, found, swarmSeeds+1, lastMixedSeed)
+}
+
+// searchSeeds is searchMore for a range of seeds.
+func (s Scenario) searchSeeds(p Protocol, found *findings, first, last uint64) (failed []uint64) {
 	messages := 0
-	for first := uint64(swarmSeeds + 1); first <= lastSeed && messages < moreMessages && failed == nil; first += moreBatch {
+	for ; first <= last && messages < moreMessages && failed == nil; first += moreBatch {
 		for i, r := range s.runBatch(p, first) {
 			switch {
 			case r == nil:

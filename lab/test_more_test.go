@@ -40,7 +40,7 @@ func TestMoreSeedsFindLateMessages(t *testing.T) {
 	require.NoError(t, err)
 	p := s.Protocols[0].WithMessages(s)
 	var found findings
-	failed := s.searchMore(p, &found)
+	failed := s.searchSeeds(p, &found, swarmSeeds+1, lastMixedSeed)
 	assert.Equal(t, moreBatch, found.runs+len(failed), "the search ends with the first batch")
 	var themes []Theme
 	for _, seed := range failed {

@@ -1,0 +1,74 @@
+package lab
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"quorumlab/sim"
+)
+
+// The profile bare assumes nothing about the protocol. A spare copy hides most damage to a server's state,
+// and random loss mostly causes timeouts. So in these runs, just enough servers take part in each step.
+// A run has only one pattern, because with several, hardly any operation would be answered.
+
+// barePattern returns the pattern of a seed.
+func (c Swarm) barePattern(seed uint64) pattern {
+	const s, ms = time.Second, time.Millisecond
+	// Each broadcast reaches another quorum, and old messages come back.
+	broadcasts := pattern{change: func(c *Swarm, r *rand.Rand) {
+		c.Latency = pick(r, sim.Uniform(ms/2, 2*ms), sim.Uniform(ms, 10*ms), sim.Uniform(5*ms, 25*ms))
+		c.Sync = pick(r, sim.Constant(ms), sim.Uniform(ms, 10*ms))
+		c.Clients = pick(r, 1, 1, 3, 6, 6)
+		c.Duration = sim.Duration(3 * s)
+	}, faults: []denseFaults{c.bareBroadcasts, c.stragglers, c.shortTerms(1), briefRestarts}}
+	// The same with many terms, so that a server leads again and still has the state of an earlier term.
+	terms := pattern{change: func(c *Swarm, _ *rand.Rand) {
+		c.Duration = sim.Duration(2 * s)
+	}, faults: []denseFaults{c.bareBroadcasts, c.stragglers, c.shortTerms(3), briefRestarts}}
+	// Two quorums compete, and the server that they share restarts after it has answered.
+	rivals := pattern{change: func(c *Swarm, r *rand.Rand) {
+		c.Duration = sim.Duration(s)
+		c.Sync = pick(r, sim.Constant(ms), sim.Constant(ms), sim.Uniform(ms, 10*ms))
+		c.Think = sim.Duration(10 * ms)
+	}, faults: []denseFaults{c.rivalQuorums, sometimes(c.stragglers)}}
+	// Quorums take turns. Unlike shortTerms, this also works if servers don't say which of them leads.
+	turns := pattern{change: func(c *Swarm, r *rand.Rand) {
+		c.Duration = sim.Duration(2 * s)
+		c.Latency = pick(r, sim.Uniform(ms/2, 2*ms), c.Latency)
+	}, faults: []denseFaults{c.quorumsInTurn, sometimes(c.stragglers), quickCopies, briefRestarts}}
+	return pick(stream(seed, "swarm bare pattern"),
+		broadcasts, broadcasts, broadcasts, broadcasts, broadcasts, terms, terms, terms, rivals, rivals, turns, turns)
+}
+
+// drawBare draws the configuration.
+func (c *Swarm) drawBare(seed uint64) {
+	const ms = time.Millisecond
+	r := stream(seed, "swarm bare")
+	c.drawSmall(r)
+	c.ShuffleTies = false // so that shrinking can name single messages without changing the run
+	c.Latency = pick(r, sim.Uniform(ms/2, 2*ms), sim.Uniform(ms, 10*ms), sim.Uniform(ms, 10*ms))
+	c.Sync = sim.Constant(ms)
+	c.Clients = pick(r, 3, 6, 6)
+	c.Keys = pick(r, 2, 4, 16)
+	c.Think = sim.Duration(20 * ms)
+	c.Reads = pick(r, ReadLog, ReadQuorum, ReadQuorum, c.Reads) // leases rule out the faults of clocks
+	c.FlexibleQuorums = r.IntN(16) == 0
+	c.barePattern(seed).change(c, r)
+}
+
+// bareFaults returns the faults of the seed's pattern.
+func (c Swarm) bareFaults(seed uint64, phase time.Duration) (schedule sim.Schedule) {
+	r := stream(seed, "swarm bare faults")
+	for _, draw := range c.barePattern(seed).faults {
+		schedule = append(schedule, draw(r, sim.Between(time.Microsecond, phase))...)
+	}
+	return slices.DeleteFunc(schedule, func(f sim.Fault) bool {
+		return c.Reads == ReadLease && sim.TraitsOf(f).Affects == sim.PartClock
+	})
+}
+
+// sometimes draws some faults in half of the runs.
+func sometimes(draw denseFaults) denseFaults {
+	return func(r *rand.Rand, span sim.Span) sim.Schedule { return pick(r, nil, draw(r, span)) }
+}

@@ -1,0 +1,124 @@
+package lab
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// Three servers hide some mistakes. Half of them, rounded up, is a majority, and so is a server with one
+// answer that it counts twice. So a Test also tries larger clusters, unless the user has chosen a size.
+
+// largerSizes are the numbers of servers that a Test tries besides defaultServers.
+var largerSizes = []int{4, 5}
+
+// sizeByLastDigit is the number of servers that a seed has, if that size works.
+var sizeByLastDigit = [10]int{5, 3, 3, 3, 4, 5, 3, 3, 3, 3}
+
+// sizeOfSeed returns the number of servers of a run. The seeds of laterMix in a default test keep three,
+// for which their patterns are made.
+func sizeOfSeed(seed uint64, working []int) int {
+	size := sizeByLastDigit[seed%10]
+	if !slices.Contains(working, size) || seed > swarmSeeds && seed <= lastMixedSeed {
+		return defaultServers
+	}
+	return size
+}
+
+// leavesSizeOpen reports whether the user has chosen neither the faults nor the number of servers.
+func (s Scenario) leavesSizeOpen() bool {
+	return !s.hasFaults() && s.Servers == 0 && s.Set["servers"] == "" && s.edits.valueOf("servers") == ""
+}
+
+// withLargerClusters returns the swarm of a test with those of largerSizes that work for a protocol.
+func (s Scenario) withLargerClusters(t testing.TB, p Protocol) Scenario {
+	t.Helper()
+	if s.swarm == nil || p.fixed || p.Scenario != "" || p.Programs != nil {
+		return s
+	}
+	var sizes []int
+	for _, size := range largerSizes {
+		if err := s.trySize(p, size); err != nil {
+			reason, _, _ := strings.Cut(err.Error(), "\n")
+			t.Logf("note: Runs with %d servers are skipped, because that size doesn't work even without faults: %s", size, reason)
+			continue
+		}
+		sizes = append(sizes, size)
+	}
+	return s.withSizes(sizes)
+}
+
+// withSizes returns the swarm of a test in which some seeds have other numbers of servers.
+func (s Scenario) withSizes(sizes []int) Scenario {
+	kind := *s.swarm
+	draw := kind.draw
+	kind.draw = func(seed uint64, typed fieldValues, version1 bool) (Scenario, error) {
+		all := fieldValues{"servers": strconv.Itoa(sizeOfSeed(seed, sizes))}
+		maps.Copy(all, typed)
+		return draw(seed, all, version1)
+	}
+	s.swarm = &kind
+	return s
+}
+
+// trySize returns an error if a protocol doesn't work with a number of servers. A bug must not switch off
+// the runs that would report it. So the runs here are as easy as possible, and one that passes is enough.
+func (s Scenario) trySize(p Protocol, size int) (err error) {
+	const tries = 3
+	if _, err := resolve(s.withSizes([]int{size}), p, uint64(size)); err != nil {
+		return err // the user's settings don't fit
+	}
+	easy := Scenario{Servers: size, Workload: s.Workload, Clients: s.Clients, Roam: true, SafetyOnly: s.SafetyOnly, Duration: 6 * time.Second}
+	easy.World.Network.Latency = sim.Constant(time.Millisecond)
+	easy.World.Disk.Sync = sim.Constant(time.Millisecond)
+	easy.harness = s.harness
+	if s.Workload.Driver == nil {
+		easy.Clients = []Load{{Sessions: 1, Think: 100 * time.Millisecond}}
+	}
+	stopped := easy.guarded(testLimits(), func(easy Scenario) {
+		for seed := range uint64(tries) {
+			err = easy.checkWorks(p, seed+1)
+			if err == nil {
+				return
+			}
+		}
+	})
+	if stopped != nil {
+		return stopped
+	}
+	return err
+}
+
+// checkWorks returns an error unless a run passes, has an answer, and involves its last server.
+func (s Scenario) checkWorks(p Protocol, seed uint64) (err error) {
+	defer func() { // Protocol.Server has no other way to refuse a size
+		if refusal := recover(); refusal != nil {
+			err = fmt.Errorf("panic: %v", refusal)
+		}
+	}()
+	last, involved := node.ID(s.Servers), false
+	r := Observe(s, p, seed, func(w *sim.World) {
+		w.Observe(sim.ObserverFunc(func(e *sim.Event) {
+			involved = involved || e.Machine < last && e.Peer == last
+		}), sim.Sent)
+	})
+	switch {
+	case r.Err != nil:
+		return r.Err
+	case r.Violation != "":
+		return errors.New(r.Violation)
+	case len(r.Operations) > 0 && r.outcomes().OK == 0:
+		return errors.New("no operation was answered")
+	case !involved:
+		return fmt.Errorf("no server sends a message to %s", sim.Name(last))
+	}
+	return nil
+}
