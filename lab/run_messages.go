@@ -132,3 +132,16 @@ func (p Protocol) translated(schedule sim.Schedule) sim.Schedule {
 		return own
 	})
 }
+
+
+// unfiltered are the characters that the names in a [sim.Filter] can't have.
+const unfiltered = ".* +{}"
+
+// typeName is the name of a message's type in a [sim.Filter], or empty if a filter can't name it.
+func typeName(m node.Message) string {
+	name, _, _ := strings.Cut(MessageName(m), "[")
+	if strings.ContainsAny(name, unfiltered) {
+		return ""
+	}
+	return name
+}
