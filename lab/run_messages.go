@@ -133,7 +133,6 @@ func (p Protocol) translated(schedule sim.Schedule) sim.Schedule {
 	})
 }
 
-
 // unfiltered are the characters that the names in a [sim.Filter] can't have.
 const unfiltered = ".* +{}"
 

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"runtime"
 	"sync/atomic"
 	"testing"
 
@@ -17,6 +18,9 @@ const (
 	moreMessages = 8_000_000
 	// moreBatch is the number of seeds between two looks at the results.
 	moreBatch = 50
+	// ballastBytes makes the heap look larger. Short runs keep so little memory that the garbage collector would
+	// otherwise start after every few of them. Unlike debug.SetGCPercent, this changes no setting of the user's process.
+	ballastBytes = 32 << 20
 )
 
 // mixesProfiles reports whether a test uses laterMix. A user's driver or programs may need the long runs
@@ -41,6 +45,7 @@ func (s Scenario) wantsMoreSeeds() bool {
 // searchMore runs the seeds after swarmSeeds, until a batch has failures. It returns the seeds that
 // failed, which Test runs again to report them, and adds the others to the findings.
 func (s Scenario) searchMore(p Protocol, found *findings) (failed []uint64) {
+	defer runtime.KeepAlive(make([]byte, ballastBytes))
 	failed = s.searchSeeds(p, found, lastMixedSeed+1, lastBareSeed) // these find most in the same time
 	if failed != nil {
 		return failed
