@@ -26,6 +26,7 @@ type question struct {
 	busy  bool // the world has more than these disks: a leader, a candidate or messages
 	// assumed are commands that type the terms or promises which the user has left out. Each run begins with them.
 	assumed []string
+	raised  []int // the servers of these commands
 
 	elections int // zero means the default of the question
 	search    exam.Search
@@ -44,6 +45,8 @@ type solver interface {
 	// readValue reads such a value, and valueName puts it into words. Both also know newValue.
 	readValue(text string, held []string) (value string, ok bool)
 	valueName(value string) string
+	// isDecided reports whether a value is known to be decided at an index.
+	isDecided(index int, value string) bool
 	// decide says whether a value can be decided at an index, and lose whether any other one can.
 	decide(index int, value string) finding
 	lose(index int, value string) finding
@@ -113,7 +116,7 @@ func (q *question) readPlace(a *arguments, s solver) (ask func()) {
 	case !ok:
 		a.fail("%s is %q; type %[1]s=%[3]s", name, text, strings.Join(append(held, newValue), " or "+name+"="))
 	}
-	return func() { q.report(s.decide(index, value).about(q.entryName(s, index, value), "be "+q.decided)) }
+	return func() { q.report(q.askValue(s, index, value).about(q.entryName(s, index, value), "be "+q.decided)) }
 }
 
 func (q *question) entryName(s solver, index int, value string) string {
@@ -133,9 +136,25 @@ func (q *question) valuesAt(s solver, index int) (values []string) {
 func (q *question) askValues(s solver, index int, held []string) {
 	var all []finding
 	for _, value := range append(held, newValue) {
-		all = append(all, s.decide(index, value).about(s.valueName(value), "be "+q.decided))
+		all = append(all, q.askValue(s, index, value).about(s.valueName(value), "be "+q.decided))
 	}
 	q.reportAll(all, "nothing", fmt.Sprintf("be %s at %s %d", q.decided, q.place, index))
+}
+
+// askValue also counts a decision of the past, which needs no majority now.
+func (q *question) askValue(s solver, index int, value string) finding {
+	f := s.decide(index, value)
+	holders := q.state.Where(func(v exam.Server) bool { return s.valueAt(v, index) == value })
+	switch {
+	case s.isDecided(index, value):
+		if f.verdict != yes {
+			f = q.rehearse().finish(true)
+		}
+		return f.because("it is already %s", q.decided)
+	case len(q.state.Present()) < q.state.Majority() && len(holders) >= q.state.Majority():
+		return finding{verdict: unknown, reasons: f.reasons}.because("%s have it, so it may already be %s; ask before stop or cut", exam.Names(holders...), q.decided)
+	}
+	return f
 }
 
 func (q *question) askLeaders(s solver) {

@@ -31,6 +31,7 @@ type finding struct {
 	reasons            []string
 	run                Run    // with yes
 	searched           string // with no
+	omitsOldLeaders    bool   // the leader that wrote the logs could change the no
 }
 
 func (f finding) about(subject, predicate string) finding {
@@ -108,8 +109,11 @@ func (q *question) printScope(all []finding) {
 			w.printLine("  not searched: runs with %s, which is %s", exam.Names(i), server.Absent)
 		}
 	}
-	if q.busy {
+	switch {
+	case q.busy:
 		w.printLine("  not searched: runs in which a message that is under way arrives, or a current leader or candidate goes on")
+	case !w.typed.begun && slices.ContainsFunc(all, func(f finding) bool { return f.omitsOldLeaders }):
+		w.printLine("  not searched: runs in which a leader of the typed entries goes on, or its messages arrive")
 	}
 }
 

@@ -139,7 +139,9 @@ func TestInventedStates(t *testing.T) {
 		state := typed(disks...) + []string{"", "", ";stop server=1"}[r.IntN(3)]
 		w, _ := worldAfter(t, p, state+";state")
 		if w.View().Impossible == "" {
-			require.NotContains(t, ask(t, p, state, "leader")+ask(t, p, state, "index=1"), "unknown", state)
+			answers := ask(t, p, state, "leader") + ask(t, p, state, "index=1")
+			// Only the past of a majority that is down may be unknown.
+			require.Equal(t, strings.Count(answers, "so it may already be"), strings.Count(answers, "  unknown"), state)
 		}
 		for _, command := range strings.Split(randomRun(t, p, r, len(disks), "").commands, ";")[1:] {
 			_, _ = w.Do(command) // some don't fit this state

@@ -1,7 +1,6 @@
 package trace
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -66,9 +65,9 @@ func (s raftSolver) notReached(goal exam.State) finding {
 	case s.busy:
 		return finding{verdict: unknown}.because("new leaders can't produce them, but a current leader or a message under way may; ask before the first step")
 	case !s.search.NoOp:
-		return finding{verdict: no, searched: fmt.Sprintf("every order of leaders up to the newest term, and %d more. %s", exam.LateLeaders, s.moves())}
+		return s.noAmong("every order of leaders up to the newest term, and %d more. %s", exam.LateLeaders, s.moves())
 	}
-	f := finding{verdict: no, searched: "every order of leaders, with any requests. " + s.moves()}
+	f := s.noAmong("every order of leaders, with any requests. %s", s.moves())
 	s.search.NoOp = false
 	_, found := s.search.Reach(s.state, goal)
 	switch {

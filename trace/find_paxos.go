@@ -28,7 +28,7 @@ func (s paxosSolver) leader(candidate int) finding {
 
 func (s paxosSolver) refusal(voter, candidate int) string {
 	ballot := s.nextTerm(s.state[candidate].Term, candidate)
-	if promised := s.state[voter].Term; promised > ballot {
+	if promised := s.state[voter].Term; promised > ballot && !slices.Contains(s.raised, voter) {
 		return fmt.Sprintf("refuses at first, in ballot %s: it has promised %s", s.termText(ballot), s.termText(promised))
 	}
 	return ""
@@ -61,6 +61,8 @@ func (paxosSolver) valueName(value string) string {
 	return value
 }
 
+func (s paxosSolver) isDecided(slot int, value string) bool { return s.state.Chosen(slot) == value }
+
 func (s paxosSolver) decide(slot int, value string) finding {
 	quorums := s.state.Quorums(slot)
 	if i := slices.IndexFunc(quorums, func(q exam.Quorum) bool { return q.Value == value }); i >= 0 {
@@ -75,7 +77,7 @@ func (s paxosSolver) decide(slot int, value string) finding {
 	case value == newValue:
 		return s.choose(free[max(i, 0)], slot, "", nil)
 	case i >= 0 && canBeSent:
-		return s.choose(free[i], slot, value, nil)
+		return s.choose(free[i], slot, value, nil).because("no promise reports %s, so a client has to send it", value)
 	}
 	return finding{verdict: unknown}.because("%s report nothing, so Paxos allows any value, but these servers would propose a no-op or a new command", exam.Names(free[0].Servers...))
 }

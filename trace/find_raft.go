@@ -45,6 +45,7 @@ func (s raftSolver) refusal(voter, candidate int) string {
 		return fmt.Sprintf("refuses: its last entry has a higher term (%d > %d)", v.Log.LastTerm(), c.Log.LastTerm())
 	case v.Log.Beats(c.Log):
 		return fmt.Sprintf("refuses: its log ends in the same term, and is longer (%d > %d)", len(v.Log), len(c.Log))
+	case slices.Contains(s.raised, voter): // its term is no part of the question
 	case v.Term > c.Term+1:
 		return fmt.Sprintf("refuses at first, in term %d: it is already in term %d", c.Term+1, v.Term)
 	case v.Term == c.Term+1 && v.Vote > 0:
@@ -72,6 +73,16 @@ func (raftSolver) valueName(value string) string {
 		return "a new entry"
 	}
 	return "the entry of term " + value
+}
+
+// isDecided asks the running servers, because a disk doesn't say what is committed.
+func (s raftSolver) isDecided(index int, value string) bool {
+	for i, m := range s.world.machines {
+		if int(m.status().Committed) >= index {
+			return s.valueAt(s.state[i], index) == value
+		}
+	}
+	return false
 }
 
 func (s raftSolver) decide(index int, value string) finding {
@@ -130,9 +141,14 @@ func (raftSolver) leaders(plan exam.Plan) string {
 
 func (s raftSolver) notFound(elections int) finding {
 	if elections == 1 {
-		return finding{verdict: no, searched: "every next leader (elections=1), in any term and with any majority"}
+		return s.noAmong("every next leader (elections=1), in any term and with any majority")
 	}
-	return finding{verdict: no, searched: fmt.Sprintf("every run with up to %d new leaders (elections=%[1]d). %s", elections, s.moves())}
+	return s.noAmong("every run with up to %d new leaders (elections=%[1]d). %s", elections, s.moves())
+}
+
+// noAmong returns a no that holds for some runs of new leaders.
+func (s raftSolver) noAmong(format string, arguments ...any) finding {
+	return finding{verdict: no, searched: fmt.Sprintf(format, arguments...), omitsOldLeaders: s.state.NewestEntry() > 0}
 }
 
 func (s raftSolver) moves() string {

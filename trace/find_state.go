@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"quorumlab/trace/internal/exam"
 )
@@ -13,7 +14,7 @@ func (q *question) readState() error {
 	w := q.world
 	switch {
 	case w.typed.flaw != nil:
-		return fmt.Errorf("%w. Correct it with the command log, before the first step", w.typed.impossible())
+		return fmt.Errorf("%w. %s", w.typed.impossible(), q.correction())
 	case w.typed.replaced:
 		return errors.New("find can't tell whether a disk that was replaced during the run is possible; type each log before the first step")
 	case w.broken != nil:
@@ -27,7 +28,7 @@ func (q *question) readState() error {
 	case w.settings["snapshot"] != "" && w.settings["snapshot"] != "0":
 		return errors.New("find needs whole logs; type the command cluster without snapshot=")
 	}
-	q.assumed = q.completeTerms()
+	q.assumed, q.raised = q.completeTerms()
 	r := q.rehearse()
 	for i, m := range w.machines {
 		if m.Handler == nil {
@@ -41,6 +42,23 @@ func (q *question) readState() error {
 		q.state = append(q.state, disk)
 	}
 	return r.err
+}
+
+// correction says what to type about an impossible state. Questions often leave out the servers without entries.
+func (q *question) correction() string {
+	t := &q.world.typed
+	disks := slices.Clone(t.disks)
+	var commands []string
+	for i, entries := range t.entries {
+		if entries == "" {
+			disks[i].Term = exam.AnyTerm
+			commands = append(commands, fmt.Sprintf("log server=%d entries=()", i+1))
+		}
+	}
+	if t.begun || commands == nil || q.check(disks) != nil {
+		return "Correct it with the command log, before the first step"
+	}
+	return "A server without the command log has taken part in no election. If it only has no entries, type: " + strings.Join(commands, "; ")
 }
 
 // absence says why a server can't take part in an election, or nothing.
@@ -62,10 +80,10 @@ func (w *World) absence(m *machine) string {
 
 // completeTerms returns commands that raise the terms which were not typed, if the state needs that. Such a
 // server starts in the term of its newest entry, but may have voted in a later one.
-func (q *question) completeTerms() (commands []string) {
+func (q *question) completeTerms() (commands []string, raised []int) {
 	t := &q.world.typed
 	if t.begun {
-		return nil
+		return nil, nil
 	}
 	open := t.disks.Where(func(s exam.Server) bool { return s.Term == exam.AnyTerm })
 	disks := slices.Clone(t.disks)
@@ -88,10 +106,17 @@ func (q *question) completeTerms() (commands []string) {
 		if disks[i].Term == started[i].Term {
 			continue
 		}
+		lower := slices.Clone(disks)
+		lower[i] = started[i]
+		if q.check(lower) == nil { // raising a later server was enough
+			disks = lower
+			continue
+		}
+		raised = append(raised, i)
 		commands = append(commands, fmt.Sprintf("log server=%d %s=%s entries=%s", i+1, q.termArgument, q.termText(disks[i].Term), t.entries[i]))
 		if q.world.machines[i].Handler == nil {
 			commands = append(commands, fmt.Sprintf("stop server=%d", i+1))
 		}
 	}
-	return commands
+	return commands, raised
 }

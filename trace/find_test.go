@@ -94,6 +94,10 @@ func TestQuestionsOnRaft(t *testing.T) {
 		{"cluster n=3;timeout server=1;deliver", "logs=(1-1,1,1)", "^unknown"},
 		{"cluster n=3;timeout server=1;deliver", "index=1 lost=1", "^no.*not searched: .*current leader"},
 		{"cluster n=3;stop server=1;stop server=2", "index=1", "^no: nothing"},
+		{"cluster n=3;timeout server=1;deliver;stop server=2;stop server=3", "index=1 committed=1", "^yes.*already committed"},
+		{raftLogs("", "1", "1", "1") + ";stop server=2;stop server=3", "index=1 committed=1", "^unknown.*may already be"},
+		{raftLogs("", "11", "11", ""), "logs=(1-1,1-1,1)", "^no.*not searched: .*leader of the typed entries"},
+		{raftLogs("", "15", "1", "1"), "leader=3", `\(5 > 1\)\n  run:.*assumed.*server=2 term=5`},
 		{"cluster n=1", "index=3", "^yes: a new entry"},
 	} {
 		answer := ask(t, trace.Raft, c[0], c[1])
@@ -115,6 +119,9 @@ func TestQuestionsOnPaxos(t *testing.T) {
 		{typed("promised=1.2", "entries=(2.1:A)", "promised=2.1"), "leader=1", "^yes"},
 		{gap, "slot=1", "^yes: A or a new value"},
 		{gap, "slot=1 chosen=Z", "^unknown"},
+		{gap + ";stop server=1;stop server=2", "slot=2", "^yes: B can.*already chosen"},
+		{typed("entries=(1.1=A)", "entries=()", "entries=()") + ";stop server=1", "slot=1 chosen=A", "^yes.*a client has to send it"},
+		{typed("entries=(1.1:A)", "entries=(2.2:B)", "entries=()"), "slot=1", `need it: log server=3 promised=2.2 entries=\(\)\n`},
 		{gap, "slot=2 lost=B", "^no"},
 	} {
 		answer := ask(t, trace.Paxos, c[0], c[1])
@@ -135,6 +142,7 @@ func TestWrongQuestions(t *testing.T) {
 		{quiz, "index=1 lost=1 committed=1", "type either"},
 		{quiz, "logs=(1,1)", "one for each of the 5 servers"},
 		{quiz, "logs=(1,1,1,1,x)", `logs has the value "x"`},
+		{"cluster;log server=1 entries=(1)", "leader", "type: log server=2 entries=(); log server=3 entries=()"},
 		{"cluster n=12", "leader", "at most 11 servers"},
 		{"cluster machines=4", "leader", "members that don't change"},
 		{"cluster snapshot=2", "leader", "without snapshot="},

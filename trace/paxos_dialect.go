@@ -71,7 +71,7 @@ func parseProposals(texts []string) (accepted []paxos.Proposal, err error) {
 		if text == "-" {
 			continue
 		}
-		before, after, _ := strings.Cut(text, ":")
+		before, after, _ := strings.Cut(strings.Replace(text, "=", ":", 1), ":") // the lessons write 1.2=A
 		ballot, isBallot := parseBallot(before)
 		value, isValue := parseValue(after)
 		if !isBallot || !isValue {

@@ -31,6 +31,8 @@ func TestImpossibleStates(t *testing.T) {
 		{trace.Paxos, typed("entries=(1.1:A)", "entries=(1.1:B)", "entries=()"), "one value in each slot"},
 		{trace.Paxos, typed("entries=(1.1:A)", "entries=(1.1:A)", "entries=(2.3:B)"), "P2b"},
 		{trace.Paxos, typed("promised=none", "promised=2.3 entries=(1.1:A)", "entries=(2.3:B)"), "P2c"},
+		{trace.Paxos, typed("entries=(1.1:A)", "entries=(2.2:B)", "entries=(3.3:C)"), "slot 1 has A, B and C"},
+		{trace.Paxos, typed("entries=(5.1:A)", "entries=(5.1:A)", "entries=(6.3:B)", "entries=(7.4:C)", "entries=()"), "slot 1 has A, B and C"},
 	} {
 		w, _ := worldAfter(t, c.p, c.state)
 		_, err := w.Do("find leader")

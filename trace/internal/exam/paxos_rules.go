@@ -39,7 +39,7 @@ func CheckPaxos(s State) error {
 			}
 		}
 	}
-	return nil
+	return s.checkHistories(all)
 }
 
 func (s State) checkRivals(p proposal) error {

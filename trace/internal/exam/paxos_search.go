@@ -35,3 +35,15 @@ func (s State) Quorums(slot int) (all []Quorum) {
 	}
 	return all
 }
+
+// Chosen returns the value of a slot if the disks prove that it is chosen, or nothing.
+func (s State) Chosen(slot int) string {
+	for _, server := range s {
+		ballot := server.Log.At(slot)
+		holders := s.Where(func(v Server) bool { return v.Log.At(slot) == ballot })
+		if ballot == Learned || ballot != 0 && len(holders) >= s.Majority() {
+			return server.Values[slot-1]
+		}
+	}
+	return ""
+}

@@ -1,0 +1,33 @@
+package exam
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+)
+
+// TestRandomHistoriesOfPaxos has more servers and ballots than the exhaustive model, so rivals outlive each other.
+func TestRandomHistoriesOfPaxos(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	for range testflags.Amount(100, testflags.SlowAmount(3000, 30_000)) {
+		s := make(State, 3+r.IntN(5))
+		for ballot := uint64(1); ballot <= 10; ballot++ {
+			value := string(rune('A' + r.IntN(5)))
+			var highest uint64
+			for _, i := range r.Perm(len(s))[:s.Majority()] {
+				s[i].Term = ballot
+				if s[i].Log.At(1) > highest {
+					highest = s[i].Log.At(1)
+					value = s[i].Values[0]
+				}
+			}
+			for range 1 + r.IntN(4)/3 {
+				s[r.IntN(len(s))] = Server{Term: ballot, Log: Log{ballot}, Values: []string{value}}
+			}
+			require.NoError(t, CheckPaxos(s), "%+v", s)
+		}
+	}
+}
