@@ -87,7 +87,7 @@ func TestSubtleMistakes(t *testing.T) {
 	subtle := map[string][]string{
 		"paxos": {
 			"accepts without promising", "uses a ballot again", "doesn't save a higher ballot for the same value",
-			"saves an Accept before its promise",
+			"saves an Accept before its promise", "announces a snapshot of another ballot",
 		},
 		"raft": {
 			"keeps matchIndex of an earlier term", "counts confirmations of an earlier term", "counts answers of an earlier term",
@@ -95,6 +95,7 @@ func TestSubtleMistakes(t *testing.T) {
 			"ignores a snapshot if its log is as long", "discards its whole log for a snapshot from the leader",
 			"confirms its whole log if the entries begin in its snapshot", "keeps a read until it leads again",
 			"names a round after the client's request", "repeats the round of an older term in a refusal",
+			"takes a client's next read for a repetition",
 		},
 	}
 	for _, g := range graders {

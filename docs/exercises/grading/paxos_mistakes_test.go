@@ -1,5 +1,8 @@
 package grading_test
 
+// learnFromHeartbeat is a shortcut of lesson 7, which is safe only with a further rule.
+const learnFromHeartbeat = "for i := s.Applied + 1; i <= min(m.Applied, s.Last()); i++ {\nif e := s.Entry(i); e.Ballot == m.Ballot {\ne.Chosen = true\n}\n}\ns.apply()\n	if s.Applied < m.Applied {"
+
 // paxosMistakes are typical wrong solutions, by the stage that has to reveal them.
 var paxosMistakes = []answer{
 	{"one-value", "ignores what was accepted", "s.propose(newest[s.next].Value)", "s.propose(s.Log[0].Value)"},
@@ -42,7 +45,11 @@ var paxosMistakes = []answer{
 		"p.Ballot > newest[p.Instance].Ballot", "p.Ballot >= newest[p.Instance].Ballot",
 	},
 	{"one-value", "announces what another ballot has chosen",
-		"	if s.Applied < m.Applied {", "for i := s.Applied + 1; i <= min(m.Applied, s.Last()); i++ {\nif e := s.Entry(i); e.Ballot == m.Ballot {\ne.Chosen = true\n}\n}\ns.apply()\n	if s.Applied < m.Applied {",
+		"	if s.Applied < m.Applied {", learnFromHeartbeat,
+	},
+	{"snapshots", "announces a snapshot of another ballot",
+		"	if s.Applied < m.Applied {", learnFromHeartbeat,
+		"	case paper.Chosen:\n", "	case paper.Chosen:\nif s.Role == node.LeaderRole && m.Ballot != s.Ballot {\nreturn\n}\n",
 	},
 }
 
@@ -53,7 +60,7 @@ var paxosVariants = []answer{
 	{"snapshots", "learns from the leader after a restart", "	s.apply()\n	s.pause()\n", "	for i := range s.Log {\n		s.Log[i].Chosen = false\n	}\n	s.pause()\n"},
 	{"snapshots", "gives no reason for refusals", "		s.promise(m.Promised)\n", ""},
 	{"snapshots", "learns from heartbeats, as in lesson 7",
-		"	if s.Applied < m.Applied {", "for i := s.Applied + 1; i <= min(m.Applied, s.Last()); i++ {\nif e := s.Entry(i); e.Ballot == m.Ballot {\ne.Chosen = true\n}\n}\ns.apply()\n	if s.Applied < m.Applied {",
+		"	if s.Applied < m.Applied {", learnFromHeartbeat,
 		"	case paper.Chosen:\n", "	case paper.Chosen:\nif s.Role == node.LeaderRole && m.Ballot != s.Ballot {\nreturn\n}\n",
 		"	case paper.Snapshot:\n", "	case paper.Snapshot:\nif s.Role == node.LeaderRole {\nreturn\n}\n",
 	},

@@ -11,9 +11,11 @@ import (
 	"quorumlab/rsm"
 )
 
-// clients read and write the variable x. Each has one operation, and each write has another value.
+// clients read and write the variable x. Each has one operation, apart from the reader of
+// schedule.oneReader. Each write has another value.
 type clients struct {
 	operations []*operation
+	reads      []*operation // of that reader
 	answers    []*operation // that have arrived, and are not checked yet
 	// newest is the last write, in the order of the log, whose effect a client has seen.
 	newest write
@@ -35,7 +37,7 @@ type operation struct {
 }
 
 // call returns the operation with a label. It is a repetition if there is one already.
-func (c *clients) call(label int32, reads bool, padding int) *operation {
+func (c *clients) call(label int32, reads, oneReader bool, padding int) *operation {
 	for _, o := range c.operations {
 		if o.label == label {
 			return o
@@ -49,6 +51,12 @@ func (c *clients) call(label int32, reads bool, padding int) *operation {
 	if !reads {
 		o.request.Command = []byte("x=" + strconv.Itoa(number) + strings.Repeat("_", padding))
 	}
+	if reads && oneReader {
+		c.reads = append(c.reads, o)
+		o.address = c.reads[0].address
+		o.request.Client = c.reads[0].request.Client
+		o.request.Sequence = uint64(len(c.reads))
+	}
 	c.operations = append(c.operations, o)
 	return o
 }
@@ -58,7 +66,13 @@ func (c *clients) receive(m node.Message) {
 	if !ok || reply.Status != rsm.OK || reply.Client < 1 || reply.Client > rsm.ClientID(len(c.operations)) {
 		return
 	}
-	if o := c.operations[reply.Client-1]; !o.answered {
+	o := c.operations[reply.Client-1]
+	for _, read := range c.reads {
+		if read.request.Client == reply.Client && read.request.Sequence == reply.Sequence {
+			o = read
+		}
+	}
+	if !o.answered {
 		o.answered = true
 		o.result = string(reply.Result)
 		c.answers = append(c.answers, o)

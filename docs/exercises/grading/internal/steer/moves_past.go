@@ -3,6 +3,8 @@ package steer
 import (
 	"math/rand/v2"
 	"slices"
+
+	"quorumlab/node"
 )
 
 // These moves repeat the past. A server that is out of date gets earlier requests and messages again, and must
@@ -46,6 +48,54 @@ func drivePast(w *world, r *rand.Rand) {
 		d.spread(m)
 		d.electAndWrite(oneOf(r, m, d.anyServer()))
 	}
+}
+
+// driveLateAnswers leaves a leader behind with a minority, and repeats what it has ever sent to the others. Their
+// answers bring it news from a later term, which it must not pass on as its own.
+func driveLateAnswers(w *world, r *rand.Rand) {
+	d := &driver{world: w, r: r}
+	m := d.anyServer()
+	if d.chance(0.3) { // it has had to catch up
+		d.leaveBehind(m)
+		d.group |= 1 << m.id
+		d.wake(d.actor)
+		d.exchange(mostWaves, never)
+	}
+	if w.Restarts && d.chance(0.2) {
+		d.do(action{kind: restart, server: m.id})
+	}
+	d.electAmong(m, d.around(m, d.majority()))
+	minority := d.around(m, d.servers-d.majority())
+	d.write(m, minority)
+	if !d.electWithout(minority) {
+		return
+	}
+	for range 1 + w.snapshotEvery {
+		d.write(d.actor, d.group)
+	}
+	for _, other := range d.machines {
+		if minority.has(other.id) {
+			continue
+		}
+		d.deliverSome(m, d.askAgain(m, other))
+		d.actor = m
+		d.group = minority
+		d.wake(m)
+		d.exchange(mostWaves, never)
+	}
+}
+
+// askAgain delivers the first messages from one server to another again. It returns the answers, apart from
+// refusals, which would bring the sender up to date.
+func (d *driver) askAgain(from, to *machine) (answers []*message) {
+	sent := slices.DeleteFunc(slices.Clone(to.inbox), func(m *message) bool { return m.from != from.id })
+	for _, m := range sent[:min(len(sent), mostDeliveries)] {
+		answers = append(answers, d.deliver(m)...)
+	}
+	return slices.DeleteFunc(answers, func(m *message) bool {
+		refuser, ok := m.body.(node.Refuser)
+		return m.to != from.id || ok && refuser.Refuses()
+	})
 }
 
 // serve elects a server, and gives it some requests. The answers to its messages may stay under way.

@@ -41,7 +41,7 @@ type plan struct {
 }
 
 // Search makes runs until one breaks a guarantee. Its runs of random moves take the given number of
-// steps, its scripts about a fifth of that, and the runs that repeat the past up to half. If the
+// steps, its scripts about a fifth of that, and the runs that repeat the past up to about half. If the
 // solution has limits, long runs replace some of the random moves.
 func (s *System) Search(steps int) (found Result) {
 	pastSteps := steps / 8
@@ -52,6 +52,7 @@ func (s *System) Search(steps int) (found Result) {
 		func() Result { return s.searchScripts(driveScript, steps/8) },
 		func() Result { return s.searchScripts(driveHeldScript, steps/16) },
 		func() Result { return s.searchScripts(drivePast, pastSteps) },
+		func() Result { return s.searchScripts(driveLateAnswers, steps/32) },
 		func() (long Result) {
 			long, steps = s.searchLimits(steps)
 			return long
@@ -75,6 +76,7 @@ func (s *System) searchScripts(script func(*world, *rand.Rand), steps int) (foun
 		plans := make([]plan, batches*runsPerBatch)
 		for i := range plans {
 			plans[i] = plan{start: s.emptySchedule(r), seed: r.Uint64(), script: script}
+			plans[i].start.oneReader = s.ReadsSkipLog && i%3 == 0
 		}
 		for _, w := range s.runAll(plans) {
 			found.Steps += w.cost()

@@ -58,6 +58,8 @@ type schedule struct {
 
 	long    bool // it has backlogs, and its effort is limited
 	padding int  // bytes that are added to each command
+	// oneReader means that all reads come from one client. It gives up on each when it sends the next.
+	oneReader bool
 }
 
 // action is one step of a schedule. It stays valid if earlier ones are removed.
@@ -263,7 +265,7 @@ func (w *world) expire(m *machine, t timer, torn bool) {
 const mostDueTimers = 10
 
 func (w *world) request(m *machine, a action) {
-	o := w.clients.call(a.operation, a.reads, w.padding)
+	o := w.clients.call(a.operation, a.reads, w.oneReader, w.padding)
 	w.narrator.asks(m, o)
 	for range mostDueTimers {
 		if t, ok := m.nextTimer(); ok && m.leads() && t.due <= w.now {
