@@ -19,7 +19,7 @@ import (
 
 // withRecovery returns the result with the evidence of the longer run, or that run if it fails.
 func (r *Result) withRecovery() *Result {
-	if !r.needsRecovery() {
+	if !r.needsRecovery() || r.plan.judgesOwnRecovery() {
 		return r
 	}
 	planned := r.plan.withTimeToRecover()
@@ -52,6 +52,15 @@ func (r *Result) needsRecovery() bool {
 	}
 	late := len(r.Operations) - significantCalls
 	return late < 0 || r.Operations[late].Called < from || p.Duration < from+stillServing
+}
+
+// judgesOwnRecovery reports whether the checker of the protocol needs no longer run, like that of the exercises.
+func (p *plan) judgesOwnRecovery() bool {
+	if p.protocol.Invariants == nil {
+		return false
+	}
+	_, ok := p.protocol.Invariants().(interface{ JudgesRecovery() })
+	return ok
 }
 
 // keepsLength reports whether no longer run may follow.

@@ -54,6 +54,20 @@ func TestSolutions(t *testing.T) {
 	}
 }
 
+// TestASeedRunsOnce guards the time of grading. No server restarts in this stage.
+func TestASeedRunsOnce(t *testing.T) {
+	grading.NotNow(t)
+	boots := 0
+	seed, rule := paxosgrader.Exercise.First("log", func(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler {
+		if env.ID() == 1 {
+			boots++
+		}
+		return paxos.New(env, servers, machine, snapshotEvery)
+	}, 1)
+	require.Zero(t, seed, rule)
+	assert.Equal(t, 1, boots)
+}
+
 // idle is a server that does nothing.
 type idle struct{}
 

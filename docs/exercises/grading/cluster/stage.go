@@ -160,6 +160,10 @@ type runChecker struct {
 	*checker
 }
 
+// JudgesRecovery keeps package lab from repeating each run for longer, which would double the time of grading.
+// A stage's runs go on after Settle, and its steered runs check that every server catches up.
+func (*runChecker) JudgesRecovery() {}
+
 // Check implements lab.Invariants.
 func (r *runChecker) Check(id node.ID, h node.Handler) error {
 	if r.checker == nil {
