@@ -54,7 +54,7 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 	begun := make(map[sim.Fault]bool)
 	for _, h := range r.hits {
 		begun[h.Fault] = true
-		add(h.Fault, r.requests.corrected(h.Fault, recordOf(h)))
+		add(h.Fault, r.requests.corrected(h.Fault, r.recordOfHit(h)))
 	}
 	for _, f := range r.Faults {
 		if start, _ := f.Window(); !begun[f] && start >= r.Length && r.Violation == "" {

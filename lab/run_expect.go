@@ -30,6 +30,8 @@ type Expectation struct {
 	asksServers bool // see run_expect_probes.go
 	needsLag    bool // it compares the servers at the end of its span with those a little earlier
 	check       func(r *Result, seen *expect.Run) expect.Outcome
+
+	aboutEffects bool // of a queue's handlers
 }
 
 // scope says for which runs an expectation is meant, and so what shrinking may change.

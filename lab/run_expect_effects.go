@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"quorumlab/internal/history/effects"
 	"quorumlab/internal/text/names"
@@ -37,13 +38,15 @@ type effectClaim struct {
 
 func (c effectClaim) expectation(bound string) Expectation {
 	return Expectation{
-		text:  fmt.Sprintf("the effect %q %s once for each message of %s", c.effect, bound, c.queue),
-		scope: anyRun,
-		check: func(r *Result, _ *expect.Run) expect.Outcome { return c.check(r.Messages) },
+		text:         fmt.Sprintf("the effect %q %s once for each message of %s", c.effect, bound, c.queue),
+		scope:        anyRun,
+		aboutEffects: true,
+		check:        func(r *Result, _ *expect.Run) expect.Outcome { return c.check(r) },
 	}
 }
 
-func (c effectClaim) check(record *mqjudge.Record) expect.Outcome {
+func (c effectClaim) check(r *Result) expect.Outcome {
+	record := r.Messages
 	if record == nil || record.Journal == nil {
 		return expect.Outcome{Status: expect.Untested, Text: "No consumer has a handler. Give one to a Consumer of Queues.Scenario, with Handle."}
 	}
@@ -57,10 +60,10 @@ func (c effectClaim) check(record *mqjudge.Record) expect.Outcome {
 		seen = seen || len(times) > 0
 		switch {
 		case c.unique && len(times) > 1:
-			text := fmt.Sprintf("%q had it %d times:\n%s", m.Value, len(times), life.Story())
+			text := fmt.Sprintf("%q had it %d times:\n%s", m.Value, len(times), r.storyOf(life, m.Made))
 			return expect.Outcome{Status: expect.Broken, At: times[1], Text: text}
 		case c.needed && len(times) == 0 && record.Drained && m.Confirmed > 0 && !m.Poison:
-			text := fmt.Sprintf("%q never had it%s:\n%s", m.Value, c.spellingHint(record.Journal), life.Story())
+			text := fmt.Sprintf("%q never had it%s:\n%s", m.Value, c.spellingHint(record.Journal), r.storyOf(life, m.Made))
 			return expect.Outcome{Status: expect.Broken, At: life.End(), Text: text}
 		}
 	}
@@ -71,6 +74,26 @@ func (c effectClaim) check(record *mqjudge.Record) expect.Outcome {
 		return expect.Outcome{Status: expect.Untested, Text: c.whyUnseen(record)}
 	}
 	return expect.Outcome{Status: expect.Met}
+}
+
+// storyOf adds the faults during the life of a message. A pause, for example, explains why a lease has ended.
+func (r *Result) storyOf(life *effects.Life, published time.Duration) string {
+	const mostFaults = 3
+	var faults []string
+	for _, h := range r.hits {
+		start, end := h.Fault.Window()
+		overlaps := start <= life.End() && (end == 0 || end > published)
+		if overlaps && len(h.Machines) > 0 && !isCrashPoint(h.Fault) && !isRepair(h.Fault) {
+			faults = append(faults, h.Fault.String())
+		}
+	}
+	if len(faults) == 0 {
+		return life.Story()
+	}
+	if len(faults) > mostFaults {
+		faults = append(faults[:mostFaults], fmt.Sprintf("and %d more", len(faults)-mostFaults))
+	}
+	return life.Story() + "\n   Faults in that time: " + strings.Join(faults, "; ") + "."
 }
 
 // spellingHint names a similar effect if no message has had this one.

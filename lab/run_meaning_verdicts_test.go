@@ -306,3 +306,14 @@ func TestSettingsOfZeroAreKept(t *testing.T) {
 		assert.Zero(t, world.Disk.Sync, name)
 	}
 }
+
+// A queue drains soon after its last fault, also if a server stays behind. Only the longer run shows that.
+func TestDrainedQueueStillNeedsItsRecovery(t *testing.T) {
+	testflags.OnlySlow(t)
+	s := bases(t)["queue"]
+	r := lab.Run(s, withFlaw("stays behind"), 1)
+	require.Contains(t, r.Violation, "Left Behind")
+	short := r.Freeze()
+	short.Duration = s.Duration
+	assert.Empty(t, short.Run(s, withFlaw("stays behind")).Violation)
+}

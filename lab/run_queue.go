@@ -1,9 +1,7 @@
 package lab
 
 import (
-	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"quorumlab/lab/internal/schedules"
@@ -18,6 +16,7 @@ import (
 type pacedDriver interface {
 	// KeepPace delays that for at least a time after the producers have stopped, and returns the new moment.
 	KeepPace(d time.Duration) (until time.Duration)
+	WatchCrashes(w *sim.World)
 }
 
 // handlerDriver has consumers that may run a user's function. Only HandlerClients works if none does.
@@ -26,6 +25,7 @@ type handlerDriver interface {
 	StartHandlers(w *sim.World)
 	StopHandlers()
 	HandlersAreBusy() bool
+	HandlersReached(line string) bool
 	CrashPoints(r *rand.Rand, downtime time.Duration) map[string]sim.CrashPoint
 }
 
@@ -47,6 +47,7 @@ func (e *simulation) prepareConsumers() {
 	if !ok || p.isSwarm || p.version1 || len(p.verbs) > 0 {
 		return
 	}
+	paced.WatchCrashes(e.world)
 	e.overtime = paced.KeepPace(p.Duration) - p.Duration
 	if p.mayBeSlow && p.builtInClients { // their Drain is meant for the values of the named scenario
 		e.overtime += max(0, overloadedDrain-p.Workload.Drain)
@@ -84,25 +85,4 @@ func (p *plan) handlerMachines() (machines []node.ID) {
 		}
 	}
 	return machines
-}
-
-// validateCrashPoints returns an error for one that can't strike, in a scenario with handlers.
-func (p *plan) validateCrashPoints() error {
-	for i, f := range p.schedule {
-		traits := sim.TraitsOf(f)
-		if !traits.OnlyPrograms {
-			continue
-		}
-		handlers := p.handlerMachines()
-		isTarget := func(id node.ID) bool { return traits.Stops.Includes(sim.Machine(id)) }
-		switch {
-		case handlers == nil:
-			return nil
-		case traits.Stops == "":
-			return fmt.Errorf("fault %d (%v): a consumer with a handler can only crash; leave out By", i+1, f)
-		case !traits.Stops.Includes(sim.Clients) && !slices.ContainsFunc(handlers, isTarget):
-			return fmt.Errorf("fault %d (%v): its target has no handler; want %s", i+1, f, sim.Machines(handlers...))
-		}
-	}
-	return nil
 }

@@ -54,3 +54,19 @@ func (s premise) isKept(p *plan, faults sim.Schedule) bool {
 func containsAll(faults, some sim.Schedule) bool {
 	return !slices.ContainsFunc(some, func(f sim.Fault) bool { return !slices.Contains(faults, f) })
 }
+
+// blamesHandler reports whether a run has failed because of the effects of a queue's handlers. Another protocol is no
+// control then: it runs the same handlers, and passes only by the luck of its timing.
+func (r *Result) blamesHandler() bool {
+	broken := r.brokenExpectations()
+	return r.handlers != nil && r.Failure.Judge == Expected && len(broken) > 0 && broken[0].aboutEffects
+}
+
+// keepsHandlers returns the precondition that each consumer with a handler stays. Without it, a message may expire or
+// be dropped, whatever the handler does.
+func (r *Result) keepsHandlers() precondition {
+	isGone := func(p *plan, number int) bool { return number > len(p.Clients) || p.Clients[number-1].Silent() }
+	return precondition{met: func(p *plan, _ sim.Schedule) bool {
+		return !slices.ContainsFunc(r.handlers.HandlerClients(), func(n int) bool { return isGone(p, n) && !isGone(&r.plan, n) })
+	}}
+}

@@ -97,7 +97,14 @@ func (s Scenario) withSettingsOf(f Replay) Scenario {
 }
 
 // Run runs the replay on a protocol. The base is the scenario that it was frozen from.
-func (f Replay) Run(base Scenario, p Protocol) *Result { return Run(f.scenarioFrom(base), p, f.Seed) }
+// The replay of a failure gets no verdict if it passes without one of its crashes in a queue's handler.
+func (f Replay) Run(base Scenario, p Protocol) *Result {
+	r := Run(f.scenarioFrom(base), p, f.Seed)
+	if f.Failure != (Class{}) {
+		r.requireCrashPoints()
+	}
+	return r
+}
 
 // Mirror makes a run in the process of its programs, with the same world, and without checks. The
 // base is the scenario of the test. The replay is what [Protocol.Programs] got.

@@ -251,7 +251,7 @@ func runSeed(t *testing.T, s Scenario, p Protocol, seed uint64, replay *Replay, 
 	var r *Result
 	if err := others.guardedSeed(s, testLimits(), seed, func(s Scenario) {
 		if replay != nil {
-			r = replay.Run(s, p)
+			r = s.replayInTest(*replay, p)
 		} else {
 			r = s.withCrashPoints(Run(s, p, seed), p)
 		}

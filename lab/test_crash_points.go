@@ -59,7 +59,7 @@ func (s Scenario) withCrashPoints(r *Result, p Protocol) *Result {
 		switch {
 		case crashed.Verdict != linearizability.VerdictOK:
 			return crashed
-		case crashed.Stats.Crashes < len(crashed.Faults):
+		case crashed.missedCrashPoint() != nil:
 			missed = true
 		default:
 			cmp.Or(r.recovery, r).checks.AddHit(sim.CrashPoint{}.Kind(), 1)
@@ -69,5 +69,19 @@ func (s Scenario) withCrashPoints(r *Result, p Protocol) *Result {
 	if missed || len(untried) > 0 {
 		cmp.Or(r.recovery, r).checks.AddNote(fmt.Sprintf("Not each place of the handlers got a crash. A seed tries at most %d, chosen at random.", mostCrashPoints))
 	}
+	return r
+}
+
+// replayInTest runs a replay. If Test has chosen its crashes, a pass is not enough: they name lines of source, and
+// after an edit those may be other calls or none. So each place of the present handlers gets a crash.
+func (s Scenario) replayInTest(f Replay, p Protocol) *Result {
+	r := f.Run(s, p)
+	passes := r.Verdict == linearizability.VerdictOK || errors.Is(r.Err, errMissedCrash)
+	hasOtherFaults := slices.ContainsFunc(f.Schedule, func(f sim.Fault) bool { return !isCrashPoint(f) })
+	if r.handlers == nil || !passes || len(f.Schedule) == 0 || hasOtherFaults || !s.leavesFaultsOpen() {
+		return r
+	}
+	r = s.withCrashPoints(f.with().Run(s, p), p)
+	r.checks.AddNote("The lines of the handlers may have moved since this replay was saved, so each place got a crash.")
 	return r
 }

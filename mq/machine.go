@@ -61,6 +61,8 @@ type Machine struct {
 	receive     Receive
 	acknowledge Acknowledge
 	leased      []*message // of the latest command that ends or extends leases
+
+	hashedHead []byte // a buffer, because the lab may call Hash after each command
 }
 
 // never is later than the end of time.

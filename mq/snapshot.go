@@ -59,7 +59,7 @@ func (m *Machine) SnapshotBlobs() blob.List {
 		}
 	})
 	m.freezeBlocks()
-	head := m.encodeHead()
+	head := m.encodeHead(nil)
 	if m.hasLong() {
 		head[0] |= snapshotLong
 	}
@@ -82,7 +82,8 @@ func (m *Machine) hasLong() (found bool) {
 func (m *Machine) Hash() uint64 {
 	var h uint64
 	m.eachPiece(func(p *piece) { h = rsm.HashWord(h, p.sum()) })
-	h = rsm.HashBytes(h, m.encodeHead())
+	m.hashedHead = m.encodeHead(m.hashedHead)
+	h = rsm.HashBytes(h, m.hashedHead)
 	for _, p := range m.valuePieces() {
 		h = rsm.HashBytes(h, p)
 	}
@@ -202,8 +203,9 @@ const (
 )
 
 // encodeHead encodes everything except the values and the messages. The pieces must be up to date.
-func (m *Machine) encodeHead() []byte {
-	b := []byte{snapshotVersion}
+// It overwrites the buffer.
+func (m *Machine) encodeHead(buffer []byte) []byte {
+	b := append(buffer[:0], snapshotVersion)
 	if m.tracksUses() {
 		b[0] = snapshotVersionUses
 	}

@@ -209,3 +209,13 @@ func crashAtLast(visits []visit, target sim.Target, downtime time.Duration) sim.
 		Length: sim.Duration(downtime),
 	}
 }
+
+// HandlersReached reports whether a handler has passed a place in a line, such as "orders.go:96".
+func (c *driver) HandlersReached(line string) bool {
+	for p := range c.handlers.places {
+		if p.site.has(line) {
+			return true
+		}
+	}
+	return false
+}

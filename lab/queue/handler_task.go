@@ -1,10 +1,12 @@
 package queue
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"iter"
 	"math"
+	"runtime/debug"
 	"time"
 
 	"quorumlab/mq"
@@ -55,7 +57,7 @@ func (t *task) run(yield func(struct{}) bool) {
 	defer func() {
 		t.active = false
 		if p := recover(); p != nil && !t.stopped {
-			panic(fmt.Sprintf("%v (in the handler, at %s)", p, t.driver.handlers.callingSite().line())) // the coroutine's stack ends here
+			panic(handlerPanic{value: p, line: t.driver.handlers.callingSite().line(), stack: debug.Stack()})
 		}
 	}()
 	t.yield = yield
@@ -67,6 +69,23 @@ func (t *task) run(yield func(struct{}) bool) {
 	t.pass(t.handler.start)
 	t.active = true
 	t.handler.handle(&Job{Text: t.message.text, Attempt: int(t.delivery.Attempt), Poison: t.message.poison, task: t})
+}
+
+// handlerPanic carries a panic out of its coroutine, whose stack would be lost.
+type handlerPanic struct {
+	value any
+	line  string
+	stack []byte
+}
+
+func (p handlerPanic) Error() string {
+	return fmt.Sprintf("panic: %v (in the handler, at %s)", p.value, p.line)
+}
+
+// HandlerStack returns the stack trace up to the user's function.
+func (p handlerPanic) HandlerStack() []byte {
+	calls, _, _ := bytes.Cut(p.stack, []byte("quorumlab/lab/queue.(*task).run("))
+	return calls
 }
 
 // timeBeforeHandler doesn't shrink while the queues are drained, because that could hide a lease that ends too early.
@@ -108,7 +127,11 @@ func (t *task) sleep(d time.Duration) {
 
 // tell adds a sentence about this consumer to the story of the message.
 func (t *task) tell(format string, arguments ...any) {
-	t.message.life.Add(t.driver.Now(), fmt.Sprintf("C%d %s.", t.number, fmt.Sprintf(format, arguments...)))
+	subject := fmt.Sprintf("C%d", t.number)
+	if t.delivery.Attempt < t.message.attempt {
+		subject += fmt.Sprintf(", still in attempt %d,", t.delivery.Attempt)
+	}
+	t.message.life.Add(t.driver.Now(), fmt.Sprintf("%s %s.", subject, fmt.Sprintf(format, arguments...)))
 }
 
 func (t *task) haveEffect(name string) {
@@ -152,10 +175,12 @@ func (t *task) settle(how mq.Settlement, timeout time.Duration) error {
 	switch {
 	case t.answer != nil && how == mq.Extending:
 		t.tell("could not extend the lease, because it had ended")
+	case t.answer != nil && how == mq.Rejecting:
+		t.tell("was too late to reject it, because the lease had ended")
 	case t.answer != nil:
-		t.tell("was too late to acknowledge or reject it, because the lease had ended")
+		t.tell("was too late to acknowledge it, because the lease had ended")
 	case how == mq.Extending:
-		t.tell("extended the lease by %v", timeout)
+		t.tell("set the lease to end in %v", timeout)
 	case how == mq.Rejecting:
 		t.tell("rejected it")
 	default:

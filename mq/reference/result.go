@@ -46,6 +46,8 @@ func decodeResult(c mq.Command, answer []byte) (any, error) {
 		return c.Result(answer)
 	case mq.Batch:
 		return c.Result(answer)
+	case mq.Statistics:
+		return c.Result(answer)
 	}
 	out := reflect.ValueOf(c).MethodByName("Result").Call([]reflect.Value{reflect.ValueOf(answer)})
 	err, _ := out[1].Interface().(error)

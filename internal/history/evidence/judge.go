@@ -88,7 +88,7 @@ func Judge(e Evidence, o Options) Judgement {
 		}
 		j.Notes = append(j.Notes, note)
 	}
-	if e.Called == 0 && len(e.Invariants) == 0 {
+	if e.Runs > 0 && e.Called == 0 && len(e.Invariants) == 0 {
 		j.Notes = append(j.Notes, "There were no operations and no invariants to check.")
 	}
 	if e.Waived {

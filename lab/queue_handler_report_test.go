@@ -1,0 +1,95 @@
+package lab
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/linearizability"
+	"quorumlab/mq"
+	"quorumlab/sim"
+)
+
+func TestReplayOfAnEditedHandler(t *testing.T) {
+	saved := crashedEverywhere(handledBy(chargeThenAcknowledge, mq.QueueOptions{})).Freeze()
+	moved := func(j *Job) { j.Effect("charge"); j.Acknowledge() }
+	for want, handler := range map[linearizability.Verdict]func(*Job){linearizability.VerdictViolation: moved, linearizability.VerdictOK: chargeOnce} {
+		s := handledBy(handler, mq.QueueOptions{})
+		r := saved.Run(s, Raft)
+		assert.Equal(t, linearizability.VerdictUnknown, r.Verdict)
+		assert.ErrorIs(t, r.Err, errMissedCrash)
+
+		r = s.replayInTest(saved, Raft)
+		assert.Equal(t, want, r.Verdict)
+		assert.Positive(t, r.Evidence().Hits["crash-point"])
+
+		s.Schedule = saved.Schedule // the user has chosen the place, so no other is tried
+		assert.ErrorIs(t, s.replayInTest(saved, Raft).Err, errMissedCrash)
+	}
+}
+
+func TestReplayWhoseCrashHitsAnotherCall(t *testing.T) {
+	s := handledBy(chargeThenAcknowledge, mq.QueueOptions{})
+	saved := crashedEverywhere(s).Freeze()
+	saved.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", Call: 2}}
+	require.Equal(t, linearizability.VerdictOK, saved.Run(s, Raft).Verdict)
+	assert.Contains(t, s.replayInTest(saved, Raft).Violation, "had it 2 times")
+}
+
+func TestCrashPointInALineWithoutACall(t *testing.T) {
+	s := handledBy(chargeThenAcknowledge, mq.QueueOptions{})
+	s.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", After: "queue_handler_test.go:1"}}
+	judged := evidence.Judge(Run(s, Raft, 1).Evidence(), evidence.Options{})
+	assert.Contains(t, fmt.Sprint(judged.Missing), "Change After")
+}
+
+func TestShrinkingKeepsTheHandlerAndItsCrash(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, options := range []mq.QueueOptions{{TTL: 200 * time.Millisecond}, {Contract: mq.AtMostOnce}, {DeliveryLimit: 1}} {
+		s := handledBy(chargeOnce, options)
+		small, spent, err := Shrink(t.Context(), crashedEverywhere(s).Freeze(), s, Raft, Budget{Runs: 150}, nil)
+		require.NoError(t, err)
+		assert.Contains(t, small.Violation, "C2 crashed")
+		assert.Empty(t, spent.Control)
+	}
+}
+
+func TestStoryNamesAttemptsAndFaults(t *testing.T) {
+	s := handledBy(func(j *Job) {
+		j.Extend(250 * time.Millisecond)
+		j.Work(200 * time.Millisecond)
+		chargeThenAcknowledge(j)
+	}, mq.QueueOptions{})
+	s.Clients[0] = Load{Calls: []Call{{At: 500 * time.Millisecond, Number: 1}}}
+	s.Schedule = sim.Schedule{
+		sim.Pause{Span: sim.Between(350*time.Millisecond, 400*time.Millisecond), Target: "C3"},
+		sim.Pause{Span: sim.Between(600*time.Millisecond, 900*time.Millisecond), Target: "C2"},
+	}
+	story := Run(s, Raft, 1).Violation
+	assert.Contains(t, story, "C2 set the lease to end in 250ms")
+	assert.Contains(t, story, "C2, still in attempt 1, was too late to acknowledge it")
+	assert.Contains(t, story, "Faults in that time: pause of C2")
+}
+
+func TestPanicOfAHandlerHasItsOwnCalls(t *testing.T) {
+	calls := Run(handledBy(func(*Job) { panic("oh") }, mq.QueueOptions{}), Raft, 1).PanicCalls()
+	require.Len(t, calls, 1)
+	assert.Contains(t, calls[0], "queue_handler_report_test.go:")
+}
+
+func TestCrashedClientWaitsForNoAnswer(t *testing.T) {
+	s := handledBy(chargeOnce, mq.QueueOptions{})
+	s.Clients[0] = Load{Calls: []Call{{At: 500 * time.Millisecond, Number: 1}, {At: 600 * time.Millisecond, Number: 2}}}
+	operations := Run(s, Raft, 1).Operations
+	last := operations[len(operations)-1]
+	require.IsType(t, linearizability.Acknowledge{}, last.Input)
+	s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(last.Called+time.Microsecond, 2*time.Second), Target: "C2"}}
+	summary := Run(s, Raft, 1).Summary()
+	assert.Less(t, *summary.GapMs, 20.0)
+	assert.False(t, summary.GapAtLeast)
+}
