@@ -22,7 +22,9 @@ func TestRegionAsTarget(t *testing.T) {
 	for region, machines := range map[string]string{
 		"crash,target=A":                     "crash,target=S1+S4",
 		"pause,target=region:east+leader":    "pause,target=S2+S5+leader",
-		"partition,side=JP":                  "partition,side=S3+C2+C4+C6",
+		"partition,side=JP":                  "partition,side=S3+C2+C4+C6,other=all+clients",
+		"partition,side=JP,other=S1":         "partition,side=S3+C2+C4+C6,other=S1",
+		"flapping,period=20ms,side=JP":       "flapping,period=20ms,side=S3+C2+C4+C6,other=all+clients",
 		"slow-network,latency=5ms,target=JP": "slow-network,latency=5ms,target=S3+C2+C4+C6",
 	} {
 		got, want := run(region), run(machines)

@@ -13,7 +13,7 @@ type Partition struct {
 	// Side is one side.
 	Side Target `json:"side"`
 	// Other is the other side, without the machines of Side. Empty means all other
-	// servers; clients can then still reach both sides.
+	// servers; clients can then still reach both sides, unless Side names a region.
 	Other Target `json:"other,omitempty"`
 	// Direction is the direction in which links are cut; empty means both.
 	Direction Direction `json:"direction,omitempty"`

@@ -19,10 +19,18 @@ func (t Target) region() (name string, ok bool) {
 
 // Locate returns a fault whose targets name machines instead of regions, in a world with so many servers and
 // clients. A region stands for its servers. In a fault of the network, it stands for its clients too. A region
-// without such machines stays, and [Schedule.ValidateFor] rejects it.
+// without such machines stays, and [Schedule.ValidateFor] rejects it. A partition without another side cuts a
+// region off from all other machines, including clients.
 func (r Regions) Locate(f Fault, servers, clients int) Fault {
 	if len(r.Servers) == 0 || f == nil || reflect.TypeOf(f).Kind() != reflect.Struct {
 		return f
+	}
+	switch cut := f.(type) {
+	case Partition:
+		f = cut.isolatingRegions()
+	case Flapping:
+		cut.Partition = cut.isolatingRegions()
+		f = cut
 	}
 	machines := machinesFor(f, servers, clients)
 	located := reflect.New(reflect.TypeOf(f)).Elem()
@@ -33,6 +41,16 @@ func (r Regions) Locate(f Fault, servers, clients int) Fault {
 		}
 	}
 	return located.Interface().(Fault)
+}
+
+// isolatingRegions fills in the other side of a region. Otherwise the clients of other regions would still reach it.
+func (p Partition) isolatingRegions() Partition {
+	for part := range p.Side.Parts() {
+		if _, isRegion := part.region(); isRegion && p.Other == "" {
+			p.Other = All + "+" + Clients
+		}
+	}
+	return p
 }
 
 // machinesFor returns those that a region can stand for in a fault.
