@@ -153,15 +153,23 @@ func (r *run) losses() reading {
 	if handled := r.messagesWithEffects(); len(handled) > 0 {
 		return lostEffects(handled)
 	}
-	return r.boundedIfCutShort(perHundred(r.Messages.Lost+r.Messages.Discarded, r.Messages.Confirmed))
-}
-
-// boundedIfCutShort makes a count a lower bound if a message from the window was still being repeated when the
-// consumers began to hurry.
-func (r *run) boundedIfCutShort(count reading) reading {
+	count := perHundred(r.Messages.Lost+r.Messages.Discarded, r.Messages.Confirmed)
+	// A second delivery is how a queue avoids a loss. Only if repeating doesn't help may the consumers' hurry
+	// have saved a message from the delivery limit.
 	count.atLeast = slices.ContainsFunc(r.served.Jobs, func(j served.Job) bool {
-		m := &r.Messages.Messages[j.Message()]
-		return j.Outcome == data.Unknown && m.Times.Redelivery > 0 && m.Times.Received-m.Times.Redelivery <= r.served.Window.End
+		return r.isStillRepeated(j) && (r.Messages.Messages[j.Message()].Deliveries > 2 || r.Messages.Discarded > 0)
 	})
 	return count
+}
+
+// boundedIfCutShort makes a count of repetitions a lower bound if more of them may have followed.
+func (r *run) boundedIfCutShort(count reading) reading {
+	count.atLeast = slices.ContainsFunc(r.served.Jobs, r.isStillRepeated)
+	return count
+}
+
+// isStillRepeated reports whether a message from the window was being repeated when the consumers began to hurry.
+func (r *run) isStillRepeated(j served.Job) bool {
+	times := r.Messages.Messages[j.Message()].Times
+	return j.Outcome == data.Unknown && times.Redelivery > 0 && times.Received-times.Redelivery <= r.served.Window.End
 }

@@ -116,3 +116,16 @@ func TestBusyTableHasTheResourcesOfAQueue(t *testing.T) {
 	assert.Contains(t, table.Numbers(), "the consumers' work")
 	assert.Equal(t, "the partitions", table.Panels()[0].Curves[0].Points[0].Limit)
 }
+
+func TestLossesAreALowerBoundOnlyIfRepeatingDoesNotHelp(t *testing.T) {
+	const queue = "queue-simple work-distribution=constant duration=2s prefetch=100 "
+	for settings, isBound := range map[string]bool{
+		"lease=500ms work-time=600ms publish-rate=3": true,
+		"lease=6s work-time=500ms publish-rate=15":   false,
+	} {
+		r := newRun(firstRun(t, queue+settings), events{})
+		assert.True(t, r.redeliveries().atLeast, settings)
+		assert.Zero(t, r.losses().value, settings)
+		assert.Equal(t, isBound, r.losses().atLeast, settings)
+	}
+}
