@@ -49,14 +49,15 @@ func lineCharts(charts []Chart) *Figure {
 	for _, c := range charts {
 		part, drawings := c.panel(looks[:len(c.Curves)], chartHeight(len(charts), figure.columns))
 		looks = looks[len(c.Curves):]
-		figure.panels = append(figure.panels, part)
 		for i, curve := range c.Curves {
+			part.curves = append(part.curves, curve.Name)
 			beyond += drawings[i].beyond
 			if curve.Name != "" && !explained[curve.Name] {
 				explained[curve.Name] = true
 				figure.explain(drawings[i], "%s", curve.Name)
 			}
 		}
+		figure.panels = append(figure.panels, part)
 	}
 	figure.explainBounds(curves)
 	if slices.ContainsFunc(charts, func(c Chart) bool { return len(c.Faults) > 0 }) {

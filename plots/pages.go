@@ -24,7 +24,7 @@ func (f *Figure) Pages() (pages []*Figure) {
 	for row := range slices.Chunk(f.panels, max(f.columns, 1)) {
 		b.add(func(page *Figure) {
 			page.panels = slices.Concat(page.panels, row)
-			page.legend = f.legend
+			page.legend = f.legendFor(page.panels)
 			page.key = f.key
 		})
 	}
@@ -37,6 +37,14 @@ func (f *Figure) Pages() (pages []*Figure) {
 		pages = append(pages, lowered)
 	}
 	return pages
+}
+
+// legendFor returns the legend without the curves that only other panels have.
+func (f *Figure) legendFor(panels []panel) []legendEntry {
+	return slices.DeleteFunc(slices.Clone(f.legend), func(e legendEntry) bool {
+		shows := func(p panel) bool { return slices.Contains(p.curves, e.text) }
+		return slices.ContainsFunc(f.panels, shows) && !slices.ContainsFunc(panels, shows)
+	})
 }
 
 // lowered returns the figure with bars and panels that are just low enough for a page, or else as low as is legible.

@@ -40,3 +40,15 @@ func TestMissingLetters(t *testing.T) {
 	chart.X.Label = "时间"
 	assert.Equal(t, "选举时间", Charts("选举", chart).MissingLetters())
 }
+
+func TestPagesExplainOnlyTheirOwnCurves(t *testing.T) {
+	var charts []Chart
+	for i := range 12 {
+		charts = append(charts, Chart{Curves: []Curve{{Name: fmt.Sprint(i), Points: []Point{{X: 1, Y: 1}}}}})
+	}
+	pages := Charts("title", charts...).Pages()
+	assert.Greater(t, len(pages), 1)
+	for _, page := range pages {
+		assert.Len(t, page.legend, len(page.panels))
+	}
+}

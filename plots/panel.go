@@ -15,6 +15,7 @@ import (
 type panel struct {
 	heading string
 	plot    *plot.Plot
+	curves  []string  // their names in the legend
 	faults  []Band    // to label above the panel
 	lanes   int       // for them at most; zero means maxLanes
 	height  vg.Length // of the plot without the label of the x axis
