@@ -150,8 +150,7 @@ func (t *Table) steepestCurve(m Measure) (found []*finding) {
 			if len(points) < 2 {
 				continue
 			}
-			best, worst := slices.MinFunc(points, byBadness), slices.MaxFunc(points, byBadness)
-			d := t.plan.compare(m, best.estimate(), worst.estimate(), comparisons)
+			best, worst, d := t.endsOfCurve(m, points, comparisons)
 			if d.isCertain() && math.Abs(d.Value) > largest {
 				largest = math.Abs(d.Value)
 				found = []*finding{t.newFinding(ofCurve, worst, best, comparisons)}
@@ -160,6 +159,26 @@ func (t *Table) steepestCurve(m Measure) (found []*finding) {
 		}
 	}
 	return found
+}
+
+// endsOfCurve returns the best and the worst point. If one is too noisy to show a difference, it returns the two
+// that are furthest apart among those that are different.
+func (t *Table) endsOfCurve(m Measure, points []side, comparisons int) (best, worst side, d Difference) {
+	best, worst = slices.MinFunc(points, byBadness), slices.MaxFunc(points, byBadness)
+	d = t.plan.compare(m, best.estimate(), worst.estimate(), comparisons)
+	if d.isCertain() || d.Verdict == Alike {
+		return best, worst, d
+	}
+	points = slices.SortedStableFunc(slices.Values(points), byBadness)
+	for i, better := range points {
+		for _, worse := range points[i+1:] {
+			next := t.plan.compare(m, better.estimate(), worse.estimate(), comparisons)
+			if next.Verdict == Different && (!d.isCertain() || math.Abs(next.Value) > math.Abs(d.Value)) {
+				best, worst, d = better, worse, next
+			}
+		}
+	}
+	return best, worst, d
 }
 
 // rowsByCurve returns the rows of a measure along Vary for each value of By, and then along By.

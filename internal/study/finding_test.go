@@ -65,3 +65,50 @@ func TestFunctionThatDoesNotReturnNamesItsSeed(t *testing.T) {
 		assert.ErrorContains(t, err, `Raft, seed 3: the MeasureFunc "mine" `+want)
 	}
 }
+
+func TestNoisyPointHidesNoRise(t *testing.T) {
+	s := studyOfFunction(t, func(r *lab.Result) float64 {
+		if r.Scenario.Servers == 3 && r.Seed == 1 {
+			return 1000
+		}
+		return 10.5*float64(r.Scenario.Servers) + float64(r.Seed)/100
+	})
+	s.Scenario = mustShorten(t, "steady clients=1 duration=600ms")
+	s.Vary = Vary("servers", 1, 2, 3)
+	assert.Regexp(t, `10.5\d* with servers=1, and 21.0\d* with servers=2`, measured(t, s).Answer()[0])
+}
+
+func TestAnswerNamesAnOverloadedPoint(t *testing.T) {
+	s := onOneProtocol(t, "steady servers=1 rate=100 duration=2s", Mean)
+	s.Why = true
+	for _, steady := range []string{"1ns", "2ms"} { // without and with a rise before the overload
+		s.Vary = Vary("cpu", "0s", steady, "20ms")
+		answer := measured(t, s).Answer()[0]
+		assert.Contains(t, answer, "With cpu=20ms, the service is overloaded.")
+		assert.NotContains(t, answer, "undecided")
+	}
+}
+
+func TestSizeOfValuesNeedsALimitedLink(t *testing.T) {
+	for _, c := range []struct {
+		settings string
+		measure  Measure
+		warns    bool
+	}{
+		{"value-size=1000", Mean, true},
+		{"value-size=1000", Bytes, false},
+		{"value-size=1000 faults=bandwidth,start=0s,bytesPerSecond=1000000", Mean, false},
+		{"sync=2ms", Mean, false},
+	} {
+		table := measured(t, onOneProtocol(t, "steady servers=3 clients=1 duration=600ms "+c.settings, c.measure))
+		assert.Equal(t, c.warns, strings.Contains(table.Summary(), "Large values take no extra time"), "%v", c)
+	}
+}
+
+func TestPartitionOfTwoRegionsIsTheSameFromEachSide(t *testing.T) {
+	latency := func(side string) float64 {
+		const cut = "steady servers=3 regions=A+A+B:4ms leader=A rate=50 duration=1500ms faults=partition,start=600ms,end=1s,side="
+		return measured(t, onOneProtocol(t, cut+side, Mean)).At(lab.Raft, Mean).Value
+	}
+	assert.Equal(t, latency("A"), latency("B"))
+}

@@ -15,7 +15,7 @@ func (t *Table) Answer() (paragraphs []string) {
 		if f.kind == ofProtocols {
 			differences = append(differences, t.explain(f))
 		} else {
-			others = append(others, t.explain(f))
+			others = append(others, t.explain(f)+t.omittedOverload(f))
 		}
 	}
 	var agreements []string
@@ -118,10 +118,30 @@ func (t *Table) otherPoints(f *finding) []string {
 	for _, v := range t.variables() {
 		names = append(names, v.column())
 	}
-	if f.isFlat {
-		return []string{"Varying " + list(names) + " hardly changes the result."}
+	label := t.labelOf(f.subject.row.Measure)
+	switch {
+	case t.omittedOverload(f) != "": // the variable does matter
+		return nil
+	case f.isFlat:
+		return []string{fmt.Sprintf("Varying %s hardly changes the %s.", list(names), label)}
 	}
-	return []string{"It is undecided whether varying " + list(names) + " changes the result."}
+	return []string{fmt.Sprintf("It is undecided whether varying %s changes the %s.", list(names), label)}
+}
+
+// omittedOverload returns a sentence to append to a finding that has passed over overloaded points, or nothing.
+// Such points have no parts to explain, but they are the worst.
+func (t *Table) omittedOverload(f *finding) string {
+	protocol := f.subject.protocol
+	isSteady := func(r Row) bool { return !r.measured[protocol].Overloaded }
+	rows := slices.DeleteFunc(slices.Clone(t.rowsOf(f.subject.row.Measure)), isSteady)
+	if len(rows) == 0 || !isSteady(f.subject.row) {
+		return ""
+	}
+	where := t.plan.describe(rows[0].at)
+	if len(rows) == 1 {
+		return fmt.Sprintf(" With %s, the service is overloaded.", where)
+	}
+	return fmt.Sprintf(" The service is overloaded at %d points, such as %s.", len(rows), where)
 }
 
 // verdictSentence says where two protocols differ most.

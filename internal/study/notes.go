@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/text/latency"
+	"quorumlab/sim"
 )
 
 // warnings says where the runs are not what the reader may assume.
@@ -39,7 +40,30 @@ func (t *Table) warnings() (all []string) {
 			all = append(all, fmt.Sprintf("Some messages of %s count as %d bytes, whatever they contain. Give them a method Size, see node.Sizer.", name, assumedSize))
 		}
 	}
+	if t.hasFreeBytes() {
+		all = append(all, "Large values take no extra time here, because no link has a limit. To set one, add faults=bandwidth,start=0s,bytesPerSecond=1000000.")
+	}
 	return append(all, t.termsWarnings()...)
+}
+
+// hasFreeBytes reports whether a study sets the size of values, although that can't change what it measures.
+func (t *Table) hasFreeBytes() bool {
+	seed := t.plan.study.FirstSeed
+	isSize := func(setting string) bool { return strings.HasPrefix(setting, "value-size=") }
+	isLimit := func(f sim.Fault) bool { return f.Kind() == sim.Bandwidth{}.Kind() }
+	setsSize := false
+	for _, at := range t.plan.positions {
+		s := drawn(at.scenario, seed)
+		if set, _ := s.Changed(); !slices.ContainsFunc(set, isSize) {
+			continue
+		}
+		s = s.WithDefaults()
+		if s.World.Network.Bandwidth > 0 || slices.ContainsFunc(faultsOf(s, seed), isLimit) {
+			return false
+		}
+		setsSize = true
+	}
+	return setsSize && slices.ContainsFunc(t.plan.study.Measure, func(m Measure) bool { return m.name != Bytes.name })
 }
 
 // Caption is the text below a figure. It says what a reader needs who sees nothing else.
