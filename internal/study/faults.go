@@ -6,6 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/lab/workload"
+	"quorumlab/node"
+	"quorumlab/sim"
+
 	"quorumlab/internal/history/evidence"
 )
 
@@ -84,4 +88,18 @@ func (t *Table) faultsMiss(position, protocol int) bool {
 		return len(t.missedFaults(position, protocol)) > 0
 	}
 	return t.judged != nil && t.judged[protocol].faultsMiss
+}
+
+// splitsClients reports whether a side of a partition has some of the clients, as a region does. A queue's clients
+// have different jobs, and its own parts tell them apart.
+func (r *run) splitsClients() bool {
+	hasSome := func(side sim.Target) bool {
+		machines, _ := side.Machines()
+		clients := slices.DeleteFunc(machines, func(id node.ID) bool { return id < workload.ClientID(1) })
+		return len(clients) > 0 && len(clients) < len(r.Scenario.Clients)
+	}
+	return r.Messages == nil && slices.ContainsFunc(r.Faults, func(f sim.Fault) bool {
+		traits := sim.TraitsOf(f)
+		return traits.Cuts != "" && (hasSome(traits.Cuts) || hasSome(traits.Peers))
+	})
 }

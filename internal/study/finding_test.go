@@ -112,3 +112,21 @@ func TestPartitionOfTwoRegionsIsTheSameFromEachSide(t *testing.T) {
 	}
 	assert.Equal(t, latency("A"), latency("B"))
 }
+
+func TestGapOfSomeClientsHasAWarning(t *testing.T) {
+	const cut = "steady servers=3 rate=20 duration=1s faults=partition,start=600ms,side=C regions="
+	for _, c := range []struct {
+		regions string
+		measure Measure
+		warns   bool
+	}{
+		{"A+B+C:4ms", LongestGap, true},
+		{"A+B+C:4ms", Availability, true},
+		{"A+B+C:4ms", Answered, false},
+		{"A+B+C/A:4ms", LongestGap, false},
+		{"A+B+C/C:4ms", LongestGap, false},
+	} {
+		table := measured(t, onOneProtocol(t, cut+c.regions, c.measure))
+		assert.Equal(t, c.warns, strings.Contains(table.Caption(), "only some clients"), "%v", c)
+	}
+}

@@ -40,6 +40,10 @@ func (t *Table) warnings() (all []string) {
 			all = append(all, fmt.Sprintf("Some messages of %s count as %d bytes, whatever they contain. Give them a method Size, see node.Sizer.", name, assumedSize))
 		}
 	}
+	countsGaps := func(m Measure) bool { return m.name == LongestGap.name || strings.HasPrefix(m.name, Availability.name) }
+	if slices.ContainsFunc(t.plan.study.Measure, countsGaps) && t.anyRun(func(o *outcome) bool { return o.SplitsClients }) {
+		all = append(all, "A partition cuts off only some clients, so a time without an answer need not be an outage: the others may just be idle, or have finished. Measure \"answered\" or \"leaderless\" instead.")
+	}
 	if t.hasFreeBytes() {
 		all = append(all, "Large values take no extra time here, because no link has a limit. To set one, add faults=bandwidth,start=0s,bytesPerSecond=1000000.")
 	}

@@ -210,6 +210,7 @@ type details struct {
 	OnlyLateFaults bool   `json:"onlyLateFaults,omitempty"`
 	LateLeader     bool   `json:"lateLeader,omitempty"` // the first election took more than half of the run
 	ChangesLeader  bool   `json:"changesLeader,omitempty"`
+	SplitsClients  bool   `json:"splitsClients,omitempty"`
 	Unsized        bool   `json:"unsized,omitempty"`
 	Discards       bool   `json:"discards,omitempty"` // some messages, see mqjudge.Trace
 	Requests       int    `json:"requests,omitempty"`
@@ -233,6 +234,7 @@ func (r *run) outcome(measures []Measure) *outcome {
 	o.OnlyLateFaults = o.hasLateFault && r.lateFaults() == len(r.Faults)
 	o.Discards = r.Messages != nil && r.Messages.Discarded > 0
 	o.ChangesLeader = r.LeaderChanges() > 0
+	o.SplitsClients = r.splitsClients()
 	o.Answered, o.Requests = r.served.Answered()
 	o.LateLeader = o.Requests > 0 && r.served.Window.Start >= r.served.FirstLeader && r.served.FirstLeader > r.served.Window.End/2
 	if r.traffic != nil {
