@@ -1,13 +1,13 @@
 // Package quorumlab runs Raft, Paxos and a message queue on simulated machines, breaks them, and
 // checks the results. You use it from tests, through the packages below it:
 //
-//	func TestFirst(t *testing.T) {
-//		cluster := lab.NewScript(t, lab.Raft, 3)
-//		cluster.Put("x", "1")
-//		cluster.Crash(sim.Leader)
-//		if got := cluster.Get("x"); got != "1" {
-//			t.Errorf("x is %q after the crash, want 1", got)
-//		}
+//	func TestNewLeader(t *testing.T) {
+//		down := sim.Between(time.Second, 3*time.Second)
+//		lab.Test(t, lab.Scenario{
+//			Seeds:    3,
+//			Schedule: sim.Schedule{sim.Crash{Span: down, Target: sim.Leader}},
+//			Expect:   []lab.Expectation{lab.AnswersWithin(down, time.Second)},
+//		})
 //	}
 //
 // To do this, see that:

@@ -1,5 +1,5 @@
 // Package internal is the folder of the packages that users don't import. It is sorted by the layers
-// of docs/architecture.md:
+// of docs/development/architecture.md:
 //
 //	1  text, system, testing  files that users write, the operating system, helpers for tests
 //	2  wal, blob              the protocols' write-ahead log, and large snapshots

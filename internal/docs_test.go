@@ -43,6 +43,18 @@ func TestLinks(t *testing.T) {
 	}
 }
 
+func TestIndexListsEveryPage(t *testing.T) {
+	index, err := os.ReadFile(filepath.Join(root, "docs", "README.md"))
+	require.NoError(t, err)
+	for _, page := range linkedPages(t) {
+		if page == "docs/README.md" || isIn(page, "docs/course") || isIn(page, "docs/exercises") {
+			continue // the last two have their own contents
+		}
+		link := "(" + strings.TrimPrefix(page, "docs/") + ")"
+		assert.True(t, strings.Contains(string(index), link), "docs/README.md has no link to %s", page)
+	}
+}
+
 // TestGoTest checks the go test commands in the pages: the packages, tests and flags
 // must exist. It doesn't run the tests.
 func TestGoTest(t *testing.T) {

@@ -1,6 +1,7 @@
 package internal_test
 
 import (
+	"go/doc"
 	"go/doc/comment"
 	"go/parser"
 	"go/token"
@@ -18,7 +19,7 @@ import (
 // its package comment.
 var frontDoors = map[string]string{
 	".":               "scenarios/first_test.go",
-	"lab":             "examples/vr/testdata/example/example_test.go",
+	"lab":             "scenarios/first_test.go",
 	"programs":        "programs/testdata/example/example_test.go",
 	"linearizability": "linearizability/example_test.go",
 	"mq":              "mq/example_test.go",
@@ -42,6 +43,25 @@ func TestFrontDoors(t *testing.T) {
 			tests := strings.ReplaceAll(string(source), "\r\n", "\n")
 			assert.True(t, strings.Contains(tests, "\n"+example.Text), "%s must contain the example:\n%s", file, example.Text)
 		})
+	}
+}
+
+// TestFirstNamesOfLab checks that each name in the first list of lab's comment has an example that runs.
+func TestFirstNamesOfLab(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join(root, "lab", "doc.go"))
+	require.NoError(t, err)
+	file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, "lab", "example_test.go"), nil, parser.ParseComments)
+	require.NoError(t, err)
+	shown := []string{"Test"} // it needs a testing.T, so its example is that of the package comment
+	for _, example := range doc.Examples(file) {
+		if example.Output != "" {
+			shown = append(shown, strings.ReplaceAll(example.Name, "_", "."))
+		}
+	}
+	listed := regexp.MustCompile(`(?m)^//   - \[(\S+)\]`).FindAllStringSubmatch(string(text), -1)
+	require.NotEmpty(t, listed)
+	for _, name := range listed {
+		assert.Contains(t, shown, name[1])
 	}
 }
 

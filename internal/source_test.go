@@ -83,7 +83,7 @@ func TestGenerateFollowsARenamedPage(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
 	require.NoError(t, quorumlab.Copy(dir))
-	require.NoError(t, os.Rename(filepath.Join(dir, "docs/faults.md"), filepath.Join(dir, "docs/renamed.md")))
+	require.NoError(t, os.Rename(filepath.Join(dir, "docs/reference/faults.md"), filepath.Join(dir, "docs/renamed.md")))
 	runGo(t, dir, "generate", ".")
 	assert.Contains(t, listFiles(t, dir, "{{.EmbedFiles}}", "."), "docs/renamed.md")
 }

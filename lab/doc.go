@@ -1,30 +1,32 @@
-// Package lab tests a replicated service under crashes, partitions and bad disks.
+// Package lab tests Raft, Paxos, a message queue or your own protocol under faults.
 //
-//	func TestMine(t *testing.T) {
+//	func TestNewLeader(t *testing.T) {
+//		down := sim.Between(time.Second, 3*time.Second)
 //		lab.Test(t, lab.Scenario{
-//			Servers:    3,
-//			Guarantees: lab.Guarantees{NoDisk: true},
-//			Server: func(env node.Env) node.Handler {
-//				return vr.New(env, []node.ID{1, 2, 3}, rsm.NewKeyValue())
-//			},
+//			Seeds:    3,
+//			Schedule: sim.Schedule{sim.Crash{Span: down, Target: sim.Leader}},
+//			Expect:   []lab.Expectation{lab.AnswersWithin(down, time.Second)},
 //		})
 //	}
 //
-// This runs 3,000 seeds of random faults; put your own [node.Handler] in place of examples/vr. A
-// failure is shrunk, and printed with a command that repeats it.
+// Most tests need only these names:
 //
-//	flags and defaults              [Test]
-//	what my service promises        [Guarantees]
-//	my own faults and claims        [Scenario.Schedule], [Expectation]
-//	my own commands                 [Workload]
-//	my own clients and checker      package [quorumlab/lab/workload]
-//	one exact sequence              [Scenario.Script]
-//	one run, outside a test         [Run], [Raft], [Paxos]
-//	the built-in scenarios          [Catalogue], [ByName]
-//	a message queue                 [Messaging]
-//	many seeds, outside a test      [RunBatch]
-//	a smaller failure, its cause    [Shrink], [FindCause]
-//	pages and plots                 import _ "quorumlab/report"
+//   - [Test] runs a scenario with many seeds, as above, and shrinks a failure.
+//   - [Scenario] describes a cluster, and lists its faults in Schedule.
+//   - [Expectation] says what each run has to show.
+//   - [Check] makes an expectation of your own function.
+//   - [Load] describes clients.
+//   - [Scenario.With] changes settings, such as the latency.
+//   - [Queues] makes a scenario with producers and consumers.
+//   - [Job] is what a consumer's handler gets for each message.
+//   - [ExactlyOnce] expects each message to have its effect once.
+//   - [Protocol] puts your own servers in the place of [Raft] and [Paxos].
+//   - [Run] makes one run, and returns its [Result].
+//   - [NewScript] lets you choose each operation and fault yourself.
+//
+// The file example_test.go shows them in use, and docs/guide teaches them. The faults are in
+// [quorumlab/sim], and studies in [quorumlab/scenarios/comparison]. To get pages and plots from
+// go test -artifacts, import _ "quorumlab/report".
 //
 // # Runs
 //
@@ -52,4 +54,12 @@
 //
 // A pass also needs evidence: answers, confirmed writes, and faults that can hit something. See
 // [Result.Evidence]. [Scenario.Bites] and [Scenario.Promises] can require more.
+//
+// # Further tools
+//
+//   - your own commands, clients and checkers: [Workload], [quorumlab/lab/workload]
+//   - what your protocol promises: [Guarantees]
+//   - the built-in scenarios: [Catalogue], [ByName]
+//   - many seeds outside a test: [RunBatch]
+//   - a smaller failure, and its cause: [Shrink], [FindCause]
 package lab

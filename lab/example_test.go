@@ -2,8 +2,13 @@ package lab_test
 
 import (
 	"fmt"
+	"time"
 
+	"quorumlab/examples/naive"
 	"quorumlab/lab"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
 )
 
 // A run is a function of scenario, protocol and seed.
@@ -23,4 +28,154 @@ func ExampleRun() {
 	// verdict: ok
 	// leader changes: 2
 	// same run again: true
+}
+
+// In a test, pass the scenario to lab.Test instead, which runs many seeds on Raft and Paxos.
+func ExampleScenario() {
+	scenario := lab.Scenario{
+		Servers:  5,
+		Duration: 3 * time.Second,
+		Schedule: sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}},
+	}
+	result := lab.Run(scenario, lab.Paxos, 1)
+	fmt.Println(result.Verdict, "with", result.LeaderChanges(), "change of the leader")
+	// Output: ok with 1 change of the leader
+}
+
+// An election takes less than a second, but more than 50 ms.
+func ExampleExpectation() {
+	down := sim.Between(time.Second, 2*time.Second)
+	for _, limit := range []time.Duration{time.Second, 50 * time.Millisecond} {
+		scenario := lab.Scenario{
+			Duration: 3 * time.Second,
+			Schedule: sim.Schedule{sim.Crash{Span: down, Target: sim.Leader}},
+			Expect:   []lab.Expectation{lab.AnswersWithin(down, limit)},
+		}
+		fmt.Println(limit, lab.Run(scenario, lab.Raft, 1).Verdict)
+	}
+	// Output:
+	// 1s ok
+	// 50ms violation
+}
+
+func ExampleCheck() {
+	oneLeader := lab.Check("only one leader", func(t *lab.CheckT, r *lab.Result) {
+		if len(r.Leaders) != 1 {
+			t.Errorf("there were %d", len(r.Leaders))
+		}
+	})
+	scenario := lab.Scenario{Duration: 2 * time.Second, Expect: []lab.Expectation{oneLeader}}
+	fmt.Println(lab.Run(scenario, lab.Raft, 1).Verdict)
+	// Output: ok
+}
+
+func ExampleLoad() {
+	scenario := lab.Scenario{
+		Duration: 2 * time.Second,
+		Clients: []lab.Load{
+			{Sessions: 2, Think: 50 * time.Millisecond}, // each waits for its answer, and then pauses
+			{Rate: 100}, // requests per second, which don't wait for each other
+		},
+	}
+	result := lab.Run(scenario, lab.Raft, 1)
+	fmt.Println("more than 200 operations:", len(result.Operations) > 200)
+	// Output: more than 200 operations: true
+}
+
+func ExampleScenario_With() {
+	scenario, err := lab.Scenario{}.With("servers=5", "latency=10ms", "duration=2s")
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	fmt.Println(scenario.Servers, "servers:", lab.Run(scenario, lab.Raft, 1).Verdict)
+	// Output: 5 servers: ok
+}
+
+// The queue loses no message when its leader crashes.
+func ExampleQueues() {
+	scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
+		lab.Producer{Queue: "orders", Rate: 5},
+		lab.Consumer{Queue: "orders", Work: 30 * time.Millisecond},
+	)
+	scenario.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}}
+	result := lab.Run(scenario, lab.Raft, 1)
+	fmt.Println(result.Verdict, "with", result.Messages.Lost, "lost messages")
+	// Output: ok with 0 lost messages
+}
+
+// One handler passes each order on to another, which ships it.
+func ExampleJob() {
+	pack := func(job *lab.Job) {
+		job.Work(10 * time.Millisecond)
+		job.Publish("parcels", job.Text)
+		job.Acknowledge()
+	}
+	ship := func(job *lab.Job) {
+		job.EffectOnce("ship", job.Text)
+		job.Acknowledge()
+	}
+	scenario := lab.Queues{"orders": {Lease: time.Second}, "parcels": {Lease: time.Second}}.Scenario(
+		lab.Producer{Queue: "orders", Rate: 5},
+		lab.Consumer{Queue: "orders"}.Handle(pack),
+		lab.Consumer{Queue: "parcels"}.Handle(ship),
+	)
+	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "ship")}
+	fmt.Println(lab.Run(scenario, lab.Raft, 1).Verdict)
+	// Output: ok
+}
+
+// The consumer, C2, crashes after its first call, and so charges a card twice. lab.Test finds such a place by itself.
+func ExampleExactlyOnce() {
+	scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
+		lab.Producer{Queue: "orders", Rate: 5},
+		lab.Consumer{Queue: "orders"}.Handle(func(job *lab.Job) {
+			job.Effect("charge")
+			job.Acknowledge()
+		}),
+	)
+	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
+	fmt.Println("without a crash:", lab.Run(scenario, lab.Raft, 1).Verdict)
+	scenario.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, 2*time.Second), Target: "C2", Call: 1}}
+	fmt.Println("with a crash:", lab.Run(scenario, lab.Raft, 1).Verdict)
+	// Output:
+	// without a crash: ok
+	// with a crash: violation
+}
+
+// The servers of examples/naive keep their data only in memory, so they don't survive a power cut.
+func ExampleProtocol() {
+	mine := lab.Protocol{
+		Name: "naive",
+		Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
+			return func(env node.Env) node.Handler { return naive.New(env, servers, machine()) }
+		},
+	}
+	powerCut := lab.Scenario{
+		Duration: 3 * time.Second,
+		Schedule: sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.All}},
+	}
+	for _, protocol := range []lab.Protocol{lab.Raft, mine} {
+		fmt.Println(protocol.Name, lab.Run(powerCut, protocol, 1).Verdict)
+	}
+	// Output:
+	// raft ok
+	// naive violation
+}
+
+// A script says what happens, and the world runs in between.
+func ExampleNewScript() {
+	t := &told{} // in a test of yours, its *testing.T
+	s := lab.NewScript(t, lab.Raft, 5)
+	s.Put("x", "1")
+	s.CrashLeader()
+	s.Cut("S5")
+	fmt.Println("x is", s.Get("x"))
+	s.Heal()
+	s.Wait(time.Second)
+	fmt.Println("x is", s.Get("x"))
+	fmt.Print(t.end())
+	// Output:
+	// x is 1
+	// x is 1
 }

@@ -33,7 +33,7 @@ func smallWithFaults(t *testing.T, faults ...string) Scenario {
 // TestEachKindOfFaultRecordsItsHits uses the list in the manual, which has every kind.
 func TestEachKindOfFaultRecordsItsHits(t *testing.T) {
 	testflags.OnlySlow(t)
-	page, err := os.ReadFile("../docs/faults.md")
+	page, err := os.ReadFile("../docs/reference/faults.md")
 	require.NoError(t, err)
 	list := regexp.MustCompile("(?s)One of each kind\n\n```json\n(.*?)```").FindSubmatch(page)[1]
 	faults, err := sim.ReadSchedule(bytes.NewReader(list))

@@ -126,7 +126,7 @@ type Settings struct {
 	// requests before it leads, and the first one makes it run for election.
 	EarlyRequests bool `json:"earlyRequests,omitempty"`
 	// EqualTerms gives Paxos the values of Raft's options, instead of those of its DefaultConfig. Runs have it
-	// by default, except with terms=own and in a script. See docs/terms.md.
+	// by default, except with terms=own and in a script. See docs/reference/terms.md.
 	EqualTerms bool `json:"equalTerms,omitempty"`
 
 	// The files of a swarm don't have the fields from here on.

@@ -127,7 +127,7 @@ type traits struct {
 	inSyncEdits    appliers // those of a run of insync-swarm
 }
 
-// purpose is the entry point that runs a scenario. docs/terms.md lists what depends on it.
+// purpose is the entry point that runs a scenario. docs/reference/terms.md lists what depends on it.
 type purpose uint8
 
 const (

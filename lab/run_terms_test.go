@@ -21,7 +21,7 @@ import (
 	"quorumlab/sim"
 )
 
-// termsRow is a row of the table in docs/terms.md, with the fields that it names.
+// termsRow is a row of the table in docs/reference/terms.md, with the fields that it names.
 type termsRow struct {
 	kind        string
 	raft, paxos []string
@@ -29,7 +29,7 @@ type termsRow struct {
 }
 
 func termsTable(t *testing.T) (rows []termsRow) {
-	page, err := os.ReadFile("../docs/terms.md")
+	page, err := os.ReadFile("../docs/reference/terms.md")
 	require.NoError(t, err)
 	field := regexp.MustCompile(`\w+`)
 	for _, cells := range regexp.MustCompile(`(?m)^\| (same|protocol|our code) \|(.*?)\|(.*?)\|( on\b)?`).FindAllStringSubmatch(string(page), -1) {
@@ -50,7 +50,7 @@ func TestEachOptionHasItsTerms(t *testing.T) {
 	}
 	for config, listed := range map[reflect.Type][]string{reflect.TypeFor[raft.Config](): ofRaft, reflect.TypeFor[paxos.Config](): ofPaxos} {
 		for field := range config.Fields() {
-			assert.Contains(t, listed, field.Name, "add a row for this field of %v to docs/terms.md", config)
+			assert.Contains(t, listed, field.Name, "add a row for this field of %v to docs/reference/terms.md", config)
 		}
 	}
 }

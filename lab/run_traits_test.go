@@ -11,7 +11,7 @@ import (
 	"quorumlab/sim"
 )
 
-// PowerCut is the example in docs/plugins.md.
+// PowerCut is the example in docs/reference/plugins.md.
 type PowerCut struct{ sim.Crash }
 
 func (PowerCut) Label() string { return "power cut" }

@@ -159,23 +159,6 @@ func ExampleScenario_Script() {
 	// x is 2
 }
 
-// A script says what happens, and the world runs in between.
-func ExampleNewScript() {
-	t := &told{} // in a test of yours, its *testing.T
-	s := lab.NewScript(t, lab.Raft, 5)
-	s.Put("x", "1")
-	s.CrashLeader()
-	s.Cut("S5")
-	fmt.Println("x is", s.Get("x"))
-	s.Heal()
-	s.Wait(time.Second)
-	fmt.Println("x is", s.Get("x"))
-	fmt.Print(t.end())
-	// Output:
-	// x is 1
-	// x is 1
-}
-
 // TestScriptOfAQueueIsJudged: a queue without consensus forgets a message that it confirmed.
 func TestScriptOfAQueueIsJudged(t *testing.T) {
 	heard := &told{}

@@ -22,7 +22,7 @@
 //   - publish and consume from a simulated client: [Producer], [Consumer]
 //   - test the queue under crashes and partitions: go test ./scenarios -run Queue -v
 //   - test your own producers and consumers: [quorumlab/mq/mqtest]
-//   - use it from real programs, with AMQP, MQTT or Kafka's protocol: docs/serve.md
+//   - use it from real programs, with AMQP, MQTT or Kafka's protocol: docs/server/serve.md
 //
 // # Commands
 //

@@ -214,7 +214,7 @@ func TestClaimsCanFail(t *testing.T) {
 func TestLessonsAndLectures(t *testing.T) {
 	testflags.OnlySlow(t)
 	pages := lessons(t)
-	lectures, err := quorumlab.Docs.ReadFile("docs/teaching.md")
+	lectures, err := quorumlab.Docs.ReadFile("docs/teaching/teaching.md")
 	require.NoError(t, err)
 	pages["teaching"] = string(lectures)
 	for name, text := range pages {

@@ -59,7 +59,7 @@ func TestShownLinksHaveTheVersion(t *testing.T) {
 	texts := lessons(t)
 	stories, err := filepath.Glob("../scenarios/story/*.go") // that package imports this one
 	require.NoError(t, err)
-	pages := []string{"../docs/play.md", "../docs/teaching.md", "../docs/course/backlog.js", "page/study.html", "internal/course/page.html"}
+	pages := []string{"../docs/teaching/play.md", "../docs/teaching/teaching.md", "../docs/course/backlog.js", "page/study.html", "internal/course/page.html"}
 	for _, name := range append(pages, stories...) {
 		text, err := os.ReadFile(name)
 		require.NoError(t, err)

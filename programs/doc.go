@@ -50,7 +50,7 @@
 //   - assert inside the program: [quorumlab/programs/expect]
 //   - say that a failed operation had no effect: [NoEffect]
 //   - get pages and plots with -artifacts: import _ "quorumlab/report"
-//   - learn what a program may do, and the flags: docs/programs.md
+//   - learn what a program may do, and the flags: docs/tools/programs.md
 //
 // The following sections have details that few tests need.
 //

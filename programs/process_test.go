@@ -77,7 +77,7 @@ func TestProgress(t *testing.T) {
 func TestNeedsLinux(t *testing.T) {
 	assert.ErrorContains(t, needsLinux("darwin"), "\n\tdocker run ")
 	assert.ErrorContains(t, needsLinux("windows"), "wsl --install")
-	page, err := os.ReadFile("../docs/programs.md")
+	page, err := os.ReadFile("../docs/tools/programs.md")
 	require.NoError(t, err)
 	assert.True(t, strings.Contains(string(page), dockerCommand), "the page has another Docker command")
 }

@@ -79,7 +79,7 @@ func slow(t *testing.T) {
 	testflags.OnlySlow(t)
 }
 
-// TestForgetful tests the program in docs/programs.md. It loses everything in a crash.
+// TestForgetful tests the program in docs/tools/programs.md. It loses everything in a crash.
 func TestForgetful(t *testing.T) {
 	out := failing(t, "TestStore", "-shrink", "-seed", "2", "-seeds", "3")
 	assert.Contains(t, out, "outside: Linearizability")

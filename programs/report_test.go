@@ -56,10 +56,10 @@ func TestMistakes(t *testing.T) {
 
 func TestTimeout(t *testing.T) { passing(t, "TestSlowWithTimeout") }
 
-// TestDocumentedOutput compares the example in docs/programs.md with its test, and its output with the report of
+// TestDocumentedOutput compares the example in docs/tools/programs.md with its test, and its output with the report of
 // the smallest run. That run is in a file, because shrinking finds other runs on faster machines.
 func TestDocumentedOutput(t *testing.T) {
-	page, err := os.ReadFile("../docs/programs.md")
+	page, err := os.ReadFile("../docs/tools/programs.md")
 	require.NoError(t, err)
 	source, err := os.ReadFile("testdata/broken/store_test.go")
 	require.NoError(t, err)

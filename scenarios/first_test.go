@@ -2,13 +2,38 @@ package scenarios_test
 
 import (
 	"testing"
+	"time"
 
 	"quorumlab/lab"
 	"quorumlab/sim"
 )
 
-// Begin here: three Raft servers store a value, and their leader crashes. This test needs no other
-// file, so you can copy it into your own module.
+// Begin here: the leader of three servers crashes, on Raft and on Paxos. These tests need no other
+// file, so you can copy them into your own module.
+func TestNewLeader(t *testing.T) {
+	down := sim.Between(time.Second, 3*time.Second)
+	lab.Test(t, lab.Scenario{
+		Seeds:    3,
+		Schedule: sim.Schedule{sim.Crash{Span: down, Target: sim.Leader}},
+		Expect:   []lab.Expectation{lab.AnswersWithin(down, time.Second)},
+	})
+}
+
+// The scenario has no faults, so lab.Test crashes the consumer at each place of its handler.
+func TestPayment(t *testing.T) {
+	scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
+		lab.Producer{Queue: "orders", Rate: 5},
+		lab.Consumer{Queue: "orders"}.Handle(func(job *lab.Job) {
+			job.EffectOnce("charge", job.Text) // with job.Effect("charge"), the test fails
+			job.Acknowledge()
+		}),
+	)
+	scenario.Seeds = 1
+	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
+	lab.Test(t, scenario)
+}
+
+// A script chooses each operation and each fault itself.
 func TestFirst(t *testing.T) {
 	cluster := lab.NewScript(t, lab.Raft, 3)
 	cluster.Put("x", "1")

@@ -106,7 +106,7 @@ const galleryIntroduction = `# Gallery
 
 This page is for anybody who needs a finished figure, or a study to start from. Each study answers one question, and is a test that checks its own answer.
 
-Copy one as the start of your own; [Ask a question](../studies.md) explains the parts. This command runs them all, and writes each figure as SVG, PNG and PDF:
+Copy one as the start of your own; [Ask a question](../guide/studies.md) explains the parts. This command runs them all, and writes each figure as SVG, PNG and PDF:
 
 ` + "```" + `
 go test ./scenarios -run Gallery -v -artifacts

@@ -19,8 +19,9 @@ func (s *single) Timeout(node.Timer)      {}
 func (s *single) Synced(node.Sync, error) {}
 
 func (s *single) Receive(from node.ID, m node.Message) {
-	request := m.(rsm.Request) // a value, not a pointer
+	request, ok := m.(rsm.Request) // a value, not a pointer
 	switch {
+	case !ok: // such as a request to transfer the leadership
 	case s.env.ID() != 1:
 		s.executor.Redirect(from, request, 1)
 	case s.executor.Admit(from, request): // it is no repetition

@@ -1,6 +1,6 @@
 package scenarios_test
 
-// These scripts of the message queue are the examples of docs/queue.md.
+// These scripts of the message queue are the examples of docs/reference/queue-scripts.md.
 
 import (
 	"testing"

@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestFaultsPage checks that the schedules in docs/faults.md are valid and that
+// TestFaultsPage checks that the schedules in docs/reference/faults.md are valid and that
 // together they contain every kind of fault. Links have the same faults.
 func TestFaultsPage(t *testing.T) {
-	page, err := os.ReadFile("../docs/faults.md")
+	page, err := os.ReadFile("../docs/reference/faults.md")
 	require.NoError(t, err)
 	shown := map[string]bool{}
 	for _, block := range regexp.MustCompile("(?s)```json\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
@@ -26,6 +26,6 @@ func TestFaultsPage(t *testing.T) {
 		}
 	}
 	for _, kind := range faultKinds() {
-		require.True(t, shown[kind], "docs/faults.md does not show %s", kind)
+		require.True(t, shown[kind], "docs/reference/faults.md does not show %s", kind)
 	}
 }

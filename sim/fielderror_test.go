@@ -13,10 +13,10 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// TestInvalidFaultsNameTheirField spoils each field of each fault in docs/faults.md. The reader of schedules needs
-// the field as a value, to find its line and column.
+// TestInvalidFaultsNameTheirField spoils each field of each fault in docs/reference/faults.md.
+// The reader of schedules needs the field as a value, to find its line and column.
 func TestInvalidFaultsNameTheirField(t *testing.T) {
-	page, err := os.ReadFile("../docs/faults.md")
+	page, err := os.ReadFile("../docs/reference/faults.md")
 	require.NoError(t, err)
 	refused := 0
 	for _, block := range regexp.MustCompile("(?s)```json\n(.*?)```").FindAllStringSubmatch(string(page), -1) {

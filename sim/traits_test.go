@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTraitsMatchEffects begins each fault of docs/faults.md, which has every kind, and compares
+// TestTraitsMatchEffects begins each fault of docs/reference/faults.md, which has every kind, and compares
 // what it does to the machines with what it declares.
 func TestTraitsMatchEffects(t *testing.T) {
-	page, err := os.ReadFile("../docs/faults.md")
+	page, err := os.ReadFile("../docs/reference/faults.md")
 	require.NoError(t, err)
 	for _, block := range regexp.MustCompile("(?s)```json\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
 		schedule, err := ReadSchedule(strings.NewReader(block[1]))

@@ -1,6 +1,6 @@
 // Package trace runs a protocol step by step: nothing happens by itself, and each command
 // makes one thing happen. A command is a line of text, such as "timeout server=1" or
-// "deliver from=1 to=2". The page docs/traces.md lists them, and so does [Protocol.Usage].
+// "deliver from=1 to=2". The page docs/teaching/traces.md lists them, and so does [Protocol.Usage].
 //
 // A [Script] is a file with commands, comments and results. The tests of raft and paxos run
 // those in their folders testdata/traces, and the player opens and saves them:

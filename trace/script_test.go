@@ -116,7 +116,7 @@ func FuzzScript(f *testing.F) {
 }
 
 func TestTheManualListsTheCommands(t *testing.T) {
-	page, err := os.ReadFile("../docs/traces.md")
+	page, err := os.ReadFile("../docs/teaching/traces.md")
 	require.NoError(t, err)
 	require.Contains(t, strings.ReplaceAll(string(page), "\r", ""), trace.Raft.Usage())
 }

@@ -1,5 +1,5 @@
 # Runs new seeds every night on several machines and keeps a list of open failures, with one line each.
-# docs/sweeps.md explains it.
+# docs/reference/sweeps.md explains it.
 name: nightly
 on:
   schedule:

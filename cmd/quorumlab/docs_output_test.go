@@ -1,6 +1,6 @@
 package main
 
-// This file keeps the outputs in the docs current. DEVELOPMENT.md explains the comments that mark them.
+// This file keeps the outputs in the docs current. docs/development/manual.md explains the comments that mark them.
 
 import (
 	"io/fs"

@@ -87,13 +87,13 @@ func TestDocumentedServe(t *testing.T) {
 
 	first := startServe(t, currentProgram(t), "--dir", dir)
 	greeting := asDocumented(first, `(`+logTime+`|Waiting for).*\n`) // a busy machine adds such lines
-	findPrinted(t, "serve.md", "greeting").compare(t, greeting)
+	findPrinted(t, "server/serve.md", "greeting").compare(t, greeting)
 	first.stop()
 
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "2")))
 	second := startServe(t, currentProgram(t), "--dir", dir)
 	second.await("this server votes again machine=2\n")
-	findPrinted(t, "repairs.md", "repair").compare(t, asDocumented(second, logTime))
+	findPrinted(t, "server/repairs.md", "repair").compare(t, asDocumented(second, logTime))
 }
 
 func TestDocumentedClients(t *testing.T) {
@@ -103,8 +103,8 @@ func TestDocumentedClients(t *testing.T) {
 	// A single server has no replica that could be behind.
 	server := startServe(t, currentProgram(t), "--dir", t.TempDir(), "--id", "1", "--peers", peersFlag(freeAddresses(t, 1)))
 	for _, c := range []struct{ page, program, protocol, port string }{
-		{"http.md", "curl", "HTTP", "15672"},
-		{"mqtt.md", "mosquitto_sub", "MQTT", "1883"},
+		{"server/http.md", "curl", "HTTP", "15672"},
+		{"server/mqtt.md", "mosquitto_sub", "MQTT", "1883"},
 	} {
 		_, port, _ := strings.Cut(server.address(c.protocol), ":")
 		t.Run(c.protocol, func(t *testing.T) {
@@ -128,7 +128,7 @@ func TestDocumentedClients(t *testing.T) {
 // A real run can't be repeated, so only -update looks at the picture.
 func TestDocumentedDrill(t *testing.T) {
 	testflags.OnlyNightly(t)
-	b := findPrinted(t, "drill.md", "mosquitto")
+	b := findPrinted(t, "tools/drill.md", "mosquitto")
 	t.Chdir(t.TempDir())
 	c := b.page.CommandsAbove(b.Line)[0]
 	code, out, complaint := call(c.Words[len(strings.Fields(typed)):]...)

@@ -121,11 +121,16 @@ func (o outside) followManual(empty string) {
 		words := strings.Fields(strings.ReplaceAll(line, "CLONE", root(o.t)))
 		o.run(0, empty, words[0], words[1:]...)
 	}
-	for _, name := range []string{"scenarios", "queue", "studies"} {
-		require.NoError(o.t, os.WriteFile(filepath.Join(empty, name+"_test.go"), []byte(firstBlock(name, "go")), 0o644))
+	save := func(name, code string) {
+		require.NoError(o.t, os.WriteFile(filepath.Join(empty, name+"_test.go"), []byte(code), 0o644))
 	}
+	for _, name := range []string{"scenarios", "studies", "extending"} {
+		save(name, firstBlock("guide/"+name, "go"))
+	}
+	// The guide's consumer has a bug, which the reader fixes.
+	save("shop", strings.Replace(firstBlock("guide/queue", "go"), `Effect("charge")`, `EffectOnce("charge", job.Text)`, 1))
 	out := o.run(0, empty, "go", "test", "-v", "-artifacts")
-	assert.Equal(o.t, 3, strings.Count(out, "\n--- PASS"), out)
+	assert.Equal(o.t, 4, strings.Count(out, "\n--- PASS"), out)
 	assert.Contains(o.t, o.run(0, empty, "go", "tool", "quorumlab", "list"), "leader-crash")
 }
 

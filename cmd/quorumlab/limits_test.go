@@ -174,10 +174,10 @@ func swarmSettings(t *testing.T) (all []setting) {
 	return all
 }
 
-// faultSettings changes the faults of docs/faults.md, which has every kind. Files and links have the
+// faultSettings changes the faults of docs/reference/faults.md, which has every kind. Files and links have the
 // same fields and checks.
 func faultSettings(t *testing.T) (all []setting) {
-	page, err := os.ReadFile("../../docs/faults.md")
+	page, err := os.ReadFile("../../docs/reference/faults.md")
 	require.NoError(t, err)
 	faults, err := sim.ReadSchedule(strings.NewReader(regexp.MustCompile("(?s)One of each kind\\s+```json\n(.*?)```").FindStringSubmatch(string(page))[1]))
 	require.NoError(t, err)

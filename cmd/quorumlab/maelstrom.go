@@ -24,7 +24,7 @@ func newMaelstrom() *cobra.Command {
 		Short: "Test nodes for Maelstrom and Gossip Glomers, in any language",
 		Long: `Test a node that was written for Maelstrom or the Gossip Glomers challenges.
 Take a command from their guides, and type "quorumlab maelstrom" in the place
-of "./maelstrom". docs/maelstrom.md says what differs.`,
+of "./maelstrom". docs/tools/maelstrom.md says what differs.`,
 		Example: "  quorumlab maelstrom test -w echo --bin ./echo.py --node-count 1 --time-limit 10",
 		Args:    cobra.NoArgs,
 		RunE:    func(c *cobra.Command, _ []string) error { return c.Help() },

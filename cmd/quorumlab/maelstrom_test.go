@@ -49,7 +49,7 @@ func TestMaelstromNodesFile(t *testing.T) {
 	}
 }
 
-// TestMaelstromPage runs the commands of docs/maelstrom.md, and compares what they print with the page. The
+// TestMaelstromPage runs the commands of docs/tools/maelstrom.md, and compares what they print with the page. The
 // page leaves out the figures that depend on the version of Python.
 func TestMaelstromPage(t *testing.T) {
 	testflags.OnlySlow(t)
@@ -60,7 +60,7 @@ func TestMaelstromPage(t *testing.T) {
 	clone := root(t)
 	pages, err := docs.Pages(clone)
 	require.NoError(t, err)
-	page := pages[slices.IndexFunc(pages, func(p docs.Page) bool { return p.Path == "docs/maelstrom.md" })]
+	page := pages[slices.IndexFunc(pages, func(p docs.Page) bool { return p.Path == "docs/tools/maelstrom.md" })]
 	commands, outputs := page.Commands(typed), page.Code("text")
 	require.NotEmpty(t, commands)
 	require.Len(t, outputs, len(commands))

@@ -25,7 +25,7 @@ import (
 	"quorumlab/rsm"
 )
 
-// commits has the releases with the command serve. DEVELOPMENT.md lists them all.
+// commits has the releases with the command serve. docs/development/releasing.md lists them all.
 var commits = map[string]string{"0.2": "9b1cee9", "0.3": "663d6ef6", "0.4": "2f7c5cee", "0.5": "a1cfdabe"}
 
 // TestRollingUpgrade upgrades three servers one by one. Each of them misses so much that it needs a

@@ -73,7 +73,7 @@ Both Porcupine and a fast checker check that the results are linearizable. In
 swarms, Porcupine checks only every 25th seed. --checker chooses for all runs.
 
 --schedule FILE replaces the scenario's faults. --out writes such a file, and
-docs/faults.md describes the format.
+docs/reference/faults.md describes the format.
 
 There is no verdict if no operation was answered, if no write was confirmed, or
 if one of your faults can't hit anything.

@@ -31,7 +31,7 @@ func newServe() *cobra.Command {
 		Short: "Run a replicated message queue for real clients",
 		Long: `Run a message queue on this computer, for clients of RabbitMQ (AMQP), MQTT and
 Kafka. Three servers in this process replicate it. Stop them with Ctrl-C. The
-next start continues with their data. docs/serve.md has the manual.
+next start continues with their data. docs/server/serve.md has the manual.
 
 With --id and --peers, this process runs only one of the servers. Start the
 others in the same way, each with its own folder. With --join, a new server

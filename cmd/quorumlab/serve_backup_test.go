@@ -18,7 +18,7 @@ import (
 // new addresses.
 func TestDocumentedBackup(t *testing.T) {
 	testflags.OnlySlow(t)
-	page, err := os.ReadFile("../../docs/serve.md")
+	page, err := os.ReadFile("../../docs/server/serve.md")
 	require.NoError(t, err)
 	blocks := regexp.MustCompile("(?s)\n## Backups\n.*?```(.*?)```.*?```(.*?)```").FindStringSubmatch(string(page))
 	require.NotNil(t, blocks)

@@ -20,7 +20,7 @@ import (
 // servers and a client then connect with the certificates.
 func TestDocumentedCertificates(t *testing.T) {
 	testflags.OnlySlow(t) // needs OpenSSL 3
-	doc, err := os.ReadFile("../../docs/serve.md")
+	doc, err := os.ReadFile("../../docs/server/serve.md")
 	require.NoError(t, err)
 	commands := regexp.MustCompile("(?s)```\n(mkdir certificates\n.*?)```").FindSubmatch(doc)
 	require.NotNil(t, commands)

@@ -40,7 +40,7 @@ once in a hundred runs fails every time with the same seed. The package needs no
 change. It runs with your rights: this is no sandbox.
 
 Flags may have one hyphen, as for go test. Arguments after -- go to the test
-binary. docs/flaky-tests.md has an example, and says what can't run.
+binary. docs/tools/flaky-tests.md has an example, and says what can't run.
 
 ` + exitCodes,
 		Example: `  quorumlab test ./raft --run Figure8 --seeds 200

@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 )
 
-// release is the number of the next release, or of this one without -dev. DEVELOPMENT.md lists them.
+// release is the number of the next release, or of this one without -dev. docs/development/releasing.md lists them.
 const release = "0.6-dev"
 
 // version describes this program: its release, the commit or the version of the module if one is

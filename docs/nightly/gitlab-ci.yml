@@ -1,5 +1,5 @@
 # Runs new seeds every night on several machines and keeps a list of open failures, with one line each.
-# docs/sweeps.md explains it. Include this file from .gitlab-ci.yml and add a schedule under Build,
+# docs/reference/sweeps.md explains it. Include this file from .gitlab-ci.yml and add a schedule under Build,
 # Pipeline schedules.
 .nightly:
   image: golang:1.26

@@ -14,7 +14,7 @@ import (
 	_ "modernc.org/sqlite"
 )
 
-// The classic mistakes. docs/consumers.md explains each.
+// The classic mistakes. docs/tools/consumers.md explains each.
 const (
 	ackFirst       = "ack-first"
 	earlyCommit    = "early-commit"

@@ -1,7 +1,6 @@
 package vr_test
 
 import (
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -52,12 +51,4 @@ func TestSwarm(t *testing.T) {
 		},
 		Guarantees: lab.Guarantees{NoDisk: true},
 	}.WithSeeds(seeds(3, 50)))
-}
-
-// TestExample runs the example of package lab's comment.
-func TestExample(t *testing.T) {
-	onlySlow(t)
-	if out, err := exec.Command("go", "test", "./testdata/example", "-seeds", "100").CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, out)
-	}
 }

@@ -33,7 +33,7 @@ const visibleText = `(() => {
 	return document.body.innerText.split("\n").filter(line => !choices.has(line)).join("\n");
 })()`
 
-// compareWithManual checks that a screenshot in the folder docs is current. Pixels depend on the fonts and on the
+// compareWithManual checks that a screenshot in the manual is current. Pixels depend on the fonts and on the
 // browser, so it compares the text that the page had when the screenshot was taken.
 func compareWithManual(t *testing.T, ctx context.Context, name string) {
 	t.Helper()
@@ -42,7 +42,7 @@ func compareWithManual(t *testing.T, ctx context.Context, name string) {
 	if *update {
 		var picture []byte
 		do(t, ctx, chromedp.CaptureScreenshot(&picture))
-		writeFile(t, filepath.Join("..", "..", "docs", name+".png"), picture)
+		writeFile(t, filepath.Join("..", "..", "docs", "teaching", name+".png"), picture)
 		writeFile(t, textFile, []byte(text))
 	}
 	shown, err := os.ReadFile(textFile)
@@ -50,7 +50,7 @@ func compareWithManual(t *testing.T, ctx context.Context, name string) {
 		t.Fatal(err)
 	}
 	if string(shown) != text {
-		t.Errorf("docs/%s.png is out of date; run this test with -update. The page now says:\n%s", name, text)
+		t.Errorf("docs/teaching/%s.png is out of date; run this test with -update. The page now says:\n%s", name, text)
 	}
 }
 

@@ -112,7 +112,7 @@ func (kcat) close() {}
 
 func TestDocumentedCommands(t *testing.T) {
 	need(t, "kcat", "-V")
-	doc, err := os.ReadFile("../../docs/kafka.md")
+	doc, err := os.ReadFile("../../docs/server/kafka.md")
 	require.NoError(t, err)
 	commands := strings.ReplaceAll(strings.Split(string(doc), "```")[1], "localhost:9092", newCluster(t).addresses[0])
 	out, err := exec.Command("sh", "-ec", commands).Output()

@@ -10,7 +10,7 @@ import (
 	"quorumlab/sim"
 )
 
-// The known reasons why Raft and Paxos differ. docs/why.md lists the same.
+// The known reasons why Raft and Paxos differ. docs/teaching/why.md lists the same.
 var (
 	splitVotes = experiment{cause: "split votes", control: "with one candidate at a time", rules: control.OneCandidate}
 	whoCanLead = experiment{

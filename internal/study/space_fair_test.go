@@ -95,7 +95,7 @@ func differences(t *testing.T, s Study, measures []Measure, repeats int) (_ []Me
 	return measures, numbers
 }
 
-// unexplained lists the differences that no control is shown to remove. docs/terms.md reports them.
+// unexplained lists the differences that no control is shown to remove. docs/reference/terms.md reports them.
 var unexplained = map[string][]string{
 	"leader-crash latency=200ms": {"availability"}, // one candidate at a time removes it, but moves Paxos too
 }

@@ -1,5 +1,5 @@
 // Package amqp lets real clients use the replicated queue of package mq. It speaks AMQP
-// 0-9-1, with the extensions and the error texts of RabbitMQ. docs/amqp.md lists what works
+// 0-9-1, with the extensions and the error texts of RabbitMQ. docs/server/amqp.md lists what works
 // and what differs.
 //
 //	s := &amqp.Server{Queue: broker.NewMemory(), Users: map[string]string{"me": "secret"}}

@@ -15,11 +15,11 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// The first program in docs/amqp.md prints what the page shows.
+// The first program in docs/server/amqp.md prints what the page shows.
 func TestDocumentedProgram(t *testing.T) {
 	testflags.OnlySlow(t)
 	const address = "amqp://guest:guest@localhost:5672/"
-	text, err := os.ReadFile("../../docs/amqp.md")
+	text, err := os.ReadFile("../../docs/server/amqp.md")
 	require.NoError(t, err)
 	page := docs.Page{Lines: strings.Split(strings.ReplaceAll(string(text), "\r\n", "\n"), "\n")}
 	program := page.Code("go")[0].Text

@@ -19,7 +19,7 @@ const (
 	stallInterval = time.Minute
 )
 
-// copyAdvice is the short form of "If only one folder is left" in docs/repairs.md.
+// copyAdvice is the short form of "If only one folder is left" in docs/server/repairs.md.
 const copyAdvice = "stop all servers, and give each a copy of that --dir: " +
 	"rename the folder in it to that server's number, and remove the files there whose names begin with a dot. " +
 	"If one process runs all servers, replace the other numbered folders with copies of that one, and remove these files in all"

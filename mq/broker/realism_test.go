@@ -21,7 +21,7 @@ import (
 )
 
 // BenchmarkRealism runs the same servers and clients in the simulator and on real TCP and
-// files. The simulator gets the latencies that it measures on this machine. docs/realism.md
+// files. The simulator gets the latencies that it measures on this machine. docs/trust/realism.md
 // explains the differences.
 //
 //	go test ./mq/broker -run '^$' -bench Realism -benchtime 5000x

@@ -1,4 +1,4 @@
-// Package kafka lets Kafka's clients use the replicated queue of package mq. docs/kafka.md lists
+// Package kafka lets Kafka's clients use the replicated queue of package mq. docs/server/kafka.md lists
 // what works and what differs.
 //
 //	s := &kafka.Server{Queue: queue}

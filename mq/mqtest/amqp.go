@@ -14,7 +14,7 @@ import (
 )
 
 // AMQP starts a broker for clients of RabbitMQ. It has the user guest with the password guest, and the
-// virtual host /. docs/amqp.md lists what works.
+// virtual host /. docs/server/amqp.md lists what works.
 func AMQP(t testing.TB) *Broker {
 	t.Helper()
 	return start(t, amqpProtocol{})

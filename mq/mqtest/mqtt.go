@@ -17,7 +17,7 @@ import (
 	"quorumlab/mq/table"
 )
 
-// MQTT starts a broker for clients of MQTT 3.1, 3.1.1 and 5. They need no password. docs/mqtt.md lists
+// MQTT starts a broker for clients of MQTT 3.1, 3.1.1 and 5. They need no password. docs/server/mqtt.md lists
 // what works.
 func MQTT(t testing.TB) *Broker {
 	t.Helper()
@@ -26,7 +26,7 @@ func MQTT(t testing.TB) *Broker {
 
 type mqttProtocol struct{}
 
-// How package mqtt stores messages; see docs/mqtt.md.
+// How package mqtt stores messages; see docs/server/mqtt.md.
 const (
 	mqttExchange = "mqtt"
 	mqttHeader   = "x-mqtt-publish"

@@ -1,5 +1,5 @@
 // Package mqtt lets MQTT clients use the replicated queue of package mq, with versions 3.1, 3.1.1
-// and 5. docs/mqtt.md lists what works and what differs.
+// and 5. docs/server/mqtt.md lists what works and what differs.
 //
 //	s := &mqtt.Server{Queue: queue}
 //	err := s.Serve(listener)

@@ -19,7 +19,7 @@ import (
 )
 
 // TestAgainstMosquitto sends random sequences of operations to our server and to Mosquitto, and
-// compares the answers. docs/mqtt.md lists the intended differences. sequence_test.go avoids
+// compares the answers. docs/server/mqtt.md lists the intended differences. sequence_test.go avoids
 // them, or this file removes them from the answers.
 func TestAgainstMosquitto(t *testing.T) {
 	reference := startMosquitto(t)

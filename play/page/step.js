@@ -240,7 +240,7 @@
     const link = make("a", { href: URL.createObjectURL(new Blob([now.trace], { type: "text/plain" })), download: name || `${now.protocol}-trace` });
     link.click();
     setTimeout(() => URL.revokeObjectURL(link.href), 10_000);
-    tell(`Saved ${link.download}. DEVELOPMENT.md says how it becomes a test.`);
+    tell(`Saved ${link.download}. docs/development/adding.md says how it becomes a test.`);
   }
 
   // read decodes a file as people save them: UTF-8, or UTF-16 with its mark.

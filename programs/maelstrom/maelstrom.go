@@ -11,7 +11,7 @@
 // go test -seed 7 repeats a run, and -seeds 100 runs more. With -artifacts, the test keeps the logs,
 // the history and a page that shows every message.
 //
-// The node runs with your rights. docs/maelstrom.md says where it runs in virtual time, and what differs
+// The node runs with your rights. docs/tools/maelstrom.md says where it runs in virtual time, and what differs
 // from Maelstrom.
 package maelstrom
 

@@ -64,7 +64,7 @@ func failureOf(t *testing.T, name string, arguments ...string) string {
 // far apart, so that the order of goroutines doesn't matter.
 func TestDocumentedFailures(t *testing.T) {
 	needsSimulator(t)
-	page, err := os.ReadFile("../../docs/consumers.md")
+	page, err := os.ReadFile("../../docs/tools/consumers.md")
 	require.NoError(t, err)
 	const replay = `{"version":1,"scenario":"faults","protocol":"program","seed":1,"servers":4,"duration":"9s",
 		"clients":[{"calls":[%s]}],"schedule":{"version":1,"faults":[%s]}}`
@@ -79,7 +79,7 @@ func TestDocumentedFailures(t *testing.T) {
 			_, report, _ := strings.Cut(out, "What is broken:\n")
 			report, _, _ = strings.Cut(report, "\n\n")
 			block := "```\nWhat is broken:\n" + report + "\n```"
-			assert.True(t, strings.Contains(string(page), block), "docs/consumers.md must have this report:\n%s", block)
+			assert.True(t, strings.Contains(string(page), block), "docs/tools/consumers.md must have this report:\n%s", block)
 		})
 	}
 }

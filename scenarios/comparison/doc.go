@@ -8,7 +8,7 @@
 //	})
 //
 // [Test] prints a table with 95 % intervals, and says whether Raft and Paxos are alike, different or
-// undecided. With go test -artifacts, it also writes a figure. docs/studies.md explains the settings,
+// undecided. With go test -artifacts, it also writes a figure. docs/reference explains the settings,
 // the measures and the statistics.
 //
 // The rest of this text is about the fixed comparison that "quorumlab compare" makes without --vary.
@@ -33,7 +33,7 @@
 // # Limits
 //
 // The comparison is between packages raft and paxos, in the simulator. They run on equal terms:
-// with the same options, and the same rules where the papers leave a choice (docs/terms.md). Bytes are
+// with the same options, and the same rules where the papers leave a choice (docs/reference/terms.md). Bytes are
 // what node.Sizer estimates. Other implementations may differ more, and the count of alike
 // measurements depends on which cases were chosen.
 package comparison

@@ -1,7 +1,6 @@
 package comparison_test
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -14,10 +13,8 @@ import (
 var crash = lab.Scenario{
 	Servers:  5,
 	Duration: 4 * time.Second,
-	Faults: func(r *rand.Rand, servers int) sim.Schedule {
-		return sim.Schedule{
-			sim.Crash{Span: sim.Between(2*time.Second, 3*time.Second), Target: sim.Leader},
-		}
+	Schedule: sim.Schedule{
+		sim.Crash{Span: sim.Between(2*time.Second, 3*time.Second), Target: sim.Leader},
 	},
 }
 
@@ -27,6 +24,7 @@ func TestTimeout(t *testing.T) {
 		Scenario: crash,
 		Vary:     comparison.Vary("election-timeout", "100ms", "200ms", "400ms"),
 		Measure:  []comparison.Measure{comparison.LongestGap},
+		Why:      true,
 	})
 	if gap := results.At(lab.Raft, comparison.LongestGap, "100ms"); gap.High > 300 {
 		t.Errorf("clients wait for %v ms, want less than 300", gap)

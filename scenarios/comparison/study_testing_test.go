@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/scenarios/comparison"
 	"quorumlab/sim"
@@ -98,21 +97,12 @@ func TestInvalidStudyFailsTheTest(t *testing.T) {
 	assert.Contains(t, record(t, comparison.Study{Vary: comparison.Vary("server", 3)}).fatal, "did you mean servers?")
 }
 
-// The manual shows study_test.go, and what it prints.
+// The manual shows study_test.go. TestDocumentedOutputs checks what it prints.
 func TestManualIsCurrent(t *testing.T) {
-	testflags.OnlySlow(t)
-	page, err := os.ReadFile("../../docs/studies.md")
+	page, err := os.ReadFile("../../docs/guide/studies.md")
 	require.NoError(t, err)
 	example, err := os.ReadFile("study_test.go")
 	require.NoError(t, err)
 	assert.True(t, strings.Contains(string(page), strings.Replace(string(example), "package comparison_test", "package mine", 1)),
 		"the page must have a copy of study_test.go")
-
-	printed := record(t, comparison.Study{
-		Scenario: crash,
-		Vary:     comparison.Vary("election-timeout", "100ms", "200ms", "400ms"),
-		Measure:  []comparison.Measure{comparison.LongestGap},
-	}).output.String()
-	table := strings.Split(printed, "\n\n")[1]
-	assert.True(t, strings.Contains(string(page), table), "the page must show:\n%s", table)
 }

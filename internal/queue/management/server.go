@@ -1,5 +1,5 @@
 // Package management is the HTTP port of quorumlab serve: a page, a part of RabbitMQ's HTTP API, and
-// metrics for Prometheus. It also imports RabbitMQ's definitions. docs/http.md describes all this.
+// metrics for Prometheus. It also imports RabbitMQ's definitions. docs/server/http.md describes all this.
 //
 // It reads the replica of its own server (state.go). It changes things as a client of an AMQP server in
 // memory (client.go), so the rules and error texts are those of package amqp.

@@ -14,7 +14,7 @@ import (
 	"quorumlab/rsm"
 )
 
-// Rules is a set of changes. docs/terms.md lists the differences that they remove.
+// Rules is a set of changes. docs/reference/terms.md lists the differences that they remove.
 type Rules int
 
 // The rules.

@@ -72,7 +72,7 @@ func Files(parts ...fs.FS) (map[string][]byte, error) {
 		}
 		files[sitePath(name)] = content
 	}
-	return files, nil
+	return files, addOldAddresses(files)
 }
 
 // sources has the pages and pictures, by their path in the project.

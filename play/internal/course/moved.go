@@ -1,0 +1,84 @@
+package course
+
+import (
+	"bytes"
+	"html/template"
+	"path"
+	"regexp"
+)
+
+// moved lists the files that release 0.5 had directly in docs, by their present folder. Their old
+// addresses have to keep working.
+var moved = map[string][]string{
+	"guide":       {"extending.html", "queue.html", "scenarios.html", "scenarios.png", "studies.html"},
+	"reference":   {"faults.html", "faults.png", "plugins.html", "queue.svg", "steps.html", "studies.svg", "swarm.html", "sweeps.html", "terms.html"},
+	"teaching":    {"papers.html", "play-queue.png", "play.html", "play.png", "teaching.html", "teaching.png", "why.html"},
+	"tools":       {"check.html", "consumers.html", "drill.html", "drill.svg", "flaky-tests.html", "maelstrom.html", "programs.html"},
+	"server":      {"amqp.html", "http.html", "kafka.html", "mqtt.html", "repairs.html", "serve.html"},
+	"trust":       {"benchmarks.html", "bugs.html", "evidence.html", "findings.html", "how-it-works.html", "realism.html", "tested.html"},
+	"development": {"architecture.html"},
+}
+
+// splitOff lists the further pages that have sections of an old page.
+var splitOff = map[string][]string{
+	"queue.html":     {"reference/queues.html", "reference/queue-scripts.html"},
+	"studies.html":   {"reference/studies.html", "reference/settings.html", "reference/measures.html"},
+	"extending.html": {"reference/protocols.html"},
+}
+
+// A published site has no server that could redirect, and only a script can see the anchor of an address.
+var redirectPage = template.Must(template.New("").Parse(`<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<title>This page has moved · Quorumlab</title>
+<script>
+const sections = {{.Sections}};
+location.replace((sections[location.hash] ?? {{.Page}}) + location.hash);
+</script>
+<noscript><meta http-equiv="refresh" content="0; url={{.Page}}"></noscript>
+<p>This page <a href="{{.Page}}">has moved</a>.</p>
+</html>
+`))
+
+// redirect is what redirectPage shows. Its paths are relative to docs.
+type redirect struct {
+	Page     string
+	Sections map[string]string // the page of each anchor that Page lacks
+}
+
+var headingID = regexp.MustCompile(`<h\d id="([^"]+)"`)
+
+// addOldAddresses adds a redirect for each page that has moved, and a copy of each such picture.
+func addOldAddresses(files map[string][]byte) error {
+	for folder, names := range moved {
+		for _, name := range names {
+			target := path.Join(folder, name)
+			content := files["docs/"+target]
+			if content == nil {
+				continue // the site has only a part of the manual
+			}
+			if path.Ext(name) == ".html" {
+				var b bytes.Buffer
+				if err := redirectPage.Execute(&b, redirectTo(files, target)); err != nil {
+					return err
+				}
+				content = b.Bytes()
+			}
+			files["docs/"+name] = content
+		}
+	}
+	return nil
+}
+
+func redirectTo(files map[string][]byte, target string) redirect {
+	r := redirect{Page: target, Sections: make(map[string]string)}
+	for _, other := range splitOff[path.Base(target)] {
+		for _, m := range headingID.FindAllSubmatch(files["docs/"+other], -1) {
+			r.Sections["#"+string(m[1])] = other
+		}
+	}
+	for _, m := range headingID.FindAllSubmatch(files["docs/"+target], -1) {
+		delete(r.Sections, "#"+string(m[1]))
+	}
+	return r
+}

@@ -1,0 +1,46 @@
+package course
+
+import (
+	"cmp"
+	"encoding/json"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab"
+)
+
+// Each line of the list has a file that the site of release 0.5 had in docs, and the anchors of its sections.
+func TestOldAddressesOfTheManualAreKept(t *testing.T) {
+	list, err := os.ReadFile("testdata/addresses-0.5.txt")
+	require.NoError(t, err)
+	files, err := Files(quorumlab.Docs)
+	require.NoError(t, err)
+	for line := range strings.Lines(string(list)) {
+		words := strings.Fields(line)
+		name, anchors := words[0], words[1:]
+		assert.NotEmpty(t, files["docs/"+destination(t, files, name, "")], name)
+		for _, anchor := range anchors {
+			target := destination(t, files, name, anchor)
+			found := strings.Contains(string(files["docs/"+target]), `id="`+anchor+`"`)
+			assert.True(t, found, "%s#%s leads to %s, which has no such section", name, anchor, target)
+		}
+	}
+}
+
+var redirectScript = regexp.MustCompile(`const sections = (.*);\n.* \?\? "(.*)"`)
+
+// destination returns the file that a browser shows for an address.
+func destination(t *testing.T, files map[string][]byte, name, anchor string) string {
+	m := redirectScript.FindSubmatch(files["docs/"+name])
+	if m == nil {
+		return name
+	}
+	var sections map[string]string
+	require.NoError(t, json.Unmarshal(m[1], &sections))
+	return cmp.Or(sections["#"+anchor], string(m[2]))
+}

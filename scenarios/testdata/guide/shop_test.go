@@ -1,0 +1,24 @@
+package mine
+
+import (
+	"testing"
+	"time"
+
+	"quorumlab/lab"
+)
+
+func charge(job *lab.Job) {
+	job.Effect("charge")
+	job.Work(100 * time.Millisecond)
+	job.Acknowledge()
+}
+
+func TestShop(t *testing.T) {
+	scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
+		lab.Producer{Queue: "orders", Rate: 2},       // C1
+		lab.Consumer{Queue: "orders"}.Handle(charge), // C2
+	)
+	scenario.Seeds = 1
+	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
+	lab.Test(t, scenario)
+}

@@ -1,0 +1,46 @@
+package mine
+
+import (
+	"testing"
+
+	"quorumlab/lab"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// server works alone, and keeps everything in its memory.
+type server struct{ executor *rsm.Executor }
+
+func (s *server) Start()                  {}
+func (s *server) Timeout(node.Timer)      {}
+func (s *server) Synced(node.Sync, error) {}
+
+func (s *server) Receive(from node.ID, m node.Message) {
+	request, ok := m.(rsm.Request)
+	if ok && s.executor.Admit(from, request) { // the request is new
+		s.executor.Apply(request) // this also answers the client
+	}
+}
+
+var single = lab.Protocol{
+	Name: "single",
+	Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
+		return func(env node.Env) node.Handler {
+			return &server{rsm.NewExecutor(env, machine())}
+		}
+	},
+}
+
+func TestSingle(t *testing.T) {
+	lab.Test(t, lab.Scenario{
+		Protocols: []lab.Protocol{single},
+		Servers:   1,
+		Seeds:     3,
+		Schedule:  sim.Schedule{}, // nothing fails
+	})
+}
+
+func TestSingleUnderFaults(t *testing.T) {
+	lab.Test(t, lab.Scenario{Protocols: []lab.Protocol{single}, Servers: 1})
+}
