@@ -82,7 +82,7 @@ func (r *Result) lastEvents(count int) []sim.Event {
 	if r.Failure.Judge == Outside && r.followsMessages() {
 		return nil // the violation tells what happened to the messages, and segments of TCP add nothing
 	}
-	ring, end := sim.NewRing(count), r.FailedAt()
+	ring, end := sim.NewRing(count), r.seenBy()
 	r.again(sim.ObserverFunc(func(e *sim.Event) {
 		// While clients wait for a program, this timer would fill the list, and hide their errors.
 		waits := r.Protocol.Programs != nil && e.Kind == sim.Expired && e.TimerName == sessionTimerName

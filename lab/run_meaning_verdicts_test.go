@@ -317,3 +317,10 @@ func TestDrainedQueueStillNeedsItsRecovery(t *testing.T) {
 	short.Duration = s.Duration
 	assert.Empty(t, short.Run(s, withFlaw("stays behind")).Violation)
 }
+
+// The run goes on after replicas have diverged, but its later events explain nothing.
+func TestReportEndsWhereReplicasDiverge(t *testing.T) {
+	r := lab.Run(lab.Scenario{}, withFlaw("diverges"), 1)
+	require.Equal(t, lab.ReplicasAgree, r.Failure.Invariant)
+	assert.Regexp(t, `\n +[0-2]\.\d+s .*\n$`, r.Account())
+}
