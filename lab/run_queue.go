@@ -16,7 +16,6 @@ import (
 type pacedDriver interface {
 	// KeepPace delays that for at least a time after the producers have stopped, and returns the new moment.
 	KeepPace(d time.Duration) (until time.Duration)
-	WatchCrashes(w *sim.World)
 }
 
 // handlerDriver has consumers that may run a user's function. Only HandlerClients works if none does.
@@ -47,7 +46,9 @@ func (e *simulation) prepareConsumers() {
 	if !ok || p.isSwarm || p.version1 || len(p.verbs) > 0 {
 		return
 	}
-	paced.WatchCrashes(e.world)
+	if driver, ok := paced.(interface{ WatchCrashes(*sim.World) }); ok {
+		driver.WatchCrashes(e.world)
+	}
 	e.overtime = paced.KeepPace(p.Duration) - p.Duration
 	if p.mayBeSlow && p.builtInClients { // their Drain is meant for the values of the named scenario
 		e.overtime += max(0, overloadedDrain-p.Workload.Drain)
