@@ -78,6 +78,10 @@ func validateLimits(f Fault, lasts time.Duration, switches *float64) error {
 		return alternates("period", f.Period)
 	case ClockStrobe:
 		return alternates("every", f.Every)
+	case BareQuorums:
+		if f.Quorum >= firstClient {
+			return fmt.Errorf("quorum: %d is more than any cluster has; want fewer than the servers, or 0 for a majority", f.Quorum)
+		}
 	case Restart:
 		if f.likelyCrashes(lasts) > maxRestarts {
 			return fmt.Errorf("rest: %v allows more than %d crashes in %v; want at least %v, or a lower probability", f.Rest, maxRestarts, lasts, lasts/maxRestarts+1)

@@ -50,7 +50,7 @@ var (
 // wholeRange lists the settings whose only limit is that of their type, because a high value costs
 // nothing: it means never, or no limit.
 var wholeRange = regexp.MustCompile(`^(--set \S+ (deliveryLimit|maxLength|retainCount|hashEvery)|` +
-	`fault \S+ (end|bytesPerSecond|factor|spared|nth|call|site)|replay (seed|clients\.calls\.at))$`)
+	`fault \S+ (end|bytesPerSecond|factor|spared|nth|call|site|among|limit)|replay (seed|clients\.calls\.at))$`)
 
 // TestLimits tries every setting with the highest value of its type, which has to be refused. It
 // tries other extremes too, and those without a limit: they must be refused, or get a verdict.
