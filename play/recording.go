@@ -43,7 +43,7 @@ type Recording struct {
 	Invariants []node.Invariant `json:"invariants"`
 	Broken     *Broken          `json:"broken"`
 	// Expected has the spans of broken expectations.
-	Expected []expectedSpan `json:"expected,omitempty"`
+	Expected []ExpectedSpan `json:"expected,omitempty"`
 	Position Position       `json:"position"`
 	Live     bool           `json:"live"` // whether the engine can change the run
 	Play     string         `json:"play"` // the command that opens it, or empty
@@ -90,7 +90,8 @@ type Turn struct {
 	Term     string        `json:"term"`
 }
 
-type expectedSpan struct {
+// ExpectedSpan is the span of a broken expectation.
+type ExpectedSpan struct {
 	Start time.Duration `json:"start"`
 	End   time.Duration `json:"end"`
 	Label string        `json:"label"`
@@ -153,7 +154,7 @@ func describeRun(run *Run, own int) *Run {
 		run.Why = r.Report.Explain().String()
 	}
 	for _, span := range r.BrokenSpans() {
-		run.Expected = append(run.Expected, expectedSpan{span.Start, span.End, span.Label})
+		run.Expected = append(run.Expected, ExpectedSpan{span.Start, span.End, span.Label})
 	}
 	run.Chunk, run.Picture = chunk, run.outline()
 	for i := 0; i < len(run.times); i += chunk {
