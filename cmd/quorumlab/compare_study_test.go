@@ -109,7 +109,7 @@ func TestMergedViewsEqualThoseOfOneMachine(t *testing.T) {
 	code, again, complaint := call(merge...)
 	require.Equal(t, exitOK, code, complaint)
 	assert.Equal(t, out, strings.ReplaceAll(again, merged, whole))
-	require.Len(t, printed.Artifacts, 13)
+	require.Len(t, printed.Artifacts, 14)
 	for _, path := range printed.Artifacts {
 		want, err := os.ReadFile(path)
 		require.NoError(t, err)
