@@ -70,13 +70,15 @@ func TestOldContentSurvives(t *testing.T) {
 	notes := results(t, o, VerdictOK)["TestOldContent"].Notes
 	_, backups, found := strings.Cut(notes[0], "They are in ")
 	require.True(t, found, notes)
+	first, _ := filepath.Glob(filepath.Join(backups, "1-seed-*")) // either seed may run first
+	require.Len(t, first, 1)
 	for want, path := range map[string]string{
 		"golden/a": filepath.Join(shared, "golden/a"),
 		"aliased":  filepath.Join(shared, "aliased"),
 		"renamed":  filepath.Join(shared, "reserved"),
 		"unlinked": filepath.Join(shared, "unlinked"),
-		"copied":   filepath.Join(backups, "1-seed-2", "elsewhere", shared, "copy"),
-		"stashed":  filepath.Join(backups, "1-seed-2", "tmp", "stash"),
+		"copied":   filepath.Join(first[0], "elsewhere", shared, "copy"),
+		"stashed":  filepath.Join(first[0], "tmp", "stash"),
 	} {
 		text, err := os.ReadFile(path)
 		assert.NoError(t, err)
