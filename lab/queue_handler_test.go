@@ -138,7 +138,7 @@ func TestMistakesWithHandlersAreExplained(t *testing.T) {
 	seen := make(map[string]bool)
 	for want, s := range map[string]Scenario{
 		"the handler is nil":                 with(nil),
-		"Job.Work: the time is 50ns":         with(func(j *Job) { j.Work(50) }),
+		"job.Work: the time is 50ns":         with(func(j *Job) { j.Work(50) }),
 		`"latr" is not declared`:             with(func(j *Job) { j.Publish("latr", "") }),
 		"handler, at queue_handler_test.go:": with(func(*Job) { panic("oh") }),
 		"did you mean":                       expecting(ExactlyOnce("orders", "chrage")),

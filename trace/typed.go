@@ -135,7 +135,7 @@ func (w *World) checkTermIsNew(m *machine) {
 	}
 	if status := m.status(); status.Role == node.LeaderRole && status.Term <= t.newest {
 		d := w.protocol.dialect
-		t.flaw = fmt.Errorf("S%d wins %s %s, although the logs show that %[2]s %[4]s has had a leader. Type %s",
+		t.flaw = fmt.Errorf("server S%d wins %s %s, although the logs show that %[2]s %[4]s has had a leader. Type %s",
 			m.ID(), d.term, d.termText(status.Term), d.termText(t.newest), d.pledges)
 		w.warn("%v", t.impossible())
 	}

@@ -48,7 +48,7 @@ func (j *Job) EffectOnce(name, key string) (first bool) {
 // in a queue with the contract mq.EffectivelyOnce.
 func (j *Job) Publish(queue, text string) {
 	if err := j.task.validatePublish(queue, text); err != nil {
-		panic(fmt.Errorf("Job.Publish: %w", err))
+		panic(fmt.Errorf("job.Publish: %w", err))
 	}
 	j.task.call(func() { j.task.publish(queue, text) })
 }
@@ -75,7 +75,7 @@ func (j *Job) settle(how mq.Settlement, timeout time.Duration) (err error) {
 // requireTime also refuses a number that lacks its unit.
 func requireTime(method string, d time.Duration) {
 	if d < time.Microsecond || d > time.Hour {
-		panic(fmt.Errorf("Job.%s: the time is %v; want 1µs to 1h, such as 50*time.Millisecond", method, d))
+		panic(fmt.Errorf("job.%s: the time is %v; want 1µs to 1h, such as 50*time.Millisecond", method, d))
 	}
 }
 
