@@ -77,10 +77,16 @@
 
   // replace shows other runs and makes this a step of the history.
   let depth = 0, top = 0;
+  let replacing = 0; // meanwhile, the step that Undo returns to must keep its address
   const address = () => `#${play.link()}`;
   play.replace = async (runs, at) => {
     history.replaceState({ depth }, "", address());
-    await play.show(runs, at, await play.path.findAgain(runs[0]));
+    replacing++;
+    try {
+      await play.show(runs, at, await play.path.findAgain(runs[0]));
+    } finally {
+      replacing--;
+    }
     if (play.embedded) return play.keepAddress(); // Back leaves the lesson
     top = ++depth;
     history.pushState({ depth }, "", address());
@@ -132,7 +138,7 @@
   play.moved = () => {
     if (!timer) timer = setTimeout(() => { timer = 0; play.keepAddress(); play.prepare(); }, 150);
   };
-  play.keepAddress = () => { if (state.runs.length) history.replaceState({ depth }, "", address()); };
+  play.keepAddress = () => { if (state.runs.length && !replacing) history.replaceState({ depth }, "", address()); };
 
   const current = () => {
     try { return decodeURIComponent(location.hash.slice(1)); } catch { return location.hash.slice(1); } // a lone % is no code
