@@ -327,3 +327,10 @@ func TestEdgesOfExpectations(t *testing.T) {
 	}
 	assert.Contains(t, lab.Run(expecting(lab.AnswersWithin(cutSpan, second)), raftWith("refuses"), 1).Violation, "was refused")
 }
+
+func TestScheduleWithRegionIsShownOnce(t *testing.T) {
+	s, err := lab.Scenario{Schedule: sim.Schedule{sim.Crash{Span: cutSpan, Target: "JP"}}}.With("regions=A+east+JP/A+JP:4ms")
+	require.NoError(t, err)
+	assert.Len(t, s.Schedule, 1)
+	assert.Empty(t, s.Faults(rand.New(rand.NewPCG(1, 0)), s.Servers))
+}

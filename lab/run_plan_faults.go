@@ -101,7 +101,8 @@ func (d *draft) addSchedule(schedule sim.Schedule) {
 func (d *draft) unscheduledFaults(r *rand.Rand, servers int) sim.Schedule {
 	faults := slices.Clone(d.Faults(r, servers))
 	for _, f := range d.written.Schedule {
-		i := slices.Index(faults, f)
+		located := d.located(sim.Schedule{f}, len(d.Clients))[0] // a region has become its machines, except in a script
+		i := max(slices.Index(faults, f), slices.Index(faults, located))
 		if i >= 0 {
 			faults = slices.Delete(faults, i, i+1)
 		}
