@@ -25,7 +25,9 @@ func inChild() bool { return os.Getenv("QUORUMLAB_CHILD_TEST") != "" }
 
 // runChild runs the calling test in a new process, where it may fail and have flags, and returns its output.
 func runChild(t *testing.T, flags ...string) string {
-	child := exec.Command(os.Args[0], append([]string{"-test.v", "-test.run=^" + t.Name() + "$"}, flags...)...)
+	// With -v, go test mixes the lines of parallel subtests, even within one message.
+	always := []string{"-test.v", "-test.parallel=1", "-test.run=^" + t.Name() + "$"}
+	child := exec.Command(os.Args[0], append(always, flags...)...)
 	child.Env = append(os.Environ(), "QUORUMLAB_CHILD_TEST=1")
 	out, err := child.CombinedOutput()
 	require.NotNil(t, child.ProcessState, err)

@@ -143,7 +143,8 @@ func runApart(t *testing.T, subtests map[string]func(*testing.T)) map[string]sub
 		}
 		t.SkipNow()
 	}
-	child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-quorumlab.shrink=false")
+	// With -v, go test mixes the lines of parallel subtests, even within one message.
+	child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.parallel=1", "-quorumlab.shrink=false")
 	child.Env = append(os.Environ(), inChild+"=1", "XDG_CACHE_HOME="+t.TempDir())
 	out, _ := child.CombinedOutput() // it fails if a subtest does
 	headings := regexp.MustCompile(`(?m)^=== .*$`)
