@@ -2,6 +2,7 @@ package lab
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -18,6 +19,7 @@ type recorder struct {
 	processes  int
 	reads      map[string]bool // the read-only commands so far
 	commands   commandKinds
+	expected   int // about how many operations there will be
 	// mirrors leaves commands nil. In the process of programs, each new map takes one of their random
 	// numbers, so one more would change the runs of saved replays.
 	mirrors bool
@@ -25,6 +27,18 @@ type recorder struct {
 
 func newRecorder(now func() time.Duration) *recorder {
 	return &recorder{now: now, reads: make(map[string]bool)}
+}
+
+// expectedOperations returns a number that the calls of the open loops rarely exceed.
+func (p *plan) expectedOperations() int {
+	const most = 20_000 // a run may fail long before its end
+	length := p.Duration
+	if p.calm.lasts > 0 {
+		length = p.calm.after + 2*p.calm.lasts
+	}
+	_, rate := totalLoad(p.Clients)
+	mean := rate * length.Seconds()
+	return int(min(mean+3*math.Sqrt(mean), most))
 }
 
 // process returns a new client number for the history. A client needs one after an operation of
@@ -50,7 +64,7 @@ func (r *recorder) call(process int, i Invocation, called time.Duration) int {
 	}
 	if n := len(r.operations); n == cap(r.operations) {
 		// Append would add only a quarter, and copy a long history many times.
-		r.operations = slices.Grow(r.operations, n)
+		r.operations = slices.Grow(r.operations, max(n, r.expected))
 	}
 	r.operations = append(r.operations, Operation{
 		Operation: linearizability.Operation{

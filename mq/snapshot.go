@@ -243,7 +243,15 @@ func (m *Machine) encodeHead(buffer []byte) []byte {
 
 // tracksUses reports whether the state contains values, or when or by whom queues are used.
 func (m *Machine) tracksUses() bool {
-	return m.lastGateway > 0 || m.values.count() > 0 || slices.ContainsFunc(m.queues.list(), func(q *queue) bool { return q.options.Expires > 0 })
+	if m.lastGateway > 0 || m.values.count() > 0 {
+		return true
+	}
+	for _, q := range m.queues.sorted {
+		if q.options.Expires > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func (m *Machine) appendUses(b []byte) []byte {

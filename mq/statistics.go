@@ -83,7 +83,7 @@ func (c Statistics) apply(m *Machine) ([]byte, *Error) {
 	if err != nil {
 		return nil, err
 	}
-	b := q.options.appendTo([]byte{0})
+	b := q.options.appendTo(make([]byte, 1, 48))
 	b = binary.AppendUvarint(b, q.ready)
 	b = binary.AppendUvarint(b, uint64(len(q.held)))
 	b = q.Counters.appendTo(b)

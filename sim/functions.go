@@ -56,7 +56,6 @@ func log(x float64) float64 {
 	s := f / (2 + f)
 	s2 := float64(s * s)
 	s4 := float64(s2 * s2)
-	// Without horner, whose loop takes longer than everything else here.
 	odd := float64(s4*1.479819860511658591e-01) + 1.818357216161805012e-01
 	odd = float64(s4*(float64(s4*odd)+2.857142874366239149e-01)) + 6.666666666666735130e-01
 	even := float64(s4*(float64(s4*1.531383769920937332e-01)+2.222219843214978396e-01)) + 3.999999999940941908e-01
@@ -88,13 +87,13 @@ func cos(x float64) float64 {
 	return y
 }
 
-// horner returns the value of a polynomial whose highest coefficient comes first.
-func horner(x float64, coefficients ...float64) float64 {
-	sum := 0.0
-	for _, c := range coefficients {
-		sum = float64(sum*x) + c
-	}
-	return sum
+// horner returns the value of a polynomial of degree five. A loop would take longer than the arithmetic.
+func horner(x, c5, c4, c3, c2, c1, c0 float64) float64 {
+	sum := float64(c5*x) + c4
+	sum = float64(sum*x) + c3
+	sum = float64(sum*x) + c2
+	sum = float64(sum*x) + c1
+	return float64(sum*x) + c0
 }
 
 // reciprocalPower returns x to the power of -y, for an x between 0 and 1 and a positive y: whole powers by

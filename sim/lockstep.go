@@ -79,7 +79,7 @@ func (r *recording) differs(other *recording) *Divergence {
 		if i < len(other.events) {
 			b = &other.events[i]
 		}
-		if a != nil && b != nil && reflect.DeepEqual(a, b) {
+		if a != nil && b != nil && sameEvent(*a, *b) {
 			continue
 		}
 		d := &Divergence{}
@@ -92,4 +92,15 @@ func (r *recording) differs(other *recording) *Divergence {
 		return d
 	}
 	return nil
+}
+
+// sameEvent is reflect.DeepEqual for events. It uses reflection, which is slow, only for what handlers have made.
+func sameEvent(a, b Event) bool {
+	if !reflect.DeepEqual(a.Message, b.Message) || !reflect.DeepEqual(a.Note, b.Note) || !reflect.DeepEqual(a.Err, b.Err) {
+		return false
+	}
+	a.Message, b.Message = nil, nil
+	a.Note, b.Note = nil, nil
+	a.Err, b.Err = nil, nil
+	return a == b
 }

@@ -17,7 +17,7 @@ type rule struct {
 	echo  float64      // probability of a second copy
 	late  Distribution // additional delay of that copy
 	seed  uint64
-	alone rules // the list of a link with no other rule, which most are
+	lists []*rules // that begin with this rule
 
 	sent  func(m departing) (taken bool) // sees each message before anything can drop it; may be nil
 	stops func(e *event) bool            // decides whether an arriving message is dropped; may be nil
@@ -31,13 +31,23 @@ type rules struct {
 	next *rules
 }
 
+// keptLists is the number of lists that a rule remembers.
+const keptLists = 8
+
+// addTo adds the rule to a link. Links compute their conditions again whenever a fault begins or ends,
+// mostly with the same result. Lists never change, so links share them.
 func (r *rule) addTo(c *linkCondition) {
-	if c.rules == nil {
-		r.alone.rule = r
-		c.rules = &r.alone
-		return
+	for _, list := range r.lists {
+		if list.next == c.rules {
+			c.rules = list
+			return
+		}
+	}
+	if len(r.lists) == keptLists {
+		r.lists = r.lists[:0]
 	}
 	c.rules = &rules{r, c.rules}
+	r.lists = append(r.lists, c.rules)
 }
 
 // Purposes of a rule's random numbers, for each message.

@@ -40,8 +40,9 @@ type Machine struct {
 	turns uint64 // the number of deliveries so far
 
 	// Not part of the state:
-	stamp     []byte        // of the current command
-	announced time.Duration // the last expiry for which a consumer was woken
+	stamp     []byte            // of the current command
+	announced time.Duration     // the last expiry for which a consumer was woken
+	questions map[string][]byte // the encoded mq.Statistics of each queue, which every command needs
 }
 
 // end is the service's end of a channel.
@@ -74,7 +75,7 @@ const missedHeartbeats = 3
 
 // NewMachine wraps a state machine. All replicas and clients need the same time between heartbeats.
 func NewMachine(inner rsm.StateMachine, queue Queue, heartbeat time.Duration, replica Replica) rsm.StateMachine {
-	m := &Machine{StateMachine: inner, queue: queue, heartbeat: heartbeat, replica: replica}
+	m := &Machine{StateMachine: inner, queue: queue, heartbeat: heartbeat, replica: replica, questions: make(map[string][]byte)}
 	if stored, ok := inner.(storable); ok {
 		return storedMachine{m, stored}
 	}
@@ -115,7 +116,7 @@ func (m *Machine) applyFrame(encoded []byte) []byte {
 		return update{channel: f.channel, broken: true}.encode()
 	}
 	if f.received > e.confirmed {
-		e.events = e.events[f.received-e.confirmed:]
+		e.events = slices.Delete(e.events, 0, int(f.received-e.confirmed))
 		e.confirmed = f.received
 	}
 	m.accept(e, f)

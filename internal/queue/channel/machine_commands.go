@@ -69,7 +69,11 @@ func (m *Machine) applyNext(e *end) bool {
 		e.blocked = e.accepted
 		return false
 	}
-	e.waiting = e.waiting[1:]
+	if len(e.waiting) == 1 {
+		e.waiting = e.waiting[:0] // the next command takes its memory
+	} else {
+		e.waiting = e.waiting[1:]
+	}
 	e.applied++
 	e.emit(e.applied, answer)
 	if e.applied <= e.blocked && next.at != unknownTime && m.replica.Leads() {

@@ -25,24 +25,34 @@ func (m *Machine) hasRoom(e *end) bool {
 
 // deliverFrom gives the consumers of a queue equal shares of its ready messages, in turn.
 func (m *Machine) deliverFrom(queue string) (delivered bool) {
-	question := mq.Statistics{Queue: queue}
-	encoded := mq.Encode(question)
 	for {
 		next, consumers := m.nextConsumer(queue)
 		if next == nil {
 			return delivered
 		}
-		statistics, _ := question.Result(m.queue.Read(encoded))
-		if statistics.Ready == 0 {
+		ready := m.ready(queue)
+		if ready == 0 {
 			return delivered
 		}
-		answer, count := m.receive(next, max(1, int(statistics.Ready)/consumers))
+		answer, count := m.receive(next, max(1, ready/consumers))
 		if count == 0 {
 			return delivered // the consumer learns why with its next heartbeat
 		}
 		next.emit(0, answer)
 		delivered = true
 	}
+}
+
+// ready returns the number of messages that wait in a queue.
+func (m *Machine) ready(queue string) int {
+	question := mq.Statistics{Queue: queue}
+	encoded, known := m.questions[queue]
+	if !known {
+		encoded = mq.Encode(question)
+		m.questions[queue] = encoded
+	}
+	statistics, _ := question.Result(m.queue.Read(encoded))
+	return int(statistics.Ready)
 }
 
 // nextConsumer returns the consumer whose turn it is, and the number of all that wait at a queue.
