@@ -60,7 +60,10 @@ type incoming struct {
 func (s *Server) considerSnapshot(applied rsm.Request) {
 	s.unsaved += len(applied.Command)
 	every, bytes := Slot(s.config.SnapshotSlots), s.config.SnapshotBytes
-	if every > 0 && s.applied%every == 0 || bytes > 0 && s.unsaved >= s.enough() {
+	// Each snapshot writes all later slots again. A server that applies a long backlog at once would
+	// need quadratic time, so it takes only the last snapshot that is due in it.
+	lastDue := every > 0 && s.applied%every == 0 && s.chosen < s.applied+every
+	if lastDue || bytes > 0 && s.unsaved >= s.enough() {
 		s.takeSnapshot()
 	}
 }

@@ -1,6 +1,7 @@
 package paxos
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,4 +22,16 @@ func TestSnapshotBytes(t *testing.T) {
 	at, _ = l.server.Snapshot()
 	require.EqualValues(t, 6, at)
 	require.EqualValues(t, 4, l.server.First())
+}
+
+// A backlog that is chosen at once is not written again for each snapshot in it.
+func TestBacklogTakesOneSnapshot(t *testing.T) {
+	l := boot(t, 1, 3)
+	l.server.config.SnapshotSlots = 10
+	l.receive(2, Accept{b(1, 2), 1, slices.Repeat(requests(5), 205), 0, 0, 0})
+	before := l.server.log.Appended()
+	l.receive(2, Accept{b(1, 2), 206, requests(6), 205, 0, 0})
+	at, _ := l.server.Snapshot()
+	require.EqualValues(t, 200, at)
+	require.Less(t, int(l.server.log.Appended()-before), 20, "records")
 }
