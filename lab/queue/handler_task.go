@@ -128,7 +128,7 @@ func (t *task) sleep(d time.Duration) {
 // tell adds a sentence about this consumer to the story of the message.
 func (t *task) tell(format string, arguments ...any) {
 	subject := fmt.Sprintf("C%d", t.number)
-	if t.delivery.Attempt < t.message.attempt {
+	if t.delivery.Attempt < t.message.copyOf(t.Queue, t.delivery).latest {
 		subject += fmt.Sprintf(", still in attempt %d,", t.delivery.Attempt)
 	}
 	t.message.life.Add(t.driver.Now(), fmt.Sprintf("%s %s.", subject, fmt.Sprintf(format, arguments...)))
@@ -173,12 +173,14 @@ func (t *task) settle(how mq.Settlement, timeout time.Duration) error {
 	t.sayFor(t.delivery.Lease, how, timeout)
 	t.wait(t.due) // a consumer that knows the lease to be over has answered already
 	switch {
+	case t.answer != nil && !errors.Is(t.answer, mq.ErrLeaseExpired) && !errors.Is(t.answer, mq.ErrSettled):
+		t.tell("got an error from the queue: %v", t.answer)
 	case t.answer != nil && how == mq.Extending:
-		t.tell("could not extend the lease, because it had ended")
+		t.tell("was too late to ask for more time, because %s", whyTooLate(t.answer))
 	case t.answer != nil && how == mq.Rejecting:
-		t.tell("was too late to reject it, because the lease had ended")
+		t.tell("was too late to reject it, because %s", whyTooLate(t.answer))
 	case t.answer != nil:
-		t.tell("was too late to acknowledge it, because the lease had ended")
+		t.tell("was too late to acknowledge it, because %s", whyTooLate(t.answer))
 	case how == mq.Extending:
 		t.tell("set the lease to end in %v", timeout)
 	case how == mq.Rejecting:
@@ -187,6 +189,13 @@ func (t *task) settle(how mq.Settlement, timeout time.Duration) error {
 		t.tell("acknowledged it")
 	}
 	return t.answer
+}
+
+func whyTooLate(answer error) string {
+	if errors.Is(answer, mq.ErrSettled) {
+		return "the message was already gone"
+	}
+	return "the lease had ended"
 }
 
 // finish ends a task whose handler has returned.

@@ -18,6 +18,7 @@ type handlers struct {
 	workers  []*worker // also those from before a crash
 	usedKeys map[effectKey]bool
 	messages map[string]*handledMessage // by body
+	returned map[queueLease]int         // by the consumer with this number
 	journal  effects.Journal
 	lost     []mqjudge.Work // in a crash, without a lease
 	activeAt time.Duration  // when a handler last got a message or ran
@@ -28,11 +29,47 @@ type handlers struct {
 
 type effectKey struct{ name, key string }
 
+type queueLease struct {
+	queue string
+	lease mq.Lease
+}
+
 // handledMessage is a message of a producer, or of a handler.
 type handledMessage struct {
 	*origin
-	text    string
-	attempt uint32 // of the last delivery that has arrived
+	text   string
+	copies []*storedCopy // those of which a delivery has arrived
+}
+
+// storedCopy is a message in one queue. Routing, dead letters and a producer's retries make several of one body,
+// and each counts its own attempts.
+type storedCopy struct {
+	queue        string
+	number       uint64
+	isDeadLetter bool
+	latest       uint32 // the highest attempt that has arrived
+}
+
+// copyOf returns the copy that a queue has delivered.
+func (m *handledMessage) copyOf(queue string, d mq.Delivery) *storedCopy {
+	for _, c := range m.copies {
+		if c.queue == queue && c.number == d.Message {
+			return c
+		}
+	}
+	c := &storedCopy{queue: queue, number: d.Message, isDeadLetter: d.Death != nil}
+	m.copies = append(m.copies, c)
+	return c
+}
+
+// publishesTo counts the copies that were published to a queue.
+func (m *handledMessage) publishesTo(queue string) (n int) {
+	for _, c := range m.copies {
+		if c.queue == queue && !c.isDeadLetter {
+			n++
+		}
+	}
+	return n
 }
 
 // origin is the producer's message from which others follow.
@@ -63,6 +100,7 @@ func (c *driver) StartHandlers(w *sim.World) {
 		world:    w,
 		usedKeys: make(map[effectKey]bool),
 		messages: make(map[string]*handledMessage),
+		returned: make(map[queueLease]int),
 		journal:  make(effects.Journal),
 		sites:    make(map[stack]*site),
 		places:   make(map[place]*place),
@@ -129,23 +167,42 @@ func (c *driver) messageOf(body string) *handledMessage {
 // tellDelivery adds a delivery to the story of its message.
 func (r *receiver) tellDelivery(d mq.Delivery) {
 	m := r.driver.messageOf(string(d.Body))
+	m.life.Disturbed = m.life.Disturbed || len(m.copies) > 0 || d.Attempt > 1
+	stored := m.copyOf(r.Queue, d)
 	sentence := fmt.Sprintf("C%d received %q from %s", r.number, m.text, r.Queue)
 	switch {
-	case d.Attempt > m.attempt+1:
-		sentence = fmt.Sprintf("The lease had ended, and %s (attempt %d; attempt %d had not arrived)", sentence, d.Attempt, d.Attempt-1)
+	case d.Attempt < stored.latest:
+		sentence += fmt.Sprintf(" (attempt %d, which arrived late)", d.Attempt)
+	case d.Attempt == stored.latest: // a server without replication may forget a delivery
+		sentence += fmt.Sprintf(" (attempt %d again)", d.Attempt)
+	case d.Attempt > stored.latest+1:
+		sentence = fmt.Sprintf("%s, and %s (attempt %d; attempt %d had not arrived)", r.whyRedelivered(d), sentence, d.Attempt, d.Attempt-1)
 	case d.Attempt > 1:
-		sentence = fmt.Sprintf("The lease had ended, and %s (attempt %d)", sentence, d.Attempt)
-	case d.Death != nil:
+		sentence = fmt.Sprintf("%s, and %s (attempt %d)", r.whyRedelivered(d), sentence, d.Attempt)
+	case stored.isDeadLetter:
 		sentence += ", as a dead letter"
-	case m.attempt > 0:
+	case m.publishesTo(r.Queue) > 1:
 		sentence = "The producer had sent it again, and " + sentence
 	}
 	if r.handler == nil {
 		sentence += ". This consumer has no handler"
 	}
 	m.life.Add(r.driver.Now(), sentence+".")
-	m.life.Disturbed = m.life.Disturbed || m.attempt > 0 || d.Attempt > 1
-	m.attempt = d.Attempt
+	r.recordArrival(d)
+}
+
+func (r *receiver) recordArrival(d mq.Delivery) {
+	stored := r.driver.messageOf(string(d.Body)).copyOf(r.Queue, d)
+	stored.latest = max(stored.latest, d.Attempt)
+}
+
+// whyRedelivered says how the attempt before a delivery has ended.
+func (r *receiver) whyRedelivered(d mq.Delivery) string {
+	previous := mq.Lease{Message: d.Message, Attempt: d.Attempt - 1}
+	if number, ok := r.driver.handlers.returned[queueLease{r.Queue, previous}]; ok {
+		return fmt.Sprintf("C%d had returned it", number)
+	}
+	return "The lease had ended"
 }
 
 func (c *driver) tellRemoval(m mq.Movement) {
@@ -159,7 +216,11 @@ func (c *driver) completeJournal() effects.Journal {
 	for _, t := range c.messages.Messages {
 		if c.drained && t.Confirmed > 0 && t.Deliveries == 0 && t.Removed == 0 {
 			m := c.messageOf(t.Value)
-			m.life.Add(c.drainedAt, fmt.Sprintf("The queue %s was empty. It had sent %q to a consumer that never got it.", t.Queue, m.text))
+			sentence := fmt.Sprintf("The queue %s was empty, and no consumer had received %q.", t.Queue, m.text)
+			if c.topology.Queues[t.Queue].Contract == mq.AtMostOnce {
+				sentence += " The queue delivers at most once."
+			}
+			m.life.Add(c.drainedAt, sentence)
 			m.life.Disturbed = true
 		}
 	}
