@@ -53,6 +53,10 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 	}
 	begun := make(map[sim.Fault]bool)
 	for _, h := range r.hits {
+		if begun[h.Fault] && fixed[h.Fault] && !builtIn[h.Fault] && hasRandomTarget(h.Fault) {
+			addCopy(e, h.Fault)
+			continue
+		}
 		begun[h.Fault] = true
 		add(h.Fault, r.requests.corrected(h.Fault, r.recordOfHit(h)))
 	}
@@ -67,6 +71,31 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 			add(f, evidence.Fault{Obstacle: evidence.InGuarantees, Why: r.Protocol.Promises().whyLeftOut(f)})
 		}
 	}
+}
+
+// addCopy adds a fault that equals an earlier one. The random numbers of a fault depend only on its fields, so both
+// have chosen the same servers, although the user probably meant different ones.
+func addCopy(e *evidence.Evidence, f sim.Fault) {
+	const why = "Equal faults choose the same servers. Use one fault with a target such as followers, majority or S2+S3."
+	name := visible(f.String())
+	if t := sim.TraitsOf(f); t.Triggered || t.Stops == "" && t.Cuts == "" && !t.Pauses { // the two may add up, as jumps of a clock do
+		e.AddNote(fmt.Sprintf("The schedule repeats the fault %q. %s", name, why))
+		return
+	}
+	e.AddFault(evidence.Fault{Name: name + " (repeated)", Planned: 1, Impossible: 1, Obstacle: evidence.InSchedule, Why: why})
+}
+
+// hasRandomTarget reports whether a fault draws the servers that it hits.
+func hasRandomTarget(f sim.Fault) bool {
+	random := []sim.Target{sim.AnyOne, sim.Follower, sim.Minority, sim.Majority, sim.LeaderMinority}
+	fields := reflect.Indirect(reflect.ValueOf(f))
+	return slices.ContainsFunc(reflect.VisibleFields(fields.Type()), func(field reflect.StructField) bool {
+		if field.Type != reflect.TypeFor[sim.Target]() {
+			return false
+		}
+		target := sim.Target(fields.FieldByIndex(field.Index).String())
+		return slices.ContainsFunc(random, target.Includes)
+	})
 }
 
 // precedesItsLeader reports whether a fault aims at the leader before the first one is elected.
