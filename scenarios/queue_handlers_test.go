@@ -3,6 +3,7 @@ package scenarios_test
 import (
 	"math"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -41,6 +42,30 @@ func TestChargedOnce(t *testing.T) {
 	scenario := shopWith("idempotent")
 	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
 	lab.Test(t, scenario.WithSeeds(1))
+}
+
+// These are the faults of docs/guide/queue.md. They have to tell the wrong handler from the right one.
+func TestPauseOutlastsTheLease(t *testing.T) {
+	shop := func(handler string) lab.Scenario {
+		scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
+			lab.Producer{Queue: "orders", Rate: 2},
+			lab.Consumer{Queue: "orders"}.Handle(chargeHandlers[handler]),
+		)
+		scenario.Seeds = 1
+		scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
+		scenario.Schedule = sim.Schedule{
+			sim.Pause{Span: sim.Between(2*time.Second, 5*time.Second), Target: "C2"},
+			sim.Crash{Span: sim.Between(6*time.Second, 7*time.Second), Target: sim.Leader},
+		}
+		return scenario
+	}
+	for _, p := range lab.Protocols() {
+		result := lab.Run(shop("acknowledge last"), p, 1)
+		if !strings.Contains(result.Violation, "had it 2 times") {
+			t.Errorf("%s: the verdict is %v, want a double charge", p.Name, result.Verdict)
+		}
+	}
+	lab.Test(t, shop("idempotent"))
 }
 
 // With r crashes a second, a handler survives a time t with the probability p = exp(-rt). So acknowledging
