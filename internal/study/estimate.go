@@ -19,6 +19,7 @@ type Estimate struct {
 	boundText  string // how a lower bound was printed before WithoutUpperLimit
 	missing    string // why the numbers are NaN
 	unsettled  bool   // the runs are too short for the backlog to reach its steady state
+	discarded  bool   // some run has no times, because its queue has discarded the messages
 	recovering bool   // they end while the backlog of a fault shrinks
 
 	// bounds returns the interval for a level of confidence.
@@ -48,6 +49,9 @@ func WithoutUpperLimit(e Estimate) Estimate {
 const confidence = 0.95
 
 func noEstimate() Estimate { return missingEstimate(tooLittleData) }
+
+// lacksData reports whether some runs, or all, have given no number.
+func (e Estimate) lacksData() bool { return e.partial || e.missing == tooLittleData }
 
 func missingEstimate(why string) Estimate {
 	return Estimate{Value: math.NaN(), Low: math.NaN(), High: math.NaN(), missing: why}

@@ -27,7 +27,11 @@ func (t *Table) warnings() (all []string) {
 		if t.plan.isLog {
 			discarded = "The log has lost some confirmed records after they were read."
 		}
-		all = append(all, discarded+" The measure \"losses\" counts them.")
+		counted := `The measure "losses" counts them.`
+		if t.anyRun(func(o *outcome) bool { return o.CountsEffects }) {
+			counted = `The measure "losses" counts only those that lack an effect of their handler.`
+		}
+		all = append(all, discarded+" "+counted)
 	}
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.recovering }) {
 		all = append(all, "The service is still recovering from a fault when some runs end. A longer duration shows all that the fault costs.")
@@ -143,10 +147,13 @@ func (t *Table) cautions() (notes []string) {
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.missing == infinite }) {
 		notes = append(notes, "A MeasureFunc has returned an infinite number, so the mean is infinite too. Its distribution shows the other runs.")
 	}
-	if t.anyEstimate(func(m Measure, e Estimate) bool { return m.quantile > 0 && e.missing == tooLittleData }) {
+	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.discarded && e.lacksData() }) {
+		notes = append(notes, "Some runs have no times, because no message was acknowledged. Check that the consumers acknowledge, and that the lease outlasts their work.")
+	}
+	if t.anyEstimate(func(m Measure, e Estimate) bool { return m.quantile > 0 && e.missing == tooLittleData && !e.discarded }) {
 		notes = append(notes, fmt.Sprintf("A percentile is shown only with %d operations beyond it. Use more seeds or longer runs.", latency.LeastBeyond))
 	}
-	if t.anyEstimate(func(m Measure, e Estimate) bool { return m.quantile == 0 && (e.partial || e.missing == tooLittleData) }) {
+	if t.anyEstimate(func(m Measure, e Estimate) bool { return m.quantile == 0 && e.lacksData() && !e.discarded }) {
 		notes = append(notes, "Some runs have no such number, for example because they had no leader or no answer.")
 	}
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.partial }) {

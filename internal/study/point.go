@@ -25,6 +25,7 @@ func estimate(bySeed []*outcome, m Measure, index int) Estimate {
 	} else {
 		e = meanOfReadings(valid, m, index)
 	}
+	e.discarded = m.isLatency && slices.ContainsFunc(valid, func(o *outcome) bool { return o.Discards && len(o.latencies.sorted) == 0 })
 	if math.IsNaN(e.Value) {
 		return e
 	}

@@ -1,6 +1,7 @@
 package study
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -28,4 +29,21 @@ func TestLossesAndDuplicatesCountEffects(t *testing.T) {
 		assert.InDelta(t, want.lost*one, r.losses().value, 1e-9, call)
 		assert.InDelta(t, want.doubled*one, r.duplicates().value, 1e-9, call)
 	}
+}
+
+func TestNotesWhenTheWorkOutlastsEachLease(t *testing.T) {
+	handle := func(job *lab.Job) {
+		job.Work(40 * ms)
+		job.EffectOnce("charge", job.Text)
+		job.Acknowledge()
+	}
+	queues := lab.Queues{"orders": {Lease: 20 * ms, DeliveryLimit: 2}}
+	s := queues.Scenario(lab.Producer{Queue: "orders", Rate: 8}, lab.Consumer{Queue: "orders"}.Handle(handle))
+	s.Duration = time.Second
+	table := measured(t, Study{Scenario: s, Protocols: onlyRaft, Measure: []Measure{Mean, Percentile(99), Losses}, Seeds: 3})
+	assert.Zero(t, table.At(lab.Raft, Losses).Value)
+	notes := strings.Join(table.Notes(), " ")
+	assert.Contains(t, notes, "only those that lack an effect")
+	assert.Contains(t, notes, "the lease outlasts their work")
+	assert.NotRegexp(t, "counts them|more seeds|no leader or", notes)
 }

@@ -212,7 +212,8 @@ type details struct {
 	ChangesLeader  bool   `json:"changesLeader,omitempty"`
 	SplitsClients  bool   `json:"splitsClients,omitempty"`
 	Unsized        bool   `json:"unsized,omitempty"`
-	Discards       bool   `json:"discards,omitempty"` // some messages, see mqjudge.Trace
+	Discards       bool   `json:"discards,omitempty"`      // some messages, see mqjudge.Trace
+	CountsEffects  bool   `json:"countsEffects,omitempty"` // as losses, instead of the discarded messages
 	Requests       int    `json:"requests,omitempty"`
 	Answered       int    `json:"answered,omitempty"`
 
@@ -233,6 +234,7 @@ func (r *run) outcome(measures []Measure) *outcome {
 	}
 	o.OnlyLateFaults = o.hasLateFault && r.lateFaults() == len(r.Faults)
 	o.Discards = r.Messages != nil && r.Messages.Discarded > 0
+	o.CountsEffects = o.Discards && len(r.messagesWithEffects()) > 0
 	o.ChangesLeader = r.LeaderChanges() > 0
 	o.SplitsClients = r.splitsClients()
 	o.Answered, o.Requests = r.served.Answered()
