@@ -120,3 +120,17 @@ func TestStoryNamesOnlyTheTrueCause(t *testing.T) {
 	returned := storyOf(queues.Scenario(Producer{Queue: "orders", Rate: 2, Poison: 1}, neverAcknowledges, Consumer{Queue: "orders"}))
 	assert.Contains(t, returned, "C3 had returned it")
 }
+
+func TestNotesOfAutomaticCrashesAreKept(t *testing.T) {
+	skipsAcknowledgement := func(j *Job) {
+		if j.EffectOnce("charge", j.Text) {
+			j.Acknowledge()
+		}
+	}
+	notesOf := func(handler func(*Job)) map[string]int {
+		return crashedEverywhere(handledBy(handler, mq.QueueOptions{DeliveryLimit: 3})).Evidence().Notes
+	}
+	const note = "With a crash of a handler: A queue gave up messages that no handler had acknowledged, which its options allow."
+	assert.Equal(t, map[string]int{note: 1}, notesOf(skipsAcknowledgement))
+	assert.Empty(t, notesOf(chargeOnce))
+}

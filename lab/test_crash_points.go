@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"quorumlab/lab/internal/assigned"
@@ -52,6 +53,7 @@ func (s Scenario) withCrashPoints(r *Result, p Protocol) *Result {
 	}
 	addPlacesOf(r)
 	missed := false
+	notes := make(map[string]int)
 	for tried := 0; tried < mostCrashPoints && len(untried) > 0; tried++ {
 		next := random.IntN(len(untried))
 		crashed := untried[next].Run(s, p)
@@ -63,13 +65,25 @@ func (s Scenario) withCrashPoints(r *Result, p Protocol) *Result {
 			missed = true
 		default:
 			cmp.Or(r.recovery, r).checks.AddHit(sim.CrashPoint{}.Kind(), 1)
+			maps.Copy(notes, crashed.Evidence().Notes)
 			addPlacesOf(crashed)
 		}
 	}
+	r.addNotesOfCrashes(notes)
 	if missed || len(untried) > 0 {
 		cmp.Or(r.recovery, r).checks.AddNote(fmt.Sprintf("Not each place of the handlers got a crash. A seed tries at most %d, chosen at random.", mostCrashPoints))
 	}
 	return r
+}
+
+// addNotesOfCrashes adds the notes that only the runs with a crash have. Each counts once, because those runs share a seed.
+func (r *Result) addNotesOfCrashes(notes map[string]int) {
+	own := r.Evidence().Notes
+	for note := range notes {
+		if own[note] == 0 {
+			cmp.Or(r.recovery, r).checks.AddNote("With a crash of a handler: " + note)
+		}
+	}
 }
 
 // replayInTest runs a replay. If Test has chosen its crashes, a pass is not enough: they name lines of source, and
