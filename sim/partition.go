@@ -37,7 +37,7 @@ func (p Partition) traits() Traits {
 
 // Label implements Fault.
 func (p Partition) Label() string {
-	if _, only := p.Other.Machines(); only { // a link, for example
+	if p.Other != "" && !p.Other.Includes(All) { // "cut off" alone means from all other servers
 		return fmt.Sprintf("%s cut off from %s", p.Side, p.Other)
 	}
 	return fmt.Sprintf("%s cut off", p.Side)

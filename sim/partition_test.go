@@ -104,6 +104,7 @@ func TestPartitionString(t *testing.T) {
 		require.Equal(t, want, p.String())
 	}
 	require.Equal(t, "S1 cut off", Partition{Side: "S1"}.Label())
-	require.Equal(t, "minority cut off", Partition{Side: Minority, Other: Clients}.Label())
+	require.Equal(t, "minority cut off", Partition{Side: Minority, Other: "all+clients"}.Label())
+	require.Equal(t, "minority cut off from clients", Partition{Side: Minority, Other: Clients}.Label())
 	require.Equal(t, "S1 cut off from S2", Partition{Side: "S1", Other: "S2"}.Label())
 }

@@ -205,12 +205,17 @@ func differingFields(all [][]faultFields) (differing []faultField) {
 	return differing
 }
 
-// sharedFields returns the fields that the labels leave out, as name=value.
+// sharedFields returns the fields that the labels leave out, as name=value. A field that only some values have
+// is followed by the kind of its fault.
 func sharedFields(all [][]faultFields, differing []faultField) (shared []string) {
 	for _, faults := range all {
 		for i, f := range faults {
 			for _, name := range f.names {
 				text := name + "=" + f.values[name]
+				lacksField := func(other []faultFields) bool { return i >= len(other) || !slices.Contains(other[i].names, name) }
+				if slices.ContainsFunc(all, lacksField) {
+					text += " (" + f.Kind() + ")"
+				}
 				if !slices.Contains(differing, faultField{i, name}) && !slices.Contains(shared, text) && !f.isInLabel(name) {
 					shared = append(shared, text)
 				}

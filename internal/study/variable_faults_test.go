@@ -43,6 +43,14 @@ func TestAxisShowsWhatDiffersBetweenFaults(t *testing.T) {
 	}
 }
 
+func TestSetupSaysWhichFaultHasAField(t *testing.T) {
+	const values = "faults=crash,start=1s,target=leader|partition,start=1s,side=leader,other=clients,direction=inward"
+	plan, err := planned(Request{Scenario: "steady", Vary: []string{values}})
+	require.NoError(t, err)
+	assert.Equal(t, []string{"leader down", "leader cut off from clients"}, plan.Table().xAxis().Names)
+	assert.Contains(t, plan.Table().faultsSetup(), "faults with start=1s, direction=inward (partition)")
+}
+
 func TestWrongSeparatorsOfFaults(t *testing.T) {
 	for values, want := range map[string]string{
 		"none,crash,start=1s,target=S1":                     "put | between",
