@@ -134,3 +134,10 @@ func TestNotesOfAutomaticCrashesAreKept(t *testing.T) {
 	assert.Equal(t, map[string]int{note: 1}, notesOf(skipsAcknowledgement))
 	assert.Empty(t, notesOf(chargeOnce))
 }
+
+func TestJobOutsideItsHandler(t *testing.T) {
+	var kept *Job
+	Run(handledBy(func(j *Job) { kept = j; chargeOnce(j) }, mq.QueueOptions{}), Raft, 1)
+	defer func() { assert.Contains(t, fmt.Sprint(recover()), "another goroutine") }()
+	kept.Effect("charge")
+}

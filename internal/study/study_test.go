@@ -320,7 +320,7 @@ func TestFunctionsGetACopy(t *testing.T) {
 	table := measured(t, Study{Scenario: s, Vary: multiply, Measure: []Measure{rate}, Seeds: 3})
 	assert.Equal(t, 300.0, table.At(lab.Raft, rate, 3).Value)
 	assert.Equal(t, 100.0, s.Clients[0].Rate)
-	assert.Panics(t, func() { table.At(lab.Raft, rate, 4) })
+	assert.PanicsWithValue(t, "the study has not measured rate at [4]; it has rate, for factor = 2 and 3", func() { table.At(lab.Raft, rate, 4) })
 }
 
 func TestOptionsAreNamed(t *testing.T) {

@@ -134,7 +134,7 @@ func (t *Table) protocolIndex(p lab.Protocol) int {
 		return other.Name == p.Name && other.Family == p.Family
 	})
 	if i < 0 {
-		panic(fmt.Sprintf("the study has no protocol %q", p.Name))
+		panic(fmt.Sprintf("the study has no protocol %q; it has %s", p.Name, list(t.Protocols)))
 	}
 	return i
 }
@@ -174,7 +174,24 @@ func (t *Table) row(m Measure, values []any) Row {
 			return row
 		}
 	}
-	panic(fmt.Sprintf("the study has not measured %s at %v", m.name, values))
+	panic(fmt.Sprintf("the study has not measured %s at %v; it has %s", m.name, values, t.describeRows()))
+}
+
+// describeRows lists the measures and the values that At takes.
+func (t *Table) describeRows() string {
+	var measures []string
+	for _, m := range t.plan.study.Measure {
+		measures = append(measures, m.name)
+	}
+	text := list(measures)
+	for _, v := range t.variables() {
+		var values []string
+		for _, one := range v.values {
+			values = append(values, one.text)
+		}
+		text += fmt.Sprintf(", for %s = %s", v.name, list(values))
+	}
+	return text
 }
 
 // variables returns those that the study has.

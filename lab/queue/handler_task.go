@@ -47,6 +47,9 @@ const mostCalls = 10_000
 // errStopped unwinds the handler of a machine that has crashed.
 var errStopped = errors.New("the consumer has crashed, or its job is over")
 
+// errOutsideHandler also unwinds the deferred calls after a crash, but the user doesn't see it then.
+var errOutsideHandler = errors.New("a Job was used in another goroutine, or after its handler had returned; call its methods in the handler itself, without go")
+
 func (t *task) begin() {
 	t.began = t.driver.Now()
 	t.due = t.env.Now()
@@ -99,7 +102,7 @@ func (t *task) timeBeforeHandler() time.Duration {
 // call makes a call of the handler, and then passes its crash point. After a crash, deferred calls do nothing.
 func (t *task) call(do func()) {
 	if !t.active {
-		panic(errStopped)
+		panic(errOutsideHandler)
 	}
 	t.calls++
 	if t.calls > mostCalls {
