@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/assigned"
 	"quorumlab/node"
 	"quorumlab/sim"
@@ -82,7 +83,22 @@ func resolve(s Scenario, p Protocol, seed uint64) (*plan, error) {
 	if d.mirrors { // the original run was valid, and each new map takes one of the programs' random numbers
 		return &resolved, nil
 	}
-	return &resolved, cmp.Or(d.validate(), d.validateOptions(d.protocol), d.validateExpectations())
+	return &resolved, cmp.Or(d.validate(), d.validateService(), d.validateOptions(d.protocol), d.validateExpectations())
+}
+
+// validateService returns an error if a protocol needs its own clients, and the scenario has others. It allows more
+// than Suits does, because users may rename their copies of both.
+func (d *draft) validateService() error {
+	p := d.protocol
+	if p.Scenario == "" || p.Name == d.runsOn || p.Programs != nil {
+		return nil
+	}
+	origin := d.written.origin
+	isForOthers := origin != nil && origin.Name != p.Scenario && slices.Contains(builtInNames, p.Name)
+	if isForOthers || p.Server == nil && !d.bringsServers() {
+		return names.Errorf("protocol", "%s needs its own clients; use the scenario %s, or another protocol", p.Name, p.Scenario)
+	}
+	return nil
 }
 
 // draft is a plan while it is being resolved.

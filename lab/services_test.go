@@ -35,3 +35,16 @@ func TestSuits(t *testing.T) {
 	assert.ErrorContains(t, steady.Suits(lab.MQTT), "only scenario mqtt-swarm runs")
 	assert.ErrorContains(t, swarm.Suits(lab.Raft), "runs on insync only")
 }
+
+func TestRunRefusesTheScenarioOfAnotherService(t *testing.T) {
+	steady, err := lab.ByName("steady")
+	require.NoError(t, err)
+	for _, p := range lab.Services() {
+		for _, s := range append(lab.ServiceScenarios(), steady) {
+			if s.Name != p.Scenario {
+				assert.ErrorContains(t, lab.Run(s, p, 1).Err, "use the scenario "+p.Scenario, s.Name)
+			}
+		}
+	}
+	assert.ErrorContains(t, lab.Run(lab.Scenario{}, lab.InSync, 1).Err, "needs its own clients")
+}
