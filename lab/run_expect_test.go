@@ -3,6 +3,7 @@ package lab_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -333,4 +334,26 @@ func TestScheduleWithRegionIsShownOnce(t *testing.T) {
 	require.NoError(t, err)
 	assert.Len(t, s.Schedule, 1)
 	assert.Empty(t, s.Faults(rand.New(rand.NewPCG(1, 0)), s.Servers))
+}
+
+func TestMistakenExpectationsGetAdvice(t *testing.T) {
+	start := sim.Between(0, second)
+	early := expecting(lab.AnswersWithin(start, 50*milli))
+	early.Clients = []lab.Load{{Sessions: 1, Think: 20 * milli}}
+	for _, c := range []struct {
+		scenario lab.Scenario
+		advice   string
+	}{
+		{expecting(lab.LeaderCount(laterSpan, sim.Leader, 1), sim.Crash{Span: cutSpan, Target: sim.Leader}), "For its successor, use sim.Followers"},
+		{expecting(lab.LeaderCount(laterSpan, sim.Majority, 1), sim.Partition{Span: cutSpan, Side: sim.Leader}), "sim.Followers for all others"},
+		{expecting(lab.AnswersWithin(cutSpan, 5*second), sim.Crash{Span: cutSpan, Target: sim.All}), "Scenario.Timeout is 2 s"},
+		{expecting(lab.LeaderStays(cutSpan), sim.Partition{Span: cutSpan, Side: "S1, S2"}), "write S1+S2"},
+		{expecting(lab.LeaderStays(start)), "The first election ended"},
+		{expecting(lab.LeaderCount(start, sim.All, 1)), "The first election ended"},
+		{early, "The first election ended"},
+	} {
+		c.scenario.Duration = 4 * second
+		r := lab.Run(c.scenario, lab.Raft, 1)
+		assert.Contains(t, fmt.Sprint(r.Violation, r.Err), c.advice)
+	}
 }

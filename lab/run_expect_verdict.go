@@ -56,12 +56,22 @@ func (e *simulation) seenIn(r *Result, until time.Duration) *expect.Run {
 	return &expect.Run{
 		AnswerTime: answerTime,
 		StartTime:  e.plan.firstElection(),
+		Timeout:    e.plan.decisiveTimeout(),
 		Recorder:   e.seen,
 		Duration:   min(until, r.Length),
 		Length:     r.Length,
 		Requests:   r.awaitedRequests(),
 		Describe:   e.plan.describeCommand,
 	}
+}
+
+// decisiveTimeout returns the scenario's Timeout, or zero if a longer one would not make the clients wait longer.
+func (p *plan) decisiveTimeout() time.Duration {
+	runsOutOfTries := p.times.tries > 0 && p.times.timeOfTries() <= p.times.patience
+	if p.Workload.Driver != nil || runsOutOfTries {
+		return 0
+	}
+	return p.times.patience
 }
 
 // checkedExpectation is an expectation with what a run says about it.

@@ -116,10 +116,23 @@ func (t Target) validate(field string) error {
 	for part := range t.Parts() {
 		_, isRegion := part.region()
 		if _, ok := part.machine(); !ok && !isRegion && !slices.Contains(roles, part) {
+			if joined := t.joinedByPlus(); joined != t && joined.validate(field) == nil {
+				return names.Errorf(field, "%q needs + between its parts; write %s", t, joined)
+			}
 			return names.Errorf(field, "%q is neither a machine such as S1 or C1 nor one of %v; for a region, write region:NAME", part, roles)
 		}
 	}
 	return nil
+}
+
+// joinedByPlus replaces the separators that users try instead of +.
+func (t Target) joinedByPlus() Target {
+	isSeparator := func(r rune) bool { return strings.ContainsRune("+, ", r) }
+	parts := strings.FieldsFunc(string(t), isSeparator)
+	if len(parts) < 2 {
+		return t
+	}
+	return Target(strings.Join(parts, "+"))
 }
 
 // validateOptional is validate for a field that may be empty.

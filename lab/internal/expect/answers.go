@@ -37,7 +37,7 @@ func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
 		}
 		switch one := r.answered(q, limit); {
 		case one.Status == Broken:
-			return one
+			return r.withFirstElection(one, q.Called)
 		case one.Status != Untested && outcome.Status != Undecided:
 			outcome = one
 		}
@@ -46,7 +46,8 @@ func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
 		return endsTooEarly
 	}
 	if q := r.stuck(start, min(start+limit, end)); q != nil && q.Ended > start+limit && outcome.Status == Met {
-		return broken(start+limit, "%v and still waited at %s", q, rounded(start+limit))
+		late := broken(start+limit, "%v and still waited at %s", q, rounded(start+limit))
+		return r.withFirstElection(late, start)
 	}
 	return outcome
 }
@@ -85,7 +86,11 @@ func (r *Run) answered(q Request, limit time.Duration) Outcome {
 	case q.Ended >= due:
 		return broken(due, "%v and got no answer", q)
 	}
-	return Outcome{Status: Undecided, Text: "A client gave up before that time was over. Set a longer Timeout, or expect an earlier answer."}
+	advice := "Let it try for longer"
+	if r.Timeout > 0 {
+		advice = fmt.Sprintf("Scenario.Timeout is %s. Set a longer Timeout", Time(r.Timeout))
+	}
+	return Outcome{Status: Undecided, Text: "A client gave up before that time was over. " + advice + ", or expect an earlier answer."}
 }
 
 func (r *Recorder) crashed(id node.ID, from, to time.Duration) bool {

@@ -48,6 +48,7 @@ type Run struct {
 	Requests []Request
 	// Without faults, a request takes about AnswerTime, and the cluster is ready after StartTime at the latest.
 	AnswerTime, StartTime time.Duration
+	Timeout               time.Duration // after which clients give up; zero if something else decides that
 	Describe              func(command []byte) string
 }
 

@@ -2,6 +2,7 @@ package expect
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -64,6 +65,15 @@ func (l *leaderLog) between(start, end time.Duration) (states []leaders) {
 	return states
 }
 
+// withFirstElection adds advice to a broken expectation, if it is about a moment before the first leader.
+func (r *Run) withFirstElection(o Outcome, at time.Duration) Outcome {
+	first := slices.IndexFunc(r.leaders.states, func(l leaders) bool { return len(l.all) > 0 })
+	if first >= 0 && at < r.leaders.states[first].since {
+		o.Text += fmt.Sprintf(". The first election ended only at %s, so let the span begin later", rounded(r.leaders.states[first].since))
+	}
+	return o
+}
+
 var needsLeads = untested("The servers don't say whether they lead. Give them the method Leads of node.Leader.")
 
 // LeaderCount checks how many of some servers lead, at each moment of a span.
@@ -83,7 +93,12 @@ func (r *Run) LeaderCount(span sim.Span, target sim.Target, want int) Outcome {
 		switch at := state.since; len(leading) {
 		case want:
 		case 0:
-			return broken(at, "there was none among %s at %s", list(servers), rounded(at))
+			none := broken(at, "there was none among %s at %s", list(servers), rounded(at))
+			if target == sim.Leader {
+				none.Text += fmt.Sprintf(". Here sim.Leader means the earlier leader, %s. For its successor, use sim.Followers", list(servers))
+				return none
+			}
+			return r.withFirstElection(none, at)
 		case 1:
 			return broken(at, "%s was leader at %s", list(leading), rounded(at))
 		default:
@@ -107,7 +122,8 @@ func (r *Run) LeaderStays(span sim.Span) Outcome {
 	case start >= min(end, r.Length):
 		return endsTooEarly
 	case first.id == 0:
-		return broken(start, "there was no leader at %s", rounded(start))
+		none := broken(start, "there was no leader at %s", rounded(start))
+		return r.withFirstElection(none, start)
 	}
 	for _, state := range states {
 		at := state.since

@@ -54,12 +54,21 @@ func (r *Recorder) resolve(target sim.Target, start, end time.Duration) (servers
 			meant = r.resolveRole(part, start, end)
 		}
 		if len(meant) == 0 {
-			return nil, fmt.Sprintf("No fault has chosen servers for the role %q by then. Use the target of a fault, or names such as S1+S2.", part)
+			return nil, fmt.Sprintf("No fault has chosen servers for the role %q by then. %s", part, r.adviceOnRoles(end))
 		}
 		servers = append(servers, meant...)
 	}
 	slices.Sort(servers)
 	return slices.Compact(servers), ""
+}
+
+// adviceOnRoles says what to use instead of a role that no fault has chosen before a time.
+func (r *Recorder) adviceOnRoles(end time.Duration) string {
+	hitsLeader := func(c choice) bool { return c.role == sim.Leader && !c.implied && c.at < end }
+	if slices.ContainsFunc(r.choices, hitsLeader) {
+		return "A fault has chosen the leader. Use sim.Leader for that server, and sim.Followers for all others."
+	}
+	return "Use the target of a fault, or names such as S1+S2."
 }
 
 // resolveRole returns what a role meant for the last fault before a span, or else for the first one in it. Without
