@@ -104,13 +104,13 @@ func (r *Result) Configuration() string {
 		s := r.Scenario
 		lines := fieldLines("", struct {
 			Servers, Spares int
-			Clients         []Load
+			Clients         []string
 			Duration        time.Duration
 			World           sim.Config
 			Settings        Settings
 			Changes         Changes
 			Settle, Timeout time.Duration
-		}{s.Servers, s.Spares, s.Clients, s.Duration, s.World, s.Settings, s.Changes, s.Settle, s.Timeout})
+		}{s.Servers, s.Spares, describeClients(s.Clients), s.Duration, s.World, s.Settings, s.Changes, s.Settle, s.Timeout})
 		return strings.Join(lines, "\n")
 	}
 	text, err := json.Marshal(config)
@@ -118,6 +118,56 @@ func (r *Result) Configuration() string {
 		return err.Error()
 	}
 	return string(text)
+}
+
+// describeClients has a line for each client. Equal ones that follow each other share a line.
+func describeClients(clients []Load) (lines []string) {
+	first := 0
+	for i, load := range clients {
+		if i+1 < len(clients) && reflect.DeepEqual(load, clients[i+1]) {
+			continue
+		}
+		subject := fmt.Sprintf("C%d", i+1)
+		if first < i {
+			subject = fmt.Sprintf("C%d to C%d, each", first+1, i+1)
+		}
+		lines = append(lines, subject+" with "+describeLoad(load))
+		first = i + 1
+	}
+	return lines
+}
+
+func describeLoad(l Load) string {
+	switch {
+	case l.Silent():
+		return "no operations"
+	case l.Calls != nil:
+		return describeCalls(l.Calls)
+	}
+	var parts []string
+	if l.Sessions > 0 {
+		parts = append(parts, names.Count(l.Sessions, "session"))
+	}
+	if l.Think > 0 {
+		parts = append(parts, fmt.Sprintf("a think time of %v", l.Think))
+	}
+	if l.Rate > 0 {
+		parts = append(parts, fmt.Sprintf("a rate of %g a second", l.Rate))
+	}
+	return strings.Join(parts, " and ")
+}
+
+// describeCalls leaves out their numbers, which only a replay needs.
+func describeCalls(calls []Call) string {
+	const most = 20
+	var times []string
+	for _, c := range calls[:min(len(calls), most)] {
+		times = append(times, c.At.String())
+	}
+	if len(calls) > most {
+		times = append(times, "…")
+	}
+	return names.Count(len(calls), "operation") + " at " + strings.Join(times, ", ")
 }
 
 func indent(text string) string { return "  " + strings.ReplaceAll(text, "\n", "\n  ") }

@@ -53,3 +53,11 @@ func TestOverload(t *testing.T) {
 	require.Equal(t, lab.Live, r.Failure.Judge, r.Violation)
 	assert.Regexp(t, `\nOverloaded servers, after the faults:\n  S1 at \d\S+: \d{3} syncs under way, which its disk completes one after another\n\n`, r.Account())
 }
+
+func TestConfigurationNamesTheClients(t *testing.T) {
+	clients := []lab.Load{{Calls: []lab.Call{{At: time.Second, Number: 125}}}, {Sessions: 1}, {Sessions: 1}, {Rate: 5}}
+	r := lab.Result{Scenario: lab.Scenario{Clients: clients}}
+	assert.Equal(t, `clients: C1 with 1 operation at 1s
+clients: C2 to C3, each with 1 session
+clients: C4 with a rate of 5 a second`, r.Configuration())
+}

@@ -141,7 +141,7 @@ func describeRun(run *Run, own int) *Run {
 	r, closeUp := run.result, run.closeUp
 	run.Recording = Recording{
 		Scenario: r.Scenario.Name, Protocol: r.Protocol.Name, Family: cmp.Or(r.Protocol.Family, r.Protocol.Name), Seed: fmt.Sprint(r.Seed),
-		Title: r.Scenario.Title, About: r.Scenario.Story, Fingerprint: fmt.Sprintf("%016x", r.Fingerprint),
+		Title: cmp.Or(r.Scenario.Title, r.Scenario.Name, "A run"), About: r.Scenario.Story, Fingerprint: fmt.Sprintf("%016x", r.Fingerprint),
 		Verdict: r.Verdict.String(), Failure: r.Violation,
 		Length: r.Length, Events: uint64(len(run.times)), Messages: messagesOf(closeUp), Legend: closeUp.Legend,
 		Invariants: r.CheckedInvariants(), Roles: rolesOf(closeUp),

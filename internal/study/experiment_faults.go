@@ -170,10 +170,11 @@ func suspectsByPlace(schedules []sim.Schedule) (singles, groups []experiment) {
 // faultName returns the kind of the fault at a place, and its label if all seeds have the same.
 func faultName(schedules []sim.Schedule, place int) string {
 	f := schedules[0][place]
+	labelLacks := func(word string) bool { return !strings.Contains(f.Label(), word) }
 	switch {
 	case slices.ContainsFunc(schedules, func(s sim.Schedule) bool { return s[place].Label() != f.Label() }):
 		return fmt.Sprintf("“%s”", f.Kind())
-	case strings.Contains(strings.ReplaceAll(f.Label(), " ", "-"), f.Kind()):
+	case !slices.ContainsFunc(strings.Split(f.Kind(), "-"), labelLacks):
 		return fmt.Sprintf("“%s”", f.Label())
 	}
 	return fmt.Sprintf("“%s: %s”", f.Kind(), f.Label())

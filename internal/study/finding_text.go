@@ -192,6 +192,14 @@ func (t *Table) settingsOfCurve(f *finding) (subject, other, shared string) {
 	return s.Vary.assignment(a.vary), s.Vary.assignment(b.vary), shared
 }
 
+// variableOfCurve returns the variable in which the two points of a finding differ.
+func (t *Table) variableOfCurve(f *finding) Variable {
+	if f.subject.row.at.vary.text == f.other.row.at.vary.text {
+		return t.plan.study.By
+	}
+	return t.plan.study.Vary
+}
+
 // quantity returns a value with its unit. It is rounded as on its bar, or else as in the table.
 func (t *Table) quantity(m Measure, e Estimate) string {
 	if math.IsInf(e.asShown(m).Value, 0) {
@@ -246,8 +254,11 @@ func (t *Table) faultSentences(f *finding) (sentences []string) {
 	case ofProtocols:
 		subject = t.Protocols[f.subject.protocol] + "'s number"
 	case ofCurve:
-		own, _, _ := t.settingsOfCurve(f)
-		subject = "the number for " + own
+		subject = "the result"
+		if t.variableOfCurve(f).name != faultsName { // the sentence would name the fault twice
+			own, _, _ := t.settingsOfCurve(f)
+			subject += " with " + own
+		}
 	default:
 		if len(t.partSentences(f)) > 0 {
 			subject = "the " + t.labelOf(m)

@@ -42,7 +42,7 @@ func (t *Table) agreements(other int) (sentences []string) {
 		sentences = append(sentences, fmt.Sprintf("%s are alike in %s.", pair, list(alike)))
 	}
 	if len(partly) > 0 {
-		sentences = append(sentences, fmt.Sprintf("In %s, %s are alike wherever the runs decide it.", list(partly), pair))
+		sentences = append(sentences, fmt.Sprintf("In %s, %s are alike at some points, and the other points are undecided.", list(partly), pair))
 	}
 	if len(undecided) == len(t.plan.study.Measure) {
 		sentences = append(sentences, fmt.Sprintf("It is undecided whether %s differ.", pair))
@@ -50,7 +50,7 @@ func (t *Table) agreements(other int) (sentences []string) {
 		sentences = append(sentences, fmt.Sprintf("It is undecided whether %s differ in %s.", pair, list(undecided)))
 	}
 	if needsSeeds {
-		sentences = append(sentences, "More seeds may decide what is undecided.")
+		sentences = append(sentences, "More seeds may give a verdict.")
 	}
 	return sentences
 }

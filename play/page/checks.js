@@ -24,6 +24,12 @@
     return all.map((v) => ({ ...v, holds: run.holds(v.name, event), failure: run.holds(v.name, event) ? "" : failure }));
   }
 
+  // breaksOtherCheck reports whether a run breaks something that is no invariant, such as an expectation.
+  function breaksOtherCheck(run) {
+    const { broken, invariants } = run.recording;
+    return Boolean(broken) && !invariants.some((v) => v.name === broken.name);
+  }
+
   function showInvariants() {
     const many = state.runs.length > 1, verdict = play.find("#verdict");
     const parts = state.runs.flatMap((run, i) => {
@@ -35,6 +41,7 @@
       return many ? [head, ...list] : list;
     });
     if (many) play.setText(verdict, "");
+    play.setText(play.find("#checks-name"), state.runs.some(breaksOtherCheck) ? "Checks" : "Invariants");
     play.find("#invariants").replaceChildren(...parts);
   }
 
