@@ -17,7 +17,8 @@ func TestLostOrRepeated(t *testing.T) {
 		*s = queues.Scenario(
 			lab.Producer{Queue: "orders", Rate: 20},
 			lab.Consumer{Queue: "orders", Prefetch: 10, Work: 50 * time.Millisecond},
-		).WithFaults(sim.Schedule{crash})
+		)
+		s.Schedule = sim.Schedule{crash}
 	}
 	var scenario lab.Scenario
 	declare(&scenario, mq.AtLeastOnce)

@@ -15,10 +15,11 @@ func TestConsumerCrash(t *testing.T) {
 		lab.Producer{Queue: "orders", Rate: 20},                                 // C1
 		lab.Consumer{Queue: "orders", Prefetch: 5, Work: 30 * time.Millisecond}, // C2
 		lab.Consumer{Queue: "orders", Prefetch: 5, Work: 30 * time.Millisecond}, // C3
-	).WithFaults(sim.Schedule{
+	)
+	scenario.Schedule = sim.Schedule{
 		sim.Crash{Span: sim.Between(2*time.Second, 3*time.Second), Target: "C2"},
 		sim.Crash{Span: sim.Between(4*time.Second, 5*time.Second), Target: sim.Leader},
-	})
+	}
 	scenario.Seeds = 3
 	lab.Test(t, scenario)
 }
