@@ -146,9 +146,7 @@ func TestEmptyExperimentRepeatsTheRuns(t *testing.T) {
 			require.NoError(t, err)
 			plan.study.Measure = measuresFor(drawn(s, 1))
 			require.NoError(t, plan.Run(0))
-			if why := plan.outcomes[0].NoVerdict; why != "" {
-				t.Skip(why)
-			}
+			require.Empty(t, plan.outcomes[0].NoVerdict)
 			in := investigation{Table: plan.Table(), measures: plan.study.Measure}
 			again, err := in.runControl(experiment{}, plan.positions[0], 0, 1, plan.outcomes[0])
 			require.NoError(t, err)
