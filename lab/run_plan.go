@@ -86,17 +86,18 @@ func resolve(s Scenario, p Protocol, seed uint64) (*plan, error) {
 	return &resolved, cmp.Or(d.validate(), d.validateService(), d.validateOptions(d.protocol), d.validateExpectations())
 }
 
-// validateService returns an error if a protocol needs its own clients, and the scenario has others. It allows more
-// than Suits does, because users may rename their copies of both.
+// validateService returns an error if the clients of the scenario can't talk to the protocol. It allows more than
+// Suits does, because users may rename their copies of both.
 func (d *draft) validateService() error {
-	p := d.protocol
-	if p.Scenario == "" || p.Name == d.runsOn || p.Programs != nil {
-		return nil
-	}
-	origin := d.written.origin
-	isForOthers := origin != nil && origin.Name != p.Scenario && slices.Contains(builtInNames, p.Name)
-	if isForOthers || p.Server == nil && !d.bringsServers() {
+	p, origin := d.protocol, d.written.origin
+	isBuiltIn := slices.Contains(builtInNames, p.Name)
+	isOtherScenario := isBuiltIn && origin != nil && origin.Name != p.Scenario
+	switch {
+	case p.Name == d.runsOn || p.Programs != nil:
+	case p.Scenario != "" && (isOtherScenario || p.Server == nil && !d.bringsServers()):
 		return names.Errorf("protocol", "%s needs its own clients; use the scenario %s, or another protocol", p.Name, p.Scenario)
+	case isBuiltIn && d.runsOn != "" && d.bringsServers():
+		return names.Errorf("protocol", "the scenario has its own servers; run it on %s, not on %s", d.runsOn, p.Name)
 	}
 	return nil
 }

@@ -47,4 +47,9 @@ func TestRunRefusesTheScenarioOfAnotherService(t *testing.T) {
 		}
 	}
 	assert.ErrorContains(t, lab.Run(lab.Scenario{}, lab.InSync, 1).Err, "needs its own clients")
+	for _, p := range []lab.Protocol{lab.InSync, lab.MQTT} {
+		s, err := lab.ByName(p.Scenario)
+		require.NoError(t, err)
+		assert.ErrorContains(t, lab.Run(s, lab.Raft, 1).Err, "run it on "+p.Name)
+	}
 }
