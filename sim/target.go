@@ -116,10 +116,11 @@ func (t Target) validate(field string) error {
 	for part := range t.Parts() {
 		_, isRegion := part.region()
 		if _, ok := part.machine(); !ok && !isRegion && !slices.Contains(roles, part) {
+			advice := "for a region, write region:NAME"
 			if joined := t.joinedByPlus(); joined != t && joined.validate(field) == nil {
-				return names.Errorf(field, "%q needs + between its parts; write %s", t, joined)
+				advice = "for several, write " + string(joined)
 			}
-			return names.Errorf(field, "%q is neither a machine such as S1 or C1 nor one of %v; for a region, write region:NAME", part, roles)
+			return names.Errorf(field, "%q is neither a machine such as S1 or C1 nor one of %v; %s", part, roles, advice)
 		}
 	}
 	return nil

@@ -214,7 +214,7 @@ func sharedFields(all [][]faultFields, differing []faultField) (shared []string)
 				text := name + "=" + f.values[name]
 				lacksField := func(other []faultFields) bool { return i >= len(other) || !slices.Contains(other[i].names, name) }
 				if slices.ContainsFunc(all, lacksField) {
-					text += " (" + f.Kind() + ")"
+					text = fmt.Sprintf("%s (%s)", text, f.Kind())
 				}
 				if !slices.Contains(differing, faultField{i, name}) && !slices.Contains(shared, text) && !f.isInLabel(name) {
 					shared = append(shared, text)
