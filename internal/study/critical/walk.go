@@ -122,7 +122,7 @@ func (r *Run) timerStep(c *call) Step {
 // The machines on which a disk or a processor works.
 const (
 	onLeader   = "on the leader"
-	onFollower = "on a follower" // or a candidate, as with sim.Followers
+	onFollower = "on a server that doesn't lead"
 	onClient   = "on a client"
 )
 
