@@ -127,9 +127,9 @@ func describeClients(clients []Load) (lines []string) {
 		if i+1 < len(clients) && reflect.DeepEqual(load, clients[i+1]) {
 			continue
 		}
-		subject := fmt.Sprintf("C%d", i+1)
+		subject := fmt.Sprintf("client %d", i+1) // not C1, because Maelstrom has other names
 		if first < i {
-			subject = fmt.Sprintf("C%d to C%d, each", first+1, i+1)
+			subject = fmt.Sprintf("clients %d to %d, each", first+1, i+1)
 		}
 		lines = append(lines, subject+" with "+describeLoad(load))
 		first = i + 1

@@ -57,7 +57,7 @@ func TestOverload(t *testing.T) {
 func TestConfigurationNamesTheClients(t *testing.T) {
 	clients := []lab.Load{{Calls: []lab.Call{{At: time.Second, Number: 125}}}, {Sessions: 1}, {Sessions: 1}, {Rate: 5}}
 	r := lab.Result{Scenario: lab.Scenario{Clients: clients}}
-	assert.Equal(t, `clients: C1 with 1 operation at 1s
-clients: C2 to C3, each with 1 session
-clients: C4 with a rate of 5 a second`, r.Configuration())
+	assert.Equal(t, `clients: client 1 with 1 operation at 1s
+clients: clients 2 to 3, each with 1 session
+clients: client 4 with a rate of 5 a second`, r.Configuration())
 }
