@@ -42,6 +42,7 @@ func (f *fragile) Timeout(node.Timer) {
 
 // TestFindCause finds causes that are known.
 func TestFindCause(t *testing.T) {
+	testflags.OnlySlow(t)
 	crash := func(at time.Duration) sim.Fault {
 		return sim.Crash{Span: sim.Between(at, at+50*time.Millisecond), Target: "S1"}
 	}

@@ -137,9 +137,9 @@ func fingerprints(t *testing.T) string {
 // TestSentMessagesDoNotChange runs every scenario in strict mode, in which the simulator checks
 // that a message arrives as it was sent.
 func TestSentMessagesDoNotChange(t *testing.T) {
+	testflags.OnlySlow(t)
 	for i, s := range lab.Catalogue() {
 		s.Duration = min(s.Duration, 4*time.Second)
-		s = brief(s, testflags.Amount(500*time.Millisecond, time.Hour))
 		if s.Vary != nil {
 			vary := s.Vary
 			s.Vary = func(seed uint64) lab.Scenario {

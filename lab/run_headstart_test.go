@@ -15,11 +15,12 @@ import (
 
 // The chosen server leads first and stays the leader, in both protocols and with any options.
 func TestChosenServerLeads(t *testing.T) {
+	testflags.OnlySlow(t)
 	for i, options := range [][]string{
 		{}, {"terms=own"}, {"additions=off"}, {"terms=own", "additions=off"}, {"reads=lease"}, {"check-quorum=off"},
 		{"regions=cloud"}, {"regions=cloud", "additions=off"}, {"regions=cloud", "terms=own"}, {"servers=9"},
 	} {
-		for seed := range uint64(testflags.Amount(1, 5)) {
+		for seed := range uint64(5) {
 			want := node.ID(1 + (uint64(i)+seed)%5)
 			s := namedWith(t, "steady", append(options, fmt.Sprint("leader=", want), "clients=5", "duration=1s")...)
 			for _, p := range Protocols() {

@@ -48,6 +48,7 @@ func runOf(s lab.Scenario) meaning {
 }
 
 func TestRenamingChangesNothing(t *testing.T) {
+	testflags.OnlySlow(t)
 	forBases(t, func(t *testing.T, s lab.Scenario) {
 		edits := append(sampled(settingEdits(s)), settingEdit("loss=0"))
 		forEdits(t, s, edits, func(t *testing.T, e edit, edited lab.Scenario) {
@@ -61,6 +62,7 @@ func TestRenamingChangesNothing(t *testing.T) {
 }
 
 func TestRestatingChangesNothing(t *testing.T) {
+	testflags.OnlySlow(t)
 	common := "servers=3 duration=2s latency=lognormal(1ms,0.3) sync=lognormal(1ms,0.5) cpu=0s loss=0 regions=none leader=any " +
 		"election-timeout=150ms heartbeat=50ms reads=log write-quorum=majority batching=on pipelining=on pre-vote=on check-quorum=on " +
 		"backoff=on reorder-buffer=on early-requests=off additions=on terms=equal faults=" + sim.FaultText(shortCrash)
@@ -136,6 +138,7 @@ func TestSpellingsAgree(t *testing.T) {
 
 // The settings of a queue mean the same as the arguments of Queues.Scenario.
 func TestQueueSpellingsAgree(t *testing.T) {
+	testflags.OnlySlow(t)
 	type parts struct {
 		mq.QueueOptions
 		lab.Producer
@@ -222,6 +225,7 @@ func seenBy(t *testing.T, s lab.Scenario, enter func(lab.Scenario)) *lab.Result 
 }
 
 func TestEntryPointsAgree(t *testing.T) {
+	testflags.OnlySlow(t)
 	forBases(t, func(t *testing.T, s lab.Scenario) {
 		s.Transfers = time.Hour // for TransfersUntil
 		forEdits(t, s, sampled(allEdits(t, s)), func(t *testing.T, _ edit, s lab.Scenario) {

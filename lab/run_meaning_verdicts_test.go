@@ -115,6 +115,7 @@ func hardEdits() (all []edit) {
 }
 
 func TestNoEditHidesAFlaw(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, name := range []string{"key-value", "queue"} {
 		for _, flaw := range []string{"hangs", "diverges", "loses writes", "two leaders"} {
 			t.Run(name+"/"+flaw, func(t *testing.T) {
@@ -134,6 +135,7 @@ func TestNoEditHidesAFlaw(t *testing.T) {
 }
 
 func TestNoEditAccusesRaftOrPaxos(t *testing.T) {
+	testflags.OnlySlow(t)
 	hard := hardEdits()
 	for setting := range strings.FieldsSeq("faults=crash,start=20s,target=leader faults=crash,start=1s,end=40s,target=all " +
 		"loss=0.7 latency=2s election-timeout=3ms servers=1 servers=2") {
@@ -183,6 +185,7 @@ func TestSilentFollowersAreNotAccused(t *testing.T) {
 
 // Neither demanding values nor an endless fault elsewhere excuse a part of the service that has stopped.
 func TestPartialStandstill(t *testing.T) {
+	testflags.OnlySlow(t)
 	for flaw, settings := range map[string][]string{
 		"refuses writes": {"batching=off", "retries=0", "latency=50ms", "loss=6%"},
 		"stays behind":   {"loss=0.2", "faults=clock-drift,start=1s,target=S1,rate=0.001", "faults=crash,start=1s,target=C1", "faults=disturbance,start=1s,loss=0.01"},
@@ -255,6 +258,7 @@ func TestClientsWithoutCallsGiveNoVerdict(t *testing.T) {
 }
 
 func TestDueBlamesNoServerForAConsumer(t *testing.T) {
+	testflags.OnlySlow(t)
 	s, err := bases(t)["queue"].With("faults=crash,start=1s,target=C2")
 	require.NoError(t, err)
 	s.Due = 5 * second

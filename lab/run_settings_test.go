@@ -26,6 +26,7 @@ func namedWith(t *testing.T, name string, settings ...string) Scenario {
 
 // Each setting changes the run, and a replay file and a link keep it.
 func TestEachSetting(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, setting := range AllSettings() {
 		t.Run(setting.Name, func(t *testing.T) {
 			name, common := "leader-crash", []string{"duration=3s"}
@@ -98,6 +99,7 @@ func suitableProtocol(s Scenario, turn int) Protocol {
 }
 
 func TestOverloadIsNoViolation(t *testing.T) {
+	testflags.OnlySlow(t)
 	r := Run(namedWith(t, "steady", "latency=2s", "duration=6s", "terms=own", "rate=10"), Raft, 1)
 	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 	assert.Contains(t, r.Summary().TooSlow, "was not answered")
@@ -154,6 +156,7 @@ func TestInvalidSettings(t *testing.T) {
 
 // A study may vary a setting that its scenario already has.
 func TestLaterValueReplacesTheEarlier(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, setting := range AllSettings() {
 		t.Run(setting.Name, func(t *testing.T) {
 			suits := func(s Scenario) bool { return setting.suits(s.draft(0)) == nil && s.Vary == nil }

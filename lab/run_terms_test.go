@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/paxos"
@@ -97,6 +98,7 @@ func TestPlainIsAdditionsOff(t *testing.T) {
 
 // A study adds its settings after the fixed ones, and a link has them all at once.
 func TestSettingsCanComeOneByOne(t *testing.T) {
+	testflags.OnlySlow(t)
 	settings := []string{"additions=off", "backoff=on", "election-timeout=2s", "servers=9", "loss=0", "duration=30s", ownTerms}
 	for _, name := range []string{"lossy", "rolling-restart", "deaf-leader"} {
 		for _, first := range settings {
@@ -134,6 +136,7 @@ func TestDefaultClientTimes(t *testing.T) {
 
 // If the same server times out first, and delays are constant, clients can't tell the protocols apart.
 func TestSameElectionGivesSameAnswers(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, options := range []string{"additions=on", "pre-vote=off", "check-quorum=off"} {
 		s := Scenario{Servers: 5, Duration: 300 * time.Millisecond, Clients: slices.Repeat([]Load{{Rate: 50}}, 20)}
 		s.Faults = func(*rand.Rand, int) sim.Schedule {

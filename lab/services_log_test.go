@@ -55,6 +55,7 @@ func TestLogsSurviveRandomFaults(t *testing.T) {
 
 // Kafka's documentation promises that acks=all loses nothing while one in-sync replica stays alive.
 func TestWhatInSyncReplicasLose(t *testing.T) {
+	testflags.OnlySlow(t)
 	const (
 		leaderCrash  = "faults=crash,start=700ms,end=1s,target=leader"
 		powerCut     = "faults=crash,start=700ms,end=1s,target=all"

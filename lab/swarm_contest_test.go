@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/linearizability"
 	"quorumlab/node"
@@ -48,6 +49,7 @@ func TestContests(t *testing.T) {
 // TestContestsShowStaleReads: clients notice if leases assume better clocks than the servers have.
 // With the right bound, the same runs pass.
 func TestContestsShowStaleReads(t *testing.T) {
+	testflags.OnlySlow(t)
 	s, err := SwarmScenario(map[string]string{"theme": "contested", "driftBound": "4", "servers": "3"})
 	require.NoError(t, err)
 	for _, p := range []Protocol{Raft, Paxos} {

@@ -31,23 +31,20 @@ const ms = time.Millisecond
 
 var update = flag.Bool("update", false, "write the page and the figures of the gallery again")
 
-// gallery runs a study. By default it takes a fifth of the seeds, which is enough to check its sentences.
+// gallery runs a study, and compares its figures with those in the docs.
 func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 	t.Helper()
-	parallel(t)
-	allSeeds := testflags.Artifacts() || testflags.Slow() || *update
-	s.Seeds = cmp.Or(s.Seeds, 20)
-	if !allSeeds {
-		s.Seeds = max(4, s.Seeds/5)
+	askedFor := flag.Lookup("test.run").Value.String() != "" || testflags.Artifacts() || *update
+	if !askedFor && !testflags.Slow() {
+		t.Skip("only with -run Gallery, -artifacts or QUORUMLAB_SLOW=1")
 	}
+	parallel(t)
+	s.Seeds = cmp.Or(s.Seeds, 20)
 	if testflags.Given("seed") || testflags.Given("seeds") {
 		s.FirstSeed, s.Seeds = firstSeed(), max(3, cmp.Or(testflags.Seeds, s.Seeds))
 		return comparison.Test(t, s)
 	}
 	results := comparison.Test(t, s)
-	if !allSeeds {
-		return results
-	}
 	results.Command = fmt.Sprintf("go test ./scenarios -run %s -artifacts", t.Name())
 	for _, picture := range append(results.Views(), comparison.Picture{Figure: results.Figure()}) {
 		svg, err := picture.Figure.SVG()
@@ -112,7 +109,7 @@ Copy one as the start of your own; [Ask a question](../guide/studies.md) explain
 go test ./scenarios -run Gallery -v -artifacts
 ` + "```" + `
 
-In the tests, ` + "`gallery` is `comparison.Test` with fewer seeds for a quick run, `with` is `Scenario.With`, and `named` is `lab.ByName`" + `. The thin dotted lines come from [formulas](../../scenarios/gallery_formulas_test.go).
+In the tests, ` + "`gallery` is `comparison.Test` with 20 seeds by default, `with` is `Scenario.With`, and `named` is `lab.ByName`" + `. The thin dotted lines come from [formulas](../../scenarios/gallery_formulas_test.go).
 `
 
 // TestGalleryPage makes the page from the tests, so that its sentences are those that the tests check.

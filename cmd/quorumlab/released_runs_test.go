@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/play"
 )
@@ -25,6 +26,7 @@ type releasedRun struct {
 }
 
 func TestReleasedRunsFromLinks(t *testing.T) {
+	testflags.OnlySlow(t)
 	forReleasedRuns(t, "runs.jsonl", func(t *testing.T, want releasedRun, _ lab.Replay) {
 		link, err := play.ParseLink(want.Link)
 		require.NoError(t, err)
@@ -35,6 +37,7 @@ func TestReleasedRunsFromLinks(t *testing.T) {
 }
 
 func TestReleasedRunsFromReplays(t *testing.T) {
+	testflags.OnlySlow(t)
 	forReleasedRuns(t, "runs.jsonl", func(t *testing.T, want releasedRun, replay lab.Replay) {
 		s, err := lab.ByName(replay.Scenario)
 		require.NoError(t, err)

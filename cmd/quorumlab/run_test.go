@@ -70,6 +70,7 @@ func TestRunSaysWhatOKOmits(t *testing.T) {
 
 // TestRunJSON checks the object that users' scripts read. Fields are added and never renamed.
 func TestRunJSON(t *testing.T) {
+	testflags.OnlySlow(t)
 	dir := t.TempDir()
 	code, out, complaint := call("run", "rolling-restart", "--protocol", "paxos", "--seed", "3", "--json", "--out", dir)
 	require.Equal(t, exitOK, code, complaint)

@@ -82,6 +82,7 @@ func TestCurveOfManyRunsReachesBothEnds(t *testing.T) {
 }
 
 func TestDistributionsAndRowsEqualASecondCalculation(t *testing.T) {
+	testflags.OnlySlow(t)
 	const seeds = 5
 	table := measured(t, Study{
 		Scenario: crashAround(time.Second, 2*time.Second), Vary: Vary("latency", "1ms", "5ms"),

@@ -33,6 +33,7 @@ var troubles = []sim.Schedule{
 
 // Each example of each setting meets each trouble at night. Otherwise, a sample does.
 func TestMeasuresAgreeWithANaiveCalculation(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, m := range Measures() {
 		require.True(t, m.quantile > 0 || naive[m.name] != nil, "add %v to naive_test.go", m)
 	}
@@ -50,7 +51,7 @@ func TestMeasuresAgreeWithANaiveCalculation(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, setting := range settings {
 		for trouble := range troubles {
-			if os.Getenv("QUORUMLAB_SLOW") == "all" || testflags.Slow() && random.IntN(25) == 0 {
+			if os.Getenv("QUORUMLAB_SLOW") == "all" || random.IntN(25) == 0 {
 				chosen = append(chosen, combination{setting, trouble})
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 )
 
@@ -28,6 +29,7 @@ func firstRun(t *testing.T, line string) *lab.Result {
 
 // These clients are busy for most of the time. A late timer must not delay the next arrival.
 func TestBusyClientsKeepTheirRate(t *testing.T) {
+	testflags.OnlySlow(t)
 	const slow = " duration=1500ms faults=slow-cpu,start=0s,target="
 	for _, line := range []string{
 		"queue-simple publish-rate=300 work-time=0s prefetch=100" + slow + "C1,perMessage=3ms",
@@ -118,6 +120,7 @@ func TestBusyTableHasTheResourcesOfAQueue(t *testing.T) {
 }
 
 func TestLossesAreALowerBoundOnlyIfRepeatingDoesNotHelp(t *testing.T) {
+	testflags.OnlySlow(t)
 	const queue = "queue-simple work-distribution=constant duration=2s prefetch=100 "
 	for settings, isBound := range map[string]bool{
 		"lease=500ms work-time=600ms publish-rate=3": true,

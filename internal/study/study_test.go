@@ -183,6 +183,7 @@ func TestRedeliveriesUnderOverload(t *testing.T) {
 
 // With this timeout, only Paxos has a leader when the crashes come.
 func TestFaultsThatMissGiveNoVerdict(t *testing.T) {
+	testflags.OnlySlow(t)
 	table := measured(t, Study{Scenario: scenario(t, "leader-crash", "election-timeout=5s", "terms=own", "duration=12s"), Measure: []Measure{LongestGap}, Seeds: 5})
 	assert.Equal(t, Undecided, table.Verdict(LongestGap))
 	assert.Contains(t, table.Caption(), "before there was")
@@ -279,7 +280,8 @@ func TestSlowerFollowersAreFound(t *testing.T) {
 // Each study may err with a probability of 5 %, however many comparisons it makes. More than 16 of 200
 // would happen with a probability of 2.4 %.
 func TestRaftIsNotDifferentFromItself(t *testing.T) {
-	studies := testflags.Amount(5, 200)
+	testflags.OnlySlow(t)
+	const studies = 200
 	reported := 0
 	for i := range studies {
 		plan, err := New(Study{
@@ -297,7 +299,7 @@ func TestRaftIsNotDifferentFromItself(t *testing.T) {
 		}
 	}
 	t.Logf("%d of %d studies report a difference", reported, studies)
-	assert.LessOrEqual(t, reported, testflags.Amount(1, 16))
+	assert.LessOrEqual(t, reported, 16)
 }
 
 func TestWorkersDoNotChangeResults(t *testing.T) {

@@ -10,12 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 )
 
 // A member that doesn't answer may have an older release. Once all have answered, the level stays.
 func TestUpgradedNeedsEveryMember(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, protocol := range broker.Protocols() {
 		c := newCluster(t, protocol, false)
 		for id := range c.peers {

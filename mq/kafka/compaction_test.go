@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"quorumlab/internal/testing/testflags"
 )
 
 // readPartition returns the records of a partition of t up to the key "end", as "OFFSET:KEY".
@@ -28,6 +30,7 @@ func readPartition(t *testing.T, address string, partition int32) (all []string)
 }
 
 func TestCompaction(t *testing.T) {
+	testflags.OnlySlow(t)
 	address := start(t)
 	codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
 	created := createTopic(t, connect(t, address), "t", int32(len(codecs)),

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/scenarios/planted"
 )
 
@@ -21,6 +22,7 @@ var update = flag.Bool("update", false, "write the patches again that git refuse
 
 // TestGitApply: the built-in patches need none of our tolerance.
 func TestGitApply(t *testing.T) {
+	testflags.OnlySlow(t)
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("needs git")
 	}

@@ -251,6 +251,7 @@ func TestOrdinaryFiles(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
+	testflags.OnlySlow(t)
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
 	_, err := w.Write(bytes.Repeat([]byte(" "), 1<<20))
