@@ -96,6 +96,10 @@ func TestNumbersAreWrittenPlainly(t *testing.T) {
 	}
 }
 
+func TestNumberStaysWithItsUnit(t *testing.T) {
+	require.Equal(t, []string{"24 ms,", "or", "64 %", "of", "3", "runs", "in", "ms"}, words("24 ms, or 64 % of 3 runs in ms"))
+}
+
 func TestWrap(t *testing.T) {
 	width := captionText.Width("seed 42 and more")
 	tests := []struct {

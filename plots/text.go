@@ -2,6 +2,7 @@ package plots
 
 import (
 	"strconv"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -25,12 +26,28 @@ func clean(s string) string {
 	return strings.TrimSpace(s)
 }
 
+// words splits a text where a line may end. A number stays with its unit.
+func words(s string) (all []string) {
+	afterNumber := false
+	for word := range strings.FieldsSeq(s) {
+		isUnit := slices.Contains([]string{"µs", "ms", "s", "%"}, strings.TrimRight(word, ".,;:)"))
+		if afterNumber && isUnit {
+			all[len(all)-1] += " " + word
+		} else {
+			all = append(all, word)
+		}
+		last := word[len(word)-1]
+		afterNumber = '0' <= last && last <= '9'
+	}
+	return all
+}
+
 // wrap breaks a text into lines of a maximum width, if possible between words.
 func wrap(s string, style text.Style, width vg.Length) []string {
 	var lines []string
 	for paragraph := range strings.Lines(s) {
 		line := ""
-		for word := range strings.FieldsSeq(clean(paragraph)) {
+		for _, word := range words(clean(paragraph)) {
 			joined := strings.TrimSpace(line + " " + word)
 			if style.Width(joined) <= width {
 				line = joined

@@ -76,7 +76,7 @@ func TestThreeHandlers(t *testing.T) {
 	doubled := comparison.Formula{Name: "exp(rt) − 1", Measure: comparison.Duplicates, At: func(r float64) float64 { return 100 * (math.Exp(r*work) - 1) }}
 	handlers, rates := []string{"acknowledge first", "acknowledge last", "idempotent"}, []float64{1, 2, 4}
 	results := comparison.Test(t, comparison.Study{
-		Title:     "A consumer crashes. How many cards are charged never, and how many again?",
+		Title:     "A consumer crashes. How many charges are lost or repeated?",
 		Scenario:  shopWith("idempotent"),
 		Protocols: []lab.Protocol{lab.Raft},
 		Vary:      comparison.VaryFunc("crashes per second", crashConsumerAtRandom, rates...),
