@@ -38,6 +38,7 @@ func TestRareFailures(t *testing.T) {
 		"diverges-before-start": divergesBeforeLogStart,
 		"repair-not-written":    exitDuringRepair,
 		"vote-not-written":      exitAsCandidate,
+		"long-promises":         promiseOutlastsHeartbeat,
 		"promise-goes-down":     exitOnUnreadableCopy("paxos-promise-2"),
 	} {
 		t.Run(file, func(t *testing.T) {
@@ -53,6 +54,15 @@ func TestRareFailures(t *testing.T) {
 			assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 			assert.True(t, reached, "the run no longer reaches its subject")
 		})
+	}
+}
+
+// promiseOutlastsHeartbeat: a promise needs more than 50 ms on a link of 1 MB/s. Each repeated Prepare got
+// another copy, so all promises came too late.
+func promiseOutlastsHeartbeat(*simulation) func(*sim.Event) bool {
+	return func(event *sim.Event) bool {
+		promise, ok := event.Message.(paxos.Promise)
+		return ok && promise.Size() > 64<<10
 	}
 }
 

@@ -26,25 +26,40 @@ const (
 	longAccept
 )
 
-type longAnswer struct {
-	subject uint64        // its ballot or first slot
-	at      time.Duration // when it was sent
+// budget is the number of bytes after which the copies of an answer pause. That of promises is small:
+// late values are still of use, but a promise that waits behind old copies misses its ballot.
+func (k longKind) budget() int {
+	if k == longPromise {
+		return 64 << 10
+	}
+	return batchBytes
 }
 
-// repeatsLong reports whether an answer is long, and has been sent recently. Otherwise, the caller
-// sends it now.
+type longAnswer struct {
+	subject uint64        // its ballot or first slot
+	at      time.Duration // when the first copy was sent
+	bytes   int           // of all copies since
+}
+
+// repeatsLong reports whether the recent copies of an answer have used up their budget. Otherwise, the
+// caller sends it now.
 func (s *Server) repeatsLong(to node.ID, kind longKind, subject uint64, bytes int) bool {
-	if bytes <= batchBytes {
+	const mostCopies = 16 // more than the heartbeats of a usual timeout
+	if bytes <= kind.budget()/mostCopies {
 		return false
 	}
 	key, now := longKey{to, kind}, s.env.Now()
-	last, sent := s.longSent[key]
-	if since := now - last.at; sent && last.subject == subject && since >= 0 && since < s.config.LeaderTimeoutMax {
+	answer, sent := s.longSent[key]
+	if since := now - answer.at; !sent || answer.subject != subject || since < 0 || since >= s.config.LeaderTimeoutMax {
+		answer = longAnswer{subject: subject, at: now}
+	}
+	if answer.bytes > kind.budget() {
 		return true
 	}
 	if s.longSent == nil {
 		s.longSent = make(longSent)
 	}
-	s.longSent[key] = longAnswer{subject, now}
+	answer.bytes += bytes
+	s.longSent[key] = answer
 	return false
 }

@@ -47,6 +47,21 @@ func TestLongAnswersAreNotRepeatedAtOnce(t *testing.T) {
 	}
 }
 
+// A promise of many short values is long too. Its copies filled a link of 1 MB/s, so that no ballot was ever won.
+func TestCopiesOfAPromiseHaveABudget(t *testing.T) {
+	for noOps, want := range map[int]int{10: 6, 1000: 2, 2500: 1} {
+		l := boot(t, 1, 3)
+		l.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: make([]rsm.Request, noOps)})
+		for _, ballot := range []Ballot{b(2, 2), b(3, 2)} {
+			l.outbox = nil
+			for range 6 {
+				l.receive(2, Prepare{Ballot: ballot, First: 1})
+			}
+			require.Equal(t, want, len(l.outbox), "%d slots in ballot %v", noOps, ballot)
+		}
+	}
+}
+
 // A snapshot doesn't make the server write the long values after it again, and they survive.
 func TestLongValuesAreNotWrittenAgain(t *testing.T) {
 	l := boot(t, 1, 3)
