@@ -35,7 +35,7 @@ func TestReleasedOwnRunsFromReplays(t *testing.T) {
 
 // TestReleasedOwnFailure replays the files that the test of examples/naive wrote with -artifacts.
 func TestReleasedOwnFailure(t *testing.T) {
-	for _, path := range releasedFiles(t, "*.json", release05+"/own") {
+	for _, path := range releasedFiles(t, "*.json", release05+"/own", release06+"/own") {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			replay, err := lab.ReadReplayFile(path)
 			require.NoError(t, err)

@@ -36,8 +36,8 @@ func TestReleasedPlans(t *testing.T) {
 }
 
 func TestReleasedPartsOfSweepAndTest(t *testing.T) {
-	for _, job := range []string{"sweep", "test"} {
-		for _, dir := range []string{release04, release05} {
+	for job, dirs := range map[string][]string{"sweep": {release04, release05, release06}, "test": {release04, release05}} {
+		for _, dir := range dirs {
 			var got any
 			require.NoError(t, json.Unmarshal([]byte(mustCall(t, exitViolation, "merge --json "+releasedParts(dir, job))), &got))
 			requireFields(t, jsonLines(t, dir+"/"+job+"-merged.json")[0], got, dir+"/"+job)
@@ -51,6 +51,7 @@ func TestReleasedPartsOfStudy(t *testing.T) {
 	checkReleasedStudy(t, release04, "study")
 	checkReleasedStudy(t, release05, "study")
 	checkReleasedStudy(t, release05, "views") // with --why, --distribution and --timeline
+	checkReleasedStudy(t, release06, "study")
 }
 
 func checkReleasedStudy(t *testing.T, dir, job string) {

@@ -14,7 +14,7 @@ import (
 	"quorumlab/play"
 )
 
-// This file repeats runs of release 0.5 with both terms, from their links and from their replays.
+// This file repeats runs of releases 0.5 and 0.6 with both terms, from their links and from their replays.
 
 // releasedRun is what a release recorded about a run.
 type releasedRun struct {
@@ -49,7 +49,10 @@ func TestReleasedRunsFromReplays(t *testing.T) {
 
 // forReleasedRuns starts a subtest for each line of a file.
 func forReleasedRuns(t *testing.T, file string, check func(*testing.T, releasedRun, lab.Replay)) {
-	lines := linesOf(t, release05+"/"+file)
+	var lines []string
+	for _, path := range releasedFiles(t, file, release05, release06) {
+		lines = append(lines, linesOf(t, path)...)
+	}
 	require.NotEmpty(t, lines)
 	for _, line := range lines {
 		var want releasedRun

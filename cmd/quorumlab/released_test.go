@@ -20,6 +20,7 @@ import (
 	"quorumlab/linearizability"
 	"quorumlab/play"
 	"quorumlab/trace"
+	"quorumlab/trace/tracetest"
 )
 
 const (
@@ -31,6 +32,8 @@ const (
 	release04 = released + "/0.4"
 	// release05 has files that release 0.5 wrote.
 	release05 = released + "/0.5"
+	// release06 has files that release 0.6 wrote.
+	release06 = released + "/0.6"
 )
 
 // releasedFiles returns the files in some folders that match a pattern.
@@ -265,6 +268,13 @@ func TestReleasedTraces(t *testing.T) {
 				assert.Equal(t, text, script.String())
 			})
 		}
+	}
+}
+
+// TestReleasedQuestions: the answers of find stay.
+func TestReleasedQuestions(t *testing.T) {
+	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
+		tracetest.Run(t, p, filepath.Join(release06, "traces", p.Name))
 	}
 }
 

@@ -26,7 +26,7 @@ import (
 )
 
 // commits has the releases with the command serve. docs/development/releasing.md lists them all.
-var commits = map[string]string{"0.2": "9b1cee9", "0.3": "663d6ef6", "0.4": "2f7c5cee", "0.5": "a1cfdabe"}
+var commits = map[string]string{"0.2": "9b1cee9", "0.3": "663d6ef6", "0.4": "2f7c5cee", "0.5": "a1cfdabe", "0.6": "cf902bc4"}
 
 // TestRollingUpgrade upgrades three servers one by one. Each of them misses so much that it needs a
 // snapshot, and then has to serve the messages as the leader.
@@ -69,19 +69,25 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 	})
 	t.Run("0.5", func(t *testing.T) {
-		old := buildRelease(t, "0.5")
-		for _, protocol := range []string{"raft", "paxos"} {
-			t.Run(protocol, func(t *testing.T) {
-				c := startUpgradedCluster(t, old, protocol)
-				c.checkIdentity(3)
-				c.lead(1)
-				writeContentsOf04(t, c.running[1])
-				c.replaceAll(old, current) // the format stays the same, so nothing refuses the old release
-				require.Equal(t, c.kept, c.running[1].dial().bodies("kept"))
-				checkContentsOf04(t, c.running[1])
-			})
-		}
+		testflags.OnlyNightly(t)
+		testUpgradeInFormat3(t, buildRelease(t, "0.5"), current)
 	})
+	t.Run("0.6", func(t *testing.T) { testUpgradeInFormat3(t, buildRelease(t, "0.6"), current) })
+}
+
+// testUpgradeInFormat3 upgrades from a release with today's format, so nothing refuses that release afterwards.
+func testUpgradeInFormat3(t *testing.T, old, current string) {
+	for _, protocol := range []string{"raft", "paxos"} {
+		t.Run(protocol, func(t *testing.T) {
+			c := startUpgradedCluster(t, old, protocol)
+			c.checkIdentity(3)
+			c.lead(1)
+			writeContentsOf04(t, c.running[1])
+			c.replaceAll(old, current)
+			require.Equal(t, c.kept, c.running[1].dial().bodies("kept"))
+			checkContentsOf04(t, c.running[1])
+		})
+	}
 }
 
 // upgrade replaces all servers. The old release can't open the folders afterwards.

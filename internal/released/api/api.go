@@ -30,6 +30,7 @@ import (
 	raftpaper "quorumlab/docs/exercises/raft/paper"
 	"quorumlab/host"
 	"quorumlab/internal/blob"
+	"quorumlab/internal/history/effects"
 	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/queue/local"
 	"quorumlab/internal/queue/mqview"
@@ -128,6 +129,8 @@ var _ func() []lab.Protocol = lab.AllProtocols
 var _ func() []lab.Setting = lab.AllSettings
 var _ *lab.Protocol = &lab.Alone
 var _ = map[bool]lab.Theme{false: "", lab.Answered == "answered": lab.Answered} // a duplicate key means another value
+var _ func(sim.Span, time.Duration) lab.Expectation = lab.AnswersWithin
+
 func _(v *lab.Artifact) (lab.Artifact, *string, *func(path string) error) {
 	return lab.Artifact{Name: v.Name, Write: v.Write}, &v.Name, &v.Write
 }
@@ -150,6 +153,8 @@ func _(v interface {
 	return v
 }
 
+var _ func(string, string) lab.Expectation = lab.AtLeastOnce
+var _ func(string, string) lab.Expectation = lab.AtMostOnce
 var _ *lab.Protocol = &lab.Backup
 
 func _(v *lab.Batch) (lab.Batch, *uint64, *int, *time.Duration, *int, *int, *string, *string) {
@@ -177,6 +182,7 @@ var _ map[lab.Call]bool
 const _ time.Duration = lab.CallLimit
 
 var _ func() []lab.Scenario = lab.Catalogue
+var _ func(time.Duration, sim.Target) lab.Expectation = lab.CaughtUpBy
 
 func _(v *lab.Cause) (lab.Cause, *lab.CauseFinding, *lab.CauseJump, **lab.CauseJump, *[]lab.CausePoint, *int) {
 	return lab.Cause{Finding: v.Finding, CauseJump: v.CauseJump, Also: v.Also, Curve: v.Curve, Runs: v.Runs}, &v.Finding, &v.CauseJump, &v.Also, &v.Curve, &v.Runs
@@ -206,6 +212,20 @@ var _ func(lab.CausePoint) string = lab.CausePoint.String
 func _(v *lab.Changes) (lab.Changes, *time.Duration, *[]node.ID, *time.Duration, *bool) {
 	return lab.Changes{Every: v.Every, Frail: v.Frail, Until: v.Until, Insist: v.Insist}, &v.Every, &v.Frail, &v.Until, &v.Insist
 }
+
+var _ func(string, func(t *lab.CheckT, r *lab.Result)) lab.Expectation = lab.Check
+
+func _(v *lab.CheckT) lab.CheckT {
+	return lab.CheckT{}
+}
+
+var _ func(*lab.CheckT, ...any) = (*lab.CheckT).Error
+var _ func(*lab.CheckT, string, ...any) = (*lab.CheckT).Errorf
+var _ func(*lab.CheckT) = (*lab.CheckT).FailNow
+var _ func(*lab.CheckT, ...any) = (*lab.CheckT).Fatal
+var _ func(*lab.CheckT, string, ...any) = (*lab.CheckT).Fatalf
+var _ func(*lab.CheckT) = (*lab.CheckT).Helper
+
 func _(v *lab.Class) (lab.Class, *lab.Judge, *string) {
 	return lab.Class{Judge: v.Judge, Invariant: v.Invariant}, &v.Judge, &v.Invariant
 }
@@ -226,6 +246,7 @@ func _(v *lab.Consumer) (lab.Consumer, *string, *int, *time.Duration, *bool, *bo
 }
 
 var _ map[lab.Consumer]bool
+var _ func(lab.Consumer, func(job *lab.Job)) lab.QueueClient = lab.Consumer.Handle
 var _ = map[bool]lab.QueueContract{false: "", lab.ContractAtLeastOnce == "": lab.ContractAtLeastOnce}                         // a duplicate key means another value
 var _ = map[bool]lab.QueueContract{false: "", lab.ContractAtMostOnce == "at-most-once": lab.ContractAtMostOnce}               // a duplicate key means another value
 var _ = map[bool]lab.QueueContract{false: "", lab.ContractEffectivelyOnce == "effectively-once": lab.ContractEffectivelyOnce} // a duplicate key means another value
@@ -264,12 +285,19 @@ func _(v *lab.EntryChange) (lab.EntryChange, *int, *int, *uint64, *lab.Entry) {
 
 var _ map[lab.EntryChange]bool
 var _ *error = &lab.ErrNoAnswer
+var _ func(string, string) lab.Expectation = lab.ExactlyOnce
 var _ = map[bool]lab.ExchangeKind{false: "", lab.ExchangeDirect == "": lab.ExchangeDirect}       // a duplicate key means another value
 var _ = map[bool]lab.ExchangeKind{false: "", lab.ExchangeFanout == "fanout": lab.ExchangeFanout} // a duplicate key means another value
 var _ = (*lab.ExchangeKind)((*string)(nil))
 var _ map[lab.ExchangeKind]bool
 var _ = map[bool]lab.ExchangeKind{false: "", lab.ExchangeMQTT == "mqtt": lab.ExchangeMQTT}    // a duplicate key means another value
 var _ = map[bool]lab.ExchangeKind{false: "", lab.ExchangeTopic == "topic": lab.ExchangeTopic} // a duplicate key means another value
+func _(v *lab.Expectation) lab.Expectation {
+	return lab.Expectation{}
+}
+
+var _ func(lab.Expectation) string = lab.Expectation.String
+var _ = map[bool]lab.Judge{false: "", lab.Expected == "expected": lab.Expected} // a duplicate key means another value
 var _ func(*testing.T, lab.Scenario) = lab.Explore
 var _ = map[bool]lab.CauseFinding{false: "", lab.FailsAnyway == "anyway": lab.FailsAnyway} // a duplicate key means another value
 func _(v *lab.FailureKind) (lab.FailureKind, *string, *lab.Class, *lab.Rate, *[]uint64, *lab.Summary) {
@@ -323,7 +351,18 @@ func _(v interface {
 func _(v *lab.Invocation) (lab.Invocation, *string, *linearizability.Input, *[]byte, *bool, *func(result []byte) (any, error)) {
 	return lab.Invocation{Key: v.Key, Input: v.Input, Command: v.Command, ReadOnly: v.ReadOnly, Output: v.Output}, &v.Key, &v.Input, &v.Command, &v.ReadOnly, &v.Output
 }
+func _(v *lab.Job) (lab.Job, *string, *int, *bool) {
+	return lab.Job{Text: v.Text, Attempt: v.Attempt, Poison: v.Poison}, &v.Text, &v.Attempt, &v.Poison
+}
 
+var _ map[lab.Job]bool
+var _ func(*lab.Job) error = (*lab.Job).Acknowledge
+var _ func(*lab.Job, string) = (*lab.Job).Effect
+var _ func(*lab.Job, string, string) bool = (*lab.Job).EffectOnce
+var _ func(*lab.Job, time.Duration) error = (*lab.Job).Extend
+var _ func(*lab.Job, string, string) = (*lab.Job).Publish
+var _ func(*lab.Job) error = (*lab.Job).Reject
+var _ func(*lab.Job, time.Duration) = (*lab.Job).Work
 var _ = (*lab.Judge)((*string)(nil))
 var _ map[lab.Judge]bool
 var _ func(int, bool) lab.Workload = lab.KeyValueWorkload
@@ -342,6 +381,8 @@ func _(v *lab.LatencyMs) (lab.LatencyMs, *float64, *float64, *float64, *float64)
 }
 
 var _ map[lab.LatencyMs]bool
+var _ func(sim.Span, sim.Target, int) lab.Expectation = lab.LeaderCount
+var _ func(sim.Span) lab.Expectation = lab.LeaderStays
 var _ = map[bool]string{false: "", lab.LeadersLane == "leaders": lab.LeadersLane} // a duplicate key means another value
 func _(v *lab.Leadership) (lab.Leadership, *time.Duration, *node.ID, *uint64) {
 	return lab.Leadership{At: v.At, Leader: v.Leader, Term: v.Term}, &v.At, &v.Leader, &v.Term
@@ -366,6 +407,7 @@ var _ func(lab.Load, *rand.Rand, time.Duration, int) (workload.Call, bool) = lab
 var _ func(lab.Load) bool = lab.Load.Silent
 var _ *lab.Protocol = &lab.MQTT
 var _ func(lab.Scenario, lab.Protocol, uint64, func(w *sim.World)) (*lab.Result, error) = lab.Measure
+var _ func(lab.Scenario, lab.Protocol, uint64, func(*sim.Config, *sim.Schedule), func(*sim.World)) (*lab.Result, error) = lab.MeasureChanged
 var _ = map[bool]lab.Theme{false: "", lab.Members == "members": lab.Members} // a duplicate key means another value
 var _ func(...string) ([]*lab.Merged, error) = lab.MergeResults
 
@@ -414,6 +456,7 @@ var _ func(lab.Nemesis, time.Duration) func(r *rand.Rand, servers int) sim.Sched
 var _ func(lab.T, lab.Protocol, int) *lab.Script = lab.NewQueueScript
 var _ func(lab.T, lab.Protocol, int) *lab.Script = lab.NewScript
 var _ func(lab.Scenario, lab.Protocol, uint64) *lab.Tape = lab.NewTape
+var _ func(sim.Span, sim.Target) lab.Expectation = lab.NoAnswersFrom
 var _ = map[bool]lab.CauseFinding{false: "", lab.NoJump == "no jump": lab.NoJump} // a duplicate key means another value
 var _ = map[bool]string{false: "", lab.NoPanic == "No Panic": lab.NoPanic}        // a duplicate key means another value
 const _ = lab.NoServer
@@ -560,6 +603,7 @@ func _(v *lab.Receiver) (lab.Receiver, *string, *time.Duration, *float64, *float
 }
 
 var _ map[lab.Receiver]bool
+var _ func(lab.Receiver, func(*queue.Job)) queue.Receiver = lab.Receiver.Handle
 var _ func(lab.Scenario, lab.Protocol, uint64) (*lab.Result, *lab.CloseUp) = lab.Record
 var _ = map[bool]lab.Theme{false: "", lab.Reigns == "reigns": lab.Reigns} // a duplicate key means another value
 var _ func(string, lab.Often, float64, func(r *rand.Rand, span sim.Span) sim.Fault) lab.Nemesis = lab.Repeat
@@ -590,6 +634,7 @@ func _(v *lab.Result) (lab.Result, *lab.Scenario, *lab.Protocol, *uint64, *linea
 var _ func(*lab.Result) string = (*lab.Result).Account
 var _ func(*lab.Result) []linearizability.Annotation = (*lab.Result).Annotations
 var _ func(*lab.Result, time.Duration, time.Duration, []time.Duration) lab.Stretch = (*lab.Result).Between
+var _ func(*lab.Result) []data.Band = (*lab.Result).BrokenSpans
 var _ func(*lab.Result) []node.Invariant = (*lab.Result).CheckedInvariants
 var _ func(*lab.Result, uint64, uint64) *lab.CloseUp = (*lab.Result).CloseUp
 var _ func(*lab.Result) string = (*lab.Result).Command
@@ -636,12 +681,13 @@ func _(v *lab.Sample) (lab.Sample, *time.Duration, *[]lab.View, *[]time.Duration
 
 var _ func() lab.Scenario = lab.Sandbox
 
-func _(v *lab.Scenario) (lab.Scenario, *string, *string, *string, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *func(r *rand.Rand, servers int) sim.Schedule, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *lab.Guarantees, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
-	return lab.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Faults: v.Faults, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Timeout: v.Timeout, Due: v.Due, SafetyOnly: v.SafetyOnly, AllowNoEvidence: v.AllowNoEvidence, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Guarantees: v.Guarantees, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Faults, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Timeout, &v.Due, &v.SafetyOnly, &v.AllowNoEvidence, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Guarantees, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
+func _(v *lab.Scenario) (lab.Scenario, *string, *string, *string, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *sim.Schedule, *func(r *rand.Rand, servers int) sim.Schedule, *[]lab.Expectation, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *lab.Guarantees, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
+	return lab.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Schedule: v.Schedule, Faults: v.Faults, Expect: v.Expect, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Timeout: v.Timeout, Due: v.Due, SafetyOnly: v.SafetyOnly, AllowNoEvidence: v.AllowNoEvidence, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Guarantees: v.Guarantees, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Schedule, &v.Faults, &v.Expect, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Timeout, &v.Due, &v.SafetyOnly, &v.AllowNoEvidence, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Guarantees, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
 }
 
 var _ func(lab.Scenario) ([]string, int) = lab.Scenario.Changed
 var _ func(lab.Scenario, uint64) error = lab.Scenario.Check
+var _ func(lab.Scenario) lab.Scenario = lab.Scenario.ForOldLink
 var _ func(lab.Scenario) (lab.Scenario, error) = lab.Scenario.ForStudy
 var _ func(lab.Scenario, time.Duration, func(s lab.Scenario)) error = lab.Scenario.Guarded
 var _ func(lab.Scenario, string, map[string]int) []string = lab.Scenario.Missed
@@ -774,8 +820,8 @@ func _(v *lab.Setting) (lab.Setting, *string, *string, *string, *string, *[]stri
 
 var _ func(lab.Setting, string) (string, float64, error) = lab.Setting.Parse
 
-func _(v *lab.Settings) (lab.Settings, *int, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool, *bool, *time.Duration, *time.Duration, *bool, *bool, *bool, *int, *bool) {
-	return lab.Settings{SnapshotEvery: v.SnapshotEvery, SnapshotFileBytes: v.SnapshotFileBytes, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums, Named: v.Named, ElectionTimeout: v.ElectionTimeout, Heartbeat: v.Heartbeat, NoBatching: v.NoBatching, NoPipelining: v.NoPipelining, NoParallelWrite: v.NoParallelWrite, WriteQuorum: v.WriteQuorum, EqualTerms: v.EqualTerms}, &v.SnapshotEvery, &v.SnapshotFileBytes, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums, &v.Named, &v.ElectionTimeout, &v.Heartbeat, &v.NoBatching, &v.NoPipelining, &v.NoParallelWrite, &v.WriteQuorum, &v.EqualTerms
+func _(v *lab.Settings) (lab.Settings, *int, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *time.Duration, *int, *bool, *bool) {
+	return lab.Settings{SnapshotEvery: v.SnapshotEvery, SnapshotFileBytes: v.SnapshotFileBytes, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums, Named: v.Named, NoBatching: v.NoBatching, NoPipelining: v.NoPipelining, NoParallelWrite: v.NoParallelWrite, NoReorderBuffer: v.NoReorderBuffer, EarlyRequests: v.EarlyRequests, EqualTerms: v.EqualTerms, ElectionTimeout: v.ElectionTimeout, Heartbeat: v.Heartbeat, WriteQuorum: v.WriteQuorum, NoBackoff: v.NoBackoff, Polling: v.Polling}, &v.SnapshotEvery, &v.SnapshotFileBytes, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums, &v.Named, &v.NoBatching, &v.NoPipelining, &v.NoParallelWrite, &v.NoReorderBuffer, &v.EarlyRequests, &v.EqualTerms, &v.ElectionTimeout, &v.Heartbeat, &v.WriteQuorum, &v.NoBackoff, &v.Polling
 }
 
 var _ map[lab.Settings]bool
@@ -812,8 +858,8 @@ var _ func(lab.Summary) string = lab.Summary.FirstLeader
 var _ func(lab.Summary) string = lab.Summary.Gap
 var _ func(lab.Summary, int) string = lab.Summary.Percentile
 var _ = map[bool]lab.Theme{false: "", lab.Survey == "survey": lab.Survey} // a duplicate key means another value
-func _(v *lab.Swarm) (lab.Swarm, *int, *int, *float64, *int, *sim.Duration, *bool, *bool, *bool, *bool, *sim.Duration, *bool, *lab.Theme, *lab.Settings, *sim.Duration, *sim.Duration, *int, *int, *sim.Duration, *sim.Duration, *sim.Duration, *sim.Distribution, *float64, *float64, *float64, *float64, *int64, *sim.Distribution, *sim.Distribution, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often) {
-	return lab.Swarm{Servers: v.Servers, Clients: v.Clients, OpenRate: v.OpenRate, Keys: v.Keys, Think: v.Think, CompareAndSet: v.CompareAndSet, Counter: v.Counter, Roam: v.Roam, Patient: v.Patient, MaxPause: v.MaxPause, Pieces: v.Pieces, Theme: v.Theme, Settings: v.Settings, Transfers: v.Transfers, Changes: v.Changes, Spares: v.Spares, Priorities: v.Priorities, Duration: v.Duration, Recovery: v.Recovery, Calm: v.Calm, Latency: v.Latency, Loss: v.Loss, Duplication: v.Duplication, Reordering: v.Reordering, Corruption: v.Corruption, Bandwidth: v.Bandwidth, Sync: v.Sync, CPU: v.CPU, ShuffleTies: v.ShuffleTies, Crash: v.Crash, CrashAll: v.CrashAll, Pause: v.Pause, SlowCPU: v.SlowCPU, Partition: v.Partition, OneWay: v.OneWay, CutClients: v.CutClients, Disturbance: v.Disturbance, ClockSkew: v.ClockSkew, ClockDrift: v.ClockDrift, ClockJump: v.ClockJump, ClockStrobe: v.ClockStrobe, Drift: v.Drift, Shape: v.Shape, Flapping: v.Flapping, Clog: v.Clog, SlowNetwork: v.SlowNetwork, LowBandwidth: v.LowBandwidth, Downfall: v.Downfall, Echo: v.Echo, ByType: v.ByType, Restart: v.Restart, SlowDisk: v.SlowDisk, DiskErrors: v.DiskErrors, FailedSync: v.FailedSync, FullDisk: v.FullDisk, BitRot: v.BitRot, LostWrite: v.LostWrite, MisdirectedWrite: v.MisdirectedWrite, StaleFile: v.StaleFile, LyingDisk: v.LyingDisk, Wipe: v.Wipe}, &v.Servers, &v.Clients, &v.OpenRate, &v.Keys, &v.Think, &v.CompareAndSet, &v.Counter, &v.Roam, &v.Patient, &v.MaxPause, &v.Pieces, &v.Theme, &v.Settings, &v.Transfers, &v.Changes, &v.Spares, &v.Priorities, &v.Duration, &v.Recovery, &v.Calm, &v.Latency, &v.Loss, &v.Duplication, &v.Reordering, &v.Corruption, &v.Bandwidth, &v.Sync, &v.CPU, &v.ShuffleTies, &v.Crash, &v.CrashAll, &v.Pause, &v.SlowCPU, &v.Partition, &v.OneWay, &v.CutClients, &v.Disturbance, &v.ClockSkew, &v.ClockDrift, &v.ClockJump, &v.ClockStrobe, &v.Drift, &v.Shape, &v.Flapping, &v.Clog, &v.SlowNetwork, &v.LowBandwidth, &v.Downfall, &v.Echo, &v.ByType, &v.Restart, &v.SlowDisk, &v.DiskErrors, &v.FailedSync, &v.FullDisk, &v.BitRot, &v.LostWrite, &v.MisdirectedWrite, &v.StaleFile, &v.LyingDisk, &v.Wipe
+func _(v *lab.Swarm) (lab.Swarm, *int, *int, *float64, *int, *sim.Duration, *bool, *bool, *bool, *bool, *sim.Duration, *bool, *lab.Theme, *lab.Settings, *sim.Duration, *sim.Duration, *int, *bool, *bool, *bool, *bool, *bool, *int, *sim.Duration, *sim.Duration, *sim.Duration, *sim.Distribution, *float64, *float64, *float64, *float64, *int64, *sim.Distribution, *sim.Distribution, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often) {
+	return lab.Swarm{Servers: v.Servers, Clients: v.Clients, OpenRate: v.OpenRate, Keys: v.Keys, Think: v.Think, CompareAndSet: v.CompareAndSet, Counter: v.Counter, Roam: v.Roam, Patient: v.Patient, MaxPause: v.MaxPause, Pieces: v.Pieces, Theme: v.Theme, Settings: v.Settings, Transfers: v.Transfers, Changes: v.Changes, Spares: v.Spares, ProbeFirst: v.ProbeFirst, PromiseLast: v.PromiseLast, SlowRetransmit: v.SlowRetransmit, Thrifty: v.Thrifty, QuickCandidates: v.QuickCandidates, Priorities: v.Priorities, Duration: v.Duration, Recovery: v.Recovery, Calm: v.Calm, Latency: v.Latency, Loss: v.Loss, Duplication: v.Duplication, Reordering: v.Reordering, Corruption: v.Corruption, Bandwidth: v.Bandwidth, Sync: v.Sync, CPU: v.CPU, ShuffleTies: v.ShuffleTies, Crash: v.Crash, CrashAll: v.CrashAll, Pause: v.Pause, SlowCPU: v.SlowCPU, Partition: v.Partition, OneWay: v.OneWay, CutClients: v.CutClients, Disturbance: v.Disturbance, ClockSkew: v.ClockSkew, ClockDrift: v.ClockDrift, ClockJump: v.ClockJump, ClockStrobe: v.ClockStrobe, Drift: v.Drift, Shape: v.Shape, Flapping: v.Flapping, Clog: v.Clog, SlowNetwork: v.SlowNetwork, LowBandwidth: v.LowBandwidth, Downfall: v.Downfall, Echo: v.Echo, ByType: v.ByType, Restart: v.Restart, SlowDisk: v.SlowDisk, DiskErrors: v.DiskErrors, FailedSync: v.FailedSync, FullDisk: v.FullDisk, BitRot: v.BitRot, LostWrite: v.LostWrite, MisdirectedWrite: v.MisdirectedWrite, StaleFile: v.StaleFile, LyingDisk: v.LyingDisk, Wipe: v.Wipe}, &v.Servers, &v.Clients, &v.OpenRate, &v.Keys, &v.Think, &v.CompareAndSet, &v.Counter, &v.Roam, &v.Patient, &v.MaxPause, &v.Pieces, &v.Theme, &v.Settings, &v.Transfers, &v.Changes, &v.Spares, &v.ProbeFirst, &v.PromiseLast, &v.SlowRetransmit, &v.Thrifty, &v.QuickCandidates, &v.Priorities, &v.Duration, &v.Recovery, &v.Calm, &v.Latency, &v.Loss, &v.Duplication, &v.Reordering, &v.Corruption, &v.Bandwidth, &v.Sync, &v.CPU, &v.ShuffleTies, &v.Crash, &v.CrashAll, &v.Pause, &v.SlowCPU, &v.Partition, &v.OneWay, &v.CutClients, &v.Disturbance, &v.ClockSkew, &v.ClockDrift, &v.ClockJump, &v.ClockStrobe, &v.Drift, &v.Shape, &v.Flapping, &v.Clog, &v.SlowNetwork, &v.LowBandwidth, &v.Downfall, &v.Echo, &v.ByType, &v.Restart, &v.SlowDisk, &v.DiskErrors, &v.FailedSync, &v.FullDisk, &v.BitRot, &v.LostWrite, &v.MisdirectedWrite, &v.StaleFile, &v.LyingDisk, &v.Wipe
 }
 
 var _ map[lab.Swarm]bool
@@ -927,6 +973,19 @@ func _(v *queue.Gateway) (queue.Gateway, *string, *string) {
 
 var _ map[queue.Gateway]bool
 
+func _(v *queue.Job) (queue.Job, *string, *int, *bool) {
+	return queue.Job{Text: v.Text, Attempt: v.Attempt, Poison: v.Poison}, &v.Text, &v.Attempt, &v.Poison
+}
+
+var _ map[queue.Job]bool
+var _ func(*queue.Job) error = (*queue.Job).Acknowledge
+var _ func(*queue.Job, string) = (*queue.Job).Effect
+var _ func(*queue.Job, string, string) bool = (*queue.Job).EffectOnce
+var _ func(*queue.Job, time.Duration) error = (*queue.Job).Extend
+var _ func(*queue.Job, string, string) = (*queue.Job).Publish
+var _ func(*queue.Job) error = (*queue.Job).Reject
+var _ func(*queue.Job, time.Duration) = (*queue.Job).Work
+
 func _(v *queue.Messaging) (queue.Messaging, *[]mq.Command, *[]queue.Role, *time.Duration, *uint64, *bool) {
 	return queue.Messaging{Declarations: v.Declarations, Roles: v.Roles, Drain: v.Drain, HashEvery: v.HashEvery, Push: v.Push}, &v.Declarations, &v.Roles, &v.Drain, &v.HashEvery, &v.Push
 }
@@ -947,6 +1006,7 @@ func _(v *queue.Receiver) (queue.Receiver, *string, *time.Duration, *float64, *f
 }
 
 var _ map[queue.Receiver]bool
+var _ func(queue.Receiver, func(*queue.Job)) queue.Receiver = queue.Receiver.Handle
 
 func _(v queue.Role) interface{} {
 	return v
@@ -2211,6 +2271,7 @@ func _(v *mq.UpdateReply) (mq.UpdateReply, *uint64, *uint64, *bool) {
 
 var _ map[mq.UpdateReply]bool
 var _ func(mq.UpdateReply) string = mq.UpdateReply.Explain
+var _ func(mq.UpdateReply) bool = mq.UpdateReply.Refuses
 var _ func(mq.UpdateReply) int = mq.UpdateReply.Size
 var _ func(mq.UpdateReply) string = mq.UpdateReply.String
 var _ func([]byte, ...string) []byte = mq.WithoutHeaders
@@ -2524,8 +2585,8 @@ const _ node.Purpose = node.CatchUp
 const _ node.Purpose = node.CaughtUp
 const _ node.Purpose = node.Commit
 
-func _(v *node.Content) (node.Content, *int, *bool, *bool, *bool, *bool) {
-	return node.Content{Entries: v.Entries, Heartbeat: v.Heartbeat, Rejection: v.Rejection, Candidacy: v.Candidacy, Vote: v.Vote}, &v.Entries, &v.Heartbeat, &v.Rejection, &v.Candidacy, &v.Vote
+func _(v *node.Content) (node.Content, *int, *bool, *bool, *bool, *bool, *bool) {
+	return node.Content{Entries: v.Entries, Heartbeat: v.Heartbeat, Rejection: v.Rejection, Candidacy: v.Candidacy, PreVote: v.PreVote, Vote: v.Vote}, &v.Entries, &v.Heartbeat, &v.Rejection, &v.Candidacy, &v.PreVote, &v.Vote
 }
 
 var _ map[node.Content]bool
@@ -2739,6 +2800,14 @@ func _(v interface{ MessagePurposes() [8]string }) node.PurposeLister {
 }
 
 const _ node.Purpose = node.Purposes
+
+func _(v node.Refuser) interface{ Refuses() bool } {
+	return v
+}
+func _(v interface{ Refuses() bool }) node.Refuser {
+	return v
+}
+
 const _ node.Purpose = node.Replicate
 const _ node.Purpose = node.Replicated
 
@@ -2862,8 +2931,8 @@ func _(v *paxos.ClusterError) (paxos.ClusterError, *string, *string, *string) {
 var _ map[paxos.ClusterError]bool
 var _ func(*paxos.ClusterError) string = (*paxos.ClusterError).Error
 
-func _(v *paxos.Config) (paxos.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *bool, *bool, *time.Duration, *paxos.ReadMode, *float64, *int, *int, *int, *bool, *int, *int, *int, *int, *int, *int, *bool, *bool, *bool, *int, *int, *paxos.Reconfiguration, *int, *bool, *string) {
-	return paxos.Config{Servers: v.Servers, LeaderTimeoutMin: v.LeaderTimeoutMin, LeaderTimeoutMax: v.LeaderTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, MaxPatience: v.MaxPatience, KeepLeader: v.KeepLeader, AskFirst: v.AskFirst, CheckQuorum: v.CheckQuorum, QuorumTimeout: v.QuorumTimeout, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, Phase1Quorum: v.Phase1Quorum, Phase2Quorum: v.Phase2Quorum, Window: v.Window, EagerCommit: v.EagerCommit, SnapshotSlots: v.SnapshotSlots, SnapshotKeep: v.SnapshotKeep, SnapshotBytes: v.SnapshotBytes, MaxLogBytes: v.MaxLogBytes, SnapshotFileBytes: v.SnapshotFileBytes, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, Pipelining: v.Pipelining, ParallelWrite: v.ParallelWrite, MaxInFlightSlots: v.MaxInFlightSlots, MaxCommandBytes: v.MaxCommandBytes, Reconfiguration: v.Reconfiguration, LearningRounds: v.LearningRounds, EqualTerms: v.EqualTerms, Cluster: v.Cluster}, &v.Servers, &v.LeaderTimeoutMin, &v.LeaderTimeoutMax, &v.HeartbeatInterval, &v.MaxPatience, &v.KeepLeader, &v.AskFirst, &v.CheckQuorum, &v.QuorumTimeout, &v.Reads, &v.ClockDriftBound, &v.Phase1Quorum, &v.Phase2Quorum, &v.Window, &v.EagerCommit, &v.SnapshotSlots, &v.SnapshotKeep, &v.SnapshotBytes, &v.MaxLogBytes, &v.SnapshotFileBytes, &v.SnapshotChunkBytes, &v.Batching, &v.Pipelining, &v.ParallelWrite, &v.MaxInFlightSlots, &v.MaxCommandBytes, &v.Reconfiguration, &v.LearningRounds, &v.EqualTerms, &v.Cluster
+func _(v *paxos.Config) (paxos.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *paxos.ReadMode, *float64, *int, *int, *int, *bool, *int, *int, *int, *int, *int, *int, *bool, *bool, *bool, *bool, *bool, *int, *int, *paxos.Reconfiguration, *int, *bool, *string) {
+	return paxos.Config{Servers: v.Servers, LeaderTimeoutMin: v.LeaderTimeoutMin, LeaderTimeoutMax: v.LeaderTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, MaxPatience: v.MaxPatience, KeepLeader: v.KeepLeader, PreVote: v.PreVote, AskFirst: v.AskFirst, PromiseFirst: v.PromiseFirst, RedirectUntilElected: v.RedirectUntilElected, CheckQuorum: v.CheckQuorum, QuorumTimeout: v.QuorumTimeout, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, Phase1Quorum: v.Phase1Quorum, Phase2Quorum: v.Phase2Quorum, Window: v.Window, EagerCommit: v.EagerCommit, SnapshotSlots: v.SnapshotSlots, SnapshotKeep: v.SnapshotKeep, SnapshotBytes: v.SnapshotBytes, MaxLogBytes: v.MaxLogBytes, SnapshotFileBytes: v.SnapshotFileBytes, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, NoGroupCommit: v.NoGroupCommit, Pipelining: v.Pipelining, FastRetransmit: v.FastRetransmit, ParallelWrite: v.ParallelWrite, MaxInFlightSlots: v.MaxInFlightSlots, MaxCommandBytes: v.MaxCommandBytes, Reconfiguration: v.Reconfiguration, LearningRounds: v.LearningRounds, EqualTerms: v.EqualTerms, Cluster: v.Cluster}, &v.Servers, &v.LeaderTimeoutMin, &v.LeaderTimeoutMax, &v.HeartbeatInterval, &v.MaxPatience, &v.KeepLeader, &v.PreVote, &v.AskFirst, &v.PromiseFirst, &v.RedirectUntilElected, &v.CheckQuorum, &v.QuorumTimeout, &v.Reads, &v.ClockDriftBound, &v.Phase1Quorum, &v.Phase2Quorum, &v.Window, &v.EagerCommit, &v.SnapshotSlots, &v.SnapshotKeep, &v.SnapshotBytes, &v.MaxLogBytes, &v.SnapshotFileBytes, &v.SnapshotChunkBytes, &v.Batching, &v.NoGroupCommit, &v.Pipelining, &v.FastRetransmit, &v.ParallelWrite, &v.MaxInFlightSlots, &v.MaxCommandBytes, &v.Reconfiguration, &v.LearningRounds, &v.EqualTerms, &v.Cluster
 }
 
 var _ func(paxos.Config) error = paxos.Config.Validate
@@ -2973,6 +3042,7 @@ var _ map[paxos.Nack]bool
 var _ func(paxos.Nack) node.Content = paxos.Nack.Content
 var _ func(paxos.Nack) string = paxos.Nack.Explain
 var _ func(paxos.Nack, func([]byte) string) string = paxos.Nack.Label
+var _ func(paxos.Nack) bool = paxos.Nack.Refuses
 var _ func(paxos.Nack) int = paxos.Nack.Size
 var _ func(paxos.Nack) string = paxos.Nack.String
 var _ func(node.Env, paxos.Config, rsm.StateMachine) *paxos.Server = paxos.New
@@ -3026,6 +3096,7 @@ func _(v *paxos.Proposal) (paxos.Proposal, *paxos.Slot, *paxos.Ballot, *rsm.Requ
 
 var _ func(paxos.Proposal) string = paxos.Proposal.String
 var _ = map[bool]node.Mark{false: "", paxos.QuorumLost == "paxos: a leader steps down without a quorum": paxos.QuorumLost} // a duplicate key means another value
+const _ node.Timer = paxos.QuorumTimer
 const _ paxos.ReadMode = paxos.ReadLease
 const _ paxos.ReadMode = paxos.ReadLog
 
@@ -3088,8 +3159,8 @@ var _ map[paxos.SnapshotRequest]bool
 var _ func(paxos.SnapshotRequest) int = paxos.SnapshotRequest.Size
 var _ func(paxos.SnapshotRequest) string = paxos.SnapshotRequest.String
 
-func _(v *paxos.State) (paxos.State, *node.ID, *string, *paxos.Ballot, *paxos.Ballot, *node.ID, *paxos.Slot, *paxos.Slot, *paxos.Slot, *paxos.Slot, *paxos.Slot, *bool, *paxos.Slot, *[]paxos.Membership, *paxos.Slot, *int, *int, *int, *int, *node.ID, *[]paxos.PeerState) {
-	return paxos.State{Server: v.Server, Role: v.Role, Ballot: v.Ballot, Promised: v.Promised, Expected: v.Expected, First: v.First, Last: v.Last, Chosen: v.Chosen, Applied: v.Applied, Snapshot: v.Snapshot, Damaged: v.Damaged, RepairThrough: v.RepairThrough, Memberships: v.Memberships, PreparedTo: v.PreparedTo, Open: v.Open, Inherited: v.Inherited, Waiting: v.Waiting, Reads: v.Reads, TransferTo: v.TransferTo, Peers: v.Peers}, &v.Server, &v.Role, &v.Ballot, &v.Promised, &v.Expected, &v.First, &v.Last, &v.Chosen, &v.Applied, &v.Snapshot, &v.Damaged, &v.RepairThrough, &v.Memberships, &v.PreparedTo, &v.Open, &v.Inherited, &v.Waiting, &v.Reads, &v.TransferTo, &v.Peers
+func _(v *paxos.State) (paxos.State, *node.ID, *string, *paxos.Ballot, *paxos.Ballot, *node.ID, *paxos.Slot, *paxos.Slot, *paxos.Slot, *paxos.Slot, *paxos.Slot, *bool, *paxos.Slot, *[]paxos.Membership, *paxos.Slot, *int, *int, *int, *int, *node.ID, *[]paxos.PeerState, *time.Duration) {
+	return paxos.State{Server: v.Server, Role: v.Role, Ballot: v.Ballot, Promised: v.Promised, Expected: v.Expected, First: v.First, Last: v.Last, Chosen: v.Chosen, Applied: v.Applied, Snapshot: v.Snapshot, Damaged: v.Damaged, RepairThrough: v.RepairThrough, Memberships: v.Memberships, PreparedTo: v.PreparedTo, Open: v.Open, Inherited: v.Inherited, Waiting: v.Waiting, Reads: v.Reads, TransferTo: v.TransferTo, Peers: v.Peers, Unconfirmed: v.Unconfirmed}, &v.Server, &v.Role, &v.Ballot, &v.Promised, &v.Expected, &v.First, &v.Last, &v.Chosen, &v.Applied, &v.Snapshot, &v.Damaged, &v.RepairThrough, &v.Memberships, &v.PreparedTo, &v.Open, &v.Inherited, &v.Waiting, &v.Reads, &v.TransferTo, &v.Peers, &v.Unconfirmed
 }
 
 var _ func(paxos.State) string = paxos.State.String
@@ -3105,6 +3176,7 @@ var _ *embed.FS = &paxos.Traces
 const _ node.Timer = paxos.TransferTimer
 
 var _ func(node.Env, paxos.Slot, ...paxos.Proposal) error = paxos.WriteLog
+var _ func(node.Env, paxos.Ballot, paxos.Slot, ...paxos.Proposal) error = paxos.WriteLogAndPromise
 
 // Package quorumlab/paxos/synod.
 func _(v *synod.Accept) (synod.Accept, *synod.Proposal) {
@@ -3184,6 +3256,7 @@ func _(v *synod.Nack) (synod.Nack, *synod.Number, *synod.Number) {
 var _ map[synod.Nack]bool
 var _ func(synod.Nack) string = synod.Nack.Explain
 var _ func(synod.Nack, func([]byte) string) string = synod.Nack.Label
+var _ func(synod.Nack) bool = synod.Nack.Refuses
 var _ func(synod.Nack) string = synod.Nack.String
 var _ func(node.Env, synod.Config) *synod.Acceptor = synod.NewAcceptor
 var _ func(synod.Config, ...synod.Value) *synod.Invariants = synod.NewInvariants
@@ -3271,11 +3344,17 @@ func _(v *play.Engine) (play.Engine, *[]trace.Protocol) {
 
 var _ func(*play.Engine, string, []byte) ([]byte, error) = (*play.Engine).Call
 
-func _(v *play.Event) (play.Event, *time.Duration, *string, *int, *int, *uint64, *string, *string, *string, *string, *bool, *string, *string, *bool) {
-	return play.Event{At: v.At, Kind: v.Kind, Machine: v.Machine, Peer: v.Peer, ID: v.ID, Name: v.Name, Text: v.Text, Plain: v.Plain, Label: v.Label, Beat: v.Beat, Reason: v.Reason, Fault: v.Fault, Ends: v.Ends}, &v.At, &v.Kind, &v.Machine, &v.Peer, &v.ID, &v.Name, &v.Text, &v.Plain, &v.Label, &v.Beat, &v.Reason, &v.Fault, &v.Ends
+func _(v *play.Event) (play.Event, *time.Duration, *string, *int, *int, *uint64, *string, *string, *string, *string, *bool, *bool, *string, *string, *bool) {
+	return play.Event{At: v.At, Kind: v.Kind, Machine: v.Machine, Peer: v.Peer, ID: v.ID, Name: v.Name, Text: v.Text, Plain: v.Plain, Label: v.Label, Beat: v.Beat, Refusal: v.Refusal, Reason: v.Reason, Fault: v.Fault, Ends: v.Ends}, &v.At, &v.Kind, &v.Machine, &v.Peer, &v.ID, &v.Name, &v.Text, &v.Plain, &v.Label, &v.Beat, &v.Refusal, &v.Reason, &v.Fault, &v.Ends
 }
 
 var _ map[play.Event]bool
+
+func _(v *play.ExpectedSpan) (play.ExpectedSpan, *time.Duration, *time.Duration, *string) {
+	return play.ExpectedSpan{Start: v.Start, End: v.End, Label: v.Label}, &v.Start, &v.End, &v.Label
+}
+
+var _ map[play.ExpectedSpan]bool
 
 func _(v *play.Fault) (play.Fault, *int, *string, *string, *string, *time.Duration, *time.Duration, *[]int, *[][2]int, *bool, *sim.Part, *sim.Part, *bool, *bool, *bool, *bool) {
 	return play.Fault{Index: v.Index, Kind: v.Kind, Label: v.Label, Text: v.Text, Start: v.Start, End: v.End, Servers: v.Servers, Links: v.Links, Own: v.Own, Repairs: v.Repairs, Affects: v.Affects, ByType: v.ByType, Pauses: v.Pauses, Wipes: v.Wipes, Damages: v.Damages}, &v.Index, &v.Kind, &v.Label, &v.Text, &v.Start, &v.End, &v.Servers, &v.Links, &v.Own, &v.Repairs, &v.Affects, &v.ByType, &v.Pauses, &v.Wipes, &v.Damages
@@ -3292,8 +3371,8 @@ func _(v *play.Fill) (play.Fill, *string, *string) {
 
 var _ map[play.Fill]bool
 
-func _(v *play.Link) (play.Link, *string, *string, *uint64, *string, *[]string, *sim.Schedule, *string) {
-	return play.Link{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, At: v.At, Set: v.Set, Faults: v.Faults, Path: v.Path}, &v.Scenario, &v.Protocol, &v.Seed, &v.At, &v.Set, &v.Faults, &v.Path
+func _(v *play.Link) (play.Link, *string, *string, *uint64, *string, *[]string, *sim.Schedule, *string, *int) {
+	return play.Link{Scenario: v.Scenario, Protocol: v.Protocol, Seed: v.Seed, At: v.At, Set: v.Set, Faults: v.Faults, Path: v.Path, Version: v.Version}, &v.Scenario, &v.Protocol, &v.Seed, &v.At, &v.Set, &v.Faults, &v.Path, &v.Version
 }
 
 var _ func(play.Link) string = play.Link.Command
@@ -3312,6 +3391,7 @@ func _(v *play.Moment) (play.Moment, *int, *string, *string, *int, *bool) {
 }
 
 var _ map[play.Moment]bool
+var _ func(string, string, uint64) play.Link = play.NewLink
 
 func _(v *play.Operation) (play.Operation, *int, *time.Duration, *time.Duration, *string, *string, *string) {
 	return play.Operation{Client: v.Client, Call: v.Call, End: v.End, Text: v.Text, Outcome: v.Outcome, Reply: v.Reply}, &v.Client, &v.Call, &v.End, &v.Text, &v.Outcome, &v.Reply
@@ -3363,8 +3443,8 @@ func _(v *play.Protocol) (play.Protocol, *string, *string, *string) {
 var _ map[play.Protocol]bool
 var _ func(lab.Scenario, lab.Protocol, uint64) *play.Run = play.Record
 
-func _(v *play.Recording) (play.Recording, *string, *string, *string, *string, *string, *string, *string, *string, *string, *string, *string, *time.Duration, *time.Duration, *uint64, *[]string, *[]string, *[]string, *node.Legend, *[]play.Fault, *[]play.Mark, *[]play.Commit, *[][]play.Turn, *[]node.Invariant, **play.Broken, *play.Position, *bool, *string, *bool, **play.Outline, *time.Duration, *uint64, *[]time.Duration) {
-	return play.Recording{Link: v.Link, Scenario: v.Scenario, Protocol: v.Protocol, Family: v.Family, Seed: v.Seed, Title: v.Title, About: v.About, Fingerprint: v.Fingerprint, Verdict: v.Verdict, Failure: v.Failure, Why: v.Why, FailedAt: v.FailedAt, Length: v.Length, Events: v.Events, Servers: v.Servers, Clients: v.Clients, Messages: v.Messages, Legend: v.Legend, Faults: v.Faults, Marks: v.Marks, Commits: v.Commits, Roles: v.Roles, Invariants: v.Invariants, Broken: v.Broken, Position: v.Position, Live: v.Live, Play: v.Play, Requests: v.Requests, Picture: v.Picture, Recorded: v.Recorded, Chunk: v.Chunk, Times: v.Times}, &v.Link, &v.Scenario, &v.Protocol, &v.Family, &v.Seed, &v.Title, &v.About, &v.Fingerprint, &v.Verdict, &v.Failure, &v.Why, &v.FailedAt, &v.Length, &v.Events, &v.Servers, &v.Clients, &v.Messages, &v.Legend, &v.Faults, &v.Marks, &v.Commits, &v.Roles, &v.Invariants, &v.Broken, &v.Position, &v.Live, &v.Play, &v.Requests, &v.Picture, &v.Recorded, &v.Chunk, &v.Times
+func _(v *play.Recording) (play.Recording, *string, *string, *string, *string, *string, *string, *string, *string, *string, *string, *string, *time.Duration, *time.Duration, *uint64, *[]string, *[]string, *[]string, *node.Legend, *[]play.Fault, *[]play.Mark, *[]play.Commit, *[][]play.Turn, *[]node.Invariant, **play.Broken, *[]play.ExpectedSpan, *play.Position, *bool, *string, *bool, **play.Outline, *time.Duration, *uint64, *[]time.Duration) {
+	return play.Recording{Link: v.Link, Scenario: v.Scenario, Protocol: v.Protocol, Family: v.Family, Seed: v.Seed, Title: v.Title, About: v.About, Fingerprint: v.Fingerprint, Verdict: v.Verdict, Failure: v.Failure, Why: v.Why, FailedAt: v.FailedAt, Length: v.Length, Events: v.Events, Servers: v.Servers, Clients: v.Clients, Messages: v.Messages, Legend: v.Legend, Faults: v.Faults, Marks: v.Marks, Commits: v.Commits, Roles: v.Roles, Invariants: v.Invariants, Broken: v.Broken, Expected: v.Expected, Position: v.Position, Live: v.Live, Play: v.Play, Requests: v.Requests, Picture: v.Picture, Recorded: v.Recorded, Chunk: v.Chunk, Times: v.Times}, &v.Link, &v.Scenario, &v.Protocol, &v.Family, &v.Seed, &v.Title, &v.About, &v.Fingerprint, &v.Verdict, &v.Failure, &v.Why, &v.FailedAt, &v.Length, &v.Events, &v.Servers, &v.Clients, &v.Messages, &v.Legend, &v.Faults, &v.Marks, &v.Commits, &v.Roles, &v.Invariants, &v.Broken, &v.Expected, &v.Position, &v.Live, &v.Play, &v.Requests, &v.Picture, &v.Recorded, &v.Chunk, &v.Times
 }
 func _(v *play.Run) (play.Run, *play.Recording) {
 	return play.Run{Recording: v.Recording}, &v.Recording
@@ -3394,8 +3474,8 @@ var _ = map[bool]string{false: "", play.SlowestPath == "slowest": play.SlowestPa
 var _ func(string) (string, error) = play.StepLink
 var _ func(trace.Protocol, string, int, string) (play.Steps, error) = play.StepThrough
 
-func _(v *play.Steps) (play.Steps, *string, *string, *int, *[]play.Command, *[]play.Moment, *int, *trace.View, **trace.View) {
-	return play.Steps{Protocol: v.Protocol, Trace: v.Trace, Differs: v.Differs, Commands: v.Commands, Moments: v.Moments, At: v.At, View: v.View, Before: v.Before}, &v.Protocol, &v.Trace, &v.Differs, &v.Commands, &v.Moments, &v.At, &v.View, &v.Before
+func _(v *play.Steps) (play.Steps, *string, *string, *int, *[]play.Command, *[]play.Moment, *int, *trace.View, **trace.View, *[]string) {
+	return play.Steps{Protocol: v.Protocol, Trace: v.Trace, Differs: v.Differs, Commands: v.Commands, Moments: v.Moments, At: v.At, View: v.View, Before: v.Before, Warnings: v.Warnings}, &v.Protocol, &v.Trace, &v.Differs, &v.Commands, &v.Moments, &v.At, &v.View, &v.Before, &v.Warnings
 }
 
 var _ func(string, []string) string = play.StepsTo
@@ -3443,8 +3523,8 @@ var _ func(plots.Animation, string) error = plots.Animation.Save
 
 const _ plots.Fate = plots.Arrives
 
-func _(v *plots.Arrow) (plots.Arrow, *int, *int, *time.Duration, *time.Duration, *string, *string, *plots.Fate, *string, *int) {
-	return plots.Arrow{From: v.From, To: v.To, Sent: v.Sent, Arrived: v.Arrived, Type: v.Type, Label: v.Label, Fate: v.Fate, Reason: v.Reason, Event: v.Event}, &v.From, &v.To, &v.Sent, &v.Arrived, &v.Type, &v.Label, &v.Fate, &v.Reason, &v.Event
+func _(v *plots.Arrow) (plots.Arrow, *int, *int, *time.Duration, *time.Duration, *string, *string, *plots.Fate, *string, *int, *bool) {
+	return plots.Arrow{From: v.From, To: v.To, Sent: v.Sent, Arrived: v.Arrived, Type: v.Type, Label: v.Label, Fate: v.Fate, Reason: v.Reason, Event: v.Event, Refusal: v.Refusal}, &v.From, &v.To, &v.Sent, &v.Arrived, &v.Type, &v.Label, &v.Fate, &v.Reason, &v.Event, &v.Refusal
 }
 
 var _ map[plots.Arrow]bool
@@ -3455,8 +3535,8 @@ func _(v *plots.Axis) (plots.Axis, *string, *float64, *float64, *bool, *[]string
 
 const _ plots.Shade = plots.Bad
 
-func _(v *plots.Band) (plots.Band, *time.Duration, *time.Duration, *string) {
-	return plots.Band{Start: v.Start, End: v.End, Label: v.Label}, &v.Start, &v.End, &v.Label
+func _(v *plots.Band) (plots.Band, *time.Duration, *time.Duration, *string, *bool) {
+	return plots.Band{Start: v.Start, End: v.End, Label: v.Label, Broken: v.Broken}, &v.Start, &v.End, &v.Label, &v.Broken
 }
 
 var _ map[plots.Band]bool
@@ -3517,6 +3597,8 @@ func _(v *plots.Figure) (plots.Figure, *string, *string, *string) {
 }
 
 var _ func(*plots.Figure) ([]byte, error) = (*plots.Figure).Inset
+var _ func(*plots.Figure) string = (*plots.Figure).MissingLetters
+var _ func(*plots.Figure) []*plots.Figure = (*plots.Figure).Pages
 var _ func(*plots.Figure) ([]byte, error) = (*plots.Figure).SVG
 var _ func(*plots.Figure, string) error = (*plots.Figure).Save
 var _ func(*plots.Figure) []*plots.Figure = (*plots.Figure).Slides
@@ -3680,8 +3762,8 @@ const _ plots.Fate = plots.UnderWay
 const _ data.Outcome = plots.Unknown
 
 // Package quorumlab/plots/data.
-func _(v *data.Band) (data.Band, *time.Duration, *time.Duration, *string) {
-	return data.Band{Start: v.Start, End: v.End, Label: v.Label}, &v.Start, &v.End, &v.Label
+func _(v *data.Band) (data.Band, *time.Duration, *time.Duration, *string, *bool) {
+	return data.Band{Start: v.Start, End: v.End, Label: v.Label, Broken: v.Broken}, &v.Start, &v.End, &v.Label, &v.Broken
 }
 
 var _ map[data.Band]bool
@@ -3914,6 +3996,7 @@ func _(v *raft.AppendEntriesReply) (raft.AppendEntriesReply, *raft.Term, *raft.I
 var _ map[raft.AppendEntriesReply]bool
 var _ func(raft.AppendEntriesReply) node.Content = raft.AppendEntriesReply.Content
 var _ func(raft.AppendEntriesReply) string = raft.AppendEntriesReply.Explain
+var _ func(raft.AppendEntriesReply) bool = raft.AppendEntriesReply.Refuses
 var _ func(raft.AppendEntriesReply) int = raft.AppendEntriesReply.Size
 var _ func(raft.AppendEntriesReply) string = raft.AppendEntriesReply.String
 
@@ -3964,8 +4047,8 @@ var _ map[raft.Committed]bool
 var _ func(raft.Committed) int = raft.Committed.Size
 var _ func(raft.Committed) string = raft.Committed.String
 
-func _(v *raft.Config) (raft.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *time.Duration, *time.Duration, *time.Duration, *bool, *raft.ReadMode, *float64, *int, *int, *int, *int, *int, *int, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *int, *int, *bool, *int, *bool, *string) {
-	return raft.Config{Servers: v.Servers, ElectionTimeoutMin: v.ElectionTimeoutMin, ElectionTimeoutMax: v.ElectionTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, PreVote: v.PreVote, CheckQuorum: v.CheckQuorum, QuorumTimeout: v.QuorumTimeout, CandidateTimeoutMin: v.CandidateTimeoutMin, CandidateTimeoutMax: v.CandidateTimeoutMax, CandidateBackoff: v.CandidateBackoff, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, SnapshotEntries: v.SnapshotEntries, SnapshotKeep: v.SnapshotKeep, SnapshotBytes: v.SnapshotBytes, MaxLogBytes: v.MaxLogBytes, SnapshotFileBytes: v.SnapshotFileBytes, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, Pipelining: v.Pipelining, ParallelWrite: v.ParallelWrite, FastBackup: v.FastBackup, SkipNoOp: v.SkipNoOp, EagerCommit: v.EagerCommit, ThriftyDelay: v.ThriftyDelay, MaxInFlightEntries: v.MaxInFlightEntries, MaxCommandBytes: v.MaxCommandBytes, JointConsensus: v.JointConsensus, LearningRounds: v.LearningRounds, EqualTerms: v.EqualTerms, Cluster: v.Cluster}, &v.Servers, &v.ElectionTimeoutMin, &v.ElectionTimeoutMax, &v.HeartbeatInterval, &v.PreVote, &v.CheckQuorum, &v.QuorumTimeout, &v.CandidateTimeoutMin, &v.CandidateTimeoutMax, &v.CandidateBackoff, &v.Reads, &v.ClockDriftBound, &v.SnapshotEntries, &v.SnapshotKeep, &v.SnapshotBytes, &v.MaxLogBytes, &v.SnapshotFileBytes, &v.SnapshotChunkBytes, &v.Batching, &v.Pipelining, &v.ParallelWrite, &v.FastBackup, &v.SkipNoOp, &v.EagerCommit, &v.ThriftyDelay, &v.MaxInFlightEntries, &v.MaxCommandBytes, &v.JointConsensus, &v.LearningRounds, &v.EqualTerms, &v.Cluster
+func _(v *raft.Config) (raft.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *time.Duration, *time.Duration, *time.Duration, *bool, *raft.ReadMode, *float64, *int, *int, *int, *int, *int, *int, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *int, *int, *bool, *int, *bool, *string) {
+	return raft.Config{Servers: v.Servers, ElectionTimeoutMin: v.ElectionTimeoutMin, ElectionTimeoutMax: v.ElectionTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, PreVote: v.PreVote, CheckQuorum: v.CheckQuorum, QuorumTimeout: v.QuorumTimeout, CandidateTimeoutMin: v.CandidateTimeoutMin, CandidateTimeoutMax: v.CandidateTimeoutMax, CandidateBackoff: v.CandidateBackoff, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, SnapshotEntries: v.SnapshotEntries, SnapshotKeep: v.SnapshotKeep, SnapshotBytes: v.SnapshotBytes, MaxLogBytes: v.MaxLogBytes, SnapshotFileBytes: v.SnapshotFileBytes, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, NoGroupCommit: v.NoGroupCommit, Pipelining: v.Pipelining, SkipProbes: v.SkipProbes, NoReorderBuffer: v.NoReorderBuffer, ParallelWrite: v.ParallelWrite, FastBackup: v.FastBackup, SkipNoOp: v.SkipNoOp, EagerCommit: v.EagerCommit, ThriftyDelay: v.ThriftyDelay, MaxInFlightEntries: v.MaxInFlightEntries, MaxCommandBytes: v.MaxCommandBytes, JointConsensus: v.JointConsensus, LearningRounds: v.LearningRounds, EqualTerms: v.EqualTerms, Cluster: v.Cluster}, &v.Servers, &v.ElectionTimeoutMin, &v.ElectionTimeoutMax, &v.HeartbeatInterval, &v.PreVote, &v.CheckQuorum, &v.QuorumTimeout, &v.CandidateTimeoutMin, &v.CandidateTimeoutMax, &v.CandidateBackoff, &v.Reads, &v.ClockDriftBound, &v.SnapshotEntries, &v.SnapshotKeep, &v.SnapshotBytes, &v.MaxLogBytes, &v.SnapshotFileBytes, &v.SnapshotChunkBytes, &v.Batching, &v.NoGroupCommit, &v.Pipelining, &v.SkipProbes, &v.NoReorderBuffer, &v.ParallelWrite, &v.FastBackup, &v.SkipNoOp, &v.EagerCommit, &v.ThriftyDelay, &v.MaxInFlightEntries, &v.MaxCommandBytes, &v.JointConsensus, &v.LearningRounds, &v.EqualTerms, &v.Cluster
 }
 
 var _ func(raft.Config) error = raft.Config.Validate
@@ -4016,6 +4099,7 @@ func _(v *raft.InstallSnapshotReply) (raft.InstallSnapshotReply, *raft.Term, *ra
 }
 
 var _ map[raft.InstallSnapshotReply]bool
+var _ func(raft.InstallSnapshotReply) bool = raft.InstallSnapshotReply.Refuses
 var _ func(raft.InstallSnapshotReply) int = raft.InstallSnapshotReply.Size
 var _ func(raft.InstallSnapshotReply) string = raft.InstallSnapshotReply.String
 
@@ -4071,6 +4155,7 @@ func _(v *raft.PreVoteReply) (raft.PreVoteReply, *raft.Term, *bool, *raft.Term) 
 var _ map[raft.PreVoteReply]bool
 var _ func(raft.PreVoteReply) node.Content = raft.PreVoteReply.Content
 var _ func(raft.PreVoteReply) string = raft.PreVoteReply.Explain
+var _ func(raft.PreVoteReply) bool = raft.PreVoteReply.Refuses
 var _ func(raft.PreVoteReply) int = raft.PreVoteReply.Size
 var _ func(raft.PreVoteReply) string = raft.PreVoteReply.String
 
@@ -4099,6 +4184,7 @@ func _(v *raft.RequestVoteReply) (raft.RequestVoteReply, *raft.Term, *bool) {
 var _ map[raft.RequestVoteReply]bool
 var _ func(raft.RequestVoteReply) node.Content = raft.RequestVoteReply.Content
 var _ func(raft.RequestVoteReply) string = raft.RequestVoteReply.Explain
+var _ func(raft.RequestVoteReply) bool = raft.RequestVoteReply.Refuses
 var _ func(raft.RequestVoteReply) int = raft.RequestVoteReply.Size
 var _ func(raft.RequestVoteReply) string = raft.RequestVoteReply.String
 var _ func(raft.RequestVoteReply) bool = raft.RequestVoteReply.Votes
@@ -4180,6 +4266,7 @@ var _ *embed.FS = &raft.Traces
 const _ node.Timer = raft.TransferTimer
 
 var _ func(node.Env, raft.Term, ...raft.Entry) error = raft.WriteLog
+var _ func(node.Env, raft.Term, node.ID, ...raft.Entry) error = raft.WriteLogAndVote
 
 // Package quorumlab/report.
 var _ func([]lab.Scenario, uint64, int, string, func(done int, all int)) (*report.Comparison, error) = report.Compare
@@ -4225,6 +4312,7 @@ func _(v *rsm.AdminReply) (rsm.AdminReply, *uint64, *rsm.Status, *node.ID, *stri
 }
 
 var _ map[rsm.AdminReply]bool
+var _ func(rsm.AdminReply) bool = rsm.AdminReply.Refuses
 var _ func(rsm.AdminReply) int = rsm.AdminReply.Size
 var _ func(rsm.AdminReply) string = rsm.AdminReply.String
 
@@ -4386,6 +4474,7 @@ func _(v *rsm.Reply) (rsm.Reply, *rsm.ClientID, *uint64, *rsm.Status, *node.ID, 
 }
 
 var _ func(rsm.Reply) string = rsm.Reply.Explain
+var _ func(rsm.Reply) bool = rsm.Reply.Refuses
 var _ func(rsm.Reply) int = rsm.Reply.Size
 var _ func(rsm.Reply) string = rsm.Reply.String
 
@@ -4689,6 +4778,7 @@ func _(v *scenarios.Receiver) (scenarios.Receiver, *string, *time.Duration, *flo
 }
 
 var _ map[scenarios.Receiver]bool
+var _ func(scenarios.Receiver, func(*queue.Job)) queue.Receiver = scenarios.Receiver.Handle
 var _ = map[bool]lab.Theme{false: "", scenarios.Reigns == "reigns": scenarios.Reigns} // a duplicate key means another value
 var _ func(string, scenarios.Often, float64, func(r *rand.Rand, span sim.Span) sim.Fault) scenarios.Nemesis = scenarios.Repeat
 
@@ -4709,6 +4799,7 @@ func _(v *scenarios.Result) (scenarios.Result, *lab.Scenario, *lab.Protocol, *ui
 var _ func(*scenarios.Result) string = (*scenarios.Result).Account
 var _ func(*scenarios.Result) []linearizability.Annotation = (*scenarios.Result).Annotations
 var _ func(*scenarios.Result, time.Duration, time.Duration, []time.Duration) lab.Stretch = (*scenarios.Result).Between
+var _ func(*scenarios.Result) []data.Band = (*scenarios.Result).BrokenSpans
 var _ func(*scenarios.Result) []node.Invariant = (*scenarios.Result).CheckedInvariants
 var _ func(*scenarios.Result, uint64, uint64) *lab.CloseUp = (*scenarios.Result).CloseUp
 var _ func(*scenarios.Result) string = (*scenarios.Result).Command
@@ -4748,12 +4839,13 @@ var _ func(scenarios.Scenario, scenarios.Protocol, uint64) *scenarios.Result = s
 var _ func(context.Context, scenarios.Scenario, scenarios.Protocol, scenarios.Batch, func(*scenarios.Sweep)) (*scenarios.Sweep, error) = scenarios.RunBatch
 var _ func(context.Context, scenarios.Scenario, scenarios.Protocol, uint64, int, func(*scenarios.Sweep)) *scenarios.Sweep = scenarios.RunSeeds
 
-func _(v *scenarios.Scenario) (scenarios.Scenario, *string, *string, *string, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *func(r *rand.Rand, servers int) sim.Schedule, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *lab.Guarantees, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
-	return scenarios.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Faults: v.Faults, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Timeout: v.Timeout, Due: v.Due, SafetyOnly: v.SafetyOnly, AllowNoEvidence: v.AllowNoEvidence, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Guarantees: v.Guarantees, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Faults, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Timeout, &v.Due, &v.SafetyOnly, &v.AllowNoEvidence, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Guarantees, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
+func _(v *scenarios.Scenario) (scenarios.Scenario, *string, *string, *string, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *sim.Schedule, *func(r *rand.Rand, servers int) sim.Schedule, *[]lab.Expectation, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *lab.Guarantees, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
+	return scenarios.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Schedule: v.Schedule, Faults: v.Faults, Expect: v.Expect, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Timeout: v.Timeout, Due: v.Due, SafetyOnly: v.SafetyOnly, AllowNoEvidence: v.AllowNoEvidence, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Guarantees: v.Guarantees, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Schedule, &v.Faults, &v.Expect, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Timeout, &v.Due, &v.SafetyOnly, &v.AllowNoEvidence, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Guarantees, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
 }
 
 var _ func(scenarios.Scenario) ([]string, int) = scenarios.Scenario.Changed
 var _ func(scenarios.Scenario, uint64) error = scenarios.Scenario.Check
+var _ func(scenarios.Scenario) lab.Scenario = scenarios.Scenario.ForOldLink
 var _ func(scenarios.Scenario) (lab.Scenario, error) = scenarios.Scenario.ForStudy
 var _ func(scenarios.Scenario, time.Duration, func(s lab.Scenario)) error = scenarios.Scenario.Guarded
 var _ func(scenarios.Scenario, string, map[string]int) []string = scenarios.Scenario.Missed
@@ -4814,8 +4906,8 @@ var _ func(*scenarios.Script, ...node.ID) = (*scenarios.Script).WaitForSameState
 var _ func() []scenarios.Scenario = scenarios.ServiceScenarios
 var _ func() []scenarios.Protocol = scenarios.Services
 
-func _(v *scenarios.Settings) (scenarios.Settings, *int, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool, *bool, *time.Duration, *time.Duration, *bool, *bool, *bool, *int, *bool) {
-	return scenarios.Settings{SnapshotEvery: v.SnapshotEvery, SnapshotFileBytes: v.SnapshotFileBytes, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums, Named: v.Named, ElectionTimeout: v.ElectionTimeout, Heartbeat: v.Heartbeat, NoBatching: v.NoBatching, NoPipelining: v.NoPipelining, NoParallelWrite: v.NoParallelWrite, WriteQuorum: v.WriteQuorum, EqualTerms: v.EqualTerms}, &v.SnapshotEvery, &v.SnapshotFileBytes, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums, &v.Named, &v.ElectionTimeout, &v.Heartbeat, &v.NoBatching, &v.NoPipelining, &v.NoParallelWrite, &v.WriteQuorum, &v.EqualTerms
+func _(v *scenarios.Settings) (scenarios.Settings, *int, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *time.Duration, *int, *bool, *bool) {
+	return scenarios.Settings{SnapshotEvery: v.SnapshotEvery, SnapshotFileBytes: v.SnapshotFileBytes, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums, Named: v.Named, NoBatching: v.NoBatching, NoPipelining: v.NoPipelining, NoParallelWrite: v.NoParallelWrite, NoReorderBuffer: v.NoReorderBuffer, EarlyRequests: v.EarlyRequests, EqualTerms: v.EqualTerms, ElectionTimeout: v.ElectionTimeout, Heartbeat: v.Heartbeat, WriteQuorum: v.WriteQuorum, NoBackoff: v.NoBackoff, Polling: v.Polling}, &v.SnapshotEvery, &v.SnapshotFileBytes, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums, &v.Named, &v.NoBatching, &v.NoPipelining, &v.NoParallelWrite, &v.NoReorderBuffer, &v.EarlyRequests, &v.EqualTerms, &v.ElectionTimeout, &v.Heartbeat, &v.WriteQuorum, &v.NoBackoff, &v.Polling
 }
 
 var _ map[scenarios.Settings]bool
@@ -4837,8 +4929,8 @@ var _ func(scenarios.Summary) string = scenarios.Summary.FirstLeader
 var _ func(scenarios.Summary) string = scenarios.Summary.Gap
 var _ func(scenarios.Summary, int) string = scenarios.Summary.Percentile
 
-func _(v *scenarios.Swarm) (scenarios.Swarm, *int, *int, *float64, *int, *sim.Duration, *bool, *bool, *bool, *bool, *sim.Duration, *bool, *lab.Theme, *lab.Settings, *sim.Duration, *sim.Duration, *int, *int, *sim.Duration, *sim.Duration, *sim.Duration, *sim.Distribution, *float64, *float64, *float64, *float64, *int64, *sim.Distribution, *sim.Distribution, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often) {
-	return scenarios.Swarm{Servers: v.Servers, Clients: v.Clients, OpenRate: v.OpenRate, Keys: v.Keys, Think: v.Think, CompareAndSet: v.CompareAndSet, Counter: v.Counter, Roam: v.Roam, Patient: v.Patient, MaxPause: v.MaxPause, Pieces: v.Pieces, Theme: v.Theme, Settings: v.Settings, Transfers: v.Transfers, Changes: v.Changes, Spares: v.Spares, Priorities: v.Priorities, Duration: v.Duration, Recovery: v.Recovery, Calm: v.Calm, Latency: v.Latency, Loss: v.Loss, Duplication: v.Duplication, Reordering: v.Reordering, Corruption: v.Corruption, Bandwidth: v.Bandwidth, Sync: v.Sync, CPU: v.CPU, ShuffleTies: v.ShuffleTies, Crash: v.Crash, CrashAll: v.CrashAll, Pause: v.Pause, SlowCPU: v.SlowCPU, Partition: v.Partition, OneWay: v.OneWay, CutClients: v.CutClients, Disturbance: v.Disturbance, ClockSkew: v.ClockSkew, ClockDrift: v.ClockDrift, ClockJump: v.ClockJump, ClockStrobe: v.ClockStrobe, Drift: v.Drift, Shape: v.Shape, Flapping: v.Flapping, Clog: v.Clog, SlowNetwork: v.SlowNetwork, LowBandwidth: v.LowBandwidth, Downfall: v.Downfall, Echo: v.Echo, ByType: v.ByType, Restart: v.Restart, SlowDisk: v.SlowDisk, DiskErrors: v.DiskErrors, FailedSync: v.FailedSync, FullDisk: v.FullDisk, BitRot: v.BitRot, LostWrite: v.LostWrite, MisdirectedWrite: v.MisdirectedWrite, StaleFile: v.StaleFile, LyingDisk: v.LyingDisk, Wipe: v.Wipe}, &v.Servers, &v.Clients, &v.OpenRate, &v.Keys, &v.Think, &v.CompareAndSet, &v.Counter, &v.Roam, &v.Patient, &v.MaxPause, &v.Pieces, &v.Theme, &v.Settings, &v.Transfers, &v.Changes, &v.Spares, &v.Priorities, &v.Duration, &v.Recovery, &v.Calm, &v.Latency, &v.Loss, &v.Duplication, &v.Reordering, &v.Corruption, &v.Bandwidth, &v.Sync, &v.CPU, &v.ShuffleTies, &v.Crash, &v.CrashAll, &v.Pause, &v.SlowCPU, &v.Partition, &v.OneWay, &v.CutClients, &v.Disturbance, &v.ClockSkew, &v.ClockDrift, &v.ClockJump, &v.ClockStrobe, &v.Drift, &v.Shape, &v.Flapping, &v.Clog, &v.SlowNetwork, &v.LowBandwidth, &v.Downfall, &v.Echo, &v.ByType, &v.Restart, &v.SlowDisk, &v.DiskErrors, &v.FailedSync, &v.FullDisk, &v.BitRot, &v.LostWrite, &v.MisdirectedWrite, &v.StaleFile, &v.LyingDisk, &v.Wipe
+func _(v *scenarios.Swarm) (scenarios.Swarm, *int, *int, *float64, *int, *sim.Duration, *bool, *bool, *bool, *bool, *sim.Duration, *bool, *lab.Theme, *lab.Settings, *sim.Duration, *sim.Duration, *int, *bool, *bool, *bool, *bool, *bool, *int, *sim.Duration, *sim.Duration, *sim.Duration, *sim.Distribution, *float64, *float64, *float64, *float64, *int64, *sim.Distribution, *sim.Distribution, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *bool, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often, *lab.Often) {
+	return scenarios.Swarm{Servers: v.Servers, Clients: v.Clients, OpenRate: v.OpenRate, Keys: v.Keys, Think: v.Think, CompareAndSet: v.CompareAndSet, Counter: v.Counter, Roam: v.Roam, Patient: v.Patient, MaxPause: v.MaxPause, Pieces: v.Pieces, Theme: v.Theme, Settings: v.Settings, Transfers: v.Transfers, Changes: v.Changes, Spares: v.Spares, ProbeFirst: v.ProbeFirst, PromiseLast: v.PromiseLast, SlowRetransmit: v.SlowRetransmit, Thrifty: v.Thrifty, QuickCandidates: v.QuickCandidates, Priorities: v.Priorities, Duration: v.Duration, Recovery: v.Recovery, Calm: v.Calm, Latency: v.Latency, Loss: v.Loss, Duplication: v.Duplication, Reordering: v.Reordering, Corruption: v.Corruption, Bandwidth: v.Bandwidth, Sync: v.Sync, CPU: v.CPU, ShuffleTies: v.ShuffleTies, Crash: v.Crash, CrashAll: v.CrashAll, Pause: v.Pause, SlowCPU: v.SlowCPU, Partition: v.Partition, OneWay: v.OneWay, CutClients: v.CutClients, Disturbance: v.Disturbance, ClockSkew: v.ClockSkew, ClockDrift: v.ClockDrift, ClockJump: v.ClockJump, ClockStrobe: v.ClockStrobe, Drift: v.Drift, Shape: v.Shape, Flapping: v.Flapping, Clog: v.Clog, SlowNetwork: v.SlowNetwork, LowBandwidth: v.LowBandwidth, Downfall: v.Downfall, Echo: v.Echo, ByType: v.ByType, Restart: v.Restart, SlowDisk: v.SlowDisk, DiskErrors: v.DiskErrors, FailedSync: v.FailedSync, FullDisk: v.FullDisk, BitRot: v.BitRot, LostWrite: v.LostWrite, MisdirectedWrite: v.MisdirectedWrite, StaleFile: v.StaleFile, LyingDisk: v.LyingDisk, Wipe: v.Wipe}, &v.Servers, &v.Clients, &v.OpenRate, &v.Keys, &v.Think, &v.CompareAndSet, &v.Counter, &v.Roam, &v.Patient, &v.MaxPause, &v.Pieces, &v.Theme, &v.Settings, &v.Transfers, &v.Changes, &v.Spares, &v.ProbeFirst, &v.PromiseLast, &v.SlowRetransmit, &v.Thrifty, &v.QuickCandidates, &v.Priorities, &v.Duration, &v.Recovery, &v.Calm, &v.Latency, &v.Loss, &v.Duplication, &v.Reordering, &v.Corruption, &v.Bandwidth, &v.Sync, &v.CPU, &v.ShuffleTies, &v.Crash, &v.CrashAll, &v.Pause, &v.SlowCPU, &v.Partition, &v.OneWay, &v.CutClients, &v.Disturbance, &v.ClockSkew, &v.ClockDrift, &v.ClockJump, &v.ClockStrobe, &v.Drift, &v.Shape, &v.Flapping, &v.Clog, &v.SlowNetwork, &v.LowBandwidth, &v.Downfall, &v.Echo, &v.ByType, &v.Restart, &v.SlowDisk, &v.DiskErrors, &v.FailedSync, &v.FullDisk, &v.BitRot, &v.LostWrite, &v.MisdirectedWrite, &v.StaleFile, &v.LyingDisk, &v.Wipe
 }
 
 var _ map[scenarios.Swarm]bool
@@ -4933,6 +5025,7 @@ func _(v *comparison.Finding) (comparison.Finding, **comparison.Table, *int, *st
 
 var _ map[comparison.Finding]bool
 var _ *study.Measure = &comparison.FirstLeader
+var _ *study.Measure = &comparison.FollowerLag
 
 func _(v *comparison.Formula) (comparison.Formula, *string, *study.Measure, *func(x float64) float64) {
 	return comparison.Formula{Name: v.Name, Measure: v.Measure, At: v.At}, &v.Name, &v.Measure, &v.At
@@ -5320,6 +5413,9 @@ const _ node.Timer = insync.FetchTimer
 func _(v *insync.Fetched) (insync.Fetched, *uint64, *insync.End, *int64, *[]insync.Record, *int64, *int64, *bool, *uint64) {
 	return insync.Fetched{Epoch: v.Epoch, Asked: v.Asked, Offset: v.Offset, Records: v.Records, High: v.High, Start: v.Start, Diverges: v.Diverges, LastEpoch: v.LastEpoch}, &v.Epoch, &v.Asked, &v.Offset, &v.Records, &v.High, &v.Start, &v.Diverges, &v.LastEpoch
 }
+
+var _ func(insync.Fetched) bool = insync.Fetched.Refuses
+
 func _(v *insync.Heartbeat) (insync.Heartbeat, *uint64) {
 	return insync.Heartbeat{Incarnation: v.Incarnation}, &v.Incarnation
 }
@@ -5359,6 +5455,9 @@ var _ map[insync.Poll]bool
 func _(v *insync.Polled) (insync.Polled, *uint64, *insync.Status, *node.ID, *uint64, *[]string, *int64, *int64) {
 	return insync.Polled{Attempt: v.Attempt, Status: v.Status, Leader: v.Leader, Epoch: v.Epoch, Values: v.Values, Start: v.Start, High: v.High}, &v.Attempt, &v.Status, &v.Leader, &v.Epoch, &v.Values, &v.Start, &v.High
 }
+
+var _ func(insync.Polled) bool = insync.Polled.Refuses
+
 func _(v *insync.Produce) (insync.Produce, *insync.Acks, *uint64, *uint64, *uint64, *string, *uint64) {
 	return insync.Produce{Acks: v.Acks, Attempt: v.Attempt, Producer: v.Producer, Number: v.Number, Value: v.Value, Oldest: v.Oldest}, &v.Acks, &v.Attempt, &v.Producer, &v.Number, &v.Value, &v.Oldest
 }
@@ -5370,6 +5469,7 @@ func _(v *insync.Produced) (insync.Produced, *uint64, *insync.Status, *node.ID, 
 }
 
 var _ map[insync.Produced]bool
+var _ func(insync.Produced) bool = insync.Produced.Refuses
 
 func _(v *insync.Producer) insync.Producer {
 	return insync.Producer{}
@@ -5406,8 +5506,8 @@ const _ insync.Status = insync.TooFew
 const _ insync.Status = insync.TooFewNow
 
 // Package quorumlab/scenarios/mqjudge.
-func _(v *mqjudge.Accepted) (mqjudge.Accepted, *linearizability.Report, *int) {
-	return mqjudge.Accepted{Report: v.Report, Answered: v.Answered}, &v.Report, &v.Answered
+func _(v *mqjudge.Accepted) (mqjudge.Accepted, *linearizability.Report, *int, *bool) {
+	return mqjudge.Accepted{Report: v.Report, Answered: v.Answered, InWindows: v.InWindows}, &v.Report, &v.Answered, &v.InWindows
 }
 func _(v *mqjudge.Asked) (mqjudge.Asked, *int, *int, *mq.Command, *string, *int64, *int64, *time.Duration, *time.Duration, *[]byte, *bool) {
 	return mqjudge.Asked{Machine: v.Machine, Session: v.Session, Command: v.Command, Meant: v.Meant, Call: v.Call, End: v.End, Called: v.Called, Ended: v.Ended, Answer: v.Answer, Refused: v.Refused}, &v.Machine, &v.Session, &v.Command, &v.Meant, &v.Call, &v.End, &v.Called, &v.Ended, &v.Answer, &v.Refused
@@ -5465,8 +5565,8 @@ func _(v *mqjudge.Group) (mqjudge.Group, *string, *string) {
 var _ map[mqjudge.Group]bool
 var _ func([]mqjudge.Trace, []mqjudge.Work, bool) *mqjudge.Record = mqjudge.LogRecord
 
-func _(v *mqjudge.Making) (mqjudge.Making, *time.Duration, *int, *int, *bool, *time.Duration) {
-	return mqjudge.Making{At: v.At, Machine: v.Machine, Number: v.Number, Poison: v.Poison, Blocked: v.Blocked}, &v.At, &v.Machine, &v.Number, &v.Poison, &v.Blocked
+func _(v *mqjudge.Making) (mqjudge.Making, *time.Duration, *int, *int, *bool, *time.Duration, *bool) {
+	return mqjudge.Making{At: v.At, Machine: v.Machine, Number: v.Number, Poison: v.Poison, Blocked: v.Blocked, ByHandler: v.ByHandler}, &v.At, &v.Machine, &v.Number, &v.Poison, &v.Blocked, &v.ByHandler
 }
 
 var _ map[mqjudge.Making]bool
@@ -5488,10 +5588,11 @@ func _(v *mqjudge.Period) (mqjudge.Period, *time.Duration, *time.Duration) {
 var _ map[mqjudge.Period]bool
 var _ func(mqjudge.Case) *mqjudge.Evidence = mqjudge.Read
 
-func _(v *mqjudge.Record) (mqjudge.Record, *[]mqjudge.Trace, *[]time.Duration, *[]time.Duration, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Work, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *[]mqjudge.Period) {
-	return mqjudge.Record{Messages: v.Messages, Redelivered: v.Redelivered, RedeliveredAfter: v.RedeliveredAfter, Depth: v.Depth, Redeliveries: v.Redeliveries, Lag: v.Lag, DeadLetters: v.DeadLetters, Worked: v.Worked, Confirmed: v.Confirmed, Delivered: v.Delivered, Lost: v.Lost, Duplicated: v.Duplicated, Reordered: v.Reordered, Dead: v.Dead, Refused: v.Refused, DeadGood: v.DeadGood, Discarded: v.Discarded, Left: v.Left, Overflowed: v.Overflowed, IdleMembers: v.IdleMembers, TooFewInSync: v.TooFewInSync}, &v.Messages, &v.Redelivered, &v.RedeliveredAfter, &v.Depth, &v.Redeliveries, &v.Lag, &v.DeadLetters, &v.Worked, &v.Confirmed, &v.Delivered, &v.Lost, &v.Duplicated, &v.Reordered, &v.Dead, &v.Refused, &v.DeadGood, &v.Discarded, &v.Left, &v.Overflowed, &v.IdleMembers, &v.TooFewInSync
+func _(v *mqjudge.Record) (mqjudge.Record, *[]mqjudge.Trace, *[]time.Duration, *[]time.Duration, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Work, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *[]mqjudge.Period, *bool, *time.Duration, *effects.Journal) {
+	return mqjudge.Record{Messages: v.Messages, Redelivered: v.Redelivered, RedeliveredAfter: v.RedeliveredAfter, Depth: v.Depth, Redeliveries: v.Redeliveries, Lag: v.Lag, DeadLetters: v.DeadLetters, Worked: v.Worked, Confirmed: v.Confirmed, Delivered: v.Delivered, Lost: v.Lost, Duplicated: v.Duplicated, Reordered: v.Reordered, Dead: v.Dead, Refused: v.Refused, DeadGood: v.DeadGood, Discarded: v.Discarded, Left: v.Left, Overflowed: v.Overflowed, IdleMembers: v.IdleMembers, TooFewInSync: v.TooFewInSync, Drained: v.Drained, UsualUntil: v.UsualUntil, Journal: v.Journal}, &v.Messages, &v.Redelivered, &v.RedeliveredAfter, &v.Depth, &v.Redeliveries, &v.Lag, &v.DeadLetters, &v.Worked, &v.Confirmed, &v.Delivered, &v.Lost, &v.Duplicated, &v.Reordered, &v.Dead, &v.Refused, &v.DeadGood, &v.Discarded, &v.Left, &v.Overflowed, &v.IdleMembers, &v.TooFewInSync, &v.Drained, &v.UsualUntil, &v.Journal
 }
 
+var _ func(*mqjudge.Record, string) map[string]int = (*mqjudge.Record).Effects
 var _ func(*mqjudge.Record) int = (*mqjudge.Record).WorkedTwice
 var _ func(*mqjudge.Record) int = (*mqjudge.Record).WorksAtOnce
 
@@ -5528,8 +5629,8 @@ var _ map[mqjudge.Told]bool
 func _(v *mqjudge.Topology) (mqjudge.Topology, *map[string]mq.QueueOptions, *map[string]mq.LogOptions) {
 	return mqjudge.Topology{Queues: v.Queues, Logs: v.Logs}, &v.Queues, &v.Logs
 }
-func _(v *mqjudge.Trace) (mqjudge.Trace, *string, *string, *int, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *mq.Reason, *bool, *mqjudge.Times, *time.Duration, *bool, *bool) {
-	return mqjudge.Trace{Queue: v.Queue, Value: v.Value, Machine: v.Machine, Made: v.Made, Sent: v.Sent, Confirmed: v.Confirmed, Delivered: v.Delivered, Settled: v.Settled, Deliveries: v.Deliveries, Dead: v.Dead, Reason: v.Reason, Poison: v.Poison, Times: v.Times, Committed: v.Committed, Discarded: v.Discarded, Held: v.Held}, &v.Queue, &v.Value, &v.Machine, &v.Made, &v.Sent, &v.Confirmed, &v.Delivered, &v.Settled, &v.Deliveries, &v.Dead, &v.Reason, &v.Poison, &v.Times, &v.Committed, &v.Discarded, &v.Held
+func _(v *mqjudge.Trace) (mqjudge.Trace, *string, *string, *int, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *mq.Reason, *bool, *mqjudge.Times, *time.Duration, *bool, *bool, *time.Duration, *bool) {
+	return mqjudge.Trace{Queue: v.Queue, Value: v.Value, Machine: v.Machine, Made: v.Made, Sent: v.Sent, Confirmed: v.Confirmed, Delivered: v.Delivered, Settled: v.Settled, Deliveries: v.Deliveries, Dead: v.Dead, Reason: v.Reason, Poison: v.Poison, Times: v.Times, Committed: v.Committed, Discarded: v.Discarded, Held: v.Held, Removed: v.Removed, ByHandler: v.ByHandler}, &v.Queue, &v.Value, &v.Machine, &v.Made, &v.Sent, &v.Confirmed, &v.Delivered, &v.Settled, &v.Deliveries, &v.Dead, &v.Reason, &v.Poison, &v.Times, &v.Committed, &v.Discarded, &v.Held, &v.Removed, &v.ByHandler
 }
 
 var _ map[mqjudge.Trace]bool
@@ -5541,6 +5642,7 @@ func _(v *mqjudge.Transcript) (mqjudge.Transcript, *[]mqjudge.Asked, *map[string
 var _ func(*mqjudge.Transcript, int) *mqjudge.Channel = (*mqjudge.Transcript).Channel
 var _ func(*mqjudge.Transcript, node.Env, int, func(node.Env) node.Handler) node.Handler = (*mqjudge.Transcript).Listen
 var _ func(*mqjudge.Transcript, int, mq.Command) = (*mqjudge.Transcript).Mean
+var _ func(*mqjudge.Transcript, mq.Movement) bool = (*mqjudge.Transcript).Remove
 var _ func(*mqjudge.Transcript, int, any) = (*mqjudge.Transcript).Tell
 
 func _(v *mqjudge.Work) (mqjudge.Work, *int, *string, *string, *string, *time.Duration, *time.Duration) {
@@ -5700,6 +5802,16 @@ var _ func(sim.Bandwidth) string = sim.Bandwidth.Kind
 var _ func(sim.Bandwidth) string = sim.Bandwidth.Label
 var _ func(sim.Bandwidth) string = sim.Bandwidth.String
 var _ func(sim.Bandwidth) (time.Duration, time.Duration) = sim.Bandwidth.Window
+
+func _(v *sim.BareQuorums) (sim.BareQuorums, *sim.Span, *float64, *string, *int, *sim.Duration) {
+	return sim.BareQuorums{Span: v.Span, Probability: v.Probability, Types: v.Types, Quorum: v.Quorum, Within: v.Within}, &v.Span, &v.Probability, &v.Types, &v.Quorum, &v.Within
+}
+
+var _ map[sim.BareQuorums]bool
+var _ func(sim.BareQuorums) string = sim.BareQuorums.Kind
+var _ func(sim.BareQuorums) string = sim.BareQuorums.Label
+var _ func(sim.BareQuorums) string = sim.BareQuorums.String
+var _ func(sim.BareQuorums) (time.Duration, time.Duration) = sim.BareQuorums.Window
 var _ func(time.Duration, time.Duration) sim.Span = sim.Between
 
 func _(v *sim.BitRot) (sim.BitRot, *sim.Instant, *sim.Target, *string, *bool) {
@@ -5961,6 +6073,8 @@ func _(v *sim.Failure) (sim.Failure, *time.Duration, *node.ID, *error, *[]byte) 
 var _ func(*sim.Failure) string = (*sim.Failure).Error
 var _ func(*sim.Failure) string = (*sim.Failure).Invariant
 var _ func(*sim.Failure) error = (*sim.Failure).Unwrap
+var _ = (*sim.Fate)((*string)(nil))
+var _ map[sim.Fate]bool
 
 func _(v sim.Fault) interface {
 	Kind() string
@@ -6037,6 +6151,7 @@ var _ = map[bool]sim.ShapeName{false: "", sim.IsolateOne == "isolate-one": sim.I
 var _ = (*sim.Kind)((*uint8)(nil))
 var _ map[sim.Kind]bool
 var _ func(sim.Kind) string = sim.Kind.String
+var _ = map[bool]sim.Fate{false: "", sim.Late == "late": sim.Late}                                  // a duplicate key means another value
 var _ = map[bool]sim.Target{false: "", sim.Leader == "leader": sim.Leader}                          // a duplicate key means another value
 var _ = map[bool]sim.Target{false: "", sim.LeaderMinority == "leader-minority": sim.LeaderMinority} // a duplicate key means another value
 var _ func(*sim.World, *sim.World, time.Duration) error = sim.Lockstep
@@ -6044,6 +6159,7 @@ var _ func(time.Duration, float64) sim.Distribution = sim.LogNormal
 
 const _ sim.Reason = sim.Loss
 
+var _ = map[bool]sim.Fate{false: "", sim.Lost == "lost": sim.Lost} // a duplicate key means another value
 func _(v *sim.LostWrite) (sim.LostWrite, *sim.Span, *sim.Target, *float64, *bool) {
 	return sim.LostWrite{Span: v.Span, Target: v.Target, Probability: v.Probability, Settled: v.Settled}, &v.Span, &v.Target, &v.Probability, &v.Settled
 }
@@ -6115,6 +6231,16 @@ func _(v interface{ Observe(*sim.Event) }) sim.Observer {
 
 var _ = (*sim.ObserverFunc)((*func(e *sim.Event))(nil))
 var _ func(sim.ObserverFunc, *sim.Event) = sim.ObserverFunc.Observe
+
+func _(v *sim.OneMessage) (sim.OneMessage, *sim.Span, *string, *sim.Target, *sim.Target, *int, *sim.Fate, *sim.Duration) {
+	return sim.OneMessage{Span: v.Span, Types: v.Types, From: v.From, To: v.To, Nth: v.Nth, Is: v.Is, After: v.After}, &v.Span, &v.Types, &v.From, &v.To, &v.Nth, &v.Is, &v.After
+}
+
+var _ map[sim.OneMessage]bool
+var _ func(sim.OneMessage) string = sim.OneMessage.Kind
+var _ func(sim.OneMessage) string = sim.OneMessage.Label
+var _ func(sim.OneMessage) string = sim.OneMessage.String
+var _ func(sim.OneMessage) (time.Duration, time.Duration) = sim.OneMessage.Window
 var _ = map[bool]sim.ShapeName{false: "", sim.OneWay == "one-way": sim.OneWay}   // a duplicate key means another value
 var _ = map[bool]sim.Direction{false: "", sim.Outward == "outward": sim.Outward} // a duplicate key means another value
 const _ sim.Reason = sim.Overflow
@@ -6155,8 +6281,8 @@ func _(v *sim.PerfettoWriter) sim.PerfettoWriter {
 var _ func(*sim.PerfettoWriter) error = (*sim.PerfettoWriter).Close
 var _ func(*sim.PerfettoWriter, *sim.Event) = (*sim.PerfettoWriter).Observe
 
-func _(v *sim.Period) (sim.Period, *time.Duration, *time.Duration, *[]node.ID, *bool, *bool, *time.Duration) {
-	return sim.Period{From: v.From, Until: v.Until, Healthy: v.Healthy, Disturbed: v.Disturbed, ClientDown: v.ClientDown, ClocksCaughtUp: v.ClocksCaughtUp}, &v.From, &v.Until, &v.Healthy, &v.Disturbed, &v.ClientDown, &v.ClocksCaughtUp
+func _(v *sim.Period) (sim.Period, *time.Duration, *time.Duration, *[]node.ID, *bool, *[]node.ID, *bool, *time.Duration) {
+	return sim.Period{From: v.From, Until: v.Until, Healthy: v.Healthy, Disturbed: v.Disturbed, Slowed: v.Slowed, ClientDown: v.ClientDown, ClocksCaughtUp: v.ClocksCaughtUp}, &v.From, &v.Until, &v.Healthy, &v.Disturbed, &v.Slowed, &v.ClientDown, &v.ClocksCaughtUp
 }
 
 var _ = map[bool]sim.ShapeName{false: "", sim.QuorumLoss == "quorum-loss": sim.QuorumLoss}       // a duplicate key means another value
@@ -6179,6 +6305,9 @@ var _ func(sim.Recovery) (time.Duration, time.Duration) = sim.Recovery.Window
 func _(v *sim.Regions) (sim.Regions, *[]string, *[]string, *[]sim.RoundTrip) {
 	return sim.Regions{Servers: v.Servers, Clients: v.Clients, RoundTrips: v.RoundTrips}, &v.Servers, &v.Clients, &v.RoundTrips
 }
+
+var _ func(sim.Regions, sim.Fault, int, int) sim.Fault = sim.Regions.Locate
+var _ = map[bool]sim.Fate{false: "", sim.Repeated == "repeated": sim.Repeated} // a duplicate key means another value
 func _(v *sim.Request) (sim.Request, *sim.Instant, *sim.Target, *sim.Target) {
 	return sim.Request{Instant: v.Instant, From: v.From, To: v.To}, &v.Instant, &v.From, &v.To
 }
@@ -6313,6 +6442,16 @@ func _(v *sim.Stats) (sim.Stats, *int, *int, *int, *int, *int, *int, *int, *int,
 
 var _ map[sim.Stats]bool
 
+func _(v *sim.Stragglers) (sim.Stragglers, *sim.Span, *float64, *int, *bool, *int) {
+	return sim.Stragglers{Span: v.Span, Probability: v.Probability, Among: v.Among, AnyType: v.AnyType, Limit: v.Limit}, &v.Span, &v.Probability, &v.Among, &v.AnyType, &v.Limit
+}
+
+var _ map[sim.Stragglers]bool
+var _ func(sim.Stragglers) string = sim.Stragglers.Kind
+var _ func(sim.Stragglers) string = sim.Stragglers.Label
+var _ func(sim.Stragglers) string = sim.Stragglers.String
+var _ func(sim.Stragglers) (time.Duration, time.Duration) = sim.Stragglers.Window
+
 const _ sim.Kind = sim.Synced
 
 var _ = (*sim.Target)((*string)(nil))
@@ -6330,8 +6469,8 @@ var _ map[sim.TraceWriter]bool
 var _ func(*sim.TraceWriter) error = (*sim.TraceWriter).Flush
 var _ func(*sim.TraceWriter, *sim.Event) = (*sim.TraceWriter).Observe
 
-func _(v *sim.Traits) (sim.Traits, *sim.Part, *sim.Target, *sim.Fault, *bool, *bool, *bool, *bool, *bool, *bool, *sim.Target, *sim.Direction, *sim.Target, *bool, *bool, *bool, *sim.Target, *sim.Part, *bool, *sim.Target, *sim.Target, *string, *sim.Target, *bool, *bool) {
-	return sim.Traits{Affects: v.Affects, Stops: v.Stops, Instead: v.Instead, Triggered: v.Triggered, Delays: v.Delays, Pauses: v.Pauses, Damages: v.Damages, Lies: v.Lies, Wipes: v.Wipes, Cuts: v.Cuts, Direction: v.Direction, Peers: v.Peers, AroundLeader: v.AroundLeader, Duplicates: v.Duplicates, ByType: v.ByType, Heals: v.Heals, Repairs: v.Repairs, Marker: v.Marker, Successor: v.Successor, Members: v.Members, Does: v.Does, Doer: v.Doer, OnlyPrograms: v.OnlyPrograms, OnlyHandlers: v.OnlyHandlers}, &v.Affects, &v.Stops, &v.Instead, &v.Triggered, &v.Delays, &v.Pauses, &v.Damages, &v.Lies, &v.Wipes, &v.Cuts, &v.Direction, &v.Peers, &v.AroundLeader, &v.Duplicates, &v.ByType, &v.Heals, &v.Repairs, &v.Marker, &v.Successor, &v.Members, &v.Does, &v.Doer, &v.OnlyPrograms, &v.OnlyHandlers
+func _(v *sim.Traits) (sim.Traits, *sim.Part, *sim.Target, *sim.Fault, *bool, *bool, *bool, *bool, *bool, *bool, *sim.Target, *sim.Direction, *sim.Target, *bool, *bool, *bool, *bool, *bool, *sim.Target, *sim.Part, *bool, *sim.Target, *sim.Target, *string, *sim.Target, *bool, *bool) {
+	return sim.Traits{Affects: v.Affects, Stops: v.Stops, Instead: v.Instead, Triggered: v.Triggered, Delays: v.Delays, Pauses: v.Pauses, Damages: v.Damages, Lies: v.Lies, Wipes: v.Wipes, Cuts: v.Cuts, Direction: v.Direction, Peers: v.Peers, AroundLeader: v.AroundLeader, Duplicates: v.Duplicates, DrawsMessages: v.DrawsMessages, NamesMessage: v.NamesMessage, ByType: v.ByType, Heals: v.Heals, Repairs: v.Repairs, Marker: v.Marker, Successor: v.Successor, Members: v.Members, Does: v.Does, Doer: v.Doer, OnlyPrograms: v.OnlyPrograms, OnlyHandlers: v.OnlyHandlers}, &v.Affects, &v.Stops, &v.Instead, &v.Triggered, &v.Delays, &v.Pauses, &v.Damages, &v.Lies, &v.Wipes, &v.Cuts, &v.Direction, &v.Peers, &v.AroundLeader, &v.Duplicates, &v.DrawsMessages, &v.NamesMessage, &v.ByType, &v.Heals, &v.Repairs, &v.Marker, &v.Successor, &v.Members, &v.Does, &v.Doer, &v.OnlyPrograms, &v.OnlyHandlers
 }
 
 var _ map[sim.Traits]bool
@@ -6378,17 +6517,20 @@ var _ func(*sim.World, node.Factory) node.ID = (*sim.World).AddClient
 var _ func(*sim.World, node.Factory) node.ID = (*sim.World).AddServer
 var _ func(*sim.World, sim.Fault) ([]node.ID, [][2]node.ID) = (*sim.World).Affected
 var _ func(*sim.World, sim.Schedule) sim.Schedule = (*sim.World).Aimed
+var _ func(*sim.World) = (*sim.World).AllowTraps
 var _ func(*sim.World, time.Duration, func()) = (*sim.World).At
 var _ func(*sim.World, sim.Fault) func() = (*sim.World).Begin
 var _ func(*sim.World, uint64, sim.Schedule) = (*sim.World).Branch
 var _ func(*sim.World, node.ID) float64 = (*sim.World).ClockDrift
 var _ func(*sim.World, node.ID) time.Duration = (*sim.World).ClockError
+var _ func(*sim.World, node.ID, node.ID) = (*sim.World).Colocate
 var _ func(*sim.World, node.ID) = (*sim.World).Crash
 var _ func(*sim.World, node.ID) iter.Seq[map[string][]byte] = (*sim.World).CrashStates
 var _ func(*sim.World, node.ID, node.Timer) time.Duration = (*sim.World).Deadline
 var _ func(*sim.World, node.ID) bool = (*sim.World).DiskDamaged
 var _ func(*sim.World, node.ID) sim.DiskState = (*sim.World).DiskState
 var _ func(*sim.World, sim.Driver) = (*sim.World).Drive
+var _ func(*sim.World) = (*sim.World).EndDelays
 var _ func(*sim.World) uint64 = (*sim.World).Events
 var _ func(*sim.World) uint64 = (*sim.World).Fingerprint
 var _ func(*sim.World, node.ID) node.Handler = (*sim.World).Handler
@@ -6409,6 +6551,7 @@ var _ func(*sim.World) []sim.Period = (*sim.World).Periods
 var _ func(*sim.World, node.ID) = (*sim.World).Restart
 var _ func(*sim.World, ...node.ID) *sim.Rounds = (*sim.World).Rounds
 var _ func(*sim.World, time.Duration) error = (*sim.World).Run
+var _ func(*sim.World) = (*sim.World).SpareLeadersOfTermZero
 var _ func(*sim.World) sim.Stats = (*sim.World).Stats
 var _ func(*sim.World) bool = (*sim.World).Step
 var _ func(*sim.World) = (*sim.World).StopObserving
@@ -6418,6 +6561,7 @@ var _ func(*sim.World, node.ID) []*sim.Trap = (*sim.World).Traps
 var _ func(*sim.World, node.ID) (int, int) = (*sim.World).Waiting
 var _ func(*sim.World, func(id node.ID, h node.Handler) error) = (*sim.World).Watch
 var _ func(*sim.World, func(connected func(from node.ID, to node.ID) bool)) = (*sim.World).WatchLinks
+var _ func(*sim.World, func(role sim.Target, servers []node.ID)) = (*sim.World).WatchRoles
 var _ func(*sim.World, func(from node.ID, to node.ID) sim.Wiring) = (*sim.World).Wire
 
 // Package quorumlab/trace.
@@ -6469,6 +6613,9 @@ func _(v *trace.Protocol) (trace.Protocol, *string, *string, *int, *func(members
 var _ func(trace.Protocol) string = trace.Protocol.Usage
 var _ *trace.Protocol = &trace.Raft
 
+func _(v *trace.Run) (trace.Run, *string, *[]string, *string) {
+	return trace.Run{Shows: v.Shows, Commands: v.Commands, Link: v.Link}, &v.Shows, &v.Commands, &v.Link
+}
 func _(v *trace.Script) (trace.Script, *[]trace.Step, *string) {
 	return trace.Script{Steps: v.Steps, After: v.After}, &v.Steps, &v.After
 }
@@ -6499,14 +6646,14 @@ func _(v *trace.TimerCommand) (trace.TimerCommand, *string, *node.Timer) {
 
 var _ map[trace.TimerCommand]bool
 
-func _(v *trace.UnderWay) (trace.UnderWay, *int, *int, *int, *string, *string, *string, *string, *string, *string, *string, *string, *string) {
-	return trace.UnderWay{Number: v.Number, From: v.From, To: v.To, Type: v.Type, Text: v.Text, Plain: v.Plain, Blocked: v.Blocked, Do: v.Do, Drop: v.Drop, Duplicate: v.Duplicate, Label: v.Label, Fields: v.Fields}, &v.Number, &v.From, &v.To, &v.Type, &v.Text, &v.Plain, &v.Blocked, &v.Do, &v.Drop, &v.Duplicate, &v.Label, &v.Fields
+func _(v *trace.UnderWay) (trace.UnderWay, *int, *int, *int, *string, *string, *string, *string, *string, *string, *string, *string, *string, *bool) {
+	return trace.UnderWay{Number: v.Number, From: v.From, To: v.To, Type: v.Type, Text: v.Text, Plain: v.Plain, Blocked: v.Blocked, Do: v.Do, Drop: v.Drop, Duplicate: v.Duplicate, Label: v.Label, Fields: v.Fields, Refusal: v.Refusal}, &v.Number, &v.From, &v.To, &v.Type, &v.Text, &v.Plain, &v.Blocked, &v.Do, &v.Drop, &v.Duplicate, &v.Label, &v.Fields, &v.Refusal
 }
 
 var _ map[trace.UnderWay]bool
 
-func _(v *trace.View) (trace.View, *[]trace.Server, *[]trace.UnderWay, *[]trace.Action, *[]trace.Action, *[]node.Invariant, *string, **node.Violation, *[]string, *node.Legend, *[]trace.Choice) {
-	return trace.View{Servers: v.Servers, Messages: v.Messages, Timers: v.Timers, Actions: v.Actions, Invariants: v.Invariants, Broken: v.Broken, Violation: v.Violation, Types: v.Types, Legend: v.Legend, Chosen: v.Chosen}, &v.Servers, &v.Messages, &v.Timers, &v.Actions, &v.Invariants, &v.Broken, &v.Violation, &v.Types, &v.Legend, &v.Chosen
+func _(v *trace.View) (trace.View, *[]trace.Server, *[]trace.UnderWay, *[]trace.Action, *[]trace.Action, *[]node.Invariant, *string, **node.Violation, *[]string, *node.Legend, *[]trace.Choice, *string, *[]trace.Run) {
+	return trace.View{Servers: v.Servers, Messages: v.Messages, Timers: v.Timers, Actions: v.Actions, Invariants: v.Invariants, Broken: v.Broken, Violation: v.Violation, Types: v.Types, Legend: v.Legend, Chosen: v.Chosen, Impossible: v.Impossible, Runs: v.Runs}, &v.Servers, &v.Messages, &v.Timers, &v.Actions, &v.Invariants, &v.Broken, &v.Violation, &v.Types, &v.Legend, &v.Chosen, &v.Impossible, &v.Runs
 }
 func _(v *trace.World) trace.World {
 	return trace.World{}
@@ -6515,8 +6662,10 @@ func _(v *trace.World) trace.World {
 var _ func(*trace.World) error = (*trace.World).Broken
 var _ func(*trace.World, string) (string, error) = (*trace.World).Do
 var _ func(*trace.World) (int, bool) = (*trace.World).LastStep
+var _ func(*trace.World, string) bool = (*trace.World).Matches
 var _ func(*trace.World) []trace.Message = (*trace.World).Messages
 var _ func(*trace.World) trace.View = (*trace.World).View
+var _ func(*trace.World) []string = (*trace.World).Warnings
 var _ func(*trace.World, func(trace.Part)) = (*trace.World).Watch
 
 // Package quorumlab/trace/tracetest.
@@ -6778,6 +6927,7 @@ func _(v *paper.Nack) (paper.Nack, *uint64) {
 }
 
 var _ map[paper.Nack]bool
+var _ func(paper.Nack) bool = paper.Nack.Refuses
 var _ func(node.Env, []node.ID, rsm.StateMachine, int) paper.State = paper.New
 
 func _(v *paper.Prepare) (paper.Prepare, *uint64, *uint64) {
@@ -6820,6 +6970,7 @@ func _(v *raftpaper.AppendEntriesReply) (raftpaper.AppendEntriesReply, *uint64, 
 }
 
 var _ map[raftpaper.AppendEntriesReply]bool
+var _ func(raftpaper.AppendEntriesReply) bool = raftpaper.AppendEntriesReply.Refuses
 
 const _ node.Timer = raftpaper.ElectionTimer
 
@@ -6850,6 +7001,7 @@ func _(v *raftpaper.RequestVoteReply) (raftpaper.RequestVoteReply, *uint64, *boo
 }
 
 var _ map[raftpaper.RequestVoteReply]bool
+var _ func(raftpaper.RequestVoteReply) bool = raftpaper.RequestVoteReply.Refuses
 
 func _(v *raftpaper.State) (raftpaper.State, **disk.Env, *[]node.ID, **rsm.Executor, *uint64, *uint64, *node.ID, *[]raftpaper.Entry, *[]byte, *node.Role, *node.ID, *uint64, *uint64, *map[node.ID]bool, *map[node.ID]uint64, *map[node.ID]uint64) {
 	return raftpaper.State{Env: v.Env, Servers: v.Servers, Machine: v.Machine, SnapshotEvery: v.SnapshotEvery, CurrentTerm: v.CurrentTerm, VotedFor: v.VotedFor, Log: v.Log, Snapshot: v.Snapshot, Role: v.Role, Leader: v.Leader, CommitIndex: v.CommitIndex, LastApplied: v.LastApplied, Votes: v.Votes, NextIndex: v.NextIndex, MatchIndex: v.MatchIndex}, &v.Env, &v.Servers, &v.Machine, &v.SnapshotEvery, &v.CurrentTerm, &v.VotedFor, &v.Log, &v.Snapshot, &v.Role, &v.Leader, &v.CommitIndex, &v.LastApplied, &v.Votes, &v.NextIndex, &v.MatchIndex

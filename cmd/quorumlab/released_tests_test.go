@@ -1,0 +1,66 @@
+package main
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/system/outfile"
+	"quorumlab/lab"
+	"quorumlab/sim"
+)
+
+// This file reads what users' tests wrote with release 0.6.
+
+// TestReleasedReplayOfExpectation: the limit is shorter than an election, so the replay must still fail.
+func TestReleasedReplayOfExpectation(t *testing.T) {
+	down := sim.Between(time.Second, 3*time.Second)
+	requireReleasedFailure(t, "expectation.json", lab.Scenario{
+		Schedule: sim.Schedule{sim.Crash{Span: down, Target: sim.Leader}},
+		Expect:   []lab.Expectation{lab.AnswersWithin(down, 100*time.Millisecond)},
+	})
+}
+
+// TestReleasedReplayOfHandler: the file names the line after which the handler crashes.
+func TestReleasedReplayOfHandler(t *testing.T) {
+	s := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
+		lab.Producer{Queue: "orders", Rate: 2},
+		lab.Consumer{Queue: "orders"}.Handle(chargeAndAcknowledge),
+	)
+	s.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
+	requireReleasedFailure(t, "handler.json", s)
+}
+
+func requireReleasedFailure(t *testing.T, file string, s lab.Scenario) {
+	path := filepath.Join(release06, "tests", file)
+	replay, err := lab.ReadReplayFile(path)
+	require.NoError(t, err)
+	got := replay.Run(s, lab.Raft)
+	require.Equal(t, "violation", got.Verdict.String(), got.Err)
+	requireReleasedReplay(t, json.RawMessage(textOf(t, path)), got)
+}
+
+// TestReleasedRecordOfWrittenFiles: a file that the release wrote is replaced, and one that the user has changed is kept.
+func TestReleasedRecordOfWrittenFiles(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(release06+"/written")))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "changed.txt"), []byte("mine"), 0o644))
+	for _, name := range []string{"unchanged.txt", "changed.txt"} {
+		require.NoError(t, outfile.WriteFile(filepath.Join(dir, name), []byte("new")))
+	}
+	require.Equal(t, "new", textOf(t, filepath.Join(dir, "unchanged.txt")))
+	require.NoFileExists(t, filepath.Join(dir, "unchanged.old-1.txt"))
+	require.Equal(t, "mine", textOf(t, filepath.Join(dir, "changed.old-1.txt")))
+}
+
+// The saved replay has the lines of this handler, so they must not move.
+//
+//line shop_test.go:9
+func chargeAndAcknowledge(job *lab.Job) {
+	job.Effect("charge")
+	job.Acknowledge()
+}
