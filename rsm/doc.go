@@ -8,6 +8,12 @@
 // through the same states (Schneider, "Implementing Fault-Tolerant Services Using the
 // State Machine Approach", 1990).
 //
+// # Writing a server
+//
+// An [Executor] serves the clients. A leader gives it each request with [Executor.Submit], and
+// every replica calls [Executor.Apply] for each committed request. A [Journal] keeps what a
+// server must not forget in a crash, and holds its messages back until the disk has that.
+//
 // # Exactly once
 //
 // A client that gets no answer can't tell a lost request from a lost reply. It sends

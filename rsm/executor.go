@@ -16,7 +16,8 @@ type Executor struct {
 	sessions *Sessions
 	stamper  Stamper // nil if the state machine doesn't use time
 	waiting  map[ClientID]*waiter
-	underWay int // number of waiters with an outstanding request
+	underWay int    // number of waiters with an outstanding request
+	term     uint64 // of the last Submit
 }
 
 // waiter is the address for the answer to a client's outstanding request. It is reused
@@ -37,6 +38,27 @@ func NewExecutor(env node.Env, machine StateMachine) *Executor {
 	}
 }
 
+// Submit gives the executor a client's request at the leader of a term. If the request is new, Submit returns it as it
+// must appear in the log, and the caller adds it there. Otherwise the executor answers the client, now or later.
+//
+// The executor learns of a new term only from this call. It then forgets the clients that wait since an
+// earlier term, because another leader may have removed their requests from the log. Their next try is new again.
+//
+// Submit is Admit followed by Stamp. A protocol without terms passes the same number each time.
+func (x *Executor) Submit(from node.ID, r Request, term uint64) (entry Request, isNew bool) {
+	if term != x.term {
+		x.term = term
+		x.forgetWaiters()
+	}
+	if !x.Admit(from, r) {
+		return Request{}, false
+	}
+	return x.Stamp(r, term), true
+}
+
+// Admit is the first half of Submit, for a protocol that stamps its requests later. Such a protocol
+// must call Abandon when it stops leading.
+//
 // Admit accepts a client's request at the leader and reports whether it must be added
 // to the log. If the request has already been applied, Admit sends the answer. If it is
 // already in progress, the answer will go to the sender of the newest copy. A request
@@ -121,13 +143,18 @@ func (x *Executor) TooLong(from node.ID, r Request, limit int) bool {
 }
 
 // Abandon is called when this server stops leading. It tells all waiting clients to ask
-// the new leader. Their requests may still be applied.
+// the new leader. Their requests may still be applied. With Submit, this call is optional:
+// it only saves the clients the wait for their next try.
 func (x *Executor) Abandon(leader node.ID) {
 	for _, client := range slices.Sorted(maps.Keys(x.waiting)) {
 		if w := x.waiting[client]; w.sequence > 0 {
 			x.Redirect(w.address, Request{Client: client, Sequence: w.sequence}, leader)
 		}
 	}
+	x.forgetWaiters()
+}
+
+func (x *Executor) forgetWaiters() {
 	clear(x.waiting)
 	x.underWay = 0
 }

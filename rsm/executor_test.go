@@ -205,3 +205,31 @@ func TestExecutorStamps(t *testing.T) {
 	stamped.Command = r.Command
 	require.Equal(t, r, stamped)
 }
+
+func TestSubmitStamps(t *testing.T) {
+	x := rsm.NewExecutor(clock{}, clocked{rsm.NewCounter()})
+	entry, isNew := x.Submit(11, rsm.Request{Client: 1, Sequence: 2, Command: []byte("command")}, 3)
+	require.True(t, isNew)
+	require.Equal(t, rsm.Request{Client: 1, Sequence: 2, Command: []byte("command in 3 at 5s")}, entry)
+}
+
+// A leader's log may lose a request while another server leads.
+func TestSubmitForgetsWaitersInANewTerm(t *testing.T) {
+	net := &network{}
+	x := rsm.NewExecutor(net, rsm.NewCounter())
+	isNew := func(term uint64) bool {
+		_, isNew := x.Submit(11, add(1, 1), term)
+		return isNew
+	}
+	require.True(t, isNew(1))
+	require.False(t, isNew(1), "it is in progress")
+	require.True(t, isNew(3))
+	require.False(t, isNew(3))
+	require.Empty(t, net.sent)
+
+	x.Apply(add(1, 1))
+	x.Apply(add(1, 1))
+	require.Len(t, net.sent, 1)
+	require.False(t, isNew(5), "it has been applied")
+	require.Equal(t, []string{net.sent[0], net.sent[0]}, net.sent)
+}

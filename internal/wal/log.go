@@ -285,6 +285,9 @@ func (l *Log) Written() uint64 { return l.written.writes }
 // Failed reports whether a write or a sync has failed. Written then counts no further writes.
 func (l *Log) Failed() bool { return l.failed != nil }
 
+// Err returns the error that has ended the log, or nil.
+func (l *Log) Err() error { return l.failed }
+
 // Covers reports whether the given number of writes, returned by Written, is durable.
 func (l *Log) Covers(written uint64) bool { return l.durable.writes >= written }
 

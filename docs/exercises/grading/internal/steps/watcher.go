@@ -94,7 +94,8 @@ type watchedEnv[S any] struct {
 	current S        // a copy of it, from the end of the last call
 	step    *Step[S] // nil between calls
 	saved   S
-	syncs   int // that have begun, and not ended
+	written int   // the number of its saves
+	syncs   []int // for each sync that has begun and not ended: the number of saves before it
 	timers  map[node.Timer]time.Duration
 }
 
@@ -127,7 +128,20 @@ func (e *watchedEnv[S]) Saving() {
 	}
 	e.saved = e.rules.Copy(e.state)
 	e.saves[e.ID()] = append(e.saves[e.ID()], e.saved)
-	e.syncs++
+	e.written++
+}
+
+// Disk returns a disk that tells which saves each sync covers. That may be several, or none.
+func (e *watchedEnv[S]) Disk() node.Disk { return watchedDisk[S]{e.Env.Disk(), e} }
+
+type watchedDisk[S any] struct {
+	node.Disk
+	env *watchedEnv[S]
+}
+
+func (d watchedDisk[S]) Sync() node.Sync {
+	d.env.syncs = append(d.env.syncs, d.env.written)
+	return d.Disk.Sync()
 }
 
 type watchedServer[S any] struct {
@@ -138,7 +152,7 @@ type watchedServer[S any] struct {
 func (s *watchedServer[S]) Start() {
 	e := s.env
 	s.call(&Step[S]{Boots: true, Saves: e.saves[e.ID()]}, s.paperServer.Start)
-	if len(e.saves[e.ID()]) > 0 && e.syncs == 0 {
+	if len(e.saves[e.ID()]) > 0 && e.written == 0 {
 		e.saved = e.rules.Copy(e.state)
 	}
 }
@@ -155,10 +169,12 @@ func (s *watchedServer[S]) Timeout(t node.Timer) {
 }
 
 func (s *watchedServer[S]) Synced(sync node.Sync, err error) {
-	if e := s.env; e.syncs > 0 && err == nil {
-		e.syncs--
-		saves := e.saves[e.ID()]
-		e.saves[e.ID()] = saves[len(saves)-1-e.syncs:]
+	if e := s.env; len(e.syncs) > 0 && err == nil {
+		covered := e.syncs[0]
+		e.syncs = e.syncs[1:]
+		if saves := e.saves[e.ID()]; covered > 0 {
+			e.saves[e.ID()] = saves[len(saves)-1-(e.written-covered):]
+		}
 	}
 	s.call(&Step[S]{}, func() { s.paperServer.Synced(sync, err) })
 }
