@@ -41,6 +41,7 @@ import "embed"
 //go:embed internal/queue/unsupported/[^.]*.go
 //go:embed internal/queue/upgrade/[^.]*.go
 //go:embed internal/queue/vhost/[^.]*.go
+//go:embed internal/raftrules/[^.]*.go
 //go:embed internal/released/[^.]*.go
 //go:embed internal/released/api/[^.]*.go
 //go:embed internal/study/README.md

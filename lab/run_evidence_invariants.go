@@ -36,7 +36,7 @@ func (p Protocol) invariantNames() []string {
 	if p.Invariants == nil {
 		return nil
 	}
-	return namesOf(p.Invariants())
+	return namesOf(p.newInvariants())
 }
 
 // addInvariants adds the invariants that were checked. The evidence has other fields for

@@ -1,6 +1,7 @@
 package node
 
-// Voter is implemented by messages that can give a vote or a promise to a candidate, for pictures.
+// Voter is implemented by messages that can give a vote or a promise to a candidate, for pictures
+// and for the rules of Raft.
 type Voter interface {
 	// Votes reports whether this message does.
 	Votes() bool

@@ -17,7 +17,7 @@ func (m PreVote) Content() node.Content { return node.Content{Candidacy: true, P
 func (m RequestVote) Content() node.Content { return node.Content{Candidacy: true} }
 
 // Content implements node.ContentReporter.
-func (m PreVoteReply) Content() node.Content { return node.Content{Vote: true} }
+func (m PreVoteReply) Content() node.Content { return node.Content{Vote: true, PreVote: true} }
 
 // Content implements node.ContentReporter.
 func (m RequestVoteReply) Content() node.Content { return node.Content{Vote: true} }

@@ -18,6 +18,9 @@ type tickingRaft struct {
 	heard     time.Duration // when it last heard a leader, or started
 	preVotes  map[node.ID]bool
 	followers map[node.ID]*progress
+	// savesFirst makes the leader save an entry before it sends it. Otherwise it may apply an entry that a crash
+	// then loses. No client sees that, but the swarm does.
+	savesFirst bool
 }
 
 type progress struct {
@@ -185,6 +188,11 @@ func (s *tickingRaft) countVote(from node.ID) {
 
 func (s *tickingRaft) propose(r rsm.Request) {
 	s.Log = append(s.Log, paper.Entry{Index: s.LastEntry().Index + 1, Term: s.CurrentTerm, Request: r})
+	if s.savesFirst {
+		s.Persist()
+		s.sendToAll()
+		return
+	}
 	s.sendToAll()
 	s.Persist()
 }

@@ -17,9 +17,10 @@ func (s *server) Timeout(node.Timer)      {}
 func (s *server) Synced(node.Sync, error) {}
 
 func (s *server) Receive(from node.ID, m node.Message) {
-	request, ok := m.(rsm.Request)
-	if ok && s.executor.Admit(from, request) { // the request is new
-		s.executor.Apply(request) // this also answers the client
+	if request, ok := m.(rsm.Request); ok {
+		if entry, isNew := s.executor.Submit(from, request, 1); isNew { // 1 is the leader's term
+			s.executor.Apply(entry) // this also answers the client
+		}
 	}
 }
 

@@ -42,6 +42,23 @@ func (s *State) TimerName(t node.Timer) string {
 	return fmt.Sprint("timer ", t)
 }
 
+// Content implements node.ContentReporter.
+func (m RequestVote) Content() node.Content { return node.Content{Candidacy: true} }
+
+// Content implements node.ContentReporter.
+func (m RequestVoteReply) Content() node.Content { return node.Content{Vote: true} }
+
+// Content implements node.ContentReporter.
+func (m AppendEntries) Content() node.Content {
+	return node.Content{Entries: len(m.Entries), Heartbeat: len(m.Entries) == 0}
+}
+
+// Content implements node.ContentReporter.
+func (m AppendEntriesReply) Content() node.Content { return node.Content{Rejection: !m.Success} }
+
+// Votes implements node.Voter.
+func (m RequestVoteReply) Votes() bool { return m.VoteGranted }
+
 // Refuses implements node.Refuser.
 func (m RequestVoteReply) Refuses() bool { return !m.VoteGranted }
 

@@ -1,0 +1,69 @@
+package raftrules
+
+import (
+	"cmp"
+
+	"quorumlab/node"
+)
+
+// ballot is the vote that a server has in a term.
+type ballot struct {
+	voter node.ID
+	term  uint64
+}
+
+// checkTerm checks that a server's term has not gone back. A restart may lose a term that it has never sent.
+func (c *Checker) checkTerm(s step, h node.Handler) {
+	term := s.status.Term
+	if term < s.before.Term {
+		c.violate(TermsNeverGoBack, advice{}, "%s goes back from term %d to term %d", s.id, s.before.Term, term)
+	}
+	if !s.restarted || term >= s.told {
+		return
+	}
+	if disk, ok := h.(node.DamageReporter); !ok || !disk.Damaged() {
+		c.violate(TermsNeverGoBack, advice{}, "%s restarts in term %d, but has sent a message of term %d", s.id, term, s.told)
+	}
+}
+
+// checkElection checks a server that has just become leader.
+func (c *Checker) checkElection(s step) {
+	term := s.status.Term
+	if other := cmp.Or(c.leaders[term], s.id); other != s.id {
+		c.violate(ElectionSafety, advice{}, "%s and %s are both leader of term %d", other, s.id, term)
+	}
+	c.leaders[term] = s.id
+	if !c.config.SeesMessages || c.isAlone(s.server) {
+		return
+	}
+	// A cluster may be set up with a leader in its first term.
+	c.shown.election = c.shown.election || s.before.Role == node.CandidateRole || term > 1
+	if c.config.Rules&Majorities == 0 || !c.seesAll(messageType.grantsVotes) {
+		return
+	}
+	var voters []node.ID
+	for _, voter := range c.members() {
+		if voter.id == s.id || c.votes[ballot{voter.id, term}] == s.id {
+			voters = append(voters, voter.id)
+		}
+	}
+	if !c.isMajority(voters) {
+		c.violate(ElectionSafety, countVotes, "%s becomes leader of term %d, but only %s of %d servers voted for it in this term", s.id, term, voters, c.config.Members)
+	}
+}
+
+// vote records a vote that a server has sent, or the vote of a candidate for itself.
+func (c *Checker) vote(voter node.ID, term uint64, candidate node.ID) {
+	b := ballot{voter, term}
+	if other := cmp.Or(c.votes[b], candidate); other != candidate {
+		c.violate(OneVote, advice{}, "%s votes for %s in term %d, but has already voted for %s in this term", voter, candidate, term, other)
+	}
+	if candidate != voter && c.votes[ballot{candidate, term}] == 0 && c.seesAll(messageType.asksForVotes) {
+		c.violate(OneVote, refuseOldTerm, "%s votes for %s in term %d, but %s has not asked for votes in this term", voter, candidate, term, candidate)
+	}
+	c.votes[b] = candidate
+}
+
+func (c *Checker) members() []*server { return c.servers[:c.config.Members] }
+
+func (c *Checker) isMajority(servers []node.ID) bool { return 2*len(servers) > c.config.Members }

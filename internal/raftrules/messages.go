@@ -1,0 +1,124 @@
+package raftrules
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"quorumlab/node"
+)
+
+// sent is a message that a server has sent in the current step.
+type sent struct {
+	to      node.ID // zero for a client
+	message node.Message
+}
+
+// messageType is what the messages of one Go type have told so far.
+type messageType struct {
+	reflect.Type
+	termField []int // nil if it has none
+	votes     bool  // it can grant a vote
+	asks      bool  // it has asked for a vote
+	// ahead means that it has had a term above that of its sender. It is then a pre-vote or the answer to one,
+	// although it doesn't say so, and its terms prove nothing.
+	ahead bool
+}
+
+// Sent is called when a server sends a message to another server, or with receiver zero to a client.
+func (c *Checker) Sent(from, to node.ID, m node.Message) {
+	if from != to {
+		s := c.server(from)
+		s.outbox = append(s.outbox, sent{to, m})
+	}
+}
+
+// readOutbox records the terms and votes that a server has sent. Its status may be that of the step before.
+func (c *Checker) readOutbox(s *server, statusIsNew bool) {
+	for _, m := range s.outbox {
+		if m.to != 0 && m.message != nil {
+			c.readMessage(s, m, statusIsNew)
+		}
+	}
+	s.outbox = s.outbox[:0]
+}
+
+func (c *Checker) readMessage(s *server, m sent, statusIsNew bool) {
+	var content node.Content
+	if reporter, ok := m.message.(node.ContentReporter); ok {
+		content = reporter.Content()
+	}
+	if content.PreVote {
+		return
+	}
+	t := c.typeOf(m.message)
+	voter, votes := m.message.(node.Voter)
+	t.votes = votes
+	t.asks = t.asks || content.Candidacy
+	term := t.termOf(m.message)
+	t.ahead = t.ahead || statusIsNew && term > s.status.Term
+	if t.ahead || term == 0 {
+		return
+	}
+	s.told = max(s.told, term)
+	switch {
+	case votes && voter.Votes():
+		c.vote(s.id, term, m.to)
+	case content.Candidacy:
+		c.vote(s.id, term, s.id)
+	}
+}
+
+func (c *Checker) typeOf(m node.Message) *messageType {
+	t := reflect.TypeOf(m)
+	for i := range c.messageTypes {
+		if c.messageTypes[i].Type == t {
+			return &c.messageTypes[i]
+		}
+	}
+	c.messageTypes = append(c.messageTypes, messageType{Type: t, termField: termField(t)})
+	return &c.messageTypes[len(c.messageTypes)-1]
+}
+
+// termField finds the whole number with the name Term or term in a struct.
+func termField(t reflect.Type) []int {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if t.Kind() != reflect.Struct {
+		return nil
+	}
+	field, found := t.FieldByNameFunc(func(name string) bool { return strings.EqualFold(name, "term") })
+	if !found {
+		return nil
+	}
+	if zero := reflect.Zero(field.Type); !zero.CanInt() && !zero.CanUint() {
+		return nil
+	}
+	return field.Index
+}
+
+// termOf returns the term of a message, or zero.
+func (t *messageType) termOf(m node.Message) uint64 {
+	v := reflect.Indirect(reflect.ValueOf(m))
+	if t.termField == nil || !v.IsValid() {
+		return 0
+	}
+	field, err := v.FieldByIndexErr(t.termField)
+	switch {
+	case err != nil: // an embedded pointer is nil
+		return 0
+	case field.CanUint():
+		return field.Uint()
+	}
+	return uint64(max(field.Int(), 0))
+}
+
+func (t messageType) grantsVotes() bool  { return t.votes }
+func (t messageType) asksForVotes() bool { return t.asks }
+
+// seesAll reports whether some messages say that they have a purpose, and the terms of all these are known.
+func (c *Checker) seesAll(hasPurpose func(messageType) bool) bool {
+	unclear := func(t messageType) bool { return hasPurpose(t) && (t.termField == nil || t.ahead) }
+	return slices.ContainsFunc(c.messageTypes, hasPurpose) && !slices.ContainsFunc(c.messageTypes, unclear)
+}

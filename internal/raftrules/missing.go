@@ -1,0 +1,104 @@
+package raftrules
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"quorumlab/node"
+)
+
+// shown says what the servers have told in a run. A rule that sees nothing can't fail, so it must not pass either.
+type shown struct {
+	missing error // ends the checks
+
+	// Some server has had a value other than zero for each of these.
+	term, leader, last, committed, entryTerm, command bool
+
+	election bool // a server has needed the votes of others
+}
+
+func (s *shown) lacks(format string, details ...any) {
+	if s.missing == nil {
+		s.missing = fmt.Errorf(format, details...)
+	}
+}
+
+// canRead reports whether the servers tell enough to go on with the checks. A field that has always been zero
+// is not reported. If it has had another value before, a zero is the server's mistake.
+func (c *Checker) canRead(s *server, h node.Handler, status node.Status) bool {
+	shown := &c.shown
+	shown.term = shown.term || status.Term > 0
+	shown.leader = shown.leader || status.Role == node.LeaderRole
+	shown.last = shown.last || status.Last > 0
+	shown.committed = shown.committed || status.Committed > 0
+	if c.config.Rules&aboutLogs != 0 && s.reader == nil {
+		s.reader, _ = h.(node.LogReporter)
+		if s.reader == nil {
+			shown.lacks("%T has no method LogEntry. Add LogEntry(index uint64) node.LogEntry", h)
+		}
+	}
+	if c.config.Complete {
+		return shown.missing == nil
+	}
+	if !shown.term && (shown.leader || shown.committed) {
+		shown.lacks("the method Status of %T returns no Term. Set it to the server's current term", h)
+	}
+	if !shown.last && (shown.committed || status.Applied > 0) {
+		shown.lacks("the method Status of %T returns no Last. Set it to the index of the last entry", h)
+	}
+	return shown.missing == nil
+}
+
+// noteEntry is called with each new entry of a log.
+func (c *Checker) noteEntry(h node.LogReporter, e node.LogEntry) {
+	shown := &c.shown
+	shown.entryTerm = shown.entryTerm || e.Term > 0
+	shown.command = shown.command || e.Command != "" || e.Text != ""
+	if !shown.entryTerm && e.Name == "" && !c.config.Complete {
+		shown.lacks("the method LogEntry of %T returns no Term. Set it to the term of the entry", h)
+	}
+}
+
+// Missing is called at the end of a run. It returns an error if the servers have told too little for some rule.
+// If clients have seen a write succeed, then a leader must have committed a command.
+func (c *Checker) Missing(hasWritten bool) error {
+	switch shown := &c.shown; {
+	case shown.missing != nil:
+		return shown.missing
+	case hasWritten && !shown.leader:
+		return errors.New("the method Status never returns the Role of a leader. Set Role to node.LeaderRole while the server leads")
+	case hasWritten && !shown.committed:
+		return errors.New("the method Status returns no Committed. Set it to the commit index")
+	case hasWritten && !shown.command && len(c.entries) > 0 && c.hasSeenAllEntries():
+		return errors.New("the method LogEntry returns no Command. Set it to string(request.Command)")
+	case !shown.election || c.config.Rules&Promises == 0:
+		return nil
+	}
+	if err := c.missingMessage(messageType.grantsVotes, "grants a vote. Add Votes() bool to the answer to RequestVote"); err != nil {
+		return err
+	}
+	return c.missingMessage(messageType.asksForVotes, "asks for a vote. Add Content() node.Content to RequestVote, and return Candidacy: true")
+}
+
+// hasSeenAllEntries reports whether no snapshot has hidden an entry from the start.
+func (c *Checker) hasSeenAllEntries() bool {
+	return !slices.ContainsFunc(c.committed, func(known commit) bool { return known.entry == nil })
+}
+
+// missingMessage returns an error unless some type of message has a purpose, and tells its term.
+func (c *Checker) missingMessage(hasPurpose func(messageType) bool, purpose string) error {
+	err := errors.New("no message says that it " + purpose)
+	for _, t := range c.messageTypes {
+		switch {
+		case !hasPurpose(t):
+		case t.termField == nil:
+			err = fmt.Errorf("%v has no field Term. Add it, with the term of the sender", t.Type)
+		case t.ahead:
+			err = fmt.Errorf("%v has had a Term above that of its sender. For a pre-vote and its answer, return PreVote: true from Content() node.Content", t.Type)
+		default:
+			return nil
+		}
+	}
+	return err
+}

@@ -1,0 +1,114 @@
+// Package raftrules checks any Raft against the rules of the paper (Ongaro and Ousterhout, "In Search of an
+// Understandable Consensus Algorithm", extended version, 2014). It sees only what a server tells about
+// itself: its node.Status, its node.LogEntry, and the terms and votes in the messages that it sends.
+//
+// It doesn't see disks. A server counts as holding whatever it has in memory, or had there when it crashed.
+// So a write that is missing from a disk is found when the server restarts without it.
+//
+// Users get the rules as lab.RaftRules. The grader of the Raft exercise uses them too.
+package raftrules
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"quorumlab/node"
+)
+
+// Rules is a set of rules.
+type Rules uint16
+
+// The rules. The first five are the properties of Figure 3.
+const (
+	ElectionSafety Rules = 1 << iota
+	LeaderAppendOnly
+	LogMatching
+	LeaderCompleteness
+	StateMachineSafety
+	CommittedNeverChange
+	CommittedOnMajority
+	NoWinnerLacksCommitted
+	TermsNeverGoBack
+	OneVote
+
+	All = OneVote<<1 - 1
+	// Figure3 has the properties of that figure.
+	Figure3 = ElectionSafety | LeaderAppendOnly | LogMatching | LeaderCompleteness | StateMachineSafety
+	// Majorities has the rules that count servers. They need fixed members, and disks that keep their data.
+	Majorities = CommittedOnMajority | NoWinnerLacksCommitted
+	// Promises has the rules that need a server to remember its term and vote in a restart.
+	Promises = TermsNeverGoBack | OneVote
+
+	aboutLogs = All &^ ElectionSafety &^ Promises
+)
+
+// description says what a rule demands, and where the paper does.
+type description struct {
+	rule                Rules
+	name, section, text string
+}
+
+var descriptions = []description{
+	{ElectionSafety, "Election Safety", "§5.2", "at most one leader is elected in a term"},
+	{LeaderAppendOnly, "Leader Append-Only", "§5.3", "a leader never changes or removes entries of its log"},
+	{LogMatching, "Log Matching", "§5.3", "two logs that have an entry with the same index and term are equal up to this entry"},
+	{LeaderCompleteness, "Leader Completeness", "§5.4", "a committed entry is in the logs of all later leaders"},
+	{StateMachineSafety, "State Machine Safety", "§5.4.3", "no two servers commit or apply different entries at the same index"},
+	{CommittedNeverChange, "Committed Entries Never Change", "§5.3", "a server never changes or removes an entry that it has committed"},
+	{CommittedOnMajority, "Committed Entries Are on a Majority", "§5.3", "a majority of the servers stores each committed entry"},
+	{NoWinnerLacksCommitted, "No Server Can Win Without a Committed Entry", "§5.4.1", "a server that lacks a committed entry can't get a majority of the votes"},
+	{TermsNeverGoBack, "Terms Never Go Back", "§5.1 and Figure 2", "a server's term only rises, and is on its disk before the server sends it"},
+	{OneVote, "One Vote in Each Term", "§5.2 and Figure 2", "a server votes for at most one candidate in a term, even if it restarts"},
+}
+
+// List describes the rules of the set.
+func (set Rules) List() (all []node.Invariant) {
+	for _, d := range descriptions {
+		if set&d.rule != 0 {
+			all = append(all, node.Invariant{Name: d.name, Text: strings.ToUpper(d.text[:1]) + d.text[1:] + "."})
+		}
+	}
+	return all
+}
+
+func describe(rule Rules) description {
+	for _, d := range descriptions {
+		if d.rule == rule {
+			return d
+		}
+	}
+	panic(fmt.Sprintf("raftrules: %b is not a single rule", rule))
+}
+
+// Violation is a step that breaks a rule.
+type Violation struct {
+	Rule Rules
+	Fact string // what the servers have done: a sentence without its full stop
+
+	advice advice
+}
+
+// advice replaces the text of a rule if the step shows which part of the paper the server has ignored.
+type advice struct{ section, text string }
+
+var (
+	countOwnTerm   = advice{"§5.4.2 and Figure 8", "a leader counts replicas only for an entry of its own term"}
+	countVotes     = advice{"§5.2", "a candidate needs the votes of a majority, all in its current term"}
+	refuseOldTerm  = advice{"§5.1 and Figure 2", "a server refuses a request of an earlier term"}
+	saveEntries    = advice{"Figure 2", "a server's disk holds an entry before the server confirms or counts it"}
+	keepMatching   = advice{"§5.3", "a follower removes entries only from the first one that conflicts with the leader's"}
+	limitCommit    = advice{"Figure 2", "a follower commits only up to the last new entry of the leader's message"}
+	discardSuffix  = advice{"§7 and Figure 13", "the entries after a snapshot stay only if the log has the snapshot's last entry"}
+	followerCommit = advice{"§5.3", "a follower commits only what a leader has committed"}
+)
+
+// Name returns the name of the rule.
+func (v Violation) Name() string { return describe(v.Rule).name }
+
+// Explained returns the fact, followed by what the paper demands.
+func (v Violation) Explained() *node.Violation {
+	d := describe(v.Rule)
+	demand := cmp.Or(v.advice, advice{d.section, d.text})
+	return &node.Violation{Invariant: d.name, Detail: fmt.Sprintf("%s. By %s of the Raft paper, %s", v.Fact, demand.section, demand.text)}
+}

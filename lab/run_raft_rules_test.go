@@ -1,0 +1,207 @@
+package lab_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab"
+	"quorumlab/linearizability"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/scenarios/testdata/textbook"
+	"quorumlab/sim"
+)
+
+const majorityRule = "Committed Entries Are on a Majority"
+
+func rulesScenario() lab.Scenario {
+	crash := sim.Crash{Span: sim.Between(500*time.Millisecond, time.Second), Target: sim.Leader}
+	return lab.Scenario{Servers: 3, Duration: 2 * time.Second, Schedule: sim.Schedule{crash}}
+}
+
+func checkedNames(r *lab.Result) (names []string) {
+	for _, i := range r.CheckedInvariants() {
+		names = append(names, i.Name)
+	}
+	return names
+}
+
+func TestOurRaftKeepsRaftRules(t *testing.T) {
+	swarm, err := lab.SwarmScenario(nil)
+	require.NoError(t, err)
+	swarm.Invariants = lab.RaftRules
+	fixed := lab.Raft
+	fixed.Reconfigures = false
+	fixed.Repairs = false
+	for _, p := range []lab.Protocol{lab.Raft, fixed} {
+		for seed := range testflags.Amount[uint64](10, 300) {
+			r := lab.Run(swarm, p, seed+1)
+			require.Equal(t, linearizability.VerdictOK, r.Verdict, "seed %d: %s %v", seed+1, r.Violation, r.Err)
+			assert.Contains(t, checkedNames(r), "One Vote in Each Term")
+			assert.Equal(t, !p.Repairs, slices.Contains(checkedNames(r), "No Server Can Win Without a Committed Entry"))
+		}
+	}
+}
+
+func TestRaftRulesListWhatTheyCheck(t *testing.T) {
+	for _, c := range []struct {
+		guarantees lab.Guarantees
+		rules      int
+	}{
+		{lab.Guarantees{}, 10},
+		{lab.Guarantees{ChangesMembers: true}, 8},
+		{lab.Guarantees{RepairsDisks: true}, 8},
+		{lab.Guarantees{NoDisk: true}, 6},
+	} {
+		s := rulesScenario()
+		s.Guarantees = c.guarantees
+		plain := textbook.Protocol
+		plain.Invariants = nil
+		with, without := checkedNames(lab.Run(s, textbook.Protocol, 1)), checkedNames(lab.Run(s, plain, 1))
+		assert.Len(t, with, len(without)+c.rules)
+		assert.Equal(t, c.rules == 10, slices.Contains(with, majorityRule))
+	}
+}
+
+func TestRaftRulesSwitchNoCheckOff(t *testing.T) {
+	s := rulesScenario()
+	s.Workload = lab.KeyValueWorkload(2, false)
+	s.Workload.Name = "mine"
+	plain := textbook.Protocol
+	plain.Invariants = nil
+	with, without := lab.Run(s, textbook.Protocol, 1), lab.Run(s, plain, 1)
+	assert.Equal(t, linearizability.VerdictOK, with.Verdict)
+	assert.Contains(t, checkedNames(with), lab.ReplicasAgree)
+	assert.Subset(t, checkedNames(with), checkedNames(without))
+	assert.Equal(t, without.Fingerprint, with.Fingerprint)
+}
+
+// disguised is the textbook Raft, with changes to what it tells.
+type disguised struct {
+	*textbook.Server
+	status func(*node.Status)
+	entry  func(*node.LogEntry)
+}
+
+func (d disguised) Status() node.Status {
+	status := d.Server.Status()
+	if d.status != nil {
+		d.status(&status)
+	}
+	return status
+}
+
+func (d disguised) LogEntry(index uint64) node.LogEntry {
+	e := d.Server.LogEntry(index)
+	if d.entry != nil {
+		d.entry(&e)
+	}
+	return e
+}
+
+func wrappedTextbook(wrap func(*textbook.Server) node.Handler) lab.Protocol {
+	p := textbook.Protocol
+	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
+		return func(env node.Env) node.Handler { return wrap(textbook.New(env, servers, machine(), 0)) }
+	}
+	return p
+}
+
+func disguise(d disguised) lab.Protocol {
+	return wrappedTextbook(func(s *textbook.Server) node.Handler { return disguised{s, d.status, d.entry} })
+}
+
+// sealed hides the fields and methods of a message. Those of sealedVote have a method, but no term.
+type (
+	sealed     struct{ message node.Message }
+	sealedVote struct{ sealed }
+)
+
+func (s sealed) open() node.Message { return s.message }
+func (sealedVote) Votes() bool      { return true }
+
+type sealingEnv struct {
+	node.Env
+	seal func(node.Message) node.Message
+}
+
+func (e sealingEnv) Send(to node.ID, m node.Message) { e.Env.Send(to, e.seal(m)) }
+
+type unsealing struct{ *textbook.Server }
+
+func (u unsealing) Receive(from node.ID, m node.Message) {
+	if s, ok := m.(interface{ open() node.Message }); ok {
+		m = s.open()
+	}
+	u.Server.Receive(from, m)
+}
+
+// sealing returns the textbook Raft with another form for its messages of type M.
+func sealing[M any](form func(sealed) node.Message) lab.Protocol {
+	seal := func(m node.Message) node.Message {
+		if _, ok := m.(M); ok {
+			return form(sealed{m})
+		}
+		return m
+	}
+	p := textbook.Protocol
+	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
+		return func(env node.Env) node.Handler {
+			return unsealing{textbook.New(sealingEnv{env, seal}, servers, machine(), 0)}
+		}
+	}
+	return p
+}
+
+func TestRaftRulesNameWhatIsMissing(t *testing.T) {
+	type withStatus struct {
+		node.Handler
+		node.StatusReporter
+	}
+	hidden := textbook.Protocol
+	hidden.Invariants = func() lab.Invariants { return struct{ lab.Invariants }{lab.RaftRules()} }
+	plain := func(s sealed) node.Message { return s }
+	for want, p := range map[string]lab.Protocol{
+		"Add Status() node.Status":    wrappedTextbook(func(s *textbook.Server) node.Handler { return struct{ node.Handler }{s} }),
+		"Add LogEntry(index uint64)":  wrappedTextbook(func(s *textbook.Server) node.Handler { return withStatus{s, s} }),
+		"Set Role to node.LeaderRole": disguise(disguised{status: func(s *node.Status) { s.Role = 0 }}),
+		"server's current term":       disguise(disguised{status: func(s *node.Status) { s.Term = 0 }}),
+		"returns no Last":             disguise(disguised{status: func(s *node.Status) { s.Last = 0 }}),
+		"returns no Committed":        disguise(disguised{status: func(s *node.Status) { s.Committed = 0 }}),
+		"term of the entry":           disguise(disguised{entry: func(e *node.LogEntry) { e.Term = 0 }}),
+		"returns no Command":          disguise(disguised{entry: func(e *node.LogEntry) { e.Command = "" }}),
+		"Add Votes() bool":            sealing[textbook.RequestVoteReply](plain),
+		"Add Content() node.Content":  sealing[textbook.RequestVote](plain),
+		"has no field Term":           sealing[textbook.RequestVoteReply](func(s sealed) node.Message { return sealedVote{s} }),
+		"inside another checker":      hidden,
+	} {
+		r := lab.Run(rulesScenario(), p, 1)
+		assert.Equal(t, linearizability.VerdictUnknown, r.Verdict, "%s: %s", want, r.Violation)
+		assert.ErrorContains(t, r.Err, want)
+	}
+}
+
+func TestRaftRulesEndTheRunAtTheWrongStep(t *testing.T) {
+	hasty := disguise(disguised{status: func(s *node.Status) { s.Committed = s.Last }})
+	r := lab.Run(rulesScenario(), hasty, 1)
+	assert.Equal(t, lab.Class{Judge: lab.Inside, Invariant: majorityRule}, r.Failure)
+	assert.Regexp(t, `S\d commits entry 1 \(.*k\d+.*, term \d\), but it is only on S\d, of 3 servers. By §5.3 of the Raft paper`, r.Violation)
+
+	r = lab.Run(rulesScenario().Only("Election Safety"), hasty, 1)
+	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
+}
+
+// A single server applies a command before its journal holds it. That is no second replica.
+func TestTextbookRaftWorksAlone(t *testing.T) {
+	swarm, err := lab.SwarmScenario(map[string]string{"servers": "1", "theme": "syncs"})
+	require.NoError(t, err)
+	for seed := range testflags.Amount[uint64](10, 100) {
+		r := lab.Run(swarm, textbook.Protocol, seed+1)
+		require.Equal(t, linearizability.VerdictOK, r.Verdict, "seed %d: %s %v", seed+1, r.Violation, r.Err)
+	}
+}

@@ -1,0 +1,43 @@
+package mine
+
+import (
+	"testing"
+
+	"quorumlab/lab"
+	"quorumlab/node"
+	"quorumlab/rsm"
+)
+
+// durable writes each request to its disk, and applies them all again after a crash.
+type durable struct {
+	*rsm.Journal // has the method Synced
+	executor     *rsm.Executor
+}
+
+func (s *durable) Timeout(node.Timer) {}
+
+func (s *durable) Start() {
+	for _, record := range s.Load() {
+		s.executor.Apply(rsm.NewDecoder(record).Request())
+	}
+}
+
+func (s *durable) Receive(from node.ID, m node.Message) {
+	if request, ok := m.(rsm.Request); ok {
+		if entry, isNew := s.executor.Submit(from, request, 1); isNew {
+			s.Append(entry.AppendTo(nil))
+			s.executor.Apply(entry) // the answer waits for the disk
+		}
+	}
+}
+
+func TestDurable(t *testing.T) {
+	p := single
+	p.Server = func(_ []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
+		return func(env node.Env) node.Handler {
+			journal := rsm.NewJournal(env)
+			return &durable{journal, rsm.NewExecutor(journal, machine())}
+		}
+	}
+	lab.Test(t, lab.Scenario{Protocols: []lab.Protocol{p}, Servers: 1})
+}

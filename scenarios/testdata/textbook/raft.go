@@ -1,0 +1,355 @@
+// Package textbook is Raft as Figures 2 and 13 of the paper have it, written with the parts that the manual offers.
+// It adds only that a refusal says where to continue (§5.3).
+//
+// The tests of internal/raftrules plant mistakes in it, by replacing some of its lines.
+package textbook
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"quorumlab/node"
+	"quorumlab/rsm"
+)
+
+// Entry is an entry of the log.
+type Entry struct {
+	Term    uint64
+	Request rsm.Request
+}
+
+// The messages of the paper.
+type (
+	RequestVote      struct{ Term, LastIndex, LastTerm uint64 }
+	RequestVoteReply struct {
+		Term    uint64
+		Granted bool
+	}
+	AppendEntries struct {
+		Term, PrevIndex, PrevTerm, Commit uint64
+		Entries                           []Entry
+	}
+	// AppendEntriesReply answers InstallSnapshot too.
+	AppendEntriesReply struct {
+		Term    uint64
+		Success bool
+		Index   uint64 // with Success the last entry that matches, otherwise the next one to send
+	}
+	InstallSnapshot struct {
+		Term, LastIndex, LastTerm uint64
+		Data                      []byte
+	}
+)
+
+const (
+	electionTimer node.Timer = iota
+	heartbeatTimer
+
+	electionTimeout = 150 * time.Millisecond
+	heartbeat       = 50 * time.Millisecond
+	maxEntries      = 64 // in one message
+)
+
+// Server is a server of Raft.
+type Server struct {
+	*rsm.Journal
+	executor      *rsm.Executor
+	peers         []node.ID
+	snapshotEvery uint64
+
+	term     uint64
+	votedFor node.ID
+	base     uint64  // the last index in the snapshot
+	log      []Entry // from base on; the first one has only a term
+	snapshot []byte
+
+	role            node.Role
+	leader          node.ID
+	commit, applied uint64
+	votes           map[node.ID]bool
+	next, match     map[node.ID]uint64
+}
+
+// New returns a server. It takes a snapshot after the given number of entries; zero means never.
+func New(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) *Server {
+	journal := rsm.NewJournal(env)
+	peers := slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool { return id == env.ID() })
+	return &Server{
+		Journal: journal, executor: rsm.NewExecutor(journal, machine), peers: peers,
+		snapshotEvery: uint64(snapshotEvery), log: []Entry{{}}, role: node.FollowerRole,
+	}
+}
+
+func (s *Server) last() uint64              { return s.base + uint64(len(s.log)) - 1 }
+func (s *Server) entry(index uint64) Entry  { return s.log[index-s.base] }
+func (s *Server) isMajority(count int) bool { return 2*count > len(s.peers)+1 }
+
+func (s *Server) has(index, term uint64) bool {
+	return index <= s.last() && s.entry(index).Term == term
+}
+
+// record encodes the term, the vote, and the log from an index on.
+func (s *Server) record(from uint64, snapshot []byte) (b []byte) {
+	for _, n := range []uint64{s.term, uint64(s.votedFor), from, uint64(len(snapshot))} {
+		b = binary.AppendUvarint(b, n)
+	}
+	b = append(b, snapshot...)
+	for _, e := range s.log[from-s.base:] {
+		b = e.Request.AppendTo(binary.AppendUvarint(b, e.Term))
+	}
+	return b
+}
+
+func (s *Server) saveVote()             { s.Append(s.record(s.last()+1, nil)) }
+func (s *Server) saveFrom(index uint64) { s.Append(s.record(index, nil)) }
+func (s *Server) saveSnapshot()         { s.Replace(s.record(s.base, s.snapshot)) }
+
+// Start implements node.Handler.
+func (s *Server) Start() {
+	for _, record := range s.Load() {
+		d := rsm.NewDecoder(record)
+		s.term = d.Number()
+		s.votedFor = d.ID()
+		from := d.Number()
+		if snapshot := d.Bytes(); len(snapshot) > 0 {
+			s.base = from
+			s.restore(snapshot)
+		}
+		s.log = s.log[:from-s.base]
+		for d.More() {
+			s.log = append(s.log, Entry{Term: d.Number(), Request: d.Request()})
+		}
+	}
+	s.resetElectionTimer()
+}
+
+func (s *Server) restore(snapshot []byte) {
+	if err := s.executor.Restore(snapshot); err != nil {
+		s.Exit(err)
+	}
+	s.snapshot = snapshot
+	s.commit = s.base
+	s.applied = s.base
+}
+
+func (s *Server) resetElectionTimer() {
+	s.SetTimer(electionTimer, electionTimeout+time.Duration(s.Rand().Int64N(int64(electionTimeout))))
+}
+
+// Timeout implements node.Handler.
+func (s *Server) Timeout(t node.Timer) {
+	switch leads := s.role == node.LeaderRole; {
+	case t == heartbeatTimer && leads:
+		s.sendHeartbeats()
+	case t == electionTimer && leads:
+		s.resetElectionTimer() // it needs the timer again when it steps down
+	case t == electionTimer:
+		s.startElection()
+	}
+}
+
+// Receive implements node.Handler.
+func (s *Server) Receive(from node.ID, m node.Message) {
+	switch m := m.(type) {
+	case rsm.Request:
+		s.receiveRequest(from, m)
+	case RequestVote:
+		s.observe(m.Term)
+		s.receiveRequestVote(from, m)
+	case RequestVoteReply:
+		s.observe(m.Term)
+		s.receiveVote(from, m)
+	case AppendEntries:
+		if s.follow(from, m.Term) {
+			s.receiveEntries(from, m)
+		}
+	case InstallSnapshot:
+		if s.follow(from, m.Term) {
+			s.receiveSnapshot(from, m)
+		}
+	case AppendEntriesReply:
+		s.observe(m.Term)
+		s.receiveReply(from, m)
+	}
+}
+
+func (s *Server) observe(term uint64) {
+	if term > s.term {
+		s.term = term
+		s.votedFor = 0
+		s.role = node.FollowerRole
+		s.leader = 0
+		s.saveVote()
+	}
+}
+
+// follow reports whether a message is from the current leader. It refuses others.
+func (s *Server) follow(from node.ID, term uint64) bool {
+	s.observe(term)
+	if term < s.term {
+		s.Send(from, AppendEntriesReply{Term: s.term, Index: s.last() + 1})
+		return false
+	}
+	s.role = node.FollowerRole
+	s.leader = from
+	s.resetElectionTimer()
+	return true
+}
+
+func (s *Server) startElection() {
+	s.term++
+	s.votedFor = s.ID()
+	s.saveVote()
+	s.role = node.CandidateRole
+	s.leader = 0
+	s.votes = map[node.ID]bool{s.ID(): true}
+	s.resetElectionTimer()
+	for _, peer := range s.peers {
+		s.Send(peer, RequestVote{Term: s.term, LastIndex: s.last(), LastTerm: s.entry(s.last()).Term})
+	}
+	s.countVotes()
+}
+
+func (s *Server) receiveRequestVote(from node.ID, m RequestVote) {
+	lastTerm := s.entry(s.last()).Term
+	upToDate := m.LastTerm > lastTerm || m.LastTerm == lastTerm && m.LastIndex >= s.last()
+	granted := m.Term == s.term && (s.votedFor == 0 || s.votedFor == from) && upToDate
+	if granted {
+		s.votedFor = from
+		s.saveVote()
+		s.resetElectionTimer()
+	}
+	s.Send(from, RequestVoteReply{Term: s.term, Granted: granted})
+}
+
+func (s *Server) receiveVote(from node.ID, m RequestVoteReply) {
+	if s.role == node.CandidateRole && m.Term == s.term && m.Granted {
+		s.votes[from] = true
+		s.countVotes()
+	}
+}
+
+func (s *Server) countVotes() {
+	if !s.isMajority(len(s.votes)) {
+		return
+	}
+	s.role = node.LeaderRole
+	s.leader = s.ID()
+	s.next = make(map[node.ID]uint64)
+	s.match = make(map[node.ID]uint64)
+	for _, peer := range s.peers {
+		s.next[peer] = s.last() + 1
+	}
+	s.sendHeartbeats()
+}
+
+func (s *Server) receiveRequest(from node.ID, r rsm.Request) {
+	if s.role != node.LeaderRole {
+		s.executor.Redirect(from, r, s.leader)
+		return
+	}
+	if request, isNew := s.executor.Submit(from, r, s.term); isNew {
+		s.log = append(s.log, Entry{s.term, request})
+		s.saveFrom(s.last())
+		s.sendHeartbeats()
+		s.advanceCommit()
+	}
+}
+
+func (s *Server) sendHeartbeats() {
+	for _, peer := range s.peers {
+		s.replicate(peer)
+	}
+	s.SetTimer(heartbeatTimer, heartbeat)
+}
+
+func (s *Server) replicate(peer node.ID) {
+	prev := s.next[peer] - 1
+	if prev < s.base {
+		s.Send(peer, InstallSnapshot{Term: s.term, LastIndex: s.base, LastTerm: s.log[0].Term, Data: s.snapshot})
+		return
+	}
+	entries := s.log[prev+1-s.base:]
+	entries = slices.Clone(entries[:min(len(entries), maxEntries)])
+	s.Send(peer, AppendEntries{Term: s.term, PrevIndex: prev, PrevTerm: s.entry(prev).Term, Commit: s.commit, Entries: entries})
+}
+
+func (s *Server) receiveEntries(from node.ID, m AppendEntries) {
+	if m.PrevIndex >= s.base && !s.has(m.PrevIndex, m.PrevTerm) {
+		s.Send(from, AppendEntriesReply{Term: s.term, Index: s.commit + 1})
+		return
+	}
+	for i, e := range m.Entries {
+		index := m.PrevIndex + 1 + uint64(i)
+		if index > s.base && !s.has(index, e.Term) {
+			s.log = append(s.log[:index-s.base], m.Entries[i:]...)
+			s.saveFrom(index)
+			break
+		}
+	}
+	match := m.PrevIndex + uint64(len(m.Entries))
+	s.Send(from, AppendEntriesReply{Term: s.term, Success: true, Index: match})
+	s.commitUpTo(min(m.Commit, match))
+}
+
+func (s *Server) receiveReply(from node.ID, m AppendEntriesReply) {
+	if s.role != node.LeaderRole || m.Term != s.term {
+		return
+	}
+	switch {
+	case m.Success && m.Index > s.match[from]:
+		s.match[from] = m.Index
+		s.next[from] = m.Index + 1
+		s.advanceCommit()
+		if s.last() >= m.Index+maxEntries { // it is far behind
+			s.replicate(from)
+		}
+	case !m.Success && m.Index < s.next[from] && m.Index > s.match[from]:
+		s.next[from] = m.Index
+		s.replicate(from)
+	}
+}
+
+func (s *Server) advanceCommit() {
+	matches := []uint64{s.last()}
+	for _, peer := range s.peers {
+		matches = append(matches, s.match[peer])
+	}
+	slices.Sort(matches)
+	if n := matches[(len(matches)-1)/2]; n > s.commit && s.entry(n).Term == s.term {
+		s.commitUpTo(n)
+	}
+}
+
+func (s *Server) commitUpTo(index uint64) {
+	s.commit = max(s.commit, index)
+	for s.applied < s.commit {
+		s.applied++
+		s.executor.Apply(s.entry(s.applied).Request)
+	}
+	if s.snapshotEvery > 0 && s.applied >= s.base+s.snapshotEvery {
+		s.snapshot = s.executor.Snapshot()
+		s.discard(s.applied, s.entry(s.applied).Term)
+		s.saveSnapshot()
+	}
+}
+
+// discard removes the entries that a snapshot includes. The others stay if they follow its last entry.
+func (s *Server) discard(index, term uint64) {
+	log := []Entry{{Term: term}}
+	if s.has(index, term) {
+		log = append(log, s.log[index+1-s.base:]...)
+	}
+	s.base = index
+	s.log = log
+}
+
+func (s *Server) receiveSnapshot(from node.ID, m InstallSnapshot) {
+	if m.LastIndex > s.commit {
+		s.discard(m.LastIndex, m.LastTerm)
+		s.restore(m.Data)
+		s.saveSnapshot()
+	}
+	s.Send(from, AppendEntriesReply{Term: s.term, Success: true, Index: m.LastIndex})
+}
