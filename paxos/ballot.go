@@ -30,10 +30,13 @@ func (b Ballot) Round() uint64 { return uint64(b) / ballotsPerRound }
 // Server returns the server to which the ballot belongs.
 func (b Ballot) Server() node.ID { return node.ID(b % ballotsPerRound) }
 
-// String returns round and server, such as 3.2.
+// String returns round and server, such as 3.2. For a ballot of no server, it returns only the round.
 func (b Ballot) String() string { return string(b.append(make([]byte, 0, 24))) }
 
 func (b Ballot) append(text []byte) []byte {
-	text = append(strconv.AppendUint(text, b.Round(), 10), '.')
-	return strconv.AppendUint(text, uint64(b.Server()), 10)
+	text = strconv.AppendUint(text, b.Round(), 10)
+	if b != 0 && b.Server() == 0 {
+		return text
+	}
+	return strconv.AppendUint(append(text, '.'), uint64(b.Server()), 10)
 }

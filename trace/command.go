@@ -12,7 +12,6 @@ import (
 	"quorumlab/internal/worlds/fakemachine"
 	"quorumlab/node"
 	"quorumlab/rsm"
-	"quorumlab/trace/internal/exam"
 )
 
 // Limits of a trace, far above what a person can follow.
@@ -67,6 +66,9 @@ func (p Protocol) commands() []command {
 	}
 	if p.shortensMessages() {
 		deliveries = append(deliveries, form{"from=1 to=2 upto=4", "the same, as if the leader had sent no entry after this index"})
+	}
+	if p.dialect != nil {
+		deliveries = append(deliveries, form{"from=1 to=2 " + p.dialect.lateForm, "a late message of a former leader arrives in a typed state"})
 	}
 	all = append(all,
 		command{"transfer", (*World).runTransfer, []form{{"server=1 to=2", "a request to transfer the leadership arrives"}}},
@@ -138,6 +140,7 @@ func (w *World) Do(text string) (results string, err error) {
 	w.output.Reset()
 	w.delivered, w.answered = 0, false
 	w.runs = nil
+	w.asked = false
 	if err := w.run(all[i], a); err != nil {
 		return "", err
 	}
@@ -149,11 +152,17 @@ func (w *World) run(c command, a *arguments) error {
 	if !slices.Contains(typingCommands, c.name) {
 		w.checkTyped()
 	}
-	w.typed.begun = typed.begun || !slices.Contains(setupCommands, c.name)
+	isStep := !slices.Contains(setupCommands, c.name)
+	undo := func() {}
+	if isStep && !typed.begun {
+		undo = w.begin()
+	}
 	if err := c.run(w, a); err != nil {
+		undo()
 		w.typed = typed
 		return err
 	}
+	w.typed.stepped = w.typed.stepped || isStep && !w.isLateMessage(a)
 	for _, warning := range a.warnings {
 		w.warn("%s", warning)
 	}
@@ -182,7 +191,7 @@ func (w *World) runCluster(a *arguments) error {
 	fresh.cluster = cluster
 	fresh.members = members
 	fresh.settings = settings
-	fresh.typed = typedState{disks: make(exam.State, n), entries: make([]string, n)}
+	fresh.typed = newTypedState(n)
 	fresh.spent = w.spent
 	for i := range machines {
 		fresh.machines = append(fresh.machines, newMachine(w, node.ID(i+1), cluster.Server))
@@ -271,6 +280,9 @@ func (w *World) runTransfer(a *arguments) error {
 }
 
 func (w *World) runDeliver(a *arguments) error {
+	if w.isLateMessage(a) {
+		return w.runDeliverLate(a)
+	}
 	if a.has("from") || a.has("to") {
 		return w.runDeliverOne(a)
 	}
@@ -376,10 +388,14 @@ func (w *World) runStop(a *arguments) error {
 	if err := a.end(); err != nil {
 		return err
 	}
+	w.stop(m)
+	return nil
+}
+
+func (w *World) stop(m *machine) {
 	before := w.server(m)
 	m.stopped = &before
 	m.Crash()
-	return nil
 }
 
 func (w *World) runStart(a *arguments) error {

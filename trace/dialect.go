@@ -19,7 +19,15 @@ type dialect struct {
 	nextTerm func(term uint64, server int) uint64
 	// readDisk reads the arguments of the command log. The function that it returns writes them to a disk.
 	readDisk func(a *arguments, entries []string) (exam.Server, func(node.Env) error)
+	// diskText returns those arguments for a disk.
+	diskText func(exam.Server) string
 	check    func(exam.State) error
+	complete func(exam.State) exam.State
+	// reminder returns a message that keeps a server from using its typed terms again, or nil. It is nil in Raft.
+	reminder func(s exam.State, server int) (m node.Message, term uint64)
+	// readLate reads a late message of a former leader, which lateForm shows.
+	readLate func(a *arguments, to *machine) node.Message
+	lateForm string
 	// shorten removes the entries after an index from a message. It is nil in Paxos, whose slots are independent.
 	shorten func(m node.Message, index int) (shorter node.Message, ok bool)
 	solver  func(q *question) solver

@@ -29,7 +29,9 @@
 //	find index=2 lost=2
 //
 // The answer begins with yes, no or unknown. A yes comes with a [Run], and a no with what was
-// searched. A state that breaks a rule of the protocol gets a warning, and find refuses it.
+// searched. A server without the command log gets the least that makes the state legal, and late
+// messages of former leaders are searched too. A state that breaks a rule of the protocol gets a
+// warning, and find refuses it.
 //
 // # Time
 //

@@ -49,6 +49,7 @@ func ExampleProtocol_Usage() {
 	// deliver [max=2] [only=(1,2)]                   messages and their answers arrive, oldest first; at most max, or only among these servers
 	// deliver from=1 to=2 [nth=2]                    one message arrives, the oldest or nth from S1 to S2
 	// deliver from=1 to=2 upto=4                     the same, as if the leader had sent no entry after this index
+	// deliver from=1 to=2 term=3 entries=(1,1,3)     a late message of a former leader arrives in a typed state
 	// duplicate from=1 to=2 [nth=2]                  the same, and the message stays under way
 	// drop                                           all messages under way are lost
 	// drop from=1 to=2 [nth=2]                       one message is lost

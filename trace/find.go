@@ -24,9 +24,8 @@ type question struct {
 	world *World
 	state exam.State
 	busy  bool // the world has more than these disks: a leader, a candidate or messages
-	// assumed are commands that type the terms or promises which the user has left out. Each run begins with them.
-	assumed []string
-	raised  []int // the servers of these commands
+	// typed means that nothing has happened since the state was typed. Then late messages are searched too.
+	typed bool
 
 	elections int // zero means the default of the question
 	search    exam.Search
@@ -38,8 +37,6 @@ type solver interface {
 	leader(server int) finding
 	// refusal says why a server refuses a candidate, or nothing.
 	refusal(voter, candidate int) string
-	// skipTerm makes a candidate pass over its next term, which another server has reached.
-	skipTerm(r *rehearsal, candidate, other int)
 	// valueAt returns what a server has at an index: the term of an entry, a value, or nothing.
 	valueAt(s exam.Server, index int) string
 	// readValue reads such a value, and valueName puts it into words. Both also know newValue.
@@ -68,6 +65,7 @@ func (w *World) runFind(a *arguments) error {
 		return err
 	}
 	ask()
+	w.asked = true
 	w.spent.questions++
 	w.spent.states += states - max(q.search.States, 0)
 	return nil
@@ -151,6 +149,7 @@ func (q *question) askValue(s solver, index int, value string) finding {
 			f = q.rehearse().finish(true)
 		}
 		return f.because("it is already %s", q.decided)
+	case f.outcome() == yes:
 	case len(q.state.Present()) < q.state.Majority() && len(holders) >= q.state.Majority():
 		return finding{verdict: unknown, reasons: f.reasons}.because("%s have it, so it may already be %s; ask before stop or cut", exam.Names(holders...), q.decided)
 	}
@@ -177,6 +176,20 @@ func (q *question) askLeader(s solver, candidate int) finding {
 		}
 	}
 	return f.about(name, "be elected")
+}
+
+// nextTermOf returns the term in which a server runs for election after a given one.
+func (q *question) nextTermOf(server int, term uint64) uint64 {
+	if t := q.world.typed; q.reminder != nil && t.start != nil && !t.literal {
+		_, used := q.reminder(t.start, server)
+		term = max(term, used)
+	}
+	return q.nextTerm(term, server)
+}
+
+// isAssumed reports whether the term of a server is no part of the question.
+func (q *question) isAssumed(server int) bool {
+	return q.typed && q.world.typed.disks[server].Term == exam.AnyTerm && q.state[server].Term > exam.State{q.state[server]}.NewestEntry()
 }
 
 func (q *question) withoutMajority() finding {

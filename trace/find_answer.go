@@ -31,7 +31,23 @@ type finding struct {
 	reasons            []string
 	run                Run    // with yes
 	searched           string // with no
-	omitsOldLeaders    bool   // the leader that wrote the logs could change the no
+	omitted            string // runs that could change the no
+	// late is the better answer that late messages allow, or nil. The other fields hold without them.
+	late *finding
+}
+
+// outcome returns the verdict for all runs, with late messages.
+func (f finding) outcome() verdict {
+	if f.late != nil {
+		return f.late.verdict
+	}
+	return f.verdict
+}
+
+// orLate adds what late messages make possible.
+func (f finding) orLate(late finding) finding {
+	f.late = &late
+	return f
 }
 
 func (f finding) about(subject, predicate string) finding {
@@ -46,8 +62,12 @@ func (f finding) because(format string, arguments ...any) finding {
 }
 
 func (f finding) claim() string {
-	verb := map[verdict]string{yes: "can", no: "can't", unknown: "may or may not"}[f.verdict]
-	return f.subject + " " + verb + " " + f.predicate
+	verb := map[verdict]string{yes: "can", no: "can't", unknown: "may or may not"}[f.outcome()]
+	claim := f.subject + " " + verb + " " + f.predicate
+	if f.late != nil {
+		claim += " with a late message"
+	}
+	return claim
 }
 
 func (q *question) report(f finding) {
@@ -57,17 +77,33 @@ func (q *question) report(f finding) {
 
 // reportAll prints which of several subjects can do something, and then the finding for each.
 func (q *question) reportAll(all []finding, none, predicate string) {
-	subjects := make(map[verdict][]string)
+	w := q.world
+	var certain, late, open []string
 	for _, f := range all {
-		subjects[f.verdict] = append(subjects[f.verdict], f.subject)
+		switch {
+		case f.verdict == yes:
+			certain = append(certain, f.subject)
+		case f.outcome() == yes:
+			late = append(late, f.subject)
+		case f.verdict == unknown:
+			open = append(open, f.subject)
+		}
 	}
+	doubt := slices.IndexFunc(all, func(f finding) bool { return f.outcome() == unknown })
 	switch {
-	case len(subjects[unknown]) > 0:
-		q.world.printLine("unknown: %s may or may not %s", exam.Join(subjects[unknown], "or"), predicate)
-	case len(subjects[yes]) > 0:
-		q.world.printLine("yes: %s can %s", exam.Join(subjects[yes], "or"), predicate)
+	case len(open) > 0:
+		w.printLine("unknown: %s may or may not %s", exam.Join(open, "or"), predicate)
+	case len(certain) > 0:
+		w.printLine("yes: %s can %s", exam.Join(certain, "or"), predicate)
+		if len(late) > 0 {
+			w.printLine("  with a late message, so can %s", exam.Join(late, "or"))
+		}
+	case len(late) > 0:
+		w.printLine("yes: %s can %s with a late message, but %s can without", exam.Join(late, "or"), predicate, none)
+	case doubt >= 0:
+		w.printLine("unknown: %s may or may not %s with a late message", all[doubt].subject, predicate)
 	default:
-		q.world.printLine("no: %s can %s", none, predicate)
+		w.printLine("no: %s can %s", none, predicate)
 	}
 	for _, f := range all {
 		q.printFinding(f, "  ")
@@ -77,44 +113,75 @@ func (q *question) reportAll(all []finding, none, predicate string) {
 
 func (q *question) printFinding(f finding, indent string) {
 	w := q.world
-	w.printLine("%s%s: %s", indent, f.verdict, f.claim())
+	claim := f.claim()
+	if f.late == nil {
+		w.printLine("%s%s: %s", indent, f.verdict, claim)
+		q.printReasons(f, claim, indent+"  ")
+		return
+	}
+	contrast := map[verdict]string{no: ", but not without"}[f.verdict]
+	w.printLine("%s%s: %s%s", indent, f.outcome(), claim, contrast)
+	w.printLine("%s  %s without it", indent, f.verdict)
+	q.printReasons(f, claim, indent+"    ")
+	w.printLine("%s  %s with it", indent, f.outcome())
+	q.printReasons(*f.late, claim, indent+"    ")
+}
+
+func (q *question) printReasons(f finding, claim, indent string) {
+	w := q.world
 	for _, reason := range f.reasons {
-		w.printLine("%s  %s", indent, reason)
+		w.printLine("%s%s", indent, reason)
 	}
 	if f.verdict == yes {
-		f.run.Shows = f.claim()
+		f.run.Shows = claim
 		w.runs = append(w.runs, f.run)
-		w.printLine("%s  run: %s", indent, strings.Join(f.run.Commands, "; "))
+		w.printLine("%srun: %s", indent, strings.Join(f.run.Commands, "; "))
 	}
 }
 
 // printScope prints what the answers rest on.
 func (q *question) printScope(all []finding) {
 	w := q.world
-	if len(q.assumed) > 0 {
-		w.printLine("  assumed, because the entries need it: %s", strings.Join(q.assumed, "; "))
+	if q.typed {
+		w.printAssumptions()
 	}
-	var printed []string
+	var searched, omitted []string
 	for _, f := range all {
-		if f.searched != "" && !slices.Contains(printed, f.searched) {
-			w.printLine("  searched: %s", f.searched)
-			printed = append(printed, f.searched)
+		searched = appendNew(searched, f.searched)
+		if f.outcome() == no {
+			omitted = appendNew(omitted, f.omitted)
 		}
 	}
-	if len(printed) == 0 {
+	if len(searched) == 0 {
 		return
 	}
 	for i, server := range q.state {
 		if server.Absent != "" {
-			w.printLine("  not searched: runs with %s, which is %s", exam.Names(i), server.Absent)
+			omitted = append(omitted, fmt.Sprintf("runs with %s, which is %s", exam.Names(i), server.Absent))
 		}
 	}
-	switch {
-	case q.busy:
-		w.printLine("  not searched: runs in which a message that is under way arrives, or a current leader or candidate goes on")
-	case !w.typed.begun && slices.ContainsFunc(all, func(f finding) bool { return f.omitsOldLeaders }):
-		w.printLine("  not searched: runs in which a leader of the typed entries goes on, or its messages arrive")
+	if q.busy {
+		omitted = append(omitted, "runs in which a message that is under way arrives, or a current leader or candidate goes on")
 	}
+	if w.typed.begun && w.typed.start != nil {
+		omitted = append(omitted, "late messages from before the typed state; for those, ask before the first step")
+	}
+	for _, text := range searched {
+		w.printLine("  searched: %s", text)
+	}
+	if q.typed && slices.ContainsFunc(all, func(f finding) bool { return f.outcome() == no }) {
+		w.printLine("  searched: late messages of former leaders")
+	}
+	for _, text := range omitted {
+		w.printLine("  not searched: %s", text)
+	}
+}
+
+func appendNew(texts []string, text string) []string {
+	if text == "" || slices.Contains(texts, text) {
+		return texts
+	}
+	return append(texts, text)
 }
 
 // isBusy reports whether the cluster can change without a new election.

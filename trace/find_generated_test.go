@@ -22,47 +22,73 @@ import (
 
 // realRun is a random run with many leaders and lost messages.
 type realRun struct {
+	world    *trace.World
 	commands string
 	handlers []node.Handler
+	watch    func(id node.ID, h node.Handler, hasWon bool) // after each call of a server
 }
 
-func randomRun(t *testing.T, p trace.Protocol, r *rand.Rand, servers int, setting string) realRun {
-	run := realRun{fmt.Sprintf("cluster n=%d %s", servers, setting), make([]node.Handler, servers)}
+func randomRun(t *testing.T, p trace.Protocol, r *rand.Rand, servers int, setting string) *realRun {
+	run := &realRun{commands: fmt.Sprintf("cluster n=%d %s", servers, setting), handlers: make([]node.Handler, servers)}
+	leads := make(map[node.ID]bool)
 	watched := p
 	watched.Cluster = func(members []node.ID, settings map[string]string) (trace.Cluster, error) {
 		c, err := p.Cluster(members, settings)
 		c.Called = func(id node.ID, h node.Handler) error {
 			run.handlers[id-1] = h
+			led := leads[id]
+			leads[id] = h.(node.StatusReporter).Status().Role == node.LeaderRole
+			if run.watch != nil {
+				run.watch(id, h, leads[id] && !led)
+			}
 			return nil
 		}
 		return c, err
 	}
-	w, _ := worldAfter(t, watched, run.commands)
-	try := func(format string, arguments ...any) {
-		command := fmt.Sprintf(format, arguments...)
-		if _, err := w.Do(command); err == nil {
-			run.commands += ";" + command
-		}
-	}
+	run.world, _ = worldAfter(t, watched, run.commands)
 	for range 1 + r.IntN(8) {
-		order := r.Perm(servers)
-		c := order[0] + 1
-		try("%s", []string{"drop", "drop", "wait ms=500"}[r.IntN(3)])
-		try("timeout server=%d", c)
-		for _, v := range order[1 : servers/2+1] {
-			try("deliver from=%d to=%d", c, v+1)
-			try("deliver from=%d to=%d", v+1, c)
-		}
-		for range r.IntN(3) {
-			try("request server=%d value=%c", c, 'A'+r.IntN(6))
-		}
-		for i := r.IntN(1 + r.IntN(8*servers)); i > 0 && len(w.Messages()) > 0; i-- {
-			m := w.Messages()[r.IntN(len(w.Messages()))]
-			try("deliver from=%d to=%d nth=%d", m.From, m.To, 1+r.IntN(4)/3)
-		}
-		try("crash server=%d", r.IntN(2*servers))
+		run.elect(r)
 	}
 	return run
+}
+
+// try executes a command, unless it doesn't fit.
+func (run *realRun) try(format string, arguments ...any) {
+	command := fmt.Sprintf(format, arguments...)
+	if _, err := run.world.Do(command); err == nil {
+		run.commands += ";" + command
+	}
+}
+
+// elect lets a server run for election and take requests. Some of its messages arrive.
+func (run *realRun) elect(r *rand.Rand) {
+	servers := len(run.handlers)
+	order := r.Perm(servers)
+	c := order[0] + 1
+	run.try("%s", []string{"drop", "wait ms=500"}[r.IntN(2)])
+	run.try("timeout server=%d", c)
+	for _, v := range order[1 : servers/2+1] {
+		run.deliverNewest(c, v+1)
+		run.deliverNewest(v+1, c)
+	}
+	for range r.IntN(3) {
+		run.try("request server=%d value=%c", c, 'A'+r.IntN(6))
+	}
+	run.deliverSome(r, r.IntN(1+r.IntN(8*servers)))
+	run.try("crash server=%d", r.IntN(2*servers))
+}
+
+func (run *realRun) deliverNewest(from, to int) {
+	others := func(m trace.Message) bool { return int(m.From) != from || int(m.To) != to }
+	run.try("deliver from=%d to=%d nth=%d", from, to, len(slices.DeleteFunc(run.world.Messages(), others)))
+}
+
+func (run *realRun) deliverSome(r *rand.Rand, count int) {
+	for ; count > 0 && len(run.world.Messages()) > 0; count-- {
+		messages := run.world.Messages()
+		m := messages[r.IntN(len(messages))]
+		run.try("deliver from=%d to=%d nth=%d", m.From, m.To, 1+r.IntN(4)/3)
+	}
 }
 
 // diskOf returns what a user would type for a server: its term and vote or its promise, and its entries.
@@ -85,7 +111,7 @@ func diskOf(h node.Handler) (pledge string, entries []string) {
 	return fmt.Sprintf("promised=%v", s.Promised()), entries
 }
 
-func (run realRun) typed(edit func(pledge string) string) string {
+func (run *realRun) typed(edit func(pledge string) string) string {
 	var disks []string
 	for _, h := range run.handlers {
 		pledge, entries := diskOf(h)
@@ -114,7 +140,7 @@ func TestStatesOfRealRuns(t *testing.T) {
 				var summaries []string
 				for _, state := range states {
 					answer := ask(t, p, state, question)
-					require.NotContains(t, answer, "unknown", state)
+					require.NotRegexp(t, "^unknown|didn't follow", answer, state)
 					summaries = append(summaries, strings.Split(answer, "\n")[0])
 				}
 				require.Len(t, slices.Compact(summaries), 1, states[0])
@@ -200,7 +226,7 @@ func TestAgreesWithEverySchedule(t *testing.T) {
 }
 
 // everyOutcome returns each leader, and what it has at the first three indexes. It can commit that.
-func everyOutcome(t *testing.T, p trace.Protocol, run realRun) (outcomes []string) {
+func everyOutcome(t *testing.T, p trace.Protocol, run *realRun) (outcomes []string) {
 	cluster, err := p.Cluster([]node.ID{1, 2, 3}, nil)
 	require.NoError(t, err)
 	var seen sync.Map

@@ -21,6 +21,9 @@ func (s raftSolver) readLogs(a *arguments) (ask func()) {
 	for i := range goal {
 		goal[i] = exam.Server{Term: exam.AnyTerm, Log: s.state[i].Log}
 		if anew {
+			if s.typed && s.world.typed.disks[i].LeftOut {
+				goal[i] = s.world.typed.disks[i]
+			}
 			continue
 		}
 		log, err := parseTerms(strings.Fields(strings.ReplaceAll(texts[i], "-", " ")))
@@ -38,21 +41,32 @@ func (s raftSolver) reach(goal exam.State, anew bool) finding {
 	}
 	if anew {
 		s.state = make(exam.State, len(goal))
-		s.assumed = nil
+		s.typed = false
 		s.busy = false
 	}
 	plan, found := s.search.Reach(s.state, goal)
 	if !found {
-		return s.notReached(goal)
+		return s.withAdvice(s.withLateLogs(s.notReached(goal), goal), goal)
 	}
 	r := s.rehearse()
 	if anew {
 		r.do("%s", s.world.history[0])
 	}
+	return s.produce(r, plan, goal)
+}
+
+// produce carries out a plan that leads to some logs.
+func (s raftSolver) produce(r *rehearsal, plan exam.Plan, goal exam.State) finding {
 	r.follow(plan)
-	differs := slices.ContainsFunc(s.state.Present(), func(i int) bool { return !slices.Equal(r.disk(i).Log, goal[i].Log) })
+	differs := slices.ContainsFunc(s.state.Present(), func(i int) bool {
+		return !goal[i].LeftOut && !slices.Equal(r.disk(i).Log, goal[i].Log)
+	})
 	f := r.finish(!differs)
 	for _, round := range plan {
+		if round.Former != nil {
+			f.reasons = append(f.reasons, lateMessages(round)...)
+			continue
+		}
 		f = f.because("in term %d, %s", round.Term, s.leaders(exam.Plan{round}))
 	}
 	return f
@@ -67,12 +81,19 @@ func (s raftSolver) notReached(goal exam.State) finding {
 	case !s.search.NoOp:
 		return s.noAmong("every order of leaders up to the newest term, and %d more. %s", exam.LateLeaders, s.moves())
 	}
-	f := s.noAmong("every order of leaders, with any requests. %s", s.moves())
+	return s.noAmong("every order of leaders, with any requests. %s", s.moves())
+}
+
+// withAdvice says if a no is due to the no-op of a new leader, which many exams leave out.
+func (s raftSolver) withAdvice(f finding, goal exam.State) finding {
+	if f.outcome() != no || !s.search.NoOp {
+		return f
+	}
 	s.search.NoOp = false
 	_, found := s.search.Reach(s.state, goal)
 	switch {
 	case found:
-		return f.because("but they can if leaders append no no-op, as in Figure 2; to see that, type: cluster n=%d skipnoop", len(goal))
+		return f.because("new leaders can produce them only if they append no no-op, as in Figure 2; to see that, type: cluster n=%d skipnoop", len(goal))
 	case s.search.GaveUp():
 		return f.because("they may arise if leaders append no no-op, as in Figure 2; to ask that, type: cluster n=%d skipnoop", len(goal))
 	}

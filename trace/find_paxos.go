@@ -27,17 +27,11 @@ func (s paxosSolver) leader(candidate int) finding {
 }
 
 func (s paxosSolver) refusal(voter, candidate int) string {
-	ballot := s.nextTerm(s.state[candidate].Term, candidate)
-	if promised := s.state[voter].Term; promised > ballot && !slices.Contains(s.raised, voter) {
+	ballot := s.nextTermOf(candidate, s.state[candidate].Term)
+	if promised := s.state[voter].Term; promised > ballot && !s.isAssumed(voter) {
 		return fmt.Sprintf("refuses at first, in ballot %s: it has promised %s", s.termText(ballot), s.termText(promised))
 	}
 	return ""
-}
-
-// skipTerm lets the other server outbid the candidate, which would repeat its ballot after a timeout.
-func (paxosSolver) skipTerm(r *rehearsal, candidate, other int) {
-	r.do("timeout server=%d", other+1)
-	r.do("deliver from=%d to=%d", other+1, candidate+1)
 }
 
 func (paxosSolver) valueAt(server exam.Server, slot int) string {
@@ -64,9 +58,22 @@ func (paxosSolver) valueName(value string) string {
 func (s paxosSolver) isDecided(slot int, value string) bool { return s.state.Chosen(slot) == value }
 
 func (s paxosSolver) decide(slot int, value string) finding {
+	f := s.decideInNewBallots(slot, value)
+	if value == newValue {
+		value = s.unusedValue()
+	}
+	return s.withLateAccept(f, slot, []string{value})
+}
+
+func (s paxosSolver) lose(slot int, value string) finding {
+	others := slices.DeleteFunc(s.valuesAt(s, slot), func(held string) bool { return held == value })
+	return s.withLateAccept(s.loseInNewBallots(slot, value), slot, append(others, s.unusedValue()))
+}
+
+func (s paxosSolver) decideInNewBallots(slot int, value string) finding {
 	quorums := s.state.Quorums(slot)
 	if i := slices.IndexFunc(quorums, func(q exam.Quorum) bool { return q.Value == value }); i >= 0 {
-		return s.choose(quorums[i], slot, value, nil)
+		return s.choose(s.rehearse(), quorums[i], slot, value, nil)
 	}
 	free := slices.DeleteFunc(slices.Clone(quorums), func(q exam.Quorum) bool { return q.Value != "" })
 	i := slices.IndexFunc(free, func(q exam.Quorum) bool { return !q.Gap })
@@ -75,14 +82,14 @@ func (s paxosSolver) decide(slot int, value string) finding {
 	case len(free) == 0:
 		return s.notFound(quorums)
 	case value == newValue:
-		return s.choose(free[max(i, 0)], slot, "", nil)
+		return s.choose(s.rehearse(), free[max(i, 0)], slot, "", nil)
 	case i >= 0 && canBeSent:
-		return s.choose(free[i], slot, value, nil).because("no promise reports %s, so a client has to send it", value)
+		return s.choose(s.rehearse(), free[i], slot, value, nil).because("no promise reports %s, so a client has to send it", value)
 	}
 	return finding{verdict: unknown}.because("%s report nothing, so Paxos allows any value, but these servers would propose a no-op or a new command", exam.Names(free[0].Servers...))
 }
 
-func (s paxosSolver) lose(slot int, value string) finding {
+func (s paxosSolver) loseInNewBallots(slot int, value string) finding {
 	quorums := s.state.Quorums(slot)
 	holders := s.state.Where(func(v exam.Server) bool { return v.Absent == "" && s.valueAt(v, slot) == value })
 	f := s.notFound(quorums)
@@ -91,16 +98,15 @@ func (s paxosSolver) lose(slot int, value string) finding {
 		case q.Value == "" && q.Gap && value == noOp:
 			f = finding{verdict: unknown}.because("%s report nothing, so Paxos allows any value, but these servers would propose a no-op again", exam.Names(q.Servers...))
 		case q.Value != value:
-			return s.choose(q, slot, q.Value, holders)
+			return s.choose(s.rehearse(), q, slot, q.Value, holders)
 		}
 	}
 	return f
 }
 
 // choose lets a quorum choose a value. The empty value stands for a no-op or a new command.
-func (s paxosSolver) choose(q exam.Quorum, slot int, value string, others []int) finding {
-	leader := slices.MaxFunc(q.Servers, func(a, b int) int { return cmp.Compare(s.state[a].Term, s.state[b].Term) })
-	r := s.rehearse()
+func (s paxosSolver) choose(r *rehearsal, q exam.Quorum, slot int, value string, others []int) finding {
+	leader := slices.MaxFunc(q.Servers, func(a, b int) int { return cmp.Compare(r.status(a).Term, r.status(b).Term) })
 	disk, chosen := r.decide(exam.Plan{{Leader: leader, Voters: q.Servers}}, slot, value, others)
 	got := s.valueAt(disk, slot)
 	isNew := got == noOp || !slices.Contains(s.valuesAt(s, slot), got)

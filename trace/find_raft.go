@@ -19,15 +19,23 @@ const entryElections = 2
 
 func (s raftSolver) leader(candidate int) finding {
 	elections := cmp.Or(s.elections, 1)
-	f := s.notFound(elections)
-	plan := s.search.Elect(s.state, elections, func(server int, _ exam.Log) bool { return server == candidate })
-	switch {
-	case plan != nil:
+	isCandidate := func(server int, _ exam.Log) bool { return server == candidate }
+	elect := func(plan exam.Plan) finding {
 		r := s.rehearse()
 		r.follow(plan)
-		f = r.finish(r.leads(candidate))
+		return r.finish(r.leads(candidate))
+	}
+	f := s.notFound(elections)
+	plan := s.search.Elect(s.state, elections, isCandidate)
+	switch {
+	case plan != nil:
+		f = elect(plan)
 	case s.search.GaveUp():
 		f = s.gaveUp()
+	default:
+		f = s.withLateEntries(f, elections, isCandidate, func(plan exam.Plan) finding {
+			return elect(plan).because("%s", s.leaders(plan))
+		})
 	}
 	if len(plan) > 1 {
 		f = f.because("%s. But as the logs are now:", s.leaders(plan))
@@ -45,7 +53,7 @@ func (s raftSolver) refusal(voter, candidate int) string {
 		return fmt.Sprintf("refuses: its last entry has a higher term (%d > %d)", v.Log.LastTerm(), c.Log.LastTerm())
 	case v.Log.Beats(c.Log):
 		return fmt.Sprintf("refuses: its log ends in the same term, and is longer (%d > %d)", len(v.Log), len(c.Log))
-	case slices.Contains(s.raised, voter): // its term is no part of the question
+	case s.isAssumed(voter): // its term is no part of the question
 	case v.Term > c.Term+1:
 		return fmt.Sprintf("refuses at first, in term %d: it is already in term %d", c.Term+1, v.Term)
 	case v.Term == c.Term+1 && v.Vote > 0:
@@ -53,8 +61,6 @@ func (s raftSolver) refusal(voter, candidate int) string {
 	}
 	return ""
 }
-
-func (raftSolver) skipTerm(r *rehearsal, candidate, _ int) { r.do("timeout server=%d", candidate+1) }
 
 func (raftSolver) valueAt(server exam.Server, index int) string {
 	if server.Log.At(index) == 0 {
@@ -87,8 +93,9 @@ func (s raftSolver) isDecided(index int, value string) bool {
 
 func (s raftSolver) decide(index int, value string) finding {
 	if value == newValue {
+		held := s.valuesAt(s, index)
 		newest := s.state.NewestEntry()
-		return s.commit(index, func(term uint64) bool { return term == 0 || term > newest }, nil)
+		return s.commit(index, func(term uint64) bool { return term > newest || !slices.Contains(held, fmt.Sprint(term)) }, nil)
 	}
 	wanted, _ := strconv.ParseUint(value, 10, 64) // it comes from valueAt
 	return s.commit(index, func(term uint64) bool { return term == wanted }, nil)
@@ -103,22 +110,37 @@ func (s raftSolver) lose(index int, value string) finding {
 // commit looks for a leader with a wanted term at an index, or zero for no entry, and lets it commit that index.
 func (s raftSolver) commit(index int, wanted func(term uint64) bool, others []int) finding {
 	if len(s.state.Present()) < s.state.Majority() {
-		return s.withoutMajority()
-	}
-	for _, server := range s.state {
-		if term := server.Log.At(index); term != 0 && !wanted(term) && s.state.Safe(index, term) {
-			f := finding{verdict: no, searched: "every run, with any number of elections"}
-			return f.because("every majority has a server with the entry of term %d, which refuses each candidate without it", term)
-		}
+		return s.withLateAnswers(s.withoutMajority(), index, wanted)
 	}
 	elections := cmp.Or(s.elections, entryElections)
-	plan := s.search.Elect(s.state, elections, func(_ int, log exam.Log) bool { return wanted(log.At(index)) })
-	switch {
-	case plan == nil && s.search.GaveUp():
-		return s.gaveUp()
-	case plan == nil:
-		return s.notFound(elections).because("no server with the log for that gets the votes of a majority")
+	hasEntry := func(_ int, log exam.Log) bool { return wanted(log.At(index)) }
+	follow := func(plan exam.Plan) finding { return s.commitAfter(plan, index, wanted, others) }
+	for _, server := range s.state {
+		term := server.Log.At(index)
+		if term == 0 || wanted(term) || !s.state.Safe(index, term) {
+			continue
+		}
+		f := finding{verdict: no, searched: "every run, with any number of elections"}
+		f = f.because("every majority has a server with the entry of term %d, which refuses each candidate without it", term)
+		if s.state.Safe(index, term, s.search.WithGuesses(s.state, s.search.Formers(s.state))...) {
+			return f
+		}
+		f.omitted = lateLimit(elections)
+		return s.withLateEntries(f, elections, hasEntry, follow)
 	}
+	plan := s.search.Elect(s.state, elections, hasEntry)
+	switch {
+	case plan != nil:
+		return follow(plan)
+	case s.search.GaveUp():
+		return s.gaveUp()
+	}
+	f := s.notFound(elections).because("no server with the log for that gets the votes of a majority")
+	return s.withLateEntries(f, elections, hasEntry, follow)
+}
+
+// commitAfter carries out a plan, and lets its last leader commit an index.
+func (s raftSolver) commitAfter(plan exam.Plan, index int, wanted func(term uint64) bool, others []int) finding {
 	r := s.rehearse()
 	disk, committed := r.decide(plan, index, "", others)
 	term := disk.Log.At(index)
@@ -129,10 +151,14 @@ func (s raftSolver) commit(index int, wanted func(term uint64) bool, others []in
 	return f.because("%s, and commits an entry of term %d there", s.leaders(plan), term)
 }
 
-// leaders tells the elections of a plan.
+// leaders tells the late messages and the elections of a plan.
 func (raftSolver) leaders(plan exam.Plan) string {
 	var all []string
 	for _, round := range plan {
+		if round.Former != nil {
+			all = append(all, lateMessages(round)...)
+			continue
+		}
 		voters := slices.Sorted(slices.Values(round.Voters))
 		all = append(all, fmt.Sprintf("%s is elected by %s", exam.Names(round.Leader), exam.Names(voters...)))
 	}
@@ -148,7 +174,7 @@ func (s raftSolver) notFound(elections int) finding {
 
 // noAmong returns a no that holds for some runs of new leaders.
 func (s raftSolver) noAmong(format string, arguments ...any) finding {
-	return finding{verdict: no, searched: fmt.Sprintf(format, arguments...), omitsOldLeaders: s.state.NewestEntry() > 0}
+	return finding{verdict: no, searched: fmt.Sprintf(format, arguments...)}
 }
 
 func (s raftSolver) moves() string {

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"quorumlab/node"
-	"quorumlab/raft"
 	"quorumlab/trace/internal/exam"
 )
 
@@ -29,14 +28,21 @@ func (q *question) rehearse() *rehearsal {
 		parts := 0
 		r.world.Watch(func(Part) { parts++ })
 		r.do("%s", command)
+		r.world.typed.literal = q.world.typed.literal
 		r.moments += max(parts, 1)
 	}
 	r.world.Watch(nil)
 	r.commands = nil
-	for _, command := range q.assumed {
-		r.do("%s", command)
-	}
+	r.completeDisks()
 	return r
+}
+
+// completeDisks does now what the first step would do, so that a plan can look at the servers.
+func (r *rehearsal) completeDisks() {
+	if !r.world.typed.begun {
+		r.world.checkTyped()
+		r.world.completeDisks()
+	}
 }
 
 func (r *rehearsal) do(format string, arguments ...any) {
@@ -69,30 +75,15 @@ func (r *rehearsal) status(server int) node.Status { return r.world.machines[ser
 
 func (r *rehearsal) leads(server int) bool { return r.status(server).Role == node.LeaderRole }
 
-// disk returns the persistent state of a running server.
-func (r *rehearsal) disk(server int) exam.Server {
-	h := r.world.machines[server].Handler
-	status := r.status(server)
-	disk := exam.Server{Term: status.Term}
-	if s, ok := h.(*raft.Server); ok {
-		disk.Vote = int(s.State().VotedFor)
-	}
-	log, ok := h.(node.LogReporter)
-	for index := uint64(1); ok && index <= status.Last; index++ {
-		e := log.LogEntry(index)
-		value := describeEntry(e).Text
-		if e.Term == 0 && value != "" {
-			e.Term = exam.Learned
-		}
-		disk.Log = append(disk.Log, e.Term)
-		disk.Values = append(disk.Values, value)
-	}
-	return disk
-}
+func (r *rehearsal) disk(server int) exam.Server { return r.world.machines[server].disk() }
 
 // follow carries out a plan. Its last leader must also be able to reach some other servers.
 func (r *rehearsal) follow(plan exam.Plan, others ...int) {
 	for i, round := range plan {
+		if round.Former != nil {
+			r.deliverLate(round)
+			continue
+		}
 		involved := slices.Clone(round.Voters)
 		for server, length := range round.Copies {
 			if length > 0 {
@@ -108,6 +99,14 @@ func (r *rehearsal) follow(plan exam.Plan, others ...int) {
 		r.collectVotes(round)
 		r.fillLog(round.Leader, round.Length)
 		r.copyLog(round)
+	}
+}
+
+func (r *rehearsal) deliverLate(round exam.Round) {
+	for server, length := range round.Copies {
+		if f := round.Former; length > 0 {
+			r.do("deliver from=%d to=%d term=%d entries=%s", f.Sender(server)+1, server+1, f.Term, termList(f.Log[:length]))
+		}
 	}
 }
 
@@ -144,7 +143,7 @@ func (r *rehearsal) raiseTerm(round exam.Round, involved []int) {
 	top := slices.MaxFunc(involved, func(a, b int) int {
 		return cmp.Or(cmp.Compare(r.status(a).Term, r.status(b).Term), cmp.Compare(r.disk(a).Vote, r.disk(b).Vote))
 	})
-	next := r.question.nextTerm(r.status(c).Term, c)
+	next := r.question.nextTermOf(c, r.status(c).Term)
 	highest := r.disk(top)
 	switch {
 	case next > highest.Term:
@@ -155,7 +154,7 @@ func (r *rehearsal) raiseTerm(round exam.Round, involved []int) {
 		r.do("timeout server=%d", c+1)
 		r.deliverAmong(c, top)
 	case next <= r.world.typed.newest: // the term has had a leader, but its votes were not typed
-		r.question.solver(r.question).skipTerm(r, c, top)
+		r.do("timeout server=%d", c+1)
 	}
 }
 

@@ -3,9 +3,9 @@ package trace
 import (
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
+	"quorumlab/node"
+	"quorumlab/raft"
 	"quorumlab/trace/internal/exam"
 )
 
@@ -14,7 +14,7 @@ func (q *question) readState() error {
 	w := q.world
 	switch {
 	case w.typed.flaw != nil:
-		return fmt.Errorf("%w. %s", w.typed.impossible(), q.correction())
+		return fmt.Errorf("%w. Correct it with the command log, before the first step", w.typed.impossible())
 	case w.typed.replaced:
 		return errors.New("find can't tell whether a disk that was replaced during the run is possible; type each log before the first step")
 	case w.broken != nil:
@@ -28,7 +28,7 @@ func (q *question) readState() error {
 	case w.settings["snapshot"] != "" && w.settings["snapshot"] != "0":
 		return errors.New("find needs whole logs; type the command cluster without snapshot=")
 	}
-	q.assumed, q.raised = q.completeTerms()
+	q.typed = w.typed.start != nil && !w.typed.begun
 	r := q.rehearse()
 	for i, m := range w.machines {
 		if m.Handler == nil {
@@ -38,27 +38,13 @@ func (q *question) readState() error {
 		if len(disk.Log) > maxFindEntries {
 			return fmt.Errorf("the log of S%d has %d entries; for find, type at most %d", m.ID(), len(disk.Log), maxFindEntries)
 		}
+		if q.typed {
+			disk.Vote = w.typed.start[i].Vote // a disk doesn't tell "none" from "not known"
+		}
 		disk.Absent = w.absence(m)
 		q.state = append(q.state, disk)
 	}
 	return r.err
-}
-
-// correction says what to type about an impossible state. Questions often leave out the servers without entries.
-func (q *question) correction() string {
-	t := &q.world.typed
-	disks := slices.Clone(t.disks)
-	var commands []string
-	for i, entries := range t.entries {
-		if entries == "" {
-			disks[i].Term = exam.AnyTerm
-			commands = append(commands, fmt.Sprintf("log server=%d entries=()", i+1))
-		}
-	}
-	if t.begun || commands == nil || q.check(disks) != nil {
-		return "Correct it with the command log, before the first step"
-	}
-	return "A server without the command log has taken part in no election. If it only has no entries, type: " + strings.Join(commands, "; ")
 }
 
 // absence says why a server can't take part in an election, or nothing.
@@ -78,45 +64,22 @@ func (w *World) absence(m *machine) string {
 	return ""
 }
 
-// completeTerms returns commands that raise the terms which were not typed, if the state needs that. Such a
-// server starts in the term of its newest entry, but may have voted in a later one.
-func (q *question) completeTerms() (commands []string, raised []int) {
-	t := &q.world.typed
-	if t.begun {
-		return nil, nil
+// disk returns the persistent state of a running server.
+func (m *machine) disk() exam.Server {
+	status := m.status()
+	disk := exam.Server{Term: status.Term}
+	if s, ok := m.Handler.(*raft.Server); ok {
+		disk.Vote = int(s.State().VotedFor)
 	}
-	open := t.disks.Where(func(s exam.Server) bool { return s.Term == exam.AnyTerm })
-	disks := slices.Clone(t.disks)
-	highest := t.newest
-	for i, disk := range disks {
-		if disk.Term == exam.AnyTerm {
-			disks[i].Term = exam.State{disk}.NewestEntry()
+	log, ok := m.Handler.(node.LogReporter)
+	for index := uint64(1); ok && index <= status.Last; index++ {
+		e := log.LogEntry(index)
+		value := describeEntry(e).Text
+		if e.Term == 0 && value != "" {
+			e.Term = exam.Learned
 		}
-		highest = max(highest, disks[i].Term)
+		disk.Log = append(disk.Log, e.Term)
+		disk.Values = append(disk.Values, value)
 	}
-	started := slices.Clone(disks)
-	for _, term := range []uint64{t.newest, q.nextTerm(highest, 0)} {
-		for _, i := range open {
-			if q.check(disks) != nil {
-				disks[i].Term = term
-			}
-		}
-	}
-	for _, i := range open {
-		if disks[i].Term == started[i].Term {
-			continue
-		}
-		lower := slices.Clone(disks)
-		lower[i] = started[i]
-		if q.check(lower) == nil { // raising a later server was enough
-			disks = lower
-			continue
-		}
-		raised = append(raised, i)
-		commands = append(commands, fmt.Sprintf("log server=%d %s=%s entries=%s", i+1, q.termArgument, q.termText(disks[i].Term), t.entries[i]))
-		if q.world.machines[i].Handler == nil {
-			commands = append(commands, fmt.Sprintf("stop server=%d", i+1))
-		}
-	}
-	return commands, raised
+	return disk
 }

@@ -70,7 +70,7 @@ func TestQuestionsOnRaft(t *testing.T) {
 	for _, c := range [][3]string{
 		{figure7 + ";stop server=1", "leader", "^yes: S2, S4 or S5 can be elected\n.*runs with S1, which is down"},
 		{figure7, "leader=2", `^yes.*S4 refuses: .*longer \(11 > 9\).*S5 refuses: .*higher term \(7 > 6\)`},
-		{figure7, "leader=7", "^no.*can get 1: S7.*searched: .*elections=1"},
+		{figure7, "leader=7", "^yes.*but not without\n  no without it.*can get 1: S7.*yes with it.*searched: .*elections=1"},
 		{figure7, "leader=7 elections=2", "^yes"},
 		{figure7, "index=9 lost=6", "^no.*any number of elections"},
 		{figure7, "index=10 lost=6", "^yes.*S2 is elected"},
@@ -82,7 +82,17 @@ func TestQuestionsOnRaft(t *testing.T) {
 		{quiz, "index=3 lost=2", "^yes.*S2 is elected"},
 		{raftLogs("term=4", "124", "12", "12", "1", "13"), "index=2 lost=2", "^yes"}, // Figure 8 (c)
 		{raftLogs("term=4", "124", "124", "124", "1", "13"), "index=2 lost=2", "^no"},
-		{raftLogs("term=4", "13", "2", "114", "114", "1"), "index=1 committed=2 elections=1", "^no"},
+		{raftLogs("term=4", "13", "2", "114", "114", "1"), "index=1 committed=2 elections=1", "^yes.*no without it.*S1 gets the log of the leader of term 4, up to index 2"},
+		{raftLogs("term=5", "13", "2", "114", "114", "1"), "index=1 committed=2 elections=1", "^no.*searched: late messages"},
+		{"cluster n=3;log server=1 term=5 entries=(1,5)", "index=2 lost=5", `^yes.*assumed: log server=2 term=5 vote=1 entries=\(\); log server=3 term=0`},
+		{"cluster n=3;log server=1 term=2 vote=3 entries=(1)", "leader", `assumed: .*log server=3 term=2 entries=\(1\)`},
+		{"cluster n=3;log server=1 term=2 vote=3 entries=(1,2)", "leader", `assumed: .*log server=3 term=2 entries=\(1,2\)`},
+		// Figure 8 (c) needs the leader of term 4, which is left out.
+		{"cluster n=5;log server=2 entries=(1,2);log server=3 entries=(1,2);log server=4 entries=(1,2);log server=5 entries=(1,3)", "logs", "^yes"},
+		// S4 may have led term 3.
+		{typed("term=4 entries=(1,2,4)", "term=4 entries=(1,2)", "term=4 entries=(1,2)", "term=4 entries=(1,2)", "term=3 entries=(1)"), "index=2 lost=2", "^unknown.*no without it.*has won term 3"},
+		{raftLogs("term=1", "1", "1", ""), "logs=(1-1,1,1-1)", "^yes.*S1 leads term 1, and appends"},
+		{raftLogs("term=2", "12", "12", "1") + ";timeout server=1", "leader=3 elections=1", "not searched: late messages from before"},
 		{raftLogs("term=4", "13", "2", "114", "114", "1"), "index=1 committed=2", "^yes.*; then S2 is elected"},
 		{raftLogs("", "15", "1", "1"), "index=2 lost=5", "^yes.*assumed.*term=5"},
 		{typed("term=2 vote=1", "term=2 vote=1", "term=1"), "leader=3", "^yes.*S2 refuses at first, in term 2: it has voted for S1"},
@@ -96,7 +106,7 @@ func TestQuestionsOnRaft(t *testing.T) {
 		{"cluster n=3;stop server=1;stop server=2", "index=1", "^no: nothing"},
 		{"cluster n=3;timeout server=1;deliver;stop server=2;stop server=3", "index=1 committed=1", "^yes.*already committed"},
 		{raftLogs("", "1", "1", "1") + ";stop server=2;stop server=3", "index=1 committed=1", "^unknown.*may already be"},
-		{raftLogs("", "11", "11", ""), "logs=(1-1,1-1,1)", "^no.*not searched: .*leader of the typed entries"},
+		{raftLogs("", "11", "11", ""), "logs=(1-1,1-1,1)", "^yes.*no without it.*S3 gets the log"},
 		{raftLogs("", "15", "1", "1"), "leader=3", `\(5 > 1\)\n  run:.*assumed.*server=2 term=5`},
 		{"cluster n=1", "index=3", "^yes: a new entry"},
 	} {
@@ -109,8 +119,14 @@ func TestQuestionsOnPaxos(t *testing.T) {
 	gap := typed("entries=(1.1:A,1.1:B)", "entries=(-,1.1:B)", "entries=()")
 	for _, c := range [][3]string{
 		{severalBallots, "slot=1 lost=A", "^yes.*S1, S2 and S5, where B"},
-		{severalBallots, "slot=1", "^yes: A or B can.*no: a new value"},
-		{severalBallots, "index=1 chosen=c", "^no"},
+		{severalBallots, "slot=1", "^yes: A or B can.*\n  with a late message, so can a new value"},
+		{typed("promised=1.1 entries=(1.1:A)", "promised=2.3", "entries=(2.3:B)") + ";stop server=3", "slot=1 chosen=B", "^yes.*no without it.*has sent an Accept for B"},
+		{typed("entries=(1:A)", "promised=2", "entries=(2:B)") + ";stop server=1;stop server=3", "slot=1 chosen=B", "^yes.*S2 and S3 have accepted that ballot"},
+		{typed("promised=9 entries=(1:A)", "promised=9 entries=(1:A)", "promised=2"), "slot=1 lost=A", "^no.*searched: late messages"},
+		{"cluster n=3;log server=1 entries=(1.1:A)", "slot=1 lost=A", `^yes.*assumed: log server=2 promised=1.1 entries=\(\); log server=3 promised=none`},
+		{typed("entries=(10:A)", "promised=11", "entries=(11:B)"), "leader=1", "^yes"},
+		{typed("entries=(10.1:A)", "promised=11.1", "entries=(11.1:B)"), "slot=1", "^yes: A or B can"},
+		{severalBallots, "index=1 chosen=c", "^yes.*no without it.*may have sent an Accept for C"},
 		{severalBallots, "slot=3 chosen=c", "^yes.*value=C"},
 		{severalBallots, "leader=2", "^yes.*S1 refuses at first, in ballot 3.2: it has promised 3.3"},
 		{severalBallots + ";stop server=2", "slot=1 lost=A", "^no.*runs with S2"},
@@ -121,7 +137,7 @@ func TestQuestionsOnPaxos(t *testing.T) {
 		{gap, "slot=1 chosen=Z", "^unknown"},
 		{gap + ";stop server=1;stop server=2", "slot=2", "^yes: B can.*already chosen"},
 		{typed("entries=(1.1=A)", "entries=()", "entries=()") + ";stop server=1", "slot=1 chosen=A", "^yes.*a client has to send it"},
-		{typed("entries=(1.1:A)", "entries=(2.2:B)", "entries=()"), "slot=1", `need it: log server=3 promised=2.2 entries=\(\)\n`},
+		{typed("entries=(1.1:A)", "entries=(2.2:B)", "entries=()"), "slot=1", `assumed: log server=3 promised=2.2 entries=\(\)\n`},
 		{gap, "slot=2 lost=B", "^no"},
 	} {
 		answer := ask(t, trace.Paxos, c[0], c[1])
@@ -142,7 +158,6 @@ func TestWrongQuestions(t *testing.T) {
 		{quiz, "index=1 lost=1 committed=1", "type either"},
 		{quiz, "logs=(1,1)", "one for each of the 5 servers"},
 		{quiz, "logs=(1,1,1,1,x)", `logs has the value "x"`},
-		{"cluster;log server=1 entries=(1)", "leader", "type: log server=2 entries=(); log server=3 entries=()"},
 		{"cluster n=12", "leader", "at most 11 servers"},
 		{"cluster machines=4", "leader", "members that don't change"},
 		{"cluster snapshot=2", "leader", "without snapshot="},

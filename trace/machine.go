@@ -61,6 +61,7 @@ func (m *machine) boot() {
 		m.world.legend = reporter.Legend()
 	}
 	m.event(false, func() { m.Handler.Start() })
+	m.world.remind(m)
 	*m.Clock += downtime
 }
 

@@ -2,6 +2,7 @@ package trace
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -24,10 +25,15 @@ var paxosDialect = &dialect{
 	},
 	termText: func(ballot uint64) string { return paxos.Ballot(ballot).String() },
 	nextTerm: func(promised uint64, server int) uint64 {
-		return uint64(ballotOf(paxos.Ballot(promised).Round()+1, uint64(server+1)))
+		return exam.BallotOf(paxos.Ballot(promised).Round()+1, server+1)
 	},
 	readDisk: readPaxosDisk,
+	diskText: paxosDiskText,
 	check:    exam.CheckPaxos,
+	complete: exam.CompletePaxos,
+	reminder: ballotReminder,
+	readLate: readLateAccept,
+	lateForm: "entries=(-,2.3:B)",
 	solver:   func(q *question) solver { return paxosSolver{q} },
 }
 
@@ -46,22 +52,64 @@ func readPaxosDisk(a *arguments, entries []string) (exam.Server, func(node.Env) 
 	text := a.text("promised")
 	promised, ok := parseBallot(text)
 	if !ok && !isNone(text) {
-		a.fail("promised is %q; type a round and a server, for example promised=3.2, or promised=none", text)
+		a.fail("promised is %q; type a ballot, for example promised=5 or promised=3.2, or promised=none", text)
 	}
 	disk.Term = uint64(promised)
 	return disk, func(env node.Env) error { return paxos.WriteLogAndPromise(env, promised, 0, accepted...) }
 }
 
-func ballotOf(round, server uint64) paxos.Ballot { return paxos.Ballot(1000*round + server) }
+func paxosDiskText(disk exam.Server) string {
+	promised := "none"
+	if disk.Term != 0 {
+		promised = paxos.Ballot(disk.Term).String()
+	}
+	entries := slices.Repeat([]string{"-"}, len(disk.Log))
+	for i, ballot := range disk.Log {
+		if ballot != 0 {
+			entries[i] = fmt.Sprintf("%v:%s", paxos.Ballot(ballot), disk.Values[i])
+		}
+	}
+	return fmt.Sprintf("promised=%s entries=(%s)", promised, strings.Join(entries, ","))
+}
 
+// ballotReminder tells a server of its highest ballot, if only other disks show that one. A proposer remembers
+// it in stable storage (Paxos Made Simple §2.5), but an exam shows only the acceptors. The message is a refusal of
+// a ballot that no server uses, so it has no other effect.
+func ballotReminder(s exam.State, server int) (node.Message, uint64) {
+	for _, ballot := range slices.Backward(s.Terms()) {
+		if int(paxos.Ballot(ballot).Server()) == server+1 && ballot > s[server].Term {
+			return paxos.Nack{Ballot: 1, Promised: paxos.Ballot(ballot)}, ballot
+		}
+	}
+	return nil, 0
+}
+
+func readLateAccept(a *arguments, _ *machine) node.Message {
+	proposals, err := parseProposals(a.list("entries"))
+	if err != nil || len(proposals) != 1 {
+		a.fail("entries needs one ballot with its value; type - for each slot before it, as in: entries=(-,2.3:B)")
+		return nil
+	}
+	p := proposals[0]
+	if !a.world.typed.start.MayHaveSent(exam.Accept{Slot: int(p.Slot), Ballot: uint64(p.Ballot), Value: string(p.Request.Command)}) {
+		a.fail("no leader of the typed state can have proposed %s in ballot %v for slot %d; type a value that a disk holds there, with its ballot", p.Request.Command, p.Ballot, p.Slot)
+	}
+	m := paxos.Accept{Ballot: p.Ballot, First: p.Slot, Requests: []rsm.Request{p.Request}}
+	if a.world.hasSetting("stop") {
+		m.Since = 1
+	}
+	return m
+}
+
+// parseBallot reads a round and a server, such as 3.2, or a plain number, which belongs to no server.
 func parseBallot(text string) (paxos.Ballot, bool) {
-	first, second, _ := strings.Cut(text, ".")
+	first, second, hasServer := strings.Cut(text, ".")
 	round, _ := strconv.ParseUint(first, 10, 64)
-	server, _ := strconv.ParseUint(second, 10, 64)
-	if round < 1 || round > maxNumber || server < 1 || server > maxServers {
+	server, _ := strconv.Atoi(second)
+	if round < 1 || round > maxNumber || hasServer && (server < 1 || server > maxServers) {
 		return 0, false
 	}
-	return ballotOf(round, server), true
+	return paxos.Ballot(exam.BallotOf(round, server)), true
 }
 
 // parseProposals reads accepted values, slot by slot: 1.2:A is the value A in the ballot 1.2,
@@ -75,7 +123,7 @@ func parseProposals(texts []string) (accepted []paxos.Proposal, err error) {
 		ballot, isBallot := parseBallot(before)
 		value, isValue := parseValue(after)
 		if !isBallot || !isValue {
-			return nil, fmt.Errorf("entries has the value %q; type ballots with values, or - for none, for example: entries=(1.1:A,-,2.3:B)", text)
+			return nil, fmt.Errorf("entries has the value %q; type ballots with values, or - for none, for example: entries=(1:A,-,2:B) or entries=(1.1:A,-,2.3:B)", text)
 		}
 		accepted = append(accepted, paxos.Proposal{
 			Slot: paxos.Slot(i + 1), Ballot: ballot,

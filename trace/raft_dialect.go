@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"quorumlab/node"
 	"quorumlab/raft"
@@ -26,7 +27,11 @@ var raftDialect = &dialect{
 	termText: func(term uint64) string { return fmt.Sprint(term) },
 	nextTerm: func(term uint64, _ int) uint64 { return term + 1 },
 	readDisk: readRaftDisk,
+	diskText: raftDiskText,
 	check:    exam.CheckRaft,
+	complete: exam.CompleteRaft,
+	readLate: readLateEntries,
+	lateForm: "term=3 entries=(1,1,3)",
 	shorten:  shortenAppendEntries,
 	solver:   func(q *question) solver { return raftSolver{q} },
 }
@@ -50,6 +55,41 @@ func readRaftDisk(a *arguments, entries []string) (exam.Server, func(node.Env) e
 	return disk, func(env node.Env) error { return a.world.protocol.WriteLog(env, term, entries) }
 }
 
+func raftDiskText(disk exam.Server) string {
+	vote := ""
+	switch {
+	case disk.Vote == exam.NoVote:
+		vote = " vote=none"
+	case disk.Vote > 0:
+		vote = fmt.Sprintf(" vote=%d", disk.Vote)
+	}
+	return fmt.Sprintf("term=%d%s entries=%s", disk.Term, vote, termList(disk.Log))
+}
+
+// termList returns a log as the value of an argument.
+func termList(log exam.Log) string {
+	return "(" + strings.ReplaceAll(strings.Trim(fmt.Sprint(log), "[]"), " ", ",") + ")"
+}
+
+// readLateEntries reads the beginning of a former leader's log. The message has the part that its receiver lacks.
+func readLateEntries(a *arguments, to *machine) node.Message {
+	log, err := parseTerms(a.list("entries"))
+	if err != nil {
+		a.fail("%v", err)
+	}
+	term := uint64(a.number("term", int(log.LastTerm()), 1, maxNumber))
+	search := exam.Search{NoOp: !a.world.hasSetting("skipnoop")}
+	if !slices.ContainsFunc(search.Formers(a.world.typed.start), func(f exam.Former) bool { return f.Term == term && f.Log.HasPrefix(log) }) {
+		a.fail("no server would accept these entries from a leader of term %d; type the beginning of a typed log, and the term of its last entry", term)
+	}
+	held := to.disk().Log
+	previous := 0
+	for previous < len(log) && held.At(previous+1) == log[previous] {
+		previous++
+	}
+	return raft.AppendEntries{Term: raft.Term(term), PrevLogIndex: raft.Index(previous), PrevLogTerm: raft.Term(log.At(previous)), Entries: entriesOf(log)[previous:]}
+}
+
 func parseTerms(texts []string) (log exam.Log, err error) {
 	for _, text := range texts {
 		term, err := strconv.ParseUint(text, 10, 8)
@@ -65,20 +105,22 @@ func writeRaftLog(env node.Env, term uint64, terms []string) error {
 	return writeRaftDisk(env, term, 0, terms)
 }
 
-// writeRaftDisk writes entries with the given terms. There is only one entry with the same
-// index and term.
-func writeRaftDisk(env node.Env, term uint64, vote node.ID, terms []string) error {
-	log, err := parseTerms(terms)
-	if err != nil {
-		return err
-	}
-	var entries []raft.Entry
+// entriesOf returns entries with the given terms. There is only one entry with the same index and term.
+func entriesOf(log exam.Log) (entries []raft.Entry) {
 	for i, t := range log {
 		entries = append(entries, raft.Entry{Term: raft.Term(t), Request: rsm.Request{
 			Client: rsm.ClientID(t), Sequence: uint64(i + 1), Command: []byte{byte(t), byte(i + 1)},
 		}})
 	}
-	err = raft.WriteLogAndVote(env, raft.Term(term), vote, entries...)
+	return entries
+}
+
+func writeRaftDisk(env node.Env, term uint64, vote node.ID, terms []string) error {
+	log, err := parseTerms(terms)
+	if err != nil {
+		return err
+	}
+	err = raft.WriteLogAndVote(env, raft.Term(term), vote, entriesOf(log)...)
 	if err != nil && !slices.IsSorted(append(log, term)) {
 		return fmt.Errorf("%w. This state is impossible. The rule: %s", err, exam.TermsInOrder)
 	}

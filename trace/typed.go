@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"quorumlab/node"
 	"quorumlab/trace/internal/exam"
@@ -13,9 +12,13 @@ import (
 // typedState is what a World knows of the state that the command log has written. The protocol is not to blame
 // for what follows from a state that it never reaches.
 type typedState struct {
-	disks   exam.State // as typed, of the members
-	entries []string   // as the value of that argument; empty for an untouched disk
-	newest  uint64     // the highest term of their entries
+	disks  exam.State // as typed, of the members
+	start  exam.State // the same with the least that makes them legal; nil if nothing does, or nothing is typed
+	newest uint64     // the highest term of their entries
+
+	completed bool // the servers have the disks of start
+	literal   bool // they never get them, because a saved trace expects that; see Matches
+	stepped   bool // a step other than a late message has happened
 
 	begun     bool  // the servers have done something since they started
 	replaced  bool  // a disk was typed after that
@@ -30,7 +33,30 @@ var typingCommands = []string{"cluster", "log", "stop"}
 // setupCommands leave the servers with nothing but their disks.
 var setupCommands = []string{"cluster", "log", "find", "state", "stop", "start", "crash", "cut", "heal", "wait", "drop"}
 
+// newTypedState returns the state of a new cluster.
+func newTypedState(servers int) typedState {
+	return typedState{disks: slices.Repeat(exam.State{{Term: exam.AnyTerm, LeftOut: true}}, servers)}
+}
+
 func (w *World) runLog(a *arguments) error {
+	fresh, disk, err := w.writeDisk(a)
+	if err != nil {
+		return err
+	}
+	w.machines[fresh.ID()-1] = fresh
+	if w.protocol.dialect != nil {
+		w.noteTyped(int(fresh.ID())-1, disk)
+	}
+	fresh.boot()
+	isWhole := !slices.ContainsFunc(w.typed.disks, func(s exam.Server) bool { return s.LeftOut })
+	if isWhole && !w.typed.retyped { // otherwise more may follow
+		w.checkTyped()
+	}
+	return nil
+}
+
+// writeDisk returns a new machine with the disk that the command log describes.
+func (w *World) writeDisk(a *arguments) (*machine, exam.Server, error) {
 	m := a.machine("server")
 	var entries []string
 	d := w.protocol.dialect
@@ -46,23 +72,15 @@ func (w *World) runLog(a *arguments) error {
 	}
 	disk, write := read(a, entries)
 	if err := a.end(); err != nil {
-		return err
+		return nil, disk, err
 	}
 	fresh := newMachine(w, m.ID(), m.create)
 	if err := write(fresh); err != nil {
-		return err
+		return nil, disk, err
 	}
 	fresh.Storage.Sync()
 	fresh.Storage.EndSync(nil)
-	w.machines[m.ID()-1] = fresh
-	if d != nil {
-		w.noteTyped(int(m.ID())-1, disk, "("+strings.Join(entries, ",")+")")
-	}
-	fresh.boot()
-	if !slices.Contains(w.typed.entries, "") && !w.typed.retyped { // otherwise more may follow
-		w.checkTyped()
-	}
-	return nil
+	return fresh, disk, nil
 }
 
 // readOwnDisk reads the command log for a user's protocol.
@@ -71,15 +89,14 @@ func readOwnDisk(a *arguments, entries []string) (exam.Server, func(node.Env) er
 	return exam.Server{}, func(env node.Env) error { return a.world.protocol.WriteLog(env, uint64(term), entries) }
 }
 
-func (w *World) noteTyped(server int, disk exam.Server, entries string) {
+func (w *World) noteTyped(server int, disk exam.Server) {
 	t := &w.typed
 	if t.begun || server >= len(t.disks) {
 		t.replaced = true
 		return
 	}
-	again := t.entries[server] != ""
+	again := !t.disks[server].LeftOut
 	t.disks[server] = disk
-	t.entries[server] = entries
 	t.newest = t.disks.NewestEntry()
 	t.unchecked = true
 	if again || t.flaw != nil {
@@ -117,7 +134,11 @@ func (w *World) checkTyped() {
 	}
 	before := t.flaw
 	t.unchecked = false
+	t.start = nil
 	t.flaw = w.protocol.dialect.check(t.disks)
+	if t.flaw == nil {
+		t.start = w.protocol.dialect.complete(t.disks)
+	}
 	if t.flaw != nil && (before == nil || before.Error() != t.flaw.Error()) {
 		w.warn("%v", t.impossible())
 	}
@@ -127,7 +148,8 @@ func (t *typedState) impossible() error {
 	return fmt.Errorf("the typed state is impossible: %w", t.flaw)
 }
 
-// checkTermIsNew notices an election that only votes or promises which were not typed would have prevented.
+// checkTermIsNew notices an election that only votes or promises which were not typed would have prevented. It
+// happens if the disks are taken literally.
 func (w *World) checkTermIsNew(m *machine) {
 	t := &w.typed
 	if t.newest == 0 || t.flaw != nil {

@@ -18,7 +18,8 @@ func TestImpossibleStates(t *testing.T) {
 		p          trace.Protocol
 		state, why string
 	}{
-		{trace.Raft, "cluster n=3;log server=1 term=5 entries=(1,5)", "only S1 reached"},
+		{trace.Raft, typed("term=5 entries=(1,5)", "term=0", "term=0"), "only S1 reached"},
+		{trace.Raft, "cluster n=5;log server=1 entries=(1,3);log server=2 entries=(2,3)", "Log Matching"},
 		{trace.Raft, raftLogs("term=3", "13", "23", "1"), "Log Matching"},
 		{trace.Raft, raftLogs("term=3", "12", "112", "1"), "term 2 begins at index 2 on S1"},
 		{trace.Raft, raftLogs("term=3", "12", "12", "13"), "Leader Completeness"},
@@ -26,7 +27,8 @@ func TestImpossibleStates(t *testing.T) {
 		{trace.Raft, typed("term=1 vote=1 entries=(1)", "term=1 vote=2", "term=1 vote=none"), "give no server a majority"},
 		{trace.Raft, typed("term=2 vote=2", "term=1", "term=1"), "S2 was no candidate"},
 		{trace.Raft, typed("term=2 vote=2 entries=(1)", "term=2 vote=2", "term=1"), "its own log was more up-to-date"},
-		{trace.Paxos, "cluster n=3;log server=1 entries=(3.1:A)", "only S1 promised"},
+		{trace.Paxos, typed("entries=(3.1:A)", "promised=none", "promised=2"), "only S1 promised"},
+		{trace.Paxos, "cluster n=5;log server=1 entries=(1:A);log server=2 entries=(1:A);log server=3 entries=(1:A);log server=4 entries=(2:B)", "P2b"},
 		{trace.Paxos, typed("promised=1.1 entries=(2.1:A)", "entries=()", "entries=()"), "but promised only 1.1"},
 		{trace.Paxos, typed("entries=(1.1:A)", "entries=(1.1:B)", "entries=()"), "one value in each slot"},
 		{trace.Paxos, typed("entries=(1.1:A)", "entries=(1.1:A)", "entries=(2.3:B)"), "P2b"},
@@ -51,9 +53,7 @@ func TestTheProtocolIsNotBlamed(t *testing.T) {
 		p                 trace.Protocol
 		commands, warning string
 	}{
-		{trace.Raft, typed("term=2 entries=(2)", "term=2", "term=1") + ";timeout server=3;deliver", "with term= and vote="},
 		{trace.Raft, "cluster;timeout server=1;deliver;log server=2 entries=()", "replaced a disk"},
-		{trace.Paxos, typed("entries=(3.1:A)", "entries=()", "entries=()") + ";timeout server=2;deliver only=(2,3);request server=2;deliver only=(2,3)", "with promised="},
 		{trace.Paxos, "cluster;log server=1 term=3 entries=()", "term has no effect"},
 		{trace.Paxos, "cluster;cut servers=(4)", "there is no S4"},
 	} {
@@ -97,4 +97,94 @@ func TestSavedTraceWithAnImpossibleState(t *testing.T) {
 	folder := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(folder, "saved"), []byte(savedBy05), 0o644))
 	tracetest.Run(t, trace.Paxos, folder)
+}
+
+func TestNoTypedTermIsUsedAgain(t *testing.T) {
+	for _, c := range []struct {
+		p              trace.Protocol
+		commands, want string
+	}{
+		{trace.Raft, typed("term=2 entries=(2)", "term=2", "term=1") + ";timeout server=3;deliver", "assumed: log server=2 term=2 vote=1"},
+		{trace.Paxos, typed("entries=(3.1:A)", "entries=()", "entries=()") + ";timeout server=2;deliver only=(2,3)", "S2 became leader of ballot 4.2"},
+		{trace.Paxos, typed("entries=(10:A)", "promised=11", "entries=(11:B)") + ";timeout server=1;deliver only=(1,2)", "S1 became leader of ballot 11.1"},
+		{trace.Paxos, typed("entries=(10.1:A)", "promised=11.1", "entries=(11.1:B)") + ";timeout server=1;deliver only=(1,2)", "S1 became leader of ballot 12.1"},
+		{trace.Paxos, typed("entries=(10.1:A)", "promised=11.1", "entries=(11.1:B)") + ";read server=2;crash server=1;timeout server=1", "S1 preparing ballot 12.1"},
+	} {
+		_, results := worldAfter(t, c.p, c.commands)
+		assert.Contains(t, results, c.want)
+		assert.NotRegexp(t, "WARNING|VIOLATION", results)
+	}
+}
+
+func TestAWrongStepAssumesNothing(t *testing.T) {
+	w, _ := worldAfter(t, trace.Raft, "cluster n=3;log server=1 entries=(1,5)")
+	before := w.View()
+	_, err := w.Do("heartbeat server=2")
+	require.Error(t, err)
+	assert.Equal(t, before, w.View())
+}
+
+func TestWrongLateMessages(t *testing.T) {
+	chosen := typed("entries=(1:A)", "entries=(1:A)", "entries=()")
+	for _, c := range []struct {
+		p                   trace.Protocol
+		state, command, why string
+	}{
+		{trace.Raft, "cluster", "from=1 to=2 entries=(1)", "needs a legal typed state"},
+		{trace.Raft, raftLogs("", "1", "1", "") + ";timeout server=1", "from=1 to=3 entries=(1)", "before all other steps"},
+		{trace.Raft, raftLogs("", "1", "1", ""), "from=1 to=3 entries=(1,2)", "beginning of a typed log"},
+		{trace.Raft, raftLogs("", "1", "1", ""), "from=1 to=3 entries=(x)", `entries has the value "x"`},
+		{trace.Raft, raftLogs("", "1", "1", ""), "from=1 to=1 entries=(1)", "two different servers"},
+		{trace.Paxos, chosen, "from=1 to=3 entries=(2:B)", "no leader of the typed state"},
+		{trace.Paxos, chosen, "from=1 to=3 entries=()", "needs one ballot"},
+	} {
+		w, _ := worldAfter(t, c.p, c.state)
+		_, err := w.Do("deliver " + c.command)
+		assert.ErrorContains(t, err, c.why, c.command)
+	}
+}
+
+// savedBy06 has the results of release 0.6. Its answer has other words, and its steps assume nothing.
+const savedBy06 = `cluster n=3
+----
+ok
+
+log server=1 entries=(1,5)
+----
+ok
+
+log server=2 entries=(1)
+----
+ok
+
+log server=3 entries=(1)
+----
+ok
+
+find index=2 lost=5
+----
+yes: at index 2, the entry of term 5 can be lost
+  assumed, because the entries need it: log server=2 term=5 entries=(1)
+
+timeout server=2
+----
+  S2 became candidate of term 2
+
+deliver from=2 to=1
+----
+S2 -> S1 RequestVote(term=2 last=1/1)
+`
+
+func TestSavedTraceWithOtherWords(t *testing.T) {
+	folder := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(folder, "saved"), []byte(savedBy06), 0o644))
+	tracetest.Run(t, trace.Raft, folder)
+
+	w, _ := worldAfter(t, trace.Raft, raftLogs("term=2", "12", "12", "1")+";find leader")
+	assert.True(t, w.Matches("yes: in other words\n"))
+	assert.True(t, w.Matches("yes: S1 or S2\n  yes: S1\n  yes: S2\n  no: S3\n"), "S3 needs a late message")
+	assert.False(t, w.Matches("yes: S1\n  yes: S1\n  no: S2\n  no: S3\n"))
+	assert.False(t, w.Matches("no: no server\n"))
+	assert.False(t, w.Matches("ok\n"))
+	assert.False(t, w.Matches(""))
 }

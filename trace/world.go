@@ -33,6 +33,7 @@ type World struct {
 	typed        typedState
 	excused      error                           // why the first violation doesn't count
 	spent        struct{ questions, states int } // by find, also in the clusters before this one
+	asked        bool                            // the last command was find
 	runs         []Run                           // that the last command has found
 
 	output strings.Builder // by the current command

@@ -2,8 +2,9 @@
 // breaks, and plans runs that answer a question. It knows only the rules of the papers. Package trace
 // carries each plan out with the real servers before it answers yes.
 //
-// A plan has one leader at a time, and no late messages. That loses no run. A server ignores terms and
-// ballots below its own, so sorting the events of any run by their term leaves every disk as it was.
+// A plan has one leader at a time: first the late messages of former leaders, and then new elections. That
+// loses no run. A server ignores terms and ballots below its own, so sorting the events of any run by their
+// term leaves every disk as it was.
 package exam
 
 import (
@@ -19,6 +20,8 @@ type Server struct {
 	Log    Log      // in Paxos, the ballot of each slot, or zero for none
 	Values []string // in Paxos, the value of each slot
 	Absent string   // why it can't take part in a run, such as "down"; empty if it can
+	// LeftOut means that the question says nothing about the server, so its disk may hold anything.
+	LeftOut bool
 }
 
 const (
@@ -66,8 +69,9 @@ func (s State) NewestEntry() (newest uint64) {
 // Plan is a run, leader by leader.
 type Plan []Round
 
-// Round is an election, and what its winner does.
+// Round is an election, and what its winner does. For a former leader, it has only Former and Copies.
 type Round struct {
+	Former *Former
 	Leader int
 	Voters []int  // a bare majority, with the leader
 	Term   uint64 // zero means any new one

@@ -254,11 +254,55 @@ func TestEveryReachableStateOfPaxos(t *testing.T) {
 		if err := CheckPaxos(s); err != nil {
 			t.Fatalf("%+v: %v", s, err)
 		}
+		if slices.Max(all[i].promised[:]) <= 3 {
+			checkLateAccepts(t, s, all[i])
+		}
 		for _, next := range all[i].next(testflags.Amount[byte](3, 4)) {
 			if !seen[next] {
 				seen[next] = true
 				all = append(all, next)
 			}
+		}
+	}
+}
+
+// TestEveryLateMessage: whatever a leader has sent in some run, and a server would still accept, is searched.
+func TestEveryLateMessage(t *testing.T) {
+	for _, noOp := range []bool{true, false} {
+		search := Search{NoOp: noOp}
+		byDisks := make(map[figure2][]Former)
+		for _, f := range (figure2{}).reachable(bounds{testflags.Amount[byte](2, 3), 2, noOp}) {
+			s := stateOf(f.log[:]...)
+			for i := range s {
+				s[i].Term = uint64(f.term[i])
+			}
+			disks := figure2{term: f.term, log: f.log}
+			formers, known := byDisks[disks]
+			if !known {
+				formers = search.WithGuesses(s, search.Formers(s))
+				byDisks[disks] = formers
+			}
+			for term := uint64(slices.Min(f.term[:])); term < uint64(len(f.sent)); term++ {
+				sent := stateOf(f.sent[term])[0].Log
+				// Further entries of the same term decide no election, and replace nothing more.
+				sent = sent[:min(len(sent), len(sent.before(term))+1)]
+				if len(sent) > 0 && !slices.ContainsFunc(formers, func(f Former) bool { return f.Term >= term && f.Log.HasPrefix(sent) }) {
+					t.Fatalf("%+v: the leader of term %d has sent %v, no-op: %v", s, term, sent, noOp)
+				}
+			}
+		}
+	}
+}
+
+// checkLateAccepts: a real proposal may have been sent if a disk shows its ballot. None contradicts a chosen value.
+func checkLateAccepts(t *testing.T, s State, a acceptors) {
+	for _, ballot := range s.Terms()[1:] {
+		if value := a.proposed[ballot]; value != 0 && !s.MayHaveSent(Accept{1, ballot, string(value)}) {
+			t.Fatalf("%+v: %c was proposed in ballot %d", s, value, ballot)
+		}
+		lower := s.Where(func(v Server) bool { return v.Log.At(1) < ballot && v.Values[0] == s.Chosen(1) })
+		if len(lower) >= s.Majority() && s.MayHaveSent(Accept{1, ballot, "Z"}) {
+			t.Fatalf("%+v: Z can't be proposed in ballot %d", s, ballot)
 		}
 	}
 }

@@ -50,6 +50,9 @@ type history struct {
 	seen map[string]bool
 }
 
+// network stands for the server of a proposal that is still under way.
+const network = -1
+
 // acceptance is the value that a server holds at some time. A list of them is sorted by ballot.
 type acceptance struct {
 	server int
@@ -85,8 +88,8 @@ func (h *history) continues(held []acceptance, ballot uint64, remaining []propos
 		if !h.allows(held, ballot+1, value) {
 			continue
 		}
-		for _, p := range remaining {
-			if h.continues(accept(held, p.server, value), ballot, remaining) {
+		for _, server := range h.carriers(remaining) {
+			if h.continues(accept(held, server, value), ballot, remaining) {
 				return true
 			}
 		}
@@ -94,11 +97,19 @@ func (h *history) continues(held []acceptance, ballot uint64, remaining []propos
 	return false
 }
 
+// carriers returns the servers that can accept a value without contradicting their disks.
+func (h *history) carriers(remaining []proposal) (servers []int) {
+	for _, p := range remaining {
+		servers = append(servers, p.server)
+	}
+	return append(servers, h.goal.leftOut()...)
+}
+
 // allows reports whether a majority can promise a ballot, and report either nothing, or a value as the highest.
 func (h *history) allows(held []acceptance, ballot uint64, value string) bool {
 	promises := len(h.goal.Where(func(v Server) bool { return v.Term >= ballot }))
 	for _, a := range slices.Backward(held) {
-		if h.goal[a.server].Term < ballot {
+		if a.server == network || h.goal[a.server].Term < ballot {
 			continue
 		}
 		if a.value == value {

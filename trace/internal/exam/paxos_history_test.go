@@ -14,7 +14,7 @@ func TestRandomHistoriesOfPaxos(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for range testflags.Amount(100, testflags.SlowAmount(3000, 30_000)) {
 		s := make(State, 3+r.IntN(5))
-		for ballot := uint64(1); ballot <= 10; ballot++ {
+		for ballot := uint64(10); ballot <= 100; ballot += 10 {
 			value := string(rune('A' + r.IntN(5)))
 			var highest uint64
 			for _, i := range r.Perm(len(s))[:s.Majority()] {
@@ -28,6 +28,9 @@ func TestRandomHistoriesOfPaxos(t *testing.T) {
 				s[r.IntN(len(s))] = Server{Term: ballot, Log: Log{ballot}, Values: []string{value}}
 			}
 			require.NoError(t, CheckPaxos(s), "%+v", s)
+			part := s.with(r.IntN(len(s)), func(v *Server) { *v = Server{Term: AnyTerm, LeftOut: true} })
+			require.NoError(t, CheckPaxos(part), "%+v", part)
+			require.NoError(t, CheckPaxos(CompletePaxos(part).closed()), "%+v", part)
 		}
 	}
 }

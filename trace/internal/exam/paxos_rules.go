@@ -24,7 +24,10 @@ type proposal struct {
 
 // CheckPaxos returns a rule that a state breaks. A state that breaks none may still be out of reach.
 func CheckPaxos(s State) error {
-	var all []proposal
+	return s.checkProposals(s.proposals())
+}
+
+func (s State) proposals() (all []proposal) {
 	for i, server := range s {
 		for j, ballot := range server.Log {
 			if ballot != 0 {
@@ -32,6 +35,14 @@ func CheckPaxos(s State) error {
 			}
 		}
 	}
+	return all
+}
+
+func (s State) proposalsIn(slot int) []proposal {
+	return slices.DeleteFunc(s.proposals(), func(p proposal) bool { return p.slot != slot })
+}
+
+func (s State) checkProposals(all []proposal) error {
 	for _, check := range []func(proposal) error{s.checkRivals, s.checkPromises, s.checkAdopted} {
 		for _, p := range all {
 			if err := check(p); err != nil {

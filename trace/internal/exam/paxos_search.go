@@ -6,10 +6,11 @@ import "math/bits"
 type Quorum struct {
 	Servers []int
 	Value   string // with the highest ballot; empty if the leader is free
+	Ballot  uint64 // of that value
 	Gap     bool   // a later slot has a value
 }
 
-// Quorums returns every bare majority of the present servers. No other value than theirs can ever be chosen.
+// Quorums returns every bare majority of the present servers. No new ballot can choose another value than theirs.
 // A larger majority reports what one of its parts does. A later leader hears either of a new proposal, which
 // has one of these values, or of nothing new.
 func (s State) Quorums(slot int) (all []Quorum) {
@@ -19,15 +20,14 @@ func (s State) Quorums(slot int) (all []Quorum) {
 			continue
 		}
 		var q Quorum
-		var highest uint64
 		for bit, i := range present {
 			if set&(1<<bit) == 0 {
 				continue
 			}
 			q.Servers = append(q.Servers, i)
 			q.Gap = q.Gap || len(s[i].Log) > slot
-			if ballot := s[i].Log.At(slot); ballot > highest {
-				highest = ballot
+			if ballot := s[i].Log.At(slot); ballot > q.Ballot {
+				q.Ballot = ballot
 				q.Value = s[i].Values[slot-1]
 			}
 		}

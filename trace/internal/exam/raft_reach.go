@@ -3,13 +3,17 @@ package exam
 import "slices"
 
 // LateLeaders is the number of leaders that Reach tries after the newest term of the logs. They can only copy
-// entries, so there are none if each leader appends a no-op.
+// entries. So if each leader appends a no-op, they are among the servers that the goal leaves out.
 const LateLeaders = 2
 
-// Reach returns a plan after which the servers have the logs of a goal. The goal must pass CheckRaft.
-func (x *Search) Reach(s, goal State) (plan Plan, found bool) {
-	r := reach{Search: x, goal: goal, leaders: goal.leaderLogs(), last: goal.NewestEntry()}
-	if !x.NoOp {
+// Reach returns a plan after which the servers have the logs of a goal, apart from those that it leaves out. The
+// goal must pass CheckRaft. The plan may begin with late messages of the given leaders.
+func (x *Search) Reach(s, goal State, formers ...Former) (plan Plan, found bool) {
+	r := reach{Search: x, goal: goal, leaders: goal.leaderLogs(), last: goal.NewestEntry(), firstFree: s.NewestEntry() + 1}
+	for _, f := range formers {
+		r.last = max(r.last, f.Term)
+	}
+	if !x.NoOp || len(goal.leftOut()) > 0 {
 		for _, server := range s {
 			r.last = max(r.last, server.Term)
 		}
@@ -18,7 +22,7 @@ func (x *Search) Reach(s, goal State) (plan Plan, found bool) {
 	for _, thorough := range []bool{false, true} {
 		r.thorough = thorough
 		x.seen = make(map[string]bool)
-		if plan, found := r.from(s, s.NewestEntry()+1); found {
+		if plan, found := r.afterFormers(s, formers); found {
 			return plan, true
 		}
 	}
@@ -31,12 +35,36 @@ type reach struct {
 	goal    State
 	leaders []Log  // of the goal
 	last    uint64 // term
+	// firstFree is the first term that a new leader can win.
+	firstFree uint64
 	// thorough adds the leaders that leave no entry, and the copies without an obvious use. Few goals need them.
 	thorough bool
 }
 
+// afterFormers lets each former leader in turn reach some servers, and then elects new ones.
+func (r *reach) afterFormers(s State, formers []Former) (Plan, bool) {
+	if len(formers) == 0 {
+		return r.from(s, r.firstFree)
+	}
+	f := formers[0]
+	// Another leader of the same term may still follow, because the disks don't show which one it had.
+	lengths := func(i int) []int { return r.lengths(i, s[i].Log, f.Log, f.Term-1) }
+	for done, after := range r.copies(s, Round{Former: &f, Term: f.Term}, f.Log, lengths) {
+		next := *r
+		remaining := formers[1:]
+		if slices.Max(done.Copies) > 0 {
+			next.firstFree = max(r.firstFree, f.Term+1)
+			remaining = slices.DeleteFunc(slices.Clone(remaining), func(other Former) bool { return other.Term == f.Term })
+		}
+		if rest, found := next.afterFormers(after, remaining); found {
+			return append(Plan{done}, rest...), true
+		}
+	}
+	return nil, false
+}
+
 func (r *reach) from(s State, term uint64) (Plan, bool) {
-	if slices.EqualFunc(s, r.goal, func(a, b Server) bool { return slices.Equal(a.Log, b.Log) }) {
+	if slices.EqualFunc(s, r.goal, func(a, b Server) bool { return b.LeftOut || slices.Equal(a.Log, b.Log) }) {
 		return nil, true
 	}
 	if term > r.last || r.GaveUp() || !r.hasOldEntries(s, term) || !r.visit(s, term) {
@@ -125,7 +153,7 @@ func (r *reach) leadsLater(log Log, term uint64) bool {
 // mayHave reports whether a server can still get its log of the goal, if it has some log at the end of a term.
 func (r *reach) mayHave(server int, log Log, term uint64) bool {
 	wanted := r.goal[server].Log
-	if slices.Equal(log, wanted) {
+	if r.goal[server].LeftOut || slices.Equal(log, wanted) {
 		return true
 	}
 	otherTerms := r.last - term

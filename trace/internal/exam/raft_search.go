@@ -125,14 +125,16 @@ func (x *Search) copies(s State, round Round, log Log, lengths func(server int) 
 	choices := make([][]int, len(s))
 	for i, server := range s {
 		choices[i] = []int{0}
-		if i != round.Leader && server.Absent == "" && (round.Term == 0 || server.Term <= round.Term) {
+		if round.reaches(i) && server.Absent == "" && (round.Term == 0 || server.Term <= round.Term) {
 			choices[i] = lengths(i)
 		}
 	}
 	return func(yield func(Round, State) bool) {
 		combine(choices, nil, func(chosen []int) bool {
 			after := slices.Clone(s)
-			after[round.Leader].Log = log
+			if round.Former == nil {
+				after[round.Leader].Log = log
+			}
 			for i, length := range chosen {
 				if length > 0 {
 					after[i].Log = log[:length]
@@ -143,6 +145,14 @@ func (x *Search) copies(s State, round Round, log Log, lengths func(server int) 
 			return !x.GaveUp() && yield(round, after)
 		})
 	}
+}
+
+// reaches reports whether the leader of a round can send a message to a server.
+func (r Round) reaches(server int) bool {
+	if r.Former != nil {
+		return r.Former.Sender(server) >= 0
+	}
+	return server != r.Leader
 }
 
 // combine calls a function with each combination of choices, until it returns false.
@@ -160,12 +170,24 @@ func combine(choices [][]int, chosen []int, do func([]int) bool) bool {
 
 // Safe reports whether every future leader has an entry, after any number of elections. That is so if each
 // majority has a server with the entry, and the entry alone beats every log without it. Leaders with the entry
-// keep both true. An entry can be safe although this returns false.
-func (s State) Safe(index int, term uint64) bool {
+// keep both true. It has to hold after any late messages of the given leaders too. An entry can be safe although
+// this returns false.
+func (s State) Safe(index int, term uint64, formers ...Former) bool {
 	holder := slices.IndexFunc(s, func(v Server) bool { return v.Log.At(index) == term })
-	lacking := s.Where(func(v Server) bool { return v.Absent == "" && v.Log.At(index) != term })
-	if holder < 0 || len(lacking) >= s.Majority() {
+	if holder < 0 {
 		return false
 	}
-	return !slices.ContainsFunc(lacking, func(i int) bool { return !s[holder].Log[:index].Beats(s[i].Log) })
+	lacking := make(map[int]bool)
+	for _, i := range s.Present() {
+		for _, o := range s.outcomes(i, formers) {
+			if o.log.At(index) == term {
+				continue
+			}
+			if !s[holder].Log[:index].Beats(o.log) {
+				return false
+			}
+			lacking[i] = true
+		}
+	}
+	return len(lacking) < s.Majority()
 }

@@ -1,0 +1,227 @@
+package trace
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"quorumlab/paxos"
+	"quorumlab/trace/internal/exam"
+)
+
+// This file asks a question again with the messages that may be under way in a typed state.
+
+// withLateAccept looks for a late Accept that gets one of some values chosen. One message is enough, because a
+// new leader hears only of the highest ballot.
+func (s paxosSolver) withLateAccept(f finding, slot int, values []string) finding {
+	if f.verdict == yes || !s.typed {
+		return f
+	}
+	quorums := s.state.Quorums(slot)
+	for _, value := range values {
+		for _, accept := range s.state.LateAccepts(slot, value) {
+			receivers := s.state.Receivers(accept)
+			for _, q := range quorums {
+				i := slices.IndexFunc(q.Servers, func(server int) bool { return slices.Contains(receivers, server) })
+				if i >= 0 && accept.Ballot > q.Ballot {
+					return f.orLate(s.chooseInNewBallot(accept, q.Servers[i], q))
+				}
+			}
+			holders := s.state.Where(func(v exam.Server) bool { return v.Log.At(slot) == accept.Ballot })
+			if missing := s.state.Majority() - len(holders); missing > 0 && missing <= len(receivers) {
+				return f.orLate(s.chooseInOldBallot(accept, holders, receivers[:missing]))
+			}
+		}
+	}
+	return f
+}
+
+func (s paxosSolver) chooseInNewBallot(accept exam.Accept, receiver int, q exam.Quorum) finding {
+	r := s.rehearse()
+	story := s.deliverAccept(r, accept, receiver)
+	q.Value = accept.Value
+	f := s.choose(r, q, accept.Slot, accept.Value, nil)
+	f.reasons = slices.Insert(f.reasons, 0, story)
+	return f
+}
+
+// chooseInOldBallot needs no leader, so it works when most servers are down.
+func (s paxosSolver) chooseInOldBallot(accept exam.Accept, holders, receivers []int) finding {
+	r := s.rehearse()
+	story := s.deliverAccept(r, accept, receivers...)
+	refused := slices.ContainsFunc(receivers, func(i int) bool { return r.disk(i).Log.At(accept.Slot) != accept.Ballot })
+	majority := slices.Sorted(slices.Values(slices.Concat(holders, receivers)))
+	return r.finish(!refused).because("%s", story).because("then %s have accepted that ballot, and they are a majority", exam.Names(majority...))
+}
+
+// deliverAccept delivers a late Accept, and tells that. The sender is the server of its ballot, if there is one.
+func (s paxosSolver) deliverAccept(r *rehearsal, accept exam.Accept, receivers ...int) string {
+	ballot := paxos.Ballot(accept.Ballot)
+	entries := fmt.Sprintf("(%s%v:%s)", strings.Repeat("-,", accept.Slot-1), ballot, accept.Value)
+	senders := s.state.Where(func(v exam.Server) bool { return v.Log.At(accept.Slot) == accept.Ballot })
+	senders = append(senders, s.state.Where(func(v exam.Server) bool { return v.Term >= accept.Ballot })...)
+	if owner := int(ballot.Server()); owner >= 1 && owner <= len(s.state) {
+		senders = slices.Insert(senders, 0, owner-1)
+	}
+	for _, receiver := range receivers {
+		sender := exam.Former{Servers: senders}.Sender(receiver)
+		r.do("deliver from=%d to=%d entries=%s", sender+1, receiver+1, entries)
+	}
+	sent := "has sent"
+	if !slices.ContainsFunc(s.state, func(v exam.Server) bool { return v.Log.At(accept.Slot) == accept.Ballot }) {
+		sent = "may have sent"
+	}
+	return fmt.Sprintf("the leader of ballot %v %s an Accept for %s, which now reaches %s", ballot, sent, accept.Value, exam.Names(receivers...))
+}
+
+// unusedValue returns a letter that no disk holds, if there is one.
+func (s paxosSolver) unusedValue() string {
+	letter := 'Z'
+	for letter > 'A' && slices.ContainsFunc(s.state, func(v exam.Server) bool { return slices.Contains(v.Values, string(letter)) }) {
+		letter--
+	}
+	return string(letter)
+}
+
+// lateShare is the part of the remaining states that late messages before several elections may use.
+const lateShare = 10
+
+// withLateEntries looks for late messages after which a wanted server is elected.
+func (s raftSolver) withLateEntries(f finding, elections int, wanted func(int, exam.Log) bool, follow func(exam.Plan) finding) finding {
+	if !s.typed {
+		f.omitted = ""
+		return f
+	}
+	formers := s.search.Formers(s.state)
+	guesses := s.search.WithGuesses(s.state, formers)
+	if len(guesses) == 0 {
+		return f
+	}
+	for n := 1; n <= elections; n++ {
+		search := s.search
+		if n > 1 {
+			search.States /= lateShare
+		}
+		before := search.States
+		plan := search.ElectLate(s.state, formers, n, wanted)
+		if plan == nil && len(guesses) > len(formers) {
+			plan = search.ElectLate(s.state, guesses, n, wanted)
+		}
+		s.search.States -= before - search.States
+		guess := slices.IndexFunc(plan, func(r exam.Round) bool { return r.Former != nil && r.Former.Guessed })
+		switch {
+		case guess >= 0 && s.hasOpenTerms(): // the guess would rest on terms that are no part of the question
+			f.omitted = "late messages of a leader that has left no entry; for those, type the term of each server"
+			return f
+		case guess >= 0:
+			return f.orLate(s.guessed(plan, *plan[guess].Former))
+		case plan != nil:
+			return f.orLate(follow(plan))
+		case search.GaveUp() && n == 1:
+			return f.orLate(s.gaveUp())
+		case search.GaveUp():
+			f.omitted = lateLimit(n-1) + "; to search longer, type a higher number for states="
+			return f
+		}
+	}
+	return f
+}
+
+func (s raftSolver) hasOpenTerms() bool {
+	return slices.ContainsFunc(s.world.typed.disks, func(v exam.Server) bool { return v.Term == exam.AnyTerm })
+}
+
+// lateLimit names the runs that a search with late messages leaves out.
+func lateLimit(elections int) string {
+	if elections == 1 {
+		return "late messages that are followed by more than one election"
+	}
+	return fmt.Sprintf("late messages that are followed by more than %d elections", elections)
+}
+
+func (s raftSolver) guessed(plan exam.Plan, f exam.Former) finding {
+	return finding{verdict: unknown}.
+		because("the disks don't show whether %s has won term %d", exam.Names(f.Servers[0]), f.Term).
+		because("if it has, %s", s.leaders(plan))
+}
+
+// withLateAnswers is for a cluster that can't elect a leader. A current one may still commit, with the answers of
+// servers that have stopped since.
+func (s raftSolver) withLateAnswers(f finding, index int, wanted func(term uint64) bool) finding {
+	if !s.typed {
+		return f
+	}
+	for _, former := range s.search.Formers(s.state) {
+		term := former.Log.At(index)
+		leader := slices.IndexFunc(former.Servers, func(i int) bool { return s.state[i].Absent == "" && s.state[i].Term == former.Term })
+		able := s.state.Where(func(v exam.Server) bool { return v.Log.At(index) == term || v.Absent == "" && v.Term <= former.Term })
+		if term != 0 && wanted(term) && leader >= 0 && len(able) >= s.state.Majority() {
+			return f.orLate(finding{verdict: unknown}.because("%s may still lead term %d, and count the answers of servers that are absent now",
+				exam.Names(former.Servers[leader]), former.Term))
+		}
+	}
+	return f
+}
+
+// withLateLogs looks for a way to some logs in which current leaders go on, and late messages arrive.
+func (s raftSolver) withLateLogs(f finding, goal exam.State) finding {
+	if !s.typed || f.verdict != no {
+		return f
+	}
+	for _, start := range s.state.GoingOn(goal) {
+		plan, found := s.search.Reach(start, goal, s.search.Formers(start)...)
+		if !found {
+			continue
+		}
+		r := s.rehearse()
+		story := s.goOn(r, start)
+		late := s.produce(r, plan, goal)
+		late.reasons = append(story, late.reasons...)
+		return f.orLate(late)
+	}
+	if s.state.MayBeUnderWay(goal) {
+		return f.orLate(finding{verdict: unknown}.because("they need entries that no disk holds, and the disks don't show whether a leader of their term has written those, or still will"))
+	}
+	_, found := s.search.Reach(s.state, goal, s.search.WithGuesses(s.state, s.search.Formers(s.state))...)
+	switch {
+	case found:
+		return f.orLate(finding{verdict: unknown}.because("they need a former leader that has left no entry, and the disks don't show whether there was one"))
+	case s.search.GaveUp():
+		return f.orLate(s.gaveUp())
+	}
+	return f
+}
+
+// goOn types the state in which current leaders have appended entries, and tells that. A typed server is no
+// leader, so it can't take requests.
+func (s raftSolver) goOn(r *rehearsal, after exam.State) (story []string) {
+	for i, disk := range after {
+		if len(disk.Log) > len(s.state[i].Log) {
+			story = append(story, fmt.Sprintf("%s leads term %d, and appends entries up to index %d", exam.Names(i), disk.Term, len(disk.Log)))
+		}
+	}
+	if story == nil {
+		return nil
+	}
+	for i, disk := range after {
+		if !s.world.typed.isAssumed(i) && len(disk.Log) == len(s.state[i].Log) {
+			continue
+		}
+		r.do("%s", s.logCommand(i, disk))
+		if s.world.machines[i].Handler == nil {
+			r.do("stop server=%d", i+1)
+		}
+	}
+	r.completeDisks()
+	return story
+}
+
+// lateMessages tells what a former leader does in a round.
+func lateMessages(round exam.Round) (all []string) {
+	for server, length := range round.Copies {
+		if length > 0 {
+			all = append(all, fmt.Sprintf("%s gets the log of the leader of term %d, up to index %d", exam.Names(server), round.Term, length))
+		}
+	}
+	return all
+}
