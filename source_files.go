@@ -159,6 +159,7 @@ import "embed"
 //go:embed paxos/synod/testdata/traces/duel
 //go:embed paxos/synod/testdata/traces/highest-number
 //go:embed paxos/synod/testdata/traces/promise
+//go:embed paxos/testdata/traces/exam-late-message
 //go:embed paxos/testdata/traces/exam-paxos
 //go:embed paxos/testdata/traces/gap
 //go:embed paxos/testdata/traces/howard-mortier

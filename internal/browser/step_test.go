@@ -206,7 +206,7 @@ func TestWatchAnAnswer(t *testing.T) {
 	do(t, ctx, poll(`!document.querySelectorAll(".step-answer a")[2].click()`), poll(`document.querySelector(".step-where").textContent.startsWith("6 of")`))
 	do(t, ctx, clickOn("To the end"), poll(told+`.includes("leader")`))
 	do(t, ctx, chromedp.Evaluate(`history.back()`, nil), stepped("7 of 8"))
-	do(t, ctx, chromedp.Evaluate(`location.hash = "step/raft/3/cluster+n=3;log+server=1+term=5+entries=(1,5);timeout+server=2"`, nil),
+	do(t, ctx, chromedp.Evaluate(`location.hash = "step/raft/4/cluster+n=3;log+server=1+entries=(1,5);log+server=2+entries=(2,5);timeout+server=2"`, nil),
 		poll(`document.querySelector(".step-answer").textContent.includes("impossible")`))
 	if all := complaints(); len(all) > 0 {
 		t.Error(all)

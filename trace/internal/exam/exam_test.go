@@ -254,7 +254,7 @@ func TestEveryReachableStateOfPaxos(t *testing.T) {
 		if err := CheckPaxos(s); err != nil {
 			t.Fatalf("%+v: %v", s, err)
 		}
-		if slices.Max(all[i].promised[:]) <= 3 {
+		if slices.Max(all[i].promised[:]) <= testflags.Amount[byte](2, 3) {
 			checkLateAccepts(t, s, all[i])
 		}
 		for _, next := range all[i].next(testflags.Amount[byte](3, 4)) {
