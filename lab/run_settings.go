@@ -6,9 +6,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
+	"quorumlab/lab/internal/swarm"
+	"quorumlab/sim"
 )
 
 // Setting is something that can be changed in any scenario, such as the number of servers. The flags
@@ -186,10 +189,6 @@ func (s Scenario) parseSetting(setting string) (change, error) {
 	return c, err
 }
 
-// checkSwarmField reports whether the scenario swarm has a field, and why it can't have a value. That part
-// of the package sets it.
-var checkSwarmField func(name, value string) (exists bool, err error)
-
 // recordingSet returns a written scenario with the settings of its field Set among its edits.
 func (s Scenario) recordingSet() Scenario {
 	added := maps.Clone(s.Set)
@@ -323,4 +322,15 @@ func (d *draft) validateMachines() error {
 		return fmt.Errorf("%s: the scenario's faults need more machines (%w)", strings.Join(d.set, " "), err)
 	}
 	return nil
+}
+
+// checkSwarmField reports whether the scenario swarm has a field, and why it can't have a value.
+func checkSwarmField(name, value string) (exists bool, err error) {
+	c := swarm.Swarm{Servers: 1, Clients: 1, OpenRate: 1, Keys: 1, Duration: sim.Duration(time.Second), Recovery: sim.Duration(time.Second)}
+	c.Reads = ReadLog
+	err = c.Set(name, value)
+	if err == nil {
+		err = c.Validate()
+	}
+	return slices.Contains(swarm.FieldNames(&c), name), err
 }

@@ -1,331 +1,103 @@
 package lab
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
 	"math/rand/v2"
-	"slices"
-	"time"
 
-	"quorumlab/node"
+	"quorumlab/lab/internal/swarm"
 	"quorumlab/sim"
 )
 
-// Swarm is the configuration of a run of the scenario swarm: the faults and how often they
-// happen, the size of the cluster, and the network. The seed chooses it, because some bugs only
-// show when some of the faults are off (Groce et al., "Swarm Testing", ISSTA 2012). Together
-// with the seed, it determines the run. Each field can be set by its name in JSON.
-type Swarm struct {
-	Servers  int          `json:"servers"`
-	Clients  int          `json:"clients"`  // clients that wait for each answer
-	OpenRate float64      `json:"openRate"` // operations per second of one more client, which doesn't wait; zero means none
-	Keys     int          `json:"keys"`
-	Think    sim.Duration `json:"think"` // mean pause of a waiting client between two operations
-	// CompareAndSet adds compare-and-set to reads and writes. If many outcomes are unknown,
-	// such histories are hard to check.
-	CompareAndSet bool `json:"compareAndSet"`
-	// Counter makes clients increment and read a counter instead of using keys.
-	Counter bool `json:"counter"`
-	// Roam lets clients use any server, see Scenario.Roam.
-	Roam bool `json:"roam"`
-	// Patient makes waiting clients repeat a request until it is answered. Otherwise they give
-	// up and open a new session, which hides a request that is stuck.
-	Patient bool `json:"patient"`
-	// MaxPause is the longest pause of a client that finds no leader. Each pause is twice as long
-	// as the one before. Zero means that they are all equally short.
-	MaxPause sim.Duration `json:"maxPause"`
-	// Pieces makes the state machine return its snapshots in pieces.
-	Pieces bool `json:"pieces"`
+// QueueKind is what clients use: a queue, a log, or both through an exchange.
+type QueueKind = swarm.QueueKind
 
-	Theme Theme `json:"theme"` // the profile; empty means none
+// The kinds. The empty one is a queue.
+const (
+	KindQueue    = swarm.KindQueue
+	KindLog      = swarm.KindLog
+	KindExchange = swarm.KindExchange
+)
 
-	Settings               // of the protocol
-	Transfers sim.Duration `json:"transfers"` // mean time between leadership transfers; zero means none
-	Changes   sim.Duration `json:"changes"`   // mean time between membership changes; zero means none
-	Spares    int          `json:"spares"`    // machines that can become members
+// QueueContract is a queue's contract by name.
+type QueueContract = swarm.QueueContract
 
-	// These change options of Raft and Paxos as step mode and the queue's server do.
-	ProbeFirst      bool `json:"probeFirst,omitempty"`      // without raft.Config.SkipProbes
-	PromiseLast     bool `json:"promiseLast,omitempty"`     // without paxos.Config.PromiseFirst
-	SlowRetransmit  bool `json:"slowRetransmit,omitempty"`  // without paxos.Config.FastRetransmit
-	Thrifty         bool `json:"thrifty,omitempty"`         // with raft.Config.ThriftyDelay
-	QuickCandidates bool `json:"quickCandidates,omitempty"` // with raft.Config.CandidateTimeoutMin
+// The contracts. The empty one is at least once.
+const (
+	ContractAtLeastOnce     = swarm.ContractAtLeastOnce
+	ContractAtMostOnce      = swarm.ContractAtMostOnce
+	ContractEffectivelyOnce = swarm.ContractEffectivelyOnce
+)
 
-	// Priorities is the number of times that message priorities change, see
-	// swarm_priorities.go. Zero means no priorities.
-	Priorities int `json:"priorities"`
+// ExchangeKind is the type of an exchange by name.
+type ExchangeKind = swarm.ExchangeKind
 
-	Duration sim.Duration `json:"duration"` // of the first phase, in which faults happen
-	Recovery sim.Duration `json:"recovery"` // time for a healed quorum to answer again
-	// Calm ends the run early once the healed service has been calm for this long, see
-	// type calm. Zero means that the run goes on for two seconds after Recovery.
-	Calm sim.Duration `json:"calm"`
+// The types. The empty one is direct.
+const (
+	ExchangeDirect = swarm.ExchangeDirect
+	ExchangeFanout = swarm.ExchangeFanout
+	ExchangeTopic  = swarm.ExchangeTopic
+	ExchangeMQTT   = swarm.ExchangeMQTT
+)
 
-	Latency     sim.Distribution `json:"latency"`
-	Loss        float64          `json:"loss"`
-	Duplication float64          `json:"duplication"`
-	Reordering  float64          `json:"reordering"`
-	Corruption  float64          `json:"corruption"`
-	Bandwidth   int64            `json:"bandwidth"` // bytes per second of each link; zero means no limit
-	Sync        sim.Distribution `json:"sync"`
-	CPU         sim.Distribution `json:"cpu"` // processing time of a message
-	ShuffleTies bool             `json:"shuffleTies"`
-
-	Crash       Often `json:"crash"`
-	CrashAll    Often `json:"crashAll"`
-	Pause       Often `json:"pause"`
-	SlowCPU     Often `json:"slowCpu"`
-	Partition   Often `json:"partition"`
-	OneWay      Often `json:"oneWay"`
-	CutClients  Often `json:"cutClients"`
-	Disturbance Often `json:"disturbance"`
-	ClockSkew   Often `json:"clockSkew"`
-	ClockDrift  Often `json:"clockDrift"`
-	ClockJump   Often `json:"clockJump"`
-	ClockStrobe Often `json:"clockStrobe"`
-	// Drift gives each server's clock its own rate. No two rates differ by more than
-	// DriftBound.
-	Drift bool `json:"drift"`
-
-	Shape        Often `json:"shape"` // partitions by their usual names
-	Flapping     Often `json:"flapping"`
-	Clog         Often `json:"clog"`
-	SlowNetwork  Often `json:"slowNetwork"`
-	LowBandwidth Often `json:"lowBandwidth"`
-
-	Downfall Often `json:"downfall"` // new leaders fail
-	Echo     Often `json:"echo"`     // late copies of messages
-	ByType   Often `json:"byType"`   // messages of one type are late or lost
-	Restart  Often `json:"restart"`  // a server restarts after it has sent a message of one type
-
-	SlowDisk   Often `json:"slowDisk"`
-	DiskErrors Often `json:"diskErrors"`
-	FailedSync Often `json:"failedSync"`
-	FullDisk   Often `json:"fullDisk"`
-
-	BitRot           Often `json:"bitRot"` // see swarm_budget.go for these
-	LostWrite        Often `json:"lostWrite"`
-	MisdirectedWrite Often `json:"misdirectedWrite"`
-	StaleFile        Often `json:"staleFile"`
-	LyingDisk        Often `json:"lyingDisk"`
-	Wipe             Often `json:"wipe"`
-
-	off switchedOff // by the user
+// DrawQueueSwarm draws a configuration from a seed. Each field has its own random numbers.
+func DrawQueueSwarm(seed uint64) QueueSwarm {
+	return swarm.DrawQueueSwarm(seed)
 }
 
-// nemesis is one kind of fault of a swarm.
-type nemesis struct {
-	name    string // also seeds its random numbers, so never change it
-	often   *Often // the field for its frequency
-	typical Often
-	fault   func(r *rand.Rand, span sim.Span) sim.Fault
+// Nemesis draws a schedule of faults from a seed. All of them begin before the given time. The
+// schedule can be printed, edited and replayed without the nemesis.
+//
+// It is a func(seed uint64, until time.Duration) sim.Schedule. Its method Faults(until) turns it into the Faults of a
+// [Scenario].
+type Nemesis = swarm.Nemesis
+
+// Compose combines several nemeses.
+func Compose(all ...Nemesis) Nemesis {
+	return swarm.Compose(all...)
 }
 
-// sample returns one of the faults, for its kind and traits.
-func (n nemesis) sample() sim.Fault { return n.fault(stream(0, n.name), sim.Span{}) }
+// Often says how often a fault happens, and how long it lasts. Intervals and lengths are
+// exponentially distributed. The zero value means never. As text it is "off", or the two means,
+// such as "2s/500ms". Its fields are these means, Every and For.
+type Often = swarm.Often
 
-// clockNemeses lists the faults that affect clocks.
-func (c *Swarm) clockNemeses() []nemesis {
-	return slices.DeleteFunc(c.nemeses(), func(n nemesis) bool { return sim.TraitsOf(n.sample()).Affects != sim.PartClock })
+// Repeat returns a nemesis that repeats one kind of fault. With the probability lingering, a
+// fault never ends. Each name has its own random numbers, so removing one nemesis doesn't change
+// the others.
+func Repeat(name string, often Often, lingering float64, fault func(r *rand.Rand, span sim.Span) sim.Fault) Nemesis {
+	return swarm.Repeat(name, often, lingering, fault)
 }
 
-// reliableClocks switches the faults of clocks off.
-func (c *Swarm) reliableClocks() {
-	for _, n := range c.clockNemeses() {
-		*n.often = Often{}
-	}
+// DrawSwarm returns the random configuration of a seed.
+func DrawSwarm(seed uint64) Swarm {
+	return swarm.DrawSwarm(seed)
 }
 
-// nemeses lists the faults of a swarm.
-func (c *Swarm) nemeses() []nemesis {
-	const s, ms = time.Second, time.Millisecond
-	some := func(r *rand.Rand) sim.Target {
-		return pick(r, sim.Leader, sim.AnyOne, sim.AnyOne, sim.Minority)
-	}
-	return []nemesis{
-		{"crash", &c.Crash, Often{2 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.Crash{Span: span, Target: pick(r, sim.Leader, sim.AnyOne, sim.AnyOne, sim.Minority, sim.Majority)}
-		}},
-		{"crashAll", &c.CrashAll, Often{4 * s, 300 * ms}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.Crash{Span: span, Target: sim.All}
-		}},
-		{"pause", &c.Pause, Often{2 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.Pause{Span: span, Target: some(r)}
-		}},
-		{"slowCpu", &c.SlowCPU, Often{3 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.SlowCPU{Span: span, Target: some(r), PerMessage: sim.Exponential(pick(r, ms, 5*ms, 20*ms))}
-		}},
-		{"partition", &c.Partition, Often{2 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			side := pick(r, sim.Leader, sim.AnyOne, sim.Minority, sim.LeaderMinority)
-			if c.Theme == Leases {
-				side = sim.Leader
-			}
-			return sim.Partition{Span: span, Side: side}
-		}},
-		{"oneWay", &c.OneWay, Often{3 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.Partition{Span: span, Side: some(r), Direction: pick(r, sim.Outward, sim.Inward)}
-		}},
-		{"cutClients", &c.CutClients, Often{4 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.Partition{Span: span, Side: some(r), Other: sim.Clients,
-				Direction: pick(r, sim.BothWays, sim.Outward, sim.Inward)}
-		}},
-		{"disturbance", &c.Disturbance, Often{2 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.Disturbance{Span: span, Target: pick(r, "", sim.Leader, sim.AnyOne),
-				Loss: pick(r, 0, 0.1, 0.5), Duplication: pick(r, 0, 0.1, 0.5), Reordering: pick(r, 0, 0.1, 0.5),
-				Corruption: pick(r, 0, 0, 0.1)}
-		}},
-		{"clockSkew", &c.ClockSkew, Often{3 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.ClockSkew{Span: span, Target: some(r), By: sim.Duration(pick(r, -s, -100*ms, 100*ms, s))}
-		}},
-		{"clockDrift", &c.ClockDrift, Often{3 * s, 2 * s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.ClockDrift{Span: span, Target: some(r), Rate: pick(r, -0.5, -0.05, 0.05, 1)}
-		}},
-		{"clockJump", &c.ClockJump, Often{3 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.ClockJump{Instant: sim.Instant{At: span.Start}, Target: some(r),
-				By: sim.Duration(pick(r, -s, -100*ms, 100*ms, s))}
-		}},
-		{"clockStrobe", &c.ClockStrobe, Often{5 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.ClockStrobe{Span: span, Target: some(r), By: sim.Duration(pick(r, -200*ms, 200*ms)), Every: sim.Duration(pick(r, ms, 20*ms))}
-		}},
-		{"shape", &c.Shape, Often{3 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.Shape{Span: span, Name: pick(r, sim.RandomHalves, sim.MinorityThird, sim.Bridge, sim.MajoritiesRing,
-				sim.OneWay, sim.PartialPairs, sim.QuorumLoss, sim.Chained)}
-		}},
-		{"flapping", &c.Flapping, Often{5 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.Flapping{Partition: sim.Partition{Span: span, Side: some(r)}, Period: sim.Duration(pick(r, 20*ms, 200*ms, s))}
-		}},
-		{"clog", &c.Clog, Often{3 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.Clog{Span: span, From: some(r), To: some(r)}
-		}},
-		{"slowNetwork", &c.SlowNetwork, Often{3 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.SlowNetwork{Span: span, Target: some(r), Latency: pick(r, sim.Constant(20*ms), sim.Exponential(100*ms))}
-		}},
-		{"lowBandwidth", &c.LowBandwidth, Often{4 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.Bandwidth{Span: span, Target: some(r), BytesPerSecond: pick(r, int64(2_000), 20_000)}
-		}},
-		{"downfall", &c.Downfall, Often{4 * s, 3 * s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			f := downfall(r, span)
-			if c.Theme == Holes && f.By == sim.ByCrash {
-				f.By = sim.ByPause
-			}
-			return f
-		}},
-		{"echo", &c.Echo, Often{3 * s, 2 * s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.Echo{Span: span, Target: pick(r, "", sim.Leader, sim.AnyOne), Probability: pick(r, 0.02, 0.1, 0.5),
-				Delay: pick(r, sim.Uniform(10*ms, 200*ms), sim.Uniform(100*ms, 2*s))}
-		}},
-		{"byType", &c.ByType, Often{3 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.Filter{Span: span, Types: pick(r, filtered...), From: pick(r, "", "", some(r)), To: pick(r, "", "", some(r)),
-				Drop: pick(r, 0, 0.5, 1), Delay: pick(r, sim.Uniform(0, 20*ms), sim.Uniform(0, 300*ms))}
-		}},
-		{"restart", &c.Restart, Often{2 * s, s}, restart},
-		{"slowDisk", &c.SlowDisk, Often{3 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.SlowDisk{Span: span, Target: some(r), PerSync: sim.Exponential(pick(r, 10*ms, 100*ms))}
-		}},
-		{"diskErrors", &c.DiskErrors, Often{3 * s, s}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.DiskErrors{Span: span, Target: some(r), Read: pick(r, 0, 0.01), Write: pick(r, 0, 0.01), Sync: pick(r, 0, 0.01)}
-		}},
-		{"failedSync", &c.FailedSync, Often{2 * s, 200 * ms}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.FailedSync{Span: span, Target: some(r)}
-		}},
-		{"fullDisk", &c.FullDisk, Often{5 * s, 300 * ms}, func(r *rand.Rand, span sim.Span) sim.Fault {
-			return sim.FullDisk{Span: span, Target: some(r)}
-		}},
-	}
-}
+// Theme names a profile of the swarm: settings and faults that some bugs need together. Random
+// fields seldom combine in that way. For example, a stale read under a lease needs clocks that
+// differ as much as allowed, a leader that is cut off, and a client that asks it at that time.
+type Theme = swarm.Theme
 
-// downfall returns a random way in which new leaders fail. Most fail before or while their first
-// proposal spreads.
-func downfall(r *rand.Rand, span sim.Span) sim.Downfall {
-	const ms = time.Millisecond
-	f := sim.Downfall{
-		Span: span, By: pick(r, sim.ByCrash, sim.ByCrash, sim.ByIsolation, sim.ByIsolation, sim.ByIsolation, sim.ByPause),
-		After:  pick(r, sim.Distribution{}, sim.Uniform(0, 5*ms), sim.Uniform(0, 50*ms), sim.Mixture(sim.Constant(0), 0.5, sim.Exponential(100*ms))),
-		Length: pick(r, sim.Uniform(10*ms, 300*ms), sim.Uniform(200*ms, 2*time.Second), sim.Exponential(500*ms)),
-	}
-	if f.By == sim.ByIsolation {
-		f.Direction, f.Spared = pick(r, sim.BothWays, sim.BothWays, sim.Outward, sim.Inward), pick(r, 0, 1, 1)
-	}
-	return f
-}
-
-// restart returns a fault that sometimes restarts a server soon after it has sent a message.
-func restart(r *rand.Rand, span sim.Span) sim.Fault {
-	const ms = time.Millisecond
-	types := append(slices.Clone(filtered[:betweenServers]), messagesFor(node.CaughtUp), "Reply")
-	return sim.Restart{
-		Span: span, Target: pick(r, sim.All, sim.All, sim.AnyOne), Types: pick(r, types...), Probability: pick(r, 0.03, 0.1, 0.3),
-		After:  pick(r, sim.Distribution{}, sim.Uniform(0, 5*ms), sim.Uniform(0, 50*ms)),
-		Length: pick(r, sim.Uniform(ms, 20*ms), sim.Uniform(10*ms, 300*ms)), Rest: sim.Duration(pick(r, 20*ms, 100*ms, 500*ms)),
-	}
-}
-
-// alwaysEnd lists the faults that always end before the second phase. They make a leader slow or
-// hard to reach, but its followers still hear from it and rightly keep it. If it is outside the
-// healed quorum, the service stays as slow, and no time limit holds, although the protocol is
-// correct. Other faults silence a server or a link. In some runs they last to the end, and the
-// quorum must work without it.
-var alwaysEnd = []string{
-	"cutClients", "disturbance", "flapping", "slowCpu", "slowNetwork", "lowBandwidth", "slowDisk", "downfall", "echo", "byType",
-	"restart",
-}
-
-// Set changes one field, named as in JSON. The value is in JSON too, but a string needs no
-// quotes.
-func (c *Swarm) Set(field, value string) error { return setField(c, field, value) }
-
-func (c Swarm) spares() int { return c.Spares }
-
-func (c *Swarm) shift(by time.Duration) {
-	c.Duration = max(c.Duration+sim.Duration(by), sim.Duration(time.Millisecond))
-}
-
-// Validate returns an error for the first invalid field.
-func (c Swarm) Validate() error {
-	err := validateBounds([]bound{
-		{"servers", float64(c.Servers), 1, 15},
-		{"spares", float64(c.Spares), 0, 15},
-		{"clients", float64(c.Clients), 0, 100},
-		{"openRate", c.OpenRate, 0, 10_000},
-		{"keys", float64(c.Keys), 1, 100_000},
-		{"think", time.Duration(c.Think).Seconds(), 0, 3600},
-		{"duration", time.Duration(c.Duration).Seconds(), 0.001, 3600},
-		{"recovery", time.Duration(c.Recovery).Seconds(), 0.001, 3600},
-		{"calm", time.Duration(c.Calm).Seconds(), 0, 3600},
-		{"maxPause", time.Duration(c.MaxPause).Seconds(), 0, 3600},
-		{"loss", c.Loss, 0, 1},
-		{"duplication", c.Duplication, 0, 1},
-		{"reordering", c.Reordering, 0, 1},
-		{"corruption", c.Corruption, 0, 1},
-		{"snapshotEvery", float64(c.SnapshotEvery), 0, 1e9},
-		{"snapshotFileBytes", float64(c.SnapshotFileBytes), 0, 1 << 20},
-		{"transfers", time.Duration(c.Transfers).Seconds(), 0, 3600},
-		{"changes", time.Duration(c.Changes).Seconds(), 0, 3600},
-		{"inFlight", float64(c.InFlight), 0, 1e6},
-		{"driftBound", cmp.Or(c.DriftBound, 1), 1, 100},
-		{"priorities", float64(c.Priorities), 0, 1000},
-		{"bandwidth", float64(c.Bandwidth), 0, 1e12},
-	})
-	if err != nil {
-		return err
-	}
-	if err := validateFaults(&c, time.Duration(c.Duration)); err != nil {
-		return err
-	}
-	if least := c.Recovery / 100_000; c.Calm > 0 && c.Calm < least { // the run is examined so often
-		return fmt.Errorf("calm: %v is too short; want 0s, or at least %v", c.Calm, least)
-	}
-	if err := c.Theme.validate(); err != nil {
-		return err
-	}
-	switch c.Reads {
-	case ReadLog, ReadQuorum, ReadLease:
-	default:
-		return fmt.Errorf("reads: %q is not one of log, quorum, lease", c.Reads)
-	}
-	if c.Clients == 0 && c.OpenRate == 0 {
-		return errors.New("clients: 0 with openRate 0 makes no requests; set one of them")
-	}
-	return c.validateConflicts()
-}
+// The profiles. docs/reference/swarm.md gives the reason for each.
+const (
+	NoTheme   = swarm.NoTheme
+	Leases    = swarm.Leases
+	Syncs     = swarm.Syncs
+	Elections = swarm.Elections
+	Reigns    = swarm.Reigns
+	Busy      = swarm.Busy
+	Members   = swarm.Members
+	Damage    = swarm.Damage
+	Holes     = swarm.Holes
+	Stops     = swarm.Stops
+	Deaf      = swarm.Deaf
+	Deposed   = swarm.Deposed
+	Votes     = swarm.Votes
+	Turnover  = swarm.Turnover
+	Late      = swarm.Late
+	Survey    = swarm.Survey
+	Answered  = swarm.Answered
+	Forgotten = swarm.Forgotten
+	Stale     = swarm.Stale
+	Overlap   = swarm.Overlap
+	Migration = swarm.Migration
+)
