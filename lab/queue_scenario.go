@@ -93,8 +93,8 @@ func (c handledConsumer) clientRole(number int, queues Queues) (clientRole, erro
 func (q Queues) Scenario(clients ...QueueClient) Scenario {
 	s := Scenario{
 		Servers: 3, World: localNetwork(), Duration: 10 * time.Second, Protocols: []Protocol{Raft, Paxos}, Seeds: 20,
-		traits: traits{alwaysEqual: true},
-		Faults: unchosenFaults,
+		provenance: provenance{alwaysEqual: true},
+		Faults:     unchosenFaults,
 	}
 	s.usualDuration = s.Duration
 	m := Messaging{Declarations: q.declarations(), Push: true, Drain: overloadedDrain + 2*q.longestLease(), HashEvery: 100}
@@ -214,11 +214,14 @@ func (q Queues) longestLease() (longest time.Duration) {
 	return min(longest, mq.MaxLease)
 }
 
+// receiving is a client that consumes messages.
+type receiving interface{ receiver() Receiver }
+
 // deadLetterConsumers returns a consumer for each queue of dead letters that has none.
 func (q Queues) deadLetterConsumers(clients []QueueClient) (added []QueueClient) {
 	consumed := make(map[string]bool)
 	for _, client := range clients {
-		if c, ok := client.(interface{ receiver() Receiver }); ok {
+		if c, ok := client.(receiving); ok {
 			consumed[c.receiver().Queue] = true
 		}
 	}

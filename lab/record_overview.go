@@ -49,7 +49,7 @@ func RunWithOverview(s Scenario, p Protocol, seed uint64) (*Result, *Overview) {
 	e.observe(o, &machineTap{})
 	seen := e.judgeAsDescribed(e.run())
 	o.end(seen.Length)
-	if r := e.checkFurther(seen); r != seen {
+	if r := e.simulateFurtherChecks(seen); r != seen {
 		return r, r.Overview()
 	}
 	return seen, o

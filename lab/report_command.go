@@ -27,7 +27,8 @@ func (r *Result) Command() string {
 // ones; for others it is the command line of this program.
 func runCommand(s Scenario, p Protocol, arguments ...string) string {
 	_, err := ByName(s.Name)
-	if _, unknown := ProtocolByName(p.Name); err != nil || unknown != nil || len(s.Schedule)+len(s.Expect) > 0 {
+	named, unknown := ProtocolByName(p.Name)
+	if err != nil || unknown != nil || !p.is(named) || len(s.Schedule)+len(s.Expect) > 0 {
 		return shell.Self()
 	}
 	return shell.Quorumlab(append([]string{"run", s.Name, "--protocol", p.Name}, arguments...)...) + s.Flags
@@ -39,7 +40,7 @@ func runCommand(s Scenario, p Protocol, arguments ...string) string {
 func (r *Result) Link() string {
 	s, err := ByName(r.Scenario.Name)
 	p, unknown := ProtocolByName(r.Protocol.Name)
-	if err != nil || unknown != nil || p.Title != r.Protocol.Title || r.Scenario.outsideOnly != s.outsideOnly || r.Scenario.only != "" || r.Scenario.control != nil {
+	if err != nil || unknown != nil || !r.Protocol.is(p) || r.Scenario.outsideOnly != s.outsideOnly || r.Scenario.only != "" || r.Scenario.control != nil {
 		return ""
 	}
 	if r.Failure.Judge == Expected {
@@ -47,7 +48,7 @@ func (r *Result) Link() string {
 	}
 	var parameters []string
 	set := r.plan.set
-	if r.plan.version1 {
+	if r.Scenario.edits.version1 {
 		s = s.ForOldLink()
 		set = slices.DeleteFunc(slices.Clone(set), func(setting string) bool { return setting == "terms=own" })
 	} else {

@@ -181,7 +181,7 @@ const (
 // overload repeats a run in which service didn't resume, and lists the servers that had more to do
 // than they could when service was due. The protocol may be correct, but wasteful.
 func (r *Result) overload() string {
-	from, due := r.plan.serviceDue(r.Faults)
+	from, due := r.plan.limits().DueBy(r.Faults)
 	if r.Failure.Judge != Live || r.repeat != nil || !due {
 		return ""
 	}

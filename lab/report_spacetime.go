@@ -67,10 +67,13 @@ func spaceTime(events []sim.Event, names hosts.Names) string {
 	return strings.Join(lines, "\n")
 }
 
+// briefMessage is a message that describes itself in a few words.
+type briefMessage interface{ Brief() string }
+
 // brief describes an event in a few words.
 func brief(e sim.Event, names hosts.Names) string {
 	message := func() string {
-		if m, ok := e.Message.(interface{ Brief() string }); ok { // its type says little
+		if m, ok := e.Message.(briefMessage); ok { // its type says little
 			return m.Brief()
 		}
 		return MessageName(e.Message)

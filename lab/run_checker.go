@@ -11,24 +11,12 @@ import (
 // WithChecker returns the scenario with another checker of linearizability. By default, both Porcupine
 // and the fast checker examine each run. In a swarm, Porcupine examines only a sample of the seeds.
 func (s Scenario) WithChecker(c linearizability.Checker) Scenario {
-	s.checker = c
+	s.chosenChecker = c
 	return s
 }
 
-// porcupineInterval is the distance between the seeds of a swarm that Porcupine checks, from seed 1 on.
-// Their many unknown outcomes can make the search take longer than the run.
-const porcupineInterval = 25
-
 // checker returns the checker for the history of a run.
-func (r *Result) checker() linearizability.Checker {
-	switch s := r.planned(); {
-	case s.checker != "":
-		return s.checker
-	case s.isSwarm && len(s.listedFaults) == 0 && r.Seed%porcupineInterval != 1:
-		return linearizability.CheckerFast
-	}
-	return linearizability.CheckerBoth
-}
+func (r *Result) checker() linearizability.Checker { return r.planned().checker }
 
 // overBudget is the note for linearizability.Report.OverBudget.
 const overBudget = "Porcupine ran out of steps, so the fast checker decided alone."
@@ -59,25 +47,19 @@ type queueDriver interface {
 func (d plugIn) findings(r *Result, end workload.End) workload.Findings {
 	queue, ok := d.Driver.(queueDriver)
 	if !ok {
-		if r.plan.asksPorcupine() {
+		if r.plan.requiresPorcupine {
 			r.checks.AddNote("The choice of a checker had no effect, because this workload has its own checks.")
 		}
 		return d.Check(end)
 	}
-	ordersLeases := !r.plan.isSwarm || r.plan.ordersLeases || r.checker() != linearizability.CheckerFast
-	queue.ChooseCheckers(r.checker(), ordersLeases)
+	queue.ChooseCheckers(r.checker(), r.plan.ordersLeases)
 	found := d.Check(end)
 	seen, judged := queue.Judged()
 	r.recordQueueChecks(judged)
-	if ordersLeases && seen != nil {
+	if r.plan.ordersLeases && seen != nil {
 		r.queueHistory = seen.History
 	}
 	return found
-}
-
-// asksPorcupine reports whether the user has chosen a checker that includes Porcupine.
-func (s *plan) asksPorcupine() bool {
-	return s.checker != "" && s.checker != linearizability.CheckerFast
 }
 
 // recordQueueChecks adds to the evidence which histories of queues and logs were checked.

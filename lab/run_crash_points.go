@@ -13,7 +13,7 @@ import (
 )
 
 // validateCrashPoints returns an error for one that can't strike, in a scenario with handlers.
-func (p *plan) validateCrashPoints() error {
+func (p *draft) validateCrashPoints() error {
 	for i, f := range p.schedule {
 		traits := sim.TraitsOf(f)
 		if !traits.OnlyPrograms {

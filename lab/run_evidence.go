@@ -25,10 +25,10 @@ func (r *Result) Evidence() evidence.Evidence {
 	e.Add(r.checks)
 	e.Operations = r.countOperations()
 	// The clients of a playground wait for the user, and some clients of our queue are checked without a history.
-	mayRecordNothing := len(s.verbs) > 0 || r.Messages != nil && s.isSwarm
+	mayRecordNothing := len(s.verbs) > 0 || r.Messages != nil && s.excusesChance
 	e.OwnClients = s.Workload.Driver != nil && s.hasClients() && !mayRecordNothing
 	e.NothingPublished = e.OwnClients && e.Called == 0 && r.Messages != nil
-	e.NothingCalled = e.Called == 0 && s.Workload.Driver == nil && s.hasClients() && !s.keepsLength()
+	e.NothingCalled = e.Called == 0 && s.Workload.Driver == nil && s.hasClients() && s.mayLengthen
 	r.addFaults(&e)
 	r.addRequests(&e)
 	r.addExpectations(&e)
@@ -45,7 +45,7 @@ func (r *Result) Evidence() evidence.Evidence {
 	default:
 		e.AddNote("Confirmed messages were lost, which the options of their queue allow. The measure losses counts them.")
 	}
-	if r.handlers != nil && len(s.expectations) == 0 && s.purpose == forTest {
+	if r.handlers != nil && len(s.expectations) == 0 && s.wantsEffects {
 		e.AddNote("The effects of the handlers were not checked. Add lab.ExactlyOnce, AtLeastOnce or AtMostOnce to Expect.")
 	}
 	for _, note := range s.unusedFields {
@@ -58,7 +58,7 @@ func (r *Result) Evidence() evidence.Evidence {
 // shows each step, and a swarm draws such options on purpose.
 func (r *Result) losesMessagesAsAllowed() bool {
 	hasQueue := r.Messages != nil && len(r.Messages.Depth) > 0
-	if !hasQueue || r.Verdict != linearizability.VerdictOK || r.repeat != nil || r.plan.isSwarm {
+	if !hasQueue || r.Verdict != linearizability.VerdictOK || r.repeat != nil || r.plan.excusesChance {
 		return false
 	}
 	return r.Messages.Lost+r.Messages.Discarded > 0
@@ -96,7 +96,6 @@ const (
 	otherAccess access = iota // such as an acknowledgement, or a command that only its driver knows
 	readAccess
 	writeAccess
-	anyAccess // selects all operations
 )
 
 // commandKinds says of each linearizability.Command in a history whether it is read-only. Other inputs

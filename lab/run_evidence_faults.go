@@ -24,8 +24,7 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 	if s.Faults == nil || r.repeat != nil {
 		return // a script lists its faults itself
 	}
-	swarm := s.isSwarm
-	if swarm && len(s.listedFaults) == 0 {
+	if s.excusesChance && len(s.listedFaults) == 0 {
 		return
 	}
 	asked := s.faultsOf(r.Seed)
@@ -38,7 +37,7 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 		e.AddNote("A fault of the leader began before the first election had ended, so it hit a random server. Let it begin later.")
 	}
 	add := func(f sim.Fault, record evidence.Fault) {
-		if isRepair(f) || swarm && !fixed[f] {
+		if isRepair(f) || s.excusesChance && !fixed[f] {
 			return
 		}
 		record.Name = visible(r.Protocol.hosts().Replace(faultName(f, fixed[f] && len(fixed) <= mostNamedFaults)))
@@ -139,7 +138,7 @@ func recordOf(h sim.Hit) evidence.Fault {
 // fixedFaults returns those of a run's faults that every seed has. Each of them must be able to hit. Of random
 // faults, it is enough that some of each kind are.
 func (s *plan) fixedFaults(asked sim.Schedule) map[sim.Fault]bool {
-	if s.varied {
+	if !s.comparesSeeds {
 		return setOf(s.listedFaults)
 	}
 	const comparedSeeds = 30 // a coin is unlikely to fall the same way so often

@@ -39,17 +39,14 @@ func (r *Result) addRequests(e *evidence.Evidence) {
 	if r.repeat != nil {
 		return
 	}
-	if s.Changes.Every > 0 && s.isChosen("changes") {
+	if s.Changes.Every > 0 && s.wantsChange {
 		e.AddFault(evidence.Fault{Name: "a change of members (Changes)", Planned: 1, Hit: oneIf(r.requests.changed)})
 	}
-	if s.Transfers > 0 && s.isChosen("transfers") {
+	if s.Transfers > 0 && s.wantsTransfer {
 		e.AddFault(evidence.Fault{Name: "a leadership transfer (Transfers)", Planned: 1, Hit: oneIf(r.requests.transferred)})
 	}
 	isLate := func(l Load) bool { return len(l.Calls) > 0 && l.Calls[len(l.Calls)-1].At >= s.Duration }
-	if slices.ContainsFunc(s.Clients, isLate) && !s.replayed && !s.isSwarm {
+	if slices.ContainsFunc(s.Clients, isLate) && s.wantsCalls {
 		e.AddNote("Some Calls of a client are due after the end of the run. Set a longer duration.")
 	}
 }
-
-// isChosen reports whether the user has chosen a value that a swarm would draw.
-func (p *plan) isChosen(field string) bool { return !p.isSwarm || p.fixedFields[field] != "" }

@@ -55,7 +55,7 @@ func (e *simulation) seenIn(r *Result, until time.Duration) *expect.Run {
 	answerTime, _ := e.plan.answerTimes()
 	return &expect.Run{
 		AnswerTime: answerTime,
-		StartTime:  e.plan.firstElection(),
+		StartTime:  e.plan.firstElection,
 		Timeout:    e.plan.decisiveTimeout(),
 		Recorder:   e.seen,
 		Duration:   min(until, r.Length),
@@ -108,7 +108,7 @@ func (r *Result) awaitedRequests() (all []expect.Request) {
 	places := make(map[linearizability.Input]int) // of messages
 	for _, o := range r.Operations {
 		q := expect.Request{Client: workload.ClientID(o.Machine), Key: o.Key, Input: o.Input, Called: o.Called, Ended: o.Ended, Outcome: o.Outcome}
-		if r.Messages == nil || r.plan.purpose == forScript {
+		if r.Messages == nil || !r.plan.awaitsMessages {
 			all = append(all, q)
 			continue
 		}
@@ -150,10 +150,10 @@ func (x checkedExpectation) evidence() evidence.Expectation {
 	return evidence.Expectation{Claim: visible(x.text), Met: oneIf(met), Untested: oneIf(!met), Why: visible(x.Text)}
 }
 
-// withoutUnfoundedPass takes the verdict from a run that says nothing about an expectation. In a test or a study, it
+// requireTestedExpectations takes the verdict from a run that says nothing about an expectation. In a test or a study, it
 // is enough that other seeds put it to the test.
-func (r *Result) withoutUnfoundedPass() *Result {
-	standsAlone := r.plan.purpose == forRun && !r.plan.replayed && !r.Scenario.AllowNoEvidence
+func (r *Result) requireTestedExpectations() {
+	standsAlone := r.plan.standsAlone && !r.Scenario.AllowNoEvidence
 	for _, x := range r.expectations {
 		unknown := x.Status == expect.Undecided || x.Status == expect.Untested && standsAlone
 		if unknown && r.Verdict == linearizability.VerdictOK {
@@ -161,5 +161,4 @@ func (r *Result) withoutUnfoundedPass() *Result {
 			r.Err = errors.New(x.evidence().WhyUnchecked())
 		}
 	}
-	return r
 }

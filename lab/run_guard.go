@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -269,23 +268,26 @@ const (
 
 // callLimit counts the calls of the servers' handlers.
 type callLimit struct {
-	most   int // zero is no limit, as in a script
+	most   int
 	total  int
 	moment time.Duration // of the last call
 	atOnce int           // calls at that moment
 }
 
-// mostCalls is the limit for the whole run. Our own protocols have none outside a swarm.
+// mostCalls is the limit for the whole run.
 func (e *simulation) mostCalls() int {
+	p := e.plan
 	switch _, service := e.pluggedIn().(workload.Service); {
-	case service && slices.Contains(builtInNames, e.plan.protocol.Name):
+	case !p.checksLiveness:
+		return math.MaxInt
+	case service && p.trustsServers:
 		return maxCalls / 10 // its runs are short
-	case e.plan.Config != nil:
-		return maxCalls
-	case !slices.Contains(builtInNames, e.plan.protocol.Name):
-		return max(maxCalls, int(maxCallsPerSecond*e.plan.length().Seconds()))
+	case p.callLimit > 0:
+		return p.callLimit
+	case p.trustsServers:
+		return math.MaxInt
 	}
-	return math.MaxInt
+	return max(maxCalls, int(maxCallsPerSecond*p.length().Seconds()))
 }
 
 // count counts a call, and returns an error if there are too many.
@@ -298,7 +300,7 @@ func (l *callLimit) count(now time.Duration) error {
 	switch {
 	case l.atOnce > maxCallsAtOnce:
 		return &node.Violation{Invariant: endless, Detail: fmt.Sprintf("servers were called %d times at the same virtual time: time does not pass", maxCallsAtOnce)}
-	case l.most > 0 && l.total > l.most:
+	case l.total > l.most:
 		return &node.Violation{Invariant: endless, Detail: fmt.Sprintf("servers were called %d times: messages cause ever more messages", l.most)}
 	}
 	return nil

@@ -117,9 +117,9 @@ func (r *reconfigurer) probeAnswered(reply rsm.AdminReply) {
 // recoveryWindow returns when the faults are over, and by when a membership change must have
 // succeeded: when service is due, plus the time for two clients that wait one after the other.
 func (s *plan) recoveryWindow(faults sim.Schedule) (from, until time.Duration, judged bool) {
-	due, judged := s.afterFaults(faults)
+	due, judged := s.limits().AfterFaults(faults)
 	from = max(due, s.Due) - s.Settle
-	return from, from + s.Settle + 2*s.timeout(), judged && !s.SafetyOnly && !(s.version1 && s.Due > 0)
+	return from, from + s.Settle + 2*s.timeout(), judged && !s.SafetyOnly && s.checksServers
 }
 
 // membershipStuck describes why a membership change is overdue, or is empty.

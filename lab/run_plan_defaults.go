@@ -41,7 +41,7 @@ func (d *draft) fillDefaults() {
 	switch {
 	case d.purpose == forScript:
 		d.fillScriptDefaults()
-	case d.version1:
+	case d.oldDefaults:
 		d.fillOldDefaults()
 	default:
 		if !hasTimes(d.World) && !d.choseTimes() {
@@ -108,6 +108,8 @@ func (d *draft) leaveOutLoad() {
 	d.Transfers = 0
 	d.Changes = Changes{}
 	d.Due = 0
+	d.firstLeader = 0
+	d.slowWorkLasts = false
 	if !d.replicatesQueue() {
 		d.Workload.Driver = nil
 	}

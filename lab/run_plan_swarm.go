@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"quorumlab/lab/internal/builtin"
 	"quorumlab/lab/internal/swarm"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -32,10 +33,10 @@ func swarmScenario(c Swarm, seed uint64) Scenario {
 			CPU:         sim.CPU{PerMessage: c.CPU},
 			ShuffleTies: c.ShuffleTies,
 		},
-		Workload: KeyValueWorkload(c.Keys, c.CompareAndSet),
-		Roam:     c.Roam,
-		traits: traits{
-			isSwarm:       true,
+		Workload:   KeyValueWorkload(c.Keys, c.CompareAndSet),
+		Roam:       c.Roam,
+		provenance: provenance{isSwarm: true},
+		extras: extras{
 			slowWorkLasts: true, // its delays are short
 			neverGivesUp:  c.Patient,
 			maxPause:      time.Duration(c.MaxPause),
@@ -57,6 +58,7 @@ func swarmScenario(c Swarm, seed uint64) Scenario {
 	}
 	if machine := s.Workload.Machine; c.Pieces {
 		s.Workload.Machine = func() rsm.StateMachine { return &inPieces{StateMachine: machine()} }
+		s.Workload = markedAs(builtin.Of(&s.Workload).Kind, s.Workload)
 	}
 	if c.NoLearning {
 		// New servers vote before they have caught up, so clients may have to wait for them.

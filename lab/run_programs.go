@@ -3,11 +3,7 @@ package lab
 import (
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
-	"quorumlab/lab/internal/schedules"
-	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -67,43 +63,6 @@ func (p Protocol) performs(action string) bool {
 	return action == "restart" || action == "upgrade" || p.Performs != nil && p.Performs(action)
 }
 
-// checkWithoutLostServers requires some service of programs although servers never return. Programs don't say
-// how many servers they need. So they must have shown that they do without these: seconds later, and until
-// the next fault, they have accepted changes.
-func (r *Result) checkWithoutLostServers() {
-	const shownAfter = 3 * time.Second
-	lost, next := time.Duration(0), schedules.Forever
-	for _, f := range r.Faults {
-		if start, end := f.Window(); end == 0 && (sim.TraitsOf(f).Stops == "" || sim.TraitsOf(f).Triggered) {
-			return
-		} else if end == 0 {
-			lost = max(lost, start)
-		} else {
-			next = min(next, start)
-		}
-	}
-	due := schedules.LastChange(r.Faults) + r.plan.Settle
-	shown := false
-	var called []Operation
-	for _, o := range r.Operations {
-		answered := o.Outcome == linearizability.OutcomeOK
-		switch o.Input.(type) {
-		case linearizability.Write, linearizability.Enqueue, linearizability.Send:
-			shown = shown || answered && o.Called >= max(lost+shownAfter, next-r.plan.timeout()) && o.Ended < next
-		}
-		if o.Called >= due {
-			called = append(called, o)
-		}
-		if answered && o.Ended >= due {
-			return
-		}
-	}
-	if shown && len(called) >= 2 {
-		r.violate(Class{Judge: Live, Invariant: "Liveness"}, fmt.Sprintf("Liveness: no operation was answered from %v on, though the same servers had served without the others until %v%s\n%s",
-			due, next, r.explainUnanswered(called[0]), strings.Join(r.States, "\n")))
-	}
-}
-
 // withPrograms returns the factory of a client machine.
 func (e *simulation) withPrograms(client node.Factory) node.Factory {
 	if e.programs == nil {
@@ -117,15 +76,21 @@ func (s Scenario) hasPrograms() bool {
 	return slices.ContainsFunc(s.Protocols, func(p Protocol) bool { return p.Programs != nil })
 }
 
+// finalChecker is implemented by Programs that have a check of their own at the end.
+type finalChecker interface{ Checking() bool }
+
 // programsCheck starts the final check of the programs, if they have one, and reports whether it goes on.
 func (e *simulation) programsCheck() bool {
-	p, ok := e.programs.(interface{ Checking() bool })
+	p, ok := e.programs.(finalChecker)
 	return ok && p.Checking()
 }
 
+// logKeeper is implemented by Programs that keep what they print.
+type logKeeper interface{ Logs() map[string][]byte }
+
 // programsLogs returns what the programs have printed, if they keep that.
 func (e *simulation) programsLogs() map[string][]byte {
-	if p, ok := e.programs.(interface{ Logs() map[string][]byte }); ok {
+	if p, ok := e.programs.(logKeeper); ok {
 		return p.Logs()
 	}
 	return nil

@@ -36,6 +36,9 @@ func handlersOf(d workload.Driver) handlerDriver {
 	return nil
 }
 
+// crashWatcher is a driver that needs to know when its consumers are down.
+type crashWatcher interface{ WatchCrashes(*sim.World) }
+
 // prepareConsumers is called before the clients boot.
 func (e *simulation) prepareConsumers() {
 	p := e.plan
@@ -43,21 +46,21 @@ func (e *simulation) prepareConsumers() {
 		h.StartHandlers(e.world)
 	}
 	paced, ok := e.pluggedIn().(pacedDriver)
-	if !ok || p.isSwarm || p.version1 || len(p.verbs) > 0 {
+	if !ok || !p.keepsPace {
 		return
 	}
-	if driver, ok := paced.(interface{ WatchCrashes(*sim.World) }); ok {
+	if driver, ok := paced.(crashWatcher); ok {
 		driver.WatchCrashes(e.world)
 	}
-	e.overtime = paced.KeepPace(p.Duration) - p.Duration
-	if p.mayBeSlow && p.builtInClients { // their Drain is meant for the values of the named scenario
-		e.overtime += max(0, overloadedDrain-p.Workload.Drain)
-	}
+	e.overtime = paced.KeepPace(p.Duration) - p.Duration + p.extraDrain
 }
+
+// movementWatcher is a driver that needs to know which messages a queue gives up.
+type movementWatcher interface{ Moved(mq.Movement) }
 
 // withMovements returns state machines that tell a queue's driver which messages they give up.
 func (e *simulation) withMovements(machine func() rsm.StateMachine) func() rsm.StateMachine {
-	driver, ok := e.pluggedIn().(interface{ Moved(mq.Movement) })
+	driver, ok := e.pluggedIn().(movementWatcher)
 	if !ok || machine == nil {
 		return machine
 	}
@@ -75,7 +78,7 @@ const busyHandlers = "The handlers were still busy at the end, so it is unknown 
 	"Lower the Rate or the Duration, add consumers, or let the handler acknowledge each message within its lease."
 
 // handlerMachines returns the clients that have a handler.
-func (p *plan) handlerMachines() (machines []node.ID) {
+func (p *draft) handlerMachines() (machines []node.ID) {
 	if p.Workload.Driver == nil || p.hasPrograms {
 		return nil
 	}

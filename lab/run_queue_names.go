@@ -14,7 +14,7 @@ import (
 
 // validateMessaging returns an error if the clients of a queue could never finish, whatever the servers do.
 // The run would otherwise blame the servers for that.
-func (s *plan) validateMessaging() error {
+func (s *draft) validateMessaging() error {
 	m, ok := s.messaging()
 	if !ok || s.replayed || s.purpose == forScript || len(m.Roles) == 0 {
 		return nil

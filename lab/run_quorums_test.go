@@ -25,7 +25,7 @@ func TestWriteQuorumDecidesWhatSurvives(t *testing.T) {
 			left := 4 - strings.Count(down, "+")
 			canCommit, canElect := left >= quorum, left >= 6-quorum
 			serves := canCommit && (canElect || !strings.HasPrefix(down, "S1"))
-			assert.Equal(t, serves, r.answeredBetween(4*time.Second, r.Length), "%d, %s", quorum, down)
+			assert.Equal(t, serves, r.forLiveness().AnsweredBetween(4*time.Second, r.Length), "%d, %s", quorum, down)
 			assert.Equal(t, canCommit && canElect, r.Evidence().Resumed == 1, "%d, %s", quorum, down)
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"time"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/lab/internal/liveness"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
@@ -17,17 +17,16 @@ import (
 // repeated with clients that go on for longer. Both runs have the same events up to Duration. The result
 // is that of the first, so no measure has the further operations, unless the longer run fails.
 
-// withRecovery returns the result with the evidence of the longer run, or that run if it fails.
-func (r *Result) withRecovery() *Result {
+// simulateRecovery returns the result with the evidence of the longer run, or that run if it fails.
+func (r *Result) simulateRecovery() *Result {
 	if !r.needsRecovery() || r.plan.judgesOwnRecovery() {
 		return r
 	}
 	planned := r.plan.withTimeToRecover()
-	if r.Messages != nil { // Porcupine has just seen most of the same windows
-		planned.checker = cmp.Or(planned.checker, linearizability.CheckerFast)
+	if r.Messages != nil && !planned.requiresPorcupine { // it has just seen most of the same windows
+		planned.checker = linearizability.CheckerFast
 	}
-	e := planned.setUp()
-	longer := e.examine(e.judge(e.run()))
+	longer := planned.simulateLonger()
 	switch longer.Verdict {
 	case linearizability.VerdictViolation:
 		return longer
@@ -40,92 +39,64 @@ func (r *Result) withRecovery() *Result {
 	return r
 }
 
+// simulateRelief returns a longer run without the endless faults if the service stands still in it, and otherwise the
+// result. Under some such faults, such as a partition in one direction, even a correct protocol may not serve. But it
+// must serve again without them.
+func (r *Result) simulateRelief() *Result {
+	longest := cmp.Or(r.recovery, r)
+	if !longest.needsRelief() {
+		return r
+	}
+	p := &longest.plan
+	planned := p.variant(liveness.Relieved(p.schedule, p.Duration), p.Duration+p.Settle+timeToShow)
+	planned.Faults = always(planned.schedule)
+	relieved := planned.withTimeToRecover().simulateLonger()
+	if relieved.Failure.Judge != Live {
+		return r
+	}
+	relieved.Violation += "\nThis run has ended the faults that had no end, to see whether they cause the outage."
+	return relieved
+}
+
+// needsRelief reports whether a run has passed only because an endless fault may explain its outage.
+func (r *Result) needsRelief() bool {
+	p := &r.plan
+	if !p.mayLengthen || p.SafetyOnly || r.Verdict != linearizability.VerdictOK {
+		return false
+	}
+	return liveness.CanRelieve(p.schedule) && r.forLiveness().StopsWithExcuse()
+}
+
+// simulateLonger makes the run of a variant. The user has not described it, so it has no expectations.
+func (p *plan) simulateLonger() *Result {
+	e := p.setUp()
+	failure := e.run()
+	return e.simulateAftermath(e.judge(failure))
+}
+
 // needsRecovery reports whether a run has passed without enough calls after service was due.
 func (r *Result) needsRecovery() bool {
 	p := &r.plan
-	if p.keepsLength() || r.Verdict != linearizability.VerdictOK || r.endedCalm || !p.hasClients() {
+	if !p.checksRecovery || r.Verdict != linearizability.VerdictOK || r.endedCalm || !p.hasClients() {
 		return false
 	}
 	from, _ := p.recoveryFrom()
 	if p.Workload.Driver != nil { // its clients go on until their work is done
-		return !p.isSwarm && p.Duration < from
+		return p.Duration < from
 	}
-	late := len(r.Operations) - significantCalls
+	late := len(r.Operations) - liveness.SignificantCalls
 	return late < 0 || r.Operations[late].Called < from || p.Duration < from+stillServing
 }
 
-// judgesOwnRecovery reports whether the checker of the protocol needs no longer run, like that of the exercises.
+// recoveryJudge is implemented by Invariants that need no longer run, like those of the exercises.
+type recoveryJudge interface{ JudgesRecovery() }
+
 func (p *plan) judgesOwnRecovery() bool {
 	if p.protocol.Invariants == nil {
 		return false
 	}
-	_, ok := p.protocol.Invariants().(interface{ JudgesRecovery() })
+	_, ok := p.protocol.Invariants().(recoveryJudge)
 	return ok
-}
-
-// keepsLength reports whether no longer run may follow.
-func (p *plan) keepsLength() bool {
-	return p.purpose == forStudy || p.replayed || p.hasPrograms || p.interactive
-}
-
-// recoveryFrom returns when service is due. If a fault never ends, the other servers may still have to serve.
-func (p *plan) recoveryFrom() (from time.Duration, ends bool) {
-	from, ends = p.serviceDue(p.schedule)
-	if !ends {
-		reached := slices.DeleteFunc(slices.Clone(p.schedule), schedules.BeginsAfter(p.length()))
-		from = schedules.LastChange(reached) + p.Settle
-	}
-	return from, ends
-}
-
-// withTimeToRecover returns the plan of a run whose clients call after service is due. If they are
-// too slow for that, or have only a list of calls, it adds a client.
-func (p *plan) withTimeToRecover() *plan {
-	from, _ := p.recoveryFrom()
-	wait := timeToCall(p.Clients)
-	switch {
-	case wait < longestWaitForCall:
-		if sessions, _ := totalLoad(p.Clients); sessions > 0 && p.Workload.Driver == nil {
-			wait += max(0, p.timeout()-timeToShow/2) // a session calls again only when it has given up
-		}
-		return p.lasting(max(p.Duration, from+wait))
-	case p.Workload.Driver != nil:
-		return p.lasting(max(p.Duration, from+timeToShow))
-	}
-	from = max(from, p.Duration)
-	var added Load
-	for i := range expectedCalls {
-		added.Calls = append(added.Calls, Call{At: from + timeToShow*time.Duration(i)/expectedCalls, Number: i + 1})
-	}
-	return p.lasting(from+timeToShow, added)
-}
-
-// lengthenForPrograms gives a test of programs the time to recover at once. Their runs are too expensive to repeat.
-func (d *draft) lengthenForPrograms() {
-	if from, ends := d.recoveryFrom(); ends && d.hasPrograms && d.purpose == forTest && !d.replayed {
-		wait := timeToCall(d.Clients)
-		if sessions, rate := totalLoad(d.Clients); sessions == 0 && rate == 0 {
-			wait = timeToShow
-		}
-		d.Duration = max(d.Duration, from+wait+max(d.timeout()-patience, 0))
-	}
-}
-
-const (
-	expectedCalls      = 20 // then no client calls in one of e^20 runs
-	longestWaitForCall = 10 * time.Minute
-)
-
-// timeToCall returns how long it may take until some client calls.
-func timeToCall(clients []Load) time.Duration {
-	rate := 0.0
-	for _, l := range clients {
-		if l.Calls == nil {
-			rate += l.Rate + float64(l.Sessions)/max(l.Think, time.Millisecond).Seconds()
-		}
-	}
-	seconds := min(expectedCalls/rate, longestWaitForCall.Seconds())
-	return max(timeToShow, time.Duration(seconds*float64(time.Second)))
 }
 
 // evidenceWithRecovery returns the evidence of the longer run. It counts only the operations of the

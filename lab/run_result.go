@@ -153,3 +153,8 @@ type observed interface {
 	ClockError(id node.ID) time.Duration
 	Affected(f sim.Fault) (machines []node.ID, links [][2]node.ID)
 }
+
+// refused returns the result of a run that can't happen.
+func (p *plan) refused(err error) *Result {
+	return &Result{Scenario: p.scenario, Protocol: p.protocol, Seed: p.seed, Verdict: linearizability.VerdictUnknown, Err: err, plan: *p}
+}

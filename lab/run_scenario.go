@@ -97,12 +97,13 @@ type Scenario struct {
 
 	edits  edits     // what the With methods have changed
 	origin *Scenario // the named scenario that this one was copied from, or nil
-	traits
+	provenance
+	extras
 	harness
 }
 
-// traits are the parts of our own scenarios for which users have no field.
-type traits struct {
+// provenance says where a scenario came from. Only resolve reads it, and translates it into values of the plan.
+type provenance struct {
 	invalid        error             // why it can't run, or nil
 	swarm          *swarmKind        // how Vary draws a configuration whose fields can be fixed, or nil
 	varied         bool              // Vary has returned it
@@ -115,16 +116,20 @@ type traits struct {
 	stretches      bool              // its times grow if elections are slow
 	runsOn         string            // the only protocol that suits it
 	interactive    bool              // its clients act only when the user asks
-	verbs          picture.Verbs     // what a sim.Action can make them do
 	builtInClients bool              // see channel.Offer
 	showsPolling   bool              // its consumers poll as their roles say, although they are built in
-	neverGivesUp   bool              // clients in closed loops never give up
-	maxPause       time.Duration     // of a client that finds no leader; zero means that all pauses are equally long
 	neverCrashes   bool              // its machines have no code for a restart
-	ignoresDisks   bool              // no answer waits for a sync, so timeouts don't allow for one
-	slowWorkLasts  bool              // see sim.World.LetSlowWorkOutlastFaults
-	calm           calm
-	inSyncEdits    appliers // those of a run of insync-swarm
+	inSyncEdits    appliers          // those of a run of insync-swarm
+}
+
+// extras are the values of our own scenarios for which users have no field. They go into the plan as they are.
+type extras struct {
+	verbs         picture.Verbs // what a sim.Action can make the clients do
+	neverGivesUp  bool          // clients in closed loops never give up
+	maxPause      time.Duration // of a client that finds no leader; zero means that all pauses are equally long
+	ignoresDisks  bool          // no answer waits for a sync, so timeouts don't allow for one
+	slowWorkLasts bool          // see sim.World.LetSlowWorkOutlastFaults
+	calm          calm
 }
 
 // purpose is the entry point that runs a scenario. docs/reference/terms.md lists what depends on it.
@@ -139,17 +144,21 @@ const (
 
 // harness says how a run is checked and reported.
 type harness struct {
-	purpose     purpose
-	command     string   // what to type to repeat the run; empty is the command's own run
-	outsideOnly bool     // check only what clients see
-	only        string   // the one invariant to check; empty is all
-	limited     bool     // see run_limits.go
-	guard       *guard   // limits of real time and memory, or nil
-	control     *control // correct code that runs the same scenario, or nil
-
-	checker       linearizability.Checker   // see WithChecker
-	ordersLeases  bool                      // see mqjudge.Case; most runs of a swarm leave that out
+	purpose       purpose
+	command       string                    // what to type to repeat the run; empty is the command's own run
+	control       *control                  // correct code that runs the same scenario, or nil
+	chosenChecker linearizability.Checker   // see WithChecker
+	needsLeases   bool                      // the failure of a replay shows only if leases are ordered, see mqjudge.Case
 	countExplored func(evidence.Operations) // gets those of an exploration, or is nil
+	endings
+}
+
+// endings say what may end a run early. They go into the plan as they are.
+type endings struct {
+	outsideOnly bool   // no invariant does; only what clients see is checked
+	only        string // the one invariant that does; empty is all
+	limited     bool   // see plan_limits.go
+	guard       *guard // limits of real time and memory, or nil
 
 	// giveUpAt, if it is not zero, ends a run without a verdict if no check has noticed anything by then.
 	giveUpAt time.Duration

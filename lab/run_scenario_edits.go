@@ -21,7 +21,7 @@ type edits struct {
 	fromSet  map[string]string // the entries of Scenario.Set that are in the list
 	lengthen bool              // the run outlasts these faults even if Duration is set
 	replay   *Replay           // fixes the machines, the faults and the length, or nil
-	version1 bool              // see run_legacy.go
+	version1 bool              // see plan_legacy.go
 
 	written, shown *Scenario // nil unless the fields show resolved values
 }
@@ -229,4 +229,9 @@ func (s Scenario) ownPromises() map[string][]string {
 		return nil
 	}
 	return s.Promises
+}
+
+// hasNamedFaults reports whether the field Faults is still that of a named scenario.
+func (s Scenario) hasNamedFaults() bool {
+	return s.origin != nil && assigned.Same(s.Faults, s.origin.Faults)
 }

@@ -94,7 +94,7 @@ func (s Scenario) Check(seed uint64) error {
 }
 
 // validateTargets returns an error if faults name machines or actions that the run doesn't have.
-func (p *plan) validateTargets(faults sim.Schedule) error {
+func (p *draft) validateTargets(faults sim.Schedule) error {
 	if err := p.located(faults, len(p.Clients)).ValidateFor(p.Servers+p.Spares, len(p.Clients)); err != nil || p.hasPrograms {
 		return err
 	}

@@ -67,7 +67,7 @@ func TestClientsBackOffWithJitter(t *testing.T) {
 func TestClientsWithoutRetriesFindTheNewLeader(t *testing.T) {
 	for _, terms := range []string{equalTerms, ownTerms} {
 		r := Run(namedWith(t, "steady", terms, "retries=0", "clients=2", "faults=crash,start=1s,target=leader", "duration=3s"), Raft, 1)
-		assert.True(t, r.answeredBetween(2*time.Second, r.Length), terms)
+		assert.True(t, r.forLiveness().AnsweredBetween(2*time.Second, r.Length), terms)
 		assert.Positive(t, r.outcomes().Unknown, terms)
 	}
 }

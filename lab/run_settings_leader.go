@@ -69,7 +69,7 @@ func (r *Result) checkFirstLeader() error {
 	case want == 0:
 	case len(r.Leaders) > 0 && r.Leaders[0].Leader != want:
 		return fmt.Errorf("leader: %s led first, not %s; let faults begin later, or leave out the setting if the protocol has a fixed first leader", sim.Name(r.Leaders[0].Leader), sim.Name(want))
-	case len(r.Leaders) == 0 && r.answeredBetween(0, r.Length):
+	case len(r.Leaders) == 0 && r.forLiveness().AnsweredBetween(0, r.Length):
 		return fmt.Errorf("leader: no server of %s says that it leads; implement node.Leader, or leave out the setting", r.Protocol.Name)
 	}
 	return nil

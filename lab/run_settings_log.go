@@ -102,13 +102,16 @@ func (s *draft) checkLogConflicts() error {
 	return nil
 }
 
+// topicDriver is the driver of a log with in-sync replicas.
+type topicDriver interface{ Configuration() insyncload.Topic }
+
 // topic returns the configuration of a scenario such as insync-simple.
 func (s *plan) topic() (t insyncload.Topic, ok bool) {
-	if s.Workload.Name != insyncload.TopicWorkload || len(s.Clients) <= topicConsumer {
+	if s.Workload.Driver == nil || len(s.Clients) <= topicConsumer {
 		return t, false
 	}
 	ctx := s.driverContext(schedules.Servers(max(1, s.Servers)), new(uint64), func() time.Duration { return 0 })
-	d, ok := s.Workload.Driver(ctx).(interface{ Configuration() insyncload.Topic })
+	d, ok := s.Workload.Driver(ctx).(topicDriver)
 	if !ok {
 		return t, false
 	}

@@ -56,13 +56,16 @@ var queueSettings = []Setting{
 	},
 }
 
+// messagingDriver is the driver of a Messaging.
+type messagingDriver interface{ Configuration() queue.Messaging }
+
 // messaging returns the roles and declarations of a queue's clients, if the scenario has them.
 func (s *plan) messaging() (m queue.Messaging, ok bool) {
 	if s.Workload.Driver == nil || len(s.verbs) > 0 { // the clients of a playground do only what the user asks for
 		return m, false
 	}
 	ctx := s.driverContext(schedules.Servers(s.Servers), new(uint64), func() time.Duration { return 0 })
-	d, ok := s.Workload.Driver(ctx).(interface{ Configuration() queue.Messaging })
+	d, ok := s.Workload.Driver(ctx).(messagingDriver)
 	if !ok {
 		return m, false
 	}
@@ -105,7 +108,7 @@ func onQueue(edit func(s *draft, m *queue.Messaging, v settingValue)) func(*draf
 		loads := slices.Clone(s.Clients)
 		edit(s, &m, v)
 		restated := reflect.DeepEqual(m.Roles, before.Roles) && reflect.DeepEqual(m.Declarations, before.Declarations)
-		if restated && assigned.Same(loads, s.Clients) && !s.version1 {
+		if restated && assigned.Same(loads, s.Clients) && !s.oldDefaults {
 			return
 		}
 		m.Drain = max(m.Drain, overloadedDrain)
@@ -129,7 +132,7 @@ func onConsumers(edit func(r *queue.Receiver, load *Load, v settingValue)) func(
 func setLease(s *draft, m *queue.Messaging, v settingValue) {
 	for _, i := range consumersOf(*m) {
 		r := m.Roles[i].(queue.Receiver)
-		if r.Lease == 0 && !s.version1 {
+		if r.Lease == 0 && !s.oldDefaults {
 			editQueue(m, func(o *mq.QueueOptions) { o.Lease = v.duration })
 			continue
 		}

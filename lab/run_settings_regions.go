@@ -154,7 +154,7 @@ func roundTripsBetween(regions []string, given []sim.RoundTrip) (trips []sim.Rou
 // setRegions places the machines. In version 1, the load may have been set before, and is spread again.
 func (s *draft) setRegions(regions sim.Regions) {
 	s.World.Network.Regions = regions
-	if !s.version1 || s.clientMachines() == len(s.Clients) {
+	if !s.oldDefaults || s.clientMachines() == len(s.Clients) {
 		return
 	}
 	sessions, rate := totalLoad(s.Clients)
@@ -175,7 +175,7 @@ func (s *draft) clientMachines() int {
 		places = len(regions.Servers)
 	}
 	machines := max(1, len(s.Clients))
-	if places == 0 || s.version1 && !s.isSet("regions") {
+	if places == 0 || s.oldDefaults && !s.isSet("regions") {
 		return machines
 	}
 	return (machines + places - 1) / places * places
@@ -201,7 +201,7 @@ func (p *plan) located(faults sim.Schedule, clients int) sim.Schedule {
 
 // validateFaults returns an error for a malformed fault, or one that names a region without machines.
 func (d *draft) validateFaults() error {
-	if d.isSwarm && len(d.listedFaults) == 0 {
+	if d.hasOnlyDrawnFaults() {
 		return d.schedule.Validate()
 	}
 	return d.located(d.schedule, len(d.Clients)).ValidateFor(math.MaxInt16, math.MaxInt16)

@@ -110,7 +110,7 @@ func TestOverloadIsNoViolation(t *testing.T) {
 
 func TestLargerClusterRestartsForLonger(t *testing.T) {
 	s := namedWith(t, "rolling-restart", "servers=9")
-	due, _ := s.values().serviceDue(s.faultsOf(1))
+	due, _ := s.values().limits().DueBy(s.faultsOf(1))
 	assert.Greater(t, s.Duration, due)
 }
 

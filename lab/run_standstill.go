@@ -1,14 +1,13 @@
 package lab
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"quorumlab/lab/internal/schedules"
+	"quorumlab/lab/internal/liveness"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/node"
@@ -17,14 +16,6 @@ import (
 // A run that misses a time limit under demanding values or a mild fault may be slow, or may stand still. To
 // tell these apart, it goes on without load, and with one client that never gives up. If that doesn't help,
 // our Raft and Paxos show whether a quorum could work under the same conditions.
-
-// slowness is a missed time limit that is not yet a violation.
-type slowness struct {
-	class      Class
-	text       string
-	unanswered *Operation    // or nil
-	until      time.Duration // the end of the period in which it was seen
-}
 
 const (
 	shortestWait = time.Minute
@@ -35,30 +26,22 @@ const (
 	waitEvents = 5_000_000
 )
 
-// excuse records a missed time limit, if it is the first.
-func (r *Result) excuse(s slowness) {
-	if r.slow == nil || r.slow.until < s.until {
-		r.slow = &s
-	}
-	firstLine, _, _ := strings.Cut(visible(s.text), "\n")
-	r.TooSlow = cmp.Or(r.TooSlow, firstLine)
-}
-
-// checkStandstill turns a missed time limit into a violation if the service has stopped for good.
-func (e *simulation) checkStandstill(r *Result) {
-	if r.slow == nil || r.Violation != "" || r.Err != nil || e.plan.purpose == forStudy || e.programs != nil {
+// simulateStandstill turns a missed time limit into a violation if the service has stopped for good.
+func (e *simulation) simulateStandstill(r *Result) {
+	if r.slow == nil || r.Violation != "" || r.Err != nil || !e.plan.checksStandstill {
 		return
 	}
 	r.detachOperations()
 	w := &waiter{e: e}
 	if r.slow.until < r.Length || e.plan.Workload.Driver != nil { // a driver can check only once
-		w = e.plan.frozenAt(r.slow.until).runAndWait()
+		frozen := liveness.Frozen(e.plan.schedule, r.slow.until)
+		w = e.plan.variant(frozen, min(e.plan.Duration, r.slow.until)).simulateAndWait()
 	}
 	first := min(max(shortestWait, 100*e.plan.electionTime()), longestWait)
 	if w.recoversWithin(first) {
 		return
 	}
-	needed, possible := w.e.plan.timeOfControls(r)
+	needed, possible := w.e.plan.simulateControls(r)
 	if possible && w.recoversWithin(slowerThanControl*needed) || w.progresses() {
 		return
 	}
@@ -67,7 +50,7 @@ func (e *simulation) checkStandstill(r *Result) {
 		r.checks.AddNote("The service may have stood still. A longer run could not tell, because no protocol is known to work with these values.")
 		return
 	}
-	if w.e.plan.recoversWithoutDelays(first) {
+	if w.e.plan.simulateWithoutDelays(first) {
 		r.TooSlow += ". It recovered only when messages and disks were made fast"
 		r.checks.AddNote("The service stood still until messages and disks were made fast. Its timeouts may be too short for these delays.")
 		return
@@ -78,36 +61,20 @@ func (e *simulation) checkStandstill(r *Result) {
 	r.fail(r.slow.class, strings.TrimSpace(fmt.Sprintf("%s. It was not just slow: without load, it still stood still %v later\n%s", headline, w.waited(), states)))
 }
 
-// frozenAt returns the plan of a run in which no fault begins or ends from a time on.
-func (p *plan) frozenAt(at time.Duration) *plan {
-	frozen := p.lasting(min(p.Duration, at))
-	frozen.schedule = nil
-	for _, f := range p.schedule {
-		switch start, end := f.Window(); {
-		case start >= at:
-		case end >= at:
-			frozen.schedule = append(frozen.schedule, schedules.Moved(f, start, at+2*schedules.Forever))
-		default:
-			frozen.schedule = append(frozen.schedule, f)
-		}
-	}
-	return frozen
-}
-
-// timeOfControls returns how long Raft and Paxos need to recover in this run, or false if one of them doesn't.
+// simulateControls returns how long Raft and Paxos need to recover in this run, or false if one of them doesn't.
 // A service that they can't replicate is its own control: it is able to work if it has done so before.
-func (p *plan) timeOfControls(r *Result) (longest time.Duration, possible bool) {
+func (p *plan) simulateControls(r *Result) (longest time.Duration, possible bool) {
 	if _, isQueue := p.messaging(); p.Workload.Driver != nil && !isQueue {
-		return 0, p.runsOn == "" && r.answeredBetween(0, r.Length)
+		return 0, p.isOwnControl && r.forLiveness().AnsweredBetween(0, r.Length)
 	}
 	for _, protocol := range []Protocol{Raft, Paxos} {
-		control := *p
+		control := p.variant(p.protocol.translated(p.schedule), p.Duration)
 		control.protocol = protocol
-		control.schedule = p.protocol.translated(p.schedule)
+		control.trustsServers = true
 		if p.Workload.Driver == nil && (p.protocol.fixed || p.Workload.Machine == nil) {
 			control.Workload = KeyValueWorkload(defaultKeys, false)
 		}
-		w := control.runAndWait()
+		w := control.simulateAndWait()
 		if !w.recoversWithin(longestWait/slowerThanControl) && !(p.Workload.Driver != nil && w.progresses()) {
 			return 0, false
 		}
@@ -116,10 +83,10 @@ func (p *plan) timeOfControls(r *Result) (longest time.Duration, possible bool) 
 	return longest, true
 }
 
-// recoversWithoutDelays reports whether delays explain an outage. Our Raft and Paxos lengthen their timeouts,
+// simulateWithoutDelays reports whether delays explain an outage. Our Raft and Paxos lengthen their timeouts,
 // but a correct protocol may have fixed ones.
-func (p *plan) recoversWithoutDelays(limit time.Duration) bool {
-	w := p.runAndWait()
+func (p *plan) simulateWithoutDelays(limit time.Duration) bool {
+	w := p.simulateAndWait()
 	w.e.world.EndDelays()
 	return w.recoversWithin(limit)
 }
@@ -132,8 +99,8 @@ type waiter struct {
 	interrupted bool          // by a failure, or by waitEvents
 }
 
-// runAndWait makes a run without checks, and returns its waiter.
-func (p *plan) runAndWait() *waiter {
+// simulateAndWait makes a run without checks, and returns its waiter.
+func (p *plan) simulateAndWait() *waiter {
 	e := p.withoutChecks().setUp()
 	return &waiter{e: e, interrupted: e.run() != nil}
 }
@@ -195,7 +162,11 @@ func (w *waiter) isServed() bool {
 	}
 	inRow := 0
 	for _, o := range w.e.recorder.operations[w.first:] {
-		inRow = (inRow + 1) * oneIf(isAnswered(&o))
+		if !isAnswered(&o) {
+			inRow = 0
+			continue
+		}
+		inRow++
 		if inRow == expectedCalls {
 			return true
 		}
@@ -217,7 +188,7 @@ func (w *waiter) progresses() bool {
 	served := make(map[access]bool)
 	for _, o := range operations {
 		kind := otherAccess
-		if isBuiltInWorkload(w.e.plan.Workload) { // a server has no reason to refuse all its writes, or all its reads
+		if w.e.plan.neverRefused {
 			kind = w.e.recorder.commands.accessOf(o.Input)
 		}
 		if o.Ended > half && o.Outcome != linearizability.OutcomeUnknown {

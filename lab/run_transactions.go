@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/lab/internal/builtin"
 	"quorumlab/linearizability"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -33,7 +34,7 @@ func Transactions() Scenario {
 // TransactionWorkload runs transactions on lists with short names. A command is a list of steps, as
 // in Jepsen: [["append","a",1],["r","b",null]]. The answer has the list b instead of null.
 func TransactionWorkload(keys int) Workload {
-	return Workload{
+	return markedAs(builtin.Transactions, Workload{
 		Name:    "transactions",
 		Machine: func() rsm.StateMachine { return &listStore{lists: map[string][]any{}} },
 		Model:   linearizability.Own("transactions", listsState(""), applyTransaction, func(command string) bool { return !strings.Contains(command, "append") }),
@@ -54,7 +55,7 @@ func TransactionWorkload(keys int) Workload {
 				}
 			}
 		},
-	}
+	})
 }
 
 // listsState is the state of the model: sorted lines such as "a 1,5,9". Appends to different lists give

@@ -29,6 +29,7 @@ func insyncSimple() Scenario {
 				atMost("records processed twice", r.Messages.Duplicated, 0),
 			)
 		},
-		traits: traits{runsOn: InSync.Name, ignoresDisks: true},
+		provenance: provenance{runsOn: InSync.Name},
+		extras:     extras{ignoresDisks: true},
 	}
 }

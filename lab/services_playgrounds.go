@@ -42,9 +42,10 @@ func ServicePlaygrounds() []Scenario {
 func playground(name, title, story string, servers int, w Workload, clients int, verbs picture.Verbs) Scenario {
 	return Scenario{
 		Name: name, Title: title, Story: story, Servers: servers, Workload: w,
-		traits:   traits{verbs: verbs, interactive: true},
-		Clients:  slices.Repeat([]Load{{Sessions: 1}}, clients),
-		Duration: time.Minute, Settle: 15 * time.Second,
+		provenance: provenance{interactive: true},
+		extras:     extras{verbs: verbs},
+		Clients:    slices.Repeat([]Load{{Sessions: 1}}, clients),
+		Duration:   time.Minute, Settle: 15 * time.Second,
 		World: sim.Config{
 			Network: sim.Network{Latency: sim.Constant(20 * time.Millisecond)},
 			Disk:    sim.DiskTiming{Sync: sim.Constant(2 * time.Millisecond)},

@@ -10,7 +10,7 @@ import (
 
 // Alone is a service without consensus. One server keeps everything in memory, and the others
 // redirect clients to it.
-var Alone = Protocol{
+var Alone = builtInProtocol(Protocol{
 	Name:    "alone",
 	Family:  "One server",
 	Title:   "One server that keeps everything in memory, without consensus",
@@ -23,11 +23,11 @@ var Alone = Protocol{
 			return mq.NewAlone(env, machine())
 		}
 	},
-}
+})
 
 // Backup is a service without consensus. A primary updates its backup after it has answered. They
 // are the first two servers. The others redirect clients to the first.
-var Backup = Protocol{
+var Backup = builtInProtocol(Protocol{
 	Name:    "backup",
 	Family:  "Primary with backup",
 	Title:   "Primary with asynchronous backup, both in memory, without consensus",
@@ -46,7 +46,7 @@ var Backup = Protocol{
 			return mq.NewBackup(env, config, machine())
 		}
 	},
-}
+})
 
 // bystander is a server that only redirects clients.
 type bystander struct {

@@ -15,7 +15,7 @@ func (s Scenario) controlFor(f Replay, p Protocol) *control {
 		return nil
 	}
 	other := Raft
-	if p.Name == Raft.Name {
+	if p.is(Raft) {
 		other = Paxos
 	}
 	// The control gets the same faults and membership changes as the protocol.

@@ -19,11 +19,11 @@ func TestDrawsAreKept(t *testing.T) {
 	assert.Equal(t, insyncRun{
 		replicas: 3, producers: 2, consumers: 2, config: insync.Config{MinInSync: 2, Unclean: true, Flush: true},
 		acks: insync.AcksAll, numbered: true, every: 10 * ms,
-		partition: Often{1800 * ms, 900 * ms}, disturbance: Often{300 * ms, 300 * ms}, pause: Often{2 * s, 60 * ms},
+		partition: Often{Every: 1800 * ms, For: 900 * ms}, disturbance: Often{Every: 300 * ms, For: 300 * ms}, pause: Often{Every: 2 * s, For: 60 * ms},
 	}, drawInSync(4))
 	assert.Equal(t, mqttRun{
 		levels: []mqtt.QoS{1, 2}, subscribed: 2, subscribers: 3, every: 2 * ms, latency: 5 * ms, patience: 20 * ms,
-		partition: Often{3 * s, 600 * ms}, filter: Often{150 * ms, 200 * ms},
+		partition: Often{Every: 3 * s, For: 600 * ms}, filter: Often{Every: 150 * ms, For: 200 * ms},
 	}, drawMQTT(1))
 	duel := drawDuel(1)
 	assert.Equal(t, 9, duel.Servers)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/lab/internal/revealed"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/mq"
 	"quorumlab/node"
@@ -67,6 +66,8 @@ type Script struct {
 	steps   []string        // what the script did
 	notes   []string        // for the evidence
 	unread  bool            // the final reads got no answer
+	own     int             // the operations of the script itself, before those reads
+	drained *drainer        // has emptied the queues at the end, or is nil
 	sum     *scriptEvidence // of RunScript, or nil
 	last    *sim.Ring
 	limits  limits
@@ -96,14 +97,10 @@ func (s Scenario) startScript(t T, p Protocol, seed uint64) *Script {
 		t.Fatalf("%v", err)
 		return placeholderScript(t)
 	}
-	script := planned.newScript(t, nil)
+	script := planned.newScript(t)
 	script.notes = notes
-	script.e.recordForExpectations()
-	script.e.world.Watch(script.e.watch)
+	script.start(planned, script.scheduled())
 	script.e.world.Observe(script.last)
-	if s.hasFaults() {
-		script.injectPlanned(planned.schedule)
-	}
 	script.declare()
 	return script
 }
@@ -113,15 +110,14 @@ func placeholderScript(t T) *Script {
 	return Scenario{harness: harness{purpose: forScript}}.startScript(t, Raft, 1)
 }
 
-// injectPlanned schedules faults at their own times.
-func (s *Script) injectPlanned(faults sim.Schedule) {
+// scheduled returns the faults of the scenario that the script can have.
+func (s *Script) scheduled() sim.Schedule {
 	s.t.Helper()
-	planned := slices.DeleteFunc(slices.Clone(faults), func(f sim.Fault) bool { return s.leavesOut(f) || !s.accepts(f) })
-	for _, f := range planned {
+	faults := slices.DeleteFunc(slices.Clone(s.plan.schedule), func(f sim.Fault) bool { return s.leavesOut(f) || !s.accepts(f) })
+	for _, f := range faults {
 		s.note(0, "scheduled: %v", f)
 	}
-	s.e.planned = planned
-	s.act(func(s *Script) { s.e.world.Inject(planned) })
+	return faults
 }
 
 // leavesOut reports whether a fault of the scenario needs clients that only other entry points have, and notes that.
@@ -141,23 +137,23 @@ func (s *Script) plannedEnd() time.Duration {
 	return max(s.plan.Duration, min(schedules.LastChange(soon), longestFinalWait))
 }
 
-// newScript makes a cluster. A repetition has a tap for its state machines.
-func (s *plan) newScript(t T, machines *machineTap) *Script {
-	e := &simulation{plan: s, world: sim.New(s.World), mostEvents: maxEvents}
-	if machines != nil {
-		e.plan = machines.tapped(*s)
-	}
-	e.recorder = newRecorder(e.world.Now)
-	e.revealed = revealed.New(e.world, e.recorder.reads, s.protocol.Promises().MayForget)
-	script := &Script{
-		t: t, plan: s, e: e, last: sim.NewRing(reportedEvents), limits: testLimits(), servers: schedules.Servers(s.Servers + s.Spares),
+// newScript returns a script whose cluster has not started yet.
+func (p *plan) newScript(t T) *Script {
+	servers, _ := p.machines()
+	return &Script{
+		t: t, plan: p, last: sim.NewRing(reportedEvents), limits: testLimits(), servers: servers,
 		replicas: make(map[node.ID]*replica), requests: make(map[int]*Request),
 	}
-	if s.replicatesQueue() {
-		script.transcript = mqjudge.NewTranscript(e.world.Now)
+}
+
+// start sets up the cluster as in any other run, with the script as its driver. A repetition has a tapped plan.
+func (s *Script) start(p *plan, faults sim.Schedule) {
+	s.e = s.withRecordedMachines(*p).newSimulation()
+	s.e.start(scriptDriver{s}, faults)
+	s.e.plan = p
+	if s.plan.replicatesQueue() {
+		s.transcript = mqjudge.NewTranscript(s.e.world.Now)
 	}
-	script.boot()
-	return script
 }
 
 // pass lets time pass. It ends the test if a handler does not return.

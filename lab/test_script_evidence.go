@@ -38,7 +38,7 @@ func (s *Script) endsHealthy(r *Result) bool {
 	}
 	last := r.periods[len(r.periods)-1]
 	expectsOutage := len(r.Operations) > 0 && !isAnswered(&r.Operations[len(r.Operations)-1])
-	return !expectsOutage && len(last.Healthy) == len(s.servers) && r.whyNotDue(last) == ""
+	return !expectsOutage && len(last.Healthy) == len(s.servers) && !r.isExcusedAtEnd()
 }
 
 // judge fails a test without enough evidence, and otherwise says what it did.
@@ -70,7 +70,7 @@ func (s *Script) faultRecords(r *Result) (all []evidence.Fault) {
 		if isRepair(f) {
 			return
 		}
-		record.Name = visible(describeFault(f))
+		record.Name = visible(schedules.WithoutTimes(f))
 		record.Planned = 1
 		record.Impossible = oneIf(record.Obstacle != "")
 		record.Specific = typesOf(f) != ""

@@ -50,7 +50,8 @@ func (s *Script) stepWhile(holds func() bool) {
 // repeat repeats the run under a watcher.
 func (s *Script) repeat(w watcher) {
 	machines := &machineTap{}
-	again := s.plan.newScript(s.t, machines)
+	again := s.plan.newScript(s.t)
+	again.start(machines.tapped(*s.plan), s.e.planned)
 	s.addPicture(again)
 	again.e.observe(w, machines)
 	for _, action := range s.journal {

@@ -20,7 +20,7 @@ func (s *plan) scriptMessaging() Messaging {
 		return Messaging{}
 	}
 	ctx := s.driverContext(schedules.Servers(s.Servers), new(uint64), func() time.Duration { return 0 })
-	if d, ok := s.Workload.Driver(ctx).(interface{ Configuration() Messaging }); ok {
+	if d, ok := s.Workload.Driver(ctx).(messagingDriver); ok {
 		return d.Configuration()
 	}
 	return Messaging{}
@@ -205,6 +205,11 @@ func (k *timekeeper) Timeout(t node.Timer) {
 	}
 }
 
+// transcriber is a driver that records what its clients saw.
+type transcriber interface {
+	Transcript() (*mqjudge.Transcript, []Role)
+}
+
 // addPicture gives the repetition of a script the driver that draws the queue.
 func (s *Script) addPicture(again *Script) {
 	declared := s.declarations()
@@ -216,7 +221,5 @@ func (s *Script) addPicture(again *Script) {
 	ctx := workload.Context{Servers: s.servers, Loads: make([]Load, len(s.clients)), Now: again.Now}
 	driver := Messaging{Declarations: declared}.Workload().Driver(ctx)
 	again.e.driver = plugIn{driver}
-	again.transcript, _ = driver.(interface {
-		Transcript() (*mqjudge.Transcript, []Role)
-	}).Transcript()
+	again.transcript, _ = driver.(transcriber).Transcript()
 }

@@ -43,34 +43,34 @@ func (m recordingMachine) SnapshotPieces() [][]byte {
 	return [][]byte{m.Snapshot()}
 }
 
-// boot adds the servers and records their state machines.
-func (s *Script) boot() {
-	e := s.e
-	inner := e.plan.Workload.Machine
-	watched := func() rsm.StateMachine {
+// withRecordedMachines returns a plan whose servers tell the script about their state machines.
+func (s *Script) withRecordedMachines(p plan) *plan {
+	inner, server := p.Workload.Machine, p.protocol.Server
+	p.Workload.Machine = func() rsm.StateMachine {
 		r := &replica{machine: inner()}
 		s.replicas[s.booting] = r
 		return r.machine
 	}
-	judged := e.checkInside(e.plan.protocol, watched)
-	machine := func() rsm.StateMachine {
-		m := judged()
-		if m == nil {
-			return nil // the server has its own
-		}
-		recording := recordingMachine{m, s.replicas[s.booting]}
-		if stamper, ok := m.(rsm.Stamper); ok {
-			return recordingStamper{recording, stamper}
-		}
-		return recording
-	}
-	factory := e.plan.protocol.Server(s.servers[:e.plan.Servers:e.plan.Servers], machine, e.plan.Settings)
-	for range s.servers {
-		e.world.AddServer(func(env node.Env) node.Handler {
+	p.protocol.Server = func(members []node.ID, checked func() rsm.StateMachine, settings Settings) node.Factory {
+		factory := server(members, func() rsm.StateMachine { return s.recording(checked()) }, settings)
+		return func(env node.Env) node.Handler {
 			s.booting = env.ID()
 			return factory(env)
-		})
+		}
 	}
+	return &p
+}
+
+// recording wraps the state machine of the server that boots.
+func (s *Script) recording(m rsm.StateMachine) rsm.StateMachine {
+	if m == nil {
+		return nil // the server has its own
+	}
+	recording := recordingMachine{m, s.replicas[s.booting]}
+	if stamper, ok := m.(rsm.Stamper); ok {
+		return recordingStamper{recording, stamper}
+	}
+	return recording
 }
 
 // Leader is the server that considers itself leader, or zero. If there are several, it is the one with

@@ -25,13 +25,13 @@ type Topic struct {
 // MaxPartitions keeps the timers of all partitions within those of a machine.
 const MaxPartitions = 64
 
-// TopicWorkload is the name of the workload of a Topic.
-const TopicWorkload = "topic with in-sync replicas"
+// topicWorkload is the name of the workload of a Topic.
+const topicWorkload = "topic with in-sync replicas"
 
 // Workload returns the workload of the topic's clients and servers.
 func (t Topic) Workload() workload.Workload {
 	return workload.Workload{
-		Name: TopicWorkload, Drain: time.Minute, Promises: topicPromises,
+		Name: topicWorkload, Drain: time.Minute, Promises: topicPromises,
 		Driver: func(ctx workload.Context) workload.Driver { return newTopicDriver(t, ctx) },
 	}
 }

@@ -1,6 +1,9 @@
 package schedules
 
 import (
+	"fmt"
+	"reflect"
+	"strings"
 	"time"
 
 	"quorumlab/sim"
@@ -48,4 +51,13 @@ func LastStart(faults sim.Schedule, until time.Duration) (last time.Duration) {
 		}
 	}
 	return last
+}
+
+// WithoutTimes describes a fault without saying when it happens.
+func WithoutTimes(f sim.Fault) string {
+	when := sim.Between(f.Window()).String()
+	if at := reflect.ValueOf(f).FieldByName("Instant"); at.IsValid() {
+		when = fmt.Sprint(at)
+	}
+	return strings.Replace(f.String(), ", "+when, "", 1)
 }

@@ -1,0 +1,150 @@
+package liveness
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"quorumlab/lab/workload"
+	"quorumlab/linearizability"
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+const s = time.Second
+
+// calls returns an operation of C1 for each tenth of a second between two times. They read and write in turns.
+func calls(from, until time.Duration, reads, writes linearizability.Outcome) (all []workload.Operation) {
+	for at := from; at < until; at += s / 10 {
+		o := workload.Operation{Called: at, Ended: at + s/100, Machine: 1, Number: 1}
+		o.Input, o.Outcome = linearizability.Read{}, reads
+		if len(all)%2 == 1 {
+			o.Input, o.Outcome = linearizability.Write{}, writes
+		}
+		if isUnknown(&o) {
+			o.Ended = at + 2*s
+		}
+		all = append(all, o)
+	}
+	return all
+}
+
+// crashedRun has three servers, of which S3 is down from 1 s to 2 s. So service is due from 5 s on.
+func crashedRun() *Run {
+	return &Run{
+		KindOf: func(i linearizability.Input) Kind {
+			if _, reads := i.(linearizability.Read); reads {
+				return Read
+			}
+			return Write
+		},
+		Faults:  sim.Schedule{sim.Crash{Span: sim.Between(s, 2*s), Target: "S3"}},
+		Periods: []sim.Period{{From: 2 * s, Until: 14 * s, Healthy: []node.ID{1, 2, 3}}},
+		Length:  14 * s,
+		Service: Service{Servers: 3, Needed: 2},
+		Limits:  Limits{Duration: 12 * s, Settle: 3 * s, Timeout: 2 * s, Try: s / 10},
+		Rules:   Rules{ForbidsRefusal: true, NeedsLateCalls: true},
+	}
+}
+
+// keepDown makes the crash endless, with some healthy servers.
+func keepDown(healthy ...node.ID) func(*Run) {
+	return func(r *Run) {
+		r.Faults = sim.Schedule{sim.Crash{Span: sim.Between(s, 0), Target: "S3"}}
+		r.Periods = []sim.Period{{From: s, Until: r.Length, Healthy: healthy}}
+	}
+}
+
+func both(a, b func(*Run)) func(*Run) {
+	return func(r *Run) {
+		a(r)
+		b(r)
+	}
+}
+
+func summary(f Finding) string {
+	outages := f.Others
+	if f.Overdue != nil {
+		outages = []Outage{*f.Overdue}
+	}
+	switch {
+	case len(outages) > 0 && outages[0].MayBeSlow:
+		return "slow: " + outages[0].Text
+	case len(outages) > 0:
+		return "outage: " + outages[0].Text
+	case f.Resumed:
+		return "resumed"
+	}
+	return "doubt: " + f.Doubt
+}
+
+func TestJudge(t *testing.T) {
+	const ok, refused, unknown = linearizability.OutcomeOK, linearizability.OutcomeFailed, linearizability.OutcomeUnknown
+	early := calls(0, s, ok, ok)
+	working := calls(5*s, 12*s, ok, ok)
+	silent := calls(5*s, 12*s, unknown, unknown)
+	readOnly := calls(5*s, 12*s, ok, refused)
+	unlucky := slices.Concat(calls(5*s, 5*s+1, unknown, ok), working[1:])
+	usual := func(*Run) {}
+	for name, c := range map[string]struct {
+		operations []workload.Operation
+		edit       func(*Run)
+		want       string
+	}{
+		"all answered":          {working, usual, "resumed"},
+		"slow before it is due": {slices.Concat(calls(s, 4*s, unknown, unknown), working), usual, "resumed"},
+		"one unanswered":        {unlucky, usual, "outage: an operation called at 5s was not answered within 2s"},
+		"with a demanding load": {unlucky, func(r *Run) { r.MayBeSlow = true }, "slow: "},
+		"after a change":        {unlucky, func(r *Run) { r.Faults = sim.Schedule{sim.Membership{Instant: sim.At(s), Members: "S1+S2"}} }, "resumed"},
+		"all after a change":    {silent, func(r *Run) { r.Faults = sim.Schedule{sim.Membership{Instant: sim.At(s), Members: "S1+S2"}} }, "outage: "},
+		"of a paused client": {unlucky, func(r *Run) {
+			r.Hits = []sim.Hit{{Fault: sim.Pause{Span: sim.Between(s, 6*s)}, Machines: []node.ID{workload.ClientID(1)}}}
+		}, "resumed"},
+		"before a later Due":      {unlucky, func(r *Run) { r.Due = 8 * s }, "resumed"},
+		"an old one waits":        {[]workload.Operation{{Called: s, Ended: 9 * s, Operation: linearizability.Operation{Outcome: unknown}}}, usual, "outage: an operation called at 1s still had no answer"},
+		"all refused":             {calls(5*s, 6*s, refused, refused), usual, "outage: all 10 operations"},
+		"writes refused":          {readOnly, usual, "outage: all writes"},
+		"writes may be refused":   {readOnly, func(r *Run) { r.ForbidsRefusal = false }, "doubt: All writes"},
+		"clients stop too soon":   {nil, usual, "doubt: Liveness was not checked at the end, because the clients stop"},
+		"a quorum serves":         {unlucky, keepDown(1, 2), "resumed"},
+		"a quorum is silent":      {silent, keepDown(1, 2), "outage: an operation called at 5s did not succeed, nor did any later operation until 14s, though S1+S2"},
+		"a quorum only reads":     {calls(5*s, 12*s, ok, unknown), keepDown(1, 2), "outage: an operation called at 5.1s did not succeed, nor did any later write"},
+		"no quorum":               {silent, keepDown(1), "doubt: Liveness was not checked at the end, because too few"},
+		"a spare is no member":    {silent, keepDown(1, 4), "doubt: Liveness was not checked at the end, because too few"},
+		"periods are measured":    {silent, both(keepDown(1, 2), func(r *Run) { r.WhileFaulty = NoPeriod }), "doubt: "},
+		"impatient clients":       {silent, both(keepDown(1, 2), func(r *Run) { r.Try = s }), "slow: "},
+		"members may be down":     {silent, both(keepDown(1, 2), func(r *Run) { r.Changes = []Members{{[]node.ID{2, 3}, 2}} }), "doubt: Liveness was not checked at the end, because a fault never ends, and the members"},
+		"needs are unknown":       {silent, both(keepDown(1, 2), func(r *Run) { r.NeedsUnknown = true }), "doubt: Liveness was not checked at the end, because a fault never ends, and this service"},
+		"data is lost":            {silent, both(keepDown(1, 2), func(r *Run) { r.Hits = []sim.Hit{{Fault: sim.Wipe{Span: sim.Between(0, s)}, Machines: []node.ID{1}}} }), "doubt: Liveness was not checked at the end, because a server has lost"},
+		"a clock is behind":       {silent, func(r *Run) { r.Periods[0].ClocksCaughtUp = 20 * s }, "doubt: Liveness was not checked at the end, because a clock"},
+		"the schedule is trusted": {silent, func(r *Run) { r.Periods[0].ClocksCaughtUp, r.TrustsSchedule = 20*s, true }, "outage: "},
+	} {
+		r := crashedRun()
+		r.Operations = slices.Concat(early, c.operations)
+		c.edit(r)
+		got := summary(r.Judge())
+		assert.True(t, strings.HasPrefix(got, c.want), "%s: %s", name, got)
+	}
+}
+
+func TestSchedulesOfLongerRuns(t *testing.T) {
+	cut := func(start, end time.Duration) sim.Fault {
+		return sim.Partition{Span: sim.Between(start, end), Side: "S1"}
+	}
+	gone := sim.Crash{Span: sim.Between(s, 0), Target: "S2"}
+	faults := sim.Schedule{cut(s, 2*s), cut(s, 0), gone, cut(3*s, 6*s), cut(7*s, 8*s)}
+	assert.Equal(t, sim.Schedule{cut(s, 2*s), cut(s, 5*s), gone, cut(3*s, 6*s)}, Relieved(faults, 5*s))
+
+	frozen := Frozen(faults, 5*s)
+	assert.Equal(t, faults[:3], frozen[:3])
+	assert.Len(t, frozen, 4)
+	_, end := frozen[3].Window()
+	assert.Greater(t, end, time.Hour)
+
+	assert.True(t, CanRelieve(faults))
+	assert.False(t, CanRelieve(sim.Schedule{gone}))
+	assert.False(t, CanRelieve(append(faults, sim.Wipe{Span: sim.Between(s, 2*s), Target: "S3"})))
+}
