@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -54,4 +55,27 @@ func TestFaultTargets(t *testing.T) {
 			assert.NoError(t, err, "%s: %s", c.protocol.Name, file)
 		}
 	}
+}
+
+// A name changes nothing: the types of a user's messages are looked for, and those of ours are not.
+func TestBuiltInProtocolIsKnownByItsServer(t *testing.T) {
+	renamed, replaced := Raft, Raft
+	renamed.Name = "mine"
+	replaced.Server = Paxos.Server
+	assert.True(t, renamed.is(Raft))
+	assert.False(t, renamed.is(Paxos))
+	assert.False(t, replaced.isBuiltIn())
+
+	fingerprints := func(name string) (all []uint64) {
+		own := Protocol{Name: name, Server: viewstamped.Server, Guarantees: viewstamped.Guarantees}
+		var lock sync.Mutex
+		Test(t, Scenario{Protocols: []Protocol{own}, Servers: 3, Seeds: 4, Set: map[string]string{"filter": "500ms/300ms"}, Bites: func(r *Result) error {
+			lock.Lock()
+			defer lock.Unlock()
+			all = append(all, r.Fingerprint)
+			return nil
+		}})
+		return all
+	}
+	assert.ElementsMatch(t, fingerprints("mine"), fingerprints("raft"))
 }

@@ -3,15 +3,11 @@ package lab
 import (
 	"flag"
 	"math"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"quorumlab/internal/system/parallel"
 	"quorumlab/internal/testing/testflags"
-	"quorumlab/linearizability"
 )
 
 const (
@@ -38,39 +34,28 @@ func requireTime(t *testing.T, protocols int) {
 	}
 }
 
-// search runs seeds on all cores for the given time. It returns those that failed, which Test runs
-// again to report them, and adds the others to the findings.
-func (s Scenario) search(t *testing.T, p Protocol, first uint64, length time.Duration, found *findings) (failed []uint64) {
+// testFor runs seeds for the given time.
+func (pt *protocolTest) testFor(t *testing.T, first uint64, length time.Duration) {
 	t.Helper()
-	began := time.Now()
-	end := began.Add(length)
-	var lock sync.Mutex // of end, passed and failed
-	passed := 0
-	goesOn := func() bool {
-		lock.Lock()
-		defer lock.Unlock()
-		return len(failed) < enoughFailures && time.Now().Before(end)
-	}
-	parallel.Each(0, func(yield func(uint64) bool) {
-		for seed := first; seed < math.MaxUint64 && goesOn() && yield(seed); seed++ {
-		}
-	}, func(seed uint64) {
-		var r *Result
-		err := s.guarded(testLimits(), func(s Scenario) { r = s.withCrashPoints(Run(s, p, seed), p) })
-		ok := err == nil && r.Verdict == linearizability.VerdictOK && r.bitesInTest() == nil
-		lock.Lock()
-		defer lock.Unlock()
-		if ok {
-			found.add(r)
-			passed++
+	search := timedSearch{began: time.Now(), length: length}
+	pt.testSeries(t, search.series(first))
+	t.Logf("-for: %d further seeds passed and %d failed in %v", search.passed, search.failed, time.Since(search.began).Round(time.Second))
+}
+
+// timedSearch counts the seeds of -for.
+type timedSearch struct {
+	began          time.Time
+	length         time.Duration
+	passed, failed int
+}
+
+func (s *timedSearch) series(first uint64) series {
+	return series{seeds: seedsBetween(first, math.MaxUint64-1), isEnough: func(o seedOutcome) bool {
+		if o.fails() {
+			s.failed++
 		} else {
-			failed = append(failed, seed)
+			s.passed++
 		}
-		if err != nil && !fillsMemory(err) {
-			end = began // a handler that doesn't return would block every core
-		}
-	})
-	t.Logf("-for: %d further seeds passed and %d failed in %v", passed, len(failed), time.Since(began).Round(time.Second))
-	slices.Sort(failed)
-	return failed
+		return s.failed == enoughFailures || time.Since(s.began) >= s.length
+	}}
 }

@@ -26,13 +26,20 @@ func TestFor(t *testing.T) {
 		}
 		return nil
 	}
-	var found findings
-	failed := s.search(t, Raft, 1, time.Hour, &found)
-	assert.GreaterOrEqual(t, len(failed), enoughFailures)
+	failed, runs := searchFor(t, s, 1, time.Hour)
+	assert.Len(t, failed, enoughFailures)
 	assert.Equal(t, []uint64{1, 3, 5}, failed[:3])
-	assert.GreaterOrEqual(t, found.runs, enoughFailures-2)
+	assert.Equal(t, 2*enoughFailures-1, runs)
 
-	assert.Empty(t, s.search(t, Raft, 1, time.Nanosecond, &found))
+	_, runs = searchFor(t, s, 1, time.Nanosecond)
+	assert.Equal(t, 1, runs)
+}
+
+func searchFor(t *testing.T, s Scenario, first uint64, length time.Duration) (failed []uint64, runs int) {
+	test := &protocolTest{scenario: s, protocol: Raft}
+	search := timedSearch{began: time.Now(), length: length}
+	failed = test.failedAmong(t, search.series(first))
+	return failed, test.runs
 }
 
 func TestForKeepsTheLaterSeeds(t *testing.T) {
@@ -46,5 +53,6 @@ func TestForKeepsTheLaterSeeds(t *testing.T) {
 func TestForCrashesHandlers(t *testing.T) {
 	s := handledBy(chargeThenAcknowledge, mq.QueueOptions{})
 	const first = math.MaxUint64 - 1 // the search ends after it
-	assert.Equal(t, []uint64{first}, s.search(t, Raft, first, time.Hour, &findings{}))
+	failed, _ := searchFor(t, s, first, time.Hour)
+	assert.Equal(t, []uint64{first}, failed)
 }

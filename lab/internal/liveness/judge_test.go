@@ -111,7 +111,7 @@ func TestJudge(t *testing.T) {
 		"clients stop too soon":   {nil, usual, "doubt: Liveness was not checked at the end, because the clients stop"},
 		"a quorum serves":         {unlucky, keepDown(1, 2), "resumed"},
 		"a quorum is silent":      {silent, keepDown(1, 2), "outage: an operation called at 5s did not succeed, nor did any later operation until 14s, though S1+S2"},
-		"a quorum only reads":     {calls(5*s, 12*s, ok, unknown), keepDown(1, 2), "outage: an operation called at 5.1s did not succeed, nor did any later write"},
+		"a quorum only reads":     {calls(5*s, 12*s+s/20, ok, unknown), keepDown(1, 2), "outage: an operation called at 5.1s did not succeed, nor did any later write"},
 		"no quorum":               {silent, keepDown(1), "doubt: Liveness was not checked at the end, because too few"},
 		"a spare is no member":    {silent, keepDown(1, 4), "doubt: Liveness was not checked at the end, because too few"},
 		"periods are measured":    {silent, both(keepDown(1, 2), func(r *Run) { r.WhileFaulty = NoPeriod }), "doubt: "},

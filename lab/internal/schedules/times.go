@@ -59,5 +59,5 @@ func WithoutTimes(f sim.Fault) string {
 	if at := reflect.ValueOf(f).FieldByName("Instant"); at.IsValid() {
 		when = fmt.Sprint(at)
 	}
-	return strings.Replace(f.String(), ", "+when, "", 1)
+	return strings.TrimRight(strings.TrimSuffix(f.String(), when), ", ")
 }

@@ -1,0 +1,208 @@
+package lab
+
+import (
+	"cmp"
+	"errors"
+	"flag"
+	"fmt"
+	"iter"
+	"strconv"
+	"strings"
+	"testing"
+
+	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/system/parallel"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/linearizability"
+)
+
+// series is a sequence of seeds that a test runs.
+type series struct {
+	seeds iter.Seq[uint64]
+	// listed seeds each get a subtest, and some are repeated to prove that they are deterministic. Other
+	// seeds get a subtest only if they fail.
+	listed     bool
+	skipsBites bool                   // the user's Bites are not written for these runs
+	isEnough   func(seedOutcome) bool // ends the series after a seed; it may be nil
+}
+
+// seedOutcome is what a seed has shown.
+type seedOutcome struct {
+	result   *Result // nil if the run is invalid, or did not end
+	problems []error // all but a violation
+}
+
+func (o seedOutcome) fails() bool {
+	return len(o.problems) > 0 || o.result != nil && o.result.Violation != ""
+}
+
+// holdsForEverySeed reports whether further seeds would only repeat the problem.
+func (o seedOutcome) holdsForEverySeed() bool {
+	_, unchecked := errors.AsType[uncheckedRules](errors.Join(o.problems...))
+	return unchecked
+}
+
+// testSeries runs seeds, and reports them as subtests.
+func (pt *protocolTest) testSeries(t *testing.T, s series) {
+	t.Helper()
+	workers := flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int)
+	if s.listed && selectsSubtests(t) {
+		workers = 0 // only t.Run knows which seeds are wanted
+	}
+	pt.runSeries(t, s, workers, func(seed uint64, outcome func() seedOutcome) (selected bool) {
+		t.Helper()
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+			t.Helper()
+			selected = true
+			pt.reportSeed(t, seed, outcome())
+		})
+		return selected
+	})
+	if why := pt.whyStopped(); why != "" {
+		t.Logf("Further seeds were not run, because %s.", why)
+	}
+}
+
+// selectsSubtests reports whether the flags of go test may leave out some subtests of a test.
+func selectsSubtests(t *testing.T) bool {
+	run, skip := flag.Lookup("test.run").Value.String(), flag.Lookup("test.skip").Value.String()
+	depth := strings.Count(t.Name(), "/")
+	return strings.Count(run, "/") > depth || strings.Count(skip, "/") > depth
+}
+
+// runSeries is the loop over seeds. They run on several cores, but are looked at in their order, so what a test finds
+// doesn't depend on the machine.
+func (pt *protocolTest) runSeries(t T, s series, workers int, subtest func(seed uint64, outcome func() seedOutcome) (selected bool)) {
+	t.Helper()
+	next, stop := iter.Pull2(parallel.Ahead(workers, s.seeds, func(seed uint64) seedOutcome { return pt.runSeed(s, seed) }))
+	defer stop()
+	for { // with range, Helper would not hide the iterator
+		seed, outcome, more := next()
+		if !more {
+			return
+		}
+		if s.listed || outcome().fails() {
+			selected := subtest(seed, outcome)
+			if !selected {
+				continue
+			}
+		}
+		o := outcome()
+		pt.add(o.result)
+		if o.holdsForEverySeed() {
+			pt.givenUp.Store(true)
+		}
+		endsTest := o.result == nil && pt.givenUp.Load()
+		if endsTest || pt.floodedOften() || s.isEnough != nil && s.isEnough(o) {
+			return
+		}
+	}
+}
+
+// seedsBetween includes both.
+func seedsBetween(first, last uint64) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		for seed := first; seed <= last && yield(seed); seed++ {
+		}
+	}
+}
+
+var errNotRun = errors.New("it was not run, because another seed has ended the test")
+
+// runSeed makes the runs of one seed.
+func (pt *protocolTest) runSeed(among series, seed uint64) (o seedOutcome) {
+	s, p := pt.scenario, pt.protocol
+	s.command = seedCommand(pt.group, seed)
+	r, err := pt.simulate(s, among, seed)
+	if err != nil {
+		return seedOutcome{problems: []error{err}}
+	}
+	o.result = r
+	switch {
+	case r.Verdict == linearizability.VerdictUnknown:
+		o.problems = append(o.problems, r.explainNoVerdict())
+	case r.Verdict == linearizability.VerdictOK && !among.skipsBites:
+		if err := r.bitesInTest(); err != nil {
+			o.problems = append(o.problems, fmt.Errorf("the run does not test what the scenario is for: %w", err))
+		}
+	}
+	isOnlySeed := testflags.Given("seed") && !testflags.Given("seeds")
+	if among.listed && pt.replay == nil && (seed%proofInterval == 1 || isOnlySeed) {
+		var unproven error
+		stopped := pt.guardedSeed(s, testLimits(), seed, func(s Scenario) {
+			unproven = s.proveHandlers(p, seed, max(r.Length, r.plan.Duration))
+		})
+		if err := cmp.Or(stopped, unproven); err != nil {
+			o.problems = append(o.problems, err)
+		}
+	}
+	return o
+}
+
+// simulate returns the result of a seed, or why it has none.
+func (pt *protocolTest) simulate(s Scenario, among series, seed uint64) (r *Result, err error) {
+	p := pt.protocol
+	if pt.givenUp.Load() {
+		return nil, errNotRun
+	}
+	if among.listed && pt.replay == nil {
+		if err := callUser("Faults or Vary", func() error { return s.validateFaults(p, seed) }); err != nil {
+			return nil, err
+		}
+	}
+	err = pt.guardedSeed(s, testLimits(), seed, func(s Scenario) {
+		if pt.replay != nil {
+			r = s.replayInTest(*pt.replay, p)
+		} else {
+			r = s.withCrashPoints(Run(s, p, seed), p)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return r, r.Err
+}
+
+// explainNoVerdict is for a run whose checkers could not decide.
+func (r *Result) explainNoVerdict() error {
+	switch {
+	case r.checks.Notes[evidence.UnfinishedClients] > 0:
+		return errors.New("no verdict: " + evidence.UnfinishedClients)
+	case r.uncheckedQueue != "":
+		return errors.New("no verdict. " + r.uncheckedQueue)
+	case r.Scenario.Workload.Driver != nil:
+		return errors.New("no verdict: the workload's driver could not check everything, so its Findings are not Complete")
+	}
+	return fmt.Errorf("no verdict within %v; use fewer or slower clients, or several keys, which are checked separately", historyTimeout)
+}
+
+// reportSeed is the subtest of a seed.
+func (pt *protocolTest) reportSeed(t *testing.T, seed uint64, o seedOutcome) {
+	t.Helper()
+	defer failOnPanic(t)
+	command := seedCommand(pt.group, seed)
+	switch r := o.result; {
+	case r == nil:
+	case r.Verdict == linearizability.VerdictOK && testflags.Artifacts():
+		writeArtifacts(t, r)
+	case r.Violation != "" && pt.reported < reportedSeeds:
+		pt.reported++
+		t.Errorf("seed %d: %s\n%s", seed, r.headline(), command)
+	case r.Violation != "":
+		t.Fail() // the name of the test says which seed it is
+	}
+	for _, problem := range o.problems {
+		t.Errorf("seed %d: %v\n%s", seed, problem, command)
+	}
+}
+
+// reportedSeeds is the number of failing seeds that Test describes, before the smallest run.
+const reportedSeeds = 3
+
+// bitesInTest calls the scenario's Bites, unless they weren't written for this run.
+func (r *Result) bitesInTest() error {
+	if r.isShortRun() {
+		return nil
+	}
+	return r.bites()
+}
