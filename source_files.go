@@ -50,6 +50,8 @@ import "embed"
 //go:embed internal/study/critical/[^.]*.go
 //go:embed internal/study/figure/[^.]*.go
 //go:embed internal/study/served/[^.]*.go
+//go:embed internal/study/stats/[^.]*.go
+//go:embed internal/study/watch/[^.]*.go
 //go:embed internal/system/README.md
 //go:embed internal/system/cputime/[^.]*.go
 //go:embed internal/system/embeds/[^.]*.go
@@ -117,11 +119,13 @@ import "embed"
 //go:embed internal/worlds/picture/[^.]*.go
 //go:embed lab/[^.]*.go
 //go:embed lab/internal/assigned/[^.]*.go
+//go:embed lab/internal/builtin/[^.]*.go
 //go:embed lab/internal/ddmin/[^.]*.go
 //go:embed lab/internal/draws/[^.]*.go
 //go:embed lab/internal/expect/[^.]*.go
 //go:embed lab/internal/insyncload/[^.]*.go
 //go:embed lab/internal/kafkaload/[^.]*.go
+//go:embed lab/internal/liveness/[^.]*.go
 //go:embed lab/internal/mqttload/[^.]*.go
 //go:embed lab/internal/options/[^.]*.go
 //go:embed lab/internal/peek/[^.]*.go

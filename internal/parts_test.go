@@ -17,16 +17,24 @@ import (
 
 // parts of package lab, in order: a part uses only itself and those before it. The name of
 // each file begins with its part.
-var parts = []string{"run", "record", "swarm", "queue", "services", "shrink", "report", "batch", "cause", "test"}
+var parts = []string{"plan", "check", "run", "record", "catalogue", "swarm", "queue", "services", "shrink", "report", "batch", "cause", "test"}
 
 func partOf(file string) int {
 	name, _, _ := strings.Cut(strings.TrimSuffix(filepath.Base(file), ".go"), "_")
 	return slices.Index(parts, name)
 }
 
-// TestPartsOfLab type-checks the package and checks in which part each name that a file
-// uses is declared.
-func TestPartsOfLab(t *testing.T) {
+// typedLab is package lab with its types.
+type typedLab struct {
+	*types.Package
+	types.Info
+	files  *token.FileSet
+	parsed []*ast.File
+}
+
+func (l *typedLab) partAt(place token.Pos) int { return partOf(l.files.Position(place).Filename) }
+
+func checkTypesOfLab(t *testing.T) *typedLab {
 	files := token.NewFileSet()
 	var parsed []*ast.File
 	for _, name := range sourceNames(t, "lab") {
@@ -45,13 +53,73 @@ func TestPartsOfLab(t *testing.T) {
 	}
 	imports, err := compiled()
 	require.NoError(t, err)
-	info := &types.Info{Uses: map[*ast.Ident]types.Object{}}
-	lab, err := (&types.Config{Importer: imports}).Check("quorumlab/lab", files, parsed, info)
+	lab := &typedLab{files: files, parsed: parsed}
+	lab.Uses = map[*ast.Ident]types.Object{}
+	lab.Selections = map[*ast.SelectorExpr]*types.Selection{}
+	lab.Package, err = (&types.Config{Importer: imports}).Check("quorumlab/lab", files, parsed, &lab.Info)
 	require.NoError(t, err)
-	for used, object := range info.Uses {
-		if object.Pkg() == lab {
-			by, declared := files.Position(used.Pos()), files.Position(object.Pos())
-			assert.LessOrEqual(t, partOf(declared.Filename), partOf(by.Filename), "%v uses %s, which a later part declares", by, used.Name)
+	return lab
+}
+
+// TestPartsOfLab checks in which part each name that a file uses is declared. Released signatures tie the types of
+// the first three parts into a cycle, so among those only functions have an order.
+func TestPartsOfLab(t *testing.T) {
+	lab := checkTypesOfLab(t)
+	for used, object := range lab.Uses {
+		_, isFunction := object.(*types.Func)
+		if object.Pkg() != lab.Package || !isFunction && lab.partAt(object.Pos()) <= partOf("run") {
+			continue
+		}
+		assert.LessOrEqual(t, lab.partAt(object.Pos()), lab.partAt(used.Pos()), "%v uses %s, which a later part declares", lab.files.Position(used.Pos()), used.Name)
+	}
+}
+
+// TestRunsReadOnlyThePlan: where a scenario came from is known to the part plan, and to those that make scenarios or
+// print commands. The parts that run and check must not ask.
+func TestRunsReadOnlyThePlan(t *testing.T) {
+	lab := checkTypesOfLab(t)
+	fieldsOf := func(name string) []*types.Var {
+		return slices.Collect(lab.Scope().Lookup(name).Type().Underlying().(*types.Struct).Fields())
+	}
+	origin := slices.Concat(fieldsOf("provenance"), fieldsOf("edits"), fieldsOf("draft"))
+	for _, f := range slices.Concat(fieldsOf("Scenario"), fieldsOf("harness"), fieldsOf("Protocol"), fieldsOf("Replay")) {
+		if slices.Contains([]string{"origin", "original", "edits", "purpose", "version1"}, f.Name()) {
+			origin = append(origin, f)
 		}
 	}
+	origin = slices.DeleteFunc(origin, (*types.Var).Embedded)
+	for _, f := range fieldsOf("plan") {
+		assert.NotContains(t, []string{"provenance", "harness", "edits"}, f.Name(), "the plan must not carry it")
+	}
+	runs := func(place token.Pos) bool {
+		return lab.partAt(place) >= partOf("check") && lab.partAt(place) <= partOf("record")
+	}
+	for used, object := range lab.Uses {
+		field, _ := object.(*types.Var)
+		comparesClosures := object.Pkg() != nil && slices.Contains([]string{"assigned", "builtin"}, object.Pkg().Name())
+		asks := slices.Contains(origin, field) || comparesClosures || used.Name == "isBuiltIn"
+		assert.False(t, asks && runs(used.Pos()), "%v reads %s; let resolve translate it into a value of the plan", lab.files.Position(used.Pos()), used.Name)
+	}
+	for _, file := range lab.parsed {
+		for n := range ast.Preorder(file) {
+			switch n := n.(type) {
+			case *ast.TypeAssertExpr:
+				_, unnamed := n.Type.(*ast.InterfaceType)
+				assert.False(t, unnamed, "%v: give the interface a name", lab.files.Position(n.Pos()))
+			case *ast.BinaryExpr:
+				compares := n.Op == token.EQL || n.Op == token.NEQ
+				assert.False(t, compares && runs(n.Pos()) && (lab.isName(n.X) || lab.isName(n.Y)), "%v decides by a name", lab.files.Position(n.Pos()))
+			}
+		}
+	}
+}
+
+// isName reports whether an expression is the Name of a scenario, a protocol or a workload.
+func (l *typedLab) isName(e ast.Expr) bool {
+	selector, ok := e.(*ast.SelectorExpr)
+	if !ok || selector.Sel.Name != "Name" || l.Selections[selector] == nil {
+		return false
+	}
+	owner := l.Selections[selector].Recv().String()
+	return slices.ContainsFunc([]string{".Scenario", ".Protocol", ".Workload"}, func(name string) bool { return strings.HasSuffix(owner, name) })
 }

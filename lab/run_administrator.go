@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"slices"
 	"time"
 
 	"quorumlab/lab/internal/schedules"
@@ -105,12 +104,3 @@ func (a *administrator) finish(kind node.Timer, reply rsm.AdminReply) {
 
 // TimerName implements node.TimerNamer.
 func (a *administrator) TimerName(node.Timer) string { return "request timer" }
-
-// withoutUnknownRequests returns a schedule without the requests that a protocol doesn't promise to
-// understand.
-func (g Guarantees) withoutUnknownRequests(schedule sim.Schedule) sim.Schedule {
-	return slices.DeleteFunc(slices.Clone(schedule), func(f sim.Fault) bool {
-		t := sim.TraitsOf(f)
-		return t.Successor != "" && g.NoLeader || t.Members != "" && !g.ChangesMembers
-	})
-}

@@ -278,7 +278,7 @@ type callLimit struct {
 func (e *simulation) mostCalls() int {
 	p := e.plan
 	switch _, service := e.pluggedIn().(workload.Service); {
-	case !p.checksLiveness:
+	case !p.owesAnswers:
 		return math.MaxInt
 	case service && p.trustsServers:
 		return maxCalls / 10 // its runs are short

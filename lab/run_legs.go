@@ -49,3 +49,18 @@ func (e *simulation) clientsLeg() (until time.Duration, more bool) {
 func (e *simulation) catchingUp() bool {
 	return e.pluggedIn() == nil && e.membershipStuck() != "" || e.notCaughtUp() != ""
 }
+
+// pass lets virtual time pass up to a moment. If the run reaches its branch, it changes.
+func (e *simulation) pass(until time.Duration) error {
+	b := e.plan.branch
+	if b == nil || e.branched || until < time.Duration(b.At) {
+		return e.world.Run(until)
+	}
+	if failure := e.world.Run(time.Duration(b.At) - 1); failure != nil {
+		return failure
+	}
+	_, later := b.faults(e.planned)
+	e.world.Branch(b.Seed, later)
+	e.branched, e.draws = true, b.Seed
+	return e.world.Run(until)
+}

@@ -2,7 +2,6 @@ package lab
 
 import (
 	"fmt"
-	"slices"
 
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -69,11 +68,6 @@ func (e *simulation) withPrograms(client node.Factory) node.Factory {
 		return client
 	}
 	return func(env node.Env) node.Handler { return e.programs.Client(env, client) }
-}
-
-// hasPrograms reports whether the scenario is that of package programs.
-func (s Scenario) hasPrograms() bool {
-	return slices.ContainsFunc(s.Protocols, func(p Protocol) bool { return p.Programs != nil })
 }
 
 // finalChecker is implemented by Programs that have a check of their own at the end.

@@ -29,7 +29,7 @@ func (r *Result) premise(controlled bool) premise {
 		return premise{}
 	}
 	x, p := broken[0], &r.plan
-	dropsDrawn := controlled && p.excusesChance && !x.isTimed() && containsAll(r.Faults, p.listedFaults)
+	dropsDrawn := controlled && p.spotChecks && !x.isTimed() && containsAll(r.Faults, p.listedFaults)
 	_, end := x.span.Window()
 	kept := slices.DeleteFunc(slices.Clone(r.Faults), func(f sim.Fault) bool {
 		start, _ := f.Window()

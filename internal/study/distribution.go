@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"quorumlab/internal/study/stats"
 	"quorumlab/internal/text/latency"
 	"quorumlab/lab"
 )
@@ -81,10 +82,10 @@ func (d distribution) quantile(q float64) Estimate {
 	}
 	// The number of runs below the true quantile is binomial, whatever their distribution.
 	const tail = (1 - confidence) / 2
-	if below := binomialQuantile(n, q, tail); below > 0 {
+	if below := stats.BinomialQuantile(n, q, tail); below > 0 {
 		e.Low = d.sorted[below-1]
 	}
-	if above := binomialQuantile(n, 1-q, tail); above > 0 && d.sorted[n-above] < d.exactBelow {
+	if above := stats.BinomialQuantile(n, 1-q, tail); above > 0 && d.sorted[n-above] < d.exactBelow {
 		e.High = d.sorted[n-above]
 	}
 	return e

@@ -4,6 +4,7 @@ import (
 	"math"
 	"sort"
 
+	"quorumlab/internal/study/stats"
 	"quorumlab/internal/text/latency"
 )
 
@@ -65,14 +66,14 @@ func CountOf(bySeed []float64) Estimate { return meanOfEvents(bySeed, 1).between
 
 // studentMean estimates a mean with Student's t.
 func studentMean(bySeed []float64) Estimate {
-	values := finite(bySeed)
+	values := stats.Finite(bySeed)
 	if len(values) < 2 {
 		return noEstimate()
 	}
-	value, standardError := mean(values), standardErrorOf(values)
+	value, standardError := stats.Mean(values), stats.StandardError(values)
 	e := Estimate{Value: value, bySeed: values, standardError: standardError, partial: len(values) < len(bySeed)}
 	e.bounds = func(level float64) (low, high float64) {
-		reach := studentT(level, len(values)-1) * standardError
+		reach := stats.StudentT(level, len(values)-1) * standardError
 		return value - reach, value + reach
 	}
 	return e.withInterval()
@@ -107,12 +108,12 @@ func (d distribution) quantileOfOperations(q float64) Estimate {
 	notBelow := sharesFrom(bySeed, value)
 	// A few seeds may agree by chance. Independent operations would still vary by this much.
 	independent := math.Sqrt(q * (1 - q) / count)
-	standardError := max(standardErrorOf(above), standardErrorOf(notBelow), independent)
+	standardError := max(stats.StandardError(above), stats.StandardError(notBelow), independent)
 
 	e := Estimate{Value: value, AtLeast: value >= d.exactBelow, bySeed: above, standardError: standardError}
 	e.quantileAt = func(errors float64) float64 { return latency.Quantile(all, q+errors*standardError) }
 	e.bounds = func(level float64) (low, high float64) {
-		errors := studentT(level, len(bySeed)-1)
+		errors := stats.StudentT(level, len(bySeed)-1)
 		return e.quantileAt(-errors), e.quantileAt(errors)
 	}
 	return e.withInterval()
@@ -126,8 +127,8 @@ func sharesFrom(bySeed []latencies, value float64) []float64 {
 		counts = append(counts, float64(len(l.sorted)-sort.SearchFloat64s(l.sorted, value)))
 		sizes = append(sizes, float64(len(l.sorted)))
 	}
-	meanSize := mean(sizes)
-	share := mean(counts) / meanSize
+	meanSize := stats.Mean(sizes)
+	share := stats.Mean(counts) / meanSize
 	var residuals []float64
 	for i := range counts {
 		residuals = append(residuals, (counts[i]-share*sizes[i])/meanSize)
@@ -145,7 +146,7 @@ func correlation(a, b Estimate) float64 {
 	if a.standardError == 0 || b.standardError == 0 {
 		return 0
 	}
-	return covariance(a.bySeed, b.bySeed) / float64(len(a.bySeed)) / (a.standardError * b.standardError)
+	return stats.Covariance(a.bySeed, b.bySeed) / float64(len(a.bySeed)) / (a.standardError * b.standardError)
 }
 
 // Verdict says how two protocols compare in one measure.
@@ -225,7 +226,7 @@ func intervalOfMeans(a, b Estimate, level float64) (low, high float64) {
 // tenfold value. So only the errors of the two ranks are taken to be normal, and this follows the ellipse of those.
 func intervalOfQuantiles(a, b Estimate, level float64) (low, high float64) {
 	const steps = 120
-	errors := studentT(level, len(a.bySeed)-1)
+	errors := stats.StudentT(level, len(a.bySeed)-1)
 	phase := math.Acos(min(max(correlation(a, b), -1), 1))
 	low = b.Value - a.Value
 	high = low

@@ -11,14 +11,6 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// The numbers are those of any printed table of Student's distribution.
-func TestStudentT(t *testing.T) {
-	for degrees, want := range map[int]float64{1: 12.706, 2: 4.303, 3: 3.182, 4: 2.776, 9: 2.262, 19: 2.093, 120: 1.980} {
-		assert.InDelta(t, want, studentT(0.95, degrees), 0.001, "%d degrees", degrees)
-	}
-	assert.InDelta(t, 4.781, studentT(0.999, 9), 0.001)
-}
-
 // Student's own data on two sleeping drugs (1908) have the paired interval from 0.70 to 2.46.
 func TestCompareIsThePairedTest(t *testing.T) {
 	a := MeanOf([]float64{0.7, -1.6, -0.2, -1.2, -0.1, 3.4, 3.7, 0.8, 0.0, 2.0})

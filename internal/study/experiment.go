@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"quorumlab/internal/study/control"
+	"quorumlab/internal/study/stats"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
@@ -211,7 +212,7 @@ func supportWithin(d Difference, limit float64) support {
 	switch {
 	case d.Low >= -limit && d.High <= limit:
 		return shown
-	case math.Abs(d.Value) <= 1.5*limit && d.Low < limit && d.High > -limit && isFinite(d.High-d.Low):
+	case math.Abs(d.Value) <= 1.5*limit && d.Low < limit && d.High > -limit && stats.IsFinite(d.High-d.Low):
 		return suggested
 	}
 	return unsupported

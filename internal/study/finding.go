@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"quorumlab/internal/study/stats"
 )
 
 // finding is what a study has to say about a measure.
@@ -197,7 +199,7 @@ func pointsToCompare(rows []Row, protocol int) []side {
 	var all, steady []side
 	for _, row := range rows {
 		s := side{row, protocol}
-		if !isFinite(s.estimate().Value) {
+		if !stats.IsFinite(s.estimate().Value) {
 			continue
 		}
 		all = append(all, s)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/study/stats"
 	"quorumlab/lab"
 )
 
@@ -39,7 +40,7 @@ func TestInfiniteRunExceedsEveryLimit(t *testing.T) {
 		assert.Equal(t, "infinite", e.String())
 		assert.Contains(t, string(table.RunsCSV()), "Inf")
 		assert.Contains(t, table.Summary(), "infinite")
-		assert.True(t, isFinite(table.Views()[0].Panels[0].Y.Max))
+		assert.True(t, stats.IsFinite(table.Views()[0].Panels[0].Y.Max))
 	}
 }
 

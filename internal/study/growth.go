@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/study/stats"
 	"quorumlab/lab"
 	"quorumlab/plots/data"
 	"quorumlab/sim"
@@ -147,7 +148,7 @@ func growthOf(bySeed []backlogTrend) growth {
 		for i, backlog := range t.Means {
 			quarters[i/2] += backlog / float64(2*len(bySeed))
 		}
-		rises = append(rises, mean(t.Means[batches-2:])-mean(t.Means[:2]))
+		rises = append(rises, stats.Mean(t.Means[batches-2:])-stats.Mean(t.Means[:2]))
 	}
 	const (
 		leastRise  = 0.25 // of the last backlog; one that grows evenly from zero has 0.86
@@ -155,13 +156,13 @@ func growthOf(bySeed []backlogTrend) growth {
 		certainty  = 0.99
 		correlated = 0.45
 	)
-	rise := mean(rises)
+	rise := stats.Mean(rises)
 	smallestStep := min(quarters[1]-quarters[0], quarters[2]-quarters[1], quarters[3]-quarters[2])
-	isCertain := rise > studentT(certainty, len(rises)-1)*standardErrorOf(rises)
+	isCertain := rise > stats.StudentT(certainty, len(rises)-1)*stats.StandardError(rises)
 	if isCertain && rise > max(1, leastRise*quarters[3]) && smallestStep > leastStep*rise {
 		return overloaded
 	}
-	late := mean(quarters[2:])
+	late := stats.Mean(quarters[2:])
 	hasRisen := late-meanOfFirstBatch(bySeed) > max(1, leastRise*late)
 	isDraining := quarters[3] < slices.Max(quarters[:])/2
 	disturbed := slices.ContainsFunc(bySeed, func(t backlogTrend) bool { return t.Disturbed })
@@ -180,7 +181,7 @@ func startFactor(bySeed []backlogTrend) float64 {
 		if t.Disturbed {
 			return 1
 		}
-		later += mean(t.Means[1:]) / float64(len(bySeed))
+		later += stats.Mean(t.Means[1:]) / float64(len(bySeed))
 	}
 	if serialCorrelation(bySeed) > correlated {
 		return max(1, batches*later/(meanOfFirstBatch(bySeed)+(batches-1)*later))
@@ -205,5 +206,5 @@ func serialCorrelation(bySeed []backlogTrend) float64 {
 			squares = append(squares, (next-t.Means[i])*(next-t.Means[i]))
 		}
 	}
-	return 1 - mean(squares)/(2*covariance(all, all))
+	return 1 - stats.Mean(squares)/(2*stats.Covariance(all, all))
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/study/watch"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab"
 )
@@ -140,12 +141,12 @@ var (
 	Messages = Measure{
 		name: "messages", about: "messages between servers per operation, without heartbeats",
 		label: "messages per command", queueLabel: "network messages per acknowledged message",
-		needs: needsTraffic, of: func(r *run) reading { return r.perJob(func(sending) int { return 1 }) },
+		needs: needsTraffic, of: func(r *run) reading { return r.perJob(func(watch.Sending) int { return 1 }) },
 	}
 	Bytes = Measure{
 		name: "bytes", about: "the bytes of these messages",
 		label: "bytes per command", queueLabel: "bytes per acknowledged message",
-		needs: needsTraffic, of: func(r *run) reading { return r.perJob(func(s sending) int { return s.bytes }) },
+		needs: needsTraffic, of: func(r *run) reading { return r.perJob(func(s watch.Sending) int { return s.Bytes }) },
 	}
 	FollowerLag = Measure{
 		name: "follower-lag", about: "the mean number of committed entries that the slowest server has not yet applied",

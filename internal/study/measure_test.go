@@ -14,6 +14,7 @@ import (
 
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
+	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -265,7 +266,7 @@ type opaqueEnv struct{ node.Env }
 type opaque struct{ Message node.Message }
 
 func (e opaqueEnv) Send(to node.ID, m node.Message) {
-	if isServer(to) {
+	if to < workload.ClientID(1) {
 		m = opaque{m}
 	}
 	e.Env.Send(to, m)

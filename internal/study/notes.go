@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/study/watch"
 	"quorumlab/internal/text/latency"
 	"quorumlab/sim"
 )
@@ -41,7 +42,7 @@ func (t *Table) warnings() (all []string) {
 	}
 	for i, name := range t.Protocols {
 		if indexOf(t.plan.study.Measure, Bytes) >= 0 && t.plan.count(i, func(o *outcome) bool { return o.Unsized }) > 0 {
-			all = append(all, fmt.Sprintf("Some messages of %s count as %d bytes, whatever they contain. Give them a method Size, see node.Sizer.", name, assumedSize))
+			all = append(all, fmt.Sprintf("Some messages of %s count as %d bytes, whatever they contain. Give them a method Size, see node.Sizer.", name, watch.AssumedSize))
 		}
 	}
 	countsGaps := func(m Measure) bool { return m.name == LongestGap.name || strings.HasPrefix(m.name, Availability.name) }

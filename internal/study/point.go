@@ -3,6 +3,8 @@ package study
 import (
 	"math"
 	"slices"
+
+	"quorumlab/internal/study/stats"
 )
 
 // Why a point has no number. Tables show these words in its place.
@@ -86,14 +88,14 @@ func (t *Table) validRuns(position, protocol int) (valid []*outcome, seeds []uin
 func meanOfReadings(bySeed []*outcome, m Measure, index int) Estimate {
 	values := collect(bySeed, func(o *outcome) float64 { return o.values[index] })
 	if m.isOwn && slices.ContainsFunc(values, func(v float64) bool { return math.IsInf(v, 0) }) {
-		value := mean(slices.DeleteFunc(values, math.IsNaN)) // NaN if there are both signs
+		value := stats.Mean(slices.DeleteFunc(values, math.IsNaN)) // NaN if there are both signs
 		return Estimate{Value: value, Low: value, High: value, missing: infinite}
 	}
 	var e Estimate
 	if whole, ok := m.shareOf(values); ok {
 		e = shareOf(values, whole)
 	} else {
-		e = meanOfEvents(values, mean(collect(bySeed, func(o *outcome) float64 { return o.Steps[index] })))
+		e = meanOfEvents(values, stats.Mean(collect(bySeed, func(o *outcome) float64 { return o.Steps[index] })))
 	}
 	if math.IsNaN(e.Value) {
 		return e
@@ -116,7 +118,7 @@ func (m Measure) shareOf(values []float64) (whole float64, ok bool) {
 	if m.unit == "%" {
 		whole = 100
 	}
-	values = finite(values)
+	values = stats.Finite(values)
 	return whole, m.isOwn && countOf(values, 0)+countOf(values, whole) == len(values)
 }
 

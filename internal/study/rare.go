@@ -3,6 +3,8 @@ package study
 import (
 	"math"
 	"slices"
+
+	"quorumlab/internal/study/stats"
 )
 
 // Student's t fails for rare events: if no run has one, its interval is from 0 to 0. These intervals allow for
@@ -18,17 +20,9 @@ func shareOf(bySeed []float64, whole float64) Estimate {
 	n, hits := len(e.bySeed), countOf(e.bySeed, whole)
 	e.bounds = func(level float64) (low, high float64) {
 		tail := (1 - level) / 2
-		return whole * (1 - highestShare(n-hits, n, tail)), whole * highestShare(hits, n, tail)
+		return whole * (1 - stats.HighestShare(n-hits, n, tail)), whole * stats.HighestShare(hits, n, tail)
 	}
 	return e.withInterval()
-}
-
-// highestShare returns the probability of a hit with which so few hits in n trials have the probability tail.
-func highestShare(hits, n int, tail float64) float64 {
-	if hits == n {
-		return 1
-	}
-	return bisect(0, 1, func(p float64) bool { return binomialAtMost(hits, n, p) > tail })
 }
 
 // meanOfEvents estimates a mean. Step is the least by which one event changes the number of a run, or zero if
@@ -59,14 +53,14 @@ func meanOfEvents(bySeed []float64, step float64) Estimate {
 	}
 	variance := e.standardError * e.standardError
 	if 2*usual >= n {
-		variance = poissonVariance(e.bySeed, base)
+		variance = stats.PoissonVariance(e.bySeed, base)
 	}
 	e.bounds = func(level float64) (low, high float64) {
 		if usual == n { // an event may change the number in either direction
-			_, most := gammaInterval(0, 0, weight, level)
+			_, most := stats.GammaInterval(0, 0, weight, level)
 			return base - most, base + most
 		}
-		least, most := gammaInterval(math.Abs(e.Value-base), variance, weight, level)
+		least, most := stats.GammaInterval(math.Abs(e.Value-base), variance, weight, level)
 		low, high = base+least, base+most
 		if base == highest {
 			low, high = base-most, base-least
@@ -88,28 +82,10 @@ func (e Estimate) withSkew() Estimate {
 	for _, v := range e.bySeed {
 		thirdMoment += math.Pow(v-e.Value, 3) / n
 	}
-	shift := (2*z*z + 1) * thirdMoment / (6 * n * covariance(e.bySeed, e.bySeed))
+	shift := (2*z*z + 1) * thirdMoment / (6 * n * stats.Covariance(e.bySeed, e.bySeed))
 	e.Low += min(shift, 0)
 	e.High += max(shift, 0)
 	return e
-}
-
-// poissonVariance returns that of a mean, if each number that differs from a base is one event of that size.
-func poissonVariance(values []float64, base float64) (variance float64) {
-	for _, v := range values {
-		weight := (v - base) / float64(len(values))
-		variance += weight * weight
-	}
-	return variance
-}
-
-// gammaInterval returns the interval of a sum of events. Its upper end allows for one more event of a weight.
-func gammaInterval(sum, variance, weight, level float64) (low, high float64) {
-	tail := (1 - level) / 2
-	if sum > 0 {
-		low = gammaQuantile(sum, variance, tail)
-	}
-	return low, gammaQuantile(sum+weight, variance+weight*weight, 1-tail)
 }
 
 func countOf(values []float64, wanted float64) (n int) {

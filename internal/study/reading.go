@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/study/stats"
+	"quorumlab/internal/study/watch"
 	"quorumlab/plots/data"
 )
 
@@ -29,7 +31,7 @@ func perHundred(count, of int) reading {
 
 func (r *run) meanLatency() reading {
 	l := r.latencies()
-	return reading{value: mean(l.sorted), atLeast: l.unfinished > 0}
+	return reading{value: stats.Mean(l.sorted), atLeast: l.unfinished > 0}
 }
 
 func (r *run) throughput() reading {
@@ -58,7 +60,7 @@ func (r *run) longestGap() reading {
 
 // needsLeader reports whether the protocol has leaders. Others have no measure that is about them.
 func (r *run) needsLeader() bool {
-	return len(r.Leaders) > 0 || r.leadership.canLead && !r.Protocol.Promises().NoLeader
+	return len(r.Leaders) > 0 || r.leadership.CanLead && !r.Protocol.Promises().NoLeader
 }
 
 // leaderless counts from the first election on, not from the end of the warm-up, which may be waiting for
@@ -69,7 +71,7 @@ func (r *run) leaderless() reading {
 	}
 	counted := r.sinceFirstLeader()
 	read := reading{step: milliseconds(counted.Start)} // another election takes about as long as the first
-	for _, without := range r.leadership.leaderless {
+	for _, without := range r.leadership.Leaderless {
 		if without.Start < r.served.Window.End {
 			read.value += milliseconds(without.Within(counted))
 			read.atLeast = without.End == served.Forever
@@ -107,22 +109,26 @@ func (r *run) newLeaders() reading {
 }
 
 func (r *run) failedElections() reading {
-	if !r.needsLeader() || !r.elections.reports {
+	if !r.needsLeader() || !r.elections.Reports {
 		return noReading()
 	}
-	return reading{value: float64(r.elections.failed(r.Leaders, r.served.Window.End)), step: 1}
+	var termsWon []uint64
+	for _, l := range r.Leaders {
+		termsWon = append(termsWon, l.Term)
+	}
+	return reading{value: float64(r.elections.Failed(termsWon, r.served.Window.End)), step: 1}
 }
 
 // perJob returns the cost of the messages between servers, divided by the number of completed jobs.
-func (r *run) perJob(cost func(sending) int) reading {
+func (r *run) perJob(cost func(watch.Sending) int) reading {
 	flow := r.served.Flow()
 	completed := r.served.Completed(flow)
 	if completed == 0 {
 		return noReading()
 	}
 	total := 0
-	for _, s := range r.traffic.sent {
-		if flow.Contains(s.at) {
+	for _, s := range r.traffic.Sent {
+		if flow.Contains(s.At) {
 			total += cost(s)
 		}
 	}
@@ -172,4 +178,13 @@ func (r *run) boundedIfCutShort(count reading) reading {
 func (r *run) isStillRepeated(j served.Job) bool {
 	times := r.Messages.Messages[j.Message()].Times
 	return j.Outcome == data.Unknown && times.Redelivery > 0 && times.Received-times.Redelivery <= r.served.Window.End
+}
+
+// followerLag has no value if the servers don't report what they have applied.
+func (r *run) followerLag() reading {
+	lag, known := r.followers.MeanLag(r.served.Window)
+	if !known || !r.followers.HasApplied() && r.served.Completed(r.served.Window) > 0 {
+		return noReading()
+	}
+	return reading{value: lag}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/study/stats"
 	"quorumlab/lab"
 	"quorumlab/scenarios/mqjudge"
 	"quorumlab/sim"
@@ -74,7 +75,7 @@ func (r *run) confirmTime() reading {
 	if len(waits) == 0 {
 		return noReading()
 	}
-	return reading{value: mean(waits)}
+	return reading{value: stats.Mean(waits)}
 }
 
 // lag is the backlog from the confirmation on. In a log, it ends with the commit.

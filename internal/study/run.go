@@ -7,6 +7,7 @@ import (
 	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/study/critical"
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/study/watch"
 	"quorumlab/internal/text/latency"
 	"quorumlab/lab"
 	"quorumlab/plots/data"
@@ -27,12 +28,12 @@ type run struct {
 
 // events is what a result doesn't have. A part is nil if no measure needs it.
 type events struct {
-	traffic    *traffic
-	leadership *leadership
-	elections  *elections
-	followers  *followers
+	traffic    *watch.Traffic
+	leadership *watch.Leadership
+	elections  *watch.Elections
+	followers  *watch.Followers
 	causes     *critical.Recorder
-	absences   *absences
+	absences   *watch.Absences
 }
 
 // need is a set of the parts of events.
@@ -52,24 +53,23 @@ func observe(w *sim.World, s lab.Scenario, measures []Measure) (e events) {
 		needs |= m.needs
 	}
 	if needs&needsTraffic != 0 {
-		e.traffic = observeTraffic(w)
+		e.traffic = watch.ObserveTraffic(w)
 	}
 	if needs&needsLeadership != 0 {
-		e.leadership = observeLeadership(w, s)
+		e.leadership = watch.ObserveLeadership(w, s.Servers, s.Settings.WriteQuorum)
 	}
 	if needs&needsElections != 0 {
-		e.elections = observeElections(w)
+		e.elections = watch.ObserveElections(w)
 	}
 	if needs&needsFollowers != 0 {
-		e.followers = observeFollowers(w, s.Servers)
+		e.followers = watch.ObserveFollowers(w, s.Servers)
 	}
 	return e
 }
 
 func newRun(result *lab.Result, seen events) *run {
-	// The last event has not been examined. That is no longer possible if final reads have continued the run.
-	if seen.leadership != nil && seen.leadership.world.Now() == result.Length {
-		seen.leadership.advance(served.Forever)
+	if seen.leadership != nil {
+		seen.leadership.Finish(result.Length)
 	}
 	r := &run{Result: result, events: seen, served: Served(result)}
 	if seen.causes != nil {
@@ -240,8 +240,8 @@ func (r *run) outcome(measures []Measure) *outcome {
 	o.Answered, o.Requests = r.served.Answered()
 	o.LateLeader = o.Requests > 0 && r.served.Window.Start >= r.served.FirstLeader && r.served.FirstLeader > r.served.Window.End/2
 	if r.traffic != nil {
-		o.unmarkedHeartbeats = r.traffic.heartbeats == 0 && len(r.traffic.sent) > 0
-		o.Unsized = r.traffic.unsized
+		o.unmarkedHeartbeats = r.traffic.Heartbeats == 0 && len(r.traffic.Sent) > 0
+		o.Unsized = r.traffic.Unsized
 	}
 	if slices.ContainsFunc(measures, func(m Measure) bool { return m.isLatency }) {
 		o.latencies = r.latencies()

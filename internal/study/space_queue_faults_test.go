@@ -12,6 +12,7 @@ import (
 
 	"quorumlab/internal/study/critical"
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/study/stats"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/mq"
@@ -133,7 +134,7 @@ func TestBacklogDrainsWithTheSpareCapacity(t *testing.T) {
 			ratios = append(ratios, (drained-resumed).Seconds()/(backlog/spare))
 		}
 		t.Logf("%v: %v of the formula", o, MeanOf(ratios))
-		assert.InDelta(t, 1, mean(ratios), 0.1, o)
+		assert.InDelta(t, 1, stats.Mean(ratios), 0.1, o)
 	}
 }
 

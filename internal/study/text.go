@@ -13,6 +13,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"quorumlab/internal/study/stats"
 	"quorumlab/internal/text/table"
 )
 
@@ -127,7 +128,7 @@ func (t *Table) valueCells(row Row) (cells []any) {
 
 // String returns the value and its interval: "4.91 (4.88 to 4.95)". If all runs agree, it has no interval.
 func (e Estimate) String() string {
-	if !isFinite(e.Value) || e.AtLeast || e.High-e.Low <= 1e-9*math.Abs(e.Value) {
+	if !stats.IsFinite(e.Value) || e.AtLeast || e.High-e.Low <= 1e-9*math.Abs(e.Value) {
 		return valueText(e)
 	}
 	return fmt.Sprintf("%s (%.*f to %.*f)", valueText(e), e.decimals(), e.Low, e.decimals(), e.High)

@@ -139,7 +139,7 @@ func (r *run) timeline(s Study) *timeline {
 
 	l.CanLead = indexOf(s.Measure, Leaderless) >= 0 && r.needsLeader()
 	if l.CanLead {
-		for _, without := range r.leadership.leaderless {
+		for _, without := range r.leadership.Leaderless {
 			l.Leaderless.add(served.Span{Start: without.Start, End: min(without.End, r.Length)}, zero)
 		}
 	}

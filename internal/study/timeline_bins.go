@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 
+	"quorumlab/internal/study/stats"
 	"quorumlab/internal/text/latency"
 )
 
@@ -96,7 +97,7 @@ func pooledMean(bySeed []latencies) Estimate {
 	if len(all.sorted) < latency.LeastBeyond {
 		return noEstimate()
 	}
-	value, perSeed := mean(all.sorted), float64(len(all.sorted))/float64(len(bySeed))
+	value, perSeed := stats.Mean(all.sorted), float64(len(all.sorted))/float64(len(bySeed))
 	var effects []float64
 	for _, l := range bySeed {
 		effect := value
@@ -106,7 +107,7 @@ func pooledMean(bySeed []latencies) Estimate {
 		effects = append(effects, effect)
 	}
 	e := studentMean(effects).between(0, math.Inf(1))
-	e.AtLeast = isFinite(all.exactBelow)
+	e.AtLeast = stats.IsFinite(all.exactBelow)
 	return e
 }
 
@@ -166,7 +167,7 @@ func binWidth(m Measure, curves []aligned, from, until float64) float64 {
 	finest := math.Inf(1)
 	for _, a := range curves {
 		apart := a.usualDistance(from, until)
-		if !isFinite(apart) {
+		if !stats.IsFinite(apart) {
 			continue
 		}
 		width = max(width, min(jobs*apart, widest))

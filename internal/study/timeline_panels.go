@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"quorumlab/internal/study/stats"
 )
 
 // timelines has the timelines of all points, and the time that is shown of them.
@@ -190,7 +192,7 @@ func (all *timelines) recovery(curve int) recovery {
 	after := all.estimates[0][curve][-b.first:]
 	lowest := -1
 	for i, e := range after {
-		if isFinite(e.Value) && (lowest < 0 || e.Value < after[lowest].Value) {
+		if stats.IsFinite(e.Value) && (lowest < 0 || e.Value < after[lowest].Value) {
 			lowest = i
 		}
 	}
@@ -208,7 +210,7 @@ func (all *timelines) recovery(curve int) recovery {
 	_, ofBin := after[lowest].bounds(1 - (1-confidence)/choices)
 	_, ofRow := a.estimate(Throughput, b.start(first), b.start(end)).bounds(1 - (1-confidence)/(choices*choices))
 	r.Dips = ofBin < recovered || ofRow < recovered
-	if r.Dips && end < len(after) && isFinite(after[end].Value) {
+	if r.Dips && end < len(after) && stats.IsFinite(after[end].Value) {
 		r.BackAfter = Number(b.start(end + 1))
 	}
 	return r

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/study/stats"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
@@ -67,7 +68,7 @@ func TestTimelineEqualsASecondCalculation(t *testing.T) {
 			case 1:
 				want = naivePercentile(took, 50)
 			case 2:
-				want = mean(took)
+				want = stats.Mean(took)
 			case 3:
 				want = 100 * leaderless / seeds
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/study/stats"
 	"quorumlab/internal/text/names"
 )
 
@@ -110,7 +111,7 @@ func inGrid(byMeasure [][]Panel) (panels []Panel) {
 // pointOf returns a point of a view, without its place.
 func pointOf(e Estimate) Point {
 	p := Point{Y: Number(e.Value), Low: Number(e.Low), High: Number(e.High), AtLeast: e.AtLeast}
-	if e.AtLeast || !isFinite(e.High-e.Low) {
+	if e.AtLeast || !stats.IsFinite(e.High-e.Low) {
 		p.Low, p.High = Number(math.NaN()), Number(math.NaN())
 	}
 	if math.IsInf(e.Value, 0) { // it has no place on an axis
@@ -132,7 +133,7 @@ func pointsOf(panels []Panel) iter.Seq[Point] {
 		for _, panel := range panels {
 			for _, c := range panel.Curves {
 				for _, p := range c.Points {
-					if isFinite(float64(p.Y)) && !yield(p) {
+					if stats.IsFinite(float64(p.Y)) && !yield(p) {
 						return
 					}
 				}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorumlab/internal/study/stats"
 	"quorumlab/internal/text/table"
 )
 
@@ -71,7 +72,7 @@ func (t *Table) distributionRecords(m Measure) (all []distributionRecord) {
 		r := distributionRecord{pointName: name, Measure: m.name, Unit: t.unitOf(m), Over: over, Count: len(d.sorted)}
 		for _, percent := range percents {
 			p := pointOf(d.quantile(percent / 100))
-			if !isFinite(float64(p.Y)) && p.Text != infinite {
+			if !stats.IsFinite(float64(p.Y)) && p.Text != infinite {
 				p.Text = "-"
 			}
 			r.Percentiles = append(r.Percentiles, percentile{percent, p.Y, p.Low, p.High, p.AtLeast, p.Text})
@@ -150,7 +151,7 @@ func (t *Table) distributionTable(m Measure) string {
 
 func (t *Table) timelineTable() string {
 	text := func(n Number) string {
-		if !isFinite(float64(n)) {
+		if !stats.IsFinite(float64(n)) {
 			return "-"
 		}
 		return plainText(Estimate{Value: float64(n)})
@@ -159,11 +160,11 @@ func (t *Table) timelineTable() string {
 	for _, r := range t.timelineRecords() {
 		back := "after " + durationText(float64(r.BackAfter))
 		switch {
-		case !isFinite(float64(r.Before + r.Lowest)):
+		case !stats.IsFinite(float64(r.Before + r.Lowest)):
 			back = "-"
 		case !r.Dips:
 			back = "no clear dip"
-		case !isFinite(float64(r.BackAfter)):
+		case !stats.IsFinite(float64(r.BackAfter)):
 			back = "not in the timeline"
 		}
 		rows.Add(append(t.cellsOf(r.pointName), text(r.Before), text(r.Lowest), text(r.AtEnd), back)...)

@@ -7,6 +7,7 @@ import (
 
 	"quorumlab/internal/study/critical"
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/study/watch"
 	"quorumlab/lab"
 	"quorumlab/sim"
 )
@@ -14,20 +15,20 @@ import (
 // recordCauses begins to record what critical paths need.
 func (e *events) recordCauses(w *sim.World, s lab.Scenario) {
 	if e.leadership == nil {
-		e.leadership = observeLeadership(w, s)
+		e.leadership = watch.ObserveLeadership(w, s.Servers, s.Settings.WriteQuorum)
 	}
 	e.causes = critical.Record(w)
-	e.leadership.linksChanged = e.causes.NoteLinks
+	e.leadership.LinksChanged = e.causes.NoteLinks
 	if IsQueue(s) {
-		e.absences = observeAbsences(w, len(s.Clients))
+		e.absences = watch.ObserveAbsences(w, len(s.Clients))
 	}
 }
 
 func (r *run) periodsWithoutLeader() critical.Leadership {
 	l := critical.Leadership{Leaders: r.Leaders}
 	if r.needsLeader() {
-		l.Leaderless = r.leadership.leaderless
-		l.NoQuorum = r.leadership.noQuorum
+		l.Leaderless = r.leadership.Leaderless
+		l.NoQuorum = r.leadership.NoQuorum
 	}
 	return l
 }

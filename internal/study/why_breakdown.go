@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"quorumlab/internal/study/critical"
+	"quorumlab/internal/study/stats"
 )
 
 // breakdown is the split of a point, with what is needed to tell a difference from chance. Its zero value
@@ -103,7 +104,7 @@ func breakdownOfQuantile(valid []*outcome, total Estimate, q float64) breakdown 
 		b.bySeed = append(b.bySeed, sum)
 		b.weights = append(b.weights, jobs)
 	}
-	usual := mean(b.weights)
+	usual := stats.Mean(b.weights)
 	if usual == 0 {
 		return breakdown{}
 	}
@@ -113,7 +114,7 @@ func breakdownOfQuantile(valid []*outcome, total Estimate, q float64) breakdown 
 		b.weights[i] /= usual
 	}
 	// The interval of the percentile says how many milliseconds a change in the share of slower jobs is worth.
-	slope := (total.High - total.Low) / (2 * studentT(confidence, len(valid)-1) * total.standardError)
+	slope := (total.High - total.Low) / (2 * stats.StudentT(confidence, len(valid)-1) * total.standardError)
 	for _, share := range total.bySeed {
 		b.shifts = append(b.shifts, slope*share)
 	}
@@ -150,11 +151,11 @@ func (b breakdown) estimate(parts ...critical.Part) Estimate {
 		}
 	}
 	e := Estimate{Value: value, AtLeast: b.total.AtLeast, partial: b.total.partial, bySeed: shifted}
-	e.standardError = max(standardErrorOf(bySeed), standardErrorOf(shifted))
+	e.standardError = max(stats.StandardError(bySeed), stats.StandardError(shifted))
 	degrees := len(b.weights) - countOf(b.weights, 0) - 1
 	e.partial = e.partial || degrees < FewestSeeds-1
 	e.bounds = func(level float64) (low, high float64) {
-		reach := studentT(level, max(degrees, 1)) * e.standardError
+		reach := stats.StudentT(level, max(degrees, 1)) * e.standardError
 		return value - reach, value + reach
 	}
 	return e.withInterval().between(0, math.Inf(1))

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/study/critical"
+	"quorumlab/internal/study/stats"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/node"
@@ -281,7 +282,7 @@ func TestRaftIsNotExplainedAgainstItself(t *testing.T) {
 		explained += min(len(plan.Table().differencesInParts()), 1)
 	}
 	t.Logf("%d of %d studies have an explanation", explained, studies)
-	assert.Less(t, binomialAtMost(explained-1, studies, 1-confidence), 0.99)
+	assert.Less(t, stats.BinomialAtMost(explained-1, studies, 1-confidence), 0.99)
 }
 
 // Each measure is judged as if it were the only one of its study. The outage delays about 1 % of the operations, so
@@ -307,6 +308,6 @@ func TestRaftIsRarelyDifferentFromItself(t *testing.T) {
 			}
 		}
 		t.Logf("%v is %v, and different in %d of %d studies", m, estimate(pool[:DefaultSeeds], m, index), different, studies)
-		assert.Less(t, binomialAtMost(different-1, studies, 1-confidence), 0.999, m.name)
+		assert.Less(t, stats.BinomialAtMost(different-1, studies, 1-confidence), 0.999, m.name)
 	}
 }

@@ -129,7 +129,7 @@ func (r *run) awayOf(consumer int) (stalls []stall) {
 	if known, ok := r.away[consumer]; ok {
 		return known
 	}
-	for _, period := range r.absences.of(consumer) {
+	for _, period := range r.absences.Of(consumer) {
 		stalls = withStall(stalls, stall{period, critical.NoConsumer})
 	}
 	id := workload.ClientID(consumer)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/study"
+	"quorumlab/internal/study/watch"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -24,15 +24,15 @@ type counter struct {
 
 	// Idle traffic is the part of the messages that no client causes: heartbeats that a timer sends, and their answers.
 	idleMessages, idleBytes int
-	idle                    *study.Heartbeats
+	idle                    *watch.Heartbeats
 }
 
 func newCounter(servers int, from, until time.Duration) *counter {
-	return &counter{servers: servers, from: from, until: until, handled: make([]int, servers), idle: study.NewHeartbeats()}
+	return &counter{servers: servers, from: from, until: until, handled: make([]int, servers), idle: watch.NewHeartbeats()}
 }
 
 // observe starts counting the events of a world.
-func (c *counter) observe(w *sim.World) { w.Observe(c, study.HeartbeatEvents...) }
+func (c *counter) observe(w *sim.World) { w.Observe(c, watch.HeartbeatEvents...) }
 
 // Observe implements sim.Observer.
 func (c *counter) Observe(e *sim.Event) {
@@ -41,7 +41,7 @@ func (c *counter) Observe(e *sim.Event) {
 		return
 	}
 	switch {
-	case study.IsBetweenServers(e):
+	case watch.IsBetweenServers(e):
 		c.messages++
 		c.bytes += sizeOf(e.Message)
 		if idle {

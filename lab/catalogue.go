@@ -1,0 +1,280 @@
+package lab
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"quorumlab/linearizability"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// keyValueScenarios lists the scenarios whose clients use a key-value store or a counter, simple
+// ones first.
+func keyValueScenarios() []Scenario {
+	return []Scenario{steady(), leaderCrash(), minorityPartition(), majorityPartition(), deafLeader(), lossy()}
+}
+
+func base(name, title, story string) Scenario {
+	return Scenario{
+		Name: name, Title: title, Story: story,
+		Servers:  5,
+		World:    localNetwork(),
+		Workload: KeyValueWorkload(16, false),
+		Clients:  mixedClients(),
+		Duration: 12 * time.Second,
+		Bites:    alwaysBites,
+	}
+}
+
+func steady() Scenario {
+	s := base("steady", "Nothing goes wrong",
+		`One server leads and the others follow. Every operation costs the client two round trips: its own to the leader, and the leader's to a majority. Watch the latency stay constant and the leader stay the same.`)
+	s.Faults = func(*rand.Rand, int) sim.Schedule { return nil }
+	s.Workload = KeyValueWorkload(16, true)
+	s.Duration = 6 * time.Second
+	s.Bites = func(r *Result) error {
+		return errors.Join(
+			atMost("leader changes", r.LeaderChanges(), 0),
+			atMost("messages dropped", r.Stats.MessagesDropped, 0),
+		)
+	}
+	return s
+}
+
+func leaderCrash() Scenario {
+	s := base("leader-crash", "The leader crashes twice",
+		`The leader loses its memory, and whatever it had not synced to disk. No other server knows at once: clients wait until a follower's election timeout ends and it becomes leader. Compare the longest gap with the election timeout. Everything acknowledged before the crash is still there afterwards.`)
+	s.Workload = KeyValueWorkload(16, true)
+	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
+		first, second := moment(r, 2*time.Second), moment(r, 5*time.Second)
+		return sim.Schedule{
+			sim.Crash{Span: sim.Between(first, first+2*time.Second), Target: sim.Leader},
+			sim.Crash{Span: sim.Between(second, second+2*time.Second), Target: sim.Leader},
+		}
+	}
+	s.Bites = func(r *Result) error {
+		return errors.Join(
+			r.changedLeader(2),
+			atLeast("crashes", r.Stats.Crashes, 2),
+		)
+	}
+	return s
+}
+
+func minorityPartition() Scenario {
+	s := base("minority-partition", "A random minority is cut off, then the leader with a minority",
+		`A minority cannot agree on anything, so a leader in it must not answer. The majority goes on under a new leader. Clients reach both sides. Watch how many operations clients had to repeat because the first server could not answer, and what the old leader does when the network heals.`)
+	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
+		first, second := moment(r, 2*time.Second), moment(r, 5*time.Second)
+		return sim.Schedule{
+			sim.Partition{Span: sim.Between(first, first+2*time.Second), Side: sim.Minority},
+			sim.Partition{Span: sim.Between(second, second+2*time.Second), Side: sim.LeaderMinority},
+		}
+	}
+	s.Bites = func(r *Result) error {
+		return errors.Join(
+			r.changedLeader(1),
+			atLeast("messages dropped", r.Stats.MessagesDropped, 1),
+		)
+	}
+	return s
+}
+
+func majorityPartition() Scenario {
+	s := base("majority-partition", "Clients can reach only a minority until the network heals",
+		`The clients and the leader's minority are on one side, the majority on the other. The majority elects a new leader, but no client can reach it. The old leader cannot commit anything, so the only safe thing is not to answer. Watch operations end as unknown, not as failed, because their requests are in a log. The service comes back by itself when the network heals.`)
+	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
+		start := moment(r, 2*time.Second)
+		return sim.Schedule{sim.Partition{
+			Span: sim.Between(start, start+4*time.Second),
+			Side: sim.LeaderMinority + "+" + sim.Clients, Other: sim.All,
+		}}
+	}
+	s.Bites = func(r *Result) error {
+		return errors.Join(
+			atLeast("messages dropped", r.Stats.MessagesDropped, 1),
+			atLeast("operations of unknown outcome", r.outcomes().Unknown, 1),
+			atLeast("milliseconds without an answer", int(r.longestGapFrom(0)/time.Millisecond), 3900),
+		)
+	}
+	return s
+}
+
+func deafLeader() Scenario {
+	s := base("deaf-leader", "An old leader can send messages but not receive any",
+		`The leader is cut off, and the others elect another. Then it can send again but not receive, so it never learns about the new leader and still acts as leader. CheckQuorum, which would make it step down, is off. Now the new leader crashes. Watch the others elect a third leader although they keep receiving heartbeats from the old one: they ignore heartbeats of an old term or ballot. Question: would they notice the problem if they had not elected another leader before?`)
+	s.Settings.NoCheckQuorum = true
+	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
+		start := moment(r, 2*time.Second)
+		crash := start + 2*time.Second
+		return sim.Schedule{
+			sim.Partition{Span: sim.Between(start, crash-500*time.Millisecond), Side: sim.Leader},
+			sim.Partition{Span: sim.Between(start, 0), Side: sim.Leader, Direction: sim.Inward},
+			sim.Crash{Span: sim.Between(crash, crash+time.Second), Target: sim.Leader},
+		}
+	}
+	s.Due = 8 * time.Second
+	s.Bites = func(r *Result) error {
+		return errors.Join(
+			r.changedLeader(2),
+			atLeast("crashes", r.Stats.Crashes, 1),
+		)
+	}
+	return s
+}
+
+func lossy() Scenario {
+	s := base("lossy", "A bad network: loss, duplicates, reordering",
+		`One message in ten is lost, one in ten arrives twice, and one in ten is late, in both directions and for clients too. No command may be applied twice, and nothing acknowledged may be lost. Watch the slowest operations (p95 and p99): their messages were lost, so the clients had to send them again.`)
+	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
+		return sim.Schedule{sim.Disturbance{
+			Span: sim.Between(time.Second, 8*time.Second),
+			Loss: 0.1, Duplication: 0.1, Reordering: 0.1,
+		}}
+	}
+	s.Bites = func(r *Result) error {
+		return errors.Join(
+			atLeast("messages dropped", r.Stats.MessagesDropped, 100),
+			atLeast("messages duplicated", r.Stats.MessagesDuplicated, 100),
+		)
+	}
+	return s
+}
+
+func rollingRestart() Scenario {
+	s := base("rolling-restart", "Every server restarts, one at a time",
+		`This is how a cluster is upgraded: each server in turn stops for half a second and starts again from its disk. A majority is always up, so clients should only notice when the leader restarts. The clients increment a counter, so a number that is missing or returned twice would be a bug.`)
+	s.Workload = CounterWorkload()
+	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
+		var schedule sim.Schedule
+		for i, server := range r.Perm(servers) {
+			start := moment(r, time.Duration(i+1)*1500*time.Millisecond)
+			schedule = append(schedule, sim.Crash{
+				Span:   sim.Between(start, start+500*time.Millisecond),
+				Target: sim.Machine(node.ID(server + 1)),
+			})
+		}
+		return schedule
+	}
+	s.Duration = 14 * time.Second
+	s.Bites = func(r *Result) error {
+		return errors.Join(
+			atLeast("crashes", r.Stats.Crashes, 5),
+			r.changedLeader(1),
+		)
+	}
+	return s
+}
+
+// moment returns a random time up to half a second after the given one. Over many seeds, a
+// fault then happens in every phase of the protocol.
+func moment(r *rand.Rand, around time.Duration) time.Duration {
+	return around + time.Duration(r.Int64N(int64(500*time.Millisecond))).Round(time.Microsecond)
+}
+
+func atLeast(what string, got, want int) error {
+	if got < want {
+		return fmt.Errorf("%s: %d, but the scenario promises at least %d", what, got, want)
+	}
+	return nil
+}
+
+func atMost(what string, got, want int) error {
+	if got > want {
+		return fmt.Errorf("%s: %d, but the scenario promises at most %d", what, got, want)
+	}
+	return nil
+}
+
+// Playground is a cluster without faults, for the player. Its messages are slow enough to follow, and
+// its client sends a request only when the user asks for one.
+func Playground() Scenario {
+	s := base("playground", "A quiet cluster to play with",
+		`Five servers elect a leader, and then nothing happens until you do something: send a request, crash the leader, or cut a link.`)
+	s.World = sim.Config{
+		Network: sim.Network{Latency: sim.LogNormal(10*time.Millisecond, 0.2)},
+		Disk:    sim.DiskTiming{Sync: sim.LogNormal(2*time.Millisecond, 0.2)},
+	}
+	s.Workload = KeyValueWorkload(4, false)
+	s.Workload.Client = func() Operations {
+		all := keyValueOperations(4, false)
+		return func(r *rand.Rand, number int) Invocation {
+			for {
+				if i := all(r, number); !i.ReadOnly { // writes appear in the logs
+					return i
+				}
+			}
+		}
+	}
+	s.Clients = []Load{{Rate: 1e-6}} // its next request is due in weeks, but an early expiry of its timer sends it
+	s.Faults = func(*rand.Rand, int) sim.Schedule { return nil }
+	s.Duration = 10 * time.Second
+	s.interactive = true
+	return named(s)
+}
+
+// Sandbox is the first screen of the player. It is like [Playground], but with the protocols as their papers
+// describe them, and with the commands of Figure 6 of the Raft paper.
+func Sandbox() Scenario {
+	s := Playground()
+	s.Name, s.Title = "sandbox", "Five servers, and you decide what happens"
+	s.Story = `The protocol is that of the paper, without PreVote, CheckQuorum or pipelining. The client sends only your requests.`
+	s.Settings = Settings{NoPreVote: true, NoCheckQuorum: true, Plain: true}
+	s.World = sim.Config{
+		Network: sim.Network{Latency: sim.Uniform(10*time.Millisecond, 14*time.Millisecond)},
+		Disk:    sim.DiskTiming{Sync: sim.Constant(time.Millisecond)},
+	}
+	s.Workload.Client = func() Operations {
+		return func(_ *rand.Rand, number int) Invocation {
+			return writeOf(string("xyz"[(number-1)%3]), number)
+		}
+	}
+	s.Duration = 20 * time.Second
+	return named(s)
+}
+
+func writeOf(key string, number int) Invocation {
+	value := fmt.Sprint(number)
+	return Invocation{Key: key, Input: linearizability.Write{Value: value}, Command: rsm.Put(key, value), Output: func(result []byte) (any, error) {
+		_, err := rsm.DecodeKeyValueResult(result)
+		return nil, err
+	}}
+}
+
+// sandboxWithOneServer is where the course begins.
+func sandboxWithOneServer() Scenario {
+	s := Sandbox()
+	s.Name = "sandbox-single"
+	s.Title = "One client and one server"
+	s.Servers = 1
+	s.Story = `Send a request, and then crash the server. No other server can answer in its place.`
+	return s
+}
+
+// sandboxWithReads is the sandbox of the lessons about reads.
+func sandboxWithReads() Scenario {
+	s := Sandbox()
+	s.Name = "sandbox-reads"
+	s.Title = "Three servers, and a client that writes and reads in turn"
+	s.Servers = 3
+	s.Story = `Your first request writes x, the second reads it, the third writes it again, and so on.`
+	s.Workload.Client = func() Operations {
+		return func(_ *rand.Rand, number int) Invocation {
+			if number%2 == 1 {
+				return writeOf("x", (number+1)/2)
+			}
+			return Invocation{Key: "x", Input: linearizability.Read{}, Command: rsm.Get("x"), ReadOnly: true, Output: func(result []byte) (any, error) {
+				answer, err := rsm.DecodeKeyValueResult(result)
+				if err != nil || !answer.Found {
+					return nil, err
+				}
+				return answer.Value, nil
+			}}
+		}
+	}
+	return s
+}

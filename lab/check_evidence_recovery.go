@@ -1,0 +1,42 @@
+package lab
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	"quorumlab/internal/history/evidence"
+	"quorumlab/lab/internal/schedules"
+	"quorumlab/sim"
+)
+
+// evidenceWithRecovery returns the evidence of the longer run. It counts only the operations of the
+// first one, unless those show too little.
+func (r *Result) evidenceWithRecovery() evidence.Evidence {
+	e := r.recovery.Evidence()
+	r.addExpectations(&e)
+	switch own := r.countOperations(); {
+	case own.WritesConfirmed > 0 && own.ReadsAnswered > 0:
+		e.Operations = own
+		e.Linearizable = maps.Clone(r.checks.Linearizable)
+	case own.Answered == 0 && e.Answered > 0:
+		e.AddNote("Operations were answered only in the check of recovery, after the end of the run. Set a longer duration.")
+	}
+	isLate := func(h sim.Hit) bool { return schedules.BeginsAfter(r.plan.Duration)(h.Fault) && !isRepair(h.Fault) }
+	if slices.ContainsFunc(r.recovery.hits, isLate) {
+		e.AddNote("Only the check of recovery saw a fault that begins after the end of the run. Set a longer duration to measure it.")
+	}
+	return e
+}
+
+// bites calls the scenario's Bites. It is enough if the longer run has exercised the scenario.
+func (r *Result) bites() error {
+	err := r.Scenario.Bites(r)
+	if _, broken := errors.AsType[*callbackError](err); broken {
+		return err
+	}
+	if err != nil && r.recovery != nil && r.Scenario.Bites(r.recovery) == nil {
+		return nil
+	}
+	return err
+}

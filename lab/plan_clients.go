@@ -1,0 +1,187 @@
+package lab
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"quorumlab/internal/queue/channel"
+	"quorumlab/lab/internal/assigned"
+	"quorumlab/lab/internal/options"
+	"quorumlab/node"
+	"quorumlab/rsm"
+)
+
+// clientRules say how the clients of a run behave.
+type clientRules struct {
+	times         clientTimes
+	firstElection time.Duration // a time by which a new cluster almost always has a leader
+	clientsWait   bool          // open loops begin after that election
+	// followsLeader means that a client stays with the leader until a server tells it otherwise, and keeps its rate.
+	// Without it, all its sessions turn to another server after a timeout, and it waits for firstElection in full.
+	followsLeader bool
+	// allowsSilence means that servers need not report or answer. Clients then don't wait for an election that no server
+	// would report, and don't count timeouts at other servers as the time of an answer. A leader needs no term.
+	allowsSilence  bool
+	reusesSessions bool // clients begin anew after a crash
+	readsAtEnd     bool // the final reads are part of the run
+
+	// Those of a queue.
+	channels    channel.Offer
+	keepsPace   bool            // consumers don't hurry when the producers stop
+	extraDrain  time.Duration   // that they get then, beyond the Drain of the workload
+	queueProbes []time.Duration // see queueProber
+}
+
+// clientTimes says how long clients wait.
+type clientTimes struct {
+	try      time.Duration // for an answer, before they ask again
+	pause    time.Duration // after a server that knows no leader
+	patience time.Duration // for an operation, before they give up
+	backoff  time.Duration // before the first retry, on average
+	tries    int           // that may time out, before they give up; zero is any number
+	adapts   bool          // try grows while all answers are slow
+}
+
+// clientOptions are the settings of clients that have no field.
+type clientOptions struct {
+	timeout time.Duration // zero unless the user has set it
+	backoff time.Duration // the mean pause before the first retry
+	tries   int           // one more than the retries; zero is any number
+}
+
+// resolveClients decides how the clients behave.
+func (d *draft) resolveClients() {
+	d.times = d.clientTimes()
+	d.allowsSilence = !d.oldDefaults
+	if d.oldDefaults {
+		d.clientsWait = d.isSet("rate")
+		return
+	}
+	// Early requests would pile up, and could overload a cluster that can bear the rate itself.
+	d.clientsWait = !d.Settings.EarlyRequests && !d.interactive
+	if origin := d.written.origin; origin != nil && !d.isSwarm && assigned.Same(d.Workload, origin.Workload) {
+		sessions, rate := totalLoad(d.Clients)
+		if ownSessions, ownRate := totalLoad(origin.Clients); sessions != ownSessions || rate != ownRate {
+			d.filters = slices.Insert(d.filters, 0, withoutSwaps)
+		}
+	}
+}
+
+// finishClients decides what depends on the final length of the run, or on its checks.
+func (d *draft) finishClients() {
+	d.filterOperations()
+	d.padValues()
+	d.firstElection = d.timeOfFirstElection()
+	d.channels = channel.Offer{
+		Push:         !d.Settings.Polling,
+		FixedClients: !d.followsLeader,
+		BuiltIn:      d.builtInClients && (!d.showsPolling || d.oldDefaults),
+		Heartbeat:    d.clientHeartbeat(),
+	}
+	d.keepsPace = !d.endsPromptly && len(d.verbs) == 0 // the consumers of a playground wait for the user
+	if d.mayBeSlow && d.builtInClients {               // their Drain is meant for the values of the named scenario
+		d.extraDrain = max(0, overloadedDrain-d.Workload.Drain)
+	}
+}
+
+func (d *draft) timeOfFirstElection() time.Duration {
+	timeout, _ := options.Timeouts(d.Settings)
+	wait := 3 * timeout
+	if d.followsLeader {
+		wait = max(wait, d.electionTime())
+	}
+	if d.oldDefaults {
+		return min(wait, d.Duration/2)
+	}
+	return wait
+}
+
+// clientHeartbeat is the time after which an idle consumer makes sure that it has missed nothing.
+func (s *plan) clientHeartbeat() time.Duration {
+	election, _ := options.Timeouts(s.Settings)
+	return max(election, 3*s.times.try/2)
+}
+
+// slowestAnswer limits what clients allow for. With a very long tail of delays, a run would wait for days.
+const slowestAnswer = 5 * time.Minute
+
+// clientTimes returns the times of the clients. They follow from the other
+// times of the scenario. With the defaults, that gives the same as the constants.
+func (s *draft) clientTimes() clientTimes {
+	t := clientTimes{try: tryTimeout, pause: redirectPause, patience: patience}
+	if s.followsLeader {
+		election, _ := options.Timeouts(s.Settings)
+		usual, slow := s.answerTimes()
+		// A client asks again before an election is over, and sooner on a very fast network. But it
+		// always leaves a working cluster enough time.
+		t.try = min(2*election/3, max(20*usual, election/50))
+		t.pause = max(t.try, usual) / 5
+		t.try = max(t.try, 3*min(slow, slowestAnswer)/2)
+		t.patience = max(patience, 40*election/3, 10*t.try)
+		t.adapts = s.clients.timeout == 0
+	}
+	t.try = cmp.Or(s.clients.timeout, t.try)
+	t.backoff = s.clients.backoff
+	t.tries = s.clients.tries
+	t.patience = cmp.Or(s.written.Timeout, max(t.patience, t.timeOfTries()))
+	return t
+}
+
+// timeOfTries returns how long an operation takes at most if each try times out. Without a limit, there is time
+// for four tries. With one, there is some more for redirects, so that the limit is what ends the operation.
+func (t clientTimes) timeOfTries() time.Duration {
+	tries := cmp.Or(t.tries, 4)
+	all := time.Duration(tries) * t.try
+	for retry := 1; retry < tries; retry++ {
+		all += 3 * t.meanBackoff(retry) / 2
+	}
+	if t.tries > 0 {
+		all += t.try
+	}
+	return all
+}
+
+// meanBackoff returns the mean pause before a retry. The first one has number 1.
+func (t clientTimes) meanBackoff(retry int) time.Duration {
+	const mostDoublings = 5
+	return t.backoff << min(retry-1, mostDoublings)
+}
+
+func (t clientTimes) config(servers []node.ID, maxPause time.Duration) rsm.ClientConfig {
+	return rsm.ClientConfig{Servers: servers, Timeout: t.try, Pause: t.pause, MaxPause: maxPause}
+}
+
+// answerTimes estimates how long the furthest client usually waits for an idle cluster, and how long
+// it waits if each step is slow and has to wait for an earlier command.
+func (s *plan) answerTimes() (usual, slow time.Duration) {
+	var distance time.Duration
+	for _, trip := range s.World.Network.Regions.RoundTrips {
+		distance = max(distance, trip.Time/2)
+	}
+	latency, slowLatency := s.World.Network.Latency.Typical()
+	sync, slowSync := s.World.Disk.Sync.Typical()
+	if s.ignoresDisks {
+		sync, slowSync = 0, 0
+	}
+	cpu, slowCPU := s.World.CPU.PerMessage.Typical()
+	handled := time.Duration(s.Servers + 2)
+	usual = 4*(distance+latency) + sync + handled*cpu
+	slow = 4*(distance+slowLatency) + 2*slowSync + handled*slowCPU
+	if s.Settings.Plain || s.Settings.NoPipelining {
+		slow += 2 * (distance + slowLatency + slowSync)
+	}
+	return usual, slow
+}
+
+// hasClients reports whether some client makes operations.
+func (s *plan) hasClients() bool {
+	return slices.ContainsFunc(s.Clients, func(l Load) bool { return !l.Silent() })
+}
+
+// timeout is how long a client tries.
+func (s *plan) timeout() time.Duration { return s.times.patience }
+
+// drain is how long a run goes on after the last operation is called. Each operation is then
+// answered or given up.
+func (s *plan) drain() time.Duration { return s.timeout() + 100*time.Millisecond }

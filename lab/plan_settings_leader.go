@@ -1,0 +1,77 @@
+package lab
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"quorumlab/linearizability"
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// anyLeader is the value of the setting "leader" that leaves the first election to chance.
+const anyLeader = "any"
+
+// leaderSetting is applied after all others, see placeLeader.
+var leaderSetting = Setting{
+	Name: "leader", About: "the server that leads first, or its region",
+	Label: "first leader", Examples: []string{"S1", "S2", "S3"},
+	kind: serverOrRegion, needs: needsConsensus,
+}
+
+// serverOrRegion reads S3, 3, or the name of a region.
+func serverOrRegion(text string) (settingValue, error) {
+	if n, ok := serverNumber(text); ok && n >= 1 {
+		return settingValue{text: "S" + strconv.Itoa(n), number: math.NaN()}, nil
+	} else if ok || !regionName.MatchString(text) {
+		return settingValue{}, fmt.Errorf("%.40q does not fit; want a server such as S1, one of the regions, or %s", text, anyLeader)
+	}
+	return settingValue{text: text, number: math.NaN()}, nil
+}
+
+// serverNumber returns the number of a server's name, in which the S is optional.
+func serverNumber(name string) (int, bool) {
+	n, err := strconv.ParseUint(strings.TrimPrefix(strings.ToUpper(name), "S"), 10, 16)
+	return int(n), err == nil
+}
+
+// placeLeader finds the server that the setting "leader" means. That depends on other settings.
+func (s *draft) placeLeader() error {
+	name := s.valueOf("leader")
+	if name == "" || name == anyLeader {
+		return nil
+	}
+	regions := s.World.Network.Regions.Servers
+	regions = regions[:min(len(regions), s.Servers)]
+	number, isServer := serverNumber(name)
+	switch {
+	case isServer:
+	case slices.Contains(regions, name):
+		number = slices.Index(regions, name) + 1
+	case len(regions) == 0:
+		return fmt.Errorf("leader: %s is not a server, and there are no regions; want S1 to S%d, or set regions too", name, s.Servers)
+	default:
+		return fmt.Errorf("leader: no server is in %s; want S1 to S%d, or one of %s", name, s.Servers, strings.Join(regions, ", "))
+	}
+	s.firstLeader = node.ID(number)
+	if int(s.firstLeader) > s.Servers {
+		return fmt.Errorf("leader: there is no S%d; want S1 to S%d, or more servers", s.firstLeader, s.Servers)
+	}
+	return nil
+}
+
+// checkFirstLeader returns an error if the run has not begun with the leader that the user has chosen.
+func (r *Result) checkFirstLeader() error {
+	want := r.plan.firstLeader
+	switch {
+	case want == 0:
+	case len(r.Leaders) > 0 && r.Leaders[0].Leader != want:
+		return fmt.Errorf("leader: %s led first, not %s; let faults begin later, or leave out the setting if the protocol has a fixed first leader", sim.Name(r.Leaders[0].Leader), sim.Name(want))
+	case len(r.Leaders) == 0 && slices.ContainsFunc(r.Operations, func(o Operation) bool { return o.Outcome == linearizability.OutcomeOK }):
+		return fmt.Errorf("leader: no server of %s says that it leads; implement node.Leader, or leave out the setting", r.Protocol.Name)
+	}
+	return nil
+}

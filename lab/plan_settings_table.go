@@ -1,0 +1,273 @@
+package lab
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"quorumlab/lab/internal/options"
+)
+
+// This file is the table of settings. Those of a queue are in plan_settings_queue.go.
+
+var clusterSettings = []Setting{
+	{
+		Name: "servers", About: "the number of servers",
+		Label: "servers", Examples: []string{"3", "5", "7", "9"},
+		kind: wholeNumber(1, 15), needs: needsConsensus,
+		apply: func(s *draft, v settingValue) { s.Servers = int(v.number) },
+	},
+	{
+		Name: "duration", About: "the time in which clients start operations",
+		Label: "duration", Unit: "s", Examples: []string{"10s", "20s", "40s"},
+		kind: timeSpan(100*time.Millisecond, time.Hour, time.Second),
+		apply: func(s *draft, v settingValue) {
+			s.Duration = v.duration
+			s.ownDuration = true
+			s.burst.extension = 0
+		},
+	},
+	{
+		Name: "latency", About: "the time that a message takes in one direction",
+		Label: "latency of the network", Unit: "ms", Examples: []string{"1ms", "2ms", "5ms", "10ms", "20ms"},
+		kind:  timeOrDistribution,
+		apply: func(s *draft, v settingValue) { s.World.Network.Latency = v.distribution },
+	},
+	{
+		Name: "loss", About: "the share of messages that the network loses",
+		Label: "messages lost", Unit: "%", Examples: []string{"0", "0.01", "0.02", "0.05", "0.1"},
+		kind:  fraction,
+		apply: func(s *draft, v settingValue) { s.World.Network.Loss = v.number / 100 },
+	},
+	{
+		Name: "sync", About: "the time that a disk takes for a sync",
+		Label: "time of a sync", Unit: "ms", Examples: []string{"1ms", "2ms", "5ms", "10ms"},
+		kind:  timeOrDistribution,
+		apply: func(s *draft, v settingValue) { s.World.Disk.Sync = v.distribution },
+	},
+	{
+		Name: "cpu", About: "the time that a machine takes to handle a message",
+		Label: "time to handle a message", Unit: "ms", Examples: []string{"0s", "100us", "200us", "400us"},
+		kind:  timeOrDistribution,
+		apply: func(s *draft, v settingValue) { s.World.CPU.PerMessage = v.distribution },
+	},
+}
+
+var loadSettings = []Setting{
+	{
+		Name: "clients", About: "the number of clients, if all of them wait for each answer",
+		Label: "clients", Examples: []string{"1", "2", "4", "8", "16"},
+		kind: wholeNumber(1, 1000), needs: needsCommands,
+		apply: func(s *draft, v settingValue) { s.setSessions(int(v.number)) },
+	},
+	{
+		Name: "think", About: "the mean pause of such a client after an answer",
+		Label: "pause after an answer", Unit: "ms", Examples: []string{"5ms", "10ms", "20ms", "40ms"},
+		kind: timeSpan(0, time.Minute, time.Millisecond), needs: needsCommands,
+		apply: func(s *draft, v settingValue) {
+			for i, load := range s.Clients {
+				if load.Sessions > 0 || s.oldDefaults {
+					s.Clients[i].Think = v.duration
+				}
+			}
+		},
+	},
+	{
+		Name: "rate", About: "the requests per second, if no client waits for answers",
+		Label: "requests per second", Examples: []string{"100", "200", "400", "800"},
+		kind: perSecond(0.1, 10_000), needs: needsCommands,
+		apply: func(s *draft, v settingValue) { s.setRate(v.number) },
+	},
+	{
+		Name: "read-share", About: "the share of operations that only read",
+		Label: "share of reads", Unit: "%", Examples: []string{"0", "0.5", "0.9", "1"},
+		kind: fraction, needs: needsCommands,
+		apply: func(s *draft, v settingValue) { s.setReadShare(v.number / 100) },
+	},
+	{
+		Name: "value-size", About: "the bytes of each value that a client writes; they take time only if the bandwidth is limited",
+		Label: "size of a value (bytes)", Examples: []string{"16", "128", "1024", "8192"},
+		kind: wholeNumber(8, largestValue), needs: needsCommands,
+		apply: func(s *draft, v settingValue) { s.setValueSize(int(v.number)) },
+	},
+	{
+		Name: "client-timeout", About: "the time after which a client asks again; otherwise it fits the network",
+		Label: "timeout of the clients", Unit: "ms", Examples: []string{"25ms", "50ms", "100ms", "400ms"},
+		kind: timeSpan(time.Millisecond, time.Minute, time.Millisecond), needs: needsConsensus,
+		apply: func(s *draft, v settingValue) { s.clients.timeout = v.duration },
+	},
+	{
+		Name: "retries", About: "how often a client asks again after a timeout, before it gives up",
+		Label: "retries", Examples: []string{"0", "1", "2", "4"},
+		kind: wholeNumber(0, 100), needs: needsCommands,
+		apply: func(s *draft, v settingValue) { s.clients.tries = int(v.number) + 1 },
+	},
+	{
+		Name: "client-backoff", About: "the mean pause of a client before its first retry; it doubles with each further one",
+		Label: "pause before the first retry", Unit: "ms", Examples: []string{"0s", "50ms", "200ms", "800ms"},
+		kind: timeSpan(0, 10*time.Second, time.Millisecond), needs: needsCommands,
+		apply: func(s *draft, v settingValue) { s.clients.backoff = v.duration },
+	},
+}
+
+var protocolSettings = []Setting{
+	{
+		Name: "election-timeout", About: "the shortest election timeout; the longest is twice as long",
+		Label: "shortest election timeout", Unit: "ms", Examples: []string{"25ms", "50ms", "150ms", "300ms", "600ms"},
+		kind: timeSpan(time.Millisecond, time.Minute, time.Millisecond), needs: needsConsensus,
+		apply: func(s *draft, v settingValue) { s.Settings.ElectionTimeout = v.duration },
+	},
+	{
+		Name: "heartbeat", About: "the time between heartbeats; otherwise a third of the election timeout",
+		Label: "time between heartbeats", Unit: "ms", Examples: []string{"10ms", "25ms", "50ms", "100ms"},
+		kind: timeSpan(100*time.Microsecond, time.Minute, time.Millisecond), needs: needsConsensus,
+		apply: func(s *draft, v settingValue) { s.Settings.Heartbeat = v.duration },
+	},
+	{
+		Name: "reads", About: "how the leader answers reads: log, quorum or lease",
+		Label: "read method", Examples: []string{"log", "quorum", "lease"},
+		kind: word(string(ReadLog), string(ReadQuorum), string(ReadLease)), needs: needsConsensus,
+		apply: func(s *draft, v settingValue) {
+			if reads := Reads(v.text); reads != cmp.Or(s.Settings.Reads, ReadLog) || s.oldDefaults {
+				s.Settings.Reads = reads
+			}
+		},
+	},
+	{
+		Name: "write-quorum", About: "the servers that must store a command; an election needs the others and one more (Paxos)",
+		Label: "write quorum", Examples: []string{"1", "2", "3"},
+		kind: quorumSize, needs: needsConsensus,
+		apply: (*draft).setWriteQuorum,
+	},
+	option("batching", "one message and one sync carry several commands", func(s *Settings, on bool) {
+		s.NoBatching = !on
+	}),
+	option("pipelining", "the leader sends commands before earlier ones are answered", func(s *Settings, on bool) {
+		s.NoPipelining = !on
+	}),
+	option("pre-vote", "a server asks first whether it could win an election", func(s *Settings, on bool) {
+		s.NoPreVote = !on
+	}),
+	option("check-quorum", "a leader steps down if it hears from no majority", func(s *Settings, on bool) {
+		s.NoCheckQuorum = !on
+	}),
+	option("backoff", "servers wait twice as long after each failed election, up to eight times", func(s *Settings, on bool) {
+		s.CandidateBackoff = on
+		s.NoBackoff = !on
+	}),
+	option("reorder-buffer", "a follower keeps entries that have overtaken earlier ones (Raft)", func(s *Settings, on bool) {
+		s.NoReorderBuffer = !on
+	}),
+	option("early-requests", "clients don't wait for the first election, and a request can start it (Paxos)", func(s *Settings, on bool) {
+		s.EarlyRequests = on
+	}),
+	{
+		Name: "additions", About: "pipelining, pre-vote, check-quorum, backoff, reorder-buffer and parallel writes; the papers have none",
+		Label: "additions", Examples: []string{"off", "on"},
+		kind: onOrOff, needs: needsConsensus,
+		apply: func(s *draft, v settingValue) { s.setAdditions(v.on) },
+	},
+	termsSetting,
+}
+
+const termsName = "terms"
+
+// termsSetting is applied before all others, see chooseTerms.
+var termsSetting = Setting{
+	Name: termsName, About: "equal options for Raft and Paxos, or each package's own defaults",
+	Label: "terms", Examples: []string{"own", "equal"},
+	kind: word("equal", "own"), needs: needsConsensus,
+}
+
+// option returns a setting that switches a part of the protocols on or off.
+func option(name, about string, set func(s *Settings, on bool)) Setting {
+	return Setting{
+		Name: name, About: about,
+		Label: name, Examples: []string{"off", "on"},
+		kind: onOrOff, needs: needsConsensus,
+		apply: func(s *draft, v settingValue) {
+			options.SplitPlain(&s.Settings)
+			set(&s.Settings, v.on)
+		},
+	}
+}
+
+// setAdditions switches all additions, except for those that have been set one by one.
+func (s *draft) setAdditions(on bool) {
+	options.SplitPlain(&s.Settings)
+	s.Settings.NoParallelWrite = !on
+	set := func(name string, off *bool) {
+		if !s.isSet(name) {
+			*off = !on
+		}
+	}
+	if !s.Settings.EqualTerms { // otherwise batching is no addition
+		set("batching", &s.Settings.NoBatching)
+	} else if !s.isSet("backoff") {
+		s.Settings.CandidateBackoff = on
+		s.Settings.NoBackoff = !on
+	}
+	set("reorder-buffer", &s.Settings.NoReorderBuffer)
+	set("pipelining", &s.Settings.NoPipelining)
+	set("pre-vote", &s.Settings.NoPreVote)
+	set("check-quorum", &s.Settings.NoCheckQuorum)
+}
+
+// setSessions replaces the load by closed-loop sessions.
+func (s *draft) setSessions(n int) {
+	if !s.hasLoad(n, 0) {
+		s.spreadSessions(n)
+	}
+	s.noteOldLoad()
+}
+
+// totalLoad returns the sessions of all closed loops, and the rate of all open ones.
+func totalLoad(clients []Load) (sessions int, rate float64) {
+	for _, l := range clients {
+		switch {
+		case l.Calls != nil:
+		case l.Sessions > 0:
+			sessions += l.Sessions
+		default:
+			rate += l.Rate
+		}
+	}
+	return sessions, rate
+}
+
+// hasLoad reports whether a setting only restates the load. The user's machines then keep their shares.
+func (s *draft) hasLoad(sessions int, rate float64) bool {
+	hasSessions, hasRate := totalLoad(s.Clients)
+	hasCalls := slices.ContainsFunc(s.Clients, func(l Load) bool { return l.Calls != nil })
+	return hasSessions == sessions && hasRate == rate && !hasCalls && s.clientMachines() == len(s.Clients) && !s.oldDefaults
+}
+
+func (s *draft) spreadSessions(n int) {
+	think := usualThink
+	if i := slices.IndexFunc(s.Clients, func(l Load) bool { return l.Sessions > 0 || s.oldDefaults && s.isSet("think") }); i >= 0 {
+		think = s.Clients[i].Think
+	}
+	s.Clients = make([]Load, s.clientMachines())
+	for i := range s.Clients {
+		s.Clients[i].Think = think
+	}
+	for session := range n {
+		s.Clients[session%len(s.Clients)].Sessions++
+	}
+}
+
+// setRate replaces the load by open-loop clients.
+func (s *draft) setRate(rate float64) {
+	if !s.hasLoad(0, rate) {
+		s.spreadRate(rate)
+	}
+	s.noteOldLoad()
+}
+
+func (s *draft) spreadRate(rate float64) {
+	machines := s.clientMachines()
+	s.Clients = slices.Repeat([]Load{{Rate: rate / float64(machines)}}, machines)
+}
+
+// usualThink is the mean pause of a closed-loop client after an answer.
+const usualThink = 20 * time.Millisecond
