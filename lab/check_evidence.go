@@ -38,11 +38,7 @@ func (r *Result) Evidence() evidence.Evidence {
 	if e.WritesConfirmed > 0 && e.WritesRead == 0 && s.Workload.Driver == nil {
 		e.AddNote("No confirmed write was followed by a read, so a lost write may have gone unnoticed.")
 	}
-	switch {
-	case !r.losesMessagesAsAllowed():
-	case r.handlers != nil: // such a message may have had its effect, and is no loss then
-		e.AddNote("A queue gave up messages that no handler had acknowledged, which its options allow.")
-	default:
+	if r.handlers == nil && r.losesMessagesAsAllowed() { // with handlers, the expectations decide
 		e.AddNote("Confirmed messages were lost, which the options of their queue allow. The measure losses counts them.")
 	}
 	if r.handlers != nil && len(s.expectations) == 0 && s.wantsEffects {

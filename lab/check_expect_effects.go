@@ -20,12 +20,16 @@ func ExactlyOnce(queue, effect string) Expectation {
 // AtLeastOnce expects that each message that a queue has confirmed to a producer has an effect in some handler,
 // see [Consumer.Handle]. That may be the handler of a later queue. A poisoned message needs no effect, but any other
 // does, also if it is rejected or dropped.
+//
+// A message must also come to a good end. It fails if a queue discards it at its delivery limit, or if the handlers
+// repeat it for ever.
 func AtLeastOnce(queue, effect string) Expectation {
 	return effectClaim{queue: queue, effect: effect, needed: true}.expectation("at least")
 }
 
 // AtMostOnce expects that no message that a producer publishes to a queue has an effect twice, see [Consumer.Handle].
-// The effects of the messages that its handlers publish count too.
+// The effects of the messages that its handlers publish count too. Each key of [queue.Job.EffectOnce] is an effect of
+// its own, but a repeated message may not have more keys than it has without faults.
 func AtMostOnce(queue, effect string) Expectation {
 	return effectClaim{queue: queue, effect: effect, unique: true}.expectation("at most")
 }
@@ -41,6 +45,7 @@ func (c effectClaim) expectation(bound string) Expectation {
 		text:         fmt.Sprintf("the effect %q %s once for each message of %s", c.effect, bound, c.queue),
 		scope:        anyRun,
 		aboutEffects: true,
+		needsGoodEnd: c.needed,
 		check:        func(r *Result, _ *expect.Run) expect.Outcome { return c.check(r) },
 	}
 }
@@ -50,21 +55,20 @@ func (c effectClaim) check(r *Result) expect.Outcome {
 	if record == nil || record.Journal == nil {
 		return expect.Outcome{Status: expect.Untested, Text: "No consumer has a handler. Give one to a Consumer of Queues.Scenario, with Handle."}
 	}
+	if message, endless := record.Journal.Endless(); endless { // the other messages were cut short
+		if !c.needed {
+			return expect.Outcome{Status: expect.Untested, Text: "A handler did not come to an end."}
+		}
+		return r.badEnd(message)
+	}
 	seen := false
 	for _, m := range record.Messages {
 		if m.Queue != c.queue || m.ByHandler {
 			continue
 		}
-		life := record.Journal.Of(m.Value)
-		times := life.Effects[c.effect]
-		seen = seen || len(times) > 0
-		switch {
-		case c.unique && len(times) > 1:
-			text := fmt.Sprintf("%q had it %d times:\n%s", m.Value, len(times), r.storyOf(life, m.Made))
-			return expect.Outcome{Status: expect.Broken, At: times[1], Text: text}
-		case c.needed && len(times) == 0 && record.Drained && m.Confirmed > 0 && !m.Poison:
-			text := fmt.Sprintf("%q never had it%s:\n%s", m.Value, c.spellingHint(record.Journal), r.storyOf(life, m.Made))
-			return expect.Outcome{Status: expect.Broken, At: life.End(), Text: text}
+		seen = seen || len(record.Journal.Of(m.Value).Effects[c.effect]) > 0
+		if outcome := c.checkMessage(r, m); outcome.Status == expect.Broken {
+			return outcome
 		}
 	}
 	switch {
@@ -76,14 +80,56 @@ func (c effectClaim) check(r *Result) expect.Outcome {
 	return expect.Outcome{Status: expect.Met}
 }
 
-// storyOf adds the faults during the life of a message. A pause, for example, explains why a lease has ended.
-func (r *Result) storyOf(life *effects.Life, published time.Duration) string {
+func (c effectClaim) checkMessage(r *Result, m mqjudge.Trace) expect.Outcome {
+	journal := r.Messages.Journal
+	life := journal.Of(m.Value)
+	times, due := life.Effects[c.effect], life.Due(c.effect)
+	needed := c.needed && r.Messages.Drained && m.Confirmed > 0 && !m.Poison && !life.Excused
+	switch missing := life.MissingKeys(c.effect); {
+	case c.unique && len(times) > due:
+		text := fmt.Sprintf("%q had it %d times", m.Value, len(times))
+		if due > 1 {
+			text += fmt.Sprintf(" instead of %d", due)
+		}
+		if len(life.UsedKeys(c.effect)) > due {
+			text += ", because a repeated job used a new key"
+		}
+		return r.brokenBy(m.Value, times[due], text, fmt.Sprintf("%q had %q %d times", m.Value, c.effect, len(times)))
+	case needed && len(times) == 0:
+		text := fmt.Sprintf("%q never had it%s", m.Value, c.spellingHint(journal))
+		return r.brokenBy(m.Value, life.End(), text, fmt.Sprintf("%q never had %q", m.Value, c.effect))
+	case needed && len(missing) > 0:
+		text := fmt.Sprintf("%q never had it with the key %q, which it has without faults", m.Value, missing[0])
+		return r.brokenBy(m.Value, life.End(), text, fmt.Sprintf("%q lacks a %q", m.Value, c.effect))
+	case c.needed && life.BadEnd != nil:
+		return r.badEnd(m.Value)
+	}
+	return expect.Outcome{Status: expect.Met}
+}
+
+func (r *Result) badEnd(message string) expect.Outcome {
+	end := r.Messages.Journal[message].BadEnd
+	return r.brokenBy(message, end.At, end.Text, fmt.Sprintf("%q was not acknowledged", message))
+}
+
+// brokenBy adds the story of a message to a text. The subject is its label in a plot.
+func (r *Result) brokenBy(message string, at time.Duration, text, subject string) expect.Outcome {
+	life := r.Messages.Journal.Of(message)
+	return expect.Outcome{Status: expect.Broken, At: at, Text: text + ":\n" + r.storyOf(life), Subject: subject, Since: life.Start()}
+}
+
+// storyOf adds the faults during the life of a message. A pause, for example, explains why a lease has ended. A crash
+// in an earlier job may explain what the database has.
+func (r *Result) storyOf(life *effects.Life) string {
 	const mostFaults = 3
 	var faults []string
 	for _, h := range r.hits {
 		start, end := h.Fault.Window()
-		overlaps := start <= life.End() && (end == 0 || end > published)
-		if overlaps && len(h.Machines) > 0 && !isCrashPoint(h.Fault) && !isRepair(h.Fault) {
+		matters := end == 0 || end > life.Start()
+		if isCrashPoint(h.Fault) {
+			matters = !life.Struck
+		}
+		if matters && start <= life.End() && len(h.Machines) > 0 && !isRepair(h.Fault) {
 			faults = append(faults, h.Fault.String())
 		}
 	}

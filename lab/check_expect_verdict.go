@@ -91,12 +91,15 @@ func (r *Result) brokenExpectations() []checkedExpectation {
 	return broken
 }
 
-// BrokenSpans returns the spans of broken expectations, for pictures.
+// BrokenSpans returns the spans of broken expectations, and of the messages that broke them, for pictures.
 func (r *Result) BrokenSpans() (bands []data.Band) {
 	for _, x := range r.brokenExpectations() {
 		if x.isTimed() {
 			start, end := expect.Window(x.span, r.plan.Duration)
 			bands = append(bands, data.Band{Start: start, End: end, Label: "not met: " + x.text, Broken: true})
+		}
+		if x.Subject != "" {
+			bands = append(bands, data.Band{Start: x.Since, End: x.At, Label: visible(x.Subject), Broken: true})
 		}
 	}
 	return bands

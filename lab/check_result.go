@@ -7,6 +7,7 @@ import (
 	"quorumlab/internal/history/evidence"
 	"quorumlab/linearizability"
 	"quorumlab/node"
+	"quorumlab/plots/data"
 	"quorumlab/scenarios/mqjudge"
 	"quorumlab/sim"
 )
@@ -66,6 +67,8 @@ type Result struct {
 	repeat func(w watcher) // repeats a run that no seed determines, or nil
 
 	handlers       handlerDriver                  // or nil
+	passesCrashes  bool                           // it fails by a pause at a place, and Test has tried the crashes first
+	downtimes      []data.Band                    // see downtimeRecorder
 	uncheckedQueue string                         // why the clients of a queue got no verdict, if that is known
 	queueHistory   func() linearizability.History // or nil
 }

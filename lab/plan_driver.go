@@ -42,7 +42,9 @@ type handlerDriver interface {
 	StopHandlers()
 	HandlersAreBusy() bool
 	HandlersReached(line string) bool
-	CrashPoints(r *rand.Rand, downtime time.Duration) map[string]sim.CrashPoint
+	CrashPoints(r *rand.Rand, downtime time.Duration) (crashes, pauses map[string]sim.CrashPoint)
+	CrashesAtStart(downtime time.Duration) sim.Schedule
+	PauseWasTooShort() bool
 }
 
 // handlersOf returns nil for a driver without handlers.
@@ -75,13 +77,13 @@ func (p *draft) validateCrashPoints() error {
 			continue
 		}
 		handlers := p.handlerMachines()
-		isTarget := func(id node.ID) bool { return traits.Stops.Includes(sim.Machine(id)) }
+		isTarget := func(id node.ID) bool { return sim.TargetOf(f).Includes(sim.Machine(id)) }
 		switch {
 		case handlers == nil:
 			return nil
-		case traits.Stops == "":
-			return fmt.Errorf("fault %d (%v): a consumer with a handler can only crash; leave out By", i+1, f)
-		case !traits.Stops.Includes(sim.Clients) && !slices.ContainsFunc(handlers, isTarget):
+		case traits.Affects != sim.PartPower:
+			return fmt.Errorf("fault %d (%v): a consumer with a handler can only crash or pause; leave out By, or set it to sim.ByLongPause", i+1, f)
+		case !sim.TargetOf(f).Includes(sim.Clients) && !slices.ContainsFunc(handlers, isTarget):
 			return fmt.Errorf("fault %d (%v): its target has no handler; want %s", i+1, f, sim.Machines(handlers...))
 		}
 	}

@@ -33,6 +33,7 @@ type Expectation struct {
 	check       func(r *Result, seen *expect.Run) expect.Outcome
 
 	aboutEffects bool // of a queue's handlers
+	needsGoodEnd bool // each message must be acknowledged or rejected
 }
 
 // scope says for which runs an expectation is meant, and so what shrinking may change.

@@ -24,12 +24,12 @@ func TestReplayOfAnEditedHandler(t *testing.T) {
 		assert.Equal(t, linearizability.VerdictUnknown, r.Verdict)
 		assert.ErrorIs(t, r.Err, errMissedCrash)
 
-		r = s.replayInTest(saved, Raft)
+		r = new(handlerWatch).replayInTest(s, saved, Raft)
 		assert.Equal(t, want, r.Verdict)
 		assert.Positive(t, r.Evidence().Hits["crash-point"])
 
 		s.Schedule = saved.Schedule // the user has chosen the place, so no other is tried
-		assert.ErrorIs(t, s.replayInTest(saved, Raft).Err, errMissedCrash)
+		assert.ErrorIs(t, new(handlerWatch).replayInTest(s, saved, Raft).Err, errMissedCrash)
 	}
 }
 
@@ -38,7 +38,7 @@ func TestReplayWhoseCrashHitsAnotherCall(t *testing.T) {
 	saved := crashedEverywhere(s).Freeze()
 	saved.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", Call: 2}}
 	require.Equal(t, linearizability.VerdictOK, saved.Run(s, Raft).Verdict)
-	assert.Contains(t, s.replayInTest(saved, Raft).Violation, "had it 2 times")
+	assert.Contains(t, new(handlerWatch).replayInTest(s, saved, Raft).Violation, "had it 2 times")
 }
 
 func TestCrashPointInALineWithoutACall(t *testing.T) {
@@ -119,20 +119,6 @@ func TestStoryNamesOnlyTheTrueCause(t *testing.T) {
 
 	returned := storyOf(queues.Scenario(Producer{Queue: "orders", Rate: 2, Poison: 1}, neverAcknowledges, Consumer{Queue: "orders"}))
 	assert.Contains(t, returned, "C3 had returned it")
-}
-
-func TestNotesOfAutomaticCrashesAreKept(t *testing.T) {
-	skipsAcknowledgement := func(j *Job) {
-		if j.EffectOnce("charge", j.Text) {
-			j.Acknowledge()
-		}
-	}
-	notesOf := func(handler func(*Job)) map[string]int {
-		return crashedEverywhere(handledBy(handler, mq.QueueOptions{DeliveryLimit: 3})).Evidence().Notes
-	}
-	const note = "With a crash of a handler: A queue gave up messages that no handler had acknowledged, which its options allow."
-	assert.Equal(t, map[string]int{note: 1}, notesOf(skipsAcknowledgement))
-	assert.Empty(t, notesOf(chargeOnce))
 }
 
 func TestJobOutsideItsHandler(t *testing.T) {

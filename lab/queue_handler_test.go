@@ -43,7 +43,7 @@ func handledBy(handler func(*Job), options mq.QueueOptions) Scenario {
 	return s
 }
 
-func crashedEverywhere(s Scenario) *Result { return s.withCrashPoints(Run(s, Raft, 1), Raft) }
+func crashedEverywhere(s Scenario) *Result { return new(handlerWatch).simulateSeed(s, Raft, 1, nil) }
 
 func TestCrashPointsFindEachMistake(t *testing.T) {
 	const lost, doubled = "never had it", "had it 2 times"
@@ -93,14 +93,22 @@ func TestCrashPointsFindEachMistake(t *testing.T) {
 }
 
 func TestCrashPointsAreCountedAndCanBeLeftOut(t *testing.T) {
-	assert.Equal(t, 3, crashedEverywhere(handledBy(chargeOnce, mq.QueueOptions{})).Evidence().Hits["crash-point"])
+	assert.Equal(t, map[string]int{"crash-point": 3, "pause": 3}, crashedEverywhere(handledBy(chargeOnce, mq.QueueOptions{})).Evidence().Hits)
 	s := handledBy(chargeThenAcknowledge, mq.QueueOptions{})
-	s.Schedule = sim.Schedule{}
-	assert.Equal(t, linearizability.VerdictOK, crashedEverywhere(s).Verdict)
+	for _, own := range []sim.Schedule{{}, {sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", Call: 2}}} {
+		assert.Equal(t, linearizability.VerdictOK, crashedEverywhere(s.WithFaults(own)).Verdict)
+		listed := s
+		listed.Schedule = own
+		assert.Equal(t, linearizability.VerdictOK, crashedEverywhere(listed).Verdict)
+	}
 }
 
 func TestEachBoundOnEffects(t *testing.T) {
-	acknowledgeFirst := func(j *Job) { j.Acknowledge(); j.Effect("charge") }
+	acknowledgeFirst := func(j *Job) {
+		if j.Acknowledge() == nil {
+			j.Effect("charge")
+		}
+	}
 	for i, handler := range []func(*Job){chargeThenAcknowledge, acknowledgeFirst} {
 		for k, bound := range []func(string, string) Expectation{AtLeastOnce, AtMostOnce} {
 			s := handledBy(handler, mq.QueueOptions{})

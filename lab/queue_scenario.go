@@ -49,7 +49,8 @@ type Consumer struct {
 }
 
 // Job is a message in the hands of a handler, see [Consumer.Handle]. Its methods are Work, Effect, EffectOnce,
-// Publish, Extend, Acknowledge and Reject. [queue.Job] explains them.
+// Publish, Extend, Acknowledge and Reject, for its database Get, Set, Delete and CompareAndSet, and Now.
+// [queue.Job] explains them.
 type Job = queue.Job
 
 // Handle returns a consumer that calls your function for each message, after its Work. The function decides what
@@ -60,8 +61,9 @@ type Job = queue.Job
 //		job.Acknowledge()
 //	}
 //
-// Say what you expect with [ExactlyOnce], [AtLeastOnce] or [AtMostOnce]. If the scenario has no faults, [Test]
-// crashes the consumer at the start of the function and after each of its calls.
+// Say what you expect with [ExactlyOnce], [AtLeastOnce] or [AtMostOnce]. [Test] crashes the consumer at the start of
+// the function and after each of its calls, and also pauses it there for longer than its lease. It does so on top of
+// the scenario's faults, unless the Schedule is empty or has a sim.CrashPoint.
 func (c Consumer) Handle(handler func(job *Job)) QueueClient {
 	handled := handledConsumer{Consumer: c}
 	if handler != nil {

@@ -24,9 +24,11 @@ func (r *Result) Plot() data.Run {
 		})
 	}
 	for _, f := range r.Faults {
-		start, end := r.FaultSpan(f)
-		run.Faults = append(run.Faults, data.Band{Start: start, End: end, Label: r.FaultLabel(f)})
+		if start, end := r.FaultSpan(f); !r.strikesHandlers(f) {
+			run.Faults = append(run.Faults, data.Band{Start: start, End: end, Label: r.FaultLabel(f)})
+		}
 	}
+	run.Faults = append(run.Faults, r.downtimes...)
 	run.Faults = append(run.Faults, r.BrokenSpans()...)
 	for _, l := range r.Leaders {
 		run.LeaderChanges = append(run.LeaderChanges, l.At)

@@ -194,6 +194,8 @@ func (g *guard) checkLimits(now activity, still time.Duration) error {
 		return &node.Violation{Invariant: handlersReturn, Detail: fmt.Sprintf("checking a run took more than %v of real time%s", checkLimit, whereIs(<-g.main))}
 	case now.caller == "":
 		return nil
+	case still > lockLimit && waitsForLock(runningCoroutine(now.caller)):
+		return &node.Violation{Invariant: handlersReturn, Detail: lockedHandler + whereIs(now.caller)}
 	case still > g.limits.call:
 		return &node.Violation{Invariant: handlersReturn, Detail: fmt.Sprintf("a call of a handler took more than %v of real time%s", g.limits.call, whereIs(now.caller))}
 	}
@@ -249,6 +251,9 @@ func whereIs(name string) string {
 		head, calls, _ := bytes.Cut(stack, []byte("\n"))
 		if state, found := strings.CutPrefix(string(head), name+" ["); found {
 			state, _, _ = strings.Cut(strings.TrimSuffix(state, "]:"), ",")
+			if inner := runningCoroutine(name); state == "coroutine" && inner != "" {
+				return whereIs(inner)
+			}
 			if strings.HasPrefix(state, "run") { // running, or runnable
 				state = "it is still running"
 			}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"quorumlab/internal/history/effects"
 	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/system/parallel"
 	"quorumlab/internal/testing/testflags"
@@ -38,8 +39,9 @@ func (o seedOutcome) fails() bool {
 
 // holdsForEverySeed reports whether further seeds would only repeat the problem.
 func (o seedOutcome) holdsForEverySeed() bool {
-	_, unchecked := errors.AsType[uncheckedRules](errors.Join(o.problems...))
-	return unchecked
+	problems := errors.Join(o.problems...)
+	_, unchecked := errors.AsType[uncheckedRules](problems)
+	return unchecked || errors.Is(problems, effects.ErrOutsideState)
 }
 
 // testSeries runs seeds, and reports them as subtests.
@@ -151,11 +153,7 @@ func (pt *protocolTest) simulate(s Scenario, among series, seed uint64) (r *Resu
 		}
 	}
 	err = pt.guardedSeed(s, testLimits(), seed, func(s Scenario) {
-		if pt.replay != nil {
-			r = s.replayInTest(*pt.replay, p)
-		} else {
-			r = s.withCrashPoints(Run(s, p, seed), p)
-		}
+		r = pt.handlers.simulateSeed(s, p, seed, pt.replay)
 	})
 	if err != nil {
 		return nil, err

@@ -60,11 +60,7 @@ func (r drawn) diagram(s lab.Stretch, o *lab.Overview, c *lab.CloseUp) *diagram 
 	if s.Note != "" {
 		d.Notes = append(d.Notes, strings.ToUpper(s.Note[:1])+s.Note[1:])
 	}
-	for _, f := range r.Faults {
-		start, end := r.FaultSpan(f)
-		d.Faults = append(d.Faults, plots.Band{Start: start, End: end, Label: r.FaultLabel(f)})
-	}
-	d.Faults = append(d.Faults, r.BrokenSpans()...)
+	d.Faults = r.Plot().Faults
 	d.chooseMachines()
 	blamed := make(map[int64]bool)
 	for _, op := range r.Report.Core {

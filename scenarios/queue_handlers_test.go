@@ -37,14 +37,14 @@ func shopWith(handler string) lab.Scenario {
 	)
 }
 
-// The scenario has no faults, so lab.Test crashes the consumer at each place of its handler.
+// lab.Test crashes and pauses the consumer at each place of its handler.
 func TestChargedOnce(t *testing.T) {
 	scenario := shopWith("idempotent")
 	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
 	lab.Test(t, scenario.WithSeeds(1))
 }
 
-// These are the faults of docs/guide/queue.md. They have to tell the wrong handler from the right one.
+// Faults at fixed times also tell the wrong handler from the right one.
 func TestPauseOutlastsTheLease(t *testing.T) {
 	shop := func(handler string) lab.Scenario {
 		scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(

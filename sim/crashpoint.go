@@ -32,7 +32,8 @@ type CrashPoint struct {
 	Starting bool `json:"starting,omitempty"`
 	// By is what happens. Empty means what happens in the test's other crashes.
 	By Interruption `json:"by,omitempty"`
-	// Length is the time until the machine boots again. It boots at the latest when the fault ends.
+	// Length is the time until the machine boots again, or goes on after a pause. It does so at the latest when
+	// the fault ends.
 	Length Duration `json:"length,omitempty"`
 }
 
@@ -44,18 +45,23 @@ const (
 	ByPower      Interruption = "power"      // an arbitrary part of what is not durable is lost too
 	ByTotalLoss  Interruption = "total-loss" // all of that is lost
 	ByDisconnect Interruption = "disconnect" // the program goes on, but its connections are reset
+	ByLongPause  Interruption = "pause"      // a consumer with a handler stands still, as in a [Pause]
 )
 
 var interruptions = map[Interruption]string{
 	"": "crash", ByKill: "kill", ByPower: "power failure", ByTotalLoss: "loss of power and unsynced data", ByDisconnect: "broken connections",
+	ByLongPause: "pause",
 }
 
 // Kind implements Fault.
 func (CrashPoint) Kind() string { return "crash-point" }
 
 func (f CrashPoint) traits() Traits {
-	if f.By == ByDisconnect {
+	switch f.By {
+	case ByDisconnect:
 		return Traits{Affects: PartLinks, Triggered: true, OnlyPrograms: true}
+	case ByLongPause:
+		return Traits{Affects: PartPower, Triggered: true, Delays: true, OnlyPrograms: true, OnlyHandlers: true}
 	}
 	return Traits{Affects: PartPower, Stops: f.Target, Triggered: true, OnlyPrograms: true}
 }
@@ -99,7 +105,7 @@ func (f CrashPoint) validate() error {
 	case f.Length < 0:
 		return names.Errorf("length", "%v is negative", f.Length)
 	case interruptions[f.By] == "":
-		return names.Errorf("by", "%q is not one of %s, %s, %s, %s", string(f.By), ByKill, ByPower, ByTotalLoss, ByDisconnect)
+		return names.Errorf("by", "%q is not one of %s, %s, %s, %s, %s", string(f.By), ByKill, ByPower, ByTotalLoss, ByDisconnect, ByLongPause)
 	}
 	return nil
 }
@@ -118,7 +124,9 @@ func (f CrashPoint) begin(w *World, s *stream) effect {
 	w.traps = append(w.traps, own...)
 	return effect{
 		machine: func(m *machine, c *machineCondition) {
-			c.down = c.down || slices.ContainsFunc(own, func(t *Trap) bool { return t.machine == m && t.down })
+			holds := slices.ContainsFunc(own, func(t *Trap) bool { return t.machine == m && t.holds })
+			c.paused = c.paused || holds && f.By == ByLongPause
+			c.down = c.down || holds && f.By != ByLongPause
 		},
 		end: func() {
 			for _, t := range own {
@@ -132,15 +140,16 @@ func (f CrashPoint) begin(w *World, s *stream) effect {
 type Trap struct {
 	Fault CrashPoint
 
-	tally      *tally
-	machine    *machine
-	boots      uint32 // its incarnation when the fault began
-	wasUp      bool
-	alone      bool // the fault has no other target
-	down, over bool
-	lives      []uint32 // the incarnations for which it has waited
-	line       string   // after which it has struck
-	call       int
+	tally   *tally
+	machine *machine
+	boots   uint32 // its incarnation when the fault began
+	wasUp   bool
+	alone   bool // the fault has no other target
+	holds   bool // the machine is down or paused
+	over    bool
+	lives   []uint32 // the incarnations for which it has waited
+	line    string   // after which it has struck
+	call    int
 }
 
 // AllowTraps says that some machines look for their Traps, although the world has no Driver.
@@ -161,7 +170,7 @@ func (w *World) Traps(id node.ID) (waiting []*Trap) {
 }
 
 // Strike says that the program has reached a trap, after a number of calls from a line of source. The
-// machine crashes, unless only its connections break.
+// machine crashes or pauses, unless only its connections break.
 func (w *World) Strike(t *Trap, line string, call int) {
 	t.over = true
 	t.line = line
@@ -171,10 +180,10 @@ func (w *World) Strike(t *Trap, line string, call int) {
 		return
 	}
 	t.tally.stop(t.machine)
-	t.down = true
+	t.holds = true
 	w.refreshMachines(anyMachine)
 	w.after(cmp.Or(time.Duration(t.Fault.Length), 1), func() {
-		t.down = false
+		t.holds = false
 		w.refreshMachines(anyMachine)
 	})
 }

@@ -188,6 +188,9 @@ func (w *World) change(m *machine, c machineCondition) {
 	if c.clock != before.clock {
 		m.setClock(c.clock)
 	}
+	if c.paused != before.paused {
+		m.recordPause()
+	}
 	m.endSlowWork(&before)
 	if before.disk.wiped && !c.disk.wiped {
 		m.disk.wipe()

@@ -40,6 +40,7 @@ type machine struct {
 	healed      bool     // no longer affected by faults
 	host        *machine // see Colocate; usually nil
 	condition   machineCondition
+	pauses      []Span // only of a client
 	clock       clock
 	highest     int64 // reading of the clock before any of its changes
 	disturbed   int64 // when it last started or had wrong timers, see Rounds

@@ -1,6 +1,11 @@
 package sim
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+
+	"quorumlab/node"
+)
 
 // Pause stops machines, like a long garbage collection or a suspended virtual machine.
 // Nothing is lost: messages, completed syncs and expired timers collect in the inbox
@@ -28,4 +33,19 @@ func (f Pause) validate() error {
 
 func (f Pause) begin(w *World, s *stream) effect {
 	return onMachines(w.resolve(f.Target, s), func(c *machineCondition) { c.paused = true })
+}
+
+// Pauses returns the times in which a client was paused, in order. A pause that still lasts has no end.
+func (w *World) Pauses(client node.ID) []Span { return slices.Clone(w.known(client).pauses) }
+
+// recordPause is called when a pause of the machine begins or ends.
+func (m *machine) recordPause() {
+	now := Duration(m.world.Now())
+	switch {
+	case m.isServer():
+	case m.condition.paused:
+		m.pauses = append(m.pauses, Span{Start: now})
+	default:
+		m.pauses[len(m.pauses)-1].End = now
+	}
 }

@@ -24,7 +24,7 @@ func (t *Table) warnings() (all []string) {
 		all = append(all, "Some messages were refused or never delivered. Times leave them out.")
 	}
 	if t.anyRun(func(o *outcome) bool { return o.Discards }) {
-		discarded := "A queue has discarded some messages without an acknowledgement, for example at its delivery limit or because it delivers at most once. Times leave them out."
+		discarded := "A queue has discarded " + t.discardedShare() + " without an acknowledgement, for example at its delivery limit or because it delivers at most once. Times leave them out."
 		if t.plan.isLog {
 			discarded = "The log has lost some confirmed records after they were read."
 		}
@@ -53,6 +53,20 @@ func (t *Table) warnings() (all []string) {
 		all = append(all, "Large values take no extra time here, because no link has a limit. To set one, add faults=bandwidth,start=0s,bytesPerSecond=1000000.")
 	}
 	return append(all, t.termsWarnings()...)
+}
+
+// discardedShare names the largest share of a run's messages. Old files don't have it.
+func (t *Table) discardedShare() string {
+	most := 0.0
+	for _, o := range t.plan.outcomes {
+		if o != nil {
+			most = max(most, o.DiscardedShare)
+		}
+	}
+	if most == 0 {
+		return "some messages"
+	}
+	return fmt.Sprintf("up to %.0f %% of a run's messages", math.Ceil(100*most))
 }
 
 // hasFreeBytes reports whether a study sets the size of values, although that can't change what it measures.

@@ -78,6 +78,9 @@ func (p *Plan) runAll(ctx context.Context, workers int, progress func(done, all 
 // Plan is a study that has begun. It has a run for each point, protocol and seed. All runs of a seed
 // come before those of the next, so that the first runs already give every curve.
 type Plan struct {
+	stateChecked sync.Once // see requireNoState
+	stateError   error
+
 	study     Study
 	names     []string // of the protocols, for readers
 	positions []position
@@ -148,6 +151,10 @@ func (p *Plan) RunsPerSeed() int { return len(p.positions) * len(p.names) }
 // Run makes the run with a number from 0 to Runs. Several goroutines may make different runs. The error
 // is a *Failure if the run has a violation.
 func (p *Plan) Run(number int) error {
+	p.stateChecked.Do(func() { p.stateError = p.requireNoState() })
+	if p.stateError != nil {
+		return p.stateError
+	}
 	point := number % p.RunsPerSeed()
 	at, protocol := p.positions[point/len(p.names)], point%len(p.names)
 	seed := p.seedOf(number/p.RunsPerSeed(), protocol)

@@ -206,16 +206,17 @@ type details struct {
 
 	Evidence evidence.Evidence `json:"evidence,omitzero"`
 	// NoVerdict says why the run could not be checked. Such a run has no values.
-	NoVerdict      string `json:"noVerdict,omitempty"`
-	OnlyLateFaults bool   `json:"onlyLateFaults,omitempty"`
-	LateLeader     bool   `json:"lateLeader,omitempty"` // the first election took more than half of the run
-	ChangesLeader  bool   `json:"changesLeader,omitempty"`
-	SplitsClients  bool   `json:"splitsClients,omitempty"`
-	Unsized        bool   `json:"unsized,omitempty"`
-	Discards       bool   `json:"discards,omitempty"`      // some messages, see mqjudge.Trace
-	CountsEffects  bool   `json:"countsEffects,omitempty"` // as losses, instead of the discarded messages
-	Requests       int    `json:"requests,omitempty"`
-	Answered       int    `json:"answered,omitempty"`
+	NoVerdict      string  `json:"noVerdict,omitempty"`
+	OnlyLateFaults bool    `json:"onlyLateFaults,omitempty"`
+	LateLeader     bool    `json:"lateLeader,omitempty"` // the first election took more than half of the run
+	ChangesLeader  bool    `json:"changesLeader,omitempty"`
+	SplitsClients  bool    `json:"splitsClients,omitempty"`
+	Unsized        bool    `json:"unsized,omitempty"`
+	Discards       bool    `json:"discards,omitempty"`       // some messages, see mqjudge.Trace
+	DiscardedShare float64 `json:"discardedShare,omitempty"` // of the confirmed messages
+	CountsEffects  bool    `json:"countsEffects,omitempty"`  // as losses, instead of the discarded messages
+	Requests       int     `json:"requests,omitempty"`
+	Answered       int     `json:"answered,omitempty"`
 
 	Timeline *timeline `json:"timeline,omitempty"`
 	Causes   *causes   `json:"causes,omitempty"` // only with Why
@@ -234,6 +235,9 @@ func (r *run) outcome(measures []Measure) *outcome {
 	}
 	o.OnlyLateFaults = o.hasLateFault && r.lateFaults() == len(r.Faults)
 	o.Discards = r.Messages != nil && r.Messages.Discarded > 0
+	if o.Discards {
+		o.DiscardedShare = float64(r.Messages.Discarded) / float64(r.Messages.Confirmed)
+	}
 	o.CountsEffects = o.Discards && len(r.messagesWithEffects()) > 0
 	o.ChangesLeader = r.LeaderChanges() > 0
 	o.SplitsClients = r.splitsClients()

@@ -66,7 +66,13 @@ func (r *run) outagePath(gap served.Span) critical.Path {
 			blocked = append(blocked, wait)
 		}
 	}
-	return r.paths.StreamOutage(gap, blocked, tooFew)
+	var noConsumer []served.Span
+	for _, stall := range r.Messages.Stalls {
+		for _, period := range stall.NoConsumer {
+			noConsumer = append(noConsumer, served.Span(period))
+		}
+	}
+	return r.paths.StreamOutage(gap, blocked, tooFew, noConsumer)
 }
 
 // leaderAt returns the last server that was elected up to a moment.

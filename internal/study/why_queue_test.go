@@ -177,6 +177,7 @@ func TestGapsOfQueuesHaveCauses(t *testing.T) {
 		"queue-steady":           critical.Network,
 		"log-simple duration=2s": critical.Network,
 		"queue-steady loss=0.1":  critical.ClientTimeouts,
+		"queue-simple consumers=1 duration=3s faults=crash,start=1s,end=2s,target=C2":           critical.NoConsumer,
 		"queue-steady faults=partition,start=1s,end=1.5s,side=clients":                          critical.CutOff,
 		"queue-steady faults=slow-disk,start=1s,end=1.5s,target=all,perSync=60ms":               critical.Disk,
 		"queue-simple publish-rate=50 queue-limit=3 overflow=block duration=3s":                 critical.Blocked,

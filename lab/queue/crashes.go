@@ -1,35 +1,103 @@
 package queue
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/node"
+	"quorumlab/plots/data"
+	"quorumlab/scenarios/mqjudge"
 	"quorumlab/sim"
 )
 
-// crashTimes has the times at which the process of each machine has ended, in order.
-type crashTimes map[node.ID][]time.Duration
+// crashLog has the times in which the process of each machine did not run, in order.
+type crashLog struct {
+	world *sim.World
+	down  map[node.ID][]downtime
+}
 
-// WatchCrashes lets the operations of a client end when it crashes.
+type downtime struct {
+	start, end time.Duration // it has no end until the process starts again
+	exited     bool          // the process has ended itself
+}
+
+// WatchCrashes lets the operations of a client end when it crashes, and records when consumers are away.
 func (c *driver) WatchCrashes(w *sim.World) {
-	c.crashes = make(crashTimes)
-	w.Observe(c.crashes, sim.Crashed, sim.Exited)
+	c.crashes = &crashLog{world: w, down: make(map[node.ID][]downtime)}
+	w.Observe(c.crashes, sim.Crashed, sim.Exited, sim.Started)
 }
 
 // Observe implements sim.Observer.
-func (c crashTimes) Observe(e *sim.Event) { c[e.Machine] = append(c[e.Machine], e.At) }
+func (l *crashLog) Observe(e *sim.Event) {
+	times := l.down[e.Machine]
+	isDown := len(times) > 0 && times[len(times)-1].end == 0
+	switch {
+	case e.Kind == sim.Started && isDown:
+		times[len(times)-1].end = e.At
+	case e.Kind != sim.Started && !isDown:
+		l.down[e.Machine] = append(times, downtime{start: e.At, exited: e.Kind == sim.Exited})
+	}
+}
 
 // shortened ends the wait for an answer at the crash of the client. Its downtime is no outage of the queue.
-func (c crashTimes) shortened(o workload.Operation) workload.Operation {
-	if o.Outcome != linearizability.OutcomeUnknown {
+func (l *crashLog) shortened(o workload.Operation) workload.Operation {
+	if l == nil || o.Outcome != linearizability.OutcomeUnknown {
 		return o
 	}
-	times := c[workload.ClientID(o.Machine)]
-	if next, _ := slices.BinarySearch(times, o.Called); next < len(times) {
-		o.Ended = min(o.Ended, times[next])
+	times := l.down[workload.ClientID(o.Machine)]
+	if next := slices.IndexFunc(times, func(d downtime) bool { return d.start >= o.Called }); next >= 0 {
+		o.Ended = min(o.Ended, times[next].start)
 	}
 	return o
+}
+
+// consumers returns the receivers with their absences, if those were recorded.
+func (c *driver) consumers() (all []mqjudge.Consumer) {
+	for i, role := range c.Roles {
+		r, receives := role.(Receiver)
+		if !receives || c.crashes == nil || i >= len(c.Loads) || c.Loads[i].Silent() {
+			continue
+		}
+		id := workload.ClientID(i + 1)
+		consumer := mqjudge.Consumer{Machine: i + 1, Queue: r.Queue}
+		for _, d := range c.crashes.down[id] {
+			consumer.Down = append(consumer.Down, c.period(d.start, d.end))
+		}
+		for _, pause := range c.crashes.world.Pauses(id) {
+			consumer.Paused = append(consumer.Paused, c.period(pause.Window()))
+		}
+		all = append(all, consumer)
+	}
+	return all
+}
+
+// period ends with the run if it has no end.
+func (c *driver) period(start, end time.Duration) mqjudge.Period {
+	if end == 0 {
+		end = c.Now()
+	}
+	return mqjudge.Period{Start: start, End: end}
+}
+
+// Downtimes returns the absences of consumers whose times no schedule has: those by crash points, and by poison.
+func (c *driver) Downtimes() (bands []data.Band) {
+	if c.handlers != nil {
+		for _, s := range c.handlers.strikes {
+			struck := s.fault
+			struck.Target = sim.Machine(workload.ClientID(s.task.number))
+			bands = append(bands, data.Band{Start: s.start, End: s.end, Label: struck.Label()})
+		}
+	}
+	for _, consumer := range c.consumers() {
+		for i, d := range c.crashes.down[workload.ClientID(consumer.Machine)] {
+			if d.exited {
+				label := fmt.Sprintf("C%d crashes by itself", consumer.Machine)
+				bands = append(bands, data.Band{Start: d.start, End: consumer.Down[i].End, Label: label})
+			}
+		}
+	}
+	return bands
 }

@@ -81,9 +81,12 @@ func (p *place) String() string {
 type visit struct {
 	*place
 	at, taskBegan time.Duration
+	pause         time.Duration // that outlasts the lease
+	// lastChance means that earlier attempts have failed, and the queue makes no further one.
+	lastChance bool
 }
 
-// pass lets the machine crash if a fault waits for this site.
+// pass lets the machine crash or pause if a fault waits for this site.
 func (t *task) pass(s *site) {
 	h := t.driver.handlers
 	reached := place{t.place, s}
@@ -91,7 +94,10 @@ func (t *task) pass(s *site) {
 		h.places[reached] = &reached
 	}
 	t.place = h.places[reached]
-	t.visits = append(t.visits, visit{t.place, t.driver.Now(), t.began})
+	t.visits = append(t.visits, visit{
+		place: t.place, at: t.driver.Now(), taskBegan: t.began, pause: t.pauseBeyondLease(),
+		lastChance: t.delivery.Attempt > 1 && t.delivery.Attempt >= t.driver.deliveryLimit(t.Queue),
+	})
 	for _, trap := range h.world.Traps(t.env.ID()) {
 		if t.traps[trap] == nil {
 			t.traps[trap] = &trapCount{firstVisit: len(t.visits) - 1}
@@ -104,17 +110,64 @@ func (t *task) pass(s *site) {
 	}
 }
 
-// strike crashes the machine in this instant, but after its current call.
+// pauseBeyondLease returns a pause in which the lease ends, and another consumer has half a lease for the message.
+func (t *task) pauseBeyondLease() time.Duration {
+	if !t.leases {
+		return time.Second
+	}
+	left := max(t.leaseEnds-t.driver.Now(), t.lease())
+	return max((left + t.lease()/2).Round(time.Millisecond), time.Millisecond)
+}
+
+// strike is a crash point that has struck.
+type strike struct {
+	fault      sim.CrashPoint
+	task       *task
+	start, end time.Duration
+}
+
+func (s strike) pauses() bool { return s.fault.By == sim.ByLongPause }
+
+// strike interrupts the machine in this instant, but after its current call.
 func (t *task) strike(trap *sim.Trap, line string, call int) {
 	world, id := t.driver.handlers.world, t.env.ID()
 	t.frozen = true
 	world.At(world.Now(), func() {
 		t.frozen = t.crashed
 		if slices.Contains(world.Traps(id), trap) {
+			t.recordStrike(trap.Fault)
 			world.Strike(trap, line, call)
 		}
 	})
 	t.wait(atOnce)
+}
+
+func (t *task) recordStrike(f sim.CrashPoint) {
+	s := strike{fault: f, task: t, start: t.driver.Now(), end: t.driver.Now() + time.Duration(f.Length)}
+	if _, end := f.Window(); end > 0 {
+		s.end = min(s.end, end)
+	}
+	t.driver.handlers.strikes = append(t.driver.handlers.strikes, s)
+	if s.pauses() {
+		for _, held := range t.tasks {
+			held.recordPause(s.end - s.start)
+		}
+	}
+}
+
+// PauseWasTooShort reports whether the last pause at a place has ended before another consumer could finish the
+// message. The queue may have sent it to the paused one again, or the other may have waited for a lock to expire.
+func (c *driver) PauseWasTooShort() bool {
+	for _, s := range slices.Backward(c.handlers.strikes) {
+		if !s.pauses() {
+			continue
+		}
+		t := s.task
+		hasRival := slices.ContainsFunc(c.handlers.workers, func(w *worker) bool { return w.Queue == t.Queue && w.number != t.number })
+		endedAt := t.message.copyOf(t.Queue, t.delivery).endedAt
+		return hasRival && (endedAt == 0 || endedAt >= s.end)
+	}
+	return false
 }
 
 // trapCount counts the calls that a sim.CrashPoint selects.
@@ -150,9 +203,9 @@ func countVisits(visits []visit, line string) (n int) {
 	return n
 }
 
-// CrashPoints returns a crash for each place that a handler has passed in the run, at a random one of its visits.
-// A place has the same name in all runs of a scenario.
-func (c *driver) CrashPoints(r *rand.Rand, downtime time.Duration) map[string]sim.CrashPoint {
+// CrashPoints returns a crash and a pause for each place that a handler has passed in the run, at a random one of its
+// visits. A place has the same name in all runs of a scenario.
+func (c *driver) CrashPoints(r *rand.Rand, downtime time.Duration) (crashes, pauses map[string]sim.CrashPoint) {
 	names := make(map[*place]string)
 	seen := make(map[string]int)
 	chosen := make(map[string][]visit) // the last one is meant
@@ -162,6 +215,9 @@ func (c *driver) CrashPoints(r *rand.Rand, downtime time.Duration) map[string]si
 			if names[v.place] == "" {
 				names[v.place] = c.nameOf(v.place, names[v.before])
 			}
+			if v.lastChance { // a queue that is out of attempts loses the message, whatever the handler does
+				continue
+			}
 			name := names[v.place]
 			seen[name]++
 			if r.IntN(seen[name]) == 0 {
@@ -170,9 +226,26 @@ func (c *driver) CrashPoints(r *rand.Rand, downtime time.Duration) map[string]si
 			}
 		}
 	}
-	crashes := make(map[string]sim.CrashPoint)
+	crashes = make(map[string]sim.CrashPoint)
+	pauses = make(map[string]sim.CrashPoint)
 	for name, visits := range chosen {
 		crashes[name] = crashAtLast(visits, targets[name], downtime)
+		pause := crashAtLast(visits, targets[name], visits[len(visits)-1].pause)
+		pause.By = sim.ByLongPause
+		pauses[name] = pause
+	}
+	return crashes, pauses
+}
+
+// CrashesAtStart returns a crash for each consumer with a handler, at the start of its first job.
+func (c *driver) CrashesAtStart(downtime time.Duration) (crashes sim.Schedule) {
+	for _, number := range c.HandlerClients() {
+		crashes = append(crashes, sim.CrashPoint{
+			Span:   sim.Between(0, c.Until),
+			Target: sim.Machine(workload.ClientID(number)),
+			After:  handlerOf(c.Roles[number-1]).start.line(),
+			Length: sim.Duration(downtime),
+		})
 	}
 	return crashes
 }

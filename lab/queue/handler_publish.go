@@ -62,14 +62,15 @@ func (t *task) validatePublish(queue, text string) error {
 		return fmt.Errorf("the queue %q has no consumer; add one", queue)
 	case len(text) > longestText:
 		return fmt.Errorf("the text has %d bytes; want at most %d", len(text), longestText)
-	case t.message.descendants >= mostDescendants:
-		return fmt.Errorf("one message has led to %d others; end the chain earlier", mostDescendants)
 	}
 	return nil
 }
 
 // publish returns when a new message is confirmed.
 func (t *task) publish(queue, text string) {
+	if t.message.descendants >= mostDescendants {
+		t.halt(fmt.Sprintf("%q never came to an end. It has led to %d other messages, which is the limit", t.message.body, mostDescendants))
+	}
 	p := &t.publishes
 	p.waiting = append(p.waiting, t)
 	if len(p.waiting) > 1 {
@@ -94,7 +95,7 @@ func (t *task) makeMessage(text string) (body string) {
 	*made++
 	body = fmt.Sprintf("%s/C%d-%d", text, t.number, *made)
 	c.record.Made[body] = mqjudge.Making{At: c.Now(), Machine: t.number, Poison: t.message.poison, ByHandler: true}
-	c.handlers.messages[body] = &handledMessage{text: text, origin: t.message.origin}
+	c.handlers.messages[body] = &handledMessage{text: text, origin: t.message.origin, ancestors: t.message.ancestors + 1, isRepetition: t.isRepetition}
 	t.message.descendants++
 	return body
 }

@@ -7,8 +7,10 @@ import (
 	"iter"
 	"math"
 	"runtime/debug"
+	"slices"
 	"time"
 
+	"quorumlab/internal/history/effects"
 	"quorumlab/mq"
 	"quorumlab/scenarios/mqjudge"
 )
@@ -17,8 +19,11 @@ import (
 // only while the simulator waits for it, so the run stays deterministic.
 type task struct {
 	*worker
-	delivery mq.Delivery
-	message  *handledMessage
+	delivery     mq.Delivery
+	message      *handledMessage
+	isRepetition bool          // see handledMessage
+	leaseEnds    time.Duration // at the latest
+	keys         []effectKey   // that it has named
 
 	resume func() (struct{}, bool) // nil until the task begins
 	stop   func()
@@ -32,7 +37,7 @@ type task struct {
 	answer   error // of the last settlement
 	settling bool  // it waits for that
 	released bool  // it has sent an acknowledgement or a rejection
-	acted    bool  // it has had an effect
+	acted    bool  // it has had an effect, or changed the database
 }
 
 // The due times of a task that waits for the queue, and of one that has its answer.
@@ -44,11 +49,8 @@ const (
 // mostCalls ends an endless loop in a handler.
 const mostCalls = 10_000
 
-// errStopped unwinds the handler of a machine that has crashed.
-var errStopped = errors.New("the consumer has crashed, or its job is over")
-
-// errOutsideHandler also unwinds the deferred calls after a crash, but the user doesn't see it then.
-var errOutsideHandler = errors.New("a Job was used in another goroutine, or after its handler had returned; call its methods in the handler itself, without go")
+// errOutsideHandler also unwinds the handler of a machine that has crashed. The user sees that only in another goroutine.
+var errOutsideHandler = errors.New("a Job was used in another goroutine, or after its handler had ended; call its methods in the handler itself, without go")
 
 func (t *task) begin() {
 	t.began = t.driver.Now()
@@ -104,11 +106,11 @@ func (t *task) call(do func()) {
 	if !t.active {
 		panic(errOutsideHandler)
 	}
+	t.active = false
 	t.calls++
 	if t.calls > mostCalls {
-		panic(fmt.Sprintf("more than %d calls for one job; end the loop earlier", mostCalls))
+		t.halt(fmt.Sprintf("%q never came to an end. Its handler has made %d calls for one job, which is the limit", t.message.body, mostCalls))
 	}
-	t.active = false
 	do()
 	t.pass(t.driver.handlers.callingSite())
 	t.active = true
@@ -118,7 +120,7 @@ func (t *task) call(do func()) {
 func (t *task) wait(due time.Duration) {
 	t.due = due
 	if alive := t.yield(struct{}{}); !alive {
-		panic(errStopped)
+		panic(errOutsideHandler)
 	}
 }
 
@@ -137,26 +139,38 @@ func (t *task) tell(format string, arguments ...any) {
 	t.message.life.Add(t.driver.Now(), fmt.Sprintf("%s %s.", subject, fmt.Sprintf(format, arguments...)))
 }
 
-func (t *task) haveEffect(name string) {
-	effects := t.message.life.Effects
+// haveEffect ends its sentence with some words about the key, if there is one.
+func (t *task) haveEffect(name, withKey string) {
+	life := t.message.life
 	again := ""
-	if len(effects[name]) > 0 {
+	if len(life.Effects[name]) > 0 && withKey == "" {
 		again = " again"
 	}
-	effects[name] = append(effects[name], t.driver.Now())
+	life.Effects[name] = append(life.Effects[name], t.driver.Now())
 	t.acted = true
-	t.tell("had the effect %q%s", name, again)
+	t.tell("had the effect %q%s%s", name, withKey, again)
 	t.env.Note(fmt.Sprintf("effect %q for %q%s", name, t.message.text, again))
 }
 
 func (t *task) haveEffectOnce(name, key string) (first bool) {
-	used := t.driver.handlers.usedKeys
-	if used[effectKey{name, key}] {
-		t.tell("skipped the effect %q, because the key %q was already used", name, key)
+	named := effectKey{name, key}
+	if !slices.Contains(t.keys, named) {
+		t.keys = append(t.keys, named)
+	}
+	user := t.driver.handlers.usedKeys[named]
+	use := effects.KeyUse{Effect: name, Key: key, HadEffect: user == nil, FirstDelivery: !t.isRepetition}
+	for _, k := range t.keys {
+		if k.name == name {
+			use.InJob++
+		}
+	}
+	t.message.life.AddKey(use)
+	if user != nil {
+		t.tell("skipped the effect %q, because the key %s was already used%s", name, quoted(key), t.otherWriter(user))
 		return false
 	}
-	used[effectKey{name, key}] = true
-	t.haveEffect(name)
+	t.driver.handlers.usedKeys[named] = t.message.origin
+	t.haveEffect(name, " with the key "+quoted(key))
 	return true
 }
 
@@ -185,6 +199,7 @@ func (t *task) settle(how mq.Settlement, timeout time.Duration) error {
 	case t.answer != nil:
 		t.tell("was too late to acknowledge it, because %s", whyTooLate(t.answer))
 	case how == mq.Extending:
+		t.leaseEnds = t.driver.Now() + timeout
 		t.tell("set the lease to end in %v", timeout)
 	case how == mq.Rejecting:
 		t.tell("rejected it")
@@ -218,10 +233,7 @@ func (t *task) recordCrash() {
 	if t.acted || t.released {
 		t.recordWork()
 	}
-	where := "before its handler began"
-	if t.place != nil {
-		where = t.place.String()
-	}
+	where := t.where()
 	switch {
 	case !t.leases:
 		t.tell("crashed %s. The queue delivers at most once", where)
@@ -234,6 +246,21 @@ func (t *task) recordCrash() {
 		t.tell("crashed %s", where)
 	}
 	t.message.life.Disturbed = true
+	t.message.life.Struck = true
+}
+
+// recordPause records that the machine stands still while it has the task.
+func (t *task) recordPause(length time.Duration) {
+	t.tell("paused for %v %s", length.Round(time.Millisecond), t.where())
+	t.message.life.Disturbed = true
+	t.message.life.Struck = true
+}
+
+func (t *task) where() string {
+	if t.place == nil {
+		return "before its handler began"
+	}
+	return t.place.String()
 }
 
 func (t *task) recordWork() {

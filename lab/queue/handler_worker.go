@@ -14,7 +14,7 @@ type worker struct {
 	publishes publishes
 	visits    []visit
 	traps     map[*sim.Trap]*trapCount
-	frozen    bool // its machine is about to crash, or has crashed
+	frozen    bool // its machine is about to crash or pause, or has crashed
 	crashed   bool
 	stopped   bool // its coroutines have ended
 }
@@ -34,7 +34,11 @@ func newWorker(r *receiver) *worker {
 
 // add takes a delivery. Handlers run only at a timer, so they never call a client from its own callback.
 func (w *worker) add(d mq.Delivery) {
-	w.tasks = append(w.tasks, &task{worker: w, delivery: d, message: w.driver.messageOf(string(d.Body))})
+	m := w.driver.messageOf(string(d.Body))
+	w.tasks = append(w.tasks, &task{
+		worker: w, delivery: d, message: m, leaseEnds: w.driver.Now() + w.lease(),
+		isRepetition: m.isRepetition || d.Attempt > 1 || len(m.copies) > 1,
+	})
 	w.driver.noteHandlerActivity()
 	w.env.SetTimer(workTimer, 0)
 }
@@ -59,7 +63,7 @@ func (t *task) wakeUp() {
 // proceed runs the tasks that are due, and sets the timer for the next one.
 func (w *worker) proceed() {
 	next := untilAnswered
-	for i := 0; i < len(w.tasks) && !w.frozen && (i == 0 || !w.Serial); {
+	for i := 0; i < len(w.tasks) && !w.frozen && !w.driver.handlers.halted && (i == 0 || !w.Serial); {
 		t := w.tasks[i]
 		if t.resume == nil {
 			t.begin()
@@ -77,7 +81,7 @@ func (w *worker) proceed() {
 		}
 	}
 	switch {
-	case w.stopped:
+	case w.stopped, w.driver.handlers.halted:
 	case w.frozen:
 		w.env.SetTimer(workTimer, 1) // in case the fault ends before it strikes
 	case slices.ContainsFunc(w.tasks, func(t *task) bool { return t.due == atOnce }):
@@ -91,6 +95,9 @@ func (w *worker) proceed() {
 func (w *worker) crash() {
 	w.frozen = true
 	w.crashed = true
+	if w.driver.handlers.halted {
+		return
+	}
 	for _, t := range w.tasks {
 		t.recordCrash()
 	}

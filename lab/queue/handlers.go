@@ -15,19 +15,28 @@ import (
 // handlers is what the handlers of a run share: the world outside their machines, and the record of what they did.
 type handlers struct {
 	world    *sim.World
-	workers  []*worker // also those from before a crash
-	usedKeys map[effectKey]bool
+	workers  []*worker             // also those from before a crash
+	usedKeys map[effectKey]*origin // with the message that has used each
+	database map[string]row
+	copies   map[queueMessage]*storedCopy
 	messages map[string]*handledMessage // by body
 	returned map[queueLease]int         // by the consumer with this number
 	journal  effects.Journal
 	lost     []mqjudge.Work // in a crash, without a lease
 	activeAt time.Duration  // when a handler last got a message or ran
+	halted   bool           // see task.halt
+	strikes  []strike
 
 	sites  map[stack]*site
 	places map[place]*place
 }
 
 type effectKey struct{ name, key string }
+
+type queueMessage struct {
+	queue  string
+	number uint64
+}
 
 type queueLease struct {
 	queue string
@@ -39,6 +48,9 @@ type handledMessage struct {
 	*origin
 	text   string
 	copies []*storedCopy // those of which a delivery has arrived
+
+	ancestors    int  // the messages that have led to it
+	isRepetition bool // one of them was delivered again, and that job has published it
 }
 
 // storedCopy is a message in one queue. Routing, dead letters and a producer's retries make several of one body,
@@ -47,7 +59,9 @@ type storedCopy struct {
 	queue        string
 	number       uint64
 	isDeadLetter bool
-	latest       uint32 // the highest attempt that has arrived
+	latest       uint32        // the highest attempt that has arrived
+	endedAt      time.Duration // when it was acknowledged, rejected or removed, as far as that is known
+	removed      bool
 }
 
 // copyOf returns the copy that a queue has delivered.
@@ -74,6 +88,7 @@ func (m *handledMessage) publishesTo(queue string) (n int) {
 
 // origin is the producer's message from which others follow.
 type origin struct {
+	body        string
 	life        *effects.Life
 	poison      bool
 	descendants int
@@ -98,7 +113,9 @@ func (c *driver) HandlerClients() (numbers []int) {
 func (c *driver) StartHandlers(w *sim.World) {
 	c.handlers = &handlers{
 		world:    w,
-		usedKeys: make(map[effectKey]bool),
+		usedKeys: make(map[effectKey]*origin),
+		database: make(map[string]row),
+		copies:   make(map[queueMessage]*storedCopy),
 		messages: make(map[string]*handledMessage),
 		returned: make(map[queueLease]int),
 		journal:  make(effects.Journal),
@@ -159,7 +176,7 @@ func (c *driver) messageOf(body string) *handledMessage {
 		life := h.journal.Of(body)
 		life.Add(making.At, fmt.Sprintf("C%d published %q.", making.Machine, body))
 		h.journal[body] = life
-		h.messages[body] = &handledMessage{text: body, origin: &origin{life: life, poison: making.Poison}}
+		h.messages[body] = &handledMessage{text: body, origin: &origin{body: body, life: life, poison: making.Poison}}
 	}
 	return h.messages[body]
 }
@@ -187,12 +204,21 @@ func (r *receiver) tellDelivery(d mq.Delivery) {
 	if r.handler == nil {
 		sentence += ". This consumer has no handler"
 	}
-	m.life.Add(r.driver.Now(), sentence+".")
+	if !r.driver.handlers.halted {
+		m.life.Add(r.driver.Now(), sentence+".")
+	}
 	r.recordArrival(d)
 }
 
 func (r *receiver) recordArrival(d mq.Delivery) {
 	stored := r.driver.messageOf(string(d.Body)).copyOf(r.Queue, d)
+	r.driver.handlers.copies[queueMessage{r.Queue, d.Message}] = stored
+	switch {
+	case !r.leases:
+		stored.endedAt = r.driver.Now()
+	case d.Attempt > stored.latest && !stored.removed:
+		stored.endedAt = 0
+	}
 	stored.latest = max(stored.latest, d.Attempt)
 }
 
@@ -205,14 +231,11 @@ func (r *receiver) whyRedelivered(d mq.Delivery) string {
 	return "The lease had ended"
 }
 
-func (c *driver) tellRemoval(m mq.Movement) {
-	message := c.messageOf(m.Body)
-	message.life.Add(c.Now(), fmt.Sprintf("The queue %s gave up %q (%v).", m.Queue, message.text, m.Reason))
-	message.life.Disturbed = true
-}
-
-// completeJournal adds the messages that were delivered at most once, and never arrived.
+// completeJournal adds the messages that were delivered at most once and never arrived, and those that never end.
 func (c *driver) completeJournal() effects.Journal {
+	if !c.drained && !c.handlers.halted && c.HandlersAreBusy() {
+		c.markLoops()
+	}
 	for _, t := range c.messages.Messages {
 		if c.drained && t.Confirmed > 0 && t.Deliveries == 0 && t.Removed == 0 {
 			m := c.messageOf(t.Value)

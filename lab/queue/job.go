@@ -7,11 +7,12 @@ import (
 	"quorumlab/mq"
 )
 
-// Job is one delivery of a message to a consumer's handler. The consumer can crash before and after each call of
-// a method. If the handler returns without Acknowledge or Reject, the message comes again when its lease ends.
+// Job is one delivery of a message to a consumer's handler. The consumer can crash or pause before and after each
+// call of a method. If the handler returns without Acknowledge or Reject, the message comes again when its lease ends.
 //
-// The same function handles the messages of all runs, also of several at once. So it must keep nothing between
-// two jobs, and must not use goroutines, the real time or random numbers.
+// The same function handles the messages of all runs, also of several at once. So it must keep nothing in a
+// variable between two jobs, and must not use goroutines, the real time or random numbers. To remember something, it
+// has a database of strings, see [Job.Get].
 type Job struct {
 	// Text is what was published. A producer's messages have unique texts, such as "C1-7".
 	Text string
@@ -34,14 +35,46 @@ func (j *Job) Work(d time.Duration) {
 // Effect does something outside the machine, such as charging a card. It takes no time, and no crash undoes it.
 // It counts for the producer's message that the job follows from, also through several queues.
 func (j *Job) Effect(name string) {
-	j.task.call(func() { j.task.haveEffect(name) })
+	j.task.call(func() { j.task.haveEffect(name, "") })
 }
 
 // EffectOnce is Effect with an idempotency key. It does nothing if any consumer has already called it with this
 // name and key. The check and the effect are one atomic step. It reports whether it had the effect.
+//
+// A message may have several keys, such as one for each item of an order. Each of them is an effect of its own.
 func (j *Job) EffectOnce(name, key string) (first bool) {
 	j.task.call(func() { first = j.task.haveEffectOnce(name, key) })
 	return first
+}
+
+// Get returns the value of a key in the database, or "" if it has none. The database belongs to the run: all
+// consumers share it, and it survives their crashes. Its calls take no time. A check finds its final contents in
+// the field Database of the result's Messages.
+func (j *Job) Get(key string) (value string) {
+	j.task.call(func() { value = j.task.get(key) })
+	return value
+}
+
+// Set stores a value in the database. The value "" deletes the key.
+func (j *Job) Set(key, value string) {
+	j.task.call(func() { j.task.set(key, value) })
+}
+
+// Delete removes a key from the database.
+func (j *Job) Delete(key string) { j.Set(key, "") }
+
+// CompareAndSet is Set if the key has the old value, in one atomic step. The old value "" means that the key must
+// not exist. It reports whether it has set the value.
+func (j *Job) CompareAndSet(key, old, value string) (done bool) {
+	j.task.call(func() { done = j.task.compareAndSet(key, old, value) })
+	return done
+}
+
+// Now returns the virtual time since the start of the run. It is the same for all consumers. After a pause at
+// this call, the result is out of date.
+func (j *Job) Now() (now time.Duration) {
+	j.task.call(func() { now = j.task.driver.Now() })
+	return now
 }
 
 // Publish publishes a message to a queue, and waits for the confirmation. Each call makes a new message, also

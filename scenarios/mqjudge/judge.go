@@ -61,6 +61,8 @@ type Case struct {
 	// Held and LostInCrash have the Queue and Value of messages that were delivered at most once, and that
 	// their consumers have not processed.
 	Held, LostInCrash []Work
+	// Consumers are the clients that receive from queues. Without them, a Record has no Stalls.
+	Consumers []Consumer
 	// ClocksFail means that the servers' clocks were faulty. Leases and group sessions depend on
 	// those clocks, so clients cannot predict when they end.
 	ClocksFail   bool

@@ -51,6 +51,11 @@ type Record struct {
 	UsualUntil time.Duration
 	// Journal has what the handlers of consumers did, or is nil. [Record.Effects] reads it.
 	Journal effects.Journal
+	// Database has what the handlers have left in the database of their jobs.
+	Database map[string]string
+	// Stalls has the periods in which a queue had a message for its consumers, and no running consumer had one.
+	// Those of different queues may overlap.
+	Stalls []Stall
 }
 
 // Effects returns how often each confirmed message of a producer has had an effect, by the text of the message.
@@ -135,6 +140,7 @@ func (m *Evidence) Record() *Record {
 			r.Overflowed++
 		}
 	}
+	r.Stalls = t.stalls()
 	r.IdleMembers = m.idleMembers()
 	r.Reordered = reordered(r.Messages)
 	r.Depth = series(t.depth)

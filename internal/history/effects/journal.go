@@ -3,6 +3,7 @@
 package effects
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,9 +22,29 @@ type Life struct {
 	// Disturbed means that a consumer has crashed while it held the message, or that a queue has repeated it or
 	// given it up.
 	Disturbed bool
+	// Struck means that the story has a crash or a pause of a consumer.
+	Struck bool
+	// Excused means that a queue gave the message up because a consumer was paused at a place. The test chooses
+	// the length of such a pause, and no limit of a queue can outlast every length.
+	Excused bool
+	// BadEnd is nil unless the handlers have failed to finish the message.
+	BadEnd *BadEnd
 
+	keys  map[string]*keys // by the name of the effect
 	steps []step
 }
+
+// BadEnd says why a message was neither acknowledged nor rejected.
+type BadEnd struct {
+	At   time.Duration
+	Text string // words that can follow "but"
+	// Endless means that a handler would have gone on for ever, so all of them were stopped.
+	Endless bool
+}
+
+// ErrOutsideState is the error of a run that differs when it is repeated.
+var ErrOutsideState = errors.New("the run differs when it is repeated. A handler must keep nothing between two jobs in a variable, " +
+	"and must not use the real time or random numbers. To remember something, use the database of its Job: Get, Set and CompareAndSet")
 
 type step struct {
 	at       time.Duration
@@ -49,8 +70,31 @@ func (j Journal) Names() []string {
 	return slices.Sorted(maps.Keys(seen))
 }
 
+// Endless returns the message whose handlers would have gone on for ever, if there is one.
+func (j Journal) Endless() (message string, found bool) {
+	for message, life := range j {
+		if life.BadEnd != nil && life.BadEnd.Endless {
+			return message, true
+		}
+	}
+	return "", false
+}
+
+// SameStories reports whether two runs have done the same to each message.
+func (j Journal) SameStories(other Journal) bool {
+	return maps.EqualFunc(j, other, func(a, b *Life) bool { return slices.Equal(a.steps, b.steps) })
+}
+
 // Add adds a sentence to the story.
 func (l *Life) Add(at time.Duration, sentence string) { l.steps = append(l.steps, step{at, sentence}) }
+
+// Start returns the time of the first sentence, or zero.
+func (l *Life) Start() time.Duration {
+	if len(l.steps) == 0 {
+		return 0
+	}
+	return l.steps[0].at
+}
 
 // End returns the time of the last sentence, or zero.
 func (l *Life) End() time.Duration {
@@ -62,20 +106,21 @@ func (l *Life) End() time.Duration {
 
 // Repetitions returns how often the most frequent effect has happened again.
 func (l *Life) Repetitions() (most int) {
-	for _, times := range l.Effects {
-		most = max(most, len(times)-1)
+	for name, times := range l.Effects {
+		most = max(most, len(times)-l.Due(name))
 	}
 	return most
 }
 
 // Story returns a line for each sentence. A long story has only its beginning and its end.
 func (l *Life) Story() string {
-	const first, last = 16, 4
+	const longest, first, last = 30, 12, 4
 	var lines []string
 	for _, s := range l.steps {
 		lines = append(lines, fmt.Sprintf("%8.3f s  %s", s.at.Seconds(), s.sentence))
 	}
-	if hidden := len(lines) - first - last; hidden > 1 {
+	if len(lines) > longest {
+		hidden := len(lines) - first - last
 		lines = slices.Replace(lines, first, first+hidden, fmt.Sprintf("%12s(%d more steps)", "", hidden))
 	}
 	return strings.Join(lines, "\n")

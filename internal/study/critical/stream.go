@@ -13,11 +13,14 @@ import (
 // StreamOutage is Outage for the clients of a queue. They send a stream of commands, so one message may carry
 // several operations, and an answer may come with that of a later one. Where the path of no single operation is
 // known, it takes the causes of the answer that ends the gap. In the blocked periods, a publish waits for room.
-// In those with too few replicas, a log has a leader but confirms nothing.
-func (r *Run) StreamOutage(gap served.Span, blocked, tooFew []served.Span) Path {
+// In those with too few replicas, a log has a leader but confirms nothing. In those without a consumer, messages wait for one.
+func (r *Run) StreamOutage(gap served.Span, blocked, tooFew, noConsumer []served.Span) Path {
 	p := r.streamOutage(gap, blocked)
 	for _, period := range tooFew {
 		p.assign(period, NoQuorum, "")
+	}
+	for _, period := range noConsumer {
+		p.assign(period, NoConsumer, "")
 	}
 	return p
 }

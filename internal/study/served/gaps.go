@@ -1,6 +1,7 @@
 package served
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -13,15 +14,32 @@ import (
 const DefaultOutage = 100 * time.Millisecond
 
 // Gap is a time without service. It begins when a client waits, and ends when any client gets an answer.
-// That may be after the window, because clients still wait for their last requests.
+// That may be after the window, because clients still wait for their last requests. A queue also has a gap while
+// it has a message for its consumers, and none of them works.
 type Gap struct {
 	Span
 	// Unfinished means that no answer came. The span then ends when the last client stopped waiting.
 	Unfinished bool
 }
 
-// Gaps returns the gaps that reach into the window, without their parts before it.
-func (r *Run) Gaps() (gaps []Gap) {
+// Gaps returns the gaps that reach into the window, without their parts before it, in the order of their starts.
+// Those of a queue's consumers may overlap with others.
+func (r *Run) Gaps() []Gap {
+	gaps := r.gapsOfRequests()
+	if r.Messages == nil {
+		return gaps
+	}
+	for _, stall := range r.Messages.Stalls {
+		if span := Span(stall.Period); span.Within(r.Window) > 0 {
+			span.Start = max(span.Start, r.Window.Start)
+			gaps = append(gaps, Gap{span, span.End >= r.Length})
+		}
+	}
+	slices.SortStableFunc(gaps, func(a, b Gap) int { return cmp.Compare(a.Start, b.Start) })
+	return gaps
+}
+
+func (r *Run) gapsOfRequests() (gaps []Gap) {
 	waiting := r.awaited()
 	last := r.Window.Start
 	for _, next := range append(r.answers(), Forever) {
@@ -105,7 +123,7 @@ func (r *Run) LongestGap() (longest Span, atLeast bool) {
 		if g.Length() >= longest.Length() {
 			longest = g.Span
 		}
-		atLeast = g.Unfinished && (g.Span == longest || g.Length() > max(r.usualWait(), longest.Length()/10))
+		atLeast = atLeast || g.Unfinished && (g.Span == longest || g.Length() > max(r.usualWait(), longest.Length()/10))
 	}
 	return longest, atLeast
 }
@@ -136,7 +154,11 @@ func (r *Run) Outages(threshold time.Duration) (outages []Span) {
 		if g.Unfinished {
 			g.End = max(g.End, r.Window.End)
 		}
-		if g.Length() >= shortest {
+		switch last := len(outages) - 1; {
+		case g.Length() < shortest:
+		case last >= 0 && g.Start < outages[last].End:
+			outages[last].End = max(outages[last].End, g.End)
+		default:
 			outages = append(outages, g.Span)
 		}
 	}

@@ -30,10 +30,13 @@ type Outcome struct {
 	// Text says what was seen instead, in words that can follow "but". If there is no verdict, it is a sentence that
 	// says why, and what to change.
 	Text string
+	// Subject names the message that has broken it, if there is one. That was published at Since.
+	Subject string
+	Since   time.Duration
 }
 
 func broken(at time.Duration, format string, arguments ...any) Outcome {
-	return Outcome{Broken, at, fmt.Sprintf(format, arguments...)}
+	return Outcome{Status: Broken, At: at, Text: fmt.Sprintf(format, arguments...)}
 }
 
 func untested(format string, arguments ...any) Outcome {

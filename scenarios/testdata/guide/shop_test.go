@@ -22,3 +22,21 @@ func TestShop(t *testing.T) {
 	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
 	lab.Test(t, scenario)
 }
+
+func chargeIfNew(job *lab.Job) {
+	if job.Get(job.Text) == "" {
+		job.Set(job.Text, "charged")
+		job.Effect("charge")
+	}
+	job.Acknowledge()
+}
+
+func TestRace(t *testing.T) {
+	consumer := lab.Consumer{Queue: "orders"}.Handle(chargeIfNew)
+	scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
+		lab.Producer{Queue: "orders", Rate: 2}, consumer, consumer,
+	)
+	scenario.Seeds = 1
+	scenario.Expect = []lab.Expectation{lab.AtMostOnce("orders", "charge")}
+	lab.Test(t, scenario)
+}

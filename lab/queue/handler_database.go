@@ -1,0 +1,74 @@
+package queue
+
+import "fmt"
+
+// row is a value in the database of the handlers.
+type row struct {
+	value  string
+	writer *origin
+}
+
+func (t *task) get(key string) string {
+	r, found := t.driver.handlers.database[key]
+	if found {
+		t.tell("read %s as %s%s", quoted(key), quoted(r.value), t.otherWriter(r.writer))
+	} else {
+		t.tell("found no %s in the database", quoted(key))
+	}
+	return r.value
+}
+
+func (t *task) set(key, value string) {
+	t.write(key, value)
+	if value == "" {
+		t.tell("deleted %s", quoted(key))
+	} else {
+		t.tell("set %s to %s", quoted(key), quoted(value))
+	}
+}
+
+func (t *task) compareAndSet(key, old, value string) bool {
+	r := t.driver.handlers.database[key]
+	if r.value != old {
+		t.tell("could not change %s from %s, because it was %s%s", quoted(key), quoted(old), quoted(r.value), t.otherWriter(r.writer))
+		return false
+	}
+	t.write(key, value)
+	t.tell("changed %s from %s to %s", quoted(key), quoted(old), quoted(value))
+	return true
+}
+
+func (t *task) write(key, value string) {
+	t.acted = true
+	if value == "" {
+		delete(t.driver.handlers.database, key)
+	} else {
+		t.driver.handlers.database[key] = row{value, t.message.origin}
+	}
+}
+
+// otherWriter names the message whose job has written something, unless the story is already about that message.
+func (t *task) otherWriter(writer *origin) string {
+	if writer == nil || writer == t.message.origin {
+		return ""
+	}
+	return fmt.Sprintf(" (by a job of %q)", writer.body)
+}
+
+// quoted shortens a user's text for a story.
+func quoted(text string) string {
+	const longest = 60
+	if len([]rune(text)) > longest {
+		return fmt.Sprintf("%.*q…", longest, text)
+	}
+	return fmt.Sprintf("%q", text)
+}
+
+// contents returns what the database has.
+func (h *handlers) contents() map[string]string {
+	all := make(map[string]string, len(h.database))
+	for key, r := range h.database {
+		all[key] = r.value
+	}
+	return all
+}

@@ -1,0 +1,192 @@
+package lab
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/study/served"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/linearizability"
+	"quorumlab/mq"
+	"quorumlab/plots/data"
+	"quorumlab/sim"
+)
+
+func withOneOrder(s Scenario) Scenario {
+	s.Clients[0] = Load{Calls: []Call{{At: 500 * time.Millisecond, Number: 1}}}
+	return s
+}
+
+func TestDatabaseOfAJob(t *testing.T) {
+	r := Run(withOneOrder(handledBy(func(j *Job) {
+		began := j.Now()
+		j.Work(7 * time.Millisecond)
+		j.Set("time", (j.Now() - began).String())
+		j.Set("gone", "1")
+		j.Delete("gone")
+		j.Set("swaps", fmt.Sprint(j.CompareAndSet("a", "", "1"), j.CompareAndSet("a", "", "2"), j.CompareAndSet("a", "1", "3")))
+		j.Set("read", j.Get("a")+j.Get("gone"))
+		chargeOnce(j)
+	}, mq.QueueOptions{})), Raft, 1)
+	assert.Equal(t, map[string]string{"time": "7ms", "a": "3", "swaps": "true false true", "read": "3"}, r.Messages.Database)
+}
+
+func TestThreeKeysAreThreeEffects(t *testing.T) {
+	r := crashedEverywhere(handledBy(func(j *Job) {
+		for item := range 3 {
+			j.EffectOnce("charge", fmt.Sprint(j.Text, "/", item))
+		}
+		j.Acknowledge()
+	}, mq.QueueOptions{}))
+	require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
+	assert.Equal(t, 3, r.Messages.Effects("charge")["C1-1"])
+	assert.Zero(t, r.Messages.Journal["C1-1"].Repetitions())
+}
+
+func TestWhichBoundsNeedAGoodEnd(t *testing.T) {
+	for want, x := range map[linearizability.Verdict]Expectation{
+		linearizability.VerdictViolation: AtLeastOnce("orders", "charge"),
+		linearizability.VerdictOK:        AtMostOnce("orders", "charge"),
+	} {
+		s := handledBy(func(j *Job) { j.EffectOnce("charge", j.Text) }, mq.QueueOptions{DeliveryLimit: 2})
+		s.Expect = []Expectation{x}
+		assert.Equal(t, want, Run(s, Raft, 1).Verdict)
+	}
+}
+
+func TestEndlessHandlerFailsWithItsStory(t *testing.T) {
+	loops := func(j *Job) {
+		for j.Get("go") == "" {
+		}
+	}
+	multiplies := func(j *Job) { j.Publish("orders", "a"); j.Publish("orders", "b"); j.Acknowledge() }
+	for _, handler := range []func(*Job){loops, multiplies} {
+		for judge, expect := range map[Judge][]Expectation{Inside: nil, Expected: {ExactlyOnce("orders", "charge")}} {
+			s := withOneOrder(handledBy(handler, mq.QueueOptions{}))
+			s.Expect = expect
+			r := Run(s, Raft, 1)
+			assert.Equal(t, judge, r.Failure.Judge)
+			assert.Contains(t, r.Violation, `"C1-1" never came to an end`)
+			assert.Contains(t, r.Violation, `C2 received "C1-1"`)
+		}
+	}
+}
+
+// The queue may send the message to the paused consumer again, because that has room for it.
+func TestRaceHappensWithAnyPrefetch(t *testing.T) {
+	for _, prefetch := range []int{1, 2, 5, 100} {
+		for consumers := 2; consumers <= 3; consumers++ {
+			consumer := Consumer{Queue: "orders", Prefetch: prefetch}.Handle(func(j *Job) {
+				if j.Get(j.Text) == "" {
+					j.Set(j.Text, "charged")
+					j.Effect("charge")
+				}
+				j.Acknowledge()
+			})
+			clients := []QueueClient{Producer{Queue: "orders", Rate: 3}, consumer, consumer, consumer}
+			s := Queues{"orders": {Lease: 300 * time.Millisecond}}.Scenario(clients[:1+consumers]...)
+			s.Servers = 1
+			s.Duration = 2 * time.Second
+			s.Expect = []Expectation{AtMostOnce("orders", "charge")}
+			for seed := range uint64(3) {
+				r := new(handlerWatch).simulateSeed(s, Raft, seed, nil)
+				assert.True(t, r.passesCrashes, "prefetch %d, %d consumers, seed %d", prefetch, consumers, seed)
+			}
+		}
+	}
+}
+
+func TestPlotHasTheRealDowntimeAndTheMessage(t *testing.T) {
+	r := crashedEverywhere(withOneOrder(handledBy(chargeThenAcknowledge, mq.QueueOptions{})))
+	charges := r.Messages.Journal["C1-1"].Effects["charge"]
+	require.Len(t, charges, 2)
+	assert.Equal(t, []data.Band{
+		{Start: charges[0], End: charges[0] + restartAfter, Label: "crash of C2"},
+		{Start: r.Messages.Messages[0].Made, End: charges[1], Label: `"C1-1" had "charge" 2 times`, Broken: true},
+	}, r.Plot().Faults)
+}
+
+func TestGapsOfConsumers(t *testing.T) {
+	away := sim.Between(time.Second, 3*time.Second)
+	producer := Producer{Queue: "orders", Rate: 20}
+	gapOf := func(s Scenario, faults ...sim.Fault) (ms, availability float64) {
+		s.Servers = 1
+		s.Duration = 4 * time.Second
+		s.Schedule = faults
+		r := Run(s, Raft, 1)
+		require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
+		return *r.Summary().GapMs, served.New(r.servedHistory()).Availability(served.DefaultOutage)
+	}
+	queues := Queues{"orders": {Lease: 5 * time.Second}}
+	for _, prefetch := range []int{1, 100} {
+		plain := Consumer{Queue: "orders", Prefetch: prefetch}
+		for _, consumer := range []QueueClient{plain, plain.Handle(chargeOnce)} {
+			for _, fault := range []sim.Fault{sim.Crash{Span: away, Target: "C2"}, sim.Pause{Span: away, Target: "C2"}} {
+				gap, availability := gapOf(queues.Scenario(producer, consumer), fault)
+				assert.InDelta(t, 2000, gap, 150, "%v, prefetch %d", fault, prefetch)
+				assert.InDelta(t, 47, availability, 6, "%v, prefetch %d", fault, prefetch)
+
+				gap, _ = gapOf(queues.Scenario(producer, consumer, consumer), fault)
+				assert.Less(t, gap, 50.0, "another consumer runs")
+
+				gap, _ = gapOf(withOneOrder(queues.Scenario(producer, consumer)), fault)
+				assert.Less(t, gap, 50.0, "the queue is empty")
+			}
+		}
+	}
+	gap, _ := gapOf(queues.Scenario(producer, Consumer{Queue: "orders"}), sim.Partition{Span: away, Side: "C2", Other: sim.All})
+	assert.Greater(t, gap, 1700.0, "the consumer is cut off")
+	gap, _ = gapOf(queues.Scenario(producer, Consumer{Queue: "orders", Work: 300 * time.Millisecond}))
+	assert.Less(t, gap, 50.0, "a backlog is no gap")
+}
+
+// Correct handlers pass each crash and pause with any queue, consumer and faults of the user.
+func TestPlacesNeverAccuseACorrectHandler(t *testing.T) {
+	testflags.OnlySlow(t)
+	const ms = time.Millisecond
+	handlers := []func(*Job){
+		chargeOnce,
+		func(j *Job) {
+			if j.Get(j.Text) == "" {
+				j.Work(20 * ms)
+				j.EffectOnce("charge", j.Text)
+				j.Set(j.Text, "done")
+			}
+			j.Acknowledge()
+		},
+		func(j *Job) {
+			j.Publish("later", j.Text+"/a")
+			j.Publish("later", j.Text+"/b")
+			j.Acknowledge()
+		},
+		func(j *Job) {
+			if j.Extend(time.Second) == nil {
+				chargeOnce(j)
+			}
+		},
+	}
+	for seed := range uint64(testflags.SlowAmount(20, 400)) {
+		r := rand.New(rand.NewPCG(seed, 1))
+		options := pick(r,
+			mq.QueueOptions{}, mq.QueueOptions{Contract: mq.EffectivelyOnce}, mq.QueueOptions{DeliveryLimit: 6},
+			mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit}, mq.QueueOptions{MaxLength: 3, Overflow: mq.RejectPublish})
+		options.Lease = pick(r, 400*ms, 2*time.Second)
+		consumer := Consumer{Queue: "orders", Prefetch: pick(r, 1, 3, 30), Parallel: r.IntN(2) == 0}.Handle(pick(r, handlers...))
+		clients := []QueueClient{Producer{Queue: "orders", Rate: 4}, Consumer{Queue: "later"}.Handle(chargeOnce), consumer, consumer}
+		s := Queues{"orders": options, "later": {Lease: 400 * ms}}.Scenario(clients[:3+r.IntN(2)]...)
+		s.Duration = 2 * time.Second
+		s.Set = map[string]string{"push": pick(r, "on", "off"), "loss": pick(r, "0", "0.02")}
+		s.Expect = []Expectation{ExactlyOnce("orders", "charge")}
+		span, target := sim.Between(800*ms, 1400*ms), pick(r, sim.Leader, "C1", "C3")
+		s.Schedule = pick(r, nil, sim.Schedule{sim.Crash{Span: span, Target: target}}, sim.Schedule{sim.Pause{Span: span, Target: target}})
+		result := new(handlerWatch).simulateSeed(s, pick(r, Raft, Paxos), seed, nil)
+		assert.Equal(t, linearizability.VerdictOK, result.Verdict, "seed %d: %v %s", seed, result.Err, result.Violation)
+		assert.Positive(t, result.Evidence().Hits["pause"], "seed %d", seed)
+		assert.NotContains(t, fmt.Sprint(result.Evidence().Notes), "Not each place", "seed %d", seed)
+	}
+}

@@ -1,0 +1,52 @@
+package lab
+
+import (
+	"slices"
+
+	"quorumlab/internal/history/effects"
+	"quorumlab/lab/workload"
+	"quorumlab/plots/data"
+	"quorumlab/sim"
+)
+
+// handledRun is what shows whether two runs with handlers are the same.
+type handledRun struct {
+	fingerprint uint64
+	journal     effects.Journal
+}
+
+func (a handledRun) equals(b handledRun) bool {
+	return a.fingerprint == b.fingerprint && a.journal.SameStories(b.journal)
+}
+
+// simulateHandlers makes a run with handlers, without checks.
+func (p plan) simulateHandlers(faults sim.Schedule) handledRun {
+	p.schedule = faults
+	e := p.withoutChecks().setUp()
+	_ = e.run() // a checked run reports the failure
+	fingerprint := e.world.Fingerprint()
+	e.pluggedIn().Check(workload.End{Faults: faults, Failed: true})
+	return handledRun{fingerprint, e.pluggedIn().(messageRecorder).Messages().Journal}
+}
+
+// checkHandlers completes the journal of the handlers, before the expectations read it.
+func (r *Result) checkHandlers() {
+	if r.handlers == nil {
+		return
+	}
+	journal := r.Messages.Journal
+	if len(r.plan.schedule) > 0 && journal.HasSeveralKeys() {
+		journal.CompareKeys(r.plan.simulateHandlers(nil).journal)
+	}
+	message, endless := journal.Endless()
+	if endless && !slices.ContainsFunc(r.plan.expectations, func(x Expectation) bool { return x.needsGoodEnd }) {
+		life := journal[message]
+		r.fail(Class{Judge: Inside, Invariant: handlersReturn}, handlersReturn+": "+life.BadEnd.Text+":\n"+r.storyOf(life))
+	}
+}
+
+// downtimeRecorder is a driver that knows when its consumers were down, if the schedule doesn't say so.
+type downtimeRecorder interface{ Downtimes() []data.Band }
+
+// strikesHandlers reports whether a fault waits for a place in a handler. Its span is longer than what it does.
+func (r *Result) strikesHandlers(f sim.Fault) bool { return r.handlers != nil && isCrashPoint(f) }

@@ -1,0 +1,143 @@
+package mqjudge
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+	"time"
+
+	"quorumlab/mq"
+)
+
+// Consumer is a client that receives from a queue.
+type Consumer struct {
+	Machine      int
+	Queue        string
+	Down, Paused []Period // in order
+}
+
+// Stall is a period in which a queue has work, and no running consumer does any.
+type Stall struct {
+	Period
+	// NoConsumer has the parts of it in which all consumers of the queue are down or paused.
+	NoConsumer []Period
+}
+
+// stalls returns those of all queues, by their starts.
+func (t *tracer) stalls() (all []Stall) {
+	for i, c := range t.Consumers {
+		if slices.IndexFunc(t.Consumers, func(first Consumer) bool { return first.Queue == c.Queue }) == i {
+			all = append(all, t.stallsOf(c.Queue)...)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Stall) int { return cmp.Compare(a.Start, b.Start) })
+	return all
+}
+
+func (t *tracer) stallsOf(queue string) (stalls []Stall) {
+	run := []Period{{0, t.End}}
+	var attended, busy []Period
+	for _, c := range t.Consumers {
+		if c.Queue == queue {
+			away := merged(slices.Concat(c.Down, c.Paused))
+			attended = append(attended, without(run, away)...)
+			busy = append(busy, without(t.holdsOf(c), away)...)
+		}
+	}
+	attended = merged(attended)
+	ready, unfinished := t.waitsIn(queue)
+	// The queue goes on leasing messages to consumers that are away. Those messages are not ready, but they wait too.
+	waiting := merged(append(ready, without(unfinished, attended)...))
+	for _, p := range without(waiting, merged(busy)) {
+		stalls = append(stalls, Stall{p, without([]Period{p}, attended)})
+	}
+	return stalls
+}
+
+// waitsIn returns when a confirmed message of a queue waited for its first lease, and when one was not finished.
+func (t *tracer) waitsIn(queue string) (ready, unfinished []Period) {
+	for _, name := range t.names {
+		m := t.traces[name]
+		if m.Queue != queue || m.Confirmed == 0 {
+			continue
+		}
+		gone := cmp.Or(m.Removed, m.Settled)
+		switch {
+		case gone > 0:
+		case t.Drained: // it has vanished, or its acknowledgement got no answer
+			gone = max(m.Times.Ended, m.Delivered)
+		default:
+			gone = t.End
+		}
+		leased := min(cmp.Or(m.Delivered, gone), gone)
+		if m.Times.Received > 0 && m.Times.Unknown == 0 {
+			leased = min(leased, m.Confirmed+m.Times.Queued)
+		}
+		ready = append(ready, Period{m.Confirmed, leased})
+		unfinished = append(unfinished, Period{m.Confirmed, gone})
+	}
+	return merged(ready), merged(unfinished)
+}
+
+// holdsOf returns when a consumer had a message to work on.
+func (t *tracer) holdsOf(c Consumer) (holds []Period) {
+	starts := make(map[string][]time.Duration) // by value
+	for _, w := range t.record.Worked {
+		if w.Machine == c.Machine {
+			holds = append(holds, Period{w.Began, w.Ended})
+			starts[w.Value] = append(starts[w.Value], w.Began)
+		}
+	}
+	settled := make(map[mq.Lease]bool)
+	for _, s := range t.settled {
+		if s.machine == c.Machine && s.how != mq.Extending {
+			settled[s.lease] = true
+		}
+	}
+	for _, d := range t.deliveries { // work that was cut short has no record
+		if d.machine != c.Machine || settled[d.lease] {
+			continue
+		}
+		hold := Period{d.ended, t.End}
+		if next := slices.IndexFunc(c.Down, func(p Period) bool { return p.Start >= d.ended }); next >= 0 {
+			hold.End = c.Down[next].Start
+		}
+		if !slices.ContainsFunc(starts[d.value], func(at time.Duration) bool { return hold.Start <= at && at <= hold.End }) {
+			holds = append(holds, hold)
+		}
+	}
+	return merged(holds)
+}
+
+// merged returns the time that some periods cover, in order and without overlaps. It reuses their memory.
+func merged(periods []Period) []Period {
+	slices.SortFunc(periods, func(a, b Period) int { return cmp.Compare(a.Start, b.Start) })
+	result := periods[:0]
+	for _, p := range periods {
+		switch last := len(result) - 1; {
+		case p.End <= p.Start:
+		case last >= 0 && p.Start <= result[last].End:
+			result[last].End = max(result[last].End, p.End)
+		default:
+			result = append(result, p)
+		}
+	}
+	return result
+}
+
+// without returns the parts of some periods that lie outside others, which are merged.
+func without(periods, others []Period) (rest []Period) {
+	for _, p := range periods {
+		i := sort.Search(len(others), func(i int) bool { return others[i].End > p.Start })
+		for ; i < len(others) && others[i].Start < p.End; i++ {
+			if others[i].Start > p.Start {
+				rest = append(rest, Period{p.Start, others[i].Start})
+			}
+			p.Start = others[i].End
+		}
+		if p.Start < p.End {
+			rest = append(rest, p)
+		}
+	}
+	return rest
+}

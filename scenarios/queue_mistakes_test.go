@@ -1,0 +1,383 @@
+package scenarios_test
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab"
+	"quorumlab/mq"
+	"quorumlab/scenarios/comparison"
+	"quorumlab/sim"
+)
+
+// These handlers have the mistakes that users of SQS, RabbitMQ, Sidekiq and Celery are known to make, and their cures.
+
+const tenth = 100 * time.Millisecond
+
+var items = []string{"/book", "/pen", "/ink"}
+
+func chargeOnce(job *lab.Job) {
+	job.EffectOnce("charge", job.Text)
+	job.Acknowledge()
+}
+
+// ordersWith returns a scenario of one queue, with a consumer that occurs several times.
+func ordersWith(options mq.QueueOptions, consumer lab.Consumer, consumers int, handler func(*lab.Job), expect lab.Expectation) lab.Scenario {
+	if options.Lease == 0 && options.Contract != mq.AtMostOnce {
+		options.Lease = time.Second
+	}
+	consumer.Queue = "orders"
+	clients := []lab.QueueClient{lab.Producer{Queue: "orders", Rate: 3}}
+	for range consumers {
+		clients = append(clients, consumer.Handle(handler))
+	}
+	return briefly(lab.Queues{"orders": options}.Scenario(clients...), expect)
+}
+
+func poisoned(options mq.QueueOptions, consumer lab.Consumer, handler func(*lab.Job)) lab.Scenario {
+	options.Lease = time.Second
+	consumer.Queue = "orders"
+	queues := lab.Queues{"orders": options}
+	if options.DeadLetters != "" {
+		queues[options.DeadLetters] = mq.QueueOptions{}
+	}
+	return briefly(queues.Scenario(lab.Producer{Queue: "orders", Rate: 5, Poison: 0.3}, consumer.Handle(handler)), exactlyOnce)
+}
+
+func pipeline(first, second func(*lab.Job)) lab.Scenario {
+	return briefly(lab.Queues{"orders": {Lease: time.Second}, "payments": {Lease: time.Second}}.Scenario(
+		lab.Producer{Queue: "orders", Rate: 3},
+		lab.Consumer{Queue: "orders"}.Handle(first),
+		lab.Consumer{Queue: "payments"}.Handle(second),
+	), exactlyOnce)
+}
+
+var ledgerHasEachOrder = lab.Check("each order once in the ledger", func(t *lab.CheckT, r *lab.Result) {
+	if got := len(strings.Fields(r.Messages.Database["ledger"])); got != r.Messages.Confirmed {
+		t.Errorf("the ledger has %d of %d orders", got, r.Messages.Confirmed)
+	}
+})
+
+func TestWrongHandlers(t *testing.T) {
+	testflags.OnlySlow(t)
+	const doubled, lost, discarded, endless = "had it 2 times", "never had it", "because no handler had acknowledged", "never came to an end"
+	type mistake struct {
+		scenario lab.Scenario
+		texts    []string
+	}
+	fails := func(s lab.Scenario, texts ...string) mistake { return mistake{s, texts} }
+	for name, m := range map[string]mistake{
+		"look-charge-write": fails(twoConsumers(func(job *lab.Job) {
+			if job.Get(job.Text) == "" {
+				job.Effect("charge")
+				job.Set(job.Text, "done")
+			}
+			job.Acknowledge()
+		}, exactlyOnce), doubled, "crashed after"),
+		"claim-before-the-charge": fails(twoConsumers(func(job *lab.Job) {
+			if job.CompareAndSet(job.Text, "", "done") {
+				job.Effect("charge")
+			}
+			job.Acknowledge()
+		}, exactlyOnce), lost, "could not change"),
+		"never-acknowledges": fails(twoConsumers(func(job *lab.Job) { job.EffectOnce("charge", job.Text) }, exactlyOnce),
+			discarded, "without an acknowledgement"),
+		"returns-early-for-a-duplicate": fails(twoConsumers(func(job *lab.Job) {
+			if job.Get(job.Text) != "" {
+				return
+			}
+			job.EffectOnce("charge", job.Text)
+			job.Set(job.Text, "done")
+			job.Acknowledge()
+		}, atLeastOnce), discarded, "crashed after"),
+		"works-beyond-the-lease": fails(twoConsumers(func(job *lab.Job) {
+			job.Work(12 * tenth)
+			chargeOnce(job)
+		}, exactlyOnce), discarded, "too late to acknowledge"),
+		"prefetch-outlasts-the-lease": fails(ordersWith(mq.QueueOptions{DeliveryLimit: 3}, lab.Consumer{Prefetch: 10}, 1, func(job *lab.Job) {
+			job.Work(8 * tenth)
+			chargeOnce(job)
+		}, exactlyOnce), discarded, "too late to acknowledge"),
+		"key-has-the-attempt": fails(twoConsumers(func(job *lab.Job) {
+			job.EffectOnce("charge", fmt.Sprint(job.Text, "#", job.Attempt))
+			job.Acknowledge()
+		}, exactlyOnce), doubled, "used a new key"),
+		"key-from-a-sequence": fails(twoConsumers(func(job *lab.Job) {
+			last := job.Get(job.Text)
+			job.EffectOnce("charge", job.Text+last)
+			job.Set(job.Text, last+"+")
+			job.Acknowledge()
+		}, exactlyOnce), doubled, "used a new key"),
+		"items-with-the-time-in-their-keys": fails(twoConsumers(func(job *lab.Job) {
+			now := job.Now()
+			for _, item := range items {
+				job.EffectOnce("charge", fmt.Sprint(job.Text, item, now))
+			}
+			job.Acknowledge()
+		}, exactlyOnce), "times instead of 3"),
+		"first-item-stands-for-all": fails(twoConsumers(func(job *lab.Job) {
+			for _, item := range items {
+				if !job.EffectOnce("charge", job.Text+item) {
+					break
+				}
+			}
+			job.Acknowledge()
+		}, exactlyOnce), "never had it with the key"),
+		"key-is-the-customer": fails(twoConsumers(func(job *lab.Job) {
+			customer, _, _ := strings.Cut(job.Text, "-")
+			job.EffectOnce("charge", customer)
+			job.Acknowledge()
+		}, exactlyOnce), lost, `already used (by a job of "C1-1")`),
+		"skips-redeliveries": fails(twoConsumers(func(job *lab.Job) {
+			if job.Attempt == 1 {
+				job.Effect("charge")
+			}
+			job.Acknowledge()
+		}, exactlyOnce), lost, "attempt 2"),
+		"forgets-the-mark-before-acknowledging": fails(twoConsumers(func(job *lab.Job) {
+			if job.CompareAndSet(job.Text, "", "busy") {
+				job.Effect("charge")
+				job.Delete(job.Text)
+			}
+			job.Acknowledge()
+		}, atMostOnce), doubled, "deleted"),
+		"mark-expires-before-the-lease": fails(twoConsumers(func(job *lab.Job) {
+			if takeLock(job, job.Text, 5*tenth) {
+				job.Effect("charge")
+			}
+			job.Acknowledge()
+		}, atMostOnce), doubled, "attempt 2"),
+		"lock-without-fencing": fails(twoConsumers(func(job *lab.Job) {
+			if !takeLock(job, "lock "+job.Text, 4*time.Second) {
+				return
+			}
+			if job.Get(job.Text) == "" {
+				job.Set(job.Text, "done")
+				job.Effect("charge")
+			}
+			job.Acknowledge()
+		}, atMostOnce), doubled, onlyByPause),
+		"trusts-its-extended-lease": fails(ordersWith(mq.QueueOptions{}, lab.Consumer{Prefetch: 8}, 2, func(job *lab.Job) {
+			if job.Extend(3*time.Second) != nil {
+				return
+			}
+			if job.Get(job.Text) == "" {
+				job.Set(job.Text, "done")
+				job.Effect("charge")
+			}
+			job.Acknowledge()
+		}, atMostOnce), doubled, onlyByPause),
+		"acknowledges-while-another-holds-the-lock": fails(twoConsumers(func(job *lab.Job) {
+			if takeLock(job, job.Text, 5*time.Second) {
+				job.EffectOnce("charge", job.Text)
+			}
+			job.Acknowledge()
+		}, exactlyOnce), lost, "crashed after"),
+		"waits-for-a-dead-lock": fails(twoConsumers(func(job *lab.Job) {
+			for !job.CompareAndSet("lock", "", job.Text) {
+				job.Work(10 * time.Millisecond)
+			}
+			job.EffectOnce("charge", job.Text)
+			job.Delete("lock")
+			job.Acknowledge()
+		}, exactlyOnce), "expected the effect", endless, `could not change "lock"`),
+		"lost-update": fails(twoConsumers(func(job *lab.Job) {
+			if ledger := job.Get("ledger"); !strings.Contains(ledger, job.Text+" ") {
+				job.Set("ledger", ledger+job.Text+" ")
+			}
+			job.Acknowledge()
+		}, ledgerHasEachOrder), "the ledger has", onlyByPause),
+		"publishes-itself-for-ever": fails(twoConsumers(func(job *lab.Job) {
+			job.EffectOnce("charge", job.Text)
+			job.Work(5 * tenth)
+			job.Publish("orders", job.Text)
+			job.Acknowledge()
+		}, exactlyOnce), "expected the effect", endless),
+		"retries-without-a-limit": fails(poisoned(mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit}, lab.Consumer{}, func(job *lab.Job) {
+			if !job.Poison {
+				chargeOnce(job)
+			}
+		}), endless, "had delivered it"),
+		"crash-loop": fails(poisoned(mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit}, lab.Consumer{CrashOnPoison: true}, chargeOnce),
+			endless, "crashed before its handler began"),
+		"marks-before-passing-on": fails(pipeline(func(job *lab.Job) {
+			if job.CompareAndSet(job.Text, "", "sent") {
+				job.Publish("payments", job.Text)
+			}
+			job.Acknowledge()
+		}, chargeOnce), lost, "crashed after"),
+		"new-id-for-each-publish": fails(pipeline(func(job *lab.Job) {
+			n, _ := strconv.Atoi(job.Get("last id"))
+			job.Set("last id", strconv.Itoa(n+1))
+			job.Publish("payments", strconv.Itoa(n+1))
+			job.Acknowledge()
+		}, chargeOnce), doubled, "used a new key"),
+	} {
+		t.Run(name, func(t *testing.T) { wantFailure(t, m.scenario, m.texts...) })
+	}
+}
+
+func TestCorrectHandlers(t *testing.T) {
+	testflags.OnlySlow(t)
+	for name, s := range map[string]lab.Scenario{
+		"look-and-charge-with-a-key": twoConsumers(func(job *lab.Job) {
+			if job.Get(job.Text) == "" {
+				job.EffectOnce("charge", job.Text)
+				job.Set(job.Text, "done")
+			}
+			job.Acknowledge()
+		}, exactlyOnce),
+		"look-charge-write-at-least-once": twoConsumers(func(job *lab.Job) {
+			if job.Get(job.Text) == "" {
+				job.Effect("charge")
+				job.Set(job.Text, "done")
+			}
+			job.Acknowledge()
+		}, atLeastOnce),
+		"key-for-each-item": twoConsumers(func(job *lab.Job) {
+			for _, item := range items {
+				job.EffectOnce("charge", job.Text+item)
+			}
+			job.Acknowledge()
+		}, exactlyOnce),
+		"resumes-at-a-checkpoint": twoConsumers(func(job *lab.Job) {
+			number, _ := strconv.Atoi(strings.TrimPrefix(job.Text, "C1-"))
+			for i := len(job.Get(job.Text)); i <= number%3; i++ {
+				job.EffectOnce("charge", job.Text+items[i])
+				job.Set(job.Text, strings.Repeat("x", i+1))
+			}
+			job.Acknowledge()
+		}, exactlyOnce),
+		"stores-its-key-first": twoConsumers(func(job *lab.Job) {
+			job.CompareAndSet(job.Text, "", fmt.Sprint(job.Text, job.Now()))
+			job.EffectOnce("charge", job.Get(job.Text))
+			job.Acknowledge()
+		}, exactlyOnce),
+		"heartbeat": twoConsumers(func(job *lab.Job) {
+			for range 3 {
+				job.Work(4 * tenth)
+				if job.Extend(time.Second) != nil {
+					return
+				}
+			}
+			chargeOnce(job)
+		}, exactlyOnce),
+		"long-extension-and-prefetch": ordersWith(mq.QueueOptions{DeliveryLimit: 5}, lab.Consumer{Prefetch: 50}, 1, func(job *lab.Job) {
+			job.Extend(20 * time.Second)
+			chargeOnce(job)
+		}, exactlyOnce),
+		"backs-off": twoConsumers(func(job *lab.Job) {
+			if job.Attempt < 3 {
+				job.Extend(time.Duration(job.Attempt) * tenth)
+				return
+			}
+			chargeOnce(job)
+		}, exactlyOnce),
+		"optimistic-update": twoConsumers(func(job *lab.Job) {
+			for {
+				ledger := job.Get("ledger")
+				if strings.Contains(ledger, job.Text+" ") || job.CompareAndSet("ledger", ledger, ledger+job.Text+" ") {
+					break
+				}
+			}
+			job.Acknowledge()
+		}, ledgerHasEachOrder),
+		"fans-out": pipeline(func(job *lab.Job) {
+			for _, item := range items {
+				job.Publish("payments", job.Text+item)
+			}
+			job.Acknowledge()
+		}, chargeOnce),
+		"poison-becomes-a-dead-letter": poisoned(mq.QueueOptions{DeliveryLimit: 3, DeadLetters: "dead"}, lab.Consumer{}, func(job *lab.Job) {
+			if !job.Poison {
+				chargeOnce(job)
+			}
+		}),
+		"poison-is-discarded": poisoned(mq.QueueOptions{DeliveryLimit: 3}, lab.Consumer{CrashOnPoison: true}, chargeOnce),
+		"logs-its-last-delivery": ordersWith(mq.QueueOptions{DeliveryLimit: 2}, lab.Consumer{}, 1, func(job *lab.Job) {
+			if job.Attempt > 1 {
+				job.Effect("warn")
+			}
+			chargeOnce(job)
+		}, exactlyOnce),
+		"two-deliveries": ordersWith(mq.QueueOptions{DeliveryLimit: 2}, lab.Consumer{Prefetch: 5, Parallel: true}, 2, chargeOnce, exactlyOnce),
+		"short-queue":    ordersWith(mq.QueueOptions{Lease: 10 * time.Second, MaxLength: 5, TTL: 12 * time.Second}, lab.Consumer{}, 1, chargeOnce, exactlyOnce),
+		"without-leases": ordersWith(mq.QueueOptions{Contract: mq.AtMostOnce}, lab.Consumer{}, 2, func(job *lab.Job) { job.Effect("charge") }, atMostOnce),
+	} {
+		t.Run(name, func(t *testing.T) { lab.Test(t, s.WithSeeds(2)) })
+	}
+}
+
+func TestPlacesAreTriedOnTopOfOtherFaults(t *testing.T) {
+	s := twoConsumers(chargeHandlers["acknowledge last"], exactlyOnce)
+	s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}}
+	wantFailure(t, s, "had it 2 times", "crashed after")
+}
+
+func TestHandlersThatBreakTheRules(t *testing.T) {
+	testflags.OnlySlow(t)
+	const differs = "the run differs when it is repeated"
+	t.Run("map", func(t *testing.T) {
+		seen := make(map[string]bool)
+		s := twoConsumers(func(job *lab.Job) {
+			if !seen[job.Text] || job.Attempt == 1 {
+				seen[job.Text] = true
+				job.Effect("charge")
+			}
+			job.Acknowledge()
+		}, exactlyOnce)
+		s.Protocols = lab.Protocols()
+		output := wantFailure(t, s.WithSeeds(20), "CompareAndSet")
+		assert.Equal(t, 1, strings.Count(output, differs))
+		assert.NotContains(t, output, "had it")
+	})
+	t.Run("map-in-a-study", func(t *testing.T) {
+		seen := make(map[string]bool)
+		_, err := comparison.Study{Scenario: twoConsumers(func(job *lab.Job) {
+			if !seen[job.Text] {
+				seen[job.Text] = true
+				job.Effect("charge")
+			}
+			job.Acknowledge()
+		}), Measure: []comparison.Measure{comparison.Losses}}.Run(t.Context())
+		require.Error(t, err)
+		assert.Equal(t, 1, strings.Count(err.Error(), differs))
+	})
+	t.Run("assert", func(t *testing.T) {
+		wantFailure(t, twoConsumers(func(job *lab.Job) {
+			assert.Equal(t, 1, job.Attempt)
+			chargeOnce(job)
+		}, exactlyOnce), "use panic instead", "-seed 1")
+	})
+	t.Run("require", func(t *testing.T) {
+		wantFailure(t, twoConsumers(func(job *lab.Job) {
+			require.True(t, job.EffectOnce("charge", job.Text))
+			job.Acknowledge()
+		}, exactlyOnce), "with these faults", "after queue_mistakes_test.go:", "-schedule")
+	})
+	t.Run("goroutine", func(t *testing.T) {
+		wantFailure(t, twoConsumers(func(job *lab.Job) {
+			var group sync.WaitGroup
+			group.Go(func() { job.EffectOnce("charge", job.Text) })
+			group.Wait()
+			job.Acknowledge()
+		}, exactlyOnce), "another goroutine")
+	})
+	t.Run("mutex", func(t *testing.T) {
+		var mu sync.Mutex
+		wantFailure(t, ordersWith(mq.QueueOptions{}, lab.Consumer{Prefetch: 5, Parallel: true}, 1, func(job *lab.Job) {
+			mu.Lock()
+			defer mu.Unlock()
+			job.Work(9 * tenth)
+			chargeOnce(job)
+		}, exactlyOnce), "waits for a lock", "queue_mistakes_test.go:")
+	})
+}

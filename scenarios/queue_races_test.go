@@ -1,0 +1,131 @@
+package scenarios_test
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"quorumlab/lab"
+)
+
+var (
+	exactlyOnce = lab.ExactlyOnce("orders", "charge")
+	atLeastOnce = lab.AtLeastOnce("orders", "charge")
+	atMostOnce  = lab.AtMostOnce("orders", "charge")
+)
+
+// twoConsumers returns a short scenario in which both consumers of the orders have the same handler.
+func twoConsumers(handler func(*lab.Job), expect ...lab.Expectation) lab.Scenario {
+	consumer := lab.Consumer{Queue: "orders"}.Handle(handler)
+	return briefly(lab.Queues{"orders": {Lease: time.Second}}.Scenario(lab.Producer{Queue: "orders", Rate: 3}, consumer, consumer), expect...)
+}
+
+func briefly(s lab.Scenario, expect ...lab.Expectation) lab.Scenario {
+	s.Protocols = []lab.Protocol{lab.Raft}
+	s.Seeds = 1
+	s.Duration = 3 * time.Second
+	s.Expect = expect
+	return s
+}
+
+// wantFailure runs the calling test in another process, where it calls lab.Test. That has to fail, and print some
+// texts. It returns the output.
+func wantFailure(t *testing.T, s lab.Scenario, texts ...string) string {
+	t.Helper()
+	const variable = "FAILING_TEST"
+	if os.Getenv(variable) != "" {
+		lab.Test(t, s)
+		t.SkipNow()
+	}
+	child := exec.Command(os.Args[0], "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$", "-shrink=false")
+	child.Env = append(os.Environ(), variable+"=1")
+	output, err := child.CombinedOutput()
+	if err == nil {
+		t.Fatal("the test passes")
+	}
+	for _, text := range texts {
+		if !strings.Contains(string(output), text) {
+			t.Errorf("the output lacks %q", text)
+		}
+	}
+	t.Logf("%s", output)
+	return string(output)
+}
+
+const onlyByPause = "The test passes with crashes. It fails only if a consumer pauses"
+
+// No crash makes this charge twice, because the mark comes first. But two consumers can both look before one marks.
+func TestCheckThenAct(t *testing.T) {
+	t.Run("mistake", func(t *testing.T) {
+		wantFailure(t, twoConsumers(func(job *lab.Job) {
+			if job.Get(job.Text) == "" {
+				job.Set(job.Text, "charged")
+				job.Effect("charge")
+			}
+			job.Acknowledge()
+		}, atMostOnce), "had it 2 times", "in the database", "paused for 1.5s after", onlyByPause)
+	})
+	t.Run("cure", func(t *testing.T) {
+		lab.Test(t, twoConsumers(func(job *lab.Job) {
+			if job.CompareAndSet(job.Text, "", "charged") {
+				job.Effect("charge")
+			}
+			job.Acknowledge()
+		}, atMostOnce))
+	})
+}
+
+// takeLock takes a lock that is free, or has expired. Its value is the time at which it expires.
+func takeLock(job *lab.Job, key string, life time.Duration) bool {
+	held, now := job.Get(key), job.Now()
+	if expires, err := time.ParseDuration(held); err == nil && now < expires {
+		return false
+	}
+	return job.CompareAndSet(key, held, (now + life).String())
+}
+
+func TestLockOutlivesACrash(t *testing.T) {
+	lockedFor := func(life time.Duration) func(*lab.Job) {
+		return func(job *lab.Job) {
+			if !takeLock(job, job.Text, life) {
+				return // the message comes again
+			}
+			job.EffectOnce("charge", job.Text)
+			job.Delete(job.Text)
+			job.Acknowledge()
+		}
+	}
+	t.Run("mistake", func(t *testing.T) {
+		const forever = 1000 * time.Hour
+		output := wantFailure(t, twoConsumers(lockedFor(forever), exactlyOnce), "crashed after", "gave up")
+		if strings.Contains(output, onlyByPause) {
+			t.Error("the report blames only a pause")
+		}
+	})
+	t.Run("cure", func(t *testing.T) { lab.Test(t, twoConsumers(lockedFor(2*time.Second), exactlyOnce)) })
+}
+
+// If the lease has ended, the acknowledgement fails, and the next attempt charges too.
+func TestChargeAfterAFailedAcknowledge(t *testing.T) {
+	t.Run("mistake", func(t *testing.T) {
+		wantFailure(t, twoConsumers(func(job *lab.Job) {
+			job.Acknowledge()
+			job.Effect("charge")
+		}, atMostOnce), "had it 2 times", "was too late to acknowledge it", onlyByPause)
+	})
+	t.Run("cure", func(t *testing.T) {
+		lab.Test(t, twoConsumers(func(job *lab.Job) {
+			if job.Acknowledge() == nil {
+				job.Effect("charge")
+			}
+		}, atMostOnce))
+	})
+	t.Run("harmless", func(t *testing.T) {
+		lab.Test(t, twoConsumers(func(job *lab.Job) {
+			job.EffectOnce("charge", job.Text)
+			job.Acknowledge()
+		}, exactlyOnce))
+	})
+}
