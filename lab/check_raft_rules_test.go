@@ -205,3 +205,42 @@ func TestTextbookRaftWorksAlone(t *testing.T) {
 		require.Equal(t, linearizability.VerdictOK, r.Verdict, "seed %d: %s %v", seed+1, r.Violation, r.Err)
 	}
 }
+
+// misreading is the textbook Raft with a mistake: it changes some messages before it handles them.
+type misreading struct {
+	*textbook.Server
+	misread func(node.Status, node.Message) node.Message
+}
+
+func (s misreading) Receive(from node.ID, m node.Message) {
+	s.Server.Receive(from, s.misread(s.Status(), m))
+}
+
+// TestComebacksFindMistakes has two mistakes that need several leaders in a certain order.
+func TestComebacksFindMistakes(t *testing.T) {
+	testflags.OnlySlow(t)
+	swarm, err := lab.SwarmScenario(map[string]string{"theme": "bare", "servers": "5", "check-quorum": "off"})
+	require.NoError(t, err)
+	countsOldReplies := func(s node.Status, m node.Message) node.Message {
+		if reply, ok := m.(textbook.AppendEntriesReply); ok && reply.Success && reply.Term < s.Term {
+			return textbook.AppendEntriesReply{Term: s.Term, Success: true, Index: min(reply.Index, s.Last)}
+		}
+		return m
+	}
+	refusesShorterLogs := func(s node.Status, m node.Message) node.Message {
+		if request, ok := m.(textbook.RequestVote); ok && request.LastIndex < s.Last {
+			return textbook.RequestVote{Term: request.Term}
+		}
+		return m
+	}
+	for want, misread := range map[string]func(node.Status, node.Message) node.Message{majorityRule: countsOldReplies, "Liveness": refusesShorterLogs} {
+		p := wrappedTextbook(func(s *textbook.Server) node.Handler { return misreading{s, misread} })
+		var found []string
+		for seed := uint64(1); seed <= 300 && len(found) < 3; seed++ {
+			if r := lab.Run(swarm, p, seed); r.Violation != "" {
+				found = append(found, r.Failure.Invariant)
+			}
+		}
+		assert.Equal(t, []string{want, want, want}, found)
+	}
+}

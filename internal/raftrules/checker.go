@@ -60,7 +60,7 @@ type step struct {
 }
 
 // keepsLeading reports whether the server has led the same term before and after the step.
-func (s step) keepsLeading() bool {
+func (s *step) keepsLeading() bool {
 	return s.before.Role == node.LeaderRole && s.status.Role == node.LeaderRole && s.before.Term == s.status.Term
 }
 
@@ -110,7 +110,7 @@ func (c *Checker) Check(id node.ID, h node.Handler) []Violation {
 
 // CheckStatus is Check for a caller that already has the server's status.
 func (c *Checker) CheckStatus(id node.ID, h node.Handler, status node.Status) []Violation {
-	s := step{server: c.server(id)}
+	s := &step{server: c.server(id)}
 	if !c.canRead(s.server, h, status) {
 		s.outbox = s.outbox[:0]
 		return nil
@@ -146,7 +146,7 @@ func (c *Checker) CheckAll() []Violation {
 	c.violations = nil
 	for _, s := range c.servers {
 		if s.reader != nil && c.shown.missing == nil {
-			last := step{server: s, before: s.status}
+			last := &step{server: s, before: s.status}
 			c.checkChanges(last, s.firstDifference(s.status.First, s.status.Last)-1)
 		}
 	}

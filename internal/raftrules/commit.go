@@ -38,7 +38,7 @@ func (c *Checker) forgetUnannounced(s *server, kept uint64) {
 
 // readCommitted records the entries that a step has committed. An entry that the server applies or puts into a
 // snapshot counts as committed too.
-func (c *Checker) readCommitted(s step) {
+func (c *Checker) readCommitted(s *step) {
 	status := &s.status
 	upTo := max(status.Committed, status.Applied, status.First-1)
 	if upTo > status.Last {
@@ -64,7 +64,7 @@ func (c *Checker) readCommitted(s step) {
 }
 
 // commitAdvice returns advice for a follower that has committed too much, and none for a leader.
-func (s step) commitAdvice(forFollower advice) advice {
+func (s *step) commitAdvice(forFollower advice) advice {
 	if s.status.Role == node.LeaderRole {
 		return advice{}
 	}
@@ -90,7 +90,7 @@ func (c *Checker) checkComplete(leader *server, from uint64) {
 
 // checkCommit checks a step that is the first to commit the entries from an index on. If the newest of them
 // is safe, so are the others, by Log Matching.
-func (c *Checker) checkCommit(s step, from uint64) {
+func (c *Checker) checkCommit(s *step, from uint64) {
 	index := uint64(len(c.committed))
 	if e := c.committedAt(index); e != nil && c.config.Rules&Majorities != 0 {
 		c.checkSafe(s, index, e)
@@ -102,7 +102,7 @@ func (c *Checker) checkCommit(s step, from uint64) {
 	}
 }
 
-func (c *Checker) checkSafe(s step, index uint64, e *entry) {
+func (c *Checker) checkSafe(s *step, index uint64, e *entry) {
 	a := s.commitAdvice(followerCommit)
 	var room [8]node.ID
 	if holders := c.appendHolders(room[:0], index, e); !c.isMajority(holders) {
@@ -118,7 +118,7 @@ func (c *Checker) checkSafe(s step, index uint64, e *entry) {
 }
 
 // checkLoss checks that the committed entries are still safe after a server has lost some of its entries.
-func (c *Checker) checkLoss(s step) {
+func (c *Checker) checkLoss(s *step) {
 	index := uint64(len(c.committed))
 	e := c.committedAt(index)
 	if e == nil || c.config.Rules&Majorities == 0 || s.holds(index, e) {

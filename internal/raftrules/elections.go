@@ -13,7 +13,7 @@ type ballot struct {
 }
 
 // checkTerm checks that a server's term has not gone back. A restart may lose a term that it has never sent.
-func (c *Checker) checkTerm(s step, h node.Handler) {
+func (c *Checker) checkTerm(s *step, h node.Handler) {
 	term := s.status.Term
 	if term < s.before.Term {
 		c.violate(TermsNeverGoBack, advice{}, "%s goes back from term %d to term %d", s.id, s.before.Term, term)
@@ -27,7 +27,7 @@ func (c *Checker) checkTerm(s step, h node.Handler) {
 }
 
 // checkElection checks a server that has just become leader.
-func (c *Checker) checkElection(s step) {
+func (c *Checker) checkElection(s *step) {
 	term := s.status.Term
 	if other := cmp.Or(c.leaders[term], s.id); other != s.id {
 		c.violate(ElectionSafety, advice{}, "%s and %s are both leader of term %d", other, s.id, term)

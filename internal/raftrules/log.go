@@ -20,7 +20,7 @@ func (e *entry) equals(shown node.LogEntry) bool {
 }
 
 // checkLog checks what a step has done to the server's log and commit index.
-func (c *Checker) checkLog(s step, elected bool) {
+func (c *Checker) checkLog(s *step, elected bool) {
 	kept := s.unchanged()
 	lost := kept < uint64(len(s.log))
 	if s.restarted {
@@ -50,11 +50,14 @@ const mostSuspects = 16
 
 // unchanged returns the number of entries at the start of the log that are as they were. To read the whole log after each
 // step would take too long. It reads the end, the entries that are being committed, and those that a leader may replace.
-func (s step) unchanged() uint64 {
+func (s *step) unchanged() uint64 {
 	first := s.status.First
 	kept := min(uint64(len(s.log)), s.status.Last)
 	if s.restarted || first < s.before.First {
 		return s.firstDifference(first, kept) - 1
+	}
+	if s.keepsLeading() && s.status.Last == s.before.Last && s.status.Committed == s.before.Committed && s.status.Applied == s.before.Applied {
+		return kept // most steps of a run; the next change reads the log
 	}
 	for kept >= first && !s.log[kept-1].equals(s.reader.LogEntry(kept)) {
 		kept--
@@ -64,13 +67,18 @@ func (s step) unchanged() uint64 {
 	}
 	from := max(first, s.committed+1)
 	to := min(max(from-1, s.status.Committed, s.status.Applied), kept-1)
-	for n := 0; n < mostSuspects && to+1 < kept && s.log[to] != nil && s.log[to].Term < s.status.Term; n++ {
+	for n := 0; n < mostSuspects && to+1 < kept && s.mayReplace(s.log[to]); n++ {
 		to++
 	}
 	if index := s.firstDifference(from, to); index <= to {
 		return index - 1
 	}
 	return kept
+}
+
+// mayReplace reports whether an uncommitted entry can conflict with those of the server's leader.
+func (s *step) mayReplace(e *entry) bool {
+	return s.status.Role != node.LeaderRole && s.status.Role != node.CandidateRole && e != nil && e.Term < s.status.Term
 }
 
 // firstDifference returns the first index in a range at which the log has changed, or the index after the range.
@@ -84,7 +92,7 @@ func (s *server) firstDifference(from, to uint64) uint64 {
 }
 
 // checkChanges checks that the server may change or remove the entries after those that it has kept.
-func (c *Checker) checkChanges(s step, kept uint64) {
+func (c *Checker) checkChanges(s *step, kept uint64) {
 	if kept >= uint64(len(s.log)) || s.log[kept] == nil {
 		return
 	}
@@ -97,7 +105,7 @@ func (c *Checker) checkChanges(s step, kept uint64) {
 }
 
 // readEntries copies the entries after those that the server has kept.
-func (c *Checker) readEntries(s step, kept uint64) {
+func (c *Checker) readEntries(s *step, kept uint64) {
 	s.log = s.log[:kept]
 	for index := kept + 1; index <= s.status.Last; index++ {
 		if index < s.status.First {
@@ -157,7 +165,7 @@ func (c *Checker) TermBefore(index, term uint64) uint64 {
 }
 
 // checkSnapshot checks that the entry after a new snapshot belongs behind it.
-func (c *Checker) checkSnapshot(s step) {
+func (c *Checker) checkSnapshot(s *step) {
 	first := s.status.First
 	if first == 1 || first <= s.before.First || first > s.status.Last {
 		return

@@ -16,7 +16,10 @@ const (
 
 // hardMistakes are those for which the default test has got rules or moves. They don't count for its rate.
 var hardMistakes = []mistake{
-	{"counts a reply of an earlier term", "", []string{"s.role != node.LeaderRole || m.Term != s.term", "s.role != node.LeaderRole"}},
+	{"counts a reply of an earlier term", "", []string{
+		"s.role != node.LeaderRole || m.Term != s.term", "s.role != node.LeaderRole",
+		"s.match[from] = m.Index\n", "m.Index = min(m.Index, s.last())\ns.match[from] = m.Index\n", // or a panic would give it away
+	}},
 	{"wants both a later term and a longer log", "", []string{upToDate, "m.LastTerm >= lastTerm && m.LastIndex >= s.last()"}},
 	{"doesn't save a term from AppendEntries", "", []string{
 		"	s.observe(term)\n", "	if term > s.term {\ns.term = term\ns.votedFor = 0\n}\n",
