@@ -209,7 +209,14 @@ func (r Report) warnings() string {
 	return b.String()
 }
 
-func indented(text string) string { return strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n  ") }
+// indented indents all lines but the first.
+func indented(text string) string {
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	for i := 1; i < len(lines); i++ {
+		lines[i] = strings.TrimRight("  "+lines[i], " ")
+	}
+	return strings.Join(lines, "\n")
+}
 
 // Result is a line of the file that quorumlab grade reads. The last line has only Done.
 type Result struct {

@@ -143,6 +143,12 @@ var wrongConsumers = []struct {
 	{"delivery", "one key for all", sameKey, chargeWith(func(shop.Delivery) string { return "key" })},
 	{"delivery", "key of customer and amount", sameKey, chargeWith(func(d shop.Delivery) string { return fmt.Sprint(d.Order.Customer, d.Order.Cents) })},
 	{"delivery", "key of the last digit", sameKey, chargeWith(func(d shop.Delivery) string { return fmt.Sprint(d.Order.ID % 10) })},
+	{"delivery", "key of ID and amount", sameKey, chargeWith(func(d shop.Delivery) string { return fmt.Sprintf("%d%d", d.Order.ID, d.Order.Cents) })},
+	{"delivery", "key of amount and ID", sameKey, chargeWith(func(d shop.Delivery) string { return fmt.Sprintf("%d%d", d.Order.Cents, d.Order.ID) })},
+	{"delivery", "key of ID and customer", sameKey, chargeWith(func(d shop.Delivery) string { return fmt.Sprintf("%d%s", d.Order.ID, d.Order.Customer) })},
+	{"delivery", "key of customer and ID", sameKey, chargeWith(func(d shop.Delivery) string { return fmt.Sprintf("%s%d", d.Order.Customer, d.Order.ID) })},
+	{"delivery", "key of a sum", sameKey, chargeWith(func(d shop.Delivery) string { return fmt.Sprint(d.Order.ID + d.Order.Cents) })},
+	{"delivery", "key of six digits", sameKey, chargeWith(func(d shop.Delivery) string { return fmt.Sprint(d.Order.ID % 1_000_000) })},
 	{"delivery", "key of a rune", sameKey, chargeWith(func(d shop.Delivery) string { return string(rune(d.Order.ID)) })},
 	{"delivery", "panics", `each time that C2 starts, it panics: assignment to entry in nil map`, func(shop.Queue, shop.Bank) { panic("assignment to entry in nil map") }},
 	{"delivery", "starts a goroutine", `C2 calls Charge in a goroutine of its own`, forEachDelivery(func(_ shop.Queue, b shop.Bank, d shop.Delivery) {

@@ -51,6 +51,26 @@ var paxosMistakes = []answer{
 		"	if s.Applied < m.Applied {", learnFromHeartbeat,
 		"	case paper.Chosen:\n", "	case paper.Chosen:\nif s.Role == node.LeaderRole && m.Ballot != s.Ballot {\nreturn\n}\n",
 	},
+
+	// An old leader learns something of a newer ballot, and then proposes.
+	{"leader", "learns from another ballot where it has proposed nothing",
+		"	if s.Applied < m.Applied {", learnFromHeartbeat,
+		"s.Broadcast(paper.Chosen{Proposal: p.Proposal})", "s.receiveChosen(paper.Chosen{Proposal: p.Proposal})",
+		"	case paper.Chosen:\n", "	case paper.Chosen:\nif s.Role == node.LeaderRole && m.Instance < s.next {\nreturn\n}\n",
+		"	case paper.Snapshot:\n", "	case paper.Snapshot:\nif s.Role == node.LeaderRole {\nreturn\n}\n",
+	},
+	{"snapshots", "installs a snapshot as an idle leader",
+		"	if s.Applied < m.Applied {", learnFromHeartbeat,
+		"	case paper.Chosen:\n", "	case paper.Chosen:\nif s.Role == node.LeaderRole && m.Ballot != s.Ballot {\nreturn\n}\n",
+		"	case paper.Snapshot:\n", "	case paper.Snapshot:\nif s.Role == node.LeaderRole && len(s.proposed) > 0 {\nreturn\n}\n",
+	},
+
+	// A server takes an answer from before its restart.
+	{"persistence", "checks the ballot of a promise only after its first attempt",
+		"	paper.State\n", "	paper.State\n	attempts int\n",
+		"	s.Promises = make(", "	s.attempts++\n	s.Promises = make(",
+		"s.Role != node.CandidateRole || m.Ballot != s.Ballot", "s.Role != node.CandidateRole || s.attempts > 1 && m.Ballot != s.Ballot",
+	},
 }
 
 // paxosVariants are other correct solutions.

@@ -1,5 +1,44 @@
 package grading_test
 
+import "slices"
+
+// followerReads lets followers answer reads. They ask the leader for an index, and number their questions.
+var followerReads = []string{
+	"	reads  []read\n}", "	reads  []read\nasked uint64\nmine []read\n}\n\ntype AskIndex struct{ ID uint64 }\ntype TellIndex struct{ ID, Index uint64 }",
+	"	case rsm.Request:\n", `case AskIndex:
+		if s.Role == node.LeaderRole {
+			s.receiveRead(from, rsm.Request{Sequence: m.ID})
+		}
+	case TellIndex:
+		for i, r := range s.mine {
+			if r.round == m.ID {
+				s.mine[i].index = m.Index
+			}
+		}
+		s.answerReads()
+	case rsm.Request:
+	`,
+	"	case s.Role != node.LeaderRole:\n", `case r.ReadOnly && s.Role == node.FollowerRole && s.Leader != 0:
+		s.asked++
+		s.mine = append(s.mine, read{from, r, 0, s.asked})
+		s.Env.Send(s.Leader, AskIndex{s.asked})
+	case s.Role != node.LeaderRole:
+	`,
+	"		s.Machine.Read(r.client, r.request)\n", `if r.request.Client == 0 {
+			s.Env.Send(r.client, TellIndex{r.request.Sequence, r.index})
+		} else {
+			s.Machine.Read(r.client, r.request)
+		}
+		return true
+	})
+	s.mine = slices.DeleteFunc(s.mine, func(r read) bool {
+		if r.index == 0 || s.LastApplied < r.index {
+			return false
+		}
+		s.Machine.Read(r.client, r.request)
+	`,
+}
+
 // raftMistakes are typical wrong solutions, by the stage that has to reveal them.
 var raftMistakes = []answer{
 	{"election", "votes twice in a term", "(s.VotedFor == 0 || s.VotedFor == from) && ", ""},
@@ -105,6 +144,31 @@ var raftMistakes = []answer{
 		"	case paper.RequestVote:\n", "	case paper.RequestVote:\nif s.Env.Now()-s.heard < paper.MinElectionTimeout {\nreturn\n}\n",
 		"	matches := m.Prev", "	s.heard = s.Env.Now()\n	matches := m.Prev",
 	},
+
+	// An old leader learns something of a newer term, and then proposes.
+	{"replication", "takes the term of a late refusal of its candidacy, and goes on leading",
+		"	case paper.RequestVoteReply:\n", "	case paper.RequestVoteReply:\nif s.Role == node.LeaderRole {\ns.CurrentTerm = max(s.CurrentTerm, m.Term)\nreturn\n}\n",
+	},
+
+	// A server takes an answer from before its restart.
+	slices.Concat(answer{"reads", "numbers its questions from 1 again after a restart"}, followerReads),
+	{"reads", "confirms reads with numbers that begin again after a restart",
+		"type read struct", "type Confirm struct{ Term, Number uint64 }\ntype Confirmed struct{ Number uint64 }\n\ntype read struct",
+		"	s.round++\n", "",
+		"	s.rounds[from] = max(s.rounds[from], m.Round)\n", "",
+		"	s.replicate()\n	s.reads = append(", "	s.round++\n	s.Broadcast(Confirm{s.CurrentTerm, s.round})\n	s.reads = append(",
+		"	case rsm.Request:\n", `case Confirm:
+			if m.Term >= s.CurrentTerm {
+				s.Env.Send(from, Confirmed{m.Number})
+			}
+		case Confirmed:
+			if s.Role == node.LeaderRole {
+				s.rounds[from] = max(s.rounds[from], m.Number)
+				s.answerReads()
+			}
+		case rsm.Request:
+		`,
+	},
 }
 
 // raftVariants are other correct solutions. Without an entry at the beginning of a term, a
@@ -119,6 +183,7 @@ var raftVariants = []answer{
 	{"reads", "writes a new term down with the next vote or entry", "	s.Leader = 0\n	s.Persist()\n", "	s.Leader = 0\n"},
 	{"reads", "goes back to the beginning", "max(s.NextIndex[from]-1, s.MatchIndex[from]+1)", "s.MatchIndex[from]+1"},
 	{"reads", "waits for the next heartbeat to confirm reads", "	s.replicate()\n	s.reads = append(s.reads, read{from, r, index, s.round})", "	s.reads = append(s.reads, read{from, r, index, s.round + 1})"},
+	slices.Concat(answer{"reads", "lets followers answer reads"}, followerReads, answer{"	s.Load()\n", "	s.Load()\n	s.asked = s.Env.Rand().Uint64() / 2\n"}),
 	{"reads", "has the lease of lesson 8",
 		"	paper.State\n", "	paper.State\n	heard time.Duration\n",
 		"	s.round++\n", "	s.round = uint64(s.Env.Now())\n",

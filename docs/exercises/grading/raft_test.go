@@ -75,12 +75,11 @@ func TestPageOfASteeredRun(t *testing.T) {
 	require.ErrorAs(t, wrong, &shown)
 	page, err := os.ReadFile(shown.Page)
 	require.NoError(t, err)
-	steps := regexp.MustCompile(`(?m)^ *\d+\. (.*)$`).FindAllStringSubmatch(shown.Text, -1)
-	require.NotEmpty(t, steps, shown.Text)
-	for _, step := range steps {
-		assert.Contains(t, html.UnescapeString(string(page)), step[1]+"</li>")
-	}
-	assert.Equal(t, strings.Count(shown.Text, "(sent in step"), strings.Count(string(page), `<line class="message"`))
+	wrongStep := regexp.MustCompile(`(?m)^ *(\d+)\. (.*)   <- the wrong step$`).FindStringSubmatch(shown.Text)
+	require.NotNil(t, wrongStep, shown.Text)
+	assert.Contains(t, string(page), "Step "+wrongStep[1]+" is the wrong one")
+	assert.Contains(t, html.UnescapeString(string(page)), `<li class="forbidden">`+wrongStep[2]+"</li>")
+	assert.Equal(t, strings.Count(string(page), "(sent in step"), strings.Count(string(page), `<line class="message"`))
 	assert.Equal(t, 1, strings.Count(string(page), `<li class="forbidden">`))
 }
 

@@ -60,40 +60,34 @@ func (x *Exercise) hunter(under lab.Scenario, s *Stage, make Maker, w watching) 
 	return hunter{under, func() lab.Protocol { return x.protocol(s, make, w) }, s}
 }
 
-// explain tells a run up to its first wrong step. The effect is the run that cost the points.
+// explain tells a run up to its first wrong step. The effect is the run that cost the points, or nil.
 func (x *Exercise) explain(f, effect *found) string {
-	var b strings.Builder
 	how, details, _ := strings.Cut(f.how, "\n")
-	fmt.Fprintln(&b, how)
-	if o, ok := unanswered(f.run); ok {
-		fmt.Fprintf(&b, "The operation: %s.\n", describeCall(o))
+	r := report{what: how, rule: x.rule(f.rule)}
+	r.story, r.logs = x.narrate(f.run)
+	if r.story == "" {
+		r.story = fmt.Sprintf("Nothing happens on any of %d servers.\n", f.run.Scenario.Servers)
 	}
-	rule := x.rule(f.rule)
-	if rule.Text != "" {
-		fmt.Fprintf(&b, "The rule: %s.\n", rule.Text)
+	if o, ok := unanswered(f.run); ok {
+		r.details += fmt.Sprintf("The operation: %s.\n", describeCall(o))
 	}
 	if calls := f.run.PanicCalls(); len(calls) > 0 {
-		fmt.Fprintf(&b, "It is raised in %s\n", calls[0])
+		r.details += fmt.Sprintf("It is raised in %s\n", calls[0])
 	}
-	if told := x.narrate(f.run); told != "" {
-		fmt.Fprintf(&b, "The shortest run found, with %d servers:\n%s", f.run.Scenario.Servers, told)
-	} else {
-		fmt.Fprintf(&b, "Nothing happens on any of %d servers.\n", f.run.Scenario.Servers)
-	}
+	isSymptom := effect != nil && effect.rule == f.rule
 	switch lastStep := details[:strings.LastIndex(details, "\n")+1]; { // the simulator adds the time
 	case details != "" && f.run.Failure.Judge == lab.Live:
-		fmt.Fprintf(&b, "The servers at the end:\n  %s\n", strings.ReplaceAll(details, "\n", "\n  "))
+		r.details += fmt.Sprintf("The servers at the end:\n  %s\n", strings.ReplaceAll(details, "\n", "\n  "))
+		r.logs = nil
+	case lastStep != "" && isSymptom:
+		r.details += "The last step:\n" + lastStep
 	case lastStep != "":
-		fmt.Fprintf(&b, "The last step in full:\n%s", lastStep)
+		r.details += "The wrong step:\n" + lastStep
 	}
-	if effect.rule != f.rule && effect.rule != steps.Panic {
-		guarantee, _, _ := strings.Cut(effect.how, "\n")
-		fmt.Fprintf(&b, "A longer run first breaks this rule, and later a guarantee: %s\n", guarantee)
+	if effect != nil && !isSymptom && effect.rule != steps.Panic {
+		r.harm, _, _ = strings.Cut(effect.how, "\n")
 	}
-	if rule.Hint != "" {
-		fmt.Fprintf(&b, "Where to look: %s\n", rule.Hint)
-	}
-	return b.String()
+	return r.String()
 }
 
 func (x *Exercise) rule(name string) Rule { return cmp.Or(x.Rules[name], commonRules[name]) }

@@ -29,7 +29,11 @@ const (
 )
 
 var commonRules = map[string]Rule{
-	steps.Panic:        {Text: "a server never panics"},
+	steps.Panic: {Text: "a server never panics"},
+	steer.OldAnswer: {
+		Text: "a message can arrive at any later time, so a server never gives two questions the same number, not even after a restart",
+		Hint: "What tells this answer from a new one? A counter starts again after a crash, unless it is saved, or begins at a random number.",
+	},
 	majoritySuffices:   {Text: "the service works as long as a majority of the servers does", Hint: "Two of three servers are a majority. Does a server count itself?"},
 	messagesWithoutEnd: {Hint: "Which message is answered with another one that is answered in turn?"},
 }

@@ -40,6 +40,7 @@ type steered struct {
 
 func (s steered) Boot(env node.Env) node.Handler { return s.boot(env) }
 func (s steered) LastStep() string               { return s.checker.steps.Last() }
+func (s steered) LastStepAt() time.Duration      { return s.checker.steps.LastAt() }
 func (s steered) Applied() []string              { return s.checker.applied }
 
 func (s steered) Check(id node.ID, h node.Handler) (node.Status, error) {

@@ -24,11 +24,11 @@ type step struct {
 
 // mostSteps is the number of steps that are told: the last ones, or those after a call that got
 // no answer.
-const mostSteps = 40
+const mostSteps = 24
 
 // narrate describes a run step by step: faults, what clients do, and every event that
-// changes the state of a server.
-func (x *Exercise) narrate(r *lab.Result) string {
+// changes the state of a server. It also returns the logs at the end.
+func (x *Exercise) narrate(r *lab.Result) (string, []steps.Log) {
 	up := r.CloseUp(1, math.MaxUint64)
 	t := &narrator{up: up, servers: slices.Clone(up.Base), exercise: x, losing: make(map[[2]node.ID]bool), promises: x.Promises()}
 	state, entry := 0, 0
@@ -68,7 +68,25 @@ func (x *Exercise) narrate(r *lab.Result) string {
 	if later := len(all) - mostSteps; later > 0 {
 		fmt.Fprintf(&b, "     (%d later steps)\n", later)
 	}
-	return b.String()
+	return b.String(), t.logs(up.Entries[:entry])
+}
+
+// logs returns the logs after some changes.
+func (t *narrator) logs(changes []lab.EntryChange) []steps.Log {
+	logs := make([]steps.Log, len(t.servers))
+	for i, s := range t.servers {
+		v := s.View
+		logs[i] = steps.Log{Server: node.ID(i + 1), Role: "down"}
+		if v.Up && v.First > 0 {
+			logs[i] = steps.Log{Server: node.ID(i + 1), Role: v.Role + " of " + v.Term, First: v.First, Committed: v.Committed, Entries: make([]node.LogEntry, v.Last+1-v.First)}
+		}
+	}
+	for _, c := range changes {
+		if log := logs[c.Server]; c.Place >= log.First && c.Place-log.First < uint64(len(log.Entries)) {
+			log.Entries[c.Place-log.First] = node.LogEntry{Term: uint64(c.Entry.Mark), Text: c.Entry.Text}
+		}
+	}
+	return logs
 }
 
 // unanswered returns the operation that a violation of liveness names.

@@ -158,32 +158,21 @@ func (t *trial) warn() (text string) {
 		return ""
 	}
 	t.told[f.rule] = true
-	return t.explain(f, f) + harmless
+	return t.explain(f, nil) + harmless
 }
 
 const harmless = "This step cost no points, because no run broke a guarantee after it. Make sure that you know why it is correct.\n"
 
 // explainSteered tells a steered run, and blames its first forbidden step.
 func (t *trial) explainSteered(s steer.Story) string {
-	var b strings.Builder
 	first := cmp.Or(s.Forbidden, s.Broken)
 	t.told[first.Invariant] = true
-	rule := t.rule(first.Invariant)
-	fmt.Fprintln(&b, first)
-	if rule.Text != "" {
-		fmt.Fprintf(&b, "The rule: %s.\n", rule.Text)
-	}
-	if len(s.Steps) > 0 {
-		fmt.Fprintf(&b, "The shortest run found, with %d servers. Messages that don't arrive here are lost or late:\n%s", s.Servers, listSteps(s))
-	}
+	r := report{what: first.Error(), story: listSteps(s), logs: s.Logs, rule: t.rule(first.Invariant)}
 	if s.StepText != "" {
-		fmt.Fprintf(&b, "Step %d is the first that the paper forbids:\n%s", s.Step, s.StepText)
+		r.details = "The wrong step:\n" + s.StepText
 	}
 	if s.Broken != nil && s.Broken.Invariant != first.Invariant {
-		fmt.Fprintf(&b, "The last step breaks a guarantee: %v\n", s.Broken)
+		r.harm = s.Broken.Error()
 	}
-	if rule.Hint != "" {
-		fmt.Fprintf(&b, "Where to look: %s\n", rule.Hint)
-	}
-	return b.String()
+	return r.String()
 }

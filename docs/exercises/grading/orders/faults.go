@@ -66,7 +66,7 @@ func faultsAt(sites []site, hazards []hazard) []fault {
 
 // strike notes that a run has reached a call, and returns what happens to it.
 func (r *run) strike(op operation, orderID int) mishap {
-	first := site{operation: op, order: orderID - r.firstID}
+	first := site{operation: op, order: r.placeOf(orderID)}
 	s := first
 	s.nth = r.reached[first]
 	r.reached[first]++

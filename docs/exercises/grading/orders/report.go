@@ -30,14 +30,14 @@ func (s stage) report(failed *run) error {
 	steps := told.story.steps
 
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s.\n", failed.failure.rule, failed.failure.what)
+	fmt.Fprintf(&b, "%s: %s.\n\n", failed.failure.rule, failed.failure.what)
 	switch {
 	case failed.failure.endless:
-		fmt.Fprintf(&b, "The run begins like this:\n%s", formatSteps(steps[:min(len(steps), firstSteps)]))
+		fmt.Fprintf(&b, "The run begins like this:\n%s\n", formatSteps(steps[:min(len(steps), firstSteps)]))
 	case len(steps) > 0:
-		fmt.Fprintf(&b, "The shortest run found:\n%s", formatSteps(steps))
+		fmt.Fprintln(&b, formatSteps(steps))
 	}
-	fmt.Fprintf(&b, "Hint: %s\n", failed.failure.hint)
+	fmt.Fprintf(&b, "Where to look: %s\n", failed.failure.hint)
 
 	page, err := grading.Page("orders-" + s.name + ".html")
 	if err == nil {

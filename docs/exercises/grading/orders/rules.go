@@ -67,7 +67,7 @@ func (r *run) checkNothingLost() {
 			r.fail(atLeastOnce, "An order is safe in the queue only when Publish has returned nil. Until then, the outbox has to keep it.",
 				"order %d is lost: it was removed from the outbox, but the queue has never stored it", o.ID)
 		case o.takenAs != nil:
-			r.fail(atLeastOnce, "Two orders must never have the same key. Customers can order the same thing twice.",
+			r.fail(atLeastOnce, "Two orders must never have the same key. Customers can order the same thing twice, and 21 followed by 1500 is the same text as 211 followed by 500.",
 				"order %d is never charged: its charge had the same key as that of order %d", o.ID, o.takenAs.ID)
 		case o.kind.is(poisoned):
 			r.fail(deadLetters, "Ack deletes a message without a trace. Reject keeps it for a person to look at.",

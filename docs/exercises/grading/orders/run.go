@@ -28,6 +28,8 @@ type plan struct {
 	kinds     []orderKind // of its orders
 	faults    []fault
 	idOffset  int // is added to the IDs of its orders
+	// twins, unless it is nil, returns the first two orders, given a new ID.
+	twins func(id int) [2]shop.Order
 }
 
 func (p plan) with(f fault) plan {
@@ -110,6 +112,9 @@ func newRun(p plan, firstID int) *run {
 	for i, kind := range p.kinds {
 		// Neighbours often differ only in their IDs, which exposes a key that is made of anything else.
 		o := shop.Order{ID: firstID + i, Customer: customers[i%len(customers)], Cents: 500 + 250*(i/2%3)}
+		if p.twins != nil {
+			o = p.twins(firstID)[i]
+		}
 		r.orders = append(r.orders, &order{Order: o, kind: kind})
 	}
 	return r
@@ -182,8 +187,16 @@ func (r *run) Client(number int, _ workload.Load) node.Factory {
 
 // orderWith returns the order with an ID, or nil.
 func (r *run) orderWith(id int) *order {
-	if id < r.firstID || id >= r.firstID+len(r.orders) {
-		return nil
+	if i := r.placeOf(id); i >= 0 && i < len(r.orders) {
+		return r.orders[i]
 	}
-	return r.orders[id-r.firstID]
+	return nil
+}
+
+// placeOf returns the number of an order in its run, from 0. It is outside the run's orders for an unknown ID.
+func (r *run) placeOf(id int) int {
+	if r.twins == nil {
+		return id - r.firstID
+	}
+	return slices.IndexFunc(r.orders, func(o *order) bool { return o.ID == id })
 }

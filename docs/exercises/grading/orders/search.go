@@ -74,11 +74,14 @@ func (s stage) combineFaults(code *student, kinds []orderKind, mostFaults int) *
 	return nil
 }
 
-// tryUnusualOrders tries each special kind of order, and large IDs, without a fault.
+// tryUnusualOrders tries each special kind of order, large IDs and twins, without a fault.
 func (s stage) tryUnusualOrders(code *student) *run {
 	plans := []plan{{consumers: s.consumers, kinds: []orderKind{ordinary, ordinary}, idOffset: largeID}}
 	for _, kind := range s.specials {
 		plans = append(plans, plan{consumers: s.consumers, kinds: []orderKind{kind}})
+	}
+	for _, pair := range twins {
+		plans = append(plans, plan{consumers: s.consumers, kinds: []orderKind{ordinary, ordinary}, idOffset: twinID, twins: pair})
 	}
 	for _, p := range plans {
 		if r := code.try(p); r.failure != nil {

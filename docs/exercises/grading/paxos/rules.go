@@ -19,6 +19,7 @@ const (
 	choosingValues  = "What a Proposer May Propose"
 	keepingPromises = "An Acceptor Keeps Its Promise"
 	learning        = "What a Learner Learns"
+	announcing      = "A Leader Announces Only Its Own Choices"
 	stableStorage   = "Stable Storage"
 	timers          = "Timers"
 )
@@ -44,6 +45,10 @@ var rules = map[string]cluster.Rule{
 	learning: {
 		Text: "a server learns a value only when a majority has accepted it, and applies the instances in order (§2.3, §3)",
 		Hint: "The chosen value may differ from the one that this server has accepted. Chosen can arrive out of order, or never.",
+	},
+	announcing: {
+		Text: "if followers learn from heartbeats, a leader learns chosen values only by counting the answers to its own ballot (lesson 7)",
+		Hint: "A leader that gets Chosen or Snapshot from another server has to ignore it, or stop leading first. This holds even where it has proposed nothing yet.",
 	},
 	stableStorage: {
 		Text: "an acceptor records its answer in stable storage before it sends it (§2.5)",

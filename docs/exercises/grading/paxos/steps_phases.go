@@ -85,6 +85,9 @@ func (p *phases) checkProposal(s *step, m paper.Proposal) {
 	}
 	majority := len(s.After.Servers)/2 + 1
 	if len(reports) < majority {
+		if earlier := p.miscounted[m.Ballot]; earlier != nil {
+			s.Blame(earlier, choosingValues, "counts a promise for ballot %d as one for ballot %d", earlier.Message.(paper.Promise).Ballot, m.Ballot)
+		}
 		s.Unsafe(choosingValues, "proposes with ballot %d, for which it has the promises of %d of %d servers", m.Ballot, len(reports), len(s.After.Servers))
 		return
 	}
@@ -121,13 +124,49 @@ func (p *phases) checkAccept(s *step, m paper.Accept) {
 
 // checkLearner checks the instances that a server newly takes for chosen, or applies (§2.3, §3).
 func (p *phases) checkLearner(s *step) {
+	for _, e := range s.Before.Log[1:] {
+		if e.Instance <= s.After.Log[0].Instance && !e.Chosen && !p.chosen[choiceOf(e.Proposal)] && !hasValues(s.Message) {
+			p.blameLeader(s, e)
+		}
+	}
 	for _, e := range s.After.Log[1:] {
-		switch {
-		case settled(s.Before, e.Instance) || !settled(s.After, e.Instance) || p.chosen[choiceOf(e.Proposal)]:
-		case e.Chosen:
+		if settled(s.Before, e.Instance) || !settled(s.After, e.Instance) || p.chosen[choiceOf(e.Proposal)] {
+			continue
+		}
+		p.blameLeader(s, e)
+		if e.Chosen {
 			s.Unsafe(learning, "marks instance %d as chosen, but its log has %s there, which no majority has accepted", e.Instance, steps.Command(e.Value))
-		default:
+		} else {
 			s.Unsafe(learning, "raises Applied to %d, but doesn't know the chosen value of instance %d", s.After.Applied, e.Instance)
+		}
+	}
+}
+
+func hasValues(m node.Message) bool {
+	switch m.(type) {
+	case paper.Chosen, paper.Snapshot:
+		return true
+	}
+	return false
+}
+
+// noteOvertaken remembers that a leader takes chosen values from another server. That is wrong only if a follower
+// relies on its heartbeats later.
+func (p *phases) noteOvertaken(s *step) {
+	_, counts := s.Message.(paper.Accepted)
+	leads := s.Before.Role == node.LeaderRole && s.After.Role == node.LeaderRole
+	if leads && !counts && s.Message != nil && s.From != s.Server {
+		p.overtaken[s.After.Ballot] = append(p.overtaken[s.After.Ballot], s)
+	}
+}
+
+// blameLeader looks for the reason why a follower takes its leader's proposal for chosen. The follower's own step
+// is allowed (lesson 7), and it may have discarded the entry for a snapshot in that step.
+func (p *phases) blameLeader(s *step, e paper.Entry) {
+	for _, earlier := range p.overtaken[e.Ballot] {
+		if s.From == earlier.Server && !settled(earlier.Before, e.Instance) && settled(earlier.After, e.Instance) {
+			s.Blame(earlier, announcing, "learns from %s what another ballot has chosen in instance %d, and goes on leading ballot %d",
+				steps.Name(earlier.From), e.Instance, e.Ballot)
 		}
 	}
 }

@@ -24,7 +24,8 @@
 //
 // Some mistakes do harm only after a long chain of steps that are neither rare nor forbidden. So the search
 // begins with runs that follow a script (scripts.go and scripts_held.go). Further runs leave a server
-// behind, and give it earlier requests and messages again (moves_past.go).
+// behind, and give it earlier requests and messages again (moves_past.go). In others, an old leader learns
+// something of a later term and then proposes, or a server gets answers from before its restart (scripts_stale.go).
 //
 // Other mistakes show only beyond a limit of the solution, such as 32 entries in a message. Probes measure
 // these limits (limits.go), and long runs have backlogs of about that size (scripts_long.go).

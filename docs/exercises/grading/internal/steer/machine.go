@@ -22,6 +22,7 @@ type machine struct {
 
 	lastTerm      uint64 // of its last entry
 	sendsToItself bool
+	bootedIn      int // the number of the action in which it last started
 
 	inbox  []*message // all that were ever sent to it
 	outbox []*message // those that it has sent lately, and that have not arrived

@@ -41,18 +41,24 @@ type plan struct {
 }
 
 // Search makes runs until one breaks a guarantee. Its runs of random moves take the given number of
-// steps, its scripts about a fifth of that, and the runs that repeat the past up to about half. If the
+// steps, its scripts about a quarter of that, and the runs that repeat the past up to about half. If the
 // solution has limits, long runs replace some of the random moves.
 func (s *System) Search(steps int) (found Result) {
 	pastSteps := steps / 8
 	if s.ReadsSkipLog { // such reads rest on nothing but the age of answers
 		pastSteps = steps / 2
 	}
+	restartSteps := 0
+	if s.Restarts {
+		restartSteps = steps / 32
+	}
 	searches := []func() Result{
 		func() Result { return s.searchScripts(driveScript, steps/8) },
 		func() Result { return s.searchScripts(driveHeldScript, steps/16) },
 		func() Result { return s.searchScripts(drivePast, pastSteps) },
 		func() Result { return s.searchScripts(driveLateAnswers, steps/32) },
+		func() Result { return s.searchScripts(driveNews, steps/16) },
+		func() Result { return s.searchScripts(driveEarlierLife, restartSteps) },
 		func() (long Result) {
 			long, steps = s.searchLimits(steps)
 			return long

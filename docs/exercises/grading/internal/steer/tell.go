@@ -3,7 +3,9 @@ package steer
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
+	"time"
 
 	"quorumlab/docs/exercises/grading/internal/steps"
 	"quorumlab/internal/worlds/describe"
@@ -14,6 +16,7 @@ import (
 type Story struct {
 	Servers int
 	Steps   []Step
+	Logs    []steps.Log     // at the end
 	Broken  *node.Violation // the guarantee that the last step breaks, or nil
 
 	Forbidden *node.Violation // the rule that the first forbidden step breaks, or nil
@@ -23,8 +26,12 @@ type Story struct {
 
 // Step is a step of a story. The first one has the number 1.
 type Step struct {
-	Server  node.ID
-	Text    string
+	Server node.ID
+	Text   string
+	// Effect says only what the step changes, without its server. It is empty if Text has to be told in full.
+	Effect string
+	// Minor means that a short story can do without the step, such as a vote.
+	Minor   bool
 	Sender  node.ID // of the message that arrives, or zero
 	SentIn  int     // the number of the step that sent it
 	Refusal bool    // that message is one
@@ -60,10 +67,13 @@ func (s *System) tell(plan schedule) Story {
 	n := &narrator{system: s, logs: make(map[node.ID]map[uint64]node.LogEntry)}
 	w := s.replay(plan, true, n)
 	story := Story{Servers: plan.servers, Steps: n.steps, Broken: w.broken}
-	if len(w.forbidden) > 0 {
-		story.Forbidden = w.forbidden[0].Violation
-		story.Step = w.forbidden[0].step
-		story.StepText = w.forbidden[0].text
+	if wrong := w.wrongStep(); wrong != nil {
+		story.Forbidden = wrong.Violation
+		story.Step = wrong.step
+		story.StepText = wrong.text
+	}
+	for _, m := range w.machines {
+		story.Logs = append(story.Logs, n.logOf(m))
 	}
 	if plan.padding > 0 {
 		story.hidePadding(plan.padding)
@@ -79,6 +89,7 @@ func (s *Story) hidePadding(bytes int) {
 	hide(&s.StepText)
 	for i := range s.Steps {
 		hide(&s.Steps[i].Text)
+		hide(&s.Steps[i].Effect)
 	}
 	for _, v := range []*node.Violation{s.Broken, s.Forbidden} {
 		if v != nil {
@@ -89,27 +100,78 @@ func (s *Story) hidePadding(bytes int) {
 
 // narrator writes a line for each action. A nil narrator does nothing.
 type narrator struct {
-	system *System
-	steps  []Step
-	logs   map[node.ID]map[uint64]node.LogEntry
-	silent bool // in a calm, which has too many steps to tell
+	system    *System
+	steps     []Step
+	times     []time.Duration // at which each began
+	logs      map[node.ID]map[uint64]node.LogEntry
+	electedIn int  // the number of the step with the newest election
+	silent    bool // in a calm, which has too many steps to tell
 }
 
-func (n *narrator) begin(server node.ID) {
+func (n *narrator) begin(server node.ID, now time.Duration) {
 	if n != nil {
-		n.steps = append(n.steps, Step{Server: server})
+		n.steps = append(n.steps, Step{Server: server, Minor: true})
+		n.times = append(n.times, now)
 	}
 }
 
-func (n *narrator) say(format string, details ...any) {
+// stepAt returns the number of the step that was under way at some time.
+func (n *narrator) stepAt(t time.Duration) int {
+	begun, _ := slices.BinarySearch(n.times, t+1)
+	return begun
+}
+
+// current returns the step that is being told, or nil.
+func (n *narrator) current() *Step {
 	if len(n.steps) == 0 || n.silent {
+		return nil
+	}
+	return &n.steps[len(n.steps)-1]
+}
+
+// say tells something that a short story needs in full.
+func (n *narrator) say(format string, details ...any) {
+	n.mention(format, details...)
+	if step := n.current(); step != nil {
+		step.Minor = false
+		step.Effect = ""
+	}
+}
+
+// mention tells something that a short story can leave out.
+func (n *narrator) mention(format string, details ...any) {
+	step := n.current()
+	if step == nil {
 		return
 	}
-	step := &n.steps[len(n.steps)-1]
 	if step.Text != "" {
 		step.Text += "; "
 	}
 	step.Text += fmt.Sprintf(format, details...)
+}
+
+// sayEffect tells a change of a server. If nothing else is special about the step, a short story has only that.
+func (n *narrator) sayEffect(effect string) {
+	step := n.current()
+	if step == nil {
+		return
+	}
+	isOnly := step.Minor
+	n.say("it %s", effect)
+	if isOnly {
+		step.Effect = effect
+	}
+}
+
+// logOf returns the role and the log of a server.
+func (n *narrator) logOf(m *machine) steps.Log {
+	log := steps.Log{Server: m.id, Role: steps.Role(m.status.Role) + " of " + m.status.TermName, First: m.status.First, Committed: m.status.Committed}
+	for index := log.First; index <= m.status.Last; index++ {
+		e := n.logs[m.id][index]
+		e.Text = padding.ReplaceAllString(e.Text, "…")
+		log.Entries = append(log.Entries, e)
+	}
+	return log
 }
 
 func (n *narrator) expires(m *machine, t node.Timer, late bool) {
@@ -119,10 +181,10 @@ func (n *narrator) expires(m *machine, t node.Timer, late bool) {
 	if late {
 		n.say("All servers stand still for %v", standstill)
 	}
-	n.say("%s's %s expires", steps.Name(m.id), steps.TimerName(m.handler, t))
+	n.mention("%s's %s expires", steps.Name(m.id), steps.TimerName(m.handler, t))
 }
 
-func (n *narrator) gets(m *message) {
+func (n *narrator) gets(m *message, bootedIn int) {
 	if n == nil {
 		return
 	}
@@ -134,7 +196,12 @@ func (n *narrator) gets(m *message) {
 	if m.arrived {
 		again = " again"
 	}
-	n.say("%s gets %s from %s%s (sent in step %d)", steps.Name(m.to), steps.Message(m.body), steps.Name(m.from), again, m.step)
+	text := fmt.Sprintf("%s gets %s from %s%s (sent in step %d)", steps.Name(m.to), steps.Message(m.body), steps.Name(m.from), again, m.step)
+	if m.arrived || m.step < bootedIn || m.step < n.electedIn {
+		n.say("%s", text) // it is late
+	} else {
+		n.mention("%s", text)
+	}
 }
 
 func (n *narrator) asks(m *machine, o *operation) {
@@ -191,6 +258,10 @@ func (n *narrator) changes(m *machine, now node.Status) {
 	var all []string
 	before := m.status
 	booted := before.Role == node.NoRole
+	onlyTerm := 0 // how many of them a short story can do without
+	if now.Role == node.LeaderRole && before.Role != node.LeaderRole {
+		n.electedIn = len(n.steps)
+	}
 	switch {
 	case booted:
 		all = append(all, fmt.Sprintf("is in %s, with a log up to %d", now.TermName, now.Last))
@@ -198,6 +269,7 @@ func (n *narrator) changes(m *machine, now node.Status) {
 		all = append(all, fmt.Sprintf("becomes %s of %s", steps.Role(now.Role), now.TermName))
 	case now.Term != before.Term:
 		all = append(all, "moves to "+now.TermName)
+		onlyTerm = 1
 	}
 	if now.Last < before.Last {
 		all = append(all, fmt.Sprintf("removes the entries after %d", now.Last))
@@ -211,8 +283,11 @@ func (n *narrator) changes(m *machine, now node.Status) {
 	if now.First > max(before.First, 1) {
 		all = append(all, fmt.Sprintf("has a snapshot up to entry %d", now.First-1))
 	}
-	if len(all) > 0 {
-		n.say("it %s", strings.Join(all, ", "))
+	switch {
+	case len(all) > onlyTerm:
+		n.sayEffect(strings.Join(all, ", "))
+	case len(all) > 0:
+		n.mention("it %s", all[0])
 	}
 }
 

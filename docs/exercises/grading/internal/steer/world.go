@@ -45,8 +45,10 @@ type Cluster interface {
 	Check(id node.ID, h node.Handler) (node.Status, error)
 	// Forbidden returns the rule of the paper that the newest call has broken, or nil.
 	Forbidden() *node.Violation
-	// LastStep describes the newest call in several lines.
+	// LastStep describes the newest call in several lines, or the earlier one that is to blame for it.
 	LastStep() string
+	// LastStepAt returns the time of that call.
+	LastStepAt() time.Duration
 	// Applied returns the commands that servers have applied, in order.
 	Applied() []string
 }
@@ -119,6 +121,7 @@ type world struct {
 
 	broken    *node.Violation // the guarantee that ends the run
 	forbidden []forbiddenStep // the first one for each rule
+	oldAnswer *forbiddenStep  // the last one, in a story
 	narrator  *narrator       // or nil
 	visits    []visit
 	calmSteps int
@@ -211,7 +214,7 @@ func (w *world) take(a action) {
 		}
 		a.message = got.origin
 		w.begin(a)
-		w.narrator.gets(got)
+		w.narrator.gets(got, m.bootedIn)
 		got.arrived = true
 		w.call(m, a.torn, func() { m.handler.Receive(got.from, got.body) })
 	case request:
@@ -231,6 +234,9 @@ func (w *world) take(a action) {
 		sent.term = m.status.Term
 		sent.answers = got != nil && got.from == sent.to
 	}
+	if got != nil {
+		w.noteOldAnswer(m, got)
+	}
 	if !w.long {
 		w.visit(m, a.kind, got, before)
 	}
@@ -238,7 +244,7 @@ func (w *world) take(a action) {
 
 func (w *world) begin(a action) {
 	w.actions = append(w.actions, a)
-	w.narrator.begin(a.server)
+	w.narrator.begin(a.server, w.now)
 }
 
 // find returns a message to a machine. If its cause was removed from the schedule, the newest one
@@ -277,6 +283,7 @@ func (w *world) request(m *machine, a action) {
 
 func (w *world) boot(m *machine) {
 	m.restarted = m.handler != nil
+	m.bootedIn = len(w.actions)
 	m.timers = nil
 	m.exited = false
 	m.status = node.Status{}
@@ -370,6 +377,7 @@ func (w *world) noteForbidden() {
 	f := forbiddenStep{Violation: v, step: len(w.actions)}
 	if w.narrator != nil {
 		f.text = w.cluster.LastStep()
+		f.step = w.narrator.stepAt(w.cluster.LastStepAt())
 	}
 	w.forbidden = append(w.forbidden, f)
 }

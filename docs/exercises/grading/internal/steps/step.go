@@ -36,6 +36,7 @@ type Step[S any] struct {
 
 	progress bool // whether Stalls counts
 	wrong    *node.Violation
+	blamed   *Step[S] // an earlier step that is the wrong one, or nil
 }
 
 // Sent is a message that a server sends.
@@ -59,6 +60,14 @@ type Rules[S any] interface {
 func (s *Step[S]) Unsafe(rule, format string, details ...any) {
 	if s.wrong == nil {
 		s.wrong = &node.Violation{Invariant: rule, Detail: Name(s.Server) + " " + fmt.Sprintf(format, details...)}
+	}
+}
+
+// Blame reports that an earlier step has broken a rule, which only this step shows.
+func (s *Step[S]) Blame(earlier *Step[S], rule, format string, details ...any) {
+	if s.wrong == nil {
+		s.wrong = &node.Violation{Invariant: rule, Detail: Name(earlier.Server) + " " + fmt.Sprintf(format, details...)}
+		s.blamed = earlier
 	}
 }
 

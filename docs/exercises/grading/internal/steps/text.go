@@ -1,10 +1,12 @@
 package steps
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -14,11 +16,18 @@ import (
 // mostItems is the number of entries or messages that are written out.
 const mostItems = 8
 
+func (w *watcher[S]) LastAt() time.Duration {
+	if w.last == nil {
+		return 0
+	}
+	return cmp.Or(w.last.blamed, w.last).At
+}
+
 func (w *watcher[S]) Last() string {
-	s := w.last
-	if s == nil {
+	if w.last == nil {
 		return ""
 	}
+	s := cmp.Or(w.last.blamed, w.last)
 	var b strings.Builder
 	line := func(label, text string) { fmt.Fprintf(&b, "  %-8s %s\n", label, text) }
 	before, after := w.rules.Describe(s.Before), w.rules.Describe(s.After)
@@ -123,4 +132,37 @@ func List(items []string) string {
 		items = append([]string{fmt.Sprintf("%d more", left)}, items[left:]...)
 	}
 	return "[" + strings.Join(items, ", ") + "]"
+}
+
+// Log is what a report shows of a server.
+type Log struct {
+	Server           node.ID
+	Role             string // with its term
+	First, Committed uint64
+	Entries          []node.LogEntry // from First on
+}
+
+// String returns the last entries with their indexes and terms, and marks those that are committed.
+func (l Log) String() string {
+	const mostEntries = 5
+	var items []string
+	skipped := max(len(l.Entries)-mostEntries, 0)
+	switch {
+	case skipped > 0:
+		items = append(items, "…")
+	case l.First > 1:
+		items = append(items, fmt.Sprintf("snapshot up to %d", l.First-1))
+	}
+	for i := skipped; i < len(l.Entries); i++ {
+		e := l.Entries[i]
+		index := l.First + uint64(i)
+		item := fmt.Sprintf("%d: %.20s (%d)", index, cmp.Or(e.Text, "no command"), e.Term)
+		if index <= l.Committed {
+			item += "*"
+		}
+		if e.Term > 0 || e.Text != "" {
+			items = append(items, item)
+		}
+	}
+	return strings.Join(items, ", ")
 }

@@ -23,8 +23,10 @@ type Watcher interface {
 	Watch(env node.Env, build node.Factory) node.Handler
 	// Wrong returns what is wrong with the newest step, or nil.
 	Wrong() error
-	// Last describes the newest step in several lines.
+	// Last describes the newest step in several lines, or the earlier one that is to blame for it.
 	Last() string
+	// LastAt returns the time of that step.
+	LastAt() time.Duration
 }
 
 // NewWatcher returns a watcher. Unless progress is true, it ignores rules on which only progress
