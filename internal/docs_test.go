@@ -120,10 +120,10 @@ func TestCopies(t *testing.T) {
 	}
 }
 
-// TestCourse checks that each lesson has all its sections. The two whose files have a letter have no
+// TestCourse checks that each lesson has all its sections. Lessons 1 and 5 on queues have no
 // player, and sections of their own.
 func TestCourse(t *testing.T) {
-	lesson := regexp.MustCompile(`^docs/course/\d\d-.*\.md$`)
+	lesson := regexp.MustCompile(`^docs/course/(\d\d|q[^15])-.*\.md$`)
 	picture := regexp.MustCompile(`(?m)^!\[.+\]\((.+\.(svg|png))\)$`)
 	count := 0
 	for _, p := range pages(t) {

@@ -51,7 +51,7 @@ func TestGoCode(t *testing.T) {
 		replace[filepath.Join(absolute, "snippets", name)] = file
 	}
 	for _, p := range pages(t) {
-		if p.Path == "docs/gallery/README.md" || p.Path == "docs/course/11a-real-code.md" {
+		if p.Path == "docs/gallery/README.md" || p.Path == "docs/course/q5-real-code.md" {
 			continue // they quote parts of files that compile, and other tests compare them with these files
 		}
 		for _, block := range p.Code("go") {

@@ -84,7 +84,7 @@ func (s backlogSample) made() int {
 
 // TestWhyQueuesExist checks what the lesson says about its figures. Package comparison checks its study.
 func TestWhyQueuesExist(t *testing.T) {
-	text := lessons(t)["08a-why-queues"]
+	text := lessons(t)["q1-why-queues"]
 	figures := figuresOf(text)
 	require.Len(t, figures, 5) // the last one is the challenge
 	rates, burst, away, full := figures[0], figures[1], figures[2], figures[3]
@@ -135,7 +135,7 @@ func TestWhyQueuesExist(t *testing.T) {
 
 func TestChallengeOfWhyQueuesExist(t *testing.T) {
 	testflags.OnlySlow(t)
-	_, section, _ := strings.Cut(lessons(t)["08a-why-queues"], "\n## Challenge\n")
+	_, section, _ := strings.Cut(lessons(t)["q1-why-queues"], "\n## Challenge\n")
 	require.Contains(t, section, "with a limit of 10 or 5")
 	figure := figuresOf(section)[0]
 	for _, overflow := range []string{"block", "drop", "refuse"} {

@@ -64,6 +64,8 @@ var claims = map[string][][]claim{
 		says("S3 doesn't have it, and refuses.", "S3 started", `S3 ← S1 AppendEntries\(.*prev=2/1 entries=\[\]`, "S1 ← S3 AppendEntriesReply.*rejected"),
 		says("sends entry 2 again", "rejected", "S3 has entry 2 of term 1"),
 	}, {
+		says("No client was told that c1 or c2 was applied", "!S1 -> client.* ok", "S1 raft: entries replaced", "!S1 -> client.* ok"),
+	}, {
 		says("A server with a newer entry could still be elected and overwrite it.", "S1 became leader of term 4", "S5 became leader of term 5"),
 	}, {
 		says("S4 and S5 elect S2 in term 2. S1 and S3 don't hear of that.", "S4 -> S2.*granted=true", "S5 -> S2.*granted=true", "S1 leader term=1", "S3 follower term=1"),
@@ -84,6 +86,12 @@ var claims = map[string][][]claim{
 	}, {
 		says("so it asks for the chosen ones", `S1 Heartbeat\(2.3 chosen=3\)$`, `S1 -> S3 CatchUpRequest\(from 2`),
 		says("S2 has accepted both values in this leader's ballot", "!S2 -> S3 CatchUpRequest"),
+	}, {
+		says("S3 reports B as chosen, without a ballot.", `S3 -> S1 CatchUp`, `S3 -> S1 Promise\(3.1 chosen=1 accepted=\[\]`),
+		says("Now A is chosen too.", "!VIOLATION", `S3 -> S1 Accepted\(3.1`, "VIOLATION Only One Value: S1 takes A"),
+	}, {
+		says("S1 learns B from the answer, and goes on leading.", "now: S1 leader", "S1 -> S3 CatchUpRequest", "S3 -> S1 CatchUp", "!pre-empted", `S1 -> S2 Heartbeat\(2.1 chosen=2`),
+		says("so it applies A instead of B", "!VIOLATION", `Heartbeat\(2.1 chosen=2`, "VIOLATION Only One Value: S2 takes A"),
 	}, {
 		says("Here is the request of lesson 1 with Paxos.", "now: S1 is leader", "S1 ← C1 Request", `← S1 Accept\(`, `C1 x: write\("1"\): ok`),
 	}},
@@ -107,7 +115,7 @@ var claims = map[string][][]claim{
 		says("S2 and S3 are cut off, and never hear of the change.", "!VIOLATION", `^S2 leader.*members=\[1 2 3\]$`, `^S3.*members=\[1 2 3\]$`),
 		says("The change was never confirmed", "!AdminReply"),
 	}},
-	"09-a-queue": {{
+	"q2-a-queue": {{
 		says("Only now does the queue delete it.", "m1 stored to queue orders", "m1 delivered to C2", "m1 processed to C2", "m1 acknowledged", "!m1 delivered"),
 	}, {
 		says("The queue waits until the lease has run out, and then delivers m1 to C3.", "m1 delivered to C2", "C2 crashed", "!m1 (delivered|processed)", "m1 expired", "m1 delivered to C3", "m1 processed to C3"),
@@ -117,19 +125,19 @@ var claims = map[string][][]claim{
 		says("C1 publishes m1 and then m2", "m1 stored", "m2 stored", "C2 crashed"),
 		says("C2 gets m1 again, and processes it after m2.", "m1 delivered to C2", "!m1 (processed|expired)", "m2 processed to C2", "m1 expired", "m1 processed to C2"),
 	}},
-	"10-a-replicated-queue": {{
+	"q3-a-replicated-queue": {{
 		says("The leader crashes, and the others elect a new one.", "m1 delivered to C2", `S\d crashed`, "became leader", "m1 processed"),
 		says("The message is delivered only once.", "m1 delivered", "!m1 delivered", "m1 acknowledged", "!m1 delivered"),
 	}, {
 		says("the next leader has never heard of the write", "S1 cut off", "C1 ← S1 Reply.* ok", `write\("1"\): ok`, "C1 ← S2 Reply.* ok", `read\(\): ok null`, "verdict: violation"),
 	}},
-	"11-routing": {{
+	"q4-routing": {{
 		says("m1 reaches the queue `orders`", "!m1 stored to queue [^o]", "m1 stored to queue orders", "!m1 stored"),
 		says("`orders` and `alerts` each get a copy", "m2 stored to queue (orders|alerts)", "m2 stored to queue (orders|alerts)", "!m2 stored"),
 		says("every bound queue, here `alerts`", "!m3 stored to queue [^a]", "m3 stored to queue alerts", "!m3 stored"),
 		says("No binding matches, and the message is gone.", "!m4 stored", "m4 lost", "!m4 stored"),
 	}},
-	"12-mqtt": {{
+	"q6-mqtt": {{
 		says("The packet is lost, and so is the message.", "!m1 processed", "m1 lost", "!m1 processed"),
 	}, {
 		says("C1 sends it again, and C2 gets the message.", "m1 dropped.*PUBLISH", "C1 connects again", "m1 processed to C2", "!m1 processed"),
@@ -137,7 +145,7 @@ var claims = map[string][][]claim{
 		says("C2 gets the message only once", "dropped.*PUBREC", "PUBREL", "PUBCOMP"),
 		says("C2 gets the message only once", "m1 processed to C2", "!m1 processed"),
 	}},
-	"13-a-log": {{
+	"q7-a-log": {{
 		says("Its leader appends m1 at offset 0.", "m1 stored to partition.*offset 0"),
 		says("Only now can C3 read m1.", "!m1 delivered", "high watermark", "m1 delivered to C3", "m1 processed to C3", "m1 acknowledged"),
 	}, {
@@ -224,7 +232,7 @@ var longRuns = []struct {
 	{"08-cut-off", "majority-partition/raft/1?v=2&at=fault", []claim{
 		says("no client gets a reply, and operations end as *unknown*", "fault began", `!: ok .* after \d\d+ms`, ": unknown", "fault ended"),
 	}},
-	{"10-a-replicated-queue", "queue-failover/raft/1?v=2", []claim{
+	{"q3-a-replicated-queue", "queue-failover/raft/1?v=2", []claim{
 		says("The leader crashes and restarts. Later, the leader is cut off", "crashed", "became leader", "started", "fault began.*cut off", "became leader", "verdict: ok"),
 	}},
 }

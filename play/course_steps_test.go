@@ -62,6 +62,12 @@ var stepEvents = map[string][]string{
 	"05-a-leader": {"S1 crashed", "S4 became candidate", "S3 ← S4 RequestVote", "S4 became leader"},
 	"06-raft": {
 		"S1 → C1 Reply.* ok", "S3 started", "S3 ← S1 AppendEntries", "S3 has entry 2",
+
+		showing("no-op | c1 c2; | no-op; | no-op"),
+		showing("no-op | c1 c2; no-op no-op c3 |; no-op no-op | c3"),
+		`(?s)S1 raft: entries replaced.*` + showing("no-op no-op |; no-op no-op c3 |; no-op no-op | c3"),
+		showing("no-op no-op c3 |; no-op no-op c3 |; no-op no-op c3 |"),
+
 		"S1 became leader of term 4", "S3 -> S1 AppendEntriesReply.*match=2", "S5 became leader of term 5", "S3 raft: entries replaced",
 		"S2 -> S1.*match=2", "S2 became leader of term 2", `S1 -> client.*` + showing("no-op c1 |; no-op | c1 no-op; no-op | c1; | no-op; | no-op"),
 	},
@@ -85,6 +91,17 @@ var stepEvents = map[string][]string{
 		showing("c1 | c2 c3; c1 no-op c3 |; c1 no-op c3 |"),
 		`S1 Heartbeat.*` + showing("c1 | c2 c3; c1 no-op c3 |; c1 no-op c3 |"),
 		showing("c1 no-op c3 |; c1 no-op c3 |; c1 no-op c3 |"),
+
+		showing("| A; |; |"),
+		showing("| A; B |; B |"),
+		`S3 -> S1 CatchUp.*` + showing("| A; B |; B |"),
+		`S1 became leader of ballot 3.1` + showing("| A; B |; B |"),
+		`VIOLATION.*` + showing("A |; B |; B |"),
+
+		showing("X | A; X | A; X |; X |; X |"),
+		showing("X | A; X | A; X B |; X | B; X | B"),
+		showing("X B |; X | A; X B |; X | B; X | B"),
+		`VIOLATION.*` + showing("X B |; X A |; X B |; X | B; X | B"),
 	},
 	"08-cut-off": {"S2 has entry 2 of term 1", "S4 became leader", "S4 → C1 Reply.* ok", "S2 has entry 2 of term 2"},
 	"09-snapshots": {
@@ -109,23 +126,23 @@ var stepEvents = map[string][]string{
 		`S2 became leader.*` + showing("no-op | joint; no-op | no-op; no-op |; no-op | joint; no-op | joint"),
 		showing("no-op | joint; no-op no-op |; no-op | no-op; no-op | joint; no-op | joint"),
 	},
-	"09-a-queue": {
+	"q2-a-queue": {
 		"confirmation for m1", "m1 delivered to C2", "m1 acknowledged",
 		"C2 crashed", "C3 begins to consume", "m1 delivered to C3", "m1 acknowledged",
 		"C2 is paused", "m1 processed to C3", "m1 processed to C2", "refuses the answer of C2",
 		"C2 crashed", "m2 processed to C2", "m1 processed to C2",
 	},
-	"10-a-replicated-queue": {
+	"q3-a-replicated-queue": {
 		"m1 delivered to C2", "is the new leader", "m1 acknowledged",
 		"S1 cut off", "S1 → C1 Reply.* ok", `read\(\): ok null`,
 	},
-	"11-routing": {"m1 stored", "m2 stored to queue alerts", "m3 stored", "m4 lost"},
-	"12-mqtt": {
+	"q4-routing": {"m1 stored", "m2 stored to queue alerts", "m3 stored", "m4 lost"},
+	"q6-mqtt": {
 		"m1 published", "m1 lost",
 		"m1 dropped", "C1 connects again", "m1 processed to C2",
 		"m1 dropped.*PUBREC", "S1 recognises", "S1 forgets the packet ID",
 	},
-	"13-a-log": {
+	"q7-a-log": {
 		"m1 stored", "high watermark", "m1 delivered to C3", "m1 acknowledged",
 		"The group gives partition 0", "m2 stored to partition 0", "m2 delivered to C3",
 	},

@@ -35,7 +35,7 @@ func linksOf(text string) (links []string) {
 
 // lessons returns the text of each lesson, by the name of its file.
 func lessons(t *testing.T) map[string]string {
-	names, err := fs.Glob(quorumlab.Docs, "docs/course/[0-9]*.md")
+	names, err := fs.Glob(quorumlab.Docs, "docs/course/[0-9q]*.md")
 	require.NoError(t, err)
 	all := make(map[string]string)
 	for _, name := range names {
@@ -313,9 +313,9 @@ var position = regexp.MustCompile(`at=[^&,]+&`)
 func TestChallenges(t *testing.T) {
 	testflags.OnlySlow(t)
 	all := lessons(t)
-	delete(all, "11a-real-code") // the student checks it in a terminal
+	delete(all, "q5-real-code") // the student checks it in a terminal
 	assert.Len(t, challenges, len(all))
-	delete(all, "08a-why-queues") // see TestChallengeOfWhyQueuesExist
+	delete(all, "q1-why-queues") // see TestChallengeOfWhyQueuesExist
 	for file, text := range all {
 		t.Run(file, func(t *testing.T) {
 			_, name, _ := strings.Cut(file, "-")
@@ -343,7 +343,7 @@ func TestChallenges(t *testing.T) {
 
 // TestStaleReadIsTold checks the words from which the page makes the sentences of two lessons.
 func TestStaleReadIsTold(t *testing.T) {
-	for lesson, want := range map[string]string{"03-what-is-correct": `the value "1"`, "10-a-replicated-queue": `the answer "no value"`} {
+	for lesson, want := range map[string]string{"03-what-is-correct": `the value "1"`, "q3-a-replicated-queue": `the answer "no value"`} {
 		links := linksOf(lessons(t)[lesson])
 		l, err := ParseLink(links[slices.IndexFunc(links, func(link string) bool { return strings.Contains(link, "/backup/") })])
 		require.NoError(t, err)

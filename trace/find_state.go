@@ -25,6 +25,8 @@ func (q *question) readState() error {
 		return fmt.Errorf("find works with at most %d servers; type: cluster n=%[1]d", maxFindServers)
 	case len(w.machines) > len(w.members) || w.reconfigured:
 		return errors.New("find needs members that don't change; type the trace without machines=, change and force")
+	case w.hasSetting("draft"):
+		return errors.New("find needs all rules of Paxos; type the command cluster without draft=")
 	case w.settings["snapshot"] != "" && w.settings["snapshot"] != "0":
 		return errors.New("find needs whole logs; type the command cluster without snapshot=")
 	}

@@ -7,6 +7,7 @@ import (
 
 	"quorumlab/node"
 	"quorumlab/paxos"
+	"quorumlab/trace/internal/draft"
 )
 
 // Paxos is package paxos as in the papers. Settings add what makes it practical.
@@ -21,6 +22,7 @@ var Paxos = Protocol{
 		{"snapshot=NUMBER", "servers take a snapshot after this number of slots"},
 		{"window=NUMBER", "the number of open slots, and of slots until new members decide"},
 		{"stop", "a change of the members stops the configuration before it"},
+		{"draft=" + draft.MultiNames, "a protocol of the course that lacks a rule for chosen values"},
 	},
 	Cluster: func(members []node.ID, settings map[string]string) (Cluster, error) {
 		config := paxos.DefaultConfig(members)
@@ -41,6 +43,14 @@ var Paxos = Protocol{
 		}
 		if config.Reads == paxos.ReadLease && !config.KeepLeader {
 			return Cluster{}, errors.New("lease reads need servers that keep their leader; type: cluster keepleader reads=lease")
+		}
+		if rules := draft.Draft(settings["draft"]); rules != "" {
+			correct := func(env node.Env) *paxos.Server { return paxos.New(env, config, &commandList{}) }
+			return Cluster{
+				Server:     func(env node.Env) node.Handler { return rules.Server(env, correct) },
+				Called:     draft.Slots{}.Check,
+				Invariants: []node.Invariant{draft.OneValue},
+			}, config.Validate()
 		}
 		invariants := paxos.NewInvariants()
 		return Cluster{

@@ -16,7 +16,7 @@ import (
 )
 
 func lessonWithCode(t *testing.T) string {
-	text, err := os.ReadFile(filepath.Join(root(t), "docs/course/11a-real-code.md"))
+	text, err := os.ReadFile(filepath.Join(root(t), "docs/course/q5-real-code.md"))
 	require.NoError(t, err)
 	return string(text)
 }

@@ -1,4 +1,4 @@
-// Command course has the programs of the lesson docs/course/11a-real-code.md:
+// Command course has the programs of the lesson docs/course/q5-real-code.md:
 //
 //	go run ./examples/course counter
 //	go run ./examples/course channel

@@ -128,7 +128,7 @@ func TestStepsInStepModeAndInAQueue(t *testing.T) {
 	untilStep(t, ctx, "so S2 proposes A")
 	until(t, ctx, inFrame(`play.step.moment() === 13`))
 
-	ctx = read(t, address+"/course/09-a-queue.html")
+	ctx = read(t, address+"/course/q2-a-queue.html")
 	clickStep(t, ctx, "C2 receives m1. The queue keeps it")
 	until(t, ctx, inFrame(`play.service.scene().box.filter(b => b.shape !== "below").map(b => b.title).join() === "Producer C1,orders,Consumer C2"`))
 	clickInFrame(t, ctx, "#forward")
@@ -166,7 +166,7 @@ func TestLessons(t *testing.T) {
 
 // TestSliders moves the sliders of the first lesson on queues with the keyboard, and solves its challenge.
 func TestSliders(t *testing.T) {
-	ctx := read(t, player(t)+"/course/08a-why-queues.html")
+	ctx := read(t, player(t)+"/course/q1-why-queues.html")
 	const (
 		first   = `document.querySelector(".backlog")`
 		summary = first + `.querySelector("[role=status]").textContent`
@@ -200,7 +200,7 @@ func TestSliders(t *testing.T) {
 
 // TestCourseWithoutAServer: a page that is opened from a file can't look into its frame.
 func TestCourseWithoutAServer(t *testing.T) {
-	ctx := read(t, "file://"+publish(t)+"/course/09-a-queue.html")
+	ctx := read(t, "file://"+publish(t)+"/course/q2-a-queue.html")
 	do(t, ctx, click(begin))
 	until(t, ctx, verdict+`.startsWith("Challenge: not solved yet.")`)
 	do(t, ctx, chromedp.Evaluate(frame+`.postMessage({open: [...document.querySelectorAll("a.run")].at(-1).hash, challenge: "a-queue"}, "*")`, nil))

@@ -151,17 +151,17 @@ var keyboardSolutions = map[string]func(y typist){
 		y.wait("play.step.moment() === 11")
 		y.use("Deliver all", "S1:", "Crash", "S2:", "Crash", "S3:", "Crash", "S4:", "Expire its election", "S4:", "Deliver all")
 	},
-	"09-a-queue": func(y typist) {
+	"q2-a-queue": func(y typist) {
 		y.use("Lose", "Publish")
 		y.press(kb.End)
 	},
-	"10-a-replicated-queue": func(y typist) {
+	"q3-a-replicated-queue": func(y typist) {
 		y.use("Consumer C2", "Crash", "Publish")
 		y.stepUntil(`play.service.scene().step.text.includes("confirmation")`)
-		y.use("Kill the leader", "Add a consumer")
+		y.use("Crash the leader", "Add a consumer")
 		y.press(kb.End)
 	},
-	"11-routing": func(y typist) {
+	"q4-routing": func(y typist) {
 		y.use("Add a binding")
 		y.fill("exchange", "d")
 		y.fill("queue", "a")
@@ -172,7 +172,7 @@ var keyboardSolutions = map[string]func(y typist){
 		y.use("Publish")
 		y.press(kb.End)
 	},
-	"12-mqtt": func(y typist) {
+	"q6-mqtt": func(y typist) {
 		y.use("Lose")
 		y.fill("packet", "PUBACK")
 		y.use("Lose", "Publish$")
@@ -180,7 +180,7 @@ var keyboardSolutions = map[string]func(y typist){
 		y.use("Publish$")
 		y.press(kb.End)
 	},
-	"13-a-log": func(y typist) {
+	"q7-a-log": func(y typist) {
 		y.use("Lose", "Publish", "Publish")
 		y.stepUntil(`play.service.scene().step.kind === "processed"`)
 		y.use(".*C3", "Crash", ".*C3", "Restart")

@@ -86,7 +86,7 @@ func TestQueuePlayground(t *testing.T) {
 	do(t, ctx, chromedp.Evaluate(`document.querySelector('#service [data-machine="C2"]').click()`, nil))
 	perform(t, ctx, "Pause", "pause,")
 	stepUntil(t, ctx, "C2 is paused")
-	perform(t, ctx, "Kill the leader", "crash,")
+	perform(t, ctx, "Crash the leader", "crash,")
 	stepUntil(t, ctx, "is the new leader")
 
 	do(t, ctx, chromedp.Evaluate(`document.querySelector("#service-servers").click()`, nil))

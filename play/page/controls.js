@@ -40,6 +40,13 @@
     return [start, Math.min(end, reach)];
   }
 
+  // ticks returns round times, at most a number of steps apart.
+  function ticks(start, end, most) {
+    const least = Math.max(end - start, 1) / Math.max(most, 1), power = 10 ** Math.floor(Math.log10(least));
+    const step = [1, 2, 5, 10].map((n) => n * power).find((n) => n >= least), first = Math.ceil(start / step);
+    return Array.from({ length: Math.floor(end / step) - first + 1 }, (_, i) => (first + i) * step);
+  }
+
   // The strip shows which server leads when, and the marks. It changes only with the run.
   let drawn = "";
   function drawStrip() {
@@ -51,15 +58,26 @@
     state.runs.forEach((run, i) => {
       const y = i * step + step / 2, thick = Math.min(step * 0.5, 8);
       pen.box(margin, y - thick / 2, width - 2 * margin, thick, { fill: play.colour("ground"), stroke: play.colour("line"), round: 3 });
-      for (const turns of run.recording.roles) {
+      const labels = []; // where they begin and end
+      run.recording.roles.forEach((turns, m) => {
         turns.forEach((turn, n) => {
           if (turn.role !== play.role.leader) return;
           const until = n + 1 < turns.length ? turns[n + 1].at : run.recording.recorded || end;
           if (until > start && turn.at < end) pen.box(x(Math.max(turn.at, start)), y - thick / 2, x(Math.min(until, end)) - x(Math.max(turn.at, start)), thick, { fill: play.termColour(turn.term), stroke: play.colour("muted"), width: 0.75 });
+          const from = x(Math.max(turn.at, start)), label = `${run.recording.servers[m]} leads`;
+          if (state.runs.length === 1 && play.shows("roles") && !labels.some(([a, b]) => from < b && from + b - a > a) && x(Math.min(until, end)) - from > play.textWidth(label, 11)) {
+            pen.text(from, y - thick, label, { fill: play.colour("muted"), size: 11 });
+            labels.push([from, from + play.textWidth(label, 11) + 4]);
+          }
         });
-      }
+      });
       for (const m of play.marks(run, "")) if (shapes[m.kind] && m.at <= end && isIntroduced(m.kind)) shapes[m.kind](pen, x(m.at), y);
     });
+    // Times are below a single run, and between two.
+    for (const t of ticks(start, end, width / 80)) {
+      const align = x(t) < 30 ? "start" : x(t) > width - 30 ? "end" : "middle";
+      pen.text(x(t), state.runs.length > 1 ? height / 2 + 4 : height - 2, t ? play.short(t) : "0 s", { fill: play.colour("muted"), size: 11, align });
+    }
   }
 
   play.draws(() => {

@@ -1,28 +1,39 @@
 "use strict";
-// The answer of the command find in step mode, and the warnings of any command.
+// The answer of the command find in step mode, and the warnings and assumptions of any command.
 
 /** @typedef {{shows: string, commands: string[], link: string}} FoundRun */
 /** @typedef {{lines: string[], runs: FoundRun[], warnings: string[]}} StepAnswer */
 (() => {
-  const warning = "  WARNING ";
+  const warning = "  WARNING ", assumed = "  assumed: ";
+
+  /** @type {(moment: {do: string}) => boolean} */
+  play.isQuestion = (moment) => /^find\b/i.test(moment.do);
 
   /** Returns what to show at the current moment of play.Steps. @type {(steps: any) => StepAnswer} */
   play.stepAnswer = ({ moments, at, view, warnings }) => {
     /** @type {{do: string, results: string}} */
     const moment = moments[at - 1];
-    const lines = /^find\b/i.test(moment.do) ? moment.results.split("\n").slice(1) : [];
-    return { lines: lines.filter((line) => line && !line.startsWith(warning)), runs: view.runs ?? [], warnings: warnings ?? [] };
+    const all = moment.results.split("\n").filter((line) => line && !line.startsWith(warning));
+    const lines = play.isQuestion(moment) ? all.slice(1) : all.filter((line) => line.startsWith(assumed));
+    return { lines, runs: view.runs ?? [], warnings: warnings ?? [] };
   };
 
-  /** A run becomes a link, so that the browser's Back button returns to the question. @type {(answer: StepAnswer) => HTMLElement[]} */
+  /**
+   * Each part of the answer stays together in its column. A run becomes a link, so that the browser's Back button
+   * returns to the question.
+   * @type {(answer: StepAnswer) => HTMLElement[]}
+   */
   play.showAnswer = ({ lines, runs, warnings }) => {
     const left = [...runs];
-    const rows = lines.map((line) => {
-      const text = line.trim();
+    /** @type {HTMLElement[]} */
+    const parts = [];
+    for (const line of lines) {
+      const text = line.trim(), depth = (line.length - text.length) / 2 - 1;
       const run = text.startsWith("run:") && left.shift();
-      const content = run ? play.make("a", { href: `#${run.link}` }, `Watch: ${run.shows}`) : text;
-      return play.make("p", { class: line.startsWith("    ") ? "reason" : undefined }, content);
-    });
-    return [...warnings.map((text) => play.make("p", { class: "bad" }, `Warning: ${text}.`)), ...rows];
+      const content = run ? play.make("a", { href: `#${run.link}`, title: run.shows }, "Watch this run") : text;
+      if (depth < 1 || !parts.length) parts.push(play.make("div"));
+      parts[parts.length - 1].append(play.make("p", { class: /^(yes|no|unknown)(:| with)/.test(text) ? "verdict" : undefined, "data-depth": depth }, content));
+    }
+    return [...warnings.map((text) => play.make("p", { class: "bad" }, `Warning: ${text}.`)), ...parts];
   };
 })();

@@ -46,14 +46,15 @@
     /** @type {(one: any, other: any) => any[]} */
     const only = (one, other) => one.messages.filter((/** @type {any} */ m) => !other.messages.some((/** @type {any} */ o) => o.id === m.id));
     const message = play.deliveredBy(before, moment), lost = only(before, view), content = (/** @type {any} */ m) => m.plain || m.type;
-    const m = message ? message.to : Number(/server=(\d+)/.exec(moment.do)?.[1]) - 1, name = `S${m + 1}`;
+    const late = command === "deliver" && /entries=/.test(moment.do) && /S(\d+) -> S(\d+)/.exec(moment.results);
+    const m = message ? message.to : late ? Number(late[2]) - 1 : Number(/server=(\d+)/.exec(moment.do)?.[1]) - 1, name = `S${m + 1}`;
     if (message?.blocked) return `${name} never gets ${content(message)} from S${message.from + 1}: ${message.blocked === "cut" ? "the link is cut" : "the receiver is down"}.`;
     if (command === "drop") return lost.length === 1 ? `S${lost[0].to + 1} never gets ${content(lost[0])} from S${lost[0].from + 1}.` : lost.length ? `The ${lost.length} messages under way are lost.` : situation;
     if (!scene.servers[m]) return { cut: play.describeWall(scene), heal: "All links work again.", wait: "Time passes, but no timer runs out." }[/** @type {"cut"} */ (command)] || situation;
     const timer = before.timers.find((/** @type {any} */ t) => t.do === moment.do);
     /** @type {Record<string, string>} */
     const verbs = { stop: "crashes and loses its memory", start: "restarts with what its disk holds", crash: "crashes, and restarts with what its disk holds", read: "receives a read from a client" };
-    const predicate = message ? `receives ${content(message)} from S${message.from + 1}` : verbs[command] || "receives a request from a client";
+    const predicate = message ? `receives ${content(message)} from S${message.from + 1}` : late ? `receives a late message from S${late[1]}` : verbs[command] || "receives a request from a client";
     const cause = timer ? { sentence: `The ${timer.label} of ${name} runs out` } : { predicate };
     const changes = command === "crash" ? [] : play.describeChanges(serverOf(before.servers[m]), scene.servers[m], scene.words);
     const sent = only(view, before).map((one) => ({ what: content(one), to: `S${one.to + 1}` }));

@@ -39,15 +39,18 @@
   const start = (protocol, trace, at = 0) => { replaced = null; selected = { kind: "none" }; return run(() => ({ protocol, trace, at })); };
 
   // openText opens a file or pasted text with the protocol that gives the same results.
-  async function openText(text) {
+  // With atAnswer, it goes to the first question.
+  async function openText(text, likely = now.protocol, atAnswer = false) {
     const tries = [];
-    for (const protocol of [now.protocol, ...protocols.map((p) => p.name).filter((n) => n !== now.protocol)]) {
+    for (const protocol of [likely, ...protocols.map((p) => p.name).filter((n) => n !== likely)]) {
       try { tries.push(await play.call("step", { protocol, trace: text, at: 0 })); } catch (e) { tries.push({ protocol, error: e.message }); }
     }
     const best = tries.find((t) => !t.error && !t.differs) || tries.find((t) => !t.error);
     if (!best) throw new Error(await likelyError(tries, text));
+    const question = best.moments.findIndex(play.isQuestion) + 1;
+    if (atAnswer && !question) throw new Error("There is no question; type a last line such as: find leader");
     name = "";
-    return start(best.protocol, text);
+    return start(best.protocol, text, atAnswer ? question : 0);
   }
 
   // likelyError returns the error of a protocol that refuses only a question, or else that of the first one.
@@ -76,9 +79,13 @@
   }
 
   const coming = () => now.moments[now.at];
+  // suggested lists sensible steps at the end of a trace. A lesson leaves that choice to the student.
+  const suggested = () => (coming() || play.embedded || now.view.broken ? [] : play.nextSteps(now.view));
+  // natural returns the step that Play takes at the end of the user's own trace.
+  const natural = () => !name && suggested().find((step) => step.natural);
   // choice returns the button of an action. If the trace continues with it, the rest of the trace stays.
-  const choice = ({ do: command, label, next: follows }) =>
-    make("button", { type: "button", "data-do": command, class: follows ? "invitation" : undefined, click: () => (follows ? next() : doIt(command)) }, label);
+  const choice = ({ do: command, label, next: follows, invites }) =>
+    make("button", { type: "button", "data-do": command, class: follows || invites ? "invitation" : undefined, click: () => (follows ? next() : doIt(command)) }, label);
   const marked = (a) => ({ ...a, next: coming()?.do === a.do });
   const delivery = (m) => ({ do: m.do, label: "Deliver", next: play.deliveredBy(now.view, coming()) === m });
 
@@ -87,7 +94,8 @@
     const { messages, timers, actions, servers } = now.view, m = messages.find((one) => one.id === selected.id), mine = (a) => a.server === (selected.server ?? -1) && play.offers(a.kind);
     if (m) return { subject: `S${m.from + 1} → S${m.to + 1}`, usual: [delivery(m), marked({ do: m.drop, label: "Lose" }), marked({ do: m.duplicate, label: "Duplicate" })], others: [] };
     const all = [...timers.filter(mine).map((t) => ({ ...t, label: `Expire its ${t.label}` })), ...actions.filter(mine)].map(marked), usual = (a, i) => (a.kind === "timer" ? i === 0 : !/read|crash|cut|wait/.test(a.kind));
-    return { subject: servers[selected.server]?.name, usual: all.filter(usual), others: all.filter((a, i) => !usual(a, i)) };
+    const offered = selected.kind === "none" ? suggested().map((step, i) => ({ ...step, invites: i === 0 })) : [];
+    return { subject: servers[selected.server]?.name, usual: [...offered, ...all.filter(usual)], others: all.filter((a, i) => !usual(a, i)) };
   }
   const showChoices = ({ subject, usual, others }) => [subject ? play.selectionButton(subject, select) : "", ...usual.map(choice),
     others.length ? make("details", {}, make("summary", {}, "More"), make("div", { class: "menu" }, ...others.map((a) => make("div", {}, choice(a))))) : ""];
@@ -122,10 +130,13 @@
   let playing = 0;
   function setPlaying(on) {
     clearInterval(playing);
-    playing = on ? setInterval(() => (coming() ? next() : setPlaying(false)), 1800) : 0;
+    playing = on ? setInterval(playOn, 1800) : 0;
     play.setText(find("play").querySelector("span"), on ? "Pause" : "Play");
     find("play").querySelector("use").setAttribute("href", on ? "#icon-pause" : "#icon-play");
-    if (on) next();
+    if (on) playOn();
+  }
+  function playOn() {
+    if (coming()) next(); else if (natural()) run(() => natural() && current({ do: natural().do })); else setPlaying(false);
   }
 
   function showInvariants({ invariants, broken, violation, impossible }) {
@@ -162,6 +173,7 @@
     if (now.view.broken) play.showTools(true);
     fill(find("chosen"), now.view.chosen ?? null, play.chosenBoxes);
     fill(find("answer"), play.stepAnswer(now), play.showAnswer);
+    root.classList.toggle("answers", play.isQuestion(moment));
     paint(moves);
     fill(find("choices"), choices(), showChoices);
     play.setText(find("facts"), message ? message.text : selected.kind === "server" ? describe(servers[selected.server])
@@ -177,13 +189,15 @@
       }
     }
     const comment = now.commands.slice(0, moment.command + 1).reverse().find((c) => c.comment);
-    play.setText(find("comment"), comment ? comment.comment : "Nothing happens by itself. You choose the next message, timer, request or fault.");
+    play.setText(find("comment"), comment ? comment.comment : play.isQuestion(moment) ? `The question: ${moment.do}` : "Nothing happens by itself. You choose the next message, timer, request or fault.");
+    find("comment").classList.toggle("general", !comment && !play.isQuestion(moment));
     tell(play.describeMoment(now) + (now.differs ? ` From line ${now.differs} on, the file has other results: another version has saved it.` : ""), moment.results.includes("VIOLATION"));
     find("told").title = moment.results;
     const after = coming();
     find("back").disabled = now.at === 1;
-    find("next").disabled = find("end").disabled = find("play").disabled = !after;
-    if (!after) setPlaying(false);
+    find("next").disabled = find("end").disabled = !after;
+    find("play").disabled = !after && !natural();
+    if (find("play").disabled) setPlaying(false);
     play.setText(find("where"), `${now.at} of ${now.moments.length}`);
     find("restore").hidden = !replaced;
     find("example").value = name;
@@ -266,15 +280,19 @@
       button.append(play.find(`#${picture} svg`).cloneNode(true), ...(kind === "play" ? [" ", make("span", {}, "Play")] : []));
       return button;
     };
+    const exam = play.examDialog(() => examples, (typed, protocol) => openText(typed, protocol, true));
+    const ask = () => exam.open(now.protocol, now.commands.some(play.isQuestion) ? now.commands.map((c) => c.do).join("\n") : "");
     views = [new play.ClusterView({ select, pick, live: () => true, invitation: "Click to select it, and again to deliver it.", split: (side) => doIt(`cut servers=(${side.map((m) => m + 1)})`) }), new play.LogsView(select)];
     section.append(
       make("div", { class: "step-bar" },
+        make("select", { class: "step-protocol", "aria-label": "Protocol", change() { servers.value = protocols.find((p) => p.name === find("protocol").value).servers; fresh(); } }),
         make("select", { class: "step-example", "aria-label": "Example", change: (e) => openExample(e.target.value).catch(failed) }, make("option", { value: "" }, "Examples")),
+        control("ask", "Type an exam question", ask),
         make("p", { class: "step-comment" })),
       make("div", { class: "run" }, ...views.map((view) => view.root)),
       make("dl", { class: "step-chosen", "aria-live": "polite" }),
       make("p", { class: "step-told sentence", role: "status", "aria-live": "polite" }, "Loading …"),
-      make("div", { class: "step-answer", role: "region", "aria-label": "Answer and warnings", tabindex: 0 }),
+      make("div", { class: "step-answer", role: "region", "aria-label": "Answer and warnings" }),
       make("div", { class: "step-choices actions", role: "group", "aria-label": "What can happen next" }), make("p", { class: "step-facts note" }),
       make("div", { class: "step-controls transport", role: "group", "aria-label": "Steps" },
         icon("back", "Previous step (Backspace)", "back", () => stepBy(-1)), icon("play", "Play or pause", "play", () => setPlaying(!playing)), icon("next", "Next step (Enter)", "forward", () => stepBy(1)),
@@ -282,12 +300,11 @@
         control("restore", "Bring back the rest", () => { const r = replaced; start(r.protocol, r.trace, r.at); }), control("leave leave", "Leave lecture mode", () => play.lecture())),
       make("aside", { class: "extra" },
         make("section", { class: "step-files" },
-          make("select", { class: "step-protocol", "aria-label": "Protocol", change() { servers.value = protocols.find((p) => p.name === find("protocol").value).servers; fresh(); } }), servers,
-          play.button("New", fresh), play.button("Open …", () => { problem.textContent = ""; dialog.showModal(); }), play.button("Save", save),
+          servers, play.button("New", fresh), play.button("Open …", () => { problem.textContent = ""; dialog.showModal(); }), play.button("Save", save),
           make("form", { submit(e) { e.preventDefault(); if (command.value.trim()) doIt(command.value).then((done) => { if (done) command.value = ""; }); } }, command)),
         make("section", {}, make("h2", {}, "Invariants"), make("div", { class: "step-invariants" })),
         make("section", {}, make("h2", {}, "Steps"), make("div", { class: "step-history" }))),
-      dialog);
+      dialog, exam.dialog);
     play.onResize(() => {
       if (!now) return;
       paint();

@@ -17,7 +17,7 @@ import (
 // TestLittlesLawOfTheLesson checks the table in the lesson on why queues exist.
 func TestLittlesLawOfTheLesson(t *testing.T) {
 	testflags.OnlySlow(t)
-	lesson, err := os.ReadFile("../../docs/course/08a-why-queues.md")
+	lesson, err := os.ReadFile("../../docs/course/q1-why-queues.md")
 	require.NoError(t, err)
 	assert.Contains(t, string(lesson), "queue-simple --protocol alone --set servers=1 --vary publish-rate=4,8,12,16 --measure throughput,mean,backlog")
 	simple, err := lab.ByName("queue-simple")

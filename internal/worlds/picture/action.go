@@ -39,7 +39,7 @@ type Field struct {
 // These verbs become the usual faults.
 var (
 	// KillLeader crashes the server that it is offered for.
-	KillLeader = &Verb{Name: "crash", Label: "Kill the leader", Rank: 9}
+	KillLeader = &Verb{Name: "crash", Label: "Crash the leader", Rank: 9}
 
 	crash   = &Verb{Name: "crash", Label: "Crash"}
 	pause   = &Verb{Name: "pause", Label: "Pause"}

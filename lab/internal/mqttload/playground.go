@@ -22,7 +22,7 @@ var (
 	loseVerb      = &picture.Verb{Name: "lose", Label: "Lose a packet", Rank: 3, Fields: []picture.Field{
 		{Label: "packet", Value: "PUBLISH", Choices: []string{"PUBLISH", "PUBACK", "PUBREC", "PUBREL", "PUBCOMP"}},
 	}}
-	killVerb = &picture.Verb{Name: picture.KillLeader.Name, Label: "Kill the broker", Rank: picture.KillLeader.Rank}
+	killVerb = &picture.Verb{Name: picture.KillLeader.Name, Label: "Crash the broker", Rank: picture.KillLeader.Rank}
 
 	// Verbs lists what a user can make the clients of the playground do.
 	Verbs = picture.Verbs{"C1": {publishVerb, loseVerb}, "C2": {loseVerb}, "C3": {subscribeVerb, loseVerb}, "C4": {subscribeVerb, loseVerb}}

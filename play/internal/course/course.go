@@ -14,8 +14,8 @@
 // diagram shows. The second one makes an item of a list a step of the run above it, at a time or at a
 // moment of step mode.
 //
-// The name of a lesson's file is its address, so it never changes. The lesson's number is in its
-// title, and its track is the section of the contents that lists it.
+// The name of a lesson's file begins with its number, with a q for the track on queues. It is an address, so
+// moved.go keeps the old one if it changes. The lesson's track is the section of the contents that lists it.
 // A lesson can load a script or a style sheet of its own from docs/course.
 package course
 
@@ -34,7 +34,7 @@ import (
 var assets embed.FS
 
 // lessonPath matches the path of a lesson. Its name is what follows the number.
-var lessonPath = regexp.MustCompile(`^docs/course/\d\d[a-z]?-(.+)\.md$`)
+var lessonPath = regexp.MustCompile(`^docs/course/[\dq]\d-(.+)\.md$`)
 
 // page is what page.html shows.
 type page struct {

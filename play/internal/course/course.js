@@ -13,7 +13,7 @@
     try {
       if (lesson) localStorage.setItem(key(lesson), "yes");
       for (const link of document.querySelectorAll("td a")) {
-        const name = /\d\d[a-z]?-(.+)\.html$/.exec(link.getAttribute("href") ?? "");
+        const name = /\b[\dq]\d-(.+)\.html$/.exec(link.getAttribute("href") ?? "");
         link.classList.toggle("solved", Boolean(name && localStorage.getItem(key(name[1]))));
       }
     } catch { /* the browser keeps nothing for this page */ }

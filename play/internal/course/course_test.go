@@ -45,7 +45,7 @@ func TestEveryLinkOfTheSiteLeadsSomewhere(t *testing.T) {
 func TestLessonsAreInOrder(t *testing.T) {
 	docs, err := read([]fs.FS{quorumlab.Docs})
 	require.NoError(t, err)
-	link := regexp.MustCompile(`\[(\d.*?)\]\((\d.*?)\)`)
+	link := regexp.MustCompile(`\[(\d.*?)\]\((q?\d.*?)\)`)
 	var listed, tracks []string
 	for section := range strings.SplitSeq(string(docs["docs/course/README.md"]), "\n## ") {
 		links := link.FindAllString(section, -1)
@@ -54,13 +54,14 @@ func TestLessonsAreInOrder(t *testing.T) {
 			lines := strings.Split(strings.TrimSpace(string(docs[name])), "\n")
 			assert.Regexp(t, fmt.Sprintf("^%d ", i+1), title)
 			assert.Equal(t, "# "+title, lines[0])
+			assert.Regexp(t, fmt.Sprintf("^[0q]?%d-", i+1), m[2])
 			neighbours := slices.Concat(links[max(i-1, 0):i], []string{"[Contents](README.md)"}, links[i+1:min(i+2, len(links))])
 			assert.Equal(t, strings.Join(neighbours, " | "), lines[len(lines)-1], name)
 			listed = append(listed, name)
 			tracks = append(tracks, docs.trackOf(name))
 		}
 	}
-	names, err := fs.Glob(quorumlab.Docs, "docs/course/[0-9]*.md")
+	names, err := fs.Glob(quorumlab.Docs, "docs/course/[0-9q]*.md")
 	require.NoError(t, err)
 	assert.ElementsMatch(t, names, listed)
 	assert.Equal(t, []string{"Consensus", "Queues"}, slices.Compact(tracks))
@@ -72,19 +73,24 @@ func TestReleasedAddressesAreKept(t *testing.T) {
 	files, err := Files(quorumlab.Docs)
 	require.NoError(t, err)
 	for name := range strings.FieldsSeq(released) {
-		assert.NotEmpty(t, files["course/"+name+".html"], name)
+		page := name + ".html"
+		if m := redirectScript.FindSubmatch(files["course/"+page]); m != nil {
+			page = string(m[2])
+		}
+		_, lesson, _ := strings.Cut(name, "-")
+		assert.Contains(t, string(files["course/"+page]), `data-lesson="`+lesson+`"`, name)
 	}
 }
 
 func TestLessonWithAndWithoutPlayer(t *testing.T) {
 	files, err := Files(fstest.MapFS{
-		"docs/course/08a-with.md":    {Data: []byte("# 8a\n```\ngo run ./cmd/quorumlab play 'sandbox/raft/1'\n```\n")},
-		"docs/course/08b-without.md": {Data: []byte("# 8b\n")},
+		"docs/course/q1-with.md":    {Data: []byte("# 8a\n```\ngo run ./cmd/quorumlab play 'sandbox/raft/1'\n```\n")},
+		"docs/course/q2-without.md": {Data: []byte("# 8b\n")},
 		"docs/course/sliders.js":     {Data: []byte("script")},
 	})
 	require.NoError(t, err)
-	assert.Contains(t, string(files["course/08a-with.html"]), `<body data-lesson="with">`)
-	assert.NotContains(t, string(files["course/08b-without.html"]), "<iframe")
+	assert.Contains(t, string(files["course/q1-with.html"]), `<body data-lesson="with">`)
+	assert.NotContains(t, string(files["course/q2-without.html"]), "<iframe")
 	assert.Equal(t, "script", string(files["course/sliders.js"]))
 }
 

@@ -19,6 +19,18 @@ var moved = map[string][]string{
 	"development": {"architecture.html"},
 }
 
+// renumbered has the present name of each file of the course that release 0.6 had under another number.
+var renumbered = map[string]string{
+	"08a-why-queues.html":        "q1-why-queues.html",
+	"09-a-queue.html":            "q2-a-queue.html",
+	"10-a-replicated-queue.html": "q3-a-replicated-queue.html",
+	"10-a-replicated-queue.svg":  "q3-a-replicated-queue.svg",
+	"11-routing.html":            "q4-routing.html",
+	"11a-real-code.html":         "q5-real-code.html",
+	"12-mqtt.html":               "q6-mqtt.html",
+	"13-a-log.html":              "q7-a-log.html",
+}
+
 // splitOff lists the further pages that have sections of an old page.
 var splitOff = map[string][]string{
 	"queue.html":     {"reference/queues.html", "reference/queue-scripts.html"},
@@ -40,7 +52,7 @@ location.replace((sections[location.hash] ?? {{.Page}}) + location.hash);
 </html>
 `))
 
-// redirect is what redirectPage shows. Its paths are relative to docs.
+// redirect is what redirectPage shows. Its paths are relative to the old address.
 type redirect struct {
 	Page     string
 	Sections map[string]string // the page of each anchor that Page lacks
@@ -53,20 +65,32 @@ func addOldAddresses(files map[string][]byte) error {
 	for folder, names := range moved {
 		for _, name := range names {
 			target := path.Join(folder, name)
-			content := files["docs/"+target]
-			if content == nil {
-				continue // the site has only a part of the manual
+			if err := keepAddress(files, "docs", name, redirectTo(files, target)); err != nil {
+				return err
 			}
-			if path.Ext(name) == ".html" {
-				var b bytes.Buffer
-				if err := redirectPage.Execute(&b, redirectTo(files, target)); err != nil {
-					return err
-				}
-				content = b.Bytes()
-			}
-			files["docs/"+name] = content
 		}
 	}
+	for old, name := range renumbered {
+		if err := keepAddress(files, "course", old, redirect{Page: name, Sections: map[string]string{}}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func keepAddress(files map[string][]byte, folder, old string, to redirect) error {
+	content := files[path.Join(folder, to.Page)]
+	if content == nil {
+		return nil // the site has only a part of the manual
+	}
+	if path.Ext(old) == ".html" {
+		var b bytes.Buffer
+		if err := redirectPage.Execute(&b, to); err != nil {
+			return err
+		}
+		content = b.Bytes()
+	}
+	files[path.Join(folder, old)] = content
 	return nil
 }
 

@@ -1,4 +1,4 @@
-// Package draft has protocols that lead up to Paxos for one value. Each lacks a rule of package synod,
+// Package draft has protocols that lead up to Paxos. Each lacks a rule of package synod or package paxos,
 // so that the course can show the run that needs this rule. They are for step mode only.
 package draft
 

@@ -1,0 +1,99 @@
+package browser
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// smallScreens are the visible parts of a small laptop and of a phone.
+var smallScreens = [][2]int64{{1366, 680}, {390, 664}}
+
+// wantInSight checks that elements are on the first screen, above the controls that stay at its bottom.
+func wantInSight(t *testing.T, ctx context.Context, selectors ...string) {
+	t.Helper()
+	for _, selector := range selectors {
+		below := ask[float64](t, ctx, fmt.Sprintf(`document.querySelector(%q).getBoundingClientRect().bottom + scrollY -
+			[...document.querySelectorAll(".transport")].find(e => e.checkVisibility()).getBoundingClientRect().top`, selector))
+		if below > 1 || ask[bool](t, ctx, `document.documentElement.scrollWidth > innerWidth`) {
+			t.Errorf("%s is out of sight by %v pixels, or the page is too wide", selector, below)
+		}
+	}
+}
+
+func TestFirstScreens(t *testing.T) {
+	for _, size := range smallScreens {
+		ctx := visitCalmly(t, player(t)+"/#sandbox/raft/1?v=2&at=450ms&faults=request,at=400ms,from=C1,to=S1")
+		resize(t, ctx, size[0], size[1])
+		picture(t, ctx, fmt.Sprint("first-consensus-", size[0]))
+		wantInSight(t, ctx, "#runs .logs", "#actions")
+
+		ctx = visitCalmly(t, player(t)+"/#queue-playground/raft/1?v=2")
+		resize(t, ctx, size[0], size[1])
+		picture(t, ctx, fmt.Sprint("first-queue-", size[0]))
+
+		ctx, _ = openSteps(t, "promise/14")
+		resize(t, ctx, size[0], size[1])
+		picture(t, ctx, fmt.Sprint("first-synod-", size[0]))
+		wantInSight(t, ctx, "#step .cluster", ".step-chosen")
+	}
+}
+
+// TestStepsAreOffered gets a command chosen with Paxos, only by pressing the button that stands out.
+func TestStepsAreOffered(t *testing.T) {
+	for _, size := range smallScreens {
+		ctx, complaints := openSteps(t, "")
+		resize(t, ctx, size[0], size[1])
+		picture(t, ctx, fmt.Sprint("first-steps-", size[0]))
+		wantInSight(t, ctx, ".step-protocol", ".step-ask", ".step-choices")
+		do(t, ctx, clickOn("Play"), stepped("2 of 2"), clickOn("Pause"))
+		do(t, ctx, setValue(".step-protocol", "paxos"), stepped("1 of 1"))
+		for moment := 2; moment <= 14; moment++ {
+			do(t, ctx, poll(`!document.querySelector(".step-choices .invitation").click()`), stepped(fmt.Sprintf("%d of %[1]d", moment)))
+		}
+		if got := ask[string](t, ctx, told); !strings.Contains(got, "answers the client") {
+			t.Errorf("after 13 steps, the page says %q", got)
+		}
+		do(t, ctx, clickOn("Deliver all"), poll(`document.querySelector(".step-choices").textContent.includes("Crash the leader")`))
+		picture(t, ctx, fmt.Sprint("first-leader-", size[0]))
+		wantInSight(t, ctx, ".step-choices")
+		do(t, ctx, clickOn("Crash the leader"), clickOn("run for election"), poll(told+`.includes("S2")`))
+		if all := complaints(); len(all) > 0 {
+			t.Error(all)
+		}
+	}
+}
+
+func TestTypeAnExamQuestion(t *testing.T) {
+	const answer = `document.querySelector(".step-answer")`
+	for _, size := range smallScreens {
+		ctx, complaints := openSteps(t, "")
+		resize(t, ctx, size[0], size[1])
+		do(t, ctx, clickOn("Type an exam question"), visible(".step-exam"))
+		picture(t, ctx, fmt.Sprint("first-question-", size[0]))
+		do(t, ctx, clickOn("Answer"), poll(told+` === "Yes: S1, S2 or S5 can be elected."`), hidden(".step-exam"))
+		resize(t, ctx, size[0], size[1])
+		picture(t, ctx, fmt.Sprint("first-answer-", size[0]))
+		if ask[bool](t, ctx, answer+`.scrollHeight > `+answer+`.clientHeight + 1`) {
+			t.Error("the answer scrolls in its box")
+		}
+		if size[0] > 1000 {
+			wantInSight(t, ctx, ".step-answer")
+			do(t, ctx, poll(`document.querySelector("#step").scrollHeight <= document.querySelector("#step").clientHeight`))
+		}
+
+		do(t, ctx, clickOn("Type an exam question"), setValue(".step-exam select", "exam-paxos"),
+			setValue(".step-exam textarea", "cluster n=3\nlog server=1 entries=(5:A,x)\nfind slot=1"), clickOn("Answer"),
+			poll(`document.querySelector(".step-exam [role=alert]").textContent.includes("line 2: entries has the value \"x\"; type ballots")`),
+			setValue(".step-exam textarea", "cluster n=3\nlog server=1 entries=(5:A)\nfind slot=1 lost=A"), clickOn("Answer"),
+			poll(told+`.startsWith("Yes: at slot 1, A can be lost")`), poll(answer+`.textContent.includes("assumed: log server=2 promised=5")`))
+		picture(t, ctx, fmt.Sprint("first-short-answer-", size[0]))
+		do(t, ctx, poll(`!(location.hash = "step/exam-late-message/6", false)`), poll(told+`.includes("late message")`),
+			poll(`!document.querySelector(".step-answer a").click()`), poll(`document.querySelector(".step-where").textContent.startsWith("5 of")`), clickOn("Next step"),
+			poll(told+`.startsWith("S1 receives a late message from S3")`))
+		if all := complaints(); len(all) > 0 {
+			t.Error(all)
+		}
+	}
+}
