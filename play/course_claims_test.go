@@ -208,7 +208,7 @@ var otherEndings = []struct {
 	{"09-snapshots", "step/snapshot/35", "duplicate from=1 to=3; deliver from=3 to=1 nth=2; request server=1; deliver from=1 to=3 nth=2; deliver from=1 to=3",
 		says("it ignores the snapshot", "snapshot installed", "S3 InstallSnapshot", "!snapshot installed", `picture:.*; # # # # \| c4$`)},
 	{"09-snapshots", "step/paxos/1/cluster+n=3+snapshot=1", "stop server=3; timeout server=1; deliver; request server=1; deliver; stop server=2; start server=3; timeout server=3; deliver",
-		says("It reports that these slots are chosen, and the candidate has to catch up.", "S1 -> S3 Promise.*chosen=1", "!no-op", "S1 -> S3 .*Snapshot", "!no-op")},
+		says("The candidate counts this promise only after it has caught up.", "S1 -> S3 Promise.*chosen=1", "!no-op", "S1 -> S3 .*Snapshot", "!no-op")},
 	{"10-members", "step/two-majorities/38", "heal; heartbeat server=2; deliver; state",
 		says("S1 uses the old configuration again", "S1 raft: entries replaced", `S1 follower.*members=\[1 2 3\]$`)},
 	{"10-members", "step/joint-consensus/10", "change server=1 servers=(2,3); deliver",

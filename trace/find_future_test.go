@@ -62,6 +62,11 @@ func TestTheFutureOfRealRuns(t *testing.T) {
 			setting := settingsOf[p.Name][seed%2]
 			run := randomRun(t, p, r, 3+seed%3, setting)
 			state := withSetting(run.typed(func(pledge string) string { return pledge }), setting)
+			if seed%4 >= 2 { // the last candidate crashes, which may have the only copy of a value
+				stop := fmt.Sprintf("stop server=%d", run.candidate)
+				run.try("%s", stop)
+				state += ";" + stop
+			}
 			for _, question := range run.future(r) {
 				answer := ask(t, p, state, question)
 				first, _, _ := strings.Cut(answer, "\n")

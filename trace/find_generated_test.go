@@ -22,10 +22,11 @@ import (
 
 // realRun is a random run with many leaders and lost messages.
 type realRun struct {
-	world    *trace.World
-	commands string
-	handlers []node.Handler
-	watch    func(id node.ID, h node.Handler, hasWon bool) // after each call of a server
+	world     *trace.World
+	commands  string
+	handlers  []node.Handler
+	candidate int                                           // of the last election
+	watch     func(id node.ID, h node.Handler, hasWon bool) // after each call of a server
 }
 
 func randomRun(t *testing.T, p trace.Protocol, r *rand.Rand, servers int, setting string) *realRun {
@@ -65,6 +66,7 @@ func (run *realRun) elect(r *rand.Rand) {
 	servers := len(run.handlers)
 	order := r.Perm(servers)
 	c := order[0] + 1
+	run.candidate = c
 	run.try("%s", []string{"drop", "wait ms=500"}[r.IntN(2)])
 	run.try("timeout server=%d", c)
 	for _, v := range order[1 : servers/2+1] {

@@ -37,6 +37,9 @@ func (s raftSolver) leader(candidate int) finding {
 			return elect(plan).because("%s", s.leaders(plan))
 		})
 	}
+	if f.outcome() == no && s.typed && s.state.AwaitsAbsentVotes(candidate) {
+		f = f.orLate(finding{verdict: unknown}.because("it has run for election in term %d, and the vote of an absent server may still be under way", s.state[candidate].Term))
+	}
 	if len(plan) > 1 {
 		f = f.because("%s. But as the logs are now:", s.leaders(plan))
 	}

@@ -89,6 +89,8 @@ func TestQuestionsOnRaft(t *testing.T) {
 		{"cluster n=3;log server=1 term=2 vote=3 entries=(1,2)", "leader", `assumed: .*log server=3 term=2 entries=\(1,2\)`},
 		// Figure 8 (c) needs the leader of term 4, which is left out.
 		{"cluster n=5;log server=2 entries=(1,2);log server=3 entries=(1,2);log server=4 entries=(1,2);log server=5 entries=(1,3)", "logs", "^yes"},
+		{typed("term=3 entries=(1)", "term=3 vote=3", "term=3 vote=3") + ";stop server=2", "leader=3", "^unknown.*no without it.*vote of an absent server"},
+		{typed("term=3 entries=(1)", "term=3 vote=3", "term=3 vote=3") + ";stop server=2", "index=1 lost=1", "^unknown.*no without it.*whether S3 has won term 3"},
 		// S4 may have led term 3.
 		{typed("term=4 entries=(1,2,4)", "term=4 entries=(1,2)", "term=4 entries=(1,2)", "term=4 entries=(1,2)", "term=3 entries=(1)"), "index=2 lost=2", "^unknown.*no without it.*has won term 3"},
 		{raftLogs("term=1", "1", "1", ""), "logs=(1-1,1,1-1)", "^yes.*S1 leads term 1, and appends"},

@@ -45,6 +45,11 @@ func (x *Search) Formers(s State) (all []Former) {
 // or still waits for votes from servers that have got better logs since.
 func (x *Search) WithGuesses(s State, formers []Former) []Former {
 	all := slices.Clone(formers)
+	for i, server := range s {
+		if s.AwaitsAbsentVotes(i) {
+			all = append(all, Former{Term: server.Term, Log: server.Log.with(server.Term), Servers: []int{i}, Guessed: true})
+		}
+	}
 	for _, term := range s.termsWithoutEntries() {
 		if x.NoOp && term > s.NewestEntry() { // no later leader has changed any log
 			break
@@ -63,6 +68,21 @@ func (x *Search) WithGuesses(s State, formers []Former) []Former {
 		}
 	}
 	return s.stillHeard(all)
+}
+
+// AwaitsAbsentVotes reports whether a candidate can win its term, but only with votes that servers have sent
+// before they stopped or were cut off.
+func (s State) AwaitsAbsentVotes(candidate int) bool {
+	c := s[candidate]
+	if c.Absent != "" || c.Vote != candidate+1 || c.Term <= s.NewestEntry() {
+		return false
+	}
+	present := s.Where(func(v Server) bool { return v.Absent == "" && !v.Log.Beats(c.Log) })
+	voters := s.Where(func(v Server) bool {
+		mayStillVote := v.Absent == "" && (v.Term < c.Term || v.Term == c.Term && v.Vote < 1)
+		return (mayStillVote || v.mayHaveVoted(c.Term, candidate)) && !v.Log.Beats(c.Log)
+	})
+	return len(present) < s.Majority() && len(voters) >= s.Majority()
 }
 
 // electsWithout reports whether the first leader after a term can have won without a server that led that term.
