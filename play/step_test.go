@@ -75,7 +75,7 @@ func TestWrongSteps(t *testing.T) {
 // TestExamples opens every example.
 func TestExamples(t *testing.T) {
 	var e Engine
-	unsafe := []string{"membership-2015", "draft-ask-at-once", "draft-first-report", "draft-keep-last", "draft-no-disk"}
+	unsafe := []string{"membership-2015", "draft-ask-at-once", "draft-first-report", "draft-keep-last", "draft-no-disk", "draft-ballots-only", "draft-leader-learns"}
 	names := make(map[string]string)
 	for _, example := range call[stepCatalogue](t, &e, "step.catalogue", nil).Examples {
 		names[example.Name] = example.About
