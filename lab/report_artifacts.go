@@ -16,6 +16,7 @@ import (
 	"github.com/google/renameio/v2/maybe"
 
 	"quorumlab/internal/system/outfile"
+	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
 )
@@ -135,11 +136,11 @@ func commandMark(command string) string {
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(command)))
 }
 
-// artifactPrefix begins the names of a run's files. A shell would take a leading dash for a flag.
-func (r *Result) artifactPrefix() string { return cmp.Or(r.Scenario.Name, "scenario") }
+// artifactPrefix begins the names of a run's files.
+func (r *Result) artifactPrefix() string { return cmp.Or(names.File(r.Scenario.Name, "-"), "scenario") }
 
 func (r *Result) artifactName() string {
-	return fmt.Sprintf("%s-%s-%d", r.artifactPrefix(), r.Protocol.Name, r.Seed)
+	return fmt.Sprintf("%s-%s-%d", r.artifactPrefix(), names.File(r.Protocol.Name, "-"), r.Seed)
 }
 
 // unusedFolder returns the folder of a test, or a new one in it if another run of that test has files of the same names.
@@ -224,5 +225,5 @@ func (r *Result) writeCore(path string) error {
 
 // SpaceTimeName is the file name of the space-time diagram that Compare writes for a run.
 func (r *Result) SpaceTimeName() string {
-	return fmt.Sprintf("%s-spacetime-%s.svg", r.artifactPrefix(), r.Protocol.Name)
+	return fmt.Sprintf("%s-spacetime-%s.svg", r.artifactPrefix(), names.File(r.Protocol.Name, "-"))
 }

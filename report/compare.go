@@ -11,6 +11,7 @@ import (
 	"quorumlab/lab"
 
 	"quorumlab/internal/system/outfile"
+	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
 	"quorumlab/linearizability"
 	"quorumlab/plots"
@@ -95,7 +96,7 @@ func (p *Pair) draw(dir string, overviews []*lab.Overview) error {
 	save := func(name, command, caption string, f *plots.Figure) error {
 		title := f.Title
 		describe(f, p.Scenario, p.Results[0].Seed, command)
-		name = p.Scenario.Name + "-" + name
+		name = names.File(p.Scenario.Name, "-") + "-" + name
 		p.Pictures = append(p.Pictures, name+".png")
 		inset, err := f.Inset()
 		if err != nil {

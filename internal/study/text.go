@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"quorumlab/internal/study/stats"
+	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/table"
 )
 
@@ -194,7 +195,6 @@ func wrap(text string) string {
 
 // FileName returns a name for the files of the study, without an extension: "steady-p50-p99-by-servers".
 func (t *Table) FileName() string {
-	const longest = 100
 	words := []string{t.plan.study.Scenario.Name}
 	for _, m := range t.plan.study.Measure {
 		words = append(words, m.name)
@@ -202,9 +202,7 @@ func (t *Table) FileName() string {
 	for _, v := range t.variables() {
 		words = append(words, "by", v.name)
 	}
-	isSeparator := func(r rune) bool { return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) }
-	name := strings.Join(strings.FieldsFunc(strings.Join(words, " "), isSeparator), "-")
-	return cmp.Or(name[:min(len(name), longest)], "study")
+	return cmp.Or(names.File(strings.Join(words, " "), "-"), "study")
 }
 
 // record is one point, as files have it. Fields are added over time and never renamed.

@@ -3,10 +3,9 @@ package testflags
 import (
 	"os"
 	"path/filepath"
-	"strings"
-	"unicode"
 
 	"quorumlab/internal/system/outfile"
+	"quorumlab/internal/text/names"
 )
 
 // ArtifactDir returns t.ArtifactDir(). The go command names that folder with a random number, so the link
@@ -29,7 +28,7 @@ func linkLatest(dir, test string) error {
 		}
 		root = filepath.Dir(root)
 	}
-	parent := filepath.Join(root, strings.Map(portable, test))
+	parent := filepath.Join(root, names.File(test, "_"))
 	target, err := filepath.Rel(parent, dir)
 	if err != nil {
 		return err
@@ -38,12 +37,4 @@ func linkLatest(dir, test string) error {
 		return err
 	}
 	return outfile.Link(target, filepath.Join(parent, "latest"))
-}
-
-// portable replaces the characters that some file systems refuse in names.
-func portable(r rune) rune {
-	if unicode.IsLetter(r) || unicode.IsDigit(r) {
-		return r
-	}
-	return '_'
 }
