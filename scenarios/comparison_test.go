@@ -5,12 +5,13 @@ package scenarios_test
 
 import (
 	"cmp"
+	"flag"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/testing/testflags"
 	"quorumlab/scenarios/comparison"
 )
 
@@ -58,16 +59,22 @@ func TestCompareElectionWithAnOldLog(t *testing.T) {
 
 // compare measures some cases of an aspect on both protocols.
 func compare(t *testing.T, name string, usualSeeds int, cases ...string) *comparison.Table {
-	parallel(t)
 	aspect, err := comparison.ByName(name)
 	require.NoError(t, err)
-	aspect.Cases, aspect.Trials = cases, cmp.Or(testflags.Seeds, usualSeeds)
-	measured, err := comparison.Run(t.Context(), comparison.Options{Aspects: []comparison.Aspect{aspect}, Seed: firstSeed()})
+	aspect.Cases = cases
+	aspect.Trials = cmp.Or(labFlag[int]("seeds"), usualSeeds)
+	options := comparison.Options{Aspects: []comparison.Aspect{aspect}, Seed: cmp.Or(labFlag[uint64]("seed"), 1)}
+	measured, err := comparison.Run(t.Context(), options)
 	require.NoError(t, err)
 	require.NoError(t, measured.WriteText(t.Output()))
 	for _, picture := range measured.Tables[0].Pictures() {
 		picture.Figure.Caption = aspect.Setup
-		save(t, picture.Name, picture.Figure)
+		require.NoError(t, picture.Figure.Save(filepath.Join(t.ArtifactDir(), picture.Name+".svg")))
 	}
 	return measured.Tables[0]
+}
+
+// labFlag returns the value of a flag that package lab adds to go test, or zero.
+func labFlag[T any](name string) T {
+	return flag.Lookup("quorumlab." + name).Value.(flag.Getter).Get().(T)
 }

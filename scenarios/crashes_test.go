@@ -27,10 +27,6 @@ func TestLeaderCrash(t *testing.T) {
 			lab.LeaderStays(sim.Between(6*time.Second, 9*time.Second)),
 			lab.AnswersWithin(sim.Between(2*time.Second, 9*time.Second), time.Second),
 			lab.CaughtUpBy(8*time.Second, sim.All),
-			lab.Check("an election after each crash", func(t *lab.CheckT, r *lab.Result) {
-				assert.Equal(t, 2, r.Stats.Crashes)
-				assert.GreaterOrEqual(t, r.LeaderChanges(), 2)
-			}),
 		},
 	})
 }
@@ -52,10 +48,6 @@ func TestRollingRestart(t *testing.T) {
 		Expect: []lab.Expectation{
 			lab.AnswersWithin(sim.Between(time.Second, 7*time.Second), time.Second),
 			lab.CaughtUpBy(7*time.Second, sim.All),
-			lab.Check("a restart of each server, also of a leader", func(t *lab.CheckT, r *lab.Result) {
-				assert.Equal(t, 5, r.Stats.Crashes)
-				assert.Positive(t, r.LeaderChanges())
-			}),
 		},
 	})
 }

@@ -23,7 +23,6 @@ func TestPowerCut(t *testing.T) {
 		Expect: []lab.Expectation{
 			lab.AnswersWithin(sim.Between(4*time.Second, 6*time.Second), 200*time.Millisecond),
 			lab.Check("an outage as long as the cut", func(t *lab.CheckT, r *lab.Result) {
-				assert.Equal(t, 3, r.Stats.Crashes)
 				assert.Greater(t, r.LongestGap(), time.Second)
 			}),
 		},

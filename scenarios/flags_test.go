@@ -1,6 +1,6 @@
 package scenarios_test
 
-// The plots, the comparisons and the gallery obey the flags -seed and -seeds of package lab.
+// The plots and the gallery obey the flags -seed and -seeds of package lab.
 
 import (
 	"testing"

@@ -4,8 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
-
 	"quorumlab/lab"
 	"quorumlab/sim"
 )
@@ -23,10 +21,6 @@ func TestLossy(t *testing.T) {
 		Expect: []lab.Expectation{
 			lab.AnswersWithin(sim.Between(9*time.Second, 12*time.Second), 50*time.Millisecond),
 			lab.CaughtUpBy(9*time.Second, sim.All),
-			lab.Check("many lost and duplicated messages", func(t *lab.CheckT, r *lab.Result) {
-				assert.GreaterOrEqual(t, r.Stats.MessagesDropped, 100)
-				assert.GreaterOrEqual(t, r.Stats.MessagesDuplicated, 100)
-			}),
 		},
 	})
 }

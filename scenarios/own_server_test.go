@@ -6,6 +6,7 @@ import (
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/rsm"
+	"quorumlab/sim"
 )
 
 // single lets S1 do all the work, in its memory.
@@ -29,12 +30,19 @@ func (s *single) Receive(from node.ID, m node.Message) {
 	}
 }
 
+// The server loses its state when it stops, so this test has no faults.
 func TestSingle(t *testing.T) {
-	scenario := lab.Scenario{
-		Seeds: 3,
-		Server: func(env node.Env) node.Handler {
-			return &single{env, rsm.NewExecutor(env, rsm.NewKeyValue())}
+	protocol := lab.Protocol{
+		Name: "single",
+		Server: func(_ []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
+			return func(env node.Env) node.Handler {
+				return &single{env, rsm.NewExecutor(env, machine())}
+			}
 		},
 	}
-	lab.Test(t, scenario.WithFaults(nil))
+	lab.Test(t, lab.Scenario{
+		Protocols: []lab.Protocol{protocol},
+		Seeds:     3,
+		Schedule:  sim.Schedule{},
+	})
 }

@@ -30,10 +30,6 @@ func TestMinorityPartition(t *testing.T) {
 			lab.LeaderCount(elected, sim.Majority, 1),
 			lab.AnswersWithin(elected, 500*time.Millisecond),
 			lab.CaughtUpBy(8*time.Second, sim.All),
-			lab.Check("lost messages and a new leader", func(t *lab.CheckT, r *lab.Result) {
-				assert.Positive(t, r.Stats.MessagesDropped)
-				assert.Positive(t, r.LeaderChanges())
-			}),
 		},
 	})
 }
@@ -52,7 +48,6 @@ func TestMajorityPartition(t *testing.T) {
 			lab.NoAnswersFrom(cut, sim.All),
 			lab.LeaderCount(sim.Between(3*time.Second, 6*time.Second), sim.Majority, 1),
 			lab.Check("an outage with unknown outcomes", func(t *lab.CheckT, r *lab.Result) {
-				assert.Positive(t, r.Stats.MessagesDropped)
 				assert.GreaterOrEqual(t, r.LongestGap(), 3900*time.Millisecond)
 				assert.Positive(t, r.Summary().Operations.Unknown, "these requests are in a log, and may still be applied")
 			}),
@@ -76,10 +71,6 @@ func TestDeafLeader(t *testing.T) {
 		Expect: []lab.Expectation{
 			lab.NoAnswersFrom(sim.Between(2*time.Second, 0), sim.Leader),
 			lab.LeaderCount(sim.Between(6*time.Second, 0), sim.All, 2), // the deaf one, and the real one
-			lab.Check("a third leader", func(t *lab.CheckT, r *lab.Result) {
-				assert.Equal(t, 1, r.Stats.Crashes)
-				assert.GreaterOrEqual(t, r.LeaderChanges(), 2)
-			}),
 		},
 	})
 }

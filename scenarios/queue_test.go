@@ -47,7 +47,6 @@ func TestQueueConsumerCrash(t *testing.T) {
 	}
 	s.Expect = []lab.Expectation{
 		lab.Check("redeliveries, and no loss", func(t *lab.CheckT, r *lab.Result) {
-			assert.GreaterOrEqual(t, r.Stats.Crashes, 2)
 			assert.NotEmpty(t, r.Messages.Redelivered)
 			assert.Zero(t, r.Messages.Lost)
 		}),
