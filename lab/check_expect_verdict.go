@@ -111,6 +111,7 @@ func (r *Result) awaitedRequests() (all []expect.Request) {
 	places := make(map[linearizability.Input]int) // of messages
 	for _, o := range r.Operations {
 		q := expect.Request{Client: workload.ClientID(o.Machine), Key: o.Key, Input: o.Input, Called: o.Called, Ended: o.Ended, Outcome: o.Outcome}
+		q.ReadOnly = r.commands.accessOf(o.Input) == readAccess
 		if r.Messages == nil || !r.plan.owesAnswers {
 			all = append(all, q)
 			continue

@@ -15,7 +15,7 @@ import (
 // Transfer asks the leader to transfer its leadership.
 type Transfer struct {
 	Instant
-	// Target is the next leader: a server such as S2, Follower or AnyOne.
+	// Target is the next leader: a server such as S2, Follower, AnyOne, or the result of [HitBy].
 	Target Target `json:"target"`
 }
 
@@ -32,7 +32,7 @@ func (f Transfer) String() string {
 }
 
 func (f Transfer) validate() error {
-	if id, named := f.Target.machine(); (!named || id >= firstClient) && f.Target != Follower && f.Target != AnyOne {
+	if id, named := f.Target.machine(); (!named || id >= firstClient) && f.Target != Follower && f.Target != AnyOne && !f.Target.isReference() {
 		return names.Errorf("target", "%.40q is not one server; want a name such as S2, or %s or %s", f.Target, Follower, AnyOne)
 	}
 	return f.Instant.validate()

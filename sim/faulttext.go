@@ -44,7 +44,7 @@ func escape(value string) string {
 
 var (
 	// linkEscapes turns the escapes of a query into those of a link, in which + joins targets and ~ joins runs.
-	linkEscapes       = strings.NewReplacer("+", "%20", "~", "%7E", "%2B", "+", "%3A", ":", "%2A", "*", "%2F", "/")
+	linkEscapes       = strings.NewReplacer("+", "%20", "~", "%7E", "%2B", "+", "%3A", ":", "%2A", "*", "%2F", "/", "%40", "@")
 	distributionSigns = strings.NewReplacer("%28", "(", "%2C", ",", "%29", ")")
 )
 

@@ -17,6 +17,12 @@ type Hit struct {
 	// Obstacle says why the fault can't have an effect, and what to change. It is empty if the fault had
 	// one, or missed by chance.
 	Obstacle string
+	// Miss says why a fault without an Obstacle has had no effect, and what to change.
+	Miss string
+	// Leader is the server that led when it began, or zero. MissedLeader means that there was none, although the
+	// fault is aimed at the leader. It has hit another server then.
+	Leader       node.ID
+	MissedLeader bool
 	// Unsuited means that the obstacle is in these servers, so the fault may suit another protocol.
 	Unsuited bool
 	// UnknownTypes are those of its types of messages that the servers neither list nor have sent.
@@ -37,10 +43,21 @@ func (w *World) Hits(types ...string) []Hit {
 			h.Obstacle = w.obstacleInServers(a, types)
 			h.Unsuited = h.Obstacle != ""
 		}
+		if len(h.Machines) == 0 && h.Obstacle == "" {
+			h.Miss = w.whyMissed(a)
+		}
+		h.Leader = a.leader
+		h.MissedLeader = a.leader == 0 && aimsAtLeader(a.fault)
 		h.UnknownTypes = w.unknownTypes(a, types)
 		all[i] = h
 	}
 	return all
+}
+
+// aimsAtLeader reports whether a fault is about the server that leads when it begins.
+func aimsAtLeader(f Fault) bool {
+	roles := rolesOf(f)
+	return f.traits().AroundLeader || slices.Contains(roles, Leader) || slices.Contains(roles, LeaderMinority)
 }
 
 // tally records what a fault does. Nothing in a run depends on it.
@@ -49,6 +66,7 @@ func (w *World) Hits(types ...string) []Hit {
 // hit or stop.
 type tally struct {
 	targets    machineSet // of its first target, or nil
+	leader     node.ID    // when it began
 	noMachine  bool       // one of its targets selects none
 	shielded   bool       // all servers were healed before it began, and so were its targets
 	machines   []node.ID
@@ -99,7 +117,9 @@ func (w *World) beginAndTally(a *activeFault, s *stream) {
 	a.symptoms, _ = w.symptomsOf(a.fault)
 	a.fileExists = w.hasFile(fileOf(a.fault))
 	w.beginning = &a.tally
+	w.unresolved = a.claims
 	a.effect = w.locate(a.fault).begin(w, s)
+	w.unresolved = nil
 	w.beginning = nil
 	a.shielded = !slices.ContainsFunc(w.machines, func(m *machine) bool {
 		return !m.healed && (m.isServer() || a.targets.has(m))
@@ -125,7 +145,7 @@ func (w *World) tallyMachines(a *activeFault) {
 		a.changes = true
 		switch {
 		case m.healed:
-		case w.scratch.down:
+		case w.scratch.down && (!m.condition.down || w.scratch.disk.wiped):
 			a.stop(m)
 		case m.condition.down && w.scratch.clock == steadyClock: // a clock runs on
 			a.down = append(a.down, m)
@@ -135,15 +155,27 @@ func (w *World) tallyMachines(a *activeFault) {
 	}
 }
 
-// tallyRestarted records the targets that were down when their fault began, and run now.
+// tallyRestarted records the targets that were down when their fault began, and that would run without it now.
 func (w *World) tallyRestarted() {
 	for _, a := range w.active {
 		for _, m := range a.down {
-			if !m.condition.down && !m.healed {
+			if !m.healed && (!m.condition.down || w.Now() > w.periodBegan && !w.isDownWithout(a, m)) {
 				a.hit(m)
 			}
 		}
 	}
+}
+
+// isDownWithout reports whether something other than a fault keeps a machine down.
+func (w *World) isDownWithout(a *activeFault, m *machine) bool {
+	return m.stopped || slices.ContainsFunc(w.active, func(other *activeFault) bool {
+		if other == a || other.effect.machine == nil {
+			return false
+		}
+		w.scratch = machineCondition{clock: steadyClock}
+		other.effect.machine(m, &w.scratch)
+		return w.scratch.down
+	})
 }
 
 // endTally is called when a fault ends.

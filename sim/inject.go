@@ -10,6 +10,10 @@ type activeFault struct {
 	begun     bool
 	cancelled bool // before it began
 	tally
+
+	coordinated bool     // with those that begin at the same time, see roles.go
+	choice      *Choice  // nil if it draws its servers by itself
+	claims      []*claim // one for each of its roles, if it has a choice
 }
 
 // Inject schedules faults. It panics if a fault is invalid, so check user input with
@@ -66,9 +70,15 @@ func (w *World) Begin(f Fault) (end func()) {
 
 func (w *World) beginFault(active *activeFault) {
 	w.endPeriod()
+	w.coordinate(active)
+	if active.choice == nil {
+		active.leader = w.Leader()
+	}
 	active.begun = true
 	active.identity = identity(active.fault)
+	w.announced = active
 	w.recordFault(FaultBegan, active)
+	w.announced = nil
 	s := streamOf(w.config.Seed, purposeFault, active.identity)
 	w.beginAndTally(active, &s)
 	if active.effect.machine == nil && active.effect.link == nil {

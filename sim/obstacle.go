@@ -17,6 +17,8 @@ func (w *World) obstacleInFault(a *activeFault) string {
 	traits := a.fault.traits()
 	lasts := (a.effect.machine != nil || a.effect.link != nil) && !traits.Triggered
 	switch {
+	case a.noMachine && slices.ContainsFunc(rolesOf(a.fault), Target.isReference):
+		return "Its target refers to no earlier fault that has hit a server. Name such a fault in sim.HitBy."
 	case traits.Affects == "":
 		return ""
 	case traits.OnlyPrograms && w.driver == nil && !w.allowsTraps:

@@ -68,6 +68,11 @@ func (f Recovery) validate() error {
 
 func (f Recovery) begin(w *World, s *stream) effect {
 	targets, to := w.resolve(f.Target, s), w.resolveAny(f.To, s)
+	for _, m := range w.machines {
+		if c := &m.condition; f.Of == PartPower && targets.has(m) && (c.down || c.paused || c.slow != nil) {
+			w.beginning.hit(m)
+		}
+	}
 	for _, a := range w.active {
 		if f.Of == PartLinks {
 			a.effect.link = except(a.effect.link, func(from, peer *machine) bool {

@@ -60,4 +60,5 @@ const (
 	purposeTies
 	purposeFault
 	purposeCorrupt
+	purposeRoles
 )

@@ -14,11 +14,12 @@ import (
 
 // Target is the set of machines that a fault affects: machines by name ("S1", "C2"), a role
 // that a machine has when the fault begins ("leader"), a region ("JP", or "region:east" if its name
-// is not in capitals; see [Regions.Locate]), or several of these joined by "+".
+// is not in capitals; see [Regions.Locate]), the servers of an earlier fault (see [HitBy]), or several of these
+// joined by "+".
 type Target string
 
 // The roles that a target can name. A role that chooses at random uses the fault's own random
-// numbers.
+// numbers. See also [World.CoordinateRoles].
 const (
 	All            Target = "all"             // every server
 	AnyOne         Target = "one"             // a random server
@@ -115,8 +116,11 @@ func (t Target) validate(field string) error {
 	}
 	for part := range t.Parts() {
 		_, isRegion := part.region()
-		if _, ok := part.machine(); !ok && !isRegion && !slices.Contains(roles, part) {
+		if _, ok := part.machine(); !ok && !isRegion && !slices.Contains(roles, part) && !part.isReference() {
 			advice := "for a region, write region:NAME"
+			if strings.Contains(string(part), "@") {
+				advice = "for the servers of an earlier fault, write its kind and its start, as in crash@1s"
+			}
 			if joined := t.joinedByPlus(); joined != t && joined.validate(field) == nil {
 				advice = "for several, write " + string(joined)
 			}
@@ -188,65 +192,78 @@ func (s machineSet) without(other machineSet) machineSet {
 // resolve returns the machines that a target means at this moment.
 func (w *World) resolve(t Target, s *stream) machineSet {
 	set := make(machineSet, len(w.machines))
-	watched := w.roleChosen != nil && w.beginning != nil
-	var chosen []node.ID // by one part
-	add := func(machines ...*machine) {
+	for part := range t.Parts() {
+		machines := w.draw(part, s) // even if they are replaced, so that the fault's other random numbers stay the same
+		if part.dependsOnRun() && len(w.unresolved) > 0 {
+			chosen := w.unresolved[0].servers
+			w.unresolved = w.unresolved[1:]
+			w.roles.corrected = w.roles.corrected || targetOf(chosen) != targetOf(machines)
+			machines = chosen
+		}
 		for _, m := range machines {
 			set[m.index] = true
-			if watched && m.isServer() {
-				chosen = append(chosen, m.id)
-			}
 		}
-	}
-	for part := range t.Parts() {
-		switch part {
-		case All:
-			add(w.servers...)
-		case AnyOne:
-			add(w.choose(s, 1, nil)...)
-		case Leader:
-			add(w.leaderOrOne(s))
-		case Followers:
-			leader := w.leaderOrOne(s)
-			for _, m := range w.servers {
-				if m != leader {
-					add(m)
-				}
-			}
-		case Follower:
-			leader := w.leaderOrOne(s)
-			others := slices.DeleteFunc(slices.Clone(w.servers), func(m *machine) bool { return m == leader })
-			if len(others) > 0 {
-				add(others[s.below(len(others))])
-			}
-		case Minority:
-			add(w.choose(s, (len(w.servers)-1)/2, nil)...)
-		case Majority:
-			add(w.choose(s, len(w.servers)/2+1, nil)...)
-		case LeaderMinority:
-			add(w.choose(s, (len(w.servers)-1)/2, w.leaderOrOne(s))...)
-		case Clients:
-			add(w.clients...)
-		default:
-			id, _ := part.machine()
-			if m := w.machine(id); m != nil {
-				add(m)
-			}
-		}
-		if watched {
-			w.roleChosen(part, chosen)
-			chosen = nil
+		if w.roleChosen != nil && w.beginning != nil {
+			w.roleChosen(part, serversAmong(machines))
 		}
 	}
 	for _, m := range w.clients {
 		if m.host != nil && set.has(m.host) {
-			add(m)
+			set[m.index] = true
 		}
 	}
 	if w.beginning != nil {
 		w.beginning.aim(set)
 	}
 	return set
+}
+
+// draw returns the machines of one part of a target, whatever other faults do. The caller must not change the list.
+func (w *World) draw(part Target, s *stream) []*machine {
+	switch part {
+	case All:
+		return w.servers
+	case AnyOne:
+		return w.choose(s, 1, nil)
+	case Leader:
+		return w.leaderOrOne(s).alone()
+	case Followers:
+		return w.serversExcept(w.leaderOrOne(s))
+	case Follower:
+		others := w.serversExcept(w.leaderOrOne(s))
+		if len(others) == 0 {
+			return nil
+		}
+		return others[s.below(len(others))].alone()
+	case Minority:
+		return w.choose(s, (len(w.servers)-1)/2, nil)
+	case Majority:
+		return w.choose(s, len(w.servers)/2+1, nil)
+	case LeaderMinority:
+		return w.choose(s, (len(w.servers)-1)/2, w.leaderOrOne(s))
+	case Clients:
+		return w.clients
+	}
+	if part.isReference() {
+		return w.referredTo(part)
+	}
+	id, _ := part.machine()
+	if m := w.machine(id); m != nil {
+		return m.alone()
+	}
+	return nil
+}
+
+// alone returns a list with only this machine, without an allocation.
+func (m *machine) alone() []*machine { return m.world.machines[m.index : m.index+1 : m.index+1] }
+
+func serversAmong(machines []*machine) (servers []node.ID) {
+	for _, m := range machines {
+		if m.isServer() {
+			servers = append(servers, m.id)
+		}
+	}
+	return servers
 }
 
 // Colocate makes each fault that names one client hit another one too. Without the host, it does nothing.
@@ -263,7 +280,9 @@ func (w *World) Targets(f Fault, t Target) []node.ID {
 	if regions := w.config.Network.Regions; len(regions.Servers) > 0 {
 		t = Target(regions.expand(t, machinesFor(f, len(w.servers), len(w.clients))))
 	}
+	w.unresolved = w.claimsFrom(f, t)
 	set := w.resolve(t, &s)
+	w.unresolved = nil
 	var all []node.ID
 	for _, m := range w.machines {
 		if set.has(m) {
@@ -271,6 +290,23 @@ func (w *World) Targets(f Fault, t Target) []node.ID {
 		}
 	}
 	return all
+}
+
+// claimsFrom returns the claims of a coordinated fault, from those of one of its targets on.
+func (w *World) claimsFrom(f Fault, t Target) []*claim {
+	a := w.announced
+	if a == nil || a.fault != f {
+		if w.roles.places[f] == nil {
+			return nil
+		}
+		a = &activeFault{fault: f, choice: &Choice{Fault: f}}
+		w.chooseServers([]*activeFault{a})
+	}
+	i := slices.IndexFunc(a.claims, func(c *claim) bool { return strings.HasPrefix(string(c.target)+"+", string(t)+"+") })
+	if i < 0 {
+		return nil
+	}
+	return a.claims[i:]
 }
 
 // resolveLinks is resolve for links. An empty target means all links.

@@ -77,6 +77,9 @@ type World struct {
 	linksChanged func() // see WatchLinks; may be nil
 
 	roleChosen func(Target, []node.ID) // see WatchRoles; may be nil
+	roles      roleLog
+	announced  *activeFault // whose beginning the observers are being told, or nil
+	unresolved []*claim     // of the fault whose targets are being resolved
 
 	linkVersion uint32      // changes with the effects of the active faults on links
 	metered     bool        // the bandwidth of links has changed, so that each link must see every change of it

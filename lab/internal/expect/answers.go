@@ -17,6 +17,7 @@ type Request struct {
 	Input         linearizability.Input
 	Called, Ended time.Duration
 	Outcome       linearizability.Outcome
+	ReadOnly      bool
 }
 
 func (q Request) String() string {
@@ -70,6 +71,13 @@ func (r *Run) stuck(from, to time.Duration) (waiting *Request) {
 // answersBy reports whether some request was answered by a time.
 func (r *Run) answersBy(at time.Duration) bool {
 	return slices.ContainsFunc(r.Requests, func(q Request) bool { return q.Outcome == linearizability.OutcomeOK && q.Ended <= at })
+}
+
+// writesBy reports whether some write was confirmed by a time.
+func (r *Run) writesBy(at time.Duration) bool {
+	return slices.ContainsFunc(r.Requests, func(q Request) bool {
+		return !q.ReadOnly && q.Outcome == linearizability.OutcomeOK && q.Ended <= at
+	})
 }
 
 func (r *Run) answered(q Request, limit time.Duration) Outcome {

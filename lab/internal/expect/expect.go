@@ -99,6 +99,8 @@ func Target(target sim.Target, conjunction string) string {
 		switch _, isName := part.Machines(); {
 		case isName:
 			parts = append(parts, string(part))
+		case isReference(part):
+			parts = append(parts, "the servers of "+string(part))
 		case part == sim.All:
 			parts = append(parts, "the servers")
 		case part == sim.AnyOne:

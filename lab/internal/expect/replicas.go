@@ -67,6 +67,8 @@ func (r *Run) CaughtUp(earlier, by time.Duration, target sim.Target) Outcome {
 		return untested("%s", whyNone)
 	case !r.answersBy(earlier):
 		return untested("No request was answered by %s, so there was nothing to catch up with. Choose a later time.", rounded(earlier))
+	case goal.applied == 0 && !r.writesBy(earlier):
+		return untested("No write was confirmed by %s, so there was nothing to catch up with. Let the clients write.", rounded(earlier))
 	case goal.applied == 0:
 		return untested("The servers don't say what they have applied. Report Applied in the method Status of node.StatusReporter.")
 	}

@@ -3,11 +3,15 @@ package expect
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"quorumlab/node"
 	"quorumlab/sim"
 )
+
+// roles are the parts of a target whose servers a fault chooses.
+var roles = []sim.Target{sim.All, sim.AnyOne, sim.Leader, sim.Followers, sim.Follower, sim.Minority, sim.Majority, sim.LeaderMinority}
 
 // choice is what a role meant when a fault began.
 type choice struct {
@@ -35,6 +39,9 @@ func (r *Recorder) AddChoice(role sim.Target, servers []node.ID) {
 		imply(sim.Minority, r.except(servers))
 	case sim.LeaderMinority:
 		leader := slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool { return id != r.world.Leader() })
+		if r.world.Leader() == 0 && len(servers) > 0 { // it may just have crashed
+			leader = servers[:1]
+		}
 		imply(sim.Leader, leader)
 		imply(sim.Followers, r.except(leader))
 		imply(sim.Minority, servers)
@@ -49,18 +56,33 @@ func (r *Recorder) except(some []node.ID) []node.ID {
 // resolve returns the servers that a target means in a span. If it means none, it says why.
 func (r *Recorder) resolve(target sim.Target, start, end time.Duration) (servers []node.ID, whyNone string) {
 	for part := range target.Parts() {
-		meant, isName := part.Machines()
-		if !isName {
+		var meant []node.ID
+		if slices.Contains(roles, part) {
 			meant = r.resolveRole(part, start, end)
+		} else { // a name, a region, or the servers of a fault
+			meant = r.world.Targets(sim.Crash{Target: part}, part)
 		}
 		if len(meant) == 0 {
-			return nil, fmt.Sprintf("No fault has chosen servers for the role %q by then. %s", part, r.adviceOnRoles(end))
+			return nil, r.whyNone(part, end)
 		}
 		servers = append(servers, meant...)
 	}
 	slices.Sort(servers)
 	return slices.Compact(servers), ""
 }
+
+// whyNone explains why a part of a target means no server before a time.
+func (r *Recorder) whyNone(part sim.Target, end time.Duration) string {
+	switch {
+	case slices.Contains(roles, part):
+		return fmt.Sprintf("No fault has chosen servers for the role %q by then. %s", part, r.adviceOnRoles(end))
+	case isReference(part):
+		return fmt.Sprintf("No fault %s has hit a server. Name a fault of the Schedule in sim.HitBy.", part)
+	}
+	return fmt.Sprintf("No server is in the region %q. Name one that the setting regions has.", part)
+}
+
+func isReference(part sim.Target) bool { return strings.Contains(string(part), "@") }
 
 // adviceOnRoles says what to use instead of a role that no fault has chosen before a time.
 func (r *Recorder) adviceOnRoles(end time.Duration) string {
