@@ -32,16 +32,16 @@ func (r *Result) checkedForBites(s Scenario) *Result {
 	return r
 }
 
-// judgePromises requires the situations that the user has listed in Promises, once there are enough runs.
-func judgePromises(j *evidence.Judgement, promised []string, marks map[string]int, runs int) {
+// judgePromises looks for the situations that the user has listed in Promises. A few seeds of many need not reach them.
+func judgePromises(j *evidence.Judgement, promised []string, marks map[string]int, required bool) {
 	for _, mark := range promised {
 		missed := fmt.Sprintf("No seed has reached %q, which is in Promises.", mark)
 		switch {
 		case marks[mark] > 0:
-		case runs >= EnoughRuns:
-			j.Missing = append(j.Missing, missed+" Change the faults, or remove it there.")
+		case required:
+			j.Missing = append(j.Missing, missed+" Run more seeds, change the faults, or remove it there.")
 		default:
-			j.Notes = append(j.Notes, fmt.Sprintf("%s From %d seeds on, that is an error.", missed, EnoughRuns))
+			j.Notes = append(j.Notes, missed)
 		}
 	}
 }
@@ -57,7 +57,7 @@ func (w *Sweep) judge() {
 		return
 	}
 	w.Judgement = new(evidence.Judge(w.Evidence, evidence.Options{Waiver: evidence.InCommand, Others: w.others}))
-	judgePromises(w.Judgement, w.promised, w.Marks, w.Seeds)
+	judgePromises(w.Judgement, w.promised, w.Marks, w.Seeds >= EnoughRuns)
 	if !w.Judgement.Passes() {
 		w.unproven = w.OK
 		w.Unknown = w.OK

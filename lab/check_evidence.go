@@ -45,9 +45,18 @@ func (r *Result) Evidence() evidence.Evidence {
 		e.AddNote("The effects of the handlers were not checked. Add lab.ExactlyOnce, AtLeastOnce or AtMostOnce to Expect.")
 	}
 	for _, note := range s.unusedFields {
-		e.AddNote(note)
+		s.addIgnored(&e, note)
 	}
 	return e
+}
+
+// addIgnored records something that the run has not done, although its scenario asks for it.
+func (s *plan) addIgnored(e *evidence.Evidence, sentence string) {
+	if s.excusesIgnored {
+		e.AddNote(sentence)
+	} else {
+		e.AddIgnored(sentence)
+	}
 }
 
 // losesMessagesAsAllowed reports whether a pass could be mistaken for a queue that has lost nothing. A script

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -16,7 +17,7 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 	for _, h := range r.hits {
 		e.AddHit(evidence.LeaderCrashed, h.LeaderCrashes)
 		e.AddHit(evidence.ServerCrashed, h.Crashes-h.LeaderCrashes)
-		if h.Crashes == 0 && len(h.Machines) > 0 {
+		if h.Crashes == 0 && !isRepair(h.Fault) && r.hasDoneItsJob(h) {
 			e.AddHit(h.Fault.Kind(), 1)
 		}
 	}
@@ -28,80 +29,124 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 		return
 	}
 	asked := s.faultsOf(r.Seed)
-	if e.Hits[evidence.LeaderCrashed] > 0 && slices.ContainsFunc(asked, powersLeader) {
-		e.AddNote("A recovery of the leader means the server that leads by then, not the one that has crashed. Give the crash an end instead.")
-	}
 	fixed := s.fixedFaults(asked)
 	builtIn := setOf(s.namedFaults)
-	if slices.ContainsFunc(r.hits, func(h sim.Hit) bool { return fixed[h.Fault] && r.precedesItsLeader(h.Fault) }) {
-		e.AddNote("A fault of the leader began before the first election had ended, so it hit a random server. Let it begin later.")
-	}
-	add := func(f sim.Fault, record evidence.Fault) {
-		if isRepair(f) || s.spotChecks && !fixed[f] {
+	due := setOf(s.dueFaults)
+	begun := make(map[sim.Fault]sim.Hit)
+	add := func(f sim.Fault, suffix string, record evidence.Fault) {
+		record.Listed = due[f] || s.fixedAreDue && fixed[f]
+		if isRepair(f) && !(record.Listed && restartsMachines(f)) || s.spotChecks && !fixed[f] {
 			return
 		}
-		record.Name = visible(r.Protocol.hosts().Replace(faultName(f, fixed[f] && len(fixed) <= mostNamedFaults)))
+		record.Name = visible(r.Protocol.hosts().Replace(faultName(f, fixed[f] && len(fixed) <= mostNamedFaults))) + suffix
 		record.Why = visible(record.Why)
 		record.Planned = 1
 		record.Impossible = oneIf(record.Obstacle != "")
-		record.Specific = typesOf(f) != ""
+		record.Specific = isSpecific(f)
 		if builtIn[f] && record.Obstacle != "" {
 			record.Obstacle = evidence.InNamedScenario
 		}
+		if !record.Listed && !(fixed[f] && begun[f].MissedLeader) { // the user can't change it, or it differs by seed
+			record.Miss = ""
+		}
 		e.AddFault(record)
 	}
-	begun := make(map[sim.Fault]bool)
+	written := r.writtenFaults()
 	for _, h := range r.hits {
-		if begun[h.Fault] && fixed[h.Fault] && !builtIn[h.Fault] && hasRandomTarget(h.Fault) {
-			addCopy(e, h.Fault)
-			continue
+		f := cmp.Or(written[h.Fault], h.Fault)
+		first, isCopy := begun[f]
+		begun[f] = h
+		switch {
+		case !isCopy || !fixed[f] || builtIn[f] || !isFutileCopy(h, first):
+			add(f, "", r.withJob(h, r.recordOfHit(h)))
+		case due[f]:
+			add(f, " (repeated)", evidence.Fault{Miss: "No other server was left for it. Leave it out, or add servers."})
+		default:
+			const why = "Equal faults choose the same servers, unless they are in the Schedule. Move them there, or use a target such as followers."
+			add(f, " (repeated)", evidence.Fault{Obstacle: evidence.InSchedule, Why: why})
 		}
-		begun[h.Fault] = true
-		add(h.Fault, r.requests.corrected(h.Fault, r.recordOfHit(h)))
 	}
-	for _, f := range r.Faults {
-		if start, _ := f.Window(); !begun[f] && start >= r.Length && r.Violation == "" {
-			add(f, evidence.Fault{Obstacle: evidence.InSchedule, Why: "It begins after the end of the run. Set a longer duration."})
+	for _, f := range s.schedule {
+		if start, _ := f.Window(); begun[f].Fault == nil && start >= r.Length && r.Violation == "" {
+			add(f, "", evidence.Fault{Obstacle: evidence.InSchedule, Why: "It begins after the end of the run. Set a longer duration."})
 		}
 	}
 	injected := setOf(s.schedule)
 	for _, f := range asked {
 		if !injected[f] {
-			add(f, evidence.Fault{Obstacle: evidence.InGuarantees, Why: r.Protocol.Promises().whyLeftOut(f)})
+			add(f, "", evidence.Fault{Obstacle: evidence.InGuarantees, Why: r.Protocol.Promises().whyLeftOut(f)})
 		}
 	}
 }
 
-// addCopy adds a fault that equals an earlier one. The random numbers of a fault depend only on its fields, so both
-// have chosen the same servers, although the user probably meant different ones.
-func addCopy(e *evidence.Evidence, f sim.Fault) {
-	const why = "Equal faults choose the same servers. Use one fault with a target such as followers, majority or S2+S3."
-	name := visible(f.String())
-	if t := sim.TraitsOf(f); t.Triggered || t.Stops == "" && t.Cuts == "" && !t.Pauses { // the two may add up, as jumps of a clock do
-		e.AddNote(fmt.Sprintf("The schedule repeats the fault %q. %s", name, why))
-		return
-	}
-	e.AddFault(evidence.Fault{Name: name + " (repeated)", Planned: 1, Impossible: 1, Obstacle: evidence.InSchedule, Why: why})
-}
-
-// hasRandomTarget reports whether a fault draws the servers that it hits.
-func hasRandomTarget(f sim.Fault) bool {
-	random := []sim.Target{sim.AnyOne, sim.Follower, sim.Minority, sim.Majority, sim.LeaderMinority}
-	fields := reflect.Indirect(reflect.ValueOf(f))
-	return slices.ContainsFunc(reflect.VisibleFields(fields.Type()), func(field reflect.StructField) bool {
-		if field.Type != reflect.TypeFor[sim.Target]() {
-			return false
+// writtenFaults maps the faults whose types of messages were translated for this protocol to those of the scenario.
+func (r *Result) writtenFaults() map[sim.Fault]sim.Fault {
+	written := make(map[sim.Fault]sim.Fault)
+	for i, f := range r.plan.schedule {
+		if len(r.Faults) == len(r.plan.schedule) && r.plan.branch == nil && typesOf(f) != "" {
+			written[r.Faults[i]] = f
 		}
-		target := sim.Target(fields.FieldByIndex(field.Index).String())
-		return slices.ContainsFunc(random, target.Includes)
-	})
+	}
+	return written
 }
 
-// precedesItsLeader reports whether a fault aims at the leader before the first one is elected.
-func (r *Result) precedesItsLeader(f sim.Fault) bool {
+// isFutileCopy reports whether a fault with a random target adds nothing to an equal one. Others may add up, as jumps of a
+// clock do.
+func isFutileCopy(h, first sim.Hit) bool {
+	t := sim.TraitsOf(h.Fault)
+	addsUp := t.Triggered || t.Stops == "" && t.Cuts == "" && !t.Pauses
+	isSame := len(h.Machines) == 0 || slices.Equal(h.Machines, first.Machines)
+	return isSame && !addsUp && schedules.HasRandomTarget(h.Fault)
+}
+
+// hasDoneItsJob reports whether a fault has had the effect that its user meant.
+func (r *Result) hasDoneItsJob(h sim.Hit) bool {
+	return len(h.Machines) > 0 && !r.missedLeader(h) && (!isRequest(h.Fault) || r.whyNotGranted(h) == "")
+}
+
+// missedLeader reports whether a fault of the leader has hit another server.
+func (r *Result) missedLeader(h sim.Hit) bool {
+	return h.MissedLeader && !r.Protocol.Promises().NoLeader
+}
+
+// withJob returns the evidence of a fault that has begun, without a hit if that was not the one that its user meant.
+func (r *Result) withJob(h sim.Hit, record evidence.Fault) evidence.Fault {
+	switch {
+	case record.Obstacle != "", r.hasDoneItsJob(h):
+		return record
+	case r.missedLeader(h):
+		record.Miss = r.whyNoLeader(h.Fault)
+	case slices.Contains(r.requests.prevented, h.Fault):
+		record.Prevented = 1
+	case isRequest(h.Fault):
+		record.Miss = r.whyNotGranted(h)
+	}
+	record.Hit = 0
+	record.Machines = nil
+	return record
+}
+
+// whyNoLeader says what to change in a fault that has found no leader.
+func (r *Result) whyNoLeader(f sim.Fault) string {
+	const missed = "No server was leader when it began, so it hit a random one. "
 	start, _ := f.Window()
-	aimsAtLeader := sim.TargetOf(f) == sim.Leader || sim.TraitsOf(f).Cuts == sim.Leader
-	return aimsAtLeader && len(r.Leaders) > 0 && start < r.Leaders[0].At
+	next := slices.IndexFunc(r.Leaders, func(l Leadership) bool { return l.At >= start })
+	switch {
+	case len(r.Leaders) == 0:
+		return "No server ever said that it leads. Implement node.Leader, or use the target sim.AnyOne."
+	case next < 0:
+		return missed + "Let it begin while there is a leader."
+	}
+	later := (r.Leaders[next].At + r.plan.electionTime()).Truncate(time.Second) + time.Second
+	return missed + fmt.Sprintf("Let it begin after the election, for example at %v.", later)
+}
+
+// isSpecific reports whether a fault names something that only some protocols have.
+func isSpecific(f sim.Fault) bool {
+	return typesOf(f) != "" || slices.ContainsFunc([]string{"Timer", "File"}, func(name string) bool {
+		field := reflect.Indirect(reflect.ValueOf(f)).FieldByName(name)
+		return field.IsValid() && !field.IsZero()
+	})
 }
 
 // mostNamedFaults limits the faults that the evidence lists one by one. Files of results have it for each seed.
@@ -122,14 +167,17 @@ func recordOf(h sim.Hit) evidence.Fault {
 	case h.Obstacle != "":
 		return evidence.Fault{Obstacle: evidence.InSchedule, Why: h.Obstacle}
 	}
-	record := evidence.Fault{Hit: oneIf(len(h.Machines) > 0), Machines: make(map[string]int)}
+	record := evidence.Fault{Hit: oneIf(len(h.Machines) > 0), Miss: h.Miss, Machines: make(map[string]int)}
 	for _, id := range h.Machines {
 		record.Machines[sim.Name(id)]++
 	}
-	if len(h.UnknownTypes) > 0 {
-		record.UnknownTypes = make(map[string]int)
-	}
 	for _, name := range h.UnknownTypes {
+		if slices.Contains(slices.Concat(Raft.Messages, Raft.rareMessages, Paxos.Messages, Paxos.rareMessages), name) {
+			continue // it is spelled correctly
+		}
+		if record.UnknownTypes == nil {
+			record.UnknownTypes = make(map[string]int)
+		}
 		record.UnknownTypes[name] = 1
 	}
 	return record
@@ -150,14 +198,6 @@ func (s *plan) fixedFaults(asked sim.Schedule) map[sim.Fault]bool {
 		}
 	}
 	return setOf(asked)
-}
-
-func setOf(faults sim.Schedule) map[sim.Fault]bool {
-	set := make(map[sim.Fault]bool, len(faults))
-	for _, f := range faults {
-		set[f] = true
-	}
-	return set
 }
 
 // faultName returns the name under which the evidence of all seeds counts a fault.
@@ -185,10 +225,8 @@ func isRepair(f sim.Fault) bool {
 	return t.Heals != "" || t.Repairs != "" || t.Marker
 }
 
-// powersLeader reports whether an entry of a schedule lets the leader run again.
-func powersLeader(f sim.Fault) bool {
-	return sim.TraitsOf(f).Repairs == sim.PartPower && sim.TargetOf(f) == sim.Leader
-}
+// restartsMachines reports whether an entry of a schedule lets machines run again.
+func restartsMachines(f sim.Fault) bool { return sim.TraitsOf(f).Repairs == sim.PartPower }
 
 // whyLeftOut explains why keepGuarantees has removed or changed a fault.
 func (g Guarantees) whyLeftOut(f sim.Fault) string {
@@ -203,4 +241,23 @@ func (g Guarantees) whyLeftOut(f sim.Fault) string {
 		return "It was left out. Set RepairsDisks in the Guarantees."
 	}
 	return "It was left out or aimed at other servers, so that not too many are down. Change MaxDown or NoDisk in the Guarantees."
+}
+
+// addLateFaults adds the faults that only the longer run of a result has seen.
+func (r *Result) addLateFaults(e *evidence.Evidence) {
+	s := &r.plan
+	end := s.Duration
+	if s.Workload.Driver != nil { // its clients go on until their work is done
+		end = r.Length
+	}
+	for _, h := range r.recovery.hits {
+		switch {
+		case !schedules.BeginsAfter(end)(h.Fault) || isRepair(h.Fault):
+		case slices.Contains(s.dueFaults, h.Fault):
+			e.AddIgnored(visible(fmt.Sprintf("The fault %q begins after the end of the run. Set a longer duration.", h.Fault)))
+		default:
+			e.AddNote("Only the check of recovery saw a fault that begins after the end of the run. Set a longer duration to measure it.")
+			return
+		}
+	}
 }

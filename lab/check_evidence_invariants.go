@@ -61,7 +61,7 @@ func (r *Result) addInvariants(e *evidence.Evidence) {
 		e.AddNote(why)
 	}
 	if s.only != "" && !containsFold(all, s.only) {
-		e.AddNote(fmt.Sprintf("Only names %q, which this protocol doesn't list. Check the spelling, or implement node.InvariantLister.", s.only))
+		e.AddIgnored(fmt.Sprintf("Only names %q, which this protocol doesn't list. Check the spelling, or implement node.InvariantLister.", s.only))
 	}
 }
 

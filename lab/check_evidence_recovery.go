@@ -3,11 +3,8 @@ package lab
 import (
 	"errors"
 	"maps"
-	"slices"
 
 	"quorumlab/internal/history/evidence"
-	"quorumlab/lab/internal/schedules"
-	"quorumlab/sim"
 )
 
 // evidenceWithRecovery returns the evidence of the longer run. It counts only the operations of the
@@ -22,10 +19,7 @@ func (r *Result) evidenceWithRecovery() evidence.Evidence {
 	case own.Answered == 0 && e.Answered > 0:
 		e.AddNote("Operations were answered only in the check of recovery, after the end of the run. Set a longer duration.")
 	}
-	isLate := func(h sim.Hit) bool { return schedules.BeginsAfter(r.plan.Duration)(h.Fault) && !isRepair(h.Fault) }
-	if slices.ContainsFunc(r.recovery.hits, isLate) {
-		e.AddNote("Only the check of recovery saw a fault that begins after the end of the run. Set a longer duration to measure it.")
-	}
+	r.addLateFaults(&e)
 	return e
 }
 

@@ -2,8 +2,10 @@ package lab
 
 import (
 	"slices"
+	"time"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -14,6 +16,7 @@ import (
 type requestLog struct {
 	members     [][]node.ID // of each change that was asked for
 	granted     []sim.Fault // of the schedule
+	prevented   []sim.Fault // by other faults, see simulateRequestsAlone
 	changed     bool        // one of Scenario.Changes
 	transferred bool        // one of Scenario.Transfers
 }
@@ -24,13 +27,59 @@ func (l *requestLog) newChange(members []node.ID) rsm.ChangeMembership {
 	return rsm.ChangeMembership{ID: uint64(len(l.members)), Servers: members}
 }
 
-// corrected returns the evidence of a fault, without a hit if it is a request that has not succeeded.
-func (l requestLog) corrected(f sim.Fault, record evidence.Fault) evidence.Fault {
+// isRequest reports whether a fault asks for a transfer or for other members.
+func isRequest(f sim.Fault) bool {
 	t := sim.TraitsOf(f)
-	if t.Members == "" && t.Successor == "" || record.Obstacle != "" || slices.Contains(l.granted, f) {
-		return record
+	return t.Members != "" || t.Successor != ""
+}
+
+// The reasons why a request has not taken place.
+const (
+	alreadyLeader = "Its target was already the leader. Use the target sim.Follower."
+	sameMembers   = "The cluster already had these members. Name other servers."
+	noTransfer    = "Its target did not become the leader. Choose a member of the cluster and a time after the first election, " +
+		"and check that the servers handle rsm.TransferLeadership."
+	noChange = "The members did not change. Choose a time after the first election, and check that the servers handle rsm.ChangeMembership."
+)
+
+// whyNotGranted explains why a request has not taken place. It is empty if it has.
+func (r *Result) whyNotGranted(h sim.Hit) string {
+	start, _ := h.Fault.Window()
+	granted := slices.Contains(r.requests.granted, h.Fault)
+	if members := sim.TraitsOf(h.Fault).Members; members != "" {
+		switch asked, _ := members.Machines(); {
+		case schedules.Differences(asked, r.membersBefore(start)) == 0 && r.plan.Changes.Every == 0:
+			return sameMembers
+		case !granted:
+			return noChange
+		}
+		return ""
 	}
-	return evidence.Fault{}
+	succeeds := func(l Leadership) bool { return l.At >= start && slices.Contains(h.Machines, l.Leader) }
+	switch {
+	case slices.Contains(h.Machines, h.Leader):
+		return alreadyLeader
+	case !granted, len(r.Leaders) > 0 && !slices.ContainsFunc(r.Leaders, succeeds):
+		return noTransfer
+	}
+	return ""
+}
+
+// changesBefore returns the changes of members that were asked for before a time, and granted.
+func (r *Result) changesBefore(at time.Duration) sim.Schedule {
+	return slices.DeleteFunc(slices.Clone(r.requests.granted), func(f sim.Fault) bool {
+		start, _ := f.Window()
+		return !schedules.ChangesMembers(f) || start >= at
+	})
+}
+
+func (r *Result) membersBefore(at time.Duration) []node.ID {
+	changes := r.changesBefore(at)
+	if len(changes) == 0 {
+		return schedules.Servers(r.plan.Servers)
+	}
+	members, _ := sim.TraitsOf(changes[len(changes)-1]).Members.Machines()
+	return members
 }
 
 // addRequests adds what the user has scheduled outside of Faults.
@@ -39,14 +88,21 @@ func (r *Result) addRequests(e *evidence.Evidence) {
 	if r.repeat != nil {
 		return
 	}
+	add := func(name string, granted bool, advice string) {
+		record := evidence.Fault{Name: name, Listed: s.requestsDue, Planned: 1, Hit: oneIf(granted)}
+		if record.Listed && !granted {
+			record.Miss = "No request succeeded. " + advice
+		}
+		e.AddFault(record)
+	}
 	if s.Changes.Every > 0 && s.wantsChange {
-		e.AddFault(evidence.Fault{Name: "a change of members (Changes)", Planned: 1, Hit: oneIf(r.requests.changed)})
+		add("a change of members (Changes)", r.requests.changed, "Lower Changes.Every, and check that the servers handle rsm.ChangeMembership.")
 	}
 	if s.Transfers > 0 && s.wantsTransfer {
-		e.AddFault(evidence.Fault{Name: "a leadership transfer (Transfers)", Planned: 1, Hit: oneIf(r.requests.transferred)})
+		add("a leadership transfer (Transfers)", r.requests.transferred, "Lower Transfers, and check that the servers handle rsm.TransferLeadership.")
 	}
 	isLate := func(l Load) bool { return len(l.Calls) > 0 && l.Calls[len(l.Calls)-1].At >= s.Duration }
 	if slices.ContainsFunc(s.Clients, isLate) && s.wantsCalls {
-		e.AddNote("Some Calls of a client are due after the end of the run. Set a longer duration.")
+		s.addIgnored(e, "Some Calls of a client are due after the end of the run. Set a longer duration.")
 	}
 }

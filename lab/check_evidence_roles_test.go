@@ -1,32 +1,46 @@
 package lab_test
 
 import (
-	"fmt"
+	"bytes"
+	"encoding/json"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/history/evidence"
 	"quorumlab/lab"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
 )
 
-func TestFaultOfLeaderBeforeElection(t *testing.T) {
-	notes := func(start time.Duration) string {
-		pause := sim.Pause{Span: sim.Between(start, start+time.Second), Target: sim.Leader}
-		scenario := lab.Scenario{Duration: time.Second}.WithDefaults().WithFaults(sim.Schedule{pause})
-		return fmt.Sprint(lab.Run(scenario, lab.Raft, 1).Evidence().Notes)
+func lightly(faults ...sim.Fault) lab.Scenario {
+	return lab.Scenario{Clients: []lab.Load{{Rate: 20}}, Schedule: faults}
+}
+
+// serversHit returns the servers of each fault of a run, by its name.
+func serversHit(r *lab.Result) map[string]map[string]int {
+	all := make(map[string]map[string]int)
+	for _, f := range r.Evidence().Faults {
+		all[f.Name] = f.Machines
 	}
-	assert.Contains(t, notes(time.Millisecond), "hit a random server")
-	assert.NotContains(t, notes(time.Second), "hit a random server")
+	return all
+}
+
+func saveAndRead(t *testing.T, f lab.Replay) lab.Replay {
+	file, err := json.Marshal(f)
+	require.NoError(t, err)
+	read, err := lab.ReadReplay(bytes.NewReader(file))
+	require.NoError(t, err)
+	return read
 }
 
 func TestEqualFaultsWithARandomTarget(t *testing.T) {
-	const advice = "Equal faults choose the same servers"
-	span := sim.Between(500*time.Millisecond, time.Second)
-	judgeTwo := func(f sim.Fault) evidence.Judgement {
-		s := lab.Scenario{Duration: time.Second, Clients: []lab.Load{{Rate: 20}}, Schedule: sim.Schedule{f, f}}
+	span := sim.Between(500*milli, second)
+	judge := func(s lab.Scenario) evidence.Judgement {
+		s.Duration = second
 		return evidence.Judge(lab.Run(s, lab.Raft, 1).Evidence(), evidence.Options{})
 	}
 	for _, f := range []sim.Fault{
@@ -34,10 +48,116 @@ func TestEqualFaultsWithARandomTarget(t *testing.T) {
 		sim.Pause{Span: span, Target: sim.AnyOne},
 		sim.Partition{Span: span, Side: sim.Minority},
 	} {
-		assert.Contains(t, fmt.Sprint(judgeTwo(f).Missing), advice, f)
+		assert.Empty(t, judge(lightly(f, f)).Missing, f)
+		drawn := lightly()
+		drawn.Faults = listed(f, f)
+		assert.Contains(t, judge(drawn).String(), "Equal faults choose the same servers", f)
 	}
-	slow := judgeTwo(sim.SlowDisk{Span: span, Target: sim.Follower, Factor: 2})
-	assert.True(t, slow.Passes())
-	assert.Contains(t, fmt.Sprint(slow.Notes), advice)
-	assert.NotContains(t, judgeTwo(sim.Crash{Span: span, Target: "S1"}).String(), advice)
+	crash := sim.Crash{Span: span, Target: sim.Follower}
+	assert.Contains(t, judge(lightly(crash, crash, crash)).String(), "No other server was left")
+}
+
+// leaderThenFollower is a scenario in which a follower that is drawn blindly may be the dead leader.
+func leaderThenFollower() lab.Scenario {
+	return lightly(
+		sim.Crash{Span: sim.Between(second, 3*second), Target: sim.Leader},
+		sim.Crash{Span: sim.Between(2*second, 3*second), Target: sim.Follower},
+	)
+}
+
+func TestReplaysKeepTheirRoles(t *testing.T) {
+	s, corrected := leaderThenFollower(), 0
+	s.Duration = 3 * second
+	for seed := range uint64(8) {
+		r := lab.Run(s, lab.Raft, seed)
+		require.Equal(t, 2, r.Stats.Crashes)
+		saved := saveAndRead(t, r.Freeze())
+		assert.Equal(t, r.Fingerprint, saved.Run(s, lab.Raft).Fingerprint)
+
+		var fields map[string]json.RawMessage // as release 0.6 wrote them
+		file, err := json.Marshal(saved)
+		require.NoError(t, err)
+		require.NoError(t, json.Unmarshal(file, &fields))
+		delete(fields, "roles")
+		file, err = json.Marshal(fields)
+		require.NoError(t, err)
+		old, err := lab.ReadReplay(bytes.NewReader(file))
+		require.NoError(t, err)
+		blind := s
+		blind.Schedule = nil
+		blind.Faults = listed(s.Schedule...)
+		want := lab.Run(blind, lab.Raft, seed).Fingerprint
+		assert.Equal(t, want, old.Run(s, lab.Raft).Fingerprint)
+		if want != r.Fingerprint {
+			corrected++
+		}
+	}
+	assert.Positive(t, corrected)
+}
+
+func TestShrinkingMovesNoRole(t *testing.T) {
+	pause := sim.Pause{Span: sim.Between(second, 2*second), Target: sim.Follower}
+	longer := sim.Pause{Span: sim.Between(second, 3*second), Target: sim.Follower}
+	s := lightly(pause, longer, sim.SlowCPU{Span: sim.Between(2500*milli, 3*second), Target: sim.HitBy(pause), PerMessage: sim.Constant(milli)})
+	s.Servers = 5
+	s.Duration = 3 * second
+	for seed := range uint64(4) {
+		r := lab.Run(s, lab.Raft, seed)
+		all := serversHit(r)
+		assert.NotEqual(t, all[pause.String()], all[longer.String()])
+		for i, removed := range s.Schedule {
+			f := r.Freeze()
+			f.Schedule = slices.Delete(f.Schedule, i, i+1)
+			start, end := f.Schedule[0].Window()
+			moved := f.Schedule[0]
+			f.Schedule[0] = schedules.Moved(moved, start+milli, end-milli)
+			got := serversHit(saveAndRead(t, f).Run(s, lab.Raft))
+			assert.Equal(t, all[moved.String()], got[f.Schedule[0].String()], removed)
+			assert.Equal(t, all[f.Schedule[1].String()], got[f.Schedule[1].String()], removed)
+		}
+	}
+}
+
+func TestReferencesStayWithinGuarantees(t *testing.T) {
+	cut := sim.Partition{Span: sim.Between(second, 2*second), Side: sim.Majority}
+	s := lightly(cut, sim.Crash{Span: sim.Between(3*second, 4*second), Target: sim.HitBy(cut)})
+	assert.Equal(t, 2, lab.Run(s, lab.Raft, 1).Stats.Crashes)
+	s.Guarantees.MaxDown = 1
+	assert.Equal(t, 1, lab.Run(s, lab.Raft, 1).Stats.Crashes)
+}
+
+func TestExpectationsNameRegionsAndFaults(t *testing.T) {
+	crash := sim.Crash{Span: sim.Between(second, 2*second), Target: "JP"}
+	for target, why := range map[sim.Target]string{
+		"JP":             "",
+		sim.HitBy(crash): "",
+		"US":             `No server is in the region "US"`,
+		"pause@1s":       "No fault pause@1s has hit a server",
+	} {
+		s := lightly(crash)
+		s.Set = map[string]string{"regions": "A+B+JP/A+JP:4ms"}
+		s.Expect = []lab.Expectation{lab.CaughtUpBy(4*second, target)}
+		if r := lab.Run(s, lab.Raft, 1); why != "" {
+			assert.ErrorContains(t, r.Err, why)
+			continue
+		}
+		requirePass(t, lab.Run(s, lab.Raft, 1))
+		s.Expect = []lab.Expectation{lab.CaughtUpBy(1500*milli, target)}
+		assert.Contains(t, lab.Run(s, lab.Raft, 1).Violation, "S3 was down")
+	}
+}
+
+func TestClientsOutlastTheExpectedLimit(t *testing.T) {
+	down := sim.Between(second, 4*second)
+	s := expecting(lab.AnswersWithin(down, 5*time.Second), sim.Crash{Span: down, Target: sim.Majority})
+	r := lab.Run(s, lab.Raft, 1)
+	requirePass(t, r)
+	assert.Equal(t, r.Fingerprint, saveAndRead(t, r.Freeze()).Run(s, lab.Raft).Fingerprint)
+	s.Expect = []lab.Expectation{lab.AnswersWithin(down, 2500*milli)}
+	assert.Contains(t, lab.Run(s, lab.Raft, 1).Violation, "expected answers within 2.5 s")
+}
+
+func TestWipeIsBeyondThePromises(t *testing.T) {
+	s := lab.Scenario{Schedule: sim.Schedule{sim.Wipe{Span: sim.Between(second, 2*second), Target: sim.Follower}}}
+	assert.Regexp(t, "^.* goes beyond the protocol's promises", lab.Run(s, lab.Raft, 1).Violation)
 }

@@ -74,8 +74,8 @@ func TestFiltersOfSeveralProtocols(t *testing.T) {
 	for types, want := range map[string][2]bool{
 		"AppendEntries Accept":        {true, true},
 		"replicate":                   {true, true},
-		"TimeoutNow HandOver":         {true, true},
-		"AppendEntries":               {true, false},
+		"TimeoutNow HandOver":         {false, false},
+		"AppendEntries":               {true, true},
 		"AppendEntries Accept Acceqt": {false, false},
 	} {
 		faults := []string{"crash,start=1s,end=2s,target=follower"}
@@ -100,7 +100,7 @@ func TestRandomFaultsMayMiss(t *testing.T) {
 	}
 	j := RunSeeds(t.Context(), s, Alone, 1, 10, nil).Judgement
 	assert.True(t, j.Passes())
-	assert.Contains(t, j.String(), "couldn't hit anything")
+	assert.Contains(t, j.String(), "operations linearizable")
 }
 
 // readOnlyLater is a server that ignores writes after two seconds.
@@ -302,9 +302,9 @@ func TestLivenessWhileAClientIsDown(t *testing.T) {
 func TestEvidenceOfFaultsThatMiss(t *testing.T) {
 	for faults, want := range map[string]string{
 		"slow-disk,start=1s,end=2s,target=clients,perSync=1s":                "don't use their disks",
-		"crash,start=1s,end=4s,target=S1 pause,start=2s,end=3s,target=S1":    "had no effect",
+		"crash,start=1s,end=4s,target=S1 pause,start=2s,end=3s,target=S1":    "already down",
 		"crash,start=1s,end=3s,target=S1 pause,start=2s,end=4s,target=S1":    "1 pause fault hit",
-		"crash,start=1s,target=leader recovery,at=2s,target=leader,of=power": "Give the crash an end",
+		"crash,start=1s,target=leader recovery,at=2s,target=leader,of=power": "use sim.HitBy",
 	} {
 		assert.Contains(t, judgementOf(Run(smallWithFaults(t, strings.Fields(faults)...), Raft, 1)), want)
 	}
@@ -313,9 +313,9 @@ func TestEvidenceOfFaultsThatMiss(t *testing.T) {
 func TestMisspelledTypeAmongOthers(t *testing.T) {
 	s := smallWithFaults(t, "filter,start=1s,end=2s,drop=1,types=AppendEntries+Accept+vote+Acept")
 	both := []evidence.Evidence{Run(s, Raft, 1).Evidence(), Run(s, Paxos, 1).Evidence()}
-	notes := evidence.Judge(both[0], evidence.Options{Others: both}).Notes
-	require.Len(t, notes, 1)
-	assert.Contains(t, notes[0], `the type "Acept"`)
+	missing := evidence.Judge(both[0], evidence.Options{Others: both}).Missing
+	require.Len(t, missing, 1)
+	assert.Contains(t, missing[0], `the type "Acept"`)
 }
 
 func TestFinalReadsFollowTheLastFault(t *testing.T) {

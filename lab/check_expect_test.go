@@ -169,7 +169,10 @@ func TestUntestedExpectationHasNoVerdict(t *testing.T) {
 		{lab.CaughtUpBy(5*second, sim.All), mute, "node.StatusReporter"},
 		{lab.NoAnswersFrom(cutSpan, sim.Minority), idle, `the role "minority"`},
 		{lab.NoAnswersFrom(cutSpan, "S1"), with(sim.Partition{Span: cutSpan, Side: "S1", Other: sim.Clients}), "No request reached"},
-		{lab.AnswersWithin(cutSpan, 5*second), with(sim.Crash{Span: cutSpan, Target: sim.All}), "longer Timeout"},
+		{lab.AnswersWithin(cutSpan, 5*second), func(s *lab.Scenario) {
+			s.Schedule = sim.Schedule{sim.Crash{Span: cutSpan, Target: sim.All}}
+			s.Timeout = 2 * second
+		}, "Scenario.Timeout is 2 s. Set a longer Timeout"},
 		{lab.NoAnswersFrom(sim.Between(second, second+2*milli), sim.All), short, "so soon"},
 		{lab.NoAnswersFrom(sim.Between(0, 100*milli), sim.All), short, "so soon"},
 		{lab.Check("a panic", func(_ *lab.CheckT, r *lab.Result) { _ = r.Leaders[99] }), short, "index out of range"},
@@ -346,7 +349,6 @@ func TestMistakenExpectationsGetAdvice(t *testing.T) {
 	}{
 		{expecting(lab.LeaderCount(laterSpan, sim.Leader, 1), sim.Crash{Span: cutSpan, Target: sim.Leader}), "For its successor, use sim.Followers"},
 		{expecting(lab.LeaderCount(laterSpan, sim.Majority, 1), sim.Partition{Span: cutSpan, Side: sim.Leader}), "sim.Followers for all others"},
-		{expecting(lab.AnswersWithin(cutSpan, 5*second), sim.Crash{Span: cutSpan, Target: sim.All}), "Scenario.Timeout is 2 s"},
 		{expecting(lab.LeaderStays(cutSpan), sim.Partition{Span: cutSpan, Side: "S1, S2"}), "write S1+S2"},
 		{expecting(lab.LeaderStays(start)), "The first election ended"},
 		{expecting(lab.LeaderCount(start, sim.All, 1)), "The first election ended"},

@@ -63,6 +63,8 @@ type Result struct {
 	behind          string            // which server has not caught up, or empty
 	hasTerms        bool              // whether the servers report terms and leaders
 	victims         []victim          // of the faults that name a role
+	choices         []sim.Choice      // the servers of the listed faults' roles
+	correctedRoles  bool              // they differ from those that each fault would draw by itself
 
 	repeat func(w watcher) // repeats a run that no seed determines, or nil
 

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -26,7 +27,7 @@ type victimLog struct {
 func roleOf(f sim.Fault) sim.Target {
 	traits := sim.TraitsOf(f)
 	for _, target := range []sim.Target{traits.Cuts, traits.Stops, sim.TargetOf(f)} {
-		if target == sim.Leader || target == sim.Follower || target == sim.AnyOne {
+		if target == sim.Leader || target == sim.Follower || target == sim.AnyOne || schedules.HasReference(target) {
 			return target
 		}
 	}
@@ -59,12 +60,12 @@ func (r *Result) labelWithVictim(f sim.Fault) string {
 		return label
 	}
 	v, role := r.victims[i], roleOf(f)
-	at := regexp.MustCompile(`\b` + string(role) + `\b`).FindStringIndex(label)
+	at := regexp.MustCompile(`\b` + regexp.QuoteMeta(string(role)) + `\b`).FindStringIndex(label)
 	if at == nil {
 		return label
 	}
 	label = label[:at[0]] + sim.Name(v.server) + label[at[1]:]
-	if role == sim.AnyOne || v.leader == 0 {
+	if role == sim.AnyOne || v.leader == 0 || schedules.HasReference(role) {
 		return label
 	}
 	return fmt.Sprintf("%s (was %s)", label, role)

@@ -63,6 +63,7 @@ type plan struct {
 	namedFaults  sim.Schedule                       // those of a named scenario
 	unusedFields []string                           // see unusedBy
 	evidenceRules
+	listedRules
 
 	extras
 	endings
@@ -120,6 +121,7 @@ func newDraft(s Scenario, p Protocol, seed uint64) *draft {
 	d.resolveClients()
 	d.stretchTimes()
 	d.resolveFaults()
+	d.chooseListedRules()
 	d.outlastExpectations()
 	d.chooseChecks()
 	d.chooseFurtherChecks()

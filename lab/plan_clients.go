@@ -38,6 +38,7 @@ type clientTimes struct {
 	try      time.Duration // for an answer, before they ask again
 	pause    time.Duration // after a server that knows no leader
 	patience time.Duration // for an operation, before they give up
+	expected time.Duration // the patience, if an expectation has raised it
 	backoff  time.Duration // before the first retry, on average
 	tries    int           // that may time out, before they give up; zero is any number
 	adapts   bool          // try grows while all answers are slow
@@ -125,6 +126,12 @@ func (s *draft) clientTimes() clientTimes {
 	t.backoff = s.clients.backoff
 	t.tries = s.clients.tries
 	t.patience = cmp.Or(s.written.Timeout, max(t.patience, t.timeOfTries()))
+	if replay := s.written.edits.replay; replay != nil {
+		t.expected = replay.timeout
+	} else if limit := s.written.longestExpectedWait(); limit > t.patience && s.written.Timeout == 0 {
+		t.expected = limit + t.try // so that the report can tell a late answer from none
+	}
+	t.patience = max(t.patience, t.expected)
 	return t
 }
 

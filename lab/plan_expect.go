@@ -20,12 +20,13 @@ import (
 //
 // A role such as sim.Leader means the servers that the last fault with this role has hit. So after a crash of
 // the leader, sim.Leader is the crashed server, and sim.Followers are the others. Likewise, sim.Majority is the rest of
-// a fault's minority. If no fault names the leader, it is the one at the start of the span.
+// a fault's minority. If no fault names the leader, it is the one at the start of the span. See also [sim.HitBy].
 type Expectation struct {
 	text    string // it follows the word "expected", and identifies the expectation in a replay
 	scope   scope
 	span    sim.Span
-	servers sim.Target // or empty
+	servers sim.Target    // or empty
+	limit   time.Duration // within which clients need their answers, or zero
 	invalid error
 
 	asksServers bool // see run_probes.go
@@ -59,6 +60,7 @@ func AnswersWithin(span sim.Span, limit time.Duration) Expectation {
 		text:    fmt.Sprintf("answers within %s %s", expect.Time(limit), expect.Span(span)),
 		scope:   thisSpan,
 		span:    span,
+		limit:   limit,
 		invalid: cmp.Or(validateSpan(span), validatePositive("the limit", limit)),
 		check:   func(_ *Result, seen *expect.Run) expect.Outcome { return seen.AnswersWithin(span, limit) },
 	}

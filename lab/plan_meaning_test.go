@@ -297,7 +297,7 @@ func TestVaryMayReturnASwarm(t *testing.T) {
 	assert.Equal(t, runOf(swarm), runOf(lab.Scenario{Vary: func(uint64) lab.Scenario { return swarm }}))
 
 	swarm.Servers = 3
-	assert.Contains(t, fmt.Sprint(lab.Run(swarm, lab.Raft, 1).Evidence().Notes), "Servers had no effect")
+	assert.Contains(t, fmt.Sprint(lab.Run(swarm, lab.Raft, 1).Evidence().Ignored), "Servers had no effect")
 }
 
 func varying(s lab.Scenario) lab.Scenario {
@@ -310,10 +310,10 @@ func TestVaryLosesNothingSilently(t *testing.T) {
 
 		beside := varying(s)
 		beside.Faults = listed(otherFault)
-		assert.Contains(t, fmt.Sprint(lab.Run(beside, lab.Raft, 1).Evidence().Notes), "have replaced those beside it")
+		assert.Contains(t, fmt.Sprint(lab.Run(beside, lab.Raft, 1).Evidence().Ignored), "have replaced those beside it")
 
 		s.Invariants = harmless.Invariants
-		assert.Contains(t, fmt.Sprint(lab.Run(varying(s), lab.Raft, 1).Evidence().Notes), "Invariants had no effect")
+		assert.Contains(t, fmt.Sprint(lab.Run(varying(s), lab.Raft, 1).Evidence().Ignored), "Invariants had no effect")
 		_, err := varying(s).ForStudy()
 		assert.ErrorContains(t, err, "set them beside Vary")
 	})

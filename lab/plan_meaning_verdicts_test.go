@@ -281,7 +281,7 @@ func TestChangeThatNeverHappensIsReported(t *testing.T) {
 		s := bases(t)["key-value"].WithFaults(sim.Schedule{change})
 		s.Settings.OneByOne = oneByOne // Raft then refuses it
 		judged := evidence.Judge(lab.Run(s, lab.Raft, 1).Evidence(), evidence.Options{}).String()
-		assert.Equal(t, oneByOne, strings.Contains(judged, "had no effect"), judged)
+		assert.Equal(t, oneByOne, strings.Contains(judged, "never did its job"), judged)
 	}
 }
 
@@ -290,7 +290,7 @@ func TestSwarmReportsChosenChanges(t *testing.T) {
 	require.NoError(t, err)
 	swarm, err = swarm.With("changes=1s", "duration=1s")
 	require.NoError(t, err)
-	assert.Contains(t, fmt.Sprint(lab.Run(swarm, withFlaw("none"), 1).Evidence().Notes), "Set ChangesMembers")
+	assert.Contains(t, fmt.Sprint(lab.Run(swarm, withFlaw("none"), 1).Evidence().Ignored), "Set ChangesMembers")
 
 	_, err = lab.Scenario{}.With("changes=often")
 	assert.ErrorContains(t, err, "often")

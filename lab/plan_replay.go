@@ -42,6 +42,8 @@ type Replay struct {
 	branch *branch  // where the run begins to differ from the one described above, or nil
 
 	queueProbes []time.Duration // see queueProber
+	choices     []sim.Choice    // the servers of the listed faults' roles; never in the files of releases before 0.7
+	timeout     time.Duration   // of clients, if an expectation has raised it; likewise
 
 	version1     bool // see plan_legacy.go
 	mirrors      bool // see Mirror

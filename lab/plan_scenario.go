@@ -36,6 +36,7 @@ type Scenario struct {
 	Changes Changes
 
 	// Schedule lists the faults that every run has. An empty list that is not nil means that there are none.
+	// In a test, each must do its job in some seed: a fault of the leader has to hit a leader, and a filter a message.
 	Schedule sim.Schedule
 	// Faults draws further faults for a run, given the number of servers.
 	Faults func(r *rand.Rand, servers int) sim.Schedule
@@ -46,14 +47,14 @@ type Scenario struct {
 	Duration time.Duration
 	// Bites returns an error if the run did not exercise what the scenario is for.
 	Bites func(r *Result) error
-	// Promises lists, for each protocol, the situations that a batch of EnoughRuns must reach.
+	// Promises lists, for each protocol, the situations that a test, or a batch of EnoughRuns, must reach.
 	// See sim.World.Marks.
 	Promises map[string][]string
 	// Settle is the time to recover after the last fault has ended or a quorum was healed. Every
 	// operation that starts later must be answered. Zero means DefaultSettle, or more if elections are slow.
 	Settle time.Duration
 	// Timeout is how long a client tries an operation. After that, the outcome is unknown. Zero means
-	// two seconds, or more if the cluster is slow.
+	// two seconds, or more if the cluster is slow or an expectation allows more.
 	// A Workload with a Driver has its own clients, which don't use it.
 	Timeout time.Duration
 	// Due, if it is not zero, is the time from which every operation must be answered, even
@@ -62,7 +63,8 @@ type Scenario struct {
 	// SafetyOnly means that the service need not recover.
 	SafetyOnly bool
 	// AllowNoEvidence lets a test pass although no operation was answered, no write was confirmed,
-	// one of its faults can't hit anything, or nothing put an expectation to the test. See [Result.Evidence].
+	// one of its faults never did its job, a field had no effect, or nothing put an expectation to the test.
+	// See [Result.Evidence].
 	AllowNoEvidence bool
 
 	// Vary, if set, returns the scenario of a run from its seed. The cluster, the clients, the

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -204,6 +205,10 @@ func (s Scenario) recordingSet() Scenario {
 	if len(added) == 0 {
 		return s
 	}
+	if _, replaces := added[faultsName]; replaces && len(s.Schedule) > 0 {
+		s.invalid = errors.New(`in Set: "faults" would replace the Schedule; list all faults in the Schedule`)
+		return s
+	}
 	s, err := s.recording(settingsOf(added))
 	if err != nil {
 		s.invalid = fmt.Errorf("in Set: %w", err)
@@ -228,11 +233,16 @@ func (s Scenario) withSet() (Scenario, error) {
 	if len(s.Set) == 0 {
 		return s, nil
 	}
-	s = s.asWritten().recordingSet()
+	unset := s.asWritten()
+	s = unset.recordingSet()
 	if s.invalid != nil {
 		return s, s.invalid
 	}
 	if err := s.validateSettings(); err != nil {
+		unset.Set = nil
+		if own := unset.validateSettings(); own != nil && own.Error() == err.Error() { // another field is wrong
+			return s, err
+		}
 		return s, fmt.Errorf("in Set: %w", err)
 	}
 	return s.showingEdits(true), nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/text/shell"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
 )
 
@@ -17,7 +18,8 @@ func (r *Result) Command() string {
 	if r.Scenario.command != "" {
 		return r.Scenario.command
 	}
-	if r.Scenario.edits.version1 && r.Link() != "" { // the command run has other defaults
+	hasOldRoles := r.Scenario.edits.drawsRolesAlone && slices.ContainsFunc(r.plan.dueFaults, schedules.HasRandomTarget)
+	if (r.Scenario.edits.version1 || hasOldRoles) && r.Link() != "" { // the command run has other defaults
 		return r.PlayCommand()
 	}
 	return runCommand(r.Scenario, r.Protocol, "--seed", strconv.FormatUint(r.Seed, 10))
@@ -51,6 +53,8 @@ func (r *Result) Link() string {
 	if r.Scenario.edits.version1 {
 		s = s.ForOldLink()
 		set = slices.DeleteFunc(slices.Clone(set), func(setting string) bool { return setting == "terms=own" })
+	} else if r.correctedRoles {
+		parameters = append(parameters, "v=3")
 	} else {
 		parameters = append(parameters, "v=2")
 	}

@@ -1,24 +1,29 @@
 package lab
 
 import (
+	"errors"
 	"slices"
 	"time"
 
 	"quorumlab/lab/internal/draws"
 	"quorumlab/lab/internal/expect"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 	"quorumlab/node"
+	"quorumlab/sim"
 )
 
-// Clients follow the leader, so they may never ask the servers that are expected to be silent. A further client has to
-// do that. It gets a run of its own, so that an expectation changes no measure. It shares the faults of C1, or it could reach
-// servers that none of the user's clients can.
+// Clients follow the leader, so they may never ask a server that is cut off and answers from its old state, or one that is
+// expected to be silent. A further client has to do that. It gets a run of its own, so that it changes no measure. It shares
+// the faults of C1, or it could reach servers that none of the user's clients can.
 
 const (
 	// probeRounds is how often it asks each server during a span.
 	probeRounds = 16
+	// mostFaultRounds limits those of all faults together, as long as each fault gets one.
+	mostFaultRounds = 8 * probeRounds
 	// These are the lowest Numbers of its operations. Like those of a survey, they ask one server after the other.
 	firstReadProbe  = draws.FirstSurvey + 1<<27
 	firstWriteProbe = draws.FirstSurvey + 1<<28
@@ -33,9 +38,17 @@ func (r *Result) simulateProbes() *Result {
 	if probing == nil {
 		return r
 	}
-	e := probing.withoutChecks().setUp()
-	suspect := e.run() != nil
+	quick := probing.withoutChecks()
+	quick.checker = linearizability.CheckerFast
+	quick.giveUpAt = r.plan.endOfProbes()
+	e := quick.setUp()
+	failure := e.run()
+	suspect := failure != nil && !errors.Is(failure, errGivenUp) || e.world.Panicked() != nil
+	e.recorder.close()
 	probed := e.result()
+	if len(quick.probedFaults) > 0 && !suspect {
+		suspect = probed.checkLinearizability() == linearizability.VerdictViolation
+	}
 	seen := e.seenIn(probed, probing.Duration)
 	for i, x := range r.expectations {
 		if !x.asksServers {
@@ -51,18 +64,21 @@ func (r *Result) simulateProbes() *Result {
 		return r
 	}
 	e = probing.setUp()
-	return e.judgeAsDescribed(e.run())
+	if checked := e.judgeAsDescribed(e.run()); checked.Verdict != linearizability.VerdictOK {
+		return checked
+	}
+	return r
 }
 
 // withProbes returns the plan of that run. It is nil if none is needed, or if only a driver knows the requests.
 func (p *plan) withProbes() *plan {
-	moments := p.probeMoments()
+	moments, faultMoments := p.probeMoments(), p.faultMoments()
 	var probing *plan
 	switch {
-	case len(moments) == 0:
+	case len(moments)+len(faultMoments) == 0:
 		return nil
 	case p.Workload.Driver == nil:
-		probing = p.variant(p.schedule, p.Duration, probeLoad(moments, p.Servers+p.Spares))
+		probing = p.variant(p.schedule, p.Duration, p.probeLoad(moments, faultMoments))
 	case p.replicatesQueue():
 		probing = p.variant(p.schedule, p.Duration)
 		probing.queueProbes = moments
@@ -73,23 +89,76 @@ func (p *plan) withProbes() *plan {
 	return probing
 }
 
-func (p *plan) probeMoments() (moments []time.Duration) {
+// probeMoments returns when the expectations need each server to be asked.
+func (p *plan) probeMoments() []time.Duration { return momentsIn(p.silentSpans(), probeRounds) }
+
+func (p *plan) silentSpans() (spans []sim.Span) {
 	for _, x := range p.expectations {
 		if start, end := expect.Window(x.span, p.Duration); x.asksServers && start < end {
-			for round := range time.Duration(probeRounds) {
-				moments = append(moments, start+(end-start)*round/probeRounds)
-			}
+			spans = append(spans, sim.Between(start, end))
+		}
+	}
+	return spans
+}
+
+// faultMoments returns when the faults need each server to be asked.
+func (p *plan) faultMoments() []time.Duration {
+	spans := p.faultSpans()
+	rounds := min(probeRounds, mostFaultRounds/max(1, len(spans)))
+	return momentsIn(spans, max(1, rounds))
+}
+
+// faultSpans returns the different spans of the probed faults, while clients call. One without an end counts until the
+// cluster has had time to recover from the last change.
+func (p *plan) faultSpans() (spans []sim.Span) {
+	settled := schedules.LastChange(p.probedFaults) + p.Settle
+	known := make(map[sim.Span]bool)
+	for _, f := range p.probedFaults {
+		start, end := f.Window()
+		if schedules.IsEndless(f) {
+			end = settled
+		}
+		if span := sim.Between(start, min(end, p.Duration)); span.Start < span.End && !known[span] {
+			known[span] = true
+			spans = append(spans, span)
+		}
+	}
+	return spans
+}
+
+// momentsIn spreads some moments evenly over each span.
+func momentsIn(spans []sim.Span, rounds int) (moments []time.Duration) {
+	for _, span := range spans {
+		start, end := span.Window()
+		for round := range time.Duration(rounds) {
+			moments = append(moments, start+(end-start)/time.Duration(rounds)*round)
 		}
 	}
 	slices.Sort(moments)
 	return slices.Compact(moments)
 }
 
-// probeLoad returns a client that sends a read and a write to each server at some moments.
-func probeLoad(moments []time.Duration, servers int) (load Load) {
-	for round, at := range moments {
+// endOfProbes returns when the further run has shown what it can: once the last requests have had time for an answer.
+func (p *plan) endOfProbes() (last time.Duration) {
+	for _, span := range slices.Concat(p.silentSpans(), p.faultSpans()) {
+		last = max(last, time.Duration(span.End))
+	}
+	return last + p.electionTime()
+}
+
+// probeLoad returns a client that sends a read and a write to each server at the moments of expectations and of faults. A
+// model that needs a search gets only reads during faults. Writes that wait together would make that search too long.
+func (p *plan) probeLoad(moments, faultMoments []time.Duration) (load Load) {
+	all := slices.Concat(moments, faultMoments)
+	slices.Sort(all)
+	servers := p.Servers + p.Spares
+	for round, at := range slices.Compact(all) {
+		writes := !p.Workload.Model.Searched() || slices.Contains(moments, at)
 		for i := round * servers; i < (round+1)*servers; i++ {
-			load.Calls = append(load.Calls, Call{At: at, Number: firstReadProbe + i}, Call{At: at, Number: firstWriteProbe + i})
+			load.Calls = append(load.Calls, Call{At: at, Number: firstReadProbe + i})
+			if writes {
+				load.Calls = append(load.Calls, Call{At: at, Number: firstWriteProbe + i})
+			}
 		}
 	}
 	return load
@@ -102,7 +171,7 @@ func (p *plan) describeProbes() string {
 	if p.queueProbes == nil && !slices.ContainsFunc(p.Clients, isProbeLoad) {
 		return ""
 	}
-	return "NoAnswersFrom has added the last client, which asks each server. The faults of C1 hit it too."
+	return "The test has added the last client, which asks each server. The faults of C1 hit it too."
 }
 
 // queueProber does the same for a queue, whose checkers must know of every change. So it asks a harmless question, once

@@ -109,7 +109,7 @@ func (e *simulation) startPrograms(p Protocol) Protocol {
 	e.programs = p.Programs(e.world, Replay{
 		Scenario: s.scenario.Name, Protocol: p.Name, Seed: e.plan.seed, Servers: s.Servers, Clients: s.Clients, Duration: s.Duration,
 		Schedule: e.planned, OutsideOnly: s.outsideOnly, branch: s.branch, Switches: s.switches,
-		Failure: s.expected,
+		Failure: s.expected, choices: s.choices,
 	})
 	p.Server = func([]node.ID, func() rsm.StateMachine, Settings) node.Factory { return e.programs.Server }
 	return p

@@ -154,6 +154,7 @@ func (e *simulation) result() *Result {
 	_, ownServers := e.pluggedIn().(workload.Service)
 	ran := *e.plan
 	ran.readsAtEnd = e.readsAtEnd
+	choices, corrected := e.world.Choices()
 	return &Result{
 		Scenario:        e.plan.scenario,
 		Protocol:        e.plan.protocol,
@@ -171,6 +172,8 @@ func (e *simulation) result() *Result {
 		logs:            e.programsLogs(),
 		reporter:        e.reporter(),
 		victims:         e.victims.all,
+		choices:         choices,
+		correctedRoles:  corrected,
 		hasTerms:        e.hasTerms(),
 		hits:            e.world.Hits(slices.Concat(e.plan.protocol.Messages, e.plan.protocol.rareMessages)...),
 		periods:         e.world.Periods(),

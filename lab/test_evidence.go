@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/sim"
 )
 
@@ -24,8 +25,10 @@ func (s Scenario) judge(t *testing.T, all []*findings, replay *Replay) {
 		}
 		// A shrunk run is kept to show that a bug stays fixed. Without the bug it may have no answer at all.
 		f.evidence.Waived = f.evidence.Waived || replay != nil
+		options.MayMiss = f.runs < s.Seeds || testflags.Given("seed") && !testflags.Given("seeds")
 		j := evidence.Judge(f.evidence, options)
-		judgePromises(&j, s.ownPromises()[f.evidence.Protocol], f.marks, f.runs)
+		required := f.runs >= EnoughRuns || !options.MayMiss && !f.evidence.Waived
+		judgePromises(&j, s.ownPromises()[f.evidence.Protocol], f.marks, required)
 		reportJudgement(t, f.evidence.Protocol+": ", j)
 	}
 }

@@ -127,7 +127,7 @@ func (s *Script) leavesOut(f sim.Fault) bool {
 	if !valid(math.MaxInt16) || valid(0) && traits.Successor == "" && traits.Members == "" {
 		return false
 	}
-	s.notes = append(s.notes, fmt.Sprintf("The fault %q was left out, because a script has only its own clients.", f))
+	s.notes = append(s.notes, fmt.Sprintf("The fault %q was left out, because a script has only its own clients. Leave it out.", f))
 	return true
 }
 

@@ -70,17 +70,18 @@ func (s *Script) faultRecords(r *Result) (all []evidence.Fault) {
 		if isRepair(f) {
 			return
 		}
+		record.Listed = !builtIn[f]
 		record.Name = visible(schedules.WithoutTimes(f))
 		record.Planned = 1
 		record.Impossible = oneIf(record.Obstacle != "")
-		record.Specific = typesOf(f) != ""
+		record.Specific = isSpecific(f)
 		if builtIn[f] && record.Obstacle != "" {
 			record.Obstacle = evidence.InNamedScenario
 		}
 		all = append(all, record)
 	}
 	for _, h := range r.hits {
-		add(h.Fault, recordOf(h))
+		add(h.Fault, r.withJob(h, recordOf(h)))
 	}
 	for _, f := range s.aimless {
 		add(f, evidence.Fault{Obstacle: evidence.InSchedule, Why: "One of its targets has no machine. Choose other targets."})

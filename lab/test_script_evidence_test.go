@@ -196,8 +196,8 @@ func TestScriptUsesOrRefusesEachField(t *testing.T) {
 		assert.NotEqual(t, usual, outcome(s), field.Name)
 	}
 	assert.Len(t, outcome(Scenario{Set: set.Set}), 2)
-	assert.Contains(t, fmt.Sprint(outcome(Scenario{Set: map[string]string{"rate": "5"}})[1]), "rate had no effect")
-	assert.Contains(t, fmt.Sprint(outcome(Scenario{Set: map[string]string{"pause": "off"}})[1]), `"pause" in Set had no effect`)
+	assert.Contains(t, fmt.Sprint(outcome(Scenario{Set: map[string]string{"rate": "5"}})[0]), "no verdict: The setting rate had no effect")
+	assert.Contains(t, fmt.Sprint(outcome(Scenario{Set: map[string]string{"pause": "off"}})[0]), `no verdict: "pause" in Set had no effect`)
 	assert.Contains(t, outcome(Scenario{Set: map[string]string{"puase": "off"}})[0], "in Set: ")
 }
 
@@ -238,9 +238,12 @@ func TestScriptOfANamedScenario(t *testing.T) {
 	}
 }
 
-func TestScriptSharesAScenario(t *testing.T) {
+func TestScriptOfASharedScenarioNeedsAWaiver(t *testing.T) {
 	faults := parsed(t, "crash,start=2s,end=3s,target=leader", "pause,start=1s,end=2s,target=C2", "transfer,at=1s,target=follower")
 	shared := Scenario{Protocols: Protocols(), Clients: mixedClients(), Seeds: 20, Faults: func(*rand.Rand, int) sim.Schedule { return faults }}
+	_, complaint := playScript(shared, func(s *Script) { s.Put("x", "1") })
+	assert.Contains(t, complaint, "no verdict: Clients had no effect")
+	shared.AllowNoEvidence = true
 	r, complaint := playScript(shared, func(s *Script) { s.Put("x", "1") })
 	require.Empty(t, complaint)
 	for _, text := range []string{"1 leader crashed", "only on raft", "Clients had no effect", "Seeds had no effect", "was left out"} {

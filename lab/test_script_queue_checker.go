@@ -41,9 +41,6 @@ func (s *Script) drain() *drainer {
 		}
 	}
 	s.unread = errors.Is(d.err, ErrNoAnswer)
-	if !d.drained && !s.unread {
-		s.notes = append(s.notes, "A queue was deleted, or still has leased messages, so a lost message may have gone unnoticed.")
-	}
 	return d
 }
 

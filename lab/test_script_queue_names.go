@@ -25,7 +25,7 @@ func (s *Script) reviewQueues() {
 			s.notes = append(s.notes, hint)
 		}
 		if o := options[q.name]; (o.SingleActive || o.AutoDelete) && len(commandsOf[mq.Subscribe](s)) == 0 {
-			s.notes = append(s.notes, fmt.Sprintf("SingleActive and AutoDelete have no effect on queue %q, because its consumers don't subscribe.", q.name))
+			s.notes = append(s.notes, fmt.Sprintf("SingleActive and AutoDelete have no effect on queue %q, because its consumers don't subscribe. Leave them out.", q.name))
 		}
 	}
 }

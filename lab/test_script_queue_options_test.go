@@ -65,8 +65,8 @@ func TestQueueScriptSaysWhatItHasChecked(t *testing.T) {
 			q.Publish("book")
 			q.Receive().Reject()
 		})
-		require.Empty(t, complaint)
-		notes := strings.Join(sortedKeys(r.Evidence().Notes), " ")
+		require.Equal(t, c.options.SingleActive, complaint != "", complaint)
+		notes := strings.Join(sortedKeys(r.Evidence().Notes), " ") + complaint
 		assert.Contains(t, notes, c.note)
 		assert.Equal(t, c.note == "", notes == "", notes)
 		assert.Equal(t, c.rules, r.Scenario.Workload.Promises != nil, notes)

@@ -27,8 +27,8 @@ import (
 //   - Timeout is how long a client tries a request, and Settle how long the final reads are tried.
 //   - Expect, Invariants, Guarantees, SafetyOnly, Bites and AllowNoEvidence, as in [Test].
 //
-// A script sends all requests itself. Clients, and the other fields that would send some, only get a note. So a
-// script can share its scenario with [Test]. It refuses your own Promises, which need many runs.
+// A script sends all requests itself. Clients, and the other fields that would send some, leave it without a verdict,
+// unless AllowNoEvidence is set. It refuses your own Promises, which need many runs.
 func (s Scenario) Script(t T) *Script {
 	t.Helper()
 	defer failOnPanic(t)
@@ -44,9 +44,6 @@ func (s Scenario) Script(t T) *Script {
 	}
 	if s.Seeds > 1 {
 		script.notes = append(script.notes, "Seeds had no effect. Use RunScript to run the script several times.")
-	}
-	if testflags.Seeds > 1 {
-		script.notes = append(script.notes, "-seeds had no effect. Use RunScript to run the script several times.")
 	}
 	t.Cleanup(script.check)
 	return script
@@ -133,7 +130,9 @@ var unusedByScripts = map[string]string{
 
 // withoutUnscripted returns a written scenario without what a script can't use, and a note for each such thing.
 func (s Scenario) withoutUnscripted() (_ Scenario, notes []string) {
-	note := func(what, advice string) { notes = append(notes, what+" had no effect on the script. "+advice) }
+	note := func(what, advice string) {
+		notes = append(notes, what+" had no effect on the script. Leave it out. "+advice)
+	}
 	for _, e := range s.edits.list {
 		_, err := parseChange(e.name, e.value)
 		switch i := placeOf(e.name); {

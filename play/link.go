@@ -26,12 +26,16 @@ type Link struct {
 	Faults   sim.Schedule // that the user has added to those of the scenario
 	Path     string       // the name of a critical path to mark, or empty
 	// Version is 2 for a run with the defaults of [lab.Run]. Zero means a link from before release 0.6, which
-	// keeps the options and the clients that it had.
+	// keeps the options and the clients that it had. Version 3 is needed only if faults with random roles get in each
+	// other's way: they avoid that, as in [lab.Run], while in version 2 each draws its servers by itself.
 	Version int
 }
 
 // linkVersion is the version of new links.
 const linkVersion = 2
+
+// rolesVersion is that of links whose faults choose their servers together.
+const rolesVersion = 3
 
 // NewLink returns the link of the run that [lab.Run] makes of a named scenario.
 func NewLink(scenario, protocol string, seed uint64) Link {
@@ -72,10 +76,10 @@ func ParseLink(text string) (l Link, err error) {
 		seen[name] = true
 		switch name {
 		case "v":
-			if value != strconv.Itoa(linkVersion) {
+			if value != strconv.Itoa(linkVersion) && value != strconv.Itoa(rolesVersion) {
 				return l, fmt.Errorf("link: v: %.40q is unknown; want v=%d, or a newer Quorumlab", value, linkVersion)
 			}
-			l.Version = linkVersion
+			l.Version, _ = strconv.Atoi(value)
 		case "at":
 			l.At = value
 		case "path":
@@ -144,6 +148,9 @@ func (l Link) resolve() (s lab.Scenario, p lab.Protocol, err error) {
 	}
 	if l.Version < linkVersion {
 		s = s.ForOldLink()
+	}
+	if l.Version == linkVersion {
+		s = s.ForLinkOfVersion2()
 	}
 	if s, err = s.With(l.settingsFor(s)...); err != nil {
 		return s, p, fmt.Errorf("set: %w", err)

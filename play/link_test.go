@@ -85,3 +85,31 @@ func TestLinkReplacesAndAddsFaults(t *testing.T) {
 	assert.Equal(t, replaced+";"+added, lab.LinkFaults(r.Faults))
 	assert.Equal(t, text, r.Link())
 }
+
+func TestLinksKeepTheirRoles(t *testing.T) {
+	const faults = "faults=crash,start=1s,end=3s,target=S2+S3;crash,start=2s,end=3s,target=one"
+	s, err := lab.ByName("steady")
+	require.NoError(t, err)
+	s, err = s.With("duration=3s", "rate=10", faults)
+	require.NoError(t, err)
+	open := func(text string) *lab.Result {
+		l, err := ParseLink(text)
+		require.NoError(t, err)
+		s, p, err := l.resolve()
+		require.NoError(t, err)
+		return lab.Run(s, p, l.Seed)
+	}
+	corrected := 0
+	for seed := range uint64(6) {
+		r := lab.Run(s, lab.Raft, seed)
+		require.Equal(t, 3, r.Stats.Crashes)
+		assert.Equal(t, r.Fingerprint, open(r.Link()).Fingerprint)
+		if old := strings.Replace(r.Link(), "v=3", "v=2", 1); old != r.Link() {
+			corrected++
+			assert.Equal(t, 2, open(old).Stats.Crashes)
+			assert.Equal(t, old, open(old).Link())
+			assert.Contains(t, open(old).Command(), "v=2")
+		}
+	}
+	assert.Positive(t, corrected)
+}

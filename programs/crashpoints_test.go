@@ -44,7 +44,7 @@ func TestNothingTried(t *testing.T) {
 	assert.Contains(t, failing(t, "TestEveryPointAfterExit"), "outside: Linearizability")
 	assert.Contains(t, failing(t, "TestEveryPointInFirstStart"), "panic: unknown format")
 	assert.Contains(t, failing(t, "TestEveryPointIdle"), "no server has a crash point")
-	assert.Contains(t, failing(t, "TestWrongLine"), "No crash point has struck after points_test.go:1,")
+	assert.Regexp(t, "after points_test.go:1,.* never did its job. .* correct the line", failing(t, "TestWrongLine"))
 	assert.Contains(t, failing(t, "TestNegativeDuration"), "Duration is -1ns")
 }
 

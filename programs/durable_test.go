@@ -201,7 +201,7 @@ func TestDiskDamage(t *testing.T) {
 		{sim.MisdirectedWrite{Span: span, Target: "S1", Probability: 1}, "0"},
 		{sim.StaleFile{Span: span, Target: "S1", File: "f"}, "o"},
 		{sim.FailedSync{Span: span, Target: "S1"}, ""},
-		{sim.Wipe{Span: sim.Between(800*time.Millisecond, time.Second), Target: "S1"}, "-"},
+		{sim.Wipe{Span: sim.Between(800*time.Millisecond, 900*time.Millisecond), Target: "S1"}, "-"},
 	} {
 		t.Run(c.fault.Kind(), func(t *testing.T) {
 			first := true

@@ -31,6 +31,17 @@ func TestLeaderCrash(t *testing.T) {
 	})
 }
 
+// The old leader returns as a follower, so cutting it off disturbs no other server.
+func TestOldLeaderIsCutOff(t *testing.T) {
+	crash := sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}
+	cut := sim.Between(3*time.Second, 5*time.Second)
+	lab.Test(t, lab.Scenario{
+		Seeds:    2,
+		Schedule: sim.Schedule{crash, sim.Partition{Span: cut, Side: sim.HitBy(crash)}},
+		Expect:   []lab.Expectation{lab.LeaderStays(cut), lab.CaughtUpBy(6*time.Second, sim.HitBy(crash))},
+	})
+}
+
 // Every server restarts, one at a time, as in an upgrade. A majority is always up, so clients only wait for
 // elections. The history would show a lost increment of the counter.
 func TestRollingRestart(t *testing.T) {

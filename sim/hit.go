@@ -218,6 +218,8 @@ func (w *World) symptomsOf(f Fault) (count int, needed bool) {
 	switch f := f.(type) {
 	case Disturbance:
 		return s.MessagesDropped + s.MessagesDuplicated, f.Reordering == 0
+	case Bandwidth: // its links compute their condition without a message
+		return s.MessagesSent, true
 	case SlowDisk:
 		for _, m := range w.machines {
 			count += int(m.disk.last)

@@ -19,7 +19,7 @@ func (w *World) whyMissed(a *activeFault) string {
 	case Recovery:
 		return "No fault held its machines at that time. A role means the server that has it by then, so use sim.HitBy, or give the earlier fault an end."
 	case CrashPoint:
-		return "No program reached that place in its span. Choose another place or a longer span."
+		return "No program reached that place in its span. If the source has changed, correct the line. Otherwise choose a longer span."
 	case BitRot:
 		return "The disk had no such data yet. Let it happen later."
 	case StaleFile:
@@ -40,6 +40,8 @@ func (t *typeSet) advice() string {
 	switch {
 	case strings.Contains(names, "snapshot"):
 		return "A server needs a snapshot only if it has missed much. Let it be down for longer, or lower SnapshotEvery in the Settings."
+	case strings.Contains(names, "timeoutnow"), strings.Contains(names, "handover"):
+		return "Servers send them only in a transfer. Add a transfer within its span."
 	case strings.Contains(names, "vote"), strings.Contains(names, "prepare"), strings.Contains(names, "promise"):
 		return "Servers send them only in an election. Add a crash of the leader within its span."
 	}

@@ -14,7 +14,7 @@ import (
 
 // evidenceFlag adds the flag that allows a pass without evidence.
 func evidenceFlag(c *cobra.Command, allow *bool) {
-	c.Flags().BoolVar(allow, "allow-no-evidence", false, "pass even if nothing was answered, or a fault can't hit anything")
+	c.Flags().BoolVar(allow, "allow-no-evidence", false, "pass even if nothing was answered, or a fault never did its job")
 }
 
 // judgeRun returns the summary and the verdict of a single run, which has to give all the evidence itself.

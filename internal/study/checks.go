@@ -55,7 +55,7 @@ func (p *Plan) judge() (all []judged) {
 		sums[i%len(sums)].Add(o.Evidence)
 	}
 	for i, sum := range sums {
-		options := evidence.Options{Unit: "run", Waiver: p.study.waiver(), Others: sums, OutageExpected: true}
+		options := evidence.Options{Unit: "run", Waiver: p.study.waiver(), Others: sums, OutageExpected: true, Study: true}
 		ofFaults := sum
 		ofFaults.Expectations = nil
 		faultsMiss := !evidence.Judge(ofFaults, options).Passes()

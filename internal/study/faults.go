@@ -73,7 +73,7 @@ func (t *Table) missedFaults(position, protocol int) []string {
 		}
 	}
 	own := sums[protocol]
-	missing := evidence.Judge(own, evidence.Options{Waiver: t.plan.study.waiver(), Others: sums, OutageExpected: true}).Missing
+	missing := evidence.Judge(own, evidence.Options{Waiver: t.plan.study.waiver(), Others: sums, OutageExpected: true, Study: true}).Missing
 	// A test passes with milder faults than it asked for, but a point would then have the wrong label.
 	i := slices.IndexFunc(own.Faults, func(f evidence.Fault) bool { return f.Obstacle == evidence.InGuarantees })
 	if len(missing) == 0 && i >= 0 && !own.Waived {

@@ -195,7 +195,7 @@ func (part Part) run(s lab.Scenario, p lab.Protocol, seed uint64) error {
 func missingEvidence(r *lab.Result) error {
 	e := r.Evidence()
 	e.Faults = nil // they are ours, and not each of them suits every protocol
-	if j := evidence.Judge(e, evidence.Options{}); !j.Passes() {
+	if j := evidence.Judge(e, evidence.Options{MayMiss: true}); !j.Passes() {
 		return errors.New(j.Missing[0])
 	}
 	return nil

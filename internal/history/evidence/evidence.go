@@ -27,6 +27,8 @@ type Evidence struct {
 
 	// Hits counts what faults did, by a constant such as LeaderCrashed, or else by the kind of fault.
 	Hits map[string]int `json:"hits,omitempty"`
+	// HitRuns counts the runs in which each of those happened.
+	HitRuns map[string]int `json:"hitRuns,omitempty"`
 	// Faults are sorted by name. Those that a swarm has drawn are only in Hits.
 	Faults []Fault `json:"faults,omitempty"`
 
@@ -38,8 +40,10 @@ type Evidence struct {
 	Expectations []Expectation `json:"expectations,omitempty"`
 	// Resumed counts the runs in which service was due after the last fault, and clients got it.
 	Resumed int `json:"resumed"`
-	// Notes has sentences about what was not checked, each with its number of runs.
+	// Notes has sentences about what a pass doesn't show, each with its number of runs.
 	Notes map[string]int `json:"notes,omitempty"`
+	// Ignored has sentences about what the user has written and the runs have not done, counted in the same way.
+	Ignored map[string]int `json:"ignored,omitempty"`
 }
 
 // Operations counts what clients did. A refusal is not an answer.
@@ -66,10 +70,16 @@ const (
 // Fault is what one fault did. Faults that differ between seeds are counted together, by their kind.
 type Fault struct {
 	Name string `json:"name"`
-	// Planned is how often it was in a schedule. Each time it has hit, was impossible, or missed by chance.
-	Planned    int `json:"planned"`
-	Hit        int `json:"hit"`
+	// Listed means that the user has listed it, so it must do its job in some run.
+	Listed bool `json:"listed,omitempty"`
+	// Planned is how often it was in a schedule. Each time it has hit, was prevented, was impossible, or missed.
+	Planned int `json:"planned"`
+	Hit     int `json:"hit"`
+	// Prevented counts the transfers and changes that have failed because of another fault. The user may expect that.
+	Prevented  int `json:"prevented,omitempty"`
 	Impossible int `json:"impossible,omitempty"`
+	// Miss says why it has missed, and what to type.
+	Miss string `json:"miss,omitempty"`
 	// Machines counts the hits by machine.
 	Machines map[string]int `json:"machines,omitempty"`
 	// Obstacle is what made it impossible. Why explains that, and says what to type.
@@ -93,8 +103,6 @@ const (
 	InNamedScenario Obstacle = "named-scenario"
 )
 
-func (f Fault) possible() bool { return f.Impossible < f.Planned }
-
 // Add adds the evidence of other runs. The sum doesn't depend on their order.
 func (e *Evidence) Add(other Evidence) {
 	e.Protocol = cmp.Or(e.Protocol, other.Protocol)
@@ -105,6 +113,7 @@ func (e *Evidence) Add(other Evidence) {
 	e.NothingPublished = e.NothingPublished || other.NothingPublished
 	e.NothingCalled = e.NothingCalled || other.NothingCalled
 	e.Hits = addCounts(e.Hits, other.Hits)
+	e.HitRuns = addCounts(e.HitRuns, other.HitRuns)
 	for _, f := range other.Faults {
 		e.AddFault(f)
 	}
@@ -117,6 +126,7 @@ func (e *Evidence) Add(other Evidence) {
 	}
 	e.Resumed += other.Resumed
 	e.Notes = addCounts(e.Notes, other.Notes)
+	e.Ignored = addCounts(e.Ignored, other.Ignored)
 }
 
 // Add adds other operations.
@@ -138,12 +148,15 @@ func (e *Evidence) AddFault(f Fault) {
 	}
 	sum := &e.Faults[i]
 	sum.Planned += f.Planned
+	sum.Listed = sum.Listed || f.Listed
 	sum.Hit += f.Hit
+	sum.Prevented += f.Prevented
+	sum.Miss = max(sum.Miss, f.Miss) // any choice will do that doesn't depend on the order
 	sum.Impossible += f.Impossible
 	sum.Machines = addCounts(sum.Machines, f.Machines)
 	sum.UnknownTypes = addCounts(sum.UnknownTypes, f.UnknownTypes)
 	sum.Specific = sum.Specific || f.Specific
-	if f.Why > sum.Why { // any choice will do that doesn't depend on the order
+	if f.Why > sum.Why {
 		sum.Obstacle = f.Obstacle
 		sum.Why = f.Why
 	}
@@ -156,8 +169,13 @@ func (e *Evidence) AddInvariant(name string) {
 	}
 }
 
-// AddHit counts what a fault did.
-func (e *Evidence) AddHit(what string, times int) { e.Hits = addCount(e.Hits, what, times) }
+// AddHit counts what a fault did in the one run that the evidence is about.
+func (e *Evidence) AddHit(what string, times int) {
+	if e.Hits[what] == 0 {
+		e.HitRuns = addCount(e.HitRuns, what, min(times, 1))
+	}
+	e.Hits = addCount(e.Hits, what, times)
+}
 
 // AddLinearizable records that a checker has accepted a history with some answered operations. If several
 // checkers have, name them in one call.
@@ -168,6 +186,13 @@ func (e *Evidence) AddLinearizable(checker string, operations int) {
 // AddNote records a sentence about one run. Equal sentences are counted together, so it should not contain
 // anything that differs between seeds.
 func (e *Evidence) AddNote(sentence string) { e.Notes = addCount(e.Notes, sentence, 1) }
+
+// AddIgnored is AddNote for a sentence which means that the run didn't do what the user wrote. It says what to change.
+func (e *Evidence) AddIgnored(sentence string) {
+	if e.Ignored[sentence] == 0 {
+		e.Ignored = addCount(e.Ignored, sentence, 1)
+	}
+}
 
 func addCounts(sum, other map[string]int) map[string]int {
 	for key, n := range other {

@@ -21,6 +21,10 @@ type Options struct {
 	Others []Evidence
 	// Partial means that some protocols of the test have not run. A fault may be meant for one of those.
 	Partial bool
+	// MayMiss means that no fault has to do its job: the command line has left out seeds, or the user didn't write the test.
+	MayMiss bool
+	// Study means that the runs are measurements. A fault that misses gets a warning then.
+	Study bool
 }
 
 // The option that allows a pass without evidence.
@@ -64,31 +68,14 @@ func Judge(e Evidence, o Options) Judgement {
 		j.Missing = append(j.Missing, reason)
 	}
 	for _, f := range e.Faults {
-		for _, name := range f.typesUnknownTo(o.Others) {
-			j.Notes = append(j.Notes, fmt.Sprintf("No message had the type %q of the fault %q. Check its spelling, unless it is meant for another protocol.", name, f.Name))
-		}
-		switch {
-		case f.Hit > 0 && f.Impossible == 0:
-		case f.possible() && f.Impossible > 0:
-			j.Notes = append(j.Notes, fmt.Sprintf("The fault %q couldn't hit anything %d of %d times. %s", f.Name, f.Impossible, f.Planned, f.Why))
-		case f.possible():
-			j.Notes = append(j.Notes, fmt.Sprintf("The fault %q had no effect. It may have one with other seeds or at another time.", f.Name))
-		case f.Obstacle == InNamedScenario:
-			j.Notes = append(j.Notes, fmt.Sprintf("The fault %q had no effect. %s", f.Name, f.Why))
-		case !e.excuses(f, o):
-			j.Missing = append(j.Missing, fmt.Sprintf("The fault %q can't hit anything. %s", f.Name, f.Why))
-		case f.Obstacle == InGuarantees:
-			j.Notes = append(j.Notes, fmt.Sprintf("The fault %q goes beyond the protocol's promises. %s", f.Name, f.Why))
-		}
+		e.judgeFault(&j, f, o)
 	}
+	e.judgeIgnored(&j, o)
 	e.judgeExpectations(&j)
 	for _, note := range slices.Sorted(maps.Keys(e.Notes)) {
-		if runs := e.Notes[note]; runs < e.Runs {
-			note += fmt.Sprintf(" (%d of %s)", runs, names.Count(e.Runs, "run"))
-		}
-		j.Notes = append(j.Notes, note)
+		j.Notes = append(j.Notes, note+e.share(e.Notes[note]))
 	}
-	if e.Runs > 0 && e.Called == 0 && len(e.Invariants) == 0 {
+	if e.Runs > 0 && e.Called == 0 && len(e.Invariants) == 0 && e.expectationsMet() == 0 {
 		j.Notes = append(j.Notes, "There were no operations and no invariants to check.")
 	}
 	if e.Waived {
@@ -128,34 +115,23 @@ func (e Evidence) missingAnswers() string {
 	return ""
 }
 
-// excuses reports whether a test is meaningful although one of its faults can't hit this protocol.
-func (e Evidence) excuses(f Fault, o Options) bool {
-	switch f.Obstacle {
-	case InGuarantees:
-		return slices.ContainsFunc(e.Faults, Fault.possible)
-	case InProtocol:
-		// One schedule may have a filter for each protocol. Each protocol then needs its own.
-		hasOwn := slices.ContainsFunc(e.Faults, func(own Fault) bool {
-			return own.possible() && (own.Specific || !f.Specific)
-		})
-		return hasOwn && (o.Partial || fitsAny(f, o.Others))
-	}
-	return false
-}
-
-// typesUnknownTo returns the types of messages that a fault has named in vain in each run, also of other protocols.
-func (f Fault) typesUnknownTo(others []Evidence) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(f.UnknownTypes)), func(name string) bool {
-		knows := func(same Fault) bool {
-			return same.Name == f.Name && same.UnknownTypes[name]+same.Impossible < same.Planned
+// judgeIgnored requires that some run has done each thing that the user wrote. A field may be meant for another
+// protocol of the test.
+func (e Evidence) judgeIgnored(j *Judgement, o Options) {
+	for _, sentence := range slices.Sorted(maps.Keys(e.Ignored)) {
+		heeds := func(other Evidence) bool { return other.Ignored[sentence] < other.Runs }
+		if heeds(e) || o.Partial || o.MayMiss || o.Study || slices.ContainsFunc(o.Others, heeds) {
+			j.Notes = append(j.Notes, sentence+e.share(e.Ignored[sentence]))
+		} else {
+			j.Missing = append(j.Missing, sentence)
 		}
-		return knows(f) || slices.ContainsFunc(others, func(e Evidence) bool { return slices.ContainsFunc(e.Faults, knows) })
-	})
+	}
 }
 
-// fitsAny reports whether a fault can hit one of some protocols.
-func fitsAny(f Fault, protocols []Evidence) bool {
-	return slices.ContainsFunc(protocols, func(e Evidence) bool {
-		return slices.ContainsFunc(e.Faults, func(same Fault) bool { return same.Name == f.Name && same.possible() })
-	})
+// share says how many of the runs a note is about, unless it is about all.
+func (e Evidence) share(runs int) string {
+	if runs >= e.Runs {
+		return ""
+	}
+	return fmt.Sprintf(" (%d of %s)", runs, names.Count(e.Runs, "run"))
 }

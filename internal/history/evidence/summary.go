@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,7 +11,7 @@ import (
 
 // summary says in a line what the runs did and checked.
 func (e Evidence) summary(unit string) string {
-	parts := append(e.describeHits(), e.describeAnswers())
+	parts := append(e.describeHits(unit), e.describeAnswers())
 	if e.WritesRead > 0 {
 		parts = append(parts, count(e.WritesRead, "confirmed write")+" followed by a read")
 	}
@@ -33,21 +34,21 @@ func (e Evidence) summary(unit string) string {
 // kindsShown is the most kinds of fault that a summary names, besides crashes.
 const kindsShown = 3
 
-func (e Evidence) describeHits() (parts []string) {
+func (e Evidence) describeHits(unit string) (parts []string) {
 	other := ""
-	if n := e.Hits[LeaderCrashed]; n > 0 {
-		parts = append(parts, count(n, "leader")+" crashed")
+	if e.Hits[LeaderCrashed] > 0 {
+		parts = append(parts, e.describeHit(LeaderCrashed, "the", "leader", "crashed", unit))
 		other = "other "
 	}
-	if n := e.Hits[ServerCrashed]; n > 0 {
-		parts = append(parts, count(n, other+"server")+" crashed")
+	if e.Hits[ServerCrashed] > 0 {
+		parts = append(parts, e.describeHit(ServerCrashed, "some", other+"server", "crashed", unit))
 		other = "other "
 	}
 	var kinds []string
 	total := 0
 	for _, kind := range slices.Sorted(maps.Keys(e.Hits)) {
 		if kind != LeaderCrashed && kind != ServerCrashed {
-			kinds = append(kinds, count(e.Hits[kind], kind+" fault")+" hit")
+			kinds = append(kinds, e.describeHit(kind, "the", kind+" fault", "hit", unit))
 			total += e.Hits[kind]
 		}
 	}
@@ -55,6 +56,16 @@ func (e Evidence) describeHits() (parts []string) {
 		return append(parts, fmt.Sprintf("%s of %d kinds hit", count(total, other+"fault"), len(kinds)))
 	}
 	return append(parts, kinds...)
+}
+
+// describeHit says how often something happened: "6 leaders crashed". If the user's faults have done it only in some
+// runs, it counts those instead: "the leader crashed in 2 of 3 seeds".
+func (e Evidence) describeHit(key, article, noun, verb, unit string) string {
+	hasListed := slices.ContainsFunc(e.Faults, func(f Fault) bool { return f.Listed })
+	if runs := e.HitRuns[key]; hasListed && 0 < runs && runs < e.Runs {
+		return fmt.Sprintf("%s %s %s in %s of %s", article, noun, verb, grouped(runs), count(e.Runs, cmp.Or(unit, "seed")))
+	}
+	return count(e.Hits[key], noun) + " " + verb
 }
 
 func (e Evidence) describeAnswers() string {

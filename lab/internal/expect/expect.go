@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -99,7 +100,7 @@ func Target(target sim.Target, conjunction string) string {
 		switch _, isName := part.Machines(); {
 		case isName:
 			parts = append(parts, string(part))
-		case isReference(part):
+		case schedules.HasReference(part):
 			parts = append(parts, "the servers of "+string(part))
 		case part == sim.All:
 			parts = append(parts, "the servers")

@@ -3,9 +3,9 @@ package expect
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -76,13 +76,11 @@ func (r *Recorder) whyNone(part sim.Target, end time.Duration) string {
 	switch {
 	case slices.Contains(roles, part):
 		return fmt.Sprintf("No fault has chosen servers for the role %q by then. %s", part, r.adviceOnRoles(end))
-	case isReference(part):
+	case schedules.HasReference(part):
 		return fmt.Sprintf("No fault %s has hit a server. Name a fault of the Schedule in sim.HitBy.", part)
 	}
 	return fmt.Sprintf("No server is in the region %q. Name one that the setting regions has.", part)
 }
-
-func isReference(part sim.Target) bool { return strings.Contains(string(part), "@") }
 
 // adviceOnRoles says what to use instead of a role that no fault has chosen before a time.
 func (r *Recorder) adviceOnRoles(end time.Duration) string {

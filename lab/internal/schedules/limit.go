@@ -25,6 +25,14 @@ const recoveryTime = 500 * time.Millisecond
 // LimitDown returns a schedule in which at most some of the servers are down or recovering at
 // once.
 func LimitDown(schedule sim.Schedule, most, servers int, r *rand.Rand) sim.Schedule {
+	plain := withoutReferences(schedule)
+	if limited := limitDown(plain, most, servers, r); !slices.Equal(limited, plain) {
+		return limited
+	}
+	return schedule
+}
+
+func limitDown(schedule sim.Schedule, most, servers int, r *rand.Rand) sim.Schedule {
 	cutOff, cut := firstEndlessCut(schedule)
 	schedule = slices.DeleteFunc(slices.Clone(schedule), func(f sim.Fault) bool {
 		start, _ := f.Window()

@@ -1,0 +1,257 @@
+package lab
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// The surroundings in which a fault works or can't. The fault comes first, and these follow it.
+const (
+	whileS2IsDown   = " crash,start=500ms,end=3s,target=S2"
+	whileAllAreDown = " crash,start=500ms,end=3s,target=all"
+	withElection    = " crash,start=1200ms,end=1800ms,target=leader"
+	alwaysWorks     = "" // it has no job that it could miss
+)
+
+// jobs has, for each kind of fault, the fields with which it does its job, and those with which it can't.
+var jobs = map[string]struct{ works, cannot string }{
+	"crash":                {"$span,target=leader", "$span,target=S2" + whileS2IsDown},
+	"pause":                {"$span,target=follower", "$span,target=S2" + whileS2IsDown},
+	"slow-cpu":             {"$span,target=one,perMessage=1ms", "$span,target=S2,perMessage=1ms" + whileS2IsDown},
+	"wipe":                 {"start=1s,target=follower", "start=1ms,target=leader"},
+	"crash-point":          {"$span,target=C2,by=kill,length=100ms", "start=1s,end=1000001us,target=C2,by=kill,length=100ms"},
+	"downfall":             {"start=0s,end=1s,by=pause,after=1ms,length=50ms", "$span,by=pause,after=1ms,length=50ms"},
+	"partition":            {"$span,side=leader", "$span,side=follower,other=follower"},
+	"flapping":             {"$span,side=one,period=100ms", "start=1ms,end=1s,side=leader,period=100ms"},
+	"shape":                {"$span,name=isolate-leader", "start=1ms,end=1s,name=isolate-leader"},
+	"constrained-election": {"$span,lag=300ms", "start=1ms,end=1s,lag=300ms"},
+	"disturbance":          {"$span,loss=0.1", "$span,loss=0.000000001"},
+	"slow-network":         {"$span,target=one,latency=20ms", "start=1ms,end=2ms,target=S2,latency=20ms"},
+	"bandwidth":            {"$span,target=one,bytesPerSecond=20000", "start=1ms,end=2ms,target=S2,bytesPerSecond=20000"},
+	"clog":                 {"$span,from=leader,to=follower", "$span,from=S2,to=S1" + whileS2IsDown},
+	"filter":               {"$span,types=vote,delay=1ms" + withElection, "$span,types=vote,drop=1"},
+	"restart":              {"$span,target=all,types=replicated,probability=0.1,length=20ms", "$span,target=all,types=vote,probability=1,length=20ms"},
+	"echo":                 {"$span,probability=0.5,delay=100ms", "$span,probability=0.000000001,delay=100ms"},
+	"bare-quorums":         {"$span,probability=1,types=replicate", "$span,probability=1,types=ask-vote"},
+	"stragglers":           {"$span,probability=0.3", "$span,probability=0.3" + whileAllAreDown},
+	"one-message":          {"$span,types=replicate,from=leader,to=followers,is=lost", "$span,types=replicate,from=leader,to=followers,nth=9999,is=lost"},
+	"clock-skew":           {"$span,target=one,by=100ms", "start=1ms,end=1s,target=leader,by=100ms"},
+	"clock-drift":          {"$span,target=leader,rate=0.05", "start=1ms,end=1s,target=leader,rate=0.05"},
+	"clock-jump":           {"at=1s,target=one,by=1s", "at=1ms,target=leader,by=1s"},
+	"clock-strobe":         {"$span,target=one,by=20ms,every=20ms", "start=1ms,end=1s,target=leader,by=20ms,every=20ms"},
+	"slow-disk":            {"$span,target=leader,factor=20", "$span,target=S2,factor=20" + whileS2IsDown},
+	"full-disk":            {"$span,target=one", "$span,target=S2" + whileS2IsDown},
+	"disk-errors":          {"$span,target=one,write=0.5", "$span,target=one,write=0.000000001"},
+	"failed-sync":          {"$span,target=follower", "$span,target=S2" + whileS2IsDown},
+	"lying-disk":           {"$span,target=one", "$span,target=S2" + whileS2IsDown},
+	"lost-write":           {"$span,target=one,probability=0.5", "$span,target=one,probability=0.000000001"},
+	"stale-file":           {"start=1s,end=3s,target=all,file=raft-vote-1" + withElection, "$span,target=one,file=raft-vote-1"},
+	"misdirected-write":    {"$span,target=one,probability=0.5", "$span,target=one,probability=0.000000001"},
+	"bit-rot":              {"at=1s,target=one", "at=1ms,target=one,settled=true"},
+	"transfer":             {"at=1s,target=follower", "at=2s,target=transfer@1s transfer,at=1s,target=follower"},
+	"membership":           {"at=1s,members=S1+S2+S4", "at=1s,members=S1+S2+S3"},
+	"expiry":               {"at=1s,target=follower", "at=1s,target=S2" + whileS2IsDown},
+	"request":              {"at=1s,from=C1", "at=1s,from=C1 crash,start=500ms,end=3s,target=C1"},
+	"drop":                 {"at=1s,from=all,to=all slow-network,start=500ms,end=2s,latency=60ms", "at=1s,from=all,to=all,nth=999"},
+	"action":               {"at=1s,target=C1,do=publish+work+book", "at=1s,target=C1,do=publish+work+book crash,start=500ms,end=3s,target=C1"},
+	"recovery":             {"at=2s,target=S2,of=power" + whileS2IsDown, "at=2s,target=S3,of=power" + whileS2IsDown},
+	"heal":                 {"at=2s,target=all+clients", alwaysWorks},
+	"added":                {"at=2s", alwaysWorks},
+}
+
+// scenarioOfJob returns a scenario with a fault of a kind, and the name of that fault.
+func scenarioOfJob(t *testing.T, kind, fields string) (Scenario, string) {
+	s := Scenario{Clients: []Load{{Rate: 50}}}
+	switch kind {
+	case "crash-point":
+		s = Queues{"work": {}}.Scenario(Producer{Queue: "work", Rate: 5}, Consumer{Queue: "work"}.Handle(func(job *Job) { job.Acknowledge() }))
+	case "action":
+		s = mustFind("queue-playground")
+	}
+	s.Schedule = parsed(t, strings.Fields(kind+","+strings.ReplaceAll(fields, "$span", "start=1s,end=2s"))...)
+	s.Duration = 4 * time.Second
+	s.SafetyOnly = true
+	return s, s.Schedule[0].String()
+}
+
+func TestEachKindOfFaultMustDoItsJob(t *testing.T) {
+	page, err := os.ReadFile("../docs/reference/faults.md")
+	require.NoError(t, err)
+	kinds := regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| `sim\\.").FindAllStringSubmatch(string(page), -1)
+	require.Len(t, kinds, len(jobs), "the table is generated from all kinds")
+	for _, match := range kinds {
+		kind := match[1]
+		require.Contains(t, jobs, kind)
+		for _, p := range Protocols()[:testflags.SlowAmount(1, 2)] {
+			if kind == "stale-file" && p.Name != Raft.Name { // it names a file of Raft
+				continue
+			}
+			s, _ := scenarioOfJob(t, kind, jobs[kind].works)
+			if j := RunSeeds(t.Context(), s, p, 1, 2, nil).Judgement; assert.NotNil(t, j, "%s on %s", kind, p.Name) {
+				assert.Empty(t, j.Missing, "%s on %s", kind, p.Name)
+			}
+			if jobs[kind].cannot == alwaysWorks {
+				continue
+			}
+			s, name := scenarioOfJob(t, kind, jobs[kind].cannot)
+			if j := RunSeeds(t.Context(), s, p, 1, 2, nil).Judgement; assert.NotNil(t, j, "%s on %s", kind, p.Name) {
+				assert.Contains(t, j.String(), `no verdict: The fault "`+name+`" never did its job. `, p.Name)
+			}
+		}
+	}
+}
+
+// alteredRaft is Raft, except for the messages that a function takes.
+type alteredRaft struct {
+	node.Handler
+	node.Leader
+	takes func(from node.ID, m node.Message) bool
+}
+
+func (s alteredRaft) Receive(from node.ID, m node.Message) {
+	if !s.takes(from, m) {
+		s.Handler.Receive(from, m)
+	}
+}
+
+func raftExcept(takes func(env node.Env, own rsm.StateMachine, from node.ID, m node.Message) bool) Protocol {
+	server := func(servers []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory {
+		return func(env node.Env) node.Handler {
+			var own rsm.StateMachine
+			correct := Raft.Server(servers, func() rsm.StateMachine { own = machine(); return own }, settings)(env)
+			return alteredRaft{correct, correct.(node.Leader), func(from node.ID, m node.Message) bool { return takes(env, own, from, m) }}
+		}
+	}
+	return Protocol{Name: "altered", Server: server, Guarantees: Guarantees{ChangesMembers: true}}
+}
+
+func TestRequestsMustTakePlace(t *testing.T) {
+	answering := func(status rsm.Status) Protocol {
+		return raftExcept(func(env node.Env, _ rsm.StateMachine, from node.ID, m node.Message) bool {
+			_, transfers := m.(rsm.TransferLeadership)
+			_, changes := m.(rsm.ChangeMembership)
+			if transfers {
+				env.Send(from, rsm.AdminReply{Status: status})
+			}
+			return transfers || changes
+		})
+	}
+	const transfer, change = "transfer,at=2s,target=follower", "membership,at=2s,members=S1+S2+S4"
+	const inMinority = " crash,start=1s,end=6s,target=followers"
+	for _, c := range []struct {
+		faults   string
+		protocol Protocol
+		passes   bool
+	}{
+		{transfer + inMinority, Raft, true},
+		{transfer + inMinority, Paxos, true},
+		{change + inMinority, Raft, true},
+		{change + inMinority, Paxos, true},
+		{"transfer,at=2s,target=crash@1s crash,start=1s,end=6s,target=follower", Raft, true},
+		{transfer, answering(rsm.Refused), false},
+		{transfer, answering(rsm.OK), false},
+		{transfer + inMinority, answering(rsm.Refused), false},
+		{change + inMinority, answering(rsm.Refused), false},
+	} {
+		r := Run(smallWithFaults(t, strings.Fields(c.faults)...), c.protocol, 1)
+		require.Empty(t, r.Violation, c.faults)
+		j := judgementOf(r)
+		assert.Equal(t, c.passes, !strings.Contains(j, "never did its job"), "%s on %s: %s", c.faults, c.protocol.Name, j)
+		assert.NotRegexp(t, "(transfer|membership) faults? hit", j)
+	}
+}
+
+func TestSummaryCountsWhatHappened(t *testing.T) {
+	s := Scenario{Clients: []Load{{Rate: 20}}, Schedule: parsed(t, "crash,start=190ms,end=1s,target=leader"), Duration: time.Second}
+	sweep := RunSeeds(t.Context(), s, Raft, 1, 6, nil)
+	assert.Regexp(t, `^the leader crashed in [1-5] of 6 seeds, some other server crashed in [1-5] of 6 seeds, [^\n]*$`, sweep.Judgement.String())
+	assert.Contains(t, evidence.Judge(sweep.Evidence, evidence.Options{Study: true}).String(), "did its job only")
+	s.Guarantees.NoLeader = true
+	s.Schedule = parsed(t, "crash,start=1ms,end=1s,target=leader")
+	assert.Empty(t, RunSeeds(t.Context(), s, Raft, 1, 1, nil).Judgement.Missing)
+}
+
+func TestTestNeedsItsLeader(t *testing.T) {
+	if inChild() {
+		Test(t, Scenario{
+			Protocols: []Protocol{Raft},
+			Seeds:     3,
+			Set:       map[string]string{"election-timeout": "1s", "rate": "20"},
+			Schedule:  sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 3*time.Second), Target: sim.Leader}},
+		})
+		return
+	}
+	assert.Regexp(t, `(?s)no verdict: .* No server was leader .* for example at \ds\..*--- FAIL`, runChild(t))
+	for _, narrowed := range []string{"-quorumlab.seed=2", "-quorumlab.seeds=2", "-test.run=^" + t.Name() + "$/raft/scenario/1"} {
+		assert.Regexp(t, `(?s)note: .* No server was leader.*\nPASS`, runChild(t, narrowed))
+	}
+}
+
+func TestTestAsksEveryServer(t *testing.T) {
+	stale := raftExcept(func(env node.Env, own rsm.StateMachine, from node.ID, m node.Message) bool {
+		request, ok := m.(rsm.Request)
+		isStale := ok && request.ReadOnly && env.Now() > time.Second // by then, the clients have found the leader
+		if isStale {
+			env.Send(from, rsm.Reply{Client: request.Client, Sequence: request.Sequence, Status: rsm.OK, Result: own.Read(request.Command)})
+		}
+		return isStale
+	})
+	s := Scenario{Name: "cut", Schedule: parsed(t, "partition,start=2s,end=4s,side=follower"), Duration: 5 * time.Second}
+	inTest, err := s.completed()
+	require.NoError(t, err)
+	for seed := range uint64(testflags.SlowAmount(2, 20)) {
+		assert.Empty(t, Run(s, stale, seed).Violation, "its own clients stay with the leader")
+		r := Run(inTest, stale, seed)
+		assert.Equal(t, Class{Outside, "Linearizability"}, r.Failure)
+		assert.Equal(t, r.Violation, r.Freeze().Run(inTest, stale).Violation)
+		alone, asked := Run(s, Raft, seed).Summary(), Run(inTest, Raft, seed).Summary()
+		assert.Equal(t, alone, asked, "the further run changes no measure")
+	}
+}
+
+func TestMistakesAreBlamedOnTheirField(t *testing.T) {
+	drift := sim.Schedule{sim.ClockDrift{Target: "S1", Rate: -5}}
+	_, err := Scenario{Schedule: drift, Set: map[string]string{"latency": "2ms"}}.completed()
+	require.ErrorContains(t, err, "rate")
+	assert.NotContains(t, err.Error(), "in Set")
+
+	both := Scenario{Schedule: parsed(t, "pause,start=1s,end=2s,target=S1"), Set: map[string]string{"faults": "none"}}
+	_, err = both.completed()
+	assert.ErrorContains(t, err, "would replace the Schedule")
+	assert.ErrorContains(t, Run(both, Raft, 1).Err, "would replace the Schedule")
+	both.Set = nil
+	_, err = both.With("faults=none")
+	assert.NoError(t, err)
+
+	reads := Scenario{Set: map[string]string{"reads": "lease", "read-share": "100%"}, Duration: 2 * time.Second}
+	reads.Expect = []Expectation{CaughtUpBy(time.Second, sim.All)}
+	assert.ErrorContains(t, Run(reads, Paxos, 1).Err, "Let the clients write")
+}
+
+func TestAnyNameWorksForArtifacts(t *testing.T) {
+	for _, name := range []string{"TestA/sub", "crash 2/3", "../up", "a:b?", "-x", "//"} {
+		s, p, dir := quickScenario(), Raft, t.TempDir()
+		s.Name = name
+		p.Name = name
+		written, err := Run(s, p, 1).WriteTraces(dir)
+		require.NoError(t, err)
+		files, err := os.ReadDir(dir)
+		require.NoError(t, err)
+		assert.GreaterOrEqual(t, len(files), len(written))
+		for _, file := range files {
+			assert.Regexp(t, `^[\w.][\w.-]*$`, file.Name())
+		}
+	}
+}

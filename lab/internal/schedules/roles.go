@@ -1,0 +1,126 @@
+package schedules
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"quorumlab/sim"
+)
+
+var randomRoles = []sim.Target{sim.AnyOne, sim.Follower, sim.Minority, sim.Majority, sim.LeaderMinority}
+
+// targetsOf returns the targets of a fault that are not empty.
+func targetsOf(f sim.Fault) (targets []sim.Target) {
+	value := reflect.Indirect(reflect.ValueOf(f))
+	for _, field := range reflect.VisibleFields(value.Type()) {
+		if t := value.FieldByIndex(field.Index); field.Type == reflect.TypeFor[sim.Target]() && !t.IsZero() {
+			targets = append(targets, sim.Target(t.String()))
+		}
+	}
+	return targets
+}
+
+// HasRandomTarget reports whether a fault draws the servers that it hits.
+func HasRandomTarget(f sim.Fault) bool {
+	targets := targetsOf(f)
+	return slices.ContainsFunc(targets, func(t sim.Target) bool { return slices.ContainsFunc(randomRoles, t.Includes) })
+}
+
+// HasUncertainTarget reports whether a fault draws its servers, or takes those of another fault.
+func HasUncertainTarget(f sim.Fault) bool {
+	targets := targetsOf(f)
+	return HasRandomTarget(f) || slices.ContainsFunc(targets, HasReference)
+}
+
+// HasReference reports whether a target names the servers of a fault, see sim.HitBy.
+func HasReference(t sim.Target) bool { return strings.Contains(string(t), "@") }
+
+// withoutReferences returns a schedule whose faults have the target of an earlier fault instead of a reference to it.
+// They stop as many servers as before.
+func withoutReferences(schedule sim.Schedule) sim.Schedule {
+	plain := slices.Clone(schedule)
+	for i, f := range schedule {
+		if target := sim.TargetOf(f); HasReference(target) {
+			plain[i] = WithField(f, "Target", referredTo(target, f, schedule))
+		}
+	}
+	return plain
+}
+
+// referredTo replaces the references in a target of a fault.
+func referredTo(target sim.Target, f sim.Fault, schedule sim.Schedule) sim.Target {
+	var parts []string
+	start, _ := f.Window()
+	for part := range target.Parts() {
+		if !HasReference(part) {
+			parts = append(parts, string(part))
+			continue
+		}
+		for _, earlier := range schedule {
+			if began, _ := earlier.Window(); began >= start || sim.HitBy(earlier) != part {
+				continue
+			}
+			targets := targetsOf(earlier)
+			parts = append(parts, string(referredTo(append(targets, sim.All)[0], earlier, schedule)))
+		}
+	}
+	if len(parts) == 0 { // shrinking has removed that fault
+		return sim.AnyOne
+	}
+	return sim.Target(strings.Join(parts, "+"))
+}
+
+// Choices returns the choices that belong to the faults of a schedule. They may have been made for a slightly
+// different one: shrinking removes faults and moves them, and message types are translated for each protocol.
+func Choices(schedule sim.Schedule, made []sim.Choice) (kept []sim.Choice) {
+	if len(made) == 0 {
+		return nil
+	}
+	unused := make(map[sim.Fault][]sim.Choice)
+	for _, c := range made {
+		unused[c.Fault] = append(unused[c.Fault], c)
+	}
+	take := func(original, now sim.Fault) {
+		kept = append(kept, sim.Choice{Fault: now, Servers: unused[original][0].Servers})
+		unused[original] = unused[original][1:]
+	}
+	var changed sim.Schedule
+	for _, f := range schedule {
+		if len(unused[f]) > 0 {
+			take(f, f)
+		} else {
+			changed = append(changed, f)
+		}
+	}
+	left := slices.DeleteFunc(slices.Clone(made), func(c sim.Choice) bool { return len(unused[c.Fault]) == 0 })
+	for _, f := range changed {
+		var nearest sim.Fault
+		for _, c := range left {
+			if len(unused[c.Fault]) > 0 && isVariantOf(f, c.Fault) && (nearest == nil || distance(f, c.Fault) < distance(f, nearest)) {
+				nearest = c.Fault
+			}
+		}
+		if nearest != nil {
+			take(nearest, f)
+		}
+	}
+	return kept
+}
+
+// isVariantOf reports whether two faults differ only in their times, or else only in what is neither time nor target.
+func isVariantOf(a, b sim.Fault) bool {
+	if a.Kind() != b.Kind() {
+		return false
+	}
+	targets := targetsOf(a)
+	others := targetsOf(b)
+	return Moved(a, 0, 0) == Moved(b, 0, 0) || distance(a, b) == 0 && slices.Equal(targets, others)
+}
+
+// distance says how far the windows of two faults are apart.
+func distance(a, b sim.Fault) int64 {
+	start, end := a.Window()
+	otherStart, otherEnd := b.Window()
+	return int64((start-otherStart).Abs()/2 + (end-otherEnd).Abs()/2)
+}

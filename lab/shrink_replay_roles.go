@@ -1,0 +1,48 @@
+package lab
+
+import (
+	"fmt"
+	"slices"
+
+	"quorumlab/lab/internal/schedules"
+	"quorumlab/sim"
+)
+
+// savedChoices returns what a replay has to know about the roles of the run. That is nothing if they would get the same
+// servers anyway, whichever faults are removed.
+func (r *Result) savedChoices() []sim.Choice {
+	mayMove := func(c sim.Choice) bool { return len(r.Faults) > 1 && schedules.HasUncertainTarget(c.Fault) }
+	if !r.correctedRoles && !slices.ContainsFunc(r.choices, mayMove) {
+		return nil
+	}
+	return r.choices
+}
+
+// choiceFile is the JSON format of a sim.Choice.
+type choiceFile struct {
+	Fault   string       `json:"fault"`
+	Servers []sim.Target `json:"servers,omitempty"`
+}
+
+func choiceFilesOf(choices []sim.Choice) (files []choiceFile) {
+	for _, c := range choices {
+		files = append(files, choiceFile{sim.FaultText(c.Fault), c.Servers})
+	}
+	return files
+}
+
+func parseChoices(files []choiceFile) (choices []sim.Choice, err error) {
+	for i, file := range files {
+		f, err := sim.ParseFault(file.Fault)
+		if err != nil {
+			return nil, fmt.Errorf("roles: fault %d: %w", i+1, err)
+		}
+		for _, servers := range file.Servers {
+			if _, named := servers.Machines(); !named && servers != "" {
+				return nil, fmt.Errorf("roles: fault %d: servers: %.40q are no names; want a list such as S1+S2", i+1, servers)
+			}
+		}
+		choices = append(choices, sim.Choice{Fault: f, Servers: file.Servers})
+	}
+	return choices, nil
+}
