@@ -116,6 +116,7 @@ import "embed"
 //go:embed internal/worlds/fakedisk/[^.]*.go
 //go:embed internal/worlds/fakemachine/[^.]*.go
 //go:embed internal/worlds/hosts/[^.]*.go
+//go:embed internal/worlds/narrator/[^.]*.go
 //go:embed internal/worlds/picture/[^.]*.go
 //go:embed lab/[^.]*.go
 //go:embed lab/internal/assigned/[^.]*.go

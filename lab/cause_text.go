@@ -54,14 +54,6 @@ func (c *Cause) Rates() string {
 	return text + c.After.share() + " just after it"
 }
 
-// section is the part of a failure report about the cause. It is empty if there is none.
-func (c *Cause) section() string {
-	if c == nil {
-		return ""
-	}
-	return fmt.Sprintf("\nWhen it went wrong:\n%s\n  failure rate: %s\n", indent(c.When()), c.Rates())
-}
-
 // share returns the rate with its limits.
 func (r Rate) share() string {
 	return fmt.Sprintf("%.0f %% (%v)", r.percent(), r)

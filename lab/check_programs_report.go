@@ -33,9 +33,17 @@ func (r *Result) describeFailure(failure error) string {
 	case ok && r.reporter != nil:
 		return r.reporter.DescribeFailure(f)
 	case ok && r.Protocol.Hosts != nil:
-		return fmt.Sprintf("%v (at %v on %s)", f.Err, f.At, r.Protocol.hosts().Of(f.Machine))
+		return f.Err.Error() + r.locate(f)
 	}
 	return failure.Error()
+}
+
+// locate returns the words with which the text of a failure says when and where it was noticed, or nothing.
+func (r *Result) locate(failure error) string {
+	if f, ok := errors.AsType[*sim.Failure](failure); ok {
+		return fmt.Sprintf(" (at %v on %s)", f.At, r.Protocol.hosts().Of(f.Machine))
+	}
+	return ""
 }
 
 // explainUnanswered returns a line to add to a violation of liveness, or nothing.

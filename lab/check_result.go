@@ -58,6 +58,7 @@ type Result struct {
 	noticedAt       time.Duration     // when a check found it during the run, or zero
 	logs            map[string][]byte // of programs, by the name of the file
 	reporter        programsReporter  // or nil
+	location        string            // the end of the violation that says when and where it was noticed
 	stack           []byte            // of the panic that ended the run, or nil
 	membershipStuck string            // why a membership change is overdue, or empty
 	behind          string            // which server has not caught up, or empty

@@ -131,6 +131,7 @@ func (r *Result) fail(class Class, what string) {
 func (r *Result) recordFailure(failure error) {
 	if failure != nil {
 		r.stack = stackOf(failure)
+		r.location = r.locate(failure)
 		r.violate(classOf(failure), r.describeFailure(failure))
 	}
 }

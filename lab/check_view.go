@@ -1,8 +1,7 @@
 package lab
 
 import (
-	"fmt"
-
+	"quorumlab/internal/worlds/narrator"
 	"quorumlab/node"
 )
 
@@ -32,36 +31,11 @@ func viewOf(h node.Handler) View {
 	if h == nil {
 		return View{Role: "down"}
 	}
-	s := statusOf(h)
-	v := View{
-		Up: true, Kind: s.Role, Role: s.RoleName, Reign: s.Term, Term: s.TermName,
+	s := narrator.StatusOf(h)
+	return View{
+		Up: true, Kind: s.Role, Role: narrator.RoleOf(s), Reign: s.Term, Term: narrator.TermOf(s),
 		First: s.First, Last: s.Last, Committed: s.Committed, Applied: s.Applied,
 	}
-	if v.Role == "" {
-		v.Role = roleNames[min(int(s.Role), len(roleNames)-1)]
-	}
-	if v.Term == "" && s.Term > 0 {
-		v.Term = fmt.Sprintf("term %d", s.Term)
-	}
-	return v
-}
-
-// roleNames are for protocols that don't name their roles.
-var roleNames = [...]string{node.NoRole: "up", node.FollowerRole: "follower", node.CandidateRole: "candidate", node.LeaderRole: "leader"}
-
-// statusOf returns what a handler reports about itself. For handlers that only implement
-// node.Leader, that is role and term.
-func statusOf(h node.Handler) node.Status {
-	switch s := h.(type) {
-	case node.StatusReporter:
-		return s.Status()
-	case node.Leader:
-		if term, leads := s.Leads(); leads {
-			return node.Status{Role: node.LeaderRole, Term: term}
-		}
-		return node.Status{Role: node.FollowerRole}
-	}
-	return node.Status{}
 }
 
 // logEntryOf returns the entry at a place between First and Last of a server's view.

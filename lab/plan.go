@@ -169,6 +169,9 @@ func (d *draft) readOrigin(p Protocol) {
 	d.oldDefaults = s.edits.version1 || d.hasPrograms
 	d.ownDuration = s.Duration != 0 && s.Duration != s.usualDuration
 	d.ownFaults = !s.hasNamedFaults()
+	if p.Switches != nil && s.edits.replay == nil {
+		d.switches = p.Switches(d.seed)
+	}
 }
 
 // finishWorld is called after the scenario has shown the user's World.

@@ -326,5 +326,5 @@ func TestDrainedQueueStillNeedsItsRecovery(t *testing.T) {
 func TestReportEndsWhereReplicasDiverge(t *testing.T) {
 	r := lab.Run(lab.Scenario{}, withFlaw("diverges"), 1)
 	require.Equal(t, lab.ReplicasAgree, r.Failure.Invariant)
-	assert.Regexp(t, `\n +[0-2]\.\d+s .*\n$`, r.Account())
+	assert.Regexp(t, `\n +[0-2]\.\d+s .*\n$`, r.Details())
 }

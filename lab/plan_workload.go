@@ -218,3 +218,6 @@ func (m *inPieces) DescribeCommand(command []byte) string {
 	}
 	return ""
 }
+
+// linearizable is the invariant that the clients' answers are checked for.
+const linearizable = "Linearizability"

@@ -46,7 +46,7 @@ func DrawViolationsWith(f func(r *Result) ([]byte, error)) { drawViolation = f }
 
 // WriteArtifacts writes the files of a run to an existing folder and returns their paths: the page
 // that shows the run and lists the other files (see [Result.WriteReport]), its pictures, the history and the fault schedule.
-// For a violation it adds the last events before it, a replay file, and the operations that prove
+// For a violation it adds the report with its details, a replay file, and the operations that prove
 // it. File names begin with scenario, protocol and seed. If the folder has files with these names from
 // another command, a number follows, so that they are not overwritten. No file is left half-written.
 // A file that you have changed is kept, with .old-1 in its name. The file .quorumlab-written has the checksums for this.
@@ -180,7 +180,7 @@ const lastEvents = 300
 
 func (r *Result) writeLastEvents(path string) error {
 	var b strings.Builder
-	b.WriteString(r.Account())
+	b.WriteString(r.Account() + "\n" + r.Details())
 	fmt.Fprintf(&b, "\nThe last %d events, one by one:\n", lastEvents)
 	for _, e := range r.lastEvents(lastEvents) {
 		fmt.Fprintln(&b, r.Protocol.hosts().Event(&e))

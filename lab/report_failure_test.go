@@ -51,7 +51,7 @@ func TestOverload(t *testing.T) {
 		}
 	}}, 1)
 	require.Equal(t, lab.Live, r.Failure.Judge, r.Violation)
-	assert.Regexp(t, `\nOverloaded servers, after the faults:\n  S1 at \d\S+: \d{3} syncs under way, which its disk completes one after another\n\n`, r.Account())
+	assert.Regexp(t, `\nS1 is overloaded at \d\S+: \d{3} syncs are under way, which its disk completes one after another\.\n`, r.Account())
 }
 
 func TestConfigurationNamesTheClients(t *testing.T) {

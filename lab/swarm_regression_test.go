@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/worlds/narrator"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 	"quorumlab/node"
@@ -79,7 +80,7 @@ func startDropsLog(e *simulation) func(*sim.Event) bool {
 		if event.Kind != sim.Synced {
 			return false
 		}
-		was, now := before[id], statusOf(e.world.Handler(id))
+		was, now := before[id], narrator.StatusOf(e.world.Handler(id))
 		dropped := started[id] && now.Applied > was.Applied && now.Applied == now.Last && now.Last < was.Last
 		before[id], started[id] = now, false
 		return dropped
@@ -93,7 +94,7 @@ func changeAskedBeforeAnswer(e *simulation) func(*sim.Event) bool {
 		m, asked := event.Message.(rsm.ChangeMembership)
 		earlier := e.starvation.Change()
 		return asked && event.Kind == sim.Delivered && event.Machine == e.starvation.Leader() && earlier != nil &&
-			m.ID > earlier.ID && slices.Equal(statusOf(e.world.Handler(event.Machine)).Members, earlier.Servers)
+			m.ID > earlier.ID && slices.Equal(narrator.StatusOf(e.world.Handler(event.Machine)).Members, earlier.Servers)
 	}
 }
 
@@ -120,10 +121,10 @@ func newServerWaitsForQuorum(e *simulation) func(*sim.Event) bool {
 		if event.Kind == sim.Sent && event.Machine == s.Leader() {
 			addressed[event.Peer] = event.At
 		}
-		leader := statusOf(e.world.Handler(s.Leader()))
+		leader := narrator.StatusOf(e.world.Handler(s.Leader()))
 		return slices.ContainsFunc(s.Change().Servers, func(id node.ID) bool {
 			silent := event.At - max(asked, addressed[id])
-			return !slices.Contains(leader.Members, id) && statusOf(e.world.Handler(id)).Applied < leader.Committed && silent > 2*time.Second
+			return !slices.Contains(leader.Members, id) && narrator.StatusOf(e.world.Handler(id)).Applied < leader.Committed && silent > 2*time.Second
 		})
 	}
 }

@@ -23,12 +23,11 @@ func TestItBreaks(t *testing.T) {
 	out, err := exec.Command("go", "test", "-c", "-tags", "broken", "-o", program, "quorumlab/examples/naive").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 
-	out, err = exec.Command(program, "-test.run", "TestNaive", "-seeds", "5",
+	out, err = exec.Command(program, "-test.run", "TestNaive/server/swarm", "-seeds", "5",
 		"-test.artifacts", "-test.outputdir", dir).CombinedOutput()
 	require.Error(t, err, "%s", out)
 	for _, want := range []string{
-		"--- FAIL: TestNaive/server/swarm/", "What is broken:", "seed ", "Configuration:", "Faults:",
-		"The servers at the end:", "The last events", "go test -tags broken quorumlab/examples/naive -run '^TestNaive$/^server$/^swarm$' -seed ",
+		"--- FAIL: TestNaive/server/swarm/", "like this. In seed ", ", shrunk to ", "give your server the methods Status and LogEntry",
 	} {
 		assert.Contains(t, string(out), want)
 	}
@@ -37,16 +36,16 @@ func TestItBreaks(t *testing.T) {
 	for _, name := range []string{"report.html", "replay.json", "events.txt", "history.jsonl", "schedule.json", "latency.svg", "trace.jsonl", "shiviz.log", "perfetto.json"} {
 		assert.FileExists(t, strings.TrimSuffix(page, "report.html")+name)
 	}
-	replay := regexp.MustCompile(`(?m)^\s*go test -tags broken quorumlab/examples/naive -run '\^TestNaive\$' -schedule '?(.*\.json)'?$`).FindSubmatch(out)
+	replay := regexp.MustCompile(`(?m)^\s*To watch it: go test -tags broken quorumlab/examples/naive -run '\^TestNaive\$' -schedule '?(.*\.json)'? -artifacts$`).FindSubmatch(out)
 	require.NotNil(t, replay, "%s", out)
 	again, err := exec.Command(program, "-test.run", "TestNaive", "-schedule", string(replay[1])).CombinedOutput()
 	require.Error(t, err)
-	broken := regexp.MustCompile(`(?m)^\s*(?:naive_test.go:\d+|test.go:\d+): The run fails a check \((\w+: .*)\)\.$`)
+	broken := regexp.MustCompile(`(?m)^\s*naive_test.go:\d+: ((?:Linearizability|Replicas Agree): .*)$`)
 	require.NotNil(t, broken.FindSubmatch(out), "%s", out)
 	assert.Equal(t, string(broken.FindSubmatch(out)[1]), string(broken.FindSubmatch(again)[1]))
 
 	out, err = exec.Command(program, "-test.run", "TestNaive", "-seeds", "5").CombinedOutput()
 	require.Error(t, err)
-	assert.Equal(t, 1, strings.Count(string(out), "What is broken:"), "one failure is told once:\n%s", out)
-	assert.Contains(t, string(out), "To see its full report:")
+	assert.Equal(t, 1, strings.Count(string(out), "For a fuller story"), "one failure is told:\n%s", out)
+	assert.LessOrEqual(t, strings.Count(string(out), "\n"), 50, "%s", out)
 }

@@ -28,7 +28,7 @@ func replayCommand(test string, f Replay) string {
 	if err != nil {
 		return shell.GoTest(test, testflags.Name("schedule"), oneLine(f))
 	}
-	return shell.GoTest(test, testflags.Name("schedule"), shell.File(path))
+	return shell.GoTest(test, testflags.Name("schedule"), shell.File(path), "-artifacts")
 }
 
 // cacheReplay writes a run into the user's cache folder. Its content decides its name, so a test that

@@ -2,10 +2,10 @@ package lab
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
+	"quorumlab/internal/worlds/narrator"
 	"quorumlab/lab/internal/peek"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/linearizability"
@@ -21,7 +21,7 @@ type counterexample struct {
 	servers  int
 	seed     uint64 // chooses the commands
 	explore.Report
-	changes [][]string // what each step has changed on the servers
+	changes []string // what each step has changed on the servers
 }
 
 // stepTimes explains the times in a replayed schedule.
@@ -39,7 +39,7 @@ func (c *counterexample) result(command string) *Result {
 		repeat: c.repeat,
 	}
 	r.plan = r.Scenario.draft(c.seed).plan
-	o := &outline{result: r, after: [][]View{make([]View, c.servers)}}
+	o := &outline{result: r, after: [][]node.Status{make([]node.Status, c.servers)}}
 	w := c.replay(o)
 	c.changes = o.changes()
 	r.Operations = w.operations()
@@ -63,7 +63,7 @@ type outline struct {
 	result  *Result
 	world   observed
 	leaders leaderLog
-	after   [][]View // of each server, after each step; the first is the start
+	after   [][]node.Status // of each server, after each step; the first is the start
 }
 
 func (o *outline) begin(w observed, _ func(node.ID) string) { o.world = w }
@@ -74,23 +74,14 @@ func (o *outline) afterCall(id node.ID, h node.Handler) {
 	for step := int(o.world.Now() / explore.StepLength); step >= len(o.after); {
 		o.after = append(o.after, slices.Clone(o.after[len(o.after)-1]))
 	}
-	o.after[len(o.after)-1][id-1] = viewOf(h)
+	o.after[len(o.after)-1][id-1] = narrator.StatusOf(h)
 }
 
-// changes describes the servers that each step has changed, as far as they describe themselves.
-func (o *outline) changes() [][]string {
-	all := make([][]string, len(o.after))
+// changes describes what each step has changed, as far as the servers describe themselves.
+func (o *outline) changes() []string {
+	all := make([]string, len(o.after))
 	for step := 1; step < len(o.after); step++ {
-		for i, v := range o.after[step] {
-			if v == o.after[step-1][i] || v.Kind == node.NoRole {
-				continue
-			}
-			text := fmt.Sprintf("%s: %s", sim.Name(node.ID(i+1)), v.Label())
-			if v.First > 0 {
-				text += fmt.Sprintf(", log up to %d, committed up to %d", v.Last, v.Committed)
-			}
-			all[step] = append(all[step], text)
-		}
+		all[step] = narrator.Changes(o.after[step-1], o.after[step])
 	}
 	return all
 }

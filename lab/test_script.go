@@ -35,8 +35,7 @@ type T interface {
 //     ChangeMembership.
 //
 // At the end of the test, a client reads what was written and not read, and the checkers examine the run.
-// They report a failure as [Test] does: what is broken, what the script did and when, the servers, and the
-// last events. A fault that can't hit anything fails the test too, and so does a handler that does not
+// They report a failure as [Test] does. A fault that can't hit anything fails the test too, and so does a handler that does not
 // return. With -artifacts, the run is written to files, see [Result.WriteArtifacts].
 type Script struct {
 	t        T
@@ -69,7 +68,6 @@ type Script struct {
 	own     int             // the operations of the script itself, before those reads
 	drained *drainer        // has emptied the queues at the end, or is nil
 	sum     *scriptEvidence // of RunScript, or nil
-	last    *sim.Ring
 	limits  limits
 	hangs   bool // a handler did not return, so the simulation can't be used any more
 }
@@ -100,7 +98,6 @@ func (s Scenario) startScript(t T, p Protocol, seed uint64) *Script {
 	script := planned.newScript(t)
 	script.notes = notes
 	script.start(planned, script.scheduled())
-	script.e.world.Observe(script.last)
 	script.declare()
 	return script
 }
@@ -141,7 +138,7 @@ func (s *Script) plannedEnd() time.Duration {
 func (p *plan) newScript(t T) *Script {
 	servers, _ := p.machines()
 	return &Script{
-		t: t, plan: p, last: sim.NewRing(reportedEvents), limits: testLimits(), servers: servers,
+		t: t, plan: p, limits: testLimits(), servers: servers,
 		replicas: make(map[node.ID]*replica), requests: make(map[int]*Request),
 	}
 }

@@ -137,8 +137,8 @@ func TestScriptReadsAtTheEnd(t *testing.T) {
 			s.Restart(sim.All)
 		}
 		_, complaint := playScript(Scenario{Protocols: []Protocol{Alone}, Workload: c.workload}, play)
-		assert.Contains(t, complaint, "outside: Linearizability", name)
-		assert.Contains(t, complaint, "after the script: ", name)
+		assert.Contains(t, complaint, "Linearizability: ", name)
+		assert.Contains(t, complaint, "In the script, and the final reads that follow it at ", name)
 		r, complaint := playScript(Scenario{Workload: c.workload}, play)
 		require.Empty(t, complaint, name)
 		assert.Equal(t, 1, r.Evidence().WritesRead, name)
@@ -203,9 +203,9 @@ func TestScriptUsesOrRefusesEachField(t *testing.T) {
 
 // TestScriptRepeats: a page shows the run that was checked.
 func TestScriptRepeats(t *testing.T) {
-	var script *Script
+	first := sim.NewRing(reportedEvents)
 	r, complaint := playScript(Scenario{Spares: 1, World: localNetwork()}, func(s *Script) {
-		script = s
+		s.e.world.Observe(first)
 		c := s.Client()
 		c.Put("x", "1")
 		c.Repeat()
@@ -221,7 +221,7 @@ func TestScriptRepeats(t *testing.T) {
 	assert.Len(t, r.Evidence().Faults, 2, "the rest of the crash is no fault of its own")
 	again := sim.NewRing(reportedEvents)
 	r.again(again)
-	assert.Equal(t, script.last.Events(), again.Events())
+	assert.Equal(t, first.Events(), again.Events())
 }
 
 func TestScriptOfANamedScenario(t *testing.T) {
@@ -267,7 +267,7 @@ func TestScriptReadsAgainAfterAFault(t *testing.T) {
 		s.Crash(sim.All)
 		s.Restart(sim.All)
 	})
-	assert.Contains(t, complaint, "outside: Linearizability")
+	assert.Contains(t, complaint, "Linearizability: ")
 }
 
 func TestScriptNeedsAReadOnceItsFaultsAreOver(t *testing.T) {

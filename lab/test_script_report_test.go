@@ -38,9 +38,8 @@ func TestScriptTells(t *testing.T) {
 	}
 	report := heard.end()
 	for _, want := range []string{
-		"outside: Linearizability", "What is broken:", "which no order of the operations explains:", "quorumlab/lab -run '^TestMine$/^deep$' -artifacts",
-		"What the script did, with 2 servers:", "write(\"1\")", "S1 cut off from the other servers", "heal",
-		"The servers at the end:", "S2: ", "The last events, the latest at the bottom:",
+		"Linearizability: ", "In the script", "is cut off from S", `for write("2") on x`,
+		"quorumlab/lab -run '^TestMine$/^deep$' -artifacts",
 	} {
 		assert.Contains(t, report, want)
 	}

@@ -104,7 +104,7 @@ func TestScriptIsJudged(t *testing.T) {
 	s.Heal()
 	s.Wait(time.Second)
 	assert.Empty(t, s.Get("x"), "S1 is back, and knows nothing")
-	assert.Contains(t, heard.end(), "outside: Linearizability")
+	assert.Contains(t, heard.end(), "Linearizability: ")
 }
 
 // TestScriptMistakes: a mistake in a script fails the test with a reason.
@@ -174,5 +174,5 @@ func TestScriptOfAQueueIsJudged(t *testing.T) {
 	received, err := lab.Ask(s, mq.Receive{Queue: "work", Consumer: 1, Max: 10})
 	require.NoError(t, err)
 	assert.Empty(t, received.Deliveries)
-	assert.Contains(t, heard.end(), "outside: ")
+	assert.Contains(t, heard.end(), "Lost Message: ")
 }

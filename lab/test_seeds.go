@@ -48,11 +48,15 @@ func (o seedOutcome) holdsForEverySeed() bool {
 func (pt *protocolTest) testSeries(t *testing.T, s series) {
 	t.Helper()
 	workers := flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int)
-	if s.listed && selectsSubtests(t) {
+	selects := selectsSubtests(t)
+	if s.listed && selects {
 		workers = 0 // only t.Run knows which seeds are wanted
 	}
 	pt.runSeries(t, s, workers, func(seed uint64, outcome func() seedOutcome) (selected bool) {
 		t.Helper()
+		if pt.subtests >= reportedSeeds && !selects && (pt.explained || len(outcome().problems) == 0) {
+			return true // it is only counted
+		}
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			t.Helper()
 			selected = true
@@ -183,18 +187,17 @@ func (pt *protocolTest) reportSeed(t *testing.T, seed uint64, o seedOutcome) {
 	case r == nil:
 	case r.Verdict == linearizability.VerdictOK && testflags.Artifacts():
 		writeArtifacts(t, r)
-	case r.Violation != "" && pt.reported < reportedSeeds:
-		pt.reported++
-		t.Errorf("seed %d: %s\n%s", seed, r.headline(), command)
 	case r.Violation != "":
-		t.Fail() // the name of the test says which seed it is
+		t.Fail() // the test of the protocol tells the story
 	}
+	pt.subtests += oneIf(o.fails())
+	pt.explained = pt.explained || len(o.problems) > 0
 	for _, problem := range o.problems {
 		t.Errorf("seed %d: %v\n%s", seed, problem, command)
 	}
 }
 
-// reportedSeeds is the number of failing seeds that Test describes, before the smallest run.
+// reportedSeeds is the number of failing seeds after which further ones get no subtest.
 const reportedSeeds = 3
 
 // bitesInTest calls the scenario's Bites, unless they weren't written for this run.

@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"quorumlab/internal/worlds/narrator"
 	"quorumlab/node"
-	"quorumlab/sim"
 )
 
 // Mark is an interesting moment of a run.
@@ -42,70 +41,34 @@ func (r *Run) splitMarks() {
 // the others from the events.
 func marksOf(r *Run) []Mark {
 	marks := []Mark{}
-	add := func(event int, kind string, server int, text string) {
+	add := func(event int, kind narrator.Kind, server int, text string) {
 		if text != "" && server >= 0 {
 			text = r.Servers[server] + " " + text
 		}
-		marks = append(marks, Mark{At: r.closeUp.Events[event].At, Event: r.before + uint64(event+1), Kind: kind, Server: server, Text: text})
+		marks = append(marks, Mark{At: r.closeUp.Events[event].At, Event: r.before + uint64(event+1), Kind: string(kind), Server: server, Text: text})
 	}
-	roles := make([]node.Role, len(r.Servers))
-	committed := uint64(0)
-	booted := make(map[node.ID]bool)
+	marker := narrator.NewMarker(r.hosts())
 	for i, s := range r.closeUp.Base {
-		roles[i] = s.View.Kind
-		committed = max(committed, s.View.Committed)
-		booted[node.ID(i+1)] = r.before > 0
+		if r.before > 0 {
+			marker.Resume(node.ID(i+1), s.View.Kind, s.View.Committed)
+		}
 	}
 	for _, s := range r.closeUp.States {
-		v := s.View
-		if v.Kind != roles[s.Server] {
-			switch v.Kind {
-			case node.CandidateRole:
-				add(s.Event, "timeout", s.Server, "runs for election: "+v.Label())
-			case node.LeaderRole:
-				add(s.Event, "election", s.Server, "is elected: "+v.Label())
-			}
-			roles[s.Server] = v.Kind
+		if mark := marker.OfRole(node.ID(s.Server+1), s.View.Kind); mark.Kind != "" {
+			add(s.Event, mark.Kind, s.Server, mark.Text+": "+s.View.Label())
 		}
-		if v.Committed > committed {
-			committed = v.Committed
-			add(s.Event, "commit", s.Server, "")
-			marks[len(marks)-1].entry = committed
+		if marker.Commits(s.View.Committed) {
+			add(s.Event, narrator.Commit, s.Server, "")
+			marks[len(marks)-1].entry = s.View.Committed
 		}
 	}
 	for i := range r.closeUp.Events {
 		e := &r.closeUp.Events[i]
-		server := -1
-		if e.Machine > 0 && isServer(e.Machine) {
-			server = int(e.Machine) - 1
-		}
-		switch e.Kind {
-		case sim.FaultBegan:
-			add(i, "fault", -1, r.hosts().Replace(e.Note.(sim.Fault).Label()))
-			continue
-		}
-		if server < 0 {
-			continue
-		}
-		switch e.Kind {
-		case sim.Crashed:
-			add(i, "crash", server, "crashes")
-		case sim.Exited:
-			add(i, "crash", server, fmt.Sprintf("exits: %v", e.Err))
-		case sim.Started:
-			if booted[e.Machine] {
-				add(i, "restart", server, "restarts")
-			}
-			booted[e.Machine] = true
-		case sim.Sent:
-			if v, ok := e.Message.(node.Voter); ok && v.Votes() {
-				add(i, "vote", server, "votes for "+r.hosts().Of(e.Peer))
-			}
-		case sim.Noted:
-			if mark, ok := e.Note.(node.Mark); ok {
-				protocol, text, _ := strings.Cut(string(mark), ": ") // the page already names the protocol
-				add(i, "note", server, cmp.Or(text, protocol))
-			}
+		switch mark := marker.OfEvent(e); {
+		case mark.Kind == narrator.Fault:
+			add(i, mark.Kind, -1, mark.Text)
+		case mark.Kind != "" && e.Machine > 0 && isServer(e.Machine):
+			add(i, mark.Kind, int(e.Machine)-1, mark.Text)
 		}
 	}
 	if r.Broken != nil {

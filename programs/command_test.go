@@ -75,12 +75,12 @@ func TestCommandsFail(t *testing.T) {
 	out, _ := commands(t, "TestBad.*", "-shrink=false")
 	reports := reportsOf(out, "TestBad")
 	for name, wanted := range map[string][]string{
-		"Forgets":         {"outside: Linearizability", "db (S1)"},
-		"NeverReplicates": {"outside: Linearizability"},
-		"Unsynced":        {"outside: Linearizability"},
-		"CrashPoint":      {"outside: Linearizability", "of db after "},
-		"Stubborn":        {"outside: Linearizability"},
-		"Upgrade":         {"live: Liveness", "db: upgrade"},
+		"Forgets":         {"Linearizability: ", "db (S1)"},
+		"NeverReplicates": {"Linearizability: "},
+		"Unsynced":        {"Linearizability: "},
+		"CrashPoint":      {"Linearizability: ", "of db after "},
+		"Stubborn":        {"Linearizability: "},
+		"Upgrade":         {"Liveness: ", "db: upgrade"},
 		"Replica":         {"replica keeps exiting", "exit status 2", "flag provided but not defined: -folow"},
 		"Assertion":       {"has one key: the assertion at main.go:", "is broken: 2"},
 		"Panic":           {"panic: out of ideas", "last words", "main.misbehave"},
@@ -104,8 +104,8 @@ func TestCommandsFail(t *testing.T) {
 func TestCommandsShrink(t *testing.T) {
 	testflags.OnlyNightly(t) // TestForgetful shrinks a run of a function
 	out, _ := commands(t, "TestBadForgets")
-	assert.Contains(t, out, "This is the smallest run that still fails.")
-	assert.Regexp(t, `Faults:\s+crash of (db|all), [^\n]*\n\s*\n`, out, "one fault is enough")
+	assert.Contains(t, out, ", shrunk to ")
+	assert.Contains(t, out, "and 1 fault:", "one fault is enough")
 }
 
 // TestLogs: a passing run has a log for each machine, and these are the same in each run of a seed.

@@ -26,22 +26,22 @@ import (
 func TestKillBetweenCalls(t *testing.T) {
 	testflags.OnlyNightly(t) // it shrinks a long run; TestEveryCrashPoint has the same store
 	out := failing(t, "TestInPlace", "-shrink")
-	assert.Regexp(t, `Faults:\s+(kill|crash) of S1 after points_test.go:36\b[^\n]*\n\s*\n`, out)
+	assert.Regexp(t, `(?s)and 1 fault:.*(kill|crash) of S1 after points_test.go:36\b`, out)
 	assert.Contains(t, out, "of S1 after truncating k")
 	run := smallestRun(t, out)
 	require.Contains(t, run, `"after":"points_test.go:36"`)
-	assert.Contains(t, failing(t, "TestInPlace", "-schedule", run), "outside: Linearizability")
+	assert.Contains(t, failing(t, "TestInPlace", "-schedule", run), "Linearizability: ")
 }
 
 func TestEveryCrashPoint(t *testing.T) {
-	assert.Contains(t, failing(t, "TestEveryPointInPlace"), "kill of S1 after points_test.go:36")
-	assert.Contains(t, failing(t, "TestEveryPointUnsynced"), "outside: Linearizability")
+	assert.Regexp(t, `kill of S1 after truncating k.* points_test.go:36`, failing(t, "TestEveryPointInPlace"))
+	assert.Contains(t, failing(t, "TestEveryPointUnsynced"), "Linearizability: ")
 	assert.Regexp(t, `\d\d crash points passed`, passing(t, "TestEveryPointPasses"))
 }
 
 // TestNothingTried: a test doesn't pass for crashes that never happened.
 func TestNothingTried(t *testing.T) {
-	assert.Contains(t, failing(t, "TestEveryPointAfterExit"), "outside: Linearizability")
+	assert.Contains(t, failing(t, "TestEveryPointAfterExit"), "Linearizability: ")
 	assert.Contains(t, failing(t, "TestEveryPointInFirstStart"), "panic: unknown format")
 	assert.Contains(t, failing(t, "TestEveryPointIdle"), "no server has a crash point")
 	assert.Regexp(t, "after points_test.go:1,.* never did its job. .* correct the line", failing(t, "TestWrongLine"))

@@ -63,6 +63,6 @@ func TestDiskFaults(t *testing.T) {
 
 // TestUnsynced has the same store without the sync.
 func TestUnsynced(t *testing.T) {
-	assert.Contains(t, failing(t, "TestUnsynced", "-seeds", "4"), "outside: Linearizability")
-	assert.Contains(t, failing(t, "TestMapped", "-seeds", "4"), "outside: Linearizability")
+	assert.Contains(t, failing(t, "TestUnsynced", "-seeds", "4"), "Linearizability: ")
+	assert.Contains(t, failing(t, "TestMapped", "-seeds", "4"), "Linearizability: ")
 }

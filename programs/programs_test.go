@@ -82,17 +82,17 @@ func slow(t *testing.T) {
 // TestForgetful tests the program in docs/tools/programs.md. It loses everything in a crash.
 func TestForgetful(t *testing.T) {
 	out := failing(t, "TestStore", "-shrink", "-seed", "2", "-seeds", "3")
-	assert.Contains(t, out, "outside: Linearizability")
-	assert.Contains(t, out, "This is the smallest run that still fails.")
-	assert.Contains(t, out, `Data "GET /k`)
-	assert.Regexp(t, `Faults:\s+crash of (db|all), [^\n]*\n\s*\n`, out, "one fault is enough")
+	assert.Contains(t, out, "Linearizability: ")
+	assert.Contains(t, out, ", shrunk to ")
+	assert.Regexp(t, `(?s)C\d asks for write.* db crashes\..*C\d gets the answer null`, out)
+	assert.Contains(t, out, "and 1 fault:", "one fault is enough")
 	command := replayCommand.FindString(out)
 	require.NotEmpty(t, command, out)
 	t.Run("again", func(t *testing.T) {
 		testflags.OnlyNightly(t) // it links the test once more; TestDocumentedOutput replays a run too
 		again, err := exec.Command("sh", "-c", command+" -vet=off").CombinedOutput()
 		require.Error(t, err)
-		assert.Contains(t, string(again), "outside: Linearizability")
+		assert.Contains(t, string(again), "Linearizability: ")
 	})
 }
 
@@ -112,14 +112,15 @@ func TestPanics(t *testing.T) {
 }
 
 func TestCheck(t *testing.T) {
-	assert.Contains(t, failing(t, "TestUnsyncedBeforeExit"), "outside: Files Stay: the text is gone")
+	assert.Contains(t, failing(t, "TestUnsyncedBeforeExit"), "Files Stay: the text is gone")
 	assert.Contains(t, failing(t, "TestNoStepWorks"), "no verdict")
 }
 
 func TestExits(t *testing.T) {
 	out := failing(t, "TestExits")
-	assert.Contains(t, out, "live: Liveness")
-	assert.Greater(t, strings.Count(out, "exit status 3, last line: this is s1"), 1, "it starts again")
+	assert.Contains(t, out, "No operation has succeeded")
+	assert.Contains(t, out, "exit status 3, last line: this is s1")
+	assert.Greater(t, strings.Count(out, "S1 exits: exit status 3"), 1, "it starts again")
 	assert.Contains(t, passing(t, "TestReplicaExits"), "S2 keeps exiting, 5s after the last fault: Main returned an error: damaged log")
 }
 
@@ -127,7 +128,7 @@ func TestExits(t *testing.T) {
 func TestLimits(t *testing.T) {
 	shared := failing(t, "TestShared")
 	assert.Contains(t, shared, "instead of flag.CommandLine")
-	assert.Contains(t, shared, "inside: panic", "although other events come first at that moment")
+	assert.Contains(t, shared, ": panic: ", "although other events come first at that moment")
 }
 
 // TestStuck has a function and a command that stop virtual time.

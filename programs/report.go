@@ -9,6 +9,7 @@ import (
 
 	"quorumlab/lab"
 	"quorumlab/node"
+	"quorumlab/programs/internal/hook"
 	"quorumlab/sim"
 )
 
@@ -57,6 +58,22 @@ func (r *run) DescribeFailure(f *sim.Failure) string {
 		text += "\n" + advice
 	}
 	return text
+}
+
+// DescribeNote tells what a program has printed, the error of a client, or the place at which a crash point has struck.
+func (r *run) DescribeNote(e *sim.Event) (sentence string, isFault bool) {
+	if !r.Reports(e) {
+		return "", false
+	}
+	name := r.name(e.Machine)
+	switch note := e.Note.(type) {
+	case hook.Strike:
+		note.Fault.Target = sim.Target(name)
+		return fmt.Sprintf("Fault: %v.", note), true
+	case string:
+		return fmt.Sprintf("%s says: %s", name, note), false
+	}
+	return "", false
 }
 
 // Reports leaves out the events that would hide what programs did: the workings of TCP, the timers, and

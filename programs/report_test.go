@@ -22,7 +22,7 @@ func reportsOf(out, prefix string) map[string]string {
 }
 
 // whatIsBroken matches the first two lines of a report's verdict.
-var whatIsBroken = regexp.MustCompile(`What is broken:\n.*\n.*`)
+var whatIsBroken = regexp.MustCompile(`_test.go:\d+: .*\n.*`)
 
 // TestMistakes: a report begins with the cause.
 func TestMistakes(t *testing.T) {
@@ -38,7 +38,7 @@ func TestMistakes(t *testing.T) {
 		"AfterCrash":       `was not answered within 2s.*\n.*Its last error came after .*: the lock file exists`,
 		"Followers":        `Linearizability`,
 		"FatalInCheck":     `Test: mistakes_test.go:\d+: the balance is wrong \(at [\d.]+s\)`,
-		"ErrorInCheck":     `Test: mistakes_test.go:\d+: the balance is wrong\n\s+by 3`,
+		"ErrorInCheck":     `Test: mistakes_test.go:\d+: the balance is wrong\.\n\s+by 3`,
 		"ErrorInParent":    `Test: mistakes_test.go:\d+: the balance is wrong`,
 		"FatalInInvariant": `Test: mistakes_test.go:\d+: the balance is wrong`,
 	} {
@@ -48,7 +48,7 @@ func TestMistakes(t *testing.T) {
 	report := reports["AfterCrash"]
 	assert.Contains(t, report, "crash of db after")
 	assert.Contains(t, report, "db: runs")
-	assert.Contains(t, report, `← db Data "HTTP/1.1 500`)
+	assert.Regexp(t, `C\d says: .*500`, report)
 	assert.Contains(t, report, "last line: my own name is S1")
 	assert.NotRegexp(t, `\bS1\b`, strings.NewReplacer("my own name is S1", "", "db (S1)", "").Replace(report))
 	assert.NotRegexp(t, `\b(Ack|Accept|Probe|TCP timer)\b`, report)
@@ -70,7 +70,7 @@ func TestDocumentedOutput(t *testing.T) {
 	out := failing(t, "TestStore", "-schedule", run)
 	_, shown, _ := strings.Cut(string(page), "```text\n")
 	shown, _, _ = strings.Cut(shown, "```")
-	require.Contains(t, shown, "What is broken:")
+	require.Contains(t, shown, "Linearizability: ")
 	for line := range strings.Lines(shown) {
 		if line = strings.TrimSpace(line); line != "…" {
 			assert.Contains(t, strings.Join(strings.Fields(out), " "), strings.Join(strings.Fields(line), " "))

@@ -20,8 +20,9 @@ import (
 func TestSwitches(t *testing.T) {
 	out := failing(t, "TestTwoLocks", "-shrink")
 	for seed, fails := range map[string]bool{"1": false, "2": false, "3": true, "4": true} {
-		assert.Equal(t, fails, strings.Contains(out, "seed "+seed+": outside: Check: the count is"), "seed %s\n%s", seed, out)
+		assert.Equal(t, fails, strings.Contains(out, "--- FAIL: TestTwoLocks/program/faults/"+seed+" "), "seed %s\n%s", seed, out)
 	}
+	assert.Contains(t, out, "Check: the count is")
 	assert.Regexp(t, `"switches":\{"by":"(random|pct)","every":\d+\}`, smallestRun(t, out))
 	passing(t, "TestTwoLocksWithoutSwitches")
 }
@@ -32,7 +33,7 @@ func TestReplayDecidesSwitches(t *testing.T) {
 		`"duration":"4s",%s"schedule":{"version":1,"faults":[]}}`
 	passing(t, "TestTwoLocks", "-schedule", fmt.Sprintf(replay, ""))
 	out := failing(t, "TestTwoLocksWithoutSwitches", "-schedule", fmt.Sprintf(replay, `"switches":{"by":"pct","every":16},`))
-	assert.Contains(t, out, "outside: Check: the count is")
+	assert.Contains(t, out, "Check: the count is")
 	out = failing(t, "TestTwoLocks", "-schedule", fmt.Sprintf(replay, `"switches":{"by":"luck","every":16},`))
 	assert.Contains(t, out, `switches: by: "luck" is unknown`)
 }
@@ -46,7 +47,7 @@ func TestReleasedSwitches(t *testing.T) {
 		require.NoError(t, err)
 		dir := t.TempDir()
 		out := failing(t, "TestTwoLocksWithoutSwitches", "-schedule", path, "-test.artifacts", "-test.outputdir", dir)
-		assert.Contains(t, out, "outside: Check: the count is")
+		assert.Contains(t, out, "Check: the count is")
 		if strings.HasPrefix(runtime.Version(), "go1.26") { // another Go draws differently
 			assert.Contains(t, out, "the count is "+count)
 		}

@@ -222,9 +222,6 @@ func (c Cluster) conclude(t *testing.T, seen *reach, assertions []assertion) {
 			t.Errorf("No crash point has struck after %s, so it was not tested. If the source has changed, correct the line; it needs a call that changes a file, syncs, sends or receives.", line)
 		}
 	}
-	if t.Failed() && !testflags.Artifacts() {
-		t.Log("To get the log of each machine, repeat a run with -artifacts.")
-	}
 	// The users of mqsim write no schedules, so only its files need this.
 	if c.layout != nil && t.Failed() && (c.extension.Program == "" || testflags.Artifacts()) {
 		t.Logf("After -schedule and in replay files, the servers have numbers: %v", c.layout)

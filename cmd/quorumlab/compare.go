@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -268,7 +269,7 @@ func (s compareResults) printFailures(w io.Writer) error {
 		for _, r := range pair.Results {
 			if r.Verdict != linearizability.VerdictOK {
 				failed++
-				fmt.Fprintf(w, "%s on %s: %v. %s\n  %s\n\n", r.Scenario.Name, r.Protocol.Name, r.Verdict, r.Violation, r.Command())
+				fmt.Fprintf(w, "%s on %s: %v. %s\n\n", r.Scenario.Name, r.Protocol.Name, r.Verdict, cmp.Or(r.Account(), r.Command()))
 			}
 		}
 	}

@@ -40,10 +40,11 @@ const setUsage = "change a setting, or a field of a swarm, as `NAME=VALUE`; repe
 
 // artifactFlags are the flags that choose what to write about a run.
 type artifactFlags struct {
-	out    string
-	trace  bool
-	window lab.Window
-	at     position
+	out     string
+	trace   bool
+	details bool
+	window  lab.Window
+	at      position
 }
 
 // position is a place in a run: a time, or a name such as election:2.
@@ -91,6 +92,7 @@ func (f *artifactFlags) find(r *lab.Result) (lab.Window, error) {
 }
 
 func (f *artifactFlags) add(c *cobra.Command) {
+	detailsFlag(c, &f.details)
 	c.Flags().StringVar(&f.out, "out", "", "write the report, history, faults and plots to `DIR`")
 	c.Flags().BoolVar(&f.trace, "trace", false, "also write every event, as JSON Lines and for ShiViz and Perfetto; needs --out")
 	f.at.at = &f.window.At

@@ -173,7 +173,7 @@ func (o outside) everyCommand(program, empty string) {
 		{"experiment dueling-proposers --trials 200", exitOK, "published"},
 		{"bugs reply-before-sync --out bugs", exitOK, "reply-before-sync"},
 		{"replay bugs/reply-before-sync-outside.json", exitViolation, "as in the file"},
-		{"shrink bugs/reply-before-sync-outside.json --runs 20", exitOK, "To see it again"},
+		{"shrink bugs/reply-before-sync-outside.json --runs 20", exitOK, "To watch it"},
 		{"when swarm/backup/4 --runs 100", exitOK, "went wrong"},
 		{"grade submissions", exitOK, "ann"},
 		{"run duels --seeds 50 --results sweep.jsonl", exitOK, "50 seeds"},

@@ -104,7 +104,7 @@ func (f *replayFlags) run(c *cobra.Command, path string) error {
 			lab.Summary
 			Replayed string `json:"replayed,omitempty"`
 		}{summary, describeReplay(replay, r)})
-	} else if err = printRun(c.OutOrStdout(), r, summary, f.dir); err == nil && describeReplay(replay, r) != "" {
+	} else if err = printRun(c.OutOrStdout(), r, summary, f.dir, f.details); err == nil && describeReplay(replay, r) != "" {
 		_, err = fmt.Fprintf(c.OutOrStdout(), "  replayed        %s\n", describeReplay(replay, r))
 	}
 	return errors.Join(err, exitWith(r.Verdict))

@@ -284,7 +284,7 @@ func (f *runFlags) runOnce(c *cobra.Command, s lab.Scenario, p lab.Protocol) err
 	if f.json {
 		err = json.NewEncoder(c.OutOrStdout()).Encode(summary)
 	} else {
-		err = printRun(c.OutOrStdout(), r, summary, "")
+		err = printRun(c.OutOrStdout(), r, summary, "", f.details)
 	}
 	return errors.Join(err, exitWith(verdict))
 }
@@ -356,6 +356,7 @@ func (f *runFlags) runSeeds(c *cobra.Command, s lab.Scenario, p lab.Protocol) er
 		err = json.NewEncoder(c.OutOrStdout()).Encode(part)
 	} else {
 		err = printSweep(c.OutOrStdout(), sweep)
+		printFailedSeeds(c.OutOrStdout(), sweep, f.details)
 		if part.shard.Count > 1 {
 			printField(c.OutOrStdout(), "part", fmt.Sprintf("%v; merge gives the result of all parts", part.shard))
 		}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"quorumlab/internal/system/shard"
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/strictjson"
@@ -181,9 +183,52 @@ func describeGap(s lab.Summary) string {
 	return s.Gap() + " without an answer"
 }
 
-// printRun prints the summary of a run. If a planted bug from a folder of patches was built in,
-// suggested commands name this folder.
-func printRun(w io.Writer, r *lab.Result, s lab.Summary, patches string) error {
+// printRun prints the numbers of a run, or the report of its failure. If a planted bug from a folder of patches was
+// built in, suggested commands name this folder.
+func printRun(w io.Writer, r *lab.Result, s lab.Summary, patches string, details bool) error {
+	if r.Violation == "" {
+		return printNumbers(w, r, s)
+	}
+	var err error
+	if details {
+		err = printNumbers(w, r, s)
+	} else {
+		_, err = fmt.Fprintf(w, "%s on %s, seed %d: %s\n", s.Scenario, s.Protocol, s.Seed, paint(w, s.Verdict))
+		printWritten(w, s.Artifacts)
+	}
+	saved := slices.IndexFunc(s.Artifacts, func(path string) bool { return strings.HasSuffix(path, "-replay.json") })
+	watch := r.Command()
+	switch {
+	case r.Link() != "" && plantedBug == "":
+		watch = r.PlayCommand()
+	case saved >= 0:
+		watch = commandOnFile("play", s.Artifacts[saved], patches)
+	default:
+		watch += " --out out"
+	}
+	printFailure(w, r, watch, details)
+	if saved >= 0 {
+		fmt.Fprintf(w, "To shrink it: %s\n", commandOnFile("shrink", s.Artifacts[saved], patches))
+	}
+	return err
+}
+
+// printFailure prints the report of a run, which ends with a command to watch it.
+func printFailure(w io.Writer, r *lab.Result, watch string, details bool) {
+	shown := *r
+	shown.Scenario = r.Scenario.RepeatedBy(watch)
+	if details {
+		fmt.Fprint(w, shown.Details())
+	}
+	fmt.Fprintf(w, "\n%s\n", shown.Account())
+}
+
+// detailsFlag adds the flag --details to a command that prints a failure.
+func detailsFlag(c *cobra.Command, details *bool) {
+	c.Flags().BoolVar(details, "details", false, "for a failure, also print all faults, the servers and the last events")
+}
+
+func printNumbers(w io.Writer, r *lab.Result, s lab.Summary) error {
 	_, err := fmt.Fprintf(w, `%s on %s, seed %d: %s
   %s
   operations      %d ok, %d failed, %d unknown%s
@@ -220,25 +265,6 @@ func printRun(w io.Writer, r *lab.Result, s lab.Summary, patches string) error {
 	if command := r.PlayCommand(); command != "" && plantedBug == "" {
 		fmt.Fprintf(w, "  watch it        %s\n", command)
 	}
-	if r.Violation != "" {
-		fmt.Fprintf(w, "\n%s\n", r.Violation)
-		if r.Report.Verdict == linearizability.VerdictViolation {
-			if wrong := r.Report.Explain().String(); wrong != "" {
-				fmt.Fprintln(w, wrong)
-			}
-			fmt.Fprintf(w, "%v", r.Report)
-		}
-		fmt.Fprintf(w, "\nTo see it again: %s\n", r.Command())
-		for _, path := range s.Artifacts {
-			if strings.HasSuffix(path, "-replay.json") {
-				if r.Link() == "" {
-					fmt.Fprintf(w, "To watch it: %s\n", commandOnFile("play", path, patches))
-				}
-				fmt.Fprintf(w, "To shrink it: %s\n", commandOnFile("shrink", path, patches))
-				fmt.Fprintf(w, "To find out when it went wrong: %s\n", commandOnFile("when", path, patches))
-			}
-		}
-	}
 	return err
 }
 
@@ -267,11 +293,27 @@ func printSweep(w io.Writer, s *lab.Sweep) error {
 		fmt.Fprintf(w, "  results from    %s; no seeds were run\n", s.WrittenBy)
 	}
 	printWritten(w, s.Artifacts)
+	return err
+}
+
+// printFailedSeeds prints a line for each kind of failure, or with details the text of each failing seed.
+func printFailedSeeds(w io.Writer, s *lab.Sweep, details bool) {
+	var printed []lab.Summary
 	for _, failure := range s.Failures {
-		fmt.Fprintf(w, "\nseed %d: %s: %s\n", failure.Seed, failure.Verdict, cmp.Or(failure.Violation, failure.Error))
+		text := cmp.Or(failure.Violation, failure.Error)
+		isAlike := func(other lab.Summary) bool {
+			return other.Verdict == failure.Verdict && other.Invariant == failure.Invariant
+		}
+		if !details {
+			if slices.ContainsFunc(printed, isAlike) {
+				continue
+			}
+			text, _, _ = strings.Cut(text, "\n")
+		}
+		printed = append(printed, failure)
+		fmt.Fprintf(w, "\nseed %d: %s: %s\n", failure.Seed, failure.Verdict, text)
 	}
-	if more := len(s.FailedSeeds) - len(s.Failures); more > 0 {
+	if more := len(s.FailedSeeds) - len(printed); more > 0 {
 		fmt.Fprintf(w, "\n%s failed\n", names.Count(more, "more seed"))
 	}
-	return err
 }

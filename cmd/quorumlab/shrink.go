@@ -24,6 +24,7 @@ type shrinkFlags struct {
 	cpuSeconds float64
 	dir        string
 	json       bool
+	details    bool
 }
 
 // shrunkReport is what shrink prints with --json. Fields are added over time and
@@ -71,8 +72,7 @@ result is written to NAME-shrunk.json. Use replay to run it.
 
 A smaller run is kept only if correct code passes it, so that it still shows the
 bug. For a planted bug, the correct code is the program without the bug. For
-Raft it is Paxos, and for Paxos it is Raft. If this can't be checked, shrink
-says so.
+Raft it is Paxos, and for Paxos it is Raft.
 
 If you interrupt it, it writes the smallest run so far.
 
@@ -88,6 +88,7 @@ Exit codes: 0 written, 2 bad input, or the run does not fail as its file says.`,
 	flags.IntVar(&f.runs, "runs", f.runs, "maximum number of runs to try")
 	flags.Float64Var(&f.cpuSeconds, "cpu-seconds", f.cpuSeconds, "maximum CPU time")
 	flags.BoolVar(&f.json, "json", false, "print one JSON object")
+	detailsFlag(c, &f.details)
 	patchFlag(c, &f.dir)
 	return c
 }
@@ -129,8 +130,13 @@ func (f *shrinkFlags) run(c *cobra.Command, path string) error {
 	if f.json {
 		return json.NewEncoder(c.OutOrStdout()).Encode(summarize(replay, smallest, done, out))
 	}
-	if err := printShrunk(c.OutOrStdout(), replay, smallest, done, out, f.dir); err != nil || ctx.Err() == nil {
+	if err := printShrunk(c.OutOrStdout(), replay, smallest, done, out); err != nil {
 		return err
+	}
+	watch := commandOnFile("play", out, f.dir)
+	stopped := underGuard(c, s, func(s lab.Scenario) { printFailure(c.OutOrStdout(), smallest.Run(s, p), watch, f.details) })
+	if stopped != nil || ctx.Err() == nil {
+		return stopped
 	}
 	_, err = fmt.Fprintln(c.OutOrStdout(), "Interrupted. To continue:", commandOnFile("shrink", out, f.dir))
 	return err
@@ -144,7 +150,7 @@ func (f *shrinkFlags) save(smallest lab.Replay, path string) error {
 	return outfile.Save(path, smallest.WriteFile)
 }
 
-func printShrunk(w io.Writer, from, to lab.Replay, done lab.Shrinking, path, patches string) error {
+func printShrunk(w io.Writer, from, to lab.Replay, done lab.Shrinking, path string) error {
 	_, err := fmt.Fprintf(w, `%v
   faults          %d of %d
   servers         %d of %d
@@ -156,9 +162,6 @@ func printShrunk(w io.Writer, from, to lab.Replay, done lab.Shrinking, path, pat
 	for _, line := range done.Checked() {
 		fmt.Fprintf(w, "  checked         %s\n", line)
 	}
-	printFaults(w, hunt.Sentences(to.Schedule))
-	fmt.Fprintf(w, "\n%s\n\nTo see it again: %s\nTo watch it: %s\nTo find out when it went wrong: %s\n",
-		to.Violation, commandOnFile("replay", path, patches), commandOnFile("play", path, patches), commandOnFile("when", path, patches))
 	return err
 }
 

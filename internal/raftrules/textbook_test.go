@@ -27,7 +27,7 @@ func TestDefaultFindsMistakes(t *testing.T) {
 	testflags.OnlyNightly(t)
 	all := slices.Concat(hardMistakes, mistakes)
 	program := buildMistakes(t, all)
-	firstFailure := regexp.MustCompile(`(?m)^.*(seed \d+|What is broken|Raft paper).*$`)
+	firstFailure := regexp.MustCompile(`(?m)^.*(seed \d+|Raft paper).*$`)
 	var missed []string
 	for i, m := range all {
 		t.Run(m.name, func(t *testing.T) {

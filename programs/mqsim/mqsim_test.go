@@ -340,13 +340,11 @@ func TestFailures(t *testing.T) {
 			require.Error(t, err, "%s", out)
 			require.Regexp(t, want, string(out))
 			if name == "acks-twice" { // each seed fails
-				assert.Contains(t, string(out), "The run with seed 1 fails.")
+				assert.Contains(t, string(out), "In seed 1:")
 				assert.NotContains(t, string(out), "FAIL: TestFailing/acks-twice/program/faults/5")
 			} else if name == "panics" {
-				_, events, _ := strings.Cut(string(out), "The last events")
-				assert.NotRegexp(t, `Data |Connect port`, events, "the report shows no segments of TCP")
+				assert.NotRegexp(t, `Data |Connect port`, string(out), "the report shows no segments of TCP")
 			} else if name == "twice" {
-				assert.NotContains(t, string(out), "The last events")
 				assert.NotRegexp(t, ` at (read|write)\.go`, string(out), "a line of a library needs its folder")
 				assert.Regexp(t, `open \S+-report.html`, string(out))
 			}

@@ -55,7 +55,7 @@ func failureOf(t *testing.T, name string, arguments ...string) string {
 	command.Env = append(os.Environ(), failingVariable+"="+name)
 	out, err := command.CombinedOutput()
 	require.Error(t, err, "%s", out)
-	indentation := regexp.MustCompile(`(?m)^( +)What is broken:`).FindSubmatch(out)
+	indentation := regexp.MustCompile(`(?m)^( +)To watch it:`).FindSubmatch(out)
 	require.NotNil(t, indentation, "%s", out)
 	return strings.ReplaceAll(string(out), "\n"+string(indentation[1]), "\n")
 }
@@ -76,9 +76,9 @@ func TestDocumentedFailures(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			out := failureOf(t, name, "-schedule", run)
-			_, report, _ := strings.Cut(out, "What is broken:\n")
-			report, _, _ = strings.Cut(report, "\n\n")
-			block := "```\nWhat is broken:\n" + report + "\n```"
+			report := regexp.MustCompile(`(?s)_test.go:\d+: (.*?)\nIn the replay:\n(.*?)\n\nThe faults:`).FindStringSubmatch(out)
+			require.NotNil(t, report, out)
+			block := "```\n" + report[1] + "\n" + report[2] + "\n```"
 			assert.True(t, strings.Contains(string(page), block), "docs/tools/consumers.md must have this report:\n%s", block)
 		})
 	}
@@ -87,9 +87,8 @@ func TestDocumentedFailures(t *testing.T) {
 func TestShrunkReport(t *testing.T) {
 	needsSimulator(t)
 	out := failureOf(t, "ignores-channel", "-seed=2")
-	assert.Regexp(t, `All faults of the run:\n  the broker: close channels, [^\n]*\n\n`, out)
+	assert.Regexp(t, `The faults:\n  the broker: close channels, [^\n]*\nTo watch it`, out)
 	assert.NotContains(t, out, `"calls"`, "the failure needs no request")
-	assert.Regexp(t, `The programs at the end:\n  worker1: [^\n]*\n\n`, out)
 	assert.Contains(t, out, adviceForChecks[consumersReturn])
 
 	withoutReplay := regexp.MustCompile(`-schedule .*`).ReplaceAllString(out, "")

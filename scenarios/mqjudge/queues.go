@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 )
@@ -32,10 +33,18 @@ func (j checker) totalQueue() {
 	}
 	for _, queue := range slices.Sorted(maps.Keys(lost)) {
 		if gone := j.mayBeGone(queue, lost[queue]); uint64(len(lost[queue])) > gone {
-			j.blame(lostMessage, "%d messages in queue %s were confirmed and never delivered, of which %d may be gone: %v",
-				len(lost[queue]), queue, gone, some(lost[queue]))
+			j.blame(lostMessage, "queue %s has confirmed and never delivered %s: %v%s",
+				queue, names.Count(len(lost[queue]), "message"), some(lost[queue]), describeAllowed(gone))
 		}
 	}
+}
+
+// describeAllowed says how many of the lost messages the rules of their queue may have dropped.
+func describeAllowed(gone uint64) string {
+	if gone == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; its own rules explain only %d", gone)
 }
 
 // some names the first few of many.

@@ -327,16 +327,17 @@ func FuzzParse(f *testing.F) {
 // TestScenarios: bugs in shared packages are also hunted in the message queue.
 func TestScenarios(t *testing.T) {
 	for file, want := range map[string][]string{
-		"rsm/executor.go":       {"swarm", "queue-swarm"},
-		"internal/wal/file.go":  {"swarm", "queue-swarm"},
-		"raft/log.go":           {"swarm"},
-		"mq/queue.go":           {"queue-swarm"},
-		"lab/queue_swarm.go":    {"queue-swarm"},
-		"sim/queue.go":          {"swarm"},
-		"lab/queue_receiver.go": {"queue-swarm"},
-		"scenarios/receiver.go": {"queue-swarm"}, // its name in the first release
-		"lab/queue/receiver.go": {"queue-swarm"},
-		"scenarios/session.go":  {"swarm"},
+		"rsm/executor.go":             {"swarm", "queue-swarm"},
+		"internal/wal/file.go":        {"swarm", "queue-swarm"},
+		"raft/log.go":                 {"swarm"},
+		"mq/queue.go":                 {"queue-swarm"},
+		"lab/queue_swarm.go":          {"queue-swarm"}, // its name in 0.6
+		"lab/internal/swarm/queue.go": {"queue-swarm"},
+		"sim/queue.go":                {"swarm"},
+		"lab/queue_receiver.go":       {"queue-swarm"},
+		"scenarios/receiver.go":       {"queue-swarm"}, // its name in the first release
+		"lab/queue/receiver.go":       {"queue-swarm"},
+		"scenarios/session.go":        {"swarm"},
 	} {
 		b, err := planted.Parse("bug", "--- a/"+file+"\n+++ b/"+file+"\n@@ -1 +1 @@\n-a\n+b\n")
 		require.NoError(t, err)

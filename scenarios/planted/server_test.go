@@ -1,7 +1,6 @@
 package planted_test
 
 import (
-	"bufio"
 	"flag"
 	"os"
 	"os/exec"
@@ -86,33 +85,26 @@ func writeOverlay(t *testing.T, b planted.Bug) string {
 	return path
 }
 
-// seenByClients matches the report of a seed in which clients have seen a promise broken.
-var seenByClients = regexp.MustCompile(`seed \d+: outside: .*`)
+// headline matches the first line of a report, which says what is wrong.
+var headline = regexp.MustCompile(`_test\.go:\d+: (.*)\n(?:.*\n){0,13}?.*In seed \d+:`)
 
-// firstViolation runs tests until one reports a violation, and doesn't wait for it to be shrunk.
+// firstViolation runs tests until one reports a promise that clients have seen broken.
 func firstViolation(t *testing.T, program, overlay, files string, tests selection) string {
 	goEnv := func(name string) string {
 		out, err := exec.Command("go", "env", name).Output()
 		require.NoError(t, err)
 		return name + "=" + strings.TrimSpace(string(out))
 	}
-	test := exec.Command(program, "-test.v", "-test.parallel=1", "-test.run="+tests.run)
+	test := exec.Command(program, "-test.failfast", "-shrink=false", "-test.parallel=1", "-test.run="+tests.run)
 	test.Dir = serverTests
 	test.Env = append(os.Environ(), "QUORUMLAB_SLOW="+tests.slow, goEnv("GOFLAGS")+" -overlay="+overlay, "TMPDIR="+files,
 		"XDG_CACHE_HOME="+files, goEnv("GOCACHE")) // programs with bugs, and their failures, aren't kept
-	out, err := test.StdoutPipe()
-	require.NoError(t, err)
-	require.NoError(t, test.Start())
-	var printed strings.Builder
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		printed.WriteString(lines.Text() + "\n")
-		if found := seenByClients.FindString(lines.Text()); found != "" {
-			_ = test.Process.Kill()
-			_ = test.Wait()
-			require.NotContains(t, found, "Something Is Checked", "the bug breaks everything")
-			return found
-		}
+	out, err := test.CombinedOutput()
+	if err == nil {
+		return ""
 	}
-	require.NoError(t, test.Wait(), "%s", &printed)
-	return ""
+	found := headline.FindSubmatch(out)
+	require.NotNil(t, found, "%s", out)
+	require.NotRegexp(t, `Something Is Checked|^Liveness`, string(found[1]), "the bug breaks everything")
+	return string(found[1])
 }

@@ -38,7 +38,7 @@ func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
 		}
 		switch one := r.answered(q, limit); {
 		case one.Status == Broken:
-			return r.withFirstElection(one, q.Called)
+			return r.withFirstElection(one, q.Called).about(q.Client, q.Called)
 		case one.Status != Untested && outcome.Status != Undecided:
 			outcome = one
 		}
@@ -48,7 +48,7 @@ func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
 	}
 	if q := r.stuck(start, min(start+limit, end)); q != nil && q.Ended > start+limit && outcome.Status == Met {
 		late := broken(start+limit, "%v and still waited at %s", q, rounded(start+limit))
-		return r.withFirstElection(late, start)
+		return r.withFirstElection(late, start).about(q.Client, q.Called)
 	}
 	return outcome
 }

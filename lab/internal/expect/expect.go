@@ -34,6 +34,9 @@ type Outcome struct {
 	// Subject names the message that has broken it, if there is one. That was published at Since.
 	Subject string
 	Since   time.Duration
+	// Client has made the request that breaks it, at Called. It is zero if no request does.
+	Client node.ID
+	Called time.Duration
 }
 
 func broken(at time.Duration, format string, arguments ...any) Outcome {
@@ -120,3 +123,10 @@ func Target(target sim.Target, conjunction string) string {
 }
 
 func list(servers []node.ID) string { return Target(sim.Machines(servers...), "and") }
+
+// about returns the outcome with the request that has led to it.
+func (o Outcome) about(client node.ID, called time.Duration) Outcome {
+	o.Client = client
+	o.Called = called
+	return o
+}

@@ -31,14 +31,14 @@ type call struct {
 // exchange is a request to a server, or its answer.
 type exchange struct {
 	call
-	server  node.ID
-	at      time.Duration
-	message uint64
+	client, server node.ID
+	at             time.Duration
+	message        uint64
 }
 
 // add records an event of a message between a client and a server. Clients have the higher IDs.
 func (l *wireLog) add(e *sim.Event) {
-	server := min(e.Machine, e.Peer)
+	server, client := min(e.Machine, e.Peer), max(e.Machine, e.Peer)
 	switch m := e.Message.(type) {
 	case rsm.Request:
 		id := requestID{m.Client, m.Sequence}
@@ -47,14 +47,14 @@ func (l *wireLog) add(e *sim.Event) {
 		}
 		switch e.Kind {
 		case sim.Sent:
-			l.requests = append(l.requests, exchange{l.calls[id], server, e.At, e.MessageID})
+			l.requests = append(l.requests, exchange{l.calls[id], client, server, e.At, e.MessageID})
 		case sim.Dropped:
 			l.lost[e.MessageID] = e.Reason != sim.MachineDown
 		}
 	case rsm.Reply:
 		first, known := l.calls[requestID{m.Client, m.Sequence}]
 		if known && e.Kind == sim.Delivered && m.Status == rsm.OK {
-			l.answers = append(l.answers, exchange{first, server, e.At, e.MessageID})
+			l.answers = append(l.answers, exchange{first, client, server, e.At, e.MessageID})
 		}
 	}
 }
@@ -69,7 +69,7 @@ func (r *Run) NoAnswersFrom(span sim.Span, target sim.Target) Outcome {
 	}
 	for _, x := range r.wire.answers {
 		if concerns(x) {
-			return broken(x.at, "%s answered %s at %s", sim.Name(x.server), r.Describe(x.command), rounded(x.at))
+			return broken(x.at, "%s answered %s at %s", sim.Name(x.server), r.Describe(x.command), rounded(x.at)).about(x.client, x.called)
 		}
 	}
 	unasked := slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool {

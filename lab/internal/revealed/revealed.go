@@ -22,11 +22,14 @@ const (
 // because a wrong answer to a client would be better evidence.
 type Checker struct {
 	world     faulty
-	mayForget bool              // losing data needs no cause
-	reads     map[string]bool   // commands that change nothing
-	next      map[uint64]step   // by the history of commands before it
-	saved     map[uint64]uint64 // the history of commands in a snapshot, by its content
+	mayForget bool                // losing data needs no cause
+	reads     map[string]bool     // commands that change nothing
+	next      map[uint64]step     // by the history of commands before it
+	saved     map[uint64]position // that of a snapshot, by its content
 	leaders   map[uint64]node.ID
+	booted    []*replica // since the last call of a server
+	differs   *[2]step   // until the end of the call in which they have
+	describe  func(command []byte) string
 	Newest    leadership // seen last
 	Broken    *node.Violation
 	At        time.Duration // when it broke
@@ -37,12 +40,21 @@ type leadership struct {
 	Term   uint64
 }
 
-// step is a command that a replica has applied. The history is a hash of it, its answer and
-// everything before.
+// step is a command that a replica has applied.
 type step struct {
-	history uint64
-	command string // for the message
+	position
+	command string
+	by      *replica
 }
+
+// position is how far a replica has come.
+type position struct {
+	history uint64 // all commands and answers so far, hashed
+	writes  int    // their number
+}
+
+// replica is a state machine from one start of its server on.
+type replica struct{ server node.ID }
 
 // faulty is what a Checker asks a world.
 type faulty interface {
@@ -54,7 +66,7 @@ type faulty interface {
 func New(w faulty, reads map[string]bool, mayForget bool) *Checker {
 	return &Checker{
 		world: w, reads: reads, mayForget: mayForget,
-		next: make(map[uint64]step), saved: make(map[uint64]uint64), leaders: make(map[uint64]node.ID),
+		next: make(map[uint64]step), saved: make(map[uint64]position), leaders: make(map[uint64]node.ID),
 	}
 }
 
@@ -64,13 +76,25 @@ func (r *Checker) violate(invariant, format string, details ...any) {
 	}
 	detail := fmt.Sprintf(format, details...)
 	if now := r.world.Now(); now > 0 {
-		detail = fmt.Sprintf("%v: %s", now.Round(time.Microsecond), detail)
+		detail = fmt.Sprintf("%s (at %v)", detail, now.Round(time.Microsecond))
 	}
 	r.Broken, r.At = &node.Violation{Invariant: invariant, Detail: detail}, r.world.Now()
 }
 
 // AfterCall checks a server whose handler has just been called.
 func (r *Checker) AfterCall(id node.ID, h node.Handler) {
+	for _, b := range r.booted { // a state machine doesn't know its server
+		b.server = id
+	}
+	r.booted = nil
+	if r.differs != nil {
+		isFirst := r.Broken == nil
+		r.violate(ReplicasAgree, "%s", r.explain(r.differs[0], r.differs[1]))
+		if _, hasLeader := h.(node.Leader); isFirst && !hasLeader {
+			r.Broken.Detail += "\nIf this protocol promises no common order, set NoLeader in its Guarantees."
+		}
+		r.differs = nil
+	}
 	if l, ok := h.(node.Leader); ok {
 		if term, leads := l.Leads(); leads && (r.Newest.Term != term || r.Newest.Leader != id) {
 			r.Newest = leadership{Leader: id, Term: term}
@@ -79,6 +103,31 @@ func (r *Checker) AfterCall(id node.ID, h node.Handler) {
 	}
 	if d, ok := h.(node.DamageReporter); ok && !r.mayForget && d.Damaged() && !r.world.DiskDamaged(id) {
 		r.violate(DamageHasACause, "%s has lost what its disk held, and no fault has damaged that disk", sim.Name(id))
+	}
+}
+
+// explain describes two steps that follow the same writes.
+func (r *Checker) explain(first, second step) string {
+	one, other := sim.Name(first.by.server), sim.Name(second.by.server)
+	if one == other {
+		other += ", after a restart,"
+	}
+	applied := fmt.Sprintf("%s has applied %s as write number %d", one, r.describe([]byte(first.command)), first.writes)
+	if first.command == second.command {
+		return fmt.Sprintf("%s, and %s got a different result for it", applied, other)
+	}
+	return fmt.Sprintf("%s, but %s has applied %s", applied, other, r.describe([]byte(second.command)))
+}
+
+// describerOf returns a function that says what a command does, in the words of a state machine if it has any.
+func describerOf(m rsm.StateMachine) func([]byte) string {
+	describer, _ := m.(rsm.CommandDescriber)
+	return func(command []byte) string {
+		text := string(command)
+		if describer != nil {
+			text = cmp.Or(describer.DescribeCommand(command), text)
+		}
+		return fmt.Sprintf("%.80q", text)
 	}
 }
 
@@ -104,7 +153,8 @@ func (r *Checker) Follow(inner rsm.StateMachine) rsm.StateMachine {
 	if inner == nil {
 		return nil
 	}
-	m := &followed{StateMachine: inner, judge: r}
+	m := &followed{StateMachine: inner, judge: r, replica: new(replica)}
+	r.booted = append(r.booted, m.replica)
 	_, inPieces := inner.(rsm.Piecewise)
 	stamper, stamps := inner.(rsm.Stamper)
 	switch {
@@ -128,7 +178,8 @@ func (r *Checker) Follow(inner rsm.StateMachine) rsm.StateMachine {
 type followed struct {
 	rsm.StateMachine
 	judge   *Checker
-	history uint64 // all commands and answers so far, hashed
+	replica *replica
+	position
 }
 
 // unknown is the history of a machine that was restored from a snapshot which several
@@ -141,14 +192,15 @@ func (m *followed) Apply(command []byte) []byte {
 	if m.history == unknown || m.judge.reads[string(command)] {
 		return answer
 	}
-	history := rsm.HashBytes(rsm.HashBytes(m.history, command), answer)
-	if other, known := m.judge.next[m.history]; !known {
-		m.judge.next[m.history] = step{history, string(command)}
-	} else if other.history != history {
-		m.judge.violate(ReplicasAgree, "after the same writes one replica has applied %q, and another %q, or they were answered differently; "+
-			"if this protocol promises no common order, declare it as NoLeader", other.command, command)
+	reached := position{rsm.HashBytes(rsm.HashBytes(m.history, command), answer), m.writes + 1}
+	switch other, known := m.judge.next[m.history]; {
+	case !known:
+		m.judge.next[m.history] = step{reached, string(command), m.replica}
+	case other.history != reached.history && m.judge.differs == nil:
+		m.judge.differs = &[2]step{other, {reached, string(command), m.replica}}
+		m.judge.describe = describerOf(m.StateMachine)
 	}
-	m.history = history
+	m.position = reached
 	return answer
 }
 
@@ -161,18 +213,18 @@ func (m *followed) Snapshot() []byte {
 
 func (m *followed) save(content []byte) {
 	hash := rsm.HashBytes(0, content)
-	if before, known := m.judge.saved[hash]; known && before != m.history {
-		m.judge.saved[hash] = unknown
+	if before, known := m.judge.saved[hash]; known && before != m.position {
+		m.judge.saved[hash] = position{history: unknown}
 		return
 	}
-	m.judge.saved[hash] = m.history
+	m.judge.saved[hash] = m.position
 }
 
 // Restore implements rsm.StateMachine.
 func (m *followed) Restore(snapshot []byte) error {
 	err := m.StateMachine.Restore(snapshot)
 	if err == nil {
-		m.history = cmp.Or(m.judge.saved[rsm.HashBytes(0, snapshot)], unknown)
+		m.position = cmp.Or(m.judge.saved[rsm.HashBytes(0, snapshot)], position{history: unknown})
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"quorumlab/docs/exercises/grading"
 	"quorumlab/docs/exercises/grading/internal/stack"
 	"quorumlab/docs/exercises/grading/internal/steer"
+	"quorumlab/docs/exercises/grading/internal/steps"
 	"quorumlab/internal/system/watchdog"
 	"quorumlab/node"
 )
@@ -40,7 +41,7 @@ type steered struct {
 
 func (s steered) Boot(env node.Env) node.Handler { return s.boot(env) }
 func (s steered) LastStep() string               { return s.checker.steps.Last() }
-func (s steered) LastStepAt() time.Duration      { return s.checker.steps.LastAt() }
+func (s steered) LastStepAt() time.Duration      { return steps.LastAt(s.checker.steps) }
 func (s steered) Applied() []string              { return s.checker.applied }
 
 func (s steered) Check(id node.ID, h node.Handler) (node.Status, error) {

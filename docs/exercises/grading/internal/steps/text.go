@@ -16,7 +16,15 @@ import (
 // mostItems is the number of entries or messages that are written out.
 const mostItems = 8
 
-func (w *watcher[S]) LastAt() time.Duration {
+// LastAt returns the time of the step that the method Last describes. It is zero for a user's own Watcher.
+func LastAt(w Watcher) time.Duration {
+	if timed, ok := w.(interface{ lastAt() time.Duration }); ok {
+		return timed.lastAt()
+	}
+	return 0
+}
+
+func (w *watcher[S]) lastAt() time.Duration {
 	if w.last == nil {
 		return 0
 	}

@@ -25,8 +25,6 @@ type Watcher interface {
 	Wrong() error
 	// Last describes the newest step in several lines, or the earlier one that is to blame for it.
 	Last() string
-	// LastAt returns the time of that step.
-	LastAt() time.Duration
 }
 
 // NewWatcher returns a watcher. Unless progress is true, it ignores rules on which only progress

@@ -1,0 +1,262 @@
+package narrator
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// server is what is known of one after its last call. It stays so while the server is down.
+type server struct {
+	id        node.ID
+	up        bool
+	status    node.Status
+	log       map[uint64]node.LogEntry
+	hasStatus bool
+	hasLog    bool
+
+	step      *step         // its current or last call
+	restart   *moment       // until the call that follows it
+	startedAt time.Duration // of its process
+	heardAt   time.Duration // when a message of a leader last arrived, or zero
+	ballot    *election     // its last candidacy, or nil
+}
+
+// step is a call of a server's handler.
+type step struct {
+	cause         sim.Event
+	late          *moment // if the cause is a late message
+	before, after node.Status
+	sent          []sim.Event
+	vote          string   // that it has given
+	changes       []string // of its log
+	index         uint64   // the first entry that it has changed
+}
+
+// election has the answers that a candidate has got.
+type election struct {
+	voters, refusers []node.ID
+	late             *moment
+	won              bool
+}
+
+func (n *Narrator) beginStep(s *server, e *sim.Event) {
+	if s == nil {
+		return
+	}
+	s.step = &step{cause: *e, before: s.status, after: s.status}
+	if e.At <= n.At {
+		n.last = s.step
+	}
+	switch e.Kind {
+	case sim.Started:
+		s.up = true
+		s.startedAt = e.At
+	case sim.Delivered:
+		s.step.late = n.lateness(s, e)
+		n.receive(s, e)
+	}
+}
+
+func (n *Narrator) receive(s *server, e *sim.Event) {
+	if sender := n.underWay[e.MessageID].step; sender != nil && sender.after.Role == node.LeaderRole {
+		s.heardAt = e.At
+	}
+	voter, isVoter := e.Message.(node.Voter)
+	content := contentOf(e.Message)
+	switch b := s.ballot; {
+	case b == nil || b.won || e.Peer == s.id || !isVoter && !content.Vote:
+	case isVoter && voter.Votes() && !content.PreVote:
+		b.voters = withServer(b.voters, e.Peer)
+		b.late = cmp.Or(s.step.late, b.late)
+	case isVoter && !voter.Votes() && !content.PreVote, content.Rejection:
+		b.refusers = withServer(b.refusers, e.Peer)
+	}
+}
+
+func withServer(sorted []node.ID, id node.ID) []node.ID {
+	if i, found := slices.BinarySearch(sorted, id); !found {
+		return slices.Insert(sorted, i, id)
+	}
+	return sorted
+}
+
+func (n *Narrator) stop(s *server) {
+	if s != nil {
+		s.up = false
+		s.heardAt = 0
+		s.ballot = nil
+		n.marker.OfRole(s.id, node.NoRole)
+	}
+}
+
+// AfterCall looks at a machine whose handler has been called.
+func (n *Narrator) AfterCall(id node.ID, h node.Handler) {
+	s := n.server(id)
+	if s == nil || !s.up || s.step == nil || n.now > n.Until {
+		return
+	}
+	first := len(n.moments)
+	_, s.hasStatus = h.(node.StatusReporter)
+	s.status = StatusOf(h)
+	s.step.after = s.status
+	if s.step.vote != "" {
+		n.add(Vote, id, "%s %s%s.", n.name(id), s.step.vote, inTerm(s.status)).term = s.status.Term
+	}
+	n.noteRole(s)
+	if log, ok := h.(node.LogReporter); ok {
+		s.hasLog = true
+		n.noteLog(s, log)
+	}
+	if s.restart != nil {
+		n.noteForgotten(s)
+		s.restart = nil
+	}
+	for _, m := range n.moments[first:] {
+		m.cause = cmp.Or(m.cause, s.step.late)
+	}
+}
+
+func (n *Narrator) noteRole(s *server) {
+	before, after, name := s.step.before, s.status, n.name(s.id)
+	switch mark := n.marker.OfRole(s.id, after.Role); {
+	case mark.Kind == Election:
+		n.elect(s, mark)
+	case mark.Kind == Candidacy && s.heardAt > 0 && before.Role != node.LeaderRole:
+		n.beginElection(s, "%s has heard from no leader for %s, and %s", name, length(n.now-s.heardAt), mark.Text)
+	case mark.Kind == Candidacy:
+		n.beginElection(s, "%s %s", name, mark.Text)
+	case after.Role == node.CandidateRole && after.Term != before.Term && (after.RoleName == before.RoleName || s.ballot == nil):
+		n.beginElection(s, "%s runs for election again", name)
+	case before.Role == node.LeaderRole && after.Role != node.LeaderRole && s.restart == nil:
+		n.add(abdication, s.id, "%s steps down.", name)
+	}
+}
+
+func (n *Narrator) beginElection(s *server, format string, arguments ...any) {
+	s.ballot = new(election)
+	n.add(Candidacy, s.id, format, arguments...).ballot = s.ballot
+}
+
+func (n *Narrator) elect(s *server, mark Mark) {
+	b := cmp.Or(s.ballot, new(election))
+	b.won = true
+	votes := ""
+	switch {
+	case len(b.voters) > 0:
+		votes = fmt.Sprintf(", with the %s of %s", byNumber(b.voters, "vote", "votes"), n.list(b.voters))
+	case n.hasVotes && s.ballot != nil:
+		votes = ", without the vote of another server"
+	}
+	n.add(Election, s.id, "%s %s%s%s.", n.name(s.id), mark.Text, inTerm(s.status), votes).cause = b.late
+	s.ballot = nil
+}
+
+// noteForgotten adds to a restart what the server has lost.
+func (n *Narrator) noteForgotten(s *server) {
+	before, after := s.step.before, s.status
+	var lost []string
+	if s.hasStatus && after.Term < before.Term {
+		lost = append(lost, fmt.Sprintf("it is back in %s from %s", cmp.Or(TermOf(after), "term 0"), TermOf(before)))
+	}
+	if after.Last < before.Last {
+		lost = append(lost, fmt.Sprintf("its log ends at entry %d instead of %d", after.Last, before.Last))
+	}
+	if lost != nil {
+		s.restart.text = fmt.Sprintf("%s restarts: %s.", n.name(s.id), and(lost))
+		s.restart.plural = ""
+	}
+}
+
+// keepServers keeps their state at the failure.
+func (n *Narrator) keepServers() {
+	if n.atFailure != nil {
+		return
+	}
+	for _, s := range n.servers {
+		kept := *s
+		kept.log = maps.Clone(s.log)
+		n.atFailure = append(n.atFailure, kept)
+	}
+}
+
+// describeStep tells a call: its cause, what it has changed, and what it has sent.
+func (n *Narrator) describeStep(s *step) string {
+	e, name := &s.cause, n.name(s.cause.Machine)
+	var cause string
+	switch {
+	case s.late != nil:
+		cause = s.late.text
+	case e.Kind == sim.Delivered:
+		cause = fmt.Sprintf("%s receives %s from %s.", name, n.message(e.Message), n.name(e.Peer))
+	case e.Kind == sim.Expired:
+		cause = fmt.Sprintf("The %s of %s runs out.", cmp.Or(e.TimerName, fmt.Sprintf("timer %d", e.Timer)), name)
+	case e.Kind == sim.Synced && e.Err != nil:
+		cause = name + " fails to sync its disk."
+	case e.Kind == sim.Synced:
+		cause = name + " has synced its disk."
+	default:
+		cause = name + " starts."
+	}
+	effects := s.effects()
+	if len(s.sent) > 0 && len(effects) < 2 {
+		effects = append(effects, fmt.Sprintf("sends %s %s", n.name(s.sent[0].Peer), n.message(s.sent[0].Message)))
+	}
+	if effects == nil {
+		return cause
+	}
+	return fmt.Sprintf("%s\n%s %s.", cause, name, and(effects))
+}
+
+// effects lists what a step has changed on its server.
+func (s *step) effects() []string { return describeChanges(s.before, s.after, s.changes) }
+
+// describeChanges returns predicates in the words of the player. Those about the log are given.
+func describeChanges(before, after node.Status, ofLog []string) (all []string) {
+	switch {
+	case RoleOf(after) != RoleOf(before) && before.Role != node.NoRole:
+		all = append(all, "becomes "+RoleOf(after)+inTerm(after))
+	case TermOf(after) != TermOf(before):
+		all = append(all, "moves to "+cmp.Or(TermOf(after), "term 0"))
+	}
+	all = append(all, ofLog...)
+	if after.Committed > before.Committed {
+		all = append(all, fmt.Sprintf("marks entry %d as committed", after.Committed))
+	}
+	return all
+}
+
+// Changes says what has changed on some servers, from S1 on. It is empty if they tell of no change.
+func Changes(before, after []node.Status) string {
+	var texts []string
+	servers := make(map[string][]string)
+	for i := range after {
+		var ofLog []string
+		switch last := after[i].Last; {
+		case last > before[i].Last:
+			ofLog = []string{fmt.Sprintf("extends its log to entry %d", last)}
+		case last < before[i].Last:
+			ofLog = []string{fmt.Sprintf("loses its log from entry %d on", last+1)}
+		}
+		text := and(describeChanges(before[i], after[i], ofLog))
+		if text != "" && servers[text] == nil {
+			texts = append(texts, text)
+		}
+		servers[text] = append(servers[text], sim.Name(node.ID(i+1)))
+	}
+	for i, text := range texts {
+		texts[i] = fmt.Sprintf("%s %s.", servers[text][0], text)
+		if others := servers[text][1:]; len(others) > 0 {
+			texts[i] = fmt.Sprintf("%s %s, and so %s %s.", servers[text][0], text, byNumber(others, "does", "do"), and(others))
+		}
+	}
+	return strings.Join(texts, " ")
+}
+
+func (s *server) leads() bool { return s.up && s.status.Role == node.LeaderRole }

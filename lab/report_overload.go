@@ -1,0 +1,55 @@
+package lab
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// A server is overloaded if this many syncs or events wait at the same time.
+const (
+	manySyncs  = 20
+	manyEvents = 100
+)
+
+// overload repeats a run in which service didn't resume, and lists the servers that had more to do
+// than they could when service was due. The protocol may be correct, but wasteful.
+func (r *Result) overload() string {
+	from, due := r.plan.limits().DueBy(r.Faults)
+	if r.Failure.Judge != Live || r.repeat != nil || !due || r.Protocol.Programs != nil {
+		return ""
+	}
+	type peak struct {
+		count int
+		at    time.Duration
+	}
+	syncs, events := make([]peak, r.Scenario.Servers), make([]peak, r.Scenario.Servers)
+	e := r.unchecked().setUp()
+	e.world.Observe(sim.ObserverFunc(func(event *sim.Event) {
+		if event.At < from || event.Machine < 1 || int(event.Machine) > len(syncs) {
+			return
+		}
+		inbox, running := e.world.Waiting(event.Machine)
+		if highest := &syncs[event.Machine-1]; running > highest.count {
+			*highest = peak{running, event.At}
+		}
+		if highest := &events[event.Machine-1]; inbox > highest.count {
+			*highest = peak{inbox, event.At}
+		}
+	}))
+	_ = e.run() // the result already has its error
+	var b strings.Builder
+	for i := range syncs {
+		name := r.Protocol.hosts().Of(node.ID(i + 1))
+		if syncs[i].count >= manySyncs {
+			fmt.Fprintf(&b, "%s is overloaded at %v: %d syncs are under way, which its disk completes one after another.\n", name, syncs[i].at, syncs[i].count)
+		}
+		if events[i].count >= manyEvents {
+			fmt.Fprintf(&b, "%s is overloaded at %v: %d messages and timers wait in its inbox.\n", name, events[i].at, events[i].count)
+		}
+	}
+	return b.String()
+}

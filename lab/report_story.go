@@ -1,0 +1,168 @@
+package lab
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"quorumlab/internal/worlds/narrator"
+	"quorumlab/lab/internal/expect"
+	"quorumlab/lab/internal/schedules"
+	"quorumlab/lab/workload"
+	"quorumlab/linearizability"
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// story repeats a run that has failed, and returns the events that led to the failure.
+func (r *Result) story() narrator.Story {
+	w := &narrating{narrator.New(r.describeCase())}
+	r.watched(w)
+	return w.Tell()
+}
+
+// narrating is the watcher of a narrator.
+type narrating struct{ *narrator.Narrator }
+
+func (w *narrating) begin(world observed, _ func(node.ID) string) {
+	if timed, ok := world.(*sim.World); ok { // an exploration tells its cuts as steps
+		timed.WatchLinks(func(connected func(from, to node.ID) bool) { w.NoteLinks(timed.Now(), connected) })
+	}
+}
+
+func (w *narrating) afterCall(id node.ID, h node.Handler) { w.AfterCall(id, h) }
+
+// noteDescriber is implemented by Programs whose notes belong into a story. See [narrator.Case].
+type noteDescriber interface {
+	DescribeNote(e *sim.Event) (sentence string, isFault bool)
+}
+
+// describeCase says what the story has to explain.
+func (r *Result) describeCase() narrator.Case {
+	c := narrator.Case{
+		At:       r.seenBy(),
+		Servers:  r.Scenario.Servers + r.Scenario.Spares,
+		Names:    r.Protocol.hosts(),
+		Describe: entryDescriber(r.plan.Workload),
+		Fault:    r.faultTeller(),
+	}
+	if describer, ok := r.reporter.(noteDescriber); ok {
+		c.Note = describer.DescribeNote
+	}
+	var concerned []*Operation
+	switch broken := r.brokenExpectations(); {
+	case r.Failure.Judge == Expected && len(broken) > 0:
+		x := broken[0]
+		c.Topic = narrator.Waiting
+		concerned = r.operationsOf(x.Client, x.Called)
+		if x.needsLag {
+			c.Topic = narrator.Outage
+		} else if x.isTimed() && concerned == nil {
+			_, c.Until = expect.Window(x.span, r.Length)
+		}
+	case r.Failure.Judge == Live:
+		c.Topic = narrator.Outage
+		if r.Unanswered != nil {
+			concerned = []*Operation{r.Unanswered}
+			c.At = r.Unanswered.Ended
+		}
+	default:
+		c.IsStep = r.noticedAt > 0 && r.Protocol.Programs == nil
+		concerned = r.operationsInViolation()
+	}
+	for _, o := range concerned {
+		c.Requests = append(c.Requests, r.requestOf(o))
+		c.Until = max(c.Until, o.Ended)
+	}
+	return c
+}
+
+func (r *Result) requestOf(o *Operation) narrator.Request {
+	request := narrator.Request{Client: workload.ClientID(o.Machine), What: describeOperation(o), Called: o.Called, Ended: o.Ended}
+	if o.Outcome != linearizability.OutcomeUnknown {
+		request.Answer = fmt.Sprintf("%.60s", o.Answer())
+	}
+	for _, other := range r.Operations {
+		if other.Machine == o.Machine && other.Called == o.Called {
+			request.Together++
+			request.Place += oneIf(other.Call < o.Call)
+		}
+	}
+	return request
+}
+
+func describeOperation(o *Operation) string {
+	what := fmt.Sprintf("%.60s", fmt.Sprint(o.Input))
+	if o.Key != "" {
+		what += fmt.Sprintf(" on %.40s", o.Key)
+	}
+	return what
+}
+
+// operationsOf returns the slowest operation that a client has called at a time, or nothing.
+func (r *Result) operationsOf(client node.ID, called time.Duration) (found []*Operation) {
+	for i := range r.Operations {
+		o := &r.Operations[i]
+		isIt := workload.ClientID(o.Machine) == client && (o.Called == called || o.Made == called)
+		if isIt && (found == nil || o.Ended > found[0].Ended) {
+			found = []*Operation{o}
+		}
+	}
+	return found
+}
+
+// operationsInViolation returns the few that no order explains, in the order of their calls.
+func (r *Result) operationsInViolation() (all []*Operation) {
+	const most = 4
+	if r.Report.Verdict != linearizability.VerdictViolation {
+		return nil
+	}
+	core := r.Report.Core
+	if why := r.Report.Explain(); len(core) > most && why.Wrong.Outcome != 0 {
+		core = append(slices.Clone(why.Because), why.Wrong)
+	}
+	for _, inCore := range core[max(0, len(core)-most):] {
+		if o := r.operationOf(inCore); o != nil {
+			all = append(all, o)
+		}
+	}
+	return all
+}
+
+// operationOf returns the operation of the run that a checker names, or nil.
+func (r *Result) operationOf(named linearizability.Operation) *Operation {
+	i := slices.IndexFunc(r.Operations, func(o Operation) bool { return o.Call == named.Call && o.Client == named.Client })
+	if i < 0 {
+		return nil
+	}
+	return &r.Operations[i]
+}
+
+// faultTeller returns a function that describes each fault as it begins, with the machines that it has hit.
+func (r *Result) faultTeller() func(sim.Fault) (string, []node.ID) {
+	hits := slices.Clone(r.hits)
+	return func(f sim.Fault) (sentence string, hit []node.ID) {
+		i := slices.IndexFunc(hits, func(h sim.Hit) bool { return h.Fault == f })
+		if i >= 0 {
+			hit = hits[i].Machines
+			hits = slices.Delete(hits, i, i+1)
+		}
+		traits := sim.TraitsOf(f)
+		onlyCrashes := traits.Stops != "" && !traits.Wipes && !traits.Triggered // the story has the crash itself
+		switch {
+		case traits.Marker, onlyCrashes, i >= 0 && len(hit) == 0 && !isRepair(f):
+			return "", nil
+		case isRepair(f):
+			return "Repair: " + r.Protocol.hosts().Replace(schedules.WithoutTimes(f)) + ".", nil
+		case traits.Triggered || traits.Affects == sim.PartLinks && traits.Cuts == "":
+			hit = nil // its target may be any machine
+		case len(hit) > 0:
+			f = schedules.WithField(schedules.WithField(f, "Target", sim.Machines(hit...)), "Side", sim.Machines(hit...))
+		}
+		text := "Fault: " + r.Protocol.hosts().Replace(schedules.WithoutTimes(f))
+		if start, end := f.Window(); end > start && end <= r.Length && !traits.NamesMessage {
+			text += fmt.Sprintf(", until %.3f s", end.Seconds())
+		}
+		return text + ".", hit
+	}
+}

@@ -1,0 +1,235 @@
+package lab
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/internal/text/names"
+	"quorumlab/lab/internal/swarm"
+)
+
+// A test tells each kind of failure once, and at most one for each protocol. The others get a line and a command.
+
+// report fails the test of a protocol if seeds have found a violation.
+func (pt *protocolTest) report(t *testing.T) {
+	t.Helper()
+	if len(pt.failures) == 0 || pt.givenUp.Load() { // the handlers must not be called again then
+		return
+	}
+	first := pt.failures[0]
+	var parts []string
+	if pt.hasTold || pt.told[first.Failure] {
+		parts = append(parts, pt.mention(first))
+		pt.writeFiles(t, first, first)
+	} else {
+		parts = append(parts, pt.tell(t))
+	}
+	for _, other := range pt.examples {
+		if other.Failure != first.Failure {
+			parts = append(parts, pt.mention(other))
+		}
+	}
+	t.Error(strings.Join(parts[:min(len(parts), mostKinds)], "\n"))
+}
+
+// mostKinds limits the kinds of failure that a test names for a protocol. One bug often breaks many checks.
+const mostKinds = 3
+
+// mention describes a failure without its story.
+func (pt *protocolTest) mention(r *Result) string {
+	how := "in another way"
+	switch {
+	case pt.told[r.Failure]:
+		how = "in the same way"
+	case len(pt.examples) == 1 && !pt.hasTold:
+		how = "too"
+	}
+	const text = "%s %s. In seed %d:\n%s\nTo watch it: %s"
+	return fmt.Sprintf(text, pt.countSeeds(r.Failure), how, r.Seed, r.headline(), r.Command())
+}
+
+// countSeeds says how many fail a check, as in "2 of 100 seeds fail".
+func (pt *protocolTest) countSeeds(c Class) string {
+	switch failed := pt.counts[c]; {
+	case pt.runs == 1:
+		return "The seed fails"
+	case failed == 2 && pt.runs == 2:
+		return "Both seeds fail"
+	case failed == pt.runs:
+		return fmt.Sprintf("All %d seeds fail", failed)
+	case failed == 1:
+		return fmt.Sprintf("1 of %d seeds fails", pt.runs)
+	default:
+		return fmt.Sprintf("%d of %d seeds fail", failed, pt.runs)
+	}
+}
+
+// tell returns the full report of the first kind of failure.
+func (pt *protocolTest) tell(t *testing.T) string {
+	t.Helper()
+	var a account
+	var original, shown *Result
+	var err error
+	stopped := pt.scenario.guarded(testLimits(), func(s Scenario) { a, original, shown, err = pt.explain(t, s) })
+	if stopped != nil {
+		return fmt.Sprintf("%s\nRepeating it has failed: %v", pt.mention(pt.failures[0]), stopped)
+	}
+	if err != nil {
+		const text = "%s\nSeed %d passes when it is run again. The implementation depends on something outside the run, such as the " +
+			"real time, its own random numbers, the order of a map, or state that another run left behind (%v)"
+		return fmt.Sprintf(text, original.headline(), original.Seed, err)
+	}
+	pt.told[shown.Failure] = true
+	pt.writeFiles(t, original, shown)
+	return a.String()
+}
+
+// explain returns the report, the failing seed that it is based on, and the run that it tells.
+func (pt *protocolTest) explain(t *testing.T, s Scenario) (a account, original, shown *Result, err error) {
+	original = pt.failures[0]
+	if !pt.shrinks(original) {
+		a = original.account()
+		a.where = pt.introduce(original, "")
+		a.facts = append(a.facts, pt.compareWithControl(s, original)...)
+		a.facts = append(a.facts, pt.compareSettings()...)
+		return a, original, original, nil
+	}
+	small, original, err := pt.smallest(t.Context(), s, pt.protocol, showProgress(t))
+	if err != nil {
+		return a, original, nil, err
+	}
+	if original.followsMessages() { // the report has this long text already
+		small.Best.Violation = ""
+	}
+	s.command = replayCommand(pt.root, small.Best)
+	shown = small.Best.Run(s, pt.protocol)
+	if shown.Violation == "" {
+		return a, original, nil, errors.New("its smallest run passes")
+	}
+	a = shown.account()
+	a.where = pt.introduce(original, describeSize(shown))
+	if small.Control != "" {
+		a.facts = append(a.facts, describeControl(small.Control, small.Passes))
+	}
+	return a, original, shown, nil
+}
+
+// shrinks reports whether the story should be that of a smaller run. That would have other times than
+// those that an expectation about time has seen, and it has to keep the faults anyway.
+func (pt *protocolTest) shrinks(r *Result) bool {
+	broken := r.brokenExpectations()
+	isAboutTime := r.Failure.Judge == Expected && len(broken) > 0 && broken[0].isTimed()
+	return testflags.Shrink && testflags.Debug == "" && pt.replay == nil && !isAboutTime
+}
+
+// introduce says how many seeds fail, and which run the story tells.
+func (pt *protocolTest) introduce(r *Result, size string) string {
+	run := fmt.Sprintf("In seed %d%s:", r.Seed, size)
+	switch {
+	case pt.replay != nil:
+		return "In the replay:"
+	case pt.runs == 1:
+		return run
+	}
+	return pt.countSeeds(r.Failure) + " like this. " + run
+}
+
+func describeSize(r *Result) string {
+	faults := "no fault"
+	if len(r.Faults) > 0 {
+		faults = names.Count(len(r.Faults), "fault")
+	}
+	if r.hasOwnStory() { // its servers don't matter
+		return ", shrunk to " + faults
+	}
+	return fmt.Sprintf(", shrunk to %s and %s", names.Count(r.Scenario.Servers, "server"), faults)
+}
+
+func describeControl(name string, passes bool) string {
+	if name != withoutBug {
+		name = "our " + name
+	}
+	if passes {
+		return sentence(name + " passes the same faults")
+	}
+	return sentence(name + " fails the same faults too")
+}
+
+// compareWithControl says whether our own protocol does better in a run of a user's.
+func (pt *protocolTest) compareWithControl(s Scenario, r *Result) []string {
+	if pt.protocol.isBuiltIn() || pt.protocol.Programs != nil || r.blamesHandler() {
+		return nil
+	}
+	f := r.Freeze()
+	control := s.controlFor(f, pt.protocol)
+	if control == nil {
+		return nil
+	}
+	passes, err := control.passes(f)
+	if err != nil {
+		return nil
+	}
+	return []string{describeControl(control.name, passes)}
+}
+
+// compareSettings says if a replay doesn't have the settings that the test has now. A cure by a setting would seem to fail.
+func (pt *protocolTest) compareSettings() []string {
+	if pt.replay == nil {
+		return nil
+	}
+	written := pt.scenario.asWritten().recordingSet()
+	now, saved := written.edits.settings(), pt.replay.set
+	if c := pt.replay.Config; c != nil { // the swarm's settings are among its fields
+		now, saved = written.edits.missingIn(c), nil
+	}
+	if slices.Equal(slices.Sorted(slices.Values(now)), slices.Sorted(slices.Values(saved))) || pt.replay.Config == nil && saved == nil {
+		return nil
+	}
+	const text = "The replay keeps its own settings, and not those that the test has now (%s). To try those, leave out -schedule."
+	return []string{fmt.Sprintf(text, cmp.Or(strings.Join(now, ", "), "none"))}
+}
+
+// missingIn returns the settings that the configuration of a swarm's run doesn't have.
+func (all *edits) missingIn(c swarm.Configuration) (missing []string) {
+	for _, e := range all.list {
+		fields, err := fieldsFor(c, swarm.FieldValues{e.name: e.value}, commandAliases)
+		if e.path == "" && err == nil && !swarm.Has(c, fields) {
+			missing = append(missing, e.name+"="+e.value)
+		}
+	}
+	return missing
+}
+
+// writeFiles writes those of a failing seed, and of its smaller run in a folder of their own.
+func (pt *protocolTest) writeFiles(t *testing.T, original, shown *Result) {
+	t.Helper()
+	if !testflags.Artifacts() {
+		return
+	}
+	writeArtifacts(t, original)
+	if shown == original && pt.replay == nil {
+		return
+	}
+	dir := testflags.ArtifactDir(t)
+	if shown != original {
+		dir = filepath.Join(dir, "smallest")
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			t.Fatal(err)
+		}
+		written, err := shown.WriteArtifacts(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Logf("The smallest run: %s", toOpen(written))
+	}
+	if _, err := shown.WriteTraces(dir); err != nil {
+		t.Fatal(err)
+	}
+}

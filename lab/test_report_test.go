@@ -1,0 +1,141 @@
+package lab_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// These tests fail on purpose, in a process of their own.
+var failingTests = map[string]func(t *testing.T){
+	"expectation": func(t *testing.T) { lab.Test(t, impatient(nil)) },
+	"settings":    func(t *testing.T) { lab.Test(t, impatient(map[string]string{"check-quorum": "off"})) },
+	"replicas":    func(t *testing.T) { lab.Test(t, crashingAll(otherFirstWrite)) },
+	"peer":        func(t *testing.T) { lab.Test(t, crashingAll(needsPeer)) },
+	"deaf leader": func(t *testing.T) {
+		paper := lab.Protocol{Name: "mine", Server: func(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
+			s.NoCheckQuorum = true
+			return lab.Raft.Server(servers, machine, s)
+		}}
+		lab.Test(t, lab.Scenario{Protocols: []lab.Protocol{paper}, Servers: 3, Seeds: 1, Set: map[string]string{"theme": "deaf"}})
+	},
+}
+
+func impatient(set map[string]string) lab.Scenario {
+	down := sim.Between(time.Second, 2*time.Second)
+	return lab.Scenario{
+		Seeds: 6, Duration: 2 * time.Second, Set: set,
+		Schedule: sim.Schedule{sim.Crash{Span: down, Target: sim.Leader}},
+		Expect:   []lab.Expectation{lab.AnswersWithin(down, 100*time.Millisecond)},
+	}
+}
+
+func crashingAll(server func([]node.ID, func() rsm.StateMachine, lab.Settings) node.Factory) lab.Scenario {
+	return lab.Scenario{
+		Protocols: []lab.Protocol{{Name: "mine", Server: server}}, Seeds: 1, Clients: []lab.Load{{Sessions: 1, Think: 200 * time.Millisecond}},
+		Schedule: sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.All}},
+	}
+}
+
+// otherFirstWrite is Raft, but S3 applies a command of its own first.
+func otherFirstWrite(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
+	return func(env node.Env) node.Handler {
+		return lab.Raft.Server(servers, func() rsm.StateMachine {
+			m := machine()
+			if env.ID() == 3 {
+				m.Apply(rsm.Put("other", "value"))
+			}
+			return m
+		}, s)(env)
+	}
+}
+
+// needsPeer is Raft, but ignores its clients after a restart. It also ignores them if it is the only server.
+func needsPeer(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
+	return func(env node.Env) node.Handler {
+		h := lab.Raft.Server(servers, machine, s)(env)
+		if len(servers) == 1 || env.Now() > 0 {
+			return ignoresClients{h}
+		}
+		return h
+	}
+}
+
+type ignoresClients struct{ node.Handler }
+
+func (h ignoresClients) Receive(from node.ID, m node.Message) {
+	if _, isRequest := m.(rsm.Request); !isRequest {
+		h.Handler.Receive(from, m)
+	}
+}
+
+const failingVariable = "QUORUMLAB_FAILING_REPORT"
+
+func TestFailingReport(t *testing.T) {
+	if test := failingTests[os.Getenv(failingVariable)]; test != nil {
+		test(t)
+	}
+}
+
+// reportOf returns what one of the failingTests prints.
+func reportOf(t *testing.T, name string, arguments ...string) string {
+	command := exec.Command(os.Args[0], append([]string{"-test.run=^TestFailingReport$"}, arguments...)...)
+	command.Env = append(os.Environ(), failingVariable+"="+name, "XDG_CACHE_HOME="+t.TempDir())
+	out, err := command.CombinedOutput()
+	require.Error(t, err, "%s", out)
+	return string(out)
+}
+
+func TestFailureFitsAScreen(t *testing.T) {
+	out := reportOf(t, "expectation", "-test.v")
+	assert.LessOrEqual(t, strings.Count(out, "\n"), 50, out)
+	assert.Regexp(t, `(?s)Expected answers within 100 ms.*All 6 seeds fail like this\. In seed 1:.*the leader, crashes\..* asks S\d for .*runs for election.*`+
+		`is elected in term 2.*gets the answer.*To watch it: .*/\^raft\$/.* -seed 1 .*All 6 seeds fail in the same way`, out)
+	assert.Equal(t, 1, strings.Count(out, "is elected"), "the story is told once")
+	assert.Equal(t, 3, strings.Count(out, "--- FAIL: TestFailingReport/raft/scenario/"))
+	assert.NotContains(t, out, "--- PASS")
+
+	out = reportOf(t, "expectation", "-test.run=TestFailingReport/paxos/scenario/5")
+	assert.Contains(t, out, "--- FAIL: TestFailingReport/paxos/scenario/5 ")
+	assert.Regexp(t, `(?s)In seed 5:.*is elected`, out)
+}
+
+func TestReplayWithOtherSettings(t *testing.T) {
+	saved := filepath.Join(t.TempDir(), "replay.json")
+	require.NoError(t, lab.Run(impatient(map[string]string{"check-quorum": "off"}), lab.Raft, 1).Freeze().WriteFile(saved))
+	assert.Contains(t, reportOf(t, "expectation", "-schedule", saved), "The replay keeps its own settings")
+	assert.NotContains(t, reportOf(t, "settings", "-schedule", saved), "settings")
+}
+
+func TestReportOfReplicas(t *testing.T) {
+	out := reportOf(t, "replicas", "-shrink=false")
+	assert.Regexp(t, `Replicas Agree: S3 has applied "other←value" as write number 1, but S[12] has applied "k\d+←v\d+"`, out)
+	assert.Regexp(t, `The logs at 0\.\d+ s, with \* for committed:\n +entry \d`, out)
+	assert.NotContains(t, out, "NoLeader")
+}
+
+func TestShrinkingKeepsAWorkingSize(t *testing.T) {
+	out := reportOf(t, "peer")
+	assert.Contains(t, out, "shrunk to 2 servers and 1 fault")
+	assert.Regexp(t, `(?s)crash.*restart.*S1 and S2 did not reply.*Our Raft passes the same faults\.`, out)
+	assert.NotContains(t, out, "check-quorum")
+}
+
+func TestAdviceForDeafLeader(t *testing.T) {
+	testflags.OnlySlow(t)
+	out := reportOf(t, "deaf leader")
+	assert.Contains(t, out, "can send, but receives nothing")
+	assert.Contains(t, out, `"check-quorum": "off"`)
+}
