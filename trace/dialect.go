@@ -28,6 +28,8 @@ type dialect struct {
 	// readLate reads a late message of a former leader, which lateForm shows.
 	readLate func(a *arguments, to *machine) node.Message
 	lateForm string
+	// beforeLate does what has to happen before such a message can be sent. It may be nil.
+	beforeLate func(w *World, late Message)
 	// shorten removes the entries after an index from a message. It is nil in Paxos, whose slots are independent.
 	shorten func(m node.Message, index int) (shorter node.Message, ok bool)
 	solver  func(q *question) solver

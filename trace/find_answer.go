@@ -71,6 +71,9 @@ func (f finding) claim() string {
 }
 
 func (q *question) report(f finding) {
+	if f.outcome() == no && f.searched != "" {
+		f.predicate += q.condition()
+	}
 	q.printFinding(f, "")
 	q.printScope([]finding{f})
 }
@@ -103,7 +106,7 @@ func (q *question) reportAll(all []finding, none, predicate string) {
 	case doubt >= 0:
 		w.printLine("unknown: %s may or may not %s with a late message", all[doubt].subject, predicate)
 	default:
-		w.printLine("no: %s can %s", none, predicate)
+		w.printLine("no: %s can %s%s", none, predicate, q.condition())
 	}
 	for _, f := range all {
 		q.printFinding(f, "  ")
@@ -139,6 +142,20 @@ func (q *question) printReasons(f finding, claim, indent string) {
 	}
 }
 
+// condition returns the end of a no that rests on assumed disks, or nothing.
+func (q *question) condition() string {
+	var assumed []int
+	for i := range q.state {
+		if q.typed && q.world.typed.isAssumed(i) {
+			assumed = append(assumed, i)
+		}
+	}
+	if assumed == nil {
+		return ""
+	}
+	return ", with the assumed contents of " + exam.Names(assumed...)
+}
+
 // printScope prints what the answers rest on.
 func (q *question) printScope(all []finding) {
 	w := q.world
@@ -160,6 +177,10 @@ func (q *question) printScope(all []finding) {
 			omitted = append(omitted, fmt.Sprintf("runs with %s, which is %s", exam.Names(i), server.Absent))
 		}
 	}
+	hasNo := q.typed && slices.ContainsFunc(all, func(f finding) bool { return f.outcome() == no })
+	if open := w.typed.disks.Where(func(v exam.Server) bool { return v.Term == exam.AnyTerm }); hasNo && len(open) > 0 {
+		omitted = append(omitted, fmt.Sprintf("other contents for what you left out of %s; to ask about those, type them with log", exam.Names(open...)))
+	}
 	if q.busy {
 		omitted = append(omitted, "runs in which a message that is under way arrives, or a current leader or candidate goes on")
 	}
@@ -169,8 +190,8 @@ func (q *question) printScope(all []finding) {
 	for _, text := range searched {
 		w.printLine("  searched: %s", text)
 	}
-	if q.typed && slices.ContainsFunc(all, func(f finding) bool { return f.outcome() == no }) {
-		w.printLine("  searched: late messages of former leaders")
+	if hasNo {
+		w.printLine("  searched: late messages of former leaders and candidates")
 	}
 	for _, text := range omitted {
 		w.printLine("  not searched: %s", text)

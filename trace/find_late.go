@@ -11,8 +11,8 @@ import (
 
 // This file asks a question again with the messages that may be under way in a typed state.
 
-// withLateAccept looks for a late Accept that gets one of some values chosen. One message is enough, because a
-// new leader hears only of the highest ballot.
+// withLateAccept looks for a late Accept that gets one of some values chosen. If it is under way already, one
+// message is enough, because a new leader hears only of the highest ballot.
 func (s paxosSolver) withLateAccept(f finding, slot int, values []string) finding {
 	if f.verdict == yes || !s.typed {
 		return f
@@ -20,24 +20,56 @@ func (s paxosSolver) withLateAccept(f finding, slot int, values []string) findin
 	quorums := s.state.Quorums(slot)
 	for _, value := range values {
 		for _, accept := range s.state.LateAccepts(slot, value) {
-			receivers := s.state.Receivers(accept)
-			for _, q := range quorums {
-				i := slices.IndexFunc(q.Servers, func(server int) bool { return slices.Contains(receivers, server) })
-				if i >= 0 && accept.Ballot > q.Ballot {
-					return f.orLate(s.chooseInNewBallot(accept, q.Servers[i], q))
-				}
+			if choose := s.wayToChoose(accept, quorums); choose != nil {
+				return f.orLate(choose(s.rehearse()))
 			}
-			holders := s.state.Where(func(v exam.Server) bool { return v.Log.At(slot) == accept.Ballot })
-			if missing := s.state.Majority() - len(holders); missing > 0 && missing <= len(receivers) {
-				return f.orLate(s.chooseInOldBallot(accept, holders, receivers[:missing]))
+		}
+	}
+	return s.withCandidate(f, slot, values, quorums)
+}
+
+// withCandidate looks for a candidate of an old ballot that still wins, and then sends such an Accept.
+func (s paxosSolver) withCandidate(f finding, slot int, values []string, quorums []exam.Quorum) finding {
+	for _, value := range values {
+		for _, c := range s.state.Candidacies(slot, value) {
+			choose := s.wayToChoose(c.Last(), quorums)
+			if choose == nil {
+				continue
 			}
+			if c.Unsure {
+				f = f.orLate(finding{verdict: unknown}.because("the search can't tell whether a candidate of ballot %v may still win, and propose %s", paxos.Ballot(c.Last().Ballot), value))
+				continue
+			}
+			r := s.rehearse()
+			var story []string
+			for _, accept := range c.Accepts[:len(c.Accepts)-1] {
+				story = append(story, s.deliverAccept(r, accept, s.state.Receivers(accept)...))
+			}
+			late := choose(r)
+			late.reasons = append(story, late.reasons...)
+			return f.orLate(late)
 		}
 	}
 	return f
 }
 
-func (s paxosSolver) chooseInNewBallot(accept exam.Accept, receiver int, q exam.Quorum) finding {
-	r := s.rehearse()
+// wayToChoose returns a function that delivers a late Accept and gets its value chosen, or nil if it can't be.
+func (s paxosSolver) wayToChoose(accept exam.Accept, quorums []exam.Quorum) func(*rehearsal) finding {
+	receivers := s.state.Receivers(accept)
+	for _, q := range quorums {
+		i := slices.IndexFunc(q.Servers, func(server int) bool { return slices.Contains(receivers, server) })
+		if i >= 0 && accept.Ballot > q.Ballot {
+			return func(r *rehearsal) finding { return s.chooseInNewBallot(r, accept, q.Servers[i], q) }
+		}
+	}
+	holders := s.state.Where(func(v exam.Server) bool { return v.Log.At(accept.Slot) == accept.Ballot })
+	if missing := s.state.Majority() - len(holders); missing > 0 && missing <= len(receivers) {
+		return func(r *rehearsal) finding { return s.chooseInOldBallot(r, accept, holders, receivers[:missing]) }
+	}
+	return nil
+}
+
+func (s paxosSolver) chooseInNewBallot(r *rehearsal, accept exam.Accept, receiver int, q exam.Quorum) finding {
 	story := s.deliverAccept(r, accept, receiver)
 	q.Value = accept.Value
 	f := s.choose(r, q, accept.Slot, accept.Value, nil)
@@ -46,8 +78,7 @@ func (s paxosSolver) chooseInNewBallot(accept exam.Accept, receiver int, q exam.
 }
 
 // chooseInOldBallot needs no leader, so it works when most servers are down.
-func (s paxosSolver) chooseInOldBallot(accept exam.Accept, holders, receivers []int) finding {
-	r := s.rehearse()
+func (s paxosSolver) chooseInOldBallot(r *rehearsal, accept exam.Accept, holders, receivers []int) finding {
 	story := s.deliverAccept(r, accept, receivers...)
 	refused := slices.ContainsFunc(receivers, func(i int) bool { return r.disk(i).Log.At(accept.Slot) != accept.Ballot })
 	majority := slices.Sorted(slices.Values(slices.Concat(holders, receivers)))
@@ -63,9 +94,13 @@ func (s paxosSolver) deliverAccept(r *rehearsal, accept exam.Accept, receivers .
 	if owner := int(ballot.Server()); owner >= 1 && owner <= len(s.state) {
 		senders = slices.Insert(senders, 0, owner-1)
 	}
+	senders = append(senders, s.state.Present()...)
 	for _, receiver := range receivers {
 		sender := exam.Former{Servers: senders}.Sender(receiver)
 		r.do("deliver from=%d to=%d entries=%s", sender+1, receiver+1, entries)
+	}
+	if !s.state.MayHaveSent(accept) {
+		return fmt.Sprintf("a candidate of ballot %v may hold old promises. It now gets the missing ones, and its Accept for %s reaches %s", ballot, accept.Value, exam.Names(receivers...))
 	}
 	sent := "has sent"
 	if !slices.ContainsFunc(s.state, func(v exam.Server) bool { return v.Log.At(accept.Slot) == accept.Ballot }) {

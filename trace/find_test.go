@@ -64,6 +64,8 @@ var (
 	quiz = raftLogs("term=4", "1122224", "1113", "11222", "1", "112222")
 	// Wikipedia's example of Paxos in which a majority has a value from several ballots.
 	severalBallots = typed("promised=3.3 entries=(1.1:A)", "entries=(2.2:B)", "entries=(3.3:A)", "entries=(3.3:A)", "promised=3.3")
+	// S4 or S5 may be a candidate of round 1, with an old promise of S3.
+	oldCandidate = typed("promised=2.1 entries=(2.1:A)", "promised=2.1 entries=(1.1:A)", "promised=2.1 entries=(2.1:A)", "promised=none", "promised=none")
 )
 
 func TestQuestionsOnRaft(t *testing.T) {
@@ -110,6 +112,8 @@ func TestQuestionsOnRaft(t *testing.T) {
 		{raftLogs("", "1", "1", "1") + ";stop server=2;stop server=3", "index=1 committed=1", "^unknown.*may already be"},
 		{raftLogs("", "11", "11", ""), "logs=(1-1,1-1,1)", "^yes.*no without it.*S3 gets the log"},
 		{raftLogs("", "15", "1", "1"), "leader=3", `\(5 > 1\)\n  run:.*assumed.*server=2 term=5`},
+		{raftLogs("", "12", "12", "13"), "index=2 lost=2", "^yes.*assumed: log server=1 term=4 [^;]*; log server=2 term=4 "},
+		{"cluster n=3;log server=1 term=2 entries=(1);log server=2 term=2 entries=(1)", "index=1 lost=1", "^no: [^\n]*, with the assumed contents of S3\n"},
 		{"cluster n=1", "index=3", "^yes: a new entry"},
 	} {
 		answer := ask(t, trace.Raft, c[0], c[1])
@@ -118,6 +122,7 @@ func TestQuestionsOnRaft(t *testing.T) {
 }
 
 func TestQuestionsOnPaxos(t *testing.T) {
+	crashed := "cluster n=3;log server=1 promised=2 entries=(1:A);log server=2 promised=2;stop server=3"
 	gap := typed("entries=(1.1:A,1.1:B)", "entries=(-,1.1:B)", "entries=()")
 	for _, c := range [][3]string{
 		{severalBallots, "slot=1 lost=A", "^yes.*S1, S2 and S5, where B"},
@@ -141,10 +146,38 @@ func TestQuestionsOnPaxos(t *testing.T) {
 		{typed("entries=(1.1=A)", "entries=()", "entries=()") + ";stop server=1", "slot=1 chosen=A", "^yes.*a client has to send it"},
 		{typed("entries=(1.1:A)", "entries=(2.2:B)", "entries=()"), "slot=1", `assumed: log server=3 promised=2.2 entries=\(\)\n`},
 		{gap, "slot=2 lost=B", "^no"},
+		{oldCandidate, "slot=1 lost=A", "^yes.*no without it.*a candidate of ballot 1.4"},
+		{withSetting(oldCandidate, "keepleader"), "slot=1 lost=A", "^yes"},
+		{withSetting(oldCandidate, "stop"), "slot=1 lost=A", "^yes"},
+		{oldCandidate + ";stop server=1", "slot=1 chosen=B", "^yes"},
+		{oldCandidate + ";stop server=4", "slot=1 lost=A", "^no.*runs with S4"},
+		{typed("promised=3 entries=(1:A)", "promised=3 entries=(3:A)", "promised=1"), "slot=1 lost=A", "^yes.*a candidate of ballot 2 "},
+		{typed("promised=2 entries=(1:A)", "promised=2 entries=(2:A)", "promised=1"), "slot=1 lost=A", "^no"}, // no number is between
+		{typed("promised=3.1 entries=(1.1:A)", "promised=3.1 entries=(1.1:A)", "promised=3.1 entries=(3.1:A)", "promised=none", "promised=2.5"), "slot=1 lost=A", "^yes"},
+		// The second candidate can propose Z only after it has heard of it from the first.
+		{typed("promised=5 entries=(1:A)", "promised=5 entries=(3:A)", "promised=5 entries=(3:A)", "promised=5", "promised=none") + ";stop server=4", "slot=1 lost=A", "^yes.*ballot 2 .*ballot 4 "},
+		{crashed, "slot=1 chosen=B", "^no: [^\n]*, with the assumed contents of S3\n.*not searched: other contents for what you left out of S3;"},
+		{crashed + ";log server=3 entries=();stop server=3", "slot=1 chosen=B", "^no.*not searched: other contents for what you left out of S3;"},
+		{crashed + ";log server=3 promised=none;stop server=3", "slot=1 chosen=B", "^no: at slot 1, B can't be chosen\n.*candidates\n  not searched: runs with S3, which is down\n$"},
+		{crashed + ";log server=3 promised=2;stop server=3", "slot=1 chosen=B", "^yes"},
 	} {
 		answer := ask(t, trace.Paxos, c[0], c[1])
 		assert.Regexp(t, "(?s)"+c[2], answer, "%s;find %s", c[0], c[1])
 	}
+}
+
+func TestTheAcceptOfACandidateComesAfterItsPromises(t *testing.T) {
+	w, results := worldAfter(t, trace.Paxos, oldCandidate+";deliver from=5 to=4 entries=(1.5:B);state")
+	assert.Contains(t, results, "ballot 1.5 is first promised by S4 and S5")
+	assert.Regexp(t, "S5 .*promised 1.5", results)
+	_, err := w.Do("deliver from=5 to=4 entries=(1.5:C)")
+	assert.ErrorContains(t, err, "no leader")
+}
+
+// Lesson 7 says this about step mode.
+func TestACandidateSavesItsBallotBeforeItLeads(t *testing.T) {
+	_, results := worldAfter(t, trace.Paxos, "cluster n=3;timeout server=1;crash server=1;timeout server=1;deliver;crash server=1;timeout server=1")
+	assert.Regexp(t, "(?s)preparing ballot 1.1.*preparing ballot 1.1.*leader of ballot 1.1.*preparing ballot 2.1", results)
 }
 
 func TestWrongQuestions(t *testing.T) {

@@ -27,14 +27,15 @@ var paxosDialect = &dialect{
 	nextTerm: func(promised uint64, server int) uint64 {
 		return exam.BallotOf(paxos.Ballot(promised).Round()+1, server+1)
 	},
-	readDisk: readPaxosDisk,
-	diskText: paxosDiskText,
-	check:    exam.CheckPaxos,
-	complete: exam.CompletePaxos,
-	reminder: ballotReminder,
-	readLate: readLateAccept,
-	lateForm: "entries=(-,2.3:B)",
-	solver:   func(q *question) solver { return paxosSolver{q} },
+	readDisk:   readPaxosDisk,
+	diskText:   paxosDiskText,
+	check:      exam.CheckPaxos,
+	complete:   exam.CompletePaxos,
+	reminder:   ballotReminder,
+	readLate:   readLateAccept,
+	beforeLate: finishCandidacy,
+	lateForm:   "entries=(-,2.3:B)",
+	solver:     func(q *question) solver { return paxosSolver{q} },
 }
 
 func readPaxosDisk(a *arguments, entries []string) (exam.Server, func(node.Env) error) {
@@ -91,14 +92,42 @@ func readLateAccept(a *arguments, _ *machine) node.Message {
 		return nil
 	}
 	p := proposals[0]
-	if !a.world.typed.start.MayHaveSent(exam.Accept{Slot: int(p.Slot), Ballot: uint64(p.Ballot), Value: string(p.Request.Command)}) {
+	m := paxos.Accept{Ballot: p.Ballot, First: p.Slot, Requests: []rsm.Request{p.Request}}
+	if late := lateAccept(m); !a.world.typed.start.MayHaveSent(late) && !a.world.lateDisks().MayYetSend(late) {
 		a.fail("no leader of the typed state can have proposed %s in ballot %v for slot %d; type a value that a disk holds there, with its ballot", p.Request.Command, p.Ballot, p.Slot)
 	}
-	m := paxos.Accept{Ballot: p.Ballot, First: p.Slot, Requests: []rsm.Request{p.Request}}
 	if a.world.hasSetting("stop") {
 		m.Since = 1
 	}
 	return m
+}
+
+func lateAccept(m paxos.Accept) exam.Accept {
+	return exam.Accept{Slot: int(m.First), Ballot: uint64(m.Ballot), Value: string(m.Requests[0].Command)}
+}
+
+// finishCandidacy gives the ballot of a late Accept its missing promises, if it can't have had enough before.
+// The servers get a heartbeat for that, because with keepleader they might refuse a Prepare.
+func finishCandidacy(w *World, late Message) {
+	accept := late.Message.(paxos.Accept)
+	if w.typed.start.MayHaveSent(lateAccept(accept)) {
+		return
+	}
+	missing := w.lateDisks().Where(func(v exam.Server) bool { return v.Absent == "" && v.Term < uint64(accept.Ballot) })
+	if len(missing) == 0 {
+		return
+	}
+	w.printLine("  ballot %v is first promised by %s", accept.Ballot, exam.Names(missing...))
+	underWay := slices.Clone(w.messages)
+	for _, i := range missing {
+		m := w.machines[i]
+		from := late.From
+		if from == m.ID() {
+			from = late.To
+		}
+		m.event(false, func() { m.Handler.Receive(from, paxos.Heartbeat{Ballot: accept.Ballot}) })
+	}
+	w.messages = underWay
 }
 
 // parseBallot reads a round and a server, such as 3.2, or a plain number, which belongs to no server.

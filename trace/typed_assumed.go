@@ -132,9 +132,25 @@ func (w *World) runDeliverLate(a *arguments) error {
 	if err := a.end(); err != nil {
 		return err
 	}
-	w.printLine("%v", m)
 	w.cluster.Called = nil // the invariants have not seen its leader, so they begin after it
+	if before := w.protocol.dialect.beforeLate; before != nil {
+		before(w, m)
+	}
+	w.printLine("%v", m)
 	to.event(false, func() { to.Handler.Receive(m.From, m.Message) })
 	w.renewChecks()
 	return nil
+}
+
+// lateDisks returns the typed state after the late messages so far.
+func (w *World) lateDisks() exam.State {
+	disks := slices.Clone(w.typed.start)
+	for i := range disks {
+		m := w.machines[i]
+		if m.Handler != nil {
+			disks[i] = m.disk()
+		}
+		disks[i].Absent = w.absence(m)
+	}
+	return disks
 }

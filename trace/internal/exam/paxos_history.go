@@ -48,10 +48,16 @@ type history struct {
 	goal State
 	work int // that is left
 	seen map[string]bool
+	// plain means that no ballot lies between two consecutive numbers.
+	plain bool
 }
 
-// network stands for the server of a proposal that is still under way.
-const network = -1
+// These stand for the server of a proposal that no disk holds.
+const (
+	network    = -1 // it is still under way
+	arriving   = -2 // it is taken for granted, and reaches every server that still accepts it
+	unfinished = -3 // its candidate has yet to get some promises; then it arrives in the same way
+)
 
 // acceptance is the value that a server holds at some time. A list of them is sorted by ballot.
 type acceptance struct {
@@ -62,11 +68,11 @@ type acceptance struct {
 func (h *history) exists(proposals []proposal) bool {
 	slices.SortStableFunc(proposals, func(a, b proposal) int { return cmp.Compare(a.ballot, b.ballot) })
 	h.seen = make(map[string]bool)
-	return h.continues(nil, 0, proposals)
+	return h.continues(nil, proposal{}, proposals)
 }
 
-// continues reports whether the remaining proposals can follow a ballot.
-func (h *history) continues(held []acceptance, ballot uint64, remaining []proposal) bool {
+// continues reports whether the remaining proposals can follow the last one.
+func (h *history) continues(held []acceptance, last proposal, remaining []proposal) bool {
 	h.work -= len(h.goal)
 	if len(remaining) == 0 || h.work < 0 {
 		return true
@@ -78,18 +84,19 @@ func (h *history) continues(held []acceptance, ballot uint64, remaining []propos
 	h.seen[key] = true
 
 	next := remaining[0]
-	if h.allows(held, next.ballot, next.value) && h.continues(accept(held, next.server, next.value), next.ballot, remaining[1:]) {
+	if h.allows(held, next) && h.continues(h.after(held, next), next, remaining[1:]) {
 		return true
 	}
-	if next.ballot == ballot {
+	if next.ballot == last.ballot {
 		return false
 	}
+	noneBetween := h.plain && next.ballot-last.ballot == BallotOf(1, 0)
 	for _, value := range valuesOf(remaining) {
-		if !h.allows(held, ballot+1, value) {
+		if noneBetween && value != last.value || !h.allows(held, proposal{server: network, ballot: last.ballot + 1, value: value}) {
 			continue
 		}
 		for _, server := range h.carriers(remaining) {
-			if h.continues(accept(held, server, value), ballot, remaining) {
+			if h.continues(accept(held, server, value), last, remaining) {
 				return true
 			}
 		}
@@ -100,24 +107,44 @@ func (h *history) continues(held []acceptance, ballot uint64, remaining []propos
 // carriers returns the servers that can accept a value without contradicting their disks.
 func (h *history) carriers(remaining []proposal) (servers []int) {
 	for _, p := range remaining {
-		servers = append(servers, p.server)
+		if p.server >= 0 {
+			servers = append(servers, p.server)
+		}
 	}
 	return append(servers, h.goal.leftOut()...)
 }
 
 // allows reports whether a majority can promise a ballot, and report either nothing, or a value as the highest.
-func (h *history) allows(held []acceptance, ballot uint64, value string) bool {
-	promises := len(h.goal.Where(func(v Server) bool { return v.Term >= ballot }))
+func (h *history) allows(held []acceptance, p proposal) bool {
+	if p.server == arriving {
+		return true
+	}
+	mayPromise := func(v Server) bool { return v.Term >= p.ballot || p.server == unfinished && v.Absent == "" }
+	promises := len(h.goal.Where(mayPromise))
 	for _, a := range slices.Backward(held) {
-		if a.server == network || h.goal[a.server].Term < ballot {
+		if !mayPromise(h.goal[a.server]) {
 			continue
 		}
-		if a.value == value {
+		if a.value == p.value {
 			break
 		}
 		promises--
 	}
 	return promises >= h.goal.Majority()
+}
+
+// after returns what the servers hold after a proposal.
+func (h *history) after(held []acceptance, p proposal) []acceptance {
+	switch p.server {
+	case network:
+		return held
+	case arriving, unfinished:
+		for _, server := range h.goal.Receivers(Accept{p.slot, p.ballot, p.value}) {
+			held = accept(held, server, p.value)
+		}
+		return held
+	}
+	return accept(held, p.server, p.value)
 }
 
 func accept(held []acceptance, server int, value string) []acceptance {

@@ -13,18 +13,9 @@ type Accept struct {
 	Value  string
 }
 
-// LateAccepts returns the ballots in which a value may have been proposed for a slot, the highest first. They
-// include one ballot of each server in each gap between those that the disks show.
+// LateAccepts returns the ballots in which a value may have been proposed for a slot, the highest first.
 func (s State) LateAccepts(slot int, value string) (all []Accept) {
-	shown := s.Terms()
-	ballots := slices.Clone(shown[1:])
-	for _, below := range shown[:len(shown)-1] {
-		for server := range s {
-			ballots = append(ballots, ballotAbove(below, server))
-		}
-	}
-	slices.Sort(ballots)
-	for _, ballot := range slices.Backward(slices.Compact(ballots)) {
+	for _, ballot := range slices.Backward(s.oldBallots()) {
 		if a := (Accept{slot, ballot, value}); len(s.Receivers(a)) > 0 && s.MayHaveSent(a) {
 			all = append(all, a)
 		}
@@ -32,19 +23,38 @@ func (s State) LateAccepts(slot int, value string) (all []Accept) {
 	return all
 }
 
+// oldBallots returns the ballots that the disks show, and one of each server in each gap between those, in
+// order. If the disks show only plain numbers, so does the result.
+func (s State) oldBallots() []uint64 {
+	shown := s.Terms()
+	ballots := slices.Clone(shown[1:])
+	hasPlain := slices.ContainsFunc(ballots, func(b uint64) bool { return ownerOf(b) < 0 })
+	hasOwned := slices.ContainsFunc(ballots, func(b uint64) bool { return ownerOf(b) >= 0 })
+	for _, below := range shown {
+		if hasPlain {
+			ballots = append(ballots, BallotOf(paxos.Ballot(below).Round()+1, 0))
+		}
+		for server := 0; hasOwned && server < len(s); server++ {
+			ballots = append(ballots, ballotAbove(below, server))
+		}
+	}
+	slices.Sort(ballots)
+	return slices.DeleteFunc(slices.Compact(ballots), func(b uint64) bool { return b > shown[len(shown)-1] })
+}
+
+// ownerOf returns the server of a ballot, or -1 for a plain number.
+func ownerOf(ballot uint64) int { return int(paxos.Ballot(ballot).Server()) - 1 }
+
 // BallotOf returns the ballot of a server in a round. Here servers count from 1, and 0 stands for none.
 func BallotOf(round uint64, server int) uint64 { return 1000*round + uint64(server) }
 
-// ballotAbove returns the lowest ballot of a server above another ballot. A plain number is followed by the next.
+// ballotAbove returns the lowest ballot of a server above another ballot.
 func ballotAbove(ballot uint64, server int) uint64 {
-	b := paxos.Ballot(ballot)
-	switch {
-	case b.Server() == 0 && ballot > 0:
-		return BallotOf(b.Round()+1, 0)
-	case int(b.Server()) <= server && ballot > 0:
-		return BallotOf(b.Round(), server+1)
+	round := paxos.Ballot(ballot).Round()
+	if ownerOf(ballot) >= server || ballot == 0 {
+		round++
 	}
-	return BallotOf(b.Round()+1, server+1)
+	return BallotOf(round, server+1)
 }
 
 // Receivers returns the servers whose disks a late message would change.
@@ -55,20 +65,40 @@ func (s State) Receivers(a Accept) []int {
 // MayHaveSent reports whether some run that leads to the disks has a proposal. If no disk shows its ballot, its
 // leader must have accepted it, and a higher ballot since.
 func (s State) MayHaveSent(a Accept) bool {
+	_, ok := s.pastOf(a)
+	return ok
+}
+
+// pastOf returns what a history needs besides the disks, so that a message has been sent.
+func (s State) pastOf(a Accept) (needed []proposal, ok bool) {
 	held := s.proposalsIn(a.Slot)
 	if i := slices.IndexFunc(held, func(p proposal) bool { return p.ballot == a.Ballot }); i >= 0 {
-		return held[i].value == a.Value
+		return nil, held[i].value == a.Value
 	}
 	holders := []int{network}
 	if !slices.Contains(s.Terms(), a.Ballot) {
-		owner := int(paxos.Ballot(a.Ballot).Server())
+		owner := ownerOf(a.Ballot)
 		holders = slices.DeleteFunc(s.Where(func(v Server) bool { return v.Log.At(a.Slot) > a.Ballot }), func(i int) bool {
-			return owner != 0 && owner != i+1
+			return owner >= 0 && owner != i
 		})
 	}
-	return slices.ContainsFunc(holders, func(holder int) bool {
-		h := history{goal: s.closed(), work: historyWork}
-		exists := h.exists(append(slices.Clone(held), proposal{holder, a.Slot, a.Ballot, a.Value}))
-		return exists && h.work >= 0
-	})
+	for _, holder := range holders {
+		h := s.lateHistory(a.Slot, historyWork)
+		needed = []proposal{a.at(holder)}
+		if h.exists(slices.Concat(held, needed)) && h.work >= 0 {
+			return needed, true
+		}
+	}
+	return nil, false
 }
+
+// lateHistory returns a search for the past of a late message. It keeps to plain numbers if the disks do.
+func (s State) lateHistory(slot, work int) history {
+	h := history{goal: s.closed(), work: work}
+	h.plain = !slices.ContainsFunc(s.Terms(), func(b uint64) bool { return ownerOf(b) >= 0 })
+	h.plain = h.plain && h.exists(s.proposalsIn(slot))
+	h.work = work
+	return h
+}
+
+func (a Accept) at(server int) proposal { return proposal{server, a.Slot, a.Ballot, a.Value} }

@@ -57,8 +57,10 @@ func (x *Search) WithGuesses(s State, formers []Former) []Former {
 		for _, elected := range s.beginningsBefore(term) {
 			willing := func(v Server) bool { return v.Term > term || !v.Log.Beats(elected) }
 			log := elected.with(term)
-			leaders := slices.DeleteFunc(s.winners(term, willing, s.hiddenRefusals(term, elected)), func(i int) bool {
-				overwritten := s[i].Term > term && !log.HasPrefix(s[i].Log)
+			refusals := s.hiddenRefusals(term, elected)
+			won := s.winners(term, willing, refusals)
+			leaders := slices.DeleteFunc(s.askedIn(term).winners(term, willing, refusals), func(i int) bool {
+				overwritten := slices.Contains(won, i) && s[i].Term > term && !log.HasPrefix(s[i].Log)
 				waiting := s[i].Term == term && slices.Equal(s[i].Log, elected)
 				return !waiting && !(overwritten && (!x.NoOp || s.electsWithout(i, term)))
 			})
@@ -68,6 +70,18 @@ func (x *Search) WithGuesses(s State, formers []Former) []Former {
 		}
 	}
 	return s.stillHeard(all)
+}
+
+// askedIn returns the state in which a late RequestVote has brought the present servers up to a term.
+func (s State) askedIn(term uint64) State {
+	s = slices.Clone(s)
+	for _, i := range s.Present() {
+		if s[i].Term < term {
+			s[i].Term = term
+			s[i].Vote = 0
+		}
+	}
+	return s
 }
 
 // AwaitsAbsentVotes reports whether a candidate can win its term, but only with votes that servers have sent

@@ -64,14 +64,21 @@ func (s State) checkElections() error {
 			return impossible(electedInTerm, "there is an entry of term %d, but the votes of that term give no server a majority", term)
 		}
 		elected := log.before(term)
-		// A server in a later term may have got its entries after the election, as in Figure 8 (c).
-		willing := func(v Server) bool { return v.Term > term || !v.Log.before(term).Beats(elected) }
-		if len(s.winners(term, willing, s.hiddenRefusals(term, elected))) == 0 {
+		willing := func(v Server) bool { return !v.Log.before(term).Beats(elected) }
+		// A server may have got its entries from a later leader, as in Figure 8 (c).
+		willingThen := func(v Server) bool { return v.Term > term || willing(v) }
+		withLater := s.mayHaveLeaderAfter(term) && len(s.winners(term, willingThen, s.hiddenRefusals(term, elected))) > 0
+		if !withLater && len(s.winners(term, willing, 0)) == 0 {
 			better := s.Where(func(v Server) bool { return v.Log.before(term).Beats(elected) })
 			return impossible(votesForUpToDate, "the leader of term %d was elected with the log %v, but the entries on %s leave it no majority", term, elected, Names(better...))
 		}
 	}
 	return nil
+}
+
+// mayHaveLeaderAfter reports whether a majority has left a term. A single server gets further by its timer alone.
+func (s State) mayHaveLeaderAfter(term uint64) bool {
+	return len(s.Where(func(v Server) bool { return v.Term > term })) >= s.Majority()
 }
 
 // winners returns the servers that can have won a term. A number of the willing voters is known to have refused.
@@ -90,15 +97,12 @@ func (s Server) mayHaveVoted(term uint64, candidate int) bool {
 }
 
 // hiddenRefusals returns how many of the servers that are now beyond a term can't have voted for its leader.
-// Older entries that still exist were on some disk during the election, and conflicting ones on different disks.
+// If one of them has a better log, it had that during the election, or a later leader did. Conflicting logs were
+// on different disks.
 func (s State) hiddenRefusals(term uint64, elected Log) (refusals int) {
 	var held, needed []Log
 	for _, v := range s {
-		old := v.Log.before(term)
-		switch {
-		case v.Term <= term:
-			held = append(held, old)
-		case old.Beats(elected):
+		if old := v.Log.before(term); v.Term > term && old.Beats(elected) {
 			needed = append(needed, old)
 		}
 	}
@@ -123,7 +127,7 @@ func (s State) checkVotes() error {
 		}
 		// Only another leader can have changed one of the two logs since the vote.
 		winners := s.winners(voter.Term, func(Server) bool { return true }, 0)
-		changed := s[c].Term > voter.Term || slices.ContainsFunc(winners, func(w int) bool { return w != c })
+		changed := s[c].Term > voter.Term && s.mayHaveLeaderAfter(voter.Term) || slices.ContainsFunc(winners, func(w int) bool { return w != c })
 		if !changed && voter.Log.before(voter.Term).Beats(s[c].Log.before(voter.Term)) {
 			return impossible(votesForUpToDate, "%s has voted for %s in term %d, although its own log was more up-to-date", Names(i), Names(c), voter.Term)
 		}

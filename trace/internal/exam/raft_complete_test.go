@@ -1,0 +1,41 @@
+package exam
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"quorumlab/internal/testing/testflags"
+)
+
+// TestAssumedTermsAreReachable: if some logs can arise, they can with the terms that are assumed for them.
+func TestAssumedTermsAreReachable(t *testing.T) {
+	b := bounds{terms: 3, entries: testflags.Amount(1, 2)}
+	arises := make(map[[3]string]bool)
+	reachable := make(map[figure2]bool)
+	for _, f := range (figure2{}).reachable(b) {
+		arises[f.log] = true
+		reachable[figure2{term: f.term, log: f.log}] = true
+	}
+	for logs := range arises {
+		assumed := figure2{log: logs}
+		for i, server := range CompleteRaft(stateOf(logs[:]...)) {
+			assumed.term[i] = byte(server.Term)
+		}
+		assert.True(t, reachable[assumed], "%q with the terms %v", logs, assumed.term)
+	}
+}
+
+func TestALaterLeaderNeedsAMajority(t *testing.T) {
+	assert.Error(t, CheckRaft(State{{Term: 4, Log: Log{1, 2}}, {Term: 2, Log: Log{1, 2}}, {Term: 3, Log: Log{1, 3}}}))
+	assert.Error(t, CheckRaft(State{{Term: 2, Vote: 2, Log: Log{1}}, {Term: 3}, {Term: 1, Log: Log{1}}}))
+}
+
+// S5 may hold one old vote for term 4, and get that of S4 now.
+func TestACandidateMayStillGetVotes(t *testing.T) {
+	s := State{{Term: 5, Log: Log{1, 3, 5}}, {Term: 5, Log: Log{1, 2}}, {Term: 5, Log: Log{1, 3}}, {Term: 1, Log: Log{1}}, {Term: 4, Log: Log{1}}}
+	assert.NoError(t, CheckRaft(s))
+	search := Search{NoOp: true}
+	assert.True(t, slices.ContainsFunc(search.WithGuesses(s, nil), func(f Former) bool { return slices.Equal(f.Log, Log{1, 4}) }))
+}
