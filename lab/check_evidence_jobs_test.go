@@ -169,6 +169,7 @@ func TestRequestsMustTakePlace(t *testing.T) {
 		require.Empty(t, r.Violation, c.faults)
 		j := judgementOf(r)
 		assert.Equal(t, c.passes, !strings.Contains(j, "never did its job"), "%s on %s: %s", c.faults, c.protocol.Name, j)
+		assert.Equal(t, c.passes, strings.Contains(j, "never took place, because another fault prevented it"), j)
 		assert.NotRegexp(t, "(transfer|membership) faults? hit", j)
 	}
 }

@@ -98,7 +98,8 @@ func TestReplaysKeepTheirRoles(t *testing.T) {
 func TestShrinkingMovesNoRole(t *testing.T) {
 	pause := sim.Pause{Span: sim.Between(second, 2*second), Target: sim.Follower}
 	longer := sim.Pause{Span: sim.Between(second, 3*second), Target: sim.Follower}
-	s := lightly(pause, longer, sim.SlowCPU{Span: sim.Between(2500*milli, 3*second), Target: sim.HitBy(pause), PerMessage: sim.Constant(milli)})
+	cut := sim.Partition{Span: sim.Between(500*milli, 700*milli), Side: sim.Follower}
+	s := lightly(pause, longer, cut, sim.SlowCPU{Span: sim.Between(2500*milli, 3*second), Target: sim.HitBy(cut), PerMessage: sim.Constant(milli)})
 	s.Servers = 5
 	s.Duration = 3 * second
 	for seed := range uint64(4) {
@@ -113,7 +114,9 @@ func TestShrinkingMovesNoRole(t *testing.T) {
 			f.Schedule[0] = schedules.Moved(moved, start+milli, end-milli)
 			got := serversHit(saveAndRead(t, f).Run(s, lab.Raft))
 			assert.Equal(t, all[moved.String()], got[f.Schedule[0].String()], removed)
-			assert.Equal(t, all[f.Schedule[1].String()], got[f.Schedule[1].String()], removed)
+			for _, other := range f.Schedule[1:] {
+				assert.Equal(t, all[other.String()], got[other.String()], removed)
+			}
 		}
 	}
 }
@@ -160,4 +163,31 @@ func TestClientsOutlastTheExpectedLimit(t *testing.T) {
 func TestWipeIsBeyondThePromises(t *testing.T) {
 	s := lab.Scenario{Schedule: sim.Schedule{sim.Wipe{Span: sim.Between(second, 2*second), Target: sim.Follower}}}
 	assert.Regexp(t, "^.* goes beyond the protocol's promises", lab.Run(s, lab.Raft, 1).Violation)
+}
+
+func TestLyingDiskIsBeyondThePromises(t *testing.T) {
+	lies := sim.LyingDisk{Span: sim.Between(second, 2*second), Target: sim.All}
+	s := lightly(lies, sim.Crash{Span: sim.Between(1900*milli, 2200*milli), Target: sim.All})
+	violations := 0
+	for seed := range uint64(4) {
+		if r := lab.Run(s, lab.Raft, seed); r.Violation != "" {
+			assert.Regexp(t, "^.* lies about syncs.* goes beyond the protocol's promises", r.Violation)
+			violations++
+		}
+	}
+	assert.Positive(t, violations)
+
+	late := sim.Between(3*second, 4*second) // by then, an honest sync has saved everything
+	r := lab.Run(expecting(lab.LeaderStays(sim.Between(2500*milli, 4500*milli)), lies, sim.Crash{Span: late, Target: sim.All}), lab.Raft, 1)
+	assert.NotEmpty(t, r.Violation)
+	assert.NotContains(t, r.Violation, "promises")
+}
+
+func TestAmbiguousReferenceIsRefused(t *testing.T) {
+	short := sim.Crash{Span: sim.Between(second, 2*second), Target: sim.Follower}
+	long := sim.Crash{Span: sim.Between(second, 3*second), Target: sim.Follower}
+	pause := sim.Pause{Span: sim.Between(2500*milli, 3*second), Target: "S1+" + sim.HitBy(short)}
+	assert.ErrorContains(t, lab.Run(lightly(short, long, pause), lab.Raft, 1).Err, "can't tell the faults")
+	assert.ErrorContains(t, lab.Run(expecting(lab.CaughtUpBy(3*second, sim.HitBy(long)), short, long), lab.Raft, 1).Err, "can't tell the faults")
+	assert.NoError(t, lab.Run(lightly(short, short, pause), lab.Raft, 1).Err, "equal faults are both meant")
 }

@@ -5,24 +5,41 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
 )
 
-// explainAmnesia adds to a violation that a server has returned with an empty disk, if the protocol needs its disk.
+// explainAmnesia adds to a violation that a fault has destroyed synced data, if the protocol needs that data.
 // The violation is real, but it is no bug.
 func (r *Result) explainAmnesia() {
-	if g := r.Protocol.Promises(); r.Violation == "" || g.NoDisk || g.MayForget || r.Protocol.Programs != nil {
+	g := r.Protocol.Promises()
+	if r.Violation == "" || g.NoDisk || g.MayForget || r.Protocol.Programs != nil {
 		return
 	}
 	i := slices.IndexFunc(r.hits, func(h sim.Hit) bool {
-		_, end := h.Fault.Window()
-		return sim.TraitsOf(h.Fault).Wipes && len(h.Machines) > 0 && 0 < end && end <= r.FailedAt()
+		isPromised := sim.TraitsOf(h.Fault).Damages && g.RepairsDisks
+		return !isPromised && 0 < h.DataLostAt && h.DataLostAt <= r.FailedAt()
 	})
 	if i < 0 {
 		return
 	}
-	const why = ". The fault %q goes beyond the protocol's promises, because a server returns without its votes and its log. " +
-		"Use a crash, or a wipe without an end"
+	f := r.hits[i].Fault
+	name := f.String()
+	if r.repeat != nil { // the faults of a script have no times
+		name = schedules.WithoutTimes(f)
+	}
 	headline, _, _ := strings.Cut(r.Violation, "\n")
-	r.Violation = headline + fmt.Sprintf(why, r.hits[i].Fault) + r.Violation[len(headline):]
+	why := fmt.Sprintf(". The fault %q goes beyond the protocol's promises, because %s", name, whyAmnesia(f))
+	r.Violation = headline + why + r.Violation[len(headline):]
+}
+
+// whyAmnesia says what a fault destroys, and what to use instead.
+func whyAmnesia(f sim.Fault) string {
+	switch t := sim.TraitsOf(f); {
+	case t.Wipes:
+		return "a server returns without its votes and its log. Use a crash, or a wipe without an end"
+	case t.Lies:
+		return "a server returns without data that it had synced. Leave it out, or let the server stay down after its crash"
+	}
+	return "it damages data that a server had synced. Leave it out, or set RepairsDisks in the Guarantees"
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"quorumlab/internal/text/shell"
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
 )
 
@@ -101,12 +102,16 @@ func (p *draft) validateTargets(faults sim.Schedule) error {
 	return p.verbs.Check(faults)
 }
 
-// validateSchedule returns an error for an entry that is no fault, although it compiles.
+// validateSchedule returns an error for an entry that is no fault, although it compiles, or for an ambiguous sim.HitBy.
 func (s *Scenario) validateSchedule() error {
 	for i, f := range s.Schedule {
 		if reflect.ValueOf(f).Kind() != reflect.Struct {
 			return fmt.Errorf("fault %d of the Schedule is %T; want a value such as sim.Crash{…}, without &", i+1, f)
 		}
 	}
-	return nil
+	var expected []sim.Target
+	for _, x := range s.Expect {
+		expected = append(expected, x.servers)
+	}
+	return schedules.ValidateReferences(s.Schedule, expected...)
 }

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -64,7 +65,8 @@ func printVerbose(t T, text string) {
 }
 
 // faultRecords says what each fault of the script and of its scenario did.
-func (s *Script) faultRecords(r *Result) (all []evidence.Fault) {
+func (s *Script) faultRecords(r *Result, hits []scriptHit) (all []evidence.Fault) {
+	uses := make(map[string]int)
 	builtIn := setOf(s.plan.namedFaults)
 	add := func(f sim.Fault, record evidence.Fault) {
 		if isRepair(f) {
@@ -72,6 +74,10 @@ func (s *Script) faultRecords(r *Result) (all []evidence.Fault) {
 		}
 		record.Listed = !builtIn[f]
 		record.Name = visible(schedules.WithoutTimes(f))
+		uses[record.Name]++
+		if n := uses[record.Name]; n > 1 && !builtIn[f] { // each step must do its own job
+			record.Name += fmt.Sprintf(" (number %d)", n)
+		}
 		record.Planned = 1
 		record.Impossible = oneIf(record.Obstacle != "")
 		record.Specific = isSpecific(f)
@@ -80,8 +86,12 @@ func (s *Script) faultRecords(r *Result) (all []evidence.Fault) {
 		}
 		all = append(all, record)
 	}
-	for _, h := range r.hits {
-		add(h.Fault, r.withJob(h, recordOf(h)))
+	for _, h := range hits {
+		record := r.withJob(h.Hit, recordOf(h.Hit))
+		if h.written != nil && r.missedLeader(h.Hit) {
+			record.Miss = "No server was leader when it began, so it hit a random one. Call WaitForLeader before it, or name a server."
+		}
+		add(cmp.Or(h.written, h.Fault), record)
 	}
 	for _, f := range s.aimless {
 		add(f, evidence.Fault{Obstacle: evidence.InSchedule, Why: "One of its targets has no machine. Choose other targets."})
@@ -94,8 +104,14 @@ func (s *Script) faultRecords(r *Result) (all []evidence.Fault) {
 	return all
 }
 
+// scriptHit says what a fault has done.
+type scriptHit struct {
+	sim.Hit
+	written sim.Fault // as the script has it; nil for a fault of the scenario
+}
+
 // hits returns what the faults did. The rest of an outage that has ended for some machines is no new fault.
-func (s *Script) hits() (all []sim.Hit) {
+func (s *Script) hits() (all []scriptHit) {
 	p := s.e.plan.protocol
 	filters := slices.ContainsFunc(s.schedule(), func(f sim.Fault) bool { return typesOf(f) != "" })
 	if filters && p.rareMessages == nil && s.transcript == nil {
@@ -103,13 +119,16 @@ func (s *Script) hits() (all []sim.Hit) {
 	}
 	own := s.faults
 	for _, h := range s.e.world.Hits(slices.Concat(p.Messages, p.rareMessages)...) {
+		hit := scriptHit{Hit: h}
 		isRest := false
 		if len(own) > 0 && own[0].fault == h.Fault {
 			isRest = own[0].isRest
+			hit.written = own[0].written
+			hit.MissedLeader = h.MissedLeader || own[0].missedLeader
 			own = own[1:]
 		}
 		if !isRest {
-			all = append(all, h)
+			all = append(all, hit)
 		}
 	}
 	return all

@@ -279,3 +279,39 @@ func TestScriptNeedsAReadOnceItsFaultsAreOver(t *testing.T) {
 	})
 	assert.Contains(t, complaint, "No read was answered")
 }
+
+func TestEachStepOfAScriptMustDoItsJob(t *testing.T) {
+	for want, play := range map[string]func(*Script){
+		`"crash of leader (number 2)" never did its job. No server was leader`: func(s *Script) {
+			s.Crash(sim.Leader)
+			s.Crash(sim.Leader)
+		},
+		"Call WaitForLeader": func(s *Script) {
+			s.Crash(sim.Leader)
+			s.Begin(sim.Pause{Target: sim.Leader})
+		},
+		`"crash of S2 (number 2)" never did its job. Its servers were already down`: func(s *Script) {
+			s.Crash("S2")
+			s.Crash("S2")
+		},
+		"goes beyond the protocol's promises, because a server returns without its votes": func(s *Script) {
+			s.Begin(sim.Wipe{Target: sim.All})
+			s.Wait(time.Second)
+		},
+		"": func(s *Script) {
+			for range 2 {
+				s.WaitForLeader()
+				s.Crash(sim.Leader)
+				s.Restart(sim.Leader)
+			}
+		},
+	} {
+		_, complaint := playScript(Scenario{}, func(s *Script) {
+			s.Put("x", "1")
+			play(s)
+			s.Heal()
+		})
+		assert.Contains(t, complaint, want)
+		assert.Equal(t, want == "", complaint == "", complaint)
+	}
+}

@@ -75,17 +75,19 @@ func (s *Script) addTimes(begun []Affected) {
 
 // scriptFault is a fault that a script has begun.
 type scriptFault struct {
-	fault  sim.Fault
-	span   sim.Span
-	isRest bool   // it continues an outage that has ended for other machines
-	end    func() // nil once it has ended
+	fault        sim.Fault
+	span         sim.Span
+	written      sim.Fault // with the roles that the script has named
+	missedLeader bool      // it is aimed at the leader, and there was none
+	isRest       bool      // it continues an outage that has ended for other machines
+	end          func()    // nil once it has ended
 }
 
 // inject begins a fault in the simulation, and returns a function that ends it.
 func (s *Script) inject(f sim.Fault, isRest bool) (end func()) {
 	index := len(s.faults)
 	s.act(func(s *Script) {
-		s.faults = append(s.faults, scriptFault{fault: f, span: sim.Between(s.Now(), 0), isRest: isRest, end: s.e.world.Begin(f)})
+		s.faults = append(s.faults, scriptFault{fault: f, written: f, span: sim.Between(s.Now(), 0), isRest: isRest, end: s.e.world.Begin(f)})
 	})
 	return func() {
 		s.act(func(s *Script) { s.faults[index].endAt(s.Now()) })

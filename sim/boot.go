@@ -31,6 +31,7 @@ func (w *World) bootIfDown(m *machine) {
 
 // boot starts a machine. Its handler starts as soon as the disk has been read.
 func (w *World) boot(m *machine) {
+	m.endOutage()
 	reading := m.disk.mount()
 	m.booting = true
 	if reading == 0 {
@@ -77,6 +78,10 @@ func (w *World) crash(m *machine) {
 	w.stats.Crashes++
 	lost := m.disk.crash(m.incarnation)
 	w.stats.UnsyncedBytesLost += lost
+	if outage := m.beginOutage(w.now); m.disk.lied && lost > 0 {
+		outage.lostSynced = true
+	}
+	m.disk.lied = false
 	if w.record(Crashed, m.id, 0, uint64(lost)) {
 		w.publish(Event{Kind: Crashed, Machine: m.id})
 	}
@@ -109,6 +114,7 @@ func (w *World) end(m *machine) {
 func (w *World) finishExit(m *machine) {
 	w.flush(m)
 	m.disk.abandon()
+	m.beginOutage(w.now + 1) // it has run at this instant
 	w.end(m)
 	if after := w.config.RestartAfter; after > 0 {
 		life := m.incarnation

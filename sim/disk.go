@@ -59,6 +59,7 @@ type disk struct {
 	files      map[string]*file
 	recent     *file // the file of the last access, which is usually the next one too
 	pending    []write
+	lied       bool // some of them were reported as synced
 	syncs      []syncUnderWay
 	last       node.Sync
 	idleAt     int64  // when the device has completed all syncs requested so far
@@ -263,8 +264,11 @@ func (d *disk) finish() (node.Sync, error) {
 	d.syncs = append(d.syncs[:0], d.syncs[1:]...)
 	fate := d.fateOf(done)
 	switch fate {
-	case syncFails, syncLies: // the covered writes stay pending
+	case syncFails: // the covered writes stay pending
+	case syncLies: // here too
+		d.lied = d.lied || done.covers > 0
 	default:
+		d.lied = false
 		for i := range d.pending[:done.covers] {
 			p := &d.pending[i]
 			switch fate {

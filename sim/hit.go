@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"time"
 
 	"quorumlab/node"
 )
@@ -27,6 +28,8 @@ type Hit struct {
 	Unsuited bool
 	// UnknownTypes are those of its types of messages that the servers neither list nor have sent.
 	UnknownTypes []string
+	// DataLostAt is when a machine first ran without data that it had synced, because of this fault. It is zero if none has.
+	DataLostAt time.Duration
 }
 
 // Hits returns what each fault has done so far, in the order in which they began. The arguments name types
@@ -49,6 +52,7 @@ func (w *World) Hits(types ...string) []Hit {
 		h.Leader = a.leader
 		h.MissedLeader = a.leader == 0 && aimsAtLeader(a.fault)
 		h.UnknownTypes = w.unknownTypes(a, types)
+		h.DataLostAt = time.Duration(w.dataLostAt(a, h))
 		all[i] = h
 	}
 	return all
@@ -72,12 +76,14 @@ type tally struct {
 	machines   []node.ID
 	down       []*machine // targets that have been down since it began
 	changes    bool       // it changes the condition of some machine or link
-	exposed    bool       // a message has used such a link
-	rule       *rule      // with which it selects messages, or nil
-	symptoms   int        // their number when it began, and once it is over, how many it has seen
+	exposed    bool       // a message has used such a link, to a running machine
+	idleLinks  []idleLink
+	rule       *rule // with which it selects messages, or nil
+	symptoms   int   // their number when it began, and once it is over, how many it has seen
 	over       bool
 	fileExists bool // the one that it names, when it began
 
+	began, ended           int64
 	crashes, leaderCrashes int
 }
 
@@ -114,6 +120,7 @@ func (m *machine) usesDisk() bool { return m.disk.reads+m.disk.writes > 0 || m.d
 // beginAndTally begins a fault, and records what it is about to change.
 func (w *World) beginAndTally(a *activeFault, s *stream) {
 	w.begun = append(w.begun, a)
+	a.began = w.now
 	a.symptoms, _ = w.symptomsOf(a.fault)
 	a.fileExists = w.hasFile(fileOf(a.fault))
 	w.beginning = &a.tally
@@ -183,32 +190,30 @@ func (w *World) endTally(a *activeFault) {
 	now, _ := w.symptomsOf(a.fault)
 	a.symptoms = now - a.symptoms
 	a.over = true
+	a.ended = w.now
+	w.endIdleLinks(a)
 }
 
-// anyLink reports whether a link between two machines passes a test.
-func (w *World) anyLink(test func(l *link) bool) bool {
-	for _, m := range w.machines {
-		for _, l := range m.links {
-			if l.from != l.to && test(l) {
-				return true
-			}
+// endOf returns when a fault has ended, or else the current time.
+func (w *World) endOf(a *activeFault) int64 {
+	if a.over {
+		return a.ended
+	}
+	return w.now
+}
+
+// runningTargets returns the machines that a fault has changed, without those that never ran with the change.
+func (w *World) runningTargets(a *activeFault) []node.ID {
+	end := w.endOf(a)
+	switch a.fault.(type) {
+	case ClockJump, ClockDrift: // the clock stays wrong
+		end = w.now
+	default:
+		if t := a.fault.traits(); a.effect.machine == nil || t.Stops != "" || t.Triggered {
+			return slices.Clone(a.machines)
 		}
 	}
-	return false
-}
-
-// changesLink reports whether a fault changes a link's condition. It leaves the change in w.scratchLink.
-func (w *World) changesLink(a *activeFault, l *link) bool {
-	w.scratchLink = linkCondition{}
-	a.effect.link(l.from, l.to, &w.scratchLink)
-	return w.scratchLink != linkCondition{}
-}
-
-// expose is called for each active fault when a link computes its condition, which it does for a message.
-func (w *World) expose(a *activeFault, l *link) {
-	if a.changes && !a.exposed && a.rule == nil && l.from != l.to {
-		a.exposed = w.changesLink(a, l)
-	}
+	return slices.DeleteFunc(slices.Clone(a.machines), func(id node.ID) bool { return !runTogether(a.began, end, w.known(id)) })
 }
 
 // symptomsOf counts the events by which a fault shows, if changing a condition isn't enough. A full disk
@@ -217,9 +222,7 @@ func (w *World) symptomsOf(f Fault) (count int, needed bool) {
 	s := &w.stats
 	switch f := f.(type) {
 	case Disturbance:
-		return s.MessagesDropped + s.MessagesDuplicated, f.Reordering == 0
-	case Bandwidth: // its links compute their condition without a message
-		return s.MessagesSent, true
+		return w.randomLosses + s.MessagesCorrupted + s.MessagesDuplicated, f.Reordering == 0
 	case SlowDisk:
 		for _, m := range w.machines {
 			count += int(m.disk.last)
@@ -243,10 +246,10 @@ func (w *World) machinesHitBy(a *activeFault) (hit []node.ID) {
 		return nil
 	}
 	if needed && a.fault.traits().Affects == PartDisk { // the symptoms may be those of other machines
-		return slices.DeleteFunc(slices.Clone(a.machines), func(id node.ID) bool { return !w.known(id).usesDisk() })
+		return slices.DeleteFunc(w.runningTargets(a), func(id node.ID) bool { return !w.known(id).usesDisk() })
 	}
-	if !a.exposed && (a.rule == nil || !a.rule.applied) {
-		return slices.Clone(a.machines)
+	if !w.reachesRunningMachines(a) || a.rule != nil && !a.rule.applied {
+		return w.runningTargets(a)
 	}
 	for _, m := range w.machines {
 		if a.targets.has(m) || a.targets == nil && m.isServer() {

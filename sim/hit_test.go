@@ -51,17 +51,18 @@ func TestHitMissOrObstacle(t *testing.T) {
 		hit      Target
 		obstacle string
 	}{
-		"pause,target=S2+C1":                  {hit: "S2+C1"},
-		"partition,side=S3":                   {hit: "S3"},
-		"filter,to=S4,types=rumour,delay=1ms": {hit: "S4"},
-		"filter,types=rumour,drop=1e-9":       {},
-		"filter,types=Rare,drop=1":            {},
-		"disk-errors,target=all,sync=1e-9":    {},
-		"partition,side=all,other=leader":     {obstacle: "no link"},
-		"filter,from=S1,to=S1,drop=1":         {obstacle: "no link"},
-		"filter,types=Rumour,drop=1":          {obstacle: "Choose from: Rare, rumour."},
-		"filter,to=S1":                        {obstacle: "change nothing"},
-		"stale-file,target=S1,file=rumors":    {obstacle: "Choose from: rumours."},
+		"pause,target=S2+C1":                        {hit: "S2+C1"},
+		"partition,side=S3":                         {hit: "S3"},
+		"filter,to=S4,types=rumour,delay=1ms":       {hit: "S4"},
+		"filter,types=rumour,drop=1e-9":             {},
+		"bandwidth,bytesPerSecond=1125899906842624": {},
+		"filter,types=Rare,drop=1":                  {},
+		"disk-errors,target=all,sync=1e-9":          {},
+		"partition,side=all,other=leader":           {obstacle: "no link"},
+		"filter,from=S1,to=S1,drop=1":               {obstacle: "no link"},
+		"filter,types=Rumour,drop=1":                {obstacle: "Choose from: Rare, rumour."},
+		"filter,to=S1":                              {obstacle: "change nothing"},
+		"stale-file,target=S1,file=rumors":          {obstacle: "Choose from: rumours."},
 	} {
 		f, err := ParseFault(text + ",start=10ms,end=200ms")
 		require.NoError(t, err)
@@ -72,5 +73,72 @@ func TestHitMissOrObstacle(t *testing.T) {
 		assert.Equal(t, want.hit, Machines(got.Machines...), text)
 		assert.Equal(t, want.obstacle == "", got.Obstacle == "", text)
 		assert.Contains(t, got.Obstacle, want.obstacle, text)
+	}
+}
+
+// hitAmong returns what a fault does next to a crash, whichever of the two the schedule has first.
+func hitAmong(t *testing.T, fault, crash string) (hits []Hit) {
+	f, err := ParseFault(fault)
+	require.NoError(t, err)
+	down, err := ParseFault("crash,target=S3," + crash)
+	require.NoError(t, err)
+	for _, schedule := range []Schedule{{f, down}, {down, f}} {
+		w := newGossip(1, false)
+		w.Branch(1, schedule)
+		require.NoError(t, w.Run(time.Second))
+		for _, h := range w.Hits() {
+			if h.Fault == f {
+				hits = append(hits, h)
+			}
+		}
+	}
+	require.Len(t, hits, 2)
+	return hits
+}
+
+func TestFaultNeedsARunningMachine(t *testing.T) {
+	const span = ",start=200ms,end=400ms"
+	for fault, meetsMessages := range map[string]bool{ // those that are under way when it begins or ends
+		"disturbance,target=S3,loss=0.5":          false,
+		"disturbance,target=S3,reordering=0.5":    false,
+		"filter,to=S3,drop=1":                     false,
+		"bandwidth,target=S3,bytesPerSecond=1000": false,
+		"clock-skew,target=S3,by=1s":              false,
+		"clock-strobe,target=S3,by=1s,every=10ms": false,
+		"slow-cpu,target=S3,perMessage=1ms":       false,
+		"slow-disk,target=S3,perSync=1ms":         false,
+		"pause,target=S3":                         false,
+		"partition,side=S3":                       true,
+		"flapping,side=S3,period=20ms":            true,
+		"clog,from=all,to=S3":                     true,
+		"slow-network,target=S3,latency=20ms":     true,
+		"filter,to=S3,delay=20ms":                 true,
+	} {
+		idle := []string{"start=100ms,end=600ms", "start=100ms"}
+		if !meetsMessages {
+			idle = append(idle, span[1:])
+		}
+		for _, crash := range idle {
+			for _, h := range hitAmong(t, fault+span, crash) {
+				assert.Empty(t, h.Machines, "%s with a crash, %s", fault, crash)
+				assert.NotEmpty(t, h.Miss, "%s with a crash, %s", fault, crash)
+			}
+		}
+		for _, crash := range []string{"start=100ms,end=250ms", "start=350ms"} {
+			for _, h := range hitAmong(t, fault+span, crash) {
+				assert.NotEmpty(t, h.Machines, "%s with a crash, %s", fault, crash)
+			}
+		}
+	}
+}
+
+func TestEffectThatOutlastsAnOutage(t *testing.T) {
+	for _, fault := range []string{
+		"clock-drift,target=S3,rate=0.1,start=200ms,end=400ms",
+		"clock-jump,target=S3,by=1s,at=200ms",
+		"slow-network,target=S3,latency=500ms,start=200ms,end=400ms",
+	} {
+		assert.NotEmpty(t, hitAmong(t, fault, "start=100ms,end=600ms")[0].Machines, fault)
+		assert.Empty(t, hitAmong(t, fault, "start=100ms")[0].Machines, fault)
 	}
 }

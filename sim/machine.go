@@ -45,6 +45,8 @@ type machine struct {
 	highest     int64 // reading of the clock before any of its changes
 	disturbed   int64 // when it last started or had wrong timers, see Rounds
 
+	outages []outage
+
 	inbox     ring[uint32] // slots of waiting events
 	busy      bool         // until the CPU time of the last call is over
 	outboxDue bool         // the CPU time is over, but the machine was paused before the outbox could be sent

@@ -4,10 +4,15 @@ import "strings"
 
 // whyMissed explains why a fault has had no effect, although it could have one in another run. It says what to change.
 func (w *World) whyMissed(a *activeFault) string {
-	if len(a.down) > 0 && len(a.machines) == 0 {
+	if len(a.down)+len(a.machines) > 0 && len(w.runningTargets(a)) == 0 {
 		return "Its servers were already down. Choose another target or another time."
 	}
+	if len(a.idleLinks) > 0 && !w.reachesRunningMachines(a) {
+		return "It affected only messages from or to machines that were down. Choose another target or another time."
+	}
 	switch a.fault.(type) {
+	case Bandwidth:
+		return "It delayed no message. Choose fewer bytes per second, a longer span, or machines that talk to each other."
 	case Downfall:
 		return "No new leader was elected in its span. Let it begin at 0, or add a crash of the leader within its span."
 	case Expiry:

@@ -119,6 +119,9 @@ func (w *World) transmit(l *link, slot uint32, draw stream, size, kind int) {
 	}
 	free := max(l.free, w.now)
 	leaves, room := l.departure(w.now, size)
+	if w.metered && (!room || leaves > w.now) {
+		w.exposeLimits(l)
+	}
 	if !room {
 		w.lose(slot, Overflow)
 		return
@@ -166,10 +169,13 @@ func (w *World) arrive(e *event, slot uint32) {
 	w.update(l)
 	switch {
 	case l.cut:
+		w.exposeArrival(l)
 		w.lose(slot, Cut)
 	case l.clogged:
+		w.exposeArrival(l)
 		w.hold(slot, 0)
 	case l.rules != nil && e.isStopped():
+		w.exposeArrival(l)
 		w.stats.MessagesFiltered++
 		w.lose(slot, Filtered)
 	case !m.up:
@@ -209,6 +215,9 @@ func (w *World) lose(slot uint32, reason Reason) {
 func (w *World) drop(e *event, reason Reason) {
 	from, to := e.link.from.id, e.link.to.id
 	w.stats.MessagesDropped++
+	if reason == Loss && !e.link.to.isOut() {
+		w.randomLosses++
+	}
 	e.link.disturbed = w.now
 	if w.record(Dropped, from, to, e.number^uint64(reason)<<56) {
 		w.publish(Event{Kind: Dropped, Machine: from, Peer: to, Message: e.message, MessageID: e.number, Reason: reason})

@@ -8,6 +8,9 @@ import (
 
 // HitBy returns the target that means the servers that an earlier fault has hit, whatever role they have by now. If that
 // fault has two targets, the first one counts. In a file, write its kind and its start: "crash@1s".
+//
+// The target consists of nothing else, so it means the servers of all faults of that kind that begin then. The Schedule of
+// a lab.Scenario is refused if these faults differ.
 func HitBy(earlier Fault) Target {
 	start, _ := earlier.Window()
 	return Target(earlier.Kind() + "@" + start.String())

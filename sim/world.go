@@ -81,12 +81,13 @@ type World struct {
 	announced  *activeFault // whose beginning the observers are being told, or nil
 	unresolved []*claim     // of the fault whose targets are being resolved
 
-	linkVersion uint32      // changes with the effects of the active faults on links
-	metered     bool        // the bandwidth of links has changed, so that each link must see every change of it
-	downfalls   []*downfall // the active faults that wait for new leaders
-	traps       []*Trap     // of all crash points that have begun
-	allowsTraps bool
-	restarts    []*restart // the active faults that react to messages
+	linkVersion  uint32      // changes with the effects of the active faults on links
+	randomLosses int         // messages to running machines that were lost by chance
+	metered      bool        // the bandwidth of links has changed, so that each link must see every change of it
+	downfalls    []*downfall // the active faults that wait for new leaders
+	traps        []*Trap     // of all crash points that have begun
+	allowsTraps  bool
+	restarts     []*restart // the active faults that react to messages
 
 	// Faults compute the condition of a machine here. They get its address, so a local variable
 	// would be allocated each time.

@@ -23,6 +23,8 @@ func (e Evidence) judgeFault(j *Judgement, f Fault, o Options) {
 	switch worked := f.Hit + f.Prevented; {
 	case worked > 0 && worked < f.Planned && o.Study && f.Miss != "":
 		object(false, "The fault %q did its job only %d of %d times. %s", f.Name, worked, f.Planned, f.Miss)
+	case f.Hit == 0 && f.Prevented > 0:
+		object(false, "The fault %q never took place, because another fault prevented it.", f.Name)
 	case worked > 0:
 	case f.possible() && f.Miss != "":
 		object(required, "The fault %q never did its job. %s", f.Name, f.Miss)

@@ -1,6 +1,7 @@
 package schedules
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -35,6 +36,25 @@ func HasUncertainTarget(f sim.Fault) bool {
 
 // HasReference reports whether a target names the servers of a fault, see sim.HitBy.
 func HasReference(t sim.Target) bool { return strings.Contains(string(t), "@") }
+
+// ValidateReferences returns an error if a reference fits two different faults of a schedule. It looks at the
+// targets of the schedule, and at some others.
+func ValidateReferences(schedule sim.Schedule, others ...sim.Target) error {
+	targets := slices.Clone(others)
+	for _, f := range schedule {
+		targets = append(targets, targetsOf(f)...)
+	}
+	for _, target := range slices.DeleteFunc(targets, func(t sim.Target) bool { return !HasReference(t) }) {
+		for part := range target.Parts() {
+			meant := slices.DeleteFunc(slices.Clone(schedule), func(f sim.Fault) bool { return sim.HitBy(f) != part })
+			if meant = slices.Compact(meant); len(meant) > 1 {
+				const ambiguous = "sim.HitBy can't tell the faults %q and %q apart, because both are %s; let one of them begin a millisecond later"
+				return fmt.Errorf(ambiguous, meant[0], meant[1], part)
+			}
+		}
+	}
+	return nil
+}
 
 // withoutReferences returns a schedule whose faults have the target of an earlier fault instead of a reference to it.
 // They stop as many servers as before.

@@ -1,0 +1,77 @@
+package sim
+
+import (
+	"slices"
+	"sort"
+)
+
+// outage is a time in which a machine doesn't run, in nanoseconds. Only the evidence needs it.
+type outage struct {
+	start, end int64 // end is never until the machine boots
+	lostSynced bool  // a crash has destroyed writes that the disk had reported as synced
+}
+
+// beginOutage records that a machine stops running, unless it already has.
+func (m *machine) beginOutage(at int64) *outage {
+	if !m.isOut() {
+		m.outages = append(m.outages, outage{start: at, end: never})
+	}
+	return &m.outages[len(m.outages)-1]
+}
+
+// endOutage records that a machine boots.
+func (m *machine) endOutage() {
+	if m.isOut() {
+		m.outages[len(m.outages)-1].end = m.world.now
+	}
+}
+
+// isOut reports whether a machine has stopped, and not begun to boot since.
+func (m *machine) isOut() bool { return len(m.outages) > 0 && m.outages[len(m.outages)-1].end == never }
+
+// outagesAfter returns the outages that end after a time.
+func (m *machine) outagesAfter(at int64) []outage {
+	return m.outages[sort.Search(len(m.outages), func(i int) bool { return m.outages[i].end > at }):]
+}
+
+// runTogether reports whether some machines all run at the time from, or at a later one before until.
+func runTogether(from, until int64, machines ...*machine) bool {
+	for at := from; ; {
+		next := at
+		for _, m := range machines {
+			if later := m.outagesAfter(next); len(later) > 0 && later[0].start <= next {
+				next = later[0].end
+			}
+		}
+		if next == at {
+			return true
+		}
+		if next >= until {
+			return false
+		}
+		at = next
+	}
+}
+
+// dataLostAt returns [Hit.DataLostAt].
+func (w *World) dataLostAt(a *activeFault, h Hit) int64 {
+	traits := a.fault.traits()
+	if traits.Damages && len(h.Machines) > 0 {
+		return max(1, a.began)
+	}
+	if !traits.Lies && !(traits.Wipes && a.over) {
+		return 0
+	}
+	first := int64(never)
+	for _, id := range h.Machines {
+		outages := w.known(id).outagesAfter(a.began - 1)
+		i := slices.IndexFunc(outages, func(o outage) bool { return traits.Lies && o.lostSynced || traits.Wipes && o.end >= a.ended })
+		if i >= 0 {
+			first = min(first, outages[i].end)
+		}
+	}
+	if first == never {
+		return 0
+	}
+	return first
+}
