@@ -125,6 +125,7 @@ func TestNoFalseAccusation(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(number), 0))
 			faults := drawHonestSchedule(t, r)
 			s := lightScenario(lab.Protocols()[r.IntN(2)]).WithFaults(faults)
+			s.AllowNoEvidence = true // a fault that is drawn blindly may miss; a violation still fails
 			s.Servers = 3 + r.IntN(3)
 			s.Clients = slices.Concat(loads[r.IntN(len(loads))], []lab.Load{{Calls: earlyCalls}})
 			t.Logf("%d servers: %s", s.Servers, lab.LinkFaults(faults))
