@@ -20,9 +20,10 @@ import (
 //	})
 func Check(claim string, check func(t *CheckT, r *Result)) Expectation {
 	x := Expectation{
-		text:  strings.Join(strings.Fields(claim), " "),
-		scope: thisRun,
-		check: func(r *Result, _ *expect.Run) expect.Outcome { return new(CheckT).run(check, r) },
+		text:    strings.Join(strings.Fields(claim), " "),
+		scope:   thisRun,
+		isCheck: true,
+		check:   func(r *Result, _ *expect.Run) expect.Outcome { return new(CheckT).run(check, r) },
 	}
 	if x.text == "" || check == nil {
 		x.invalid = errors.New(`a Check needs a claim, such as "no lost message", and a function`)

@@ -28,7 +28,7 @@ func AtLeastOnce(queue, effect string) Expectation {
 }
 
 // AtMostOnce expects that no message that a producer publishes to a queue has an effect twice, see [Consumer.Handle].
-// The effects of the messages that its handlers publish count too. Each key of [queue.Job.EffectOnce] is an effect of
+// The effects of the messages that its handlers publish count too. Each key of a [Job]'s EffectOnce is an effect of
 // its own, but a repeated message may not have more keys than it has without faults.
 func AtMostOnce(queue, effect string) Expectation {
 	return effectClaim{queue: queue, effect: effect, unique: true}.expectation("at most")

@@ -43,6 +43,7 @@ func (e *simulation) checkExpectations(r *Result, until time.Duration) {
 	}
 	for _, x := range r.brokenExpectations() {
 		if r.Violation == "" {
+			r.checkBlamesHandler = x.isCheck && r.isAboutHandlers(x)
 			r.seenAt = x.At
 			r.fail(x.class(), x.violation())
 		} else {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorumlab/internal/queue/channel"
 	"quorumlab/internal/raftrules"
 	"quorumlab/linearizability"
 	"quorumlab/node"
@@ -88,12 +89,21 @@ func withRaftRules(checker Invariants, server node.Factory, members, servers int
 func entryDescriber(w Workload) func(node.LogEntry) string {
 	return func(e node.LogEntry) string {
 		if e.Command != "" && w.Machine != nil {
-			if describer, ok := w.Machine().(rsm.CommandDescriber); ok {
+			if describer := logDescriber(w.Machine()); describer != nil {
 				return describer.DescribeCommand([]byte(e.Command))
 			}
 		}
 		return cmp.Or(e.Name, e.Text)
 	}
+}
+
+// logDescriber returns what describes the commands in the log of a state machine, or nil.
+func logDescriber(m rsm.StateMachine) rsm.CommandDescriber {
+	describer, _ := m.(rsm.CommandDescriber)
+	if queue, ok := m.(channel.Queue); ok && describer != nil {
+		return channel.Describer{Queue: queue}
+	}
+	return describer
 }
 
 func (r *raftRules) watch(server node.Factory) node.Factory {

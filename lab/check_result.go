@@ -69,11 +69,12 @@ type Result struct {
 
 	repeat func(w watcher) // repeats a run that no seed determines, or nil
 
-	handlers       handlerDriver                  // or nil
-	passesCrashes  bool                           // it fails by a pause at a place, and Test has tried the crashes first
-	downtimes      []data.Band                    // see downtimeRecorder
-	uncheckedQueue string                         // why the clients of a queue got no verdict, if that is known
-	queueHistory   func() linearizability.History // or nil
+	handlers           handlerDriver                  // or nil
+	passesCrashes      bool                           // it fails by a pause at a place, and Test has tried the crashes first
+	checkBlamesHandler bool                           // the failure is that of a Check, see isAboutHandlers
+	downtimes          []data.Band                    // see downtimeRecorder
+	uncheckedQueue     string                         // why the clients of a queue got no verdict, if that is known
+	queueHistory       func() linearizability.History // or nil
 }
 
 // planned returns the plan of the run, also for a Result that its caller has put together.

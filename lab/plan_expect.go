@@ -34,6 +34,7 @@ type Expectation struct {
 	check       func(r *Result, seen *expect.Run) expect.Outcome
 
 	aboutEffects bool // of a queue's handlers
+	isCheck      bool // a function of the user's
 	needsGoodEnd bool // each message must be acknowledged or rejected
 }
 

@@ -12,6 +12,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
+	"quorumlab/node"
 	"quorumlab/sim"
 )
 
@@ -126,4 +127,87 @@ func TestJobOutsideItsHandler(t *testing.T) {
 	Run(handledBy(func(j *Job) { kept = j; chargeOnce(j) }, mq.QueueOptions{}), Raft, 1)
 	defer func() { assert.Contains(t, fmt.Sprint(recover()), "another goroutine") }()
 	kept.Effect("charge")
+}
+
+func TestPanicOfAHandlerTellsItsMessage(t *testing.T) {
+	r := crashedEverywhere(handledBy(func(j *Job) {
+		if j.Get(j.Text) == "paying" {
+			panic("stuck")
+		}
+		j.Set(j.Text, "paying")
+		j.Set(j.Text, "paid")
+		chargeOnce(j)
+	}, mq.QueueOptions{}))
+	assert.Regexp(t, `(?s)^panic: stuck.*C2 crashed after.*as "paying".*C2 panicked at queue_handler_report_test.go`, r.Account())
+	assert.NotContains(t, r.Account(), "S1")
+	assert.True(t, r.blamesHandler())
+}
+
+func TestEndlessHandlerTellsOnlyItsMessage(t *testing.T) {
+	s := withOneOrder(handledBy(func(j *Job) {
+		for {
+			j.Effect("charge")
+		}
+	}, mq.QueueOptions{}))
+	s.Expect = nil
+	account := Run(s, Raft, 1).Account()
+	assert.Regexp(t, `more steps, with \d+ effects`, account)
+	assert.NotContains(t, account, "S1")
+}
+
+func TestFailedCheckTellsAMessageIfItIsAboutHandlers(t *testing.T) {
+	s := handledBy(func(j *Job) {
+		if j.CompareAndSet(j.Text, "", "paying") {
+			j.Set(j.Text, "paid")
+		}
+		j.Acknowledge()
+	}, mq.QueueOptions{})
+	failing := func(check func(*CheckT, *Result)) *Result {
+		s.Expect = []Expectation{Check("something", check)}
+		return crashedEverywhere(s)
+	}
+
+	r := failing(func(t *CheckT, r *Result) { assert.NotContains(t, fmt.Sprint(r.Messages.Database), "paying") })
+	assert.Regexp(t, `(?s)should not contain.*C2 crashed after.*because it was "paying"`, r.Account())
+	assert.True(t, r.blamesHandler())
+
+	r = failing(func(t *CheckT, r *Result) { t.Errorf("C1-2 is %s", r.Messages.Database["C1-2"]) })
+	assert.Contains(t, r.Account(), `C2 set "C1-2" to "paid"`)
+	assert.True(t, r.blamesHandler())
+
+	r = failing(func(t *CheckT, r *Result) { assert.Equal(t, 2, r.LeaderChanges()) })
+	assert.Equal(t, Expected, r.Failure.Judge)
+	assert.False(t, r.blamesHandler())
+}
+
+func TestLongStoryKeepsEffectsAndTheDiscard(t *testing.T) {
+	story := Run(withOneOrder(handledBy(func(j *Job) {
+		if j.Attempt == 12 || j.Attempt == 16 {
+			j.EffectOnce("charge", j.Text)
+			j.Effect("mail")
+		}
+		if j.Attempt == mq.DefaultDeliveryLimit {
+			j.Work(time.Second)
+			for range 5 {
+				j.Get("late")
+			}
+		}
+	}, mq.QueueOptions{})), Raft, 1).Violation
+	assert.Regexp(t, `(?s)more steps.*"charge" with the key.*"mail".*more steps.*"mail" again.*more steps.*gave up`, story)
+}
+
+func TestEntriesOfAQueueAreDescribed(t *testing.T) {
+	for _, p := range Protocols() {
+		r := Run(handledBy(chargeOnce, mq.QueueOptions{}), p, 1)
+		describe, e := entryDescriber(r.plan.Workload), r.plan.setUp()
+		require.NoError(t, e.run())
+		server := e.world.Handler(1)
+		status := server.(node.StatusReporter).Status()
+		var texts []string
+		for i := max(status.First, 1); i <= status.Last; i++ {
+			texts = append(texts, describe(server.(node.LogReporter).LogEntry(i)))
+		}
+		assert.Contains(t, texts, "Publish")
+		assert.NotContains(t, texts, "malformed")
+	}
 }

@@ -190,3 +190,39 @@ func TestPlacesNeverAccuseACorrectHandler(t *testing.T) {
 		assert.NotContains(t, fmt.Sprint(result.Evidence().Notes), "Not each place", "seed %d", seed)
 	}
 }
+
+// A fault at the first order lets the second one win, or makes the first one late.
+func TestKeysMayDependOnOtherMessagesAndOnTime(t *testing.T) {
+	const ms = time.Millisecond
+	for name, shipsFree := range map[string]func(*Job) bool{
+		"database": func(j *Job) bool {
+			j.CompareAndSet("coupon", "", j.Text)
+			return j.Get("coupon") == j.Text
+		},
+		"key":  func(j *Job) bool { return !j.EffectOnce("open the shop", "today") && j.Text == "C1-2" },
+		"time": func(j *Job) bool { return j.Now() > 700*ms },
+	} {
+		for _, hasCheckpoint := range []bool{false, true} {
+			consumer := Consumer{Queue: "orders"}.Handle(func(j *Job) {
+				isFree := shipsFree(j)
+				if !hasCheckpoint || j.Get(j.Text) == "" {
+					j.EffectOnce("charge", j.Text+"/goods")
+					j.Set(j.Text, "goods")
+				}
+				if !isFree {
+					j.EffectOnce("charge", j.Text+"/shipping")
+				}
+				j.Acknowledge()
+			})
+			s := Queues{"orders": {Lease: 300 * ms}}.Scenario(Producer{Queue: "orders", Rate: 1}, consumer, consumer)
+			s.Clients[0] = Load{Calls: []Call{{At: 500 * ms, Number: 1}, {At: 600 * ms, Number: 2}, {At: 650 * ms, Number: 3}}}
+			s.Servers = 1
+			s.Duration = time.Second
+			s.Expect = []Expectation{ExactlyOnce("orders", "charge")}
+			for seed := range uint64(testflags.SlowAmount(1, 3)) {
+				r := new(handlerWatch).simulateSeed(s, Raft, seed, nil)
+				assert.Equal(t, linearizability.VerdictOK, r.Verdict, "%s, checkpoint %v: %s", name, hasCheckpoint, r.Violation)
+			}
+		}
+	}
+}

@@ -50,7 +50,9 @@ type Consumer struct {
 
 // Job is a message in the hands of a handler, see [Consumer.Handle]. Its methods are Work, Effect, EffectOnce,
 // Publish, Extend, Acknowledge and Reject, for its database Get, Set, Delete and CompareAndSet, and Now.
-// [queue.Job] explains them.
+// To read about them, type
+//
+//	go doc -all quorumlab/lab/queue Job
 type Job = queue.Job
 
 // Handle returns a consumer that calls your function for each message, after its Work. The function decides what

@@ -114,7 +114,7 @@ func newCloseUp(first, last uint64, servers int) *CloseUp {
 // describeCommandsOf makes the commands of a scenario the texts of log entries.
 func (c *CloseUp) describeCommandsOf(s Scenario) {
 	if machine := s.Workload.Machine; machine != nil {
-		c.describer, _ = machine().(rsm.CommandDescriber)
+		c.describer = logDescriber(machine())
 		c.commands = make(map[string]string)
 	}
 }

@@ -52,11 +52,12 @@ func (a account) String() string {
 func (r *Result) account() account {
 	a := account{command: cmp.Or(r.Scenario.command, r.PlayCommand(), r.Command())}
 	more := r.moreOfViolation()
-	if r.hasOwnStory() && len(more) > 0 {
+	if (r.violationTellsMessage() || r.followsMessages()) && len(more) > 0 {
 		a.what = r.headline()
 		a.story.Lines = unindented(more)
 	} else {
 		a.what = strings.Join(append([]string{r.headline()}, abridged(unindented(more))...), "\n")
+		a.story.Lines = r.storyOfSuspect()
 	}
 	if r.followsMessages() { // its reader has written some programs, and knows nothing of the broker's servers
 		a.facts = append(a.facts, "The faults:\n"+indent(cmp.Or(strings.Join(r.describeFaults(), "\n"), "none")))
@@ -67,7 +68,7 @@ func (r *Result) account() account {
 	return a
 }
 
-// hasOwnStory reports whether the violation goes on with the story of a message.
+// hasOwnStory reports whether the story is that of a message, and not of the servers.
 func (r *Result) hasOwnStory() bool { return r.blamesHandler() || r.followsMessages() }
 
 // headline says in one sentence what is wrong.

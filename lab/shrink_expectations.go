@@ -55,11 +55,11 @@ func containsAll(faults, some sim.Schedule) bool {
 	return !slices.ContainsFunc(some, func(f sim.Fault) bool { return !slices.Contains(faults, f) })
 }
 
-// blamesHandler reports whether a run has failed because of the effects of a queue's handlers. Another protocol is no
+// blamesHandler reports whether a run has failed because of a queue's handlers. Another protocol is no
 // control then: it runs the same handlers, and passes only by the luck of its timing.
 func (r *Result) blamesHandler() bool {
-	broken := r.brokenExpectations()
-	return r.handlers != nil && r.Failure.Judge == Expected && len(broken) > 0 && broken[0].aboutEffects
+	_, panicked := r.panickedMessage()
+	return panicked || r.checkBlamesHandler || r.violationTellsMessage()
 }
 
 // keepsHandlers returns the precondition that each consumer with a handler stays. Without it, a message may expire or

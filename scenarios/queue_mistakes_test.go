@@ -155,6 +155,19 @@ func TestWrongHandlers(t *testing.T) {
 			}
 			job.Acknowledge()
 		}, atMostOnce), doubled, "attempt 2"),
+		"mark-expires-after-three-leases": fails(twoConsumers(func(job *lab.Job) {
+			if takeLock(job, job.Text, 3*time.Second) {
+				job.Effect("charge")
+			}
+			job.Acknowledge()
+		}, atMostOnce), doubled, onlyByPause),
+		"checkpoint-before-the-charge": fails(twoConsumers(func(job *lab.Job) {
+			for i := len(job.Get(job.Text)); i < len(items); i++ {
+				job.Set(job.Text, strings.Repeat("x", i+1))
+				job.EffectOnce("charge", job.Text+items[i])
+			}
+			job.Acknowledge()
+		}, exactlyOnce), "never had it with the key"),
 		"lock-without-fencing": fails(twoConsumers(func(job *lab.Job) {
 			if !takeLock(job, "lock "+job.Text, 4*time.Second) {
 				return
@@ -188,7 +201,7 @@ func TestWrongHandlers(t *testing.T) {
 			job.EffectOnce("charge", job.Text)
 			job.Delete("lock")
 			job.Acknowledge()
-		}, exactlyOnce), "expected the effect", endless, `could not change "lock"`),
+		}, exactlyOnce), "Expected the effect", endless, `could not change "lock"`),
 		"lost-update": fails(twoConsumers(func(job *lab.Job) {
 			if ledger := job.Get("ledger"); !strings.Contains(ledger, job.Text+" ") {
 				job.Set("ledger", ledger+job.Text+" ")
@@ -200,7 +213,7 @@ func TestWrongHandlers(t *testing.T) {
 			job.Work(5 * tenth)
 			job.Publish("orders", job.Text)
 			job.Acknowledge()
-		}, exactlyOnce), "expected the effect", endless),
+		}, exactlyOnce), "Expected the effect", endless),
 		"retries-without-a-limit": fails(poisoned(mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit}, lab.Consumer{}, func(job *lab.Job) {
 			if !job.Poison {
 				chargeOnce(job)

@@ -157,6 +157,7 @@ func (t *task) recordStrike(f sim.CrashPoint) {
 
 // PauseWasTooShort reports whether the last pause at a place has ended before another consumer could finish the
 // message. The queue may have sent it to the paused one again, or the other may have waited for a lock to expire.
+// If the handlers read the time, any pause may be too short: the mark that the other has left may expire later.
 func (c *driver) PauseWasTooShort() bool {
 	for _, s := range slices.Backward(c.handlers.strikes) {
 		if !s.pauses() {
@@ -165,7 +166,7 @@ func (c *driver) PauseWasTooShort() bool {
 		t := s.task
 		hasRival := slices.ContainsFunc(c.handlers.workers, func(w *worker) bool { return w.Queue == t.Queue && w.number != t.number })
 		endedAt := t.message.copyOf(t.Queue, t.delivery).endedAt
-		return hasRival && (endedAt == 0 || endedAt >= s.end)
+		return hasRival && (endedAt == 0 || endedAt >= s.end || t.message.life.ReadTime)
 	}
 	return false
 }

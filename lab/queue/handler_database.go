@@ -8,8 +8,17 @@ type row struct {
 	writer *origin
 }
 
+// read also notes if the value differs from the one that the message would find if it were alone.
+func (t *task) read(key string) (r row, found bool) {
+	r, found = t.driver.handlers.database[key]
+	if r.value != t.message.written[key] {
+		t.message.life.SawOthers = true
+	}
+	return r, found
+}
+
 func (t *task) get(key string) string {
-	r, found := t.driver.handlers.database[key]
+	r, found := t.read(key)
 	if found {
 		t.tell("read %s as %s%s", quoted(key), quoted(r.value), t.otherWriter(r.writer))
 	} else {
@@ -28,7 +37,7 @@ func (t *task) set(key, value string) {
 }
 
 func (t *task) compareAndSet(key, old, value string) bool {
-	r := t.driver.handlers.database[key]
+	r, _ := t.read(key)
 	if r.value != old {
 		t.tell("could not change %s from %s, because it was %s%s", quoted(key), quoted(old), quoted(r.value), t.otherWriter(r.writer))
 		return false
@@ -40,6 +49,7 @@ func (t *task) compareAndSet(key, old, value string) bool {
 
 func (t *task) write(key, value string) {
 	t.acted = true
+	t.message.written[key] = value
 	if value == "" {
 		delete(t.driver.handlers.database, key)
 	} else {

@@ -41,6 +41,7 @@ func (c *driver) recordRemoval(m mq.Movement) {
 	message := c.messageOf(m.Body)
 	life := message.life
 	life.Add(c.Now(), fmt.Sprintf("The queue %s gave up %q (%v).", m.Queue, message.text, m.Reason))
+	life.MarkLast(effects.Removal)
 	life.Disturbed = true
 	isDeadLetter := false
 	for _, stored := range message.copies {

@@ -62,7 +62,10 @@ func (t *task) run(yield func(struct{}) bool) {
 	defer func() {
 		t.active = false
 		if p := recover(); p != nil && !t.stopped {
-			panic(handlerPanic{value: p, line: t.driver.handlers.callingSite().line(), stack: debug.Stack()})
+			line := t.driver.handlers.callingSite().line()
+			t.tell("panicked at %s", line)
+			t.message.life.Panicked = true
+			panic(handlerPanic{value: p, line: line, stack: debug.Stack()})
 		}
 	}()
 	t.yield = yield
@@ -149,6 +152,7 @@ func (t *task) haveEffect(name, withKey string) {
 	life.Effects[name] = append(life.Effects[name], t.driver.Now())
 	t.acted = true
 	t.tell("had the effect %q%s%s", name, withKey, again)
+	life.MarkLast(effects.Effect)
 	t.env.Note(fmt.Sprintf("effect %q for %q%s", name, t.message.text, again))
 }
 
@@ -166,6 +170,7 @@ func (t *task) haveEffectOnce(name, key string) (first bool) {
 	}
 	t.message.life.AddKey(use)
 	if user != nil {
+		t.message.life.SawOthers = t.message.life.SawOthers || user != t.message.origin
 		t.tell("skipped the effect %q, because the key %s was already used%s", name, quoted(key), t.otherWriter(user))
 		return false
 	}
@@ -245,13 +250,18 @@ func (t *task) recordCrash() {
 	default:
 		t.tell("crashed %s", where)
 	}
-	t.message.life.Disturbed = true
-	t.message.life.Struck = true
+	t.markStruck()
 }
 
 // recordPause records that the machine stands still while it has the task.
 func (t *task) recordPause(length time.Duration) {
 	t.tell("paused for %v %s", length.Round(time.Millisecond), t.where())
+	t.markStruck()
+}
+
+// markStruck follows the sentence about a crash or a pause.
+func (t *task) markStruck() {
+	t.message.life.MarkLast(effects.Fault)
 	t.message.life.Disturbed = true
 	t.message.life.Struck = true
 }

@@ -92,6 +92,7 @@ type origin struct {
 	life        *effects.Life
 	poison      bool
 	descendants int
+	written     map[string]string // what its jobs have last stored in the database
 }
 
 func handlerOf(role Role) *handler {
@@ -176,7 +177,8 @@ func (c *driver) messageOf(body string) *handledMessage {
 		life := h.journal.Of(body)
 		life.Add(making.At, fmt.Sprintf("C%d published %q.", making.Machine, body))
 		h.journal[body] = life
-		h.messages[body] = &handledMessage{text: body, origin: &origin{body: body, life: life, poison: making.Poison}}
+		first := &origin{body: body, life: life, poison: making.Poison, written: make(map[string]string)}
+		h.messages[body] = &handledMessage{text: body, origin: first}
 	}
 	return h.messages[body]
 }

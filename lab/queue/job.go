@@ -73,7 +73,10 @@ func (j *Job) CompareAndSet(key, old, value string) (done bool) {
 // Now returns the virtual time since the start of the run. It is the same for all consumers. After a pause at
 // this call, the result is out of date.
 func (j *Job) Now() (now time.Duration) {
-	j.task.call(func() { now = j.task.driver.Now() })
+	j.task.call(func() {
+		j.task.message.life.ReadTime = true
+		now = j.task.driver.Now()
+	})
 	return now
 }
 

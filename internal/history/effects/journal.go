@@ -4,10 +4,8 @@ package effects
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -29,6 +27,12 @@ type Life struct {
 	Excused bool
 	// BadEnd is nil unless the handlers have failed to finish the message.
 	BadEnd *BadEnd
+	// Panicked means that a handler has ended the run with a panic.
+	Panicked bool
+	// ReadTime means that a handler has asked for the time.
+	ReadTime bool
+	// SawOthers means that a handler has seen what the job of another message did to the database or to a key.
+	SawOthers bool
 
 	keys  map[string]*keys // by the name of the effect
 	steps []step
@@ -45,11 +49,6 @@ type BadEnd struct {
 // ErrOutsideState is the error of a run that differs when it is repeated.
 var ErrOutsideState = errors.New("the run differs when it is repeated. A handler must keep nothing between two jobs in a variable, " +
 	"and must not use the real time or random numbers. To remember something, use the database of its Job: Get, Set and CompareAndSet")
-
-type step struct {
-	at       time.Duration
-	sentence string
-}
 
 // Of returns the life of a message. It is empty if nothing has happened.
 func (j Journal) Of(message string) *Life {
@@ -80,13 +79,20 @@ func (j Journal) Endless() (message string, found bool) {
 	return "", false
 }
 
+// Panicked returns the message whose handler has panicked, if there is one.
+func (j Journal) Panicked() (message string, found bool) {
+	for message, life := range j {
+		if life.Panicked {
+			return message, true
+		}
+	}
+	return "", false
+}
+
 // SameStories reports whether two runs have done the same to each message.
 func (j Journal) SameStories(other Journal) bool {
 	return maps.EqualFunc(j, other, func(a, b *Life) bool { return slices.Equal(a.steps, b.steps) })
 }
-
-// Add adds a sentence to the story.
-func (l *Life) Add(at time.Duration, sentence string) { l.steps = append(l.steps, step{at, sentence}) }
 
 // Start returns the time of the first sentence, or zero.
 func (l *Life) Start() time.Duration {
@@ -110,18 +116,4 @@ func (l *Life) Repetitions() (most int) {
 		most = max(most, len(times)-l.Due(name))
 	}
 	return most
-}
-
-// Story returns a line for each sentence. A long story has only its beginning and its end.
-func (l *Life) Story() string {
-	const longest, first, last = 30, 12, 4
-	var lines []string
-	for _, s := range l.steps {
-		lines = append(lines, fmt.Sprintf("%8.3f s  %s", s.at.Seconds(), s.sentence))
-	}
-	if len(lines) > longest {
-		hidden := len(lines) - first - last
-		lines = slices.Replace(lines, first, first+hidden, fmt.Sprintf("%12s(%d more steps)", "", hidden))
-	}
-	return strings.Join(lines, "\n")
 }

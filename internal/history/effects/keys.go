@@ -78,7 +78,12 @@ func (j Journal) HasSeveralKeys() bool {
 	return false
 }
 
-// CompareKeys takes the number of each message's keys from the same run without faults.
+// dependsOnTiming reports whether a fault may rightly lead the message's handlers into another branch, as when
+// another order gets the last coupon.
+func (l *Life) dependsOnTiming() bool { return l.ReadTime || l.SawOthers }
+
+// CompareKeys takes the number of each message's keys from the same run without faults. A message that can't be
+// compared with itself there misses no key, and may have as many as any message.
 func (j Journal) CompareKeys(withoutFaults Journal) {
 	type effectKey struct{ effect, key string }
 	used := make(map[effectKey]bool)
@@ -98,7 +103,8 @@ func (j Journal) CompareKeys(withoutFaults Journal) {
 	for message, life := range j {
 		usual := withoutFaults[message]
 		for effect, k := range life.keys {
-			if usual == nil { // a fault has changed how many messages the producer makes
+			isNew := usual == nil // a fault has changed how many messages the producer makes
+			if isNew || usual.dependsOnTiming() || life.dependsOnTiming() {
 				k.due = max(k.due, most[effect])
 				continue
 			}

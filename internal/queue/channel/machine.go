@@ -210,8 +210,16 @@ func (m *Machine) String() string {
 	return ""
 }
 
-// DescribeCommand implements rsm.CommandDescriber. It names the first command of a frame.
+// DescribeCommand implements rsm.CommandDescriber.
 func (m *Machine) DescribeCommand(command []byte) string {
+	return Describer{m.queue}.DescribeCommand(command)
+}
+
+// Describer describes the commands in the log of a queue. The queue itself doesn't know the frames among them.
+type Describer struct{ Queue Queue }
+
+// DescribeCommand implements rsm.CommandDescriber. It names the first command of a frame.
+func (d Describer) DescribeCommand(command []byte) string {
 	if isFrame(command) {
 		f, _ := decodeFrame(command)
 		switch {
@@ -224,8 +232,8 @@ func (m *Machine) DescribeCommand(command []byte) string {
 		}
 		command = append(make([]byte, stampBytes), f.commands[0].encoded...)
 	}
-	if d, ok := m.queue.(rsm.CommandDescriber); ok {
-		return d.DescribeCommand(command)
+	if queue, ok := d.Queue.(rsm.CommandDescriber); ok {
+		return queue.DescribeCommand(command)
 	}
 	return ""
 }

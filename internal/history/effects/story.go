@@ -1,0 +1,110 @@
+package effects
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"quorumlab/internal/text/names"
+)
+
+// Kind says whether a long story needs a step.
+type Kind int
+
+// The kinds of steps.
+const (
+	Routine Kind = iota
+	Effect
+	Removal // a queue gives the message up
+	Fault   // a consumer crashes or pauses
+)
+
+type step struct {
+	at       time.Duration
+	sentence string
+	kind     Kind
+}
+
+// Add adds a sentence to the story.
+func (l *Life) Add(at time.Duration, sentence string) {
+	l.steps = append(l.steps, step{at: at, sentence: sentence})
+}
+
+// MarkLast sets the kind of the sentence that was added last.
+func (l *Life) MarkLast(kind Kind) { l.steps[len(l.steps)-1].kind = kind }
+
+// Story returns a line for each sentence. A long story leaves out routine steps in its middle.
+func (l *Life) Story() string {
+	var lines []string
+	shown := l.shownSteps()
+	for i := 0; i < len(l.steps); {
+		if hidden := slices.Index(shown[i:], true); hidden > 1 {
+			lines = append(lines, describeGap(l.steps[i:i+hidden]))
+			i += hidden
+		}
+		lines = append(lines, fmt.Sprintf("%8.3f s  %s", l.steps[i].at.Seconds(), l.steps[i].sentence))
+		i++
+	}
+	return strings.Join(lines, "\n")
+}
+
+// shownSteps chooses the beginning, the end, and the steps that aren't routine. The first effects keep the steps that
+// led to them. The limits are for handlers that loop.
+func (l *Life) shownSteps() []bool {
+	const longest, first, last = 30, 12, 4
+	const explainedEffects, stepsBeforeEffect = 2, 5
+	most := map[Kind]int{Effect: 50, Removal: 5, Fault: 5}
+	counts := make(map[Kind]int)
+	shown := make([]bool, len(l.steps))
+	for i, s := range l.steps {
+		counts[s.kind]++
+		shown[i] = len(l.steps) <= longest || i < first || i >= len(l.steps)-last || counts[s.kind] <= most[s.kind]
+		if s.kind == Effect && counts[Effect] <= explainedEffects {
+			for before := max(0, i-stepsBeforeEffect); before < i; before++ {
+				shown[before] = true
+			}
+		}
+	}
+	return shown
+}
+
+func describeGap(hidden []step) string {
+	effects := 0
+	for _, s := range hidden {
+		if s.kind == Effect {
+			effects++
+		}
+	}
+	if effects == 0 {
+		return fmt.Sprintf("%12s(%d more steps)", "", len(hidden))
+	}
+	return fmt.Sprintf("%12s(%d more steps, with %s)", "", len(hidden), names.Count(effects, "effect"))
+}
+
+var producersText = regexp.MustCompile(`C\d+-\d+`)
+
+// Suspect returns the message that best explains a failed check: one that a fault has struck or disturbed, or else
+// one that the check's complaint names. The earliest of equals is the one that a consumer was working on.
+func (j Journal) Suspect(complaint string) (message string, found bool) {
+	named := producersText.FindAllString(complaint, -1)
+	best := 0
+	for _, candidate := range slices.Sorted(maps.Keys(j)) {
+		life, rank := j[candidate], 0
+		switch {
+		case life.Struck:
+			rank = 4
+		case life.Disturbed:
+			rank = 2
+		}
+		if slices.Contains(named, candidate) {
+			rank++
+		}
+		if rank > best || rank == best && rank > 0 && life.Start() < j[message].Start() {
+			message, best = candidate, rank
+		}
+	}
+	return message, best > 0
+}

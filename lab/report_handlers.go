@@ -1,0 +1,15 @@
+package lab
+
+import "strings"
+
+// storyOfSuspect returns the story of the message behind a handler's panic or a failed Check, or nil.
+func (r *Result) storyOfSuspect() []string {
+	message, found := r.panickedMessage()
+	if r.checkBlamesHandler {
+		message, found = r.Messages.Journal.Suspect(r.Violation)
+	}
+	if !found {
+		return nil
+	}
+	return unindented(strings.Split(r.storyOf(r.Messages.Journal[message]), "\n"))
+}
