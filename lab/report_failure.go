@@ -77,6 +77,9 @@ func (r *Result) headline() string {
 	if r.Report.Verdict == linearizability.VerdictViolation && r.Failure.Invariant == linearizable {
 		first = cmp.Or(r.describeWrongAnswer(), first)
 	}
+	if r.Failure.Invariant == "panic" && !strings.Contains(first, "panic") {
+		first = "panic: " + first
+	}
 	if name := r.Failure.Invariant; name != "" && strings.HasPrefix(first, name) { // users search for it as it is spelled
 		return strings.TrimRight(first, " :.") + "."
 	}

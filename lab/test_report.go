@@ -116,7 +116,7 @@ func (pt *protocolTest) explain(t *testing.T, s Scenario) (a account, original, 
 	a = shown.account()
 	a.where = pt.introduce(original, describeSize(shown))
 	if small.Control != "" {
-		a.facts = append(a.facts, describeControl(small.Control, small.Passes))
+		a.facts = append(a.facts, describeControl(shown, small.Control, small.Passes))
 	}
 	return a, original, shown, nil
 }
@@ -152,14 +152,18 @@ func describeSize(r *Result) string {
 	return fmt.Sprintf(", shrunk to %s and %s", names.Count(r.Scenario.Servers, "server"), faults)
 }
 
-func describeControl(name string, passes bool) string {
+func describeControl(r *Result, name string, passes bool) string {
+	same := "the same faults"
+	if len(r.Faults) == 0 {
+		same = "the same run"
+	}
 	if name != withoutBug {
 		name = "our " + name
 	}
 	if passes {
-		return sentence(name + " passes the same faults")
+		return sentence(name + " passes " + same)
 	}
-	return sentence(name + " fails the same faults too")
+	return sentence(name + " fails " + same + " too")
 }
 
 // compareWithControl says whether our own protocol does better in a run of a user's.
@@ -176,7 +180,7 @@ func (pt *protocolTest) compareWithControl(s Scenario, r *Result) []string {
 	if err != nil {
 		return nil
 	}
-	return []string{describeControl(control.name, passes)}
+	return []string{describeControl(r, control.name, passes)}
 }
 
 // compareSettings says if a replay doesn't have the settings that the test has now. A cure by a setting would seem to fail.

@@ -24,6 +24,13 @@ var failingTests = map[string]func(t *testing.T){
 	"settings":    func(t *testing.T) { lab.Test(t, impatient(map[string]string{"check-quorum": "off"})) },
 	"replicas":    func(t *testing.T) { lab.Test(t, crashingAll(otherFirstWrite)) },
 	"peer":        func(t *testing.T) { lab.Test(t, crashingAll(needsPeer)) },
+	"transfer": func(t *testing.T) {
+		lab.Test(t, lab.Scenario{
+			Seeds: 1, Duration: 2 * time.Second,
+			Schedule: sim.Schedule{sim.Transfer{Instant: sim.At(1500 * time.Millisecond), Target: sim.Follower}},
+			Expect:   []lab.Expectation{lab.LeaderStays(sim.Between(time.Second, 2*time.Second))},
+		})
+	},
 	"deaf leader": func(t *testing.T) {
 		paper := lab.Protocol{Name: "mine", Server: func(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
 			s.NoCheckQuorum = true
@@ -131,6 +138,12 @@ func TestShrinkingKeepsAWorkingSize(t *testing.T) {
 	assert.Contains(t, out, "shrunk to 2 servers and 1 fault")
 	assert.Regexp(t, `(?s)crash.*restart.*S1 and S2 did not reply.*Our Raft passes the same faults\.`, out)
 	assert.NotContains(t, out, "check-quorum")
+}
+
+func TestTransferIsNoTimeout(t *testing.T) {
+	out := reportOf(t, "transfer")
+	assert.Regexp(t, `(?s)leadership transfer to S\d.* S\d runs for election\.`, out)
+	assert.NotContains(t, out, "has heard from no leader")
 }
 
 func TestAdviceForDeafLeader(t *testing.T) {

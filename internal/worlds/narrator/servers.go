@@ -119,16 +119,21 @@ func (n *Narrator) AfterCall(id node.ID, h node.Handler) {
 		s.restart = nil
 	}
 	for _, m := range n.moments[first:] {
-		m.cause = cmp.Or(m.cause, s.step.late)
+		if m.kind != abdication || n.Topic == Safety { // any message of the new leader would have done that
+			m.cause = cmp.Or(m.cause, s.step.late)
+		}
 	}
 }
 
 func (n *Narrator) noteRole(s *server) {
 	before, after, name := s.step.before, s.status, n.name(s.id)
+	if after.Role == node.LeaderRole {
+		s.heardAt = 0 // its next timeout doesn't count from the leader before it
+	}
 	switch mark := n.marker.OfRole(s.id, after.Role); {
 	case mark.Kind == Election:
 		n.elect(s, mark)
-	case mark.Kind == Candidacy && s.heardAt > 0 && before.Role != node.LeaderRole:
+	case mark.Kind == Candidacy && s.step.cause.Kind == sim.Expired && s.heardAt > 0 && before.Role != node.LeaderRole:
 		n.beginElection(s, "%s has heard from no leader for %s, and %s", name, length(n.now-s.heardAt), mark.Text)
 	case mark.Kind == Candidacy:
 		n.beginElection(s, "%s %s", name, mark.Text)

@@ -188,7 +188,7 @@ func (n *Narrator) importance(m *moment) int {
 		return 2
 	case Election, Vote:
 		return 2
-	case Candidacy, lateness, abdication:
+	case Candidacy, lateness:
 		return 1
 	}
 	return 0

@@ -25,7 +25,7 @@ func (q Request) String() string {
 	if q.Key != "" {
 		what += " on " + q.Key
 	}
-	return fmt.Sprintf("%s asked for %s at %s", sim.Name(q.Client), what, rounded(q.Called))
+	return fmt.Sprintf("%s asked for %s at %s", sim.Name(q.Client), what, moment(q.Called))
 }
 
 // AnswersWithin checks the latency of each request that is called in a span.

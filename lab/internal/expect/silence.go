@@ -69,7 +69,7 @@ func (r *Run) NoAnswersFrom(span sim.Span, target sim.Target) Outcome {
 	}
 	for _, x := range r.wire.answers {
 		if concerns(x) {
-			return broken(x.at, "%s answered %s at %s", sim.Name(x.server), r.Describe(x.command), rounded(x.at)).about(x.client, x.called)
+			return broken(x.at, "%s answered %s at %s", sim.Name(x.server), r.Describe(x.command), moment(x.at)).about(x.client, x.called)
 		}
 	}
 	unasked := slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool {
