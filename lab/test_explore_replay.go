@@ -42,6 +42,10 @@ func (c *counterexample) result(command string) *Result {
 	o := &outline{result: r, after: [][]node.Status{make([]node.Status, c.servers)}}
 	w := c.replay(o)
 	c.changes = o.changes()
+	r.stack = stackOf(c.Failure)
+	if r.Failure.Invariant != linearizable { // the other checks end the schedule in the call that breaks them
+		r.noticedAt = r.Length
+	}
 	r.Operations = w.operations()
 	if r.Failure.Invariant == linearizable {
 		r.Failure.Judge = Outside

@@ -31,6 +31,9 @@ var failingTests = map[string]func(t *testing.T){
 			Expect:   []lab.Expectation{lab.LeaderStays(sim.Between(time.Second, 2*time.Second))},
 		})
 	},
+	"panic": func(t *testing.T) {
+		lab.Explore(t, lab.Scenario{Protocols: []lab.Protocol{{Name: "mine", Server: panicsAtRequests}}, Seeds: 1})
+	},
 	"deaf leader": func(t *testing.T) {
 		paper := lab.Protocol{Name: "mine", Server: func(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
 			s.NoCheckQuorum = true
@@ -88,6 +91,24 @@ func (h ignoresClients) Receive(from node.ID, m node.Message) {
 	}
 }
 
+func panicsAtRequests(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
+	return func(env node.Env) node.Handler {
+		return countsRequests{Handler: lab.Raft.Server(servers, machine, s)(env)}
+	}
+}
+
+type countsRequests struct {
+	node.Handler
+	counts map[node.ID]int // is nil
+}
+
+func (h countsRequests) Receive(from node.ID, m node.Message) {
+	if _, isRequest := m.(rsm.Request); isRequest {
+		h.counts[from]++
+	}
+	h.Handler.Receive(from, m)
+}
+
 const failingVariable = "QUORUMLAB_FAILING_REPORT"
 
 func TestFailingReport(t *testing.T) {
@@ -138,6 +159,10 @@ func TestShrinkingKeepsAWorkingSize(t *testing.T) {
 	assert.Contains(t, out, "shrunk to 2 servers and 1 fault")
 	assert.Regexp(t, `(?s)crash.*restart.*S1 and S2 did not reply.*Our Raft passes the same faults\.`, out)
 	assert.NotContains(t, out, "check-quorum")
+}
+
+func TestStepsNameTheLastEvent(t *testing.T) {
+	assert.Regexp(t, `(?s)panic: .*nil map.*The last event: S\d receives the request.*countsRequests.Receive +test_report_test.go:\d+`, reportOf(t, "panic"))
 }
 
 func TestTransferIsNoTimeout(t *testing.T) {

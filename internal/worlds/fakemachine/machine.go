@@ -5,6 +5,8 @@ package fakemachine
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -103,12 +105,25 @@ func Recover(call func()) (err error) {
 	defer func() {
 		switch p := recover().(type) {
 		case nil:
+		case runtime.Error:
+			err = panicked{p, debug.Stack()}
 		case error:
 			err = p
 		default:
-			err = fmt.Errorf("panic: %v", p)
+			err = panicked{fmt.Errorf("panic: %v", p), debug.Stack()}
 		}
 	}()
 	call()
 	return nil
 }
+
+// panicked is a panic that is no report of a violation, so its place in the source matters.
+type panicked struct {
+	error
+	stack []byte
+}
+
+func (p panicked) Unwrap() error { return p.error }
+
+// HandlerStack returns the stack trace of the panic.
+func (p panicked) HandlerStack() []byte { return p.stack }

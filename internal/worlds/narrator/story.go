@@ -14,6 +14,8 @@ import (
 type Story struct {
 	Lines []string // in order, each with its time; a long sentence goes on in a line without one
 	Logs  string   // of the servers at the failure, with a heading; empty if they don't matter or are unknown
+	// LastStep is the call that has broken a rule, as the last Lines tell it. It is empty unless [Case.IsStep].
+	LastStep string
 	// Lacks names the methods that the servers would need for a better story, or is empty.
 	Lacks string
 	IsCut bool // at its end, a link between two servers doesn't work
@@ -31,10 +33,11 @@ func (n *Narrator) Tell() Story {
 	}
 	moments := n.withoutRepetitions(n.withRequests(append(n.joined(n.choose(index)), n.notes...)))
 	moments, leftOut := n.limited(withCauses(moments))
-	if n.IsStep && n.last != nil {
-		moments = append(moments, &moment{at: n.last.cause.At, kind: wrongStep, text: n.describeStep(n.last)})
-	}
 	story := Story{Logs: n.tellLogs(index), Lacks: n.lackingMethods(), IsCut: len(n.cut) > 0}
+	if n.IsStep && n.last != nil {
+		story.LastStep = n.describeStep(n.last)
+		moments = append(moments, &moment{at: n.last.cause.At, kind: wrongStep, text: story.LastStep})
+	}
 	if leftOut > 0 {
 		story.Lines = append(story.Lines, fmt.Sprintf("(%s left out.)", names.Count(leftOut, "other event")))
 	}
