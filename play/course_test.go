@@ -249,7 +249,7 @@ func TestPlotOfTheLessonOnPaxos(t *testing.T) {
 	for said, drawn := range map[string]string{
 		"The leader of three servers crashes.":                "3 servers.*leader down",
 		"the mean of 100 runs":                                "mean of the runs.*100 seeds",
-		"200 ms for Raft, and 202 ms for Paxos. Nearly all":   `1 ms Raft noticing the failure: 1[789]\d 200 Paxos noticing the failure: 1[789]\d 202`,
+		"200 ms for Raft, and 202 ms for Paxos. Nearly all":   `1 ms Raft Paxos .* 1[789]\d 200 1[789]\d 202`,
 		"20 ms, Raft takes 558 ms, and Paxos 366 ms.":         "Split votes. With latency=20ms.* 558 ms for Raft and 366 ms for Paxos",
 		"one candidate at a time, and the difference is gone": "With one candidate at a time, they are alike",
 		"split only in 30 of 100 runs":                        `split votes \(seen in 30 of 100 runs`,
@@ -261,9 +261,9 @@ func TestPlotOfTheLessonOnPaxos(t *testing.T) {
 	require.NoError(t, err)
 	share := regexp.MustCompile(`in \d+ of \d+ runs`).FindString(labels)
 	assert.True(t, strings.Contains(string(gallery), "that happens "+share), "the gallery should say: %s", share)
-	inReadme, err := quorumlab.Docs.ReadFile("docs/outage.svg")
+	inGuide, err := quorumlab.Docs.ReadFile("docs/outage.svg")
 	require.NoError(t, err)
-	assert.True(t, strings.Contains(string(inReadme), share), "the README should have the same study")
+	assert.True(t, strings.Contains(string(inGuide), share), "the guide should have the same study")
 }
 
 // TestOtherEndings checks what lessons say would happen if an example went on in another way.

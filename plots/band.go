@@ -76,6 +76,11 @@ type bar struct {
 // the same name share a lane, and a label if there is no room for each. It also returns the number
 // of lanes and the number of faults without a place.
 func arrange(faults []Band, c *draw.Canvas, p *plot.Plot, most int) (bars []bar, lanes, homeless int) {
+	return arrangeAtLeast(smallestLabel, faults, c, p, most)
+}
+
+// arrangeAtLeast is arrange with a limit on how far labels shrink.
+func arrangeAtLeast(smallest vg.Length, faults []Band, c *draw.Canvas, p *plot.Plot, most int) (bars []bar, lanes, homeless int) {
 	type lane struct {
 		label           string
 		barEnd, textEnd vg.Length
@@ -85,11 +90,11 @@ func arrange(faults []Band, c *draw.Canvas, p *plot.Plot, most int) (bars []bar,
 	slices.SortStableFunc(faults, func(a, b Band) int { return cmp.Compare(a.Start, b.Start) })
 	for _, fault := range faults {
 		left, right := edges(fault, c, p)
-		widest := max((right-left-2*padding)/smallestLabel, c.Max.X-right-2*padding, left-c.Min.X-2*padding)
+		widest := max((right-left-2*padding)/smallest, c.Max.X-right-2*padding, left-c.Min.X-2*padding)
 		label := shorten(clean(fault.Label), laneText, widest)
 		width := laneText.Width(label)
 		scale := vg.Length(1)
-		if room := right - left - 2*padding; room < width && room >= smallestLabel*width {
+		if room := right - left - 2*padding; room < width && room >= smallest*width {
 			scale, width = room/width, room
 		}
 		text := labelStart(left, right, width, c)

@@ -146,25 +146,30 @@ func (c Chart) panel(looks []look, height vg.Length) (panel, []*drawing) {
 		spreadArrows(drawings)
 	}
 	layer(p, grid(), shade(slices.Clone(c.Faults)))
-	// No band covers a line, and no line covers a marker.
-	for _, d := range drawings {
-		layer(p, plotterFunc(d.plotBand))
-	}
-	for _, dashed := range []bool{false, true} { // a solid line shows through the gaps of a dashed one
-		for _, d := range drawings {
-			if (len(d.line().Dashes) > 0) == dashed {
-				layer(p, plotterFunc(d.plotLine))
-			}
-		}
-	}
-	for _, d := range drawings {
-		layer(p, plotterFunc(d.plotMarkers))
-		layer(p, plotterFunc(d.plotBounds))
-	}
+	layer(p, layersOf(drawings)...)
 	if !slices.ContainsFunc(ys, func(y float64) bool { return !math.IsNaN(y) }) && !slices.ContainsFunc(c.Curves, Curve.isOverloaded) {
 		layer(p, message("no data"))
 	}
 	return panel{heading: c.Heading, plot: p, faults: slices.Clone(c.Faults), height: height, right: 2 * margin, fit: c.X.fitter()}, drawings
+}
+
+// layersOf orders the parts of some curves, so that no band covers a line, and no line covers a marker.
+func layersOf(drawings []*drawing) (layers []plot.Plotter) {
+	for _, d := range drawings {
+		layers = append(layers, plotterFunc(d.plotBand))
+	}
+	for _, dashed := range []bool{false, true} { // a solid line shows through the gaps of a dashed one
+		for _, d := range drawings {
+			if (len(d.line().Dashes) > 0) == dashed {
+				layers = append(layers, plotterFunc(d.plotLine))
+			}
+		}
+	}
+	for _, d := range drawings {
+		layers = append(layers, plotterFunc(d.plotMarkers))
+		layers = append(layers, plotterFunc(d.plotBounds))
+	}
+	return layers
 }
 
 // values returns what the axes need room for.

@@ -18,7 +18,8 @@
 //   - [Intervals] draws a few operations from call to return, to explain a violation.
 //   - [Charts] draws curves with error bands and formulas, or stacked bars, [Matrices] tables of shaded
 //     cells, and [Spreads] how the results of many seeds vary.
-//   - [Figure.Slides] lays a figure out for 16:9 slides.
+//   - [Slide] draws the same charts on a 16:9 slide with one finding, as studies do. [Figure.Slides] lays
+//     any other figure out for such slides.
 //   - A [Diagram] is a space-time diagram with every message. It is SVG made without gonum/plot,
 //     so that a page can find its parts.
 //

@@ -21,7 +21,10 @@ type Figure struct {
 	// Caption is the text below the picture, such as the seed and the command that draws it again.
 	// Long lines are wrapped.
 	Caption string
+	// Description is not drawn. An SVG file has it for readers who want the details.
+	Description string
 
+	slide  *slideContent // of [Slide], which needs none of the other parts
 	parts  []legendEntry // of the stacks
 	stacks []stack
 	legend []legendEntry
@@ -102,6 +105,9 @@ func space(height vg.Length) block { return block{height, func(draw.Canvas) {}} 
 
 // blocks lays the figure out from top to bottom.
 func (f *Figure) blocks(width vg.Length) []block {
+	if f.slide != nil {
+		return f.slideBlocks()
+	}
 	stack := []block{textBlock(f.Title, titleText, width), space(2)}
 	if f.Finding != "" {
 		stack = append(stack, textBlock(f.Finding, findingText, width), space(panelGap))

@@ -3,6 +3,7 @@ package plots
 import (
 	"gonum.org/v1/plot"
 	"gonum.org/v1/plot/plotter"
+	"gonum.org/v1/plot/text"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 )
@@ -31,21 +32,25 @@ func (e legendEntry) sampleRoom() vg.Length {
 	return markRoom
 }
 
-func (e legendEntry) width() vg.Length {
-	return e.sampleRoom() + padding + legendText.Width(e.text)
+func (e legendEntry) width(style text.Style) vg.Length {
+	return e.sampleRoom() + padding + style.Width(e.text)
 }
 
 // legendBlock arranges the legend in rows.
 func legendBlock(entries []legendEntry, width vg.Length) block {
+	return legendBlockIn(legendText, entries, width)
+}
+
+func legendBlockIn(style text.Style, entries []legendEntry, width vg.Length) block {
 	var rows [][]legendEntry
 	var used vg.Length
 	for _, entry := range entries {
-		entry.text = shorten(clean(entry.text), legendText, width-entry.sampleRoom()-padding)
-		if len(rows) == 0 || used+entry.width() > width {
+		entry.text = shorten(clean(entry.text), style, width-entry.sampleRoom()-padding)
+		if len(rows) == 0 || used+entry.width(style) > width {
 			rows, used = append(rows, nil), 0
 		}
 		rows[len(rows)-1] = append(rows[len(rows)-1], entry)
-		used += entry.width() + legendGap
+		used += entry.width(style) + legendGap
 	}
 	return block{
 		height: vg.Length(len(rows)) * legendHeight,
@@ -59,8 +64,8 @@ func legendBlock(entries []legendEntry, width vg.Length) block {
 							Max: vg.Point{X: x + entry.sampleRoom(), Y: baseline + 11},
 						}})
 					}
-					write(c, legendText, vg.Point{X: x + entry.sampleRoom() + padding, Y: baseline}, entry.text)
-					x += entry.width() + legendGap
+					write(c, style, vg.Point{X: x + entry.sampleRoom() + padding, Y: baseline}, entry.text)
+					x += entry.width(style) + legendGap
 				}
 			}
 		},

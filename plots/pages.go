@@ -12,7 +12,11 @@ const pageHeight = 7.5 * vg.Inch
 
 // Pages divides a figure of [Charts] into pictures of at most 10 by 7.5 inches, which fit any slide at their real
 // size. It first makes bars and panels lower. Only the first picture has the Finding. Set all texts before the call.
+// For a figure of [Slide], it returns the slides.
 func (f *Figure) Pages() (pages []*Figure) {
+	if f.slide != nil {
+		return f.slidePages()
+	}
 	if whole, fits := f.lowered(); fits || len(f.stacks)+len(f.panels) == 0 {
 		return []*Figure{whole}
 	}
@@ -79,6 +83,7 @@ type book struct {
 func (b *book) turnPage() {
 	f := b.whole
 	page := Figure{Title: f.Title + " (10 of 10)", Caption: f.Caption, notes: f.notes, columns: f.columns, parts: f.parts, numbers: f.numbers}
+	page.Description = f.Description
 	if len(b.pages) == 0 {
 		page.Finding = f.Finding
 	}

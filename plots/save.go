@@ -56,6 +56,9 @@ func (f *Figure) SVG() ([]byte, error) { return f.svg() }
 // Inset draws the figure as SVG for a column of a page. It is narrower, so that it is readable on a
 // phone, and has neither title nor caption, because the page has them.
 func (f *Figure) Inset() ([]byte, error) {
+	if f.slide != nil {
+		return f.slide.flowing().Inset()
+	}
 	inset := *f
 	inset.Title = ""
 	inset.Finding = ""
@@ -78,9 +81,26 @@ func (f *Figure) svg() ([]byte, error) {
 	}))
 	// Arial and Helvetica have the same widths as Liberation Sans. Without them, a browser would
 	// fall back to a serif font. This can't match a text of the caller, where quotes are escaped.
-	return bytes.ReplaceAll(compacted(data),
+	return bytes.ReplaceAll(described(compacted(data), f.Description),
 		[]byte(`style="font-family:Liberation Sans;`),
 		[]byte(`style="font-family:Liberation Sans,Arial,Helvetica,sans-serif;`)), err
+}
+
+// described adds a description as the first element of an SVG file.
+func described(svg []byte, description string) []byte {
+	root := bytes.Index(svg, []byte("<svg"))
+	if description == "" || root < 0 {
+		return svg
+	}
+	var w svgWriter
+	w.out.WriteString("\n<desc>")
+	for line := range strings.Lines(description) {
+		w.escape(clean(line))
+		w.out.WriteByte('\n')
+	}
+	w.out.WriteString("</desc>")
+	inside := root + bytes.IndexByte(svg[root:], '>') + 1
+	return slices.Concat(svg[:inside], w.out.Bytes(), svg[inside:])
 }
 
 func encoded(canvas io.WriterTo) ([]byte, error) {

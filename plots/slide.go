@@ -16,12 +16,18 @@ const (
 	// A slide grows rather than show less than this, for example below a very long caption.
 	leastPanelHeight = 1.5 * vg.Inch
 	leastRows        = 3
+
+	leastBody = slideHeight * 2 / 3 // of the charts of [Slide]
+	slideGap  = 18 * point          // between its curves and its bars
 )
 
 // Slides lays the figure out for 16:9 slides, without making its letters smaller. Stacked panels
 // stand side by side, which suits up to three. Matrices that don't fit continue on further slides. Set the title
 // and the caption first.
 func (f *Figure) Slides() []*Figure {
+	if f.slide != nil {
+		return f.slidePages()
+	}
 	if len(f.tables) > 0 {
 		return f.pages()
 	}

@@ -74,6 +74,9 @@ var (
 	gridText    = textStyle(11, black) // of the axes of a panel in one of several rows
 	laneText    = textStyle(11, black)
 	captionText = textStyle(10.5, captionGrey)
+
+	slideText      = textStyle(12, black) // of the charts of [Slide]
+	slideSmallText = textStyle(10.5, black)
 )
 
 func textStyle(size vg.Length, ink color.Color) text.Style {
@@ -113,6 +116,15 @@ var (
 	seriesColours = [...]color.Color{blue, vermillion, bluishGreen, reddishPurple, black, skyBlue, orange}
 	seriesDashes  = [...][]vg.Length{nil, {9, 3}, {3, 2}, {9, 3, 2, 3}}
 )
+
+// valueColours are for the curves of a slide that are not a protocol's.
+var valueColours = [...]color.Color{
+	bluishGreen, reddishPurple, black, skyBlue,
+	color.NRGBA{R: 0x77, G: 0x55, B: 0x11, A: 255}, // brown
+	color.NRGBA{R: 0x66, G: 0x22, B: 0xBB, A: 255}, // violet
+	color.NRGBA{R: 0x88, G: 0x88, B: 0x88, A: 255}, // grey
+	color.NRGBA{R: 0xBB, G: 0xAA, B: 0x00, A: 255}, // dark yellow
+}
 
 // The patterns of curves. Each line shows through the gaps of a later one, and each marker is visible around
 // or inside the others.
@@ -156,6 +168,8 @@ func seriesLine(i int) draw.LineStyle {
 }
 
 var (
-	leaderLine = draw.LineStyle{Color: black, Width: hairline, Dashes: []vg.Length{4, 3}}
-	gridLine   = draw.LineStyle{Color: gridGrey, Width: hairline}
+	leaderLine   = draw.LineStyle{Color: black, Width: hairline, Dashes: []vg.Length{4, 3}}
+	gridLine     = draw.LineStyle{Color: gridGrey, Width: hairline}
+	axisLine     = draw.LineStyle{Color: black, Width: hairline}
+	intervalLine = draw.LineStyle{Color: black, Width: 0.9}
 )

@@ -68,7 +68,7 @@ func TestStudyOfTheManual(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root(t), "docs", "reference", "studies.md"))
 	require.NoError(t, err)
 	_, out, _ := call("compare", "steady", "--vary", "servers=3,5,7,9", "--measure", "p50,p99", "--out", t.TempDir())
-	printed, _, _ := strings.Cut(out, "\nThe figure, also")
+	printed, _, _ := strings.Cut(out, "\nAll tables, the options")
 	assert.Contains(t, printed, "Raft and Paxos are alike in p50 latency and p99 latency.")
 	assert.True(t, strings.Contains(string(page), printed), "the page must show:\n%s", printed)
 }

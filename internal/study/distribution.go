@@ -135,17 +135,21 @@ func (t *Table) distributionPanels() []Panel {
 			}
 			return points
 		})
-		x := RunsAxis()
-		if m.isLatency {
-			x = ninesAxis("percentile of the "+t.jobs(), panels)
-		}
-		y := axisAround(panels, withUnit(t.labelOf(m), t.unitOf(m)), m)
-		for i := range panels {
-			panels[i].X, panels[i].Y = x, y
-		}
+		t.addDistributionAxes(panels, m)
 		byMeasure = append(byMeasure, panels)
 	}
 	return inGrid(byMeasure)
+}
+
+func (t *Table) addDistributionAxes(panels []Panel, m Measure) {
+	x := RunsAxis()
+	if m.isLatency {
+		x = ninesAxis("percentile of the "+t.jobs(), panels)
+	}
+	y := axisAround(panels, withUnit(t.labelOf(m), t.unitOf(m)), m)
+	for i := range panels {
+		panels[i].X, panels[i].Y = x, y
+	}
 }
 
 // RunsAxis returns the x axis of a distribution over runs.

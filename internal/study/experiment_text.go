@@ -44,7 +44,6 @@ func (t *Table) addControls(panel *Panel, rows []Row, by string) {
 		if place < 0 {
 			continue
 		}
-		panel.HasFinding = panel.HasFinding || f == t.mainFinding()
 		for _, points := range f.proofs() {
 			control := Control{Label: points[0].control}
 			for _, c := range points {

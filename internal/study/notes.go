@@ -11,17 +11,41 @@ import (
 	"quorumlab/sim"
 )
 
-// warnings says where the runs are not what the reader may assume.
-func (t *Table) warnings() (all []string) {
-	all = t.leftOutWarnings()
+// warning says where the runs are not what the reader may assume.
+type warning struct {
+	text string
+	// brief stands on the figure. It is empty if the warning doesn't change what the figure means.
+	brief string
+}
+
+func (t *Table) warnings() (texts []string) {
+	for _, w := range t.allWarnings() {
+		texts = append(texts, w.text)
+	}
+	return texts
+}
+
+func (t *Table) allWarnings() (all []warning) {
+	for _, text := range t.leftOutWarnings() {
+		all = append(all, warning{text: text, brief: text})
+	}
 	if t.anyRun(func(o *outcome) bool { return o.missesLeader }) {
-		all = append(all, "In some runs, a fault was aimed at the leader or a follower before there was a leader, so it hit a random server. Those runs are left out, and so is a point with mostly such runs. Let the fault begin later.")
+		all = append(all, warning{
+			brief: "Runs whose fault came before the first leader are left out.",
+			text:  "In some runs, a fault was aimed at the leader or a follower before there was a leader, so it hit a random server. Those runs are left out, and so is a point with mostly such runs. Let the fault begin later.",
+		})
 	}
 	if t.anyRun(func(o *outcome) bool { return o.hasLateFault }) {
-		all = append(all, "Some faults begin after the clients have stopped, so they are not measured.")
+		all = append(all, warning{
+			brief: "Some faults begin too late to be measured.",
+			text:  "Some faults begin after the clients have stopped, so they are not measured.",
+		})
 	}
 	if t.anyRun(func(o *outcome) bool { return o.dropsMessages }) {
-		all = append(all, "Some messages were refused or never delivered. Times leave them out.")
+		all = append(all, warning{
+			brief: "Times leave out refused and undelivered messages.",
+			text:  "Some messages were refused or never delivered. Times leave them out.",
+		})
 	}
 	if t.anyRun(func(o *outcome) bool { return o.Discards }) {
 		discarded := "A queue has discarded " + t.discardedShare() + " without an acknowledgement, for example at its delivery limit or because it delivers at most once. Times leave them out."
@@ -32,25 +56,43 @@ func (t *Table) warnings() (all []string) {
 		if t.anyRun(func(o *outcome) bool { return o.CountsEffects }) {
 			counted = `The measure "losses" counts only those that lack an effect of their handler.`
 		}
-		all = append(all, discarded+" "+counted)
+		all = append(all, warning{
+			brief: t.worded("Times leave out discarded messages."),
+			text:  discarded + " " + counted,
+		})
 	}
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.recovering }) {
-		all = append(all, "The service is still recovering from a fault when some runs end. A longer duration shows all that the fault costs.")
+		all = append(all, warning{
+			brief: "Some runs end before the service has recovered.",
+			text:  "The service is still recovering from a fault when some runs end. A longer duration shows all that the fault costs.",
+		})
 	}
 	if t.anyRun(func(o *outcome) bool { return o.LateLeader }) {
-		all = append(all, "Some runs had no leader for their first half, which is not measured. The measure \"first-leader\" shows that time.")
+		all = append(all, warning{
+			brief: "Some runs had no leader for their first half, which is not measured.",
+			text:  "Some runs had no leader for their first half, which is not measured. The measure \"first-leader\" shows that time.",
+		})
 	}
 	for i, name := range t.Protocols {
 		if indexOf(t.plan.study.Measure, Bytes) >= 0 && t.plan.count(i, func(o *outcome) bool { return o.Unsized }) > 0 {
-			all = append(all, fmt.Sprintf("Some messages of %s count as %d bytes, whatever they contain. Give them a method Size, see node.Sizer.", name, watch.AssumedSize))
+			all = append(all, warning{
+				brief: "The sizes of some messages of " + name + " are assumed.",
+				text:  fmt.Sprintf("Some messages of %s count as %d bytes, whatever they contain. Give them a method Size, see node.Sizer.", name, watch.AssumedSize),
+			})
 		}
 	}
 	countsGaps := func(m Measure) bool { return m.name == LongestGap.name || strings.HasPrefix(m.name, Availability.name) }
 	if slices.ContainsFunc(t.plan.study.Measure, countsGaps) && t.anyRun(func(o *outcome) bool { return o.SplitsClients }) {
-		all = append(all, "A partition cuts off only some clients, so a time without an answer need not be an outage: the others may just be idle, or have finished. Measure \"answered\" or \"leaderless\" instead.")
+		all = append(all, warning{
+			brief: "Only some clients are cut off, so a gap need not be an outage.",
+			text:  "A partition cuts off only some clients, so a time without an answer need not be an outage: the others may just be idle, or have finished. Measure \"answered\" or \"leaderless\" instead.",
+		})
 	}
 	if t.hasFreeBytes() {
-		all = append(all, "Large values take no extra time here, because no link has a limit. To set one, add faults=bandwidth,start=0s,bytesPerSecond=1000000.")
+		all = append(all, warning{
+			brief: "Links have no limit, so large values take no extra time.",
+			text:  "Large values take no extra time here, because no link has a limit. To set one, add faults=bandwidth,start=0s,bytesPerSecond=1000000.",
+		})
 	}
 	return append(all, t.termsWarnings()...)
 }
@@ -89,7 +131,7 @@ func (t *Table) hasFreeBytes() bool {
 	return setsSize && slices.ContainsFunc(t.plan.study.Measure, func(m Measure) bool { return m.name != Bytes.name })
 }
 
-// Caption is the text below a figure. It says what a reader needs who sees nothing else.
+// Caption says what a reader of a figure needs who sees nothing else. It is in the description of an SVG file.
 func (t *Table) Caption() string {
 	sentences := []string{fmt.Sprintf("Bands and error bars are 95 %% intervals from %d seeds.", t.Seeds)}
 	if t.anyRun(func(o *outcome) bool { return o.hasLeader }) {

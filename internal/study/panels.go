@@ -17,7 +17,7 @@ type Panel struct {
 	Formulas []Curve   `json:"formulas"`
 	Shades   []Shade   `json:"shades,omitempty"` // of a timeline
 	Controls []Control `json:"controls,omitempty"`
-	// HasFinding means that the Explanation of the table is about this panel.
+	// HasFinding means that the finding of a Slide is about this panel.
 	HasFinding bool `json:"-"`
 
 	by int // the index of its value of By

@@ -16,10 +16,8 @@ func (t *Table) setup() []string {
 	}
 	var parts []string
 	for _, describe := range []func(lab.Scenario) string{describeServers, describeLoad, t.describeSettings, t.describeFaults} {
-		first := describe(t.plan.positions[0].scenario)
-		differs := func(at position) bool { return describe(at.scenario) != first }
-		if first != "" && !slices.ContainsFunc(t.plan.positions, differs) {
-			parts = append(parts, first)
+		if text := t.shared(describe); text != "" {
+			parts = append(parts, text)
 		}
 	}
 	parts = append(parts, t.faultsSetup()...)
@@ -27,6 +25,15 @@ func (t *Table) setup() []string {
 		return nil
 	}
 	return []string{"Setup: " + strings.Join(parts, "; ") + "."}
+}
+
+// shared returns the description of the points, or nothing if they have different ones.
+func (t *Table) shared(describe func(lab.Scenario) string) string {
+	first := describe(t.plan.positions[0].scenario)
+	if slices.ContainsFunc(t.plan.positions, func(at position) bool { return describe(at.scenario) != first }) {
+		return ""
+	}
+	return first
 }
 
 func describeServers(s lab.Scenario) string { return names.Count(s.Servers, "server") }
@@ -37,8 +44,12 @@ var saidInWords = []string{
 	"terms", "additions", "pre-vote", "check-quorum", "backoff", "batching", "pipelining", "reorder-buffer",
 }
 
-// describeSettings names the other fixed settings. Each has the last value that it was given.
 func (t *Table) describeSettings(s lab.Scenario) string {
+	return strings.Join(t.fixedSettings(s), ", ")
+}
+
+// fixedSettings returns the other fixed settings. Each has the last value that it was given.
+func (t *Table) fixedSettings(s lab.Scenario) []string {
 	set, _ := s.Changed()
 	skipped := slices.Clone(saidInWords)
 	for _, v := range t.variables() {
@@ -53,7 +64,7 @@ func (t *Table) describeSettings(s lab.Scenario) string {
 		}
 	}
 	slices.Reverse(named)
-	return strings.Join(named, ", ")
+	return named
 }
 
 func describeLoad(s lab.Scenario) string {
@@ -78,6 +89,8 @@ func describeLoad(s lab.Scenario) string {
 	return strings.Join(parts, ", and ")
 }
 
+const faultsPrefix = "faults: "
+
 // describeFaults names the faults if all seeds have the same few, and else their kinds.
 func (t *Table) describeFaults(s lab.Scenario) string {
 	const fewToName = 2
@@ -94,7 +107,7 @@ func (t *Table) describeFaults(s lab.Scenario) string {
 	case len(labels) > fewToName:
 		labels = distinct(kinds)
 	}
-	return "faults: " + strings.Join(labels, ", ")
+	return faultsPrefix + strings.Join(labels, ", ")
 }
 
 func distinct(words []string) []string {

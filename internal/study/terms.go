@@ -120,33 +120,48 @@ func (t *Table) optionStates() string {
 }
 
 // termsWarnings says what a reader of a figure must know about the terms.
-func (t *Table) termsWarnings() (all []string) {
+func (t *Table) termsWarnings() (all []warning) {
 	longest := 1
 	for _, at := range t.plan.positions {
 		_, stretch := drawn(at.scenario, t.plan.study.FirstSeed).Changed()
 		longest = max(longest, stretch)
 	}
 	if longest > 1 {
-		all = append(all, fmt.Sprintf("Where the settings make elections slow, the scenario's own times are multiplied, by up to %d.", longest))
+		all = append(all, warning{
+			brief: fmt.Sprintf("Slow elections stretch the times of the scenario up to %d-fold.", longest),
+			text:  fmt.Sprintf("Where the settings make elections slow, the scenario's own times are multiplied, by up to %d.", longest),
+		})
 	}
 	if !t.comparesOurs() {
 		return all
 	}
 	if indexOf(t.plan.study.Measure, Bytes) >= 0 {
-		all = append(all, "Bytes depend on our formats of messages, which are longer in Raft.")
+		all = append(all, warning{
+			brief: "Bytes depend on our formats of messages.",
+			text:  "Bytes depend on our formats of messages, which are longer in Raft.",
+		})
 	}
 	if indexOf(t.plan.study.Measure, FollowerLag) >= 0 {
-		all = append(all, "The lag depends on how our implementations announce commits and repair logs, which the papers leave open.")
+		all = append(all, warning{
+			brief: "The lag depends on our implementations.",
+			text:  "The lag depends on how our implementations announce commits and repair logs, which the papers leave open.",
+		})
 	}
 	unexplained := slices.DeleteFunc(slices.Clone(t.Rows), t.hasKnownCause)
 	if slices.ContainsFunc(unexplained, t.mayShowPlacement) {
-		all = append(all, "The leaders may be in different regions: among rivals, our Paxos prefers the server with the highest number. The setting \"leader\" chooses the first one.")
+		all = append(all, warning{
+			brief: "The leaders may be in different regions.",
+			text:  "The leaders may be in different regions: among rivals, our Paxos prefers the server with the highest number. The setting \"leader\" chooses the first one.",
+		})
 	}
 	if slices.ContainsFunc(unexplained, t.mayShowRhythm) {
-		all = append(all, "With constant times, clients that never pause can lock into a fast or a slow rhythm. Check the difference with some jitter, such as latency=lognormal(2ms,0.05).")
+		all = append(all, warning{
+			brief: "Constant times can lock clients into a rhythm.",
+			text:  "With constant times, clients that never pause can lock into a fast or a slow rhythm. Check the difference with some jitter, such as latency=lognormal(2ms,0.05).",
+		})
 	}
 	if slices.ContainsFunc(unexplained, t.mayShowRepairs) {
-		all = append(all, "Our implementations catch up in different ways, and no experiment tests that: Raft's leader sends a server what it has missed, and in Paxos that server asks for it.")
+		all = append(all, warning{text: "Our implementations catch up in different ways, and no experiment tests that: Raft's leader sends a server what it has missed, and in Paxos that server asks for it."})
 	}
 	return all
 }

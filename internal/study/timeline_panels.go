@@ -55,7 +55,6 @@ func (t *Table) newTimelines() *timelines {
 // timelinePanels lays out the timelines. Their x axis is in seconds.
 func (t *Table) timelinePanels() []Panel {
 	all := t.timelines()
-	x := Axis{Label: "time since the " + t.plan.study.alignedEvent() + " began (s)", Min: all.from / 1000, Max: all.until / 1000}
 	var byMeasure [][]Panel
 	for i, m := range all.measures {
 		panels := t.panelsByPosition(all.hasSameShades(), func(position, protocol int) (points []Point) {
@@ -67,22 +66,29 @@ func (t *Table) timelinePanels() []Panel {
 			}
 			return points
 		})
-		label := t.labelOf(m)
-		if m.isBacklog {
-			label = strings.TrimPrefix(label, "mean ")
-		}
-		y := axisAround(panels, withUnit(label, t.unitOf(m)), m)
-		if !m.isLatency { // the others must show zero
-			y = linearAxisAround(panels, y.Label, m)
-		}
-		each := len(all.curves) / len(panels)
-		for p := range panels {
-			panels[p].X, panels[p].Y = x, y
-			panels[p].Shades = sharedShades(all.curves[p*each:(p+1)*each], x)
-		}
+		t.addTimelineAxes(panels, m)
 		byMeasure = append(byMeasure, panels)
 	}
 	return inGrid(byMeasure)
+}
+
+// addTimelineAxes gives the panels of a measure their axes and their faults.
+func (t *Table) addTimelineAxes(panels []Panel, m Measure) {
+	all := t.timelines()
+	x := Axis{Label: "time since the " + t.plan.study.alignedEvent() + " began (s)", Min: all.from / 1000, Max: all.until / 1000}
+	label := t.labelOf(m)
+	if m.isBacklog {
+		label = strings.TrimPrefix(label, "mean ")
+	}
+	y := axisAround(panels, withUnit(label, t.unitOf(m)), m)
+	if !m.isLatency { // the others must show zero
+		y = linearAxisAround(panels, y.Label, m)
+	}
+	each := len(all.curves) / len(panels) // if a panel has several positions, all have the same faults
+	for p := range panels {
+		panels[p].X, panels[p].Y = x, y
+		panels[p].Shades = sharedShades(all.curves[p*each:(p+1)*each], x)
+	}
 }
 
 // sharedShades returns the faults of the curves in a panel, as far as they are on its axis.

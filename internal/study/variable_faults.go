@@ -157,6 +157,7 @@ func (v *Variable) labelFaults() {
 		return
 	}
 	differing := differingFields(faulty)
+	v.wordFaults(all, differing)
 	if shared := sharedFields(faulty, differing); len(shared) > 0 {
 		subject := "faults"
 		if haveSameKinds(faulty) && len(faulty[0]) == 1 {
@@ -241,6 +242,7 @@ func (v *Variable) labelByField(all [][]faultFields, field faultField) {
 		if len(faults) > 1 {
 			v.label = fmt.Sprintf("%s of fault %d", field.name, field.index+1)
 		}
+		v.slideLabel = fmt.Sprintf("%s of the fault “%s”", fieldName(field.name), faults[field.index].Kind())
 		text, has := faults[field.index].values[field.name]
 		v.values[i].label = text
 		v.values[i].number = readSetting("", text).number

@@ -17,6 +17,12 @@ type View struct {
 	Caption string  `json:"caption"`
 }
 
+// The names of the views.
+const (
+	distributionView = "distribution"
+	timelineView     = "timeline"
+)
+
 // Shade is a fault in a timeline.
 type Shade struct {
 	Start float64 `json:"start"`
@@ -27,10 +33,10 @@ type Shade struct {
 // Views returns those that the study has asked for.
 func (t *Table) Views() (views []View) {
 	if t.plan.study.Distribution {
-		views = append(views, t.view("distribution", t.distributionPanels(), t.distributionCaption()))
+		views = append(views, t.view(distributionView, t.distributionPanels(), t.distributionCaption()))
 	}
 	if t.plan.study.Timeline {
-		views = append(views, t.view("timeline", t.timelinePanels(), t.timelineCaption()))
+		views = append(views, t.view(timelineView, t.timelinePanels(), t.timelineCaption()))
 	}
 	return slices.DeleteFunc(views, func(v View) bool { return len(v.Panels) == 0 })
 }

@@ -23,6 +23,8 @@ type Aspect struct {
 	// an experiment get half as many.
 	Trials int
 
+	// brief is the Setup in a few words, for the line below a picture.
+	brief string
 	// measure runs one trial. The result depends only on its arguments.
 	measure func(p lab.Protocol, at trial) (numbers, error)
 	// where names a case in a sentence: "with 5 servers".

@@ -1,6 +1,15 @@
 package comparison
 
-import "quorumlab/plots"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"quorumlab/internal/study"
+	"quorumlab/internal/text/names"
+	"quorumlab/plots"
+)
 
 // curveOf returns a metric of a protocol with its intervals. Each case is at one of the places.
 func (t *Table) curveOf(metric string, protocol int, cases []string, places []float64) plots.Curve {
@@ -43,8 +52,82 @@ func (t *Table) chartByName(xLabel, yLabel, metric string) plots.Chart {
 	return chart
 }
 
-// withIntervals says in the caption of a figure what its bands and bars are.
-func withIntervals(f *plots.Figure) *plots.Figure {
-	f.Caption = "Bands and error bars are 95 % intervals, from several seeds."
+// slide returns a picture whose title is the finding about some metrics in some cases, which its charts must show.
+func (t *Table) slide(name string, cases, metrics []string, charts ...plots.Chart) Picture {
+	title, cause := t.finding(cases, metrics)
+	f := t.newSlide(title, charts...)
+	f.Finding = cause
+	return Picture{name, f}
+}
+
+func (t *Table) newSlide(title string, charts ...plots.Chart) *plots.Figure {
+	fewest, most := t.Aspect.Trials, 0
+	for _, which := range t.Aspect.Cases {
+		fewest, most = min(fewest, t.Aspect.trials(which)), max(most, t.Aspect.trials(which))
+	}
+	seeds := names.Count(most, "seed")
+	if fewest < most {
+		seeds = fmt.Sprintf("%d to %s", fewest, seeds)
+	}
+	f := plots.Slide(title, charts...)
+	f.Caption = fmt.Sprintf("%s %s, 95 %% intervals.", t.Aspect.brief, seeds)
+	if t.plain {
+		f.Caption += "\nThe protocols run without the additions to their papers."
+	}
+	f.Description = strings.TrimSpace(t.Aspect.Setup + "\n" + t.options())
 	return f
+}
+
+// asOnBar writes a number with its unit, and with the digits that its bar has.
+func asOnBar(value float64, unit string) string {
+	unit, _, _ = strings.Cut(unit, " of ")
+	text := rounded(value, 2)
+	if value >= 10 {
+		text = fmt.Sprintf("%.0f", value)
+	}
+	return strings.TrimSpace(text + " " + unit)
+}
+
+// finding returns the largest difference in some metrics and cases, with its cause if an experiment has shown one.
+// If there is none, it says in how many measurements the protocols are alike.
+func (t *Table) finding(cases, metrics []string) (title, cause string) {
+	var different []Finding
+	var labels []string
+	counts := make(map[study.Verdict]int)
+	for _, r := range t.Aspect.results {
+		if !slices.Contains(metrics, r.metric) {
+			continue
+		}
+		labels = append(labels, t.Aspect.metric(r.metric).label())
+		for _, which := range cases {
+			f, verdict := t.contrast(which, r)
+			counts[verdict]++
+			if verdict == study.Different {
+				if !t.confirm(&f, which, r.metric) {
+					f.Why = ""
+				}
+				for protocol := range f.Values {
+					f.Values[protocol] = asOnBar(t.Mean(which, r.metric, protocol), t.Aspect.metric(r.metric).Unit)
+				}
+				different = append(different, f)
+			}
+		}
+	}
+	pair, what := t.Protocols[0]+" and "+t.Protocols[1], strings.Join(labels, ", ")
+	if last := len(labels) - 1; last > 0 {
+		what = strings.Join(labels[:last], ", ") + " and " + labels[last]
+	}
+	switch alike, open := counts[study.Alike], counts[study.Undecided]; {
+	case len(different) > 0:
+	case alike == 0:
+		return fmt.Sprintf("It is undecided whether %s differ in %s", pair, what), ""
+	case open == 0:
+		return fmt.Sprintf("%s are alike in %s", pair, what), ""
+	default:
+		return fmt.Sprintf("%s are alike in %d of %d measurements of %s, and the others are undecided", pair, alike, alike+open, what), ""
+	}
+	f := slices.MaxFunc(different, func(a, b Finding) int {
+		return cmp.Or(cmp.Compare(min(len(a.Why), 1), min(len(b.Why), 1)), cmp.Compare(a.gap, b.gap))
+	})
+	return fmt.Sprintf("%s differ in %s: %s against %s", pair, f.What, f.Values[0], f.Values[1]), f.Why
 }

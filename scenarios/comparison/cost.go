@@ -22,6 +22,7 @@ var cost = Aspect{
 		{Name: "messages per command"}, {Name: "bytes per command"}, {Name: "bytes per copy sent", Label: "bytes per entry sent"}, {Name: "syncs per command"}, {Name: "messages per second"}, {Name: "heartbeats per command"},
 	},
 	Trials:  3,
+	brief:   "5 servers, 10 ms of latency, syncs of 1 ms. Only messages between servers count, in our own formats.",
 	measure: measureCost,
 	where:   func(which string) string { return costCases[which].where },
 	noun:    "loads",
@@ -86,8 +87,9 @@ func drawCost(t *Table) []Picture {
 		t.chartByName("commands", "latency (ms)", "latency"),
 		t.chartByName("commands", "messages per command", "messages per command"),
 		t.chartByName("commands", "bytes per command", "bytes per command"),
-		t.chartByName("no commands", "messages per second", "messages per second"),
+		t.chartByName("commands", "messages per second", "messages per second"),
 	}
 	charts = slices.DeleteFunc(charts, func(c plots.Chart) bool { return len(c.X.Names) == 0 })
-	return []Picture{{"compare-cost", withIntervals(plots.Charts("Cost of a command", charts...))}}
+	shown := []string{"latency", "messages per command", "bytes per command", "messages per second"}
+	return []Picture{t.slide("compare-cost", t.Aspect.Cases, shown, charts...)}
 }

@@ -26,6 +26,7 @@ var distance = Aspect{
 		{Name: "first call for election", Unit: "ms", Label: "first candidate"}, {Name: "first answer", Unit: "ms"}, {Name: "leaders elected"}, {Name: "answered", Unit: "% of clients", Label: "clients with answers"},
 	},
 	Trials:  16,
+	brief:   "5 servers in 5 regions, one client next to each.",
 	measure: measureDistance,
 	where: func(which string) string {
 		if trip, err := distanceCases.find(which); err == nil {
@@ -141,8 +142,9 @@ func toMajority(r sim.Regions, leader int) float64 {
 
 func drawDistance(t *Table) []Picture {
 	x := plots.Axis{Label: "round trip (ms)", Log: true}
-	return []Picture{{"compare-distance", withIntervals(plots.Charts("Distance between servers",
+	_, cases := distanceCases.among(t.Aspect.Cases)
+	return []Picture{t.slide("compare-distance", cases, []string{"latency of all", "first answer"},
 		t.chartByNumber(x, plots.Axis{Label: "median latency (ms)", Log: true}, distanceCases, "latency of all"),
 		t.chartByNumber(x, plots.Axis{Label: "first answer (ms)", Log: true}, distanceCases, "first answer"),
-		t.chartByNumber(x, plots.Axis{Label: "leaders elected"}, distanceCases, "leaders elected")))}}
+		t.chartByNumber(x, plots.Axis{Label: "leaders elected"}, distanceCases, "leaders elected"))}
 }

@@ -12,7 +12,6 @@ import (
 	"quorumlab/internal/study/figure"
 	"quorumlab/lab"
 	"quorumlab/node"
-	"quorumlab/plots"
 	"quorumlab/sim"
 )
 
@@ -65,6 +64,7 @@ var failOver = Aspect{
 		{Name: "election traffic", Unit: "kB"}, {Name: "crash to answer", Unit: "ms"},
 	}, metricsOf(outageParts)...),
 	Trials:  100,
+	brief:   "5 servers, 8 clients, the leader crashes and stays down.",
 	measure: measureFailOver,
 	where:   func(which string) string { return crashCases[which].where },
 	noun:    "kinds of crash",
@@ -205,7 +205,8 @@ func (t *Table) leaderless(protocol int) string {
 func drawFailOver(t *Table) []Picture {
 	const label = "time that clients wait (ms)"
 	means := study.Panel{X: study.Axis{Names: t.Aspect.Cases}, Y: study.Axis{Label: label}}
-	distributions := make([]study.Panel, len(t.Aspect.Cases))
+	distributions := make([]study.Panel, len(t.Protocols))
+	longest := 1.0
 	for i, protocol := range t.Protocols {
 		bars := study.Curve{Name: protocol}
 		for x, which := range t.Aspect.Cases {
@@ -216,17 +217,30 @@ func drawFailOver(t *Table) []Picture {
 			}
 			bars.Points = append(bars.Points, bar)
 
-			d := &distributions[x]
-			d.Heading = t.Aspect.where(which)
-			d.X = study.RunsAxis()
-			d.Y = study.Axis{Label: label, Max: slices.Max(append(outages, d.Y.Max, 1))}
-			d.Curves = append(d.Curves, study.DistributionCurve(protocol, outages))
+			longest = slices.Max(append(slices.Clip(outages), longest))
+			distributions[i].Curves = append(distributions[i].Curves, study.DistributionCurve(which, outages))
 		}
 		means.Curves = append(means.Curves, bars)
 	}
-	const title = "Outage after a leader crash"
-	return []Picture{
-		{"compare-fail-over", withIntervals(plots.Charts(title, figure.Charts([]study.Panel{means})...))},
-		{"compare-fail-over-distribution", withIntervals(plots.Charts(title, figure.Lines(distributions)...))},
+	for i, protocol := range t.Protocols {
+		distributions[i].Heading = protocol
+		distributions[i].X = study.RunsAxis()
+		distributions[i].Y = study.Axis{Label: label, Max: longest}
 	}
+	return []Picture{
+		t.slide("compare-fail-over", t.Aspect.Cases, []string{"outage"}, figure.Charts([]study.Panel{means})...),
+		{"compare-fail-over-distribution", t.newSlide(t.longestOutages(), figure.Lines(distributions)...)},
+	}
+}
+
+// longestOutages says in which case the longest outage of all trials is, and how long that of each protocol is there.
+func (t *Table) longestOutages() string {
+	longest := func(which string, protocol int) float64 {
+		return slices.Max(append(t.Sorted(which, "outage", protocol), 0))
+	}
+	which := slices.MaxFunc(t.Aspect.Cases, func(a, b string) int {
+		return cmp.Compare(max(longest(a, 0), longest(a, 1)), max(longest(b, 0), longest(b, 1)))
+	})
+	first, second := amounts(longest(which, 0), longest(which, 1), "ms")
+	return fmt.Sprintf("The longest outage %s is %s with %s, and %s with %s", t.Aspect.where(which), first, t.Protocols[0], second, t.Protocols[1])
 }

@@ -22,6 +22,7 @@ var load = Aspect{
 		{Name: "messages per command"}, {Name: "copies sent per command", Label: "entries sent per command"}, {Name: "refusals per command", Label: "rejections per command"}, {Name: "bytes per command"}, {Name: "syncs per command"},
 	},
 	Trials:  10,
+	brief:   "5 servers, 1 ms of latency, syncs of 1 ms, clients that wait for each answer.",
 	measure: measureLoad,
 	where: func(which string) string {
 		return "with " + strings.Replace(which, "session", "client", 1)
@@ -82,9 +83,9 @@ func (t *Table) saturation(protocol int) string {
 
 func drawLoad(t *Table) []Picture {
 	x := plots.Axis{Label: "clients", Log: true}
-	return []Picture{{"compare-load", withIntervals(plots.Charts("Latency and throughput as the load grows",
+	return []Picture{t.slide("compare-load", t.Aspect.Cases, []string{"throughput", "p50", "p99"},
 		t.chartByNumber(x, plots.Axis{Label: "throughput (op/s)"}, loadCases, "throughput"),
 		t.chartByNumber(x, plots.Axis{Label: "busiest server (% busy)", Max: 110}, loadCases, "busiest server"),
 		t.chartByNumber(x, plots.Axis{Label: "median latency (ms)", Log: true}, loadCases, "p50"),
-		t.chartByNumber(x, plots.Axis{Label: "p99 latency (ms)", Log: true}, loadCases, "p99")))}}
+		t.chartByNumber(x, plots.Axis{Label: "p99 latency (ms)", Log: true}, loadCases, "p99"))}
 }

@@ -1,8 +1,6 @@
 package comparison
 
 import (
-	"fmt"
-	"math"
 	"math/rand/v2"
 	"time"
 
@@ -10,7 +8,6 @@ import (
 	"quorumlab/internal/study/served"
 	"quorumlab/lab"
 
-	"quorumlab/plots"
 	"quorumlab/sim"
 )
 
@@ -30,6 +27,7 @@ var partitions = Aspect{
 		{Name: "leaders that lacked entries", Label: "leaders with missing entries"},
 	},
 	Trials:      12,
+	brief:       "5 servers, 8 clients, a partition of 4 s.",
 	measure:     measurePartition,
 	where:       func(which string) string { return "in partition " + which },
 	noun:        "partitions",
@@ -96,27 +94,12 @@ func measurePartition(p lab.Protocol, at trial) (numbers, error) {
 }
 
 func drawPartitions(t *Table) []Picture {
-	m := plots.Matrix{Columns: t.Protocols}
-	for _, which := range t.Aspect.Cases {
-		row := plots.MatrixRow{Name: which}
-		for i := range t.Protocols {
-			available := t.Mean(which, "available", i)
-			shade := plots.Bad
-			switch {
-			case available >= 90:
-				shade = plots.Good
-			case available >= 50:
-				shade = plots.Middling
-			}
-			text := fmt.Sprintf("%.0f %%", available)
-			if e := t.estimate(which, "available", i); !math.IsNaN(e.High) {
-				text = fmt.Sprintf("%.0f ± %.0f %%", available, max(e.High-e.Value, e.Value-e.Low))
-			}
-			row.Cells = append(row.Cells, plots.Cell{Text: text, Shade: shade})
+	chart := t.chartByName("partition", "availability (% of the time)", "available")
+	for _, curve := range chart.Curves {
+		for i := range curve.Band {
+			curve.Band[i].Low = max(curve.Band[i].Low, 0)
+			curve.Band[i].High = min(curve.Band[i].High, 100)
 		}
-		m.Rows = append(m.Rows, row)
 	}
-	f := plots.Matrices("Availability by kind of partition", m)
-	f.Caption = "± gives the 95 % interval, from several seeds."
-	return []Picture{{"compare-partitions", f}}
+	return []Picture{t.slide("compare-partitions", t.Aspect.Cases, []string{"available"}, chart)}
 }

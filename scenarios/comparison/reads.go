@@ -8,8 +8,6 @@ import (
 
 	"quorumlab/internal/study"
 	"quorumlab/lab"
-
-	"quorumlab/plots"
 )
 
 // The cost of a read, by method.
@@ -25,6 +23,7 @@ var reads = Aspect{
 		{Name: "messages per read"}, {Name: "bytes per read"}, {Name: "syncs per read"}, {Name: "idle messages per second"},
 	},
 	Trials:        3,
+	brief:         "5 servers, 10 ms of latency, syncs of 1 ms, one client.",
 	measure:       measureReads,
 	where:         func(which string) string { return "with " + which + " reads" },
 	noun:          "read methods",
@@ -107,8 +106,8 @@ func (t *Table) waits(which string, protocol int) string {
 }
 
 func drawReads(t *Table) []Picture {
-	return []Picture{{"compare-reads", withIntervals(plots.Charts("Cost of a read",
+	return []Picture{t.slide("compare-reads", t.Aspect.Cases, []string{"latency", "messages per read"},
 		t.chartByName("read method", "latency (ms)", "latency"),
 		t.chartByName("read method", "messages per read", "messages per read"),
-		t.chartByName("read method", "idle messages per second", "idle messages per second")))}}
+		t.chartByName("read method", "idle messages per second", "idle messages per second"))}
 }

@@ -29,6 +29,7 @@ var recovery = Aspect{
 		{Name: "messages to it", Label: "messages received"}, {Name: "bytes to it", Label: "bytes received"}, {Name: "p99 of clients meanwhile", Unit: "ms", Label: "slowest answer during catch-up"},
 	},
 	Trials:  8,
+	brief:   "5 servers, 1,000 writes a second, one follower restarts. Each curve is one run.",
 	measure: measureRecovery,
 	where:   func(which string) string { return recoveryCases[which].where },
 	noun:    "outages",
@@ -219,7 +220,8 @@ func drawRecovery(t *Table) []Picture {
 		}
 		charts = append(charts, chart)
 	}
-	return []Picture{{"compare-recovery", plots.Charts("Catching up after an outage (first trial)", charts...)}}
+	charts = append(charts, t.chartByName("outage", "catch-up time (ms)", "catching up"))
+	return []Picture{t.slide("compare-recovery", t.Aspect.Cases, []string{"catching up"}, charts...)}
 }
 
 // longestDrawn is the drawn time after the restart, in milliseconds.

@@ -134,7 +134,7 @@ func (r *Report) WriteText(w io.Writer) error {
 func (t *Table) Draw(dir string, seed uint64) (names []string, err error) {
 	for _, p := range t.Pictures() {
 		f := *p.Figure
-		f.Caption = strings.TrimSpace(f.Caption + " " + t.options() + "\n" + shell.WithoutPath(t.Command(seed)))
+		f.Description += "\n" + shell.WithoutPath(t.Command(seed))
 		slide := f.Slides()[0]
 		for _, extension := range []string{".svg", ".png", ".pdf"} {
 			if err := outfile.Save(filepath.Join(dir, p.Name+extension), slide.Save); err != nil {

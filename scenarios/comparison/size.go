@@ -21,6 +21,7 @@ var size = Aspect{
 		{Name: "refusals per command", Label: "rejections per command"}, {Name: "messages per command"}, {Name: "messages per command, one session", Label: "messages per command, one client"},
 	},
 	Trials:  10,
+	brief:   "1 ms of latency, syncs of 1 ms. Latency is that of one client, and throughput that of 128.",
 	measure: measureSize,
 	where:   func(which string) string { return "with " + strings.TrimPrefix(which, "n=") + " servers" },
 	noun:    "cluster sizes",
@@ -76,5 +77,5 @@ func drawSize(t *Table) []Picture {
 	} {
 		charts = append(charts, t.chartByNumber(x, plots.Axis{Label: c.label}, sizeCases, c.metric))
 	}
-	return []Picture{{"compare-size", withIntervals(plots.Charts("Cluster size", charts...))}}
+	return []Picture{t.slide("compare-size", t.Aspect.Cases, []string{"p50", "throughput"}, charts...)}
 }

@@ -15,7 +15,8 @@ import (
 
 // Study is a question: what happens to a measure if a setting changes? Each field has a default.
 type Study struct {
-	// Title stands above the figure. A question makes a good one.
+	// Title stands above the figure, with the finding below it. A question makes a good one. Without a Title,
+	// the finding is the title.
 	Title string
 	// Scenario has the cluster, its clients and its faults. Empty fields get the values of
 	// [lab.Scenario.WithDefaults].
@@ -110,7 +111,7 @@ func (s Study) Run(ctx context.Context) (*Results, error) {
 
 // Results is the table of a study.
 type Results struct {
-	// Command is the command line that the caption of the figure shows. [Test] sets it.
+	// Command is the command line that the text file and the description of the SVG have. [Test] sets it.
 	Command string
 
 	table *study.Table
@@ -190,7 +191,7 @@ func (r *Results) Verdict(m Measure, values ...any) Verdict {
 // String returns the answer, all tables, the method and the checks.
 func (r *Results) String() string { return r.table.String() }
 
-// Figure draws all results in one picture. [plots.Figure.Pages] divides a high one for slides.
+// Figure draws all results on a slide. If they need several, [plots.Figure.Pages] returns each.
 func (r *Results) Figure() *plots.Figure { return figure.Draw(r.table, r.Command) }
 
 // Views draws the distribution and the timeline, as far as the study has them. Those are their names too.

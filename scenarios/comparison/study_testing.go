@@ -47,7 +47,11 @@ func Test(t testing.TB, s Study) *Results {
 	}
 	results.test = t
 	results.Command = shell.GoTest(t.Name(), append(flags, "-artifacts")...)
-	fmt.Fprintln(t.Output(), results.table.Report(results.table.Summary()))
+	summary := results.table.Summary()
+	if s.Title != "" { // else the name of the test stands above it
+		summary = results.table.Report(summary)
+	}
+	fmt.Fprint(t.Output(), summary)
 	if !testflags.Artifacts() {
 		fmt.Fprintf(t.Output(), "To get the figure: %s\n", results.Command)
 		return results

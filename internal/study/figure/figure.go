@@ -10,73 +10,68 @@ import (
 	"quorumlab/plots"
 )
 
-// Draw returns the whole figure of a study. Its caption ends with the command that makes it.
-func Draw(t *study.Table, command string) *plots.Figure {
-	f := draw(t, t.Panels(), command)
-	if pages := f.Pages(); len(pages) == 1 {
-		return pages[0]
+// Draw returns the figure of a study's means. Its description ends with the command that makes it.
+func Draw(t *study.Table, command string) *plots.Figure { return draw(t.Slide(), command, Charts) }
+
+// draw puts the panels of the finding first if there are several slides.
+func draw(s study.Slide, command string, chartsOf func([]study.Panel) []plots.Chart) *plots.Figure {
+	var cause []study.Panel
+	if s.Cause != nil {
+		cause = []study.Panel{*s.Cause}
 	}
-	return f
-}
-
-// drawPages returns the figure in pictures that fit a slide. The first has the panel that its finding is about.
-func drawPages(t *study.Table, command string) []*plots.Figure {
-	panels := t.Panels()
-	pages := draw(t, panels, command).Pages()
-	i := slices.IndexFunc(panels, func(p study.Panel) bool { return p.HasFinding })
-	if len(pages) == 1 || i <= 0 {
-		return pages
+	f := withTexts(s, command, chartsOf(slices.Concat(s.Panels, cause)))
+	first := slices.IndexFunc(s.Panels, func(p study.Panel) bool { return p.HasFinding })
+	if first < 0 || len(f.Pages()) == 1 {
+		return f
 	}
-	return draw(t, slices.Concat(panels[i:i+1], panels[:i], panels[i+1:]), command).Pages()
+	return withTexts(s, command, chartsOf(findingFirst(s.Panels, first, cause)))
 }
 
-func draw(t *study.Table, panels []study.Panel, command string) *plots.Figure {
-	f := plots.Charts(t.Title(), Charts(panels)...)
-	f.Finding = t.Explanation()
-	f.Caption = strings.TrimSpace(t.Caption() + "\n" + command)
-	return f
-}
-
-// mostBusyCharts keeps the charts of busy resources from burying the others. The text names each limit anyway.
-const mostBusyCharts = 6
-
-// Charts returns the charts of the panels of means. Times that have parts become stacked bars.
-func Charts(panels []study.Panel) (charts []plots.Chart) {
-	var busy []plots.Chart
-	for _, panel := range panels {
-		stacked, hasParts := stackedChart(panel)
+// findingFirst moves a panel to the front, followed by its cause and the other panels of its measure.
+func findingFirst(panels []study.Panel, first int, cause []study.Panel) []study.Panel {
+	var same, others []study.Panel
+	for i, p := range panels {
 		switch {
-		case hasParts && len(panel.Formulas) > 0: // bars have no place for a formula
-			charts = append(charts, stacked, chartOf(panel))
-		case hasParts:
-			charts = append(charts, stacked)
-		case len(panel.Controls) == 0:
-			charts = append(charts, chartOf(panel))
-		case len(panel.Curves[0].Points) == 1: // the chart of the controls has all points
-			charts = append(charts, controlCharts(panel)...)
+		case i == first:
+		case p.Y.Label == panels[first].Y.Label:
+			same = append(same, p)
 		default:
-			charts = slices.Concat(charts, []plots.Chart{chartOf(panel)}, controlCharts(panel))
+			others = append(others, p)
 		}
-		busy = append(busy, busyCharts(panel)...)
 	}
-	if len(busy) > mostBusyCharts {
-		return charts
+	return slices.Concat(panels[first:first+1], cause, same, others)
+}
+
+func withTexts(s study.Slide, command string, charts []plots.Chart) *plots.Figure {
+	f := plots.Slide(s.Finding, charts...)
+	if s.Title != "" {
+		f.Title, f.Finding = s.Title, s.Finding+"."
 	}
-	return append(charts, busy...)
+	f.Caption = s.Setup + "\n" + strings.Join(s.Warnings, " ")
+	f.Description = strings.TrimSpace(s.Details + "\n" + command)
+	return f
+}
+
+// Charts returns the charts of panels of means: curves over numbers, and bars for names.
+func Charts(panels []study.Panel) (charts []plots.Chart) {
+	for _, p := range panels {
+		if len(p.X.Names) > 0 {
+			charts = append(charts, barChart(p))
+		} else {
+			charts = append(charts, chartOf(p))
+		}
+	}
+	return charts
 }
 
 func chartOf(p study.Panel) plots.Chart {
 	chart := plots.Chart{
 		Heading: p.Heading,
-		X:       xAxis(p.X),
+		X:       plots.Axis{Label: p.X.Label, Log: p.X.Log, Ticks: p.X.Ticks},
 		Y:       yAxis(p.Y),
 	}
 	for _, c := range p.Curves {
-		curve := measured(c)
-		if len(p.X.Names) > 0 && !p.Y.Log && p.Y.Min == 0 { // a bar has to begin at zero
-			curve.Style = plots.Bars
-		}
-		chart.Curves = append(chart.Curves, curve)
+		chart.Curves = append(chart.Curves, measured(c))
 	}
 	for _, c := range p.Formulas {
 		line := plots.Curve{Name: c.Name, Style: plots.Dotted}
@@ -86,10 +81,6 @@ func chartOf(p study.Panel) plots.Chart {
 		chart.Curves = append(chart.Curves, line)
 	}
 	return chart
-}
-
-func xAxis(a study.Axis) plots.Axis {
-	return plots.Axis{Label: a.Label, Log: a.Log, Ticks: a.Ticks, Names: a.Names}
 }
 
 // yAxis leaves some room beyond the data, so that no marker or arrow is cut off.

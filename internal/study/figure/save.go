@@ -22,13 +22,16 @@ type Saved struct {
 	missing  string // from the font
 }
 
-// String names the pictures and the text file, for the end of a study's output.
+// String names the text file and the pictures, for the end of a study's output. The main picture comes last.
 func (s Saved) String() string {
-	text := fmt.Sprintf("The figure, also as SVG, PDF and CSV:\n  %s\n", strings.Join(s.pictures, "\n  "))
+	text := fmt.Sprintf("All tables, the options, the method and the checks: %s\n", s.details)
 	if len(s.missing) > 0 {
 		text += fmt.Sprintf("The font of PNG and PDF lacks the characters %.12q, and shows boxes. Use the SVG.\n", s.missing)
 	}
-	return text + fmt.Sprintf("All tables, the options, the method and the checks:\n  %s\n", s.details)
+	if len(s.pictures) > 1 {
+		text += fmt.Sprintf("Further figures:\n  %s\n", strings.Join(s.pictures[1:], "\n  "))
+	}
+	return text + fmt.Sprintf("The figure, also as SVG, PDF and CSV: %s\n", s.pictures[0])
 }
 
 // Save writes each figure as SVG, PNG and PDF, its numbers as CSV, a CSV file with a row for each run, and the full
@@ -38,7 +41,7 @@ func Save(t *study.Table, command, dir string) (Saved, error) {
 		return Saved{}, err
 	}
 	out := files{base: filepath.Join(dir, t.FileName())}
-	out.draw("", drawPages(t, command))
+	out.draw("", Draw(t, command).Pages())
 	out.write(".csv", t.CSV())
 	out.write("-runs.csv", t.RunsCSV())
 	for _, v := range t.Views() {
@@ -46,7 +49,7 @@ func Save(t *study.Table, command, dir string) (Saved, error) {
 		out.write("-"+v.Name+".csv", v.CSV())
 	}
 	out.details = out.base + ".txt"
-	out.write(".txt", []byte(t.Report(t.String())))
+	out.write(".txt", []byte(t.Report(t.String())+"\n"+command+"\n"))
 	return out.Saved, out.err
 }
 

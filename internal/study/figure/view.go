@@ -1,18 +1,15 @@
 package figure
 
 import (
-	"strings"
 	"time"
 
 	"quorumlab/internal/study"
 	"quorumlab/plots"
 )
 
-// DrawView returns the figure of a distribution or a timeline. Its caption ends with the command that makes it.
+// DrawView returns the figure of a distribution or a timeline. Its description ends with the command that makes it.
 func DrawView(t *study.Table, v study.View, command string) *plots.Figure {
-	f := plots.Charts(t.Title(), Lines(v.Panels)...)
-	f.Caption = strings.TrimSpace(v.Caption + "\n" + command)
-	return f
+	return draw(t.SlideOf(v), command, Lines)
 }
 
 // Lines returns the charts of panels whose curves have many points.

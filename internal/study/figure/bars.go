@@ -1,0 +1,77 @@
+package figure
+
+import (
+	"cmp"
+	"slices"
+
+	"quorumlab/internal/study"
+	"quorumlab/internal/study/critical"
+	"quorumlab/plots"
+)
+
+// partsOf returns a curve for each part that some point of a curve has.
+func partsOf(c study.Curve) (parts []plots.Curve) {
+	for _, p := range c.Points {
+		for _, part := range p.Parts {
+			parts = withPoint(parts, part.Name, plots.Point{X: p.X, Y: float64(part.Value)})
+		}
+	}
+	for i := range parts {
+		parts[i].Series = critical.Part(parts[i].Name).Series()
+	}
+	slices.SortStableFunc(parts, func(a, b plots.Curve) int { return critical.Part(a.Name).Rank() - critical.Part(b.Name).Rank() })
+	return parts
+}
+
+// withPoint adds a point to the curve with a name.
+func withPoint(curves []plots.Curve, name string, p plots.Point) []plots.Curve {
+	i := slices.IndexFunc(curves, func(c plots.Curve) bool { return c.Name == name })
+	if i < 0 {
+		return append(curves, plots.Curve{Name: name, Points: []plots.Point{p}})
+	}
+	curves[i].Points = append(curves[i].Points, p)
+	return curves
+}
+
+// barChart returns the bars of a panel, with their parts. A control follows the bars that it repeats.
+func barChart(p study.Panel) plots.Chart {
+	p = withControlBars(p)
+	chart := plots.Chart{Heading: p.Heading, X: plots.Axis{Label: p.X.Label, Names: p.X.Names}, Y: yAxis(p.Y)}
+	for _, c := range p.Curves {
+		curve := measured(c)
+		curve.Style = plots.Bars
+		curve.Parts = partsOf(c)
+		chart.Curves = append(chart.Curves, curve)
+	}
+	return chart
+}
+
+// withControlBars gives each control a place of its own. All controls of a panel repeat the same place.
+func withControlBars(p study.Panel) study.Panel {
+	if len(p.Controls) == 0 {
+		return p
+	}
+	original := int(p.Controls[0].Curves[0].Points[0].X)
+	p.X.Names = slices.Clone(p.X.Names)
+	p.Curves = slices.Clone(p.Curves)
+	for i, c := range p.Curves {
+		p.Curves[i].Points = slices.Clone(c.Points)
+		for j, point := range c.Points {
+			if point.X > float64(original) {
+				p.Curves[i].Points[j].X += float64(len(p.Controls))
+			}
+		}
+	}
+	p.X.Names[original] = cmp.Or(p.X.Names[original], "as it is")
+	for n, control := range p.Controls {
+		place := original + 1 + n
+		p.X.Names = slices.Insert(p.X.Names, place, "the same, "+control.Label)
+		for _, c := range control.Curves {
+			point := c.Points[0]
+			point.X = float64(place)
+			i := slices.IndexFunc(p.Curves, func(other study.Curve) bool { return other.Name == c.Name })
+			p.Curves[i].Points = append(p.Curves[i].Points, point)
+		}
+	}
+	return p
+}

@@ -1,0 +1,229 @@
+package study
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"quorumlab/internal/text/names"
+)
+
+// Slide has what a figure of a study says and shows. Unlike the tables, it uses words instead of name=value.
+type Slide struct {
+	Title    string // the user's, or empty
+	Finding  string // one sentence
+	Setup    string // one line
+	Warnings []string
+	// Details are the answer, the method and the options, for which the picture has no room.
+	Details string
+	Panels  []Panel
+	// Cause says where the finding's number comes from, if the Panels can't show that. It may be nil.
+	Cause *Panel
+}
+
+// Slide returns the figure of the means.
+func (t *Table) Slide() Slide {
+	f := t.headlineFinding()
+	slide := t.newSlide(t.headline(f), "95 % intervals", strings.Join(append(t.Answer(), t.Caption()), "\n"))
+	if t.anyEstimate(func(_ Measure, e Estimate) bool { return math.IsNaN(e.Value) || e.missing == infinite }) {
+		slide.Warnings = append(slide.Warnings, "Some points have no valid number.")
+	}
+	if t.hidesUnanswered() {
+		slide.Warnings = append(slide.Warnings, "At some points, over 1 % of the requests got no answer.")
+	}
+	for _, m := range t.plan.study.Measure {
+		slide.Panels = append(slide.Panels, t.slidePanels(m, f)...)
+	}
+	if f != nil && t.plan.study.Why {
+		slide.Cause = t.causePanel(f)
+	}
+	return slide
+}
+
+func (t *Table) newSlide(finding, intervals, details string) Slide {
+	slide := Slide{Title: t.plan.study.Title, Finding: finding, Setup: t.setupLine(intervals), Details: details}
+	if t.unequalTerms() != "" {
+		slide.Warnings = append(slide.Warnings, "Raft and Paxos are not on equal terms.")
+	}
+	if len(t.NoVerdict()) > 0 {
+		slide.Warnings = append(slide.Warnings, "Some runs have no verdict.")
+	}
+	for _, w := range t.allWarnings() {
+		if w.brief != "" {
+			slide.Warnings = append(slide.Warnings, w.brief)
+		}
+	}
+	return slide
+}
+
+// setupLine has as much of the setup as fits one line, and the number of seeds.
+func (t *Table) setupLine(intervals string) string {
+	const lineLength = 145
+	end := strings.TrimSuffix(names.Count(t.Seeds, "seed")+", "+intervals, ", ") + "."
+	parts := t.setupInWords()
+	for kept := len(parts); kept > 0; kept-- {
+		line := strings.Join(parts[:kept], ", ")
+		if kept < len(parts) {
+			line += ", and " + names.Count(len(parts)-kept, "more setting")
+		}
+		if line += ". " + end; utf8.RuneCountInString(line) <= lineLength {
+			return capitalised(line)
+		}
+	}
+	return end
+}
+
+// isCurve reports whether the values of Vary lie on an axis. Other values get bars.
+func (t *Table) isCurve() bool {
+	s := t.plan.study
+	if len(s.Vary.values) == 2 && s.Why && len(s.Formulas) == 0 { // two points have no knee, and bars have room for parts
+		return false
+	}
+	return s.Vary.isNumeric() && len(s.Vary.values) > 1
+}
+
+// slidePanels returns the panels of a measure: one for each value of By, or with a single protocol, one for all.
+func (t *Table) slidePanels(m Measure, f *finding) (panels []Panel) {
+	s := t.plan.study
+	for rows := range slices.Chunk(t.rowsOf(m), len(s.Vary.orOne())) {
+		p := t.barPanel(rows, f)
+		if t.isCurve() {
+			p = Panel{X: t.xAxis(), Y: t.slideAxis(m), Curves: t.curves(rows, ""), Formulas: t.formulas(m), HasFinding: p.HasFinding}
+			p.X.Label = withUnit(s.Vary.axisLabel(), s.Vary.unit)
+		}
+		if by := s.By.phrase(rows[0].at.by); by != "" && len(t.Protocols) == 1 {
+			p.nameCurves(by)
+		} else {
+			p.Heading = by
+		}
+		if len(t.Protocols) > 1 || len(panels) == 0 {
+			panels = append(panels, p)
+			continue
+		}
+		panels[0].Curves = append(panels[0].Curves, p.Curves...)
+		panels[0].Controls = append(panels[0].Controls, p.Controls...)
+		panels[0].HasFinding = panels[0].HasFinding || p.HasFinding
+	}
+	return panels
+}
+
+func (p *Panel) nameCurves(name string) {
+	p.Curves[0].Name = name
+	for i := range p.Controls {
+		p.Controls[i].Curves[0].Name = name
+	}
+}
+
+func (t *Table) slideAxis(m Measure) Axis {
+	axis := t.yAxis(m)
+	axis.Label = inWords(m, axis.Label)
+	return axis
+}
+
+// barPanel returns a panel with a name for each of some rows, and the controls of a finding among them.
+func (t *Table) barPanel(rows []Row, f *finding) Panel {
+	s, m := t.plan.study, rows[0].Measure
+	p := Panel{X: Axis{Label: s.Vary.axisLabel()}, Y: t.slideAxis(m), Curves: make([]Curve, len(t.Protocols))}
+	if s.Vary.name == faultsName && !s.Vary.isNumeric() { // the names say it all
+		p.X.Label = ""
+	}
+	for place, row := range rows {
+		p.X.Names = append(p.X.Names, s.Vary.words(row.at.vary))
+		for protocol, c := range t.curves(rows[place:place+1], "") {
+			c.Points[0].X = float64(place)
+			c.Points = slices.Concat(p.Curves[protocol].Points, c.Points)
+			p.Curves[protocol] = c
+		}
+		if f != nil && row.index == f.subject.row.index {
+			p.HasFinding = true
+			p.Controls = t.controlsAt(f, place)
+		}
+	}
+	return p
+}
+
+// shownProofs returns the experiments that get bars. A finding about another variable than the faults says
+// nothing about them, so a bar without a fault would only be taken for one more value.
+func (t *Table) shownProofs(f *finding) [][]controlled {
+	if f.kind == ofCurve && t.variableOfCurve(f).name != faultsName {
+		return nil
+	}
+	return f.proofs()
+}
+
+// controlsAt returns the experiments that prove a finding, whose subject is at a place among bars.
+func (t *Table) controlsAt(f *finding, place int) (controls []Control) {
+	for _, points := range t.shownProofs(f) {
+		control := Control{Label: points[0].control}
+		for _, c := range points {
+			point := t.controlPoint(c, place)
+			point.X = float64(place)
+			if c.original.row.Measure.hasBars() {
+				point.Parts = c.breakdown.timeParts()
+			}
+			curve := t.newCurve(c.original.protocol, "")
+			curve.Points = []Point{point}
+			control.Curves = append(control.Curves, curve)
+		}
+		controls = append(controls, control)
+	}
+	return controls
+}
+
+// causePanel returns the bars that explain a finding: how busy the resources are at the highest throughput, or else
+// the parts and controls for which a curve has no place.
+func (t *Table) causePanel(f *finding) *Panel {
+	const mostBars = 8
+	s, m := t.plan.study, f.subject.row.Measure
+	if m.hasLimit() && (len(t.shownProofs(f)) == 0 || !t.isCurve()) {
+		return t.busyPanel(f.limited())
+	}
+	if !t.isCurve() || !m.hasBars() && len(t.shownProofs(f)) == 0 {
+		return nil
+	}
+	rows := slices.DeleteFunc(slices.Clone(t.rowsOf(m)), func(r Row) bool { return r.By != f.subject.row.By })
+	slices.SortStableFunc(rows, func(a, b Row) int { return byNumber(a.at.vary, b.at.vary) })
+	if len(rows)*len(t.Protocols) > mostBars {
+		rows = slices.DeleteFunc(rows, func(r Row) bool {
+			return r.index != f.subject.row.index && (f.kind == ofPoint || r.index != f.other.row.index)
+		})
+	}
+	p := t.barPanel(rows, f)
+	p.Heading = s.By.phrase(f.subject.row.at.by)
+	return &p
+}
+
+// limited returns the point whose limit a finding about throughput names.
+func (f *finding) limited() side {
+	if f.kind == ofCurve {
+		return f.other
+	}
+	return f.subject
+}
+
+// busyPanel returns a bar for each resource that is busy at a point, or nil.
+func (t *Table) busyPanel(at side) *Panel {
+	const visible = 5 // percent
+	p := Panel{Heading: t.where(at.row.at), X: Axis{Label: "resource"}, Y: Axis{Label: "time in which it is busy (%)"}, HasFinding: true}
+	for protocol := range t.Protocols {
+		for _, share := range t.busyShares(at.row, protocol) {
+			if share.Percent >= visible && !slices.Contains(p.X.Names, share.Resource) {
+				p.X.Names = append(p.X.Names, share.Resource)
+			}
+		}
+	}
+	if len(p.X.Names) == 0 {
+		return nil
+	}
+	for protocol := range t.Protocols {
+		c := t.newCurve(protocol, "")
+		for _, share := range t.busyShares(at.row, protocol) {
+			if place := slices.Index(p.X.Names, share.Resource); place >= 0 {
+				c.Points = append(c.Points, Point{X: float64(place), Y: share.Percent, Low: share.Percent, High: share.Percent})
+			}
+		}
+		p.Curves = append(p.Curves, c)
+	}
+	return &p
+}

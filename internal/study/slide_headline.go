@@ -1,0 +1,253 @@
+package study
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"quorumlab/internal/study/control"
+)
+
+// headlineFinding returns the finding that a figure states, or nil. That is a difference with a proved cause, or
+// else the first whose effect is nearly the largest.
+func (t *Table) headlineFinding() *finding {
+	var candidates []*finding
+	for _, f := range t.findings() {
+		if f.explained != nil {
+			return f
+		}
+		candidates = append(candidates, f)
+		if f.kind == ofProtocols { // the variable may matter far more
+			candidates = append(candidates, t.steepestCurve(f.subject.row.Measure)...)
+		}
+	}
+	largest := 0.0
+	for _, f := range candidates {
+		largest = max(largest, f.weight())
+	}
+	for _, f := range candidates {
+		if f.weight() >= 0.75*largest {
+			return f
+		}
+	}
+	return nil
+}
+
+// weight is the size of an effect, from 0 to 1. A difference between protocols counts more, because a study is
+// there to compare them.
+func (f *finding) weight() float64 {
+	if f.kind == ofPoint {
+		return 0
+	}
+	a, b := f.subject.estimate().Value, f.other.estimate().Value
+	if m := f.subject.row.Measure; m.margin > 0 { // what matters is the distance from 100
+		a, b = m.most-a, m.most-b
+	}
+	share := math.Abs(a-b) / max(math.Abs(a), math.Abs(b))
+	switch {
+	case f.isFlat:
+		return 0
+	case math.IsNaN(share): // one is infinite
+		return 1
+	case f.kind == ofProtocols:
+		return min(1.5*share, 1)
+	}
+	return min(share, 1)
+}
+
+// headline states a finding in one sentence. Its numbers are those of the figure.
+func (t *Table) headline(f *finding) string {
+	switch {
+	case f == nil:
+		return "No point has a valid number"
+	case f.kind == ofProtocols:
+		return t.sentenceAt(f.subject.row.at, t.differenceClause(f)+t.because(f))
+	case f.kind == ofCurve:
+		return t.curveHeadline(f) + t.because(f) + t.afterthought(f)
+	case len(t.plan.positions) == 1:
+		return t.sentenceAt(f.subject.row.at, t.pointClause(f)+t.because(f)+t.limitClause(f))
+	case f.isFlat:
+		const format = "%s stays near %s in all cases%s"
+		return capitalised(fmt.Sprintf(format, t.measureOf(f.subject), t.amountAt(f.subject), t.afterthought(f)))
+	case t.overloadClause(f) != "":
+		return t.sentenceAt(f.subject.row.at, t.measureOf(f.subject)+" is "+t.amountAt(f.subject)+t.overloadClause(f))
+	}
+	var varied []string
+	for _, v := range t.variables() {
+		varied = append(varied, v.axisLabel())
+	}
+	best := slices.MinFunc(pointsToCompare(t.rowsOf(f.subject.row.Measure), f.subject.protocol), byBadness)
+	const format = "%s ranges from %s to %s, but with %d seeds it is undecided whether it depends on the %s"
+	return capitalised(fmt.Sprintf(format, t.measureOf(f.subject), t.amountAt(best), t.amountAt(f.subject), t.Seeds, list(varied)))
+}
+
+// sentenceAt puts the values of a position before a clause.
+func (t *Table) sentenceAt(at position, clause string) string {
+	if where := t.where(at); where != "" {
+		return "With " + where + ", " + clause
+	}
+	return capitalised(clause)
+}
+
+// noun names a measure so that a singular verb can follow.
+func (t *Table) noun(m Measure) string {
+	label := inWords(m, t.labelOf(m))
+	switch {
+	case m.isOwn:
+		return "value of “" + label + "”"
+	case m.name == Answered.name:
+		return "share of " + label
+	case m.unit == "" && !strings.HasPrefix(label, "number of "):
+		return "number of " + label
+	}
+	return label
+}
+
+// measureOf names the measure of a point, with its protocol if there are several: "Raft's median latency".
+func (t *Table) measureOf(s side) string { return t.measureFor(s.row.Measure, s.protocol) }
+
+func (t *Table) measureFor(m Measure, protocol int) string {
+	if len(t.Protocols) == 1 {
+		return "the " + t.noun(m)
+	}
+	return t.Protocols[protocol] + "'s " + t.noun(m)
+}
+
+func (t *Table) amountAt(s side) string {
+	return t.amount(s.row.Measure, s.estimate().asShown(s.row.Measure))
+}
+
+// amount returns a value with its unit, rounded as on a bar.
+func (t *Table) amount(m Measure, e Estimate) string {
+	text := twoDigits(math.Abs(e.Value))
+	switch {
+	case math.IsNaN(e.Value):
+		return "no number"
+	case math.IsInf(e.Value, 0):
+		return "unbounded"
+	case m.margin > 0:
+		text = fmt.Sprintf("%.1f", e.Value)
+	case e.Value < 0:
+		text = "-" + text
+	}
+	if e.AtLeast {
+		text = "at least " + text
+	}
+	return strings.TrimSpace(text + " " + t.unitOf(m))
+}
+
+func (t *Table) differenceClause(f *finding) string {
+	m := f.subject.row.Measure
+	lead := "the " + t.noun(m) + " is higher"
+	switch {
+	case m.name == LongestGap.name:
+		lead = "clients wait longer"
+	case m.moreIsBetter:
+		lead = "the " + t.noun(m) + " is lower"
+	case m.periods != nil:
+		lead = "the " + t.noun(m) + " is longer"
+	}
+	return fmt.Sprintf("%s with %s (%s) than with %s (%s)", lead,
+		t.Protocols[f.subject.protocol], t.amountAt(f.subject), t.Protocols[f.other.protocol], t.amountAt(f.other))
+}
+
+// because names a cause that an experiment has shown.
+func (t *Table) because(f *finding) string {
+	switch {
+	case f.explained != nil && (f.explained.subject.rules == control.UpToDateLeaders || f.explained.subject.rules == control.NoHoles):
+		return ", because " + f.explained.subject.cause
+	case f.explained != nil:
+		return ", because of " + f.explained.subject.cause
+	case f.hasOneCause():
+		return ", because of " + f.blamed[0].cause
+	}
+	return ""
+}
+
+func (t *Table) curveHeadline(f *finding) string {
+	s, v := t.plan.study, t.variableOfCurve(f)
+	valueOf, shared := func(p side) value { return p.row.at.vary }, s.By.phrase(f.subject.row.at.by)
+	if v.name != s.Vary.name {
+		valueOf, shared = func(p side) value { return p.row.at.by }, s.Vary.phrase(f.subject.row.at.vary)
+	}
+	first, second := f.other, f.subject
+	if v.isNumeric() && valueOf(first).number > valueOf(second).number {
+		first, second = second, first
+	}
+	from, to := t.amountAt(first)+" with "+v.phrase(valueOf(first)), t.amountAt(second)+" with "+v.phrase(valueOf(second))
+	if v.isNumeric() {
+		to = t.amountAt(second) + " with " + v.words(valueOf(second))
+	}
+	format := "%s falls from %s to %s"
+	switch {
+	case f.isFlat:
+		format = "%s hardly changes: it is %s, and %s"
+	case math.IsInf(first.estimate().asShown(first.row.Measure).Value+second.estimate().asShown(first.row.Measure).Value, 0):
+		format = "%s is %s, but %s"
+	case first.estimate().Value < second.estimate().Value:
+		format = "%s rises from %s to %s"
+	}
+	clause := fmt.Sprintf(format, t.measureOf(f.subject), from, to)
+	if shared != "" {
+		return "With " + shared + ", " + clause
+	}
+	return capitalised(clause)
+}
+
+// pointClause states the numbers of a study with a single position, in which no protocol differs from the first.
+func (t *Table) pointClause(f *finding) string {
+	row := f.subject.row
+	if len(t.Protocols) == 1 {
+		return t.measureOf(f.subject) + " is " + t.amountAt(f.subject)
+	}
+	var amounts []string
+	for protocol := range t.Protocols {
+		amounts = append(amounts, t.amountAt(side{row, protocol}))
+	}
+	format := "it is undecided whether %s differ in the %s: %s"
+	if t.areAlikeIn(row.Measure) {
+		format = "%s are alike in the %s: %s"
+	}
+	return fmt.Sprintf(format, list(t.Protocols), t.noun(row.Measure), list(amounts))
+}
+
+// areAlikeIn reports whether each protocol is like the first at all points of a measure.
+func (t *Table) areAlikeIn(m Measure) bool {
+	for other := 1; other < len(t.Protocols); other++ {
+		if len(t.rowsWith(Alike, m, other)) < len(t.plan.positions) {
+			return false
+		}
+	}
+	return true
+}
+
+// afterthought returns the one thing that a finding about a variable must add.
+func (t *Table) afterthought(f *finding) string {
+	if clause := t.overloadClause(f) + t.limitClause(f); clause != "" {
+		return clause
+	}
+	if len(t.Protocols) == 1 || f.subject.protocol != 0 || !t.areAlikeIn(f.subject.row.Measure) {
+		return ""
+	}
+	return fmt.Sprintf("; %s %s alike", list(t.Protocols[1:]), isOrAre(t.Protocols[1:]))
+}
+
+// overloadClause names the first overloaded point, if the finding has passed over it.
+func (t *Table) overloadClause(f *finding) string {
+	rows := t.rowsOf(f.subject.row.Measure)
+	first := slices.IndexFunc(rows, func(r Row) bool { return r.measured[f.subject.protocol].Overloaded })
+	if first < 0 || f.subject.estimate().Overloaded {
+		return ""
+	}
+	return "; with " + t.where(rows[first].at) + ", the service is overloaded"
+}
+
+func (t *Table) limitClause(f *finding) string {
+	at := f.limited()
+	l, ok := t.meanLoad(at.row, at.protocol)
+	if !t.plan.study.Why || !at.row.Measure.hasLimit() || !ok {
+		return ""
+	}
+	return "; its limit is " + l.limit()
+}

@@ -1,0 +1,360 @@
+package plots
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+
+	"gonum.org/v1/plot"
+	"gonum.org/v1/plot/text"
+	"gonum.org/v1/plot/vg"
+	"gonum.org/v1/plot/vg/draw"
+)
+
+// barTable has charts of horizontal bars side by side. They share the names of their rows.
+type barTable struct {
+	content *slideContent
+	charts  []slideChart
+	rows    []barRow
+
+	width         vg.Length
+	text          text.Style
+	groups, names vg.Length // the widths for the names of rows, and of bars
+	each          vg.Length // the width of a chart
+	head          []block
+	pitch         vg.Length // from one bar to the next
+	hasAxis       bool
+}
+
+// barRow has the bars at one X.
+type barRow struct {
+	name string
+	bars []string
+}
+
+// The sizes of the bars of a slide.
+const (
+	leastPitch   = 10 * point // the height of the smallest letters
+	easyPitch    = 13 * point // leaves room for an axis
+	roomyPitch   = 24 * point // leaves room for a number above an interval
+	thickestBar  = 48 * point
+	rowGap       = 0.3 // of the pitch
+	leastBarRoom = 100 * point
+	axisRoom     = 20 * point
+)
+
+// sharedReach returns the ends of the axis for the bars of a chart. All charts of a measure have the same.
+func sharedReach(charts []Chart, own Chart) (low, high float64) {
+	for _, c := range charts {
+		if !c.hasBars() || c.Y.Label != own.Y.Label {
+			continue
+		}
+		for _, g := range c.stack().groups {
+			high = max(high, g.reach())
+			for _, b := range g.bars {
+				if b.total < 0 {
+					low = min(low, b.total)
+				}
+				if b.total <= 0 && b.high > high && !math.IsInf(b.high, 0) {
+					high = b.high
+				}
+				if b.low < low && !math.IsInf(b.low, 0) {
+					low = b.low
+				}
+			}
+		}
+	}
+	if low == high {
+		return 0, 1
+	}
+	return low, high
+}
+
+func (s *slideContent) newBarTables(charts []slideChart) (tables []barTable) {
+	for _, c := range charts {
+		if !c.hasBars {
+			continue
+		}
+		i := slices.IndexFunc(tables, func(t barTable) bool { return t.charts[0].X.Label == c.X.Label })
+		if i < 0 {
+			i = len(tables)
+			tables = append(tables, barTable{content: s})
+		}
+		tables[i].add(c)
+	}
+	return tables
+}
+
+// add adds a chart, and those of its rows that the table lacks.
+func (t *barTable) add(c slideChart) {
+	t.charts = append(t.charts, c)
+	next := 0
+	if !slices.ContainsFunc(c.groups, t.hasRow) {
+		next = len(t.rows)
+	}
+	for _, g := range c.groups {
+		if i := slices.IndexFunc(t.rows[next:], func(r barRow) bool { return r.name == g.name }); i >= 0 {
+			next += i
+		} else {
+			t.rows = slices.Insert(t.rows, next, barRow{name: g.name})
+		}
+		for _, b := range g.bars {
+			t.rows[next].bars = appendNew(t.rows[next].bars, b.name)
+		}
+		next++
+	}
+}
+
+func (t *barTable) hasRow(g barGroup) bool {
+	return slices.ContainsFunc(t.rows, func(r barRow) bool { return r.name == g.name })
+}
+
+// halves returns two tables side by side, for a chart with too many rows for one.
+func (s *slideContent) halves(c slideChart, height vg.Length) (tables []barTable) {
+	for groups := range slices.Chunk(c.groups, (len(c.groups)+1)/2) {
+		half := c
+		half.groups = groups
+		t := barTable{content: s}
+		t.add(half)
+		tables = append(tables, t)
+	}
+	// Equal numbers must have equally long bars in both.
+	all := barTable{content: s}
+	all.add(c)
+	for i := range tables {
+		tables[i].arrangeLike(all.rows, (slideWidth-slideGap)/2, height)
+	}
+	tables[1].pitch = min(tables[0].pitch, tables[1].pitch)
+	return tables
+}
+
+// weight returns the table's share of a slide's width, compared with a chart of curves.
+func (t *barTable) weight() vg.Length {
+	weight := vg.Length(0.7)
+	for _, c := range t.charts {
+		weight += 0.7
+		if c.isStacked() {
+			weight += 0.4
+		}
+	}
+	return weight
+}
+
+func (t *barTable) arrange(width, height vg.Length) { t.arrangeLike(t.rows, width, height) }
+
+// arrangeLike chooses the sizes, with room for the names of some rows.
+func (t *barTable) arrangeLike(named []barRow, width, height vg.Length) {
+	t.width = width
+	units := rowGap * float64(len(t.rows))
+	for _, r := range t.rows {
+		units += float64(len(r.bars))
+	}
+	for _, t.text = range []text.Style{slideText, slideSmallText} {
+		t.measureNames(named)
+		t.each = (width - t.indent()) / vg.Length(len(t.charts))
+		t.head = headings(t.charts, t.text, t.each, false)
+		if label := wrapAtMost(t.charts[0].X.Label, t.text, t.indent()-padding, 3); vg.Length(len(label))*lineHeightOf(t.text) > heightOf(t.head) {
+			t.head = append(t.head, space(vg.Length(len(label))*lineHeightOf(t.text)-heightOf(t.head)))
+		}
+		room := height - heightOf(t.head)
+		t.hasAxis = (room-axisRoom)/vg.Length(units) >= easyPitch-1
+		if t.hasAxis {
+			room -= axisRoom
+		}
+		t.pitch = room / vg.Length(max(units, 1))
+		if t.pitch >= 1.3*t.text.Font.Size && t.each >= 1.5*leastBarRoom {
+			return
+		}
+	}
+}
+
+func (t *barTable) measureNames(rows []barRow) {
+	t.groups, t.names = 0, 0
+	var names []string
+	for _, r := range rows {
+		t.groups = max(t.groups, t.text.Width(r.name))
+		for _, name := range r.bars {
+			names = appendNew(names, name)
+			t.names = max(t.names, t.text.Width(name))
+		}
+	}
+	if len(names) == 1 && t.groups > 0 { // the texts of the slide say what all bars are
+		t.names = 0
+	}
+	for _, word := range words(clean(t.charts[0].X.Label)) {
+		t.groups = max(t.groups, t.text.Width(word)-t.names)
+	}
+	t.names = min(t.names, t.width/4)
+	most := max(t.width/3-t.names/2, t.width/5)
+	if len(rows) <= 5 && len(names) > 1 { // the rows are high enough for several lines
+		most = max(t.width/5, 80*point)
+	}
+	t.groups = min(t.groups, most)
+}
+
+func (t *barTable) indent() vg.Length { return t.groups + t.names + columnGap + padding }
+
+func (t *barTable) fits() bool { return t.pitch >= leastPitch && t.each >= leastBarRoom }
+
+func (t *barTable) heightOf(r barRow) vg.Length { return (vg.Length(len(r.bars)) + rowGap) * t.pitch }
+
+func (t *barTable) draw(c draw.Canvas) {
+	grey := t.text
+	grey.Color = captionGrey
+	linesBlock(wrapAtMost(t.charts[0].X.Label, grey, t.indent()-padding, 3), grey).draw(c)
+	drawStack(c, t.head, c.Min.X+t.indent(), c.Max.X)
+	c.Max.Y -= heightOf(t.head)
+	t.drawNames(c)
+	for i, chart := range t.charts {
+		left := c.Min.X + t.indent() + vg.Length(i)*t.each
+		t.drawChart(area(c, left, c.Min.Y, left+t.each-padding, c.Max.Y), chart)
+	}
+}
+
+// middleOf returns the height of a bar in a row with a top.
+func (t *barTable) middleOf(top vg.Length, bar int) vg.Length {
+	return top - (rowGap/2+vg.Length(bar)+0.5)*t.pitch
+}
+
+func (t *barTable) drawNames(c draw.Canvas) {
+	top := c.Max.Y
+	for i, r := range t.rows {
+		height := t.heightOf(r)
+		if i > 0 && t.pitch >= easyPitch {
+			c.StrokeLine2(gridLine, c.Min.X, top, c.Min.X+t.indent()-padding, top)
+		}
+		style := t.text
+		if vg.Length(len(wrap(r.name, style, t.groups)))*lineHeightOf(style) > height {
+			style = slideSmallText
+		}
+		name := linesBlock(wrapAtMost(r.name, style, t.groups, int(height/lineHeightOf(style))), style)
+		name.draw(area(c, c.Min.X, c.Min.Y, c.Max.X, top-(height-name.height)/2))
+		for bar, name := range r.bars {
+			if t.names > 0 {
+				name = shorten(name, t.text, t.names)
+				writeAround(c, t.text, c.Min.X+t.indent()-padding-t.text.Width(name), t.middleOf(top, bar)+t.lift(), name)
+			}
+		}
+		top -= height
+	}
+}
+
+// lift is how far the middle of a bar is above that of its place. The interval is below the bar.
+func (t *barTable) lift() vg.Length { return min(0.14*t.pitch, 3.5) }
+
+// barScale places the values of a chart.
+type barScale struct {
+	left, length vg.Length
+	low, high    float64
+}
+
+func (s barScale) at(value float64) vg.Length {
+	return s.left + s.length*vg.Length(min(max((value-s.low)/(s.high-s.low), 0), 1))
+}
+
+func (t *barTable) drawChart(c draw.Canvas, chart slideChart) {
+	numbers := t.text.Width("≥ " + chart.numberText(chart.high))
+	scale := barScale{c.Min.X, c.Size().X - numbers - 2*padding, chart.low, chart.high}
+	top, groups := c.Max.Y, chart.groups
+	for _, r := range t.rows {
+		if len(groups) > 0 && groups[0].name == r.name {
+			for _, b := range groups[0].bars {
+				middle := t.middleOf(top, slices.Index(r.bars, b.name)) + t.lift()
+				t.drawBar(c, scale, b, middle)
+				t.drawNumber(c, scale, chart, b, middle)
+			}
+			groups = groups[1:]
+		}
+		top -= t.heightOf(r)
+	}
+	c.StrokeLine2(axisLine, scale.at(0), c.Max.Y, scale.at(0), top)
+	if !t.hasAxis {
+		return
+	}
+	axis := plot.Axis{Min: scale.low, Max: scale.high, Scale: plot.LinearScale{}}
+	axis.Tick.Label = t.text
+	drawXAxis(area(c, scale.left, top, scale.left+scale.length, c.Max.Y), axis, densestTicks(axis, scale.length*0.7), t.text)
+}
+
+func (t *barTable) drawBar(c draw.Canvas, scale barScale, b stackedBar, middle vg.Length) {
+	if math.IsNaN(b.total) {
+		return
+	}
+	half := min(0.48*t.pitch-t.lift(), thickestBar/2)
+	if len(b.segments) == 0 {
+		colour := t.content.looks[b.name].colour
+		if len(t.content.fills) > 0 { // the colours are those of the parts
+			colour = laneGrey
+		}
+		fillRectangle(&c, colour, scale.at(min(b.total, 0)), middle-half, scale.at(max(b.total, 0)), middle+half)
+	}
+	sum := 0.0
+	for _, s := range b.segments {
+		s.fill = t.content.fills[s.name]
+		left, right := scale.at(sum), scale.at(sum+s.value)
+		s.fill.draw(&c, left, middle-half, right, middle+half)
+		if half >= 7 {
+			s.label(c, left, right, middle)
+		}
+		sum += s.value
+	}
+	if !b.hasInterval() {
+		return
+	}
+	y, arm := middle-half-t.lift(), 0.7*t.lift()
+	low, high := scale.at(b.low), scale.at(b.high)
+	c.StrokeLine2(intervalLine, low, y, high, y)
+	c.StrokeLine2(intervalLine, low, y-arm, low, y+arm)
+	wings := high
+	if b.high > scale.high { // an arrow says that it goes on
+		wings -= 2 * arm
+	}
+	c.StrokeLines(intervalLine, []vg.Point{{X: wings, Y: y - arm}, {X: high, Y: y}, {X: wings, Y: y + arm}})
+}
+
+func (b stackedBar) hasInterval() bool { return b.high > b.low && !b.atLeast && !b.overloaded }
+
+// drawNumber writes the number of a bar at its end, or after its interval if that is in the way.
+func (t *barTable) drawNumber(c draw.Canvas, scale barScale, chart slideChart, b stackedBar, middle vg.Length) {
+	end, label := scale.at(max(b.total, 0)), chart.numberText(b.total)
+	switch {
+	case math.IsNaN(b.total) && b.overloaded:
+		end, label = scale.at(0), "overloaded"
+	case math.IsNaN(b.total):
+		end, label = scale.at(0), "no valid number"
+	case b.atLeast || b.overloaded:
+		label = "≥ " + label
+	case b.hasInterval() && t.pitch < roomyPitch:
+		end = max(end, scale.at(b.high))
+	}
+	room := c.Max.X - end - padding
+	const shortBar = 12 * point // whose parts can't be seen
+	if part := b.mainPart(); part != "" && scale.at(b.total)-scale.at(0) < shortBar && t.text.Width(label+", mostly "+part) <= room {
+		label += ", mostly " + part
+	}
+	writeAround(c, t.text, end+padding, middle, shorten(label, t.text, room))
+}
+
+// mainPart returns the name of the part that is more than half of the bar, if there is one.
+func (b stackedBar) mainPart() string {
+	if len(b.segments) == 0 {
+		return ""
+	}
+	largest := slices.MaxFunc(b.segments, func(a, b segment) int { return cmp.Compare(a.value, b.value) })
+	if largest.value <= b.total/2 {
+		return ""
+	}
+	return largest.name
+}
+
+// numberText formats the number of a bar. An axis that would not begin at zero asks for small differences.
+func (c slideChart) numberText(value float64) string {
+	if c.Y.Min > 0 && !c.Y.Log {
+		return strconv.FormatFloat(value, 'f', 1, 64)
+	}
+	if value < 0 {
+		return "-" + roundedText(-value)
+	}
+	return roundedText(value)
+}

@@ -1,0 +1,131 @@
+package plots
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+)
+
+func svgText(t *testing.T, f *Figure) string {
+	t.Helper()
+	svg, err := f.SVG()
+	require.NoError(t, err)
+	return string(svg)
+}
+
+// checkSlide checks the promises of the layout.
+func checkSlide(t *testing.T, name string, page *Figure) {
+	t.Helper()
+	checkLabels(t, name, page)
+	assert.InDelta(t, float64(slideHeight), float64(page.height()), 1e-6, name)
+	_, _, body := page.frame()
+	assert.GreaterOrEqual(t, body, slideHeight*2/3, name)
+	for _, match := range regexp.MustCompile(`font-size:([0-9.]+)px`).FindAllStringSubmatch(svgText(t, page), -1) {
+		size, _ := strconv.ParseFloat(match[1], 64)
+		require.GreaterOrEqual(t, size, float64(slideHeight)/40, name)
+	}
+}
+
+// slide returns a figure with bars for names, and with curves for numbers.
+func (g generator) slide() *Figure {
+	x, places := g.xAxis()
+	protocols := []string{"Raft", "Paxos", g.name()}[:1+g.IntN(3)]
+	var charts []Chart
+	by := 1 + g.IntN(3)
+	for measure := range 1 + g.IntN(3) {
+		y, parts := Axis{Label: g.label() + strings.Repeat(".", measure)}, g.IntN(2)*(1+g.IntN(8))
+		scale := []float64{0.1, 10, 10_000}[g.IntN(3)]
+		for value := range by {
+			chart := Chart{X: x, Y: y}
+			if by > 1 {
+				chart.Heading = fmt.Sprint(g.name(), value)
+			}
+			for _, name := range protocols {
+				curve := g.curve(name, places, scale, 10, parts)
+				if len(x.Names) > 0 {
+					curve.Style = Bars
+				}
+				chart.Curves = append(chart.Curves, curve)
+			}
+			charts = append(charts, chart)
+		}
+	}
+	f := Slide(strings.Repeat(g.label()+" ", 3), charts...)
+	f.Finding, f.Caption = g.label(), strings.Repeat(g.name()+"\n", g.IntN(9))
+	return f
+}
+
+func TestGeneratedSlides(t *testing.T) {
+	for seed := range uint64(testflags.Amount(5, 40)) {
+		f := generator{rand.New(rand.NewPCG(seed, 0))}.slide()
+		groups := 0
+		for i, page := range f.Pages() {
+			checkSlide(t, fmt.Sprintf("slide-%d-%d", seed, i), page)
+			for _, c := range page.slide.charts {
+				groups += max(len(c.groups), 1)
+			}
+		}
+		for _, c := range f.slide.charts {
+			groups -= max(len(c.groups), 1)
+		}
+		assert.Zero(t, groups, "seed %d loses or repeats something", seed)
+	}
+}
+
+func TestEightValuesFitOneSlide(t *testing.T) {
+	for protocols := 1; protocols <= 3; protocols++ {
+		for measures := 1; measures <= 2; measures++ {
+			var charts []Chart
+			for measure := range measures {
+				chart := Chart{Y: Axis{Label: fmt.Sprint("measure ", measure)}}
+				for _, name := range []string{"Raft", "Paxos", "VR"}[:protocols] {
+					chart.Curves = append(chart.Curves, Curve{Name: name, Style: Bars})
+				}
+				for value := range 8 {
+					chart.X.Names = append(chart.X.Names, fmt.Sprint("slow disk on the leader, and one follower down ", value))
+					for i := range chart.Curves {
+						chart.Curves[i].Points = append(chart.Curves[i].Points, Point{float64(value), float64(701 + value)})
+					}
+				}
+				charts = append(charts, chart)
+			}
+			f := Slide("A question?", charts...)
+			f.Finding, f.Caption = "A finding.", "The setup."
+			name := fmt.Sprintf("eight-%d-%d", protocols, measures)
+			require.Len(t, f.Pages(), 1, name)
+			checkSlide(t, name, f)
+			assert.Equal(t, protocols*measures, strings.Count(svgText(t, f), ">708<"), "each bar has its number")
+		}
+	}
+}
+
+func TestColourOfASlideMeansOneThing(t *testing.T) {
+	one := []Point{{0, 1}}
+	parts := []Curve{{Name: "disk", Series: 7, Points: one}, {Name: "no quorum", Series: 16, Points: one}, {Name: "work", Series: 5, Points: one}}
+	fills := slideFills([]Chart{{Curves: []Curve{{Points: []Point{{0, 3}}, Parts: parts}}}})
+	assert.Equal(t, fillOf(7), fills["disk"])
+	assert.NotEqual(t, fills["disk"].colour, fills["no quorum"].colour)
+	assert.NotEqual(t, fills["disk"].pattern, fills["work"].pattern, "indigo and wine look alike in grey")
+
+	looks := slideLooks([]Chart{{Curves: []Curve{{Name: "3 servers"}, {Name: "5 servers"}}}})
+	assert.NotEqual(t, looks["3 servers"].colour, looks["5 servers"].colour)
+	for _, l := range looks {
+		assert.False(t, slices.Contains(seriesColours[:2], l.colour), "only a protocol has its colour")
+	}
+}
+
+func TestDescriptionStaysText(t *testing.T) {
+	f := Slide("title", Chart{})
+	f.Description = "</desc><b>\x00&"
+	assert.Contains(t, svgText(t, f), "<desc>&lt;/desc&gt;&lt;b&gt; &amp;\n</desc>")
+	checkSlide(t, "description", f)
+}

@@ -1,0 +1,358 @@
+package plots
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"gonum.org/v1/plot"
+	"gonum.org/v1/plot/plotter"
+	"gonum.org/v1/plot/text"
+	"gonum.org/v1/plot/vg"
+	"gonum.org/v1/plot/vg/draw"
+)
+
+// lineGrid has the charts of a slide that have curves.
+type lineGrid struct {
+	content    *slideContent
+	charts     []slideChart
+	columns    int
+	besideBars bool
+
+	width vg.Length
+	text  text.Style
+	names vg.Length // the room for the names beside the curves; zero if the legend has them
+}
+
+// The limits of a grid.
+const (
+	mostLineCharts = 9
+	mostBesideBars = 4
+	mostColumns    = 4
+	mostRows       = 3
+	sampleRoom     = 22 * point // before the name of a curve
+)
+
+func (s *slideContent) newLineGrid(charts []slideChart) *lineGrid {
+	g := &lineGrid{content: s, charts: slices.DeleteFunc(slices.Clone(charts), func(c slideChart) bool { return c.hasBars })}
+	g.besideBars = len(g.charts) < len(charts)
+	g.columns = g.chooseColumns()
+	g.text = slideText
+	if g.columns > 2 || len(g.charts) > 4 || g.besideBars && len(g.charts) > 1 {
+		g.text = slideSmallText
+	}
+	return g
+}
+
+// chooseColumns gives each measure a row if it can. Charts over time stand below each other.
+func (g *lineGrid) chooseColumns() int {
+	n := len(g.charts)
+	ofFirstMeasure := 0
+	for ofFirstMeasure < n && g.charts[ofFirstMeasure].Y.Label == g.charts[0].Y.Label {
+		ofFirstMeasure++
+	}
+	isOverTime := slices.ContainsFunc(g.charts, func(c slideChart) bool { return len(c.Faults) > 0 || len(c.leaderChanges) > 0 })
+	switch {
+	case n == 0:
+		return 0
+	case g.besideBars:
+		return (n + mostRows - 1) / mostRows
+	case isOverTime && (n == 2 || n == 3 && ofFirstMeasure == 1):
+		return 1
+	case ofFirstMeasure > 1 && ofFirstMeasure < n && ofFirstMeasure <= mostColumns && n%ofFirstMeasure == 0 && n/ofFirstMeasure <= mostRows:
+		return ofFirstMeasure
+	case n <= 3:
+		return n
+	case n <= 2*mostColumns:
+		return (n + 1) / 2
+	}
+	return 3
+}
+
+func (g *lineGrid) weight() vg.Length { return vg.Length(g.columns) }
+
+func (g *lineGrid) fits() bool {
+	return len(g.charts) <= mostLineCharts && (!g.besideBars || len(g.charts) <= mostBesideBars)
+}
+
+// setWidth also decides whether the names have room beside the curves.
+func (g *lineGrid) setWidth(width vg.Length) {
+	g.width = width
+	if len(g.charts) == 0 {
+		return
+	}
+	rows := (len(g.charts) + g.columns - 1) / g.columns
+	mostNames := []int{14, 5, 3}[min(rows, mostRows)-1]
+	for _, c := range g.charts {
+		named := slices.DeleteFunc(slices.Clone(c.Curves), func(c Curve) bool { return !c.isNamedInPlace() })
+		for _, curve := range named {
+			g.names = max(g.names, sampleRoom+2*padding+g.text.Width(clean(curve.Name)))
+		}
+		if len(named) > mostNames || g.names > 0.3*g.each() {
+			g.names = 0
+			return
+		}
+	}
+}
+
+func (g *lineGrid) each() vg.Length { return (g.width + panelGap) / vg.Length(g.columns) }
+
+// isNamedInPlace reports whether the name may stand beside the curve. That of a formula is too long.
+func (c Curve) isNamedInPlace() bool { return c.Name != "" && c.Style != Dotted }
+
+// legend explains what the charts don't name themselves.
+func (g *lineGrid) legend() []legendEntry {
+	var f Figure
+	var curves []Curve
+	var explained []string
+	hasLeaders := false
+	for _, c := range g.charts {
+		_, drawings := c.place(g.content.looks)
+		for i, curve := range c.Curves {
+			if curve.Name != "" && (g.names == 0 || !curve.isNamedInPlace()) && !slices.Contains(explained, curve.Name) {
+				explained = append(explained, curve.Name)
+				f.explain(drawings[i], "%s", curve.Name)
+			}
+		}
+		curves = append(curves, c.Curves...)
+		hasLeaders = hasLeaders || len(c.leaderChanges) > 0
+	}
+	f.explainBounds(curves)
+	if hasLeaders {
+		f.explain(leaderChanges(nil), "new leader")
+	}
+	if slices.ContainsFunc(g.charts, func(c slideChart) bool { return len(c.Faults) > 0 }) {
+		f.explain(shade(nil), "fault")
+	}
+	return f.legend
+}
+
+// place returns the axes of a chart, and its curves on them.
+func (c slideChart) place(looks map[string]look) (*plot.Plot, []*drawing) {
+	p := newPlot("", "")
+	xs, ys := c.values()
+	c.X = c.X.aroundTicks(xs)
+	c.X.apply(&p.X, xs, 10)
+	c.Y.apply(&p.Y, ys, 6)
+	var drawings []*drawing
+	for _, curve := range c.Curves {
+		drawings = append(drawings, curve.drawing(looks[clean(curve.Name)], c.X, c.Y, p))
+	}
+	if len(c.X.Names) > 0 {
+		moveApart(drawings)
+	} else {
+		spreadArrows(drawings)
+	}
+	return p, drawings
+}
+
+func (c slideChart) pointsBeyond() (beyond int) {
+	_, drawings := c.place(nil)
+	for _, d := range drawings {
+		beyond += d.beyond
+	}
+	return beyond
+}
+
+// draw gives all plots the same height, and the same left edge in their columns.
+func (g *lineGrid) draw(c draw.Canvas) {
+	indent := g.tickWidth() + 2*padding
+	var stack []block
+	var plots []int // their places in the stack
+	for first := 0; first < len(g.charts); first += g.columns {
+		row := g.charts[first:min(first+g.columns, len(g.charts))]
+		below := g.charts[first+len(row) : min(first+2*g.columns, len(g.charts))]
+		head := headings(row, g.text, g.each(), true)
+		if first > 0 && repeats(g.charts[first-g.columns:first], row, func(c slideChart) string { return c.Y.Label }) {
+			head[0] = space(0)
+		}
+		if first > 0 && repeats(g.charts[first-g.columns:first], row, func(c slideChart) string { return c.Heading }) {
+			head[1] = space(0)
+		}
+		stack = slices.Concat(stack, head, []block{g.lanes(first, row, indent), space(1.5 * padding)})
+		plots = append(plots, len(stack))
+		stack = append(stack, block{draw: func(c draw.Canvas) {
+			for i, chart := range row {
+				g.drawChart(g.dataArea(c, i, indent), chart)
+			}
+		}}, space(axisRoom))
+		if len(below) == 0 || !repeats(row, below, func(c slideChart) string { return c.X.Label }) {
+			stack = append(stack, g.xLabels(row))
+		}
+	}
+	height := max((c.Size().Y-heightOf(stack))/vg.Length(len(plots)), 1)
+	for _, i := range plots {
+		stack[i].height = height
+	}
+	drawStack(c, stack, c.Min.X, c.Max.X)
+}
+
+// repeats reports whether each chart of a row has the same text as the one above it.
+func repeats(above, row []slideChart, textOf func(slideChart) string) bool {
+	return slices.EqualFunc(above[:len(row)], row, func(a, b slideChart) bool { return textOf(a) == textOf(b) })
+}
+
+func (g *lineGrid) xLabels(row []slideChart) block {
+	var labels []string
+	for _, c := range row {
+		labels = append(labels, c.X.Label)
+	}
+	return spanning(labels, g.text, g.each(), true)
+}
+
+// tickWidth returns that of the widest label of a y axis.
+func (g *lineGrid) tickWidth() (width vg.Length) {
+	for _, c := range g.charts {
+		p, _ := c.place(nil)
+		for _, tick := range ticksOf(p.Y) {
+			width = max(width, g.text.Width(tick.Label))
+		}
+	}
+	return width
+}
+
+func ticksOf(axis plot.Axis) []plot.Tick { return axis.Tick.Marker.Ticks(axis.Min, axis.Max) }
+
+func (g *lineGrid) dataArea(row draw.Canvas, column int, indent vg.Length) draw.Canvas {
+	left := row.Min.X + vg.Length(column)*g.each()
+	return area(row, left+indent, row.Min.Y, left+g.each()-panelGap-max(g.names, 2*padding), row.Max.Y)
+}
+
+// lanes returns the labels of the faults of a row, unless the row above or a heading has them.
+func (g *lineGrid) lanes(first int, row []slideChart, indent vg.Length) block {
+	const mostLanes = 2
+	arranged := func(c draw.Canvas, i int) (bars []bar, lanes int) {
+		if first > 0 && slices.Equal(row[i].Faults, g.charts[first+i-g.columns].Faults) {
+			return nil, 0
+		}
+		p, _ := row[i].place(nil)
+		data := g.dataArea(c, i, indent)
+		bars, lanes, _ = arrangeAtLeast(1, row[i].Faults, &data, p, mostLanes)
+		if row[i].Heading != "" && len(row[i].Faults) == 1 && strings.Contains(row[i].Heading, row[i].Faults[0].Label) {
+			return nil, 0
+		}
+		return bars, lanes
+	}
+	most := 0
+	for i := range row {
+		_, lanes := arranged(draw.Canvas{}, i)
+		most = max(most, lanes)
+	}
+	return block{vg.Length(most) * laneHeight, func(c draw.Canvas) {
+		for i := range row {
+			bars, _ := arranged(c, i)
+			drawLanes(c, bars)
+		}
+	}}
+}
+
+func (g *lineGrid) drawChart(c draw.Canvas, chart slideChart) {
+	p, drawings := chart.place(g.content.looks)
+	if decades := p.Y.Max - p.Y.Min; chart.Y.Log && decades >= 2 && c.Size().Y/vg.Length(decades) < 5*g.text.Font.Size {
+		p.Y.Tick.Marker = plot.ConstantTicks(slices.DeleteFunc(slices.Clone(ticksOf(p.Y)), isBetweenDecades))
+	}
+	spaceLabels(&p.Y, c.Size().Y, func(string) vg.Length { return g.text.Font.Size })
+	for _, tick := range ticksOf(p.Y) {
+		if y := c.Y(p.Y.Norm(tick.Value)); tick.Label != "" {
+			c.StrokeLine2(gridLine, c.Min.X, y, c.Max.X, y)
+			writeAround(c, g.text, c.Min.X-1.5*padding-g.text.Width(tick.Label), y, tick.Label)
+		}
+	}
+	shade(chart.Faults).Plot(c, p)
+	leaderChanges(chart.leaderChanges).Plot(c, p)
+	c.StrokeLine2(axisLine, c.Min.X, c.Min.Y, c.Min.X, c.Max.Y)
+	ticks := ticksOf(p.X)
+	if len(chart.X.Names) == 0 && len(chart.X.Ticks) == 0 && !chart.X.Log {
+		ticks = densestTicks(p.X, c.Size().X)
+	}
+	drawXAxis(c, p.X, ticks, g.text)
+
+	var others []*drawing
+	for _, d := range drawings {
+		if d.style == Dots {
+			d.plotSmallDots(c, p)
+		} else {
+			others = append(others, d)
+		}
+	}
+	for _, l := range layersOf(others) {
+		l.Plot(c, p)
+	}
+	if !slices.ContainsFunc(drawings, func(d *drawing) bool { return len(d.pieces)+len(d.overloaded) > 0 }) {
+		writeAround(c, g.text, c.Center().X-g.text.Width("no data")/2, c.Center().Y, "no data")
+	}
+	if g.names > 0 {
+		g.drawNames(c, p, chart, drawings)
+	}
+}
+
+func isBetweenDecades(t plot.Tick) bool { return math.Abs(t.Value-math.Round(t.Value)) > 1e-6 }
+
+func (d *drawing) plotSmallDots(c draw.Canvas, p *plot.Plot) {
+	style := draw.GlyphStyle{Color: d.look.colour, Radius: 2, Shape: draw.CircleGlyph{}}
+	dots{&plotter.Scatter{XYs: slices.Concat(d.pieces...), GlyphStyle: style}}.Plot(c, p)
+}
+
+// drawXAxis draws an axis along the bottom of an area. If the labels are too close, the first and the last stay.
+func drawXAxis(c draw.Canvas, axis plot.Axis, ticks []plot.Tick, style text.Style) {
+	c.StrokeLine2(axisLine, c.Min.X, c.Min.Y, c.Max.X, c.Min.Y)
+	ticks = slices.DeleteFunc(slices.Clone(ticks), func(t plot.Tick) bool { return t.Label == "" })
+	if len(ticks) > 0 {
+		ticks = slices.Concat(ticks[len(ticks)-1:], ticks[:len(ticks)-1])
+	}
+	type extent struct{ left, right vg.Length }
+	var taken []extent
+	for _, tick := range ticks {
+		x, width := c.X(axis.Norm(tick.Value)), style.Width(tick.Label)
+		c.StrokeLine2(axisLine, x, c.Min.Y, x, c.Min.Y-padding)
+		left := min(max(x-width/2, c.Min.X-2*padding), c.Max.X+2*padding-width)
+		touches := func(e extent) bool { return left < e.right+padding && e.left < left+width+padding }
+		if !slices.ContainsFunc(taken, touches) {
+			taken = append(taken, extent{left, left + width})
+			writeAround(c, style, left, c.Min.Y-2*padding-style.Font.Size/2+1, tick.Label)
+		}
+	}
+}
+
+// drawNames writes the name of each curve to the right of a plot, as near to the height of its end as the others allow.
+func (g *lineGrid) drawNames(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*drawing) {
+	type label struct {
+		text    string
+		drawing *drawing
+		y       vg.Length
+	}
+	var labels []label
+	for i, d := range drawings {
+		y := c.Max.Y
+		if len(d.pieces) > 0 {
+			last := d.pieces[len(d.pieces)-1]
+			y = c.Y(p.Y.Norm(last[len(last)-1].Y))
+		}
+		if chart.Curves[i].isNamedInPlace() && len(d.pieces)+len(d.overloaded) > 0 {
+			labels = append(labels, label{clean(chart.Curves[i].Name), d, y})
+		}
+	}
+	slices.SortStableFunc(labels, func(a, b label) int { return cmp.Compare(b.y, a.y) })
+	step := lineHeightOf(g.text)
+	for i, limit := 0, c.Max.Y; i < len(labels); i++ {
+		labels[i].y = min(labels[i].y, limit)
+		limit = labels[i].y - step
+	}
+	for i, limit := len(labels)-1, c.Min.Y; i >= 0; i-- {
+		labels[i].y = max(labels[i].y, limit)
+		limit = labels[i].y + step
+	}
+	for _, l := range labels {
+		left := c.Max.X + padding
+		if l.drawing.style == Dots { // a sample would look like one more point
+			style := g.text
+			style.Color = l.drawing.look.colour
+			writeAround(c, style, left+padding, l.y, l.text)
+			continue
+		}
+		sample := area(c, left, l.y, left+sampleRoom, l.y)
+		l.drawing.Thumbnail(&sample)
+		writeAround(c, g.text, left+sampleRoom+padding, l.y, l.text)
+	}
+}

@@ -1,0 +1,124 @@
+package plots
+
+import (
+	"cmp"
+	"image/color"
+	"maps"
+	"slices"
+)
+
+// slideLooks gives each name of a curve its own colour and dashes. Only a protocol has a protocol's colour.
+func slideLooks(charts []Chart) map[string]look {
+	var names, formulas []string
+	for _, c := range charts {
+		for _, curve := range c.Curves {
+			if curve.Style == Dotted {
+				formulas = appendNew(formulas, clean(curve.Name))
+			} else {
+				names = appendNew(names, clean(curve.Name))
+			}
+		}
+	}
+	looks := make(map[string]look)
+	for i, name := range formulas {
+		looks[name] = look{formulaGrey, i}
+	}
+	firstPattern := 0
+	for protocol := range protocolPrefixes {
+		if i := slices.IndexFunc(names, func(name string) bool { return protocolOf(name) == protocol }); i >= 0 {
+			looks[names[i]] = look{seriesColours[protocol], protocol}
+			names = slices.Delete(names, i, i+1)
+			firstPattern = len(protocolPrefixes)
+		}
+	}
+	for i, name := range names {
+		looks[name] = look{valueColours[i%len(valueColours)], firstPattern + i + i/len(valueColours)}
+	}
+	return looks
+}
+
+func appendNew(names []string, name string) []string {
+	if slices.Contains(names, name) {
+		return names
+	}
+	return append(names, name)
+}
+
+// slideFills chooses the fills of the parts. A part keeps its usual one, unless a larger part has the same colour,
+// or would look the same in grey.
+func slideFills(charts []Chart) map[string]fill {
+	usual, sizes := make(map[string]fill), make(map[string]float64)
+	for _, c := range charts {
+		_, reach := sharedReach(charts, c)
+		for _, curve := range c.Curves {
+			for _, part := range curve.Parts {
+				name := clean(part.Name)
+				usual[name] = fillOf(part.Series)
+				for _, p := range part.Points {
+					if p.Y > 0 {
+						sizes[name] += p.Y / reach
+					}
+				}
+			}
+		}
+	}
+	largestFirst := func(a, b string) int { return cmp.Or(cmp.Compare(sizes[b], sizes[a]), cmp.Compare(a, b)) }
+	fills := make(map[string]fill)
+	var taken []fill
+	for _, name := range slices.SortedFunc(maps.Keys(usual), largestFirst) {
+		fills[name] = usual[name].unlike(taken)
+		taken = append(taken, fills[name])
+	}
+	return fills
+}
+
+// unlike returns the fill, or else another one that can be told apart from those that are taken.
+func (f fill) unlike(taken []fill) fill {
+	var candidates []fill
+	for _, colour := range slices.Concat([]color.NRGBA{f.colour}, partColours[:]) {
+		for step := range fillPatterns {
+			candidates = append(candidates, fill{colour, (f.pattern + step) % fillPatterns})
+		}
+	}
+	// With more parts than colours, only the patterns can differ.
+	for _, resembles := range []func(a, b fill) bool{fill.resembles, func(a, b fill) bool { return a == b }} {
+		for _, candidate := range candidates {
+			if !slices.ContainsFunc(taken, func(other fill) bool { return resembles(candidate, other) }) {
+				return candidate
+			}
+		}
+	}
+	return f
+}
+
+// resembles reports whether two fills have the same colour, or look alike in grey.
+func (f fill) resembles(other fill) bool {
+	const leastContrast = 24 // of 255
+	grey := func(f fill) int { return int(color.GrayModel.Convert(f.colour).(color.Gray).Y) }
+	contrast := max(grey(f)-grey(other), grey(other)-grey(f))
+	return f.colour == other.colour || f.pattern == other.pattern && contrast < leastContrast
+}
+
+// explainFills returns a legend entry for each part that is wide enough to be seen in some bar.
+func (s *slideContent) explainFills(charts []slideChart) []legendEntry {
+	const leastVisible = 0.004 // of the axis
+	var plain []Chart
+	visible := make(map[string]bool)
+	for _, c := range charts {
+		plain = append(plain, c.Chart)
+		for _, g := range c.groups {
+			for _, b := range g.bars {
+				for _, part := range b.segments {
+					visible[part.name] = visible[part.name] || part.value > leastVisible*c.high
+				}
+			}
+		}
+	}
+	var entries []legendEntry
+	for _, e := range explainParts(plain) {
+		if name := clean(e.text); visible[name] {
+			entries = append(entries, legendEntry{s.fills[name], name})
+		}
+	}
+	return entries
+}
