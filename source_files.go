@@ -472,6 +472,7 @@ import "embed"
 //go:embed scenarios/planted/server/whole-segment-for-each-queue.patch
 //go:embed scenarios/planted/server/zstd-window-limited.patch
 //go:embed scenarios/story/[^.]*.go
+//go:embed scenarios/tour/[^.]*.go
 //go:embed sim/[^.]*.go
 //go:embed trace/[^.]*.go
 //go:embed trace/internal/draft/[^.]*.go
@@ -621,6 +622,8 @@ var Exercises embed.FS
 //go:embed docs/tools/flaky-tests.md
 //go:embed docs/tools/maelstrom.md
 //go:embed docs/tools/programs.md
+//go:embed docs/tour-faults.svg
+//go:embed docs/tour-study.svg
 //go:embed docs/transactions.json
 //go:embed docs/trust/benchmarks.md
 //go:embed docs/trust/bugs.md

@@ -57,6 +57,10 @@ func (pt *protocolTest) testSeries(t *testing.T, s series) {
 		if pt.subtests >= reportedSeeds && !selects && (pt.explained || len(outcome().problems) == 0) {
 			return true // it is only counted
 		}
+		if pt.hasOneSeed(s) && !selects && !outcome().fails() {
+			pt.reportSeed(t, seed, outcome())
+			return true
+		}
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			t.Helper()
 			selected = true
@@ -67,6 +71,11 @@ func (pt *protocolTest) testSeries(t *testing.T, s series) {
 	if why := pt.whyStopped(); why != "" {
 		t.Logf("Further seeds were not run, because %s.", why)
 	}
+}
+
+// hasOneSeed reports whether the scenario itself asks for a single seed. If that passes, a subtest would add nothing.
+func (pt *protocolTest) hasOneSeed(s series) bool {
+	return s.listed && pt.scenario.Seeds == 1 && pt.replay == nil && !testflags.Given("seed") && !testflags.Given("seeds")
 }
 
 // selectsSubtests reports whether the flags of go test may leave out some subtests of a test.
@@ -187,6 +196,7 @@ func (pt *protocolTest) reportSeed(t *testing.T, seed uint64, o seedOutcome) {
 	case r == nil:
 	case r.Verdict == linearizability.VerdictOK && testflags.Artifacts():
 		writeArtifacts(t, r)
+		pt.drawn = cmp.Or(pt.drawn, r)
 	case r.Violation != "":
 		t.Fail() // the test of the protocol tells the story
 	}

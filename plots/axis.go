@@ -64,7 +64,14 @@ func timeAxis(axis *plot.Axis, end time.Duration) {
 // Technically the axis is linear and shows decimal logarithms, with milliseconds as tick labels.
 // With a logarithmic scale, gonum/plot would reserve room for the axis label in the wrong place.
 func latencyAxis(axis *plot.Axis, operations []Operation) {
-	low, high := math.Inf(1), 0.0
+	low, high := latencyRange(operations)
+	axis.Min, axis.Max = math.Log10(low), math.Log10(high)
+	axis.Tick.Marker = plot.ConstantTicks(logTicks(low, high))
+}
+
+// latencyRange returns round ends for a logarithmic axis in milliseconds.
+func latencyRange(operations []Operation) (low, high float64) {
+	low = math.Inf(1)
 	for _, operation := range operations {
 		if operation.Latency > 0 {
 			low = min(low, milliseconds(operation.Latency))
@@ -75,9 +82,7 @@ func latencyAxis(axis *plot.Axis, operations []Operation) {
 		low, high = 1, 1000
 	}
 	// Headroom of 10 % keeps marks off the frame.
-	low, high = roundDown(low/1.1), roundUp(high*1.1)
-	axis.Min, axis.Max = math.Log10(low), math.Log10(high)
-	axis.Tick.Marker = plot.ConstantTicks(logTicks(low, high))
+	return roundDown(low / 1.1), roundUp(high * 1.1)
 }
 
 // onLatencyAxis returns the position of a latency on an axis made by latencyAxis.

@@ -8,6 +8,7 @@
 //   - [LatencyOverTime] draws a point for each operation, with the faults behind them.
 //     [LatencyQuantiles] summarises the same data. [ConfirmationsOverTime] also marks the messages that
 //     a broker has lost.
+//   - [LatencyOfRuns] draws the points of several runs on one slide.
 //   - [LatencyDistribution] compares several runs by percentile, with room for the tail.
 //   - [ThroughputOverTime] draws operations per second. It shows how long an outage lasted.
 //   - [Roles] draws which server was leader in which term, [LogReplication] the logs, [MessageCounts]

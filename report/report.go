@@ -15,6 +15,7 @@ import (
 func init() {
 	lab.DrawWith(func(r *lab.Result, w lab.Window) []lab.Artifact { return drawn{r}.artifacts(w) })
 	lab.DrawSweepsWith(drawnSweep)
+	lab.DrawTogetherWith(drawnTogether)
 	lab.DrawViolationsWith(func(r *lab.Result) ([]byte, error) {
 		return HistoryPage(r.Report, r.Report.Explain(), r.Report.String(), r.Annotations())
 	})

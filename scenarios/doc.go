@@ -1,6 +1,7 @@
 // Package scenarios runs fault scenarios on Raft and Paxos, compares the two, and makes plots for
 // teaching. You use it through its tests, which have one short file for each subject:
 //
+//	three tests that show the whole:       go test ./scenarios/tour -v -artifacts
 //	all scenarios:                         go test ./scenarios
 //	one scenario, and what was checked:    go test ./scenarios -run LeaderCrash -v
 //	one run, with its page and plots:      go test ./scenarios -run LeaderCrash/raft -seed 1 -v -artifacts

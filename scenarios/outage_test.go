@@ -9,7 +9,7 @@ import (
 	"quorumlab/sim"
 )
 
-// The README shows this test. It needs no other file, so you can copy it into your own module.
+// The guide shows what this test finds. It needs no other file, so you can copy it into your own module.
 func TestOutage(t *testing.T) {
 	crash := sim.Crash{Span: sim.Between(time.Second, 3*time.Second), Target: sim.Leader}
 	results := comparison.Test(t, comparison.Study{

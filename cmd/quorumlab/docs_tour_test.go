@@ -1,0 +1,28 @@
+package main
+
+import (
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+)
+
+// The README's first command fits a screen, and each of its tests ends with the path of a figure.
+func TestTourFitsAScreen(t *testing.T) {
+	testflags.OnlySlow(t)
+	tour := exec.Command("go", "test", "./scenarios/tour", "-v", "-artifacts", "-count=1", "-vet=off", "-outputdir="+t.TempDir())
+	tour.Dir = root(t)
+	printed, err := tour.CombinedOutput()
+	require.NoError(t, err, "%s", printed)
+	assert.LessOrEqual(t, strings.Count(string(printed), "\n"), 50, "%s", printed)
+	figures := regexp.MustCompile(`The figure.*: (.+\.png)\n--- PASS`).FindAllStringSubmatch(string(printed), -1)
+	require.Len(t, figures, 3, "%s", printed)
+	for _, figure := range figures {
+		assert.FileExists(t, figure[1])
+	}
+}

@@ -1,0 +1,58 @@
+package plots
+
+import (
+	"cmp"
+	"slices"
+)
+
+// LatencyOfRuns draws several runs on one [Slide], below each other and on the same axes. Each has a point for each
+// operation, as in [LatencyOverTime].
+func LatencyOfRuns(runs ...Run) *Figure {
+	of := subjectOf(runs...)
+	end := longest(runs)
+	var all []Operation
+	for _, run := range runs {
+		operations, _ := of.measured(run)
+		all = append(all, operations...)
+		end = max(end, endOfRun(Run{Operations: operations}))
+	}
+	x := Axis{Label: of.end, Max: cmp.Or(end.Seconds(), 1)}
+	y := Axis{Label: of.axis, Log: true}
+	y.Min, y.Max = latencyRange(all)
+
+	var charts []Chart
+	shown := 0
+	for _, run := range runs {
+		operations, _ := of.measured(run)
+		operations = thin(operations, end, maxMarks/len(runs))
+		shown += len(operations)
+		charts = append(charts, Chart{X: x, Y: y, Faults: run.Faults, Curves: of.dotsOf(run.Name, operations, y.Min)})
+	}
+	f := Slide(titled("Latency over time", runs...), charts...)
+	for i, run := range runs {
+		f.slide.charts[i].leaderChanges = slices.Clone(run.LeaderChanges)
+	}
+	if shown < len(all) {
+		f.note("%s of %s are shown, with the fastest and slowest in each short interval.", thousands(shown), of.count(len(all)))
+	}
+	return f
+}
+
+// dotsOf returns a curve for each outcome that some operation has. Latencies below the lowest are drawn there.
+func (s subject) dotsOf(name string, operations []Operation, lowest float64) (curves []Curve) {
+	byOutcome := split(operations)
+	for _, outcome := range outcomes {
+		curve := Curve{Name: s.outcomes[outcome], Style: Rings}
+		if outcome == OK {
+			curve = Curve{Name: name, Style: Dots}
+		}
+		for _, o := range byOutcome[outcome] {
+			curve.Points = append(curve.Points, Point{endOf(o).Seconds(), max(milliseconds(o.Latency), lowest)})
+		}
+		slices.SortStableFunc(curve.Points, func(a, b Point) int { return cmp.Compare(a.X, b.X) })
+		if outcome == OK || len(curve.Points) > 0 {
+			curves = append(curves, curve)
+		}
+	}
+	return curves
+}

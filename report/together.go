@@ -1,0 +1,67 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"quorumlab/internal/text/names"
+	"quorumlab/internal/text/shell"
+	"quorumlab/lab"
+	"quorumlab/plots"
+)
+
+// drawnTogether returns the figure of the latencies of one seed on several protocols. It returns nothing if no
+// operation takes time.
+func drawnTogether(results []*lab.Result) (files []lab.Artifact) {
+	var runs []plots.Run
+	var gaps, slowest, commands []string
+	for _, r := range results {
+		run := r.Plot()
+		if slices.ContainsFunc(runs, func(other plots.Run) bool { return other.Name == run.Name }) {
+			run.Name = fmt.Sprintf("%s (%s)", run.Name, r.Protocol.Name)
+		}
+		runs = append(runs, run)
+		gaps = append(gaps, r.Summary().Gap()+" with "+run.Name)
+		slowest = append(slowest, slowestMessage(run)+" with "+run.Name)
+		commands = append(commands, shell.WithoutPath(r.Command()))
+	}
+	if !slices.ContainsFunc(runs, func(run plots.Run) bool { return len(run.Operations) > 0 && takesTime(run.Operations) }) {
+		return nil
+	}
+	first := results[0]
+	f := plots.LatencyOfRuns(runs...)
+	f.Title = "In this run, the longest time without an answer is " + strings.Join(gaps, ", and ")
+	if !slices.ContainsFunc(runs, func(run plots.Run) bool { return len(run.Messages) == 0 }) {
+		f.Title = "In this run, the slowest message takes " + strings.Join(slowest, ", and ")
+	}
+	if first.Scenario.Title != "" {
+		f.Title, f.Finding = first.Scenario.Title, f.Title+"."
+	}
+	const caption = "%s, seed %d. The time before the first leader is left out."
+	f.Caption = fmt.Sprintf(caption, names.Count(first.Scenario.Servers, "server"), first.Seed)
+	if len(runs) > 1 {
+		f.Caption += " One run doesn't show which protocol is faster."
+	}
+	f.Description = strings.Join(commands, "\n")
+	for _, extension := range extensionsOf("latency") {
+		files = append(files, lab.Artifact{Name: "latency" + extension, Write: f.Save})
+	}
+	return files
+}
+
+// slowestMessage returns the longest time from a publish to its acknowledgement, once there has been a leader.
+func slowestMessage(run plots.Run) string {
+	var slowest plots.Operation
+	for _, m := range run.Messages {
+		if m.Call >= run.FirstLeader && m.Latency > slowest.Latency {
+			slowest = m
+		}
+	}
+	text := fmt.Sprintf("%d ms", slowest.Latency.Round(time.Millisecond).Milliseconds())
+	if slowest.Outcome == plots.Unknown {
+		return "at least " + text
+	}
+	return text
+}

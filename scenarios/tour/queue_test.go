@@ -1,0 +1,25 @@
+package tour_test
+
+import (
+	"testing"
+	"time"
+
+	"quorumlab/lab"
+	_ "quorumlab/report" // draws the figures
+	"quorumlab/sim"
+)
+
+func TestConsumer(t *testing.T) {
+	scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
+		lab.Producer{Queue: "orders", Rate: 5},
+		lab.Consumer{Queue: "orders"}.Handle(func(job *lab.Job) {
+			job.EffectOnce("charge", job.Text) // with job.Effect("charge"), the test fails
+			job.Acknowledge()
+		}),
+	)
+	scenario.Seeds = 1
+	scenario.Protocols = []lab.Protocol{lab.Raft}
+	scenario.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(3*time.Second, 5*time.Second), Target: "C2"}}
+	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
+	lab.Test(t, scenario)
+}

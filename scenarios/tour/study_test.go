@@ -1,0 +1,28 @@
+package tour_test
+
+import (
+	"testing"
+	"time"
+
+	"quorumlab/lab"
+	"quorumlab/scenarios/comparison"
+	"quorumlab/sim"
+)
+
+func TestSlowElection(t *testing.T) {
+	crash := sim.Crash{Span: sim.Between(time.Second, 3*time.Second), Target: sim.Leader}
+	results := comparison.Test(t, comparison.Study{
+		Scenario: lab.Scenario{
+			Duration: 4 * time.Second,
+			Clients:  []lab.Load{{Rate: 20}},
+			Schedule: sim.Schedule{crash},
+		},
+		Vary:    comparison.Vary("latency", "1ms", "20ms"),
+		Measure: []comparison.Measure{comparison.LongestGap},
+		Why:     true,
+		Seeds:   500,
+	})
+	if votes := results.Part(lab.Raft, comparison.LongestGap, "split votes", "20ms"); votes.Low < 50 {
+		t.Errorf("split votes take %v ms, want more than 50", votes)
+	}
+}
