@@ -34,9 +34,10 @@ func TestScenariosCanBeCopied(t *testing.T) {
 	}
 	files, err := filepath.Glob(filepath.Join(clone, "scenarios", "*_test.go"))
 	require.NoError(t, err)
-	drawsFigures := regexp.MustCompile(`^(gallery.*|plots|comparison|print|flags)$`)
+	// These draw the manual's figures, or test the lab itself.
+	isOurs := regexp.MustCompile(`^(gallery.*|plots|comparison|print|flags|queue_mistakes)$`)
 	for _, file := range files {
-		if name := strings.TrimSuffix(filepath.Base(file), "_test.go"); !drawsFigures.MatchString(name) {
+		if name := strings.TrimSuffix(filepath.Base(file), "_test.go"); !isOurs.MatchString(name) {
 			copyFile(file, name)
 		}
 	}

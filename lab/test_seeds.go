@@ -178,7 +178,7 @@ func (pt *protocolTest) simulate(s Scenario, among series, seed uint64) (r *Resu
 func (r *Result) explainNoVerdict() error {
 	switch {
 	case r.checks.Notes[evidence.UnfinishedClients] > 0:
-		return errors.New("no verdict: " + evidence.UnfinishedClients)
+		return fmt.Errorf("no verdict: %s", evidence.UnfinishedClients)
 	case r.uncheckedQueue != "":
 		return errors.New("no verdict. " + r.uncheckedQueue)
 	case r.Scenario.Workload.Driver != nil:

@@ -41,7 +41,7 @@ func TestExpectationsAtEachEntryPoint(t *testing.T) {
 		entry, kind, _ := strings.Cut(name, "/")
 		assert.Equal(t, cases[kind].want == "", got.passed, "%s: %s", name, got.output)
 		if entry != "merge" { // it lists only the kinds of failures
-			assert.Contains(t, got.output, cases[kind].want, name)
+			assert.Contains(t, strings.ToLower(got.output), cases[kind].want, name)
 		}
 	}
 }

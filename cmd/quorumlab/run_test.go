@@ -201,7 +201,7 @@ func TestViolation(t *testing.T) {
 	code, out, _ := call("run", "steady", "--protocol", "alone", "--schedule", schedule, "--out", dir, "--trace")
 	require.Equal(t, exitViolation, code)
 	assert.Contains(t, out, "Liveness")
-	assert.Contains(t, out, "--schedule "+schedule)
+	assert.Regexp(t, `To watch it: .* play .*faults=pause,.*;crash,.*;heal,`, out)
 	for _, name := range []string{"history.jsonl", "schedule.json", "events.txt", "latency.png", "trace.jsonl", "shiviz.log", "perfetto.json"} {
 		content, err := os.ReadFile(filepath.Join(dir, "steady-alone-1-"+name))
 		assert.NoError(t, err)

@@ -322,6 +322,14 @@ func (r *raw) gaps() (all []wait) {
 			all = append(all, gap)
 		}
 	}
+	if r.Messages != nil {
+		for _, stall := range r.Messages.Stalls {
+			if stall.End > r.from && stall.Start < r.to {
+				all = append(all, wait{start: max(stall.Start, r.from), end: stall.End, done: stall.End < r.Length})
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b wait) int { return int(a.start - b.start) })
 	return all
 }
 
@@ -336,7 +344,7 @@ func (r *raw) gap() (v naiveValue) {
 	}
 	for _, g := range r.gaps() {
 		length := inMs(g.end - g.start)
-		v.atLeast = !g.done && length > min(v.value, max(r.usualWait(), v.value/10))
+		v.atLeast = v.atLeast || !g.done && length > min(v.value, max(r.usualWait(), v.value/10))
 		v.value = max(v.value, length)
 	}
 	return v
@@ -350,12 +358,14 @@ func (r *raw) availability() naiveValue {
 		return exactly(0)
 	}
 	up, shortest := r.to-r.from, max(100, r.usualWait())
+	counted := r.from // gaps may overlap
 	for _, g := range r.gaps() {
 		if !g.done {
 			g.end = max(g.end, r.to)
 		}
-		if inMs(g.end-g.start) >= shortest {
-			up -= min(g.end, r.to) - g.start
+		if end := min(g.end, r.to); inMs(g.end-g.start) >= shortest && end > counted {
+			up -= end - max(g.start, counted)
+			counted = end
 		}
 	}
 	return exactly(100 * inMs(up) / inMs(r.to-r.from))
