@@ -61,11 +61,11 @@ func TestExplorationExplainsAFailureInAFewSteps(t *testing.T) {
 	testflags.OnlySlow(t)
 	found, _ := exploreOne(t, Scenario{Server: newForgetful}, 50)
 	require.NotNil(t, found)
-	text := found.account(found.result("go test"))
+	text := found.account(found.result("go test")).String()
 	assert.LessOrEqual(t, len(found.Schedule), 5, text)
 	assert.Contains(t, text, "crashes, loses what it wrote in this step, and restarts")
 	assert.Contains(t, text, "election timer fires")
-	assert.Contains(t, text, "S2 becomes leader of term 1\n       S1: follower, term 1, log up to 1, committed up to 0\n")
+	assert.Contains(t, text, "S2 becomes leader of term 1\n     S1 moves to term 1 and extends its log to entry 1")
 
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	again, _ := exploreOne(t, Scenario{Server: newForgetful}, 50)
