@@ -147,7 +147,7 @@ func (r *Result) facts(story narrator.Story) []string {
 // adviseOnQuorumCheck is for a user's protocol that doesn't recover in a swarm that has healed only a quorum.
 func (r *Result) adviseOnQuorumCheck(story narrator.Story) string {
 	isDisturbed := story.IsCut || len(r.periods) > 0 && r.periods[len(r.periods)-1].Disturbed
-	hasLeader := len(r.Leaders) > 0 && !r.Protocol.isBuiltIn()
+	hasLeader := story.HasLeader && !r.Protocol.isBuiltIn()
 	if r.Failure != livenessFailure || !isDisturbed || !hasLeader || !swarm.IsConfiguration(r.plan.Config) || r.plan.Settings.NoCheckQuorum {
 		return ""
 	}

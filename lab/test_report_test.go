@@ -35,12 +35,21 @@ var failingTests = map[string]func(t *testing.T){
 		lab.Explore(t, lab.Scenario{Protocols: []lab.Protocol{{Name: "mine", Server: panicsAtRequests}}, Seeds: 1})
 	},
 	"deaf leader": func(t *testing.T) {
-		paper := lab.Protocol{Name: "mine", Server: func(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
-			s.NoCheckQuorum = true
-			return lab.Raft.Server(servers, machine, s)
-		}}
-		lab.Test(t, lab.Scenario{Protocols: []lab.Protocol{paper}, Servers: 3, Seeds: 1, Set: map[string]string{"theme": "deaf"}})
+		paper := lab.Protocol{Name: "mine", Server: withoutCheckQuorum}
+		lab.Test(t, lab.Scenario{Protocols: []lab.Protocol{paper}, Servers: 3, Seeds: 10, Set: map[string]string{"theme": "deaf"}})
 	},
+}
+
+// withoutCheckQuorum is a Raft that has the method Status, but not Leads.
+func withoutCheckQuorum(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
+	s.NoCheckQuorum = true
+	return func(env node.Env) node.Handler {
+		h := lab.Raft.Server(servers, machine, s)(env)
+		return struct {
+			node.Handler
+			node.StatusReporter
+		}{h, h.(node.StatusReporter)}
+	}
 }
 
 func impatient(set map[string]string) lab.Scenario {

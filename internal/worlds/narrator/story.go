@@ -17,8 +17,9 @@ type Story struct {
 	// LastStep is the call that has broken a rule, as the last Lines tell it. It is empty unless [Case.IsStep].
 	LastStep string
 	// Lacks names the methods that the servers would need for a better story, or is empty.
-	Lacks string
-	IsCut bool // at its end, a link between two servers doesn't work
+	Lacks     string
+	HasLeader bool // some server was elected
+	IsCut     bool // at its end, a link between two servers doesn't work
 }
 
 // mostMoments keeps a report on one screen.
@@ -34,6 +35,7 @@ func (n *Narrator) Tell() Story {
 	moments := n.withoutRepetitions(n.withRequests(append(n.joined(n.choose(index)), n.notes...)))
 	moments, leftOut := n.limited(withCauses(moments))
 	story := Story{Logs: n.tellLogs(index), Lacks: n.lackingMethods(), IsCut: len(n.cut) > 0}
+	story.HasLeader = slices.ContainsFunc(n.moments, func(m *moment) bool { return m.kind == Election })
 	if n.IsStep && n.last != nil {
 		story.LastStep = n.describeStep(n.last)
 		moments = append(moments, &moment{at: n.last.cause.At, kind: wrongStep, text: story.LastStep})
