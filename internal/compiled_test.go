@@ -5,6 +5,7 @@ import (
 	"go/parser"
 	"go/token"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
 )
 
 // mostLinesAgain is how many lines of other packages the tests of one package may make Go compile again.
@@ -35,6 +38,24 @@ func TestPackagesAreCompiledOnce(t *testing.T) {
 			"the tests of %s make Go compile %v again; move the tests that import these", dir, again)
 	}
 	require.NotZero(t, withWhiteBoxTests)
+}
+
+// Go compiles the methods of a generic type again in each package that can reach it, through the fields and
+// methods of the types that it uses. With the containers of the queue, a small test takes twice as long to compile.
+func TestUsersOfLabCompileNoContainers(t *testing.T) {
+	testflags.OnlySlow(t)
+	compiled := func(dir string) []byte {
+		archive, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", module+"/"+dir).Output()
+		require.NoError(t, err)
+		code, err := os.ReadFile(strings.TrimSpace(string(archive)))
+		require.NoError(t, err)
+		return code
+	}
+	method := []byte(module + "/mq.(*ordered[go.shape.")
+	require.True(t, bytes.Contains(compiled("mq"), method))
+	for _, dir := range []string{"scenarios/comparison", "scenarios/conformance", "report"} {
+		assert.False(t, bytes.Contains(compiled(dir), method), "a type that %s uses leads to mq.Machine", dir)
+	}
 }
 
 func isWhiteBox(t *testing.T, name string) bool {

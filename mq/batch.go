@@ -96,7 +96,7 @@ func (c Batch) Result(answer []byte) ([][]byte, error) {
 	return answers, r.finish()
 }
 
-func (c Batch) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyBatch(c Batch) ([]byte, *Error) {
 	answers := append(m.answers[:0], 0)
 	for rest := c.commands; len(rest) > 0 && len(answers) < MaxBatchAnswer; {
 		var command []byte

@@ -128,7 +128,7 @@ func (c Bind) Result(answer []byte) (Declared, error) { return readDeclared(answ
 // Result decodes the answer.
 func (c Unbind) Result(answer []byte) error { return readDone(answer) }
 
-func (c Bind) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyBind(c Bind) ([]byte, *Error) {
 	x, ok := m.exchanges.get(c.Exchange)
 	if !ok {
 		return nil, refuse(ErrUnknownExchange, "%q", c.Exchange)
@@ -150,7 +150,7 @@ func (c Bind) apply(m *Machine) ([]byte, *Error) {
 	return declaredAnswer(!bound), nil
 }
 
-func (c Unbind) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyUnbind(c Unbind) ([]byte, *Error) {
 	x, ok := m.exchanges.get(c.Exchange)
 	if !ok {
 		return nil, refuse(ErrUnknownExchange, "%q", c.Exchange)
@@ -159,9 +159,9 @@ func (c Unbind) apply(m *Machine) ([]byte, *Error) {
 	if c.ToExchange {
 		name = exchangePrefix + name
 	}
-	chosen := c.chosen(x, name)
+	chosen := x.chosenBy(c, name)
 	if marked, ok := markTopic(name); ok && chosen == nil {
-		chosen = c.chosen(x, marked)
+		chosen = x.chosenBy(c, marked)
 	}
 	if chosen == nil {
 		return nil, refuse(ErrUnknownBinding, "of %q to %q by %q", c.Queue, c.Exchange, c.Pattern)
@@ -175,8 +175,8 @@ func (c Unbind) apply(m *Machine) ([]byte, *Error) {
 	return doneAnswer, nil
 }
 
-// chosen returns the bindings to the target with a name that the command removes.
-func (c Unbind) chosen(x *exchange, name string) (all []boundTarget) {
+// chosenBy returns the bindings to the target with a name that the command removes.
+func (x *exchange) chosenBy(c Unbind, name string) (all []boundTarget) {
 	label := c.Label
 	if label == NoLabel {
 		label = ""

@@ -9,7 +9,6 @@ type Command interface {
 
 	kind() kind
 	appendTo(b []byte) []byte // the fields, in their order
-	apply(m *Machine) ([]byte, *Error)
 }
 
 // kind is the byte that identifies the type of a command.

@@ -44,7 +44,7 @@ func decodeCommit(r *reader) Commit {
 // Result decodes the answer.
 func (c Commit) Result(answer []byte) error { return readDone(answer) }
 
-func (c Commit) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyCommit(c Commit) ([]byte, *Error) {
 	_, p, err := m.partition(c.Log, c.Partition)
 	if err != nil {
 		return nil, err
@@ -101,7 +101,7 @@ func (c DescribeGroup) Result(answer []byte) (GroupState, error) {
 	return state, nil
 }
 
-func (c DescribeGroup) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyDescribeGroup(c DescribeGroup) ([]byte, *Error) {
 	l, err := m.log(c.Log)
 	if err != nil {
 		return nil, err

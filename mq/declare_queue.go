@@ -40,7 +40,7 @@ func readDeclared(answer []byte) (Declared, error) {
 
 func declaredAnswer(created bool) []byte { return appendBool([]byte{0}, created) }
 
-func (c DeclareQueue) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyDeclareQueue(c DeclareQueue) ([]byte, *Error) {
 	if err := checkName("Queue", c.Queue); err != nil {
 		return nil, err
 	}
@@ -142,7 +142,7 @@ func removedAnswer(messages uint64) []byte {
 	return binary.AppendUvarint([]byte{0}, messages)
 }
 
-func (c DeleteQueue) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyDeleteQueue(c DeleteQueue) ([]byte, *Error) {
 	q, err := m.queue(c.Queue)
 	if err != nil {
 		return nil, err
@@ -199,7 +199,7 @@ func (c Purge) appendTo(b []byte) []byte { return appendBytes(b, c.Queue) }
 // Result decodes the answer.
 func (c Purge) Result(answer []byte) (Removed, error) { return readRemoved(answer) }
 
-func (c Purge) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyPurge(c Purge) ([]byte, *Error) {
 	q, err := m.queue(c.Queue)
 	if err != nil {
 		return nil, err

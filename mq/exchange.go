@@ -180,7 +180,7 @@ func decodeDeclareExchange(r *reader) DeclareExchange {
 // Result decodes the answer.
 func (c DeclareExchange) Result(answer []byte) (Declared, error) { return readDeclared(answer) }
 
-func (c DeclareExchange) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyDeclareExchange(c DeclareExchange) ([]byte, *Error) {
 	if err := checkName("Exchange", c.Exchange); err != nil {
 		return nil, err
 	}
@@ -237,7 +237,7 @@ func (c DescribeExchange) Result(answer []byte) (s ExchangeState, err error) {
 	return s, r.finish()
 }
 
-func (c DescribeExchange) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyDescribeExchange(c DescribeExchange) ([]byte, *Error) {
 	x, ok := m.exchanges.get(c.Exchange)
 	if !ok {
 		return nil, refuse(ErrUnknownExchange, "%q", c.Exchange)
@@ -266,7 +266,7 @@ func (c DeleteExchange) appendTo(b []byte) []byte { return appendBytes(b, c.Exch
 // Result decodes the answer.
 func (c DeleteExchange) Result(answer []byte) error { return readDone(answer) }
 
-func (c DeleteExchange) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyDeleteExchange(c DeleteExchange) ([]byte, *Error) {
 	x, ok := m.exchanges.get(c.Exchange)
 	if !ok {
 		return nil, refuse(ErrUnknownExchange, "%q", c.Exchange)

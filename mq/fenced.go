@@ -29,7 +29,7 @@ func decodeFenced(r *reader) Fenced {
 // Result returns the answers to the commands, up to the first refusal.
 func (c Fenced) Result(answer []byte) ([][]byte, error) { return c.Batch.Result(answer) }
 
-func (c Fenced) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyFenced(c Fenced) ([]byte, *Error) {
 	if _, alive := m.findGateway(c.Gateway); !alive {
 		return nil, refuse(ErrUnknownGateway, "%d", c.Gateway)
 	}

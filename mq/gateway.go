@@ -65,7 +65,7 @@ func (c KeepAlive) Result(answer []byte) (KeptAlive, error) {
 	return KeptAlive{Gateway: GatewayID(r.number32())}, r.finish()
 }
 
-func (c KeepAlive) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyKeepAlive(c KeepAlive) ([]byte, *Error) {
 	if err := checkDuration("Timeout", c.Timeout, MaxGatewayTimeout); err != nil {
 		return nil, err
 	}

@@ -54,7 +54,7 @@ func (c Join) Result(answer []byte) (Joined, error) {
 	return joined, nil
 }
 
-func (c Join) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyJoin(c Join) ([]byte, *Error) {
 	l, err := m.log(c.Log)
 	if err != nil {
 		return nil, err
@@ -141,7 +141,7 @@ func (c Heartbeat) appendTo(b []byte) []byte { return membership(c).appendTo(b) 
 // Result decodes the answer.
 func (c Heartbeat) Result(answer []byte) error { return readDone(answer) }
 
-func (c Heartbeat) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyHeartbeat(c Heartbeat) ([]byte, *Error) {
 	g, i, err := m.find(membership(c))
 	if err != nil {
 		return nil, err
@@ -170,7 +170,7 @@ func (c Leave) appendTo(b []byte) []byte {
 // Result decodes the answer.
 func (c Leave) Result(answer []byte) error { return readDone(answer) }
 
-func (c Leave) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyLeave(c Leave) ([]byte, *Error) {
 	l, err := m.log(c.Log)
 	if err != nil {
 		return nil, err

@@ -145,7 +145,7 @@ func (c DeclareLog) appendTo(b []byte) []byte { return c.Options.appendTo(append
 // Result decodes the answer.
 func (c DeclareLog) Result(answer []byte) (Declared, error) { return readDeclared(answer) }
 
-func (c DeclareLog) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyDeclareLog(c DeclareLog) ([]byte, *Error) {
 	if err := checkName("Log", c.Log); err != nil {
 		return nil, err
 	}
@@ -180,7 +180,7 @@ func (c DeleteLog) appendTo(b []byte) []byte { return appendBytes(b, c.Log) }
 // Result decodes the answer.
 func (c DeleteLog) Result(answer []byte) error { return readDone(answer) }
 
-func (c DeleteLog) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyDeleteLog(c DeleteLog) ([]byte, *Error) {
 	l, err := m.log(c.Log)
 	if err != nil {
 		return nil, err
@@ -228,7 +228,7 @@ func (c DescribeLog) Result(answer []byte) (LogState, error) {
 	return state, nil
 }
 
-func (c DescribeLog) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyDescribeLog(c DescribeLog) ([]byte, *Error) {
 	l, err := m.log(c.Log)
 	if err != nil {
 		return nil, err

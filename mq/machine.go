@@ -107,7 +107,7 @@ func (m *Machine) answer(c Command) []byte {
 	if c == nil {
 		return errorAnswer(&Error{Code: ErrMalformed})
 	}
-	answer, err := c.apply(m)
+	answer, err := m.apply(c)
 	if err != nil {
 		return errorAnswer(err)
 	}

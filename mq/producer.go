@@ -231,7 +231,7 @@ func (c DescribeProducer) Result(answer []byte) (ProducerState, error) {
 	return ProducerState{Highest: r.number()}, r.finish()
 }
 
-func (c DescribeProducer) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyDescribeProducer(c DescribeProducer) ([]byte, *Error) {
 	var highest uint64
 	if p := m.producers.byID[c.Producer]; p != nil {
 		highest = p.highest

@@ -98,12 +98,12 @@ func (c Publish) Result(answer []byte) (Published, error) {
 	return Published{Copies: copies, Repetition: repetition}, err
 }
 
-func (c Publish) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyPublish(c Publish) ([]byte, *Error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
 	return m.once(c.Number, func() (uint64, *Error) {
-		targets, err := c.route(m)
+		targets, err := m.destinations(&c)
 		if err != nil {
 			if err.Code == ErrUnknownQueue { // to AMQP clients, it is confirmed like other unroutable messages
 				m.reportPublish(&c, nil)
@@ -117,7 +117,7 @@ func (c Publish) apply(m *Machine) ([]byte, *Error) {
 		}
 		m.reportPublish(&c, targets)
 		if len(targets) > 0 {
-			c.store(m, targets, copyContent)
+			m.store(&c, targets, copyContent)
 		}
 		return uint64(len(targets)), nil
 	})
@@ -138,8 +138,8 @@ func (c *Publish) check() *Error {
 	return checkDuration("TTL", c.TTL, maxAge)
 }
 
-// route returns the destinations of the messages.
-func (c *Publish) route(m *Machine) ([]target, *Error) {
+// destinations returns where the messages of a command go.
+func (m *Machine) destinations(c *Publish) ([]target, *Error) {
 	m.targets = m.targets[:0]
 	m.keys = append(append(m.keys[:0], c.Key), copyKeys(c.Properties)...)
 	if c.Exchange == "" {
@@ -194,7 +194,7 @@ func copyContent(properties, body []byte) blob.Span {
 }
 
 // store adds the messages to all targets, which share one copy of each message.
-func (c *Publish) store(m *Machine, targets []target, contentOf func(properties, body []byte) blob.Span) {
+func (m *Machine) store(c *Publish, targets []target, contentOf func(properties, body []byte) blob.Span) {
 	key := c.Key
 	if c.Exchange == "" && targets[0].queue.name == key {
 		key = targets[0].queue.name // which is in memory anyway

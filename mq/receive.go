@@ -103,17 +103,17 @@ func (c Receive) Result(answer []byte) (Received, error) {
 	return received, nil
 }
 
-func (c Receive) apply(m *Machine) ([]byte, *Error) {
-	q, err := c.check(m)
+func (m *Machine) applyReceive(c Receive) ([]byte, *Error) {
+	q, err := m.checkReceive(c)
 	if err != nil {
 		return nil, err
 	}
-	answer, _ := c.deliver(m, q, math.MaxInt)
+	answer, _ := m.deliver(c, q, math.MaxInt)
 	return m.finishAnswer(answer, &m.scratch), nil
 }
 
-// check returns the queue of a valid command.
-func (c Receive) check(m *Machine) (*queue, *Error) {
+// checkReceive returns the queue of a valid command.
+func (m *Machine) checkReceive(c Receive) (*queue, *Error) {
 	q, err := m.queue(c.Queue)
 	if err != nil {
 		return nil, err
@@ -129,7 +129,7 @@ func (c Receive) check(m *Machine) (*queue, *Error) {
 
 // deliver builds an answer of at most so many bytes in m.scratch. It also reports whether the next
 // message had no room.
-func (c Receive) deliver(m *Machine, q *queue, bytes int) (answer []byte, full bool) {
+func (m *Machine) deliver(c Receive, q *queue, bytes int) (answer []byte, full bool) {
 	q.use(m)
 	lease := c.Lease
 	remove := c.Remove || q.options.Contract == AtMostOnce

@@ -54,12 +54,12 @@ func cutWanted(answer []byte) (rest []byte, wanted int) {
 	return answer[:end], int(binary.LittleEndian.Uint32(answer[end:]))
 }
 
-func (c ReceiveWithin) apply(m *Machine) ([]byte, *Error) {
-	q, err := c.check(m)
+func (m *Machine) applyReceiveWithin(c ReceiveWithin) ([]byte, *Error) {
+	q, err := m.checkReceive(c.Receive)
 	if err != nil {
 		return nil, err
 	}
-	answer, full := c.deliver(m, q, c.Bytes)
+	answer, full := m.deliver(c.Receive, q, c.Bytes)
 	var wanted uint64
 	if full {
 		next := uint64(q.nextDeliveryBytes())

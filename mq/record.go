@@ -62,7 +62,7 @@ func (c Append) Result(answer []byte) (Appended, error) {
 	return Appended{First: first, Repetition: repetition}, err
 }
 
-func (c Append) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyAppend(c Append) ([]byte, *Error) {
 	if len(c.Records) < 1 || len(c.Records) > MaxBatch {
 		return nil, refuse(ErrTooMany, "%d Records: must be 1 to %d", len(c.Records), MaxBatch)
 	}
@@ -133,7 +133,7 @@ func (c Fetch) Result(answer []byte) (Fetched, error) {
 	return f, nil
 }
 
-func (c Fetch) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyFetch(c Fetch) ([]byte, *Error) {
 	_, p, err := m.partition(c.Log, c.Partition)
 	switch {
 	case err != nil:

@@ -83,12 +83,12 @@ func decodeSettle(r *reader) settle {
 	return c
 }
 
-func (c Acknowledge) apply(m *Machine) ([]byte, *Error) {
-	return settle(c).each(m, nil, func(q *queue, msg *message) { q.acknowledge(msg) })
+func (m *Machine) applyAcknowledge(c Acknowledge) ([]byte, *Error) {
+	return m.eachLeased(settle(c), nil, func(q *queue, msg *message) { q.acknowledge(msg) })
 }
 
-func (c Return) apply(m *Machine) ([]byte, *Error) {
-	answer, err := settle(c).each(m, nil, func(q *queue, msg *message) {
+func (m *Machine) applyReturn(c Return) ([]byte, *Error) {
+	answer, err := m.eachLeased(settle(c), nil, func(q *queue, msg *message) {
 		q.Returned++
 		q.release(m, msg)
 	})
@@ -99,17 +99,17 @@ func (c Return) apply(m *Machine) ([]byte, *Error) {
 	return answer, err
 }
 
-func (c Reject) apply(m *Machine) ([]byte, *Error) {
-	return settle(c).each(m, nil, func(q *queue, msg *message) {
+func (m *Machine) applyReject(c Reject) ([]byte, *Error) {
+	return m.eachLeased(settle(c), nil, func(q *queue, msg *message) {
 		q.Rejected++
 		q.held.remove(msg)
 		q.giveUp(m, msg, ReasonRejected)
 	})
 }
 
-// each calls do for the message of each lease, but only if all leases are valid and
+// eachLeased calls do for the message of each lease, but only if all leases are valid and
 // pass the optional check.
-func (c settle) each(m *Machine, check func(msg *message) *Error, do func(q *queue, msg *message)) ([]byte, *Error) {
+func (m *Machine) eachLeased(c settle, check func(msg *message) *Error, do func(q *queue, msg *message)) ([]byte, *Error) {
 	q, err := m.queue(c.Queue)
 	if err != nil {
 		return nil, err
@@ -211,7 +211,7 @@ func (c Extend) Result(answer []byte) (Extended, error) {
 	return Extended{Now: r.duration()}, r.finish()
 }
 
-func (c Extend) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyExtend(c Extend) ([]byte, *Error) {
 	if err := checkDuration("Timeout", c.Timeout, MaxLease); err != nil {
 		return nil, err
 	}
@@ -219,7 +219,7 @@ func (c Extend) apply(m *Machine) ([]byte, *Error) {
 	check := func(msg *message) *Error {
 		return checkDuration("Timeout since the message was received", deadline-msg.leasedAt, MaxLease)
 	}
-	_, err := c.settle().each(m, check, func(q *queue, msg *message) {
+	_, err := m.eachLeased(c.settle(), check, func(q *queue, msg *message) {
 		msg.deadline = deadline
 		q.held.moved(msg)
 		q.segments.changed(msg.place)

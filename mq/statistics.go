@@ -78,7 +78,7 @@ func (c Statistics) Result(answer []byte) (QueueStatistics, error) {
 	return s, r.finish()
 }
 
-func (c Statistics) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyStatistics(c Statistics) ([]byte, *Error) {
 	q, err := m.queue(c.Queue)
 	if err != nil {
 		return nil, err

@@ -56,7 +56,7 @@ func (c Subscribe) Result(answer []byte) error { return readDone(answer) }
 // Result decodes the answer.
 func (c Unsubscribe) Result(answer []byte) error { return readDone(answer) }
 
-func (c Subscribe) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applySubscribe(c Subscribe) ([]byte, *Error) {
 	q, err := m.queue(c.Queue)
 	if err != nil {
 		return nil, err
@@ -79,7 +79,7 @@ func (c Subscribe) apply(m *Machine) ([]byte, *Error) {
 	return doneAnswer, nil
 }
 
-func (c Unsubscribe) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyUnsubscribe(c Unsubscribe) ([]byte, *Error) {
 	q, err := m.queue(c.Queue)
 	if err != nil {
 		return nil, err

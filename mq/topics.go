@@ -26,7 +26,7 @@ func (c Topics) Result(answer []byte) ([]byte, error) {
 	return r.rest, err
 }
 
-func (c Topics) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyTopics(c Topics) ([]byte, *Error) {
 	answer := m.topics.Apply([]byte{0}, c.Command)
 	if answer == nil {
 		return nil, refuse(ErrBadOption, "Command: malformed")

@@ -34,7 +34,7 @@ func (m *Machine) countCopies(command []byte) (copies int) {
 	switch kind(command[0]) {
 	case kindPublish, kindPublishMore:
 		if c, ok := m.decodeOnce(command).(*Publish); ok {
-			targets, _ := c.route(m)
+			targets, _ := m.destinations(c)
 			return len(targets) * len(c.Messages)
 		}
 	case kindFenced:

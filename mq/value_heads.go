@@ -30,7 +30,9 @@ func decodeFindHeads(r *reader) FindHeads {
 	return FindHeads{FindValues: find, Bytes: int(min(r.number(), MaxAnswerBytes))}
 }
 
-func (c FindHeads) apply(m *Machine) ([]byte, *Error) { return c.find(m, c.Bytes, headOf) }
+func (m *Machine) applyFindHeads(c FindHeads) ([]byte, *Error) {
+	return m.findValues(c.FindValues, c.Bytes, headOf)
+}
 
 func headOf(value []byte) []byte {
 	if i := bytes.IndexByte(value, 0); i >= 0 {
@@ -70,7 +72,7 @@ func decodePublishValue(r *reader) PublishValue {
 // Result decodes the answer.
 func (c PublishValue) Result(answer []byte) error { return readDone(answer) }
 
-func (c PublishValue) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applyPublishValue(c PublishValue) ([]byte, *Error) {
 	q, err := m.queue(c.Queue)
 	if err != nil {
 		return nil, err
@@ -89,7 +91,7 @@ func (c PublishValue) apply(m *Machine) ([]byte, *Error) {
 		return nil, err
 	}
 	m.reportPublish(&publish, targets)
-	publish.store(m, targets, func(properties, body []byte) blob.Span { return m.valueContent(c.Name, properties, body) })
+	m.store(&publish, targets, func(properties, body []byte) blob.Span { return m.valueContent(c.Name, properties, body) })
 	return doneAnswer, nil
 }
 

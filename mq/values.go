@@ -70,7 +70,7 @@ func (c FindValues) Result(answer []byte) (FoundValues, error) {
 	return found, r.finish()
 }
 
-func (c SetValue) apply(m *Machine) ([]byte, *Error) {
+func (m *Machine) applySetValue(c SetValue) ([]byte, *Error) {
 	if err := checkName("Name", c.Name); err != nil {
 		return nil, err
 	}
@@ -90,12 +90,12 @@ func (c SetValue) apply(m *Machine) ([]byte, *Error) {
 	return doneAnswer, nil
 }
 
-func (c FindValues) apply(m *Machine) ([]byte, *Error) {
-	return c.find(m, MaxAnswerBytes, func(value []byte) []byte { return value })
+func (m *Machine) applyFindValues(c FindValues) ([]byte, *Error) {
+	return m.findValues(c, MaxAnswerBytes, func(value []byte) []byte { return value })
 }
 
-// find answers with a part of each value, until the answer has so many bytes.
-func (c FindValues) find(m *Machine, bytes int, part func(value []byte) []byte) ([]byte, *Error) {
+// findValues answers with a part of each value, until the answer has so many bytes.
+func (m *Machine) findValues(c FindValues, bytes int, part func(value []byte) []byte) ([]byte, *Error) {
 	if err := checkFilter(c.Filter); err != nil {
 		return nil, err
 	}

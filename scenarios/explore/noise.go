@@ -11,8 +11,10 @@ import (
 // numbers, and whatever changes while a cluster is idle, such as a counter of heartbeats.
 // Otherwise, each heartbeat would lead to a new state.
 type noise struct {
-	ignored sync.Map         // by reflect.Type of a struct: []bool, one for each field
-	idle    map[field]uint64 // while learning: the hash of the values of each field
+	// Not a sync.Map, which Go would compile again in every package that imports lab.
+	mutex   sync.Mutex
+	ignored map[reflect.Type][]bool // one for each field of a struct
+	idle    map[field]uint64        // while learning: the hash of the values of each field
 }
 
 // field is a field of a type of struct.
@@ -23,8 +25,10 @@ type field struct {
 
 // ignoredFields returns which fields of a struct are ignored.
 func (n *noise) ignoredFields(t reflect.Type) []bool {
-	if known, ok := n.ignored.Load(t); ok {
-		return known.([]bool)
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	if known, ok := n.ignored[t]; ok {
+		return known
 	}
 	ignored := make([]bool, t.NumField())
 	for i := range ignored {
@@ -33,8 +37,8 @@ func (n *noise) ignoredFields(t reflect.Type) []bool {
 			ignored[i] = true
 		}
 	}
-	known, _ := n.ignored.LoadOrStore(t, ignored)
-	return known.([]bool)
+	n.ignored[t] = ignored
+	return ignored
 }
 
 // fields adds the fields of a struct that are not ignored.
@@ -69,7 +73,7 @@ const idleTicks = 30
 
 // learnNoise watches an idle cluster.
 func learnNoise(s *System) *noise {
-	n := &noise{}
+	n := &noise{ignored: make(map[reflect.Type][]bool)}
 	s.noise = n
 	w := newWorld(s)
 	values := func() map[field]uint64 {
