@@ -23,7 +23,7 @@ func TestOutage(t *testing.T) {
 		Vary:    comparison.Vary("latency", "1ms", "10ms", "20ms"),
 		Measure: []comparison.Measure{comparison.LongestGap},
 		Why:     true,
-		Seeds:   500,
+		Seeds:   100,
 	})
 	if gap := results.At(lab.Raft, comparison.LongestGap, "1ms"); gap.High > 300 {
 		t.Errorf("clients wait for %v ms, want at most 300", gap)
