@@ -39,8 +39,9 @@ func (r *Run) Gaps() []Gap {
 	return gaps
 }
 
-func (r *Run) gapsOfRequests() (gaps []Gap) {
+func (r *Run) gapsOfRequests() []Gap {
 	waiting := r.awaited()
+	gaps := make([]Gap, 0, len(waiting)+1) // most answers end one
 	last := r.Window.Start
 	for _, next := range append(r.answers(), Forever) {
 		for len(waiting) > 0 && waiting[0].End <= last {
