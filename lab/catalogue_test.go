@@ -72,6 +72,24 @@ func TestNamedScenariosPass(t *testing.T) {
 	}
 }
 
+// TestNamedSwarmsAreAccepted: a field that the catalogue has set is no mistake of the user.
+func TestNamedSwarmsAreAccepted(t *testing.T) {
+	for _, s := range lab.Catalogue() {
+		if s.Vary == nil {
+			continue
+		}
+		t.Run(s.Name, func(t *testing.T) {
+			_, err := s.ForStudy()
+			require.NoError(t, err)
+			if s.Name == "kafka-swarm" { // the only one with a Workload
+				s.Workload = lab.CounterWorkload()
+				_, err = s.ForStudy()
+				require.ErrorContains(t, err, "Workload has no effect")
+			}
+		})
+	}
+}
+
 // crashesIn says which machines each fault of a run has crashed.
 func crashesIn(t *testing.T, s lab.Scenario, p lab.Protocol) []string {
 	t.Helper()
