@@ -1,16 +1,18 @@
 package shell
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
 
 // GoTest returns the command line that runs a test or subtest of the package under test, built with
-// the same flags. An empty name runs all tests.
+// the same flags, and with the flags that the package has defined. An empty name runs all tests.
 func GoTest(test string, arguments ...string) string {
 	line := []string{"go", "test"}
 	for _, name := range []string{"-C", "-mod", "-modfile", "-ldflags"} { // -C has to be the first one
@@ -32,7 +34,29 @@ func GoTest(test string, arguments ...string) string {
 	if test != "" {
 		line = append(line, "-run", pattern(test))
 	}
-	return Line(append(line, arguments...)...)
+	return Line(slices.Concat(line, arguments, ownFlags(flag.CommandLine, arguments))...)
+}
+
+// ownFlags returns the flags of the package under test that were given, unless they are among some
+// arguments. The run may depend on them, as on a flag that switches a bug on.
+func ownFlags(flags *flag.FlagSet, arguments []string) (own []string) {
+	flags.Visit(func(f *flag.Flag) {
+		ofLab := flags.Lookup("quorumlab." + f.Name)
+		boolean, _ := f.Value.(interface{ IsBoolFlag() bool })
+		_, isStandard := f.Value.(flag.Getter)
+		switch value := f.Value.String(); {
+		case strings.Contains(f.Name, "."): // of a library, as in -test.run
+		case ofLab != nil && ofLab.Value == f.Value: // a short name
+		case f.Name == "update": // by custom, it rewrites golden files
+		case slices.Contains(arguments, "-"+f.Name):
+		case value == "" && !isStandard: // flag.Func doesn't keep its value
+		case value == "true" && boolean != nil && boolean.IsBoolFlag():
+			own = append(own, "-"+f.Name)
+		default:
+			own = append(own, "-"+f.Name+"="+value)
+		}
+	})
+	return own
 }
 
 // pattern returns the argument of -run that selects only the test with that name.

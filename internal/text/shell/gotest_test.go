@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"flag"
 	"strings"
 	"testing"
 
@@ -11,6 +12,30 @@ func TestGoTest(t *testing.T) {
 	own := strings.TrimSuffix(Self(), " quorumlab/internal/text/shell") // go test and its flags
 	assert.Regexp(t, "^go test( |$)", own)
 	assert.Equal(t, own+" quorumlab/internal/text/shell -run '^TestX$/^a\\(b\\)#01$' -seed 7", GoTest("TestX/a(b)#01", "-seed", "7"))
+}
+
+func TestOwnFlags(t *testing.T) {
+	for given, want := range map[string]string{
+		"":                              "",
+		"-flawed":                       "-flawed",
+		"-flawed=false -servers 5":      "-flawed=false -servers=5",
+		"-name=":                        "-name=",
+		"-test.run=X -quorumlab.seed=2": "",
+		"-seed 2 -seeds 3":              "-seeds=3", // the package has its own -seeds
+		"-update -grade -func x":        "",
+	} {
+		flags := flag.NewFlagSet("", flag.ContinueOnError)
+		for _, name := range []string{"flawed", "update", "grade"} {
+			flags.Bool(name, false, "")
+		}
+		for _, name := range []string{"servers", "name", "seeds", "test.run", "quorumlab.seed", "quorumlab.seeds"} {
+			flags.String(name, "", "")
+		}
+		flags.Var(flags.Lookup("quorumlab.seed").Value, "seed", "")
+		flags.Func("func", "", func(string) error { return nil })
+		assert.NoError(t, flags.Parse(strings.Fields(given)))
+		assert.Equal(t, want, strings.Join(ownFlags(flags, []string{"-grade"}), " "), given)
+	}
 }
 
 func TestPatternSuitsEachShell(t *testing.T) {
