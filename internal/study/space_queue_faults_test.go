@@ -74,6 +74,10 @@ func TestMovingAnOutageChangesNoMeasure(t *testing.T) {
 		early, late, last := at(2*time.Second), at(7500*ms), at(10500*ms)
 		for _, m := range Measures() {
 			a, b := early.At(lab.Raft, m), late.At(lab.Raft, m)
+			if m.name == FollowerLag.name && o == (queueOutage{"crash", sim.All}) {
+				assert.Greater(t, b.Low, a.High, "the servers have a longer log to apply again")
+				continue
+			}
 			assert.True(t, a.Low <= b.High && b.Low <= a.High && !a.AtLeast && !b.AtLeast, "%v, %v: %v and %v", o, m, a, b)
 		}
 		if o.pilesUp() {

@@ -21,6 +21,7 @@ type Followers struct {
 	called   node.StatusReporter
 	calledID node.ID
 	calledAt time.Duration
+	starts   bool // that handler didn't exist yet
 }
 
 type lagChange struct {
@@ -40,6 +41,10 @@ func ObserveFollowers(w *sim.World, servers int) *Followers {
 
 // Observe implements sim.Observer.
 func (f *Followers) Observe(e *sim.Event) {
+	if f.starts {
+		f.called, _ = f.world.Handler(f.calledID).(node.StatusReporter)
+		f.starts = false
+	}
 	if f.called != nil {
 		f.examine(f.called.Status())
 		f.called = nil
@@ -48,6 +53,7 @@ func (f *Followers) Observe(e *sim.Event) {
 		f.called, _ = f.world.Handler(e.Machine).(node.StatusReporter)
 		f.calledID = e.Machine
 		f.calledAt = e.At
+		f.starts = e.Kind == sim.Started
 	}
 }
 
