@@ -4,6 +4,7 @@ package study
 // package, looks at the cluster on a fixed grid, and doesn't mind quadratic time.
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -173,7 +174,7 @@ func (r *raw) readHistory() {
 		case m.Settled > 0:
 			r.jobs = append(r.jobs, wait{m.Made, m.Settled, true})
 		default:
-			r.dropped = append(r.dropped, wait{m.Made, max(m.Removed, m.Confirmed), false})
+			r.dropped = append(r.dropped, wait{m.Made, cmp.Or(m.Removed, m.Confirmed), false})
 		}
 	}
 }
@@ -500,7 +501,7 @@ func (r *raw) backlog() naiveValue {
 			}
 		}
 	}
-	return naiveValue{value: waiting / looks, tolerance: float64(len(r.jobs)) / looks}
+	return naiveValue{value: waiting / looks, tolerance: float64(len(all)) / looks} // the grid misses up to one look at each
 }
 
 // deliveries counts how often consumers got each message, up to a moment.

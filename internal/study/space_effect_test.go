@@ -50,12 +50,16 @@ func TestEachSettingHasAnEffectOrANote(t *testing.T) {
 			varied := Vary(setting.Name, setting.Examples[:2]...)
 			check(Study{Scenario: with(), Vary: varied}, setting.Name, with(first), with(second))
 			check(Study{Scenario: with(), Vary: Vary("duration", duration), By: varied}, setting.Name, with(first), with(second))
+			protocol := defaultProtocols(with())[0]
 			isIdle := func(example string) bool {
-				return slices.Equal(fingerprints(with(setting.Name+"="+example), lab.Raft), fingerprints(with(), lab.Raft))
+				return slices.Equal(fingerprints(with(setting.Name+"="+example), protocol), fingerprints(with(), protocol))
 			}
+			settingsOf := func(s lab.Scenario) lab.Settings { return lab.Run(s, protocol, 1).Scenario.Settings }
+			usual := settingsOf(with())
+			isDefault := settingsOf(with(first)) == usual && settingsOf(with(second)) != usual
 			worksOtherwise := slices.ContainsFunc(setting.Examples, func(example string) bool { return !isIdle(example) })
-			if isIdle(setting.Examples[0]) && worksOtherwise {
-				notes := measured(t, Study{Scenario: with(first), Protocols: onlyRaft, Seeds: FewestSeeds}).Notes()
+			if isIdle(setting.Examples[0]) && (worksOtherwise || isDefault) {
+				notes := measured(t, Study{Scenario: with(first), Protocols: []lab.Protocol{protocol}, Seeds: FewestSeeds}).Notes()
 				assert.NotContains(t, strings.Join(notes, "\n"), "no effect")
 				return
 			}
