@@ -39,6 +39,7 @@ func TestRareFailures(t *testing.T) {
 		"kafka-answer":          exitOnUnreadableSnapshot,
 		"diverges-before-start": divergesBeforeLogStart,
 		"repair-not-written":    exitDuringRepair,
+		"damage-vanishes":       damageVanishes,
 		"vote-not-written":      exitAsCandidate,
 		"long-promises":         promiseOutlastsHeartbeat,
 		"promise-goes-down":     exitOnUnreadableCopy("paxos-promise-2"),
@@ -194,6 +195,21 @@ func exitOnUnreadableCopy(file string) situation {
 		return func(event *sim.Event) bool {
 			return event.Kind == sim.Exited && strings.Contains(event.Err.Error(), file)
 		}
+	}
+}
+
+// damageVanishes: a damaged Raft server can't save that it is damaged, and then the same bit flips back. The
+// invariant didn't count the entries that had returned.
+func damageVanishes(e *simulation) func(*sim.Event) bool {
+	var damaged node.ID
+	repaired := false
+	return func(event *sim.Event) bool {
+		if event.Kind == sim.Noted && event.Note == raft.MarkDamaged {
+			damaged = event.Machine
+		}
+		repaired = repaired || event.Kind == sim.Noted && event.Note == raft.MarkRepaired
+		s, runs := e.world.Handler(damaged).(*raft.Server)
+		return runs && !repaired && s.LastIndex() > 0 && !s.Repairing()
 	}
 }
 

@@ -30,6 +30,9 @@ func (v *Invariants) checkRepairing(h *recorded, s *Server, restarted bool) erro
 		h.repaired = 0
 		h.damaged = true
 	case restarted:
+		// The damage may be gone without a repair, as when a bit flips back. What the log
+		// has now of its former entries then counts again. checkLog sees how much that is.
+		h.durable = max(h.onDisk(), v.needed(h))
 		h.repairing = false
 		h.said = loss{}
 		h.held = nil
