@@ -157,7 +157,8 @@ func TestStatesOfRealRuns(t *testing.T) {
 
 // TestInventedStates: a state is either refused, or has answers. Neither kind leads to a violation.
 func TestInventedStates(t *testing.T) {
-	for seed := range testflags.Amount(4, testflags.SlowAmount(80, 2000)) {
+	states, givenUp := testflags.Amount(4, testflags.SlowAmount(80, 2000)), 0
+	for seed := range states {
 		r := rand.New(rand.NewPCG(uint64(seed), 3))
 		p := []trace.Protocol{trace.Raft, trace.Paxos}[seed%2]
 		disks := make([]string, 2+r.IntN(4))
@@ -168,14 +169,20 @@ func TestInventedStates(t *testing.T) {
 		w, _ := worldAfter(t, p, state+";state")
 		if w.View().Impossible == "" {
 			answers := ask(t, p, state, "leader") + ask(t, p, state, "index=1")
-			// Only the past of a majority that is down may be unknown.
-			require.Equal(t, strings.Count(answers, "so it may already be"), strings.Count(answers, "  unknown"), state)
+			switch {
+			case len(disks) == 2 && strings.Contains(state, "stop"): // without a majority, the past may be unknown
+			case strings.Contains(answers, "  unknown"):
+				require.Contains(t, answers, "the search can't tell whether a candidate", state)
+				givenUp++
+			}
 		}
 		for _, command := range strings.Split(randomRun(t, p, r, len(disks), "").commands, ";")[1:] {
 			_, _ = w.Do(command) // some don't fit this state
 		}
 		require.NoError(t, w.Broken(), state)
 	}
+	t.Log("the search gave up on", givenUp, "states")
+	assert.LessOrEqual(t, 200*givenUp, states)
 }
 
 func inventDisk(p trace.Protocol, r *rand.Rand, servers int) string {

@@ -52,8 +52,9 @@ func (s State) leadersOf(log Log) []int {
 func (s State) withLogsOfCandidates() State {
 	for _, voter := range s {
 		c := voter.Vote - 1
-		if c >= 0 && c < len(s) && s[c].LeftOut && voter.Log.LastTerm() < voter.Term && voter.Log.Beats(s[c].Log) {
-			s = s.tryRaft(c, func(v *Server) { v.Log = voter.Log })
+		then := voter.Log.before(voter.Term)
+		if c >= 0 && c < len(s) && s[c].LeftOut && then.Beats(s[c].Log) {
+			s = s.tryRaft(c, func(v *Server) { v.Log = then })
 		}
 	}
 	return s

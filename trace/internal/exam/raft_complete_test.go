@@ -32,6 +32,16 @@ func TestALaterLeaderNeedsAMajority(t *testing.T) {
 	assert.Error(t, CheckRaft(State{{Term: 2, Vote: 2, Log: Log{1}}, {Term: 3}, {Term: 1, Log: Log{1}}}))
 }
 
+// The leader of term 2 was left out, so its log may have been good enough for both votes.
+func TestACandidateMayBeLeftOut(t *testing.T) {
+	leftOut := Server{Term: AnyTerm, LeftOut: true}
+	s := State{{Term: 2, Vote: 4, Log: Log{1, 2, 2, 2}}, {Term: 2, Vote: 4, Log: Log{1, 2}}, leftOut, leftOut}
+	assert.NoError(t, CheckRaft(s))
+	completed := CompleteRaft(s)
+	assert.NoError(t, CheckRaft(completed))
+	assert.Equal(t, Log{1, 2, 2, 2}, completed[3].Log)
+}
+
 // S5 may hold one old vote for term 4, and get that of S4 now.
 func TestACandidateMayStillGetVotes(t *testing.T) {
 	s := State{{Term: 5, Log: Log{1, 3, 5}}, {Term: 5, Log: Log{1, 2}}, {Term: 5, Log: Log{1, 3}}, {Term: 1, Log: Log{1}}, {Term: 4, Log: Log{1}}}

@@ -125,6 +125,9 @@ func (s State) checkVotes() error {
 		if voter.Term == 0 || !s[c].mayHaveVoted(voter.Term, c) {
 			return impossible(votesForItself, "%s has voted for %s in term %d, but %[2]s was no candidate in that term", Names(i), Names(c), voter.Term)
 		}
+		if s[c].LeftOut && s[c].Term == AnyTerm && len(s[c].Log) == 0 {
+			continue // nothing is assumed of its log yet
+		}
 		// Only another leader can have changed one of the two logs since the vote.
 		winners := s.winners(voter.Term, func(Server) bool { return true }, 0)
 		changed := s[c].Term > voter.Term && s.mayHaveLeaderAfter(voter.Term) || slices.ContainsFunc(winners, func(w int) bool { return w != c })
