@@ -5,7 +5,8 @@
 //	2  wal, blob              the protocols' write-ahead log, and large snapshots
 //	3  worlds                 what sim, trace and explore share
 //	4  history                readers of histories, and checkers of weaker promises
-//	5  queue                  Kafka's state machine, virtual hosts, the HTTP port
+//	5  queue                  Kafka's state machine, consumer channels, views of the queue
+//	5  server                 the real queue server: its assembly, virtual hosts, the HTTP port
 //	6  study                  measurements over several values of a setting
 //	7  study/figure           their figures
 //	8  tools                  the work of the commands

@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"quorumlab/internal/queue/budget"
 	"quorumlab/internal/queue/topics"
+	"quorumlab/internal/server/budget"
 )
 
 // longMetadata is the length of a member's metadata or assignment.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"quorumlab/internal/queue/management"
+	"quorumlab/internal/server/management"
 	"quorumlab/mq/broker"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"quorumlab/internal/queue/server"
+	"quorumlab/internal/server"
 )
 
 // memoryLimit is the value of --memory in bytes. Zero means the default.

@@ -6,8 +6,8 @@ import (
 	"net"
 	"strconv"
 
-	"quorumlab/internal/queue/management"
-	"quorumlab/internal/queue/server"
+	"quorumlab/internal/server"
+	"quorumlab/internal/server/management"
 )
 
 // door is a flag for the port of a protocol.

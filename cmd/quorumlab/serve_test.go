@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/host"
-	"quorumlab/internal/queue/server"
+	"quorumlab/internal/server"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/mq"
 )

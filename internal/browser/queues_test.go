@@ -13,8 +13,8 @@ import (
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
-	"quorumlab/internal/queue/management"
 	"quorumlab/internal/queue/topics"
+	"quorumlab/internal/server/management"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 	"quorumlab/mq/front"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/queue/unsupported"
-	"quorumlab/internal/queue/vhost"
+	"quorumlab/internal/server/unsupported"
+	"quorumlab/internal/server/vhost"
 	"quorumlab/mq"
 	"quorumlab/mq/table"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"quorumlab/internal/queue/unsupported"
+	"quorumlab/internal/server/unsupported"
 )
 
 func TestArgumentsAreSupported(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 	"quorumlab/mq/table"

@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/queue/budget"
-	"quorumlab/internal/queue/memnet"
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/budget"
+	"quorumlab/internal/server/memnet"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/mq"
 	"quorumlab/mq/amqp"
 	"quorumlab/mq/broker"

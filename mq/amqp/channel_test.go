@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/queue/budget"
+	"quorumlab/internal/server/budget"
 )
 
 // TestIncompleteMessages: a client begins a long message on one channel after the other.

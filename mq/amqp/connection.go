@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"quorumlab/internal/queue/budget"
-	"quorumlab/internal/queue/vhost"
+	"quorumlab/internal/server/budget"
+	"quorumlab/internal/server/vhost"
 	"quorumlab/mq"
 	"quorumlab/mq/internal/frontend"
 )

@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"quorumlab/internal/queue/vhost"
+	"quorumlab/internal/server/vhost"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 	"quorumlab/mq/internal/frontend"

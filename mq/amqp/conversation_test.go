@@ -19,7 +19,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/queue/budget"
+	"quorumlab/internal/server/budget"
 	"quorumlab/mq/broker"
 	"quorumlab/mq/table"
 )

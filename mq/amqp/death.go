@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"time"
 
-	"quorumlab/internal/queue/vhost"
+	"quorumlab/internal/server/vhost"
 	"quorumlab/mq"
 	"quorumlab/mq/table"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/queue/budget"
-	"quorumlab/internal/queue/memnet"
+	"quorumlab/internal/server/budget"
+	"quorumlab/internal/server/memnet"
 	"quorumlab/mq/amqp"
 	"quorumlab/mq/broker"
 )

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"strings"
 
-	"quorumlab/internal/queue/unsupported"
-	"quorumlab/internal/queue/vhost"
+	"quorumlab/internal/server/unsupported"
+	"quorumlab/internal/server/vhost"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 	"quorumlab/mq/table"

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"quorumlab/internal/queue/budget"
+	"quorumlab/internal/server/budget"
 	"quorumlab/mq"
 	"quorumlab/mq/internal/frontend"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"quorumlab/internal/queue/budget"
+	"quorumlab/internal/server/budget"
 )
 
 // frameOverhead is the length of a frame without its payload: type, channel, length and

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/queue/vhost"
+	"quorumlab/internal/server/vhost"
 	"quorumlab/mq/internal/frontend"
 	"quorumlab/mq/table"
 )

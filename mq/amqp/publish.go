@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"quorumlab/internal/queue/vhost"
+	"quorumlab/internal/server/vhost"
 	"quorumlab/mq"
 	"quorumlab/mq/table"
 )

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"strings"
 
-	"quorumlab/internal/queue/vhost"
+	"quorumlab/internal/server/vhost"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 )

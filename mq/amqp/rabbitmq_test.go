@@ -17,7 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/queue/vhost"
+	"quorumlab/internal/server/vhost"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/mq/broker"
 )

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"quorumlab/internal/queue/roster"
+	"quorumlab/internal/server/roster"
 	"quorumlab/mq/table"
 )
 

@@ -7,8 +7,8 @@ import (
 	"net"
 	"sync"
 
-	"quorumlab/internal/queue/budget"
-	"quorumlab/internal/queue/refusals"
+	"quorumlab/internal/server/budget"
+	"quorumlab/internal/server/refusals"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 	"quorumlab/mq/internal/frontend"

@@ -3,7 +3,7 @@ package amqp
 import (
 	"errors"
 
-	"quorumlab/internal/queue/vhost"
+	"quorumlab/internal/server/vhost"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 )

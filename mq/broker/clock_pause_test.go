@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/queue/local"
+	"quorumlab/internal/server/local"
 	"quorumlab/mq"
 	"quorumlab/node"
 )

@@ -8,7 +8,7 @@ import (
 	"os"
 	"slices"
 
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/internal/text/shell"
 	"quorumlab/internal/wal"
 	"quorumlab/node"

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/internal/system/folder"
 	"quorumlab/internal/wal"
 	"quorumlab/mq"

@@ -3,7 +3,7 @@ package broker
 import (
 	"slices"
 
-	"quorumlab/internal/queue/local"
+	"quorumlab/internal/server/local"
 	"quorumlab/mq"
 	"quorumlab/node"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"quorumlab/host"
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"quorumlab/internal/queue/local"
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/local"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/mq"
 	"quorumlab/node"
 	"quorumlab/rsm"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"quorumlab/internal/queue/local"
+	"quorumlab/internal/server/local"
 	"quorumlab/mq"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/internal/wal"
 	"quorumlab/node"
 	"quorumlab/rsm"

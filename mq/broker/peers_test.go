@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/node"
 )
 

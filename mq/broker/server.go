@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"quorumlab/host"
-	"quorumlab/internal/queue/local"
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/local"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/mq"
 	"quorumlab/node"
 	"quorumlab/rsm"

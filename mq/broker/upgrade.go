@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/node"
 )
 

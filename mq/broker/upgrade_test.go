@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"

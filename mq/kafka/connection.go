@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"quorumlab/internal/queue/budget"
+	"quorumlab/internal/server/budget"
 	"quorumlab/mq/internal/frontend"
 )
 

@@ -1,8 +1,8 @@
 package kafka
 
 import (
-	"quorumlab/internal/queue/local"
 	"quorumlab/internal/queue/topics"
+	"quorumlab/internal/server/local"
 	"quorumlab/mq"
 )
 

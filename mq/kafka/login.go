@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"quorumlab/internal/queue/refusals"
 	"quorumlab/internal/queue/topics"
+	"quorumlab/internal/server/refusals"
 )
 
 type loginState int

@@ -3,9 +3,9 @@ package kafka
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"quorumlab/internal/queue/budget"
 	"quorumlab/internal/queue/topics"
 	"quorumlab/internal/queue/topics/records"
+	"quorumlab/internal/server/budget"
 )
 
 // decodedBytes returns about the memory that a request needs beyond its length. Most long requests are lists.

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"quorumlab/internal/queue/budget"
 	"quorumlab/internal/queue/topics"
+	"quorumlab/internal/server/budget"
 	"quorumlab/mq/broker"
 	"quorumlab/mq/kafka"
 )

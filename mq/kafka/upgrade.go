@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"quorumlab/internal/queue/topics"
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/upgrade"
 )
 
 // upgradeTimeout is how long a client waits to hear that all servers know Kafka's commands.

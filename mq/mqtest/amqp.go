@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"quorumlab/internal/queue/mqstory"
+	"quorumlab/internal/server/mqstory"
 	"quorumlab/mq"
 	"quorumlab/mq/amqp"
 	"quorumlab/mq/front"

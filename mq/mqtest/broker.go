@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"quorumlab/internal/queue/memnet"
-	"quorumlab/internal/queue/mqstory"
+	"quorumlab/internal/server/memnet"
+	"quorumlab/internal/server/mqstory"
 )
 
 // Broker is a broker for one test. Call its methods from the test's goroutine, because they may end

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/queue/mqstory"
-	"quorumlab/internal/queue/roster"
+	"quorumlab/internal/server/mqstory"
+	"quorumlab/internal/server/roster"
 )
 
 // Point is a step of a message at which a connection can break.

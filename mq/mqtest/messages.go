@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"quorumlab/internal/queue/mqstory"
+	"quorumlab/internal/server/mqstory"
 )
 
 // Message is a message that the broker holds.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 
-	"quorumlab/internal/queue/mqstory"
+	"quorumlab/internal/server/mqstory"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 	"quorumlab/mq/mqtt"

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"quorumlab/internal/queue/local"
+	"quorumlab/internal/server/local"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 )

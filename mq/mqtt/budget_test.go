@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/queue/budget"
+	"quorumlab/internal/server/budget"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 )

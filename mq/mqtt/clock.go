@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/upgrade"
 )
 
 // Deadlines are dates in the queue's own time, which no single server's clock can advance. Releases up

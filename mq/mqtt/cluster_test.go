@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/queue/budget"
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/budget"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 	"quorumlab/mq/mqtt"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 
-	"quorumlab/internal/queue/refusals"
+	"quorumlab/internal/server/refusals"
 	"quorumlab/mq"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 
-	"quorumlab/internal/queue/budget"
+	"quorumlab/internal/server/budget"
 	"quorumlab/mq"
 	"quorumlab/mq/internal/frontend"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 
-	"quorumlab/internal/queue/budget"
+	"quorumlab/internal/server/budget"
 )
 
 // arrival is a packet that has been read and not yet handled.

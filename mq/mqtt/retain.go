@@ -6,8 +6,8 @@ import (
 	"hash/maphash"
 	"time"
 
-	"quorumlab/internal/queue/budget"
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/budget"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/mq"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/queue/budget"
+	"quorumlab/internal/server/budget"
 )
 
 func TestSubscribersShareARetainedMessage(t *testing.T) {

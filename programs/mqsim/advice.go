@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"quorumlab/internal/queue/mqstory"
+	"quorumlab/internal/server/mqstory"
 )
 
 // adviceSection returns the last section of a violation, or nothing if there is no advice.

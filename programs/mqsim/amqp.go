@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"quorumlab/internal/queue/mqstory"
-	"quorumlab/internal/queue/roster"
+	"quorumlab/internal/server/mqstory"
+	"quorumlab/internal/server/roster"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 	"quorumlab/mq/front"

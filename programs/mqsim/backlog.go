@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/queue/mqstory"
 	"quorumlab/internal/queue/topics"
 	"quorumlab/internal/queue/topics/records"
-	"quorumlab/internal/queue/topicview"
+	"quorumlab/internal/server/mqstory"
+	"quorumlab/internal/server/topicview"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 )

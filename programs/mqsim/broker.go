@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/queue/roster"
-	"quorumlab/internal/queue/server"
+	"quorumlab/internal/server"
+	"quorumlab/internal/server/roster"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 	"quorumlab/programs"

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/queue/mqstory"
+	"quorumlab/internal/server/mqstory"
 	"quorumlab/node"
 	"quorumlab/programs"
 )

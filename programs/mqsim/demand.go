@@ -5,7 +5,7 @@ import (
 	"net"
 	"sync"
 
-	"quorumlab/internal/queue/server"
+	"quorumlab/internal/server"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 	"quorumlab/mq/front"

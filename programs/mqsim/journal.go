@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/queue/mqstory"
+	"quorumlab/internal/server/mqstory"
 	"quorumlab/internal/worlds/hosts"
 	"quorumlab/node"
 	"quorumlab/programs/internal/hook"

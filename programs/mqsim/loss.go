@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"quorumlab/internal/queue/mqstory"
+	"quorumlab/internal/server/mqstory"
 	"quorumlab/mq"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/queue/mqstory"
+	"quorumlab/internal/server/mqstory"
 	"quorumlab/mq"
 	"quorumlab/mq/table"
 )

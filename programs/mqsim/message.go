@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/queue/mqstory"
+	"quorumlab/internal/server/mqstory"
 )
 
 // message sums up what the wire has shown of all messages with one body.

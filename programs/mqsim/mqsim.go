@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"quorumlab/internal/queue/server"
+	"quorumlab/internal/server"
 	"quorumlab/node"
 	"quorumlab/programs"
 	"quorumlab/programs/internal/hook"

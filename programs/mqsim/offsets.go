@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"quorumlab/internal/queue/mqstory"
 	"quorumlab/internal/queue/topics"
 	"quorumlab/internal/queue/topics/records"
-	"quorumlab/internal/queue/topicview"
+	"quorumlab/internal/server/mqstory"
+	"quorumlab/internal/server/topicview"
 	"quorumlab/mq"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"quorumlab/internal/queue/mqstory"
+	"quorumlab/internal/server/mqstory"
 	"quorumlab/internal/worlds/picture"
 	"quorumlab/lab/workload"
 	"quorumlab/node"

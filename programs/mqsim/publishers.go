@@ -3,8 +3,8 @@ package mqsim
 import (
 	"time"
 
-	"quorumlab/internal/queue/server"
 	"quorumlab/internal/queue/topics"
+	"quorumlab/internal/server"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorumlab/internal/queue/mqstory"
+	"quorumlab/internal/server/mqstory"
 	"quorumlab/node"
 )
 

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"quorumlab/internal/queue/mqstory"
-	"quorumlab/internal/queue/server"
+	"quorumlab/internal/server"
+	"quorumlab/internal/server/mqstory"
 	"quorumlab/node"
 	"quorumlab/programs"
 	"quorumlab/sim"

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"quorumlab/internal/queue/budget"
-	"quorumlab/internal/queue/refusals"
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/budget"
+	"quorumlab/internal/server/refusals"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 )

@@ -1,8 +1,8 @@
 package frontend
 
 import (
-	"quorumlab/internal/queue/budget"
-	"quorumlab/internal/queue/local"
+	"quorumlab/internal/server/budget"
+	"quorumlab/internal/server/local"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 )

@@ -1,7 +1,7 @@
 package frontend
 
 import (
-	"quorumlab/internal/queue/upgrade"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 )

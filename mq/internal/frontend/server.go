@@ -12,7 +12,7 @@ import (
 	"log/slog"
 	"net"
 
-	"quorumlab/internal/queue/budget"
+	"quorumlab/internal/server/budget"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 )

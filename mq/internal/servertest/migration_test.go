@@ -19,7 +19,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/queue/server"
+	"quorumlab/internal/server"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/mq/broker"
@@ -38,7 +38,7 @@ var releasedFolders = map[string]string{
 // command check the complete contents after a migration without crashes.
 func TestMigration(t *testing.T) {
 	testflags.OnlySlow(t)
-	manifestLine := lineOf(t, inModule("internal/queue/server/manifest.go"), "folder.WriteFile(")
+	manifestLine := lineOf(t, inModule("internal/server/manifest.go"), "folder.WriteFile(")
 	identityLine := lineOf(t, inModule("mq/broker/identity.go"), "folder.WriteFile(")
 	for i, release := range []string{"0.2", "0.3"} {
 		t.Run(release, func(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/queue/server"
+	"quorumlab/internal/server"
 	"quorumlab/internal/system/folder"
 	"quorumlab/programs"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/queue/server"
+	"quorumlab/internal/server"
 	"quorumlab/sim"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"quorumlab/internal/queue/server"
+	"quorumlab/internal/server"
 	"quorumlab/internal/system/resources"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"

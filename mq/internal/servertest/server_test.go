@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"quorumlab/internal/queue/server"
+	"quorumlab/internal/server"
 	"quorumlab/internal/system/resources"
 	"quorumlab/programs"
 )

@@ -1,0 +1,370 @@
+package management
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"unicode"
+
+	client "github.com/rabbitmq/amqp091-go"
+
+	"quorumlab/internal/server/budget"
+	"quorumlab/internal/server/unsupported"
+	"quorumlab/internal/server/vhost"
+	"quorumlab/internal/text/userfile"
+	"quorumlab/mq"
+	"quorumlab/mq/broker"
+	"quorumlab/mq/front"
+)
+
+// Definitions are virtual hosts, queues, exchanges and bindings, as RabbitMQ exports them.
+type Definitions struct {
+	Version   string     `json:"rabbit_version"`
+	Hosts     []host     `json:"vhosts,omitempty"`
+	Queues    []queue    `json:"queues"`
+	Exchanges []exchange `json:"exchanges"`
+	Bindings  []binding  `json:"bindings"`
+
+	Skipped []string `json:"-"` // what the file has beside these, or Import has left out
+}
+
+type host struct {
+	Name      name   `json:"name"`
+	QueueType string `json:"default_queue_type,omitempty"`
+	Metadata  struct {
+		QueueType string `json:"default_queue_type"`
+	} `json:"metadata,omitzero"`
+}
+
+// ReadDefinitions reads a file, and checks that all of it can be imported into an empty queue.
+func ReadDefinitions(ctx context.Context, path string) (*Definitions, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	text, err := userfile.ReadAll(file, maxBody)
+	var d *Definitions
+	if err == nil {
+		d, err = parseDefinitions(text, "")
+	}
+	if err == nil {
+		err = d.rehearse(ctx, new(Definitions), unlimited())
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return d, nil
+}
+
+// ignoredParts are the parts of an export that have no effect, with what to do instead.
+var ignoredParts = [][2]string{
+	{"users", "; only --users adds some"}, {"permissions", "; every user may do everything"}, {"topic_permissions", ""},
+	{"policies", "; give the queues arguments instead"}, {"parameters", ", such as shovels and federation"}, {"global_parameters", ""}, {"limits", ""},
+}
+
+// parseDefinitions reads an export. If into isn't empty, all things go to that host.
+func parseDefinitions(text []byte, into vhost.Host) (*Definitions, error) {
+	var fields map[string]json.RawMessage
+	d := new(Definitions)
+	if err := cmp.Or(decodeJSON(text, &fields), decodeJSON(text, d)); err != nil {
+		return nil, err
+	}
+	known := d.Hosts != nil || d.Queues != nil || d.Exchanges != nil || d.Bindings != nil
+	for _, part := range ignoredParts {
+		var list []any
+		_ = json.Unmarshal(fields[part[0]], &list)
+		if len(list) > 0 {
+			known, d.Skipped = true, append(d.Skipped, fmt.Sprintf("%s (%d)%s", part[0], len(list), part[1]))
+		}
+	}
+	if !known {
+		return nil, badRequest("no vhosts, queues, exchanges or bindings; want what rabbitmqctl export_definitions writes")
+	}
+	original := name(vhost.Default)
+	if into != "" {
+		d.Hosts = nil
+	} else if json.Unmarshal(fields["original_vhost_name"], &original) == nil { // the export of one host
+		d.Hosts = append(d.Hosts, host{Name: original})
+	}
+	d.applyDefaults(text)
+	d.move(func(h name) name { return cmp.Or(name(into), h, original) })
+	d.skipUnsupported()
+	return d, nil
+}
+
+// applyDefaults makes queues and exchanges durable unless the text says otherwise. RabbitMQ has this
+// default for definitions, and the opposite one for a PUT.
+func (d *Definitions) applyDefaults(text []byte) {
+	var given struct{ Queues, Exchanges []struct{ Durable *flag } }
+	_ = json.Unmarshal(text, &given) // d was decoded from the same text, so the lists have the same lengths
+	for i, q := range given.Queues {
+		d.Queues[i].Durable = q.Durable == nil || *q.Durable
+	}
+	for i, x := range given.Exchanges {
+		d.Exchanges[i].Durable = x.Durable == nil || *x.Durable
+	}
+}
+
+// move changes the host of everything.
+func (d *Definitions) move(to func(host name) name) {
+	for i := range d.Queues {
+		d.Queues[i].Host = to(d.Queues[i].Host)
+	}
+	for i := range d.Exchanges {
+		d.Exchanges[i].Host = to(d.Exchanges[i].Host)
+	}
+	for i := range d.Bindings {
+		d.Bindings[i].Host = to(d.Bindings[i].Host)
+	}
+}
+
+// mqttExchange is the exchange of package mqtt, which serves no clients if another has this name.
+const mqttExchange = "mqtt"
+
+// skipUnsupported removes what is valid in RabbitMQ but can't exist here, with its bindings.
+func (d *Definitions) skipUnsupported() {
+	gone := map[string]bool{}
+	skip := func(unwanted bool, what, why string) bool {
+		if unwanted {
+			gone[what], d.Skipped = true, append(d.Skipped, what+": "+why)
+		}
+		return unwanted
+	}
+	for _, h := range d.Hosts {
+		kind := cmp.Or(h.QueueType, h.Metadata.QueueType)
+		skip(!isClassic(kind), fmt.Sprintf("default_queue_type %q of vhost %q", kind, h.Name), "clients have to give x-queue-type")
+	}
+	d.Queues = slices.DeleteFunc(d.Queues, func(q queue) bool {
+		what := describe("queue", q.Name, q.Host)
+		reason := cmp.Or(unsupported.QueueArgument(typeArgument, q.Type), q.Arguments.firstReason(unsupported.QueueArgument))
+		return skip(reason != "", what, reason) ||
+			skip(strings.HasPrefix(string(q.Name), "amq."), what, "the name is reserved")
+	})
+	d.Exchanges = slices.DeleteFunc(d.Exchanges, func(x exchange) bool {
+		what := describe("exchange", x.Name, x.Host)
+		reason := x.Arguments.firstReason(unsupported.ExchangeArgument)
+		return strings.HasPrefix(string(x.Name), "amq.") || // every host has them
+			qualify(x.Host, x.Name) == mqttExchange && x.Type == "mqtt" || // as this server lists it
+			skip(qualify(x.Host, x.Name) == mqttExchange, what, "MQTT needs this name") ||
+			skip(strings.HasPrefix(string(x.Type), "x-"), what, fmt.Sprintf("the type %q is not supported", x.Type)) ||
+			skip(reason != "", what, reason)
+	})
+	d.Bindings = slices.DeleteFunc(d.Bindings, func(b binding) bool {
+		missing := gone[describe("exchange", b.Source, b.Host)] || gone[describe(b.Kind, b.Destination, b.Host)] || strings.HasPrefix(string(b.Source), "amq.rabbitmq.")
+		return skip(missing, b.String(), "one of them is missing")
+	})
+}
+
+// firstReason returns the reason against the first argument that has one, or "". The type comes first,
+// because a stream has further arguments of its own.
+func (a arguments) firstReason(reasonAgainst func(name, value string) string) string {
+	for _, key := range append([]string{typeArgument}, slices.Sorted(maps.Keys(a))...) {
+		value, given := a[key]
+		if reason := reasonAgainst(key, fmt.Sprint(value)); given && reason != "" {
+			return reason
+		}
+	}
+	return ""
+}
+
+func describe(kind string, thing, host name) string {
+	return fmt.Sprintf("%s %q in vhost %q", kind, thing, host)
+}
+
+func (b binding) String() string {
+	return fmt.Sprintf("binding of %q to %s", b.Source, describe(b.Kind, b.Destination, b.Host))
+}
+
+// rehearse imports the definitions into a queue in memory that has the existing ones. So bad ones
+// change nothing.
+func (d Definitions) rehearse(ctx context.Context, existing *Definitions, limits *budget.Budget) error {
+	q := broker.NewMemory()
+	if err := existing.Import(ctx, q); err != nil {
+		return err
+	}
+	d.Skipped = nil
+	return d.importWithin(ctx, q, limits)
+}
+
+// Import declares everything. As in RabbitMQ, an existing queue or exchange stays as it is. If it
+// differs from its definition, Import adds it to Skipped.
+func (d *Definitions) Import(ctx context.Context, q Queue) error {
+	return d.importWithin(ctx, q, unlimited())
+}
+
+// unlimited is the budget for the operator's own file, and for what exists already.
+func unlimited() *budget.Budget { return budget.New(1 << 50) }
+
+func (d *Definitions) importWithin(ctx context.Context, q Queue, limits *budget.Budget) error {
+	a := &amqpClient{budget: limits}
+	a.server.Queue = q
+	defer a.close(ctx)
+	before, err := readState(ctx, q, true)
+	if err != nil {
+		return err
+	}
+	steps := map[name][]step{}
+	add := func(h name, what string, declare func(*client.Channel) error, optional bool, excuse string) {
+		steps[h] = append(steps[h], step{what, declare, optional, excuse})
+	}
+	for _, x := range d.Exchanges {
+		add(x.Host, describe("exchange", x.Name, x.Host), x.declare, x.Name != "" && before.hasExchange(qualify(x.Host, x.Name)), "stays as it is")
+	}
+	for _, q := range d.Queues {
+		_, exists := before.queue(qualify(q.Host, q.Name))
+		add(q.Host, describe("queue", q.Name, q.Host), q.declare, exists, "stays as it is")
+	}
+	for _, b := range d.Bindings { // a file can't declare a topic
+		if b.usesMQTT() && vhost.Host(b.Host) != vhost.Default { // perhaps from an export of /
+			add(b.Host, b.String(), b.declare, true, "needs the vhost /, which MQTT uses")
+			continue
+		}
+		add(b.Host, b.String(), b.declare, strings.HasPrefix(string(b.Destination), mq.TopicPrefix), "needs the topic first")
+	}
+	for _, h := range d.Hosts {
+		if err := vhost.Host(h.Name).Check(); err != nil {
+			return badRequest("vhost %q: %v", h.Name, err)
+		}
+		if _, err := vhost.Host(h.Name).Declare(q); err != nil {
+			return err
+		}
+	}
+	if d.needsMQTTExchange() { // package mqtt may not have started yet
+		if _, err := front.Ask(q, mq.DeclareExchange{Exchange: mqttExchange, Type: mq.MQTT}); unlessRefused(err) != nil {
+			return err
+		}
+	}
+	for _, h := range slices.Sorted(maps.Keys(steps)) {
+		if exists, err := vhost.Host(h).Exists(q); !exists {
+			return cmp.Or(err, badRequest("%s: there is no such virtual host; add it to vhosts", steps[h][0].what))
+		}
+		if err := d.run(ctx, a, vhost.Host(h), steps[h]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// needsMQTTExchange reports whether a binding has the exchange of package mqtt at one of its ends.
+func (d *Definitions) needsMQTTExchange() bool {
+	isMQTT := func(x exchange) bool { return qualify(x.Host, x.Name) == mqttExchange }
+	usesMQTT := func(b binding) bool { return b.usesMQTT() && vhost.Host(b.Host) == vhost.Default }
+	return slices.ContainsFunc(d.Bindings, usesMQTT) && !slices.ContainsFunc(d.Exchanges, isMQTT)
+}
+
+// usesMQTT reports whether one end of a binding has the name of MQTT's exchange.
+func (b binding) usesMQTT() bool {
+	return b.Source == mqttExchange || b.Kind == "exchange" && b.Destination == mqttExchange
+}
+
+func qualify(host, thing name) string { return vhost.Host(host).Qualify(string(thing)) }
+
+// step declares one thing.
+type step struct {
+	what     string
+	declare  func(*client.Channel) error
+	optional bool // a refusal only skips it
+	excuse   string
+}
+
+func (d *Definitions) run(ctx context.Context, a *amqpClient, h vhost.Host, steps []step) error {
+	for len(steps) > 0 { // a refusal closes the channel
+		err := a.use(ctx, h, guest, func(ch *client.Channel) error {
+			for ; len(steps) > 0; steps = steps[1:] {
+				if err := steps[0].declare(ch); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		f, refused := err.(failure)
+		switch {
+		case !refused || f.status == http.StatusServiceUnavailable:
+			return err
+		case !steps[0].optional:
+			return badRequest("%s: %s", steps[0].what, strings.Map(printable, f.reason))
+		}
+		d.Skipped = append(d.Skipped, fmt.Sprintf("%s %s: %s", steps[0].what, steps[0].excuse, strings.Map(printable, f.reason)))
+		steps = steps[1:]
+	}
+	return nil
+}
+
+// printable keeps the names in a reason from controlling a terminal.
+func printable(r rune) rune {
+	if !unicode.IsPrint(r) {
+		return unicode.ReplacementChar
+	}
+	return r
+}
+
+// definitions returns what AMQP clients have declared, except exclusive queues.
+func (s *state) definitions(only vhost.Host) *Definitions {
+	d := &Definitions{Version: rabbitMQVersion, Queues: []queue{}, Exchanges: []exchange{}, Bindings: []binding{}}
+	covers := func(qualified string) bool {
+		h := hostOf(qualified)
+		return slices.Contains(s.hosts, h) && (only == "" || only == h)
+	}
+	for _, h := range s.hosts {
+		d.Hosts = append(d.Hosts, host{Name: name(h)})
+	}
+	exported := map[string]bool{}
+	for _, q := range s.Queues {
+		if covers(q.Name) && q.Options.Arguments != "" && q.Options.Owner == 0 && !strings.HasPrefix(vhost.Name(q.Name), "amq.") {
+			exported[q.Name], d.Queues = true, append(d.Queues, queueOf(q))
+		}
+	}
+	for _, x := range s.Exchanges {
+		plain := vhost.Name(x.Name)
+		if !covers(x.Name) || plain == "" {
+			continue
+		}
+		if !strings.HasPrefix(plain, "amq.") && x.Type != mq.MQTT {
+			d.Exchanges = append(d.Exchanges, exchangeOf(x))
+		}
+		for _, b := range x.Bindings {
+			_, toQueue := s.queue(b.Queue)
+			toTopic := !toQueue && strings.HasPrefix(b.Queue, mq.TopicPrefix)
+			if b.ToExchange || toTopic || exported[b.Queue] {
+				d.Bindings = append(d.Bindings, bindingOf(x, b))
+			}
+		}
+	}
+	return d
+}
+
+func (r *request) exportDefinitions() (any, error) {
+	d := r.definitions(r.host)
+	if r.host != "" { // the export of one host fits any host
+		d.Hosts = nil
+		d.move(func(name) name { return "" })
+	}
+	return d, nil
+}
+
+func (r *request) importDefinitions() (any, error) {
+	text, err := r.body()
+	if err != nil {
+		return nil, err
+	}
+	d, err := parseDefinitions(text, r.host)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.rehearse(r.http.Context(), r.definitions(""), r.shares.budget.Separate()); err != nil {
+		return nil, err
+	}
+	err = d.Import(context.WithoutCancel(r.http.Context()), r.Queue) // an impatient client must not leave half of it
+	for _, what := range d.Skipped {
+		slog.Warn("HTTP: the import of definitions skips " + what)
+	}
+	return status(http.StatusNoContent), err
+}

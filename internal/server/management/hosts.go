@@ -1,0 +1,85 @@
+package management
+
+import (
+	"errors"
+	"net/http"
+
+	"quorumlab/internal/server/vhost"
+	"quorumlab/mq"
+	"quorumlab/mq/front"
+)
+
+func (r *request) hostObjects() (list []object) {
+	for _, h := range r.hosts {
+		if r.covers(h) {
+			o := totals(r.queuesOf(h)...)
+			o["name"] = string(h)
+			o["description"] = ""
+			o["tags"] = []string{}
+			o["tracing"] = false
+			o["default_queue_type"] = "classic"
+			list = append(list, o)
+		}
+	}
+	return list
+}
+
+func (r *request) declareHost() (any, error) {
+	var settings struct {
+		QueueType string `json:"default_queue_type"`
+	}
+	if err := r.decode(&settings); err != nil {
+		return nil, err
+	}
+	if !isClassic(settings.QueueType) {
+		return nil, badRequest("default_queue_type: want classic; declare other queues with x-queue-type")
+	}
+	h := vhost.Host(r.names[0])
+	if err := h.Check(); err != nil {
+		return nil, badRequest("%v", err)
+	}
+	created, err := h.Declare(r.Queue)
+	return declared(!created), err
+}
+
+func isClassic(queueType string) bool {
+	return queueType == "" || queueType == "undefined" || queueType == "classic"
+}
+
+// deleteHost deletes the queues before the marker, so that no message outlives its host after a crash.
+// The second round deletes the exchanges, and the queues that clients have declared meanwhile.
+func (r *request) deleteHost() (any, error) {
+	if r.host == vhost.Default {
+		return nil, badRequest("the virtual host / can't be deleted")
+	}
+	err := r.deleteQueues(append(r.queuesOf(r.host), mq.ListedQueue{Name: r.host.Marker()}))
+	if err == nil {
+		r.state, err = readState(r.http.Context(), r.Queue, true)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, x := range r.Exchanges {
+		if hostOf(x.Name) == r.host {
+			err = errors.Join(err, unlessGone(front.Tell(r.Queue, mq.DeleteExchange{Exchange: x.Name})))
+		}
+	}
+	return status(http.StatusNoContent), errors.Join(err, r.deleteQueues(r.queuesOf(r.host)))
+}
+
+func (r *request) deleteQueues(list []mq.ListedQueue) error {
+	for _, q := range list {
+		if _, err := front.Ask(r.Queue, mq.DeleteQueue{Queue: q.Name}); unlessGone(err) != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// unlessGone ignores that another client was faster to delete something.
+func unlessGone(err error) error {
+	if errors.Is(err, mq.ErrUnknownQueue) || errors.Is(err, mq.ErrUnknownExchange) || errors.Is(err, mq.ErrUnknownBinding) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,78 @@
+package management
+
+import (
+	"fmt"
+	"strings"
+
+	"quorumlab/internal/server/vhost"
+	"quorumlab/mq"
+)
+
+// queueMetrics have the names of RabbitMQ's Prometheus plugin where that has one, so that alerts keep working.
+var queueMetrics = []struct {
+	name, help string
+	value      func(mq.ListedQueue) uint64
+}{
+	{"rabbitmq_queue_messages", "Messages that are ready or unacknowledged.", func(q mq.ListedQueue) uint64 { return q.Ready + q.Leased }},
+	{"rabbitmq_queue_messages_ready", "Messages that are ready for delivery.", func(q mq.ListedQueue) uint64 { return q.Ready }},
+	{"rabbitmq_queue_messages_unacked", "Messages that are delivered but not acknowledged.", func(q mq.ListedQueue) uint64 { return q.Leased }},
+	{"rabbitmq_queue_messages_ready_bytes", "Length of the bodies that are ready.", func(q mq.ListedQueue) uint64 { return q.ReadyBytes }},
+	{"rabbitmq_queue_consumers", "Consumers on all servers.", func(q mq.ListedQueue) uint64 { return q.Subscriptions }},
+	{"rabbitmq_queue_messages_published_total", "Messages that publishers have stored.", func(q mq.ListedQueue) uint64 { return q.Published }},
+	{"quorumlab_queue_delivered_total", "Deliveries.", func(q mq.ListedQueue) uint64 { return q.Delivered }},
+	{"quorumlab_queue_redelivered_total", "Deliveries that were not the first of their message.", func(q mq.ListedQueue) uint64 { return q.Redelivered }},
+	{"quorumlab_queue_acknowledged_total", "Acknowledged messages.", func(q mq.ListedQueue) uint64 { return q.Acknowledged }},
+	{"quorumlab_queue_dead_lettered_total", "Messages that became dead letters elsewhere.", func(q mq.ListedQueue) uint64 { return q.DeadLettered }},
+	{"quorumlab_queue_discarded_total", "Messages that the queue gave up and discarded.", func(q mq.ListedQueue) uint64 { return q.Discarded }},
+}
+
+// exposition is Prometheus' text format, version 0.0.4.
+type exposition struct {
+	strings.Builder
+	name string // of the current family
+}
+
+func (e *exposition) family(name, help string) *exposition {
+	kind := "gauge"
+	e.name = name
+	if strings.HasSuffix(name, "_total") {
+		kind = "counter"
+	}
+	fmt.Fprintf(e, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name, help, kind)
+	return e
+}
+
+var escapeLabel = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`).Replace
+
+// sample adds a value with pairs of labels and their values.
+func (e *exposition) sample(value any, labels ...string) {
+	var pairs []string
+	for i := 0; i < len(labels); i += 2 {
+		pairs = append(pairs, labels[i]+`="`+escapeLabel(strings.ToValidUTF8(labels[i+1], "\uFFFD"))+`"`)
+	}
+	if pairs == nil {
+		fmt.Fprintf(e, "%s %d\n", e.name, value)
+	} else {
+		fmt.Fprintf(e, "%s{%s} %d\n", e.name, strings.Join(pairs, ","), value)
+	}
+}
+
+func (r *request) metrics() (any, error) {
+	e, c := new(exposition), r.cluster
+	e.family("quorumlab_server_id", "Number of this server.").sample(c.ID)
+	e.family("quorumlab_leader_id", "Number of the leader; 0 if this server knows none.").sample(c.Leader)
+	e.family("quorumlab_servers", "Members of the cluster.").sample(len(c.Members))
+	e.family("quorumlab_servers_running", "Members that this server has heard from lately, and itself.").sample(len(c.Running))
+	e.family("quorumlab_applied_index", "Index of the last log entry that this server has applied.").sample(c.Applied)
+	e.family("quorumlab_publishers_blocked", "1 if publishers have to wait.").sample(min(len(r.blocked), 1))
+	for _, m := range queueMetrics {
+		e.family(m.name, m.help)
+		for _, q := range r.Queues {
+			host, name := vhost.Split(q.Name)
+			e.sample(m.value(q), "vhost", string(host), "queue", name)
+		}
+	}
+	view, err := r.readTopics()
+	topicMetrics(e, view)
+	return metricsText(e.String()), err
+}

@@ -1,0 +1,153 @@
+package management
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"quorumlab/internal/queue/topics"
+	"quorumlab/internal/queue/topics/records"
+	"quorumlab/internal/server/topicview"
+	"quorumlab/mq"
+	"quorumlab/mq/broker"
+)
+
+func (r *request) readTopics() (v topicview.View, err error) {
+	if err := r.usage.awaitRoom(topicsBytes); err != nil {
+		return v, err
+	}
+	err = r.Queue.Inspect(func(m *mq.Machine, _ broker.Status) { v = topicview.Of(m) })
+	return v, err
+}
+
+// topicObjects returns the topics and groups for the page.
+func topicObjects(v topicview.View) (all, groups []object) {
+	all, groups = []object{}, []object{}
+	for _, t := range v.Topics {
+		var offsets int64
+		for _, p := range t.Partitions {
+			offsets += p.End - p.Start
+		}
+		all = append(all, object{"name": t.Name, "partitions": len(t.Partitions), "records": offsets})
+	}
+	for _, g := range v.Groups {
+		if g.Readings == nil {
+			g.Readings = []topicview.Reading{{}}
+		}
+		for _, reading := range g.Readings {
+			var lag int64
+			for _, n := range reading.Lags {
+				lag += n
+			}
+			groups = append(groups, object{"name": g.Name, "topic": reading.Topic, "state": g.Phase.String(), "members": len(g.Members), "lag": lag})
+		}
+	}
+	return all, groups
+}
+
+// topicMetrics have the names of kafka_exporter.
+func topicMetrics(e *exposition, v topicview.View) {
+	partitions := func(value func(topics.Bounds) int64) {
+		for _, t := range v.Topics {
+			for i, p := range t.Partitions {
+				e.sample(value(p), "topic", t.Name, "partition", strconv.Itoa(i))
+			}
+		}
+	}
+	groups := func(values func(topicview.Reading) []int64) {
+		for _, g := range v.Groups {
+			for _, r := range g.Readings {
+				for i, value := range values(r) {
+					e.sample(value, "consumergroup", g.Name, "topic", r.Topic, "partition", strconv.Itoa(i))
+				}
+			}
+		}
+	}
+	e.family("kafka_topic_partition_oldest_offset", "The first offset of a partition.")
+	partitions(func(p topics.Bounds) int64 { return p.Start })
+	e.family("kafka_topic_partition_current_offset", "The offset after the last record of a partition.")
+	partitions(func(p topics.Bounds) int64 { return p.End })
+	e.family("kafka_consumergroup_current_offset", "The committed offset of a group; -1 if there is none.")
+	groups(func(r topicview.Reading) []int64 { return r.Offsets })
+	e.family("kafka_consumergroup_lag", "Offsets from the committed one, or else the first, to the end.")
+	groups(func(r topicview.Reading) []int64 { return r.Lags })
+	e.family("kafka_consumergroup_members", "Members of a group.")
+	for _, g := range v.Groups {
+		e.sample(len(g.Members), "consumergroup", g.Name)
+	}
+}
+
+// withTopic passes the topic in the query to a handler.
+func withTopic(handle func(*request, topics.TopicState) (any, error)) func(*request) (any, error) {
+	return func(r *request) (any, error) {
+		var t topics.TopicState
+		err := r.Queue.Inspect(func(m *mq.Machine, _ broker.Status) {
+			t = topicview.Read(m, topics.DescribeTopics{Topics: []string{r.http.URL.Query().Get("name")}})[0]
+		})
+		if t.Partitions == nil {
+			return nil, cmp.Or(err, error(failure{http.StatusNotFound, "not_found", "The topic doesn't exist."}))
+		}
+		return handle(r, t)
+	}
+}
+
+// peekTopic shows the last records, the newest first.
+func (r *request) peekTopic(t topics.TopicState) (any, error) {
+	if err := r.usage.awaitRoom(messagesBytes); err != nil {
+		return nil, err
+	}
+	opened := r.usage.share.Work.Reserve()
+	defer opened.Release()
+	codecs := records.Codecs{Reserve: opened.Await}
+	list, bytes := []object{}, 0
+	for i := 0; i < len(t.Partitions) && bytes < r.usage.share.GotBytes; i++ {
+		p := t.Partitions[i]
+		for from := max(p.Start, p.Stable-peekMessages); from < p.Stable; {
+			var f topics.Fetched
+			err := r.Queue.Inspect(func(m *mq.Machine, _ broker.Status) {
+				f = topicview.Fetch(m, topics.Partition{Topic: t.Name, Index: int32(i)}, from)
+			})
+			if err != nil || f.Batches == nil {
+				break
+			}
+			from = codecs.Visible(f.Batches, f.Aborted, from, func(record records.Record) {
+				o := payload(record.Value, peekBytes, false)
+				o["headers"], o["time"] = record.Headers(), record.Timestamp
+				o["notes"] = []string{fmt.Sprintf("partition %d, offset %d", i, record.Offset), fmt.Sprintf("key: %.200s", record.Key)}
+				list, bytes = append(list, o), bytes+len(record.Value)+peekBytes
+			})
+		}
+	}
+	slices.Reverse(list)
+	slices.SortStableFunc(list, func(a, b object) int { return cmp.Compare(b["time"].(int64), a["time"].(int64)) })
+	return list[:min(len(list), peekMessages)], nil
+}
+
+// produce appends a record to the first partition.
+func (r *request) produce(t topics.TopicState) (any, error) {
+	var m struct{ Payload string }
+	if err := cmp.Or(r.decode(&m), r.checkBlocked()); err != nil {
+		return nil, err
+	}
+	now := time.Now().UnixMilli()
+	batch := topics.NewBatch(topics.NoProducer, -1, false, now, topics.Record{Value: []byte(m.Payload)})
+	produced, err := topicview.Ask(r.Queue, topics.Produce{Partition: topics.Partition{Topic: t.Name}, Time: now, Batch: batch})
+	if produced.Code != 0 {
+		err = badRequest("%s", produced.Message)
+	}
+	return status(http.StatusNoContent), err
+}
+
+func (r *request) purgeTopic(t topics.TopicState) (_ any, err error) {
+	for i := 0; i < len(t.Partitions) && err == nil; i++ {
+		var trimmed topics.Trimmed
+		trimmed, err = topicview.Ask(r.Queue, topics.DeleteRecords{Partition: topics.Partition{Topic: t.Name, Index: int32(i)}, Before: -1})
+		if trimmed.Code != 0 {
+			err = badRequest("Kafka's error %d", trimmed.Code)
+		}
+	}
+	return status(http.StatusNoContent), err
+}
