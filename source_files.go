@@ -79,6 +79,7 @@ import "embed"
 //go:embed internal/text/strictjson/[^.]*.go
 //go:embed internal/text/table/[^.]*.go
 //go:embed internal/text/userfile/[^.]*.go
+//go:embed internal/text/wrap/[^.]*.go
 //go:embed internal/tools/README.md
 //go:embed internal/tools/check/[^.]*.go
 //go:embed internal/tools/cli/[^.]*.go

@@ -114,9 +114,9 @@ func TestWrap(t *testing.T) {
 		{"tab\tand\x00null", []string{"tab and null"}},
 	}
 	for _, test := range tests {
-		require.Equal(t, test.want, wrap(test.text, captionText, width), "%q", test.text)
+		require.Equal(t, test.want, wrapToFit(test.text, captionText, width), "%q", test.text)
 	}
-	require.Equal(t, []string{"a", "b", "c"}, wrap("abc", captionText, 0), "each line has a character at least")
+	require.Equal(t, []string{"a", "b", "c"}, wrapToFit("abc", captionText, 0), "each line has a character at least")
 	cut := shorten("a name that is far too long", captionText, width)
 	require.LessOrEqual(t, captionText.Width(cut), width)
 	require.Contains(t, cut, "…")

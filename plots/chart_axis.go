@@ -179,7 +179,7 @@ func (a Axis) nearest(v float64, axis plot.Axis) float64 {
 
 // wrapLabel breaks the label of an axis into lines of a length.
 func wrapLabel(label string, style text.Style, length vg.Length) string {
-	return strings.Join(wrap(clean(label), style, length), "\n")
+	return strings.Join(wrapToFit(clean(label), style, length), "\n")
 }
 
 // densestTicks returns up to ten round ticks of a linear x axis, as many as have room for their labels.

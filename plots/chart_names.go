@@ -23,7 +23,7 @@ func fitNames(names []string, style text.Style, room vg.Length) (text.Style, boo
 				return false
 			}
 		}
-		return len(wrap(name, style, room)) <= mostNameLines
+		return len(wrapToFit(name, style, room)) <= mostNameLines
 	}
 	for ; style.Font.Size >= smallestName; style.Font.Size-- {
 		if !slices.ContainsFunc(names, func(name string) bool { return !fits(name) }) {
@@ -45,7 +45,7 @@ func wrapNames(axis *plot.Axis, length vg.Length) {
 	style, _ := fitNames(names, axis.Tick.Label, room)
 	axis.Tick.Label.Font = style.Font
 	for i := range ticks {
-		ticks[i].Label = strings.Join(wrap(ticks[i].Label, style, room), "\n")
+		ticks[i].Label = strings.Join(wrapToFit(ticks[i].Label, style, room), "\n")
 	}
 	axis.Tick.Marker = plot.ConstantTicks(ticks)
 	if room < style.Width("W") {

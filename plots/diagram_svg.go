@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/google/renameio/v2/maybe"
+
+	"quorumlab/internal/text/wrap"
 )
 
 // Sizes in a diagram, in pixels.
@@ -192,7 +194,7 @@ func (p *diagramPainter) footnotes() []string {
 	var notes []string
 	add := func(text string) {
 		for _, line := range strings.Split(text, "\n") {
-			notes = append(notes, wrapLetters(line, int((p.scale.left+min(p.scale.wide, diagramWidth))/letterWidth))...)
+			notes = append(notes, wrap.Lines(line, int((p.scale.left+min(p.scale.wide, diagramWidth))/letterWidth))...)
 		}
 	}
 	for _, n := range p.Notes {
@@ -208,16 +210,4 @@ func (p *diagramPainter) footnotes() []string {
 		add(p.Caption)
 	}
 	return notes
-}
-
-// wrapLetters breaks a text into lines with a maximum number of letters.
-func wrapLetters(text string, letters int) (lines []string) {
-	line := ""
-	for _, word := range strings.Fields(text) {
-		if line != "" && len(line)+1+len(word) > letters {
-			lines, line = append(lines, line), ""
-		}
-		line = strings.TrimSpace(line + " " + word)
-	}
-	return append(lines, line)
 }

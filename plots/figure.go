@@ -88,7 +88,7 @@ type block struct {
 
 // textBlock returns a block with wrapped text. Its height is zero if the text is empty.
 func textBlock(s string, style text.Style, width vg.Length) block {
-	lines := wrap(s, style, width)
+	lines := wrapToFit(s, style, width)
 	lineHeight := 1.3 * style.Font.Size
 	return block{
 		height: vg.Length(len(lines)) * lineHeight,

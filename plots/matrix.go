@@ -131,7 +131,7 @@ func breakHead(name string, width vg.Length) []string {
 	if tickText.Width(name) <= width {
 		return []string{name}
 	}
-	lines := wrap(strings.ReplaceAll(name, "-", "- "), tickText, width)
+	lines := wrapToFit(strings.ReplaceAll(name, "-", "- "), tickText, width)
 	for i, line := range lines {
 		lines[i] = strings.ReplaceAll(line, "- ", "-")
 	}

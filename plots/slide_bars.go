@@ -248,7 +248,7 @@ func (t *barTable) drawNames(c draw.Canvas) {
 			c.StrokeLine2(gridLine, c.Min.X, top, c.Min.X+t.indent()-padding, top)
 		}
 		style := t.text
-		if vg.Length(len(wrap(r.name, style, t.groups)))*lineHeightOf(style) > height {
+		if vg.Length(len(wrapToFit(r.name, style, t.groups)))*lineHeightOf(style) > height {
 			style = slideSmallText
 		}
 		name := linesBlock(wrapAtMost(r.name, style, t.groups, int(height/lineHeightOf(style))), style)

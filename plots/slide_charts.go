@@ -138,11 +138,11 @@ func headline(s string, style text.Style, smallest vg.Length) block {
 	for style.Font.Size > smallest && style.Width(clean(s)) > slideWidth {
 		style.Font.Size -= 0.5
 	}
-	for style.Font.Size > smallest*0.88 && len(wrap(s, style, slideWidth)) > 2 {
+	for style.Font.Size > smallest*0.88 && len(wrapToFit(s, style, slideWidth)) > 2 {
 		style.Font.Size -= 0.5
 	}
 	width := slideWidth
-	if lines := wrap(s, style, width); len(lines) == 2 && style.Width(lines[1]) < slideWidth/5 { // no word stands alone
+	if lines := wrapToFit(s, style, width); len(lines) == 2 && style.Width(lines[1]) < slideWidth/5 { // no word stands alone
 		width *= 0.8
 	}
 	return linesBlock(wrapAtMost(s, style, width, 2), style)
@@ -152,7 +152,7 @@ func lineHeightOf(style text.Style) vg.Length { return 1.2 * style.Font.Size }
 
 // wrapAtMost is wrap with a limit on the lines. An ellipsis shows that some are missing.
 func wrapAtMost(s string, style text.Style, width vg.Length, most int) []string {
-	lines := wrap(s, style, width)
+	lines := wrapToFit(s, style, width)
 	most = max(most, 1)
 	if len(lines) <= most {
 		return lines

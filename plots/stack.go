@@ -271,7 +271,7 @@ func (l stackLayout) blocks(s stack) []block {
 func (l stackLayout) lineHeight() vg.Length { return 1.2 * l.text.Font.Size }
 
 func (l stackLayout) heightOf(g barGroup) vg.Length {
-	lines := vg.Length(len(wrap(g.name, l.text, l.groups)))
+	lines := vg.Length(len(wrapToFit(g.name, l.text, l.groups)))
 	return max(vg.Length(len(g.bars))*l.pitch, lines*l.lineHeight()) + 0.4*l.pitch
 }
 
@@ -280,7 +280,7 @@ func (l stackLayout) drawGroups(c draw.Canvas, p *plot.Plot, left vg.Length, gro
 	top := c.Max.Y
 	for _, g := range groups {
 		middle := top - l.heightOf(g)/2
-		lines := wrap(g.name, l.text, l.groups)
+		lines := wrapToFit(g.name, l.text, l.groups)
 		for i, line := range lines {
 			writeAround(c, l.text, left, middle+(vg.Length(len(lines)-1)/2-vg.Length(i))*l.lineHeight(), line)
 		}

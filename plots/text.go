@@ -42,8 +42,8 @@ func words(s string) (all []string) {
 	return all
 }
 
-// wrap breaks a text into lines of a maximum width, if possible between words.
-func wrap(s string, style text.Style, width vg.Length) []string {
+// wrapToFit breaks a text into lines of a maximum width, if possible between words.
+func wrapToFit(s string, style text.Style, width vg.Length) []string {
 	var lines []string
 	for paragraph := range strings.Lines(s) {
 		line := ""

@@ -206,7 +206,7 @@ func listText(w io.Writer, chosen []listKind) error {
 				title += ". " + k.source + ": " + t.Source
 			}
 			name := t.Name
-			for _, line := range wrap(title, columns-longest-2) {
+			for _, line := range fitTerminal(title, columns-longest-2) {
 				rows.Add(name, line)
 				name = ""
 			}

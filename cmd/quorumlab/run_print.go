@@ -18,6 +18,7 @@ import (
 	"quorumlab/internal/tools/hunt"
 	"quorumlab/lab"
 
+	"quorumlab/internal/text/wrap"
 	"quorumlab/linearizability"
 )
 
@@ -87,7 +88,7 @@ func describeRetries(operations int) string {
 // printField prints one line of a summary, wrapped to the width of help texts.
 func printField(w io.Writer, label, text string) {
 	const indent = 18
-	for _, line := range wrap(text, helpColumns-indent) {
+	for _, line := range wrap.Lines(text, helpColumns-indent) {
 		fmt.Fprintf(w, "  %-*s%s\n", indent-2, label, line)
 		label = ""
 	}

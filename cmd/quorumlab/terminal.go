@@ -3,11 +3,10 @@ package main
 import (
 	"io"
 	"os"
-	"strings"
-	"unicode/utf8"
 
 	"golang.org/x/term"
 
+	"quorumlab/internal/text/wrap"
 	"quorumlab/linearizability"
 )
 
@@ -29,25 +28,14 @@ func terminalColumns(w io.Writer) int {
 	return columns
 }
 
-// wrap breaks a text into lines of at most width characters. Without room for a few words it
-// returns a single line.
-func wrap(text string, width int) (lines []string) {
-	const narrowest = 20
-	if width < narrowest {
+// fitTerminal breaks text into lines of at most width characters. It returns a single line if width
+// is too small for a few words, as it is when the output is not a terminal.
+func fitTerminal(text string, width int) []string {
+	const minWidth = 20
+	if width < minWidth {
 		return []string{text}
 	}
-	line := ""
-	for word := range strings.FieldsSeq(text) {
-		if line != "" && utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) > width {
-			lines = append(lines, line)
-			line = ""
-		}
-		if line != "" {
-			line += " "
-		}
-		line += word
-	}
-	return append(lines, line)
+	return wrap.Lines(text, width)
 }
 
 // Escape sequences.

@@ -52,9 +52,9 @@ func TestStatus(t *testing.T) {
 	assert.False(t, log.due())
 }
 
-func TestWrap(t *testing.T) {
-	assert.Equal(t, []string{"The leader crashes,", "twice"}, wrap("The leader crashes, twice", 20))
-	assert.Equal(t, []string{"The leader crashes, twice"}, wrap("The leader crashes, twice", 0), "not a terminal")
+func TestFitTerminal(t *testing.T) {
+	assert.Equal(t, []string{"The leader crashes,", "twice"}, fitTerminal("The leader crashes, twice", 20))
+	assert.Equal(t, []string{"The leader crashes, twice"}, fitTerminal("The leader crashes, twice", 0), "not a terminal")
 }
 
 // TestSweepProgress: the progress line omits situations if the protocol reports none.

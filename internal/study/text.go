@@ -11,12 +11,12 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"quorumlab/internal/study/stats"
 	"quorumlab/internal/text/digits"
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/table"
+	"quorumlab/internal/text/wrap"
 )
 
 // lineWidth is that of wrapped text. It leaves room for the indentation of go test.
@@ -48,7 +48,7 @@ func layOut(before []string, tables string, after []string) string {
 	wrapAll := func(paragraphs []string) (wrapped []string) {
 		for _, p := range paragraphs {
 			if p != "" {
-				wrapped = append(wrapped, wrap(p)+"\n")
+				wrapped = append(wrapped, strings.Join(wrap.Lines(p, lineWidth), "\n")+"\n")
 			}
 		}
 		return wrapped
@@ -175,23 +175,6 @@ func (e Estimate) decimals() int {
 		return usual
 	}
 	return min(max(usual, -int(math.Floor(math.Log10(width)))), usual+2)
-}
-
-func wrap(text string) string {
-	var lines []string
-	line := ""
-	for word := range strings.FieldsSeq(strings.ReplaceAll(text, " %", "\x00%")) { // keeps "10 %" together
-		switch {
-		case line == "":
-			line = word
-		case utf8.RuneCountInString(line+" "+word) > lineWidth:
-			lines = append(lines, line)
-			line = word
-		default:
-			line += " " + word
-		}
-	}
-	return strings.ReplaceAll(strings.Join(append(lines, line), "\n"), "\x00", " ")
 }
 
 // FileName returns a name for the files of the study, without an extension: "steady-p50-p99-by-servers".

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/study"
+	"quorumlab/internal/text/wrap"
 )
 
 // Summary is what a comparison has found, in the order in which to read it. Its JSON fields are
@@ -83,12 +84,14 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	s := r.Summary()
 	var b strings.Builder
 	row := func(text string, values [2]string) {
-		lines := wrap(text, summaryColumns-2*valueColumns)
+		lines := wrap.Indented(text, indentation(text), summaryColumns-2*valueColumns)
 		last := len(lines) - 1
 		lines[last] = fmt.Sprintf("%-*s%*s%*s", summaryColumns-2*valueColumns, lines[last], valueColumns, values[0], valueColumns, values[1])
 		b.WriteString(strings.TrimRight(strings.Join(lines, "\n"), " ") + "\n")
 	}
-	say := func(text string) { b.WriteString(strings.Join(wrap(text, summaryColumns), "\n") + "\n") }
+	say := func(text string) {
+		b.WriteString(strings.Join(wrap.Indented(text, indentation(text), summaryColumns), "\n") + "\n")
+	}
 	section := func(heading string, findings []Finding) {
 		if len(findings) > 0 {
 			b.WriteString("\n")
@@ -124,16 +127,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	return err
 }
 
-// wrap breaks a text into lines, which all have its indentation.
-func wrap(text string, width int) []string {
-	indent := text[:len(text)-len(strings.TrimLeft(text, " "))]
-	var lines []string
-	for word := range strings.FieldsSeq(text) {
-		if last := len(lines) - 1; last >= 0 && len(lines[last])+1+len(word) <= width {
-			lines[last] += " " + word
-		} else {
-			lines = append(lines, indent+word)
-		}
-	}
-	return lines
+// indentation returns the leading spaces of text.
+func indentation(text string) string {
+	return text[:len(text)-len(strings.TrimLeft(text, " "))]
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"strings"
 	"time"
+
+	"quorumlab/internal/text/wrap"
 )
 
 // Telling is a story whose acts have been played.
@@ -44,7 +46,7 @@ const lineWidth = 80
 // WriteText writes the story for a terminal. Accounts can be long, so they are optional.
 func (t *Telling) WriteText(w io.Writer, accounts bool) error {
 	var b strings.Builder
-	part := func(heading, text string) { fmt.Fprintf(&b, "\n%s\n%s", heading, wrap(text, "  ")) }
+	part := func(heading, text string) { fmt.Fprintf(&b, "\n%s\n%s", heading, indented(text)) }
 	fmt.Fprintf(&b, "%s: %s\n", t.Story.Name, t.Story.Title)
 	part("What to watch", t.Story.Watch)
 	part("What happens", t.Story.Happens)
@@ -64,7 +66,7 @@ func (t *Telling) WriteText(w io.Writer, accounts bool) error {
 	part("Why", t.Story.Why)
 	fmt.Fprintf(&b, "\nFurther reading\n")
 	for _, source := range t.Story.Read {
-		b.WriteString(wrap("- "+source, "  "))
+		b.WriteString(indented("- " + source))
 	}
 	part("A question", t.Story.Question)
 	_, err := io.WriteString(w, b.String())
@@ -98,22 +100,13 @@ func (t *Telling) writeAct(b *strings.Builder, a Act, o Outcome, account bool) {
 	}
 }
 
-// wrap breaks paragraphs into lines that begin with an indent.
-func wrap(text, indent string) string {
+// indented wraps and indents each line of text.
+func indented(text string) string {
 	var b strings.Builder
 	for paragraph := range strings.SplitSeq(text, "\n") {
-		line := indent
-		for word := range strings.FieldsSeq(paragraph) {
-			if len(line)+1+len(word) > lineWidth && line != indent {
-				b.WriteString(line + "\n")
-				line = indent
-			}
-			if line != indent {
-				line += " "
-			}
-			line += word
+		for _, line := range wrap.Indented(paragraph, "  ", lineWidth) {
+			b.WriteString(line + "\n")
 		}
-		b.WriteString(line + "\n")
 	}
 	return b.String()
 }

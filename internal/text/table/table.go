@@ -6,7 +6,8 @@ import (
 	"io"
 	"strings"
 	"text/tabwriter"
-	"unicode/utf8"
+
+	"quorumlab/internal/text/wrap"
 )
 
 // Table is a table of text.
@@ -62,15 +63,7 @@ func (t *Table) heading() [][]string {
 	var wrapped [][]string
 	most := 0
 	for _, name := range t.Rows[0] {
-		var lines []string
-		for _, word := range strings.Fields(name) {
-			last := len(lines) - 1
-			if last >= 0 && utf8.RuneCountInString(lines[last]+" "+word) <= t.Wrap {
-				lines[last] += " " + word
-			} else {
-				lines = append(lines, word)
-			}
-		}
+		lines := wrap.Lines(name, t.Wrap)
 		wrapped = append(wrapped, lines)
 		most = max(most, len(lines))
 	}
