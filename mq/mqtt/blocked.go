@@ -32,10 +32,12 @@ func (c *connection) hold(a arrival, pass func(arrival)) (kept bool) {
 	_, publishes := a.Packet.(*packets.Publish)
 	_, disconnects := a.Packet.(*packets.Disconnect)
 	_, changed := c.gateway.Blocked()
+	blocked := changed != nil
+	mustWait := publishes && blocked && !a.deletesRetained() // deleting a retained message may free memory
 	h := &c.held
 	h.mu.Lock()
-	kept = publishes && changed != nil && !a.deletesRetained() || (publishes || disconnects) && h.passed != nil
-	if !kept {
+	mustKeepOrder := (publishes || disconnects) && h.passed != nil // earlier packets are waiting
+	if !mustWait && !mustKeepOrder {
 		h.mu.Unlock()
 		return false
 	}
