@@ -1,15 +1,16 @@
 package node
 
-// Content says what a message between servers carries, for comparisons of protocols and for the rules of Raft.
+// Content classifies a message between servers. Protocol comparisons and the Raft rule checker use
+// it to interpret messages without knowing their types.
 type Content struct {
-	Entries   int  // log entries that the receiver should store
-	Heartbeat bool // a leader's sign of life, without entries
-	Rejection bool // refuses an earlier message, or says that entries are missing
-	Candidacy bool // the sender runs for election
-	PreVote   bool // with Candidacy: it only asks whether it could win; with Vote: it answers that
-	Vote      bool // grants or refuses a vote or promise
+	Entries   int  // number of log entries that the receiver should store
+	Heartbeat bool // a leader's heartbeat, which carries no entries
+	Rejection bool // rejects an earlier request, or reports missing entries
+	Candidacy bool // the sender is standing for election
+	PreVote   bool // with Candidacy, a pre-vote request; with Vote, a pre-vote response
+	Vote      bool // grants or denies a vote, or a Paxos promise
 }
 
-// ContentReporter is implemented by messages that describe their content. Comparisons take
-// other messages to have none.
+// ContentReporter is implemented by messages that describe their content. Any other message is
+// treated as having a zero [Content].
 type ContentReporter interface{ Content() Content }

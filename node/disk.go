@@ -5,19 +5,19 @@ import "errors"
 // Sync identifies one sync of a disk. Syncs are numbered from 1; zero means none.
 type Sync uint64
 
-// Errors that a disk reports, besides fs.ErrNotExist. They may be wrapped, so compare
-// with errors.Is.
+// These errors are returned by a [Disk], in addition to fs.ErrNotExist. They may be wrapped, so
+// test for them with errors.Is.
 var (
 	// ErrIO means that a read, write or sync failed. After a failed write, the content
 	// of the file is unknown.
 	ErrIO = errors.New("input/output error")
-	// ErrNoSpace means that the disk is full. The refused write changed nothing.
+	// ErrNoSpace means that the disk is full. The rejected write had no effect.
 	ErrNoSpace = errors.New("no space left on device")
 )
 
-// Disk is a flat folder of named files. A read sees all earlier writes. Data is durable
-// only once a sync that covers it has completed without error. After a crash, an
-// arbitrary part of the other data remains.
+// Disk is a flat directory of named files. A read sees all earlier writes, but data is durable only
+// after a sync that covers it has completed without error. After a crash, an arbitrary subset of
+// the unsynced data remains.
 type Disk interface {
 	// Read returns the content of a file. The caller may keep the slice but must not
 	// change it. If the file doesn't exist, the error is fs.ErrNotExist.
@@ -31,14 +31,14 @@ type Disk interface {
 	// After a crash, the file has either the old content or the new, never a mixture.
 	// Like any write, it is durable only after a sync. It copies the data.
 	Replace(name string, data []byte) error
-	// Truncate cuts a file to its first size bytes. If the file doesn't exist, the
-	// error is fs.ErrNotExist. If it is shorter than size, nothing changes.
+	// Truncate shortens a file to its first size bytes, and does nothing if the file is already
+	// shorter. If the file doesn't exist, the error is fs.ErrNotExist.
 	Truncate(name string, size int) error
 	// Remove deletes a file. If the file doesn't exist, the error is fs.ErrNotExist.
 	Remove(name string) error
-	// Sync starts making all earlier writes durable, in every file. The handler's
-	// Synced method gets the result. Several syncs may be in progress; they complete one
-	// after another, in the order in which they were started. Under load, wait for the
-	// last one before you start the next, which covers all writes in between.
+	// Sync starts making all earlier writes durable, in every file, and later reports the result to
+	// [Handler.Synced]. Multiple syncs may be in flight, and they complete in the order in which
+	// they were started. Under load, wait for the pending sync before starting the next, so that a
+	// single sync covers all the writes in between.
 	Sync() Sync
 }

@@ -2,51 +2,56 @@ package node
 
 import "time"
 
-// Insight is what a server is waiting for and counting, for pictures that show why things happen. A zero
-// field means that the server has no such thing now.
+// Insight exposes a server's internal progress, such as its election timer and the votes it has
+// collected, so that diagrams can show why the server acts. A zero field does not apply to the
+// server in its current state.
 type Insight struct {
-	// Role is for servers whose Status has none, such as "acceptor".
+	// Role names the server's role, such as "acceptor", if its [Status] does not report a role.
 	Role string `json:"role,omitempty"`
-	// Summary says in a few words what the server must remember besides its term and log, such as
-	// "voted for S3". Commas separate lines.
+	// Summary briefly describes the server's persistent state other than its term and log, such as
+	// "voted for S3". Each comma starts a new line in the diagram.
 	Summary string `json:"summary,omitempty"`
-	// Accepted is the proposal that an acceptor without a log has accepted: its number as Term, and its value as Command.
+	// Accepted is the proposal that a single-decree acceptor has accepted. Term is the proposal
+	// number, and Command is the value.
 	Accepted LogEntry `json:"-"`
-	// Synced means that the disk holds everything that the server has written.
+	// Synced reports whether all of the server's writes are durable.
 	Synced bool `json:"-"`
 
-	// Timer makes the server suspect a failure. It is never set to more than Timeout.
+	// Timer identifies the timer whose expiry makes the server suspect a failure, and Timeout is
+	// the maximum duration of that timer.
 	Timer   Timer         `json:"-"`
 	Timeout time.Duration `json:"timeout,omitempty"`
 
-	// Votes are the servers whose votes or promises a candidate has. It wins with Needed.
+	// Votes lists the servers that have sent this candidate a vote or promise, and Needed is the
+	// number required to win.
 	Votes  []ID `json:"votes,omitempty"`
 	Needed int  `json:"needed,omitempty"`
-	// Vote names them if they are not the usual ones of Words.Vote, such as "pre-vote".
+	// Vote overrides Words.Vote as the name for the votes being collected, such as "pre-vote".
 	Vote string `json:"vote,omitempty"`
 
-	Followers []Progress `json:"followers,omitempty"` // of a leader
+	Followers []Progress `json:"followers,omitempty"` // set only by a leader
 }
 
-// Progress is what a leader knows about the log of a follower.
+// Progress is the leader's view of a follower's log.
 type Progress struct {
 	Server ID     `json:"server"`
-	Match  uint64 `json:"match"`          // the follower has confirmed this entry
-	Next   uint64 `json:"next,omitempty"` // the leader sends this entry next
+	Match  uint64 `json:"match"`          // highest index that the follower has acknowledged
+	Next   uint64 `json:"next,omitempty"` // index of the next entry that the leader will send
 }
 
-// InsightReporter is implemented by handlers that give an Insight.
+// InsightReporter is implemented by handlers that report an [Insight].
 type InsightReporter interface{ Insight() Insight }
 
-// Explainer is implemented by messages that say in plain words what they carry.
+// Explainer is implemented by messages that describe themselves in plain English.
 type Explainer interface {
-	// Explain completes the sentence "S1 receives ... from S2", for example with "a heartbeat".
+	// Explain returns a noun phrase, such as "a heartbeat", that completes the sentence "S1
+	// receives ... from S2".
 	Explain() string
 }
 
-// Refuser is implemented by messages that can say no, such as the answer to a request for a vote.
-// Pictures give a refusal its own mark.
+// Refuser is implemented by responses that can reject a request, such as a RequestVote response.
+// Diagrams show rejections with a distinct symbol.
 type Refuser interface {
-	// Refuses reports whether this message refuses the request that it answers.
+	// Refuses reports whether this response rejects the request.
 	Refuses() bool
 }

@@ -1,9 +1,9 @@
 package node
 
-// Invariant is a property that a protocol always has, for people to read.
+// Invariant is the human-readable description of a property that a protocol must always satisfy.
 type Invariant struct {
-	Name string `json:"name"` // as in a Violation
-	Text string `json:"text"` // one sentence
+	Name string `json:"name"` // matches Violation.Invariant
+	Text string `json:"text"` // the property, stated in one sentence
 }
 
 // InvariantLister is implemented by checkers that list the invariants that they check.

@@ -1,29 +1,33 @@
 package node
 
-// Legend explains the names that a protocol uses, for pages.
+// Legend tells the player and the HTML reports how to present a protocol's messages and state.
 type Legend struct {
-	Replies []string `json:"replies"` // message types that answer others between servers; their symbols are hollow
+	// Replies lists the message types that are responses between servers. They are drawn as hollow
+	// symbols.
+	Replies []string `json:"replies"`
 	Fields  []Field  `json:"fields"`
 	Words   Words    `json:"words"`
 }
 
-// Words are a protocol's terms for what pictures show. Pages have neutral ones for those that are empty.
+// Words contains a protocol's terms for the concepts that diagrams show. An empty field defaults to
+// a protocol-neutral term.
 type Words struct {
-	Vote      string `json:"vote,omitempty"`      // what a candidate collects
-	Entry     string `json:"entry,omitempty"`     // a place in the log
-	Committed string `json:"committed,omitempty"` // what a decided entry is
-	Timer     string `json:"timer,omitempty"`     // Insight.Timer
-	Match     string `json:"match,omitempty"`     // Progress.Match
-	Next      string `json:"next,omitempty"`      // Progress.Next
-	Term      string `json:"term,omitempty"`      // explains the number on an entry
+	Vote      string `json:"vote,omitempty"`      // name of a response that supports a candidate, such as "promise"
+	Entry     string `json:"entry,omitempty"`     // name of a log position, such as "slot"
+	Committed string `json:"committed,omitempty"` // adjective for a decided entry, such as "chosen"
+	Timer     string `json:"timer,omitempty"`     // name of Insight.Timer
+	Match     string `json:"match,omitempty"`     // name of Progress.Match
+	Next      string `json:"next,omitempty"`      // name of Progress.Next
+	Term      string `json:"term,omitempty"`      // explanation of the number shown on each entry
 }
 
-// Field is a value in a server's description of itself, which its String method returns.
+// Field describes one name=value pair in the result of a server's String method.
 type Field struct {
-	Name   string `json:"name"`   // in the description, such as vote in "vote=3"
-	Title  string `json:"title"`  // on the page, such as votedFor
-	Server bool   `json:"server"` // the value is a server's ID; 0 is none
+	Name   string `json:"name"`   // name in the string, such as "vote" for "vote=3"
+	Title  string `json:"title"`  // name to display, such as "votedFor"
+	Server bool   `json:"server"` // whether the value is a server ID, where 0 means none
 }
 
-// LegendReporter is implemented by handlers that explain their names. Pages show other names as they are.
+// LegendReporter is implemented by handlers that provide a [Legend]. Names that the legend does not
+// cover are displayed unchanged.
 type LegendReporter interface{ Legend() Legend }

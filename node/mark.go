@@ -1,6 +1,6 @@
 package node
 
-// Mark names a situation that a batch of runs should reach, such as a split vote. A
-// handler passes it to Env.Note when the situation occurs. If no run reaches a mark,
-// the batch has not tested that situation. Marks are constants.
+// Mark names a coverage point: a rare event, such as a split vote, that a sweep should reach. A
+// handler passes the Mark to [Env.Note] when the event occurs, so that the sweep can report which
+// cases it has exercised. Declare marks as constants.
 type Mark string

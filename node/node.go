@@ -8,20 +8,21 @@ import (
 // ID identifies a machine. Zero means "none" or "unknown".
 type ID int32
 
-// Message is what machines send to each other. Each message of a paper is one small
-// struct. A message and everything it points to must not change after it was sent,
-// because the receiver gets the same value, not a copy.
+// Message is a value that one machine sends to another, typically a small struct for each message
+// type in the protocol's paper. The receiver gets the same value rather than a copy, so neither a
+// message nor anything it points to may be modified after it is sent.
 type Message any
 
-// Sizer is implemented by messages that know their length on the wire. It matters where
-// bandwidth or cost per byte is simulated. Messages without it count as 64 bytes.
+// Sizer is implemented by messages that report their size on the wire, which the simulator uses for
+// bandwidth limits and per-byte CPU costs. Other messages are assumed to be 64 bytes long.
 type Sizer interface {
 	// Size returns the message's length in bytes.
 	Size() int
 }
 
-// TypeNamer is implemented by messages of which one Go type stands for many types, such as
-// JSON objects. Faults, reports and the player use the name instead of the Go type.
+// TypeNamer is implemented by messages that use a single Go type for many message types, such as
+// JSON objects. Faults, reports and the player use the result of TypeName instead of the name of
+// the Go type.
 type TypeNamer interface{ TypeName() string }
 
 // Timer identifies one of a handler's timers. Each protocol declares its own, counting
@@ -44,8 +45,8 @@ type Handler interface {
 	Synced(s Sync, err error)
 }
 
-// Factory makes the handler of a machine that boots. It may store env but must not use
-// it before Start is called.
+// Factory creates the handler for a machine that is booting. It may store env, but must not use env
+// before Start is called.
 type Factory func(env Env) Handler
 
 // Env is a handler's only connection to its environment. It may be used only while one
@@ -53,10 +54,10 @@ type Factory func(env Env) Handler
 type Env interface {
 	// ID returns the ID of this machine.
 	ID() ID
-	// Now reads the clock of this machine: the time since an arbitrary moment. The
-	// clock may drift and may jump forwards or backwards.
+	// Now returns the time on this machine's clock, measured from an arbitrary origin. The clock
+	// may drift, and may jump forwards or backwards.
 	Now() time.Duration
-	// Rand returns the random numbers of this machine.
+	// Rand returns this machine's random number generator.
 	Rand() *rand.Rand
 	// Send sends a message; a machine may send to itself. Send never fails or blocks,
 	// but the message may be lost.
@@ -73,26 +74,28 @@ type Env interface {
 	// Note reports an interesting event to observers, such as a new leader, a commit or
 	// an installed snapshot. It has no effect on the run.
 	Note(event any)
-	// Exit ends the process, for example because its disk can no longer be trusted. The
-	// current call runs to its end, but has no further effect, and no other call
-	// follows. Messages that were already sent still leave. Files keep what was
-	// written, because only the process ends.
+	// Exit terminates the process, for example because its disk can no longer be trusted. The
+	// current handler call runs to completion but has no more effects, and the handler is not
+	// called again. Messages that were already sent are unaffected, and unsynced writes are
+	// preserved because the machine itself keeps running.
 	Exit(reason error)
 }
 
 // DisconnectHandler is implemented by handlers that want to know when a peer may have
 // stopped. On a real network, the connections of a process close when it ends.
 type DisconnectHandler interface {
-	// Disconnected reports that a connection from a peer has closed, after all messages
-	// that came over it. It is only a hint: the peer may be alive, and connect again.
+	// Disconnected reports that a connection from peer has closed. It is called after all messages
+	// from that connection have been delivered. It is only a hint, because the peer may still be
+	// alive and reconnect.
 	Disconnected(peer ID)
 }
 
-// Leader is implemented by handlers of protocols with a leader. Faults use it to find
-// the leader, and statistics to count leader changes.
+// Leader is implemented by handlers of leader-based protocols. The simulator uses it to aim faults
+// at the leader and to count leader changes.
 type Leader interface {
-	// Leads reports whether this handler considers itself the leader, and in which term
-	// or ballot round. If two handlers do, the one with the higher term is newer. Servers
-	// may share a round; the Term of Status has one leader.
+	// Leads reports whether this handler considers itself the leader, and in which term or ballot
+	// round. If two handlers claim to lead, the higher term identifies the newer leader. Unlike
+	// Status.Term, the returned term need not be unique to one leader, because Paxos proposers can
+	// share a round.
 	Leads() (term uint64, leads bool)
 }

@@ -5,68 +5,74 @@ import (
 	"time"
 )
 
-// Status describes a server in the terms of its protocol, for pictures, reports and
-// checks. A zero field means that the protocol has no such thing or doesn't report it.
+// Status is a protocol-independent summary of a server's state, used by diagrams, reports and
+// checkers. A zero field means that the protocol lacks the concept or does not report it.
 type Status struct {
 	Role     Role
-	RoleName string // the protocol's own word, such as "pre-candidate"
-	// Term, or ballot, is higher for newer leaders. A term has at most one leader, and runs
-	// check that if the handler is a [Leader] too. Leave it zero if several servers may lead in the same one.
+	RoleName string // protocol-specific name of the role, such as "pre-candidate"
+	// Term is the server's term or ballot, which is higher for newer leaders. If the handler also
+	// implements [Leader], every run checks that each term has at most one leader, so leave Term
+	// zero if the protocol allows multiple leaders in a term.
 	Term     uint64
-	TermName string // for people to read: "term 5"
+	TermName string // display name of Term, such as "term 5"
 
-	// The log holds the entries from First to Last. Those up to Committed are known to be
-	// chosen, and those up to Applied have been applied to the state machine.
+	// First and Last are the indexes of the oldest and newest log entries. Committed is the highest
+	// index known to be committed, and Applied is the highest index applied to the state machine.
 	First, Last, Committed, Applied uint64
 
-	Members []ID // voting members; empty while the membership changes
+	Members []ID // voting members; empty during a membership change
 }
 
-// Role is a server's role, as far as all protocols have it in common.
+// Role is a protocol-independent server role.
 type Role uint8
 
 const (
 	NoRole Role = iota
 	FollowerRole
-	CandidateRole // wants to become leader
+	CandidateRole // is trying to become the leader
 	LeaderRole
 )
 
-// StatusReporter is implemented by handlers that describe themselves. Other handlers
-// also appear in pictures, but without their role and log.
+// StatusReporter is implemented by handlers that report a [Status]. Other handlers still appear in
+// diagrams, but without a role or log.
 type StatusReporter interface {
 	Status() Status
 }
 
-// PaceReporter is implemented by handlers with a leader and a Status that promise not to starve while
-// clients keep them busy: a follower catches up, and a leadership transfer or a change of members
-// completes, once nothing prevents it. Runs check that.
+// PaceReporter is implemented by handlers that guarantee progress under sustained client load: a
+// lagging follower catches up, and a leadership transfer or membership change completes, unless a
+// fault prevents it. Runs check this guarantee if the handler also implements [Leader] and
+// [StatusReporter].
 type PaceReporter interface {
 	Pace() Pace
 }
 
-// Pace says how long a server may rightly wait. The zero value promises nothing.
+// Pace specifies how long a correct server may wait before it makes progress. The zero value makes
+// no guarantee.
 type Pace struct {
-	Heartbeat time.Duration // the longest time between two messages from the leader to a follower
-	Retry     time.Duration // the shortest election timeout plus Heartbeat; a lost message is repeated by then
-	Transfer  time.Duration // until a leader gives up a leadership transfer
-	// Received is how many bytes of a snapshot the server has received so far. It makes progress
-	// while they grow, although it applies nothing.
+	Heartbeat time.Duration // maximum interval between the leader's messages to a follower
+	// Retry is the time within which a lost message is retransmitted: the minimum election timeout
+	// plus Heartbeat.
+	Retry    time.Duration
+	Transfer time.Duration // timeout after which a leader abandons a leadership transfer
+	// Received is the number of snapshot bytes that the server has received so far. While this
+	// number grows, the server is making progress even though it applies no entries.
 	Received int
 }
 
-// LogReporter is implemented by handlers whose log can be shown in pictures.
+// LogReporter is implemented by handlers whose log can be shown in diagrams.
 type LogReporter interface {
 	// LogEntry returns the entry at an index from Status.First to Status.Last.
 	LogEntry(index uint64) LogEntry
 }
 
-// LogEntry is an entry of a log, for people to read.
+// LogEntry is the human-readable form of a log entry.
 type LogEntry struct {
-	Term     uint64 // or ballot in which it was proposed; zero if there is no entry
-	TermName string // for people to read, such as 1.5; empty means the number
+	Term     uint64 // term or ballot in which the entry was proposed; zero for a hole in the log
+	TermName string // display name of Term, such as "1.5"; if empty, the number is shown
 	Text     string
-	// Command is the client's command. An entry without one has a Name, such as "no-op".
+	// Command is the client command in the entry. If there is no command, Name describes the entry
+	// instead, such as "no-op".
 	Command string
 	Name    string
 }
@@ -74,47 +80,48 @@ type LogEntry struct {
 // TimerNamer is implemented by handlers that name their timers.
 type TimerNamer interface{ TimerName(t Timer) string }
 
-// DamageReporter is implemented by handlers that notice damage to their disks.
+// DamageReporter is implemented by handlers that detect disk corruption.
 type DamageReporter interface {
-	// Damaged reports whether the server has found damage that isn't repaired yet.
+	// Damaged reports whether the server has detected corruption that it has not yet repaired.
 	Damaged() bool
 }
 
-// MessageLister is implemented by handlers that list their messages.
+// MessageLister is implemented by handlers that list their message types.
 type MessageLister interface {
-	// MessageTypes returns the names of the message types without their package, the
-	// most important first. Pictures give the first ones the most distinct colours.
+	// MessageTypes returns the unqualified names of the message types, most important first.
+	// Diagrams assign the most distinct colours to the first types.
 	MessageTypes() []string
 }
 
-// PurposeLister is implemented by handlers that say what the messages between servers are for.
-// Faults can then single out answers, requests for votes, and so on.
+// PurposeLister is implemented by handlers that classify their messages by [Purpose]. This lets a
+// fault target a class of messages, such as vote requests, in any protocol.
 type PurposeLister interface {
-	// MessagePurposes returns the message types for each purpose as in FaultTargets.
+	// MessagePurposes returns the message types for each purpose, in the format of
+	// FaultTargets.Messages.
 	MessagePurposes() [Purposes]string
 }
 
-// FaultTargets names the parts of a protocol that faults can single out: messages with one
-// purpose, and files.
+// FaultTargets lists the messages and files of a protocol that faults can target individually.
 type FaultTargets struct {
-	// Messages has the message types for each purpose, joined by +. It is empty if there is none.
+	// Messages contains the names of the message types for each purpose, joined by "+". An element
+	// is empty if no message serves that purpose.
 	Messages [Purposes]string
-	// Files are small files with a checksum, which are replaced as a whole.
+	// Files lists the protocol's small, checksummed files that are always replaced as a whole.
 	Files []string
 }
 
-// Purpose is what a message between servers is for.
+// Purpose is the protocol-independent function of a message between servers.
 type Purpose int
 
 const (
-	Replicate  Purpose = iota // a leader sends commands to store
-	Replicated                // the answer
-	AskVote                   // a candidate asks for votes or promises
-	Vote                      // the answer
-	Commit                    // a leader tells what is committed
-	CatchUp                   // a server gets what it has missed
-	CaughtUp                  // it asks for more
-	Alive                     // a follower answers a leader that sent no commands
+	Replicate  Purpose = iota // the leader sends commands for a follower to store
+	Replicated                // the response to Replicate
+	AskVote                   // a candidate requests votes or promises
+	Vote                      // the response to AskVote
+	Commit                    // the leader announces which entries are committed
+	CatchUp                   // a lagging server is sent the state that it missed
+	CaughtUp                  // a lagging server requests more state
+	Alive                     // a follower responds to a heartbeat
 	Purposes                  // the number of purposes
 )
 

@@ -1,11 +1,11 @@
 package node
 
-// Violation is a broken invariant of a protocol. The protocol's invariant checker
-// returns it as an error. A protocol that finds one of its own invariants broken panics
-// with it, and the simulator reports it with the seed, the time and the machine.
+// Violation is an error that describes a broken protocol invariant. Invariant checkers return a
+// Violation, and a handler that detects an inconsistency in its own state panics with one. In both
+// cases, the simulator reports the violation with the seed, the time and the machine.
 type Violation struct {
-	Invariant string // as the paper calls it: "Election Safety", "Log Matching", ...
-	Detail    string // which servers, entries and values
+	Invariant string // name used in the paper, such as "Election Safety"
+	Detail    string // the servers, entries and values involved
 }
 
 func (v *Violation) Error() string { return v.Invariant + ": " + v.Detail }

@@ -1,8 +1,8 @@
 package node
 
-// Voter is implemented by messages that can give a vote or a promise to a candidate, for pictures
-// and for the rules of Raft.
+// Voter is implemented by messages that can grant a vote or a Paxos promise to a candidate.
+// Diagrams and the Raft rule checker use it to count votes.
 type Voter interface {
-	// Votes reports whether this message does.
+	// Votes reports whether this message grants a vote or promise.
 	Votes() bool
 }
