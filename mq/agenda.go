@@ -54,8 +54,8 @@ func (a *agenda) remove(q *queue) {
 	}
 }
 
-// take removes the queues in which something may be due, and returns them sorted by name.
-func (a *agenda) take(now time.Duration) (due []*queue) {
+// perform removes the queues in which something may be due, and returns them sorted by name.
+func (a *agenda) popDue(now time.Duration) (due []*queue) {
 	for len(*a) > 0 && (*a)[0].wake <= now {
 		due = append(due, heap.Pop(a).(*queue))
 	}
@@ -85,7 +85,7 @@ func (a *agenda) due() time.Duration {
 
 // expireQueues ends what is due in the queues, sorted by name, and then deletes unused queues.
 func (m *Machine) expireQueues() {
-	due := m.agenda.take(m.clock.now)
+	due := m.agenda.popDue(m.clock.now)
 	for _, q := range due {
 		q.expire(m)
 	}

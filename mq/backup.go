@@ -109,12 +109,12 @@ func NewBackup(env node.Env, config BackupConfig, machine rsm.StateMachine) *Bac
 }
 
 // Start implements node.Handler.
-func (b *Backup) Start() { b.env.SetTimer(TakeOverTimer, b.firstWait()) }
+func (b *Backup) Start() { b.env.SetTimer(TakeOverTimer, b.initialTimeout()) }
 
-// firstWait is the timeout of a starting server. It doesn't know whether it has run
+// initialTimeout is the timeout of a starting server. It doesn't know whether it has run
 // before and lost its state. It therefore waits longer than a server that has the
 // state, which should take over first.
-func (b *Backup) firstWait() time.Duration {
+func (b *Backup) initialTimeout() time.Duration {
 	wait := 2 * b.config.Timeout
 	if b.env.ID() != b.config.Servers[0] {
 		wait += b.config.Timeout
@@ -181,7 +181,7 @@ func (b *Backup) receiveRequest(from node.ID, r rsm.Request) {
 	b.applied++
 	b.log = append(b.log, r)
 	if len(b.log) > maxUpdates {
-		b.keepNothing() // no backup is listening; if one appears, it gets the whole state
+		b.discardLog() // no backup is listening; if one appears, it gets the whole state
 	}
 	b.env.SetTimer(ShipTimer, 0)
 }
@@ -189,7 +189,7 @@ func (b *Backup) receiveRequest(from node.ID, r rsm.Request) {
 // maxUpdates is the maximum number of commands that a primary keeps for its backup.
 const maxUpdates = 10_000
 
-func (b *Backup) keepNothing() {
+func (b *Backup) discardLog() {
 	b.log = nil
 	b.base = b.applied
 	b.sent = b.applied
@@ -204,7 +204,7 @@ func (b *Backup) takeOver() {
 	b.primary = true
 	b.joined = true
 	b.applied = 0
-	b.keepNothing()
+	b.discardLog()
 	b.heartbeat()
 }
 
@@ -265,7 +265,7 @@ func (b *Backup) receiveUpdateReply(m UpdateReply) {
 	switch {
 	case !b.primary || m.View != b.view:
 	case !m.Joined || m.Applied < b.base:
-		b.keepNothing()
+		b.discardLog()
 		b.env.Send(b.other(), State{View: b.view, Applied: b.applied, Snapshot: b.executor.Snapshot()})
 	case m.Applied <= b.applied:
 		b.log = b.log[m.Applied-b.base:]

@@ -27,7 +27,7 @@ func (b *Backup) Legend() node.Legend {
 func (b *Backup) Insight() node.Insight {
 	in := node.Insight{Role: b.role(), Timer: TakeOverTimer, Timeout: b.config.Timeout}
 	if b.view == 0 {
-		in.Timeout = b.firstWait()
+		in.Timeout = b.initialTimeout()
 	}
 	return in
 }

@@ -80,28 +80,28 @@ func decodeBatched(command []byte, decode func([]byte) Command) Command {
 
 // Result returns the answers to the first commands, in order. They share the memory of
 // the answer.
-func (c Batch) Result(answer []byte) ([][]byte, error) {
-	r, err := readAnswer(answer)
+func (c Batch) Result(response []byte) ([][]byte, error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return nil, err
 	}
-	var answers [][]byte
+	var responses [][]byte
 	for rest := c.commands; len(r.rest) > 0; {
 		if len(rest) == 0 {
-			return nil, refuse(ErrMalformed, "more answers than commands")
+			return nil, errorf(ErrMalformed, "more answers than commands")
 		}
 		_, rest = cutBatched(rest)
-		answers = append(answers, r.bytes())
+		responses = append(responses, r.bytes())
 	}
-	return answers, r.finish()
+	return responses, r.finish()
 }
 
 func (m *Machine) applyBatch(c Batch) ([]byte, *Error) {
-	answers := append(m.answers[:0], 0)
-	for rest := c.commands; len(rest) > 0 && len(answers) < MaxBatchAnswer; {
+	responses := append(m.responses[:0], 0)
+	for rest := c.commands; len(rest) > 0 && len(responses) < MaxBatchAnswer; {
 		var command []byte
 		command, rest = cutBatched(rest)
-		answers = appendAnswer(answers, m.answerPart(decodeBatched(command, m.decodeOnce)))
+		responses = appendResponse(responses, m.executeNested(decodeBatched(command, m.decodeOnce)))
 	}
-	return m.finishAnswer(answers, &m.answers), nil
+	return m.finishResponse(responses, &m.responses), nil
 }

@@ -96,7 +96,7 @@ func decodeLabelledBinding(r *reader) binding {
 
 func checkLabel(label string) *Error {
 	if len(label) > maxArgumentBytes || label == NoLabel {
-		return refuse(ErrBadPattern, "Label: must have at most %d bytes, and not be NoLabel", maxArgumentBytes)
+		return errorf(ErrBadPattern, "Label: must have at most %d bytes, and not be NoLabel", maxArgumentBytes)
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func (m *Machine) target(name string, toExchange bool) (t target, err *Error) {
 	if toExchange {
 		x, ok := m.exchanges.get(name)
 		if !ok {
-			return t, refuse(ErrUnknownExchange, "%q", name)
+			return t, errorf(ErrUnknownExchange, "%q", name)
 		}
 		return target{exchange: x}, nil
 	}
@@ -119,19 +119,19 @@ func (m *Machine) target(name string, toExchange bool) (t target, err *Error) {
 	if marked, ok := markTopic(name); ok && m.hasTopic(marked) {
 		return target{topic: marked}, nil
 	}
-	return t, refuse(ErrUnknownQueue, "%q", name)
+	return t, errorf(ErrUnknownQueue, "%q", name)
 }
 
 // Result decodes the answer. Declared.Created tells whether the binding is new.
-func (c Bind) Result(answer []byte) (Declared, error) { return readDeclared(answer) }
+func (c Bind) Result(response []byte) (Declared, error) { return readDeclared(response) }
 
 // Result decodes the answer.
-func (c Unbind) Result(answer []byte) error { return readDone(answer) }
+func (c Unbind) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applyBind(c Bind) ([]byte, *Error) {
 	x, ok := m.exchanges.get(c.Exchange)
 	if !ok {
-		return nil, refuse(ErrUnknownExchange, "%q", c.Exchange)
+		return nil, errorf(ErrUnknownExchange, "%q", c.Exchange)
 	}
 	if err := x.kind.checkPattern(c.Pattern); err != nil {
 		return nil, err
@@ -147,24 +147,24 @@ func (m *Machine) applyBind(c Bind) ([]byte, *Error) {
 	if !bound {
 		m.bind(x, p, boundTarget{c.Pattern, c.Label, t})
 	}
-	return declaredAnswer(!bound), nil
+	return declaredResponse(!bound), nil
 }
 
 func (m *Machine) applyUnbind(c Unbind) ([]byte, *Error) {
 	x, ok := m.exchanges.get(c.Exchange)
 	if !ok {
-		return nil, refuse(ErrUnknownExchange, "%q", c.Exchange)
+		return nil, errorf(ErrUnknownExchange, "%q", c.Exchange)
 	}
 	name := c.Queue
 	if c.ToExchange {
 		name = exchangePrefix + name
 	}
-	chosen := x.chosenBy(c, name)
+	chosen := x.matchingBindings(c, name)
 	if marked, ok := markTopic(name); ok && chosen == nil {
-		chosen = x.chosenBy(c, marked)
+		chosen = x.matchingBindings(c, marked)
 	}
 	if chosen == nil {
-		return nil, refuse(ErrUnknownBinding, "of %q to %q by %q", c.Queue, c.Exchange, c.Pattern)
+		return nil, errorf(ErrUnknownBinding, "of %q to %q by %q", c.Queue, c.Exchange, c.Pattern)
 	}
 	for _, b := range chosen {
 		m.unbind(x, b)
@@ -172,19 +172,19 @@ func (m *Machine) applyUnbind(c Unbind) ([]byte, *Error) {
 	if x.unused() {
 		m.deleteExchange(x)
 	}
-	return doneAnswer, nil
+	return doneResponse, nil
 }
 
-// chosenBy returns the bindings to the target with a name that the command removes.
-func (x *exchange) chosenBy(c Unbind, name string) (all []boundTarget) {
+// matchingBindings returns the bindings to the target with a name that the command removes.
+func (x *exchange) matchingBindings(c Unbind, name string) (all []boundTarget) {
 	label := c.Label
 	if label == NoLabel {
 		label = ""
 	}
 	first, _ := x.search(c.Pattern, name, label)
 	for b := range x.bindings.from(first) {
-		labelFits := c.Label == "" || b.label == label
-		if b.pattern != c.Pattern || b.name() != name || !labelFits {
+		labelMatches := c.Label == "" || b.label == label
+		if b.pattern != c.Pattern || b.name() != name || !labelMatches {
 			break
 		}
 		all = append(all, b)

@@ -118,14 +118,14 @@ func (m *Machine) removeSource(x *exchange, b boundTarget) {
 }
 
 // unbindAll removes the bindings to a deleted queue, log, topic or exchange.
-func (m *Machine) unbindAll(gone target) {
-	sources := m.sources[gone]
+func (m *Machine) unbindAll(deleted target) {
+	sources := m.sources[deleted]
 	if sources == nil {
 		return
 	}
 	var unused []*exchange
 	for _, s := range sources.appendTo(nil) {
-		m.unbind(s.exchange, boundTarget{s.pattern, s.label, gone})
+		m.unbind(s.exchange, boundTarget{s.pattern, s.label, deleted})
 		if s.exchange.unused() {
 			unused = append(unused, s.exchange)
 		}

@@ -54,15 +54,15 @@ type Consumer struct {
 	held      []Lease // by the owner, oldest first
 	poll      time.Duration
 
-	settlements []settlement // not yet confirmed, oldest first
-	underWay    int          // number of settlements in the current request
-	apart       int          // number of settlements that must be sent one by one
-	remembered  map[uint64]bool
-	memory      []uint64 // the remembered messages, oldest first
+	settlements     []settlement // not yet confirmed, oldest first
+	inFlight        int          // number of settlements in the current request
+	unbatched       int          // number of settlements that must be sent one by one
+	remembered      map[uint64]bool
+	rememberedOrder []uint64 // the remembered messages, oldest first
 
-	asked time.Duration           // when the current receive was sent
-	said  time.Duration           // when the current settlement was sent
-	ends  map[Lease]time.Duration // when the held leases expire
+	receiveSentAt  time.Duration           // when the current receive was sent
+	settleSentAt   time.Duration           // when the current settlement was sent
+	leaseDeadlines map[Lease]time.Duration // when the held leases expire
 }
 
 // NewConsumer returns a consumer. Call Start to begin.
@@ -76,10 +76,10 @@ func NewConsumer(env node.Env, config ConsumerConfig, events ConsumerEvents) *Co
 	}
 	return &Consumer{
 		env: env, config: config, events: events, poll: config.Poll,
-		receiving:  NewSession(env, config.ClientConfig, config.Timers[0]),
-		settling:   NewSession(env, config.ClientConfig, config.Timers[1]),
-		remembered: make(map[uint64]bool),
-		ends:       make(map[Lease]time.Duration),
+		receiving:      NewSession(env, config.ClientConfig, config.Timers[0]),
+		settling:       NewSession(env, config.ClientConfig, config.Timers[1]),
+		remembered:     make(map[uint64]bool),
+		leaseDeadlines: make(map[Lease]time.Duration),
 	}
 }
 
@@ -93,12 +93,12 @@ func (c *Consumer) Receive(from node.ID, m node.Message) bool {
 	if !ok {
 		return false
 	}
-	if answer, ok := c.receiving.Receive(from, r); ok {
-		c.received(answer)
+	if response, ok := c.receiving.Receive(from, r); ok {
+		c.received(response)
 		return true
 	}
-	if answer, ok := c.settling.Receive(from, r); ok {
-		c.settled(answer)
+	if response, ok := c.settling.Receive(from, r); ok {
+		c.settled(response)
 		return true
 	}
 	return false
@@ -123,13 +123,13 @@ func (c *Consumer) Timeout(t node.Timer) bool {
 func (c *Consumer) receive() {
 	n := c.config.Prefetch - len(c.held)
 	if n > 0 && !c.receiving.Busy() {
-		c.asked = c.env.Now()
+		c.receiveSentAt = c.env.Now()
 		c.receiving.Ask(Receive{Queue: c.config.Queue, Consumer: c.config.Consumer, Max: n, Lease: c.config.Lease})
 	}
 }
 
-func (c *Consumer) received(answer []byte) {
-	received, err := Receive{}.Result(answer)
+func (c *Consumer) received(response []byte) {
+	received, err := Receive{}.Result(response)
 	if err != nil && c.events.Failed != nil {
 		c.events.Failed(err)
 	}
@@ -142,7 +142,7 @@ func (c *Consumer) received(answer []byte) {
 	for _, d := range received.Deliveries {
 		c.held = append(c.held, d.Lease)
 		if received.Lease > 0 {
-			c.ends[d.Lease] = c.asked + received.Lease
+			c.leaseDeadlines[d.Lease] = c.receiveSentAt + received.Lease
 		}
 	}
 	for _, d := range received.Deliveries {
@@ -164,9 +164,9 @@ func (c *Consumer) remember(message uint64) {
 		return
 	}
 	c.remembered[message] = true
-	c.memory = append(c.memory, message)
-	if len(c.memory) > c.config.Remember {
-		delete(c.remembered, c.memory[0])
-		c.memory = c.memory[1:]
+	c.rememberedOrder = append(c.rememberedOrder, message)
+	if len(c.rememberedOrder) > c.config.Remember {
+		delete(c.remembered, c.rememberedOrder[0])
+		c.rememberedOrder = c.rememberedOrder[1:]
 	}
 }

@@ -74,7 +74,7 @@ type Producer struct {
 	highest  uint64   // the highest number in use
 	ready    bool     // whether highest is known
 	waiting  [][]byte // oldest first
-	underWay int      // number of messages in the current command
+	inFlight int      // number of messages in the current command
 	sent     bool     // whether the current command has been sent with its number
 	pausing  bool     // because a queue is full
 }
@@ -103,7 +103,7 @@ func (p *Producer) Start() {
 // Publish sends a message. The message must not change afterwards.
 func (p *Producer) Publish(message []byte) {
 	p.waiting = append(p.waiting, message)
-	p.proceed()
+	p.sendNext()
 }
 
 // Receive handles a message from the network. It returns false if the message was not
@@ -113,16 +113,16 @@ func (p *Producer) Receive(from node.ID, m node.Message) bool {
 	if !ok {
 		return false
 	}
-	answer, ok := p.session.Receive(from, r)
+	response, ok := p.session.Receive(from, r)
 	if !ok {
 		return false
 	}
 	if !p.ready {
-		p.resume(answer)
+		p.resume(response)
 	} else {
-		p.answered(answer)
+		p.handleResponse(response)
 	}
-	p.proceed()
+	p.sendNext()
 	return true
 }
 
@@ -134,12 +134,12 @@ func (p *Producer) Timeout(t node.Timer) bool {
 	}
 	p.pausing = false
 	p.session.Timeout()
-	p.proceed()
+	p.sendNext()
 	return true
 }
 
-func (p *Producer) resume(answer []byte) {
-	state, err := DescribeProducer{}.Result(answer)
+func (p *Producer) resume(response []byte) {
+	state, err := DescribeProducer{}.Result(response)
 	if err != nil {
 		p.session.Ask(DescribeProducer{Producer: p.config.Producer})
 		return
@@ -154,13 +154,13 @@ func (p *Producer) resume(answer []byte) {
 	p.ready = true
 }
 
-// proceed sends the next messages unless a command is in progress.
-func (p *Producer) proceed() {
+// sendNext sends the next messages unless a command is in progress.
+func (p *Producer) sendNext() {
 	if !p.ready || p.pausing || p.session.Busy() || len(p.waiting) == 0 {
 		return
 	}
-	if p.underWay == 0 {
-		p.underWay = min(len(p.waiting), p.config.Batch)
+	if p.inFlight == 0 {
+		p.inFlight = min(len(p.waiting), p.config.Batch)
 		p.sent = false
 	}
 	number, batch := p.number(), p.batch()
@@ -171,7 +171,7 @@ func (p *Producer) proceed() {
 	p.sent = true
 }
 
-func (p *Producer) batch() [][]byte { return p.waiting[:p.underWay:p.underWay] }
+func (p *Producer) batch() [][]byte { return p.waiting[:p.inFlight:p.inFlight] }
 
 // number returns the number of the current command.
 func (p *Producer) number() Number {
@@ -195,9 +195,9 @@ func (p *Producer) command(n Number, batch [][]byte) Command {
 	return Append{Log: p.config.Log, Partition: p.config.Partition, Number: n, Records: records}
 }
 
-// answered handles the answer to the current command.
-func (p *Producer) answered(answer []byte) {
-	value, repetition, err := readOnce(answer)
+// handleResponse handles the answer to the current command.
+func (p *Producer) handleResponse(response []byte) {
+	value, repetition, err := readOnce(response)
 	if errors.Is(err, ErrQueueFull) && p.config.FullPause > 0 {
 		p.pausing = true
 		p.env.SetTimer(p.config.Timer, p.config.FullPause)
@@ -212,7 +212,7 @@ func (p *Producer) answered(answer []byte) {
 		return
 	}
 	number, batch := p.number(), p.batch()
-	p.waiting, p.underWay = p.waiting[p.underWay:], 0
+	p.waiting, p.inFlight = p.waiting[p.inFlight:], 0
 	if err != nil {
 		if p.events.Refused != nil {
 			p.events.Refused(number, batch, err)

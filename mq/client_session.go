@@ -23,7 +23,7 @@ type ClientConfig struct {
 	Reconnect time.Duration
 }
 
-func (c ClientConfig) filled() ClientConfig {
+func (c ClientConfig) withDefaults() ClientConfig {
 	if c.TryTimeout == 0 {
 		c.TryTimeout = 100 * time.Millisecond
 	}
@@ -37,17 +37,17 @@ func (c ClientConfig) filled() ClientConfig {
 // answer. It is part of a client's handler, which passes it the messages and the
 // expiries of one timer.
 type Session struct {
-	env      node.Env
-	config   ClientConfig
-	timer    node.Timer
-	client   rsm.Client
-	since    time.Duration // when the command was first sent in this session
-	patience time.Duration // how long to wait before opening a new session
+	env            node.Env
+	config         ClientConfig
+	timer          node.Timer
+	client         rsm.Client
+	since          time.Duration // when the command was first sent in this session
+	reconnectAfter time.Duration // how long to wait before opening a new session
 }
 
 // NewSession returns a session that uses the given timer.
 func NewSession(env node.Env, config ClientConfig, timer node.Timer) *Session {
-	return &Session{env: env, config: config.filled(), timer: timer}
+	return &Session{env: env, config: config.withDefaults(), timer: timer}
 }
 
 // Busy reports whether a command is in progress.
@@ -61,15 +61,15 @@ func (s *Session) Ask(c Command) {
 		config := rsm.ClientConfig{Servers: s.config.Servers, Timeout: s.config.TryTimeout, Pause: s.config.Pause, AskAgain: true}
 		s.client = rsm.NewClient(config, s.env.Rand().IntN(len(config.Servers)))
 	}
-	s.since, s.patience = s.env.Now(), s.config.Reconnect
-	s.take(s.client.Begin(rsm.Request{Client: last.Client, Sequence: last.Sequence + 1, Command: Encode(c), ReadOnly: c.ReadOnly()}))
+	s.since, s.reconnectAfter = s.env.Now(), s.config.Reconnect
+	s.perform(s.client.Begin(rsm.Request{Client: last.Client, Sequence: last.Sequence + 1, Command: Encode(c), ReadOnly: c.ReadOnly()}))
 }
 
 func (s *Session) newID() rsm.ClientID { return rsm.ClientID(s.env.Rand().Uint64() | 1) }
 
 // Receive handles a server's reply. If it answers the current command, Receive returns
 // the answer.
-func (s *Session) Receive(from node.ID, r rsm.Reply) (answer []byte, ok bool) {
+func (s *Session) Receive(from node.ID, r rsm.Reply) (response []byte, ok bool) {
 	if r.Status != rsm.OK && r.Status != rsm.Refused {
 		r.Status = rsm.NotLeader // an unknown status doesn't say whether the command was applied
 	}
@@ -77,12 +77,12 @@ func (s *Session) Receive(from node.ID, r rsm.Reply) (answer []byte, ok bool) {
 		return nil, false
 	}
 	if next, ended := s.client.Receive(from, r); !ended {
-		s.take(next)
+		s.perform(next)
 		return nil, false
 	}
 	s.env.StopTimer(s.timer)
 	if r.Status != rsm.OK {
-		return errorAnswer(&Error{Code: ErrRefused}), true
+		return errorResponse(&Error{Code: ErrRefused}), true
 	}
 	return r.Result, true
 }
@@ -92,16 +92,16 @@ func (s *Session) Timeout() {
 	if !s.Busy() {
 		return
 	}
-	if s.patience > 0 && s.env.Now()-s.since >= s.patience {
+	if s.reconnectAfter > 0 && s.env.Now()-s.since >= s.reconnectAfter {
 		// Each new session waits twice as long. Otherwise a client would never get an
 		// answer from a service that is slower than the client's patience.
 		s.client.Request.Client, s.client.Request.Sequence = s.newID(), 1
-		s.since, s.patience = s.env.Now(), 2*s.patience
+		s.since, s.reconnectAfter = s.env.Now(), 2*s.reconnectAfter
 	}
-	s.take(s.client.Timeout())
+	s.perform(s.client.Timeout())
 }
 
-func (s *Session) take(next rsm.Step) {
+func (s *Session) perform(next rsm.Step) {
 	if next.To != 0 {
 		s.env.Send(next.To, s.client.Request)
 	}

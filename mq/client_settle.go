@@ -31,21 +31,21 @@ func (c *Consumer) Settle(l Lease, how Settlement) {
 	if how == Acknowledging {
 		c.remember(l.Message)
 	}
-	c.say(settlement{lease: l, how: how})
+	c.enqueue(settlement{lease: l, how: how})
 }
 
 // Extend asks for a lease to last at least until the timeout after the service has
 // received this request. The owner keeps the message.
 func (c *Consumer) Extend(l Lease, timeout time.Duration) {
-	c.say(settlement{l, Extending, timeout})
+	c.enqueue(settlement{l, Extending, timeout})
 }
 
 // Postpone returns a message that should be delivered again only after a delay.
 func (c *Consumer) Postpone(l Lease, delay time.Duration) {
-	c.say(settlement{l, Postponing, delay})
+	c.enqueue(settlement{l, Postponing, delay})
 }
 
-func (c *Consumer) say(s settlement) {
+func (c *Consumer) enqueue(s settlement) {
 	c.settlements = append(c.settlements, s)
 	c.settle()
 }
@@ -64,7 +64,7 @@ func (c *Consumer) settle() {
 	if c.settling.Busy() || len(c.settlements) == 0 {
 		return
 	}
-	if c.apart > 0 {
+	if c.unbatched > 0 {
 		c.dropLate()
 	}
 	if len(c.settlements) == 0 {
@@ -73,12 +73,12 @@ func (c *Consumer) settle() {
 	first := c.settlements[0]
 	var leases []Lease
 	for _, s := range c.settlements[:min(len(c.settlements), MaxBatch)] {
-		if s.how != first.how || s.timeout != first.timeout || c.apart > 0 && len(leases) == 1 {
+		if s.how != first.how || s.timeout != first.timeout || c.unbatched > 0 && len(leases) == 1 {
 			break
 		}
 		leases = append(leases, s.lease)
 	}
-	c.underWay, c.said = len(leases), c.env.Now()
+	c.inFlight, c.settleSentAt = len(leases), c.env.Now()
 	switch first.how {
 	case Returning:
 		c.settling.Ask(Return{Queue: c.config.Queue, Consumer: c.config.Consumer, Leases: leases})
@@ -93,16 +93,16 @@ func (c *Consumer) settle() {
 
 // settled handles the answer to the current settlements. If one of several leases was
 // invalid, the command had no effect, and the settlements are sent again one by one.
-func (c *Consumer) settled(answer []byte) {
-	_, err := readAnswer(answer)
-	n := c.underWay
-	c.underWay = 0
+func (c *Consumer) settled(response []byte) {
+	_, err := readResponse(response)
+	n := c.inFlight
+	c.inFlight = 0
 	if err != nil && n > 1 {
-		c.apart = n
+		c.unbatched = n
 		c.settle()
 		return
 	}
-	c.apart = max(0, c.apart-n)
+	c.unbatched = max(0, c.unbatched-n)
 	done := c.settlements[:n:n]
 	c.settlements = c.settlements[n:]
 	for _, s := range done {
@@ -110,7 +110,7 @@ func (c *Consumer) settled(answer []byte) {
 		case s.how != Extending || err != nil:
 			c.drop(s.lease)
 		case slices.Contains(c.held, s.lease):
-			c.ends[s.lease] = c.said + s.timeout
+			c.leaseDeadlines[s.lease] = c.settleSentAt + s.timeout
 		}
 	}
 	c.settle()
@@ -130,17 +130,17 @@ func (c *Consumer) dropLate() {
 	var late []settlement
 	kept := c.settlements[:0:0]
 	for _, s := range c.settlements {
-		if end, known := c.ends[s.lease]; known && now >= end {
+		if end, known := c.leaseDeadlines[s.lease]; known && now >= end {
 			late = append(late, s)
 			continue
 		}
 		kept = append(kept, s)
 	}
-	c.settlements, c.apart = kept, min(c.apart, len(kept))
+	c.settlements, c.unbatched = kept, min(c.unbatched, len(kept))
 	for _, s := range late {
 		c.drop(s.lease)
 		if c.events.Settled != nil {
-			c.events.Settled(s.lease, s.how, refuse(ErrLeaseExpired, "by the consumer's clock"))
+			c.events.Settled(s.lease, s.how, errorf(ErrLeaseExpired, "by the consumer's clock"))
 		}
 	}
 	if len(late) > 0 {
@@ -150,7 +150,7 @@ func (c *Consumer) dropLate() {
 
 // drop removes a lease from the held leases.
 func (c *Consumer) drop(l Lease) {
-	delete(c.ends, l)
+	delete(c.leaseDeadlines, l)
 	if i := slices.Index(c.held, l); i >= 0 {
 		c.held = slices.Delete(c.held, i, i+1)
 	}

@@ -86,16 +86,16 @@ func (c *clock) advance(s stamp) (outage time.Duration) {
 	return outage
 }
 
-// excuse keeps unused queues and silent producers longer by a time in which clients could not reach
+// discountOutage keeps unused queues and silent producers longer by a time in which clients could not reach
 // the service. RabbitMQ doesn't count such time for x-expires either.
-func (m *Machine) excuse(outage time.Duration) {
+func (m *Machine) discountOutage(outage time.Duration) {
 	for _, q := range m.queues.sorted {
 		if q.options.Expires > 0 {
 			q.used += outage
 		}
 	}
 	for p := m.producers.oldest; p != nil; p = p.newer {
-		p.heard += outage
+		p.lastSeen += outage
 	}
 	m.topics.Excuse(outage)
 }

@@ -42,7 +42,7 @@ func decodeCommit(r *reader) Commit {
 }
 
 // Result decodes the answer.
-func (c Commit) Result(answer []byte) error { return readDone(answer) }
+func (c Commit) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applyCommit(c Commit) ([]byte, *Error) {
 	_, p, err := m.partition(c.Log, c.Partition)
@@ -53,15 +53,15 @@ func (m *Machine) applyCommit(c Commit) ([]byte, *Error) {
 	if err != nil {
 		return nil, err
 	}
-	if first, count := g.share(i); c.Partition < first || c.Partition >= first+count {
-		return nil, refuse(ErrNotAssigned, "%d in generation %d of group %q", c.Partition, g.generation, c.Group)
+	if first, count := g.assignment(i); c.Partition < first || c.Partition >= first+count {
+		return nil, errorf(ErrNotAssigned, "%d in generation %d of group %q", c.Partition, g.generation, c.Group)
 	}
 	if c.Offset > p.end {
-		return nil, refuse(ErrOffsetOutOfRange, "Offset %d: must be at most %d", c.Offset, p.end)
+		return nil, errorf(ErrOffsetOutOfRange, "Offset %d: must be at most %d", c.Offset, p.end)
 	}
 	offset := &g.committed[c.Partition]
 	offset.offset, offset.known = max(offset.offset, c.Offset), true
-	return doneAnswer, nil
+	return doneResponse, nil
 }
 
 // DescribeGroup asks for the state of a group.
@@ -85,8 +85,8 @@ func (c DescribeGroup) kind() kind { return kindDescribeGroup }
 func (c DescribeGroup) appendTo(b []byte) []byte { return appendBytes(appendBytes(b, c.Log), c.Group) }
 
 // Result decodes the answer.
-func (c DescribeGroup) Result(answer []byte) (GroupState, error) {
-	r, err := readAnswer(answer)
+func (c DescribeGroup) Result(response []byte) (GroupState, error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return GroupState{}, err
 	}

@@ -50,8 +50,8 @@ func WithoutHeaders(properties []byte, names ...string) []byte {
 	return append(table.Append(slices.Clone(before), slices.DeleteFunc(fields, unwanted)...), rest...)
 }
 
-// named appends the queues that have one of the names, each of them once, sorted by name.
-func (m *Machine) named(targets []target, names []string) []target {
+// marked appends the queues that have one of the names, each of them once, sorted by name.
+func (m *Machine) appendQueues(targets []target, names []string) []target {
 	for _, name := range names {
 		if q, ok := m.queues.get(name); ok {
 			targets = append(targets, target{queue: q})

@@ -66,16 +66,16 @@ type DeathCount struct {
 	Copies   []string // its other keys, see HeaderCC
 }
 
-// letter is the part of a message that only dead letters have.
-type letter struct {
+// deadLetter is the part of a message that only dead letters have.
+type deadLetter struct {
 	Death
 	counts []DeathCount // the latest first
 }
 
 // readdress prepares a message for the dead-letter exchange and returns its destinations.
 // previous is its letter so far, or nil.
-func (q *queue) readdress(m *Machine, dead *message, previous *letter) []target {
-	l := dead.letter
+func (q *queue) readdress(m *Machine, dead *message, previous *deadLetter) []target {
+	l := dead.deadLetter
 	properties := dead.encodedProperties().Bytes()
 	count := DeathCount{Queue: q.name, Reason: l.Reason, First: m.clock.now, Exchange: dead.exchange, Key: dead.key, Copies: keysIn(properties, HeaderCC)}
 	l.counts = []DeathCount{count}
@@ -103,16 +103,16 @@ func (q *queue) readdress(m *Machine, dead *message, previous *letter) []target 
 	var to []target
 	if dead.exchange == DefaultExchange {
 		dead.exchange = ""
-		to = m.named(nil, keys)
+		to = m.appendQueues(nil, keys)
 	} else if x, ok := m.exchanges.get(dead.exchange); ok && slices.ContainsFunc(keys, x.kind.accepts) {
 		to = m.route(x, nil, keys, properties)
 	}
-	return slices.DeleteFunc(to, func(t target) bool { return t.queue != nil && l.circles(t.queue.name) })
+	return slices.DeleteFunc(to, func(t target) bool { return t.queue != nil && l.formsCycle(t.queue.name) })
 }
 
-// circles reports whether a message would return to a queue although no consumer has
+// formsCycle reports whether a message would return to a queue although no consumer has
 // rejected it in the meantime. It would then circle for ever.
-func (l *letter) circles(queue string) bool {
+func (l *deadLetter) formsCycle(queue string) bool {
 	for _, c := range l.counts {
 		if c.Reason == ReasonRejected {
 			return false
@@ -127,7 +127,7 @@ func (l *letter) circles(queue string) bool {
 // hasCopies marks the reason in an encoded DeathCount with Copies.
 const hasCopies = 0x80
 
-func (l *letter) appendCounts(b []byte) []byte {
+func (l *deadLetter) appendCounts(b []byte) []byte {
 	if l == nil {
 		return append(b, 0)
 	}

@@ -28,17 +28,17 @@ func decodeDeclareQueue(r *reader) DeclareQueue {
 }
 
 // Result decodes the answer.
-func (c DeclareQueue) Result(answer []byte) (Declared, error) { return readDeclared(answer) }
+func (c DeclareQueue) Result(response []byte) (Declared, error) { return readDeclared(response) }
 
-func readDeclared(answer []byte) (Declared, error) {
-	r, err := readAnswer(answer)
+func readDeclared(response []byte) (Declared, error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return Declared{}, err
 	}
 	return Declared{Created: r.bool()}, r.finish()
 }
 
-func declaredAnswer(created bool) []byte { return appendBool([]byte{0}, created) }
+func declaredResponse(created bool) []byte { return appendBool([]byte{0}, created) }
 
 func (m *Machine) applyDeclareQueue(c DeclareQueue) ([]byte, *Error) {
 	if err := checkName("Queue", c.Queue); err != nil {
@@ -47,21 +47,21 @@ func (m *Machine) applyDeclareQueue(c DeclareQueue) ([]byte, *Error) {
 	if err := c.Options.check(); err != nil {
 		return nil, err
 	}
-	options := c.Options.filled()
-	if q, there := m.queues.get(c.Queue); there {
+	options := c.Options.withDefaults()
+	if q, exists := m.queues.get(c.Queue); exists {
 		if q.options != options {
-			return nil, refuse(ErrMismatch, "queue %q has options %s", c.Queue, q.options.text())
+			return nil, errorf(ErrMismatch, "queue %q has options %s", c.Queue, q.options.text())
 		}
 		q.use(m)
-		return declaredAnswer(false), nil
+		return declaredResponse(false), nil
 	}
 	if err := m.checkGateway(options.Owner); err != nil {
 		return nil, err
 	}
 	if m.isLog(c.Queue) {
-		return nil, refuse(ErrMismatch, "%q is a log", c.Queue)
+		return nil, errorf(ErrMismatch, "%q is a log", c.Queue)
 	}
-	q := &queue{name: c.Queue, options: options, next: m.nextPlace, cursor: m.nextPlace}
+	q := &queue{name: c.Queue, options: options, next: m.nextPos, cursor: m.nextPos}
 	if name := options.DeadLetters; name != "" {
 		target, err := m.queue(name)
 		if err != nil {
@@ -72,7 +72,7 @@ func (m *Machine) applyDeclareQueue(c DeclareQueue) ([]byte, *Error) {
 	}
 	m.queues.add(q)
 	q.use(m)
-	return declaredAnswer(true), nil
+	return declaredResponse(true), nil
 }
 
 // queue returns the queue with the given name.
@@ -81,9 +81,9 @@ func (m *Machine) queue(name string) (*queue, *Error) {
 		return q, nil
 	}
 	if m.isLog(name) {
-		return nil, refuse(ErrWrongType, "%q is a log", name)
+		return nil, errorf(ErrWrongType, "%q is a log", name)
 	}
-	return nil, refuse(ErrUnknownQueue, "%q", name)
+	return nil, errorf(ErrUnknownQueue, "%q", name)
 }
 
 // DeleteQueue deletes a queue with its messages and bindings. A queue that receives the
@@ -128,17 +128,17 @@ func decodeDeleteQueueIf(r *reader) DeleteQueue {
 }
 
 // Result decodes the answer.
-func (c DeleteQueue) Result(answer []byte) (Removed, error) { return readRemoved(answer) }
+func (c DeleteQueue) Result(response []byte) (Removed, error) { return readRemoved(response) }
 
-func readRemoved(answer []byte) (Removed, error) {
-	r, err := readAnswer(answer)
+func readRemoved(response []byte) (Removed, error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return Removed{}, err
 	}
 	return Removed{Messages: r.number()}, r.finish()
 }
 
-func removedAnswer(messages uint64) []byte {
+func removedResponse(messages uint64) []byte {
 	return binary.AppendUvarint([]byte{0}, messages)
 }
 
@@ -149,17 +149,17 @@ func (m *Machine) applyDeleteQueue(c DeleteQueue) ([]byte, *Error) {
 	}
 	switch {
 	case c.Owner != 0 && c.Owner != q.options.Owner:
-		return nil, refuse(ErrNotHolder, "queue %q has the owner %d", c.Queue, q.options.Owner)
+		return nil, errorf(ErrNotHolder, "queue %q has the owner %d", c.Queue, q.options.Owner)
 	case q.sources > 0:
-		return nil, refuse(ErrInUse, "dead letters of %d queues go to %q", q.sources, c.Queue)
+		return nil, errorf(ErrInUse, "dead letters of %d queues go to %q", q.sources, c.Queue)
 	case c.IfUnused && len(q.subscriptions) > 0:
-		return nil, refuse(ErrInUse, "queue %q has %d consumers", c.Queue, len(q.subscriptions))
+		return nil, errorf(ErrInUse, "queue %q has %d consumers", c.Queue, len(q.subscriptions))
 	case c.IfEmpty && q.ready > 0:
-		return nil, refuse(ErrNotEmpty, "queue %q has %d messages", c.Queue, q.ready)
+		return nil, errorf(ErrNotEmpty, "queue %q has %d messages", c.Queue, q.ready)
 	}
 	m.reportDeletion(q, true)
 	m.removeQueue(q)
-	return removedAnswer(q.ready + uint64(len(q.held))), nil
+	return removedResponse(q.ready + uint64(len(q.held))), nil
 }
 
 // deleteQueue deletes a queue because its options say so.
@@ -175,7 +175,7 @@ func (m *Machine) removeQueue(q *queue) {
 		q.deadLetters.dueAt(m, q.deadLetters.unusedAt())
 	}
 	m.unbindAll(target{queue: q})
-	m.nextPlace = max(m.nextPlace, q.next)
+	m.nextPos = max(m.nextPos, q.next)
 	m.queues.remove(q.name)
 	m.agenda.remove(q)
 	if _, ok := m.values.get(q.name); ok {
@@ -197,7 +197,7 @@ func (c Purge) kind() kind               { return kindPurge }
 func (c Purge) appendTo(b []byte) []byte { return appendBytes(b, c.Queue) }
 
 // Result decodes the answer.
-func (c Purge) Result(answer []byte) (Removed, error) { return readRemoved(answer) }
+func (c Purge) Result(response []byte) (Removed, error) { return readRemoved(response) }
 
 func (m *Machine) applyPurge(c Purge) ([]byte, *Error) {
 	q, err := m.queue(c.Queue)
@@ -208,7 +208,7 @@ func (m *Machine) applyPurge(c Purge) ([]byte, *Error) {
 	m.reportPurge(q)
 	q.purge()
 	q.Purged += n
-	return removedAnswer(n), nil
+	return removedResponse(n), nil
 }
 
 // purge removes the ready messages. It drops a segment without leases whole, so that it needn't read it.
@@ -221,7 +221,7 @@ func (q *queue) purge() {
 		default:
 			for msg := range seg.slots.messages() {
 				if msg.state == ready {
-					q.segments.remove(msg.place)
+					q.segments.remove(msg.pos)
 				}
 			}
 		}

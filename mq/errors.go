@@ -141,6 +141,6 @@ func (e *Error) Error() string {
 // Unwrap returns the code, for errors.Is.
 func (e *Error) Unwrap() error { return e.Code }
 
-func refuse(code Code, format string, arguments ...any) *Error {
+func errorf(code Code, format string, arguments ...any) *Error {
 	return &Error{Code: code, Detail: fmt.Sprintf(format, arguments...)}
 }

@@ -178,34 +178,34 @@ func decodeDeclareExchange(r *reader) DeclareExchange {
 }
 
 // Result decodes the answer.
-func (c DeclareExchange) Result(answer []byte) (Declared, error) { return readDeclared(answer) }
+func (c DeclareExchange) Result(response []byte) (Declared, error) { return readDeclared(response) }
 
 func (m *Machine) applyDeclareExchange(c DeclareExchange) ([]byte, *Error) {
 	if err := checkName("Exchange", c.Exchange); err != nil {
 		return nil, err
 	}
 	if c.Type > lastExchangeType {
-		return nil, refuse(ErrBadOption, "Type %d: must be at most %d", c.Type, lastExchangeType)
+		return nil, errorf(ErrBadOption, "Type %d: must be at most %d", c.Type, lastExchangeType)
 	}
 	if err := c.Options.check(); err != nil {
 		return nil, err
 	}
-	if x, there := m.exchanges.get(c.Exchange); there {
+	if x, exists := m.exchanges.get(c.Exchange); exists {
 		switch {
 		case x.kind != c.Type:
-			return nil, refuse(ErrMismatch, "exchange %q has type %v", c.Exchange, x.kind)
+			return nil, errorf(ErrMismatch, "exchange %q has type %v", c.Exchange, x.kind)
 		case x.options != c.Options:
-			return nil, refuse(ErrMismatch, "exchange %q has options %+v", c.Exchange, x.options)
+			return nil, errorf(ErrMismatch, "exchange %q has options %+v", c.Exchange, x.options)
 		}
-		return declaredAnswer(false), nil
+		return declaredResponse(false), nil
 	}
 	m.exchanges.add(newExchange(c.Exchange, c.Type, c.Options))
-	return declaredAnswer(true), nil
+	return declaredResponse(true), nil
 }
 
 func (o ExchangeOptions) check() *Error {
 	if len(o.Alternate) > MaxNameBytes || len(o.Arguments) > maxArgumentBytes {
-		return refuse(ErrBadOption, "Alternate and Arguments: must have at most %d and %d bytes", MaxNameBytes, maxArgumentBytes)
+		return errorf(ErrBadOption, "Alternate and Arguments: must have at most %d and %d bytes", MaxNameBytes, maxArgumentBytes)
 	}
 	return nil
 }
@@ -228,8 +228,8 @@ func (c DescribeExchange) kind() kind               { return kindDescribeExchang
 func (c DescribeExchange) appendTo(b []byte) []byte { return appendBytes(b, c.Exchange) }
 
 // Result decodes the answer.
-func (c DescribeExchange) Result(answer []byte) (s ExchangeState, err error) {
-	r, err := readAnswer(answer)
+func (c DescribeExchange) Result(response []byte) (s ExchangeState, err error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return s, err
 	}
@@ -240,7 +240,7 @@ func (c DescribeExchange) Result(answer []byte) (s ExchangeState, err error) {
 func (m *Machine) applyDescribeExchange(c DescribeExchange) ([]byte, *Error) {
 	x, ok := m.exchanges.get(c.Exchange)
 	if !ok {
-		return nil, refuse(ErrUnknownExchange, "%q", c.Exchange)
+		return nil, errorf(ErrUnknownExchange, "%q", c.Exchange)
 	}
 	return appendExchange([]byte{0}, x.kind, x.options), nil
 }
@@ -264,16 +264,16 @@ func (c DeleteExchange) kind() kind {
 func (c DeleteExchange) appendTo(b []byte) []byte { return appendBytes(b, c.Exchange) }
 
 // Result decodes the answer.
-func (c DeleteExchange) Result(answer []byte) error { return readDone(answer) }
+func (c DeleteExchange) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applyDeleteExchange(c DeleteExchange) ([]byte, *Error) {
 	x, ok := m.exchanges.get(c.Exchange)
 	if !ok {
-		return nil, refuse(ErrUnknownExchange, "%q", c.Exchange)
+		return nil, errorf(ErrUnknownExchange, "%q", c.Exchange)
 	}
 	if c.IfUnused && x.bindings.length > 0 {
-		return nil, refuse(ErrInUse, "exchange %q has %d bindings", c.Exchange, x.bindings.length)
+		return nil, errorf(ErrInUse, "exchange %q has %d bindings", c.Exchange, x.bindings.length)
 	}
 	m.deleteExchange(x)
-	return doneAnswer, nil
+	return doneResponse, nil
 }

@@ -13,14 +13,14 @@ func (m *Machine) Dump() string {
 	for _, q := range m.queues.sorted {
 		fmt.Fprintf(&b, "queue %s %+v %+v next %d", q.name, q.options, q.Counters, q.next)
 		fmt.Fprintf(&b, " used %v by %v\n", q.used, q.subscriptions)
-		for place := range q.next {
-			if msg := q.segments.at(place); msg != nil {
-				fmt.Fprintf(&b, "%d %s %q %v deliveries %d", place, msg.key, msg.body().Bytes(), msg.published, msg.deliveries)
+		for pos := range q.next {
+			if msg := q.segments.at(pos); msg != nil {
+				fmt.Fprintf(&b, "%d %s %q %v deliveries %d", pos, msg.key, msg.body().Bytes(), msg.published, msg.deliveries)
 				if msg.state == leased {
 					fmt.Fprintf(&b, " held by %d until %v", msg.consumer, msg.deadline)
 				}
-				if msg.letter != nil {
-					fmt.Fprintf(&b, " %+v %+v", msg.letter.Death, msg.letter.counts)
+				if msg.deadLetter != nil {
+					fmt.Fprintf(&b, " %+v %+v", msg.deadLetter.Death, msg.deadLetter.counts)
 				}
 				if msg.more() {
 					fmt.Fprintf(&b, " %s %q %v %d", msg.exchange, msg.encodedProperties().Bytes(), msg.expires, msg.priority)

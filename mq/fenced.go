@@ -27,23 +27,23 @@ func decodeFenced(r *reader) Fenced {
 }
 
 // Result returns the answers to the commands, up to the first refusal.
-func (c Fenced) Result(answer []byte) ([][]byte, error) { return c.Batch.Result(answer) }
+func (c Fenced) Result(response []byte) ([][]byte, error) { return c.Batch.Result(response) }
 
 func (m *Machine) applyFenced(c Fenced) ([]byte, *Error) {
 	if _, alive := m.findGateway(c.Gateway); !alive {
-		return nil, refuse(ErrUnknownGateway, "%d", c.Gateway)
+		return nil, errorf(ErrUnknownGateway, "%d", c.Gateway)
 	}
-	answers := append(m.fenced[:0], 0)
+	responses := append(m.fenced[:0], 0)
 	for rest := c.Batch.commands; len(rest) > 0; {
 		var encoded []byte
 		var command Command
 		if encoded, rest = cutBatched(rest); len(encoded) > 0 && kind(encoded[0]) != kindFenced {
 			command = decodeBatched(encoded, m.decode)
 		}
-		answer := m.answerPart(command)
-		if answers = appendAnswer(answers, answer); answer[0] != 0 {
+		response := m.executeNested(command)
+		if responses = appendResponse(responses, response); response[0] != 0 {
 			break
 		}
 	}
-	return m.finishAnswer(answers, &m.fenced), nil
+	return m.finishResponse(responses, &m.fenced), nil
 }

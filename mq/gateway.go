@@ -57,8 +57,8 @@ func decodeKeepAlive(r *reader) KeepAlive {
 }
 
 // Result decodes the answer.
-func (c KeepAlive) Result(answer []byte) (KeptAlive, error) {
-	r, err := readAnswer(answer)
+func (c KeepAlive) Result(response []byte) (KeptAlive, error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return KeptAlive{}, err
 	}
@@ -71,7 +71,7 @@ func (m *Machine) applyKeepAlive(c KeepAlive) ([]byte, *Error) {
 	}
 	if c.Gateway == 0 {
 		if c.Timeout == 0 {
-			return nil, refuse(ErrBadOption, "Timeout: a new gateway needs one")
+			return nil, errorf(ErrBadOption, "Timeout: a new gateway needs one")
 		}
 		m.lastGateway++
 		c.Gateway = m.lastGateway
@@ -79,7 +79,7 @@ func (m *Machine) applyKeepAlive(c KeepAlive) ([]byte, *Error) {
 	}
 	i, alive := m.findGateway(c.Gateway)
 	if !alive {
-		return nil, refuse(ErrUnknownGateway, "%d", c.Gateway)
+		return nil, errorf(ErrUnknownGateway, "%d", c.Gateway)
 	}
 	if c.Timeout == 0 {
 		m.endGateway(i)
@@ -99,7 +99,7 @@ func (m *Machine) findGateway(id GatewayID) (int, bool) {
 func (m *Machine) checkGateway(c ConsumerID) *Error {
 	if id := c.gateway(); id > 0 && id <= m.lastGateway {
 		if _, alive := m.findGateway(id); !alive {
-			return refuse(ErrUnknownGateway, "%d of consumer %d", id, c)
+			return errorf(ErrUnknownGateway, "%d of consumer %d", id, c)
 		}
 	}
 	return nil
@@ -141,13 +141,13 @@ func (q *queue) releaseAll(m *Machine, id GatewayID) {
 	var held []uint64
 	for _, msg := range q.held {
 		if msg.consumer.gateway() == id {
-			held = append(held, msg.place)
+			held = append(held, msg.pos)
 		}
 	}
 	slices.Sort(held)
-	for _, place := range held {
+	for _, pos := range held {
 		q.LeasesExpired++
-		q.release(m, q.segments.at(place))
+		q.release(m, q.segments.at(pos))
 	}
 	q.trim(m)
 }

@@ -67,9 +67,9 @@ func (g *group) due() time.Duration {
 	return due
 }
 
-// share returns the consecutive partitions that are assigned to the member at index i.
+// assignment returns the consecutive partitions that are assigned to the member at index i.
 // All shares have the same size, or differ by one (Kafka's range assignor).
-func (g *group) share(i int) (first, count uint32) {
+func (g *group) assignment(i int) (first, count uint32) {
 	partitions, members := uint32(len(g.committed)), uint32(len(g.members))
 	each, more := partitions/members, partitions%members
 	at := uint32(i)
@@ -84,14 +84,14 @@ func (m *Machine) find(c membership) (*group, int, *Error) {
 	}
 	g, ok := l.groups.get(c.Group)
 	if !ok {
-		return nil, 0, refuse(ErrUnknownMember, "%d: log %q has no group %q", c.Member, c.Log, c.Group)
+		return nil, 0, errorf(ErrUnknownMember, "%d: log %q has no group %q", c.Member, c.Log, c.Group)
 	}
 	i, ok := g.search(c.Member)
 	switch {
 	case !ok:
-		return nil, 0, refuse(ErrUnknownMember, "%d of group %q", c.Member, c.Group)
+		return nil, 0, errorf(ErrUnknownMember, "%d of group %q", c.Member, c.Group)
 	case c.Generation != g.generation:
-		return nil, 0, refuse(ErrStaleGeneration, "%d of group %q: the newest is %d", c.Generation, c.Group, g.generation)
+		return nil, 0, errorf(ErrStaleGeneration, "%d of group %q: the newest is %d", c.Generation, c.Group, g.generation)
 	}
 	return g, i, nil
 }

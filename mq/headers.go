@@ -48,13 +48,13 @@ const MatchTypes = "x-quorumlab-match-types"
 func checkArguments(pattern string) *Error {
 	fields, rest, ok := table.Cut([]byte(pattern))
 	if !ok || len(rest) > 0 || len(pattern) > maxArgumentBytes {
-		return refuse(ErrBadPattern, "Pattern: must be a table of at most %d bytes", maxArgumentBytes)
+		return errorf(ErrBadPattern, "Pattern: must be a table of at most %d bytes", maxArgumentBytes)
 	}
 	if v, ok := table.Find(fields, "x-match"); ok {
 		switch v.String() {
 		case "all", "any", "all-with-x", "any-with-x":
 		default:
-			return refuse(ErrBadPattern, "x-match %q: must be all, any, all-with-x or any-with-x", v)
+			return errorf(ErrBadPattern, "x-match %q: must be all, any, all-with-x or any-with-x", v)
 		}
 	}
 	return nil

@@ -1,24 +1,24 @@
 package mq
 
-// places is a min-heap of places.
-type places []uint64
+// posHeap is a min-heap of places.
+type posHeap []uint64
 
-func (h *places) push(place uint64) {
-	list := append(*h, place)
+func (h *posHeap) push(pos uint64) {
+	list := append(*h, pos)
 	i := len(list) - 1
 	for i > 0 {
 		parent := (i - 1) / 2
-		if list[parent] <= place {
+		if list[parent] <= pos {
 			break
 		}
 		list[i] = list[parent]
 		i = parent
 	}
-	list[i] = place
+	list[i] = pos
 	*h = list
 }
 
-func (h *places) pop() uint64 {
+func (h *posHeap) pop() uint64 {
 	list := *h
 	top, last := list[0], list[len(list)-1]
 	list = list[:len(list)-1]
@@ -44,20 +44,20 @@ func (h *places) pop() uint64 {
 	return top
 }
 
-// deadlines is a heap of leased messages, with the earliest deadline on top. Each
+// leaseHeap is a heap of leased messages, with the earliest deadline on top. Each
 // message knows its index in the heap.
-type deadlines []*message
+type leaseHeap []*message
 
 func earlier(a, b *message) bool {
-	return a.deadline < b.deadline || a.deadline == b.deadline && a.place < b.place
+	return a.deadline < b.deadline || a.deadline == b.deadline && a.pos < b.pos
 }
 
-func (h *deadlines) push(m *message) {
+func (h *leaseHeap) push(m *message) {
 	*h = append(*h, m)
 	h.up(len(*h)-1, m)
 }
 
-func (h *deadlines) remove(m *message) {
+func (h *leaseHeap) remove(m *message) {
 	list := *h
 	i, last := int(m.heapIndex), list[len(list)-1]
 	list[len(list)-1] = nil
@@ -68,10 +68,10 @@ func (h *deadlines) remove(m *message) {
 }
 
 // moved restores the order after the deadline of a message has changed.
-func (h *deadlines) moved(m *message) { h.fix(int(m.heapIndex), m) }
+func (h *leaseHeap) moved(m *message) { h.fix(int(m.heapIndex), m) }
 
 // fix puts a message into the free position i or where it belongs.
-func (h *deadlines) fix(i int, m *message) {
+func (h *leaseHeap) fix(i int, m *message) {
 	if i > 0 && earlier(m, (*h)[(i-1)/2]) {
 		h.up(i, m)
 		return
@@ -79,7 +79,7 @@ func (h *deadlines) fix(i int, m *message) {
 	h.down(i, m)
 }
 
-func (h *deadlines) up(i int, m *message) {
+func (h *leaseHeap) up(i int, m *message) {
 	for i > 0 {
 		parent := (i - 1) / 2
 		if !earlier(m, (*h)[parent]) {
@@ -91,7 +91,7 @@ func (h *deadlines) up(i int, m *message) {
 	h.set(i, m)
 }
 
-func (h *deadlines) down(i int, m *message) {
+func (h *leaseHeap) down(i int, m *message) {
 	for {
 		child := 2*i + 1
 		if child >= len(*h) {
@@ -109,7 +109,7 @@ func (h *deadlines) down(i int, m *message) {
 	h.set(i, m)
 }
 
-func (h *deadlines) set(i int, m *message) {
+func (h *leaseHeap) set(i int, m *message) {
 	(*h)[i] = m
 	m.heapIndex = int32(i)
 }

@@ -42,8 +42,8 @@ func (c Join) appendTo(b []byte) []byte {
 }
 
 // Result decodes the answer.
-func (c Join) Result(answer []byte) (Joined, error) {
-	r, err := readAnswer(answer)
+func (c Join) Result(response []byte) (Joined, error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return Joined{}, err
 	}
@@ -82,7 +82,7 @@ func (m *Machine) applyJoin(c Join) ([]byte, *Error) {
 	g.members[i].timeout = timeout
 	g.members[i].deadline = m.clock.now + timeout
 	m.dueAt(g.members[i].deadline)
-	first, count := g.share(i)
+	first, count := g.assignment(i)
 	return g.appendOffsets(binary.AppendUvarint([]byte{0}, g.generation), first, count), nil
 }
 
@@ -139,7 +139,7 @@ func (c Heartbeat) kind() kind               { return kindHeartbeat }
 func (c Heartbeat) appendTo(b []byte) []byte { return membership(c).appendTo(b) }
 
 // Result decodes the answer.
-func (c Heartbeat) Result(answer []byte) error { return readDone(answer) }
+func (c Heartbeat) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applyHeartbeat(c Heartbeat) ([]byte, *Error) {
 	g, i, err := m.find(membership(c))
@@ -148,7 +148,7 @@ func (m *Machine) applyHeartbeat(c Heartbeat) ([]byte, *Error) {
 	}
 	g.members[i].deadline = m.clock.now + g.members[i].timeout
 	m.dueAt(g.members[i].deadline)
-	return doneAnswer, nil
+	return doneResponse, nil
 }
 
 // Leave removes a member from its group.
@@ -168,7 +168,7 @@ func (c Leave) appendTo(b []byte) []byte {
 }
 
 // Result decodes the answer.
-func (c Leave) Result(answer []byte) error { return readDone(answer) }
+func (c Leave) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applyLeave(c Leave) ([]byte, *Error) {
 	l, err := m.log(c.Log)
@@ -181,9 +181,9 @@ func (m *Machine) applyLeave(c Leave) ([]byte, *Error) {
 		i, ok = g.search(c.Member)
 	}
 	if !ok {
-		return nil, refuse(ErrUnknownMember, "%d of group %q", c.Member, c.Group)
+		return nil, errorf(ErrUnknownMember, "%d of group %q", c.Member, c.Group)
 	}
 	g.members = slices.Delete(g.members, i, i+1)
 	g.rebalance(m)
-	return doneAnswer, nil
+	return doneResponse, nil
 }

@@ -21,12 +21,12 @@ const MaxPartitions = 1024
 
 func (o LogOptions) check() *Error {
 	if o.Partitions > MaxPartitions {
-		return refuse(ErrBadOption, "Partitions %d: must be at most %d", o.Partitions, MaxPartitions)
+		return errorf(ErrBadOption, "Partitions %d: must be at most %d", o.Partitions, MaxPartitions)
 	}
 	return checkDuration("RetainAge", o.RetainAge, maxAge)
 }
 
-func (o LogOptions) filled() LogOptions {
+func (o LogOptions) withDefaults() LogOptions {
 	o.Partitions = max(o.Partitions, 1)
 	return o
 }
@@ -112,9 +112,9 @@ func (m *Machine) log(name string) (*log, *Error) {
 		return l, nil
 	}
 	if _, ok := m.queues.get(name); ok {
-		return nil, refuse(ErrWrongType, "%q is a queue", name)
+		return nil, errorf(ErrWrongType, "%q is a queue", name)
 	}
-	return nil, refuse(ErrUnknownQueue, "%q", name)
+	return nil, errorf(ErrUnknownQueue, "%q", name)
 }
 
 func (m *Machine) partition(name string, number uint32) (*log, *partition, *Error) {
@@ -123,7 +123,7 @@ func (m *Machine) partition(name string, number uint32) (*log, *partition, *Erro
 		return nil, nil, err
 	}
 	if number >= l.options.Partitions {
-		return nil, nil, refuse(ErrUnknownPartition, "%d of log %q: must be below %d", number, name, l.options.Partitions)
+		return nil, nil, errorf(ErrUnknownPartition, "%d of log %q: must be below %d", number, name, l.options.Partitions)
 	}
 	return l, &l.partitions[number], nil
 }
@@ -143,7 +143,7 @@ func (c DeclareLog) kind() kind { return kindDeclareLog }
 func (c DeclareLog) appendTo(b []byte) []byte { return c.Options.appendTo(appendBytes(b, c.Log)) }
 
 // Result decodes the answer.
-func (c DeclareLog) Result(answer []byte) (Declared, error) { return readDeclared(answer) }
+func (c DeclareLog) Result(response []byte) (Declared, error) { return readDeclared(response) }
 
 func (m *Machine) applyDeclareLog(c DeclareLog) ([]byte, *Error) {
 	if err := checkName("Log", c.Log); err != nil {
@@ -152,18 +152,18 @@ func (m *Machine) applyDeclareLog(c DeclareLog) ([]byte, *Error) {
 	if err := c.Options.check(); err != nil {
 		return nil, err
 	}
-	options := c.Options.filled()
-	if l, there := m.logs.get(c.Log); there {
+	options := c.Options.withDefaults()
+	if l, exists := m.logs.get(c.Log); exists {
 		if l.options != options {
-			return nil, refuse(ErrMismatch, "log %q has options %+v", c.Log, l.options)
+			return nil, errorf(ErrMismatch, "log %q has options %+v", c.Log, l.options)
 		}
-		return declaredAnswer(false), nil
+		return declaredResponse(false), nil
 	}
-	if _, there := m.queues.get(c.Log); there {
-		return nil, refuse(ErrMismatch, "%q is a queue", c.Log)
+	if _, exists := m.queues.get(c.Log); exists {
+		return nil, errorf(ErrMismatch, "%q is a queue", c.Log)
 	}
 	m.logs.add(newLog(c.Log, options))
-	return declaredAnswer(true), nil
+	return declaredResponse(true), nil
 }
 
 // DeleteLog deletes a log with its records, groups and bindings.
@@ -178,7 +178,7 @@ func (c DeleteLog) kind() kind               { return kindDeleteLog }
 func (c DeleteLog) appendTo(b []byte) []byte { return appendBytes(b, c.Log) }
 
 // Result decodes the answer.
-func (c DeleteLog) Result(answer []byte) error { return readDone(answer) }
+func (c DeleteLog) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applyDeleteLog(c DeleteLog) ([]byte, *Error) {
 	l, err := m.log(c.Log)
@@ -187,7 +187,7 @@ func (m *Machine) applyDeleteLog(c DeleteLog) ([]byte, *Error) {
 	}
 	m.unbindAll(target{log: l})
 	m.logs.remove(c.Log)
-	return doneAnswer, nil
+	return doneResponse, nil
 }
 
 // DescribeLog asks for the properties of a log.
@@ -213,8 +213,8 @@ func (c DescribeLog) kind() kind               { return kindDescribeLog }
 func (c DescribeLog) appendTo(b []byte) []byte { return appendBytes(b, c.Log) }
 
 // Result decodes the answer.
-func (c DescribeLog) Result(answer []byte) (LogState, error) {
-	r, err := readAnswer(answer)
+func (c DescribeLog) Result(response []byte) (LogState, error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return LogState{}, err
 	}

@@ -29,14 +29,14 @@ type Machine struct {
 	lastGateway GatewayID // the highest ID that was ever in use
 
 	generation uint64 // the highest of any group
-	// nextPlace is the lowest place of messages in future queues. It ensures that a
+	// nextPos is the lowest place of messages in future queues. It ensures that a
 	// lease from a deleted queue is never valid in a new queue with the same name.
-	nextPlace uint64
+	nextPos uint64
 
 	// Not part of the state:
 	due     time.Duration // nothing expires before this time
 	agenda  agenda
-	gained  func(queue string) // see Notify; nil if unused
+	onReady func(queue string) // see Notify; nil if unused
 	unsaved int                // see Unsaved
 	// observe is the function of Follow, or nil.
 	observe func(Movement)
@@ -46,15 +46,15 @@ type Machine struct {
 	// The contents that PublishValue has made since the last snapshot, by the name of the value.
 	valueContents map[string]valueContents
 	// Memory for Apply, reused for the next command.
-	command []byte // without the timestamp
-	reader  reader
-	targets []target
-	scratch []byte
-	writer  pieceWriter
-	answers []byte   // of a Batch
-	fenced  []byte   // the answers of a Fenced
-	depth   int      // the number of commands that contain the current one
-	keys    []string // of a Publish
+	command   []byte // without the timestamp
+	reader    reader
+	targets   []target
+	scratch   []byte
+	writer    pieceWriter
+	responses []byte   // of a Batch
+	fenced    []byte   // the answers of a Fenced
+	depth     int      // the number of commands that contain the current one
+	keys      []string // of a Publish
 
 	// The latest command of each frequent kind, see decodeOnce.
 	publish     Publish
@@ -70,7 +70,7 @@ const never = time.Duration(math.MaxInt64)
 
 // New returns a state machine without queues.
 func New() *Machine {
-	m := &Machine{nextPlace: 1, due: never}
+	m := &Machine{nextPos: 1, due: never}
 	m.topics.Env = (*topicsEnv)(m)
 	return m
 }
@@ -83,35 +83,35 @@ const (
 	MaxNameBytes     = 255       // of a name or a key
 )
 
-// doneAnswer is the answer to a command without a result.
-var doneAnswer = []byte{0}
+// doneResponse is the answer to a command without a result.
+var doneResponse = []byte{0}
 
 // Apply implements rsm.StateMachine.
 func (m *Machine) Apply(command []byte) []byte {
 	s, rest, ok := cutStamp(command)
 	c := m.decodeOnce(rest)
 	if !ok || c == nil {
-		return errorAnswer(&Error{Code: ErrMalformed})
+		return errorResponse(&Error{Code: ErrMalformed})
 	}
 	if outage := m.clock.advance(s); outage > 0 {
-		m.excuse(outage)
+		m.discountOutage(outage)
 	}
 	if m.clock.now >= m.due {
 		m.expire()
 	}
-	return m.answer(c)
+	return m.execute(c)
 }
 
-// answer applies a command, or refuses it if it is nil because it was malformed.
-func (m *Machine) answer(c Command) []byte {
+// execute applies a command, or refuses it if it is nil because it was malformed.
+func (m *Machine) execute(c Command) []byte {
 	if c == nil {
-		return errorAnswer(&Error{Code: ErrMalformed})
+		return errorResponse(&Error{Code: ErrMalformed})
 	}
-	answer, err := m.apply(c)
+	response, err := m.apply(c)
 	if err != nil {
-		return errorAnswer(err)
+		return errorResponse(err)
 	}
-	return answer
+	return response
 }
 
 // Read implements rsm.StateMachine. It doesn't advance time: a lease that has expired
@@ -120,9 +120,9 @@ func (m *Machine) Read(command []byte) []byte {
 	_, rest, ok := cutStamp(command)
 	c := m.decode(rest)
 	if !ok || c == nil || !c.ReadOnly() {
-		return errorAnswer(&Error{Code: ErrMalformed})
+		return errorResponse(&Error{Code: ErrMalformed})
 	}
-	return m.answer(c)
+	return m.execute(c)
 }
 
 // decodeOnce is decode for a command that is forgotten when it has been applied. The frequent
@@ -202,38 +202,38 @@ func (m *Machine) expire() {
 // dueAt schedules a call of expire.
 func (m *Machine) dueAt(t time.Duration) { m.due = min(m.due, t) }
 
-// answerPart is answer for a command within another one. The result is valid until the next command.
-func (m *Machine) answerPart(c Command) []byte {
+// executeNested is answer for a command within another one. The result is valid until the next command.
+func (m *Machine) executeNested(c Command) []byte {
 	m.depth++
-	answer := m.answer(c)
+	response := m.execute(c)
 	m.depth--
-	return answer
+	return response
 }
 
 // maxReusedBytes is the length above which an answer has memory of its own.
 const maxReusedBytes = 2 * MaxBatchAnswer
 
-// appendAnswer is appendBytes for a result of answerPart. It builds the whole in the memory of a long part,
+// appendResponse is appendBytes for a result of executeNested. It builds the whole in the memory of a long part,
 // or each replica would need three copies of a long message to deliver it.
-func appendAnswer(whole, part []byte) []byte {
+func appendResponse(whole, part []byte) []byte {
 	if len(part) <= maxReusedBytes {
 		return appendBytes(whole, part)
 	}
 	return slices.Insert(part, 0, binary.AppendUvarint(whole, uint64(len(part)))...)
 }
 
-// finishAnswer returns an answer that was built in reused memory. A rare long one keeps that memory.
+// finishResponse returns an answer that was built in reused memory. A rare long one keeps that memory.
 // A part of another answer needs no copy, because that takes it before the next command.
-func (m *Machine) finishAnswer(answer []byte, reused *[]byte) []byte {
-	if cap(answer) > maxReusedBytes {
+func (m *Machine) finishResponse(response []byte, reused *[]byte) []byte {
+	if cap(response) > maxReusedBytes {
 		*reused = nil
-		return answer
+		return response
 	}
-	*reused = answer
+	*reused = response
 	if m.depth > 0 {
-		return answer
+		return response
 	}
-	return slices.Clone(answer)
+	return slices.Clone(response)
 }
 
 // keptBufferBytes is how much of the reused memory for answers outlasts a snapshot.
@@ -242,32 +242,32 @@ const keptBufferBytes = 512 << 10
 // freeBuffers drops the reused memory that long answers have left. A server takes snapshots when it
 // is low on memory, and this memory could otherwise keep its publishers blocked for ever.
 func (m *Machine) freeBuffers() {
-	for _, reused := range []*[]byte{&m.answers, &m.fenced, &m.scratch} {
+	for _, reused := range []*[]byte{&m.responses, &m.fenced, &m.scratch} {
 		if cap(*reused) > keptBufferBytes {
 			*reused = nil
 		}
 	}
 }
 
-func errorAnswer(err *Error) []byte { return append([]byte{byte(err.Code)}, err.Detail...) }
+func errorResponse(err *Error) []byte { return append([]byte{byte(err.Code)}, err.Detail...) }
 
-// readAnswer returns a reader for the result of a command that was applied. If the
+// readResponse returns a reader for the result of a command that was applied. If the
 // command was refused, the error is an *Error.
-func readAnswer(answer []byte) (reader, error) {
+func readResponse(response []byte) (reader, error) {
 	switch {
-	case len(answer) == 0:
-		return reader{}, refuse(ErrMalformed, "empty answer")
-	case answer[0] == 0:
-		return reader{rest: answer[1:]}, nil
-	case Code(answer[0]) > lastCode:
-		return reader{}, refuse(ErrMalformed, "answer of unknown code %d", answer[0])
+	case len(response) == 0:
+		return reader{}, errorf(ErrMalformed, "empty answer")
+	case response[0] == 0:
+		return reader{rest: response[1:]}, nil
+	case Code(response[0]) > lastCode:
+		return reader{}, errorf(ErrMalformed, "answer of unknown code %d", response[0])
 	}
-	return reader{}, &Error{Code: Code(answer[0]), Detail: string(answer[1:])}
+	return reader{}, &Error{Code: Code(response[0]), Detail: string(response[1:])}
 }
 
 // readDone decodes the answer to a command without a result.
-func readDone(answer []byte) error {
-	r, err := readAnswer(answer)
+func readDone(response []byte) error {
+	r, err := readResponse(response)
 	if err != nil {
 		return err
 	}
@@ -277,7 +277,7 @@ func readDone(answer []byte) error {
 // finish returns an error if the answer is too long or too short.
 func (r *reader) finish() error {
 	if !r.done() {
-		return refuse(ErrMalformed, "answer of wrong length")
+		return errorf(ErrMalformed, "answer of wrong length")
 	}
 	return nil
 }
@@ -285,15 +285,15 @@ func (r *reader) finish() error {
 // checkName returns an error if a name is invalid.
 func checkName(field, name string) *Error {
 	if name == "" || len(name) > MaxNameBytes || !utf8.ValidString(name) {
-		return refuse(ErrBadName, "%s %q: must be UTF-8 of 1 to %d bytes", field, name, MaxNameBytes)
+		return errorf(ErrBadName, "%s %q: must be UTF-8 of 1 to %d bytes", field, name, MaxNameBytes)
 	}
 	return nil
 }
 
 // checkDuration returns an error if an option is out of range.
-func checkDuration(field string, d, longest time.Duration) *Error {
-	if d < 0 || d > longest {
-		return refuse(ErrBadOption, "%s %v: must be 0 to %v", field, d, longest)
+func checkDuration(field string, d, limit time.Duration) *Error {
+	if d < 0 || d > limit {
+		return errorf(ErrBadOption, "%s %v: must be 0 to %v", field, d, limit)
 	}
 	return nil
 }

@@ -12,20 +12,20 @@ type named[T interface{ getName() string }] struct {
 	order  ordered[T]
 }
 
-func (n *named[T]) get(name string) (thing T, ok bool) {
-	thing, ok = n.byName[name]
-	return thing, ok
+func (n *named[T]) get(name string) (item T, ok bool) {
+	item, ok = n.byName[name]
+	return item, ok
 }
 
 func (n *named[T]) count() int { return n.order.length }
 
 // add adds an object whose name is not in use.
-func (n *named[T]) add(thing T) {
+func (n *named[T]) add(item T) {
 	if n.byName == nil {
 		n.byName = make(map[string]T)
 	}
-	n.byName[thing.getName()] = thing
-	n.order.insert(n.search(thing.getName()), thing)
+	n.byName[item.getName()] = item
+	n.order.insert(n.search(item.getName()), item)
 }
 
 // remove removes the object with the given name, which must exist.
@@ -37,8 +37,8 @@ func (n *named[T]) remove(name string) {
 // sorted iterates over the objects and their indexes. None may be added or removed meanwhile.
 func (n *named[T]) sorted(yield func(int, T) bool) {
 	i := 0
-	for thing := range n.order.all() {
-		if !yield(i, thing) {
+	for item := range n.order.all() {
+		if !yield(i, item) {
 			return
 		}
 		i++
@@ -52,6 +52,6 @@ func (n *named[T]) from(name string) iter.Seq[T] { return n.order.from(n.search(
 func (n *named[T]) list() []T { return n.order.appendTo(nil) }
 
 func (n *named[T]) search(name string) position {
-	p, _ := n.order.search(func(thing T) int { return strings.Compare(thing.getName(), name) })
+	p, _ := n.order.search(func(item T) int { return strings.Compare(item.getName(), name) })
 	return p
 }

@@ -7,12 +7,12 @@ import "time"
 // has been deleted, which the next Receive reveals, and when another consumer gets its
 // messages (SingleActive). It is called during Apply, so it must not use the state machine.
 // It is not part of the state.
-func (m *Machine) Notify(gained func(queue string)) { m.gained = gained }
+func (m *Machine) Notify(onReady func(queue string)) { m.onReady = onReady }
 
 // notify reports that a consumer should ask for messages.
 func (m *Machine) notify(q *queue) {
-	if m.gained != nil {
-		m.gained(q.name)
+	if m.onReady != nil {
+		m.onReady(q.name)
 	}
 }
 

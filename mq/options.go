@@ -129,10 +129,10 @@ const maxArgumentBytes = 16 << 10
 
 func (o QueueOptions) check() *Error {
 	if o.Contract > lastContract {
-		return refuse(ErrBadOption, "Contract %d: must be at most %d", o.Contract, lastContract)
+		return errorf(ErrBadOption, "Contract %d: must be at most %d", o.Contract, lastContract)
 	}
 	if o.Overflow > lastOverflow {
-		return refuse(ErrBadOption, "Overflow %d: must be at most %d", o.Overflow, lastOverflow)
+		return errorf(ErrBadOption, "Overflow %d: must be at most %d", o.Overflow, lastOverflow)
 	}
 	if err := checkDuration("Lease", o.Lease, MaxLease); err != nil {
 		return err
@@ -142,19 +142,19 @@ func (o QueueOptions) check() *Error {
 	}
 	switch {
 	case o.DeadLetterExchange != "" && o.DeadLetters != "":
-		return refuse(ErrBadOption, "DeadLetterExchange: must be empty if DeadLetters is set")
+		return errorf(ErrBadOption, "DeadLetterExchange: must be empty if DeadLetters is set")
 	case o.DeadLetterExchange == "" && o.DeadLetterKey != "":
-		return refuse(ErrBadOption, "DeadLetterKey: needs a DeadLetterExchange")
+		return errorf(ErrBadOption, "DeadLetterKey: needs a DeadLetterExchange")
 	case max(len(o.DeadLetterExchange), len(o.DeadLetterKey)) > MaxNameBytes:
-		return refuse(ErrBadOption, "DeadLetterExchange and DeadLetterKey: must have at most %d bytes", MaxNameBytes)
+		return errorf(ErrBadOption, "DeadLetterExchange and DeadLetterKey: must have at most %d bytes", MaxNameBytes)
 	case len(o.Arguments) > maxArgumentBytes:
-		return refuse(ErrBadOption, "Arguments: must have at most %d bytes", maxArgumentBytes)
+		return errorf(ErrBadOption, "Arguments: must have at most %d bytes", maxArgumentBytes)
 	}
 	return checkDuration("TTL", o.TTL, maxAge)
 }
 
-// filled returns the options with defaults instead of zeros.
-func (o QueueOptions) filled() QueueOptions {
+// withDefaults returns the options with defaults instead of zeros.
+func (o QueueOptions) withDefaults() QueueOptions {
 	if o.Lease == 0 {
 		o.Lease = DefaultLease
 	}

@@ -17,7 +17,7 @@ func (t ExchangeType) checkPattern(pattern string) *Error {
 	case Topic:
 		for word := range strings.SplitSeq(pattern, ".") {
 			if len(word) > 1 && strings.ContainsAny(word, "*#") {
-				return refuse(ErrBadPattern, "Pattern %q: * and # must be words of their own", pattern)
+				return errorf(ErrBadPattern, "Pattern %q: * and # must be words of their own", pattern)
 			}
 		}
 	case MQTT:
@@ -29,17 +29,17 @@ func (t ExchangeType) checkPattern(pattern string) *Error {
 // checkFilter follows MQTT 5 §4.7.1 and §4.7.3.
 func checkFilter(filter string) *Error {
 	if filter == "" {
-		return refuse(ErrBadPattern, "Pattern: must not be empty")
+		return errorf(ErrBadPattern, "Pattern: must not be empty")
 	}
 	rest, more := filter, true
 	for more {
 		var level string
 		level, rest, more = strings.Cut(rest, "/")
 		if len(level) > 1 && strings.ContainsAny(level, "+#") {
-			return refuse(ErrBadPattern, "Pattern %q: + and # must be levels of their own", filter)
+			return errorf(ErrBadPattern, "Pattern %q: + and # must be levels of their own", filter)
 		}
 		if level == "#" && more {
-			return refuse(ErrBadPattern, "Pattern %q: # must be the last level", filter)
+			return errorf(ErrBadPattern, "Pattern %q: # must be the last level", filter)
 		}
 	}
 	return nil
@@ -51,7 +51,7 @@ func (t ExchangeType) checkKey(key string) *Error {
 		return err
 	}
 	if t == MQTT && (key == "" || strings.ContainsAny(key, "+#")) {
-		return refuse(ErrBadPattern, "Key %q: a topic name must not be empty or have + or #", key)
+		return errorf(ErrBadPattern, "Key %q: a topic name must not be empty or have + or #", key)
 	}
 	return nil
 }
@@ -60,7 +60,7 @@ func (t ExchangeType) accepts(key string) bool { return t.checkKey(key) == nil }
 
 func checkKeyText(field, text string) *Error {
 	if len(text) > MaxNameBytes || !utf8.ValidString(text) || strings.Contains(text, "\x00") {
-		return refuse(ErrBadPattern, "%s %q: must be UTF-8 of at most %d bytes without U+0000", field, text, MaxNameBytes)
+		return errorf(ErrBadPattern, "%s %q: must be UTF-8 of at most %d bytes without U+0000", field, text, MaxNameBytes)
 	}
 	return nil
 }

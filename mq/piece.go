@@ -179,10 +179,10 @@ func (p *piece) read() *pieceReader {
 
 // bodyReader reads what follows the head of a snapshot. After an error, it returns nothing.
 type bodyReader struct {
-	rest   *blob.Reader
-	behind bool // long contents follow their segment. In older snapshots, they are within it
-	fixed  bool // what is read stays in memory
-	failed bool
+	rest        *blob.Reader
+	longFollows bool // long contents follow their segment. In older snapshots, they are within it
+	fixed       bool // what is read stays in memory
+	failed      bool
 }
 
 // next returns the next bytes. They don't share the memory of the snapshot.
@@ -213,7 +213,7 @@ func (p *piece) restore(snapshot *bodyReader, length int) *pieceReader {
 	p.encoded = snapshot.next(uint64(length))
 	r := p.read()
 	r.restore = func(length uint64) *blob.Blob {
-		if !snapshot.behind {
+		if !snapshot.longFollows {
 			p.changed()
 			return blob.New(slices.Clone(r.next(length)))
 		}

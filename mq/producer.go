@@ -44,16 +44,16 @@ const (
 
 // producer is the stored state of a producer.
 type producer struct {
-	id      ProducerID
-	highest uint64 // all numbers up to this one have been used
-	heard   time.Duration
-	answers [producerWindow]givenAnswer // the answer to number n is at index n modulo the length
-	newer   *producer                   // the producer that sent the next command
-	older   *producer
+	id        ProducerID
+	highest   uint64 // all numbers up to this one have been used
+	lastSeen  time.Duration
+	responses [producerWindow]storedResponse // the answer to number n is at index n modulo the length
+	newer     *producer                      // the producer that sent the next command
+	older     *producer
 }
 
-// givenAnswer is the stored answer to a command.
-type givenAnswer struct {
+// storedResponse is the stored answer to a command.
+type storedResponse struct {
 	value   uint64
 	content uint64 // hash of the command
 }
@@ -75,34 +75,34 @@ func decodeNumber(r *reader) Number {
 
 // An answer to a numbered command contains one of these values and a number.
 const (
-	givenNow byte = iota
-	givenBefore
-	givenLongAgo
+	appliedNow byte = iota
+	appliedBefore
+	appliedLongAgo
 )
 
 // storedOnce is the most frequent answer to a Publish.
-var storedOnce = []byte{0, givenNow, 1}
+var storedOnce = []byte{0, appliedNow, 1}
 
-func onceAnswer(when byte, value uint64) []byte {
-	if when == givenNow && value == 1 {
+func onceResponse(when byte, value uint64) []byte {
+	if when == appliedNow && value == 1 {
 		return storedOnce
 	}
 	return binary.AppendUvarint(append(make([]byte, 0, 12), 0, when), value)
 }
 
-func readOnce(answer []byte) (value uint64, repetition Repetition, err error) {
-	r, err := readAnswer(answer)
+func readOnce(response []byte) (value uint64, repetition Repetition, err error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return 0, Repetition{}, err
 	}
 	when, value := r.byte(), r.number()
-	if when > givenLongAgo {
+	if when > appliedLongAgo {
 		r.fail()
 	}
 	if err := r.finish(); err != nil {
 		return 0, Repetition{}, err
 	}
-	return value, Repetition{Duplicate: when != givenNow, Forgotten: when == givenLongAgo}, nil
+	return value, Repetition{Duplicate: when != appliedNow, Forgotten: when == appliedLongAgo}, nil
 }
 
 // once applies the command that Apply is handling, unless its number has already been
@@ -113,7 +113,7 @@ func (m *Machine) once(n Number, do func() (uint64, *Error)) ([]byte, *Error) {
 		if err != nil {
 			return nil, err
 		}
-		return onceAnswer(givenNow, value), nil
+		return onceResponse(appliedNow, value), nil
 	}
 	var highest uint64
 	content := rsm.HashBytes(0, m.command)
@@ -123,7 +123,7 @@ func (m *Machine) once(n Number, do func() (uint64, *Error)) ([]byte, *Error) {
 	}
 	switch {
 	case n.Sequence == 0 || n.Sequence > highest+1:
-		return nil, refuse(ErrSequenceGap, "sequence %d of producer %d: the next is %d", n.Sequence, n.Producer, highest+1)
+		return nil, errorf(ErrSequenceGap, "sequence %d of producer %d: the next is %d", n.Sequence, n.Producer, highest+1)
 	case n.Sequence <= highest:
 		return p.repeat(n, content)
 	}
@@ -135,27 +135,27 @@ func (m *Machine) once(n Number, do func() (uint64, *Error)) ([]byte, *Error) {
 		p = &producer{id: n.Producer}
 	}
 	p.highest = n.Sequence
-	p.answers[n.Sequence%producerWindow] = givenAnswer{value: value, content: content}
-	m.producers.hear(p, m.clock.now)
+	p.responses[n.Sequence%producerWindow] = storedResponse{value: value, content: content}
+	m.producers.touch(p, m.clock.now)
 	m.dueAt(m.producers.due())
-	return onceAnswer(givenNow, value), nil
+	return onceResponse(appliedNow, value), nil
 }
 
 // repeat answers a command whose number has already been used.
 func (p *producer) repeat(n Number, content uint64) ([]byte, *Error) {
 	if n.Sequence+producerWindow <= p.highest {
-		return onceAnswer(givenLongAgo, 0), nil
+		return onceResponse(appliedLongAgo, 0), nil
 	}
-	given := p.answers[n.Sequence%producerWindow]
-	if given.content != content {
-		return nil, refuse(ErrSequenceReused, "sequence %d of producer %d", n.Sequence, n.Producer)
+	stored := p.responses[n.Sequence%producerWindow]
+	if stored.content != content {
+		return nil, errorf(ErrSequenceReused, "sequence %d of producer %d", n.Sequence, n.Producer)
 	}
-	return onceAnswer(givenBefore, given.value), nil
+	return onceResponse(appliedBefore, stored.value), nil
 }
 
-// hear adds a producer, or moves it to the newest position.
-func (p *producers) hear(x *producer, now time.Duration) {
-	x.heard = now
+// touch adds a producer, or moves it to the newest position.
+func (p *producers) touch(x *producer, now time.Duration) {
+	x.lastSeen = now
 	if p.newest == x {
 		return
 	}
@@ -191,7 +191,7 @@ func (p *producers) unlink(x *producer) {
 
 // expire removes producers that have been silent for too long.
 func (p *producers) expire(now time.Duration) {
-	for x := p.oldest; x != nil && x.heard+ProducerExpiry <= now; x = p.oldest {
+	for x := p.oldest; x != nil && x.lastSeen+ProducerExpiry <= now; x = p.oldest {
 		p.unlink(x)
 		delete(p.byID, x.id)
 	}
@@ -201,7 +201,7 @@ func (p *producers) due() time.Duration {
 	if p.oldest == nil {
 		return never
 	}
-	return p.oldest.heard + ProducerExpiry
+	return p.oldest.lastSeen + ProducerExpiry
 }
 
 // DescribeProducer asks for the highest used number of a producer. A producer needs it
@@ -223,8 +223,8 @@ func (c DescribeProducer) appendTo(b []byte) []byte {
 }
 
 // Result decodes the answer.
-func (c DescribeProducer) Result(answer []byte) (ProducerState, error) {
-	r, err := readAnswer(answer)
+func (c DescribeProducer) Result(response []byte) (ProducerState, error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return ProducerState{}, err
 	}

@@ -93,8 +93,8 @@ func (c *Publish) decode(r *reader) {
 }
 
 // Result decodes the answer.
-func (c Publish) Result(answer []byte) (Published, error) {
-	copies, repetition, err := readOnce(answer)
+func (c Publish) Result(response []byte) (Published, error) {
+	copies, repetition, err := readOnce(response)
 	return Published{Copies: copies, Repetition: repetition}, err
 }
 
@@ -125,15 +125,15 @@ func (m *Machine) applyPublish(c Publish) ([]byte, *Error) {
 
 func (c *Publish) check() *Error {
 	if len(c.Messages) < 1 || len(c.Messages) > MaxBatch {
-		return refuse(ErrTooMany, "%d Messages: must be 1 to %d", len(c.Messages), MaxBatch)
+		return errorf(ErrTooMany, "%d Messages: must be 1 to %d", len(c.Messages), MaxBatch)
 	}
 	for i, body := range c.Messages {
 		if len(body) > MaxMessageBytes {
-			return refuse(ErrTooLarge, "message %d has %d bytes: must be at most %d", i, len(body), MaxMessageBytes)
+			return errorf(ErrTooLarge, "message %d has %d bytes: must be at most %d", i, len(body), MaxMessageBytes)
 		}
 	}
 	if len(c.Properties) > MaxPropertyBytes {
-		return refuse(ErrTooLarge, "Properties have %d bytes: must be at most %d", len(c.Properties), MaxPropertyBytes)
+		return errorf(ErrTooLarge, "Properties have %d bytes: must be at most %d", len(c.Properties), MaxPropertyBytes)
 	}
 	return checkDuration("TTL", c.TTL, maxAge)
 }
@@ -143,7 +143,7 @@ func (m *Machine) destinations(c *Publish) ([]target, *Error) {
 	m.targets = m.targets[:0]
 	m.keys = append(append(m.keys[:0], c.Key), copyKeys(c.Properties)...)
 	if c.Exchange == "" {
-		m.targets = m.named(m.targets, m.keys)
+		m.targets = m.appendQueues(m.targets, m.keys)
 		if len(m.targets) == 0 {
 			_, err := m.queue(c.Key)
 			return nil, err
@@ -152,17 +152,17 @@ func (m *Machine) destinations(c *Publish) ([]target, *Error) {
 	}
 	x, ok := m.exchanges.get(c.Exchange)
 	if !ok {
-		return nil, refuse(ErrUnknownExchange, "%q", c.Exchange)
+		return nil, errorf(ErrUnknownExchange, "%q", c.Exchange)
 	}
 	if err := x.kind.checkKey(c.Key); err != nil {
 		return nil, err
 	}
 	if x.options.Internal {
-		return nil, refuse(ErrInternal, "%q", c.Exchange)
+		return nil, errorf(ErrInternal, "%q", c.Exchange)
 	}
 	m.targets = m.route(x, m.targets, m.keys, c.Properties)
 	if len(m.targets) == 0 && c.Mandatory {
-		return nil, refuse(ErrUnroutable, "key %q at exchange %q", c.Key, c.Exchange)
+		return nil, errorf(ErrUnroutable, "key %q at exchange %q", c.Key, c.Exchange)
 	}
 	return m.targets, nil
 }
@@ -174,7 +174,7 @@ func (t target) admits(c *Publish) *Error {
 		return nil
 	}
 	if q.options.Contract == EffectivelyOnce && c.Number.Producer == 0 {
-		return refuse(ErrProducerRequired, "queue %q has the contract %v", q.name, EffectivelyOnce)
+		return errorf(ErrProducerRequired, "queue %q has the contract %v", q.name, EffectivelyOnce)
 	}
 	if q.options.Overflow != RejectPublish {
 		return nil
@@ -184,7 +184,7 @@ func (t target) admits(c *Publish) *Error {
 		bytes += uint64(len(body))
 	}
 	if q.exceeds(q.ready+uint64(len(c.Messages)), q.bytes+bytes) {
-		return refuse(ErrQueueFull, "queue %q has %d messages with %d bytes", q.name, q.ready, q.bytes)
+		return errorf(ErrQueueFull, "queue %q has %d messages with %d bytes", q.name, q.ready, q.bytes)
 	}
 	return nil
 }

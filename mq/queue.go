@@ -12,12 +12,12 @@ type queue struct {
 	sources     int    // number of queues that send their dead letters here
 	Counters
 
-	next     uint64 // of the next message
-	cursor   uint64 // messages from here on have never been delivered and are all ready
-	returned places // ranks of the ready messages before the cursor
-	ready    uint64 // number of ready messages
-	bytes    uint64 // length of their bodies
-	held     deadlines
+	next     uint64  // of the next message
+	cursor   uint64  // messages from here on have never been delivered and are all ready
+	returned posHeap // ranks of the ready messages before the cursor
+	ready    uint64  // number of ready messages
+	bytes    uint64  // length of their bodies
+	held     leaseHeap
 	segments segments
 	lastHead headTimes
 
@@ -34,20 +34,20 @@ func (q *queue) getName() string { return q.name }
 func (q *queue) store(m *Machine, content message) {
 	m.unsaved++
 	slot := q.segments.put(q.next)
-	place := slot.place
+	pos := slot.pos
 	*slot = content
-	slot.place, slot.state = place, ready
+	slot.pos, slot.state = pos, ready
 	slot.published = m.clock.now
 	if q.options.MaxPriority > 0 {
 		q.returned.push(q.rank(slot))
 		q.cursor++
 	}
 	q.next++
-	q.nowReady(m, slot)
+	q.markReady(m, slot)
 }
 
-// nowReady counts a message that has become ready for delivery.
-func (q *queue) nowReady(m *Machine, msg *message) {
+// markReady counts a message that has become ready for delivery.
+func (q *queue) markReady(m *Machine, msg *message) {
 	q.ready++
 	q.bytes += msg.bodyLength()
 	q.dueAt(m, q.expiry(msg.published, msg.expires))
@@ -68,35 +68,35 @@ func (q *queue) expiry(published, expires time.Duration) time.Duration {
 
 // headTimes are the times of the message in a place. They never change.
 type headTimes struct {
-	place              uint64
+	pos                uint64
 	published, expires time.Duration
 }
 
 // headExpiry returns the expiry of the oldest ready message. There must be one. It doesn't thaw
 // a segment twice for the same message.
 func (q *queue) headExpiry() time.Duration {
-	if place := q.headPlace(); place != q.lastHead.place {
-		msg := q.segments.at(place)
-		q.lastHead = headTimes{place, msg.published, msg.expires}
+	if pos := q.headPos(); pos != q.lastHead.pos {
+		msg := q.segments.at(pos)
+		q.lastHead = headTimes{pos, msg.published, msg.expires}
 	}
 	return q.expiry(q.lastHead.published, q.lastHead.expires)
 }
 
-// placeBits is the part of a rank that contains the place.
-const placeBits = 56
+// posBits is the part of a rank that contains the place.
+const posBits = 56
 
 // rank orders the messages in returned: by priority, then by place.
 func (q *queue) rank(msg *message) uint64 {
 	if q.options.MaxPriority == 0 {
-		return msg.place
+		return msg.pos
 	}
-	return uint64(q.options.MaxPriority-min(msg.priority, q.options.MaxPriority))<<placeBits | msg.place
+	return uint64(q.options.MaxPriority-min(msg.priority, q.options.MaxPriority))<<posBits | msg.pos
 }
 
-// headPlace returns the place of the oldest ready message. There must be one.
-func (q *queue) headPlace() uint64 {
+// headPos returns the place of the oldest ready message. There must be one.
+func (q *queue) headPos() uint64 {
 	if len(q.returned) > 0 {
-		return q.returned[0] & (1<<placeBits - 1)
+		return q.returned[0] & (1<<posBits - 1)
 	}
 	return q.cursor
 }
@@ -105,7 +105,7 @@ func (q *queue) headPlace() uint64 {
 // message stays in its place.
 func (q *queue) takeHead(m *Machine) *message {
 	m.unsaved++
-	msg := q.segments.at(q.headPlace())
+	msg := q.segments.at(q.headPos())
 	if len(q.returned) > 0 {
 		q.returned.pop()
 	} else {
@@ -123,7 +123,7 @@ func (q *queue) lease(m *Machine, consumer ConsumerID, d time.Duration) *message
 	msg.state = leased
 	msg.consumer = consumer
 	msg.leasedAt, msg.deadline = m.clock.now, m.clock.now+d
-	q.segments.changed(msg.place)
+	q.segments.changed(msg.pos)
 	q.held.push(msg)
 	q.dueAt(m, msg.deadline)
 	return msg
@@ -149,15 +149,15 @@ func (q *queue) release(m *Machine, msg *message) {
 	msg.consumer = 0
 	msg.leasedAt = 0
 	msg.deadline = 0
-	q.segments.changed(msg.place)
+	q.segments.changed(msg.pos)
 	q.returned.push(q.rank(msg))
-	q.nowReady(m, msg)
+	q.markReady(m, msg)
 }
 
 // acknowledge ends a lease and removes the message.
 func (q *queue) acknowledge(msg *message) {
 	q.held.remove(msg)
-	q.segments.remove(msg.place)
+	q.segments.remove(msg.pos)
 	q.Acknowledged++
 }
 
@@ -165,16 +165,16 @@ func (q *queue) acknowledge(msg *message) {
 // dead-letter queue or exchange, if there is one.
 func (q *queue) giveUp(m *Machine, msg *message, reason Reason) {
 	// DeadLetters keeps no counts, so letter.circles can't see a cycle that passes through it.
-	circles := q.forwarding > 0 && msg.letter != nil
-	if circles || q.deadLetters == nil && q.options.DeadLetterExchange == "" {
+	inCycle := q.forwarding > 0 && msg.deadLetter != nil
+	if inCycle || q.deadLetters == nil && q.options.DeadLetterExchange == "" {
 		m.reportGivenUp(q, msg, reason, false)
 		q.Discarded++
-		q.segments.remove(msg.place)
+		q.segments.remove(msg.pos)
 		return
 	}
 	dead := message{
 		exchange: msg.exchange, key: msg.key, content: msg.content, properties: msg.properties, priority: msg.priority,
-		letter: &letter{Death: Death{Queue: q.name, Message: msg.place, Reason: reason, Deliveries: msg.deliveries}},
+		deadLetter: &deadLetter{Death: Death{Queue: q.name, Message: msg.pos, Reason: reason, Deliveries: msg.deliveries}},
 	}
 	var to []target
 	if q.deadLetters != nil {
@@ -182,10 +182,10 @@ func (q *queue) giveUp(m *Machine, msg *message, reason Reason) {
 		q.forwarding++
 		defer func() { q.forwarding-- }()
 	} else {
-		to = q.readdress(m, &dead, msg.letter)
+		to = q.readdress(m, &dead, msg.deadLetter)
 	}
 	m.reportGivenUp(q, msg, reason, len(to) > 0)
-	q.segments.remove(msg.place)
+	q.segments.remove(msg.pos)
 	if len(to) == 0 {
 		q.Discarded++
 		return

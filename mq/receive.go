@@ -84,8 +84,8 @@ func decodeReceiveMore(r *reader) Receive {
 }
 
 // Result decodes the answer.
-func (c Receive) Result(answer []byte) (Received, error) {
-	r, err := readAnswer(answer)
+func (c Receive) Result(response []byte) (Received, error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return Received{}, err
 	}
@@ -108,8 +108,8 @@ func (m *Machine) applyReceive(c Receive) ([]byte, *Error) {
 	if err != nil {
 		return nil, err
 	}
-	answer, _ := m.deliver(c, q, math.MaxInt)
-	return m.finishAnswer(answer, &m.scratch), nil
+	response, _ := m.deliver(c, q, math.MaxInt)
+	return m.finishResponse(response, &m.scratch), nil
 }
 
 // checkReceive returns the queue of a valid command.
@@ -119,7 +119,7 @@ func (m *Machine) checkReceive(c Receive) (*queue, *Error) {
 		return nil, err
 	}
 	if c.Max < 1 || c.Max > MaxBatch {
-		return nil, refuse(ErrTooMany, "Max %d: must be 1 to %d", c.Max, MaxBatch)
+		return nil, errorf(ErrTooMany, "Max %d: must be 1 to %d", c.Max, MaxBatch)
 	}
 	if err := checkDuration("Lease", c.Lease, MaxLease); err != nil {
 		return nil, err
@@ -129,7 +129,7 @@ func (m *Machine) checkReceive(c Receive) (*queue, *Error) {
 
 // deliver builds an answer of at most so many bytes in m.scratch. It also reports whether the next
 // message had no room.
-func (m *Machine) deliver(c Receive, q *queue, bytes int) (answer []byte, full bool) {
+func (m *Machine) deliver(c Receive, q *queue, bytes int) (response []byte, full bool) {
 	q.use(m)
 	lease := c.Lease
 	remove := c.Remove || q.options.Contract == AtMostOnce
@@ -139,56 +139,56 @@ func (m *Machine) deliver(c Receive, q *queue, bytes int) (answer []byte, full b
 	case lease == 0:
 		lease = q.options.Lease
 	}
-	answer = appendDuration(append(m.scratch[:0], 0), m.clock.now)
-	answer = appendDuration(answer, lease)
+	response = appendDuration(append(m.scratch[:0], 0), m.clock.now)
+	response = appendDuration(response, lease)
 	for n := 0; n < c.Max && q.ready > 0 && q.active(c.Consumer); n++ {
-		if len(answer) >= MaxAnswerBytes || len(answer)+q.nextDeliveryBytes() > bytes {
-			return answer, true
+		if len(response) >= MaxAnswerBytes || len(response)+q.nextDeliveryBytes() > bytes {
+			return response, true
 		}
 		if !remove {
-			answer = appendDelivery(answer, q.lease(m, c.Consumer, lease))
+			response = appendDelivery(response, q.lease(m, c.Consumer, lease))
 			q.trim(m)
 			continue
 		}
 		msg := q.takeHead(m)
 		q.count(msg)
-		answer = appendDelivery(answer, msg)
-		q.segments.remove(msg.place)
+		response = appendDelivery(response, msg)
+		q.segments.remove(msg.pos)
 		if q.options.Contract != AtMostOnce {
 			q.Acknowledged++
 		}
 		q.trim(m)
 	}
-	return answer, false
+	return response, false
 }
 
 func appendDelivery(b []byte, msg *message) []byte {
-	b = binary.AppendUvarint(b, msg.place)
+	b = binary.AppendUvarint(b, msg.pos)
 	b = binary.AppendUvarint(b, uint64(msg.deliveries))
 	b = appendDuration(b, msg.published)
 	b = appendBytes(b, msg.key)
 	b = appendContent(b, msg.body())
 	b = append(b, msg.parts())
-	if msg.letter != nil {
-		b = msg.letter.Death.appendTo(b)
+	if msg.deadLetter != nil {
+		b = msg.deadLetter.Death.appendTo(b)
 	}
 	if msg.more() {
 		b = appendContent(appendBytes(b, msg.exchange), msg.encodedProperties())
-		b = msg.letter.appendCounts(b)
+		b = msg.deadLetter.appendCounts(b)
 	}
 	return b
 }
 
 // The parts of a message that may be missing.
 const (
-	hasLetter byte = 1 << iota
+	hasDeadLetter byte = 1 << iota
 	hasMore
 )
 
 // parts tells which optional parts of a message are present.
 func (msg *message) parts() (p byte) {
-	if msg.letter != nil {
-		p |= hasLetter
+	if msg.deadLetter != nil {
+		p |= hasDeadLetter
 	}
 	if msg.more() {
 		p |= hasMore
@@ -200,7 +200,7 @@ func (msg *message) parts() (p byte) {
 // have.
 func (msg *message) more() bool {
 	return msg.properties > 0 || msg.exchange != "" || msg.expires > 0 || msg.priority > 0 ||
-		msg.letter != nil && len(msg.letter.counts) > 0
+		msg.deadLetter != nil && len(msg.deadLetter.counts) > 0
 }
 
 func decodeDelivery(r *reader) Delivery {
@@ -211,7 +211,7 @@ func decodeDelivery(r *reader) Delivery {
 		Body:      r.bytes(),
 	}
 	parts := r.byte()
-	if parts&hasLetter != 0 {
+	if parts&hasDeadLetter != 0 {
 		d.Death = decodeDeath(r)
 	}
 	if parts&hasMore != 0 {

@@ -34,24 +34,24 @@ func decodeReceiveWithin(r *reader) ReceiveWithin {
 }
 
 // Result decodes the answer.
-func (c ReceiveWithin) Result(answer []byte) (Received, error) {
-	received, _ := cutWanted(answer)
+func (c ReceiveWithin) Result(response []byte) (Received, error) {
+	received, _ := cutWanted(response)
 	return c.Receive.Result(received)
 }
 
 // Wanted returns a value of Bytes for the messages that had no room in an answer, or zero if there
 // were none. It is enough for at least the first of them.
-func (ReceiveWithin) Wanted(answer []byte) int {
-	_, wanted := cutWanted(answer)
+func (ReceiveWithin) Wanted(response []byte) int {
+	_, wanted := cutWanted(response)
 	return wanted
 }
 
-func cutWanted(answer []byte) (rest []byte, wanted int) {
-	end := len(answer) - wantedBytes
-	if end < 1 || answer[0] != 0 { // a refusal
-		return answer, 0
+func cutWanted(response []byte) (rest []byte, wanted int) {
+	end := len(response) - wantedBytes
+	if end < 1 || response[0] != 0 { // a refusal
+		return response, 0
 	}
-	return answer[:end], int(binary.LittleEndian.Uint32(answer[end:]))
+	return response[:end], int(binary.LittleEndian.Uint32(response[end:]))
 }
 
 func (m *Machine) applyReceiveWithin(c ReceiveWithin) ([]byte, *Error) {
@@ -59,18 +59,18 @@ func (m *Machine) applyReceiveWithin(c ReceiveWithin) ([]byte, *Error) {
 	if err != nil {
 		return nil, err
 	}
-	answer, full := m.deliver(c.Receive, q, c.Bytes)
+	response, full := m.deliver(c.Receive, q, c.Bytes)
 	var wanted uint64
 	if full {
 		next := uint64(q.nextDeliveryBytes())
 		all := next * min(q.ready, uint64(c.Max)) // the others are probably as long
 		wanted = deliveryOverhead + max(next, min(all, MaxAnswerBytes))
 	}
-	return m.finishAnswer(binary.LittleEndian.AppendUint32(answer, uint32(wanted)), &m.scratch), nil
+	return m.finishResponse(binary.LittleEndian.AppendUint32(response, uint32(wanted)), &m.scratch), nil
 }
 
 // nextDeliveryBytes returns the room that the oldest ready message needs. There must be one.
 func (q *queue) nextDeliveryBytes() int {
-	msg := q.segments.at(q.headPlace())
+	msg := q.segments.at(q.headPos())
 	return deliveryOverhead + len(msg.key) + len(msg.exchange) + msg.content.Len()
 }

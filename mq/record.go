@@ -57,21 +57,21 @@ func decodeAppend(r *reader) Append {
 }
 
 // Result decodes the answer.
-func (c Append) Result(answer []byte) (Appended, error) {
-	first, repetition, err := readOnce(answer)
+func (c Append) Result(response []byte) (Appended, error) {
+	first, repetition, err := readOnce(response)
 	return Appended{First: first, Repetition: repetition}, err
 }
 
 func (m *Machine) applyAppend(c Append) ([]byte, *Error) {
 	if len(c.Records) < 1 || len(c.Records) > MaxBatch {
-		return nil, refuse(ErrTooMany, "%d Records: must be 1 to %d", len(c.Records), MaxBatch)
+		return nil, errorf(ErrTooMany, "%d Records: must be 1 to %d", len(c.Records), MaxBatch)
 	}
 	for i, r := range c.Records {
 		if len(r.Key)+len(r.Body) > MaxMessageBytes {
-			return nil, refuse(ErrTooLarge, "record %d has %d bytes: must be at most %d", i, len(r.Key)+len(r.Body), MaxMessageBytes)
+			return nil, errorf(ErrTooLarge, "record %d has %d bytes: must be at most %d", i, len(r.Key)+len(r.Body), MaxMessageBytes)
 		}
 		if len(r.Key) > MaxNameBytes {
-			return nil, refuse(ErrBadName, "Key of record %d has %d bytes: must be at most %d", i, len(r.Key), MaxNameBytes)
+			return nil, errorf(ErrBadName, "Key of record %d has %d bytes: must be at most %d", i, len(r.Key), MaxNameBytes)
 		}
 	}
 	return m.once(c.Number, func() (uint64, *Error) {
@@ -116,8 +116,8 @@ func (c Fetch) appendTo(b []byte) []byte {
 }
 
 // Result decodes the answer.
-func (c Fetch) Result(answer []byte) (Fetched, error) {
-	r, err := readAnswer(answer)
+func (c Fetch) Result(response []byte) (Fetched, error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return Fetched{}, err
 	}
@@ -139,17 +139,17 @@ func (m *Machine) applyFetch(c Fetch) ([]byte, *Error) {
 	case err != nil:
 		return nil, err
 	case c.Max < 1 || c.Max > MaxBatch:
-		return nil, refuse(ErrTooMany, "Max %d: must be 1 to %d", c.Max, MaxBatch)
+		return nil, errorf(ErrTooMany, "Max %d: must be 1 to %d", c.Max, MaxBatch)
 	case c.Offset < p.start || c.Offset > p.end:
-		return nil, refuse(ErrOffsetOutOfRange, "Offset %d: must be %d to %d", c.Offset, p.start, p.end)
+		return nil, errorf(ErrOffsetOutOfRange, "Offset %d: must be %d to %d", c.Offset, p.start, p.end)
 	}
-	answer := binary.AppendUvarint(append(m.scratch[:0], 0), p.start)
-	answer = binary.AppendUvarint(answer, p.end)
-	for i := 0; i < c.Max && c.Offset < p.end && len(answer) < MaxAnswerBytes; i++ {
-		answer = p.at(c.Offset).appendTo(answer)
+	response := binary.AppendUvarint(append(m.scratch[:0], 0), p.start)
+	response = binary.AppendUvarint(response, p.end)
+	for i := 0; i < c.Max && c.Offset < p.end && len(response) < MaxAnswerBytes; i++ {
+		response = p.at(c.Offset).appendTo(response)
 		c.Offset++
 	}
-	return m.finishAnswer(answer, &m.scratch), nil
+	return m.finishResponse(response, &m.scratch), nil
 }
 
 // appendTo appends the record without its offset.

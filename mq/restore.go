@@ -28,9 +28,9 @@ func (m *Machine) restoreHead(r *reader, h *head) bool {
 	m.clock.now = r.duration()
 	m.clock.term = r.number()
 	m.clock.reading = r.duration()
-	m.nextPlace = r.number()
+	m.nextPos = r.number()
 	m.generation = r.number()
-	if m.clock.now < 0 || m.clock.now > endOfTime || m.nextPlace == 0 {
+	if m.clock.now < 0 || m.clock.now > endOfTime || m.nextPos == 0 {
 		return false
 	}
 	h.queues = m.restoreQueues(r)
@@ -51,7 +51,7 @@ func (m *Machine) restoreHead(r *reader, h *head) bool {
 
 // restoreBody decodes the values and the messages.
 func (m *Machine) restoreBody(body blob.List, h head) bool {
-	r := &bodyReader{rest: blob.NewReader(body), behind: h.long}
+	r := &bodyReader{rest: blob.NewReader(body), longFollows: h.long}
 	if !m.restoreValues(r, h.values) || m.tracksUses() != (h.version >= snapshotVersionUses) {
 		return false
 	}
@@ -101,7 +101,7 @@ func (m *Machine) restoreQueues(r *reader) (pieces [][]int) {
 		q.Counters.decode(r)
 		q.next, q.cursor = r.number(), r.number()
 		pieces = append(pieces, r.lengths(r.number()))
-		if r.failed || q.options.check() != nil || q.options != q.options.filled() ||
+		if r.failed || q.options.check() != nil || q.options != q.options.withDefaults() ||
 			q.cursor == 0 || q.cursor > q.next {
 			r.fail()
 			return nil
@@ -158,16 +158,16 @@ func (q *queue) restorePieces(m *Machine, r *bodyReader, lengths []int) bool {
 		var key string
 		for range live {
 			i := int(p.byte())
-			place := number*segmentSize + uint64(i)
-			if i <= previous || place >= q.next {
+			pos := number*segmentSize + uint64(i)
+			if i <= previous || pos >= q.next {
 				return false
 			}
 			previous = i
-			msg := q.segments.put(place)
+			msg := q.segments.put(pos)
 			if !msg.decode(p, &key) || !q.restoreMessage(m, msg) {
 				return false
 			}
-			if place >= q.cursor {
+			if pos >= q.cursor {
 				fresh++
 			}
 		}
@@ -176,7 +176,7 @@ func (q *queue) restorePieces(m *Machine, r *bodyReader, lengths []int) bool {
 		}
 		seg := q.segments.of(number * segmentSize)
 		seg.piece = restored
-		if q.ready > 0 && q.headPlace()/segmentSize == number && q.segments.at(q.headPlace()) != nil {
+		if q.ready > 0 && q.headPos()/segmentSize == number && q.segments.at(q.headPos()) != nil {
 			q.headExpiry() // while the segment is thawed
 		}
 		seg.freeze()
@@ -201,14 +201,14 @@ func (msg *message) decode(r *pieceReader, key *string) bool {
 	msg.key = *key
 	msg.content = r.content()
 	parts := r.byte()
-	if parts&hasLetter != 0 {
-		msg.letter = &letter{Death: *decodeDeath(&r.reader)}
+	if parts&hasDeadLetter != 0 {
+		msg.deadLetter = &deadLetter{Death: *decodeDeath(&r.reader)}
 	}
 	if parts&hasMore != 0 {
 		msg.exchange, msg.properties = r.string(), r.number32()
 		msg.expires, msg.priority = r.duration(), r.byte()
-		if counts := decodeCounts(&r.reader); msg.letter != nil {
-			msg.letter.counts = counts
+		if counts := decodeCounts(&r.reader); msg.deadLetter != nil {
+			msg.deadLetter.counts = counts
 		} else if len(counts) > 0 {
 			return false
 		}
@@ -223,12 +223,12 @@ func (q *queue) restoreMessage(m *Machine, msg *message) bool {
 		return false
 	}
 	switch {
-	case msg.state == ready && msg.place >= q.cursor && msg.deliveries == 0 && q.options.MaxPriority == 0:
-		q.nowReady(m, msg)
-	case msg.state == ready && msg.place < q.cursor:
-		q.nowReady(m, msg)
+	case msg.state == ready && msg.pos >= q.cursor && msg.deliveries == 0 && q.options.MaxPriority == 0:
+		q.markReady(m, msg)
+	case msg.state == ready && msg.pos < q.cursor:
+		q.markReady(m, msg)
 		q.returned.push(q.rank(msg))
-	case msg.state == leased && msg.place < q.cursor && msg.deliveries > 0:
+	case msg.state == leased && msg.pos < q.cursor && msg.deliveries > 0:
 		if q.options.Contract == AtMostOnce || msg.leasedAt < 0 || msg.leasedAt > m.clock.now ||
 			msg.deadline < msg.leasedAt || msg.deadline > msg.leasedAt+MaxLease {
 			return false
@@ -311,16 +311,16 @@ func (m *Machine) restoreUses(r *reader) bool {
 func (m *Machine) restoreProducers(r *reader) {
 	for n := r.count(); n > 0 && !r.failed; n-- {
 		p := &producer{id: ProducerID(r.number()), highest: r.number()}
-		heard := r.duration()
-		for i := range p.answers {
-			p.answers[i] = givenAnswer{value: r.number(), content: r.number()}
+		lastSeen := r.duration()
+		for i := range p.responses {
+			p.responses[i] = storedResponse{value: r.number(), content: r.number()}
 		}
 		newest := m.producers.newest
 		if p.id == 0 || p.highest == 0 || m.producers.byID[p.id] != nil ||
-			heard < 0 || heard > m.clock.now || newest != nil && newest.heard > heard {
+			lastSeen < 0 || lastSeen > m.clock.now || newest != nil && newest.lastSeen > lastSeen {
 			r.fail()
 			return
 		}
-		m.producers.hear(p, heard)
+		m.producers.touch(p, lastSeen)
 	}
 }

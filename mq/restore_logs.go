@@ -5,7 +5,7 @@ func (m *Machine) restoreLogs(r *reader) (pieces [][]int) {
 	for n := r.count(); n > 0 && !r.failed; n-- {
 		name := r.name(&previous)
 		options := decodeLogOptions(r)
-		if _, taken := m.queues.get(name); taken || options.check() != nil || options != options.filled() {
+		if _, taken := m.queues.get(name); taken || options.check() != nil || options != options.withDefaults() {
 			r.fail()
 			return nil
 		}

@@ -23,8 +23,8 @@ type segment struct {
 // message is a message in its place in a queue.
 type message struct {
 	state      messageState
-	named      bool // temporary mark while a command is being checked
-	place      uint64
+	marked     bool // temporary mark while a command is being checked
+	pos        uint64
 	priority   uint8
 	deliveries uint32 // so far, including the current lease
 	heapIndex  int32  // index in the heap of leases
@@ -37,7 +37,7 @@ type message struct {
 	key        string        // of the publish
 	content    blob.Span     // the properties and the body
 	properties uint32        // length of the properties
-	letter     *letter       // only for dead letters
+	deadLetter *deadLetter   // only for dead letters
 }
 
 func (msg *message) body() blob.Span {
@@ -68,30 +68,30 @@ type segments struct {
 }
 
 // at returns the message in a place, or nil.
-func (s *segments) at(place uint64) *message {
-	seg := s.of(place)
+func (s *segments) at(pos uint64) *message {
+	seg := s.of(pos)
 	if seg == nil {
 		return nil
 	}
 	seg.thaw()
-	if msg := seg.slots.at(place % segmentSize); msg.state != absent {
+	if msg := seg.slots.at(pos % segmentSize); msg.state != absent {
 		return msg
 	}
 	return nil
 }
 
 // of returns the segment of a place, or nil.
-func (s *segments) of(place uint64) *segment {
-	i := place/segmentSize - s.first
-	if place/segmentSize < s.first || i >= uint64(len(s.list)) {
+func (s *segments) of(pos uint64) *segment {
+	i := pos/segmentSize - s.first
+	if pos/segmentSize < s.first || i >= uint64(len(s.list)) {
 		return nil
 	}
 	return s.list[i]
 }
 
 // put returns the slot for a new message. Its place must be after all others.
-func (s *segments) put(place uint64) *message {
-	number := place / segmentSize
+func (s *segments) put(pos uint64) *message {
+	number := pos / segmentSize
 	if len(s.list) == 0 {
 		s.first = number
 	}
@@ -106,8 +106,8 @@ func (s *segments) put(place uint64) *message {
 	seg.thaw()
 	seg.live++
 	seg.changed()
-	m := seg.slots.at(place % segmentSize)
-	m.place = place
+	m := seg.slots.at(pos % segmentSize)
+	m.pos = pos
 	return m
 }
 
@@ -137,12 +137,12 @@ func (s *segment) thaw() {
 
 // changed marks the segment of a message in use as changed, so that the next snapshot
 // encodes it again.
-func (s *segments) changed(place uint64) { s.of(place).changed() }
+func (s *segments) changed(pos uint64) { s.of(pos).changed() }
 
 // remove deletes a message in use.
-func (s *segments) remove(place uint64) {
-	seg := s.of(place)
-	*seg.slots.at(place % segmentSize) = message{}
+func (s *segments) remove(pos uint64) {
+	seg := s.of(pos)
+	*seg.slots.at(pos % segmentSize) = message{}
 	seg.live--
 	seg.changed()
 	if seg.live > 0 {

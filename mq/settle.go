@@ -53,13 +53,13 @@ func (c Return) appendTo(b []byte) []byte      { return settle(c).appendTo(b) }
 func (c Reject) appendTo(b []byte) []byte      { return settle(c).appendTo(b) }
 
 // Result decodes the answer.
-func (c Acknowledge) Result(answer []byte) error { return readDone(answer) }
+func (c Acknowledge) Result(response []byte) error { return readDone(response) }
 
 // Result decodes the answer.
-func (c Return) Result(answer []byte) error { return readDone(answer) }
+func (c Return) Result(response []byte) error { return readDone(response) }
 
 // Result decodes the answer.
-func (c Reject) Result(answer []byte) error { return readDone(answer) }
+func (c Reject) Result(response []byte) error { return readDone(response) }
 
 func (c settle) appendTo(b []byte) []byte {
 	b = appendBytes(b, c.Queue)
@@ -88,7 +88,7 @@ func (m *Machine) applyAcknowledge(c Acknowledge) ([]byte, *Error) {
 }
 
 func (m *Machine) applyReturn(c Return) ([]byte, *Error) {
-	answer, err := m.eachLeased(settle(c), nil, func(q *queue, msg *message) {
+	response, err := m.eachLeased(settle(c), nil, func(q *queue, msg *message) {
 		q.Returned++
 		q.release(m, msg)
 	})
@@ -96,7 +96,7 @@ func (m *Machine) applyReturn(c Return) ([]byte, *Error) {
 		q, _ := m.queues.get(c.Queue)
 		q.trim(m)
 	}
-	return answer, err
+	return response, err
 }
 
 func (m *Machine) applyReject(c Reject) ([]byte, *Error) {
@@ -115,14 +115,14 @@ func (m *Machine) eachLeased(c settle, check func(msg *message) *Error, do func(
 		return nil, err
 	}
 	if len(c.Leases) < 1 || len(c.Leases) > MaxBatch {
-		return nil, refuse(ErrTooMany, "%d Leases: must be 1 to %d", len(c.Leases), MaxBatch)
+		return nil, errorf(ErrTooMany, "%d Leases: must be 1 to %d", len(c.Leases), MaxBatch)
 	}
-	named := m.leased[:0] // each stays in its place until do has removed it
+	messages := m.leased[:0] // each stays in its place until do has removed it
 	for _, l := range c.Leases {
 		var msg *message
 		msg, err = q.holds(c.Consumer, l)
-		if err == nil && msg.named {
-			err = refuse(ErrSettled, "lease %d.%d is named twice", l.Message, l.Attempt)
+		if err == nil && msg.marked {
+			err = errorf(ErrSettled, "lease %d.%d is named twice", l.Message, l.Attempt)
 		}
 		if err == nil && check != nil {
 			err = check(msg)
@@ -130,20 +130,20 @@ func (m *Machine) eachLeased(c settle, check func(msg *message) *Error, do func(
 		if err != nil {
 			break
 		}
-		msg.named = true
-		named = append(named, msg)
+		msg.marked = true
+		messages = append(messages, msg)
 	}
-	m.leased = named
-	for _, msg := range named {
-		msg.named = false
+	m.leased = messages
+	for _, msg := range messages {
+		msg.marked = false
 	}
 	if err != nil {
 		return nil, err
 	}
-	for _, msg := range named {
+	for _, msg := range messages {
 		do(q, msg)
 	}
-	return doneAnswer, nil
+	return doneResponse, nil
 }
 
 // holds returns the message for which a consumer holds a lease, or the reason for a
@@ -151,20 +151,20 @@ func (m *Machine) eachLeased(c settle, check func(msg *message) *Error, do func(
 func (q *queue) holds(consumer ConsumerID, l Lease) (*message, *Error) {
 	switch {
 	case q.options.Contract == AtMostOnce:
-		return nil, refuse(ErrNoLeases, "queue %q delivers at most once", q.name)
+		return nil, errorf(ErrNoLeases, "queue %q delivers at most once", q.name)
 	case l.Message >= q.next || l.Attempt == 0:
-		return nil, refuse(ErrUnknownLease, "%d.%d of queue %q", l.Message, l.Attempt, q.name)
+		return nil, errorf(ErrUnknownLease, "%d.%d of queue %q", l.Message, l.Attempt, q.name)
 	}
 	msg := q.segments.at(l.Message)
 	switch {
 	case msg == nil:
-		return nil, refuse(ErrSettled, "message %d of queue %q", l.Message, q.name)
+		return nil, errorf(ErrSettled, "message %d of queue %q", l.Message, q.name)
 	case l.Attempt > msg.deliveries:
-		return nil, refuse(ErrUnknownLease, "%d.%d of queue %q", l.Message, l.Attempt, q.name)
+		return nil, errorf(ErrUnknownLease, "%d.%d of queue %q", l.Message, l.Attempt, q.name)
 	case msg.state != leased || l.Attempt < msg.deliveries:
-		return nil, refuse(ErrLeaseExpired, "%d.%d of queue %q", l.Message, l.Attempt, q.name)
+		return nil, errorf(ErrLeaseExpired, "%d.%d of queue %q", l.Message, l.Attempt, q.name)
 	case msg.consumer != consumer:
-		return nil, refuse(ErrNotHolder, "%d.%d of queue %q is held by consumer %d", l.Message, l.Attempt, q.name, msg.consumer)
+		return nil, errorf(ErrNotHolder, "%d.%d of queue %q is held by consumer %d", l.Message, l.Attempt, q.name, msg.consumer)
 	}
 	return msg, nil
 }
@@ -203,8 +203,8 @@ type Extended struct {
 }
 
 // Result decodes the answer.
-func (c Extend) Result(answer []byte) (Extended, error) {
-	r, err := readAnswer(answer)
+func (c Extend) Result(response []byte) (Extended, error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return Extended{}, err
 	}
@@ -222,7 +222,7 @@ func (m *Machine) applyExtend(c Extend) ([]byte, *Error) {
 	_, err := m.eachLeased(c.settle(), check, func(q *queue, msg *message) {
 		msg.deadline = deadline
 		q.held.moved(msg)
-		q.segments.changed(msg.place)
+		q.segments.changed(msg.pos)
 		q.dueAt(m, msg.deadline)
 	})
 	if err != nil {

@@ -75,7 +75,7 @@ func (s *storedBlocks) decode(number int, b *block) {
 	for len(r.rest) > 0 {
 		i := uint64(r.byte())
 		msg := &b[i%blockSize]
-		msg.place = s.first + i
+		msg.pos = s.first + i
 		msg.decode(r, &key)
 	}
 }

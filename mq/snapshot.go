@@ -155,13 +155,13 @@ func (msg *message) encode(w *pieceWriter, i int) {
 	w.b = appendBytes(b, msg.key)
 	w.content(i, msg.content)
 	b = append(w.b, msg.parts())
-	if msg.letter != nil {
-		b = msg.letter.Death.appendTo(b)
+	if msg.deadLetter != nil {
+		b = msg.deadLetter.Death.appendTo(b)
 	}
 	if msg.more() {
 		b = binary.AppendUvarint(appendBytes(b, msg.exchange), uint64(msg.properties))
 		b = append(appendDuration(b, msg.expires), msg.priority)
-		b = msg.letter.appendCounts(b)
+		b = msg.deadLetter.appendCounts(b)
 	}
 	w.b = b
 }
@@ -211,7 +211,7 @@ func (m *Machine) encodeHead(buffer []byte) []byte {
 	}
 	for _, n := range []uint64{
 		uint64(m.clock.now), m.clock.term, uint64(m.clock.reading),
-		m.nextPlace, m.generation, uint64(m.queues.count()),
+		m.nextPos, m.generation, uint64(m.queues.count()),
 	} {
 		b = binary.AppendUvarint(b, n)
 	}
@@ -316,8 +316,8 @@ func (l *log) appendTo(b []byte) []byte {
 func (p *producer) appendTo(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(p.id))
 	b = binary.AppendUvarint(b, p.highest)
-	b = appendDuration(b, p.heard)
-	for _, a := range p.answers {
+	b = appendDuration(b, p.lastSeen)
+	for _, a := range p.responses {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, a.value), a.content)
 	}
 	return b
@@ -341,7 +341,7 @@ func (m *Machine) RestoreBlobs(snapshot blob.List) error {
 	if !ok || !restored.restoreBody(body, h) {
 		return errSnapshot
 	}
-	restored.gained = m.gained
+	restored.onReady = m.onReady
 	restored.observe = m.observe
 	known := m.queues.list()
 	*m = *restored

@@ -65,8 +65,8 @@ func (c Statistics) kind() kind               { return kindStatistics }
 func (c Statistics) appendTo(b []byte) []byte { return appendBytes(b, c.Queue) }
 
 // Result decodes the answer.
-func (c Statistics) Result(answer []byte) (QueueStatistics, error) {
-	r, err := readAnswer(answer)
+func (c Statistics) Result(response []byte) (QueueStatistics, error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return QueueStatistics{}, err
 	}

@@ -51,10 +51,10 @@ func decodeSubscribe(r *reader) Subscribe {
 }
 
 // Result decodes the answer.
-func (c Subscribe) Result(answer []byte) error { return readDone(answer) }
+func (c Subscribe) Result(response []byte) error { return readDone(response) }
 
 // Result decodes the answer.
-func (c Unsubscribe) Result(answer []byte) error { return readDone(answer) }
+func (c Unsubscribe) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applySubscribe(c Subscribe) ([]byte, *Error) {
 	q, err := m.queue(c.Queue)
@@ -62,12 +62,12 @@ func (m *Machine) applySubscribe(c Subscribe) ([]byte, *Error) {
 		return nil, err
 	}
 	if _, alive := m.findGateway(c.Consumer.gateway()); !alive {
-		return nil, refuse(ErrUnknownGateway, "%d of consumer %d", c.Consumer.gateway(), c.Consumer)
+		return nil, errorf(ErrUnknownGateway, "%d of consumer %d", c.Consumer.gateway(), c.Consumer)
 	}
 	i := q.subscription(c.Consumer)
 	for j, s := range q.subscriptions {
 		if j != i && (s.exclusive || c.Exclusive) {
-			return nil, refuse(ErrInUse, "queue %q has an exclusive consumer, or others", q.name)
+			return nil, errorf(ErrInUse, "queue %q has an exclusive consumer, or others", q.name)
 		}
 	}
 	s := subscription{consumer: c.Consumer, exclusive: c.Exclusive}
@@ -76,7 +76,7 @@ func (m *Machine) applySubscribe(c Subscribe) ([]byte, *Error) {
 	} else {
 		q.subscriptions = append(q.subscriptions, s)
 	}
-	return doneAnswer, nil
+	return doneResponse, nil
 }
 
 func (m *Machine) applyUnsubscribe(c Unsubscribe) ([]byte, *Error) {
@@ -88,7 +88,7 @@ func (m *Machine) applyUnsubscribe(c Unsubscribe) ([]byte, *Error) {
 		q.subscriptions = slices.Delete(q.subscriptions, i, i+1)
 		q.unsubscribed(m)
 	}
-	return doneAnswer, nil
+	return doneResponse, nil
 }
 
 // subscription returns the index of a consumer's subscription, or -1.

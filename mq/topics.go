@@ -21,18 +21,18 @@ func (c Topics) kind() kind               { return kindTopics }
 func (c Topics) appendTo(b []byte) []byte { return appendBytes(b, c.Command) }
 
 // Result returns the encoded answer of the topics.
-func (c Topics) Result(answer []byte) ([]byte, error) {
-	r, err := readAnswer(answer)
+func (c Topics) Result(response []byte) ([]byte, error) {
+	r, err := readResponse(response)
 	return r.rest, err
 }
 
 func (m *Machine) applyTopics(c Topics) ([]byte, *Error) {
-	answer := m.topics.Apply([]byte{0}, c.Command)
-	if answer == nil {
-		return nil, refuse(ErrBadOption, "Command: malformed")
+	response := m.topics.Apply([]byte{0}, c.Command)
+	if response == nil {
+		return nil, errorf(ErrBadOption, "Command: malformed")
 	}
 	m.dueAt(m.topics.Due())
-	return answer, nil
+	return response, nil
 }
 
 // topicsEnv is the machine as its topics see it.
@@ -42,8 +42,8 @@ func (e *topicsEnv) Now() time.Duration   { return e.clock.now }
 func (e *topicsEnv) Deleted(topic string) { (*Machine)(e).unbindAll(target{topic: topicMark + topic}) }
 
 func (e *topicsEnv) Changed(watch string) {
-	if e.gained != nil {
-		e.gained(watch)
+	if e.onReady != nil {
+		e.onReady(watch)
 	}
 }
 

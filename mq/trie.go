@@ -70,7 +70,7 @@ func (n *trieNode) search(t target) (position, bool) {
 // add adds a binding, unless the trie has its pattern and target.
 func (t *trie) add(b boundTarget) {
 	n := &t.root
-	for w := wordsOf(b.pattern, t.separator); !w.over; {
+	for w := wordsOf(b.pattern, t.separator); !w.done; {
 		word := w.next()
 		child := t.child(n, word)
 		if child == nil {
@@ -90,11 +90,11 @@ func (t *trie) remove(b boundTarget) {
 }
 
 // removeBelow reports whether the node is no longer needed.
-func (t *trie) removeBelow(n *trieNode, w words, gone target) bool {
-	if w.over {
-		p, _ := n.search(gone)
+func (t *trie) removeBelow(n *trieNode, w words, deleted target) bool {
+	if w.done {
+		p, _ := n.search(deleted)
 		n.targets.remove(p)
-	} else if word := w.next(); t.removeBelow(t.child(n, word), w, gone) {
+	} else if word := w.next(); t.removeBelow(t.child(n, word), w, deleted) {
 		t.setChild(n, word, nil)
 	}
 	return n.targets.length == 0 && len(n.words) == 0 && n.one == nil && n.many == nil
@@ -112,7 +112,7 @@ func (t *trie) match(targets []target, key string) []target {
 	} else {
 		t.reach(&t.root)
 	}
-	for !w.over && len(t.next) > 0 {
+	for !w.done && len(t.next) > 0 {
 		word := w.next()
 		t.step++
 		t.current, t.next = t.next, t.current[:0]
@@ -143,7 +143,7 @@ func (t *trie) reach(n *trieNode) {
 type words struct {
 	rest      string
 	separator byte
-	over      bool
+	done      bool
 }
 
 func wordsOf(text string, separator byte) words { return words{text, separator, text == ""} }
@@ -151,7 +151,7 @@ func wordsOf(text string, separator byte) words { return words{text, separator, 
 func (w *words) next() (word string) {
 	i := strings.IndexByte(w.rest, w.separator)
 	if i < 0 {
-		w.over = true
+		w.done = true
 		return w.rest
 	}
 	word, w.rest = w.rest[:i], w.rest[i+1:]

@@ -70,7 +70,7 @@ func decodePublishValue(r *reader) PublishValue {
 }
 
 // Result decodes the answer.
-func (c PublishValue) Result(answer []byte) error { return readDone(answer) }
+func (c PublishValue) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applyPublishValue(c PublishValue) ([]byte, *Error) {
 	q, err := m.queue(c.Queue)
@@ -79,7 +79,7 @@ func (m *Machine) applyPublishValue(c PublishValue) ([]byte, *Error) {
 	}
 	stored, ok := m.values.get(c.Name)
 	if !ok || !bytes.Equal(headOf(stored.value), c.Head) {
-		return doneAnswer, nil
+		return doneResponse, nil
 	}
 	body := stored.value[len(c.Head):]
 	publish := Publish{Key: c.Queue, Messages: [][]byte{body}, Properties: c.Properties, TTL: c.TTL}
@@ -92,7 +92,7 @@ func (m *Machine) applyPublishValue(c PublishValue) ([]byte, *Error) {
 	}
 	m.reportPublish(&publish, targets)
 	m.store(&publish, targets, func(properties, body []byte) blob.Span { return m.valueContent(c.Name, properties, body) })
-	return doneAnswer, nil
+	return doneResponse, nil
 }
 
 // valueContents has the contents of messages with the body of one value, by their properties.

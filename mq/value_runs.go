@@ -18,7 +18,7 @@ const valuesPerRun = 64
 // newValue returns a value. Its name decides whether it begins a run, so that a new value changes
 // only the run in which it is.
 func newValue(name string, value []byte) *storedValue {
-	return &storedValue{name: name, value: value, begins: rsm.HashBytes(0, []byte(name))%valuesPerRun == 0}
+	return &storedValue{name: name, value: value, startsRun: rsm.HashBytes(0, []byte(name))%valuesPerRun == 0}
 }
 
 // isLong reports whether a value has a run of its own. Otherwise, each change of a neighbour would copy it
@@ -30,7 +30,7 @@ func (v *storedValue) isLong() bool { return len(v.value) >= 128<<10 }
 func (m *Machine) valuePieces() (pieces [][]byte) {
 	for rest := m.values.list(); len(rest) > 0; {
 		n := 1
-		for n < len(rest) && !rest[n].begins && !rest[n].isLong() && !rest[0].isLong() {
+		for n < len(rest) && !rest[n].startsRun && !rest[n].isLong() && !rest[0].isLong() {
 			n++
 		}
 		pieces = append(pieces, encodeValues(rest[:n]))

@@ -40,13 +40,13 @@ type FoundValues struct {
 
 // storedValue is a value with its name.
 type storedValue struct {
-	name   string
-	value  []byte
-	begins bool      // a run
-	run    *valueRun // of the last snapshot; nil if the value is newer
+	name      string
+	value     []byte
+	startsRun bool      // a run
+	run       *valueRun // of the last snapshot; nil if the value is newer
 }
 
-func (r *storedValue) getName() string { return r.name }
+func (v *storedValue) getName() string { return v.name }
 
 func (c SetValue) kind() kind   { return kindSetValue }
 func (c FindValues) kind() kind { return kindFindValues }
@@ -55,11 +55,11 @@ func (c SetValue) appendTo(b []byte) []byte   { return appendBytes(appendBytes(b
 func (c FindValues) appendTo(b []byte) []byte { return appendBytes(appendBytes(b, c.Filter), c.After) }
 
 // Result decodes the answer.
-func (c SetValue) Result(answer []byte) error { return readDone(answer) }
+func (c SetValue) Result(response []byte) error { return readDone(response) }
 
 // Result decodes the answer.
-func (c FindValues) Result(answer []byte) (FoundValues, error) {
-	r, err := readAnswer(answer)
+func (c FindValues) Result(response []byte) (FoundValues, error) {
+	r, err := readResponse(response)
 	if err != nil {
 		return FoundValues{}, err
 	}
@@ -75,7 +75,7 @@ func (m *Machine) applySetValue(c SetValue) ([]byte, *Error) {
 		return nil, err
 	}
 	if len(c.Value) > MaxMessageBytes {
-		return nil, refuse(ErrTooLarge, "Value: must have at most %d bytes", MaxMessageBytes)
+		return nil, errorf(ErrTooLarge, "Value: must have at most %d bytes", MaxMessageBytes)
 	}
 	delete(m.valueContents, c.Name)
 	known, ok := m.values.get(c.Name)
@@ -87,7 +87,7 @@ func (m *Machine) applySetValue(c SetValue) ([]byte, *Error) {
 	case len(value) > 0:
 		m.values.add(newValue(c.Name, value))
 	}
-	return doneAnswer, nil
+	return doneResponse, nil
 }
 
 func (m *Machine) applyFindValues(c FindValues) ([]byte, *Error) {
@@ -99,8 +99,8 @@ func (m *Machine) findValues(c FindValues, bytes int, part func(value []byte) []
 	if err := checkFilter(c.Filter); err != nil {
 		return nil, err
 	}
-	answer := []byte{0, 0}            // no refusal, and no more values
-	bytes = max(bytes, len(answer)+1) // for at least one value
+	response := []byte{0, 0}            // no refusal, and no more values
+	bytes = max(bytes, len(response)+1) // for at least one value
 	first, end := c.bounds()
 	for r := range m.values.from(first) {
 		if r.name >= end {
@@ -109,13 +109,13 @@ func (m *Machine) findValues(c FindValues, bytes int, part func(value []byte) []
 		if !matchLevels(c.Filter, r.name) {
 			continue
 		}
-		if len(answer) >= bytes {
-			answer[1] = 1
+		if len(response) >= bytes {
+			response[1] = 1
 			break
 		}
-		answer = appendBytes(appendBytes(answer, r.name), part(r.value))
+		response = appendBytes(appendBytes(response, r.name), part(r.value))
 	}
-	return answer, nil
+	return response, nil
 }
 
 func (m *Machine) restoreValues(r *bodyReader, count uint64) bool {

@@ -32,16 +32,16 @@ func (q *queue) view() mqview.Queue {
 	shown := mqview.Queue{Name: q.name, DeadLetters: q.options.DeadLetters}
 	all := int(q.ready) + len(q.held)
 	shown.Messages = make([]mqview.Message, 0, all)
-	for place := q.next; len(shown.Messages) < all && place > 0; place-- { // most are at the end
-		msg := q.segments.at(place - 1)
+	for pos := q.next; len(shown.Messages) < all && pos > 0; pos-- { // most are at the end
+		msg := q.segments.at(pos - 1)
 		if msg == nil {
 			continue
 		}
 		one := mqview.Message{
-			Place: msg.place, Body: msg.body(), Deliveries: msg.deliveries,
+			Place: msg.pos, Body: msg.body(), Deliveries: msg.deliveries,
 			Leased: msg.state == leased, Holder: uint64(msg.consumer), Since: msg.leasedAt, Deadline: msg.deadline,
 		}
-		if l := msg.letter; l != nil {
+		if l := msg.deadLetter; l != nil {
 			one.DiedIn = l.Queue
 			one.DiedAt = l.Message
 			one.Reason = l.Reason.String()
@@ -64,7 +64,7 @@ func (l *log) view() mqview.Log {
 			group.Committed = append(group.Committed, c.offset)
 		}
 		for i, member := range g.members {
-			first, count := g.share(i)
+			first, count := g.assignment(i)
 			for p := range count {
 				group.Owners[first+p] = uint64(member.id)
 			}

@@ -26,8 +26,8 @@ func copies(properties string, headers ...string) (keys []string) {
 	return keys
 }
 
-// addressed returns all routing keys of a message.
-func addressed(key, properties string) []string {
+// routingKeys returns all routing keys of a message.
+func routingKeys(key, properties string) []string {
 	return append([]string{key}, copies(properties, "CC", "BCC")...)
 }
 
@@ -49,8 +49,8 @@ func withoutCopies(properties string) string {
 }
 
 // queuesNamed returns the names that are names of queues, sorted.
-func (r *Machine) queuesNamed(names []string) (found []string) {
-	for _, q := range r.queues {
+func (m *Machine) queuesNamed(names []string) (found []string) {
+	for _, q := range m.queues {
 		if slices.Contains(names, q.name) {
 			found = append(found, q.name)
 		}

@@ -7,11 +7,11 @@ import (
 )
 
 // countDeath returns the counts of a message that a queue gives up, the latest first.
-func (r *Machine) countDeath(q *queue, m *message, why mq.Reason) []mq.DeathCount {
-	latest := mq.DeathCount{Queue: q.name, Reason: why, First: r.now, Exchange: m.exchange, Key: m.key, Copies: copies(m.properties, "CC")}
+func (m *Machine) countDeath(q *queue, msg *message, reason mq.Reason) []mq.DeathCount {
+	latest := mq.DeathCount{Queue: q.name, Reason: reason, First: m.now, Exchange: msg.exchange, Key: msg.key, Copies: copies(msg.properties, "CC")}
 	var others []mq.DeathCount
-	for _, c := range m.deaths {
-		if c.Queue == q.name && c.Reason == why {
+	for _, c := range msg.deaths {
+		if c.Queue == q.name && c.Reason == reason {
 			latest = c
 		} else {
 			others = append(others, c)
@@ -23,27 +23,27 @@ func (r *Machine) countDeath(q *queue, m *message, why mq.Reason) []mq.DeathCoun
 
 // deadLetterTargets gives a dead letter its new exchange and key, and returns the names of
 // the queues and logs that get it.
-func (r *Machine) deadLetterTargets(q *queue, dead *message) (names []string) {
+func (m *Machine) deadLetterTargets(q *queue, dead *message) (names []string) {
 	if q.options.DeadLetterKey != "" {
 		dead.key, dead.properties = q.options.DeadLetterKey, withoutCopies(dead.properties)
 	}
 	if q.options.DeadLetterKey == mq.EmptyKey {
 		dead.key = ""
 	}
-	keys := addressed(dead.key, dead.properties)
+	keys := routingKeys(dead.key, dead.properties)
 	if q.options.DeadLetterExchange == mq.DefaultExchange {
 		dead.exchange = ""
-		names = r.queuesNamed(keys)
+		names = m.queuesNamed(keys)
 	} else {
 		dead.exchange = q.options.DeadLetterExchange
-		if x := r.exchange(dead.exchange); x != nil && slices.ContainsFunc(keys, x.accepts) {
-			names = r.follow(x, keys, dead.properties)
+		if x := m.exchange(dead.exchange); x != nil && slices.ContainsFunc(keys, x.accepts) {
+			names = m.follow(x, keys, dead.properties)
 		}
 	}
 	return slices.DeleteFunc(names, func(name string) bool {
 		// A message may come back only if it has been rejected since it was there.
-		there := slices.IndexFunc(dead.deaths, func(c mq.DeathCount) bool { return c.Queue == name })
+		lastVisit := slices.IndexFunc(dead.deaths, func(c mq.DeathCount) bool { return c.Queue == name })
 		rejected := slices.IndexFunc(dead.deaths, func(c mq.DeathCount) bool { return c.Reason == mq.ReasonRejected })
-		return there >= 0 && (rejected < 0 || rejected > there)
+		return lastVisit >= 0 && (rejected < 0 || rejected > lastVisit)
 	})
 }

@@ -28,19 +28,19 @@ func targetName(name string, exchange bool) string {
 
 // accepts reports whether messages may have a key.
 func (x *exchange) accepts(key string) bool {
-	return goodText(key) && (x.kind != mq.MQTT || key != "" && !strings.ContainsAny(key, "+#"))
+	return validText(key) && (x.kind != mq.MQTT || key != "" && !strings.ContainsAny(key, "+#"))
 }
 
 // follow returns the names of the queues and logs that get a message, sorted.
-func (r *Machine) follow(x *exchange, keys []string, properties string) (names []string) {
-	asked := []*exchange{}
+func (m *Machine) follow(x *exchange, keys []string, properties string) (names []string) {
+	visited := []*exchange{}
 	waiting := []*exchange{x}
 	for ; len(waiting) > 0; waiting = waiting[1:] {
 		x := waiting[0]
-		if slices.Contains(asked, x) || !slices.ContainsFunc(keys, x.accepts) {
+		if slices.Contains(visited, x) || !slices.ContainsFunc(keys, x.accepts) {
 			continue
 		}
-		asked = append(asked, x)
+		visited = append(visited, x)
 		matched := false
 		for _, b := range x.bindings {
 			matchesKey := func(key string) bool { return x.accepts(key) && matches(x.kind, b[0], key) }
@@ -50,12 +50,12 @@ func (r *Machine) follow(x *exchange, keys []string, properties string) (names [
 			}
 			matched = true
 			if next, ok := strings.CutPrefix(b[1], toExchange); ok {
-				waiting = append(waiting, r.exchange(next))
+				waiting = append(waiting, m.exchange(next))
 			} else if !slices.Contains(names, b[1]) {
 				names = append(names, b[1])
 			}
 		}
-		if y := r.exchange(x.options.Alternate); !matched && y != nil {
+		if y := m.exchange(x.options.Alternate); !matched && y != nil {
 			waiting = append(waiting, y)
 		}
 	}
@@ -99,8 +99,8 @@ func matchesHeaders(pattern, properties string) bool {
 	return strings.HasPrefix(mode, "all") && found == wanted || strings.HasPrefix(mode, "any") && found > 0
 }
 
-func (r *Machine) exchange(name string) *exchange {
-	for _, x := range r.exchanges {
+func (m *Machine) exchange(name string) *exchange {
+	for _, x := range m.exchanges {
 		if x.name == name {
 			return x
 		}
@@ -108,94 +108,94 @@ func (r *Machine) exchange(name string) *exchange {
 	return nil
 }
 
-func (r *Machine) unbind(c mq.Unbind) any {
-	x := r.exchange(c.Exchange)
+func (m *Machine) unbind(c mq.Unbind) any {
+	x := m.exchange(c.Exchange)
 	if x == nil {
 		return mq.ErrUnknownExchange
 	}
 	before := len(x.bindings)
 	x.bindings = slices.DeleteFunc(x.bindings, func(b [3]string) bool {
-		labelFits := c.Label == "" || c.Label == cmp.Or(b[2], mq.NoLabel)
-		return b[0] == c.Pattern && b[1] == targetName(c.Queue, c.ToExchange) && labelFits
+		labelMatches := c.Label == "" || c.Label == cmp.Or(b[2], mq.NoLabel)
+		return b[0] == c.Pattern && b[1] == targetName(c.Queue, c.ToExchange) && labelMatches
 	})
 	if len(x.bindings) == before {
 		return mq.ErrUnknownBinding
 	}
-	r.unbound(x)
+	m.unbound(x)
 	return nil
 }
 
 // unbindAll removes the bindings to a target.
-func (r *Machine) unbindAll(name string) {
-	for _, x := range slices.Clone(r.exchanges) {
+func (m *Machine) unbindAll(name string) {
+	for _, x := range slices.Clone(m.exchanges) {
 		before := len(x.bindings)
 		x.bindings = slices.DeleteFunc(x.bindings, func(b [3]string) bool { return b[1] == name })
 		if len(x.bindings) < before {
-			r.unbound(x)
+			m.unbound(x)
 		}
 	}
 }
 
 // unbound is called after an exchange has lost a binding.
-func (r *Machine) unbound(x *exchange) {
+func (m *Machine) unbound(x *exchange) {
 	if x.options.AutoDelete && len(x.bindings) == 0 {
-		r.removeExchange(x)
+		m.removeExchange(x)
 	}
 }
 
-func (r *Machine) removeExchange(x *exchange) {
-	r.exchanges = slices.DeleteFunc(r.exchanges, func(y *exchange) bool { return y == x })
-	r.unbindAll(toExchange + x.name)
+func (m *Machine) removeExchange(x *exchange) {
+	m.exchanges = slices.DeleteFunc(m.exchanges, func(y *exchange) bool { return y == x })
+	m.unbindAll(toExchange + x.name)
 }
 
-func (r *Machine) declareExchange(c mq.DeclareExchange) any {
+func (m *Machine) declareExchange(c mq.DeclareExchange) any {
 	if c.Exchange == "" {
 		return mq.ErrBadName
 	}
 	if c.Type > mq.Headers {
 		return mq.ErrBadOption
 	}
-	if x := r.exchange(c.Exchange); x != nil {
+	if x := m.exchange(c.Exchange); x != nil {
 		if x.kind != c.Type || x.options != c.Options {
 			return mq.ErrMismatch
 		}
 		return mq.Declared{}
 	}
-	r.exchanges = append(r.exchanges, &exchange{name: c.Exchange, kind: c.Type, options: c.Options})
+	m.exchanges = append(m.exchanges, &exchange{name: c.Exchange, kind: c.Type, options: c.Options})
 	return mq.Declared{Created: true}
 }
 
-func (r *Machine) deleteExchange(c mq.DeleteExchange) any {
-	x := r.exchange(c.Exchange)
+func (m *Machine) deleteExchange(c mq.DeleteExchange) any {
+	x := m.exchange(c.Exchange)
 	if x == nil {
 		return mq.ErrUnknownExchange
 	}
 	if c.IfUnused && len(x.bindings) > 0 {
 		return mq.ErrInUse
 	}
-	r.removeExchange(x)
+	m.removeExchange(x)
 	return nil
 }
 
-func (r *Machine) describeExchange(c mq.DescribeExchange) any {
-	if x := r.exchange(c.Exchange); x != nil {
+func (m *Machine) describeExchange(c mq.DescribeExchange) any {
+	if x := m.exchange(c.Exchange); x != nil {
 		return mq.ExchangeState{Type: x.kind, Options: x.options}
 	}
 	return mq.ErrUnknownExchange
 }
 
-func (r *Machine) bind(c mq.Bind) any {
-	x := r.exchange(c.Exchange)
+func (m *Machine) bind(c mq.Bind) any {
+	x := m.exchange(c.Exchange)
 	if x == nil {
 		return mq.ErrUnknownExchange
 	}
-	if !goodPattern(x.kind, c.Pattern) || len(c.Label) > 16<<10 || c.Label == mq.NoLabel {
+	if !validPattern(x.kind, c.Pattern) || len(c.Label) > 16<<10 || c.Label == mq.NoLabel {
 		return mq.ErrBadPattern
 	}
 	switch {
-	case c.ToExchange && r.exchange(c.Queue) == nil:
+	case c.ToExchange && m.exchange(c.Queue) == nil:
 		return mq.ErrUnknownExchange
-	case !c.ToExchange && r.queue(c.Queue) == nil && r.log(c.Queue) == nil:
+	case !c.ToExchange && m.queue(c.Queue) == nil && m.log(c.Queue) == nil:
 		return mq.ErrUnknownQueue
 	}
 	b := [3]string{c.Pattern, targetName(c.Queue, c.ToExchange), c.Label}

@@ -20,66 +20,66 @@ type subscription struct {
 
 func gatewayOf(c mq.ConsumerID) mq.GatewayID { return mq.GatewayID(c >> 32) }
 
-func (r *Machine) alive(id mq.GatewayID) bool {
-	return slices.ContainsFunc(r.gateways, func(g gateway) bool { return g.id == id })
+func (m *Machine) alive(id mq.GatewayID) bool {
+	return slices.ContainsFunc(m.gateways, func(g gateway) bool { return g.id == id })
 }
 
 // gatewayEnded reports whether a consumer belonged to a gateway that has ended.
-func (r *Machine) gatewayEnded(c mq.ConsumerID) bool {
+func (m *Machine) gatewayEnded(c mq.ConsumerID) bool {
 	id := gatewayOf(c)
-	return id > 0 && id <= r.gatewayIDs && !r.alive(id)
+	return id > 0 && id <= m.gatewayIDs && !m.alive(id)
 }
 
-func (r *Machine) keepAlive(c mq.KeepAlive) any {
+func (m *Machine) keepAlive(c mq.KeepAlive) any {
 	if c.Timeout < 0 || c.Timeout > 10*time.Minute || c.Gateway == 0 && c.Timeout == 0 {
 		return mq.ErrBadOption
 	}
 	id := c.Gateway
 	if id == 0 {
-		r.gatewayIDs++
-		id = r.gatewayIDs
-		r.gateways = append(r.gateways, gateway{id: id})
+		m.gatewayIDs++
+		id = m.gatewayIDs
+		m.gateways = append(m.gateways, gateway{id: id})
 	}
-	if !r.alive(id) {
+	if !m.alive(id) {
 		return mq.ErrUnknownGateway
 	}
 	if c.Timeout == 0 {
-		r.endGateway(id)
+		m.endGateway(id)
 	}
-	for i := range r.gateways {
-		if r.gateways[i].id == id {
-			r.gateways[i].deadline = r.now + c.Timeout
+	for i := range m.gateways {
+		if m.gateways[i].id == id {
+			m.gateways[i].deadline = m.now + c.Timeout
 		}
 	}
 	return mq.KeptAlive{Gateway: id}
 }
 
-func (r *Machine) endGateway(id mq.GatewayID) {
-	r.gateways = slices.DeleteFunc(r.gateways, func(g gateway) bool { return g.id == id })
-	slices.SortFunc(r.queues, func(a, b *queue) int { return strings.Compare(a.name, b.name) })
-	for _, q := range r.queues {
-		for _, m := range slices.Clone(q.messages) {
-			if m.held && gatewayOf(m.consumer) == id {
+func (m *Machine) endGateway(id mq.GatewayID) {
+	m.gateways = slices.DeleteFunc(m.gateways, func(g gateway) bool { return g.id == id })
+	slices.SortFunc(m.queues, func(a, b *queue) int { return strings.Compare(a.name, b.name) })
+	for _, q := range m.queues {
+		for _, msg := range slices.Clone(q.messages) {
+			if msg.held && gatewayOf(msg.consumer) == id {
 				q.counters.LeasesExpired++
-				r.release(q, m)
+				m.release(q, msg)
 			}
 		}
-		r.trim(q)
+		m.trim(q)
 	}
-	for _, q := range slices.Clone(r.queues) {
+	for _, q := range slices.Clone(m.queues) {
 		for _, s := range slices.Clone(q.subscriptions) {
 			if gatewayOf(s.consumer) == id {
-				r.unsubscribe(q, s.consumer)
+				m.unsubscribe(q, s.consumer)
 			}
 		}
-		if gatewayOf(q.options.Owner) == id && !r.inUse(q) {
-			r.removeQueue(q)
+		if gatewayOf(q.options.Owner) == id && !m.inUse(q) {
+			m.removeQueue(q)
 		}
 	}
 }
 
-func (r *Machine) subscribe(q *queue, c mq.Subscribe) any {
-	if !r.alive(gatewayOf(c.Consumer)) {
+func (m *Machine) subscribe(q *queue, c mq.Subscribe) any {
+	if !m.alive(gatewayOf(c.Consumer)) {
 		return mq.ErrUnknownGateway
 	}
 	s := subscription{c.Consumer, c.Exclusive}
@@ -99,32 +99,32 @@ func (r *Machine) subscribe(q *queue, c mq.Subscribe) any {
 	return nil
 }
 
-func (r *Machine) unsubscribe(q *queue, c mq.ConsumerID) {
+func (m *Machine) unsubscribe(q *queue, c mq.ConsumerID) {
 	i := slices.IndexFunc(q.subscriptions, func(s subscription) bool { return s.consumer == c })
 	if i < 0 {
 		return
 	}
 	q.subscriptions = slices.Delete(q.subscriptions, i, i+1)
-	r.use(q)
-	if q.options.AutoDelete && len(q.subscriptions) == 0 && !r.inUse(q) {
-		r.removeQueue(q)
+	m.use(q)
+	if q.options.AutoDelete && len(q.subscriptions) == 0 && !m.inUse(q) {
+		m.removeQueue(q)
 	}
 }
 
-func (r *Machine) use(q *queue) {
+func (m *Machine) use(q *queue) {
 	if q.options.Expires > 0 {
-		q.used = r.now
+		q.used = m.now
 	}
 }
 
-func (r *Machine) fenced(c mq.Fenced) any {
-	if !slices.ContainsFunc(r.gateways, func(g gateway) bool { return g.id == c.Gateway }) {
+func (m *Machine) fenced(c mq.Fenced) any {
+	if !slices.ContainsFunc(m.gateways, func(g gateway) bool { return g.id == c.Gateway }) {
 		return mq.ErrUnknownGateway
 	}
 	var results []any
 	for _, command := range c.Batch.Commands() {
-		results = append(results, r.Apply(command))
-		if _, refused := results[len(results)-1].(mq.Code); refused {
+		results = append(results, m.Apply(command))
+		if _, rejected := results[len(results)-1].(mq.Code); rejected {
 			break
 		}
 	}

@@ -20,14 +20,14 @@ type member struct {
 	timeout, deadline time.Duration
 }
 
-func (r *Machine) member(log, group string, id mq.ConsumerID, generation uint64, check bool) (*group, int, any) {
-	l, refusal := r.logOf(log)
-	if refusal != nil {
-		return nil, 0, refusal
+func (m *Machine) member(log, group string, id mq.ConsumerID, generation uint64, check bool) (*group, int, any) {
+	l, rejection := m.logOf(log)
+	if rejection != nil {
+		return nil, 0, rejection
 	}
 	for _, g := range l.groups {
-		for i, m := range g.members {
-			if g.name != group || m.id != id {
+		for i, gm := range g.members {
+			if g.name != group || gm.id != id {
 				continue
 			}
 			if check && generation != g.generation {
@@ -39,10 +39,10 @@ func (r *Machine) member(log, group string, id mq.ConsumerID, generation uint64,
 	return nil, 0, mq.ErrUnknownMember
 }
 
-func (r *Machine) join(c mq.Join) any {
-	l, refusal := r.logOf(c.Log)
-	if refusal != nil {
-		return refusal
+func (m *Machine) join(c mq.Join) any {
+	l, rejection := m.logOf(c.Log)
+	if rejection != nil {
+		return rejection
 	}
 	if c.Group == "" {
 		return mq.ErrBadName
@@ -64,14 +64,14 @@ func (r *Machine) join(c mq.Join) any {
 		l.groups = append(l.groups, g)
 	}
 	g := l.groups[i]
-	joining := member{id: c.Member, timeout: timeout, deadline: r.now + timeout}
-	at := slices.IndexFunc(g.members, func(m member) bool { return m.id == c.Member })
+	joining := member{id: c.Member, timeout: timeout, deadline: m.now + timeout}
+	at := slices.IndexFunc(g.members, func(gm member) bool { return gm.id == c.Member })
 	if at >= 0 {
 		g.members[at] = joining
 	} else {
 		g.members = append(g.members, joining)
 		slices.SortFunc(g.members, func(a, b member) int { return cmp.Compare(a.id, b.id) })
-		r.rebalance(g)
+		m.rebalance(g)
 	}
 	joined := mq.Joined{Generation: g.generation}
 	for p := range l.partitions {
@@ -82,33 +82,33 @@ func (r *Machine) join(c mq.Join) any {
 	return joined
 }
 
-func (r *Machine) heartbeat(c mq.Heartbeat) any {
-	g, i, refusal := r.member(c.Log, c.Group, c.Member, c.Generation, true)
-	if refusal != nil {
-		return refusal
+func (m *Machine) heartbeat(c mq.Heartbeat) any {
+	g, i, rejection := m.member(c.Log, c.Group, c.Member, c.Generation, true)
+	if rejection != nil {
+		return rejection
 	}
-	g.members[i].deadline = r.now + g.members[i].timeout
+	g.members[i].deadline = m.now + g.members[i].timeout
 	return nil
 }
 
-func (r *Machine) leave(c mq.Leave) any {
-	g, i, refusal := r.member(c.Log, c.Group, c.Member, 0, false)
-	if refusal != nil {
-		return refusal
+func (m *Machine) leave(c mq.Leave) any {
+	g, i, rejection := m.member(c.Log, c.Group, c.Member, 0, false)
+	if rejection != nil {
+		return rejection
 	}
 	g.members = slices.Delete(g.members, i, i+1)
-	r.rebalance(g)
+	m.rebalance(g)
 	return nil
 }
 
-func (r *Machine) commit(c mq.Commit) any {
-	_, p, refusal := r.partitionOf(c.Log, c.Partition)
-	if refusal != nil {
-		return refusal
+func (m *Machine) commit(c mq.Commit) any {
+	_, p, rejection := m.partitionOf(c.Log, c.Partition)
+	if rejection != nil {
+		return rejection
 	}
-	g, _, refusal := r.member(c.Log, c.Group, c.Member, c.Generation, true)
-	if refusal != nil {
-		return refusal
+	g, _, rejection := m.member(c.Log, c.Group, c.Member, c.Generation, true)
+	if rejection != nil {
+		return rejection
 	}
 	if g.owner(int(c.Partition)) != c.Member {
 		return mq.ErrNotAssigned
@@ -123,17 +123,17 @@ func (r *Machine) commit(c mq.Commit) any {
 	return nil
 }
 
-func (r *Machine) describeGroup(c mq.DescribeGroup) any {
-	l, refusal := r.logOf(c.Log)
-	if refusal != nil {
-		return refusal
+func (m *Machine) describeGroup(c mq.DescribeGroup) any {
+	l, rejection := m.logOf(c.Log)
+	if rejection != nil {
+		return rejection
 	}
 	var state mq.GroupState
 	for _, g := range l.groups {
 		if g.name == c.Group {
 			state.Generation, state.Partitions = g.generation, slices.Clone(g.committed)
-			for _, m := range g.members {
-				state.Members = append(state.Members, m.id)
+			for _, gm := range g.members {
+				state.Members = append(state.Members, gm.id)
 			}
 		}
 	}
@@ -155,20 +155,20 @@ func (g *group) owner(partition int) mq.ConsumerID {
 	return g.members[i].id
 }
 
-func (r *Machine) rebalance(g *group) {
-	r.generations++
-	g.generation = r.generations
+func (m *Machine) rebalance(g *group) {
+	m.generations++
+	g.generation = m.generations
 }
 
-func (r *Machine) expireMembers(g *group) {
+func (m *Machine) expireMembers(g *group) {
 	var alive []member
-	for _, m := range g.members {
-		if m.deadline > r.now {
-			alive = append(alive, m)
+	for _, gm := range g.members {
+		if gm.deadline > m.now {
+			alive = append(alive, gm)
 		}
 	}
 	if len(alive) < len(g.members) {
 		g.members = alive
-		r.rebalance(g)
+		m.rebalance(g)
 	}
 }

@@ -7,22 +7,22 @@ import (
 	"quorumlab/mq"
 )
 
-func (r *Machine) receive(q *queue, c mq.Receive, hasRoom bool) any {
+func (m *Machine) receive(q *queue, c mq.Receive, hasSpace bool) any {
 	if c.Max < 1 || c.Max > mq.MaxBatch {
 		return mq.ErrTooMany
 	}
 	if c.Lease < 0 || c.Lease > 12*time.Hour {
 		return mq.ErrBadOption
 	}
-	if r.gatewayEnded(c.Consumer) {
+	if m.gatewayEnded(c.Consumer) {
 		return mq.ErrUnknownGateway
 	}
-	r.use(q)
+	m.use(q)
 	lease := c.Lease
 	if lease == 0 {
 		lease = q.options.Lease
 	}
-	received := mq.Received{Now: r.now}
+	received := mq.Received{Now: m.now}
 	remove := c.Remove || q.options.Contract == mq.AtMostOnce
 	if !remove {
 		received.Lease = lease
@@ -30,74 +30,74 @@ func (r *Machine) receive(q *queue, c mq.Receive, hasRoom bool) any {
 	if q.options.SingleActive && len(q.subscriptions) > 0 && gatewayOf(q.subscriptions[0].consumer) != gatewayOf(c.Consumer) {
 		return received
 	}
-	for hasRoom && len(received.Deliveries) < c.Max {
-		m := q.head()
-		if m == nil {
+	for hasSpace && len(received.Deliveries) < c.Max {
+		msg := q.head()
+		if msg == nil {
 			break
 		}
-		m.deliveries++
+		msg.deliveries++
 		q.counters.Delivered++
-		if m.deliveries > 1 {
+		if msg.deliveries > 1 {
 			q.counters.Redelivered++
 		}
 		received.Deliveries = append(received.Deliveries, mq.Delivery{
-			Lease:     mq.Lease{Message: m.place, Attempt: m.deliveries},
-			Published: m.published, Key: m.key, Body: []byte(m.body), Death: m.death,
-			Exchange: m.exchange, Deaths: m.deaths,
+			Lease:     mq.Lease{Message: msg.pos, Attempt: msg.deliveries},
+			Published: msg.published, Key: msg.key, Body: []byte(msg.body), Death: msg.death,
+			Exchange: msg.exchange, Deaths: msg.deaths,
 		})
-		if m.properties != "" {
-			received.Deliveries[len(received.Deliveries)-1].Properties = []byte(m.properties)
+		if msg.properties != "" {
+			received.Deliveries[len(received.Deliveries)-1].Properties = []byte(msg.properties)
 		}
 		if remove {
-			q.remove(m)
+			q.remove(msg)
 			if q.options.Contract != mq.AtMostOnce {
 				q.counters.Acknowledged++
 			}
 		} else {
-			m.held = true
-			m.consumer = c.Consumer
-			m.since = r.now
-			m.deadline = r.now + lease
+			msg.held = true
+			msg.consumer = c.Consumer
+			msg.since = m.now
+			msg.deadline = m.now + lease
 		}
-		r.trim(q)
+		m.trim(q)
 	}
 	return received
 }
 
-func (r *Machine) settle(q *queue, by mq.ConsumerID, leases []mq.Lease, inTime func(*message) bool, do func(*message)) any {
+func (m *Machine) settle(q *queue, by mq.ConsumerID, leases []mq.Lease, inTime func(*message) bool, do func(*message)) any {
 	if len(leases) == 0 || len(leases) > mq.MaxBatch {
 		return mq.ErrTooMany
 	}
 	var messages []*message
 	for _, l := range leases {
-		m, refusal := q.holds(by, l)
-		if refusal == nil && slices.Contains(messages, m) {
-			refusal = mq.ErrSettled
+		msg, rejection := q.holds(by, l)
+		if rejection == nil && slices.Contains(messages, msg) {
+			rejection = mq.ErrSettled
 		}
-		if refusal == nil && !inTime(m) {
-			refusal = mq.ErrBadOption
+		if rejection == nil && !inTime(msg) {
+			rejection = mq.ErrBadOption
 		}
-		if refusal != nil {
-			return refusal
+		if rejection != nil {
+			return rejection
 		}
-		messages = append(messages, m)
+		messages = append(messages, msg)
 	}
-	for _, m := range messages {
-		do(m)
+	for _, msg := range messages {
+		do(msg)
 	}
 	return nil
 }
 
 func always(*message) bool { return true }
 
-func (r *Machine) extend(q *queue, c mq.Extend) any {
-	inTime := func(m *message) bool { return r.now+c.Timeout <= m.since+12*time.Hour }
-	refusal := r.settle(q, c.Consumer, c.Leases, inTime, func(m *message) { m.deadline = r.now + c.Timeout })
-	if refusal != nil {
-		return refusal
+func (m *Machine) extend(q *queue, c mq.Extend) any {
+	inTime := func(msg *message) bool { return m.now+c.Timeout <= msg.since+12*time.Hour }
+	rejection := m.settle(q, c.Consumer, c.Leases, inTime, func(msg *message) { msg.deadline = m.now + c.Timeout })
+	if rejection != nil {
+		return rejection
 	}
-	r.expireQueue(q)
-	return mq.Extended{Now: r.now}
+	m.expireQueue(q)
+	return mq.Extended{Now: m.now}
 }
 
 func (q *queue) holds(by mq.ConsumerID, l mq.Lease) (*message, any) {
@@ -107,22 +107,22 @@ func (q *queue) holds(by mq.ConsumerID, l mq.Lease) (*message, any) {
 	if l.Attempt == 0 || l.Message >= q.next {
 		return nil, mq.ErrUnknownLease
 	}
-	for _, m := range q.messages {
-		if m.place > l.Message {
+	for _, msg := range q.messages {
+		if msg.pos > l.Message {
 			break
 		}
-		if m.place != l.Message {
+		if msg.pos != l.Message {
 			continue
 		}
 		switch {
-		case l.Attempt > m.deliveries:
+		case l.Attempt > msg.deliveries:
 			return nil, mq.ErrUnknownLease
-		case !m.held || l.Attempt != m.deliveries:
+		case !msg.held || l.Attempt != msg.deliveries:
 			return nil, mq.ErrLeaseExpired
-		case m.consumer != by:
+		case msg.consumer != by:
 			return nil, mq.ErrNotHolder
 		}
-		return m, nil
+		return msg, nil
 	}
 	return nil, mq.ErrSettled
 }

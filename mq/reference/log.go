@@ -20,8 +20,8 @@ type partition struct {
 	records []mq.Record // all records that were ever appended
 }
 
-func (r *Machine) log(name string) *log {
-	for _, l := range r.logs {
+func (m *Machine) log(name string) *log {
+	for _, l := range m.logs {
 		if l.name == name {
 			return l
 		}
@@ -30,20 +30,20 @@ func (r *Machine) log(name string) *log {
 }
 
 // logOf returns the log for a command, or the code of the refusal.
-func (r *Machine) logOf(name string) (*log, any) {
-	if l := r.log(name); l != nil {
+func (m *Machine) logOf(name string) (*log, any) {
+	if l := m.log(name); l != nil {
 		return l, nil
 	}
-	if r.queue(name) != nil {
+	if m.queue(name) != nil {
 		return nil, mq.ErrWrongType
 	}
 	return nil, mq.ErrUnknownQueue
 }
 
-func (r *Machine) partitionOf(name string, number uint32) (*log, *partition, any) {
-	l, refusal := r.logOf(name)
-	if refusal != nil {
-		return nil, nil, refusal
+func (m *Machine) partitionOf(name string, number uint32) (*log, *partition, any) {
+	l, rejection := m.logOf(name)
+	if rejection != nil {
+		return nil, nil, rejection
 	}
 	if int(number) >= len(l.partitions) {
 		return nil, nil, mq.ErrUnknownPartition
@@ -51,33 +51,33 @@ func (r *Machine) partitionOf(name string, number uint32) (*log, *partition, any
 	return l, l.partitions[number], nil
 }
 
-func (r *Machine) applyToLog(command mq.Command) any {
+func (m *Machine) applyToLog(command mq.Command) any {
 	switch c := command.(type) {
 	case mq.DeclareLog:
-		return r.declareLog(c)
+		return m.declareLog(c)
 	case mq.DeleteLog:
-		return r.deleteLog(c)
+		return m.deleteLog(c)
 	case mq.DescribeLog:
-		return r.describeLog(c)
+		return m.describeLog(c)
 	case mq.Append:
-		return r.appendAll(c)
+		return m.appendAll(c)
 	case mq.Fetch:
-		return r.fetch(c)
+		return m.fetch(c)
 	case mq.Join:
-		return r.join(c)
+		return m.join(c)
 	case mq.Commit:
-		return r.commit(c)
+		return m.commit(c)
 	case mq.Heartbeat:
-		return r.heartbeat(c)
+		return m.heartbeat(c)
 	case mq.Leave:
-		return r.leave(c)
+		return m.leave(c)
 	case mq.DescribeGroup:
-		return r.describeGroup(c)
+		return m.describeGroup(c)
 	}
 	panic("reference: no command of a log")
 }
 
-func (r *Machine) declareLog(c mq.DeclareLog) any {
+func (m *Machine) declareLog(c mq.DeclareLog) any {
 	o := c.Options
 	if c.Log == "" {
 		return mq.ErrBadName
@@ -88,34 +88,34 @@ func (r *Machine) declareLog(c mq.DeclareLog) any {
 	if o.Partitions == 0 {
 		o.Partitions = 1
 	}
-	if l := r.log(c.Log); l != nil && l.options == o {
+	if l := m.log(c.Log); l != nil && l.options == o {
 		return mq.Declared{}
-	} else if l != nil || r.queue(c.Log) != nil {
+	} else if l != nil || m.queue(c.Log) != nil {
 		return mq.ErrMismatch
 	}
 	l := &log{name: c.Log, options: o}
 	for range o.Partitions {
 		l.partitions = append(l.partitions, &partition{})
 	}
-	r.logs = append(r.logs, l)
-	slices.SortFunc(r.logs, func(a, b *log) int { return cmp.Compare(a.name, b.name) })
+	m.logs = append(m.logs, l)
+	slices.SortFunc(m.logs, func(a, b *log) int { return cmp.Compare(a.name, b.name) })
 	return mq.Declared{Created: true}
 }
 
-func (r *Machine) deleteLog(c mq.DeleteLog) any {
-	l, refusal := r.logOf(c.Log)
-	if refusal != nil {
-		return refusal
+func (m *Machine) deleteLog(c mq.DeleteLog) any {
+	l, rejection := m.logOf(c.Log)
+	if rejection != nil {
+		return rejection
 	}
-	r.unbindAll(c.Log)
-	r.logs = slices.DeleteFunc(r.logs, func(x *log) bool { return x == l })
+	m.unbindAll(c.Log)
+	m.logs = slices.DeleteFunc(m.logs, func(x *log) bool { return x == l })
 	return nil
 }
 
-func (r *Machine) describeLog(c mq.DescribeLog) any {
-	l, refusal := r.logOf(c.Log)
-	if refusal != nil {
-		return refusal
+func (m *Machine) describeLog(c mq.DescribeLog) any {
+	l, rejection := m.logOf(c.Log)
+	if rejection != nil {
+		return rejection
 	}
 	state := mq.LogState{Options: l.options}
 	for _, p := range l.partitions {
@@ -124,7 +124,7 @@ func (r *Machine) describeLog(c mq.DescribeLog) any {
 	return state
 }
 
-func (r *Machine) appendAll(c mq.Append) any {
+func (m *Machine) appendAll(c mq.Append) any {
 	if len(c.Records) == 0 || len(c.Records) > mq.MaxBatch {
 		return mq.ErrTooMany
 	}
@@ -133,33 +133,33 @@ func (r *Machine) appendAll(c mq.Append) any {
 			return mq.ErrTooLarge
 		}
 	}
-	return r.once(c.Number, c, mq.Appended{}, func() any {
-		l, p, refusal := r.partitionOf(c.Log, c.Partition)
-		if refusal != nil {
-			return refusal
+	return m.once(c.Number, c, mq.Appended{}, func() any {
+		l, p, rejection := m.partitionOf(c.Log, c.Partition)
+		if rejection != nil {
+			return rejection
 		}
 		first := uint64(len(p.records))
 		for _, x := range c.Records {
-			r.append(l, c.Partition, x.Key, string(x.Body))
+			m.append(l, c.Partition, x.Key, string(x.Body))
 		}
 		return mq.Appended{First: first}
 	})
 }
 
-func (r *Machine) append(l *log, partition uint32, key, body string) uint64 {
+func (m *Machine) append(l *log, partition uint32, key, body string) uint64 {
 	p := l.partitions[partition]
 	offset := uint64(len(p.records))
-	p.records = append(p.records, mq.Record{Offset: offset, Published: r.now, Key: key, Body: []byte(body)})
+	p.records = append(p.records, mq.Record{Offset: offset, Published: m.now, Key: key, Body: []byte(body)})
 	if keep := l.options.RetainCount; keep > 0 && offset+1 > keep {
 		p.start = max(p.start, offset+1-keep)
 	}
 	return offset
 }
 
-func (r *Machine) fetch(c mq.Fetch) any {
-	_, p, refusal := r.partitionOf(c.Log, c.Partition)
-	if refusal != nil {
-		return refusal
+func (m *Machine) fetch(c mq.Fetch) any {
+	_, p, rejection := m.partitionOf(c.Log, c.Partition)
+	if rejection != nil {
+		return rejection
 	}
 	end := uint64(len(p.records))
 	if c.Max < 1 || c.Max > mq.MaxBatch {
@@ -177,15 +177,15 @@ func (r *Machine) fetch(c mq.Fetch) any {
 	return fetched
 }
 
-func (r *Machine) expireLog(l *log) {
+func (m *Machine) expireLog(l *log) {
 	for _, p := range l.partitions {
 		for l.options.RetainAge > 0 && p.start < uint64(len(p.records)) &&
-			r.now-p.records[p.start].Published >= l.options.RetainAge {
+			m.now-p.records[p.start].Published >= l.options.RetainAge {
 			p.start++
 		}
 	}
 	slices.SortFunc(l.groups, func(a, b *group) int { return cmp.Compare(a.name, b.name) })
 	for _, g := range l.groups {
-		r.expireMembers(g)
+		m.expireMembers(g)
 	}
 }

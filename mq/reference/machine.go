@@ -20,50 +20,50 @@ type Machine struct {
 	gateways    []gateway
 	values      map[string]string
 	gatewayIDs  mq.GatewayID // number of gateways so far
-	places      uint64       // the lowest place of messages in future queues
+	nextPos     uint64       // the lowest place of messages in future queues
 	generations uint64
 }
 
 // Tick advances time to a timestamp. Timestamps of an earlier term, or of term zero,
 // have no effect.
-func (r *Machine) Tick(term uint64, now time.Duration) {
-	if term == r.term && term > 0 && now > r.reading {
-		r.now += now - r.reading
-		r.reading = now
+func (m *Machine) Tick(term uint64, now time.Duration) {
+	if term == m.term && term > 0 && now > m.reading {
+		m.now += now - m.reading
+		m.reading = now
 	}
-	if term > r.term {
-		r.term, r.reading = term, now
-		outage := max(0, max(now, mq.KnownTime)-mq.KnownTime-r.now)
-		r.now += outage
-		for _, q := range r.queues {
+	if term > m.term {
+		m.term, m.reading = term, now
+		outage := max(0, max(now, mq.KnownTime)-mq.KnownTime-m.now)
+		m.now += outage
+		for _, q := range m.queues {
 			if q.options.Expires > 0 {
 				q.used += outage
 			}
 		}
-		for _, p := range r.producers {
-			p.heard += outage
+		for _, p := range m.producers {
+			p.lastSeen += outage
 		}
 	}
-	for _, g := range slices.Clone(r.gateways) {
-		if g.deadline <= r.now {
-			r.endGateway(g.id)
+	for _, g := range slices.Clone(m.gateways) {
+		if g.deadline <= m.now {
+			m.endGateway(g.id)
 		}
 	}
-	slices.SortFunc(r.queues, func(a, b *queue) int { return strings.Compare(a.name, b.name) })
-	for _, q := range r.queues {
-		r.expireQueue(q)
+	slices.SortFunc(m.queues, func(a, b *queue) int { return strings.Compare(a.name, b.name) })
+	for _, q := range m.queues {
+		m.expireQueue(q)
 	}
 	unused := func(q *queue) bool {
-		return q.options.Expires > 0 && len(q.subscriptions) == 0 && !r.inUse(q) && q.used+q.options.Expires <= r.now
+		return q.options.Expires > 0 && len(q.subscriptions) == 0 && !m.inUse(q) && q.used+q.options.Expires <= m.now
 	}
-	for slices.ContainsFunc(r.queues, unused) {
-		r.removeQueue(r.queues[slices.IndexFunc(r.queues, unused)])
+	for slices.ContainsFunc(m.queues, unused) {
+		m.removeQueue(m.queues[slices.IndexFunc(m.queues, unused)])
 	}
-	for _, l := range r.logs {
-		r.expireLog(l)
+	for _, l := range m.logs {
+		m.expireLog(l)
 	}
-	r.producers = slices.DeleteFunc(r.producers, func(p *producer) bool {
-		return r.now-p.heard >= 24*time.Hour
+	m.producers = slices.DeleteFunc(m.producers, func(p *producer) bool {
+		return m.now-p.lastSeen >= 24*time.Hour
 	})
 }
 
@@ -71,45 +71,45 @@ func (r *Machine) Tick(term uint64, now time.Duration) {
 // command's method Result: nil if there is no result, and an mq.Code if the command was
 // refused. The reference knows no encoding, so a limit in Bytes must be zero, or enough
 // for the whole answer.
-func (r *Machine) Apply(command mq.Command) any {
+func (m *Machine) Apply(command mq.Command) any {
 	switch c := command.(type) {
 	case mq.DeclareQueue:
-		return r.declareQueue(c)
+		return m.declareQueue(c)
 	case mq.DeclareExchange:
-		return r.declareExchange(c)
+		return m.declareExchange(c)
 	case mq.DeleteExchange:
-		return r.deleteExchange(c)
+		return m.deleteExchange(c)
 	case mq.DescribeExchange:
-		return r.describeExchange(c)
+		return m.describeExchange(c)
 	case mq.KeepAlive:
-		return r.keepAlive(c)
+		return m.keepAlive(c)
 	case mq.SetValue:
-		return r.setValue(c)
+		return m.setValue(c)
 	case mq.FindValues:
-		return r.findValues(c)
+		return m.findValues(c)
 	case mq.FindHeads:
-		return r.findHeads(c)
+		return m.findHeads(c)
 	case mq.PublishValue:
-		return r.publishValue(c)
+		return m.publishValue(c)
 	case mq.Bind:
-		return r.bind(c)
+		return m.bind(c)
 	case mq.Unbind:
-		return r.unbind(c)
+		return m.unbind(c)
 	case mq.Publish:
-		return r.publish(c, r.route)
+		return m.publish(c, m.route)
 	case mq.DescribeProducer:
-		return r.describeProducer(c)
+		return m.describeProducer(c)
 	case mq.Batch: // whose answers must stay below mq.MaxBatchAnswer
 		var results []any
 		for _, command := range c.Commands() {
-			results = append(results, r.Apply(command))
+			results = append(results, m.Apply(command))
 		}
 		return results
 	case mq.Fenced:
-		return r.fenced(c)
+		return m.fenced(c)
 	case mq.DeclareLog, mq.DeleteLog, mq.DescribeLog, mq.Append, mq.Fetch,
 		mq.Join, mq.Heartbeat, mq.Leave, mq.Commit, mq.DescribeGroup:
-		return r.applyToLog(c)
+		return m.applyToLog(c)
 	}
-	return r.applyToQueue(command)
+	return m.applyToQueue(command)
 }

@@ -9,14 +9,14 @@ import (
 	"quorumlab/mq/table"
 )
 
-// goodPattern reports whether an exchange accepts a pattern.
-func goodPattern(kind mq.ExchangeType, pattern string) bool {
+// validPattern reports whether an exchange accepts a pattern.
+func validPattern(kind mq.ExchangeType, pattern string) bool {
 	if kind == mq.Headers {
 		arguments, rest, ok := table.Cut([]byte(pattern))
-		mode, given := table.Find(arguments, "x-match")
-		return ok && len(rest) == 0 && (!given || slices.Contains([]string{"all", "any", "all-with-x", "any-with-x"}, mode.String()))
+		mode, present := table.Find(arguments, "x-match")
+		return ok && len(rest) == 0 && (!present || slices.Contains([]string{"all", "any", "all-with-x", "any-with-x"}, mode.String()))
 	}
-	if !goodText(pattern) {
+	if !validText(pattern) {
 		return false
 	}
 	separator, wild := ".", "*#"
@@ -35,8 +35,8 @@ func goodPattern(kind mq.ExchangeType, pattern string) bool {
 	return pattern != "" || kind != mq.MQTT
 }
 
-// goodText reports whether a text may be a key or a pattern.
-func goodText(text string) bool {
+// validText reports whether a text may be a key or a pattern.
+func validText(text string) bool {
 	return len(text) <= mq.MaxNameBytes && utf8.ValidString(text) && !strings.ContainsRune(text, 0)
 }
 

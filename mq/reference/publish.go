@@ -6,7 +6,7 @@ import (
 	"quorumlab/mq"
 )
 
-func (r *Machine) publish(c mq.Publish, route func(mq.Publish) (names []string, refusal any)) any {
+func (m *Machine) publish(c mq.Publish, route func(mq.Publish) (names []string, rejection any)) any {
 	if len(c.Messages) == 0 || len(c.Messages) > mq.MaxBatch {
 		return mq.ErrTooMany
 	}
@@ -21,17 +21,17 @@ func (r *Machine) publish(c mq.Publish, route func(mq.Publish) (names []string, 
 	if c.TTL < 0 || c.TTL > 10*365*24*time.Hour {
 		return mq.ErrBadOption
 	}
-	return r.once(c.Number, c, mq.Published{}, func() any {
-		names, refusal := route(c)
-		if refusal != nil {
-			return refusal
+	return m.once(c.Number, c, mq.Published{}, func() any {
+		names, rejection := route(c)
+		if rejection != nil {
+			return rejection
 		}
 		var bodies []string
 		for _, body := range c.Messages {
 			bodies = append(bodies, string(body))
 		}
 		for _, name := range names {
-			q := r.queue(name)
+			q := m.queue(name)
 			switch {
 			case q == nil:
 			case q.options.Contract == mq.EffectivelyOnce && c.Number.Producer == 0:
@@ -40,28 +40,28 @@ func (r *Machine) publish(c mq.Publish, route func(mq.Publish) (names []string, 
 				return mq.ErrQueueFull
 			}
 		}
-		m := message{key: c.Key, properties: string(c.Properties), priority: c.Priority}
-		if m.properties != "" {
-			m.exchange = c.Exchange
+		msg := message{key: c.Key, properties: string(c.Properties), priority: c.Priority}
+		if msg.properties != "" {
+			msg.exchange = c.Exchange
 		}
 		if c.TTL > 0 {
-			m.expires = r.now + c.TTL
+			msg.expires = m.now + c.TTL
 		}
 		for _, name := range names {
 			for _, body := range bodies {
-				if q := r.queue(name); q != nil {
-					m.body = body
-					r.store(q, m)
+				if q := m.queue(name); q != nil {
+					msg.body = body
+					m.store(q, msg)
 					q.counters.Published++
 				} else {
-					l := r.log(name)
-					r.append(l, mq.Partition(c.Key, uint32(len(l.partitions))), c.Key, body)
+					l := m.log(name)
+					m.append(l, mq.Partition(c.Key, uint32(len(l.partitions))), c.Key, body)
 				}
 			}
 		}
 		for _, name := range names {
-			if q := r.queue(name); q != nil {
-				r.trim(q)
+			if q := m.queue(name); q != nil {
+				m.trim(q)
 			}
 		}
 		return mq.Published{Copies: uint64(len(names))}
@@ -69,19 +69,19 @@ func (r *Machine) publish(c mq.Publish, route func(mq.Publish) (names []string, 
 }
 
 // route returns the names of the queues and logs that get the messages, sorted.
-func (r *Machine) route(c mq.Publish) (names []string, refusal any) {
-	keys := addressed(c.Key, string(c.Properties))
+func (m *Machine) route(c mq.Publish) (names []string, rejection any) {
+	keys := routingKeys(c.Key, string(c.Properties))
 	if c.Exchange == "" {
-		names = r.queuesNamed(keys)
+		names = m.queuesNamed(keys)
 		switch {
 		case len(names) > 0:
 			return names, nil
-		case r.log(c.Key) != nil:
+		case m.log(c.Key) != nil:
 			return nil, mq.ErrWrongType
 		}
 		return nil, mq.ErrUnknownQueue
 	}
-	x := r.exchange(c.Exchange)
+	x := m.exchange(c.Exchange)
 	if x == nil {
 		return nil, mq.ErrUnknownExchange
 	}
@@ -91,7 +91,7 @@ func (r *Machine) route(c mq.Publish) (names []string, refusal any) {
 	if x.options.Internal {
 		return nil, mq.ErrInternal
 	}
-	names = r.follow(x, keys, string(c.Properties))
+	names = m.follow(x, keys, string(c.Properties))
 	if len(names) == 0 && c.Mandatory {
 		return nil, mq.ErrUnroutable
 	}

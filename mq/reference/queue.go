@@ -21,7 +21,7 @@ type queue struct {
 }
 
 type message struct {
-	place      uint64
+	pos        uint64
 	key, body  string
 	published  time.Duration
 	deliveries uint32
@@ -37,8 +37,8 @@ type message struct {
 	deaths               []mq.DeathCount
 }
 
-func (r *Machine) queue(name string) *queue {
-	for _, q := range r.queues {
+func (m *Machine) queue(name string) *queue {
+	for _, q := range m.queues {
 		if q.name == name {
 			return q
 		}
@@ -49,7 +49,7 @@ func (r *Machine) queue(name string) *queue {
 // front returns the messages that may be held, and the next one to deliver. Without priorities, those behind
 // the first new message are new too. So a long backlog doesn't slow down each command.
 func (q *queue) front() []*message {
-	first := slices.IndexFunc(q.messages, func(m *message) bool { return m.deliveries == 0 })
+	first := slices.IndexFunc(q.messages, func(msg *message) bool { return msg.deliveries == 0 })
 	if first < 0 || q.options.MaxPriority > 0 {
 		return q.messages
 	}
@@ -58,8 +58,8 @@ func (q *queue) front() []*message {
 
 func (q *queue) ready() uint64 {
 	n := len(q.messages)
-	for _, m := range q.front() {
-		if m.held {
+	for _, msg := range q.front() {
+		if msg.held {
 			n--
 		}
 	}
@@ -68,10 +68,10 @@ func (q *queue) ready() uint64 {
 
 // head returns the next message to deliver, or nil.
 func (q *queue) head() (head *message) {
-	priority := func(m *message) uint8 { return min(m.priority, q.options.MaxPriority) }
-	for _, m := range q.front() {
-		if !m.held && (head == nil || priority(m) > priority(head)) {
-			head = m
+	priority := func(msg *message) uint8 { return min(msg.priority, q.options.MaxPriority) }
+	for _, msg := range q.front() {
+		if !msg.held && (head == nil || priority(msg) > priority(head)) {
+			head = msg
 		}
 	}
 	return head
@@ -85,9 +85,9 @@ func (q *queue) full(more []string) bool {
 
 // bytes returns the length of the ready messages and some more.
 func (q *queue) bytes(more []string) (bytes uint64) {
-	for _, m := range q.messages {
-		if !m.held {
-			bytes += uint64(len(m.body))
+	for _, msg := range q.messages {
+		if !msg.held {
+			bytes += uint64(len(msg.body))
 		}
 	}
 	for _, body := range more {
@@ -97,14 +97,14 @@ func (q *queue) bytes(more []string) (bytes uint64) {
 }
 
 // remove moves up the messages before m, which are usually few.
-func (q *queue) remove(m *message) {
-	i := slices.Index(q.messages, m)
+func (q *queue) remove(msg *message) {
+	i := slices.Index(q.messages, msg)
 	copy(q.messages[1:i+1], q.messages[:i])
 	q.messages = q.messages[1:]
 }
 
 // queueOf returns the queue for a command, or the code of the refusal.
-func (r *Machine) queueOf(command mq.Command) (*queue, any) {
+func (m *Machine) queueOf(command mq.Command) (*queue, any) {
 	var name string
 	switch c := command.(type) {
 	case mq.DeleteQueue:
@@ -133,34 +133,34 @@ func (r *Machine) queueOf(command mq.Command) (*queue, any) {
 		}
 		name = c.Queue
 	}
-	if q := r.queue(name); q != nil {
+	if q := m.queue(name); q != nil {
 		return q, nil
 	}
-	if r.log(name) != nil {
+	if m.log(name) != nil {
 		return nil, mq.ErrWrongType
 	}
 	return nil, mq.ErrUnknownQueue
 }
 
 // applyToQueue applies a command to an existing queue.
-func (r *Machine) applyToQueue(command mq.Command) any {
-	q, missing := r.queueOf(command)
+func (m *Machine) applyToQueue(command mq.Command) any {
+	q, missing := m.queueOf(command)
 	if q == nil {
 		return missing
 	}
 	switch c := command.(type) {
 	case mq.DeleteQueue:
-		return r.deleteQueue(q, c)
+		return m.deleteQueue(q, c)
 	case mq.Subscribe:
-		return r.subscribe(q, c)
+		return m.subscribe(q, c)
 	case mq.Unsubscribe:
-		r.unsubscribe(q, c.Consumer)
+		m.unsubscribe(q, c.Consumer)
 		return nil
 	case mq.Purge:
 		n := uint64(0)
-		for _, m := range slices.Clone(q.messages) {
-			if !m.held {
-				q.remove(m)
+		for _, msg := range slices.Clone(q.messages) {
+			if !msg.held {
+				q.remove(msg)
 				n++
 			}
 		}
@@ -171,33 +171,33 @@ func (r *Machine) applyToQueue(command mq.Command) any {
 		return mq.QueueStatistics{Options: q.options, Ready: ready, Leased: uint64(len(q.messages)) - ready,
 			Counters: q.counters, Subscriptions: uint64(len(q.subscriptions))}
 	case mq.Receive:
-		return r.receive(q, c, true)
+		return m.receive(q, c, true)
 	case mq.ReceiveWithin:
-		return r.receive(q, c.Receive, c.Bytes > 0)
+		return m.receive(q, c.Receive, c.Bytes > 0)
 	case mq.Acknowledge:
-		return r.settle(q, c.Consumer, c.Leases, always, func(m *message) {
-			q.remove(m)
+		return m.settle(q, c.Consumer, c.Leases, always, func(msg *message) {
+			q.remove(msg)
 			q.counters.Acknowledged++
 		})
 	case mq.Return:
-		result := r.settle(q, c.Consumer, c.Leases, always, func(m *message) {
+		result := m.settle(q, c.Consumer, c.Leases, always, func(msg *message) {
 			q.counters.Returned++
-			r.release(q, m)
+			m.release(q, msg)
 		})
-		r.trim(q)
+		m.trim(q)
 		return result
 	case mq.Reject:
-		return r.settle(q, c.Consumer, c.Leases, always, func(m *message) {
+		return m.settle(q, c.Consumer, c.Leases, always, func(msg *message) {
 			q.counters.Rejected++
-			r.giveUp(q, m, mq.ReasonRejected)
+			m.giveUp(q, msg, mq.ReasonRejected)
 		})
 	case mq.Extend:
-		return r.extend(q, c)
+		return m.extend(q, c)
 	}
 	panic(fmt.Sprintf("reference: %T", command))
 }
 
-func (r *Machine) declareQueue(c mq.DeclareQueue) any {
+func (m *Machine) declareQueue(c mq.DeclareQueue) any {
 	o := c.Options
 	if c.Queue == "" {
 		return mq.ErrBadName
@@ -214,104 +214,104 @@ func (r *Machine) declareQueue(c mq.DeclareQueue) any {
 	if o.DeliveryLimit == 0 {
 		o.DeliveryLimit = 20
 	}
-	if q := r.queue(c.Queue); q != nil {
+	if q := m.queue(c.Queue); q != nil {
 		if q.options != o {
 			return mq.ErrMismatch
 		}
-		r.use(q)
+		m.use(q)
 		return mq.Declared{}
 	}
 	switch {
-	case r.gatewayEnded(o.Owner):
+	case m.gatewayEnded(o.Owner):
 		return mq.ErrUnknownGateway
-	case r.log(c.Queue) != nil:
+	case m.log(c.Queue) != nil:
 		return mq.ErrMismatch
-	case o.DeadLetters == "" || r.queue(o.DeadLetters) != nil:
-	case r.log(o.DeadLetters) != nil:
+	case o.DeadLetters == "" || m.queue(o.DeadLetters) != nil:
+	case m.log(o.DeadLetters) != nil:
 		return mq.ErrWrongType
 	default:
 		return mq.ErrUnknownQueue
 	}
-	q := &queue{name: c.Queue, options: o, next: max(r.places, 1)}
-	r.queues = append(r.queues, q)
-	r.use(q)
+	q := &queue{name: c.Queue, options: o, next: max(m.nextPos, 1)}
+	m.queues = append(m.queues, q)
+	m.use(q)
 	return mq.Declared{Created: true}
 }
 
-func (r *Machine) deleteQueue(q *queue, c mq.DeleteQueue) any {
+func (m *Machine) deleteQueue(q *queue, c mq.DeleteQueue) any {
 	switch {
 	case c.Owner != 0 && c.Owner != q.options.Owner:
 		return mq.ErrNotHolder
-	case r.inUse(q), c.IfUnused && len(q.subscriptions) > 0:
+	case m.inUse(q), c.IfUnused && len(q.subscriptions) > 0:
 		return mq.ErrInUse
 	case c.IfEmpty && q.ready() > 0:
 		return mq.ErrNotEmpty
 	}
-	r.removeQueue(q)
+	m.removeQueue(q)
 	return mq.Removed{Messages: uint64(len(q.messages))}
 }
 
 // inUse reports whether the queue gets the dead letters of another one.
-func (r *Machine) inUse(q *queue) bool {
-	return slices.ContainsFunc(r.queues, func(other *queue) bool { return other.options.DeadLetters == q.name })
+func (m *Machine) inUse(q *queue) bool {
+	return slices.ContainsFunc(m.queues, func(other *queue) bool { return other.options.DeadLetters == q.name })
 }
 
-func (r *Machine) removeQueue(q *queue) {
-	r.unbindAll(q.name)
-	delete(r.values, q.name)
-	r.places = max(r.places, q.next)
-	r.queues = slices.DeleteFunc(r.queues, func(x *queue) bool { return x == q })
+func (m *Machine) removeQueue(q *queue) {
+	m.unbindAll(q.name)
+	delete(m.values, q.name)
+	m.nextPos = max(m.nextPos, q.next)
+	m.queues = slices.DeleteFunc(m.queues, func(x *queue) bool { return x == q })
 }
 
-func (r *Machine) store(q *queue, m message) {
-	m.place, m.published = q.next, r.now
-	q.messages = append(q.messages, &m)
+func (m *Machine) store(q *queue, msg message) {
+	msg.pos, msg.published = q.next, m.now
+	q.messages = append(q.messages, &msg)
 	q.next++
 }
 
-func (r *Machine) expireQueue(q *queue) {
+func (m *Machine) expireQueue(q *queue) {
 	for {
 		var first *message
-		for _, m := range q.front() {
-			if m.held && m.deadline <= r.now && (first == nil || m.deadline < first.deadline) {
-				first = m
+		for _, msg := range q.front() {
+			if msg.held && msg.deadline <= m.now && (first == nil || msg.deadline < first.deadline) {
+				first = msg
 			}
 		}
 		if first == nil {
 			break
 		}
 		q.counters.LeasesExpired++
-		r.release(q, first)
+		m.release(q, first)
 	}
-	r.trim(q)
+	m.trim(q)
 }
 
-func (r *Machine) release(q *queue, m *message) {
-	m.held = false
-	m.consumer = 0
-	m.deadline = 0
-	if q.options.DeliveryLimit != mq.NoDeliveryLimit && m.deliveries >= q.options.DeliveryLimit {
-		r.giveUp(q, m, mq.ReasonDeliveryLimit)
+func (m *Machine) release(q *queue, msg *message) {
+	msg.held = false
+	msg.consumer = 0
+	msg.deadline = 0
+	if q.options.DeliveryLimit != mq.NoDeliveryLimit && msg.deliveries >= q.options.DeliveryLimit {
+		m.giveUp(q, msg, mq.ReasonDeliveryLimit)
 	}
 }
 
-func (r *Machine) giveUp(q *queue, m *message, why mq.Reason) {
-	q.remove(m)
+func (m *Machine) giveUp(q *queue, msg *message, reason mq.Reason) {
+	q.remove(msg)
 	dead := message{
-		exchange: m.exchange, key: m.key, properties: m.properties, priority: m.priority, body: m.body,
-		death: &mq.Death{Queue: q.name, Message: m.place, Reason: why, Deliveries: m.deliveries},
+		exchange: msg.exchange, key: msg.key, properties: msg.properties, priority: msg.priority, body: msg.body,
+		death: &mq.Death{Queue: q.name, Message: msg.pos, Reason: reason, Deliveries: msg.deliveries},
 	}
 	var to []string
 	if q.options.DeadLetters != "" {
-		circles := q.forwarding > 0 && m.death != nil
-		if !circles {
+		inCycle := q.forwarding > 0 && msg.death != nil
+		if !inCycle {
 			to = []string{q.options.DeadLetters}
 		}
 		q.forwarding++
 		defer func() { q.forwarding-- }()
 	} else if q.options.DeadLetterExchange != "" {
-		dead.deaths = r.countDeath(q, m, why)
-		to = r.deadLetterTargets(q, &dead)
+		dead.deaths = m.countDeath(q, msg, reason)
+		to = m.deadLetterTargets(q, &dead)
 	}
 	if len(to) == 0 {
 		q.counters.Discarded++
@@ -319,25 +319,25 @@ func (r *Machine) giveUp(q *queue, m *message, why mq.Reason) {
 	}
 	q.counters.DeadLettered++
 	for _, name := range to {
-		if l := r.log(name); l != nil {
-			r.append(l, mq.Partition(dead.key, uint32(len(l.partitions))), dead.key, dead.body)
+		if l := m.log(name); l != nil {
+			m.append(l, mq.Partition(dead.key, uint32(len(l.partitions))), dead.key, dead.body)
 			continue
 		}
-		next := r.queue(name)
+		next := m.queue(name)
 		next.counters.DeadLetters++
-		r.store(next, dead)
-		r.trim(next)
+		m.store(next, dead)
+		m.trim(next)
 	}
 }
 
 // trim gives up the first messages while they are too old or too many.
-func (r *Machine) trim(q *queue) {
-	for m := q.head(); m != nil; m = q.head() {
+func (m *Machine) trim(q *queue) {
+	for msg := q.head(); msg != nil; msg = q.head() {
 		switch {
-		case q.options.TTL > 0 && m.published+q.options.TTL <= r.now, m.expires > 0 && m.expires <= r.now:
-			r.giveUp(q, m, mq.ReasonTTL)
+		case q.options.TTL > 0 && msg.published+q.options.TTL <= m.now, msg.expires > 0 && msg.expires <= m.now:
+			m.giveUp(q, msg, mq.ReasonTTL)
 		case q.options.Overflow == mq.DropHead && q.full(nil):
-			r.giveUp(q, m, mq.ReasonLength)
+			m.giveUp(q, msg, mq.ReasonLength)
 		default:
 			return
 		}

@@ -8,22 +8,22 @@ import (
 )
 
 // Result decodes the real answer to a command and returns it in the same form as Apply.
-func Result(c mq.Command, answer []byte) any {
-	result, err := decodeResult(c, answer)
+func Result(c mq.Command, response []byte) any {
+	result, err := decodeResult(c, response)
 	if err != nil {
-		var refused *mq.Error
-		if !errors.As(err, &refused) {
+		var rejected *mq.Error
+		if !errors.As(err, &rejected) {
 			return err
 		}
-		return refused.Code
+		return rejected.Code
 	}
 	if fenced, ok := c.(mq.Fenced); ok {
 		c = fenced.Batch
 	}
 	if batch, ok := c.(mq.Batch); ok {
 		var results []any
-		for i, answer := range result.([][]byte) {
-			results = append(results, Result(batch.Commands()[i], answer))
+		for i, response := range result.([][]byte) {
+			results = append(results, Result(batch.Commands()[i], response))
 		}
 		return results
 	}
@@ -32,24 +32,24 @@ func Result(c mq.Command, answer []byte) any {
 
 // decodeResult calls the method Result of a command. Its type differs from command to command.
 // Reflection is slow, so the most frequent commands do without it.
-func decodeResult(c mq.Command, answer []byte) (any, error) {
+func decodeResult(c mq.Command, response []byte) (any, error) {
 	switch c := c.(type) {
 	case interface{ Result([]byte) error }:
-		return nil, c.Result(answer)
+		return nil, c.Result(response)
 	case mq.Publish:
-		return c.Result(answer)
+		return c.Result(response)
 	case mq.Receive:
-		return c.Result(answer)
+		return c.Result(response)
 	case mq.Append:
-		return c.Result(answer)
+		return c.Result(response)
 	case mq.Fetch:
-		return c.Result(answer)
+		return c.Result(response)
 	case mq.Batch:
-		return c.Result(answer)
+		return c.Result(response)
 	case mq.Statistics:
-		return c.Result(answer)
+		return c.Result(response)
 	}
-	out := reflect.ValueOf(c).MethodByName("Result").Call([]reflect.Value{reflect.ValueOf(answer)})
+	out := reflect.ValueOf(c).MethodByName("Result").Call([]reflect.Value{reflect.ValueOf(response)})
 	err, _ := out[1].Interface().(error)
 	return out[0].Interface(), err
 }

@@ -9,8 +9,8 @@ import (
 	"quorumlab/mq"
 )
 
-// longestText is the length up to which a body is shown whole.
-const longestText = 256
+// maxTextBytes is the length up to which a body is shown whole.
+const maxTextBytes = 256
 
 // Text writes a command or a result for people to read. It leaves out empty fields and
 // shows bodies as text.
@@ -31,7 +31,7 @@ func textOf(v reflect.Value) string {
 		case mq.Batch:
 			return textOf(reflect.ValueOf(x.Commands()))
 		case []byte:
-			if len(x) > longestText {
+			if len(x) > maxTextBytes {
 				return fmt.Sprintf("%q... (%d bytes, checksum %08x)", x[:16], len(x), crc32.ChecksumIEEE(x))
 			}
 			return fmt.Sprintf("%q", x)

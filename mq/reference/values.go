@@ -8,38 +8,38 @@ import (
 	"quorumlab/mq"
 )
 
-func (r *Machine) setValue(c mq.SetValue) any {
+func (m *Machine) setValue(c mq.SetValue) any {
 	switch {
 	case c.Name == "":
 		return mq.ErrBadName
 	case len(c.Value) > mq.MaxMessageBytes:
 		return mq.ErrTooLarge
 	case len(c.Value) == 0:
-		delete(r.values, c.Name)
-	case r.values == nil:
-		r.values = map[string]string{c.Name: string(c.Value)}
+		delete(m.values, c.Name)
+	case m.values == nil:
+		m.values = map[string]string{c.Name: string(c.Value)}
 	default:
-		r.values[c.Name] = string(c.Value)
+		m.values[c.Name] = string(c.Value)
 	}
 	return nil
 }
 
 // findValues returns all values. The real service returns only some at once, if they are long.
-func (r *Machine) findValues(c mq.FindValues) any {
-	if !goodPattern(mq.MQTT, c.Filter) {
+func (m *Machine) findValues(c mq.FindValues) any {
+	if !validPattern(mq.MQTT, c.Filter) {
 		return mq.ErrBadPattern
 	}
 	var found mq.FoundValues
-	for _, name := range slices.Sorted(maps.Keys(r.values)) {
+	for _, name := range slices.Sorted(maps.Keys(m.values)) {
 		if name > c.After && matchParts(parts(c.Filter, "/"), parts(name, "/"), "+") {
-			found.Values = append(found.Values, mq.NamedValue{Name: name, Value: []byte(r.values[name])})
+			found.Values = append(found.Values, mq.NamedValue{Name: name, Value: []byte(m.values[name])})
 		}
 	}
 	return found
 }
 
-func (r *Machine) findHeads(c mq.FindHeads) any {
-	result := r.findValues(c.FindValues)
+func (m *Machine) findHeads(c mq.FindHeads) any {
+	result := m.findValues(c.FindValues)
 	found, ok := result.(mq.FoundValues)
 	if !ok {
 		return result
@@ -55,18 +55,18 @@ func (r *Machine) findHeads(c mq.FindHeads) any {
 
 func headOf(value string) string { return strings.SplitAfter(value, "\x00")[0] }
 
-func (r *Machine) publishValue(c mq.PublishValue) any {
-	if q, missing := r.queueOf(mq.Statistics{Queue: c.Queue}); q == nil {
+func (m *Machine) publishValue(c mq.PublishValue) any {
+	if q, missing := m.queueOf(mq.Statistics{Queue: c.Queue}); q == nil {
 		return missing
 	}
-	value, exists := r.values[c.Name]
+	value, exists := m.values[c.Name]
 	if !exists || headOf(value) != string(c.Head) {
 		return nil
 	}
 	body := []byte(value[len(c.Head):])
 	publish := mq.Publish{Key: c.Queue, Messages: [][]byte{body}, Properties: c.Properties, TTL: c.TTL}
 	onlyItsQueue := func(mq.Publish) ([]string, any) { return []string{c.Queue}, nil }
-	if code, ok := r.publish(publish, onlyItsQueue).(mq.Code); ok {
+	if code, ok := m.publish(publish, onlyItsQueue).(mq.Code); ok {
 		return code
 	}
 	return nil
