@@ -32,66 +32,66 @@ func newGroup(t testing.TB, config Config, ids ...node.ID) *group {
 
 // pass delivers all messages that one server has sent to the given others, in order,
 // and drops the rest.
-func (s *group) pass(from node.ID, to ...node.ID) {
-	outbox := s.servers[from].outbox
-	s.servers[from].outbox = nil
+func (g *group) pass(from node.ID, to ...node.ID) {
+	outbox := g.servers[from].outbox
+	g.servers[from].outbox = nil
 	for _, m := range outbox {
 		for _, id := range to {
 			if m.to == id {
-				s.servers[id].receive(from, m.message)
+				g.servers[id].receive(from, m.message)
 			}
 		}
 	}
 }
 
 // exchange delivers a server's messages to others, and their answers.
-func (s *group) exchange(from node.ID, with ...node.ID) {
+func (g *group) exchange(from node.ID, with ...node.ID) {
 	for _, id := range with {
-		s.servers[id].outbox = nil
+		g.servers[id].outbox = nil
 	}
-	s.pass(from, with...)
+	g.pass(from, with...)
 	for _, id := range with {
-		s.pass(id, from)
+		g.pass(id, from)
 	}
 }
 
 // elect makes a server prepare a ballot with the promises of others, and propose the
 // inherited values.
-func (s *group) elect(leader node.ID, by ...node.ID) {
+func (g *group) elect(leader node.ID, by ...node.ID) {
 	for _, id := range by {
-		s.servers[id].clock += s.servers[id].config.LeaderTimeoutMin // it no longer protects another leader
+		g.servers[id].clock += g.servers[id].config.LeaderTimeoutMin // it no longer protects another leader
 	}
-	l := s.servers[leader]
+	l := g.servers[leader]
 	l.expire(LeaderTimer)
 	for range 3 {
-		s.exchange(leader, by...)
+		g.exchange(leader, by...)
 	}
-	require.Equal(s.t, leading, l.server.role)
+	require.Equal(g.t, leading, l.server.role)
 }
 
 // flush makes a leader propose the waiting requests, and delivers the answers.
-func (s *group) flush(leader node.ID, with ...node.ID) {
-	if l := s.servers[leader]; l.server.flushing {
+func (g *group) flush(leader node.ID, with ...node.ID) {
+	if l := g.servers[leader]; l.server.flushing {
 		l.expire(FlushTimer)
 	}
-	s.exchange(leader, with...)
+	g.exchange(leader, with...)
 }
 
 // serve makes a leader have a request chosen.
-func (s *group) serve(leader node.ID, r rsm.Request, with ...node.ID) {
-	s.servers[leader].receive(99, r)
-	s.flush(leader, with...)
-	chosen := s.servers[leader].server.At(s.chosen(leader))
-	require.Equal(s.t, r.Client, chosen.Request.Client)
+func (g *group) serve(leader node.ID, r rsm.Request, with ...node.ID) {
+	g.servers[leader].receive(99, r)
+	g.flush(leader, with...)
+	chosen := g.servers[leader].server.At(g.chosen(leader))
+	require.Equal(g.t, r.Client, chosen.Request.Client)
 }
 
 // chosen returns up to which slot a server knows the chosen values.
-func (s *group) chosen(id node.ID) Slot { return s.servers[id].server.Chosen() }
+func (g *group) chosen(id node.ID) Slot { return g.servers[id].server.Chosen() }
 
 // beat fires a leader's heartbeat timer.
-func (s *group) beat(leader node.ID, to ...node.ID) {
-	s.servers[leader].expire(HeartbeatTimer)
+func (g *group) beat(leader node.ID, to ...node.ID) {
+	g.servers[leader].expire(HeartbeatTimer)
 	for range 4 {
-		s.exchange(leader, to...)
+		g.exchange(leader, to...)
 	}
 }

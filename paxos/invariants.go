@@ -126,19 +126,19 @@ func NewInvariants() *Invariants {
 // Check must be called after each call of a handler method of server id, which is s,
 // unless the server has stopped in that call. It returns a *node.Violation if an
 // invariant is broken. Don't use the Invariants any more after that.
-func (v *Invariants) Check(id node.ID, s *Server) error {
-	m := v.machine(id)
+func (inv *Invariants) Check(id node.ID, s *Server) error {
+	m := inv.machine(id)
 	if m == nil {
-		m = &machine{id: id, position: len(v.machines)}
-		v.meet(m)
+		m = &machine{id: id, position: len(inv.machines)}
+		inv.meet(m)
 	}
 	if m.server != s {
-		if err := v.checkRestart(m, s); err != nil {
+		if err := inv.checkRestart(m, s); err != nil {
 			return err
 		}
 	}
 	for _, check := range checks {
-		if err := check(v, m); err != nil {
+		if err := check(inv, m); err != nil {
 			return err
 		}
 	}
@@ -165,18 +165,18 @@ var checks = [...]func(v *Invariants, m *machine) error{
 // CheckAll compares everything that the servers hold with the records. Check looks only
 // at what an event has changed. Call CheckAll at the end of a run to find other
 // changes.
-func (v *Invariants) CheckAll() error {
-	for _, m := range v.machines {
+func (inv *Invariants) CheckAll() error {
+	for _, m := range inv.machines {
 		again := &machine{id: m.id, server: m.server}
 		for slot := m.server.First(); slot <= m.server.Last(); slot++ {
-			if err := v.compare(again, m.server.At(slot)); err != nil {
+			if err := inv.compare(again, m.server.At(slot)); err != nil {
 				return err
 			}
 		}
-		if err := v.checkChosen(again); err != nil {
+		if err := inv.checkChosen(again); err != nil {
 			return err
 		}
-		if err := v.checkApplied(again); err != nil {
+		if err := inv.checkApplied(again); err != nil {
 			return err
 		}
 	}
@@ -184,8 +184,8 @@ func (v *Invariants) CheckAll() error {
 }
 
 // machine returns the record of a machine, or nil if it is new.
-func (v *Invariants) machine(id node.ID) *machine {
-	for _, m := range v.machines {
+func (inv *Invariants) machine(id node.ID) *machine {
+	for _, m := range inv.machines {
 		if m.id == id {
 			return m
 		}
@@ -194,7 +194,7 @@ func (v *Invariants) machine(id node.ID) *machine {
 }
 
 // checkRestart updates the record of a machine that has restarted.
-func (v *Invariants) checkRestart(m *machine, s *Server) error {
+func (inv *Invariants) checkRestart(m *machine, s *Server) error {
 	heardAt := m.authority.heardAt
 	*m = machine{id: m.id, position: m.position, server: s, durablePromise: m.durablePromise}
 	m.authority.boots, m.authority.heardAt = true, heardAt
@@ -203,17 +203,17 @@ func (v *Invariants) checkRestart(m *machine, s *Server) error {
 			m.durablePromise, s.Promised())
 	}
 	m.damaged = s.Damaged()
-	if err := v.lost(m); err != nil {
+	if err := inv.lost(m); err != nil {
 		return err
 	}
 	if !m.damaged {
-		if err := v.checkForgotten(m); err != nil {
+		if err := inv.checkForgotten(m); err != nil {
 			return err
 		}
 	}
 	m.boots = true
 	for slot := s.First(); slot <= s.Last(); slot++ {
-		if err := v.checkHeld(m, slot); err != nil {
+		if err := inv.checkHeld(m, slot); err != nil {
 			return err
 		}
 	}
@@ -222,7 +222,7 @@ func (v *Invariants) checkRestart(m *machine, s *Server) error {
 }
 
 // checkLeader checks a new leader.
-func (v *Invariants) checkLeader(m *machine) error {
+func (inv *Invariants) checkLeader(m *machine) error {
 	term, leads := m.server.Leads()
 	ballot := Ballot(term)
 	if !leads || ballot == m.leads {
@@ -232,17 +232,17 @@ func (v *Invariants) checkLeader(m *machine) error {
 	if ballot.Server() != m.id {
 		return violation(oneLeader, m, "it leads %v, which is not its own", ballot)
 	}
-	if other, ok := v.leaders[ballot]; ok {
+	if other, ok := inv.leaders[ballot]; ok {
 		return violation(oneLeader, m, "%v was led by server %d before", ballot, other)
 	}
-	v.leaders[ballot] = m.id
-	if err := v.checkUnleased(m, ballot); err != nil {
+	inv.leaders[ballot] = m.id
+	if err := inv.checkUnleased(m, ballot); err != nil {
 		return err
 	}
-	if err := v.checkPrepared(m, v.governing(m, m.server.Chosen()+1), ballot, m.server.Chosen()+1); err != nil {
+	if err := inv.checkPrepared(m, inv.governing(m, m.server.Chosen()+1), ballot, m.server.Chosen()+1); err != nil {
 		return err
 	}
-	return v.checkMeeting(m, ballot)
+	return inv.checkMeeting(m, ballot)
 }
 
 // quorum returns the size of a quorum of n servers, given its setting.

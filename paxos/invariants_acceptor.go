@@ -3,7 +3,7 @@ package paxos
 import "slices"
 
 // checkPromise checks the server's promise.
-func (v *Invariants) checkPromise(m *machine) error {
+func (inv *Invariants) checkPromise(m *machine) error {
 	promised := m.server.Promised()
 	if promised < m.promised {
 		return violation(promiseNeverDown, m, "from %v to %v", m.promised, promised)
@@ -16,13 +16,13 @@ func (v *Invariants) checkPromise(m *machine) error {
 }
 
 // checkTouched checks the accepted values that have changed.
-func (v *Invariants) checkTouched(m *machine) error {
+func (inv *Invariants) checkTouched(m *machine) error {
 	first, last := m.server.slots.touchedFirst, m.server.slots.touchedLast
 	if first == 0 {
 		return nil
 	}
 	for slot := first; slot <= last; slot++ {
-		if err := v.checkHeld(m, slot); err != nil {
+		if err := inv.checkHeld(m, slot); err != nil {
 			return err
 		}
 	}
@@ -30,7 +30,7 @@ func (v *Invariants) checkTouched(m *machine) error {
 }
 
 // checkHeld checks what an acceptor holds in one slot.
-func (v *Invariants) checkHeld(m *machine, slot Slot) error {
+func (inv *Invariants) checkHeld(m *machine, slot Slot) error {
 	p := m.server.At(slot)
 	for slot > Slot(len(m.held)) {
 		m.held = append(m.held, 0)
@@ -38,12 +38,12 @@ func (v *Invariants) checkHeld(m *machine, slot Slot) error {
 	before := m.held[slot-1]
 	m.held[slot-1] = p.Ballot
 	if p.Ballot == 0 {
-		if before != 0 && slot > m.server.Chosen() && !v.void(slot, v.at(slot).find(before)) {
+		if before != 0 && slot > m.server.Chosen() && !inv.void(slot, inv.at(slot).find(before)) {
 			return violation(acceptanceStands, m, "slot %d was accepted in %v, is not chosen, and is forgotten", slot, before)
 		}
 		return nil
 	}
-	if err := v.compare(m, p); err != nil || p.Ballot == before {
+	if err := inv.compare(m, p); err != nil || p.Ballot == before {
 		return err
 	}
 	if !m.boots && slot <= m.chosen {
@@ -64,7 +64,7 @@ func (v *Invariants) checkHeld(m *machine, slot Slot) error {
 	if m.boots || p.Ballot.Server() != m.id {
 		return nil
 	}
-	return v.checkProposal(m, p)
+	return inv.checkProposal(m, p)
 }
 
 // await records a change that is not known to be durable yet.
@@ -81,7 +81,7 @@ func (m *machine) holds(written uint64) bool {
 }
 
 // checkDurable records what has become durable.
-func (v *Invariants) checkDurable(m *machine) error {
+func (inv *Invariants) checkDurable(m *machine) error {
 	n := 0
 	for ; n < len(m.pending) && m.holds(m.pending[n].written); n++ {
 		c := m.pending[n]
@@ -89,7 +89,7 @@ func (v *Invariants) checkDurable(m *machine) error {
 			m.durablePromise = max(m.durablePromise, c.ballot)
 			continue
 		}
-		if err := v.accepted(m, c.slot, c.ballot); err != nil {
+		if err := inv.accepted(m, c.slot, c.ballot); err != nil {
 			return err
 		}
 	}

@@ -24,21 +24,21 @@ type proposed struct {
 }
 
 // at returns the record of a slot.
-func (v *Invariants) at(slot Slot) *slotHistory {
-	for slot > Slot(len(v.history)) {
-		v.history = append(v.history, slotHistory{})
+func (inv *Invariants) at(slot Slot) *slotHistory {
+	for slot > Slot(len(inv.history)) {
+		inv.history = append(inv.history, slotHistory{})
 	}
-	return &v.history[slot-1]
+	return &inv.history[slot-1]
 }
 
 // compare checks an acceptor's proposal against the value of its ballot and the chosen
 // value. A proposal without a ballot was not accepted here; it is checked when the
 // server considers it chosen.
-func (v *Invariants) compare(m *machine, p Proposal) error {
+func (inv *Invariants) compare(m *machine, p Proposal) error {
 	if p.Ballot == 0 {
 		return nil
 	}
-	h, value := v.at(p.Slot), digest(0, 0, p.Request)
+	h, value := inv.at(p.Slot), digest(0, 0, p.Request)
 	known := h.find(p.Ballot)
 	switch {
 	case known == nil:
@@ -48,7 +48,7 @@ func (v *Invariants) compare(m *machine, p Proposal) error {
 	case known.value != value:
 		return violation(oneValue, m, "%v is accepted; another value was, in the same slot and ballot", p)
 	}
-	if h.chosen && p.Ballot > h.ballot && value != h.value && !v.void(p.Slot, known) {
+	if h.chosen && p.Ballot > h.ballot && value != h.value && !inv.void(p.Slot, known) {
 		return violation(chosenStands, m, "%v is accepted; another value was chosen in ballot %v", p, h.ballot)
 	}
 	return nil
@@ -56,12 +56,12 @@ func (v *Invariants) compare(m *machine, p Proposal) error {
 
 // accepted records that an accepted value has become durable. This may make the value
 // chosen.
-func (v *Invariants) accepted(m *machine, slot Slot, ballot Ballot) error {
-	h := v.at(slot)
+func (inv *Invariants) accepted(m *machine, slot Slot, ballot Ballot) error {
+	h := inv.at(slot)
 	p := h.find(ballot)
 	p.durableAt, p.forgotBy = p.durableAt.with(m.position), p.forgotBy.without(m.position)
-	config, e := &m.server.config, v.governing(m, slot)
-	if v.void(slot, p) || (p.durableAt&e.members).size() < quorum(config.Phase2Quorum, len(e.Servers)) {
+	config, e := &m.server.config, inv.governing(m, slot)
+	if inv.void(slot, p) || (p.durableAt&e.members).size() < quorum(config.Phase2Quorum, len(e.Servers)) {
 		return nil
 	}
 	if h.chosen && p.value != h.value {
@@ -74,21 +74,21 @@ func (v *Invariants) accepted(m *machine, slot Slot, ballot Ballot) error {
 	h.value = p.value
 	h.ballot = ballot
 	for i := range h.proposals {
-		if other := &h.proposals[i]; other.ballot > ballot && other.value != p.value && !v.void(slot, other) {
+		if other := &h.proposals[i]; other.ballot > ballot && other.value != p.value && !inv.void(slot, other) {
 			return violation(chosenStands, m, "slot %d: a value is chosen in ballot %v, another is proposed in %v",
 				slot, ballot, other.ballot)
 		}
 	}
-	return v.advance(m)
+	return inv.advance(m)
 }
 
 // void reports whether a proposal belongs to a configuration that was stopped before
 // its slot. Such a proposal never counts.
-func (v *Invariants) void(slot Slot, p *proposed) bool {
-	if p.since == 0 || len(v.electorates) == 0 {
+func (inv *Invariants) void(slot Slot, p *proposed) bool {
+	if p.since == 0 || len(inv.electorates) == 0 {
 		return false
 	}
-	return p.since < v.electorates[v.electorateOf(slot)].From
+	return p.since < inv.electorates[inv.electorateOf(slot)].From
 }
 
 // lost checks what a server has lost in a restart. It may have lost accepted values if
@@ -98,17 +98,17 @@ func (v *Invariants) void(slot Slot, p *proposed) bool {
 // Where the server has learned the chosen value, it isn't needed. Elsewhere it stays
 // lost, so later checks must not expect it. This is harmless if the lost value can't
 // help to choose anything any more, which is checked when the server is repaired.
-func (v *Invariants) lost(m *machine) error {
-	for i := range v.history {
+func (inv *Invariants) lost(m *machine) error {
+	for i := range inv.history {
 		slot := Slot(i + 1)
 		if slot <= m.server.Chosen() {
 			continue
 		}
 		held := m.server.At(slot).Ballot
-		for j := range v.history[i].proposals {
-			p := &v.history[i].proposals[j]
+		for j := range inv.history[i].proposals {
+			p := &inv.history[i].proposals[j]
 			switch {
-			case !p.durableAt.has(m.position) || p.forgotBy.has(m.position) || held >= p.ballot || v.void(slot, p):
+			case !p.durableAt.has(m.position) || p.forgotBy.has(m.position) || held >= p.ballot || inv.void(slot, p):
 			case m.damaged:
 				p.forgotBy = p.forgotBy.with(m.position)
 			default:
@@ -121,13 +121,13 @@ func (v *Invariants) lost(m *machine) error {
 }
 
 // checkRepaired checks a server when it is repaired.
-func (v *Invariants) checkRepaired(m *machine) error {
+func (inv *Invariants) checkRepaired(m *machine) error {
 	was := m.damaged
 	m.damaged = m.server.Damaged()
 	if !was || m.damaged {
 		return nil
 	}
-	return v.checkForgotten(m)
+	return inv.checkForgotten(m)
 }
 
 // checkForgotten checks a server that considers itself repaired. In slots whose chosen
@@ -135,13 +135,13 @@ func (v *Invariants) checkRepaired(m *machine) error {
 // another in the same or a higher ballot, which is what it reports from now on. Or too few
 // servers have accepted the value or still can, because the others have promised a higher
 // ballot. This stays true, because promises never go down.
-func (v *Invariants) checkForgotten(m *machine) error {
-	for i := int(m.server.Chosen()); i < len(v.history); i++ {
+func (inv *Invariants) checkForgotten(m *machine) error {
+	for i := int(m.server.Chosen()); i < len(inv.history); i++ {
 		slot := Slot(i + 1)
 		held := m.server.At(slot).Ballot
-		for j := range v.history[i].proposals {
-			p := &v.history[i].proposals[j]
-			if p.forgotBy.has(m.position) && held < p.ballot && !v.void(slot, p) && v.open(m, slot, p) {
+		for j := range inv.history[i].proposals {
+			p := &inv.history[i].proposals[j]
+			if p.forgotBy.has(m.position) && held < p.ballot && !inv.void(slot, p) && inv.open(m, slot, p) {
 				return violation(acceptanceStands, m, "it takes itself for repaired; what it has forgotten of slot %d may be chosen in %v",
 					slot, p.ballot)
 			}
@@ -151,10 +151,10 @@ func (v *Invariants) checkForgotten(m *machine) error {
 }
 
 // open reports whether a value may have been chosen in a ballot, or still can be.
-func (v *Invariants) open(m *machine, slot Slot, p *proposed) bool {
-	e := v.governing(m, slot)
+func (inv *Invariants) open(m *machine, slot Slot, p *proposed) bool {
+	e := inv.governing(m, slot)
 	able := len(e.Servers)
-	for i, other := range v.machines {
+	for i, other := range inv.machines {
 		if e.members.has(i) && !p.durableAt.has(i) && other.durablePromise > p.ballot {
 			able--
 		}

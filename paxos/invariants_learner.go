@@ -3,7 +3,7 @@ package paxos
 import "quorumlab/rsm"
 
 // checkChosen checks the slots that a server newly considers chosen.
-func (v *Invariants) checkChosen(m *machine) error {
+func (inv *Invariants) checkChosen(m *machine) error {
 	chosen := m.server.Chosen()
 	if chosen < m.chosen {
 		return violation(chosenNeverDown, m, "from %d to %d", m.chosen, chosen)
@@ -17,7 +17,7 @@ func (v *Invariants) checkChosen(m *machine) error {
 		if p.Slot == 0 {
 			return violation(noHole, m, "slot %d is taken for chosen and is a hole", m.chosen)
 		}
-		if h := v.at(m.chosen); !h.chosen {
+		if h := inv.at(m.chosen); !h.chosen {
 			return violation(chosenByQuorum, m, "%v is taken for chosen, but no quorum has accepted it in one ballot", p)
 		} else if digest(0, 0, p.Request) != h.value {
 			return violation(agreement, m, "%v is taken for chosen, but another value is, in ballot %v", p, h.ballot)
@@ -27,7 +27,7 @@ func (v *Invariants) checkChosen(m *machine) error {
 }
 
 // checkApplied checks what a server has applied.
-func (v *Invariants) checkApplied(m *machine) error {
+func (inv *Invariants) checkApplied(m *machine) error {
 	applied, total := m.server.Applied()
 	if applied < m.applied {
 		return violation(appliedNeverDown, m, "from %d to %d", m.applied, applied)
@@ -36,23 +36,23 @@ func (v *Invariants) checkApplied(m *machine) error {
 	if applied > m.chosen {
 		return violation(noHole, m, "slot %d is applied, but only slots up to %d are known to be chosen", applied, m.chosen)
 	}
-	if right, ok := v.totalAt(applied); !ok || total != right {
+	if right, ok := inv.totalAt(applied); !ok || total != right {
 		return violation(agreement, m, "what was applied up to slot %d is not what was chosen", applied)
 	}
 	return nil
 }
 
 // checkSnapshot checks a server's new snapshot.
-func (v *Invariants) checkSnapshot(m *machine) error {
+func (inv *Invariants) checkSnapshot(m *machine) error {
 	if m.server.snapshotAt == m.snapshot || m.server.config.SnapshotFileBytes > 0 { // only the server may read its disk
 		return nil
 	}
 	at, content := m.server.Snapshot()
 	m.snapshot = at
 	value := digest(0, at, rsm.Request{Command: content})
-	if known, ok := v.snapshots[at]; ok && known != value {
+	if known, ok := inv.snapshots[at]; ok && known != value {
 		return violation(snapshotsAgree, m, "the snapshot of slot %d differs from another server's", at)
 	}
-	v.snapshots[at] = value
+	inv.snapshots[at] = value
 	return nil
 }

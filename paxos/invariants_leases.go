@@ -35,10 +35,10 @@ type begunRound struct {
 // promises to other servers for the time on which leases rely. Only that leader or a
 // later one can allow it, by asking another server to take over. A restart doesn't
 // shorten the time.
-func (v *Invariants) checkKeeps(m *machine) error {
+func (inv *Invariants) checkKeeps(m *machine) error {
 	s, own := m.server, &m.authority
 	if s.role == leading && s.heartbeats.offered {
-		v.offered = max(v.offered, s.ballot)
+		inv.offered = max(inv.offered, s.ballot)
 	}
 	before, says := *own, heard{s.heardLeader, s.heardAt}
 	own.boots = false
@@ -56,7 +56,7 @@ func (v *Invariants) checkKeeps(m *machine) error {
 	// An acceptor that has not heard from the ballot's leader has answered a Prepare.
 	owner := m.promised.Server()
 	answered := m.promised > m.before && owner != m.id && owner != m.before.Server() && !s.heardLeader
-	if !answered || !s.config.KeepLeader || v.offered >= m.before && v.offered != 0 {
+	if !answered || !s.config.KeepLeader || inv.offered >= m.before && inv.offered != 0 {
 		return nil
 	}
 	since := max(0, s.env.Now()-before.heardAt) // if the clock was set back, the time is unknown
@@ -70,7 +70,7 @@ func (v *Invariants) checkKeeps(m *machine) error {
 // the current membership took effect. The answer must contain everything that any
 // server had applied when the read arrived. A lease begins with a round that a quorum
 // has answered, and lasts at most for the shortest leader timeout on the slowest clock.
-func (v *Invariants) checkReads(m *machine) error {
+func (inv *Invariants) checkReads(m *machine) error {
 	s, own := m.server, &m.authority
 	if s.role != leading || s.config.Reads == ReadLog {
 		return nil
@@ -82,7 +82,7 @@ func (v *Invariants) checkReads(m *machine) error {
 		own.floors = nil
 		own.since = s.memberships[0].From
 	}
-	if err := v.checkAnswered(m); err != nil {
+	if err := inv.checkAnswered(m); err != nil {
 		return err
 	}
 	old := len(own.floors) // the number of reads that were already waiting before this event
@@ -95,10 +95,10 @@ func (v *Invariants) checkReads(m *machine) error {
 		}
 	}
 	for len(own.floors) < len(s.reads) {
-		own.floors = append(own.floors, v.carriedOut())
+		own.floors = append(own.floors, inv.carriedOut())
 	}
 	if s.config.Reads == ReadLease {
-		if err := v.checkLease(m); err != nil {
+		if err := inv.checkLease(m); err != nil {
 			return err
 		}
 	}
@@ -108,7 +108,7 @@ func (v *Invariants) checkReads(m *machine) error {
 
 // checkAnswered checks the reads that no longer wait. They were answered, because an
 // event either adds reads or ends some.
-func (v *Invariants) checkAnswered(m *machine) error {
+func (inv *Invariants) checkAnswered(m *machine) error {
 	s, own := m.server, &m.authority
 	for len(own.floors) > len(s.reads) {
 		if floor := own.floors[0]; s.applied < floor {
@@ -121,14 +121,14 @@ func (v *Invariants) checkAnswered(m *machine) error {
 }
 
 // carriedOut returns the highest slot that any server has applied.
-func (v *Invariants) carriedOut() (slot Slot) {
-	for _, m := range v.machines {
+func (inv *Invariants) carriedOut() (slot Slot) {
+	for _, m := range inv.machines {
 		slot = max(slot, m.applied)
 	}
 	return slot
 }
 
-func (v *Invariants) checkLease(m *machine) error {
+func (inv *Invariants) checkLease(m *machine) error {
 	s, own, now := m.server, &m.authority, m.server.env.Now()
 	for round := own.round + 1; round <= s.heartbeats.round; round++ {
 		own.begun = append(own.begun, begunRound{round, now})
@@ -149,7 +149,7 @@ func (v *Invariants) checkLease(m *machine) error {
 	if s.heartbeats.offered {
 		return violation(leaseInTime, m, "it leads %v and holds a lease, though it has asked another server to take over", s.ballot)
 	}
-	if slot := v.carriedOut(); s.applied < slot && s.applied >= max(s.chosen, s.inheritedTo) {
+	if slot := inv.carriedOut(); s.applied < slot && s.applied >= max(s.chosen, s.inheritedTo) {
 		return violation(readsFresh, m, "it leads %v, holds a lease, and would answer reads in the state after slot %d; slot %d was applied elsewhere",
 			s.ballot, s.applied, slot)
 	}
@@ -159,8 +159,8 @@ func (v *Invariants) checkLease(m *machine) error {
 // checkUnleased: no server becomes leader while another one holds a lease. There is one
 // exception: a server that doesn't know that its configuration has ended may become its
 // leader, because it can't get any value chosen.
-func (v *Invariants) checkUnleased(m *machine, ballot Ballot) error {
-	for _, other := range v.machines {
+func (inv *Invariants) checkUnleased(m *machine, ballot Ballot) error {
+	for _, other := range inv.machines {
 		o := other.server
 		if other == m || o == nil || o.role != leading || o.config.Reads != ReadLease || o.memberships[0].From != m.server.memberships[0].From {
 			continue

@@ -3,7 +3,7 @@ package paxos
 import "quorumlab/node"
 
 // Invariants implements node.InvariantLister. What the papers prove comes first.
-func (v *Invariants) Invariants() []node.Invariant {
+func (inv *Invariants) Invariants() []node.Invariant {
 	return []node.Invariant{
 		{Name: agreement, Text: "No two servers learn different values for the same slot."},
 		{Name: chosenStands, Text: "Once a value is chosen, no higher ballot has another one (P2b)."},

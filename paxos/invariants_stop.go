@@ -4,13 +4,13 @@ package paxos
 // rules.
 
 // checkStopped checks that no value was chosen after the stop at the end of the prefix.
-func (v *Invariants) checkStopped(m *machine) error {
+func (inv *Invariants) checkStopped(m *machine) error {
 	if m.server.config.Reconfiguration != ByStop {
 		return nil
 	}
-	for i := int(v.prefix); i < len(v.history); i++ {
-		if h := &v.history[i]; h.chosen {
-			return violation(beyondStop, m, "a stop is chosen in slot %d; a value had been in slot %d, in %v", v.prefix, i+1, h.ballot)
+	for i := int(inv.prefix); i < len(inv.history); i++ {
+		if h := &inv.history[i]; h.chosen {
+			return violation(beyondStop, m, "a stop is chosen in slot %d; a value had been in slot %d, in %v", inv.prefix, i+1, h.ballot)
 		}
 	}
 	return nil
@@ -18,14 +18,14 @@ func (v *Invariants) checkStopped(m *machine) error {
 
 // checkStops checks that a proposer proposes nothing after its own stop until that is
 // chosen.
-func (v *Invariants) checkStops(m *machine, p Proposal) error {
-	for _, stop := range v.stops {
-		if stop.Ballot == p.Ballot && stop.Slot < p.Slot && stop.Slot > v.prefix {
+func (inv *Invariants) checkStops(m *machine, p Proposal) error {
+	for _, stop := range inv.stops {
+		if stop.Ballot == p.Ballot && stop.Slot < p.Slot && stop.Slot > inv.prefix {
 			return violation(beyondStop, m, "slot %d is proposed in %v, after a stop in slot %d", p.Slot, p.Ballot, stop.Slot)
 		}
 	}
 	if m.server.config.Reconfiguration == ByStop && isStop(p) {
-		v.stops = append(v.stops, p)
+		inv.stops = append(inv.stops, p)
 	}
 	return nil
 }
@@ -33,15 +33,15 @@ func (v *Invariants) checkStops(m *machine, p Proposal) error {
 // checkOpenStops checks that a stop and a value in a later slot can't both be chosen.
 // While a stop with a lower ballot may still be chosen, nothing is proposed after it.
 // While a value with a lower ballot may still be chosen, no stop is proposed before it.
-func (v *Invariants) checkOpenStops(m *machine, p Proposal) error {
-	if m.server.config.Reconfiguration != ByStop || v.at(p.Slot).chosen {
+func (inv *Invariants) checkOpenStops(m *machine, p Proposal) error {
+	if m.server.config.Reconfiguration != ByStop || inv.at(p.Slot).chosen {
 		return nil
 	}
-	for _, stop := range v.stops {
-		if stop.Ballot >= p.Ballot || stop.Slot >= p.Slot || stop.Slot <= v.prefix {
+	for _, stop := range inv.stops {
+		if stop.Ballot >= p.Ballot || stop.Slot >= p.Slot || stop.Slot <= inv.prefix {
 			continue
 		}
-		if known := v.at(stop.Slot).find(stop.Ballot); !v.void(stop.Slot, known) && v.open(m, stop.Slot, known) {
+		if known := inv.at(stop.Slot).find(stop.Ballot); !inv.void(stop.Slot, known) && inv.open(m, stop.Slot, known) {
 			return violation(beyondStop, m, "%v is proposed, after a stop in slot %d that may yet be chosen, in %v",
 				p, stop.Slot, stop.Ballot)
 		}
@@ -49,11 +49,11 @@ func (v *Invariants) checkOpenStops(m *machine, p Proposal) error {
 	if !isStop(p) {
 		return nil
 	}
-	for i := int(p.Slot); i < len(v.history); i++ {
+	for i := int(p.Slot); i < len(inv.history); i++ {
 		slot := Slot(i + 1)
-		for j := range v.history[i].proposals {
-			after := &v.history[i].proposals[j]
-			if after.ballot < p.Ballot && !v.void(slot, after) && v.open(m, slot, after) {
+		for j := range inv.history[i].proposals {
+			after := &inv.history[i].proposals[j]
+			if after.ballot < p.Ballot && !inv.void(slot, after) && inv.open(m, slot, after) {
 				return violation(beyondStop, m, "%v, a stop, is proposed before slot %d, where a value may yet be chosen, in %v",
 					p, slot, after.ballot)
 			}
@@ -71,7 +71,7 @@ func isStop(p Proposal) bool {
 // In the slots of that configuration, it must hold no values that it accepted in an
 // earlier one. Nor may it hold values from a configuration that it doesn't know,
 // because leaders would ignore them.
-func (v *Invariants) checkVoided(m *machine) error {
+func (inv *Invariants) checkVoided(m *machine) error {
 	s := m.server
 	if s.since() == m.since {
 		return nil
@@ -82,7 +82,7 @@ func (v *Invariants) checkVoided(m *machine) error {
 		if p.Ballot == 0 {
 			continue
 		}
-		if known := v.at(slot).find(p.Ballot); known.since != m.since {
+		if known := inv.at(slot).find(p.Ballot); known.since != m.since {
 			return violation(heldInForce, m, "the configuration that it knows begins in slot %d, and it holds %v, which was accepted in that of slot %d",
 				m.since, p, known.since)
 		}

@@ -17,49 +17,49 @@ const (
 	maxSpare    = 100 // blocks
 )
 
-func (r *blockList[T]) at(i int) *T {
-	place := uint(i + r.gone) // unsigned, so that the divisions become a shift and a mask
-	return &r.blocks[place/blockLength][place%blockLength]
+func (l *blockList[T]) at(i int) *T {
+	place := uint(i + l.gone) // unsigned, so that the divisions become a shift and a mask
+	return &l.blocks[place/blockLength][place%blockLength]
 }
 
-func (r *blockList[T]) push(element T) {
-	if n := len(r.blocks); n == 0 || len(r.blocks[n-1]) == cap(r.blocks[n-1]) {
-		r.open()
+func (l *blockList[T]) push(element T) {
+	if n := len(l.blocks); n == 0 || len(l.blocks[n-1]) == cap(l.blocks[n-1]) {
+		l.open()
 	}
-	b := &r.blocks[len(r.blocks)-1]
+	b := &l.blocks[len(l.blocks)-1]
 	*b = append(*b, element)
-	r.length++
+	l.length++
 }
 
-func (r *blockList[T]) add(elements []T) {
+func (l *blockList[T]) add(elements []T) {
 	if len(elements) == 1 {
-		r.push(elements[0])
+		l.push(elements[0])
 		return
 	}
 	for len(elements) > 0 {
-		b := r.open()
+		b := l.open()
 		n := min(len(elements), cap(*b)-len(*b))
 		*b = append(*b, elements[:n]...)
 		elements = elements[n:]
-		r.length += n
+		l.length += n
 	}
 }
 
 // open returns the last block, which has room. The first block starts small, because
 // many lists stay short.
-func (r *blockList[T]) open() *[]T {
-	n := len(r.blocks)
-	if n == 0 || len(r.blocks[n-1]) == blockLength {
-		r.blocks = append(r.blocks, nil)
+func (l *blockList[T]) open() *[]T {
+	n := len(l.blocks)
+	if n == 0 || len(l.blocks[n-1]) == blockLength {
+		l.blocks = append(l.blocks, nil)
 		n++
 	}
-	b := &r.blocks[n-1]
+	b := &l.blocks[n-1]
 	if len(*b) == cap(*b) {
 		room := blockLength
 		if n == 1 {
 			room = min(max(16, 2*len(*b)), blockLength)
-		} else if last := len(r.spare) - 1; last >= 0 && len(*b) == 0 {
-			*b, r.spare = r.spare[last], r.spare[:last]
+		} else if last := len(l.spare) - 1; last >= 0 && len(*b) == 0 {
+			*b, l.spare = l.spare[last], l.spare[:last]
 			return b
 		}
 		*b = append(make([]T, 0, room), *b...)
@@ -69,89 +69,89 @@ func (r *blockList[T]) open() *[]T {
 
 // slice returns the elements from i to j-1, to be shared. It copies only elements from
 // several blocks. Appending to the result never changes the list.
-func (r *blockList[T]) slice(i, j int) []T {
+func (l *blockList[T]) slice(i, j int) []T {
 	if i < j {
-		r.lent = max(r.lent, (j-1+r.gone)/blockLength+1)
+		l.lent = max(l.lent, (j-1+l.gone)/blockLength+1)
 	}
-	return r.peek(i, j)
+	return l.peek(i, j)
 }
 
 // peek is like slice, but its result is only valid until the list changes.
-func (r *blockList[T]) peek(i, j int) []T {
+func (l *blockList[T]) peek(i, j int) []T {
 	if i == j {
 		return nil
 	}
-	i, j = i+r.gone, j+r.gone
+	i, j = i+l.gone, j+l.gone
 	first, last := i/blockLength, (j-1)/blockLength
 	if first == last {
-		return r.blocks[first][i%blockLength : (j-1)%blockLength+1 : (j-1)%blockLength+1]
+		return l.blocks[first][i%blockLength : (j-1)%blockLength+1 : (j-1)%blockLength+1]
 	}
-	copied := append(make([]T, 0, j-i), r.blocks[first][i%blockLength:]...)
-	for _, b := range r.blocks[first+1 : last] {
+	copied := append(make([]T, 0, j-i), l.blocks[first][i%blockLength:]...)
+	for _, b := range l.blocks[first+1 : last] {
 		copied = append(copied, b...)
 	}
-	return append(copied, r.blocks[last][:(j-1)%blockLength+1]...)
+	return append(copied, l.blocks[last][:(j-1)%blockLength+1]...)
 }
 
 // cut keeps the first n elements. It also gives up the memory of the others, because
 // slices may still share it.
-func (r *blockList[T]) cut(n int) {
-	if n >= r.length {
+func (l *blockList[T]) cut(n int) {
+	if n >= l.length {
 		return
 	}
-	r.length = n
-	end := r.gone + n
+	l.length = n
+	end := l.gone + n
 	blocks := (end + blockLength - 1) / blockLength
-	clear(r.blocks[blocks:])
-	r.blocks = r.blocks[:blocks]
+	clear(l.blocks[blocks:])
+	l.blocks = l.blocks[:blocks]
 	if used := end % blockLength; used > 0 {
-		b := &r.blocks[blocks-1]
+		b := &l.blocks[blocks-1]
 		*b = (*b)[:used:used]
 	}
 }
 
 // drop removes the first n elements.
-func (r *blockList[T]) drop(n int) {
-	r.gone += n
-	r.length -= n
-	empty := r.gone / blockLength
-	r.gone %= blockLength
-	if r.lent == 0 {
-		r.keep(r.blocks[:empty])
+func (l *blockList[T]) drop(n int) {
+	l.gone += n
+	l.length -= n
+	empty := l.gone / blockLength
+	l.gone %= blockLength
+	if l.lent == 0 {
+		l.keep(l.blocks[:empty])
 	}
-	r.lent = max(0, r.lent-empty)
-	rest := copy(r.blocks, r.blocks[empty:])
-	clear(r.blocks[rest:])
-	r.blocks = r.blocks[:rest]
-	if r.gone > 0 && r.length < blockLength {
-		r.moveToFront()
+	l.lent = max(0, l.lent-empty)
+	rest := copy(l.blocks, l.blocks[empty:])
+	clear(l.blocks[rest:])
+	l.blocks = l.blocks[:rest]
+	if l.gone > 0 && l.length < blockLength {
+		l.moveToFront()
 	}
 }
 
 // moveToFront moves a short list to the beginning of a block. Removed elements keep their memory as
 // long as they are in a block, and a command may have many megabytes.
-func (r *blockList[T]) moveToFront() {
-	left, old := r.peek(0, r.length), r.blocks[0]
-	shared := r.lent > 0
-	*r = blockList[T]{length: len(left)}
+func (l *blockList[T]) moveToFront() {
+	left, old := l.peek(0, l.length), l.blocks[0]
+	shared := l.lent > 0
+	*l = blockList[T]{length: len(left)}
 	switch {
 	case len(left) == 0:
 	case shared || len(old) < len(left):
 		room := max(len(old), len(left)) // the list will probably grow as long again
-		r.blocks = [][]T{append(make([]T, 0, room), left...)}
+		l.blocks = [][]T{append(make([]T, 0, room), left...)}
 	default:
 		n := copy(old, left)
 		clear(old[n:])
-		r.blocks = [][]T{old[:n]}
+		l.blocks = [][]T{old[:n]}
 	}
 }
 
 // keep empties blocks, to use them again.
-func (r *blockList[T]) keep(blocks [][]T) {
+func (l *blockList[T]) keep(blocks [][]T) {
 	for _, b := range blocks {
-		if cap(b) == blockLength && len(r.spare) < maxSpare {
+		if cap(b) == blockLength && len(l.spare) < maxSpare {
 			clear(b)
-			r.spare = append(r.spare, b[:0])
+			l.spare = append(l.spare, b[:0])
 		}
 	}
 }

@@ -108,10 +108,10 @@ func NewInvariants() *Invariants {
 // Check must be called after each call of a handler method of server id, which is s,
 // unless the server has stopped in that call. It returns a *node.Violation if an
 // invariant is broken. Don't use the Invariants any more after that.
-func (v *Invariants) Check(id node.ID, s *Server) error {
-	h := v.recorded(id)
+func (inv *Invariants) Check(id node.ID, s *Server) error {
+	h := inv.recorded(id)
 	h.calls++
-	v.looks++
+	inv.looks++
 	sameProcess := h.server == s // a forced change counts as a restart, but is no election
 	if h.forced != s.forced {
 		h.voteOnDisk()
@@ -121,29 +121,29 @@ func (v *Invariants) Check(id node.ID, s *Server) error {
 	// Most events change little, and what passed after the last event would pass again.
 	office := restarted || !h.sameOffice(s)
 	if office {
-		if err := v.checkOffice(h, s, restarted); err != nil {
+		if err := inv.checkOffice(h, s, restarted); err != nil {
 			return err
 		}
 	}
 	if restarted || !h.sameContent(s) {
-		if err := v.checkContent(h, s, restarted); err != nil {
+		if err := inv.checkContent(h, s, restarted); err != nil {
 			return err
 		}
 	}
 	if err := h.checkDurable(s); err != nil {
 		return err
 	}
-	if err := v.checkService(h, s, restarted, office); err != nil {
+	if err := inv.checkService(h, s, restarted, office); err != nil {
 		return err
 	}
 	elected := s.role == Leader && (!sameProcess || h.role != Leader || h.term != s.currentTerm)
 	if elected {
-		if err := v.checkElected(h, s); err != nil {
+		if err := inv.checkElected(h, s); err != nil {
 			return err
 		}
 	}
 	if s.role == Leader {
-		if err := v.checkMatch(h, s, elected); err != nil {
+		if err := inv.checkMatch(h, s, elected); err != nil {
 			return err
 		}
 	}
@@ -162,13 +162,13 @@ func (v *Invariants) Check(id node.ID, s *Server) error {
 
 // sameOffice reports whether a server that did not restart has the same role, term and
 // vote as after its last event. It is false while a server is being repaired.
-func (h *recorded) sameOffice(s *Server) bool {
-	return s.role == h.role && s.currentTerm == h.term && s.votedFor == h.votedFor && !h.repairing && !s.Repairing() &&
-		(s.role != Leader || h.pledged == voteRecord{s.currentTerm, h.id})
+func (rec *recorded) sameOffice(s *Server) bool {
+	return s.role == rec.role && s.currentTerm == rec.term && s.votedFor == rec.votedFor && !rec.repairing && !s.Repairing() &&
+		(s.role != Leader || rec.pledged == voteRecord{s.currentTerm, rec.id})
 }
 
 // checkOffice checks terms, votes and elections.
-func (v *Invariants) checkOffice(h *recorded, s *Server, restarted bool) error {
+func (inv *Invariants) checkOffice(h *recorded, s *Server, restarted bool) error {
 	h.voteOnDisk()
 	if restarted {
 		h.votes = h.votes[:0]
@@ -178,7 +178,7 @@ func (v *Invariants) checkOffice(h *recorded, s *Server, restarted bool) error {
 	if changed && !s.journal.wal.Failed() { // a failed write would look like one that is already durable
 		h.votes = append(h.votes, vote{s.journal.vote, now})
 	}
-	if err := v.checkRepairing(h, s, restarted); err != nil {
+	if err := inv.checkRepairing(h, s, restarted); err != nil {
 		return err
 	}
 	if err := h.checkTerm(s, restarted); err != nil {
@@ -187,45 +187,45 @@ func (v *Invariants) checkOffice(h *recorded, s *Server, restarted bool) error {
 	if err := h.checkVote(s, restarted); err != nil {
 		return err
 	}
-	return v.checkLeader(h, s)
+	return inv.checkLeader(h, s)
 }
 
 // sameContent reports whether the log and the state of a server that did not restart are
 // the same as after its last event. It is false while a snapshot is being saved or the
 // membership changes.
-func (h *recorded) sameContent(s *Server) bool {
-	return s.LastIndex() == h.last() && s.commitIndex == h.commitIndex && s.lastApplied == h.lastApplied && s.appliedHash == h.appliedHash &&
-		s.snapshot.index == h.snapshot && s.saving == nil && h.saving == beingSaved{} &&
-		s.change == nil && s.configuration().Configuration == h.configuration && h.continues(s)
+func (rec *recorded) sameContent(s *Server) bool {
+	return s.LastIndex() == rec.last() && s.commitIndex == rec.commitIndex && s.lastApplied == rec.lastApplied && s.appliedHash == rec.appliedHash &&
+		s.snapshot.index == rec.snapshot && s.saving == nil && rec.saving == beingSaved{} &&
+		s.change == nil && s.configuration().Configuration == rec.configuration && rec.continues(s)
 }
 
 // checkContent checks the log and the state. The order matters: later checks use the
 // records that earlier ones have updated.
-func (v *Invariants) checkContent(h *recorded, s *Server, restarted bool) error {
-	if err := v.checkLog(h, s, restarted); err != nil {
+func (inv *Invariants) checkContent(h *recorded, s *Server, restarted bool) error {
+	if err := inv.checkLog(h, s, restarted); err != nil {
 		return err
 	}
 	if err := h.checkConfiguration(s); err != nil {
 		return err
 	}
-	if err := v.checkCommit(h, s, restarted); err != nil {
+	if err := inv.checkCommit(h, s, restarted); err != nil {
 		return err
 	}
-	if err := v.checkApplied(h, s, restarted); err != nil {
+	if err := inv.checkApplied(h, s, restarted); err != nil {
 		return err
 	}
-	return v.checkSnapshot(h, s, restarted)
+	return inv.checkSnapshot(h, s, restarted)
 }
 
 // checkService checks whether the server may answer reads, vote and run for election.
-func (v *Invariants) checkService(h *recorded, s *Server, restarted, office bool) error {
-	if err := v.checkSuccession(h, s); err != nil {
+func (inv *Invariants) checkService(h *recorded, s *Server, restarted, office bool) error {
+	if err := inv.checkSuccession(h, s); err != nil {
 		return err
 	}
 	heard := h.authority.heardAt
-	v.listen(h, s, restarted)
+	inv.listen(h, s, restarted)
 	if office {
-		if err := v.checkSticks(h, s, restarted, heard); err != nil {
+		if err := inv.checkSticks(h, s, restarted, heard); err != nil {
 			return err
 		}
 	}
@@ -233,12 +233,12 @@ func (v *Invariants) checkService(h *recorded, s *Server, restarted, office bool
 		if err := h.checkHeard(s, restarted); err != nil {
 			return err
 		}
-		if err := v.checkReads(h, s, restarted); err != nil {
+		if err := inv.checkReads(h, s, restarted); err != nil {
 			return err
 		}
 	}
 	if office {
-		return v.checkCandidacy(h, s, restarted)
+		return inv.checkCandidacy(h, s, restarted)
 	}
 	return nil
 }
@@ -246,8 +246,8 @@ func (v *Invariants) checkService(h *recorded, s *Server, restarted, office bool
 // CheckAll compares the complete logs of all servers. Check looks only at the ends of
 // logs, where they normally change. Call CheckAll at the end of a run to find changes
 // anywhere else.
-func (v *Invariants) CheckAll() error {
-	for _, h := range v.servers {
+func (inv *Invariants) CheckAll() error {
+	for _, h := range inv.servers {
 		if h.server == nil {
 			continue // it has never run; others only know its vote
 		}
@@ -255,7 +255,7 @@ func (v *Invariants) CheckAll() error {
 			return violation(leaderAppendOnly, "server %d: its log changed without an event", h.id)
 		}
 		for i := h.base + 1; i <= h.server.LastIndex(); i++ {
-			if !v.holds(h, i, h.server.Entry(i)) {
+			if !inv.holds(h, i, h.server.Entry(i)) {
 				return violation(logMatching, "server %d: the entry at index %d was changed in place to %v",
 					h.id, i, h.server.Entry(i))
 			}
@@ -264,12 +264,12 @@ func (v *Invariants) CheckAll() error {
 	return nil
 }
 
-func (v *Invariants) recorded(id node.ID) *recorded {
-	if i := slices.Index(v.ids, id); i >= 0 {
-		return v.servers[i]
+func (inv *Invariants) recorded(id node.ID) *recorded {
+	if i := slices.Index(inv.ids, id); i >= 0 {
+		return inv.servers[i]
 	}
 	h := &recorded{id: id}
-	v.servers, v.ids = append(v.servers, h), append(v.ids, id)
+	inv.servers, inv.ids = append(inv.servers, h), append(inv.ids, id)
 	return h
 }
 

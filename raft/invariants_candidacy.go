@@ -16,17 +16,17 @@ type candidacy struct {
 // checkCandidacy: "each term begins with an election" (§5.1). So a new highest term
 // begins with a candidate that votes for itself. Asking for pre-votes and granting them
 // doesn't raise a term (dissertation §9.6).
-func (v *Invariants) checkCandidacy(h *recorded, s *Server, restarted bool) error {
-	if s.currentTerm > v.newest && !restarted && s.votedFor != h.id {
+func (inv *Invariants) checkCandidacy(h *recorded, s *Server, restarted bool) error {
+	if s.currentTerm > inv.newest && !restarted && s.votedFor != h.id {
 		return violation(termsBegin, "server %d is in term %d, for which no server was a candidate: before that, no server was beyond term %d",
-			h.id, s.currentTerm, v.newest)
+			h.id, s.currentTerm, inv.newest)
 	}
-	v.newest = max(v.newest, s.currentTerm)
-	if err := v.checkPreVotes(h, s, restarted); err != nil {
+	inv.newest = max(inv.newest, s.currentTerm)
+	if err := inv.checkPreVotes(h, s, restarted); err != nil {
 		return err
 	}
 	if own := &h.candidacy; s.role == PreCandidate && s.currentTerm > own.asked {
-		own.asked, own.askedAt = s.currentTerm, v.looks
+		own.asked, own.askedAt = s.currentTerm, inv.looks
 	}
 	return nil
 }
@@ -38,15 +38,15 @@ func (v *Invariants) checkCandidacy(h *recorded, s *Server, restarted bool) erro
 // the question and could have granted it. An answer can be to an earlier question in
 // the same term, even from before a restart. No pre-votes are needed if the leader has
 // transferred its leadership.
-func (v *Invariants) checkPreVotes(h *recorded, s *Server, restarted bool) error {
+func (inv *Invariants) checkPreVotes(h *recorded, s *Server, restarted bool) error {
 	stands := s.role == Candidate && s.votedFor == h.id && s.currentTerm == h.term+1
-	if restarted || !stands || !s.config.PreVote || v.offers[offer{h.term, h.id}] || h.candidacy.asked > h.term {
+	if restarted || !stands || !s.config.PreVote || inv.offers[offer{h.term, h.id}] || h.candidacy.asked > h.term {
 		return nil
 	}
 	c := s.configuration().Configuration
 	for _, group := range [][]node.ID{c.Voters, c.Old} {
 		could := 0
-		for _, other := range v.servers {
+		for _, other := range inv.servers {
 			given := h.candidacy.asked == h.term && other.candidacy.willing > h.candidacy.askedAt
 			if slices.Contains(group, other.id) && (other == h || given) {
 				could++

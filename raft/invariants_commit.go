@@ -14,13 +14,13 @@ type committedEntry struct {
 }
 
 // holdsCommitted reports whether a server's log holds the committed entry at index i.
-func (v *Invariants) holdsCommitted(h *recorded, i Index) bool {
-	return i <= v.lastCommitted() && i <= h.last() && v.hash(h, i) == v.commitment(i).hash
+func (inv *Invariants) holdsCommitted(h *recorded, i Index) bool {
+	return i <= inv.lastCommitted() && i <= h.last() && inv.hash(h, i) == inv.commitment(i).hash
 }
 
 // checkCommit checks a server's commit index. What is committed never changes, on any
 // server.
-func (v *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error {
+func (inv *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error {
 	index := s.CommitIndex()
 	if !restarted && index < h.commitIndex {
 		return violation(commitNeverDown, "server %d went from commit index %d to %d", h.id, h.commitIndex, index)
@@ -28,7 +28,7 @@ func (v *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error {
 	if index > s.LastIndex() {
 		return violation(stateMachineSafety, "server %d: commit index %d is beyond the log, which ends at %d", h.id, index, s.LastIndex())
 	}
-	before := v.lastCommitted()
+	before := inv.lastCommitted()
 	switch {
 	case index <= before:
 	case s.role != Leader && h.role != Leader: // a leader may have stepped down in the event in which it committed
@@ -39,22 +39,22 @@ func (v *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error {
 			h.id, index, s.currentTerm, s.log.term(index))
 	}
 	if known := min(index, before); known > h.agrees {
-		if !v.holdsCommitted(h, known) {
+		if !inv.holdsCommitted(h, known) {
 			return violation(stateMachineSafety, "server %d: the entry of term %d at index %d, or one before it, differs from the committed one",
 				h.id, s.log.term(known), known)
 		}
 		h.agrees = known
 	}
 	for i := before + 1; i <= index; i++ {
-		v.committed.push(committedEntry{hash: h.at(i).hash, term: s.currentTerm, of: h.at(i).term})
+		inv.committed.push(committedEntry{hash: h.at(i).hash, term: s.currentTerm, of: h.at(i).term})
 	}
 	if index > before {
 		for _, c := range h.configurations {
 			if c.index > before && c.index <= index {
-				v.members = append(v.members, c)
+				inv.members = append(inv.members, c)
 			}
 		}
-		if err := v.checkOtherLeaders(h, s.currentTerm); err != nil {
+		if err := inv.checkOtherLeaders(h, s.currentTerm); err != nil {
 			return err
 		}
 	}
@@ -62,17 +62,17 @@ func (v *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error {
 	case index > before:
 		// The configuration may have changed in the same event, after the entry was
 		// committed.
-		if was := h.configuration; !restarted && was != nil && v.holdMajority(was) {
-			v.quorum = was
+		if was := h.configuration; !restarted && was != nil && inv.holdMajority(was) {
+			inv.quorum = was
 			return nil
 		}
-		v.quorum = s.configuration().Configuration
+		inv.quorum = s.configuration().Configuration
 	case !restarted || before == 0:
 		return nil
 	}
-	if !v.holdMajority(v.quorum) {
+	if !inv.holdMajority(inv.quorum) {
 		return violation(committedMajority, "the entry at index %d is committed, but the disks of no majority of %v hold it (seen at server %d)",
-			v.committed.length, v.quorum, h.id)
+			inv.committed.length, inv.quorum, h.id)
 	}
 	return nil
 }
@@ -80,13 +80,13 @@ func (v *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error {
 // holdMajority reports whether the disks of a majority hold all committed entries
 // (§5.3). This must be true when an entry is committed, and still after a restart,
 // because a server must keep what it has acknowledged.
-func (v *Invariants) holdMajority(c *Configuration) bool {
-	last := v.lastCommitted()
+func (inv *Invariants) holdMajority(c *Configuration) bool {
+	last := inv.lastCommitted()
 	for _, group := range [][]node.ID{c.Voters, c.Old} {
 		holders := 0
-		for _, other := range v.servers {
+		for _, other := range inv.servers {
 			// A server with a damaged disk counts, because it once held the entries.
-			if slices.Contains(group, other.id) && (v.holdsCommitted(other, last) && other.onDisk() >= last || other.repairing) {
+			if slices.Contains(group, other.id) && (inv.holdsCommitted(other, last) && other.onDisk() >= last || other.repairing) {
 				holders++
 			}
 		}
@@ -100,14 +100,14 @@ func (v *Invariants) holdMajority(c *Configuration) bool {
 // checkApplied: "if a server has applied a log entry at a given index to its state
 // machine, no other server will ever apply a different log entry for the same index"
 // (Figure 3). So a server may only apply committed entries.
-func (v *Invariants) checkApplied(h *recorded, s *Server, restarted bool) error {
+func (inv *Invariants) checkApplied(h *recorded, s *Server, restarted bool) error {
 	index := s.LastApplied()
 	switch {
 	case !restarted && index < h.lastApplied:
 		return violation(stateMachineSafety, "server %d: lastApplied went from %d to %d", h.id, h.lastApplied, index)
 	case index > s.CommitIndex():
 		return violation(stateMachineSafety, "server %d applied index %d, which it does not know to be committed", h.id, index)
-	case index > 0 && s.appliedHash != v.commitment(index).hash:
+	case index > 0 && s.appliedHash != inv.commitment(index).hash:
 		return violation(stateMachineSafety, "server %d: the entries that it applied up to index %d are not the committed ones", h.id, index)
 	}
 	h.lastApplied, h.appliedHash = index, s.appliedHash

@@ -21,19 +21,19 @@ type authority struct {
 }
 
 // noteOffer records which server a leader has asked to run for election.
-func (v *Invariants) noteOffer(made offer) {
-	v.offers[made] = true
-	v.offers[offer{made.term, 0}] = true
+func (inv *Invariants) noteOffer(made offer) {
+	inv.offers[made] = true
+	inv.offers[offer{made.term, 0}] = true
 }
 
 // checkSuccession: without a request of an administrator, a leader hands over only when its own
 // removal is committed (dissertation §4.2.2).
-func (v *Invariants) checkSuccession(h *recorded, s *Server) error {
+func (inv *Invariants) checkSuccession(h *recorded, s *Server) error {
 	made := s.succession
-	if made.to == 0 || v.offers[made] {
+	if made.to == 0 || inv.offers[made] {
 		return nil
 	}
-	v.noteOffer(made)
+	inv.noteOffer(made)
 	if s.votes.any() || s.configuration().index > s.commitIndex {
 		return violation(configurationChange, "server %d, leader of term %d, hands over to %d, though its removal is not committed",
 			h.id, made.term, made.to)
@@ -43,9 +43,9 @@ func (v *Invariants) checkSuccession(h *recorded, s *Server) error {
 
 // listen records when a server last heard from a leader, whether it could have granted a
 // pre-vote, and which server a leader has asked to run for election.
-func (v *Invariants) listen(h *recorded, s *Server, restarted bool) {
+func (inv *Invariants) listen(h *recorded, s *Server, restarted bool) {
 	if s.transfer.told {
-		v.noteOffer(offer{s.currentTerm, s.transfer.to})
+		inv.noteOffer(offer{s.currentTerm, s.transfer.to})
 	}
 	own := &h.authority
 	switch {
@@ -60,7 +60,7 @@ func (v *Invariants) listen(h *recorded, s *Server, restarted bool) {
 		return
 	}
 	if now := s.env.Now(); now-min(s.heardAt, now) >= s.config.ElectionTimeoutMin {
-		h.candidacy.willing = v.looks
+		h.candidacy.willing = inv.looks
 	}
 }
 
@@ -69,7 +69,7 @@ func (v *Invariants) listen(h *recorded, s *Server, restarted bool) {
 // §4.2.3, §6.4.1). Only the leader itself can allow it, to transfer its leadership. A
 // restart doesn't shorten the time. Heard is when the server had heard from a leader
 // before this event.
-func (v *Invariants) checkSticks(h *recorded, s *Server, restarted bool, heard time.Duration) error {
+func (inv *Invariants) checkSticks(h *recorded, s *Server, restarted bool, heard time.Duration) error {
 	voted := s.votedFor != h.votedFor || s.currentTerm != h.term
 	if !voted || restarted || s.votedFor == 0 || s.votedFor == h.id {
 		return nil
@@ -77,11 +77,11 @@ func (v *Invariants) checkSticks(h *recorded, s *Server, restarted bool, heard t
 	if s.Repairing() {
 		return violation(leaderCompleteness, "server %d votes for %d in term %d, though it may have lost entries", h.id, s.votedFor, s.currentTerm)
 	}
-	c := v.recorded(s.votedFor)
+	c := inv.recorded(s.votedFor)
 	if own := c.voteOnDisk(); c.server != nil && own != (voteRecord{s.currentTerm, c.id}) && own.term <= s.currentTerm {
 		return violation(electionSafety, "server %d votes in term %d for %d, whose own vote is not on its disk yet", h.id, s.currentTerm, c.id)
 	}
-	if !s.config.CheckQuorum || v.offers[offer{s.currentTerm - 1, s.votedFor}] {
+	if !s.config.CheckQuorum || inv.offers[offer{s.currentTerm - 1, s.votedFor}] {
 		return nil
 	}
 	since := max(0, s.env.Now()-heard) // if the clock was set back, the time is unknown
@@ -95,7 +95,7 @@ func (v *Invariants) checkSticks(h *recorded, s *Server, restarted bool, heard t
 // checkReads: a read waits for a round that began after the read arrived (dissertation
 // §6.4). A lease begins with a round that a majority has answered, and lasts at most
 // for the shortest election timeout on the slowest clock (§6.4.1).
-func (v *Invariants) checkReads(h *recorded, s *Server, restarted bool) error {
+func (inv *Invariants) checkReads(h *recorded, s *Server, restarted bool) error {
 	own := &h.authority
 	if s.config.Reads == ReadLog {
 		return nil
@@ -126,19 +126,19 @@ func (v *Invariants) checkReads(h *recorded, s *Server, restarted bool) error {
 		own.first = s.reads.waiting[0]
 	}
 	if s.config.Reads == ReadLease {
-		if err := v.checkLease(h, s); err != nil {
+		if err := inv.checkLease(h, s); err != nil {
 			return err
 		}
 	}
-	if err := v.checkConfirmed(h, s); err != nil {
+	if err := inv.checkConfirmed(h, s); err != nil {
 		return err
 	}
-	return v.checkAnswered(h, s)
+	return inv.checkAnswered(h, s)
 }
 
 // checkConfirmed: a round is answered when a majority of the voters has answered it, in
 // each group of a joint configuration (dissertation §4.3, §6.4). Learners don't count.
-func (v *Invariants) checkConfirmed(h *recorded, s *Server) error {
+func (inv *Invariants) checkConfirmed(h *recorded, s *Server) error {
 	own, acked, c := &h.authority, s.reads.acked, s.configuration().Configuration
 	if acked == own.confirmed {
 		return nil
@@ -163,7 +163,7 @@ func (v *Invariants) checkConfirmed(h *recorded, s *Server) error {
 
 // checkAnswered: a server that has answered the newest round must have run since the
 // round began. An answer to an earlier message doesn't count.
-func (v *Invariants) checkAnswered(h *recorded, s *Server) error {
+func (inv *Invariants) checkAnswered(h *recorded, s *Server) error {
 	own := &h.authority
 	if s.reads.round == own.round {
 		if s.reads.acked < own.round || own.acked == own.round {
@@ -172,7 +172,7 @@ func (v *Invariants) checkAnswered(h *recorded, s *Server) error {
 		own.acked = own.round
 		for i := range s.peers {
 			p := &s.peers[i]
-			if calls, known := own.calls[p.id]; known && p.round == own.round && v.recorded(p.id).calls == calls {
+			if calls, known := own.calls[p.id]; known && p.round == own.round && inv.recorded(p.id).calls == calls {
 				return violation(readsOwnRound, "server %d, leader of term %d, considers round %d answered by server %d, which has not run since the round began",
 					h.id, s.currentTerm, own.round, p.id)
 			}
@@ -184,7 +184,7 @@ func (v *Invariants) checkAnswered(h *recorded, s *Server) error {
 		own.calls = make(map[node.ID]int)
 	}
 	for i := range s.peers {
-		own.calls[s.peers[i].id] = v.recorded(s.peers[i].id).calls
+		own.calls[s.peers[i].id] = inv.recorded(s.peers[i].id).calls
 	}
 	return nil
 }
@@ -193,7 +193,7 @@ func same(a, b waitingRead) bool {
 	return a.from == b.from && a.request.Client == b.request.Client && a.request.Sequence == b.request.Sequence
 }
 
-func (v *Invariants) checkLease(h *recorded, s *Server) error {
+func (inv *Invariants) checkLease(h *recorded, s *Server) error {
 	own, now := &h.authority, s.env.Now()
 	for round := own.round + 1; round <= s.reads.round; round++ {
 		own.begun = append(own.begun, roundStart{round, now})
@@ -212,15 +212,15 @@ func (v *Invariants) checkLease(h *recorded, s *Server) error {
 		return violation(leaseInTime, "server %d, leader of term %d, holds a lease %v after the answered round began, though leases last for %v",
 			h.id, s.currentTerm, held, lasts)
 	}
-	if v.offers[offer{s.currentTerm, 0}] {
+	if inv.offers[offer{s.currentTerm, 0}] {
 		return violation(leaseInTime, "server %d, leader of term %d, holds a lease, though it has told another server to run for election", h.id, s.currentTerm)
 	}
 	return nil
 }
 
 // checkUnleased: no server is elected while another one holds a lease.
-func (v *Invariants) checkUnleased(h *recorded, s *Server) error {
-	for _, other := range v.servers {
+func (inv *Invariants) checkUnleased(h *recorded, s *Server) error {
+	for _, other := range inv.servers {
 		if o := other.server; other != h && o != nil && o.role == Leader && o.currentTerm < s.currentTerm && o.config.Reads == ReadLease && o.holdsLease() {
 			return violation(leaseAlone, "server %d was elected in term %d, while server %d, leader of term %d, holds a lease",
 				h.id, s.currentTerm, other.id, o.currentTerm)

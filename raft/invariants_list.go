@@ -3,7 +3,7 @@ package raft
 import "quorumlab/node"
 
 // Invariants implements node.InvariantLister. The five properties of Figure 3 come first.
-func (v *Invariants) Invariants() []node.Invariant {
+func (inv *Invariants) Invariants() []node.Invariant {
 	return []node.Invariant{
 		{Name: electionSafety, Text: "At most one leader is elected in a term."},
 		{Name: leaderAppendOnly, Text: "A leader never changes or removes entries of its log; it only appends."},

@@ -6,39 +6,39 @@ import "quorumlab/node"
 // hashes are equal, the logs are equal up to there.
 
 // last returns the index of the last entry in the recorded log.
-func (h *recorded) last() Index { return h.base + Index(h.log.length) }
+func (rec *recorded) last() Index { return rec.base + Index(rec.log.length) }
 
-func (h *recorded) at(i Index) *recordedEntry { return h.log.at(int(i - h.base - 1)) }
+func (rec *recorded) at(i Index) *recordedEntry { return rec.log.at(int(i - rec.base - 1)) }
 
 // hash returns the hash of the recorded log up to index i. Before the first entry, that
 // is the hash of the committed entries.
-func (v *Invariants) hash(h *recorded, i Index) uint64 {
+func (inv *Invariants) hash(h *recorded, i Index) uint64 {
 	switch {
 	case i > h.base:
 		return h.at(i).hash
 	case i == 0:
 		return 0
 	}
-	return v.commitment(i).hash
+	return inv.commitment(i).hash
 }
 
 // lastCommitted returns the index of the last committed entry.
-func (v *Invariants) lastCommitted() Index { return Index(v.committed.length) }
+func (inv *Invariants) lastCommitted() Index { return Index(inv.committed.length) }
 
 // commitment returns the record of the committed entry at an index.
-func (v *Invariants) commitment(i Index) *committedEntry { return v.committed.at(int(i - 1)) }
+func (inv *Invariants) commitment(i Index) *committedEntry { return inv.committed.at(int(i - 1)) }
 
 // holds reports whether the recorded entry at index i is e, if all entries before it
 // are unchanged.
-func (v *Invariants) holds(h *recorded, i Index, e Entry) bool {
+func (inv *Invariants) holds(h *recorded, i Index, e Entry) bool {
 	known := h.at(i)
-	return known.term == e.Term && known.hash == chainHash(v.hash(h, i-1), &e)
+	return known.term == e.Term && known.hash == chainHash(inv.hash(h, i-1), &e)
 }
 
 // checkLog updates the record of a server's log.
-func (v *Invariants) checkLog(h *recorded, s *Server, restarted bool) error {
+func (inv *Invariants) checkLog(h *recorded, s *Server, restarted bool) error {
 	if restarted || !h.continues(s) {
-		if err := v.reconsider(h, s, restarted); err != nil {
+		if err := inv.reconsider(h, s, restarted); err != nil {
 			return err
 		}
 	}
@@ -54,10 +54,10 @@ func (v *Invariants) checkLog(h *recorded, s *Server, restarted bool) error {
 		h.writing = append(h.writing, extent{s.journal.wal.Written(), last})
 	}
 	for i := h.last() + 1; i <= last; i++ {
-		if err := v.checkAdded(h, s, i); err != nil {
+		if err := inv.checkAdded(h, s, i); err != nil {
 			return err
 		}
-		if err := v.checkSource(h, s, i, restarted); err != nil {
+		if err := inv.checkSource(h, s, i, restarted); err != nil {
 			return err
 		}
 	}
@@ -69,53 +69,53 @@ func (v *Invariants) checkLog(h *recorded, s *Server, restarted bool) error {
 // when, not on what the server believes. The entries that a server has read after a
 // restart are durable, though the server itself may only rely on them after another
 // sync.
-func (h *recorded) settle(j *journal) {
+func (rec *recorded) settle(j *journal) {
 	done := 0
-	for ; done < len(h.writing) && j.covers(h.writing[done].records); done++ {
-		h.durable = max(h.durable, h.writing[done].last)
+	for ; done < len(rec.writing) && j.covers(rec.writing[done].records); done++ {
+		rec.durable = max(rec.durable, rec.writing[done].last)
 	}
 	if done > 0 {
-		h.writing = append(h.writing[:0], h.writing[done:]...)
+		rec.writing = append(rec.writing[:0], rec.writing[done:]...)
 	}
 }
 
 // onDisk returns up to which index a server's disk holds its log. It looks again,
 // because a server that has stopped may have synced more in its last event, which was
 // not checked.
-func (h *recorded) onDisk() Index {
-	if h.server != nil && len(h.writing) > 0 {
-		h.settle(&h.server.journal)
+func (rec *recorded) onDisk() Index {
+	if rec.server != nil && len(rec.writing) > 0 {
+		rec.settle(&rec.server.journal)
 	}
-	return h.durable
+	return rec.durable
 }
 
 // checkDurable: a server considers no entry durable that its disk doesn't hold. As leader, it would
 // count itself for such an entry. That does harm only after several coincidences, so the belief itself
 // is checked.
-func (h *recorded) checkDurable(s *Server) error {
+func (rec *recorded) checkDurable(s *Server) error {
 	believed := s.journal.durable
-	if believed <= h.durable {
+	if believed <= rec.durable {
 		return nil
 	}
-	h.settle(&s.journal)
-	if believed > max(h.durable, s.snapshot.index) {
-		return violation(durableIsTrue, "server %d considers its log durable up to index %d, but its disk holds it only up to %d", h.id, believed, h.durable)
+	rec.settle(&s.journal)
+	if believed > max(rec.durable, s.snapshot.index) {
+		return violation(durableIsTrue, "server %d considers its log durable up to index %d, but its disk holds it only up to %d", rec.id, believed, rec.durable)
 	}
 	return nil
 }
 
 // cut notes that entries behind an index are neither on the disk nor being written.
-func (h *recorded) cut(index Index) {
-	h.durable = min(h.durable, index)
-	for i := range h.writing {
-		h.writing[i].last = min(h.writing[i].last, index)
+func (rec *recorded) cut(index Index) {
+	rec.durable = min(rec.durable, index)
+	for i := range rec.writing {
+		rec.writing[i].last = min(rec.writing[i].last, index)
 	}
 }
 
 // checkSource checks where a new entry at the end of a server's log comes from. The
 // leader itself adds entries of its own term. A follower adds only entries that the
 // leader of its term holds.
-func (v *Invariants) checkSource(h *recorded, s *Server, i Index, restarted bool) error {
+func (inv *Invariants) checkSource(h *recorded, s *Server, i Index, restarted bool) error {
 	switch {
 	case restarted:
 		return nil // read from its disk
@@ -125,11 +125,11 @@ func (v *Invariants) checkSource(h *recorded, s *Server, i Index, restarted bool
 		}
 		return nil
 	}
-	r, found := v.leaders[s.currentTerm]
+	r, found := inv.leaders[s.currentTerm]
 	if !found {
 		return violation(followersFollow, "server %d added the entry at index %d in term %d, which has no leader", h.id, i, s.currentTerm)
 	}
-	if leader := v.leading(r.leader, s.currentTerm); leader != nil && (i > leader.last() || v.hash(leader, i) != h.at(i).hash) {
+	if leader := inv.leading(r.leader, s.currentTerm); leader != nil && (i > leader.last() || inv.hash(leader, i) != h.at(i).hash) {
 		return violation(followersFollow, "server %d added an entry at index %d that server %d, the leader of its term %d, does not hold",
 			h.id, i, r.leader, s.currentTerm)
 	}
@@ -138,8 +138,8 @@ func (v *Invariants) checkSource(h *recorded, s *Server, i Index, restarted bool
 
 // leading returns the record of the leader of a term, or nil if it is no longer the
 // leader.
-func (v *Invariants) leading(id node.ID, term Term) *recorded {
-	if h := v.recorded(id); h.role == Leader && h.term == term {
+func (inv *Invariants) leading(id node.ID, term Term) *recorded {
+	if h := inv.recorded(id); h.role == Leader && h.term == term {
 		return h
 	}
 	return nil
@@ -148,8 +148,8 @@ func (v *Invariants) leading(id node.ID, term Term) *recorded {
 // continues reports whether a server's log is unchanged or has only grown. This is
 // nearly always so. It compares where the log begins, and whether the former last entry
 // is still the same.
-func (h *recorded) continues(s *Server) bool {
-	return s.log.base == h.base && s.LastIndex() >= h.last() && (h.log.length == 0 || sameEntry(&h.newest, s.log.at(h.last())))
+func (rec *recorded) continues(s *Server) bool {
+	return s.log.base == rec.base && s.LastIndex() >= rec.last() && (rec.log.length == 0 || sameEntry(&rec.newest, s.log.at(rec.last())))
 }
 
 // sameEntry reports whether two entries are the same, including the memory of the
@@ -162,15 +162,15 @@ func sameEntry(a, b *Entry) bool {
 }
 
 // reconsider finds out how much of a log's record is still valid, and removes the rest.
-func (v *Invariants) reconsider(h *recorded, s *Server, restarted bool) error {
+func (inv *Invariants) reconsider(h *recorded, s *Server, restarted bool) error {
 	base := s.FirstIndex() - 1
-	if base > v.lastCommitted() {
+	if base > inv.lastCommitted() {
 		return violation(snapshotSafety, "server %d compacted its log up to index %d, but only %d entries are committed",
-			h.id, base, v.committed.length)
+			h.id, base, inv.committed.length)
 	}
-	if base > 0 && (restarted || base != h.base) && s.log.baseTerm != v.commitment(base).of {
+	if base > 0 && (restarted || base != h.base) && s.log.baseTerm != inv.commitment(base).of {
 		return violation(logMatching, "server %d: its log begins after an entry of term %d at index %d, where one of term %d was committed",
-			h.id, s.log.baseTerm, base, v.commitment(base).of)
+			h.id, s.log.baseTerm, base, inv.commitment(base).of)
 	}
 	if restarted || base < h.base { // the log of a restarted server is read from the beginning
 		h.base = base
@@ -179,11 +179,11 @@ func (v *Invariants) reconsider(h *recorded, s *Server, restarted bool) error {
 		h.durable = min(h.onDisk(), s.LastIndex())
 	} else {
 		kept := min(h.last(), s.LastIndex())
-		for kept > base && kept > h.base && !v.holds(h, kept, s.Entry(kept)) {
+		for kept > base && kept > h.base && !inv.holds(h, kept, s.Entry(kept)) {
 			kept--
 		}
 		kept = max(kept, min(base, h.last()))
-		if err := v.checkRemoved(h, s, kept+1); err != nil {
+		if err := inv.checkRemoved(h, s, kept+1); err != nil {
 			return err
 		}
 		h.log.cut(int(kept - h.base))
@@ -215,18 +215,18 @@ func (v *Invariants) reconsider(h *recorded, s *Server, restarted bool) error {
 // was down in that term may receive messages from the leader of an earlier term, and
 // has to follow it. This is harmless: the servers that committed the entry are already
 // in the later term and ignore the earlier leader.
-func (v *Invariants) checkRemoved(h *recorded, s *Server, first Index) error {
+func (inv *Invariants) checkRemoved(h *recorded, s *Server, first Index) error {
 	if first > h.last() {
 		return nil
 	}
 	if s.role == Leader && h.role == Leader && s.currentTerm == h.term {
 		return violation(leaderAppendOnly, "server %d, leader of term %d, removed the entry at index %d", h.id, s.currentTerm, first)
 	}
-	if v.holdsCommitted(h, first) && v.commitment(first).term <= s.currentTerm {
+	if inv.holdsCommitted(h, first) && inv.commitment(first).term <= s.currentTerm {
 		return violation(stateMachineSafety, "server %d removed the committed entry at index %d", h.id, first)
 	}
-	if r, found := v.leaders[s.currentTerm]; found {
-		if leader := v.leading(r.leader, s.currentTerm); leader != nil && first <= leader.last() && v.hash(leader, first) == v.hash(h, first) {
+	if r, found := inv.leaders[s.currentTerm]; found {
+		if leader := inv.leading(r.leader, s.currentTerm); leader != nil && first <= leader.last() && inv.hash(leader, first) == inv.hash(h, first) {
 			return violation(followersFollow, "server %d removed the entry at index %d, though server %d, the leader of its term %d, holds it",
 				h.id, first, r.leader, s.currentTerm)
 		}
@@ -237,10 +237,10 @@ func (v *Invariants) checkRemoved(h *recorded, s *Server, first Index) error {
 // checkAdded records the next entry, at index i. "If two logs contain an entry with the
 // same index and term, then the logs are identical in all entries up through the given
 // index" (Figure 3).
-func (v *Invariants) checkAdded(h *recorded, s *Server, i Index) error {
+func (inv *Invariants) checkAdded(h *recorded, s *Server, i Index) error {
 	e := s.log.at(i)
-	hash := chainHash(v.hash(h, i-1), e)
-	if other, found := v.known.add(i, e.Term, hash); found && other != hash {
+	hash := chainHash(inv.hash(h, i-1), e)
+	if other, found := inv.known.add(i, e.Term, hash); found && other != hash {
 		return violation(logMatching, "server %d: entry %v at index %d, or what precedes it, differs from another log's entry of that term",
 			h.id, e, i)
 	}

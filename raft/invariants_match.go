@@ -15,7 +15,7 @@ type matched struct {
 // checkMatch: matchIndex is the highest log entry "known to be replicated" on the peer,
 // and "increases monotonically" while a server is leader (Figure 2). It may only
 // decrease after damage to the peer's disk.
-func (v *Invariants) checkMatch(h *recorded, s *Server, elected bool) error {
+func (inv *Invariants) checkMatch(h *recorded, s *Server, elected bool) error {
 	if elected {
 		h.match = h.match[:0]
 	}
@@ -28,10 +28,10 @@ func (v *Invariants) checkMatch(h *recorded, s *Server, elected bool) error {
 		if p.matchIndex == before.index {
 			continue
 		}
-		if err := v.checkReplicated(h, s, p); err != nil {
+		if err := inv.checkReplicated(h, s, p); err != nil {
 			return err
 		}
-		if p.matchIndex < before.index && !v.recorded(p.id).damaged && p.matchIndex > 0 {
+		if p.matchIndex < before.index && !inv.recorded(p.id).damaged && p.matchIndex > 0 {
 			return violation(matchNeverDown, "server %d, leader of term %d: matchIndex of server %d went from %d to %d",
 				h.id, s.currentTerm, p.id, before.index, p.matchIndex)
 		}
@@ -43,8 +43,8 @@ func (v *Invariants) checkMatch(h *recorded, s *Server, elected bool) error {
 // checkReplicated checks that a peer's disk holds the log up to a new matchIndex. The
 // answer may be old: if the peer is already in a later term, its log may have changed
 // since.
-func (v *Invariants) checkReplicated(h *recorded, s *Server, p *peer) error {
-	other := v.recorded(p.id)
+func (inv *Invariants) checkReplicated(h *recorded, s *Server, p *peer) error {
+	other := inv.recorded(p.id)
 	if other.term > s.currentTerm || other.damaged || p.matchIndex == 0 {
 		return nil
 	}
@@ -52,7 +52,7 @@ func (v *Invariants) checkReplicated(h *recorded, s *Server, p *peer) error {
 		return violation(matchIsTrue, "server %d, leader of term %d, has matchIndex %d for server %d, which is still in term %d",
 			h.id, s.currentTerm, p.matchIndex, p.id, term)
 	}
-	if p.matchIndex > h.last() || p.matchIndex > other.onDisk() || p.matchIndex > other.last() || v.hash(other, p.matchIndex) != v.hash(h, p.matchIndex) {
+	if p.matchIndex > h.last() || p.matchIndex > other.onDisk() || p.matchIndex > other.last() || inv.hash(other, p.matchIndex) != inv.hash(h, p.matchIndex) {
 		return violation(matchIsTrue, "server %d, leader of term %d, has matchIndex %d for server %d, whose log ends at %d and is on its disk up to %d",
 			h.id, s.currentTerm, p.matchIndex, p.id, other.last(), other.onDisk())
 	}
@@ -61,14 +61,14 @@ func (v *Invariants) checkReplicated(h *recorded, s *Server, p *peer) error {
 
 // matched returns the recorded matchIndex of a peer, which is most likely at position
 // i.
-func (h *recorded) matched(i int, peer node.ID) *matched {
-	if i < len(h.match) && h.match[i].peer == peer {
-		return &h.match[i]
+func (rec *recorded) matched(i int, peer node.ID) *matched {
+	if i < len(rec.match) && rec.match[i].peer == peer {
+		return &rec.match[i]
 	}
-	i = slices.IndexFunc(h.match, func(m matched) bool { return m.peer == peer })
+	i = slices.IndexFunc(rec.match, func(m matched) bool { return m.peer == peer })
 	if i < 0 {
-		i = len(h.match)
-		h.match = append(h.match, matched{peer: peer})
+		i = len(rec.match)
+		rec.match = append(rec.match, matched{peer: peer})
 	}
-	return &h.match[i]
+	return &rec.match[i]
 }

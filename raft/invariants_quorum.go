@@ -13,29 +13,29 @@ type contact struct {
 // down (dissertation §6.2). So when a leader starts a new interval, it must have heard
 // from a majority in the last one, in each group of its configuration. Learners don't
 // count.
-func (h *recorded) checkHeard(s *Server, restarted bool) error {
-	if !s.config.CheckQuorum || h.sameContacts(s) {
+func (rec *recorded) checkHeard(s *Server, restarted bool) error {
+	if !s.config.CheckQuorum || rec.sameContacts(s) {
 		return nil
 	}
-	goesOn := !restarted && h.role == Leader && h.term == s.currentTerm && h.configuration == s.configuration().Configuration
-	if goesOn && h.countsAnew(s) && !h.heardMajority(s) {
+	goesOn := !restarted && rec.role == Leader && rec.term == s.currentTerm && rec.configuration == s.configuration().Configuration
+	if goesOn && rec.countsAnew(s) && !rec.heardMajority(s) {
 		return violation(quorumHeard, "server %d is still leader of term %d, though since its last check it has heard only from %v of configuration %v",
-			h.id, s.currentTerm, h.contacts, s.configuration())
+			rec.id, s.currentTerm, rec.contacts, s.configuration())
 	}
-	h.contacts = h.contacts[:0]
+	rec.contacts = rec.contacts[:0]
 	for i := range s.peers {
-		h.contacts = append(h.contacts, contact{s.peers[i].id, s.peers[i].active})
+		rec.contacts = append(rec.contacts, contact{s.peers[i].id, s.peers[i].active})
 	}
 	return nil
 }
 
 // sameContacts reports whether the leader has heard from the same peers as after its last
 // event.
-func (h *recorded) sameContacts(s *Server) bool {
-	if len(h.contacts) != len(s.peers) {
+func (rec *recorded) sameContacts(s *Server) bool {
+	if len(rec.contacts) != len(s.peers) {
 		return false
 	}
-	for i, c := range h.contacts {
+	for i, c := range rec.contacts {
 		if p := &s.peers[i]; p.active != c.active || p.id != c.peer {
 			return false
 		}
@@ -44,12 +44,12 @@ func (h *recorded) sameContacts(s *Server) bool {
 }
 
 // countsAnew reports whether the leader has started a new interval.
-func (h *recorded) countsAnew(s *Server) bool {
-	if len(h.contacts) != len(s.peers) {
+func (rec *recorded) countsAnew(s *Server) bool {
+	if len(rec.contacts) != len(s.peers) {
 		return false
 	}
 	had := false
-	for i, c := range h.contacts {
+	for i, c := range rec.contacts {
 		p := &s.peers[i]
 		if p.id != c.peer || p.active {
 			return false
@@ -60,12 +60,12 @@ func (h *recorded) countsAnew(s *Server) bool {
 }
 
 // heardMajority reports whether the leader had heard from a majority, including itself.
-func (h *recorded) heardMajority(s *Server) bool {
+func (rec *recorded) heardMajority(s *Server) bool {
 	c := s.configuration().Configuration
 	for _, group := range [][]node.ID{c.Voters, c.Old} {
 		heard := 0
 		for _, id := range group {
-			if id == h.id || h.heardFrom(id) {
+			if id == rec.id || rec.heardFrom(id) {
 				heard++
 			}
 		}
@@ -76,8 +76,8 @@ func (h *recorded) heardMajority(s *Server) bool {
 	return true
 }
 
-func (h *recorded) heardFrom(id node.ID) bool {
-	for _, c := range h.contacts {
+func (rec *recorded) heardFrom(id node.ID) bool {
+	for _, c := range rec.contacts {
 		if c.peer == id {
 			return c.active
 		}

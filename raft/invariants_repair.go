@@ -17,7 +17,7 @@ type holding struct {
 // or once its log has an entry from a leader of a later term than any in which it voted
 // or acknowledged entries (repair.go). The server doesn't always know what it had
 // stored, but Invariants does.
-func (v *Invariants) checkRepairing(h *recorded, s *Server, restarted bool) error {
+func (inv *Invariants) checkRepairing(h *recorded, s *Server, restarted bool) error {
 	switch {
 	case s.Repairing():
 		if restarted && s.loss != h.said { // otherwise it is the damage that it had found before
@@ -32,7 +32,7 @@ func (v *Invariants) checkRepairing(h *recorded, s *Server, restarted bool) erro
 	case restarted:
 		// The damage may be gone without a repair, as when a bit flips back. What the log
 		// has now of its former entries then counts again. checkLog sees how much that is.
-		h.durable = max(h.onDisk(), v.needed(h))
+		h.durable = max(h.onDisk(), inv.needed(h))
 		h.repairing = false
 		h.said = loss{}
 		h.held = nil
@@ -42,7 +42,7 @@ func (v *Invariants) checkRepairing(h *recorded, s *Server, restarted bool) erro
 			return violation(repairedTruly, "server %d considers itself repaired, with commitIndex %d and a last entry of term %d, but it may have stored entries up to index %d and term %d",
 				h.id, s.CommitIndex(), s.log.lastTerm(), h.lost.index, h.lost.term)
 		}
-		if i := v.needed(h); i > 0 && (s.LastIndex() < i || s.log.base < i && s.log.term(i) != v.commitment(i).of) {
+		if i := inv.needed(h); i > 0 && (s.LastIndex() < i || s.log.base < i && s.log.term(i) != inv.commitment(i).of) {
 			return violation(repairedTruly, "server %d considers itself repaired, but lacks the committed entry at index %d, which its disk had held: its log ends at %d, and its commitIndex is %d",
 				h.id, i, s.LastIndex(), s.CommitIndex())
 		}
@@ -57,17 +57,17 @@ func (v *Invariants) checkRepairing(h *recorded, s *Server, restarted bool) erro
 }
 
 // holding returns what the server's disk held before a restart.
-func (h *recorded) holding() holding {
-	n := max(min(h.onDisk(), h.last()), h.base) - h.base
-	return holding{h.base, h.log.slice(0, int(n)), h.voteOnDisk().term}
+func (rec *recorded) holding() holding {
+	n := max(min(rec.onDisk(), rec.last()), rec.base) - rec.base
+	return holding{rec.base, rec.log.slice(0, int(n)), rec.voteOnDisk().term}
 }
 
 // needed returns the highest committed index that a server's disk had held before it was
 // damaged. These entries may be committed only because the server acknowledged them.
-func (v *Invariants) needed(h *recorded) (last Index) {
+func (inv *Invariants) needed(h *recorded) (last Index) {
 	for _, held := range h.held {
-		i := min(held.base+Index(len(held.log)), v.lastCommitted())
-		for i > held.base && (v.commitment(i).hash != held.log[i-held.base-1].hash || v.commitment(i).term > held.term) {
+		i := min(held.base+Index(len(held.log)), inv.lastCommitted())
+		for i > held.base && (inv.commitment(i).hash != held.log[i-held.base-1].hash || inv.commitment(i).term > held.term) {
 			i--
 		}
 		last = max(last, i)

@@ -40,25 +40,25 @@ func NewInvariants(config Config, values ...Value) *Invariants {
 }
 
 // Proposes adds a value that is proposed later in the run.
-func (v *Invariants) Proposes(value Value) { v.values = append(v.values, value) }
+func (inv *Invariants) Proposes(value Value) { inv.values = append(inv.values, value) }
 
 // Sent must be called for every message that a machine sends. It returns a
 // *node.Violation if an invariant is broken.
-func (v *Invariants) Sent(from node.ID, m node.Message) error {
+func (inv *Invariants) Sent(from node.ID, m node.Message) error {
 	switch m := m.(type) {
 	case Promise:
-		return v.sentPromise(from, m)
+		return inv.sentPromise(from, m)
 	case Accept:
-		return v.sentAccept(from, m.Proposal)
+		return inv.sentAccept(from, m.Proposal)
 	case Accepted:
-		return v.sentAccepted(from, m.Proposal)
+		return inv.sentAccepted(from, m.Proposal)
 	}
 	return nil
 }
 
 // Check must be called after each call of a handler. It returns a *node.Violation if
 // the machine considers a value chosen that is not.
-func (v *Invariants) Check(id node.ID, h node.Handler) error {
+func (inv *Invariants) Check(id node.ID, h node.Handler) error {
 	var believed Value
 	switch h := h.(type) {
 	case *Learner:
@@ -68,69 +68,69 @@ func (v *Invariants) Check(id node.ID, h node.Handler) error {
 			believed = value
 		}
 	}
-	if believed != "" && believed != v.chosen.Value {
-		return violation("Chosen by a Majority", id, "considers %s chosen; chosen is %v", believed, v.chosen)
+	if believed != "" && believed != inv.chosen.Value {
+		return violation("Chosen by a Majority", id, "considers %s chosen; chosen is %v", believed, inv.chosen)
 	}
 	return nil
 }
 
 // Chosen returns the chosen proposal, which a majority has accepted. The zero Proposal
 // means none.
-func (v *Invariants) Chosen() Proposal { return v.chosen }
+func (inv *Invariants) Chosen() Proposal { return inv.chosen }
 
-func (v *Invariants) sentPromise(from node.ID, m Promise) error {
-	if m.Number < v.promised[from] {
-		return violation("Promise Never Goes Down", from, "%v after %v", m.Number, v.promised[from])
+func (inv *Invariants) sentPromise(from node.ID, m Promise) error {
+	if m.Number < inv.promised[from] {
+		return violation("Promise Never Goes Down", from, "%v after %v", m.Number, inv.promised[from])
 	}
-	v.promised[from] = m.Number
-	if m.Accepted.Number < v.accepted[from].Number {
-		return violation("Acceptance Stands", from, "reports %v, but has accepted %v", m.Accepted, v.accepted[from])
+	inv.promised[from] = m.Number
+	if m.Accepted.Number < inv.accepted[from].Number {
+		return violation("Acceptance Stands", from, "reports %v, but has accepted %v", m.Accepted, inv.accepted[from])
 	}
 	return nil
 }
 
-func (v *Invariants) sentAccept(from node.ID, p Proposal) error {
-	if !slices.Contains(v.values, p.Value) {
+func (inv *Invariants) sentAccept(from node.ID, p Proposal) error {
+	if !slices.Contains(inv.values, p.Value) {
 		return violation("Nontriviality", from, "proposes %v, which is no proposer's own value", p)
 	}
-	if known := v.proposed[p.Number]; known != nil {
+	if known := inv.proposed[p.Number]; known != nil {
 		if known.value != p.Value {
 			return violation("One Value per Number", from, "%v, and also %s", p, known.value)
 		}
 		return nil
 	}
-	v.proposed[p.Number] = &proposed{value: p.Value, acceptedBy: make(map[node.ID]bool)}
-	v.numbers = append(v.numbers, p.Number)
-	return v.chosenStands(from, p)
+	inv.proposed[p.Number] = &proposed{value: p.Value, acceptedBy: make(map[node.ID]bool)}
+	inv.numbers = append(inv.numbers, p.Number)
+	return inv.chosenStands(from, p)
 }
 
 // chosenStands is P2b of Paxos Made Simple §2.2: "If a proposal with value v is
 // chosen, then every higher-numbered proposal issued by any proposer has value v."
-func (v *Invariants) chosenStands(from node.ID, p Proposal) error {
-	if v.chosen.Number != 0 && p.Number > v.chosen.Number && p.Value != v.chosen.Value {
-		return violation("Chosen Value Stands", from, "%v is proposed, %v is chosen", p, v.chosen)
+func (inv *Invariants) chosenStands(from node.ID, p Proposal) error {
+	if inv.chosen.Number != 0 && p.Number > inv.chosen.Number && p.Value != inv.chosen.Value {
+		return violation("Chosen Value Stands", from, "%v is proposed, %v is chosen", p, inv.chosen)
 	}
 	return nil
 }
 
-func (v *Invariants) sentAccepted(from node.ID, p Proposal) error {
-	if p.Number < v.promised[from] {
-		return violation("Accepted Below Promise", from, "%v, promised is %v", p, v.promised[from])
+func (inv *Invariants) sentAccepted(from node.ID, p Proposal) error {
+	if p.Number < inv.promised[from] {
+		return violation("Accepted Below Promise", from, "%v, promised is %v", p, inv.promised[from])
 	}
-	v.promised[from], v.accepted[from] = p.Number, p
-	known := v.proposed[p.Number]
+	inv.promised[from], inv.accepted[from] = p.Number, p
+	known := inv.proposed[p.Number]
 	if known == nil || known.value != p.Value {
 		return violation("One Value per Number", from, "accepted %v, which was never proposed", p)
 	}
 	known.acceptedBy[from] = true
-	if len(known.acceptedBy) < v.config.majority() {
+	if len(known.acceptedBy) < inv.config.majority() {
 		return nil
 	}
-	if v.chosen.Number == 0 || p.Number < v.chosen.Number {
-		v.chosen = p
+	if inv.chosen.Number == 0 || p.Number < inv.chosen.Number {
+		inv.chosen = p
 	}
-	for _, number := range v.numbers {
-		if err := v.chosenStands(from, Proposal{number, v.proposed[number].value}); err != nil {
+	for _, number := range inv.numbers {
+		if err := inv.chosenStands(from, Proposal{number, inv.proposed[number].value}); err != nil {
 			return err
 		}
 	}

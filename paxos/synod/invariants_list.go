@@ -3,7 +3,7 @@ package synod
 import "quorumlab/node"
 
 // Invariants implements node.InvariantLister.
-func (v *Invariants) Invariants() []node.Invariant {
+func (inv *Invariants) Invariants() []node.Invariant {
 	return []node.Invariant{
 		{Name: "Chosen Value Stands", Text: "Once a value is chosen, every later proposal has the same value."},
 		{Name: "Chosen by a Majority", Text: "A machine considers a value chosen only if a majority has accepted it."},
