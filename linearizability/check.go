@@ -28,12 +28,12 @@ func (m Model) check(h operations, timeout time.Duration) (Report, error) {
 	clock := startBudget(timeout)
 	var unsettled []searched
 	for _, p := range m.parts(h) {
-		found, err := m.watch(p)
+		found, err := m.runMonitor(p)
 		switch {
 		case err != nil:
 			return Report{}, err
 		case found.verdict == VerdictViolation:
-			report, err := m.blame(p, found, clock)
+			report, err := m.violationReport(p, found, clock)
 			if err == nil && m.registers {
 				report.Stale = p.staleReads()
 			}

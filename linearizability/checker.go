@@ -109,7 +109,7 @@ func (m Model) decideInSteps(h History, steps int) (verdict Verdict, left int) {
 	if len(h) > steps/cost {
 		return VerdictUnknown, steps
 	}
-	model, operations := m.search(h, m.alike(h))
+	model, operations := m.search(h, m.canonicalInputs(h))
 	step := model.Step
 	model.Step = func(s, input, output any) (bool, any) {
 		steps -= cost + s.(state).bytes()/bytesPerStep

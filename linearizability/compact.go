@@ -16,11 +16,11 @@ import (
 // has each text only once. It is meant for millions of operations: a [History] needs four
 // times as much, and the garbage collector has to look into it.
 type Compact struct {
-	operations list[packed]
-	texts      textTable
-	inputs     []packedInput
-	turns      turns
-	unknown    int
+	operations   list[packed]
+	texts        textTable
+	inputs       []packedInput
+	orderTracker orderTracker
+	unknown      int
 }
 
 // packed is an operation.
@@ -33,8 +33,8 @@ type packed struct {
 // tag packs the client, the index in inputs and the outcome of an operation.
 type tag uint32
 
-// mostClients is the number of clients that fit into a tag.
-const mostClients = 1 << 24
+// maxClients is the number of clients that fit into a tag.
+const maxClients = 1 << 24
 
 func newTag(client int, input uint8, o Outcome) tag { return tag(client)<<8 | tag(input)<<2 | tag(o) }
 
@@ -65,7 +65,7 @@ const (
 // History, which may be invalid: if operations are not in the order of their calls, and if
 // there is a Consume.
 func ReadCompact(r io.Reader) *Compact {
-	c := &Compact{turns: newTurns(), texts: newTextTable()}
+	c := &Compact{orderTracker: newOrderTracker(), texts: newTextTable()}
 	var p lineParser
 	err := readLines(r, false, func(line []byte) error {
 		p.line++
@@ -92,7 +92,7 @@ func ReadCompact(r io.Reader) *Compact {
 // add adds a valid operation. It returns false if there is no room for it here.
 func (c *Compact) add(op Operation) bool {
 	input, argument, fits := c.packInput(op.Input)
-	if !fits || isWide(op.Output) || op.Client >= mostClients || !c.turns.take(op.Client, op.Call, op.Return, op.Outcome != OutcomeUnknown) {
+	if !fits || isWide(op.Output) || op.Client >= maxClients || !c.orderTracker.take(op.Client, op.Call, op.Return, op.Outcome != OutcomeUnknown) {
 		return false
 	}
 	if op.Outcome == OutcomeUnknown {
@@ -117,7 +117,7 @@ func (c *Compact) append(key string, o packed) {
 func (c *Compact) addFrequent(f *fields) bool {
 	kind := c.kind(f.op)
 	if kind == len(c.inputs) || f.outcome != "ok" || !f.hasClient || !f.hasCall || !f.hasReturn || f.ret < f.call ||
-		f.client < 0 || f.client >= mostClients {
+		f.client < 0 || f.client >= maxClients {
 		return false
 	}
 	o := packed{call: f.call, ret: f.ret, tag: newTag(f.client, uint8(kind), OutcomeOK)}
@@ -133,7 +133,7 @@ func (c *Compact) addFrequent(f *fields) bool {
 	case c.inputs[kind].fixed == nil || !isNull(sent) || string(returned) != "null":
 		return false
 	}
-	if !c.turns.take(f.client, f.call, f.ret, true) {
+	if !c.orderTracker.take(f.client, f.call, f.ret, true) {
 		return false
 	}
 	c.append(f.key, o)
@@ -154,7 +154,7 @@ func (c *Compact) packInput(in Input) (kind uint8, argument packedValue, fits bo
 	name := in.op()
 	kind = uint8(c.kind(name))
 	if int(kind) == len(c.inputs) {
-		c.inputs = append(c.inputs, packedInput{name, inputsOfNothing[name], inputsOfText[name]})
+		c.inputs = append(c.inputs, packedInput{name, nullaryInputs[name], stringInputs[name]})
 	}
 	switch in := in.(type) {
 	case Consume:

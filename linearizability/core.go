@@ -36,15 +36,15 @@ func (m Model) shrink(h History, clock budget) History {
 	violates := func(h History) bool {
 		return !clock.spent() && m.decide(m.normalize(h), clock.share(shrinkAttempts)) == VerdictViolation
 	}
-	h = m.normalize(shortestPast(h, violates))
+	h = m.normalize(shortestPrefix(h, violates))
 	h.sortByCall()
-	return m.leaveOut(h, violates)
+	return m.removeUnits(h, violates)
 }
 
-// shortestPast finds the moment when the violation was complete, and returns what
+// shortestPrefix finds the moment when the violation was complete, and returns what
 // clients had seen by then. If a past is a violation, so is every longer one, so a
 // binary search finds the shortest.
-func shortestPast(h History, violates func(History) bool) History {
+func shortestPrefix(h History, violates func(History) bool) History {
 	var returns []int64
 	for _, op := range h {
 		if op.Outcome == OutcomeOK {
@@ -86,7 +86,7 @@ func (h History) until(t int64) History {
 		if op.Call > t {
 			continue
 		}
-		if op.Outcome == OutcomeOK && op.Return > t && !op.answersNothing() {
+		if op.Outcome == OutcomeOK && op.Return > t && !op.isAckOnly() {
 			op.Outcome = OutcomeUnknown
 			op.Output = nil
 			op.Return = 0
@@ -96,12 +96,12 @@ func (h History) until(t int64) History {
 	return past
 }
 
-// leaveOut removes units by delta debugging (Zeller and Hildebrandt, "Simplifying and
+// removeUnits removes units by delta debugging (Zeller and Hildebrandt, "Simplifying and
 // Isolating Failure-Inducing Input", 2002): first in large chunks, then in smaller
 // ones, and finally one at a time. Removing one unit can make others removable, for
 // example a write after its read. It therefore stops only when a whole round with
 // single units has changed nothing.
-func (m Model) leaveOut(h History, violates func(History) bool) History {
+func (m Model) removeUnits(h History, violates func(History) bool) History {
 	units := m.units(h)
 	for size := max(len(h)/2, 1); ; size = max(size/2, 1) {
 		changed := false

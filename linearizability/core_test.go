@@ -91,13 +91,13 @@ type service struct {
 func (s *service) run(operations int, input func(i int) Input) {
 	const spread = 100
 	for i := range operations {
-		moment := int64(i * spread)
+		point := int64(i * spread)
 		reach := int64(spread*s.clients/2 - 2)
 		op := Operation{
 			Client:  i % s.clients,
 			Input:   input(i),
-			Call:    moment - s.random.Int64N(reach),
-			Return:  moment + s.random.Int64N(reach),
+			Call:    point - s.random.Int64N(reach),
+			Return:  point + s.random.Int64N(reach),
 			Outcome: OutcomeOK,
 		}
 		switch in := op.Input.(type) {
@@ -220,7 +220,7 @@ func TestShortestPast(t *testing.T) {
 		h = append(h, done(0, int64(2*i), int64(2*i+1), Read{}, nil))
 	}
 	for enough := 1; enough <= len(h); enough++ {
-		past := shortestPast(h, func(h History) bool { return len(h) >= enough })
+		past := shortestPrefix(h, func(h History) bool { return len(h) >= enough })
 		require.Len(t, past, enough)
 	}
 }

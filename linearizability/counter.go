@@ -10,13 +10,13 @@ import (
 // with unknown outcome are harder to check if they have many different deltas.
 func Counter() Model {
 	return Model{
-		name:    "counter",
-		initial: int64(0),
-		apply:   applyToCounter,
-		monitor: counterMonitor,
-		accepts: acceptedByCounter,
-		units:   separateUnits(removableReads),
-		alike:   History.inputs,
+		name:            "counter",
+		initial:         int64(0),
+		apply:           applyToCounter,
+		monitor:         counterMonitor,
+		accepts:         acceptedByCounter,
+		units:           separateUnits(removableReads),
+		canonicalInputs: History.inputs,
 	}
 }
 
@@ -33,36 +33,36 @@ func applyToCounter(count any, in Input) (next, answer any) {
 }
 
 // wide is a count that doesn't fit an int64: low + laps * 2^64.
-type wide struct{ low, laps int64 }
+type wide struct{ low, wraps int64 }
 
 // String returns the decimal digits.
 func (w wide) String() string {
-	n := big.NewInt(w.laps)
+	n := big.NewInt(w.wraps)
 	return n.Lsh(n, 64).Add(n, big.NewInt(w.low)).String()
 }
 
 // plus adds to an int64 or a wide.
 func plus(count any, delta int64) any {
-	w, wraps := count.(wide)
-	if !wraps {
+	w, overflowed := count.(wide)
+	if !overflowed {
 		w.low = count.(int64)
 	}
 	sum := w.low + delta
 	if delta > 0 && sum < w.low {
-		w.laps++
+		w.wraps++
 	} else if delta < 0 && sum > w.low {
-		w.laps--
+		w.wraps--
 	}
-	if w.laps == 0 {
+	if w.wraps == 0 {
 		return sum
 	}
-	return wide{sum, w.laps}
+	return wide{sum, w.wraps}
 }
 
 // minus returns the count before an addition. It is a wide if the answer of an incr has wrapped around.
 func minus(count, delta int64) any {
-	if w, wraps := plus(count-delta, delta).(wide); wraps {
-		return wide{count - delta, -w.laps}
+	if w, overflowed := plus(count-delta, delta).(wide); overflowed {
+		return wide{count - delta, -w.wraps}
 	}
 	return count - delta
 }

@@ -157,7 +157,7 @@ func (g generator) compareOne(h History, seen *comparison) error {
 		return err
 	}
 	p := g.model.parts(h)[0]
-	found, err := g.model.watch(p)
+	found, err := g.model.runMonitor(p)
 	if err != nil {
 		return err
 	}
@@ -326,7 +326,7 @@ func TestComparisonNoticesBrokenMonitors(t *testing.T) {
 					for i := range h {
 						b.spoil(&h[i])
 					}
-					return right(part{p.key, h, p.places})
+					return right(part{p.key, h, p.indexes})
 				}
 				_, err := g.compare(max(*histories, 40_000), *historySeed) // it stops early
 				require.Error(t, err)

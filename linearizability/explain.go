@@ -58,11 +58,11 @@ func (r *Report) Explain() Explanation {
 
 // isPossible reports whether an operation has an answer of the right type.
 func (r *Report) isPossible(op Operation) bool {
-	return isWide(op.Output) || !op.answersNothing() && op.validate() == nil && r.model.accepts(op) == nil
+	return isWide(op.Output) || !op.isAckOnly() && op.validate() == nil && r.model.accepts(op) == nil
 }
 
 func (r *Report) explainCore() Explanation {
-	if r.Verdict != VerdictViolation || len(r.Core) > maxExplained || r.Core.unknown() > maxOpen {
+	if r.Verdict != VerdictViolation || len(r.Core) > maxExplained || r.Core.unknown() > maxUnknown {
 		return Explanation{}
 	}
 	clock := startBudget(explainingTime)
@@ -78,7 +78,7 @@ func (r *Report) explainCore() Explanation {
 		change(&h[i])
 		return explains(h)
 	}
-	answered := r.answersFromLast()
+	answered := r.responsesLatestFirst()
 	if r.Order != nil { // blame only what the table blames, or the report would contradict itself
 		blamed := r.afterOrder()
 		answered = slices.DeleteFunc(answered, func(i int) bool { return !slices.Contains(blamed, i) })
@@ -105,7 +105,7 @@ func (r *Report) explainCore() Explanation {
 		}
 		earlier := r.before(&e.Wrong)
 		for _, i := range earlier {
-			if !r.Sequential && len(e.Because) < 2 && !r.Core[i].gives(e.Wrong.Output) && fits(i, func(op *Operation) { op.Return = e.Wrong.Return }) {
+			if !r.Sequential && len(e.Because) < 2 && !r.Core[i].writesValue(e.Wrong.Output) && fits(i, func(op *Operation) { op.Return = e.Wrong.Return }) {
 				e.Because = append(e.Because, r.Core[i])
 			}
 		}
@@ -119,11 +119,11 @@ func (r *Report) explainCore() Explanation {
 	return Explanation{}
 }
 
-// answersFromLast returns the operations of the core that have an answer, the latest first.
-func (r *Report) answersFromLast() []int {
+// responsesLatestFirst returns the operations of the core that have an answer, the latest first.
+func (r *Report) responsesLatestFirst() []int {
 	var answered []int
 	for i := range r.Core {
-		if r.Core[i].Outcome == OutcomeOK && !r.Core[i].answersNothing() {
+		if r.Core[i].Outcome == OutcomeOK && !r.Core[i].isAckOnly() {
 			answered = append(answered, i)
 		}
 	}
@@ -190,11 +190,11 @@ func (r *Report) unseen(value any) bool {
 	if !isText && !(isNumber && r.model.registers) || value == r.model.initial || isCommand {
 		return false
 	}
-	return !slices.ContainsFunc(r.Core, func(op Operation) bool { return op.gives(value) })
+	return !slices.ContainsFunc(r.Core, func(op Operation) bool { return op.writesValue(value) })
 }
 
-// gives reports whether a value is the input of an operation.
-func (o *Operation) gives(value any) bool {
+// writesValue reports whether a value is the input of an operation.
+func (o *Operation) writesValue(value any) bool {
 	switch in := o.Input.(type) {
 	case Write:
 		return in.Value == value

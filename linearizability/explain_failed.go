@@ -14,8 +14,8 @@ func (p part) failedSource(read *Operation) (source Operation) {
 	for i := range p.len() {
 		op := p.at(i)
 		switch {
-		case op.Key != read.Key || op.Call > read.Return || !op.gives(read.Output):
-		case !op.isRefused():
+		case op.Key != read.Key || op.Call > read.Return || !op.writesValue(read.Output):
+		case !op.isRejected():
 			return Operation{}
 		case source.Outcome == 0 || op.Call > source.Call:
 			source = op
@@ -24,8 +24,8 @@ func (p part) failedSource(read *Operation) (source Operation) {
 	return source
 }
 
-// isRefused reports whether the client was told that an operation had no effect.
-func (o *Operation) isRefused() bool {
+// isRejected reports whether the client was told that an operation had no effect.
+func (o *Operation) isRejected() bool {
 	_, swaps := o.Input.(CompareAndSwap)
 	return o.Outcome == OutcomeFailed || swaps && o.Output == false
 }
@@ -58,10 +58,10 @@ func (o *Operation) mayCause(other *Operation) bool {
 		return true
 	}
 	if swap, swaps := other.Input.(CompareAndSwap); swaps {
-		return other.Output == true && o.gives(swap.Old)
+		return other.Output == true && o.writesValue(swap.Old)
 	}
-	if value, has := text(other.Input); has && o.gives(value) { // such as an element of a set
+	if value, has := text(other.Input); has && o.writesValue(value) { // such as an element of a set
 		return true
 	}
-	return o.gives(other.Output)
+	return o.writesValue(other.Output)
 }

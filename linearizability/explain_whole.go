@@ -20,7 +20,7 @@ func (r *Report) inWhole(e Explanation) Explanation {
 	}
 	e.OfCore = true
 	if e.Unseen {
-		e.Unseen, e.unwritten = r.whole.lacks(&e.Wrong)
+		e.Unseen, e.unwritten = r.whole.isUnwritten(&e.Wrong)
 	}
 	if e.unwritten {
 		e.Failed = r.whole.failedSource(&e.Wrong)
@@ -35,14 +35,14 @@ func (r *Report) inWhole(e Explanation) Explanation {
 		return e
 	}
 	if !r.Sequential {
-		h = h.until(r.Core[r.answersFromLast()[0]].Return)
+		h = h.until(r.Core[r.responsesLatestFirst()[0]].Return)
 		wrong = h.original(&e.Wrong)
 	}
 	whole := Explanation{Wrong: h[wrong], Unseen: e.Unseen, Failed: e.Failed, unwritten: e.unwritten, report: r}
 	if !e.unwritten && !e.Unseen {
 		whole.Failed = r.failedCause(h, &h[wrong])
 	}
-	whole.Instead, whole.incomplete = r.rightAnswers(h, wrong)
+	whole.Instead, whole.incomplete = r.validResponses(h, wrong)
 	if len(whole.Instead) == 0 {
 		return e
 	}
@@ -79,14 +79,14 @@ func (e *Explanation) comesFrom(op Operation) bool {
 	return gives && slices.Contains(e.Instead, formatValue(value))
 }
 
-// lacks reports whether no operation of its key has the answer of a read as its input, or else whether
+// isUnwritten reports whether no operation of its key has the answer of a read as its input, or else whether
 // all that do have failed or were called after its return.
-func (p part) lacks(read *Operation) (always, until bool) {
+func (p part) isUnwritten(read *Operation) (always, until bool) {
 	always = true
 	for i := range p.len() {
-		if op := p.at(i); op.Key == read.Key && op.gives(read.Output) {
+		if op := p.at(i); op.Key == read.Key && op.writesValue(read.Output) {
 			always = false
-			if !op.isRefused() && op.Call <= read.Return {
+			if !op.isRejected() && op.Call <= read.Return {
 				return false, false
 			}
 		}
@@ -102,9 +102,9 @@ func (h History) original(op *Operation) int {
 	})
 }
 
-// rightAnswers returns answers of one operation with which a history is correct, and whether there
+// validResponses returns answers of one operation with which a history is correct, and whether there
 // may be others.
-func (r *Report) rightAnswers(h History, wrong int) (answers []string, incomplete bool) {
+func (r *Report) validResponses(h History, wrong int) (answers []string, incomplete bool) {
 	clock := startBudget(explainingTime)
 	op := h[wrong]
 	defer func() { h[wrong] = op }()
@@ -175,11 +175,11 @@ func (r *Report) candidatesIn(h History, wrong int) (all []any, incomplete bool)
 func (r *Report) verdictOn(h History, clock budget) Verdict {
 	m := r.model
 	if r.Sequential {
-		verdict, _ := m.searchSequential(h.without(func(i int) bool { return h[i].Outcome == OutcomeUnknown && h[i].asksOnly() }), clock)
+		verdict, _ := m.searchSequential(h.without(func(i int) bool { return h[i].Outcome == OutcomeUnknown && h[i].isReadOnly() }), clock)
 		return verdict
 	}
 	for _, p := range m.parts(h) {
-		found, err := m.watch(p)
+		found, err := m.runMonitor(p)
 		if err != nil {
 			return VerdictUnknown
 		}

@@ -13,20 +13,20 @@ func counterMonitor(p part) finding {
 	if s == nil {
 		return found
 	}
-	moments, why := s.solve()
+	points, why := s.solve()
 	if why != nil && why.missed {
 		return s.missed(*why, nil)
 	}
 	if why != nil {
 		return finding{verdict: VerdictViolation, core: s.coreOfCounter(*why), renumbered: true}
 	}
-	return finding{verdict: VerdictOK, order: s.order(moments)}
+	return finding{verdict: VerdictOK, order: s.order(points)}
 }
 
 // collectAdditions adds all operations to the positions. It returns a finding instead
 // if there is an obvious violation, or if the monitor can't decide.
 func collectAdditions(p part) (*positions, finding) {
-	additions, behind, ones := countAdditions(p)
+	additions, ackOnly, ones := countAdditions(p)
 	if !ones {
 		return nil, finding{}
 	}
@@ -34,7 +34,7 @@ func collectAdditions(p part) (*positions, finding) {
 	if needed < 0 {
 		return nil, wrong
 	}
-	s := newPositions(p, needed, behind)
+	s := newPositions(p, needed, ackOnly)
 	s.observers = make([]observer, 0, int64(p.len())-additions)
 	for i := range p.len() {
 		op := p.at(i)
@@ -65,7 +65,7 @@ func collectAdditions(p part) (*positions, finding) {
 
 // countAdditions returns how many additions may have happened, how many of them
 // happened without returning a value, and whether all deltas are 1.
-func countAdditions(p part) (additions, behind int64, ones bool) {
+func countAdditions(p part) (additions, ackOnly int64, ones bool) {
 	for i := range p.len() {
 		op := p.at(i)
 		add, isAdd := op.Input.(Add)
@@ -74,13 +74,13 @@ func countAdditions(p part) (additions, behind int64, ones bool) {
 		}
 		additions++
 		if op.Outcome == OutcomeOK && op.Output == nil {
-			behind++
+			ackOnly++
 		}
 		if add.Delta != 1 {
 			return 0, 0, false
 		}
 	}
-	return additions, behind, true
+	return additions, ackOnly, true
 }
 
 // neededAdditions returns the minimum number of additions that the answers require. It
@@ -140,42 +140,42 @@ func coreOfExcess(p part, highest int32, needed int64) History {
 
 // coreOfCounter returns the core of a clash. See counterMonitor for the renumbered
 // answers.
-func (s *positions) coreOfCounter(why clash) History {
-	_, earlyAdds := s.at(why.early).Input.(Add)
+func (p *positions) coreOfCounter(why conflict) History {
+	_, earlyAdds := p.at(why.early).Input.(Add)
 	if why.short {
 		// Only the gaps up to low remain, and there are more of them than operations
 		// that had been called.
-		gaps := s.gapsUpTo(why.low)
-		return s.renumber([]placed{{why.early, gaps}}, s.calledBy(why.early))
+		gaps := p.gapsUpTo(why.low)
+		return p.renumber([]placed{{why.early, gaps}}, p.calledBy(why.early))
 	}
-	_, lateAdds := s.at(why.late).Input.(Add)
+	_, lateAdds := p.at(why.late).Input.(Add)
 	switch {
 	case lateAdds:
 		// late is the first addition, so the operation that counts it is later.
-		return s.renumber([]placed{{why.late, 0}, {why.early, 1}}, nil)
+		return p.renumber([]placed{{why.late, 0}, {why.early, 1}}, nil)
 	case earlyAdds:
-		return s.renumber([]placed{{why.late, 0}, {why.early, 0}}, nil)
+		return p.renumber([]placed{{why.late, 0}, {why.early, 0}}, nil)
 	}
 	// Two reads, of which the later one is lower. There must be an addition between
 	// them.
 	reads := []placed{{why.late, 0}, {why.early, 1}}
 	for k := why.low; k <= why.high; k++ {
-		if i := s.taker[k]; i != none {
-			return s.renumber(append(reads, placed{i, 0}), nil)
+		if i := p.taker[k]; i != none {
+			return p.renumber(append(reads, placed{i, 0}), nil)
 		}
 	}
-	return s.renumber(reads, s.calledBy(why.early))
+	return p.renumber(reads, p.calledBy(why.early))
 }
 
 // missed returns the finding for a clash in which too many operations had been
 // acknowledged. If there are more of them than gaps before low, they form a core
 // together with the late operation and the evidence that it happened. Otherwise other
 // operations were needed to fill some gaps, and the core is the whole history.
-func (s *positions) missed(why clash, shown []int32) finding {
-	gaps := s.gapsUpTo(why.low-1) + max(int64(why.low)-int64(len(s.upper)), 0)
+func (p *positions) missed(why conflict, shown []int32) finding {
+	gaps := p.gapsUpTo(why.low-1) + max(int64(why.low)-int64(len(p.upper)), 0)
 	var early []int32
-	for _, i := range s.waiting {
-		if s.when(i).end() < s.when(why.late).Call && int64(len(early)) <= gaps {
+	for _, i := range p.waiting {
+		if p.when(i).end() < p.when(why.late).Call && int64(len(early)) <= gaps {
 			early = append(early, i)
 		}
 	}
@@ -184,11 +184,11 @@ func (s *positions) missed(why clash, shown []int32) finding {
 		for _, i := range shown {
 			moved = append(moved, placed{i, gaps})
 		}
-		return finding{verdict: VerdictViolation, core: s.renumber(moved, early), renumbered: true}
+		return finding{verdict: VerdictViolation, core: p.renumber(moved, early), renumbered: true}
 	}
-	all := make([]int32, s.len())
+	all := make([]int32, p.len())
 	for i := range all {
 		all[i] = int32(i)
 	}
-	return finding{verdict: VerdictViolation, core: s.pick(all)}
+	return finding{verdict: VerdictViolation, core: p.pick(all)}
 }

@@ -92,7 +92,7 @@ const forever = math.MaxInt64
 // fifo is the state of the algorithm. Its steps return VerdictOK to continue.
 type fifo struct {
 	part
-	byValue textPlaces
+	byValue textIndex
 	entries []entry
 	empties []int32 // dequeues with an empty answer
 	open    []int32 // dequeues with unknown outcome, sorted by call
@@ -102,68 +102,68 @@ type fifo struct {
 }
 
 // collectEnqueues creates an entry for each value.
-func (q *fifo) collectEnqueues() Verdict {
+func (f *fifo) collectEnqueues() Verdict {
 	values, empties := 0, 0
-	for i := range q.len() {
-		if isEnqueue, returned := q.shape(i); isEnqueue {
+	for i := range f.len() {
+		if isEnqueue, returned := f.shape(i); isEnqueue {
 			values++
-		} else if !returned && q.when(i).Outcome == OutcomeOK {
+		} else if !returned && f.when(i).Outcome == OutcomeOK {
 			empties++
 		}
 	}
-	q.byValue = q.newTextPlaces(values)
-	q.entries = make([]entry, 0, values+empties)
-	q.empties = make([]int32, 0, empties)
-	for i := range q.len() {
-		op := q.when(i)
+	f.byValue = f.newTextIndex(values)
+	f.entries = make([]entry, 0, values+empties)
+	f.empties = make([]int32, 0, empties)
+	for i := range f.len() {
+		op := f.when(i)
 		// The end of time is reserved.
 		if op.Call == forever || op.Outcome == OutcomeOK && op.Return == forever {
 			return VerdictUnknown
 		}
-		if isEnqueue, _ := q.shape(i); !isEnqueue || op.Outcome == OutcomeFailed {
+		if isEnqueue, _ := f.shape(i); !isEnqueue || op.Outcome == OutcomeFailed {
 			continue
 		}
-		if _, known := q.byValue.of(q.part, i); known {
+		if _, known := f.byValue.of(f.part, i); known {
 			return VerdictUnknown
 		}
-		q.byValue.put(q.part, i, int32(len(q.entries)))
+		f.byValue.put(f.part, i, int32(len(f.entries)))
 		e := entry{i, none, span{op.Call, op.Return}, span{forever, forever}}
 		if op.Outcome == OutcomeUnknown {
 			e.put.to = forever
 		}
-		q.entries = append(q.entries, e)
+		f.entries = append(f.entries, e)
 	}
 	return VerdictOK
 }
 
 // collectDequeues sets the takes of the entries.
-func (q *fifo) collectDequeues() Verdict {
-	for i := range q.len() {
-		op := q.when(i)
-		isEnqueue, returned := q.shape(i)
+func (f *fifo) collectDequeues() Verdict {
+	for i := range f.len() {
+		op := f.when(i)
+		isEnqueue, returned := f.shape(i)
 		if isEnqueue || op.Outcome == OutcomeFailed {
 			continue
 		}
 		if op.Outcome == OutcomeUnknown {
-			q.open = append(q.open, i)
+			f.open = append(f.open, i)
 			continue
 		}
 		if !returned {
-			q.empties = append(q.empties, i)
+			f.empties = append(f.empties, i)
 			continue
 		}
-		v, known := q.byValue.of(q.part, i)
+		v, known := f.byValue.of(f.part, i)
 		if !known {
-			q.core = []int32{i}
+			f.core = []int32{i}
 			return VerdictViolation
 		}
-		e := &q.entries[v]
+		e := &f.entries[v]
 		if e.dequeue != none {
-			q.core = []int32{e.enqueue, e.dequeue, i}
+			f.core = []int32{e.enqueue, e.dequeue, i}
 			return VerdictViolation
 		}
 		if op.Return < e.put.from {
-			q.core = []int32{e.enqueue, i}
+			f.core = []int32{e.enqueue, i}
 			return VerdictViolation
 		}
 		e.dequeue = i
@@ -175,36 +175,36 @@ func (q *fifo) collectDequeues() Verdict {
 
 // matchOpen assigns values that are not known to be dequeued to the dequeues with
 // unknown outcome. It removes values that were never in the queue.
-func (q *fifo) matchOpen() Verdict {
-	q.entries = slices.DeleteFunc(q.entries, func(e entry) bool {
-		return e.dequeue == none && q.when(e.enqueue).Outcome == OutcomeUnknown
+func (f *fifo) matchOpen() Verdict {
+	f.entries = slices.DeleteFunc(f.entries, func(e entry) bool {
+		return e.dequeue == none && f.when(e.enqueue).Outcome == OutcomeUnknown
 	})
-	q.byValue = textPlaces{} // the indices have changed
-	for v, e := range q.entries {
+	f.byValue = textIndex{} // the indices have changed
+	for v, e := range f.entries {
 		if e.dequeue == none {
-			q.kept = append(q.kept, int32(v))
+			f.kept = append(f.kept, int32(v))
 		}
 	}
-	slices.SortFunc(q.kept, func(a, b int32) int { return cmp.Compare(q.entries[a].put.to, q.entries[b].put.to) })
-	slices.SortFunc(q.open, func(a, b int32) int { return cmp.Compare(q.when(a).Call, q.when(b).Call) })
-	for i := range min(len(q.kept), len(q.open)) {
-		e := &q.entries[q.kept[i]]
-		e.dequeue = q.open[i]
-		e.take.from = max(q.when(e.dequeue).Call, e.put.from)
+	slices.SortFunc(f.kept, func(a, b int32) int { return cmp.Compare(f.entries[a].put.to, f.entries[b].put.to) })
+	slices.SortFunc(f.open, func(a, b int32) int { return cmp.Compare(f.when(a).Call, f.when(b).Call) })
+	for i := range min(len(f.kept), len(f.open)) {
+		e := &f.entries[f.kept[i]]
+		e.dequeue = f.open[i]
+		e.take.from = max(f.when(e.dequeue).Call, e.put.from)
 	}
 	return VerdictOK
 }
 
 // sort finds an order of the entries, or two that contradict each other.
-func (q *fifo) sort() Verdict {
-	n := len(q.entries)
+func (f *fifo) sort() Verdict {
+	n := len(f.entries)
 	var times byTime
-	puts := times.sort(n, func(v int32) int64 { return q.entries[v].put.from })
-	putEnds := times.sort(n, func(v int32) int64 { return q.entries[v].put.to })
-	takes := times.sort(n, func(v int32) int64 { return q.entries[v].take.from })
-	takeEnds := times.sort(n, func(v int32) int64 { return q.entries[v].take.to })
+	puts := times.sort(n, func(v int32) int64 { return f.entries[v].put.from })
+	putEnds := times.sort(n, func(v int32) int64 { return f.entries[v].put.to })
+	takes := times.sort(n, func(v int32) int64 { return f.entries[v].take.from })
+	takeEnds := times.sort(n, func(v int32) int64 { return f.entries[v].take.to })
 
-	q.sorted = make([]int32, 0, n)
+	f.sorted = make([]int32, 0, n)
 	obstacles := make([]uint8, n) // initially 2: put and take
 	for v := range obstacles {
 		obstacles[v] = 2
@@ -217,7 +217,7 @@ func (q *fifo) sort() Verdict {
 			free = append(free, v)
 		}
 	}
-	for len(q.sorted) < n {
+	for len(f.sorted) < n {
 		for gone[putEnds[0]] {
 			putEnds = putEnds[1:]
 		}
@@ -225,22 +225,22 @@ func (q *fifo) sort() Verdict {
 			takeEnds = takeEnds[1:]
 		}
 		a, b := putEnds[0], takeEnds[0]
-		for len(puts) > 0 && q.entries[puts[0]].put.from <= q.entries[a].put.to {
+		for len(puts) > 0 && f.entries[puts[0]].put.from <= f.entries[a].put.to {
 			clear(puts[0])
 			puts = puts[1:]
 		}
-		for len(takes) > 0 && q.entries[takes[0]].take.from <= q.entries[b].take.to {
+		for len(takes) > 0 && f.entries[takes[0]].take.from <= f.entries[b].take.to {
 			clear(takes[0])
 			takes = takes[1:]
 		}
 		if len(free) == 0 {
-			q.core = q.coreOfOrder(a, b)
+			f.core = f.coreOfOrder(a, b)
 			return VerdictViolation
 		}
 		for _, v := range free {
 			gone[v] = true
 		}
-		q.sorted = append(q.sorted, free...)
+		f.sorted = append(f.sorted, free...)
 		free = free[:0]
 	}
 	return VerdictOK
@@ -249,20 +249,20 @@ func (q *fifo) sort() Verdict {
 // order returns the order of the operations: enqueues at the latest beginning of a put
 // so far, dequeues at the latest beginning of a take so far. An empty answer waits
 // until all earlier values are gone.
-func (q *fifo) order() []int32 {
-	order := make([]int32, 0, q.len())
+func (f *fifo) order() []int32 {
+	order := make([]int32, 0, f.len())
 	next := 0 // index of the next value to be put
 	put := int64(math.MinInt64)
 	take := int64(math.MinInt64)
-	for out, v := range q.sorted {
-		leaving := &q.entries[v]
+	for out, v := range f.sorted {
+		leaving := &f.entries[v]
 		take = max(take, leaving.take.from)
 		if leaving.isEmptyAnswer() {
 			put = max(put, leaving.put.from)
 			next = out + 1
 		}
-		for ; !leaving.isEmptyAnswer() && next < len(q.sorted); next++ {
-			e := &q.entries[q.sorted[next]]
+		for ; !leaving.isEmptyAnswer() && next < len(f.sorted); next++ {
+			e := &f.entries[f.sorted[next]]
 			put = max(put, e.put.from)
 			if e.isEmptyAnswer() || next > out && put > take {
 				break

@@ -10,24 +10,24 @@ import "slices"
 // of its put to the beginning of its take, as far as this matters at a given time. If
 // the value is not known to be dequeued, there were too few dequeues to take it and all
 // such values that were enqueued no later.
-func (q *fifo) present(v int32, until int64) []int32 {
-	e := q.entries[v]
-	rank := slices.Index(q.kept, v)
+func (f *fifo) present(v int32, until int64) []int32 {
+	e := f.entries[v]
+	rank := slices.Index(f.kept, v)
 	if rank < 0 {
 		return []int32{e.enqueue, e.dequeue}
 	}
 	var core []int32
-	for _, k := range q.kept[:rank+1] {
-		core = append(core, q.entries[k].enqueue)
+	for _, k := range f.kept[:rank+1] {
+		core = append(core, f.entries[k].enqueue)
 	}
-	return append(core, q.open[:q.calledBy(until)]...)
+	return append(core, f.open[:f.calledBy(until)]...)
 }
 
 // calledBy returns the number of dequeues with unknown outcome that had been called by
 // time t.
-func (q *fifo) calledBy(t int64) int {
-	called, _ := slices.BinarySearchFunc(q.open, t, func(i int32, t int64) int {
-		if q.when(i).Call <= t {
+func (f *fifo) calledBy(t int64) int {
+	called, _ := slices.BinarySearchFunc(f.open, t, func(i int32, t int64) int {
+		if f.when(i).Call <= t {
 			return -1
 		}
 		return 1
@@ -40,43 +40,43 @@ func (q *fifo) calledBy(t int64) int {
 // If a is not known to be dequeued, another pair may need fewer operations: a pair of
 // dequeued values, or one whose b was dequeued so early that fewer dequeues may have
 // taken a.
-func (q *fifo) coreOfOrder(a, b int32) []int32 {
-	if slices.Contains(q.kept, a) {
-		if x, y, found := q.answeredPair(); found {
+func (f *fifo) coreOfOrder(a, b int32) []int32 {
+	if slices.Contains(f.kept, a) {
+		if x, y, found := f.dequeuedPair(); found {
 			a, b = x, y
 		} else {
-			a, b = q.smallerPair(b)
+			a, b = f.smallerPair(b)
 		}
 	}
-	e := q.entries[b]
-	return append(q.present(a, e.take.to), e.enqueue, e.dequeue)
+	e := f.entries[b]
+	return append(f.present(a, e.take.to), e.enqueue, e.dequeue)
 }
 
-// answeredPair finds a contradicting pair of values that were both certainly dequeued.
-func (q *fifo) answeredPair() (a, b int32, found bool) {
+// dequeuedPair finds a contradicting pair of values that were both certainly dequeued.
+func (f *fifo) dequeuedPair() (a, b int32, found bool) {
 	var answered []int32
-	for v, e := range q.entries {
+	for v, e := range f.entries {
 		if e.take.to != forever && !e.isEmptyAnswer() {
 			answered = append(answered, int32(v))
 		}
 	}
 	var times byTime
-	puts := times.sort(len(answered), func(k int32) int64 { return q.entries[answered[k]].put.from })
-	ends := times.sort(len(answered), func(k int32) int64 { return q.entries[answered[k]].put.to })
+	puts := times.sort(len(answered), func(k int32) int64 { return f.entries[answered[k]].put.from })
+	ends := times.sort(len(answered), func(k int32) int64 { return f.entries[answered[k]].put.to })
 	first := none // of the values with a later put, the one that is dequeued first
 	for k := len(ends) - 1; k >= 0; k-- {
 		a := answered[ends[k]]
 		for len(puts) > 0 {
 			late := answered[puts[len(puts)-1]]
-			if q.entries[late].put.from <= q.entries[a].put.to {
+			if f.entries[late].put.from <= f.entries[a].put.to {
 				break
 			}
-			if first == none || q.entries[late].take.to < q.entries[first].take.to {
+			if first == none || f.entries[late].take.to < f.entries[first].take.to {
 				first = late
 			}
 			puts = puts[:len(puts)-1]
 		}
-		if first != none && q.entries[first].take.to < q.entries[a].take.from {
+		if first != none && f.entries[first].take.to < f.entries[a].take.from {
 			return a, first, true
 		}
 	}
@@ -85,18 +85,18 @@ func (q *fifo) answeredPair() (a, b int32, found bool) {
 
 // smallerPair finds a contradicting pair with the smallest number of values that are
 // not known to be dequeued. b must belong to a contradicting pair.
-func (q *fifo) smallerPair(b int32) (int32, int32) {
-	least := q.calledBy(q.entries[b].take.to)
-	a := q.kept[least]
-	for v := range q.entries {
-		e := &q.entries[v]
+func (f *fifo) smallerPair(b int32) (int32, int32) {
+	minCalled := f.calledBy(f.entries[b].take.to)
+	a := f.kept[minCalled]
+	for v := range f.entries {
+		e := &f.entries[v]
 		if e.isEmptyAnswer() || e.take.to == forever {
 			continue
 		}
-		n := q.calledBy(e.take.to)
-		if n < least && q.entries[q.kept[n]].put.to < e.put.from {
-			least = n
-			a = q.kept[n]
+		n := f.calledBy(e.take.to)
+		if n < minCalled && f.entries[f.kept[n]].put.to < e.put.from {
+			minCalled = n
+			a = f.kept[n]
 			b = int32(v)
 		}
 	}

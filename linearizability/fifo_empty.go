@@ -8,40 +8,40 @@ import (
 
 // placeEmpty finds an unblocked moment for each empty answer and creates an entry for
 // it.
-func (q *fifo) placeEmpty() Verdict {
-	if len(q.empties) == 0 {
+func (f *fifo) placeEmpty() Verdict {
+	if len(f.empties) == 0 {
 		return VerdictOK
 	}
-	blocked := q.blocked()
-	values := len(q.entries)
-	for _, i := range q.empties {
-		op := q.when(i)
-		moment := op.Call
+	blocked := f.blocked()
+	values := len(f.entries)
+	for _, i := range f.empties {
+		op := f.when(i)
+		point := op.Call
 		before := sort.Search(len(blocked), func(k int) bool { return blocked[k].from >= op.Call })
 		if before > 0 {
-			moment = max(moment, blocked[before-1].to)
+			point = max(point, blocked[before-1].to)
 		}
-		if moment > op.Return {
-			q.core = q.coreOfEmpty(i, values)
+		if point > op.Return {
+			f.core = f.coreOfEmpty(i, values)
 			return VerdictViolation
 		}
-		at := span{moment, moment}
-		q.entries = append(q.entries, entry{none, i, at, at})
+		at := span{point, point}
+		f.entries = append(f.entries, entry{none, i, at, at})
 	}
 	return VerdictOK
 }
 
 // blocked returns the open intervals in which a value is certainly in the queue, sorted
 // and merged. If two only touch, there is a free moment between them.
-func (q *fifo) blocked() []span {
+func (f *fifo) blocked() []span {
 	blockers := 0
-	for _, e := range q.entries {
+	for _, e := range f.entries {
 		if e.blocks() {
 			blockers++
 		}
 	}
 	all := make([]span, 0, blockers)
-	for _, e := range q.entries {
+	for _, e := range f.entries {
 		if e.blocks() {
 			all = append(all, span{e.put.to, e.take.from})
 		}
@@ -61,34 +61,34 @@ func (q *fifo) blocked() []span {
 // coreOfEmpty returns the core for an empty answer that was given although the queue
 // was never empty. It contains a chain of values from before the call to after the
 // return. Each value was enqueued before the previous one was dequeued.
-func (q *fifo) coreOfEmpty(i int32, values int) []int32 {
-	op := q.at(i)
+func (f *fifo) coreOfEmpty(i int32, values int) []int32 {
+	op := f.at(i)
 	var chain []int32
 	var blockers []int32
-	for v := range q.entries[:values] {
-		if q.entries[v].blocks() {
+	for v := range f.entries[:values] {
+		if f.entries[v].blocks() {
 			blockers = append(blockers, int32(v))
 		}
 	}
-	slices.SortFunc(blockers, func(a, b int32) int { return cmp.Compare(q.entries[a].put.to, q.entries[b].put.to) })
+	slices.SortFunc(blockers, func(a, b int32) int { return cmp.Compare(f.entries[a].put.to, f.entries[b].put.to) })
 	// To get the shortest chain, choose among the possible next values the one that
 	// stays in the queue longest, or the first one that stays long enough.
 	reached := op.Call
 	for reached <= op.Return {
 		best := none
-		for len(blockers) > 0 && q.entries[blockers[0]].put.to < reached {
-			if e := &q.entries[blockers[0]]; best == none || e.take.from > q.entries[best].take.from &&
-				q.entries[best].take.from <= op.Return {
+		for len(blockers) > 0 && f.entries[blockers[0]].put.to < reached {
+			if e := &f.entries[blockers[0]]; best == none || e.take.from > f.entries[best].take.from &&
+				f.entries[best].take.from <= op.Return {
 				best = blockers[0]
 			}
 			blockers = blockers[1:]
 		}
 		chain = append(chain, best)
-		reached = q.entries[best].take.from
+		reached = f.entries[best].take.from
 	}
 	core := []int32{i}
 	for _, v := range chain {
-		core = append(core, q.present(v, op.Return)...)
+		core = append(core, f.present(v, op.Return)...)
 	}
 	return core
 }

@@ -33,12 +33,12 @@ func guarded(m porcupine.Model, limit uint64) (porcupine.Model, *guard) {
 	return m, g
 }
 
-// between is the number of steps between two checks of the heap.
-const between = 1 << 10
+// heapCheckInterval is the number of steps between two checks of the heap.
+const heapCheckInterval = 1 << 10
 
 func (g *guard) exceeded() bool {
 	g.steps++
-	if g.steps%between == 0 && watchdog.HeapBytes() > g.before+g.limit {
+	if g.steps%heapCheckInterval == 0 && watchdog.HeapBytes() > g.before+g.limit {
 		g.full.Store(true)
 	}
 	return g.full.Load()

@@ -11,12 +11,12 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// inputsOfNothing and inputsOfText contain the constructors of inputs, by the names of
+// nullaryInputs and stringInputs contain the constructors of inputs, by the names of
 // their operations. The others are write, delete, cas, add, incr
 // and poll.
 var (
-	inputsOfNothing = map[string]Input{"read": Read{}, "dequeue": Dequeue{}, "receive": Receive{}}
-	inputsOfText    = map[string]func(string) Input{
+	nullaryInputs = map[string]Input{"read": Read{}, "dequeue": Dequeue{}, "receive": Receive{}}
+	stringInputs  = map[string]func(string) Input{
 		"append":      func(s string) Input { return Append{s} },
 		"enqueue":     func(s string) Input { return Enqueue{s} },
 		"send":        func(s string) Input { return Send{s} },
@@ -36,13 +36,13 @@ func (p *lineParser) input(r fields) (Input, error) {
 		return nil, errors.New("op: missing")
 	}
 	r.op = strings.ToLower(r.op)
-	if input, known := inputsOfNothing[r.op]; known {
+	if input, known := nullaryInputs[r.op]; known {
 		if !isNull(r.in) {
 			return nil, fmt.Errorf("in: %s takes no input", r.op)
 		}
 		return input, nil
 	}
-	if ofText, known := inputsOfText[r.op]; known {
+	if ofText, known := stringInputs[r.op]; known {
 		if r.in == nil {
 			if r.op == "acquire" || r.op == "release" {
 				return nil, fmt.Errorf("in: missing with op %s; want the owner", r.op)
@@ -94,8 +94,8 @@ func (p *lineParser) input(r fields) (Input, error) {
 // opNames returns the names of all operations, sorted.
 func opNames() []string {
 	names := []string{"write", "delete", "cas", "add", "incr", "poll"}
-	names = slices.AppendSeq(names, maps.Keys(inputsOfNothing))
-	names = slices.AppendSeq(names, maps.Keys(inputsOfText))
+	names = slices.AppendSeq(names, maps.Keys(nullaryInputs))
+	names = slices.AppendSeq(names, maps.Keys(stringInputs))
 	slices.Sort(names)
 	return names
 }

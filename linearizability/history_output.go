@@ -54,13 +54,13 @@ func (p *lineParser) output(r fields, op *Operation) (any, error) {
 		}
 	}
 	if r.out == nil {
-		return nil, fmt.Errorf("out: missing with outcome ok; want %s", wantedAnswer(op.Input))
+		return nil, fmt.Errorf("out: missing with outcome ok; want %s", expectedOutput(op.Input))
 	}
 	return parseScalar("out", r.out)
 }
 
-// wantedAnswer describes the answer of an operation that must have one.
-func wantedAnswer(in Input) string {
+// expectedOutput describes the answer of an operation that must have one.
+func expectedOutput(in Input) string {
 	switch in.(type) {
 	case Read, Dequeue, Poll, Receive:
 		return "the value, or null if there was none"

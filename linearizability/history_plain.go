@@ -153,12 +153,12 @@ func textAt(line []byte, at int) (end int) {
 
 // integerAt reads an integer of 64 bits.
 func integerAt(line []byte, at int) (n int64, end int) {
-	const most = 19 // digits that fit into 64 bits without a sign
+	const maxDigits = 19 // digits that fit into 64 bits without a sign
 	positive := uint64(0)
 	for end = at; end < len(line) && line[end]-'0' <= 9; end++ {
 		positive = 10*positive + uint64(line[end]-'0')
 	}
-	if digits := end - at; digits == 1 || digits > 1 && digits <= most && line[at] != '0' && positive <= math.MaxInt64 {
+	if digits := end - at; digits == 1 || digits > 1 && digits <= maxDigits && line[at] != '0' && positive <= math.MaxInt64 {
 		return int64(positive), end
 	}
 	end = numberAt(line, at)

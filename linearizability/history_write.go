@@ -54,8 +54,8 @@ func Lines(h History) ([]json.RawMessage, error) {
 		op := h[i]
 		records, isPoll := op.polled()
 		for i+1 < len(h) && isPoll && h[i+1].Client == op.Client && h[i+1].Call == op.Call {
-			more, alike := h[i+1].polled()
-			if !alike {
+			more, isRecord := h[i+1].polled()
+			if !isRecord {
 				break
 			}
 			records = append(records, more...)

@@ -18,7 +18,7 @@ func (r Report) WriteHTML(w io.Writer, annotations ...Annotation) error {
 	if r.Verdict != VerdictViolation {
 		return fmt.Errorf("the verdict is %v: there is no violation to draw", r.Verdict)
 	}
-	if r.picture == nil {
+	if r.visualization == nil {
 		return fmt.Errorf("a core of %d operations is too large to draw: the limit is %d, or the time ran out",
 			len(r.Core), maxExplained)
 	}
@@ -30,7 +30,7 @@ func (r Report) WriteHTML(w io.Writer, annotations ...Annotation) error {
 		lanes[i] = porcupine.Annotation{Tag: a.Lane, Description: a.Description, Start: a.Start, End: a.End}
 	}
 	// Use a copy, so that the annotations don't appear in the next picture.
-	info := r.picture.info
+	info := r.visualization.info
 	info.AddAnnotations(lanes)
-	return porcupine.Visualize(r.picture.model, info, w)
+	return porcupine.Visualize(r.visualization.model, info, w)
 }

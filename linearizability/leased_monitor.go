@@ -70,8 +70,8 @@ type leasedValue struct {
 	// spare counts the expiries that the answered receives don't need.
 	spare int
 
-	status leasedStatus
-	place  int // in the queue, once it has been received
+	status   leasedStatus
+	position int // in the queue, once it has been received
 }
 
 type leasedStatus uint8

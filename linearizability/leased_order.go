@@ -21,21 +21,21 @@ type leasedOrder struct {
 	confirmed []*leasedValue // by the return of their enqueues
 	hinted    []*leasedValue // in the order of the queue, if the guess has one
 	returned  []*leasedValue // those that are free again, by place
-	places    int
+	positions int
 
 	now     int64
 	floor   int64   // the earliest moment for the next enqueue
 	pending []int32 // answered operations that have been called, and not placed
 	placed  []bool
-	moments []leasedMoment
+	points  []leasedPoint
 	work    int // how many more operations may be tried
 
 	stuck    int32                    // the operation that found no place, or none
 	blockers map[int32][]*leasedValue // the last values that were in the way of each pending operation
 }
 
-// leasedMoment is when an operation takes effect.
-type leasedMoment struct {
+// leasedPoint is when an operation takes effect.
+type leasedPoint struct {
 	op int32
 	at int64
 }
@@ -108,11 +108,11 @@ func (o *leasedOrder) build() (order []int32, found bool) {
 	}
 	for _, v := range o.confirmed {
 		if v.status == neverReceived {
-			o.moments = append(o.moments, leasedMoment{v.enqueue, o.enqueuedAt(v)})
+			o.points = append(o.points, leasedPoint{v.enqueue, o.enqueuedAt(v)})
 		}
 	}
-	slices.SortStableFunc(o.moments, func(a, b leasedMoment) int { return cmp.Compare(a.at, b.at) })
-	for _, m := range o.moments {
+	slices.SortStableFunc(o.points, func(a, b leasedPoint) int { return cmp.Compare(a.at, b.at) })
+	for _, m := range o.points {
 		order = append(order, m.op)
 	}
 	return order, true
@@ -144,7 +144,7 @@ func (o *leasedOrder) isDue(i int32) bool { return o.h[i].Return <= o.now }
 
 // tryAll tries a move for each pending operation, and reports whether anything was placed.
 func (o *leasedOrder) tryAll(move func(i int32)) bool {
-	before := len(o.moments)
+	before := len(o.points)
 	o.work -= len(o.pending)
 	for _, i := range o.pending {
 		if !o.placed[i] {
@@ -152,7 +152,7 @@ func (o *leasedOrder) tryAll(move func(i int32)) bool {
 		}
 	}
 	o.pending = slices.DeleteFunc(o.pending, func(i int32) bool { return o.placed[i] })
-	return len(o.moments) > before
+	return len(o.points) > before
 }
 
 // placeIfHarmless places an operation if that explains its answer, and leaves no other value free.
@@ -271,17 +271,17 @@ func (o *leasedOrder) endLeaseIfDue(i int32) {
 // one that keeps the queue from being empty.
 func (o *leasedOrder) blockerOf(v *leasedValue) *leasedValue {
 	isNew := v == nil || v.status == neverReceived
-	if len(o.returned) > 0 && (isNew || o.returned[0].place < v.place) {
+	if len(o.returned) > 0 && (isNew || o.returned[0].position < v.position) {
 		return o.returned[0]
 	}
 	if !isNew {
 		return nil
 	}
-	moment := o.now
+	point := o.now
 	if v != nil {
-		moment = o.enqueuedAt(v)
+		point = o.enqueuedAt(v)
 	}
-	if first := firstNew(&o.confirmed); first != nil && o.h[first.enqueue].Return < moment {
+	if first := firstNew(&o.confirmed); first != nil && o.h[first.enqueue].Return < point {
 		return first
 	}
 	if first := firstNew(&o.hinted); v != nil && first != v && o.isNeeded(v) {
@@ -309,9 +309,9 @@ func (o *leasedOrder) hold(v *leasedValue) {
 	switch v.status {
 	case neverReceived:
 		o.floor = o.enqueuedAt(v)
-		o.moments = append(o.moments, leasedMoment{v.enqueue, o.floor})
-		o.places++
-		v.place = o.places
+		o.points = append(o.points, leasedPoint{v.enqueue, o.floor})
+		o.positions++
+		v.position = o.positions
 	case isReturned:
 		o.returned = o.returned[1:]
 	}
@@ -320,14 +320,14 @@ func (o *leasedOrder) hold(v *leasedValue) {
 
 // release returns a value to its place.
 func (o *leasedOrder) release(v *leasedValue) {
-	at, _ := slices.BinarySearchFunc(o.returned, v, func(a, b *leasedValue) int { return cmp.Compare(a.place, b.place) })
+	at, _ := slices.BinarySearchFunc(o.returned, v, func(a, b *leasedValue) int { return cmp.Compare(a.position, b.position) })
 	o.returned = slices.Insert(o.returned, at, v)
 	v.status = isReturned
 }
 
 func (o *leasedOrder) place(i int32) {
 	o.placed[i] = true
-	o.moments = append(o.moments, leasedMoment{i, o.now})
+	o.points = append(o.points, leasedPoint{i, o.now})
 	delete(o.blockers, i)
 }
 

@@ -18,14 +18,14 @@ import (
 // enqueues in the order of the queue, and the operations on each value in the order of their effects.
 func LeasedQueue() Model {
 	return Model{
-		name:    "leased queue",
-		initial: leased(""),
-		apply:   applyToLeasedQueue,
-		accepts: acceptedByLeasedQueue,
-		units:   noUnits,
-		alike:   History.inputs,
-		monitor: leasedMonitor,
-		machine: leasedMachine,
+		name:            "leased queue",
+		initial:         leased(""),
+		apply:           applyToLeasedQueue,
+		accepts:         acceptedByLeasedQueue,
+		units:           noUnits,
+		canonicalInputs: History.inputs,
+		monitor:         leasedMonitor,
+		machine:         leasedMachine,
 	}
 }
 
@@ -42,7 +42,7 @@ const (
 )
 
 // String returns the state for people to read. Held values are marked with "+".
-func (q leased) String() string { return texts(q).String() }
+func (l leased) String() string { return texts(l).String() }
 
 func applyToLeasedQueue(state any, in Input) (next, answer any) {
 	queue := state.(leased)
@@ -71,8 +71,8 @@ func applyToLeasedQueue(state any, in Input) (next, answer any) {
 	panic(fmt.Sprintf("leased queue: unexpected input %T", in))
 }
 
-func (q leased) has(entry string) bool {
-	for rest := texts(q); rest != ""; {
+func (l leased) has(entry string) bool {
+	for rest := texts(l); rest != ""; {
 		var at string
 		at, rest = rest.first()
 		if at == entry {
@@ -83,9 +83,9 @@ func (q leased) has(entry string) bool {
 }
 
 // replace replaces an entry, or removes it if by is empty.
-func (q leased) replace(entry, by string) leased {
-	for rest := texts(q); rest != ""; {
-		before := texts(q[:len(q)-len(rest)])
+func (l leased) replace(entry, by string) leased {
+	for rest := texts(l); rest != ""; {
+		before := texts(l[:len(l)-len(rest)])
 		var at string
 		at, rest = rest.first()
 		if at != entry {
@@ -96,20 +96,20 @@ func (q leased) replace(entry, by string) leased {
 		}
 		return leased(before + rest)
 	}
-	return q
+	return l
 }
 
 // leasedMachine is a mutable leased queue. The immutable texts would be copied at each step.
 func leasedMachine() func(Input) any {
 	var values []string // by place
-	var free []int      // places, sorted
-	places := make(map[string]int)
+	var free []int      // positions, sorted
+	positions := make(map[string]int)
 	held := make(map[string]bool)
 	return func(in Input) any {
 		switch in := in.(type) {
 		case Enqueue:
-			if _, there := places[in.Value]; !there {
-				places[in.Value] = len(values)
+			if _, there := positions[in.Value]; !there {
+				positions[in.Value] = len(values)
 				free = append(free, len(values))
 				values = append(values, in.Value)
 			}
@@ -125,15 +125,15 @@ func leasedMachine() func(Input) any {
 				return false
 			}
 			delete(held, in.Value)
-			delete(places, in.Value)
+			delete(positions, in.Value)
 			return true
 		case Expire:
 			if !held[in.Value] {
 				return false
 			}
 			delete(held, in.Value)
-			at, _ := slices.BinarySearch(free, places[in.Value])
-			free = slices.Insert(free, at, places[in.Value])
+			at, _ := slices.BinarySearch(free, positions[in.Value])
+			free = slices.Insert(free, at, positions[in.Value])
 			return true
 		}
 		return nil

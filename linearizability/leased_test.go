@@ -18,12 +18,12 @@ func leasedHistory(r *rand.Rand, length, overlap, unknownOneIn int) (h History) 
 		recent := received[len(received)-1-r.IntN(min(len(received), 2))]
 		enqueue := Enqueue{fmt.Sprint("v", i)}
 		inputs := []Input{enqueue, enqueue, Receive{}, Receive{}, Receive{}, Acknowledge{recent}, Expire{recent}}
-		moment := int64(2 * i)
-		op := Operation{Client: i, Input: inputs[r.IntN(len(inputs))], Call: moment - r.Int64N(int64(overlap)), Outcome: OutcomeUnknown}
+		point := int64(2 * i)
+		op := Operation{Client: i, Input: inputs[r.IntN(len(inputs))], Call: point - r.Int64N(int64(overlap)), Outcome: OutcomeUnknown}
 		next, answer := applyToLeasedQueue(queue, op.Input)
 		if r.IntN(unknownOneIn) > 0 {
 			op.Outcome, op.Output = OutcomeOK, answer
-			op.Return = moment + r.Int64N(int64(overlap))
+			op.Return = point + r.Int64N(int64(overlap))
 		}
 		if op.Outcome == OutcomeOK || r.IntN(3) > 0 {
 			queue = next

@@ -7,12 +7,12 @@ import "fmt"
 // separate lock.
 func Lock() Model {
 	return Model{
-		name:    "lock",
-		initial: nil,
-		apply:   applyToLock,
-		accepts: acceptedByLock,
-		units:   separateUnits(removableFromLock),
-		alike:   History.inputs,
+		name:            "lock",
+		initial:         nil,
+		apply:           applyToLock,
+		accepts:         acceptedByLock,
+		units:           separateUnits(removableFromLock),
+		canonicalInputs: History.inputs,
 	}
 }
 

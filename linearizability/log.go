@@ -7,14 +7,14 @@ import "fmt"
 // search.
 func Log() Model {
 	return Model{
-		name:    "log",
-		initial: logState{},
-		apply:   applyToLog,
-		accepts: acceptedByLog,
-		units:   separateUnits(removableFromLog),
-		alike:   History.inputs,
-		monitor: logMonitor,
-		machine: logMachine,
+		name:            "log",
+		initial:         logState{},
+		apply:           applyToLog,
+		accepts:         acceptedByLog,
+		units:           separateUnits(removableFromLog),
+		canonicalInputs: History.inputs,
+		monitor:         logMonitor,
+		machine:         logMachine,
 	}
 }
 

@@ -106,8 +106,8 @@ func CheckLog(h History) (LogCheck, error) {
 		}
 	}
 	byCall.sortByCall()
-	l := logBook{
-		valueAt: make(map[logPlace]string), offsetOf: make(map[Message]int64), polled: make(map[Message]bool),
+	l := logChecker{
+		valueAt: make(map[logPosition]string), offsetOf: make(map[Message]int64), polled: make(map[Message]bool),
 		failed: make(map[Message]bool), highest: make(map[string]int64),
 		lastPoll: make(map[logClient]int64), lastSend: make(map[logClient]int64),
 	}
@@ -131,7 +131,7 @@ func CheckLog(h History) (LogCheck, error) {
 	return l.LogCheck, nil
 }
 
-type logPlace struct {
+type logPosition struct {
 	key    string
 	offset int64
 }
@@ -141,10 +141,10 @@ type logClient struct {
 	key    string
 }
 
-// logBook contains what the operations so far have shown.
-type logBook struct {
+// logChecker contains what the operations so far have shown.
+type logChecker struct {
 	LogCheck
-	valueAt            map[logPlace]string
+	valueAt            map[logPosition]string
 	offsetOf           map[Message]int64
 	polled             map[Message]bool
 	failed             map[Message]bool // of each sent value: whether all its sends failed
@@ -152,7 +152,7 @@ type logBook struct {
 	lastPoll, lastSend map[logClient]int64
 }
 
-func (l *logBook) enter(op Operation) {
+func (l *logChecker) enter(op Operation) {
 	who := logClient{op.Client, op.Key}
 	switch in := op.Input.(type) {
 	case Send:
@@ -164,7 +164,7 @@ func (l *logBook) enter(op Operation) {
 			l.NonMonotonicSends = append(l.NonMonotonicSends, op)
 		}
 		l.lastSend[who] = offset
-		l.tell(op, Message{op.Key, in.Value}, offset)
+		l.recordOffset(op, Message{op.Key, in.Value}, offset)
 	case Poll:
 		value, found := op.Output.(string)
 		if !found {
@@ -186,13 +186,13 @@ func (l *logBook) enter(op Operation) {
 		if highest, any := l.highest[op.Key]; !any || in.Offset > highest {
 			l.highest[op.Key] = in.Offset
 		}
-		l.tell(op, m, in.Offset)
+		l.recordOffset(op, m, in.Offset)
 	}
 }
 
-// tell stores that a value is at an offset.
-func (l *logBook) tell(op Operation, m Message, offset int64) {
-	place := logPlace{op.Key, offset}
+// recordOffset stores that a value is at an offset.
+func (l *logChecker) recordOffset(op Operation, m Message, offset int64) {
+	place := logPosition{op.Key, offset}
 	if value, known := l.valueAt[place]; known && value != m.Value {
 		l.Inconsistent = append(l.Inconsistent, op)
 	} else {
@@ -206,7 +206,7 @@ func (l *logBook) tell(op Operation, m Message, offset int64) {
 }
 
 // account checks what happened to the acknowledged sends.
-func (l *logBook) account(h History) {
+func (l *logChecker) account(h History) {
 	for _, op := range h {
 		in, isSend := op.Input.(Send)
 		if !isSend || op.Outcome != OutcomeOK || l.polled[Message{op.Key, in.Value}] {

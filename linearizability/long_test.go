@@ -58,7 +58,7 @@ func TestLostMessageAmongUnknownDequeues(t *testing.T) {
 	for _, test := range []struct {
 		open        int
 		unconfirmed bool
-	}{{0, false}, {3, false}, {20, false}, {2 * maxOpen, true}} {
+	}{{0, false}, {3, false}, {20, false}, {2 * maxUnknown, true}} {
 		t.Run(fmt.Sprint(test.open), func(t *testing.T) {
 			var h History
 			clock, client := int64(0), 1

@@ -33,12 +33,12 @@ type Model struct {
 	units func(h History) []int32
 	// registers is set if objects can have stale reads.
 	registers bool
-	// alike returns, for each operation of one object, an input that can replace its
+	// canonicalInputs returns, for each operation of one object, an input that can replace its
 	// own because no answer in the history distinguishes the two. The more inputs
 	// become equal, the smaller the search.
-	alike func(h History) []Input
-	// own means that apply calls code of the user, which may panic.
-	own bool
+	canonicalInputs func(h History) []Input
+	// userDefined means that apply calls code of the user, which may panic.
+	userDefined bool
 }
 
 // String returns the name of the model.
@@ -67,7 +67,7 @@ func (m Model) acceptsAll(h History) error {
 // effect nor an answer; and writes with unknown outcome, if nothing in the history can
 // have noticed them (see removableFromRegister). For the others, the search tries only
 // places that can make a difference (see placeUnknown), and treats values as equal if
-// nothing can distinguish them (see alikeInRegister). Each rule is proved in its
+// nothing can distinguish them (see canonicalRegisterInputs). Each rule is proved in its
 // comment and never changes the verdict.
 //
 // A write with unknown outcome must have happened before the first read of its value

@@ -60,16 +60,16 @@ type finding struct {
 // part contains the operations of a history that concern one object. They are numbered
 // from 0 and not copied, because a history may be large.
 type part struct {
-	key    string
-	whole  operations
-	places []int32 // indices in the whole history
+	key     string
+	whole   operations
+	indexes []int32 // indices in the whole history
 }
 
-func (p part) at(i int32) Operation { return p.whole.at(p.places[i]) }
-func (p part) when(i int32) times   { return p.whole.when(p.places[i]) }
-func (p part) len() int32           { return int32(len(p.places)) }
+func (p part) at(i int32) Operation { return p.whole.at(p.indexes[i]) }
+func (p part) when(i int32) times   { return p.whole.when(p.indexes[i]) }
+func (p part) len() int32           { return int32(len(p.indexes)) }
 
-func (p part) shape(i int32) (sends, returned bool) { return p.whole.shape(p.places[i]) }
+func (p part) shape(i int32) (sends, returned bool) { return p.whole.shape(p.indexes[i]) }
 
 // contains reports whether all operations of a small core are in the part unchanged.
 func (p part) contains(core History) bool {
@@ -137,16 +137,16 @@ func (m Model) parts(h operations) []part {
 		of[i] = number
 		sizes[number]++
 	}
-	places := make([]int32, h.len())
+	indexes := make([]int32, h.len())
 	parts := make([]part, len(objects))
 	start := int32(0)
 	for number, o := range objects {
 		end := start + sizes[number]
-		parts[number] = part{o.key, h, places[start:start:end]}
+		parts[number] = part{o.key, h, indexes[start:start:end]}
 		start = end
 	}
 	for i, number := range of {
-		parts[number].places = append(parts[number].places, int32(i))
+		parts[number].indexes = append(parts[number].indexes, int32(i))
 	}
 	// Objects with the same key stay in the order in which they appear.
 	slices.SortStableFunc(parts, func(a, b part) int {
@@ -155,8 +155,8 @@ func (m Model) parts(h operations) []part {
 	return parts
 }
 
-// watch calls the model's monitor, if there is one, and checks the proof of VerdictOK.
-func (m Model) watch(p part) (finding, error) {
+// runMonitor calls the model's monitor, if there is one, and checks the proof of VerdictOK.
+func (m Model) runMonitor(p part) (finding, error) {
 	if m.monitor == nil {
 		return finding{}, nil
 	}
@@ -189,7 +189,7 @@ func (m Model) replay(p part, order []int32) error {
 		}
 		seen[i] = true
 		latest.see(op.Call)
-		if answer := machine(op.Input); op.Outcome == OutcomeOK && !op.isAnsweredBy(answer) {
+		if answer := machine(op.Input); op.Outcome == OutcomeOK && !op.matchesOutput(answer) {
 			return fmt.Errorf("%v would return %s", op, formatValue(answer))
 		}
 	}
@@ -227,10 +227,10 @@ func (m Model) start() func(Input) any {
 	}
 }
 
-// maxOpen is the maximum number of operations with unknown outcome in a core that
+// maxUnknown is the maximum number of operations with unknown outcome in a core that
 // Porcupine must confirm. Porcupine remembers all ways to place them, without a memory
 // limit.
-const maxOpen = 100
+const maxUnknown = 100
 
 // unknown returns the number of operations with unknown outcome.
 func (h History) unknown() int {
@@ -243,15 +243,15 @@ func (h History) unknown() int {
 	return count
 }
 
-// blame creates the report for a monitor's violation. Porcupine must also reject the
+// violationReport creates the report for a monitor's violation. Porcupine must also reject the
 // core.
-func (m Model) blame(p part, found finding, clock budget) (Report, error) {
+func (m Model) violationReport(p part, found finding, clock budget) (Report, error) {
 	core := found.core
 	report := Report{
 		Verdict: VerdictViolation, Judge: JudgeMonitor, Key: p.key, Core: core, Renumbered: found.renumbered,
 		model: m, recorded: int(p.len()), whole: p,
 	}
-	if len(core) > maxExplained || core.unknown() > maxOpen {
+	if len(core) > maxExplained || core.unknown() > maxUnknown {
 		report.Unconfirmed = true
 		return report, nil
 	}

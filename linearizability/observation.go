@@ -11,9 +11,9 @@ import (
 // write is every operation that may have set a value: a Write, or a CompareAndSwap
 // unless it returned false.
 type observations struct {
-	// noticed contains the values that reads returned, and the old values of every
+	// observed contains the values that reads returned, and the old values of every
 	// CompareAndSwap that swapped or may have swapped.
-	noticed map[any]bool
+	observed map[any]bool
 	// misses are the CompareAndSwaps that returned false.
 	misses intervals
 	// settled are the writes with outcome ok.
@@ -36,7 +36,7 @@ func written(op Operation) (value any, isWrite bool) {
 
 // observe collects observations. None of the operations may have failed.
 func observe(h History) observations {
-	seen := observations{noticed: make(map[any]bool)}
+	seen := observations{observed: make(map[any]bool)}
 	for _, op := range h {
 		_, isWrite := written(op)
 		if isWrite && op.Outcome == OutcomeOK {
@@ -45,11 +45,11 @@ func observe(h History) observations {
 		switch in := op.Input.(type) {
 		case Read:
 			if op.Outcome == OutcomeOK {
-				seen.noticed[mapKey(op.Output)] = true
+				seen.observed[mapKey(op.Output)] = true
 			}
 		case CompareAndSwap:
 			if isWrite {
-				seen.noticed[mapKey(in.Old)] = true
+				seen.observed[mapKey(in.Old)] = true
 			} else {
 				seen.misses = append(seen.misses, [2]int64{op.Call, op.Return})
 			}
@@ -87,8 +87,8 @@ func observe(h History) observations {
 // also one of the history with w, in which w never happens.
 func removableFromRegister(h History) []bool {
 	seen := observe(h)
-	firstMissAfter := seen.misses.leastCallOfLate()
-	lastWriteBefore := seen.settled.greatestCallOfEarly()
+	firstMissAfter := seen.misses.minCallFinder()
+	lastWriteBefore := seen.settled.maxCallFinder()
 	removable := make([]bool, len(h))
 	for i, op := range h {
 		value, isWrite := written(op)
@@ -96,7 +96,7 @@ func removableFromRegister(h History) []bool {
 			removable[i] = true
 			continue
 		}
-		if seen.noticed[mapKey(value)] {
+		if seen.observed[mapKey(value)] {
 			continue
 		}
 		// Of the misses that did not return before w's call, the one that was called
@@ -108,68 +108,68 @@ func removableFromRegister(h History) []bool {
 	return removable
 }
 
-// leastCallOfLate returns a function that finds the earliest call of all intervals that
+// minCallFinder returns a function that finds the earliest call of all intervals that
 // return at a given time or later, if there are any.
-func (s intervals) leastCallOfLate() func(from int64) (call int64, any bool) {
-	s.sortByReturn()
-	least := make([]int64, len(s)+1)
-	least[len(s)] = math.MaxInt64
-	for i := len(s) - 1; i >= 0; i-- {
-		least[i] = min(least[i+1], s[i][0])
+func (iv intervals) minCallFinder() func(from int64) (call int64, any bool) {
+	iv.sortByReturn()
+	minCall := make([]int64, len(iv)+1)
+	minCall[len(iv)] = math.MaxInt64
+	for i := len(iv) - 1; i >= 0; i-- {
+		minCall[i] = min(minCall[i+1], iv[i][0])
 	}
 	return func(from int64) (int64, bool) {
-		first := sort.Search(len(s), func(i int) bool { return s[i][1] >= from })
-		return least[first], first < len(s)
+		first := sort.Search(len(iv), func(i int) bool { return iv[i][1] >= from })
+		return minCall[first], first < len(iv)
 	}
 }
 
-// greatestCallOfEarly returns a function that finds the latest call of all intervals
+// maxCallFinder returns a function that finds the latest call of all intervals
 // that return before a given time, or the smallest number if there are none.
-func (s intervals) greatestCallOfEarly() func(before int64) int64 {
-	s.sortByReturn()
-	greatest := make([]int64, len(s)+1)
-	greatest[0] = math.MinInt64
-	for i := range s {
-		greatest[i+1] = max(greatest[i], s[i][0])
+func (iv intervals) maxCallFinder() func(before int64) int64 {
+	iv.sortByReturn()
+	maxCall := make([]int64, len(iv)+1)
+	maxCall[0] = math.MinInt64
+	for i := range iv {
+		maxCall[i+1] = max(maxCall[i], iv[i][0])
 	}
 	return func(before int64) int64 {
-		return greatest[sort.Search(len(s), func(i int) bool { return s[i][1] >= before })]
+		return maxCall[sort.Search(len(iv), func(i int) bool { return iv[i][1] >= before })]
 	}
 }
 
-func (s intervals) sortByReturn() {
-	slices.SortFunc(s, func(a, b [2]int64) int { return cmp.Compare(a[1], b[1]) })
+func (iv intervals) sortByReturn() {
+	slices.SortFunc(iv, func(a, b [2]int64) int { return cmp.Compare(a[1], b[1]) })
 }
 
-// unnoticed represents all values that no operation in a history can distinguish.
-type unnoticed struct{}
+// unobserved represents all values that no operation in a history can distinguish.
+type unobserved struct{}
 
-// alikeInRegister replaces all written values that no read returned and no
+// canonicalRegisterInputs replaces all written values that no read returned and no
 // CompareAndSwap expects by one value. The same orders explain the answers before and
 // after: a read can't follow such a write without another write between them, and a
 // CompareAndSwap that follows it fails in both cases.
-func alikeInRegister(h History) []Input {
-	noticed := make(map[any]bool)
+func canonicalRegisterInputs(h History) []Input {
+	observed := make(map[any]bool)
 	for _, op := range h {
 		switch in := op.Input.(type) {
 		case Read:
 			if op.Outcome == OutcomeOK {
-				noticed[mapKey(op.Output)] = true
+				observed[mapKey(op.Output)] = true
 			}
 		case CompareAndSwap:
-			noticed[mapKey(in.Old)] = true
+			observed[mapKey(in.Old)] = true
 		}
 	}
 	inputs := h.inputs()
 	for i, op := range h {
 		switch in := op.Input.(type) {
 		case Write:
-			if !noticed[mapKey(in.Value)] {
-				inputs[i] = Write{unnoticed{}}
+			if !observed[mapKey(in.Value)] {
+				inputs[i] = Write{unobserved{}}
 			}
 		case CompareAndSwap:
-			if !noticed[mapKey(in.New)] {
-				inputs[i] = CompareAndSwap{in.Old, unnoticed{}}
+			if !observed[mapKey(in.New)] {
+				inputs[i] = CompareAndSwap{in.Old, unobserved{}}
 			}
 		}
 	}

@@ -48,7 +48,7 @@ func TestRemovableFromRegister(t *testing.T) {
 }
 
 func TestAlikeInRegister(t *testing.T) {
-	other := Write{unnoticed{}}
+	other := Write{unobserved{}}
 	tests := []struct {
 		name    string
 		history History
@@ -57,9 +57,9 @@ func TestAlikeInRegister(t *testing.T) {
 		{"never read", History{open(0, 1, Write{"a"}), open(1, 1, Write{"b"})}, []Input{other, other}},
 		{"read", History{open(0, 1, Write{"a"}), done(1, 2, 3, Read{}, "a")}, []Input{Write{"a"}, Read{}}},
 		{"swapped", History{open(0, 1, Write{"a"}), done(1, 2, 3, CompareAndSwap{"a", "b"}, true)},
-			[]Input{Write{"a"}, CompareAndSwap{"a", unnoticed{}}}},
+			[]Input{Write{"a"}, CompareAndSwap{"a", unobserved{}}}},
 		{"missed", History{open(0, 1, Write{"a"}), done(1, 2, 3, CompareAndSwap{"a", "b"}, false)},
-			[]Input{Write{"a"}, CompareAndSwap{"a", unnoticed{}}}},
+			[]Input{Write{"a"}, CompareAndSwap{"a", unobserved{}}}},
 		{"perhaps swapped", History{open(0, 1, Write{"a"}), open(1, 2, CompareAndSwap{"a", "a"})},
 			[]Input{Write{"a"}, CompareAndSwap{"a", "a"}}},
 		{"an answer that never came", History{
@@ -68,7 +68,7 @@ func TestAlikeInRegister(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			require.Equal(t, test.want, alikeInRegister(test.history))
+			require.Equal(t, test.want, canonicalRegisterInputs(test.history))
 		})
 	}
 }

@@ -19,7 +19,7 @@ func logMonitor(p part) finding {
 			return finding{verdict: VerdictViolation, core: l.core, renumbered: true}
 		}
 	}
-	moments, why := l.positions.solve()
+	points, why := l.positions.solve()
 	if why != nil && why.missed {
 		var shown []int32
 		if _, isSend := l.at(why.late).Input.(Send); isSend {
@@ -30,9 +30,9 @@ func logMonitor(p part) finding {
 		return l.positions.missed(*why, shown)
 	}
 	if why != nil {
-		return finding{verdict: VerdictViolation, core: l.coreOfClash(*why), renumbered: true}
+		return finding{verdict: VerdictViolation, core: l.coreOfConflict(*why), renumbered: true}
 	}
-	return finding{verdict: VerdictOK, order: l.positions.order(moments)}
+	return finding{verdict: VerdictOK, order: l.positions.order(points)}
 }
 
 // sent is a value of the log.
@@ -45,7 +45,7 @@ type sent struct {
 // log is the state of the algorithm. Its steps return VerdictOK to continue.
 type log struct {
 	part
-	byValue   textPlaces
+	byValue   textIndex
 	values    []sent
 	needed    int64 // the minimum length of the log
 	highest   int32 // the value that requires this length
@@ -60,7 +60,7 @@ func (l *log) collectSends() Verdict {
 			sends++
 		}
 	}
-	l.byValue = l.newTextPlaces(sends)
+	l.byValue = l.newTextIndex(sends)
 	l.values = make([]sent, 0, sends)
 	for i := range l.len() {
 		op := l.at(i)
@@ -128,13 +128,13 @@ func (l *log) enter() Verdict {
 		l.core = l.coreOfExcess()
 		return VerdictViolation
 	}
-	behind := int64(0)
+	ackOnly := int64(0)
 	for _, value := range l.values {
 		if value.offset == int64(none) && l.when(value.send).Outcome == OutcomeOK {
-			behind++
+			ackOnly++
 		}
 	}
-	s := newPositions(l.part, l.needed, behind)
+	s := newPositions(l.part, l.needed, ackOnly)
 	l.positions = s
 	s.observers = make([]observer, 0, int(l.len())-len(l.values))
 	for v, value := range l.values {
@@ -156,7 +156,7 @@ func (l *log) enter() Verdict {
 		case !isPoll || op.Outcome != OutcomeOK:
 		case op.Output == nil:
 			s.notBefore(in.Offset, i)
-			s.observers = append(s.observers, observer{i, none, 2 * min(in.Offset, l.needed+behind)})
+			s.observers = append(s.observers, observer{i, none, 2 * min(in.Offset, l.needed+ackOnly)})
 		default:
 			s.notAfter(in.Offset, i)
 			s.observers = append(s.observers, observer{i, int32(in.Offset), 2*in.Offset + 2})
@@ -211,9 +211,9 @@ func (l *log) coreOfExcess() History {
 	return l.renumber(l.evidence(l.highest, l.needed-int64(len(taken))), unknown)
 }
 
-// coreOfClash returns the core of a clash. The late operation sent the value at low or
+// coreOfConflict returns the core of a clash. The late operation sent the value at low or
 // found no value there. The early one sent the value at high or polled it.
-func (l *log) coreOfClash(why clash) History {
+func (l *log) coreOfConflict(why conflict) History {
 	high := l.valueOf(l.positions.taker[why.high])
 	if why.short {
 		gaps := l.positions.gapsUpTo(why.low)

@@ -206,7 +206,7 @@ func (o *Operation) Answer() string {
 	case o.Outcome != OutcomeOK:
 		return o.Outcome.String()
 	}
-	if o.answersNothing() {
+	if o.isAckOnly() {
 		return "ok"
 	}
 	return formatValue(o.Output)
@@ -241,9 +241,9 @@ func text(in Input) (text string, has bool) {
 	return "", false
 }
 
-// answersNothing reports whether an operation is only acknowledged. Its answer can't be
+// isAckOnly reports whether an operation is only acknowledged. Its answer can't be
 // wrong.
-func (o *Operation) answersNothing() bool {
+func (o *Operation) isAckOnly() bool {
 	switch o.Input.(type) {
 	case Write, Enqueue:
 		return true
@@ -253,9 +253,9 @@ func (o *Operation) answersNothing() bool {
 	return false
 }
 
-// isAnsweredBy reports whether the model's answer agrees with the client's.
-func (o *Operation) isAnsweredBy(answer any) bool {
-	return answer == o.Output || o.Output == nil && o.answersNothing()
+// matchesOutput reports whether the model's answer agrees with the client's.
+func (o *Operation) matchesOutput(answer any) bool {
+	return answer == o.Output || o.Output == nil && o.isAckOnly()
 }
 
 // formatValue formats a value as in history files.

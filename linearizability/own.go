@@ -24,14 +24,14 @@ func (c Command) String() string { return c.Text }
 // answers are enough to show a bug.
 func Own[S comparable](name string, initial S, apply func(state S, command string) (next S, answer string), reads func(command string) bool) Model {
 	return Model{
-		name:    name,
-		own:     true,
-		initial: initial,
+		name:        name,
+		userDefined: true,
+		initial:     initial,
 		apply: func(state any, in Input) (next, answer any) {
 			return apply(state.(S), in.(Command).Text)
 		},
 		accepts: func(op Operation) error {
-			if _, own := op.Input.(Command); !own {
+			if _, isCommand := op.Input.(Command); !isCommand {
 				return fmt.Errorf("op: a %s accepts only commands, not %s", name, op.Input.op())
 			}
 			return nil
@@ -43,6 +43,6 @@ func Own[S comparable](name string, initial S, apply func(state S, command strin
 			}
 			return removable
 		}),
-		alike: History.inputs,
+		canonicalInputs: History.inputs,
 	}
 }

@@ -66,8 +66,8 @@ type observer struct {
 
 // newPositions returns the state for n positions that are known to be taken, and up to
 // behind further ones.
-func newPositions(p part, n, behind int64) *positions {
-	s := &positions{part: p, taker: make([]int32, n), lower: make([]bound, n+behind), upper: make([]bound, n)}
+func newPositions(p part, n, ackOnly int64) *positions {
+	s := &positions{part: p, taker: make([]int32, n), lower: make([]bound, n+ackOnly), upper: make([]bound, n)}
 	for k := range s.lower {
 		s.lower[k] = bound{math.MinInt64, none}
 	}
@@ -79,33 +79,33 @@ func newPositions(p part, n, behind int64) *positions {
 
 // notBefore stores that position k was not taken before an operation's call. Positions
 // beyond the last can't be taken.
-func (s *positions) notBefore(k int64, i int32) {
-	if k < int64(len(s.lower)) && (s.lower[k].op == none || s.when(i).Call > s.lower[k].at) {
-		s.lower[k] = bound{s.when(i).Call, i}
+func (p *positions) notBefore(k int64, i int32) {
+	if k < int64(len(p.lower)) && (p.lower[k].op == none || p.when(i).Call > p.lower[k].at) {
+		p.lower[k] = bound{p.when(i).Call, i}
 	}
 }
 
 // notAfter stores that position k had been taken when an operation returned.
-func (s *positions) notAfter(k int64, i int32) {
-	op := s.when(i)
-	if op.Outcome == OutcomeOK && (s.upper[k].op == none || op.Return < s.upper[k].at) {
-		s.upper[k] = bound{op.Return, i}
+func (p *positions) notAfter(k int64, i int32) {
+	op := p.when(i)
+	if op.Outcome == OutcomeOK && (p.upper[k].op == none || op.Return < p.upper[k].at) {
+		p.upper[k] = bound{op.Return, i}
 	}
 }
 
 // take stores which operation took position k.
-func (s *positions) take(k int64, i int32) {
-	s.taker[k] = i
-	s.notBefore(k, i)
-	s.notAfter(k, i)
+func (p *positions) take(k int64, i int32) {
+	p.taker[k] = i
+	p.notBefore(k, i)
+	p.notAfter(k, i)
 }
 
-// clash proves that the moments don't exist: the late operation, which bounds position
+// conflict proves that the moments don't exist: the late operation, which bounds position
 // low, was called after the early operation, which bounds position high, had returned.
 // If short is true, too few operations were called before the early one returned to
 // fill the gaps up to low. If missed is true, too many operations had been acknowledged
 // when the late one was called, so that it could not find position low free.
-type clash struct {
+type conflict struct {
 	low, high   int32 // positions
 	late, early int32 // operations
 	short       bool
@@ -113,44 +113,44 @@ type clash struct {
 }
 
 // solve finds the moments, or the reason why there are none.
-func (s *positions) solve() (moments []int64, why *clash) {
-	for k, i := range s.taker {
+func (p *positions) solve() (points []int64, why *conflict) {
+	for k, i := range p.taker {
 		if i == none {
-			s.gaps = append(s.gaps, int32(k))
+			p.gaps = append(p.gaps, int32(k))
 		}
 	}
-	slices.SortStableFunc(s.waiting, func(a, b int32) int { return cmp.Compare(s.when(a).Call, s.when(b).Call) })
-	s.fillers = make([]int32, 0, min(len(s.waiting), len(s.gaps)))
-	t := timing{positions: s, moments: make([]int64, len(s.taker)), moment: math.MinInt64, latest: -1, called: soonest{part: s.part}}
-	earliest := s.earliestUppers()
-	for k := range s.taker {
+	slices.SortStableFunc(p.waiting, func(a, b int32) int { return cmp.Compare(p.when(a).Call, p.when(b).Call) })
+	p.fillers = make([]int32, 0, min(len(p.waiting), len(p.gaps)))
+	t := timing{positions: p, points: make([]int64, len(p.taker)), point: math.MinInt64, latest: -1, called: returnHeap{part: p.part}}
+	earliest := p.earliestUppers()
+	for k := range p.taker {
 		high := earliest[k]
-		if low := s.lower[k]; low.op != none && high != none && low.at > s.upper[high].at {
-			return nil, &clash{low: int32(k), high: high, late: low.op, early: s.upper[high].op}
+		if low := p.lower[k]; low.op != none && high != none && low.at > p.upper[high].at {
+			return nil, &conflict{low: int32(k), high: high, late: low.op, early: p.upper[high].op}
 		}
 		t.later(k)
-		if s.taker[k] == none {
+		if p.taker[k] == none {
 			t.callUntil(high)
 			if t.called.empty() {
-				return nil, &clash{low: int32(k), high: high, late: none, early: s.upper[high].op, short: true}
+				return nil, &conflict{low: int32(k), high: high, late: none, early: p.upper[high].op, short: true}
 			}
 			if why := t.fill(); why != nil {
 				return nil, why
 			}
 		}
-		t.moments[k] = t.moment
+		t.points[k] = t.point
 	}
 	return t.end()
 }
 
 // earliestUppers returns, for each position, the position with the earliest upper bound
 // from there on.
-func (s *positions) earliestUppers() []int32 {
-	earliest := make([]int32, len(s.upper)+1)
-	earliest[len(s.upper)] = none
-	for k := len(s.upper) - 1; k >= 0; k-- {
+func (p *positions) earliestUppers() []int32 {
+	earliest := make([]int32, len(p.upper)+1)
+	earliest[len(p.upper)] = none
+	for k := len(p.upper) - 1; k >= 0; k-- {
 		earliest[k] = earliest[k+1]
-		if s.upper[k].op != none && (earliest[k] == none || s.upper[k].at < s.upper[earliest[k]].at) {
+		if p.upper[k].op != none && (earliest[k] == none || p.upper[k].at < p.upper[earliest[k]].at) {
 			earliest[k] = int32(k)
 		}
 	}
@@ -160,18 +160,18 @@ func (s *positions) earliestUppers() []int32 {
 // timing assigns a moment to one position after another.
 type timing struct {
 	*positions
-	moments []int64
-	moment  int64   // of the previous position
-	latest  int     // position of the greatest lower bound so far; negative if there is none
-	called  soonest // waiting operations that have been called
-	next    int     // index of the first waiting operation that has not been called
+	points []int64
+	point  int64      // of the previous position
+	latest int        // position of the greatest lower bound so far; negative if there is none
+	called returnHeap // waiting operations that have been called
+	next   int        // index of the first waiting operation that has not been called
 }
 
 // later moves the current moment to a position's lower bound if that is later.
 func (t *timing) later(k int) {
 	if t.lower[k].op != none && (t.latest < 0 || t.lower[k].at > t.lower[t.latest].at) {
 		t.latest = k
-		t.moment = max(t.moment, t.lower[k].at)
+		t.point = max(t.point, t.lower[k].at)
 	}
 }
 
@@ -185,50 +185,50 @@ func (t *timing) callUntil(high int32) {
 }
 
 // fill assigns the next position to the called operation that returns first.
-func (t *timing) fill() *clash {
+func (t *timing) fill() *conflict {
 	i := t.called.pop()
 	if t.latest >= 0 && t.when(i).end() < t.lower[t.latest].at {
-		return &clash{low: int32(t.latest), high: none, late: t.lower[t.latest].op, early: i, missed: true}
+		return &conflict{low: int32(t.latest), high: none, late: t.lower[t.latest].op, early: i, missed: true}
 	}
 	t.fillers = append(t.fillers, i)
-	t.moment = max(t.moment, t.when(i).Call)
+	t.point = max(t.point, t.when(i).Call)
 	return nil
 }
 
 // end assigns positions at the end to operations that returned but filled no gap.
 // Operations that don't return come last and never happen.
-func (t *timing) end() (moments []int64, why *clash) {
+func (t *timing) end() (points []int64, why *conflict) {
 	t.callUntil(none)
 	for !t.called.empty() && t.when(t.called.heap[0]).Outcome == OutcomeOK {
 		t.later(len(t.taker))
 		if why := t.fill(); why != nil {
 			return nil, why
 		}
-		t.taker, t.moments = append(t.taker, none), append(t.moments, t.moment)
+		t.taker, t.points = append(t.taker, none), append(t.points, t.point)
 	}
-	return t.moments, nil
+	return t.points, nil
 }
 
 // order merges the observing operations with those that take a position.
-func (s *positions) order(moments []int64) []int32 {
+func (p *positions) order(points []int64) []int32 {
 	when := func(v observer) int64 {
 		if v.after == none {
-			return s.when(v.op).Call
+			return p.when(v.op).Call
 		}
-		return max(s.when(v.op).Call, moments[v.after])
+		return max(p.when(v.op).Call, points[v.after])
 	}
-	slices.SortFunc(s.observers, func(a, b observer) int {
+	slices.SortFunc(p.observers, func(a, b observer) int {
 		return cmp.Or(cmp.Compare(when(a), when(b)), cmp.Compare(a.slot, b.slot), cmp.Compare(a.op, b.op))
 	})
-	order := make([]int32, 0, len(s.taker)+len(s.observers))
-	observers, gap := s.observers, 0
-	for k, i := range s.taker {
-		for len(observers) > 0 && cmp.Or(cmp.Compare(when(observers[0]), moments[k]), cmp.Compare(observers[0].slot, int64(2*k+1))) < 0 {
+	order := make([]int32, 0, len(p.taker)+len(p.observers))
+	observers, gap := p.observers, 0
+	for k, i := range p.taker {
+		for len(observers) > 0 && cmp.Or(cmp.Compare(when(observers[0]), points[k]), cmp.Compare(observers[0].slot, int64(2*k+1))) < 0 {
 			order = append(order, observers[0].op)
 			observers = observers[1:]
 		}
 		if i == none {
-			i = s.fillers[gap]
+			i = p.fillers[gap]
 			gap++
 		}
 		order = append(order, i)
@@ -241,10 +241,10 @@ func (s *positions) order(moments []int64) []int32 {
 
 // calledBy returns the waiting operations that had been called when another one
 // returned.
-func (s *positions) calledBy(early int32) []int32 {
+func (p *positions) calledBy(early int32) []int32 {
 	var called []int32
-	for _, i := range s.waiting {
-		if s.when(i).Call <= s.when(early).Return {
+	for _, i := range p.waiting {
+		if p.when(i).Call <= p.when(early).Return {
 			called = append(called, i)
 		}
 	}
@@ -252,8 +252,8 @@ func (s *positions) calledBy(early int32) []int32 {
 }
 
 // gapsUpTo returns the number of gaps up to a position.
-func (s *positions) gapsUpTo(k int32) int64 {
-	n, found := slices.BinarySearch(s.gaps, k)
+func (p *positions) gapsUpTo(k int32) int64 {
+	n, found := slices.BinarySearch(p.gaps, k)
 	if found {
 		n++
 	}

@@ -32,7 +32,7 @@ func CheckProducerOrder(h History) ([][2]Operation, error) {
 		order.note(&h[i])
 	}
 	slices.SortStableFunc(order.byClient, func(a, b *Operation) int {
-		return cmp.Or(cmp.Compare(a.Client, b.Client), cmp.Compare(a.Call, b.Call), cmp.Compare(a.goesOn(), b.goesOn()))
+		return cmp.Or(cmp.Compare(a.Client, b.Client), cmp.Compare(a.Call, b.Call), cmp.Compare(a.earliestNextCall(), b.earliestNextCall()))
 	})
 	var wrong [][2]Operation
 	for _, op := range order.byClient {

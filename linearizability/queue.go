@@ -7,14 +7,14 @@ import "fmt"
 // check needs no search.
 func Queue() Model {
 	return Model{
-		name:    "queue",
-		initial: texts(""),
-		apply:   applyToQueue,
-		accepts: acceptedByQueue,
-		units:   unitsOfQueue,
-		alike:   History.inputs,
-		monitor: queueMonitor,
-		machine: queueMachine,
+		name:            "queue",
+		initial:         texts(""),
+		apply:           applyToQueue,
+		accepts:         acceptedByQueue,
+		units:           unitsOfQueue,
+		canonicalInputs: History.inputs,
+		monitor:         queueMonitor,
+		machine:         queueMachine,
 	}
 }
 
@@ -101,7 +101,7 @@ func unitsOfQueue(h History) []int32 {
 	for _, n := range left {
 		needed += max(n, 0)
 	}
-	h.sortPlaces(open)
+	h.sortIndexesByCall(open)
 	for _, i := range open[min(needed, len(open)):] {
 		units[i] = int32(i + 1)
 	}

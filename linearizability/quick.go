@@ -23,7 +23,7 @@ type Quick struct {
 // and writes, in the order of their calls, in which no value is written twice. For all
 // others, valid or not, Linearizable is false, and only Check can tell.
 func QuickCheck(r io.Reader) Quick {
-	s := stream{turns: newTurns(), values: newTextTable()}
+	s := stream{orderTracker: newOrderTracker(), values: newTextTable()}
 	if err := readLines(r, false, s.add); err != nil || s.writes == 0 {
 		return Quick{}
 	}
@@ -38,13 +38,13 @@ var errNotSimple = errors.New("only Check can check this history")
 // block per value.
 type stream struct {
 	Quick
-	parser  lineParser
-	turns   turns
-	values  textTable // keys with their values
-	written list[writtenValue]
-	writes  int
-	numbers bool // some values are integers
-	digits  bool // some values are texts that begin like an integer
+	parser       lineParser
+	orderTracker orderTracker
+	values       textTable // keys with their values
+	written      list[writtenValue]
+	writes       int
+	numbers      bool // some values are integers
+	digits       bool // some values are texts that begin like an integer
 }
 
 // writtenValue is what the operations on one value say about their order.
@@ -59,7 +59,7 @@ type writtenValue struct {
 // add adds the operation in a line.
 func (s *stream) add(line []byte) error {
 	op, plain := s.parser.parsePlainFields(line)
-	if !plain || !s.inTurn(op) {
+	if !plain || !s.isInOrder(op) {
 		return errNotSimple
 	}
 	s.Operations++
@@ -99,18 +99,18 @@ func (s *stream) add(line []byte) error {
 	return errNotSimple
 }
 
-// inTurn reports whether an operation has valid times and comes after the earlier ones of
+// isInOrder reports whether an operation has valid times and comes after the earlier ones of
 // its client.
-func (s *stream) inTurn(op fields) bool {
+func (s *stream) isInOrder(op fields) bool {
 	answered := op.outcome == "ok" || op.outcome == "failed" && op.hasReturn
 	valid := answered && op.hasReturn && op.ret >= op.call || !answered && !op.hasReturn && (op.outcome == "failed" || op.outcome == "unknown")
-	return valid && op.hasClient && op.hasCall && op.client >= 0 && s.turns.take(op.client, op.call, op.ret, answered)
+	return valid && op.hasClient && op.hasCall && op.client >= 0 && s.orderTracker.take(op.client, op.call, op.ret, answered)
 }
 
 // isValue reports whether a field is a value that can be compared as text. Histories with
 // both 1 and "1" are left to ReadHistory.
 func (s *stream) isValue(raw []byte) bool {
-	const most = 18 // digits
+	const maxDigits = 18 // digits
 	switch {
 	case len(raw) == 0:
 		return false
@@ -118,7 +118,7 @@ func (s *stream) isValue(raw []byte) bool {
 		s.digits = s.digits || raw[1] == '-' || raw[1] >= '0' && raw[1] <= '9'
 	case raw[0] == '-' || raw[0] >= '0' && raw[0] <= '9':
 		s.numbers = true
-		if len(raw) > most || bytes.HasPrefix(raw, []byte("-0")) {
+		if len(raw) > maxDigits || bytes.HasPrefix(raw, []byte("-0")) {
 			return false
 		}
 	default:

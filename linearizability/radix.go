@@ -17,11 +17,11 @@ type byTime struct{ items, spare []timed }
 // sort returns the numbers from 0 to n-1, sorted by time. Equal times keep their order.
 // It is a radix sort, because monitors check histories of a million operations, and
 // sorting would take most of the time.
-func (s *byTime) sort(n int, at func(number int32) int64) []int32 {
-	if cap(s.items) < n {
-		s.items, s.spare = make([]timed, n), make([]timed, n)
+func (b *byTime) sort(n int, at func(number int32) int64) []int32 {
+	if cap(b.items) < n {
+		b.items, b.spare = make([]timed, n), make([]timed, n)
 	}
-	items, spare := s.items[:n], s.spare[:n]
+	items, spare := b.items[:n], b.spare[:n]
 	differs := int64(0) // bits in which times differ
 	sorted := true      // most histories are in the order of their calls
 	for i := range items {

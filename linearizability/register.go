@@ -6,14 +6,14 @@ import "fmt"
 // CompareAndSwap. Each key is a separate register.
 func Register() Model {
 	return Model{
-		name:      "register",
-		initial:   nil,
-		apply:     applyToRegister,
-		monitor:   registerMonitor,
-		accepts:   acceptedByRegister,
-		units:     separateUnits(removableFromRegister),
-		registers: true,
-		alike:     alikeInRegister,
+		name:            "register",
+		initial:         nil,
+		apply:           applyToRegister,
+		monitor:         registerMonitor,
+		accepts:         acceptedByRegister,
+		units:           separateUnits(removableFromRegister),
+		registers:       true,
+		canonicalInputs: canonicalRegisterInputs,
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // There, a panic of a user's model would end the process, and t.FailNow would leave the search waiting. So
 // relayPanics abandons the search, and repeats either in the calling goroutine.
 func (m Model) relayPanics(model porcupine.Model, search func(porcupine.Model)) {
-	if !m.own { // watching each step costs time
+	if !m.userDefined { // watching each step costs time
 		search(model)
 		return
 	}

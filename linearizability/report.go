@@ -98,10 +98,10 @@ type Report struct {
 	// "2.5s". The caller may set it.
 	Times map[int64]string
 
-	model    Model
-	recorded int  // number of the clients' operations on the key
-	whole    part // those operations, with a violation
-	picture  *drawing
+	model         Model
+	recorded      int  // number of the clients' operations on the key
+	whole         part // those operations, with a violation
+	visualization *drawing
 }
 
 // drawing is the input for Porcupine's picture of a core.
@@ -133,19 +133,19 @@ func (r *Report) explain(clock budget) {
 		operations[i].ClientId, _ = slices.BinarySearch(clients, op.Client)
 	}
 	search, guard := guarded(model, MaxSearchMemory)
-	verdict, picture := r.model.checkOperationsVerbose(search, operations, clock.share(1))
+	verdict, visualization := r.model.checkOperationsVerbose(search, operations, clock.share(1))
 	if verdict != porcupine.Illegal || guard.full.Load() {
 		return
 	}
-	r.picture = &drawing{model, picture}
-	r.Order = longestOrder(picture)
+	r.visualization = &drawing{model, visualization}
+	r.Order = longestOrder(visualization)
 	r.endOrderAtLastAnswer(search, operations, clock)
 }
 
 // endOrderAtLastAnswer prefers an equally long order that ends where the last answer doesn't fit.
 // That answer completed the violation, so it is the best one to blame.
 func (r *Report) endOrderAtLastAnswer(model porcupine.Model, operations []porcupine.Operation, clock budget) {
-	answered := r.answersFromLast()
+	answered := r.responsesLatestFirst()
 	if len(answered) == 0 || !slices.Contains(r.Order, answered[0]) {
 		return
 	}
@@ -166,7 +166,7 @@ func (r *Report) endOrderAtLastAnswer(model porcupine.Model, operations []porcup
 	for _, i := range order {
 		machine(r.Core[i].Input)
 	}
-	if len(order) == len(r.Order) && !last.isAnsweredBy(machine(last.Input)) {
+	if len(order) == len(r.Order) && !last.matchesOutput(machine(last.Input)) {
 		r.Order = order
 	}
 }

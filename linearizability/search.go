@@ -40,7 +40,7 @@ func (m Model) decide(h History, limit time.Duration) Verdict {
 }
 
 func (m Model) decideWithin(h History, limit time.Duration, memory uint64) Verdict {
-	model, operations := m.search(h, m.alike(h))
+	model, operations := m.search(h, m.canonicalInputs(h))
 	model, guard := guarded(model, memory)
 	verdict := m.checkOperations(model, operations, limit)
 	if guard.full.Load() {
@@ -85,7 +85,7 @@ func (m Model) search(h History, inputs []Input) (porcupine.Model, []porcupine.O
 			if next.op.Outcome == OutcomeUnknown {
 				fits, after = m.placeUnknown(s.(state), next, answers)
 			} else {
-				fits, after = m.placeAnswered(s.(state), next)
+				fits, after = m.placeCompleted(s.(state), next)
 			}
 			if !fits {
 				return false, s // most steps end here, and a new state would be allocated
@@ -106,12 +106,12 @@ func (m Model) search(h History, inputs []Input) (porcupine.Model, []porcupine.O
 
 var asHTML = strings.NewReplacer("&", "&amp;", "<", "&lt;")
 
-// placeAnswered puts an operation next in the order if this explains its answer.
-func (m Model) placeAnswered(s state, next step) (bool, state) {
+// placeCompleted puts an operation next in the order if this explains its answer.
+func (m Model) placeCompleted(s state, next step) (bool, state) {
 	value, answer := m.apply(s.value, next.input)
 	s.value = value
 	s.answered++
-	return next.op.isAnsweredBy(answer), s
+	return next.op.matchesOutput(answer), s
 }
 
 // placeUnknown puts an operation with unknown outcome next in the order, unless this is
@@ -205,7 +205,7 @@ func (h History) end() int64 {
 	return min(end, math.MaxInt64-1) + 1
 }
 
-// sortPlaces sorts indices of operations by call.
-func (h History) sortPlaces(places []int) {
-	slices.SortStableFunc(places, func(a, b int) int { return cmp.Compare(h[a].Call, h[b].Call) })
+// sortIndexesByCall sorts indices of operations by call.
+func (h History) sortIndexesByCall(indexes []int) {
+	slices.SortStableFunc(indexes, func(a, b int) int { return cmp.Compare(h[a].Call, h[b].Call) })
 }

@@ -40,13 +40,13 @@ func CheckSequential(m Model, h History, timeout time.Duration) (Report, error) 
 		return report, nil
 	}
 	report.Judge = JudgeSearch
-	whole := part{whole: h, places: make([]int32, len(h))}
-	for i := range whole.places {
-		whole.places[i] = int32(i)
+	whole := part{whole: h, indexes: make([]int32, len(h))}
+	for i := range whole.indexes {
+		whole.indexes[i] = int32(i)
 	}
 	h = h.without(func(i int) bool {
 		op := &h[i]
-		return op.Outcome == OutcomeFailed || op.Outcome == OutcomeUnknown && op.asksOnly()
+		return op.Outcome == OutcomeFailed || op.Outcome == OutcomeUnknown && op.isReadOnly()
 	})
 	report.Verdict, _ = m.searchSequential(h, clock)
 	if report.Verdict == VerdictViolation {
@@ -68,7 +68,7 @@ func (m Model) provedLinearizable(h History) (bool, error) {
 		return false, nil
 	}
 	for _, p := range m.parts(h) {
-		if found, err := m.watch(p); err != nil || found.verdict != VerdictOK {
+		if found, err := m.runMonitor(p); err != nil || found.verdict != VerdictOK {
 			return false, err
 		}
 	}
@@ -106,7 +106,7 @@ func (h History) byClient() [][]int {
 	}
 	for _, operations := range clients {
 		slices.SortStableFunc(operations, func(a, b int) int {
-			return cmp.Or(cmp.Compare(h[a].Call, h[b].Call), cmp.Compare(h[a].goesOn(), h[b].goesOn()))
+			return cmp.Or(cmp.Compare(h[a].Call, h[b].Call), cmp.Compare(h[a].earliestNextCall(), h[b].earliestNextCall()))
 		})
 	}
 	for c, operations := range clients {
@@ -122,8 +122,8 @@ func (h History) byClient() [][]int {
 	return clients
 }
 
-// asksOnly reports whether an operation never changes anything.
-func (o *Operation) asksOnly() bool {
+// isReadOnly reports whether an operation never changes anything.
+func (o *Operation) isReadOnly() bool {
 	switch o.Input.(type) {
 	case Read, Poll, Contains:
 		return true
@@ -137,7 +137,7 @@ func (o *Operation) changedNothing() bool {
 	case Dequeue, Receive:
 		return o.Output == nil
 	}
-	return o.asksOnly() || o.Output == false
+	return o.isReadOnly() || o.Output == false
 }
 
 // shrinkSequential removes operations that can be removed whatever the order in time
@@ -155,18 +155,18 @@ func (m Model) shrinkSequential(h History, clock budget) History {
 	h = slices.Clone(h)
 	h.sortByCall()
 	timeless := m
-	refusedOrMayTake := func(op Operation) bool {
+	dependsOnTime := func(op Operation) bool {
 		_, takes := op.Input.(Dequeue)
 		return op.Output == false || takes && op.Outcome == OutcomeUnknown
 	}
-	if slices.ContainsFunc(h, refusedOrMayTake) {
+	if slices.ContainsFunc(h, dependsOnTime) {
 		timeless.units = separateUnits(func(h History) []bool {
-			quiet := make([]bool, len(h))
+			readOnly := make([]bool, len(h))
 			for i := range h {
-				quiet[i] = h[i].Outcome == OutcomeOK && h[i].changedNothing()
+				readOnly[i] = h[i].Outcome == OutcomeOK && h[i].changedNothing()
 			}
-			return quiet
+			return readOnly
 		})
 	}
-	return timeless.leaveOut(h, violates)
+	return timeless.removeUnits(h, violates)
 }

@@ -24,7 +24,7 @@ type sequential struct {
 	clock    budget
 	steps    int
 	before   uint64 // size of the heap at the beginning
-	givenUp  bool
+	gaveUp   bool
 	undoable []undo
 }
 
@@ -61,7 +61,7 @@ func (m Model) searchSequential(h History, clock budget) (Verdict, []int) {
 	switch {
 	case found:
 		return VerdictOK, s.order
-	case s.givenUp:
+	case s.gaveUp:
 		return VerdictUnknown, nil
 	}
 	return VerdictViolation, s.longest
@@ -94,14 +94,14 @@ func (s *sequential) extend() bool {
 			if s.extend() {
 				return true
 			}
-			s.takeBack()
-			if s.givenUp {
+			s.backtrack()
+			if s.gaveUp {
 				break
 			}
 		}
 	}
 	for len(s.order) > mark {
-		s.takeBack()
+		s.backtrack()
 	}
 	return false
 }
@@ -133,7 +133,7 @@ func (s *sequential) place(c int) bool {
 	i := s.clients[c][s.next[c]]
 	object := s.objects[i]
 	value, answer := s.apply(s.values[object], op.Input)
-	if op.Outcome == OutcomeOK && !op.isAnsweredBy(answer) || op.Outcome != OutcomeOK && value == s.values[object] {
+	if op.Outcome == OutcomeOK && !op.matchesOutput(answer) || op.Outcome != OutcomeOK && value == s.values[object] {
 		return false
 	}
 	s.undoable = append(s.undoable, undo{c, object, s.values[object]})
@@ -146,7 +146,7 @@ func (s *sequential) place(c int) bool {
 	return true
 }
 
-func (s *sequential) takeBack() {
+func (s *sequential) backtrack() {
 	last := len(s.order) - 1
 	u := s.undoable[last]
 	s.undoable = s.undoable[:last]
@@ -184,7 +184,7 @@ func (s *sequential) isNew() bool {
 func (s *sequential) exhausted() bool {
 	s.steps++
 	if s.steps%64 == 0 {
-		s.givenUp = s.givenUp || watchdog.HeapBytes() > s.before+MaxSearchMemory || s.clock.spent()
+		s.gaveUp = s.gaveUp || watchdog.HeapBytes() > s.before+MaxSearchMemory || s.clock.spent()
 	}
-	return s.givenUp
+	return s.gaveUp
 }

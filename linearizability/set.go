@@ -7,13 +7,13 @@ import "fmt"
 // no operation concerns two values.
 func Set() Model {
 	return Model{
-		name:    "set",
-		objects: func(in Input) string { value, _ := text(in); return value },
-		initial: false,
-		apply:   applyToSet,
-		accepts: acceptedBySet,
-		units:   separateUnits(removableFromSet),
-		alike:   History.inputs,
+		name:            "set",
+		objects:         func(in Input) string { value, _ := text(in); return value },
+		initial:         false,
+		apply:           applyToSet,
+		accepts:         acceptedBySet,
+		units:           separateUnits(removableFromSet),
+		canonicalInputs: History.inputs,
 	}
 }
 

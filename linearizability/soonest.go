@@ -1,15 +1,15 @@
 package linearizability
 
-// soonest is a heap of operations with the earliest return on top. Operations that
+// returnHeap is a heap of operations with the earliest return on top. Operations that
 // never return are sorted by call.
-type soonest struct {
+type returnHeap struct {
 	part
 	heap []int32
 }
 
-func (s *soonest) empty() bool { return len(s.heap) == 0 }
+func (s *returnHeap) empty() bool { return len(s.heap) == 0 }
 
-func (s *soonest) less(a, b int32) bool {
+func (s *returnHeap) less(a, b int32) bool {
 	x, y := s.when(a), s.when(b)
 	if x.end() != y.end() {
 		return x.end() < y.end()
@@ -17,7 +17,7 @@ func (s *soonest) less(a, b int32) bool {
 	return x.Call < y.Call
 }
 
-func (s *soonest) push(i int32) {
+func (s *returnHeap) push(i int32) {
 	s.heap = append(s.heap, i)
 	for k := len(s.heap) - 1; k > 0; {
 		parent := (k - 1) / 2
@@ -29,7 +29,7 @@ func (s *soonest) push(i int32) {
 	}
 }
 
-func (s *soonest) pop() int32 {
+func (s *returnHeap) pop() int32 {
 	top := s.heap[0]
 	last := len(s.heap) - 1
 	s.heap[0] = s.heap[last]

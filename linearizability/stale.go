@@ -123,13 +123,13 @@ func (p part) staleReads() []StaleRead {
 			queries = append(queries, query{i, after, op.Call})
 		}
 	}
-	return p.answer(queries, writes)
+	return p.evaluateQueries(queries, writes)
 }
 
-// answer goes through the events in the order of time. Of the writes that have returned
+// evaluateQueries goes through the events in the order of time. Of the writes that have returned
 // so far, it counts those that were called after a given time, and finds the first of
 // them to return.
-func (p part) answer(queries []query, writes []int32) []StaleRead {
+func (p part) evaluateQueries(queries []query, writes []int32) []StaleRead {
 	slices.SortFunc(writes, func(a, b int32) int { return cmp.Compare(p.when(a).Return, p.when(b).Return) })
 	slices.SortFunc(queries, func(a, b query) int { return cmp.Compare(a.before, b.before) })
 	calls := make([]int64, len(writes))

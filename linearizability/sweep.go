@@ -21,35 +21,35 @@ import (
 // rejection counts.
 type sweep struct {
 	Model
-	h       History // normalised
-	slots   [maxUnderWay]int32
-	quiet   [maxUnderWay]bool // operations that change nothing
-	now     []situation
-	values  []any
-	numbers map[any]uint32
-	steps   []orderStep
-	limit   int // maximum number of steps
+	h        History // normalised
+	slots    [maxInFlight]int32
+	readOnly [maxInFlight]bool // operations that change nothing
+	now      []configuration
+	values   []any
+	numbers  map[any]uint32
+	steps    []orderStep
+	limit    int // maximum number of steps
 }
 
 const (
-	// maxUnderWay is the maximum number of concurrent operations.
-	maxUnderWay = 64
-	// maxSituations is the maximum number of situations.
-	maxSituations = 1 << 14
-	// leastSwept is the minimum length of a history for a sweep.
-	leastSwept = 2000
+	// maxInFlight is the maximum number of concurrent operations.
+	maxInFlight = 64
+	// maxConfigurations is the maximum number of situations.
+	maxConfigurations = 1 << 14
+	// minSweepLength is the minimum length of a history for a sweep.
+	minSweepLength = 2000
 )
 
-// possible is a possible state of the object: the number of its value, and a bit for
+// sweepState is a possible state of the object: the number of its value, and a bit for
 // each slot whose operation has taken effect.
-type possible struct {
+type sweepState struct {
 	value uint32
 	done  uint64
 }
 
-// situation is a possible state with the last step of an order that leads to it.
-type situation struct {
-	possible
+// configuration is a possible state with the last step of an order that leads to it.
+type configuration struct {
+	sweepState
 	step int32
 }
 
@@ -59,8 +59,8 @@ type orderStep struct{ before, op int32 }
 // sweep searches for an order of a normalised history.
 func (m Model) sweep(h History, clock budget) (order []int32, found bool) {
 	s := &sweep{
-		Model: m, h: h, now: []situation{{step: none}}, values: []any{m.initial},
-		numbers: map[any]uint32{mapKey(m.initial): 0}, limit: 64*len(h) + maxSituations,
+		Model: m, h: h, now: []configuration{{step: none}}, values: []any{m.initial},
+		numbers: map[any]uint32{mapKey(m.initial): 0}, limit: 64*len(h) + maxConfigurations,
 	}
 	for k := range s.slots {
 		s.slots[k] = none
@@ -83,7 +83,7 @@ func (m Model) sweep(h History, clock budget) (order []int32, found bool) {
 // isSwept reports whether the history is long enough for a sweep and the sweep finds a
 // valid order.
 func (m Model) isSwept(h History, clock budget) bool {
-	if len(h) < leastSwept || len(h) > math.MaxInt32/128 {
+	if len(h) < minSweepLength || len(h) > math.MaxInt32/128 {
 		return false
 	}
 	order, found := m.sweep(h, clock)
@@ -95,11 +95,11 @@ func (m Model) isSwept(h History, clock budget) bool {
 
 // whole returns a part with all operations of a history.
 func (m Model) whole(h History) part {
-	places := make([]int32, len(h))
-	for i := range places {
-		places[i] = int32(i)
+	indexes := make([]int32, len(h))
+	for i := range indexes {
+		indexes[i] = int32(i)
 	}
-	return part{whole: h, places: places}
+	return part{whole: h, indexes: indexes}
 }
 
 // event is a call or a return.
@@ -138,10 +138,10 @@ func (s *sweep) begin(i int32) bool {
 		return false
 	}
 	s.slots[k] = i
-	s.quiet[k] = s.h[i].Outcome == OutcomeOK && s.h[i].changedNothing()
-	if s.quiet[k] {
+	s.readOnly[k] = s.h[i].Outcome == OutcomeOK && s.h[i].changedNothing()
+	if s.readOnly[k] {
 		for n := range s.now {
-			s.now[n] = s.askNow(s.now[n])
+			s.now[n] = s.applyReadOnly(s.now[n])
 		}
 	}
 	return true
@@ -152,30 +152,30 @@ func (s *sweep) begin(i int32) bool {
 func (s *sweep) settle(i int32) bool {
 	slot := slices.Index(s.slots[:], i)
 	bit := uint64(1) << slot
-	seen := make(map[possible]bool, 2*len(s.now))
-	var settled []situation
+	seen := make(map[sweepState]bool, 2*len(s.now))
+	var settled []configuration
 	pending := s.now
 	for len(pending) > 0 {
 		at := pending[len(pending)-1]
 		pending = pending[:len(pending)-1]
-		if seen[at.possible] {
+		if seen[at.sweepState] {
 			continue
 		}
-		seen[at.possible] = true
+		seen[at.sweepState] = true
 		if at.done&bit != 0 {
 			at.done &^= bit
 			settled = append(settled, at)
 			continue
 		}
 		for k, op := range s.slots {
-			if op == none || at.done&(1<<k) != 0 || s.quiet[k] {
+			if op == none || at.done&(1<<k) != 0 || s.readOnly[k] {
 				continue
 			}
 			if next, fits := s.take(at, k); fits {
 				pending = append(pending, next)
 			}
 		}
-		if len(seen) > maxSituations || len(s.steps) > s.limit {
+		if len(seen) > maxConfigurations || len(s.steps) > s.limit {
 			return false
 		}
 	}
@@ -186,11 +186,11 @@ func (s *sweep) settle(i int32) bool {
 
 // take makes the operation in a slot take effect, if its answer fits. An operation with
 // unknown outcome that would change nothing is skipped.
-func (s *sweep) take(at situation, slot int) (next situation, fits bool) {
+func (s *sweep) take(at configuration, slot int) (next configuration, fits bool) {
 	op := &s.h[s.slots[slot]]
 	value, answer := s.apply(s.values[at.value], op.Input)
-	if op.Outcome == OutcomeOK && !op.isAnsweredBy(answer) {
-		return situation{}, false
+	if op.Outcome == OutcomeOK && !op.matchesOutput(answer) {
+		return configuration{}, false
 	}
 	number, known := s.numbers[mapKey(value)]
 	if !known {
@@ -198,22 +198,22 @@ func (s *sweep) take(at situation, slot int) (next situation, fits bool) {
 		s.numbers[mapKey(value)], s.values = number, append(s.values, value)
 	}
 	if op.Outcome != OutcomeOK && number == at.value {
-		return situation{}, false
+		return configuration{}, false
 	}
 	s.steps = append(s.steps, orderStep{at.step, s.slots[slot]})
-	return s.askNow(situation{possible{number, at.done | 1<<slot}, int32(len(s.steps) - 1)}), true
+	return s.applyReadOnly(configuration{sweepState{number, at.done | 1<<slot}, int32(len(s.steps) - 1)}), true
 }
 
-// askNow makes all operations that change nothing take effect if their answers fit.
+// applyReadOnly makes all operations that change nothing take effect if their answers fit.
 // This can do no harm.
-func (s *sweep) askNow(at situation) situation {
+func (s *sweep) applyReadOnly(at configuration) configuration {
 	for k, i := range s.slots {
-		if i == none || at.done&(1<<k) != 0 || !s.quiet[k] {
+		if i == none || at.done&(1<<k) != 0 || !s.readOnly[k] {
 			continue
 		}
-		if _, answer := s.apply(s.values[at.value], s.h[i].Input); s.h[i].isAnsweredBy(answer) {
+		if _, answer := s.apply(s.values[at.value], s.h[i].Input); s.h[i].matchesOutput(answer) {
 			s.steps = append(s.steps, orderStep{at.step, i})
-			at = situation{possible{at.value, at.done | 1<<k}, int32(len(s.steps) - 1)}
+			at = configuration{sweepState{at.value, at.done | 1<<k}, int32(len(s.steps) - 1)}
 		}
 	}
 	return at

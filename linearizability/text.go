@@ -7,12 +7,12 @@ import "fmt"
 // never written is the same as an empty text.
 func Text() Model {
 	return Model{
-		name:    "text",
-		initial: "",
-		apply:   applyToText,
-		accepts: acceptedByText,
-		units:   separateUnits(removableReads),
-		alike:   History.inputs,
+		name:            "text",
+		initial:         "",
+		apply:           applyToText,
+		accepts:         acceptedByText,
+		units:           separateUnits(removableReads),
+		canonicalInputs: History.inputs,
 	}
 }
 

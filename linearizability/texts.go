@@ -10,28 +10,28 @@ import (
 // as the search requires.
 type texts string
 
-func (l texts) append(text string) texts {
-	return l + texts(strconv.Itoa(len(text))) + ":" + texts(text)
+func (t texts) append(text string) texts {
+	return t + texts(strconv.Itoa(len(text))) + ":" + texts(text)
 }
 
 // first returns the first string of a non-empty list and the rest.
-func (l texts) first() (text string, rest texts) {
-	length, rest, _ := cutTexts(l)
+func (t texts) first() (text string, rest texts) {
+	length, rest, _ := cutTexts(t)
 	return string(rest[:length]), rest[length:]
 }
 
 func cutTexts(l texts) (length int, rest texts, found bool) {
-	digits, behind, found := strings.Cut(string(l), ":")
+	digits, after, found := strings.Cut(string(l), ":")
 	length, _ = strconv.Atoi(digits)
-	return length, texts(behind), found
+	return length, texts(after), found
 }
 
 // String returns the strings for people to read.
-func (l texts) String() string {
+func (t texts) String() string {
 	quoted := []string{}
-	for l != "" {
+	for t != "" {
 		var text string
-		text, l = l.first()
+		text, t = t.first()
 		quoted = append(quoted, strconv.Quote(text))
 	}
 	return "[" + strings.Join(quoted, " ") + "]"

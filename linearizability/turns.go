@@ -2,16 +2,16 @@ package linearizability
 
 import "math"
 
-// turns notices in one pass that clients take turns and that operations are in the order of
+// orderTracker notices in one pass that clients take turns and that operations are in the order of
 // their calls, as recorders write them.
-type turns struct {
+type orderTracker struct {
 	latest   int64         // call
 	returned map[int]int64 // by client: its latest answer
 	first    [64]int64     // the same for the first clients
 }
 
-func newTurns() turns {
-	t := turns{latest: math.MinInt64, returned: make(map[int]int64)}
+func newOrderTracker() orderTracker {
+	t := orderTracker{latest: math.MinInt64, returned: make(map[int]int64)}
 	for client := range t.first {
 		t.first[client] = math.MinInt64
 	}
@@ -20,7 +20,7 @@ func newTurns() turns {
 
 // take adds an operation. It returns false if the operation is out of order, or was called
 // before its client had the previous answer.
-func (t *turns) take(client int, call, ret int64, answered bool) bool {
+func (t *orderTracker) take(client int, call, ret int64, answered bool) bool {
 	if call < t.latest {
 		return false
 	}

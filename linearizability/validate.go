@@ -143,7 +143,7 @@ func validateText(field, text string) error {
 // answer, the client may continue. place is the word for a position in errors,
 // "operation" or "line".
 func (h History) validateClients(place string) error {
-	if h.clientsTakeTurns() {
+	if h.clientsAreSequential() {
 		return nil
 	}
 	order := make([]int, len(h))
@@ -151,7 +151,7 @@ func (h History) validateClients(place string) error {
 		order[i] = i
 	}
 	slices.SortStableFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(h[a].Client, h[b].Client), cmp.Compare(h[a].Call, h[b].Call), cmp.Compare(h[a].goesOn(), h[b].goesOn()))
+		return cmp.Or(cmp.Compare(h[a].Client, h[b].Client), cmp.Compare(h[a].Call, h[b].Call), cmp.Compare(h[a].earliestNextCall(), h[b].earliestNextCall()))
 	})
 	before := -1 // the client's previous answered operation
 	for _, after := range order {
@@ -169,19 +169,19 @@ func (h History) validateClients(place string) error {
 	return nil
 }
 
-// goesOn returns the earliest time at which the client can have called again. It orders
+// earliestNextCall returns the earliest time at which the client can have called again. It orders
 // operations that a client called at the same instant: one without an answer comes
 // first, because the client would have had to wait for the answer to the other.
-func (o *Operation) goesOn() int64 {
+func (o *Operation) earliestNextCall() int64 {
 	if o.Outcome == OutcomeUnknown {
 		return o.Call
 	}
 	return o.Return
 }
 
-// clientsTakeTurns is a fast sufficient check for histories that are sorted by call.
-func (h History) clientsTakeTurns() bool {
-	t := newTurns()
+// clientsAreSequential is a fast sufficient check for histories that are sorted by call.
+func (h History) clientsAreSequential() bool {
+	t := newOrderTracker()
 	for i := range h {
 		if op := &h[i]; !t.take(op.Client, op.Call, op.Return, op.Outcome != OutcomeUnknown) {
 			return false

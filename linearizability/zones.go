@@ -44,7 +44,7 @@ const none int32 = -1
 // Porcupine must search for it.
 func registerMonitor(p part) finding {
 	z := zones{part: p}
-	steps := []func() Verdict{z.collectWrites, z.collectReads, z.glue, z.formBlocks, z.sortBlocks}
+	steps := []func() Verdict{z.collectWrites, z.collectReads, z.linkSwaps, z.formBlocks, z.sortBlocks}
 	for _, step := range steps {
 		switch step() {
 		case VerdictUnknown:
@@ -68,7 +68,7 @@ func registerMonitor(p part) finding {
 type cluster struct {
 	writer   int32 // none for the initial value
 	next     int32 // the cluster directly after this one because of a swap, or none
-	glued    bool  // whether a swap puts it directly after another cluster
+	linked   bool  // whether a swap puts it directly after another cluster
 	happened bool
 	reads    zone
 	count    int32 // number of reads
@@ -188,9 +188,9 @@ func (z *zones) collectReads() Verdict {
 	return VerdictOK
 }
 
-// glue finds the clusters that happened. It connects clusters that were written by a
+// linkSwaps finds the clusters that happened. It connects clusters that were written by a
 // swap to the cluster of the old value. Two swaps of the same value are a violation.
-func (z *zones) glue() Verdict {
+func (z *zones) linkSwaps() Verdict {
 	for c := range z.clusters {
 		happened := c != int(initial) && (z.clusters[c].count > 0 || z.when(z.clusters[c].writer).Outcome == OutcomeOK)
 		if !happened {
@@ -213,7 +213,7 @@ func (z *zones) glue() Verdict {
 				z.core = append(z.core, z.evidence(z.clusters[old].next)...)
 				return VerdictViolation
 			}
-			z.clusters[old].next, z.clusters[at].glued = at, true
+			z.clusters[old].next, z.clusters[at].linked = at, true
 			at = old
 		}
 	}
@@ -228,7 +228,7 @@ func (z *zones) formBlocks() Verdict {
 	formed := make([]bool, len(z.clusters))
 	z.blocks = make([]block, 0, len(z.clusters))
 	for first := range z.clusters {
-		if z.clusters[first].glued || !z.clusters[first].happened {
+		if z.clusters[first].linked || !z.clusters[first].happened {
 			continue
 		}
 		b := block{emptyZone, int32(first)}

@@ -17,18 +17,18 @@ import (
 // suitable gap is best, because a later one could only restrict the following misses.
 func (z *zones) fitMisses(order []int32) ([]int32, bool) {
 	n := len(order)
-	leastReturn := make([]int64, n+1) // of the operations from p on
-	leastReturn[n] = math.MaxInt64
+	minReturn := make([]int64, n+1) // of the operations from p on
+	minReturn[n] = math.MaxInt64
 	for p := n - 1; p >= 0; p-- {
-		leastReturn[p] = leastReturn[p+1]
+		minReturn[p] = minReturn[p+1]
 		if op := z.when(order[p]); op.Outcome == OutcomeOK {
-			leastReturn[p] = min(leastReturn[p], op.Return)
+			minReturn[p] = min(minReturn[p], op.Return)
 		}
 	}
-	greatestCall := make([]int64, n+1) // of the operations before p
-	greatestCall[0] = math.MinInt64
+	maxCall := make([]int64, n+1) // of the operations before p
+	maxCall[0] = math.MinInt64
 	for p, i := range order {
-		greatestCall[p+1] = max(greatestCall[p], z.when(i).Call)
+		maxCall[p+1] = max(maxCall[p], z.when(i).Call)
 	}
 	held := z.gapsByCluster(order)
 
@@ -43,13 +43,13 @@ func (z *zones) fitMisses(order []int32) ([]int32, bool) {
 			earliest = max(earliest, gapOf[byReturn[0]])
 			byReturn = byReturn[1:]
 		}
-		gap := max(earliest, sort.Search(n, func(p int) bool { return leastReturn[p] >= miss.Call }))
+		gap := max(earliest, sort.Search(n, func(p int) bool { return minReturn[p] >= miss.Call }))
 		if c, known := z.byValue[mapKey(miss.Input.(CompareAndSwap).Old)]; known {
 			if first, last := held[c][0], held[c][1]; int(first) <= gap && gap <= int(last) {
 				gap = int(last) + 1
 			}
 		}
-		if gap > n || greatestCall[gap] > miss.Return {
+		if gap > n || maxCall[gap] > miss.Return {
 			return nil, false
 		}
 		gapOf[i] = gap

@@ -18,7 +18,7 @@ func CheckBank(h History, total *int64) (Report, error) {
 	x := &index{h: h}
 	report := Report{Verdict: linearizability.VerdictOK, Level: Level{name: "a bank with a constant total"}, history: h}
 	totals, reads := make(map[string]int), make(map[int]string) // in digits, so that they can't wrap around
-	most := ""
+	expected := ""
 	var first []Step // of the first read, for the names of the accounts
 	for t := range h {
 		if err := h[t].validate(); err != nil {
@@ -57,17 +57,17 @@ func CheckBank(h History, total *int64) (Report, error) {
 		if complete {
 			reads[t] = sum.String()
 			totals[reads[t]]++
-			if totals[reads[t]] > totals[most] {
-				most = reads[t]
+			if totals[reads[t]] > totals[expected] {
+				expected = reads[t]
 			}
 		}
 	}
 	if total != nil {
-		most = strconv.FormatInt(*total, 10)
+		expected = strconv.FormatInt(*total, 10)
 	}
 	for t := range h {
-		if sum, complete := reads[t]; complete && sum != most {
-			x.report("wrong-total", fmt.Sprintf("T1 read a total of %s instead of %s", sum, most), int32(t))
+		if sum, complete := reads[t]; complete && sum != expected {
+			x.report("wrong-total", fmt.Sprintf("T1 read a total of %s instead of %s", sum, expected), int32(t))
 		}
 	}
 	report.Anomalies = x.anomalies

@@ -12,11 +12,11 @@ type class struct {
 // classes are the kinds of cycles without the order of time, from bad to less bad. A
 // kind excludes those before it only because they are searched first.
 var classes = []class{
-	{ww, walk{kinds: ww}},                        // G0
-	{wr, walk{kinds: ww | wr}},                   // G1c
-	{rw, walk{kinds: ww | wr}},                   // G-single
-	{rw, walk{kinds: ww | wr | rw, apart: true}}, // G-nonadjacent
-	{rw, walk{kinds: ww | wr | rw}},              // G2-item
+	{ww, walk{kinds: ww}},                              // G0
+	{wr, walk{kinds: ww | wr}},                         // G1c
+	{rw, walk{kinds: ww | wr}},                         // G-single
+	{rw, walk{kinds: ww | wr | rw, nonadjacent: true}}, // G-nonadjacent
+	{rw, walk{kinds: ww | wr | rw}},                    // G2-item
 }
 
 // forbidden returns the cycles that a level forbids.
@@ -46,12 +46,12 @@ const maxSteps = 100_000_000
 
 // cycles returns the shortest cycle of each class that a level forbids. It leaves out a
 // class if a worse cycle implies it.
-func (x *index) cycles(g *graph) [][]edge {
-	l := x.level
+func (ix *index) cycles(g *graph) [][]edge {
+	l := ix.level
 	if _, cyclic := g.components(l.walk()); !cyclic {
 		return nil
 	}
-	finder := newFinder(g, x.isAhead)
+	finder := newFinder(g, ix.isAhead)
 	var found [][]edge
 	var levels []int // of the found ones
 	for _, extra := range []dependency{0, ahead} {
@@ -97,16 +97,16 @@ func (f *finder) shortest(c class) []edge {
 		return nil
 	}
 	f.steps = 0
-	for most := 2; most < 2*int(f.nodes); most *= 2 {
+	for maxLength := 2; maxLength < 2*int(f.nodes); maxLength *= 2 {
 		var best []edge
 		for i := range f.edges {
 			e := &f.edges[i]
-			start := stateOf(e.to, c.rest.apart && c.start == rw)
+			start := stateOf(e.to, c.rest.nonadjacent && c.start == rw)
 			if e.kind != c.start || e.timed && c.rest.kinds&ahead == 0 || component[start] <= 0 || component[start] != component[2*e.from] {
 				continue
 			}
-			if cycle := f.back(int32(i), start, c.rest, most); cycle != nil {
-				best, most = cycle, len(cycle)-1
+			if cycle := f.closeCycle(int32(i), start, c.rest, maxLength); cycle != nil {
+				best, maxLength = cycle, len(cycle)-1
 			}
 			if len(best) == 2 || f.steps > maxSteps {
 				break
@@ -119,29 +119,29 @@ func (f *finder) shortest(c class) []edge {
 	return nil
 }
 
-// back returns the shortest cycle of at most a number of edges that begins with an edge
+// closeCycle returns the shortest cycle of at most a number of edges that begins with an edge
 // and follows a walk. Edges that pass don't count.
-func (f *finder) back(first, start int32, w walk, most int) (cycle []edge) {
-	home := f.edges[first].from
+func (f *finder) closeCycle(first, start int32, w walk, maxLength int) (cycle []edge) {
+	origin := f.edges[first].from
 	f.search++
 	f.visited[start] = f.search
 	f.from[start] = first
 	f.before[start] = -1
 	now, next := []int32{start}, []int32(nil)
-	for length := 1; len(now) > 0 && length <= most && cycle == nil; length++ {
+	for length := 1; len(now) > 0 && length <= maxLength && cycle == nil; length++ {
 		for i := 0; i < len(now); i++ { // now grows
 			state := now[i]
-			if state == 2*home {
+			if state == 2*origin {
 				return f.path(state)
 			}
-			if w.kinds&ahead != 0 && length < most && cycle == nil && state/2 < f.transactions && f.earlier(state/2, home) {
-				cycle = append(f.path(state), edge{from: state / 2, to: home, kind: ahead})
+			if w.kinds&ahead != 0 && length < maxLength && cycle == nil && state/2 < f.transactions && f.earlier(state/2, origin) {
+				cycle = append(f.path(state), edge{from: state / 2, to: origin, kind: ahead})
 			}
 			out := f.out(state / 2)
 			f.steps += len(out)
 			for j := range out {
 				to, follows := w.step(state, &out[j])
-				if !follows || f.visited[to] == f.search || out[j].kind == ahead && length+2 > most {
+				if !follows || f.visited[to] == f.search || out[j].kind == ahead && length+2 > maxLength {
 					continue
 				}
 				f.visited[to] = f.search
@@ -185,7 +185,7 @@ func (f *finder) any(w walk) []edge {
 		e := &f.edges[i]
 		to, follows := w.step(2*e.from, e)
 		if follows && e.kind != pass && component[to] > 0 && component[to] == component[2*e.from] {
-			if cycle := f.back(int32(i), to, w, int(f.nodes)); cycle != nil {
+			if cycle := f.closeCycle(int32(i), to, w, int(f.nodes)); cycle != nil {
 				return cycle
 			}
 		}

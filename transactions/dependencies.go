@@ -9,21 +9,21 @@ import (
 
 // dependencies returns the graph of the committed transactions, as far as the order of
 // the versions is certain.
-func (x *index) dependencies() *graph {
-	l := x.level
-	g := &graph{transactions: int32(len(x.h)), nodes: int32(len(x.h))}
-	readers := x.readers()
-	for _, s := range x.sights {
-		if w := x.versions[s.version].writer; w != none && x.committed[w] {
+func (ix *index) dependencies() *graph {
+	l := ix.level
+	g := &graph{transactions: int32(len(ix.h)), nodes: int32(len(ix.h))}
+	readers := ix.readers()
+	for _, s := range ix.observations {
+		if w := ix.versions[s.version].writer; w != none && ix.committed[w] {
 			g.add(w, s.reader, wr, s.version)
 		}
 	}
-	for k, initial := range x.initial {
+	for k, initial := range ix.initial {
 		switch {
-		case x.lists[k]:
-			x.addList(g, int32(k), readers)
+		case ix.lists[k]:
+			ix.addList(g, int32(k), readers)
 		case l.skew != skewAny:
-			if writers := x.writers(int32(k), false); len(writers) > 0 && len(readers.of(initial)) > 0 {
+			if writers := ix.writers(int32(k), false); len(writers) > 0 && len(readers.of(initial)) > 0 {
 				all := newFan(g, writers)
 				for _, r := range readers.of(initial) {
 					all.add(r, rw, initial)
@@ -31,20 +31,20 @@ func (x *index) dependencies() *graph {
 			}
 		}
 	}
-	x.addInitial(g, readers)
+	ix.addInitial(g, readers)
 	if l.skew == skewAny {
-		x.addOverwrites(g)
+		ix.addOverwrites(g)
 	} else {
-		x.addUpdates(g, readers)
+		ix.addUpdates(g, readers)
 		if l.order == orderRealtime {
-			x.addTimely(g)
+			ix.addRealtimeVersionOrder(g)
 		}
 	}
 	switch l.order {
 	case orderProcess:
-		x.addClients(g)
+		ix.addClients(g)
 	case orderRealtime:
-		x.addTime(g)
+		ix.addTime(g)
 	}
 	g.finish()
 	return g
@@ -77,25 +77,25 @@ func group(n, numbers int, of func(i int) (number, item int32)) groups {
 }
 
 // readers returns the readers of each version.
-func (x *index) readers() groups {
-	return group(len(x.sights), len(x.versions), func(i int) (int32, int32) { return x.sights[i].version, x.sights[i].reader })
+func (ix *index) readers() groups {
+	return group(len(ix.observations), len(ix.versions), func(i int) (int32, int32) { return ix.observations[i].version, ix.observations[i].reader })
 }
 
 // addList adds the dependencies of a list. Reads show the order of its versions, except
 // for those after the last one that was read.
-func (x *index) addList(g *graph, k int32, readers groups) {
+func (ix *index) addList(g *graph, k int32, readers groups) {
 	var waiting []int32 // versions that the next writer replaces
 	replace := func(before, writer int32) {
-		if w := x.versions[before].writer; w != none && x.committed[w] {
+		if w := ix.versions[before].writer; w != none && ix.committed[w] {
 			g.add(w, writer, ww, before)
 		}
 		for _, r := range readers.of(before) {
 			g.add(r, writer, rw, before)
 		}
 	}
-	waiting = append(waiting, x.initial[k])
-	for _, v := range x.order[k] {
-		if w := x.versions[v].writer; w != none && x.committed[w] {
+	waiting = append(waiting, ix.initial[k])
+	for _, v := range ix.order[k] {
+		if w := ix.versions[v].writer; w != none && ix.committed[w] {
 			for _, before := range waiting {
 				replace(before, w)
 			}
@@ -103,13 +103,13 @@ func (x *index) addList(g *graph, k int32, readers groups) {
 		}
 		waiting = append(waiting, v)
 	}
-	unseen := x.writers(k, true)
+	unseen := ix.writers(k, true)
 	if len(unseen) == 0 {
 		return
 	}
 	last := newFan(g, unseen)
 	for _, before := range waiting {
-		if w := x.versions[before].writer; w != none && x.committed[w] {
+		if w := ix.versions[before].writer; w != none && ix.committed[w] {
 			last.add(w, ww, before)
 		}
 		for _, r := range readers.of(before) {
@@ -120,10 +120,10 @@ func (x *index) addList(g *graph, k int32, readers groups) {
 
 // writers returns the committed writers of a key, or only those of versions that no read
 // of the list shows.
-func (x *index) writers(k int32, unseen bool) []int32 {
+func (ix *index) writers(k int32, unseen bool) []int32 {
 	var all []int32
-	for _, v := range x.byKey.of(k) {
-		if v := &x.versions[v]; v.last && v.writer != none && x.committed[v.writer] && !(unseen && v.place > 0) {
+	for _, v := range ix.byKey.of(k) {
+		if v := &ix.versions[v]; v.last && v.writer != none && ix.committed[v.writer] && !(unseen && v.position > 0) {
 			all = append(all, v.writer)
 		}
 	}
@@ -169,39 +169,39 @@ func (f fan) add(from int32, kind dependency, version int32) {
 }
 
 // addClients adds the order of each client's transactions.
-func (x *index) addClients(g *graph) {
+func (ix *index) addClients(g *graph) {
 	last := make(map[int]int32)
-	for _, t := range x.byCall() {
-		client := x.h[t].Client
+	for _, t := range ix.byCall() {
+		client := ix.h[t].Client
 		if before, any := last[client]; any {
 			g.add(before, t, ahead, 0)
 		}
-		if x.h[t].Outcome == linearizability.OutcomeOK {
+		if ix.h[t].Outcome == linearizability.OutcomeOK {
 			last[client] = t
 		}
 	}
 }
 
-func (x *index) byCall() []int32 {
+func (ix *index) byCall() []int32 {
 	var all []int32
-	for t := range x.h {
-		if x.committed[t] {
+	for t := range ix.h {
+		if ix.committed[t] {
 			all = append(all, int32(t))
 		}
 	}
 	slices.SortStableFunc(all, func(a, b int32) int {
-		return cmp.Or(cmp.Compare(x.h[a].Call, x.h[b].Call), cmp.Compare(x.h[a].Return, x.h[b].Return))
+		return cmp.Or(cmp.Compare(ix.h[a].Call, ix.h[b].Call), cmp.Compare(ix.h[a].Return, ix.h[b].Return))
 	})
 	return all
 }
 
 // isAhead reports whether the level's order has a before b.
-func (x *index) isAhead(a, b int32) bool {
-	from, to := &x.h[a], &x.h[b]
+func (ix *index) isAhead(a, b int32) bool {
+	from, to := &ix.h[a], &ix.h[b]
 	if a == b || from.Outcome != linearizability.OutcomeOK {
 		return false
 	}
-	switch x.level.order {
+	switch ix.level.order {
 	case orderProcess:
 		return from.Client == to.Client && cmp.Or(cmp.Compare(from.Call, to.Call), cmp.Compare(from.Return, to.Return)) < 0
 	case orderRealtime:
@@ -212,25 +212,25 @@ func (x *index) isAhead(a, b int32) bool {
 
 // addTime adds the order of transactions that don't overlap. A chain of helper nodes
 // stands for the time.
-func (x *index) addTime(g *graph) {
-	calls := x.byCall()
+func (ix *index) addTime(g *graph) {
+	calls := ix.byCall()
 	var returns []int32
 	for _, t := range calls {
-		if x.h[t].Outcome == linearizability.OutcomeOK {
+		if ix.h[t].Outcome == linearizability.OutcomeOK {
 			returns = append(returns, t)
 		}
 	}
-	slices.SortStableFunc(returns, func(a, b int32) int { return cmp.Compare(x.h[a].Return, x.h[b].Return) })
+	slices.SortStableFunc(returns, func(a, b int32) int { return cmp.Compare(ix.h[a].Return, ix.h[b].Return) })
 	now := int32(none)
 	for _, t := range calls {
-		if len(returns) > 0 && x.h[returns[0]].Return < x.h[t].Call {
+		if len(returns) > 0 && ix.h[returns[0]].Return < ix.h[t].Call {
 			before := now
 			now = g.node()
 			if before != none {
 				g.add(before, now, pass, 0)
 			}
 		}
-		for len(returns) > 0 && x.h[returns[0]].Return < x.h[t].Call {
+		for len(returns) > 0 && ix.h[returns[0]].Return < ix.h[t].Call {
 			g.add(returns[0], now, ahead, 0)
 			returns = returns[1:]
 		}

@@ -83,8 +83,8 @@ func (g *graph) out(node int32) []edge { return g.edges[g.first[node]:g.first[no
 // walk says which paths are followed.
 type walk struct {
 	kinds dependency
-	// apart forbids two anti-dependencies in a row.
-	apart bool
+	// nonadjacent forbids two anti-dependencies in a row.
+	nonadjacent bool
 }
 
 // A state is a node, and whether the last edge to it was an anti-dependency.
@@ -100,7 +100,7 @@ func (w walk) step(state int32, e *edge) (next int32, follows bool) {
 	switch {
 	case e.kind&(w.kinds|pass) == 0 || e.timed && w.kinds&ahead == 0:
 		return 0, false
-	case !w.apart:
+	case !w.nonadjacent:
 		return stateOf(e.to, false), true
 	case e.kind == pass:
 		return stateOf(e.to, state&1 == 1), true

@@ -7,16 +7,16 @@ import (
 
 // addInitial puts the initial state of each key before all other writes. Most levels
 // don't keep the order of time, so an early return wouldn't do that.
-func (x *index) addInitial(g *graph, readers groups) {
-	for k, first := range x.given {
+func (ix *index) addInitial(g *graph, readers groups) {
+	for k, first := range ix.given {
 		if first == none {
 			continue
 		}
-		initial := x.versions[first].writer
-		others := slices.DeleteFunc(x.writers(int32(k), false), func(t int32) bool { return t == initial })
+		initial := ix.versions[first].writer
+		others := slices.DeleteFunc(ix.writers(int32(k), false), func(t int32) bool { return t == initial })
 		writers := newFan(g, others)
 		writers.add(initial, ww, first)
-		if x.lists[k] || x.level.skew == skewAny {
+		if ix.lists[k] || ix.level.skew == skewAny {
 			continue
 		}
 		for _, r := range readers.of(first) {
@@ -26,8 +26,8 @@ func (x *index) addInitial(g *graph, readers groups) {
 }
 
 // checkInitial checks that a read doesn't show a key as it was before its initial state.
-func (x *index) checkInitial(t, k int32, s *Step) {
-	if first := x.given[k]; first != none && len(s.Seen) == 0 {
-		x.report("garbage-read", fmt.Sprintf("T1 read nothing in key %s, but the key had a value from the start", s.Key), t, x.versions[first].writer)
+func (ix *index) checkInitial(t, k int32, s *Step) {
+	if first := ix.given[k]; first != none && len(s.Seen) == 0 {
+		ix.report("garbage-read", fmt.Sprintf("T1 read nothing in key %s, but the key had a value from the start", s.Key), t, ix.versions[first].writer)
 	}
 }

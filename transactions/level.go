@@ -69,9 +69,9 @@ var aliases = map[string]string{
 	"pl-2l": "monotonic-view", "pl-msr": "monotonic-snapshot-read",
 }
 
-// ofOperations are conditions for single operations, which forbid no anomaly of
+// singleOperationModels are conditions for single operations, which forbid no anomaly of
 // transactions.
-var ofOperations = []string{"causal", "pram", "monotonic-reads", "monotonic-writes", "read-your-writes", "writes-follow-reads"}
+var singleOperationModels = []string{"causal", "pram", "monotonic-reads", "monotonic-writes", "read-your-writes", "writes-follow-reads"}
 
 // ParseLevel returns the level with one of Jepsen's names, such as "snapshot-isolation".
 func ParseLevel(name string) (Level, error) {
@@ -82,7 +82,7 @@ func ParseLevel(name string) (Level, error) {
 	if _, known := rare[folded]; known {
 		return Level{name: folded, rare: true}, nil
 	}
-	if slices.Contains(ofOperations, folded) {
+	if slices.Contains(singleOperationModels, folded) {
 		return Level{}, fmt.Errorf("%s is a condition for single operations; for transactions, type causal-cerone or strong-session-serializable", folded)
 	}
 	if l := levelOf(folded); l.name != "" {

@@ -8,13 +8,13 @@ import (
 )
 
 func TestLookupBeyondTheChain(t *testing.T) {
-	x := &index{lookup: lookup{chains: make([]chain, 2), others: map[writing]int32{}}}
-	const writes = 4 * longestChain
+	x := &index{lookup: lookup{chains: make([]chain, 2), others: map[versionKey]int32{}}}
+	const writes = 4 * maxChainLength
 	for i := range writes {
 		key, value := int32(i%2), strconv.Itoa(i/2)
 		_, found := x.find(key, value)
 		require.False(t, found, i)
-		x.enter(version{key: key, value: value})
+		x.addVersion(version{key: key, value: value})
 	}
 	for i := range writes {
 		number, found := x.find(int32(i%2), strconv.Itoa(i/2))

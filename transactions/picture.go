@@ -12,15 +12,15 @@ func (r Report) SVG(a Anomaly) string {
 	const (
 		width, left = 900, 90
 		box, gap    = 44, 40
-		letter      = 6.7 // width of a letter
+		charWidth   = 6.7 // width of a letter
 	)
 	rows := a.Transactions[:min(len(a.Transactions), maxRows)]
 	height := 50 + len(rows)*(box+gap)
 	var b strings.Builder
 	text := func(x, y int, class, format string, arguments ...any) {
 		words := []rune(fmt.Sprintf(format, arguments...))
-		if most := int(float64(width-x-10) / letter); len(words) > most {
-			words = append(words[:most-3], []rune("...")...)
+		if maxChars := int(float64(width-x-10) / charWidth); len(words) > maxChars {
+			words = append(words[:maxChars-3], []rune("...")...)
 		}
 		fmt.Fprintf(&b, `<text x="%d" y="%d" class="%s">%s</text>`+"\n", x, y, class, html.EscapeString(string(words)))
 	}
@@ -37,8 +37,8 @@ func (r Report) SVG(a Anomaly) string {
 	for i, t := range rows {
 		y := 40 + i*(box+gap)
 		fmt.Fprintf(&b, `<rect x="%d" y="%d" width="%d" height="%d" rx="5" fill="#eef3fb" stroke="#44628f"/>`+"\n", left, y, width-left-10, box)
-		place, steps, _ := strings.Cut(r.Row(t), ": ")
-		text(left+10, y+17, "", "T%d  %s", i+1, place)
+		location, steps, _ := strings.Cut(r.Row(t), ": ")
+		text(left+10, y+17, "", "T%d  %s", i+1, location)
 		text(left+10, y+35, "step", "%s", steps)
 		if i < len(a.Reasons) {
 			text(left+40, y+box+24, "why", "%s: %s", a.Edges[i], a.Reasons[i])

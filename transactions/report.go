@@ -78,7 +78,7 @@ func Check(h History, l Level, timeout time.Duration) (Report, error) {
 	g := x.dependencies()
 	found, also := x.cycles(g), ""
 	report.Verdict = linearizability.VerdictOK
-	if len(found) == 0 && len(x.anomalies) == 0 && x.isOpen() && !x.isTimely(g) {
+	if len(found) == 0 && len(x.anomalies) == 0 && x.isOpen() && !x.hasRealtimeOrder(g) {
 		report.Verdict, found, also = x.search(g, time.Now().Add(timeout))
 	}
 	for _, cycle := range found {
@@ -101,56 +101,56 @@ func Check(h History, l Level, timeout time.Duration) (Report, error) {
 	return report, nil
 }
 
-// isTimely reports whether an order that keeps the order of time is found quickly. Most
+// hasRealtimeOrder reports whether an order that keeps the order of time is found quickly. Most
 // databases keep it, also if the level doesn't require it. The graph has no cycle.
-func (x *index) isTimely(g *graph) bool {
-	timely := *x
-	if x.level.order != orderRealtime {
-		timely.level.order = orderRealtime
-		g = timely.dependencies()
-		if _, cyclic := g.components(timely.level.walk()); cyclic {
+func (ix *index) hasRealtimeOrder(g *graph) bool {
+	realtime := *ix
+	if ix.level.order != orderRealtime {
+		realtime.level.order = orderRealtime
+		g = realtime.dependencies()
+		if _, cyclic := g.components(realtime.level.walk()); cyclic {
 			return false
 		}
 	}
-	return timely.schedule(g, 20*len(x.h)+1000, time.Now().Add(time.Hour)) == linearizability.VerdictOK
+	return realtime.schedule(g, 20*len(ix.h)+1000, time.Now().Add(time.Hour)) == linearizability.VerdictOK
 }
 
 // search decides a history in which the order of some versions is open.
-func (x *index) search(g *graph, end time.Time) (verdict linearizability.Verdict, found [][]edge, also string) {
+func (ix *index) search(g *graph, end time.Time) (verdict linearizability.Verdict, found [][]edge, also string) {
 	for _, extra := range []dependency{0, ahead} {
-		x.saturate(g, walk{kinds: ww | wr | extra})
-		found = x.cycles(g)
+		ix.saturate(g, walk{kinds: ww | wr | extra})
+		found = ix.cycles(g)
 		if found != nil {
 			return linearizability.VerdictViolation, found, ""
 		}
 	}
 	all := *g // finish doesn't change the slices that it finds
-	x.saturate(&all, x.level.walk())
-	if _, cyclic := all.components(x.level.walk()); !cyclic {
-		verdict = x.schedule(&all, math.MaxInt, end)
+	ix.saturate(&all, ix.level.walk())
+	if _, cyclic := all.components(ix.level.walk()); !cyclic {
+		verdict = ix.schedule(&all, math.MaxInt, end)
 		if verdict != linearizability.VerdictViolation {
 			return verdict, nil, ""
 		}
 	}
-	x.complete(g)
-	return linearizability.VerdictViolation, x.cycles(g), "in one order of the writes; every other order has a cycle too"
+	ix.complete(g)
+	return linearizability.VerdictViolation, ix.cycles(g), "in one order of the writes; every other order has a cycle too"
 }
 
 // isOpen reports whether a graph without a cycle is no proof: if the order of some
 // versions is unknown, and matters at the level.
-func (x *index) isOpen() bool {
-	skew := x.level.skew
-	return skew == skewAdjacent || skew == skewNone && slices.Contains(x.lists, false)
+func (ix *index) isOpen() bool {
+	skew := ix.level.skew
+	return skew == skewAdjacent || skew == skewNone && slices.Contains(ix.lists, false)
 }
 
 // explain turns a cycle into an anomaly.
-func (x *index) explain(cycle []edge) Anomaly {
-	a := Anomaly{Name: x.level.cycleName(cycle)}
+func (ix *index) explain(cycle []edge) Anomaly {
+	a := Anomaly{Name: ix.level.cycleName(cycle)}
 	keys := make(map[int32]bool)
 	for i, e := range cycle {
 		this, next := fmt.Sprint("T", i+1), fmt.Sprint("T", (i+1)%len(cycle)+1)
-		v := &x.versions[e.version]
-		kind, reason := x.reason(&e, this, next)
+		v := &ix.versions[e.version]
+		kind, reason := ix.reason(&e, this, next)
 		a.Transactions = append(a.Transactions, int(e.from))
 		a.Edges = append(a.Edges, kind)
 		a.Reasons = append(a.Reasons, reason)
@@ -170,31 +170,31 @@ func (x *index) explain(cycle []edge) Anomaly {
 }
 
 // reason returns the name of a dependency, and a sentence that proves it.
-func (x *index) reason(e *edge, this, next string) (kind, sentence string) {
-	from, to := &x.h[e.from], &x.h[e.to]
+func (ix *index) reason(e *edge, this, next string) (kind, sentence string) {
+	from, to := &ix.h[e.from], &ix.h[e.to]
 	switch {
-	case e.kind == ahead && x.level.order == orderRealtime:
+	case e.kind == ahead && ix.level.order == orderRealtime:
 		return "realtime", fmt.Sprintf("%s returned at %d, before %s was called at %d", this, from.Return, next, to.Call)
 	case e.kind == ahead:
 		return "process", fmt.Sprintf("client %d called %s after %s", from.Client, next, this)
 	}
-	v := &x.versions[e.version]
-	wrote, key := "wrote", x.names[v.key]
-	if x.lists[v.key] {
+	v := &ix.versions[e.version]
+	wrote, key := "wrote", ix.names[v.key]
+	if ix.lists[v.key] {
 		wrote = "appended"
 	}
 	if e.kind == wr {
 		return "wr", fmt.Sprintf("%s read the %s that %s %s to key %s", next, v.value, this, wrote, key)
 	}
-	later := x.versions[x.written(e.to, v.key)].value
+	later := ix.versions[ix.written(e.to, v.key)].value
 	switch {
 	case e.kind == ww && e.timed:
 		return "ww", fmt.Sprintf("%s wrote %s to key %s before %s wrote %s, because later reads show %s", this, v.value, key, next, later, later)
-	case e.kind == ww && !x.lists[v.key] && x.updates(sight{e.to, e.version}):
+	case e.kind == ww && !ix.lists[v.key] && ix.updates(observation{e.to, e.version}):
 		return "ww", fmt.Sprintf("%s read the %s that %s wrote to key %s, and then replaced it by %s", next, v.value, this, key, later)
 	case e.kind == ww:
 		return "ww", fmt.Sprintf("%s %s %s to key %s before %s %s %s", this, wrote, v.value, key, next, wrote, later)
-	case x.lists[v.key]:
+	case ix.lists[v.key]:
 		return "rw", fmt.Sprintf("%s read key %s without the %s that %s appended", this, key, later, next)
 	case v.writer == none:
 		return "rw", fmt.Sprintf("%s read no value of key %s, to which %s wrote %s", this, key, next, later)

@@ -11,18 +11,18 @@ import (
 //
 // This takes time that grows with the square of the history, so it stops early if there
 // are thousands of transactions.
-func (x *index) saturate(g *graph, w walk) {
+func (ix *index) saturate(g *graph, w walk) {
 	reached := make([]int32, 2*g.nodes) // by state: the last writer from which a path led there
-	readers := x.readers()
+	readers := ix.readers()
 	steps, timed := 0, w.kinds&ahead != 0
 	for more := true; more; {
 		more = false
 		var fresh []edge
-		for k := range x.initial {
-			if x.lists[k] {
+		for k := range ix.initial {
+			if ix.lists[k] {
 				continue
 			}
-			writers := x.writers(int32(k), false)
+			writers := ix.writers(int32(k), false)
 			for _, b := range writers {
 				steps += g.reach(b, w, reached) + len(writers)
 				if steps > maxSteps {
@@ -33,15 +33,15 @@ func (x *index) saturate(g *graph, w walk) {
 					if other == b {
 						continue
 					}
-					v := x.written(other, int32(k))
-					before := comes(other) || w.apart && reached[2*other+1] == b+1
+					v := ix.written(other, int32(k))
+					before := comes(other) || w.nonadjacent && reached[2*other+1] == b+1
 					for _, r := range readers.of(v) { // b comes before a reader of v
 						before = before || r != b && comes(r)
 					}
 					if !before {
 						continue
 					}
-					own := x.written(b, int32(k))
+					own := ix.written(b, int32(k))
 					fresh = append(fresh, edge{b, other, own, ww, timed})
 					for _, r := range readers.of(own) {
 						fresh = append(fresh, edge{r, other, own, rw, timed})
@@ -61,24 +61,24 @@ func (x *index) saturate(g *graph, w walk) {
 }
 
 // complete orders all versions whose order is open, without contradicting the graph.
-func (x *index) complete(g *graph) {
-	place := g.topological(walk{kinds: ww | wr | ahead})
-	readers := x.readers()
-	for k, initial := range x.initial {
-		writers := x.writers(int32(k), x.lists[k])
-		slices.SortFunc(writers, func(a, b int32) int { return cmp.Compare(place[a], place[b]) })
+func (ix *index) complete(g *graph) {
+	position := g.topological(walk{kinds: ww | wr | ahead})
+	readers := ix.readers()
+	for k, initial := range ix.initial {
+		writers := ix.writers(int32(k), ix.lists[k])
+		slices.SortFunc(writers, func(a, b int32) int { return cmp.Compare(position[a], position[b]) })
 		before := initial
-		if order := x.order[k]; len(order) > 0 {
+		if order := ix.order[k]; len(order) > 0 {
 			before = order[len(order)-1]
 		}
 		for _, t := range writers {
-			if w := x.versions[before].writer; w != none && x.committed[w] {
+			if w := ix.versions[before].writer; w != none && ix.committed[w] {
 				g.add(w, t, ww, before)
 			}
 			for _, r := range readers.of(before) {
 				g.add(r, t, rw, before)
 			}
-			before = x.written(t, int32(k))
+			before = ix.written(t, int32(k))
 		}
 	}
 	g.finish()
@@ -104,9 +104,9 @@ func (g *graph) topological(w walk) []int32 {
 			order = append(order, n)
 		}
 	}
-	place := make([]int32, g.nodes)
+	position := make([]int32, g.nodes)
 	for i := 0; i < len(order); i++ {
-		place[order[i]] = int32(i)
+		position[order[i]] = int32(i)
 		eachSuccessor(order[i], func(to int32) {
 			missing[to]--
 			if missing[to] == 0 {
@@ -114,7 +114,7 @@ func (g *graph) topological(w walk) []int32 {
 			}
 		})
 	}
-	return place
+	return position
 }
 
 // has reports whether a finished graph has an edge.
@@ -130,7 +130,7 @@ func (g *graph) has(e edge) bool {
 // reach marks the states after the commit of a transaction, and returns how many edges
 // it followed.
 func (g *graph) reach(from int32, w walk, reached []int32) (steps int) {
-	start := stateOf(from, w.apart)
+	start := stateOf(from, w.nonadjacent)
 	work := []int32{start}
 	for len(work) > 0 {
 		state := work[len(work)-1]

@@ -48,13 +48,13 @@ const (
 
 // schedule reports whether there is an order. It returns VerdictUnknown after a number of
 // events or a time.
-func (x *index) schedule(g *graph, most int, end time.Time) linearizability.Verdict {
-	s := &scheduler{index: x, graph: g, split: x.level.skew == skewAdjacent, failed: make(map[uint64]bool), passed: make([]int, len(x.initial))}
+func (ix *index) schedule(g *graph, maxEvents int, end time.Time) linearizability.Verdict {
+	s := &scheduler{index: ix, graph: g, split: ix.level.skew == skewAdjacent, failed: make(map[uint64]bool), passed: make([]int, len(ix.initial))}
 	s.prepare()
 	var done []choice
 	now := choice{after: s.next[0]}
 	for steps := 1; s.next[0] != 0; steps++ {
-		if steps > most || steps%1024 == 0 && (time.Now().After(end) || len(s.failed) > maxFailed) {
+		if steps > maxEvents || steps%1024 == 0 && (time.Now().After(end) || len(s.failed) > maxFailed) {
 			return linearizability.VerdictUnknown
 		}
 		now = s.choose(now)
@@ -123,9 +123,9 @@ func (s *scheduler) prepare() {
 	s.writers = make([]int32, len(s.initial))
 	s.locked = make([]bool, len(s.initial))
 	s.waiting = make([]int32, len(s.versions))
-	for _, sight := range s.sights {
-		s.access[sight.reader].reads = append(s.access[sight.reader].reads, sight.version)
-		s.waiting[sight.version]++
+	for _, observation := range s.observations {
+		s.access[observation.reader].reads = append(s.access[observation.reader].reads, observation.version)
+		s.waiting[observation.version]++
 	}
 	for i, v := range s.versions {
 		if v.writer != none && v.last && s.committed[v.writer] {

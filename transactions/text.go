@@ -88,13 +88,13 @@ func (r Report) Row(t int) string {
 	if len(r.Lines) > 0 && r.Lines[t] == 0 {
 		return "initial state: " + tx.String()
 	}
-	place := fmt.Sprintf("transaction %d", t+1)
+	location := fmt.Sprintf("transaction %d", t+1)
 	if len(r.Lines) > 0 {
-		place = fmt.Sprintf("line %d", r.Lines[t])
+		location = fmt.Sprintf("line %d", r.Lines[t])
 	}
 	state := ""
 	if tx.Outcome != linearizability.OutcomeOK {
 		state = ", " + tx.Outcome.String()
 	}
-	return fmt.Sprintf("%s, client %s%s: %v", place, cmp.Or(r.Names[tx.Client], strconv.Itoa(tx.Client)), state, tx)
+	return fmt.Sprintf("%s, client %s%s: %v", location, cmp.Or(r.Names[tx.Client], strconv.Itoa(tx.Client)), state, tx)
 }

@@ -14,10 +14,10 @@ import (
 // addOverwrites assumes that writes follow reads, like Elle's option wfr-keys: if a
 // transaction reads a register and then writes it, its version is newer than the one that
 // it read. Stronger levels have addUpdates instead.
-func (x *index) addOverwrites(g *graph) {
-	for _, s := range x.sights {
-		v := &x.versions[s.version]
-		if !x.lists[v.key] && v.last && v.writer != none && x.committed[v.writer] && x.updates(s) {
+func (ix *index) addOverwrites(g *graph) {
+	for _, s := range ix.observations {
+		v := &ix.versions[s.version]
+		if !ix.lists[v.key] && v.last && v.writer != none && ix.committed[v.writer] && ix.updates(s) {
 			g.add(v.writer, s.reader, ww, s.version)
 		}
 	}
@@ -25,31 +25,31 @@ func (x *index) addOverwrites(g *graph) {
 
 // followLongestReads takes the order of each list whose reads contradict each other from
 // its longest read, as Elle does. Only read uncommitted allows such reads.
-func (x *index) followLongestReads() {
-	if !slices.Contains(x.forked, true) {
+func (ix *index) followLongestReads() {
+	if !slices.Contains(ix.forked, true) {
 		return
 	}
-	longest := make([][]string, len(x.initial))
-	for t := range x.h {
-		for _, s := range x.h[t].Steps {
-			k := x.keys[s.Key]
-			if x.committed[t] && len(s.Seen) > len(longest[k]) {
+	longest := make([][]string, len(ix.initial))
+	for t := range ix.h {
+		for _, s := range ix.h[t].Steps {
+			k := ix.keys[s.Key]
+			if ix.committed[t] && len(s.Seen) > len(longest[k]) {
 				longest[k] = s.Seen
 			}
 		}
 	}
-	for k, forked := range x.forked {
+	for k, forked := range ix.forked {
 		if !forked {
 			continue
 		}
-		for _, v := range x.order[k] {
-			x.versions[v].place = 0
+		for _, v := range ix.order[k] {
+			ix.versions[v].position = 0
 		}
-		x.order[k] = nil
+		ix.order[k] = nil
 		for _, value := range longest[k] {
-			if v, known := x.find(int32(k), value); known && x.versions[v].place == 0 {
-				x.order[k] = append(x.order[k], v)
-				x.versions[v].place = int32(len(x.order[k]))
+			if v, known := ix.find(int32(k), value); known && ix.versions[v].position == 0 {
+				ix.order[k] = append(ix.order[k], v)
+				ix.versions[v].position = int32(len(ix.order[k]))
 			}
 		}
 	}
@@ -58,11 +58,11 @@ func (x *index) followLongestReads() {
 // doubt returns why a history without a cycle still gets no verdict, or "". Read
 // uncommitted allows reads of aborted writes. So a read doesn't prove that a transaction of
 // unknown outcome has committed, and a cycle through it is only possible.
-func (x *index) doubt() (string, error) {
-	if !x.readsUnknown {
+func (ix *index) doubt() (string, error) {
+	if !ix.readsUnknown {
 		return "", nil
 	}
-	presumed, err := newIndex(x.h, x.level, true)
+	presumed, err := newIndex(ix.h, ix.level, true)
 	if err != nil {
 		return "", err
 	}
@@ -70,20 +70,20 @@ func (x *index) doubt() (string, error) {
 	if len(found) == 0 {
 		return "", nil
 	}
-	return fmt.Sprintf("there is a write cycle (%s) if the transactions of unknown outcome have committed", x.level.cycleName(found[0])), nil
+	return fmt.Sprintf("there is a write cycle (%s) if the transactions of unknown outcome have committed", ix.level.cycleName(found[0])), nil
 }
 
 // unexamined says where a history without a cycle can hide one, or returns "".
-func (x *index) unexamined() string {
-	if x.level.skew != skewAny {
+func (ix *index) unexamined() string {
+	if ix.level.skew != skewAny {
 		return ""
 	}
 	var gaps []string
-	if n := x.countUnordered(); n > 0 {
+	if n := ix.countUnordered(); n > 0 {
 		gaps = append(gaps, fmt.Sprintf("no read shows the order of the writes to %s, so a write cycle (G0) can be hidden there", count(n, "register")))
 	}
 	forks := 0
-	for _, forked := range x.forked {
+	for _, forked := range ix.forked {
 		if forked {
 			forks++
 		}
@@ -96,17 +96,17 @@ func (x *index) unexamined() string {
 
 // countUnordered returns the number of registers whose writes don't form a single chain,
 // in which each transaction has read the version of the one before.
-func (x *index) countUnordered() int {
-	replaced := make([]bool, len(x.versions))
-	for _, s := range x.sights {
-		replaced[s.version] = replaced[s.version] || x.updates(s)
+func (ix *index) countUnordered() int {
+	replaced := make([]bool, len(ix.versions))
+	for _, s := range ix.observations {
+		replaced[s.version] = replaced[s.version] || ix.updates(s)
 	}
 	unordered := 0
-	for k, isList := range x.lists {
+	for k, isList := range ix.lists {
 		ends := 0
-		for _, number := range x.byKey.of(int32(k)) {
-			v := &x.versions[number]
-			if v.last && v.writer != none && x.h[v.writer].Outcome == linearizability.OutcomeOK && !x.h[v.writer].Initial && !replaced[number] {
+		for _, number := range ix.byKey.of(int32(k)) {
+			v := &ix.versions[number]
+			if v.last && v.writer != none && ix.h[v.writer].Outcome == linearizability.OutcomeOK && !ix.h[v.writer].Initial && !replaced[number] {
 				ends++
 			}
 		}

@@ -79,7 +79,7 @@ func (c *checker) sort() {
 	for i := range c.operations {
 		o := &c.operations[i]
 		switch {
-		case o.refusal != accepted || o.kind == other || o.kind == compact:
+		case o.rejection != accepted || o.kind == other || o.kind == compact:
 			continue
 		case o.revision > 0:
 			c.known = append(c.known, int32(i))
@@ -141,17 +141,17 @@ func (c *checker) wrote(o *operation) bool {
 
 // from returns the place in known of the first operation with a revision or a later one.
 func (c *checker) from(revision int64) int {
-	place, _ := slices.BinarySearchFunc(c.known, revision, func(i int32, r int64) int { return cmp.Compare(c.operations[i].revision, r) })
-	return place
+	index, _ := slices.BinarySearchFunc(c.known, revision, func(i int32, r int64) int { return cmp.Compare(c.operations[i].revision, r) })
+	return index
 }
 
 // tooLate returns an operation that showed a revision before another one was called.
 func (c *checker) tooLate(o *operation, revision int64) (other int32, late bool) {
-	place := c.from(revision)
-	if place == len(c.known) {
+	index := c.from(revision)
+	if index == len(c.known) {
 		return 0, false
 	}
-	other = c.first[place]
+	other = c.first[index]
 	return other, c.returned(other) < o.call
 }
 
@@ -239,7 +239,7 @@ func (c *checker) search() Report {
 		}
 		g := &gaps[len(gaps)-1]
 		c.free(g)
-		c.back(g.changes, g.revision-1)
+		c.rollback(g.changes, g.revision-1)
 		writer, found := c.candidate(g)
 		if !found {
 			fail(g.revision, c.missing(g.revision))
@@ -272,8 +272,8 @@ func (c *checker) reportUnexamined(start int64) Report {
 		}
 		return unknown("%s got an event from before the history, which begins at revision %d", lower(c.watchName(&c.watches[c.observed[0].watch])), start)
 	}
-	for place, i := range c.lost {
-		if c.operations[i].persisted && !c.used[place] {
+	for index, i := range c.lost {
+		if c.operations[i].persisted && !c.used[index] {
 			return unknown("%s was persisted, but no response shows where", lower(c.name(i)))
 		}
 	}
@@ -313,11 +313,11 @@ func (c *checker) mayExpire(o *operation) bool {
 // missing says that a revision has no writer.
 func (c *checker) missing(revision int64) string {
 	shown := ""
-	if place := c.from(revision); place < len(c.known) {
-		i := c.known[place]
+	if index := c.from(revision); index < len(c.known) {
+		i := c.known[index]
 		shown = fmt.Sprintf("%s returned revision %d", lower(c.name(i)), c.operations[i].revision)
-	} else if place := len(c.stale) - 1; place >= 0 && c.operations[c.stale[place]].argument >= revision {
-		shown = fmt.Sprintf("%s read revision %d", lower(c.name(c.stale[place])), c.operations[c.stale[place]].argument)
+	} else if index := len(c.stale) - 1; index >= 0 && c.operations[c.stale[index]].argument >= revision {
+		shown = fmt.Sprintf("%s read revision %d", lower(c.name(c.stale[index])), c.operations[c.stale[index]].argument)
 	} else {
 		w := slices.MaxFunc(c.watches, func(a, b watch) int { return cmp.Compare(a.last, b.last) })
 		shown = fmt.Sprintf("%s got revision %d", lower(c.watchName(&w)), w.last)
@@ -358,26 +358,26 @@ func (c *checker) blame(i int32, wrong string) string {
 // readers checks the responses of clients that saw a revision and didn't write it.
 func (c *checker) readers(revision int64) string {
 	writer, written := c.writers[revision]
-	for place := c.from(revision); place < len(c.known) && c.operations[c.known[place]].revision == revision; place++ {
-		i := c.known[place]
+	for index := c.from(revision); index < len(c.known) && c.operations[c.known[index]].revision == revision; index++ {
+		i := c.known[index]
 		if revoker, chosen := c.revokers[revision]; written && i == writer || chosen && i == revoker {
 			continue
 		}
 		changes := len(c.undo)
 		changed, wrong := c.run(&c.operations[i])
 		if changed {
-			c.back(changes, revision)
+			c.rollback(changes, revision)
 			wrong = fmt.Sprintf("it changed keys, but revision %d had been written before", revision)
 		}
 		if wrong != "" {
 			return c.blame(i, wrong)
 		}
 	}
-	place, _ := slices.BinarySearchFunc(c.stale, revision, func(i int32, r int64) int { return cmp.Compare(c.operations[i].argument, r) })
-	for ; place < len(c.stale) && c.operations[c.stale[place]].argument == revision; place++ {
-		o := &c.operations[c.stale[place]]
+	index, _ := slices.BinarySearchFunc(c.stale, revision, func(i int32, r int64) int { return cmp.Compare(c.operations[i].argument, r) })
+	for ; index < len(c.stale) && c.operations[c.stale[index]].argument == revision; index++ {
+		o := &c.operations[c.stale[index]]
 		if _, wrong := c.follow(o, o.then); wrong != "" {
-			return c.blame(c.stale[place], wrong)
+			return c.blame(c.stale[index], wrong)
 		}
 	}
 	return ""
@@ -386,10 +386,10 @@ func (c *checker) readers(revision int64) string {
 // name describes an operation with its place.
 func (c *checker) name(i int32) string {
 	o := &c.operations[i]
-	return fmt.Sprintf("The %s of client %d in %s", c.describe(o), o.client, c.place(o.line, o.file))
+	return fmt.Sprintf("The %s of client %d in %s", c.describe(o), o.client, c.location(o.line, o.file))
 }
 
-func (h *History) place(line, file int32) string {
+func (h *History) location(line, file int32) string {
 	if len(h.files) > 1 {
 		return fmt.Sprintf("line %d of %s", line, h.files[file])
 	}

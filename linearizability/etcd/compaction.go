@@ -18,9 +18,9 @@ type floor struct {
 func floorOf(o *operation) (revision int64, shows bool) {
 	switch {
 	case o.unknown:
-	case o.kind == compact && o.refusal != future:
+	case o.kind == compact && o.rejection != future:
 		return o.argument, true
-	case o.kind == read && o.refusal == compacted:
+	case o.kind == read && o.rejection == compacted:
 		return o.argument + 1, true
 	}
 	return 0, false
@@ -36,7 +36,7 @@ func (c *checker) checkOldRevisions() string {
 		if revision, shows := floorOf(o); shows {
 			floors = append(floors, floor{int32(i), revision})
 		}
-		if o.kind == compact && o.refusal == accepted {
+		if o.kind == compact && o.rejection == accepted {
 			compactions = append(compactions, o)
 		}
 	}
@@ -50,7 +50,7 @@ func (c *checker) checkOldRevisions() string {
 	complete := len(c.known) == 0 || c.start() == 1
 	for i := range c.operations {
 		o := &c.operations[i]
-		if o.unknown || o.kind != compact && (o.kind != read || o.argument == 0 && o.refusal == accepted) {
+		if o.unknown || o.kind != compact && (o.kind != read || o.argument == 0 && o.rejection == accepted) {
 			continue
 		}
 		before := floor{revision: math.MinInt64}
@@ -61,11 +61,11 @@ func (c *checker) checkOldRevisions() string {
 		explains := func(other *operation) bool { return other.argument >= needed && other.call <= o.ret }
 		wrong := ""
 		switch other, exists := c.tooLate(o, o.argument); {
-		case o.refusal == future && exists:
+		case o.rejection == future && exists:
 			wrong = fmt.Sprintf("it called revision %d a future one, but %s had returned revision %d", o.argument, lower(c.name(other)), c.operations[other].revision)
-		case o.refusal == compacted && (o.kind == read && o.argument == 0 || complete && !slices.ContainsFunc(compactions, explains)):
+		case o.rejection == compacted && (o.kind == read && o.argument == 0 || complete && !slices.ContainsFunc(compactions, explains)):
 			wrong = fmt.Sprintf("it called revision %d compacted, but no compaction that had been called explains that", o.argument)
-		case o.refusal != accepted:
+		case o.rejection != accepted:
 		case o.argument < before.revision || o.kind == compact && o.argument == before.revision:
 			wrong = fmt.Sprintf("it succeeded for revision %d, but %s had shown a compaction up to revision %d", o.argument, lower(c.name(before.by)), before.revision)
 		case o.kind == read && o.revision > 0 && o.argument > o.revision:

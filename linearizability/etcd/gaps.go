@@ -27,8 +27,8 @@ type clues struct {
 	removals map[int64]int32
 	removers map[int32][]int32
 	revokers []int32
-	// eras are the known versions of the keys that lost writes change.
-	eras map[int32][]era
+	// epochs are the known versions of the keys that lost writes change.
+	epochs map[int32][]epoch
 	// reserved are the places in lost of writes that a read shows at another revision.
 	reserved []bool
 	// plan contains keys that must have been written at a gap or near it, and spare the
@@ -37,12 +37,12 @@ type clues struct {
 	spare map[int32][]int32
 }
 
-// era begins with a known write of a key.
-type era struct {
-	revision int64
-	quiet    int64 // the last revision at which a read showed the same version
-	version  int64 // or 0 if no read showed it
-	open     bool  // whether no later version is known, so that there may be more writes
+// epoch begins with a known write of a key.
+type epoch struct {
+	revision       int64
+	unchangedUntil int64 // the last revision at which a read showed the same version
+	version        int64 // or 0 if no read showed it
+	open           bool  // whether no later version is known, so that there may be more writes
 }
 
 // prepare collects the clues.
@@ -52,33 +52,33 @@ func (c *checker) prepare(start, last int64) {
 	}
 	c.clues = clues{
 		proofs: make(map[int64]pair), puts: make(map[[2]int32][]int32), removals: make(map[int64]int32), removers: make(map[int32][]int32),
-		eras: make(map[int32][]era), reserved: make([]bool, len(c.lost)), plan: make(map[int64]int32), spare: make(map[int32][]int32),
+		epochs: make(map[int32][]epoch), reserved: make([]bool, len(c.lost)), plan: make(map[int64]int32), spare: make(map[int32][]int32),
 	}
 	for _, o := range c.observed {
 		if _, known := c.writers[o.revision]; !known && o.removed {
 			c.clues.removals[o.revision] = o.key
 		}
 	}
-	for place, i := range c.lost {
+	for index, i := range c.lost {
 		o := &c.operations[i]
 		if o.kind == revoke {
-			c.clues.revokers = append(c.clues.revokers, int32(place))
+			c.clues.revokers = append(c.clues.revokers, int32(index))
 		}
 		for _, branch := range []span{o.then, o.otherwise} {
 			for _, s := range c.steps[branch.first:branch.end] {
 				if s.kind == put {
-					c.clues.puts[[2]int32{s.key, s.value}] = append(c.clues.puts[[2]int32{s.key, s.value}], int32(place))
-					c.clues.eras[s.key] = []era{{revision: start}}
+					c.clues.puts[[2]int32{s.key, s.value}] = append(c.clues.puts[[2]int32{s.key, s.value}], int32(index))
+					c.clues.epochs[s.key] = []epoch{{revision: start}}
 				}
 				if s.kind == remove {
-					c.clues.removers[s.key] = append(c.clues.removers[s.key], int32(place))
+					c.clues.removers[s.key] = append(c.clues.removers[s.key], int32(index))
 				}
 			}
 		}
 	}
-	c.findEras(start)
-	for _, eras := range c.clues.eras {
-		slices.SortFunc(eras, func(a, b era) int { return cmp.Compare(a.revision, b.revision) })
+	c.findEpochs(start)
+	for _, epochs := range c.clues.epochs {
+		slices.SortFunc(epochs, func(a, b epoch) int { return cmp.Compare(a.revision, b.revision) })
 	}
 	c.findVersions()
 	for _, p := range c.clues.proofs {
@@ -97,11 +97,11 @@ func (c *checker) prepare(start, last int64) {
 	c.plan(gaps)
 }
 
-// findEras finds the known writes of the keys.
-func (c *checker) findEras(start int64) {
+// findEpochs finds the known writes of the keys.
+func (c *checker) findEpochs(start int64) {
 	add := func(key int32, revision int64) {
-		if eras, lost := c.clues.eras[key]; lost {
-			c.clues.eras[key] = append(eras, era{revision: revision})
+		if epochs, lost := c.clues.epochs[key]; lost {
+			c.clues.epochs[key] = append(epochs, epoch{revision: revision})
 		}
 	}
 	for revision, i := range c.writers {
@@ -128,10 +128,10 @@ func (c *checker) findEras(start int64) {
 // findVersions notes what reads show about the eras.
 func (c *checker) findVersions() {
 	c.eachPair(func(revision int64, p pair) {
-		eras := c.clues.eras[p.key]
-		i, found := slices.BinarySearchFunc(eras, p.revision, func(e era, r int64) int { return cmp.Compare(e.revision, r) })
+		epochs := c.clues.epochs[p.key]
+		i, found := slices.BinarySearchFunc(epochs, p.revision, func(e epoch, r int64) int { return cmp.Compare(e.revision, r) })
 		if found {
-			eras[i].quiet, eras[i].version = max(eras[i].quiet, revision), max(eras[i].version, p.version)
+			epochs[i].unchangedUntil, epochs[i].version = max(epochs[i].unchangedUntil, revision), max(epochs[i].version, p.version)
 		}
 	})
 }
@@ -162,25 +162,25 @@ func (c *checker) eachPair(visit func(revision int64, p pair)) {
 
 // fit says how well a lost write fits a gap. The lower, the better. It returns false if
 // the write is impossible there, because a read shows that nothing changed the key.
-func (c *checker) fit(place int, revision int64) (fit int, possible bool) {
-	o := &c.operations[c.lost[place]]
+func (c *checker) fit(index int, revision int64) (fit int, possible bool) {
+	o := &c.operations[c.lost[index]]
 	if o.kind != txn || o.conditions.first != o.conditions.end || o.then.end-o.then.first != 1 || c.steps[o.then.first].kind != put {
 		return 1, true
 	}
 	key := c.steps[o.then.first].key
-	eras := c.clues.eras[key]
-	i, found := slices.BinarySearchFunc(eras, revision, func(e era, r int64) int { return cmp.Compare(e.revision, r) })
+	epochs := c.clues.epochs[key]
+	i, found := slices.BinarySearchFunc(epochs, revision, func(e epoch, r int64) int { return cmp.Compare(e.revision, r) })
 	i--
 	if found || i < 0 {
 		return 1, true
 	}
 	planned, isPlanned := c.clues.plan[revision]
 	switch {
-	case revision <= eras[i].quiet:
+	case revision <= epochs[i].unchangedUntil:
 		return 0, false
 	case isPlanned && planned == key:
 		return 0, true
-	case eras[i].open:
+	case epochs[i].open:
 		return 1, true
 	}
 	return 2, true
@@ -200,8 +200,8 @@ func (c *checker) free(g *gap) {
 func (c *checker) candidate(g *gap) (writer int32, found bool) {
 	skip := g.tried
 	g.tried++
-	for place := c.from(g.revision); place < len(c.known) && c.operations[c.known[place]].revision == g.revision; place++ {
-		i := c.known[place]
+	for index := c.from(g.revision); index < len(c.known) && c.operations[c.known[index]].revision == g.revision; index++ {
+		i := c.known[index]
 		if _, late := c.tooLate(&c.operations[i], g.revision); c.operations[i].kind != revoke || late {
 			continue
 		}
@@ -213,40 +213,40 @@ func (c *checker) candidate(g *gap) (writer int32, found bool) {
 	}
 	proof, proved := c.clues.proofs[g.revision]
 	if key, planned := c.clues.plan[g.revision]; planned && skip == 0 { // the best option, which is usually right
-		for _, place := range c.clues.spare[key] {
-			if _, late := c.tooLate(&c.operations[c.lost[place]], g.revision); late {
+		for _, index := range c.clues.spare[key] {
+			if _, late := c.tooLate(&c.operations[c.lost[index]], g.revision); late {
 				break
 			}
-			if fit, possible := c.fit(int(place), g.revision); possible && fit == 0 && !c.used[place] {
-				g.chosen, c.used[place] = int(place), true
-				return c.lost[place], true
+			if fit, possible := c.fit(int(index), g.revision); possible && fit == 0 && !c.used[index] {
+				g.chosen, c.used[index] = int(index), true
+				return c.lost[index], true
 			}
 		}
 	}
-	type option struct{ place, fit int }
+	type option struct{ index, fit int }
 	var options []option
-	consider := func(place int) bool {
-		if _, late := c.tooLate(&c.operations[c.lost[place]], g.revision); late {
+	consider := func(index int) bool {
+		if _, late := c.tooLate(&c.operations[c.lost[index]], g.revision); late {
 			return false // like all that were called later
 		}
-		if fit, possible := c.fit(place, g.revision); possible && !c.used[place] {
-			options = append(options, option{place, fit})
+		if fit, possible := c.fit(index, g.revision); possible && !c.used[index] {
+			options = append(options, option{index, fit})
 		}
 		return true
 	}
 	removed, isRemoval := c.clues.removals[g.revision]
 	switch {
 	case proved:
-		for _, place := range c.clues.puts[[2]int32{proof.key, proof.value}] {
-			consider(int(place))
+		for _, index := range c.clues.puts[[2]int32{proof.key, proof.value}] {
+			consider(int(index))
 		}
 	case isRemoval:
-		for _, place := range slices.Concat(c.clues.removers[removed], c.clues.revokers) {
-			consider(int(place))
+		for _, index := range slices.Concat(c.clues.removers[removed], c.clues.revokers) {
+			consider(int(index))
 		}
 	default:
-		for place := range c.lost {
-			if !c.clues.reserved[place] && !consider(place) {
+		for index := range c.lost {
+			if !c.clues.reserved[index] && !consider(index) {
 				break
 			}
 		}
@@ -255,7 +255,7 @@ func (c *checker) candidate(g *gap) (writer int32, found bool) {
 		return 0, false
 	}
 	slices.SortStableFunc(options, func(a, b option) int { return cmp.Compare(a.fit, b.fit) })
-	g.chosen = options[skip].place
+	g.chosen = options[skip].index
 	c.used[g.chosen] = true
 	return c.lost[g.chosen], true
 }

@@ -3,20 +3,20 @@ package etcd
 // History contains the operations of the clients of an etcd cluster. It is compact, so
 // that a million operations fit into memory: texts have numbers, and lists share arrays.
 type History struct {
-	operations []operation
-	steps      []step
-	conditions []condition
-	results    []result
-	pairs      []pair
-	watches    []watch
-	notices    []notice
-	events     []event
-	tellsFresh bool     // whether events tell that a key is new, which old reports don't
-	texts      []string // keys, ends of ranges, and values
-	files      []string
-	dropped    string // the first thing that was not read, although it could change the verdict
-	line       int    // that is being read
-	ids        map[string]int32
+	operations     []operation
+	steps          []step
+	conditions     []condition
+	results        []result
+	pairs          []pair
+	watches        []watch
+	watchResponses []watchResponse
+	events         []event
+	hasIsCreate    bool     // whether events tell that a key is new, which old reports don't
+	texts          []string // keys, ends of ranges, and values
+	files          []string
+	dropped        string // the first thing that was not read, although it could change the verdict
+	line           int    // that is being read
+	ids            map[string]int32
 }
 
 // operation is a request with its response.
@@ -29,7 +29,7 @@ type operation struct {
 	file      int32
 	kind      kind
 	failed    bool // whether a transaction took its second branch
-	refusal   refusal
+	rejection rejection
 	unknown   bool // whether the response is unknown
 	persisted bool // whether it took effect nevertheless
 	// These are parts of the arrays of the history.
@@ -49,14 +49,14 @@ const (
 	compact
 )
 
-// refusal is a definite error, after which a request has no effect.
-type refusal uint8
+// rejection is a definite error, after which a request has no effect.
+type rejection uint8
 
 const (
-	accepted refusal = iota
+	accepted rejection = iota
 	compacted
 	future
-	otherRefusal
+	otherRejection
 )
 
 // step is an operation within a transaction.
@@ -84,10 +84,10 @@ type condition struct {
 
 // result is the response to a step.
 type result struct {
-	pairs   span
-	count   int64
-	deleted bool
-	several bool // more than one key was deleted
+	pairs    span
+	count    int64
+	deleted  bool
+	multiple bool // more than one key was deleted
 }
 
 // pair is a key with its value in a response. Version is 0 in old reports.

@@ -18,7 +18,7 @@ func (h *History) findLeases() map[int64]lease {
 	leases := make(map[int64]lease)
 	for i := range h.operations {
 		switch o, l := &h.operations[i], leases[h.operations[i].argument]; {
-		case o.refusal != accepted:
+		case o.rejection != accepted:
 		case o.kind == grant:
 			l.grants = append(l.grants, int32(i))
 			leases[o.argument] = l

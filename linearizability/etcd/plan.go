@@ -13,17 +13,17 @@ type demand struct {
 // augmenting paths (Kuhn 1955).
 func (c *checker) plan(gaps []int64) {
 	spare := c.clues.spare
-	for place, i := range c.lost {
+	for index, i := range c.lost {
 		o := &c.operations[i]
 		for _, s := range c.steps[o.then.first:o.then.end] {
-			if s.kind == put && !c.clues.reserved[place] {
-				spare[s.key] = append(spare[s.key], int32(place))
+			if s.kind == put && !c.clues.reserved[index] {
+				spare[s.key] = append(spare[s.key], int32(index))
 			}
 		}
 	}
 	var demands []demand
-	for _, key := range sorted(c.clues.eras) {
-		for n, d := range demandsOf(key, c.clues.eras[key], gaps) {
+	for _, key := range sorted(c.clues.epochs) {
+		for n, d := range demandsOf(key, c.clues.epochs[key], gaps) {
 			if n >= len(spare[key]) {
 				break
 			}
@@ -39,14 +39,14 @@ func (c *checker) plan(gaps []int64) {
 	}
 	matched := make([]int32, len(gaps)) // the demand at a gap, plus 1
 	visited := make([]int32, len(gaps)) // the last search that came there
-	var place func(d, search int32) bool
-	place = func(d, search int32) bool {
+	var index func(d, search int32) bool
+	index = func(d, search int32) bool {
 		for _, g := range demands[d].gaps {
 			if visited[g] == search {
 				continue
 			}
 			visited[g] = search
-			if matched[g] == 0 || place(matched[g]-1, search) {
+			if matched[g] == 0 || index(matched[g]-1, search) {
 				matched[g] = d + 1
 				return true
 			}
@@ -54,7 +54,7 @@ func (c *checker) plan(gaps []int64) {
 		return false
 	}
 	for d := range demands {
-		place(int32(d), int32(d)+1)
+		index(int32(d), int32(d)+1)
 	}
 	for g, d := range matched {
 		if d > 0 {
@@ -63,9 +63,9 @@ func (c *checker) plan(gaps []int64) {
 	}
 }
 
-func sorted(eras map[int32][]era) []int32 {
-	keys := make([]int32, 0, len(eras))
-	for key := range eras {
+func sorted(epochs map[int32][]epoch) []int32 {
+	keys := make([]int32, 0, len(epochs))
+	for key := range epochs {
 		keys = append(keys, key)
 	}
 	slices.Sort(keys)
@@ -74,24 +74,24 @@ func sorted(eras map[int32][]era) []int32 {
 
 // demandsOf returns the missing writes of a key, and marks the eras in which there may be
 // more.
-func demandsOf(key int32, eras []era, gaps []int64) (all []demand) {
+func demandsOf(key int32, epochs []epoch, gaps []int64) (all []demand) {
 	var possible []int32
 	last := 0 // the last era with a known version
-	for i := range eras {
-		if version := eras[i].version; version > 0 {
-			missing := version - eras[last].version - int64(i-last)
+	for i := range epochs {
+		if version := epochs[i].version; version > 0 {
+			missing := version - epochs[last].version - int64(i-last)
 			for range min(missing, int64(len(possible))) {
 				all = append(all, demand{key, possible})
 			}
 			possible, last = nil, i
 		}
-		first, _ := slices.BinarySearch(gaps, max(eras[i].revision, eras[i].quiet)+1)
-		for g := first; g < len(gaps) && (i+1 == len(eras) || gaps[g] < eras[i+1].revision); g++ {
+		first, _ := slices.BinarySearch(gaps, max(epochs[i].revision, epochs[i].unchangedUntil)+1)
+		for g := first; g < len(gaps) && (i+1 == len(epochs) || gaps[g] < epochs[i+1].revision); g++ {
 			possible = append(possible, int32(g))
 		}
 	}
-	for i := last; i < len(eras); i++ {
-		eras[i].open = true
+	for i := last; i < len(epochs); i++ {
+		epochs[i].open = true
 	}
 	return all
 }

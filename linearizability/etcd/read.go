@@ -56,9 +56,9 @@ func (h *History) Add(r io.Reader, name string) error {
 // noteUnchecked notes responses that Check can't compare with anything.
 func (h *History) noteUnchecked(o *operation) {
 	switch {
-	case o.refusal == otherRefusal || o.refusal != accepted && o.kind != read && o.kind != compact:
+	case o.rejection == otherRejection || o.rejection != accepted && o.kind != read && o.kind != compact:
 		h.drop("it is not checked whether the ClientError is right")
-	case o.refusal != accepted || o.kind == other || o.kind == compact:
+	case o.rejection != accepted || o.kind == other || o.kind == compact:
 	case !o.unknown && o.revision <= 0 && (o.kind != read || o.argument <= 0):
 		h.drop("the response has no revision")
 	case o.kind == read && o.argument < 0:
@@ -69,7 +69,7 @@ func (h *History) noteUnchecked(o *operation) {
 // drop notes that something could change the verdict, but is not checked.
 func (h *History) drop(format string, values ...any) {
 	if h.dropped == "" {
-		h.dropped = h.place(int32(h.line), int32(len(h.files)-1)) + ": " + fmt.Sprintf(format, values...)
+		h.dropped = h.location(int32(h.line), int32(len(h.files)-1)) + ": " + fmt.Sprintf(format, values...)
 	}
 }
 
@@ -105,7 +105,7 @@ func (h *History) read(s *notation.Scanner, o *operation, w *watch) (isWatch boo
 			w.request(h, s)
 			isWatch = true
 		case "Responses":
-			w.notices(h, s)
+			w.watchResponses(h, s)
 		default:
 			s.Raw()
 		}

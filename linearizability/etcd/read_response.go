@@ -23,11 +23,11 @@ func (h *History) response(s *notation.Scanner, o *operation) {
 		case "ClientError": // a definite answer, without an effect
 			switch text := string(s.Word()); {
 			case strings.Contains(text, "compacted"):
-				o.refusal = compacted
+				o.rejection = compacted
 			case strings.Contains(text, "future rev"):
-				o.refusal = future
+				o.rejection = future
 			case text != "" && text != "null":
-				o.refusal = otherRefusal
+				o.rejection = otherRejection
 			}
 		case "Range":
 			if r, any := h.result(s); any {
@@ -74,7 +74,7 @@ func (h *History) result(s *notation.Scanner) (r result, found bool) {
 			r.count = s.Int()
 		case "Deleted":
 			deleted := s.Int()
-			r.deleted, r.several = deleted > 0, deleted > 1
+			r.deleted, r.multiple = deleted > 0, deleted > 1
 		default:
 			s.Raw()
 		}

@@ -57,18 +57,18 @@ func (s *state) set(key int32, after entry) {
 
 func (s *state) replace(key int32, after entry) {
 	if exists := after.revision > 0; exists != (s.keys[key].revision > 0) {
-		place, _ := slices.BinarySearch(s.live, s.rank[key])
+		index, _ := slices.BinarySearch(s.live, s.rank[key])
 		if exists {
-			s.live = slices.Insert(s.live, place, s.rank[key])
+			s.live = slices.Insert(s.live, index, s.rank[key])
 		} else {
-			s.live = slices.Delete(s.live, place, place+1)
+			s.live = slices.Delete(s.live, index, index+1)
 		}
 	}
 	s.keys[key] = after
 }
 
-// back returns to an earlier state, which had a number of changes.
-func (s *state) back(changes int, revision int64) {
+// rollback returns to an earlier state, which had a number of changes.
+func (s *state) rollback(changes int, revision int64) {
 	for len(s.undo) > changes {
 		last := s.undo[len(s.undo)-1]
 		s.undo = s.undo[:len(s.undo)-1]
@@ -145,7 +145,7 @@ func (s *state) follow(o *operation, branch span) (changed bool, wrong string) {
 		var answer *result
 		if !o.unknown {
 			answer = &answers[i]
-			if answer.several || step.kind != remove && answer.deleted || step.kind != get && (answer.count != 0 || answer.pairs.first != answer.pairs.end) {
+			if answer.multiple || step.kind != remove && answer.deleted || step.kind != get && (answer.count != 0 || answer.pairs.first != answer.pairs.end) {
 				return changed, fmt.Sprintf("its result for key %s doesn't fit the step", s.texts[step.key])
 			}
 		}

@@ -19,8 +19,8 @@ type watch struct {
 	first, last int64 // between these revisions, no event may be missing
 }
 
-// notice is a response to a watch.
-type notice struct {
+// watchResponse is a response to a watch.
+type watchResponse struct {
 	events   span
 	revision int64
 	time     int64
@@ -29,10 +29,10 @@ type notice struct {
 
 // event is a change of a key.
 type event struct {
-	key, value     int32
-	revision       int64
-	removed, fresh bool
-	before         int32 // the place of the value before in pairs, plus 1, or 0
+	key, value        int32
+	revision          int64
+	removed, isCreate bool
+	before            int32 // the place of the value before in pairs, plus 1, or 0
 }
 
 // request reads a watch, without its responses.
@@ -53,10 +53,10 @@ func (w *watch) request(h *History, s *notation.Scanner) {
 	})
 }
 
-func (w *watch) notices(h *History, s *notation.Scanner) {
-	w.responses.first = int32(len(h.notices))
+func (w *watch) watchResponses(h *History, s *notation.Scanner) {
+	w.responses.first = int32(len(h.watchResponses))
 	s.List(func() {
-		n := notice{events: span{int32(len(h.events)), int32(len(h.events))}}
+		n := watchResponse{events: span{int32(len(h.events)), int32(len(h.events))}}
 		s.Object(func(name []byte) {
 			switch string(name) {
 			case "Events":
@@ -72,9 +72,9 @@ func (w *watch) notices(h *History, s *notation.Scanner) {
 				s.Raw()
 			}
 		})
-		h.notices = append(h.notices, n)
+		h.watchResponses = append(h.watchResponses, n)
 	})
-	w.responses.end = int32(len(h.notices))
+	w.responses.end = int32(len(h.watchResponses))
 }
 
 func (h *History) event(s *notation.Scanner) (e event) {
@@ -95,8 +95,8 @@ func (h *History) event(s *notation.Scanner) (e event) {
 		case "Revision":
 			e.revision = s.Int()
 		case "IsCreate":
-			e.fresh = string(s.Raw()) == "true"
-			h.tellsFresh = true
+			e.isCreate = string(s.Raw()) == "true"
+			h.hasIsCreate = true
 		case "PrevValue":
 			if p, given := h.pair(s); given {
 				h.pairs = append(h.pairs, p)
@@ -126,7 +126,7 @@ func (c *checker) checkWatches() string {
 		latest, progress := int64(0), int64(0)
 		keys := make(map[int32]bool) // those of the latest revision
 		w.first = w.revision
-		for _, n := range c.notices[w.responses.first:w.responses.end] {
+		for _, n := range c.watchResponses[w.responses.first:w.responses.end] {
 			if n.progress {
 				if n.revision < max(latest, progress) {
 					return blame("was told that it is complete up to revision %d, after it had got revision %d", n.revision, max(latest, progress))
@@ -182,7 +182,7 @@ func (c *checker) watchName(w *watch) string {
 			keys = "all keys"
 		}
 	}
-	return fmt.Sprintf("The watch of %s in %s", keys, c.place(w.line, w.file))
+	return fmt.Sprintf("The watch of %s in %s", keys, c.location(w.line, w.file))
 }
 
 // observation is an event with its watch.
@@ -195,7 +195,7 @@ type observation struct {
 // observe sorts the events of all watches by revision.
 func (c *checker) observe() {
 	for i := range c.watches {
-		for _, n := range c.notices[c.watches[i].responses.first:c.watches[i].responses.end] {
+		for _, n := range c.watchResponses[c.watches[i].responses.first:c.watches[i].responses.end] {
 			for _, e := range c.events[n.events.first:n.events.end] {
 				c.observed = append(c.observed, observation{e, int32(i), n.time})
 			}
@@ -237,7 +237,7 @@ func (c *checker) watchers(revision int64) (wrong string, guessed bool) {
 		case e.time > 0 && e.time < c.operations[c.writer].call:
 			return blame("%s was called later", lower(c.name(c.writer))), false
 		case before.unknown:
-		case c.tellsFresh && !e.removed && e.fresh != (before.revision == 0):
+		case c.hasIsCreate && !e.removed && e.isCreate != (before.revision == 0):
 			if before.revision > 0 {
 				return blame("with a wrong IsCreate: the key existed before"), true
 			}

@@ -13,23 +13,23 @@ import (
 // can account for, such as a failed write that took effect or an addition that counted twice.
 // That would be a bug of the service, and an initial state would hide it.
 
-// place is a value of a key.
-type place struct {
+// keyValue is a value of a key.
+type keyValue struct {
 	key   string
 	value any
 }
 
 // writes has the first call of the operations that write each value.
 type writes struct {
-	possible map[place]int64 // those that may have taken effect
-	refused  map[place]int64 // those that the service said had not
-	byValue  map[any][]int64 // all calls, on any key
+	possible map[keyValue]int64 // those that may have taken effect
+	rejected map[keyValue]int64 // those that the service said had not
+	byValue  map[any][]int64    // all calls, on any key
 }
 
 func (f File) writes() writes {
-	w := writes{make(map[place]int64), make(map[place]int64), make(map[any][]int64)}
+	w := writes{make(map[keyValue]int64), make(map[keyValue]int64), make(map[any][]int64)}
 	for _, op := range f.History {
-		p := place{key: op.Key}
+		p := keyValue{key: op.Key}
 		switch in := op.Input.(type) {
 		case linearizability.Write:
 			p.value = in.Value
@@ -40,7 +40,7 @@ func (f File) writes() writes {
 		}
 		calls := w.possible
 		if op.Outcome == linearizability.OutcomeFailed || op.Output == false {
-			calls = w.refused
+			calls = w.rejected
 		}
 		if before, known := calls[p]; !known || op.Call < before {
 			calls[p] = op.Call
@@ -53,11 +53,11 @@ func (f File) writes() writes {
 // accountFor reports whether a value that was seen at a time may come from a write. A write
 // to another key counts only if no other write has that value. So does a later write to the same
 // key, unless the value is one with which stores usually begin.
-func (w writes) accountFor(p place, seen int64) bool {
+func (w writes) accountFor(p keyValue, seen int64) bool {
 	possible, isPossible := w.possible[p]
-	refused, isRefused := w.refused[p]
+	rejected, isRejected := w.rejected[p]
 	anywhere := w.byValue[p.value]
-	if isPossible && possible <= seen || isRefused && refused <= seen {
+	if isPossible && possible <= seen || isRejected && rejected <= seen {
 		return true
 	}
 	return len(anywhere) == 1 && (anywhere[0] <= seen || isPossible && !isZero(p.value))
@@ -91,7 +91,7 @@ func (f File) unwritten() (states map[string]any, accounted int) {
 	first := make(map[string]linearizability.Operation)
 	for _, op := range f.History {
 		value := seenValue(op)
-		if call, isWritten := w.possible[place{op.Key, value}]; value == nil || isWritten && call < op.Call {
+		if call, isWritten := w.possible[keyValue{op.Key, value}]; value == nil || isWritten && call < op.Call {
 			continue
 		}
 		if before, known := first[op.Key]; !known || op.Return < before.Return {
@@ -101,7 +101,7 @@ func (f File) unwritten() (states map[string]any, accounted int) {
 	states = make(map[string]any)
 	for key, op := range first {
 		value := seenValue(op)
-		if w.accountFor(place{key, value}, op.Return) {
+		if w.accountFor(keyValue{key, value}, op.Return) {
 			accounted++
 			continue
 		}

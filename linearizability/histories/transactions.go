@@ -93,15 +93,15 @@ func (f *File) BeginTransactions(states []Initial) error {
 // or if a value was written to another key before, because the database may have mixed up
 // the keys.
 func (f *File) UnwrittenValues() (states []Initial, text string) {
-	type place struct{ key, value string }
-	written, found := make(map[place]bool), make(map[string]json.RawMessage)
+	type keyValue struct{ key, value string }
+	written, found := make(map[keyValue]bool), make(map[string]json.RawMessage)
 	firstCall := make(map[string]int64) // by value
 	for _, t := range f.Transactions {
 		for _, s := range t.Steps {
 			if s.Kind != transactions.Write {
 				continue
 			}
-			written[place{s.Key, s.Value}] = true
+			written[keyValue{s.Key, s.Value}] = true
 			if before, any := firstCall[s.Value]; !any || t.Call < before {
 				firstCall[s.Value] = t.Call
 			}
@@ -109,7 +109,7 @@ func (f *File) UnwrittenValues() (states []Initial, text string) {
 	}
 	for _, t := range f.Transactions {
 		for _, s := range t.Steps {
-			if s.Kind != transactions.Read || len(s.Seen) == 0 || written[place{s.Key, s.Seen[0]}] {
+			if s.Kind != transactions.Read || len(s.Seen) == 0 || written[keyValue{s.Key, s.Seen[0]}] {
 				continue
 			}
 			if call, elsewhere := firstCall[s.Seen[0]]; elsewhere && call <= t.Return {

@@ -111,9 +111,9 @@ func (l *Life) End() time.Duration {
 }
 
 // Repetitions returns how often the most frequent effect has happened again.
-func (l *Life) Repetitions() (most int) {
+func (l *Life) Repetitions() (maxRepeats int) {
 	for name, times := range l.Effects {
-		most = max(most, len(times)-l.Due(name))
+		maxRepeats = max(maxRepeats, len(times)-l.Due(name))
 	}
-	return most
+	return maxRepeats
 }

@@ -94,24 +94,24 @@ func (j Journal) CompareKeys(withoutFaults Journal) {
 			}
 		}
 	}
-	most := make(map[string]int)
+	maxKeys := make(map[string]int)
 	for _, life := range withoutFaults {
 		for effect, k := range life.keys {
-			most[effect] = max(most[effect], k.due)
+			maxKeys[effect] = max(maxKeys[effect], k.due)
 		}
 	}
 	for message, life := range j {
-		usual := withoutFaults[message]
+		baseline := withoutFaults[message]
 		for effect, k := range life.keys {
-			isNew := usual == nil // a fault has changed how many messages the producer makes
-			if isNew || usual.dependsOnTiming() || life.dependsOnTiming() {
-				k.due = max(k.due, most[effect])
+			isNew := baseline == nil // a fault has changed how many messages the producer makes
+			if isNew || baseline.dependsOnTiming() || life.dependsOnTiming() {
+				k.due = max(k.due, maxKeys[effect])
 				continue
 			}
-			k.due = max(k.due, usual.Due(effect))
-			if !usual.Disturbed && len(k.used) < len(usual.UsedKeys(effect)) {
+			k.due = max(k.due, baseline.Due(effect))
+			if !baseline.Disturbed && len(k.used) < len(baseline.UsedKeys(effect)) {
 				isUsed := func(key string) bool { return used[effectKey{effect, key}] }
-				k.missing = slices.DeleteFunc(slices.Clone(usual.UsedKeys(effect)), isUsed)
+				k.missing = slices.DeleteFunc(slices.Clone(baseline.UsedKeys(effect)), isUsed)
 			}
 		}
 	}

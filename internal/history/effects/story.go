@@ -54,14 +54,14 @@ func (l *Life) Story() string {
 // shownSteps chooses the beginning, the end, and the steps that aren't routine. The first effects keep the steps that
 // led to them. The limits are for handlers that loop.
 func (l *Life) shownSteps() []bool {
-	const longest, first, last = 30, 12, 4
+	const maxUnabridged, first, last = 30, 12, 4
 	const explainedEffects, stepsBeforeEffect = 2, 5
-	most := map[Kind]int{Effect: 50, Removal: 5, Fault: 5}
+	maxShown := map[Kind]int{Effect: 50, Removal: 5, Fault: 5}
 	counts := make(map[Kind]int)
 	shown := make([]bool, len(l.steps))
 	for i, s := range l.steps {
 		counts[s.kind]++
-		shown[i] = len(l.steps) <= longest || i < first || i >= len(l.steps)-last || counts[s.kind] <= most[s.kind]
+		shown[i] = len(l.steps) <= maxUnabridged || i < first || i >= len(l.steps)-last || counts[s.kind] <= maxShown[s.kind]
 		if s.kind == Effect && counts[Effect] <= explainedEffects {
 			for before := max(0, i-stepsBeforeEffect); before < i; before++ {
 				shown[before] = true
@@ -84,12 +84,12 @@ func describeGap(hidden []step) string {
 	return fmt.Sprintf("%12s(%d more steps, with %s)", "", len(hidden), names.Count(effects, "effect"))
 }
 
-var producersText = regexp.MustCompile(`C\d+-\d+`)
+var messageIDPattern = regexp.MustCompile(`C\d+-\d+`)
 
 // Suspect returns the message that best explains a failed check: one that a fault has struck or disturbed, or else
 // one that the check's complaint names. The earliest of equals is the one that a consumer was working on.
-func (j Journal) Suspect(complaint string) (message string, found bool) {
-	named := producersText.FindAllString(complaint, -1)
+func (j Journal) Suspect(failure string) (message string, found bool) {
+	named := messageIDPattern.FindAllString(failure, -1)
 	best := 0
 	for _, candidate := range slices.Sorted(maps.Keys(j)) {
 		life, rank := j[candidate], 0

@@ -16,8 +16,8 @@ type Expectation struct {
 }
 
 // WhyUnchecked returns the reason for no verdict.
-func (x Expectation) WhyUnchecked() string {
-	return fmt.Sprintf("The expectation %q was not checked. %s", x.Claim, x.Why)
+func (e Expectation) WhyUnchecked() string {
+	return fmt.Sprintf("The expectation %q was not checked. %s", e.Claim, e.Why)
 }
 
 // AddExpectation adds an expectation's counts to those with the same claim.

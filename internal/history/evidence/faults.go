@@ -10,7 +10,7 @@ import (
 // it is enough that some of each kind could.
 func (e Evidence) judgeFault(j *Judgement, f Fault, o Options) {
 	required := f.Listed && f.Planned >= e.Runs && !o.MayMiss && !o.Study
-	object := func(isFatal bool, format string, arguments ...any) {
+	report := func(isFatal bool, format string, arguments ...any) {
 		if text := fmt.Sprintf(format, arguments...); isFatal {
 			j.Missing = append(j.Missing, text)
 		} else {
@@ -18,24 +18,24 @@ func (e Evidence) judgeFault(j *Judgement, f Fault, o Options) {
 		}
 	}
 	for _, name := range f.typesUnknownTo(o.Others) {
-		object(required && !o.Partial, "No message has the type %q of the fault %q. Correct its spelling, or leave it out.", name, f.Name)
+		report(required && !o.Partial, "No message has the type %q of the fault %q. Correct its spelling, or leave it out.", name, f.Name)
 	}
 	switch worked := f.Hit + f.Prevented; {
 	case worked > 0 && worked < f.Planned && o.Study && f.Miss != "":
-		object(false, "The fault %q did its job only %d of %d times. %s", f.Name, worked, f.Planned, f.Miss)
+		report(false, "The fault %q did its job only %d of %d times. %s", f.Name, worked, f.Planned, f.Miss)
 	case f.Hit == 0 && f.Prevented > 0:
-		object(false, "The fault %q never took place, because another fault prevented it.", f.Name)
+		report(false, "The fault %q never took place, because another fault prevented it.", f.Name)
 	case worked > 0:
 	case f.possible() && f.Miss != "":
-		object(required, "The fault %q never did its job. %s", f.Name, f.Miss)
+		report(required, "The fault %q never did its job. %s", f.Name, f.Miss)
 	case f.possible():
-		object(false, "The fault %q had no effect.", f.Name)
+		report(false, "The fault %q had no effect.", f.Name)
 	case f.Obstacle == InNamedScenario:
-		object(false, "The fault %q had no effect. %s", f.Name, f.Why)
+		report(false, "The fault %q had no effect. %s", f.Name, f.Why)
 	case !e.isExempt(f, o):
-		object(true, "The fault %q can't hit anything. %s", f.Name, f.Why)
+		report(true, "The fault %q can't hit anything. %s", f.Name, f.Why)
 	case f.Obstacle == InGuarantees:
-		object(false, "The fault %q goes beyond the protocol's promises. %s", f.Name, f.Why)
+		report(false, "The fault %q goes beyond the protocol's promises. %s", f.Name, f.Why)
 	}
 }
 

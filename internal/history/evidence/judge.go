@@ -64,7 +64,7 @@ func (j Judgement) String() string {
 // Judge decides whether the runs of one protocol pass, given that no checker has objected.
 func Judge(e Evidence, o Options) Judgement {
 	j := Judgement{Summary: e.summary(o.Unit)}
-	if reason := e.missingAnswers(); reason != "" && !o.OutageExpected {
+	if reason := e.missingResponses(); reason != "" && !o.OutageExpected {
 		j.Missing = append(j.Missing, reason)
 	}
 	for _, f := range e.Faults {
@@ -73,7 +73,7 @@ func Judge(e Evidence, o Options) Judgement {
 	e.judgeIgnored(&j, o)
 	e.judgeExpectations(&j)
 	for _, note := range slices.Sorted(maps.Keys(e.Notes)) {
-		j.Notes = append(j.Notes, note+e.share(e.Notes[note]))
+		j.Notes = append(j.Notes, note+e.runCountSuffix(e.Notes[note]))
 	}
 	if e.Runs > 0 && e.Called == 0 && len(e.Invariants) == 0 && e.expectationsMet() == 0 {
 		j.Notes = append(j.Notes, "There were no operations and no invariants to check.")
@@ -90,13 +90,13 @@ func Judge(e Evidence, o Options) Judgement {
 
 // Idle reports whether clients got too few answers to test anything. Such a run says nothing about how often
 // a protocol fails.
-func (e Evidence) Idle() bool { return e.missingAnswers() != "" }
+func (e Evidence) Idle() bool { return e.missingResponses() != "" }
 
 // significantReads reads say something about a service. One or two may have been unlucky.
 const significantReads = 3
 
-// missingAnswers returns why the clients' results show nothing, or an empty text.
-func (e Evidence) missingAnswers() string {
+// missingResponses returns why the clients' results show nothing, or an empty text.
+func (e Evidence) missingResponses() string {
 	const advice = " Check that the servers reply, or use milder faults."
 	switch {
 	case e.Called == 0 && e.NothingPublished:
@@ -119,17 +119,17 @@ func (e Evidence) missingAnswers() string {
 // protocol of the test.
 func (e Evidence) judgeIgnored(j *Judgement, o Options) {
 	for _, sentence := range slices.Sorted(maps.Keys(e.Ignored)) {
-		heeds := func(other Evidence) bool { return other.Ignored[sentence] < other.Runs }
-		if heeds(e) || o.Partial || o.MayMiss || o.Study || slices.ContainsFunc(o.Others, heeds) {
-			j.Notes = append(j.Notes, sentence+e.share(e.Ignored[sentence]))
+		applied := func(other Evidence) bool { return other.Ignored[sentence] < other.Runs }
+		if applied(e) || o.Partial || o.MayMiss || o.Study || slices.ContainsFunc(o.Others, applied) {
+			j.Notes = append(j.Notes, sentence+e.runCountSuffix(e.Ignored[sentence]))
 		} else {
 			j.Missing = append(j.Missing, sentence)
 		}
 	}
 }
 
-// share says how many of the runs a note is about, unless it is about all.
-func (e Evidence) share(runs int) string {
+// runCountSuffix says how many of the runs a note is about, unless it is about all.
+func (e Evidence) runCountSuffix(runs int) string {
 	if runs >= e.Runs {
 		return ""
 	}

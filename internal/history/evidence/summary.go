@@ -11,7 +11,7 @@ import (
 
 // summary says in a line what the runs did and checked.
 func (e Evidence) summary(unit string) string {
-	parts := append(e.describeHits(unit), e.describeAnswers())
+	parts := append(e.describeHits(unit), e.describeResponses())
 	if e.WritesRead > 0 {
 		parts = append(parts, count(e.WritesRead, "confirmed write")+" followed by a read")
 	}
@@ -31,8 +31,8 @@ func (e Evidence) summary(unit string) string {
 	return count(e.Runs, unit) + ": " + line
 }
 
-// kindsShown is the most kinds of fault that a summary names, besides crashes.
-const kindsShown = 3
+// maxKindsShown is the most kinds of fault that a summary names, besides crashes.
+const maxKindsShown = 3
 
 func (e Evidence) describeHits(unit string) (parts []string) {
 	other := ""
@@ -52,7 +52,7 @@ func (e Evidence) describeHits(unit string) (parts []string) {
 			total += e.Hits[kind]
 		}
 	}
-	if len(kinds) > kindsShown {
+	if len(kinds) > maxKindsShown {
 		return append(parts, fmt.Sprintf("%s of %d kinds hit", count(total, other+"fault"), len(kinds)))
 	}
 	return append(parts, kinds...)
@@ -68,7 +68,7 @@ func (e Evidence) describeHit(key, article, noun, verb, unit string) string {
 	return count(e.Hits[key], noun) + " " + verb
 }
 
-func (e Evidence) describeAnswers() string {
+func (e Evidence) describeResponses() string {
 	checkers := slices.Sorted(maps.Keys(e.Linearizable))
 	if len(checkers) == 0 {
 		return count(e.Answered, "operation") + " answered"

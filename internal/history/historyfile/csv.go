@@ -14,8 +14,8 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// isWhole reports whether a text is an integer in its usual form.
-func isWhole(text string) bool {
+// isInteger reports whether a text is an integer in its usual form.
+func isInteger(text string) bool {
 	digits := strings.TrimPrefix(text, "-")
 	return text == "0" || digits != "" && digits[0] != '0' && !strings.ContainsFunc(digits, func(r rune) bool { return r < '0' || r > '9' })
 }
@@ -157,7 +157,7 @@ func csvError(err error, before int) error {
 // empty cells. It is a number too, and no value.
 func cell(text string) (any, error) {
 	switch {
-	case isWhole(text) || strings.HasSuffix(text, ".0") && isWhole(text[:len(text)-2]):
+	case isInteger(text) || strings.HasSuffix(text, ".0") && isInteger(text[:len(text)-2]):
 		return json.Number(text), nil
 	case strings.EqualFold(text, "null") || strings.EqualFold(text, "nil"):
 		return nil, fmt.Errorf("%s could be a text or no value; leave the cell empty for no value", text)

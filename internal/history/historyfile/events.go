@@ -109,7 +109,7 @@ func (r *row) kind() string {
 // Clients with names make calls.
 func (r *row) isFault(hasCalled bool) bool {
 	name, isText := r.fields["client"].(string)
-	return r.jepsen && isText && !isWhole(name) && (strings.Contains(fold(name), "nemesis") || r.kind() == "unknown" && !hasCalled)
+	return r.jepsen && isText && !isInteger(name) && (strings.Contains(fold(name), "nemesis") || r.kind() == "unknown" && !hasCalled)
 }
 
 // operations joins the calls and returns of the rows, in the order of the calls.

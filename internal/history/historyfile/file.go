@@ -40,7 +40,7 @@ type File struct {
 	isVersioned bool            // a page with the operations of promise.VersionedKV
 	// Some write of Porcupine has the field ok, and the one in the line refused doesn't.
 	acknowledged bool
-	refused      int
+	rejectedLine int
 }
 
 // Initial is the state of an object before the first operation.

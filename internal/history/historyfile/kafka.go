@@ -138,7 +138,7 @@ func (f *File) Logs() ([]promise.LogOperation, error) {
 		case o.name == "debug-topic-partitions" || o.name == "txn" && Show(o.argument()) == "[]":
 			return op, nil
 		default:
-			return op, o.wrongName("send, poll, txn, assign or subscribe")
+			return op, o.unsupportedOpError("send, poll, txn, assign or subscribe")
 		}
 		for i := 0; i < len(steps) && err == nil; i++ {
 			err = f.addStep(&op, steps[i])

@@ -31,7 +31,7 @@ func (f *File) name(op any) (string, error) {
 			return to, nil
 		}
 	}
-	if !isText || isWhole(name) {
+	if !isText || isInteger(name) {
 		return "", fmt.Errorf("op: %s could be any operation; say which, for example --operations 0=read,1=write", name)
 	}
 	if other, known := synonyms[fold(name)]; known {
@@ -108,11 +108,11 @@ func (f *File) line(o *operation) (line, error) {
 func (f *File) seeAcknowledgement(o *operation) {
 	if ok, given := o.swapped.(bool); given && ok {
 		f.acknowledged = true
-	} else if given && f.refused == 0 {
-		f.refused = o.line
+	} else if given && f.rejectedLine == 0 {
+		f.rejectedLine = o.line
 	}
-	if f.acknowledged && f.refused > 0 {
-		f.drop(f.refused, "ok is false; give the outcome failed or unknown instead")
+	if f.acknowledged && f.rejectedLine > 0 {
+		f.drop(f.rejectedLine, "ok is false; give the outcome failed or unknown instead")
 	}
 }
 

@@ -12,8 +12,8 @@ var (
 	// logLine is the beginning of a line of history.txt: process, type and operation, separated by
 	// tabs or spaces. The value and an error follow. Jepsen's own log has a prefix before it.
 	logLine = regexp.MustCompile(`^(?:.*\bjepsen\.util\s+-\s+)?\s*:?([\w-]+)\s+:(invoke|ok|fail|info)\s+:?([\w./?!*+-]+)(?:\s+|$)`)
-	// damagedLine may have been an operation, so it is never taken for a part of an error.
-	damagedLine = regexp.MustCompile(`^\d+\s+:?(invoke|ok|fail|info|:)|^:(invoke|ok|fail|info)\s`)
+	// malformedLine may have been an operation, so it is never taken for a part of an error.
+	malformedLine = regexp.MustCompile(`^\d+\s+:?(invoke|ok|fail|info|:)|^:(invoke|ok|fail|info)\s`)
 )
 
 // logStart is the number of bytes of a line that come before its value, at most.
@@ -29,7 +29,7 @@ func (f *File) splitLog() ([]row, error) {
 		line = bytes.TrimSpace(line)
 		found := logLine.FindSubmatch(line[:min(len(line), logStart)])
 		switch {
-		case len(line) == 0 || found == nil && inError && !damagedLine.Match(line):
+		case len(line) == 0 || found == nil && inError && !malformedLine.Match(line):
 			continue
 		case found == nil:
 			return nil, userfile.Errorf(number, "%q is not of the form PROCESS :TYPE :F VALUE", notation.Excerpt(line))
@@ -38,7 +38,7 @@ func (f *File) splitLog() ([]row, error) {
 		kind := string(found[2])
 		value, rest, err := logValue(written)
 		switch unanswered := kind == "info" || kind == "fail"; {
-		case unanswered && (err != nil || !isWhole(string(found[1]))): // such as a sentence of the nemesis
+		case unanswered && (err != nil || !isInteger(string(found[1]))): // such as a sentence of the nemesis
 			inError = true
 			if err != nil || rest {
 				value = string(written)

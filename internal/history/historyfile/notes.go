@@ -22,7 +22,7 @@ func (m *mixture) see(line int, value any) {
 			m.number = line
 		}
 	case string:
-		if m.digits == 0 && isWhole(value) {
+		if m.digits == 0 && isInteger(value) {
 			m.digits = line
 		}
 	case []any:

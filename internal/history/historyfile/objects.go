@@ -222,11 +222,11 @@ func clientsOf(all []operation) (numbers []int, names map[int]string, err error)
 		numbers[i], named = known[name], append(named, i)
 	}
 	if len(named) > 0 && len(numbered) > 0 {
-		odd, usual := &all[named[0]], &all[numbered[0]]
+		odd, typical := &all[named[0]], &all[numbered[0]]
 		if len(named) > len(numbered) {
-			odd, usual = usual, odd
+			odd, typical = typical, odd
 		}
-		return nil, nil, userfile.Errorf(odd.line, "client: %s, but in line %d it is %s; use only numbers or only names", Show(odd.client), usual.line, Show(usual.client))
+		return nil, nil, userfile.Errorf(odd.line, "client: %s, but in line %d it is %s; use only numbers or only names", Show(odd.client), typical.line, Show(typical.client))
 	}
 	return numbers, names, nil
 }

@@ -123,8 +123,8 @@ func timeOf(original string, changed int64) json.Number {
 
 var callName = regexp.MustCompile(`^\s*(\w+)\s*\(`)
 
-// takes are the numbers of arguments that operations have besides a key.
-var takes = map[string]int{
+// argumentCounts are the numbers of arguments that operations have besides a key.
+var argumentCounts = map[string]int{
 	"put": 1, "write": 1, "set": 1, "append": 1, "cas": 2, "add": 1, "incr": 1, "enqueue": 1, "push": 1, "send": 1,
 	"insert": 1, "remove": 1, "contains": 1, "acquire": 1, "release": 1,
 }
@@ -151,7 +151,7 @@ func described(text string) (fields map[string]any, unread string, err error) {
 		arguments, rest = append(arguments, value), strings.TrimSpace(strings.TrimPrefix(after, ","))
 	}
 	fields = map[string]any{"op": name[1], "outcome": "ok"}
-	needed := takes[strings.ToLower(name[1])]
+	needed := argumentCounts[strings.ToLower(name[1])]
 	if len(arguments) == needed+1 {
 		fields["key"], arguments = arguments[0], arguments[1:]
 	}
@@ -249,7 +249,7 @@ func argument(text string) (value any, rest string, found bool) {
 	switch {
 	case word == "nil" || word == "null" || word == "<nil>":
 		return nil, text[end:], true
-	case isWhole(word):
+	case isInteger(word):
 		return json.Number(word), text[end:], true
 	}
 	return word, text[end:], true

@@ -83,7 +83,7 @@ func (f *File) newRow(line int, fields map[string]any) (r row, err error) {
 	for name, value := range fields {
 		folded := fold(name)
 		known, isKnown := fieldNames[folded]
-		if r.jepsen && !f.keepsOfJepsen(line, name, value) {
+		if r.jepsen && !f.keepsJepsenField(line, name, value) {
 			continue
 		}
 		switch before, twice := from[known]; {
@@ -104,8 +104,8 @@ func (f *File) newRow(line int, fields map[string]any) (r row, err error) {
 	return r, nil
 }
 
-// keepsOfJepsen reports whether a field of Jepsen's operations is needed. They may have any others.
-func (f *File) keepsOfJepsen(line int, name string, value any) bool {
+// keepsJepsenField reports whether a field of Jepsen's operations is needed. They may have any others.
+func (f *File) keepsJepsenField(line int, name string, value any) bool {
 	folded := fold(name)
 	switch known := fieldNames[folded]; {
 	case slices.Contains([]string{"process", "type", "f", "value", "time", "key"}, folded) || known == "final" || known == "rewind" || known == "rebalanced":

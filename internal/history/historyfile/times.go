@@ -14,8 +14,8 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// moment is a time as a file has it.
-type moment struct {
+// rawTime is a time as a file has it.
+type rawTime struct {
 	line  int
 	field string
 	value any
@@ -69,20 +69,20 @@ func (f *File) timesOf(rows []row) []any {
 
 // setTimes converts the times of operations and faults to integers.
 func (f *File) setTimes(all []operation) error {
-	moments := make([]moment, 0, 2*len(all)+len(f.faults))
+	rawTimes := make([]rawTime, 0, 2*len(all)+len(f.faults))
 	for i := range all {
 		o := &all[i]
-		call := moment{o.line, "call", o.call}
-		moments = append(moments, call)
+		call := rawTime{o.line, "call", o.call}
+		rawTimes = append(rawTimes, call)
 		if o.hasReturn {
-			call = moment{o.returnLine, "return", o.ret}
+			call = rawTime{o.returnLine, "return", o.ret}
 		}
-		moments = append(moments, call)
+		rawTimes = append(rawTimes, call)
 	}
 	for _, fault := range f.faults {
-		moments = append(moments, moment{0, "time", fault.at})
+		rawTimes = append(rawTimes, rawTime{0, "time", fault.at})
 	}
-	times, factor, err := whole(moments)
+	times, factor, err := toIntegers(rawTimes)
 	if err != nil {
 		return err
 	}
@@ -121,14 +121,14 @@ func (f *File) Times() map[int64]string {
 	return texts
 }
 
-// whole converts the times of a file to integers. Only their order matters, so numbers
+// toIntegers converts the times of a file to integers. Only their order matters, so numbers
 // with a decimal point become multiples of the smallest power of ten that fits all.
 // Times with a unit and dates become nanoseconds. The factor is that power of ten.
-func whole(all []moment) (result []int64, factor float64, err error) {
+func toIntegers(all []rawTime) (result []int64, factor float64, err error) {
 	result = make([]int64, len(all))
 	var exact []*big.Rat
 	var form timeForm
-	var first moment
+	var first rawTime
 	for i, m := range all {
 		text, isText := m.value.(string)
 		if n, isNumber := m.value.(json.Number); isNumber {
@@ -205,7 +205,7 @@ func parseTime(text string) (form timeForm, value *big.Rat, err error) {
 }
 
 // scaled multiplies all times by the smallest power of ten that makes them integers.
-func scaled(exact []*big.Rat, all []moment) ([]int64, float64, error) {
+func scaled(exact []*big.Rat, all []rawTime) ([]int64, float64, error) {
 	factor := big.NewInt(1)
 	for _, value := range exact {
 		for range 30 {

@@ -135,7 +135,7 @@ func convert[T any](f *File, one func(o *operation, common promise.Operation, ke
 		case err != nil:
 		case o.outcome == "ok" && !o.hasReturn:
 			err = errors.New("return: missing with outcome ok")
-		case o.lacksAnswer():
+		case o.lacksResponse():
 			err = errors.New("out: missing with outcome ok; want the answer, or null if it was empty")
 		case o.to < o.from:
 			err = fmt.Errorf("return: %s is before call %s", Show(o.ret), Show(o.call))
@@ -150,15 +150,15 @@ func convert[T any](f *File, one func(o *operation, common promise.Operation, ke
 	return h, nil
 }
 
-// lacksAnswer reports whether an answer is missing, which is not the same as an empty one. In a table,
+// lacksResponse reports whether an answer is missing, which is not the same as an empty one. In a table,
 // the empty cell of a read or a poll is an empty answer.
-func (o *operation) lacksAnswer() bool {
+func (o *operation) lacksResponse() bool {
 	asks := o.name == "generate" || o.name == "echo" || !o.csv && (o.name == "read" || o.name == "poll")
 	return asks && o.outcome == "ok" && !o.hasOut && !o.hasValue
 }
 
-// wrongName returns the error for an operation that a model doesn't have.
-func (o *operation) wrongName(want string) error {
+// unsupportedOpError returns the error for an operation that a model doesn't have.
+func (o *operation) unsupportedOpError(want string) error {
 	return fmt.Errorf("op: %.40q is not %s; if it is, type --operations %.40[1]s=NAME", nameOf(o.op), want)
 }
 
@@ -179,7 +179,7 @@ func (f *File) Sets() ([]promise.SetOperation, error) {
 			f.values.see(o.line, o.argument())
 			f.checkRepeated(o)
 		case !op.Read:
-			return op, o.wrongName("add, broadcast or read")
+			return op, o.unsupportedOpError("add, broadcast or read")
 		case o.outcome == "ok":
 			list, err := o.elements()
 			f.values.see(o.line, list)
@@ -205,7 +205,7 @@ func (f *File) Counters() ([]promise.CounterOperation, error) {
 			}
 			f.checkRepeated(o)
 		case !op.Read:
-			err = o.wrongName("add or read")
+			err = o.unsupportedOpError("add or read")
 		case o.outcome == "ok":
 			op.Value, err = integer(o.result())
 		}
@@ -231,7 +231,7 @@ func (f *File) Requests(name string) ([]promise.Request, error) {
 		}
 		request := promise.Request{Operation: common, Key: key, Input: Show(o.argument()), Answer: Show(answer)}
 		if o.name != name {
-			return request, o.wrongName(name)
+			return request, o.unsupportedOpError(name)
 		}
 		return request, nil
 	})
@@ -304,7 +304,7 @@ func (f *File) Record(index int) (int, json.RawMessage) {
 		Final   bool `json:"final,omitempty"`
 		Rewinds bool `json:"seek-to-beginning,omitempty"`
 	}{o.client, line{Op: o.name, Key: KeyText(o.key), In: o.argument(), Call: o.from, Outcome: o.outcome}, o.final, o.rewinds}
-	if name, isText := o.client.(string); isText && isWhole(name) {
+	if name, isText := o.client.(string); isText && isInteger(name) {
 		record.Client = json.Number(name)
 	}
 	if o.outcome == "ok" && !isAddition(o.name) {

@@ -15,7 +15,7 @@ type Of struct {
 }
 
 // String returns the noun and the number.
-func (p Of) String() string { return fmt.Sprint(p.Noun, " ", p.Number) }
+func (o Of) String() string { return fmt.Sprint(o.Noun, " ", o.Number) }
 
 // Errorf is fmt.Errorf for a message that has values of type Of.
 func Errorf(format string, values ...any) error { return &message{format, values} }

@@ -161,10 +161,10 @@ func (c *counter) nameFailures(a *Anomaly, read *CounterOperation, rest *big.Int
 
 // checkBounds reports reads that are too large or too small for any of the additions so far.
 func (c *counter) checkBounds(operations []int) {
-	least, most := make([]big.Int, len(c.adds)+1), make([]big.Int, len(c.adds)+1)
+	minSums, maxSums := make([]big.Int, len(c.adds)+1), make([]big.Int, len(c.adds)+1)
 	for n, i := range c.adds {
-		least[n+1].Add(&least[n], big.NewInt(min(c.h[i].Value, 0)))
-		most[n+1].Add(&most[n], big.NewInt(max(c.h[i].Value, 0)))
+		minSums[n+1].Add(&minSums[n], big.NewInt(min(c.h[i].Value, 0)))
+		maxSums[n+1].Add(&maxSums[n], big.NewInt(max(c.h[i].Value, 0)))
 	}
 	for _, i := range operations {
 		read := &c.h[i]
@@ -172,9 +172,9 @@ func (c *counter) checkBounds(operations []int) {
 			continue
 		}
 		n := sort.Search(len(c.adds), func(n int) bool { return c.h[c.adds[n]].Call > read.Return })
-		if value := big.NewInt(read.Value); value.Cmp(&least[n]) < 0 || value.Cmp(&most[n]) > 0 {
+		if value := big.NewInt(read.Value); value.Cmp(&minSums[n]) < 0 || value.Cmp(&maxSums[n]) > 0 {
 			c.report.add("impossible-read", []int{i}, "The read %s returned %d%s, but the additions that may have happened by then give at least %v and at most %v.",
-				read.origin(), read.Value, inKey(read.Key), &least[n], &most[n])
+				read.origin(), read.Value, inKey(read.Key), &minSums[n], &maxSums[n])
 		}
 	}
 }

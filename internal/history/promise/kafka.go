@@ -91,7 +91,7 @@ type value struct {
 	sends      []int // that did not fail
 	failedSend int   // or none
 	polled     bool
-	places     []sighting // one for each offset, up to one too many
+	offsets    []sighting // one for each offset, up to one too many
 }
 
 // sighting is a record, with an operation that shows it.
@@ -164,7 +164,7 @@ func (l *logs) checkOffsets() {
 		}
 		for _, r := range o.Polls {
 			l.enter(sighting{r, i})
-			if _, asked := o.From[r.Key]; !asked && o.ok() && r.Offset >= l.highest[r.Key].Offset {
+			if _, explicit := o.From[r.Key]; !explicit && o.ok() && r.Offset >= l.highest[r.Key].Offset {
 				l.highest[r.Key] = sighting{r, i}
 			}
 		}
@@ -194,12 +194,12 @@ func (l *logs) enter(s sighting) {
 	}
 	v := l.value(s.Record)
 	allowed := max(len(v.sends), 1)
-	if len(v.places) > allowed || known && slices.ContainsFunc(v.places, func(p sighting) bool { return p.Offset == s.Offset }) {
+	if len(v.offsets) > allowed || known && slices.ContainsFunc(v.offsets, func(p sighting) bool { return p.Offset == s.Offset }) {
 		return
 	}
-	v.places = append(v.places, s)
-	if len(v.places) > allowed {
-		first := v.places[0]
+	v.offsets = append(v.offsets, s)
+	if len(v.offsets) > allowed {
+		first := v.offsets[0]
 		l.report.add("duplicate", []int{first.by, s.by}, "The value %s%s has more offsets than sends: %d for the operation %s, and %d for the one %s.",
 			s.Value, inKey(s.Key), first.Offset, l.h[first.by].origin(), s.Offset, l.h[s.by].origin())
 	}

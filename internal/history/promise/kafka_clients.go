@@ -143,8 +143,8 @@ func (c *logClient) checkPolls(i int) {
 // checkNext checks that a polled record is the first one from a position on.
 func (c *logClient) checkNext(i int, at position, r Record) {
 	offsets := c.offsets[r.Key]
-	place, _ := slices.BinarySearch(offsets, at.next)
-	if r.Offset >= at.next && offsets[place] == r.Offset {
+	index, _ := slices.BinarySearch(offsets, at.next)
+	if r.Offset >= at.next && offsets[index] == r.Offset {
 		return
 	}
 	prefix, since := internal(at.by == i && !at.seek), ""
@@ -162,7 +162,7 @@ func (c *logClient) checkNext(i int, at position, r Record) {
 		c.report.add(prefix+"nonmonotonic-poll", []int{at.by, i}, "The poll %s returned offset %d%s %s.", c.h[i].origin(), r.Offset, inKey(r.Key), since)
 		return
 	}
-	skipped := c.cells[r.Key][offsets[place]]
+	skipped := c.cells[r.Key][offsets[index]]
 	c.report.add(prefix+"poll-skip", []int{skipped.by, at.by, i}, "The poll %s returned offset %d%s %s. It skipped %s at offset %d, which the operation %s shows.",
 		c.h[i].origin(), r.Offset, inKey(r.Key), since, skipped.Value, skipped.Offset, c.h[skipped.by].origin())
 }

@@ -118,14 +118,14 @@ func sortedBy[T any](list []T, time func(*T) int64) []int {
 
 // groupBy splits indices by a key. The groups are in the order of their first members.
 func groupBy(order []int, key func(i int) string) (groups [][]int) {
-	places := make(map[string]int)
+	indexes := make(map[string]int)
 	for _, i := range order {
-		place, known := places[key(i)]
+		index, known := indexes[key(i)]
 		if !known {
-			place, places[key(i)] = len(groups), len(groups)
+			index, indexes[key(i)] = len(groups), len(groups)
 			groups = append(groups, nil)
 		}
-		groups[place] = append(groups[place], i)
+		groups[index] = append(groups[index], i)
 	}
 	return groups
 }

@@ -112,8 +112,8 @@ func (s *set) enter(operations []int) {
 }
 
 // has reports whether the read at a place contains an element.
-func (s *set) has(place, element int) bool {
-	_, found := slices.BinarySearch(s.contents[place], element)
+func (s *set) has(index, element int) bool {
+	_, found := slices.BinarySearch(s.contents[index], element)
 	return found
 }
 
@@ -141,15 +141,15 @@ func (s *set) lastReads() (with, without []int) {
 	for n := range always {
 		always[n] = n
 	}
-	for place, content := range slices.Backward(s.contents) {
+	for index, content := range slices.Backward(s.contents) {
 		for _, n := range content {
-			with[n] = max(with[n], place)
+			with[n] = max(with[n], index)
 		}
 		always = slices.DeleteFunc(always, func(n int) bool {
-			if with[n] == place || s.has(place, n) {
+			if with[n] == index || s.has(index, n) {
 				return false
 			}
-			without[n] = place
+			without[n] = index
 			return true
 		})
 	}
@@ -157,15 +157,15 @@ func (s *set) lastReads() (with, without []int) {
 }
 
 // lastOfClients returns the place of each client's last read, if it fits a condition.
-func (s *set) lastOfClients(fits func(*SetOperation) bool) (places []int) {
+func (s *set) lastOfClients(fits func(*SetOperation) bool) (indexes []int) {
 	later := make(map[string]bool)
-	for place, i := range slices.Backward(s.reads) {
+	for index, i := range slices.Backward(s.reads) {
 		if o := &s.h[i]; fits(o) && !later[o.Client] {
-			places = append(places, place)
+			indexes = append(indexes, index)
 		}
 		later[s.h[i].Client] = true
 	}
-	return places
+	return indexes
 }
 
 // EventualSet checks that no element is lost or made up. Reads may be stale.
@@ -195,17 +195,17 @@ func EventualSet(h []SetOperation) Report {
 			if known == none || e.first == none {
 				continue
 			}
-			callOf := func(place int) int64 {
-				if place == none {
+			callOf := func(index int) int64 {
+				if index == none {
 					return math.MinInt64
 				}
-				return h[s.reads[place]].Call
+				return h[s.reads[index]].Call
 			}
 			since, missed := h[known].Return, callOf(without[n])
 			lost, which := none, "last"
 			if missed > since && missed > callOf(with[n]) {
 				lost = without[n]
-			} else if i := slices.IndexFunc(finals, func(place int) bool { return callOf(place) > since && !s.has(place, n) }); i >= 0 && marked {
+			} else if i := slices.IndexFunc(finals, func(index int) bool { return callOf(index) > since && !s.has(index, n) }); i >= 0 && marked {
 				lost, which = finals[i], "final"
 			} else if i >= 0 {
 				behind++

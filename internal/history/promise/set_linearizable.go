@@ -64,7 +64,7 @@ func (s *set) checkOrder(r *Report) {
 		return h[e.acked].Return
 	}
 	byAcknowledgement := sortedBy(s.elements, acknowledged)
-	for place, content := range s.contents {
+	for index, content := range s.contents {
 		if len(r.Anomalies) > 0 || len(content) == 0 {
 			continue
 		}
@@ -73,7 +73,7 @@ func (s *set) checkOrder(r *Report) {
 			if acknowledged(&s.elements[n]) >= h[newest.first].Call {
 				break
 			}
-			if e, read := &s.elements[n], s.reads[place]; !s.has(place, n) {
+			if e, read := &s.elements[n], s.reads[index]; !s.has(index, n) {
 				r.add("incomplete-read", []int{e.acked, newest.first, read}, "The read %s returned %s without %s%s, although %s before the addition of %[2]s %[6]s was called.",
 					h[read].origin(), newest.value, e.value, inKey(h[read].Key), s.proof(e.acked), h[newest.first].origin())
 				return
