@@ -40,7 +40,7 @@ func parseCommand(text string) (name string, a *arguments, err error) {
 		if end < 0 {
 			end = len(rest)
 		}
-		one := argument{name: strings.ToLower(rest[:end])}
+		arg := argument{name: strings.ToLower(rest[:end])}
 		rest = strings.TrimLeft(rest[end:], " ")
 		if value, ok := strings.CutPrefix(rest, "="); ok {
 			value = strings.TrimLeft(value, " ")
@@ -50,20 +50,20 @@ func parseCommand(text string) (name string, a *arguments, err error) {
 			}
 			text, after, found := strings.Cut(value, stop)
 			if stop == ")" && !found {
-				return "", nil, fmt.Errorf("%s=( has no end; type for example: %s=(1,2)", one.name, one.name)
+				return "", nil, fmt.Errorf("%s=( has no end; type for example: %s=(1,2)", arg.name, arg.name)
 			}
 			for _, v := range strings.Split(text, ",") {
 				v = strings.TrimSpace(v)
 				if v != "" {
-					one.values = append(one.values, v)
+					arg.values = append(arg.values, v)
 				}
 			}
 			rest = after
 		}
-		if one.name == "" || slices.ContainsFunc(a.all, func(b argument) bool { return b.name == one.name }) {
+		if arg.name == "" || slices.ContainsFunc(a.all, func(b argument) bool { return b.name == arg.name }) {
 			return "", nil, fmt.Errorf("%q: type each argument once, as name=value", oneLine(text))
 		}
-		a.all = append(a.all, one)
+		a.all = append(a.all, arg)
 	}
 	return strings.ToLower(name), a, nil
 }
@@ -84,9 +84,9 @@ func (a *arguments) fail(format string, arguments ...any) {
 
 // end returns the first error. An argument that the command has not read is one.
 func (a *arguments) end() error {
-	for _, one := range a.all {
-		if !one.read {
-			a.fail("there is no argument %q here; type: %s", one.name, a.usage)
+	for _, arg := range a.all {
+		if !arg.read {
+			a.fail("there is no argument %q here; type: %s", arg.name, a.usage)
 		}
 	}
 	return a.err
@@ -121,8 +121,8 @@ func (a *arguments) oneOf(names ...string) (found string) {
 	return found
 }
 
-// withoutEffect warns of an argument if it is there.
-func (a *arguments) withoutEffect(name, why string) {
+// warnIgnored warns of an argument if it is there.
+func (a *arguments) warnIgnored(name, why string) {
 	if a.has(name) {
 		a.warnings = append(a.warnings, name+" has no effect: "+why)
 	}
@@ -130,12 +130,12 @@ func (a *arguments) withoutEffect(name, why string) {
 
 // list returns all values of an argument.
 func (a *arguments) list(name string) []string {
-	one := a.find(name)
-	if one == nil {
+	arg := a.find(name)
+	if arg == nil {
 		a.fail("%s is missing; type: %s", name, a.usage)
 		return nil
 	}
-	return one.values
+	return arg.values
 }
 
 // text returns the only value of an argument.
@@ -150,14 +150,14 @@ func (a *arguments) text(name string) string {
 
 // number returns a number, or another one if the argument is missing. A negative one means
 // that it must not be.
-func (a *arguments) number(name string, missing, least, most int) int {
-	if missing >= 0 && !a.has(name) {
-		return missing
+func (a *arguments) number(name string, fallback, minValue, limit int) int {
+	if fallback >= 0 && !a.has(name) {
+		return fallback
 	}
 	text := a.text(name)
 	n, err := strconv.Atoi(serverNumber(text))
-	if a.err == nil && (err != nil || n < least || n > most) {
-		a.fail("%s is %q; type a number from %d to %d", name, text, least, most)
+	if a.err == nil && (err != nil || n < minValue || n > limit) {
+		a.fail("%s is %q; type a number from %d to %d", name, text, minValue, limit)
 	}
 	return n
 }

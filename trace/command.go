@@ -138,7 +138,7 @@ func (w *World) Do(text string) (results string, err error) {
 	}
 	a.world, a.usage = w, all[i].usage()
 	w.output.Reset()
-	w.delivered, w.answered = 0, false
+	w.delivered, w.responded = 0, false
 	w.runs = nil
 	w.asked = false
 	if err := w.run(all[i], a); err != nil {
@@ -148,21 +148,21 @@ func (w *World) Do(text string) (results string, err error) {
 }
 
 func (w *World) run(c command, a *arguments) error {
-	typed := w.typed
-	if !slices.Contains(typingCommands, c.name) {
-		w.checkTyped()
+	initial := w.initial
+	if !slices.Contains(initialStateCommands, c.name) {
+		w.checkInitialState()
 	}
 	isStep := !slices.Contains(setupCommands, c.name)
 	undo := func() {}
-	if isStep && !typed.begun {
+	if isStep && !initial.begun {
 		undo = w.begin()
 	}
 	if err := c.run(w, a); err != nil {
 		undo()
-		w.typed = typed
+		w.initial = initial
 		return err
 	}
-	w.typed.stepped = w.typed.stepped || isStep && !w.isLateMessage(a)
+	w.initial.stepped = w.initial.stepped || isStep && !w.isLateMessage(a)
 	for _, warning := range a.warnings {
 		w.warn("%s", warning)
 	}
@@ -191,7 +191,7 @@ func (w *World) runCluster(a *arguments) error {
 	fresh.cluster = cluster
 	fresh.members = members
 	fresh.settings = settings
-	fresh.typed = newTypedState(n)
+	fresh.initial = newInitialState(n)
 	fresh.spent = w.spent
 	for i := range machines {
 		fresh.machines = append(fresh.machines, newMachine(w, node.ID(i+1), cluster.Server))
@@ -286,7 +286,7 @@ func (w *World) runDeliver(a *arguments) error {
 	if a.has("from") || a.has("to") {
 		return w.runDeliverOne(a)
 	}
-	most := a.number("max", maxMessages, 0, maxMessages)
+	limit := a.number("max", maxMessages, 0, maxMessages)
 	var only []node.ID
 	if a.has("only") {
 		only = a.machines("only")
@@ -294,7 +294,7 @@ func (w *World) runDeliver(a *arguments) error {
 	if err := a.end(); err != nil {
 		return err
 	}
-	w.deliverUntil(most, only, func() bool { return false })
+	w.deliverUntil(limit, only, func() bool { return false })
 	return nil
 }
 
@@ -311,7 +311,7 @@ func (w *World) runDeliverOne(a *arguments) error {
 	if upTo > 0 {
 		shorter, ok := w.protocol.dialect.shorten(m.Message, upTo)
 		if !ok {
-			a.withoutEffect("upto", "the message has no entry after that index")
+			a.warnIgnored("upto", "the message has no entry after that index")
 		}
 		m.Message = shorter
 	}

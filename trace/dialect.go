@@ -9,8 +9,8 @@ import (
 type dialect struct {
 	term         string // "term" or "ballot"
 	termArgument string // of the command log
-	pledges      string // what keeps a term from having a second leader, and how to type it
-	place        string // "index" or "slot"
+	electionHint string // what keeps a term from having a second leader, and how to type it
+	indexName    string // "index" or "slot"
 	decided      string // "committed" or "chosen"
 	questions    []form
 

@@ -25,10 +25,10 @@ func Examples() []Example {
 		name   string
 		traces embed.FS
 	}{{Raft.Name, raft.Traces}, {Paxos.Name, paxos.Traces}, {Synod.Name, synod.Traces}} {
-		const folder = "testdata/traces"
-		files, _ := p.traces.ReadDir(folder) // it is embedded
+		const dir = "testdata/traces"
+		files, _ := p.traces.ReadDir(dir) // it is embedded
 		for _, file := range files {
-			text, _ := p.traces.ReadFile(path.Join(folder, file.Name()))
+			text, _ := p.traces.ReadFile(path.Join(dir, file.Name()))
 			all = append(all, Example{p.name, file.Name(), firstSentence(string(text)), string(text)})
 		}
 	}

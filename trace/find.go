@@ -24,8 +24,8 @@ type question struct {
 	world *World
 	state exam.State
 	busy  bool // the world has more than these disks: a leader, a candidate or messages
-	// typed means that nothing has happened since the state was typed. Then late messages are searched too.
-	typed bool
+	// atInitialState means that nothing has happened since the state was typed. Then late messages are searched too.
+	atInitialState bool
 
 	elections int // zero means the default of the question
 	search    exam.Search
@@ -35,8 +35,8 @@ type question struct {
 type solver interface {
 	// leader says whether a server that is present can be elected.
 	leader(server int) finding
-	// refusal says why a server refuses a candidate, or nothing.
-	refusal(voter, candidate int) string
+	// rejection says why a server refuses a candidate, or nothing.
+	rejection(voter, candidate int) string
 	// valueAt returns what a server has at an index: the term of an entry, a value, or nothing.
 	valueAt(s exam.Server, index int) string
 	// readValue reads such a value, and valueName puts it into words. Both also know newValue.
@@ -76,8 +76,8 @@ func (q *question) read(a *arguments) (ask func()) {
 	s := q.solver(q)
 	raft, isRaft := s.(raftSolver)
 	if !isRaft {
-		a.withoutEffect("elections", "in Paxos, one election reaches all that several can")
-		a.withoutEffect("states", "in Paxos, every majority is tried")
+		a.warnIgnored("elections", "in Paxos, one election reaches all that several can")
+		a.warnIgnored("states", "in Paxos, every majority is tried")
 	}
 	switch {
 	case a.isBare("leader"):
@@ -88,14 +88,14 @@ func (q *question) read(a *arguments) (ask func()) {
 	case isRaft && a.has("logs"):
 		return raft.readLogs(a)
 	case a.has("index") || a.has("slot"):
-		return q.readPlace(a, s)
+		return q.readIndexQuery(a, s)
 	}
 	a.fail("find needs one of its questions; type: %s", a.usage)
 	return nil
 }
 
-// readPlace reads a question about one index. Each protocol also understands the words of the other.
-func (q *question) readPlace(a *arguments, s solver) (ask func()) {
+// readIndexQuery reads a question about one index. Each protocol also understands the words of the other.
+func (q *question) readIndexQuery(a *arguments, s solver) (ask func()) {
 	index := a.number(a.oneOf("index", "slot"), -1, 1, maxFindEntries)
 	held := q.valuesAt(s, index)
 	name := a.oneOf("lost", "committed", "chosen")
@@ -106,9 +106,9 @@ func (q *question) readPlace(a *arguments, s solver) (ask func()) {
 	value, ok := s.readValue(text, held)
 	switch {
 	case name == "lost" && len(held) == 0:
-		a.fail("no server has anything at %s %d; type another %[1]s", q.place, index)
+		a.fail("no server has anything at %s %d; type another %[1]s", q.indexName, index)
 	case name == "lost" && !slices.Contains(held, value):
-		a.fail("lost is %q, which no server has at %s %d; type lost=%s", text, q.place, index, strings.Join(held, " or lost="))
+		a.fail("lost is %q, which no server has at %s %d; type lost=%s", text, q.indexName, index, strings.Join(held, " or lost="))
 	case name == "lost":
 		return func() { q.report(s.lose(index, value).about(q.entryName(s, index, value), "be lost")) }
 	case !ok:
@@ -118,7 +118,7 @@ func (q *question) readPlace(a *arguments, s solver) (ask func()) {
 }
 
 func (q *question) entryName(s solver, index int, value string) string {
-	return fmt.Sprintf("at %s %d, %s", q.place, index, s.valueName(value))
+	return fmt.Sprintf("at %s %d, %s", q.indexName, index, s.valueName(value))
 }
 
 // valuesAt returns the different values at an index.
@@ -136,7 +136,7 @@ func (q *question) askValues(s solver, index int, held []string) {
 	for _, value := range append(held, newValue) {
 		all = append(all, q.askValue(s, index, value).about(s.valueName(value), "be "+q.decided))
 	}
-	q.reportAll(all, "nothing", fmt.Sprintf("be %s at %s %d", q.decided, q.place, index))
+	q.reportAll(all, "nothing", fmt.Sprintf("be %s at %s %d", q.decided, q.indexName, index))
 }
 
 // askValue also counts a decision of the past, which needs no majority now.
@@ -171,7 +171,7 @@ func (q *question) askLeader(s solver, candidate int) finding {
 	}
 	f := s.leader(candidate)
 	for _, voter := range q.state.Present() {
-		if why := s.refusal(voter, candidate); why != "" {
+		if why := s.rejection(voter, candidate); why != "" {
 			f.reasons = append(f.reasons, exam.Names(voter)+" "+why)
 		}
 	}
@@ -180,7 +180,7 @@ func (q *question) askLeader(s solver, candidate int) finding {
 
 // nextTermOf returns the term in which a server runs for election after a given one.
 func (q *question) nextTermOf(server int, term uint64) uint64 {
-	if t := q.world.typed; q.reminder != nil && t.start != nil && !t.literal {
+	if t := q.world.initial; q.reminder != nil && t.start != nil && !t.literal {
 		_, used := q.reminder(t.start, server)
 		term = max(term, used)
 	}
@@ -189,7 +189,7 @@ func (q *question) nextTermOf(server int, term uint64) uint64 {
 
 // isAssumed reports whether the term of a server is no part of the question.
 func (q *question) isAssumed(server int) bool {
-	return q.typed && q.world.typed.disks[server].Term == exam.AnyTerm && q.state[server].Term > exam.State{q.state[server]}.NewestEntry()
+	return q.atInitialState && q.world.initial.disks[server].Term == exam.AnyTerm && q.state[server].Term > exam.State{q.state[server]}.NewestEntry()
 }
 
 func (q *question) withoutMajority() finding {

@@ -146,7 +146,7 @@ func (q *question) printReasons(f finding, claim, indent string) {
 func (q *question) condition() string {
 	var assumed []int
 	for i := range q.state {
-		if q.typed && q.world.typed.isAssumed(i) {
+		if q.atInitialState && q.world.initial.isAssumed(i) {
 			assumed = append(assumed, i)
 		}
 	}
@@ -159,7 +159,7 @@ func (q *question) condition() string {
 // printScope prints what the answers rest on.
 func (q *question) printScope(all []finding) {
 	w := q.world
-	if q.typed {
+	if q.atInitialState {
 		w.printAssumptions()
 	}
 	var searched, omitted []string
@@ -177,14 +177,14 @@ func (q *question) printScope(all []finding) {
 			omitted = append(omitted, fmt.Sprintf("runs with %s, which is %s", exam.Names(i), server.Absent))
 		}
 	}
-	hasNo := q.typed && slices.ContainsFunc(all, func(f finding) bool { return f.outcome() == no })
-	if open := w.typed.disks.Where(func(v exam.Server) bool { return v.Term == exam.AnyTerm }); hasNo && len(open) > 0 {
+	hasNo := q.atInitialState && slices.ContainsFunc(all, func(f finding) bool { return f.outcome() == no })
+	if open := w.initial.disks.Where(func(v exam.Server) bool { return v.Term == exam.AnyTerm }); hasNo && len(open) > 0 {
 		omitted = append(omitted, fmt.Sprintf("other contents for what you left out of %s; to ask about those, type them with log", exam.Names(open...)))
 	}
 	if q.busy {
 		omitted = append(omitted, "runs in which a message that is under way arrives, or a current leader or candidate goes on")
 	}
-	if w.typed.begun && w.typed.start != nil {
+	if w.initial.begun && w.initial.start != nil {
 		omitted = append(omitted, "late messages from before the typed state; for those, ask before the first step")
 	}
 	for _, text := range searched {

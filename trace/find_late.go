@@ -14,7 +14,7 @@ import (
 // withLateAccept looks for a late Accept that gets one of some values chosen. If it is under way already, one
 // message is enough, because a new leader hears only of the highest ballot.
 func (s paxosSolver) withLateAccept(f finding, slot int, values []string) finding {
-	if f.verdict == yes || !s.typed {
+	if f.verdict == yes || !s.atInitialState {
 		return f
 	}
 	quorums := s.state.Quorums(slot)
@@ -41,12 +41,12 @@ func (s paxosSolver) withCandidate(f finding, slot int, values []string, quorums
 				continue
 			}
 			r := s.rehearse()
-			var story []string
+			var narrative []string
 			for _, accept := range c.Accepts[:len(c.Accepts)-1] {
-				story = append(story, s.deliverAccept(r, accept, s.state.Receivers(accept)...))
+				narrative = append(narrative, s.deliverAccept(r, accept, s.state.Receivers(accept)...))
 			}
 			late := choose(r)
-			late.reasons = append(story, late.reasons...)
+			late.reasons = append(narrative, late.reasons...)
 			return f.orLate(late)
 		}
 	}
@@ -70,19 +70,19 @@ func (s paxosSolver) wayToChoose(accept exam.Accept, quorums []exam.Quorum) func
 }
 
 func (s paxosSolver) chooseInNewBallot(r *rehearsal, accept exam.Accept, receiver int, q exam.Quorum) finding {
-	story := s.deliverAccept(r, accept, receiver)
+	narrative := s.deliverAccept(r, accept, receiver)
 	q.Value = accept.Value
 	f := s.choose(r, q, accept.Slot, accept.Value, nil)
-	f.reasons = slices.Insert(f.reasons, 0, story)
+	f.reasons = slices.Insert(f.reasons, 0, narrative)
 	return f
 }
 
 // chooseInOldBallot needs no leader, so it works when most servers are down.
 func (s paxosSolver) chooseInOldBallot(r *rehearsal, accept exam.Accept, holders, receivers []int) finding {
-	story := s.deliverAccept(r, accept, receivers...)
+	narrative := s.deliverAccept(r, accept, receivers...)
 	refused := slices.ContainsFunc(receivers, func(i int) bool { return r.disk(i).Log.At(accept.Slot) != accept.Ballot })
 	majority := slices.Sorted(slices.Values(slices.Concat(holders, receivers)))
-	return r.finish(!refused).because("%s", story).because("then %s have accepted that ballot, and they are a majority", exam.Names(majority...))
+	return r.finish(!refused).because("%s", narrative).because("then %s have accepted that ballot, and they are a majority", exam.Names(majority...))
 }
 
 // deliverAccept delivers a late Accept, and tells that. The sender is the server of its ballot, if there is one.
@@ -118,12 +118,12 @@ func (s paxosSolver) unusedValue() string {
 	return string(letter)
 }
 
-// lateShare is the part of the remaining states that late messages before several elections may use.
-const lateShare = 10
+// lateBudgetDivisor is the part of the remaining states that late messages before several elections may use.
+const lateBudgetDivisor = 10
 
 // withLateEntries looks for late messages after which a wanted server is elected.
 func (s raftSolver) withLateEntries(f finding, elections int, wanted func(int, exam.Log) bool, follow func(exam.Plan) finding) finding {
-	if !s.typed {
+	if !s.atInitialState {
 		f.omitted = ""
 		return f
 	}
@@ -135,7 +135,7 @@ func (s raftSolver) withLateEntries(f finding, elections int, wanted func(int, e
 	for n := 1; n <= elections; n++ {
 		search := s.search
 		if n > 1 {
-			search.States /= lateShare
+			search.States /= lateBudgetDivisor
 		}
 		before := search.States
 		plan := search.ElectLate(s.state, formers, n, wanted)
@@ -163,7 +163,7 @@ func (s raftSolver) withLateEntries(f finding, elections int, wanted func(int, e
 }
 
 func (s raftSolver) hasOpenTerms() bool {
-	return slices.ContainsFunc(s.world.typed.disks, func(v exam.Server) bool { return v.Term == exam.AnyTerm })
+	return slices.ContainsFunc(s.world.initial.disks, func(v exam.Server) bool { return v.Term == exam.AnyTerm })
 }
 
 // lateLimit names the runs that a search with late messages leaves out.
@@ -180,10 +180,10 @@ func (s raftSolver) guessed(plan exam.Plan, f exam.Former) finding {
 		because("if it has, %s", s.leaders(plan))
 }
 
-// withLateAnswers is for a cluster that can't elect a leader. A current one may still commit, with the answers of
+// withLateResponses is for a cluster that can't elect a leader. A current one may still commit, with the answers of
 // servers that have stopped since.
-func (s raftSolver) withLateAnswers(f finding, index int, wanted func(term uint64) bool) finding {
-	if !s.typed {
+func (s raftSolver) withLateResponses(f finding, index int, wanted func(term uint64) bool) finding {
+	if !s.atInitialState {
 		return f
 	}
 	for _, former := range s.search.Formers(s.state) {
@@ -200,7 +200,7 @@ func (s raftSolver) withLateAnswers(f finding, index int, wanted func(term uint6
 
 // withLateLogs looks for a way to some logs in which current leaders go on, and late messages arrive.
 func (s raftSolver) withLateLogs(f finding, goal exam.State) finding {
-	if !s.typed || f.verdict != no {
+	if !s.atInitialState || f.verdict != no {
 		return f
 	}
 	for _, start := range s.state.GoingOn(goal) {
@@ -209,9 +209,9 @@ func (s raftSolver) withLateLogs(f finding, goal exam.State) finding {
 			continue
 		}
 		r := s.rehearse()
-		story := s.goOn(r, start)
+		narrative := s.extendLeaderLogs(r, start)
 		late := s.produce(r, plan, goal)
-		late.reasons = append(story, late.reasons...)
+		late.reasons = append(narrative, late.reasons...)
 		return f.orLate(late)
 	}
 	if s.state.MayBeUnderWay(goal) {
@@ -227,19 +227,19 @@ func (s raftSolver) withLateLogs(f finding, goal exam.State) finding {
 	return f
 }
 
-// goOn types the state in which current leaders have appended entries, and tells that. A typed server is no
+// extendLeaderLogs types the state in which current leaders have appended entries, and tells that. A typed server is no
 // leader, so it can't take requests.
-func (s raftSolver) goOn(r *rehearsal, after exam.State) (story []string) {
+func (s raftSolver) extendLeaderLogs(r *rehearsal, after exam.State) (narrative []string) {
 	for i, disk := range after {
 		if len(disk.Log) > len(s.state[i].Log) {
-			story = append(story, fmt.Sprintf("%s leads term %d, and appends entries up to index %d", exam.Names(i), disk.Term, len(disk.Log)))
+			narrative = append(narrative, fmt.Sprintf("%s leads term %d, and appends entries up to index %d", exam.Names(i), disk.Term, len(disk.Log)))
 		}
 	}
-	if story == nil {
+	if narrative == nil {
 		return nil
 	}
 	for i, disk := range after {
-		if !s.world.typed.isAssumed(i) && len(disk.Log) == len(s.state[i].Log) {
+		if !s.world.initial.isAssumed(i) && len(disk.Log) == len(s.state[i].Log) {
 			continue
 		}
 		r.do("%s", s.logCommand(i, disk))
@@ -248,7 +248,7 @@ func (s raftSolver) goOn(r *rehearsal, after exam.State) (story []string) {
 		}
 	}
 	r.completeDisks()
-	return story
+	return narrative
 }
 
 // lateMessages tells what a former leader does in a round.

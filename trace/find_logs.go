@@ -10,19 +10,19 @@ import (
 // readLogs reads the question whether Raft can produce some logs. Without logs, it is about the current ones, and
 // the run begins with a new cluster.
 func (s raftSolver) readLogs(a *arguments) (ask func()) {
-	a.withoutEffect("elections", "the terms of the logs limit the elections")
-	anew := a.isBare("logs")
+	a.warnIgnored("elections", "the terms of the logs limit the elections")
+	fromScratch := a.isBare("logs")
 	goal := make(exam.State, len(s.state))
 	texts := a.list("logs")
-	if !anew && len(texts) != len(goal) {
+	if !fromScratch && len(texts) != len(goal) {
 		a.fail("logs has %d values; type one for each of the %d servers, and - for an empty log, as in: logs=(1-1-2,1,-)", len(texts), len(goal))
 		return nil
 	}
 	for i := range goal {
 		goal[i] = exam.Server{Term: exam.AnyTerm, Log: s.state[i].Log}
-		if anew {
-			if s.typed && s.world.typed.disks[i].LeftOut {
-				goal[i] = s.world.typed.disks[i]
+		if fromScratch {
+			if s.atInitialState && s.world.initial.disks[i].LeftOut {
+				goal[i] = s.world.initial.disks[i]
 			}
 			continue
 		}
@@ -32,16 +32,16 @@ func (s raftSolver) readLogs(a *arguments) (ask func()) {
 		}
 		goal[i].Log = log
 	}
-	return func() { s.report(s.reach(goal, anew).about("these logs", "arise")) }
+	return func() { s.report(s.reach(goal, fromScratch).about("these logs", "arise")) }
 }
 
-func (s raftSolver) reach(goal exam.State, anew bool) finding {
+func (s raftSolver) reach(goal exam.State, fromScratch bool) finding {
 	if err := exam.CheckRaft(goal); err != nil {
 		return finding{verdict: no}.because("they are impossible: %v", err)
 	}
-	if anew {
+	if fromScratch {
 		s.state = make(exam.State, len(goal))
-		s.typed = false
+		s.atInitialState = false
 		s.busy = false
 	}
 	plan, found := s.search.Reach(s.state, goal)
@@ -49,7 +49,7 @@ func (s raftSolver) reach(goal exam.State, anew bool) finding {
 		return s.withAdvice(s.withLateLogs(s.notReached(goal), goal), goal)
 	}
 	r := s.rehearse()
-	if anew {
+	if fromScratch {
 		r.do("%s", s.world.history[0])
 	}
 	return s.produce(r, plan, goal)

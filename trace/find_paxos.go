@@ -26,7 +26,7 @@ func (s paxosSolver) leader(candidate int) finding {
 	return r.finish(r.leads(candidate)).because("it needs only a ballot that is high enough, whatever its log")
 }
 
-func (s paxosSolver) refusal(voter, candidate int) string {
+func (s paxosSolver) rejection(voter, candidate int) string {
 	ballot := s.nextTermOf(candidate, s.state[candidate].Term)
 	if promised := s.state[voter].Term; promised > ballot && !s.isAssumed(voter) {
 		return fmt.Sprintf("refuses at first, in ballot %s: it has promised %s", s.termText(ballot), s.termText(promised))

@@ -37,7 +37,7 @@ func (s raftSolver) leader(candidate int) finding {
 			return elect(plan).because("%s", s.leaders(plan))
 		})
 	}
-	if f.outcome() == no && s.typed && s.state.AwaitsAbsentVotes(candidate) {
+	if f.outcome() == no && s.atInitialState && s.state.AwaitsAbsentVotes(candidate) {
 		f = f.orLate(finding{verdict: unknown}.because("it has run for election in term %d, and the vote of an absent server may still be under way", s.state[candidate].Term))
 	}
 	if len(plan) > 1 {
@@ -47,7 +47,7 @@ func (s raftSolver) leader(candidate int) finding {
 	return f.because("it needs %d of %d votes, and can get %d: %s", s.state.Majority(), len(s.state), len(voters), exam.Names(voters...))
 }
 
-func (s raftSolver) refusal(voter, candidate int) string {
+func (s raftSolver) rejection(voter, candidate int) string {
 	v, c := s.state[voter], s.state[candidate]
 	switch {
 	case v.Log.Beats(c.Log) && len(c.Log) == 0:
@@ -113,7 +113,7 @@ func (s raftSolver) lose(index int, value string) finding {
 // commit looks for a leader with a wanted term at an index, or zero for no entry, and lets it commit that index.
 func (s raftSolver) commit(index int, wanted func(term uint64) bool, others []int) finding {
 	if len(s.state.Present()) < s.state.Majority() {
-		return s.withLateAnswers(s.withoutMajority(), index, wanted)
+		return s.withLateResponses(s.withoutMajority(), index, wanted)
 	}
 	elections := cmp.Or(s.elections, entryElections)
 	hasEntry := func(_ int, log exam.Log) bool { return wanted(log.At(index)) }

@@ -14,11 +14,11 @@ import (
 // rehearsal carries out a plan in a copy of the world, and writes down its commands. Like package exam, it counts
 // the servers from 0.
 type rehearsal struct {
-	question *question
-	world    *World
-	moments  int // of the player, before the first command
-	commands []string
-	err      error // the first; later commands do nothing
+	question    *question
+	world       *World
+	playerSteps int // of the player, before the first command
+	commands    []string
+	err         error // the first; later commands do nothing
 }
 
 // rehearse copies the world. Handlers can't be copied, so it repeats the commands.
@@ -28,8 +28,8 @@ func (q *question) rehearse() *rehearsal {
 		parts := 0
 		r.world.Watch(func(Part) { parts++ })
 		r.do("%s", command)
-		r.world.typed.literal = q.world.typed.literal
-		r.moments += max(parts, 1)
+		r.world.initial.literal = q.world.initial.literal
+		r.playerSteps += max(parts, 1)
 	}
 	r.world.Watch(nil)
 	r.commands = nil
@@ -39,8 +39,8 @@ func (q *question) rehearse() *rehearsal {
 
 // completeDisks does now what the first step would do, so that a plan can look at the servers.
 func (r *rehearsal) completeDisks() {
-	if !r.world.typed.begun {
-		r.world.checkTyped()
+	if !r.world.initial.begun {
+		r.world.checkInitialState()
 		r.world.completeDisks()
 	}
 }
@@ -56,7 +56,7 @@ func (r *rehearsal) do(format string, arguments ...any) {
 
 // finish returns yes if the real servers have reached the goal, and have kept every invariant.
 func (r *rehearsal) finish(reached bool) finding {
-	err := cmp.Or(r.err, r.world.broken, r.world.excuse())
+	err := cmp.Or(r.err, r.world.broken, r.world.impossibleStateError())
 	if err == nil && !reached {
 		err = errors.New("they act differently with these settings")
 	}
@@ -67,7 +67,7 @@ func (r *rehearsal) finish(reached bool) finding {
 		r.do("state")
 	}
 	text := strings.ReplaceAll(strings.Join(slices.Concat(r.question.world.history, r.commands), ";"), " ", "+")
-	link := fmt.Sprintf("step/%s/%d/%s", r.world.protocol.Name, r.moments, text)
+	link := fmt.Sprintf("step/%s/%d/%s", r.world.protocol.Name, r.playerSteps, text)
 	return finding{verdict: yes, run: Run{Commands: r.commands, Link: link}}
 }
 
@@ -93,7 +93,7 @@ func (r *rehearsal) follow(plan exam.Plan, others ...int) {
 		if i == len(plan)-1 {
 			involved = append(involved, others...)
 		}
-		r.quieten(involved)
+		r.quiesce(involved)
 		r.raiseTerm(round, involved)
 		r.do("timeout server=%d", round.Leader+1)
 		r.collectVotes(round)
@@ -110,15 +110,15 @@ func (r *rehearsal) deliverLate(round exam.Round) {
 	}
 }
 
-// quieten ends what is left of earlier rounds.
-func (r *rehearsal) quieten(servers []int) {
+// quiesce ends what is left of earlier rounds.
+func (r *rehearsal) quiesce(servers []int) {
 	r.dropAll()
 	for _, server := range servers {
 		if r.status(server).Role != node.FollowerRole {
 			r.do("crash server=%d", server+1)
 		}
 	}
-	if r.world.typed.begun && r.world.hasSetting("prevote", "checkquorum", "keepleader", "askfirst") {
+	if r.world.initial.begun && r.world.hasSetting("prevote", "checkquorum", "keepleader", "askfirst") {
 		r.do("wait ms=1000") // these servers protect a leader that they have just heard
 	}
 }
@@ -148,12 +148,12 @@ func (r *rehearsal) raiseTerm(round exam.Round, involved []int) {
 	switch {
 	case next > highest.Term:
 	case next < highest.Term || highest.Vote != 0 || r.world.hasSetting("prevote"):
-		if r.question.world.typed.begun { // it may remember a higher ballot, and win with the wrong majority
+		if r.question.world.initial.begun { // it may remember a higher ballot, and win with the wrong majority
 			r.do("crash server=%d", c+1)
 		}
 		r.do("timeout server=%d", c+1)
 		r.deliverAmong(c, top)
-	case next <= r.world.typed.newest: // the term has had a leader, but its votes were not typed
+	case next <= r.world.initial.newest: // the term has had a leader, but its votes were not typed
 		r.do("timeout server=%d", c+1)
 	}
 }

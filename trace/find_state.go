@@ -13,9 +13,9 @@ import (
 func (q *question) readState() error {
 	w := q.world
 	switch {
-	case w.typed.flaw != nil:
-		return fmt.Errorf("%w. Correct it with the command log, before the first step", w.typed.impossible())
-	case w.typed.replaced:
+	case w.initial.flaw != nil:
+		return fmt.Errorf("%w. Correct it with the command log, before the first step", w.initial.impossible())
+	case w.initial.replaced:
 		return errors.New("find can't tell whether a disk that was replaced during the run is possible; type each log before the first step")
 	case w.broken != nil:
 		return errors.New("an invariant is broken; type find before that step")
@@ -30,7 +30,7 @@ func (q *question) readState() error {
 	case w.settings["snapshot"] != "" && w.settings["snapshot"] != "0":
 		return errors.New("find needs whole logs; type the command cluster without snapshot=")
 	}
-	q.typed = w.typed.start != nil && !w.typed.begun
+	q.atInitialState = w.initial.start != nil && !w.initial.begun
 	r := q.rehearse()
 	for i, m := range w.machines {
 		if m.Handler == nil {
@@ -40,8 +40,8 @@ func (q *question) readState() error {
 		if len(disk.Log) > maxFindEntries {
 			return fmt.Errorf("the log of S%d has %d entries; for find, type at most %d", m.ID(), len(disk.Log), maxFindEntries)
 		}
-		if q.typed {
-			disk.Vote = w.typed.start[i].Vote // a disk doesn't tell "none" from "not known"
+		if q.atInitialState {
+			disk.Vote = w.initial.start[i].Vote // a disk doesn't tell "none" from "not known"
 		}
 		disk.Absent = w.absence(m)
 		q.state = append(q.state, disk)

@@ -15,8 +15,8 @@ import (
 var paxosDialect = &dialect{
 	term:         "ballot",
 	termArgument: "promised",
-	pledges:      "the promises of that leader and its majority, with promised=",
-	place:        "slot",
+	electionHint: "the promises of that leader and its majority, with promised=",
+	indexName:    "slot",
 	decided:      "chosen",
 	questions: []form{
 		{"leader[=2]", "who can be elected, or can this server? Who refuses, and why?"},
@@ -40,7 +40,7 @@ var paxosDialect = &dialect{
 
 func readPaxosDisk(a *arguments, entries []string) (exam.Server, func(node.Env) error) {
 	term := a.number("term", 0, 0, maxNumber)
-	a.withoutEffect("term", "Paxos has ballots; for a promise, type for example: promised=3.2")
+	a.warnIgnored("term", "Paxos has ballots; for a promise, type for example: promised=3.2")
 	accepted, err := parseProposals(entries)
 	disk := exam.Server{Term: exam.AnyTerm, Log: make(exam.Log, len(entries)), Values: make([]string, len(entries))}
 	for _, p := range accepted {
@@ -93,7 +93,7 @@ func readLateAccept(a *arguments, _ *machine) node.Message {
 	}
 	p := proposals[0]
 	m := paxos.Accept{Ballot: p.Ballot, First: p.Slot, Requests: []rsm.Request{p.Request}}
-	if late := lateAccept(m); !a.world.typed.start.MayHaveSent(late) && !a.world.lateDisks().MayYetSend(late) {
+	if late := lateAccept(m); !a.world.initial.start.MayHaveSent(late) && !a.world.lateDisks().MayYetSend(late) {
 		a.fail("no leader of the typed state can have proposed %s in ballot %v for slot %d; type a value that a disk holds there, with its ballot", p.Request.Command, p.Ballot, p.Slot)
 	}
 	if a.world.hasSetting("stop") {
@@ -110,7 +110,7 @@ func lateAccept(m paxos.Accept) exam.Accept {
 // The servers get a heartbeat for that, because with keepleader they might refuse a Prepare.
 func finishCandidacy(w *World, late Message) {
 	accept := late.Message.(paxos.Accept)
-	if w.typed.start.MayHaveSent(lateAccept(accept)) {
+	if w.initial.start.MayHaveSent(lateAccept(accept)) {
 		return
 	}
 	missing := w.lateDisks().Where(func(v exam.Server) bool { return v.Absent == "" && v.Term < uint64(accept.Ballot) })
@@ -118,7 +118,7 @@ func finishCandidacy(w *World, late Message) {
 		return
 	}
 	w.printLine("  ballot %v is first promised by %s", accept.Ballot, exam.Names(missing...))
-	underWay := slices.Clone(w.messages)
+	inFlight := slices.Clone(w.messages)
 	for _, i := range missing {
 		m := w.machines[i]
 		from := late.From
@@ -127,7 +127,7 @@ func finishCandidacy(w *World, late Message) {
 		}
 		m.event(false, func() { m.Handler.Receive(from, paxos.Heartbeat{Ballot: accept.Ballot}) })
 	}
-	w.messages = underWay
+	w.messages = inFlight
 }
 
 // parseBallot reads a round and a server, such as 3.2, or a plain number, which belongs to no server.

@@ -33,29 +33,29 @@ func paxosServerOf(h node.Handler) *paxos.Server {
 }
 
 // Timeout implements node.Handler.
-func (s *checkedAtHeartbeats) Timeout(t node.Timer) {
-	if t != paxos.HeartbeatTimer || s.State().Unconfirmed <= s.limit {
-		s.Server.Timeout(t)
+func (c *checkedAtHeartbeats) Timeout(t node.Timer) {
+	if t != paxos.HeartbeatTimer || c.State().Unconfirmed <= c.limit {
+		c.Server.Timeout(t)
 		return
 	}
-	for s.Status().Role == node.LeaderRole { // the first check may still count older answers
-		s.Server.Timeout(paxos.QuorumTimer)
+	for c.Status().Role == node.LeaderRole { // the first check may still count older answers
+		c.Server.Timeout(paxos.QuorumTimer)
 	}
-	s.doubleLimit()
+	c.doubleLimit()
 }
 
 // Receive implements node.Handler. The limit also doubles if the server hears from the leader that
 // it was about to replace.
-func (s *checkedAtHeartbeats) Receive(from node.ID, m node.Message) {
-	before := s.Status()
-	s.Server.Receive(from, m)
-	after := s.Status()
+func (c *checkedAtHeartbeats) Receive(from node.ID, m node.Message) {
+	before := c.Status()
+	c.Server.Receive(from, m)
+	after := c.Status()
 	switch m.(type) {
 	case paxos.Accept, paxos.Heartbeat:
 		if before.Role == node.CandidateRole && after.Role == node.FollowerRole && after.Term == before.Term {
-			s.doubleLimit()
+			c.doubleLimit()
 		}
 	}
 }
 
-func (s *checkedAtHeartbeats) doubleLimit() { s.limit = min(2*s.limit, s.maxLimit) }
+func (c *checkedAtHeartbeats) doubleLimit() { c.limit = min(2*c.limit, c.maxLimit) }

@@ -15,8 +15,8 @@ import (
 var raftDialect = &dialect{
 	term:         "term",
 	termArgument: "term",
-	pledges:      "the terms and votes that elected it, with term= and vote=",
-	place:        "index",
+	electionHint: "the terms and votes that elected it, with term= and vote=",
+	indexName:    "index",
 	decided:      "committed",
 	questions: []form{
 		{"leader[=2] [elections=1]", "who can be elected, or can this server? Who refuses, and why?"},
@@ -79,7 +79,7 @@ func readLateEntries(a *arguments, to *machine) node.Message {
 	}
 	term := uint64(a.number("term", int(log.LastTerm()), 1, maxNumber))
 	search := exam.Search{NoOp: !a.world.hasSetting("skipnoop")}
-	if !slices.ContainsFunc(search.Formers(a.world.typed.start), func(f exam.Former) bool { return f.Term == term && f.Log.HasPrefix(log) }) {
+	if !slices.ContainsFunc(search.Formers(a.world.initial.start), func(f exam.Former) bool { return f.Term == term && f.Log.HasPrefix(log) }) {
 		a.fail("no server would accept these entries from a leader of term %d; type the beginning of a typed log, and the term of its last entry", term)
 	}
 	held := to.disk().Log

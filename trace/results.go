@@ -46,7 +46,7 @@ func (w *World) Matches(saved string) bool {
 	if w.sameResults(saved) {
 		return true
 	}
-	if saved == "" || !w.typed.completed {
+	if saved == "" || !w.initial.completed {
 		return false
 	}
 	history := w.history
@@ -66,7 +66,7 @@ func (w *World) sameResults(saved string) bool {
 	if strings.Contains(saved, warningLine) {
 		return saved == results
 	}
-	if w.broken == nil && (w.excused != nil || w.typed.retyped) {
+	if w.broken == nil && (w.suppressed != nil || w.initial.respecified) {
 		saved = withoutLines(saved, violationLine)
 	}
 	return saved == withoutLines(results, warningLine)
@@ -80,7 +80,7 @@ func (w *World) repeatLiterally(history []string) error {
 		if _, err := w.Do(command); err != nil {
 			return err
 		}
-		w.typed.literal = true
+		w.initial.literal = true
 	}
 	return nil
 }

@@ -21,8 +21,8 @@ type Step struct {
 
 // Limits of a file, far above what a person can follow.
 const (
-	mostBytes = 1 << 20
-	mostSteps = 10_000
+	maxBytes = 1 << 20
+	maxSteps = 10_000
 )
 
 // separator comes between a command and its results.
@@ -31,8 +31,8 @@ const separator = "----"
 // Parse reads a trace file in the format of github.com/cockroachdb/datadriven. The results
 // may be missing. It doesn't check the commands.
 func Parse(text string) (Script, error) {
-	if len(text) > mostBytes {
-		return Script{}, fmt.Errorf("the trace has %d bytes; the most is %d", len(text), mostBytes)
+	if len(text) > maxBytes {
+		return Script{}, fmt.Errorf("the trace has %d bytes; the most is %d", len(text), maxBytes)
 	}
 	text = strings.TrimPrefix(text, "\ufeff")
 	text = strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
@@ -51,8 +51,8 @@ func Parse(text string) (Script, error) {
 		case trimmed == separator:
 			return Script{}, fmt.Errorf("line %d: %s has no command before it; type one there, or remove the line", r.at, separator)
 		}
-		if len(s.Steps) == mostSteps {
-			return Script{}, fmt.Errorf("line %d: the trace has more than %d commands", r.at, mostSteps)
+		if len(s.Steps) == maxSteps {
+			return Script{}, fmt.Errorf("line %d: the trace has more than %d commands", r.at, maxSteps)
 		}
 		step := Step{Before: before.String(), Command: line, Line: r.at}
 		before.Reset()

@@ -9,9 +9,9 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// typedState is what a World knows of the state that the command log has written. The protocol is not to blame
+// initialState is what a World knows of the state that the command log has written. The protocol is not to blame
 // for what follows from a state that it never reaches.
-type typedState struct {
+type initialState struct {
 	disks  exam.State // as typed, of the members
 	start  exam.State // the same with the least that makes them legal; nil if nothing does, or nothing is typed
 	newest uint64     // the highest term of their entries
@@ -20,22 +20,22 @@ type typedState struct {
 	literal   bool // they never get them, because a saved trace expects that; see Matches
 	stepped   bool // a step other than a late message has happened
 
-	begun     bool  // the servers have done something since they started
-	replaced  bool  // a disk was typed after that
-	retyped   bool  // a disk was typed twice before that
-	unchecked bool  // a disk was typed since the last check
-	flaw      error // why the state is impossible, or nil
+	begun       bool  // the servers have done something since they started
+	replaced    bool  // a disk was typed after that
+	respecified bool  // a disk was typed twice before that
+	unchecked   bool  // a disk was typed since the last check
+	flaw        error // why the state is impossible, or nil
 }
 
-// typingCommands may come while a state is only half typed.
-var typingCommands = []string{"cluster", "log", "stop"}
+// initialStateCommands may come while a state is only half typed.
+var initialStateCommands = []string{"cluster", "log", "stop"}
 
 // setupCommands leave the servers with nothing but their disks.
 var setupCommands = []string{"cluster", "log", "find", "state", "stop", "start", "crash", "cut", "heal", "wait", "drop"}
 
-// newTypedState returns the state of a new cluster.
-func newTypedState(servers int) typedState {
-	return typedState{disks: slices.Repeat(exam.State{{Term: exam.AnyTerm, LeftOut: true}}, servers)}
+// newInitialState returns the state of a new cluster.
+func newInitialState(servers int) initialState {
+	return initialState{disks: slices.Repeat(exam.State{{Term: exam.AnyTerm, LeftOut: true}}, servers)}
 }
 
 func (w *World) runLog(a *arguments) error {
@@ -45,12 +45,12 @@ func (w *World) runLog(a *arguments) error {
 	}
 	w.machines[fresh.ID()-1] = fresh
 	if w.protocol.dialect != nil {
-		w.noteTyped(int(fresh.ID())-1, disk)
+		w.recordDisk(int(fresh.ID())-1, disk)
 	}
 	fresh.boot()
-	isWhole := !slices.ContainsFunc(w.typed.disks, func(s exam.Server) bool { return s.LeftOut })
-	if isWhole && !w.typed.retyped { // otherwise more may follow
-		w.checkTyped()
+	isWhole := !slices.ContainsFunc(w.initial.disks, func(s exam.Server) bool { return s.LeftOut })
+	if isWhole && !w.initial.respecified { // otherwise more may follow
+		w.checkInitialState()
 	}
 	return nil
 }
@@ -66,7 +66,7 @@ func (w *World) writeDisk(a *arguments) (*machine, exam.Server, error) {
 	if len(entries) > maxEntries {
 		a.fail("entries has %d values; type at most %d", len(entries), maxEntries)
 	}
-	read := readOwnDisk
+	read := readCustomDisk
 	if d != nil {
 		read = d.readDisk
 	}
@@ -83,14 +83,14 @@ func (w *World) writeDisk(a *arguments) (*machine, exam.Server, error) {
 	return fresh, disk, nil
 }
 
-// readOwnDisk reads the command log for a user's protocol.
-func readOwnDisk(a *arguments, entries []string) (exam.Server, func(node.Env) error) {
+// readCustomDisk reads the command log for a user's protocol.
+func readCustomDisk(a *arguments, entries []string) (exam.Server, func(node.Env) error) {
 	term := a.number("term", 0, 0, maxNumber)
 	return exam.Server{}, func(env node.Env) error { return a.world.protocol.WriteLog(env, uint64(term), entries) }
 }
 
-func (w *World) noteTyped(server int, disk exam.Server) {
-	t := &w.typed
+func (w *World) recordDisk(server int, disk exam.Server) {
+	t := &w.initial
 	if t.begun || server >= len(t.disks) {
 		t.replaced = true
 		return
@@ -100,19 +100,19 @@ func (w *World) noteTyped(server int, disk exam.Server) {
 	t.newest = t.disks.NewestEntry()
 	t.unchecked = true
 	if again || t.flaw != nil {
-		t.retyped = true
-		w.renewChecks()
+		t.respecified = true
+		w.resetInvariants()
 	}
 }
 
-// renewChecks makes the invariants forget the disks that were typed before.
-func (w *World) renewChecks() {
+// resetInvariants makes the invariants forget the disks that were typed before.
+func (w *World) resetInvariants() {
 	cluster, err := w.protocol.Cluster(w.members, w.settings)
 	if err != nil {
 		return // it has worked before
 	}
 	w.cluster = cluster
-	w.excused = nil
+	w.suppressed = nil
 	for _, m := range w.machines {
 		switch {
 		case m.Handler != nil:
@@ -126,9 +126,9 @@ func (w *World) renewChecks() {
 	}
 }
 
-// checkTyped warns if the typed state has become impossible.
-func (w *World) checkTyped() {
-	t := &w.typed
+// checkInitialState warns if the typed state has become impossible.
+func (w *World) checkInitialState() {
+	t := &w.initial
 	if !t.unchecked {
 		return
 	}
@@ -144,32 +144,32 @@ func (w *World) checkTyped() {
 	}
 }
 
-func (t *typedState) impossible() error {
-	return fmt.Errorf("the typed state is impossible: %w", t.flaw)
+func (s *initialState) impossible() error {
+	return fmt.Errorf("the typed state is impossible: %w", s.flaw)
 }
 
 // checkTermIsNew notices an election that only votes or promises which were not typed would have prevented. It
 // happens if the disks are taken literally.
 func (w *World) checkTermIsNew(m *machine) {
-	t := &w.typed
+	t := &w.initial
 	if t.newest == 0 || t.flaw != nil {
 		return
 	}
 	if status := m.status(); status.Role == node.LeaderRole && status.Term <= t.newest {
 		d := w.protocol.dialect
 		t.flaw = fmt.Errorf("server S%d wins %s %s, although the logs show that %[2]s %[4]s has had a leader. Type %s",
-			m.ID(), d.term, d.termText(status.Term), d.termText(t.newest), d.pledges)
+			m.ID(), d.term, d.termText(status.Term), d.termText(t.newest), d.electionHint)
 		w.warn("%v", t.impossible())
 	}
 }
 
-// excuse returns why a violation is not the protocol's fault, or nil.
-func (w *World) excuse() error {
-	w.checkTyped()
+// impossibleStateError returns why a violation is not the protocol's fault, or nil.
+func (w *World) impossibleStateError() error {
+	w.checkInitialState()
 	switch {
-	case w.typed.flaw != nil:
-		return w.typed.impossible()
-	case w.typed.replaced:
+	case w.initial.flaw != nil:
+		return w.initial.impossible()
+	case w.initial.replaced:
 		return errors.New("the typed state is impossible: log has replaced a disk during the run. The rule: a server keeps what it has saved")
 	}
 	return nil

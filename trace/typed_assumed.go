@@ -15,22 +15,22 @@ import (
 func (w *World) begin() (undo func()) {
 	machines := slices.Clone(w.machines)
 	cluster := w.cluster
-	excused := w.excused
-	w.typed.begun = true
-	if !w.typed.literal {
+	suppressed := w.suppressed
+	w.initial.begun = true
+	if !w.initial.literal {
 		w.printAssumptions()
 		w.completeDisks()
 	}
 	return func() {
 		w.machines = machines
 		w.cluster = cluster
-		w.excused = excused
+		w.suppressed = suppressed
 	}
 }
 
 // isAssumed reports whether a server starts with more than the command log has written.
-func (t *typedState) isAssumed(server int) bool {
-	typed, start := t.disks[server], t.start[server]
+func (s *initialState) isAssumed(server int) bool {
+	typed, start := s.disks[server], s.start[server]
 	if typed.Term == exam.AnyTerm {
 		typed.Term = exam.State{typed}.NewestEntry()
 	}
@@ -45,8 +45,8 @@ func (d *dialect) logCommand(server int, disk exam.Server) string {
 func (w *World) printAssumptions() {
 	d := w.protocol.dialect
 	var commands []string
-	for i, disk := range w.typed.start {
-		if w.typed.isAssumed(i) {
+	for i, disk := range w.initial.start {
+		if w.initial.isAssumed(i) {
 			commands = append(commands, d.logCommand(i, disk))
 		}
 	}
@@ -57,7 +57,7 @@ func (w *World) printAssumptions() {
 
 // completeDisks replaces the machines whose disks need more than was typed. It leaves the old ones as they are.
 func (w *World) completeDisks() {
-	t := &w.typed
+	t := &w.initial
 	if t.start == nil {
 		return
 	}
@@ -89,12 +89,12 @@ func (w *World) completeDisks() {
 			w.stop(m)
 		}
 	}
-	w.renewChecks()
+	w.resetInvariants()
 }
 
 // remind keeps a server that has just started from using a typed term again.
 func (w *World) remind(m *machine) {
-	if !w.typed.completed || m.Handler == nil {
+	if !w.initial.completed || m.Handler == nil {
 		return
 	}
 	if reminder := w.reminderFor(int(m.ID()) - 1); reminder != nil {
@@ -104,10 +104,10 @@ func (w *World) remind(m *machine) {
 
 func (w *World) reminderFor(server int) node.Message {
 	d := w.protocol.dialect
-	if d.reminder == nil || server >= len(w.typed.start) {
+	if d.reminder == nil || server >= len(w.initial.start) {
 		return nil
 	}
-	reminder, _ := d.reminder(w.typed.start, server)
+	reminder, _ := d.reminder(w.initial.start, server)
 	return reminder
 }
 
@@ -118,7 +118,7 @@ func (w *World) isLateMessage(a *arguments) bool {
 
 // runDeliverLate delivers a message that was under way in the typed state. It has passed any cut already.
 func (w *World) runDeliverLate(a *arguments) error {
-	if w.typed.start == nil || w.typed.stepped || w.typed.replaced {
+	if w.initial.start == nil || w.initial.stepped || w.initial.replaced {
 		return errors.New("a late message needs a legal typed state; type it after the commands log, and before all other steps")
 	}
 	from, to := a.machine("from"), a.running("to")
@@ -138,13 +138,13 @@ func (w *World) runDeliverLate(a *arguments) error {
 	}
 	w.printLine("%v", m)
 	to.event(false, func() { to.Handler.Receive(m.From, m.Message) })
-	w.renewChecks()
+	w.resetInvariants()
 	return nil
 }
 
 // lateDisks returns the typed state after the late messages so far.
 func (w *World) lateDisks() exam.State {
-	disks := slices.Clone(w.typed.start)
+	disks := slices.Clone(w.initial.start)
 	for i := range disks {
 		m := w.machines[i]
 		if m.Handler != nil {

@@ -98,10 +98,10 @@ func (w *World) View() View {
 	v.Chosen = w.choices()
 	v.Runs = w.runs
 	switch {
-	case w.excused != nil:
-		v.Impossible = w.excused.Error()
-	case w.typed.flaw != nil && !w.typed.unchecked:
-		v.Impossible = w.typed.impossible().Error()
+	case w.suppressed != nil:
+		v.Impossible = w.suppressed.Error()
+	case w.initial.flaw != nil && !w.initial.unchecked:
+		v.Impossible = w.initial.impossible().Error()
 	}
 	if w.broken != nil {
 		v.Broken = oneLine(w.broken.Error())

@@ -30,8 +30,8 @@ type World struct {
 	settings     map[string]string
 	reconfigured bool     // a command has tried to change the members
 	history      []string // the commands since the cluster began, without find
-	typed        typedState
-	excused      error                           // why the first violation doesn't count
+	initial      initialState
+	suppressed   error                           // why the first violation doesn't count
 	spent        struct{ questions, states int } // by find, also in the clusters before this one
 	asked        bool                            // the last command was find
 	runs         []Run                           // that the last command has found
@@ -40,7 +40,7 @@ type World struct {
 	watch  func(Part)      // see Watch
 
 	delivered int // see LastStep
-	answered  bool
+	responded bool
 }
 
 // Message is a message under way.
@@ -79,7 +79,7 @@ func (w *World) Watch(f func(Part)) { w.watch = f }
 
 // LastStep describes the last command, or its last part. It returns the number of the message that it
 // tried to deliver, or 0, and whether a server answered the client.
-func (w *World) LastStep() (delivered int, answered bool) { return w.delivered, w.answered }
+func (w *World) LastStep() (delivered int, responded bool) { return w.delivered, w.responded }
 
 func (w *World) printLine(format string, arguments ...any) {
 	w.output.WriteString(strings.TrimRight(oneLine(fmt.Sprintf(format, arguments...)), " \t") + "\n")
@@ -111,19 +111,19 @@ func (w *World) check(m *machine) {
 }
 
 func (w *World) fail(err error) {
-	if w.broken != nil || w.excused != nil {
+	if w.broken != nil || w.suppressed != nil {
 		return
 	}
 	w.cluster.Called = nil
 	w.cluster.Sent = nil
-	w.excused = w.excuse()
-	if w.excused == nil {
+	w.suppressed = w.impossibleStateError()
+	if w.suppressed == nil {
 		w.broken = err
 		w.printLine(violationLine+"%v", err)
 		return
 	}
-	if w.typed.flaw == nil {
-		w.warn("%v", w.excused)
+	if w.initial.flaw == nil {
+		w.warn("%v", w.suppressed)
 	}
 	w.warn("the invariants are no longer checked, because the typed state breaks one: %v", err)
 }
@@ -139,7 +139,7 @@ func (w *World) hasSetting(names ...string) bool {
 // send puts a message under way. The trace shows messages to others than servers at once.
 func (w *World) send(m Message) {
 	if m.To < 1 || int(m.To) > len(w.machines) {
-		w.answered = true
+		w.responded = true
 		w.printLine("  S%d -> client: %s", m.From, describe.Value(m.Message))
 		return
 	}
@@ -166,7 +166,7 @@ func (w *World) separated(a, b node.ID) bool {
 
 // arrive delivers a message that is no longer in the list.
 func (w *World) arrive(m Message) {
-	w.delivered, w.answered = m.Number, false
+	w.delivered, w.responded = m.Number, false
 	to := w.machines[m.To-1]
 	switch {
 	case w.separated(m.From, m.To):
@@ -181,13 +181,13 @@ func (w *World) arrive(m Message) {
 
 // deliverUntil delivers messages and their answers, oldest first. Messages to or from other
 // servers than those in only stay under way, but count as well. It returns the count.
-func (w *World) deliverUntil(most int, only []node.ID, done func() bool) (count int) {
+func (w *World) deliverUntil(limit int, only []node.ID, done func() bool) (count int) {
 	command := "deliver"
 	if only != nil {
 		command += " only=" + serverList(only)
 	}
 	next := 0 // those before it stay under way
-	for count < most && next < len(w.messages) && !done() {
+	for count < limit && next < len(w.messages) && !done() {
 		count++
 		m := w.messages[next]
 		if only != nil && !m.isAmong(only) {

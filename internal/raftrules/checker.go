@@ -27,14 +27,14 @@ type Checker struct {
 	config  Config
 	servers []*server // from S1 on
 	leaders map[uint64]node.ID
-	votes   map[ballot]node.ID
+	votes   map[voteKey]node.ID
 
 	entries   []*entry // by index, from 1 on: the entries that any log has had there
 	committed []commit // by index, from 1 on
 	announced uint64   // the highest commit index of a server that has sent a message since
 
 	messageTypes []messageType
-	shown        shown
+	reported     reported
 	violations   []Violation // of the current step
 }
 
@@ -47,7 +47,7 @@ type server struct {
 	// committed is the highest index that it has committed, applied or put into a snapshot since its start.
 	// Status.Committed may fall: Figure 2 allows that if a message is old.
 	committed uint64
-	told      uint64 // the highest term that it has sent
+	sentTerm  uint64 // the highest term that it has sent
 	outbox    []sent // in the current step
 	starting  bool
 }
@@ -66,7 +66,7 @@ func (s *step) keepsLeading() bool {
 
 // New returns a checker for one run.
 func New(config Config) *Checker {
-	c := &Checker{config: config, leaders: make(map[uint64]node.ID), votes: make(map[ballot]node.ID)}
+	c := &Checker{config: config, leaders: make(map[uint64]node.ID), votes: make(map[voteKey]node.ID)}
 	if config.Members > 0 {
 		c.server(node.ID(config.Members))
 	}
@@ -102,7 +102,7 @@ func (c *Checker) Exited(id node.ID) []Violation {
 func (c *Checker) Check(id node.ID, h node.Handler) []Violation {
 	reporter, ok := h.(node.StatusReporter)
 	if !ok {
-		c.shown.lacks("%T has no method Status. Add Status() node.Status", h)
+		c.reported.setMissing("%T has no method Status. Add Status() node.Status", h)
 		return nil
 	}
 	return c.CheckStatus(id, h, reporter.Status())
@@ -130,7 +130,7 @@ func (c *Checker) CheckStatus(id node.ID, h node.Handler, status node.Status) []
 	if elected {
 		c.checkElection(s)
 	}
-	if c.config.Rules&aboutLogs != 0 {
+	if c.config.Rules&logRules != 0 {
 		c.checkLog(s, elected)
 	}
 	if len(s.outbox) > 0 || !c.config.SeesMessages {
@@ -145,7 +145,7 @@ func (c *Checker) CheckStatus(id node.ID, h node.Handler, status node.Status) []
 func (c *Checker) CheckAll() []Violation {
 	c.violations = nil
 	for _, s := range c.servers {
-		if s.reader != nil && c.shown.missing == nil {
+		if s.reader != nil && c.reported.missing == nil {
 			last := &step{server: s, before: s.status}
 			c.checkChanges(last, s.firstDifference(s.status.First, s.status.Last)-1)
 		}
@@ -163,13 +163,13 @@ func (c *Checker) violate(rule Rules, a advice, format string, details ...any) {
 	}
 	var words []any
 	for _, detail := range details {
-		words = append(words, c.inWords(detail))
+		words = append(words, c.formatDetail(detail))
 	}
 	c.violations = append(c.violations, Violation{Rule: rule, Fact: fmt.Sprintf(format, words...), advice: a})
 }
 
-// inWords returns the names of servers and entries, and other details as they are.
-func (c *Checker) inWords(detail any) any {
+// formatDetail returns the names of servers and entries, and other details as they are.
+func (c *Checker) formatDetail(detail any) any {
 	switch d := detail.(type) {
 	case node.ID:
 		return fmt.Sprintf("S%d", d)

@@ -29,11 +29,11 @@ func (c *Checker) forgetUnannounced(s *server, kept uint64) {
 		c.announced = min(c.announced, kept)
 		c.entries = c.entries[:min(kept, uint64(len(c.entries)))]
 	}
-	stays := c.announced
+	keep := c.announced
 	for _, other := range c.servers {
-		stays = max(stays, other.committed)
+		keep = max(keep, other.committed)
 	}
-	c.committed = c.committed[:min(stays, uint64(len(c.committed)))]
+	c.committed = c.committed[:min(keep, uint64(len(c.committed)))]
 }
 
 // readCommitted records the entries that a step has committed. An entry that the server applies or puts into a
@@ -104,16 +104,16 @@ func (c *Checker) checkCommit(s *step, from uint64) {
 
 func (c *Checker) checkSafe(s *step, index uint64, e *entry) {
 	a := s.commitAdvice(followerCommit)
-	var room [8]node.ID
-	if holders := c.appendHolders(room[:0], index, e); !c.isMajority(holders) {
+	var buf [8]node.ID
+	if holders := c.appendHolders(buf[:0], index, e); !c.isMajority(holders) {
 		c.violate(CommittedOnMajority, a, "%s commits entry %d (%s), but it is only on %s, of %d servers", s.id, index, e, slices.Clone(holders), c.config.Members)
 		return
 	}
 	if s.status.Role == node.LeaderRole && e.Term < s.status.Term {
 		a = countOwnTerm
 	}
-	if rival, voters := c.possibleWinner(index, e); rival != 0 {
-		c.violate(NoWinnerLacksCommitted, a, "%s commits entry %d (%s) in term %d, but %s lacks it and can still be elected, by %s", s.id, index, e, s.status.Term, rival, voters)
+	if winner, voters := c.possibleWinner(index, e); winner != 0 {
+		c.violate(NoWinnerLacksCommitted, a, "%s commits entry %d (%s) in term %d, but %s lacks it and can still be elected, by %s", s.id, index, e, s.status.Term, winner, voters)
 	}
 }
 
@@ -124,15 +124,15 @@ func (c *Checker) checkLoss(s *step) {
 	if e == nil || c.config.Rules&Majorities == 0 || s.holds(index, e) {
 		return
 	}
-	does, a := "removes", keepMatching
+	verb, a := "removes", keepMatching
 	if s.restarted {
-		does, a = "restarts without", saveEntries
+		verb, a = "restarts without", saveEntries
 	}
 	by := c.committed[index-1].by
 	if holders := c.appendHolders(nil, index, e); !c.isMajority(holders) {
-		c.violate(CommittedOnMajority, a, "%s %s entry %d (%s), which %s has committed, so it is only on %s, of %d servers", s.id, does, index, e, by, holders, c.config.Members)
-	} else if rival, voters := c.possibleWinner(index, e); rival != 0 {
-		c.violate(NoWinnerLacksCommitted, a, "%s %s entry %d (%s), which %s has committed, so %s can be elected without it, by %s", s.id, does, index, e, by, rival, voters)
+		c.violate(CommittedOnMajority, a, "%s %s entry %d (%s), which %s has committed, so it is only on %s, of %d servers", s.id, verb, index, e, by, holders, c.config.Members)
+	} else if winner, voters := c.possibleWinner(index, e); winner != 0 {
+		c.violate(NoWinnerLacksCommitted, a, "%s %s entry %d (%s), which %s has committed, so %s can be elected without it, by %s", s.id, verb, index, e, by, winner, voters)
 	}
 }
 

@@ -6,8 +6,8 @@ import (
 	"quorumlab/node"
 )
 
-// ballot is the vote that a server has in a term.
-type ballot struct {
+// voteKey is the vote that a server has in a term.
+type voteKey struct {
 	voter node.ID
 	term  uint64
 }
@@ -18,11 +18,11 @@ func (c *Checker) checkTerm(s *step, h node.Handler) {
 	if term < s.before.Term {
 		c.violate(TermsNeverGoBack, advice{}, "%s goes back from term %d to term %d", s.id, s.before.Term, term)
 	}
-	if !s.restarted || term >= s.told {
+	if !s.restarted || term >= s.sentTerm {
 		return
 	}
 	if disk, ok := h.(node.DamageReporter); !ok || !disk.Damaged() {
-		c.violate(TermsNeverGoBack, advice{}, "%s restarts in term %d, but has sent a message of term %d", s.id, term, s.told)
+		c.violate(TermsNeverGoBack, advice{}, "%s restarts in term %d, but has sent a message of term %d", s.id, term, s.sentTerm)
 	}
 }
 
@@ -37,13 +37,13 @@ func (c *Checker) checkElection(s *step) {
 		return
 	}
 	// A cluster may be set up with a leader in its first term.
-	c.shown.election = c.shown.election || s.before.Role == node.CandidateRole || term > 1
+	c.reported.election = c.reported.election || s.before.Role == node.CandidateRole || term > 1
 	if c.config.Rules&Majorities == 0 || !c.seesAll(messageType.grantsVotes) {
 		return
 	}
 	var voters []node.ID
 	for _, voter := range c.members() {
-		if voter.id == s.id || c.votes[ballot{voter.id, term}] == s.id {
+		if voter.id == s.id || c.votes[voteKey{voter.id, term}] == s.id {
 			voters = append(voters, voter.id)
 		}
 	}
@@ -54,12 +54,12 @@ func (c *Checker) checkElection(s *step) {
 
 // vote records a vote that a server has sent, or the vote of a candidate for itself.
 func (c *Checker) vote(voter node.ID, term uint64, candidate node.ID) {
-	b := ballot{voter, term}
+	b := voteKey{voter, term}
 	if other := cmp.Or(c.votes[b], candidate); other != candidate {
 		c.violate(OneVote, advice{}, "%s votes for %s in term %d, but has already voted for %s in this term", voter, candidate, term, other)
 	}
-	if candidate != voter && c.votes[ballot{candidate, term}] == 0 && c.seesAll(messageType.asksForVotes) {
-		c.violate(OneVote, refuseOldTerm, "%s votes for %s in term %d, but %s has not asked for votes in this term", voter, candidate, term, candidate)
+	if candidate != voter && c.votes[voteKey{candidate, term}] == 0 && c.seesAll(messageType.asksForVotes) {
+		c.violate(OneVote, rejectOldTerm, "%s votes for %s in term %d, but %s has not asked for votes in this term", voter, candidate, term, candidate)
 	}
 	c.votes[b] = candidate
 }

@@ -15,8 +15,8 @@ type entry struct {
 }
 
 // equals reports whether a server shows this entry. Text is only for people, unless there is no Command.
-func (e *entry) equals(shown node.LogEntry) bool {
-	return e != nil && e.Term == shown.Term && cmp.Or(e.Command, e.Text) == cmp.Or(shown.Command, shown.Text)
+func (e *entry) equals(current node.LogEntry) bool {
+	return e != nil && e.Term == current.Term && cmp.Or(e.Command, e.Text) == cmp.Or(current.Command, current.Text)
 }
 
 // checkLog checks what a step has done to the server's log and commit index.
@@ -28,7 +28,7 @@ func (c *Checker) checkLog(s *step, elected bool) {
 	}
 	c.checkChanges(s, kept)
 	c.readEntries(s, kept)
-	if c.shown.missing != nil {
+	if c.reported.missing != nil {
 		return
 	}
 	c.checkSnapshot(s)
@@ -45,8 +45,8 @@ func (c *Checker) checkLog(s *step, elected bool) {
 	}
 }
 
-// mostSuspects limits the entries that each step reads again, so that a long backlog doesn't make a run slow.
-const mostSuspects = 16
+// maxRechecks limits the entries that each step reads again, so that a long backlog doesn't make a run slow.
+const maxRechecks = 16
 
 // unchanged returns the number of entries at the start of the log that are as they were. To read the whole log after each
 // step would take too long. It reads the end, the entries that are being committed, and those that a leader may replace.
@@ -67,7 +67,7 @@ func (s *step) unchanged() uint64 {
 	}
 	from := max(first, s.committed+1)
 	to := min(max(from-1, s.status.Committed, s.status.Applied), kept-1)
-	for n := 0; n < mostSuspects && to+1 < kept && s.mayReplace(s.log[to]); n++ {
+	for n := 0; n < maxRechecks && to+1 < kept && s.mayReplace(s.log[to]); n++ {
 		to++
 	}
 	if index := s.firstDifference(from, to); index <= to {
@@ -112,21 +112,21 @@ func (c *Checker) readEntries(s *step, kept uint64) {
 			s.log = append(s.log, nil)
 			continue
 		}
-		shown := s.reader.LogEntry(index)
-		c.noteEntry(s.reader, shown)
+		current := s.reader.LogEntry(index)
+		c.noteEntry(s.reader, current)
 		previous := uint64(0)
 		if index > s.status.First {
 			previous = s.log[index-2].Term
 		}
-		s.log = append(s.log, c.match(s.id, index, shown, previous))
+		s.log = append(s.log, c.match(s.id, index, current, previous))
 	}
 }
 
 // match compares a new entry of a server with the one that other logs have at this index and term.
 // By induction, it is enough to compare the entry itself and the term before it (§5.3).
-func (c *Checker) match(id node.ID, index uint64, shown node.LogEntry, previous uint64) *entry {
-	known := c.find(index, shown.Term)
-	if known != nil && known.equals(shown) {
+func (c *Checker) match(id node.ID, index uint64, current node.LogEntry, previous uint64) *entry {
+	known := c.find(index, current.Term)
+	if known != nil && known.equals(current) {
 		known.previous = cmp.Or(known.previous, previous)
 		if previous != 0 && previous != known.previous {
 			c.violate(LogMatching, advice{}, "%s has entry %d (%s) after an entry of term %d, but %s had it after one of term %d", id, index, known, previous, known.by, known.previous)
@@ -136,7 +136,7 @@ func (c *Checker) match(id node.ID, index uint64, shown node.LogEntry, previous 
 	for uint64(len(c.entries)) < index {
 		c.entries = append(c.entries, nil)
 	}
-	added := &entry{LogEntry: shown, by: id, previous: previous, other: c.entries[index-1]}
+	added := &entry{LogEntry: current, by: id, previous: previous, other: c.entries[index-1]}
 	c.entries[index-1] = added
 	if known != nil {
 		c.violate(LogMatching, advice{}, "%s has entry %d (%s), but %s had another command with this index and term (%s)", id, index, added, known.by, known)

@@ -60,7 +60,7 @@ func (c *Checker) readMessage(s *server, m sent, statusIsNew bool) {
 	if t.ahead || term == 0 {
 		return
 	}
-	s.told = max(s.told, term)
+	s.sentTerm = max(s.sentTerm, term)
 	switch {
 	case votes && voter.Votes():
 		c.vote(s.id, term, m.to)

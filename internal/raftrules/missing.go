@@ -8,8 +8,8 @@ import (
 	"quorumlab/node"
 )
 
-// shown says what the servers have told in a run. A rule that sees nothing can't fail, so it must not pass either.
-type shown struct {
+// reported says what the servers have told in a run. A rule that sees nothing can't fail, so it must not pass either.
+type reported struct {
 	missing error // ends the checks
 
 	// Some server has had a value other than zero for each of these.
@@ -18,61 +18,61 @@ type shown struct {
 	election bool // a server has needed the votes of others
 }
 
-func (s *shown) lacks(format string, details ...any) {
-	if s.missing == nil {
-		s.missing = fmt.Errorf(format, details...)
+func (r *reported) setMissing(format string, details ...any) {
+	if r.missing == nil {
+		r.missing = fmt.Errorf(format, details...)
 	}
 }
 
 // canRead reports whether the servers tell enough to go on with the checks. A field that has always been zero
 // is not reported. If it has had another value before, a zero is the server's mistake.
 func (c *Checker) canRead(s *server, h node.Handler, status node.Status) bool {
-	shown := &c.shown
-	shown.term = shown.term || status.Term > 0
-	shown.leader = shown.leader || status.Role == node.LeaderRole
-	shown.last = shown.last || status.Last > 0
-	shown.committed = shown.committed || status.Committed > 0
-	if c.config.Rules&aboutLogs != 0 && s.reader == nil {
+	reported := &c.reported
+	reported.term = reported.term || status.Term > 0
+	reported.leader = reported.leader || status.Role == node.LeaderRole
+	reported.last = reported.last || status.Last > 0
+	reported.committed = reported.committed || status.Committed > 0
+	if c.config.Rules&logRules != 0 && s.reader == nil {
 		s.reader, _ = h.(node.LogReporter)
 		if s.reader == nil {
-			shown.lacks("%T has no method LogEntry. Add LogEntry(index uint64) node.LogEntry", h)
+			reported.setMissing("%T has no method LogEntry. Add LogEntry(index uint64) node.LogEntry", h)
 		}
 	}
 	if c.config.Complete {
-		return shown.missing == nil
+		return reported.missing == nil
 	}
-	if !shown.term && (shown.leader || shown.committed) {
-		shown.lacks("the method Status of %T returns no Term. Set it to the server's current term", h)
+	if !reported.term && (reported.leader || reported.committed) {
+		reported.setMissing("the method Status of %T returns no Term. Set it to the server's current term", h)
 	}
-	if !shown.last && (shown.committed || status.Applied > 0) {
-		shown.lacks("the method Status of %T returns no Last. Set it to the index of the last entry", h)
+	if !reported.last && (reported.committed || status.Applied > 0) {
+		reported.setMissing("the method Status of %T returns no Last. Set it to the index of the last entry", h)
 	}
-	return shown.missing == nil
+	return reported.missing == nil
 }
 
 // noteEntry is called with each new entry of a log.
 func (c *Checker) noteEntry(h node.LogReporter, e node.LogEntry) {
-	shown := &c.shown
-	shown.entryTerm = shown.entryTerm || e.Term > 0
-	shown.command = shown.command || e.Command != "" || e.Text != ""
-	if !shown.entryTerm && e.Name == "" && !c.config.Complete {
-		shown.lacks("the method LogEntry of %T returns no Term. Set it to the term of the entry", h)
+	reported := &c.reported
+	reported.entryTerm = reported.entryTerm || e.Term > 0
+	reported.command = reported.command || e.Command != "" || e.Text != ""
+	if !reported.entryTerm && e.Name == "" && !c.config.Complete {
+		reported.setMissing("the method LogEntry of %T returns no Term. Set it to the term of the entry", h)
 	}
 }
 
 // Missing is called at the end of a run. It returns an error if the servers have told too little for some rule.
 // If clients have seen a write succeed, then a leader must have committed a command.
 func (c *Checker) Missing(hasWritten bool) error {
-	switch shown := &c.shown; {
-	case shown.missing != nil:
-		return shown.missing
-	case hasWritten && !shown.leader:
+	switch reported := &c.reported; {
+	case reported.missing != nil:
+		return reported.missing
+	case hasWritten && !reported.leader:
 		return errors.New("the method Status never returns the Role of a leader. Set Role to node.LeaderRole while the server leads")
-	case hasWritten && !shown.committed:
+	case hasWritten && !reported.committed:
 		return errors.New("the method Status returns no Committed. Set it to the commit index")
-	case hasWritten && !shown.command && len(c.entries) > 0 && c.hasSeenAllEntries():
+	case hasWritten && !reported.command && len(c.entries) > 0 && c.hasSeenAllEntries():
 		return errors.New("the method LogEntry returns no Command. Set it to string(request.Command)")
-	case !shown.election || c.config.Rules&Promises == 0:
+	case !reported.election || c.config.Rules&Promises == 0:
 		return nil
 	}
 	if err := c.missingMessage(messageType.grantsVotes, "grants a vote. Add Votes() bool to the answer to RequestVote"); err != nil {

@@ -40,7 +40,7 @@ const (
 	// Promises has the rules that need a server to remember its term and vote in a restart.
 	Promises = TermsNeverGoBack | OneVote
 
-	aboutLogs = All &^ ElectionSafety &^ Promises
+	logRules = All &^ ElectionSafety &^ Promises
 )
 
 // description says what a rule demands, and where the paper does.
@@ -63,9 +63,9 @@ var descriptions = []description{
 }
 
 // List describes the rules of the set.
-func (set Rules) List() (all []node.Invariant) {
+func (r Rules) List() (all []node.Invariant) {
 	for _, d := range descriptions {
-		if set&d.rule != 0 {
+		if r&d.rule != 0 {
 			all = append(all, node.Invariant{Name: d.name, Text: strings.ToUpper(d.text[:1]) + d.text[1:] + "."})
 		}
 	}
@@ -95,7 +95,7 @@ type advice struct{ section, text string }
 var (
 	countOwnTerm   = advice{"§5.4.2 and Figure 8", "a leader counts replicas only for an entry of its own term"}
 	countVotes     = advice{"§5.2", "a candidate needs the votes of a majority, all in its current term"}
-	refuseOldTerm  = advice{"§5.1 and Figure 2", "a server refuses a request of an earlier term"}
+	rejectOldTerm  = advice{"§5.1 and Figure 2", "a server refuses a request of an earlier term"}
 	saveEntries    = advice{"Figure 2", "a server's disk holds an entry before the server confirms or counts it"}
 	keepMatching   = advice{"§5.3", "a follower removes entries only from the first one that conflicts with the leader's"}
 	limitCommit    = advice{"Figure 2", "a follower commits only up to the last new entry of the leader's message"}
@@ -109,6 +109,6 @@ func (v Violation) Name() string { return describe(v.Rule).name }
 // Explained returns the fact, followed by what the paper demands.
 func (v Violation) Explained() *node.Violation {
 	d := describe(v.Rule)
-	demand := cmp.Or(v.advice, advice{d.section, d.text})
-	return &node.Violation{Invariant: d.name, Detail: fmt.Sprintf("%s. By %s of the Raft paper, %s", v.Fact, demand.section, demand.text)}
+	requirement := cmp.Or(v.advice, advice{d.section, d.text})
+	return &node.Violation{Invariant: d.name, Detail: fmt.Sprintf("%s. By %s of the Raft paper, %s", v.Fact, requirement.section, requirement.text)}
 }

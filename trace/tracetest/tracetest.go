@@ -13,8 +13,8 @@ import (
 
 // Run runs the traces in a folder and compares their results. With the flag -rewrite, it
 // writes the results into the files. It logs warnings, and a link to each run that find has found.
-func Run(t *testing.T, p trace.Protocol, folder string) {
-	datadriven.Walk(t, folder, func(t *testing.T, path string) {
+func Run(t *testing.T, p trace.Protocol, dir string) {
+	datadriven.Walk(t, dir, func(t *testing.T, path string) {
 		world := trace.New(p)
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			command := []string{d.Cmd}

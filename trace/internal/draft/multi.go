@@ -49,34 +49,34 @@ type learningLeader struct {
 	chosen  uint64                   // the last of these slots
 }
 
-func (s *learningLeader) Receive(from node.ID, message node.Message) {
+func (l *learningLeader) Receive(from node.ID, message node.Message) {
 	m, ok := message.(paxos.CatchUp)
-	status := s.Status()
+	status := l.Status()
 	if !ok || status.Role != node.LeaderRole || uint64(m.First) > status.Committed+1 {
-		s.Server.Receive(from, message)
+		l.Server.Receive(from, message)
 		return
 	}
 	for i, r := range m.Requests {
 		if slot := uint64(m.First) + uint64(i); slot > status.Committed {
-			s.learned[slot] = node.LogEntry{TermName: paxos.Ballot(0).String(), Text: string(r.Command), Command: string(r.Command)}
-			s.chosen = slot
+			l.learned[slot] = node.LogEntry{TermName: paxos.Ballot(0).String(), Text: string(r.Command), Command: string(r.Command)}
+			l.chosen = slot
 		}
 	}
 }
 
-func (s *learningLeader) Status() node.Status {
-	status := s.Server.Status()
-	status.Last = max(status.Last, s.chosen)
-	status.Committed = max(status.Committed, s.chosen)
-	status.Applied = max(status.Applied, s.chosen)
+func (l *learningLeader) Status() node.Status {
+	status := l.Server.Status()
+	status.Last = max(status.Last, l.chosen)
+	status.Committed = max(status.Committed, l.chosen)
+	status.Applied = max(status.Applied, l.chosen)
 	return status
 }
 
-func (s *learningLeader) LogEntry(slot uint64) node.LogEntry {
-	if e, ok := s.learned[slot]; ok {
+func (l *learningLeader) LogEntry(slot uint64) node.LogEntry {
+	if e, ok := l.learned[slot]; ok {
 		return e
 	}
-	return s.Server.LogEntry(slot)
+	return l.Server.LogEntry(slot)
 }
 
 // announcingEnv adds what a learningLeader has learned to its heartbeats.

@@ -5,7 +5,7 @@ import (
 	"sort"
 )
 
-func (s State) leftOut() []int { return s.Where(func(v Server) bool { return v.LeftOut }) }
+func (s State) unspecified() []int { return s.Where(func(v Server) bool { return v.LeftOut }) }
 
 // Terms returns the terms or ballots that the disks show, in order, and zero.
 func (s State) Terms() []uint64 {

@@ -37,7 +37,7 @@ func (s State) Candidacies(slot int, value string) (all []Candidacy) {
 			continue
 		}
 		gap, isShown := slices.BinarySearch(shown, ballot)
-		if !s.mayGoOn(a) || !isShown && gap == triedGap {
+		if !s.mayStillSend(a) || !isShown && gap == triedGap {
 			continue
 		}
 		triedGap = gap
@@ -52,7 +52,7 @@ func (s State) Candidacies(slot int, value string) (all []Candidacy) {
 // MayYetSend reports whether a candidate may still win its ballot, and then send a message.
 func (s State) MayYetSend(a Accept) bool {
 	isOld := a.Ballot <= slices.Max(s.Terms())
-	if !isOld || !s.mayGoOn(a) {
+	if !isOld || !s.mayStillSend(a) {
 		return false
 	}
 	h := s.lateHistory(a.Slot, 4*historyWork)
@@ -60,9 +60,9 @@ func (s State) MayYetSend(a Accept) bool {
 	return ok && !c.Unsure
 }
 
-// mayGoOn reports whether the ballot of a message may still have a candidate or leader that is free to send it. A
+// mayStillSend reports whether the ballot of a message may still have a candidate or leader that is free to send it. A
 // server gives its ballot up when it promises a higher one.
-func (s State) mayGoOn(a Accept) bool {
+func (s State) mayStillSend(a Accept) bool {
 	owner := ownerOf(a.Ballot)
 	able := s.Where(func(v Server) bool { return v.Absent == "" && v.Term <= a.Ballot })
 	taken := slices.ContainsFunc(s.proposalsIn(a.Slot), func(p proposal) bool { return p.ballot == a.Ballot && p.value != a.Value })

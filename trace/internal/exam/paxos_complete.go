@@ -11,7 +11,7 @@ func CompletePaxos(s State) State {
 	for _, server := range s {
 		slots = max(slots, len(server.Log))
 	}
-	for slot := 1; slot <= slots && len(s.leftOut()) > 0; slot++ {
+	for slot := 1; slot <= slots && len(s.unspecified()) > 0; slot++ {
 		s = s.fillSlot(slot)
 	}
 	check := func(s State) error { return CheckPaxos(s.closed()) }
@@ -61,9 +61,9 @@ func (s State) fillSlot(slot int) State {
 		}
 		return nil
 	}
-	leftOut := s.leftOut()
-	for n := range len(leftOut) + 1 {
-		if filled := fill(s, leftOut[:n]); filled != nil {
+	unspecified := s.unspecified()
+	for n := range len(unspecified) + 1 {
+		if filled := fill(s, unspecified[:n]); filled != nil {
 			return filled
 		}
 	}

@@ -111,7 +111,7 @@ func (h *history) carriers(remaining []proposal) (servers []int) {
 			servers = append(servers, p.server)
 		}
 	}
-	return append(servers, h.goal.leftOut()...)
+	return append(servers, h.goal.unspecified()...)
 }
 
 // allows reports whether a majority can promise a ballot, and report either nothing, or a value as the highest.

@@ -43,7 +43,7 @@ func (s State) proposalsIn(slot int) []proposal {
 }
 
 func (s State) checkProposals(all []proposal) error {
-	for _, check := range []func(proposal) error{s.checkRivals, s.checkPromises, s.checkAdopted} {
+	for _, check := range []func(proposal) error{s.checkConflicts, s.checkPromises, s.checkAdopted} {
 		for _, p := range all {
 			if err := check(p); err != nil {
 				return err
@@ -53,7 +53,7 @@ func (s State) checkProposals(all []proposal) error {
 	return s.checkHistories(all)
 }
 
-func (s State) checkRivals(p proposal) error {
+func (s State) checkConflicts(p proposal) error {
 	holders := s.Where(func(v Server) bool { return v.Log.At(p.slot) == p.ballot })
 	for i, other := range s {
 		ballot := other.Log.At(p.slot)

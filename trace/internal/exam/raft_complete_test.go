@@ -34,8 +34,8 @@ func TestALaterLeaderNeedsAMajority(t *testing.T) {
 
 // The leader of term 2 was left out, so its log may have been good enough for both votes.
 func TestACandidateMayBeLeftOut(t *testing.T) {
-	leftOut := Server{Term: AnyTerm, LeftOut: true}
-	s := State{{Term: 2, Vote: 4, Log: Log{1, 2, 2, 2}}, {Term: 2, Vote: 4, Log: Log{1, 2}}, leftOut, leftOut}
+	unspecified := Server{Term: AnyTerm, LeftOut: true}
+	s := State{{Term: 2, Vote: 4, Log: Log{1, 2, 2, 2}}, {Term: 2, Vote: 4, Log: Log{1, 2}}, unspecified, unspecified}
 	assert.NoError(t, CheckRaft(s))
 	completed := CompleteRaft(s)
 	assert.NoError(t, CheckRaft(completed))

@@ -26,24 +26,24 @@ func (f Former) Sender(receiver int) int {
 
 // Formers returns the leaders whose messages some server would still accept, sorted by term. They are those of
 // the entries and, without no-ops, the servers that can have won a term and appended nothing.
-func (x *Search) Formers(s State) (all []Former) {
+func (sr *Search) Formers(s State) (all []Former) {
 	for _, log := range s.leaderLogs() {
 		all = append(all, Former{Term: log.LastTerm(), Log: log, Servers: s.leadersOf(log)})
 	}
 	for _, term := range s.termsWithoutEntries() {
 		for i, server := range s {
 			willing := func(v Server) bool { return !v.Log.Beats(server.Log) }
-			if !x.NoOp && term > s.NewestEntry() && slices.Contains(s.winners(term, willing, 0), i) {
+			if !sr.NoOp && term > s.NewestEntry() && slices.Contains(s.winners(term, willing, 0), i) {
 				all = append(all, Former{Term: term, Log: server.Log, Servers: []int{i}})
 			}
 		}
 	}
-	return s.stillHeard(all)
+	return s.notIgnored(all)
 }
 
 // WithGuesses adds the leaders that may have left nothing on any disk. Such a leader has lost its entries since,
 // or still waits for votes from servers that have got better logs since.
-func (x *Search) WithGuesses(s State, formers []Former) []Former {
+func (sr *Search) WithGuesses(s State, formers []Former) []Former {
 	all := slices.Clone(formers)
 	for i, server := range s {
 		if s.AwaitsAbsentVotes(i) {
@@ -51,25 +51,25 @@ func (x *Search) WithGuesses(s State, formers []Former) []Former {
 		}
 	}
 	for _, term := range s.termsWithoutEntries() {
-		if x.NoOp && term > s.NewestEntry() { // no later leader has changed any log
+		if sr.NoOp && term > s.NewestEntry() { // no later leader has changed any log
 			break
 		}
-		for _, elected := range s.beginningsBefore(term) {
+		for _, elected := range s.prefixesBefore(term) {
 			willing := func(v Server) bool { return v.Term > term || !v.Log.Beats(elected) }
 			log := elected.with(term)
-			refusals := s.hiddenRefusals(term, elected)
-			won := s.winners(term, willing, refusals)
-			leaders := slices.DeleteFunc(s.askedIn(term).winners(term, willing, refusals), func(i int) bool {
+			rejections := s.hiddenRejections(term, elected)
+			won := s.winners(term, willing, rejections)
+			leaders := slices.DeleteFunc(s.askedIn(term).winners(term, willing, rejections), func(i int) bool {
 				overwritten := slices.Contains(won, i) && s[i].Term > term && !log.HasPrefix(s[i].Log)
 				waiting := s[i].Term == term && slices.Equal(s[i].Log, elected)
-				return !waiting && !(overwritten && (!x.NoOp || s.electsWithout(i, term)))
+				return !waiting && !(overwritten && (!sr.NoOp || s.electsWithout(i, term)))
 			})
 			if len(leaders) > 0 {
 				all = append(all, Former{Term: term, Log: log, Servers: leaders, Guessed: true})
 			}
 		}
 	}
-	return s.stillHeard(all)
+	return s.notIgnored(all)
 }
 
 // askedIn returns the state in which a late RequestVote has brought the present servers up to a term.
@@ -108,8 +108,8 @@ func (s State) electsWithout(server int, term uint64) bool {
 	return len(slices.DeleteFunc(voters, func(i int) bool { return i == server })) >= s.Majority()
 }
 
-// stillHeard sorts leaders by term, and leaves out those that every server would ignore.
-func (s State) stillHeard(formers []Former) []Former {
+// notIgnored sorts leaders by term, and leaves out those that every server would ignore.
+func (s State) notIgnored(formers []Former) []Former {
 	slices.SortStableFunc(formers, func(a, b Former) int { return cmp.Compare(a.Term, b.Term) })
 	return slices.DeleteFunc(formers, func(f Former) bool {
 		return !slices.ContainsFunc(s.Present(), func(i int) bool { return s[i].Term <= f.Term })
@@ -126,8 +126,8 @@ func (s State) termsWithoutEntries() (terms []uint64) {
 	})
 }
 
-// beginningsBefore returns each beginning of a log that ends before a term.
-func (s State) beginningsBefore(term uint64) []Log {
+// prefixesBefore returns each beginning of a log that ends before a term.
+func (s State) prefixesBefore(term uint64) []Log {
 	all := []Log{nil}
 	for _, log := range s.leaderLogs() {
 		for n := len(log.before(log.LastTerm())) + 1; n <= len(log) && log.LastTerm() < term; n++ {
@@ -176,7 +176,7 @@ func (s State) outcomes(server int, formers []Former) []outcome {
 
 // ElectLate is like Elect, but late messages come first. Each server that is elected may get any of them. The
 // others get the least up-to-date log that they can, which makes the best voter.
-func (x *Search) ElectLate(s State, formers []Former, elections int, wanted func(server int, log Log) bool) Plan {
+func (sr *Search) ElectLate(s State, formers []Former, elections int, wanted func(server int, log Log) bool) Plan {
 	all := make([][]outcome, len(s))
 	weakest := make([]outcome, len(s))
 	for i := range s {
@@ -188,7 +188,7 @@ func (x *Search) ElectLate(s State, formers []Former, elections int, wanted func
 			}
 		}
 	}
-	try := func(chosen []outcome) Plan { return x.electAfter(s, chosen, elections, wanted) }
+	try := func(chosen []outcome) Plan { return sr.electAfter(s, chosen, elections, wanted) }
 	var vary func(chosen []outcome, first, servers int) []outcome
 	vary = func(chosen []outcome, first, servers int) []outcome {
 		if try(chosen) != nil {
@@ -196,7 +196,7 @@ func (x *Search) ElectLate(s State, formers []Former, elections int, wanted func
 		}
 		for i := first; i < len(s) && servers > 0; i++ {
 			for _, o := range all[i] {
-				if x.GaveUp() {
+				if sr.GaveUp() {
 					return nil
 				}
 				if slices.Equal(o.log, chosen[i].log) {
@@ -231,8 +231,8 @@ func replace(outcomes []outcome, server int, o outcome) []outcome {
 }
 
 // electAfter returns the messages of some outcomes and then the elections, or nil.
-func (x *Search) electAfter(s State, chosen []outcome, elections int, wanted func(int, Log) bool) Plan {
-	x.States--
+func (sr *Search) electAfter(s State, chosen []outcome, elections int, wanted func(int, Log) bool) Plan {
+	sr.States--
 	s = slices.Clone(s)
 	var messages Plan
 	for i, o := range chosen {
@@ -246,7 +246,7 @@ func (x *Search) electAfter(s State, chosen []outcome, elections int, wanted fun
 			return nil // a term has one leader
 		}
 	}
-	plan := x.Elect(s, elections, wanted)
+	plan := sr.Elect(s, elections, wanted)
 	if plan == nil {
 		return nil
 	}

@@ -8,12 +8,12 @@ const LateLeaders = 2
 
 // Reach returns a plan after which the servers have the logs of a goal, apart from those that it leaves out. The
 // goal must pass CheckRaft. The plan may begin with late messages of the given leaders.
-func (x *Search) Reach(s, goal State, formers ...Former) (plan Plan, found bool) {
-	r := reach{Search: x, goal: goal, leaders: goal.leaderLogs(), last: goal.NewestEntry(), firstFree: s.NewestEntry() + 1}
+func (sr *Search) Reach(s, goal State, formers ...Former) (plan Plan, found bool) {
+	r := reach{Search: sr, goal: goal, leaders: goal.leaderLogs(), last: goal.NewestEntry(), firstFree: s.NewestEntry() + 1}
 	for _, f := range formers {
 		r.last = max(r.last, f.Term)
 	}
-	if !x.NoOp || len(goal.leftOut()) > 0 {
+	if !sr.NoOp || len(goal.unspecified()) > 0 {
 		for _, server := range s {
 			r.last = max(r.last, server.Term)
 		}
@@ -21,7 +21,7 @@ func (x *Search) Reach(s, goal State, formers ...Former) (plan Plan, found bool)
 	}
 	for _, thorough := range []bool{false, true} {
 		r.thorough = thorough
-		x.seen = make(map[string]bool)
+		sr.seen = make(map[string]bool)
 		if plan, found := r.afterFormers(s, formers); found {
 			return plan, true
 		}

@@ -67,7 +67,7 @@ func (s State) checkElections() error {
 		willing := func(v Server) bool { return !v.Log.before(term).Beats(elected) }
 		// A server may have got its entries from a later leader, as in Figure 8 (c).
 		willingThen := func(v Server) bool { return v.Term > term || willing(v) }
-		withLater := s.mayHaveLeaderAfter(term) && len(s.winners(term, willingThen, s.hiddenRefusals(term, elected))) > 0
+		withLater := s.mayHaveLeaderAfter(term) && len(s.winners(term, willingThen, s.hiddenRejections(term, elected))) > 0
 		if !withLater && len(s.winners(term, willing, 0)) == 0 {
 			better := s.Where(func(v Server) bool { return v.Log.before(term).Beats(elected) })
 			return impossible(votesForUpToDate, "the leader of term %d was elected with the log %v, but the entries on %s leave it no majority", term, elected, Names(better...))
@@ -82,10 +82,10 @@ func (s State) mayHaveLeaderAfter(term uint64) bool {
 }
 
 // winners returns the servers that can have won a term. A number of the willing voters is known to have refused.
-func (s State) winners(term uint64, willing func(Server) bool, refusals int) (servers []int) {
+func (s State) winners(term uint64, willing func(Server) bool, rejections int) (servers []int) {
 	for i, candidate := range s {
 		votes := func(v Server) bool { return v.mayHaveVoted(term, i) && willing(v) }
-		if votes(candidate) && len(s.Where(votes))-refusals >= s.Majority() {
+		if votes(candidate) && len(s.Where(votes))-rejections >= s.Majority() {
 			servers = append(servers, i)
 		}
 	}
@@ -96,10 +96,10 @@ func (s Server) mayHaveVoted(term uint64, candidate int) bool {
 	return s.Term > term || s.Term == term && (s.Vote == 0 || s.Vote == candidate+1)
 }
 
-// hiddenRefusals returns how many of the servers that are now beyond a term can't have voted for its leader.
+// hiddenRejections returns how many of the servers that are now beyond a term can't have voted for its leader.
 // If one of them has a better log, it had that during the election, or a later leader did. Conflicting logs were
 // on different disks.
-func (s State) hiddenRefusals(term uint64, elected Log) (refusals int) {
+func (s State) hiddenRejections(term uint64, elected Log) (rejections int) {
 	var held, needed []Log
 	for _, v := range s {
 		if old := v.Log.before(term); v.Term > term && old.Beats(elected) {
@@ -110,10 +110,10 @@ func (s State) hiddenRefusals(term uint64, elected Log) (refusals int) {
 	for _, log := range needed {
 		if !slices.ContainsFunc(held, func(h Log) bool { return h.HasPrefix(log) }) {
 			held = append(held, log)
-			refusals++
+			rejections++
 		}
 	}
-	return refusals
+	return rejections
 }
 
 func (s State) checkVotes() error {

@@ -16,10 +16,10 @@ type Search struct {
 }
 
 // GaveUp reports whether the search has run out of states. Otherwise there is no plan if it has found none.
-func (x *Search) GaveUp() bool { return x.States < 0 }
+func (sr *Search) GaveUp() bool { return sr.States < 0 }
 
 // visit reports whether a state is new at some stage of the search.
-func (x *Search) visit(s State, stage uint64) bool {
+func (sr *Search) visit(s State, stage uint64) bool {
 	key := binary.AppendUvarint(nil, stage)
 	for _, server := range s {
 		for _, term := range server.Log {
@@ -27,16 +27,16 @@ func (x *Search) visit(s State, stage uint64) bool {
 		}
 		key = append(key, 0)
 	}
-	known := x.seen[string(key)]
-	x.seen[string(key)] = true
+	known := sr.seen[string(key)]
+	sr.seen[string(key)] = true
 	return !known
 }
 
 // Elect returns a plan with the fewest elections whose last winner is a wanted server, or nil.
-func (x *Search) Elect(s State, elections int, wanted func(server int, log Log) bool) Plan {
+func (sr *Search) Elect(s State, elections int, wanted func(server int, log Log) bool) Plan {
 	for n := 1; n <= elections; n++ {
-		x.seen = make(map[string]bool)
-		if plan := x.elect(s, s.NewestEntry()+1, n, wanted); plan != nil {
+		sr.seen = make(map[string]bool)
+		if plan := sr.elect(s, s.NewestEntry()+1, n, wanted); plan != nil {
 			return plan
 		}
 	}
@@ -44,8 +44,8 @@ func (x *Search) Elect(s State, elections int, wanted func(server int, log Log) 
 }
 
 // elect plans a number of elections. Only the order of their terms matters.
-func (x *Search) elect(s State, term uint64, elections int, wanted func(int, Log) bool) Plan {
-	if elections > 1 && !x.visit(s, term) {
+func (sr *Search) elect(s State, term uint64, elections int, wanted func(int, Log) bool) Plan {
+	if elections > 1 && !sr.visit(s, term) {
 		return nil
 	}
 	for _, round := range s.elections(0) {
@@ -55,13 +55,13 @@ func (x *Search) elect(s State, term uint64, elections int, wanted func(int, Log
 		if elections == 1 {
 			continue
 		}
-		for _, log := range x.appends(s[round.Leader].Log, term) {
+		for _, log := range sr.appends(s[round.Leader].Log, term) {
 			lengths := func(i int) []int { return everyLength(s[i].Log, log) }
 			if elections == 2 {
 				lengths = func(i int) []int { return extremeLengths(s[i].Log, log) }
 			}
-			for done, after := range x.copies(s, round, log, lengths) {
-				if rest := x.elect(after, term+1, elections-1, wanted); rest != nil {
+			for done, after := range sr.copies(s, round, log, lengths) {
+				if rest := sr.elect(after, term+1, elections-1, wanted); rest != nil {
 					return append(Plan{done}, rest...)
 				}
 			}
@@ -92,8 +92,8 @@ func (s State) elections(term uint64) (rounds []Round) {
 
 // appends returns the logs that a new leader can have. A second new entry would replace nothing that the first
 // doesn't, and would only make more servers refuse their votes.
-func (x *Search) appends(log Log, term uint64) []Log {
-	if x.NoOp {
+func (sr *Search) appends(log Log, term uint64) []Log {
+	if sr.NoOp {
 		return []Log{log.with(term)}
 	}
 	return []Log{log, log.with(term)}
@@ -120,7 +120,7 @@ func extremeLengths(follower, leader Log) []int {
 
 // copies yields every way to complete a round, with the state after it. The leader has the given log, and each
 // follower gets it up to one of its lengths.
-func (x *Search) copies(s State, round Round, log Log, lengths func(server int) []int) iter.Seq2[Round, State] {
+func (sr *Search) copies(s State, round Round, log Log, lengths func(server int) []int) iter.Seq2[Round, State] {
 	round.Length = len(log)
 	choices := make([][]int, len(s))
 	for i, server := range s {
@@ -141,8 +141,8 @@ func (x *Search) copies(s State, round Round, log Log, lengths func(server int) 
 				}
 			}
 			round.Copies = slices.Clone(chosen)
-			x.States--
-			return !x.GaveUp() && yield(round, after)
+			sr.States--
+			return !sr.GaveUp() && yield(round, after)
 		})
 	}
 }
