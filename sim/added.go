@@ -30,8 +30,8 @@ func (w *World) InjectMore(schedule Schedule) {
 	if err := schedule.Validate(); err != nil {
 		panic("sim: " + err.Error())
 	}
-	w.queue.exchange(&w.more)
-	defer w.queue.exchange(&w.more)
+	w.queue.exchange(&w.addedOrder)
+	defer w.queue.exchange(&w.addedOrder)
 	for _, f := range schedule {
 		if _, marker := f.(Added); marker {
 			continue

@@ -7,7 +7,7 @@ import (
 )
 
 // alternation is the state of a fault that turns on and off while it lasts.
-type alternation struct{ on, over bool }
+type alternation struct{ on, stopped bool }
 
 // alternate returns an alternation that starts switched on and then switches at regular
 // intervals. After each switch it calls refresh, which updates the affected conditions.
@@ -15,7 +15,7 @@ func (w *World) alternate(every time.Duration, refresh func()) *alternation {
 	a := &alternation{on: true}
 	var next func()
 	next = func() {
-		if a.over {
+		if a.stopped {
 			return
 		}
 		a.on = !a.on
@@ -26,9 +26,9 @@ func (w *World) alternate(every time.Duration, refresh func()) *alternation {
 	return a
 }
 
-// notTiny checks the interval of a fault that turns on and off. Each switch costs CPU
+// validateInterval checks the interval of a fault that turns on and off. Each switch costs CPU
 // time, so a run with a tiny interval would hardly make progress.
-func notTiny(field string, every Duration) error {
+func validateInterval(field string, every Duration) error {
 	if every < Duration(time.Microsecond) {
 		return names.Errorf(field, "%v is shorter than 1µs", every)
 	}
@@ -43,4 +43,4 @@ func (w *World) after(span time.Duration, do func()) {
 	}
 }
 
-func (a *alternation) stop() { a.over = true }
+func (a *alternation) stop() { a.stopped = true }

@@ -56,7 +56,7 @@ func (f BareQuorums) validate() error {
 }
 
 func (f BareQuorums) begin(w *World, s *stream) effect {
-	q := &bareQuorums{fault: f, world: w, underWay: make(map[uint64]*broadcast)}
+	q := &bareQuorums{fault: f, world: w, inFlight: make(map[uint64]*broadcast)}
 	q.rule = rule{seed: s.Uint64(), sent: q.sent, stops: q.stops}
 	if f.Types != "" {
 		q.rule.types = newTypeSet(f.Types)
@@ -67,12 +67,12 @@ func (f BareQuorums) begin(w *World, s *stream) effect {
 // bareQuorums is an active BareQuorums. It decides about a message when that arrives, because the
 // other receivers are known by then.
 type bareQuorums struct {
-	fault    BareQuorums
-	world    *World
-	rule     rule
-	latest   byMachineAndType[*broadcast] // by sender
-	underWay map[uint64]*broadcast        // by the number of the message
-	widest   int                          // the most receivers of a broadcast so far
+	fault        BareQuorums
+	world        *World
+	rule         rule
+	latest       byMachineAndType[*broadcast] // by sender
+	inFlight     map[uint64]*broadcast        // by the number of the message
+	maxReceivers int                          // the most receivers of a broadcast so far
 }
 
 // broadcast is some messages of one type, from one server to different others.
@@ -102,20 +102,20 @@ func (q *bareQuorums) sent(m departing) (taken bool) {
 	}
 	b.last = now
 	b.links = append(b.links, m.link)
-	q.widest = max(q.widest, len(b.links))
+	q.maxReceivers = max(q.maxReceivers, len(b.links))
 	if b.affected {
-		q.underWay[q.world.queue.slab[m.slot].number] = b
+		q.inFlight[q.world.queue.slab[m.slot].number] = b
 	}
 	return false
 }
 
 // stops reports whether the quorum of a message's broadcast is complete without its receiver.
 func (q *bareQuorums) stops(e *event) bool {
-	b := q.underWay[e.number]
+	b := q.inFlight[e.number]
 	if b == nil || e.duplicate {
 		return false
 	}
-	delete(q.underWay, e.number)
+	delete(q.inFlight, e.number)
 	links := b.links
 	if len(b.expected) > len(links) {
 		links = b.expected
@@ -130,7 +130,7 @@ func (q *bareQuorums) stops(e *event) bool {
 			reached++
 		}
 	}
-	majority := (q.widest+1)/2 + 1
+	majority := (q.maxReceivers+1)/2 + 1
 	return reached >= cmp.Or(q.fault.Quorum, majority)
 }
 

@@ -43,9 +43,9 @@ func (f BitRot) begin(w *World, s *stream) effect {
 	seed := s.Uint64()
 	for _, m := range w.machines {
 		if targets.has(m) && !m.healed {
-			place := streamOf(seed, uint64(m.id))
+			random := streamOf(seed, uint64(m.id))
 			before := w.stats.DiskDamage
-			m.disk.rot(f.File, f.Settled, &place)
+			m.disk.rot(f.File, f.Settled, &random)
 			if w.stats.DiskDamage > before || w.driver != nil { // programs have their own files
 				w.beginning.hit(m)
 			}

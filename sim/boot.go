@@ -117,9 +117,9 @@ func (w *World) finishExit(m *machine) {
 	m.beginOutage(w.now + 1) // it has run at this instant
 	w.end(m)
 	if after := w.config.RestartAfter; after > 0 {
-		life := m.incarnation
+		incarnation := m.incarnation
 		w.after(after, func() {
-			if m.incarnation == life { // otherwise something else has already restarted it
+			if m.incarnation == incarnation { // otherwise something else has already restarted it
 				w.bootIfDown(m)
 			}
 		})

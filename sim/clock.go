@@ -22,36 +22,36 @@ var steadyClock = clockRate{}
 type clock struct {
 	rate  clockRate
 	since int64 // virtual time of the last change
-	shown int64 // the reading at that time
+	base  int64 // the reading at that time
 }
 
 // read returns the reading at a virtual time, which must not be before the last change.
 func (c *clock) read(now int64) int64 {
 	if c.rate.drift == 0 {
-		return c.shown + (now - c.since)
+		return c.base + (now - c.since)
 	}
-	return c.shown + int64(math.Floor(float64(now-c.since)*(1+c.rate.drift)))
+	return c.base + int64(math.Floor(float64(now-c.since)*(1+c.rate.drift)))
 }
 
 // never is returned by when if the clock doesn't show the reading during any run.
 const never = math.MaxInt64
 
-// beyond is later than the end of any run: 73 years. It is far enough below the limit
+// farFuture is later than the end of any run: 73 years. It is far enough below the limit
 // of int64 that adding it to a time of a run doesn't overflow.
-const beyond = math.MaxInt64 / 4
+const farFuture = math.MaxInt64 / 4
 
 // when returns the first virtual time, not before now, at which the clock shows at
 // least the given reading. It assumes that the rate stays the same.
 func (c *clock) when(reading, now int64) int64 {
-	if reading > beyond {
+	if reading > farFuture {
 		return never
 	}
-	ahead := reading - c.shown
+	ahead := reading - c.base
 	if c.rate.drift == 0 {
 		return max(now, c.since+ahead)
 	}
 	takes := float64(ahead) / (1 + c.rate.drift)
-	if takes > beyond {
+	if takes > farFuture {
 		return never
 	}
 	at := max(now, c.since+int64(takes))
@@ -92,8 +92,8 @@ func (m *machine) jumpClock(by int64) { m.changeClock(m.clock.rate, by) }
 func (m *machine) changeClock(rate clockRate, by int64) {
 	now := m.world.now
 	m.highest = max(m.highest, m.clock.read(now))
-	m.clock = clock{rate: rate, since: now, shown: m.clock.read(now) + by}
-	m.disturbed = now + max(0, m.highest-m.clock.shown)
+	m.clock = clock{rate: rate, since: now, base: m.clock.read(now) + by}
+	m.disturbed = now + max(0, m.highest-m.clock.base)
 	for name := range m.timers {
 		t := &m.timers[name]
 		if !t.armed || t.waiting {
@@ -125,12 +125,12 @@ func (f ClockSkew) String() string {
 }
 
 func (f ClockSkew) validate() error {
-	return allValid(f.Span.validate(), f.Target.validate("target"), shift(f.By))
+	return allValid(f.Span.validate(), f.Target.validate("target"), validateClockOffset(f.By))
 }
 
-// shift checks the deviation of a clock. The limit of a year keeps the sum of several
+// validateClockOffset checks the deviation of a clock. The limit of a year keeps the sum of several
 // faults within 64 bits.
-func shift(by Duration) error {
+func validateClockOffset(by Duration) error {
 	const year = Duration(365 * 24 * time.Hour)
 	switch {
 	case by == 0:
@@ -210,7 +210,7 @@ func (f ClockJump) String() string {
 }
 
 func (f ClockJump) validate() error {
-	return allValid(f.Instant.validate(), f.Target.validate("target"), shift(f.By))
+	return allValid(f.Instant.validate(), f.Target.validate("target"), validateClockOffset(f.By))
 }
 
 func (f ClockJump) begin(w *World, s *stream) effect {
@@ -245,9 +245,9 @@ func (f ClockStrobe) String() string {
 }
 
 func (f ClockStrobe) validate() error {
-	err := allValid(f.Span.validate(), f.Target.validate("target"), shift(f.By))
+	err := allValid(f.Span.validate(), f.Target.validate("target"), validateClockOffset(f.By))
 	if err == nil {
-		err = notTiny("every", f.Every)
+		err = validateInterval("every", f.Every)
 	}
 	return err
 }

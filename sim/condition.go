@@ -28,9 +28,9 @@ func (c *machineCondition) healthy() bool {
 
 func (c *diskCondition) healthy() bool {
 	errors := c.readError + c.writeError + c.syncError
-	damage := c.lostWrite + c.misdirected + c.lostWriteLater + c.misdirectedLater
+	corruption := c.lostWrite + c.misdirected + c.lostWriteLater + c.misdirectedLater
 	fails := c.full || c.syncForgets || c.syncLies || c.wiped
-	return errors == 0 && damage == 0 && !fails && len(c.syncTime) == 0 && len(c.stale) == 0
+	return errors == 0 && corruption == 0 && !fails && len(c.syncTime) == 0 && len(c.stale) == 0
 }
 
 // blocks reports whether no message gets through.

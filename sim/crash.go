@@ -12,17 +12,17 @@ type Crash struct {
 // Kind implements Fault.
 func (Crash) Kind() string { return "crash" }
 
-func (c Crash) traits() Traits { return Traits{Affects: PartPower, Stops: c.Target} }
+func (f Crash) traits() Traits { return Traits{Affects: PartPower, Stops: f.Target} }
 
 // Label implements Fault.
-func (c Crash) Label() string { return fmt.Sprintf("%s down", c.Target) }
+func (f Crash) Label() string { return fmt.Sprintf("%s down", f.Target) }
 
-func (c Crash) String() string { return fmt.Sprintf("crash of %s, %v", c.Target, c.Span) }
+func (f Crash) String() string { return fmt.Sprintf("crash of %s, %v", f.Target, f.Span) }
 
-func (c Crash) validate() error {
-	return allValid(c.Span.validate(), c.Target.validate("target"))
+func (f Crash) validate() error {
+	return allValid(f.Span.validate(), f.Target.validate("target"))
 }
 
-func (c Crash) begin(w *World, s *stream) effect {
-	return onMachines(w.resolve(c.Target, s), func(c *machineCondition) { c.down = true })
+func (f Crash) begin(w *World, s *stream) effect {
+	return onMachines(w.resolve(f.Target, s), func(c *machineCondition) { c.down = true })
 }

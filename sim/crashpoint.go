@@ -140,16 +140,16 @@ func (f CrashPoint) begin(w *World, s *stream) effect {
 type Trap struct {
 	Fault CrashPoint
 
-	tally   *tally
-	machine *machine
-	boots   uint32 // its incarnation when the fault began
-	wasUp   bool
-	alone   bool // the fault has no other target
-	holds   bool // the machine is down or paused
-	over    bool
-	lives   []uint32 // the incarnations for which it has waited
-	line    string   // after which it has struck
-	call    int
+	tally        *tally
+	machine      *machine
+	boots        uint32 // its incarnation when the fault began
+	wasUp        bool
+	alone        bool // the fault has no other target
+	holds        bool // the machine is down or paused
+	over         bool
+	incarnations []uint32 // the incarnations for which it has waited
+	line         string   // after which it has struck
+	call         int
 }
 
 // AllowTraps says that some machines look for their Traps, although the world has no Driver.
@@ -161,8 +161,8 @@ func (w *World) Traps(id node.ID) (waiting []*Trap) {
 		m := t.machine
 		if m.id == id && !t.over && !m.healed && !(t.Fault.Starting && t.wasUp && m.incarnation == t.boots) {
 			waiting = append(waiting, t)
-			if !slices.Contains(t.lives, m.incarnation) {
-				t.lives = append(t.lives, m.incarnation)
+			if !slices.Contains(t.incarnations, m.incarnation) {
+				t.incarnations = append(t.incarnations, m.incarnation)
 			}
 		}
 	}
@@ -192,7 +192,7 @@ func (w *World) Strike(t *Trap, line string, call int) {
 // they have struck, if they have waited for only one program. An earlier one might have reached that line.
 func (w *World) Aimed(s Schedule) Schedule {
 	for _, t := range w.traps {
-		if i := slices.IndexFunc(s, func(f Fault) bool { return f == Fault(t.Fault) }); i >= 0 && t.alone && t.line != "" && len(t.lives) == 1 {
+		if i := slices.IndexFunc(s, func(f Fault) bool { return f == Fault(t.Fault) }); i >= 0 && t.alone && t.line != "" && len(t.incarnations) == 1 {
 			f := t.Fault
 			f.After = t.line
 			f.Site = 0

@@ -33,7 +33,7 @@ func (w *World) CrashStates(id node.ID) iter.Seq[map[string][]byte] {
 			}
 			d := m.disk.clone()
 			d.lose(choose)
-			state := d.held()
+			state := d.durableFiles()
 			key := keyOf(state)
 			if seen[key] {
 				return true
@@ -75,23 +75,23 @@ func (w *World) LoadDisk(id node.ID, files map[string][]byte) {
 // explore calls try once for every possible sequence of answers of choose, false before
 // true, until try returns false.
 func explore(try func(choose func() bool) bool) {
-	var answers []bool
+	var choices []bool
 	for {
-		asked := 0
+		used := 0
 		more := try(func() bool {
-			if asked == len(answers) {
-				answers = append(answers, false)
+			if used == len(choices) {
+				choices = append(choices, false)
 			}
-			asked++
-			return answers[asked-1]
+			used++
+			return choices[used-1]
 		})
-		for len(answers) > 0 && answers[len(answers)-1] {
-			answers = answers[:len(answers)-1]
+		for len(choices) > 0 && choices[len(choices)-1] {
+			choices = choices[:len(choices)-1]
 		}
-		if !more || len(answers) == 0 {
+		if !more || len(choices) == 0 {
 			return
 		}
-		answers[len(answers)-1] = true
+		choices[len(choices)-1] = true
 	}
 }
 
@@ -110,8 +110,8 @@ func (d *disk) clone() *disk {
 	return c
 }
 
-// held returns the files on the device.
-func (d *disk) held() map[string][]byte {
+// durableFiles returns the files on the device.
+func (d *disk) durableFiles() map[string][]byte {
 	files := make(map[string][]byte)
 	for _, name := range d.names() {
 		if f := d.files[name]; f.onDisk {

@@ -62,7 +62,7 @@ func TestCrashesLeaveEachState(t *testing.T) {
 		for seed := uint64(0); seed < 500 || seed < 5000 && len(left) < len(want); seed++ {
 			s := newDiskScript(t, seed, 2).run(script)
 			crashDisk(s.world)
-			left[shownState(s.disk.held())] = true
+			left[shownState(s.disk.durableFiles())] = true
 		}
 		require.Equal(t, want, slices.Sorted(maps.Keys(left)), script)
 	}

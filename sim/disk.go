@@ -60,7 +60,7 @@ type disk struct {
 	recent     *file // the file of the last access, which is usually the next one too
 	pending    []write
 	lied       bool // some of them were reported as synced
-	syncs      []syncUnderWay
+	syncs      []pendingSync
 	last       node.Sync
 	idleAt     int64  // when the device has completed all syncs requested so far
 	generation uint64 // of the events that end syncs; earlier ones are ignored
@@ -91,13 +91,13 @@ const (
 	removed
 )
 
-// syncUnderWay is a sync in progress. It covers the oldest pending writes.
-type syncUnderWay struct {
+// pendingSync is a sync in progress. It covers the oldest pending writes.
+type pendingSync struct {
 	number node.Sync
 	covers int
 
 	begins   int64         // when the device has completed the earlier ones
-	usual    time.Duration // how long it takes without faults
+	baseline time.Duration // how long it takes without faults
 	slowedBy []slowSync
 }
 
@@ -238,11 +238,11 @@ func (d *disk) Sync() node.Sync {
 	if w.causes != nil {
 		w.causes.SyncBegun(d.machine.id, d.last)
 	}
-	d.syncs = append(d.syncs, syncUnderWay{
+	d.syncs = append(d.syncs, pendingSync{
 		number:   d.last,
 		covers:   len(d.pending),
 		begins:   max(d.idleAt, w.now),
-		usual:    w.config.Disk.Sync.sample(&d.random),
+		baseline: w.config.Disk.Sync.sample(&d.random),
 		slowedBy: d.machine.condition.disk.syncTime,
 	})
 	d.scheduleSync(&d.syncs[len(d.syncs)-1])
@@ -250,7 +250,7 @@ func (d *disk) Sync() node.Sync {
 }
 
 // scheduleSync schedules the end of the device's last sync.
-func (d *disk) scheduleSync(sync *syncUnderWay) {
+func (d *disk) scheduleSync(sync *pendingSync) {
 	d.idleAt = max(sync.begins+d.syncTime(sync), d.machine.world.now)
 	d.machine.schedule(d.idleAt, syncDone).number = d.generation
 }
@@ -262,7 +262,7 @@ func (d *disk) scheduleSync(sync *syncUnderWay) {
 func (d *disk) finish() (node.Sync, error) {
 	done := d.syncs[0]
 	d.syncs = append(d.syncs[:0], d.syncs[1:]...)
-	fate := d.fateOf(done)
+	fate := d.syncOutcomeOf(done)
 	switch fate {
 	case syncFails: // the covered writes stay pending
 	case syncLies: // here too
@@ -274,8 +274,8 @@ func (d *disk) finish() (node.Sync, error) {
 			switch fate {
 			case syncForgets:
 				p.file.forget(p)
-			case syncDamages:
-				d.persistBadly(*p, done.number, i)
+			case syncCorrupts:
+				d.persistWithFaults(*p, done.number, i)
 			default:
 				p.file.persist(p)
 				d.settle(p, done.number)

@@ -47,8 +47,8 @@ func (d *disk) draw(purpose, number, part uint64) stream {
 }
 
 // syncTime returns the duration of a sync, in nanoseconds.
-func (d *disk) syncTime(sync *syncUnderWay) int64 {
-	took := sync.usual
+func (d *disk) syncTime(sync *pendingSync) int64 {
+	took := sync.baseline
 	for _, slow := range sync.slowedBy {
 		s := d.draw(purposeSlowDisk, uint64(sync.number), slow.seed)
 		took = bounded(float64(float64(took)*slow.factor) + float64(slow.extra.sample(&s)))
@@ -107,19 +107,19 @@ func (d *disk) outcomeOf(size int, space effectOnSpace) outcome {
 	return outcome{bytes: size}
 }
 
-// syncFate is the result of a sync.
-type syncFate uint8
+// syncOutcome is the result of a sync.
+type syncOutcome uint8
 
 const (
-	syncPersists syncFate = iota // success
-	syncFails                    // reports an error; the covered writes stay pending
-	syncForgets                  // reports an error; the covered writes count as written
-	syncLies                     // reports success; the covered writes stay pending
-	syncDamages                  // reports success; some sectors are lost or in the wrong place
+	syncPersists syncOutcome = iota // success
+	syncFails                       // reports an error; the covered writes stay pending
+	syncForgets                     // reports an error; the covered writes count as written
+	syncLies                        // reports success; the covered writes stay pending
+	syncCorrupts                    // reports success; some sectors are lost or in the wrong place
 )
 
-// fateOf decides the result of a sync that completes.
-func (d *disk) fateOf(done syncUnderWay) syncFate {
+// syncOutcomeOf decides the result of a sync that completes.
+func (d *disk) syncOutcomeOf(done pendingSync) syncOutcome {
 	c := &d.machine.condition.disk
 	stats := &d.machine.world.stats
 	if c.syncForgets {
@@ -135,11 +135,11 @@ func (d *disk) fateOf(done syncUnderWay) syncFate {
 	switch {
 	case c.syncLies:
 		if done.covers > 0 {
-			d.countDamage()
+			d.countCorruption()
 		}
 		return syncLies
 	case c.lostWrite > 0 || c.misdirected > 0 || c.lostWriteLater > 0 || c.misdirectedLater > 0 || len(c.stale) > 0:
-		return syncDamages
+		return syncCorrupts
 	}
 	return syncPersists
 }

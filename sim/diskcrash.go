@@ -33,7 +33,7 @@ func (d *disk) lose(survives func() bool) (lost int) {
 		}
 		for piece := range p.sectors(d.sectorSize) {
 			at := sector{p.file, piece.offset / d.sectorSize}
-			if p.file.nameless || stuck[at] || !survives() {
+			if p.file.orphaned || stuck[at] || !survives() {
 				stuck[at] = true
 				lost += len(piece.data)
 				continue
@@ -56,7 +56,7 @@ func (d *disk) mount() (nanoseconds int64) {
 	size := 0
 	for _, name := range d.names() {
 		f := d.files[name]
-		f.exists, f.nameless = f.onDisk, false
+		f.exists, f.orphaned = f.onDisk, false
 		f.content = contentOf(f.bytes())
 		f.hold(f.content)
 		size += f.content.size

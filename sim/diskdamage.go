@@ -13,28 +13,28 @@ func (w *World) DiskDamaged(id node.ID) bool {
 	return m != nil && m.disk.damaged
 }
 
-// countDamage counts one case of damage.
-func (d *disk) countDamage() {
+// countCorruption counts one case of damage.
+func (d *disk) countCorruption() {
 	d.damaged = true
 	d.machine.world.stats.DiskDamage++
 }
 
-// persistBadly makes a write durable on a device that loses or misdirects sectors. The
+// persistWithFaults makes a write durable on a device that loses or misdirects sectors. The
 // journal, and with it the length of files, stays correct. A sector that was not
 // written in its place reads as before, or as zeros if it is new. The write is number
 // index among those that the sync covers.
-func (d *disk) persistBadly(p write, sync node.Sync, index int) {
+func (d *disk) persistWithFaults(p write, sync node.Sync, index int) {
 	f := p.file
 	switch {
 	case p.kind == replaced && slices.Contains(d.machine.condition.disk.stale, f.name):
 		f.forget(&p)
-		d.countDamage()
+		d.countCorruption()
 		return
 	case p.kind == replaced:
 		blank := p
 		blank.content = contentOf(make([]byte, len(p.data)))
 		f.persist(&blank)
-	case p.kind == appended && !f.nameless:
+	case p.kind == appended && !f.orphaned:
 		f.extend(p.offset + len(p.data))
 	default:
 		f.persist(&p)
@@ -42,7 +42,7 @@ func (d *disk) persistBadly(p write, sync node.Sync, index int) {
 	}
 	f.own()
 	c := &d.machine.condition.disk
-	sound := true
+	intact := true
 	for piece := range p.sectors(d.sectorSize) {
 		at := sector{f, piece.offset / d.sectorSize}
 		part := uint64(index)<<32 | uint64(at.number)
@@ -50,26 +50,26 @@ func (d *disk) persistBadly(p write, sync node.Sync, index int) {
 		misdirected := d.draw(purposeMisdirectedWrite, uint64(sync), part)
 		switch {
 		case lost.chance(c.lostWrite):
-			sound = false
-			d.countDamage()
+			intact = false
+			d.countCorruption()
 		case misdirected.chance(c.misdirected):
-			sound = false
-			d.countDamage()
+			intact = false
+			d.countCorruption()
 			d.misdirect(piece, at, &misdirected)
 		default:
-			later := latentDamage{offset: piece.offset, before: slices.Clone(f.durable[piece.offset:][:len(piece.data)])}
+			later := latentCorruption{offset: piece.offset, before: slices.Clone(f.durable[piece.offset:][:len(piece.data)])}
 			copy(f.durable[piece.offset:], piece.data)
 			switch {
 			case p.kind != appended:
 			case lost.chance(c.lostWriteLater):
-				f.settling.damage = append(f.settling.damage, later)
+				f.settling.corruption = append(f.settling.corruption, later)
 			case misdirected.chance(c.misdirectedLater):
-				later.moved, later.place = d.image(piece, at), misdirected
-				f.settling.damage = append(f.settling.damage, later)
+				later.moved, later.random = d.image(piece, at), misdirected
+				f.settling.corruption = append(f.settling.corruption, later)
 			}
 		}
 	}
-	if sound && p.kind == appended {
+	if intact && p.kind == appended {
 		d.settle(&p, sync)
 	}
 }
@@ -128,7 +128,7 @@ func (d *disk) rot(name string, settled bool, s *stream) {
 		}
 		at -= end - first
 	}
-	d.countDamage()
+	d.countCorruption()
 }
 
 // extent returns the range of the file's durable bytes, or of its settled bytes.

@@ -70,7 +70,7 @@ func TestMisdirectedWrite(t *testing.T) {
 		require.NoError(t, s.disk.Append("g", []byte("h")))
 		s.disk.Sync()
 		require.NoError(t, s.world.Run(time.Second))
-		found[shownState(s.disk.held())] = true
+		found[shownState(s.disk.durableFiles())] = true
 	}
 	require.Equal(t, map[string]bool{"f:ghcd g:efg_ ": true, "f:abgh g:efg_ ": true, "f:abcd g:ghg_ ": true}, found)
 

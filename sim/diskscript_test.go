@@ -143,7 +143,7 @@ func (s *diskScript) do(step byte) {
 		}
 	case 'c': // the machine loses power
 		crashDisk(s.world)
-		left := s.disk.held()
+		left := s.disk.durableFiles()
 		require.Contains(s.t, s.model.states(), shownState(left))
 		s.model.durable, s.model.pending, s.model.syncs = left, nil, nil
 	}

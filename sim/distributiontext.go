@@ -17,7 +17,7 @@ func (d Distribution) String() string {
 }
 
 func (f form) String() string {
-	a, b := inText(f.a), inText(f.b)
+	a, b := toDuration(f.a), toDuration(f.b)
 	switch f.shape {
 	case constant:
 		return fmt.Sprintf("constant(%v)", a)
@@ -34,9 +34,9 @@ func (f form) String() string {
 	}
 }
 
-// inText converts nanoseconds to a duration. The longest duration can't be represented
+// toDuration converts nanoseconds to a duration. The longest duration can't be represented
 // exactly as a float64.
-func inText(nanoseconds float64) time.Duration {
+func toDuration(nanoseconds float64) time.Duration {
 	if nanoseconds >= math.MaxInt64 {
 		return math.MaxInt64
 	}
@@ -53,15 +53,15 @@ func (d *Distribution) UnmarshalText(text []byte) error {
 	if err != nil {
 		return err
 	}
-	if max(parsed.body.longest(), parsed.tail.longest()) > float64(longestField) {
+	if max(parsed.body.maxDuration(), parsed.tail.maxDuration()) > float64(maxFieldDuration) {
 		return fmt.Errorf("%.80q has a time of more than ten years", text)
 	}
 	*d = parsed
 	return d.Validate()
 }
 
-// longest returns the longest of the parameters that are durations.
-func (f form) longest() float64 {
+// maxDuration returns the longest of the parameters that are durations.
+func (f form) maxDuration() float64 {
 	if f.shape == uniform || f.shape == normal {
 		return max(f.a, f.b)
 	}
@@ -74,7 +74,7 @@ func parseDistribution(text string) (Distribution, error) {
 		return parseSimple(text)
 	}
 	inner, closed := strings.CutSuffix(inner, ")")
-	parts := splitOutside(inner)
+	parts := splitTopLevel(inner)
 	if !closed || len(parts) != 3 {
 		return Distribution{}, fmt.Errorf("%q is not a mixture such as mixture(uniform(1ms,3ms),0.001,constant(1s))", text)
 	}
@@ -93,8 +93,8 @@ func parseDistribution(text string) (Distribution, error) {
 	return Mixture(body, share, tail), nil
 }
 
-// splitOutside splits a text at commas that are not inside parentheses.
-func splitOutside(text string) (parts []string) {
+// splitTopLevel splits a text at commas that are not inside parentheses.
+func splitTopLevel(text string) (parts []string) {
 	depth, start := 0, 0
 	for i, c := range text {
 		switch {

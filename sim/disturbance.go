@@ -17,33 +17,33 @@ type Disturbance struct {
 // Kind implements Fault.
 func (Disturbance) Kind() string { return "disturbance" }
 
-func (d Disturbance) traits() Traits {
-	return Traits{Affects: PartLinks, DrawsMessages: true, Duplicates: d.Duplication > 0}
+func (f Disturbance) traits() Traits {
+	return Traits{Affects: PartLinks, DrawsMessages: true, Duplicates: f.Duplication > 0}
 }
 
 // Label implements Fault.
 func (Disturbance) Label() string { return "bad network" }
 
-func (d Disturbance) String() string {
+func (f Disturbance) String() string {
 	corruption := ""
-	if d.Corruption != 0 {
-		corruption = fmt.Sprintf(", corruption %g", d.Corruption)
+	if f.Corruption != 0 {
+		corruption = fmt.Sprintf(", corruption %g", f.Corruption)
 	}
 	return fmt.Sprintf("loss %g, duplication %g, reordering %g%s on %s, %v",
-		d.Loss, d.Duplication, d.Reordering, corruption, d.Target.links(), d.Span)
+		f.Loss, f.Duplication, f.Reordering, corruption, f.Target.links(), f.Span)
 }
 
-func (d Disturbance) validate() error {
-	return allValid(d.Span.validate(), d.Target.validateOptional("target"),
-		probability("loss", d.Loss), probability("duplication", d.Duplication),
-		probability("reordering", d.Reordering), probability("corruption", d.Corruption))
+func (f Disturbance) validate() error {
+	return allValid(f.Span.validate(), f.Target.validateOptional("target"),
+		probability("loss", f.Loss), probability("duplication", f.Duplication),
+		probability("reordering", f.Reordering), probability("corruption", f.Corruption))
 }
 
-func (d Disturbance) begin(w *World, s *stream) effect {
-	return onLinksOf(w.resolveLinks(d.Target, s), func(c *linkCondition) {
-		c.loss = either(c.loss, d.Loss)
-		c.duplication = either(c.duplication, d.Duplication)
-		c.reordering = either(c.reordering, d.Reordering)
-		c.corruption = either(c.corruption, d.Corruption)
+func (f Disturbance) begin(w *World, s *stream) effect {
+	return onLinksOf(w.resolveLinks(f.Target, s), func(c *linkCondition) {
+		c.loss = either(c.loss, f.Loss)
+		c.duplication = either(c.duplication, f.Duplication)
+		c.reordering = either(c.reordering, f.Reordering)
+		c.corruption = either(c.corruption, f.Corruption)
 	})
 }

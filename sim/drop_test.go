@@ -16,12 +16,12 @@ type threeMessages struct {
 	received *[]int
 }
 
-func (s threeMessages) Start() {
-	for i := 1; i <= 3 && s.env.ID() == 1; i++ {
-		s.env.Send(2, i)
+func (h threeMessages) Start() {
+	for i := 1; i <= 3 && h.env.ID() == 1; i++ {
+		h.env.Send(2, i)
 	}
 }
-func (s threeMessages) Receive(_ node.ID, m node.Message) { *s.received = append(*s.received, m.(int)) }
+func (h threeMessages) Receive(_ node.ID, m node.Message) { *h.received = append(*h.received, m.(int)) }
 func (threeMessages) Timeout(node.Timer)                  {}
 func (threeMessages) Synced(node.Sync, error)             {}
 

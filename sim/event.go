@@ -27,7 +27,7 @@ func (e *event) before(other *event) bool {
 // faster than copying one into it.
 func (m *machine) schedule(at int64, kind eventKind) *event {
 	q := &m.world.queue
-	q.makeRoom()
+	q.ensureFreeSlot()
 	slot, e := q.reserve()
 	e.kind = kind
 	e.machine = m

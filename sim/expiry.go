@@ -22,21 +22,21 @@ func (Expiry) traits() Traits { return Traits{Affects: PartPower, OnlyHandlers: 
 
 // Label implements Fault.
 func (f Expiry) Label() string {
-	if f.asks() {
+	if f.sendsRequest() {
 		return fmt.Sprintf("%s sends a request", f.Target)
 	}
 	return fmt.Sprintf("%s of %s expires", f.what(), f.Target)
 }
 
 func (f Expiry) String() string {
-	if f.asks() {
+	if f.sendsRequest() {
 		return fmt.Sprintf("%v, %v", f.Label(), f.Instant)
 	}
 	return fmt.Sprintf("%s of %s expires early, %v", f.what(), f.Target, f.Instant)
 }
 
-// asks reports whether the fault makes a client send a request: its next timer is for that.
-func (f Expiry) asks() bool {
+// sendsRequest reports whether the fault makes a client send a request: its next timer is for that.
+func (f Expiry) sendsRequest() bool {
 	id, named := f.Target.machine()
 	return f.Timer == "" && named && id >= firstClient
 }

@@ -37,15 +37,15 @@ func fieldText(value reflect.Value) string {
 func escape(value string) string {
 	text := linkEscapes.Replace(url.QueryEscape(value))
 	if distributionText(value) {
-		return distributionSigns.Replace(text)
+		return distributionEscapes.Replace(text)
 	}
 	return text
 }
 
 var (
 	// linkEscapes turns the escapes of a query into those of a link, in which + joins targets and ~ joins runs.
-	linkEscapes       = strings.NewReplacer("+", "%20", "~", "%7E", "%2B", "+", "%3A", ":", "%2A", "*", "%2F", "/", "%40", "@")
-	distributionSigns = strings.NewReplacer("%28", "(", "%2C", ",", "%29", ")")
+	linkEscapes         = strings.NewReplacer("+", "%20", "~", "%7E", "%2B", "+", "%3A", ":", "%2A", "*", "%2F", "/", "%40", "@")
+	distributionEscapes = strings.NewReplacer("%28", "(", "%2C", ",", "%29", ")")
 )
 
 // distributionText reports whether a text is of the form name(parameters).

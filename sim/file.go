@@ -11,9 +11,9 @@ type file struct {
 	durable []byte  // the durable bytes otherwise, see own
 	owned   bool    // whether durable is used instead of device
 	onDisk  bool    // whether its name is durable
-	// nameless means that the process's file is not the one that the device has under
+	// orphaned means that the process's file is not the one that the device has under
 	// this name, because its creation, replacement or removal was lost.
-	nameless bool
+	orphaned bool
 	settling settling
 }
 
@@ -21,7 +21,7 @@ type file struct {
 func (f *file) persist(p *write) {
 	if p.kind == appended {
 		switch {
-		case f.nameless:
+		case f.orphaned:
 		case !f.owned && p.offset == f.device.size: // the usual case
 			f.device = p.content
 		default:
@@ -31,14 +31,14 @@ func (f *file) persist(p *write) {
 	}
 	switch p.kind {
 	case created, replaced:
-		f.onDisk, f.nameless = true, false
+		f.onDisk, f.orphaned = true, false
 		f.hold(p.content)
 	case truncated:
-		if !f.nameless {
+		if !f.orphaned {
 			f.truncate(p.offset)
 		}
 	case removed:
-		f.onDisk, f.nameless = false, false
+		f.onDisk, f.orphaned = false, false
 		f.hold(content{})
 	}
 	f.settling = settling{first: f.length(), end: f.length()} // nothing has been appended since
@@ -90,7 +90,7 @@ func (f *file) forget(p *write) {
 	f.own()
 	switch p.kind {
 	case created, replaced, removed:
-		f.nameless = true
+		f.orphaned = true
 	}
 }
 

@@ -54,11 +54,11 @@ func (f Filter) String() string {
 	if f.To != "" {
 		path += fmt.Sprintf(" to %s", f.To)
 	}
-	return fmt.Sprintf("%s%s %s, %v", f.messages(), path, f.fate(), f.Span)
+	return fmt.Sprintf("%s%s %s, %v", f.messages(), path, f.action(), f.Span)
 }
 
-// fate describes what happens to the messages.
-func (f Filter) fate() string {
+// substream describes what happens to the messages.
+func (f Filter) action() string {
 	switch {
 	case f.Delay.isZero():
 		return fmt.Sprintf("dropped with probability %g", f.Drop)

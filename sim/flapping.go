@@ -27,7 +27,7 @@ func (f Flapping) String() string {
 func (f Flapping) validate() error {
 	err := f.Partition.validate()
 	if err == nil {
-		err = notTiny("period", f.Period)
+		err = validateInterval("period", f.Period)
 	}
 	return err
 }

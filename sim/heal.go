@@ -20,19 +20,19 @@ type Heal struct {
 // Kind implements Fault.
 func (Heal) Kind() string { return "heal" }
 
-func (h Heal) traits() Traits { return Traits{Heals: h.Target} }
+func (f Heal) traits() Traits { return Traits{Heals: f.Target} }
 
 // Label implements Fault.
-func (h Heal) Label() string { return fmt.Sprintf("%s healed", h.Target) }
+func (f Heal) Label() string { return fmt.Sprintf("%s healed", f.Target) }
 
-func (h Heal) String() string { return fmt.Sprintf("%s healed, %v", h.Target, h.Instant) }
+func (f Heal) String() string { return fmt.Sprintf("%s healed, %v", f.Target, f.Instant) }
 
-func (h Heal) validate() error {
-	return allValid(h.Instant.validate(), h.Target.validate("target"))
+func (f Heal) validate() error {
+	return allValid(f.Instant.validate(), f.Target.validate("target"))
 }
 
-func (h Heal) begin(w *World, s *stream) effect {
-	targets := w.resolve(h.Target, s)
+func (f Heal) begin(w *World, s *stream) effect {
+	targets := w.resolve(f.Target, s)
 	for _, m := range w.machines {
 		m.healed = m.healed || targets.has(m)
 	}

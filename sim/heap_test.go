@@ -62,11 +62,11 @@ func (h *heap) replace(e entry) {
 	*place = e
 }
 
-func (a *entry) before(b *entry) bool { return a.at < b.at || a.at == b.at && a.key < b.key }
+func (e *entry) before(b *entry) bool { return e.at < b.at || e.at == b.at && e.key < b.key }
 
 // less returns 1 if a is before b, and otherwise 0.
-func (a *entry) less(b *entry) int {
-	_, borrow := bits.Sub64(a.key, b.key, 0)
-	_, borrow = bits.Sub64(uint64(a.at), uint64(b.at), borrow)
+func (e *entry) less(b *entry) int {
+	_, borrow := bits.Sub64(e.key, b.key, 0)
+	_, borrow = bits.Sub64(uint64(e.at), uint64(b.at), borrow)
 	return int(borrow)
 }

@@ -242,7 +242,7 @@ func (w *World) machinesHitBy(a *activeFault) (hit []node.ID) {
 	if a.over {
 		symptoms = a.symptoms
 	}
-	if needed && symptoms == 0 || hasNoStrength(a.fault) {
+	if needed && symptoms == 0 || isNoOp(a.fault) {
 		return nil
 	}
 	if needed && a.fault.traits().Affects == PartDisk { // the symptoms may be those of other machines

@@ -41,7 +41,7 @@ func (w *World) expose(a *activeFault, l *link) {
 func (w *World) exposeOn(a *activeFault, l *link) {
 	switch {
 	case !a.changes || a.exposed || l.from == l.to || !w.changesLink(a, l):
-	case !l.from.isOut() && !l.to.isOut():
+	case !l.from.inOutage() && !l.to.inOutage():
 		a.exposed = true
 	case !slices.Contains(a.idleLinks, idleLink{link: l}):
 		a.idleLinks = append(a.idleLinks, idleLink{link: l})
@@ -59,7 +59,7 @@ func (w *World) exposeLimits(l *link) {
 
 // exposeArrival is called when a link stops an arriving message. That counts even if its sender has crashed since.
 func (w *World) exposeArrival(l *link) {
-	if !l.from.isOut() || l.to.isOut() {
+	if !l.from.inOutage() || l.to.inOutage() {
 		return
 	}
 	for _, a := range w.active {

@@ -30,7 +30,7 @@ func (w *World) Inject(schedule Schedule) {
 		}
 		w.plan(f)
 	}
-	w.more = w.queue.keepPlaces()
+	w.addedOrder = w.queue.reserveOrder()
 }
 
 // plan schedules the beginning and the end of a fault.

@@ -10,11 +10,11 @@ import (
 // The limits of a schedule that a user has written. Beyond them, a run takes minutes of real time, or
 // its times overflow.
 const (
-	longestField = 10 * 365 * 24 * time.Hour
-	maxAtOnce    = 10_000     // faults
-	maxEchoes    = 100        // at once; each copies every message, and the answers to the others' copies
-	maxSwitches  = 20_000_000 // of all faults that turn on and off
-	maxRestarts  = 5000       // by one fault; each reads the whole disk
+	maxFieldDuration    = 10 * 365 * 24 * time.Hour
+	maxConcurrentFaults = 10_000     // faults
+	maxEchoes           = 100        // at once; each copies every message, and the answers to the others' copies
+	maxSwitches         = 20_000_000 // of all faults that turn on and off
+	maxRestarts         = 5000       // by one fault; each reads the whole disk
 )
 
 // ValidateLimits returns an error if valid faults are too much for a run of the given length.
@@ -35,7 +35,7 @@ func (s Schedule) ValidateLimits(length time.Duration) error {
 			return fmt.Errorf("fault %d (%s): %w", i+1, f.Kind(), err)
 		}
 	}
-	return allValid(named("faults", all.validate(maxAtOnce)), named("echo", echoes.validate(maxEchoes)))
+	return allValid(named("faults", all.validate(maxConcurrentFaults)), named("echo", echoes.validate(maxEchoes)))
 }
 
 // windows are the times in which some faults last.
@@ -48,12 +48,12 @@ func (w *windows) add(start, end time.Duration) {
 }
 
 // validate returns an error if more than a number of them overlap.
-func (w *windows) validate(most int) error {
+func (w *windows) validate(limit int) error {
 	slices.Sort(w.starts)
 	slices.Sort(w.ends)
-	for i := most; i < len(w.starts); i++ {
-		if w.starts[i] < w.ends[i-most] {
-			return fmt.Errorf("at %v, more than %d last at once; want fewer or shorter faults", w.starts[i], most)
+	for i := limit; i < len(w.starts); i++ {
+		if w.starts[i] < w.ends[i-limit] {
+			return fmt.Errorf("at %v, more than %d last at once; want fewer or shorter faults", w.starts[i], limit)
 		}
 	}
 	return nil
@@ -62,7 +62,7 @@ func (w *windows) validate(most int) error {
 // validateLimits checks a fault that lasts for a time, and adds its switches to those of the others.
 func validateLimits(f Fault, lasts time.Duration, switches *float64) error {
 	for _, field := range fieldsOf(reflect.TypeOf(f)) {
-		if d, ok := field.of(f).(Duration); ok && field.name != "end" && d > Duration(longestField) {
+		if d, ok := field.of(f).(Duration); ok && field.name != "end" && d > Duration(maxFieldDuration) {
 			return fmt.Errorf("%s: %v is more than ten years", field.name, d)
 		}
 	}

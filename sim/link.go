@@ -66,8 +66,8 @@ func (l *link) number() stream {
 	return stream(scramble(uint64(l.seed) + l.sent*golden))
 }
 
-// fate returns a message's random numbers for one purpose, such as loss or latency.
-func fate(message stream, purpose uint64) stream { return message ^ stream(purpose<<56) }
+// substream returns a message's random numbers for one purpose, such as loss or latency.
+func substream(message stream, purpose uint64) stream { return message ^ stream(purpose<<56) }
 
 // maxQueue is the longest time for which a message may wait on a link with limited
 // bandwidth. A real router drops messages when its buffer is full. Without a limit, a
@@ -76,7 +76,7 @@ const maxQueue = int64(time.Second)
 
 // departure returns when a message of the given size leaves, after all earlier ones. It
 // returns false if the link has no room for the message.
-func (l *link) departure(now int64, size int) (leaves int64, room bool) {
+func (l *link) departure(now int64, size int) (leaves int64, ok bool) {
 	if l.bandwidth == 0 {
 		return now, true
 	}
@@ -94,7 +94,7 @@ func (l *link) loses(message stream) bool {
 	if l.loss == 0 {
 		return false
 	}
-	s := fate(message, purposeLoss)
+	s := substream(message, purposeLoss)
 	return s.chance(l.loss)
 }
 
@@ -111,13 +111,13 @@ func (l *link) filters(w *World, message stream, kind int) bool {
 
 // delay draws the time between a message's departure and its arrival.
 func (l *link) delay(w *World, message stream, kind int) int64 {
-	s := fate(message, purposeLatency)
+	s := substream(message, purposeLatency)
 	delay := l.distance + int64(w.config.Network.Latency.sample(&s))
 	if own := l.wiring.Latency; own != nil {
 		delay += int64(own.sample(&s))
 	}
 	if l.reordering > 0 {
-		if s := fate(message, purposeReorder); s.chance(l.reordering) {
+		if s := substream(message, purposeReorder); s.chance(l.reordering) {
 			delay += int64(9 * s.float() * float64(delay))
 		}
 	}
@@ -132,6 +132,6 @@ func (l *link) corrupts(message stream) bool {
 	if l.corruption == 0 {
 		return false
 	}
-	s := fate(message, purposeCorrupt)
+	s := substream(message, purposeCorrupt)
 	return s.chance(l.corruption)
 }

@@ -9,23 +9,23 @@ import (
 // partition or a crash.
 func isMild(a *activeFault) bool {
 	const (
-		mostLoss       = 0.5
-		leastBandwidth = 1000
-		mostFactor     = 1000
+		maxLoss      = 0.5
+		minBandwidth = 1000
+		maxFactor    = 1000
 	)
 	switch f := a.fault.(type) {
 	case Disturbance:
-		return either(f.Loss, f.Corruption) <= mostLoss
+		return either(f.Loss, f.Corruption) <= maxLoss
 	case Filter:
-		return f.Drop <= mostLoss && isShort(f.Delay)
+		return f.Drop <= maxLoss && isShort(f.Delay)
 	case SlowNetwork:
 		return isShort(f.Latency)
 	case SlowCPU:
 		return isShort(f.PerMessage)
 	case SlowDisk:
-		return isShort(f.PerSync) && f.Factor <= mostFactor
+		return isShort(f.PerSync) && f.Factor <= maxFactor
 	case Bandwidth:
-		return f.BytesPerSecond >= leastBandwidth
+		return f.BytesPerSecond >= minBandwidth
 	case ClockDrift:
 		return f.Rate >= -0.5 && f.Rate <= 1
 	case Echo, Stragglers, OneMessage, ClockSkew:

@@ -83,7 +83,7 @@ func (w *World) send(l *link, message node.Message, seal uint32) {
 	draw := l.number()
 	// The event is created in its slot, because copying it would cost as much as
 	// drawing the random numbers.
-	w.queue.makeRoom()
+	w.queue.ensureFreeSlot()
 	slot, e := w.queue.reserve()
 	e.kind = arrival
 	e.duplicate = false
@@ -99,10 +99,10 @@ func (w *World) send(l *link, message node.Message, seal uint32) {
 		w.transmit(l, slot, draw, size, kind)
 	case l.loses(draw):
 		w.lose(slot, Loss)
-	case w.steady:
+	case w.constantLatency:
 		w.queue.enqueueInOrder(w.now, l.arrivesAt(w.now+l.distance+w.latency), slot)
 	default:
-		s := fate(draw, purposeLatency)
+		s := substream(draw, purposeLatency)
 		w.queue.enqueue(w.now, l.arrivesAt(w.now+l.distance+int64(w.config.Network.Latency.sample(&s))), slot)
 	}
 }
@@ -118,11 +118,11 @@ func (w *World) transmit(l *link, slot uint32, draw stream, size, kind int) {
 		return
 	}
 	free := max(l.free, w.now)
-	leaves, room := l.departure(w.now, size)
-	if w.metered && (!room || leaves > w.now) {
+	leaves, ok := l.departure(w.now, size)
+	if w.metered && (!ok || leaves > w.now) {
 		w.exposeLimits(l)
 	}
-	if !room {
+	if !ok {
 		w.lose(slot, Overflow)
 		return
 	}
@@ -142,7 +142,7 @@ func (w *World) transmit(l *link, slot uint32, draw stream, size, kind int) {
 		w.echoes(l, slot, draw, leaves, kind)
 	}
 	if l.duplication > 0 {
-		if s := fate(draw, purposeDuplicate); s.chance(l.duplication) {
+		if s := substream(draw, purposeDuplicate); s.chance(l.duplication) {
 			w.stats.MessagesDuplicated++
 			second := w.queue.store(w.queue.slab[slot])
 			w.queue.slab[second].duplicate = true
@@ -215,7 +215,7 @@ func (w *World) lose(slot uint32, reason Reason) {
 func (w *World) drop(e *event, reason Reason) {
 	from, to := e.link.from.id, e.link.to.id
 	w.stats.MessagesDropped++
-	if reason == Loss && !e.link.to.isOut() {
+	if reason == Loss && !e.link.to.inOutage() {
 		w.randomLosses++
 	}
 	e.link.disturbed = w.now

@@ -27,7 +27,7 @@ func (w *World) obstacleInFault(a *activeFault) string {
 		return "Its target selects no machine in a cluster of this size. Choose another target, or add servers."
 	case a.shielded:
 		return "A heal before it protects the machines for the rest of the run. Use a recovery instead of the heal."
-	case hasNoStrength(a.fault), lasts && !a.changes && a.effect.link == nil:
+	case isNoOp(a.fault), lasts && !a.changes && a.effect.link == nil:
 		return "Its probabilities and amounts change nothing. Set one of them."
 	case lasts && !a.changes && (len(w.servers) == 1 || !endsMayDiffer(a.fault)):
 		return "It selects no link between two machines. Choose targets that leave a machine on each side."
@@ -43,8 +43,8 @@ func (w *World) needsAllServers(f Fault) bool {
 	return ok && cmp.Or(bare.Quorum, len(w.servers)/2+1) >= len(w.servers)
 }
 
-// hasNoStrength reports whether the values of a fault leave everything as it is.
-func hasNoStrength(f Fault) bool {
+// isNoOp reports whether the values of a fault leave everything as it is.
+func isNoOp(f Fault) bool {
 	switch f := f.(type) {
 	case Filter:
 		return f.Drop == 0 && f.Delay.isZero()

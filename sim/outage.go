@@ -13,7 +13,7 @@ type outage struct {
 
 // beginOutage records that a machine stops running, unless it already has.
 func (m *machine) beginOutage(at int64) *outage {
-	if !m.isOut() {
+	if !m.inOutage() {
 		m.outages = append(m.outages, outage{start: at, end: never})
 	}
 	return &m.outages[len(m.outages)-1]
@@ -21,13 +21,15 @@ func (m *machine) beginOutage(at int64) *outage {
 
 // endOutage records that a machine boots.
 func (m *machine) endOutage() {
-	if m.isOut() {
+	if m.inOutage() {
 		m.outages[len(m.outages)-1].end = m.world.now
 	}
 }
 
-// isOut reports whether a machine has stopped, and not begun to boot since.
-func (m *machine) isOut() bool { return len(m.outages) > 0 && m.outages[len(m.outages)-1].end == never }
+// inOutage reports whether a machine has stopped, and not begun to boot since.
+func (m *machine) inOutage() bool {
+	return len(m.outages) > 0 && m.outages[len(m.outages)-1].end == never
+}
 
 // outagesAfter returns the outages that end after a time.
 func (m *machine) outagesAfter(at int64) []outage {

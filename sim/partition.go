@@ -31,34 +31,34 @@ const (
 // Kind implements Fault.
 func (Partition) Kind() string { return "partition" }
 
-func (p Partition) traits() Traits {
-	return Traits{Affects: PartLinks, Cuts: p.Side, Peers: p.Other, Direction: p.Direction}
+func (f Partition) traits() Traits {
+	return Traits{Affects: PartLinks, Cuts: f.Side, Peers: f.Other, Direction: f.Direction}
 }
 
 // Label implements Fault.
-func (p Partition) Label() string {
-	if p.Other != "" && !p.Other.Includes(All) { // "cut off" alone means from all other servers
-		return fmt.Sprintf("%s cut off from %s", p.Side, p.Other)
+func (f Partition) Label() string {
+	if f.Other != "" && !f.Other.Includes(All) { // "cut off" alone means from all other servers
+		return fmt.Sprintf("%s cut off from %s", f.Side, f.Other)
 	}
-	return fmt.Sprintf("%s cut off", p.Side)
+	return fmt.Sprintf("%s cut off", f.Side)
 }
 
-func (p Partition) String() string {
+func (f Partition) String() string {
 	other := "the other servers"
-	if p.Other != "" {
-		other = string(p.Other)
+	if f.Other != "" {
+		other = string(f.Other)
 	}
-	switch p.Direction {
+	switch f.Direction {
 	case Outward:
-		return fmt.Sprintf("nothing passes from %s to %s, %v", p.Side, other, p.Span)
+		return fmt.Sprintf("nothing passes from %s to %s, %v", f.Side, other, f.Span)
 	case Inward:
-		return fmt.Sprintf("nothing passes from %s to %s, %v", other, p.Side, p.Span)
+		return fmt.Sprintf("nothing passes from %s to %s, %v", other, f.Side, f.Span)
 	}
-	return fmt.Sprintf("%s cut off from %s, %v", p.Side, other, p.Span)
+	return fmt.Sprintf("%s cut off from %s, %v", f.Side, other, f.Span)
 }
 
-func (p Partition) validate() error {
-	return allValid(p.Span.validate(), p.Side.validate("side"), p.Other.validateOptional("other"), p.Direction.validate())
+func (f Partition) validate() error {
+	return allValid(f.Span.validate(), f.Side.validate("side"), f.Other.validateOptional("other"), f.Direction.validate())
 }
 
 func (d Direction) validate() error {
@@ -69,9 +69,9 @@ func (d Direction) validate() error {
 	return names.Errorf("direction", "%q is neither empty nor %q nor %q", string(d), Outward, Inward)
 }
 
-func (p Partition) begin(w *World, s *stream) effect {
-	side := w.resolve(p.Side, s)
-	other := p.Other
+func (f Partition) begin(w *World, s *stream) effect {
+	side := w.resolve(f.Side, s)
+	other := f.Other
 	if other == "" {
 		other = All
 	}
@@ -79,7 +79,7 @@ func (p Partition) begin(w *World, s *stream) effect {
 	return effect{link: func(from, to *machine, c *linkCondition) {
 		outward := side.has(from) && rest.has(to)
 		inward := rest.has(from) && side.has(to)
-		if outward && p.Direction != Inward || inward && p.Direction != Outward {
+		if outward && f.Direction != Inward || inward && f.Direction != Outward {
 			c.cut = true
 		}
 	}}

@@ -25,9 +25,9 @@ type Period struct {
 	ClocksCaughtUp time.Duration
 }
 
-// shortestPeriod is too short to show whether a service recovers. Ignoring such periods saves time in runs
+// minPeriod is too short to show whether a service recovers. Ignoring such periods saves time in runs
 // with many faults.
-const shortestPeriod = time.Second
+const minPeriod = time.Second
 
 // Periods returns the periods so far that lasted at least a second, and then the current one.
 func (w *World) Periods() []Period { return append(slices.Clone(w.periods), w.currentPeriod()) }
@@ -35,7 +35,7 @@ func (w *World) Periods() []Period { return append(slices.Clone(w.periods), w.cu
 // endPeriod is called before a fault begins or ends.
 func (w *World) endPeriod() {
 	w.tallyRestarted()
-	if w.Now()-w.periodBegan >= shortestPeriod {
+	if w.Now()-w.periodBegan >= minPeriod {
 		w.periods = append(w.periods, w.currentPeriod())
 	}
 	w.periodBegan = w.Now()
@@ -68,9 +68,9 @@ type underFaults struct {
 	active []*activeFault
 }
 
-func (w underFaults) healthyGroup(running, clients []*machine) (healthy []node.ID, disturbed bool) {
-	group := w.largestGroup(running)
-	if w.conditionsVary() || !w.undisturbed(group, running, clients) {
+func (u underFaults) healthyGroup(running, clients []*machine) (healthy []node.ID, disturbed bool) {
+	group := u.largestGroup(running)
+	if u.conditionsVary() || !u.undisturbed(group, running, clients) {
 		return nil, true
 	}
 	for _, m := range group {
@@ -80,12 +80,12 @@ func (w underFaults) healthyGroup(running, clients []*machine) (healthy []node.I
 }
 
 // isHealthy reports whether none of the faults affects a machine.
-func (w underFaults) isHealthy(m *machine) bool {
+func (u underFaults) isHealthy(m *machine) bool {
 	if m.condition.healthy() {
 		return true
 	}
 	c := machineCondition{down: m.condition.down, paused: m.condition.paused, clock: steadyClock}
-	for _, a := range w.active {
+	for _, a := range u.active {
 		if a.effect.machine != nil {
 			a.effect.machine(m, &c)
 		}
@@ -94,9 +94,9 @@ func (w underFaults) isHealthy(m *machine) bool {
 }
 
 // conditionsVary reports whether an active fault changes what it does, so that one look says too little.
-func (w underFaults) conditionsVary() bool {
-	unhealed := slices.ContainsFunc(w.servers, func(m *machine) bool { return !m.healed })
-	return slices.ContainsFunc(w.active, func(a *activeFault) bool {
+func (u underFaults) conditionsVary() bool {
+	unhealed := slices.ContainsFunc(u.servers, func(m *machine) bool { return !m.healed })
+	return slices.ContainsFunc(u.active, func(a *activeFault) bool {
 		switch a.fault.(type) {
 		case Flapping, ClockStrobe, ConstrainedElection:
 			return true
@@ -106,9 +106,9 @@ func (w underFaults) conditionsVary() bool {
 }
 
 // largestGroup returns a server with all that it is connected with. It chooses the one with the most.
-func (w underFaults) largestGroup(servers []*machine) (largest []*machine) {
+func (u underFaults) largestGroup(servers []*machine) (largest []*machine) {
 	for _, m := range servers {
-		group := slices.DeleteFunc(slices.Clone(servers), func(peer *machine) bool { return !w.connected(m, peer) })
+		group := slices.DeleteFunc(slices.Clone(servers), func(peer *machine) bool { return !u.connected(m, peer) })
 		if len(group) > len(largest) {
 			largest = group
 		}
@@ -120,14 +120,14 @@ func (w underFaults) largestGroup(servers []*machine) (largest []*machine) {
 }
 
 // undisturbed reports whether a group of the running servers is as [Period.Healthy] describes it.
-func (w underFaults) undisturbed(group, running, clients []*machine) bool {
+func (u underFaults) undisturbed(group, running, clients []*machine) bool {
 	for _, peer := range slices.Concat(group, clients) {
-		if !w.isHealthy(peer) || slices.ContainsFunc(group, func(m *machine) bool { return !w.connected(m, peer) }) {
+		if !u.isHealthy(peer) || slices.ContainsFunc(group, func(m *machine) bool { return !u.connected(m, peer) }) {
 			return false
 		}
 	}
 	for _, other := range running {
-		reaches := func(m *machine) bool { return !w.faultsOn(other, m).blocks() }
+		reaches := func(m *machine) bool { return !u.faultsOn(other, m).blocks() }
 		if !slices.Contains(group, other) && slices.ContainsFunc(group, reaches) {
 			return false
 		}
@@ -136,19 +136,19 @@ func (w underFaults) undisturbed(group, running, clients []*machine) bool {
 }
 
 // connected reports whether no fault affects the links between two machines.
-func (w underFaults) connected(a, b *machine) bool {
-	return a == b || w.faultsOn(a, b) == linkCondition{} && w.faultsOn(b, a) == linkCondition{}
+func (u underFaults) connected(a, b *machine) bool {
+	return a == b || u.faultsOn(a, b) == linkCondition{} && u.faultsOn(b, a) == linkCondition{}
 }
 
 // faultsOn returns what the active faults do to a link.
-func (w underFaults) faultsOn(from, to *machine) linkCondition {
-	w.scratchLink = linkCondition{}
+func (u underFaults) faultsOn(from, to *machine) linkCondition {
+	u.scratchLink = linkCondition{}
 	if from.links[to.index].mayFail() {
-		for _, a := range w.active {
+		for _, a := range u.active {
 			if a.effect.link != nil {
-				a.effect.link(from, to, &w.scratchLink)
+				a.effect.link(from, to, &u.scratchLink)
 			}
 		}
 	}
-	return w.scratchLink
+	return u.scratchLink
 }

@@ -27,24 +27,24 @@ type queue struct {
 
 const slotBits = 24 // up to 16 million pending events
 
-// places are places in the order of simultaneous events.
-type places struct {
+// orderState are places in the order of simultaneous events.
+type orderState struct {
 	next uint64
 	ties stream
 }
 
-// morePlaces is how many are kept. Sequence numbers are enough for doing so 2^28 times.
-const morePlaces = 1 << 12
+// reservedPositions is how many are kept. Sequence numbers are enough for doing so 2^28 times.
+const reservedPositions = 1 << 12
 
-// keepPlaces returns the places behind the events that have been scheduled so far.
-func (q *queue) keepPlaces() places {
-	kept := places{q.next, q.ties}
-	q.next += morePlaces
+// reserveOrder returns the places behind the events that have been scheduled so far.
+func (q *queue) reserveOrder() orderState {
+	kept := orderState{q.next, q.ties}
+	q.next += reservedPositions
 	return kept
 }
 
 // exchange swaps the places that the queue uses next with others.
-func (q *queue) exchange(p *places) {
+func (q *queue) exchange(p *orderState) {
 	q.next, p.next = p.next, q.next
 	q.ties, p.ties = p.ties, q.ties
 }
@@ -86,14 +86,14 @@ func (q *queue) enqueueInOrder(now, at int64, slot uint32) {
 }
 
 func (q *queue) store(e event) uint32 {
-	q.makeRoom()
-	slot, place := q.reserve()
-	*place = e
+	q.ensureFreeSlot()
+	slot, stored := q.reserve()
+	*stored = e
 	return slot
 }
 
-// makeRoom makes sure that a slot is free. It is not part of reserve, so that the compiler inlines both.
-func (q *queue) makeRoom() {
+// ensureFreeSlot makes sure that a slot is free. It is not part of reserve, so that the compiler inlines both.
+func (q *queue) ensureFreeSlot() {
 	if q.free == 0 {
 		q.extend()
 	}

@@ -44,13 +44,13 @@ func (r Regions) Locate(f Fault, servers, clients int) Fault {
 }
 
 // isolatingRegions fills in the other side of a region. Otherwise the clients of other regions would still reach it.
-func (p Partition) isolatingRegions() Partition {
-	for part := range p.Side.Parts() {
-		if _, isRegion := part.region(); isRegion && p.Other == "" {
-			p.Other = All + "+" + Clients
+func (f Partition) isolatingRegions() Partition {
+	for part := range f.Side.Parts() {
+		if _, isRegion := part.region(); isRegion && f.Other == "" {
+			f.Other = All + "+" + Clients
 		}
 	}
-	return p
+	return f
 }
 
 // machinesFor returns those that a region can stand for in a fault.

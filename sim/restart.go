@@ -80,15 +80,15 @@ func (f Restart) begin(w *World, s *stream) effect {
 
 // restart is an active Restart.
 type restart struct {
-	fault   Restart
-	world   *World
-	tally   *tally
-	targets machineSet
-	rule    rule
-	draws   stream
-	rests   int64    // no crashes before this time, in nanoseconds
-	down    *machine // the machine that is down, or nil
-	over    bool
+	fault     Restart
+	world     *World
+	tally     *tally
+	targets   machineSet
+	rule      rule
+	draws     stream
+	restUntil int64    // no crashes before this time, in nanoseconds
+	down      *machine // the machine that is down, or nil
+	over      bool
 }
 
 // causeRestarts lets the active faults react to a message on a link.
@@ -100,14 +100,14 @@ func (w *World) causeRestarts(l *link, kind int) {
 
 // sent decides whether a message causes a crash of its sender.
 func (r *restart) sent(from, to *machine, kind int) {
-	if from.healed || from == to || !r.targets.has(from) || r.world.now < r.rests || !r.rule.concerns(r.world, kind) {
+	if from.healed || from == to || !r.targets.has(from) || r.world.now < r.restUntil || !r.rule.concerns(r.world, kind) {
 		return
 	}
 	if !r.draws.chance(r.fault.Probability) {
 		return
 	}
 	after, length := r.fault.After.sample(&r.draws), r.fault.Length.sample(&r.draws)
-	r.rests = r.world.now + int64(after) + int64(length) + int64(r.fault.Rest)
+	r.restUntil = r.world.now + int64(after) + int64(length) + int64(r.fault.Rest)
 	struck := false
 	strike := func() {
 		if !struck {

@@ -31,10 +31,10 @@ func (w *World) CoordinateRoles(faults ...Choice) {
 		if t := c.Fault.traits(); t.Heals != "" || t.Repairs != "" || len(rolesOf(c.Fault)) == 0 {
 			continue
 		}
-		if w.roles.places == nil {
-			w.roles.places = make(map[Fault][]int)
+		if w.roles.indexes == nil {
+			w.roles.indexes = make(map[Fault][]int)
 		}
-		w.roles.places[c.Fault] = append(w.roles.places[c.Fault], len(w.roles.choices))
+		w.roles.indexes[c.Fault] = append(w.roles.indexes[c.Fault], len(w.roles.choices))
 		w.roles.choices = append(w.roles.choices, c)
 	}
 }
@@ -48,9 +48,9 @@ func (w *World) Choices() (all []Choice, corrected bool) {
 // roleLog has the coordinated faults of a world.
 type roleLog struct {
 	choices   []Choice
-	places    map[Fault][]int // in choices; a schedule may have equal faults
+	indexes   map[Fault][]int // in choices; a schedule may have equal faults
 	corrected bool
-	strayed   bool // a role has not got its servers of the earlier run, so the later ones may not fit either
+	diverged  bool // a role has not got its servers of the earlier run, so the later ones may not fit either
 }
 
 // claim is one part of a fault's targets, with its servers.
@@ -103,7 +103,7 @@ func rolesOf(f Fault) (all []Target) {
 // coordinate chooses the servers of a fault that is about to begin, and of those that begin with it. All of them
 // see the cluster as it is before the first one strikes.
 func (w *World) coordinate(first *activeFault) {
-	if w.roles.places == nil || first.coordinated {
+	if w.roles.indexes == nil || first.coordinated {
 		return
 	}
 	leader := w.Leader()
@@ -114,24 +114,24 @@ func (w *World) coordinate(first *activeFault) {
 			return a != first && (a.begun || a.cancelled || start != w.Now())
 		})
 	}
-	places := make(map[*activeFault]int)
+	indexes := make(map[*activeFault]int)
 	copies := make(map[Fault]int)
 	for _, a := range group {
 		a.coordinated = true
 		a.leader = leader
-		if listed := w.roles.places[a.fault]; copies[a.fault] < len(listed) {
-			places[a] = listed[copies[a.fault]]
+		if listed := w.roles.indexes[a.fault]; copies[a.fault] < len(listed) {
+			indexes[a] = listed[copies[a.fault]]
 			copies[a.fault]++
-			a.choice = new(w.roles.choices[places[a]])
+			a.choice = new(w.roles.choices[indexes[a]])
 		}
 	}
-	if len(places) == 0 {
+	if len(indexes) == 0 {
 		return
 	}
 	w.chooseServers(group)
 	for _, a := range group {
 		if a.choice != nil {
-			a.recordChoice(&w.roles.choices[places[a]])
+			a.recordChoice(&w.roles.choices[indexes[a]])
 		}
 	}
 }
@@ -212,7 +212,7 @@ func (w *World) restore(c *claim) {
 	servers := slices.DeleteFunc(slices.Clone(w.servers), func(m *machine) bool { return !slices.Contains(ids, m.id) })
 	fits := len(servers) == len(c.servers)
 	if c.part.isReference() { // its fault may have been removed or moved
-		fits = len(c.servers) == 0 || !w.roles.strayed
+		fits = len(c.servers) == 0 || !w.roles.diverged
 	}
 	if fits {
 		c.servers = servers
@@ -278,7 +278,7 @@ func (w *World) chooseFor(c *claim, all []*claim, leader *machine) {
 
 // keepsSaved reports whether a claim has servers of an earlier run, and no reason to doubt them. So removing a fault
 // from a replay moves no other.
-func (w *World) keepsSaved(c *claim) bool { return c.label.saved != "" && !w.roles.strayed }
+func (w *World) keepsSaved(c *claim) bool { return c.label.saved != "" && !w.roles.diverged }
 
 // addCosts adds the reasons against each server for some claims.
 func (w *World) addCosts(cost []int, claims, all []*claim) {
@@ -329,7 +329,7 @@ func (w *World) settle(c *claim, servers []*machine) {
 	c.servers = servers
 	c.settled = true
 	if c.label.saved != "" && c.label.saved != targetOf(servers) {
-		w.roles.strayed = true
+		w.roles.diverged = true
 	}
 }
 

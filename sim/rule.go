@@ -31,8 +31,8 @@ type rules struct {
 	next *rules
 }
 
-// keptLists is the number of lists that a rule remembers.
-const keptLists = 8
+// maxCachedLists is the number of lists that a rule remembers.
+const maxCachedLists = 8
 
 // addTo adds the rule to a link. Links compute their conditions again whenever a fault begins or ends,
 // mostly with the same result. Lists never change, so links share them.
@@ -43,7 +43,7 @@ func (r *rule) addTo(c *linkCondition) {
 			return
 		}
 	}
-	if len(r.lists) == keptLists {
+	if len(r.lists) == maxCachedLists {
 		r.lists = r.lists[:0]
 	}
 	c.rules = &rules{r, c.rules}

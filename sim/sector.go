@@ -9,12 +9,12 @@ type sector struct {
 }
 
 // sectors splits the data of a write at sector boundaries.
-func (p write) sectors(size int) iter.Seq[write] {
+func (w write) sectors(size int) iter.Seq[write] {
 	return func(yield func(write) bool) {
-		offset, data := p.offset, p.data
+		offset, data := w.offset, w.data
 		for len(data) > 0 {
 			n := min(len(data), size-offset%size)
-			if !yield(write{kind: p.kind, file: p.file, offset: offset, data: data[:n], after: p.after}) {
+			if !yield(write{kind: w.kind, file: w.file, offset: offset, data: data[:n], after: w.after}) {
 				return
 			}
 			offset, data = offset+n, data[n:]

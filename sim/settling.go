@@ -9,7 +9,7 @@ import "quorumlab/node"
 type settling struct {
 	first, end int      // the range of settled bytes
 	growth     []growth // durable but not yet settled, oldest first
-	damage     []latentDamage
+	corruption []latentCorruption
 }
 
 // growth means that a sync has made a file durable up to end.
@@ -18,18 +18,18 @@ type growth struct {
 	by  node.Sync
 }
 
-// latentDamage is damage that takes effect when its place is settled.
-type latentDamage struct {
+// latentCorruption is damage that takes effect when its place is settled.
+type latentCorruption struct {
 	offset int
 	before []byte // the old bytes, which reappear
 	moved  []byte // the sector that was written to a wrong place; nil if it was lost
-	place  stream // for the random choice of the wrong place
+	random stream // for the random choice of the wrong place
 }
 
 // settle updates which bytes are settled after a sync has correctly made a write
 // durable.
 func (d *disk) settle(p *write, by node.Sync) {
-	if p.kind != appended || p.file.nameless {
+	if p.kind != appended || p.file.orphaned {
 		return
 	}
 	s := &p.file.settling
@@ -46,27 +46,27 @@ func (d *disk) settle(p *write, by node.Sync) {
 	}
 	if known > 0 {
 		s.growth = append(s.growth[:0], s.growth[known:]...)
-		d.damageSettled(p.file)
+		d.corruptSettled(p.file)
 	}
 }
 
-// damageSettled applies latent damage whose place is now settled.
-func (d *disk) damageSettled(f *file) {
+// corruptSettled applies latent damage whose place is now settled.
+func (d *disk) corruptSettled(f *file) {
 	s := &f.settling
-	for len(s.damage) > 0 && s.damage[0].offset+len(s.damage[0].before) <= s.end {
-		damage := s.damage[0]
-		s.damage = s.damage[1:]
-		d.countDamage()
+	for len(s.corruption) > 0 && s.corruption[0].offset+len(s.corruption[0].before) <= s.end {
+		corruption := s.corruption[0]
+		s.corruption = s.corruption[1:]
+		d.countCorruption()
 		f.own()
-		copy(f.durable[damage.offset:], damage.before)
-		if damage.moved == nil {
+		copy(f.durable[corruption.offset:], corruption.before)
+		if corruption.moved == nil {
 			continue
 		}
-		places := d.settledSectors(sector{f, damage.offset / d.sectorSize})
-		if len(places) > 0 {
-			to := places[damage.place.below(len(places))]
+		candidates := d.settledSectors(sector{f, corruption.offset / d.sectorSize})
+		if len(candidates) > 0 {
+			to := candidates[corruption.random.below(len(candidates))]
 			to.file.own()
-			copy(to.file.durable[to.number*d.sectorSize:], damage.moved)
+			copy(to.file.durable[to.number*d.sectorSize:], corruption.moved)
 		}
 	}
 }

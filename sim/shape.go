@@ -86,23 +86,23 @@ type cuts func(from, to int) bool
 // cutting returns the effect of cutting links between servers in the given order. If
 // clients is true, each client is treated like its server.
 func (w *World) cutting(order []*machine, clients bool, cut cuts) effect {
-	places := make([]int, len(w.machines)) // by index, counted from 1; zero if not affected
+	positions := make([]int, len(w.machines)) // by index, counted from 1; zero if not affected
 	for i, m := range order {
-		places[m.index] = i + 1
+		positions[m.index] = i + 1
 	}
 	if clients {
 		for i, m := range w.clients {
-			places[m.index] = places[w.servers[i%len(w.servers)].index]
+			positions[m.index] = positions[w.servers[i%len(w.servers)].index]
 		}
 	}
-	place := func(m *machine) int {
-		if int(m.index) < len(places) {
-			return places[m.index]
+	position := func(m *machine) int {
+		if int(m.index) < len(positions) {
+			return positions[m.index]
 		}
 		return 0 // the machine was added later
 	}
 	return effect{link: func(from, to *machine, c *linkCondition) {
-		if i, j := place(from), place(to); i != 0 && j != 0 && i != j && cut(i-1, j-1) {
+		if i, j := position(from), position(to); i != 0 && j != 0 && i != j && cut(i-1, j-1) {
 			c.cut = true
 		}
 	}}

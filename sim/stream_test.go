@@ -65,7 +65,7 @@ func TestFatesAreIndependent(t *testing.T) {
 			both := 0
 			for number := range uint64(n) {
 				draw := stream(scramble(1 + number*golden))
-				a, b := fate(draw, one), fate(draw, other)
+				a, b := substream(draw, one), substream(draw, other)
 				if a.chance(0.3) && b.chance(0.3) {
 					both++
 				}

@@ -296,7 +296,7 @@ func (w *World) Targets(f Fault, t Target) []node.ID {
 func (w *World) claimsFrom(f Fault, t Target) []*claim {
 	a := w.announced
 	if a == nil || a.fault != f {
-		if w.roles.places[f] == nil {
+		if w.roles.indexes[f] == nil {
 			return nil
 		}
 		a = &activeFault{fault: f, choice: &Choice{Fault: f}}

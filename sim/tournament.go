@@ -9,7 +9,7 @@ package sim
 // equal, the slab decides. A slot without an event has a time after all events, and no two of them
 // have the same.
 type tournament struct {
-	places []uint64 // twice as many as slots
+	nodes  []uint64 // twice as many as slots
 	slots  uint64   // a power of two
 	latest uint64   // the latest time of an event; later ones count as simultaneous
 }
@@ -27,17 +27,17 @@ func (t *tournament) vacancy(slot uint32) uint64 {
 // set changes the number of a slot. Which matches this affects depends only on the slot, so the
 // processor never has to guess them, and begins the next event before the final.
 func (t *tournament) set(slab []event, slot uint32, e uint64) {
-	places, slots := t.places, t.slots
+	nodes, slots := t.nodes, t.slots
 	for n := slots + uint64(slot); ; {
-		places[n] = e
-		other := places[n^1]
+		nodes[n] = e
+		other := nodes[n^1]
 		n /= 2
 		if e^other < slots { // the same time
 			t.playFrom(slab, n)
 			return
 		}
 		if e = min(e, other); n == 1 {
-			places[1] = e
+			nodes[1] = e
 			return
 		}
 	}
@@ -52,11 +52,11 @@ func (t *tournament) playFrom(slab []event, n uint64) {
 
 // play fills a place with the winner of its match.
 func (t *tournament) play(slab []event, n uint64) {
-	winner, loser := min(t.places[2*n], t.places[2*n+1]), max(t.places[2*n], t.places[2*n+1])
+	winner, loser := min(t.nodes[2*n], t.nodes[2*n+1]), max(t.nodes[2*n], t.nodes[2*n+1])
 	if winner^loser < t.slots && slab[t.slot(loser)].before(&slab[t.slot(winner)]) {
 		winner = loser
 	}
-	t.places[n] = winner
+	t.nodes[n] = winner
 }
 
 // slot returns the slot in an event's number.
@@ -64,10 +64,10 @@ func (t *tournament) slot(e uint64) uint32 { return uint32(e & (t.slots - 1)) }
 
 // first returns the slot of the first event. It returns false if there is none.
 func (t *tournament) first() (slot uint32, ok bool) {
-	if len(t.places) < 2 {
+	if len(t.nodes) < 2 {
 		return 0, false
 	}
-	return t.slot(t.places[1]), t.places[1] < t.vacancy(0)
+	return t.slot(t.nodes[1]), t.nodes[1] < t.vacancy(0)
 }
 
 // grow doubles the number of slots, and makes it at least 16.
@@ -75,13 +75,13 @@ func (t *tournament) grow(slab []event) {
 	old := *t
 	t.slots = max(16, 2*t.slots)
 	t.latest = (1<<64-1)/t.slots - t.slots
-	t.places = make([]uint64, 2*t.slots)
+	t.nodes = make([]uint64, 2*t.slots)
 	for slot := range uint32(t.slots) {
 		e := t.vacancy(slot)
-		if uint64(slot) < old.slots && old.places[old.slots+uint64(slot)] != old.vacancy(slot) {
+		if uint64(slot) < old.slots && old.nodes[old.slots+uint64(slot)] != old.vacancy(slot) {
 			e = t.entrant(slab[slot].at, slot)
 		}
-		t.places[t.slots+uint64(slot)] = e
+		t.nodes[t.slots+uint64(slot)] = e
 	}
 	for n := t.slots - 1; n > 0; n-- {
 		t.play(slab, n)

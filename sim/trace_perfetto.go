@@ -79,29 +79,29 @@ func (p *PerfettoWriter) Observe(e *Event) {
 		return
 	}
 	p.now = e.At
-	of := p.process(e.Machine)
-	p.endSlices(of, e.At)
+	process := p.process(e.Machine)
+	p.endSlices(process, e.At)
 	switch e.Kind {
 	case Sent:
-		p.beginSlice(of, e)
-		p.beginArrow(of, e)
+		p.beginSlice(process, e)
+		p.beginArrow(process, e)
 	case Delivered:
-		p.beginSlice(of, e)
-		p.endArrow(of, e)
+		p.beginSlice(process, e)
+		p.endArrow(process, e)
 	case Dropped: // without an arrow, because it would have no end
-		p.beginSlice(of, e)
+		p.beginSlice(process, e)
 	case Started:
-		p.endDown(of)
-		p.mark(of, e)
+		p.endDown(process)
+		p.mark(process, e)
 	case Crashed, Exited:
-		p.beginDown(of)
-		p.mark(of, e)
+		p.beginDown(process)
+		p.mark(process, e)
 	case FaultBegan:
-		p.beginFault(of, e)
+		p.beginFault(process, e)
 	case FaultEnded:
 		p.endFault(e)
 	default:
-		p.mark(of, e)
+		p.mark(process, e)
 	}
 }
 
@@ -123,10 +123,10 @@ func (p *PerfettoWriter) Close() error {
 }
 
 // write adds an object to the file. Each process has one thread with the same number.
-func (p *PerfettoWriter) write(of *perfettoProcess, event perfettoEvent) {
+func (p *PerfettoWriter) write(process *perfettoProcess, event perfettoEvent) {
 	p.buffer.WriteString(p.separator)
 	p.separator = ","
-	event.Process, event.Thread = of.number, of.number
+	event.Process, event.Thread = process.number, process.number
 	_ = p.events.Encode(&event) // the only possible error is one of the writer, and the buffer keeps it
 }
 
@@ -136,71 +136,71 @@ func (p *PerfettoWriter) process(id node.ID) *perfettoProcess {
 	if process := p.byMachine[id]; process != nil {
 		return process
 	}
-	process, name, place := &perfettoProcess{number: id}, Name(id), id
+	process, name, sortIndex := &perfettoProcess{number: id}, Name(id), id
 	if id == 0 {
 		process.number = faultsProcess
 		name = "faults"
-		place = -1
+		sortIndex = -1
 	}
 	p.byMachine[id] = process
 	p.processes = append(p.processes, process)
 	p.write(process, perfettoEvent{Name: "process_name", Phase: phaseMetadata, Args: &perfettoParameters{Name: name}})
-	p.write(process, perfettoEvent{Name: "process_sort_index", Phase: phaseMetadata, Args: &perfettoParameters{SortIndex: place}})
+	p.write(process, perfettoEvent{Name: "process_sort_index", Phase: phaseMetadata, Args: &perfettoParameters{SortIndex: sortIndex}})
 	return process
 }
 
 // mark shows an event without duration next to the thread.
-func (p *PerfettoWriter) mark(of *perfettoProcess, e *Event) {
-	p.write(of, perfettoEvent{Name: caption(e), Category: e.Kind.String(), Phase: phaseInstant, At: microseconds(e.At),
+func (p *PerfettoWriter) mark(process *perfettoProcess, e *Event) {
+	p.write(process, perfettoEvent{Name: caption(e), Category: e.Kind.String(), Phase: phaseInstant, At: microseconds(e.At),
 		Scope: scopeProcess, Args: &perfettoParameters{Number: e.Number}})
 }
 
 // beginSlice shows an event of a message. Perfetto sorts the ends of slices before
 // other objects of the same instant. A slice must therefore not end when it begins, and
 // slices of the same instant are stacked.
-func (p *PerfettoWriter) beginSlice(of *perfettoProcess, e *Event) {
-	of.slices++
-	of.sliceAt = e.At
-	p.write(of, perfettoEvent{Name: caption(e), Category: "message", Phase: phaseSliceBegin, At: microseconds(e.At),
+func (p *PerfettoWriter) beginSlice(process *perfettoProcess, e *Event) {
+	process.slices++
+	process.sliceAt = e.At
+	p.write(process, perfettoEvent{Name: caption(e), Category: "message", Phase: phaseSliceBegin, At: microseconds(e.At),
 		Args: &perfettoParameters{Number: e.Number, MessageID: e.MessageID}})
 }
 
 // endSlices ends the slices of an earlier instant.
-func (p *PerfettoWriter) endSlices(of *perfettoProcess, now time.Duration) {
-	if of.sliceAt == now {
+func (p *PerfettoWriter) endSlices(process *perfettoProcess, now time.Duration) {
+	if process.sliceAt == now {
 		return
 	}
-	end := min(of.sliceAt+sliceLength, now)
-	for ; of.slices > 0; of.slices-- {
-		p.write(of, perfettoEvent{Phase: phaseSliceEnd, At: microseconds(end)})
+	end := min(process.sliceAt+sliceLength, now)
+	for ; process.slices > 0; process.slices-- {
+		p.write(process, perfettoEvent{Phase: phaseSliceEnd, At: microseconds(end)})
 	}
 }
 
 // beginArrow begins an arrow at the latest slice.
-func (p *PerfettoWriter) beginArrow(of *perfettoProcess, e *Event) {
+func (p *PerfettoWriter) beginArrow(process *perfettoProcess, e *Event) {
 	if p.firstSent == 0 {
 		p.firstSent = e.MessageID
 	}
-	p.write(of, perfettoEvent{Name: "message", Category: "message", Phase: phaseArrowBegin, At: microseconds(e.At),
+	p.write(process, perfettoEvent{Name: "message", Category: "message", Phase: phaseArrowBegin, At: microseconds(e.At),
 		ID: e.MessageID})
 }
 
 // endArrow ends an arrow at the latest slice. If the message was sent before the writer
 // started, there is no arrow. Message IDs increase, so this can be seen from the ID.
-func (p *PerfettoWriter) endArrow(of *perfettoProcess, e *Event) {
+func (p *PerfettoWriter) endArrow(process *perfettoProcess, e *Event) {
 	if p.firstSent == 0 || e.MessageID < p.firstSent {
 		return
 	}
-	p.write(of, perfettoEvent{Name: "message", Category: "message", Phase: phaseArrowEnd, At: microseconds(e.At),
+	p.write(process, perfettoEvent{Name: "message", Category: "message", Phase: phaseArrowEnd, At: microseconds(e.At),
 		ID: e.MessageID, Binding: bindToEnclosing})
 }
 
 // beginSpan shows something with a duration, above the thread.
-func (p *PerfettoWriter) beginSpan(of *perfettoProcess, category, name string, parameters *perfettoParameters) *perfettoSpan {
+func (p *PerfettoWriter) beginSpan(process *perfettoProcess, category, name string, parameters *perfettoParameters) *perfettoSpan {
 	p.spans++
-	p.write(of, perfettoEvent{Name: name, Category: category, Phase: phaseSpanBegin, At: microseconds(p.now),
+	p.write(process, perfettoEvent{Name: name, Category: category, Phase: phaseSpanBegin, At: microseconds(p.now),
 		ID: p.spans, Args: parameters})
-	return &perfettoSpan{of, category, name, p.spans}
+	return &perfettoSpan{process, category, name, p.spans}
 }
 
 func (p *PerfettoWriter) endSpan(s *perfettoSpan) {
@@ -210,22 +210,22 @@ func (p *PerfettoWriter) endSpan(s *perfettoSpan) {
 
 // beginDown shows that a machine is down. A machine may crash after its process has
 // exited; it is then already shown as down.
-func (p *PerfettoWriter) beginDown(of *perfettoProcess) {
-	if of.down == nil {
-		of.down = p.beginSpan(of, "down", "down", nil)
+func (p *PerfettoWriter) beginDown(process *perfettoProcess) {
+	if process.down == nil {
+		process.down = p.beginSpan(process, "down", "down", nil)
 	}
 }
 
-func (p *PerfettoWriter) endDown(of *perfettoProcess) {
-	if of.down != nil {
-		p.endSpan(of.down)
-		of.down = nil
+func (p *PerfettoWriter) endDown(process *perfettoProcess) {
+	if process.down != nil {
+		p.endSpan(process.down)
+		process.down = nil
 	}
 }
 
-func (p *PerfettoWriter) beginFault(of *perfettoProcess, e *Event) {
+func (p *PerfettoWriter) beginFault(process *perfettoProcess, e *Event) {
 	fault := e.Note.(Fault)
-	span := p.beginSpan(of, "fault", fault.Label(), &perfettoParameters{Number: e.Number, Fault: fault.String()})
+	span := p.beginSpan(process, "fault", fault.Label(), &perfettoParameters{Number: e.Number, Fault: fault.String()})
 	p.faults = append(p.faults, perfettoFault{fault, span})
 }
 

@@ -74,7 +74,7 @@ func (s *ShiVizWriter) Observe(e *Event) {
 	if e.Machine == 0 { // a fault
 		return
 	}
-	own := s.place(e.Machine)
+	own := s.position(e.Machine)
 	s.clocks[own].tick(own)
 	switch e.Kind {
 	case Sent:
@@ -90,28 +90,28 @@ func (s *ShiVizWriter) Observe(e *Event) {
 // Flush writes the buffered output. It returns the first error of the writer, if any.
 func (s *ShiVizWriter) Flush() error { return s.buffer.Flush() }
 
-// place returns the position of a machine in clocks. It adds new machines.
-func (s *ShiVizWriter) place(id node.ID) int {
-	place, known := s.hosts[id]
+// position returns the position of a machine in clocks. It adds new machines.
+func (s *ShiVizWriter) position(id node.ID) int {
+	position, known := s.hosts[id]
 	if !known {
-		place = len(s.names)
-		s.hosts[id] = place
+		position = len(s.names)
+		s.hosts[id] = position
 		s.names = append(s.names, Name(id))
 		s.clocks = append(s.clocks, nil)
 	}
-	return place
+	return position
 }
 
 // writeClock writes a clock as a JSON object. Machine names need no escaping.
 func (s *ShiVizWriter) writeClock(clock vectorClock) {
 	line := s.buffer.AvailableBuffer()
 	separator := `{"`
-	for place, count := range clock {
+	for position, count := range clock {
 		if count == 0 {
 			continue
 		}
 		line = append(line, separator...)
-		line = append(line, s.names[place]...)
+		line = append(line, s.names[position]...)
 		line = append(line, `":`...)
 		line = strconv.AppendUint(line, count, 10)
 		separator = `, "`
@@ -120,16 +120,16 @@ func (s *ShiVizWriter) writeClock(clock vectorClock) {
 }
 
 // tick counts an event of the machine at a position.
-func (c *vectorClock) tick(place int) {
-	c.extend(place + 1)
-	(*c)[place]++
+func (c *vectorClock) tick(position int) {
+	c.extend(position + 1)
+	(*c)[position]++
 }
 
 // merge adds the knowledge of another clock.
 func (c *vectorClock) merge(other vectorClock) {
 	c.extend(len(other))
-	for place, count := range other {
-		(*c)[place] = max((*c)[place], count)
+	for position, count := range other {
+		(*c)[position] = max((*c)[position], count)
 	}
 }
 

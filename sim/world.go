@@ -58,12 +58,12 @@ func (c Config) Validate() error {
 // affect them, in virtual time. A World is not safe for concurrent use. Different
 // Worlds share nothing and may run in parallel.
 type World struct {
-	config   Config
-	costless bool  // whether handling a message takes no time
-	steady   bool  // whether all messages take equally long
-	latency  int64 // if so, how long
-	now      int64 // nanoseconds of virtual time
-	queue    queue
+	config          Config
+	costless        bool  // whether handling a message takes no time
+	constantLatency bool  // whether all messages take equally long
+	latency         int64 // if so, how long
+	now             int64 // nanoseconds of virtual time
+	queue           queue
 
 	machines []*machine // by index
 	servers  []*machine // by ID - 1
@@ -71,7 +71,7 @@ type World struct {
 	calling  *machine   // the machine whose handler is being called or checked
 	watching bool       // whether it is being checked
 
-	more         places         // of the events of faults that are added later
+	addedOrder   orderState     // of the events of faults that are added later
 	planned      []*activeFault // those of schedules, even if they have begun
 	active       []*activeFault
 	linksChanged func() // see WatchLinks; may be nil
@@ -141,7 +141,7 @@ func New(config Config) *World {
 func (w *World) configure(config Config) {
 	w.config = config
 	w.costless = config.CPU.PerMessage.isZero() && config.CPU.PerByte == 0
-	w.steady = config.Network.Latency.body.shape == constant && config.Network.Latency.share == 0
+	w.constantLatency = config.Network.Latency.body.shape == constant && config.Network.Latency.share == 0
 	w.latency = int64(config.Network.Latency.sample(new(stream)))
 }
 
