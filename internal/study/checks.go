@@ -45,8 +45,8 @@ type judged struct {
 	runs       int // with a verdict
 }
 
-// judge judges each protocol. It returns nil before the last run, and for files that have no evidence.
-func (p *Plan) judge() (all []judged) {
+// checkEvidence judges each protocol. It returns nil before the last run, and for files that have no evidence.
+func (p *Plan) checkEvidence() (all []judged) {
 	sums := make([]evidence.Evidence, len(p.names))
 	for i, o := range p.outcomes {
 		if o == nil || o.Evidence.Runs == 0 && o.NoVerdict == "" {
@@ -59,7 +59,7 @@ func (p *Plan) judge() (all []judged) {
 		ofFaults := sum
 		ofFaults.Expectations = nil
 		faultsMiss := !evidence.Judge(ofFaults, options).Passes()
-		options.OutageExpected = sum.Idle() && p.answersUndisturbed(p.study.Protocols[i])
+		options.OutageExpected = sum.Idle() && p.servesWithoutFaults(p.study.Protocols[i])
 		all = append(all, judged{p.names[i], evidence.Judge(sum, options), faultsMiss, sum.Runs})
 	}
 	return all
@@ -72,10 +72,10 @@ func (s Study) waiver() string {
 	return evidence.InGo
 }
 
-// answersUndisturbed reports whether a protocol serves its clients without faults, in the default world. If it
+// servesWithoutFaults reports whether a protocol serves its clients without faults, in the default world. If it
 // does, then an outage in all runs of a study is a measurement.
-func (p *Plan) answersUndisturbed(protocol lab.Protocol) bool {
-	s := drawn(p.study.Scenario, p.study.FirstSeed)
+func (p *Plan) servesWithoutFaults(protocol lab.Protocol) bool {
+	s := scenarioForSeed(p.study.Scenario, p.study.FirstSeed)
 	s.Schedule = nil
 	s.Faults = nil
 	s.Expect = nil

@@ -165,8 +165,8 @@ func (t *Table) jobs() string {
 	return "operations"
 }
 
-// mostSteps limits the points of a distribution. Each is a few pixels wide.
-const mostSteps = 200
+// maxSteps limits the points of a distribution. Each is a few pixels wide.
+const maxSteps = 200
 
 // points returns the curve of a distribution.
 func (d distribution) points() (points []Point) {
@@ -174,7 +174,7 @@ func (d distribution) points() (points []Point) {
 		return d.tailPoints()
 	}
 	n := len(d.sorted)
-	steps := min(n, mostSteps)
+	steps := min(n, maxSteps)
 	for step := range steps {
 		first, last := step*n/steps, (step+1)*n/steps
 		// Where a step has several runs, it shows the most extreme one, so that the curve reaches both ends.

@@ -76,7 +76,7 @@ func TestCurveOfManyRunsReachesBothEnds(t *testing.T) {
 		readings[i].value = float64(i)
 	}
 	points := ofRuns(readings...).points()
-	require.Len(t, points, 2*mostSteps)
+	require.Len(t, points, 2*maxSteps)
 	assert.Equal(t, [2]float64{0, 0}, [2]float64{points[0].X, float64(points[0].Y)})
 	assert.Equal(t, [2]float64{100, 1233}, [2]float64{points[len(points)-1].X, float64(points[len(points)-1].Y)})
 }

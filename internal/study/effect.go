@@ -79,7 +79,7 @@ func (p *Plan) restatesDefault(setting string, named lab.Scenario, protocol lab.
 	at, seed := p.positions[0], p.study.FirstSeed
 	without, _ := p.study.scenarioWithout(setting, named, at) // it has been run
 	isSame := sameRunAs(at.scenario, protocol, seed)
-	usual := fieldsOfRun(without, protocol, seed)
+	defaults := fieldsOfRun(without, protocol, seed)
 	isShown := false
 	for _, example := range known.Examples {
 		other, err := p.study.scenarioWithout(setting, named, at, name+"="+example)
@@ -87,11 +87,11 @@ func (p *Plan) restatesDefault(setting string, named lab.Scenario, protocol lab.
 		case err != nil:
 		case !isSame(other, protocol):
 			return true
-		case !reflect.DeepEqual(usual, fieldsOfRun(other, protocol, seed)):
+		case !reflect.DeepEqual(defaults, fieldsOfRun(other, protocol, seed)):
 			isShown = true
 		}
 	}
-	return isShown && reflect.DeepEqual(usual, fieldsOfRun(at.scenario, protocol, seed))
+	return isShown && reflect.DeepEqual(defaults, fieldsOfRun(at.scenario, protocol, seed))
 }
 
 // fieldsOfRun returns the final values of the fields that settings change.

@@ -33,7 +33,7 @@ func (t *Table) findIgnored() (all []ignoredVariable) {
 	s := t.plan.study
 	values := len(s.Vary.orOne())
 	for i, p := range s.Protocols {
-		if p.Server == nil || hasOurServers(p) {
+		if p.Server == nil || usesBuiltInServers(p) {
 			continue
 		}
 		if t.serversIgnore(i, func(at int) int { return at - at%values }) {
@@ -46,7 +46,7 @@ func (t *Table) findIgnored() (all []ignoredVariable) {
 	return all
 }
 
-func hasOurServers(p lab.Protocol) bool {
+func usesBuiltInServers(p lab.Protocol) bool {
 	code := func(p lab.Protocol) uintptr { return reflect.ValueOf(p.Server).Pointer() }
 	return code(p) == code(lab.Raft) || code(p) == code(lab.Paxos)
 }

@@ -73,16 +73,16 @@ func studentMean(bySeed []float64) Estimate {
 	value, standardError := stats.Mean(values), stats.StandardError(values)
 	e := Estimate{Value: value, bySeed: values, standardError: standardError, partial: len(values) < len(bySeed)}
 	e.bounds = func(level float64) (low, high float64) {
-		reach := stats.StudentT(level, len(values)-1) * standardError
-		return value - reach, value + reach
+		halfWidth := stats.StudentT(level, len(values)-1) * standardError
+		return value - halfWidth, value + halfWidth
 	}
 	return e.withInterval()
 }
 
 // between limits the interval to the values that are possible.
-func (e Estimate) between(least, most float64) Estimate {
-	e.Low = max(e.Low, least)
-	e.High = min(e.High, most)
+func (e Estimate) between(low, high float64) Estimate {
+	e.Low = max(e.Low, low)
+	e.High = min(e.High, high)
 	return e
 }
 
@@ -104,8 +104,8 @@ func (d distribution) quantileOfOperations(q float64) Estimate {
 	value := latency.Quantile(all, q)
 
 	// If many operations take exactly this time, the uncertainty may be on either side of them.
-	above := sharesFrom(bySeed, math.Nextafter(value, math.Inf(1)))
-	notBelow := sharesFrom(bySeed, value)
+	above := tailResiduals(bySeed, math.Nextafter(value, math.Inf(1)))
+	notBelow := tailResiduals(bySeed, value)
 	// A few seeds may agree by chance. Independent operations would still vary by this much.
 	independent := math.Sqrt(q * (1 - q) / count)
 	standardError := max(stats.StandardError(above), stats.StandardError(notBelow), independent)
@@ -119,9 +119,9 @@ func (d distribution) quantileOfOperations(q float64) Estimate {
 	return e.withInterval()
 }
 
-// sharesFrom returns by how much each seed raises the share of latencies from a value on. The standard
+// tailResiduals returns by how much each seed raises the share of latencies from a value on. The standard
 // error of these numbers is that of the share, also if the seeds have different numbers of operations.
-func sharesFrom(bySeed []latencies, value float64) []float64 {
+func tailResiduals(bySeed []latencies, value float64) []float64 {
 	var counts, sizes []float64
 	for _, l := range bySeed {
 		counts = append(counts, float64(len(l.sorted)-sort.SearchFloat64s(l.sorted, value)))

@@ -20,7 +20,7 @@ type experiment struct {
 
 	rules control.Rules
 	// removes selects the faults to leave out, each with its place in the schedule. It may be nil.
-	removes    func(place int, f sim.Fault) bool
+	removes    func(index int, f sim.Fault) bool
 	noLoss     bool // of the network itself
 	isOneFault bool
 }
@@ -35,8 +35,8 @@ func (e experiment) apply(world *sim.Config, faults *sim.Schedule) {
 		world.Network.Corruption = 0
 	}
 	var kept sim.Schedule
-	for place, f := range *faults {
-		if e.removes == nil || !isHarmful(f) || !e.removes(place, f) {
+	for index, f := range *faults {
+		if e.removes == nil || !isHarmful(f) || !e.removes(index, f) {
 			kept = append(kept, f)
 		}
 	}
@@ -54,8 +54,8 @@ type controlled struct {
 // shift returns how far the experiment has moved the number.
 func (c controlled) shift() float64 { return c.estimate.Value - c.original.estimate().Value }
 
-// mostRepeats limits how often a study repeats the seeds of one protocol at one point.
-const mostRepeats = 24
+// maxRepeats limits how often a study repeats the seeds of one protocol at one point.
+const maxRepeats = 24
 
 // Runner calls run with 0 to n-1, and returns the first error.
 type Runner func(n int, run func(i int) error) error
@@ -83,7 +83,7 @@ func (t *Table) Investigate(runner Runner) error {
 	// Differences come first, because the number of experiments is limited.
 	for _, search := range []func(*finding){in.findKnownCause, in.findFaults} {
 		for _, f := range t.findings() {
-			if !f.subject.row.Measure.isOwn {
+			if !f.subject.row.Measure.isCustom {
 				search(f)
 			}
 		}
@@ -95,7 +95,7 @@ func (t *Table) Investigate(runner Runner) error {
 func (t *Table) newInvestigation(runner Runner) *investigation {
 	in := &investigation{Table: t, runner: runner, repeats: make(map[repeatKey][]*outcome)}
 	for _, m := range t.plan.study.Measure {
-		if m.isOwn { // a user's function may count its calls, or rely on the faults
+		if m.isCustom { // a user's function may count its calls, or rely on the faults
 			m.of = nil
 		}
 		in.measures = append(in.measures, m)
@@ -130,7 +130,7 @@ func (in *investigation) repeat(e experiment, position, protocol int) []*outcome
 	if known, ok := in.repeats[key]; ok || in.err != nil {
 		return known
 	}
-	if len(in.repeats) == mostRepeats {
+	if len(in.repeats) == maxRepeats {
 		in.noteObstacle("The study has reached its limit of experiments. Ask for fewer measures at once.")
 		return nil
 	}
@@ -160,7 +160,7 @@ func (t *Table) noteObstacle(sentence string) {
 // runControl makes one run of an experiment. It is only measured: Bites and Expect describe the original.
 func (in *investigation) runControl(e experiment, at position, protocol int, seed uint64, original *outcome) (*outcome, error) {
 	s, p := at.scenario, in.plan.study.Protocols[protocol]
-	if takesChecker(drawn(s, seed)) {
+	if takesChecker(scenarioForSeed(s, seed)) {
 		s = s.WithChecker(linearizability.CheckerFast)
 	}
 	var seen events

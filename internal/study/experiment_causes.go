@@ -39,7 +39,7 @@ var (
 	travelling = []critical.Part{
 		critical.Network, critical.Replication, critical.InPublisher, critical.InQueue, critical.Election, critical.Finding, critical.FirstWork,
 	}
-	ofRivals = []critical.Part{critical.SplitVotes, critical.FailedElections, critical.FailedPreVotes, critical.Election}
+	electionParts = []critical.Part{critical.SplitVotes, critical.FailedElections, critical.FailedPreVotes, critical.Election}
 )
 
 const (
@@ -57,12 +57,12 @@ var (
 		jobParts:    behindOutage,
 		leaderless:  timeOfElections(critical.SplitVotes),
 	}
-	rivals = knownCause{
+	competingCandidates = knownCause{
 		experiment:  experiment{cause: "rival candidates", control: oneCandidate, rules: control.OneCandidate},
 		events:      func(o *outcome) float64 { return float64(o.Signs.Candidacies) },
-		outageParts: ofRivals,
+		outageParts: electionParts,
 		jobParts:    behindOutage,
-		leaderless:  timeOfElections(ofRivals...),
+		leaderless:  timeOfElections(electionParts...),
 	}
 	// In Raft, the first candidate that reaches a majority wins. In Paxos, a remote one can still outbid it.
 	placement = knownCause{
@@ -74,10 +74,10 @@ var (
 	whoCanLead = knownCause{
 		experiment:  experiment{cause: "Raft elects only an up-to-date server", control: upToDateLeaders, rules: control.UpToDateLeaders},
 		harms:       lab.Raft.Family,
-		events:      func(o *outcome) float64 { return o.Causes.afterRefusals },
+		events:      func(o *outcome) float64 { return o.Causes.afterRejections },
 		outageParts: []critical.Part{critical.Noticing, critical.FailedPreVotes, critical.FailedElections},
 		jobParts:    behindOutage,
-		leaderless:  func(o *outcome) float64 { return o.Causes.afterRefusals },
+		leaderless:  func(o *outcome) float64 { return o.Causes.afterRejections },
 	}
 	outdatedLeaders = knownCause{
 		experiment:  experiment{cause: "Paxos elects a server that is behind", control: upToDateLeaders, rules: control.UpToDateLeaders},
@@ -137,7 +137,7 @@ func (o *outcome) usesBandwidth() bool {
 
 // findKnownCause tries the causes that the runs show, and stops at one whose control explains the difference.
 func (in *investigation) findKnownCause(f *finding) {
-	if f.kind != ofProtocols || !in.areOurs(f.subject, f.other) {
+	if f.kind != ofProtocols || !in.areRaftAndPaxos(f.subject, f.other) {
 		return
 	}
 	tried := make(map[string]bool)
@@ -173,16 +173,16 @@ func (in *investigation) explains(f *finding, p pair, inRuns support) bool {
 
 func (t *Table) familyOf(s side) string { return t.plan.study.Protocols[s.protocol].Family }
 
-// areOurs reports whether one point is of our Raft, and the other of our Paxos.
-func (t *Table) areOurs(a, b side) bool {
+// areRaftAndPaxos reports whether one point is of our Raft, and the other of our Paxos.
+func (t *Table) areRaftAndPaxos(a, b side) bool {
 	families := []string{t.familyOf(a), t.familyOf(b)}
 	return slices.Contains(families, lab.Raft.Family) && slices.Contains(families, lab.Paxos.Family)
 }
 
 // possibleCauses returns those that can make a point the worse one, the likeliest first.
 func (t *Table) possibleCauses(worse side) []knownCause {
-	all := []knownCause{splitVotes, transfers, whoCanLead, placement, rivals, outdatedLeaders, noOps, snapshots, holes}
-	isLimited := drawn(worse.row.at.scenario, t.plan.study.FirstSeed).World.Network.Bandwidth > 0
+	all := []knownCause{splitVotes, transfers, whoCanLead, placement, competingCandidates, outdatedLeaders, noOps, snapshots, holes}
+	isLimited := scenarioForSeed(worse.row.at.scenario, t.plan.study.FirstSeed).World.Network.Bandwidth > 0
 	switch {
 	case worse.row.Measure.name == Bytes.name:
 		all = slices.Insert(all, 0, formats)

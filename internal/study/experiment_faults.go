@@ -11,8 +11,8 @@ import (
 	"quorumlab/sim"
 )
 
-// mostSuspects limits the faults that are left out one by one. More are grouped by their kind.
-const mostSuspects = 6
+// maxSuspects limits the faults that are left out one by one. More are grouped by their kind.
+const maxSuspects = 6
 
 // findFaults repeats the subject of a finding without its faults, and blames those that change its number.
 func (in *investigation) findFaults(f *finding) {
@@ -49,7 +49,7 @@ func (in *investigation) findFaults(f *finding) {
 
 // blame adds the suspects that move a number the way that all faults together do.
 func (in *investigation) blame(f *finding, suspects []experiment, comparisons int) {
-	for _, e := range suspects[:min(len(suspects), mostSuspects)] {
+	for _, e := range suspects[:min(len(suspects), maxSuspects)] {
 		c := in.try(f, e, f.subject)
 		if in.hasEffect(c, comparisons*len(in.findings())) && c.shift()*f.withoutFaults.shift() > 0 {
 			f.blamed = append(f.blamed, c)
@@ -99,13 +99,13 @@ type suspects struct {
 
 const anyFaults = "any faults"
 
-func leavingOutOne(name string, place int) experiment {
-	e := leavingOut(name, func(other int, _ sim.Fault) bool { return other == place })
+func omittingOne(name string, index int) experiment {
+	e := omitting(name, func(other int, _ sim.Fault) bool { return other == index })
 	e.isOneFault = true
 	return e
 }
 
-func leavingOut(name string, removes func(place int, f sim.Fault) bool) experiment {
+func omitting(name string, removes func(index int, f sim.Fault) bool) experiment {
 	return experiment{cause: name, control: "without " + name, removes: removes}
 }
 
@@ -113,11 +113,11 @@ func leavingOut(name string, removes func(place int, f sim.Fault) bool) experime
 func (t *Table) suspectsAt(position int) (s suspects) {
 	runs := t.runsAt(position)
 	schedules := collect(runs, func(o *outcome) sim.Schedule { return o.Causes.faults })
-	s.singles, s.groups = suspectsByPlace(schedules)
-	if s.singles == nil || len(s.singles) > mostSuspects {
+	s.singles, s.groups = suspectsByIndex(schedules)
+	if s.singles == nil || len(s.singles) > maxSuspects {
 		s.singles, s.groups = suspectsByKind(schedules), nil
 	}
-	s.all = leavingOut(anyFaults, func(int, sim.Fault) bool { return true })
+	s.all = omitting(anyFaults, func(int, sim.Fault) bool { return true })
 	switch {
 	case slices.ContainsFunc(runs, func(o *outcome) bool { return o.Causes.hasLossyNetwork }):
 		loss := experiment{cause: "lost messages", control: "without the network's loss", noLoss: true}
@@ -138,8 +138,8 @@ func (e experiment) removesAll(faults sim.Schedule) bool {
 	return !slices.ContainsFunc(faults, isHarmful)
 }
 
-// suspectsByPlace returns nothing unless all schedules have the same kinds in the same order.
-func suspectsByPlace(schedules []sim.Schedule) (singles, groups []experiment) {
+// suspectsByIndex returns nothing unless all schedules have the same kinds in the same order.
+func suspectsByIndex(schedules []sim.Schedule) (singles, groups []experiment) {
 	first := schedules[0]
 	sameKind := func(a, b sim.Fault) bool { return a.Kind() == b.Kind() }
 	if slices.ContainsFunc(schedules, func(s sim.Schedule) bool { return !slices.EqualFunc(s, first, sameKind) }) {
@@ -147,20 +147,20 @@ func suspectsByPlace(schedules []sim.Schedule) (singles, groups []experiment) {
 	}
 	names := make([]string, len(first))
 	counts := make(map[string]int)
-	for place := range first {
-		names[place] = faultName(schedules, place)
-		counts[names[place]]++
+	for index := range first {
+		names[index] = faultName(schedules, index)
+		counts[names[index]]++
 	}
-	for place, name := range names {
+	for index, name := range names {
 		switch {
-		case !isHarmful(first[place]):
+		case !isHarmful(first[index]):
 		case counts[name] == 1:
-			singles = append(singles, leavingOutOne("the fault "+name, place))
+			singles = append(singles, omittingOne("the fault "+name, index))
 		default:
-			singles = append(singles, leavingOutOne(fmt.Sprintf("fault %d %s", place+1, name), place))
-			if slices.Index(names, name) == place {
+			singles = append(singles, omittingOne(fmt.Sprintf("fault %d %s", index+1, name), index))
+			if slices.Index(names, name) == index {
 				hasName := func(other int, _ sim.Fault) bool { return names[other] == name }
-				groups = append(groups, leavingOut(fmt.Sprintf("the %d faults %s", counts[name], name), hasName))
+				groups = append(groups, omitting(fmt.Sprintf("the %d faults %s", counts[name], name), hasName))
 			}
 		}
 	}
@@ -168,11 +168,11 @@ func suspectsByPlace(schedules []sim.Schedule) (singles, groups []experiment) {
 }
 
 // faultName returns the kind of the fault at a place, and its label if all seeds have the same.
-func faultName(schedules []sim.Schedule, place int) string {
-	f := schedules[0][place]
+func faultName(schedules []sim.Schedule, index int) string {
+	f := schedules[0][index]
 	labelLacks := func(word string) bool { return !strings.Contains(f.Label(), word) }
 	switch {
-	case slices.ContainsFunc(schedules, func(s sim.Schedule) bool { return s[place].Label() != f.Label() }):
+	case slices.ContainsFunc(schedules, func(s sim.Schedule) bool { return s[index].Label() != f.Label() }):
 		return fmt.Sprintf("“%s”", f.Kind())
 	case !slices.ContainsFunc(strings.Split(f.Kind(), "-"), labelLacks):
 		return fmt.Sprintf("“%s”", f.Label())
@@ -192,7 +192,7 @@ func suspectsByKind(schedules []sim.Schedule) (all []experiment) {
 	}
 	slices.SortStableFunc(kinds, func(a, b string) int { return counts[b] - counts[a] })
 	for _, kind := range kinds {
-		all = append(all, leavingOut("the faults “"+kind+"”", func(_ int, f sim.Fault) bool { return f.Kind() == kind }))
+		all = append(all, omitting("the faults “"+kind+"”", func(_ int, f sim.Fault) bool { return f.Kind() == kind }))
 	}
 	return all
 }

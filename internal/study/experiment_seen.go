@@ -10,9 +10,9 @@ import (
 	"quorumlab/lab"
 )
 
-// leastShare is how much of a difference the original runs must show where a cause predicts it. A control has to
+// minFraction is how much of a difference the original runs must show where a cause predicts it. A control has to
 // remove half, but the same wait can have other names in two protocols.
-const leastShare = 1.0 / 3
+const minFraction = 1.0 / 3
 
 // supportInRuns says how far the original runs show what a cause predicts for a difference.
 func (t *Table) supportInRuns(f *finding, c knownCause) support {
@@ -21,7 +21,7 @@ func (t *Table) supportInRuns(f *finding, c knownCause) support {
 	events := difference(c.events)
 	if c.leaderless != nil {
 		all := difference(func(o *outcome) float64 { return o.Causes.elections.total() })
-		if difference(c.leaderless).Value < leastShare*all.Value {
+		if difference(c.leaderless).Value < minFraction*all.Value {
 			return unsupported
 		}
 	}
@@ -35,7 +35,7 @@ func (t *Table) supportInRuns(f *finding, c knownCause) support {
 		parts = c.outageParts
 	}
 	inParts := Compare(better.estimate(parts...), worse.estimate(parts...), 0, 1)
-	if inParts.Value < leastShare*(worse.mean.total()-better.mean.total()) {
+	if inParts.Value < minFraction*(worse.mean.total()-better.mean.total()) {
 		return unsupported
 	}
 	happens := func(o *outcome) bool { return isChecked(o) && c.events(o) > 0 }
@@ -69,9 +69,9 @@ func (t *Table) excess(more, less side, counts func(*outcome) bool, of func(*out
 	return Compare(studentMean(a), studentMean(b), 0, 1)
 }
 
-// timeAfterRefusals returns how long Raft was without a leader after a candidate had met a longer log than its own.
+// timeAfterRejections returns how long Raft was without a leader after a candidate had met a longer log than its own.
 // Paxos would have elected that candidate. The successful election doesn't count, because it may be that very one.
-func (r *run) timeAfterRefusals() (ms float64) {
+func (r *run) timeAfterRejections() (ms float64) {
 	if r.Protocol.Family != lab.Raft.Family {
 		return 0
 	}

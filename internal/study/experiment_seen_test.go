@@ -85,7 +85,7 @@ func TestControlMustHelpTheWorseProtocol(t *testing.T) {
 		cause    knownCause
 		after    float64
 		explains bool
-	}{{rivals, 100, true}, {rivals, 200, false}, {whoCanLead, 200, true}} {
+	}{{competingCandidates, 100, true}, {competingCandidates, 200, false}, {whoCanLead, 200, true}} {
 		p := pair{
 			controlled{experiment: c.cause.experiment, original: side{row, 0}, estimate: around(c.after)},
 			controlled{experiment: c.cause.experiment, original: side{row, 1}, estimate: around(c.after)},

@@ -116,9 +116,9 @@ func TestEachSpellingOfAFaultIsLeftOut(t *testing.T) {
 			s.Duration = 900 * ms
 		},
 		"Vary": func(s *lab.Scenario) {
-			drawn := *s
-			drawn.Schedule = pause
-			*s = lab.Scenario{Vary: func(uint64) lab.Scenario { return drawn }}
+			scenarioForSeed := *s
+			scenarioForSeed.Schedule = pause
+			*s = lab.Scenario{Vary: func(uint64) lab.Scenario { return scenarioForSeed }}
 		},
 	} {
 		s := lab.Scenario{Duration: time.Second, Clients: []lab.Load{{Sessions: 1, Think: 5 * ms}}}
@@ -145,7 +145,7 @@ func TestEmptyExperimentRepeatsTheRuns(t *testing.T) {
 			s := scenario(t, name)
 			plan, err := New(Study{Scenario: s, Why: true})
 			require.NoError(t, err)
-			plan.study.Measure = measuresFor(drawn(s, 1))
+			plan.study.Measure = measuresFor(scenarioForSeed(s, 1))
 			require.NoError(t, plan.Run(0))
 			require.Empty(t, plan.outcomes[0].NoVerdict)
 			in := investigation{Table: plan.Table(), measures: plan.study.Measure}

@@ -12,15 +12,15 @@ type Control struct {
 	Curves []Curve `json:"curves"`
 }
 
-// mostBlamed limits the faults in a paragraph and its figure. The table of experiments has all.
-const mostBlamed = 3
+// maxBlamed limits the faults in a paragraph and its figure. The table of experiments has all.
+const maxBlamed = 3
 
 // proofs returns the experiments that a finding's paragraph names, each with its points.
 func (f *finding) proofs() (all [][]controlled) {
 	if p := f.explained; p != nil {
 		return [][]controlled{p.inOrder()}
 	}
-	for _, c := range f.blamed[:min(len(f.blamed), mostBlamed)] {
+	for _, c := range f.blamed[:min(len(f.blamed), maxBlamed)] {
 		all = append(all, []controlled{c})
 	}
 	return all

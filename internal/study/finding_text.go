@@ -182,7 +182,7 @@ func withSettings(text, settings string) string {
 
 func (t *Table) labelAndVerb(m Measure) string {
 	switch {
-	case m.isOwn:
+	case m.isCustom:
 		return "mean of “" + t.labelOf(m) + "” is"
 	case strings.Contains(m.label, " per "), m.name == Answered.name:
 		return t.labelOf(m) + " are"
@@ -247,7 +247,7 @@ func (t *Table) proof(p pair) string {
 // lackOfCause says that the experiments have not explained a difference.
 func (t *Table) lackOfCause(f *finding) []string {
 	switch {
-	case f.kind != ofProtocols || !t.investigated || f.subject.row.Measure.isOwn:
+	case f.kind != ofProtocols || !t.investigated || f.subject.row.Measure.isCustom:
 		return nil
 	case f.isIncomplete:
 		return []string{"No known cause explains the difference, but not all could be tested."}

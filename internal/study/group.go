@@ -27,8 +27,8 @@ const (
 	ClientRegion  Grouping = "region"
 )
 
-// mostGroups leaves room for a region for each server of the largest cluster.
-const mostGroups = 20
+// maxGroups leaves room for a region for each server of the largest cluster.
+const maxGroups = 20
 
 // The names of the groups for jobs that belong to no other.
 const (
@@ -160,8 +160,8 @@ func (p *Plan) validateGroups() error {
 
 // validateGroupCount checks that the figures have room for a number of groups.
 func (p *Plan) validateGroupCount(groups int) error {
-	if groups > mostGroups {
-		return names.Errorf("group-by", "the runs have at least %d groups; want at most %d", groups, mostGroups)
+	if groups > maxGroups {
+		return names.Errorf("group-by", "the runs have at least %d groups; want at most %d", groups, maxGroups)
 	}
 	return p.study.validatePanels(groups * len(p.positions))
 }
@@ -203,7 +203,7 @@ func (p *Plan) withGroups() *Plan {
 		outcomes:     p.outcomes,
 		isQueue:      p.isQueue,
 		isLog:        p.isLog,
-		leftOut:      p.leftOut,
+		excluded:     p.excluded,
 		idleSettings: p.idleSettings,
 		seedOffset:   p.seedOffset,
 		ungrouped:    p,
@@ -236,7 +236,7 @@ func (g Grouping) variable(groups []string) Variable {
 	if g == ClientRegion {
 		v.label = "client's region"
 	}
-	v.read = func(typed any) value { return value{text: fmt.Sprint(typed), number: math.NaN()} }
+	v.read = func(raw any) value { return value{text: fmt.Sprint(raw), number: math.NaN()} }
 	if len(groups) == 0 { // the table needs a row that says why it has no number
 		groups = []string{otherGroup}
 	}

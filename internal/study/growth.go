@@ -52,7 +52,7 @@ func (r *run) backlogTrend() (trend backlogTrend) {
 	}
 	jobs := r.served.Waiting()
 	if !faulty && r.Scenario.World.Network.Loss == 0 {
-		jobs = withoutGivingUp(jobs)
+		jobs = withoutClientTimeouts(jobs)
 	}
 	batch := served.Span{End: stretch.Start}
 	for i := range trend.Means {
@@ -113,8 +113,8 @@ func lastingStretch(phases []phase, whole served.Span) (stretch served.Span, fau
 func (r *run) endsRecovering(phases []phase) bool {
 	const far = 5
 	jobs, last := r.served.Waiting(), phases[len(phases)-1]
-	at := func(moment time.Duration) float64 {
-		return served.Backlog(jobs, served.Span{Start: moment - 1, End: moment})
+	at := func(t time.Duration) float64 {
+		return served.Backlog(jobs, served.Span{Start: t - 1, End: t})
 	}
 	return len(phases) > 1 && at(last.End) < at(last.Start) && at(last.End) > far*max(1, served.Backlog(jobs, phases[0].Span))
 }
@@ -125,9 +125,9 @@ func isRecovering(bySeed []backlogTrend) bool {
 	return 2*len(others) < len(bySeed)
 }
 
-// withoutGivingUp lets the jobs without an answer wait for ever. If nothing loses requests, they are still in
+// withoutClientTimeouts lets the jobs without an answer wait for ever. If nothing loses requests, they are still in
 // a server's queue, and the clients' timeout would only hide that it grows.
-func withoutGivingUp(jobs []served.Job) []served.Job {
+func withoutClientTimeouts(jobs []served.Job) []served.Job {
 	jobs = slices.Clone(jobs)
 	for i, j := range jobs {
 		if j.Outcome == data.Unknown {
@@ -151,19 +151,19 @@ func growthOf(bySeed []backlogTrend) growth {
 		rises = append(rises, stats.Mean(t.Means[batches-2:])-stats.Mean(t.Means[:2]))
 	}
 	const (
-		leastRise  = 0.25 // of the last backlog; one that grows evenly from zero has 0.86
-		leastStep  = 0.1  // of the rise, from each quarter to the next; even growth has 0.33
+		minRise    = 0.25 // of the last backlog; one that grows evenly from zero has 0.86
+		minStep    = 0.1  // of the rise, from each quarter to the next; even growth has 0.33
 		certainty  = 0.99
 		correlated = 0.45
 	)
 	rise := stats.Mean(rises)
 	smallestStep := min(quarters[1]-quarters[0], quarters[2]-quarters[1], quarters[3]-quarters[2])
 	isCertain := rise > stats.StudentT(certainty, len(rises)-1)*stats.StandardError(rises)
-	if isCertain && rise > max(1, leastRise*quarters[3]) && smallestStep > leastStep*rise {
+	if isCertain && rise > max(1, minRise*quarters[3]) && smallestStep > minStep*rise {
 		return overloaded
 	}
 	late := stats.Mean(quarters[2:])
-	hasRisen := late-meanOfFirstBatch(bySeed) > max(1, leastRise*late)
+	hasRisen := late-meanOfFirstBatch(bySeed) > max(1, minRise*late)
 	isDraining := quarters[3] < slices.Max(quarters[:])/2
 	disturbed := slices.ContainsFunc(bySeed, func(t backlogTrend) bool { return t.Disturbed })
 	if hasRisen && !isDraining && !disturbed && serialCorrelation(bySeed) > correlated {

@@ -25,7 +25,7 @@ func hasHandlers(s lab.Scenario) bool {
 func (p *Plan) requireNoState() error {
 	seed := p.study.FirstSeed
 	for _, at := range p.positions {
-		if !hasHandlers(drawn(at.scenario, seed)) {
+		if !hasHandlers(scenarioForSeed(at.scenario, seed)) {
 			continue
 		}
 		s := at.scenario.WithChecker(linearizability.CheckerFast)

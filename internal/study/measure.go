@@ -32,11 +32,11 @@ type Measure struct {
 
 	// margin, if it is not zero, is the largest difference that counts as alike, in the unit of the measure.
 	margin       float64
-	most         float64 // the highest possible value, or zero if there is none
+	maxValue     float64 // the highest possible value, or zero if there is none
 	moreIsBetter bool
 	isLatency    bool
 	isBacklog    bool
-	isOwn        bool // a user's function computes it
+	isCustom     bool // a user's function computes it
 	needs        need
 	needsQueue   bool
 }
@@ -57,7 +57,7 @@ func (m Measure) growsWithBacklog() bool { return m.isLatency || m.isBacklog }
 func AvailabilityWith(threshold time.Duration) Measure {
 	m := Measure{
 		name: "availability", about: "the share of the time without an outage: 100 ms without any answer, or 1 s with availability-1s",
-		label: "availability", unit: "%", margin: 1, most: 100, moreIsBetter: true,
+		label: "availability", unit: "%", margin: 1, maxValue: 100, moreIsBetter: true,
 		of:      func(r *run) reading { return r.availability(threshold) },
 		periods: func(r *run) []period { return r.outagePeriods(threshold) },
 	}
@@ -84,7 +84,7 @@ func Percentile(percent float64) Measure {
 
 // MeasureFunc returns a measure that a function computes from each run.
 func MeasureFunc(label, unit string, of func(r *lab.Result) float64) Measure {
-	m := Measure{name: label, label: label, unit: unit, isOwn: true}
+	m := Measure{name: label, label: label, unit: unit, isCustom: true}
 	if of != nil {
 		m.of = func(r *run) (read reading) {
 			err := callUser(fmt.Sprintf("the MeasureFunc %q", label), func() { read.value = of(r.Result) })
@@ -111,7 +111,7 @@ var (
 	Answered     = Measure{
 		name: "answered", about: "the share of the requests that get an answer; a refusal is none",
 		label: "answered requests", unit: "%",
-		margin: 1, most: 100, moreIsBetter: true, of: (*run).answered,
+		margin: 1, maxValue: 100, moreIsBetter: true, of: (*run).answered,
 	}
 	LongestGap = Measure{
 		name: "gap", about: "the longest time in which clients wait, and none gets an answer",
@@ -166,7 +166,7 @@ var (
 	Losses = Measure{
 		name: "losses", about: "confirmed messages that are never delivered or are discarded, per 100 messages",
 		label:      "losses per 100 messages",
-		needsQueue: true, most: 100, of: (*run).losses,
+		needsQueue: true, maxValue: 100, of: (*run).losses,
 	}
 	Duplicates = Measure{
 		name: "duplicates", about: "how often consumers process a message again, per 100 messages",
@@ -176,7 +176,7 @@ var (
 	OutOfOrder = Measure{
 		name: "out-of-order", about: "messages that are processed after a later one of their publisher, per 100 messages",
 		label:      "messages out of order, per 100",
-		needsQueue: true, most: 100, of: (*run).outOfOrder,
+		needsQueue: true, maxValue: 100, of: (*run).outOfOrder,
 	}
 	Lag = Measure{
 		name: "lag", about: "the mean number of confirmed messages that consumers have not yet committed or acknowledged",

@@ -275,11 +275,11 @@ func (e opaqueEnv) Send(to node.ID, m node.Message) {
 // opaqueServer also hides that its server can lead.
 type opaqueServer struct{ node.Handler }
 
-func (h opaqueServer) Receive(from node.ID, m node.Message) {
+func (s opaqueServer) Receive(from node.ID, m node.Message) {
 	if wrapped, ok := m.(opaque); ok {
 		m = wrapped.Message
 	}
-	h.Handler.Receive(from, m)
+	s.Handler.Receive(from, m)
 }
 
 func TestProtocolThatDescribesNothing(t *testing.T) {

@@ -30,7 +30,7 @@ func textsOf(warnings []warning) (texts []string) {
 }
 
 func (t *Table) allWarnings() (all []warning) {
-	for _, text := range t.leftOutWarnings() {
+	for _, text := range t.exclusionWarnings() {
 		all = append(all, warning{text: text, brief: text})
 	}
 	if t.anyRun(func(o *outcome) bool { return o.missesLeader }) {
@@ -104,27 +104,27 @@ func (t *Table) allWarnings() (all []warning) {
 			text:  "Large values take no extra time here, because no link has a limit. To set one, add faults=bandwidth,start=0s,bytesPerSecond=1000000.",
 		})
 	}
-	return append(all, t.termsWarnings()...)
+	return append(all, t.configurationWarnings()...)
 }
 
 // discardedShare names the largest share of a run's messages. Old files don't have it.
 func (t *Table) discardedShare() string {
-	most := 0.0
+	maxFraction := 0.0
 	for _, o := range t.plan.outcomes {
 		if o != nil {
-			most = max(most, o.DiscardedShare)
+			maxFraction = max(maxFraction, o.DiscardedShare)
 		}
 	}
-	if most == 0 {
+	if maxFraction == 0 {
 		return "some messages"
 	}
-	return fmt.Sprintf("up to %.0f %% of a run's messages", math.Ceil(100*most))
+	return fmt.Sprintf("up to %.0f %% of a run's messages", math.Ceil(100*maxFraction))
 }
 
 // hasUnevenRegions reports whether clients with different loads follow the list of the servers' regions.
 func (t *Table) hasUnevenRegions() bool {
 	return slices.ContainsFunc(t.plan.positions, func(at position) bool {
-		s := drawn(at.scenario, t.plan.study.FirstSeed).WithDefaults()
+		s := scenarioForSeed(at.scenario, t.plan.study.FirstSeed).WithDefaults()
 		regions := s.World.Network.Regions
 		set, _ := s.Changed()
 		isRegions := func(setting string) bool { return strings.HasPrefix(setting, "regions=") }
@@ -143,7 +143,7 @@ func (t *Table) hasFreeBytes() bool {
 	isLimit := func(f sim.Fault) bool { return f.Kind() == sim.Bandwidth{}.Kind() }
 	setsSize := false
 	for _, at := range t.plan.positions {
-		s := drawn(at.scenario, seed)
+		s := scenarioForSeed(at.scenario, seed)
 		if set, _ := s.Changed(); !slices.ContainsFunc(set, isSize) {
 			continue
 		}
@@ -204,8 +204,8 @@ func (t *Table) whyAtLeast(m Measure, e Estimate) string {
 	return "some operations got no answer"
 }
 
-// hidesUnanswered reports whether a point has failed more than a hundredth of its requests, and no measure says so.
-func (t *Table) hidesUnanswered() bool {
+// hidesFailedRequests reports whether a point has failed more than a hundredth of its requests, and no measure says so.
+func (t *Table) hidesFailedRequests() bool {
 	points := t.plan.RunsPerSeed()
 	excess := make([]int, points)
 	for i, o := range t.plan.outcomes[:t.Seeds*points] {
@@ -231,7 +231,7 @@ func (t *Table) notesBelowAnswer() []string {
 func (t *Table) cautions() (notes []string) {
 	s := t.plan.study
 	notes = slices.Concat(t.NoVerdict(), t.warnings(), t.bounds(), t.timelineNotes(), t.whyWarnings())
-	if t.hidesUnanswered() {
+	if t.hidesFailedRequests() {
 		notes = append(notes, "At some points, more than 1 % of the requests were refused or got no answer. The measure \"answered\" shows how many.")
 	}
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.missing == infinite }) {

@@ -94,8 +94,8 @@ func (t *Table) Title() string {
 	return title
 }
 
-// mostPanels is how many panels a figure can show before their text gets too small.
-const mostPanels = 2 * panelsInRow
+// maxPanels is how many panels a figure can show before their text gets too small.
+const maxPanels = 2 * panelsInRow
 
 const panelsInRow = 3
 
@@ -104,7 +104,7 @@ const panelsInRow = 3
 func (t *Table) Panels() (panels []Panel) {
 	s := t.plan.study
 	values := len(s.Vary.orOne())
-	separate := len(t.Protocols) > 1 && len(s.Measure)*len(s.By.orOne()) <= mostPanels
+	separate := len(t.Protocols) > 1 && len(s.Measure)*len(s.By.orOne()) <= maxPanels
 	for _, m := range s.Measure {
 		shared := Panel{X: t.xAxis(), Y: t.yAxis(m), Formulas: t.formulas(m)}
 		together := shared
@@ -254,7 +254,7 @@ func (t *Table) yAxis(m Measure) Axis {
 		return axis
 	}
 	lowest, highest := slices.Min(values), slices.Max(values)
-	axis.Log = m.most == 0 && lowest > 0 && highest >= logarithmicSpan*lowest
+	axis.Log = m.maxValue == 0 && lowest > 0 && highest >= logarithmicSpan*lowest
 	// One wide interval must not flatten the curves.
 	ends = append(ends, t.predictions(m)...)
 	axis.Min, axis.Max = min(lowest, slices.Min(ends)), max(highest, min(slices.Max(ends), 2*highest))
@@ -265,7 +265,7 @@ func (t *Table) yAxis(m Measure) Axis {
 	case axis.Log:
 		axis.Min = max(axis.Min, lowest/2)
 	case m.margin > 0: // what matters is the distance from 100
-		axis.Min, axis.Max = min(axis.Min, m.most-m.margin), m.most
+		axis.Min, axis.Max = min(axis.Min, m.maxValue-m.margin), m.maxValue
 	default:
 		axis.Min = min(axis.Min, 0)
 	}
@@ -289,7 +289,7 @@ func (t *Table) formulas(m Measure) (curves []Curve) {
 			continue
 		}
 		c := Curve{Name: cmp.Or(f.Name, "formula")}
-		for _, x := range t.formulaPlaces() {
+		for _, x := range t.formulaXs() {
 			if y := Number(f.At(x)); y.text() != "" {
 				c.Points = append(c.Points, Point{X: x, Y: y, Low: y, High: y})
 			}
@@ -299,7 +299,7 @@ func (t *Table) formulas(m Measure) (curves []Curve) {
 	return curves
 }
 
-func (t *Table) formulaPlaces() []float64 {
+func (t *Table) formulaXs() []float64 {
 	const steps = 60
 	axis := t.xAxis()
 	if t.plan.study.Vary.counts {

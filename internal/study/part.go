@@ -25,7 +25,7 @@ type Part struct {
 // many of them have no verdict. Errors are those of [Run].
 func (part Part) Run(ctx context.Context, workers int, progress func(done, all int)) (runs, unchecked int, err error) {
 	err = part.Request.withPlan(func(plan *Plan) error {
-		file, saved, err := openPart(part)
+		file, saved, err := openShard(part)
 		if err != nil {
 			return fmt.Errorf("--results: %s: %w", part.Path, err)
 		}
@@ -93,7 +93,7 @@ type Origin struct {
 // Merge reads the files of a study's parts, and returns its table. Errors are those of [Run], an *Incomplete,
 // [ErrNotDeterministic] or [ErrOtherBuild].
 func Merge(paths []string, program string) (table *Table, origin Origin, err error) {
-	head, saved, files, err := readParts(paths)
+	head, saved, files, err := readShards(paths)
 	if err != nil {
 		return nil, origin, err
 	}
@@ -102,7 +102,7 @@ func Merge(paths []string, program string) (table *Table, origin Origin, err err
 		if err := plan.restore(saved, origin); err != nil {
 			return err
 		}
-		if missing := plan.missingParts(head, files); len(missing) > 0 {
+		if missing := plan.missingShards(head, files); len(missing) > 0 {
 			return &Incomplete{missing}
 		}
 		if err := plan.checkAllRuns(); err != nil {
@@ -143,7 +143,7 @@ func (o Origin) passesHere(run int) error {
 	return fmt.Errorf("run %d has failed on another machine, but passes here: %w", run, ErrNotDeterministic)
 }
 
-func (p *Plan) missingParts(head partHead, files shard.Files) (missing []shard.Missing) {
+func (p *Plan) missingShards(head shardHeader, files shard.Files) (missing []shard.Missing) {
 	lacking := map[int]int{}
 	for number, o := range p.outcomes {
 		if o == nil {

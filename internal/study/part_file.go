@@ -14,7 +14,7 @@ import (
 	"quorumlab/lab"
 )
 
-// The file of a part has one JSON object in each line: first a partHead, and then a savedRun for each run that has
+// The file of a part has one JSON object in each line: first a shardHeader, and then a savedRun for each run that has
 // ended. A measure may mean something else in another program. So the runs of two programs are never mixed: any
 // program can merge the files, but only the one that has written them can continue them.
 
@@ -23,11 +23,11 @@ const PartFormat = "quorumlab study"
 
 // Only a study with groups has the later version. Earlier releases refuse it, since they would find no latencies.
 const (
-	partVersion   = 2
+	shardVersion  = 2
 	groupsVersion = 3
 )
 
-type partHead struct {
+type shardHeader struct {
 	Format  string  `json:"format"`
 	Version int     `json:"version"`
 	Program string  `json:"program"`
@@ -37,7 +37,7 @@ type partHead struct {
 }
 
 // matches returns an error unless two heads are of the same study.
-func (h partHead) matches(other partHead) error {
+func (h shardHeader) matches(other shardHeader) error {
 	switch {
 	case h.Program != other.Program:
 		return errors.New("another program has written it; use the same build of quorumlab everywhere")
@@ -168,15 +168,15 @@ func unpack(b []byte) (numbers []float64) {
 	return numbers
 }
 
-var errNoPart = fmt.Errorf("not the results of a study: want %q in the field format", PartFormat)
+var errNotShardFile = fmt.Errorf("not the results of a study: want %q in the field format", PartFormat)
 
-// partReader collects the lines of a file. If a run is in it twice, it had failed and was made again.
-type partReader struct {
-	head  partHead
+// shardReader collects the lines of a file. If a run is in it twice, it had failed and was made again.
+type shardReader struct {
+	head  shardHeader
 	saved outcomes
 }
 
-func (r *partReader) readLine(line []byte) error {
+func (r *shardReader) readLine(line []byte) error {
 	if r.head.Format == "" {
 		return r.readHead(line)
 	}
@@ -191,10 +191,10 @@ func (r *partReader) readLine(line []byte) error {
 	return nil
 }
 
-func (r *partReader) readHead(line []byte) error {
+func (r *shardReader) readHead(line []byte) error {
 	head := &r.head
 	if err := json.Unmarshal(line, head); err != nil || head.Format != PartFormat {
-		return errNoPart
+		return errNotShardFile
 	}
 	if head.Version < 1 || head.Version > groupsVersion || !(shard.Shard{Number: head.Shard, Count: head.Shards}).Valid() {
 		return fmt.Errorf("version %d with shard %d/%d is not supported", head.Version, head.Shard, head.Shards)
@@ -203,22 +203,22 @@ func (r *partReader) readHead(line []byte) error {
 	return nil
 }
 
-// readPart reads the file of a part, and returns the length of its whole lines.
-func readPart(text []byte) (head partHead, saved outcomes, whole int64, err error) {
-	var r partReader
+// readShard reads the file of a part, and returns the length of its whole lines.
+func readShard(text []byte) (head shardHeader, saved outcomes, whole int64, err error) {
+	var r shardReader
 	whole, err = shard.ReadLines(bytes.NewReader(text), r.readLine)
 	if err == nil && whole == 0 {
-		err = errNoPart
+		err = errNotShardFile
 	}
 	return r.head, r.saved, whole, err
 }
 
-// readParts reads the files of one study.
-func readParts(paths []string) (first partHead, all outcomes, files shard.Files, err error) {
+// readShards reads the files of one study.
+func readShards(paths []string) (first shardHeader, all outcomes, files shard.Files, err error) {
 	all = outcomes{}
 	files = shard.NewFiles()
 	err = files.Read(paths, PartFormat, func(r shard.Results) error {
-		head, saved, _, err := readPart(r.Text)
+		head, saved, _, err := readShard(r.Text)
 		if err != nil {
 			return err
 		}
@@ -237,26 +237,26 @@ func readParts(paths []string) (first partHead, all outcomes, files shard.Files,
 }
 
 // add adds the outcomes of another file. A run that is in both counts once, and a failure is never left out.
-func (all outcomes) add(more outcomes) error {
+func (o outcomes) add(more outcomes) error {
 	for _, number := range slices.Sorted(maps.Keys(more)) {
-		o := more[number]
-		switch earlier, known := all[number]; {
-		case !known || o == nil:
-			all[number] = o
-		case earlier != nil && earlier.fingerprint != o.fingerprint:
+		next := more[number]
+		switch earlier, known := o[number]; {
+		case !known || next == nil:
+			o[number] = next
+		case earlier != nil && earlier.fingerprint != next.fingerprint:
 			return fmt.Errorf("run %d has a different result in another file: %w", number, ErrNotDeterministic)
 		}
 	}
 	return nil
 }
 
-// openPart creates the file of a part, or reads what an earlier attempt has left there.
-func openPart(part Part) (*shard.Journal, outcomes, error) {
-	want := partHead{PartFormat, partVersion, part.Program, part.Request, part.Shard.Number, part.Shard.Count}
+// openShard creates the file of a part, or reads what an earlier attempt has left there.
+func openShard(part Part) (*shard.Journal, outcomes, error) {
+	want := shardHeader{PartFormat, shardVersion, part.Program, part.Request, part.Shard.Number, part.Shard.Count}
 	if part.Request.GroupBy != "" {
 		want.Version = groupsVersion
 	}
-	var earlier partReader
+	var earlier shardReader
 	journal, err := shard.OpenJournal(part.Path, want, func(line []byte) error {
 		if err := earlier.readLine(line); err != nil {
 			return fmt.Errorf("%w; choose a new file", err)
@@ -276,7 +276,7 @@ func openPart(part Part) (*shard.Journal, outcomes, error) {
 }
 
 // checkContinues returns an error unless a part can continue the file of an earlier one.
-func (h partHead) checkContinues(earlier partHead) error {
+func (h shardHeader) checkContinues(earlier shardHeader) error {
 	if earlier.Format == "" { // the file is new
 		return nil
 	}

@@ -32,11 +32,11 @@ func TestWholeOutcomeIsSaved(t *testing.T) {
 func FuzzReadPart(f *testing.F) {
 	f.Add([]byte(`{"format":"quorumlab study","version":1,"shard":1,"shards":2}` + "\n" + `{"run":1,"values":"AAAAAAAAAAA="}` + "\n" + `{"ru`))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		_, saved, whole, err := readPart(text)
+		_, saved, whole, err := readShard(text)
 		if err != nil {
 			return
 		}
-		_, again, _, err := readPart(text[:whole])
+		_, again, _, err := readShard(text[:whole])
 		require.NoError(t, err)
 		require.Len(t, again, len(saved))
 	})

@@ -26,7 +26,7 @@ func Run(ctx context.Context, s Study, workers int, progress func(done, all int)
 			return err
 		}
 		table = plan.Table()
-		return table.Investigate(parallelRunner(ctx, workers, countingOn(plan.Runs(), progress)))
+		return table.Investigate(parallelRunner(ctx, workers, continueProgress(plan.Runs(), progress)))
 	})
 	if err != nil {
 		return nil, err
@@ -34,8 +34,8 @@ func Run(ctx context.Context, s Study, workers int, progress func(done, all int)
 	return table, nil
 }
 
-// countingOn returns a function that adds batches of runs to those that have ended. Progress may be nil.
-func countingOn(ended int, progress func(done, all int)) func(done, all int) {
+// continueProgress returns a function that adds batches of runs to those that have ended. Progress may be nil.
+func continueProgress(ended int, progress func(done, all int)) func(done, all int) {
 	return func(done, all int) {
 		ended++
 		if progress != nil {
@@ -97,7 +97,7 @@ type Plan struct {
 	outcomes  []*outcome // of each run; nil until it has ended
 	isQueue   bool       // or a log
 	isLog     bool
-	leftOut   []string // the names of the protocols that have no write quorum
+	excluded  []string // the names of the protocols that have no write quorum
 
 	idleSettings func() [][]string // see findIdleSettings
 	ungrouped    *Plan             // of a plan that withGroups has returned
@@ -136,11 +136,11 @@ func New(s Study) (*Plan, error) {
 			p.positions = append(p.positions, position{vary: vary, by: by, scenario: scenario})
 		}
 	}
-	if err := p.leaveOutFixedQuorums(); err != nil {
+	if err := p.excludeFixedQuorums(); err != nil {
 		return nil, err
 	}
 	p.names = namesOf(p.study.Protocols)
-	p.isQueue = IsQueue(drawn(p.positions[0].scenario, s.FirstSeed))
+	p.isQueue = IsQueue(scenarioForSeed(p.positions[0].scenario, s.FirstSeed))
 	p.isLog = isLog(p.positions[0].scenario)
 	for _, m := range s.Measure {
 		if m.needsQueue && !p.isQueue {
@@ -173,7 +173,7 @@ func (p *Plan) Run(number int) error {
 
 	var seen events
 	scenario := at.scenario
-	if takesChecker(drawn(scenario, seed)) {
+	if takesChecker(scenarioForSeed(scenario, seed)) {
 		scenario = scenario.WithChecker(checkerOf(number / p.RunsPerSeed()))
 	}
 	result := lab.Observe(scenario, p.study.Protocols[protocol], seed, func(w *sim.World) {
@@ -219,9 +219,9 @@ func (p *Plan) Run(number int) error {
 
 // observe begins to record what the study needs of a run.
 func (p *Plan) observe(w *sim.World, at position, protocol lab.Protocol, seed uint64) events {
-	s := withQuorumOf(protocol, drawn(at.scenario, seed))
+	s := withQuorumOf(protocol, scenarioForSeed(at.scenario, seed))
 	seen := observe(w, s, p.study.Measure)
-	if p.study.comparesOurs() {
+	if p.study.comparesRaftAndPaxos() {
 		seen.signs = control.ObserveSigns(w)
 	}
 	if p.study.Why {

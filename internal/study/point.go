@@ -64,8 +64,8 @@ func withLeader(bySeed []*outcome) []*outcome {
 	return slices.DeleteFunc(slices.Clone(bySeed), func(o *outcome) bool { return o.missesLeader })
 }
 
-// whyLeftOut says why the table leaves out a point of a protocol. It is empty if it doesn't.
-func (t *Table) whyLeftOut(position, protocol int) string {
+// whyExcluded says why the table leaves out a point of a protocol. It is empty if it doesn't.
+func (t *Table) whyExcluded(position, protocol int) string {
 	if t.faultsMiss(position, protocol) {
 		return faultsMissed
 	}
@@ -74,7 +74,7 @@ func (t *Table) whyLeftOut(position, protocol int) string {
 
 // validRuns returns the runs that count at a point, and their seeds.
 func (t *Table) validRuns(position, protocol int) (valid []*outcome, seeds []uint64) {
-	if t.whyLeftOut(position, protocol) != "" {
+	if t.whyExcluded(position, protocol) != "" {
 		return nil, nil
 	}
 	for i, o := range t.outcomesAt(position, protocol) {
@@ -88,13 +88,13 @@ func (t *Table) validRuns(position, protocol int) (valid []*outcome, seeds []uin
 
 func meanOfReadings(bySeed []*outcome, m Measure, index int) Estimate {
 	values := collect(bySeed, func(o *outcome) float64 { return o.values[index] })
-	if m.isOwn && slices.ContainsFunc(values, func(v float64) bool { return math.IsInf(v, 0) }) {
+	if m.isCustom && slices.ContainsFunc(values, func(v float64) bool { return math.IsInf(v, 0) }) {
 		value := stats.Mean(slices.DeleteFunc(values, math.IsNaN)) // NaN if there are both signs
 		return Estimate{Value: value, Low: value, High: value, missing: infinite}
 	}
 	var e Estimate
-	if whole, ok := m.shareOf(values); ok {
-		e = shareOf(values, whole)
+	if whole, ok := m.proportionOf(values); ok {
+		e = proportionOf(values, whole)
 	} else {
 		e = meanOfEvents(values, stats.Mean(collect(bySeed, func(o *outcome) float64 { return o.Steps[index] })))
 	}
@@ -102,25 +102,25 @@ func meanOfReadings(bySeed []*outcome, m Measure, index int) Estimate {
 		return e
 	}
 	e.AtLeast = slices.ContainsFunc(bySeed, func(o *outcome) bool { return o.reading(m, index).atLeast })
-	least, most := math.Inf(-1), math.Inf(1)
+	low, high := math.Inf(-1), math.Inf(1)
 	if slices.Min(e.bySeed) >= 0 {
-		least = 0
+		low = 0
 	}
-	if m.most > 0 {
-		most = m.most
+	if m.maxValue > 0 {
+		high = m.maxValue
 	}
-	return e.between(least, most)
+	return e.between(low, high)
 }
 
-// shareOf reports whether a user's function only says yes or no, and returns its number for yes. If no run
+// proportionOf reports whether a user's function only says yes or no, and returns its number for yes. If no run
 // has said yes, that is taken to be 100 for a percentage, and else 1.
-func (m Measure) shareOf(values []float64) (whole float64, ok bool) {
+func (m Measure) proportionOf(values []float64) (whole float64, ok bool) {
 	whole = 1
 	if m.unit == "%" {
 		whole = 100
 	}
 	values = stats.Finite(values)
-	return whole, m.isOwn && countOf(values, 0)+countOf(values, whole) == len(values)
+	return whole, m.isCustom && countOf(values, 0)+countOf(values, whole) == len(values)
 }
 
 // asShown makes the mean of an overloaded point infinite. Its value only says how long the runs were.

@@ -8,10 +8,12 @@ import (
 	"quorumlab/lab"
 )
 
-// leaveOutFixedQuorums removes the protocols that have no option for a write quorum, if a point has one. Their
+// excludeFixedQuorums removes the protocols that have no option for a write quorum, if a point has one. Their
 // runs would ignore it, and a comparison would mislead. It returns an error if no protocol is left.
-func (p *Plan) leaveOutFixedQuorums() error {
-	hasQuorum := func(at position) bool { return drawn(at.scenario, p.study.FirstSeed).Settings.WriteQuorum != 0 }
+func (p *Plan) excludeFixedQuorums() error {
+	hasQuorum := func(at position) bool {
+		return scenarioForSeed(at.scenario, p.study.FirstSeed).Settings.WriteQuorum != 0
+	}
 	if !slices.ContainsFunc(p.positions, hasQuorum) {
 		return nil
 	}
@@ -20,11 +22,11 @@ func (p *Plan) leaveOutFixedQuorums() error {
 		if protocol := p.study.Protocols[i]; protocol.TakesWriteQuorum {
 			left = append(left, protocol)
 		} else {
-			p.leftOut = append(p.leftOut, name)
+			p.excluded = append(p.excluded, name)
 		}
 	}
 	if len(left) == 0 {
-		return names.Errorf("protocol", "%s has no option for write-quorum; choose paxos, or leave out the setting", p.leftOut[0])
+		return names.Errorf("protocol", "%s has no option for write-quorum; choose paxos, or leave out the setting", p.excluded[0])
 	}
 	p.study.Protocols = left
 	return nil
@@ -36,9 +38,9 @@ func suits(s lab.Scenario, p lab.Protocol) error {
 	return s.Suits(p)
 }
 
-// leftOutWarnings names the protocols that the study has not run.
-func (t *Table) leftOutWarnings() (all []string) {
-	for _, name := range t.plan.leftOut {
+// exclusionWarnings names the protocols that the study has not run.
+func (t *Table) exclusionWarnings() (all []string) {
+	for _, name := range t.plan.excluded {
 		all = append(all, fmt.Sprintf("%s has no option for write-quorum, so it is not compared.", name))
 	}
 	return all

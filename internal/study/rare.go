@@ -10,9 +10,9 @@ import (
 // Student's t fails for rare events: if no run has one, its interval is from 0 to 0. These intervals allow for
 // events that the runs have not shown.
 
-// shareOf estimates the mean of numbers that are either zero or whole, such as 0 and 100. The interval is
+// proportionOf estimates the mean of numbers that are either zero or whole, such as 0 and 100. The interval is
 // Clopper and Pearson's.
-func shareOf(bySeed []float64, whole float64) Estimate {
+func proportionOf(bySeed []float64, whole float64) Estimate {
 	e := studentMean(bySeed)
 	if math.IsNaN(e.Value) {
 		return e
@@ -38,12 +38,12 @@ func meanOfEvents(bySeed []float64, step float64) Estimate {
 	n := len(e.bySeed)
 	lowest, highest := slices.Min(e.bySeed), slices.Max(e.bySeed)
 	atLowest, atHighest := countOf(e.bySeed, lowest), countOf(e.bySeed, highest)
-	usual := max(atLowest, atHighest)
+	modeCount := max(atLowest, atHighest)
 	weight := max(highest-lowest, step) / float64(n)
 	if weight <= 1e-12*math.Abs(highest) { // only rounding
 		return e
 	}
-	if usual < max(2, n/5) {
+	if modeCount < max(2, n/5) {
 		return e.withSkew()
 	}
 	student := e.bounds
@@ -52,20 +52,20 @@ func meanOfEvents(bySeed []float64, step float64) Estimate {
 		base = highest
 	}
 	variance := e.standardError * e.standardError
-	if 2*usual >= n {
+	if 2*modeCount >= n {
 		variance = stats.PoissonVariance(e.bySeed, base)
 	}
 	e.bounds = func(level float64) (low, high float64) {
-		if usual == n { // an event may change the number in either direction
-			_, most := stats.GammaInterval(0, 0, weight, level)
-			return base - most, base + most
+		if modeCount == n { // an event may change the number in either direction
+			_, maxShift := stats.GammaInterval(0, 0, weight, level)
+			return base - maxShift, base + maxShift
 		}
-		least, most := stats.GammaInterval(math.Abs(e.Value-base), variance, weight, level)
-		low, high = base+least, base+most
+		minShift, maxShift := stats.GammaInterval(math.Abs(e.Value-base), variance, weight, level)
+		low, high = base+minShift, base+maxShift
 		if base == highest {
-			low, high = base-most, base-least
+			low, high = base-maxShift, base-minShift
 		}
-		if base != 0 || 2*usual < n { // the runs may agree by chance
+		if base != 0 || 2*modeCount < n { // the runs may agree by chance
 			studentLow, studentHigh := student(level)
 			return min(low, studentLow), max(high, studentHigh)
 		}

@@ -50,9 +50,9 @@ func lostEffects(byQueue map[string][]handledMessage) reading {
 	lost, all := 0, 0
 	for _, messages := range byQueue {
 		all += len(messages)
-		usual := usualEffects(messages)
+		common := commonEffects(messages)
 		for _, m := range messages {
-			if !m.Poison && (len(m.Effects) == 0 || slices.ContainsFunc(usual, m.lacks)) {
+			if !m.Poison && (len(m.Effects) == 0 || slices.ContainsFunc(common, m.lacks)) {
 				lost++
 			}
 		}
@@ -62,16 +62,16 @@ func lostEffects(byQueue map[string][]handledMessage) reading {
 
 func (m handledMessage) lacks(effect string) bool { return len(m.Effects[effect]) == 0 }
 
-// usualEffects returns those that all undisturbed messages have. Others belong to a branch of a handler.
-func usualEffects(messages []handledMessage) (usual []string) {
+// commonEffects returns those that all undisturbed messages have. Others belong to a branch of a handler.
+func commonEffects(messages []handledMessage) (common []string) {
 	for _, m := range messages {
 		switch {
 		case m.Disturbed || m.Poison || len(m.Effects) == 0:
-		case usual == nil:
-			usual = slices.Collect(maps.Keys(m.Effects))
+		case common == nil:
+			common = slices.Collect(maps.Keys(m.Effects))
 		default:
-			usual = slices.DeleteFunc(usual, m.lacks)
+			common = slices.DeleteFunc(common, m.lacks)
 		}
 	}
-	return usual
+	return common
 }

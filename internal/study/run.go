@@ -19,11 +19,11 @@ import (
 type run struct {
 	*lab.Result
 	events
-	served *served.Run
-	paths  *critical.Run   // nil unless the causes were recorded
-	stalls map[int][]stall // see stallsOf
-	away   map[int][]stall // see awayOf
-	load   *load           // once it is known; the run's groups share it
+	served      *served.Run
+	paths       *critical.Run   // nil unless the causes were recorded
+	stalls      map[int][]stall // see stallsOf
+	unreachable map[int][]stall // see unreachablePeriods
+	load        *load           // once it is known; the run's groups share it
 
 	userError error // of a MeasureFunc that has not returned
 }
@@ -77,8 +77,8 @@ func newRun(result *lab.Result, seen events) *run {
 	r := &run{Result: result, events: seen, served: Served(result)}
 	if seen.causes != nil {
 		r.paths = seen.causes.Finish(r.served, r.periodsWithoutLeader())
-		isOurs := slices.Contains([]string{lab.Raft.Family, lab.Paxos.Family}, result.Protocol.Family)
-		r.paths.GroupCommit = isOurs && !result.Scenario.Settings.NoBatching
+		isBuiltIn := slices.Contains([]string{lab.Raft.Family, lab.Paxos.Family}, result.Protocol.Family)
+		r.paths.GroupCommit = isBuiltIn && !result.Scenario.Settings.NoBatching
 	}
 	return r
 }

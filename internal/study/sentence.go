@@ -23,31 +23,31 @@ func (t *Table) Sentence() string {
 // agreements sums up the measures in which a protocol is not different from the first.
 func (t *Table) agreements(other int) (sentences []string) {
 	pair := t.Protocols[0] + " and " + t.Protocols[other]
-	var alike, partly, undecided []string
+	var equivalent, partly, inconclusive []string
 	needsSeeds := false
 	for _, m := range t.plan.study.Measure {
 		switch open := t.rowsWith(Undecided, m, other); {
 		case len(t.rowsWith(Different, m, other)) > 0:
 			continue
 		case len(open) == 0:
-			alike = append(alike, t.labelOf(m))
+			equivalent = append(equivalent, t.labelOf(m))
 		case len(open) < len(withOperations(t.rowsOf(m))):
 			partly = append(partly, t.labelOf(m))
 		default:
-			undecided = append(undecided, t.labelOf(m))
+			inconclusive = append(inconclusive, t.labelOf(m))
 		}
 		needsSeeds = needsSeeds || slices.ContainsFunc(t.rowsOf(m), func(r Row) bool { return r.Differences[other-1].needsSeeds() })
 	}
-	if len(alike) > 0 {
-		sentences = append(sentences, fmt.Sprintf("%s are alike in %s.", pair, list(alike)))
+	if len(equivalent) > 0 {
+		sentences = append(sentences, fmt.Sprintf("%s are alike in %s.", pair, list(equivalent)))
 	}
 	if len(partly) > 0 {
 		sentences = append(sentences, fmt.Sprintf("In %s, %s are alike at some points, and the other points are undecided.", list(partly), pair))
 	}
-	if len(undecided) == len(t.plan.study.Measure) {
+	if len(inconclusive) == len(t.plan.study.Measure) {
 		sentences = append(sentences, fmt.Sprintf("It is undecided whether %s differ.", pair))
-	} else if len(undecided) > 0 {
-		sentences = append(sentences, fmt.Sprintf("It is undecided whether %s differ in %s.", pair, list(undecided)))
+	} else if len(inconclusive) > 0 {
+		sentences = append(sentences, fmt.Sprintf("It is undecided whether %s differ in %s.", pair, list(inconclusive)))
 	}
 	if needsSeeds {
 		sentences = append(sentences, "More seeds may give a verdict.")

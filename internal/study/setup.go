@@ -38,14 +38,14 @@ func (t *Table) shared(describe func(lab.Scenario) string) string {
 
 func describeServers(s lab.Scenario) string { return names.Count(s.Servers, "server") }
 
-// saidInWords are the settings that a caption describes anyway, or that a reader doesn't need.
-var saidInWords = []string{
+// describedSettings are the settings that a caption describes anyway, or that a reader doesn't need.
+var describedSettings = []string{
 	"servers", "clients", "rate", "publish-rate", "faults", "duration",
 	"terms", "additions", "pre-vote", "check-quorum", "backoff", "batching", "pipelining", "reorder-buffer",
 }
 
 func (t *Table) describeSettings(s lab.Scenario) string {
-	return strings.Join(t.fixedSettings(s, saidInWords), ", ")
+	return strings.Join(t.fixedSettings(s, describedSettings), ", ")
 }
 
 // fixedSettings returns the fixed settings, except some. Each has the last value that it was given.

@@ -33,7 +33,7 @@ func (t *Table) Slide() Slide {
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return math.IsNaN(e.Value) || e.missing == infinite }) {
 		slide.Warnings = append(slide.Warnings, "Some points have no valid number.")
 	}
-	if t.hidesUnanswered() {
+	if t.hidesFailedRequests() {
 		slide.Warnings = append(slide.Warnings, "At some points, over 1 % of the requests were refused or got no answer.")
 	}
 	if reasons := t.reasonsForBounds(); len(reasons) > 0 {
@@ -50,7 +50,7 @@ func (t *Table) Slide() Slide {
 
 func (t *Table) newSlide(finding, intervals, details string) Slide {
 	slide := Slide{Title: t.plan.study.Title, Finding: finding, Setup: t.setupLine(intervals), Details: details}
-	if t.unequalTerms() != "" {
+	if t.mismatchWarning() != "" {
 		slide.Warnings = append(slide.Warnings, "Raft and Paxos are not on equal terms.")
 	}
 	if slices.ContainsFunc(t.plan.study.Protocols, func(p lab.Protocol) bool { return p.Name == lab.Alone.Name }) {
@@ -142,7 +142,7 @@ func (p *Panel) nameCurves(name string) {
 func (t *Table) slideAxis(m Measure) Axis {
 	axis := t.yAxis(m)
 	axis.Label = inWords(m, axis.Label)
-	if threshold, ok := strings.CutPrefix(m.name, Availability.name); ok && !m.isOwn {
+	if threshold, ok := strings.CutPrefix(m.name, Availability.name); ok && !m.isCustom {
 		threshold = cmp.Or(strings.TrimPrefix(threshold, "-"), served.DefaultOutage.String())
 		axis.Label = "availability: share of the run outside outages of " + spaced(threshold) + " or more (%)"
 	}

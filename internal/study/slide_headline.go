@@ -86,7 +86,7 @@ func (t *Table) weight(f *finding) float64 {
 	}
 	a, b := f.subject.estimate().Value, f.other.estimate().Value
 	if m := f.subject.row.Measure; m.margin > 0 { // what matters is the distance from 100
-		a, b = m.most-a, m.most-b
+		a, b = m.maxValue-a, m.maxValue-b
 	}
 	share := math.Abs(a-b) / max(math.Abs(a), math.Abs(b))
 	switch {
@@ -110,12 +110,12 @@ func (t *Table) headline(f *finding) string {
 	case f.kind == ofProtocols:
 		return t.sentenceAt(f.subject.row.at, t.differenceClause(f)+t.because(f))
 	case f.kind == ofCurve:
-		return t.curveHeadline(f) + t.afterthought(f)
+		return t.curveHeadline(f) + t.qualifiers(f)
 	case len(t.plan.positions) == 1:
 		return t.sentenceAt(f.subject.row.at, t.pointClause(f)+t.because(f)+t.limitClause(f))
 	case f.isFlat:
 		const format = "%s%s stays near %s in all cases%s"
-		return t.sentenceWith("", fmt.Sprintf(format, t.measureOf(f.subject), t.overWholeRun(), t.amountAt(f.subject), t.afterthought(f)))
+		return t.sentenceWith("", fmt.Sprintf(format, t.measureOf(f.subject), t.overWholeRun(), t.amountAt(f.subject), t.qualifiers(f)))
 	case t.overloadClause(f) != "":
 		return t.sentenceAt(f.subject.row.at, t.measureOf(f.subject)+" is "+t.amountAt(f.subject)+t.overloadClause(f))
 	}
@@ -146,7 +146,7 @@ func (t *Table) sentenceWith(condition, clause string) string {
 func (t *Table) noun(m Measure) string {
 	label := inWords(m, t.labelOf(m))
 	switch {
-	case m.isOwn:
+	case m.isCustom:
 		return "value of “" + label + "”"
 	case m.name == Answered.name:
 		return "share of " + label
@@ -308,14 +308,14 @@ func (t *Table) pointClause(f *finding) string {
 		amounts = append(amounts, t.amountAt(side{row, protocol}))
 	}
 	format := "it is undecided whether %s differ in the %s: %s"
-	if t.areAlikeIn(row.Measure) {
+	if t.areEquivalentIn(row.Measure) {
 		format = "%s are alike in the %s: %s"
 	}
 	return fmt.Sprintf(format, list(t.Protocols), t.noun(row.Measure), list(amounts))
 }
 
-// areAlikeIn reports whether each protocol is like the first at all points of a measure.
-func (t *Table) areAlikeIn(m Measure) bool {
+// areEquivalentIn reports whether each protocol is like the first at all points of a measure.
+func (t *Table) areEquivalentIn(m Measure) bool {
 	for other := 1; other < len(t.Protocols); other++ {
 		if len(t.rowsWith(Alike, m, other)) < len(t.plan.positions) {
 			return false
@@ -324,8 +324,8 @@ func (t *Table) areAlikeIn(m Measure) bool {
 	return true
 }
 
-// afterthought returns what a finding about a variable must add.
-func (t *Table) afterthought(f *finding) string { return t.overloadClause(f) + t.limitClause(f) }
+// qualifiers returns what a finding about a variable must add.
+func (t *Table) qualifiers(f *finding) string { return t.overloadClause(f) + t.limitClause(f) }
 
 // overloadClause names the first overloaded point, if the finding has passed over it.
 func (t *Table) overloadClause(f *finding) string {

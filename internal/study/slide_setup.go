@@ -32,9 +32,9 @@ func (t *Table) setupLine(intervals string) string {
 	const lineLength = 145
 	end := strings.TrimSuffix(names.Count(t.Seeds, "seed")+", "+intervals, ", ") + "."
 	all := t.conditions()
-	from := func(least importance) (texts []string) {
+	from := func(minImportance importance) (texts []string) {
 		for _, c := range all {
-			if c.importance >= least && c.text != "" {
+			if c.importance >= minImportance && c.text != "" {
 				texts = append(texts, c.text)
 			}
 		}
@@ -44,8 +44,8 @@ func (t *Table) setupLine(intervals string) string {
 		return capitalised(strings.TrimPrefix(strings.Join(texts, ", ")+". "+end, ". "))
 	}
 	for lines := 1; lines <= 2; lines++ {
-		for least := runLength; least <= decisive; least++ {
-			if text := sentences(from(least)); utf8.RuneCountInString(text) <= lines*lineLength {
+		for minImportance := runLength; minImportance <= decisive; minImportance++ {
+			if text := sentences(from(minImportance)); utf8.RuneCountInString(text) <= lines*lineLength {
 				return text
 			}
 		}

@@ -89,15 +89,15 @@ func (t *Table) markVerdicts(p *Panel, rows []Row) {
 			continue
 		}
 		for place, row := range rows {
-			if point := p.Curves[other].at(t.placeOf(row, place)); point != nil {
+			if point := p.Curves[other].at(t.xOf(row, place)); point != nil {
 				point.Verdict = row.Differences[other-1].Verdict
 			}
 		}
 	}
 }
 
-// placeOf returns the X of a row with a place among the values of Vary.
-func (t *Table) placeOf(row Row, place int) float64 {
+// xOf returns the X of a row with a place among the values of Vary.
+func (t *Table) xOf(row Row, place int) float64 {
 	if t.isCurve() {
 		return row.at.vary.number
 	}

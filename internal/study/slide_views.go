@@ -50,9 +50,9 @@ func (t *Table) viewWarnings(panels []Panel) (warnings []string) {
 	return distinct(warnings)
 }
 
-// makeRoomForBands extends the y axis that some panels share. A very wide band must not flatten the curves.
-func makeRoomForBands(panels []Panel) {
-	const mostGrowth = 3
+// fitAxisToBands extends the y axis that some panels share. A very wide band must not flatten the curves.
+func fitAxisToBands(panels []Panel) {
+	const maxGrowth = 3
 	low, high := math.Inf(1), math.Inf(-1)
 	for p := range pointsOf(panels) {
 		if p.Low < p.High {
@@ -62,10 +62,10 @@ func makeRoomForBands(panels []Panel) {
 	for i := range panels {
 		y := &panels[i].Y
 		if y.Max > 0 {
-			high = min(high, mostGrowth*y.Max)
+			high = min(high, maxGrowth*y.Max)
 		}
 		y.Max = max(y.Max, high)
-		y.Min = min(y.Min, max(low, y.Min/mostGrowth))
+		y.Min = min(y.Min, max(low, y.Min/maxGrowth))
 	}
 }
 
@@ -177,7 +177,7 @@ func (t *Table) distributionSlide(f viewFinding) (all []Panel) {
 		})
 		t.addDistributionAxes(panels, m)
 		if m.isLatency {
-			makeRoomForBands(panels)
+			fitAxisToBands(panels)
 		}
 		lowest, highest := rangeOf(panels)
 		for _, p := range panels {
@@ -185,7 +185,7 @@ func (t *Table) distributionSlide(f viewFinding) (all []Panel) {
 				p.X = withHalfNines(p.X)
 			} else {
 				p.X.Ticks = slices.Sorted(slices.Values(slices.Concat(p.X.Ticks, tailsOf(m))))
-				if m.most == 0 && lowest > 0 && highest >= 10*lowest { // a few slow runs would squeeze all others
+				if m.maxValue == 0 && lowest > 0 && highest >= 10*lowest { // a few slow runs would squeeze all others
 					p.Y = Axis{Label: p.Y.Label, Log: true, Min: lowest, Max: highest}
 				}
 				p = Cumulative(p)
@@ -338,7 +338,7 @@ func (t *Table) timelineSlide(f viewFinding) (all []Panel) {
 			return points
 		})
 		t.addTimelineAxes(panels, m)
-		makeRoomForBands(panels)
+		fitAxisToBands(panels)
 		for p := range panels {
 			panels[p].Y.Label = inWords(m, panels[p].Y.Label)
 			for s, shade := range panels[p].Shades {

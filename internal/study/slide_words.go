@@ -125,7 +125,7 @@ func faultInWords(label string) string { return allDisks.ReplaceAllString(label,
 
 // regionsInWords describes a value of the setting "regions".
 func regionsInWords(text string) string {
-	places, roundTrip, isOwn := strings.Cut(text, ":")
+	places, roundTrip, hasRoundTrip := strings.Cut(text, ":")
 	servers, clients, hasClients := strings.Cut(places, "/")
 	words := "servers in " + list(strings.Split(servers, "+"))
 	switch servers {
@@ -134,7 +134,7 @@ func regionsInWords(text string) string {
 	case "cloud":
 		words = "five regions on three continents"
 	}
-	if isOwn {
+	if hasRoundTrip {
 		words += " (round trip " + spaced(roundTrip) + ")"
 	}
 	if hasClients {
@@ -310,12 +310,12 @@ func lengthInWords(s lab.Scenario) string { return "runs of " + durationText(mil
 // sharedFault returns the faults of all points for a title. It is empty if there are none or too many, and below the
 // user's own title, where a finding has only one line.
 func (t *Table) sharedFault() string {
-	const longest = 45
+	const maxLength = 45
 	s := t.plan.study
 	if s.Scenario.Vary != nil || s.variesFaults() || s.Title != "" {
 		return ""
 	}
-	if text := withArticles(t.shared(t.sameFaults)); len(text) <= longest {
+	if text := withArticles(t.shared(t.sameFaults)); len(text) <= maxLength {
 		return text
 	}
 	return ""
@@ -325,8 +325,8 @@ func (t *Table) faultsInWords(s lab.Scenario) string {
 	if t.plan.study.variesFaults() { // the axis names them
 		return ""
 	}
-	const longest = 60
-	if text := t.sameFaults(s); text != "" && len(text) <= longest {
+	const maxLength = 60
+	if text := t.sameFaults(s); text != "" && len(text) <= maxLength {
 		return text
 	}
 	text := t.describeFaults(s)

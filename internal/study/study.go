@@ -52,8 +52,8 @@ const (
 	DefaultSeeds  = 20
 	DefaultMargin = 0.1
 	FewestSeeds   = 3
-	mostRuns      = 200_000
-	mostMeasures  = 18
+	maxRuns       = 200_000
+	maxMeasures   = 18
 )
 
 func (s Study) withDefaults() Study {
@@ -102,8 +102,8 @@ func (s Study) validate() error {
 		return names.Errorf("vary", "%s is varied twice; put all its values into one list", s.By.name)
 	case s.Seeds < FewestSeeds:
 		return names.Errorf("seeds", "%d are too few for an interval; want at least %d", s.Seeds, FewestSeeds)
-	case s.Seeds > mostRuns/runsPerSeed:
-		return names.Errorf("seeds", "%d make more than %d runs; want at most %d", s.Seeds, mostRuns, mostRuns/runsPerSeed)
+	case s.Seeds > maxRuns/runsPerSeed:
+		return names.Errorf("seeds", "%d make more than %d runs; want at most %d", s.Seeds, maxRuns, maxRuns/runsPerSeed)
 	case s.FirstSeed > math.MaxUint64-uint64(s.Seeds):
 		return names.Errorf("seed", "%d is too large for %d seeds", s.FirstSeed, s.Seeds)
 	case !(s.Margin > 0 && s.Margin < 1):
@@ -125,8 +125,8 @@ func (s Study) validateProtocols() error {
 }
 
 func (s Study) validateMeasures() error {
-	if len(s.Measure) > mostMeasures {
-		return names.Errorf("measure", "%d are too many for one figure; want at most %d", len(s.Measure), mostMeasures)
+	if len(s.Measure) > maxMeasures {
+		return names.Errorf("measure", "%d are too many for one figure; want at most %d", len(s.Measure), maxMeasures)
 	}
 	for i, m := range s.Measure {
 		switch {
@@ -217,8 +217,8 @@ func SimpleScenarios() (all []lab.Scenario) {
 	return all
 }
 
-// drawn returns the scenario of the run with a seed.
-func drawn(s lab.Scenario, seed uint64) lab.Scenario {
+// scenarioForSeed returns the scenario of the run with a seed.
+func scenarioForSeed(s lab.Scenario, seed uint64) lab.Scenario {
 	if s.Vary == nil {
 		return s
 	}

@@ -255,10 +255,10 @@ type slowFollower struct {
 	leads func() bool
 }
 
-func (e slowFollower) Send(to node.ID, m node.Message) {
-	e.Env.Send(to, m)
-	if !e.leads() {
-		e.Env.Send(to, m)
+func (f slowFollower) Send(to node.ID, m node.Message) {
+	f.Env.Send(to, m)
+	if !f.leads() {
+		f.Env.Send(to, m)
 	}
 }
 

@@ -58,7 +58,7 @@ func (p *Plan) Table() *Table {
 	if ended < 0 {
 		ended = len(p.outcomes)
 	}
-	t := &Table{Protocols: p.names, Seeds: ended / p.RunsPerSeed(), plan: p, judged: p.judge()}
+	t := &Table{Protocols: p.names, Seeds: ended / p.RunsPerSeed(), plan: p, judged: p.checkEvidence()}
 	t.timelines = sync.OnceValue(t.newTimelines)
 	t.findings = sync.OnceValue(t.newFindings)
 	t.ignored = sync.OnceValue(t.findIgnored)

@@ -16,7 +16,7 @@ func (s Study) termsSetting() []string {
 		return nil
 	}
 	isTerms := func(t lab.Setting) bool { return t.Name == "terms" }
-	set, _ := drawn(s.Scenario, s.FirstSeed).Changed()
+	set, _ := scenarioForSeed(s.Scenario, s.FirstSeed).Changed()
 	chosen := slices.Contains(set, "terms=own") || s.Vary.name == "terms" || s.By.name == "terms"
 	if chosen || !slices.ContainsFunc(s.Scenario.Settable(), isTerms) {
 		return nil
@@ -42,8 +42,8 @@ var options = []struct {
 
 const reorderBuffer = "Raft's reorder buffer"
 
-// ours returns the names of the study's protocols that are our Raft or Paxos.
-func (t *Table) ours() (names []string) {
+// builtIn returns the names of the study's protocols that are our Raft or Paxos.
+func (t *Table) builtIn() (names []string) {
 	for i, p := range t.plan.study.Protocols {
 		if p.Family == lab.Raft.Family || p.Family == lab.Paxos.Family {
 			names = append(names, t.Protocols[i])
@@ -52,35 +52,35 @@ func (t *Table) ours() (names []string) {
 	return names
 }
 
-// comparesOurs reports whether the study has both Raft and Paxos.
-func (s Study) comparesOurs() bool { return s.has(lab.Raft) && s.has(lab.Paxos) }
+// comparesRaftAndPaxos reports whether the study has both Raft and Paxos.
+func (s Study) comparesRaftAndPaxos() bool { return s.has(lab.Raft) && s.has(lab.Paxos) }
 
-func (s Study) has(ours lab.Protocol) bool {
-	return slices.ContainsFunc(s.Protocols, func(p lab.Protocol) bool { return p.Family == ours.Family })
+func (s Study) has(builtIn lab.Protocol) bool {
+	return slices.ContainsFunc(s.Protocols, func(p lab.Protocol) bool { return p.Family == builtIn.Family })
 }
 
-func (t *Table) comparesOurs() bool { return t.plan.study.comparesOurs() }
+func (t *Table) comparesRaftAndPaxos() bool { return t.plan.study.comparesRaftAndPaxos() }
 
 // options says which terms and options the runs had. Other protocols than ours may not have them.
 func (t *Table) options() []string {
-	ours := t.ours()
-	if len(ours) == 0 || t.Seeds == 0 {
+	builtIn := t.builtIn()
+	if len(builtIn) == 0 || t.Seeds == 0 {
 		return nil
 	}
-	sentence := fmt.Sprintf("%s ran with %s.", list(ours), t.optionStates())
+	sentence := fmt.Sprintf("%s ran with %s.", list(builtIn), t.optionStates())
 	switch {
-	case !t.comparesOurs():
+	case !t.comparesRaftAndPaxos():
 		return []string{sentence}
-	case t.unequalTerms() != "":
-		return []string{sentence, t.unequalTerms()}
+	case t.mismatchWarning() != "":
+		return []string{sentence, t.mismatchWarning()}
 	}
-	return []string{fmt.Sprintf("%s ran on equal terms, with %s.", list(ours), t.optionStates())}
+	return []string{fmt.Sprintf("%s ran on equal terms, with %s.", list(builtIn), t.optionStates())}
 }
 
-// unequalTerms returns a warning if the study compares Raft and Paxos on other terms than equal ones.
-func (t *Table) unequalTerms() string {
+// mismatchWarning returns a warning if the study compares Raft and Paxos on other terms than equal ones.
+func (t *Table) mismatchWarning() string {
 	switch {
-	case !t.comparesOurs():
+	case !t.comparesRaftAndPaxos():
 	case t.anyRun(func(o *outcome) bool { return !o.settings.EqualTerms }):
 		return "Runs with terms=own and those of a swarm are not on equal terms. For example, Paxos always backs off there."
 	case t.anyRun(func(o *outcome) bool { return o.settings.EarlyRequests }):
@@ -120,11 +120,11 @@ func (t *Table) optionStates() string {
 	return strings.Join(states, ", and with ")
 }
 
-// termsWarnings says what a reader of a figure must know about the terms.
-func (t *Table) termsWarnings() (all []warning) {
+// configurationWarnings says what a reader of a figure must know about the terms.
+func (t *Table) configurationWarnings() (all []warning) {
 	longest := 1
 	for _, at := range t.plan.positions {
-		_, stretch := drawn(at.scenario, t.plan.study.FirstSeed).Changed()
+		_, stretch := scenarioForSeed(at.scenario, t.plan.study.FirstSeed).Changed()
 		longest = max(longest, stretch)
 	}
 	if longest > 1 {
@@ -133,12 +133,12 @@ func (t *Table) termsWarnings() (all []warning) {
 			text:  fmt.Sprintf("Where the settings make elections slow, the scenario's own times are multiplied, by up to %d.", longest),
 		})
 	}
-	if !t.comparesOurs() {
+	if !t.comparesRaftAndPaxos() {
 		return all
 	}
 	all = append(all, t.differenceWarnings()...)
 	unexplained := slices.DeleteFunc(slices.Clone(t.Rows), t.hasKnownCause)
-	if slices.ContainsFunc(unexplained, t.mayShowRhythm) {
+	if slices.ContainsFunc(unexplained, t.mayShowLockstep) {
 		all = append(all, warning{
 			brief: "Constant times can lock clients into a rhythm.",
 			text:  "With constant times, clients that never pause can lock into a fast or a slow rhythm. Check the difference with some jitter, such as latency=lognormal(2ms,0.05).",
@@ -158,9 +158,9 @@ func (r Row) differs() bool {
 	return slices.ContainsFunc(r.Differences, func(d Difference) bool { return d.Verdict == Different })
 }
 
-// mayShowRhythm reports whether the protocols differ in runs in which nothing is random after the election.
-func (t *Table) mayShowRhythm(row Row) bool {
-	s := drawn(row.at.scenario, t.plan.study.FirstSeed).WithDefaults()
+// mayShowLockstep reports whether the protocols differ in runs in which nothing is random after the election.
+func (t *Table) mayShowLockstep(row Row) bool {
+	s := scenarioForSeed(row.at.scenario, t.plan.study.FirstSeed).WithDefaults()
 	varies := func(d sim.Distribution) bool {
 		median, p99 := d.Typical()
 		return median != p99

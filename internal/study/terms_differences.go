@@ -48,7 +48,7 @@ var knownDifferences = []knownDifference{
 
 // differenceWarnings names the known differences that have taken part, whether or not a cause is proved.
 func (t *Table) differenceWarnings() (all []warning) {
-	pairs := t.differencesOfOurs()
+	pairs := t.raftPaxosDifferences()
 	for _, d := range knownDifferences {
 		if slices.ContainsFunc(pairs, func(p [2]side) bool { return d.tookPart(t, p[0], p[1]) }) {
 			all = append(all, d.warning)
@@ -57,13 +57,13 @@ func (t *Table) differenceWarnings() (all []warning) {
 	return all
 }
 
-// differencesOfOurs returns the points of Raft and Paxos that are different, the worse one first.
-func (t *Table) differencesOfOurs() (pairs [][2]side) {
+// raftPaxosDifferences returns the points of Raft and Paxos that are different, the worse one first.
+func (t *Table) raftPaxosDifferences() (pairs [][2]side) {
 	for _, row := range t.Rows {
 		for a := range t.Protocols {
 			for b := range t.Protocols {
 				worse, better := side{row, a}, side{row, b}
-				if t.areOurs(worse, better) && byBadness(worse, better) > 0 && t.areDifferent(worse, better) {
+				if t.areRaftAndPaxos(worse, better) && byBadness(worse, better) > 0 && t.areDifferent(worse, better) {
 					pairs = append(pairs, [2]side{worse, better})
 				}
 			}
@@ -90,7 +90,7 @@ func (m Measure) countsTraffic() bool { return m.needs&needsTraffic != 0 }
 
 // dependsOnReplication is false for the measures of elections, and for a user's own.
 func (m Measure) dependsOnReplication() bool {
-	return !m.isOwn && m.needs&needsLeadership == 0 && m.name != Elections.name
+	return !m.isCustom && m.needs&needsLeadership == 0 && m.name != Elections.name
 }
 
 func (t *Table) showsFormats(worse, _ side) bool {
@@ -102,7 +102,7 @@ func (t *Table) showsFormats(worse, _ side) bool {
 func (t *Table) showsPlacement(worse, better side) bool {
 	m := worse.row.Measure
 	further := t.excess(worse, better, (*outcome).hasSigns, func(o *outcome) float64 { return o.Remoteness })
-	if m.unit == "ms" && further.Value < leastShare*(worse.estimate().Value-better.estimate().Value) {
+	if m.unit == "ms" && further.Value < minFraction*(worse.estimate().Value-better.estimate().Value) {
 		return false
 	}
 	return further.Low > 0 && m.dependsOnReplication() && !m.countsTraffic()
@@ -113,7 +113,7 @@ func showsInTraffic(count func(*outcome) int) func(t *Table, worse, better side)
 	return func(t *Table, worse, better side) bool {
 		these := t.excess(worse, better, (*outcome).hasSigns, func(o *outcome) float64 { return float64(count(o)) })
 		all := t.excess(worse, better, (*outcome).hasSigns, func(o *outcome) float64 { return float64(o.Signs.Messages) })
-		return worse.row.Measure.name == Messages.name && these.Low > 0 && these.Value >= leastShare*all.Value
+		return worse.row.Measure.name == Messages.name && these.Low > 0 && these.Value >= minFraction*all.Value
 	}
 }
 
@@ -121,7 +121,7 @@ func (t *Table) showsLostHeartbeats(worse, better side) bool {
 	seed := t.plan.study.FirstSeed
 	selectsTypes := func(f sim.Fault) bool { return sim.TraitsOf(f).ByType }
 	lost := func(o *outcome) float64 { return float64(o.Signs.LostHeartbeats) }
-	return slices.ContainsFunc(faultsOf(drawn(worse.row.at.scenario, seed).WithDefaults(), seed), selectsTypes) &&
+	return slices.ContainsFunc(faultsOf(scenarioForSeed(worse.row.at.scenario, seed).WithDefaults(), seed), selectsTypes) &&
 		t.excess(worse, better, (*outcome).hasSigns, lost).isCertain()
 }
 

@@ -60,10 +60,10 @@ func layOut(before []string, tables string, after []string) string {
 // basis is the short form of the method, the terms and the checks.
 func (t *Table) basis() string {
 	sentences := []string{fmt.Sprintf("Brackets have 95 %% intervals from %d seeds.", t.Seeds)}
-	if unequal := t.unequalTerms(); unequal != "" {
+	if unequal := t.mismatchWarning(); unequal != "" {
 		sentences = append(sentences, unequal)
-	} else if t.comparesOurs() {
-		sentences = append(sentences, list(t.ours())+" ran on equal terms.")
+	} else if t.comparesRaftAndPaxos() {
+		sentences = append(sentences, list(t.builtIn())+" ran on equal terms.")
 	}
 	if t.judged != nil && len(t.NoVerdict()) == 0 {
 		sentences = append(sentences, fmt.Sprintf("All %d runs passed their checks.", t.plan.Runs()))
@@ -169,12 +169,12 @@ func (e Estimate) decimals() int {
 	if largest == 0 {
 		return 0
 	}
-	usual := min(max(0, 2-int(math.Floor(math.Log10(largest)))), 9)
+	base := min(max(0, 2-int(math.Floor(math.Log10(largest)))), 9)
 	width := e.High - e.Low
 	if width <= largest*1e-9 {
-		return usual
+		return base
 	}
-	return min(max(usual, -int(math.Floor(math.Log10(width)))), usual+2)
+	return min(max(base, -int(math.Floor(math.Log10(width)))), base+2)
 }
 
 // FileName returns a name for the files of the study, without an extension: "steady-p50-p99-by-servers".

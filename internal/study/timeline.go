@@ -51,11 +51,11 @@ func (s *spans) add(span served.Span, zero time.Duration) {
 }
 
 // isValid reports whether a timeline from a file can be divided into bins.
-func (l *timeline) isValid() bool {
+func (tl *timeline) isValid() bool {
 	isPaired := func(s spans) bool { return len(s.Starts) == len(s.Ends) }
-	const longest = 1e12
-	hasZero := -longest < l.From && l.From <= 0 && 0 < l.Until && l.Until < longest
-	return hasZero && slices.IsSorted(l.Completed) && isPaired(l.Done) && isPaired(l.Unfinished) && isPaired(l.GivenUp) && isPaired(l.Leaderless)
+	const maxTime = 1e12
+	hasZero := -maxTime < tl.From && tl.From <= 0 && 0 < tl.Until && tl.Until < maxTime
+	return hasZero && slices.IsSorted(tl.Completed) && isPaired(tl.Done) && isPaired(tl.Unfinished) && isPaired(tl.GivenUp) && isPaired(tl.Leaderless)
 }
 
 // faultStarts returns the different moments at which faults begin while clients work, in ascending order. A fault
@@ -165,33 +165,33 @@ func (p *Plan) validateTimeline() error {
 	case !s.Timeline:
 		return nil
 	}
-	most := 0
+	maxStarts := 0
 	for _, at := range p.positions {
-		most = max(most, mostFaultStarts(at.scenario, s.FirstSeed))
+		maxStarts = max(maxStarts, maxFaultStarts(at.scenario, s.FirstSeed))
 	}
-	p.study.alignsAtBurst = most == 0 && slices.ContainsFunc(p.positions, func(at position) bool {
-		_, hasBurst := burstOf(drawn(at.scenario, s.FirstSeed))
+	p.study.alignsAtBurst = maxStarts == 0 && slices.ContainsFunc(p.positions, func(at position) bool {
+		_, hasBurst := burstOf(scenarioForSeed(at.scenario, s.FirstSeed))
 		return hasBurst
 	})
 	switch {
 	case p.study.alignsAtBurst && s.alignedFault() == 1:
-	case most == 0:
+	case maxStarts == 0:
 		advice := s.option("choose a scenario such as leader-crash", "give the scenario Faults with a later start")
 		return names.Errorf("timeline", "needs a fault that begins after the start and before the clients stop; %s", advice)
-	case most < s.alignedFault():
-		return names.Errorf("align-at", "faults begin at only %s; want at most %d", names.Count(most, "moment"), most)
+	case maxStarts < s.alignedFault():
+		return names.Errorf("align-at", "faults begin at only %s; want at most %d", names.Count(maxStarts, "moment"), maxStarts)
 	}
 	return nil
 }
 
-// mostFaultStarts draws faults without running them, so that a study without any is refused at once.
-func mostFaultStarts(s lab.Scenario, firstSeed uint64) (most int) {
+// maxFaultStarts draws faults without running them, so that a study without any is refused at once.
+func maxFaultStarts(s lab.Scenario, firstSeed uint64) (maxStarts int) {
 	const draws = 100
 	for i := range uint64(draws) {
-		one := drawn(s, firstSeed+i)
-		most = max(most, len(faultStarts(faultsOf(one, firstSeed+i), one.Duration)))
+		one := scenarioForSeed(s, firstSeed+i)
+		maxStarts = max(maxStarts, len(faultStarts(faultsOf(one, firstSeed+i), one.Duration)))
 	}
-	return most
+	return maxStarts
 }
 
 // option returns the advice for the command, or that for Go.
@@ -213,8 +213,8 @@ type aligned struct {
 	isCut, endsVary bool
 }
 
-// shortestTimeline is the time after the fault for which a run counts even if other faults begin, in milliseconds.
-const shortestTimeline = 1000
+// minTimelineLength is the time after the fault for which a run counts even if other faults begin, in milliseconds.
+const minTimelineLength = 1000
 
 // align puts the timelines of some runs together. A later fault that has another distance in each run would be
 // smeared into a shallow dip, which no run has. So each run counts only until that fault.
@@ -230,7 +230,7 @@ func align(runs []*timeline) (a aligned) {
 		until := l.Until
 		for _, f := range l.Faults {
 			isShaded := slices.ContainsFunc(a.shades, func(s Shade) bool { return s.Start == f.Start/1000 })
-			if end := max(f.Start, shortestTimeline); f.Start > 0 && !isShaded && end < until {
+			if end := max(f.Start, minTimelineLength); f.Start > 0 && !isShaded && end < until {
 				until = end
 				a.isCut = true
 			}
@@ -267,9 +267,9 @@ func (a *aligned) addShade(first timedFault) {
 }
 
 // faultLike returns the most similar fault among those that begin together with one of another run.
-func (l *timeline) faultLike(other timedFault) (like timedFault, ok bool) {
+func (tl *timeline) faultLike(other timedFault) (like timedFault, ok bool) {
 	best := 0
-	for _, f := range l.Faults {
+	for _, f := range tl.Faults {
 		similarity := 0
 		for _, same := range []bool{true, f.Kind == other.Kind, f.Label == other.Label, f.End == other.End} {
 			if same && f.Start == other.Start {

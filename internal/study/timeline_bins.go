@@ -30,7 +30,7 @@ func (s Study) overTime() []Measure {
 		case m.growsWithBacklog():
 			measures = append(measures, m)
 		case m.name == Leaderless.name:
-			measures = append(measures, Measure{name: m.name, label: "runs without a leader", unit: "%", most: 100})
+			measures = append(measures, Measure{name: m.name, label: "runs without a leader", unit: "%", maxValue: 100})
 		}
 	}
 	return measures
@@ -66,7 +66,7 @@ func (a aligned) estimate(m Measure, from, until float64) Estimate {
 	case m.name == Leaderless.name && !runs[0].CanLead:
 		return noEstimate()
 	case m.name == Leaderless.name:
-		return shareOf(each(func(l *timeline) float64 { return 100 * float64(l.Leaderless.openAt((from+until)/2)) }), 100)
+		return proportionOf(each(func(l *timeline) float64 { return 100 * float64(l.Leaderless.openAt((from+until)/2)) }), 100)
 	}
 	perSecond := 1000 / (until - from)
 	rates := each(func(l *timeline) float64 { return perSecond * float64(l.completed(from, until)) })
@@ -111,8 +111,8 @@ func pooledMean(bySeed []latencies) Estimate {
 	return e
 }
 
-func (l *timeline) completed(from, until float64) int {
-	return sort.SearchFloat64s(l.Completed, until) - sort.SearchFloat64s(l.Completed, from)
+func (tl *timeline) completed(from, until float64) int {
+	return sort.SearchFloat64s(tl.Completed, until) - sort.SearchFloat64s(tl.Completed, from)
 }
 
 // lengths returns those of the spans that end in a bin.
@@ -133,9 +133,9 @@ func (s spans) meanOpen(from, until float64) (open float64) {
 	return open
 }
 
-func (s spans) openAt(moment float64) (open int) {
+func (s spans) openAt(at float64) (open int) {
 	for i, start := range s.Starts {
-		if start <= moment && moment < s.Ends[i] {
+		if start <= at && at < s.Ends[i] {
 			open++
 		}
 	}
@@ -144,43 +144,43 @@ func (s spans) openAt(moment float64) (open int) {
 
 // The number of bins in a panel.
 const (
-	fewestBins = 10
-	usualBins  = 120
-	mostBins   = 1500
+	minBins     = 10
+	defaultBins = 120
+	maxBins     = 1500
 )
 
 // binWidth returns a round width for the bins of a measure. They are wide enough that the slowest curve has some
 // jobs in each, so that chance doesn't look like an outage. They are narrow enough that a whole bin lies in each
 // outage that all runs share, so that the curve reaches zero.
 func binWidth(m Measure, curves []aligned, from, until float64) float64 {
-	const smoothJobs, fewestJobs = 100, 10 // in a bin, of all runs together
+	const smoothJobs, minJobs = 100, 10 // in a bin, of all runs together
 	length := until - from
-	width := length / usualBins
+	width := length / defaultBins
 	if !m.isLatency && m.name != Throughput.name {
 		return roundWidth(width)
 	}
-	jobs, widest := float64(smoothJobs), length/fewestBins
+	jobs, widest := float64(smoothJobs), length/minBins
 	if m.quantile > 0 { // a bin with too few has no value at all, and rounding may leave only 2/5 of the width
 		jobs = max(jobs, 3*latency.LeastBeyond/min(m.quantile, 1-m.quantile))
 		widest = length / 4
 	}
 	finest := math.Inf(1)
 	for _, a := range curves {
-		apart := a.usualDistance(from, until)
+		apart := a.completionInterval(from, until)
 		if !stats.IsFinite(apart) {
 			continue
 		}
 		width = max(width, min(jobs*apart, widest))
-		if fits := a.longestPause(until) / 2; !m.isLatency && fits >= fewestJobs*apart {
-			finest = min(finest, max(fits, length/mostBins))
+		if fits := a.longestPause(until) / 2; !m.isLatency && fits >= minJobs*apart {
+			finest = min(finest, max(fits, length/maxBins))
 		}
 	}
 	return roundWidth(min(width, finest))
 }
 
-// usualDistance returns the mean time between two completed jobs of all runs together, in the busier of the times
+// completionInterval returns the mean time between two completed jobs of all runs together, in the busier of the times
 // before and after the fault.
-func (a aligned) usualDistance(from, until float64) float64 {
+func (a aligned) completionInterval(from, until float64) float64 {
 	before, after := 0.0, 0.0 // jobs per millisecond
 	for i, l := range a.runs {
 		if start := max(from, l.From); start < 0 {
@@ -196,13 +196,13 @@ func (a aligned) usualDistance(from, until float64) float64 {
 func (a aligned) longestPause(until float64) (pause float64) {
 	_, covered := a.extent()
 	until = min(until, covered)
-	moments := []float64{0, until}
+	times := []float64{0, until}
 	for _, l := range a.runs {
-		moments = append(moments, l.Completed[sort.SearchFloat64s(l.Completed, 0):sort.SearchFloat64s(l.Completed, until)]...)
+		times = append(times, l.Completed[sort.SearchFloat64s(l.Completed, 0):sort.SearchFloat64s(l.Completed, until)]...)
 	}
-	slices.Sort(moments)
-	for i := 1; i < len(moments); i++ {
-		pause = max(pause, moments[i]-moments[i-1])
+	slices.Sort(times)
+	for i := 1; i < len(times); i++ {
+		pause = max(pause, times[i]-times[i-1])
 	}
 	return pause
 }

@@ -35,7 +35,7 @@ func (t *Table) newTimelines() *timelines {
 		return &timelines{curves: all.curves}
 	}
 	// A short outage would be a thin line in a long run.
-	if end := max(2*settledAt(all.measures, all.curves, all.until), shortestTimeline); end < all.until {
+	if end := max(2*settledAt(all.measures, all.curves, all.until), minTimelineLength); end < all.until {
 		all.until = end
 		all.isZoomed = true
 	}
@@ -105,8 +105,8 @@ func sharedShades(curves []aligned, x Axis) (shades []Shade) {
 }
 
 // hasSameShades reports whether the faults of all points look the same, so that one panel can show them.
-func (all *timelines) hasSameShades() bool {
-	return !slices.ContainsFunc(all.curves, func(a aligned) bool { return !slices.Equal(a.shades, all.curves[0].shades) })
+func (ts *timelines) hasSameShades() bool {
+	return !slices.ContainsFunc(ts.curves, func(a aligned) bool { return !slices.Equal(a.shades, ts.curves[0].shades) })
 }
 
 // timelineCaption says how to read the timelines.
@@ -180,22 +180,22 @@ type recovery struct {
 
 const recoveredShare = 0.9
 
-func (all *timelines) recovery(curve int) recovery {
+func (ts *timelines) recovery(curve int) recovery {
 	nan := Number(math.NaN())
 	r := recovery{Before: nan, Lowest: nan, AtEnd: nan, BackAfter: nan}
-	a := all.curves[curve]
+	a := ts.curves[curve]
 	if len(a.runs) == 0 {
 		return r
 	}
 	from, until := a.extent()
-	from, until = max(from, all.from), min(until, all.until)
+	from, until = max(from, ts.from), min(until, ts.until)
 	if from < 0 {
 		r.Before = Number(a.estimate(Throughput, from, 0).Value)
 	}
 	r.AtEnd = Number(a.estimate(Throughput, 0.9*until, until).Value)
 
-	b := all.bins[0]
-	after := all.estimates[0][curve][-b.first:]
+	b := ts.bins[0]
+	after := ts.estimates[0][curve][-b.first:]
 	lowest := -1
 	for i, e := range after {
 		if stats.IsFinite(e.Value) && (lowest < 0 || e.Value < after[lowest].Value) {
@@ -224,15 +224,15 @@ func (all *timelines) recovery(curve int) recovery {
 
 // deepestDip returns the row of bins below a level that lacks the most in all. It is empty if no bin is below.
 func deepestDip(bins []Estimate, level float64) (first, end int) {
-	start, lack, most := 0, 0.0, 0.0
+	start, deficit, maxDeficit := 0, 0.0, 0.0
 	for i, e := range bins {
 		if !(e.Value < level) {
-			start, lack = i+1, 0
+			start, deficit = i+1, 0
 			continue
 		}
-		lack += level - e.Value
-		if lack > most {
-			first, end, most = start, i+1, lack
+		deficit += level - e.Value
+		if deficit > maxDeficit {
+			first, end, maxDeficit = start, i+1, deficit
 		}
 	}
 	return first, end

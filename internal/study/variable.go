@@ -27,7 +27,7 @@ type Variable struct {
 	sharedWords []string // the same, for a figure
 	grouping    Grouping // if the values are groups of jobs, which share their runs
 	// read turns what a user has typed into a value, without its change.
-	read func(typed any) value
+	read func(raw any) value
 }
 
 // value is one value of a variable.
@@ -43,14 +43,14 @@ type value struct {
 // Vary returns the variable for a setting. Wrong names and values are reported when the study begins.
 func Vary[T any](setting string, values ...T) Variable {
 	v := Variable{name: setting, label: setting, setting: true}
-	v.read = func(typed any) value { return readSetting(setting, settingText(typed)) }
+	v.read = func(raw any) value { return readSetting(setting, settingText(raw)) }
 	if known, ok := settingNamed(setting); ok {
 		v.label, v.unit = known.Label, known.Unit
 		_, _, err := known.Parse("1.5")
 		v.counts = known.Unit == "" && err != nil
 	}
-	for _, typed := range values {
-		v.values = append(v.values, v.read(typed))
+	for _, raw := range values {
+		v.values = append(v.values, v.read(raw))
 	}
 	if setting == faultsName {
 		v.counts = false
@@ -68,9 +68,9 @@ func VaryFunc[T any](label string, change func(s *lab.Scenario, value T), values
 	case int:
 		v.counts = true
 	}
-	for _, typed := range values {
-		one := readAny(typed)
-		one.change = func(s *lab.Scenario) { change(s, typed) }
+	for _, raw := range values {
+		one := readAny(raw)
+		one.change = func(s *lab.Scenario) { change(s, raw) }
 		v.values = append(v.values, one)
 	}
 	return v
@@ -87,25 +87,25 @@ func settingNamed(name string) (lab.Setting, bool) {
 
 // readSetting reads the value of a setting. What the table of settings doesn't know may be a field of a
 // swarm, so it is left to lab.Scenario.With to refuse it.
-func readSetting(name, typed string) value {
+func readSetting(name, raw string) value {
 	if known, ok := settingNamed(name); ok {
-		if text, number, err := known.Parse(typed); err == nil {
+		if text, number, err := known.Parse(raw); err == nil {
 			return value{text: text, number: number}
 		}
 	}
-	number, err := strconv.ParseFloat(typed, 64)
+	number, err := strconv.ParseFloat(raw, 64)
 	if err != nil {
 		number = math.NaN()
 	}
-	return value{text: typed, number: number}
+	return value{text: raw, number: number}
 }
 
 // readAny reads a value of any type. Numbers and durations get a place on the axis.
-func readAny(typed any) value {
-	v := value{text: fmt.Sprint(typed), number: math.NaN()}
-	duration, isDuration := typed.(time.Duration)
-	_, hasName := typed.(fmt.Stringer)
-	switch r := reflect.ValueOf(typed); {
+func readAny(raw any) value {
+	v := value{text: fmt.Sprint(raw), number: math.NaN()}
+	duration, isDuration := raw.(time.Duration)
+	_, hasName := raw.(fmt.Stringer)
+	switch r := reflect.ValueOf(raw); {
 	case isDuration:
 		v.number = milliseconds(duration)
 	case hasName: // such as a constant of an enumeration
@@ -119,8 +119,8 @@ func readAny(typed any) value {
 	return v
 }
 
-// mostValues limits the values of a variable. No figure shows more.
-const mostValues = 100
+// maxValues limits the values of a variable. No figure shows more.
+const maxValues = 100
 
 func (v Variable) validate(field string) error {
 	switch {
@@ -128,8 +128,8 @@ func (v Variable) validate(field string) error {
 		return nil
 	case len(v.values) == 0:
 		return names.Errorf(field, "%s has no values; give at least one", v.name)
-	case len(v.values) > mostValues:
-		return names.Errorf(field, "%s has %d values; give at most %d", v.name, len(v.values), mostValues)
+	case len(v.values) > maxValues:
+		return names.Errorf(field, "%s has %d values; give at most %d", v.name, len(v.values), maxValues)
 	}
 	for i, one := range v.values {
 		if v.index(one.text) < i {

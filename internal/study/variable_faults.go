@@ -21,17 +21,17 @@ const (
 )
 
 // settingText returns a value of Vary as its setting reads it.
-func settingText(typed any) string {
-	switch typed := typed.(type) {
+func settingText(raw any) string {
+	switch raw := raw.(type) {
 	case sim.Fault:
-		return sim.FaultText(typed)
+		return sim.FaultText(raw)
 	case sim.Schedule:
-		if len(typed) == 0 {
+		if len(raw) == 0 {
 			return noFaults
 		}
-		return lab.LinkFaults(typed)
+		return lab.LinkFaults(raw)
 	}
-	return fmt.Sprint(typed)
+	return fmt.Sprint(raw)
 }
 
 // splitFaults splits the values of the setting at each |. If these are in a single field, as in

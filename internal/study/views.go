@@ -54,8 +54,8 @@ func (t *Table) view(name string, panels []Panel, method []string) View {
 
 // The limits of a view.
 const (
-	mostViewPanels = 36
-	mostCurves     = 5 // of one protocol in a panel
+	maxViewPanels = 36
+	maxCurves     = 5 // of one protocol in a panel
 )
 
 // validateViews checks that the figures of the views can be drawn.
@@ -68,11 +68,11 @@ func (p *Plan) validateViews() error {
 
 func (s Study) validatePanels(positions int) error {
 	const format = "would have %d panels, one for each value and measure; want at most %d, so use fewer values or measures"
-	if n := len(s.distributed()) * positions; s.Distribution && n > mostViewPanels {
-		return names.Errorf("distribution", format, n, mostViewPanels)
+	if n := len(s.distributed()) * positions; s.Distribution && n > maxViewPanels {
+		return names.Errorf("distribution", format, n, maxViewPanels)
 	}
-	if n := len(s.overTime()) * positions; s.Timeline && n > mostViewPanels {
-		return names.Errorf("timeline", format, n, mostViewPanels)
+	if n := len(s.overTime()) * positions; s.Timeline && n > maxViewPanels {
+		return names.Errorf("timeline", format, n, maxViewPanels)
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (s Study) validatePanels(positions int) error {
 // gets one panel with a curve for each position, if these are few and may share a panel.
 func (t *Table) panelsByPosition(mayShare bool, points func(position, protocol int) []Point) (panels []Panel) {
 	s := t.plan.study
-	together := mayShare && len(t.Protocols) == 1 && len(t.plan.positions) <= mostCurves
+	together := mayShare && len(t.Protocols) == 1 && len(t.plan.positions) <= maxCurves
 	for position, at := range t.plan.positions {
 		heading, suffix := t.plan.describe(at), ""
 		if together {
@@ -157,7 +157,7 @@ func pointsOf(panels []Panel) iter.Seq[Point] {
 // axisAround returns the y axis for the panels of a measure. It is logarithmic if the low values would disappear.
 func axisAround(panels []Panel, label string, m Measure) Axis {
 	lowest, highest := rangeOf(panels)
-	if m.most == 0 && lowest > 0 && highest >= logarithmicSpan*lowest {
+	if m.maxValue == 0 && lowest > 0 && highest >= logarithmicSpan*lowest {
 		return Axis{Label: label, Log: true, Min: lowest, Max: highest}
 	}
 	return linearAxisAround(panels, label, m)
@@ -169,7 +169,7 @@ func linearAxisAround(panels []Panel, label string, m Measure) Axis {
 	case lowest > highest:
 		return Axis{Label: label}
 	case m.margin > 0: // what matters is the distance from 100
-		return Axis{Label: label, Min: min(lowest, m.most-m.margin), Max: m.most}
+		return Axis{Label: label, Min: min(lowest, m.maxValue-m.margin), Max: m.maxValue}
 	}
 	return Axis{Label: label, Min: min(lowest, 0), Max: max(highest, 0)}
 }

@@ -206,7 +206,7 @@ func (t *Table) RunsCSV() []byte {
 	lines := [][]string{append(heading, "at least", "left out")}
 	for i, name := range t.pointNames() {
 		position, protocol := i/len(t.Protocols), i%len(t.Protocols)
-		whyAll := t.whyLeftOut(position, protocol)
+		whyAll := t.whyExcluded(position, protocol)
 		for seed, o := range t.outcomesAt(position, protocol) {
 			var line []string
 			for _, v := range t.variables() {

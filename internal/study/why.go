@@ -144,7 +144,7 @@ type causes struct {
 
 	// Only experiments need these, so files don't have them.
 	elections       split   // the time without a leader
-	afterRefusals   float64 // see timeAfterRefusals
+	afterRejections float64 // see timeAfterRejections
 	outdatedLeaders int
 	faults          sim.Schedule
 	hasLossyNetwork bool
@@ -179,7 +179,7 @@ func (r *run) causesOf(measures []Measure) *causes {
 			periods = append(periods, r.firstLeaderPeriod()...)
 		}
 		c.elections = totalSplit(r.pathsOf(periods))
-		c.afterRefusals = r.timeAfterRefusals()
+		c.afterRejections = r.timeAfterRejections()
 		c.outdatedLeaders = r.outdatedLeaders()
 	}
 	return c

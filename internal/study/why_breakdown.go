@@ -89,14 +89,14 @@ func (b breakdown) withMean() breakdown {
 // that time, so that the parts add up to it.
 func breakdownOfQuantile(valid []*outcome, total Estimate, q float64) breakdown {
 	b := breakdown{total: total}
-	reach := reachAround(valid, total.Value, q)
+	radius := radiusAround(valid, total.Value, q)
 	for _, o := range valid {
 		sum, jobs := split{}, 0.0
 		if o.Causes.Jobs == nil {
 			return breakdown{}
 		}
 		for took, steps := range o.Causes.Jobs.all() {
-			if math.Abs(took-total.Value) <= reach && took > 0 {
+			if math.Abs(took-total.Value) <= radius && took > 0 {
 				sum.addPath(steps, 1, total.Value/took)
 				jobs++
 			}
@@ -104,14 +104,14 @@ func breakdownOfQuantile(valid []*outcome, total Estimate, q float64) breakdown 
 		b.bySeed = append(b.bySeed, sum)
 		b.weights = append(b.weights, jobs)
 	}
-	usual := stats.Mean(b.weights)
-	if usual == 0 {
+	meanJobs := stats.Mean(b.weights)
+	if meanJobs == 0 {
 		return breakdown{}
 	}
 	for i, sum := range b.bySeed {
 		b.bySeed[i] = split{}
-		b.bySeed[i].add(sum, 1/usual)
-		b.weights[i] /= usual
+		b.bySeed[i].add(sum, 1/meanJobs)
+		b.weights[i] /= meanJobs
 	}
 	// The interval of the percentile says how many milliseconds a change in the share of slower jobs is worth.
 	slope := (total.High - total.Low) / (2 * stats.StudentT(confidence, len(valid)-1) * total.standardError)
@@ -121,11 +121,11 @@ func breakdownOfQuantile(valid []*outcome, total Estimate, q float64) breakdown 
 	return b.withMean()
 }
 
-// reachAround returns how far from a percentile the latency of a job may be that explains it. That includes
+// radiusAround returns how far from a percentile the latency of a job may be that explains it. That includes
 // two fifths of the jobs that lie beyond it, in number. Closeness counts, and not rank, because the jobs just
 // beyond it may have waited for something quite different.
-func reachAround(valid []*outcome, value, q float64) float64 {
-	const fewest = 5
+func radiusAround(valid []*outcome, value, q float64) float64 {
+	const minJobs = 5
 	var distances []float64
 	for _, o := range valid {
 		for _, took := range o.latencies.sorted {
@@ -133,7 +133,7 @@ func reachAround(valid []*outcome, value, q float64) float64 {
 		}
 	}
 	sort.Float64s(distances)
-	wanted := max(fewest, int(0.4*min(q, 1-q)*float64(len(distances))))
+	wanted := max(minJobs, int(0.4*min(q, 1-q)*float64(len(distances))))
 	return min(distances[min(wanted, len(distances))-1], value/4)
 }
 
@@ -155,8 +155,8 @@ func (b breakdown) estimate(parts ...critical.Part) Estimate {
 	degrees := len(b.weights) - countOf(b.weights, 0) - 1
 	e.partial = e.partial || degrees < FewestSeeds-1
 	e.bounds = func(level float64) (low, high float64) {
-		reach := stats.StudentT(level, max(degrees, 1)) * e.standardError
-		return value - reach, value + reach
+		halfWidth := stats.StudentT(level, max(degrees, 1)) * e.standardError
+		return value - halfWidth, value + halfWidth
 	}
 	return e.withInterval().between(0, math.Inf(1))
 }

@@ -36,8 +36,8 @@ type claim struct {
 
 // The smallest differences in a part that are worth a sentence.
 const (
-	leastOfTime       = 0.01 // as a share of the slower time
-	leastOfDifference = 0.1  // and of the difference in total
+	minTimeFraction       = 0.01 // as a share of the slower time
+	minDifferenceFraction = 0.1  // and of the difference in total
 )
 
 // claimsOf returns the parts whose difference is large enough to matter and beyond chance, the largest first. A
@@ -46,11 +46,11 @@ func claimsOf(slower, faster breakdown, comparisons int) (claims []claim) {
 	if slower.mean == nil || faster.mean == nil {
 		return nil
 	}
-	least := max(leastOfTime*slower.total.Value, leastOfDifference*(slower.total.Value-faster.total.Value))
+	minDifference := max(minTimeFraction*slower.total.Value, minDifferenceFraction*(slower.total.Value-faster.total.Value))
 	parts := ranked(append(slower.mean.parts(), faster.mean.parts()...))
 	for _, part := range parts {
 		d := Compare(faster.estimate(part), slower.estimate(part), 0, comparisons*len(parts))
-		if d.isCertain() && math.Abs(d.Value) >= least {
+		if d.isCertain() && math.Abs(d.Value) >= minDifference {
 			claims = append(claims, claim{part, d})
 		}
 	}
@@ -71,7 +71,7 @@ func largestPart(s, beyond split) []claim {
 // detailsOf returns the details of a part that make up most of the time which one split has more. There are
 // none if the splits have different details anyway, as the messages of two protocols do.
 func detailsOf(more, less *amount) (details []string) {
-	const most = 0.75
+	const minCoverage = 0.75
 	difference := more.Time - less.Time
 	gains := make(map[string]float64)
 	lost := 0.0
@@ -81,7 +81,7 @@ func detailsOf(more, less *amount) (details []string) {
 	for detail, ms := range more.Details {
 		gains[detail] = ms - less.Details[detail]
 	}
-	if lost > (1-most)*difference {
+	if lost > (1-minCoverage)*difference {
 		return nil
 	}
 	largestFirst := slices.SortedStableFunc(slices.Values(slices.Sorted(maps.Keys(gains))), func(a, b string) int {
@@ -91,7 +91,7 @@ func detailsOf(more, less *amount) (details []string) {
 	for _, detail := range largestFirst[:min(len(largestFirst), 2)] {
 		details = append(details, detail)
 		named += gains[detail]
-		if named >= most*difference {
+		if named >= minCoverage*difference {
 			return details
 		}
 	}

@@ -38,7 +38,9 @@ func newTraced(r *run) Traced { return Traced{r, isLog(r.Scenario)} }
 // Trace repeats a run, and records its causes.
 func Trace(r *lab.Result) (Traced, error) {
 	var seen events
-	if !r.Observe(func(w *sim.World) { seen.recordCauses(w, withQuorumOf(r.Protocol, drawn(r.Scenario, r.Seed))) }) {
+	if !r.Observe(func(w *sim.World) {
+		seen.recordCauses(w, withQuorumOf(r.Protocol, scenarioForSeed(r.Scenario, r.Seed)))
+	}) {
 		return Traced{}, errors.New("the run can't be repeated with its causes")
 	}
 	return newTraced(newRun(r, seen)), nil
@@ -47,7 +49,7 @@ func Trace(r *lab.Result) (Traced, error) {
 func trace(s lab.Scenario, p lab.Protocol, seed uint64) Traced {
 	var seen events
 	result := lab.Observe(s, p, seed, func(w *sim.World) {
-		seen.recordCauses(w, withQuorumOf(p, drawn(s, seed)))
+		seen.recordCauses(w, withQuorumOf(p, scenarioForSeed(s, seed)))
 	})
 	return newTraced(newRun(result, seen))
 }

@@ -37,7 +37,7 @@ func (r *run) loadOf(jobs []critical.Path) *load {
 	if flow.Length() <= 0 {
 		return &load{}
 	}
-	if answered := r.answeredPaths(flow, jobs); len(answered) > 0 {
+	if answered := r.completedPaths(flow, jobs); len(answered) > 0 {
 		jobs = answered
 	}
 	l := &load{Busy: r.paths.Busy(flow, jobs), SharesSyncs: critical.SharesSyncs(jobs)}
@@ -68,10 +68,10 @@ func (r *run) loadOf(jobs []critical.Path) *load {
 	return l
 }
 
-// answeredPaths returns those of the operations that the servers have answered since the flow began. Behind a long
+// completedPaths returns those of the operations that the servers have answered since the flow began. Behind a long
 // backlog, these are not the operations whose latency counts: they began during the warm-up, or their clients have
 // given up. Only they show what the servers wait for. The paths of the operations that count are given.
-func (r *run) answeredPaths(flow served.Span, counted []critical.Path) (paths []critical.Path) {
+func (r *run) completedPaths(flow served.Span, counted []critical.Path) (paths []critical.Path) {
 	if r.Messages != nil {
 		return nil
 	}
@@ -121,7 +121,7 @@ func (t *Table) meanLoad(row Row, protocol int) (l load, ok bool) {
 	}
 	l.KeepsUp = 2*keepUp > len(valid)
 	l.SharesSyncs = 2*shareSyncs > len(valid)
-	l.PhaseLimits = usualPhaseLimits(valid)
+	l.PhaseLimits = commonPhaseLimits(valid)
 	return l, true
 }
 

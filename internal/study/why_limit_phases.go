@@ -10,10 +10,10 @@ import (
 // limitsOfPhases returns the resources that limit the throughput between two changes of the faults. The mean over
 // a run hides them if they take turns.
 func (r *run) limitsOfPhases(flow served.Span, jobs []critical.Path) (limits []string) {
-	const mostPhases = 10 // shorter ones say little, and each costs a pass over the run
+	const maxPhases = 10 // shorter ones say little, and each costs a pass over the run
 	for _, p := range phasesOf(r.Faults, flow) {
 		phase := p.Span
-		if phase == flow || phase.Length() < flow.Length()/mostPhases {
+		if phase == flow || phase.Length() < flow.Length()/maxPhases {
 			continue
 		}
 		paths := slices.DeleteFunc(slices.Clone(jobs), func(p critical.Path) bool { return p.Span.Within(phase) == 0 })
@@ -24,8 +24,8 @@ func (r *run) limitsOfPhases(flow served.Span, jobs []critical.Path) (limits []s
 	return distinct(limits)
 }
 
-// usualPhaseLimits returns the resources that limit a phase of most runs.
-func usualPhaseLimits(runs []*outcome) (limits []string) {
+// commonPhaseLimits returns the resources that limit a phase of most runs.
+func commonPhaseLimits(runs []*outcome) (limits []string) {
 	for _, resource := range critical.Resources() {
 		count := 0
 		for _, o := range runs {

@@ -49,7 +49,7 @@ func TestWindowLimitsThroughput(t *testing.T) {
 					formula, got := window.size/w.round, table.Rows[0].Estimates[protocol].Value
 					assert.Less(t, got, 1.05*formula, name)
 					// An answer doesn't count if its client has given up, and a command may wait for another one's sync.
-					if !table.hidesUnanswered() && (window.size == 1 || !w.hasSlowDisk) {
+					if !table.hidesFailedRequests() && (window.size == 1 || !w.hasSlowDisk) {
 						assert.InEpsilon(t, formula, got, 0.05, name)
 					}
 				}

@@ -64,54 +64,54 @@ func (p plant) in(protocol lab.Protocol) lab.Protocol {
 	}
 }
 
-func (s *planted) Start()                { s.server.Start() }
-func (s *planted) Leads() (uint64, bool) { return s.server.(node.Leader).Leads() }
-func (s *planted) Disk() node.Disk       { return plantedDisk{s.Env.Disk(), s} }
-func (s *planted) neighbour() node.ID    { return s.ID()%3 + 1 }
+func (p *planted) Start()                { p.server.Start() }
+func (p *planted) Leads() (uint64, bool) { return p.server.(node.Leader).Leads() }
+func (p *planted) Disk() node.Disk       { return plantedDisk{p.Env.Disk(), p} }
+func (p *planted) neighbour() node.ID    { return p.ID()%3 + 1 }
 
-func (s *planted) TimerName(t node.Timer) string {
+func (p *planted) TimerName(t node.Timer) string {
 	if t == plantedTimer {
 		return "planted"
 	}
-	return s.server.(node.TimerNamer).TimerName(t)
+	return p.server.(node.TimerNamer).TimerName(t)
 }
 
-func (s *planted) Send(to node.ID, m node.Message) {
-	if s.send == nil || !s.send(s, to, m) {
-		s.Env.Send(to, m)
+func (p *planted) Send(to node.ID, m node.Message) {
+	if p.send == nil || !p.send(p, to, m) {
+		p.Env.Send(to, m)
 	}
 }
 
-func (s *planted) Receive(from node.ID, m node.Message) {
+func (p *planted) Receive(from node.ID, m node.Message) {
 	if d, ok := m.(detour); ok {
-		d.do(s)
-	} else if s.receive == nil || !s.receive(s, from, m) {
-		s.server.Receive(from, m)
+		d.do(p)
+	} else if p.receive == nil || !p.receive(p, from, m) {
+		p.server.Receive(from, m)
 	}
 }
 
-func (s *planted) SetTimer(t node.Timer, after time.Duration) {
-	if s.timer != nil {
-		after = s.timer(t, after)
+func (p *planted) SetTimer(t node.Timer, after time.Duration) {
+	if p.timer != nil {
+		after = p.timer(t, after)
 	}
-	s.Env.SetTimer(t, after)
+	p.Env.SetTimer(t, after)
 }
 
 // later does something after a delay, together with all that is already waiting.
-func (s *planted) later(delay time.Duration, do func()) {
-	if len(s.waiting) == 0 {
-		s.Env.SetTimer(plantedTimer, delay)
+func (p *planted) later(delay time.Duration, do func()) {
+	if len(p.waiting) == 0 {
+		p.Env.SetTimer(plantedTimer, delay)
 	}
-	s.waiting = append(s.waiting, do)
+	p.waiting = append(p.waiting, do)
 }
 
-func (s *planted) Timeout(t node.Timer) {
+func (p *planted) Timeout(t node.Timer) {
 	if t != plantedTimer {
-		s.server.Timeout(t)
+		p.server.Timeout(t)
 		return
 	}
-	due := s.waiting
-	s.waiting = nil
+	due := p.waiting
+	p.waiting = nil
 	for _, do := range due {
 		do()
 	}
@@ -128,13 +128,13 @@ func (d plantedDisk) Sync() node.Sync {
 	return d.s.syncing
 }
 
-func (s *planted) Synced(_ node.Sync, err error) {
-	if s.repeated < s.syncs {
-		s.repeated++
-		s.Env.Disk().Sync()
+func (p *planted) Synced(_ node.Sync, err error) {
+	if p.repeated < p.syncs {
+		p.repeated++
+		p.Env.Disk().Sync()
 		return
 	}
-	s.server.Synced(s.syncing, err)
+	p.server.Synced(p.syncing, err)
 }
 
 func isAnswer(m node.Message) bool {

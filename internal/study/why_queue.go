@@ -47,7 +47,7 @@ func (r *run) messagePath(j served.Job) critical.Path {
 	end := max(j.End, m.Settled)
 	p.add(p.skipStalls(r.stallsOf(t.Consumer), end, 0), critical.Replication, r.leaderAt(end))
 	p.addUntil(end, critical.NoLeader, consumer)
-	p.reassign(delivering, r.awayOf(t.Consumer), consumer)
+	p.reassign(delivering, r.unreachablePeriods(t.Consumer), consumer)
 	return critical.Path{Span: served.Span{Start: j.Start, End: p.at}, Steps: p.steps}.Within(j.Span)
 }
 
@@ -102,9 +102,9 @@ func (r *run) stallsOf(client int) []stall {
 		stalls = withStall(stalls, stall{served.Span(period), critical.NoQuorum})
 	}
 	sample := served.Latencies(r.served.Requests, r.served.Window)
-	usual := latency.Quantile(sample.Sorted[:sample.Answered], 0.1)
+	baseLatency := latency.Quantile(sample.Sorted[:sample.Answered], 0.1)
 	for _, period := range r.paths.Unheard(workload.ClientID(client)) {
-		period.End = r.repeatedAt(client, period, usual)
+		period.End = r.repeatedAt(client, period, baseLatency)
 		stalls = withStall(stalls, stall{period, critical.LostMessages})
 	}
 	if r.stalls == nil {
@@ -116,7 +116,7 @@ func (r *run) stallsOf(client int) []stall {
 
 // repeatedAt estimates when a client sent the first request of a period of lost messages again. Later messages may
 // arrive before that, but they wait for it.
-func (r *run) repeatedAt(client int, lost served.Span, usual time.Duration) time.Duration {
+func (r *run) repeatedAt(client int, lost served.Span, baseLatency time.Duration) time.Duration {
 	requests := r.served.Requests
 	first := sort.Search(len(requests), func(i int) bool { return requests[i].Start >= lost.Start })
 	for _, j := range requests[first:] {
@@ -124,15 +124,15 @@ func (r *run) repeatedAt(client int, lost served.Span, usual time.Duration) time
 			break
 		}
 		if j.Machine() == client && j.Outcome == data.OK {
-			return max(lost.End, j.End-usual)
+			return max(lost.End, j.End-baseLatency)
 		}
 	}
 	return lost.End
 }
 
-// awayOf returns the periods in which no message reaches a consumer, in order and without overlaps.
-func (r *run) awayOf(consumer int) (stalls []stall) {
-	if known, ok := r.away[consumer]; ok {
+// unreachablePeriods returns the periods in which no message reaches a consumer, in order and without overlaps.
+func (r *run) unreachablePeriods(consumer int) (stalls []stall) {
+	if known, ok := r.unreachable[consumer]; ok {
 		return known
 	}
 	for _, period := range r.absences.Of(consumer) {
@@ -142,10 +142,10 @@ func (r *run) awayOf(consumer int) (stalls []stall) {
 	for _, period := range slices.Concat(r.paths.Unreached(id), r.paths.Unheard(id)) {
 		stalls = withStall(stalls, stall{period, critical.LostMessages})
 	}
-	if r.away == nil {
-		r.away = make(map[int][]stall)
+	if r.unreachable == nil {
+		r.unreachable = make(map[int][]stall)
 	}
-	r.away[consumer] = stalls
+	r.unreachable[consumer] = stalls
 	return stalls
 }
 
@@ -210,59 +210,59 @@ type messageSteps struct {
 	skips  time.Duration // how much of the stalls add still has to leave out
 }
 
-func (p *messageSteps) addUntil(end time.Duration, part critical.Part, machine node.ID) {
-	if end > p.at {
-		p.steps = append(p.steps, critical.Step{Span: served.Span{Start: p.at, End: end}, Part: part, From: machine, To: machine})
-		p.at = end
+func (ms *messageSteps) addUntil(end time.Duration, part critical.Part, machine node.ID) {
+	if end > ms.at {
+		ms.steps = append(ms.steps, critical.Step{Span: served.Span{Start: ms.at, End: end}, Part: part, From: machine, To: machine})
+		ms.at = end
 	}
 }
 
 // skipStalls prepares the steps up to a moment, of which some time is already assigned. It returns the
 // time that is left when the stalls are taken out too.
-func (p *messageSteps) skipStalls(stalls []stall, end, assigned time.Duration) time.Duration {
-	left := max(0, end-p.at-assigned)
-	first := sort.Search(len(stalls), func(i int) bool { return stalls[i].End > p.at })
-	p.stalls = stalls[first:max(first, sort.Search(len(stalls), func(i int) bool { return stalls[i].Start > end }))]
-	p.skips = 0
-	for _, s := range p.stalls {
-		p.skips += s.Within(served.Span{Start: p.at, End: end})
+func (ms *messageSteps) skipStalls(stalls []stall, end, assigned time.Duration) time.Duration {
+	left := max(0, end-ms.at-assigned)
+	first := sort.Search(len(stalls), func(i int) bool { return stalls[i].End > ms.at })
+	ms.stalls = stalls[first:max(first, sort.Search(len(stalls), func(i int) bool { return stalls[i].Start > end }))]
+	ms.skips = 0
+	for _, s := range ms.stalls {
+		ms.skips += s.Within(served.Span{Start: ms.at, End: end})
 	}
-	p.skips = min(p.skips, left)
-	return left - p.skips
+	ms.skips = min(ms.skips, left)
+	return left - ms.skips
 }
 
 // add adds a part of some length, around the stalls.
-func (p *messageSteps) add(length time.Duration, part critical.Part, machine node.ID) {
-	for _, s := range p.stalls {
-		before := max(0, s.Start-p.at)
-		if s.End <= p.at || before > length {
+func (ms *messageSteps) add(length time.Duration, part critical.Part, machine node.ID) {
+	for _, s := range ms.stalls {
+		before := max(0, s.Start-ms.at)
+		if s.End <= ms.at || before > length {
 			continue
 		}
-		p.addUntil(p.at+before, part, machine)
+		ms.addUntil(ms.at+before, part, machine)
 		length -= before
-		skipped := min(p.skips, s.End-p.at)
-		p.addUntil(p.at+skipped, s.part, machine)
-		p.skips -= skipped
+		skipped := min(ms.skips, s.End-ms.at)
+		ms.addUntil(ms.at+skipped, s.part, machine)
+		ms.skips -= skipped
 	}
-	p.addUntil(p.at+length, part, machine)
+	ms.addUntil(ms.at+length, part, machine)
 }
 
 // reassign gives the time in which the consumer was away to that cause, from a step on. A consumer that is only cut
 // off goes on with its work.
-func (p *messageSteps) reassign(first int, away []stall, consumer node.ID) {
+func (ms *messageSteps) reassign(first int, away []stall, consumer node.ID) {
 	if len(away) == 0 {
 		return
 	}
-	later := slices.Clone(p.steps[first:])
-	p.steps = p.steps[:first]
+	later := slices.Clone(ms.steps[first:])
+	ms.steps = ms.steps[:first]
 	for _, step := range later {
-		p.at = step.Start
+		ms.at = step.Start
 		for _, s := range stallsIn(step.Span, away) {
 			if step.Part == critical.Replication || s.part == critical.NoConsumer {
-				p.addUntil(s.Start, step.Part, step.From)
-				p.addUntil(s.End, s.part, consumer)
+				ms.addUntil(s.Start, step.Part, step.From)
+				ms.addUntil(s.End, s.part, consumer)
 			}
 		}
-		p.addUntil(step.End, step.Part, step.From)
+		ms.addUntil(step.End, step.Part, step.From)
 	}
 }

@@ -45,17 +45,17 @@ func (r *run) queueLoad(flow served.Span) queueLoad {
 
 // expiredShare returns the share of the acknowledgements in a period that the queue has refused.
 func (r *run) expiredShare(period served.Span) float64 {
-	refused, all := 0, 0
+	rejected, all := 0, 0
 	for _, o := range r.Operations {
 		if _, acknowledges := o.Input.(linearizability.Acknowledge); !acknowledges || !period.Contains(o.Called) {
 			continue
 		}
 		all++
 		if accepted, known := o.Output.(bool); known && !accepted {
-			refused++
+			rejected++
 		}
 	}
-	return float64(refused) / float64(max(1, all))
+	return float64(rejected) / float64(max(1, all))
 }
 
 // overdueMessages counts those that are not done when the clients stop, after three times the latency of the
@@ -64,9 +64,9 @@ func (r *run) overdueMessages() (n int) {
 	stop := r.served.Window.End
 	done := slices.DeleteFunc(slices.Clone(r.served.Jobs), func(j served.Job) bool { return j.End > stop || r.outlastsFault(j) })
 	sample := served.Latencies(done, r.served.Window)
-	usual := 3 * latency.Quantile(sample.Sorted[:sample.Answered], 0.1)
+	threshold := 3 * latency.Quantile(sample.Sorted[:sample.Answered], 0.1)
 	for _, j := range r.served.Jobs {
-		if j.End >= stop && stop-j.Start > usual {
+		if j.End >= stop && stop-j.Start > threshold {
 			n++
 		}
 	}
@@ -124,15 +124,15 @@ func (r *run) addQueue(l *load, flow served.Span) {
 	l.Busy[critical.ConsumerWork] = min(1, r.busiestConsumer(flow, outages).Seconds()/withLeader)
 }
 
-// outagesOf is awayOf without single lost messages, and without those that were sent to a failed leader.
+// outagesOf is unreachablePeriods without single lost messages, and without those that were sent to a failed leader.
 func (r *run) outagesOf(consumer int) []stall {
-	const shortestCut = 500 * time.Millisecond
-	return slices.DeleteFunc(slices.Clone(r.awayOf(consumer)), func(s stall) bool {
+	const minPartitionLength = 500 * time.Millisecond
+	return slices.DeleteFunc(slices.Clone(r.unreachablePeriods(consumer)), func(s stall) bool {
 		length := s.Length()
 		for _, without := range r.paths.Leaderless {
 			length -= s.Within(without)
 		}
-		return s.part == critical.LostMessages && length < shortestCut
+		return s.part == critical.LostMessages && length < minPartitionLength
 	})
 }
 
@@ -217,9 +217,9 @@ func (l load) queueLimit() (limit, sentence string) {
 func (l load) busiest() string {
 	isShared := func(r critical.Resource) bool { return r.IsDisk() && l.SharesSyncs }
 	resources := slices.DeleteFunc(slices.Concat(critical.Resources(), critical.QueueResources()), isShared)
-	most := slices.MaxFunc(resources, func(a, b critical.Resource) int { return cmp.Compare(l.Busy[a], l.Busy[b]) })
-	if l.Busy[most] <= 0.5 {
+	busiest := slices.MaxFunc(resources, func(a, b critical.Resource) int { return cmp.Compare(l.Busy[a], l.Busy[b]) })
+	if l.Busy[busiest] <= 0.5 {
 		return ""
 	}
-	return " The busiest resource is " + string(most) + "."
+	return " The busiest resource is " + string(busiest) + "."
 }

@@ -12,16 +12,16 @@ import (
 	"quorumlab/internal/text/digits"
 )
 
-// usualShare is the share of the runs or jobs from which a part is not worth calling rare.
-const usualShare = 0.9
+// commonFraction is the share of the runs or jobs from which a part is not worth calling rare.
+const commonFraction = 0.9
 
-// mostClaims limits the parts that a paragraph names. The table of parts has all.
-const mostClaims = 2
+// maxClaims limits the parts that a paragraph names. The table of parts has all.
+const maxClaims = 2
 
 // partSentences say where the time of a finding goes.
 func (t *Table) partSentences(f *finding) (sentences []string) {
 	named := 0.0
-	for _, c := range f.claims[:min(len(f.claims), mostClaims)] {
+	for _, c := range f.claims[:min(len(f.claims), maxClaims)] {
 		if c.blamesFault() && !f.confirms(c) {
 			break // a smaller part would be taken for the whole story
 		}
@@ -45,7 +45,7 @@ func (t *Table) partSentence(f *finding, c claim) string {
 	if f.kind == ofCurve {
 		own, _, _ := t.settingsOfCurve(f)
 		name = "With " + own + ", it"
-	} else if more.Share < usualShare && m.hasBars() {
+	} else if more.Share < commonFraction && m.hasBars() {
 		name = "On average, " + name
 	}
 	switch {
@@ -95,7 +95,7 @@ func (t *Table) describePart(m Measure, part critical.Part, a, b *amount, runs i
 		remarks = append(remarks, fmt.Sprintf("%.3g in a row instead of %.3g", math.Round(10*a.Steps)/10, math.Round(10*b.Steps)/10))
 	}
 	switch {
-	case a.Share >= usualShare || a.Share == 0:
+	case a.Share >= commonFraction || a.Share == 0:
 	case m.quantile > 0:
 		remarks = append(remarks, fmt.Sprintf("seen in %s of the %s near it", percentText(a.Share), t.jobs()))
 	case m.isLatency:
@@ -126,11 +126,11 @@ func capitalised(text string) string {
 // whyWarnings suggests asking why, or says what has kept the study from answering that.
 func (t *Table) whyWarnings() []string {
 	s := t.plan.study
-	differs := slices.ContainsFunc(t.Rows, func(r Row) bool { return r.differs() && !r.Measure.isOwn })
+	differs := slices.ContainsFunc(t.Rows, func(r Row) bool { return r.differs() && !r.Measure.isCustom })
 	switch {
 	case s.Why && !t.investigated:
 		return []string{"Merged results have no control experiments, so they name no cause. To get one, run the study with a single value, and without --results."}
-	case s.Why && slices.ContainsFunc(s.Measure, func(m Measure) bool { return m.isOwn }):
+	case s.Why && slices.ContainsFunc(s.Measure, func(m Measure) bool { return m.isCustom }):
 		return append([]string{"A study can't say why for a MeasureFunc."}, t.obstacles...)
 	case s.Why || !differs:
 		return t.obstacles

@@ -23,8 +23,8 @@ func latenciesOf(o *observed, from time.Duration) map[int][]float64 {
 	return all
 }
 
-// answers returns the times of all answers, sorted.
-func answers(o *observed) (at []time.Duration) {
+// responses returns the times of all answers, sorted.
+func responses(o *observed) (at []time.Duration) {
 	for _, op := range o.Operations {
 		if op.Outcome == linearizability.OutcomeOK {
 			at = append(at, op.Ended)
@@ -34,9 +34,9 @@ func answers(o *observed) (at []time.Duration) {
 	return at
 }
 
-// firstAnswer returns the time of the first answer after a moment, or zero if there is none.
-func firstAnswer(o *observed, after time.Duration) time.Duration {
-	for _, at := range answers(o) {
+// firstResponse returns the time of the first answer after a moment, or zero if there is none.
+func firstResponse(o *observed, after time.Duration) time.Duration {
+	for _, at := range responses(o) {
 		if at > after {
 			return at
 		}

@@ -33,7 +33,7 @@ type bench struct {
 	// start, if set, decides when the clients start. It is called before the run.
 	start func(w *sim.World, clients func())
 	// done, if set, ends the measurement early. It gets the number of answers so far.
-	done func(answers int) bool
+	done func(responses int) bool
 	// prepare, if set, is called with the world before the run.
 	prepare func(w *sim.World)
 	// causes, if set, records the run.
@@ -72,8 +72,8 @@ const (
 	// ramp is how long before the measurement the clients start. Even a thousand of them then
 	// each have several answers.
 	ramp = 60 * time.Millisecond
-	// lookEvery is how often a bench asks whether it is done.
-	lookEvery = 10 * time.Millisecond
+	// pollInterval is how often a bench asks whether it is done.
+	pollInterval = 10 * time.Millisecond
 
 	keys       = 16
 	valueBytes = 100 // that clients write at a time
@@ -96,7 +96,7 @@ func closedLoops(sessions int, think time.Duration) (loads []lab.Load) {
 func (b bench) run(p lab.Protocol, seed uint64) (*observed, error) {
 	o := &observed{counter: newCounter(b.servers, b.warm, b.warm+b.span), span: b.span}
 	workload := lab.KeyValueWorkload(keys, false)
-	operations := b.operations(&o.answers)
+	operations := b.operations(&o.responses)
 	workload.Client = func() lab.Operations { return operations }
 	workload.Machine = func() rsm.StateMachine { return writeSink{} }
 	if b.machine != nil {
@@ -113,7 +113,7 @@ func (b bench) run(p lab.Protocol, seed uint64) (*observed, error) {
 		s.Faults = func(*rand.Rand, int) sim.Schedule { return nil }
 	}
 	r, err := lab.Measure(s, p, seed, func(w *sim.World) {
-		b.limit(w, &o.answers)
+		b.limit(w, &o.responses)
 		if b.counts {
 			o.counter.observe(w)
 		}
@@ -138,7 +138,7 @@ func (b bench) run(p lab.Protocol, seed uint64) (*observed, error) {
 }
 
 // limit starts the clients shortly before the measurement, and turns all machines off after it.
-func (b bench) limit(w *sim.World, answers *int) {
+func (b bench) limit(w *sim.World, responses *int) {
 	start := w.Begin(sim.Crash{Target: sim.Clients})
 	if b.start != nil {
 		b.start(w, start)
@@ -146,20 +146,20 @@ func (b bench) limit(w *sim.World, answers *int) {
 		w.At(max(b.warm-ramp, 0), start)
 	}
 	end := b.warm + b.span
-	var look func()
-	look = func() {
-		if w.Now() == end || b.done != nil && b.done(*answers) {
+	var poll func()
+	poll = func() {
+		if w.Now() == end || b.done != nil && b.done(*responses) {
 			w.Begin(sim.Crash{Target: sim.All + "+" + sim.Clients})
 			return
 		}
-		w.At(min(w.Now()+lookEvery, end), look)
+		w.At(min(w.Now()+pollInterval, end), poll)
 	}
-	w.At(b.warm, look)
+	w.At(b.warm, poll)
 }
 
 // operations returns what the clients do, and counts their answers. The commands are made once, because a
 // client needs thousands.
-func (b bench) operations(answers *int) lab.Operations {
+func (b bench) operations(responses *int) lab.Operations {
 	var all [keys]lab.Invocation
 	for i := range all {
 		key := "k" + strconv.Itoa(i)
@@ -168,7 +168,7 @@ func (b bench) operations(answers *int) lab.Operations {
 			all[i].Command, all[i].ReadOnly = rsm.Get(key), true
 		}
 		all[i].Output = func([]byte) (any, error) {
-			*answers++
+			*responses++
 			return nil, nil
 		}
 	}
@@ -192,11 +192,11 @@ type observed struct {
 	*lab.Result
 	*counter
 	span      time.Duration
-	answers   int       // to all clients
+	responses int       // to all clients
 	latencies []float64 // of operations answered during the measurement, sorted, in milliseconds
 }
 
-var errSilence = errors.New("no operation was answered")
+var errNoResponses = errors.New("no operation was answered")
 
 // commands is the number of answered commands.
 func (o *observed) commands() float64 { return float64(len(o.latencies)) }
@@ -233,7 +233,7 @@ func path(p lab.Protocol, seed uint64, b bench) (delays, writes float64, err err
 			return 0, 0, err
 		}
 		if len(o.latencies) == 0 {
-			return 0, 0, errSilence
+			return 0, 0, errNoResponses
 		}
 		waits[i] = o.quantile(0.5)
 	}

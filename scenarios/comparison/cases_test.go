@@ -37,7 +37,7 @@ func TestOutageOfFailOverIsTheGapOfItsRun(t *testing.T) {
 		o, err := crashBench(crashCases[crashFar], cause{}, watch).run(lab.Raft, seed)
 		require.NoError(t, err)
 		var longest time.Duration
-		times := answers(o)
+		times := responses(o)
 		for i, next := range times[1:] {
 			longest = max(longest, next-times[i])
 		}

@@ -12,23 +12,23 @@ import (
 )
 
 // curveOf returns a metric of a protocol with its intervals. Each case is at one of the places.
-func (t *Table) curveOf(metric string, protocol int, cases []string, places []float64) plots.Curve {
+func (t *Table) curveOf(metric string, protocol int, cases []string, xs []float64) plots.Curve {
 	curve := plots.Curve{Name: t.Protocols[protocol], Style: plots.Marked}
 	for i, which := range cases {
 		e := t.estimate(which, metric, protocol)
-		curve.Points = append(curve.Points, plots.Point{X: places[i], Y: t.Mean(which, metric, protocol)})
-		curve.Band = append(curve.Band, plots.Range{X: places[i], Low: e.Low, High: e.High})
+		curve.Points = append(curve.Points, plots.Point{X: xs[i], Y: t.Mean(which, metric, protocol)})
+		curve.Band = append(curve.Band, plots.Range{X: xs[i], Low: e.Low, High: e.High})
 	}
 	return curve
 }
 
 // chartByNumber draws a metric over the numbers in the names of the cases, such as 5 in "n=5".
 func (t *Table) chartByNumber(x, y plots.Axis, kind numberedCases, metric string) plots.Chart {
-	places, cases := kind.among(t.Aspect.Cases)
-	x.Ticks = places
+	xs, cases := kind.among(t.Aspect.Cases)
+	x.Ticks = xs
 	chart := plots.Chart{X: x, Y: y}
 	for i := range t.Protocols {
-		chart.Curves = append(chart.Curves, t.curveOf(metric, i, cases, places))
+		chart.Curves = append(chart.Curves, t.curveOf(metric, i, cases, xs))
 	}
 	return chart
 }
@@ -36,16 +36,16 @@ func (t *Table) chartByNumber(x, y plots.Axis, kind numberedCases, metric string
 // chartByName draws a metric for each case that has it.
 func (t *Table) chartByName(xLabel, yLabel, metric string) plots.Chart {
 	var cases []string
-	var places []float64
+	var xs []float64
 	for _, which := range t.Aspect.Cases {
 		if t.has(0, which, metric) || t.has(1, which, metric) {
-			places = append(places, float64(len(cases)))
+			xs = append(xs, float64(len(cases)))
 			cases = append(cases, which)
 		}
 	}
 	chart := plots.Chart{X: plots.Axis{Label: xLabel, Names: cases}, Y: plots.Axis{Label: yLabel}}
 	for i := range t.Protocols {
-		curve := t.curveOf(metric, i, cases, places)
+		curve := t.curveOf(metric, i, cases, xs)
 		curve.Style = plots.Bars
 		chart.Curves = append(chart.Curves, curve)
 	}
@@ -61,13 +61,13 @@ func (t *Table) slide(name string, cases, metrics []string, charts ...plots.Char
 }
 
 func (t *Table) newSlide(title string, charts ...plots.Chart) *plots.Figure {
-	fewest, most := t.Aspect.Trials, 0
+	minTrials, maxTrials := t.Aspect.Trials, 0
 	for _, which := range t.Aspect.Cases {
-		fewest, most = min(fewest, t.Aspect.trials(which)), max(most, t.Aspect.trials(which))
+		minTrials, maxTrials = min(minTrials, t.Aspect.trials(which)), max(maxTrials, t.Aspect.trials(which))
 	}
-	seeds := names.Count(most, "seed")
-	if fewest < most {
-		seeds = fmt.Sprintf("%d to %s", fewest, seeds)
+	seeds := names.Count(maxTrials, "seed")
+	if minTrials < maxTrials {
+		seeds = fmt.Sprintf("%d to %s", minTrials, seeds)
 	}
 	f := plots.Slide(title, charts...)
 	if slices.ContainsFunc(charts, hasIntervals) {
@@ -125,14 +125,14 @@ func (t *Table) finding(cases, metrics []string) (title, cause string) {
 	if last := len(labels) - 1; last > 0 {
 		what = strings.Join(labels[:last], ", ") + " and " + labels[last]
 	}
-	switch alike, open := counts[study.Alike], counts[study.Undecided]; {
+	switch equivalent, inconclusive := counts[study.Alike], counts[study.Undecided]; {
 	case len(different) > 0:
-	case alike == 0:
+	case equivalent == 0:
 		return fmt.Sprintf("It is undecided whether %s differ in %s", pair, what), ""
-	case open == 0:
+	case inconclusive == 0:
 		return fmt.Sprintf("%s are alike in %s", pair, what), ""
 	default:
-		return fmt.Sprintf("%s are alike in %d of %d measurements of %s, and the others are undecided", pair, alike, alike+open, what), ""
+		return fmt.Sprintf("%s are alike in %d of %d measurements of %s, and the others are undecided", pair, equivalent, equivalent+inconclusive, what), ""
 	}
 	f := slices.MaxFunc(different, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(min(len(a.Why), 1), min(len(b.Why), 1)), cmp.Compare(a.gap, b.gap))

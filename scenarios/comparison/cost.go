@@ -57,7 +57,7 @@ func measureCost(p lab.Protocol, at trial) (numbers, error) {
 		return numbers{"messages per second": float64(o.messages) / o.span.Seconds()}, nil
 	}
 	if o.commands() == 0 {
-		return nil, errSilence
+		return nil, errNoResponses
 	}
 	measured := perCommand(o)
 	measured["latency"] = o.quantile(0.5)

@@ -18,7 +18,7 @@ type counter struct {
 	bytes      int   // of these messages
 	handled    []int // messages that each server received, including those of clients
 	syncs      int   // that succeeded
-	refused    int   // messages that were rejected because entries were missing
+	rejected   int   // messages that were rejected because entries were missing
 	copies     int   // entries in these messages
 	heartbeats int   // messages of leaders without entries
 
@@ -54,7 +54,7 @@ func (c *counter) Observe(e *sim.Event) {
 			c.heartbeats++
 		}
 		if content.Rejection {
-			c.refused++
+			c.rejected++
 		}
 	case e.Kind == sim.Delivered && c.server(e.Machine):
 		c.handled[e.Machine-1]++

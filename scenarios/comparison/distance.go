@@ -65,7 +65,7 @@ func roundTripsOf(which string) (trips []sim.RoundTrip, each float64, err error)
 
 // measureDistance measures from the start of the run, to include the first election.
 func measureDistance(p lab.Protocol, at trial) (numbers, error) {
-	const longest = 30 * time.Second
+	const maxDuration = 30 * time.Second
 	trips, trip, err := roundTripsOf(at.which)
 	if err != nil {
 		return nil, err
@@ -75,15 +75,15 @@ func measureDistance(p lab.Protocol, at trial) (numbers, error) {
 		Latency: sim.LogNormal(100*time.Microsecond, 0.3),
 		Regions: sim.Regions{Servers: cloud.Regions(), RoundTrips: trips},
 	}
-	watch := &elections{servers: 5, until: longest, keepsSent: true}
-	b := bench{servers: 5, world: world, warm: 0, span: longest, prepare: watch.observe}
-	b.done = func(answers int) bool { return answers >= 200 }
+	watch := &elections{servers: 5, until: maxDuration, keepsSent: true}
+	b := bench{servers: 5, world: world, warm: 0, span: maxDuration, prepare: watch.observe}
+	b.done = func(responses int) bool { return responses >= 200 }
 	// In some protocols, an earlier request would start the election.
 	b.start = func(_ *sim.World, clients func()) {
 		watch.onCandidate = func(first sending) {
 			clients()
 			if at.without == splitVotes {
-				watch.silenceRivals(first)
+				watch.silenceCompetitors(first)
 			}
 		}
 	}
@@ -101,7 +101,7 @@ func measureDistance(p lab.Protocol, at trial) (numbers, error) {
 	if n := len(o.Leaders); n > 0 {
 		measured["round trip to a majority"] = toMajority(world.Network.Regions, int(o.Leaders[n-1].Leader))
 	}
-	late := latenciesOf(o, firstAnswer(o, 0)) // without those that waited for the election
+	late := latenciesOf(o, firstResponse(o, 0)) // without those that waited for the election
 	best := -1.0
 	served := 0
 	for client := 1; client <= 5; client++ {
@@ -121,7 +121,7 @@ func measureDistance(p lab.Protocol, at trial) (numbers, error) {
 		}
 	}
 	if len(o.latencies) > 0 {
-		measured["first answer"] = milliseconds(firstAnswer(o, 0))
+		measured["first answer"] = milliseconds(firstResponse(o, 0))
 	}
 	return measured, nil
 }

@@ -36,21 +36,21 @@ func (e *elections) observe(w *sim.World) {
 	e.world = w
 	e.behind = make(map[node.ID]bool)
 	e.terms = make(map[node.ID]uint64)
-	w.Observe(sim.ObserverFunc(e.look), sim.Sent)
+	w.Observe(sim.ObserverFunc(e.onEvent), sim.Sent)
 }
 
-func (e *elections) look(event *sim.Event) {
+func (e *elections) onEvent(event *sim.Event) {
 	if int(event.Machine) > e.servers {
 		return
 	}
 	if event.Kind == sim.Sent && int(event.Peer) <= e.servers {
-		e.lookAtMessage(event)
+		e.onMessage(event)
 	}
-	e.lookAtLeader(event.At, event.Machine)
+	e.checkLeader(event.At, event.Machine)
 }
 
-// lookAtMessage handles a message between servers.
-func (e *elections) lookAtMessage(event *sim.Event) {
+// onMessage handles a message between servers.
+func (e *elections) onMessage(event *sim.Event) {
 	kept, candidacy := e.keepsSent && event.At >= e.from, contentOf(event.Message).Candidacy
 	if !kept && !candidacy {
 		return
@@ -60,12 +60,12 @@ func (e *elections) lookAtMessage(event *sim.Event) {
 		e.sent = append(e.sent, s)
 	}
 	if candidacy {
-		e.lookAtCandidate(s)
+		e.onCandidacy(s)
 	}
 }
 
-func (e *elections) lookAtCandidate(s sending) {
-	e.behind[s.from] = e.lacks(s.from)
+func (e *elections) onCandidacy(s sending) {
+	e.behind[s.from] = e.missesCommitted(s.from)
 	if s.at <= e.from || s.at > e.until {
 		return
 	}
@@ -76,9 +76,9 @@ func (e *elections) lookAtCandidate(s sending) {
 	}
 }
 
-// lookAtLeader counts a new leader with missing entries. New leaders send messages at once, so none is
+// checkLeader counts a new leader with missing entries. New leaders send messages at once, so none is
 // overlooked.
-func (e *elections) lookAtLeader(at time.Duration, id node.ID) {
+func (e *elections) checkLeader(at time.Duration, id node.ID) {
 	leader, ok := e.world.Handler(id).(node.Leader)
 	if !ok {
 		return
@@ -91,8 +91,8 @@ func (e *elections) lookAtLeader(at time.Duration, id node.ID) {
 	}
 }
 
-// silenceRivals drops the first calls for votes of all servers but one.
-func (e *elections) silenceRivals(first sending) {
+// silenceCompetitors drops the first calls for votes of all servers but one.
+func (e *elections) silenceCompetitors(first sending) {
 	for id := node.ID(1); int(id) <= e.servers; id++ {
 		if id != first.from {
 			e.world.Begin(sim.Filter{Types: first.what.Name(), From: sim.Machine(id), Drop: 1})
@@ -100,8 +100,8 @@ func (e *elections) silenceRivals(first sending) {
 	}
 }
 
-// lacks reports whether another server knows of a committed entry that this one does not have.
-func (e *elections) lacks(id node.ID) bool {
+// missesCommitted reports whether another server knows of a committed entry that this one does not have.
+func (e *elections) missesCommitted(id node.ID) bool {
 	held := e.status(id).Last
 	for other := node.ID(1); int(other) <= e.servers; other++ {
 		if e.status(other).Committed > held {

@@ -43,15 +43,15 @@ type experiment struct {
 	cases  []string
 }
 
-// ours reports whether the table compares Raft and Paxos, which the experiments are about.
-func (t *Table) ours() bool {
+// comparesRaftAndPaxos reports whether the table compares Raft and Paxos, which the experiments are about.
+func (t *Table) comparesRaftAndPaxos() bool {
 	return slices.Contains(t.Protocols, lab.Raft.Family) && slices.Contains(t.Protocols, lab.Paxos.Family)
 }
 
 // controls returns the causes that controls remove, for a case and a protocol.
 func (t *Table) controls(which, protocol string) (all []cause) {
 	for _, e := range t.Aspect.experiments {
-		if t.ours() && e.worse == protocol && slices.Contains(e.cases, which) {
+		if t.comparesRaftAndPaxos() && e.worse == protocol && slices.Contains(e.cases, which) {
 			all = append(all, e.cause)
 		}
 	}
@@ -72,8 +72,8 @@ func (t *Table) confirm(f *Finding, which, metric string) bool {
 		f.When = e.when
 		f.Why = sentence(e.why)
 		f.Source = paper + ", " + e.section
-		f.Shares[f.Better], f.Shares[worse] = share(good, largest), share(bad, largest)
-		f.Control.Name, f.Control.Share = e.worse+e.without, share(control, largest)
+		f.Shares[f.Better], f.Shares[worse] = percentOf(good, largest), percentOf(bad, largest)
+		f.Control.Name, f.Control.Share = e.worse+e.without, percentOf(control, largest)
 		f.Control.Value = amount(control, 2, t.Aspect.metric(metric).Unit)
 		return true
 	}

@@ -88,15 +88,15 @@ func crashBench(c crashCase, without cause, watch *elections) bench {
 			return sim.Schedule{sim.Crash{Span: sim.Span{Start: sim.Duration(crash)}, Target: sim.Leader}}
 		},
 		prepare: watch.observe,
-		done: func(answers int) bool {
+		done: func(responses int) bool {
 			if watch.world.Leader() == 0 {
-				leaderless = answers
+				leaderless = responses
 			}
-			return answers > leaderless
+			return responses > leaderless
 		},
 	}
 	if without == splitVotes {
-		watch.onCandidate = watch.silenceRivals
+		watch.onCandidate = watch.silenceCompetitors
 	}
 	clientsFrom := crash - ramp
 	switch {
@@ -144,7 +144,7 @@ func measureFailOver(p lab.Protocol, at trial) (numbers, error) {
 		return numbers{}, nil // there was no leader to crash, or there is no new one yet
 	}
 	stood, leader := watch.candidacies[0].at, o.Leaders[next]
-	back := firstAnswer(o, leader.At)
+	back := firstResponse(o, leader.At)
 	if back == 0 {
 		return numbers{}, nil
 	}

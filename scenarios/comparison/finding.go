@@ -58,7 +58,7 @@ func (t *Table) contrast(which string, r result) (Finding, study.Verdict) {
 		return Finding{}, study.Undecided
 	}
 	m := t.Aspect.metric(r.metric)
-	f := Finding{Table: t, What: m.label() + " " + t.Aspect.where(which), Shares: [2]int{share(a, max(a, b)), share(b, max(a, b))}}
+	f := Finding{Table: t, What: m.label() + " " + t.Aspect.where(which), Shares: [2]int{percentOf(a, max(a, b)), percentOf(b, max(a, b))}}
 	if a != b && (b > a) == r.high {
 		f.Better = 1
 	}
@@ -71,8 +71,8 @@ func (t *Table) contrast(which string, r result) (Finding, study.Verdict) {
 	return f, verdict
 }
 
-// share returns a number in percent of the largest one.
-func share(v, largest float64) int {
+// percentOf returns a number in percent of the largest one.
+func percentOf(v, largest float64) int {
 	if largest == 0 {
 		return 0
 	}

@@ -55,14 +55,14 @@ func (b bench) busy(p lab.Protocol, seed uint64) (numbers, error) {
 		return nil, err
 	}
 	if o.commands() == 0 {
-		return nil, errSilence
+		return nil, errNoResponses
 	}
 	measured := perCommand(o)
 	measured["throughput"] = o.commands() / o.span.Seconds()
 	measured["p50"], measured["p99"] = o.quantile(0.5), o.quantile(0.99)
 	measured["busiest server"] = 100 * o.busiest() * handlingTime.Seconds() / o.span.Seconds()
 	measured["handled per command"] = o.busiest() / o.commands()
-	measured["refusals per command"] = float64(o.refused) / o.commands()
+	measured["refusals per command"] = float64(o.rejected) / o.commands()
 	measured["copies sent per command"] = float64(o.copies) / o.commands()
 	return measured, nil
 }

@@ -28,7 +28,7 @@ func plainAspect(a Aspect) Aspect {
 // ours, which may not have them.
 func (t *Table) options() string {
 	switch {
-	case !t.ours():
+	case !t.comparesRaftAndPaxos():
 		return ""
 	case t.plain:
 		return "Options: equal terms, with batching on. PreVote, CheckQuorum, back-off, pipelining and parallel writes are off."

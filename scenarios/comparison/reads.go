@@ -49,7 +49,7 @@ func measureReads(p lab.Protocol, at trial) (numbers, error) {
 		return nil, err
 	}
 	if o.commands() == 0 {
-		return nil, errSilence
+		return nil, errNoResponses
 	}
 	measured := numbers{
 		"latency":                  o.quantile(0.5),
@@ -70,9 +70,9 @@ func explainReads(t *Table) []string {
 	return all
 }
 
-// ends returns the read methods with the lowest and the highest latency. ok is false if
+// extremes returns the read methods with the lowest and the highest latency. ok is false if
 // they differ by next to nothing.
-func (t *Table) ends(protocol int) (best, worst string, ok bool) {
+func (t *Table) extremes(protocol int) (best, worst string, ok bool) {
 	latency := func(which string) float64 { return t.Mean(which, "latency", protocol) }
 	byLatency := func(a, b string) int { return cmp.Compare(latency(a), latency(b)) }
 	best, worst = slices.MinFunc(t.Aspect.Cases, byLatency), slices.MaxFunc(t.Aspect.Cases, byLatency)
@@ -84,7 +84,7 @@ func (t *Table) fastest(protocol int) string {
 	if len(t.Aspect.Cases) == 0 {
 		return ""
 	}
-	best, worst, ok := t.ends(protocol)
+	best, worst, ok := t.extremes(protocol)
 	if !ok {
 		return ""
 	}

@@ -102,18 +102,18 @@ type restartTrial struct {
 	servers  int
 	down, up time.Duration
 
-	world    *sim.World
-	server   node.ID
-	machines []*tally      // in order of creation
-	first    int           // index in machines of the state machine after the restart
-	most     int           // commands applied by any server
-	had      int           // the same when the server crashed
-	missed   int           // commands applied by others while it was down
-	fresh    time.Duration // when it applied the first of these
-	caughtUp time.Duration
-	messages int
-	bytes    int
-	curve    []plots.Point // commands behind over milliseconds since the restart
+	world          *sim.World
+	server         node.ID
+	machines       []*tally      // in order of creation
+	first          int           // index in machines of the state machine after the restart
+	maxApplied     int           // commands applied by any server
+	appliedAtCrash int           // the same when the server crashed
+	missed         int           // commands applied by others while it was down
+	fresh          time.Duration // when it applied the first of these
+	caughtUp       time.Duration
+	messages       int
+	bytes          int
+	curve          []plots.Point // commands behind over milliseconds since the restart
 }
 
 // prepare crashes and restarts a follower.
@@ -125,14 +125,14 @@ func (r *restartTrial) prepare(w *sim.World) {
 			return
 		}
 		r.server = 1 + leader%node.ID(r.servers)
-		r.had = r.most
+		r.appliedAtCrash = r.maxApplied
 		w.Crash(r.server)
 	})
 	w.At(r.up, func() {
 		if r.server != 0 {
 			r.first = len(r.machines)
-			r.missed = r.most - r.had
-			r.curve = []plots.Point{{Y: float64(r.most)}}
+			r.missed = r.maxApplied - r.appliedAtCrash
+			r.curve = []plots.Point{{Y: float64(r.maxApplied)}}
 			w.Restart(r.server)
 		}
 	})
@@ -146,12 +146,12 @@ func (r *restartTrial) prepare(w *sim.World) {
 
 // done reports whether the server has caught up, and everything is over that drawRecovery draws.
 func (r *restartTrial) done(int) bool {
-	return r.caughtUp > 0 && r.world.Now() >= r.up+longestDrawn*time.Millisecond
+	return r.caughtUp > 0 && r.world.Now() >= r.up+maxPlottedTime*time.Millisecond
 }
 
 // machine returns a state machine that counts commands.
 func (r *restartTrial) machine() rsm.StateMachine {
-	m := &tally{StateMachine: rsm.NewKeyValue(), run: r, place: len(r.machines)}
+	m := &tally{StateMachine: rsm.NewKeyValue(), run: r, index: len(r.machines)}
 	r.machines = append(r.machines, m)
 	return m
 }
@@ -161,48 +161,48 @@ func (r *restartTrial) machine() rsm.StateMachine {
 type tally struct {
 	rsm.StateMachine
 	run     *restartTrial
-	place   int
+	index   int
 	applied int
 }
 
 // Apply implements rsm.StateMachine.
-func (m *tally) Apply(command []byte) []byte {
-	m.applied++
-	m.look()
-	return m.StateMachine.Apply(command)
+func (t *tally) Apply(command []byte) []byte {
+	t.applied++
+	t.recordProgress()
+	return t.StateMachine.Apply(command)
 }
 
 // Snapshot implements rsm.StateMachine.
-func (m *tally) Snapshot() []byte {
-	return append(binary.BigEndian.AppendUint64(nil, uint64(m.applied)), m.StateMachine.Snapshot()...)
+func (t *tally) Snapshot() []byte {
+	return append(binary.BigEndian.AppendUint64(nil, uint64(t.applied)), t.StateMachine.Snapshot()...)
 }
 
 // Restore implements rsm.StateMachine.
-func (m *tally) Restore(snapshot []byte) error {
+func (t *tally) Restore(snapshot []byte) error {
 	if len(snapshot) < 8 {
 		return errors.New("a tally needs eight bytes")
 	}
-	if err := m.StateMachine.Restore(snapshot[8:]); err != nil {
+	if err := t.StateMachine.Restore(snapshot[8:]); err != nil {
 		return err
 	}
-	m.applied = int(binary.BigEndian.Uint64(snapshot))
-	m.look()
+	t.applied = int(binary.BigEndian.Uint64(snapshot))
+	t.recordProgress()
 	return nil
 }
 
-// look records the progress of the restarted server.
-func (m *tally) look() {
-	r := m.run
-	r.most = max(r.most, m.applied)
-	if r.first == 0 || m.place != r.first {
+// recordProgress records the progress of the restarted server.
+func (t *tally) recordProgress() {
+	r := t.run
+	r.maxApplied = max(r.maxApplied, t.applied)
+	if r.first == 0 || t.index != r.first {
 		return
 	}
 	now := r.world.Now()
-	r.curve = append(r.curve, plots.Point{X: milliseconds(now - r.up), Y: float64(r.most - m.applied)})
-	if r.fresh == 0 && m.applied > r.had {
+	r.curve = append(r.curve, plots.Point{X: milliseconds(now - r.up), Y: float64(r.maxApplied - t.applied)})
+	if r.fresh == 0 && t.applied > r.appliedAtCrash {
 		r.fresh = now
 	}
-	if r.caughtUp == 0 && m.applied >= r.most-caughtUpLag {
+	if r.caughtUp == 0 && t.applied >= r.maxApplied-caughtUpLag {
 		r.caughtUp = now
 	}
 }
@@ -224,13 +224,13 @@ func drawRecovery(t *Table) []Picture {
 	return []Picture{t.slide("compare-recovery", t.Aspect.Cases, []string{"catching up"}, charts...)}
 }
 
-// longestDrawn is the drawn time after the restart, in milliseconds.
-const longestDrawn = 80
+// maxPlottedTime is the drawn time after the restart, in milliseconds.
+const maxPlottedTime = 80
 
-// thin keeps at most two points in each tenth of a millisecond, up to longestDrawn.
+// thin keeps at most two points in each tenth of a millisecond, up to maxPlottedTime.
 func thin(curve []plots.Point) (kept []plots.Point) {
 	for _, p := range curve {
-		if p.X > longestDrawn {
+		if p.X > maxPlottedTime {
 			break
 		}
 		if n := len(kept); n > 1 && p.X-kept[n-2].X < 0.1 {

@@ -36,7 +36,7 @@ func (r *Report) Summary() Summary {
 	s := Summary{Protocols: []string{}, Alike: []Finding{}, Advice: []Finding{}, Others: []Finding{}, Limits: limits}
 	total := outcomes{counts: make(map[study.Verdict]int)}
 	for _, t := range r.Tables {
-		if !t.ours() {
+		if !t.comparesRaftAndPaxos() {
 			s.Limits = "Limits: one implementation of each protocol, simulated. Their options may differ."
 		}
 		s.Options = t.options()
@@ -57,15 +57,15 @@ func (r *Report) Summary() Summary {
 }
 
 // result says in how many measurements the protocols are alike.
-func (t outcomes) result(protocols []string) string {
-	all := t.counts[study.Alike] + t.counts[study.Undecided] + t.counts[study.Different]
+func (o outcomes) result(protocols []string) string {
+	all := o.counts[study.Alike] + o.counts[study.Undecided] + o.counts[study.Different]
 	if all == 0 {
 		return "Nothing could be measured."
 	}
 	text := fmt.Sprintf("%s and %s are within %.0f %% of each other in %d of %d measurements.",
-		protocols[0], protocols[1], 100*study.DefaultMargin, t.counts[study.Alike], all)
-	if t.counts[study.Undecided] > 0 {
-		text += fmt.Sprintf(" They differ in %d, and the trials can't decide %d.", t.counts[study.Different], t.counts[study.Undecided])
+		protocols[0], protocols[1], 100*study.DefaultMargin, o.counts[study.Alike], all)
+	if o.counts[study.Undecided] > 0 {
+		text += fmt.Sprintf(" They differ in %d, and the trials can't decide %d.", o.counts[study.Different], o.counts[study.Undecided])
 	}
 	return text
 }
@@ -89,7 +89,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 		lines[last] = fmt.Sprintf("%-*s%*s%*s", summaryColumns-2*valueColumns, lines[last], valueColumns, values[0], valueColumns, values[1])
 		b.WriteString(strings.TrimRight(strings.Join(lines, "\n"), " ") + "\n")
 	}
-	say := func(text string) {
+	writeText := func(text string) {
 		b.WriteString(strings.Join(wrap.Indented(text, indentation(text), summaryColumns), "\n") + "\n")
 	}
 	section := func(heading string, findings []Finding) {
@@ -98,7 +98,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 			row(heading, [2]string(s.Protocols))
 		}
 	}
-	say(s.Result)
+	writeText(s.Result)
 	section("Alike, for example", s.Alike)
 	for _, f := range s.Alike {
 		row("  "+f.What, f.Values)
@@ -106,8 +106,8 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	section("Differences that follow from the protocols", s.Advice)
 	for i, f := range s.Advice {
 		if i == 0 || f.When != s.Advice[i-1].When {
-			say("  Prefer " + s.Protocols[f.Better] + " when " + f.When + ".")
-			say("  " + strings.TrimSuffix(f.Why, ".") + " (" + f.Source + ").")
+			writeText("  Prefer " + s.Protocols[f.Better] + " when " + f.When + ".")
+			writeText("  " + strings.TrimSuffix(f.Why, ".") + " (" + f.Source + ").")
 		}
 		row("    "+f.What+" ("+f.Extent+")", f.Values)
 		var control [2]string
@@ -120,9 +120,9 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	}
 	b.WriteString("\n")
 	if s.Options != "" {
-		say(s.Options)
+		writeText(s.Options)
 	}
-	say(s.Limits)
+	writeText(s.Limits)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -76,8 +76,8 @@ type gate struct {
 	last          *candidacy               // shared by the cluster
 	cluster       map[node.ID]node.Handler // the last start of each server
 	transfer      pausedTransfer
-	refusal       refusal
-	answers       orderedAnswers
+	rejection     rejection
+	replies       orderedReplies
 }
 
 // around returns the handler whose events pass the gate. It keeps all other methods of the server.
@@ -136,7 +136,7 @@ func (g *gate) receive(from node.ID, m node.Message) {
 // Send implements node.Env.
 func (g *gate) Send(to node.ID, m node.Message) {
 	if accepted, ok := m.(paxos.Accepted); ok && g.rules&NoHoles != 0 {
-		g.answerInOrder(accepted)
+		g.replyInOrder(accepted)
 		return
 	}
 	if !g.withholds(m) {

@@ -9,8 +9,8 @@ import (
 	"quorumlab/paxos"
 )
 
-// orderedAnswers holds back each Accepted that lies behind a hole.
-type orderedAnswers struct {
+// orderedReplies holds back each Accepted that lies behind a hole.
+type orderedReplies struct {
 	ballot    paxos.Ballot
 	chosen    paxos.Slot
 	complete  paxos.Slot // the acceptor has all slots up to here
@@ -18,8 +18,8 @@ type orderedAnswers struct {
 	heldSince time.Duration // when it last answered, or began to hold back
 }
 
-func (g *gate) answerInOrder(accepted paxos.Accepted) {
-	o := &g.answers
+func (g *gate) replyInOrder(accepted paxos.Accepted) {
+	o := &g.replies
 	if accepted.Ballot != o.ballot {
 		o.ballot = accepted.Ballot
 		o.complete = o.chosen
@@ -30,29 +30,29 @@ func (g *gate) answerInOrder(accepted paxos.Accepted) {
 	}
 	o.held = append(o.held, accepted)
 	slices.SortStableFunc(o.held, func(a, b paxos.Accepted) int { return cmp.Compare(a.First, b.First) })
-	g.releaseAnswers()
+	g.releaseReplies()
 }
 
 // closeHoles is called after the acceptor has handled a message.
 func (g *gate) closeHoles(m node.Message) {
-	o := &g.answers
+	o := &g.replies
 	o.chosen = paxos.Slot(g.server.Status().Committed)
 	o.complete = max(o.complete, o.chosen)
 	if accept, ok := m.(paxos.Accept); ok && g.waitedLikeRaft() {
 		o.complete = max(o.complete, accept.Chosen)
 	}
-	g.releaseAnswers()
+	g.releaseReplies()
 }
 
 // waitedLikeRaft reports whether a follower of Raft would have asked for the lost message by now. An
 // acceptor is in no hurry to get a value that is chosen. Without this limit, the control would keep it
 // silent until the next heartbeat, and so for longer than any follower.
 func (g *gate) waitedLikeRaft() bool {
-	return len(g.answers.held) >= 3 && g.Now()-g.answers.heldSince > 5*time.Millisecond
+	return len(g.replies.held) >= 3 && g.Now()-g.replies.heldSince > 5*time.Millisecond
 }
 
-func (g *gate) releaseAnswers() {
-	o := &g.answers
+func (g *gate) releaseReplies() {
+	o := &g.replies
 	for len(o.held) > 0 && o.held[0].First <= o.complete+1 {
 		m := o.held[0]
 		o.held = o.held[1:]

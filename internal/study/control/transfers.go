@@ -58,9 +58,9 @@ func (g *gate) continueTransfer() {
 		return
 	}
 	isOver := g.Now() >= t.until || g.server.Status().Role != node.LeaderRole
-	if asked := t.request; asked != nil && (isOver || g.hasAllCommands(asked.message.(rsm.TransferLeadership).To)) {
+	if request := t.request; request != nil && (isOver || g.hasAllCommands(request.message.(rsm.TransferLeadership).To)) {
 		t.request = nil
-		g.server.Receive(asked.from, asked.message)
+		g.server.Receive(request.from, request.message)
 	}
 	if !isOver {
 		return

@@ -262,7 +262,7 @@ func (r *Run) whyFailed(election failedElection) (part Part, detail string) {
 	reached := make(map[node.ID]bool)      // the candidates, and the servers that they have reached
 	candidates := make(map[uint64]node.ID) // by term
 	hasPreVotes := false
-	hasRivals := false
+	hasCompetitors := false
 	for _, m := range r.sentIn(served.Span{Start: election.Start, End: election.End - 1}) {
 		if !m.candidacy || r.candidacies.retries[m.cause] {
 			continue
@@ -274,8 +274,8 @@ func (r *Run) whyFailed(election failedElection) (part Part, detail string) {
 		if term, known := terms[m.from]; known && term != m.term {
 			return FailedElections, timedOut
 		}
-		rival := candidates[m.term]
-		hasRivals = hasRivals || m.term != 0 && rival != 0 && rival != m.from
+		competitor := candidates[m.term]
+		hasCompetitors = hasCompetitors || m.term != 0 && competitor != 0 && competitor != m.from
 		candidates[m.term] = m.from
 		terms[m.from] = m.term
 		reached[m.from] = true
@@ -288,7 +288,7 @@ func (r *Run) whyFailed(election failedElection) (part Part, detail string) {
 		return FailedElections, timedOut
 	case len(candidates) > 0 && 2*len(reached) <= len(r.servers):
 		return FailedElections, "ones that reached no majority"
-	case hasRivals:
+	case hasCompetitors:
 		return SplitVotes, ""
 	case len(candidates) > 0 && candidates[0] == 0:
 		return FailedElections, "ones of a single candidate"

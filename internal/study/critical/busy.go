@@ -94,7 +94,7 @@ func (r *Run) busyTimes(period served.Span) map[unit]time.Duration {
 
 // neededMachines returns those that are on more than a few paths.
 func neededMachines(paths []Path) map[node.ID]bool {
-	const fewest = 0.02
+	const minFraction = 0.02
 	visits := make(map[node.ID]int)
 	for _, p := range paths {
 		for _, s := range p.Steps {
@@ -105,7 +105,7 @@ func neededMachines(paths []Path) map[node.ID]bool {
 	}
 	needed := make(map[node.ID]bool)
 	for id, n := range visits {
-		if !isServer(id) || float64(n) >= fewest*float64(len(paths)) {
+		if !isServer(id) || float64(n) >= minFraction*float64(len(paths)) {
 			needed[id] = true
 		}
 	}

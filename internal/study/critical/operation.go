@@ -64,7 +64,7 @@ func (r *Run) contactsOf(j served.Job, client node.ID) []contact {
 		id := r.messageOf(&r.calls[c]).request
 		contacts := r.exchanges[id]
 		if id == 0 {
-			contacts = r.ownContacts(contacts, client, j.Span)
+			contacts = r.customContacts(contacts, client, j.Span)
 		}
 		answer := slices.IndexFunc(contacts, func(k contact) bool { return k.call == c && k.message.to == client })
 		if answer > 0 && r.calls[contacts[0].call].at == j.Start {
@@ -88,9 +88,9 @@ func withoutStaleRedirects(contacts []contact) []contact {
 	return awaited
 }
 
-// ownContacts finds the messages of a client with a protocol of its own, which don't say to which request
+// customContacts finds the messages of a client with a protocol of its own, which don't say to which request
 // they belong. It takes all that the client has sent or received during a job, from its first try on.
-func (r *Run) ownContacts(all []contact, client node.ID, job served.Span) (own []contact) {
+func (r *Run) customContacts(all []contact, client node.ID, job served.Span) (own []contact) {
 	first, _ := slices.BinarySearchFunc(all, r.firstCallAt(job.Start), func(k contact, c index) int { return int(k.call - c) })
 	for _, k := range all[first:] {
 		if r.calls[k.call].at > job.End {

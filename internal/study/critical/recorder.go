@@ -22,15 +22,15 @@ const none index = -1
 
 // call is a call of a handler.
 type call struct {
-	machine node.ID
-	event   sim.Kind // Delivered, Expired, Synced or Started
-	leads   bool     // before the call
-	answers bool     // it sends a client the outcome of a request
-	delayed bool     // its timer had a delay, and didn't just collect a batch
-	cause   index
-	before  index  // the previous call of its machine
-	name    nameID // of its message or timer
-	message uint64 // the ID, or zero
+	machine  node.ID
+	event    sim.Kind // Delivered, Expired, Synced or Started
+	leads    bool     // before the call
+	responds bool     // it sends a client the outcome of a request
+	delayed  bool     // its timer had a delay, and didn't just collect a batch
+	cause    index
+	before   index  // the previous call of its machine
+	name     nameID // of its message or timer
+	message  uint64 // the ID, or zero
 
 	began   time.Duration // a sync: when the disk was done with the earlier ones
 	ready   time.Duration // the message arrived, the timer expired, or the sync ended
@@ -113,10 +113,10 @@ type Recorder struct {
 	servers  []machine // by ID - 1
 	clients  []machine
 	requests map[requestID]int32
-	// lostAnswers has the numbers of the requests whose answers were dropped.
-	lostAnswers map[int32]bool
-	lostReplies map[int32][]loss // by request, including redirects
-	cuts        map[clientLink][]served.Span
+	// lostResponses has the numbers of the requests whose answers were dropped.
+	lostResponses map[int32]bool
+	lostReplies   map[int32][]loss // by request, including redirects
+	cuts          map[clientLink][]served.Span
 
 	names  []string
 	byName map[string]nameID
@@ -131,12 +131,12 @@ type messageType struct {
 // Record begins to record a world that has not run yet. That doesn't change its run.
 func Record(w *sim.World) *Recorder {
 	r := &Recorder{
-		world:       w,
-		lostAnswers: make(map[int32]bool),
-		lostReplies: make(map[int32][]loss),
-		cuts:        make(map[clientLink][]served.Span),
-		names:       []string{""},
-		byName:      make(map[string]nameID),
+		world:         w,
+		lostResponses: make(map[int32]bool),
+		lostReplies:   make(map[int32][]loss),
+		cuts:          make(map[clientLink][]served.Span),
+		names:         []string{""},
+		byName:        make(map[string]nameID),
 	}
 	used := released.Get().(*memory)
 	clear(used.requests)
@@ -171,14 +171,14 @@ func (r *Recorder) Release() {
 func isServer(id node.ID) bool { return id < workload.ClientID(1) }
 
 func (r *Recorder) machine(id node.ID) *machine {
-	all, place := &r.servers, int(id)-1
+	all, i := &r.servers, int(id)-1
 	if !isServer(id) {
-		all, place = &r.clients, int(id-workload.ClientID(1))
+		all, i = &r.clients, int(id-workload.ClientID(1))
 	}
-	for place >= len(*all) {
+	for i >= len(*all) {
 		*all = append(*all, machine{})
 	}
-	return &(*all)[place]
+	return &(*all)[i]
 }
 
 // lastCall returns the call in which a machine is, or whose messages it is about to send.
@@ -231,7 +231,7 @@ func (r *Recorder) addMessage(e *sim.Event) {
 		}
 	}
 	if !isServer(m.to) && !m.redirects && m.cause != none {
-		r.calls[m.cause].answers = true
+		r.calls[m.cause].responds = true
 	}
 	r.messages = push(r.messages, m)
 }
@@ -245,7 +245,7 @@ func (r *Recorder) addDrop(e *sim.Event) {
 	}
 	switch {
 	case !isServer(m.to) && !m.redirects:
-		r.lostAnswers[m.request] = true
+		r.lostResponses[m.request] = true
 	case isServer(m.from) && isServer(m.to) && m.lost:
 		r.losses = append(r.losses, loss{e.At, m.from, m.to, m.name})
 	}

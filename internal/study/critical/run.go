@@ -126,9 +126,9 @@ func (r *Run) collectRequests() {
 
 // lists returns empty lists with a capacity.
 func lists[T any](count, capacity int) [][]T {
-	all, room := make([][]T, count), make([]T, count*capacity)
+	all, backing := make([][]T, count), make([]T, count*capacity)
 	for i := range all {
-		all[i] = room[i*capacity : i*capacity : (i+1)*capacity]
+		all[i] = backing[i*capacity : i*capacity : (i+1)*capacity]
 	}
 	return all
 }

@@ -36,7 +36,7 @@ func (w *walk) followService(reply index, earlier []contact) index {
 	}
 	at := answering
 	for at != none && !slices.Contains(s.tries, at) {
-		if !direct && at != answering && s.makesRoom(at) {
+		if !direct && at != answering && s.freesWindow(at) {
 			at = s.waitFor(at, on(s.calls[at].machine, OtherWork, forWindow))
 		} else {
 			at = s.previous(at)
@@ -105,9 +105,9 @@ func (s service) previous(at index) index {
 		}
 	}
 	if s.isTick(c) {
-		if news := s.lastNews(at); news != none {
-			s.wait(&s.calls[news], c, s.timerStep(c))
-			return news
+		if work := s.lastWork(at); work != none {
+			s.wait(&s.calls[work], c, s.timerStep(c))
+			return work
 		}
 	}
 	if !s.knows(c.cause) && !s.leadsToTry(c.cause) {
@@ -177,12 +177,12 @@ func (r *Run) isTick(c *call) bool {
 	return c.delayed && c.cause != none && r.calls[c.cause].delayed && r.calls[c.cause].name == c.name
 }
 
-// lastNews returns the last call since the previous tick that may have brought work for the request, or none.
-func (s service) lastNews(tick index) index {
+// lastWork returns the last call since the previous tick that may have brought work for the request, or none.
+func (s service) lastWork(tick index) index {
 	c := &s.calls[tick]
 	for _, at := range slices.Backward(s.callsOf(c.machine, served.Span{Start: s.calls[c.cause].at, End: c.at})) {
-		isNews := s.calls[at].event != sim.Expired && s.knows(s.calls[at].cause) || slices.Contains(s.tries, at)
-		if c.cause < at && at < tick && isNews {
+		bringsWork := s.calls[at].event != sim.Expired && s.knows(s.calls[at].cause) || slices.Contains(s.tries, at)
+		if c.cause < at && at < tick && bringsWork {
 			return at
 		}
 	}

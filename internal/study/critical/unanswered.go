@@ -11,7 +11,7 @@ import (
 // unanswered returns the path of an operation whose client has given up, or still waits when the run ends.
 func (r *Run) unanswered(j served.Job, client node.ID) Path {
 	request := r.requestOf(j, client)
-	if p, ok := r.toLateAnswer(j, request, client); ok {
+	if p, ok := r.toLateResponse(j, request, client); ok {
 		return p.Within(j.Span)
 	}
 	w := r.walkBack(j.Span)
@@ -24,12 +24,12 @@ func (r *Run) unanswered(j served.Job, client node.ID) Path {
 // LateAnswer returns the whole path of an operation whose answer has come after its client gave up.
 func (r *Run) LateAnswer(j served.Job) (p Path, ok bool) {
 	client := workload.ClientID(max(j.Machine(), 1))
-	return r.toLateAnswer(j, r.requestOf(j, client), client)
+	return r.toLateResponse(j, r.requestOf(j, client), client)
 }
 
-func (r *Run) toLateAnswer(j served.Job, request int32, client node.ID) (p Path, ok bool) {
+func (r *Run) toLateResponse(j served.Job, request int32, client node.ID) (p Path, ok bool) {
 	contacts := r.exchanges[request]
-	late := slices.IndexFunc(contacts, isAnswer)
+	late := slices.IndexFunc(contacts, isResponse)
 	if request == 0 || late <= 0 {
 		return p, false
 	}
@@ -38,7 +38,7 @@ func (r *Run) toLateAnswer(j served.Job, request int32, client node.ID) (p Path,
 	return w.path(client), true
 }
 
-func isAnswer(k contact) bool { return !isServer(k.message.to) && !k.message.redirects }
+func isResponse(k contact) bool { return !isServer(k.message.to) && !k.message.redirects }
 
 // requestOf returns the number of an unanswered job's request, or zero if its messages don't tell.
 func (r *Run) requestOf(j served.Job, client node.ID) int32 {
@@ -51,7 +51,7 @@ func (r *Run) requestOf(j served.Job, client node.ID) int32 {
 		}
 		// Several sessions of the client may begin at this moment.
 		contacts := r.exchanges[m.request]
-		inTime := func(k contact) bool { return isAnswer(k) && r.calls[k.call].at <= j.End }
+		inTime := func(k contact) bool { return isResponse(k) && r.calls[k.call].at <= j.End }
 		if m.request != 0 && r.calls[contacts[0].call].at == j.Start && !slices.ContainsFunc(contacts, inTime) {
 			return m.request
 		}
@@ -65,7 +65,7 @@ func (w *walk) followUnanswered(request int32, client node.ID) {
 	contacts := w.exchanges[request]
 	for _, k := range contacts {
 		try := k.message
-		if !isServer(try.to) || try.dropped || w.lostAnswers[request] {
+		if !isServer(try.to) || try.dropped || w.lostResponses[request] {
 			continue
 		}
 		arrival := slices.IndexFunc(w.arrivals[request], func(c index) bool { return w.messageOf(&w.calls[c]) == try })

@@ -10,17 +10,17 @@ import (
 // No event says that a window is full. But a server that answers other requests before it goes on with one that
 // it already had, has had no room for that one.
 
-// makesRoom reports whether a call goes on with the request because others have just been answered.
-func (s service) makesRoom(at index) bool {
+// freesWindow reports whether a call goes on with the request because others have just been answered.
+func (s service) freesWindow(at index) bool {
 	c := &s.calls[at]
 	if c.event != sim.Expired {
-		return c.answers
+		return c.responds
 	}
 	// Another request may have set the timer that collects a batch, just before there was room.
 	if c.delayed || !s.knows(c.cause) || slices.Contains(s.tries, c.cause) {
 		return false
 	}
-	return slices.ContainsFunc(s.callsSinceCause(at), func(k index) bool { return s.calls[k].answers })
+	return slices.ContainsFunc(s.callsSinceCause(at), func(k index) bool { return s.calls[k].responds })
 }
 
 // admittedDuring returns the call in which the request has reached a machine's log during a sync, or none. With
@@ -31,16 +31,16 @@ func (s service) admittedDuring(synced index) index {
 		return none
 	}
 	for _, k := range s.callsSinceCause(synced) {
-		if s.followsRoom(k) {
+		if s.followsFreedWindow(k) {
 			return k
 		}
 	}
 	return none
 }
 
-// followsRoom reports whether a call makes room for the request, or gets what a server has sent when it had room.
-func (s service) followsRoom(at index) bool {
-	if s.isFromServer(at) && !s.calls[at].answers {
+// followsFreedWindow reports whether a call makes room for the request, or gets what a server has sent when it had room.
+func (s service) followsFreedWindow(at index) bool {
+	if s.isFromServer(at) && !s.calls[at].responds {
 		at = s.calls[at].cause
 	}
 	if !s.knows(at) {
@@ -48,7 +48,7 @@ func (s service) followsRoom(at index) bool {
 	}
 	c := &s.calls[at]
 	collectsBatch := c.event == sim.Expired && !c.delayed
-	return s.makesRoom(at) || collectsBatch && s.knows(c.cause) && s.makesRoom(c.cause)
+	return s.freesWindow(at) || collectsBatch && s.knows(c.cause) && s.freesWindow(c.cause)
 }
 
 // callsSinceCause returns the calls of a machine between a timer or a sync, and the call that has asked for it.

@@ -64,11 +64,11 @@ func withControlBars(p study.Panel) study.Panel {
 	}
 	p.X.Names[original] = cmp.Or(p.X.Names[original], "as it is")
 	for n, control := range p.Controls {
-		place := original + 1 + n
-		p.X.Names = slices.Insert(p.X.Names, place, "the same, "+control.Label)
+		index := original + 1 + n
+		p.X.Names = slices.Insert(p.X.Names, index, "the same, "+control.Label)
 		for _, c := range control.Curves {
 			point := c.Points[0]
-			point.X = float64(place)
+			point.X = float64(index)
 			i := slices.IndexFunc(p.Curves, func(other study.Curve) bool { return other.Name == c.Name })
 			p.Curves[i].Points = append(p.Curves[i].Points, point)
 		}

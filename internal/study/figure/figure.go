@@ -87,17 +87,17 @@ func chartOf(p study.Panel) plots.Chart {
 // yAxis leaves some room beyond the data, so that no marker or arrow is cut off.
 func yAxis(a study.Axis) plots.Axis {
 	axis := plots.Axis{Label: a.Label, Log: a.Log, Min: a.Min, Max: a.Max}
-	room := (a.Max - a.Min) / 12
+	padding := (a.Max - a.Min) / 12
 	switch {
 	case len(a.Ticks) > 0:
 		axis.Ticks = a.Ticks
-		axis.Max += room / 4
+		axis.Max += padding / 4
 	case a.Log:
 		axis.Min, axis.Max = a.Min/1.25, a.Max*math.Pow(a.Max/a.Min, 1.0/8)
 	case a.Min == 0:
-		axis.Max += 1.5 * room
+		axis.Max += 1.5 * padding
 	default:
-		axis.Min, axis.Max = a.Min-room/2, a.Max+room/2
+		axis.Min, axis.Max = a.Min-padding/2, a.Max+padding/2
 	}
 	return axis
 }

@@ -17,9 +17,9 @@ import (
 type Saved struct {
 	Paths []string
 
-	pictures []string // one path for each
-	details  string
-	missing  string // from the font
+	images  []string // one path for each
+	details string
+	missing string // from the font
 }
 
 // String names the text file and the pictures, for the end of a study's output. The main picture comes last.
@@ -28,10 +28,10 @@ func (s Saved) String() string {
 	if len(s.missing) > 0 {
 		text += fmt.Sprintf("The font of PNG and PDF lacks the characters %.12q, and shows boxes. Use the SVG.\n", s.missing)
 	}
-	if len(s.pictures) > 1 {
-		text += fmt.Sprintf("Further figures:\n  %s\n", strings.Join(s.pictures[1:], "\n  "))
+	if len(s.images) > 1 {
+		text += fmt.Sprintf("Further figures:\n  %s\n", strings.Join(s.images[1:], "\n  "))
 	}
-	return text + fmt.Sprintf("The figure, also as SVG, PDF and CSV: %s\n", s.pictures[0])
+	return text + fmt.Sprintf("The figure, also as SVG, PDF and CSV: %s\n", s.images[0])
 }
 
 // Save writes each figure as SVG, PNG and PDF, its numbers as CSV, a CSV file with a row for each run, and the full
@@ -74,7 +74,7 @@ func (f *files) draw(name string, pages []*plots.Figure) {
 				return nil
 			})
 		}
-		f.pictures = append(f.pictures, f.base+ending+".png")
+		f.images = append(f.images, f.base+ending+".png")
 		if len(f.missing) == 0 {
 			f.missing = page.MissingLetters()
 		}

@@ -27,7 +27,7 @@ func Lines(panels []study.Panel) (charts []plots.Chart) {
 		for _, c := range p.Curves {
 			curve := measured(c)
 			curve.Style = plots.Line
-			curve.AtLeast = arrowPlaces(c.Points, (p.X.Max-p.X.Min)/20)
+			curve.AtLeast = arrowPositions(c.Points, (p.X.Max-p.X.Min)/20)
 			chart.Curves = append(chart.Curves, curve)
 		}
 		for _, s := range p.Shades {
@@ -38,16 +38,16 @@ func Lines(panels []study.Panel) (charts []plots.Chart) {
 	return charts
 }
 
-// arrowPlaces returns the places of lower bounds, with a distance between them, so that the arrows don't merge.
-func arrowPlaces(points []study.Point, distance float64) (places []float64) {
+// arrowPositions returns the places of lower bounds, with a distance between them, so that the arrows don't merge.
+func arrowPositions(points []study.Point, distance float64) (positions []float64) {
 	for i, p := range points {
 		// At the edge of a step, an arrow would also mark the exact run before it.
 		followsExact := i > 0 && points[i-1].X == p.X && !points[i-1].AtLeast
-		if p.AtLeast && !followsExact && (len(places) == 0 || p.X >= places[len(places)-1]+distance) {
-			places = append(places, p.X)
+		if p.AtLeast && !followsExact && (len(positions) == 0 || p.X >= positions[len(positions)-1]+distance) {
+			positions = append(positions, p.X)
 		}
 	}
-	return places
+	return positions
 }
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }

@@ -43,7 +43,7 @@ func (r *Run) gapsOfRequests() []Gap {
 	waiting := r.awaited()
 	gaps := make([]Gap, 0, len(waiting)+1) // most answers end one
 	last := r.Window.Start
-	for _, next := range append(r.answers(), Forever) {
+	for _, next := range append(r.responseTimes(), Forever) {
 		for len(waiting) > 0 && waiting[0].End <= last {
 			waiting = waiting[1:]
 		}
@@ -64,8 +64,8 @@ func (r *Run) gapsOfRequests() []Gap {
 	return gaps
 }
 
-// answers returns the times of the answers since the start of the window, in order.
-func (r *Run) answers() []time.Duration {
+// responseTimes returns the times of the answers since the start of the window, in order.
+func (r *Run) responseTimes() []time.Duration {
 	times := make([]time.Duration, 0, len(r.Operations)+1)
 	for _, o := range r.Operations {
 		if o.Outcome == linearizability.OutcomeOK && o.Ended > r.Window.Start && o.Called <= r.Window.End {
@@ -91,14 +91,14 @@ func (r *Run) AnsweredAt(at time.Duration) (j Job, found bool) {
 // gets an answer to a later request. If only other clients do, it is left out.
 func (r *Run) awaited() []Job {
 	awaited := make([]Job, 0, len(r.Requests))
-	nextAnswer := make(map[int]time.Duration) // by client
+	nextResponse := make(map[int]time.Duration) // by client
 	for _, j := range slices.Backward(r.Requests) {
 		switch {
 		case j.Outcome == data.OK:
-			nextAnswer[j.client] = j.End
-		case j.End < r.Length || len(nextAnswer) == 0:
-		case nextAnswer[j.client] > 0:
-			j.End = nextAnswer[j.client]
+			nextResponse[j.client] = j.End
+		case j.End < r.Length || len(nextResponse) == 0:
+		case nextResponse[j.client] > 0:
+			j.End = nextResponse[j.client]
 		default:
 			continue
 		}
@@ -124,14 +124,14 @@ func (r *Run) LongestGap() (longest Span, atLeast bool) {
 		if g.Length() >= longest.Length() {
 			longest = g.Span
 		}
-		atLeast = atLeast || g.Unfinished && (g.Span == longest || g.Length() > max(r.usualWait(), longest.Length()/10))
+		atLeast = atLeast || g.Unfinished && (g.Span == longest || g.Length() > max(r.normalWait(), longest.Length()/10))
 	}
 	return longest, atLeast
 }
 
-// usualWait returns the length up to which a gap is just the wait for an answer: three times the latency of
+// normalWait returns the length up to which a gap is just the wait for an answer: three times the latency of
 // the fastest tenth. Slower answers have already suffered from the faults.
-func (r *Run) usualWait() time.Duration {
+func (r *Run) normalWait() time.Duration {
 	sample := Latencies(r.Requests, r.Window)
 	return 3 * latency.Quantile(sample.Sorted[:sample.Answered], 0.1)
 }
@@ -150,13 +150,13 @@ func (r *Run) Availability(threshold time.Duration) float64 {
 
 // Outages returns the gaps that last at least for a threshold, and for the usual wait.
 func (r *Run) Outages(threshold time.Duration) (outages []Span) {
-	shortest := max(threshold, r.usualWait())
+	minLength := max(threshold, r.normalWait())
 	for _, g := range r.Gaps() {
 		if g.Unfinished {
 			g.End = max(g.End, r.Window.End)
 		}
 		switch last := len(outages) - 1; {
-		case g.Length() < shortest:
+		case g.Length() < minLength:
 		case last >= 0 && g.Start < outages[last].End:
 			outages[last].End = max(outages[last].End, g.End)
 		default:

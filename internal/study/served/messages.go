@@ -18,7 +18,7 @@ func (h History) EachMessage() iter.Seq[Job] {
 		for _, m := range h.Messages.Messages {
 			acknowledges[m.Queue] = acknowledges[m.Queue] || m.Settled > 0 || m.Held || m.Removed > 0
 		}
-		unanswered := h.unansweredAcknowledgements()
+		unanswered := h.acksWithoutResponse()
 		for i, m := range h.Messages.Messages {
 			end, outcome := cmp.Or(m.Settled, unanswered[[2]string{m.Queue, m.Value}]), data.OK
 			if !acknowledges[m.Queue] { // as in a log
@@ -43,7 +43,7 @@ func (h History) EachMessage() iter.Seq[Job] {
 // consumers begin to hurry counts as not done, and its time is a lower bound.
 func (r *Run) addMessages() {
 	for j := range r.EachMessage() {
-		m := &r.Messages.Messages[j.place]
+		m := &r.Messages.Messages[j.index]
 		isGone := j.Outcome == data.Unknown && !m.Held // the run has emptied the queue, so it is not waiting
 		switch {
 		case j.Outcome == data.Failed || isGone:
@@ -64,9 +64,9 @@ func (r *Run) addMessages() {
 // Waiting returns all that make up the backlog.
 func (r *Run) Waiting() []Job { return slices.Concat(r.Jobs, r.GivenUp) }
 
-// unansweredAcknowledgements returns when consumers sent acknowledgements that got no answer, by queue and message.
+// acksWithoutResponse returns when consumers sent acknowledgements that got no answer, by queue and message.
 // It has only those after which the message was not delivered again, because they have taken effect.
-func (h History) unansweredAcknowledgements() map[[2]string]time.Duration {
+func (h History) acksWithoutResponse() map[[2]string]time.Duration {
 	sent := make(map[[2]string]time.Duration)
 	for _, o := range h.Operations {
 		if ack, ok := o.Input.(linearizability.Acknowledge); ok && o.Outcome == linearizability.OutcomeUnknown {

@@ -49,14 +49,14 @@ type Job struct {
 	Span
 	Outcome data.Outcome
 	client  int // the number of its machine
-	place   int // in the history
+	index   int // in the history
 }
 
 // Operation returns the place of a request in History.Operations.
-func (j Job) Operation() int { return j.place }
+func (j Job) Operation() int { return j.index }
 
 // Message returns the place of a queue's job in History.Messages.
-func (j Job) Message() int { return j.place }
+func (j Job) Message() int { return j.index }
 
 // Machine returns the number of the job's client, 1 for C1.
 func (j Job) Machine() int { return j.client }
@@ -95,7 +95,7 @@ func (h History) requests() []Job {
 	jobs := make([]Job, 0, len(h.Operations))
 	oneWay := h.publishesOneWay()
 	for i, o := range h.Operations {
-		j := Job{Span: Span{o.Called, o.Ended}, client: o.Machine, place: i}
+		j := Job{Span: Span{o.Called, o.Ended}, client: o.Machine, index: i}
 		switch {
 		case h.waitsForMessage(o), oneWay && publishes(o):
 			continue

@@ -92,14 +92,14 @@ func (l *Leadership) advance(now time.Duration) {
 }
 
 // withChange ends or begins a period in which the cluster lacks something, if that has changed.
-func withChange(lacking []served.Span, had, has bool, at time.Duration) []served.Span {
+func withChange(periods []served.Span, had, has bool, at time.Duration) []served.Span {
 	switch {
 	case has && !had:
-		lacking[len(lacking)-1].End = at
+		periods[len(periods)-1].End = at
 	case had && !has:
-		lacking = append(lacking, served.Span{Start: at, End: served.Forever})
+		periods = append(periods, served.Span{Start: at, End: served.Forever})
 	}
-	return lacking
+	return periods
 }
 
 // couldLead reports whether a server reaches enough others to be elected, and then to commit.

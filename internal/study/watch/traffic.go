@@ -13,7 +13,7 @@ import (
 // An idle cluster sends them too, so they are no cost of a command.
 type Heartbeats struct {
 	handling []bool          // by server: whether it is handling that timer or such a message
-	underWay map[uint64]bool // by the ID of the message
+	inFlight map[uint64]bool // by the ID of the message
 }
 
 // HeartbeatEvents are the kinds of event that [Heartbeats.Sends] has to see.
@@ -21,7 +21,7 @@ var HeartbeatEvents = []sim.Kind{sim.Sent, sim.Delivered, sim.Expired, sim.Synce
 
 // NewHeartbeats returns a Heartbeats for one run.
 func NewHeartbeats() *Heartbeats {
-	return &Heartbeats{handling: make([]bool, workload.ClientID(1)), underWay: make(map[uint64]bool)}
+	return &Heartbeats{handling: make([]bool, workload.ClientID(1)), inFlight: make(map[uint64]bool)}
 }
 
 // Sends reports whether an event sends a heartbeat, or an answer to one.
@@ -35,15 +35,15 @@ func (h *Heartbeats) Sends(e *sim.Event) bool {
 	case sim.Synced, sim.Started:
 		h.handling[e.Machine] = false
 	case sim.Delivered:
-		h.handling[e.Machine] = h.underWay[e.MessageID]
-		delete(h.underWay, e.MessageID)
+		h.handling[e.Machine] = h.inFlight[e.MessageID]
+		delete(h.inFlight, e.MessageID)
 	case sim.Sent:
 		if !h.handling[e.Machine] || !IsBetweenServers(e) {
 			return false
 		}
 		content := contentOf(e.Message)
 		if content.Heartbeat {
-			h.underWay[e.MessageID] = true
+			h.inFlight[e.MessageID] = true
 		}
 		return content.Entries == 0 && !content.Candidacy
 	}
