@@ -18,53 +18,53 @@ type plainly struct {
 	lists     map[string][]string // queues and logs
 }
 
-func (s plainly) clone() plainly {
-	c := plainly{counts: s.counts, registers: map[string]any{}, counters: map[string]int64{}, lists: map[string][]string{}}
-	for k, v := range s.registers {
+func (p plainly) clone() plainly {
+	c := plainly{counts: p.counts, registers: map[string]any{}, counters: map[string]int64{}, lists: map[string][]string{}}
+	for k, v := range p.registers {
 		c.registers[k] = v
 	}
-	for k, v := range s.counters {
+	for k, v := range p.counters {
 		c.counters[k] = v
 	}
-	for k, v := range s.lists {
+	for k, v := range p.lists {
 		c.lists[k] = slices.Clone(v)
 	}
 	return c
 }
 
-func (s plainly) do(key string, in Input) any {
+func (p plainly) do(key string, in Input) any {
 	switch in := in.(type) {
 	case Read:
-		if s.counts {
-			return s.counters[key]
+		if p.counts {
+			return p.counters[key]
 		}
-		return s.registers[key]
+		return p.registers[key]
 	case Write:
-		s.registers[key] = in.Value
+		p.registers[key] = in.Value
 	case CompareAndSwap:
-		if s.registers[key] != in.Old {
+		if p.registers[key] != in.Old {
 			return false
 		}
-		s.registers[key] = in.New
+		p.registers[key] = in.New
 		return true
 	case Add:
-		s.counters[key] += in.Delta
-		return s.counters[key] - in.Delta
+		p.counters[key] += in.Delta
+		return p.counters[key] - in.Delta
 	case Enqueue:
-		s.lists[key] = append(s.lists[key], in.Value)
+		p.lists[key] = append(p.lists[key], in.Value)
 	case Dequeue:
-		if len(s.lists[key]) == 0 {
+		if len(p.lists[key]) == 0 {
 			return nil
 		}
-		first := s.lists[key][0]
-		s.lists[key] = s.lists[key][1:]
+		first := p.lists[key][0]
+		p.lists[key] = p.lists[key][1:]
 		return first
 	case Send:
-		s.lists[key] = append(s.lists[key], in.Value)
-		return int64(len(s.lists[key]) - 1)
+		p.lists[key] = append(p.lists[key], in.Value)
+		return int64(len(p.lists[key]) - 1)
 	case Poll:
-		if in.Offset < int64(len(s.lists[key])) {
-			return s.lists[key][in.Offset]
+		if in.Offset < int64(len(p.lists[key])) {
+			return p.lists[key][in.Offset]
 		}
 	}
 	return nil

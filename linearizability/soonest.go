@@ -7,45 +7,45 @@ type returnHeap struct {
 	heap []int32
 }
 
-func (s *returnHeap) empty() bool { return len(s.heap) == 0 }
+func (h *returnHeap) empty() bool { return len(h.heap) == 0 }
 
-func (s *returnHeap) less(a, b int32) bool {
-	x, y := s.when(a), s.when(b)
+func (h *returnHeap) less(a, b int32) bool {
+	x, y := h.when(a), h.when(b)
 	if x.end() != y.end() {
 		return x.end() < y.end()
 	}
 	return x.Call < y.Call
 }
 
-func (s *returnHeap) push(i int32) {
-	s.heap = append(s.heap, i)
-	for k := len(s.heap) - 1; k > 0; {
+func (h *returnHeap) push(i int32) {
+	h.heap = append(h.heap, i)
+	for k := len(h.heap) - 1; k > 0; {
 		parent := (k - 1) / 2
-		if !s.less(s.heap[k], s.heap[parent]) {
+		if !h.less(h.heap[k], h.heap[parent]) {
 			return
 		}
-		s.heap[k], s.heap[parent] = s.heap[parent], s.heap[k]
+		h.heap[k], h.heap[parent] = h.heap[parent], h.heap[k]
 		k = parent
 	}
 }
 
-func (s *returnHeap) pop() int32 {
-	top := s.heap[0]
-	last := len(s.heap) - 1
-	s.heap[0] = s.heap[last]
-	s.heap = s.heap[:last]
+func (h *returnHeap) pop() int32 {
+	top := h.heap[0]
+	last := len(h.heap) - 1
+	h.heap[0] = h.heap[last]
+	h.heap = h.heap[:last]
 	for k := 0; ; {
 		child := 2*k + 1
 		if child >= last {
 			return top
 		}
-		if child+1 < last && s.less(s.heap[child+1], s.heap[child]) {
+		if child+1 < last && h.less(h.heap[child+1], h.heap[child]) {
 			child++
 		}
-		if !s.less(s.heap[child], s.heap[k]) {
+		if !h.less(h.heap[child], h.heap[k]) {
 			return top
 		}
-		s.heap[k], s.heap[child] = s.heap[child], s.heap[k]
+		h.heap[k], h.heap[child] = h.heap[child], h.heap[k]
 		k = child
 	}
 }
