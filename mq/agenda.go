@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// agenda is a heap of the queues in which something will expire, by queue.wake. So the cost of an
-// expiry doesn't depend on the number of other queues. It is not part of the state.
+// agenda is a min-heap of the queues that have a pending expiry, ordered by queue.wake. It keeps
+// the cost of an expiry independent of the number of other queues. It is not part of the replicated
+// state.
 type agenda []*queue
 
 func (a agenda) Len() int           { return len(a) }
@@ -34,7 +35,7 @@ func (a *agenda) Pop() any {
 	return q
 }
 
-// dueAt schedules a call of expire for the queue.
+// dueAt schedules a call to the queue's expire method no later than time t.
 func (q *queue) dueAt(m *Machine, t time.Duration) {
 	m.dueAt(t)
 	switch {
@@ -54,7 +55,7 @@ func (a *agenda) remove(q *queue) {
 	}
 }
 
-// perform removes the queues in which something may be due, and returns them sorted by name.
+// popDue removes and returns the queues whose wake time has been reached, sorted by name.
 func (a *agenda) popDue(now time.Duration) (due []*queue) {
 	for len(*a) > 0 && (*a)[0].wake <= now {
 		due = append(due, heap.Pop(a).(*queue))
@@ -64,8 +65,8 @@ func (a *agenda) popDue(now time.Duration) (due []*queue) {
 	return due
 }
 
-// due returns the first time at which something expires in a queue. It corrects the times that are
-// too early, for example because a lease has been acknowledged since.
+// due returns the earliest expiry time of any queue. Along the way it corrects wake times that are
+// too early, for example because a leased message has since been acknowledged.
 func (a *agenda) due() time.Duration {
 	for len(*a) > 0 {
 		countSteps(1)
@@ -83,7 +84,8 @@ func (a *agenda) due() time.Duration {
 	return never
 }
 
-// expireQueues ends what is due in the queues, sorted by name, and then deletes unused queues.
+// expireQueues expires leases and messages in the queues that are due, in name order, and then
+// deletes the queues that have been idle for too long.
 func (m *Machine) expireQueues() {
 	due := m.agenda.popDue(m.clock.now)
 	for _, q := range due {
@@ -97,7 +99,7 @@ func (m *Machine) expireQueues() {
 		}
 	}
 	for _, q := range unused {
-		// The queue that got its dead letters may be unused now.
+		// Deleting a queue may leave its dead-letter queue unused, so follow the chain.
 		for ; q != nil && q.unusedAt() <= m.clock.now; q = q.deadLetters {
 			m.deleteQueue(q)
 		}

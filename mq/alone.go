@@ -5,13 +5,13 @@ import (
 	"quorumlab/rsm"
 )
 
-// Alone is a queue without consensus: one server that keeps everything in memory. It is
-// fast, but a crash loses everything, including confirmed messages.
+// Alone is an unreplicated queue server that keeps all of its state in memory. It is fast, but a
+// crash loses everything, including confirmed messages.
 type Alone struct {
 	executor *rsm.Executor
 }
 
-// NewAlone returns a server for a new state machine.
+// NewAlone returns an unreplicated server that runs machine, which must be in its initial state.
 func NewAlone(env node.Env, machine rsm.StateMachine) *Alone {
 	return &Alone{executor: rsm.NewExecutor(env, machine)}
 }

@@ -2,10 +2,11 @@ package mq
 
 import "fmt"
 
-// apply carries out a command.
+// apply dispatches a command to its handler.
 //
-// This is not a method of Command, because the type of each command would then lead to the
-// containers of the Machine. Go would compile those again in every package that imports lab.
+// We use a type switch rather than a method on Command, because such a method would make the
+// Machine's generic containers reachable from every command type. Go would then compile those
+// containers again in every package that imports lab.
 func (m *Machine) apply(command Command) ([]byte, *Error) {
 	switch c := command.(type) {
 	case Batch:
@@ -82,11 +83,11 @@ func (m *Machine) apply(command Command) ([]byte, *Error) {
 		return m.applySetValue(c)
 	case FindValues:
 		return m.applyFindValues(c)
-	case *Publish: // from decodeOnce
+	case *Publish: // decodeOnce returns pointers for the most frequent commands
 		return m.applyPublish(*c)
-	case *Receive: // from decodeOnce
+	case *Receive:
 		return m.applyReceive(*c)
-	case *Acknowledge: // from decodeOnce
+	case *Acknowledge:
 		return m.applyAcknowledge(*c)
 	}
 	panic(fmt.Sprintf("mq: apply has no case for %T", command))

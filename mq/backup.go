@@ -8,55 +8,59 @@ import (
 	"quorumlab/rsm"
 )
 
-// Backup is a queue without consensus. Of its two servers, the primary answers clients
-// at once and sends its updates to the backup afterwards. The backup takes over when it
-// has not heard from the primary for some time. Both keep everything in memory.
+// Backup is a queue server that uses asynchronous primary-backup replication instead of consensus.
+// The primary responds to clients immediately and sends its updates to the backup afterwards. The
+// backup takes over if it does not hear from the primary within a timeout. Both servers keep all of
+// their state in memory.
 //
-// This survives the case for which it was designed: the primary crashes after the
-// backup has received everything. Updates that the backup has not received are lost,
-// although they were confirmed. And a server that no longer hears from the other can't
-// know whether it has crashed. If only the network is cut, there are two primaries.
-// When the network works again, one of them discards everything that it has confirmed
-// in the meantime. Avoiding this takes a majority of three servers.
+// This design survives a crash of the primary only if the backup has received every update. Any
+// update that the backup has not received is lost, even though it was confirmed to the client. A
+// server also cannot tell a crashed peer from a network partition, so a partition produces two
+// primaries. When the partition heals, one of the primaries discards everything that it confirmed
+// in the meantime. Avoiding this split brain requires a majority quorum, and therefore at least
+// three servers.
 type Backup struct {
 	env      node.Env
 	executor *rsm.Executor
 	config   BackupConfig
 
-	view    uint64 // determines the primary, because the servers take turns; zero if unknown
+	// view is the current view number, or zero if unknown. The two servers are primary in alternate
+	// views.
+	view    uint64
 	primary bool
-	joined  bool   // has received the state of this view
-	applied uint64 // number of commands in this view that have been applied
+	joined  bool   // whether this server has the state of the current view
+	applied uint64 // number of commands applied in the current view
 
-	// On the primary: the commands that the backup has not yet confirmed.
-	log  []rsm.Request // from base+1 on
+	// The primary keeps the commands that the backup has not yet acknowledged.
+	log  []rsm.Request // log[0] is command number base+1
 	base uint64
-	sent uint64 // number of the last command that was sent
+	sent uint64 // number of the last command sent to the backup
 }
 
-// BackupConfig configures the two servers.
+// BackupConfig configures a primary-backup pair of [Backup] servers.
 type BackupConfig struct {
-	Servers           [2]node.ID // the first one is the initial primary
+	Servers           [2]node.ID // Servers[0] is the initial primary
 	HeartbeatInterval time.Duration
 	Timeout           time.Duration // how long a backup waits for a heartbeat before it takes over
 }
 
-// The messages between the two servers.
+// Messages exchanged between the primary and the backup.
 type (
-	// Update contains commands that the primary has applied, starting with number First
-	// of the view. Without requests it is a heartbeat.
+	// Update carries commands that the primary has applied to the backup. An Update with no
+	// requests is a heartbeat.
 	Update struct {
 		View     uint64
-		First    uint64 // 1, 2, 3, ...
+		First    uint64 // number of Requests[0] within the view, starting at 1
 		Requests []rsm.Request
 	}
-	// UpdateReply tells the primary what the backup has applied.
+	// UpdateReply reports the backup's progress to the primary.
 	UpdateReply struct {
 		View    uint64
-		Applied uint64 // number of commands
-		Joined  bool   // whether it has received the state to which the commands apply
+		Applied uint64 // number of commands that the backup has applied in this view
+		Joined  bool   // whether the backup has received the state for this view
 	}
-	// State is the whole state after a number of commands of the view.
+	// State carries a snapshot of the primary's state machine, taken after the first Applied
+	// commands of the view.
 	State struct {
 		View     uint64
 		Applied  uint64
@@ -91,19 +95,21 @@ func (m State) String() string {
 	return fmt.Sprintf("State(view=%d applied=%d, %d bytes)", m.View, m.Applied, len(m.Snapshot))
 }
 
-// The timers of a Backup.
+// Timers used by a [Backup] server.
 const (
-	// HeartbeatTimer runs on the primary. It sends a heartbeat and all unconfirmed
-	// commands.
+	// HeartbeatTimer runs on the primary. When it fires, the primary sends a heartbeat that
+	// includes all unacknowledged commands.
 	HeartbeatTimer node.Timer = iota
-	// TakeOverTimer runs on the backup. It expires when the primary has been silent for
-	// too long.
+	// TakeOverTimer runs on the backup. It fires when the backup has not heard from the primary for
+	// BackupConfig.Timeout.
 	TakeOverTimer
-	// ShipTimer runs on the primary without delay after it has applied a command.
+	// ShipTimer is a zero-delay timer that makes the primary send newly applied commands to the
+	// backup.
 	ShipTimer
 )
 
-// NewBackup returns one of the two servers for a new state machine.
+// NewBackup returns one server of a primary-backup pair. The server runs machine, which must be in
+// its initial state.
 func NewBackup(env node.Env, config BackupConfig, machine rsm.StateMachine) *Backup {
 	return &Backup{env: env, config: config, executor: rsm.NewExecutor(env, machine)}
 }
@@ -111,9 +117,9 @@ func NewBackup(env node.Env, config BackupConfig, machine rsm.StateMachine) *Bac
 // Start implements node.Handler.
 func (b *Backup) Start() { b.env.SetTimer(TakeOverTimer, b.initialTimeout()) }
 
-// initialTimeout is the timeout of a starting server. It doesn't know whether it has run
-// before and lost its state. It therefore waits longer than a server that has the
-// state, which should take over first.
+// initialTimeout returns the takeover timeout of a server that has just started. Such a server may
+// have lost its state in a crash, so it waits longer than usual to let a peer that still has the
+// state take over first.
 func (b *Backup) initialTimeout() time.Duration {
 	wait := 2 * b.config.Timeout
 	if b.env.ID() != b.config.Servers[0] {
@@ -163,7 +169,8 @@ func (b *Backup) other() node.ID {
 	return b.config.Servers[0]
 }
 
-// receiveRequest applies a request and answers it immediately.
+// receiveRequest applies a client request and responds without waiting for the backup. If this
+// server is not the primary, it redirects the client.
 func (b *Backup) receiveRequest(from node.ID, r rsm.Request) {
 	if !b.primary {
 		var primary node.ID
@@ -181,7 +188,7 @@ func (b *Backup) receiveRequest(from node.ID, r rsm.Request) {
 	b.applied++
 	b.log = append(b.log, r)
 	if len(b.log) > maxUpdates {
-		b.discardLog() // no backup is listening; if one appears, it gets the whole state
+		b.discardLog() // the backup is not responding; send it a snapshot when it returns
 	}
 	b.env.SetTimer(ShipTimer, 0)
 }
@@ -195,7 +202,7 @@ func (b *Backup) discardLog() {
 	b.sent = b.applied
 }
 
-// takeOver makes this server the primary, whatever its state.
+// takeOver makes this server the primary of a new view, even if its state is out of date.
 func (b *Backup) takeOver() {
 	b.view++
 	if b.config.Servers[(b.view+1)%2] != b.env.ID() { // this view belongs to the other server
@@ -208,23 +215,24 @@ func (b *Backup) takeOver() {
 	b.heartbeat()
 }
 
-// heartbeat sends all unconfirmed commands to the backup, or an empty update.
+// heartbeat resends all unacknowledged commands to the backup, or sends an empty Update if there
+// are none.
 func (b *Backup) heartbeat() {
 	b.sent = b.base
 	b.ship()
 	b.env.SetTimer(HeartbeatTimer, b.config.HeartbeatInterval)
 }
 
-// ship sends the commands since the last update to the backup.
+// ship sends the backup all commands applied since the last Update.
 func (b *Backup) ship() {
 	requests := b.log[b.sent-b.base : len(b.log) : len(b.log)]
 	b.env.Send(b.other(), Update{View: b.view, First: b.sent + 1, Requests: requests})
 	b.sent = b.applied
 }
 
-// follow makes this server the backup if the other is the primary of a later view.
-// Everything that it confirmed in the previous view but had not yet sent is lost. It
-// returns false if the message with this view should be ignored.
+// follow handles the view number in a message from the primary, and reports whether the message
+// should be processed. If the view is newer, this server becomes the backup and loses any commands
+// that it confirmed in the old view but did not replicate.
 func (b *Backup) follow(view uint64) bool {
 	if view < b.view || view == b.view && b.primary {
 		return false
@@ -259,8 +267,8 @@ func (b *Backup) receiveUpdate(m Update) {
 	b.env.Send(b.other(), UpdateReply{View: b.view, Applied: b.applied, Joined: b.joined})
 }
 
-// receiveUpdateReply removes the commands that the backup has confirmed. If the backup
-// needs commands that are no longer in the log, it gets the whole state.
+// receiveUpdateReply drops the acknowledged commands from the log. If the backup needs commands
+// that are no longer in the log, the primary sends a snapshot instead.
 func (b *Backup) receiveUpdateReply(m UpdateReply) {
 	switch {
 	case !b.primary || m.View != b.view:

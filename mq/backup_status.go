@@ -6,7 +6,7 @@ import (
 	"quorumlab/node"
 )
 
-// String describes the server for reports and the player.
+// String returns a one-line summary of the server's state for reports and the player.
 func (b *Backup) String() string {
 	return fmt.Sprintf("%s view=%d applied=%d unconfirmed=%d", b.role(), b.view, b.applied, len(b.log))
 }

@@ -2,24 +2,25 @@ package mq
 
 import "encoding/binary"
 
-// Batch applies several commands, in order, as one log entry. It is for servers that pass
-// on the commands of many clients. Each command is applied or refused by itself, with its
-// own answer. An empty batch only lets time pass.
+// Batch applies multiple commands in order as a single log entry. It is intended for servers that
+// forward commands on behalf of many clients. Each command succeeds or fails independently and has
+// its own response. An empty batch only advances the state machine's clock.
 //
-// If the answers become longer than MaxBatchAnswer, the remaining commands are not
-// applied. Send them again in the next batch.
+// Once the combined responses reach [MaxBatchAnswer] bytes, the remaining commands are skipped. The
+// caller should resend them in the next batch.
 type Batch struct {
 	change
-	commands []byte // each follows its length
+	commands []byte // length-prefixed encoded commands
 }
 
-// MaxBatchAnswer is the length of the answers to a Batch after which it ends.
+// MaxBatchAnswer is the combined response size, in bytes, at which a [Batch] stops applying
+// commands.
 const MaxBatchAnswer = 4 << 20
 
-// batchPrefix is the number of bytes of a command's length.
+// batchPrefix is the size in bytes of the length prefix of each command in a batch.
 const batchPrefix = 4
 
-// Add adds a command, which may be changed afterwards.
+// Add encodes command and appends it to the batch. The caller may modify command afterwards.
 func (c *Batch) Add(command Command) {
 	start := len(c.commands)
 	c.commands = append(c.commands, make([]byte, batchPrefix)...)
@@ -27,17 +28,17 @@ func (c *Batch) Add(command Command) {
 	binary.LittleEndian.PutUint32(c.commands[start:], uint32(len(c.commands)-start-batchPrefix))
 }
 
-// Size returns the length of the encoded commands.
+// Size returns the total size of the encoded commands in bytes.
 func (c Batch) Size() int { return len(c.commands) }
 
-// Skip removes the first n commands.
+// Skip removes the first n commands from the batch.
 func (c *Batch) Skip(n int) {
 	for ; n > 0 && len(c.commands) > 0; n-- {
 		_, c.commands = cutBatched(c.commands)
 	}
 }
 
-// Commands decodes the commands. A malformed one is nil.
+// Commands decodes and returns the commands in the batch. A malformed command is returned as nil.
 func (c Batch) Commands() []Command {
 	var list []Command
 	for rest := c.commands; len(rest) > 0; {
@@ -48,7 +49,7 @@ func (c Batch) Commands() []Command {
 	return list
 }
 
-// cutBatched returns the first command of a batch and the others.
+// cutBatched splits an encoded batch into its first command and the remaining commands.
 func cutBatched(b []byte) (command, rest []byte) {
 	end := batchPrefix + binary.LittleEndian.Uint32(b)
 	return b[batchPrefix:end:end], b[end:]
@@ -70,7 +71,8 @@ func decodeBatch(r *reader) Batch {
 	return c
 }
 
-// decodeBatched decodes a command of a batch. A batch in a batch is malformed.
+// decodeBatched decodes one command from a batch. Batches cannot be nested, so it returns nil for a
+// nested batch.
 func decodeBatched(command []byte, decode func([]byte) Command) Command {
 	if len(command) > 0 && kind(command[0]) == kindBatch {
 		return nil
@@ -78,8 +80,8 @@ func decodeBatched(command []byte, decode func([]byte) Command) Command {
 	return decode(command)
 }
 
-// Result returns the answers to the first commands, in order. They share the memory of
-// the answer.
+// Result splits the batch's response into one response per applied command, in order. There may be
+// fewer responses than commands. The returned slices alias response.
 func (c Batch) Result(response []byte) ([][]byte, error) {
 	r, err := readResponse(response)
 	if err != nil {

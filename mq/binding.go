@@ -1,6 +1,6 @@
 package mq
 
-// binding contains the fields of Bind and Unbind.
+// binding holds the fields that Bind and Unbind have in common.
 type binding struct {
 	change
 	Exchange   string
@@ -10,20 +10,23 @@ type binding struct {
 	Label      string
 }
 
-// Bind makes an exchange route messages to a queue or log if their key matches the
-// pattern. A queue with several matching patterns gets a message only once.
+// Bind makes an exchange route messages whose routing key matches Pattern to a queue or log. A
+// queue receives each message only once, even if multiple bindings match.
 //
 // Errors: ErrUnknownExchange, ErrUnknownQueue, ErrBadPattern.
 type Bind struct {
 	change
 	Exchange string
-	Queue    string // or the name of a log, or of a topic after TopicPrefix
-	Pattern  string // ignored by Fanout exchanges
-	// ToExchange means that Queue is the name of another exchange. It then gets the
-	// messages and compares them with its own bindings.
+	// Queue is the destination: a queue name, a log name, or [TopicPrefix] followed by a Kafka
+	// topic name.
+	Queue   string
+	Pattern string // ignored by Fanout exchanges
+	// ToExchange specifies that Queue names another exchange, which then routes the messages
+	// according to its own bindings.
 	ToExchange bool
-	// Label tells apart bindings that are otherwise equal, so that an Unbind removes only one of
-	// them. It has no effect on routing. Servers of release 0.3 don't know labels.
+	// Label distinguishes bindings that are otherwise identical, so that [Unbind] can remove them
+	// individually. It has no effect on routing. Servers running release 0.3 or earlier do not
+	// support labels.
 	Label string
 }
 
@@ -36,11 +39,13 @@ type Unbind struct {
 	Queue      string
 	Pattern    string
 	ToExchange bool
-	// Label chooses one of the bindings that are otherwise equal. If it is empty, all are removed.
+	// Label selects one of multiple bindings that differ only in their labels. If Label is empty,
+	// all of them are removed.
 	Label string
 }
 
-// NoLabel is the Label of an Unbind that removes only the binding without a label. No binding can have it.
+// NoLabel is a value for Unbind.Label that removes only the unlabelled binding. It is not a valid
+// value for Bind.Label.
 const NoLabel = "\x00"
 
 func (c Bind) kind() kind {
@@ -101,7 +106,7 @@ func checkLabel(label string) *Error {
 	return nil
 }
 
-// target returns what a binding leads to.
+// target looks up the destination of a binding by name.
 func (m *Machine) target(name string, toExchange bool) (t target, err *Error) {
 	if toExchange {
 		x, ok := m.exchanges.get(name)
@@ -122,10 +127,10 @@ func (m *Machine) target(name string, toExchange bool) (t target, err *Error) {
 	return t, errorf(ErrUnknownQueue, "%q", name)
 }
 
-// Result decodes the answer. Declared.Created tells whether the binding is new.
+// Result decodes the response. Declared.Created reports whether the binding is new.
 func (c Bind) Result(response []byte) (Declared, error) { return readDeclared(response) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Unbind) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applyBind(c Bind) ([]byte, *Error) {
@@ -175,7 +180,7 @@ func (m *Machine) applyUnbind(c Unbind) ([]byte, *Error) {
 	return doneResponse, nil
 }
 
-// matchingBindings returns the bindings to the target with a name that the command removes.
+// matchingBindings returns the bindings to the named target that c should remove.
 func (x *exchange) matchingBindings(c Unbind, name string) (all []boundTarget) {
 	label := c.Label
 	if label == NoLabel {

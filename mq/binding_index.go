@@ -2,26 +2,27 @@ package mq
 
 import "strings"
 
-// A binding is in three lists: that of its exchange, the exchange's trie, and the sources of its
-// target. So neither routing nor deleting a target looks at other bindings.
+// Each binding is indexed in up to three places: its exchange's sorted list, its exchange's trie,
+// and Machine.sources under its target. Routing a message or deleting a target therefore does not
+// have to scan unrelated bindings.
 
-// boundTarget is a binding of an exchange.
+// boundTarget is a binding as stored in its exchange.
 type boundTarget struct {
 	pattern string
 	label   string
 	target
 }
 
-// target is a queue, a log, a topic or an exchange.
+// target is the destination of a binding: a queue, a log, a Kafka topic or another exchange.
 type target struct {
 	queue    *queue
 	log      *log
 	exchange *exchange
-	topic    string // begins with topicMark
+	topic    string // topic name, prefixed with topicMark
 }
 
-// exchangePrefix distinguishes the name of an exchange from that of a queue. No name
-// contains it, because it isn't UTF-8.
+// exchangePrefix is prepended to exchange names to distinguish them from queue names. It is not
+// valid UTF-8, so it cannot occur in a real name.
 const exchangePrefix = "\xff"
 
 func (t target) name() string {
@@ -38,13 +39,13 @@ func (t target) name() string {
 
 func compareTargets(a, b target) int { return strings.Compare(a.name(), b.name()) }
 
-// source is a binding as its target sees it.
+// source is a binding as stored in the reverse index, Machine.sources.
 type source struct {
 	exchange       *exchange
 	pattern, label string
 }
 
-// search finds a binding. They are sorted by pattern, name of the target, and label.
+// search looks up a binding in x.bindings, which is sorted by pattern, target name and label.
 func (x *exchange) search(pattern, name, label string) (position, bool) {
 	return x.bindings.search(func(b boundTarget) int {
 		if order := strings.Compare(b.pattern, pattern); order != 0 {
@@ -57,7 +58,8 @@ func (x *exchange) search(pattern, name, label string) (position, bool) {
 	})
 }
 
-// leadsTo reports whether the exchange has a binding with this pattern and target, with any label.
+// leadsTo reports whether the exchange has a binding with the given pattern and target, regardless
+// of its label.
 func (x *exchange) leadsTo(pattern string, t target) bool {
 	first, _ := x.search(pattern, t.name(), "")
 	for b := range x.bindings.from(first) {
@@ -66,7 +68,8 @@ func (x *exchange) leadsTo(pattern string, t target) bool {
 	return false
 }
 
-// searchSource finds a source. They are sorted by name of the exchange, pattern, and label.
+// searchSource returns the position of a binding in sources, which is sorted by exchange name,
+// pattern and label.
 func searchSource(sources *ordered[source], x *exchange, b boundTarget) position {
 	p, _ := sources.search(func(s source) int {
 		if s.exchange != x {
@@ -80,7 +83,7 @@ func searchSource(sources *ordered[source], x *exchange, b boundTarget) position
 	return p
 }
 
-// bind inserts a binding at the position that search has returned.
+// bind adds a binding to x and to the indexes. The position p must come from x.search.
 func (m *Machine) bind(x *exchange, p position, b boundTarget) {
 	x.bindings.insert(p, b)
 	if x.index != nil {
@@ -98,7 +101,7 @@ func (m *Machine) bind(x *exchange, p position, b boundTarget) {
 	m.bindings++
 }
 
-// unbind removes a binding that the exchange has.
+// unbind removes a binding, which must exist, from x and from the indexes.
 func (m *Machine) unbind(x *exchange, b boundTarget) {
 	p, _ := x.search(b.pattern, b.name(), b.label)
 	x.bindings.remove(p)
@@ -117,7 +120,7 @@ func (m *Machine) removeSource(x *exchange, b boundTarget) {
 	m.bindings--
 }
 
-// unbindAll removes the bindings to a deleted queue, log, topic or exchange.
+// unbindAll removes all bindings to a deleted queue, log, topic or exchange.
 func (m *Machine) unbindAll(deleted target) {
 	sources := m.sources[deleted]
 	if sources == nil {
@@ -135,7 +138,7 @@ func (m *Machine) unbindAll(deleted target) {
 	}
 }
 
-// unused reports whether an exchange that has lost a binding has to be deleted.
+// unused reports whether x is an auto-delete exchange with no bindings left.
 func (x *exchange) unused() bool { return x.options.AutoDelete && x.bindings.length == 0 }
 
 func (m *Machine) deleteExchange(x *exchange) {
@@ -146,11 +149,11 @@ func (m *Machine) deleteExchange(x *exchange) {
 	m.unbindAll(target{exchange: x})
 }
 
-// labelMark separates the name of a target from the label in a snapshot. Like exchangePrefix, no
-// name contains it.
+// labelMark separates a binding's target name from its label in a snapshot. Like exchangePrefix, it
+// is not valid UTF-8 and so cannot occur in a name.
 const labelMark = "\xfc"
 
-// labelledName returns the text that a snapshot has for the target and the label.
+// labelledName returns the binding's target name and label in the form stored in snapshots.
 func (b boundTarget) labelledName() string {
 	if b.label == "" {
 		return b.name()

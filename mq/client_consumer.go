@@ -12,38 +12,41 @@ type ConsumerConfig struct {
 	ClientConfig
 	Queue    string
 	Consumer ConsumerID
-	// Prefetch is the maximum number of messages that the owner holds without having
-	// settled them. Zero means one.
+	// Prefetch is the maximum number of unsettled messages that the application may hold at a time.
+	// If zero, it defaults to 1.
 	Prefetch int
-	Lease    time.Duration // see Receive
-	// Poll is the initial time between requests while the queue is empty. It doubles up
-	// to PollMax as long as the queue stays empty. Zeros mean 10 ms and 16 times Poll.
-	// The service is a state machine and can't hold a request until a message arrives,
-	// so the consumer must ask repeatedly.
+	Lease    time.Duration // lease duration to request; see Receive.Lease
+	// Poll is the initial polling interval while the queue is empty. The interval doubles after
+	// each empty response, up to PollMax. If zero, Poll defaults to 10 ms and PollMax to 16 times
+	// Poll. The consumer has to poll because the service is a state machine, which cannot hold a
+	// request open until a message arrives.
 	Poll, PollMax time.Duration
-	// Remember is the number of acknowledged messages that the consumer remembers. If
-	// one of them is delivered again, the consumer acknowledges it without passing it
-	// to the owner.
+	// Remember is the number of recently acknowledged messages to track for deduplication. If one
+	// of these messages is redelivered, the consumer acknowledges it without passing it to the
+	// application.
 	Remember int
-	Timers   [2]node.Timer // used by the consumer
+	Timers   [2]node.Timer // timers reserved for the consumer
 }
 
-// ConsumerEvents contains the callbacks of a consumer's owner. Delivered must not be
-// nil.
+// ConsumerEvents contains the callbacks through which a [Consumer] notifies the application.
+// Delivered must not be nil; the others are optional.
 type ConsumerEvents struct {
-	// Delivered passes a message to the owner, which settles it now or later.
+	// Delivered passes a message to the application, which may settle it immediately or later.
 	Delivered func(d Delivery)
-	// Settled reports that a settlement has been answered. If it came too late, it had
-	// no effect, and err says so. If extending a lease fails, the lease is over.
+	// Settled is called with the outcome of a settlement. If the settlement came too late, it had
+	// no effect and err is non-nil. After a failed extension, the application no longer holds the
+	// lease.
 	Settled func(l Lease, how Settlement, err error)
-	// Repeated reports that a remembered message was delivered again.
+	// Repeated is called instead of Delivered when a recently acknowledged message is redelivered.
+	// See ConsumerConfig.Remember.
 	Repeated func(d Delivery)
-	// Failed reports that receiving from the queue failed. The consumer tries again.
+	// Failed is called when a Receive command returns an error. The consumer retries automatically.
 	Failed func(err error)
 }
 
-// Consumer receives messages from a queue. It never gives up. When it crashes, its
-// leases expire; a new consumer with the same ID starts without any state.
+// Consumer is a client that receives messages from a queue, retrying indefinitely. It keeps no
+// durable state: after a crash its leases eventually expire, and a new Consumer with the same ID
+// starts from scratch.
 type Consumer struct {
 	env    node.Env
 	config ConsumerConfig
@@ -51,21 +54,21 @@ type Consumer struct {
 
 	receiving *Session
 	settling  *Session
-	held      []Lease // by the owner, oldest first
+	held      []Lease // leases held by the application, oldest first
 	poll      time.Duration
 
-	settlements     []settlement // not yet confirmed, oldest first
+	settlements     []settlement // settlements awaiting a response, oldest first
 	inFlight        int          // number of settlements in the current request
-	unbatched       int          // number of settlements that must be sent one by one
+	unbatched       int          // number of settlements that must be sent individually
 	remembered      map[uint64]bool
-	rememberedOrder []uint64 // the remembered messages, oldest first
+	rememberedOrder []uint64 // keys of remembered, oldest first
 
-	receiveSentAt  time.Duration           // when the current receive was sent
+	receiveSentAt  time.Duration           // when the current Receive command was sent
 	settleSentAt   time.Duration           // when the current settlement was sent
-	leaseDeadlines map[Lease]time.Duration // when the held leases expire
+	leaseDeadlines map[Lease]time.Duration // estimated expiry time of each held lease
 }
 
-// NewConsumer returns a consumer. Call Start to begin.
+// NewConsumer returns a new consumer. Call [Consumer.Start] to begin receiving messages.
 func NewConsumer(env node.Env, config ConsumerConfig, events ConsumerEvents) *Consumer {
 	config.Prefetch = min(max(config.Prefetch, 1), MaxBatch)
 	if config.Poll == 0 {
@@ -83,11 +86,10 @@ func NewConsumer(env node.Env, config ConsumerConfig, events ConsumerEvents) *Co
 	}
 }
 
-// Start starts receiving.
+// Start begins receiving messages from the queue.
 func (c *Consumer) Start() { c.receive() }
 
-// Receive handles a message from the network. It returns false if the message was not
-// for this consumer.
+// Receive handles a network message and reports whether the message was intended for this consumer.
 func (c *Consumer) Receive(from node.ID, m node.Message) bool {
 	r, ok := m.(rsm.Reply)
 	if !ok {
@@ -104,8 +106,7 @@ func (c *Consumer) Receive(from node.ID, m node.Message) bool {
 	return false
 }
 
-// Timeout handles an expired timer. It returns false if the timer doesn't belong to
-// this consumer.
+// Timeout handles an expired timer and reports whether the timer belongs to this consumer.
 func (c *Consumer) Timeout(t node.Timer) bool {
 	switch t {
 	case c.config.Timers[0]:
@@ -119,7 +120,7 @@ func (c *Consumer) Timeout(t node.Timer) bool {
 	return true
 }
 
-// receive requests as many messages as the owner may hold.
+// receive requests enough messages to fill the prefetch window.
 func (c *Consumer) receive() {
 	n := c.config.Prefetch - len(c.held)
 	if n > 0 && !c.receiving.Busy() {
@@ -158,7 +159,7 @@ func (c *Consumer) received(response []byte) {
 	c.receive()
 }
 
-// remember stores the number of a message that the owner has processed.
+// remember records the ID of a processed message, so that a redelivery can be detected.
 func (c *Consumer) remember(message uint64) {
 	if c.config.Remember == 0 || c.remembered[message] {
 		return

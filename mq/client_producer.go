@@ -11,75 +11,78 @@ import (
 // ProducerConfig configures a producer.
 type ProducerConfig struct {
 	ClientConfig
-	// Producer is the ID under which commands are numbered. The numbers ensure that
-	// every command is applied only once, even if the producer crashes and returns with
-	// the same ID. Zero means no numbers: then only the Session prevents repetitions,
-	// as long as the producer runs.
+	// Producer is the producer ID used for deduplication. Each command carries this ID and a
+	// sequence number, so it is applied only once even if the producer crashes and restarts with
+	// the same ID. If Producer is zero, commands have no sequence numbers, and retries are
+	// deduplicated only within a [Session].
 	Producer ProducerID
-	// Last is the number of the last command that an earlier run of this producer sent
-	// without seeing its confirmation; zero means none. The messages of that command
-	// must be published first, and nothing else before they are confirmed. They are
-	// sent again with the same number, because only their content shows the service
-	// whether it has already stored them. The number could also have been used by a
-	// late copy of a refused command.
+	// Last is the sequence number of the last command that this producer sent before a restart and
+	// did not see confirmed, or zero if there was no such command. The application must republish
+	// that command's messages first, and publish nothing else until they are confirmed. They are
+	// resent with the same sequence number so that the service can compare their content with what
+	// it stored. The number alone is not enough, because a delayed copy of a rejected command may
+	// have used it.
 	Last uint64
 
-	// The destination: an exchange and a key, or a partition of a log.
+	// The destination is either an exchange and a routing key or, if Log is set, a partition of a
+	// log.
 	Exchange, Key string
 	Mandatory     bool
-	TTL           time.Duration // of each message, see Publish
+	TTL           time.Duration // time to live of each message; see Publish.TTL
 	Priority      uint8
 	Log           string
 	Partition     uint32
 
-	// Batch is the maximum number of messages per command. Zero means one.
+	// Batch is the maximum number of messages per command. If zero, it defaults to 1.
 	Batch int
-	// FullPause is how long to wait when a queue is full. Zero means 100 ms. If it is
-	// negative, the producer doesn't try again, and reports the messages as refused.
+	// FullPause is how long to wait before retrying when a queue is full. If zero, it defaults to
+	// 100 ms. If negative, the producer does not retry, and reports the messages to
+	// ProducerEvents.Refused.
 	FullPause time.Duration
-	Timer     node.Timer // used by the producer
+	Timer     node.Timer // timer reserved for the producer
 }
 
-// ProducerEvents contains the callbacks of a producer's owner. Any of them may be nil.
+// ProducerEvents contains the callbacks through which a [Producer] notifies the application. Any of
+// them may be nil.
 type ProducerEvents struct {
-	// Sent reports that messages were sent for the first time, with this number.
+	// Sent is called when a batch of messages is first sent with the sequence number n.
 	Sent func(n Number, messages [][]byte)
-	// Confirmed reports that messages are stored and will not be lost.
+	// Confirmed is called when the service confirms that it has durably stored the messages.
 	Confirmed func(n Number, messages [][]byte, c Confirmation)
-	// Refused reports that messages were not stored. Their number is used again. They
-	// will never be stored, with one exception: a copy from an earlier session may
-	// arrive after the reason for the refusal has disappeared.
+	// Refused is called when the service rejects the messages. The next command reuses their
+	// sequence number. The messages will never be stored, unless a delayed copy of the command from
+	// an earlier session arrives after the cause of the rejection has cleared.
 	Refused func(n Number, messages [][]byte, err error)
-	// Resumed reports that a producer with an ID has found out which numbers an earlier
-	// run has used, except for Last, and continues from there. Messages of the earlier
-	// run that are published now are sent as one batch if they fit.
+	// Resumed is called when a producer with an ID has learned which sequence numbers it used
+	// before a restart, not counting ProducerConfig.Last, and is ready to continue. Messages that
+	// are republished from this callback are sent as a single batch if they fit.
 	Resumed func()
 }
 
 // Confirmation describes where the messages of a command were stored.
 type Confirmation struct {
-	Copies uint64 // number of queues that got the messages
-	First  uint64 // in a log: the offset of the first message
+	Copies uint64 // number of queues that received the messages
+	First  uint64 // offset of the first message, if the destination is a log
 	Repetition
 }
 
-// Producer sends messages to the service in the order in which they are published. It
-// sends a batch after the previous one has been confirmed. It never gives up.
+// Producer is a client that sends messages to the service in the order in which they are published.
+// It keeps one batch in flight at a time, and retries it until the service responds.
 type Producer struct {
 	env     node.Env
 	config  ProducerConfig
 	events  ProducerEvents
 	session *Session
 
-	highest  uint64   // the highest number in use
+	highest  uint64   // highest sequence number used so far
 	ready    bool     // whether highest is known
-	waiting  [][]byte // oldest first
+	waiting  [][]byte // unconfirmed messages, oldest first
 	inFlight int      // number of messages in the current command
-	sent     bool     // whether the current command has been sent with its number
-	pausing  bool     // because a queue is full
+	sent     bool     // whether the current command has been sent with its sequence number
+	pausing  bool     // backing off because a queue is full
 }
 
-// NewProducer returns a producer. Call Start before anything else.
+// NewProducer returns a new producer. Call [Producer.Start] before using it.
 func NewProducer(env node.Env, config ProducerConfig, events ProducerEvents) *Producer {
 	config.Batch = min(max(config.Batch, 1), MaxBatch)
 	if config.FullPause == 0 {
@@ -100,14 +103,13 @@ func (p *Producer) Start() {
 	p.session.Ask(DescribeProducer{Producer: p.config.Producer})
 }
 
-// Publish sends a message. The message must not change afterwards.
+// Publish queues a message for sending. The caller must not modify message afterwards.
 func (p *Producer) Publish(message []byte) {
 	p.waiting = append(p.waiting, message)
 	p.sendNext()
 }
 
-// Receive handles a message from the network. It returns false if the message was not
-// for this producer.
+// Receive handles a network message and reports whether the message was intended for this producer.
 func (p *Producer) Receive(from node.ID, m node.Message) bool {
 	r, ok := m.(rsm.Reply)
 	if !ok {
@@ -126,8 +128,7 @@ func (p *Producer) Receive(from node.ID, m node.Message) bool {
 	return true
 }
 
-// Timeout handles an expired timer. It returns false if the timer doesn't belong to
-// this producer.
+// Timeout handles an expired timer and reports whether the timer belongs to this producer.
 func (p *Producer) Timeout(t node.Timer) bool {
 	if t != p.config.Timer {
 		return false
@@ -154,7 +155,8 @@ func (p *Producer) resume(response []byte) {
 	p.ready = true
 }
 
-// sendNext sends the next messages unless a command is in progress.
+// sendNext sends the next batch of messages, unless a command is already in flight or the producer
+// is backing off.
 func (p *Producer) sendNext() {
 	if !p.ready || p.pausing || p.session.Busy() || len(p.waiting) == 0 {
 		return
@@ -173,7 +175,7 @@ func (p *Producer) sendNext() {
 
 func (p *Producer) batch() [][]byte { return p.waiting[:p.inFlight:p.inFlight] }
 
-// number returns the number of the current command.
+// number returns the producer ID and sequence number for the current command.
 func (p *Producer) number() Number {
 	if p.config.Producer == 0 {
 		return Number{}
@@ -195,7 +197,7 @@ func (p *Producer) command(n Number, batch [][]byte) Command {
 	return Append{Log: p.config.Log, Partition: p.config.Partition, Number: n, Records: records}
 }
 
-// handleResponse handles the answer to the current command.
+// handleResponse processes the response to the in-flight Publish or Append command.
 func (p *Producer) handleResponse(response []byte) {
 	value, repetition, err := readOnce(response)
 	if errors.Is(err, ErrQueueFull) && p.config.FullPause > 0 {
@@ -204,8 +206,8 @@ func (p *Producer) handleResponse(response []byte) {
 		return
 	}
 	if errors.Is(err, ErrSequenceReused) {
-		// A command from an earlier session or run has taken this number. The current
-		// messages are not stored under it and never will be, so they take the next
+		// A command from an earlier session, or from before a restart, has used this sequence
+		// number. The current batch can never be stored under it, so resend the batch with the next
 		// number.
 		p.highest++
 		p.sent = false

@@ -7,19 +7,19 @@ import (
 	"quorumlab/rsm"
 )
 
-// ClientConfig configures a client's access to the service.
+// ClientConfig specifies the servers that a client contacts and how it retries.
 type ClientConfig struct {
 	Servers []node.ID
-	// TryTimeout is how long to wait for an answer before trying another server. Zero
-	// means 100 ms.
+	// TryTimeout is how long to wait for a response before trying another server. If zero, it
+	// defaults to 100 ms.
 	TryTimeout time.Duration
-	// Pause is how long to wait after a reply from a server that neither leads nor
-	// knows the leader. Zero means 20 ms.
+	// Pause is how long to back off when a server replies that it is not the leader and does not
+	// know which server is. If zero, it defaults to 20 ms.
 	Pause time.Duration
-	// Reconnect is the time without an answer after which a command is repeated in a
-	// new session, as if the client had opened a new connection. The service then
-	// recognises the repetition only by the producer's Number. The time doubles with
-	// each new session for the same command. Zero means never.
+	// Reconnect is how long to wait for a response before resending the command in a new session,
+	// as if the client had opened a new connection. The service can then detect the duplicate only
+	// by its [Number]. The timeout doubles with each new session for the same command. If zero, the
+	// client never reconnects.
 	Reconnect time.Duration
 }
 
@@ -33,9 +33,9 @@ func (c ClientConfig) withDefaults() ClientConfig {
 	return c
 }
 
-// Session sends one command at a time to the service and repeats it until there is an
-// answer. It is part of a client's handler, which passes it the messages and the
-// expiries of one timer.
+// Session sends commands to the service one at a time, retrying each command until it receives a
+// response. A client's handler must forward replies to [Session.Receive] and expiries of the
+// session's timer to [Session.Timeout].
 type Session struct {
 	env            node.Env
 	config         ClientConfig
@@ -50,10 +50,10 @@ func NewSession(env node.Env, config ClientConfig, timer node.Timer) *Session {
 	return &Session{env: env, config: config.withDefaults(), timer: timer}
 }
 
-// Busy reports whether a command is in progress.
+// Busy reports whether a command is in flight.
 func (s *Session) Busy() bool { return s.client.Busy() }
 
-// Ask sends a command. No other command may be in progress.
+// Ask sends a command to the service. It must not be called while another command is in flight.
 func (s *Session) Ask(c Command) {
 	last := s.client.Request
 	if last.Client == 0 {
@@ -67,11 +67,11 @@ func (s *Session) Ask(c Command) {
 
 func (s *Session) newID() rsm.ClientID { return rsm.ClientID(s.env.Rand().Uint64() | 1) }
 
-// Receive handles a server's reply. If it answers the current command, Receive returns
-// the answer.
+// Receive handles a reply from a server. If the reply completes the in-flight command, Receive
+// returns the command's response and true.
 func (s *Session) Receive(from node.ID, r rsm.Reply) (response []byte, ok bool) {
 	if r.Status != rsm.OK && r.Status != rsm.Refused {
-		r.Status = rsm.NotLeader // an unknown status doesn't say whether the command was applied
+		r.Status = rsm.NotLeader // with any other status the outcome is unknown, so retry
 	}
 	if !s.client.Awaits(from, r) {
 		return nil, false
@@ -87,14 +87,14 @@ func (s *Session) Receive(from node.ID, r rsm.Reply) (response []byte, ok bool) 
 	return r.Result, true
 }
 
-// Timeout must be called when the session's timer has expired. It tries another server.
+// Timeout retries the in-flight command. It must be called when the session's timer fires.
 func (s *Session) Timeout() {
 	if !s.Busy() {
 		return
 	}
 	if s.reconnectAfter > 0 && s.env.Now()-s.since >= s.reconnectAfter {
-		// Each new session waits twice as long. Otherwise a client would never get an
-		// answer from a service that is slower than the client's patience.
+		// Double the timeout for each new session. Otherwise, a service that is slower than the
+		// timeout could never complete the command.
 		s.client.Request.Client, s.client.Request.Sequence = s.newID(), 1
 		s.since, s.reconnectAfter = s.env.Now(), 2*s.reconnectAfter
 	}

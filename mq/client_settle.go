@@ -5,28 +5,30 @@ import (
 	"time"
 )
 
-// Settlement is what a consumer's owner does with a lease. All except Extending end it.
+// Settlement is an action that an application takes on a leased message. Every settlement except
+// Extending gives up the lease.
 type Settlement uint8
 
 const (
 	Acknowledging Settlement = iota
 	Returning
 	Rejecting
-	// Extending changes the end of a lease.
+	// Extending changes the expiry time of a lease.
 	Extending
-	// Postponing returns the message to the queue after a delay. As in SQS, the lease
-	// gets a new timeout and then expires.
+	// Postponing returns the message to the queue after a delay. As in SQS, this works by setting a
+	// new timeout on the lease and letting it expire.
 	Postponing
 )
 
-// settlement is one decision of the owner about a lease.
+// settlement is an application's pending request to settle a lease.
 type settlement struct {
 	lease   Lease
 	how     Settlement
-	timeout time.Duration // for Extending and Postponing
+	timeout time.Duration // used only by Extending and Postponing
 }
 
-// Settle ends the lease of a message by Acknowledging, Returning or Rejecting it.
+// Settle ends the lease on a message. The argument how must be Acknowledging, Returning or
+// Rejecting.
 func (c *Consumer) Settle(l Lease, how Settlement) {
 	if how == Acknowledging {
 		c.remember(l.Message)
@@ -34,13 +36,13 @@ func (c *Consumer) Settle(l Lease, how Settlement) {
 	c.enqueue(settlement{lease: l, how: how})
 }
 
-// Extend asks for a lease to last at least until the timeout after the service has
-// received this request. The owner keeps the message.
+// Extend renews a lease so that it lasts for timeout from the time the service receives the
+// request. The application continues to hold the message.
 func (c *Consumer) Extend(l Lease, timeout time.Duration) {
 	c.enqueue(settlement{l, Extending, timeout})
 }
 
-// Postpone returns a message that should be delivered again only after a delay.
+// Postpone returns a message to the queue, to be redelivered only after the given delay.
 func (c *Consumer) Postpone(l Lease, delay time.Duration) {
 	c.enqueue(settlement{l, Postponing, delay})
 }
@@ -50,7 +52,7 @@ func (c *Consumer) enqueue(s settlement) {
 	c.settle()
 }
 
-// Forget gives up a message without settling it. Its lease will expire.
+// Forget abandons a message without settling it, leaving its lease to expire.
 func (c *Consumer) Forget(l Lease) {
 	if slices.Contains(c.held, l) {
 		c.drop(l)
@@ -58,8 +60,8 @@ func (c *Consumer) Forget(l Lease) {
 	}
 }
 
-// settle sends the next settlements. One command contains consecutive settlements of
-// the same kind.
+// settle sends the next pending settlements, combining consecutive settlements of the same kind
+// into one command.
 func (c *Consumer) settle() {
 	if c.settling.Busy() || len(c.settlements) == 0 {
 		return
@@ -91,8 +93,8 @@ func (c *Consumer) settle() {
 	}
 }
 
-// settled handles the answer to the current settlements. If one of several leases was
-// invalid, the command had no effect, and the settlements are sent again one by one.
+// settled handles the response to the in-flight settlements. A single invalid lease makes the whole
+// command fail, so after an error the settlements are resent individually.
 func (c *Consumer) settled(response []byte) {
 	_, err := readResponse(response)
 	n := c.inFlight
@@ -122,9 +124,9 @@ func (c *Consumer) settled(response []byte) {
 	}
 }
 
-// dropLate drops settlements whose leases have expired by the consumer's clock, counted
-// from the request for the message. If they were sent one by one, they would delay the
-// settlements behind them until those were late too, and so on.
+// dropLate discards the pending settlements whose leases have expired by the consumer's own clock,
+// measured from when it requested the message. Sending them individually would delay later
+// settlements until those leases expired too, and the consumer might never catch up.
 func (c *Consumer) dropLate() {
 	now := c.env.Now()
 	var late []settlement
@@ -148,7 +150,7 @@ func (c *Consumer) dropLate() {
 	}
 }
 
-// drop removes a lease from the held leases.
+// drop removes l from the set of held leases.
 func (c *Consumer) drop(l Lease) {
 	delete(c.leaseDeadlines, l)
 	if i := slices.Index(c.held, l); i >= 0 {

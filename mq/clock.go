@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// stamp is the timestamp that a leader adds to a command.
+// stamp is the timestamp that a leader adds to a command before proposing it.
 type stamp struct {
 	term uint64 // the leader's term; zero if the command has no timestamp
 	now  time.Duration
 }
 
-// stampBytes is the length of the timestamp at the beginning of every command. Clients
-// leave it empty.
+// stampBytes is the size of the timestamp at the start of every encoded command. Clients leave it
+// zeroed, and the leader fills it in.
 const stampBytes = 8 + 8
 
 func (s stamp) put(b []byte) {
@@ -20,7 +20,7 @@ func (s stamp) put(b []byte) {
 	binary.LittleEndian.PutUint64(b[8:], uint64(s.now))
 }
 
-// cutStamp decodes the timestamp of a command and returns the rest of the command.
+// cutStamp splits an encoded command into its timestamp and the remaining bytes.
 func cutStamp(b []byte) (s stamp, rest []byte, ok bool) {
 	if len(b) < stampBytes {
 		return stamp{}, nil, false
@@ -30,47 +30,47 @@ func cutStamp(b []byte) (s stamp, rest []byte, ok bool) {
 	return s, b[stampBytes:], true
 }
 
-// clock is the time of the state machine. It starts at zero and never goes back. It
-// advances by the time between two commands with timestamps of the same leader.
+// clock is the state machine's logical clock. It starts at zero, is monotonic, and advances by the
+// difference between successive timestamps from the same leader.
 //
-// Timestamps of different leaders are never compared, so differences between their
-// clocks don't matter. A change of leader costs only the time between the old leader's
-// last command and the new leader's first: leases last longer by that time. A command
-// may come after commands of a later term. Its timestamp is ignored, because that time
-// has already been counted. This happens in Paxos if a server becomes leader again and
-// finds an old command that only it had; a Raft log would no longer contain the
-// command.
+// Timestamps from different leaders are never compared, so clock skew does not matter. The interval
+// between the old leader's last command and the new leader's first is not counted, which lengthens
+// leases by that amount. Only a leader that uses KnownTime makes up for this interval.
 //
-// If a leader's clock jumps forwards, leases end early by the length of the jump, once.
-// Apart from a clock that runs too fast, nothing else ends leases early. If the clock
-// jumps backwards, time stands still until the clock has caught up or another server
-// leads. If every forward jump counted, a clock that jumps back and forth would advance
-// the time without limit.
+// A command may be applied after commands from a later term. Its timestamp is then ignored, because
+// that time has already been counted. This happens in Paxos when a server becomes leader again and
+// recovers an old command that only it had accepted; in Raft, the entry would have been
+// overwritten.
 //
-// Only a leader that uses KnownTime adds the time since the last one.
+// If the leader's clock jumps forwards, current leases expire early by the size of the jump. The
+// only other way for a lease to expire early is a clock that runs fast. If the leader's clock jumps
+// backwards, logical time stops until the clock catches up or the leader changes. Counting every
+// forward jump instead would let a clock that jumps back and forth advance logical time without
+// bound.
 type clock struct {
 	now     time.Duration
-	term    uint64        // the highest in a timestamp
-	reading time.Duration // the highest timestamp of that term's leader
+	term    uint64        // highest term seen in a timestamp
+	reading time.Duration // highest timestamp seen in that term
 }
 
-// endOfTime is the last moment of the clock. Deadlines are at most maxAge later, so
-// they don't overflow.
+// endOfTime is the maximum value of the clock. Deadlines are at most maxAge later than the current
+// time, so they cannot overflow.
 const endOfTime = time.Duration(1 << 62)
 
-// maxAge is the longest duration that an option may have.
+// maxAge is the upper limit for duration options such as a TTL.
 const maxAge = 10 * 365 * 24 * time.Hour
 
-// KnownTime is for a leader that knows what the time of the state machine should be. It passes that
-// time plus KnownTime to [Machine.Stamp], during its whole term. Its first command then advances
-// the state machine to that time, so that the time without a leader is counted too.
+// KnownTime is an offset that marks a timestamp as absolute. A leader that knows what the state
+// machine's clock should read passes that time plus KnownTime to [Machine.Stamp] throughout its
+// term. Its first command then advances the clock to that time, so that the period without a leader
+// is counted too.
 const KnownTime = endOfTime
 
-// advance updates the time from a command's timestamp. It returns how much of the new time has
-// passed without a leader.
+// advance updates the clock from a command's timestamp. It returns the amount of newly elapsed time
+// during which there was no leader.
 func (c *clock) advance(s stamp) (outage time.Duration) {
 	switch {
-	case s.term < c.term: // or zero
+	case s.term < c.term: // stale or missing timestamp
 	case s.term > c.term:
 		c.term, c.reading = s.term, s.now
 		if s.now > KnownTime+c.now {
@@ -78,7 +78,7 @@ func (c *clock) advance(s stamp) (outage time.Duration) {
 			c.now += outage
 		}
 	case s.term > 0 && s.now > c.reading:
-		if passed := s.now - c.reading; passed > 0 && passed < endOfTime-c.now { // avoids overflows
+		if passed := s.now - c.reading; passed > 0 && passed < endOfTime-c.now { // guard against overflow
 			c.now += passed
 		}
 		c.reading = s.now
@@ -86,8 +86,9 @@ func (c *clock) advance(s stamp) (outage time.Duration) {
 	return outage
 }
 
-// discountOutage keeps unused queues and silent producers longer by a time in which clients could not reach
-// the service. RabbitMQ doesn't count such time for x-expires either.
+// discountOutage postpones the expiry of idle queues and producers by the length of an outage,
+// because clients could not reach the service during that time. RabbitMQ does not count downtime
+// towards x-expires either.
 func (m *Machine) discountOutage(outage time.Duration) {
 	for _, q := range m.queues.sorted {
 		if q.options.Expires > 0 {

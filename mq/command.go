@@ -1,14 +1,14 @@
 package mq
 
-// Command is a request to the [Machine]. There is one struct for each kind of command.
-// Its method Result decodes the answer.
+// Command is a request to a [Machine]. Each kind of command is a separate struct type with a Result
+// method that decodes its response.
 type Command interface {
-	// ReadOnly reports whether the command changes nothing. Use it for
+	// ReadOnly reports whether the command leaves the state unchanged. Use it to set
 	// rsm.Request.ReadOnly.
 	ReadOnly() bool
 
 	kind() kind
-	appendTo(b []byte) []byte // the fields, in their order
+	appendTo(b []byte) []byte // appends the command's encoded fields
 }
 
 // kind is the byte that identifies the type of a command.
@@ -41,8 +41,9 @@ const (
 	kindDescribeGroup
 	kindDescribeProducer
 	kindBatch
-	// Commands with fields that the first release didn't have, and new commands. Without
-	// these fields, a command has its old kind and encoding.
+	// The following kinds were added after the first release, either as new commands or as variants
+	// with extra fields. A command that does not use the extra fields keeps its original kind and
+	// encoding.
 	kindPublishMore
 	kindReceiveMore
 	kindDeleteQueueIf
@@ -57,36 +58,36 @@ const (
 	kindFindValues
 	kindFenced
 	kindTopics
-	// Release 0.3 lacks these.
+	// The following kinds were added after release 0.3.
 	kindBindLabelled
 	kindUnbindLabelled
-	// Release 0.4 lacks these.
+	// The following kinds were added after release 0.4.
 	kindReceiveWithin
 	kindFindHeads
 	kindPublishValue
 )
 
-// change is embedded in commands that change the state.
+// change is embedded in commands that modify the state.
 type change struct{}
 
 // ReadOnly implements Command.
 func (change) ReadOnly() bool { return false }
 
-// question is embedded in commands that don't change the state.
+// question is embedded in read-only commands.
 type question struct{}
 
 // ReadOnly implements Command.
 func (question) ReadOnly() bool { return true }
 
-// Encode returns the command for an rsm.Request: space for the leader's timestamp, the
-// kind, and the fields.
+// Encode encodes c for use in an rsm.Request. The encoding consists of space for the leader's
+// timestamp, a byte that identifies the command type, and the command's fields.
 func Encode(c Command) []byte {
 	b := make([]byte, stampBytes, 64)
 	return c.appendTo(append(b, byte(c.kind())))
 }
 
-// Decode decodes a command with or without a timestamp. It shares the memory of b. The
-// error is ErrMalformed.
+// Decode decodes a command, whether or not the leader has filled in its timestamp. The result may
+// alias b. If b is not a valid command, Decode returns [ErrMalformed].
 func Decode(b []byte) (Command, error) {
 	_, rest, ok := cutStamp(b)
 	if !ok || len(rest) == 0 {

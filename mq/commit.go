@@ -2,16 +2,16 @@ package mq
 
 import "encoding/binary"
 
-// Commit stores a group's progress: it has processed all records of a partition before
-// the offset. A consumer that commits before processing gets each record at most once;
-// one that commits afterwards gets each record at least once.
+// Commit records that a consumer group has processed all records in a partition before Offset.
+// Committing before processing gives at-most-once delivery, and committing afterwards gives
+// at-least-once delivery.
 //
-// Offsets never go back. A lower offset is accepted but changes nothing. It can come
-// from a client that has opened a new session, when a copy of an earlier command
-// arrives after a later one.
+// Committed offsets never decrease: a lower offset is accepted but has no effect. This matters when
+// a client opens a new session and a delayed copy of an earlier commit arrives after a later
+// commit.
 //
-// Errors: ErrUnknownQueue, ErrWrongType, ErrUnknownMember, ErrStaleGeneration,
-// ErrUnknownPartition, ErrNotAssigned, ErrOffsetOutOfRange.
+// Errors: ErrUnknownQueue, ErrWrongType, ErrUnknownMember, ErrStaleGeneration, ErrUnknownPartition,
+// ErrNotAssigned, ErrOffsetOutOfRange.
 type Commit struct {
 	change
 	Log        string
@@ -19,7 +19,7 @@ type Commit struct {
 	Member     ConsumerID
 	Generation uint64
 	Partition  uint32
-	Offset     uint64 // of the first record that has not been processed
+	Offset     uint64 // offset of the first unprocessed record
 }
 
 func (c Commit) kind() kind { return kindCommit }
@@ -41,7 +41,7 @@ func decodeCommit(r *reader) Commit {
 	}
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Commit) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applyCommit(c Commit) ([]byte, *Error) {
@@ -64,7 +64,7 @@ func (m *Machine) applyCommit(c Commit) ([]byte, *Error) {
 	return doneResponse, nil
 }
 
-// DescribeGroup asks for the state of a group.
+// DescribeGroup returns the generation, members and committed offsets of a consumer group.
 //
 // Errors: ErrUnknownQueue, ErrWrongType.
 type DescribeGroup struct {
@@ -73,7 +73,7 @@ type DescribeGroup struct {
 	Group string
 }
 
-// GroupState is the answer. It is empty if no member has ever joined the group.
+// GroupState is the result of [DescribeGroup]. It is empty if no member has ever joined the group.
 type GroupState struct {
 	Generation uint64
 	Members    []ConsumerID
@@ -84,7 +84,7 @@ func (c DescribeGroup) kind() kind { return kindDescribeGroup }
 
 func (c DescribeGroup) appendTo(b []byte) []byte { return appendBytes(appendBytes(b, c.Log), c.Group) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c DescribeGroup) Result(response []byte) (GroupState, error) {
 	r, err := readResponse(response)
 	if err != nil {

@@ -7,16 +7,17 @@ import (
 	"quorumlab/mq/table"
 )
 
-// The headers in which a message can have more routing keys, each an array of strings. It is
-// then routed as if it had been published with each of the keys, but every queue gets it only
-// once (RabbitMQ: sender-selected distribution). A DeadLetterKey replaces these keys, too.
+// HeaderCC and HeaderBCC name the headers that carry additional routing keys, each as an array of
+// strings. The message is routed as if it had been published with each of the keys, but no queue
+// receives it more than once. RabbitMQ calls this sender-selected distribution.
+// QueueOptions.DeadLetterKey replaces these keys as well as the main key.
 const (
 	HeaderCC  = "CC"
-	HeaderBCC = "BCC" // servers remove this one before they pass the message to a client
+	HeaderBCC = "BCC" // servers strip this header before delivering the message
 )
 
-// copyKeys returns the additional routing keys of a message. Most have none, so usually
-// nothing has to be decoded.
+// copyKeys returns the additional routing keys in a message's CC and BCC headers. Most messages
+// have neither header, so a quick substring check usually avoids decoding the properties.
 func copyKeys(properties []byte) []string {
 	if !bytes.Contains(properties, []byte(HeaderCC)) {
 		return nil
@@ -38,7 +39,8 @@ func keysIn(properties []byte, headers ...string) (keys []string) {
 	return keys
 }
 
-// WithoutHeaders returns properties without some of their headers.
+// WithoutHeaders returns the encoded message properties with the named headers removed. It does not
+// modify properties.
 func WithoutHeaders(properties []byte, names ...string) []byte {
 	headers := headersIn(properties)
 	fields, rest, _ := table.Cut(headers)
@@ -50,7 +52,8 @@ func WithoutHeaders(properties []byte, names ...string) []byte {
 	return append(table.Append(slices.Clone(before), slices.DeleteFunc(fields, unwanted)...), rest...)
 }
 
-// marked appends the queues that have one of the names, each of them once, sorted by name.
+// appendQueues appends the existing queues with the given names to targets, sorted by name and
+// without duplicates.
 func (m *Machine) appendQueues(targets []target, names []string) []target {
 	for _, name := range names {
 		if q, ok := m.queues.get(name); ok {

@@ -7,22 +7,22 @@ import (
 	"time"
 )
 
-// Death describes why a message became a dead letter.
+// Death describes why and where a message was dead-lettered.
 type Death struct {
-	Queue      string // the queue that removed it
-	Message    uint64 // its number in that queue
+	Queue      string // queue that dead-lettered the message
+	Message    uint64 // the message's ID in that queue
 	Reason     Reason
 	Deliveries uint32 // number of deliveries from that queue
 }
 
-// Reason tells why a queue removed a message without an acknowledgement.
+// Reason is the reason why a queue removed a message that had not been acknowledged.
 type Reason uint8
 
 const (
-	ReasonRejected      Reason = iota + 1 // a consumer rejected it
-	ReasonDeliveryLimit                   // it reached the delivery limit
-	ReasonTTL                             // it waited too long
-	ReasonLength                          // the queue was too long
+	ReasonRejected      Reason = iota + 1 // a consumer rejected the message
+	ReasonDeliveryLimit                   // the message reached the delivery limit
+	ReasonTTL                             // the message's time to live expired
+	ReasonLength                          // the queue exceeded MaxLength or MaxBytes
 
 	lastReason = ReasonLength
 )
@@ -54,26 +54,27 @@ func decodeDeath(r *reader) *Death {
 	return d
 }
 
-// DeathCount counts how often a queue with a DeadLetterExchange gave up a message for one
-// reason, like an entry of the header x-death in RabbitMQ.
+// DeathCount records how many times one queue sent a message to its DeadLetterExchange for one
+// reason. It corresponds to an entry in RabbitMQ's x-death header.
 type DeathCount struct {
 	Queue    string
 	Reason   Reason
 	Count    uint64
-	First    time.Duration // when it happened first, in the time of the state machine
-	Exchange string        // with which the message had come to that queue, the first time
+	First    time.Duration // state machine time of the first occurrence
+	Exchange string        // the message's exchange at the first occurrence
 	Key      string
-	Copies   []string // its other keys, see HeaderCC
+	Copies   []string // additional routing keys; see HeaderCC
 }
 
-// deadLetter is the part of a message that only dead letters have.
+// deadLetter holds the extra metadata of a message that has been dead-lettered.
 type deadLetter struct {
 	Death
-	counts []DeathCount // the latest first
+	counts []DeathCount // most recent first
 }
 
-// readdress prepares a message for the dead-letter exchange and returns its destinations.
-// previous is its letter so far, or nil.
+// readdress updates a message's exchange, routing key and death counts for the dead-letter
+// exchange, and returns the message's new destinations. previous is the message's earlier
+// dead-letter metadata, or nil.
 func (q *queue) readdress(m *Machine, dead *message, previous *deadLetter) []target {
 	l := dead.deadLetter
 	properties := dead.encodedProperties().Bytes()
@@ -110,8 +111,8 @@ func (q *queue) readdress(m *Machine, dead *message, previous *deadLetter) []tar
 	return slices.DeleteFunc(to, func(t target) bool { return t.queue != nil && l.formsCycle(t.queue.name) })
 }
 
-// formsCycle reports whether a message would return to a queue although no consumer has
-// rejected it in the meantime. It would then circle for ever.
+// formsCycle reports whether the message has already been dead-lettered from the given queue and no
+// consumer has rejected it since. Routing it back to that queue would make it loop forever.
 func (l *deadLetter) formsCycle(queue string) bool {
 	for _, c := range l.counts {
 		if c.Reason == ReasonRejected {
@@ -124,7 +125,8 @@ func (l *deadLetter) formsCycle(queue string) bool {
 	return false
 }
 
-// hasCopies marks the reason in an encoded DeathCount with Copies.
+// hasCopies is a flag in the reason byte of an encoded DeathCount. It indicates that the Copies
+// field follows.
 const hasCopies = 0x80
 
 func (l *deadLetter) appendCounts(b []byte) []byte {

@@ -2,19 +2,19 @@ package mq
 
 import "encoding/binary"
 
-// DeclareQueue creates a queue, unless it already exists with the same options.
+// DeclareQueue creates a queue. It also succeeds if the queue already exists with the same options.
 //
-// Errors: ErrBadName, ErrBadOption, ErrMismatch; for the dead-letter queue also
-// ErrUnknownQueue and ErrWrongType.
+// Errors: ErrBadName, ErrBadOption, ErrMismatch, ErrUnknownGateway. If Options.DeadLetters does not
+// name a queue, the error is ErrUnknownQueue or ErrWrongType.
 type DeclareQueue struct {
 	change
 	Queue   string
 	Options QueueOptions
 }
 
-// Declared is the answer to a declaration.
+// Declared is the result of [DeclareQueue], [DeclareLog], [DeclareExchange] and [Bind].
 type Declared struct {
-	Created bool // whether it is new
+	Created bool // false if the object already existed
 }
 
 func (c DeclareQueue) kind() kind { return kindDeclareQueue }
@@ -27,7 +27,7 @@ func decodeDeclareQueue(r *reader) DeclareQueue {
 	return DeclareQueue{Queue: r.string(), Options: decodeQueueOptions(r)}
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c DeclareQueue) Result(response []byte) (Declared, error) { return readDeclared(response) }
 
 func readDeclared(response []byte) (Declared, error) {
@@ -86,20 +86,20 @@ func (m *Machine) queue(name string) (*queue, *Error) {
 	return nil, errorf(ErrUnknownQueue, "%q", name)
 }
 
-// DeleteQueue deletes a queue with its messages and bindings. A queue that receives the
-// dead letters of another queue can't be deleted.
+// DeleteQueue deletes a queue along with its messages and bindings. A queue cannot be deleted while
+// it is the dead-letter queue of another queue.
 //
 // Errors: ErrUnknownQueue, ErrWrongType, ErrInUse, ErrNotEmpty, ErrNotHolder.
 type DeleteQueue struct {
 	change
 	Queue    string
-	IfUnused bool // refuse if there are subscriptions
-	IfEmpty  bool // refuse if messages are ready for delivery
-	// Owner refuses the command if the queue has another owner. Zero means any.
+	IfUnused bool // fail if the queue has subscribers
+	IfEmpty  bool // fail if any messages are ready for delivery
+	// Owner, if non-zero, makes the command fail unless it matches the queue's QueueOptions.Owner.
 	Owner ConsumerID
 }
 
-// Removed is the answer to DeleteQueue and Purge.
+// Removed is the result of [DeleteQueue] and [Purge].
 type Removed struct {
 	Messages uint64 // number of removed messages
 }
@@ -127,7 +127,7 @@ func decodeDeleteQueueIf(r *reader) DeleteQueue {
 	return c
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c DeleteQueue) Result(response []byte) (Removed, error) { return readRemoved(response) }
 
 func readRemoved(response []byte) (Removed, error) {
@@ -162,13 +162,14 @@ func (m *Machine) applyDeleteQueue(c DeleteQueue) ([]byte, *Error) {
 	return removedResponse(q.ready + uint64(len(q.held))), nil
 }
 
-// deleteQueue deletes a queue because its options say so.
+// deleteQueue deletes a queue automatically, as required by its Expires, AutoDelete or Owner
+// option.
 func (m *Machine) deleteQueue(q *queue) {
 	m.reportDeletion(q, false)
 	m.removeQueue(q)
 }
 
-// removeQueue removes a queue that receives no dead letters of others.
+// removeQueue removes q from the machine. No other queue may be using q as its dead-letter queue.
 func (m *Machine) removeQueue(q *queue) {
 	if q.deadLetters != nil {
 		q.deadLetters.sources--
@@ -184,8 +185,8 @@ func (m *Machine) removeQueue(q *queue) {
 	m.notify(q)
 }
 
-// Purge removes all messages that are ready for delivery. Leased messages stay with
-// their consumers.
+// Purge removes all messages that are ready for delivery from a queue. Leased messages are not
+// affected.
 //
 // Errors: ErrUnknownQueue, ErrWrongType.
 type Purge struct {
@@ -196,7 +197,7 @@ type Purge struct {
 func (c Purge) kind() kind               { return kindPurge }
 func (c Purge) appendTo(b []byte) []byte { return appendBytes(b, c.Queue) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Purge) Result(response []byte) (Removed, error) { return readRemoved(response) }
 
 func (m *Machine) applyPurge(c Purge) ([]byte, *Error) {
@@ -211,7 +212,8 @@ func (m *Machine) applyPurge(c Purge) ([]byte, *Error) {
 	return removedResponse(n), nil
 }
 
-// purge removes the ready messages. It drops a segment without leases whole, so that it needn't read it.
+// purge removes all ready messages. Segments that contain no leased messages are dropped without
+// being decoded.
 func (q *queue) purge() {
 	for _, seg := range q.segments.list {
 		switch {

@@ -1,5 +1,5 @@
-// Package mq is a message queue. It is a state machine for package rsm, so it runs on
-// any protocol that answers rsm.Request with rsm.Reply.
+// Package mq implements a replicated message queue. The queue is a state machine for package rsm,
+// so it runs on any protocol that responds to rsm.Request with rsm.Reply.
 //
 //	func Example() {
 //		m := mq.New()
@@ -14,200 +14,198 @@
 //		// Output: one coffee <nil>
 //	}
 //
-// To do this, see that:
+// Where to start:
 //
-//   - give each message to one consumer: [DeclareQueue], [QueueOptions]
-//   - give every record to every reader: [DeclareLog], [Append], [Fetch], [Join]
-//   - route messages by key: [DeclareExchange], [Bind]
-//   - publish and consume from a simulated client: [Producer], [Consumer]
-//   - test the queue under crashes and partitions: go test ./scenarios -run Queue -v
-//   - test your own producers and consumers: [quorumlab/mq/mqtest]
-//   - use it from real programs, with AMQP, MQTT or Kafka's protocol: docs/server/serve.md
+//   - To deliver each message to one consumer, see [DeclareQueue] and [QueueOptions].
+//   - To deliver every record to every reader, see [DeclareLog], [Append], [Fetch] and [Join].
+//   - To route messages by key, see [DeclareExchange] and [Bind].
+//   - To publish and consume from a simulated client, see [Producer] and [Consumer].
+//   - To test the queue under faults, run "go test ./scenarios -run Queue -v".
+//   - To test your own producers and consumers, see [quorumlab/mq/mqtest].
+//   - To connect real programs over AMQP, MQTT or the Kafka protocol, see docs/server/serve.md.
 //
 // # Commands
 //
 // A [Machine] contains work queues ([DeclareQueue]), logs ([DeclareLog]) and exchanges
-// ([DeclareExchange]). A client creates a command, such as [Publish], [Receive] or
-// [Acknowledge], encodes it with [Encode] and sends it in an rsm.Request. The command's
-// method Result decodes the answer. If a command is refused, the answer is an [Error],
-// whose [Code] gives the reason. Every command is atomic: it takes full effect or none.
+// ([DeclareExchange]). A client creates a command, such as [Publish], [Receive] or [Acknowledge],
+// encodes it with [Encode] and sends it in an rsm.Request. The command's Result method decodes the
+// response. If the command was rejected, Result returns an [Error] whose [Code] identifies the
+// reason. Every command is atomic, although the commands inside a [Batch] or [Fenced] succeed or
+// fail individually.
 //
 // # Queues
 //
-// A queue delivers each message to one consumer. Delivered messages are leased: they
-// stay in their places, invisible to other consumers. A lease ends when the consumer
-// acknowledges, returns or rejects the message, or when it expires (SQS: visibility
-// timeout). A message that was not acknowledged is then ready again, in its old place,
-// and its next delivery is marked as redelivered. Messages are therefore offered in the
-// order in which they were published, but may be processed in another order: while the
-// first one is leased, the second is delivered.
+// A queue delivers each message to one consumer. A delivered message is leased: it keeps its
+// position in the queue but is invisible to other consumers, as with the visibility timeout in SQS.
+// The lease lasts until the consumer acknowledges, returns or rejects the message, or until it
+// expires. If the message is returned or the lease expires, the message becomes ready again at its
+// original position, and its next delivery is marked as a redelivery. Messages are therefore
+// offered in publish order but may be processed out of order, because the second message can be
+// delivered while the first is still leased.
 //
-// A consumer that needs more time can extend its lease. To get a message again later,
-// it sets a new end for the lease and lets it expire ([Extend]). The new timeout starts
-// when the service receives the command; the answer contains that time.
+// A consumer that needs more time can extend its lease with [Extend]. To retry a message later, it
+// can set a new timeout and let the lease expire. The new timeout starts when the service receives
+// the command, and the response reports that time.
 //
-// A lease is one delivery of one message, and an acknowledgement names the lease. This
-// makes a late acknowledgement harmless: the slow consumer's lease has ended, another
-// consumer may have a new one, and the slow consumer gets an error. A lease does
-// nothing else. In particular, it doesn't stop the slow consumer from acting on the
-// message, so a queue is not a lock.
+// A lease identifies one delivery of one message, and an acknowledgement refers to the lease rather
+// than just the message. This makes a late acknowledgement harmless: the slow consumer receives an
+// error, and any newer lease held by another consumer is unaffected. A lease does not stop the slow
+// consumer from acting on the message, however, so a queue cannot be used as a lock.
 //
-// A queue gives up some messages: those that reach QueueOptions.DeliveryLimit, that
-// wait for longer than TTL, that are rejected, and the oldest ones beyond MaxLength. In
-// the same step, it moves the message to its dead-letter queue, together with the
-// reason ([Death]). Without such a queue, it discards the message. The message is never
-// in both queues or in neither, even after a crash, because one state machine contains
-// all queues. RabbitMQ has a separate Raft group for each queue, so it needs a transfer
-// between two groups. Its dead-lettering is therefore at most once by default.
+// A queue gives up on a message when the message is rejected, reaches QueueOptions.DeliveryLimit,
+// outlives its TTL, or is at the head of a queue that exceeds MaxLength. In the same step, the
+// queue moves the message to its dead-letter queue and records the reason ([Death]). If there is no
+// dead-letter queue, the message is discarded. Because a single state machine contains all queues,
+// a dead letter is always in exactly one of the two queues, even after a crash. RabbitMQ, by
+// contrast, runs a separate Raft group for each queue and must transfer the message between groups,
+// so its dead-lettering is at most once by default.
 //
-// The queue can't tell which message made a consumer crash. All messages that the
-// consumer held count as delivered once more. Good messages that are often fetched
-// together with a poisoned one therefore also reach the limit and become dead letters.
-// RabbitMQ's quorum queues do the same. A consumer that holds only one message at a
-// time avoids this, at the cost of throughput.
+// The queue cannot tell which message made a consumer crash, so the failed delivery counts against
+// every message that the consumer held. Good messages that are repeatedly fetched together with a
+// poison message therefore also reach the delivery limit and are dead-lettered, as they are in
+// RabbitMQ's quorum queues. A consumer can avoid this by holding only one message at a time, at the
+// cost of throughput.
 //
 // # Time
 //
-// A state machine has no clock. Replicas apply a command at different times. If each
-// used its own clock to end leases, one could deliver a message that another still
-// considers leased, and their states would differ for ever. Here, time is part of the
-// input. The leader adds a timestamp from its clock to each command ([Machine.Stamp]).
-// The time of the state machine advances by the difference between two timestamps of
-// the same leader. A lease ends, on every replica, with the first command at or after
-// its deadline. Nothing happens between commands, and no client can notice the
+// A replicated state machine cannot read a clock, because replicas apply the same command at
+// different times. If each replica expired leases by its own clock, one could redeliver a message
+// that another still considered leased, and their states would diverge permanently. Instead, time
+// is part of the input. The leader adds a timestamp from its clock to each command
+// ([Machine.Stamp]), and the state machine's logical clock advances by the difference between
+// successive timestamps from the same leader. On every replica, a lease expires with the first
+// command at or after its deadline. Nothing happens between commands, but no client can observe the
 // difference.
 //
-// Wrong clocks can't make replicas differ, because all replicas see the same
-// timestamps. They can only make leases, times to live, group sessions and retention
-// times longer or shorter:
+// Faulty clocks cannot make replicas diverge, because all replicas see the same timestamps. They
+// can only lengthen or shorten leases, TTLs, group sessions and retention periods:
 //
-//   - A new leader's clock may differ from the old one, because timestamps of different
-//     clocks are never compared. The time between the old leader's last command and the
-//     new leader's first is not counted, so leases become longer by that time, unless
-//     the new leader has measured it ([KnownTime]), as those of package broker do.
-//   - If the leader's clock jumps forwards, leases become shorter by the jump, once.
-//   - If it jumps backwards, leases become longer, at most by the jump.
-//   - If it runs too fast or too slowly, leases become shorter or longer in proportion.
+//   - Clock skew between leaders does not matter, because timestamps from different leaders are
+//     never compared. The interval between the old leader's last command and the new leader's first
+//     is not counted, so leases last that much longer, unless the new leader has measured the
+//     interval ([KnownTime]), as the servers in package broker do.
+//   - If the leader's clock jumps forwards, current leases are shortened by the size of the jump.
+//   - If the clock jumps backwards, leases are lengthened by at most the size of the jump.
+//   - If the clock runs fast or slow, leases are shortened or lengthened in proportion.
 //
-// If a lease is shorter than its consumer believes, two consumers can hold the same
-// message at the same time. A consumer must count its lease from the moment of its
-// request, not of the answer. Even then it relies on two clocks.
+// If a lease is shorter than its holder believes, two consumers can hold the same message at the
+// same time. A consumer must therefore measure its lease from the time it sent the request, not
+// from the time it received the response. Even then, it relies on both its own clock and the
+// leader's.
 //
 // # Delivery contracts
 //
-// When a consumer crashes, the queue can't know whether it has processed its messages.
-// What happens then depends on the contract of the queue ([QueueOptions.Contract]):
+// When a consumer crashes, the queue cannot know whether the consumer had processed its messages.
+// What happens next depends on the queue's delivery guarantee, [QueueOptions.Contract]:
 //
-//   - [AtMostOnce]: a message is removed when it is delivered. This saves one command
-//     per message. Messages are lost whenever a consumer crashes or an answer is lost
-//     for good. Clients never see a message twice, but they can notice a loss only if
-//     they know what was sent.
-//   - [AtLeastOnce]: a message is removed when it is acknowledged. This costs one more
-//     command per message, and space for the leased messages. Clients may see a message
-//     twice: after a consumer has crashed, after an acknowledgement was late or lost,
-//     or after a publish was repeated without a number. The redelivered mark warns of
-//     the first two cases, but not of the last.
-//   - [EffectivelyOnce]: at least once, with idempotent clients. Producers number their
-//     commands ([Number]), so a repeated publish is stored once. Consumers store the
-//     numbers of the messages that they have processed. They must store them together
-//     with the results, atomically, because a crash between the two would bring the
-//     problem back. This costs memory on both sides. Clients still see some deliveries
-//     twice. That can't be avoided, because an acknowledgement is also a message that
-//     can be lost.
+//   - With [AtMostOnce], a message is removed when it is delivered, which saves one command per
+//     message. Messages are lost whenever a consumer crashes or a response is permanently lost.
+//     Clients never see a message twice, but they can detect a loss only if they know what was
+//     sent.
+//   - With [AtLeastOnce], a message is removed when it is acknowledged. This costs an extra command
+//     per message, plus space for the leased messages. Clients may see a message twice if a
+//     consumer crashes, if an acknowledgement is late or lost, or if a publish without a sequence
+//     number is retried. The redelivered flag warns of the first two cases, but not of the third.
+//   - [EffectivelyOnce] combines at-least-once delivery with idempotent clients. Producers attach
+//     sequence numbers to their commands ([Number]), so a retried publish is stored only once.
+//     Consumers record the IDs of the messages that they have processed. They must store each ID
+//     atomically with the result of processing, because a crash between the two writes would
+//     reintroduce duplicates or loss. This costs memory on both sides. Some messages are still
+//     delivered twice, which is unavoidable because an acknowledgement can itself be lost.
 //
-// With every contract, a confirmed publish is on a majority of servers. A publish
-// without an answer may or may not be stored. A receive without an answer may have
-// leased messages to a consumer that doesn't know about them. With AtMostOnce they are
-// lost; otherwise they are delivered again when the lease ends. A history of such a
-// queue can therefore be linearizable although a message is missing: the unanswered
-// receive may have taken it.
+// Under every contract, a confirmed publish is stored on a majority of servers. A publish that
+// receives no response may or may not have been stored. Similarly, a receive without a response may
+// have delivered messages that the consumer never saw. With AtMostOnce those messages are lost;
+// otherwise they are redelivered when their leases expire. The history of an at-most-once queue can
+// therefore be linearizable even though a message is missing, because a receive without a response
+// may have taken it.
 //
-// MQTT calls the same levels QoS 0, 1 and 2. They cost it 1, 2 and 4 network messages
-// per delivery.
+// MQTT calls these three levels QoS 0, 1 and 2, and needs 1, 2 and 4 network messages per delivery
+// to implement them.
 //
 // # Logs
 //
-// A log delivers every record to every reader. It keeps records until they are too old
-// or there are too many. It is divided into partitions, each with its own order and
-// offsets. Records with the same key belong in the same partition ([Partition]).
-// Reading changes nothing: each reader stores its own offset, or its group does.
+// A log delivers every record to every reader, and keeps records until they exceed an age or count
+// limit. It is divided into partitions, each with its own order and offsets. Records with the same
+// key should go to the same partition ([Partition]). Reading does not modify the log: each reader
+// tracks its own offset, or stores it in a consumer group.
 //
-// A group divides the partitions of a log among its members. Each [Join], each [Leave]
-// and each member that is silent for too long starts a new generation with a new
-// assignment. Commands of older generations are refused, so a member that was paused
-// can't overwrite the progress of its successor. It can still process records that it
-// had already fetched. As with leases, the service can only refuse the result
-// afterwards.
+// A consumer group divides a log's partitions among its members. Whenever a member joins ([Join]),
+// leaves ([Leave]) or misses its session timeout, the group starts a new generation with a new
+// assignment. Commands from older generations are rejected, so a member that was paused cannot
+// overwrite its successor's progress. The paused member can still process records that it had
+// already fetched; as with leases, the service can only reject the outcome afterwards.
 //
-// A committed offset means that all earlier records have been processed. A [Commit]
-// before processing gives at-most-once delivery, a commit afterwards at-least-once
-// delivery. The two are easily confused in a consumer's code.
+// A committed offset means that all earlier records have been processed. Sending [Commit] before
+// processing gives at-most-once delivery, and sending it afterwards gives at-least-once delivery.
+// The two are easy to confuse in consumer code.
 //
 // # Exchanges
 //
-// An exchange routes messages by key to the queues and logs that are bound to it. Each
-// of them gets a message once, however many of its bindings match. Topics are matched
-// word by word as in AMQP, or level by level as in MQTT. A message without a matching
-// binding is dropped and confirmed, unless it was published as mandatory. Patterns are kept in
-// a trie, so bindings that don't match cost almost nothing (BenchmarkRouting).
+// An exchange uses routing keys to route messages to the queues and logs that are bound to it. Each
+// destination receives a message once, no matter how many of its bindings match. Topics are matched
+// word by word as in AMQP, or level by level as in MQTT. A message that matches no binding is
+// confirmed and dropped, unless it was published as mandatory. Patterns are stored in a trie, so
+// bindings that do not match cost almost nothing (see BenchmarkRouting).
 //
-// An exchange can also lead to another exchange, and a queue can publish the messages that
-// it gives up to an exchange (QueueOptions.DeadLetterExchange). The queue counts how often
-// a message was given up, and where ([DeathCount]). So a message can wait in a second queue
-// and come back, until a consumer decides that it has failed too often.
+// An exchange can also be bound to another exchange, and a queue can publish its dead letters to an
+// exchange (QueueOptions.DeadLetterExchange). Each message records how often it was dead-lettered,
+// and from which queues ([DeathCount]). This supports delayed retries: a message can wait in a
+// second queue and come back repeatedly, until a consumer decides that it has failed too often.
 //
-// # Kafka's topics
+// # Kafka topics
 //
-// A Machine also contains the topics, consumer groups and transactions of Kafka's clients.
-// They are separate from the logs above. Package mq/kafka reaches them with [Topics].
+// A Machine also stores topics, consumer groups and transactions for Kafka clients. These are
+// separate from the logs described above. Package mq/kafka accesses them through the [Topics]
+// command.
 //
 // # Gateways
 //
-// A server that speaks another protocol, such as AMQP, consumes for many clients. It is a
-// gateway ([KeepAlive]). Its leases can be long, because they end when the service no longer
-// hears from it. Queues can belong to one of its clients, or disappear when they have no
-// consumers ([Subscribe]).
+// A gateway is a server that speaks another protocol, such as AMQP, and consumes messages on behalf
+// of many clients. It can safely take long leases, because they are released if it stops sending
+// [KeepAlive] commands. A queue can be owned by one of a gateway's clients, or be deleted
+// automatically when it has no subscribers ([Subscribe]).
 //
 // # Producers
 //
-// An rsm session makes retries harmless while the client runs. A [Number] also does so
-// after a crash. It belongs to the producer rather than to a connection, and is part of
-// the replicated state and its snapshots. A producer that returns after a crash can ask
-// for its highest number and continue ([DescribeProducer]). Numbers have no gaps, which
-// preserves the producer's order even if several commands are in progress.
+// An rsm session deduplicates retries only while the client keeps running. A [Number] also
+// deduplicates them across a crash, because it belongs to the producer rather than to a connection
+// and is part of the replicated state and its snapshots. A restarted producer can query its highest
+// sequence number with [DescribeProducer] and continue from there. Sequence numbers have no gaps,
+// which preserves the producer's order even when multiple commands are in flight.
 //
-// The service keeps the answers to the last 16 commands of each producer. For older
-// ones, it knows only that they were applied. It forgets a producer after a day of
-// silence.
+// The service stores the results of each producer's last 16 commands. For older commands, it
+// records only that they were applied. A producer's state is deleted after it has been idle for a
+// day.
 //
-// A command from before a crash may still arrive late. It can't silently take the place
-// of another command, because a known number with different content is refused. A
-// number alone therefore doesn't show which command has used it. A [Producer] that
-// returns sends its last command again with the same number and learns whether it was
-// that one. If not, it uses the next number.
+// A command sent before a crash may arrive after the producer has restarted. It cannot be mistaken
+// for a new command with the same sequence number, because the service rejects a used number whose
+// content differs. The highest number alone does not show which command used it, so a restarted
+// [Producer] resends its last command with the same number to find out. If a different command used
+// the number, the producer moves on to the next number.
 //
 // # Clients
 //
-// [Producer] and [Consumer] are parts of a client's node.Handler. They retry, confirm,
-// prefetch and acknowledge, and report events to their owner. Both use [Session].
+// [Producer] and [Consumer] are building blocks for a client's node.Handler. They handle retries,
+// publisher confirms, prefetching and acknowledgements, and report events to the application
+// through callbacks. Both are built on [Session].
 //
 // # Without consensus
 //
-// [Alone] and [Backup] run the same state machine and accept the same requests, but
-// without consensus. They serve as a comparison: both are faster, and both can lose
-// confirmed messages.
+// [Alone] and [Backup] run the same state machine and accept the same requests, but do not use
+// consensus. They serve as baselines: both are faster, and both can lose confirmed messages.
 //
 // # Sources
 //
-// RabbitMQ documentation: "Quorum Queues", "Queue Length Limit", "Dead Letter
-// Exchanges", "Time-to-Live" and "At-Least-Once Dead Lettering" (2022). A quorum queue
-// gives up a message when its failed deliveries exceed the limit, so it may deliver the
-// message once more than this package. Since RabbitMQ 4.3, basic.nack doesn't count as
-// a failure, but basic.reject and a lost connection do. Quorum queues deliver returned
-// messages in the order of their return rather than from their old places.
+// RabbitMQ documentation: "Quorum Queues", "Queue Length Limit", "Dead Letter Exchanges",
+// "Time-to-Live" and "At-Least-Once Dead Lettering" (2022). A quorum queue dead-letters a message
+// only when its failed deliveries exceed the limit, so it may deliver the message one more time
+// than this package does. Since RabbitMQ 4.3, basic.nack does not count as a failure, but
+// basic.reject and a lost connection do. Quorum queues redeliver returned messages in the order in
+// which they were returned, rather than from their original positions.
 //
 // Amazon SQS Developer Guide, "Visibility timeout" and "Dead-letter queues". AMQP 0-9-1
-// specification §3.1.3 (exchange types). MQTT 5.0 §4.3 (quality of service) and §4.7
-// (topics). Kafka documentation, "Design", KIP-98 (idempotent producer) and KIP-62
-// (group sessions). Gray and Cheriton, "Leases" (1989).
+// specification §3.1.3 (exchange types). MQTT 5.0 §4.3 (quality of service) and §4.7 (topics).
+// Kafka documentation, "Design", KIP-98 (idempotent producer) and KIP-62 (group sessions). Gray and
+// Cheriton, "Leases" (1989).
 package mq

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Numbers are unsigned varints, durations are numbers of nanoseconds, and strings and
-// bytes follow their length.
+// In the encoding of commands, responses and snapshots, integers are unsigned varints, durations
+// are nanosecond counts, and strings and byte slices are length-prefixed.
 
 func appendBytes[T string | []byte](b []byte, s T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
@@ -23,22 +23,24 @@ func appendBool(b []byte, v bool) []byte {
 	return append(b, 0)
 }
 
-// reader decodes this encoding. After an error, it returns only zero values.
+// reader decodes commands, responses and snapshots. After the first error, its methods return zero
+// values.
 type reader struct {
 	rest   []byte
 	failed bool
 
-	// Recently read strings, see string. Most answers have only one.
+	// Cache of recently read strings, used by the string method. Most responses contain only one
+	// distinct string, so recent is allocated lazily.
 	first  string
 	recent *[16]string
 
-	// Memory for the lists of a command, reused for the next command.
+	// Buffers for a command's slice fields, reused from one command to the next.
 	bodies  [][]byte
 	leases  []Lease
 	records []Record
 }
 
-// begin starts decoding b.
+// begin resets the reader to decode b.
 func (r *reader) begin(b []byte) { r.rest, r.failed = b, false }
 
 // done reports whether all input was decoded without an error.
@@ -53,7 +55,7 @@ func (r *reader) number() uint64 {
 		return uint64(n)
 	}
 	n, width := binary.Uvarint(r.rest)
-	if width <= 0 || width > 1 && r.rest[width-1] == 0 { // longer than necessary
+	if width <= 0 || width > 1 && r.rest[width-1] == 0 { // reject non-minimal encodings
 		r.fail()
 		return 0
 	}
@@ -90,10 +92,10 @@ func (r *reader) bool() bool {
 	return c == 1
 }
 
-// bytes reads bytes behind their length.
+// bytes reads a length-prefixed byte slice.
 func (r *reader) bytes() []byte { return r.next(r.number()) }
 
-// next returns the next bytes. They share the memory of the input.
+// next returns the next length bytes. The result aliases the input.
 func (r *reader) next(length uint64) []byte {
 	if length > uint64(len(r.rest)) {
 		r.fail()
@@ -104,7 +106,7 @@ func (r *reader) next(length uint64) []byte {
 	return b
 }
 
-// optional is like bytes, but returns nil if there are none.
+// optional is like bytes, but returns nil instead of an empty slice.
 func (r *reader) optional() []byte {
 	if b := r.bytes(); len(b) > 0 {
 		return b
@@ -112,8 +114,8 @@ func (r *reader) optional() []byte {
 	return nil
 }
 
-// string returns a copy. Most strings are names that were read recently; they need no
-// new memory.
+// string reads a length-prefixed string. Most strings are names that were read recently, so a small
+// cache avoids most allocations.
 func (r *reader) string() string {
 	b := r.bytes()
 	if len(b) == 0 {
@@ -135,7 +137,8 @@ func (r *reader) string() string {
 	return *recent
 }
 
-// count reads the length of a list whose elements take at least one byte each.
+// count reads the length of a list. Every element takes at least one byte, so a count that exceeds
+// the remaining input is an error.
 func (r *reader) count() int {
 	n := r.number()
 	if n > uint64(len(r.rest)) {

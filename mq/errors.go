@@ -2,83 +2,87 @@ package mq
 
 import "fmt"
 
-// Code tells why a command was refused. It is an error that works with errors.Is:
+// Code identifies the reason why a command was rejected. It implements error, so it can be used
+// with errors.Is:
 //
 //	if errors.Is(err, mq.ErrLeaseExpired) { ... }
 type Code uint8
 
-// The codes. A refused command has changed nothing.
+// Error codes. A command that fails with one of these codes has no effect.
 const (
-	// ErrMalformed: the command or the answer cannot be decoded.
+	// ErrMalformed means that a command or response could not be decoded.
 	ErrMalformed Code = iota + 1
-	// ErrBadName: a name is empty, too long, or not UTF-8.
+	// ErrBadName means that a name is empty, too long or not valid UTF-8.
 	ErrBadName
-	// ErrBadOption: an option is out of its range.
+	// ErrBadOption means that an option is invalid or out of range.
 	ErrBadOption
-	// ErrMismatch: the name already exists with another type or other options.
+	// ErrMismatch means that the name was already declared with a different type or different
+	// options.
 	ErrMismatch
-	// ErrUnknownQueue: there is no queue or log with this name.
+	// ErrUnknownQueue means that no queue or log has the given name.
 	ErrUnknownQueue
-	// ErrWrongType: the command is for queues, but the name belongs to a log, or vice
-	// versa.
+	// ErrWrongType means that a queue command was given the name of a log, or vice versa.
 	ErrWrongType
-	// ErrInUse: the queue receives the dead letters of another queue, or has consumers; or
-	// the exchange has bindings.
+	// ErrInUse means that the queue has subscribers or is another queue's dead-letter queue, or
+	// that the exchange has bindings.
 	ErrInUse
-	// ErrTooLarge: a message is longer than MaxMessageBytes.
+	// ErrTooLarge means that a message, record or value exceeds MaxMessageBytes, or that its
+	// properties exceed MaxPropertyBytes.
 	ErrTooLarge
-	// ErrTooMany: there are more than MaxBatch messages or leases, or none.
+	// ErrTooMany means that the number of messages, records or leases is zero or exceeds MaxBatch.
 	ErrTooMany
-	// ErrQueueFull: the queue has reached its maximum length (RejectPublish).
+	// ErrQueueFull means that the publish would exceed the size limit of a queue whose overflow
+	// policy is RejectPublish.
 	ErrQueueFull
-	// ErrUnknownLease: this lease has never existed.
+	// ErrUnknownLease means that the lease was never granted.
 	ErrUnknownLease
-	// ErrNotHolder: the lease belongs to another consumer.
+	// ErrNotHolder means that another consumer holds the lease, or that DeleteQueue.Owner does not
+	// match the queue's owner.
 	ErrNotHolder
-	// ErrLeaseExpired: the lease has ended. The message is back in the queue or with
-	// another consumer.
+	// ErrLeaseExpired means that the lease has expired or was returned. The message is back in the
+	// queue or has been redelivered.
 	ErrLeaseExpired
-	// ErrSettled: the message is gone. It was acknowledged by this consumer or a later
-	// one, rejected, or given up.
+	// ErrSettled means that the message is no longer in the queue. It was acknowledged, possibly by
+	// another consumer, or it was rejected, dead-lettered or discarded.
 	ErrSettled
-	// ErrNoLeases: the queue's contract is AtMostOnce, so there are no leases.
+	// ErrNoLeases means that the queue does not grant leases, because its contract is AtMostOnce.
 	ErrNoLeases
-	// ErrProducerRequired: the queue's contract is EffectivelyOnce, but the publish has
-	// no producer ID.
+	// ErrProducerRequired means that a publish to an EffectivelyOnce queue has no producer ID.
 	ErrProducerRequired
-	// ErrSequenceGap: the producer's number is not the next one. Earlier commands must
-	// be published first.
+	// ErrSequenceGap means that the producer skipped a sequence number. It must send the earlier
+	// commands first.
 	ErrSequenceGap
-	// ErrSequenceReused: the producer's number was already used for another command.
+	// ErrSequenceReused means that the producer already used this sequence number for a different
+	// command.
 	ErrSequenceReused
-	// ErrUnknownExchange: there is no exchange with this name.
+	// ErrUnknownExchange means that no exchange has the given name.
 	ErrUnknownExchange
-	// ErrUnknownBinding: there is no such binding.
+	// ErrUnknownBinding means that the binding does not exist.
 	ErrUnknownBinding
-	// ErrBadPattern: the exchange doesn't accept the pattern of a binding or the key of
-	// a publish.
+	// ErrBadPattern means that a binding pattern or routing key is not valid for the exchange type.
 	ErrBadPattern
-	// ErrUnroutable: a mandatory publish would not reach any queue.
+	// ErrUnroutable means that a mandatory publish matched no queue or log.
 	ErrUnroutable
-	// ErrUnknownPartition: the log has no partition with this number.
+	// ErrUnknownPartition means that the log has no partition with the given number.
 	ErrUnknownPartition
-	// ErrOffsetOutOfRange: the offset is not in the log, or no longer.
+	// ErrOffsetOutOfRange means that the offset is past the end of the partition or refers to a
+	// record that has been deleted.
 	ErrOffsetOutOfRange
-	// ErrUnknownMember: the group has no such member, or no longer.
+	// ErrUnknownMember means that the consumer never joined the group or is no longer a member.
 	ErrUnknownMember
-	// ErrStaleGeneration: the group has started a newer generation.
+	// ErrStaleGeneration means that the group has rebalanced and started a newer generation.
 	ErrStaleGeneration
-	// ErrNotAssigned: the partition belongs to another member.
+	// ErrNotAssigned means that the partition is assigned to another member of the group.
 	ErrNotAssigned
-	// ErrRefused: the protocol refused the command, perhaps because of its length. It
-	// has not reached the state machine.
+	// ErrRefused means that the replication protocol rejected the command, for example because it
+	// is too large. The command never reached the state machine.
 	ErrRefused
 
-	// ErrUnknownGateway: the gateway of this consumer has ended or never existed.
+	// ErrUnknownGateway means that the gateway has expired, has shut down or never existed.
 	ErrUnknownGateway
-	// ErrNotEmpty: the queue still has messages.
+	// ErrNotEmpty means that the queue still contains messages.
 	ErrNotEmpty
-	// ErrInternal: clients may not publish to this exchange.
+	// ErrInternal means that the exchange is internal, so clients cannot publish to it.
 	ErrInternal
 
 	lastCode = ErrInternal
@@ -125,10 +129,10 @@ func (c Code) Error() string {
 	return codeTexts[c]
 }
 
-// Error is the answer to a refused command.
+// Error is the error returned for a rejected command.
 type Error struct {
 	Code   Code
-	Detail string // names the field and the allowed values
+	Detail string // details, such as the invalid field and its allowed values
 }
 
 func (e *Error) Error() string {
@@ -138,7 +142,7 @@ func (e *Error) Error() string {
 	return e.Code.Error() + ": " + e.Detail
 }
 
-// Unwrap returns the code, for errors.Is.
+// Unwrap returns e.Code, so that errors.Is can match it.
 func (e *Error) Unwrap() error { return e.Code }
 
 func errorf(code Code, format string, arguments ...any) *Error {

@@ -5,15 +5,23 @@ import (
 	"slices"
 )
 
-// ExchangeType determines how an exchange compares keys with its bindings.
+// ExchangeType determines how an exchange matches messages against its bindings.
 type ExchangeType uint8
 
 const (
-	Direct  ExchangeType = iota // the key equals the pattern
-	Fanout                      // every binding matches
-	Topic                       // words between dots; * is one word, # any number (AMQP 0-9-1)
-	MQTT                        // levels between slashes; + is one level, a final # any number (MQTT 5 §4.7)
-	Headers                     // the pattern is a table of arguments for the message's headers (AMQP 0-9-1 §3.1.3.4)
+	// Direct matches a binding whose pattern equals the routing key.
+	Direct ExchangeType = iota
+	// Fanout matches every binding, regardless of the routing key.
+	Fanout
+	// Topic matches dot-separated words, as in AMQP 0-9-1. In a pattern, * matches one word and #
+	// matches zero or more.
+	Topic
+	// MQTT matches slash-separated levels (MQTT 5 §4.7). In a pattern, + matches one level and a
+	// final # matches zero or more.
+	MQTT
+	// Headers matches message headers against a pattern that is an encoded field table (AMQP 0-9-1
+	// §3.1.3.4).
+	Headers
 
 	lastExchangeType = Headers
 )
@@ -34,17 +42,18 @@ func (t ExchangeType) String() string {
 	return fmt.Sprintf("ExchangeType(%d)", uint8(t))
 }
 
-// ExchangeOptions are the properties of an exchange apart from its type.
+// ExchangeOptions contains the optional settings of an exchange.
 type ExchangeOptions struct {
-	// Alternate is the exchange that gets the messages without a matching binding. It may
-	// be missing. Zero means none.
+	// Alternate, if non-empty, names the exchange that receives messages that match no binding.
+	// That exchange does not have to exist.
 	Alternate string
-	// AutoDelete deletes the exchange together with its last binding.
+	// AutoDelete causes the exchange to be deleted when its last binding is removed.
 	AutoDelete bool
-	// Internal exchanges get messages only from other exchanges and from queues that give
-	// them up.
+	// Internal prevents clients from publishing directly to the exchange. It can still receive dead
+	// letters and messages from other exchanges.
 	Internal bool
-	// Arguments are a text for the program that declares the exchange, as in QueueOptions.
+	// Arguments is an opaque string for use by the program that declares the exchange, like
+	// QueueOptions.Arguments.
 	Arguments string
 }
 
@@ -54,7 +63,7 @@ type exchange struct {
 	kind     ExchangeType
 	options  ExchangeOptions
 	bindings ordered[boundTarget]
-	index    *trie // of the bindings; nil if the type has no wildcards
+	index    *trie // index of the bindings; nil for exchange types without wildcards
 }
 
 func newExchange(name string, kind ExchangeType, options ExchangeOptions) *exchange {
@@ -63,8 +72,9 @@ func newExchange(name string, kind ExchangeType, options ExchangeOptions) *excha
 
 func (x *exchange) getName() string { return x.name }
 
-// route appends the queues and logs that get a message from an exchange, each of them
-// once, sorted by name. Most messages have only one key.
+// route appends to targets the final destinations of a message published to x, following
+// exchange-to-exchange bindings. The result is sorted by name and has no duplicates. Most messages
+// have only one routing key.
 func (m *Machine) route(x *exchange, targets []target, keys []string, properties []byte) []target {
 	targets = m.match(x, targets, keys, properties)
 	seen := []*exchange{x}
@@ -87,8 +97,8 @@ func (m *Machine) route(x *exchange, targets []target, keys []string, properties
 	return targets
 }
 
-// match appends the targets of an exchange's matching bindings or, if there are none, its
-// alternate exchange. The exchange must accept one of the keys.
+// match appends the targets of x's matching bindings, or x's alternate exchange if no binding
+// matches. At least one of the keys must be valid for x.
 func (m *Machine) match(x *exchange, targets []target, keys []string, properties []byte) []target {
 	n := len(targets)
 	for _, key := range keys {
@@ -112,7 +122,7 @@ func (x *exchange) matching(targets []target, key string, properties []byte) []t
 			if b.pattern != key {
 				break
 			}
-			if len(targets) == n || targets[len(targets)-1] != b.target { // bindings may differ only in their labels
+			if len(targets) == n || targets[len(targets)-1] != b.target { // skip bindings that differ only in label
 				targets = append(targets, b.target)
 			}
 		}
@@ -129,11 +139,11 @@ func (x *exchange) matching(targets []target, key string, properties []byte) []t
 		targets = x.index.match(targets, key)
 	}
 	slices.SortFunc(targets[n:], compareTargets)
-	return targets[:n+len(slices.Compact(targets[n:]))] // an earlier duplicate must not hide a match
+	return targets[:n+len(slices.Compact(targets[n:]))] // deduplicate only new targets, so that the caller sees the match
 }
 
-// DeclareExchange creates an exchange, unless it already exists with the same type and
-// options.
+// DeclareExchange creates an exchange. It also succeeds if the exchange already exists with the
+// same type and options.
 //
 // Errors: ErrBadName, ErrBadOption, ErrMismatch.
 type DeclareExchange struct {
@@ -149,8 +159,8 @@ func (c DeclareExchange) appendTo(b []byte) []byte {
 	return appendExchange(appendBytes(b, c.Exchange), c.Type, c.Options)
 }
 
-// appendExchange writes the type and the options of an exchange. Without options, the
-// encoding is as in the first release.
+// appendExchange encodes an exchange's type and options. If no options are set, the encoding
+// matches that of the first release.
 func appendExchange(b []byte, kind ExchangeType, o ExchangeOptions) []byte {
 	if o == (ExchangeOptions{}) {
 		return append(b, byte(kind))
@@ -177,7 +187,7 @@ func decodeDeclareExchange(r *reader) DeclareExchange {
 	return c
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c DeclareExchange) Result(response []byte) (Declared, error) { return readDeclared(response) }
 
 func (m *Machine) applyDeclareExchange(c DeclareExchange) ([]byte, *Error) {
@@ -210,7 +220,7 @@ func (o ExchangeOptions) check() *Error {
 	return nil
 }
 
-// DescribeExchange asks for the properties of an exchange.
+// DescribeExchange returns the type and options of an exchange.
 //
 // Errors: ErrUnknownExchange.
 type DescribeExchange struct {
@@ -218,7 +228,7 @@ type DescribeExchange struct {
 	Exchange string
 }
 
-// ExchangeState is the answer.
+// ExchangeState is the result of [DescribeExchange].
 type ExchangeState struct {
 	Type    ExchangeType
 	Options ExchangeOptions
@@ -227,7 +237,7 @@ type ExchangeState struct {
 func (c DescribeExchange) kind() kind               { return kindDescribeExchange }
 func (c DescribeExchange) appendTo(b []byte) []byte { return appendBytes(b, c.Exchange) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c DescribeExchange) Result(response []byte) (s ExchangeState, err error) {
 	r, err := readResponse(response)
 	if err != nil {
@@ -245,13 +255,13 @@ func (m *Machine) applyDescribeExchange(c DescribeExchange) ([]byte, *Error) {
 	return appendExchange([]byte{0}, x.kind, x.options), nil
 }
 
-// DeleteExchange deletes an exchange with its bindings.
+// DeleteExchange deletes an exchange and its bindings.
 //
 // Errors: ErrUnknownExchange, ErrInUse.
 type DeleteExchange struct {
 	change
 	Exchange string
-	IfUnused bool // refuse if the exchange has bindings
+	IfUnused bool // fail if the exchange has bindings
 }
 
 func (c DeleteExchange) kind() kind {
@@ -263,7 +273,7 @@ func (c DeleteExchange) kind() kind {
 
 func (c DeleteExchange) appendTo(b []byte) []byte { return appendBytes(b, c.Exchange) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c DeleteExchange) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applyDeleteExchange(c DeleteExchange) ([]byte, *Error) {

@@ -2,12 +2,13 @@ package mq
 
 import "encoding/binary"
 
-// Fenced applies commands for a gateway, unless it has ended. A server that was cut off can't
-// take back the commands that are on their way. Without a fence, they could overwrite what
-// another server has done for its clients since.
+// Fenced applies a batch of commands only if the given gateway is still alive. A server that is
+// partitioned from the cluster cannot recall the commands that it has in flight. Without fencing,
+// those commands could overwrite changes that another server has since made for the same clients.
 //
-// The commands are applied in one step, so a crash never separates them. The first one that is
-// refused is the last; those before it stay applied. They must not be batches or fenced.
+// The commands are applied in a single step, so a crash cannot interrupt them. Processing stops at
+// the first command that fails, but earlier commands are not rolled back. The batch must not
+// contain Batch or Fenced commands.
 //
 // Errors: ErrUnknownGateway.
 type Fenced struct {
@@ -26,7 +27,7 @@ func decodeFenced(r *reader) Fenced {
 	return Fenced{Gateway: GatewayID(r.number32()), Batch: decodeBatch(r)}
 }
 
-// Result returns the answers to the commands, up to the first refusal.
+// Result returns one response per command, up to and including the first command that failed.
 func (c Fenced) Result(response []byte) ([][]byte, error) { return c.Batch.Result(response) }
 
 func (m *Machine) applyFenced(c Fenced) ([]byte, *Error) {

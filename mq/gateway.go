@@ -7,41 +7,42 @@ import (
 	"time"
 )
 
-// GatewayID identifies a gateway: a program that consumes for others, such as a server
-// that speaks AMQP with real clients. Zero means none.
+// GatewayID identifies a gateway, which is a program that consumes messages on behalf of other
+// clients, such as an AMQP server. The zero value means no gateway.
 //
-// Leases of a gateway's consumers can be long, because they end together with the gateway.
-// Its subscriptions and the queues that its consumers own end with it, too.
+// A gateway's consumers can safely take long leases, because the leases are released when the
+// gateway expires. Their subscriptions and the queues that they own are removed at the same time.
 type GatewayID uint32
 
-// Consumer returns the ID of a gateway's consumer, which has its own number.
+// Consumer returns the ID of the gateway's consumer with the given number. The gateway chooses a
+// distinct number for each of its consumers.
 func (g GatewayID) Consumer(number uint32) ConsumerID {
 	return ConsumerID(g)<<32 | ConsumerID(number)
 }
 
 func (c ConsumerID) gateway() GatewayID { return GatewayID(c >> 32) }
 
-// MaxGatewayTimeout is the longest time that may pass between two KeepAlive commands.
+// MaxGatewayTimeout is the maximum value of KeepAlive.Timeout.
 const MaxGatewayTimeout = 10 * time.Minute
 
-// gateway is a gateway that is alive.
+// gateway is the state of a live gateway.
 type gateway struct {
 	id       GatewayID
-	deadline time.Duration // for the next KeepAlive
+	deadline time.Duration // when the gateway expires unless it sends another KeepAlive
 }
 
-// KeepAlive reports that a gateway is alive.
+// KeepAlive registers a new gateway, or renews or shuts down an existing gateway.
 //
 // Errors: ErrUnknownGateway, ErrBadOption.
 type KeepAlive struct {
 	change
-	Gateway GatewayID // zero starts a new one
-	// Timeout is the time within which the next KeepAlive must follow. Otherwise the
-	// gateway ends. Zero ends it now.
+	Gateway GatewayID // zero registers a new gateway
+	// Timeout is how long the gateway stays alive without another KeepAlive. A zero Timeout shuts
+	// the gateway down immediately.
 	Timeout time.Duration
 }
 
-// KeptAlive is the answer to KeepAlive.
+// KeptAlive is the result of [KeepAlive].
 type KeptAlive struct {
 	Gateway GatewayID
 }
@@ -56,7 +57,7 @@ func decodeKeepAlive(r *reader) KeepAlive {
 	return KeepAlive{Gateway: GatewayID(r.number32()), Timeout: r.duration()}
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c KeepAlive) Result(response []byte) (KeptAlive, error) {
 	r, err := readResponse(response)
 	if err != nil {
@@ -94,8 +95,9 @@ func (m *Machine) findGateway(id GatewayID) (int, bool) {
 	return slices.BinarySearchFunc(m.gateways, id, func(g gateway, id GatewayID) int { return cmp.Compare(g.id, id) })
 }
 
-// checkGateway refuses commands of a gateway that has ended, because nothing would end
-// their effects. IDs of consumers without a gateway may have any value.
+// checkGateway returns an error if c belongs to a gateway that has expired, because nothing would
+// ever clean up the leases or queues that c created. Consumers without a gateway may use any ID, so
+// gateway IDs that have not been issued are accepted.
 func (m *Machine) checkGateway(c ConsumerID) *Error {
 	if id := c.gateway(); id > 0 && id <= m.lastGateway {
 		if _, alive := m.findGateway(id); !alive {
@@ -105,7 +107,7 @@ func (m *Machine) checkGateway(c ConsumerID) *Error {
 	return nil
 }
 
-// expireGateways ends the gateways that have been silent for too long.
+// expireGateways removes the gateways that have missed their KeepAlive deadline.
 func (m *Machine) expireGateways() {
 	for i := 0; i < len(m.gateways); {
 		if m.gateways[i].deadline > m.clock.now {
@@ -116,8 +118,8 @@ func (m *Machine) expireGateways() {
 	}
 }
 
-// endGateway ends everything that belongs to the consumers of a gateway: their leases,
-// then their subscriptions, then their queues.
+// endGateway removes the gateway at index i. It releases the leases of the gateway's consumers,
+// then removes their subscriptions and deletes the queues that they own.
 func (m *Machine) endGateway(i int) {
 	id := m.gateways[i].id
 	m.gateways = slices.Delete(m.gateways, i, i+1)
@@ -136,7 +138,7 @@ func (m *Machine) endGateway(i int) {
 	}
 }
 
-// releaseAll ends the leases of a gateway's consumers, in the order of the messages.
+// releaseAll releases all leases held by a gateway's consumers, in queue order.
 func (q *queue) releaseAll(m *Machine, id GatewayID) {
 	var held []uint64
 	for _, msg := range q.held {

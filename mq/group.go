@@ -6,30 +6,31 @@ import (
 	"time"
 )
 
-// group is a set of consumers that share the partitions of a log, together with their
-// progress. Whenever the membership changes, a new generation begins and the partitions
-// are assigned again.
+// group is a consumer group: a set of consumers that divide up a log's partitions, together with
+// their committed offsets. Every membership change starts a new generation and reassigns the
+// partitions.
 type group struct {
 	name       string
 	generation uint64
 	members    []groupMember // sorted by ID
-	committed  []committed   // by partition
+	committed  []committed   // indexed by partition
 }
 
-// groupMember is a consumer that stays in the group as long as it sends heartbeats.
+// groupMember is a member of a consumer group. It is removed if it stops sending heartbeats.
 type groupMember struct {
 	id       ConsumerID
 	timeout  time.Duration
 	deadline time.Duration
 }
 
-// committed is an offset, if one has been committed.
+// committed is a group's committed offset for one partition. known is false until the first commit.
 type committed struct {
 	offset uint64
 	known  bool
 }
 
-// Limits for the silence of a group member (session.timeout.ms in Kafka).
+// Default and maximum values of Join.SessionTimeout, which corresponds to session.timeout.ms in
+// Kafka.
 const (
 	DefaultSessionTimeout = 45 * time.Second
 	MaxSessionTimeout     = 30 * time.Minute
@@ -43,14 +44,15 @@ func (g *group) search(id ConsumerID) (int, bool) {
 	})
 }
 
-// rebalance starts a new generation. Its number is higher than all earlier ones in any
-// group, so it can't be confused with a generation of a deleted group.
+// rebalance starts a new generation. Generation numbers come from a counter shared by all groups,
+// so a recreated group never reuses a generation of a deleted group.
 func (g *group) rebalance(m *Machine) {
 	m.generation++
 	g.generation = m.generation
 }
 
-// expire removes members that have been silent for too long.
+// expire removes the members whose session has timed out, and rebalances the group if there were
+// any.
 func (g *group) expire(m *Machine) {
 	before := len(g.members)
 	g.members = slices.DeleteFunc(g.members, func(x groupMember) bool { return x.deadline <= m.clock.now })
@@ -67,8 +69,8 @@ func (g *group) due() time.Duration {
 	return due
 }
 
-// assignment returns the consecutive partitions that are assigned to the member at index i.
-// All shares have the same size, or differ by one (Kafka's range assignor).
+// assignment returns the range of partitions assigned to the member at index i. As with Kafka's
+// range assignor, the sizes of the ranges differ by at most one.
 func (g *group) assignment(i int) (first, count uint32) {
 	partitions, members := uint32(len(g.committed)), uint32(len(g.members))
 	each, more := partitions/members, partitions%members
@@ -76,7 +78,8 @@ func (g *group) assignment(i int) (first, count uint32) {
 	return at*each + min(at, more), each + min(1, max(more, at)-at)
 }
 
-// find returns a group and the index of a member in its current generation.
+// find returns the group named by c and the member's index in it. It returns an error if the member
+// is unknown or its generation is stale.
 func (m *Machine) find(c membership) (*group, int, *Error) {
 	l, err := m.log(c.Log)
 	if err != nil {

@@ -7,13 +7,14 @@ import (
 	"quorumlab/mq/table"
 )
 
-// HeadersOf returns the headers of a message from its Properties, or nil.
+// HeadersOf returns the headers in a message's encoded properties, or nil if there are none.
 func HeadersOf(properties []byte) []table.Field {
 	fields, _, _ := table.Cut(headersIn(properties))
 	return fields
 }
 
-// headersIn returns the properties from the headers on, or nil if there are none.
+// headersIn returns the suffix of properties that starts at the header table, or nil if there are
+// no headers.
 func headersIn(properties []byte) []byte {
 	const (
 		contentType     = 1 << 15
@@ -38,13 +39,14 @@ func headersIn(properties []byte) []byte {
 	return rest
 }
 
-// MatchTypes is a field in the pattern of a binding to a Headers exchange. With it, a header must also
-// have the kind of type that the pattern has, as in RabbitMQ. Without it, 1 matches "1".
+// MatchTypes is the name of an optional field in the pattern of a Headers binding. If the field is
+// present, a header matches only if its type is of the same kind as in the pattern, as in RabbitMQ.
+// Otherwise, values are compared as strings, so 1 matches "1".
 const MatchTypes = "x-quorumlab-match-types"
 
-// checkArguments checks the pattern of a binding to a Headers exchange: a table of the
-// headers that a message must have. Its field x-match is "all" or "any", with "-with-x" to
-// compare headers that begin with x-, too.
+// checkArguments validates the pattern of a Headers binding, which is a field table of the headers
+// to match. The optional x-match field must be "all" or "any". With the suffix "-with-x", headers
+// whose names start with "x-" are also compared.
 func checkArguments(pattern string) *Error {
 	fields, rest, ok := table.Cut([]byte(pattern))
 	if !ok || len(rest) > 0 || len(pattern) > maxArgumentBytes {
@@ -71,8 +73,8 @@ func (x *exchange) matchingHeaders(targets []target, properties []byte) []target
 	return targets
 }
 
-// matchHeaders compares the arguments of a binding with the headers of a message. An
-// argument without a value matches any value.
+// matchHeaders reports whether a message's headers match a binding's arguments. A void argument
+// matches a header with any value.
 func matchHeaders(arguments, headers []table.Field) bool {
 	mode := "all"
 	if v, ok := table.Find(arguments, "x-match"); ok {
@@ -93,7 +95,8 @@ func matchHeaders(arguments, headers []table.Field) bool {
 	return mode == "all"
 }
 
-// kindOf returns the same type for all integers, for all floats, and for strings and byte arrays.
+// kindOf returns a canonical type tag for v. All integer types share one tag, as do all
+// floating-point types, and strings share a tag with byte arrays.
 func kindOf(v table.Value) byte {
 	switch _, integer := v.Int(); {
 	case integer:

@@ -1,6 +1,6 @@
 package mq
 
-// posHeap is a min-heap of places.
+// posHeap is a min-heap of message positions.
 type posHeap []uint64
 
 func (h *posHeap) push(pos uint64) {
@@ -44,8 +44,8 @@ func (h *posHeap) pop() uint64 {
 	return top
 }
 
-// leaseHeap is a heap of leased messages, with the earliest deadline on top. Each
-// message knows its index in the heap.
+// leaseHeap is a min-heap of leased messages, ordered by lease deadline. Each message stores its
+// own index in heapIndex.
 type leaseHeap []*message
 
 func earlier(a, b *message) bool {
@@ -67,10 +67,10 @@ func (h *leaseHeap) remove(m *message) {
 	}
 }
 
-// moved restores the order after the deadline of a message has changed.
+// moved restores the heap order after m's deadline has changed.
 func (h *leaseHeap) moved(m *message) { h.fix(int(m.heapIndex), m) }
 
-// fix puts a message into the free position i or where it belongs.
+// fix places m in the vacant slot i and sifts it up or down as needed.
 func (h *leaseHeap) fix(i int, m *message) {
 	if i > 0 && earlier(m, (*h)[(i-1)/2]) {
 		h.up(i, m)

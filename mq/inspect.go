@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// String summarises the queues and logs, for observers.
+// String returns a one-line summary of the machine's queues and logs.
 func (m *Machine) String() string {
 	var parts []string
 	for _, q := range m.queues.sorted {

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Join adds a consumer to a group and returns its partitions. It creates the group if
-// necessary. A member joins again to learn its partitions after a new generation has
-// begun; this doesn't start another generation.
+// Join adds a consumer to a group, creating the group if necessary, and returns the consumer's
+// assigned partitions. After a rebalance, an existing member sends Join again to learn its new
+// assignment; doing so does not start another generation.
 //
 // Errors: ErrUnknownQueue, ErrWrongType, ErrBadName, ErrBadOption.
 type Join struct {
@@ -16,18 +16,19 @@ type Join struct {
 	Log    string
 	Group  string
 	Member ConsumerID
-	// SessionTimeout is how long the member may be silent, up to MaxSessionTimeout.
-	// Zero means DefaultSessionTimeout.
+	// SessionTimeout is how long the member may go without a heartbeat before it is removed from
+	// the group. It must not exceed MaxSessionTimeout. If zero, it defaults to
+	// DefaultSessionTimeout.
 	SessionTimeout time.Duration
 }
 
-// Joined is the answer to Join.
+// Joined is the result of [Join].
 type Joined struct {
 	Generation uint64
-	Partitions []PartitionOffset // those assigned to this member
+	Partitions []PartitionOffset // partitions assigned to this member
 }
 
-// PartitionOffset is a group's progress in a partition.
+// PartitionOffset is a consumer group's committed offset for one partition.
 type PartitionOffset struct {
 	Partition uint32
 	Committed bool // whether an offset has been committed
@@ -41,7 +42,7 @@ func (c Join) appendTo(b []byte) []byte {
 	return appendDuration(binary.AppendUvarint(b, uint64(c.Member)), c.SessionTimeout)
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Join) Result(response []byte) (Joined, error) {
 	r, err := readResponse(response)
 	if err != nil {
@@ -86,7 +87,7 @@ func (m *Machine) applyJoin(c Join) ([]byte, *Error) {
 	return g.appendOffsets(binary.AppendUvarint([]byte{0}, g.generation), first, count), nil
 }
 
-// appendOffsets appends the group's progress in consecutive partitions.
+// appendOffsets encodes the group's committed offsets for count partitions, starting at first.
 func (g *group) appendOffsets(b []byte, first, count uint32) []byte {
 	b = binary.AppendUvarint(b, uint64(count))
 	for p := first; p < first+count; p++ {
@@ -105,7 +106,7 @@ func decodePartitionOffsets(r *reader) []PartitionOffset {
 	return offsets
 }
 
-// membership identifies a member of a group in a generation.
+// membership identifies a group member and the generation that it believes to be current.
 type membership struct {
 	change
 	Log        string
@@ -123,10 +124,10 @@ func decodeMembership(r *reader) membership {
 	return membership{Log: r.string(), Group: r.string(), Member: ConsumerID(r.number()), Generation: r.number()}
 }
 
-// Heartbeat tells the group that a member is alive.
+// Heartbeat renews a member's session in a consumer group.
 //
 // Errors: ErrUnknownQueue, ErrWrongType, ErrUnknownMember, ErrStaleGeneration. After
-// the last two, the member must join again.
+// ErrUnknownMember or ErrStaleGeneration, the member must rejoin the group.
 type Heartbeat struct {
 	change
 	Log        string
@@ -138,7 +139,7 @@ type Heartbeat struct {
 func (c Heartbeat) kind() kind               { return kindHeartbeat }
 func (c Heartbeat) appendTo(b []byte) []byte { return membership(c).appendTo(b) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Heartbeat) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applyHeartbeat(c Heartbeat) ([]byte, *Error) {
@@ -167,7 +168,7 @@ func (c Leave) appendTo(b []byte) []byte {
 	return binary.AppendUvarint(appendBytes(appendBytes(b, c.Log), c.Group), uint64(c.Member))
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Leave) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applyLeave(c Leave) ([]byte, *Error) {

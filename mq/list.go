@@ -1,28 +1,28 @@
 package mq
 
-// Listing describes the queues and exchanges of a machine, sorted by name.
+// Listing describes a machine's queues and exchanges, sorted by name.
 type Listing struct {
 	Queues    []ListedQueue
 	Exchanges []ListedExchange
 }
 
-// ListedQueue is a queue without its messages.
+// ListedQueue describes a queue's options, statistics and subscribers.
 type ListedQueue struct {
 	Name string
 	QueueStatistics
-	ReadyBytes  uint64       // length of the bodies that are ready for delivery
-	Subscribers []ConsumerID // the oldest first
+	ReadyBytes  uint64       // total body size of the messages that are ready for delivery
+	Subscribers []ConsumerID // oldest subscription first
 }
 
-// ListedExchange is an exchange with its bindings.
+// ListedExchange describes an exchange and its bindings.
 type ListedExchange struct {
 	Name string
 	ExchangeState
 	Bindings []Bind
 }
 
-// List describes one replica, for observers. It is no command, so it needs no majority, and may be
-// out of date.
+// List describes the queues and exchanges in the local replica, for monitoring. It bypasses the
+// replication protocol, so it works without a majority but may return stale data.
 func (m *Machine) List() (l Listing) {
 	for _, q := range m.queues.sorted {
 		listed := ListedQueue{Name: q.name, ReadyBytes: q.bytes, QueueStatistics: QueueStatistics{
@@ -47,9 +47,10 @@ func (m *Machine) List() (l Listing) {
 	return l
 }
 
-// Adds reports whether a DeclareQueue, DeclareExchange or Bind would add something, and how many
-// queues, exchanges or bindings there are. Servers need this for their limits. A binding doesn't
-// count as new if there is one without a label, which it may replace. Like List, it is no command.
+// Adds reports whether a DeclareQueue, DeclareExchange or Bind command would create a new object,
+// and returns the number of existing objects of that kind. Servers use it to enforce resource
+// limits. A binding does not count as new if there is an equivalent unlabelled binding that it may
+// replace. Like [Machine.List], Adds reads only the local replica.
 func (m *Machine) Adds(c Command) (adds bool, existing int) {
 	switch c := c.(type) {
 	case DeclareQueue:
@@ -62,7 +63,7 @@ func (m *Machine) Adds(c Command) (adds bool, existing int) {
 		x, ok := m.exchanges.get(c.Exchange)
 		t, missing := m.target(c.Queue, c.ToExchange)
 		if !ok || missing != nil {
-			return true, m.bindings // earlier commands may still declare them
+			return true, m.bindings // pending commands may yet declare the exchange or target
 		}
 		_, exists := x.search(c.Pattern, t.name(), c.Label)
 		_, replaces := x.search(c.Pattern, t.name(), "")
@@ -71,15 +72,16 @@ func (m *Machine) Adds(c Command) (adds bool, existing int) {
 	return false, 0
 }
 
-// Peeked is a message that stays in its queue. Its Attempt is the number of deliveries so far.
+// Peeked is a copy of a message returned by [Machine.Peek]. Its Attempt field is the number of
+// times the message has been delivered so far.
 type Peeked struct {
 	Delivery
 	Leased bool
-	Holder ConsumerID // of the lease
+	Holder ConsumerID // consumer that holds the lease, if Leased is true
 }
 
-// Peek calls visit with copies of the messages of a queue, the oldest first, until it returns false.
-// Like List, it is no command. It reports whether the queue exists.
+// Peek calls visit with a copy of each message in a queue, oldest first, until visit returns false.
+// It reports whether the queue exists. Like [Machine.List], Peek reads only the local replica.
 func (m *Machine) Peek(queue string, visit func(Peeked) bool) bool {
 	q, ok := m.queues.get(queue)
 	if !ok {

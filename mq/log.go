@@ -5,18 +5,19 @@ import (
 	"time"
 )
 
-// LogOptions are the properties of a log.
+// LogOptions configures a log.
 type LogOptions struct {
-	// Partitions is the number of partitions, 1 to MaxPartitions. Each has its own
-	// order. Zero means one.
+	// Partitions is the number of partitions, at most MaxPartitions. Records are ordered only
+	// within a partition. If zero, it defaults to 1.
 	Partitions uint32
-	// RetainCount is the maximum number of records in a partition. Zero means no limit.
+	// RetainCount is the maximum number of records to keep in each partition. If zero, there is no
+	// limit.
 	RetainCount uint64
-	// RetainAge is how long a record is kept. Zero means for ever.
+	// RetainAge is how long to keep each record. If zero, records do not expire.
 	RetainAge time.Duration
 }
 
-// MaxPartitions is the maximum number of partitions of a log.
+// MaxPartitions is the maximum number of partitions in a log.
 const MaxPartitions = 1024
 
 func (o LogOptions) check() *Error {
@@ -41,7 +42,8 @@ func decodeLogOptions(r *reader) LogOptions {
 	return LogOptions{Partitions: r.number32(), RetainCount: r.number(), RetainAge: r.duration()}
 }
 
-// log is a list of records that remain after they have been read.
+// log is a partitioned sequence of records. Unlike a queue, it keeps records after they have been
+// read.
 type log struct {
 	name       string
 	options    LogOptions
@@ -69,8 +71,8 @@ func (l *log) append(m *Machine, partition uint32, r Record) uint64 {
 	return r.Offset
 }
 
-// expire removes records that are too old and group members that have been silent for
-// too long.
+// expire removes records that are older than RetainAge and group members whose session has timed
+// out.
 func (l *log) expire(m *Machine) {
 	if age := l.options.RetainAge; age > 0 {
 		for i := range l.partitions {
@@ -85,7 +87,7 @@ func (l *log) expire(m *Machine) {
 	}
 }
 
-// due returns when expire will have something to do.
+// due returns the time at which the next record or group member expires.
 func (l *log) due() time.Duration {
 	due := never
 	if age := l.options.RetainAge; age > 0 {
@@ -128,8 +130,8 @@ func (m *Machine) partition(name string, number uint32) (*log, *partition, *Erro
 	return l, &l.partitions[number], nil
 }
 
-// DeclareLog creates a log, unless it already exists with the same options. A log and a
-// queue can't have the same name.
+// DeclareLog creates a log. It also succeeds if the log already exists with the same options. Logs
+// and queues share a single namespace.
 //
 // Errors: ErrBadName, ErrBadOption, ErrMismatch.
 type DeclareLog struct {
@@ -142,7 +144,7 @@ func (c DeclareLog) kind() kind { return kindDeclareLog }
 
 func (c DeclareLog) appendTo(b []byte) []byte { return c.Options.appendTo(appendBytes(b, c.Log)) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c DeclareLog) Result(response []byte) (Declared, error) { return readDeclared(response) }
 
 func (m *Machine) applyDeclareLog(c DeclareLog) ([]byte, *Error) {
@@ -166,7 +168,7 @@ func (m *Machine) applyDeclareLog(c DeclareLog) ([]byte, *Error) {
 	return declaredResponse(true), nil
 }
 
-// DeleteLog deletes a log with its records, groups and bindings.
+// DeleteLog deletes a log along with its records, consumer groups and bindings.
 //
 // Errors: ErrUnknownQueue, ErrWrongType.
 type DeleteLog struct {
@@ -177,7 +179,7 @@ type DeleteLog struct {
 func (c DeleteLog) kind() kind               { return kindDeleteLog }
 func (c DeleteLog) appendTo(b []byte) []byte { return appendBytes(b, c.Log) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c DeleteLog) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applyDeleteLog(c DeleteLog) ([]byte, *Error) {
@@ -190,7 +192,7 @@ func (m *Machine) applyDeleteLog(c DeleteLog) ([]byte, *Error) {
 	return doneResponse, nil
 }
 
-// DescribeLog asks for the properties of a log.
+// DescribeLog returns a log's options and the offset range of each partition.
 //
 // Errors: ErrUnknownQueue, ErrWrongType.
 type DescribeLog struct {
@@ -198,13 +200,13 @@ type DescribeLog struct {
 	Log string
 }
 
-// LogState is the answer.
+// LogState is the result of [DescribeLog].
 type LogState struct {
 	Options    LogOptions // with the defaults filled in
 	Partitions []Range
 }
 
-// Range contains the offsets of a partition, from Start up to but not including End.
+// Range is the half-open range of offsets [Start, End) that a partition currently holds.
 type Range struct {
 	Start, End uint64
 }
@@ -212,7 +214,7 @@ type Range struct {
 func (c DescribeLog) kind() kind               { return kindDescribeLog }
 func (c DescribeLog) appendTo(b []byte) []byte { return appendBytes(b, c.Log) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c DescribeLog) Result(response []byte) (LogState, error) {
 	r, err := readResponse(response)
 	if err != nil {

@@ -10,12 +10,11 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// Machine is the state machine of the message queue. It implements rsm.StateMachine and
-// rsm.Stamper.
+// Machine is the message queue's state machine. It implements rsm.StateMachine and rsm.Stamper.
 //
-// The first byte of an answer is zero if the command was applied, and otherwise the
-// code of the refusal. A refused command has no effect, except that time advances as
-// with every valid command.
+// The first byte of a response is zero if the command succeeded, and the error [Code] otherwise. A
+// rejected command has no effect, except that its timestamp advances the clock like that of any
+// other well-formed command.
 type Machine struct {
 	clock     clock
 	queues    named[*queue]
@@ -26,64 +25,70 @@ type Machine struct {
 	topics    topics.Machine
 
 	gateways    []gateway // sorted by ID
-	lastGateway GatewayID // the highest ID that was ever in use
+	lastGateway GatewayID // highest gateway ID issued so far
 
-	generation uint64 // the highest of any group
-	// nextPos is the lowest place of messages in future queues. It ensures that a
+	generation uint64 // highest generation of any consumer group
+	// nextPos is the position at which a new queue starts numbering its messages. It ensures that a
 	// lease from a deleted queue is never valid in a new queue with the same name.
 	nextPos uint64
 
-	// Not part of the state:
+	// The remaining fields are not part of the replicated state.
 	due     time.Duration // nothing expires before this time
 	agenda  agenda
-	onReady func(queue string) // see Notify; nil if unused
-	unsaved int                // see Unsaved
-	// observe is the function of Follow, or nil.
+	onReady func(queue string) // callback set by Notify, or nil
+	unsaved int                // counter reported by Unsaved
+	// observe is the callback set by Follow, or nil.
 	observe func(Movement)
-	// The bindings to each target, and the number of all bindings.
+	// sources indexes the bindings by target, and bindings is the total number of bindings.
 	sources  map[target]*ordered[source]
 	bindings int
-	// The contents that PublishValue has made since the last snapshot, by the name of the value.
+	// valueContents caches the message contents that PublishValue has built since the last
+	// snapshot, keyed by value name.
 	valueContents map[string]valueContents
-	// Memory for Apply, reused for the next command.
-	command   []byte // without the timestamp
+	// Scratch space for Apply, reused from one command to the next.
+	command   []byte // current command, without its timestamp
 	reader    reader
 	targets   []target
 	scratch   []byte
 	writer    pieceWriter
-	responses []byte   // of a Batch
-	fenced    []byte   // the answers of a Fenced
-	depth     int      // the number of commands that contain the current one
-	keys      []string // of a Publish
+	responses []byte   // response buffer for Batch
+	fenced    []byte   // response buffer for Fenced
+	depth     int      // nesting depth of the current command
+	keys      []string // routing keys of the current Publish
 
-	// The latest command of each frequent kind, see decodeOnce.
+	// Reusable storage for the most frequent commands; see decodeOnce.
 	publish     Publish
 	receive     Receive
 	acknowledge Acknowledge
-	leased      []*message // of the latest command that ends or extends leases
+	leased      []*message // messages named by the current settle or Extend command
 
-	hashedHead []byte // a buffer, because the lab may call Hash after each command
+	hashedHead []byte // buffer for Hash, which the lab may call after every command
 }
 
-// never is later than the end of time.
+// never is a deadline that the clock cannot reach.
 const never = time.Duration(math.MaxInt64)
 
-// New returns a state machine without queues.
+// New returns an empty state machine.
 func New() *Machine {
 	m := &Machine{nextPos: 1, due: never}
 	m.topics.Env = (*topicsEnv)(m)
 	return m
 }
 
-// Limits for commands.
+// Size limits for commands.
 const (
-	MaxMessageBytes  = 16 << 20  // of a message's body, and of a record's key and body together
-	MaxPropertyBytes = 256 << 10 // of a message's properties
-	MaxBatch         = 1000      // messages in one publish, deliveries in one receive, leases in one settlement
-	MaxNameBytes     = 255       // of a name or a key
+	// MaxMessageBytes is the maximum size of a message body, or of a record's key and body
+	// combined.
+	MaxMessageBytes = 16 << 20
+	// MaxPropertyBytes is the maximum size of a message's encoded properties.
+	MaxPropertyBytes = 256 << 10
+	// MaxBatch is the maximum number of messages, deliveries or leases in a single command.
+	MaxBatch = 1000
+	// MaxNameBytes is the maximum length of a name or key.
+	MaxNameBytes = 255
 )
 
-// doneResponse is the answer to a command without a result.
+// doneResponse is the success response for commands that have no result.
 var doneResponse = []byte{0}
 
 // Apply implements rsm.StateMachine.
@@ -102,7 +107,7 @@ func (m *Machine) Apply(command []byte) []byte {
 	return m.execute(c)
 }
 
-// execute applies a command, or refuses it if it is nil because it was malformed.
+// execute applies c and returns its encoded response. A nil command produces ErrMalformed.
 func (m *Machine) execute(c Command) []byte {
 	if c == nil {
 		return errorResponse(&Error{Code: ErrMalformed})
@@ -114,8 +119,8 @@ func (m *Machine) execute(c Command) []byte {
 	return response
 }
 
-// Read implements rsm.StateMachine. It doesn't advance time: a lease that has expired
-// since the last command remains valid until the next one.
+// Read implements rsm.StateMachine. It does not advance the clock, so a lease whose deadline has
+// passed since the last applied command still appears to be held.
 func (m *Machine) Read(command []byte) []byte {
 	_, rest, ok := cutStamp(command)
 	c := m.decode(rest)
@@ -125,8 +130,8 @@ func (m *Machine) Read(command []byte) []byte {
 	return m.execute(c)
 }
 
-// decodeOnce is decode for a command that is forgotten when it has been applied. The frequent
-// ones reuse the memory of earlier ones.
+// decodeOnce is like decode, but avoids allocating for the most frequent commands by reusing
+// storage in m. The result is valid only until the next command is decoded.
 func (m *Machine) decodeOnce(rest []byte) Command {
 	if len(rest) == 0 {
 		return nil
@@ -176,11 +181,11 @@ func (m *Machine) Stamp(command []byte, term uint64, now time.Duration) []byte {
 	return stamped
 }
 
-// Now returns the time of the state machine.
+// Now returns the current time on the state machine's logical clock.
 func (m *Machine) Now() time.Duration { return m.clock.now }
 
-// expire ends everything that is due: first gateways, then in the queues, sorted by name,
-// then unused queues, then in the logs and the topics.
+// expire processes every deadline that has passed, in a deterministic order: gateways, leases and
+// messages (by queue name), idle queues, logs, producers, and finally Kafka topics.
 func (m *Machine) expire() {
 	m.expireGateways()
 	m.expireQueues()
@@ -199,10 +204,11 @@ func (m *Machine) expire() {
 	}
 }
 
-// dueAt schedules a call of expire.
+// dueAt schedules a call to expire no later than time t.
 func (m *Machine) dueAt(t time.Duration) { m.due = min(m.due, t) }
 
-// executeNested is answer for a command within another one. The result is valid until the next command.
+// executeNested is like execute, but for a command inside a Batch or Fenced command. The result is
+// valid only until the next command is executed.
 func (m *Machine) executeNested(c Command) []byte {
 	m.depth++
 	response := m.execute(c)
@@ -210,11 +216,13 @@ func (m *Machine) executeNested(c Command) []byte {
 	return response
 }
 
-// maxReusedBytes is the length above which an answer has memory of its own.
+// maxReusedBytes is the size above which a response buffer is handed to the caller instead of being
+// reused.
 const maxReusedBytes = 2 * MaxBatchAnswer
 
-// appendResponse is appendBytes for a result of executeNested. It builds the whole in the memory of a long part,
-// or each replica would need three copies of a long message to deliver it.
+// appendResponse appends part, a result of executeNested, to whole with a length prefix. If part is
+// large, the result is built in part's buffer. Otherwise, each replica would need three copies of a
+// large message in order to deliver it.
 func appendResponse(whole, part []byte) []byte {
 	if len(part) <= maxReusedBytes {
 		return appendBytes(whole, part)
@@ -222,8 +230,10 @@ func appendResponse(whole, part []byte) []byte {
 	return slices.Insert(part, 0, binary.AppendUvarint(whole, uint64(len(part)))...)
 }
 
-// finishResponse returns an answer that was built in reused memory. A rare long one keeps that memory.
-// A part of another answer needs no copy, because that takes it before the next command.
+// finishResponse returns a response that was built in the buffer *reused, copying it so that the
+// buffer can be used again. An unusually large response takes ownership of the buffer instead. A
+// nested response is not copied, because the enclosing command consumes it before running the next
+// command.
 func (m *Machine) finishResponse(response []byte, reused *[]byte) []byte {
 	if cap(response) > maxReusedBytes {
 		*reused = nil
@@ -236,11 +246,11 @@ func (m *Machine) finishResponse(response []byte, reused *[]byte) []byte {
 	return slices.Clone(response)
 }
 
-// keptBufferBytes is how much of the reused memory for answers outlasts a snapshot.
+// keptBufferBytes is the maximum capacity of a response buffer that is kept after a snapshot.
 const keptBufferBytes = 512 << 10
 
-// freeBuffers drops the reused memory that long answers have left. A server takes snapshots when it
-// is low on memory, and this memory could otherwise keep its publishers blocked for ever.
+// freeBuffers releases response buffers that have grown large. A server takes a snapshot when it is
+// low on memory, and holding on to these buffers could keep its publishers blocked forever.
 func (m *Machine) freeBuffers() {
 	for _, reused := range []*[]byte{&m.responses, &m.fenced, &m.scratch} {
 		if cap(*reused) > keptBufferBytes {
@@ -251,8 +261,8 @@ func (m *Machine) freeBuffers() {
 
 func errorResponse(err *Error) []byte { return append([]byte{byte(err.Code)}, err.Detail...) }
 
-// readResponse returns a reader for the result of a command that was applied. If the
-// command was refused, the error is an *Error.
+// readResponse returns a reader for the result in a successful response. If the command was
+// rejected, it returns an *Error.
 func readResponse(response []byte) (reader, error) {
 	switch {
 	case len(response) == 0:
@@ -265,7 +275,7 @@ func readResponse(response []byte) (reader, error) {
 	return reader{}, &Error{Code: Code(response[0]), Detail: string(response[1:])}
 }
 
-// readDone decodes the answer to a command without a result.
+// readDone decodes the response to a command that has no result.
 func readDone(response []byte) error {
 	r, err := readResponse(response)
 	if err != nil {
@@ -274,7 +284,7 @@ func readDone(response []byte) error {
 	return r.finish()
 }
 
-// finish returns an error if the answer is too long or too short.
+// finish returns an error if decoding failed or did not consume the whole response.
 func (r *reader) finish() error {
 	if !r.done() {
 		return errorf(ErrMalformed, "answer of wrong length")
@@ -290,7 +300,7 @@ func checkName(field, name string) *Error {
 	return nil
 }
 
-// checkDuration returns an error if an option is out of range.
+// checkDuration returns an error if d is negative or exceeds limit.
 func checkDuration(field string, d, limit time.Duration) *Error {
 	if d < 0 || d > limit {
 		return errorf(ErrBadOption, "%s %v: must be 0 to %v", field, d, limit)

@@ -2,39 +2,42 @@ package mq
 
 import "time"
 
-// Fate is what a machine has done with a message.
+// Fate identifies what happened to a message in a [Movement].
 type Fate uint8
 
 const (
-	FateStored       Fate = iota + 1 // a publish has added it to a queue
-	FateUnrouted                     // it has reached no queue or log
-	FateGivenUp                      // see [Reason]; it has become a dead letter, or is discarded
-	FatePurged                       // by Purge
-	FateDeleted                      // with its queue
-	FateQueueDeleted                 // follows the messages of a deleted queue, and is about no message
+	FateStored   Fate = iota + 1 // a publish added the message to a queue
+	FateUnrouted                 // the message was not routed to any queue or log
+	FateGivenUp                  // the message was dead-lettered or discarded; see [Reason]
+	FatePurged                   // the message was removed by Purge
+	FateDeleted                  // the message was deleted along with its queue
+	// FateQueueDeleted reports the deletion of the queue itself. It follows the FateDeleted
+	// movements of the queue's messages.
+	FateQueueDeleted
 )
 
-// Movement tells an observer that a message has entered a queue, or has left without an
-// acknowledgement. Each replica reports the same movements.
+// Movement is an event reporting that a message entered a queue, or left a queue without being
+// acknowledged. All replicas report the same movements.
 type Movement struct {
 	Fate    Fate
-	At      time.Duration // in the time of the state machine
+	At      time.Duration // state machine time
 	Queue   string        // empty for FateUnrouted
-	Options QueueOptions  // of that queue
+	Options QueueOptions  // the queue's options
 	Body    string
 
-	Exchange, Key string // of the publish, for FateStored and FateUnrouted
-	Reason        Reason // for FateGivenUp
-	DeadLettered  bool   // the same
-	Explicit      bool   // for a deletion: DeleteQueue has asked for it
+	Exchange, Key string // where the message was published; set for FateStored and FateUnrouted
+	Reason        Reason // set for FateGivenUp
+	DeadLettered  bool   // for FateGivenUp: false if the message was discarded
+	Explicit      bool   // for deletions: true if caused by DeleteQueue
 }
 
-// Follow sets a function that gets each movement, so that a test can say where a message has gone. Like
-// the function of Notify, it is called during Apply, and is not part of the state. It makes the
-// machine slower.
+// Follow sets a callback that receives every [Movement], so that a test can explain what happened
+// to a message. Like the callback of [Machine.Notify], it is called during Apply and is not part of
+// the replicated state. Setting it slows the machine down.
 func (m *Machine) Follow(observe func(Movement)) { m.observe = observe }
 
-// reportPublish reports where the messages of a publish have gone.
+// reportPublish reports each published message as stored in its target queues, or as unrouted if
+// there are no targets.
 func (m *Machine) reportPublish(c *Publish, targets []target) {
 	if m.observe == nil {
 		return
@@ -52,14 +55,14 @@ func (m *Machine) reportPublish(c *Publish, targets []target) {
 	}
 }
 
-// reportGivenUp reports a message that is about to leave its queue.
+// reportGivenUp reports a message that is about to be dead-lettered or discarded.
 func (m *Machine) reportGivenUp(q *queue, msg *message, reason Reason, deadLettered bool) {
 	if m.observe != nil {
 		m.report(q, FateGivenUp, Movement{Body: string(msg.body().Bytes()), Reason: reason, DeadLettered: deadLettered})
 	}
 }
 
-// reportPurge reports the ready messages of a queue.
+// reportPurge reports every ready message in q as purged.
 func (m *Machine) reportPurge(q *queue) {
 	if m.observe == nil {
 		return
@@ -72,7 +75,7 @@ func (m *Machine) reportPurge(q *queue) {
 	})
 }
 
-// reportDeletion reports a queue that is about to be deleted, and all its messages.
+// reportDeletion reports every message in q as deleted, and then reports the deletion of q itself.
 func (m *Machine) reportDeletion(q *queue, explicit bool) {
 	if m.observe == nil {
 		return

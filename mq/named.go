@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// named is a collection of objects with names, for lookups by name and for iteration in
-// the order of the names.
+// named is a collection of named objects that supports lookup by name and iteration in name order.
 type named[T interface{ getName() string }] struct {
 	byName map[string]T
 	order  ordered[T]
@@ -19,7 +18,7 @@ func (n *named[T]) get(name string) (item T, ok bool) {
 
 func (n *named[T]) count() int { return n.order.length }
 
-// add adds an object whose name is not in use.
+// add inserts item, whose name must not already be in use.
 func (n *named[T]) add(item T) {
 	if n.byName == nil {
 		n.byName = make(map[string]T)
@@ -34,7 +33,8 @@ func (n *named[T]) remove(name string) {
 	n.order.remove(n.search(name))
 }
 
-// sorted iterates over the objects and their indexes. None may be added or removed meanwhile.
+// sorted iterates over the objects and their indexes in name order. The collection must not be
+// modified during the iteration.
 func (n *named[T]) sorted(yield func(int, T) bool) {
 	i := 0
 	for item := range n.order.all() {
@@ -45,7 +45,7 @@ func (n *named[T]) sorted(yield func(int, T) bool) {
 	}
 }
 
-// from iterates over the objects whose names aren't less than the given one.
+// from iterates over the objects whose names are greater than or equal to name.
 func (n *named[T]) from(name string) iter.Seq[T] { return n.order.from(n.search(name)) }
 
 // list returns the objects in a new slice.

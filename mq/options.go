@@ -7,24 +7,23 @@ import (
 	"time"
 )
 
-// Contract is a queue's promise about how often it delivers a message.
+// Contract is a queue's delivery guarantee.
 type Contract uint8
 
 const (
-	// AtLeastOnce: a message is leased to a consumer and delivered again if it is not
-	// acknowledged in time. Clients may see a message more than once. A confirmed
-	// message is always delivered, unless the queue gives it up for a declared reason:
-	// delivery limit, time to live or length.
+	// AtLeastOnce leases each message to a consumer, and redelivers it if it is not acknowledged in
+	// time. Clients may therefore see a message more than once. A confirmed message is always
+	// delivered, unless the queue drops it because of its delivery limit, time to live or length
+	// limit.
 	AtLeastOnce Contract = iota
-	// AtMostOnce: a message is removed when it is delivered. It is lost if the answer
-	// to the receive is lost or the consumer crashes. Clients never see a message
-	// twice, unless it was published twice.
+	// AtMostOnce removes each message from the queue as soon as it is delivered. The message is
+	// lost if the response to Receive is lost or the consumer crashes. Clients never see a message
+	// twice unless it was published twice.
 	AtMostOnce
-	// EffectivelyOnce is AtLeastOnce for clients that recognise repetitions. Only
-	// producers with sequence numbers may publish, so no message is stored twice. A
-	// consumer must store the numbers of processed messages together with their
-	// results, and skip a message that it has already processed. It may still receive a
-	// message twice.
+	// EffectivelyOnce is like AtLeastOnce, but relies on clients to deduplicate. Only producers
+	// that use sequence numbers may publish, so no message is stored twice. A message may still be
+	// delivered twice, so a consumer must store the IDs of processed messages together with their
+	// results and skip any message that it has already processed.
 	EffectivelyOnce
 
 	lastContract = EffectivelyOnce
@@ -46,17 +45,17 @@ func (c Contract) String() string {
 type Overflow uint8
 
 const (
-	// DropHead gives up the oldest messages.
+	// DropHead makes room by dead-lettering or discarding the messages at the head of the queue.
 	DropHead Overflow = iota
-	// RejectPublish refuses new messages. Dead letters are still accepted, because they
-	// would otherwise be lost without notice.
+	// RejectPublish rejects new messages with ErrQueueFull. The queue still accepts dead letters,
+	// because they would otherwise be silently lost.
 	RejectPublish
 
 	lastOverflow = RejectPublish
 )
 
-// Defaults and limits of options. The lease follows SQS, the delivery limit RabbitMQ's
-// quorum queues.
+// Defaults and limits for [QueueOptions]. The lease values match SQS, and the delivery limit
+// matches RabbitMQ's quorum queues.
 const (
 	DefaultLease         = 30 * time.Second
 	MaxLease             = 12 * time.Hour
@@ -64,67 +63,72 @@ const (
 	NoDeliveryLimit      = math.MaxUint32
 )
 
-// QueueOptions are the properties of a queue. The zero value is a queue that delivers
-// at least once.
+// QueueOptions configures a queue. The zero value specifies an at-least-once queue with the default
+// lease and delivery limit.
 type QueueOptions struct {
 	Contract Contract
-	// Lease is how long a delivered message belongs to its consumer if the receive
-	// doesn't specify a time. The maximum is MaxLease. Zero means DefaultLease.
+	// Lease is the lease duration to use when a Receive command does not specify one. It must not
+	// exceed MaxLease. If zero, it defaults to DefaultLease.
 	Lease time.Duration
-	// DeliveryLimit is the maximum number of deliveries of a message. If the last lease
-	// ends without an acknowledgement, the queue gives up the message. Zero means
-	// DefaultDeliveryLimit.
+	// DeliveryLimit is the maximum number of times a message is delivered. If the last delivery is
+	// not acknowledged, the message is dead-lettered or discarded. If zero, it defaults to
+	// DefaultDeliveryLimit. NoDeliveryLimit disables the limit.
 	DeliveryLimit uint32
-	// DeadLetters is the name of an existing queue that receives the messages that this
-	// queue gives up. If it is empty, they are discarded. So is a dead letter that would
-	// circle through this queue within one command.
+	// DeadLetters names an existing queue that receives this queue's dead letters: messages that
+	// are rejected, expire or exceed a limit. If neither DeadLetters nor DeadLetterExchange is set,
+	// such messages are discarded. A dead letter that would loop through this queue within a single
+	// command is also discarded.
 	DeadLetters string
-	// TTL is how long a message may wait. The queue gives up a message that is still or
-	// again ready for delivery at this age. Zero means no limit.
+	// TTL is the time to live of each message. A message that reaches this age is dead-lettered or
+	// discarded instead of being delivered or redelivered. If zero, there is no limit.
 	TTL time.Duration
-	// MaxLength is the maximum number of messages that are ready for delivery. Zero
-	// means no limit.
+	// MaxLength is the maximum number of messages that are ready for delivery. If zero, there is no
+	// limit.
 	MaxLength uint64
-	// Overflow determines what happens beyond MaxLength and MaxBytes.
+	// Overflow determines what happens when the queue would exceed MaxLength or MaxBytes.
 	Overflow Overflow
 
-	// DeadLetterExchange is the exchange to which the queue publishes the messages that it
-	// gives up. Unlike DeadLetters, it may be missing and is looked up each time. Use
-	// DefaultExchange for the exchange without a name.
+	// DeadLetterExchange names the exchange to which the queue publishes its dead letters. Unlike
+	// DeadLetters, it is looked up for each message and does not have to exist. Use DefaultExchange
+	// to select the unnamed default exchange.
 	DeadLetterExchange string
-	// DeadLetterKey replaces the keys of messages that go to DeadLetterExchange. If it is
-	// empty, they keep their keys. Use EmptyKey for the empty key.
+	// DeadLetterKey replaces the routing keys of messages sent to DeadLetterExchange. If it is
+	// empty, the messages keep their original keys. Use EmptyKey to route them with an empty key.
 	DeadLetterKey string
-	// MaxBytes is the maximum length of all bodies that are ready for delivery. Zero means
-	// no limit.
+	// MaxBytes is the maximum total body size of the messages that are ready for delivery. If zero,
+	// there is no limit.
 	MaxBytes uint64
-	// MaxPriority is the highest priority of messages. Higher ones are delivered first.
-	// Zero means that the queue ignores priorities.
+	// MaxPriority is the highest message priority that the queue distinguishes. Messages with
+	// higher priorities are delivered first. If zero, the queue ignores priorities.
 	MaxPriority uint8
-	// Expires deletes the queue after this time without subscriptions, declarations and
-	// receives. Zero means never.
+	// Expires is an idle timeout. The queue is deleted once it has gone this long without
+	// subscribers, declarations or Receive commands. If zero, the queue never expires.
 	Expires time.Duration
-	// AutoDelete deletes the queue when its last subscription ends.
+	// AutoDelete causes the queue to be deleted when its last subscription ends.
 	AutoDelete bool
-	// SingleActive gives messages only to the gateway of the consumer that subscribed
-	// first, until its subscription ends. The gateway gives them to that consumer.
+	// SingleActive restricts delivery to the consumer with the oldest subscription. The queue only
+	// checks that the receiver belongs to that consumer's gateway; the gateway must pass the
+	// messages to the right consumer.
 	SingleActive bool
-	// Owner is a consumer of a gateway, together with which the queue is deleted. Other
-	// consumers are not refused; the gateway has to do so. Zero means none.
+	// Owner, if non-zero, is the gateway consumer that owns the queue. The queue is deleted when
+	// that gateway expires or shuts down. The queue does not reject other consumers, so the gateway
+	// must enforce exclusive access.
 	Owner ConsumerID
-	// Arguments are a text for the program that declares the queue. The queue itself
-	// ignores them, but they must be the same in a repeated declaration.
+	// Arguments is an opaque string for use by the program that declares the queue. The queue does
+	// not interpret it, but a repeated declaration must specify the same value.
 	Arguments string
 }
 
-// DefaultExchange is the name of the exchange without a name, where an empty name means
-// that there is none.
+// DefaultExchange refers to the unnamed default exchange in QueueOptions.DeadLetterExchange, where
+// the empty string means no exchange.
 const DefaultExchange = "amq.default"
 
-// EmptyKey is the empty key as a DeadLetterKey. No message can have it, because it isn't UTF-8.
+// EmptyKey represents the empty routing key in QueueOptions.DeadLetterKey. It is not valid UTF-8,
+// so it cannot collide with a real key.
 const EmptyKey = "\xff"
 
-// maxArgumentBytes limits Arguments and the patterns of Headers exchanges.
+// maxArgumentBytes is the maximum length of an Arguments option, a binding label or the pattern of
+// a Headers binding.
 const maxArgumentBytes = 16 << 10
 
 func (o QueueOptions) check() *Error {
@@ -153,7 +157,7 @@ func (o QueueOptions) check() *Error {
 	return checkDuration("TTL", o.TTL, maxAge)
 }
 
-// withDefaults returns the options with defaults instead of zeros.
+// withDefaults returns a copy of o with zero fields replaced by their defaults.
 func (o QueueOptions) withDefaults() QueueOptions {
 	if o.Lease == 0 {
 		o.Lease = DefaultLease
@@ -182,11 +186,11 @@ func (o QueueOptions) appendTo(b []byte) []byte {
 	return appendBytes(binary.AppendUvarint(b, uint64(o.Owner)), o.Arguments)
 }
 
-// moreFollows marks a byte after which the fields follow that the first release didn't
-// have. Without them, the encoding is as it was then.
+// moreFollows is a flag bit indicating that the fields added after the first release follow this
+// byte. When those fields are all zero, they are omitted and the original encoding is unchanged.
 const moreFollows = 1 << 7
 
-// more reports whether one of the fields that may be left out is set.
+// more reports whether any of the options added after the first release is set.
 func (o QueueOptions) more() bool {
 	return o != QueueOptions{
 		Contract: o.Contract, Lease: o.Lease, DeliveryLimit: o.DeliveryLimit, DeadLetters: o.DeadLetters,
@@ -194,8 +198,8 @@ func (o QueueOptions) more() bool {
 	}
 }
 
-// text describes the options in a refusal. It leaves out those that the first release didn't have if they
-// are zero, because saved runs contain such answers.
+// text formats the options for an error response. Options added after the first release are omitted
+// if they are all zero, because saved runs depend on the exact text of the response.
 func (o QueueOptions) text() string {
 	if o.more() {
 		return fmt.Sprintf("%+v", o)

@@ -6,20 +6,22 @@ import (
 	"sort"
 )
 
-// ordered is a sorted list. It consists of short chunks, so inserting or removing an element moves
-// only a few others. The zero value is empty. It must not change during an iteration.
+// ordered is a sorted list stored as a sequence of small chunks, so that an insertion or removal
+// moves only a few elements. The zero value is an empty list. The list must not be modified during
+// an iteration.
 type ordered[T any] struct {
-	chunks [][]T // none is empty
+	chunks [][]T // every chunk is non-empty
 	length int
 }
 
 // maxChunk is the length at which a chunk is split.
 const maxChunk = 128
 
-// position is where an element is, or would be inserted.
+// position is the location of an element in an ordered list, or the point at which to insert one.
 type position struct{ chunk, index int }
 
-// testHookSteps, if it isn't nil, is told how many elements are visited or moved.
+// testHookSteps, if non-nil, is called with the number of elements that each operation visits or
+// moves.
 var testHookSteps func(elements int)
 
 func countSteps(elements int) {
@@ -28,8 +30,8 @@ func countSteps(elements int) {
 	}
 }
 
-// search returns the position of the first element for which compare isn't negative, and whether it
-// is zero for this element.
+// search returns the position of the first element for which compare is non-negative, and reports
+// whether compare returned zero for that element.
 func (o *ordered[T]) search(compare func(T) int) (p position, found bool) {
 	if o.length == 0 {
 		return p, false
@@ -43,12 +45,12 @@ func (o *ordered[T]) search(compare func(T) int) (p position, found bool) {
 	return p, p.index < len(chunk) && compare(chunk[p.index]) == 0
 }
 
-// isEnd reports whether a position that search has returned is behind all elements.
+// isEnd reports whether p, a position returned by search, is past the last element.
 func (o *ordered[T]) isEnd(p position) bool {
 	return o.length == 0 || p.index == len(o.chunks[p.chunk])
 }
 
-// insert inserts an element at the position that search has returned.
+// insert inserts element at p, a position returned by search.
 func (o *ordered[T]) insert(p position, element T) {
 	if o.length == 0 {
 		o.chunks = [][]T{nil}
@@ -65,7 +67,7 @@ func (o *ordered[T]) insert(p position, element T) {
 	countSteps(len(o.chunks) - p.chunk)
 }
 
-// remove removes the element that search has found.
+// remove removes the element at p, a position returned by a successful search.
 func (o *ordered[T]) remove(p position) {
 	o.length--
 	chunk := slices.Delete(o.chunks[p.chunk], p.index, p.index+1)
@@ -77,7 +79,7 @@ func (o *ordered[T]) remove(p position) {
 	}
 }
 
-// from iterates over the elements from a position on.
+// from iterates over the elements starting at position p.
 func (o *ordered[T]) from(p position) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		first := p.index

@@ -1,13 +1,13 @@
 package mq
 
-// partition is a part of a log: records with consecutive offsets.
+// partition is one partition of a log. It holds a sequence of records with consecutive offsets.
 type partition struct {
-	start, end uint64 // the offsets from start up to but not including end
-	first      uint64 // number of list[0]
+	start, end uint64 // the partition holds offsets [start, end)
+	first      uint64 // segment number of list[0]
 	list       []*recordSegment
 }
 
-// recordSegment contains the records of segmentSize consecutive offsets.
+// recordSegment holds the records for segmentSize consecutive offsets.
 type recordSegment struct {
 	piece
 	records [segmentSize]Record
@@ -31,7 +31,7 @@ func (p *partition) append(r Record) {
 	p.end++
 }
 
-// trim removes the records before an offset.
+// trim removes all records with offsets below start.
 func (p *partition) trim(start uint64) {
 	for ; p.start < start; p.start++ {
 		*p.at(p.start) = Record{}
@@ -47,14 +47,13 @@ func (p *partition) trim(start uint64) {
 	}
 }
 
-// Partition returns the partition for a key. It chooses the same partition as Kafka's
-// producers. Records with the same key go to the same partition, so they keep their
-// order.
+// Partition returns the partition for a key, using the same hash as Kafka's producers. Records with
+// the same key go to the same partition, which preserves their order.
 func Partition(key string, partitions uint32) uint32 {
 	return murmur2(key) & 0x7fffffff % max(partitions, 1)
 }
 
-// murmur2 is Austin Appleby's hash function in Kafka's variant.
+// murmur2 is Kafka's variant of Austin Appleby's MurmurHash2.
 func murmur2(key string) uint32 {
 	const m = 0x5bd1e995
 	h := uint32(0x9747b28c) ^ uint32(len(key))

@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 )
 
-// checkPattern returns an error if an exchange doesn't accept a pattern.
+// checkPattern returns an error if pattern is not a valid binding pattern for the exchange type.
 func (t ExchangeType) checkPattern(pattern string) *Error {
 	if t == Headers {
 		return checkArguments(pattern)
@@ -26,7 +26,7 @@ func (t ExchangeType) checkPattern(pattern string) *Error {
 	return nil
 }
 
-// checkFilter follows MQTT 5 §4.7.1 and §4.7.3.
+// checkFilter validates an MQTT topic filter according to MQTT 5 §4.7.1 and §4.7.3.
 func checkFilter(filter string) *Error {
 	if filter == "" {
 		return errorf(ErrBadPattern, "Pattern: must not be empty")
@@ -45,7 +45,7 @@ func checkFilter(filter string) *Error {
 	return nil
 }
 
-// checkKey returns an error if an exchange doesn't accept the key of a message.
+// checkKey returns an error if key is not a valid routing key for the exchange type.
 func (t ExchangeType) checkKey(key string) *Error {
 	if err := checkKeyText("Key", key); err != nil {
 		return err
@@ -65,7 +65,8 @@ func checkKeyText(field, text string) *Error {
 	return nil
 }
 
-// Matches reports whether a binding's pattern matches a message's key.
+// Matches reports whether a binding pattern matches a routing key. It always returns true for
+// Fanout and Headers exchanges, which ignore routing keys.
 func (t ExchangeType) Matches(pattern, key string) bool {
 	switch t {
 	case Direct:
@@ -77,11 +78,11 @@ func (t ExchangeType) Matches(pattern, key string) bool {
 	case MQTT:
 		return matchFilter(pattern, key)
 	}
-	return true // Fanout
+	return true // Fanout and Headers ignore the key
 }
 
-// matchFilter compares the texts level by level. Wildcards at the beginning don't match
-// topics that begin with $ (MQTT 5 §4.7.2).
+// matchFilter reports whether an MQTT topic filter matches a topic. A filter that starts with a
+// wildcard does not match topics that start with $ (MQTT 5 §4.7.2).
 func matchFilter(filter, topic string) bool {
 	if strings.HasPrefix(topic, "$") && (filter[0] == '+' || filter[0] == '#') {
 		return false
@@ -89,7 +90,8 @@ func matchFilter(filter, topic string) bool {
 	return matchLevels(filter, topic)
 }
 
-// matchLevels compares all levels. "a/#" also matches "a" (MQTT 5 §4.7.1.2).
+// matchLevels compares filter and topic level by level. Note that "a/#" also matches "a" (MQTT 5
+// §4.7.1.2).
 func matchLevels(filter, topic string) bool {
 	moreFilter, moreTopic := true, true
 	for moreFilter && moreTopic {

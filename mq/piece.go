@@ -9,17 +9,17 @@ import (
 )
 
 const (
-	// longContent is the length from which the content of a message is a piece of its own. So
-	// a change in its segment neither copies nor writes it again.
+	// longContent is the size at which a message's content is stored as a separate snapshot piece,
+	// so that it is not copied or rewritten when its segment changes.
 	longContent = 32 << 10
-	// shortContent is the length up to which a content is copied when its segment is encoded. A
-	// piece only points to longer ones until it is written. They may be on the disk, or in the
-	// segments of many queues.
+	// shortContent is the maximum size of message content that is copied when its segment is
+	// encoded. Larger content is only referenced until the piece is written, because it may be on
+	// disk or shared by many queues.
 	shortContent = 256
 )
 
-// newContent returns the content of a message, which owns b. A long one is a whole blob, and all
-// copies of the message share it.
+// newContent wraps b as message content, taking ownership of b. Long content is stored in a
+// separate blob that all copies of the message share.
 func newContent(b []byte) blob.Span {
 	if len(b) >= longContent {
 		return blob.New(b).Span(0, len(b))
@@ -27,19 +27,20 @@ func newContent(b []byte) blob.Span {
 	return blob.Memory(b)
 }
 
-// appendContent is appendBytes for a content or a part of it.
+// appendContent is like appendBytes, but takes a blob.Span.
 func appendContent(b []byte, s blob.Span) []byte {
 	return s.AppendTo(binary.AppendUvarint(b, uint64(s.Len())))
 }
 
-// piece is the encoding of a segment. It is empty if the segment has changed.
+// piece is the cached snapshot encoding of a segment. It is reset to the zero value when the
+// segment changes.
 type piece struct {
-	encoded *blob.Blob // everything except long contents
-	long    blob.List  // the long contents, in order; shared with the messages
-	hash    uint64     // zero if unknown
+	encoded *blob.Blob // the encoding, excluding long message contents
+	long    blob.List  // long message contents in order, shared with the messages
+	hash    uint64     // cached hash, or zero if not yet computed
 }
 
-// changed makes the next snapshot encode the segment again.
+// changed invalidates the cached encoding, so that the next snapshot encodes the segment again.
 func (p *piece) changed() { *p = piece{} }
 
 // sum returns a hash of the piece.
@@ -53,16 +54,16 @@ func (p *piece) sum() uint64 {
 	return p.hash
 }
 
-// pieceWriter encodes segments, one after the other, in the same memory.
+// pieceWriter encodes segments one at a time, reusing its buffers.
 type pieceWriter struct {
 	b        []byte
-	inserts  []insert // the contents that are neither short nor long
-	inserted int      // their length
+	inserts  []insert // medium-sized contents, referenced rather than copied
+	inserted int      // total size of inserts
 	long     blob.List
-	ends     [segmentSize]int // where contents end in the piece; zero for long ones
+	ends     [segmentSize]int // end offset of each slot's content in the piece; zero for long content
 }
 
-// insert is a content that belongs before an offset of pieceWriter.b.
+// insert is message content that is to be spliced into pieceWriter.b at offset at.
 type insert struct {
 	at      int
 	content blob.Span
@@ -83,10 +84,10 @@ func (w *pieceWriter) content(i int, content blob.Span) {
 	w.ends[i] = len(w.b) + w.inserted
 }
 
-// reuse appends a part of an earlier piece. It doesn't load that from the disk.
+// reuse appends a span of an earlier piece without loading it from disk.
 func (w *pieceWriter) reuse(encoded blob.Span, long blob.List) {
 	w.long = append(w.long, long...)
-	if encoded.InMemory() { // pointing to it would keep all earlier pieces
+	if encoded.InMemory() { // copy it, because a reference would keep all earlier pieces alive
 		w.b = encoded.AppendTo(w.b)
 	} else {
 		w.insert(encoded)
@@ -108,7 +109,7 @@ func (w *pieceWriter) position() piecePosition {
 	return piecePosition{int32(len(w.b) + w.inserted), int32(len(w.long))}
 }
 
-// finish returns the encoded piece, and begins the next one.
+// finish returns the encoded piece and resets the writer for the next segment.
 func (w *pieceWriter) finish() piece {
 	b := slices.Clone(w.b)
 	p := piece{encoded: blob.New(b), long: slices.Clone(w.long)}
@@ -128,8 +129,8 @@ func (w *pieceWriter) finish() piece {
 	return p
 }
 
-// shared returns the content of the message in slot i as a part of the piece, so that it is stored
-// only once.
+// shared returns the content of the message in slot i as a span of the encoded piece, so that the
+// message and the snapshot share one copy.
 func (w *pieceWriter) shared(p *piece, i int, content blob.Span) blob.Span {
 	if end := w.ends[i]; end > 0 {
 		return p.encoded.Span(end-content.Len(), content.Len())
@@ -137,13 +138,13 @@ func (w *pieceWriter) shared(p *piece, i int, content blob.Span) blob.Span {
 	return content
 }
 
-// pieceReader decodes a segment. Its contents are parts of the piece.
+// pieceReader decodes a segment. The message contents that it returns alias the piece.
 type pieceReader struct {
 	reader
 	encoded  blob.Span
 	long     blob.List
 	longRead int
-	restore  func(length uint64) *blob.Blob // if it isn't nil, it returns the next long content
+	restore  func(length uint64) *blob.Blob // if non-nil, supplies the next long content
 }
 
 func newPieceReader(encoded blob.Span, long blob.List) *pieceReader {
@@ -172,20 +173,23 @@ func (r *pieceReader) position() piecePosition {
 	return piecePosition{int32(r.encoded.Len() - len(r.rest)), int32(r.longRead)}
 }
 
-// read decodes the piece again.
+// read returns a reader positioned at the start of the piece.
 func (p *piece) read() *pieceReader {
 	return newPieceReader(p.encoded.Span(0, p.encoded.Len()), p.long)
 }
 
-// bodyReader reads what follows the head of a snapshot. After an error, it returns nothing.
+// bodyReader reads the body of a snapshot, which follows the head. After the first error, its
+// methods return empty values.
 type bodyReader struct {
-	rest        *blob.Reader
-	longFollows bool // long contents follow their segment. In older snapshots, they are within it
-	fixed       bool // what is read stays in memory
+	rest *blob.Reader
+	// longFollows reports whether long message contents follow their segment. Older snapshots store
+	// them inline.
+	longFollows bool
+	fixed       bool // keep the returned blobs in memory rather than on disk
 	failed      bool
 }
 
-// next returns the next bytes. They don't share the memory of the snapshot.
+// next returns the next length bytes as a blob that does not alias the snapshot's memory.
 func (r *bodyReader) next(length uint64) *blob.Blob {
 	r.failed = r.failed || length > uint64(min(r.rest.Len(), 1<<31-1))
 	if r.failed {
@@ -198,7 +202,7 @@ func (r *bodyReader) next(length uint64) *blob.Blob {
 	return b
 }
 
-// bytes reads bytes behind their length.
+// bytes reads a length-prefixed byte slice.
 func (r *bodyReader) bytes() []byte {
 	front := r.rest.Peek(binary.MaxVarintLen64)
 	decoded := reader{rest: front}
@@ -208,7 +212,8 @@ func (r *bodyReader) bytes() []byte {
 	return r.next(length).Bytes()
 }
 
-// restore reads the next piece of a snapshot. One with long contents within it is encoded again.
+// restore reads the next piece from a snapshot into p, and returns a reader for it. If the piece
+// stores long contents inline, as in older snapshots, it is marked to be encoded again.
 func (p *piece) restore(snapshot *bodyReader, length int) *pieceReader {
 	p.encoded = snapshot.next(uint64(length))
 	r := p.read()

@@ -7,58 +7,60 @@ import (
 	"quorumlab/rsm"
 )
 
-// ProducerID identifies a producer that numbers its commands. Zero means none.
+// ProducerID identifies an idempotent producer, which attaches a sequence number to each command.
+// The zero value means no producer.
 type ProducerID uint64
 
-// Number is a producer's number for a command: 1, 2, 3, ... A command whose number has
-// been used is not applied again, whatever session it comes from, and gets the same
-// answer as before. The numbers of refused commands can be used again.
+// Number identifies a command by its producer and a sequence number that starts at 1. A command
+// whose number has already been used is not applied again, even if it arrives in a different
+// session; the service returns the original result instead. The number of a rejected command can be
+// reused.
 //
-// Numbers without gaps preserve the order. If two commands are in progress and the
-// second arrives first, it is refused. Producers that don't need this use the zero
-// Number.
+// Sequence numbers must have no gaps, which preserves ordering: if two commands are in flight and
+// the second arrives first, the second is rejected. Producers that need neither deduplication nor
+// ordering use the zero Number.
 //
-// A number belongs to one content. As long as its answer is kept, a command with the
-// same number and different content is refused rather than treated as a repetition.
-// This matters after a crash: the producer may ask for its highest number while a
-// command from before the crash is still on its way, and then use the same number for a
-// new command. The command that arrives first is applied, and the other is refused.
+// While the service still has the original result, a command with the same number but different
+// content is rejected rather than treated as a duplicate. This matters after a crash, because the
+// producer may query its highest number while a command from before the crash is still in flight,
+// and then use the same number for a new command. Whichever command arrives first is applied, and
+// the other is rejected.
 type Number struct {
 	Producer ProducerID
 	Sequence uint64
 }
 
-// Repetition tells whether a command with a Number was applied before.
+// Repetition reports whether a command with a [Number] was a duplicate.
 type Repetition struct {
-	Duplicate bool // it was applied before
-	Forgotten bool // so long ago that its answer is no longer known
+	Duplicate bool // the command had already been applied
+	Forgotten bool // the command is so old that its original result is no longer stored
 }
 
 const (
-	// producerWindow is the number of answers that are kept for each producer.
+	// producerWindow is the number of recent results stored for each producer.
 	producerWindow = 16
-	// ProducerExpiry is the time without commands after which a producer is forgotten
-	// (producer.id.expiration.ms in Kafka).
+	// ProducerExpiry is how long the service keeps the state of an idle producer. It corresponds to
+	// producer.id.expiration.ms in Kafka.
 	ProducerExpiry = 24 * time.Hour
 )
 
-// producer is the stored state of a producer.
+// producer is the deduplication state for one producer.
 type producer struct {
 	id        ProducerID
-	highest   uint64 // all numbers up to this one have been used
+	highest   uint64 // highest sequence number used; there are no gaps below it
 	lastSeen  time.Duration
-	responses [producerWindow]storedResponse // the answer to number n is at index n modulo the length
-	newer     *producer                      // the producer that sent the next command
+	responses [producerWindow]storedResponse // ring buffer indexed by sequence number
+	newer     *producer                      // next producer in order of last activity
 	older     *producer
 }
 
-// storedResponse is the stored answer to a command.
+// storedResponse is the result of a numbered command, kept for responding to duplicates.
 type storedResponse struct {
 	value   uint64
 	content uint64 // hash of the command
 }
 
-// producers is a set of producers, ordered by the time of their last command.
+// producers is the set of known producers, linked in order of their last activity.
 type producers struct {
 	byID           map[ProducerID]*producer
 	newest, oldest *producer
@@ -73,14 +75,16 @@ func decodeNumber(r *reader) Number {
 	return Number{Producer: ProducerID(r.number()), Sequence: r.number()}
 }
 
-// An answer to a numbered command contains one of these values and a number.
+// The response to a numbered command contains one of these status bytes, followed by the result as
+// a varint.
 const (
 	appliedNow byte = iota
 	appliedBefore
 	appliedLongAgo
 )
 
-// storedOnce is the most frequent answer to a Publish.
+// storedOnce is the preallocated response for the common case of a Publish that reached exactly one
+// queue.
 var storedOnce = []byte{0, appliedNow, 1}
 
 func onceResponse(when byte, value uint64) []byte {
@@ -105,8 +109,8 @@ func readOnce(response []byte) (value uint64, repetition Repetition, err error) 
 	return value, Repetition{Duplicate: when != appliedNow, Forgotten: when == appliedLongAgo}, nil
 }
 
-// once applies the command that Apply is handling, unless its number has already been
-// used.
+// once calls do to apply the current command, unless the command's sequence number shows that it is
+// a duplicate or out of order.
 func (m *Machine) once(n Number, do func() (uint64, *Error)) ([]byte, *Error) {
 	if n.Producer == 0 {
 		value, err := do()
@@ -141,7 +145,7 @@ func (m *Machine) once(n Number, do func() (uint64, *Error)) ([]byte, *Error) {
 	return onceResponse(appliedNow, value), nil
 }
 
-// repeat answers a command whose number has already been used.
+// repeat returns the response to a command whose sequence number has already been used.
 func (p *producer) repeat(n Number, content uint64) ([]byte, *Error) {
 	if n.Sequence+producerWindow <= p.highest {
 		return onceResponse(appliedLongAgo, 0), nil
@@ -153,7 +157,8 @@ func (p *producer) repeat(n Number, content uint64) ([]byte, *Error) {
 	return onceResponse(appliedBefore, stored.value), nil
 }
 
-// touch adds a producer, or moves it to the newest position.
+// touch records activity by x, adding it to the set if necessary and moving it to the newest end of
+// the list.
 func (p *producers) touch(x *producer, now time.Duration) {
 	x.lastSeen = now
 	if p.newest == x {
@@ -175,7 +180,7 @@ func (p *producers) touch(x *producer, now time.Duration) {
 	p.newest = x
 }
 
-// unlink removes a producer from the order.
+// unlink removes x from the linked list.
 func (p *producers) unlink(x *producer) {
 	if x.older != nil {
 		x.older.newer = x.newer
@@ -189,7 +194,7 @@ func (p *producers) unlink(x *producer) {
 	}
 }
 
-// expire removes producers that have been silent for too long.
+// expire removes the producers that have been idle for ProducerExpiry or longer.
 func (p *producers) expire(now time.Duration) {
 	for x := p.oldest; x != nil && x.lastSeen+ProducerExpiry <= now; x = p.oldest {
 		p.unlink(x)
@@ -204,16 +209,16 @@ func (p *producers) due() time.Duration {
 	return p.oldest.lastSeen + ProducerExpiry
 }
 
-// DescribeProducer asks for the highest used number of a producer. A producer needs it
-// after a crash, when it doesn't know what happened to its last command.
+// DescribeProducer returns the highest sequence number that a producer has used. A producer needs
+// this after a crash, when it does not know whether its last command was applied.
 type DescribeProducer struct {
 	question
 	Producer ProducerID
 }
 
-// ProducerState is the answer.
+// ProducerState is the result of [DescribeProducer].
 type ProducerState struct {
-	Highest uint64 // all numbers up to this one have been used; zero for an unknown producer
+	Highest uint64 // highest sequence number used; zero for an unknown producer
 }
 
 func (c DescribeProducer) kind() kind { return kindDescribeProducer }
@@ -222,7 +227,7 @@ func (c DescribeProducer) appendTo(b []byte) []byte {
 	return binary.AppendUvarint(b, uint64(c.Producer))
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c DescribeProducer) Result(response []byte) (ProducerState, error) {
 	r, err := readResponse(response)
 	if err != nil {

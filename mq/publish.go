@@ -8,39 +8,41 @@ import (
 	"quorumlab/internal/blob"
 )
 
-// Publish stores messages in all queues and logs to which the exchange routes the key.
-// It is atomic: either all messages are stored everywhere, or none anywhere. When the
-// client gets the answer, the messages are on a majority of servers and will not be
-// lost.
+// Publish stores messages in every queue and log to which the exchange routes Key. It is atomic:
+// either all messages are stored in all destinations, or none are stored. By the time the client
+// receives a successful response, the messages are replicated on a majority of servers and will not
+// be lost.
 //
-// Errors: ErrTooMany, ErrTooLarge, ErrBadName, ErrBadPattern, ErrUnknownExchange,
-// ErrUnroutable, ErrQueueFull, ErrProducerRequired, ErrSequenceGap, ErrSequenceReused;
-// with the default exchange also ErrUnknownQueue and ErrWrongType.
+// Errors: ErrTooMany, ErrTooLarge, ErrBadOption, ErrBadPattern, ErrUnknownExchange, ErrInternal,
+// ErrUnroutable, ErrQueueFull, ErrProducerRequired, ErrSequenceGap, ErrSequenceReused. The default
+// exchange can also return ErrUnknownQueue and ErrWrongType.
 type Publish struct {
 	change
-	// Exchange is the name of the exchange. If it is empty, Key is the name of a queue.
+	// Exchange names the exchange that routes the messages. If it is empty, the default exchange
+	// delivers them to the queue named by Key.
 	Exchange string
 	Key      string
-	// Mandatory means that the publish is refused if it reaches no queue. Otherwise
-	// such messages are dropped.
+	// Mandatory makes the publish fail with ErrUnroutable if no binding matches. By default,
+	// unroutable messages are silently dropped.
 	Mandatory bool
-	Number    Number // prevents a second application of a repeated command; optional
+	Number    Number // optional; lets the service detect duplicates
 	Messages  [][]byte
 
-	// Properties describe the messages to their consumers, in the encoding of AMQP 0-9-1's
-	// basic class (flags, then values; specification §4.2.6.1). Headers exchanges read them,
-	// and they may contain more routing keys, see HeaderCC.
+	// Properties contains message metadata for consumers, encoded as in the AMQP 0-9-1 basic class:
+	// flags followed by values (specification §4.2.6.1). Headers exchanges match on the headers in
+	// Properties, and the headers can also carry additional routing keys; see [HeaderCC].
 	Properties []byte
-	// TTL is how long the messages may wait, like QueueOptions.TTL. Zero means no limit. A
-	// message behind others expires only when it becomes the first.
+	// TTL is the messages' time to live, like QueueOptions.TTL. If zero, there is no limit. An
+	// expired message is removed only when it reaches the head of the queue.
 	TTL time.Duration
-	// Priority is used by queues with a MaxPriority.
+	// Priority is the messages' priority. It is ignored by queues that do not set
+	// QueueOptions.MaxPriority.
 	Priority uint8
 }
 
-// Published is the answer to Publish.
+// Published is the result of [Publish].
 type Published struct {
-	Copies uint64 // number of queues and logs that got the messages; 0 if no longer known
+	Copies uint64 // number of queues and logs that received the messages; zero if Forgotten
 	Repetition
 }
 
@@ -78,7 +80,7 @@ func decodePublishMore(r *reader) Publish {
 	return c
 }
 
-// decode reads the fields that every Publish has.
+// decode reads the fields that are common to both encodings of Publish.
 func (c *Publish) decode(r *reader) {
 	c.Exchange = r.string()
 	c.Key = r.string()
@@ -92,7 +94,7 @@ func (c *Publish) decode(r *reader) {
 	c.Messages = r.bodies
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Publish) Result(response []byte) (Published, error) {
 	copies, repetition, err := readOnce(response)
 	return Published{Copies: copies, Repetition: repetition}, err
@@ -105,7 +107,7 @@ func (m *Machine) applyPublish(c Publish) ([]byte, *Error) {
 	return m.once(c.Number, func() (uint64, *Error) {
 		targets, err := m.destinations(&c)
 		if err != nil {
-			if err.Code == ErrUnknownQueue { // to AMQP clients, it is confirmed like other unroutable messages
+			if err.Code == ErrUnknownQueue { // AMQP clients see this as a confirmed, unroutable message
 				m.reportPublish(&c, nil)
 			}
 			return 0, err
@@ -138,7 +140,7 @@ func (c *Publish) check() *Error {
 	return checkDuration("TTL", c.TTL, maxAge)
 }
 
-// destinations returns where the messages of a command go.
+// destinations returns the targets to which c's messages are routed.
 func (m *Machine) destinations(c *Publish) ([]target, *Error) {
 	m.targets = m.targets[:0]
 	m.keys = append(append(m.keys[:0], c.Key), copyKeys(c.Properties)...)
@@ -167,7 +169,7 @@ func (m *Machine) destinations(c *Publish) ([]target, *Error) {
 	return m.targets, nil
 }
 
-// admits returns an error if a queue can't accept the messages.
+// admits returns an error if t is a queue that cannot accept c's messages.
 func (t target) admits(c *Publish) *Error {
 	q := t.queue
 	if q == nil {
@@ -193,11 +195,12 @@ func copyContent(properties, body []byte) blob.Span {
 	return newContent(slices.Concat(properties, body))
 }
 
-// store adds the messages to all targets, which share one copy of each message.
+// store adds c's messages to all targets. The targets share a single copy of each message's
+// content.
 func (m *Machine) store(c *Publish, targets []target, contentOf func(properties, body []byte) blob.Span) {
 	key := c.Key
 	if c.Exchange == "" && targets[0].queue.name == key {
-		key = targets[0].queue.name // which is in memory anyway
+		key = targets[0].queue.name // share the queue's copy of the string
 	}
 	msg := message{key: key, priority: c.Priority, properties: uint32(len(c.Properties))}
 	if len(c.Properties) > 0 {

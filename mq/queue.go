@@ -2,35 +2,35 @@ package mq
 
 import "time"
 
-// queue is a work queue. Its messages are ordered by place, and each is either ready
-// for delivery or leased to a consumer.
+// queue is a work queue. Each message has a fixed position, which also serves as its ID, and is
+// either ready for delivery or leased to a consumer.
 type queue struct {
 	name        string
 	options     QueueOptions
-	deadLetters *queue // nil if there is none
-	forwarding  int    // calls of giveUp that are passing a message to deadLetters
+	deadLetters *queue // dead-letter queue, or nil
+	forwarding  int    // number of active giveUp calls forwarding to deadLetters
 	sources     int    // number of queues that send their dead letters here
 	Counters
 
-	next     uint64  // of the next message
-	cursor   uint64  // messages from here on have never been delivered and are all ready
+	next     uint64  // position of the next message to be stored
+	cursor   uint64  // messages from this position on are ready and have never been delivered
 	returned posHeap // ranks of the ready messages before the cursor
 	ready    uint64  // number of ready messages
-	bytes    uint64  // length of their bodies
+	bytes    uint64  // total body size of the ready messages
 	held     leaseHeap
 	segments segments
 	lastHead headTimes
 
-	subscriptions []subscription // in the order in which they began
-	used          time.Duration  // see Expires
+	subscriptions []subscription // oldest first
+	used          time.Duration  // time of last use, for QueueOptions.Expires
 
-	wake time.Duration // nothing expires before this time; valid if the queue is in the agenda
-	slot int           // its index there plus one, or zero
+	wake time.Duration // nothing expires before this time; valid only if the queue is in the agenda
+	slot int           // index in the agenda plus one, or zero if absent
 }
 
 func (q *queue) getName() string { return q.name }
 
-// store adds a message at the end.
+// store appends a message to the tail of the queue.
 func (q *queue) store(m *Machine, content message) {
 	m.unsaved++
 	slot := q.segments.put(q.next)
@@ -46,7 +46,8 @@ func (q *queue) store(m *Machine, content message) {
 	q.markReady(m, slot)
 }
 
-// markReady counts a message that has become ready for delivery.
+// markReady accounts for a message that has become ready for delivery, schedules its expiry and
+// notifies consumers.
 func (q *queue) markReady(m *Machine, msg *message) {
 	q.ready++
 	q.bytes += msg.bodyLength()
@@ -54,7 +55,8 @@ func (q *queue) markReady(m *Machine, msg *message) {
 	m.notify(q)
 }
 
-// expiry returns when the queue gives up a message that is still ready.
+// expiry returns the time at which a ready message expires, taking into account both the queue's
+// TTL and the message's own.
 func (q *queue) expiry(published, expires time.Duration) time.Duration {
 	at := never
 	if q.options.TTL > 0 {
@@ -66,14 +68,15 @@ func (q *queue) expiry(published, expires time.Duration) time.Duration {
 	return at
 }
 
-// headTimes are the times of the message in a place. They never change.
+// headTimes caches the publish and expiry times of the message at position pos. These times never
+// change, so the cache cannot go stale.
 type headTimes struct {
 	pos                uint64
 	published, expires time.Duration
 }
 
-// headExpiry returns the expiry of the oldest ready message. There must be one. It doesn't thaw
-// a segment twice for the same message.
+// headExpiry returns the expiry time of the message at the head of the queue, which must exist. The
+// times are cached so that repeated calls do not thaw the message's segment again.
 func (q *queue) headExpiry() time.Duration {
 	if pos := q.headPos(); pos != q.lastHead.pos {
 		msg := q.segments.at(pos)
@@ -82,10 +85,11 @@ func (q *queue) headExpiry() time.Duration {
 	return q.expiry(q.lastHead.published, q.lastHead.expires)
 }
 
-// posBits is the part of a rank that contains the place.
+// posBits is the number of low bits of a rank that hold the message's position.
 const posBits = 56
 
-// rank orders the messages in returned: by priority, then by place.
+// rank returns msg's sort key in q.returned. Higher priorities sort first, and ties are broken by
+// position.
 func (q *queue) rank(msg *message) uint64 {
 	if q.options.MaxPriority == 0 {
 		return msg.pos
@@ -93,7 +97,7 @@ func (q *queue) rank(msg *message) uint64 {
 	return uint64(q.options.MaxPriority-min(msg.priority, q.options.MaxPriority))<<posBits | msg.pos
 }
 
-// headPos returns the place of the oldest ready message. There must be one.
+// headPos returns the position of the next message to deliver. The queue must have a ready message.
 func (q *queue) headPos() uint64 {
 	if len(q.returned) > 0 {
 		return q.returned[0] & (1<<posBits - 1)
@@ -101,8 +105,8 @@ func (q *queue) headPos() uint64 {
 	return q.cursor
 }
 
-// takeHead returns the oldest ready message and marks it as no longer ready. The
-// message stays in its place.
+// takeHead removes the next message to deliver from the ready set and returns it. The message
+// remains stored in its segment.
 func (q *queue) takeHead(m *Machine) *message {
 	m.unsaved++
 	msg := q.segments.at(q.headPos())
@@ -116,7 +120,7 @@ func (q *queue) takeHead(m *Machine) *message {
 	return msg
 }
 
-// lease delivers the oldest ready message to a consumer.
+// lease leases the message at the head of the queue to a consumer for duration d.
 func (q *queue) lease(m *Machine, consumer ConsumerID, d time.Duration) *message {
 	msg := q.takeHead(m)
 	q.count(msg)
@@ -137,8 +141,8 @@ func (q *queue) count(msg *message) {
 	msg.deliveries++
 }
 
-// release ends a lease without an acknowledgement. The message goes back to its place,
-// unless it has reached the delivery limit.
+// release ends a lease without an acknowledgement. The message is requeued at its original
+// position, unless it has reached the delivery limit.
 func (q *queue) release(m *Machine, msg *message) {
 	q.held.remove(msg)
 	if msg.deliveries >= q.options.DeliveryLimit && q.options.DeliveryLimit != NoDeliveryLimit {
@@ -161,10 +165,12 @@ func (q *queue) acknowledge(msg *message) {
 	q.Acknowledged++
 }
 
-// giveUp removes a message that is neither leased nor ready, and moves it to the
-// dead-letter queue or exchange, if there is one.
+// giveUp removes a message from the queue and sends it to the dead-letter queue or exchange, or
+// discards it if there is neither. The caller must already have removed the message from the ready
+// set or the lease heap.
 func (q *queue) giveUp(m *Machine, msg *message, reason Reason) {
-	// DeadLetters keeps no counts, so letter.circles can't see a cycle that passes through it.
+	// Forwarding through the DeadLetters option does not record death counts, so formsCycle cannot
+	// detect a cycle that includes such a hop.
 	inCycle := q.forwarding > 0 && msg.deadLetter != nil
 	if inCycle || q.deadLetters == nil && q.options.DeadLetterExchange == "" {
 		m.reportGivenUp(q, msg, reason, false)
@@ -202,9 +208,9 @@ func (q *queue) giveUp(m *Machine, msg *message, reason Reason) {
 	}
 }
 
-// trim gives up the first messages, as long as they have waited too long or are too many.
-// It is called whenever messages have come back or the first ones are gone. Those behind
-// them may have waited too long already.
+// trim dead-letters or discards messages from the head of the queue while the head has expired or
+// the queue is over its size limit. It must be called whenever messages are requeued or the head is
+// removed, because the new head may already have expired.
 func (q *queue) trim(m *Machine) {
 	for q.ready > 0 {
 		at := q.headExpiry()
@@ -220,14 +226,14 @@ func (q *queue) trim(m *Machine) {
 	}
 }
 
-// exceeds reports whether a number of ready messages, with bodies of this length, is more
-// than the queue accepts.
+// exceeds reports whether the given number and total size of ready messages would exceed the
+// queue's MaxLength or MaxBytes.
 func (q *queue) exceeds(messages, bytes uint64) bool {
 	o := &q.options
 	return o.MaxLength > 0 && messages > o.MaxLength || o.MaxBytes > 0 && bytes > o.MaxBytes
 }
 
-// expire ends expired leases and gives up messages that have waited too long.
+// expire releases expired leases and removes expired messages.
 func (q *queue) expire(m *Machine) {
 	now := m.clock.now
 	for len(q.held) > 0 && q.held[0].deadline <= now {
@@ -237,7 +243,8 @@ func (q *queue) expire(m *Machine) {
 	q.trim(m)
 }
 
-// due returns when expire will have something to do.
+// due returns the time at which the next lease or message expires, or at which the idle queue
+// itself expires if that is earlier.
 func (q *queue) due() time.Duration {
 	due := never
 	if len(q.held) > 0 {

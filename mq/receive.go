@@ -6,54 +6,55 @@ import (
 	"time"
 )
 
-// ConsumerID identifies the consumer that holds a lease. A consumer that returns after
-// a crash with the same ID still holds its old leases.
+// ConsumerID identifies the consumer that holds a lease. A consumer that restarts with the same ID
+// still holds its unexpired leases.
 type ConsumerID uint64
 
-// Receive asks a queue for up to Max messages, the oldest first. They are leased to the
-// consumer or, if the contract is AtMostOnce, removed from the queue.
+// Receive takes up to Max messages from the head of a queue. The messages are leased to the
+// consumer, or removed from the queue if its contract is AtMostOnce.
 //
-// Errors: ErrUnknownQueue, ErrWrongType, ErrTooMany, ErrBadOption.
+// Errors: ErrUnknownQueue, ErrWrongType, ErrTooMany, ErrBadOption, ErrUnknownGateway.
 type Receive struct {
 	change
 	Queue    string
 	Consumer ConsumerID
-	Max      int           // 1 to MaxBatch
-	Lease    time.Duration // up to MaxLease; zero means the queue's default
-	// Remove takes the messages out of the queue, as if it had the contract AtMostOnce.
+	Max      int           // maximum number of messages, from 1 to MaxBatch
+	Lease    time.Duration // at most MaxLease; if zero, QueueOptions.Lease is used
+	// Remove deletes the messages on delivery instead of leasing them, as if the queue's contract
+	// were AtMostOnce.
 	Remove bool
 }
 
-// MaxAnswerBytes is the length after which the answer to a Receive gets no more messages,
-// even if more were requested.
+// MaxAnswerBytes is a soft limit on the size of a response. Once a response reaches this size, no
+// more messages are added, even if more were requested.
 const MaxAnswerBytes = 1 << 20
 
 // Lease identifies one delivery of a message.
 type Lease struct {
-	Message uint64 // its number in the queue, which is never used again
-	Attempt uint32 // the number of this delivery: 1, 2, 3, ...
+	Message uint64 // the message's ID within the queue; IDs are never reused
+	Attempt uint32 // delivery attempt, starting at 1
 }
 
 // Delivery is a message that is delivered to a consumer.
 type Delivery struct {
 	Lease
-	Published time.Duration // in the time of the state machine
-	Key       string        // with which it was published
+	Published time.Duration // state machine time at which the message was enqueued
+	Key       string        // routing key
 	Body      []byte
-	Death     *Death // only for dead letters
+	Death     *Death // nil unless the message is a dead letter
 
-	Exchange   string       // with which it was published; only for messages with Properties and dead letters
-	Properties []byte       // see Publish
-	Deaths     []DeathCount // from queues with a DeadLetterExchange, the latest first
+	Exchange   string       // source exchange; set only for dead letters and messages with Properties
+	Properties []byte       // see Publish.Properties
+	Deaths     []DeathCount // history of passes through dead-letter exchanges, most recent first
 }
 
 // Redelivered reports whether the message was delivered before.
 func (d Delivery) Redelivered() bool { return d.Attempt > 1 }
 
-// Received is the answer to Receive.
+// Received is the result of [Receive].
 type Received struct {
-	Now        time.Duration // the time of the state machine, when the leases begin
-	Lease      time.Duration // the duration of the leases; zero if there are none
+	Now        time.Duration // state machine time at which the leases start
+	Lease      time.Duration // lease duration; zero if the messages are not leased
 	Deliveries []Delivery    // empty if there is nothing to deliver
 }
 
@@ -83,7 +84,7 @@ func decodeReceiveMore(r *reader) Receive {
 	return c
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Receive) Result(response []byte) (Received, error) {
 	r, err := readResponse(response)
 	if err != nil {
@@ -92,7 +93,7 @@ func (c Receive) Result(response []byte) (Received, error) {
 	received := Received{Now: r.duration(), Lease: r.duration()}
 	for left := len(r.rest); left > 0; left = len(r.rest) {
 		d := decodeDelivery(&r)
-		if received.Deliveries == nil { // the others are probably as long
+		if received.Deliveries == nil { // size the slice assuming that all deliveries are about this long
 			received.Deliveries = make([]Delivery, 0, min(left/max(left-len(r.rest), 1), MaxBatch))
 		}
 		received.Deliveries = append(received.Deliveries, d)
@@ -112,7 +113,7 @@ func (m *Machine) applyReceive(c Receive) ([]byte, *Error) {
 	return m.finishResponse(response, &m.scratch), nil
 }
 
-// checkReceive returns the queue of a valid command.
+// checkReceive validates c and returns its queue.
 func (m *Machine) checkReceive(c Receive) (*queue, *Error) {
 	q, err := m.queue(c.Queue)
 	if err != nil {
@@ -127,8 +128,8 @@ func (m *Machine) checkReceive(c Receive) (*queue, *Error) {
 	return q, m.checkGateway(c.Consumer)
 }
 
-// deliver builds an answer of at most so many bytes in m.scratch. It also reports whether the next
-// message had no room.
+// deliver delivers messages from q and builds the response in m.scratch, limited to the given
+// number of bytes. The result full reports whether it stopped because the next message did not fit.
 func (m *Machine) deliver(c Receive, q *queue, bytes int) (response []byte, full bool) {
 	q.use(m)
 	lease := c.Lease
@@ -179,13 +180,13 @@ func appendDelivery(b []byte, msg *message) []byte {
 	return b
 }
 
-// The parts of a message that may be missing.
+// Flags that indicate which optional fields of a message are encoded.
 const (
 	hasDeadLetter byte = 1 << iota
 	hasMore
 )
 
-// parts tells which optional parts of a message are present.
+// parts returns the flags for the optional fields that are present in msg.
 func (msg *message) parts() (p byte) {
 	if msg.deadLetter != nil {
 		p |= hasDeadLetter
@@ -196,8 +197,7 @@ func (msg *message) parts() (p byte) {
 	return p
 }
 
-// more reports whether a message has something that messages of the first release didn't
-// have.
+// more reports whether msg uses any of the fields added after the first release.
 func (msg *message) more() bool {
 	return msg.properties > 0 || msg.exchange != "" || msg.expires > 0 || msg.priority > 0 ||
 		msg.deadLetter != nil && len(msg.deadLetter.counts) > 0

@@ -5,18 +5,21 @@ import (
 	"math"
 )
 
-// ReceiveWithin is [Receive] for a server that has reserved memory for the answer. A message that
-// doesn't fit stays in the queue, even if it is the first. Servers of release 0.4 don't know this
-// command.
+// ReceiveWithin is like [Receive], but limits the size of the response, for servers that reserve
+// memory for it in advance. A message that does not fit stays in the queue, even if that leaves the
+// response empty. Servers running release 0.4 or earlier do not support this command.
 type ReceiveWithin struct {
 	Receive
-	Bytes int // of the answer; only the history of its last dead letter may exceed them
+	// Bytes is the maximum size of the response. Only the dead-letter history of the last message
+	// may exceed this limit.
+	Bytes int
 }
 
-// deliveryOverhead is more than the length of the numbers in a delivery, or in the rest of an answer.
+// deliveryOverhead is an upper bound on the encoded size of the numeric fields in one delivery, and
+// on the size of a response with no deliveries.
 const deliveryOverhead = 64
 
-// wantedBytes is the length of the number that follows the answer to the Receive.
+// wantedBytes is the size of the trailer that holds the result of ReceiveWithin.Wanted.
 const wantedBytes = 4
 
 func (c ReceiveWithin) kind() kind { return kindReceiveWithin }
@@ -33,14 +36,14 @@ func decodeReceiveWithin(r *reader) ReceiveWithin {
 	return c
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c ReceiveWithin) Result(response []byte) (Received, error) {
 	received, _ := cutWanted(response)
 	return c.Receive.Result(received)
 }
 
-// Wanted returns a value of Bytes for the messages that had no room in an answer, or zero if there
-// were none. It is enough for at least the first of them.
+// Wanted returns the value of Bytes to use for fetching the messages that did not fit in response,
+// or zero if everything fitted. The value is large enough for at least the first of those messages.
 func (ReceiveWithin) Wanted(response []byte) int {
 	_, wanted := cutWanted(response)
 	return wanted
@@ -48,7 +51,7 @@ func (ReceiveWithin) Wanted(response []byte) int {
 
 func cutWanted(response []byte) (rest []byte, wanted int) {
 	end := len(response) - wantedBytes
-	if end < 1 || response[0] != 0 { // a refusal
+	if end < 1 || response[0] != 0 { // error responses have no trailer
 		return response, 0
 	}
 	return response[:end], int(binary.LittleEndian.Uint32(response[end:]))
@@ -63,13 +66,14 @@ func (m *Machine) applyReceiveWithin(c ReceiveWithin) ([]byte, *Error) {
 	var wanted uint64
 	if full {
 		next := uint64(q.nextDeliveryBytes())
-		all := next * min(q.ready, uint64(c.Max)) // the others are probably as long
+		all := next * min(q.ready, uint64(c.Max)) // assume that the other messages are about the same size
 		wanted = deliveryOverhead + max(next, min(all, MaxAnswerBytes))
 	}
 	return m.finishResponse(binary.LittleEndian.AppendUint32(response, uint32(wanted)), &m.scratch), nil
 }
 
-// nextDeliveryBytes returns the room that the oldest ready message needs. There must be one.
+// nextDeliveryBytes returns the response space needed to deliver the message at the head of the
+// queue, which must exist.
 func (q *queue) nextDeliveryBytes() int {
 	msg := q.segments.at(q.headPos())
 	return deliveryOverhead + len(msg.key) + len(msg.exchange) + msg.content.Len()

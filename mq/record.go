@@ -6,30 +6,31 @@ import (
 	"time"
 )
 
-// Record is an entry of a log. To append one, set Key and Body.
+// Record is an entry in a log. When appending a record, set only Key and Body; the log assigns the
+// other fields.
 type Record struct {
 	Offset    uint64
-	Published time.Duration // in the time of the state machine
-	Key       string        // up to MaxNameBytes
+	Published time.Duration // state machine time at which the record was appended
+	Key       string        // at most MaxNameBytes long
 	Body      []byte
 }
 
-// Append adds records to the end of a partition, atomically. [Partition] chooses the
-// partition for a key.
+// Append atomically adds records to the end of a partition. Use [Partition] to choose the partition
+// for a key.
 //
-// Errors: ErrUnknownQueue, ErrWrongType, ErrUnknownPartition, ErrTooMany, ErrTooLarge,
-// ErrBadName, ErrSequenceGap, ErrSequenceReused.
+// Errors: ErrUnknownQueue, ErrWrongType, ErrUnknownPartition, ErrTooMany, ErrTooLarge, ErrBadName,
+// ErrSequenceGap, ErrSequenceReused.
 type Append struct {
 	change
 	Log       string
 	Partition uint32
-	Number    Number // prevents a second application of a repeated command; optional
+	Number    Number // optional; lets the service detect duplicates
 	Records   []Record
 }
 
-// Appended is the answer to Append.
+// Appended is the result of [Append].
 type Appended struct {
-	First uint64 // the offset of the first record; 0 if no longer known
+	First uint64 // offset of the first record; zero if Forgotten
 	Repetition
 }
 
@@ -56,7 +57,7 @@ func decodeAppend(r *reader) Append {
 	return c
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Append) Result(response []byte) (Appended, error) {
 	first, repetition, err := readOnce(response)
 	return Appended{First: first, Repetition: repetition}, err
@@ -87,23 +88,22 @@ func (m *Machine) applyAppend(c Append) ([]byte, *Error) {
 	})
 }
 
-// Fetch reads up to Max records of a partition, starting at an offset. At the end of
-// the partition it returns none. It changes nothing: the reader stores its own
-// progress, or its group does (see [Commit]).
+// Fetch reads up to Max records from a partition, starting at Offset. At the end of the partition
+// it returns no records. Fetch is read-only, so the reader must track its own offset or store it in
+// a consumer group with [Commit].
 //
-// Errors: ErrUnknownQueue, ErrWrongType, ErrUnknownPartition, ErrTooMany,
-// ErrOffsetOutOfRange.
+// Errors: ErrUnknownQueue, ErrWrongType, ErrUnknownPartition, ErrTooMany, ErrOffsetOutOfRange.
 type Fetch struct {
 	question
 	Log       string
 	Partition uint32
 	Offset    uint64
-	Max       int // 1 to MaxBatch
+	Max       int // maximum number of records, from 1 to MaxBatch
 }
 
-// Fetched is the answer to Fetch.
+// Fetched is the result of [Fetch].
 type Fetched struct {
-	Range   // the offsets of the partition
+	Range   // offsets that the partition currently holds
 	Records []Record
 }
 
@@ -115,7 +115,7 @@ func (c Fetch) appendTo(b []byte) []byte {
 	return binary.AppendUvarint(b, uint64(max(0, c.Max)))
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Fetch) Result(response []byte) (Fetched, error) {
 	r, err := readResponse(response)
 	if err != nil {
@@ -152,7 +152,7 @@ func (m *Machine) applyFetch(c Fetch) ([]byte, *Error) {
 	return m.finishResponse(response, &m.scratch), nil
 }
 
-// appendTo appends the record without its offset.
+// appendTo encodes the record, omitting its offset.
 func (r *Record) appendTo(b []byte) []byte {
 	return appendBytes(appendBytes(appendDuration(b, r.Published), r.Key), r.Body)
 }

@@ -6,15 +6,15 @@ import (
 	"quorumlab/internal/blob"
 )
 
-// A snapshot is decoded into a new state machine. Everything is checked, so that the state machine
-// can't get into a state that no sequence of commands would reach.
+// A snapshot is decoded into a fresh state machine and validated as it is read, so that a malformed
+// snapshot cannot produce a state that no sequence of commands could reach.
 
-// head is what the head of a snapshot says about its body.
+// head holds the information from a snapshot's head that is needed to decode its body.
 type head struct {
 	version      byte
 	long, topics bool
-	values       uint64  // their number
-	queues, logs [][]int // the lengths of their pieces
+	values       uint64  // number of stored values
+	queues, logs [][]int // piece lengths for each queue and log
 }
 
 func (m *Machine) restoreHead(r *reader, h *head) bool {
@@ -49,7 +49,7 @@ func (m *Machine) restoreHead(r *reader, h *head) bool {
 	return !r.failed
 }
 
-// restoreBody decodes the values and the messages.
+// restoreBody decodes the body of a snapshot: the values, messages, log records and Kafka topics.
 func (m *Machine) restoreBody(body blob.List, h head) bool {
 	r := &bodyReader{rest: blob.NewReader(body), longFollows: h.long}
 	if !m.restoreValues(r, h.values) || m.tracksUses() != (h.version >= snapshotVersionUses) {
@@ -67,7 +67,7 @@ func (m *Machine) restoreBody(body blob.List, h head) bool {
 			return false
 		}
 	}
-	m.due = 0 // unknown; the next command computes it
+	m.due = 0 // force the next command to recompute the deadline
 	return !r.failed && m.restoreTopics(r, h.topics) && r.rest.Len() == 0 && (!h.long || m.hasLong())
 }
 
@@ -84,7 +84,7 @@ func (r *reader) lengths(n uint64) []int {
 	return list
 }
 
-// name reads the next name of a sorted list.
+// name reads the next name in a sorted list, and checks that it is valid and sorts after *previous.
 func (r *reader) name(previous *string) string {
 	name := r.string()
 	if checkName("", name) != nil || name <= *previous {
@@ -111,8 +111,8 @@ func (m *Machine) restoreQueues(r *reader) (pieces [][]int) {
 	return pieces
 }
 
-// linkDeadLetters connects queues with their dead-letter queues. It returns false if
-// one is missing or there is a cycle.
+// linkDeadLetters resolves each queue's dead-letter queue by name. It returns false if a
+// dead-letter queue is missing or the links form a cycle.
 func (m *Machine) linkDeadLetters() bool {
 	for _, q := range m.queues.sorted {
 		if q.options.DeadLetters == "" {
@@ -137,7 +137,7 @@ func (m *Machine) linkDeadLetters() bool {
 	return true
 }
 
-// maxSegments limits the memory that a malformed snapshot can request.
+// maxSegments limits how much memory a malformed snapshot can make us allocate.
 const maxSegments = 1 << 26
 
 func (q *queue) restorePieces(m *Machine, r *bodyReader, lengths []int) bool {
@@ -177,15 +177,15 @@ func (q *queue) restorePieces(m *Machine, r *bodyReader, lengths []int) bool {
 		seg := q.segments.of(number * segmentSize)
 		seg.piece = restored
 		if q.ready > 0 && q.headPos()/segmentSize == number && q.segments.at(q.headPos()) != nil {
-			q.headExpiry() // while the segment is thawed
+			q.headExpiry() // cache the head's times while the segment is still thawed
 		}
 		seg.freeze()
 	}
 	return !r.failed && fresh == q.next-q.cursor
 }
 
-// decode reads a message. key is the key of the previous message, which is often the
-// same.
+// decode reads a message and reports whether it is valid. *key holds the previous message's routing
+// key, which is reused if it is the same to save an allocation.
 func (msg *message) decode(r *pieceReader, key *string) bool {
 	msg.state = messageState(r.byte())
 	msg.deliveries = r.number32()
@@ -216,8 +216,8 @@ func (msg *message) decode(r *pieceReader, key *string) bool {
 	return !r.failed && parts == msg.parts() && int(msg.properties) <= msg.content.Len() && msg.expires >= 0
 }
 
-// restoreMessage checks a message in its place and updates the queue's heaps and
-// counts.
+// restoreMessage validates a restored message against its position and updates the queue's heaps
+// and counters.
 func (q *queue) restoreMessage(m *Machine, msg *message) bool {
 	if msg.published < 0 || msg.published > m.clock.now {
 		return false
@@ -257,12 +257,12 @@ func (m *Machine) restoreExchanges(r *reader) {
 		}
 		m.exchanges.add(x)
 	}
-	for _, x := range m.exchanges.sorted { // now that all targets exist
+	for _, x := range m.exchanges.sorted { // resolve bindings now that all exchanges exist
 		for _, b := range bindings[x] {
 			marked, label, labelled := strings.Cut(b.name, labelMark)
 			name, toExchange := strings.CutPrefix(marked, exchangePrefix)
 			t, missing := m.target(name, toExchange)
-			if strings.HasPrefix(marked, topicMark) { // restoreTopics checks it
+			if strings.HasPrefix(marked, topicMark) { // restoreTopics checks later that the topic exists
 				t, missing = target{topic: marked}, nil
 			}
 			if missing != nil || x.kind.checkPattern(b.pattern) != nil || checkLabel(label) != nil || labelled && label == "" {
@@ -279,7 +279,7 @@ func (m *Machine) restoreExchanges(r *reader) {
 	}
 }
 
-// restoreUses reads what appendUses has written.
+// restoreUses decodes the gateways, subscriptions and last-use times written by appendUses.
 func (m *Machine) restoreUses(r *reader) bool {
 	m.lastGateway = GatewayID(r.number32())
 	for n := r.count(); n > 0 && !r.failed; n-- {

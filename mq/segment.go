@@ -6,38 +6,38 @@ import (
 	"quorumlab/internal/blob"
 )
 
-// segmentSize is the number of places in a segment. A snapshot encodes a whole segment
-// if one of its messages has changed.
+// segmentSize is the number of message positions in a segment. If any message in a segment changes,
+// the next snapshot rewrites the whole segment.
 const segmentSize = 256
 
-// segment contains consecutive places of a queue, some of them with a message. In a long
-// queue, most segments are only waiting. They are frozen: only their pieces remain, which
-// may be on the disk.
+// segment covers segmentSize consecutive positions in a queue, not all of which need hold a
+// message. Most segments of a long queue are idle, so we freeze them: we drop the decoded messages
+// and keep only the encoded piece, which may be on disk.
 type segment struct {
-	number uint64 // its first place is number × segmentSize
+	number uint64 // the segment starts at position number × segmentSize
 	live   int    // number of messages
 	piece
-	slots *segmentSlots // nil while it is frozen
+	slots *segmentSlots // nil while the segment is frozen
 }
 
-// message is a message in its place in a queue.
+// message is a message as stored in a queue.
 type message struct {
 	state      messageState
-	marked     bool // temporary mark while a command is being checked
+	marked     bool // temporary flag for detecting duplicate leases in one command
 	pos        uint64
 	priority   uint8
-	deliveries uint32 // so far, including the current lease
-	heapIndex  int32  // index in the heap of leases
+	deliveries uint32 // number of deliveries so far, including the current lease
+	heapIndex  int32  // index in the queue's lease heap
 	published  time.Duration
-	leasedAt   time.Duration // when its lease began
-	deadline   time.Duration // when its lease ends
-	expires    time.Duration // end of the message's own time to live; zero means none
-	consumer   ConsumerID    // the holder of the lease
-	exchange   string        // of the publish, if it had properties
-	key        string        // of the publish
-	content    blob.Span     // the properties and the body
-	properties uint32        // length of the properties
-	deadLetter *deadLetter   // only for dead letters
+	leasedAt   time.Duration // when the current lease started
+	deadline   time.Duration // when the current lease expires
+	expires    time.Duration // when the message's own TTL expires; zero if it has no TTL
+	consumer   ConsumerID    // current lease holder
+	exchange   string        // source exchange; set only for dead letters and messages with properties
+	key        string        // routing key
+	content    blob.Span     // encoded properties followed by the body
+	properties uint32        // length of the properties within content
+	deadLetter *deadLetter   // nil unless the message is a dead letter
 }
 
 func (msg *message) body() blob.Span {
@@ -48,7 +48,7 @@ func (msg *message) bodyLength() uint64 { return uint64(msg.content.Len()) - uin
 
 func (msg *message) encodedProperties() blob.Span { return msg.content.Slice(0, int(msg.properties)) }
 
-// record returns the message as a record of a log.
+// record converts the message to a log record.
 func (msg *message) record() Record { return Record{Key: msg.key, Body: msg.body().Bytes()} }
 
 type messageState uint8
@@ -59,15 +59,14 @@ const (
 	leased
 )
 
-// segments contains the segments of a queue, from the first to the last one with a
-// message.
+// segments holds a queue's segments in order, starting at the first non-empty segment.
 type segments struct {
-	first uint64          // number of list[0]
+	first uint64          // segment number of list[0]
 	list  []*segment      // nil for a segment without messages
-	spare []*segmentSlots // a few empty ones for reuse
+	spare []*segmentSlots // small free list of empty slot arrays
 }
 
-// at returns the message in a place, or nil.
+// at returns the message at position pos, or nil if there is none.
 func (s *segments) at(pos uint64) *message {
 	seg := s.of(pos)
 	if seg == nil {
@@ -80,7 +79,7 @@ func (s *segments) at(pos uint64) *message {
 	return nil
 }
 
-// of returns the segment of a place, or nil.
+// of returns the segment that covers position pos, or nil if there is none.
 func (s *segments) of(pos uint64) *segment {
 	i := pos/segmentSize - s.first
 	if pos/segmentSize < s.first || i >= uint64(len(s.list)) {
@@ -89,7 +88,8 @@ func (s *segments) of(pos uint64) *segment {
 	return s.list[i]
 }
 
-// put returns the slot for a new message. Its place must be after all others.
+// put allocates the slot for a new message. The position must be greater than that of every
+// existing message.
 func (s *segments) put(pos uint64) *message {
 	number := pos / segmentSize
 	if len(s.list) == 0 {
@@ -111,7 +111,7 @@ func (s *segments) put(pos uint64) *message {
 	return m
 }
 
-// fresh returns empty slots.
+// fresh returns an empty set of slots, from the free list if possible.
 func (s *segments) fresh() *segmentSlots {
 	if last := len(s.spare) - 1; last >= 0 {
 		slots := s.spare[last]
@@ -121,8 +121,9 @@ func (s *segments) fresh() *segmentSlots {
 	return new(segmentSlots)
 }
 
-// freeze gives up the slots, unless the segment has changed or the queue points to one of
-// its messages, as it does to leased ones. Segments thaw when a message is used.
+// freeze drops the segment's decoded messages. It does nothing if the segment has changed since it
+// was last encoded, or if it contains leased messages, to which the queue holds pointers. A frozen
+// segment is thawed when one of its messages is accessed.
 func (s *segment) freeze() {
 	if s.slots != nil && s.encoded != nil && !s.slots.hasLeased() {
 		s.slots = nil
@@ -135,11 +136,10 @@ func (s *segment) thaw() {
 	}
 }
 
-// changed marks the segment of a message in use as changed, so that the next snapshot
-// encodes it again.
+// changed marks the segment that contains pos as dirty, so that the next snapshot encodes it again.
 func (s *segments) changed(pos uint64) { s.of(pos).changed() }
 
-// remove deletes a message in use.
+// remove deletes the message at position pos, whose segment must be thawed.
 func (s *segments) remove(pos uint64) {
 	seg := s.of(pos)
 	*seg.slots.at(pos % segmentSize) = message{}

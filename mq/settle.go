@@ -5,43 +5,43 @@ import (
 	"time"
 )
 
-// settle contains the fields of the commands that end leases.
+// settle holds the fields that Acknowledge, Return and Reject have in common.
 type settle struct {
 	change
 	Queue    string
 	Consumer ConsumerID
-	Leases   []Lease // 1 to MaxBatch
+	Leases   []Lease // 1 to MaxBatch leases
 }
 
-// Acknowledge reports that the consumer has processed messages, and removes them. It is
-// atomic: if one lease is invalid, it has no effect.
+// Acknowledge removes messages that the consumer has finished processing. It is atomic: if any
+// lease is invalid, the command has no effect.
 //
 // Errors: ErrUnknownQueue, ErrWrongType, ErrTooMany, ErrUnknownLease, ErrNotHolder,
-// ErrLeaseExpired, ErrSettled (also for a repeated acknowledgement), ErrNoLeases.
+// ErrLeaseExpired, ErrSettled, ErrNoLeases. Acknowledging a message twice returns ErrSettled.
 type Acknowledge struct {
 	change
 	Queue    string
 	Consumer ConsumerID
-	Leases   []Lease // 1 to MaxBatch
+	Leases   []Lease // 1 to MaxBatch leases
 }
 
-// Return puts messages back into the queue, each in its old place. The oldest one is
-// delivered next. A message that has reached the delivery limit is given up instead.
-// Errors are the same as for Acknowledge.
+// Return requeues leased messages at their original positions, so they are redelivered ahead of
+// newer messages. A message that has reached the delivery limit is dead-lettered or discarded
+// instead. The errors are the same as for [Acknowledge].
 type Return struct {
 	change
 	Queue    string
 	Consumer ConsumerID
-	Leases   []Lease // 1 to MaxBatch
+	Leases   []Lease // 1 to MaxBatch leases
 }
 
-// Reject makes the queue give up messages: they become dead letters or are discarded.
-// Errors are the same as for Acknowledge.
+// Reject removes leased messages from the queue and dead-letters them, or discards them if the
+// queue has no dead-letter destination. The errors are the same as for [Acknowledge].
 type Reject struct {
 	change
 	Queue    string
 	Consumer ConsumerID
-	Leases   []Lease // 1 to MaxBatch
+	Leases   []Lease // 1 to MaxBatch leases
 }
 
 func (c Acknowledge) kind() kind { return kindAcknowledge }
@@ -52,13 +52,13 @@ func (c Acknowledge) appendTo(b []byte) []byte { return settle(c).appendTo(b) }
 func (c Return) appendTo(b []byte) []byte      { return settle(c).appendTo(b) }
 func (c Reject) appendTo(b []byte) []byte      { return settle(c).appendTo(b) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Acknowledge) Result(response []byte) error { return readDone(response) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Return) Result(response []byte) error { return readDone(response) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Reject) Result(response []byte) error { return readDone(response) }
 
 func (c settle) appendTo(b []byte) []byte {
@@ -107,8 +107,8 @@ func (m *Machine) applyReject(c Reject) ([]byte, *Error) {
 	})
 }
 
-// eachLeased calls do for the message of each lease, but only if all leases are valid and
-// pass the optional check.
+// eachLeased calls do for each message named by c.Leases, but only if every lease is valid and
+// every message passes check, which may be nil.
 func (m *Machine) eachLeased(c settle, check func(msg *message) *Error, do func(q *queue, msg *message)) ([]byte, *Error) {
 	q, err := m.queue(c.Queue)
 	if err != nil {
@@ -117,7 +117,7 @@ func (m *Machine) eachLeased(c settle, check func(msg *message) *Error, do func(
 	if len(c.Leases) < 1 || len(c.Leases) > MaxBatch {
 		return nil, errorf(ErrTooMany, "%d Leases: must be 1 to %d", len(c.Leases), MaxBatch)
 	}
-	messages := m.leased[:0] // each stays in its place until do has removed it
+	messages := m.leased[:0] // the pointers stay valid until do removes the message
 	for _, l := range c.Leases {
 		var msg *message
 		msg, err = q.holds(c.Consumer, l)
@@ -146,8 +146,8 @@ func (m *Machine) eachLeased(c settle, check func(msg *message) *Error, do func(
 	return doneResponse, nil
 }
 
-// holds returns the message for which a consumer holds a lease, or the reason for a
-// refusal.
+// holds returns the message for lease l, or an error if the consumer does not currently hold that
+// lease.
 func (q *queue) holds(consumer ConsumerID, l Lease) (*message, *Error) {
 	switch {
 	case q.options.Contract == AtMostOnce:
@@ -169,16 +169,16 @@ func (q *queue) holds(consumer ConsumerID, l Lease) (*message, *Error) {
 	return msg, nil
 }
 
-// Extend gives leases a new end: Timeout from now, whatever their old end was (like
-// ChangeMessageVisibility in SQS). Zero ends them now. A lease can't last longer than
-// MaxLease in total. The command is atomic. Errors are the same as for Acknowledge, and
-// ErrBadOption.
+// Extend resets leases to expire Timeout from now, regardless of their previous deadlines, like
+// ChangeMessageVisibility in SQS. A zero Timeout expires them immediately. The total duration of a
+// lease cannot exceed MaxLease. The command is atomic, and can fail with ErrBadOption or any of the
+// errors of [Acknowledge].
 type Extend struct {
 	change
 	Queue    string
 	Consumer ConsumerID
-	Leases   []Lease       // 1 to MaxBatch
-	Timeout  time.Duration // up to MaxLease
+	Leases   []Lease       // 1 to MaxBatch leases
+	Timeout  time.Duration // at most MaxLease
 }
 
 func (c Extend) kind() kind { return kindExtend }
@@ -197,12 +197,12 @@ func decodeExtend(r *reader) Extend {
 	return Extend{Queue: s.Queue, Consumer: s.Consumer, Leases: s.Leases, Timeout: timeout}
 }
 
-// Extended is the answer to Extend.
+// Extended is the result of [Extend].
 type Extended struct {
-	Now time.Duration // the time of the state machine, when the new timeout begins
+	Now time.Duration // state machine time at which the new timeout starts
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Extend) Result(response []byte) (Extended, error) {
 	r, err := readResponse(response)
 	if err != nil {

@@ -12,7 +12,8 @@ const (
 	segmentBlocks = segmentSize / blockSize
 )
 
-// block has consecutive slots. A message never moves, so a queue may point to it.
+// block is a fixed-size array of consecutive message slots. Messages never move within memory, so a
+// queue can safely hold pointers to them.
 type block [blockSize]message
 
 func (b *block) hasLeased() bool {
@@ -24,29 +25,31 @@ func (b *block) hasLeased() bool {
 	return false
 }
 
-// segmentSlots has the messages of a segment. It grows in blocks, because a broadcast puts a few
-// messages into each of thousands of queues. The other blocks are frozen: their messages are only in
-// the last encoding of the segment.
+// segmentSlots holds the decoded messages of a segment. Slots are allocated one block at a time,
+// because a broadcast may put just a few messages into each of thousands of queues. A frozen block
+// is not allocated; its messages exist only in the segment's most recent encoding.
 type segmentSlots struct {
-	blocks [segmentBlocks]*block // nil if frozen or empty
-	stored *storedBlocks         // nil if none is frozen
+	blocks [segmentBlocks]*block // nil for frozen or empty blocks
+	stored *storedBlocks         // nil if no block is frozen
 }
 
-// storedBlocks is the piece of a segment, with the start of each block and the end of the last one.
+// storedBlocks is a segment's encoded piece plus an index of its blocks. starts holds the start of
+// each block, followed by the end of the last block.
 type storedBlocks struct {
 	piece
-	first  uint64 // the first place of the segment
+	first  uint64 // first message position in the segment
 	starts [segmentBlocks + 1]piecePosition
 }
 
-// piecePosition is a position in the bytes of a piece, and in its long contents.
+// piecePosition is a location in a piece: a byte offset in the encoding and an index into the list
+// of long contents.
 type piecePosition struct{ offset, long int32 }
 
-// findBlocks reads where the blocks of a segment's piece begin.
+// findBlocks scans a segment's piece to find where each block starts.
 func findBlocks(p piece) *storedBlocks {
 	r := p.read()
 	s := &storedBlocks{piece: p, first: r.number() * segmentSize}
-	r.number() // of the messages
+	r.number() // skip the message count
 	var key string
 	for number := range s.starts {
 		s.starts[number] = r.position()
@@ -58,12 +61,12 @@ func findBlocks(p piece) *storedBlocks {
 	return s
 }
 
-// has reports whether a block has messages in the piece.
+// has reports whether the piece contains any messages for the given block.
 func (s *storedBlocks) has(number int) bool {
 	return s != nil && s.starts[number] != s.starts[number+1]
 }
 
-// encoding returns the bytes and the long contents of a block.
+// encoding returns a block's encoded bytes and its long message contents.
 func (s *storedBlocks) encoding(number int) (blob.Span, blob.List) {
 	begin, end := s.starts[number], s.starts[number+1]
 	return s.encoded.Span(int(begin.offset), int(end.offset-begin.offset)), s.long[begin.long:end.long]
@@ -80,7 +83,7 @@ func (s *storedBlocks) decode(number int, b *block) {
 	}
 }
 
-// at returns slot i. It allocates or thaws its block if necessary.
+// at returns slot i, allocating or thawing its block if necessary.
 func (s *segmentSlots) at(i uint64) *message {
 	number := int(i / blockSize)
 	if s.blocks[number] == nil {
@@ -97,7 +100,8 @@ func (s *segmentSlots) thaw(number int) {
 	s.blocks[number] = b
 }
 
-// freeze gives up the blocks without leased messages. None may have changed since it was stored.
+// freeze drops the blocks that contain no leased messages. The segment must not have changed since
+// it was last encoded.
 func (s *segmentSlots) freeze() {
 	for number, b := range s.blocks {
 		if b != nil && !b.hasLeased() {
@@ -115,7 +119,7 @@ func (s *segmentSlots) hasLeased() bool {
 	return false
 }
 
-// messages returns all messages in order, and thaws them on the way.
+// messages iterates over all messages in order, thawing blocks as needed.
 func (s *segmentSlots) messages() iter.Seq[*message] {
 	return func(yield func(*message) bool) {
 		for number := range s.blocks {
@@ -131,7 +135,8 @@ func (s *segmentSlots) messages() iter.Seq[*message] {
 	}
 }
 
-// thawed returns the messages of a block with the numbers of their slots, unless it is frozen.
+// thawed iterates over the messages in a block and their slot numbers. It yields nothing if the
+// block is frozen.
 func (s *segmentSlots) thawed(number int) iter.Seq2[int, *message] {
 	return func(yield func(int, *message) bool) {
 		b := s.blocks[number]
@@ -143,7 +148,8 @@ func (s *segmentSlots) thawed(number int) iter.Seq2[int, *message] {
 	}
 }
 
-// encode appends the messages to the head of a segment, and returns the piece. Frozen blocks stay frozen.
+// encode appends the messages to w, which already holds the segment header, and returns the
+// finished piece. Frozen blocks are carried over without being thawed.
 func (s *segmentSlots) encode(w *pieceWriter, first uint64) piece {
 	next := storedBlocks{first: first}
 	for number, b := range s.blocks {

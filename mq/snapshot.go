@@ -9,35 +9,33 @@ import (
 	"quorumlab/rsm"
 )
 
-// A snapshot consists of a small head and large pieces. The head contains everything
-// except values and messages, and the lengths of the pieces with messages. There is one
-// such piece for each segment of each queue and partition, and one for some values
-// (value_runs.go). A piece is encoded again only if its content has changed since the last
-// snapshot. The cost of a snapshot therefore depends on the changes, not on the number of
-// messages.
+// A snapshot consists of a small head followed by large pieces. There is one piece for each segment
+// of each queue and partition, and one for each run of values (see value_runs.go). The head
+// contains the rest of the state, and the length of each segment's piece. A piece is encoded again
+// only if it has changed since the last snapshot, so the cost of a snapshot depends on the amount
+// of change rather than on the number of messages.
 //
-// After the first snapshot, the contents of messages are parts of the pieces, so they are
-// stored only once. Long contents are pieces of their own (piece.go). The pieces of queues are
-// blobs, which a protocol may move to the files of its snapshot. A backlog then needs hardly any
-// memory. Values and logs stay in memory.
+// Once a segment has been encoded, its messages point into the piece, so their content is stored
+// only once. Long message contents are separate pieces (see piece.go). A queue's pieces are blobs,
+// which the protocol may move to its snapshot files, so a backlog needs very little memory. Values
+// and logs always stay in memory.
 
-// Snapshot implements rsm.StateMachine. It copies everything; SnapshotPieces avoids
-// this.
+// Snapshot implements rsm.StateMachine. It copies the entire state into one slice; use
+// [Machine.SnapshotPieces] to avoid the copy.
 func (m *Machine) Snapshot() []byte { return slices.Concat(m.SnapshotPieces()...) }
 
-// SnapshotPieces returns the same bytes as Snapshot, in pieces. A piece that has not
-// changed since an earlier call shares its memory. Pieces are immutable.
+// SnapshotPieces returns the same bytes as Snapshot, split into immutable pieces. A piece that has
+// not changed since an earlier call is reused rather than copied.
 //
-// A queue with a million messages of 16 bytes has a snapshot of 29 MB, most of which is
-// the same in the next snapshot. Queues are therefore stored in segments of 256 places,
-// and SnapshotPieces encodes only segments that have changed. The pieces
-// share memory with earlier snapshots and with the messages themselves. A message of 32 KiB
-// or more is a piece of its own. On a replica's disk, each piece is a separate file. After
-// a snapshot, a waiting message exists only in its piece, until it or a neighbour is used.
+// A queue of a million 16-byte messages produces a 29 MB snapshot, most of which is unchanged in
+// the next snapshot. Queues are therefore stored in segments of 256 messages, and SnapshotPieces
+// encodes only the segments that have changed. The pieces share memory with earlier snapshots and
+// with the messages themselves. Each message of 32 KiB or more is a separate piece, and each piece
+// is a separate file on a replica's disk. After a snapshot, an idle message exists only in encoded
+// form until it or a neighbouring message is accessed.
 //
-// BenchmarkSnapshot compares the pieces with a snapshot in one slice. With
-// BenchmarkConsensusSnapshots, you can see that a long backlog doesn't slow the queue
-// down.
+// BenchmarkSnapshot compares SnapshotPieces with Snapshot, and BenchmarkConsensusSnapshots shows
+// that a long backlog does not slow the queue down.
 func (m *Machine) SnapshotPieces() [][]byte {
 	blobs := m.SnapshotBlobs()
 	pieces := make([][]byte, len(blobs))
@@ -47,10 +45,11 @@ func (m *Machine) SnapshotPieces() [][]byte {
 	return pieces
 }
 
-// SnapshotBlobs is like SnapshotPieces, for the protocols of this module.
+// SnapshotBlobs is like SnapshotPieces, but returns blobs that may be backed by files. It is
+// intended for the protocols in this module.
 func (m *Machine) SnapshotBlobs() blob.List {
 	m.freeBuffers()
-	m.valueContents = nil // they may move to files that last only as long as their messages
+	m.valueContents = nil // cached contents may move to files that are deleted with their messages
 	blobs := append(blob.List{nil}, blob.Of(m.valuePieces()...)...)
 	m.eachPiece(func(p *piece) {
 		blobs = blobs.Add(p.encoded)
@@ -71,14 +70,14 @@ func (m *Machine) SnapshotBlobs() blob.List {
 	return blobs
 }
 
-// hasLong reports whether any content is a piece of its own.
+// hasLong reports whether any message content is large enough to be stored as a separate piece.
 func (m *Machine) hasLong() (found bool) {
 	m.eachPiece(func(p *piece) { found = found || len(p.long) > 0 })
 	return found
 }
 
-// Hash returns a hash of the state. Equal states have equal hashes, and different
-// states almost certainly have different ones. It costs as much as a snapshot.
+// Hash returns a hash of the state. Equal states have equal hashes, and different states almost
+// certainly have different hashes. It is about as expensive as taking a snapshot.
 func (m *Machine) Hash() uint64 {
 	var h uint64
 	m.eachPiece(func(p *piece) { h = rsm.HashWord(h, p.sum()) })
@@ -93,10 +92,10 @@ func (m *Machine) Hash() uint64 {
 	return h
 }
 
-// eachPiece updates all pieces and calls do for each, in the order of the snapshot.
+// eachPiece brings every segment's piece up to date and calls do for each piece, in snapshot order.
 func (m *Machine) eachPiece(do func(p *piece)) {
 	for _, q := range m.queues.sorted {
-		q.segments.spare = nil // an idle queue needs none
+		q.segments.spare = nil // drop the free list so that idle queues do not hold memory
 		for _, seg := range q.segments.list {
 			if seg != nil {
 				seg.encode(&m.writer)
@@ -115,8 +114,8 @@ func (m *Machine) eachPiece(do func(p *piece)) {
 	}
 }
 
-// encode updates the piece of a segment. If it has not changed since the last snapshot, it
-// is probably only waiting.
+// encode brings the segment's piece up to date. A segment that has not changed since it was last
+// encoded is probably idle, so it is frozen instead.
 func (s *segment) encode(w *pieceWriter) {
 	if s.encoded != nil {
 		s.freeze()
@@ -127,7 +126,8 @@ func (s *segment) encode(w *pieceWriter) {
 	s.piece = s.slots.encode(w, s.number*segmentSize)
 }
 
-// freezeBlocks frees the slots that the pieces have made unnecessary. These must be up to date.
+// freezeBlocks frees the decoded messages that can be recovered from their pieces. All pieces must
+// be up to date.
 func (m *Machine) freezeBlocks() {
 	m.unsaved = 0
 	for _, q := range m.queues.sorted {
@@ -142,7 +142,7 @@ func (m *Machine) freezeBlocks() {
 	}
 }
 
-// encode appends the message in slot i.
+// encode writes the message, which is in slot i of its segment, to w.
 func (msg *message) encode(w *pieceWriter, i int) {
 	b := append(w.b, byte(i), byte(msg.state))
 	b = binary.AppendUvarint(b, uint64(msg.deliveries))
@@ -166,7 +166,7 @@ func (msg *message) encode(w *pieceWriter, i int) {
 	w.b = b
 }
 
-// encode updates the piece of a partition's segment.
+// encode brings the piece for the partition's i-th segment up to date.
 func (p *partition) encode(i int, w *pieceWriter) {
 	seg := p.list[i]
 	if seg.encoded != nil {
@@ -186,15 +186,16 @@ func (p *partition) encode(i int, w *pieceWriter) {
 	}
 }
 
-// extent returns the range of offsets in a segment.
+// extent returns the range of offsets held by the partition's i-th segment.
 func (p *partition) extent(i int) (begin, end uint64) {
 	begin = (p.first + uint64(i)) * segmentSize
 	return max(begin, p.start), min(begin+segmentSize, p.end)
 }
 
-// Version 3 adds values and the use of queues to version 2, which remains in use if there are none.
-// A snapshot with long contents also has the mark snapshotLong. One with the mark snapshotTopics
-// ends with a snapshot of package topics.
+// The first byte of a snapshot holds its version and flags. Version 3 adds stored values, gateways
+// and queue usage; version 2 is still written if the state contains none of these. The snapshotLong
+// flag indicates that long message contents are separate pieces, and snapshotTopics indicates that
+// a snapshot from package topics follows at the end.
 const (
 	snapshotVersion     = 2
 	snapshotVersionUses = 3
@@ -202,8 +203,8 @@ const (
 	snapshotTopics      = 0x40
 )
 
-// encodeHead encodes everything except the values and the messages. The pieces must be up to date.
-// It overwrites the buffer.
+// encodeHead encodes everything except the values and messages into buffer, overwriting its
+// contents. All pieces must be up to date.
 func (m *Machine) encodeHead(buffer []byte) []byte {
 	b := append(buffer[:0], snapshotVersion)
 	if m.tracksUses() {
@@ -241,7 +242,8 @@ func (m *Machine) encodeHead(buffer []byte) []byte {
 	return b
 }
 
-// tracksUses reports whether the state contains values, or when or by whom queues are used.
+// tracksUses reports whether the state needs snapshot version 3, because it contains values or a
+// queue with an idle timeout, or has ever had a gateway.
 func (m *Machine) tracksUses() bool {
 	if m.lastGateway > 0 || m.values.count() > 0 {
 		return true
@@ -328,7 +330,8 @@ var errSnapshot = errors.New("message queue: malformed snapshot")
 // Restore implements rsm.StateMachine.
 func (m *Machine) Restore(snapshot []byte) error { return m.RestoreBlobs(blob.Of(snapshot)) }
 
-// RestoreBlobs is like Restore, for the protocols of this module. Messages in files stay there.
+// RestoreBlobs is like Restore, but leaves file-backed messages on disk instead of loading them. It
+// is intended for the protocols in this module.
 func (m *Machine) RestoreBlobs(snapshot blob.List) error {
 	var restored *Machine
 	var h head
@@ -346,7 +349,7 @@ func (m *Machine) RestoreBlobs(snapshot blob.List) error {
 	known := m.queues.list()
 	*m = *restored
 	m.topics.Env = (*topicsEnv)(m)
-	for _, q := range slices.Concat(known, m.queues.list()) { // some may be gone
+	for _, q := range slices.Concat(known, m.queues.list()) { // include queues that no longer exist
 		m.notify(q)
 	}
 	return nil

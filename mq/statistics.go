@@ -2,28 +2,28 @@ package mq
 
 import "encoding/binary"
 
-// Counters counts events in a queue since its declaration. They account for every
+// Counters holds a queue's event counts since it was declared. The counters account for every
 // message:
 //
 //	Published + DeadLetters = ready + leased + gone
 //
-// Here, gone is Acknowledged + Purged + DeadLettered + Discarded. With AtMostOnce,
-// Delivered takes the place of Acknowledged.
+// Here, gone is Acknowledged + Purged + DeadLettered + Discarded. For an AtMostOnce queue, use
+// Delivered instead of Acknowledged.
 type Counters struct {
-	Published     uint64 // messages stored by producers
-	DeadLetters   uint64 // messages stored after other queues gave them up
-	Delivered     uint64 // deliveries
-	Redelivered   uint64 // deliveries that were not the first of their message
-	Acknowledged  uint64 // messages
+	Published     uint64 // messages published to this queue
+	DeadLetters   uint64 // dead letters received from other queues
+	Delivered     uint64 // deliveries, including redeliveries
+	Redelivered   uint64 // deliveries of messages that had been delivered before
+	Acknowledged  uint64 // messages acknowledged by consumers
 	Returned      uint64 // leases ended by Return
 	Rejected      uint64 // leases ended by Reject
 	LeasesExpired uint64 // leases that expired or were ended by Extend
 	Purged        uint64 // messages removed by Purge
-	DeadLettered  uint64 // messages that were given up and became dead letters elsewhere
-	Discarded     uint64 // messages that were given up and discarded
+	DeadLettered  uint64 // messages sent to a dead-letter queue or exchange
+	Discarded     uint64 // messages dropped because they could not be dead-lettered
 }
 
-// all returns the counters in the order of their encoding.
+// all returns pointers to the counters, in encoding order.
 func (c *Counters) all() [11]*uint64 {
 	return [...]*uint64{
 		&c.Published, &c.DeadLetters, &c.Delivered, &c.Redelivered, &c.Acknowledged, &c.Returned,
@@ -44,7 +44,7 @@ func (c *Counters) decode(r *reader) {
 	}
 }
 
-// Statistics asks for the statistics of a queue.
+// Statistics returns a queue's options, message counts and counters.
 //
 // Errors: ErrUnknownQueue, ErrWrongType.
 type Statistics struct {
@@ -52,7 +52,7 @@ type Statistics struct {
 	Queue string
 }
 
-// QueueStatistics is the answer.
+// QueueStatistics is the result of [Statistics].
 type QueueStatistics struct {
 	Options QueueOptions // with the defaults filled in
 	Ready   uint64       // messages that are ready for delivery
@@ -64,7 +64,7 @@ type QueueStatistics struct {
 func (c Statistics) kind() kind               { return kindStatistics }
 func (c Statistics) appendTo(b []byte) []byte { return appendBytes(b, c.Queue) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Statistics) Result(response []byte) (QueueStatistics, error) {
 	r, err := readResponse(response)
 	if err != nil {
@@ -87,7 +87,7 @@ func (m *Machine) applyStatistics(c Statistics) ([]byte, *Error) {
 	b = binary.AppendUvarint(b, q.ready)
 	b = binary.AppendUvarint(b, uint64(len(q.held)))
 	b = q.Counters.appendTo(b)
-	if n := len(q.subscriptions); n > 0 { // if not, the answer is as in the first release
+	if n := len(q.subscriptions); n > 0 { // omit a zero count to match the encoding of the first release
 		b = binary.AppendUvarint(b, uint64(n))
 	}
 	return b, nil

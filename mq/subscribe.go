@@ -6,27 +6,28 @@ import (
 	"time"
 )
 
-// subscription tells that a consumer waits for the messages of a queue.
+// subscription records that a consumer is subscribed to a queue.
 type subscription struct {
 	consumer  ConsumerID
 	exclusive bool
 }
 
-// Subscribe reports that a gateway's consumer waits for the messages of a queue. A queue
-// needs this only for Expires, AutoDelete and SingleActive, for exclusive consumers and to
-// count them. Consumers can receive without it.
+// Subscribe registers a gateway's consumer with a queue. Consumers can receive messages without
+// subscribing. Subscriptions are needed only for the Expires, AutoDelete and SingleActive options,
+// for exclusive consumers, and for counting consumers.
 //
 // Errors: ErrUnknownQueue, ErrWrongType, ErrUnknownGateway, ErrInUse.
 type Subscribe struct {
 	change
 	Queue    string
 	Consumer ConsumerID
-	// Exclusive refuses the subscriptions of others. The command is refused if there is one
-	// already.
+	// Exclusive prevents other consumers from subscribing. The command fails if the queue already
+	// has another subscriber.
 	Exclusive bool
 }
 
-// Unsubscribe ends a subscription, if there is one.
+// Unsubscribe cancels a consumer's subscription to a queue. It does nothing if the consumer is not
+// subscribed.
 //
 // Errors: ErrUnknownQueue, ErrWrongType.
 type Unsubscribe struct {
@@ -50,10 +51,10 @@ func decodeSubscribe(r *reader) Subscribe {
 	return Subscribe{Queue: r.string(), Consumer: ConsumerID(r.number()), Exclusive: r.bool()}
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Subscribe) Result(response []byte) error { return readDone(response) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c Unsubscribe) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applySubscribe(c Subscribe) ([]byte, *Error) {
@@ -96,7 +97,8 @@ func (q *queue) subscription(c ConsumerID) int {
 	return slices.IndexFunc(q.subscriptions, func(s subscription) bool { return s.consumer == c })
 }
 
-// unsubscribed is called when a subscription has ended.
+// unsubscribed applies the Expires, AutoDelete and SingleActive options after a subscription has
+// been removed.
 func (q *queue) unsubscribed(m *Machine) {
 	q.use(m)
 	if len(q.subscriptions) == 0 && q.options.AutoDelete && q.sources == 0 {
@@ -106,12 +108,13 @@ func (q *queue) unsubscribed(m *Machine) {
 	}
 }
 
-// active reports whether the queue gives messages to a consumer.
+// active reports whether consumer c may receive messages. This can be false only for a SingleActive
+// queue.
 func (q *queue) active(c ConsumerID) bool {
 	return !q.options.SingleActive || len(q.subscriptions) == 0 || q.subscriptions[0].consumer.gateway() == c.gateway()
 }
 
-// use starts the time after which an unused queue is deleted.
+// use restarts the queue's idle timeout, if it has one.
 func (q *queue) use(m *Machine) {
 	if q.options.Expires > 0 {
 		q.used = m.clock.now
@@ -119,7 +122,7 @@ func (q *queue) use(m *Machine) {
 	}
 }
 
-// unusedAt returns when the queue will be deleted if it is not used again.
+// unusedAt returns the time at which the queue will be deleted if it remains idle.
 func (q *queue) unusedAt() time.Duration {
 	if q.options.Expires == 0 || len(q.subscriptions) > 0 || q.sources > 0 {
 		return never

@@ -8,10 +8,12 @@ import (
 	"quorumlab/mq/table"
 )
 
-// Topics carries a command for the topics, groups and transactions of Kafka's clients. Package
-// mq/kafka makes these commands. Servers of release 0.2 don't know them.
+// Topics wraps an encoded command that operates on Kafka topics, consumer groups or transactions.
+// Package mq/kafka creates these commands. Servers running release 0.2 or earlier do not support
+// them.
 //
-// Errors: ErrBadOption if Command is malformed. Kafka's errors are a part of the result.
+// Errors: ErrBadOption if Command is malformed. Kafka error codes are returned as part of the
+// result.
 type Topics struct{ Command []byte }
 
 // ReadOnly implements Command.
@@ -20,7 +22,7 @@ func (c Topics) ReadOnly() bool { return topics.ReadOnly(c.Command) }
 func (c Topics) kind() kind               { return kindTopics }
 func (c Topics) appendTo(b []byte) []byte { return appendBytes(b, c.Command) }
 
-// Result returns the encoded answer of the topics.
+// Result returns the encoded response to the wrapped command.
 func (c Topics) Result(response []byte) ([]byte, error) {
 	r, err := readResponse(response)
 	return r.rest, err
@@ -35,7 +37,7 @@ func (m *Machine) applyTopics(c Topics) ([]byte, *Error) {
 	return response, nil
 }
 
-// topicsEnv is the machine as its topics see it.
+// topicsEnv adapts a Machine to the environment interface of package topics.
 type topicsEnv Machine
 
 func (e *topicsEnv) Now() time.Duration   { return e.clock.now }
@@ -47,21 +49,23 @@ func (e *topicsEnv) Changed(watch string) {
 	}
 }
 
-// TopicPrefix makes the name of a Kafka topic a destination for [Bind]: "kafka:orders" means the
-// topic orders, unless a queue or a log has this name. A message becomes a record with its key,
-// its body, and its headers as text.
+// TopicPrefix marks a [Bind] destination as a Kafka topic. For example, "kafka:orders" refers to
+// the topic "orders", unless a queue or log is named "kafka:orders". Each routed message becomes a
+// record with the same key and body, and with its headers converted to text.
 const TopicPrefix = "kafka:"
 
-// topicMark replaces TopicPrefix in the state, like exchangePrefix.
+// topicMark replaces TopicPrefix in stored bindings. Like exchangePrefix, it is not valid UTF-8 and
+// so cannot occur in a name.
 const topicMark = "\xfd"
 
-// markTopic returns the name that a topic has in bindings, if a destination may mean one.
+// markTopic converts a Bind destination to the internal name of a topic target. It reports whether
+// the destination can refer to a topic.
 func markTopic(destination string) (marked string, ok bool) {
 	name, ok := strings.CutPrefix(destination, TopicPrefix)
 	return topicMark + name, ok && name != topics.OffsetsTopic
 }
 
-// destination returns the name that Bind uses for a target.
+// destination returns the target's name in the form used by Bind.Queue.
 func (t target) destination() string {
 	if t.topic != "" {
 		return TopicPrefix + t.topic[len(topicMark):]
@@ -69,16 +73,16 @@ func (t target) destination() string {
 	return t.name()
 }
 
-// hasTopic reports whether the topic of a binding exists.
+// hasTopic reports whether a topic exists, given its name prefixed with topicMark.
 func (m *Machine) hasTopic(marked string) bool { return m.topics.Has(marked[len(topicMark):]) }
 
-// record appends a message to a log or a topic.
+// record appends msg to the target, which must be a log or a Kafka topic.
 func (t target) record(m *Machine, msg *message) {
 	if t.log != nil {
 		t.log.append(m, Partition(msg.key, t.log.options.Partitions), msg.record())
 		return
 	}
-	r := topics.Record{Value: append([]byte{}, msg.body().Bytes()...)} // never null
+	r := topics.Record{Value: append([]byte{}, msg.body().Bytes()...)} // an empty body must not become a null value
 	if msg.key != "" {
 		r.Key = []byte(msg.key)
 	}
@@ -91,7 +95,8 @@ func (t target) record(m *Machine, msg *message) {
 	m.dueAt(m.topics.Due())
 }
 
-// headerText returns a header as people read it. Dead letters have lists of tables with timestamps.
+// headerText formats a header value as human-readable text. It handles arrays, nested tables and
+// timestamps, which occur in the headers of dead letters.
 func headerText(v table.Value) string {
 	var parts []string
 	if values, ok := v.Array(); ok {
@@ -109,13 +114,14 @@ func headerText(v table.Value) string {
 	switch {
 	case v.Void():
 		return ""
-	case v.Type == 'T': // seconds since 1970
+	case v.Type == 'T': // format a timestamp as Unix seconds
 		v.Type = 'l'
 	}
 	return v.String()
 }
 
-// restoreTopics reads the end of a snapshot, and checks the bindings to topics.
+// restoreTopics reads the Kafka state from the end of a snapshot, if present, and checks that every
+// topic named in a binding exists.
 func (m *Machine) restoreTopics(r *bodyReader, present bool) bool {
 	if present && (!m.topics.Restore(r.rest) || m.topics.Unused()) {
 		return false

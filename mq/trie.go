@@ -2,29 +2,29 @@ package mq
 
 import "strings"
 
-// trie is an index of the patterns of a Topic or MQTT exchange, with an edge for each word.
-// Routing follows only the edges that match a key, so other bindings cost nothing. The trie
-// is not part of the state: it is built from the bindings.
+// trie indexes the binding patterns of a Topic or MQTT exchange, with one edge per word. Routing
+// follows only the edges that match the key, so unrelated bindings add no cost. The trie is derived
+// from the bindings and is not part of the replicated state.
 type trie struct {
 	separator byte
-	one       string // the wildcard for one word; # stands for any number
+	one       string // single-word wildcard; the multi-word wildcard is always #
 	root      trieNode
 
-	// Memory for match, reused for the next key.
+	// Scratch space for match, reused from one key to the next.
 	current, next []*trieNode
-	step          uint64 // counts the words of all keys
+	step          uint64 // incremented for each word matched, across all keys
 }
 
-// trieNode stands for the words on the path to it.
+// trieNode represents the pattern prefix formed by the words on the path from the root.
 type trieNode struct {
 	words     map[string]*trieNode
-	one, many *trieNode       // after a wildcard
-	repeats   bool            // the last word is #
-	targets   ordered[target] // of the bindings whose pattern ends here, sorted by name
-	reached   uint64          // the last step in which match got here
+	one, many *trieNode       // children for the single-word and multi-word wildcards
+	repeats   bool            // whether the edge to this node is #
+	targets   ordered[target] // targets of the patterns that end here, sorted by name
+	reached   uint64          // last step in which match visited this node
 }
 
-// newTrie returns nil for a type of exchange that has no wildcards.
+// newTrie returns an empty trie, or nil if the exchange type has no wildcards.
 func newTrie(kind ExchangeType) *trie {
 	switch kind {
 	case Topic:
@@ -35,7 +35,7 @@ func newTrie(kind ExchangeType) *trie {
 	return nil
 }
 
-// child returns the node after a word of a pattern, or nil.
+// child returns n's child for a pattern word, or nil if there is none.
 func (t *trie) child(n *trieNode, word string) *trieNode {
 	switch word {
 	case t.one:
@@ -62,12 +62,12 @@ func (t *trie) setChild(n *trieNode, word string, child *trieNode) {
 	}
 }
 
-// search finds a target of the node.
+// search looks up t in the node's targets.
 func (n *trieNode) search(t target) (position, bool) {
 	return n.targets.search(func(other target) int { return compareTargets(other, t) })
 }
 
-// add adds a binding, unless the trie has its pattern and target.
+// add inserts a binding, unless the trie already contains the same pattern and target.
 func (t *trie) add(b boundTarget) {
 	n := &t.root
 	for w := wordsOf(b.pattern, t.separator); !w.done; {
@@ -84,12 +84,13 @@ func (t *trie) add(b boundTarget) {
 	}
 }
 
-// remove removes a binding that the trie has.
+// remove removes a binding, which must be in the trie.
 func (t *trie) remove(b boundTarget) {
 	t.removeBelow(&t.root, wordsOf(b.pattern, t.separator), b.target)
 }
 
-// removeBelow reports whether the node is no longer needed.
+// removeBelow removes a target from the node reached from n by the words in w, pruning empty nodes.
+// It reports whether n is now empty.
 func (t *trie) removeBelow(n *trieNode, w words, deleted target) bool {
 	if w.done {
 		p, _ := n.search(deleted)
@@ -100,14 +101,15 @@ func (t *trie) removeBelow(n *trieNode, w words, deleted target) bool {
 	return n.targets.length == 0 && len(n.words) == 0 && n.one == nil && n.many == nil
 }
 
-// match appends the targets of all patterns that match a key. It runs the trie as a
-// nondeterministic automaton. A node is visited at most once for each word, so patterns such
-// as #.a.#.a.# need no backtracking.
+// match appends the targets of all patterns that match key. It simulates the trie as a
+// nondeterministic finite automaton, visiting each node at most once per word, so patterns such as
+// #.a.#.a.# need no backtracking.
 func (t *trie) match(targets []target, key string) []target {
 	t.step++
 	t.next = t.next[:0]
 	w := wordsOf(key, t.separator)
-	if t.separator == '/' && strings.HasPrefix(key, "$") { // no wildcard matches its first level (MQTT 5 §4.7.2)
+	// Wildcards do not match a first level that starts with $ (MQTT 5 §4.7.2).
+	if t.separator == '/' && strings.HasPrefix(key, "$") {
 		t.reach(t.root.words[w.next()])
 	} else {
 		t.reach(&t.root)
@@ -130,8 +132,8 @@ func (t *trie) match(targets []target, key string) []target {
 	return targets
 }
 
-// reach adds a node, which may be nil, to those after the current word. A # also matches no
-// word at all.
+// reach adds n, which may be nil, to the set of nodes that are active after the current word. It
+// also follows any # edges from n, because # can match zero words.
 func (t *trie) reach(n *trieNode) {
 	for ; n != nil && n.reached != t.step; n = n.many {
 		n.reached = t.step
@@ -139,7 +141,7 @@ func (t *trie) reach(n *trieNode) {
 	}
 }
 
-// words iterates over the words between separators. The empty text has no words.
+// words iterates over the words in a string, split at separator. An empty string has no words.
 type words struct {
 	rest      string
 	separator byte

@@ -1,12 +1,15 @@
 package mq
 
-// A short command can need much memory, because each copy of a message has a slot until the next
-// snapshot. Servers pace such commands with these methods. They read one replica, as List does.
+// A small command can consume a lot of memory, because every copy of a message occupies a slot
+// until the next snapshot. Servers use the methods in this file to throttle such commands. Like
+// List, they read only the local replica.
 
-// Unsaved returns how often a message was stored, delivered or given up since the last snapshot.
+// Unsaved returns the number of times that a message was stored in a queue or taken from its head
+// since the last snapshot. Servers use it to estimate how much memory a snapshot would free.
 func (m *Machine) Unsaved() int { return m.unsaved }
 
-// Leased returns the number of leased messages in all queues. No snapshot frees their slots.
+// Leased returns the total number of leased messages in all queues. A snapshot cannot free the
+// memory of a leased message.
 func (m *Machine) Leased() (count int) {
 	for _, q := range m.queues.sorted {
 		count += len(q.held)
@@ -14,8 +17,9 @@ func (m *Machine) Leased() (count int) {
 	return count
 }
 
-// Limit returns the first commands of a batch, and stops once they would publish the given number of
-// copies. A message that goes to ten queues counts as ten copies.
+// Limit returns a prefix of b, ending with the command that brings the number of published message
+// copies to at least copies. It returns all of b if that number is not reached. A message routed to
+// ten queues counts as ten copies.
 func (m *Machine) Limit(b Batch, copies int) Batch {
 	rest := b.commands
 	for len(rest) > 0 && copies > 0 {
@@ -26,7 +30,7 @@ func (m *Machine) Limit(b Batch, copies int) Batch {
 	return Batch{commands: b.commands[:len(b.commands)-len(rest)]}
 }
 
-// countCopies returns how many copies of messages a command would publish.
+// countCopies returns the number of message copies that an encoded command would publish.
 func (m *Machine) countCopies(command []byte) (copies int) {
 	if len(command) == 0 {
 		return 0 // malformed

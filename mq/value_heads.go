@@ -9,14 +9,16 @@ import (
 	"quorumlab/internal/blob"
 )
 
-// FindHeads is [FindValues] for the heads of values. A head ends with the first zero byte, or else with
-// the value. The rest is the value's body. Package mq/mqtt keeps the payload of a retained message
-// there. Servers of release 0.4 don't know this command.
+// FindHeads is like [FindValues], but returns only the head of each value. The head extends up to
+// and including the first zero byte, or is the whole value if there is no zero byte. The remainder
+// is the body, where package mq/mqtt stores the payload of a retained message. Servers running
+// release 0.4 or earlier do not support this command.
 //
 // Errors: ErrBadPattern.
 type FindHeads struct {
 	FindValues
-	Bytes int // after which the answer gets no more values; more than MaxAnswerBytes counts as that
+	// Bytes is the response size at which no more values are added. It is capped at MaxAnswerBytes.
+	Bytes int
 }
 
 func (c FindHeads) kind() kind { return kindFindHeads }
@@ -41,15 +43,16 @@ func headOf(value []byte) []byte {
 	return value
 }
 
-// PublishValue is [Publish] for one queue and the body of a value, see [FindHeads]. The body doesn't
-// pass through the log again, and its messages share its memory. The command has no effect if the
-// value is gone or has another head by now. Servers of release 0.4 don't know it.
+// PublishValue publishes the body of a stored value (see [FindHeads]) to one queue. Unlike
+// [Publish], it does not send the body through the replicated log again, and the message shares the
+// value's memory. The command has no effect if the value has been deleted or its head no longer
+// equals Head. Servers running release 0.4 or earlier do not support this command.
 //
-// Errors: those of Publish with the default exchange.
+// Errors: the same as for Publish with the default exchange.
 type PublishValue struct {
 	change
 	Queue      string
-	Name       string // of the value
+	Name       string // name of the stored value
 	Head       []byte
 	Properties []byte
 	TTL        time.Duration
@@ -69,7 +72,7 @@ func decodePublishValue(r *reader) PublishValue {
 	return PublishValue{Queue: r.string(), Name: r.string(), Head: r.optional(), Properties: r.optional(), TTL: r.duration()}
 }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c PublishValue) Result(response []byte) error { return readDone(response) }
 
 func (m *Machine) applyPublishValue(c PublishValue) ([]byte, *Error) {
@@ -95,11 +98,13 @@ func (m *Machine) applyPublishValue(c PublishValue) ([]byte, *Error) {
 	return doneResponse, nil
 }
 
-// valueContents has the contents of messages with the body of one value, by their properties.
+// valueContents caches the message contents built from one value's body, keyed by their encoded
+// properties.
 type valueContents map[string]blob.Span
 
-// valueContent returns a content that points to the body of a value. Long messages with equal
-// properties get the same one, so a snapshot writes it only once.
+// valueContent returns message content that references a value's body instead of copying it.
+// Messages with equal properties share the same content, so a snapshot writes a long body only
+// once.
 func (m *Machine) valueContent(name string, properties, body []byte) blob.Span {
 	if content, ok := m.valueContents[name][string(properties)]; ok {
 		return content
@@ -109,12 +114,13 @@ func (m *Machine) valueContent(name string, properties, body []byte) blob.Span {
 	if m.valueContents == nil {
 		m.valueContents = make(map[string]valueContents)
 	}
-	if len(m.valueContents[name])%maxValueContents == 0 { // the first, or too many
+	if len(m.valueContents[name])%maxValueContents == 0 { // create the cache, or reset it when it is full
 		m.valueContents[name] = make(valueContents)
 	}
 	m.valueContents[name][string(properties)] = content
 	return content
 }
 
-// maxValueContents limits the contents that are remembered for a value, also without snapshots.
+// maxValueContents bounds the number of contents cached for one value, even if no snapshot clears
+// the cache.
 const maxValueContents = 64

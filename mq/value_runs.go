@@ -6,27 +6,27 @@ import (
 	"quorumlab/rsm"
 )
 
-// valueRun is the encoding of consecutive values, and a piece of a snapshot.
+// valueRun is the encoding of a run of consecutive values. Each run is one piece of a snapshot.
 type valueRun struct {
 	encoded []byte
 	length  int // number of values
 }
 
-// valuesPerRun is the average length of a run.
+// valuesPerRun is the average number of values in a run.
 const valuesPerRun = 64
 
-// newValue returns a value. Its name decides whether it begins a run, so that a new value changes
-// only the run in which it is.
+// newValue returns a new storedValue. A hash of the name determines whether the value starts a run,
+// so that inserting a value does not shift the boundaries of other runs.
 func newValue(name string, value []byte) *storedValue {
 	return &storedValue{name: name, value: value, startsRun: rsm.HashBytes(0, []byte(name))%valuesPerRun == 0}
 }
 
-// isLong reports whether a value has a run of its own. Otherwise, each change of a neighbour would copy it
-// and write it again, while messages keep the earlier copies in memory.
+// isLong reports whether v is large enough to need a separate run. In a shared run, every change to
+// a neighbour would copy and rewrite v, while published messages kept the old copies in memory.
 func (v *storedValue) isLong() bool { return len(v.value) >= 128<<10 }
 
-// valuePieces returns the encoded values. A run without a change since an earlier call shares its
-// memory.
+// valuePieces returns the encoded values, one piece per run. It reuses the encoding of any run that
+// has not changed since the last call.
 func (m *Machine) valuePieces() (pieces [][]byte) {
 	for rest := m.values.list(); len(rest) > 0; {
 		n := 1
@@ -49,11 +49,11 @@ func encodeValues(values []*storedValue) []byte {
 	for _, v := range values {
 		run.encoded = appendBytes(appendBytes(run.encoded, v.name), v.value)
 	}
-	if len(values) > 1 { // it has grown in steps, and has spare room
+	if len(values) > 1 { // drop the excess capacity left by repeated appends
 		run.encoded = slices.Clone(run.encoded)
 	}
 	r := reader{rest: run.encoded}
-	for _, v := range values { // which are then in memory only once
+	for _, v := range values { // point the values into the run so that they are stored only once
 		r.bytes()
 		v.value, v.run = r.bytes(), run
 	}

@@ -5,45 +5,46 @@ import (
 	"strings"
 )
 
-// SetValue stores a value under a name, for programs in front of the queue that have a
-// state of their own, such as retained messages of MQTT. A value with the name of a queue
-// is deleted together with the queue.
+// SetValue stores a named value. It lets protocol front ends replicate their own state, such as
+// MQTT retained messages. A value that has the same name as a queue is deleted when the queue is
+// deleted.
 //
 // Errors: ErrBadName, ErrTooLarge.
 type SetValue struct {
 	change
 	Name  string
-	Value []byte // at most MaxMessageBytes; an empty one deletes it
+	Value []byte // at most MaxMessageBytes long; if empty, the value is deleted
 }
 
-// FindValues asks for the values whose names match a filter, in the order of their names.
+// FindValues returns the stored values whose names match a filter, sorted by name.
 //
 // Errors: ErrBadPattern.
 type FindValues struct {
 	question
-	Filter string // as for an exchange of type MQTT, but wildcards match every name
-	After  string // only values with greater names
+	Filter string // MQTT topic filter, except that wildcards also match names starting with $
+	After  string // return only names that sort after this one
 }
 
-// NamedValue is a stored value.
+// NamedValue is a stored value and its name.
 type NamedValue struct {
 	Name  string
 	Value []byte
 }
 
-// FoundValues is the answer to FindValues.
+// FoundValues is the result of [FindValues].
 type FoundValues struct {
 	Values []NamedValue
-	// More tells that there are further ones, which didn't fit. Ask again with After.
+	// More reports whether additional values matched but did not fit in the response. To fetch
+	// them, repeat the command with After set to the last name returned.
 	More bool
 }
 
-// storedValue is a value with its name.
+// storedValue is a value stored by SetValue.
 type storedValue struct {
 	name      string
 	value     []byte
-	startsRun bool      // a run
-	run       *valueRun // of the last snapshot; nil if the value is newer
+	startsRun bool      // whether this value starts a new valueRun
+	run       *valueRun // run that last encoded this value; nil if it has changed since
 }
 
 func (v *storedValue) getName() string { return v.name }
@@ -54,10 +55,10 @@ func (c FindValues) kind() kind { return kindFindValues }
 func (c SetValue) appendTo(b []byte) []byte   { return appendBytes(appendBytes(b, c.Name), c.Value) }
 func (c FindValues) appendTo(b []byte) []byte { return appendBytes(appendBytes(b, c.Filter), c.After) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c SetValue) Result(response []byte) error { return readDone(response) }
 
-// Result decodes the answer.
+// Result decodes the response to the command.
 func (c FindValues) Result(response []byte) (FoundValues, error) {
 	r, err := readResponse(response)
 	if err != nil {
@@ -94,13 +95,14 @@ func (m *Machine) applyFindValues(c FindValues) ([]byte, *Error) {
 	return m.findValues(c, MaxAnswerBytes, func(value []byte) []byte { return value })
 }
 
-// findValues answers with a part of each value, until the answer has so many bytes.
+// findValues builds a response containing part(value) for each matching value, stopping once the
+// response reaches the given number of bytes.
 func (m *Machine) findValues(c FindValues, bytes int, part func(value []byte) []byte) ([]byte, *Error) {
 	if err := checkFilter(c.Filter); err != nil {
 		return nil, err
 	}
-	response := []byte{0, 0}            // no refusal, and no more values
-	bytes = max(bytes, len(response)+1) // for at least one value
+	response := []byte{0, 0}            // status OK, More = false
+	bytes = max(bytes, len(response)+1) // always return at least one value
 	first, end := c.bounds()
 	for r := range m.values.from(first) {
 		if r.name >= end {
@@ -130,12 +132,12 @@ func (m *Machine) restoreValues(r *bodyReader, count uint64) bool {
 	return true
 }
 
-// bounds returns the range of the names after c.After that begin with the filter's text before its
-// first wildcard.
+// bounds returns the range of names that need to be scanned: those that sort after c.After and
+// start with the filter's literal prefix.
 func (c FindValues) bounds() (first, end string) {
 	prefix, end := c.Filter, c.Filter+"\x00"
 	if i := strings.IndexAny(c.Filter, "+#"); i >= 0 {
-		prefix, end = strings.TrimSuffix(c.Filter[:i], "/"), c.Filter[:i]+"\xff" // a/# also matches a
+		prefix, end = strings.TrimSuffix(c.Filter[:i], "/"), c.Filter[:i]+"\xff" // "a/#" also matches "a"
 	}
 	return max(prefix, c.After+"\x00"), end
 }

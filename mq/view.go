@@ -7,8 +7,8 @@ import (
 	"quorumlab/internal/queue/mqview"
 )
 
-// View returns the content of the machine, for the player. It reads every message, so it is too slow
-// for a server.
+// View returns the machine's contents for display in the player. It reads every message, so it is
+// too slow for use in a real server.
 func (m *Machine) View() mqview.State {
 	s := mqview.State{Now: m.clock.now}
 	for _, x := range m.exchanges.sorted {
@@ -32,7 +32,8 @@ func (q *queue) view() mqview.Queue {
 	shown := mqview.Queue{Name: q.name, DeadLetters: q.options.DeadLetters}
 	all := int(q.ready) + len(q.held)
 	shown.Messages = make([]mqview.Message, 0, all)
-	for pos := q.next; len(shown.Messages) < all && pos > 0; pos-- { // most are at the end
+	// Scan backwards, because most messages are near the tail.
+	for pos := q.next; len(shown.Messages) < all && pos > 0; pos-- {
 		msg := q.segments.at(pos - 1)
 		if msg == nil {
 			continue

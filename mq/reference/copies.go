@@ -7,7 +7,7 @@ import (
 	"quorumlab/mq/table"
 )
 
-// copies returns the routing keys in the headers with the given names.
+// copies returns the additional routing keys listed in the named headers.
 func copies(properties string, headers ...string) (keys []string) {
 	for _, name := range headers {
 		for _, f := range mq.HeadersOf([]byte(properties)) {
@@ -26,13 +26,13 @@ func copies(properties string, headers ...string) (keys []string) {
 	return keys
 }
 
-// routingKeys returns all routing keys of a message.
+// routingKeys returns a message's routing key followed by the keys in its CC and BCC headers.
 func routingKeys(key, properties string) []string {
 	return append([]string{key}, copies(properties, "CC", "BCC")...)
 }
 
-// withoutCopies removes the headers with routing keys. The messages of the tests have headers
-// at the end of their properties.
+// withoutCopies returns properties with the CC and BCC headers removed. It assumes that the headers
+// are the last property, as they are in the tests.
 func withoutCopies(properties string) string {
 	var others []table.Field
 	headers := mq.HeadersOf([]byte(properties))
@@ -48,7 +48,7 @@ func withoutCopies(properties string) string {
 	return string(table.Append([]byte(properties[:before]), others...))
 }
 
-// queuesNamed returns the names that are names of queues, sorted.
+// queuesNamed returns the elements of names that name an existing queue, sorted.
 func (m *Machine) queuesNamed(names []string) (found []string) {
 	for _, q := range m.queues {
 		if slices.Contains(names, q.name) {

@@ -6,7 +6,8 @@ import (
 	"quorumlab/mq"
 )
 
-// countDeath returns the counts of a message that a queue gives up, the latest first.
+// countDeath returns msg's death counts, most recent first, updated to record that q is
+// dead-lettering it.
 func (m *Machine) countDeath(q *queue, msg *message, reason mq.Reason) []mq.DeathCount {
 	latest := mq.DeathCount{Queue: q.name, Reason: reason, First: m.now, Exchange: msg.exchange, Key: msg.key, Copies: copies(msg.properties, "CC")}
 	var others []mq.DeathCount
@@ -21,8 +22,8 @@ func (m *Machine) countDeath(q *queue, msg *message, reason mq.Reason) []mq.Deat
 	return append([]mq.DeathCount{latest}, others...)
 }
 
-// deadLetterTargets gives a dead letter its new exchange and key, and returns the names of
-// the queues and logs that get it.
+// deadLetterTargets sets a dead letter's new exchange and routing key, and returns the names of the
+// queues and logs that receive it.
 func (m *Machine) deadLetterTargets(q *queue, dead *message) (names []string) {
 	if q.options.DeadLetterKey != "" {
 		dead.key, dead.properties = q.options.DeadLetterKey, withoutCopies(dead.properties)
@@ -41,7 +42,8 @@ func (m *Machine) deadLetterTargets(q *queue, dead *message) (names []string) {
 		}
 	}
 	return slices.DeleteFunc(names, func(name string) bool {
-		// A message may come back only if it has been rejected since it was there.
+		// To prevent cycles, a message may return to a queue only if a consumer has rejected it
+		// since its last visit.
 		lastVisit := slices.IndexFunc(dead.deaths, func(c mq.DeathCount) bool { return c.Queue == name })
 		rejected := slices.IndexFunc(dead.deaths, func(c mq.DeathCount) bool { return c.Reason == mq.ReasonRejected })
 		return lastVisit >= 0 && (rejected < 0 || rejected > lastVisit)

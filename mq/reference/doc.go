@@ -1,10 +1,10 @@
-// Package reference is a second, simple implementation of the message queue, for
-// checking package mq. It searches all lists from the beginning, encodes nothing,
-// checks for expired leases with every command, and has no snapshots. It shares only
-// the types of commands and results and mq.Partition with package mq.
+// Package reference is a deliberately simple second implementation of the message queue, used as a
+// test oracle for package mq. It uses linear searches, checks for expired leases on every command,
+// and has no encoding or snapshots. It shares only the command and result types and a few helpers,
+// such as mq.Partition, with package mq.
 //
-// The tests of package mq apply the same random commands to both and compare the
-// answers and states. Package lab applies the commands of each run to a reference, in
-// the order in which the replicas apply them. This reveals answers that are wrong on
-// all replicas.
+// The tests of package mq apply the same random commands to both implementations and compare their
+// responses and states. Package lab also applies each run's commands to a reference machine, in the
+// same order as the replicas. This catches responses that are wrong on every replica, which
+// comparing the replicas with each other cannot detect.
 package reference

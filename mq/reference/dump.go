@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// String writes the whole state, in the same form as the tests of package mq do for the
-// real state machine.
+// String returns a dump of the entire state, in the same format that the tests of package mq use
+// for the real state machine.
 func (m *Machine) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "time %v gateways %v\n", m.now, m.gateways)

@@ -14,7 +14,7 @@ type exchange struct {
 	name     string
 	kind     mq.ExchangeType
 	options  mq.ExchangeOptions
-	bindings [][3]string // pattern; target: a queue, a log, or toExchange and an exchange; label
+	bindings [][3]string // {pattern, target, label}; exchange targets have the prefix toExchange
 }
 
 const toExchange = "\xff"
@@ -26,12 +26,13 @@ func targetName(name string, exchange bool) string {
 	return name
 }
 
-// accepts reports whether messages may have a key.
+// accepts reports whether key is a valid routing key for the exchange.
 func (x *exchange) accepts(key string) bool {
 	return validText(key) && (x.kind != mq.MQTT || key != "" && !strings.ContainsAny(key, "+#"))
 }
 
-// follow returns the names of the queues and logs that get a message, sorted.
+// follow routes a message from exchange x, and returns the sorted names of the queues and logs that
+// receive it.
 func (m *Machine) follow(x *exchange, keys []string, properties string) (names []string) {
 	visited := []*exchange{}
 	waiting := []*exchange{x}
@@ -63,7 +64,7 @@ func (m *Machine) follow(x *exchange, keys []string, properties string) (names [
 	return names
 }
 
-// matchesHeaders compares the arguments of a binding with a message's headers.
+// matchesHeaders reports whether a message's headers match the pattern of a Headers binding.
 func matchesHeaders(pattern, properties string) bool {
 	arguments, _, _ := table.Cut([]byte(pattern))
 	_, typed := table.Find(arguments, mq.MatchTypes)
@@ -125,7 +126,7 @@ func (m *Machine) unbind(c mq.Unbind) any {
 	return nil
 }
 
-// unbindAll removes the bindings to a target.
+// unbindAll removes all bindings to the named target.
 func (m *Machine) unbindAll(name string) {
 	for _, x := range slices.Clone(m.exchanges) {
 		before := len(x.bindings)
@@ -136,7 +137,7 @@ func (m *Machine) unbindAll(name string) {
 	}
 }
 
-// unbound is called after an exchange has lost a binding.
+// unbound deletes x if it is an auto-delete exchange that has just lost its last binding.
 func (m *Machine) unbound(x *exchange) {
 	if x.options.AutoDelete && len(x.bindings) == 0 {
 		m.removeExchange(x)

@@ -7,9 +7,9 @@ import (
 	"quorumlab/mq"
 )
 
-// Follow applies an encoded command at the time of its timestamp, which takes up the
-// first sixteen bytes. It returns the command and the result of Apply, or nil if the
-// command is malformed.
+// Follow advances the clock to the timestamp in the first 16 bytes of an encoded command, and then
+// applies the command. It returns the decoded command and the result of [Machine.Apply], or nil,
+// nil if the command is malformed.
 func (m *Machine) Follow(command []byte) (c mq.Command, want any) {
 	c, err := mq.Decode(command)
 	if err != nil {
@@ -19,7 +19,8 @@ func (m *Machine) Follow(command []byte) (c mq.Command, want any) {
 	return c, m.Apply(c)
 }
 
-// Ask answers an encoded read-only command. It doesn't advance time.
+// Ask evaluates an encoded read-only command without advancing the clock. It returns the decoded
+// command and its result, or nil, nil if the command is malformed or not read-only.
 func (m *Machine) Ask(query []byte) (c mq.Command, want any) {
 	c, err := mq.Decode(query)
 	if err != nil || !c.ReadOnly() {

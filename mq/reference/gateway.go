@@ -24,7 +24,7 @@ func (m *Machine) alive(id mq.GatewayID) bool {
 	return slices.ContainsFunc(m.gateways, func(g gateway) bool { return g.id == id })
 }
 
-// gatewayEnded reports whether a consumer belonged to a gateway that has ended.
+// gatewayEnded reports whether c belongs to a gateway that has expired or shut down.
 func (m *Machine) gatewayEnded(c mq.ConsumerID) bool {
 	id := gatewayOf(c)
 	return id > 0 && id <= m.gatewayIDs && !m.alive(id)

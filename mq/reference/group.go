@@ -117,7 +117,7 @@ func (m *Machine) commit(c mq.Commit) any {
 		return mq.ErrOffsetOutOfRange
 	}
 	if before := g.committed[c.Partition]; before.Committed && c.Offset < before.Offset {
-		return nil // committed offsets never go back
+		return nil // committed offsets never decrease
 	}
 	g.committed[c.Partition] = mq.PartitionOffset{Partition: c.Partition, Committed: true, Offset: c.Offset}
 	return nil
@@ -140,8 +140,8 @@ func (m *Machine) describeGroup(c mq.DescribeGroup) any {
 	return state
 }
 
-// owner returns the member to which a partition is assigned. It computes the size of
-// each share by dealing the partitions out one by one.
+// owner returns the member to which a partition is assigned. It computes the size of each member's
+// range by dealing out the partitions round-robin.
 func (g *group) owner(partition int) mq.ConsumerID {
 	dealt := make([]int, len(g.members))
 	for p := range g.committed {

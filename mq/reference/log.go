@@ -29,7 +29,7 @@ func (m *Machine) log(name string) *log {
 	return nil
 }
 
-// logOf returns the log for a command, or the code of the refusal.
+// logOf returns the named log, or the mq.Code with which to reject the command.
 func (m *Machine) logOf(name string) (*log, any) {
 	if l := m.log(name); l != nil {
 		return l, nil

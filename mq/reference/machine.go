@@ -8,7 +8,8 @@ import (
 	"quorumlab/mq"
 )
 
-// Machine is the reference implementation. The zero Machine is empty.
+// Machine is the reference implementation of the queue's state machine. The zero value is an empty
+// machine, ready to use.
 type Machine struct {
 	now         time.Duration
 	term        uint64
@@ -19,13 +20,13 @@ type Machine struct {
 	producers   []*producer
 	gateways    []gateway
 	values      map[string]string
-	gatewayIDs  mq.GatewayID // number of gateways so far
-	nextPos     uint64       // the lowest place of messages in future queues
+	gatewayIDs  mq.GatewayID // number of gateway IDs issued so far
+	nextPos     uint64       // position at which a new queue starts numbering its messages
 	generations uint64
 }
 
-// Tick advances time to a timestamp. Timestamps of an earlier term, or of term zero,
-// have no effect.
+// Tick advances the clock to a leader's timestamp and processes any expiries. A timestamp from an
+// earlier term, or from term zero, does not advance the clock.
 func (m *Machine) Tick(term uint64, now time.Duration) {
 	if term == m.term && term > 0 && now > m.reading {
 		m.now += now - m.reading
@@ -67,10 +68,10 @@ func (m *Machine) Tick(term uint64, now time.Duration) {
 	})
 }
 
-// Apply applies a command at the current time. It returns the same value as the
-// command's method Result: nil if there is no result, and an mq.Code if the command was
-// refused. The reference knows no encoding, so a limit in Bytes must be zero, or enough
-// for the whole answer.
+// Apply applies a command at the current time. It returns the value that the command's Result
+// method would return, nil if the command has no result, or an mq.Code if the command is rejected.
+// The reference does not model the encoding, so a command's Bytes limit must be either zero or
+// large enough for the whole response.
 func (m *Machine) Apply(command mq.Command) any {
 	switch c := command.(type) {
 	case mq.DeclareQueue:
@@ -99,7 +100,7 @@ func (m *Machine) Apply(command mq.Command) any {
 		return m.publish(c, m.route)
 	case mq.DescribeProducer:
 		return m.describeProducer(c)
-	case mq.Batch: // whose answers must stay below mq.MaxBatchAnswer
+	case mq.Batch: // assumes that the responses total less than mq.MaxBatchAnswer
 		var results []any
 		for _, command := range c.Commands() {
 			results = append(results, m.Apply(command))

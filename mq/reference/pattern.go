@@ -9,7 +9,7 @@ import (
 	"quorumlab/mq/table"
 )
 
-// validPattern reports whether an exchange accepts a pattern.
+// validPattern reports whether pattern is a valid binding pattern for the exchange type.
 func validPattern(kind mq.ExchangeType, pattern string) bool {
 	if kind == mq.Headers {
 		arguments, rest, ok := table.Cut([]byte(pattern))
@@ -35,12 +35,13 @@ func validPattern(kind mq.ExchangeType, pattern string) bool {
 	return pattern != "" || kind != mq.MQTT
 }
 
-// validText reports whether a text may be a key or a pattern.
+// validText reports whether text has a valid length and encoding for a routing key or pattern.
 func validText(text string) bool {
 	return len(text) <= mq.MaxNameBytes && utf8.ValidString(text) && !strings.ContainsRune(text, 0)
 }
 
-// matches reports whether a pattern matches a key, by simple recursion.
+// matches reports whether a binding pattern matches a routing key. It uses simple recursion instead
+// of a trie.
 func matches(kind mq.ExchangeType, pattern, key string) bool {
 	switch kind {
 	case mq.Direct:

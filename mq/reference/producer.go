@@ -10,8 +10,8 @@ import (
 type producer struct {
 	id        mq.ProducerID
 	lastSeen  time.Duration
-	responses []any        // to the numbers 1, 2, 3, ...
-	commands  []mq.Command // with these numbers
+	responses []any        // responses[i] is the result for sequence number i+1
+	commands  []mq.Command // commands[i] is the command with sequence number i+1
 }
 
 func (m *Machine) producer(id mq.ProducerID) *producer {
@@ -30,8 +30,8 @@ func (m *Machine) describeProducer(c mq.DescribeProducer) any {
 	return mq.ProducerState{}
 }
 
-// once applies a command if its number is new. zero is the answer to a repetition whose
-// answer is no longer known.
+// once applies a command by calling do, unless its sequence number is a duplicate or out of order.
+// zero is the result to use for a duplicate that is too old for its original result to be known.
 func (m *Machine) once(n mq.Number, c mq.Command, zero any, do func() any) any {
 	if n.Producer == 0 {
 		return do()
@@ -61,7 +61,7 @@ func (m *Machine) once(n mq.Number, c mq.Command, zero any, do func() any) any {
 	return response
 }
 
-// content returns the same text for equal commands.
+// content returns a string that is equal for equal commands.
 func content(c mq.Command) string { return fmt.Sprintf("%T%+v", c, c) }
 
 func (p *producer) repeat(sequence uint64, c mq.Command, zero any) any {

@@ -68,7 +68,7 @@ func (m *Machine) publish(c mq.Publish, route func(mq.Publish) (names []string, 
 	})
 }
 
-// route returns the names of the queues and logs that get the messages, sorted.
+// route returns the sorted names of the queues and logs that receive c's messages.
 func (m *Machine) route(c mq.Publish) (names []string, rejection any) {
 	keys := routingKeys(c.Key, string(c.Properties))
 	if c.Exchange == "" {

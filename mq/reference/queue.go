@@ -13,8 +13,8 @@ type queue struct {
 	options    mq.QueueOptions
 	counters   mq.Counters
 	next       uint64
-	forwarding int        // messages on their way to DeadLetters
-	messages   []*message // sorted by place
+	forwarding int        // number of messages currently being forwarded to DeadLetters
+	messages   []*message // sorted by position
 
 	used          time.Duration
 	subscriptions []subscription
@@ -46,8 +46,9 @@ func (m *Machine) queue(name string) *queue {
 	return nil
 }
 
-// front returns the messages that may be held, and the next one to deliver. Without priorities, those behind
-// the first new message are new too. So a long backlog doesn't slow down each command.
+// front returns a prefix of the queue that includes all leased messages and the next message to
+// deliver. Without priorities, every message after the first undelivered message is also
+// undelivered. Scanning only this prefix keeps a long backlog from slowing down every command.
 func (q *queue) front() []*message {
 	first := slices.IndexFunc(q.messages, func(msg *message) bool { return msg.deliveries == 0 })
 	if first < 0 || q.options.MaxPriority > 0 {
@@ -77,13 +78,13 @@ func (q *queue) head() (head *message) {
 	return head
 }
 
-// full reports whether messages exceed the limits.
+// full reports whether the ready messages plus the bodies in more would exceed the queue's limits.
 func (q *queue) full(more []string) bool {
 	o := q.options
 	return o.MaxLength > 0 && q.ready()+uint64(len(more)) > o.MaxLength || o.MaxBytes > 0 && q.bytes(more) > o.MaxBytes
 }
 
-// bytes returns the length of the ready messages and some more.
+// bytes returns the total body size of the ready messages plus the bodies in more.
 func (q *queue) bytes(more []string) (bytes uint64) {
 	for _, msg := range q.messages {
 		if !msg.held {
@@ -96,14 +97,16 @@ func (q *queue) bytes(more []string) (bytes uint64) {
 	return bytes
 }
 
-// remove moves up the messages before m, which are usually few.
+// remove deletes msg by shifting the messages in front of it, because there are usually only a few
+// of those.
 func (q *queue) remove(msg *message) {
 	i := slices.Index(q.messages, msg)
 	copy(q.messages[1:i+1], q.messages[:i])
 	q.messages = q.messages[1:]
 }
 
-// queueOf returns the queue for a command, or the code of the refusal.
+// queueOf returns the queue that a command refers to, or the mq.Code with which to reject the
+// command.
 func (m *Machine) queueOf(command mq.Command) (*queue, any) {
 	var name string
 	switch c := command.(type) {
@@ -251,7 +254,7 @@ func (m *Machine) deleteQueue(q *queue, c mq.DeleteQueue) any {
 	return mq.Removed{Messages: uint64(len(q.messages))}
 }
 
-// inUse reports whether the queue gets the dead letters of another one.
+// inUse reports whether q is the dead-letter queue of another queue.
 func (m *Machine) inUse(q *queue) bool {
 	return slices.ContainsFunc(m.queues, func(other *queue) bool { return other.options.DeadLetters == q.name })
 }
@@ -330,7 +333,8 @@ func (m *Machine) giveUp(q *queue, msg *message, reason mq.Reason) {
 	}
 }
 
-// trim gives up the first messages while they are too old or too many.
+// trim dead-letters or discards messages from the head of the queue while the head has expired or
+// the queue is over its size limit.
 func (m *Machine) trim(q *queue) {
 	for msg := q.head(); msg != nil; msg = q.head() {
 		switch {

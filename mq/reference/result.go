@@ -7,7 +7,8 @@ import (
 	"quorumlab/mq"
 )
 
-// Result decodes the real answer to a command and returns it in the same form as Apply.
+// Result decodes the real state machine's response to c, and returns it in the same form as
+// [Machine.Apply] so that the two can be compared.
 func Result(c mq.Command, response []byte) any {
 	result, err := decodeResult(c, response)
 	if err != nil {
@@ -30,8 +31,8 @@ func Result(c mq.Command, response []byte) any {
 	return result
 }
 
-// decodeResult calls the method Result of a command. Its type differs from command to command.
-// Reflection is slow, so the most frequent commands do without it.
+// decodeResult calls c's Result method, whose signature differs from command to command. Reflection
+// is slow, so the most frequent commands are handled by a type switch.
 func decodeResult(c mq.Command, response []byte) (any, error) {
 	switch c := c.(type) {
 	case interface{ Result([]byte) error }:

@@ -9,11 +9,11 @@ import (
 	"quorumlab/mq"
 )
 
-// maxTextBytes is the length up to which a body is shown whole.
+// maxTextBytes is the maximum length of a message body that Text prints in full.
 const maxTextBytes = 256
 
-// Text writes a command or a result for people to read. It leaves out empty fields and
-// shows bodies as text.
+// Text formats a command or result in human-readable form. It omits empty fields and prints message
+// bodies as quoted strings.
 func Text(value any) string {
 	v := reflect.ValueOf(value)
 	if !v.IsValid() {
@@ -58,8 +58,9 @@ func textOf(v reflect.Value) string {
 	return fmt.Sprint(v)
 }
 
-// fieldsOf writes the fields that aren't empty, also those of embedded structs. Runs write every
-// command, and reflect.VisibleFields would take a twentieth of their time.
+// fieldsOf formats the non-empty fields of a struct, including those of embedded structs. It avoids
+// reflect.VisibleFields, which would cost about 5% of a run's time because runs format every
+// command.
 func fieldsOf(v reflect.Value) (parts []string) {
 	for i := range v.NumField() {
 		f := v.Field(i)

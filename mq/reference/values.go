@@ -24,7 +24,8 @@ func (m *Machine) setValue(c mq.SetValue) any {
 	return nil
 }
 
-// findValues returns all values. The real service returns only some at once, if they are long.
+// findValues returns all matching values. Unlike the real state machine, it does not split large
+// results across multiple responses.
 func (m *Machine) findValues(c mq.FindValues) any {
 	if !validPattern(mq.MQTT, c.Filter) {
 		return mq.ErrBadPattern

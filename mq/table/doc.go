@@ -1,7 +1,7 @@
-// Package table reads and writes field tables, in which AMQP 0-9-1 carries the headers of
-// messages and the arguments of declarations (specification §4.2.5.5, with the types that
-// RabbitMQ and its clients use).
+// Package table encodes and decodes AMQP 0-9-1 field tables, which carry message headers and
+// declaration arguments. It follows §4.2.5.5 of the specification, but uses the field types of
+// RabbitMQ and its clients.
 //
-// A [Value] stays encoded until it is needed. It therefore passes through unchanged,
-// whatever its type.
+// A [Value] stays in encoded form until it is needed, so values of any type can be passed through
+// unchanged.
 package table

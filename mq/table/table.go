@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Field is one entry of a table.
+// Field is a named entry in a table.
 type Field struct {
 	Name string
 	Value
@@ -14,8 +14,8 @@ type Field struct {
 // maxDepth limits how deeply tables and arrays may be nested.
 const maxDepth = 64
 
-// Cut reads a table at the beginning of b, with its length, and returns the rest of b.
-// The values share the memory of b. Fields keep their order.
+// Cut decodes the length-prefixed table at the start of b, and returns its fields in order and the
+// remainder of b. The values alias b. If the table is malformed, ok is false.
 func Cut(b []byte) (fields []Field, rest []byte, ok bool) {
 	content, rest, ok := cutLong(b)
 	if !ok {
@@ -25,7 +25,7 @@ func Cut(b []byte) (fields []Field, rest []byte, ok bool) {
 	return fields, rest, ok
 }
 
-// Parse reads a table without its length.
+// Parse is like [Cut], but decodes a table that has no length prefix and fills all of content.
 func Parse(content []byte) (fields []Field, ok bool) {
 	for len(content) > 0 {
 		name, value, rest, ok := cutField(content, 0)
@@ -38,7 +38,8 @@ func Parse(content []byte) (fields []Field, ok bool) {
 	return fields, true
 }
 
-// Skip returns what follows a table, without reading its fields. But it checks them.
+// Skip validates the length-prefixed table at the start of b and returns the remainder of b. Unlike
+// [Cut], it does not return the fields.
 func Skip(b []byte) (rest []byte, ok bool) {
 	content, rest, ok := cutLong(b)
 	for len(content) > 0 && ok {
@@ -47,7 +48,7 @@ func Skip(b []byte) (rest []byte, ok bool) {
 	return rest, ok
 }
 
-// Append writes a table with its length.
+// Append appends a length-prefixed table of the given fields to b and returns the extended slice.
 func Append(b []byte, fields ...Field) []byte {
 	start := len(b)
 	b = append(b, 0, 0, 0, 0)
@@ -59,7 +60,8 @@ func Append(b []byte, fields ...Field) []byte {
 	return b
 }
 
-// Find returns the value with the given name.
+// Find returns the value of the first field with the given name, and reports whether there is such
+// a field.
 func Find(fields []Field, name string) (v Value, ok bool) {
 	i := slices.IndexFunc(fields, func(f Field) bool { return f.Name == name })
 	if i < 0 {
@@ -77,7 +79,7 @@ func cutField(b []byte, depth int) (name []byte, value Value, rest []byte, ok bo
 	return b[1:end], value, rest, ok
 }
 
-// cutLong reads bytes that follow their length.
+// cutLong splits off a byte string that has a 32-bit length prefix.
 func cutLong(b []byte) (content, rest []byte, ok bool) {
 	if len(b) < 4 {
 		return nil, nil, false

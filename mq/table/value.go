@@ -7,16 +7,17 @@ import (
 	"time"
 )
 
-// Value is a value of a table or array, in its encoding.
+// Value is an encoded table value or array element.
 type Value struct {
 	Type byte
-	Raw  []byte // what follows the type
+	Raw  []byte // encoded bytes that follow the type tag
 }
 
-// The types that this package creates. Others are only passed on.
+// Type tags that this package refers to by name. Values of other types are passed through
+// unchanged.
 const (
 	boolean   = 't'
-	long      = 'l' // 64 bits
+	long      = 'l' // 64-bit integer
 	longstr   = 'S'
 	timestamp = 'T'
 	nested    = 'F'
@@ -24,7 +25,7 @@ const (
 	void      = 'V'
 )
 
-// widths are the lengths of types with a fixed length.
+// widths maps each fixed-width type to its size in bytes.
 var widths = map[byte]int{
 	boolean: 1, 'b': 1, 'B': 1, 's': 2, 'u': 2, 'I': 4, 'i': 4, long: 8, 'L': 8,
 	'f': 4, 'd': 8, 'D': 5, timestamp: 8, void: 0,
@@ -64,7 +65,7 @@ func cutValue(b []byte, depth int) (v Value, rest []byte, ok bool) {
 	return Value{}, nil, false
 }
 
-// Bool returns a value of type bool.
+// Bool returns a boolean Value.
 func Bool(b bool) Value {
 	if b {
 		return Value{boolean, []byte{1}}
@@ -72,23 +73,23 @@ func Bool(b bool) Value {
 	return Value{boolean, []byte{0}}
 }
 
-// Int returns an integer of 64 bits.
+// Int returns a 64-bit integer Value.
 func Int(n int64) Value { return Value{long, binary.BigEndian.AppendUint64(nil, uint64(n))} }
 
-// Text returns a string.
+// Text returns a long string Value.
 func Text(s string) Value {
 	return Value{longstr, append(binary.BigEndian.AppendUint32(nil, uint32(len(s))), s...)}
 }
 
-// Time returns a timestamp, which has no fractions of a second.
+// Time returns a timestamp Value, truncating t to whole seconds.
 func Time(t time.Time) Value {
 	return Value{timestamp, binary.BigEndian.AppendUint64(nil, uint64(t.Unix()))}
 }
 
-// Table returns a table as a value.
+// Table returns a Value that holds a nested table.
 func Table(fields ...Field) Value { return Value{nested, Append(nil, fields...)} }
 
-// Array returns an array.
+// Array returns a Value that holds an array of the given values.
 func Array(values ...Value) Value {
 	b := make([]byte, 4)
 	for _, v := range values {
@@ -98,10 +99,10 @@ func Array(values ...Value) Value {
 	return Value{array, b}
 }
 
-// Bool returns the value of a bool.
+// Bool returns v as a bool. If v is not a boolean, ok is false.
 func (v Value) Bool() (b, ok bool) { return v.Type == boolean && v.Raw[0] != 0, v.Type == boolean }
 
-// Text returns the content of a string or byte array.
+// Text returns v as a string. If v is neither a string nor a byte array, ok is false.
 func (v Value) Text() (s string, ok bool) {
 	if v.Type != longstr && v.Type != 'x' {
 		return "", false
@@ -109,7 +110,8 @@ func (v Value) Text() (s string, ok bool) {
 	return string(v.Raw[4:]), true
 }
 
-// Int returns the value of an integer of any width. Unsigned ones must fit into 63 bits.
+// Int returns v as an int64. If v is not an integer of some width, ok is false. Unsigned values
+// must fit in 63 bits.
 func (v Value) Int() (n int64, ok bool) {
 	switch v.Type {
 	case 'b':
@@ -130,7 +132,7 @@ func (v Value) Int() (n int64, ok bool) {
 	return 0, false
 }
 
-// Table returns the fields of a nested table.
+// Table returns the fields of a nested table. If v is not a table, ok is false.
 func (v Value) Table() (fields []Field, ok bool) {
 	if v.Type != nested {
 		return nil, false
@@ -139,7 +141,7 @@ func (v Value) Table() (fields []Field, ok bool) {
 	return fields, ok
 }
 
-// Array returns the values of an array.
+// Array returns the elements of an array. If v is not an array, ok is false.
 func (v Value) Array() (values []Value, ok bool) {
 	if v.Type != array {
 		return nil, false
@@ -154,7 +156,7 @@ func (v Value) Array() (values []Value, ok bool) {
 	return values, true
 }
 
-// TypeName returns the name that RabbitMQ gives the type.
+// TypeName returns RabbitMQ's name for v's type, or the type tag itself for uncommon types.
 func (v Value) TypeName() string {
 	switch v.Type {
 	case longstr:
@@ -169,11 +171,11 @@ func (v Value) TypeName() string {
 	return string(v.Type)
 }
 
-// Void reports whether the field has a name but no value.
+// Void reports whether v has the void type, which marks a field that has no value.
 func (v Value) Void() bool { return v.Type == void }
 
-// String returns a text that is the same for equal values, whatever the width of their
-// numbers. It serves for comparisons and messages.
+// String formats v for comparisons and error messages. Equal numbers produce the same string,
+// regardless of their encoded width.
 func (v Value) String() string {
 	if n, ok := v.Int(); ok {
 		return strconv.FormatInt(n, 10)
