@@ -62,13 +62,13 @@ func (m Update) Explain() string {
 // Explain implements node.Explainer.
 func (m UpdateReply) Explain() string {
 	if !m.Joined {
-		return "a request for the whole state"
+		return "a request for a snapshot"
 	}
-	return "a confirmation"
+	return "an acknowledgement"
 }
 
 // Explain implements node.Explainer.
-func (m State) Explain() string { return "the whole state" }
+func (m State) Explain() string { return "a snapshot of the primary's state" }
 
 // Refuses implements node.Refuser.
 func (m UpdateReply) Refuses() bool { return !m.Joined }

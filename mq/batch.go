@@ -90,7 +90,7 @@ func (c Batch) Result(response []byte) ([][]byte, error) {
 	var responses [][]byte
 	for rest := c.commands; len(r.rest) > 0; {
 		if len(rest) == 0 {
-			return nil, errorf(ErrMalformed, "more answers than commands")
+			return nil, errorf(ErrMalformed, "more responses than commands")
 		}
 		_, rest = cutBatched(rest)
 		responses = append(responses, r.bytes())

@@ -266,11 +266,11 @@ func errorResponse(err *Error) []byte { return append([]byte{byte(err.Code)}, er
 func readResponse(response []byte) (reader, error) {
 	switch {
 	case len(response) == 0:
-		return reader{}, errorf(ErrMalformed, "empty answer")
+		return reader{}, errorf(ErrMalformed, "empty response")
 	case response[0] == 0:
 		return reader{rest: response[1:]}, nil
 	case Code(response[0]) > lastCode:
-		return reader{}, errorf(ErrMalformed, "answer of unknown code %d", response[0])
+		return reader{}, errorf(ErrMalformed, "response has unknown error code %d", response[0])
 	}
 	return reader{}, &Error{Code: Code(response[0]), Detail: string(response[1:])}
 }
@@ -287,7 +287,7 @@ func readDone(response []byte) error {
 // finish returns an error if decoding failed or did not consume the whole response.
 func (r *reader) finish() error {
 	if !r.done() {
-		return errorf(ErrMalformed, "answer of wrong length")
+		return errorf(ErrMalformed, "response has the wrong length")
 	}
 	return nil
 }

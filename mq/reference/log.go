@@ -74,7 +74,7 @@ func (m *Machine) applyToLog(command mq.Command) any {
 	case mq.DescribeGroup:
 		return m.describeGroup(c)
 	}
-	panic("reference: no command of a log")
+	panic("reference: not a log command")
 }
 
 func (m *Machine) declareLog(c mq.DeclareLog) any {

@@ -197,7 +197,7 @@ func (m *Machine) applyToQueue(command mq.Command) any {
 	case mq.Extend:
 		return m.extend(q, c)
 	}
-	panic(fmt.Sprintf("reference: %T", command))
+	panic(fmt.Sprintf("reference: unsupported command %T", command))
 }
 
 func (m *Machine) declareQueue(c mq.DeclareQueue) any {
