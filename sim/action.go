@@ -8,14 +8,14 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// Action tells a client of a playground to do something, such as publishing a message, or a server of
-// package programs to restart. It arrives as a message from the machine to itself, so it waits while
-// the machine is paused. It does nothing to a machine that is down, or whose
-// handler has no method TakesActions.
+// Action instructs a playground client to perform an operation, such as publishing a message, or a
+// server run by package programs to restart. The action is delivered as a message from the machine
+// to itself, so it waits while the machine is paused. It has no effect if the machine is down or
+// its handler lacks a TakesActions method.
 type Action struct {
 	Instant
 	Target Target `json:"target"`
-	// Do is a verb and its values, joined by "+": "publish+topic+order.new".
+	// Do is a verb followed by its arguments, joined by "+", such as "publish+topic+order.new".
 	Do string `json:"do"`
 }
 

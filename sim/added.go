@@ -2,9 +2,9 @@ package sim
 
 import "fmt"
 
-// Added marks the faults behind it in a schedule as added to an existing run. They don't change
-// the order of events before they begin, even if [Config.ShuffleTies] draws it. Added itself does
-// nothing.
+// Added is a marker indicating that the faults after it in the schedule were added to an existing
+// run. Those faults don't change the order of any events that occur before they begin, even if
+// [Config.ShuffleTies] is set. The marker itself has no effect.
 type Added struct{ Instant }
 
 // Kind implements Fault.
@@ -23,9 +23,9 @@ func (f Added) validate() error { return f.Instant.validate() }
 
 func (Added) begin(*World, *stream) effect { return effect{} }
 
-// InjectMore adds faults to those of the last call of Inject while the run goes on. From now on, the
-// run is the one in which Inject got all of them. They must begin later than now. InjectMore panics if
-// a fault is invalid.
+// InjectMore adds faults to a run in progress. The rest of the run is the same as if the faults had
+// been passed to the most recent call to Inject. InjectMore panics if a fault is invalid or does
+// not begin after the current time.
 func (w *World) InjectMore(schedule Schedule) {
 	if err := schedule.Validate(); err != nil {
 		panic("sim: " + err.Error())

@@ -8,14 +8,16 @@ import (
 	"quorumlab/node"
 )
 
-// Requests of an administrator are in schedules because many bugs need one at the right moment. A
-// world only announces them, as FaultBegan events: it knows no protocol's messages. Package lab sends
-// them to the servers.
+// Administrative requests are part of fault schedules because many bugs appear only if such a
+// request arrives at just the right time. The simulator is independent of any protocol's messages,
+// so it only announces each request as a FaultBegan event. Package lab sends the actual message to
+// the servers.
 
-// Transfer asks the leader to transfer its leadership.
+// Transfer asks the leader to transfer leadership to another server.
 type Transfer struct {
 	Instant
-	// Target is the next leader: a server such as S2, Follower, AnyOne, or the result of [HitBy].
+	// Target selects the new leader. It must be a single server such as S2, Follower, AnyOne, or
+	// the result of [HitBy].
 	Target Target `json:"target"`
 }
 
@@ -40,7 +42,7 @@ func (f Transfer) validate() error {
 
 func (f Transfer) begin(w *World, s *stream) effect { return w.announce(f.Target, s) }
 
-// announce counts a request as a hit on the servers that it names.
+// announce records that an administrative request took effect on the servers that t selects.
 func (w *World) announce(t Target, s *stream) effect {
 	named := w.resolve(t, s)
 	for _, m := range w.servers {
@@ -51,15 +53,15 @@ func (w *World) announce(t Target, s *stream) effect {
 	return effect{}
 }
 
-// Membership asks the leader to change the members of the cluster.
+// Membership asks the leader to change the cluster's membership.
 type Membership struct {
 	Instant
-	// Members names all servers of the new cluster, such as S1+S2+S4. A server that the cluster does
-	// not begin with is a spare machine until then.
+	// Members lists every server in the new configuration, such as S1+S2+S4. A server that is not
+	// part of the initial cluster runs as a spare machine until it joins.
 	Members Target `json:"members"`
 }
 
-// maxMember is the highest number of a server that a Membership may name.
+// maxMember is the highest server number allowed in a Membership fault.
 const maxMember = 30
 
 // Kind implements Fault.
@@ -85,7 +87,8 @@ func (f Membership) validate() error {
 
 func (f Membership) begin(w *World, s *stream) effect { return w.announce(f.Members, s) }
 
-// Servers returns how many servers the schedule's changes of members need, or zero if it has none.
+// Servers returns the number of servers that the schedule's membership changes require, or zero if
+// it contains no membership changes.
 func (s Schedule) Servers() int {
 	var last node.ID
 	for _, f := range s {

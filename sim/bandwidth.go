@@ -7,16 +7,16 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// Bandwidth limits the bytes per second of links. A message leaves after all earlier
-// ones; if it would wait for more than a second, it is dropped. If several limits
-// apply, the lowest counts.
+// Bandwidth limits the number of bytes per second that links can carry. Each message is transmitted
+// after all earlier messages on its link, and is dropped if it would be queued for more than a
+// second. If multiple limits apply to a link, the lowest takes precedence.
 //
-// When a limit begins or ends, waiting messages keep their departure times. Later
-// messages don't wait for them.
+// When a limit begins or ends, queued messages keep their departure times, and later messages don't
+// wait for them.
 type Bandwidth struct {
 	Span
-	// Target selects all links from or to its machines. Empty means every link. Each
-	// link and each direction has its own limit.
+	// Target selects the machines whose incoming and outgoing links are limited. If empty, every
+	// link is limited. The limit applies separately to each link and each direction.
 	Target         Target `json:"target,omitempty"`
 	BytesPerSecond int64  `json:"bytesPerSecond"`
 }
@@ -52,7 +52,7 @@ func (f Bandwidth) begin(w *World, s *stream) effect {
 	return e
 }
 
-// transmission returns how long it takes to send the given number of bytes.
+// transmission returns the time needed to transmit size bytes at bandwidth bytes per second.
 func transmission(size int, bandwidth int64) time.Duration {
 	return bounded(float64(size) / float64(bandwidth) * float64(time.Second))
 }

@@ -8,20 +8,24 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// BareQuorums lets each broadcast reach just enough servers, which are drawn anew each time (Drăgoi et al.,
-// OOPSLA 2020). A broadcast is one type of message that a server sends to several others at once.
-// Messages to a single server arrive. So the service goes on, but no spare copy hides a server's mistake.
+// BareQuorums delivers each broadcast only to a minimal quorum, which is chosen at random for every
+// broadcast (Drăgoi et al., OOPSLA 2020). A broadcast is a set of messages of the same type that
+// one server sends to multiple peers at the same time. Messages to a single server are delivered
+// normally. The cluster can therefore still make progress, but there are no redundant copies to
+// mask a bug in one server.
 type BareQuorums struct {
 	Span
 	// Probability is the probability that a broadcast is affected.
 	Probability float64 `json:"probability"`
-	// Types are names of message types, as in [Filter]. Empty means every message.
+	// Types selects the message types, in the same format as [Filter.Types]. If empty, all messages
+	// are selected.
 	Types string `json:"types,omitempty"`
-	// Quorum is the number of servers that a broadcast reaches, including its sender. Zero means a
-	// majority of the servers in the largest broadcast so far, so spare machines don't count.
+	// Quorum is the number of servers that a broadcast reaches, including the sender. If zero, it
+	// defaults to a majority of the servers in the largest broadcast so far, which excludes spare
+	// machines.
 	Quorum int `json:"quorum,omitempty"`
-	// Within is the longest time between the first and the last message of a broadcast. Set it for
-	// servers that send to one peer after another.
+	// Within is the maximum time between the first and last messages of a broadcast. Set it if
+	// servers send to their peers sequentially rather than all at the same instant.
 	Within Duration `json:"within,omitempty"`
 }
 
@@ -64,29 +68,30 @@ func (f BareQuorums) begin(w *World, s *stream) effect {
 	return q.rule.betweenServers()
 }
 
-// bareQuorums is an active BareQuorums. It decides about a message when that arrives, because the
-// other receivers are known by then.
+// bareQuorums is the state of an active BareQuorums fault. The decision to drop a message is
+// deferred until the message arrives, because the broadcast's other receivers are known by then.
 type bareQuorums struct {
 	fault        BareQuorums
 	world        *World
 	rule         rule
-	latest       byMachineAndType[*broadcast] // by sender
-	inFlight     map[uint64]*broadcast        // by the number of the message
-	maxReceivers int                          // the most receivers of a broadcast so far
+	latest       byMachineAndType[*broadcast] // most recent broadcast for each sender and message type
+	inFlight     map[uint64]*broadcast        // keyed by message ID
+	maxReceivers int                          // size of the largest broadcast so far
 }
 
-// broadcast is some messages of one type, from one server to different others.
+// broadcast is a group of messages of the same type that one server sent to distinct peers.
 type broadcast struct {
-	first, last int64 // when they were sent
+	first, last int64 // send times of the first and last messages
 	links       []*link
-	// expected are the links of the broadcast before, if that took some time. The first message of such
-	// a broadcast may arrive before the others are sent.
+	// expected lists the links of the previous broadcast, if its messages were sent at different
+	// times. It predicts the receivers of this broadcast, whose first message may arrive before the
+	// rest have been sent.
 	expected []*link
 	affected bool
 	draws    stream
 }
 
-// sent adds a message to its broadcast.
+// sent adds an outgoing message to the sender's current broadcast, or starts a new broadcast.
 func (q *bareQuorums) sent(m departing) (taken bool) {
 	now := q.world.now
 	latest := q.latest.at(m.link.from, m.kind)
@@ -109,7 +114,8 @@ func (q *bareQuorums) sent(m departing) (taken bool) {
 	return false
 }
 
-// stops reports whether the quorum of a message's broadcast is complete without its receiver.
+// stops reports whether to drop an arriving message because higher-ranked receivers of the same
+// broadcast already form a quorum.
 func (q *bareQuorums) stops(e *event) bool {
 	b := q.inFlight[e.number]
 	if b == nil || e.duplicate {
@@ -123,7 +129,7 @@ func (q *bareQuorums) stops(e *event) bool {
 	if len(links) == 1 {
 		return false
 	}
-	reached := 1 // the sender
+	reached := 1 // count the sender
 	for _, l := range links {
 		q.world.update(l)
 		if l.to.up && !l.cut && b.rank(l) < b.rank(e.link) {
@@ -134,5 +140,5 @@ func (q *bareQuorums) stops(e *event) bool {
 	return reached >= cmp.Or(q.fault.Quorum, majority)
 }
 
-// rank puts the receivers into a random order.
+// rank returns a pseudo-random sort key for the receiver on link l.
 func (b *broadcast) rank(l *link) stream { return streamOf(uint64(b.draws), uint64(l.to.id)) }

@@ -2,17 +2,17 @@ package sim
 
 import "fmt"
 
-// BitRot flips one random bit of the durable data on the disk of each target. A disk
-// without durable data is not affected. The damage appears when the machine boots again
-// after a crash. Until then, the process reads from the operating system's cache, and
-// rewriting the data repairs it.
+// BitRot flips one random bit of durable data on each target's disk. It has no effect on a disk
+// without durable data. The corruption becomes visible only when the machine reboots after a crash.
+// Until then, the process reads from the operating system's cache, and rewriting the data repairs
+// it.
 //
-// It can lose acknowledged data on every machine that it affects.
+// BitRot can destroy acknowledged data on every machine that it affects.
 type BitRot struct {
 	Instant
 	Target Target `json:"target"`
-	File   string `json:"file,omitempty"` // empty: any
-	// Settled limits the damage to settled data, see LostWrite.
+	File   string `json:"file,omitempty"` // name of the file to corrupt; if empty, any file
+	// Settled restricts the corruption to settled data, as defined at [LostWrite.Settled].
 	Settled bool `json:"settled,omitempty"`
 }
 
@@ -46,7 +46,7 @@ func (f BitRot) begin(w *World, s *stream) effect {
 			random := streamOf(seed, uint64(m.id))
 			before := w.stats.DiskDamage
 			m.disk.rot(f.File, f.Settled, &random)
-			if w.stats.DiskDamage > before || w.driver != nil { // programs have their own files
+			if w.stats.DiskDamage > before || w.driver != nil { // package programs simulates a separate file system
 				w.beginning.hit(m)
 			}
 			m.rots, m.rotFile = m.rots+1, f.File

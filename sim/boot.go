@@ -2,17 +2,17 @@ package sim
 
 import "quorumlab/node"
 
-// Crash takes a machine down until Restart is called. The machine loses its memory and
-// an arbitrary part of the data that its disk had not synced.
+// Crash takes a machine down until Restart is called. The machine loses its memory and an arbitrary
+// subset of its unsynced writes.
 func (w *World) Crash(id node.ID) {
 	w.known(id).stopped = true
 	w.refresh()
 }
 
-// Restart boots a machine that the script crashed or whose process exited. If a fault
-// keeps the machine down, it stays down.
+// Restart boots a machine that was stopped by [World.Crash] or whose process exited. It does not
+// boot a machine that an active fault is keeping down.
 func (w *World) Restart(id node.ID) {
-	defer w.catch() // so that a script can call Restart outside of Run
+	defer w.catch() // Restart may be called outside Run
 	m := w.known(id)
 	if !m.stopped {
 		w.bootIfDown(m)
@@ -22,14 +22,14 @@ func (w *World) Restart(id node.ID) {
 	w.refresh()
 }
 
-// bootIfDown boots a machine unless it is up or must stay down.
+// bootIfDown boots a machine, unless it is already running or booting, or is being kept down.
 func (w *World) bootIfDown(m *machine) {
 	if !m.up && !m.booting && !m.condition.down {
 		w.boot(m)
 	}
 }
 
-// boot starts a machine. Its handler starts as soon as the disk has been read.
+// boot begins booting a machine. The handler starts once the machine has finished reading its disk.
 func (w *World) boot(m *machine) {
 	m.endOutage()
 	reading := m.disk.mount()
@@ -41,8 +41,8 @@ func (w *World) boot(m *machine) {
 	m.schedule(w.now+reading, bootDone)
 }
 
-// finishBoot starts the handler of a machine that has read its disk, or postpones this
-// if the machine is paused.
+// finishBoot starts the handler of a machine that has finished reading its disk. If the machine is
+// paused, the start is postponed until it resumes.
 func (w *World) finishBoot(m *machine) {
 	if m.condition.paused {
 		m.booted = true
@@ -64,7 +64,7 @@ func (w *World) start(m *machine) {
 		panic("its factory made no handler")
 	}
 	m.handler.Start()
-	if !m.up { // it exited in Start, so there is no state to check
+	if !m.up { // the process exited during Start, so there is no state to check
 		w.calling = nil
 		w.finishExit(m)
 		return
@@ -72,7 +72,7 @@ func (w *World) start(m *machine) {
 	w.finishCall(m)
 }
 
-// crash takes down a machine with its operating system. The disk loses unsynced data
+// crash takes down a whole machine, including its operating system. The disk can lose unsynced data
 // even if the process has already exited or has not started yet.
 func (w *World) crash(m *machine) {
 	w.stats.Crashes++
@@ -88,7 +88,7 @@ func (w *World) crash(m *machine) {
 	w.end(m)
 }
 
-// end clears everything that a machine had in memory.
+// end discards a machine's volatile state: its handler, timers, inbox and outbox.
 func (w *World) end(m *machine) {
 	m.up = false
 	m.booting = false
@@ -114,12 +114,12 @@ func (w *World) end(m *machine) {
 func (w *World) finishExit(m *machine) {
 	w.flush(m)
 	m.disk.abandon()
-	m.beginOutage(w.now + 1) // it has run at this instant
+	m.beginOutage(w.now + 1) // the process was still running at the current instant
 	w.end(m)
 	if after := w.config.RestartAfter; after > 0 {
 		incarnation := m.incarnation
 		w.after(after, func() {
-			if m.incarnation == incarnation { // otherwise something else has already restarted it
+			if m.incarnation == incarnation { // skip if the machine has restarted or crashed in the meantime
 				w.bootIfDown(m)
 			}
 		})

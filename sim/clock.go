@@ -11,21 +11,22 @@ import (
 
 // clockRate describes how a clock deviates from virtual time.
 type clockRate struct {
-	skew  int64   // nanoseconds ahead
+	skew  int64   // offset from virtual time, in nanoseconds
 	drift float64 // seconds gained per second
 }
 
-// steadyClock follows virtual time.
+// steadyClock is the rate of a clock with no skew or drift.
 var steadyClock = clockRate{}
 
-// clock is the clock of a machine. Since its last change it runs at a constant rate.
+// clock is a machine's local clock. It runs at a constant rate between changes.
 type clock struct {
 	rate  clockRate
 	since int64 // virtual time of the last change
-	base  int64 // the reading at that time
+	base  int64 // clock reading at the last change
 }
 
-// read returns the reading at a virtual time, which must not be before the last change.
+// read returns the clock's reading at virtual time now, which must not precede the clock's last
+// change.
 func (c *clock) read(now int64) int64 {
 	if c.rate.drift == 0 {
 		return c.base + (now - c.since)
@@ -33,15 +34,16 @@ func (c *clock) read(now int64) int64 {
 	return c.base + int64(math.Floor(float64(now-c.since)*(1+c.rate.drift)))
 }
 
-// never is returned by when if the clock doesn't show the reading during any run.
+// never is the time returned by clock.when for a reading that the clock will not reach during any
+// run.
 const never = math.MaxInt64
 
-// farFuture is later than the end of any run: 73 years. It is far enough below the limit
-// of int64 that adding it to a time of a run doesn't overflow.
+// farFuture is a time, about 73 years, that is later than the end of any run. It is small enough
+// that adding it to any time in a run cannot overflow an int64.
 const farFuture = math.MaxInt64 / 4
 
-// when returns the first virtual time, not before now, at which the clock shows at
-// least the given reading. It assumes that the rate stays the same.
+// when returns the earliest virtual time, no earlier than now, at which the clock will have reached
+// the given reading. It assumes that the clock's rate does not change.
 func (c *clock) when(reading, now int64) int64 {
 	if reading > farFuture {
 		return never
@@ -55,7 +57,7 @@ func (c *clock) when(reading, now int64) int64 {
 		return never
 	}
 	at := max(now, c.since+int64(takes))
-	for c.read(at) < reading { // because division rounds
+	for c.read(at) < reading { // correct for rounding in the division
 		at++
 	}
 	return at
@@ -64,8 +66,8 @@ func (c *clock) when(reading, now int64) int64 {
 // clockNow returns the reading of the machine's clock.
 func (m *machine) clockNow() int64 { return m.clock.read(m.world.now) }
 
-// ClockError returns how far the clock of a machine is ahead of virtual time, for
-// observers. It is negative if the clock is behind.
+// ClockError returns how far a machine's clock is ahead of virtual time. The result is negative if
+// the clock is behind. It is intended for observers.
 func (w *World) ClockError(id node.ID) time.Duration {
 	if m := w.machine(id); m != nil {
 		return time.Duration(m.clockNow() - w.now)
@@ -73,22 +75,22 @@ func (w *World) ClockError(id node.ID) time.Duration {
 	return 0
 }
 
-// when returns the virtual time at which the machine's clock shows a reading.
+// when returns the virtual time at which the machine's clock will reach the given reading.
 func (m *machine) when(reading int64) int64 { return m.clock.when(reading, m.world.now) }
 
-// setClock changes the rate of the machine's clock. A change of skew changes the
-// current reading, a change of drift doesn't.
+// setClock changes the skew and drift of the machine's clock. Changing the skew shifts the current
+// reading, whereas changing the drift does not.
 func (m *machine) setClock(rate clockRate) {
 	m.changeClock(rate, rate.skew-m.clock.rate.skew)
 }
 
-// jumpClock changes the reading of the machine's clock permanently.
+// jumpClock permanently shifts the machine's clock by the given number of nanoseconds.
 func (m *machine) jumpClock(by int64) { m.changeClock(m.clock.rate, by) }
 
-// changeClock changes the rate and the reading. Timers run on this clock. If a timer
-// now expires before its pending event, a new event replaces the old one. If it expires
-// later, it is rescheduled when the pending event fires, as after SetTimer. A clock
-// that jumps back and forth therefore doesn't fill the queue with obsolete events.
+// changeClock sets the clock's rate, shifts its reading, and updates the timers that run on it. If
+// a timer now expires before its pending event, a new event replaces the old one. If the timer
+// expires later, it is rescheduled when the pending event fires, as it is after SetTimer. This
+// prevents a clock that jumps back and forth from filling the queue with obsolete events.
 func (m *machine) changeClock(rate clockRate, by int64) {
 	now := m.world.now
 	m.highest = max(m.highest, m.clock.read(now))
@@ -105,11 +107,11 @@ func (m *machine) changeClock(rate clockRate, by int64) {
 	}
 }
 
-// ClockSkew changes the reading of clocks while it lasts.
+// ClockSkew shifts the targets' clocks by a fixed offset while the fault is active.
 type ClockSkew struct {
 	Span
 	Target Target   `json:"target"`
-	By     Duration `json:"by"` // positive: ahead; negative: behind
+	By     Duration `json:"by"` // positive to set the clock ahead, negative to set it back
 }
 
 // Kind implements Fault.
@@ -128,8 +130,8 @@ func (f ClockSkew) validate() error {
 	return allValid(f.Span.validate(), f.Target.validate("target"), validateClockOffset(f.By))
 }
 
-// validateClockOffset checks the deviation of a clock. The limit of a year keeps the sum of several
-// faults within 64 bits.
+// validateClockOffset checks the offset of a clock fault. Offsets are limited to one year so that
+// the sum of multiple faults cannot overflow.
 func validateClockOffset(by Duration) error {
 	const year = Duration(365 * 24 * time.Hour)
 	switch {
@@ -145,13 +147,13 @@ func (f ClockSkew) begin(w *World, s *stream) effect {
 	return onMachines(w.resolve(f.Target, s), func(c *machineCondition) { c.clock.skew += int64(f.By) })
 }
 
-// ClockDrift makes clocks run too fast or too slowly. When it ends, they keep the
-// deviation that they have reached.
+// ClockDrift makes the targets' clocks run too fast or too slowly. The accumulated error remains
+// after the fault ends.
 type ClockDrift struct {
 	Span
 	Target Target `json:"target"`
-	// Rate is the number of seconds that a clock gains per second: 0.01 is one per cent
-	// too fast, -0.5 is half as fast.
+	// Rate is the number of seconds that a clock gains per second. For example, 0.01 makes it run
+	// 1% too fast, and -0.5 makes it run at half speed.
 	Rate float64 `json:"rate"`
 }
 
@@ -182,15 +184,15 @@ func (f ClockDrift) validate() error {
 
 func (f ClockDrift) begin(w *World, s *stream) effect {
 	return onMachines(w.resolve(f.Target, s), func(c *machineCondition) {
-		// The conversion prevents the compiler from fusing the product with the
-		// subtraction, which some processors round differently. The bounds matter if
-		// several faults add up.
+		// The conversion prevents the compiler from fusing the multiplication and subtraction,
+		// which would round differently on some processors. The result is clamped because
+		// overlapping faults compound.
 		drift := float64((1+c.clock.drift)*(1+f.Rate)) - 1
 		c.clock.drift = min(max(drift, -0.999), 1000)
 	})
 }
 
-// ClockJump moves clocks forwards or backwards, permanently.
+// ClockJump permanently moves the targets' clocks forwards or backwards.
 type ClockJump struct {
 	Instant
 	Target Target   `json:"target"`
@@ -224,12 +226,13 @@ func (f ClockJump) begin(w *World, s *stream) effect {
 	return effect{}
 }
 
-// ClockStrobe makes clocks jump back and forth between the right time and a wrong one.
+// ClockStrobe makes the targets' clocks jump back and forth between the correct time and an
+// incorrect time.
 type ClockStrobe struct {
 	Span
 	Target Target   `json:"target"`
 	By     Duration `json:"by"`
-	Every  Duration `json:"every"` // between jumps
+	Every  Duration `json:"every"` // interval between jumps
 }
 
 // Kind implements Fault.

@@ -2,9 +2,9 @@ package sim
 
 import "fmt"
 
-// Clog delays messages in one direction. A message that is sent meanwhile leaves when
-// the fault ends. A message that was already on its way, and would arrive meanwhile,
-// arrives when the fault ends. No message is lost unless the link is also cut.
+// Clog holds back messages in one direction until the fault ends. Messages sent while the link is
+// clogged depart when the fault ends. Messages that were already in flight, and would have arrived
+// during the fault, arrive when it ends. No messages are lost unless the link is also partitioned.
 type Clog struct {
 	Span
 	From Target `json:"from"`
@@ -36,10 +36,10 @@ func (f Clog) begin(w *World, s *stream) effect {
 	}}
 }
 
-// heldMessage is a message that arrives only after a clog has ended.
+// heldMessage is a message that is being held back until its link is no longer clogged.
 type heldMessage struct {
 	slot  uint32
-	delay int64 // nanoseconds between the end of the clog and the arrival
+	delay int64 // nanoseconds from the end of the clog until the message arrives
 }
 
 func (w *World) hold(slot uint32, delay int64) {

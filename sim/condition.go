@@ -1,21 +1,20 @@
 package sim
 
-// machineCondition is the current condition of a machine, according to the active
-// faults.
+// machineCondition is the combined effect of all active faults on a machine.
 type machineCondition struct {
 	down   bool
 	paused bool
-	slow   []slowness // for each fault that makes messages cost more
+	slow   []slowness // one entry for each active SlowCPU fault
 	clock  clockRate
 	disk   diskCondition
 }
 
-// linkCondition describes what can currently happen to messages on a link, according to
-// the configuration and the active faults.
+// linkCondition describes how a link currently treats messages. It combines the network
+// configuration with the effects of all active faults.
 type linkCondition struct {
 	loss, duplication, reordering, corruption float64 // probabilities
 
-	bandwidth int64  // bytes per second; zero: infinite
+	bandwidth int64  // bytes per second, or zero for unlimited
 	rules     *rules // linked list, or nil
 	cut       bool
 	clogged   bool
@@ -33,7 +32,7 @@ func (c *diskCondition) healthy() bool {
 	return errors == 0 && corruption == 0 && !fails && len(c.syncTime) == 0 && len(c.stale) == 0
 }
 
-// blocks reports whether no message gets through.
+// blocks reports whether the link currently delivers no messages at all.
 func (c linkCondition) blocks() bool {
 	for r := c.rules; r != nil; r = r.next {
 		if r.types == nil && r.drop == 1 {

@@ -7,19 +7,20 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// ConstrainedElection leaves a quorum to only one server, whose log is out of date.
-// First it cuts a server A off from the leader, so that A misses new entries. Then it
-// cuts the leader off from all servers and leaves the others connected only to A.
-// Protocols that elect only a server whose log is as recent as that of a majority then
-// make no progress (Omni-Paxos, EuroSys 2023).
+// ConstrainedElection partitions the network so that only one server can reach a quorum, and that
+// server's log is out of date. The fault first partitions a server A from the leader, so that A
+// misses new entries. It then isolates the leader and leaves the remaining servers connected only
+// to A. A protocol that requires a new leader's log to be as up to date as a majority's cannot make
+// progress in this situation (Omni-Paxos, EuroSys 2023).
 //
-// The roles are assigned when the fault begins: the current leader, or a random server
-// if there is none, and A at random from the others.
+// The roles are assigned when the fault begins. If there is no leader, a random server takes its
+// place. A is chosen at random from the other servers.
 type ConstrainedElection struct {
 	Span
-	// Lag is the duration of the first step.
+	// Lag is the duration of the first phase, in which server A falls behind the leader.
 	Lag Duration `json:"lag"`
-	// Clients cuts off clients together with a server, as in Shape.
+	// Clients specifies whether each client is partitioned along with its server, as for
+	// [Shape.Clients].
 	Clients bool `json:"clients,omitempty"`
 }
 

@@ -2,19 +2,18 @@ package sim
 
 import "slices"
 
-// content is a sequence of bytes that can only grow at its end. Existing bytes never
-// change, so copies share memory; only the newest copy may be extended. The bytes are
-// stored in blocks, because a single slice would be copied again and again as a file
-// grows.
+// content is an append-only byte sequence. Existing bytes never change, so copies can share memory,
+// but only the newest copy may be appended to. The bytes are stored in blocks to avoid repeatedly
+// reallocating a single slice as a file grows.
 type content struct {
-	blocks [][]byte // the last block may contain more bytes than belong to this copy, see size
+	blocks [][]byte // the last block may extend beyond size if a newer copy has been appended to
 	size   int
 }
 
 // maxBlock is the maximum capacity of a block, unless a single write is longer.
 const maxBlock = 64 << 10
 
-// contentOf returns a content with the given bytes, which must not change.
+// contentOf returns a content that shares the bytes of b. The caller must not modify b afterwards.
 func contentOf(b []byte) content {
 	if len(b) == 0 {
 		return content{}
@@ -22,14 +21,15 @@ func contentOf(b []byte) content {
 	return content{[][]byte{slices.Clip(b)}, len(b)}
 }
 
-// append adds data, and returns its stored copy, which is always in one block.
+// append appends data to c and returns the stored copy, which never spans blocks.
 func (c *content) append(data []byte) (placed []byte) {
 	if len(data) == 0 {
-		return nil // so that there are no empty blocks
+		return nil // avoid creating an empty block
 	}
 	last := len(c.blocks) - 1
 	if last < 0 || len(data) > cap(c.blocks[last])-len(c.blocks[last]) {
-		// Double the capacity: most files stay short.
+		// Most files stay small, so start with a small block and double the total capacity each
+		// time.
 		c.blocks = append(c.blocks, make([]byte, 0, max(len(data), min(c.size, maxBlock), 512)))
 		last++
 	}
@@ -40,7 +40,7 @@ func (c *content) append(data []byte) (placed []byte) {
 	return (*block)[begin:]
 }
 
-// cut returns the first size bytes of the content, or all if there are fewer.
+// cut returns the first size bytes of c, or all of c if it is shorter.
 func (c content) cut(size int) content {
 	size = min(size, c.size)
 	short := content{}
@@ -55,8 +55,8 @@ func (c content) cut(size int) content {
 	return short
 }
 
-// bytes returns all bytes, which must not be changed. If there is only one block, the
-// result shares its memory.
+// bytes returns the content as a single slice, which the caller must not modify. If there is only
+// one block, the result shares its memory.
 func (c content) bytes() []byte {
 	switch blocks := c.cut(c.size).blocks; len(blocks) {
 	case 0:

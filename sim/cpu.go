@@ -7,9 +7,9 @@ import (
 	"quorumlab/node"
 )
 
-// CPU is the time for which a message keeps a machine busy. Messages sent by the
-// handler leave only after this time, and the next call starts only then. The zero
-// value costs nothing. Timers and syncs cost nothing.
+// CPU specifies how long a machine is busy handling each message. Any messages that the handler
+// sends are held until this time has elapsed, and so is the next handler call. Timers and completed
+// syncs take no CPU time. With the zero value, messages take none either.
 type CPU struct {
 	PerMessage Distribution
 	PerByte    time.Duration
@@ -25,7 +25,7 @@ func (c CPU) validate() error {
 	return nil
 }
 
-// costOf draws the cost of a message on the machine that handles it.
+// costOf samples the CPU time, in nanoseconds, that the machine needs to handle a message.
 func (m *machine) costOf(message node.Message) int64 {
 	m.handled++
 	if m.world.costless && len(m.condition.slow) == 0 {
@@ -37,14 +37,14 @@ func (m *machine) costOf(message node.Message) int64 {
 func (m *machine) drawCost(message node.Message) int64 {
 	c := &m.world.config.CPU
 	cost := int64(c.PerMessage.sample(&m.work))
-	if c.PerByte != 0 { // the size of a message with many entries takes time to find
+	if c.PerByte != 0 { // computing the size of a message with many entries is expensive
 		cost += int64(c.PerByte) * int64(sizeOf(message))
 	}
 	m.call.slowedBy = m.condition.slow
 	return cost + m.extraCost(m.condition.slow)
 }
 
-// extraCost returns what faults add to the cost of the latest message.
+// extraCost returns the CPU time that the given faults add to the most recent message.
 func (m *machine) extraCost(faults []slowness) (cost int64) {
 	for i := range faults {
 		cost += faults[i].costs(m)

@@ -2,8 +2,8 @@ package sim
 
 import "fmt"
 
-// Crash takes machines down. They lose their memory and an arbitrary part of the data
-// that their disks had not synced. They boot again when the fault ends.
+// Crash takes machines down, and reboots them when the fault ends. A crashed machine loses its
+// memory and an arbitrary subset of its unsynced writes.
 type Crash struct {
 	Span
 	Target Target `json:"target"`

@@ -11,41 +11,47 @@ import (
 	"quorumlab/node"
 )
 
-// CrashPoint strikes a program of package programs between two calls: just after one that changes a file,
-// syncs, sends or receives. No time passes there, so a fault at a fixed time can't. It strikes each target
-// at most once. It also strikes a queue's consumer with a handler, after a call of a method of its lab.Job.
-// It does nothing to other machines.
+// CrashPoint crashes a program run by package programs immediately after a call that modifies a
+// file, syncs, sends or receives. No virtual time passes between such calls, so a fault scheduled
+// at a fixed time cannot interrupt the program there. CrashPoint also applies to a queue consumer
+// with a handler, which it crashes after a call to a lab.Job method. It triggers at most once per
+// target, and has no effect on other kinds of machines.
 //
-// Calls are counted from the start of the fault, and again from each start of the program.
+// Calls are counted from the start of the fault, and the count is reset whenever the program
+// starts.
 type CrashPoint struct {
 	Span
 	Target Target `json:"target"`
-	// After is a line of source, such as "orders.go:96" or "shop/orders.go:96". Only calls count that this
-	// line makes, directly or not. Empty means all.
+	// After is a source location, such as "orders.go:96" or "shop/orders.go:96". Only calls made
+	// directly or indirectly from that line are counted. If empty, all calls are counted.
 	After string `json:"after,omitempty"`
-	// Site, instead of After, selects the calls with one stack: the first that appears, the second, and
-	// so on. Rare calls are then as likely to be hit as frequent ones.
+	// Site is an alternative to After that selects calls by their call stack: 1 selects the first
+	// distinct stack that appears, 2 the second, and so on. Choosing by site makes rare calls as
+	// likely to be selected as frequent ones.
 	Site int `json:"site,omitempty"`
-	// Call is the number of the call after which the fault strikes. Zero means the first.
+	// Call specifies which of the counted calls triggers the fault, starting at 1. If zero, it
+	// defaults to 1.
 	Call int `json:"call,omitempty"`
-	// Starting limits the fault to a program that starts during it, in order to hit the recovery.
+	// Starting restricts the fault to programs that start while it is active, so that it interrupts
+	// crash recovery.
 	Starting bool `json:"starting,omitempty"`
-	// By is what happens. Empty means what happens in the test's other crashes.
+	// By specifies how the program is interrupted. If empty, the program crashes in the same way as
+	// in the test's other crashes.
 	By Interruption `json:"by,omitempty"`
-	// Length is the time until the machine boots again, or goes on after a pause. It does so at the latest when
-	// the fault ends.
+	// Length is the time until the machine reboots, or resumes after a pause. The machine recovers
+	// earlier if the fault ends first.
 	Length Duration `json:"length,omitempty"`
 }
 
-// Interruption is what happens at a [CrashPoint].
+// Interruption specifies how a [CrashPoint] interrupts a program.
 type Interruption string
 
 const (
-	ByKill       Interruption = "kill"       // the program ends, as with kill -9
-	ByPower      Interruption = "power"      // an arbitrary part of what is not durable is lost too
-	ByTotalLoss  Interruption = "total-loss" // all of that is lost
-	ByDisconnect Interruption = "disconnect" // the program goes on, but its connections are reset
-	ByLongPause  Interruption = "pause"      // a consumer with a handler stands still, as in a [Pause]
+	ByKill       Interruption = "kill"       // the process is killed, as by kill -9
+	ByPower      Interruption = "power"      // a power failure that loses an arbitrary subset of the unsynced data
+	ByTotalLoss  Interruption = "total-loss" // a power failure that loses all unsynced data
+	ByDisconnect Interruption = "disconnect" // the program keeps running, but its connections are reset
+	ByLongPause  Interruption = "pause"      // a consumer with a handler is suspended, as by [Pause]
 )
 
 var interruptions = map[Interruption]string{
@@ -136,26 +142,28 @@ func (f CrashPoint) begin(w *World, s *stream) effect {
 	}
 }
 
-// Trap is a [CrashPoint] that waits for the program of one machine. The world's [Driver] finds the call.
+// Trap is an armed [CrashPoint] for the program on one machine. The world's [Driver] is responsible
+// for detecting the call that triggers it.
 type Trap struct {
 	Fault CrashPoint
 
 	tally        *tally
 	machine      *machine
-	boots        uint32 // its incarnation when the fault began
+	boots        uint32 // the machine's incarnation when the fault began
 	wasUp        bool
 	alone        bool // the fault has no other target
-	holds        bool // the machine is down or paused
+	holds        bool // the trap is keeping the machine down or paused
 	over         bool
-	incarnations []uint32 // the incarnations for which it has waited
-	line         string   // after which it has struck
+	incarnations []uint32 // incarnations of the machine during which the trap was armed
+	line         string   // source location of the call that triggered the trap
 	call         int
 }
 
-// AllowTraps says that some machines look for their Traps, although the world has no Driver.
+// AllowTraps declares that some machines check [World.Traps] themselves, so that a [CrashPoint] can
+// take effect in a world without a Driver.
 func (w *World) AllowTraps() { w.allowsTraps = true }
 
-// Traps returns the traps that wait for the program of a machine, the oldest first.
+// Traps returns the traps that are armed for the program on a machine, oldest first.
 func (w *World) Traps(id node.ID) (waiting []*Trap) {
 	for _, t := range w.traps {
 		m := t.machine
@@ -169,8 +177,9 @@ func (w *World) Traps(id node.ID) (waiting []*Trap) {
 	return waiting
 }
 
-// Strike says that the program has reached a trap, after a number of calls from a line of source. The
-// machine crashes or pauses, unless only its connections break.
+// Strike triggers a trap. The caller passes the source location that the program reached and the
+// number of calls made from that location. The machine then crashes or pauses, except with
+// [ByDisconnect], which leaves it running.
 func (w *World) Strike(t *Trap, line string, call int) {
 	t.over = true
 	t.line = line
@@ -188,8 +197,10 @@ func (w *World) Strike(t *Trap, line string, call int) {
 	})
 }
 
-// Aimed returns a schedule that gives the same run. Its crash points name the line of source after which
-// they have struck, if they have waited for only one program. An earlier one might have reached that line.
+// Aimed returns a schedule that produces the same run as s, but in which each crash point specifies
+// the source location at which it triggered. A crash point is rewritten only if it was armed for a
+// single incarnation of a single machine, because otherwise an earlier process might have reached
+// the same location.
 func (w *World) Aimed(s Schedule) Schedule {
 	for _, t := range w.traps {
 		if i := slices.IndexFunc(s, func(f Fault) bool { return f == Fault(t.Fault) }); i >= 0 && t.alone && t.line != "" && len(t.incarnations) == 1 {

@@ -10,17 +10,18 @@ import (
 	"quorumlab/node"
 )
 
-// maxCrashStates is the maximum number of outcomes of a crash that CrashStates tries.
+// maxCrashStates is the maximum number of crash outcomes that CrashStates enumerates.
 const maxCrashStates = 1 << 16
 
-// CrashStates yields every state in which a crash at this moment can leave the disk of
-// a machine, as file contents by name. It yields each state once, starting with what is
-// durable now and ending with everything that was written. The world doesn't change,
-// and must not be changed during the iteration. The caller may keep the contents.
+// CrashStates returns an iterator over every state in which a crash at the current time could leave
+// a machine's disk. Each state maps file names to contents and is yielded once. The first state
+// contains only the data that is already durable, and the last contains everything that was
+// written. CrashStates does not modify the world, and the world must not be modified during
+// iteration. The caller may retain the contents.
 //
-// It panics if there are more than 65,536 ways in which pending writes may survive.
-// Their number is small if few writes are pending: 2 to the power of the number of
-// sectors with appended data, or more if there were several appends to one sector.
+// The iterator panics if there are more than 65,536 combinations of surviving writes. If appended
+// data is pending in n sectors, there are 2^n combinations, or more if a sector has multiple
+// pending appends.
 func (w *World) CrashStates(id node.ID) iter.Seq[map[string][]byte] {
 	m := w.known(id)
 	return func(yield func(map[string][]byte) bool) {
@@ -44,8 +45,8 @@ func (w *World) CrashStates(id node.ID) iter.Seq[map[string][]byte] {
 	}
 }
 
-// keyOf returns the same string for equal files, and different strings for different
-// files.
+// keyOf encodes a set of files as a string. Two sets have the same key if and only if they are
+// equal.
 func keyOf(files map[string][]byte) string {
 	var key []byte
 	for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -56,8 +57,8 @@ func keyOf(files map[string][]byte) string {
 	return string(key)
 }
 
-// LoadDisk replaces the content of a machine's disk with the given files. The machine
-// must be down or must not have booted yet. The files may come from CrashStates.
+// LoadDisk replaces the contents of a machine's disk with the given files, such as a state from
+// [World.CrashStates]. It panics if the machine is running or booting.
 func (w *World) LoadDisk(id node.ID, files map[string][]byte) {
 	m := w.known(id)
 	if m.up || m.booting {
@@ -72,8 +73,8 @@ func (w *World) LoadDisk(id node.ID, files map[string][]byte) {
 	m.disk.cold = true
 }
 
-// explore calls try once for every possible sequence of answers of choose, false before
-// true, until try returns false.
+// explore performs a depth-first search over binary choices. It calls try once for every possible
+// sequence of results from choose, trying false before true, and stops early if try returns false.
 func explore(try func(choose func() bool) bool) {
 	var choices []bool
 	for {
@@ -95,7 +96,8 @@ func explore(try func(choose func() bool) bool) {
 	}
 }
 
-// clone returns a copy of the disk that can be crashed instead of the original.
+// clone returns a copy of the disk on which a crash can be simulated without affecting the
+// original.
 func (d *disk) clone() *disk {
 	c := &disk{machine: d.machine, sectorSize: d.sectorSize, files: make(map[string]*file, len(d.files))}
 	for _, name := range d.names() {
@@ -110,7 +112,7 @@ func (d *disk) clone() *disk {
 	return c
 }
 
-// durableFiles returns the files on the device.
+// durableFiles returns a copy of the files that are stored on the device, keyed by name.
 func (d *disk) durableFiles() map[string][]byte {
 	files := make(map[string][]byte)
 	for _, name := range d.names() {

@@ -10,17 +10,16 @@ import (
 	"quorumlab/node"
 )
 
-// DiskTiming describes the speed and the sector size of disks. The zero value is a disk
-// that takes no time, but still loses unsynced data in a crash.
+// DiskTiming specifies the speed and sector size of the simulated disks. With the zero value, disk
+// operations take no time, but a crash can still lose unsynced data.
 type DiskTiming struct {
-	// Sync is the duration of one sync. A disk completes them one after the other.
+	// Sync is the duration of a single sync. Each disk performs its syncs sequentially.
 	Sync Distribution
-	// ReadRate is the number of bytes per second that a machine reads when it boots
-	// after a crash. Its handler starts after all files have been read. Zero means that
-	// reading takes no time.
+	// ReadRate is the number of bytes per second that a machine reads when it boots after a crash.
+	// The handler starts only after all files have been read. If zero, reading takes no time.
 	ReadRate int
-	// SectorSize is the number of bytes in a sector. A sector is written completely or
-	// not at all. Zero means 512.
+	// SectorSize is the size of a sector in bytes. Sector writes are atomic. If zero, it defaults
+	// to 512.
 	SectorSize int
 }
 
@@ -34,51 +33,50 @@ func (t DiskTiming) validate() error {
 	return named("sync", t.Sync.Validate())
 }
 
-// disk is a machine's disk, including the operating system's cache. A write changes the
-// cache, from which the process reads, and is added to the pending writes. A sync makes
-// all earlier pending writes durable, which means that they are on the device. The boot
-// after a crash fills the cache from the device. Damage on the device is therefore
-// visible only after a crash, and a process that exits without a crash of its machine
-// finds everything that it had written.
+// disk models a machine's storage device together with the operating system's cache. A write
+// updates the cache, which serves all reads, and is added to the list of pending writes. A sync
+// makes all earlier pending writes durable by storing them on the device. After a crash, the cache
+// is reloaded from the device. Corruption on the device therefore becomes visible only after a
+// crash, and a process that merely exits and restarts sees everything that it wrote.
 //
-// A crash keeps some of the pending writes, by four rules:
+// Four rules determine which pending writes survive a crash:
 //
-//   - Creating, replacing, truncating and removing files goes through the file system's
-//     journal. A prefix of these operations survives, in their original order.
-//   - Appended bytes are written sector by sector, in any order. For each sector, a
-//     prefix of the appends survives.
-//   - If the creation, replacement or removal of a file is lost, so is everything that
-//     was appended afterwards, because no name refers to it.
-//   - Lost bytes before surviving ones read as before the write, or as zeros if they
-//     were beyond the end of the file. In particular, bytes reappear if a truncation is
-//     lost.
+//   - Creating, replacing, truncating and removing files are journalled operations. A prefix of
+//     these operations survives, in their original order.
+//   - Appended data is written one sector at a time, in any order. Within each sector, a prefix of
+//     the appends survives.
+//   - If the creation, replacement or removal of a file is lost, all data appended to that file
+//     afterwards is lost too, because no directory entry refers to it.
+//   - If bytes are lost but later bytes survive, the lost range keeps its previous contents, or
+//     reads as zeros if it was beyond the end of the file. In particular, old data reappears if a
+//     truncation is lost.
 type disk struct {
 	machine    *machine
 	sectorSize int
-	random     stream // durations of syncs
+	random     stream // source of random sync durations
 	files      map[string]*file
-	recent     *file // the file of the last access, which is usually the next one too
+	recent     *file // caches the most recently accessed file
 	pending    []write
-	lied       bool // some of them were reported as synced
+	lied       bool // some pending writes were falsely reported as synced
 	syncs      []pendingSync
 	last       node.Sync
-	idleAt     int64  // when the device has completed all syncs requested so far
-	generation uint64 // of the events that end syncs; earlier ones are ignored
-	cold       bool   // the cache is empty after a crash
-	damaged    bool   // by a current or earlier fault
+	idleAt     int64  // time at which the device will have completed all requested syncs
+	generation uint64 // generation of valid syncDone events; older events are ignored
+	cold       bool   // the cache must be reloaded because the machine crashed
+	damaged    bool   // a current or past fault has corrupted or lost data
 
-	reads, writes uint64    // number so far, from which their errors are drawn
-	reported      node.Sync // the last one that the process knows to have succeeded
+	reads, writes uint64    // operation counts, which seed the random I/O errors
+	reported      node.Sync // last sync whose success was reported to the process
 }
 
-// write is a change that is not yet durable.
+// write is a file operation that is not yet durable.
 type write struct {
 	kind    writeKind
 	file    *file
-	offset  int       // of appended bytes; for a truncation, the new size
-	data    []byte    // never changes, because contents are cut but not overwritten
-	after   node.Sync // for an append: the last successful sync that the process knew of
-	content content   // of the file after the write
+	offset  int       // offset of the appended data, or the new size for a truncation
+	data    []byte    // immutable, because cached contents are never overwritten in place
+	after   node.Sync // for appends, the last successful sync reported to the process beforehand
+	content content   // the file's content after the write
 }
 
 type writeKind uint8
@@ -91,13 +89,14 @@ const (
 	removed
 )
 
-// pendingSync is a sync in progress. It covers the oldest pending writes.
+// pendingSync is a sync that has not completed yet. It covers a prefix of the disk's pending
+// writes.
 type pendingSync struct {
 	number node.Sync
 	covers int
 
-	begins   int64         // when the device has completed the earlier ones
-	baseline time.Duration // how long it takes without faults
+	begins   int64         // start time, once the device has completed all earlier syncs
+	baseline time.Duration // duration in the absence of faults
 	slowedBy []slowSync
 }
 
@@ -114,10 +113,11 @@ func newDisk(m *machine) disk {
 	return d
 }
 
-// names returns the names of all files that have ever existed, sorted.
+// names returns the sorted names of all files that have ever existed on the disk.
 func (d *disk) names() []string { return slices.Sorted(maps.Keys(d.files)) }
 
-// file returns the file with the given name, which need not exist on the disk.
+// file returns the record for the named file, creating the record if necessary. The file itself may
+// not exist.
 func (d *disk) file(name string) *file {
 	if d.recent != nil && d.recent.name == name {
 		return d.recent
@@ -169,7 +169,7 @@ func (d *disk) Append(name string, data []byte) error {
 		f.content = content{}
 		d.pending = append(d.pending, write{kind: created, file: f})
 	}
-	// The write is created in its place, because copying it would take longer than everything else here.
+	// Construct the write in place, because copying the struct would dominate the cost of Append.
 	d.pending = append(d.pending, write{})
 	p := &d.pending[len(d.pending)-1]
 	p.kind = appended
@@ -207,7 +207,7 @@ func (d *disk) Truncate(name string, size int) error {
 	case size >= f.content.size:
 		return outcome.err
 	}
-	f.content = f.content.cut(size) // later appends don't overwrite pending data
+	f.content = f.content.cut(size) // cut clips the capacity, so later appends can't overwrite pending data
 	d.pending = append(d.pending, write{kind: truncated, file: f, offset: size})
 	return outcome.err
 }
@@ -249,23 +249,23 @@ func (d *disk) Sync() node.Sync {
 	return d.last
 }
 
-// scheduleSync schedules the end of the device's last sync.
+// scheduleSync schedules the completion of a sync, which becomes the last one in the device's
+// queue.
 func (d *disk) scheduleSync(sync *pendingSync) {
 	d.idleAt = max(sync.begins+d.syncTime(sync), d.machine.world.now)
 	d.machine.schedule(d.idleAt, syncDone).number = d.generation
 }
 
-// finish completes the oldest sync in progress. It makes the covered writes durable
-// unless a fault prevents this. Syncs complete in the order in which they were started.
-// If several complete at the same instant, their events may be shuffled, so the event
-// doesn't say which sync it is.
+// finish completes the oldest pending sync and, unless a fault prevents it, makes the writes that
+// it covers durable. Syncs always complete in the order in which they were started. A syncDone
+// event does not identify its sync, because events that occur at the same instant may be shuffled.
 func (d *disk) finish() (node.Sync, error) {
 	done := d.syncs[0]
 	d.syncs = append(d.syncs[:0], d.syncs[1:]...)
 	fate := d.syncOutcomeOf(done)
 	switch fate {
-	case syncFails: // the covered writes stay pending
-	case syncLies: // here too
+	case syncFails: // the writes remain pending
+	case syncLies: // the writes remain pending, although the sync reports success
 		d.lied = d.lied || done.covers > 0
 	default:
 		d.lied = false
@@ -289,7 +289,8 @@ func (d *disk) finish() (node.Sync, error) {
 	return done.number, nil
 }
 
-// removePending removes the oldest pending writes, usually all.
+// removePending removes the given number of writes from the front of the pending list. In the
+// common case, this empties the list.
 func (d *disk) removePending(writes int) {
 	rest := copy(d.pending, d.pending[writes:])
 	clear(d.pending[rest:])

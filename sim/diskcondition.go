@@ -4,34 +4,33 @@ import (
 	"quorumlab/node"
 )
 
-// diskCondition is the current condition of a machine's disk, according to the active
-// faults.
+// diskCondition is the combined effect of all active faults on a machine's disk.
 type diskCondition struct {
-	syncTime         []slowSync // for each fault that slows syncs down
+	syncTime         []slowSync // one entry for each active SlowDisk fault
 	full             bool
 	readError        float64
 	writeError       float64
-	syncError        float64 // the covered writes stay pending
-	syncForgets      bool    // fails, and treats the covered writes as written
+	syncError        float64 // probability that a sync fails and leaves its writes pending
+	syncForgets      bool    // syncs fail, and their writes are discarded
 	syncLies         bool
 	lostWrite        float64
 	misdirected      float64
-	lostWriteLater   float64 // of settled data
+	lostWriteLater   float64 // like lostWrite, but applied only once the data has settled
 	misdirectedLater float64
-	stale            []string // files that keep their old version when they are replaced
-	wiped            bool     // emptied when the fault ends
+	stale            []string // files that keep their old contents when they are replaced
+	wiped            bool     // the disk will be erased when the fault ends
 }
 
 // slowSync is the effect of one fault on the duration of a sync.
 type slowSync struct {
 	extra  Distribution
 	factor float64
-	seed   uint64 // for the random numbers of the fault
+	seed   uint64 // seeds the fault's random delays
 }
 
-// Purposes of random numbers for disk faults, in addition to those in stream.go. Each
-// number is drawn by the index of the operation that it decides, so no number depends
-// on whether another was drawn.
+// Stream purposes for disk faults, in addition to those in stream.go. Each random decision is
+// derived from the index of the disk operation, so it doesn't depend on how many other random
+// numbers were generated.
 const (
 	purposeReadError = iota + 100
 	purposeWriteError
@@ -41,7 +40,7 @@ const (
 	purposeMisdirectedWrite
 )
 
-// draw returns the random numbers for one purpose and one operation.
+// draw returns the random stream for the given purpose and disk operation.
 func (d *disk) draw(purpose, number, part uint64) stream {
 	return streamOf(d.machine.world.config.Seed, purpose, uint64(d.machine.id), number, part)
 }
@@ -56,7 +55,7 @@ func (d *disk) syncTime(sync *pendingSync) int64 {
 	return int64(took)
 }
 
-// readError returns an error if the current read fails.
+// readError counts a read operation, and returns an error if a fault causes it to fail.
 func (d *disk) readError() error {
 	d.reads++
 	p := d.machine.condition.disk.readError
@@ -70,7 +69,7 @@ func (d *disk) readError() error {
 	return node.ErrIO
 }
 
-// effectOnSpace tells whether a write needs space.
+// effectOnSpace indicates whether a write needs free disk space.
 type effectOnSpace bool
 
 const (
@@ -82,12 +81,11 @@ const (
 type outcome struct {
 	err     error
 	nothing bool // the write has no effect
-	bytes   int  // otherwise: how many bytes of an append are written
+	bytes   int  // number of bytes that an append writes, unless nothing is set
 }
 
-// outcomeOf decides the result of a write of the given size. After a device error, the
-// write has no effect, or part of an append is written, or the whole write takes
-// effect.
+// outcomeOf determines the result of writing size bytes. A write that fails with an I/O error may
+// have no effect, may take full effect or, if it is an append, may be partially written.
 func (d *disk) outcomeOf(size int, space effectOnSpace) outcome {
 	if !d.machine.up {
 		return outcome{err: node.ErrIO, nothing: true}
@@ -107,18 +105,18 @@ func (d *disk) outcomeOf(size int, space effectOnSpace) outcome {
 	return outcome{bytes: size}
 }
 
-// syncOutcome is the result of a sync.
+// syncOutcome describes what a sync reports and what happens to its writes.
 type syncOutcome uint8
 
 const (
-	syncPersists syncOutcome = iota // success
-	syncFails                       // reports an error; the covered writes stay pending
-	syncForgets                     // reports an error; the covered writes count as written
-	syncLies                        // reports success; the covered writes stay pending
-	syncCorrupts                    // reports success; some sectors are lost or in the wrong place
+	syncPersists syncOutcome = iota // reports success, and the writes become durable
+	syncFails                       // reports an error, and the writes remain pending
+	syncForgets                     // reports an error, and the writes are discarded
+	syncLies                        // reports success, but the writes remain pending
+	syncCorrupts                    // reports success, but sectors may be lost or misdirected
 )
 
-// syncOutcomeOf decides the result of a sync that completes.
+// syncOutcomeOf determines the outcome of a completing sync under the active faults.
 func (d *disk) syncOutcomeOf(done pendingSync) syncOutcome {
 	c := &d.machine.condition.disk
 	stats := &d.machine.world.stats

@@ -1,21 +1,21 @@
 package sim
 
-// abandon ends the use of the disk by a process that exits without a crash of its
-// machine. The operating system keeps everything that was written.
+// abandon cancels the pending syncs of a process that exits while its machine stays up. All written
+// data remains in the operating system's cache.
 func (d *disk) abandon() {
 	d.syncs = d.syncs[:0]
 }
 
-// crash loses some of the pending writes, as the rules of disk allow, and returns the
-// number of lost bytes. The choice depends on the seed.
+// crash discards a random subset of the pending writes, following the rules documented on the disk
+// type, and returns the number of bytes lost.
 func (d *disk) crash(incarnation uint32) (lost int) {
 	s := streamOf(d.machine.world.config.Seed, purposeCrash, uint64(d.machine.id), uint64(incarnation))
-	keep := [...]float64{0, 0.5, 1}[s.below(3)] // keep nothing, some or everything
+	keep := [...]float64{0, 0.5, 1}[s.below(3)] // probability that each write survives
 	return d.lose(func() bool { return s.chance(keep) })
 }
 
-// lose crashes the disk. It calls survives for each pending write that can survive, and
-// empties the cache.
+// lose simulates a crash and invalidates the cache. It calls survives to decide whether to keep
+// each pending write that is eligible to survive, and returns the number of bytes lost.
 func (d *disk) lose(survives func() bool) (lost int) {
 	journal := true
 	stuck := make(map[sector]bool)
@@ -47,7 +47,8 @@ func (d *disk) lose(survives func() bool) (lost int) {
 	return lost
 }
 
-// mount fills the cache if it is empty after a crash. It returns how long this takes.
+// mount reloads the cache from the device if the machine has crashed, and returns the time that
+// this takes.
 func (d *disk) mount() (nanoseconds int64) {
 	if !d.cold {
 		return 0
@@ -67,7 +68,7 @@ func (d *disk) mount() (nanoseconds int64) {
 	return 0
 }
 
-// wipe empties the disk of a machine that is down.
+// wipe erases the disk. The machine must be down.
 func (d *disk) wipe() {
 	d.files, d.recent = make(map[string]*file), nil
 	d.pending, d.syncs = nil, nil

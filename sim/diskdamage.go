@@ -6,23 +6,23 @@ import (
 	"quorumlab/node"
 )
 
-// DiskDamaged reports whether a fault has damaged the data on a machine's disk or has
-// made the disk lose acknowledged data.
+// DiskDamaged reports whether a fault has corrupted a machine's disk or caused it to lose
+// acknowledged data.
 func (w *World) DiskDamaged(id node.ID) bool {
 	m := w.machine(id)
 	return m != nil && m.disk.damaged
 }
 
-// countCorruption counts one case of damage.
+// countCorruption marks the disk as corrupt and increments Stats.DiskDamage.
 func (d *disk) countCorruption() {
 	d.damaged = true
 	d.machine.world.stats.DiskDamage++
 }
 
-// persistWithFaults makes a write durable on a device that loses or misdirects sectors. The
-// journal, and with it the length of files, stays correct. A sector that was not
-// written in its place reads as before, or as zeros if it is new. The write is number
-// index among those that the sync covers.
+// persistWithFaults makes a write durable on a device that may lose or misdirect sectors. The
+// journal is not affected, so file lengths remain correct. A lost or misdirected sector keeps its
+// previous contents, or reads as zeros if it is new. The index argument is the write's position
+// among those that the sync covers.
 func (d *disk) persistWithFaults(p write, sync node.Sync, index int) {
 	f := p.file
 	switch {
@@ -74,7 +74,7 @@ func (d *disk) persistWithFaults(p write, sync node.Sync, index int) {
 	}
 }
 
-// image returns the intended content of a sector after a piece of it was written.
+// image returns the contents that a sector should have after piece is written to it.
 func (d *disk) image(piece write, at sector) []byte {
 	image := make([]byte, d.sectorSize)
 	start := at.number * d.sectorSize
@@ -83,8 +83,8 @@ func (d *disk) image(piece write, at sector) []byte {
 	return image
 }
 
-// misdirect writes a sector to the place of another one, chosen from all sectors on the
-// device. If there is no other sector, the data is lost.
+// misdirect writes a sector's data over another sector, chosen at random from the whole device. If
+// there is no other sector, the data is lost.
 func (d *disk) misdirect(piece write, from sector, s *stream) {
 	var others []sector
 	for _, name := range d.names() {
@@ -100,11 +100,11 @@ func (d *disk) misdirect(piece write, from sector, s *stream) {
 	}
 	to := others[s.below(len(others))]
 	to.file.own()
-	copy(to.file.durable[to.number*d.sectorSize:], d.image(piece, from)) // only as far as that file extends
+	copy(to.file.durable[to.number*d.sectorSize:], d.image(piece, from)) // copy stops at the end of the destination file
 }
 
-// rot flips a random bit on the device: in one file or, without a name, in any file. If
-// settled is true, it flips only settled bits.
+// rot flips a random durable bit in the named file, or in any file if name is empty. If settled is
+// true, the bit is chosen from settled data only.
 func (d *disk) rot(name string, settled bool, s *stream) {
 	var files []*file
 	size := 0
@@ -131,7 +131,8 @@ func (d *disk) rot(name string, settled bool, s *stream) {
 	d.countCorruption()
 }
 
-// extent returns the range of the file's durable bytes, or of its settled bytes.
+// extent returns the byte range of the file's durable data or, if settled is true, of its settled
+// data.
 func (f *file) extent(settled bool) (first, end int) {
 	if settled {
 		return f.settling.first, f.settling.end

@@ -2,11 +2,11 @@ package sim
 
 import "fmt"
 
-// DiskErrors makes disk operations fail with node.ErrIO, each with its own probability.
-// A failed write has no effect, or writes part of an append, or takes full effect.
-// After a failed sync, the data that it covers stays pending, so a later sync may make
-// it durable; for the other kind of failure, see FailedSync. Data that is acknowledged
-// only after a successful sync is never lost.
+// DiskErrors makes disk reads, writes and syncs fail with node.ErrIO, with a separate probability
+// for each kind of operation. A failed write may have no effect, may take full effect or, if it is
+// an append, may be partially written. After a failed sync, the data remains pending, so a later
+// sync can still make it durable; see [FailedSync] for a sync failure that discards the data.
+// DiskErrors never loses data that is acknowledged only after a successful sync.
 type DiskErrors struct {
 	Span
 	Target Target  `json:"target"`

@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// Distribution is a probability distribution of durations, such as network latency, the
-// duration of a sync or the cost of a message. The zero value is always zero. Samples
-// are between zero and one year. Distributions can be compared with ==.
+// Distribution is a probability distribution over durations, used for network latency, sync times
+// and CPU costs. Samples range from zero to one year, and the zero value always yields zero.
+// Distributions can be compared with ==.
 type Distribution struct {
 	body  form
-	tail  form    // of a mixture: the other distribution
-	share float64 // of a mixture: the fraction of samples from tail, between 0 and 1
+	tail  form    // second component of a mixture
+	share float64 // probability of sampling from tail; zero unless this is a mixture
 }
 
-// form is a distribution that is not a mixture.
+// form is a simple distribution, as opposed to a mixture.
 type form struct {
 	shape shape
-	a, b  float64 // nanoseconds or plain numbers, see the constructors
+	a, b  float64 // parameters, in the order of the constructor's arguments; durations are in nanoseconds
 }
 
 type shape uint8
@@ -36,40 +36,41 @@ func simple(shape shape, a, b float64) Distribution {
 	return Distribution{body: form{shape, a, b}}
 }
 
-// Constant always returns d.
+// Constant returns a distribution that always yields d.
 func Constant(d time.Duration) Distribution { return simple(constant, float64(d), 0) }
 
-// Uniform returns durations between low and high, all equally likely.
+// Uniform returns a uniform distribution between low and high.
 func Uniform(low, high time.Duration) Distribution {
 	return simple(uniform, float64(low), float64(high))
 }
 
-// Normal returns normally distributed durations. Negative ones become zero.
+// Normal returns a normal distribution with the given mean and standard deviation. Negative samples
+// are clamped to zero.
 func Normal(mean, deviation time.Duration) Distribution {
 	return simple(normal, float64(mean), float64(deviation))
 }
 
-// LogNormal returns durations whose logarithm is normally distributed. Half of them are
-// below the median, and sigma is the standard deviation of the logarithm. Measured
-// round trips within a data centre usually look like this.
+// LogNormal returns a log-normal distribution with the given median. Sigma is the standard
+// deviation of the logarithm. This distribution is usually a good model of round-trip times within
+// a data centre.
 func LogNormal(median time.Duration, sigma float64) Distribution {
 	return simple(logNormal, float64(median), sigma)
 }
 
-// Exponential returns exponentially distributed durations.
+// Exponential returns an exponential distribution with the given mean.
 func Exponential(mean time.Duration) Distribution {
 	return simple(exponential, float64(mean), 0)
 }
 
-// Pareto returns durations of at least minimum. Their tail falls off with the power
-// alpha: the smaller alpha, the heavier the tail. With alpha ≤ 1 there is no mean.
+// Pareto returns a Pareto distribution with the given minimum and shape parameter alpha. A smaller
+// alpha produces a heavier tail, and the mean is infinite if alpha ≤ 1.
 func Pareto(minimum time.Duration, alpha float64) Distribution {
 	return simple(pareto, float64(minimum), alpha)
 }
 
-// Mixture returns samples of tail with probability share, and of body otherwise. It can
-// model, for example, that one message in a thousand takes a hundred times as long. It
-// panics if body or tail is itself a mixture.
+// Mixture returns a distribution that samples from tail with probability share, and from body
+// otherwise. For example, it can model a network in which one message in a thousand is a hundred
+// times slower than the rest. Mixture panics if body or tail is itself a mixture.
 func Mixture(body Distribution, share float64, tail Distribution) Distribution {
 	if body.share != 0 || tail.share != 0 {
 		panic("sim: a mixture of a mixture")
@@ -80,14 +81,14 @@ func Mixture(body Distribution, share float64, tail Distribution) Distribution {
 	return Distribution{body: body.body, tail: tail.body, share: share}
 }
 
-// isZero reports whether this is the zero value, whose samples are all zero.
+// isZero reports whether d is the zero Distribution, which always yields zero.
 func (d *Distribution) isZero() bool { return d.body == (form{}) && d.share == 0 }
 
-// sample draws one duration. A mixture first draws from its body and then decides
-// whether to replace the result with a sample of the tail. If each sample has its own
-// stream, adding a tail therefore doesn't change the other samples.
+// sample returns a random duration. A mixture first samples its body, and then decides whether to
+// replace the result with a sample from its tail. As long as each sample uses a separate stream,
+// adding a tail therefore leaves the other samples unchanged.
 func (d *Distribution) sample(s *stream) time.Duration {
-	if d.body.shape == uniform && d.share == 0 { // the usual latency, without two calls
+	if d.body.shape == uniform && d.share == 0 { // fast path for the most common latency distribution
 		return bounded(d.body.a + float64((d.body.b-d.body.a)*s.float()))
 	}
 	sample := d.body.sample(s)
@@ -97,10 +98,10 @@ func (d *Distribution) sample(s *stream) time.Duration {
 	return sample
 }
 
-// sample uses two random numbers for normal and log-normal distributions, none for
-// constants, and otherwise one. The float64 conversions prevent compilers for some
-// processors from fusing a product with the following addition, which would be rounded
-// differently.
+// sample returns a random duration. It consumes two random numbers for normal and log-normal
+// distributions, none for constants, and one otherwise. The float64 conversions prevent the
+// compiler from emitting fused multiply-add instructions, which would round differently on some
+// processors.
 func (f *form) sample(s *stream) time.Duration {
 	switch f.shape {
 	case constant:
@@ -118,8 +119,9 @@ func (f *form) sample(s *stream) time.Duration {
 	}
 }
 
-// Typical returns the median and the 99th percentile, for choosing timeouts. For a mixture they
-// are estimates: those of the part that decides them.
+// Typical returns the distribution's median and 99th percentile, which are useful for choosing
+// timeouts. For a mixture, each value is estimated from the component that dominates at that
+// percentile.
 func (d Distribution) Typical() (median, p99 time.Duration) {
 	median, p99 = d.body.typical()
 	tailMedian, tailP99 := d.tail.typical()
@@ -150,8 +152,8 @@ func (f form) typical() (median, p99 time.Duration) {
 	}
 }
 
-// bounded converts nanoseconds to a duration of at most one year. Samples from a heavy
-// tail, and sums of large samples, would otherwise overflow.
+// bounded converts nanoseconds to a duration, capped at one year. Without the cap, samples from a
+// heavy tail or sums of large samples could overflow.
 func bounded(nanoseconds float64) time.Duration {
 	const year = 365 * 24 * float64(time.Hour)
 	if nanoseconds < year {
@@ -160,7 +162,7 @@ func bounded(nanoseconds float64) time.Duration {
 	return time.Duration(year)
 }
 
-// normal draws a number from the standard normal distribution (Box & Muller, 1958).
+// normal returns a sample from the standard normal distribution (Box & Muller, 1958).
 func (s *stream) normal() float64 {
 	radius := math.Sqrt(-2 * log(1-s.float()))
 	return radius * cos(2*math.Pi*s.float())

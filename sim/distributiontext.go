@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// String writes the distribution in the form that UnmarshalText reads.
+// String formats the distribution in the syntax accepted by UnmarshalText, such as
+// "uniform(1ms,3ms)".
 func (d Distribution) String() string {
 	if d.share == 0 {
 		return d.body.String()
@@ -34,8 +35,8 @@ func (f form) String() string {
 	}
 }
 
-// toDuration converts nanoseconds to a duration. The longest duration can't be represented
-// exactly as a float64.
+// toDuration converts nanoseconds to a duration. It saturates at the maximum duration, which a
+// float64 cannot represent exactly.
 func toDuration(nanoseconds float64) time.Duration {
 	if nanoseconds >= math.MaxInt64 {
 		return math.MaxInt64
@@ -46,8 +47,8 @@ func toDuration(nanoseconds float64) time.Duration {
 // MarshalText implements encoding.TextMarshaler. It returns the same text as String.
 func (d Distribution) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
-// UnmarshalText implements encoding.TextUnmarshaler. It reads the text that String
-// writes. A plain duration is a constant.
+// UnmarshalText implements encoding.TextUnmarshaler. It accepts the format produced by String, or a
+// plain duration, which it treats as a constant distribution.
 func (d *Distribution) UnmarshalText(text []byte) error {
 	parsed, err := parseDistribution(string(text))
 	if err != nil {
@@ -60,7 +61,7 @@ func (d *Distribution) UnmarshalText(text []byte) error {
 	return d.Validate()
 }
 
-// maxDuration returns the longest of the parameters that are durations.
+// maxDuration returns the largest of the distribution's duration parameters, in nanoseconds.
 func (f form) maxDuration() float64 {
 	if f.shape == uniform || f.shape == normal {
 		return max(f.a, f.b)
@@ -93,7 +94,7 @@ func parseDistribution(text string) (Distribution, error) {
 	return Mixture(body, share, tail), nil
 }
 
-// splitTopLevel splits a text at commas that are not inside parentheses.
+// splitTopLevel splits text at each comma that is not inside parentheses.
 func splitTopLevel(text string) (parts []string) {
 	depth, start := 0, 0
 	for i, c := range text {
@@ -110,8 +111,8 @@ func splitTopLevel(text string) (parts []string) {
 	return append(parts, text[start:])
 }
 
-// parameters returns the types of a form's parameters: d for a duration, x for a
-// number.
+// parameters returns the parameter types of the named distribution, using "d" for a duration and
+// "x" for a number. It returns "" if the name is unknown.
 func parameters(name string) string {
 	switch name {
 	case "constant", "exponential":
@@ -124,7 +125,7 @@ func parameters(name string) string {
 	return ""
 }
 
-// parseSimple reads a distribution that is not a mixture.
+// parseSimple parses any distribution other than a mixture.
 func parseSimple(text string) (Distribution, error) {
 	if constant, err := time.ParseDuration(text); err == nil {
 		return Constant(constant), nil

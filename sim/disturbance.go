@@ -2,11 +2,13 @@ package sim
 
 import "fmt"
 
-// Disturbance makes the network worse: messages are lost, duplicated, reordered and
-// damaged with the given probabilities, in addition to those of the network itself.
+// Disturbance makes the network unreliable by losing, duplicating, reordering and corrupting
+// messages with the given probabilities. These apply in addition to the probabilities configured in
+// [Network].
 type Disturbance struct {
 	Span
-	// Target selects all links from or to its machines. Empty means every link.
+	// Target selects the machines whose incoming and outgoing links are affected. If empty, every
+	// link is affected.
 	Target      Target  `json:"target,omitempty"`
 	Loss        float64 `json:"loss,omitempty"`
 	Duplication float64 `json:"duplication,omitempty"`

@@ -8,32 +8,33 @@ import (
 	"quorumlab/node"
 )
 
-// Downfall hits each new leader while it lasts: some time after its election, for some
-// time. The leader therefore fails before it has finished what it started. A fault at a
-// fixed time rarely hits a new leader.
+// Downfall crashes, pauses or isolates each newly elected leader, a given time after its election.
+// This interrupts the leader before it has finished the work that it started, which a fault
+// scheduled at a fixed time rarely does.
 type Downfall struct {
 	Span
-	// By is what happens to a leader: ByCrash, ByPause or ByIsolation.
+	// By specifies how the leader fails: ByCrash, ByPause or ByIsolation.
 	By Blow `json:"by"`
-	// After is the time from the election to the failure.
+	// After is the delay between the leader's election and its failure.
 	After Distribution `json:"after"`
-	// Length is the duration of the failure, which ends with the fault at the latest.
+	// Length is how long each leader's failure lasts. The leader recovers earlier if the fault ends
+	// first.
 	Length Distribution `json:"length"`
-	// Direction is the direction in which an isolated leader's links are cut; empty
-	// means both.
+	// Direction specifies which of an isolated leader's links are blocked. If empty, both
+	// directions are blocked.
 	Direction Direction `json:"direction,omitempty"`
 	// Spared is the number of other servers, chosen at random, that an isolated leader
 	// can still reach.
 	Spared int `json:"spared,omitempty"`
 }
 
-// Blow is what a Downfall does to a leader.
+// Blow specifies how a [Downfall] makes a leader fail.
 type Blow string
 
 const (
 	ByCrash     Blow = "crash"
 	ByPause     Blow = "pause"
-	ByIsolation Blow = "isolation" // from other servers; clients still reach it
+	ByIsolation Blow = "isolation" // partitions the leader from other servers, but not from clients
 )
 
 // Kind implements Fault.
@@ -91,7 +92,7 @@ func (f Downfall) begin(w *World, s *stream) effect {
 	d := &downfall{fault: f, world: w, tally: w.beginning, draws: *s, struck: make(map[*machine]machineSet)}
 	d.led = w.sparesTermZero
 	for _, m := range w.servers {
-		d.isNew(m) // existing leaders are not hit
+		d.isNew(m) // record the current term, so that existing leaders are not affected
 	}
 	w.downfalls = append(w.downfalls, d)
 	return effect{machine: d.onMachine, link: d.onLink, end: func() {
@@ -100,23 +101,24 @@ func (f Downfall) begin(w *World, s *stream) effect {
 	}}
 }
 
-// SpareLeadersOfTermZero makes each [Downfall] ignore a leader whose term is zero. Runs that were saved
-// before release 0.6 need this.
+// SpareLeadersOfTermZero makes [Downfall] faults ignore leaders whose term is zero. It is needed to
+// replay runs that were saved before release 0.6.
 func (w *World) SpareLeadersOfTermZero() { w.sparesTermZero = true }
 
-// downfall is an active Downfall.
+// downfall is the state of an active Downfall fault.
 type downfall struct {
 	fault  Downfall
 	world  *World
 	tally  *tally
 	draws  stream
-	term   uint64                  // the highest in which a server has led
-	led    bool                    // whether any has; the first term may be zero
-	struck map[*machine]machineSet // the failed leaders, and the servers that each can still reach
+	term   uint64                  // highest term that has had a leader
+	led    bool                    // whether there has been a leader; needed because term zero is valid
+	struck map[*machine]machineSet // maps each failed leader to the servers that it can still reach
 	over   bool
 }
 
-// isNew reports whether a machine leads in a higher term than all earlier leaders.
+// isNew reports whether m is the leader of a higher term than any previous leader, and if so
+// records that term.
 func (d *downfall) isNew(m *machine) bool {
 	leader, ok := m.handler.(node.Leader)
 	if !ok {
@@ -131,7 +133,7 @@ func (d *downfall) isNew(m *machine) bool {
 	return true
 }
 
-// check checks whether a machine has become leader in the call that just ended.
+// check schedules a failure for m if it became leader during the handler call that just returned.
 func (d *downfall) check(m *machine) {
 	if m.healed || !d.isNew(m) {
 		return

@@ -7,21 +7,22 @@ import (
 	"quorumlab/node"
 )
 
-// Driver runs programs outside the simulator on the machines of a world, such as existing
-// Go programs with goroutines and timers of their own.
+// Driver connects a world's machines to programs that run outside the simulator, such as existing
+// Go programs with their own goroutines and timers.
 type Driver interface {
-	// Advance is called before each event. Time passes for the programs up to the given
-	// moment, when the world's next event is due. If a program does something before
-	// that, Advance returns early and passes it to the world with World.At. The turn is the
-	// number of events so far; calls with the same turn continue each other. An error ends
-	// the run as a failure of the given machine.
+	// Advance is called before each event, and lets the programs run up to the virtual time until,
+	// when the world's next event is due. If a program acts before then, Advance schedules that
+	// action with World.At and returns early. The turn argument is the number of events handled so
+	// far, and a call with the same turn continues the previous call. If Advance returns an error,
+	// the run ends with a failure attributed to the returned machine.
 	Advance(turn uint64, until time.Duration) (node.ID, error)
 }
 
-// Drive sets the world's driver. The world still has the only queue of events.
+// Drive sets the world's driver. All events, including the driver's, still pass through the world's
+// event queue.
 func (w *World) Drive(d Driver) { w.driver = d }
 
-// advance lets the driver's programs run until the next event or the given limit.
+// advance runs the driver's programs until the next event or limit, whichever comes first.
 func (w *World) advance(limit int64) {
 	next := max(w.queue.nextTime(limit), w.now)
 	if id, err := w.driver.Advance(w.turn, time.Duration(next)); err != nil {
@@ -29,27 +30,27 @@ func (w *World) advance(limit int64) {
 	}
 }
 
-// Paused reports whether a fault pauses a machine.
+// Paused reports whether a machine is currently paused by a fault.
 func (w *World) Paused(id node.ID) bool {
 	m := w.machine(id)
 	return m != nil && m.condition.paused
 }
 
-// ClockDrift returns how many seconds the clock of a machine gains per second.
+// ClockDrift returns the drift of a machine's clock, in seconds gained per second.
 func (w *World) ClockDrift(id node.ID) float64 { return w.known(id).clock.rate.drift }
 
-// DiskState is what faults do to the disk of a machine at present.
+// DiskState describes the current effect of faults on a machine's disk.
 type DiskState struct {
 	Full                  bool
 	ReadError, WriteError float64 // probabilities
-	SyncsForget           bool    // syncs fail, and the data that they cover is never written
-	SyncsLie              bool    // syncs succeed without writing
-	Wiped                 bool    // the disk will be empty when the machine returns
+	SyncsForget           bool    // syncs fail, and their data is never written
+	SyncsLie              bool    // syncs report success without writing anything
+	Wiped                 bool    // the disk will be empty when the machine reboots
 
-	LostWrite, Misdirected float64 // probabilities for each sector
-	StaleFiles             string  // the files that keep their old version, each in a line
-	Rots                   int     // how often bit rot has struck so far
-	RotFile                string  // the file that it was last aimed at; empty is any
+	LostWrite, Misdirected float64 // per-sector probabilities
+	StaleFiles             string  // newline-separated names of the files that keep their old contents when replaced
+	Rots                   int     // number of BitRot faults that have targeted the disk so far
+	RotFile                string  // file named by the latest BitRot fault; empty for any file
 }
 
 // DiskState returns the state of a machine's disk.

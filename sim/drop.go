@@ -8,13 +8,14 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// Drop loses one message that is under way. It does nothing if there is no such message, or if the
-// message has reached its machine and waits there.
+// Drop discards a single in-flight message. It has no effect if there is no matching message, or if
+// the message is already waiting in the receiver's inbox.
 type Drop struct {
 	Instant
 	From Target `json:"from"`
 	To   Target `json:"to"`
-	// Nth counts the messages that were sent and not yet handled, oldest first. Zero means the first.
+	// Nth selects the message by its position among those that have been sent but not yet handled,
+	// where 1 is the oldest. If zero, it defaults to 1.
 	Nth int `json:"nth,omitempty"`
 }
 
@@ -53,7 +54,7 @@ func (f Drop) begin(w *World, s *stream) effect {
 	return effect{}
 }
 
-// intercept loses a message before it arrives.
+// intercept drops the message in the given slot, unless it has already arrived.
 func (w *World) intercept(slot uint32) {
 	if i := slices.IndexFunc(w.held, func(h heldMessage) bool { return h.slot == slot }); i >= 0 {
 		w.held = slices.Delete(w.held, i, i+1)
@@ -62,6 +63,6 @@ func (w *World) intercept(slot uint32) {
 	}
 	if e := &w.queue.slab[slot]; e.at > w.now {
 		w.drop(e, Filtered)
-		e.kind, e.message = script, func() {} // the queue can't remove events
+		e.kind, e.message = script, func() {} // the queue can't remove events, so turn this one into a no-op
 	}
 }

@@ -2,11 +2,12 @@ package sim
 
 import "fmt"
 
-// Echo delivers messages a second time, long after the first: as if they had been stuck
-// in a queue or had taken a much longer path. By then they are out of date.
+// Echo delivers a duplicate of a message long after the original, as if the copy had been stuck in
+// a queue or had taken a much longer route. By the time the duplicate arrives, it is stale.
 type Echo struct {
 	Span
-	// Target selects all links from or to its machines. Empty means every link.
+	// Target selects the machines whose incoming and outgoing links are affected. If empty, every
+	// link is affected.
 	Target Target `json:"target,omitempty"`
 	// Probability is the probability that a message is delivered twice.
 	Probability float64 `json:"probability"`
@@ -37,9 +38,9 @@ func (f Echo) begin(w *World, s *stream) effect {
 	return onLinksOf(targets, again.addTo)
 }
 
-// echoes sends the late copies of a message that the rules of its link demand.
+// echoes schedules any delayed duplicates of a message that the link's rules call for.
 func (w *World) echoes(l *link, slot uint32, draw stream, leaves int64, kind int) {
-	arrives := int64(-1) // without a rule's own delay; drawn once, because that asks all rules
+	arrives := int64(-1) // arrival time before the echo delay; computed once, because doing so consults every rule
 	for r := l.rules; r != nil; r = r.next {
 		late, again := r.echoes(draw)
 		if !again {

@@ -8,9 +8,8 @@ import (
 	"quorumlab/node"
 )
 
-// A machine is the node.Env of its handler. After Exit, the handler's current call
-// continues to its end, so each method with an effect checks whether the process is
-// still running.
+// A machine implements node.Env for its handler. The current handler call keeps running after it
+// calls Exit, so every method with a side effect first checks that the process is still up.
 
 func (m *machine) ID() node.ID { return m.id }
 
@@ -33,8 +32,8 @@ func (m *machine) Send(to node.ID, message node.Message) {
 	}
 }
 
-// sendLater sends a message when the CPU time of the current call is over. In strict mode, it hashes
-// the message first.
+// sendLater queues a message until the CPU time of the current handler call has elapsed, or sends
+// it immediately if the call costs nothing. In strict mode, it first hashes the message.
 func (m *machine) sendLater(l *link, message node.Message) {
 	seal := uint32(0)
 	if m.world.config.Strict {

@@ -2,29 +2,35 @@ package sim
 
 import "quorumlab/node"
 
-// event is something that will happen: a handler call or an action of the simulator.
-// The kind determines which fields are used.
+// event is a scheduled handler call or simulator action. Its kind determines which of the other
+// fields are used.
 type event struct {
-	at          int64  // virtual time
-	order       uint64 // among simultaneous events
-	kind        eventKind
-	timer       node.Timer   // expiry
-	duplicate   bool         // arrival
-	corrupt     bool         // arrival
-	incarnation uint32       // expiry: generation of the timer; arrival: the message's seal in strict mode; others: of the machine
-	machine     *machine     // the machine to which it happens; not for arrivals
-	link        *link        // arrival
-	number      uint64       // arrival: the message's number; syncDone, workDone: the generation; a finished sync: its number
-	message     node.Message // arrival; syncDone: the error, or nil; script: the function
+	at        int64  // virtual time
+	order     uint64 // breaks ties between simultaneous events
+	kind      eventKind
+	timer     node.Timer // expiry events only
+	duplicate bool       // arrival events only
+	corrupt   bool       // arrival events only
+	// incarnation is the timer's generation for an expiry, the message's strict-mode hash for an
+	// arrival, and the machine's incarnation otherwise.
+	incarnation uint32
+	machine     *machine // the affected machine; unused for arrivals
+	link        *link    // arrival events only
+	// number is the message ID for an arrival, and the generation for syncDone and workDone. Once a
+	// sync has completed, it is the sync's number.
+	number uint64
+	// message is the message for an arrival, the error (or nil) for syncDone, and the function for
+	// a script event.
+	message node.Message
 }
 
-// before reports whether an event happens before another one.
+// before reports whether e is ordered before other.
 func (e *event) before(other *event) bool {
 	return e.at < other.at || e.at == other.at && e.order < other.order
 }
 
-// schedule adds an event of the machine's current process. It returns the event in the queue, which is
-// faster than copying one into it.
+// schedule adds an event for the machine's current incarnation. It returns a pointer into the queue
+// for the caller to fill in, which is faster than copying a complete event.
 func (m *machine) schedule(at int64, kind eventKind) *event {
 	q := &m.world.queue
 	q.ensureFreeSlot()
@@ -42,7 +48,7 @@ const (
 	arrival  eventKind = iota // a message reaches its machine
 	expiry                    // a timer's pending event is due
 	syncDone                  // the disk has finished a sync
-	workDone                  // the CPU time of the last call is over
-	bootDone                  // the machine has read its disk and starts its handler
-	script                    // a function of the script runs
+	workDone                  // the CPU time of the last handler call has elapsed
+	bootDone                  // the machine has read its disk and can start its handler
+	script                    // a function passed to World.At is due
 )

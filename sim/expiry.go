@@ -6,12 +6,13 @@ import (
 	"quorumlab/node"
 )
 
-// Expiry makes a timer expire now, before its time. It does nothing if the timer is not set.
+// Expiry fires a machine's timer immediately, ahead of its deadline. It has no effect if the timer
+// is not set.
 type Expiry struct {
 	Instant
 	Target Target `json:"target"`
-	// Timer is the name that the protocol gives the timer, see node.TimerNamer, or its number.
-	// Empty means the one that would expire next.
+	// Timer is the timer's name, as reported by [node.TimerNamer], or its number. If empty, the
+	// timer with the earliest deadline fires.
 	Timer string `json:"timer,omitempty"`
 }
 
@@ -35,7 +36,8 @@ func (f Expiry) String() string {
 	return fmt.Sprintf("%s of %s expires early, %v", f.what(), f.Target, f.Instant)
 }
 
-// sendsRequest reports whether the fault makes a client send a request: its next timer is for that.
+// sendsRequest reports whether the fault makes a client send a request, which is what happens when
+// a client's next timer fires.
 func (f Expiry) sendsRequest() bool {
 	id, named := f.Target.machine()
 	return f.Timer == "" && named && id >= firstClient
@@ -62,7 +64,8 @@ func (f Expiry) begin(w *World, s *stream) effect {
 	return effect{}
 }
 
-// expireEarly makes the timer with a name expire now, or for an empty name the next one.
+// expireEarly fires the named timer now. If name is empty, it fires the timer with the earliest
+// deadline.
 func (m *machine) expireEarly(name string) {
 	next := -1
 	for i := range m.timers {
@@ -79,7 +82,7 @@ func (m *machine) expireEarly(name string) {
 	}
 }
 
-// isTimer reports whether a text is the name or the number of a timer.
+// isTimer reports whether text is the name or number of timer t.
 func (m *machine) isTimer(text string, t node.Timer) bool {
 	namer, ok := m.handler.(node.TimerNamer)
 	return text == fmt.Sprint(t) || ok && text == namer.TimerName(t)

@@ -2,15 +2,14 @@ package sim
 
 import "fmt"
 
-// FailedSync makes every sync that completes meanwhile fail with node.ErrIO, and treats
-// the data that it covers as written although it is not. Reads still return the data,
-// no later sync writes it, and a crash loses it. Many file systems behave like this
-// (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020).
+// FailedSync makes syncs fail with node.ErrIO and marks their data as written, even though it never
+// reached the disk. It applies to every sync that completes while the fault is active. Reads still
+// return the data, but no later sync writes it, and a crash loses it. Many file systems behave this
+// way (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020).
 //
-// Data that is acknowledged only after a successful sync is not lost, with one
-// exception: a process syncs again after a failed sync and assumes that the old data is
-// now durable. A process that reads its predecessor's data at startup, and doesn't
-// write it again, makes this assumption.
+// Data that is acknowledged only after a successful sync is safe, unless the process retries a
+// failed sync and assumes that the earlier data is now durable. A process makes this assumption
+// implicitly if it reads its predecessor's data at startup and does not rewrite it.
 type FailedSync struct {
 	Span
 	Target Target `json:"target"`

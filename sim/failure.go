@@ -9,12 +9,12 @@ import (
 	"quorumlab/node"
 )
 
-// Failure tells why a run ended early: an invariant was broken or a handler panicked.
+// Failure describes why a run ended early: either an invariant was violated or a handler panicked.
 type Failure struct {
 	At      time.Duration // virtual time
-	Machine node.ID       // where it was found
-	Err     error         // a *node.Violation if the invariant has a name
-	Stack   []byte        // of a panic
+	Machine node.ID       // machine on which the failure was detected
+	Err     error         // a *node.Violation if a named invariant was violated
+	Stack   []byte        // stack trace, if the failure was a panic
 }
 
 func (f *Failure) Error() string {
@@ -23,7 +23,8 @@ func (f *Failure) Error() string {
 
 func (f *Failure) Unwrap() error { return f.Err }
 
-// Invariant returns the name of the broken invariant, or "panic" for any other panic.
+// Invariant returns the name of the violated invariant, or "panic" if f.Err is not a
+// [node.Violation].
 func (f *Failure) Invariant() string {
 	if v, ok := errors.AsType[*node.Violation](f.Err); ok {
 		return v.Invariant
@@ -37,13 +38,13 @@ func (w *World) fail(m *machine, err error, stack []byte) {
 	}
 }
 
-// Panicked returns the first panic that ended only its process, or nil. See
-// [Config.PanicsExit].
+// Panicked returns the first panic that terminated a process without ending the run, or nil if
+// there was none. See [Config.PanicsExit].
 func (w *World) Panicked() *Failure { return w.panicked }
 
-// catch must be deferred around calls of handlers. It turns a panic of a handler, or of
-// the function that checks it, into a failure. Other panics, of a script or of the
-// simulator itself, continue.
+// catch converts a panic in a handler, or in the Watch function, into a failure. It must be
+// deferred by any code that calls handlers. Panics in the script or in the simulator itself are
+// propagated.
 func (w *World) catch() {
 	reason := recover()
 	if reason == nil {
@@ -53,7 +54,7 @@ func (w *World) catch() {
 	if m == nil {
 		panic(reason)
 	}
-	checking := w.watching // a panic of the check doesn't belong to the process
+	checking := w.watching // a panic in an invariant check is not attributed to the process
 	w.calling, w.watching = nil, false
 	err, ok := reason.(error)
 	if !ok {
@@ -64,7 +65,7 @@ func (w *World) catch() {
 		if w.panicked == nil {
 			w.panicked = &Failure{At: w.Now(), Machine: m.id, Err: err, Stack: debug.Stack()}
 		}
-		clear(m.outbox) // not yet sent
+		clear(m.outbox) // discard the messages that have not been sent yet
 		m.outbox = m.outbox[:0]
 		m.Exit(err)
 		w.finishExit(m)

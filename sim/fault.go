@@ -7,42 +7,43 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// Fault is one thing that goes wrong for a while. Faults are plain values: they can be
-// compared, printed, saved, edited and removed. Each fault has its own random numbers,
-// which depend on the seed and on the fault itself. Removing one fault doesn't change
-// the others.
+// Fault is a failure, such as a crash or a network partition, that is injected into a run at a
+// given time. Faults are plain values, so they can be compared, printed, saved, edited and removed.
+// Each fault has a separate random stream, derived from the seed and the fault's fields, so
+// removing one fault doesn't change the random choices of the others.
 type Fault interface {
-	// String describes the fault and its time in a sentence.
+	// String returns a one-line description of the fault, including when it occurs.
 	fmt.Stringer
-	// Kind is the name of this kind of fault in files, such as "crash" or "partition".
+	// Kind returns the name that identifies the fault's type in schedule files, such as "crash" or
+	// "partition".
 	Kind() string
-	// Label names the fault in a few words, for pictures.
+	// Label returns a short description of the fault for use in figures.
 	Label() string
-	// Window returns when the fault begins and ends. The end is zero if it never ends,
-	// and equal to the start if it is an instant.
+	// Window returns the times at which the fault begins and ends. The end is zero if the fault
+	// never ends, and equals the start if the fault is instantaneous.
 	Window() (start, end time.Duration)
 
-	// traits says what the fault does, see TraitsOf.
+	// traits describes the fault's effects. See TraitsOf.
 	traits() Traits
-	// validate reports the first invalid field.
+	// validate returns an error for the first invalid field.
 	validate() error
-	// begin resolves the fault's targets when it begins.
+	// begin is called when the fault begins. It resolves the fault's targets and returns the
+	// fault's effect.
 	begin(w *World, s *stream) effect
 }
 
-// effect is the effect of an active fault whose targets are resolved. It describes how
-// the fault changes the condition of a machine or a link; a nil function changes
-// nothing. The current condition is that of the configuration, changed by each active
-// fault in turn. Overlapping faults therefore don't need to know about each other.
+// effect describes how an active fault changes the conditions of machines and links. A nil function
+// changes nothing. The simulator computes each condition by starting from the configuration and
+// applying every active fault in turn, so overlapping faults need not be aware of each other.
 type effect struct {
 	machine func(m *machine, c *machineCondition)
 	link    func(from, to *machine, c *linkCondition)
-	metered bool // whether link changes the bandwidth
-	// end is called when the fault ends, before conditions change.
+	metered bool // whether the link function changes the bandwidth
+	// end, if not nil, is called when the fault ends, before conditions are recomputed.
 	end func()
 }
 
-// onMachines is the effect of a fault on a set of machines.
+// onMachines returns an effect that applies change to each of the given machines.
 func onMachines(machines machineSet, change func(c *machineCondition)) effect {
 	return effect{machine: func(m *machine, c *machineCondition) {
 		if machines.has(m) {
@@ -51,7 +52,7 @@ func onMachines(machines machineSet, change func(c *machineCondition)) effect {
 	}}
 }
 
-// onLinksOf is the effect of a fault on every link from or to a set of machines.
+// onLinksOf returns an effect that applies change to every link to or from the given machines.
 func onLinksOf(machines machineSet, change func(c *linkCondition)) effect {
 	return effect{link: func(from, to *machine, c *linkCondition) {
 		if machines.has(from) || machines.has(to) {
@@ -60,7 +61,7 @@ func onLinksOf(machines machineSet, change func(c *linkCondition)) effect {
 	}}
 }
 
-// Duration is a time.Duration that is written as text in files, such as "1.5s".
+// Duration is a time.Duration that is encoded as a string, such as "1.5s".
 type Duration time.Duration
 
 func (d Duration) String() string { return time.Duration(d).String() }
@@ -78,10 +79,10 @@ func (d *Duration) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Span is the time during which a fault is active. It is embedded in faults.
+// Span is the time interval during which a fault is active. Faults that have a duration embed it.
 type Span struct {
 	Start Duration `json:"start"`
-	End   Duration `json:"end,omitempty"` // zero: until the end of the run
+	End   Duration `json:"end,omitempty"` // if zero, the fault lasts until the end of the run
 }
 
 // Between returns the span from start to end.
@@ -109,7 +110,8 @@ func (s Span) String() string {
 	return s.Start.String() + " to " + s.End.String()
 }
 
-// Instant is the time of a fault without duration. It is embedded in faults.
+// Instant is the time at which an instantaneous fault occurs. Such faults embed it instead of a
+// [Span].
 type Instant struct {
 	At Duration `json:"at"`
 }
@@ -131,7 +133,7 @@ func (i Instant) validate() error {
 
 func (i Instant) String() string { return fmt.Sprintf("at %v", i.At) }
 
-// allValid returns the first error, if any.
+// allValid returns the first non-nil error, or nil if there is none.
 func allValid(fields ...error) error {
 	for _, err := range fields {
 		if err != nil {
@@ -141,7 +143,7 @@ func allValid(fields ...error) error {
 	return nil
 }
 
-// probability checks that a field is a probability.
+// probability returns an error for the named field unless p is between 0 and 1.
 func probability(field string, p float64) error {
 	if !(p >= 0 && p <= 1) {
 		return names.Errorf(field, "%v is not a probability between 0 and 1", p)
@@ -149,7 +151,7 @@ func probability(field string, p float64) error {
 	return nil
 }
 
-// notNegative checks that a field is zero or more.
+// notNegative returns an error for the named field if value is negative.
 func notNegative[T int | Duration](field string, value T) error {
 	if value < 0 {
 		return names.Errorf(field, "%v is negative", value)
@@ -157,8 +159,8 @@ func notNegative[T int | Duration](field string, value T) error {
 	return nil
 }
 
-// either returns the probability that at least one of two independent events happens.
+// either returns the probability that at least one of two independent events occurs.
 //
-// The conversion prevents the compiler from fusing the product with the subtraction,
-// which some processors round differently.
+// The conversion prevents the compiler from fusing the multiplication and subtraction, which would
+// round differently on some processors.
 func either(p, q float64) float64 { return p + q - float64(p*q) }

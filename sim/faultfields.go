@@ -11,19 +11,19 @@ import (
 	"quorumlab/internal/text/strictjson"
 )
 
-// faultField is a field of a kind of fault, as it appears in files.
+// faultField describes a field of a fault type as it appears in schedule files.
 type faultField struct {
 	name     string
 	optional bool
-	index    []int // of the struct's field
+	index    []int // index sequence for reflect.Value.FieldByIndex
 }
 
 func (f faultField) of(fault Fault) any {
 	return reflect.ValueOf(fault).FieldByIndex(f.index).Interface()
 }
 
-// knownFields has the fields of this package's faults. A run asks for them whenever a fault begins,
-// and finding them takes longer than the fault's effect.
+// knownFields caches the fields of this package's fault types. They are needed whenever a fault
+// begins, and looking them up by reflection costs more than applying the fault.
 var knownFields = func() map[reflect.Type][]faultField {
 	all := make(map[reflect.Type][]faultField)
 	for _, kind := range faultKinds() {
@@ -32,8 +32,8 @@ var knownFields = func() map[reflect.Type][]faultField {
 	return all
 }()
 
-// fieldsOf lists the fields of a kind of fault, including those of embedded structs. The caller
-// must not change the list.
+// fieldsOf returns the fields of a fault type, including those of embedded structs. The caller must
+// not modify the result.
 func fieldsOf(fault reflect.Type) []faultField {
 	if fields, known := knownFields[fault]; known {
 		return fields
@@ -59,9 +59,8 @@ func fieldNames(fields []faultField) (names []string) {
 	return names
 }
 
-// decodeFields sets the fields of a fault, which is passed as a pointer, from those in
-// a file. Unlike encoding/json, it requires exact names and every field that has no
-// default.
+// decodeFields decodes the members of a JSON object into fault, which must be a pointer. Unlike
+// encoding/json, it matches names exactly and returns an error if a required field is missing.
 func decodeFields(fields []strictjson.Member, fault any) error {
 	var missing []string
 	all := fieldsOf(reflect.TypeOf(fault).Elem())
@@ -86,7 +85,7 @@ func decodeFields(fields []strictjson.Member, fault any) error {
 	return nil
 }
 
-// decodeField sets the struct field with the member's name.
+// decodeField decodes a JSON object member into the struct field of the same name.
 func decodeField(m strictjson.Member, into any) error {
 	if m.Value.IsNull() {
 		return errors.New("null is not allowed here")

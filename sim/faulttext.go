@@ -12,8 +12,8 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// FaultText returns a fault as one word, for links: "crash,start=2s,end=4s,target=S1". It has the
-// names and values of schedule files.
+// FaultText encodes a fault as a string without spaces that is suitable for URLs, such as
+// "crash,start=2s,end=4s,target=S1". It uses the same field names and values as schedule files.
 func FaultText(f Fault) string {
 	text := f.Kind()
 	for _, field := range fieldsOf(reflect.TypeOf(f)) {
@@ -32,8 +32,9 @@ func fieldText(value reflect.Value) string {
 	return fmt.Sprint(value)
 }
 
-// escape replaces the bytes that have a meaning in the text of a fault, in a link or in a URL. A
-// distribution such as lognormal(2ms,0.5) keeps its comma.
+// escape percent-encodes the bytes that are special in a fault's text form, in a link to a run, or
+// in a URL. The parentheses and commas of a distribution such as lognormal(2ms,0.5) are left
+// unescaped.
 func escape(value string) string {
 	text := linkEscapes.Replace(url.QueryEscape(value))
 	if distributionText(value) {
@@ -43,18 +44,19 @@ func escape(value string) string {
 }
 
 var (
-	// linkEscapes turns the escapes of a query into those of a link, in which + joins targets and ~ joins runs.
+	// linkEscapes adapts the output of url.QueryEscape to the syntax of links to runs, in which "+"
+	// joins targets and "~" separates runs.
 	linkEscapes         = strings.NewReplacer("+", "%20", "~", "%7E", "%2B", "+", "%3A", ":", "%2A", "*", "%2F", "/", "%40", "@")
 	distributionEscapes = strings.NewReplacer("%28", "(", "%2C", ",", "%29", ")")
 )
 
-// distributionText reports whether a text is of the form name(parameters).
+// distributionText reports whether text has the form name(parameters).
 func distributionText(text string) bool {
 	open, end := strings.IndexByte(text, '('), strings.IndexByte(text, ')')
 	return open > 0 && open < end && end == len(text)-1 && open == strings.LastIndexByte(text, '(')
 }
 
-// cutField returns the text before the first comma outside parentheses, and the text after it.
+// cutField splits text around the first comma that is not inside parentheses.
 func cutField(text string) (field, rest string) {
 	depth := 0
 	for i := range len(text) {
@@ -72,7 +74,7 @@ func cutField(text string) (field, rest string) {
 	return text, ""
 }
 
-// ParseFault is the inverse of FaultText.
+// ParseFault parses and validates a fault in the format produced by [FaultText].
 func ParseFault(text string) (Fault, error) {
 	kind, rest, _ := strings.Cut(text, ",")
 	if kinds[kind] == nil {
@@ -109,7 +111,7 @@ func ParseFault(text string) (Fault, error) {
 	return f, nil
 }
 
-// exampleOf returns a value of a field's type, for an error message.
+// exampleOf returns an example value for a field, for use in error messages.
 func exampleOf(field reflect.Value) string {
 	switch field.Interface().(type) {
 	case Duration:
@@ -122,7 +124,7 @@ func exampleOf(field reflect.Value) string {
 	return "VALUE"
 }
 
-// setField sets a field of a fault to the value that a text stands for.
+// setField parses text and stores the result in a fault's field.
 func setField(field reflect.Value, text string) error {
 	switch to := field.Addr().Interface().(type) {
 	case *Duration:

@@ -2,17 +2,18 @@ package sim
 
 import "slices"
 
-// file is one file of a disk, both in the operating system's cache and on the device.
+// file holds both versions of a simulated file: the one in the operating system's cache and the one
+// on the device.
 type file struct {
 	name    string
 	content content
 	exists  bool
-	device  content // the durable bytes, if they are a prefix of what the process wrote
-	durable []byte  // the durable bytes otherwise, see own
+	device  content // the durable data, as long as it is a prefix of what the process wrote
+	durable []byte  // a private copy of the durable data once it has diverged; see own
 	owned   bool    // whether durable is used instead of device
-	onDisk  bool    // whether its name is durable
-	// orphaned means that the process's file is not the one that the device has under
-	// this name, because its creation, replacement or removal was lost.
+	onDisk  bool    // whether the file's directory entry is durable
+	// orphaned indicates that the file's creation, replacement or removal was lost, so its name on
+	// the device does not refer to the file that the process is writing.
 	orphaned bool
 	settling settling
 }
@@ -22,7 +23,7 @@ func (f *file) persist(p *write) {
 	if p.kind == appended {
 		switch {
 		case f.orphaned:
-		case !f.owned && p.offset == f.device.size: // the usual case
+		case !f.owned && p.offset == f.device.size: // common case: no copy is needed
 			f.device = p.content
 		default:
 			f.overwrite(p.offset, p.data)
@@ -41,18 +42,18 @@ func (f *file) persist(p *write) {
 		f.onDisk, f.orphaned = false, false
 		f.hold(content{})
 	}
-	f.settling = settling{first: f.length(), end: f.length()} // nothing has been appended since
+	f.settling = settling{first: f.length(), end: f.length()} // only data appended from now on can become settled
 }
 
-// hold makes the given content durable. It is what the process wrote.
+// hold sets the file's durable data to c, sharing memory with the cached content.
 func (f *file) hold(c content) {
 	f.device = c
 	f.durable = nil
 	f.owned = false
 }
 
-// own copies the durable bytes so that they can be changed. Most files never need this:
-// existing bytes don't change, so the process and the device share them.
+// own makes a private copy of the durable data so that it can be modified. Most files never need a
+// copy, because existing bytes don't change and can be shared between the cache and the device.
 func (f *file) own() {
 	if !f.owned {
 		f.durable = slices.Concat(f.device.cut(f.device.size).blocks...)
@@ -68,7 +69,7 @@ func (f *file) length() int {
 	return f.device.size
 }
 
-// bytes returns the durable bytes, which must not be changed.
+// bytes returns the durable data, which the caller must not modify.
 func (f *file) bytes() []byte {
 	if f.owned {
 		return f.durable
@@ -76,7 +77,7 @@ func (f *file) bytes() []byte {
 	return f.device.bytes()
 }
 
-// truncate cuts the durable bytes to the given size.
+// truncate shortens the durable data to at most size bytes.
 func (f *file) truncate(size int) {
 	if f.owned {
 		f.durable = f.durable[:min(size, len(f.durable))]
@@ -85,7 +86,7 @@ func (f *file) truncate(size int) {
 	f.device = f.device.cut(size)
 }
 
-// forget loses a write.
+// forget discards a pending write without making it durable.
 func (f *file) forget(p *write) {
 	f.own()
 	switch p.kind {
@@ -94,15 +95,15 @@ func (f *file) forget(p *write) {
 	}
 }
 
-// overwrite changes durable bytes. If offset is beyond the end, it fills the gap with
-// zeros.
+// overwrite writes data into the durable bytes at the given offset. If offset is beyond the end of
+// the file, the gap is filled with zeros.
 func (f *file) overwrite(offset int, data []byte) {
 	f.own()
 	f.extend(offset + len(data))
 	copy(f.durable[offset:], data)
 }
 
-// extend appends zeros until there are at least size durable bytes.
+// extend pads the durable data with zeros to at least size bytes.
 func (f *file) extend(size int) {
 	f.own()
 	if missing := size - len(f.durable); missing > 0 {

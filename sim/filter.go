@@ -7,20 +7,19 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// Filter drops or delays messages by their type or purpose: for example all votes, half of the
-// heartbeats or every snapshot.
+// Filter drops or delays messages by type or purpose, such as all votes, half of the heartbeats, or
+// every snapshot.
 type Filter struct {
 	Span
-	// Types are the names of message types without their package, as in the trace.
-	// Several are joined by "+": "RequestVote+AppendEntries". Names are case-sensitive.
-	// A name that no message has selects none, so check Stats.MessagesFiltered. Empty
-	// means every message.
+	// Types lists the selected message types, joined by "+", such as "RequestVote+AppendEntries".
+	// Names are case-sensitive and unqualified, as in the trace. An unknown name silently matches
+	// nothing, so check Stats.MessagesFiltered. If Types is empty, all messages are selected.
 	//
-	// A name can also be that of a node.Purpose: "replicate", or node.Replicate.String(). It
-	// stands for the types that the servers list for this purpose, see node.PurposeLister.
-	// Such a filter fits both Raft and Paxos.
+	// The list may also contain the name of a [node.Purpose], such as "replicate" or
+	// node.Replicate.String(). A purpose selects the types that the servers list for it through
+	// [node.PurposeLister], so the same filter works for both Raft and Paxos.
 	Types string `json:"types,omitempty"`
-	// From and To select links by sender and receiver. Empty means any machine.
+	// From and To select messages by sender and receiver. An empty target matches any machine.
 	From Target `json:"from,omitempty"`
 	To   Target `json:"to,omitempty"`
 	// Drop is the probability that a selected message is dropped.
@@ -57,7 +56,7 @@ func (f Filter) String() string {
 	return fmt.Sprintf("%s%s %s, %v", f.messages(), path, f.action(), f.Span)
 }
 
-// substream describes what happens to the messages.
+// action describes what the filter does to the selected messages.
 func (f Filter) action() string {
 	switch {
 	case f.Delay.isZero():
@@ -74,7 +73,7 @@ func (f Filter) validate() error {
 	return allValid(err, validTypes(f.Types))
 }
 
-// validTypes checks a list of message types.
+// validTypes checks the syntax of a list of message types joined by "+".
 func validTypes(types string) error {
 	for name := range strings.SplitSeq(types, "+") {
 		if types != "" && (name == "" || strings.ContainsAny(name, ".* ")) {
@@ -97,8 +96,8 @@ func (f Filter) begin(w *World, s *stream) effect {
 	}}
 }
 
-// resolveAny is resolve for an optional target: if it is empty, it selects every
-// machine, even one that is added later.
+// resolveAny is like resolve, but for an optional target. An empty target matches every machine,
+// including machines that are added later.
 func (w *World) resolveAny(t Target, s *stream) func(m *machine) bool {
 	if t == "" {
 		return func(*machine) bool { return true }

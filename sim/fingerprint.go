@@ -6,19 +6,20 @@ import (
 	"quorumlab/node"
 )
 
-// fingerprint is a rolling hash of a run's trace. If two runs have the same fingerprint
-// after every event, they are the same, except perhaps for the content of messages. The
-// hash is not cryptographic.
+// fingerprint is a non-cryptographic rolling hash of a run's trace. If two runs have the same
+// fingerprint after every event, they are identical, except possibly for the contents of their
+// messages.
 type fingerprint uint64
 
-// mix adds an event: its time, its subject and a number.
+// mix adds an event to the hash, given its time, its subject hash and an event-specific number.
 func (f *fingerprint) mix(at int64, subject, number uint64) {
 	h := uint64(*f) ^ uint64(at)*0x9e3779b97f4a7c15 ^ subject
 	h = bits.RotateLeft64(h, 29) ^ number
 	*f = fingerprint(h * 0x165667b19e3779f9)
 }
 
-// subject returns a hash of an event's kind and machines. Links keep those of their messages.
+// subject returns a hash of an event's kind and the machines involved. Each link caches this hash
+// for its send and delivery events.
 func subject(kind Kind, machine, peer node.ID) uint64 {
 	return (uint64(kind)<<56 | uint64(uint32(machine))<<28 ^ uint64(uint32(peer))) * 0xc2b2ae3d27d4eb4f
 }

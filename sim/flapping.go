@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Flapping is a partition that turns on and off. The links are cut during the first
-// half of each period and work during the second.
+// Flapping is a network partition that repeatedly appears and heals. The links are down during the
+// first half of each period and up during the second.
 type Flapping struct {
 	Partition
 	Period Duration `json:"period"`

@@ -2,9 +2,9 @@ package sim
 
 import "fmt"
 
-// FullDisk leaves no space on disks. Appending to a file and replacing one fail with
-// node.ErrNoSpace and change nothing, whatever the size. Truncating and removing files
-// works but frees no space. No data is lost.
+// FullDisk makes the targets' disks run out of space. Every attempt to append to or replace a file
+// fails with node.ErrNoSpace and has no effect, regardless of its size. Files can still be
+// truncated and removed, but doing so frees no space. No data is lost.
 type FullDisk struct {
 	Span
 	Target Target `json:"target"`

@@ -2,13 +2,15 @@ package sim
 
 import "math"
 
-// These functions give the same bits on every processor, and those that package math gives on amd64. On
-// other processors, package math may use another method, or its compiler fuses a product with an addition,
-// which is then rounded differently. The float64 conversions prevent that here.
+// The functions in this file return bit-identical results on every processor, matching those of
+// package math on amd64. On other processors, package math may use a different algorithm, or the
+// compiler may emit fused multiply-add instructions, which round differently. The explicit float64
+// conversions prevent such fusing here.
 
-// exp returns e to the power of x. It computes a Taylor series for x/16 and squares the result four times,
-// minus one each time to keep the precision (Shibata, "Efficient Evaluation Methods of Elementary Functions
-// Suitable for SIMD Computation", 2010).
+// exp returns e to the power of x. After range reduction, it evaluates a Taylor series for x/16 and
+// squares the result four times. The intermediate values are stored minus one to preserve precision
+// (Shibata, "Efficient Evaluation Methods of Elementary Functions Suitable for SIMD Computation",
+// 2010).
 func exp(x float64) float64 {
 	const (
 		high = 0.69314718055966295651160180568695068359375 // ln 2 = high + low
@@ -36,7 +38,7 @@ func exp(x float64) float64 {
 	return scale(math.FMA(x, x+2, 1), int(power))
 }
 
-// scale returns x times a power of two, for an x near one.
+// scale returns x × 2^power. The value of x must be close to 1.
 func scale(x float64, power int) float64 {
 	if power > 1023 {
 		return math.Ldexp(x, power)
@@ -44,8 +46,9 @@ func scale(x float64, power int) float64 {
 	return x * math.Float64frombits(uint64(power+1023)<<52)
 }
 
-// log returns the natural logarithm of a positive number: with x = 2^k (1+f) and s = f/(2+f), it is
-// k ln 2 + 2s + a polynomial in s² (FreeBSD's e_log.c).
+// log returns the natural logarithm of a positive number. With x = 2^k (1+f) and s = f/(2+f), the
+// result is k ln 2 + 2s plus a correction that is computed from a polynomial in s² (see FreeBSD's
+// e_log.c).
 func log(x float64) float64 {
 	const high, low = 6.93147180369123816490e-01, 1.90821492927058770002e-10 // ln 2 = high + low
 	fraction, exponent := math.Frexp(x)
@@ -64,13 +67,13 @@ func log(x float64) float64 {
 	return float64(k*high) - ((half - (float64(s*(half+rest)) + float64(k*low))) - f)
 }
 
-// cos returns the cosine of an angle between 0 and 2π. It uses polynomials between -π/4 and π/4 (Moshier's
-// Cephes library, sin.c).
+// cos returns the cosine of an angle between 0 and 2π. It reduces the angle to the range [-π/4,
+// π/4] and evaluates a polynomial approximation (see sin.c in Moshier's Cephes library).
 func cos(x float64) float64 {
 	octant := int(x * (4 / math.Pi))
 	octant += octant & 1
 	turns := float64(octant)
-	// π/4 in three parts, so that the products are exact.
+	// π/4 is split into three terms so that the products are exact.
 	x = x - float64(turns*7.85398125648498535156e-1) - float64(turns*3.77489470793079817668e-8) - float64(turns*2.69515142907905952645e-15)
 	x2 := float64(x * x)
 	var y float64
@@ -87,7 +90,8 @@ func cos(x float64) float64 {
 	return y
 }
 
-// horner returns the value of a polynomial of degree five. A loop would take longer than the arithmetic.
+// horner evaluates a polynomial of degree five using Horner's method. It is unrolled because the
+// loop overhead would exceed the cost of the arithmetic.
 func horner(x, c5, c4, c3, c2, c1, c0 float64) float64 {
 	sum := float64(c5*x) + c4
 	sum = float64(sum*x) + c3
@@ -96,8 +100,8 @@ func horner(x, c5, c4, c3, c2, c1, c0 float64) float64 {
 	return float64(sum*x) + c0
 }
 
-// reciprocalPower returns x to the power of -y, for an x between 0 and 1 and a positive y: whole powers by
-// repeated squaring, and the rest with exp and log.
+// reciprocalPower returns x to the power of -y, where x is between 0 and 1 and y is positive. It
+// uses repeated squaring for the integer part of y, and exp and log for the fractional part.
 func reciprocalPower(x, y float64) float64 {
 	whole, part := math.Modf(y)
 	if part > 0.5 {

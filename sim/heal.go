@@ -7,13 +7,13 @@ import (
 	"quorumlab/node"
 )
 
-// Heal repairs machines and the links between them permanently, as if all faults had
-// ended for them. Faults continue to affect other machines. It begins the second phase
-// of a run, in which a healed quorum must make progress whatever happens to the rest.
+// Heal permanently repairs the target machines and the links between them, and protects them from
+// later faults. Other machines remain subject to faults. Heal starts the second phase of a run, in
+// which a healed quorum must make progress regardless of what happens to the rest of the cluster.
 type Heal struct {
 	Instant
-	// Target selects the machines. Include Clients, or they can't reach the healed
-	// servers.
+	// Target selects the machines to heal. Include [Clients], because otherwise faults can still
+	// prevent the clients from reaching the healed servers.
 	Target Target `json:"target"`
 }
 

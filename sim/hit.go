@@ -7,33 +7,41 @@ import (
 	"quorumlab/node"
 )
 
-// Hit says what a fault has done.
+// Hit describes the effect that a fault had on a run.
 type Hit struct {
 	Fault Fault
-	// Machines are those that it has hit; for a fault of links, those of its first target. It is empty
-	// if the fault has had no effect.
+	// Machines lists the machines that the fault affected. For a network fault, these are the
+	// machines selected by its first target. The list is empty if the fault had no effect.
 	Machines []node.ID
-	// Crashes counts the running servers that it has stopped, and LeaderCrashes the leaders among them.
+	// Crashes is the number of times that the fault crashed a running server, and LeaderCrashes is
+	// how many of those crashes affected the leader.
 	Crashes, LeaderCrashes int
-	// Obstacle says why the fault can't have an effect, and what to change. It is empty if the fault had
-	// one, or missed by chance.
+	// Obstacle explains why the fault can never take effect, and suggests a fix. It is empty if the
+	// fault took effect, or failed to do so only by chance.
 	Obstacle string
-	// Miss says why a fault without an Obstacle has had no effect, and what to change.
+	// Miss explains why a fault without an Obstacle had no effect in this run, and suggests a fix.
+	// It is exported for Quorumlab's own packages.
 	Miss string
-	// Leader is the server that led when it began, or zero. MissedLeader means that there was none, although the
-	// fault is aimed at the leader. It has hit another server then.
+	// Leader is the server that was leader when the fault began, or zero if there was none.
+	// MissedLeader reports that the fault targeted the leader while there was none, and therefore
+	// selected a random server instead. MissedLeader is exported for Quorumlab's own packages.
 	Leader       node.ID
 	MissedLeader bool
-	// Unsuited means that the obstacle is in these servers, so the fault may suit another protocol.
+	// Unsuited reports that the Obstacle is specific to the protocol under test, so the fault may
+	// still work with another protocol.
 	Unsuited bool
-	// UnknownTypes are those of its types of messages that the servers neither list nor have sent.
+	// UnknownTypes lists the message types named by the fault that the servers have neither
+	// declared nor sent.
 	UnknownTypes []string
-	// DataLostAt is when a machine first ran without data that it had synced, because of this fault. It is zero if none has.
+	// DataLostAt is the first time at which a machine ran without data that it had synced, as a
+	// result of this fault. It is zero if that has not happened. It is exported for Quorumlab's own
+	// packages.
 	DataLostAt time.Duration
 }
 
-// Hits returns what each fault has done so far, in the order in which they began. The arguments name types
-// of messages that the servers may send, although they haven't yet.
+// Hits returns the effect that each fault has had so far, in the order in which the faults began.
+// The arguments name additional message types that the servers are able to send, even if they have
+// not sent them yet.
 func (w *World) Hits(types ...string) []Hit {
 	w.tallyRestarted()
 	all := make([]Hit, len(w.begun))
@@ -58,36 +66,38 @@ func (w *World) Hits(types ...string) []Hit {
 	return all
 }
 
-// aimsAtLeader reports whether a fault is about the server that leads when it begins.
+// aimsAtLeader reports whether a fault's effect depends on which server is leader when it begins.
 func aimsAtLeader(f Fault) bool {
 	roles := rolesOf(f)
 	return f.traits().AroundLeader || slices.Contains(roles, Leader) || slices.Contains(roles, LeaderMinority)
 }
 
-// tally records what a fault does. Nothing in a run depends on it.
+// tally records the effects of a fault for reporting. It never influences the run.
 //
-// A fault that changes conditions needs no code for this. One that acts at an instant or at events calls
-// hit or stop.
+// Faults that change machine or link conditions are tallied automatically. Instantaneous and
+// event-triggered faults must call hit or stop themselves.
 type tally struct {
-	targets    machineSet // of its first target, or nil
-	leader     node.ID    // when it began
-	noMachine  bool       // one of its targets selects none
-	shielded   bool       // all servers were healed before it began, and so were its targets
-	machines   []node.ID
-	down       []*machine // targets that have been down since it began
-	changes    bool       // it changes the condition of some machine or link
-	exposed    bool       // a message has used such a link, to a running machine
-	idleLinks  []idleLink
-	rule       *rule // with which it selects messages, or nil
-	symptoms   int   // their number when it began, and once it is over, how many it has seen
+	targets   machineSet // machines selected by the fault's first target, or nil
+	leader    node.ID    // leader when the fault began
+	noMachine bool       // one of the fault's targets selected no machines
+	shielded  bool       // all servers and all of the fault's targets were healed before it began
+	machines  []node.ID
+	down      []*machine // targets that were already down when the fault began
+	changes   bool       // the fault changes the condition of at least one machine or link
+	exposed   bool       // a message used an affected link while the receiver was running
+	idleLinks []idleLink
+	rule      *rule // rule with which the fault selects messages, or nil
+	// symptoms is the result of symptomsOf when the fault began. Once the fault has ended, it is
+	// the number of symptoms that occurred while the fault was active.
+	symptoms   int
 	over       bool
-	fileExists bool // the one that it names, when it began
+	fileExists bool // the file named by the fault existed when the fault began
 
 	began, ended           int64
 	crashes, leaderCrashes int
 }
 
-// aim records the machines of a target.
+// aim records the machines to which one of the fault's targets resolved.
 func (t *tally) aim(set machineSet) {
 	if t.targets == nil {
 		t.targets = set
@@ -95,14 +105,14 @@ func (t *tally) aim(set machineSet) {
 	t.noMachine = t.noMachine || !slices.Contains(set, true)
 }
 
-// hit records an effect on a machine.
+// hit records that the fault affected m.
 func (t *tally) hit(m *machine) {
 	if !slices.Contains(t.machines, m.id) {
 		t.machines = append(t.machines, m.id)
 	}
 }
 
-// stop records that a machine is about to crash.
+// stop records that the fault is about to crash m.
 func (t *tally) stop(m *machine) {
 	t.hit(m)
 	if m.up && !m.healed && m.isServer() {
@@ -117,7 +127,7 @@ func (m *machine) isServer() bool { return m.id < firstClient }
 
 func (m *machine) usesDisk() bool { return m.disk.reads+m.disk.writes > 0 || m.disk.last > 0 }
 
-// beginAndTally begins a fault, and records what it is about to change.
+// beginAndTally begins a fault and records which machines and links it is about to affect.
 func (w *World) beginAndTally(a *activeFault, s *stream) {
 	w.begun = append(w.begun, a)
 	a.began = w.now
@@ -154,7 +164,7 @@ func (w *World) tallyMachines(a *activeFault) {
 		case m.healed:
 		case w.scratch.down && (!m.condition.down || w.scratch.disk.wiped):
 			a.stop(m)
-		case m.condition.down && w.scratch.clock == steadyClock: // a clock runs on
+		case m.condition.down && w.scratch.clock == steadyClock: // clock faults also affect machines that are down
 			a.down = append(a.down, m)
 		default:
 			a.hit(m)
@@ -162,7 +172,8 @@ func (w *World) tallyMachines(a *activeFault) {
 	}
 }
 
-// tallyRestarted records the targets that were down when their fault began, and that would run without it now.
+// tallyRestarted handles targets that were already down when a fault began. It records them as
+// affected once nothing else is keeping them down.
 func (w *World) tallyRestarted() {
 	for _, a := range w.active {
 		for _, m := range a.down {
@@ -173,7 +184,7 @@ func (w *World) tallyRestarted() {
 	}
 }
 
-// isDownWithout reports whether something other than a fault keeps a machine down.
+// isDownWithout reports whether m would still be down if the fault a were not active.
 func (w *World) isDownWithout(a *activeFault, m *machine) bool {
 	return m.stopped || slices.ContainsFunc(w.active, func(other *activeFault) bool {
 		if other == a || other.effect.machine == nil {
@@ -185,7 +196,7 @@ func (w *World) isDownWithout(a *activeFault, m *machine) bool {
 	})
 }
 
-// endTally is called when a fault ends.
+// endTally finalises the tally of a fault that is ending.
 func (w *World) endTally(a *activeFault) {
 	now, _ := w.symptomsOf(a.fault)
 	a.symptoms = now - a.symptoms
@@ -194,7 +205,7 @@ func (w *World) endTally(a *activeFault) {
 	w.endIdleLinks(a)
 }
 
-// endOf returns when a fault has ended, or else the current time.
+// endOf returns the time at which a fault ended, or the current time if it is still active.
 func (w *World) endOf(a *activeFault) int64 {
 	if a.over {
 		return a.ended
@@ -202,11 +213,12 @@ func (w *World) endOf(a *activeFault) int64 {
 	return w.now
 }
 
-// runningTargets returns the machines that a fault has changed, without those that never ran with the change.
+// runningTargets returns the machines that a fault affected, excluding any that were down for as
+// long as the effect lasted.
 func (w *World) runningTargets(a *activeFault) []node.ID {
 	end := w.endOf(a)
 	switch a.fault.(type) {
-	case ClockJump, ClockDrift: // the clock stays wrong
+	case ClockJump, ClockDrift: // the clock error persists after the fault ends
 		end = w.now
 	default:
 		if t := a.fault.traits(); a.effect.machine == nil || t.Stops != "" || t.Triggered {
@@ -216,8 +228,9 @@ func (w *World) runningTargets(a *activeFault) []node.ID {
 	return slices.DeleteFunc(slices.Clone(a.machines), func(id node.ID) bool { return !runTogether(a.began, end, w.known(id)) })
 }
 
-// symptomsOf counts the events by which a fault shows, if changing a condition isn't enough. A full disk
-// does nothing until a write fails. Faults that overlap share their symptoms.
+// symptomsOf returns a running count of the events that show that a fault of this kind is taking
+// effect, and reports whether such evidence is required. For example, a full disk has no effect
+// until a write fails. The counts are global, so overlapping faults share them.
 func (w *World) symptomsOf(f Fault) (count int, needed bool) {
 	s := &w.stats
 	switch f := f.(type) {
@@ -231,11 +244,11 @@ func (w *World) symptomsOf(f Fault) (count int, needed bool) {
 	case BitRot:
 		return 0, false
 	}
-	// Programs have their own file system, which counts nothing here.
+	// Package programs simulates a separate file system, which does not update these counters.
 	return s.DiskErrors + s.DiskDamage, w.driver == nil && f.traits().Affects == PartDisk
 }
 
-// machinesHitBy returns the machines on which a fault has had an effect.
+// machinesHitBy returns the machines on which a fault has taken effect.
 func (w *World) machinesHitBy(a *activeFault) (hit []node.ID) {
 	symptoms, needed := w.symptomsOf(a.fault)
 	symptoms -= a.symptoms
@@ -245,7 +258,7 @@ func (w *World) machinesHitBy(a *activeFault) (hit []node.ID) {
 	if needed && symptoms == 0 || isNoOp(a.fault) {
 		return nil
 	}
-	if needed && a.fault.traits().Affects == PartDisk { // the symptoms may be those of other machines
+	if needed && a.fault.traits().Affects == PartDisk { // the disk errors may have occurred on other machines
 		return slices.DeleteFunc(w.runningTargets(a), func(id node.ID) bool { return !w.known(id).usesDisk() })
 	}
 	if !w.reachesRunningMachines(a) || a.rule != nil && !a.rule.applied {

@@ -2,15 +2,16 @@ package sim
 
 import "slices"
 
-// A fault of links has an effect only on a message that could otherwise have arrived.
+// A network fault counts as having taken effect only if it affected a message that could otherwise
+// have been delivered.
 
-// idleLink is a link that a fault has changed while one of its ends was down.
+// idleLink is a link that a fault affected while the machine at either end was down.
 type idleLink struct {
 	*link
-	lastArrival int64 // of the messages that the fault has delayed, or zero
+	lastArrival int64 // latest arrival time of the messages that the fault delayed, or zero
 }
 
-// anyLink reports whether a link between two machines passes a test.
+// anyLink reports whether test returns true for any link between two distinct machines.
 func (w *World) anyLink(test func(l *link) bool) bool {
 	for _, m := range w.machines {
 		for _, l := range m.links {
@@ -22,22 +23,24 @@ func (w *World) anyLink(test func(l *link) bool) bool {
 	return false
 }
 
-// changesLink reports whether a fault changes a link's condition. It leaves the change in w.scratchLink.
+// changesLink reports whether a fault changes the condition of link l. It leaves the resulting
+// condition in w.scratchLink.
 func (w *World) changesLink(a *activeFault, l *link) bool {
 	w.scratchLink = linkCondition{}
 	a.effect.link(l.from, l.to, &w.scratchLink)
 	return w.scratchLink != linkCondition{}
 }
 
-// expose is called for each active fault when a link computes its condition, which it does for a message. Only a limit
-// of the bandwidth makes links do that without one.
+// expose is called for each active fault when a link recomputes its condition, which normally means
+// that a message is using the link. Bandwidth faults are skipped, because they force every link to
+// recompute its condition even without a message.
 func (w *World) expose(a *activeFault, l *link) {
 	if _, isLimit := a.fault.(Bandwidth); !isLimit {
 		w.exposeOn(a, l)
 	}
 }
 
-// exposeOn records that a message uses a link, if the fault changes it.
+// exposeOn records that a message is using link l, provided that the fault affects that link.
 func (w *World) exposeOn(a *activeFault, l *link) {
 	switch {
 	case !a.changes || a.exposed || l.from == l.to || !w.changesLink(a, l):
@@ -48,7 +51,8 @@ func (w *World) exposeOn(a *activeFault, l *link) {
 	}
 }
 
-// exposeLimits is called when the bandwidth of a link delays or drops a message.
+// exposeLimits is called when a bandwidth limit delays or drops a message on l. It records that the
+// responsible Bandwidth faults took effect.
 func (w *World) exposeLimits(l *link) {
 	for _, a := range w.active {
 		if limit, ok := a.fault.(Bandwidth); ok && limit.BytesPerSecond == l.bandwidth {
@@ -57,7 +61,8 @@ func (w *World) exposeLimits(l *link) {
 	}
 }
 
-// exposeArrival is called when a link stops an arriving message. That counts even if its sender has crashed since.
+// exposeArrival is called when a link blocks a message on arrival. The responsible fault counts as
+// having taken effect even if the sender has crashed since sending the message.
 func (w *World) exposeArrival(l *link) {
 	if !l.from.inOutage() || l.to.inOutage() {
 		return
@@ -69,7 +74,8 @@ func (w *World) exposeArrival(l *link) {
 	}
 }
 
-// endIdleLinks records, at the end of a fault, until when its delayed messages may find their receivers running again.
+// endIdleLinks is called when a fault ends. It records when the last message that the fault delayed
+// will arrive on each idle link, because the receiver may have restarted by then.
 func (w *World) endIdleLinks(a *activeFault) {
 	_, holds := a.fault.(Clog)
 	for i := range a.idleLinks {
@@ -82,7 +88,8 @@ func (w *World) endIdleLinks(a *activeFault) {
 	}
 }
 
-// reachesRunningMachines reports whether a fault has changed a link on which a message could have arrived.
+// reachesRunningMachines reports whether a fault affected a link on which a message could have been
+// delivered.
 func (w *World) reachesRunningMachines(a *activeFault) bool {
 	end := w.endOf(a)
 	return a.exposed || slices.ContainsFunc(a.idleLinks, func(l idleLink) bool {

@@ -5,8 +5,8 @@ import (
 	"hash/fnv"
 )
 
-// identity returns a hash of a fault's content. Faults draw their random numbers from it,
-// so it must not change: otherwise every run with such a fault would change.
+// identity returns a hash of a fault's type and fields. It seeds the fault's random stream, so
+// changing it would change every run that contains the fault.
 func identity(f Fault) uint64 {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%T%s", f, hashedText(f))

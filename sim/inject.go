@@ -2,22 +2,22 @@ package sim
 
 import "slices"
 
-// activeFault is a fault that has begun but not ended.
+// activeFault holds the runtime state of a scheduled or active fault.
 type activeFault struct {
 	fault     Fault
-	identity  uint64 // see identity
+	identity  uint64 // cached result of identity(fault)
 	effect    effect
 	begun     bool
-	cancelled bool // before it began
+	cancelled bool // Branch cancelled the fault before it began
 	tally
 
-	coordinated bool     // with those that begin at the same time, see roles.go
-	choice      *Choice  // nil if it draws its servers by itself
-	claims      []*claim // one for each of its roles, if it has a choice
+	coordinated bool     // the fault has been grouped with those that begin at the same time; see roles.go
+	choice      *Choice  // nil if the fault selects its servers independently
+	claims      []*claim // one per role in the fault's targets, if choice is not nil
 }
 
-// Inject schedules faults. It panics if a fault is invalid, so check user input with
-// Schedule.Validate first.
+// Inject schedules the given faults. It panics if any fault is invalid, so check user input with
+// [Schedule.Validate] first.
 func (w *World) Inject(schedule Schedule) {
 	if err := schedule.Validate(); err != nil {
 		panic("sim: " + err.Error())
@@ -33,7 +33,7 @@ func (w *World) Inject(schedule Schedule) {
 	w.addedOrder = w.queue.reserveOrder()
 }
 
-// plan schedules the beginning and the end of a fault.
+// plan schedules the events that begin and end a fault.
 func (w *World) plan(f Fault) {
 	start, end := f.Window()
 	active := &activeFault{fault: f}
@@ -52,9 +52,9 @@ func (w *World) plan(f Fault) {
 	}
 }
 
-// Begin starts a fault now, whatever its own times, and returns a function that ends
-// it. Scripts use it when they don't know in advance how long the fault lasts. It
-// panics if the fault is invalid.
+// Begin starts a fault immediately, ignoring its start and end times, and returns a function that
+// ends it. This is useful when a script doesn't know in advance how long the fault should last.
+// Begin panics if the fault is invalid.
 func (w *World) Begin(f Fault) (end func()) {
 	if err := f.validate(); err != nil {
 		panic("sim: " + err.Error())
@@ -82,7 +82,7 @@ func (w *World) beginFault(active *activeFault) {
 	s := streamOf(w.config.Seed, purposeFault, active.identity)
 	w.beginAndTally(active, &s)
 	if active.effect.machine == nil && active.effect.link == nil {
-		return // an instant, which has already had its effect
+		return // an instantaneous fault has already taken effect
 	}
 	w.active = append(w.active, active)
 	w.refreshWhat(active.effect)
@@ -105,15 +105,15 @@ func (w *World) recordFault(kind Kind, f *activeFault) {
 	}
 }
 
-// refresh updates the condition of all machines and links. It must be called whenever
-// the active faults change.
+// refresh recomputes the conditions of all machines and links. It must be called whenever the set
+// of active faults changes.
 func (w *World) refresh() {
 	w.refreshLinks(w.metered)
 	w.refreshMachines(anyMachine)
 }
 
-// refreshWhat is refresh after one effect has begun or ended. It skips the conditions
-// that the effect doesn't concern.
+// refreshWhat is like refresh, but recomputes only the conditions that the given effect can change:
+// those of machines, links or both.
 func (w *World) refreshWhat(changed effect) {
 	if changed.link != nil {
 		w.refreshLinks(changed.metered)
@@ -123,9 +123,10 @@ func (w *World) refreshWhat(changed effect) {
 	}
 }
 
-// refreshLinks makes each link compute its condition again before its next message. Most
-// links carry none before the next refresh. If their bandwidth may have changed, all links
-// do it now, because each change matters to waiting messages.
+// refreshLinks invalidates the condition of every link. Conditions are recomputed lazily, because
+// most links carry no messages before the next refresh. If metered is true, the bandwidth may have
+// changed, and all links are updated immediately, because every change of bandwidth affects their
+// queues.
 func (w *World) refreshLinks(metered bool) {
 	w.linkVersion++
 	if w.linksChanged != nil {
@@ -141,7 +142,8 @@ func (w *World) refreshLinks(metered bool) {
 	w.releaseHeld()
 }
 
-// update computes the condition of a link again if the active faults have changed.
+// update recomputes a link's condition if the active faults have changed since it was last
+// computed.
 func (w *World) update(l *link) {
 	if l.version != w.linkVersion {
 		w.computeCondition(l)
@@ -161,12 +163,11 @@ func (w *World) computeCondition(l *link) {
 	}
 	l.plain = from != to && l.linkCondition == linkCondition{loss: l.loss} && l.wiring.Latency == nil
 	if l.bandwidth != bandwidth {
-		l.free = 0 // waiting messages keep their departure times, and later ones don't wait for them
+		l.free = 0 // queued messages keep their departure times, and later messages don't wait for them
 	}
 }
 
-// refreshMachines updates the condition of the machines for which concerned returns
-// true.
+// refreshMachines recomputes the condition of each machine for which concerned returns true.
 func (w *World) refreshMachines(concerned func(m *machine) bool) {
 	for _, m := range w.machines {
 		if concerned(m) {
@@ -178,7 +179,7 @@ func (w *World) refreshMachines(concerned func(m *machine) bool) {
 
 func anyMachine(*machine) bool { return true }
 
-// conditionOf computes the condition of a machine from the active faults.
+// conditionOf computes a machine's condition from the active faults and stores it in c.
 func (w *World) conditionOf(m *machine, c *machineCondition) {
 	*c = machineCondition{clock: steadyClock}
 	if !m.healed {
@@ -191,7 +192,7 @@ func (w *World) conditionOf(m *machine, c *machineCondition) {
 	c.down = c.down || m.stopped
 }
 
-// change applies a new condition to a machine.
+// change moves a machine to a new condition, crashing, booting or resuming it as necessary.
 func (w *World) change(m *machine, c machineCondition) {
 	before := m.condition
 	m.condition = c

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// kinds contains the type of each kind of fault.
+// kinds maps the name of each kind of fault to its Go type.
 var kinds = func() map[string]reflect.Type {
 	all := make(map[string]reflect.Type)
 	for _, f := range []Fault{

@@ -7,17 +7,20 @@ import (
 	"time"
 )
 
-// The limits of a schedule that a user has written. Beyond them, a run takes minutes of real time, or
-// its times overflow.
+// Limits on user-supplied schedules. A schedule that exceeds them would take minutes of real time
+// to run, or would cause time values to overflow.
 const (
 	maxFieldDuration    = 10 * 365 * 24 * time.Hour
-	maxConcurrentFaults = 10_000     // faults
-	maxEchoes           = 100        // at once; each copies every message, and the answers to the others' copies
-	maxSwitches         = 20_000_000 // of all faults that turn on and off
-	maxRestarts         = 5000       // by one fault; each reads the whole disk
+	maxConcurrentFaults = 10_000
+	// maxEchoes limits the concurrent Echo and Stragglers faults. Each can duplicate any message,
+	// including the replies to other duplicates.
+	maxEchoes   = 100
+	maxSwitches = 20_000_000 // total toggles by Flapping and ClockStrobe faults
+	maxRestarts = 5000       // per Restart fault, because every reboot reads the whole disk
 )
 
-// ValidateLimits returns an error if valid faults are too much for a run of the given length.
+// ValidateLimits returns an error if the schedule, although valid, would be too expensive to
+// simulate in a run of the given length.
 func (s Schedule) ValidateLimits(length time.Duration) error {
 	var all, echoes windows
 	switches := 0.0
@@ -38,7 +41,7 @@ func (s Schedule) ValidateLimits(length time.Duration) error {
 	return allValid(named("faults", all.validate(maxConcurrentFaults)), named("echo", echoes.validate(maxEchoes)))
 }
 
-// windows are the times in which some faults last.
+// windows records the start and end times of a set of faults.
 type windows struct{ starts, ends []time.Duration }
 
 func (w *windows) add(start, end time.Duration) {
@@ -47,7 +50,7 @@ func (w *windows) add(start, end time.Duration) {
 	}
 }
 
-// validate returns an error if more than a number of them overlap.
+// validate returns an error if more than limit windows overlap at any time.
 func (w *windows) validate(limit int) error {
 	slices.Sort(w.starts)
 	slices.Sort(w.ends)
@@ -59,7 +62,8 @@ func (w *windows) validate(limit int) error {
 	return nil
 }
 
-// validateLimits checks a fault that lasts for a time, and adds its switches to those of the others.
+// validateLimits checks a single fault that is active for the given duration. If the fault toggles
+// on and off, the number of toggles is added to *switches.
 func validateLimits(f Fault, lasts time.Duration, switches *float64) error {
 	for _, field := range fieldsOf(reflect.TypeOf(f)) {
 		if d, ok := field.of(f).(Duration); ok && field.name != "end" && d > Duration(maxFieldDuration) {
@@ -90,8 +94,8 @@ func validateLimits(f Fault, lasts time.Duration, switches *float64) error {
 	return nil
 }
 
-// likelyCrashes estimates how often the fault strikes, if servers send a thousand messages per second,
-// and a hundred of some types.
+// likelyCrashes estimates how many crashes the fault will cause. It assumes that the servers send
+// 1,000 messages per second, of which 100 match f.Types.
 func (f Restart) likelyCrashes(lasts time.Duration) float64 {
 	const samples = 16
 	cycle, messages, draws := float64(f.Rest)+1, 1000*lasts.Seconds(), stream(1)

@@ -8,44 +8,45 @@ import (
 	"quorumlab/node"
 )
 
-// link is one direction between two machines.
+// link is a one-way network connection between two machines.
 type link struct {
 	from, to *machine
-	seed     stream       // for the random numbers of its messages
-	sent     uint64       // number of messages so far
-	distance int64        // nanoseconds between the regions
-	free     int64        // with limited bandwidth: when all earlier messages have left
-	latest   reflect.Type // of the latest message, because the next one often has the same
-	kind     int          // the number of that type, see kindOf
-	sending  uint64       // subject of the events in which a message is sent
-	delivery uint64       // and delivered
-	plain    bool         // the link connects two machines, and only delays or loses messages
-	version  uint32       // of the active faults for which the condition was computed
+	seed     stream       // seeds the random stream of each message
+	sent     uint64       // number of messages sent so far
+	distance int64        // one-way latency between the two regions, in nanoseconds
+	free     int64        // time at which all queued messages will have been transmitted, if bandwidth is limited
+	latest   reflect.Type // type of the last message, cached because the next is often the same
+	kind     int          // number of the cached type; see kindOf
+	sending  uint64       // fingerprint subject for Sent events
+	delivery uint64       // fingerprint subject for Delivered events
+	plain    bool         // enables the fast path: the link joins distinct machines and only delays or loses messages
+	version  uint32       // value of World.linkVersion when the condition was computed
 	linkCondition
 
-	due       int64 // when all messages so far have arrived, see Rounds
-	disturbed int64 // when the last message was lost, or released from a clog
+	due       int64 // time by which all messages sent so far will have arrived; see Rounds
+	disturbed int64 // last time that a message was lost or released from a clog
 	wiring    Wiring
-	kinds     kindSet // of all messages so far
+	kinds     kindSet // types of all messages sent so far
 }
 
-// mayFail reports whether faults affect the link.
+// mayFail reports whether the link is subject to faults.
 func (l *link) mayFail() bool { return (!l.from.healed || !l.to.healed) && !l.wiring.Reliable }
 
-// Wiring is how a link differs from the rest of the network.
+// Wiring specifies how an individual link differs from the rest of the network.
 type Wiring struct {
-	Latency  *Distribution // in addition to that of the network, or nil
-	Reliable bool          // no fault affects the link
+	Latency  *Distribution // extra latency on top of Network.Latency, or nil
+	Reliable bool          // the link is immune to faults
 }
 
-// Wire sets the function that describes each link. Call it before machines are added.
+// Wire sets a function that returns the [Wiring] of each link. It must be called before any
+// machines are added.
 func (w *World) Wire(wiring func(from, to node.ID) Wiring) { w.wiring = wiring }
 
-// join makes l the link between two machines.
+// join initialises l as the link from one machine to another.
 func (l *link) join(from, to *machine) {
 	config := &from.world.config
 	l.from, l.to = from, to
-	l.latest = reflect.TypeFor[link]() // which no message has
+	l.latest = reflect.TypeFor[link]() // sentinel that matches no message type
 	l.distance = config.Network.Regions.distance(from.id, to.id)
 	l.sending, l.delivery = subject(Sent, from.id, to.id), subject(Delivered, to.id, from.id)
 	if wiring := from.world.wiring; wiring != nil {
@@ -55,27 +56,29 @@ func (l *link) join(from, to *machine) {
 	from.links = append(from.links, l)
 }
 
-// reseed draws the random numbers of future messages from the world's seed.
+// reseed reinitialises the link's random stream from the given world seed.
 func (l *link) reseed(seed uint64) {
 	l.seed = streamOf(seed, purposeLink, uint64(l.from.id), uint64(l.to.id))
 }
 
-// number counts a message and returns its random numbers.
+// number assigns the next sequence number on the link to a message, and returns that message's
+// random stream.
 func (l *link) number() stream {
 	l.sent++
 	return stream(scramble(uint64(l.seed) + l.sent*golden))
 }
 
-// substream returns a message's random numbers for one purpose, such as loss or latency.
+// substream derives a stream for a single purpose, such as loss or latency, from a message's random
+// stream.
 func substream(message stream, purpose uint64) stream { return message ^ stream(purpose<<56) }
 
-// maxQueue is the longest time for which a message may wait on a link with limited
-// bandwidth. A real router drops messages when its buffer is full. Without a limit, a
-// link would deliver outdated messages long after its bandwidth had recovered.
+// maxQueue is the maximum time that a message may be queued on a bandwidth-limited link. It models
+// a router that drops messages when its buffer is full. Without this limit, a link would deliver
+// stale messages long after its bandwidth had recovered.
 const maxQueue = int64(time.Second)
 
-// departure returns when a message of the given size leaves, after all earlier ones. It
-// returns false if the link has no room for the message.
+// departure queues a message of the given size behind all earlier messages, and returns the time at
+// which it will have been transmitted. It returns false if the link's queue is full.
 func (l *link) departure(now int64, size int) (leaves int64, ok bool) {
 	if l.bandwidth == 0 {
 		return now, true
@@ -84,12 +87,12 @@ func (l *link) departure(now int64, size int) (leaves int64, ok bool) {
 		return 0, false
 	}
 	l.free = max(l.free, now) + int64(transmission(size, l.bandwidth))
-	// A queue of centuries would overflow, so its length is limited to a year.
+	// Cap the backlog at one year to prevent overflow.
 	l.free = min(l.free, now+int64(bounded(math.Inf(1))))
 	return l.free, true
 }
 
-// loses draws whether the network loses a message.
+// loses randomly decides whether the network loses a message.
 func (l *link) loses(message stream) bool {
 	if l.loss == 0 {
 		return false
@@ -98,7 +101,7 @@ func (l *link) loses(message stream) bool {
 	return s.chance(l.loss)
 }
 
-// filters draws whether a rule drops a message.
+// filters reports whether any of the link's rules drops a message.
 func (l *link) filters(w *World, message stream, kind int) bool {
 	for r := l.rules; r != nil; r = r.next {
 		if r.drops(w, message, kind) {
@@ -109,7 +112,7 @@ func (l *link) filters(w *World, message stream, kind int) bool {
 	return false
 }
 
-// delay draws the time between a message's departure and its arrival.
+// delay samples the time between a message's departure and its arrival, in nanoseconds.
 func (l *link) delay(w *World, message stream, kind int) int64 {
 	s := substream(message, purposeLatency)
 	delay := l.distance + int64(w.config.Network.Latency.sample(&s))
@@ -127,7 +130,7 @@ func (l *link) delay(w *World, message stream, kind int) int64 {
 	return delay
 }
 
-// corrupts draws whether a message arrives damaged.
+// corrupts randomly decides whether a message is corrupted in transit.
 func (l *link) corrupts(message stream) bool {
 	if l.corruption == 0 {
 		return false

@@ -7,10 +7,12 @@ import (
 	"time"
 )
 
-// Divergence is the first difference between two runs that should be the same.
+// Divergence describes the first difference between two runs that should be identical.
 type Divergence struct {
-	First, Second string // the event in each run, or the failure of that run; empty if there is neither
-	Number        uint64 // its number in the trace
+	// First and Second describe the differing event in each run. If a run has no such event, its
+	// field contains the run's failure, or is empty.
+	First, Second string
+	Number        uint64 // position of the event in the trace
 }
 
 func (d *Divergence) Error() string {
@@ -23,11 +25,11 @@ func (d *Divergence) Error() string {
 	return fmt.Sprintf("not deterministic: event %d differs:\n  %s\n  %s", d.Number, show(d.First), show(d.Second))
 }
 
-// Lockstep checks that a run is deterministic. It runs two worlds side by side, event
-// by event. Both must have been made in the same way. If an event differs, even only in
-// the content of a message, Lockstep returns a *Divergence. It returns nil when both
-// worlds have reached the given virtual time, have no more events, or have failed in
-// the same way. It keeps only the current step in memory, so runs can be of any length.
+// Lockstep checks that a run is deterministic by stepping through two identically constructed
+// worlds side by side. It returns a *Divergence as soon as an event differs, even if only in the
+// contents of a message. It returns nil once both worlds have reached the given virtual time, run
+// out of events, or failed in the same way. Only the current step is kept in memory, so the runs
+// can be arbitrarily long.
 func Lockstep(a, b *World, until time.Duration) error {
 	var left, right recording
 	a.Observe(&left)
@@ -36,7 +38,8 @@ func Lockstep(a, b *World, until time.Duration) error {
 		left.events, right.events = left.events[:0], right.events[:0]
 		more, moreToo := a.steps(int64(until), 1) == 1, b.steps(int64(until), 1) == 1
 		if d := left.differs(&right); d != nil {
-			d.First, d.Second = cmp.Or(d.First, a.failed()), cmp.Or(d.Second, b.failed()) // why there is no event
+			// If one run has no event, report its failure instead.
+			d.First, d.Second = cmp.Or(d.First, a.failed()), cmp.Or(d.Second, b.failed())
 			return d
 		}
 		if a.Fingerprint() != b.Fingerprint() || more != moreToo || a.failed() != b.failed() {
@@ -48,7 +51,7 @@ func Lockstep(a, b *World, until time.Duration) error {
 	}
 }
 
-// failed returns the message of the run's failure, or an empty string.
+// failed returns the run's failure message, or "" if the run has not failed.
 func (w *World) failed() string {
 	if w.failure == nil {
 		return ""
@@ -56,13 +59,13 @@ func (w *World) failed() string {
 	return w.failure.Error()
 }
 
-// recording stores the events of one step.
+// recording is an observer that collects the events of a single step.
 type recording struct{ events []Event }
 
 func (r *recording) Observe(e *Event) { r.events = append(r.events, *e) }
 
-// ending describes the end of a step when the events of both runs are equal but the
-// runs differ otherwise.
+// ending returns the failure or last event of a step. It is used to describe runs that diverged
+// even though their events were equal.
 func (r *recording) ending(w *World) string {
 	if last := len(r.events) - 1; w.failure == nil && last >= 0 {
 		return r.events[last].String()
@@ -94,7 +97,8 @@ func (r *recording) differs(other *recording) *Divergence {
 	return nil
 }
 
-// sameEvent is reflect.DeepEqual for events. It uses reflection, which is slow, only for what handlers have made.
+// sameEvent reports whether two events are deeply equal. Because reflection is slow, it uses
+// reflect.DeepEqual only for the values that handlers supply.
 func sameEvent(a, b Event) bool {
 	if !reflect.DeepEqual(a.Message, b.Message) || !reflect.DeepEqual(a.Note, b.Note) || !reflect.DeepEqual(a.Err, b.Err) {
 		return false

@@ -2,25 +2,25 @@ package sim
 
 import "fmt"
 
-// LostWrite makes disks lose sectors during syncs, each with the given probability,
-// although the sync succeeds. The length of the file is correct, but a lost sector
-// reads as before the write, or as zeros if it is new. This becomes visible when the
-// machine boots again after a crash.
+// LostWrite makes disks silently lose each sector with the given probability during a sync that
+// reports success. The file has the correct length, but a lost sector keeps its previous contents,
+// or reads as zeros if it is new. The loss becomes visible only when the machine reboots after a
+// crash.
 //
-// It can lose acknowledged data on every machine that it affects.
+// LostWrite can destroy acknowledged data on every machine that it affects.
 type LostWrite struct {
 	Span
 	Target      Target  `json:"target"`
 	Probability float64 `json:"probability"`
-	// Settled limits the damage to settled data. A sector is settled when data that was
-	// appended to the same file later is also durable. The process must have appended
-	// that data after it learned that the sector was durable. A crash before that finds
-	// the sector intact, and files that are only replaced are never damaged.
+	// Settled restricts the corruption to settled data. A sector becomes settled once the process
+	// has learned that the sector is durable, has then appended more data to the same file, and
+	// that data has become durable too. If the machine crashes before then, the sector is intact.
+	// Files that are only ever replaced are never corrupted.
 	//
-	// A log can detect damage in its middle, because valid data follows. It can't
-	// distinguish damage at its end from a write that a crash interrupted. Protocols
-	// that repair damage from other servers can therefore survive only the loss of
-	// settled data.
+	// This distinction matters because a log can detect corruption in the middle, where valid data
+	// follows, but cannot distinguish corruption at the end from a write that was interrupted by a
+	// crash. A protocol that repairs corrupt data from other servers can therefore tolerate only
+	// the loss of settled data.
 	Settled bool `json:"settled,omitempty"`
 }
 

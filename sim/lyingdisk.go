@@ -2,13 +2,13 @@ package sim
 
 import "fmt"
 
-// LyingDisk makes every sync that completes meanwhile report success without making
-// anything durable. Devices do this if they keep writes in a volatile cache and ignore
-// flush commands. The duration of the sync doesn't change. The data stays pending: the
-// first sync that completes after the fault makes it durable, and a crash before that
-// keeps an arbitrary part.
+// LyingDisk makes syncs report success without making any data durable. It models a device that
+// buffers writes in a volatile cache and ignores flush commands, and applies to every sync that
+// completes while the fault is active. Sync durations are unchanged. The data remains pending until
+// the first sync that completes after the fault has ended, and a crash before then preserves only
+// an arbitrary subset of it.
 //
-// It can lose acknowledged data on every affected machine that crashes.
+// LyingDisk can destroy acknowledged data on every affected machine that crashes.
 type LyingDisk struct {
 	Span
 	Target Target `json:"target"`

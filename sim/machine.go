@@ -7,8 +7,8 @@ import (
 	"quorumlab/node"
 )
 
-// Servers are numbered from 1 and clients from firstClient. An ID therefore tells
-// whether a machine is a server, and doesn't depend on the number of other machines.
+// firstClient is the ID of the first client. Servers are numbered from 1, so an ID shows whether a
+// machine is a server or a client, and doesn't depend on how many other machines there are.
 const firstClient = 1001
 
 // Name returns the name of a machine in traces and messages: S1, S2, ... for servers
@@ -23,56 +23,57 @@ func Name(id node.ID) string {
 	return fmt.Sprintf("C%d", id-firstClient+1)
 }
 
-// machine is one simulated machine. It is one worker with an inbox: calls of its
-// handler never overlap, and events wait while it is busy.
+// machine is a simulated server or client. It is a single worker with an inbox, so handler calls
+// never overlap, and events are queued while the machine is busy.
 type machine struct {
 	world   *World
 	id      node.ID
 	index   int32
 	factory node.Factory
 
-	handler     node.Handler // nil while down
-	incarnation uint32       // number of crashes and exits so far; events of earlier incarnations are ignored
+	handler     node.Handler // nil while the machine is down
+	incarnation uint32       // number of crashes and exits so far; events from earlier incarnations are ignored
 	up          bool
-	booting     bool     // reading its disk before the handler starts
-	booted      bool     // has read its disk, but was paused before the handler could start
-	stopped     bool     // by the script
-	healed      bool     // no longer affected by faults
-	host        *machine // see Colocate; usually nil
+	booting     bool     // the machine is reading its disk and has not started the handler yet
+	booted      bool     // the machine has read its disk, but was paused before the handler could start
+	stopped     bool     // taken down by World.Crash
+	healed      bool     // immune to faults because of a Heal
+	host        *machine // set by Colocate; usually nil
 	condition   machineCondition
-	pauses      []Span // only of a client
+	pauses      []Span // recorded for clients only
 	clock       clock
-	highest     int64 // reading of the clock before any of its changes
-	disturbed   int64 // when it last started or had wrong timers, see Rounds
+	highest     int64 // highest clock reading that preceded any clock change
+	disturbed   int64 // last time that the machine started or its timers were unreliable; see Rounds
 
 	outages []outage
 
-	inbox     ring[uint32] // slots of waiting events
-	busy      bool         // until the CPU time of the last call is over
-	outboxDue bool         // the CPU time is over, but the machine was paused before the outbox could be sent
-	cost      int64        // of the current call, in nanoseconds
-	call      longCall     // the one that keeps it busy
-	outbox    []outgoing   // messages sent by a call whose CPU time is not over
+	inbox     ring[uint32] // queue slots of the events waiting to be handled
+	busy      bool         // the CPU time of the last handler call has not elapsed yet
+	outboxDue bool         // the CPU time has elapsed, but the machine was paused before it could flush the outbox
+	cost      int64        // CPU time of the current handler call, in nanoseconds
+	call      longCall     // the handler call that is keeping the machine busy
+	outbox    []outgoing   // messages held until the current call's CPU time has elapsed
 
 	timers  []timer
 	random  *rand.Rand
-	handled uint64 // number of messages in all incarnations
-	work    stream // for the CPU cost of calls
+	handled uint64 // number of messages handled, across all incarnations
+	work    stream // source of random CPU costs
 	disk    disk
-	rots    int // see DiskState
+	rots    int // see DiskState.Rots
 	rotFile string
-	links   []*link // to each machine, by index
+	links   []*link // outgoing links, indexed by the receiver's index
 }
 
-// outgoing is a message that leaves when the CPU time of the call that sent it is over.
+// outgoing is a message that is held in the outbox until the CPU time of the sending handler call
+// has elapsed.
 type outgoing struct {
 	link    *link
 	message node.Message
-	seal    uint32 // hash of its content, in strict mode
+	seal    uint32 // hash of the message's contents, in strict mode
 }
 
-// AddServer adds a server and returns its ID: 1, 2, 3, ... It boots when the world
-// runs. There can be at most a thousand.
+// AddServer adds a server and returns its ID. Server IDs are assigned sequentially from 1. The
+// server boots once the world runs. AddServer panics if there are already 1,000 servers.
 func (w *World) AddServer(factory node.Factory) node.ID {
 	if len(w.servers) == firstClient-1 {
 		panic(fmt.Sprintf("sim: more than %d servers", firstClient-1))
@@ -82,8 +83,8 @@ func (w *World) AddServer(factory node.Factory) node.ID {
 	return m.id
 }
 
-// AddClient adds a client machine and returns its ID. It boots when the world runs.
-// Faults that target servers don't affect clients.
+// AddClient adds a client machine and returns its ID. The client boots once the world runs. Faults
+// that target servers don't affect clients.
 func (w *World) AddClient(factory node.Factory) node.ID {
 	m := w.add(node.ID(firstClient+len(w.clients)), factory)
 	w.clients = append(w.clients, m)
@@ -97,7 +98,7 @@ func (w *World) add(id node.ID, factory node.Factory) *machine {
 	m.work = streamOf(w.config.Seed, purposeWork, uint64(id))
 	m.disk = newDisk(m)
 	w.machines = append(w.machines, m)
-	links := make([]link, 2*len(w.machines)-1) // from and to the others, and to itself
+	links := make([]link, 2*len(w.machines)-1) // two links per existing machine, plus a loopback link
 	for i, peer := range w.machines {
 		links[2*i].join(m, peer)
 		if peer != m {
@@ -128,15 +129,15 @@ func (w *World) Handler(id node.ID) node.Handler {
 	return nil
 }
 
-// Waiting returns how many events wait in the inbox of a machine, and how many of its syncs are
-// under way.
+// Waiting returns the number of events in a machine's inbox and the number of its syncs that are
+// still pending.
 func (w *World) Waiting(id node.ID) (events, syncs int) {
 	m := w.machine(id)
 	return int(m.inbox.count), len(m.disk.syncs)
 }
 
-// Leader returns the server that considers itself the leader, or zero. If there are
-// several, it returns the one with the highest term.
+// Leader returns the server that considers itself the leader, or zero if there is none. If multiple
+// servers do, it returns the one with the highest term.
 func (w *World) Leader() node.ID {
 	var leader node.ID
 	var highest uint64
@@ -150,8 +151,8 @@ func (w *World) Leader() node.ID {
 	return leader
 }
 
-// known returns the machine with an ID that a script has passed. It panics if there is
-// none.
+// known is like machine, but panics if the ID does not exist. It is used for IDs that the script
+// supplies.
 func (w *World) known(id node.ID) *machine {
 	m := w.machine(id)
 	if m == nil {

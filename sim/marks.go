@@ -9,18 +9,19 @@ import (
 	"quorumlab/node"
 )
 
-// Marks returns how often handlers have marked each situation (see node.Mark). If a
-// fault affects the machine at that time, the mark also counts as "mark during kind",
-// for example "snapshot installed during partition".
+// Marks returns the number of times that handlers have reached each coverage point (see
+// [node.Mark]). If a fault was affecting the machine at the time, the coverage point is also
+// counted under a key that includes the fault's kind, such as "snapshot installed during
+// partition".
 func (w *World) Marks() map[string]int { return maps.Clone(w.marks) }
 
-// mark counts a situation on a machine.
+// mark records that machine m reached a coverage point.
 func (w *World) mark(m *machine, mark node.Mark) {
 	if w.marks == nil {
 		w.marks = make(map[string]int)
 	}
 	w.marks[string(mark)]++
-	var kinds []string // each kind counts once, however many faults of that kind are active
+	var kinds []string // count each kind once, even if multiple faults of that kind are active
 	for _, a := range w.active {
 		if kind := a.fault.Kind(); !slices.Contains(kinds, kind) && a.effect.concerns(m) {
 			kinds = append(kinds, kind)
@@ -29,7 +30,7 @@ func (w *World) mark(m *machine, mark node.Mark) {
 	}
 }
 
-// concerns reports whether an effect changes a machine or one of its links.
+// concerns reports whether the effect changes the condition of m or of any link to or from m.
 func (e effect) concerns(m *machine) bool {
 	if m.healed {
 		return false
@@ -44,7 +45,7 @@ func (e effect) concerns(m *machine) bool {
 	if e.link == nil {
 		return false
 	}
-	var c linkCondition // of all links together
+	var c linkCondition // accumulates the changes to all of the machine's links
 	for _, peer := range m.world.machines {
 		e.link(m, peer, &c)
 		e.link(peer, m, &c)

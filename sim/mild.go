@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// isMild reports whether a fault only makes its machines slow. Beyond these limits, it is as good as a
-// partition or a crash.
+// isMild reports whether a fault merely slows its machines down. A fault that exceeds the
+// thresholds below is effectively a network partition or a crash.
 func isMild(a *activeFault) bool {
 	const (
 		maxLoss      = 0.5
@@ -39,8 +39,9 @@ func isShort(delay Distribution) bool {
 	return median <= time.Second
 }
 
-// EndDelays makes messages and syncs take a millisecond from now on, and ends the faults that only delay
-// them. Other faults go on. This shows whether a service has stopped because its timeouts are too short.
+// EndDelays sets the network latency and sync time to one millisecond, removes CPU costs and
+// bandwidth limits, and ends all faults that only cause delays. Other faults remain active. It is
+// used to determine whether a service has stalled only because its timeouts are too short.
 func (w *World) EndDelays() {
 	fast := w.config
 	fast.Network.Latency = Constant(time.Millisecond)

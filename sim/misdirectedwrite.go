@@ -2,20 +2,19 @@ package sim
 
 import "fmt"
 
-// MisdirectedWrite makes disks write sectors to the place of other sectors during a
-// sync, each with the given probability, although the sync succeeds. The wrong place is
-// any other sector on the device, in the same file or another one. The right place
-// looks as after a LostWrite. Both become visible when the machine boots again after a
-// crash.
+// MisdirectedWrite makes disks silently write each sector to the wrong location with the given
+// probability during a sync that reports success. The data overwrites a random other sector on the
+// device, in the same file or a different one, and the intended sector is left as it would be by a
+// [LostWrite]. Both effects become visible only when the machine reboots after a crash.
 //
-// It can lose acknowledged data on every machine that it affects, even data that has
-// been durable for a long time.
+// MisdirectedWrite can destroy acknowledged data on every machine that it affects, including data
+// that has been durable for a long time.
 type MisdirectedWrite struct {
 	Span
 	Target      Target  `json:"target"`
 	Probability float64 `json:"probability"`
-	// Settled limits the damage to settled data, see LostWrite. This applies to both
-	// places.
+	// Settled restricts the corruption to settled data, as defined at [LostWrite.Settled]. The
+	// restriction applies to both the intended sector and the overwritten sector.
 	Settled bool `json:"settled,omitempty"`
 }
 

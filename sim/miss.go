@@ -2,7 +2,8 @@ package sim
 
 import "strings"
 
-// whyMissed explains why a fault has had no effect, although it could have one in another run. It says what to change.
+// whyMissed explains why a fault that could take effect in another run had no effect in this one,
+// and suggests a fix.
 func (w *World) whyMissed(a *activeFault) string {
 	if len(a.down)+len(a.machines) > 0 && len(w.runningTargets(a)) == 0 {
 		return "Its servers were already down. Choose another target or another time."
@@ -39,7 +40,8 @@ func (w *World) whyMissed(a *activeFault) string {
 	return "It affected no message. Choose machines that talk to each other, a longer span, or a higher probability."
 }
 
-// advice says how to make a fault meet messages of these types. A healthy cluster never sends some of them.
+// advice suggests how to make a fault encounter messages of these types, some of which a healthy
+// cluster never sends.
 func (t *typeSet) advice() string {
 	names := strings.ToLower(strings.Join(t.names, "+"))
 	switch {

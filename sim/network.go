@@ -8,29 +8,28 @@ import (
 	"quorumlab/node"
 )
 
-// Network describes how messages travel. What happens to a message depends only on the
-// seed, its link and its number on that link. Each property below has its own random
-// numbers. A message with a lower latency may overtake others.
+// Network configures the simulated network. What happens to a message depends only on the seed, the
+// link and the message's sequence number on that link, and each of the properties below uses a
+// separate random stream. Messages can arrive out of order if their latencies differ.
 type Network struct {
-	// Latency is the time that a message takes in one direction, in addition to the
-	// distance between regions.
+	// Latency is the one-way delay of each message, in addition to any delay between regions.
 	Latency Distribution
-	// Regions are the locations of the machines. The zero value puts all of them in one
-	// place.
+	// Regions specifies where the machines are located. The zero value puts all of them in the same
+	// region.
 	Regions Regions
-	// Bandwidth is the number of bytes per second on each link. A message leaves after
-	// all earlier ones; if it would wait for more than a second, it is dropped. Zero
-	// means no limit.
+	// Bandwidth is the capacity of each link in bytes per second. Each message is transmitted after
+	// all earlier messages, and is dropped if it would be queued for more than a second. If zero,
+	// bandwidth is unlimited.
 	Bandwidth int64
 	// Loss is the probability that a message is lost.
 	Loss float64
 	// Duplication is the probability that a message arrives twice.
 	Duplication float64
-	// Reordering is the probability that a message takes up to ten times as long, so
-	// that later ones overtake it.
+	// Reordering is the probability that a message's latency is multiplied by a random factor of up
+	// to ten, so that it can arrive after later messages.
 	Reordering float64
-	// Corruption is the probability that a message arrives damaged. Its checksum shows
-	// this, and the message is dropped.
+	// Corruption is the probability that a message is corrupted in transit. The checksum detects
+	// the corruption, and the message is dropped.
 	Corruption float64
 }
 
@@ -43,7 +42,7 @@ func (n Network) validate() error {
 		probability("reordering", n.Reordering), probability("corruption", n.Corruption))
 }
 
-// condition returns the condition of links without active faults.
+// condition returns the condition of a link that no fault affects.
 func (n *Network) condition() linkCondition {
 	return linkCondition{
 		loss: n.Loss, duplication: n.Duplication, reordering: n.Reordering, corruption: n.Corruption,
@@ -59,7 +58,7 @@ func sizeOf(m node.Message) int {
 	return 64
 }
 
-// send puts a message on a link. The seal is its hash in strict mode.
+// send sends a message over link l. In strict mode, seal is the hash of the message.
 func (w *World) send(l *link, message node.Message, seal uint32) {
 	w.stats.MessagesSent++
 	id := uint64(w.stats.MessagesSent)
@@ -81,8 +80,8 @@ func (w *World) send(l *link, message node.Message, seal uint32) {
 	}
 	w.update(l)
 	draw := l.number()
-	// The event is created in its slot, because copying it would cost as much as
-	// drawing the random numbers.
+	// Construct the event in place, because copying it would cost as much as generating the random
+	// numbers.
 	w.queue.ensureFreeSlot()
 	slot, e := w.queue.reserve()
 	e.kind = arrival
@@ -107,7 +106,7 @@ func (w *World) send(l *link, message node.Message, seal uint32) {
 	}
 }
 
-// transmit sends a message on a link that can do more than delay or lose it.
+// transmit is the slow path of send, for links that can do more than delay or lose a message.
 func (w *World) transmit(l *link, slot uint32, draw stream, size, kind int) {
 	if l.rules != nil && w.showToRules(departing{link: l, slot: slot, draw: draw, kind: kind}) {
 		w.queue.release(slot)
@@ -146,7 +145,7 @@ func (w *World) transmit(l *link, slot uint32, draw stream, size, kind int) {
 			w.stats.MessagesDuplicated++
 			second := w.queue.store(w.queue.slab[slot])
 			w.queue.slab[second].duplicate = true
-			w.travel(l, second, s, leaves, kind) // a copy has its own latency
+			w.travel(l, second, s, leaves, kind) // the duplicate's latency is sampled independently
 		}
 	}
 }
@@ -163,7 +162,7 @@ func (w *World) travel(l *link, slot uint32, draw stream, leaves int64, kind int
 	w.queue.enqueue(w.now, l.arrivesAt(arrives), slot)
 }
 
-// arrive handles the arrival of a message at its machine.
+// arrive handles the arrival of a message at the receiving machine.
 func (w *World) arrive(e *event, slot uint32) {
 	l, m := e.link, e.link.to
 	w.update(l)
@@ -185,12 +184,12 @@ func (w *World) arrive(e *event, slot uint32) {
 		w.lose(slot, Corrupt)
 	case w.config.Strict || m.busy || m.condition.paused || !m.inbox.empty():
 		w.offer(m, slot)
-	default: // the usual case, without the inbox
+	default: // common case: bypass the inbox
 		w.deliver(e, slot)
 	}
 }
 
-// deliver passes an arrived message to the handler.
+// deliver passes a message to the receiving machine's handler.
 func (w *World) deliver(e *event, slot uint32) {
 	l, m, message, id, duplicate := e.link, e.link.to, e.message, e.number, e.duplicate
 	w.queue.release(slot)
@@ -204,14 +203,14 @@ func (w *World) deliver(e *event, slot uint32) {
 	w.finishCall(m)
 }
 
-// lose drops the message of an arrival event.
+// lose drops the message in the given slot and releases the slot.
 func (w *World) lose(slot uint32, reason Reason) {
 	e := w.queue.slab[slot]
 	w.queue.release(slot)
 	w.drop(&e, reason)
 }
 
-// drop counts and records a lost message.
+// drop records a lost message in the statistics and the trace.
 func (w *World) drop(e *event, reason Reason) {
 	from, to := e.link.from.id, e.link.to.id
 	w.stats.MessagesDropped++

@@ -9,10 +9,12 @@ import (
 	"quorumlab/node"
 )
 
-// A fault without effect has either missed by chance, or can't hit anything. This file recognises the
-// second case. When in doubt, it assumes chance, because an obstacle fails a test.
+// A fault that had no effect was either unlucky or could never have taken effect. This file detects
+// the second case, which we call an obstacle. Because an obstacle fails the test, doubtful cases
+// are attributed to chance.
 
-// obstacleInFault returns why a fault would have no effect on any protocol, or an empty text.
+// obstacleInFault explains why a fault could not take effect with any protocol, or returns "" if it
+// could.
 func (w *World) obstacleInFault(a *activeFault) string {
 	traits := a.fault.traits()
 	lasts := (a.effect.machine != nil || a.effect.link != nil) && !traits.Triggered
@@ -37,13 +39,14 @@ func (w *World) obstacleInFault(a *activeFault) string {
 	return ""
 }
 
-// needsAllServers reports whether a fault has a quorum that leaves no server out.
+// needsAllServers reports whether f is a BareQuorums fault whose quorum includes every server.
 func (w *World) needsAllServers(f Fault) bool {
 	bare, ok := f.(BareQuorums)
 	return ok && cmp.Or(bare.Quorum, len(w.servers)/2+1) >= len(w.servers)
 }
 
-// isNoOp reports whether the values of a fault leave everything as it is.
+// isNoOp reports whether a fault's parameters, such as a probability of zero, prevent it from
+// changing anything.
 func isNoOp(f Fault) bool {
 	switch f := f.(type) {
 	case Filter:
@@ -70,8 +73,8 @@ func isNoOp(f Fault) bool {
 	return false
 }
 
-// endsMayDiffer reports whether a fault that has selected no link may select one with another seed: the
-// leader is not always S1.
+// endsMayDiffer reports whether a fault that selected no links might select some with a different
+// seed, for example because a different server is leader.
 func endsMayDiffer(f Fault) bool {
 	var one, other Target
 	switch f := f.(type) {
@@ -86,7 +89,7 @@ func endsMayDiffer(f Fault) bool {
 	case Clog:
 		one, other = f.From, f.To
 	case Shape:
-		return true // some shapes are drawn
+		return true // some shapes are chosen at random
 	}
 	both := one + "+" + other
 	switch {
@@ -98,7 +101,8 @@ func endsMayDiffer(f Fault) bool {
 	return slices.ContainsFunc(roles, func(role Target) bool { return role != All && role != Clients && both.Includes(role) })
 }
 
-// obstacleInServers returns what the servers lack that a fault is aimed at, or an empty text.
+// obstacleInServers explains which message type, file, timer or interface a fault needs that the
+// servers don't have. It returns "" if nothing is missing.
 func (w *World) obstacleInServers(a *activeFault, types []string) string {
 	if a.rule != nil && a.rule.types != nil {
 		return w.obstacleInMessages(a, types)
@@ -123,7 +127,8 @@ func (w *World) obstacleInServers(a *activeFault, types []string) string {
 	return ""
 }
 
-// noHandlerIs reports whether no machine passes a test. A machine that is down might.
+// noHandlerIs reports whether test fails for every machine. It returns false if any machine is
+// down, because that machine's handler can't be tested.
 func (w *World) noHandlerIs(test func(m *machine) bool) bool {
 	return !slices.ContainsFunc(w.machines, func(m *machine) bool { return m.handler == nil || test(m) })
 }
@@ -142,7 +147,7 @@ func (m *machine) hasTimer(name string) bool {
 	return false
 }
 
-// obstacleInMessages is for a fault that selects messages by their type.
+// obstacleInMessages implements obstacleInServers for faults that select messages by type.
 func (w *World) obstacleInMessages(a *activeFault, types []string) string {
 	var selected kindSet
 	for kind := range w.types {
@@ -170,7 +175,7 @@ func (w *World) obstacleInMessages(a *activeFault, types []string) string {
 	return ""
 }
 
-// unknownTypes returns [Hit.UnknownTypes].
+// unknownTypes computes [Hit.UnknownTypes] for a fault.
 func (w *World) unknownTypes(a *activeFault, types []string) (unknown []string) {
 	if a.rule == nil || a.rule.types == nil {
 		return nil
@@ -187,7 +192,7 @@ func (w *World) unknownTypes(a *activeFault, types []string) (unknown []string) 
 	return unknown
 }
 
-// listedTypes returns the types of messages that the servers list for some purpose.
+// listedTypes returns the message types that the servers declare through node.PurposeLister.
 func (w *World) listedTypes() []string {
 	for _, m := range w.servers {
 		if lister, ok := m.handler.(node.PurposeLister); ok {
@@ -198,8 +203,9 @@ func (w *World) listedTypes() []string {
 	return nil
 }
 
-// isOnRouteOf reports whether some types were sent on a link like those of a fault: between servers,
-// from a client to a server, or back. Which server sends what depends on the seed.
+// isOnRouteOf reports whether any of the given message types was sent on the same class of link
+// that the fault affects: server to server, client to server, or server to client. It compares
+// classes rather than individual links, because which server sends a message depends on the seed.
 func (w *World) isOnRouteOf(a *activeFault, kinds kindSet) bool {
 	type route struct{ fromServer, toServer bool }
 	used, selected := make(map[route]bool), make(map[route]bool)
@@ -211,15 +217,16 @@ func (w *World) isOnRouteOf(a *activeFault, kinds kindSet) bool {
 		}
 		return used[r] && selected[r]
 	})
-	return meet || len(selected) == 0 // a recovery has ended the fault
+	return meet || len(selected) == 0 // no links are selected if a Recovery has ended the fault
 }
 
-// kindSet is a set of message types. Beyond 64 types, it may contain some that were not added.
+// kindSet is a bit set of message types. If there are more than 64 types, it may report false
+// positives.
 type kindSet uint64
 
 func (s *kindSet) add(kind int) { *s |= 1 << (kind & 63) }
 
-// obstacleInDisks is for a fault of disks.
+// obstacleInDisks implements obstacleInServers for disk faults.
 func (w *World) obstacleInDisks(a *activeFault) string {
 	aimedAtServers := slices.ContainsFunc(w.servers, a.targets.has)
 	used := slices.ContainsFunc(w.machines, func(m *machine) bool {
@@ -234,7 +241,7 @@ func (w *World) obstacleInDisks(a *activeFault) string {
 	return ""
 }
 
-// fileOf returns the file that a fault names, if any.
+// fileOf returns the name of the file that a fault targets, or "" if there is none.
 func fileOf(f Fault) string {
 	switch f := f.(type) {
 	case BitRot:

@@ -8,29 +8,32 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// OneMessage loses, delays or repeats a single message that is sent during its span. Shrinking puts
-// it in the place of faults that draw their messages at random.
+// OneMessage drops, delays or duplicates a single message that is sent while the fault is active.
+// Shrinking substitutes it for faults that select messages at random.
 type OneMessage struct {
 	Span
-	// Types are names of message types, as in [Filter]. Empty means every message.
+	// Types selects the message types, in the same format as [Filter.Types]. If empty, all messages
+	// are selected.
 	Types string `json:"types,omitempty"`
 	From  Target `json:"from"`
 	To    Target `json:"to"`
-	// Nth counts the messages that fit, from the start of the span. Zero means the first.
+	// Nth selects the nth matching message after the fault begins, starting at 1. If zero, it
+	// defaults to 1.
 	Nth int `json:"nth,omitempty"`
-	// Is says what happens to the message: Lost, Late or Repeated.
+	// Is specifies what happens to the message: Lost, Late or Repeated.
 	Is Fate `json:"is"`
-	// After is the time from sending a late or repeated message until it, or its copy, arrives.
+	// After is the delay between sending a Late message and its arrival, or between sending a
+	// Repeated message and the arrival of its duplicate.
 	After Duration `json:"after,omitempty"`
 }
 
-// Fate is what [OneMessage] does to its message.
+// Fate specifies what a [OneMessage] fault does to the selected message.
 type Fate string
 
 const (
 	Lost     Fate = "lost"
 	Late     Fate = "late"
-	Repeated Fate = "repeated" // a copy arrives, even if another fault loses the message itself
+	Repeated Fate = "repeated" // a duplicate arrives, even if another fault drops the original
 )
 
 // Kind implements Fault.
@@ -102,7 +105,8 @@ func (f OneMessage) begin(w *World, s *stream) effect {
 	}}
 }
 
-// strike acts on the chosen message. It reports whether the link has nothing left to do.
+// strike applies the fault to the selected message. It reports whether it has taken over the
+// message, in which case the link must not deliver it.
 func (f OneMessage) strike(w *World, m departing) (taken bool) {
 	e := w.queue.slab[m.slot]
 	arrives := w.now + int64(f.After)
@@ -110,7 +114,7 @@ func (f OneMessage) strike(w *World, m departing) (taken bool) {
 	case f.Is == Repeated:
 		w.sendCopy(e, arrives)
 		return false
-	case m.taken: // by another of these faults
+	case m.taken: // another OneMessage fault has already handled the message
 	case f.Is == Late:
 		w.queue.schedule(w.now, m.link.arrivesAt(arrives), e)
 	default:

@@ -5,13 +5,15 @@ import (
 	"sort"
 )
 
-// outage is a time in which a machine doesn't run, in nanoseconds. Only the evidence needs it.
+// outage is an interval, in nanoseconds, during which a machine is not running. Outages are
+// recorded only to determine whether faults took effect.
 type outage struct {
-	start, end int64 // end is never until the machine boots
-	lostSynced bool  // a crash has destroyed writes that the disk had reported as synced
+	start, end int64 // end holds the constant never until the machine boots
+	lostSynced bool  // a crash destroyed writes that the disk had reported as synced
 }
 
-// beginOutage records that a machine stops running, unless it already has.
+// beginOutage records that the machine has stopped running, unless it is already in an outage, and
+// returns the current outage.
 func (m *machine) beginOutage(at int64) *outage {
 	if !m.inOutage() {
 		m.outages = append(m.outages, outage{start: at, end: never})
@@ -19,24 +21,25 @@ func (m *machine) beginOutage(at int64) *outage {
 	return &m.outages[len(m.outages)-1]
 }
 
-// endOutage records that a machine boots.
+// endOutage ends the machine's current outage, if any. It is called when the machine boots.
 func (m *machine) endOutage() {
 	if m.inOutage() {
 		m.outages[len(m.outages)-1].end = m.world.now
 	}
 }
 
-// inOutage reports whether a machine has stopped, and not begun to boot since.
+// inOutage reports whether the machine has stopped and has not yet begun to reboot.
 func (m *machine) inOutage() bool {
 	return len(m.outages) > 0 && m.outages[len(m.outages)-1].end == never
 }
 
-// outagesAfter returns the outages that end after a time.
+// outagesAfter returns the machine's outages that end after the given time.
 func (m *machine) outagesAfter(at int64) []outage {
 	return m.outages[sort.Search(len(m.outages), func(i int) bool { return m.outages[i].end > at }):]
 }
 
-// runTogether reports whether some machines all run at the time from, or at a later one before until.
+// runTogether reports whether all of the given machines were running simultaneously, either at time
+// from or at some later time before until.
 func runTogether(from, until int64, machines ...*machine) bool {
 	for at := from; ; {
 		next := at
@@ -55,7 +58,7 @@ func runTogether(from, until int64, machines ...*machine) bool {
 	}
 }
 
-// dataLostAt returns [Hit.DataLostAt].
+// dataLostAt computes [Hit.DataLostAt] for a fault.
 func (w *World) dataLostAt(a *activeFault, h Hit) int64 {
 	traits := a.fault.traits()
 	if traits.Damages && len(h.Machines) > 0 {

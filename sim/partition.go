@@ -6,26 +6,28 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// Partition cuts the links between two sides. Messages that are on their way when a
-// link is cut are also lost.
+// Partition blocks all messages between two groups of machines. Messages that are already in flight
+// are also lost if they would arrive during the partition.
 type Partition struct {
 	Span
-	// Side is one side.
+	// Side selects the machines on one side of the partition.
 	Side Target `json:"side"`
-	// Other is the other side, without the machines of Side. Empty means all other
-	// servers; clients can then still reach both sides, unless Side names a region.
+	// Other selects the machines on the other side, excluding any that are in Side. If empty, it
+	// defaults to all other servers, and clients can still reach both sides unless Side names a
+	// region.
 	Other Target `json:"other,omitempty"`
-	// Direction is the direction in which links are cut; empty means both.
+	// Direction specifies the direction in which messages are blocked. If empty, both directions
+	// are blocked.
 	Direction Direction `json:"direction,omitempty"`
 }
 
-// Direction is the direction in which a partition cuts links.
+// Direction is the direction in which a network partition blocks messages.
 type Direction string
 
 const (
-	BothWays Direction = ""        // cuts both directions
-	Outward  Direction = "outward" // cuts messages from Side to Other
-	Inward   Direction = "inward"  // cuts messages from Other to Side
+	BothWays Direction = ""        // blocks both directions
+	Outward  Direction = "outward" // blocks messages from Side to Other
+	Inward   Direction = "inward"  // blocks messages from Other to Side
 )
 
 // Kind implements Fault.
@@ -37,7 +39,7 @@ func (f Partition) traits() Traits {
 
 // Label implements Fault.
 func (f Partition) Label() string {
-	if f.Other != "" && !f.Other.Includes(All) { // "cut off" alone means from all other servers
+	if f.Other != "" && !f.Other.Includes(All) { // Side can still reach some servers
 		return fmt.Sprintf("%s cut off from %s", f.Side, f.Other)
 	}
 	return fmt.Sprintf("%s cut off", f.Side)

@@ -7,11 +7,11 @@ import (
 	"quorumlab/node"
 )
 
-// Pause stops machines, like a long garbage collection or a suspended virtual machine.
-// Nothing is lost: messages, completed syncs and expired timers collect in the inbox
-// and are handled when the fault ends. The messages of an unfinished call then leave,
-// and a machine that was booting starts its handler. The process notices only that its
-// clock has advanced.
+// Pause suspends machines, like a long garbage collection or a frozen virtual machine. Nothing is
+// lost: messages, completed syncs and expired timers accumulate in the inbox, and are handled when
+// the fault ends. At that point, any messages from an unfinished handler call are sent, and a
+// machine that was booting starts its handler. The process notices only that its clock has
+// advanced.
 type Pause struct {
 	Span
 	Target Target `json:"target"`
@@ -35,10 +35,12 @@ func (f Pause) begin(w *World, s *stream) effect {
 	return onMachines(w.resolve(f.Target, s), func(c *machineCondition) { c.paused = true })
 }
 
-// Pauses returns the times in which a client was paused, in order. A pause that still lasts has no end.
+// Pauses returns the intervals during which a client was paused, in chronological order. If the
+// client is still paused, the last interval has a zero End. It is exported for Quorumlab's own
+// packages.
 func (w *World) Pauses(client node.ID) []Span { return slices.Clone(w.known(client).pauses) }
 
-// recordPause is called when a pause of the machine begins or ends.
+// recordPause records the beginning or end of a client's pause. It does nothing for servers.
 func (m *machine) recordPause() {
 	now := Duration(m.world.Now())
 	switch {

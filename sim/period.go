@@ -7,32 +7,35 @@ import (
 	"quorumlab/node"
 )
 
-// Period is a time in which no fault begins or ends.
+// Period is a time interval during which no fault begins or ends.
 type Period struct {
 	From, Until time.Duration
-	// Healthy is the largest group of servers that work undisturbed. No fault affects them, the clients that are up, or
-	// the links among all these. Every other server is down, paused, or unable to send to the group.
+	// Healthy is the largest group of servers that are unaffected by faults. No fault affects these
+	// servers, the running clients, or the links among them, and every other server is down, paused
+	// or unable to send to the group.
 	Healthy []node.ID
-	// Disturbed means that there is no such group, although servers run.
+	// Disturbed reports that some servers are running, but no group of them qualifies as Healthy.
 	Disturbed bool
-	// Slowed is the group that would be Healthy without the faults that only make it slow, such as some loss or a
-	// slow disk. It is nil unless the period is Disturbed.
+	// Slowed is the group that would be Healthy if mild faults, such as moderate message loss or a
+	// slow disk, were ignored. It is nil unless Disturbed is true.
 	Slowed []node.ID
-	// ClientDown means that some clients are down or paused, but not all.
+	// ClientDown reports that some, but not all, clients are down or paused.
 	ClientDown bool
-	// ClocksCaughtUp is when the last running server whose clock was set back reaches its earlier reading again.
-	// That may be after the period. It is zero if no clock is behind during the period.
+	// ClocksCaughtUp is the time by which every running server whose clock was set back will have
+	// reached its earlier reading again. This time may be after the end of the period. It is zero
+	// if no clock is behind during the period.
 	ClocksCaughtUp time.Duration
 }
 
-// minPeriod is too short to show whether a service recovers. Ignoring such periods saves time in runs
-// with many faults.
+// minPeriod is the minimum length of a recorded period. A shorter period cannot show whether a
+// service recovers, and skipping it saves time in runs with many faults.
 const minPeriod = time.Second
 
-// Periods returns the periods so far that lasted at least a second, and then the current one.
+// Periods returns all completed periods that lasted at least one second, followed by the current
+// period.
 func (w *World) Periods() []Period { return append(slices.Clone(w.periods), w.currentPeriod()) }
 
-// endPeriod is called before a fault begins or ends.
+// endPeriod closes the current period. It must be called before a fault begins or ends.
 func (w *World) endPeriod() {
 	w.tallyRestarted()
 	if w.Now()-w.periodBegan >= minPeriod {
@@ -51,7 +54,7 @@ func (w *World) currentPeriod() Period {
 	}
 	clients := slices.DeleteFunc(slices.Clone(w.clients), func(m *machine) bool { return m.condition.down || m.condition.paused })
 	if len(clients) == 0 {
-		clients = w.clients // without any client, the group can't show that it serves
+		clients = w.clients // with no running client, the servers can't demonstrate that they are available
 	}
 	p.ClientDown = len(clients) < len(w.clients)
 	p.Healthy, p.Disturbed = underFaults{w, w.active}.healthyGroup(running, clients)
@@ -62,7 +65,7 @@ func (w *World) currentPeriod() Period {
 	return p
 }
 
-// underFaults is a world as if only some of its faults were active.
+// underFaults is a view of a world in which only the given faults are active.
 type underFaults struct {
 	*World
 	active []*activeFault
@@ -79,7 +82,7 @@ func (u underFaults) healthyGroup(running, clients []*machine) (healthy []node.I
 	return healthy, false
 }
 
-// isHealthy reports whether none of the faults affects a machine.
+// isHealthy reports whether m is unaffected by the faults in this view.
 func (u underFaults) isHealthy(m *machine) bool {
 	if m.condition.healthy() {
 		return true
@@ -93,7 +96,8 @@ func (u underFaults) isHealthy(m *machine) bool {
 	return c.healthy()
 }
 
-// conditionsVary reports whether an active fault changes what it does, so that one look says too little.
+// conditionsVary reports whether any active fault changes its effect over time, in which case the
+// current conditions don't represent the whole period.
 func (u underFaults) conditionsVary() bool {
 	unhealed := slices.ContainsFunc(u.servers, func(m *machine) bool { return !m.healed })
 	return slices.ContainsFunc(u.active, func(a *activeFault) bool {
@@ -105,7 +109,8 @@ func (u underFaults) conditionsVary() bool {
 	})
 }
 
-// largestGroup returns a server with all that it is connected with. It chooses the one with the most.
+// largestGroup returns the largest group that consists of one server and all the servers connected
+// to it.
 func (u underFaults) largestGroup(servers []*machine) (largest []*machine) {
 	for _, m := range servers {
 		group := slices.DeleteFunc(slices.Clone(servers), func(peer *machine) bool { return !u.connected(m, peer) })
@@ -119,7 +124,8 @@ func (u underFaults) largestGroup(servers []*machine) (largest []*machine) {
 	return largest
 }
 
-// undisturbed reports whether a group of the running servers is as [Period.Healthy] describes it.
+// undisturbed reports whether a group of running servers satisfies the definition of
+// [Period.Healthy].
 func (u underFaults) undisturbed(group, running, clients []*machine) bool {
 	for _, peer := range slices.Concat(group, clients) {
 		if !u.isHealthy(peer) || slices.ContainsFunc(group, func(m *machine) bool { return !u.connected(m, peer) }) {
@@ -140,7 +146,7 @@ func (u underFaults) connected(a, b *machine) bool {
 	return a == b || u.faultsOn(a, b) == linkCondition{} && u.faultsOn(b, a) == linkCondition{}
 }
 
-// faultsOn returns what the active faults do to a link.
+// faultsOn returns the combined effect of the active faults on a link.
 func (u underFaults) faultsOn(from, to *machine) linkCondition {
 	u.scratchLink = linkCondition{}
 	if from.links[to.index].mayFail() {

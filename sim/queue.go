@@ -1,58 +1,62 @@
 package sim
 
-// queue holds the scheduled events, ordered by time. Events at the same instant are in
-// the order in which they were scheduled.
+// queue is a priority queue of scheduled events, ordered by time. Simultaneous events are ordered
+// by when they were scheduled.
 //
-// Four things make it fast:
+// It uses four optimisations:
 //
-//   - The events stay in place in a slab, and a tournament finds the first one.
-//   - The slot of the last event is used again for the next one, because handling an
-//     event nearly always causes another. So both together change the tournament once.
-//   - Events that are due now have their own first-in-first-out queue.
-//   - So do messages if all take equally long.
+//   - Events never move. They are stored in a slab, and a tournament tree finds the earliest.
+//   - Handling an event almost always schedules another, so the new event reuses the slot of the
+//     event that was just taken. The removal and insertion then update the tree only once.
+//   - Events that are due immediately use a separate FIFO queue.
+//   - If the network latency is constant, messages use another FIFO queue.
 type queue struct {
 	later tournament
-	stale uint32       // the slot plus one of an event that was taken but is still in later, or zero
-	lane  ring[uint32] // slots of events in the order of their times, see enqueueInOrder
-	due   ring[uint32] // slots of events that are due now; all were scheduled after every event of this instant in later and lane
-	next  uint64       // order of the next event
+	stale uint32       // slot+1 of an event that has been taken but not yet removed from later, or zero
+	lane  ring[uint32] // slots of events that were scheduled in time order; see enqueueInOrder
+	// due holds the slots of events that are due now. They were all scheduled after any event in
+	// later or lane that has the same time.
+	due  ring[uint32]
+	next uint64 // tie-breaking order of the next event
 
 	slab []event
-	free uint32 // the first unused slot plus one, or zero; its order is the next one, and so on
+	free uint32 // slot+1 of the head of the free list, which is linked through event.order; zero if empty
 	used int    // number of slots in use
 
-	shuffle bool // choose the order within an instant at random
+	shuffle bool // whether to randomise the order of simultaneous events
 	ties    stream
 }
 
 const slotBits = 24 // up to 16 million pending events
 
-// orderState are places in the order of simultaneous events.
+// orderState is a saved copy of the state that the queue uses to order simultaneous events.
 type orderState struct {
 	next uint64
 	ties stream
 }
 
-// reservedPositions is how many are kept. Sequence numbers are enough for doing so 2^28 times.
+// reservedPositions is the number of sequence numbers that each call to reserveOrder sets aside.
+// There are enough sequence numbers for at least 2^28 calls.
 const reservedPositions = 1 << 12
 
-// reserveOrder returns the places behind the events that have been scheduled so far.
+// reserveOrder reserves a range of tie-breaking positions immediately after the events scheduled so
+// far, and returns the state needed to use that range later.
 func (q *queue) reserveOrder() orderState {
 	kept := orderState{q.next, q.ties}
 	q.next += reservedPositions
 	return kept
 }
 
-// exchange swaps the places that the queue uses next with others.
+// exchange swaps the queue's tie-breaking state with *p.
 func (q *queue) exchange(p *orderState) {
 	q.next, p.next = p.next, q.next
 	q.ties, p.ties = p.ties, q.ties
 }
 
-// schedule adds an event. It must not be in the past.
+// schedule adds an event at the given time, which must not be in the past.
 func (q *queue) schedule(now, at int64, e event) { q.enqueue(now, at, q.store(e)) }
 
-// enqueue adds the event in a slot. It must not be in the past.
+// enqueue schedules the event that is stored in slot. The time must not be in the past.
 func (q *queue) enqueue(now, at int64, slot uint32) {
 	e := &q.slab[slot]
 	e.at = at
@@ -72,8 +76,8 @@ func (q *queue) enqueue(now, at int64, slot uint32) {
 	q.later.set(q.slab, slot, q.later.entrant(at, slot))
 }
 
-// enqueueInOrder is a faster enqueue for events whose times rarely decrease from one call
-// to the next, such as messages that all take equally long.
+// enqueueInOrder is like enqueue, but faster if event times rarely decrease from one call to the
+// next, as with messages that have a constant latency.
 func (q *queue) enqueueInOrder(now, at int64, slot uint32) {
 	if q.shuffle || at <= now || !q.lane.empty() && at < q.slab[*q.lane.back()].at {
 		q.enqueue(now, at, slot)
@@ -92,15 +96,16 @@ func (q *queue) store(e event) uint32 {
 	return slot
 }
 
-// ensureFreeSlot makes sure that a slot is free. It is not part of reserve, so that the compiler inlines both.
+// ensureFreeSlot grows the slab if it has no free slot. It is separate from reserve so that the
+// compiler can inline both functions.
 func (q *queue) ensureFreeSlot() {
 	if q.free == 0 {
 		q.extend()
 	}
 }
 
-// reserve returns a free slot for an event, and its place in the slab. It may still contain an old
-// event.
+// reserve allocates a slot and returns it together with a pointer to its event, which may still
+// contain stale data. The caller must call ensureFreeSlot first.
 func (q *queue) reserve() (uint32, *event) {
 	slot := q.free - 1
 	e := &q.slab[slot]
@@ -130,8 +135,8 @@ func (q *queue) extend() {
 	q.free = uint32(len(q.slab))
 }
 
-// take removes the next event and returns it with its slot, unless it is after limit. The
-// caller must release the slot.
+// take removes the next event and returns it along with its slot, which the caller must release. It
+// returns a nil event if the queue is empty or the next event is after limit.
 func (q *queue) take(limit int64) (slot uint32, e *event) {
 	q.refresh()
 	var from *ring[uint32]
@@ -177,7 +182,8 @@ func (q *queue) nextTime(limit int64) int64 {
 	return limit
 }
 
-// refresh removes the event that was taken last from later, unless another one has replaced it.
+// refresh completes the deferred removal of the last event taken from the tournament tree, unless
+// its slot has been reused.
 func (q *queue) refresh() {
 	if q.stale != 0 {
 		q.removeStale()

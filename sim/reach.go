@@ -2,13 +2,15 @@ package sim
 
 import "quorumlab/node"
 
-// WatchLinks sets a function that is called whenever a fault may have cut or mended a link. Its argument
-// reports whether messages can now get from one machine to another.
+// WatchLinks registers a function that is called whenever a fault may have broken or restored a
+// link. The function is passed a predicate that reports whether messages can currently travel from
+// one machine to another.
 func (w *World) WatchLinks(changed func(connected func(from, to node.ID) bool)) {
 	w.linksChanged = func() { changed(w.carriesMessages) }
 }
 
-// carriesMessages works on a copy of the link, so that asking doesn't change the run.
+// carriesMessages reports whether messages can currently travel from one machine to another. It
+// evaluates a copy of the link, so that the query doesn't affect the run.
 func (w *World) carriesMessages(from, to node.ID) bool {
 	for _, l := range w.known(from).links {
 		if l.to.id == to {

@@ -7,26 +7,26 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// Recovery ends the effect of earlier faults on some machines or links. Unlike Heal, it doesn't
-// protect them from later faults.
+// Recovery ends the effects of earlier faults on the selected machines or links. Unlike [Heal], it
+// doesn't protect them from later faults.
 type Recovery struct {
 	Instant
-	// Target selects the machines.
+	// Target selects the machines that recover.
 	Target Target `json:"target"`
-	// Of is what recovers.
+	// Of specifies which component recovers.
 	Of Part `json:"of"`
-	// To limits the recovery of links to those from Target to these machines. Empty means all links
-	// of Target, in both directions.
+	// To restricts a recovery of links to those from Target to the given machines. If empty, all
+	// links to and from Target recover.
 	To Target `json:"to,omitempty"`
 }
 
-// Part is a part of a machine that a fault affects, or that a Recovery repairs.
+// Part identifies the component of a machine that a fault affects or a [Recovery] repairs.
 type Part string
 
 const (
-	PartPower Part = "power" // the machine boots or continues, and messages no longer cost more
+	PartPower Part = "power" // a Recovery reboots or resumes the machine, and ends any CPU slowdown
 	PartDisk  Part = "disk"
-	PartClock Part = "clock" // permanent deviations remain
+	PartClock Part = "clock" // a Recovery does not undo clock jumps or accumulated drift
 	PartLinks Part = "links"
 )
 
@@ -86,7 +86,7 @@ func (f Recovery) begin(w *World, s *stream) effect {
 	return effect{}
 }
 
-// except returns an effect on links that spares some of them.
+// except wraps a link effect so that it skips the links for which spared returns true.
 func except(change func(from, to *machine, c *linkCondition), spared func(from, to *machine) bool) func(from, to *machine, c *linkCondition) {
 	if change == nil {
 		return nil
@@ -98,7 +98,7 @@ func except(change func(from, to *machine, c *linkCondition), spared func(from, 
 	}
 }
 
-// except returns an effect on machines that spares this part of some of them.
+// except wraps a machine effect so that it leaves component p of the spared machines unchanged.
 func (p Part) except(change func(m *machine, c *machineCondition), spared machineSet) func(m *machine, c *machineCondition) {
 	if change == nil {
 		return nil

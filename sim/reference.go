@@ -6,17 +6,18 @@ import (
 	"time"
 )
 
-// HitBy returns the target that means the servers that an earlier fault has hit, whatever role they have by now. If that
-// fault has two targets, the first one counts. In a file, write its kind and its start: "crash@1s".
+// HitBy returns a target that selects the servers affected by an earlier fault, regardless of their
+// current roles. If that fault has two targets, only the first is used. In a schedule file, write
+// the fault's kind and start time, such as "crash@1s".
 //
-// The target consists of nothing else, so it means the servers of all faults of that kind that begin then. The Schedule of
-// a lab.Scenario is refused if these faults differ.
+// Because the target records only the kind and start time, it selects the servers of every fault
+// that matches both. A lab.Scenario rejects its Schedule if the matching faults are not all equal.
 func HitBy(earlier Fault) Target {
 	start, _ := earlier.Window()
 	return Target(earlier.Kind() + "@" + start.String())
 }
 
-// reference is the inverse of HitBy.
+// reference parses a target created by HitBy into the earlier fault's kind and start time.
 func (t Target) reference() (kind string, start time.Duration, ok bool) {
 	kind, at, found := strings.Cut(string(t), "@")
 	if !found || kinds[kind] == nil {
@@ -31,7 +32,8 @@ func (t Target) isReference() bool {
 	return ok
 }
 
-// referredTo returns the servers that a reference means. There are none before its fault has begun.
+// referredTo returns the servers selected by a target created by HitBy. The result is empty if the
+// fault that it refers to has not begun.
 func (w *World) referredTo(t Target) []*machine {
 	kind, start, _ := t.reference()
 	hit := make(machineSet, len(w.machines))

@@ -7,23 +7,23 @@ import (
 	"quorumlab/node"
 )
 
-// Regions are the locations of the machines and the distances between them. A message
-// between two regions takes half of their round-trip time plus Network.Latency.
+// Regions assigns machines to geographic regions and specifies the round-trip times between the
+// regions. A message between two regions takes half of their round-trip time plus Network.Latency.
 type Regions struct {
-	// Servers contains the regions of S1, S2, ... If there are more servers than names,
-	// the names repeat.
+	// Servers lists the regions of S1, S2, ... in order. If there are more servers than entries,
+	// the list wraps around.
 	Servers []string
-	// Clients contains the regions of C1, C2, ... in the same way. Empty means the same
-	// regions as for servers, so that C1 is in the region of S1.
+	// Clients lists the regions of C1, C2, ... in order, and wraps around like Servers. If empty,
+	// it defaults to Servers, so that C1 is in the same region as S1.
 	Clients []string
-	// RoundTrips has one entry for each pair of regions with machines. The round trip
-	// within a region takes no time unless there is an entry for it.
+	// RoundTrips must contain one entry for each pair of regions in use. The round-trip time within
+	// a region is zero unless an entry specifies it.
 	RoundTrips []RoundTrip
 }
 
-// RoundTrip is the time that a message and its answer take between two regions.
+// RoundTrip specifies the round-trip time between two regions.
 type RoundTrip struct {
-	A, B string // in any order
+	A, B string // region names, in either order
 	Time time.Duration
 }
 
@@ -75,7 +75,7 @@ func (r Regions) of(id node.ID) string {
 	return names[number%len(names)]
 }
 
-// distance returns the minimum latency of a message, in nanoseconds.
+// distance returns the one-way latency between the regions of two machines, in nanoseconds.
 func (r Regions) distance(from, to node.ID) int64 {
 	if len(r.Servers) == 0 {
 		return 0

@@ -8,19 +8,21 @@ import (
 	"quorumlab/node"
 )
 
-// region returns the name of the region that a part of a target means. Only a name in capitals can do without the
-// prefix. Otherwise each misspelt role would be a valid target.
+// region returns the name of the region that a single-element target refers to. The "region:"
+// prefix may be omitted only for upper-case names, because otherwise every misspelt role would be a
+// valid target.
 func (t Target) region() (name string, ok bool) {
 	name, hasPrefix := strings.CutPrefix(string(t), "region:")
 	isCapitals := !strings.ContainsFunc(name, func(r rune) bool { return r < 'A' || r > 'Z' })
-	isStrayLetter := len(name) == 1 && name > "O" // fifteen servers are at most in the regions A to O
+	isStrayLetter := len(name) == 1 && name > "O" // fifteen servers need at most the regions A to O
 	return name, name != "" && (hasPrefix || isCapitals && !isStrayLetter)
 }
 
-// Locate returns a fault whose targets name machines instead of regions, in a world with so many servers and
-// clients. A region stands for its servers. In a fault of the network, it stands for its clients too. A region
-// without such machines stays, and [Schedule.ValidateFor] rejects it. A partition without another side cuts a
-// region off from all other machines, including clients.
+// Locate returns a copy of f in which each region in a target is replaced by the machines in that
+// region, given the numbers of servers and clients in the world. A region expands to its servers
+// and, for network faults, to its clients as well. A region that contains no such machines is left
+// unchanged, so that [Schedule.ValidateFor] rejects it. If a partition names a region and leaves
+// Other empty, it isolates the region from all other machines, including clients.
 func (r Regions) Locate(f Fault, servers, clients int) Fault {
 	if len(r.Servers) == 0 || f == nil || reflect.TypeOf(f).Kind() != reflect.Struct {
 		return f
@@ -43,7 +45,8 @@ func (r Regions) Locate(f Fault, servers, clients int) Fault {
 	return located.Interface().(Fault)
 }
 
-// isolatingRegions fills in the other side of a region. Otherwise the clients of other regions would still reach it.
+// isolatingRegions sets Other to all servers and clients if Side names a region and Other is empty.
+// Without this, clients in other regions could still reach the isolated region.
 func (f Partition) isolatingRegions() Partition {
 	for part := range f.Side.Parts() {
 		if _, isRegion := part.region(); isRegion && f.Other == "" {
@@ -53,7 +56,8 @@ func (f Partition) isolatingRegions() Partition {
 	return f
 }
 
-// machinesFor returns those that a region can stand for in a fault.
+// machinesFor returns the machines that a region can expand to in fault f: all servers and, for
+// network faults, all clients.
 func machinesFor(f Fault, servers, clients int) (machines []node.ID) {
 	for i := range servers {
 		machines = append(machines, node.ID(1+i))
@@ -66,7 +70,8 @@ func machinesFor(f Fault, servers, clients int) (machines []node.ID) {
 	return machines
 }
 
-// expand replaces each region of a target with those of some machines that are in it.
+// expand replaces each region in t with those of the given machines that are located in that
+// region.
 func (r Regions) expand(t Target, machines []node.ID) string {
 	var parts []string
 	for part := range t.Parts() {
@@ -80,7 +85,7 @@ func (r Regions) expand(t Target, machines []node.ID) string {
 	return strings.Join(parts, "+")
 }
 
-// locate is Regions.Locate for the machines that the world has now.
+// locate calls Regions.Locate with the world's current numbers of servers and clients.
 func (w *World) locate(f Fault) Fault {
 	return w.config.Network.Regions.Locate(f, len(w.servers), len(w.clients))
 }

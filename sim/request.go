@@ -6,18 +6,20 @@ import (
 	"quorumlab/node"
 )
 
-// Request makes clients send a request now. It does nothing to a client that is no [Requester].
+// Request makes the selected clients send a request immediately. It has no effect on a client that
+// does not implement [Requester].
 type Request struct {
 	Instant
 	From Target `json:"from"`
-	// To is the server that gets the request. Empty means that the client chooses.
+	// To selects the server that receives the request. If empty, the client chooses the server.
 	To Target `json:"to,omitempty"`
 }
 
-// Requester is implemented by clients that send a request when a [Request] asks for one.
+// Requester is implemented by clients that can send a request on demand, in response to a [Request]
+// fault.
 type Requester interface {
-	// RequestTimer returns the timer at whose expiry the client sends a request to a server. The
-	// server is zero if the client should choose.
+	// RequestTimer returns the timer that, when it fires, makes the client send a request to the
+	// given server. If server is zero, the client chooses the server.
 	RequestTimer(server node.ID) node.Timer
 }
 

@@ -7,21 +7,22 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// Restart crashes servers that have just sent a message of a given type, and lets them
-// boot again. It hits them between a message and their next step, which a fault at a
-// fixed time rarely does. The message is on its way; whether the server still remembers
-// it depends on its disk.
+// Restart crashes and reboots a server just after it has sent a message of a given type. This
+// interrupts the server between sending the message and its next step, which a fault scheduled at a
+// fixed time rarely does. The message is already in flight, but the server remembers sending it
+// only if the corresponding state reached its disk.
 type Restart struct {
 	Span
 	Target Target `json:"target"`
-	// Types are names of message types, as in [Filter]. Empty means every message.
+	// Types selects the message types, in the same format as [Filter.Types]. If empty, all messages
+	// are selected.
 	Types string `json:"types,omitempty"`
-	// Probability is the probability that a message causes a crash of its sender.
+	// Probability is the probability that sending a selected message crashes the sender.
 	Probability float64 `json:"probability"`
-	// After is the time from the message to the crash.
+	// After is the delay between sending the message and the crash.
 	After Distribution `json:"after,omitzero"`
-	// Length is the time until the server boots again. It boots at the latest when the
-	// fault ends.
+	// Length is the time until the crashed server reboots. The server reboots earlier if the fault
+	// ends first.
 	Length Distribution `json:"length"`
 	// Rest is the minimum time between a reboot and the next crash, so that servers can
 	// recover.
@@ -78,7 +79,7 @@ func (f Restart) begin(w *World, s *stream) effect {
 	}}
 }
 
-// restart is an active Restart.
+// restart is the state of an active Restart fault.
 type restart struct {
 	fault     Restart
 	world     *World
@@ -86,19 +87,19 @@ type restart struct {
 	targets   machineSet
 	rule      rule
 	draws     stream
-	restUntil int64    // no crashes before this time, in nanoseconds
-	down      *machine // the machine that is down, or nil
+	restUntil int64    // earliest time at which a message can trigger another crash, in nanoseconds
+	down      *machine // the machine that the fault is keeping down, or nil
 	over      bool
 }
 
-// causeRestarts lets the active faults react to a message on a link.
+// causeRestarts notifies the active Restart faults that a message was sent on link l.
 func (w *World) causeRestarts(l *link, kind int) {
 	for _, r := range w.restarts {
 		r.sent(l.from, l.to, kind)
 	}
 }
 
-// sent decides whether a message causes a crash of its sender.
+// sent decides whether a message crashes its sender and, if so, schedules the crash and the reboot.
 func (r *restart) sent(from, to *machine, kind int) {
 	if from.healed || from == to || !r.targets.has(from) || r.world.now < r.restUntil || !r.rule.concerns(r.world, kind) {
 		return
@@ -117,14 +118,15 @@ func (r *restart) sent(from, to *machine, kind int) {
 	}
 	r.world.after(after, strike)
 	r.world.after(after+length, func() {
-		strike() // with shuffled ties, the end of an instant may come before its beginning
+		strike() // with ShuffleTies, this event can run before a crash scheduled for the same instant
 		if r.down == from {
-			r.strike(nil) // unless another machine crashed at the same instant
+			r.strike(nil) // reboot, unless the fault has since crashed another machine
 		}
 	})
 }
 
-// strike crashes a machine. If it is nil, strike lets the last one boot.
+// strike crashes m and releases the previously crashed machine, if any. If m is nil, it only
+// releases the previous machine.
 func (r *restart) strike(m *machine) {
 	if !r.over {
 		if m != nil {

@@ -1,6 +1,6 @@
 package sim
 
-// ring is a first-in-first-out queue that reuses its memory.
+// ring is a FIFO queue backed by a growable circular buffer.
 type ring[T any] struct {
 	items       []T // the length is a power of two
 	head, count int

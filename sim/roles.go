@@ -8,24 +8,32 @@ import (
 	"quorumlab/node"
 )
 
-// A fault draws the servers for its roles from its own random numbers, without a look at other faults. That suits a
-// swarm, but not a person who crashes the leader and then "a follower". This file corrects those draws for the faults
-// that a user has listed. A draw that needs no correction stays as it is.
+// By default, each fault resolves its roles from its own random stream, independently of other
+// faults. This suits a swarm, but surprises a user who crashes the leader and then "a follower",
+// and expects a running server to be chosen. This file adjusts the random choices for the faults
+// that a user listed explicitly. Choices that need no adjustment are left unchanged.
 
-// Choice says which servers the roles of a fault have meant in a run.
+// Choice records the servers to which a fault's roles resolved in a run. It is exported for
+// Quorumlab's own packages.
 type Choice struct {
 	Fault Fault
-	// Servers has one element for each role in the fault's targets. It is nil if they have not been chosen.
+	// Servers has one element for each role in the fault's targets. It is nil if the roles have not
+	// been resolved yet.
 	Servers []Target
 }
 
-// CoordinateRoles makes the roles of some faults take other faults into account. Call it before they begin.
+// CoordinateRoles makes the given faults take other faults into account when they resolve their
+// roles. It must be called before the faults begin, and applies these rules:
 //
-//   - A random role takes servers that are down only if too few are up.
-//   - Faults of different kinds that begin together get the same servers for the same role.
-//   - Faults of one kind that begin together get different servers, and so do a minority and a majority.
+//   - A random role selects servers that are down only if too few are up.
+//   - Simultaneous faults of different kinds resolve the same role to the same servers.
+//   - Simultaneous faults of the same kind select different servers, as do a minority and a
+//     majority.
 //
-// A fault keeps the Servers of an earlier run, unless they no longer fit its roles. [Recovery] and [Heal] stay as they are.
+// If a Choice contains Servers from an earlier run, the fault reuses them as long as they still
+// match its roles. [Recovery] and [Heal] faults are not coordinated.
+//
+// CoordinateRoles is exported for Quorumlab's own packages.
 func (w *World) CoordinateRoles(faults ...Choice) {
 	for _, c := range faults {
 		if t := c.Fault.traits(); t.Heals != "" || t.Repairs != "" || len(rolesOf(c.Fault)) == 0 {
@@ -39,46 +47,50 @@ func (w *World) CoordinateRoles(faults ...Choice) {
 	}
 }
 
-// Choices returns the faults with roles that CoordinateRoles got, with their servers. It reports whether the run
-// differs from the one without that call.
+// Choices returns the faults that [World.CoordinateRoles] is coordinating, along with the servers
+// chosen for them. It also reports whether coordination changed any choice, and therefore the run.
+// It is exported for Quorumlab's own packages.
 func (w *World) Choices() (all []Choice, corrected bool) {
 	return slices.Clone(w.roles.choices), w.roles.corrected
 }
 
-// roleLog has the coordinated faults of a world.
+// roleLog records a world's coordinated faults and the servers chosen for them.
 type roleLog struct {
 	choices   []Choice
-	indexes   map[Fault][]int // in choices; a schedule may have equal faults
+	indexes   map[Fault][]int // indexes into choices; a schedule may contain duplicate faults
 	corrected bool
-	diverged  bool // a role has not got its servers of the earlier run, so the later ones may not fit either
+	diverged  bool // a role did not resolve to its saved servers, so later saved choices may be invalid too
 }
 
-// claim is one part of a fault's targets, with its servers.
+// claim associates one element of a fault's target, such as a role, with the servers that it
+// selects.
 type claim struct {
 	fault   *activeFault
-	target  Target // the field that it is a part of
+	target  Target // the complete target that contains part
 	part    Target
-	stops   bool // the fault takes these servers down
+	stops   bool // the fault crashes these servers
 	servers []*machine
 	settled bool
-	// Claims with the same part and label share their servers.
+	// Claims with the same part and label resolve to the same servers.
 	label claimLabel
 }
 
 type claimLabel struct {
-	nth   int    // among the claims of this kind of fault to this role
-	saved Target // in an earlier run
+	nth   int    // index among the claims with the same fault kind and role
+	saved Target // servers chosen in an earlier run
 }
 
-// randomRoles are in the order in which they choose. Those with the fewest candidates come first.
+// randomRoles lists the random roles in the order in which they are resolved, most constrained
+// first.
 var randomRoles = []Target{LeaderMinority, Follower, Minority, Majority, AnyOne}
 
-// dependsOnRun reports whether a part of a target may mean other servers in another run.
+// dependsOnRun reports whether a single-element target may select different servers in different
+// runs.
 func (t Target) dependsOnRun() bool {
 	return t == Leader || t == Followers || slices.Contains(randomRoles, t) || t.isReference()
 }
 
-// targetsOf returns the targets of a fault that are not empty, in the order in which it resolves them.
+// targetsOf returns a fault's non-empty targets, in the order in which the fault resolves them.
 func targetsOf(f Fault) (all []Target) {
 	for _, field := range fieldsOf(reflect.TypeOf(f)) {
 		if t, ok := field.of(f).(Target); ok && t != "" {
@@ -88,7 +100,8 @@ func targetsOf(f Fault) (all []Target) {
 	return all
 }
 
-// rolesOf returns the parts of a fault's targets that depend on the run.
+// rolesOf returns the elements of a fault's targets that may select different servers in different
+// runs.
 func rolesOf(f Fault) (all []Target) {
 	for _, t := range targetsOf(f) {
 		for part := range t.Parts() {
@@ -100,8 +113,9 @@ func rolesOf(f Fault) (all []Target) {
 	return all
 }
 
-// coordinate chooses the servers of a fault that is about to begin, and of those that begin with it. All of them
-// see the cluster as it is before the first one strikes.
+// coordinate chooses the servers for a fault that is about to begin, and for all other faults that
+// begin at the same time. Every choice is based on the state of the cluster before any of these
+// faults takes effect.
 func (w *World) coordinate(first *activeFault) {
 	if w.roles.indexes == nil || first.coordinated {
 		return
@@ -136,7 +150,7 @@ func (w *World) coordinate(first *activeFault) {
 	}
 }
 
-// recordChoice saves the servers of a fault for a later run.
+// recordChoice saves the servers chosen for a fault, so that a later run can reuse them.
 func (a *activeFault) recordChoice(into *Choice) {
 	into.Servers = nil
 	for _, c := range a.claims {
@@ -144,7 +158,8 @@ func (a *activeFault) recordChoice(into *Choice) {
 	}
 }
 
-// chooseServers gives their claims to those faults of a group that have a choice.
+// chooseServers resolves the roles of the coordinated faults in a group, and stores the results in
+// their claims.
 func (w *World) chooseServers(group []*activeFault) {
 	claims := w.claimsOf(group)
 	leader := w.leaderFor(claims)
@@ -168,15 +183,16 @@ func (w *World) chooseServers(group []*activeFault) {
 	}
 }
 
-// claimsOf returns the claims of some faults, with the servers that each would take by itself. Their order doesn't depend
-// on that of the schedule.
+// claimsOf returns the claims of a group of faults, initialised with the servers that each fault
+// would select without coordination. The order of the result doesn't depend on the order of the
+// faults in the schedule.
 func (w *World) claimsOf(group []*activeFault) (claims []*claim) {
 	for _, a := range group {
 		a.identity = identity(a.fault)
 	}
 	group = slices.Clone(group)
 	slices.SortStableFunc(group, func(a, b *activeFault) int { return cmp.Compare(a.identity, b.identity) })
-	count := make(map[[2]string]int) // by kind and role
+	count := make(map[[2]string]int) // keyed by fault kind and role
 	for _, a := range group {
 		s := streamOf(w.config.Seed, purposeFault, a.identity)
 		located := w.locate(a.fault)
@@ -201,7 +217,8 @@ func (w *World) claimsOf(group []*activeFault) (claims []*claim) {
 	return claims
 }
 
-// restore gives the next claim of a fault its servers of an earlier run, if the cluster still has them.
+// restore assigns a fault's next claim the servers that were saved from an earlier run, provided
+// that the cluster still contains them.
 func (w *World) restore(c *claim) {
 	saved := c.fault.choice.Servers
 	if len(c.fault.claims) >= len(saved) {
@@ -211,7 +228,7 @@ func (w *World) restore(c *claim) {
 	ids, _ := target.Machines()
 	servers := slices.DeleteFunc(slices.Clone(w.servers), func(m *machine) bool { return !slices.Contains(ids, m.id) })
 	fits := len(servers) == len(c.servers)
-	if c.part.isReference() { // its fault may have been removed or moved
+	if c.part.isReference() { // the fault that it refers to may have been removed or moved
 		fits = len(c.servers) == 0 || !w.roles.diverged
 	}
 	if fits {
@@ -220,7 +237,8 @@ func (w *World) restore(c *claim) {
 	}
 }
 
-// leaderFor returns the leader. If there is none, but some claim needs one, another server stands in for it.
+// leaderFor returns the current leader. If there is no leader but a claim requires one, it chooses
+// a substitute. Otherwise it returns nil.
 func (w *World) leaderFor(claims []*claim) *machine {
 	if id := w.Leader(); id != 0 {
 		return w.machine(id)
@@ -236,7 +254,8 @@ func (w *World) leaderFor(claims []*claim) *machine {
 			}
 			cost := make([]int, len(w.machines))
 			for _, m := range w.servers {
-				if m.isDown() != (role == Followers) && !w.keepsSaved(c) { // the followers should be those that are up
+				// Choose the substitute so that the role selects servers that are up.
+				if m.isDown() != (role == Followers) && !w.keepsSaved(c) {
 					cost[m.index] = costDown
 				}
 			}
@@ -246,15 +265,16 @@ func (w *World) leaderFor(claims []*claim) *machine {
 	return nil
 }
 
-// The reasons against a server, by their weight.
+// Penalties for selecting a server, in increasing order of severity.
 const (
-	costDown     = 1 << iota // or about to be
-	costTaken                // by a fault of the same kind
-	costOpposite             // in the minority, for a majority
+	costDown     = 1 << iota // the server is down or about to crash
+	costTaken                // a fault of the same kind has selected the server
+	costOpposite             // the claim is for a majority, and the server is in a selected minority
 	costLeader
 )
 
-// chooseFor chooses the servers of a random role, for a claim and for all that share them.
+// chooseFor resolves a random role, and assigns the servers to c and to every claim with the same
+// role and label.
 func (w *World) chooseFor(c *claim, all []*claim, leader *machine) {
 	sharing := slices.DeleteFunc(slices.Clone(all), func(other *claim) bool {
 		return other.settled || other.part != c.part || other.label != c.label
@@ -276,11 +296,12 @@ func (w *World) chooseFor(c *claim, all []*claim, leader *machine) {
 	}
 }
 
-// keepsSaved reports whether a claim has servers of an earlier run, and no reason to doubt them. So removing a fault
-// from a replay moves no other.
+// keepsSaved reports whether a claim has saved servers from an earlier run that are still valid.
+// Reusing them ensures that removing one fault from a replay doesn't change the targets of the
+// others.
 func (w *World) keepsSaved(c *claim) bool { return c.label.saved != "" && !w.roles.diverged }
 
-// addCosts adds the reasons against each server for some claims.
+// addCosts adds to cost the penalties for assigning each server to the given claims.
 func (w *World) addCosts(cost []int, claims, all []*claim) {
 	for _, m := range w.servers {
 		if m.isDown() {
@@ -299,12 +320,14 @@ func (w *World) addCosts(cost []int, claims, all []*claim) {
 	}
 }
 
-// costOfSharing returns what speaks against the servers of another claim.
+// costOfSharing returns the penalty for assigning c a server that the other claim has already
+// selected.
 func (c *claim) costOfSharing(other *claim) int {
 	switch {
 	case c.part == Majority && (other.part == Minority || other.part == LeaderMinority):
 		return costOpposite
-	case other.part == All, other.part == Followers && other.fault == c.fault: // the rest, as in the other side of a partition
+	// The other claim stands for the remaining servers, as on the far side of a partition.
+	case other.part == All, other.part == Followers && other.fault == c.fault:
 		return 0
 	case c.fault.fault.Kind() == other.fault.fault.Kind():
 		return costTaken
@@ -314,8 +337,8 @@ func (c *claim) costOfSharing(other *claim) int {
 	return 0
 }
 
-// cheapest returns all servers, ordered by their cost. Among equals, the preferred ones come first, and then the others at
-// random.
+// cheapest returns all servers in increasing order of cost. Ties are broken in favour of the
+// preferred servers, and then at random.
 func (w *World) cheapest(c *claim, preferred []*machine, cost []int) []*machine {
 	s := streamOf(w.config.Seed, purposeRoles, c.fault.identity)
 	others := slices.DeleteFunc(w.choose(&s, len(w.servers), nil), func(m *machine) bool { return slices.Contains(preferred, m) })
@@ -324,7 +347,7 @@ func (w *World) cheapest(c *claim, preferred []*machine, cost []int) []*machine 
 	return order
 }
 
-// settle gives a claim its final servers.
+// settle assigns a claim its final servers, and records whether they differ from the saved choice.
 func (w *World) settle(c *claim, servers []*machine) {
 	c.servers = servers
 	c.settled = true
@@ -337,10 +360,11 @@ func (w *World) serversExcept(some ...*machine) []*machine {
 	return slices.DeleteFunc(slices.Clone(w.servers), func(m *machine) bool { return slices.Contains(some, m) })
 }
 
-// isDown is false at time zero, although no machine has started yet.
+// isDown reports whether the machine is down. A machine that has not had its initial boot at time
+// zero does not count as down.
 func (m *machine) isDown() bool { return m.condition.down || !m.up && m.world.now > 0 }
 
-// targetOf names some machines in the order of their numbers.
+// targetOf returns a target that names the given machines, sorted by ID.
 func targetOf(machines []*machine) Target {
 	ids := make([]node.ID, len(machines))
 	for i, m := range machines {

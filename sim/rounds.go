@@ -7,17 +7,18 @@ import (
 	"quorumlab/node"
 )
 
-// Rounds measures time among some machines in asynchronous rounds. A round is over when the machines
-// have handled all messages between them, and all syncs, that were under way when it began. A protocol
-// needs the same number of rounds for a task, however slow or busy machines and links are.
+// Rounds measures progress among a set of machines in asynchronous rounds. A round ends when the
+// machines have handled all syncs, and all messages between them, that were in flight when the
+// round began. A protocol needs the same number of rounds for a task, however slow or busy the
+// machines and links are.
 type Rounds struct {
 	world    *World
 	machines []*machine
 	count    int
-	due      int64 // when everything that was under way at the beginning of this round has arrived
+	due      int64 // time by which everything that was in flight at the start of this round will have arrived
 }
 
-// Rounds begins to count the rounds of some machines.
+// Rounds returns a round counter for the given machines, starting at the current time.
 func (w *World) Rounds(ids ...node.ID) *Rounds {
 	r := &Rounds{world: w, machines: make([]*machine, 0, len(ids))}
 	for _, id := range ids {
@@ -27,11 +28,12 @@ func (w *World) Rounds(ids ...node.ID) *Rounds {
 	return r
 }
 
-// Reset begins the first round again.
+// Reset sets the count to zero and starts a new round.
 func (r *Rounds) Reset() { r.count, r.due = 0, max(r.lastDue(), r.world.now) }
 
-// Count returns the number of completed rounds. A round ends only in a call of Count that finds no
-// machine working. So rare calls count fewer rounds, and overloaded machines complete none.
+// Count returns the number of completed rounds. A round can end only during a call to Count, and
+// only if all machines are idle. Calling Count infrequently therefore undercounts, and overloaded
+// machines never complete a round.
 func (r *Rounds) Count() int {
 	if r.world.now > r.due && !r.working() {
 		r.count, r.due = r.count+1, max(r.lastDue(), r.world.now)
@@ -39,10 +41,12 @@ func (r *Rounds) Count() int {
 	return r.count
 }
 
-// Idle reports whether nothing is under way, so that further rounds would change nothing.
+// Idle reports whether the machines are idle and no messages or syncs are in flight, in which case
+// more rounds would change nothing.
 func (r *Rounds) Idle() bool { return r.world.now > r.lastDue() && !r.working() }
 
-// lastDue returns when the last of the messages and syncs so far arrives.
+// lastDue returns the time by which all messages sent so far will have arrived and all syncs will
+// have completed.
 func (r *Rounds) lastDue() (due int64) {
 	for _, m := range r.machines {
 		due = max(due, m.disk.idleAt)
@@ -60,8 +64,8 @@ func (r *Rounds) working() bool {
 }
 
 // Disturbed returns the last time at which a message between the machines was lost or held back, or
-// one of them was down or had wrong timers. Rounds say nothing about such a time. It is in the future
-// if a clock was set back and has not caught up yet.
+// one of the machines was down or had unreliable timers. Round counts are not meaningful until
+// then. The result is in the future if a clock was set back and has not caught up yet.
 func (r *Rounds) Disturbed() time.Duration {
 	w, last := r.world, int64(0)
 	for _, m := range r.machines {
@@ -80,7 +84,8 @@ func (r *Rounds) Disturbed() time.Duration {
 	return time.Duration(last)
 }
 
-// arrivesAt notes that a message on the link arrives at a time, and returns that time.
+// arrivesAt records that a message will arrive on the link at the given time, and returns that
+// time.
 func (l *link) arrivesAt(at int64) int64 {
 	l.due = max(l.due, at)
 	return at

@@ -8,34 +8,35 @@ import (
 	"quorumlab/node"
 )
 
-// rule is the effect of one fault on some of the messages on a link. Its random numbers
+// rule describes how one fault drops, delays or duplicates messages on a link. Its random decisions
 // depend only on the fault and the message.
 type rule struct {
-	types *typeSet // nil: every message
-	drop  float64  // probability
+	types *typeSet // selected message types, or nil for all
+	drop  float64  // probability of dropping a message
 	delay Distribution
-	echo  float64      // probability of a second copy
-	late  Distribution // additional delay of that copy
+	echo  float64      // probability of duplicating a message
+	late  Distribution // additional delay of the duplicate
 	seed  uint64
-	lists []*rules // that begin with this rule
+	lists []*rules // cached lists whose head is this rule
 
-	sent  func(m departing) (taken bool) // sees each message before anything can drop it; may be nil
-	stops func(e *event) bool            // decides whether an arriving message is dropped; may be nil
+	sent  func(m departing) (taken bool) // if not nil, called for each message before it can be dropped
+	stops func(e *event) bool            // if not nil, reports whether to drop an arriving message
 
-	applied bool // it has dropped, delayed or copied a message
+	applied bool // whether the rule has dropped, delayed or duplicated any message
 }
 
-// rules is a linked list of the rules of a link. Their order doesn't matter.
+// rules is a linked list of the rules that apply to a link. The order is not significant.
 type rules struct {
 	*rule
 	next *rules
 }
 
-// maxCachedLists is the number of lists that a rule remembers.
+// maxCachedLists is the maximum number of lists that a rule caches for reuse.
 const maxCachedLists = 8
 
-// addTo adds the rule to a link. Links compute their conditions again whenever a fault begins or ends,
-// mostly with the same result. Lists never change, so links share them.
+// addTo prepends the rule to a link's rules. Links recompute their conditions whenever a fault
+// begins or ends, usually with the same result, so the immutable lists are cached and shared
+// between links.
 func (r *rule) addTo(c *linkCondition) {
 	for _, list := range r.lists {
 		if list.next == c.rules {
@@ -50,7 +51,7 @@ func (r *rule) addTo(c *linkCondition) {
 	r.lists = append(r.lists, c.rules)
 }
 
-// Purposes of a rule's random numbers, for each message.
+// Stream purposes for the random decisions that a rule makes about each message.
 const (
 	ruleDrop = iota
 	ruleDelay
@@ -63,7 +64,7 @@ func (r *rule) draw(message stream, purpose uint64) stream {
 	return streamOf(r.seed, uint64(message), purpose)
 }
 
-// drops draws whether a message is dropped.
+// drops randomly decides whether the rule drops a message.
 func (r *rule) drops(w *World, message stream, kind int) bool {
 	if r.drop == 0 || !r.concerns(w, kind) {
 		return false
@@ -74,7 +75,7 @@ func (r *rule) drops(w *World, message stream, kind int) bool {
 	return dropped
 }
 
-// delays draws the additional delay of a message, in nanoseconds.
+// delays samples the delay that the rule adds to a message, in nanoseconds.
 func (r *rule) delays(w *World, message stream, kind int) int64 {
 	if !r.concerns(w, kind) || r.sent != nil {
 		return 0
@@ -85,8 +86,8 @@ func (r *rule) delays(w *World, message stream, kind int) int64 {
 	return delay
 }
 
-// echoes draws whether a second copy of a message is delivered, and its additional
-// delay in nanoseconds.
+// echoes randomly decides whether the rule duplicates a message. If so, it also returns the
+// duplicate's additional delay in nanoseconds.
 func (r *rule) echoes(message stream) (late int64, again bool) {
 	if r.echo == 0 {
 		return 0, false
@@ -99,15 +100,15 @@ func (r *rule) echoes(message stream) (late int64, again bool) {
 	return int64(r.late.sample(&s)), true
 }
 
-// typeSet is a set of message types, by name or by purpose.
+// typeSet is a set of message types, specified by name or by purpose.
 type typeSet struct {
 	names    []string
-	written  int            // how many of the names the fault has; the others come from purposes
-	purposes []node.Purpose // whose types are not yet among the names
-	known    []bool         // by number of the type: whether it belongs to the set
+	written  int            // number of leading names that the fault specified; the rest were expanded from purposes
+	purposes []node.Purpose // purposes that have not been expanded into names yet
+	known    []bool         // caches set membership, indexed by type number
 }
 
-// newTypeSet returns the set of the types and purposes that are joined by "+".
+// newTypeSet parses a list of message types and purposes joined by "+".
 func newTypeSet(types string) *typeSet {
 	t := &typeSet{names: strings.Split(types, "+")}
 	t.written = len(t.names)
@@ -119,7 +120,8 @@ func newTypeSet(types string) *typeSet {
 	return t
 }
 
-// resolvePurposes adds the types of the set's purposes, if a server that is up lists them.
+// resolvePurposes expands the set's purposes into message types. It does nothing unless a running
+// server implements node.PurposeLister.
 func (t *typeSet) resolvePurposes(w *World) {
 	for _, m := range w.servers {
 		lister, ok := m.handler.(node.PurposeLister)
@@ -129,7 +131,8 @@ func (t *typeSet) resolvePurposes(w *World) {
 		listed := lister.MessagePurposes()
 		types := strings.Split(strings.Join(listed[:], "+"), "+")
 		for _, purpose := range t.purposes {
-			// If the protocol has a type that is called vote, the name means that type.
+			// If the protocol has a message type with the same name as a purpose, such as vote, the
+			// type takes precedence.
 			if listed[purpose] != "" && !slices.Contains(types, purpose.String()) {
 				t.names = append(t.names, strings.Split(listed[purpose], "+")...)
 			}
@@ -139,7 +142,8 @@ func (t *typeSet) resolvePurposes(w *World) {
 	}
 }
 
-// has reports whether the set contains a type. It compares each type's name only once.
+// has reports whether the set contains the message type with the given number. The result is
+// cached, so each name is compared only once.
 func (t *typeSet) has(w *World, kind int) bool {
 	if t.purposes != nil {
 		t.resolvePurposes(w)
@@ -150,8 +154,8 @@ func (t *typeSet) has(w *World, kind int) bool {
 	return t.known[kind]
 }
 
-// typeName returns the name of a message type without package, type arguments and
-// pointer. It returns an empty string if the type has no name.
+// typeName returns the name of a message type, stripped of its package, type arguments and pointer.
+// It returns "" for an unnamed type.
 func typeName(t reflect.Type) string {
 	if t == nil {
 		return ""

@@ -1,18 +1,20 @@
 package sim
 
-// Most rules draw the fate of each message by itself. Others remember earlier messages. They have the
-// functions rule.sent and rule.stops, which this file calls.
+// Most rules decide what happens to each message independently. Stateful rules, which depend on
+// earlier messages, instead set the rule.sent and rule.stops hooks, which are called from this
+// file.
 
 // departing is a message that has just been sent.
 type departing struct {
 	link  *link
 	slot  uint32
-	draw  stream // its random numbers
+	draw  stream // the message's random stream
 	kind  int
-	taken bool // a rule has lost it, or scheduled its arrival
+	taken bool // a rule has already dropped the message or scheduled its arrival
 }
 
-// showToRules passes a message to the rules of its link, and reports whether one has taken it.
+// showToRules passes an outgoing message to the sent hook of each matching rule on its link. It
+// reports whether any rule has taken over the message's delivery.
 func (w *World) showToRules(m departing) (taken bool) {
 	for r := m.link.rules; r != nil; r = r.next {
 		if r.sent != nil && r.concerns(w, m.kind) {
@@ -33,7 +35,7 @@ func (e *event) isStopped() bool {
 	return false
 }
 
-// betweenServers is the effect of a rule on all links between servers.
+// betweenServers returns an effect that applies the rule to every link between two servers.
 func (r *rule) betweenServers() effect {
 	return effect{link: func(from, to *machine, c *linkCondition) {
 		if from.isServer() && to.isServer() {
@@ -42,10 +44,11 @@ func (r *rule) betweenServers() effect {
 	}}
 }
 
-// byMachineAndType holds a value for each machine and type of message.
+// byMachineAndType is a table of values indexed by machine and message type.
 type byMachineAndType[T any] [][]T
 
-// at returns the place of a value. It is valid until the next call.
+// at returns a pointer to the value for a machine and message type, growing the table if necessary.
+// The pointer is valid until the next call.
 func (t *byMachineAndType[T]) at(m *machine, kind int) *T {
 	for len(*t) <= int(m.index) {
 		*t = append(*t, nil)

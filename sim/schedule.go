@@ -10,11 +10,11 @@ import (
 	"strings"
 )
 
-// Schedule is a list of faults. Their order doesn't matter.
+// Schedule is a list of faults. Each fault specifies its own time, so the list need not be sorted.
 //
-// In files, it is a JSON object with the version of the format and the faults. Each
-// fault is an object with its kind and its fields. Durations and distributions are
-// written as text:
+// A schedule is encoded as a JSON object that contains the format version and the faults. Each
+// fault is an object that contains its kind and its fields. Durations and distributions are encoded
+// as strings:
 //
 //	{"version":1,"faults":[
 //	  {"kind":"crash","start":"2s","end":"4.5s","target":"leader"},
@@ -22,7 +22,8 @@ import (
 //	]}
 type Schedule []Fault
 
-// Validate returns an error for the first invalid fault. Faults are counted from 1.
+// Validate returns an error describing the first invalid fault, if any. The error numbers the
+// faults from 1.
 func (s Schedule) Validate() error {
 	for i, f := range s {
 		if err := f.validate(); err != nil {
@@ -35,10 +36,11 @@ func (s Schedule) Validate() error {
 	return nil
 }
 
-// ValidateFor is Validate for a world with the given numbers of servers and clients. It
-// also rejects targets that name machines that don't exist, or that choose from zero
-// servers. Inject doesn't check this, because machines may be added later, so check
-// user input with ValidateFor. Servers that a [Membership] names count as existing.
+// ValidateFor is like Validate, but also checks the targets against a world with the given numbers
+// of servers and clients. It rejects targets that name nonexistent machines, and roles that select
+// a server when there are no servers. Servers named in a [Membership] fault are assumed to exist.
+// Inject cannot perform these checks, because machines may be added later, so use ValidateFor to
+// check user input.
 func (s Schedule) ValidateFor(servers, clients int) error {
 	if err := s.Validate(); err != nil {
 		return err
@@ -58,8 +60,9 @@ func (s Schedule) ValidateFor(servers, clients int) error {
 	return nil
 }
 
-// validateTogether finds valid faults that can't be combined, and returns the index of
-// the later one. Two wipes of the same disk must not overlap.
+// validateTogether checks for faults that are valid individually but can't be combined, namely
+// overlapping wipes of the same target. It returns the index of the later fault along with the
+// error.
 func (s Schedule) validateTogether() (int, error) {
 	var wipes []int
 	for i, f := range s {
@@ -67,7 +70,7 @@ func (s Schedule) validateTogether() (int, error) {
 			wipes = append(wipes, i)
 		}
 	}
-	// Sorted like this, overlapping wipes of the same target are next to each other.
+	// Sort by target and start time, so that overlapping wipes of the same target are adjacent.
 	slices.SortStableFunc(wipes, func(i, j int) int {
 		a, b := s[i].(Wipe), s[j].(Wipe)
 		return cmp.Or(cmp.Compare(a.Target, b.Target), cmp.Compare(a.Start, b.Start))

@@ -13,16 +13,16 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// scheduleVersion is the version of the file format.
+// scheduleVersion is the version of the schedule file format.
 const scheduleVersion = 1
 
 // maxScheduleBytes is the maximum size of a schedule file. It is enough for a hundred
 // thousand faults.
 const maxScheduleBytes = 16 << 20
 
-// ReadSchedule reads a schedule and checks it. Errors contain the line, the column, the
-// number of the fault (counted from 1) and the invalid field. Unknown, missing and
-// duplicate fields are errors.
+// ReadSchedule reads and validates a schedule in JSON format. Unknown, missing and duplicate fields
+// are rejected. Errors include the line and column, the number of the fault (starting at 1) and the
+// invalid field.
 func ReadSchedule(r io.Reader) (Schedule, error) {
 	source, err := userfile.ReadAll(r, maxScheduleBytes)
 	if err != nil {
@@ -105,8 +105,8 @@ func parseFaults(list strictjson.Value) (Schedule, error) {
 	return schedule, nil
 }
 
-// parseFault reads one fault and checks it. It returns the kind for use in error
-// messages, as soon as it is known.
+// parseFault parses and validates a single fault. If the fault's kind is valid, shown contains the
+// kind in parentheses, for use in error messages.
 func parseFault(source strictjson.Value) (f Fault, shown string, err error) {
 	fields, err := source.Members()
 	if err != nil {
@@ -145,7 +145,7 @@ func splitKind(fields []strictjson.Member) (kind string, own []strictjson.Member
 	return kind, own, nil
 }
 
-// atField adds the position of a field to an error of validate.
+// atField annotates a validation error with the file position of the field that it refers to.
 func atField(fields []strictjson.Member, err error) error {
 	if err == nil {
 		return nil

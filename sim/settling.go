@@ -2,32 +2,32 @@ package sim
 
 import "quorumlab/node"
 
-// settling tracks which part of a file is settled. Bytes are settled when the process
-// knew that they were durable, then appended more, and the appended data is durable
-// too. If settled bytes are damaged, a reader can tell from the following data that
-// they existed.
+// settling tracks which bytes of a file are settled. Bytes become settled once the process has
+// learned that they are durable, has then appended more data, and that data has become durable too.
+// If settled bytes are corrupted, a reader can tell from the data that follows them that they were
+// once complete.
 type settling struct {
 	first, end int      // the range of settled bytes
-	growth     []growth // durable but not yet settled, oldest first
+	growth     []growth // durable but unsettled extensions of the file, oldest first
 	corruption []latentCorruption
 }
 
-// growth means that a sync has made a file durable up to end.
+// growth records that a sync made a file durable up to the offset end.
 type growth struct {
 	end int
 	by  node.Sync
 }
 
-// latentCorruption is damage that takes effect when its place is settled.
+// latentCorruption is a lost or misdirected write that takes effect only once the affected bytes
+// have settled.
 type latentCorruption struct {
 	offset int
-	before []byte // the old bytes, which reappear
-	moved  []byte // the sector that was written to a wrong place; nil if it was lost
-	random stream // for the random choice of the wrong place
+	before []byte // previous contents, which reappear
+	moved  []byte // contents of the misdirected sector; nil for a lost write
+	random stream // used to choose the sector that is overwritten
 }
 
-// settle updates which bytes are settled after a sync has correctly made a write
-// durable.
+// settle updates a file's settled range after a sync has made a write durable without corruption.
 func (d *disk) settle(p *write, by node.Sync) {
 	if p.kind != appended || p.file.orphaned {
 		return
@@ -50,7 +50,7 @@ func (d *disk) settle(p *write, by node.Sync) {
 	}
 }
 
-// corruptSettled applies latent damage whose place is now settled.
+// corruptSettled applies any latent corruption whose bytes have now settled.
 func (d *disk) corruptSettled(f *file) {
 	s := &f.settling
 	for len(s.corruption) > 0 && s.corruption[0].offset+len(s.corruption[0].before) <= s.end {
@@ -71,7 +71,7 @@ func (d *disk) corruptSettled(f *file) {
 	}
 }
 
-// settledSectors lists all completely settled sectors except one.
+// settledSectors returns every fully settled sector on the disk, except the given one.
 func (d *disk) settledSectors(but sector) (all []sector) {
 	for _, name := range d.names() {
 		f := d.files[name]
@@ -85,7 +85,8 @@ func (d *disk) settledSectors(but sector) (all []sector) {
 	return all
 }
 
-// onlySettled returns the part of a fault's description that limits it to settled data.
+// onlySettled returns the phrase that a fault's description uses to indicate that only settled data
+// is affected, or "" if only is false.
 func onlySettled(only bool) string {
 	if only {
 		return ", where it is settled"

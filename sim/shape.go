@@ -7,37 +7,41 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// Shape is a partition of the servers with one of the usual shapes. Links are cut in
-// both directions, except with OneWay. Messages that are on their way on these links
-// are lost.
+// Shape partitions the servers into a common topology, such as two halves, a bridge or a ring.
+// Links are blocked in both directions, except with OneWay. Messages in flight on those links are
+// lost.
 type Shape struct {
 	Span
 	Name ShapeName `json:"name"`
-	// Clients includes clients in the partition: C1 is on the side of S1, C2 on that of
-	// S2 and so on, starting again at S1 after the last server. A client then reaches
-	// its own server and the servers that this one reaches. Otherwise clients reach all
+	// Clients specifies whether clients are partitioned too. If true, C1 is paired with S1, C2 with
+	// S2, and so on, wrapping around after the last server. Each client can then reach only its
+	// paired server and the servers that this server can reach. If false, clients can reach all
 	// servers.
 	Clients bool `json:"clients,omitempty"`
 }
 
-// ShapeName is the name of a shape. Its roles are assigned when the fault begins, at
-// random where the shape doesn't determine them. If there is no leader, a random server
-// takes its role.
+// ShapeName identifies a partition topology. Servers are assigned to their positions when the fault
+// begins, at random unless the shape specifies otherwise. If the shape refers to the leader and
+// there is none, a random server is used.
 type ShapeName string
 
-// The shapes. With n servers, the first half has n/2 servers, rounded down.
+// The partition topologies. With n servers, the first half contains n/2 servers, rounded down.
 const (
-	Halves         ShapeName = "halves"          // the first half and the second half
-	RandomHalves   ShapeName = "random-halves"   // two random halves
-	IsolateOne     ShapeName = "isolate-one"     // a random server and the others
-	IsolateLeader  ShapeName = "isolate-leader"  // the leader and the others
-	MinorityThird  ShapeName = "minority-third"  // a random third, rounded down, and the others
-	Bridge         ShapeName = "bridge"          // two halves, connected only by one server between them
-	MajoritiesRing ShapeName = "majorities-ring" // each server reaches only its neighbours in a ring, just enough for a majority; with fewer than four servers, nothing is cut
-	OneWay         ShapeName = "one-way"         // two random halves; messages are lost in one direction
-	PartialPairs   ShapeName = "partial-pairs"   // half of all pairs, rounded up, are disconnected
-	QuorumLoss     ShapeName = "quorum-loss"     // one server, not the leader, reaches all others, which don't reach each other: only it has a quorum
-	Chained        ShapeName = "chained"         // only the link between the leader and one other server is cut
+	Halves        ShapeName = "halves"         // separates the first half of the servers from the second
+	RandomHalves  ShapeName = "random-halves"  // splits the servers into two random halves
+	IsolateOne    ShapeName = "isolate-one"    // isolates a random server
+	IsolateLeader ShapeName = "isolate-leader" // isolates the leader
+	MinorityThird ShapeName = "minority-third" // separates a random third of the servers, rounded down, from the rest
+	Bridge        ShapeName = "bridge"         // separates two halves, except for one server that can reach both
+	// MajoritiesRing arranges the servers in a ring, in which each can reach just enough neighbours
+	// to form a majority. It has no effect with fewer than four servers.
+	MajoritiesRing ShapeName = "majorities-ring"
+	OneWay         ShapeName = "one-way"       // blocks messages in one direction between two random halves
+	PartialPairs   ShapeName = "partial-pairs" // disconnects a random half of all server pairs, rounded up
+	// QuorumLoss leaves one follower connected to all servers and blocks every other link, so that
+	// only this follower can reach a quorum.
+	QuorumLoss ShapeName = "quorum-loss"
+	Chained    ShapeName = "chained" // blocks only the link between the leader and one follower
 )
 
 // Kind implements Fault.
@@ -79,14 +83,14 @@ func (f Shape) begin(w *World, s *stream) effect {
 	return w.cutting(order, f.Clients, shape.cuts(len(order), s))
 }
 
-// cuts reports whether a link is cut, given the positions of sender and receiver in an
-// order of the servers.
+// cuts is a predicate that reports whether a link is blocked, given the positions of the sender and
+// receiver in an ordering of the servers.
 type cuts func(from, to int) bool
 
-// cutting returns the effect of cutting links between servers in the given order. If
-// clients is true, each client is treated like its server.
+// cutting returns an effect that blocks the links selected by cut, where each server's position is
+// its index in order. If clients is true, each client takes the position of its paired server.
 func (w *World) cutting(order []*machine, clients bool, cut cuts) effect {
-	positions := make([]int, len(w.machines)) // by index, counted from 1; zero if not affected
+	positions := make([]int, len(w.machines)) // 1-based position by machine index; zero if the machine is unaffected
 	for i, m := range order {
 		positions[m.index] = i + 1
 	}
@@ -99,7 +103,7 @@ func (w *World) cutting(order []*machine, clients bool, cut cuts) effect {
 		if int(m.index) < len(positions) {
 			return positions[m.index]
 		}
-		return 0 // the machine was added later
+		return 0 // the machine was added after the fault began
 	}
 	return effect{link: func(from, to *machine, c *linkCondition) {
 		if i, j := position(from), position(to); i != 0 && j != 0 && i != j && cut(i-1, j-1) {
@@ -108,7 +112,7 @@ func (w *World) cutting(order []*machine, clients bool, cut cuts) effect {
 	}}
 }
 
-// shapeRule defines a shape: how it orders the servers, and which links it cuts.
+// shapeRule defines a partition topology by how it orders the servers and which links it blocks.
 type shapeRule struct {
 	name  ShapeName
 	order func(w *World, s *stream) []*machine
@@ -145,19 +149,20 @@ func leaderFirst(w *World, s *stream) []*machine {
 	return w.choose(s, len(w.servers), w.leaderOrOne(s))
 }
 
-// apart separates the first few servers from the others.
+// apart separates the servers at positions below few from the rest.
 func apart(few int) cuts {
 	return func(from, to int) bool { return (from < few) != (to < few) }
 }
 
-// bridged makes the first server a bridge between the two halves of the others.
+// bridged splits all servers except the first into two halves. The first server can reach both
+// halves.
 func bridged(n int, _ *stream) cuts {
 	halves := apart(1 + (n-1)/2)
 	return func(from, to int) bool { return from != 0 && to != 0 && halves(from, to) }
 }
 
-// ringed connects each server to its nearest neighbours on both sides, as few as are
-// needed for a majority.
+// ringed connects each server to the minimum number of neighbours on both sides that it needs to
+// form a majority.
 func ringed(n int, _ *stream) cuts {
 	reach := (n/2 + 1) / 2
 	return func(from, to int) bool {
@@ -166,13 +171,14 @@ func ringed(n int, _ *stream) cuts {
 	}
 }
 
-// oneWay cuts the links from one half to the other, in a random direction.
+// oneWay blocks the links from one half of the servers to the other, in a randomly chosen
+// direction.
 func oneWay(n int, s *stream) cuts {
 	halves, outward := apart(n/2), s.below(2) == 0
 	return func(from, to int) bool { return halves(from, to) && (from < to) == outward }
 }
 
-// pairs cuts the links of a random half of all pairs.
+// pairs blocks the links between a random half of all server pairs.
 func pairs(n int, s *stream) cuts {
 	var all [][2]int
 	for i := range n {
@@ -190,8 +196,8 @@ func pairs(n int, s *stream) cuts {
 	}
 }
 
-// onlySecond cuts all links except those of the second server.
+// onlySecond blocks every link except those to and from the second server.
 func onlySecond(from, to int) bool { return from != 1 && to != 1 }
 
-// firstFromSecond cuts the link between the first two servers.
+// firstFromSecond blocks only the links between the first two servers.
 func firstFromSecond(from, to int) bool { return from+to == 1 }

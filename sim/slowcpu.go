@@ -6,8 +6,8 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// SlowCPU increases the CPU time that each message costs. When it ends, the message that the
-// machine is handling no longer costs more.
+// SlowCPU increases the CPU time that machines need to handle each message. When the fault ends,
+// the extra cost is also removed from any message that is still being handled.
 type SlowCPU struct {
 	Span
 	Target     Target       `json:"target"`
@@ -41,9 +41,9 @@ func (f SlowCPU) begin(w *World, s *stream) effect {
 	})
 }
 
-// slowness is the additional cost of messages because of one fault. Its random numbers
-// depend only on the fault and the number of the message on that machine, so other
-// faults don't change them.
+// slowness is the extra CPU cost that one SlowCPU fault adds to each message. The sampled cost
+// depends only on the fault and the number of messages that the machine has handled, so other
+// faults don't change it.
 type slowness struct {
 	extra Distribution
 	seed  uint64
@@ -54,7 +54,7 @@ func (s *slowness) costs(m *machine) int64 {
 	return int64(s.extra.sample(&draws))
 }
 
-// named adds the name of a field to an error. It returns nil if err is nil.
+// named prefixes err with the name of a field. It returns nil if err is nil.
 func named(field string, err error) error {
 	if err != nil {
 		return names.Errorf(field, "%w", err)

@@ -7,14 +7,15 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// SlowDisk makes each sync that starts meanwhile take longer: its duration is
-// multiplied by Factor and then increased by PerSync. No data is lost. When the fault ends, it no longer
-// delays the syncs that are under way. So a long PerSync stalls the disk until then.
+// SlowDisk slows down disk syncs by multiplying their duration by Factor and then adding PerSync.
+// It applies to every sync that starts while the fault is active, and loses no data. When the fault
+// ends, it also stops delaying the syncs that are still pending, so a very long PerSync stalls the
+// disk for exactly the duration of the fault.
 type SlowDisk struct {
 	Span
 	Target  Target       `json:"target"`
 	PerSync Distribution `json:"perSync,omitzero"`
-	Factor  float64      `json:"factor,omitempty"` // zero means one
+	Factor  float64      `json:"factor,omitempty"` // if zero, it defaults to 1
 }
 
 // Kind implements Fault.

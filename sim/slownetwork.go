@@ -5,7 +5,8 @@ import "fmt"
 // SlowNetwork increases the latency of messages.
 type SlowNetwork struct {
 	Span
-	// Target selects all links from or to its machines. Empty means every link.
+	// Target selects the machines whose incoming and outgoing links are affected. If empty, every
+	// link is affected.
 	Target Target `json:"target,omitempty"`
 	// Latency is added to the latency of each message.
 	Latency Distribution `json:"latency"`

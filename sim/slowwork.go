@@ -2,11 +2,13 @@ package sim
 
 import "slices"
 
-// LetSlowWorkOutlastFaults changes what happens when a [SlowDisk] or a [SlowCPU] ends: the syncs and the
-// call that are under way still take their whole time. Runs saved by releases before 0.5 need this.
+// LetSlowWorkOutlastFaults makes syncs and handler calls that are in progress when a [SlowDisk] or
+// [SlowCPU] fault ends keep their extended durations. It is needed to replay runs that were saved
+// before release 0.5.
 func (w *World) LetSlowWorkOutlastFaults() { w.slowWorkOutlasts = true }
 
-// endSlowWork shortens what a machine is doing, if faults that slowed it down have ended.
+// endSlowWork shortens the machine's pending syncs and current handler call if a fault that was
+// slowing them down has ended.
 func (m *machine) endSlowWork(before *machineCondition) {
 	if m.world.slowWorkOutlasts {
 		return
@@ -19,7 +21,7 @@ func (m *machine) endSlowWork(before *machineCondition) {
 	}
 }
 
-// rescheduleSyncs gives each sync under way the duration that it has under the remaining faults.
+// rescheduleSyncs recomputes the completion time of each pending sync under the remaining faults.
 func (d *disk) rescheduleSyncs() {
 	now := d.machine.world.now
 	d.generation++
@@ -32,7 +34,7 @@ func (d *disk) rescheduleSyncs() {
 	}
 }
 
-// rescheduleCall gives the current call the cost that it has under the remaining faults.
+// rescheduleCall recomputes the CPU cost of the current handler call under the remaining faults.
 func (m *machine) rescheduleCall() {
 	remaining := stillActive(m.call.slowedBy, m.condition.slow)
 	m.call.ends -= m.extraCost(m.call.slowedBy) - m.extraCost(remaining)
@@ -41,12 +43,13 @@ func (m *machine) rescheduleCall() {
 	m.scheduleEndOfCall()
 }
 
-// stillActive returns the effects that are among the active ones.
+// stillActive returns the elements of effects that are also in active.
 func stillActive[Effect comparable](effects, active []Effect) []Effect {
 	return slices.DeleteFunc(slices.Clone(effects), func(e Effect) bool { return !slices.Contains(active, e) })
 }
 
-// isRescheduled reports whether a later event has replaced this end of a sync or of a call.
+// isRescheduled reports whether e is a syncDone or workDone event that a newer event has
+// superseded.
 func (e *event) isRescheduled() bool {
 	return e.kind == syncDone && e.number != e.machine.disk.generation ||
 		e.kind == workDone && e.number != e.machine.call.generation

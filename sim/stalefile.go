@@ -7,12 +7,12 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// StaleFile makes disks lose each new version of a file that is replaced as a whole.
-// The sync succeeds, and the disk keeps the old version with its valid checksum. This
-// becomes visible when the machine boots again after a crash.
+// StaleFile makes disks silently discard each new version of a file that is replaced as a whole.
+// The sync succeeds, but the disk keeps the old version, whose checksum is still valid. The loss
+// becomes visible only when the machine reboots after a crash.
 //
-// It can lose acknowledged data on every machine that it affects. To survive it, keep
-// two copies of the file, each with a version number: one of them will be up to date.
+// StaleFile can destroy acknowledged data on every machine that it affects. To tolerate it, store
+// two copies of the file with version numbers, so that one copy is always up to date.
 type StaleFile struct {
 	Span
 	Target Target `json:"target"`

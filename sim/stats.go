@@ -1,25 +1,25 @@
 package sim
 
-// Stats counts what happened in a run. With it, a successful run can show that its
-// faults had an effect.
+// Stats contains a run's event counters. They allow a passing run to show that its faults took
+// effect.
 type Stats struct {
 	MessagesSent       int
 	MessagesDelivered  int // passed to a handler, including duplicates
 	MessagesDropped    int
-	MessagesDuplicated int // copies made by the network
-	MessagesCorrupted  int // arrived damaged and were dropped
-	MessagesFiltered   int // dropped by a Filter
-	MessagesHeld       int // by a Clog
+	MessagesDuplicated int // duplicates created by the network
+	MessagesCorrupted  int // dropped because they were corrupted in transit
+	MessagesFiltered   int // dropped by a Filter, BareQuorums or OneMessage fault
+	MessagesHeld       int // held back by a Clog fault
 	BytesSent          int
 	TimersExpired      int
-	Syncs              int // completed without error
+	Syncs              int // syncs that completed successfully
 	Boots              int
 	Crashes            int
 	Exits              int
-	UnsyncedBytesLost  int // written but not successfully synced, and lost in a crash
+	UnsyncedBytesLost  int // bytes that were written but not successfully synced, and then lost in a crash
 	DiskErrors         int // reads, writes and syncs that failed because of a fault
-	DiskDamage         int // flipped bits, lost and misdirected sectors, syncs that falsely reported success
+	DiskDamage         int // flipped bits, lost or misdirected sectors, stale files, and syncs that falsely reported success
 }
 
-// Stats returns the counts so far.
+// Stats returns the current values of the run's counters.
 func (w *World) Stats() Stats { return w.stats }

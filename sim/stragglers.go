@@ -5,21 +5,23 @@ import (
 	"time"
 )
 
-// Stragglers delivers a copy of an old message just before or after a new one to the same server. The
-// old message may have been lost, and may be from another server. A random delay, as in [Echo], seldom
-// ends at this moment, at which the server has to tell the two apart. Clients are not affected.
+// Stragglers delivers a copy of an old message immediately before or after a new message to the
+// same server. The old message may have been lost originally, and may come from a different sender.
+// This forces the server to distinguish stale messages from current ones, a coincidence that the
+// random delays of [Echo] rarely produce. Clients are not affected.
 type Stragglers struct {
 	Span
-	// Probability is the probability that an old message arrives next to a new one.
+	// Probability is the probability that a new message is accompanied by an old one.
 	Probability float64 `json:"probability"`
-	// Among is the number of latest messages of a type among which the old one is drawn. Zero means
-	// all since the fault began.
+	// Among is the number of most recent messages of each type from which the old message is
+	// chosen. If zero, all messages since the fault began are candidates.
 	Among int `json:"among,omitempty"`
-	// AnyType draws the type of the old message, so that rare types come back as often as common ones.
-	// Otherwise it has the type of the new message.
+	// AnyType chooses the old message's type at random, so that rare types are replayed as often as
+	// common ones. If false, the old message has the same type as the new message.
 	AnyType bool `json:"anyType,omitempty"`
-	// Limit is the largest number of copies. Zero means no limit. The answers to copies cause further
-	// copies, so the messages of some correct protocols multiply without one.
+	// Limit is the maximum total number of copies. If zero, there is no limit. Replies to copies
+	// can trigger more copies, so without a limit, traffic can grow exponentially even in a correct
+	// protocol.
 	Limit int `json:"limit,omitempty"`
 }
 
@@ -60,16 +62,16 @@ func (f Stragglers) begin(w *World, s *stream) effect {
 	return active.rule.betweenServers()
 }
 
-// stragglers is an active Stragglers.
+// stragglers is the state of an active Stragglers fault.
 type stragglers struct {
 	fault  Stragglers
 	world  *World
 	rule   rule
-	past   byMachineAndType[[]event] // by receiver
+	past   byMachineAndType[[]event] // earlier messages, by receiver and type
 	copies int
 }
 
-// sent remembers a message, and may send an old one with it.
+// sent records an outgoing message, and may replay an old message alongside it.
 func (s *stragglers) sent(m departing) (taken bool) {
 	if s.fault.Limit > 0 && s.copies == s.fault.Limit {
 		return false
@@ -83,7 +85,8 @@ func (s *stragglers) sent(m departing) (taken bool) {
 	return false
 }
 
-// copyOld draws whether an old message arrives next to a new one, and which.
+// copyOld randomly decides whether to replay an old message alongside m and, if so, chooses and
+// schedules it.
 func (s *stragglers) copyOld(m departing) {
 	w := s.world
 	draws := s.rule.draw(m.draw, ruleEcho)

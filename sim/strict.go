@@ -8,21 +8,21 @@ import (
 	"quorumlab/node"
 )
 
-// In strict mode, the simulator checks that messages don't change after they were sent
-// (see node.Message). It hashes their content when they are sent and again at each
-// delivery. Simulated machines share memory, which real machines don't. If a sender
-// reuses a slice, or a receiver changes one before the network's second copy arrives,
-// the result would look like a message that was never sent.
+// In strict mode, the simulator checks that messages are not modified after they are sent (see
+// node.Message), by hashing each message when it is sent and again on each delivery. The check is
+// needed because simulated machines, unlike real ones, share memory. If a sender reused a slice, or
+// a receiver modified one before a duplicate arrived, the receiver would see a message that was
+// never sent.
 
 // Unchanged is the name of the invariant that strict mode checks.
 const Unchanged = "Message Unchanged After Send"
 
-// contents is implemented by messages that contain more than their content in memory,
-// such as the internal state of Protocol Buffers. Strict mode then hashes only the
-// bytes that it returns.
+// contents is implemented by messages whose in-memory representation includes more than their
+// payload, such as the internal state of a Protocol Buffers message. Strict mode hashes only the
+// bytes that Contents returns.
 type contents interface{ Contents() []byte }
 
-// seal returns the hash of a message's content, for strict mode.
+// seal returns the hash of a message's contents that strict mode compares on delivery.
 func (w *World) seal(message node.Message) uint32 {
 	var h contentHash
 	if m, ok := message.(contents); ok {
@@ -33,8 +33,8 @@ func (w *World) seal(message node.Message) uint32 {
 	return uint32(h.sum ^ h.sum>>32)
 }
 
-// changed ends the run if a message differs from what was sent. It reports whether it
-// did.
+// changed reports whether a message has been modified since it was sent, and if so ends the run
+// with a violation.
 func (w *World) changed(m *machine, e *event) bool {
 	if w.seal(e.message) == e.incarnation {
 		return false
@@ -47,15 +47,15 @@ func (w *World) changed(m *machine, e *event) bool {
 	return true
 }
 
-// contentHash hashes everything that can be reached from a value. For functions,
-// channels and similar values it uses their address.
+// contentHash hashes all data that is reachable from a value. Functions, channels and unsafe
+// pointers are hashed by address.
 type contentHash struct {
 	sum  uint64
 	path []pathReference // the references that lead to the current value
 }
 
-// pathReference is a reference on the path to the current value. Reaching it again means that
-// there is a cycle.
+// pathReference identifies a pointer, map or slice on the path to the value being hashed.
+// Encountering the same reference again indicates a cycle.
 type pathReference struct {
 	kind reflect.Type
 	at   uintptr
@@ -144,7 +144,7 @@ func (h *contentHash) addReference(v reflect.Value) {
 	}
 }
 
-// follow hashes what a reference points to, unless the reference is part of a cycle.
+// follow calls deeper to hash the target of a reference, unless doing so would enter a cycle.
 func (h *contentHash) follow(to pathReference, deeper func()) {
 	for _, v := range h.path {
 		if v == to {
@@ -157,7 +157,8 @@ func (h *contentHash) follow(to pathReference, deeper func()) {
 	h.path = h.path[:len(h.path)-1]
 }
 
-// addMap adds up the hashes of all pairs, because their order is random.
+// addMap hashes a map. It sums the hashes of the entries, so that the result doesn't depend on
+// iteration order.
 func (h *contentHash) addMap(v reflect.Value) {
 	pairs := uint64(0)
 	for entries := v.MapRange(); entries.Next(); {

@@ -12,32 +12,35 @@ import (
 	"quorumlab/node"
 )
 
-// Target is the set of machines that a fault affects: machines by name ("S1", "C2"), a role
-// that a machine has when the fault begins ("leader"), a region ("JP", or "region:east" if its name
-// is not in capitals; see [Regions.Locate]), the servers of an earlier fault (see [HitBy]), or several of these
-// joined by "+".
+// Target selects the machines that a fault affects. It consists of one or more of the following
+// elements, joined by "+":
+//
+//   - a machine name, such as "S1" or "C2"
+//   - a role, such as "leader", which is resolved when the fault begins
+//   - a region, such as "JP", or "region:east" if the name is not upper case (see [Regions.Locate])
+//   - a reference to the servers affected by an earlier fault (see [HitBy])
 type Target string
 
-// The roles that a target can name. A role that chooses at random uses the fault's own random
-// numbers. See also [World.CoordinateRoles].
+// The roles that a target can name. Random roles are resolved using the fault's own random stream.
+// See also [World.CoordinateRoles].
 const (
 	All            Target = "all"             // every server
 	AnyOne         Target = "one"             // a random server
 	Leader         Target = "leader"          // the leader, or a random server if there is none
-	Followers      Target = "followers"       // every server except the leader, or except a random one
-	Follower       Target = "follower"        // one of the followers, at random; none of a single server
-	Minority       Target = "minority"        // as many random servers as a majority can do without
-	Majority       Target = "majority"        // the smallest majority, at random
-	LeaderMinority Target = "leader-minority" // the leader and random others, a minority in all
+	Followers      Target = "followers"       // every server except the one that Leader would select
+	Follower       Target = "follower"        // a random follower; selects nothing in a single-server cluster
+	Minority       Target = "minority"        // a random minority of the largest possible size
+	Majority       Target = "majority"        // a random majority of the smallest possible size
+	LeaderMinority Target = "leader-minority" // like Minority, but includes the leader
 	Clients        Target = "clients"         // every client
 )
 
 var roles = []Target{All, AnyOne, Leader, Followers, Follower, Minority, Majority, LeaderMinority, Clients}
 
-// Machine is the target that is one machine.
+// Machine returns a target that selects the machine with the given ID.
 func Machine(id node.ID) Target { return Target(Name(id)) }
 
-// Machines is the target that is several machines.
+// Machines returns a target that selects the machines with the given IDs.
 func Machines(ids ...node.ID) Target {
 	names := make([]string, len(ids))
 	for i, id := range ids {
@@ -46,7 +49,7 @@ func Machines(ids ...node.ID) Target {
 	return Target(strings.Join(names, "+"))
 }
 
-// TargetOf returns the target of a fault, empty if it has none.
+// TargetOf returns the value of a fault's Target field, or "" if it has no such field.
 func TargetOf(f Fault) Target {
 	for _, field := range fieldsOf(reflect.TypeOf(f)) {
 		if field.name != "target" {
@@ -59,7 +62,7 @@ func TargetOf(f Fault) Target {
 	return ""
 }
 
-// Parts returns the machines and roles that a target joins.
+// Parts returns an iterator over the elements of the target, which are separated by "+".
 func (t Target) Parts() iter.Seq[Target] {
 	return func(yield func(Target) bool) {
 		for part := range strings.SplitSeq(string(t), "+") {
@@ -70,7 +73,8 @@ func (t Target) Parts() iter.Seq[Target] {
 	}
 }
 
-// Machines returns the machines that a target names, and reports whether it names no roles.
+// Machines returns the machines that the target names explicitly, and reports whether the target
+// consists only of machine names.
 func (t Target) Machines() (machines []node.ID, only bool) {
 	only = true
 	for part := range t.Parts() {
@@ -83,7 +87,8 @@ func (t Target) Machines() (machines []node.ID, only bool) {
 	return machines, only
 }
 
-// Includes reports whether a machine or role is one of the parts of a target.
+// Includes reports whether part is one of the target's elements. It compares names and does not
+// resolve roles.
 func (t Target) Includes(part Target) bool {
 	for p := range t.Parts() {
 		if p == part {
@@ -93,9 +98,9 @@ func (t Target) Includes(part Target) bool {
 	return false
 }
 
-// machine is the inverse of Machine.
+// machine parses a target that names a single machine, such as "S1", and returns its ID.
 func (t Target) machine() (node.ID, bool) {
-	if len(t) < 2 || t[0] != 'S' && t[0] != 'C' { // for a role, ParseInt would allocate an error
+	if len(t) < 2 || t[0] != 'S' && t[0] != 'C' { // reject roles early, because ParseInt would allocate an error
 		return 0, false
 	}
 	number, err := strconv.ParseInt(string(t[1:]), 10, 16)
@@ -130,7 +135,7 @@ func (t Target) validate(field string) error {
 	return nil
 }
 
-// joinedByPlus replaces the separators that users try instead of +.
+// joinedByPlus replaces commas and spaces, which users often try as separators, with "+".
 func (t Target) joinedByPlus() Target {
 	isSeparator := func(r rune) bool { return strings.ContainsRune("+, ", r) }
 	parts := strings.FieldsFunc(string(t), isSeparator)
@@ -140,7 +145,7 @@ func (t Target) joinedByPlus() Target {
 	return Target(strings.Join(parts, "+"))
 }
 
-// validateOptional is validate for a field that may be empty.
+// validateOptional is like validate, but accepts an empty target.
 func (t Target) validateOptional(field string) error {
 	if t == "" {
 		return nil
@@ -148,7 +153,8 @@ func (t Target) validateOptional(field string) error {
 	return t.validate(field)
 }
 
-// links describes the links of a target. An empty target means all links.
+// links returns a phrase that describes the links to and from the target. An empty target denotes
+// all links.
 func (t Target) links() string {
 	if t == "" {
 		return "all links"
@@ -156,7 +162,8 @@ func (t Target) links() string {
 	return "the links of " + string(t)
 }
 
-// exists returns an error if a valid target names a machine that a world does not have.
+// exists returns an error if a syntactically valid target refers to a machine or region that does
+// not exist, given the numbers of servers and clients.
 func (t Target) exists(servers, clients int) error {
 	for part := range t.Parts() {
 		id, named := part.machine()
@@ -175,12 +182,12 @@ func (t Target) exists(servers, clients int) error {
 	return nil
 }
 
-// machineSet is a set of machines by index.
+// machineSet is a set of machines, indexed by machine.index.
 type machineSet []bool
 
 func (s machineSet) has(m *machine) bool { return int(m.index) < len(s) && s[m.index] }
 
-// without returns the machines of a set that are not in another.
+// without returns the machines that are in s but not in other.
 func (s machineSet) without(other machineSet) machineSet {
 	rest := make(machineSet, len(s))
 	for i := range s {
@@ -189,11 +196,13 @@ func (s machineSet) without(other machineSet) machineSet {
 	return rest
 }
 
-// resolve returns the machines that a target means at this moment.
+// resolve returns the machines that a target selects at the current time.
 func (w *World) resolve(t Target, s *stream) machineSet {
 	set := make(machineSet, len(w.machines))
 	for part := range t.Parts() {
-		machines := w.draw(part, s) // even if they are replaced, so that the fault's other random numbers stay the same
+		// Resolve the element even if the result is overridden below, so that the fault's later
+		// random numbers don't change.
+		machines := w.draw(part, s)
 		if part.dependsOnRun() && len(w.unresolved) > 0 {
 			chosen := w.unresolved[0].servers
 			w.unresolved = w.unresolved[1:]
@@ -218,7 +227,8 @@ func (w *World) resolve(t Target, s *stream) machineSet {
 	return set
 }
 
-// draw returns the machines of one part of a target, whatever other faults do. The caller must not change the list.
+// draw returns the machines that a single-element target selects, without coordinating with other
+// faults. The caller must not modify the result.
 func (w *World) draw(part Target, s *stream) []*machine {
 	switch part {
 	case All:
@@ -254,7 +264,7 @@ func (w *World) draw(part Target, s *stream) []*machine {
 	return nil
 }
 
-// alone returns a list with only this machine, without an allocation.
+// alone returns a slice that contains only m, without allocating.
 func (m *machine) alone() []*machine { return m.world.machines[m.index : m.index+1 : m.index+1] }
 
 func serversAmong(machines []*machine) (servers []node.ID) {
@@ -266,15 +276,16 @@ func serversAmong(machines []*machine) (servers []node.ID) {
 	return servers
 }
 
-// Colocate makes each fault that names one client hit another one too. Without the host, it does nothing.
+// Colocate makes every fault that targets host also affect the client guest. It has no effect if
+// host does not exist.
 func (w *World) Colocate(guest, host node.ID) { w.known(guest).host = w.machine(host) }
 
-// WatchRoles sets a function that is called when a fault begins, with each part of its targets and the servers that this
-// part means.
+// WatchRoles registers a function that is called whenever a fault begins, once for each element of
+// the fault's targets, with the servers that the element selected.
 func (w *World) WatchRoles(chosen func(role Target, servers []node.ID)) { w.roleChosen = chosen }
 
-// Targets returns the machines that a fault's target would mean if the fault began now. A
-// script uses it to end a fault for some of them only.
+// Targets returns the machines that target t of fault f would select if the fault began now. A
+// script can use it to end a fault for only some of those machines.
 func (w *World) Targets(f Fault, t Target) []node.ID {
 	s := streamOf(w.config.Seed, purposeFault, identity(f))
 	if regions := w.config.Network.Regions; len(regions.Servers) > 0 {
@@ -292,7 +303,8 @@ func (w *World) Targets(f Fault, t Target) []node.ID {
 	return all
 }
 
-// claimsFrom returns the claims of a coordinated fault, from those of one of its targets on.
+// claimsFrom returns the claims of a coordinated fault, starting with the first claim that belongs
+// to target t.
 func (w *World) claimsFrom(f Fault, t Target) []*claim {
 	a := w.announced
 	if a == nil || a.fault != f {
@@ -309,7 +321,7 @@ func (w *World) claimsFrom(f Fault, t Target) []*claim {
 	return a.claims[i:]
 }
 
-// resolveLinks is resolve for links. An empty target means all links.
+// resolveLinks is like resolve, but an empty target selects all machines, and therefore all links.
 func (w *World) resolveLinks(t Target, s *stream) machineSet {
 	if t == "" {
 		t = All + "+" + Clients
@@ -324,7 +336,8 @@ func (w *World) leaderOrOne(s *stream) *machine {
 	return w.choose(s, 1, nil)[0]
 }
 
-// choose draws count servers, first among them if it is not nil.
+// choose returns count distinct servers, chosen at random. If first is not nil, it is the first
+// element of the result.
 func (w *World) choose(s *stream, count int, first *machine) []*machine {
 	order := slices.Clone(w.servers)
 	for i := range order {

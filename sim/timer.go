@@ -7,16 +7,16 @@ import (
 	"quorumlab/node"
 )
 
-// timer is one of a machine's timers. Protocols reset their timers with nearly every
-// message, so moving a timer to a later time must not touch the queue. The timer has
-// one pending event and a deadline. If the event fires before the deadline, it is
-// rescheduled. If the timer is moved to before its pending event, a new event with a
-// new generation replaces the old one.
+// timer is the state of one of a machine's timers. Protocols reset their timers on almost every
+// message, so postponing a timer must not touch the event queue. Each timer therefore has a
+// deadline and at most one valid pending event. If the event fires before the deadline, it is
+// rescheduled. If the deadline moves to before the event, a new event with a higher generation
+// supersedes the old one.
 type timer struct {
 	armed      bool
 	pending    bool  // an event of this generation is in the queue or the inbox
 	waiting    bool  // the event is in the inbox
-	deadline   int64 // on the machine's clock
+	deadline   int64 // measured on the machine's local clock
 	eventAt    int64 // virtual time of the pending event
 	generation uint32
 }
@@ -42,7 +42,8 @@ func (m *machine) SetTimer(name node.Timer, after time.Duration) {
 		c.TimerSet(m.id, name, after)
 	}
 	now := m.clockNow()
-	t.deadline = now + min(int64(max(after, 0)), math.MaxInt64-max(now, 0)) // the delay may be so long that it means "never"
+	// Avoid overflow, because callers may pass a huge delay to mean "never".
+	t.deadline = now + min(int64(max(after, 0)), math.MaxInt64-max(now, 0))
 	at := m.when(t.deadline)
 	if t.pending && t.eventAt <= at && !t.waiting {
 		return
@@ -56,14 +57,14 @@ func (m *machine) StopTimer(name node.Timer) {
 	}
 }
 
-// scheduleExpiry schedules a timer's pending event and replaces the old one, if any.
+// scheduleExpiry schedules a new pending event for a timer, superseding any existing one.
 func (m *machine) scheduleExpiry(name node.Timer, at int64) {
 	t := &m.timers[name]
 	t.generation++
 	t.pending, t.waiting = at != never, false
 	t.eventAt = at
 	if !t.pending {
-		return // a change of the clock may still make it expire
+		return // a later clock change may still cause the timer to fire
 	}
 	e := m.schedule(at, expiry)
 	e.timer, e.incarnation = name, t.generation
@@ -86,7 +87,8 @@ func (w *World) expire(slot uint32) {
 	}
 }
 
-// reschedule handles an event that fired while its timer was stopped or had been moved.
+// reschedule handles a timer event that fired after the timer was stopped or postponed. It
+// schedules a new event if the timer is still armed.
 func (m *machine) reschedule(name node.Timer) {
 	t := &m.timers[name]
 	t.pending, t.waiting = false, false
@@ -95,8 +97,8 @@ func (m *machine) reschedule(name node.Timer) {
 	}
 }
 
-// timeout calls the handler for an expired timer. It returns false if the timer was
-// stopped or moved while it waited in the inbox.
+// timeout calls the handler for an expired timer. It returns false, without calling the handler, if
+// the timer was stopped or reset while its event was waiting in the inbox.
 func (w *World) timeout(m *machine, name node.Timer, generation uint32) bool {
 	t := &m.timers[name]
 	if t.generation != generation {
@@ -122,7 +124,8 @@ func (w *World) timeout(m *machine, name node.Timer, generation uint32) bool {
 	return true
 }
 
-// Deadline returns the virtual time at which a machine's timer will expire, or zero if it isn't set.
+// Deadline returns the virtual time at which a machine's timer will fire, or zero if the timer is
+// not set.
 func (w *World) Deadline(id node.ID, name node.Timer) time.Duration {
 	m := w.machine(id)
 	if m == nil || !m.up || int(name) >= len(m.timers) || !m.timers[name].armed {

@@ -1,38 +1,39 @@
 package sim
 
-// tournament finds the first of many events in half the time of a heap (Knuth, The Art of
-// Computer Programming, volume 3, section 5.2.3). It is a binary tree of matches. The events in
-// places 2n and 2n+1 meet, and the first of them moves on to place n, so place 1 has the winner.
-// The events of the slots start in the last half of the places.
+// tournament is a tournament tree that finds the earliest event in about half the time of a binary
+// heap (Knuth, The Art of Computer Programming, volume 3, section 5.2.3). Node n holds the earlier
+// of the events in nodes 2n and 2n+1, so node 1 holds the overall winner. The second half of the
+// nodes are the leaves, one for each slot.
 //
-// In a place, an event is one number: its time, and in the lowest bits its slot. If the times are
-// equal, the slab decides. A slot without an event has a time after all events, and no two of them
-// have the same.
+// Each node stores an event as a single key, with the time in the high bits and the slot in the low
+// bits. Ties are broken by comparing the events in the slab. Each empty slot has a distinct time
+// that is later than that of any event.
 type tournament struct {
-	nodes  []uint64 // twice as many as slots
-	slots  uint64   // a power of two
-	latest uint64   // the latest time of an event; later ones count as simultaneous
+	nodes  []uint64 // has length 2*slots
+	slots  uint64   // always a power of two
+	latest uint64   // maximum time that a key can represent; later times are clamped to it
 }
 
-// entrant returns the number for an event's time and slot.
+// entrant returns the key for an event with the given time and slot.
 func (t *tournament) entrant(at int64, slot uint32) uint64 {
 	return min(uint64(at), t.latest)*t.slots + uint64(slot)
 }
 
-// vacancy returns the number for a slot without an event.
+// vacancy returns the key for an empty slot.
 func (t *tournament) vacancy(slot uint32) uint64 {
 	return (t.latest+1+uint64(slot))*t.slots + uint64(slot)
 }
 
-// set changes the number of a slot. Which matches this affects depends only on the slot, so the
-// processor never has to guess them, and begins the next event before the final.
+// set changes the key of a slot and updates the path to the root. The path depends only on the
+// slot, so the processor has no branches to mispredict, and can start on the next event before the
+// update reaches the root.
 func (t *tournament) set(slab []event, slot uint32, e uint64) {
 	nodes, slots := t.nodes, t.slots
 	for n := slots + uint64(slot); ; {
 		nodes[n] = e
 		other := nodes[n^1]
 		n /= 2
-		if e^other < slots { // the same time
+		if e^other < slots { // the times are equal, so use the slow path to break the tie
 			t.playFrom(slab, n)
 			return
 		}
@@ -43,14 +44,14 @@ func (t *tournament) set(slab []event, slot uint32, e uint64) {
 	}
 }
 
-// playFrom plays the match for a place, and all later ones.
+// playFrom recomputes node n and all of its ancestors.
 func (t *tournament) playFrom(slab []event, n uint64) {
 	for ; n > 0; n /= 2 {
 		t.play(slab, n)
 	}
 }
 
-// play fills a place with the winner of its match.
+// play sets node n to the earlier of its two children.
 func (t *tournament) play(slab []event, n uint64) {
 	winner, loser := min(t.nodes[2*n], t.nodes[2*n+1]), max(t.nodes[2*n], t.nodes[2*n+1])
 	if winner^loser < t.slots && slab[t.slot(loser)].before(&slab[t.slot(winner)]) {
@@ -59,10 +60,10 @@ func (t *tournament) play(slab []event, n uint64) {
 	t.nodes[n] = winner
 }
 
-// slot returns the slot in an event's number.
+// slot extracts the slot from a key.
 func (t *tournament) slot(e uint64) uint32 { return uint32(e & (t.slots - 1)) }
 
-// first returns the slot of the first event. It returns false if there is none.
+// first returns the slot of the earliest event. It returns false if the tree is empty.
 func (t *tournament) first() (slot uint32, ok bool) {
 	if len(t.nodes) < 2 {
 		return 0, false
@@ -70,7 +71,7 @@ func (t *tournament) first() (slot uint32, ok bool) {
 	return t.slot(t.nodes[1]), t.nodes[1] < t.vacancy(0)
 }
 
-// grow doubles the number of slots, and makes it at least 16.
+// grow doubles the number of slots, to a minimum of 16, and rebuilds the tree.
 func (t *tournament) grow(slab []event) {
 	old := *t
 	t.slots = max(16, 2*t.slots)

@@ -7,21 +7,21 @@ import (
 	"quorumlab/node"
 )
 
-// Kind is the kind of an Event.
+// Kind identifies the type of an [Event].
 type Kind uint8
 
 const (
 	Sent       Kind = iota + 1 // Machine sent Message to Peer
 	Delivered                  // Machine received Message from Peer
-	Dropped                    // Message from Machine to Peer was lost because of Reason
+	Dropped                    // Message from Machine to Peer was lost for the given Reason
 	Expired                    // Timer expired on Machine
-	Synced                     // a sync completed on Machine, with Err
+	Synced                     // a sync completed on Machine; Err is set if it failed
 	Started                    // Machine booted
 	Crashed                    // Machine lost its memory and its unsynced data
-	Exited                     // the process on Machine exited, with Err
-	Noted                      // Machine's handler noted Note
-	FaultBegan                 // Note is the fault
-	FaultEnded                 // Note is the fault
+	Exited                     // the process on Machine exited; Err is the reason
+	Noted                      // the handler on Machine passed Note to Env.Note
+	FaultBegan                 // the fault in Note began
+	FaultEnded                 // the fault in Note ended
 )
 
 var kindNames = [...]string{"", "sent", "delivered", "dropped", "expired", "synced", "started",
@@ -34,19 +34,19 @@ func (k Kind) String() string {
 	return fmt.Sprintf("Kind(%d)", uint8(k))
 }
 
-// Event is one event of the trace. Fields that don't apply to its kind are zero.
+// Event is an entry in a run's trace. Fields that don't apply to the event's Kind are zero.
 type Event struct {
-	Number    uint64 // 1, 2, 3, ... within the run
+	Number    uint64 // position in the trace, starting at 1
 	At        time.Duration
 	Kind      Kind
 	Machine   node.ID
 	Peer      node.ID
 	Message   node.Message
-	MessageID uint64 // the same for all events of a message and its duplicates
-	Duplicate bool   // for Delivered: whether this is the network's copy
-	Reason    Reason // for Dropped
+	MessageID uint64 // shared by all events for a message and its duplicates
+	Duplicate bool   // for Delivered: whether this is a duplicate created by the network
+	Reason    Reason // for Dropped: why the message was lost
 	Timer     node.Timer
-	TimerName string // for Expired: the name that the handler gives the timer, if it does
+	TimerName string // for Expired: the timer's name, if the handler implements node.TimerNamer
 	Err       error
 	Note      any
 }
@@ -59,7 +59,8 @@ func (e *Event) String() string {
 	return at + Name(e.Machine) + " " + e.action("  ")
 }
 
-// action describes an event without its time and machine. The gap comes before a message.
+// action describes the event, omitting its time and machine. If the event has a message, gap
+// separates the peer's name from the message.
 func (e *Event) action(gap string) string {
 	switch e.Kind {
 	case Sent:
@@ -79,8 +80,7 @@ func (e *Event) action(gap string) string {
 	return e.Kind.String()
 }
 
-// describe returns the text of a message, or its type and fields if it has no String
-// method.
+// describe formats a message using its String method or, if it has none, as its type and fields.
 func describe(m node.Message) string {
 	if s, ok := m.(fmt.Stringer); ok {
 		return s.String()
@@ -88,16 +88,16 @@ func describe(m node.Message) string {
 	return fmt.Sprintf("%T%+v", m, m)
 }
 
-// Reason tells why a message was dropped.
+// Reason indicates why a message was dropped.
 type Reason uint8
 
 const (
-	Loss        Reason = iota + 1 // the network lost it
-	Cut                           // the link was cut when the message was sent or would have arrived
+	Loss        Reason = iota + 1 // random message loss
+	Cut                           // the link was partitioned when the message was sent or was due to arrive
 	MachineDown                   // the receiver was down
-	Corrupt                       // it arrived damaged, according to its checksum
-	Filtered                      // a fault that selects messages, such as Filter, dropped it
-	Overflow                      // too many messages were waiting on a link with limited bandwidth
+	Corrupt                       // the message failed its checksum
+	Filtered                      // a fault that selects messages, such as Filter, dropped the message
+	Overflow                      // the queue of a bandwidth-limited link was full
 )
 
 var reasonNames = [...]string{"", "loss", "cut", "machine down", "corrupt", "filtered", "overflow"}
@@ -109,13 +109,13 @@ func (r Reason) String() string {
 	return fmt.Sprintf("Reason(%d)", uint8(r))
 }
 
-// Observer receives every event of a run as it happens. The event is valid only during
-// the call. An observer has no effect on the run.
+// Observer receives a run's events as they happen. The event is valid only for the duration of the
+// call. Observers do not affect the run.
 type Observer interface {
 	Observe(e *Event)
 }
 
-// ObserverFunc turns a function into an Observer.
+// ObserverFunc is an adapter that allows an ordinary function to be used as an [Observer].
 type ObserverFunc func(e *Event)
 
 // Observe implements Observer.

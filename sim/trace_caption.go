@@ -5,8 +5,8 @@ import (
 	"unicode"
 )
 
-// caption describes an event in one line, for pictures that already show its time and
-// machine.
+// caption returns a one-line description of an event, for diagrams that already show the event's
+// time and machine.
 func caption(e *Event) string {
 	text := oneLine(e.action(" "))
 	if e.Kind == Delivered && e.Duplicate {
@@ -15,9 +15,9 @@ func caption(e *Event) string {
 	return text
 }
 
-// oneLine replaces line breaks and other control characters with spaces, for formats
-// that are based on lines. JavaScript, in which trace viewers are written, also treats
-// two Unicode separators as line breaks.
+// oneLine replaces line breaks and other control characters with spaces, for use in line-oriented
+// formats. It also replaces U+2028 and U+2029, because trace viewers are written in JavaScript,
+// which treats them as line breaks.
 func oneLine(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || r == '\u2028' || r == '\u2029' {

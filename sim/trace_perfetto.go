@@ -10,70 +10,71 @@ import (
 	"quorumlab/node"
 )
 
-// PerfettoWriter is an observer that writes the trace in Chrome's Trace Event Format.
-// Perfetto (https://ui.perfetto.dev) and chrome://tracing show it on a time axis.
+// PerfettoWriter is an observer that writes the trace in Chrome's Trace Event Format, which
+// Perfetto (https://ui.perfetto.dev) and chrome://tracing display as a timeline.
 //
-// Each machine appears as a process. Its thread shows sent, delivered and dropped
-// messages as slices of at most a microsecond, stacked if several occur at the same
-// instant. Arrows lead from each send to its deliveries. Next to the thread are the
-// times when the machine was down, and marks for timers, syncs, boots, crashes and
-// notes. The faults are a separate process. The arguments of an event contain its
-// number in the trace, for finding it in the JSON Lines, and the message ID.
+// Each machine appears as a process with a single thread. Sent, delivered and dropped messages
+// appear on that thread as slices of at most one microsecond, which are stacked if they occur at
+// the same instant. Arrows connect each send to its deliveries. The process also shows when the
+// machine was down, and has markers for timers, syncs, boots, crashes and notes. Faults appear in a
+// separate process. Each event's arguments contain the message ID and the event's number, which
+// identifies the same event in the JSON Lines trace.
 type PerfettoWriter struct {
 	buffer    *bufio.Writer
 	events    *json.Encoder
 	separator string
 	closed    bool
 
-	now       time.Duration // of the latest event
+	now       time.Duration // time of the most recent event
 	processes []*perfettoProcess
 	byMachine map[node.ID]*perfettoProcess
-	faults    []perfettoFault // active
+	faults    []perfettoFault // currently active faults
 	spans     uint64          // number of spans so far
-	firstSent uint64          // ID of the first message whose sending was observed; zero if there is none yet
+	firstSent uint64          // ID of the first message whose Sent event was observed, or zero
 }
 
-// perfettoProcess is the state of a machine, or of the faults.
+// perfettoProcess is the state of a Perfetto process, which represents either one machine or all
+// faults.
 type perfettoProcess struct {
 	number  node.ID
-	slices  int           // open slices, all of one instant
-	sliceAt time.Duration // the instant
+	slices  int // number of open slices, all of which began at sliceAt
+	sliceAt time.Duration
 	down    *perfettoSpan // nil if the machine is up
 }
 
-// perfettoSpan is an open span: something with a duration that has not ended.
+// perfettoSpan is an interval, such as a fault or an outage, that has begun but not yet ended.
 type perfettoSpan struct {
 	process        *perfettoProcess
 	category, name string
 	number         uint64
 }
 
-// perfettoFault is an active fault.
+// perfettoFault pairs an active fault with the span that displays it.
 type perfettoFault struct {
 	fault Fault
 	span  *perfettoSpan
 }
 
 const (
-	// sliceLength is the displayed length of events without duration. They need one,
-	// because arrows can connect only slices.
+	// sliceLength is the displayed duration of instantaneous events. They must be shown as slices,
+	// because arrows can only connect slices.
 	sliceLength = time.Microsecond
-	// faultsProcess is the process number of the faults. Other processes have the IDs
-	// of their machines.
+	// faultsProcess is the ID of the process that displays faults. Every other process uses the ID
+	// of its machine.
 	faultsProcess node.ID = 1_000_000
 )
 
-// NewPerfettoWriter returns a writer of the Trace Event Format. The file is complete
-// only after Close. The writer may start in the middle of a run, or get only its last
-// events.
+// NewPerfettoWriter returns a PerfettoWriter that writes to w. The output is not valid JSON until
+// Close is called. The writer can be attached in the middle of a run, or be given only the run's
+// last events.
 func NewPerfettoWriter(w io.Writer) *PerfettoWriter {
 	buffer := bufio.NewWriter(w)
 	buffer.WriteString("{\"traceEvents\":[\n")
 	return &PerfettoWriter{buffer: buffer, events: newLineEncoder(buffer), byMachine: make(map[node.ID]*perfettoProcess)}
 }
 
-// Observe implements Observer. After an error, it writes nothing more; Close returns
-// the error. It also writes nothing after Close.
+// Observe implements Observer. It discards events after Close has been called or a write has
+// failed. Close returns any write error.
 func (p *PerfettoWriter) Observe(e *Event) {
 	if p.closed {
 		return
@@ -88,7 +89,7 @@ func (p *PerfettoWriter) Observe(e *Event) {
 	case Delivered:
 		p.beginSlice(process, e)
 		p.endArrow(process, e)
-	case Dropped: // without an arrow, because it would have no end
+	case Dropped: // no arrow, because the message never arrives
 		p.beginSlice(process, e)
 	case Started:
 		p.endDown(process)
@@ -105,8 +106,8 @@ func (p *PerfettoWriter) Observe(e *Event) {
 	}
 }
 
-// Close ends all open spans, completes the file and returns the first error of the
-// underlying writer, if any. It doesn't close that writer.
+// Close ends all open spans, completes the file, and returns the first error from the underlying
+// writer, if any. It does not close the underlying writer.
 func (p *PerfettoWriter) Close() error {
 	if !p.closed {
 		p.closed = true
@@ -122,16 +123,17 @@ func (p *PerfettoWriter) Close() error {
 	return p.buffer.Flush()
 }
 
-// write adds an object to the file. Each process has one thread with the same number.
+// write appends an event to the file. Each process has a single thread, whose ID equals the process
+// ID.
 func (p *PerfettoWriter) write(process *perfettoProcess, event perfettoEvent) {
 	p.buffer.WriteString(p.separator)
 	p.separator = ","
 	event.Process, event.Thread = process.number, process.number
-	_ = p.events.Encode(&event) // the only possible error is one of the writer, and the buffer keeps it
+	_ = p.events.Encode(&event) // only a write can fail, and bufio.Writer retains that error for Close
 }
 
-// process returns the process of a machine or, for ID 0, of the faults. On first use,
-// it writes the name and position of the process to the file. The faults come first.
+// process returns the Perfetto process for a machine, or for the faults if id is zero. On first
+// use, it writes metadata that sets the process's name and sort order. The faults are sorted first.
 func (p *PerfettoWriter) process(id node.ID) *perfettoProcess {
 	if process := p.byMachine[id]; process != nil {
 		return process
@@ -149,15 +151,15 @@ func (p *PerfettoWriter) process(id node.ID) *perfettoProcess {
 	return process
 }
 
-// mark shows an event without duration next to the thread.
+// mark writes an instant event, which Perfetto shows as a marker on the process.
 func (p *PerfettoWriter) mark(process *perfettoProcess, e *Event) {
 	p.write(process, perfettoEvent{Name: caption(e), Category: e.Kind.String(), Phase: phaseInstant, At: microseconds(e.At),
 		Scope: scopeProcess, Args: &perfettoParameters{Number: e.Number}})
 }
 
-// beginSlice shows an event of a message. Perfetto sorts the ends of slices before
-// other objects of the same instant. A slice must therefore not end when it begins, and
-// slices of the same instant are stacked.
+// beginSlice opens a slice for a message event. Perfetto sorts slice ends before other events with
+// the same timestamp, so a slice must not end at the instant at which it begins. Simultaneous
+// slices are therefore stacked.
 func (p *PerfettoWriter) beginSlice(process *perfettoProcess, e *Event) {
 	process.slices++
 	process.sliceAt = e.At
@@ -165,7 +167,7 @@ func (p *PerfettoWriter) beginSlice(process *perfettoProcess, e *Event) {
 		Args: &perfettoParameters{Number: e.Number, MessageID: e.MessageID}})
 }
 
-// endSlices ends the slices of an earlier instant.
+// endSlices closes any open slices that began before now.
 func (p *PerfettoWriter) endSlices(process *perfettoProcess, now time.Duration) {
 	if process.sliceAt == now {
 		return
@@ -176,7 +178,7 @@ func (p *PerfettoWriter) endSlices(process *perfettoProcess, now time.Duration) 
 	}
 }
 
-// beginArrow begins an arrow at the latest slice.
+// beginArrow starts a flow arrow at the most recently opened slice.
 func (p *PerfettoWriter) beginArrow(process *perfettoProcess, e *Event) {
 	if p.firstSent == 0 {
 		p.firstSent = e.MessageID
@@ -185,8 +187,8 @@ func (p *PerfettoWriter) beginArrow(process *perfettoProcess, e *Event) {
 		ID: e.MessageID})
 }
 
-// endArrow ends an arrow at the latest slice. If the message was sent before the writer
-// started, there is no arrow. Message IDs increase, so this can be seen from the ID.
+// endArrow ends a flow arrow at the most recently opened slice. It does nothing if the message was
+// sent before the writer was attached, which it can detect because message IDs increase.
 func (p *PerfettoWriter) endArrow(process *perfettoProcess, e *Event) {
 	if p.firstSent == 0 || e.MessageID < p.firstSent {
 		return
@@ -195,7 +197,7 @@ func (p *PerfettoWriter) endArrow(process *perfettoProcess, e *Event) {
 		ID: e.MessageID, Binding: bindToEnclosing})
 }
 
-// beginSpan shows something with a duration, above the thread.
+// beginSpan opens an asynchronous span, which Perfetto shows above the process's thread.
 func (p *PerfettoWriter) beginSpan(process *perfettoProcess, category, name string, parameters *perfettoParameters) *perfettoSpan {
 	p.spans++
 	p.write(process, perfettoEvent{Name: name, Category: category, Phase: phaseSpanBegin, At: microseconds(p.now),
@@ -208,8 +210,8 @@ func (p *PerfettoWriter) endSpan(s *perfettoSpan) {
 		ID: s.number})
 }
 
-// beginDown shows that a machine is down. A machine may crash after its process has
-// exited; it is then already shown as down.
+// beginDown opens a span that shows the machine as down. The span may already be open, because a
+// machine can crash after its process has exited.
 func (p *PerfettoWriter) beginDown(process *perfettoProcess) {
 	if process.down == nil {
 		process.down = p.beginSpan(process, "down", "down", nil)

@@ -7,8 +7,8 @@ import (
 	"quorumlab/node"
 )
 
-// perfettoEvent is an object of the Trace Event Format. The two ends of a span or arrow
-// have the same name, category and ID.
+// perfettoEvent is an event in the Trace Event Format. Both ends of a span or arrow must have the
+// same name, category and ID.
 type perfettoEvent struct {
 	Name     string              `json:"name,omitempty"`
 	Category string              `json:"cat,omitempty"`
@@ -16,9 +16,9 @@ type perfettoEvent struct {
 	At       microseconds        `json:"ts"`
 	Process  node.ID             `json:"pid"`
 	Thread   node.ID             `json:"tid"`
-	ID       uint64              `json:"id,omitempty"` // of a message or span
-	Binding  string              `json:"bp,omitempty"` // the slice to which an arrow points
-	Scope    string              `json:"s,omitempty"`  // the extent of an instant
+	ID       uint64              `json:"id,omitempty"` // identifies a message or span
+	Binding  string              `json:"bp,omitempty"` // selects the slice to which an arrow binds
+	Scope    string              `json:"s,omitempty"`  // scope of an instant event
 	Args     *perfettoParameters `json:"args,omitempty"`
 }
 
@@ -30,13 +30,13 @@ type perfettoParameters struct {
 	Fault     string  `json:"fault,omitempty"`
 }
 
-// perfettoPhase is the type of an object.
+// perfettoPhase is the event type, which the Trace Event Format calls a phase.
 type perfettoPhase string
 
 const (
 	phaseMetadata   perfettoPhase = "M"
 	phaseInstant    perfettoPhase = "i"
-	phaseSliceBegin perfettoPhase = "B" // the slices of a thread must end in reverse order
+	phaseSliceBegin perfettoPhase = "B" // slices on the same thread must be properly nested
 	phaseSliceEnd   perfettoPhase = "E"
 	phaseSpanBegin  perfettoPhase = "b" // spans may overlap freely
 	phaseSpanEnd    perfettoPhase = "e"
@@ -45,11 +45,12 @@ const (
 )
 
 const (
-	bindToEnclosing = "e" // for Binding: the enclosing slice, not the next one
-	scopeProcess    = "p" // for Scope
+	bindToEnclosing = "e" // Binding value that selects the enclosing slice rather than the next one
+	scopeProcess    = "p" // Scope value for an instant event that applies to the whole process
 )
 
-// microseconds is a time in the unit of the format: microseconds with three decimals.
+// microseconds is a duration that is encoded as microseconds with three decimal places, as the
+// Trace Event Format expects.
 type microseconds time.Duration
 
 // MarshalJSON implements json.Marshaler. It is exact to the nanosecond.

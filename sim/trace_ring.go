@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// Ring is an observer that keeps the last events of a run, to show what led to a
-// failure. It costs a few nanoseconds per event, and its memory is limited. The events
-// can later be passed to another observer.
+// Ring is an observer that retains the most recent events of a run, to show what led up to a
+// failure. It uses a bounded amount of memory and costs a few nanoseconds per event. The retained
+// events can be passed to another observer later.
 type Ring struct {
 	events []Event // when the ring is full, next is the index of the oldest event
 	next   int
@@ -53,7 +53,7 @@ func (r *Ring) String() string {
 	return b.String()
 }
 
-// WriteTo writes the text of String. It implements io.WriterTo.
+// WriteTo writes the result of String to w. It implements io.WriterTo.
 func (r *Ring) WriteTo(w io.Writer) (int64, error) {
 	n, err := io.WriteString(w, r.String())
 	return int64(n), err

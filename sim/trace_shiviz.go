@@ -10,54 +10,53 @@ import (
 	"quorumlab/node"
 )
 
-// shiVizParser is the regular expression with which ShiViz parses the log. It is also
-// the default of ShiViz.
+// shiVizParser is the regular expression that ShiViz uses to parse the log. It matches ShiViz's
+// default.
 const shiVizParser = `(?<event>.*)\n(?<host>\S*) (?<clock>{.*})`
 
-// ShiVizWriter is an observer that writes a log for ShiViz
-// (https://bestchai.bitbucket.io/shiviz). ShiViz draws space-time diagrams: a vertical
-// line for each machine, and arrows where an event on one machine may depend on an
-// event on another.
+// ShiVizWriter is an observer that writes a log for ShiViz (https://bestchai.bitbucket.io/shiviz).
+// ShiViz draws space-time diagrams, with a vertical line for each machine and an arrow wherever an
+// event on one machine may depend on an event on another.
 //
-// Open the file on the page's input tab. The first line is the regular expression with
-// which ShiViz parses the rest. The second line is empty; it would contain the
-// separator between several runs:
+// To view the log, open it on ShiViz's input tab. The first line of the file is the regular
+// expression that ShiViz uses to parse the rest. The second line, which would specify the delimiter
+// between multiple runs, is empty:
 //
 //	(?<event>.*)\n(?<host>\S*) (?<clock>{.*})
 //
-// Each event takes two lines, a description and its vector clock:
+// Each event occupies two lines, a description and a vector clock:
 //
 //	0.011000s ← S1 question(1)
 //	S2 {"S1":4, "S2":2}
 //
-// A vector clock contains, for each machine, the number of events on which this event
-// depends, including itself. This is the relation "happened before" (Lamport, 1978),
-// computed as described by Fidge (1988) and Mattern (1989). A machine's own entry
-// counts its events, and a delivery adds what the sender knew when it sent the message.
-// A crash doesn't reset the clock, because the machine's line continues.
+// For each machine, the vector clock counts the events on which this event depends, including the
+// event itself. The clocks capture the happened-before relation (Lamport, 1978), and are computed
+// as described by Fidge (1988) and Mattern (1989): a machine increments its own entry for every
+// event, and merges the sender's clock when it receives a message. A crash doesn't reset the clock,
+// because the machine's line in the diagram continues.
 //
-// ShiViz knows only these clocks, so it shows order rather than time. It draws no arrow
-// to a message without new information, such as a duplicate or an overtaken one. A
-// dropped message appears at its sender, although a real sender would not know about
-// it. Faults are not events of a machine, so only their effects appear.
+// ShiViz uses only these clocks, so it shows causal order rather than time. It draws no arrow for a
+// message that carries no new causal information, such as a duplicate or a message that arrived out
+// of order. A dropped message is shown at its sender, even though a real sender would not know
+// about the loss. Faults don't belong to any machine, so only their effects are shown.
 type ShiVizWriter struct {
 	buffer *bufio.Writer
-	hosts  map[node.ID]int // positions in a clock, in order of appearance
-	names  []string        // by position
-	clocks []vectorClock   // by position
-	// sent contains the clocks of messages by ID until they are delivered. After that,
-	// a duplicate would reach the same machine and add no information. Clocks of
-	// dropped messages are kept, because a duplicate may still arrive.
+	hosts  map[node.ID]int // each machine's index in a vector clock, assigned in order of appearance
+	names  []string        // machine names, by vector clock index
+	clocks []vectorClock   // current clock of each machine, by vector clock index
+	// sent maps each message ID to the sender's clock at the time of sending. An entry is deleted
+	// on delivery, because a later duplicate would add no information at the same receiver. Entries
+	// for dropped messages are kept, because a duplicate may still arrive.
 	sent map[uint64]vectorClock
 }
 
-// vectorClock contains, by position, the number of events of each machine on which an
-// event depends. Missing positions count as zero.
+// vectorClock holds, for each machine, the number of that machine's events on which an event
+// depends. Missing entries are treated as zero.
 type vectorClock []uint64
 
-// NewShiVizWriter returns a writer of ShiViz logs. Its output is buffered: call Flush
-// after the run. The writer may start in the middle of a run, or get only its last
-// events; it then ignores everything before.
+// NewShiVizWriter returns a ShiVizWriter that writes to w. The output is buffered, so call Flush
+// after the run. The writer can be attached in the middle of a run, or be given only the run's last
+// events, in which case the clocks don't reflect any earlier events.
 func NewShiVizWriter(w io.Writer) *ShiVizWriter {
 	s := &ShiVizWriter{
 		buffer: bufio.NewWriter(w),
@@ -68,10 +67,10 @@ func NewShiVizWriter(w io.Writer) *ShiVizWriter {
 	return s
 }
 
-// Observe implements Observer. After an error, it writes nothing more; Flush returns
-// the error.
+// Observe implements Observer. After a write error, it discards all further events, and Flush
+// returns the error.
 func (s *ShiVizWriter) Observe(e *Event) {
-	if e.Machine == 0 { // a fault
+	if e.Machine == 0 { // fault events don't belong to a machine
 		return
 	}
 	own := s.position(e.Machine)
@@ -87,10 +86,10 @@ func (s *ShiVizWriter) Observe(e *Event) {
 	s.writeClock(s.clocks[own])
 }
 
-// Flush writes the buffered output. It returns the first error of the writer, if any.
+// Flush writes any buffered output, and returns the first error from the underlying writer, if any.
 func (s *ShiVizWriter) Flush() error { return s.buffer.Flush() }
 
-// position returns the position of a machine in clocks. It adds new machines.
+// position returns a machine's index in the vector clocks, assigning one on first use.
 func (s *ShiVizWriter) position(id node.ID) int {
 	position, known := s.hosts[id]
 	if !known {
@@ -119,13 +118,13 @@ func (s *ShiVizWriter) writeClock(clock vectorClock) {
 	s.buffer.Write(append(line, "}\n"...))
 }
 
-// tick counts an event of the machine at a position.
+// tick increments the clock's entry at the given position.
 func (c *vectorClock) tick(position int) {
 	c.extend(position + 1)
 	(*c)[position]++
 }
 
-// merge adds the knowledge of another clock.
+// merge sets c to the element-wise maximum of c and other.
 func (c *vectorClock) merge(other vectorClock) {
 	c.extend(len(other))
 	for position, count := range other {

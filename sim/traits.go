@@ -2,75 +2,82 @@ package sim
 
 import "reflect"
 
-// Traits say what a fault does. Other packages ask for them instead of looking at the fault's type
-// or name, so they treat a new fault correctly without a change. The zero value means harmless.
+// Traits describes the effects of a fault. Other packages inspect a fault's traits rather than its
+// type or name, so that they handle new kinds of faults correctly without modification. The zero
+// value describes a harmless fault.
 type Traits struct {
-	// Affects is the part of machines that the fault affects.
+	// Affects identifies the component of a machine that the fault affects.
 	Affects Part
 
-	// Stops selects the machines that the fault may crash. For a protocol that survives only few
-	// crashes, package lab narrows the fault's field Target.
+	// Stops selects the machines that the fault may crash. If a protocol tolerates only a limited
+	// number of crashes, package lab narrows the fault's Target field accordingly.
 	Stops Target
-	// Instead replaces, for such a protocol, a fault that stops machines and has no Target. It
-	// stops none. If it is nil, the fault is left out.
+	// Instead is the substitute that package lab uses if a protocol tolerates only a limited number
+	// of crashes, and the fault crashes machines but has no Target field to narrow. The substitute
+	// must not crash any machines. If Instead is nil, the fault is omitted.
 	Instead Fault
-	// Triggered means that the fault strikes at events, such as elections, at any time in its
-	// window. Other faults strike when they begin.
+	// Triggered indicates that the fault takes effect in response to events, such as elections, at
+	// any time while it is active. Other faults take effect when they begin.
 	Triggered bool
-	// Delays means that handlers are called late.
+	// Delays indicates that the fault delays handler calls.
 	Delays bool
-	// Pauses means that the targets do nothing for the whole window, and keep their memory.
+	// Pauses indicates that the targets are suspended for the whole duration of the fault, but keep
+	// their memory.
 	Pauses bool
 
-	// Damages means that stored data changes or goes missing while the machine runs.
+	// Damages indicates that stored data can be corrupted or lost while the machine is running.
 	Damages bool
-	// Lies means that a crash loses data that was synced.
+	// Lies indicates that a crash can lose data that was reported as synced.
 	Lies bool
-	// Wipes means that the stopped machines lose their disks.
+	// Wipes indicates that the crashed machines lose the contents of their disks.
 	Wipes bool
 
-	// Cuts selects the machines that are cut off from Peers, in Direction, for the whole window.
+	// Cuts selects the machines that are partitioned from Peers, in the given Direction, for the
+	// whole duration of the fault.
 	Cuts      Target
 	Direction Direction
-	// Peers is the other end of the links that the fault cuts or repairs. Empty means the default
-	// of [Partition] or [Recovery].
+	// Peers selects the machines at the other end of the links that the fault blocks or repairs. If
+	// empty, the default of [Partition.Other] or [Recovery.To] applies.
 	Peers Target
-	// AroundLeader means that the links which the fault cuts depend on which server leads.
+	// AroundLeader indicates that the set of blocked links depends on which server is leader.
 	AroundLeader bool
-	// Duplicates means that messages may arrive twice.
+	// Duplicates indicates that messages may be delivered more than once.
 	Duplicates bool
-	// DrawsMessages means that the fault may lose, delay or repeat some messages at random. Shrinking
-	// tries to replace it by a few faults of the type [OneMessage].
+	// DrawsMessages indicates that the fault drops, delays or duplicates randomly selected
+	// messages. Shrinking tries to replace such a fault with a few [OneMessage] faults.
 	DrawsMessages bool
-	// NamesMessage means that the fault affects a single message, which a run with another seed may not have.
+	// NamesMessage indicates that the fault affects one specific message, which may not exist in a
+	// run with a different seed.
 	NamesMessage bool
-	// ByType means that the fault selects messages by its field Types. Package lab translates that
-	// field to the message types of the protocol under test.
+	// ByType indicates that the fault selects messages using its Types field. Package lab
+	// translates that field into the message types of the protocol under test.
 	ByType bool
 
-	// Heals selects the machines that no fault affects from now on.
+	// Heals selects the machines that the fault permanently protects from other faults.
 	Heals Target
-	// Repairs is the part in which the fault ends earlier faults.
+	// Repairs identifies the component for which the fault ends the effects of earlier faults.
 	Repairs Part
-	// Marker means that the fault only marks a place in a schedule.
+	// Marker indicates that the fault has no effect, and only marks a position in a schedule.
 	Marker bool
 
-	// Successor selects the server to which an administrator asks to transfer the leadership.
+	// Successor selects the new leader if the fault requests a leadership transfer.
 	Successor Target
-	// Members names the servers that an administrator asks to make the members.
+	// Members lists the servers of the new configuration if the fault requests a membership change.
 	Members Target
 
-	// Does is what the clients in Doer are told to do, see [Action].
+	// Does is the action that the machines selected by Doer are instructed to perform. See
+	// [Action].
 	Does string
 	Doer Target
 
-	// OnlyPrograms means that the fault affects only the programs of package programs. OnlyHandlers means
-	// that it needs what these don't have, such as numbered timers.
+	// OnlyPrograms indicates that the fault affects only programs run by package programs.
+	// OnlyHandlers indicates that the fault relies on handler features that those programs lack,
+	// such as numbered timers.
 	OnlyPrograms, OnlyHandlers bool
 }
 
-// TraitsOf returns the traits of a fault. A type from another package, which embeds a fault of this
-// one, has none unless it declares them with the method
+// TraitsOf returns the traits of a fault. A type in another package that embeds one of this
+// package's faults has zero traits, unless it declares them by implementing the method
 //
 //	Traits() sim.Traits
 func TraitsOf(f Fault) Traits {

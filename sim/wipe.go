@@ -2,11 +2,11 @@ package sim
 
 import "fmt"
 
-// Wipe takes machines down and empties their disks. When the fault ends, they boot
-// without data, like an empty server that replaces the old one under the same name.
+// Wipe crashes machines and erases their disks. When the fault ends, each machine boots with no
+// data, like a replacement server that reuses the old server's name.
 //
-// A protocol that treats such a server as the old one forgets its promises. Only some
-// protocols and settings can tolerate this.
+// If a protocol treats the replacement as the original server, the original's votes and promises
+// are lost. Only some protocols and settings can tolerate this.
 type Wipe struct {
 	Span
 	Target Target `json:"target"`

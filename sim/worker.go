@@ -6,8 +6,8 @@ import (
 	"quorumlab/node"
 )
 
-// offer passes an event to a machine that is up, either now or, if the worker is busy,
-// later through the inbox.
+// offer passes an event to a running machine. The event is handled immediately if the machine is
+// idle, and is added to its inbox otherwise.
 func (w *World) offer(m *machine, slot uint32) {
 	if m.busy || m.condition.paused || !m.inbox.empty() {
 		m.inbox.push(slot)
@@ -16,7 +16,7 @@ func (w *World) offer(m *machine, slot uint32) {
 	w.handle(m, slot)
 }
 
-// handle lets the worker of a machine handle an event.
+// handle dispatches a message, timer or sync event to a machine's handler.
 func (w *World) handle(m *machine, slot uint32) {
 	e := &w.queue.slab[slot]
 	if e.kind == arrival {
@@ -42,7 +42,7 @@ func (w *World) handle(m *machine, slot uint32) {
 
 // synced calls the handler for a completed sync.
 func (w *World) synced(m *machine, sync node.Sync, err error) {
-	number := ^uint64(sync) // so that the fingerprint includes the result
+	number := ^uint64(sync) // invert the number for a failed sync, so that the fingerprint reflects the result
 	if err == nil {
 		w.stats.Syncs++
 		m.disk.reported, number = sync, uint64(sync)
@@ -57,7 +57,8 @@ func (w *World) synced(m *machine, sync node.Sync, err error) {
 	m.handler.Synced(sync, err)
 }
 
-// finishCall completes each call of a handler.
+// finishCall must be called after every handler call. It runs the checks and accounts for the
+// call's CPU time.
 func (w *World) finishCall(m *machine) {
 	if w.watch != nil || len(w.downfalls) > 0 {
 		w.check(m)
@@ -68,8 +69,8 @@ func (w *World) finishCall(m *machine) {
 	}
 }
 
-// check lets the invariants and faults see the state of a machine. The function that checks the
-// handler may panic, which ends the run.
+// check runs the Watch function on a machine, and lets the active Downfall faults detect a new
+// leader. If the Watch function returns an error or panics, the run ends.
 func (w *World) check(m *machine) {
 	w.watching = true
 	if w.watch != nil {
@@ -83,10 +84,10 @@ func (w *World) check(m *machine) {
 	w.watching = false
 }
 
-// finishLongCall completes a call that took time, or in which the process ended.
+// finishLongCall completes a handler call that consumed CPU time or terminated the process.
 func (w *World) finishLongCall(m *machine) {
 	switch {
-	case !m.up: // it has called Exit
+	case !m.up: // the handler called Exit
 		w.finishExit(m)
 	case m.cost > 0:
 		m.busy = true
@@ -95,18 +96,19 @@ func (w *World) finishLongCall(m *machine) {
 	}
 }
 
-// longCall is a call of a handler that takes CPU time.
+// longCall is a handler call that consumes CPU time.
 type longCall struct {
 	ends       int64
 	slowedBy   []slowness
-	generation uint64 // of the event that ends it; earlier ones are ignored
+	generation uint64 // generation of the valid workDone event; older events are ignored
 }
 
 func (m *machine) scheduleEndOfCall() {
 	m.schedule(max(m.call.ends, m.world.now), workDone).number = m.call.generation
 }
 
-// finishWork sends the messages of the last call and continues with the inbox.
+// finishWork is called when a handler call's CPU time has elapsed. It flushes the outbox and
+// resumes processing the inbox.
 func (w *World) finishWork(m *machine) {
 	if w.causes != nil && !m.outboxDue {
 		w.causes.Worked(m.id)
@@ -121,7 +123,7 @@ func (w *World) finishWork(m *machine) {
 	w.work(m)
 }
 
-// resume continues the work of a machine after a pause.
+// resume continues whatever a machine was doing when it was paused.
 func (w *World) resume(m *machine) {
 	if w.causes != nil {
 		w.causes.Resumed(m.id)
@@ -136,7 +138,8 @@ func (w *World) resume(m *machine) {
 	}
 }
 
-// work handles events from the inbox until the worker is busy.
+// work handles events from the machine's inbox until the inbox is empty or the machine can't
+// continue.
 func (w *World) work(m *machine) {
 	for m.up && !m.busy && !m.condition.paused && !m.inbox.empty() && w.failure == nil {
 		slot := m.inbox.pop()

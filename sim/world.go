@@ -9,31 +9,30 @@ import (
 	"quorumlab/node"
 )
 
-// Config is everything on which a run depends, besides the machines and the script. The
-// same configuration gives exactly the same run.
+// Config specifies the simulated environment. Given the same machines and script, the same
+// configuration always produces exactly the same run.
 type Config struct {
-	// Seed determines all random numbers of the run.
+	// Seed determines every random choice in the run.
 	Seed uint64
-	// Network describes how messages travel between machines.
+	// Network configures the latency, bandwidth and reliability of the network.
 	Network Network
-	// Disk describes the speed of the disks.
+	// Disk configures the speed and sector size of the disks.
 	Disk DiskTiming
-	// CPU is the cost of handling a message.
+	// CPU specifies the CPU time needed to handle a message.
 	CPU CPU
-	// ShuffleTies chooses the order of events at the same instant from the seed.
-	// Otherwise they happen in the order in which they were caused.
+	// ShuffleTies randomises the order of simultaneous events, based on the seed. If false, they
+	// occur in the order in which they were scheduled.
 	ShuffleTies bool
-	// RestartAfter is the time after which a process that exited starts again, as under
-	// a supervisor. Zero means never.
+	// RestartAfter is the delay after which a process that has exited is restarted, as a supervisor
+	// would do. If zero, processes are not restarted automatically.
 	RestartAfter time.Duration
-	// PanicsExit makes a panic in a server's handler end its process, as in production,
-	// instead of the run.
+	// PanicsExit makes a panic in a server's handler terminate only that server's process, as it
+	// would in production. If false, a panic ends the run.
 	PanicsExit bool
-	// Strict checks that messages don't change after they were sent. If one does, the
-	// run ends with a *node.Violation of "Message Unchanged After Send". Otherwise a
-	// strict run is the same, only slower. A message that contains more than its
-	// content in memory may have a method Contents() []byte, which is then checked
-	// instead.
+	// Strict enables a check that messages are not modified after they are sent. If one is, the run
+	// ends with a *node.Violation of "Message Unchanged After Send". Strict mode is slower, but
+	// does not otherwise change the run. If a message's in-memory representation includes more than
+	// its payload, it can implement a Contents() []byte method, and only those bytes are checked.
 	Strict bool
 }
 
@@ -54,74 +53,74 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// World is one run of a simulated system: machines, their network, and the faults that
-// affect them, in virtual time. A World is not safe for concurrent use. Different
-// Worlds share nothing and may run in parallel.
+// World is a single run of a simulated system in virtual time, including its machines, its network
+// and the faults that affect them. A World is not safe for concurrent use. Separate Worlds share no
+// state, and may run in parallel.
 type World struct {
 	config          Config
 	costless        bool  // whether handling a message takes no time
-	constantLatency bool  // whether all messages take equally long
-	latency         int64 // if so, how long
-	now             int64 // nanoseconds of virtual time
+	constantLatency bool  // whether the network latency is a constant
+	latency         int64 // the latency in nanoseconds, if it is constant
+	now             int64 // current virtual time, in nanoseconds
 	queue           queue
 
-	machines []*machine // by index
-	servers  []*machine // by ID - 1
-	clients  []*machine // by ID - firstClient
+	machines []*machine // indexed by machine.index
+	servers  []*machine // indexed by ID - 1
+	clients  []*machine // indexed by ID - firstClient
 	calling  *machine   // the machine whose handler is being called or checked
-	watching bool       // whether it is being checked
+	watching bool       // whether the Watch function is checking that machine
 
-	addedOrder   orderState     // of the events of faults that are added later
-	planned      []*activeFault // those of schedules, even if they have begun
+	addedOrder   orderState     // tie-breaking state reserved for the faults passed to InjectMore
+	planned      []*activeFault // all scheduled faults, including those that have begun
 	active       []*activeFault
-	linksChanged func() // see WatchLinks; may be nil
+	linksChanged func() // set by WatchLinks; may be nil
 
-	roleChosen func(Target, []node.ID) // see WatchRoles; may be nil
+	roleChosen func(Target, []node.ID) // set by WatchRoles; may be nil
 	roles      roleLog
-	announced  *activeFault // whose beginning the observers are being told, or nil
-	unresolved []*claim     // of the fault whose targets are being resolved
+	announced  *activeFault // the fault whose FaultBegan event is being published, or nil
+	unresolved []*claim     // remaining claims of the fault whose targets are being resolved
 
-	linkVersion  uint32      // changes with the effects of the active faults on links
-	randomLosses int         // messages to running machines that were lost by chance
-	metered      bool        // the bandwidth of links has changed, so that each link must see every change of it
-	downfalls    []*downfall // the active faults that wait for new leaders
-	traps        []*Trap     // of all crash points that have begun
+	linkVersion  uint32      // incremented whenever link conditions may have changed
+	randomLosses int         // number of messages to running machines that were lost at random
+	metered      bool        // a Bandwidth fault has begun, so links must be updated eagerly from now on
+	downfalls    []*downfall // active Downfall faults
+	traps        []*Trap     // traps of all CrashPoint faults that have begun
 	allowsTraps  bool
-	restarts     []*restart // the active faults that react to messages
+	restarts     []*restart // active Restart faults
 
-	// Faults compute the condition of a machine here. They get its address, so a local variable
-	// would be allocated each time.
+	// scratch and scratchLink are reusable buffers for computing conditions. Effect functions take
+	// a pointer, so a local variable would escape to the heap on every call.
 	scratch     machineCondition
 	scratchLink linkCondition
 
-	begun       []*activeFault // even if they have ended
-	beginning   *tally         // of the fault whose method begin is being called, or nil
+	begun       []*activeFault // all faults that have begun, including those that have ended
+	beginning   *tally         // tally of the fault whose begin method is running, or nil
 	periods     []Period
 	periodBegan time.Duration
 
-	wiring func(from, to node.ID) Wiring // or nil
+	wiring func(from, to node.ID) Wiring // set by Wire; may be nil
 
 	slowWorkOutlasts bool // see LetSlowWorkOutlastFaults
 	sparesTermZero   bool // see SpareLeadersOfTermZero
 
 	types       []string       // names of the message types seen so far, in order of appearance
-	typesAt     []uintptr      // addresses of their type descriptors
-	namedKinds  map[string]int // of messages that name their own type
-	held        []heldMessage  // on clogged links
+	typesAt     []uintptr      // addresses of the corresponding type descriptors
+	namedKinds  map[string]int // type numbers of the messages that implement node.TypeNamer
+	held        []heldMessage  // messages held back on clogged links
 	fingerprint fingerprint
 	events      uint64
 	stats       Stats
 	marks       map[string]int
 	observers   []observation
-	causes      causeObserver // one of the observers, or nil
-	listening   uint32        // bit set of the observed kinds of events
-	current     Event         // the event that observers see; reused to avoid allocations
+	causes      causeObserver // the observer that implements causeObserver, or nil
+	listening   uint32        // bit set of the event kinds that have observers
+	current     Event         // the event being published; reused to avoid allocations
 	watch       func(id node.ID, h node.Handler) error
 	failure     *Failure
-	survived    bool // whether a handler's panic ended only its process
+	survived    bool // whether a handler has just panicked without ending the run; see PanicsExit
 	panicked    *Failure
 	driver      Driver
-	branch      uint64 // seed of the latest Branch, or zero
+	branch      uint64 // seed passed to the most recent call to Branch, or zero
 	turn        uint64 // number of events handled, including those that are not in the trace
 }
 
@@ -145,10 +144,10 @@ func (w *World) configure(config Config) {
 	w.latency = int64(config.Network.Latency.sample(new(stream)))
 }
 
-// Now returns the virtual time.
+// Now returns the current virtual time.
 func (w *World) Now() time.Duration { return time.Duration(w.now) }
 
-// Fingerprint returns a rolling hash of everything that has happened so far.
+// Fingerprint returns a rolling hash of all trace events so far.
 func (w *World) Fingerprint() uint64 { return uint64(w.fingerprint) }
 
 // Events returns the number of events in the trace so far.
@@ -157,8 +156,8 @@ func (w *World) Events() uint64 { return w.events }
 // Pending returns the number of scheduled events.
 func (w *World) Pending() int { return w.queue.pending() }
 
-// Observe adds an observer for events of the given kinds, or for all events if no kind
-// is given. Events that are not observed cost almost nothing.
+// Observe registers an observer for events of the given kinds, or for all events if no kinds are
+// given. Events without observers cost almost nothing.
 func (w *World) Observe(o Observer, kinds ...Kind) {
 	all := observation{observer: o}
 	for _, k := range kinds {
@@ -183,18 +182,18 @@ func (w *World) StopObserving() {
 	w.listening = 0
 }
 
-// observation is an observer with a bit set of the kinds of events that it receives.
+// observation pairs an observer with a bit set of the event kinds that it receives.
 type observation struct {
 	observer Observer
 	kinds    uint32
 }
 
-// Watch sets a function that is called after each call of a handler, with the machine
-// and its handler. It is the place to check invariants: an error ends the run.
+// Watch registers a function that is called after every handler call, with the machine's ID and
+// handler. Use it to check invariants: if the function returns an error, the run ends.
 func (w *World) Watch(check func(id node.ID, h node.Handler) error) { w.watch = check }
 
-// At schedules a function of the script at a moment of virtual time, which must not be
-// in the past. Unlike a handler, it can control the world.
+// At schedules do to run at the given virtual time, and panics if that time is in the past. Unlike
+// a handler, the function may control the world.
 func (w *World) At(at time.Duration, do func()) {
 	if int64(at) < w.now {
 		panic(fmt.Sprintf("sim: At(%v) is past: it is %v", at, w.Now()))
@@ -202,9 +201,9 @@ func (w *World) At(at time.Duration, do func()) {
 	w.queue.schedule(w.now, int64(at), event{kind: script, message: do})
 }
 
-// Run advances virtual time to the given moment, even if no events are left. It returns
-// a *Failure if an invariant was broken or a handler panicked. The world can't continue
-// after a failure.
+// Run handles events up to the given virtual time, and then advances the clock to that time even if
+// no events remain. It returns a *Failure if an invariant was violated or a handler panicked. A
+// world cannot continue after a failure.
 func (w *World) Run(until time.Duration) error {
 	for again := true; again; again = w.survived {
 		w.survived = false
@@ -220,7 +219,8 @@ func (w *World) Run(until time.Duration) error {
 // Step handles the next event. It returns false if there is none.
 func (w *World) Step() bool { return w.steps(math.MaxInt64, 1) == 1 }
 
-// steps handles up to count events that are not after limit, and returns their number.
+// steps handles up to count events that are due no later than limit, and returns the number
+// handled.
 func (w *World) steps(limit int64, count int) (done int) {
 	defer w.catch()
 	for done < count && w.failure == nil {
@@ -235,7 +235,7 @@ func (w *World) steps(limit int64, count int) (done int) {
 			break
 		}
 		w.turn++
-		done++ // before the event is handled, so that one whose handler panics also counts
+		done++ // count the event first, in case its handler panics
 		w.now = e.at
 		if e.kind == arrival {
 			w.arrive(e, slot)
@@ -246,7 +246,7 @@ func (w *World) steps(limit int64, count int) (done int) {
 	return done
 }
 
-// dispatch handles an event that is not the arrival of a message.
+// dispatch handles any event other than a message arrival.
 func (w *World) dispatch(e *event, slot uint32) {
 	switch e.kind {
 	case expiry:
@@ -259,7 +259,8 @@ func (w *World) dispatch(e *event, slot uint32) {
 		return
 	}
 	m := e.machine
-	if m.incarnation != e.incarnation || e.isRescheduled() { // it belonged to a process that has ended, or was replaced
+	// Ignore an event that belongs to an earlier incarnation or has been superseded.
+	if m.incarnation != e.incarnation || e.isRescheduled() {
 		w.queue.release(slot)
 		return
 	}
@@ -277,20 +278,20 @@ func (w *World) dispatch(e *event, slot uint32) {
 	}
 }
 
-// record adds an event to the fingerprint and reports whether it is observed. If so, the
-// caller publishes it.
+// record adds an event to the fingerprint and reports whether the event has observers. If it does,
+// the caller must publish it.
 func (w *World) record(kind Kind, machine, peer node.ID, number uint64) (observed bool) {
 	return w.recordSubject(kind, subject(kind, machine, peer), number)
 }
 
-// recordSubject is record for an event whose subject is known.
+// recordSubject is like record, but takes a precomputed subject hash.
 func (w *World) recordSubject(kind Kind, subject, number uint64) (observed bool) {
 	w.events++
 	w.fingerprint.mix(w.now, subject, number)
 	return w.listening&(1<<kind) != 0
 }
 
-// publish passes the event that was recorded last to its observers.
+// publish delivers the most recently recorded event to its observers.
 func (w *World) publish(e Event) {
 	w.current = e
 	w.current.Number, w.current.At = w.events, w.Now()
@@ -301,9 +302,9 @@ func (w *World) publish(e Event) {
 	}
 }
 
-// kindOf returns the number of a message type. Types are numbered in order of appearance.
-// There are few types, so a linear search is faster than a map, and comparing addresses
-// is faster than comparing types.
+// kindOf returns the number assigned to a message type. Types are numbered in order of first
+// appearance. There are so few types that a linear search is faster than a map, and comparing
+// descriptor addresses is faster than comparing reflect.Type values.
 func (w *World) kindOf(t reflect.Type) int {
 	var address uintptr
 	if t != nil {
@@ -319,7 +320,7 @@ func (w *World) kindOf(t reflect.Type) int {
 	return len(w.types) - 1
 }
 
-// kindNamed is kindOf for a [node.TypeNamer].
+// kindNamed is like kindOf, but for the name reported by a [node.TypeNamer].
 func (w *World) kindNamed(name string) int {
 	kind, known := w.namedKinds[name]
 	if !known {
