@@ -23,16 +23,16 @@ type Recorder interface {
 	Send(c mq.Command)
 	Grant(c mq.Receive)
 	Heartbeat()
-	Answer(answer []byte)
-	Push(answer []byte)
+	Answer(response []byte)
+	Push(response []byte)
 	// Fetched is a push of records, which the service has read at a time of its own clock.
-	Fetched(c mq.Fetch, answer []byte, at time.Duration)
+	Fetched(c mq.Fetch, response []byte, at time.Duration)
 }
 
 // Events has the callbacks of a client's owner.
 type Events struct {
 	// Answered passes the answer to a command of Send. The answers come in the order of the commands.
-	Answered func(c mq.Command, answer []byte)
+	Answered func(c mq.Command, response []byte)
 	// Received passes the messages for a consumer, or says why it gets none.
 	Received func(r mq.Received, err error)
 	// Fetched passes the records of a followed partition. A client either receives or follows.
@@ -49,20 +49,20 @@ type Client struct {
 	recorder Recorder
 	closed   bool
 
-	answered, accepted, sent uint64     // numbers of commands
-	open                     []question // the commands after those that are answered
-	received                 uint64     // the number of events
-	early                    []*event   // the later ones, with gaps
-	consumer                 mq.Receive // whose Max is the credit that the service has
-	cursors                  cursors
+	completed, accepted, sent uint64           // numbers of commands
+	pending                   []pendingCommand // the commands after those that are answered
+	received                  uint64           // the number of events
+	buffered                  []*event         // the later ones, with gaps
+	consumer                  mq.Receive       // whose Max is the credit that the service has
+	cursors                   cursors
 
 	framedAt  time.Duration // when the last frame was sent
 	stalledAt time.Duration // since when the next event is missing
 	wakeAt    time.Duration // when the service wants a heartbeat
 }
 
-// question is a command without an answer.
-type question struct {
+// pendingCommand is a command without an answer.
+type pendingCommand struct {
 	command
 	source mq.Command
 	sentAt time.Duration
@@ -79,7 +79,7 @@ func NewClient(env node.Env, config Config, events Events) *Client {
 func (c *Client) Send(command mq.Command) { c.add(apply, command) }
 
 // SendWithRoom sends a command that waits while its queue is full. So do all later ones.
-func (c *Client) SendWithRoom(command mq.Command) { c.add(applyWithRoom, command) }
+func (c *Client) SendWithRoom(command mq.Command) { c.add(applyBlocking, command) }
 
 // Grant lets the service deliver Max more messages. All grants of a client differ only in Max.
 func (c *Client) Grant(credit mq.Receive) { c.add(grant, credit) }
@@ -91,7 +91,7 @@ func (c *Client) add(a action, source mq.Command) {
 	if c.closed {
 		return
 	}
-	q := question{command: command{action: a}, source: source}
+	q := pendingCommand{command: command{action: a}, source: source}
 	switch a {
 	case heartbeat, follow, unfollow:
 		c.recorder.Heartbeat()
@@ -103,7 +103,7 @@ func (c *Client) add(a action, source mq.Command) {
 	if source != nil {
 		q.encoded = encode(source)
 	}
-	c.open = append(c.open, q)
+	c.pending = append(c.pending, q)
 }
 
 // Flush sends the new commands, and sets the timer.
@@ -111,21 +111,21 @@ func (c *Client) Flush() {
 	for c.sent < c.commands() {
 		c.link.send(c.frameFrom(c.sent, false))
 	}
-	c.link.wake(min(c.wakeAt, c.nextRepetition()))
+	c.link.wake(min(c.wakeAt, c.nextRetransmit()))
 }
 
-func (c *Client) commands() uint64 { return c.answered + uint64(len(c.open)) }
+func (c *Client) commands() uint64 { return c.completed + uint64(len(c.pending)) }
 
-// frameCommands keeps a frame far below the longest command that a protocol takes.
-const frameCommands = 1000
+// maxFrameCommands keeps a frame far below the longest command that a protocol takes.
+const maxFrameCommands = 1000
 
 // frameFrom returns a frame with the commands after the first few.
 func (c *Client) frameFrom(first uint64, repeat bool) []byte {
 	f := frame{client: uint64(c.link.env.ID()), channel: c.channel, accepted: c.accepted, received: c.received, repeat: repeat, first: first}
 	c.framedAt = c.link.now()
-	end := min(c.commands(), first+frameCommands)
+	end := min(c.commands(), first+maxFrameCommands)
 	for number := first; number < end; number++ {
-		q := &c.open[number-c.answered]
+		q := &c.pending[number-c.completed]
 		q.sentAt = c.framedAt
 		f.commands = append(f.commands, q.command)
 	}
@@ -133,19 +133,19 @@ func (c *Client) frameFrom(first uint64, repeat bool) []byte {
 	return f.encode()
 }
 
-// nextRepetition returns when the client has to make sure that nothing is lost.
-func (c *Client) nextRepetition() time.Duration {
+// nextRetransmit returns when the client has to make sure that nothing is lost.
+func (c *Client) nextRetransmit() time.Duration {
 	if c.link.probing() {
 		return never
 	}
 	at := never
-	if len(c.open) > 0 || c.isWaiting() {
+	if len(c.pending) > 0 || c.isWaiting() {
 		at = c.framedAt + c.config.Heartbeat
 	}
 	if c.accepted < c.sent {
-		at = min(at, c.open[c.accepted-c.answered].sentAt+c.config.TryTimeout)
+		at = min(at, c.pending[c.accepted-c.completed].sentAt+c.config.TryTimeout)
 	}
-	if len(c.early) > 0 {
+	if len(c.buffered) > 0 {
 		at = min(at, c.stalledAt+c.config.TryTimeout)
 	}
 	return at
@@ -154,11 +154,11 @@ func (c *Client) nextRepetition() time.Duration {
 // Timeout must be called when the client's timer has expired.
 func (c *Client) Timeout() {
 	now := c.link.expire()
-	if c.link.impatient() {
+	if c.link.shouldReconnect() {
 		c.reopen()
 	}
-	repeats := now >= c.nextRepetition()
-	idle := repeats && len(c.open) == 0 && c.isWaiting()
+	repeats := now >= c.nextRetransmit()
+	idle := repeats && len(c.pending) == 0 && c.isWaiting()
 	if idle || now >= c.wakeAt {
 		c.wakeAt = never
 		c.add(heartbeat, nil)
@@ -210,9 +210,9 @@ func (c *Client) update(from node.ID, encoded []byte) {
 		c.wakeAt = min(c.wakeAt, c.link.now()+u.wake)
 	}
 	c.store(u)
-	for len(c.early) > 0 && c.early[0] != nil && !c.closed {
-		next := c.early[0]
-		c.early = c.early[1:]
+	for len(c.buffered) > 0 && c.buffered[0] != nil && !c.closed {
+		next := c.buffered[0]
+		c.buffered = c.buffered[1:]
 		c.received++
 		c.stalledAt = c.link.now()
 		c.handle(*next)
@@ -221,15 +221,15 @@ func (c *Client) update(from node.ID, encoded []byte) {
 
 // store puts events in their places. An update without events may show a gap too.
 func (c *Client) store(u update) {
-	if len(c.early) == 0 {
+	if len(c.buffered) == 0 {
 		c.stalledAt = c.link.now()
 	}
-	for c.received+uint64(len(c.early)) < u.first+uint64(len(u.events)) {
-		c.early = append(c.early, nil)
+	for c.received+uint64(len(c.buffered)) < u.first+uint64(len(u.events)) {
+		c.buffered = append(c.buffered, nil)
 	}
 	for i := range u.events {
 		if number := u.first + uint64(i); number >= c.received {
-			c.early[number-c.received] = &u.events[i]
+			c.buffered[number-c.received] = &u.events[i]
 		}
 	}
 }
@@ -237,36 +237,36 @@ func (c *Client) store(u update) {
 // handle passes the next event to the owner.
 func (c *Client) handle(e event) {
 	if e.command == 0 && c.events.Fetched != nil {
-		c.receiveRecords(e.answer)
+		c.receiveRecords(e.response)
 		return
 	}
 	if e.command == 0 {
-		c.recorder.Push(e.answer)
-		c.deliver(e.answer)
+		c.recorder.Push(e.response)
+		c.deliver(e.response)
 		return
 	}
-	if e.command != c.answered+1 || e.command > c.accepted { // only if the replicas have diverged
+	if e.command != c.completed+1 || e.command > c.accepted { // only if the replicas have diverged
 		c.reopen()
 		return
 	}
-	q := c.open[0]
-	c.open = c.open[1:]
-	c.answered++
-	c.recorder.Answer(e.answer)
+	q := c.pending[0]
+	c.pending = c.pending[1:]
+	c.completed++
+	c.recorder.Answer(e.response)
 	switch {
 	case q.action == grant:
 		granted := q.source.(mq.Receive)
 		granted.Max += c.consumer.Max
 		c.consumer = granted
-	case q.action == apply || q.action == applyWithRoom:
-		c.events.Answered(q.source, e.answer)
-	case len(e.answer) > 0:
-		c.deliver(e.answer)
+	case q.action == apply || q.action == applyBlocking:
+		c.events.Answered(q.source, e.response)
+	case len(e.response) > 0:
+		c.deliver(e.response)
 	}
 }
 
-func (c *Client) deliver(answer []byte) {
-	received, err := c.consumer.Result(answer)
+func (c *Client) deliver(response []byte) {
+	received, err := c.consumer.Result(response)
 	c.consumer.Max = max(0, c.consumer.Max-len(received.Deliveries))
 	c.events.Received(received, err)
 }
@@ -281,7 +281,7 @@ func (c *Client) reopen() {
 	if old.consumer.Max > 0 {
 		c.Grant(old.consumer)
 	}
-	for _, q := range old.open {
+	for _, q := range old.pending {
 		if q.action != follow {
 			c.add(q.action, q.source)
 		}

@@ -25,10 +25,10 @@ type link struct {
 	firstID  rsm.ClientID // that of the probes; the other sessions have the next ones
 	sessions []session    // in the order of their last use
 
-	prober      rsm.Client
-	probedSince time.Duration
-	probeAgain  time.Duration
-	patience    time.Duration // see mq.ClientConfig.Reconnect
+	prober         rsm.Client
+	probedSince    time.Duration
+	probeRetryAt   time.Duration
+	reconnectAfter time.Duration // see mq.ClientConfig.Reconnect
 
 	// The machine's clock may jump back, so the link adds up how much it has advanced.
 	elapsed, reading time.Duration
@@ -45,7 +45,7 @@ func newLink(env node.Env, config Config) link {
 	servers := rsm.ClientConfig{Servers: config.Servers, Timeout: config.TryTimeout, Pause: config.Pause}
 	prober := rsm.NewClient(servers, env.Rand().IntN(len(config.Servers)))
 	return link{
-		env: env, config: config, server: prober.Server, prober: prober, patience: config.Reconnect,
+		env: env, config: config, server: prober.Server, prober: prober, reconnectAfter: config.Reconnect,
 		firstID: rsm.ClientID(env.Rand().Uint64()>>1 | 1), reading: env.Now(), timerAt: never,
 	}
 }
@@ -88,14 +88,14 @@ func (l *link) probe(frame []byte, elsewhere bool) {
 	if elsewhere {
 		next = l.prober.Timeout()
 	}
-	l.take(next)
+	l.perform(next)
 }
 
-func (l *link) take(next rsm.Step) {
+func (l *link) perform(next rsm.Step) {
 	if next.To != 0 {
 		l.env.Send(next.To, l.prober.Request)
 	}
-	l.probeAgain = l.now() + next.Wait
+	l.probeRetryAt = l.now() + next.Wait
 }
 
 // receive reports whether a reply is for this link, and whether it takes a probe to find the leader.
@@ -112,7 +112,7 @@ func (l *link) receive(from node.ID, r rsm.Reply) (ours, redirected bool) {
 	}
 	if l.prober.Awaits(from, r) {
 		if next, ended := l.prober.Receive(from, r); !ended {
-			l.take(next)
+			l.perform(next)
 		}
 	}
 	return true, redirected
@@ -124,19 +124,19 @@ func (l *link) follow(leader node.ID) (changed bool) {
 	l.server = leader
 	l.redirected = false
 	l.heardAt = l.now()
-	l.patience = l.config.Reconnect
+	l.reconnectAfter = l.config.Reconnect
 	return changed
 }
 
-// impatient reports whether the client has waited long enough to open a new channel.
-func (l *link) impatient() bool {
-	return l.patience > 0 && l.probing() && l.now()-max(l.probedSince, l.heardAt) >= l.patience
+// shouldReconnect reports whether the client has waited long enough to open a new channel.
+func (l *link) shouldReconnect() bool {
+	return l.reconnectAfter > 0 && l.probing() && l.now()-max(l.probedSince, l.heardAt) >= l.reconnectAfter
 }
 
 // abandon ends the probe of a channel that is closed. The next channel waits twice as long. Otherwise a
 // client would never get an answer from a service that is slower than its patience.
 func (l *link) abandon() {
-	l.patience *= 2
+	l.reconnectAfter *= 2
 	if l.probing() {
 		l.server = l.prober.Server
 		l.prober.Receive(l.server, rsm.Reply{Status: rsm.Refused})
@@ -146,7 +146,7 @@ func (l *link) abandon() {
 // wake makes sure that the timer expires by a time, and in time for the probe.
 func (l *link) wake(at time.Duration) {
 	if l.probing() {
-		at = min(at, l.probeAgain)
+		at = min(at, l.probeRetryAt)
 	}
 	if at < l.timerAt {
 		l.timerAt = at
@@ -158,8 +158,8 @@ func (l *link) wake(at time.Duration) {
 func (l *link) expire() time.Duration {
 	l.elapsed = max(l.now(), l.timerAt) // a fault can make the timer expire early
 	l.timerAt = never
-	if l.probing() && l.elapsed >= l.probeAgain {
-		l.take(l.prober.Timeout())
+	if l.probing() && l.elapsed >= l.probeRetryAt {
+		l.perform(l.prober.Timeout())
 	}
 	return l.elapsed
 }

@@ -13,24 +13,24 @@ import (
 
 type cursors []mq.Fetch
 
-func (all cursors) find(c mq.Fetch) int {
-	return slices.IndexFunc(all, func(other mq.Fetch) bool { return other.Log == c.Log && other.Partition == c.Partition })
+func (cs cursors) find(c mq.Fetch) int {
+	return slices.IndexFunc(cs, func(other mq.Fetch) bool { return other.Log == c.Log && other.Partition == c.Partition })
 }
 
 // extend adds a cursor, or lets the one of its partition read up to the same offset.
-func (all *cursors) extend(c mq.Fetch) {
-	i := all.find(c)
+func (cs *cursors) extend(c mq.Fetch) {
+	i := cs.find(c)
 	if i < 0 {
-		*all = append(*all, c)
+		*cs = append(*cs, c)
 		return
 	}
-	old := &(*all)[i]
+	old := &(*cs)[i]
 	old.Max = max(old.Max, int(c.Offset)+c.Max-int(old.Offset))
 }
 
 // advance moves a cursor behind the records of an answer. After an error it gets no more.
-func advance(c *mq.Fetch, answer []byte) (mq.Fetched, error) {
-	fetched, err := c.Result(answer)
+func advance(c *mq.Fetch, response []byte) (mq.Fetched, error) {
+	fetched, err := c.Result(response)
 	c.Offset += uint64(len(fetched.Records))
 	c.Max -= len(fetched.Records)
 	if err != nil {
@@ -59,32 +59,32 @@ func (c *Client) isWaiting() bool { return c.consumer.Max > 0 || len(c.cursors) 
 // receiveRecords passes on the records of a push.
 func (c *Client) receiveRecords(push []byte) {
 	d := rsm.NewDecoder(push)
-	asked, _ := decode(d.Bytes()).(mq.Fetch)
-	at, answer := time.Duration(d.Number()), d.Bytes()
-	if i := c.cursors.find(asked); i >= 0 {
-		c.recorder.Fetched(asked, answer, at)
-		fetched, err := advance(&c.cursors[i], answer)
-		c.events.Fetched(asked.Partition, fetched, err)
+	request, _ := decode(d.Bytes()).(mq.Fetch)
+	at, response := time.Duration(d.Number()), d.Bytes()
+	if i := c.cursors.find(request); i >= 0 {
+		c.recorder.Fetched(request, response, at)
+		fetched, err := advance(&c.cursors[i], response)
+		c.events.Fetched(request.Partition, fetched, err)
 	}
 }
 
 // pushRecords sends the readers of logs what they wait for.
 func (m *Machine) pushRecords() {
-	for _, e := range m.ends {
+	for _, e := range m.endpoints {
 		for i := range e.cursors {
-			for c := &e.cursors[i]; c.Max > 0 && m.hasNews(*c); {
-				asked := *c
-				asked.Max = min(asked.Max, mq.MaxBatch)
-				answer := m.applyInner(encode(asked))
-				e.emit(0, appendBytes(appendNumbers(appendBytes(nil, encode(asked)), uint64(m.queue.Now())), answer))
-				_, _ = advance(c, answer) // the reader gets the error
+			for c := &e.cursors[i]; c.Max > 0 && m.canFetch(*c); {
+				request := *c
+				request.Max = min(request.Max, mq.MaxBatch)
+				response := m.applyInner(encode(request))
+				e.emit(0, appendBytes(appendNumbers(appendBytes(nil, encode(request)), uint64(m.queue.Now())), response))
+				_, _ = advance(c, response) // the reader gets the error
 			}
 		}
 	}
 }
 
-// hasNews reports whether a fetch would return a record or an error.
-func (m *Machine) hasNews(c mq.Fetch) bool {
+// canFetch reports whether a fetch would return a record or an error.
+func (m *Machine) canFetch(c mq.Fetch) bool {
 	c.Max = 1
 	fetched, err := c.Result(m.queue.Read(mq.Encode(c)))
 	return err != nil || len(fetched.Records) > 0

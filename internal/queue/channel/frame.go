@@ -21,7 +21,7 @@ type action uint64
 const (
 	missing       action = iota // the command has not arrived
 	apply                       // applies it
-	applyWithRoom               // the same, but the channel is blocked while the queue is full
+	applyBlocking               // the same, but the channel is blocked while the queue is full
 	grant                       // adds the Max of this mq.Receive to the consumer's credit
 	heartbeat                   // lets time pass; a consumer with credit gets the answer to an mq.Receive
 	follow                      // lets the service push the records of this mq.Fetch
@@ -79,11 +79,11 @@ func decodeCommand(d *rsm.Decoder) command {
 
 // event is a part of the service's stream: an answer, or a delivery.
 type event struct {
-	command uint64 // the number of the command that it answers, from 1; zero for a delivery
-	answer  []byte // for a delivery, that of an mq.Receive, or records; see pushRecords
+	command  uint64 // the number of the command that it answers, from 1; zero for a delivery
+	response []byte // for a delivery, that of an mq.Receive, or records; see pushRecords
 }
 
-func (e event) appendTo(b []byte) []byte { return appendBytes(appendNumbers(b, e.command), e.answer) }
+func (e event) appendTo(b []byte) []byte { return appendBytes(appendNumbers(b, e.command), e.response) }
 
 func decodeEvent(d *rsm.Decoder) event { return event{d.Number(), d.Bytes()} }
 

@@ -36,26 +36,26 @@ type Machine struct {
 	heartbeat        time.Duration
 	replica          Replica
 
-	ends  []*end // sorted by client
-	turns uint64 // the number of deliveries so far
+	endpoints []*endpoint // sorted by client
+	turns     uint64      // the number of deliveries so far
 
 	// Not part of the state:
-	stamp     []byte            // of the current command
-	announced time.Duration     // the last expiry for which a consumer was woken
-	questions map[string][]byte // the encoded mq.Statistics of each queue, which every command needs
+	stamp        []byte            // of the current command
+	announced    time.Duration     // the last expiry for which a consumer was woken
+	statsQueries map[string][]byte // the encoded mq.Statistics of each queue, which every command needs
 }
 
-// end is the service's end of a channel.
-type end struct {
+// endpoint is the service's end of a channel.
+type endpoint struct {
 	client, channel uint64
-	heard           time.Duration
+	lastHeard       time.Duration
 
-	applied   uint64    // the number of commands that are answered
-	accepted  uint64    // the number of commands that have arrived, without gaps
-	waiting   []arrival // the commands after those that are answered
-	blocked   uint64    // the commands up to this number have waited for room in a queue
-	confirmed uint64    // the number of events that the client has
-	events    []event   // the later ones
+	applied  uint64    // the number of commands that are answered
+	accepted uint64    // the number of commands that have arrived, without gaps
+	waiting  []arrival // the commands after those that are answered
+	blocked  uint64    // the commands up to this number have waited for room in a queue
+	acked    uint64    // the number of events that the client has
+	events   []event   // the later ones
 
 	consumer mq.Receive // whose Max is the credit
 	turn     uint64     // of its last delivery
@@ -75,7 +75,7 @@ const missedHeartbeats = 3
 
 // NewMachine wraps a state machine. All replicas and clients need the same time between heartbeats.
 func NewMachine(inner rsm.StateMachine, queue Queue, heartbeat time.Duration, replica Replica) rsm.StateMachine {
-	m := &Machine{StateMachine: inner, queue: queue, heartbeat: heartbeat, replica: replica, questions: make(map[string][]byte)}
+	m := &Machine{StateMachine: inner, queue: queue, heartbeat: heartbeat, replica: replica, statsQueries: make(map[string][]byte)}
 	if stored, ok := inner.(storable); ok {
 		return storedMachine{m, stored}
 	}
@@ -90,19 +90,19 @@ func (m *Machine) Stamp(command []byte, term uint64, now time.Duration) []byte {
 var malformed = []byte{byte(mq.ErrMalformed)}
 
 // Apply implements rsm.StateMachine.
-func (m *Machine) Apply(command []byte) (answer []byte) {
+func (m *Machine) Apply(command []byte) (response []byte) {
 	if len(command) < stampBytes {
 		return m.StateMachine.Apply(command)
 	}
 	m.stamp = append(m.stamp[:0], command[:stampBytes]...)
 	if isFrame(command) {
-		answer = m.applyFrame(slices.Clone(command))
+		response = m.applyFrame(slices.Clone(command))
 	} else {
-		answer = m.StateMachine.Apply(command)
-		m.proceed()
+		response = m.StateMachine.Apply(command)
+		m.drain()
 	}
 	m.push()
-	return answer
+	return response
 }
 
 // applyFrame returns the update for the client that has sent a frame.
@@ -111,16 +111,16 @@ func (m *Machine) applyFrame(encoded []byte) []byte {
 	if !ok {
 		return malformed
 	}
-	e := m.endOf(f)
-	if e.channel != f.channel || f.accepted > e.accepted || f.received > e.confirmed+uint64(len(e.events)) {
+	e := m.endpointFor(f)
+	if e.channel != f.channel || f.accepted > e.accepted || f.received > e.acked+uint64(len(e.events)) {
 		return update{channel: f.channel, broken: true}.encode()
 	}
-	if f.received > e.confirmed {
-		e.events = slices.Delete(e.events, 0, int(f.received-e.confirmed))
-		e.confirmed = f.received
+	if f.received > e.acked {
+		e.events = slices.Delete(e.events, 0, int(f.received-e.acked))
+		e.acked = f.received
 	}
 	m.accept(e, f)
-	m.proceed()
+	m.drain()
 	if f.repeat {
 		e.fresh = len(e.events)
 	}
@@ -142,34 +142,34 @@ func (m *Machine) applyInner(encoded []byte) []byte {
 	return m.StateMachine.Apply(slices.Concat(m.stamp, encoded)) // the reference keeps its commands
 }
 
-// endOf returns the end of the newest channel of a frame's client.
-func (m *Machine) endOf(f frame) *end {
-	i, found := slices.BinarySearchFunc(m.ends, f.client, func(e *end, client uint64) int { return cmp.Compare(e.client, client) })
+// endpointFor returns the end of the newest channel of a frame's client.
+func (m *Machine) endpointFor(f frame) *endpoint {
+	i, found := slices.BinarySearchFunc(m.endpoints, f.client, func(e *endpoint, client uint64) int { return cmp.Compare(e.client, client) })
 	if !found {
-		m.ends = slices.Insert(m.ends, i, nil)
+		m.endpoints = slices.Insert(m.endpoints, i, nil)
 	}
-	if !found || m.ends[i].channel < f.channel {
-		m.ends[i] = &end{client: f.client, channel: f.channel}
+	if !found || m.endpoints[i].channel < f.channel {
+		m.endpoints[i] = &endpoint{client: f.client, channel: f.channel}
 	}
-	return m.ends[i]
+	return m.endpoints[i]
 }
 
-func (e *end) emit(command uint64, answer []byte) {
-	e.events = append(e.events, event{command, answer})
+func (e *endpoint) emit(command uint64, response []byte) {
+	e.events = append(e.events, event{command, response})
 	e.fresh++
 }
 
 // takeUpdate returns the events that the current command has added.
-func (e *end) takeUpdate() update {
+func (e *endpoint) takeUpdate() update {
 	old := len(e.events) - e.fresh
 	e.fresh = 0
-	return update{channel: e.channel, accepted: e.accepted, first: e.confirmed + uint64(old), events: e.events[old:]}
+	return update{channel: e.channel, accepted: e.accepted, first: e.acked + uint64(old), events: e.events[old:]}
 }
 
 // push sends the new events of the clients that get no reply.
 func (m *Machine) push() {
 	leads := m.replica.Leads()
-	for _, e := range m.ends {
+	for _, e := range m.endpoints {
 		if e.fresh > 0 && leads {
 			m.replica.Send(node.ID(e.client), Push{e.takeUpdate().encode()})
 		}
@@ -188,9 +188,9 @@ func (m *Machine) announceExpiry() {
 	if !ok || due == m.announced || wake <= 0 || wake > 2*m.heartbeat {
 		return
 	}
-	var latest *end
-	for _, e := range m.ends {
-		if m.hasRoom(e) && (latest == nil || e.heard > latest.heard) {
+	var latest *endpoint
+	for _, e := range m.endpoints {
+		if m.canReceive(e) && (latest == nil || e.lastHeard > latest.lastHeard) {
 			latest = e
 		}
 	}

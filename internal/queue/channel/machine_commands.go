@@ -6,39 +6,39 @@ import "quorumlab/mq"
 const unknownTime = -1
 
 // accept adds the commands of a frame to those that wait. It also brings the queue's time up to date.
-func (m *Machine) accept(e *end, f frame) {
+func (m *Machine) accept(e *endpoint, f frame) {
 	for i, c := range f.commands {
 		number := f.first + uint64(i)
 		if number < e.accepted {
 			continue
 		}
-		place := int(number - e.applied)
-		for len(e.waiting) <= place {
+		index := int(number - e.applied)
+		for len(e.waiting) <= index {
 			e.waiting = append(e.waiting, arrival{})
 		}
-		e.waiting[place] = arrival{c, unknownTime}
+		e.waiting[index] = arrival{c, unknownTime}
 	}
 	for e.accepted-e.applied < uint64(len(e.waiting)) && e.waiting[e.accepted-e.applied].action != missing {
 		e.accepted++
 	}
-	if e.applied == e.accepted || e.waiting[0].action > applyWithRoom {
+	if e.applied == e.accepted || e.waiting[0].action > applyBlocking {
 		m.applyInner(tick)
 	} else {
 		m.applyNext(e)
 	}
-	e.heard = m.queue.Now()
+	e.lastHeard = m.queue.Now()
 	for i := range f.commands {
 		if number := f.first + uint64(i); number >= e.applied && e.waiting[number-e.applied].at == unknownTime {
-			e.waiting[number-e.applied].at = e.heard
+			e.waiting[number-e.applied].at = e.lastHeard
 		}
 	}
 }
 
-// proceed applies commands and delivers messages until nothing is left to do. A delivery may make room for
+// drain applies commands and delivers messages until nothing is left to do. A delivery may make room for
 // a blocked publisher.
-func (m *Machine) proceed() {
+func (m *Machine) drain() {
 	for more := true; more; {
-		for _, e := range m.ends {
+		for _, e := range m.endpoints {
 			for e.applied < e.accepted && m.applyNext(e) {
 			}
 		}
@@ -48,9 +48,9 @@ func (m *Machine) proceed() {
 }
 
 // applyNext answers the oldest command of a channel, unless that has to wait for room in a queue.
-func (m *Machine) applyNext(e *end) bool {
+func (m *Machine) applyNext(e *endpoint) bool {
 	next := e.waiting[0]
-	var answer []byte
+	var response []byte
 	switch next.action {
 	case grant:
 		e.addCredit(next.encoded)
@@ -61,11 +61,11 @@ func (m *Machine) applyNext(e *end) bool {
 	case unfollow:
 		e.cursors = nil
 	case heartbeat:
-		answer = m.answerHeartbeat(e)
+		response = m.handleHeartbeat(e)
 	default:
-		answer = m.applyInner(next.encoded)
+		response = m.applyInner(next.encoded)
 	}
-	if next.action == applyWithRoom && len(answer) > 0 && mq.Code(answer[0]) == mq.ErrQueueFull {
+	if next.action == applyBlocking && len(response) > 0 && mq.Code(response[0]) == mq.ErrQueueFull {
 		e.blocked = e.accepted
 		return false
 	}
@@ -75,28 +75,28 @@ func (m *Machine) applyNext(e *end) bool {
 		e.waiting = e.waiting[1:]
 	}
 	e.applied++
-	e.emit(e.applied, answer)
+	e.emit(e.applied, response)
 	if e.applied <= e.blocked && next.at != unknownTime && m.replica.Leads() {
 		m.replica.Blocked(decode(next.encoded), m.queue.Now()-next.at)
 	}
 	return true
 }
 
-func (e *end) addCredit(encoded []byte) {
+func (e *endpoint) addCredit(encoded []byte) {
 	if granted, ok := decode(encoded).(mq.Receive); ok {
 		granted.Max += e.consumer.Max
 		e.consumer = granted
 	}
 }
 
-// answerHeartbeat shows a consumer with credit that its queue is empty, or gone. So the checks can
+// handleHeartbeat shows a consumer with credit that its queue is empty, or gone. So the checks can
 // tell that no message was withheld.
-func (m *Machine) answerHeartbeat(e *end) []byte {
+func (m *Machine) handleHeartbeat(e *endpoint) []byte {
 	for m.deliver() { // a delivery may let the next message expire, and become a dead letter
 	}
 	if e.consumer.Max == 0 {
 		return nil
 	}
-	answer, _ := m.receive(e, e.consumer.Max)
-	return answer
+	response, _ := m.receive(e, e.consumer.Max)
+	return response
 }

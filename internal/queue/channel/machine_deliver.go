@@ -9,8 +9,8 @@ import (
 // deliver leases the ready messages to consumers with credit, and reports whether there were any.
 func (m *Machine) deliver() (delivered bool) {
 	var done []string // queues
-	for _, e := range m.ends {
-		if name := e.consumer.Queue; m.hasRoom(e) && !slices.Contains(done, name) {
+	for _, e := range m.endpoints {
+		if name := e.consumer.Queue; m.canReceive(e) && !slices.Contains(done, name) {
 			done = append(done, name)
 			delivered = m.deliverFrom(name) || delivered
 		}
@@ -18,9 +18,9 @@ func (m *Machine) deliver() (delivered bool) {
 	return delivered
 }
 
-// hasRoom reports whether a consumer waits for messages.
-func (m *Machine) hasRoom(e *end) bool {
-	return e.consumer.Max > 0 && m.queue.Now()-e.heard <= missedHeartbeats*m.heartbeat
+// canReceive reports whether a consumer waits for messages.
+func (m *Machine) canReceive(e *endpoint) bool {
+	return e.consumer.Max > 0 && m.queue.Now()-e.lastHeard <= missedHeartbeats*m.heartbeat
 }
 
 // deliverFrom gives the consumers of a queue equal shares of its ready messages, in turn.
@@ -34,31 +34,31 @@ func (m *Machine) deliverFrom(queue string) (delivered bool) {
 		if ready == 0 {
 			return delivered
 		}
-		answer, count := m.receive(next, max(1, ready/consumers))
+		response, count := m.receive(next, max(1, ready/consumers))
 		if count == 0 {
 			return delivered // the consumer learns why with its next heartbeat
 		}
-		next.emit(0, answer)
+		next.emit(0, response)
 		delivered = true
 	}
 }
 
 // ready returns the number of messages that wait in a queue.
 func (m *Machine) ready(queue string) int {
-	question := mq.Statistics{Queue: queue}
-	encoded, known := m.questions[queue]
+	query := mq.Statistics{Queue: queue}
+	encoded, known := m.statsQueries[queue]
 	if !known {
-		encoded = mq.Encode(question)
-		m.questions[queue] = encoded
+		encoded = mq.Encode(query)
+		m.statsQueries[queue] = encoded
 	}
-	statistics, _ := question.Result(m.queue.Read(encoded))
+	statistics, _ := query.Result(m.queue.Read(encoded))
 	return int(statistics.Ready)
 }
 
 // nextConsumer returns the consumer whose turn it is, and the number of all that wait at a queue.
-func (m *Machine) nextConsumer(queue string) (next *end, consumers int) {
-	for _, e := range m.ends {
-		if e.consumer.Queue != queue || !m.hasRoom(e) {
+func (m *Machine) nextConsumer(queue string) (next *endpoint, consumers int) {
+	for _, e := range m.endpoints {
+		if e.consumer.Queue != queue || !m.canReceive(e) {
 			continue
 		}
 		consumers++
@@ -70,13 +70,13 @@ func (m *Machine) nextConsumer(queue string) (next *end, consumers int) {
 }
 
 // receive asks the queue for some messages for a consumer, and uses up its credit.
-func (m *Machine) receive(e *end, most int) (answer []byte, count int) {
+func (m *Machine) receive(e *endpoint, limit int) (response []byte, count int) {
 	c := e.consumer
-	c.Max = min(c.Max, most)
-	answer = m.applyInner(encode(c))
-	received, _ := c.Result(answer)
+	c.Max = min(c.Max, limit)
+	response = m.applyInner(encode(c))
+	received, _ := c.Result(response)
 	if len(received.Deliveries) == 0 {
-		return answer, 0
+		return response, 0
 	}
 	e.consumer.Max -= len(received.Deliveries)
 	m.turns++
@@ -84,5 +84,5 @@ func (m *Machine) receive(e *end, most int) (answer []byte, count int) {
 	if m.replica.Leads() {
 		m.replica.Leased(c.Queue, received)
 	}
-	return answer, len(received.Deliveries)
+	return response, len(received.Deliveries)
 }

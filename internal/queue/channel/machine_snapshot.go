@@ -43,9 +43,9 @@ func (m *Machine) restore(snapshot blob.List, inner func(blob.List) error) error
 	}
 	d := rsm.NewDecoder(encoded)
 	turns := d.Number()
-	var ends []*end
+	var endpoints []*endpoint
 	for d.More() {
-		ends = append(ends, decodeEnd(d))
+		endpoints = append(endpoints, decodeEnd(d))
 	}
 	if !d.Done() {
 		return errSnapshot
@@ -54,20 +54,20 @@ func (m *Machine) restore(snapshot blob.List, inner func(blob.List) error) error
 		return err
 	}
 	m.turns = turns
-	m.ends = ends
+	m.endpoints = endpoints
 	return nil
 }
 
 func (m *Machine) encodeChannels() []byte {
 	b := appendNumbers(nil, m.turns)
-	for _, e := range m.ends {
+	for _, e := range m.endpoints {
 		b = e.appendTo(b)
 	}
 	return appendBytes(nil, b)
 }
 
-func (e *end) appendTo(b []byte) []byte {
-	b = appendNumbers(b, e.client, e.channel, uint64(e.heard), e.applied, e.accepted, e.blocked, e.confirmed, e.turn)
+func (e *endpoint) appendTo(b []byte) []byte {
+	b = appendNumbers(b, e.client, e.channel, uint64(e.lastHeard), e.applied, e.accepted, e.blocked, e.acked, e.turn)
 	b = appendBytes(b, encode(e.consumer))
 	b = appendNumbers(b, uint64(len(e.cursors)))
 	for _, c := range e.cursors {
@@ -84,10 +84,10 @@ func (e *end) appendTo(b []byte) []byte {
 	return b
 }
 
-func decodeEnd(d *rsm.Decoder) *end {
-	e := &end{
-		client: d.Number(), channel: d.Number(), heard: time.Duration(d.Number()),
-		applied: d.Number(), accepted: d.Number(), blocked: d.Number(), confirmed: d.Number(), turn: d.Number(),
+func decodeEnd(d *rsm.Decoder) *endpoint {
+	e := &endpoint{
+		client: d.Number(), channel: d.Number(), lastHeard: time.Duration(d.Number()),
+		applied: d.Number(), accepted: d.Number(), blocked: d.Number(), acked: d.Number(), turn: d.Number(),
 	}
 	e.consumer, _ = decode(d.Bytes()).(mq.Receive)
 	for n := d.Number(); n > 0 && !d.Failed(); n-- {

@@ -130,7 +130,7 @@ func (b Batch) Check() Status {
 		return Refuse(InvalidRecord, "compression %d is unknown", b.Compression())
 	case b.Control():
 		return Refuse(InvalidRecord, "clients may not write control records")
-	case b.lacksProducerFields():
+	case b.missingProducerFields():
 		return Refuse(InvalidRecord, "the batch lacks a producer ID, an epoch or a sequence number")
 	}
 	return Status{}
@@ -144,8 +144,8 @@ func (b Batch) complete() bool {
 	return headerBytes <= b.declaredBytes() && b.declaredBytes() <= int64(len(b))
 }
 
-// lacksProducerFields reports whether a field is missing that idempotence or a transaction needs.
-func (b Batch) lacksProducerFields() bool {
+// missingProducerFields reports whether a field is missing that idempotence or a transaction needs.
+func (b Batch) missingProducerFields() bool {
 	sender := b.Producer()
 	if !sender.idempotent() {
 		return b.Transactional()

@@ -18,7 +18,7 @@ func (query) readOnly() {}
 type kind struct {
 	command  reflect.Type
 	readOnly bool
-	apply    func(m *Machine, command any) (answer any)
+	apply    func(m *Machine, command any) (response any)
 }
 
 // kindOf returns the kind of the command C.
@@ -135,12 +135,14 @@ func ReadOnly(b []byte) bool {
 }
 
 // AppendAnswer appends an answer as Apply does, for tests that refuse commands. It must have no added fields.
-func AppendAnswer(b []byte, answer any) []byte { return basic.appendValue(b, reflect.ValueOf(answer)) }
+func AppendAnswer(b []byte, response any) []byte {
+	return basic.appendValue(b, reflect.ValueOf(response))
+}
 
 // Result decodes the answer to a command. It shares the memory of the answer.
-func Result[R any](c Command[R], answer []byte) (R, error) {
+func Result[R any](c Command[R], response []byte) (R, error) {
 	var result R
-	if err := formatOf(reflect.ValueOf(c)).decode(answer, &result); err != nil {
+	if err := formatOf(reflect.ValueOf(c)).decode(response, &result); err != nil {
 		var none R
 		return none, errors.New("topics: malformed answer")
 	}

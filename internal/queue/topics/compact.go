@@ -42,10 +42,10 @@ func (c Compact) apply(m *Machine) Compacted {
 	if p == nil || t.ID != c.TopicID || p.Cleaning.Version != c.Version || !t.compacted {
 		return Compacted{}
 	}
-	ripe, _ := m.ripeSegments(t, p)
+	cleanable, _ := m.cleanableSegments(t, p)
 	first := len(p.Segments) - len(p.segmentsAfter(c.From))
 	last := len(p.Segments) - len(p.segmentsAfter(c.To-1))
-	if c.From >= c.To || last >= len(ripe) || !c.wellFormed() {
+	if c.From >= c.To || last >= len(cleanable) || !c.wellFormed() {
 		return Compacted{}
 	}
 
@@ -53,7 +53,7 @@ func (c Compact) apply(m *Machine) Compacted {
 	p.Aborted = slices.DeleteFunc(p.Aborted, func(span abortedSpan) bool { return c.drops(span.Marker) })
 	p.Cleaning.Version++
 	if c.Last {
-		p.Cleaning.finish(c, m.Env.Now(), t.compaction.tombstoneLife)
+		p.Cleaning.finish(c, m.Env.Now(), t.compaction.tombstoneRetention)
 	}
 	m.applyRetention(t, p)
 	m.scheduleCleaning(t, p)
@@ -102,8 +102,8 @@ func (p *partition) rewriteSegments(o options, first, last int, changes []Change
 		p.Bytes += int64(s.Bytes)
 		switch {
 		case s.Bytes == 0:
-		case len(rewritten) > 0 && rewritten[len(rewritten)-1].canTakeIn(s, o):
-			rewritten[len(rewritten)-1].takeIn(s)
+		case len(rewritten) > 0 && rewritten[len(rewritten)-1].canMerge(s, o):
+			rewritten[len(rewritten)-1].merge(s)
 		default:
 			rewritten = append(rewritten, s)
 		}
@@ -139,13 +139,13 @@ func (s *segment) rewrite(changes []Change) (later []Change) {
 	return changes
 }
 
-// canTakeIn reports whether a segment and the next one may become one.
-func (s *segment) canTakeIn(next *segment, o options) bool {
+// canMerge reports whether a segment and the next one may become one.
+func (s *segment) canMerge(next *segment, o options) bool {
 	return o.allowsSegment(int64(s.Bytes)+int64(next.Bytes), next.Grown-s.Opened)
 }
 
-// takeIn appends the batches of the next segment.
-func (s *segment) takeIn(next *segment) {
+// merge appends the batches of the next segment.
+func (s *segment) merge(next *segment) {
 	if s.fresh == nil {
 		s.freshStart = s.End
 	}
@@ -158,9 +158,9 @@ func (s *segment) takeIn(next *segment) {
 }
 
 // finish notes the end of a cleaning.
-func (s *cleaningState) finish(last Compact, now, tombstoneLife time.Duration) {
+func (s *cleaningState) finish(last Compact, now, tombstoneRetention time.Duration) {
 	if last.Tombstones && last.To > s.Clean {
-		s.addHorizon(last.To, now, tombstoneLife)
+		s.addHorizon(last.To, now, tombstoneRetention)
 	}
 	s.Clean = max(s.Clean, last.To)
 	s.Expired = max(s.Expired, last.Expired)
@@ -168,8 +168,8 @@ func (s *cleaningState) finish(last Compact, now, tombstoneLife time.Duration) {
 }
 
 // addHorizon rounds the time up to a quarter of a tombstone's life, so that a partition has only a few horizons.
-func (s *cleaningState) addHorizon(end int64, now, tombstoneLife time.Duration) {
-	step := max(tombstoneLife/4, 1)
+func (s *cleaningState) addHorizon(end int64, now, tombstoneRetention time.Duration) {
+	step := max(tombstoneRetention/4, 1)
 	since := (now + step - 1) / step * step
 	s.Horizons = slices.DeleteFunc(s.Horizons, func(h horizon) bool { return h.Since == since })
 	s.Horizons = append(s.Horizons, horizon{End: end, Since: since})

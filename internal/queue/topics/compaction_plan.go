@@ -19,10 +19,10 @@ import (
 
 // compactionOptions are the settings of a compacted topic.
 type compactionOptions struct {
-	minLag        time.Duration // for so long, every record stays (KIP-58)
-	maxLag        time.Duration // a record this old is due, whatever the ratio (KIP-354)
-	dirtyRatio    float64       // the share of bytes that no cleaning has seen, at which one is due
-	tombstoneLife time.Duration
+	minLag             time.Duration // for so long, every record stays (KIP-58)
+	maxLag             time.Duration // a record this old is due, whatever the ratio (KIP-354)
+	dirtyRatio         float64       // the share of bytes that no cleaning has seen, at which one is due
+	tombstoneRetention time.Duration
 
 	// Kafka never compacts its newest segment, so a consumer that keeps up sees every record. Our segments
 	// are far smaller. To behave alike, the newest bytes stay until they are as old as a segment can get.
@@ -37,12 +37,12 @@ func (s Settings) compactionOptions() compactionOptions {
 	ratioText, _ := s.Get("min.cleanable.dirty.ratio")
 	ratio, _ := strconv.ParseFloat(ratioText, 64)
 	return compactionOptions{
-		minLag:        s.duration("min.compaction.lag.ms"),
-		maxLag:        s.duration("max.compaction.lag.ms"),
-		dirtyRatio:    ratio,
-		tombstoneLife: s.duration("delete.retention.ms"),
-		rollAge:       min(s.duration("segment.ms"), s.duration("max.compaction.lag.ms")),
-		newestBytes:   min(s.number("segment.bytes"), maxNewestBytes),
+		minLag:             s.duration("min.compaction.lag.ms"),
+		maxLag:             s.duration("max.compaction.lag.ms"),
+		dirtyRatio:         ratio,
+		tombstoneRetention: s.duration("delete.retention.ms"),
+		rollAge:            min(s.duration("segment.ms"), s.duration("max.compaction.lag.ms")),
+		newestBytes:        min(s.number("segment.bytes"), maxNewestBytes),
 	}
 }
 
@@ -89,28 +89,28 @@ type DueCleanings struct {
 }
 
 func (PlanCleanings) apply(m *Machine) DueCleanings {
-	var answer DueCleanings
+	var response DueCleanings
 	for _, t := range m.Topics {
 		if !t.compacted {
 			continue
 		}
-		answer.AnyCompacted = true
+		response.AnyCompacted = true
 		for i := range t.Partitions {
 			if plan, due := m.planCleaning(t, i); due {
-				answer.Plans = append(answer.Plans, plan)
+				response.Plans = append(response.Plans, plan)
 			}
 		}
 	}
-	return answer
+	return response
 }
 
 func (m *Machine) planCleaning(t *topic, index int) (plan Plan, due bool) {
 	p := t.Partitions[index]
-	ripe, _ := m.ripeSegments(t, p)
-	if len(ripe) == 0 {
+	cleanable, _ := m.cleanableSegments(t, p)
+	if len(cleanable) == 0 {
 		return Plan{}, false
 	}
-	end := ripe[len(ripe)-1].End
+	end := cleanable[len(cleanable)-1].End
 	expired, _ := m.expiredTombstones(t, p)
 	plan = Plan{
 		Partition: Partition{Topic: t.Name, Index: int32(index)},
@@ -121,7 +121,7 @@ func (m *Machine) planCleaning(t *topic, index int) (plan Plan, due bool) {
 		End:       end,
 		Expired:   min(expired, end),
 	}
-	return plan, plan.Expired > p.Cleaning.Expired || m.dirtyEnough(t, p, ripe)
+	return plan, plan.Expired > p.Cleaning.Expired || m.dirtyEnough(t, p, cleanable)
 }
 
 // settledSegments returns the segments before the one that has the last stable batch. So the fate of all their
@@ -132,18 +132,18 @@ func (p *partition) settledSegments() []*segment {
 	return p.Segments[:count]
 }
 
-// ripeSegments returns the segments that a cleaning may change, and when the next one will be old enough.
-func (m *Machine) ripeSegments(t *topic, p *partition) (ripe []*segment, next time.Duration) {
+// cleanableSegments returns the segments that a cleaning may change, and when the next one will be old enough.
+func (m *Machine) cleanableSegments(t *topic, p *partition) (cleanable []*segment, next time.Duration) {
 	settled := p.settledSegments()
 	laterBytes := p.Bytes
 	for i, s := range settled {
 		laterBytes -= int64(s.Bytes)
-		ripeAt := s.Grown + t.compaction.minLag
+		cleanableAt := s.Grown + t.compaction.minLag
 		if s.End > p.Cleaning.Clean && laterBytes < t.compaction.newestBytes {
-			ripeAt = max(ripeAt, s.Opened+t.compaction.rollAge)
+			cleanableAt = max(cleanableAt, s.Opened+t.compaction.rollAge)
 		}
-		if !m.passed(ripeAt) {
-			return settled[:i], ripeAt
+		if !m.passed(cleanableAt) {
+			return settled[:i], cleanableAt
 		}
 	}
 	return settled, never
@@ -153,7 +153,7 @@ func (m *Machine) ripeSegments(t *topic, p *partition) (ripe []*segment, next ti
 func (m *Machine) expiredTombstones(t *topic, p *partition) (end int64, next time.Duration) {
 	end = p.Cleaning.Expired
 	for _, h := range p.Cleaning.Horizons {
-		deadline := h.Since + t.compaction.tombstoneLife
+		deadline := h.Since + t.compaction.tombstoneRetention
 		if !m.passed(deadline) {
 			return end, deadline
 		}
@@ -164,9 +164,9 @@ func (m *Machine) expiredTombstones(t *topic, p *partition) (end int64, next tim
 
 // dirtyEnough reports whether the ripe segments have enough new records, or old enough ones. A cleaning reads
 // all of these segments, so it should not run for every new record.
-func (m *Machine) dirtyEnough(t *topic, p *partition, ripe []*segment) bool {
+func (m *Machine) dirtyEnough(t *topic, p *partition, cleanable []*segment) bool {
 	var total, dirty int64
-	for _, s := range ripe {
+	for _, s := range cleanable {
 		total += int64(s.Bytes)
 		if s.End > p.Cleaning.Clean {
 			dirty += int64(s.Bytes)
@@ -193,9 +193,9 @@ func (m *Machine) scheduleCleaning(t *topic, p *partition) {
 	if !t.compacted {
 		return
 	}
-	_, ripens := m.ripeSegments(t, p)
+	_, nextCleanable := m.cleanableSegments(t, p)
 	_, expires := m.expiredTombstones(t, p)
-	m.schedule(min(ripens, expires))
+	m.schedule(min(nextCleanable, expires))
 	if overdue := p.overdueAt(t); !m.passed(overdue) {
 		m.schedule(overdue)
 	}

@@ -31,25 +31,25 @@ type Fetched struct {
 }
 
 func (c Fetch) apply(m *Machine) []Fetched {
-	answers := make([]Fetched, len(c.From))
-	room := int(c.MaxBytes)
+	responses := make([]Fetched, len(c.From))
+	budget := int(c.MaxBytes)
 	nothingYet := true
 	for i, from := range c.From {
-		buffer := batchBuffer{room: min(room, int(from.MaxBytes)), atLeastOne: nothingYet}
-		answer := c.fetchPartition(m, from, &buffer)
-		answers[i] = answer
+		buffer := batchBuffer{budget: min(budget, int(from.MaxBytes)), atLeastOne: nothingYet}
+		response := c.fetchPartition(m, from, &buffer)
+		responses[i] = response
 
-		if answer.More && room <= int(from.MaxBytes) {
+		if response.More && budget <= int(from.MaxBytes) {
 			// The limit of the whole answer was reached. With the few bytes that are left, each
 			// further partition would read a segment from the disk in vain.
-			room = 0
+			budget = 0
 		}
-		room -= len(answer.Batches)
-		if len(answer.Batches) > 0 {
+		budget -= len(response.Batches)
+		if len(response.Batches) > 0 {
 			nothingYet = false
 		}
 	}
-	return answers
+	return responses
 }
 
 func (c Fetch) fetchPartition(m *Machine, from Position, buffer *batchBuffer) Fetched {
@@ -63,17 +63,17 @@ func (c Fetch) fetchPartition(m *Machine, from Position, buffer *batchBuffer) Fe
 	}
 	end := bounds.visibleEnd(c.Committed)
 	next := p.read(from.Offset, end, buffer)
-	answer := Fetched{Bounds: bounds, More: next < end, Batches: buffer.batches}
-	if c.Committed && len(answer.Batches) > 0 {
-		answer.Aborted = p.abortedIn(from.Offset, next)
+	response := Fetched{Bounds: bounds, More: next < end, Batches: buffer.batches}
+	if c.Committed && len(response.Batches) > 0 {
+		response.Aborted = p.abortedIn(from.Offset, next)
 	}
-	return answer
+	return response
 }
 
 // batchBuffer collects the batches of one partition for a fetch.
 type batchBuffer struct {
 	batches    []byte
-	room       int  // the limit for len(batches)
+	budget     int  // the limit for len(batches)
 	atLeastOne bool // the first batch fits, whatever its size
 }
 
@@ -82,7 +82,7 @@ func (b *batchBuffer) fits(bytes int) bool {
 	if b.atLeastOne && b.batches == nil {
 		return true
 	}
-	return len(b.batches)+bytes <= b.room
+	return len(b.batches)+bytes <= b.budget
 }
 
 // add adds a batch from [Batches]. A single batch is not copied.

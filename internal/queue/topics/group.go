@@ -238,9 +238,9 @@ func (c DescribeGroup) apply(m *Machine) GroupState {
 	if g == nil {
 		return GroupState{Name: c.Group, Phase: Dead}
 	}
-	answer := GroupState{Name: g.Name, ProtocolType: g.ProtocolType, Phase: g.Phase}
+	response := GroupState{Name: g.Name, ProtocolType: g.ProtocolType, Phase: g.Phase}
 	if g.Phase == Stable {
-		answer.Protocol = g.Protocol
+		response.Protocol = g.Protocol
 	}
 	for _, member := range g.Members {
 		described := MemberState{ID: member.ID, Instance: member.Instance, Client: member.Client, Host: member.Host}
@@ -248,7 +248,7 @@ func (c DescribeGroup) apply(m *Machine) GroupState {
 			described.Metadata, _ = member.metadata(g.Protocol)
 			described.Assignment = member.Assignment
 		}
-		answer.Members = append(answer.Members, described)
+		response.Members = append(response.Members, described)
 	}
-	return answer
+	return response
 }

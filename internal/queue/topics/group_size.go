@@ -26,7 +26,7 @@ func (c MeasureGroups) apply(m *Machine) (sum GroupBytes) {
 	}
 	for _, g := range groups {
 		for _, member := range g.Members {
-			if !c.Except.names(g, member) {
+			if !c.Except.identifies(g, member) {
 				sum.Metadata += member.MetadataBytes()
 			}
 			if g.Name != c.Except.Group {
@@ -37,10 +37,10 @@ func (c MeasureGroups) apply(m *Machine) (sum GroupBytes) {
 	return sum
 }
 
-// names reports whether a sender is a member, or the next incarnation of a static one.
-func (sender Membership) names(g *group, member *groupMember) bool {
-	sameInstance := member.static() && member.Instance == sender.Instance
-	return g.Name == sender.Group && (member.ID == sender.Member || sameInstance)
+// identifies reports whether a sender is a member, or the next incarnation of a static one.
+func (m Membership) identifies(g *group, member *groupMember) bool {
+	sameInstance := member.static() && member.Instance == m.Instance
+	return g.Name == m.Group && (member.ID == m.Member || sameInstance)
 }
 
 // MetadataBytes returns the length of a member's protocols.

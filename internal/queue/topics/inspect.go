@@ -48,7 +48,7 @@ func (c DescribeProducers) apply(m *Machine) ActiveProducers {
 	if p == nil {
 		return ActiveProducers{Code: UnknownTopicOrPartition}
 	}
-	var answer ActiveProducers
+	var response ActiveProducers
 	for _, s := range p.Producers {
 		described := ActiveProducer{
 			Producer:      s.Producer,
@@ -59,9 +59,9 @@ func (c DescribeProducers) apply(m *Machine) ActiveProducers {
 		if i := p.openIndex(s.ID); i >= 0 {
 			described.OpenSince = p.Open[i].First
 		}
-		answer.Producers = append(answer.Producers, described)
+		response.Producers = append(response.Producers, described)
 	}
-	return answer
+	return response
 }
 
 // DescribeTransactions asks for the named transactional IDs that exist, or for all.
@@ -90,13 +90,13 @@ var TransactionStates = []string{
 
 func (c DescribeTransactions) apply(m *Machine) []TransactionState {
 	names := slices.Sorted(slices.Values(c.Names))
-	var answers []TransactionState
+	var responses []TransactionState
 	for _, txn := range m.Transactions {
 		if _, named := slices.BinarySearch(names, txn.Name); named || c.All {
-			answers = append(answers, m.describeTransaction(txn))
+			responses = append(responses, m.describeTransaction(txn))
 		}
 	}
-	return answers
+	return responses
 }
 
 func (m *Machine) describeTransaction(txn *transaction) TransactionState {

@@ -163,7 +163,7 @@ func (c JoinGroup) rejoin(m *Machine, g *group, member *groupMember) Joined {
 	member.Profile = c.Profile
 	m.extendSession(member)
 	if retry {
-		return g.joinAnswer(member)
+		return g.joinResponse(member)
 	}
 	return m.joinNextGeneration(g, member)
 }
@@ -201,16 +201,16 @@ func (c JoinGroup) replaceStatic(m *Machine, g *group, member *groupMember) Join
 	}
 
 	// A leader must not make a new assignment now, because the other members would never ask for it.
-	answer := g.joinAnswer(member)
+	response := g.joinResponse(member)
 	switch {
 	case leads && c.CanSkip:
-		answer.SkipAssignment = true
+		response.SkipAssignment = true
 	case leads:
 		// A client from before KIP-814 makes an assignment whenever it leads, so it is told that it doesn't.
-		answer.Leader = oldID
-		answer.Members = nil
+		response.Leader = oldID
+		response.Members = nil
 	}
-	return answer
+	return response
 }
 
 // joinNextGeneration begins a rebalance if necessary, and lets a member wait for its end.
@@ -218,16 +218,16 @@ func (m *Machine) joinNextGeneration(g *group, member *groupMember) Joined {
 	m.prepareRebalance(g)
 	member.Joining = true
 	m.maybeCompleteJoin(g)
-	return g.joinAnswer(member)
+	return g.joinResponse(member)
 }
 
-// joinAnswer returns the answer to a member's latest JoinGroup. The next rebalance may have begun since
+// joinResponse returns the answer to a member's latest JoinGroup. The next rebalance may have begun since
 // its generation did. The member then learns that from SyncGroup, as with Kafka.
-func (g *group) joinAnswer(member *groupMember) Joined {
+func (g *group) joinResponse(member *groupMember) Joined {
 	if member.Joining {
 		return Joined{Member: member.ID, Wait: true}
 	}
-	answer := Joined{
+	response := Joined{
 		Member:       member.ID,
 		Generation:   g.Generation,
 		ProtocolType: g.ProtocolType,
@@ -235,9 +235,9 @@ func (g *group) joinAnswer(member *groupMember) Joined {
 		Leader:       g.Leader,
 	}
 	if member.ID == g.Leader {
-		answer.Members = g.subscriptions()
+		response.Members = g.subscriptions()
 	}
-	return answer
+	return response
 }
 
 // subscriptions returns the members of the current generation, with their metadata for its protocol.
@@ -263,5 +263,5 @@ func (c AwaitJoin) apply(m *Machine) Joined {
 	if code != noError {
 		return notJoined(code, c.Member)
 	}
-	return g.joinAnswer(member)
+	return g.joinResponse(member)
 }

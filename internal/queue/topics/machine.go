@@ -72,8 +72,8 @@ func (m *Machine) Apply(b, encoded []byte) []byte {
 		return nil
 	}
 	k, _ := kindOfEncoded(encoded)
-	answer := k.apply(m, command)
-	return formatOfEncoded(encoded).appendValue(b, reflect.ValueOf(answer))
+	response := k.apply(m, command)
+	return formatOfEncoded(encoded).appendValue(b, reflect.ValueOf(response))
 }
 
 // Unused reports whether the state is as in the beginning.

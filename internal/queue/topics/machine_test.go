@@ -182,8 +182,8 @@ func TestFormatIsKept(t *testing.T) {
 	text := fmt.Sprintf("snapshot %d: %s\n", basicVersion, basic.layout(reflect.TypeFor[state]()))
 	text += fmt.Sprintf("snapshot %d: %s\n", extendedVersion, extended.layout(reflect.TypeFor[state]()))
 	for number, k := range kinds {
-		answer := k.apply(&newSubject().Machine, reflect.Zero(k.command).Interface())
-		describe := func(f format) string { return f.layout(k.command) + " -> " + f.layout(reflect.TypeOf(answer)) }
+		response := k.apply(&newSubject().Machine, reflect.Zero(k.command).Interface())
+		describe := func(f format) string { return f.layout(k.command) + " -> " + f.layout(reflect.TypeOf(response)) }
 		text += fmt.Sprintf("%d %s: %s\n", number, k.command.Name(), describe(basic))
 		if describe(extended) != describe(basic) {
 			text += fmt.Sprintf("%d %s: %s\n", number|extendedBit, k.command.Name(), describe(extended))

@@ -242,17 +242,17 @@ func (c FetchOffsets) apply(m *Machine) []Committed {
 	if g == nil {
 		g = new(group) // a group that doesn't exist is like one without offsets
 	}
-	var answers []Committed
+	var responses []Committed
 	if c.All {
 		for _, s := range g.Offsets {
-			answers = append(answers, c.fetchOffset(g, s.Partition))
+			responses = append(responses, c.fetchOffset(g, s.Partition))
 		}
-		return answers
+		return responses
 	}
 	for _, p := range c.Partitions {
-		answers = append(answers, c.fetchOffset(g, p))
+		responses = append(responses, c.fetchOffset(g, p))
 	}
-	return answers
+	return responses
 }
 
 func (c FetchOffsets) fetchOffset(g *group, p Partition) Committed {

@@ -37,15 +37,15 @@ func (c DeleteOffsets) apply(m *Machine) Codes {
 }
 
 // deleteOffsets deletes some offsets of a group, also those of ongoing transactions.
-func (m *Machine) deleteOffsets(g *group, chosen func(storedOffset) bool) {
+func (m *Machine) deleteOffsets(g *group, match func(storedOffset) bool) {
 	for _, s := range g.Offsets {
-		if chosen(s) {
+		if match(s) {
 			m.publishTombstones(g, s)
 		}
 	}
-	g.Offsets = slices.DeleteFunc(g.Offsets, chosen)
+	g.Offsets = slices.DeleteFunc(g.Offsets, match)
 	for _, pending := range g.Pending {
-		pending.Offsets = slices.DeleteFunc(pending.Offsets, chosen)
+		pending.Offsets = slices.DeleteFunc(pending.Offsets, match)
 	}
 }
 

@@ -93,7 +93,7 @@ func (p *partition) lastSegmentStart() int64 {
 func (p *partition) segmentFor(b Batch, o options, now time.Duration) *segment {
 	if len(p.Segments) > 0 {
 		last := p.Segments[len(p.Segments)-1]
-		if last.hasRoom(b, o, now) {
+		if last.hasCapacity(b, o, now) {
 			return last
 		}
 	}

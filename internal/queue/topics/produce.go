@@ -43,7 +43,7 @@ func (c Produce) apply(m *Machine) Produced {
 	sender := c.Batch.Producer()
 	if sender.idempotent() {
 		if original, found := p.findOriginal(c.Batch); found {
-			return original.answer(p)
+			return original.response(p)
 		}
 		if status := p.checkSequence(c.Batch); status.failed() {
 			return NotProduced(status)
@@ -69,7 +69,7 @@ func (c Produce) apply(m *Machine) Produced {
 		producer := m.refreshProducer(p, sender)
 		producer.remember(stored)
 	}
-	return stored.answer(p)
+	return stored.response(p)
 }
 
 // check checks everything except the sequence number.

@@ -47,7 +47,7 @@ type storedBatch struct {
 	AppendTime int64
 }
 
-func (b storedBatch) answer(p *partition) Produced {
+func (b storedBatch) response(p *partition) Produced {
 	return Produced{Offset: b.Offset, AppendTime: b.AppendTime, Start: p.Start}
 }
 
@@ -155,13 +155,13 @@ func (p *partition) addProducer(sender Producer) *producerState {
 
 // forgetProducers removes the chosen producers. They may return, so checkSequence must be able to tell them
 // from new ones. IDs only grow, so one number is enough for that.
-func (p *partition) forgetProducers(chosen func(*producerState) bool) {
+func (p *partition) forgetProducers(match func(*producerState) bool) {
 	for _, s := range p.Producers {
-		if chosen(s) {
+		if match(s) {
 			p.Forgotten = max(p.Forgotten, s.ID)
 		}
 	}
-	p.Producers = slices.DeleteFunc(p.Producers, chosen)
+	p.Producers = slices.DeleteFunc(p.Producers, match)
 }
 
 func (m *Machine) expireProducers(p *partition) {

@@ -26,8 +26,8 @@ type segment struct {
 	hash       uint32     // for Summary; zero if unknown
 }
 
-// hasRoom reports whether the last segment of a partition may grow by a batch.
-func (s *segment) hasRoom(b Batch, o options, now time.Duration) bool {
+// hasCapacity reports whether the last segment of a partition may grow by a batch.
+func (s *segment) hasCapacity(b Batch, o options, now time.Duration) bool {
 	bytes := int64(s.Bytes) + int64(len(b))
 	age := now - s.Opened
 	if o.compacted && (age > o.compaction.rollAge || bytes > o.compaction.newestBytes) {

@@ -46,10 +46,10 @@ func (c LeaveGroup) apply(m *Machine) Code {
 }
 
 // removeMembers removes the chosen members and invitations, and lets the others go on without them.
-func (m *Machine) removeMembers(g *group, chosen func(*groupMember) bool) {
+func (m *Machine) removeMembers(g *group, match func(*groupMember) bool) {
 	before := len(g.Members)
-	g.Invited = slices.DeleteFunc(g.Invited, chosen)
-	g.Members = slices.DeleteFunc(g.Members, chosen)
+	g.Invited = slices.DeleteFunc(g.Invited, match)
+	g.Members = slices.DeleteFunc(g.Members, match)
 	if len(g.Members) < before {
 		m.prepareRebalance(g)
 	}

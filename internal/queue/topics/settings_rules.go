@@ -22,16 +22,16 @@ type values struct {
 	has  func(value string) bool
 }
 
-const longest = "9223372036854775807"
+const maxLong = "9223372036854775807"
 
 // rules has the settings of Kafka 4.2, with its defaults and ranges (LogConfig).
 var rules = []rule{
 	{"cleanup.policy", "delete", listOf("compact", "delete")},
 	{"delete.retention.ms", "86400000", longFrom(0)},
-	{"max.compaction.lag.ms", longest, longFrom(1)},
+	{"max.compaction.lag.ms", maxLong, longFrom(1)},
 	{"max.message.bytes", "1048588", intFrom(0)},
 	{"message.timestamp.after.max.ms", "3600000", longFrom(0)},
-	{"message.timestamp.before.max.ms", longest, longFrom(0)},
+	{"message.timestamp.before.max.ms", maxLong, longFrom(0)},
 	{"message.timestamp.type", "CreateTime", timestampType},
 	{"min.cleanable.dirty.ratio", "0.5", ratio},
 	{"min.compaction.lag.ms", "0", longFrom(0)},

@@ -45,7 +45,7 @@ func (c SyncGroup) apply(m *Machine) Synced {
 		g.assign(c.Assignments)
 		m.enterPhase(g, Stable)
 	}
-	return g.syncAnswer(member, c.Generation)
+	return g.syncResponse(member, c.Generation)
 }
 
 // assign stores the leader's assignment. A member that it leaves out gets no partitions.
@@ -58,9 +58,9 @@ func (g *group) assign(assignments []Assignment) {
 	g.Assigned = true
 }
 
-// syncAnswer returns the answer to a member's SyncGroup. It looks at Assigned, and not at the phase Stable,
+// syncResponse returns the answer to a member's SyncGroup. It looks at Assigned, and not at the phase Stable,
 // because the next rebalance may begin before a waiting member's server asks again.
-func (g *group) syncAnswer(member *groupMember, generation int32) Synced {
+func (g *group) syncResponse(member *groupMember, generation int32) Synced {
 	switch {
 	case generation != g.Generation:
 		return Synced{Code: RebalanceInProgress}
@@ -84,5 +84,5 @@ func (c AwaitSync) apply(m *Machine) Synced {
 	if code != noError {
 		return Synced{Code: code}
 	}
-	return g.syncAnswer(member, c.Generation)
+	return g.syncResponse(member, c.Generation)
 }

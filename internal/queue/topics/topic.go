@@ -25,8 +25,8 @@ type Partition struct {
 }
 
 // compare orders partitions by topic, and then by index.
-func (a Partition) compare(b Partition) int {
-	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Index, b.Index))
+func (p Partition) compare(other Partition) int {
+	return cmp.Or(cmp.Compare(p.Topic, other.Topic), cmp.Compare(p.Index, other.Index))
 }
 
 // findPartition returns a partition with its topic. Both are nil if the partition doesn't exist.
@@ -280,26 +280,26 @@ type TopicState struct {
 }
 
 func (c DescribeTopics) apply(m *Machine) []TopicState {
-	var answers []TopicState
+	var responses []TopicState
 	if c.All {
 		for _, t := range m.Topics {
-			answers = append(answers, t.describe())
+			responses = append(responses, t.describe())
 		}
-		return answers
+		return responses
 	}
 	names := slices.Sorted(slices.Values(c.Topics))
 	for _, name := range slices.Compact(names) {
 		t := m.Topics.get(name)
 		switch {
 		case t != nil:
-			answers = append(answers, t.describe())
+			responses = append(responses, t.describe())
 		case validTopicName(name):
-			answers = append(answers, TopicState{Name: name, Code: UnknownTopicOrPartition})
+			responses = append(responses, TopicState{Name: name, Code: UnknownTopicOrPartition})
 		default:
-			answers = append(answers, TopicState{Name: name, Code: InvalidTopic})
+			responses = append(responses, TopicState{Name: name, Code: InvalidTopic})
 		}
 	}
-	return answers
+	return responses
 }
 
 func (t *topic) describe() TopicState {

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	// maxOpenedBytes limits the records of a batch after decompression. Without a limit, a small batch could
+	// maxDecompressedBytes limits the records of a batch after decompression. Without a limit, a small batch could
 	// fill the memory.
-	maxOpenedBytes = 64 << 20
-	// usualRatio is by how much compression shrinks most batches at best.
-	usualRatio = 4
+	maxDecompressedBytes = 64 << 20
+	// typicalRatio is by how much compression shrinks most batches at best.
+	typicalRatio = 4
 	// maxZstdWindow is the window of zstd's highest level, which a producer announces also for a short batch.
 	// It costs no memory here, because the whole result is in one buffer.
 	maxZstdWindow = 128 << 20
@@ -32,7 +32,7 @@ var zstdDecoder = sync.OnceValues(func() (*zstd.Decoder, error) {
 // Decompress implements topics.Codec. Only decompression tells the true length of the records, so it begins
 // again with a larger buffer if they don't fit.
 func (c Codecs) Decompress(codec int, payload []byte) ([]byte, error) {
-	for size := int(min(likelyLength(codec, payload), maxOpenedBytes)); ; size = nextSize(size) {
+	for size := int(min(estimateLength(codec, payload), maxDecompressedBytes)); ; size = nextSize(size) {
 		if c.Reserve != nil {
 			if err := c.Reserve(size + decoderBytes(codec, payload)); err != nil {
 				return nil, err
@@ -42,7 +42,7 @@ func (c Codecs) Decompress(codec int, payload []byte) ([]byte, error) {
 		if !isShortBuffer(err) {
 			return records, err
 		}
-		if size == maxOpenedBytes {
+		if size == maxDecompressedBytes {
 			return nil, errors.New("they have more than 64 MiB")
 		}
 	}
@@ -53,11 +53,11 @@ func nextSize(size int) int {
 	if size < 1<<20 {
 		return 4 * (size + 1)
 	}
-	return min(2*size, maxOpenedBytes)
+	return min(2*size, maxDecompressedBytes)
 }
 
-// likelyLength returns the length of the records that a payload announces, or else a guess.
-func likelyLength(codec int, payload []byte) uint64 {
+// estimateLength returns the length of the records that a payload announces, or else a guess.
+func estimateLength(codec int, payload []byte) uint64 {
 	const trailer = 4 // ISIZE in RFC 1952
 	if codec == codecGzip && len(payload) >= trailer {
 		return uint64(binary.LittleEndian.Uint32(payload[len(payload)-trailer:]))
@@ -68,7 +68,7 @@ func likelyLength(codec int, payload []byte) uint64 {
 			return header.FrameContentSize
 		}
 	}
-	return usualRatio * uint64(len(payload))
+	return typicalRatio * uint64(len(payload))
 }
 
 // decoderBytes returns about the memory that the decoder itself needs.
