@@ -76,6 +76,9 @@ func TestJSONFieldsAreKept(t *testing.T) {
 		{"merge --json " + releasedParts(release05, "sweep"), exitViolation},
 		{"merge --json " + releasedParts(release05, "test"), exitViolation},
 		{"merge --json --out " + t.TempDir() + " " + releasedParts(release05, "views"), exitOK},
+		{"merge --json " + releasedParts(release07, "sweep"), exitViolation},
+		{"merge --json --out " + t.TempDir() + " " + releasedParts(release07, "operations"), exitOK},
+		{"merge --json --out " + t.TempDir() + " " + releasedParts(release07, "regions"), exitOK},
 		{"compare leader-crash --set servers=3 --measure p50,throughput --why --distribution --timeline --seeds 3 --json --out " + t.TempDir(), exitOK},
 	} {
 		arguments := strings.Fields(c.command)
@@ -98,7 +101,7 @@ func TestJSONFieldsAreKept(t *testing.T) {
 }
 
 // dataObjects matches the paths of objects whose names depend on the run, such as the machines that a fault hit.
-var dataObjects = regexp.MustCompile(`(marks|/evidence/(hits|notes|linearizable|faults\[\]/machines))$`)
+var dataObjects = regexp.MustCompile(`(marks|/evidence/(hits|hitRuns|ignored|notes|linearizable|faults\[\]/machines))$`)
 
 // addFields adds the paths and types of a value and its parts. It skips the names in dataObjects,
 // and null, which has no type.

@@ -45,6 +45,53 @@ func TestReleasedPartsOfSweepAndTest(t *testing.T) {
 	}
 }
 
+// TestReleasedSweepKeepsFacts compares a merged sweep with the result of release 0.7, except for its wording.
+func TestReleasedSweepKeepsFacts(t *testing.T) {
+	var got any
+	require.NoError(t, json.Unmarshal([]byte(mustCall(t, exitViolation, "merge --json "+releasedParts(release07, "sweep"))), &got))
+	want := jsonLines(t, release07+"/sweep-merged.json")[0]
+	deleteFields(want, "violation")
+	requireFields(t, want, got, "sweep")
+}
+
+// TestReleasedStudiesKeepNumbers merges studies of release 0.7, including both kinds of --group-by.
+func TestReleasedStudiesKeepNumbers(t *testing.T) {
+	testflags.OnlySlow(t)
+	for job, tables := range map[string][]string{
+		"operations": {"points"},
+		"regions":    {"points", "distributions"},
+		"views":      {"points", "distributions", "timelines"},
+	} {
+		t.Run(job, func(t *testing.T) {
+			out := mustCall(t, exitOK, "merge --json --out "+t.TempDir()+" "+releasedParts(release07, job))
+			var got struct{ Study map[string]any }
+			require.NoError(t, json.Unmarshal([]byte(out), &got))
+			for _, table := range tables {
+				want := jsonLines(t, release07+"/"+job+"-"+table+".jsonl")
+				deleteFields(want, "name") // the label of a latency component
+				requireFields(t, want, got.Study[table], table)
+			}
+		})
+	}
+}
+
+// deleteFields removes the string fields with the given name from a JSON value, at any depth.
+func deleteFields(value any, name string) {
+	switch value := value.(type) {
+	case map[string]any:
+		if _, isString := value[name].(string); isString {
+			delete(value, name)
+		}
+		for _, field := range value {
+			deleteFields(field, name)
+		}
+	case []any:
+		for _, element := range value {
+			deleteFields(element, name)
+		}
+	}
+}
+
 // TestReleasedPartsOfStudy: a saved study keeps the values that its release measured.
 func TestReleasedPartsOfStudy(t *testing.T) {
 	testflags.OnlySlow(t)

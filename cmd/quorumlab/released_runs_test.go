@@ -14,7 +14,7 @@ import (
 	"quorumlab/play"
 )
 
-// This file repeats runs of releases 0.5 and 0.6 with both terms, from their links and from their replays.
+// This file repeats runs of releases 0.5 to 0.7 from their links and their replays, with both values of the terms setting.
 
 // releasedRun is what a release recorded about a run.
 type releasedRun struct {
@@ -50,7 +50,7 @@ func TestReleasedRunsFromReplays(t *testing.T) {
 // forReleasedRuns starts a subtest for each line of a file.
 func forReleasedRuns(t *testing.T, file string, check func(*testing.T, releasedRun, lab.Replay)) {
 	var lines []string
-	for _, path := range releasedFiles(t, file, release05, release06) {
+	for _, path := range releasedFiles(t, file, release05, release06, release07) {
 		lines = append(lines, linesOf(t, path)...)
 	}
 	require.NotEmpty(t, lines)

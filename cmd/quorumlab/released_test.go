@@ -34,6 +34,8 @@ const (
 	release05 = released + "/0.5"
 	// release06 has files that release 0.6 wrote.
 	release06 = released + "/0.6"
+	// release07 contains files written by release 0.7.
+	release07 = released + "/0.7"
 )
 
 // releasedFiles returns the files in some folders that match a pattern.
@@ -101,7 +103,7 @@ func TestNamesAreKept(t *testing.T) {
 // TestReleasedReplays: a replay keeps its configuration, faults and random numbers, whatever later
 // swarms draw. The protocol backup never changes, so its runs must be exactly the same.
 func TestReleasedReplays(t *testing.T) {
-	for _, path := range releasedFiles(t, "*-[rs]*.json", released, release03, release04, release05) { // replay and shrunk
+	for _, path := range releasedFiles(t, "*-[rs]*.json", released, release03, release04, release05, release07) { // replay and shrunk
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			text, err := os.ReadFile(path)
 			require.NoError(t, err)
@@ -275,6 +277,19 @@ func TestReleasedTraces(t *testing.T) {
 func TestReleasedQuestions(t *testing.T) {
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
 		tracetest.Run(t, p, filepath.Join(release06, "traces", p.Name))
+	}
+}
+
+// TestReleasedTracesOfAllCommands runs saved traces the way a user's test does. Together they cover every
+// command, every draft= protocol, warnings, violations and each verdict of find. Never rewrite them: if the
+// wording of a step changes, [trace.World.Matches] must still accept the saved text.
+func TestReleasedTracesOfAllCommands(t *testing.T) {
+	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos, trace.Synod} {
+		for _, path := range releasedFiles(t, "*.trace", filepath.Join(release07, "traces", p.Name)) {
+			t.Run(p.Name+"/"+filepath.Base(path), func(t *testing.T) {
+				tracetest.Run(t, p, copyOfReleased(t, strings.TrimPrefix(filepath.ToSlash(path), released))) // out of reach of -rewrite
+			})
+		}
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-// This file reads what users' tests wrote with release 0.6.
+// This file reads the files that users' tests wrote with releases 0.6 and 0.7.
 
 // TestReleasedReplayOfExpectation: the limit is shorter than an election, so the replay must still fail.
 func TestReleasedReplayOfExpectation(t *testing.T) {
@@ -44,6 +44,42 @@ func requireReleasedFailure(t *testing.T, file string, s lab.Scenario) {
 	requireReleasedReplay(t, json.RawMessage(textOf(t, path)), got)
 }
 
+// TestReleasedReplayOfPausedHandler replays a crash point that pauses a consumer until its lease expires.
+func TestReleasedReplayOfPausedHandler(t *testing.T) {
+	consumer := lab.Consumer{Queue: "orders"}.Handle(chargeUnlessRecorded)
+	s := lab.Queues{"orders": {Lease: time.Second}}.Scenario(lab.Producer{Queue: "orders", Rate: 2}, consumer, consumer)
+	s.Expect = []lab.Expectation{lab.AtMostOnce("orders", "charge")}
+	requireFailedExpectation(t, "paused-handler.json", s, "raft")
+}
+
+// TestReleasedReplayWithTimeout replays a run whose expectation raised the client timeout. The scenario
+// now specifies a shorter limit, so only the file's timeout field can reproduce the fingerprint.
+func TestReleasedReplayWithTimeout(t *testing.T) {
+	down := sim.Between(time.Second, 8*time.Second)
+	requireFailedExpectation(t, "timeout.json", lab.Scenario{
+		Schedule: sim.Schedule{sim.Pause{Span: down, Target: sim.All}},
+		Expect:   []lab.Expectation{lab.AnswersWithin(down, time.Second)},
+	}, "backup")
+}
+
+// requireFailedExpectation replays a file of release 0.7. It ignores the failure's name, which describes
+// the expectation in words.
+func requireFailedExpectation(t *testing.T, file string, s lab.Scenario, protocol string) {
+	path := filepath.Join(release07, "tests", file)
+	replay, err := lab.ReadReplayFile(path)
+	require.NoError(t, err)
+	p, err := lab.ProtocolByName(protocol)
+	require.NoError(t, err)
+	got := replay.Run(s, p)
+	require.Equal(t, "violation", got.Verdict.String(), got.Err)
+
+	want := jsonObject(t, json.RawMessage(textOf(t, path)))
+	deleteFields(want, "invariant")
+	facts, err := json.Marshal(want)
+	require.NoError(t, err)
+	requireReleasedReplay(t, facts, got)
+}
+
 // TestReleasedRecordOfWrittenFiles: a file that the release wrote is replaced, and one that the user has changed is kept.
 func TestReleasedRecordOfWrittenFiles(t *testing.T) {
 	dir := t.TempDir()
@@ -57,10 +93,19 @@ func TestReleasedRecordOfWrittenFiles(t *testing.T) {
 	require.Equal(t, "mine", textOf(t, filepath.Join(dir, "changed.old-1.txt")))
 }
 
-// The saved replay has the lines of this handler, so they must not move.
+// The saved replays refer to line numbers in the following handlers, so their lines must not move.
 //
 //line shop_test.go:9
 func chargeAndAcknowledge(job *lab.Job) {
 	job.Effect("charge")
+	job.Acknowledge()
+}
+
+//line shop_test.go:20
+func chargeUnlessRecorded(job *lab.Job) {
+	if job.Get(job.Text) == "" {
+		job.Set(job.Text, "charged")
+		job.Effect("charge")
+	}
 	job.Acknowledge()
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // release is the number of the next release, or of this one without -dev. docs/development/releasing.md lists them.
-const release = "0.7-dev"
+const release = "0.8-dev"
 
 // version describes this program: its release, the commit or the version of the module if one is
 // known, and the Go release.

@@ -268,6 +268,7 @@ var _ map[lab.Disk]bool
 var _ func(uint64) lab.QueueSwarm = lab.DrawQueueSwarm
 var _ func(uint64) lab.Swarm = lab.DrawSwarm
 var _ func(func(w *lab.Sweep, s lab.Scenario, p lab.Protocol, command string) []lab.Artifact) = lab.DrawSweepsWith
+var _ func(func(runs []*lab.Result) []lab.Artifact) = lab.DrawTogetherWith
 var _ func(func(r *lab.Result) ([]byte, error)) = lab.DrawViolationsWith
 var _ func(func(r *lab.Result, w lab.Window) []lab.Artifact) = lab.DrawWith
 var _ = map[bool]lab.Theme{false: "", lab.Elections == "elections": lab.Elections} // a duplicate key means another value
@@ -357,11 +358,16 @@ func _(v *lab.Job) (lab.Job, *string, *int, *bool) {
 
 var _ map[lab.Job]bool
 var _ func(*lab.Job) error = (*lab.Job).Acknowledge
+var _ func(*lab.Job, string, string, string) bool = (*lab.Job).CompareAndSet
+var _ func(*lab.Job, string) = (*lab.Job).Delete
 var _ func(*lab.Job, string) = (*lab.Job).Effect
 var _ func(*lab.Job, string, string) bool = (*lab.Job).EffectOnce
 var _ func(*lab.Job, time.Duration) error = (*lab.Job).Extend
+var _ func(*lab.Job, string) string = (*lab.Job).Get
+var _ func(*lab.Job) time.Duration = (*lab.Job).Now
 var _ func(*lab.Job, string, string) = (*lab.Job).Publish
 var _ func(*lab.Job) error = (*lab.Job).Reject
+var _ func(*lab.Job, string, string) = (*lab.Job).Set
 var _ func(*lab.Job, time.Duration) = (*lab.Job).Work
 var _ = (*lab.Judge)((*string)(nil))
 var _ map[lab.Judge]bool
@@ -567,7 +573,7 @@ var _ func(*lab.QueueCounts) string = (*lab.QueueCounts).String
 var _ = (*lab.QueueKind)((*string)(nil))
 var _ map[lab.QueueKind]bool
 
-func _(v *lab.QueueSwarm) (lab.QueueSwarm, *lab.Swarm, *lab.QueueKind, *int, *int, *bool, *int, *lab.Length, *lab.QueueContract, *lab.Length, *uint32, *bool, *lab.Length, *uint64, *bool, *lab.ExchangeKind, *bool, *float64, *float64, *float64, *float64, *bool, *int, *int, *bool, *float64, *float64, *lab.Length, *float64, *float64, *float64, *int, *bool, *bool, *bool, *int, *uint64, *lab.Length, *int, *float64, *lab.Length, *bool, *bool, *uint64, *lab.Often, *lab.Often, *lab.Often, *bool) {
+func _(v *lab.QueueSwarm) (lab.QueueSwarm, *lab.Swarm, *lab.QueueKind, *int, *int, *bool, *int, *sim.Duration, *lab.QueueContract, *sim.Duration, *uint32, *bool, *sim.Duration, *uint64, *bool, *lab.ExchangeKind, *bool, *float64, *float64, *float64, *float64, *bool, *int, *int, *bool, *float64, *float64, *sim.Duration, *float64, *float64, *float64, *int, *bool, *bool, *bool, *int, *uint64, *sim.Duration, *int, *float64, *sim.Duration, *bool, *bool, *uint64, *lab.Often, *lab.Often, *lab.Often, *bool) {
 	return lab.QueueSwarm{Swarm: v.Swarm, Kind: v.Kind, Publishers: v.Publishers, Batch: v.Batch, Unnamed: v.Unnamed, Holds: v.Holds, Patience: v.Patience, Contract: v.Contract, Lease: v.Lease, DeliveryLimit: v.DeliveryLimit, NoDeadLetters: v.NoDeadLetters, TTL: v.TTL, MaxLength: v.MaxLength, RejectPublish: v.RejectPublish, Exchange: v.Exchange, Unroutable: v.Unroutable, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Poison: v.Poison, CrashOnPoison: v.CrashOnPoison, Remember: v.Remember, OtherQueues: v.OtherQueues, OwnLeases: v.OwnLeases, Extend: v.Extend, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Purge: v.Purge, Delete: v.Delete, Rebind: v.Rebind, Walkers: v.Walkers, ExtendedWalks: v.ExtendedWalks, LongMessages: v.LongMessages, BoundedWalks: v.BoundedWalks, Gateways: v.Gateways, RetainCount: v.RetainCount, RetainAge: v.RetainAge, OtherGroups: v.OtherGroups, Leave: v.Leave, Member: v.Member, CommitFirst: v.CommitFirst, Push: v.Push, HashEvery: v.HashEvery, ClientCrash: v.ClientCrash, ClientPause: v.ClientPause, ClientCut: v.ClientCut, HonestClocks: v.HonestClocks}, &v.Swarm, &v.Kind, &v.Publishers, &v.Batch, &v.Unnamed, &v.Holds, &v.Patience, &v.Contract, &v.Lease, &v.DeliveryLimit, &v.NoDeadLetters, &v.TTL, &v.MaxLength, &v.RejectPublish, &v.Exchange, &v.Unroutable, &v.Return, &v.Reject, &v.Forget, &v.Poison, &v.CrashOnPoison, &v.Remember, &v.OtherQueues, &v.OwnLeases, &v.Extend, &v.Postpone, &v.PostponeBy, &v.Purge, &v.Delete, &v.Rebind, &v.Walkers, &v.ExtendedWalks, &v.LongMessages, &v.BoundedWalks, &v.Gateways, &v.RetainCount, &v.RetainAge, &v.OtherGroups, &v.Leave, &v.Member, &v.CommitFirst, &v.Push, &v.HashEvery, &v.ClientCrash, &v.ClientPause, &v.ClientCut, &v.HonestClocks
 }
 
@@ -579,6 +585,7 @@ var _ = (*lab.Queues)((*map[string]mq.QueueOptions)(nil))
 var _ func(lab.Queues, *testing.T, func(t *testing.T, cluster *lab.Script)) = lab.Queues.RunScript
 var _ func(lab.Queues, ...lab.QueueClient) lab.Scenario = lab.Queues.Scenario
 var _ *lab.Protocol = &lab.Raft
+var _ func() lab.Invariants = lab.RaftRules
 
 func _(v *lab.Rate) (lab.Rate, *int, *int, *float64, *float64) {
 	return lab.Rate{Times: v.Times, Runs: v.Runs, Low: v.Low, High: v.High}, &v.Times, &v.Runs, &v.Low, &v.High
@@ -640,6 +647,7 @@ var _ func(*lab.Result, uint64, uint64) *lab.CloseUp = (*lab.Result).CloseUp
 var _ func(*lab.Result) string = (*lab.Result).Command
 var _ func(*lab.Result) string = (*lab.Result).CommandMark
 var _ func(*lab.Result) string = (*lab.Result).Configuration
+var _ func(*lab.Result) string = (*lab.Result).Details
 var _ func(*lab.Result) evidence.Evidence = (*lab.Result).Evidence
 var _ func(*lab.Result) time.Duration = (*lab.Result).FailedAt
 var _ func(*lab.Result, sim.Fault) string = (*lab.Result).FaultLabel
@@ -687,6 +695,7 @@ func _(v *lab.Scenario) (lab.Scenario, *string, *string, *string, *int, *int, *s
 
 var _ func(lab.Scenario) ([]string, int) = lab.Scenario.Changed
 var _ func(lab.Scenario, uint64) error = lab.Scenario.Check
+var _ func(lab.Scenario) lab.Scenario = lab.Scenario.ForLinkOfVersion2
 var _ func(lab.Scenario) lab.Scenario = lab.Scenario.ForOldLink
 var _ func(lab.Scenario) (lab.Scenario, error) = lab.Scenario.ForStudy
 var _ func(lab.Scenario, time.Duration, func(s lab.Scenario)) error = lab.Scenario.Guarded
@@ -979,11 +988,16 @@ func _(v *queue.Job) (queue.Job, *string, *int, *bool) {
 
 var _ map[queue.Job]bool
 var _ func(*queue.Job) error = (*queue.Job).Acknowledge
+var _ func(*queue.Job, string, string, string) bool = (*queue.Job).CompareAndSet
+var _ func(*queue.Job, string) = (*queue.Job).Delete
 var _ func(*queue.Job, string) = (*queue.Job).Effect
 var _ func(*queue.Job, string, string) bool = (*queue.Job).EffectOnce
 var _ func(*queue.Job, time.Duration) error = (*queue.Job).Extend
+var _ func(*queue.Job, string) string = (*queue.Job).Get
+var _ func(*queue.Job) time.Duration = (*queue.Job).Now
 var _ func(*queue.Job, string, string) = (*queue.Job).Publish
 var _ func(*queue.Job) error = (*queue.Job).Reject
+var _ func(*queue.Job, string, string) = (*queue.Job).Set
 var _ func(*queue.Job, time.Duration) = (*queue.Job).Work
 
 func _(v *queue.Messaging) (queue.Messaging, *[]mq.Command, *[]queue.Role, *time.Duration, *uint64, *bool) {
@@ -2931,8 +2945,8 @@ func _(v *paxos.ClusterError) (paxos.ClusterError, *string, *string, *string) {
 var _ map[paxos.ClusterError]bool
 var _ func(*paxos.ClusterError) string = (*paxos.ClusterError).Error
 
-func _(v *paxos.Config) (paxos.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *paxos.ReadMode, *float64, *int, *int, *int, *bool, *int, *int, *int, *int, *int, *int, *bool, *bool, *bool, *bool, *bool, *int, *int, *paxos.Reconfiguration, *int, *bool, *string) {
-	return paxos.Config{Servers: v.Servers, LeaderTimeoutMin: v.LeaderTimeoutMin, LeaderTimeoutMax: v.LeaderTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, MaxPatience: v.MaxPatience, KeepLeader: v.KeepLeader, PreVote: v.PreVote, AskFirst: v.AskFirst, PromiseFirst: v.PromiseFirst, RedirectUntilElected: v.RedirectUntilElected, CheckQuorum: v.CheckQuorum, QuorumTimeout: v.QuorumTimeout, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, Phase1Quorum: v.Phase1Quorum, Phase2Quorum: v.Phase2Quorum, Window: v.Window, EagerCommit: v.EagerCommit, SnapshotSlots: v.SnapshotSlots, SnapshotKeep: v.SnapshotKeep, SnapshotBytes: v.SnapshotBytes, MaxLogBytes: v.MaxLogBytes, SnapshotFileBytes: v.SnapshotFileBytes, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, NoGroupCommit: v.NoGroupCommit, Pipelining: v.Pipelining, FastRetransmit: v.FastRetransmit, ParallelWrite: v.ParallelWrite, MaxInFlightSlots: v.MaxInFlightSlots, MaxCommandBytes: v.MaxCommandBytes, Reconfiguration: v.Reconfiguration, LearningRounds: v.LearningRounds, EqualTerms: v.EqualTerms, Cluster: v.Cluster}, &v.Servers, &v.LeaderTimeoutMin, &v.LeaderTimeoutMax, &v.HeartbeatInterval, &v.MaxPatience, &v.KeepLeader, &v.PreVote, &v.AskFirst, &v.PromiseFirst, &v.RedirectUntilElected, &v.CheckQuorum, &v.QuorumTimeout, &v.Reads, &v.ClockDriftBound, &v.Phase1Quorum, &v.Phase2Quorum, &v.Window, &v.EagerCommit, &v.SnapshotSlots, &v.SnapshotKeep, &v.SnapshotBytes, &v.MaxLogBytes, &v.SnapshotFileBytes, &v.SnapshotChunkBytes, &v.Batching, &v.NoGroupCommit, &v.Pipelining, &v.FastRetransmit, &v.ParallelWrite, &v.MaxInFlightSlots, &v.MaxCommandBytes, &v.Reconfiguration, &v.LearningRounds, &v.EqualTerms, &v.Cluster
+func _(v *paxos.Config) (paxos.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *[]node.ID, *int, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *paxos.ReadMode, *float64, *int, *int, *int, *bool, *int, *int, *int, *int, *int, *int, *bool, *bool, *bool, *bool, *bool, *int, *int, *paxos.Reconfiguration, *int, *bool, *bool, *string) {
+	return paxos.Config{Servers: v.Servers, LeaderTimeoutMin: v.LeaderTimeoutMin, LeaderTimeoutMax: v.LeaderTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, TieOrder: v.TieOrder, MaxPatience: v.MaxPatience, KeepLeader: v.KeepLeader, PreVote: v.PreVote, AskFirst: v.AskFirst, PromiseFirst: v.PromiseFirst, RedirectUntilElected: v.RedirectUntilElected, CheckQuorum: v.CheckQuorum, QuorumTimeout: v.QuorumTimeout, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, Phase1Quorum: v.Phase1Quorum, Phase2Quorum: v.Phase2Quorum, Window: v.Window, EagerCommit: v.EagerCommit, SnapshotSlots: v.SnapshotSlots, SnapshotKeep: v.SnapshotKeep, SnapshotBytes: v.SnapshotBytes, MaxLogBytes: v.MaxLogBytes, SnapshotFileBytes: v.SnapshotFileBytes, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, NoGroupCommit: v.NoGroupCommit, Pipelining: v.Pipelining, FastRetransmit: v.FastRetransmit, ParallelWrite: v.ParallelWrite, MaxInFlightSlots: v.MaxInFlightSlots, MaxCommandBytes: v.MaxCommandBytes, Reconfiguration: v.Reconfiguration, LearningRounds: v.LearningRounds, NoHandOver: v.NoHandOver, EqualTerms: v.EqualTerms, Cluster: v.Cluster}, &v.Servers, &v.LeaderTimeoutMin, &v.LeaderTimeoutMax, &v.HeartbeatInterval, &v.TieOrder, &v.MaxPatience, &v.KeepLeader, &v.PreVote, &v.AskFirst, &v.PromiseFirst, &v.RedirectUntilElected, &v.CheckQuorum, &v.QuorumTimeout, &v.Reads, &v.ClockDriftBound, &v.Phase1Quorum, &v.Phase2Quorum, &v.Window, &v.EagerCommit, &v.SnapshotSlots, &v.SnapshotKeep, &v.SnapshotBytes, &v.MaxLogBytes, &v.SnapshotFileBytes, &v.SnapshotChunkBytes, &v.Batching, &v.NoGroupCommit, &v.Pipelining, &v.FastRetransmit, &v.ParallelWrite, &v.MaxInFlightSlots, &v.MaxCommandBytes, &v.Reconfiguration, &v.LearningRounds, &v.NoHandOver, &v.EqualTerms, &v.Cluster
 }
 
 var _ func(paxos.Config) error = paxos.Config.Validate
@@ -3558,8 +3572,8 @@ func _(v *plots.Cell) (plots.Cell, *string, *plots.Shade) {
 
 var _ map[plots.Cell]bool
 
-func _(v *plots.Chart) (plots.Chart, *string, *plots.Axis, *plots.Axis, *[]plots.Curve, *[]plots.Band) {
-	return plots.Chart{Heading: v.Heading, X: v.X, Y: v.Y, Curves: v.Curves, Faults: v.Faults}, &v.Heading, &v.X, &v.Y, &v.Curves, &v.Faults
+func _(v *plots.Chart) (plots.Chart, *string, *plots.Axis, *plots.Axis, *[]plots.Curve, *[]plots.Band, *string) {
+	return plots.Chart{Heading: v.Heading, X: v.X, Y: v.Y, Curves: v.Curves, Faults: v.Faults, Key: v.Key}, &v.Heading, &v.X, &v.Y, &v.Curves, &v.Faults, &v.Key
 }
 
 var _ func(string, ...plots.Chart) *plots.Figure = plots.Charts
@@ -3568,8 +3582,8 @@ var _ func(plots.Run) *plots.Figure = plots.ConfirmationsOverTime
 const _ plots.Fate = plots.Copied
 const _ plots.IncidentKind = plots.Crashed
 
-func _(v *plots.Curve) (plots.Curve, *string, *[]plots.Point, *[]plots.Range, *plots.CurveStyle, *int, *[]float64, *[]float64, *[]plots.Curve) {
-	return plots.Curve{Name: v.Name, Points: v.Points, Band: v.Band, Style: v.Style, Series: v.Series, AtLeast: v.AtLeast, Overloaded: v.Overloaded, Parts: v.Parts}, &v.Name, &v.Points, &v.Band, &v.Style, &v.Series, &v.AtLeast, &v.Overloaded, &v.Parts
+func _(v *plots.Curve) (plots.Curve, *string, *[]plots.Point, *[]plots.Range, *plots.CurveStyle, *int, *[]float64, *[]float64, *[]plots.Curve, *[]plots.Label, *[]plots.Label) {
+	return plots.Curve{Name: v.Name, Points: v.Points, Band: v.Band, Style: v.Style, Series: v.Series, AtLeast: v.AtLeast, Overloaded: v.Overloaded, Parts: v.Parts, Labels: v.Labels, Verdicts: v.Verdicts}, &v.Name, &v.Points, &v.Band, &v.Style, &v.Series, &v.AtLeast, &v.Overloaded, &v.Parts, &v.Labels, &v.Verdicts
 }
 
 var _ = (*plots.CurveStyle)((*uint8)(nil))
@@ -3592,8 +3606,8 @@ const _ data.Outcome = plots.Failed
 var _ = (*plots.Fate)((*uint8)(nil))
 var _ map[plots.Fate]bool
 
-func _(v *plots.Figure) (plots.Figure, *string, *string, *string) {
-	return plots.Figure{Title: v.Title, Finding: v.Finding, Caption: v.Caption}, &v.Title, &v.Finding, &v.Caption
+func _(v *plots.Figure) (plots.Figure, *string, *string, *string, *string) {
+	return plots.Figure{Title: v.Title, Finding: v.Finding, Caption: v.Caption, Description: v.Description}, &v.Title, &v.Finding, &v.Caption, &v.Description
 }
 
 var _ func(*plots.Figure) ([]byte, error) = (*plots.Figure).Inset
@@ -3633,8 +3647,14 @@ var _ func(plots.Timeline) *plots.Figure = plots.Intervals
 
 const _ plots.Shade = plots.Kinds
 
+func _(v *plots.Label) (plots.Label, *plots.Point, *string) {
+	return plots.Label{Point: v.Point, Text: v.Text}, &v.Point, &v.Text
+}
+
+var _ map[plots.Label]bool
 var _ func(...plots.Run) []*plots.Figure = plots.LatenciesOverTime
 var _ func(...plots.Run) *plots.Figure = plots.LatencyDistribution
+var _ func(...plots.Run) *plots.Figure = plots.LatencyOfRuns
 var _ func(plots.Run) *plots.Figure = plots.LatencyOverTime
 var _ func(plots.Run) *plots.Figure = plots.LatencyQuantiles
 
@@ -3721,6 +3741,7 @@ func _(v *plots.Run) (plots.Run, *string, *time.Duration, *[]data.Operation, *[]
 
 var _ = (*plots.Shade)((*uint8)(nil))
 var _ map[plots.Shade]bool
+var _ func(string, ...plots.Chart) *plots.Figure = plots.Slide
 
 func _(v *plots.Span) (plots.Span, *int64, *int64, *string) {
 	return plots.Span{Start: v.Start, End: v.End, Label: v.Label}, &v.Start, &v.End, &v.Label
@@ -4047,8 +4068,8 @@ var _ map[raft.Committed]bool
 var _ func(raft.Committed) int = raft.Committed.Size
 var _ func(raft.Committed) string = raft.Committed.String
 
-func _(v *raft.Config) (raft.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *time.Duration, *time.Duration, *time.Duration, *bool, *raft.ReadMode, *float64, *int, *int, *int, *int, *int, *int, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *int, *int, *bool, *int, *bool, *string) {
-	return raft.Config{Servers: v.Servers, ElectionTimeoutMin: v.ElectionTimeoutMin, ElectionTimeoutMax: v.ElectionTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, PreVote: v.PreVote, CheckQuorum: v.CheckQuorum, QuorumTimeout: v.QuorumTimeout, CandidateTimeoutMin: v.CandidateTimeoutMin, CandidateTimeoutMax: v.CandidateTimeoutMax, CandidateBackoff: v.CandidateBackoff, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, SnapshotEntries: v.SnapshotEntries, SnapshotKeep: v.SnapshotKeep, SnapshotBytes: v.SnapshotBytes, MaxLogBytes: v.MaxLogBytes, SnapshotFileBytes: v.SnapshotFileBytes, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, NoGroupCommit: v.NoGroupCommit, Pipelining: v.Pipelining, SkipProbes: v.SkipProbes, NoReorderBuffer: v.NoReorderBuffer, ParallelWrite: v.ParallelWrite, FastBackup: v.FastBackup, SkipNoOp: v.SkipNoOp, EagerCommit: v.EagerCommit, ThriftyDelay: v.ThriftyDelay, MaxInFlightEntries: v.MaxInFlightEntries, MaxCommandBytes: v.MaxCommandBytes, JointConsensus: v.JointConsensus, LearningRounds: v.LearningRounds, EqualTerms: v.EqualTerms, Cluster: v.Cluster}, &v.Servers, &v.ElectionTimeoutMin, &v.ElectionTimeoutMax, &v.HeartbeatInterval, &v.PreVote, &v.CheckQuorum, &v.QuorumTimeout, &v.CandidateTimeoutMin, &v.CandidateTimeoutMax, &v.CandidateBackoff, &v.Reads, &v.ClockDriftBound, &v.SnapshotEntries, &v.SnapshotKeep, &v.SnapshotBytes, &v.MaxLogBytes, &v.SnapshotFileBytes, &v.SnapshotChunkBytes, &v.Batching, &v.NoGroupCommit, &v.Pipelining, &v.SkipProbes, &v.NoReorderBuffer, &v.ParallelWrite, &v.FastBackup, &v.SkipNoOp, &v.EagerCommit, &v.ThriftyDelay, &v.MaxInFlightEntries, &v.MaxCommandBytes, &v.JointConsensus, &v.LearningRounds, &v.EqualTerms, &v.Cluster
+func _(v *raft.Config) (raft.Config, *[]node.ID, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *time.Duration, *time.Duration, *time.Duration, *bool, *[]node.ID, *raft.ReadMode, *float64, *int, *int, *int, *int, *int, *int, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *int, *int, *bool, *int, *bool, *bool, *string) {
+	return raft.Config{Servers: v.Servers, ElectionTimeoutMin: v.ElectionTimeoutMin, ElectionTimeoutMax: v.ElectionTimeoutMax, HeartbeatInterval: v.HeartbeatInterval, PreVote: v.PreVote, CheckQuorum: v.CheckQuorum, QuorumTimeout: v.QuorumTimeout, CandidateTimeoutMin: v.CandidateTimeoutMin, CandidateTimeoutMax: v.CandidateTimeoutMax, CandidateBackoff: v.CandidateBackoff, TieOrder: v.TieOrder, Reads: v.Reads, ClockDriftBound: v.ClockDriftBound, SnapshotEntries: v.SnapshotEntries, SnapshotKeep: v.SnapshotKeep, SnapshotBytes: v.SnapshotBytes, MaxLogBytes: v.MaxLogBytes, SnapshotFileBytes: v.SnapshotFileBytes, SnapshotChunkBytes: v.SnapshotChunkBytes, Batching: v.Batching, NoGroupCommit: v.NoGroupCommit, Pipelining: v.Pipelining, SkipProbes: v.SkipProbes, NoReorderBuffer: v.NoReorderBuffer, ParallelWrite: v.ParallelWrite, FastBackup: v.FastBackup, SkipNoOp: v.SkipNoOp, EagerCommit: v.EagerCommit, ThriftyDelay: v.ThriftyDelay, MaxInFlightEntries: v.MaxInFlightEntries, MaxCommandBytes: v.MaxCommandBytes, JointConsensus: v.JointConsensus, LearningRounds: v.LearningRounds, NoHandOver: v.NoHandOver, EqualTerms: v.EqualTerms, Cluster: v.Cluster}, &v.Servers, &v.ElectionTimeoutMin, &v.ElectionTimeoutMax, &v.HeartbeatInterval, &v.PreVote, &v.CheckQuorum, &v.QuorumTimeout, &v.CandidateTimeoutMin, &v.CandidateTimeoutMax, &v.CandidateBackoff, &v.TieOrder, &v.Reads, &v.ClockDriftBound, &v.SnapshotEntries, &v.SnapshotKeep, &v.SnapshotBytes, &v.MaxLogBytes, &v.SnapshotFileBytes, &v.SnapshotChunkBytes, &v.Batching, &v.NoGroupCommit, &v.Pipelining, &v.SkipProbes, &v.NoReorderBuffer, &v.ParallelWrite, &v.FastBackup, &v.SkipNoOp, &v.EagerCommit, &v.ThriftyDelay, &v.MaxInFlightEntries, &v.MaxCommandBytes, &v.JointConsensus, &v.LearningRounds, &v.NoHandOver, &v.EqualTerms, &v.Cluster
 }
 
 var _ func(raft.Config) error = raft.Config.Validate
@@ -4402,10 +4423,29 @@ var _ func(*rsm.Executor) []byte = (*rsm.Executor).Snapshot
 var _ func(*rsm.Executor, bool) blob.List = (*rsm.Executor).SnapshotBlobs
 var _ func(*rsm.Executor) rsm.Pieces = (*rsm.Executor).SnapshotPieces
 var _ func(*rsm.Executor, rsm.Request, uint64) rsm.Request = (*rsm.Executor).Stamp
+var _ func(*rsm.Executor, node.ID, rsm.Request, uint64) (rsm.Request, bool) = (*rsm.Executor).Submit
 var _ func(*rsm.Executor, node.ID, rsm.Request, int) bool = (*rsm.Executor).TooLong
 var _ func(string) []byte = rsm.Get
 var _ func(uint64, []byte) uint64 = rsm.HashBytes
 var _ func(uint64, uint64) uint64 = rsm.HashWord
+
+func _(v *rsm.Journal) (rsm.Journal, *node.Env) {
+	return rsm.Journal{Env: v.Env}, &v.Env
+}
+
+var _ func(*rsm.Journal, []byte) = (*rsm.Journal).Append
+var _ func(rsm.Journal) node.Disk = rsm.Journal.Disk
+var _ func(rsm.Journal, error) = rsm.Journal.Exit
+var _ func(rsm.Journal) node.ID = rsm.Journal.ID
+var _ func(*rsm.Journal) [][]byte = (*rsm.Journal).Load
+var _ func(rsm.Journal, any) = rsm.Journal.Note
+var _ func(rsm.Journal) time.Duration = rsm.Journal.Now
+var _ func(rsm.Journal) *rand.Rand = rsm.Journal.Rand
+var _ func(*rsm.Journal, ...[]byte) = (*rsm.Journal).Replace
+var _ func(*rsm.Journal, node.ID, node.Message) = (*rsm.Journal).Send
+var _ func(rsm.Journal, node.Timer, time.Duration) = rsm.Journal.SetTimer
+var _ func(rsm.Journal, node.Timer) = rsm.Journal.StopTimer
+var _ func(*rsm.Journal, node.Sync, error) = (*rsm.Journal).Synced
 
 func _(v *rsm.KeyValue) rsm.KeyValue {
 	return rsm.KeyValue{}
@@ -4427,6 +4467,7 @@ var _ func(rsm.ClientConfig, int) rsm.Client = rsm.NewClient
 var _ func() *rsm.Counter = rsm.NewCounter
 var _ func([]byte) *rsm.Decoder = rsm.NewDecoder
 var _ func(node.Env, rsm.StateMachine) *rsm.Executor = rsm.NewExecutor
+var _ func(node.Env) *rsm.Journal = rsm.NewJournal
 var _ func() *rsm.KeyValue = rsm.NewKeyValue
 var _ func() *rsm.Register = rsm.NewRegister
 var _ func(rsm.StateMachine) *rsm.Sessions = rsm.NewSessions
@@ -4756,7 +4797,7 @@ var _ map[scenarios.QueueContract]bool
 var _ = (*scenarios.QueueKind)((*string)(nil))
 var _ map[scenarios.QueueKind]bool
 
-func _(v *scenarios.QueueSwarm) (scenarios.QueueSwarm, *lab.Swarm, *lab.QueueKind, *int, *int, *bool, *int, *lab.Length, *lab.QueueContract, *lab.Length, *uint32, *bool, *lab.Length, *uint64, *bool, *lab.ExchangeKind, *bool, *float64, *float64, *float64, *float64, *bool, *int, *int, *bool, *float64, *float64, *lab.Length, *float64, *float64, *float64, *int, *bool, *bool, *bool, *int, *uint64, *lab.Length, *int, *float64, *lab.Length, *bool, *bool, *uint64, *lab.Often, *lab.Often, *lab.Often, *bool) {
+func _(v *scenarios.QueueSwarm) (scenarios.QueueSwarm, *lab.Swarm, *lab.QueueKind, *int, *int, *bool, *int, *sim.Duration, *lab.QueueContract, *sim.Duration, *uint32, *bool, *sim.Duration, *uint64, *bool, *lab.ExchangeKind, *bool, *float64, *float64, *float64, *float64, *bool, *int, *int, *bool, *float64, *float64, *sim.Duration, *float64, *float64, *float64, *int, *bool, *bool, *bool, *int, *uint64, *sim.Duration, *int, *float64, *sim.Duration, *bool, *bool, *uint64, *lab.Often, *lab.Often, *lab.Often, *bool) {
 	return scenarios.QueueSwarm{Swarm: v.Swarm, Kind: v.Kind, Publishers: v.Publishers, Batch: v.Batch, Unnamed: v.Unnamed, Holds: v.Holds, Patience: v.Patience, Contract: v.Contract, Lease: v.Lease, DeliveryLimit: v.DeliveryLimit, NoDeadLetters: v.NoDeadLetters, TTL: v.TTL, MaxLength: v.MaxLength, RejectPublish: v.RejectPublish, Exchange: v.Exchange, Unroutable: v.Unroutable, Return: v.Return, Reject: v.Reject, Forget: v.Forget, Poison: v.Poison, CrashOnPoison: v.CrashOnPoison, Remember: v.Remember, OtherQueues: v.OtherQueues, OwnLeases: v.OwnLeases, Extend: v.Extend, Postpone: v.Postpone, PostponeBy: v.PostponeBy, Purge: v.Purge, Delete: v.Delete, Rebind: v.Rebind, Walkers: v.Walkers, ExtendedWalks: v.ExtendedWalks, LongMessages: v.LongMessages, BoundedWalks: v.BoundedWalks, Gateways: v.Gateways, RetainCount: v.RetainCount, RetainAge: v.RetainAge, OtherGroups: v.OtherGroups, Leave: v.Leave, Member: v.Member, CommitFirst: v.CommitFirst, Push: v.Push, HashEvery: v.HashEvery, ClientCrash: v.ClientCrash, ClientPause: v.ClientPause, ClientCut: v.ClientCut, HonestClocks: v.HonestClocks}, &v.Swarm, &v.Kind, &v.Publishers, &v.Batch, &v.Unnamed, &v.Holds, &v.Patience, &v.Contract, &v.Lease, &v.DeliveryLimit, &v.NoDeadLetters, &v.TTL, &v.MaxLength, &v.RejectPublish, &v.Exchange, &v.Unroutable, &v.Return, &v.Reject, &v.Forget, &v.Poison, &v.CrashOnPoison, &v.Remember, &v.OtherQueues, &v.OwnLeases, &v.Extend, &v.Postpone, &v.PostponeBy, &v.Purge, &v.Delete, &v.Rebind, &v.Walkers, &v.ExtendedWalks, &v.LongMessages, &v.BoundedWalks, &v.Gateways, &v.RetainCount, &v.RetainAge, &v.OtherGroups, &v.Leave, &v.Member, &v.CommitFirst, &v.Push, &v.HashEvery, &v.ClientCrash, &v.ClientPause, &v.ClientCut, &v.HonestClocks
 }
 
@@ -4805,6 +4846,7 @@ var _ func(*scenarios.Result, uint64, uint64) *lab.CloseUp = (*scenarios.Result)
 var _ func(*scenarios.Result) string = (*scenarios.Result).Command
 var _ func(*scenarios.Result) string = (*scenarios.Result).CommandMark
 var _ func(*scenarios.Result) string = (*scenarios.Result).Configuration
+var _ func(*scenarios.Result) string = (*scenarios.Result).Details
 var _ func(*scenarios.Result) evidence.Evidence = (*scenarios.Result).Evidence
 var _ func(*scenarios.Result) time.Duration = (*scenarios.Result).FailedAt
 var _ func(*scenarios.Result, sim.Fault) string = (*scenarios.Result).FaultLabel
@@ -4845,6 +4887,7 @@ func _(v *scenarios.Scenario) (scenarios.Scenario, *string, *string, *string, *i
 
 var _ func(scenarios.Scenario) ([]string, int) = scenarios.Scenario.Changed
 var _ func(scenarios.Scenario, uint64) error = scenarios.Scenario.Check
+var _ func(scenarios.Scenario) lab.Scenario = scenarios.Scenario.ForLinkOfVersion2
 var _ func(scenarios.Scenario) lab.Scenario = scenarios.Scenario.ForOldLink
 var _ func(scenarios.Scenario) (lab.Scenario, error) = scenarios.Scenario.ForStudy
 var _ func(scenarios.Scenario, time.Duration, func(s lab.Scenario)) error = scenarios.Scenario.Guarded
@@ -5003,6 +5046,7 @@ var _ func(time.Duration) comparison.Measure = comparison.AvailabilityWith
 var _ *study.Measure = &comparison.Backlog
 var _ func(string) (comparison.Aspect, error) = comparison.ByName
 var _ *study.Measure = &comparison.Bytes
+var _ = map[bool]study.Grouping{false: "", comparison.ClientRegion == "region": comparison.ClientRegion} // a duplicate key means another value
 var _ *study.Measure = &comparison.ConfirmTime
 var _ = map[bool]study.Verdict{false: "", comparison.Different == "different": comparison.Different} // a duplicate key means another value
 var _ *study.Measure = &comparison.Duplicates
@@ -5031,6 +5075,8 @@ func _(v *comparison.Formula) (comparison.Formula, *string, *study.Measure, *fun
 	return comparison.Formula{Name: v.Name, Measure: v.Measure, At: v.At}, &v.Name, &v.Measure, &v.At
 }
 
+var _ = (*comparison.Grouping)((*string)(nil))
+var _ map[comparison.Grouping]bool
 var _ *study.Measure = &comparison.Lag
 var _ *study.Measure = &comparison.Leaderless
 var _ *study.Measure = &comparison.LongestGap
@@ -5054,7 +5100,7 @@ func _(v *comparison.Metric) (comparison.Metric, *string, *string, *bool, *strin
 var _ map[comparison.Metric]bool
 var _ func(comparison.Metric) string = comparison.Metric.String
 var _ func() []string = comparison.Names
-
+var _ = map[bool]study.Grouping{false: "", comparison.OperationKind == "operation": comparison.OperationKind} // a duplicate key means another value
 func _(v *comparison.Options) (comparison.Options, *[]comparison.Aspect, *[]lab.Protocol, *uint64, *int, *bool, *func(done int, all int)) {
 	return comparison.Options{Aspects: v.Aspects, Protocols: v.Protocols, Seed: v.Seed, Workers: v.Workers, Plain: v.Plain, Progress: v.Progress}, &v.Aspects, &v.Protocols, &v.Seed, &v.Workers, &v.Plain, &v.Progress
 }
@@ -5103,8 +5149,8 @@ var _ map[comparison.Row]bool
 var _ func(comparison.Row) ([]byte, error) = comparison.Row.MarshalJSON
 var _ func(context.Context, comparison.Options) (*comparison.Report, error) = comparison.Run
 
-func _(v *comparison.Study) (comparison.Study, *string, *lab.Scenario, *comparison.Variable, *comparison.Variable, *[]comparison.Measure, *[]lab.Protocol, *[]comparison.Formula, *int, *uint64, *float64, *bool, *bool, *bool, *int) {
-	return comparison.Study{Title: v.Title, Scenario: v.Scenario, Vary: v.Vary, By: v.By, Measure: v.Measure, Protocols: v.Protocols, Formulas: v.Formulas, Seeds: v.Seeds, FirstSeed: v.FirstSeed, Margin: v.Margin, Why: v.Why, Distribution: v.Distribution, Timeline: v.Timeline, AlignAt: v.AlignAt}, &v.Title, &v.Scenario, &v.Vary, &v.By, &v.Measure, &v.Protocols, &v.Formulas, &v.Seeds, &v.FirstSeed, &v.Margin, &v.Why, &v.Distribution, &v.Timeline, &v.AlignAt
+func _(v *comparison.Study) (comparison.Study, *string, *lab.Scenario, *comparison.Variable, *comparison.Variable, *[]comparison.Measure, *comparison.Grouping, *[]lab.Protocol, *[]comparison.Formula, *int, *uint64, *float64, *bool, *bool, *bool, *int) {
+	return comparison.Study{Title: v.Title, Scenario: v.Scenario, Vary: v.Vary, By: v.By, Measure: v.Measure, GroupBy: v.GroupBy, Protocols: v.Protocols, Formulas: v.Formulas, Seeds: v.Seeds, FirstSeed: v.FirstSeed, Margin: v.Margin, Why: v.Why, Distribution: v.Distribution, Timeline: v.Timeline, AlignAt: v.AlignAt}, &v.Title, &v.Scenario, &v.Vary, &v.By, &v.Measure, &v.GroupBy, &v.Protocols, &v.Formulas, &v.Seeds, &v.FirstSeed, &v.Margin, &v.Why, &v.Distribution, &v.Timeline, &v.AlignAt
 }
 
 var _ func(comparison.Study, context.Context) (*comparison.Results, error) = comparison.Study.Run
@@ -5144,6 +5190,7 @@ func _[T any]() func(string, func(s *lab.Scenario, value T), ...T) comparison.Va
 
 var _ = (*comparison.Verdict)((*string)(nil))
 var _ map[comparison.Verdict]bool
+var _ func(comparison.Verdict) string = comparison.Verdict.Sign
 
 // Package quorumlab/scenarios/conformance.
 func _(v *conformance.Mark) (conformance.Mark, *conformance.Part, *int, *uint64, *string) {
@@ -5515,8 +5562,8 @@ func _(v *mqjudge.Asked) (mqjudge.Asked, *int, *int, *mq.Command, *string, *int6
 func _(v *mqjudge.Audit) (mqjudge.Audit, *time.Duration, *bool, *map[string]mq.QueueStatistics, *map[string]mq.LogState, *map[mqjudge.Group]mq.GroupState, *bool) {
 	return mqjudge.Audit{Begun: v.Begun, Quiet: v.Quiet, Queues: v.Queues, Logs: v.Logs, Groups: v.Groups, Failed: v.Failed}, &v.Begun, &v.Quiet, &v.Queues, &v.Logs, &v.Groups, &v.Failed
 }
-func _(v *mqjudge.Case) (mqjudge.Case, **mqjudge.Transcript, *mqjudge.Topology, *mqjudge.Audit, *bool, *time.Duration, *time.Duration, *[]mqjudge.Work, *[]mqjudge.Work, *bool, *[]string, *map[mqjudge.Group]bool, *map[int]int, *[]int, *map[int]mq.Command, *map[int]time.Duration, *[]int, *bool, *bool, *linearizability.Checker, *bool) {
-	return mqjudge.Case{Transcript: v.Transcript, Topology: v.Topology, Audit: v.Audit, Drained: v.Drained, DrainedAt: v.DrainedAt, End: v.End, Held: v.Held, LostInCrash: v.LostInCrash, ClocksFail: v.ClocksFail, WorkedOn: v.WorkedOn, CommitsFirst: v.CommitsFirst, Holds: v.Holds, Tell: v.Tell, Plans: v.Plans, PollMax: v.PollMax, Walkers: v.Walkers, Seeks: v.Seeks, RepeatsValues: v.RepeatsValues, Checker: v.Checker, OrdersLeases: v.OrdersLeases}, &v.Transcript, &v.Topology, &v.Audit, &v.Drained, &v.DrainedAt, &v.End, &v.Held, &v.LostInCrash, &v.ClocksFail, &v.WorkedOn, &v.CommitsFirst, &v.Holds, &v.Tell, &v.Plans, &v.PollMax, &v.Walkers, &v.Seeks, &v.RepeatsValues, &v.Checker, &v.OrdersLeases
+func _(v *mqjudge.Case) (mqjudge.Case, **mqjudge.Transcript, *mqjudge.Topology, *mqjudge.Audit, *bool, *time.Duration, *time.Duration, *[]mqjudge.Work, *[]mqjudge.Work, *[]mqjudge.Consumer, *bool, *[]string, *map[mqjudge.Group]bool, *map[int]int, *[]int, *map[int]mq.Command, *map[int]time.Duration, *[]int, *bool, *bool, *linearizability.Checker, *bool) {
+	return mqjudge.Case{Transcript: v.Transcript, Topology: v.Topology, Audit: v.Audit, Drained: v.Drained, DrainedAt: v.DrainedAt, End: v.End, Held: v.Held, LostInCrash: v.LostInCrash, Consumers: v.Consumers, ClocksFail: v.ClocksFail, WorkedOn: v.WorkedOn, CommitsFirst: v.CommitsFirst, Holds: v.Holds, Tell: v.Tell, Plans: v.Plans, PollMax: v.PollMax, Walkers: v.Walkers, Seeks: v.Seeks, RepeatsValues: v.RepeatsValues, Checker: v.Checker, OrdersLeases: v.OrdersLeases}, &v.Transcript, &v.Topology, &v.Audit, &v.Drained, &v.DrainedAt, &v.End, &v.Held, &v.LostInCrash, &v.Consumers, &v.ClocksFail, &v.WorkedOn, &v.CommitsFirst, &v.Holds, &v.Tell, &v.Plans, &v.PollMax, &v.Walkers, &v.Seeks, &v.RepeatsValues, &v.Checker, &v.OrdersLeases
 }
 func _(v *mqjudge.Channel) mqjudge.Channel {
 	return mqjudge.Channel{}
@@ -5532,6 +5579,9 @@ var _ func(error) mq.Code = mqjudge.CodeOf
 
 func _(v *mqjudge.Confirmed) (mqjudge.Confirmed, *mq.Number, *[][]byte, *mq.Confirmation) {
 	return mqjudge.Confirmed{Number: v.Number, Messages: v.Messages, Confirmation: v.Confirmation}, &v.Number, &v.Messages, &v.Confirmation
+}
+func _(v *mqjudge.Consumer) (mqjudge.Consumer, *int, *string, *[]mqjudge.Period, *[]mqjudge.Period) {
+	return mqjudge.Consumer{Machine: v.Machine, Queue: v.Queue, Down: v.Down, Paused: v.Paused}, &v.Machine, &v.Queue, &v.Down, &v.Paused
 }
 func _(v *mqjudge.Delivered) (mqjudge.Delivered, *mq.Delivery, *bool, *bool) {
 	return mqjudge.Delivered{Delivery: v.Delivery, Repeated: v.Repeated, Done: v.Done}, &v.Delivery, &v.Repeated, &v.Done
@@ -5588,8 +5638,8 @@ func _(v *mqjudge.Period) (mqjudge.Period, *time.Duration, *time.Duration) {
 var _ map[mqjudge.Period]bool
 var _ func(mqjudge.Case) *mqjudge.Evidence = mqjudge.Read
 
-func _(v *mqjudge.Record) (mqjudge.Record, *[]mqjudge.Trace, *[]time.Duration, *[]time.Duration, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Work, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *[]mqjudge.Period, *bool, *time.Duration, *effects.Journal) {
-	return mqjudge.Record{Messages: v.Messages, Redelivered: v.Redelivered, RedeliveredAfter: v.RedeliveredAfter, Depth: v.Depth, Redeliveries: v.Redeliveries, Lag: v.Lag, DeadLetters: v.DeadLetters, Worked: v.Worked, Confirmed: v.Confirmed, Delivered: v.Delivered, Lost: v.Lost, Duplicated: v.Duplicated, Reordered: v.Reordered, Dead: v.Dead, Refused: v.Refused, DeadGood: v.DeadGood, Discarded: v.Discarded, Left: v.Left, Overflowed: v.Overflowed, IdleMembers: v.IdleMembers, TooFewInSync: v.TooFewInSync, Drained: v.Drained, UsualUntil: v.UsualUntil, Journal: v.Journal}, &v.Messages, &v.Redelivered, &v.RedeliveredAfter, &v.Depth, &v.Redeliveries, &v.Lag, &v.DeadLetters, &v.Worked, &v.Confirmed, &v.Delivered, &v.Lost, &v.Duplicated, &v.Reordered, &v.Dead, &v.Refused, &v.DeadGood, &v.Discarded, &v.Left, &v.Overflowed, &v.IdleMembers, &v.TooFewInSync, &v.Drained, &v.UsualUntil, &v.Journal
+func _(v *mqjudge.Record) (mqjudge.Record, *[]mqjudge.Trace, *[]time.Duration, *[]time.Duration, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Series, *[]mqjudge.Work, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *int, *[]mqjudge.Period, *bool, *time.Duration, *effects.Journal, *map[string]string, *[]mqjudge.Stall) {
+	return mqjudge.Record{Messages: v.Messages, Redelivered: v.Redelivered, RedeliveredAfter: v.RedeliveredAfter, Depth: v.Depth, Redeliveries: v.Redeliveries, Lag: v.Lag, DeadLetters: v.DeadLetters, Worked: v.Worked, Confirmed: v.Confirmed, Delivered: v.Delivered, Lost: v.Lost, Duplicated: v.Duplicated, Reordered: v.Reordered, Dead: v.Dead, Refused: v.Refused, DeadGood: v.DeadGood, Discarded: v.Discarded, Left: v.Left, Overflowed: v.Overflowed, IdleMembers: v.IdleMembers, TooFewInSync: v.TooFewInSync, Drained: v.Drained, UsualUntil: v.UsualUntil, Journal: v.Journal, Database: v.Database, Stalls: v.Stalls}, &v.Messages, &v.Redelivered, &v.RedeliveredAfter, &v.Depth, &v.Redeliveries, &v.Lag, &v.DeadLetters, &v.Worked, &v.Confirmed, &v.Delivered, &v.Lost, &v.Duplicated, &v.Reordered, &v.Dead, &v.Refused, &v.DeadGood, &v.Discarded, &v.Left, &v.Overflowed, &v.IdleMembers, &v.TooFewInSync, &v.Drained, &v.UsualUntil, &v.Journal, &v.Database, &v.Stalls
 }
 
 var _ func(*mqjudge.Record, string) map[string]int = (*mqjudge.Record).Effects
@@ -5614,6 +5664,9 @@ func _(v *mqjudge.Settled) (mqjudge.Settled, *mq.Lease, *mq.Settlement, *mq.Code
 
 var _ map[mqjudge.Settled]bool
 
+func _(v *mqjudge.Stall) (mqjudge.Stall, *mqjudge.Period, *[]mqjudge.Period) {
+	return mqjudge.Stall{Period: v.Period, NoConsumer: v.NoConsumer}, &v.Period, &v.NoConsumer
+}
 func _(v *mqjudge.Times) (mqjudge.Times, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *int) {
 	return mqjudge.Times{Blocked: v.Blocked, Queued: v.Queued, Redelivery: v.Redelivery, Unknown: v.Unknown, Received: v.Received, Began: v.Began, Ended: v.Ended, Consumer: v.Consumer}, &v.Blocked, &v.Queued, &v.Redelivery, &v.Unknown, &v.Received, &v.Began, &v.Ended, &v.Consumer
 }
@@ -5831,6 +5884,7 @@ var _ = map[bool]sim.Blow{false: "", sim.ByCrash == "crash": sim.ByCrash}       
 var _ = map[bool]sim.Interruption{false: "", sim.ByDisconnect == "disconnect": sim.ByDisconnect} // a duplicate key means another value
 var _ = map[bool]sim.Blow{false: "", sim.ByIsolation == "isolation": sim.ByIsolation}            // a duplicate key means another value
 var _ = map[bool]sim.Interruption{false: "", sim.ByKill == "kill": sim.ByKill}                   // a duplicate key means another value
+var _ = map[bool]sim.Interruption{false: "", sim.ByLongPause == "pause": sim.ByLongPause}        // a duplicate key means another value
 var _ = map[bool]sim.Blow{false: "", sim.ByPause == "pause": sim.ByPause}                        // a duplicate key means another value
 var _ = map[bool]sim.Interruption{false: "", sim.ByPower == "power": sim.ByPower}                // a duplicate key means another value
 var _ = map[bool]sim.Interruption{false: "", sim.ByTotalLoss == "total-loss": sim.ByTotalLoss}   // a duplicate key means another value
@@ -5840,7 +5894,11 @@ func _(v *sim.CPU) (sim.CPU, *sim.Distribution, *time.Duration) {
 
 var _ map[sim.CPU]bool
 var _ = map[bool]sim.ShapeName{false: "", sim.Chained == "chained": sim.Chained} // a duplicate key means another value
-var _ = map[bool]sim.Target{false: "", sim.Clients == "clients": sim.Clients}    // a duplicate key means another value
+func _(v *sim.Choice) (sim.Choice, *sim.Fault, *[]sim.Target) {
+	return sim.Choice{Fault: v.Fault, Servers: v.Servers}, &v.Fault, &v.Servers
+}
+
+var _ = map[bool]sim.Target{false: "", sim.Clients == "clients": sim.Clients} // a duplicate key means another value
 func _(v *sim.ClockDrift) (sim.ClockDrift, *sim.Span, *sim.Target, *float64) {
 	return sim.ClockDrift{Span: v.Span, Target: v.Target, Rate: v.Rate}, &v.Span, &v.Target, &v.Rate
 }
@@ -6133,9 +6191,12 @@ var _ func(sim.Heal) string = sim.Heal.Label
 var _ func(sim.Heal) string = sim.Heal.String
 var _ func(sim.Heal) (time.Duration, time.Duration) = sim.Heal.Window
 
-func _(v *sim.Hit) (sim.Hit, *sim.Fault, *[]node.ID, *int, *int, *string, *bool, *[]string) {
-	return sim.Hit{Fault: v.Fault, Machines: v.Machines, Crashes: v.Crashes, LeaderCrashes: v.LeaderCrashes, Obstacle: v.Obstacle, Unsuited: v.Unsuited, UnknownTypes: v.UnknownTypes}, &v.Fault, &v.Machines, &v.Crashes, &v.LeaderCrashes, &v.Obstacle, &v.Unsuited, &v.UnknownTypes
+func _(v *sim.Hit) (sim.Hit, *sim.Fault, *[]node.ID, *int, *int, *string, *string, *node.ID, *bool, *bool, *[]string, *time.Duration) {
+	return sim.Hit{Fault: v.Fault, Machines: v.Machines, Crashes: v.Crashes, LeaderCrashes: v.LeaderCrashes, Obstacle: v.Obstacle, Miss: v.Miss, Leader: v.Leader, MissedLeader: v.MissedLeader, Unsuited: v.Unsuited, UnknownTypes: v.UnknownTypes, DataLostAt: v.DataLostAt}, &v.Fault, &v.Machines, &v.Crashes, &v.LeaderCrashes, &v.Obstacle, &v.Miss, &v.Leader, &v.MissedLeader, &v.Unsuited, &v.UnknownTypes, &v.DataLostAt
 }
+
+var _ func(sim.Fault) sim.Target = sim.HitBy
+
 func _(v *sim.Instant) (sim.Instant, *sim.Duration) {
 	return sim.Instant{At: v.At}, &v.At
 }
@@ -6521,9 +6582,11 @@ var _ func(*sim.World) = (*sim.World).AllowTraps
 var _ func(*sim.World, time.Duration, func()) = (*sim.World).At
 var _ func(*sim.World, sim.Fault) func() = (*sim.World).Begin
 var _ func(*sim.World, uint64, sim.Schedule) = (*sim.World).Branch
+var _ func(*sim.World) ([]sim.Choice, bool) = (*sim.World).Choices
 var _ func(*sim.World, node.ID) float64 = (*sim.World).ClockDrift
 var _ func(*sim.World, node.ID) time.Duration = (*sim.World).ClockError
 var _ func(*sim.World, node.ID, node.ID) = (*sim.World).Colocate
+var _ func(*sim.World, ...sim.Choice) = (*sim.World).CoordinateRoles
 var _ func(*sim.World, node.ID) = (*sim.World).Crash
 var _ func(*sim.World, node.ID) iter.Seq[map[string][]byte] = (*sim.World).CrashStates
 var _ func(*sim.World, node.ID, node.Timer) time.Duration = (*sim.World).Deadline
@@ -6546,6 +6609,7 @@ var _ func(*sim.World) time.Duration = (*sim.World).Now
 var _ func(*sim.World, sim.Observer, ...sim.Kind) = (*sim.World).Observe
 var _ func(*sim.World) *sim.Failure = (*sim.World).Panicked
 var _ func(*sim.World, node.ID) bool = (*sim.World).Paused
+var _ func(*sim.World, node.ID) []sim.Span = (*sim.World).Pauses
 var _ func(*sim.World) int = (*sim.World).Pending
 var _ func(*sim.World) []sim.Period = (*sim.World).Periods
 var _ func(*sim.World, node.ID) = (*sim.World).Restart
@@ -6965,11 +7029,15 @@ var _ func(*paper.State, node.Timer) string = (*paper.State).TimerName
 func _(v *raftpaper.AppendEntries) (raftpaper.AppendEntries, *uint64, *uint64, *uint64, *[]raftpaper.Entry, *uint64, *uint64) {
 	return raftpaper.AppendEntries{Term: v.Term, PrevLogIndex: v.PrevLogIndex, PrevLogTerm: v.PrevLogTerm, Entries: v.Entries, LeaderCommit: v.LeaderCommit, Round: v.Round}, &v.Term, &v.PrevLogIndex, &v.PrevLogTerm, &v.Entries, &v.LeaderCommit, &v.Round
 }
+
+var _ func(raftpaper.AppendEntries) node.Content = raftpaper.AppendEntries.Content
+
 func _(v *raftpaper.AppendEntriesReply) (raftpaper.AppendEntriesReply, *uint64, *bool, *uint64, *uint64) {
 	return raftpaper.AppendEntriesReply{Term: v.Term, Success: v.Success, MatchIndex: v.MatchIndex, Round: v.Round}, &v.Term, &v.Success, &v.MatchIndex, &v.Round
 }
 
 var _ map[raftpaper.AppendEntriesReply]bool
+var _ func(raftpaper.AppendEntriesReply) node.Content = raftpaper.AppendEntriesReply.Content
 var _ func(raftpaper.AppendEntriesReply) bool = raftpaper.AppendEntriesReply.Refuses
 
 const _ node.Timer = raftpaper.ElectionTimer
@@ -6995,13 +7063,16 @@ func _(v *raftpaper.RequestVote) (raftpaper.RequestVote, *uint64, *uint64, *uint
 }
 
 var _ map[raftpaper.RequestVote]bool
+var _ func(raftpaper.RequestVote) node.Content = raftpaper.RequestVote.Content
 
 func _(v *raftpaper.RequestVoteReply) (raftpaper.RequestVoteReply, *uint64, *bool) {
 	return raftpaper.RequestVoteReply{Term: v.Term, VoteGranted: v.VoteGranted}, &v.Term, &v.VoteGranted
 }
 
 var _ map[raftpaper.RequestVoteReply]bool
+var _ func(raftpaper.RequestVoteReply) node.Content = raftpaper.RequestVoteReply.Content
 var _ func(raftpaper.RequestVoteReply) bool = raftpaper.RequestVoteReply.Refuses
+var _ func(raftpaper.RequestVoteReply) bool = raftpaper.RequestVoteReply.Votes
 
 func _(v *raftpaper.State) (raftpaper.State, **disk.Env, *[]node.ID, **rsm.Executor, *uint64, *uint64, *node.ID, *[]raftpaper.Entry, *[]byte, *node.Role, *node.ID, *uint64, *uint64, *map[node.ID]bool, *map[node.ID]uint64, *map[node.ID]uint64) {
 	return raftpaper.State{Env: v.Env, Servers: v.Servers, Machine: v.Machine, SnapshotEvery: v.SnapshotEvery, CurrentTerm: v.CurrentTerm, VotedFor: v.VotedFor, Log: v.Log, Snapshot: v.Snapshot, Role: v.Role, Leader: v.Leader, CommitIndex: v.CommitIndex, LastApplied: v.LastApplied, Votes: v.Votes, NextIndex: v.NextIndex, MatchIndex: v.MatchIndex}, &v.Env, &v.Servers, &v.Machine, &v.SnapshotEvery, &v.CurrentTerm, &v.VotedFor, &v.Log, &v.Snapshot, &v.Role, &v.Leader, &v.CommitIndex, &v.LastApplied, &v.Votes, &v.NextIndex, &v.MatchIndex
