@@ -1,4 +1,4 @@
-package internal_test
+package userfile_test
 
 import (
 	"bufio"

@@ -1,4 +1,4 @@
-package internal_test
+package watchdog_test
 
 import (
 	"errors"

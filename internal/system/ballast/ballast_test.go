@@ -1,4 +1,4 @@
-package internal_test
+package ballast_test
 
 import (
 	"os"

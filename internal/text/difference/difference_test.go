@@ -1,4 +1,4 @@
-package internal_test
+package difference_test
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package internal_test
+package testflags_test
 
 import (
 	"flag"

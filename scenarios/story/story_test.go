@@ -1,4 +1,4 @@
-package experiment_test
+package story_test
 
 import (
 	"encoding/json"
@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	_ "quorumlab/internal/testing/testgc"
 	"quorumlab/scenarios/experiment"
 	"quorumlab/scenarios/planted"
 	"quorumlab/scenarios/story"

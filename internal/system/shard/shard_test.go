@@ -1,4 +1,4 @@
-package internal_test
+package shard_test
 
 import (
 	"net/url"

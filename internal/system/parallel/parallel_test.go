@@ -1,4 +1,4 @@
-package internal_test
+package parallel_test
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package internal_test
+package describe_test
 
 import (
 	"testing"

@@ -1,4 +1,4 @@
-package internal_test
+package cputime_test
 
 import (
 	"testing"

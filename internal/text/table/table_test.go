@@ -1,4 +1,4 @@
-package internal_test
+package table_test
 
 import (
 	"testing"

@@ -1,4 +1,4 @@
-package internal_test
+package fakedisk_test
 
 import (
 	"io/fs"
