@@ -10,11 +10,12 @@
 //	6  study                  measurements over several values of a setting
 //	7  study/figure           their figures
 //	8  tools                  the work of the commands
+//	8  grading                the graders for the exercises in docs/exercises
 //	9  released               the names and files that later releases must keep
 //
 // The folders browser and clients are separate modules, which have only tests.
 //
-// The tests in this folder check the small packages below it, and the links, commands and code in
-// the docs. They also enforce the rules in DEVELOPMENT.md: a protocol that reads the wall clock
-// once, or a checker that uses the code it checks, gives wrong results and looks like any other code.
+// The tests in this directory check the links, commands and code in the documentation. They also
+// enforce the rules in DEVELOPMENT.md, because violations are easy to miss in review: a protocol that
+// reads the wall clock, or a checker that uses the code it checks, silently produces wrong results.
 package internal

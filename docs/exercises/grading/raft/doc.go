@@ -1,3 +1,0 @@
-// Package raft grades the exercise docs/exercises/raft: its stages, and the rules of the Raft
-// paper. The folder solution has a solution.
-package raft

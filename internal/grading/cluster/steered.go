@@ -1,0 +1,78 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"time"
+
+	"quorumlab/internal/grading"
+	"quorumlab/internal/grading/stack"
+	"quorumlab/internal/grading/steer"
+	"quorumlab/internal/grading/steps"
+	"quorumlab/internal/system/watchdog"
+	"quorumlab/node"
+)
+
+// system describes a stage for steered runs.
+func (x *Exercise) system(s *Stage, make Maker, probes steer.Probes) *steer.System {
+	return &steer.System{
+		New: func(servers []node.ID, snapshotEvery int, watched, long bool) steer.Cluster {
+			w := noSteps
+			if watched {
+				w = safeSteps
+			}
+			c := newChecker(s, w)
+			c.long = long
+			return steered{c, c.factory(make, servers, newStore, snapshotEvery)}
+		},
+		Writes: s.Clients != NoClients, Reads: s.Clients >= Answered, ReadsSkipLog: s.Clients == Roaming,
+		Leaders: s.Leader, Restarts: s.Restarts, SnapshotEvery: s.Snapshots, OwnSnapshots: s.ownSnapshots,
+		Seed: uint64(crc32.ChecksumIEEE([]byte(s.Name))), Probes: probes,
+		Wrote: x.Wrote, Committed: x.Committed,
+	}
+}
+
+// steered implements steer.Cluster.
+type steered struct {
+	checker *checker
+	boot    node.Factory
+}
+
+func (s steered) Boot(env node.Env) node.Handler { return s.boot(env) }
+func (s steered) LastStep() string               { return s.checker.steps.Last() }
+func (s steered) LastStepAt() time.Duration      { return steps.LastAt(s.checker.steps) }
+func (s steered) Applied() []string              { return s.checker.applied }
+
+func (s steered) Check(id node.ID, h node.Handler) (node.Status, error) {
+	err := s.checker.checkGuarantees(id, h)
+	return s.checker.server(id).Now, err
+}
+
+func (s steered) Forbidden() *node.Violation {
+	if s.checker.steps == nil {
+		return nil
+	}
+	v, _ := errors.AsType[*node.Violation](s.checker.steps.Wrong())
+	return v
+}
+
+// mostMemory is twice what the longest steered runs need together.
+const mostMemory = 2 << 30
+
+// watched calls a function, and abandons it if its steered runs make no progress or fill the memory.
+func watched(run func()) error {
+	ending, err := watchdog.Run(run, 20*time.Millisecond, steer.Progress, func(_ uint64, still time.Duration) error {
+		switch {
+		case still > grading.CallLimit:
+			return fmt.Errorf("stopped: a call of your code doesn't end%s", stack.InCode(watchdog.Stacks()))
+		case watchdog.HeapExceeds(mostMemory):
+			return fmt.Errorf("stopped: your code uses more than %d GiB of memory%s", mostMemory>>30, stack.InCode(watchdog.Stacks()))
+		}
+		return nil
+	})
+	if ending.Panic != nil {
+		panic(fmt.Sprintf("%v\n%s", ending.Panic, ending.Stack)) // the world catches those of the servers
+	}
+	return err
+}

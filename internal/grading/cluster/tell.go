@@ -1,0 +1,303 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"quorumlab/internal/grading/steps"
+	"quorumlab/lab"
+	"quorumlab/linearizability"
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// step is one step of a told run.
+type step struct {
+	at   time.Duration
+	text string
+}
+
+// mostSteps is the number of steps that are told: the last ones, or those after a call that got
+// no answer.
+const mostSteps = 24
+
+// narrate describes a run step by step: faults, what clients do, and every event that
+// changes the state of a server. It also returns the logs at the end.
+func (x *Exercise) narrate(r *lab.Result) (string, []steps.Log) {
+	up := r.CloseUp(1, math.MaxUint64)
+	t := &narrator{up: up, servers: slices.Clone(up.Base), exercise: x, losing: make(map[[2]node.ID]bool), promises: x.Promises()}
+	state, entry := 0, 0
+	end := r.FailedAt()
+	t.tail = firstOfLastCalls(up.Events, end, r.Failure.Invariant)
+	for i, e := range up.Events {
+		if e.At > end {
+			break
+		}
+		from := state
+		for state < len(up.States) && up.States[state].Event <= i {
+			state++
+		}
+		changed := entry
+		for entry < len(up.Entries) && up.Entries[entry].Event <= i {
+			entry++
+		}
+		t.event(i, &e, up.States[from:state], up.Entries[changed:entry])
+	}
+	all := append(t.steps, operations(r)...)
+	all = slices.DeleteFunc(all, func(s step) bool { return s.at > end })
+	slices.SortStableFunc(all, func(a, b step) int { return cmp.Compare(a.at, b.at) })
+	var b strings.Builder
+	first := max(len(all)-mostSteps, 0)
+	if o, ok := unanswered(r); ok {
+		if i := slices.IndexFunc(all, func(s step) bool { return s.at >= o.Called }); i >= 0 {
+			first = min(first, i)
+		}
+	}
+	if first > 0 {
+		fmt.Fprintf(&b, "     (%d earlier steps)\n", first)
+	}
+	all = all[first:]
+	for i, s := range all[:min(len(all), mostSteps)] {
+		fmt.Fprintf(&b, "%3d. %7.1f ms  %s\n", i+1, float64(s.at)/float64(time.Millisecond), s.text)
+	}
+	if later := len(all) - mostSteps; later > 0 {
+		fmt.Fprintf(&b, "     (%d later steps)\n", later)
+	}
+	return b.String(), t.logs(up.Entries[:entry])
+}
+
+// logs returns the logs after some changes.
+func (t *narrator) logs(changes []lab.EntryChange) []steps.Log {
+	logs := make([]steps.Log, len(t.servers))
+	for i, s := range t.servers {
+		v := s.View
+		logs[i] = steps.Log{Server: node.ID(i + 1), Role: "down"}
+		if v.Up && v.First > 0 {
+			logs[i] = steps.Log{Server: node.ID(i + 1), Role: v.Role + " of " + v.Term, First: v.First, Committed: v.Committed, Entries: make([]node.LogEntry, v.Last+1-v.First)}
+		}
+	}
+	for _, c := range changes {
+		if log := logs[c.Server]; c.Place >= log.First && c.Place-log.First < uint64(len(log.Entries)) {
+			log.Entries[c.Place-log.First] = node.LogEntry{Term: uint64(c.Entry.Mark), Text: c.Entry.Text}
+		}
+	}
+	return logs
+}
+
+// unanswered returns the operation that a violation of liveness names.
+func unanswered(r *lab.Result) (lab.Operation, bool) {
+	if o := r.Unanswered; o != nil && o.Outcome == linearizability.OutcomeUnknown {
+		return *o, true
+	}
+	return lab.Operation{}, false
+}
+
+// describeCall says what a client asks for.
+func describeCall(o lab.Operation) string {
+	if w, write := o.Input.(linearizability.Write); write {
+		return fmt.Sprintf("C%d writes %s=%v", o.Machine, o.Key, w.Value)
+	}
+	return fmt.Sprintf("C%d reads %s", o.Machine, o.Key)
+}
+
+// firstOfLastCalls returns the index of the event from which on all calls of servers are told,
+// even if they change nothing: the call that broke a rule, or some that repeat without end.
+func firstOfLastCalls(events []sim.Event, end time.Duration, rule string) int {
+	calls := 1
+	if rule == messagesWithoutEnd {
+		calls = 8
+	}
+	for i, e := range slices.Backward(events) {
+		if e.At <= end && (e.Kind == sim.Delivered || e.Kind == sim.Expired) {
+			calls--
+			if calls == 0 {
+				return i
+			}
+		}
+	}
+	return len(events)
+}
+
+type narrator struct {
+	tail     int                 // see firstOfLastCalls
+	losing   map[[2]node.ID]bool // links on which the last message was lost
+	untold   sim.Event           // the newest call, if it has changed nothing
+	up       *lab.CloseUp
+	servers  []lab.ServerState
+	exercise *Exercise
+	promises func(from, to string, m node.Message) string
+	steps    []step
+}
+
+func (t *narrator) say(e *sim.Event, format string, details ...any) {
+	t.steps = append(t.steps, step{e.At, fmt.Sprintf(format, details...)})
+}
+
+func (t *narrator) event(i int, e *sim.Event, states []lab.ServerState, entries []lab.EntryChange) {
+	name := sim.Name(e.Machine)
+	call, always := "", i >= t.tail
+	switch e.Kind {
+	case sim.FaultBegan:
+		t.say(e, "Fault: %s", t.named(e.Note.(sim.Fault)))
+		return
+	case sim.FaultEnded:
+		t.say(e, "End of the fault: %s", t.named(e.Note.(sim.Fault)))
+		return
+	case sim.Sent:
+		if promise := t.promises(name, sim.Name(e.Peer), e.Message); promise != "" {
+			if call := t.untold; call.Kind == sim.Delivered && call.Machine == e.Machine && call.At == e.At {
+				t.untold = sim.Event{}
+				t.say(e, "%s", gets(&call))
+			}
+			t.say(e, "%s", promise)
+		}
+		return
+	case sim.Dropped:
+		// Faults that strike again and again don't say when, so their effect is told.
+		if link := linkOf(e); !t.losing[link] && int(max(e.Machine, e.Peer)) <= len(t.servers) && e.Reason == sim.Cut {
+			t.losing[link] = true
+			t.say(e, "The link between %s and %s is cut: %s is lost", sim.Name(link[0]), sim.Name(link[1]), lab.MessageName(e.Message))
+		}
+		return
+	case sim.Crashed:
+		t.say(e, "%s crashes", name)
+		return
+	case sim.Exited:
+		t.say(e, "%s exits: %v", name, e.Err)
+		return
+	case sim.Started:
+		if e.At > 0 {
+			call, always = name+" restarts", true
+		}
+	case sim.Expired:
+		call = fmt.Sprintf("%s's %s expires", name, t.up.Timers[i])
+	case sim.Delivered:
+		call = gets(e)
+		delete(t.losing, linkOf(e))
+	}
+	var changes []string
+	for _, s := range states {
+		changes = append(changes, t.changes(s, entries)...)
+		t.servers[s.Server] = s
+	}
+	t.untold = sim.Event{}
+	switch {
+	case len(changes) > 0 && call == "":
+		t.say(e, "%s %s", name, strings.Join(changes, ", "))
+	case len(changes) > 0:
+		t.say(e, "%s; it %s", call, strings.Join(changes, ", "))
+	case call != "" && always && int(e.Machine) <= len(t.servers):
+		t.say(e, "%s", call)
+	default:
+		t.untold = *e
+	}
+}
+
+// linkOf returns the two ends of a message, the lower ID first.
+func linkOf(e *sim.Event) [2]node.ID {
+	return [2]node.ID{min(e.Machine, e.Peer), max(e.Machine, e.Peer)}
+}
+
+// gets tells that a message is delivered.
+func gets(e *sim.Event) string {
+	again := ""
+	if e.Duplicate {
+		again = " a second time"
+	}
+	return fmt.Sprintf("%s gets %s from %s%s", sim.Name(e.Machine), steps.Message(e.Message), sim.Name(e.Peer), again)
+}
+
+// named returns the label of a fault, with the servers or links that it has hit.
+func (t *narrator) named(f sim.Fault) string {
+	var hit []string
+	for _, a := range t.up.Affected {
+		if !reflect.DeepEqual(a.Fault, f) {
+			continue
+		}
+		for _, link := range a.Links {
+			if back := slices.Contains(a.Links, [2]node.ID{link[1], link[0]}); !back {
+				hit = append(hit, sim.Name(link[0])+" to "+sim.Name(link[1]))
+			} else if link[0] < link[1] {
+				hit = append(hit, sim.Name(link[0])+"-"+sim.Name(link[1]))
+			}
+		}
+		if len(a.Servers) > 0 {
+			hit = nil
+			for _, id := range a.Servers {
+				hit = append(hit, sim.Name(id))
+			}
+		}
+		break
+	}
+	if len(hit) == 0 {
+		return f.Label()
+	}
+	return fmt.Sprintf("%s (%s)", f.Label(), strings.Join(hit, ", "))
+}
+
+// changes says what a call of a server's handler has changed.
+func (t *narrator) changes(now lab.ServerState, entries []lab.EntryChange) (all []string) {
+	before, v := t.servers[now.Server].View, now.View
+	if !v.Up {
+		return nil
+	}
+	role := v.Role + " of " + v.Term
+	switch {
+	case v.Kind != before.Kind && before.Up:
+		all = append(all, "becomes "+role)
+	case v.Kind == node.CandidateRole && v.Reign != before.Reign:
+		all = append(all, "becomes "+role+" again")
+	case v.Reign != before.Reign && v.Reign > 0:
+		all = append(all, "moves to "+v.Term)
+	case !before.Up && v.Reign > 0:
+		all = append(all, "is in "+v.Term)
+	}
+	if before.Up && v.Last < before.Last && v.First == before.First {
+		all = append(all, fmt.Sprintf("removes the entries after %d", v.Last))
+	}
+	for _, e := range entries {
+		if e.Server == now.Server && e.Entry.Mark > 0 && e.Place > before.Committed {
+			text := TextOf(node.LogEntry{Text: e.Entry.Text})
+			all = append(all, fmt.Sprintf(t.exercise.Wrote, e.Place, text, e.Entry.Mark))
+		}
+	}
+	if v.First > before.First && before.Up && before.First > 0 {
+		all = append(all, fmt.Sprintf("has a snapshot up to entry %d", v.First-1))
+	}
+	if v.Committed > before.Committed && before.Up {
+		all = append(all, fmt.Sprintf(t.exercise.Committed, v.Committed))
+	}
+	return all
+}
+
+// TextOf returns the command of an entry.
+func TextOf(e node.LogEntry) string {
+	if e.Text == "" {
+		return "no command"
+	}
+	return e.Text
+}
+
+// operations tells what clients do.
+func operations(r *lab.Result) (steps []step) {
+	for _, o := range r.Operations {
+		client := fmt.Sprintf("C%d", o.Machine)
+		w, write := o.Input.(linearizability.Write)
+		steps = append(steps, step{o.Called, describeCall(o)})
+		switch {
+		case o.Outcome != linearizability.OutcomeOK:
+		case write:
+			steps = append(steps, step{o.Ended, fmt.Sprintf("%s is told that %s=%v is written", client, o.Key, w.Value)})
+		case o.Output == nil:
+			steps = append(steps, step{o.Ended, fmt.Sprintf("%s gets the answer that %s has no value", client, o.Key)})
+		default:
+			steps = append(steps, step{o.Ended, fmt.Sprintf("%s gets the answer %s=%v", client, o.Key, o.Output)})
+		}
+	}
+	return steps
+}

@@ -1,0 +1,131 @@
+package orders
+
+import (
+	"fmt"
+	"io/fs"
+	"slices"
+	"testing"
+
+	"quorumlab/docs/exercises/orders/shop"
+	"quorumlab/internal/grading"
+)
+
+// stage says which runs a stage of the exercise tries.
+type stage struct {
+	name   string
+	points int
+	asks   string
+
+	consumers int
+	specials  []orderKind // the kinds of orders besides the ordinary ones
+	hazards   []hazard
+}
+
+// The hazards of each stage include those of the stages before it.
+var (
+	lostPublishes = []hazard{{lostRequest, []operation{publish}}}
+
+	lostConfirmations = slices.Concat(lostPublishes, []hazard{
+		{lostAnswer, []operation{publish, receive, charge, charged, ack, reject, extend}},
+		{lostRequest, []operation{charge, charged, ack, reject, extend}},
+	})
+
+	crashes = slices.Concat(lostConfirmations, []hazard{
+		{crash, []operation{next, publish, remove, receive, charge, charged, ack, reject, extend}},
+	})
+
+	delays = slices.Concat(crashes, []hazard{
+		{pause, []operation{charge, charged, ack, reject, extend}},
+		{lateRequest, []operation{charge}},
+	})
+)
+
+var stages = []stage{
+	{
+		name: "delivery", points: 10, consumers: 1,
+		asks: "Every order goes through the queue and is charged once, while nothing fails.",
+	},
+	{
+		name: "lost-publishes", points: 15, consumers: 1, hazards: lostPublishes,
+		asks: "The same if a publish doesn't reach the queue.",
+	},
+	{
+		name: "lost-confirmations", points: 20, consumers: 1, hazards: lostConfirmations,
+		asks: "The same if any request or answer is lost.",
+	},
+	{
+		name: "crashes", points: 20, consumers: 2, hazards: crashes,
+		asks: "The same with two consumers, if they or the producer crash.",
+	},
+	{
+		name: "slow-consumer", points: 20, consumers: 2, hazards: delays, specials: []orderKind{slow},
+		asks: "The same if a consumer or the bank takes longer than the lease.",
+	},
+	{
+		name: "poison", points: 15, consumers: 2, hazards: delays, specials: []orderKind{poisoned, slow, slow | poisoned},
+		asks: "An order that the bank declines becomes a dead letter, and no other order does.",
+	},
+}
+
+// student is the code that is graded.
+type student struct {
+	t       *testing.T
+	source  fs.FS
+	produce func(shop.Outbox, shop.Queue)
+	consume func(shop.Queue, shop.Bank)
+
+	// lastID is that of the newest order. No two runs share an ID, so that what the code keeps in a
+	// package-level variable doesn't mislead it in the next run.
+	lastID int
+}
+
+// Parts returns the stages as parts to grade. Each needs the one before. The source has the Go files of
+// the two functions.
+func Parts(t *testing.T, source fs.FS, produce func(shop.Outbox, shop.Queue), consume func(shop.Queue, shop.Bank)) []grading.Part {
+	code := &student{t: t, source: source, produce: produce, consume: consume, lastID: 100}
+	var parts []grading.Part
+	for i, s := range stages {
+		var before stage
+		part := grading.Part{Name: s.name, Points: s.points, Asks: s.asks}
+		if i > 0 {
+			before = stages[i-1]
+			part.Needs = []string{before.name}
+		}
+		part.Try = func() error { return s.try(code) }
+		part.Simple = func() error { return s.trySimple(code, before) }
+		parts = append(parts, part)
+	}
+	return parts
+}
+
+func (s stage) try(code *student) error {
+	err := s.checkSource(code)
+	if err != nil {
+		return err
+	}
+	failed := s.search(code)
+	if failed == nil {
+		return nil
+	}
+	return s.report(shrink(code, failed))
+}
+
+func (s stage) trySimple(code *student, before stage) error {
+	err := s.checkSource(code)
+	if err != nil {
+		return err
+	}
+	failed := s.searchSimple(code, before)
+	if failed == nil {
+		return nil
+	}
+	return fmt.Errorf("a simple case fails, but fix the earlier stage first: %s: %s", failed.failure.rule, failed.failure.what)
+}
+
+// checkSource refuses package-level variables in the stages with crashes and several consumers.
+func (s stage) checkSource(code *student) error {
+	if s.consumers == 1 {
+		return nil
+	}
+	return checkVariables(code.source)
+}

@@ -1,0 +1,169 @@
+package paxos
+
+import (
+	"quorumlab/docs/exercises/paxos/paper"
+	"quorumlab/internal/grading/cluster"
+	"quorumlab/internal/grading/steps"
+	"quorumlab/node"
+)
+
+// proposal is an instance and a ballot, which have one value.
+type proposal struct{ instance, ballot uint64 }
+
+// checker checks the rules of a run.
+type checker struct {
+	leaders    map[uint64]string     // by ballot
+	values     map[proposal]string   // that any server has accepted
+	proposals  map[uint64][]proposal // the keys of values, by instance
+	acceptors  map[proposal]map[string]bool
+	chosen     map[uint64]node.LogEntry // by instance, as the first server showed it that knew
+	majorities majorities
+	compacted  uint64                      // the last instance in any snapshot
+	logs       map[node.ID][]node.LogEntry // from instance 1 on, as the server last showed them
+}
+
+func newChecker() cluster.Judge {
+	return &checker{
+		leaders: make(map[uint64]string), values: make(map[proposal]string), acceptors: make(map[proposal]map[string]bool),
+		chosen: make(map[uint64]node.LogEntry), logs: make(map[node.ID][]node.LogEntry),
+		majorities: make(majorities), proposals: make(map[uint64][]proposal),
+	}
+}
+
+// Check implements cluster.Judge.
+func (c *checker) Check(s *cluster.Server) error {
+	now := s.Now
+	if s.Elected {
+		if other := c.leaders[now.Term]; other != "" && other != s.Name {
+			return cluster.Broken(oneLeader, "%s and %s both lead ballot %d", other, s.Name, now.Term)
+		}
+		c.leaders[now.Term] = s.Name
+	}
+	if now.Applied > now.Committed {
+		return cluster.Broken(cluster.StateMachineSafety, "%s has applied instance %d, but knows the chosen values only up to %d", s.Name, now.Applied, now.Committed)
+	}
+	c.compacted = max(c.compacted, now.First-1)
+	return c.checkLog(s)
+}
+
+// checkLog looks at the instances that have changed since the last call, except those that the server
+// has already applied.
+func (c *checker) checkLog(s *cluster.Server) error {
+	log, h := c.logs[s.ID], s.Handler.(node.LogReporter)
+	if s.Before.Role == node.NoRole {
+		c.majorities.restarted(s, log)
+	}
+	stored := storedLog(s)
+	for instance := max(s.Now.First, s.Before.Applied+1); instance <= s.Now.Last; instance++ {
+		for uint64(len(log)) < instance {
+			log = append(log, node.LogEntry{})
+		}
+		learned := instance <= s.Now.Committed && instance > s.Before.Committed
+		if stored != nil && !learned && holds(&stored[instance-s.Now.First], log[instance-1]) {
+			continue
+		}
+		e := h.LogEntry(instance)
+		if e == log[instance-1] && !learned {
+			continue
+		}
+		log[instance-1] = e
+		if err := c.accepted(s.Name, instance, e, learned); err != nil {
+			return err
+		}
+		if instance > c.compacted && e.Term > 0 {
+			if err := c.majorities.accepted(s, instance, e); err != nil {
+				return err
+			}
+		}
+	}
+	c.logs[s.ID] = log
+	return nil
+}
+
+// longBacklog is the number of unapplied instances from which storedLog saves time.
+const longBacklog = 16
+
+// storedLog returns the entries after the snapshot of a server with a long backlog, or nil. They are compared
+// after each call, and LogEntry would copy each command for that.
+func storedLog(s *cluster.Server) []paper.Entry {
+	if s.Now.Last < s.Before.Applied+longBacklog {
+		return nil
+	}
+	state := steps.StateOf[paper.State](s.Handler)
+	if state == nil || uint64(len(state.Log)) != s.Now.Last-s.Now.First+2 {
+		return nil
+	}
+	return state.Log[1:]
+}
+
+func holds(stored *paper.Entry, e node.LogEntry) bool {
+	return stored.Ballot == e.Term && string(stored.Value.Command) == e.Text
+}
+
+// accepted checks a proposal that a server has accepted, or learned to be chosen.
+func (c *checker) accepted(name string, instance uint64, e node.LogEntry, learned bool) error {
+	chosen, known := c.chosen[instance]
+	text := cluster.TextOf(e)
+	if learned && known && e.Text != chosen.Text {
+		return cluster.Broken(oneValue, "%s learns that %s is chosen in instance %d, but another server has learned %s", name, text, instance, cluster.TextOf(chosen))
+	}
+	if !known && instance <= c.compacted {
+		// A server may accept, learn and discard a value in one call, so acceptors can't be counted.
+		// The order in which servers apply commands is still checked.
+		return nil
+	}
+	at := proposal{instance, e.Term}
+	if e.Term > 0 {
+		if known && e.Term > chosen.Term && e.Text != chosen.Text {
+			return cluster.Broken(chosenStays, "%s accepts %s with ballot %d in instance %d, where %s was chosen with ballot %d", name, text, e.Term, instance, cluster.TextOf(chosen), chosen.Term)
+		}
+		if _, seen := c.values[at]; !seen {
+			c.values[at], c.acceptors[at] = e.Text, make(map[string]bool)
+			c.proposals[instance] = append(c.proposals[instance], at)
+		}
+		// A learner may put the chosen value beside the ballot of an old proposal.
+		if other := c.values[at]; other == e.Text {
+			c.acceptors[at][name] = true
+		} else if most, _ := c.mostAcceptors(instance, e.Text); most <= len(c.logs)/2 {
+			return cluster.Broken(oneValuePerBallot, "in instance %d, ballot %d has the value %s on %s, and had %s on another server", instance, e.Term, text, name, cluster.TextOf(node.LogEntry{Text: other}))
+		}
+	}
+	if learned && !known {
+		most, ballot := c.mostAcceptors(instance, e.Text)
+		if c.values[at] != e.Text || len(c.acceptors[at]) <= len(c.logs)/2 {
+			e.Term = ballot
+		}
+		c.chosen[instance] = e
+		if most <= len(c.logs)/2 {
+			return cluster.Broken(chosenByMajority, "%s believes that %s is chosen in instance %d, but only %d of %d servers have accepted this value with the same ballot", name, text, instance, most, len(c.logs))
+		}
+		for _, other := range c.proposals[instance] {
+			if other.ballot > e.Term && c.values[other] != e.Text {
+				return cluster.Broken(chosenStays, "%s learns that %s is chosen in instance %d, but a server has accepted another value with a higher ballot", name, text, instance)
+			}
+		}
+	}
+	return nil
+}
+
+// mostAcceptors returns how many servers have accepted a value with the same ballot, and the highest
+// ballot with which a majority has. The server that learns a value need not know this ballot.
+func (c *checker) mostAcceptors(instance uint64, value string) (most int, ballot uint64) {
+	for _, at := range c.proposals[instance] {
+		if servers := c.acceptors[at]; c.values[at] == value {
+			most = max(most, len(servers))
+			if len(servers) > len(c.logs)/2 {
+				ballot = max(ballot, at.ballot)
+			}
+		}
+	}
+	return most, ballot
+}
+
+// CheckEnd implements cluster.Judge.
+func (c *checker) CheckEnd([]*cluster.Server) error {
+	if len(c.chosen) == 0 && c.compacted == 0 {
+		return cluster.Broken(valueIsChosen, "no server knows a chosen value at the end, long after the last fault")
+	}
+	return nil
+}

@@ -1,0 +1,179 @@
+package paxos
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"quorumlab/docs/exercises/paxos/paper"
+	"quorumlab/internal/grading/cluster"
+	"quorumlab/internal/grading/steps"
+	"quorumlab/node"
+)
+
+type step = steps.Step[paper.State]
+
+// stepChecks says what a stage asks of single steps, beside the two phases.
+type stepChecks struct{ leader, disk bool }
+
+// phases checks each step against the two phases of Paxos Made Simple, §2.2. Students may count in
+// fields of their own, so it remembers for itself what the servers have sent and received.
+type phases struct {
+	stepChecks
+	promised   map[scope]uint64   // the highest ballot that an acceptor has answered
+	owners     map[uint64]node.ID // by ballot
+	promises   map[uint64]map[node.ID]paper.Promise
+	proposed   map[proposal]paper.Proposal
+	acceptors  map[proposal]map[node.ID]bool
+	chosen     map[choice]bool           // accepted by a majority; a crash before the sync may undo that
+	heard      map[node.ID]time.Duration // when a server last heard its leader
+	overtaken  map[uint64][]*step        // by ballot: its leader has learned a value from another server, and has stayed leader
+	miscounted map[uint64]*step          // by ballot: a promise for another ballot has made its owner leader
+	leaders    bool                      // there has been one, so phase 1 is for all instances
+}
+
+// scope is an acceptor, and the instance for which its promise holds. Zero means all instances.
+type scope struct {
+	acceptor node.ID
+	instance uint64
+}
+
+// choice is a value in an instance.
+type choice struct {
+	instance uint64
+	command  string
+}
+
+func choiceOf(p paper.Proposal) choice { return choice{p.Instance, string(p.Value.Command)} }
+
+func watch(c stepChecks) func(progress bool) cluster.Watcher {
+	return func(progress bool) cluster.Watcher {
+		return steps.NewWatcher(&phases{
+			stepChecks: c, promised: make(map[scope]uint64), owners: make(map[uint64]node.ID), promises: make(map[uint64]map[node.ID]paper.Promise),
+			proposed: make(map[proposal]paper.Proposal), acceptors: make(map[proposal]map[node.ID]bool), chosen: make(map[choice]bool),
+			heard: make(map[node.ID]time.Duration), overtaken: make(map[uint64][]*step), miscounted: make(map[uint64]*step),
+		}, progress)
+	}
+}
+
+// Copy implements steps.Rules.
+func (*phases) Copy(s *paper.State) paper.State {
+	c := *s
+	c.Log = slices.Clone(s.Log)
+	if len(c.Log) == 0 {
+		c.Log = []paper.Entry{{}}
+	}
+	return c
+}
+
+// Describe implements steps.Rules.
+func (*phases) Describe(s paper.State) string {
+	var log []string
+	if first := s.Log[0].Instance; first > 0 {
+		log = append(log, fmt.Sprintf("snapshot up to %d", first))
+	}
+	for _, e := range s.Log[1:] {
+		switch {
+		case e.Chosen:
+			log = append(log, fmt.Sprintf("%d: %s (chosen)", e.Instance, steps.Command(e.Value)))
+		case e.Ballot > 0:
+			log = append(log, fmt.Sprintf("%d: %s (ballot %d)", e.Instance, steps.Command(e.Value), e.Ballot))
+		}
+	}
+	return fmt.Sprintf("%s, Promised %d, own Ballot %d, Applied %d, accepted %s", steps.Role(s.Role), s.Promised, s.Ballot, s.Applied, steps.List(log))
+}
+
+// Check implements steps.Rules.
+func (p *phases) Check(s *step) {
+	if s.Panicked {
+		return
+	}
+	p.leaders = p.leaders || s.After.Role == node.LeaderRole
+	if s.Boots {
+		p.checkRestart(s)
+	} else if s.After.Promised < s.Before.Promised {
+		s.Unsafe(keepingPromises, "lowers Promised from %d to %d", s.Before.Promised, s.After.Promised)
+	}
+	switch m := s.Message.(type) {
+	case paper.Prepare:
+		p.checkPrepare(s, m)
+	case paper.Promise:
+		if promises := p.promises[m.Ballot]; promises != nil && p.owners[m.Ballot] == s.Server {
+			promises[s.From] = m
+		}
+		if m.Ballot != s.After.Ballot && s.Before.Role != node.LeaderRole && s.After.Role == node.LeaderRole {
+			p.miscounted[s.After.Ballot] = s
+		}
+	case paper.Accept:
+		p.checkAccept(s, m)
+	case paper.Heartbeat:
+		if m.Ballot >= s.Before.Promised {
+			p.heard[s.Server] = s.At
+		}
+	}
+	for _, e := range s.After.Log[1:] {
+		if e.Ballot > 0 && !e.Chosen {
+			p.noteAccepted(s, e.Proposal)
+		}
+	}
+	for _, sent := range s.Sent {
+		switch m := sent.Message.(type) {
+		case paper.Prepare:
+			p.checkBallot(s, m, sent.Saved)
+		case paper.Accept:
+			p.checkProposal(s, m.Proposal)
+		case paper.Chosen:
+			if !p.chosen[choiceOf(m.Proposal)] {
+				s.Unsafe(chosenByMajority, "says that %s is chosen in instance %d, but only %d of %d servers have accepted it with ballot %d",
+					steps.Command(m.Value), m.Instance, len(p.acceptors[proposal{m.Instance, m.Ballot}]), len(s.After.Servers), m.Ballot)
+			}
+		}
+	}
+	p.noteOvertaken(s)
+	p.checkLearner(s)
+	p.checkTimers(s)
+}
+
+// entryOf returns the entry of an instance, which is empty unless the log has it.
+func entryOf(s paper.State, instance uint64) paper.Entry {
+	if first := s.Log[0].Instance; instance > first && instance-first < uint64(len(s.Log)) {
+		return s.Log[instance-first]
+	}
+	return paper.Entry{}
+}
+
+// settled reports whether a server knows the chosen value of an instance.
+func settled(s paper.State, instance uint64) bool {
+	return instance <= max(s.Applied, s.Log[0].Instance) || entryOf(s, instance).Chosen
+}
+
+// checkRestart compares the state after a boot with what the disk has.
+func (p *phases) checkRestart(s *step) {
+	delete(p.heard, s.Server)
+	loaded := func(saved paper.State) bool {
+		return s.After.Promised >= saved.Promised && !slices.ContainsFunc(saved.Log[1:], func(e paper.Entry) bool {
+			return e.Instance > s.After.Log[0].Instance && e.Ballot > 0 && entryOf(s.After, e.Instance).Ballot == 0
+		})
+	}
+	if len(s.Saves) > 0 && !slices.ContainsFunc(s.Saves, loaded) {
+		s.Unsafe(stableStorage, "starts without the state that it had saved: %s", p.Describe(s.Saves[0]))
+	}
+}
+
+func (p *phases) checkTimers(s *step) {
+	prepares := slices.ContainsFunc(s.Sent, func(sent steps.Sent[paper.State]) bool {
+		_, ok := sent.Message.(paper.Prepare)
+		return ok
+	})
+	set, ran := s.TimersBefore[paper.AttemptTimer]
+	heard, hasHeard := p.heard[s.Server]
+	switch {
+	case len(s.Timers) == 0 && (p.leader || prepares):
+		s.Stalls(timers, "has no timer running, so it does nothing more if messages are lost")
+	case !p.leader || !prepares || !s.Expired:
+	case s.Before.Role == node.LeaderRole:
+		s.Stalls(timers, "leads, and interrupts itself with another phase 1")
+	case hasHeard && ran && set < heard && s.At-heard < paper.MinPause:
+		s.Stalls(timers, "begins phase 1 only %v after the leader's heartbeat; it didn't set the timer again then", (s.At - heard).Round(time.Millisecond))
+	}
+}

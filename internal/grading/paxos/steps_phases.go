@@ -1,0 +1,183 @@
+package paxos
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"quorumlab/docs/exercises/paxos/paper"
+	"quorumlab/internal/grading/steps"
+	"quorumlab/node"
+)
+
+// checkBallot checks phase 1a.
+func (p *phases) checkBallot(s *step, m paper.Prepare, saved paper.State) {
+	owner := p.owners[m.Ballot]
+	if owner == 0 {
+		p.owners[m.Ballot], p.promises[m.Ballot] = s.Server, make(map[node.ID]paper.Promise)
+	}
+	switch _, used := p.proposed[proposal{m.Instance, m.Ballot}]; {
+	case owner != 0 && owner != s.Server:
+		s.Unsafe(ownBallots, "uses ballot %d, which %s has used too", m.Ballot, steps.Name(owner))
+	case used && s.Before.Ballot != m.Ballot:
+		s.Unsafe(ownBallots, "uses ballot %d again, with which it has already proposed a value; the highest ballot that it has saved is %d", m.Ballot, saved.Promised)
+	}
+}
+
+// checkPrepare checks phase 1b.
+func (p *phases) checkPrepare(s *step, m paper.Prepare) {
+	promise, saved, sent := steps.Reply[paper.Promise](s)
+	if !sent {
+		return
+	}
+	_, _, sendsSnapshot := steps.Reply[paper.Snapshot](s)
+	holds := scope{acceptor: s.Server}
+	if s.After.Promised == 0 { // it may keep a promise for each instance, in a field of its own
+		holds.instance = m.Instance
+	}
+	switch {
+	case promise.Ballot != m.Ballot:
+		s.Unsafe(promising, "is asked for ballot %d, and answers for ballot %d", m.Ballot, promise.Ballot)
+	case s.After.Promised < m.Ballot && holds.instance == 0:
+		s.Unsafe(promising, "promises ballot %d, but leaves Promised at %d", m.Ballot, s.After.Promised)
+	case p.disk && saved.Promised < m.Ballot:
+		s.Unsafe(stableStorage, "promises ballot %d before it has saved the promise", m.Ballot)
+	case m.Instance <= s.Before.Log[0].Instance && !sendsSnapshot:
+		s.Unsafe(promising, "promises for instance %d, but can't report its value, which is only in the snapshot", m.Instance)
+	}
+	p.promised[holds] = max(p.promised[holds], m.Ballot)
+	for _, e := range s.Before.Log[1:] {
+		asked := e.Instance == m.Instance || e.Instance > m.Instance && p.leaders
+		if reported := reportOf(promise, e.Instance); asked && e.Ballot > 0 && (reported.Ballot == 0 || !bytes.Equal(reported.Value.Command, e.Value.Command) || !e.Chosen && reported.Ballot != e.Ballot) {
+			s.Unsafe(promising, "doesn't report that it has accepted %s with ballot %d in instance %d", steps.Command(e.Value), e.Ballot, e.Instance)
+		}
+	}
+}
+
+// reportOf returns the proposal that a promise reports for an instance. Without one, its ballot is zero.
+func reportOf(promise paper.Promise, instance uint64) paper.Proposal {
+	if i := slices.IndexFunc(promise.Accepted, func(a paper.Proposal) bool { return a.Instance == instance }); i >= 0 {
+		return promise.Accepted[i]
+	}
+	return paper.Proposal{}
+}
+
+// checkProposal checks phase 2a.
+func (p *phases) checkProposal(s *step, m paper.Proposal) {
+	at, value := proposal{m.Instance, m.Ballot}, steps.Command(m.Value)
+	if old, repeated := p.proposed[at]; repeated {
+		if !bytes.Equal(old.Value.Command, m.Value.Command) {
+			s.Unsafe(ownBallots, "proposes %s in instance %d with ballot %d, which already has the value %s", value, m.Instance, m.Ballot, steps.Command(old.Value))
+		}
+		return
+	}
+	p.proposed[at] = m
+	if p.chosen[choiceOf(m)] {
+		return
+	}
+	var reports []paper.Proposal
+	for _, id := range s.After.Servers {
+		if promise, ok := p.promises[m.Ballot][id]; ok {
+			reports = append(reports, reportOf(promise, m.Instance))
+		} else if id == s.Server && s.Before.Promised >= m.Ballot { // a server need not send itself a promise
+			reports = append(reports, entryOf(s.Before, m.Instance).Proposal)
+		}
+	}
+	majority := len(s.After.Servers)/2 + 1
+	if len(reports) < majority {
+		if earlier := p.miscounted[m.Ballot]; earlier != nil {
+			s.Blame(earlier, choosingValues, "counts a promise for ballot %d as one for ballot %d", earlier.Message.(paper.Promise).Ballot, m.Ballot)
+		}
+		s.Unsafe(choosingValues, "proposes with ballot %d, for which it has the promises of %d of %d servers", m.Ballot, len(reports), len(s.After.Servers))
+		return
+	}
+	// Any majority will do, so each report from this one on is the highest of some majority.
+	slices.SortStableFunc(reports, func(a, b paper.Proposal) int { return cmp.Compare(a.Ballot, b.Ballot) })
+	allows := func(r paper.Proposal) bool { return r.Ballot == 0 || bytes.Equal(r.Value.Command, m.Value.Command) }
+	if highest := reports[len(reports)-1]; !slices.ContainsFunc(reports[majority-1:], allows) {
+		s.Unsafe(choosingValues, "proposes %s in instance %d, but the promises report %s with ballot %d", value, m.Instance, steps.Command(highest.Value), highest.Ballot)
+	}
+}
+
+// checkAccept checks phase 2b.
+func (p *phases) checkAccept(s *step, m paper.Accept) {
+	reply, saved, replied := steps.Reply[paper.Accepted](s)
+	before, after := entryOf(s.Before, m.Instance), entryOf(s.After, m.Instance)
+	if !replied && after.Ballot == before.Ballot {
+		return
+	}
+	switch promised := max(p.promised[scope{acceptor: s.Server}], p.promised[scope{s.Server, m.Instance}]); {
+	case settled(s.Before, m.Instance):
+	case m.Ballot < promised:
+		s.Unsafe(keepingPromises, "accepts a proposal of ballot %d, although it has answered ballot %d", m.Ballot, promised)
+	case after.Ballot < before.Ballot && !settled(s.After, m.Instance):
+		s.Unsafe(keepingPromises, "replaces its proposal of ballot %d by one of ballot %d, so it will no longer report the highest-numbered one", before.Ballot, after.Ballot)
+	case replied && (reply.Ballot != m.Ballot || reply.Instance != m.Instance):
+		s.Unsafe(keepingPromises, "is asked for ballot %d in instance %d, and answers for ballot %d in instance %d", m.Ballot, m.Instance, reply.Ballot, reply.Instance)
+	case after.Ballot < m.Ballot && !settled(s.After, m.Instance):
+		s.Unsafe(keepingPromises, "says that it has accepted ballot %d in instance %d, but its log doesn't have that", m.Ballot, m.Instance)
+	case replied && p.disk && entryOf(saved, m.Instance).Ballot < m.Ballot && !settled(saved, m.Instance):
+		s.Unsafe(stableStorage, "says that it has accepted %s before it has saved it", steps.Command(m.Value))
+	}
+	p.noteAccepted(s, m.Proposal)
+}
+
+// checkLearner checks the instances that a server newly takes for chosen, or applies (§2.3, §3).
+func (p *phases) checkLearner(s *step) {
+	for _, e := range s.Before.Log[1:] {
+		if e.Instance <= s.After.Log[0].Instance && !e.Chosen && !p.chosen[choiceOf(e.Proposal)] && !hasValues(s.Message) {
+			p.blameLeader(s, e)
+		}
+	}
+	for _, e := range s.After.Log[1:] {
+		if settled(s.Before, e.Instance) || !settled(s.After, e.Instance) || p.chosen[choiceOf(e.Proposal)] {
+			continue
+		}
+		p.blameLeader(s, e)
+		if e.Chosen {
+			s.Unsafe(learning, "marks instance %d as chosen, but its log has %s there, which no majority has accepted", e.Instance, steps.Command(e.Value))
+		} else {
+			s.Unsafe(learning, "raises Applied to %d, but doesn't know the chosen value of instance %d", s.After.Applied, e.Instance)
+		}
+	}
+}
+
+func hasValues(m node.Message) bool {
+	switch m.(type) {
+	case paper.Chosen, paper.Snapshot:
+		return true
+	}
+	return false
+}
+
+// noteOvertaken remembers that a leader takes chosen values from another server. That is wrong only if a follower
+// relies on its heartbeats later.
+func (p *phases) noteOvertaken(s *step) {
+	_, counts := s.Message.(paper.Accepted)
+	leads := s.Before.Role == node.LeaderRole && s.After.Role == node.LeaderRole
+	if leads && !counts && s.Message != nil && s.From != s.Server {
+		p.overtaken[s.After.Ballot] = append(p.overtaken[s.After.Ballot], s)
+	}
+}
+
+// blameLeader looks for the reason why a follower takes its leader's proposal for chosen. The follower's own step
+// is allowed (lesson 7), and it may have discarded the entry for a snapshot in that step.
+func (p *phases) blameLeader(s *step, e paper.Entry) {
+	for _, earlier := range p.overtaken[e.Ballot] {
+		if s.From == earlier.Server && !settled(earlier.Before, e.Instance) && settled(earlier.After, e.Instance) {
+			s.Blame(earlier, announcing, "learns from %s what another ballot has chosen in instance %d, and goes on leading ballot %d",
+				steps.Name(earlier.From), e.Instance, e.Ballot)
+		}
+	}
+}
+
+func (p *phases) noteAccepted(s *step, m paper.Proposal) {
+	at := proposal{m.Instance, m.Ballot}
+	if p.acceptors[at] == nil {
+		p.acceptors[at] = make(map[node.ID]bool)
+	}
+	p.acceptors[at][s.Server] = true
+	if len(p.acceptors[at]) > len(s.After.Servers)/2 {
+		p.chosen[choiceOf(m)] = true
+	}
+}

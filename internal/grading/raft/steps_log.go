@@ -1,0 +1,210 @@
+package raft
+
+import (
+	"slices"
+
+	"quorumlab/docs/exercises/raft/paper"
+	"quorumlab/internal/grading/steps"
+	"quorumlab/node"
+)
+
+// checkSender checks what follows from the term of a leader's message, and reports whether that
+// leader is the current one.
+func (f *figure2) checkSender(s *step, term uint64) (current bool) {
+	before, after := s.Before, s.After
+	if term >= before.CurrentTerm {
+		f.heard[s.Server] = s.At
+		if after.Role == node.CandidateRole {
+			s.Stalls(followingLeaders, "hears from the leader of term %d, and stays candidate", term)
+		}
+		return true
+	}
+	reply, _, _ := steps.Reply[paper.AppendEntriesReply](s)
+	if reply.Success || after.Role != before.Role || after.CommitIndex > before.CommitIndex || !holds(before, after.LastEntry().Index, after.LastEntry().Term) {
+		s.Unsafe(lowerTerm, "is in term %d, and follows the leader of term %d", before.CurrentTerm, term)
+	}
+	return false
+}
+
+func (f *figure2) checkAppendEntries(s *step, m paper.AppendEntries) {
+	if !f.checkSender(s, m.Term) || !f.log {
+		return
+	}
+	before, after := s.Before, s.After
+	reply, saved, replied := steps.Reply[paper.AppendEntriesReply](s)
+	if !holds(before, m.PrevLogIndex, m.PrevLogTerm) {
+		if reply.Success || after.CommitIndex > before.CommitIndex && !f.follows(before, after.CommitIndex, m.Term) || !holds(before, after.LastEntry().Index, after.LastEntry().Term) {
+			s.Unsafe(previousEntry, "accepts AppendEntries, although its log has no entry %d of term %d", m.PrevLogIndex, m.PrevLogTerm)
+		}
+		return
+	}
+	if replied && !reply.Success {
+		if m.PrevLogIndex >= before.Log[0].Index {
+			s.Stalls(previousEntry, "refuses AppendEntries, although its log has entry %d of term %d", m.PrevLogIndex, m.PrevLogTerm)
+		}
+		return
+	}
+	for _, e := range m.Entries {
+		switch {
+		case !replied:
+		case m.PrevLogIndex < before.Log[0].Index && e.Index > reply.MatchIndex: // it confirms only its snapshot
+		case !holds(after, e.Index, e.Term):
+			s.Unsafe(conflictingEntries, "confirms entry %d of term %d, but its log doesn't have it", e.Index, e.Term)
+		case f.disk && !holds(saved, e.Index, e.Term):
+			s.Unsafe(persistentState, "confirms entry %d before it has saved it", e.Index)
+		}
+	}
+	match := m.PrevLogIndex + uint64(len(m.Entries))
+	f.ownMatch = f.ownMatch || replied && reply.MatchIndex < match
+	known := func(index uint64) bool {
+		return index <= max(match, before.CommitIndex, before.Log[0].Index) || f.follows(after, index, m.Term)
+	}
+	if !known(reply.MatchIndex) {
+		s.Unsafe(matchIndex, "says that its log matches the leader's up to entry %d, but the message shows that only up to entry %d", reply.MatchIndex, match)
+	}
+	if after.CommitIndex > before.CommitIndex && (after.CommitIndex > m.LeaderCommit || !known(after.CommitIndex)) {
+		s.Unsafe(followerCommits, "sets commitIndex to %d, but LeaderCommit is %d, and the last new entry is %d", after.CommitIndex, m.LeaderCommit, match)
+	}
+}
+
+// checkInstallSnapshot checks that a follower can't forget what it confirms. The entries would not be
+// lost, because they are committed, but the leader may never send them again.
+func (f *figure2) checkInstallSnapshot(s *step, m paper.InstallSnapshot) {
+	if !f.checkSender(s, m.Term) || !f.disk {
+		return
+	}
+	reply, saved, _ := steps.Reply[paper.AppendEntriesReply](s)
+	if reply.Success && !holds(saved, m.LastIncludedIndex, m.LastIncludedTerm) {
+		s.Stalls(persistentState, "confirms the snapshot up to entry %d before it has saved it", m.LastIncludedIndex)
+	}
+}
+
+// follows reports whether a log is that of the leader of a term up to an index, because a later
+// entry is from that leader.
+func (*figure2) follows(s paper.State, index, term uint64) bool {
+	return index <= s.LastEntry().Index && s.LastEntry().Term == term
+}
+
+// checkRemoved checks that only a conflict or a snapshot removes entries.
+func (f *figure2) checkRemoved(s *step) {
+	before, after := s.Before, s.After
+	removable := before.LastEntry().Index + 1 // and all that follow
+	switch m := s.Message.(type) {
+	case paper.AppendEntries:
+		if m.Term >= before.CurrentTerm {
+			removable = firstConflict(before, m)
+		}
+	case paper.InstallSnapshot:
+		if after.Log[0].Index < before.Log[0].Index || after.LastApplied < before.LastApplied {
+			s.Unsafe(installingSnapshots, "has applied entry %d, and goes back to a snapshot up to entry %d", before.LastApplied, m.LastIncludedIndex)
+		}
+		if !holds(before, m.LastIncludedIndex, m.LastIncludedTerm) {
+			if after.Log[0].Index == m.LastIncludedIndex && len(after.Log) > 1 {
+				s.Unsafe(installingSnapshots, "keeps entry %d, although its log conflicts with the snapshot", after.Log[1].Index)
+			}
+			return
+		}
+	}
+	rule := conflictingEntries
+	if after.Log[0].Index != before.Log[0].Index {
+		rule = installingSnapshots
+	}
+	for _, e := range before.Log[1:] {
+		if e.Index < removable && !holds(after, e.Index, e.Term) {
+			s.Unsafe(rule, "loses entry %d of term %d, although no entry of a leader conflicts with it", e.Index, e.Term)
+		}
+	}
+}
+
+// firstConflict returns the lowest index at which a message shows that a log differs from the leader's. Without
+// a conflict, that is an index after the log.
+func firstConflict(s paper.State, m paper.AppendEntries) uint64 {
+	if !holds(s, m.PrevLogIndex, m.PrevLogTerm) {
+		// Terms never fall within a log, so the leader has no entry of a later term before PrevLogIndex.
+		if i := slices.IndexFunc(s.Log, func(e paper.Entry) bool { return e.Term > m.PrevLogTerm }); i >= 0 {
+			return min(s.Log[i].Index, m.PrevLogIndex)
+		}
+		return m.PrevLogIndex
+	}
+	for _, e := range m.Entries {
+		if !holds(s, e.Index, e.Term) {
+			return e.Index
+		}
+	}
+	return s.LastEntry().Index + 1
+}
+
+// patience is the number of refusals in a row that may all answer old messages.
+const patience = 20
+
+func (f *figure2) countReply(s *step, m paper.AppendEntriesReply) {
+	leader, link := inTerm{s.Server, m.Term}, [2]node.ID{s.Server, s.From}
+	if f.confirmed[leader] == nil {
+		f.confirmed[leader] = make(map[node.ID]uint64)
+	}
+	if m.Success {
+		f.confirmed[leader][s.From] = max(f.confirmed[leader][s.From], m.MatchIndex)
+	}
+	next := s.After.NextIndex[s.From]
+	if m.Success || s.After.Role != node.LeaderRole || m.Term != s.After.CurrentTerm || next != s.Before.NextIndex[s.From] || next <= f.confirmed[leader][s.From]+1 {
+		f.refusals[link] = 0
+		return
+	}
+	f.refusals[link]++
+	if f.refusals[link] >= patience {
+		s.Stalls(retrying, "is refused by %s for the %dth time, and leaves nextIndex at %d", steps.Name(s.From), patience, next)
+	}
+}
+
+func (f *figure2) checkLeader(s *step) {
+	before, after := s.Before, s.After
+	if after.Role != node.LeaderRole {
+		return
+	}
+	for _, sent := range s.Sent {
+		if m, ok := sent.Message.(paper.AppendEntries); ok {
+			checkSentEntries(s, m)
+		}
+	}
+	if f.ownMatch {
+		return
+	}
+	confirmed, holders := f.confirmed[inTerm{s.Server, after.CurrentTerm}], 1
+	for _, id := range after.Servers {
+		if id == s.Server {
+			continue
+		}
+		if after.MatchIndex[id] > confirmed[id] {
+			s.Unsafe(matchIndex, "has matchIndex %d for %s, but that server has confirmed only entries up to %d in this term", after.MatchIndex[id], steps.Name(id), confirmed[id])
+		}
+		if confirmed[id] >= after.CommitIndex {
+			holders++
+		}
+	}
+	e, known := entryAt(after, after.CommitIndex)
+	switch {
+	case after.CommitIndex <= before.CommitIndex || !known || holders == len(after.Servers): // §5.4.2: no leader can lack it
+	case holders <= len(after.Servers)/2:
+		s.Unsafe(leaderCommits, "commits entry %d, but knows only of %d of %d servers that they have it", e.Index, holders, len(after.Servers))
+	case e.Term != after.CurrentTerm:
+		s.Unsafe(leaderCommits, "leads term %d, and commits entry %d of term %d by counting", after.CurrentTerm, e.Index, e.Term)
+	}
+	if f.disk && after.CommitIndex > before.CommitIndex && known && holders == len(after.Servers)/2+1 && !holds(s.Saved, e.Index, e.Term) {
+		s.Unsafe(persistentState, "counts itself for entry %d, but hasn't saved it", e.Index)
+	}
+}
+
+// checkSentEntries checks that AppendEntries describes the log of its sender.
+func checkSentEntries(s *step, m paper.AppendEntries) {
+	if !holds(s.After, m.PrevLogIndex, m.PrevLogTerm) {
+		s.Unsafe(sendingEntries, "sends PrevLogIndex %d and PrevLogTerm %d, but its log has no such entry", m.PrevLogIndex, m.PrevLogTerm)
+	}
+	for i, e := range m.Entries {
+		if want := m.PrevLogIndex + 1 + uint64(i); e.Index != want {
+			s.Unsafe(sendingEntries, "sends entry %d where entry %d belongs, after PrevLogIndex %d", e.Index, want, m.PrevLogIndex)
+		}
+	}
+	if m.LeaderCommit > s.After.CommitIndex {
+		s.Unsafe(sendingEntries, "sends LeaderCommit %d, but its commitIndex is %d", m.LeaderCommit, s.After.CommitIndex)
+	}
+}

@@ -1,0 +1,127 @@
+package grading_test
+
+import (
+	"html"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	raft "quorumlab/docs/exercises/grading/raft/solution"
+	"quorumlab/docs/exercises/raft/paper"
+	"quorumlab/internal/grading"
+	raftgrader "quorumlab/internal/grading/raft"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/node"
+	"quorumlab/rsm"
+)
+
+// generous votes for every candidate.
+type generous struct{ *raft.Server }
+
+// Receive implements node.Handler.
+func (g generous) Receive(from node.ID, m node.Message) {
+	if ask, ok := m.(paper.RequestVote); ok && ask.Term == g.CurrentTerm {
+		g.Env.Send(from, paper.RequestVoteReply{Term: ask.Term, VoteGranted: true})
+		return
+	}
+	g.Server.Receive(from, m)
+}
+
+// TestCounterexample checks that a student sees a short story, and a page.
+func TestCounterexample(t *testing.T) {
+	testflags.OnlySlow(t)
+	grading.NotNow(t)
+	t.Chdir(t.TempDir())
+	wrong := raftgrader.Exercise.Parts(func(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler {
+		return generous{raft.New(env, servers, machine, snapshotEvery).(*raft.Server)}
+	})[0].Try()
+	var shown *grading.Counterexample
+	require.ErrorAs(t, wrong, &shown)
+	t.Log(shown)
+	assert.Regexp(t, `One Vote in Each Term: S\d votes for S\d in term 1, but has already voted for S\d`, shown.Text)
+	assert.Contains(t, shown.Text, "(Figure 2, State; RequestVote, rule 2)")
+	assert.Regexp(t, `gets: +RequestVote{Term: 1, LastLogIndex: 0, LastLogTerm: 0} from S\d`, shown.Text)
+	assert.Regexp(t, `sends: +RequestVoteReply{Term: 1, VoteGranted: true} to S\d`, shown.Text)
+	assert.Contains(t, shown.Text, "Election Safety: ")
+	assert.Less(t, strings.Count(shown.Text, "\n"), 20)
+	assert.FileExists(t, shown.Page)
+}
+
+// credulous counts an answer of any term as a confirmation of its entries.
+type credulous struct{ *raft.Server }
+
+// Receive implements node.Handler.
+func (c credulous) Receive(from node.ID, m node.Message) {
+	if reply, ok := m.(paper.AppendEntriesReply); ok && reply.Term < c.CurrentTerm {
+		reply.Term = c.CurrentTerm
+		m = reply
+	}
+	c.Server.Receive(from, m)
+}
+
+// TestPageOfASteeredRun has a mistake that runs with random delays don't reveal.
+func TestPageOfASteeredRun(t *testing.T) {
+	testflags.OnlySlow(t)
+	grading.NotNow(t)
+	t.Chdir(t.TempDir())
+	wrong := raftgrader.Exercise.Parts(func(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler {
+		return credulous{raft.New(env, servers, machine, snapshotEvery).(*raft.Server)}
+	})[1].Try()
+	var shown *grading.Counterexample
+	require.ErrorAs(t, wrong, &shown)
+	page, err := os.ReadFile(shown.Page)
+	require.NoError(t, err)
+	wrongStep := regexp.MustCompile(`(?m)^ *(\d+)\. (.*)   <- the wrong step$`).FindStringSubmatch(shown.Text)
+	require.NotNil(t, wrongStep, shown.Text)
+	assert.Contains(t, string(page), "Step "+wrongStep[1]+" is the wrong one")
+	assert.Contains(t, html.UnescapeString(string(page)), `<li class="forbidden">`+wrongStep[2]+"</li>")
+	assert.Equal(t, strings.Count(string(page), "(sent in step"), strings.Count(string(page), `<line class="message"`))
+	assert.Equal(t, 1, strings.Count(string(page), `<li class="forbidden">`))
+}
+
+// TestPanicNamesTheStudentsLine: the panic is raised in package rsm, which the student hasn't written.
+func TestPanicNamesTheStudentsLine(t *testing.T) {
+	testflags.OnlySlow(t)
+	grading.NotNow(t)
+	t.Chdir(t.TempDir())
+	wrong := raftgrader.Exercise.Parts(func(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler {
+		s := raft.New(env, servers, machine, snapshotEvery).(*raft.Server)
+		s.Machine = nil
+		return s
+	})[0].Try()
+	require.Error(t, wrong)
+	assert.Regexp(t, `panics \(in raft.go:\d+\): runtime error: invalid memory address`, wrong.Error())
+}
+
+// stubborn takes its own log for that of the leader if it is as long as a snapshot.
+type stubborn struct{ *raft.Server }
+
+// Receive implements node.Handler.
+func (s stubborn) Receive(from node.ID, m node.Message) {
+	if snapshot, ok := m.(paper.InstallSnapshot); ok && snapshot.Term == s.CurrentTerm && snapshot.LastIncludedIndex <= s.LastEntry().Index {
+		s.Env.SetTimer(paper.ElectionTimer, paper.MaxElectionTimeout)
+		s.Env.Send(from, paper.AppendEntriesReply{Term: s.CurrentTerm, Success: true, MatchIndex: snapshot.LastIncludedIndex})
+		return
+	}
+	s.Server.Receive(from, m)
+}
+
+// TestServerThatNeverCatchesUp has a mistake that breaks no guarantee of safety.
+func TestServerThatNeverCatchesUp(t *testing.T) {
+	testflags.OnlySlow(t)
+	grading.NotNow(t)
+	t.Chdir(t.TempDir())
+	wrong := raftgrader.Exercise.Parts(func(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler {
+		return stubborn{raft.New(env, servers, machine, snapshotEvery).(*raft.Server)}
+	})[3].Try()
+	var shown *grading.Counterexample
+	require.ErrorAs(t, wrong, &shown)
+	t.Log(shown)
+	assert.Regexp(t, `Left Behind: entry \d+ is committed, but after .* without a fault, S\d has applied only`, shown.Text)
+	assert.Regexp(t, `(?m)^ *\d+\. From now on nothing fails: [^;]*$`, shown.Text)
+	assert.FileExists(t, shown.Page)
+}
