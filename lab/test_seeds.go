@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"iter"
 	"strconv"
-	"strings"
 	"testing"
+	"time"
 
 	"quorumlab/internal/history/effects"
 	"quorumlab/internal/history/evidence"
@@ -25,7 +25,12 @@ type series struct {
 	listed     bool
 	skipsBites bool                   // the user's Bites are not written for these runs
 	isEnough   func(seedOutcome) bool // ends the series after a seed; it may be nil
+
+	excludes func(seed uint64) bool // reports whether -run or -skip excludes a seed; nil excludes none
+	deadline time.Time              // when the series ends, even if every seed is excluded; zero means never
 }
+
+func (s series) expired() bool { return !s.deadline.IsZero() && !time.Now().Before(s.deadline) }
 
 // seedOutcome is what a seed has shown.
 type seedOutcome struct {
@@ -48,9 +53,10 @@ func (o seedOutcome) holdsForEverySeed() bool {
 func (pt *protocolTest) testSeries(t *testing.T, s series) {
 	t.Helper()
 	workers := flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int)
-	selects := selectsSubtests(t)
-	if s.listed && selects {
-		workers = 0 // only t.Run knows which seeds are wanted
+	filter, parent := testflags.CurrentFilter(), t.Name()
+	selects := filter.Restricts(parent)
+	if selects {
+		s.excludes = func(seed uint64) bool { return !filter.Selects(parent + "/" + strconv.FormatUint(seed, 10)) }
 	}
 	pt.runSeries(t, s, workers, func(seed uint64, outcome func() seedOutcome) (selected bool) {
 		t.Helper()
@@ -78,15 +84,8 @@ func (pt *protocolTest) hasOneSeed(s series) bool {
 	return s.listed && pt.scenario.Seeds == 1 && pt.replay == nil && !testflags.Given("seed") && !testflags.Given("seeds")
 }
 
-// selectsSubtests reports whether the flags of go test may leave out some subtests of a test.
-func selectsSubtests(t *testing.T) bool {
-	run, skip := flag.Lookup("test.run").Value.String(), flag.Lookup("test.skip").Value.String()
-	depth := strings.Count(t.Name(), "/")
-	return strings.Count(run, "/") > depth || strings.Count(skip, "/") > depth
-}
-
-// runSeries is the loop over seeds. They run on several cores, but are looked at in their order, so what a test finds
-// doesn't depend on the machine.
+// runSeries runs seeds in parallel, but processes their outcomes in order, so that the findings do not depend on the
+// number of cores. The subtest function reports false if package testing did not start the seed's subtest.
 func (pt *protocolTest) runSeries(t T, s series, workers int, subtest func(seed uint64, outcome func() seedOutcome) (selected bool)) {
 	t.Helper()
 	next, stop := iter.Pull2(parallel.Ahead(workers, s.seeds, func(seed uint64) seedOutcome { return pt.runSeed(s, seed) }))
@@ -96,9 +95,16 @@ func (pt *protocolTest) runSeries(t T, s series, workers int, subtest func(seed 
 		if !more {
 			return
 		}
+		if s.excludes != nil && s.excludes(seed) {
+			if s.expired() {
+				return
+			}
+			continue
+		}
 		if s.listed || outcome().fails() {
-			selected := subtest(seed, outcome)
-			if !selected {
+			// Under -failfast, no subtest starts once any test has failed. An unlisted seed has already
+			// failed by then, so it still has to be recorded and end the series.
+			if selected := subtest(seed, outcome); !selected && s.listed {
 				continue
 			}
 		}
@@ -108,7 +114,9 @@ func (pt *protocolTest) runSeries(t T, s series, workers int, subtest func(seed 
 			pt.givenUp.Store(true)
 		}
 		endsTest := o.result == nil && pt.givenUp.Load()
-		if endsTest || pt.floodedOften() || s.isEnough != nil && s.isEnough(o) {
+		isEnough := s.isEnough != nil && s.isEnough(o)
+		failsFast := o.fails() && testflags.FailFast()
+		if endsTest || isEnough || failsFast || s.expired() || pt.floodedOften() {
 			return
 		}
 	}
@@ -126,6 +134,9 @@ var errNotRun = errors.New("it was not run, because another seed has ended the t
 
 // runSeed makes the runs of one seed.
 func (pt *protocolTest) runSeed(among series, seed uint64) (o seedOutcome) {
+	if among.excludes != nil && among.excludes(seed) {
+		return seedOutcome{}
+	}
 	s, p := pt.scenario, pt.protocol
 	s.command = seedCommand(pt.group, seed)
 	r, err := pt.simulate(s, among, seed)

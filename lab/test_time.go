@@ -1,9 +1,7 @@
 package lab
 
 import (
-	"flag"
 	"math"
-	"strings"
 	"testing"
 	"time"
 
@@ -25,8 +23,8 @@ func requireTime(t *testing.T, protocols int) {
 	if !limited || testflags.For == 0 {
 		return
 	}
-	if strings.Contains(flag.Lookup("test.run").Value.String(), "/") {
-		protocols = 1 // it may select only one
+	if testflags.CurrentFilter().Restricts(t.Name()) {
+		protocols = 1 // -run or -skip may exclude all the others
 	}
 	left := time.Until(deadline)
 	if testflags.For > (left-reportTime)/time.Duration(protocols) {
@@ -37,6 +35,12 @@ func requireTime(t *testing.T, protocols int) {
 // testFor runs seeds for the given time.
 func (pt *protocolTest) testFor(t *testing.T, first uint64, length time.Duration) {
 	t.Helper()
+	if testflags.FailFast() && t.Failed() {
+		return
+	}
+	if testflags.CurrentFilter().Restricts(t.Name()) {
+		t.Log("-for: running only the seeds that -run and -skip select")
+	}
 	search := timedSearch{began: time.Now(), length: length}
 	pt.testSeries(t, search.series(first))
 	t.Logf("-for: %d further seeds passed and %d failed in %v", search.passed, search.failed, time.Since(search.began).Round(time.Second))
@@ -50,12 +54,12 @@ type timedSearch struct {
 }
 
 func (s *timedSearch) series(first uint64) series {
-	return series{seeds: seedsBetween(first, math.MaxUint64-1), isEnough: func(o seedOutcome) bool {
+	return series{seeds: seedsBetween(first, math.MaxUint64-1), deadline: s.began.Add(s.length), isEnough: func(o seedOutcome) bool {
 		if o.fails() {
 			s.failed++
 		} else {
 			s.passed++
 		}
-		return s.failed == enoughFailures || time.Since(s.began) >= s.length
+		return s.failed == enoughFailures
 	}}
 }

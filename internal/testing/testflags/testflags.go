@@ -105,10 +105,7 @@ func Name(name string) string {
 }
 
 // Artifacts reports whether go test was called with -artifacts.
-func Artifacts() bool {
-	f := flag.Lookup("test.artifacts")
-	return f != nil && f.Value.String() == "true"
-}
+func Artifacts() bool { return valueOf("test.artifacts") == "true" }
 
 // Slow reports whether the slow checks run too. .ci/run asks for them.
 func Slow() bool { return os.Getenv("QUORUMLAB_SLOW") != "" }

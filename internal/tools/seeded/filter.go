@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"quorumlab/internal/testing/testflags"
 )
 
 // filter is the value of -run or -skip: alternatives, each with a pattern for each level of subtests.
@@ -17,8 +19,8 @@ type alternative struct {
 
 // parseFilter reads a value as go test does. Bars and slashes in brackets belong to a pattern.
 func parseFilter(flag, text string) (f filter, err error) {
-	for _, part := range splitOutsideBrackets(text, '|') {
-		levels := splitOutsideBrackets(part, '/')
+	for _, part := range testflags.SplitPattern(text, '|') {
+		levels := testflags.SplitPattern(part, '/')
 		for _, level := range levels {
 			if _, err := regexp.Compile(level); err != nil {
 				return nil, fmt.Errorf("--%s: %w", flag, err)
@@ -27,27 +29,6 @@ func parseFilter(flag, text string) (f filter, err error) {
 		f = append(f, alternative{regexp.MustCompile(levels[0]), part[len(levels[0]):]})
 	}
 	return f, nil
-}
-
-func splitOutsideBrackets(text string, separator byte) (parts []string) {
-	start, round, square := 0, 0, false
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
-		case c == '\\':
-			i++
-		case c == '[' || c == ']':
-			square = c == '['
-		case square:
-		case c == '(':
-			round++
-		case c == ')':
-			round--
-		case c == separator && round == 0:
-			parts = append(parts, text[start:i])
-			start = i + 1
-		}
-	}
-	return append(parts, text[start:])
 }
 
 // only returns a value of -run that selects what the filter selects of one test, or "" if that is nothing.

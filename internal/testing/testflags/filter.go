@@ -1,0 +1,138 @@
+package testflags
+
+import (
+	"flag"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+// FailFast reports whether go test was called with -failfast.
+func FailFast() bool { return valueOf("test.failfast") == "true" }
+
+func valueOf(name string) string {
+	if f := flag.Lookup(name); f != nil {
+		return f.Value.String()
+	}
+	return ""
+}
+
+// A Filter predicts which tests the -run and -skip flags select. Package testing reveals that only by running a
+// subtest, which is too late for work that is done ahead of time or without a subtest.
+type Filter struct {
+	run, skip []alternative
+}
+
+// CurrentFilter returns the filter that go test was called with.
+func CurrentFilter() Filter { return newFilter(valueOf("test.run"), valueOf("test.skip")) }
+
+func newFilter(run, skip string) Filter {
+	f := Filter{run: parsePattern(run)}
+	if skip != "" {
+		f.skip = parsePattern(skip)
+	}
+	return f
+}
+
+// Selects reports whether the test with the given full name runs, provided that its parent does.
+func (f Filter) Selects(name string) bool {
+	levels := strings.Split(name, "/")
+	matches := func(a alternative) bool { return a.matches(levels) }
+	// Package testing considers only the first -skip alternative that matches.
+	if i := slices.IndexFunc(f.skip, matches); i >= 0 && len(f.skip[i]) <= len(levels) {
+		return false
+	}
+	return slices.ContainsFunc(f.run, matches)
+}
+
+// Restricts reports whether the filter may exclude some direct subtests of the running test with the given full name.
+func (f Filter) Restricts(parent string) bool {
+	levels := strings.Split(parent, "/")
+	runsAll := func(a alternative) bool { return a.matches(levels) && a.source(len(levels)) == "" }
+	skipsSome := func(a alternative) bool { return a.matches(levels) && len(a) <= len(levels)+1 }
+	return !slices.ContainsFunc(f.run, runsAll) || slices.ContainsFunc(f.skip, skipsSome)
+}
+
+// Mentions reports whether -run spells out the name of a direct subtest of parent.
+func (f Filter) Mentions(parent, subtest string) bool {
+	levels := strings.Split(parent, "/")
+	return slices.ContainsFunc(f.run, func(a alternative) bool {
+		return a.matches(levels) && strings.Contains(a.source(len(levels)), subtest)
+	})
+}
+
+// An alternative contains one regular expression for each level of a test name.
+type alternative []*regexp.Regexp
+
+// matches reports whether the expressions match at every level that both the alternative and the name contain.
+func (a alternative) matches(levels []string) bool {
+	for i := range min(len(a), len(levels)) {
+		if !a[i].MatchString(levels[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// source returns the expression for a level, or "" if the alternative is shorter.
+func (a alternative) source(level int) string {
+	if level >= len(a) {
+		return ""
+	}
+	return a[level].String()
+}
+
+// parsePattern splits a pattern into alternatives at "|", and each alternative into levels at "/".
+// It cannot fail, because package testing exits before any test runs if an expression is invalid.
+func parsePattern(pattern string) (alternatives []alternative) {
+	for _, text := range SplitPattern(pattern, '|') {
+		var a alternative
+		for _, level := range SplitPattern(text, '/') {
+			a = append(a, regexp.MustCompile(asTestName(level)))
+		}
+		alternatives = append(alternatives, a)
+	}
+	return alternatives
+}
+
+// SplitPattern splits a -run or -skip pattern at each separator that is neither escaped nor inside brackets or parentheses.
+func SplitPattern(pattern string, separator byte) (fields []string) {
+	start, brackets, parentheses := 0, 0, 0
+	for i := 0; i < len(pattern); i++ {
+		switch c := pattern[i]; {
+		case c == '\\':
+			i++
+		case c == '[':
+			brackets++
+		case c == ']':
+			brackets = max(brackets-1, 0)
+		case brackets > 0:
+		case c == '(':
+			parentheses++
+		case c == ')':
+			parentheses--
+		case c == separator && parentheses == 0:
+			fields = append(fields, pattern[start:i])
+			start = i + 1
+		}
+	}
+	return append(fields, pattern[start:])
+}
+
+// asTestName replaces spaces and escapes unprintable characters, as package testing does in names and patterns.
+func asTestName(text string) string {
+	var name strings.Builder
+	for _, r := range text {
+		switch {
+		case unicode.IsSpace(r):
+			name.WriteByte('_')
+		case strconv.IsPrint(r):
+			name.WriteRune(r)
+		default:
+			name.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
+		}
+	}
+	return name.String()
+}

@@ -1,0 +1,89 @@
+package testflags
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// TestTree is run by TestFilterAgreesWithTesting in a child process. It compares each prediction with t.Run.
+func TestTree(t *testing.T) {
+	if os.Getenv("QUORUMLAB_CHILD_TEST") == "" {
+		t.Skip("only in a child process")
+	}
+	visit(t, [][]string{{"raft", "paxos", "a b", "a|b", "a/b", "(a"}, {"1", "2", "12"}})
+	fmt.Println("visited the tree")
+}
+
+func visit(t *testing.T, levels [][]string) {
+	if len(levels) == 0 {
+		return
+	}
+	filter := CurrentFilter()
+	for _, name := range levels[0] {
+		ran := false
+		t.Run(name, func(t *testing.T) {
+			ran = true
+			visit(t, levels[1:])
+		})
+		assert.Equal(t, ran, filter.Selects(t.Name()+"/"+asTestName(name)), name)
+		if !ran && !strings.Contains(name, "/") {
+			assert.True(t, filter.Restricts(t.Name()), name)
+		}
+	}
+}
+
+func TestFilterAgreesWithTesting(t *testing.T) {
+	patterns := []string{
+		`Tree/raft`, `Tree/raft/^1$`, `Tree//2`, `Tree/raft|Tree/paxos/2`, `Other/x/y|Tree/paxos`, `Tree/(raft|paxos)/^(1|2)$`,
+		`Tree/[/|r]aft/1`, `Tree/a\|b/1`, `Tree/a\/b|Tree/raft`, `Tree/a/b/2`, `Tree/a b/1`, `Tree/\(a/1`, `Tree/[(]a/1|Tree/raft`,
+		`Tree/]|Tree/raft/2`, `Tree/raft/1|Tree/raft`, `Tree/raft/1/x|Tree`, `Tree/raft/`,
+	}
+	for _, pattern := range patterns {
+		for _, flags := range [][]string{{"-test.run", pattern}, {"-test.run", "Tree", "-test.skip", pattern}} {
+			child := exec.Command(os.Args[0], flags...)
+			child.Env = append(os.Environ(), "QUORUMLAB_CHILD_TEST=1")
+			out, err := child.CombinedOutput()
+			require.NoError(t, err, "%q: %s", flags, out)
+			assert.Contains(t, string(out), "visited the tree", flags)
+		}
+	}
+}
+
+func TestRestricts(t *testing.T) {
+	for _, c := range []struct {
+		run, skip string
+		want      bool
+	}{
+		{},
+		{run: "TestA/raft"},
+		{run: "TestA/raft/"},
+		{run: "TestA/raft|TestB/raft|TestC/raft"},
+		{run: "TestA|TestB/raft/1"},
+		{run: "TestA/raft/1|TestA"},
+		{run: `TestA/(raft|a/b)`},
+		{run: `TestA/[r/]aft`},
+		{run: `TestA/raft\/?`},
+		{run: "TestA/raft/1", want: true},
+		{run: "TestB|TestA//1", want: true},
+		{skip: "TestB/x|TestC/y"},
+		{skip: "TestA/paxos/1"},
+		{skip: "TestB|TestA/raft/1", want: true},
+	} {
+		assert.Equal(t, c.want, newFilter(c.run, c.skip).Restricts("TestA/raft"), "%+v", c)
+	}
+}
+
+func TestMentions(t *testing.T) {
+	for run, want := range map[string]bool{
+		"": false, "^TestA$/^raft$/^steps$": true, "TestA//(steps|more)": true,
+		"TestA|TestB/raft/steps": false, "TestA|Test_steps": false,
+	} {
+		assert.Equal(t, want, newFilter(run, "").Mentions("TestA/raft", "steps"), run)
+	}
+}
