@@ -34,6 +34,38 @@ type typedLab struct {
 
 func (l *typedLab) partAt(place token.Pos) int { return partOf(l.files.Position(place).Filename) }
 
+func (l *typedLab) fieldsOf(typeName string) []*types.Var {
+	return slices.Collect(l.Scope().Lookup(typeName).Type().Underlying().(*types.Struct).Fields())
+}
+
+// lookUp returns the object with a name of the form "name" or "Type.field". It fails the test if there is no such
+// object, so that a rename cannot silently disable a rule.
+func (l *typedLab) lookUp(t *testing.T, name string) types.Object {
+	t.Helper()
+	outer, field, isField := strings.Cut(name, ".")
+	object := l.Scope().Lookup(outer)
+	if object != nil && isField {
+		object, _, _ = types.LookupFieldOrMethod(object.Type(), true, l.Package, field)
+	}
+	require.NotNil(t, object, "package lab does not declare %s", name)
+	return object
+}
+
+// confine reports each use of the named objects outside the given files.
+func (l *typedLab) confine(t *testing.T, names, files []string, advice string) {
+	t.Helper()
+	var confined []types.Object
+	for _, name := range names {
+		confined = append(confined, l.lookUp(t, name))
+	}
+	for used, object := range l.Uses {
+		position := l.files.Position(used.Pos())
+		if slices.Contains(confined, object) && !slices.Contains(files, filepath.Base(position.Filename)) {
+			t.Errorf("%v uses %s; %s", position, used.Name, advice)
+		}
+	}
+}
+
 func checkTypesOfLab(t *testing.T) *typedLab {
 	files := token.NewFileSet()
 	var parsed []*ast.File
@@ -78,17 +110,14 @@ func TestPartsOfLab(t *testing.T) {
 // print commands. The parts that run and check must not ask.
 func TestRunsReadOnlyThePlan(t *testing.T) {
 	lab := checkTypesOfLab(t)
-	fieldsOf := func(name string) []*types.Var {
-		return slices.Collect(lab.Scope().Lookup(name).Type().Underlying().(*types.Struct).Fields())
-	}
-	origin := slices.Concat(fieldsOf("provenance"), fieldsOf("edits"), fieldsOf("draft"))
-	for _, f := range slices.Concat(fieldsOf("Scenario"), fieldsOf("harness"), fieldsOf("Protocol"), fieldsOf("Replay")) {
-		if slices.Contains([]string{"origin", "original", "edits", "purpose", "version1"}, f.Name()) {
+	origin := slices.Concat(lab.fieldsOf("provenance"), lab.fieldsOf("edits"), lab.fieldsOf("draft"), lab.fieldsOf("legacyDefaults"), lab.fieldsOf("legacyRunDefaults"))
+	for _, f := range slices.Concat(lab.fieldsOf("Scenario"), lab.fieldsOf("harness"), lab.fieldsOf("Protocol"), lab.fieldsOf("Replay")) {
+		if slices.Contains([]string{"origin", "original", "edits", "purpose", "version"}, f.Name()) {
 			origin = append(origin, f)
 		}
 	}
 	origin = slices.DeleteFunc(origin, (*types.Var).Embedded)
-	for _, f := range fieldsOf("plan") {
+	for _, f := range lab.fieldsOf("plan") {
 		assert.NotContains(t, []string{"provenance", "harness", "edits"}, f.Name(), "the plan must not carry it")
 	}
 	runs := func(place token.Pos) bool {
@@ -112,6 +141,33 @@ func TestRunsReadOnlyThePlan(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestHiddenStateOfLab checks that a single file accesses the hidden copies in a Scenario and compares fields with them.
+func TestHiddenStateOfLab(t *testing.T) {
+	const owner = "plan_assigned.go"
+	lab := checkTypesOfLab(t)
+	hidden := []string{"Scenario.origin", "edits.written", "edits.shown", "edit.assigned"}
+	lab.confine(t, hidden, []string{owner}, "use Scenario.overrides, or add a comparison to "+owner)
+	var importers []string
+	for _, file := range lab.parsed {
+		for _, imported := range file.Imports {
+			if imported.Path.Value == `"quorumlab/lab/internal/assigned"` {
+				importers = append(importers, filepath.Base(lab.files.Position(file.Pos()).Filename))
+			}
+		}
+	}
+	assert.Equal(t, []string{owner}, importers, "the files that import package assigned")
+}
+
+// TestLegacyDefaultsOfLab checks that only the code for links and replays depends on a version number.
+func TestLegacyDefaultsOfLab(t *testing.T) {
+	const owner = "plan_legacy.go"
+	lab := checkTypesOfLab(t)
+	numbers := []string{"edits.version", "Replay.version", "version1", "version2", "latestVersion"}
+	formats := []string{owner, "report_command.go", "shrink_replay.go", "shrink_replay_file.go"}
+	lab.confine(t, numbers, formats, "add a field to legacyDefaults, and read that field instead")
+	lab.confine(t, []string{"legacyTable"}, []string{owner}, "use draft.legacy or a legacy method")
 }
 
 // isName reports whether an expression is the Name of a scenario, a protocol or a workload.

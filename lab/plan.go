@@ -88,11 +88,12 @@ func resolve(s Scenario, p Protocol, seed uint64) (*plan, error) {
 // draft is a plan while it is being resolved. Unlike the plan, it knows where the scenario came from.
 type draft struct {
 	plan
-	written *Scenario
+	written    *Scenario
+	overridden overrides // the fields of written that the user has specified
 
 	provenance
 	purpose     purpose
-	oldDefaults bool // see plan_legacy.go
+	legacy      legacyDefaults
 	hasPrograms bool
 	replayed    bool // a replay fixes the machines, the faults and the length
 	ownDuration bool // the user has set it
@@ -167,10 +168,10 @@ func (d *draft) readOrigin(p Protocol) {
 	d.purpose = s.purpose
 	d.hasPrograms = p.Programs != nil || s.hasPrograms()
 	d.isSwarm = s.isSwarm || s.varied && d.hasPrograms // package programs draws its faults with Vary
-	// Programs have their own clients and timeouts, so the lab's later defaults were never meant for them.
-	d.oldDefaults = s.edits.version1 || d.hasPrograms
-	d.ownDuration = s.Duration != 0 && s.Duration != s.usualDuration
-	d.ownFaults = !s.hasNamedFaults()
+	d.chooseLegacyDefaults()
+	d.overridden = s.overrides()
+	d.ownDuration = d.overridden.duration
+	d.ownFaults = d.overridden.faults
 	if p.Switches != nil && s.edits.replay == nil {
 		d.switches = p.Switches(d.seed)
 	}

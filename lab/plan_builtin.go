@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"quorumlab/lab/internal/assigned"
 	"quorumlab/lab/internal/builtin"
 	"quorumlab/rsm"
 )
@@ -13,11 +12,6 @@ import (
 func builtInProtocol(p Protocol) Protocol {
 	p.original = new(p)
 	return p
-}
-
-// isBuiltIn reports whether the protocol runs our own servers.
-func (p Protocol) isBuiltIn() bool {
-	return p.original != nil && assigned.Same(p.Server, p.original.Server)
 }
 
 // is reports whether the protocol runs the servers of one of ours.
@@ -33,14 +27,4 @@ func markedAs(kind builtin.Kind, w Workload) Workload {
 type workloadParts struct {
 	machine func() rsm.StateMachine
 	client  func() Operations
-}
-
-func hasBuiltInMachine(w Workload) bool {
-	ours, marked := builtin.Of(&w).Parts.(*workloadParts)
-	return marked && assigned.Same(w.Machine, ours.machine)
-}
-
-func hasBuiltInClient(w Workload) bool {
-	ours, marked := builtin.Of(&w).Parts.(*workloadParts)
-	return marked && assigned.Same(w.Client, ours.client)
 }

@@ -37,7 +37,7 @@ func (d *draft) chooseChecks() {
 		d.callLimit = maxCalls
 	}
 	d.owesAnswers = d.purpose != forScript
-	d.checksServers = !d.oldDefaults || d.Due == 0
+	d.checksServers = !d.legacy.dueSkipsCatchUp || d.Due == 0
 	d.resolveSlowness()
 	d.chooseLiveness()
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"quorumlab/internal/queue/channel"
-	"quorumlab/lab/internal/assigned"
 	"quorumlab/lab/internal/options"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -57,19 +56,16 @@ type clientOptions struct {
 // resolveClients decides how the clients behave.
 func (d *draft) resolveClients() {
 	d.times = d.clientTimes()
-	d.allowsSilence = !d.oldDefaults
-	if d.oldDefaults {
+	d.allowsSilence = !d.legacy.requiresReports
+	if d.legacy.oldClients {
 		d.clientsWait = d.isSet("rate")
 		return
 	}
-	d.shufflesServers = d.tellsServersApart() && !d.written.edits.version2
+	d.shufflesServers = d.tellsServersApart() && !d.legacy.orderedServers
 	// Early requests would pile up, and could overload a cluster that can bear the rate itself.
 	d.clientsWait = !d.Settings.EarlyRequests && !d.interactive
-	if origin := d.written.origin; origin != nil && !d.isSwarm && assigned.Same(d.Workload, origin.Workload) {
-		sessions, rate := totalLoad(d.Clients)
-		if ownSessions, ownRate := totalLoad(origin.Clients); sessions != ownSessions || rate != ownRate {
-			d.filters = slices.Insert(d.filters, 0, withoutSwaps)
-		}
+	if !d.isSwarm && d.rescalesBuiltInWorkload() {
+		d.filters = slices.Insert(d.filters, 0, withoutSwaps)
 	}
 }
 
@@ -85,7 +81,7 @@ func (d *draft) finishClients() {
 	d.channels = channel.Offer{
 		Push:         !d.Settings.Polling,
 		FixedClients: !d.followsLeader,
-		BuiltIn:      d.builtInClients && (!d.showsPolling || d.oldDefaults),
+		BuiltIn:      d.builtInClients && (!d.showsPolling || d.legacy.alwaysBuiltInQueue),
 		Heartbeat:    d.clientHeartbeat(),
 	}
 	d.keepsPace = !d.endsPromptly && len(d.verbs) == 0 // the consumers of a playground wait for the user
@@ -100,7 +96,7 @@ func (d *draft) timeOfFirstElection() time.Duration {
 	if d.followsLeader {
 		wait = max(wait, d.electionTime())
 	}
-	if d.oldDefaults {
+	if d.legacy.oldClients {
 		return min(wait, d.Duration/2)
 	}
 	return wait

@@ -41,7 +41,7 @@ func (d *draft) fillDefaults() {
 	switch {
 	case d.purpose == forScript:
 		d.fillScriptDefaults()
-	case d.oldDefaults:
+	case d.legacy.oldFieldDefaults:
 		d.fillOldDefaults()
 	default:
 		if !hasTimes(d.World) && !d.choseTimes() {

@@ -26,7 +26,7 @@ func (d *draft) resolveFaults() {
 	d.outlastOwnFaults()
 	for _, added := range e.added {
 		d.addFaults(added)
-		if !d.oldDefaults {
+		if !d.legacy.ignoresAddedFaults {
 			d.outlastOwnFaults()
 		}
 	}
@@ -41,8 +41,7 @@ func (d *draft) resolveFaults() {
 // the scenario's own.
 func (d *draft) adaptNamedFaults() {
 	draw, stretch := d.Faults, d.stretch
-	setsLoss := d.isSet("loss") || d.World.Network.Loss != d.written.origin.World.Network.Loss
-	noLoss := setsLoss && d.followsLeader
+	noLoss := d.overridesLoss() && d.followsLeader
 	d.Faults = func(r *rand.Rand, servers int) (adapted sim.Schedule) {
 		for _, f := range draw(r, servers) {
 			if noLoss {
@@ -61,18 +60,12 @@ func (d *draft) adaptNamedFaults() {
 func (d *draft) resolveDue() {
 	e := &d.written.edits
 	switch {
-	case d.hasOwnDue():
+	case d.overridden.due:
 	case d.ownFaults, e.faults != nil, e.added != nil, len(d.written.Schedule) > 0, d.Settings.WriteQuorum > 0:
 		d.Due = 0
 	default:
 		d.Due *= d.stretch
 	}
-}
-
-// hasOwnDue reports whether the user has set Due.
-func (d *draft) hasOwnDue() bool {
-	s := d.written
-	return s.Due > 0 && (s.origin == nil || s.Due != s.origin.Due)
 }
 
 // replaceFaults gives the run a list of faults. Users who stall a disk until 2 s expect it to work from

@@ -7,7 +7,6 @@ import (
 	"reflect"
 	"slices"
 
-	"quorumlab/lab/internal/assigned"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
@@ -91,7 +90,7 @@ func (s Scenario) validateVaried() error {
 		return errors.New("the scenario that Vary returns has Invariants, which have no effect there: set them beside Vary")
 	}
 	unused := slices.DeleteFunc(slices.Clone(drawnFields), func(field string) bool { return !s.has(field) })
-	if s.origin != nil && assigned.Same(s.Workload, s.origin.Workload) { // the catalogue has set it, not the user
+	if !s.overrides().workload { // the catalogue has set it, not the user
 		unused = slices.DeleteFunc(unused, func(field string) bool { return field == "Workload" })
 	}
 	for seed := uint64(1); seed <= validatedSeeds && len(unused) > 0 && !s.hasFields(); seed++ {

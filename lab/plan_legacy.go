@@ -6,15 +6,114 @@ import (
 	"quorumlab/lab/internal/options"
 )
 
-// Links and replays of version 1 are from before release 0.6. They keep the defaults of that time, and so do
-// programs. A draft notes that in oldDefaults. The plan gets only the values that follow from it.
+// A version identifies the defaults that a link or replay file was written for. Only this file and the code that reads
+// and writes links and replays use the number. All other code reads legacyDefaults, which TestLegacyDefaultsOfLab enforces.
+type version uint8
 
-// ForOldLink returns the scenario as a link without a version means it: with the defaults and the
-// clients of release 0.5.
+const (
+	latestVersion version = iota // zero, so that a scenario written in Go uses the current defaults
+	version1                     // links without v=, and replay files of version 1 (before release 0.6)
+	version2                     // links with v=2; replay files store the affected choices explicitly
+)
+
+// legacyDefaults lists the ways in which an old version differs from the current behaviour, which is the zero value.
+type legacyDefaults struct {
+	independentRoles bool // each fault chooses the servers for its roles without considering other faults
+	orderedServers   bool // clients always try the servers in numerical order
+
+	lastFaultsWin       bool // a repeated faults setting replaces the earlier one instead of adding to it
+	anyRegionNames      bool // region names are not validated
+	defaultSwarmOptions bool // a swarm does not randomise the protocol options of swarm.DrawFixed
+	survivesNewVary     bool // the version still applies after the user replaces Vary
+
+	unrecordedSlowness bool // a replay does not record whether the cluster may be slow
+	scheduleLiveness   bool // a replayed liveness failure is checked against the fault schedule alone
+	unnamedTestSwarm   bool // a replay calls the swarm of a test "scenario"
+
+	legacyRunDefaults
+}
+
+// legacyRunDefaults contains the legacy defaults that also apply to package programs, regardless of the version.
+type legacyRunDefaults struct {
+	oldFieldDefaults bool // see fillOldDefaults
+	oldOptions       bool // see keepOldOptions
+	ownTerms         bool // Raft and Paxos default to terms=own, under which clients do not follow the leader
+
+	requiresReports    bool // the opposite of clientRules.allowsSilence
+	oldClients         bool // clients wait for the first election only with the rate setting, and at most half the run
+	alwaysBuiltInQueue bool // built-in queue clients ignore showsPolling
+
+	fixedTimes         bool // times grow with slow elections only as stretchedInVersion1 allows, and runs end promptly
+	ignoresAddedFaults bool // an endless fault from WithMoreFaults does not lengthen the run
+	dueSkipsCatchUp    bool // if Due is set, servers are not required to catch up
+
+	settingsInOrder  bool // settings apply in the user's order instead of the order of settingsTable
+	restatingChanges bool // a setting takes effect even if it restates the current value
+	thinkOnAllLoads  bool // the think setting also applies to open-loop clients
+	leaseOnConsumers bool // the lease setting changes the consumers, never the queue
+}
+
+// legacyTable contains the defaults of each version. Changing a row changes the runs of released links and replays.
+var legacyTable = [...]legacyDefaults{
+	latestVersion: {},
+	version2:      {independentRoles: true, orderedServers: true},
+	version1: {
+		independentRoles: true, orderedServers: true,
+		lastFaultsWin: true, anyRegionNames: true, defaultSwarmOptions: true, survivesNewVary: true,
+		unrecordedSlowness: true, scheduleLiveness: true, unnamedTestSwarm: true,
+		legacyRunDefaults: legacyRunDefaults{
+			oldFieldDefaults: true, oldOptions: true, ownTerms: true,
+			requiresReports: true, oldClients: true, alwaysBuiltInQueue: true,
+			fixedTimes: true, ignoresAddedFaults: true, dueSkipsCatchUp: true,
+			settingsInOrder: true, restatingChanges: true, thinkOnAllLoads: true, leaseOnConsumers: true,
+		},
+	},
+}
+
+func (e *edits) legacy() legacyDefaults { return legacyTable[e.version] }
+func (f Replay) legacy() legacyDefaults { return legacyTable[f.version] }
+
+// chooseLegacyDefaults selects the defaults of the run. Programs keep the run defaults of version 1, because they
+// bring their own clients and timeouts, for which the later defaults were not designed.
+func (d *draft) chooseLegacyDefaults() {
+	d.legacy = d.written.edits.legacy()
+	if d.hasPrograms {
+		d.legacy.legacyRunDefaults = legacyTable[version1].legacyRunDefaults
+	}
+}
+
+// older returns the older of two versions.
+func older(a, b version) version {
+	if a == latestVersion || b == latestVersion {
+		return max(a, b)
+	}
+	return min(a, b)
+}
+
+// inheritVersion selects the version of other if that version is older.
+func (e *edits) inheritVersion(other edits) { e.version = older(e.version, other.version) }
+
+// afterReplacingVary returns the edits that remain when the user assigns a new Vary function.
+func (e *edits) afterReplacingVary() edits {
+	if e.legacy().survivesNewVary {
+		return edits{version: e.version}
+	}
+	return edits{}
+}
+
+// ForOldLink returns a copy of the scenario that uses the defaults and the clients of release 0.5, as a link without
+// a version does.
 func (s Scenario) ForOldLink() Scenario {
 	s = s.asWritten()
-	s.edits.version1 = true
+	s.edits.version = version1
 	return s.showingEdits(false)
+}
+
+// ForLinkOfVersion2 returns a copy of the scenario that behaves like a link with v=2: each fault chooses the servers
+// for its roles without considering the other faults, and clients try the servers in numerical order.
+func (s Scenario) ForLinkOfVersion2() Scenario {
+	s.edits.version = older(s.edits.version, version2)
+	return s
 }
 
 // fillOldDefaults is fillDefaults for version 1. Run gave none to a scenario with Faults and a Workload.
@@ -47,7 +146,7 @@ func (d *draft) stretchedInVersion1() bool { return d.Settings.EqualTerms && d.s
 
 // noteOldLoad is called for the settings clients and rate, which always removed compare-and-set.
 func (d *draft) noteOldLoad() {
-	if d.oldDefaults {
+	if d.legacy.restatingChanges {
 		d.filters = append(d.filters, withoutSwaps)
 	}
 }
@@ -55,5 +154,5 @@ func (d *draft) noteOldLoad() {
 // replaysOldOutage reports whether the run repeats a failure of liveness that was judged by its schedule alone.
 func (d *draft) replaysOldOutage() bool {
 	f := d.written.edits.replay
-	return f != nil && f.version1 && f.Failure.Judge == Live
+	return f != nil && f.legacy().scheduleLiveness && f.Failure.Judge == Live
 }

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 	"time"
 
 	"quorumlab/internal/text/names"
-	"quorumlab/lab/internal/assigned"
 	"quorumlab/sim"
 )
 
@@ -50,7 +50,7 @@ func (d *draft) validate() error {
 // validateSigns returns an error for a negative number or time.
 func (s *Scenario) validateSigns() error {
 	for _, field := range []string{"Servers", "Spares", "Duration", "Settle", "Timeout", "Due", "Transfers"} {
-		if value := assigned.Field(s, field); value.Int() < 0 {
+		if value := reflect.ValueOf(s).Elem().FieldByName(field); value.Int() < 0 {
 			return fmt.Errorf("%s: %v is negative; want a positive value, or 0 for the default", strings.ToLower(field), value)
 		}
 	}
@@ -85,8 +85,9 @@ func (s *plan) validateLimits(faults sim.Schedule) error {
 // validateService returns an error if the clients of the scenario can't talk to the protocol. It allows more than
 // Suits does, because users may rename their copies of both.
 func (d *draft) validateService() error {
-	p, origin := d.protocol, d.written.origin
-	isOtherScenario := p.isBuiltIn() && origin != nil && origin.Name != p.Scenario
+	p := d.protocol
+	builtIn, isBuiltIn := d.written.builtInValues()
+	isOtherScenario := p.isBuiltIn() && isBuiltIn && builtIn.name != p.Scenario
 	switch {
 	case cmp.Or(p.original, &p).Name == d.runsOn || p.Programs != nil:
 	case p.Scenario != "" && (isOtherScenario || p.Server == nil && !d.bringsServers()):

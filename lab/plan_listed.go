@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/lab/internal/assigned"
 	"quorumlab/sim"
 )
 
@@ -36,14 +35,14 @@ func (d *draft) chooseListedRules() {
 		own = d.located(own, len(d.Clients))
 		added = d.located(added, len(d.Clients))
 	}
-	if !e.version1 && !e.version2 {
+	if !d.legacy.independentRoles {
 		for _, f := range slices.Concat(own, added) {
 			d.choices = append(d.choices, sim.Choice{Fault: f})
 		}
 	}
 	d.dueFaults = own
 	d.fixedAreDue = s.hasOwnFaults() && e.faults == nil && e.added == nil && !d.varied
-	d.requestsDue = s.origin == nil || d.isSwarm || s.Transfers != s.origin.Transfers || s.Changes.Every != s.origin.Changes.Every
+	d.requestsDue = d.isSwarm || d.overridden.requests
 	if d.purpose == forTest && d.Workload.Driver == nil && !d.hasPrograms && d.hasClients() {
 		d.probedFaults = own
 	}
@@ -52,30 +51,22 @@ func (d *draft) chooseListedRules() {
 // isNamedAsWritten reports whether a scenario is one of ours, and the user has assigned to none of the fields that a run
 // may ignore.
 func (s *Scenario) isNamedAsWritten() bool {
-	return s.origin != nil && s.ignored == "" && !slices.ContainsFunc(drawnFields, func(field string) bool {
-		return field != "Duration" && assigned.Differs(s, s.origin, field)
-	})
+	return s.ignored == "" && !slices.ContainsFunc(s.overrides().drawnFields, func(field string) bool { return field != "Duration" })
 }
 
 // replacingFaults returns the faults of WithFaults or of a file, without those that one of our scenarios has anyway. So
 // a run stays the same if it gets its own faults from a file.
 func (d *draft) replacingFaults() sim.Schedule {
 	s := d.written
+	origin, _ := s.builtInValues()
 	switch {
 	case s.edits.faults == nil, d.hasPrograms && d.varied: // package programs draws its faults that way
 		return nil
-	case s.origin == nil || s.origin.Faults == nil:
+	case origin.faults == nil:
 		return s.edits.faults.schedule
 	}
-	builtIn := setOf(s.origin.Faults(faultStream(d.seed), d.Servers))
+	builtIn := setOf(origin.faults(faultStream(d.seed), d.Servers))
 	return slices.DeleteFunc(slices.Clone(s.edits.faults.schedule), func(f sim.Fault) bool { return builtIn[f] })
-}
-
-// ForLinkOfVersion2 returns the scenario as a link with v=2 means it: each fault draws the servers for its roles
-// without a look at the other faults, and clients try the servers in the order of their numbers.
-func (s Scenario) ForLinkOfVersion2() Scenario {
-	s.edits.version2 = true
-	return s
 }
 
 // longestExpectedWait returns the highest limit of the expectations about answers, or zero.

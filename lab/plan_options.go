@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"quorumlab/lab/internal/assigned"
 	"quorumlab/lab/internal/options"
 	"quorumlab/lab/internal/swarm"
 )
@@ -14,12 +13,12 @@ func (d *draft) chooseTerms() {
 	switch {
 	case terms == "own":
 		d.Settings.EqualTerms = false
-		d.Settings.CandidateBackoff = d.Settings.CandidateBackoff || d.alwaysEqual && d.oldDefaults
-	case terms == "equal", d.alwaysEqual, !drawsOptions && !d.oldDefaults && d.purpose != forScript:
+		d.Settings.CandidateBackoff = d.Settings.CandidateBackoff || d.alwaysEqual && d.legacy.ownTerms
+	case terms == "equal", d.alwaysEqual, !drawsOptions && !d.legacy.ownTerms && d.purpose != forScript:
 		d.Settings.EqualTerms = true
 		d.Settings.CandidateBackoff = true
 	}
-	d.followsLeader = !d.oldDefaults || d.Settings.EqualTerms
+	d.followsLeader = !d.legacy.ownTerms || d.Settings.EqualTerms
 }
 
 // resolveOptions replaces the fields that stand for others, so that no reader has to know them.
@@ -32,7 +31,7 @@ func (d *draft) resolveOptions() {
 	if m, isQueue := d.messaging(); isQueue && !m.Push && !d.isSet("push") && (!d.Settings.EqualTerms || d.isSwarm) {
 		d.Settings.Polling = true
 	}
-	if d.oldDefaults {
+	if d.legacy.oldOptions {
 		d.keepOldOptions()
 		return
 	}
@@ -60,18 +59,4 @@ func (d *draft) choosesProtocolOptions() bool {
 		EarlyRequests:    chosen.EarlyRequests,
 		Polling:          chosen.Polling,
 	}
-}
-
-// hasNamedValues reports whether the run has the cluster and the clients of a named scenario.
-func (d *draft) hasNamedValues() bool {
-	origin := d.written.origin
-	if origin == nil {
-		return false
-	}
-	options := origin.Settings
-	options.EqualTerms = d.Settings.EqualTerms
-	options.CandidateBackoff = d.Settings.CandidateBackoff
-	return d.Servers == origin.Servers && d.Duration == origin.Duration && d.Settings == options &&
-		assigned.Same(d.World, origin.World) && assigned.Same(d.Clients, origin.Clients) &&
-		assigned.Same(d.Workload, origin.Workload) && d.clients == clientOptions{} && d.filters == nil && d.valueSize == 0 && !d.isSet("leader")
 }

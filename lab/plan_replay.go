@@ -44,8 +44,8 @@ type Replay struct {
 	queueProbes []time.Duration // see queueProber
 	choices     []sim.Choice    // the servers of the listed faults' roles; never in the files of releases before 0.7
 	timeout     time.Duration   // of clients, if an expectation has raised it; likewise
+	version     version         // version1 or latestVersion; see plan_legacy.go
 
-	version1     bool // see plan_legacy.go
 	mirrors      bool // see Mirror
 	mayBeSlow    bool // as in the original run, whose load shrinking may have removed
 	slowWorkEnds bool // with its fault; never in the files of releases before 0.5

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"slices"
 
-	"quorumlab/lab/internal/assigned"
 	"quorumlab/sim"
 )
 
 // swarmKind draws the runs of a swarm, in whose configuration settings can fix fields.
 type swarmKind struct {
 	vary func(seed uint64) Scenario // without settings; if the user replaces it, the scenario is no longer this swarm
-	draw func(seed uint64, fixed map[string]string, version1 bool) (Scenario, error)
+	draw func(seed uint64, fixed map[string]string, legacy legacyDefaults) (Scenario, error)
 	// leaves, if set, reports whether a setting changes the drawn scenario instead of fixing a field.
 	leaves func(setting string) bool
 }
@@ -27,22 +26,17 @@ func (s Scenario) withKind(kind swarmKind) Scenario {
 	return s
 }
 
-// hasFields reports whether settings fix the fields of a swarm.
-func (s Scenario) hasFields() bool {
-	return s.swarm != nil && assigned.Same(s.asWritten().Vary, s.swarm.vary)
-}
-
 // drawWith returns the run of a seed, and the edits that have not become a part of it.
 func (k *swarmKind) drawWith(seed uint64, all edits) (Scenario, edits) {
 	left := all
 	fixed := make(map[string]string)
 	for _, e := range all.list {
-		if e.path == "" && e.name != faultsName && (k.leaves == nil || !k.leaves(e.name)) {
+		if !e.isAssignment() && e.name != faultsName && (k.leaves == nil || !k.leaves(e.name)) {
 			fixed[e.name] = e.value
 			left.remove(e.name)
 		}
 	}
-	drawn, err := k.draw(seed, fixed, all.version1)
+	drawn, err := k.draw(seed, fixed, all.legacy())
 	drawn.invalid = err
 	drawn.fixedFields = fixed
 	drawn.slowedByUser = slowAnyCluster(all)
@@ -66,17 +60,18 @@ func (s Scenario) drawnFor(seed uint64) Scenario {
 		drawn.isSwarm = true
 	default:
 		drawn = s.Vary(seed).asWritten().recordingSet()
-		if drawn.isNamedSwarm() || drawn.onlyVaries() && !assigned.Same(drawn.Vary, s.Vary) {
+		if drawn.isNamedSwarm() || drawn.onlyVaries() && !s.sharedWith(&drawn).vary {
 			drawn = drawn.drawnFor(seed)
 		}
-		drawn.isSwarm = drawn.isSwarm || s.origin != nil && s.origin.Vary != nil
+		builtIn, _ := s.builtInValues()
+		drawn.isSwarm = drawn.isSwarm || builtIn.isSwarm
 	}
 	return s.passOn(drawn)
 }
 
 // isNamedSwarm reports whether a written scenario has the Vary of one of ours.
 func (s Scenario) isNamedSwarm() bool {
-	return s.Vary != nil && s.origin != nil && assigned.Same(s.Vary, s.origin.Vary)
+	return s.Vary != nil && !s.overrides().vary
 }
 
 // onlyVaries reports whether a scenario leaves its whole run to Vary. One that has further values may be an
@@ -91,9 +86,9 @@ func (s Scenario) ignoredBeside(drawn *Scenario) string {
 		return ""
 	}
 	if s.purpose == forRun { // Test and studies have refused these fields
-		ours := s.isNamedSwarm()
+		ours, overridden := s.isNamedSwarm(), s.overrides().drawnFields
 		for _, field := range drawnFields {
-			if s.has(field) && (ours && assigned.Differs(&s, s.origin, field) || !drawn.has(field)) {
+			if s.has(field) && (ours && slices.Contains(overridden, field) || !drawn.has(field)) {
 				return field + " had no effect beside Vary. Use With or WithFaults."
 			}
 		}
@@ -101,14 +96,14 @@ func (s Scenario) ignoredBeside(drawn *Scenario) string {
 			return "Invariants had no effect in the scenario that Vary returns. Set them beside Vary."
 		}
 	}
-	if s.hasOwnFaults() && !assigned.Same(s.Faults, drawn.Faults) {
+	if s.hasOwnFaults() && !s.sharedWith(drawn).faults {
 		return "The Faults that Vary returns have replaced those beside it. To keep those, use WithFaults."
 	}
 	return drawn.ignored
 }
 
 // hasOwnFaults reports whether the user has set the field Faults.
-func (s Scenario) hasOwnFaults() bool { return s.Faults != nil && !s.hasNamedFaults() }
+func (s Scenario) hasOwnFaults() bool { return s.Faults != nil && s.overrides().faults }
 
 // withOwnLoad returns a run of a swarm with the workload and the clients of this scenario, if it has any.
 func (s Scenario) withOwnLoad(drawn Scenario) Scenario {
@@ -135,14 +130,14 @@ func (s Scenario) passOn(drawn Scenario) Scenario {
 	drawn.Guarantees = s.Guarantees
 	drawn.SafetyOnly = drawn.SafetyOnly || s.SafetyOnly
 	drawn.AllowNoEvidence = drawn.AllowNoEvidence || s.AllowNoEvidence
-	if own := s.ownBites(); own != nil && !assigned.Same(own, drawn.Bites) {
+	if own := s.ownBites(); own != nil && !s.sharedWith(&drawn).bites {
 		drawn.Bites = allBites(own, drawn.ownBites())
 	}
 	if s.edits.faults != nil {
 		drawn.Schedule = nil
 	}
 	drawn.Schedule = union(drawn.Schedule, s.Schedule, func(a, b sim.Fault) bool { return a == b })
-	drawn.Expect = union(drawn.Expect, s.Expect, assigned.Same)
+	drawn.Expect = union(drawn.Expect, s.Expect, sameExpectation)
 	drawn.edits = drawn.edits.then(s.edits)
 	drawn.invalid = cmp.Or(s.invalid, drawn.invalid)
 	drawn.runsOn = cmp.Or(drawn.runsOn, s.runsOn)

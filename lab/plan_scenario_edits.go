@@ -3,15 +3,11 @@ package lab
 import (
 	"reflect"
 	"slices"
-
-	"quorumlab/lab/internal/assigned"
 )
 
-// The With methods record what they are asked for, and resolve applies it. So their order doesn't
-// matter, and a default never looks like something that the user wrote.
-//
-// Callers also expect to read the result in the exported fields, and to assign to them afterwards.
-// So an edited scenario shows the resolved values, and keeps the written ones aside.
+// The With methods only record edits, which resolve applies later. The order of the calls therefore does not
+// matter, and a default is never mistaken for a user-specified value. See plan_assigned.go for how edits
+// interact with assignments to the exported fields.
 
 // edits are the changes of a scenario beside its fields.
 type edits struct {
@@ -21,9 +17,7 @@ type edits struct {
 	fromSet  map[string]string // the entries of Scenario.Set that are in the list
 	lengthen bool              // the run outlasts these faults even if Duration is set
 	replay   *Replay           // fixes the machines, the faults and the length, or nil
-	version1 bool              // see plan_legacy.go
-
-	version2 bool // see ForLinkOfVersion2
+	version  version           // selects the legacy defaults; see plan_legacy.go
 
 	written, shown *Scenario // nil unless the fields show resolved values
 }
@@ -36,79 +30,7 @@ type edit struct {
 	assigned reflect.Value
 }
 
-// shownFields are those in which a scenario may show resolved values.
-var shownFields = []string{
-	"Servers", "Spares", "World", "Workload", "Clients", "Settings", "Transfers", "Changes", "Schedule", "Faults", "Duration",
-	"Bites", "Promises", "Settle", "Due", "SafetyOnly", "Vary", "Config",
-}
-
-// showing returns a written scenario with the values that a function puts into its fields.
-func (s Scenario) showing(show func(*Scenario)) Scenario {
-	written := s
-	show(&s)
-	shown := s
-	s.Clients = slices.Clone(s.Clients) // so that a change of an element is noticed
-	s.edits.written = &written
-	s.edits.shown = &shown
-	return s
-}
-
-// asWritten undoes showing. What the user has assigned since then stays, and wins over earlier edits.
-func (s Scenario) asWritten() Scenario {
-	written, shown := s.edits.written, s.edits.shown
-	if written == nil {
-		return s
-	}
-	return s.restored(written, shown)
-}
-
-func (s Scenario) restored(written, shown *Scenario) Scenario {
-	s.edits.written = nil
-	s.edits.shown = nil
-	if !assigned.Same(s.Vary, shown.Vary) { // it returns whole scenarios, with their own edits
-		s.edits = edits{version1: s.edits.version1}
-		return s
-	}
-	current := s
-	for _, field := range shownFields {
-		assigned.Field(&s, field).Set(assigned.Field(written, field))
-	}
-	for _, field := range shownFields {
-		if assigned.Differs(&current, shown, field) {
-			s = s.withoutReplay()
-			s.assign(field, &current, shown)
-		}
-	}
-	return s
-}
-
-// assign makes the current value of a field win over the edits so far. If several settings change parts
-// of the field, the assignment is one more edit.
-func (s *Scenario) assign(field string, current, shown *Scenario) {
-	e := &s.edits
-	switch field {
-	case "World", "Settings":
-		if e.list == nil && !assigned.Differs(s, shown, field) {
-			break // the user saw what was written
-		}
-		for _, path := range assigned.Parts(current, shown, field) {
-			e.add(edit{path: path, assigned: assigned.Field(current, path)})
-		}
-		return
-	case "Workload", "Clients":
-		e.add(edit{path: field, assigned: assigned.Field(current, field)})
-		return
-	case "Servers":
-		e.remove("servers")
-	case "Duration":
-		e.remove("duration")
-		e.lengthen = false
-	case "Faults":
-		e.replaceFaults(nil)
-		e.lengthen = false
-	}
-	assigned.Field(s, field).Set(assigned.Field(current, field))
-}
+func (e edit) isAssignment() bool { return e.path != "" }
 
 func (e *edits) add(more ...edit) { e.list = slices.Concat(e.list, more) }
 
@@ -127,7 +49,7 @@ func (e *edits) unset(setting string) {
 // settings returns the settings, as name=value.
 func (e *edits) settings() (all []string) {
 	for _, one := range e.list {
-		if one.path == "" {
+		if !one.isAssignment() {
 			all = append(all, one.name+"="+one.value)
 		}
 	}
@@ -158,20 +80,8 @@ func (e edits) then(later edits) edits {
 	e.add(later.list...)
 	e.lengthen = later.lengthen || e.lengthen && later.valueOf("duration") == ""
 	e.replay = later.replay
-	e.version1 = e.version1 || later.version1
-	e.version2 = e.version2 || later.version2
+	e.inheritVersion(later)
 	return e
-}
-
-// withAssignments returns a written scenario in which assignments are fields again, and no edits.
-func (s Scenario) withAssignments() Scenario {
-	for _, e := range s.edits.list {
-		if e.path != "" {
-			assigned.Field(&s, e.path).Set(e.assigned)
-		}
-	}
-	s.edits.remove("")
-	return s
 }
 
 // showingEdits returns a written scenario whose fields show its edits. Settings show the defaults too.
@@ -198,16 +108,6 @@ func (s Scenario) hasFaults() bool {
 	return listed || s.Faults != nil || s.Vary != nil || slices.ContainsFunc(s.Expect, Expectation.isTimed)
 }
 
-// named marks a scenario as one of ours. Its Faults, Duration, Due, Bites and Promises then follow
-// what the user changes, as long as the user leaves them alone.
-func named(s Scenario) Scenario {
-	s.usualDuration = s.Duration
-	origin := s
-	origin.Clients = slices.Clone(s.Clients)
-	s.origin = &origin
-	return s
-}
-
 // allNamed is named for a list, whose times grow if elections are slow.
 func allNamed(all ...Scenario) []Scenario {
 	for i, s := range all {
@@ -217,24 +117,19 @@ func allNamed(all ...Scenario) []Scenario {
 	return all
 }
 
-// ownBites returns the Bites that the user has set, or nil.
+// ownBites returns the user-specified Bites, or nil.
 func (s Scenario) ownBites() func(*Result) error {
 	s = s.asWritten()
-	if s.origin != nil && assigned.Same(s.Bites, s.origin.Bites) {
+	if !s.overrides().bites {
 		return nil
 	}
 	return s.Bites
 }
 
-// ownPromises returns the Promises that the user has set, or nil.
+// ownPromises returns the user-specified Promises, or nil.
 func (s Scenario) ownPromises() map[string][]string {
-	if s.origin != nil && assigned.Same(s.Promises, s.origin.Promises) {
+	if !s.overrides().promises {
 		return nil
 	}
 	return s.Promises
-}
-
-// hasNamedFaults reports whether the field Faults is still that of a named scenario.
-func (s Scenario) hasNamedFaults() bool {
-	return s.origin != nil && assigned.Same(s.Faults, s.origin.Faults)
 }

@@ -94,16 +94,21 @@ func (t Setting) suits(s *draft) error {
 // bringsOwnServers reports whether the scenario is that of one of the Services, or of a plug-in with servers.
 func (s *draft) bringsOwnServers() bool { return s.runsOn != "" || s.bringsServers() }
 
-// With returns the scenario with other settings, each of the form name=value:
+// With returns a copy of the scenario with the given settings applied. Each has the form name=value:
 //
 //	s, err := steady.With("servers=7", "latency=5ms", "loss=1%")
 //
-// [AllSettings] lists the names. A swarm takes the fields of its configuration too. A setting means
-// the same as the field that it changes, and the order of different settings doesn't matter. If faults
-// is given several times in one call, all those faults happen.
+// [AllSettings] lists the names, and a swarm also accepts the fields of its configuration. A setting is
+// equivalent to the field that it changes, and the order of different settings does not matter. If the
+// faults setting appears more than once in a call, the run includes all the listed faults.
 //
-// Values such as the load can make a correct cluster slower than the check of liveness allows. A run that is
-// only too slow then passes, and says so in [Result.TooSlow]. A run that stands still fails.
+// The fields of the returned scenario contain the resolved values, including defaults. A later assignment
+// to a field overrides the settings, but assigning the value that the field already contains has no effect.
+// For example, if Duration contains its default of 12 s, assigning 12 s leaves it a default, which grows to
+// outlast later faults. To fix a field at its current value, use a setting such as "duration=12s".
+//
+// Settings such as a high request rate can make a correct cluster slower than the liveness check allows.
+// A run that is merely slow passes and reports the delay in [Result.TooSlow], but a run that stalls fails.
 func (s Scenario) With(settings ...string) (Scenario, error) {
 	if len(settings) == 0 {
 		return s, nil
@@ -120,7 +125,7 @@ func (s Scenario) With(settings ...string) (Scenario, error) {
 
 // recording returns a written scenario with settings among its edits.
 func (s Scenario) recording(settings []string) (Scenario, error) {
-	if !s.edits.version1 {
+	if !s.edits.legacy().lastFaultsWin {
 		settings = joinFaults(settings)
 	}
 	otherFlags := strings.Replace(s.Flags, s.setFlags(), "", 1)
@@ -173,7 +178,7 @@ func (s Scenario) parseSetting(setting string) (change, error) {
 		return change{}, err
 	}
 	c, err := parseChange(name, value)
-	if err == nil && name == regionsSetting.Name && !s.edits.version1 {
+	if err == nil && name == regionsSetting.Name && !s.edits.legacy().anyRegionNames {
 		err = checkRegionNames(c.value.regions)
 	}
 	field := change{Setting{Name: name}, settingValue{text: value}}
@@ -308,7 +313,7 @@ func (s Scenario) validateSettings() error {
 	if !s.hasFaults() { // Test draws a swarm for it, and other entry points refuse that swarm's fields
 		s.edits.list = slices.DeleteFunc(slices.Clone(s.edits.list), func(e edit) bool {
 			_, err := parseChange(e.name, e.value)
-			return e.path == "" && err != nil
+			return !e.isAssignment() && err != nil
 		})
 	}
 	s.Set = s.edits.fromSet

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"quorumlab/lab/internal/assigned"
 	"quorumlab/lab/internal/options"
 )
 
@@ -16,9 +15,9 @@ import (
 func (d *draft) applyEdits() {
 	var pending []change
 	for _, e := range d.written.edits.list {
-		if e.path != "" {
+		if e.isAssignment() {
 			pending = d.applyBefore(e.path, pending)
-			assigned.Field(&d.plan, e.path).Set(e.assigned)
+			applyAssignment(&d.plan, e)
 			d.Clients = slices.Clone(d.Clients)
 			continue
 		}
@@ -28,7 +27,7 @@ func (d *draft) applyEdits() {
 			continue
 		}
 		d.set = append(d.set, c.String())
-		if d.oldDefaults { // it kept the user's order
+		if d.legacy.settingsInOrder {
 			d.apply(c)
 			continue
 		}

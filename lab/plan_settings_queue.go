@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/lab/internal/assigned"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/queue"
 	"quorumlab/mq"
@@ -108,7 +107,7 @@ func onQueue(edit func(s *draft, m *queue.Messaging, v settingValue)) func(*draf
 		loads := slices.Clone(s.Clients)
 		edit(s, &m, v)
 		restated := reflect.DeepEqual(m.Roles, before.Roles) && reflect.DeepEqual(m.Declarations, before.Declarations)
-		if restated && assigned.Same(loads, s.Clients) && !s.oldDefaults {
+		if restated && reflect.DeepEqual(loads, s.Clients) && !s.legacy.restatingChanges {
 			return
 		}
 		m.Drain = max(m.Drain, overloadedDrain)
@@ -132,7 +131,7 @@ func onConsumers(edit func(r *queue.Receiver, load *Load, v settingValue)) func(
 func setLease(s *draft, m *queue.Messaging, v settingValue) {
 	for _, i := range consumersOf(*m) {
 		r := m.Roles[i].(queue.Receiver)
-		if r.Lease == 0 && !s.oldDefaults {
+		if r.Lease == 0 && !s.legacy.leaseOnConsumers {
 			editQueue(m, func(o *mq.QueueOptions) { o.Lease = v.duration })
 			continue
 		}

@@ -154,7 +154,7 @@ func roundTripsBetween(regions []string, given []sim.RoundTrip) (trips []sim.Rou
 // setRegions places the machines. In version 1, the load may have been set before, and is spread again.
 func (s *draft) setRegions(regions sim.Regions) {
 	s.World.Network.Regions = regions
-	if !s.oldDefaults || s.clientMachines() == len(s.Clients) {
+	if !s.legacy.settingsInOrder || s.clientMachines() == len(s.Clients) {
 		return
 	}
 	sessions, rate := totalLoad(s.Clients)
@@ -175,7 +175,7 @@ func (s *draft) clientMachines() int {
 		places = len(regions.Servers)
 	}
 	machines := max(1, len(s.Clients))
-	if places == 0 || s.oldDefaults && !s.isSet("regions") {
+	if places == 0 || s.legacy.settingsInOrder && !s.isSet("regions") {
 		return machines
 	}
 	return (machines + places - 1) / places * places

@@ -66,7 +66,7 @@ var loadSettings = []Setting{
 		kind: timeSpan(0, time.Minute, time.Millisecond), needs: needsCommands,
 		apply: func(s *draft, v settingValue) {
 			for i, load := range s.Clients {
-				if load.Sessions > 0 || s.oldDefaults {
+				if load.Sessions > 0 || s.legacy.thinkOnAllLoads {
 					s.Clients[i].Think = v.duration
 				}
 			}
@@ -128,7 +128,7 @@ var protocolSettings = []Setting{
 		Label: "read method", Examples: []string{"log", "quorum", "lease"},
 		kind: word(string(ReadLog), string(ReadQuorum), string(ReadLease)), needs: needsConsensus,
 		apply: func(s *draft, v settingValue) {
-			if reads := Reads(v.text); reads != cmp.Or(s.Settings.Reads, ReadLog) || s.oldDefaults {
+			if reads := Reads(v.text); reads != cmp.Or(s.Settings.Reads, ReadLog) || s.legacy.restatingChanges {
 				s.Settings.Reads = reads
 			}
 		},
@@ -239,12 +239,12 @@ func totalLoad(clients []Load) (sessions int, rate float64) {
 func (s *draft) hasLoad(sessions int, rate float64) bool {
 	hasSessions, hasRate := totalLoad(s.Clients)
 	hasCalls := slices.ContainsFunc(s.Clients, func(l Load) bool { return l.Calls != nil })
-	return hasSessions == sessions && hasRate == rate && !hasCalls && s.clientMachines() == len(s.Clients) && !s.oldDefaults
+	return hasSessions == sessions && hasRate == rate && !hasCalls && s.clientMachines() == len(s.Clients) && !s.legacy.restatingChanges
 }
 
 func (s *draft) spreadSessions(n int) {
 	think := usualThink
-	if i := slices.IndexFunc(s.Clients, func(l Load) bool { return l.Sessions > 0 || s.oldDefaults && s.isSet("think") }); i >= 0 {
+	if i := slices.IndexFunc(s.Clients, func(l Load) bool { return l.Sessions > 0 || s.legacy.thinkOnAllLoads && s.isSet("think") }); i >= 0 {
 		think = s.Clients[i].Think
 	}
 	s.Clients = make([]Load, s.clientMachines())

@@ -17,13 +17,13 @@ import (
 func (d *draft) resolveSlowness() {
 	f := d.written.edits.replay
 	switch {
-	case f != nil && !f.version1:
+	case f != nil && !f.legacy().unrecordedSlowness:
 		d.mayBeSlow = f.mayBeSlow
 	case d.replaysOldOutage(), d.purpose == forScript, d.hasPrograms && d.set == nil:
 	case d.isSwarm && d.runsOn == "": // it draws only what a cluster can bear
 		d.mayBeSlow = d.slowedByUser
 	case d.unchanged: // our tests show that the limits hold
-	case d.hasOwnDue() && d.purpose != forStudy: // the limit is what the user wants to test
+	case d.overridden.due && d.purpose != forStudy: // the limit is what the user wants to test
 	default:
 		d.mayBeSlow = d.isDemanding() || d.Due > 0 || d.runsOn != ""
 	}

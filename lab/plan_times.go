@@ -22,13 +22,12 @@ const (
 // stretchTimes multiplies the times that the user has not set, if elections are slow.
 func (d *draft) stretchTimes() {
 	d.stretch = 1
-	d.endsPromptly = d.isSwarm || d.oldDefaults
+	d.endsPromptly = d.isSwarm || d.legacy.fixedTimes
 	d.Settle = cmp.Or(d.Settle, DefaultSettle)
-	origin := d.written.origin
-	if origin != nil && !d.ownDuration && !d.isSwarm {
+	if origin, ok := d.written.builtInValues(); ok && !d.ownDuration && !d.isSwarm {
 		d.Duration += timeForServers(origin, d.Servers)
 	}
-	if d.oldDefaults && !d.stretchedInVersion1() {
+	if d.legacy.fixedTimes && !d.stretchedInVersion1() {
 		return
 	}
 	factor := min(1+d.electionTime()/plannedElection, mostStretch)
@@ -36,21 +35,21 @@ func (d *draft) stretchTimes() {
 		d.stretchNamed(factor)
 	}
 	switch {
-	case d.oldDefaults:
+	case d.legacy.fixedTimes:
 		d.Settle *= d.stretch
 	case d.isSwarm: // its configuration has the time
-	case d.written.Settle == 0 || origin != nil && origin.Settle == d.written.Settle:
+	case !d.overridden.settle:
 		d.Settle *= factor
 	}
 }
 
 // timeForServers returns how much longer a named scenario's faults take with more servers, as when each
 // restarts in turn.
-func timeForServers(origin *Scenario, servers int) time.Duration {
-	if servers <= origin.Servers || origin.Faults == nil {
+func timeForServers(origin builtInValues, servers int) time.Duration {
+	if servers <= origin.servers || origin.faults == nil {
 		return 0
 	}
-	later := schedules.LastChange(origin.Faults(faultStream(0), servers)) - schedules.LastChange(origin.Faults(faultStream(0), origin.Servers))
+	later := schedules.LastChange(origin.faults(faultStream(0), servers)) - schedules.LastChange(origin.faults(faultStream(0), origin.servers))
 	if later <= time.Second {
 		return 0
 	}
@@ -60,7 +59,8 @@ func timeForServers(origin *Scenario, servers int) time.Duration {
 // stretchNamed multiplies the length of a named scenario. If the user has set it, the faults have to fit.
 func (d *draft) stretchNamed(factor time.Duration) {
 	if d.ownDuration {
-		last := schedules.LastChange(d.written.origin.Faults(faultStream(0), max(d.Servers, 1)))
+		origin, _ := d.written.builtInValues()
+		last := schedules.LastChange(origin.faults(faultStream(0), max(d.Servers, 1)))
 		d.stretch = max(1, min(factor, d.Duration/cmp.Or(last, d.Duration)))
 		return
 	}

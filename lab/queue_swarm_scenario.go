@@ -16,12 +16,12 @@ func QueueSwarmScenario(typed map[string]string) (Scenario, error) {
 	return queueSwarm().With(settingsOf(typed)...)
 }
 
-func drawQueueRun(seed uint64, typed swarm.FieldValues, version1 bool) (Scenario, error) {
+func drawQueueRun(seed uint64, typed swarm.FieldValues, legacy legacyDefaults) (Scenario, error) {
 	set, err := fieldsFor(&QueueSwarm{}, typed, queueAliases)
 	if err != nil {
 		return Scenario{}, err
 	}
-	c, err := swarm.DrawFixedQueue(seed, set, !version1)
+	c, err := swarm.DrawFixedQueue(seed, set, !legacy.defaultSwarmOptions)
 	if err != nil {
 		return Scenario{}, err
 	}

@@ -19,7 +19,8 @@ func (r *Result) Command() string {
 		return r.Scenario.command
 	}
 	drawsOtherwise := r.plan.tellsServersApart() || slices.ContainsFunc(r.plan.dueFaults, schedules.HasRandomTarget)
-	isOld := r.Scenario.edits.version1 || r.Scenario.edits.version2 && drawsOtherwise
+	v := r.Scenario.edits.version
+	isOld := v == version1 || v == version2 && drawsOtherwise
 	if isOld && r.Link() != "" { // the command run has other defaults
 		return r.PlayCommand()
 	}
@@ -51,7 +52,7 @@ func (r *Result) Link() string {
 	}
 	var parameters []string
 	set := r.plan.set
-	if r.Scenario.edits.version1 {
+	if r.Scenario.edits.version == version1 {
 		s = s.ForOldLink()
 		set = slices.DeleteFunc(slices.Clone(set), func(setting string) bool { return setting == "terms=own" })
 	} else if r.correctedRoles || r.plan.shufflesServers {

@@ -22,13 +22,13 @@ func SwarmScenario(set map[string]string) (Scenario, error) {
 }
 
 // drawingSwarm returns how to draw a run of the swarm, given how to draw its fields and its profile.
-func drawingSwarm(drawFields func(seed uint64) Swarm) func(uint64, swarm.FieldValues, bool) (Scenario, error) {
-	return func(seed uint64, typed swarm.FieldValues, version1 bool) (Scenario, error) {
+func drawingSwarm(drawFields func(seed uint64) Swarm) func(uint64, swarm.FieldValues, legacyDefaults) (Scenario, error) {
+	return func(seed uint64, typed swarm.FieldValues, legacy legacyDefaults) (Scenario, error) {
 		set, err := fieldsFor(&Swarm{}, typed, commandAliases)
 		if err != nil {
 			return Scenario{}, err
 		}
-		c, err := swarm.DrawFixed(drawFields, seed, set, !version1)
+		c, err := swarm.DrawFixed(drawFields, seed, set, !legacy.defaultSwarmOptions)
 		if err != nil {
 			return Scenario{}, err
 		}

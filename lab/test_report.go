@@ -204,7 +204,7 @@ func (pt *protocolTest) compareSettings() []string {
 func (all *edits) missingIn(c swarm.Configuration) (missing []string) {
 	for _, e := range all.list {
 		fields, err := fieldsFor(c, swarm.FieldValues{e.name: e.value}, commandAliases)
-		if e.path == "" && err == nil && !swarm.Has(c, fields) {
+		if !e.isAssignment() && err == nil && !swarm.Has(c, fields) {
 			missing = append(missing, e.name+"="+e.value)
 		}
 	}

@@ -136,7 +136,7 @@ func (s Scenario) withoutUnscripted() (_ Scenario, notes []string) {
 	for _, e := range s.edits.list {
 		_, err := parseChange(e.name, e.value)
 		switch i := placeOf(e.name); {
-		case e.path != "":
+		case e.isAssignment():
 			continue
 		case err != nil:
 			note(fmt.Sprintf("%q in Set", e.name), "It is a field of the swarm.")
@@ -149,7 +149,7 @@ func (s Scenario) withoutUnscripted() (_ Scenario, notes []string) {
 		}
 		s.edits.remove(e.name)
 	}
-	all := s.withAssignments()
+	all := s.applyAssignments()
 	for _, field := range sortedKeys(unusedByScripts) {
 		if all.has(field) {
 			note(field, unusedByScripts[field])
@@ -192,7 +192,7 @@ func (s Scenario) forScript() (Scenario, error) {
 // scriptSeeds returns the seeds that the flags choose, or else those of the scenario.
 func (s Scenario) scriptSeeds() ([]uint64, error) {
 	seeds, err := testflags.Chosen(max(s.Seeds, 1))
-	if first := s.withAssignments().World.Seed; first > 0 && !testflags.Given("seed") {
+	if first := s.applyAssignments().World.Seed; first > 0 && !testflags.Given("seed") {
 		for i := range seeds {
 			seeds[i] = first + uint64(i)
 		}

@@ -324,3 +324,16 @@ func TestNegativeLoadIsRefused(t *testing.T) {
 		assert.ErrorContains(t, lab.Run(lab.Scenario{Clients: []lab.Load{load}}, lab.Raft, 1).Err, field)
 	}
 }
+
+// The comment of With describes this limit and the workaround.
+func TestAssigningTheShownValue(t *testing.T) {
+	duration := func(settings ...string) time.Duration {
+		s, err := lab.Scenario{Clients: []lab.Load{{Rate: 1}}, Schedule: sim.Schedule{}}.With(settings...)
+		require.NoError(t, err)
+		s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(20*second, 21*second), Target: sim.Leader}}
+		s.Duration = 12 * second
+		return lab.Run(s, lab.Raft, 1).Scenario.Duration
+	}
+	require.Greater(t, duration("latency=5ms"), 21*second)
+	require.Equal(t, 12*second, duration("latency=5ms", "duration=12s"))
+}
