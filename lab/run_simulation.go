@@ -144,8 +144,8 @@ func (e *simulation) watch(id node.ID, h node.Handler) error {
 	return e.invariants.Check(id, h)
 }
 
-// noticed reports whether a check that lets the run go on has found a violation.
-func (e *simulation) noticed() bool {
+// foundViolation reports whether a check that does not stop the run has found a violation.
+func (e *simulation) foundViolation() bool {
 	return e.revealed != nil && e.revealed.Broken != nil || e.starvation != nil && e.starvation.Broken != nil || e.world.Panicked() != nil
 }
 
