@@ -24,8 +24,10 @@ import (
 	"quorumlab/docs/exercises/disk"
 	"quorumlab/docs/exercises/grading"
 	"quorumlab/docs/exercises/grading/cluster"
+	"quorumlab/docs/exercises/grading/orders"
 	gradingpaxos "quorumlab/docs/exercises/grading/paxos"
 	gradingraft "quorumlab/docs/exercises/grading/raft"
+	"quorumlab/docs/exercises/orders/shop"
 	"quorumlab/docs/exercises/paxos/paper"
 	raftpaper "quorumlab/docs/exercises/raft/paper"
 	"quorumlab/host"
@@ -6945,11 +6947,72 @@ func _(v interface {
 	return v
 }
 
+// Package quorumlab/docs/exercises/grading/orders.
+var _ func(*testing.T, fs.FS, func(shop.Outbox, shop.Queue), func(shop.Queue, shop.Bank)) []grading.Part = orders.Parts
+
 // Package quorumlab/docs/exercises/grading/paxos.
 var _ **cluster.Exercise = &gradingpaxos.Exercise
 
 // Package quorumlab/docs/exercises/grading/raft.
 var _ **cluster.Exercise = &gradingraft.Exercise
+
+// Package quorumlab/docs/exercises/orders/shop.
+func _(v shop.Bank) interface {
+	Charge(shop.Order, string) error
+	Charged(shop.Order) (bool, error)
+} {
+	return v
+}
+func _(v interface {
+	Charge(shop.Order, string) error
+	Charged(shop.Order) (bool, error)
+}) shop.Bank {
+	return v
+}
+func _(v *shop.Delivery) (shop.Delivery, *shop.Order, *int, *int) {
+	return shop.Delivery{Order: v.Order, Message: v.Message, Attempt: v.Attempt}, &v.Order, &v.Message, &v.Attempt
+}
+
+var _ map[shop.Delivery]bool
+var _ *error = &shop.ErrDeclined
+var _ *error = &shop.ErrTimeout
+
+func _(v *shop.Order) (shop.Order, *int, *string, *int) {
+	return shop.Order{ID: v.ID, Customer: v.Customer, Cents: v.Cents}, &v.ID, &v.Customer, &v.Cents
+}
+
+var _ map[shop.Order]bool
+
+func _(v shop.Outbox) interface {
+	Next() shop.Order
+	Remove(shop.Order)
+} {
+	return v
+}
+func _(v interface {
+	Next() shop.Order
+	Remove(shop.Order)
+}) shop.Outbox {
+	return v
+}
+func _(v shop.Queue) interface {
+	Ack(shop.Delivery) error
+	Extend(shop.Delivery, time.Duration) error
+	Publish(shop.Order) error
+	Receive() shop.Delivery
+	Reject(shop.Delivery) error
+} {
+	return v
+}
+func _(v interface {
+	Ack(shop.Delivery) error
+	Extend(shop.Delivery, time.Duration) error
+	Publish(shop.Order) error
+	Receive() shop.Delivery
+	Reject(shop.Delivery) error
+}) shop.Queue {
+	return v
+}
 
 // Package quorumlab/docs/exercises/paxos/paper.
 func _(v *paper.Accept) (paper.Accept, *paper.Proposal) {
