@@ -10,37 +10,42 @@ import (
 
 // Config configures a [Client].
 type Config struct {
-	mq.ClientConfig // Reconnect opens a new channel, and sends the unanswered commands again
+	mq.ClientConfig // after Reconnect, the client opens a new channel and resends pending commands
 	Heartbeat       time.Duration
 	Timer           node.Timer
-	// Open begins a channel. Its number must be higher than those of the machine's earlier channels.
+	// Open is called to start each new channel. It must return a higher channel number than any
+	// that this machine has used before.
 	Open func() (number uint64, r Recorder)
 }
 
-// Recorder is told what happens in one channel, for the checks. Each Send, Grant and Heartbeat gets an
-// Answer, in the same order.
+// Recorder observes the traffic on one channel so that the history can be checked. Each call to
+// Send, Grant or Heartbeat is followed by a matching call to Answer, in the same order.
 type Recorder interface {
 	Send(c mq.Command)
 	Grant(c mq.Receive)
 	Heartbeat()
 	Answer(response []byte)
 	Push(response []byte)
-	// Fetched is a push of records, which the service has read at a time of its own clock.
+	// Fetched records a push of log records. The argument at is the state machine time at which the
+	// service read them.
 	Fetched(c mq.Fetch, response []byte, at time.Duration)
 }
 
-// Events has the callbacks of a client's owner.
+// Events contains the callbacks through which a [Client] notifies its owner.
 type Events struct {
-	// Answered passes the answer to a command of Send. The answers come in the order of the commands.
+	// Answered is called with the response to a command passed to Send. Responses arrive in the
+	// order in which the commands were sent.
 	Answered func(c mq.Command, response []byte)
-	// Received passes the messages for a consumer, or says why it gets none.
+	// Received is called with the messages delivered to a consumer, or with the error that
+	// prevented delivery.
 	Received func(r mq.Received, err error)
-	// Fetched passes the records of a followed partition. A client either receives or follows.
+	// Fetched is called with records from a followed partition. A client either consumes from a
+	// queue or follows a log, but not both.
 	Fetched func(partition uint32, f mq.Fetched, err error)
 }
 
-// Client is the client's end of a channel. It never gives up. Its owner calls Flush at the end of each call
-// of its handler, so that the commands of one moment share a frame.
+// Client is the client endpoint of a channel. It retransmits indefinitely. Its owner must call
+// Flush at the end of every handler call, so that commands issued together are sent in one frame.
 type Client struct {
 	config   Config
 	events   Events
@@ -49,42 +54,45 @@ type Client struct {
 	recorder Recorder
 	closed   bool
 
-	completed, accepted, sent uint64           // numbers of commands
-	pending                   []pendingCommand // the commands after those that are answered
-	received                  uint64           // the number of events
-	buffered                  []*event         // the later ones, with gaps
-	consumer                  mq.Receive       // whose Max is the credit that the service has
+	completed, accepted, sent uint64           // cumulative command counts
+	pending                   []pendingCommand // commands that are awaiting a response
+	received                  uint64           // number of events received in order
+	buffered                  []*event         // events received out of order; nil entries are gaps
+	consumer                  mq.Receive       // Max is the unused credit that the service holds
 	cursors                   cursors
 
 	framedAt  time.Duration // when the last frame was sent
-	stalledAt time.Duration // since when the next event is missing
-	wakeAt    time.Duration // when the service wants a heartbeat
+	stalledAt time.Duration // when we started waiting for the next missing event
+	wakeAt    time.Duration // when the service has asked for a heartbeat to be sent
 }
 
-// pendingCommand is a command without an answer.
+// pendingCommand is a command that is awaiting its response.
 type pendingCommand struct {
 	command
 	source mq.Command
 	sentAt time.Duration
 }
 
-// NewClient opens a channel.
+// NewClient returns a client and opens its first channel.
 func NewClient(env node.Env, config Config, events Events) *Client {
 	c := &Client{config: config, events: events, link: newLink(env, config), wakeAt: never}
 	c.channel, c.recorder = config.Open()
 	return c
 }
 
-// Send sends a command.
+// Send queues a command, to be sent by the next call to Flush.
 func (c *Client) Send(command mq.Command) { c.add(apply, command) }
 
-// SendWithRoom sends a command that waits while its queue is full. So do all later ones.
+// SendWithRoom is like Send, but if the destination queue is full, the service holds the command
+// until there is space. Later commands on the channel wait behind it.
 func (c *Client) SendWithRoom(command mq.Command) { c.add(applyBlocking, command) }
 
-// Grant lets the service deliver Max more messages. All grants of a client differ only in Max.
+// Grant allows the service to deliver credit.Max more messages. All grants from one client must be
+// identical except for Max.
 func (c *Client) Grant(credit mq.Receive) { c.add(grant, credit) }
 
-// Close is for an owner whose process ends. The client sends and reports nothing more.
+// Close stops the client from accepting new commands and invoking callbacks. Call it when the
+// owning process exits.
 func (c *Client) Close() { c.closed = true }
 
 func (c *Client) add(a action, source mq.Command) {
@@ -106,7 +114,7 @@ func (c *Client) add(a action, source mq.Command) {
 	c.pending = append(c.pending, q)
 }
 
-// Flush sends the new commands, and sets the timer.
+// Flush sends all queued commands and resets the timer.
 func (c *Client) Flush() {
 	for c.sent < c.commands() {
 		c.link.send(c.frameFrom(c.sent, false))
@@ -116,10 +124,12 @@ func (c *Client) Flush() {
 
 func (c *Client) commands() uint64 { return c.completed + uint64(len(c.pending)) }
 
-// maxFrameCommands keeps a frame far below the longest command that a protocol takes.
+// maxFrameCommands is the maximum number of commands per frame. It keeps a frame well below the
+// largest command that a protocol accepts.
 const maxFrameCommands = 1000
 
-// frameFrom returns a frame with the commands after the first few.
+// frameFrom returns an encoded frame that starts with the command at zero-based index first, and
+// marks the frame's commands as sent.
 func (c *Client) frameFrom(first uint64, repeat bool) []byte {
 	f := frame{client: uint64(c.link.env.ID()), channel: c.channel, accepted: c.accepted, received: c.received, repeat: repeat, first: first}
 	c.framedAt = c.link.now()
@@ -133,7 +143,8 @@ func (c *Client) frameFrom(first uint64, repeat bool) []byte {
 	return f.encode()
 }
 
-// nextRetransmit returns when the client has to make sure that nothing is lost.
+// nextRetransmit returns the time at which the client must next probe the service, in case a frame
+// or an update was lost.
 func (c *Client) nextRetransmit() time.Duration {
 	if c.link.probing() {
 		return never
@@ -151,7 +162,7 @@ func (c *Client) nextRetransmit() time.Duration {
 	return at
 }
 
-// Timeout must be called when the client's timer has expired.
+// Timeout must be called when the client's timer fires.
 func (c *Client) Timeout() {
 	now := c.link.expire()
 	if c.link.shouldReconnect() {
@@ -169,13 +180,14 @@ func (c *Client) Timeout() {
 	}
 }
 
-// probe sends what the service may lack, and asks for what the client may lack.
+// probe resends the commands that the service has not acknowledged, and asks it to resend any
+// events that the client may have missed.
 func (c *Client) probe(elsewhere bool) {
 	c.stalledAt = c.link.now()
 	c.link.probe(c.frameFrom(c.accepted, true), elsewhere)
 }
 
-// Receive handles a message from the network, if it is for this client.
+// Receive handles a network message. It ignores messages that are not intended for this client.
 func (c *Client) Receive(from node.ID, m node.Message) {
 	switch m := m.(type) {
 	case Push:
@@ -191,7 +203,7 @@ func (c *Client) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// update handles the events of a reply or a push.
+// update processes an encoded update from a reply or a push.
 func (c *Client) update(from node.ID, encoded []byte) {
 	u, ok := decodeUpdate(encoded)
 	if !ok || u.channel != c.channel {
@@ -204,7 +216,7 @@ func (c *Client) update(from node.ID, encoded []byte) {
 	c.accepted = max(c.accepted, u.accepted)
 	c.sent = max(c.sent, c.accepted)
 	if c.link.follow(from) {
-		c.sent = c.accepted // the others went to a server that didn't lead
+		c.sent = c.accepted // resend the rest, which may have gone to a server that was not the leader
 	}
 	if u.wake > 0 {
 		c.wakeAt = min(c.wakeAt, c.link.now()+u.wake)
@@ -219,7 +231,8 @@ func (c *Client) update(from node.ID, encoded []byte) {
 	}
 }
 
-// store puts events in their places. An update without events may show a gap too.
+// store buffers the update's events by sequence number. Even an update with no events can reveal a
+// gap.
 func (c *Client) store(u update) {
 	if len(c.buffered) == 0 {
 		c.stalledAt = c.link.now()
@@ -234,7 +247,7 @@ func (c *Client) store(u update) {
 	}
 }
 
-// handle passes the next event to the owner.
+// handle processes the next in-order event and passes it to the owner.
 func (c *Client) handle(e event) {
 	if e.command == 0 && c.events.Fetched != nil {
 		c.receiveRecords(e.response)
@@ -245,7 +258,7 @@ func (c *Client) handle(e event) {
 		c.deliver(e.response)
 		return
 	}
-	if e.command != c.completed+1 || e.command > c.accepted { // only if the replicas have diverged
+	if e.command != c.completed+1 || e.command > c.accepted { // possible only if the replicas have diverged
 		c.reopen()
 		return
 	}
@@ -271,8 +284,9 @@ func (c *Client) deliver(response []byte) {
 	c.events.Received(received, err)
 }
 
-// reopen continues in a new channel. Unanswered commands may then be applied twice. Messages that were
-// on their way return to their queue when their leases end.
+// reopen abandons the channel and continues on a new one. Pending commands are resent, so they may
+// be applied twice. Messages that were in flight to the client are requeued when their leases
+// expire.
 func (c *Client) reopen() {
 	old := *c
 	*c = Client{config: old.config, events: old.events, link: old.link, wakeAt: never}

@@ -11,26 +11,29 @@ import (
 
 const never = time.Duration(math.MaxInt64)
 
-// link takes a client's frames to the leader. Most are sent once, to the server that was heard last. A probe
-// is repeated until it has an answer, and so finds a new leader.
+// link carries a client's frames to the leader. Most frames are sent once, to the server that we
+// last heard from. A probe is retried until some server responds, which is how the link discovers a
+// new leader.
 type link struct {
 	env    node.Env
 	config Config
 
 	server     node.ID
-	heardAt    time.Duration // from that server
-	redirected bool          // it has said since that it doesn't lead
+	heardAt    time.Duration // when we last heard from server
+	redirected bool          // whether server has since replied that it is not the leader
 
-	// A session takes one request at a time, so each frame that is under way needs its own.
-	firstID  rsm.ClientID // that of the probes; the other sessions have the next ones
-	sessions []session    // in the order of their last use
+	// An rsm session allows only one outstanding request, so each in-flight frame needs its own
+	// session.
+	firstID  rsm.ClientID // session ID for probes; the other sessions use the following IDs
+	sessions []session    // least recently used first
 
 	prober         rsm.Client
 	probedSince    time.Duration
 	probeRetryAt   time.Duration
 	reconnectAfter time.Duration // see mq.ClientConfig.Reconnect
 
-	// The machine's clock may jump back, so the link adds up how much it has advanced.
+	// The machine's clock may jump backwards, so the link keeps a monotonic clock by summing the
+	// forward steps.
 	elapsed, reading time.Duration
 	timerAt          time.Duration
 }
@@ -57,10 +60,11 @@ func (l *link) now() time.Duration {
 	return l.elapsed
 }
 
-// reuseAfter is the number of timeouts after which a session's request is answered or lost.
+// reuseAfter is the number of timeouts after which we assume that a session's request has completed
+// or been lost, so the session can be reused.
 const reuseAfter = 2
 
-// send sends a frame once.
+// send sends a frame once, without retrying.
 func (l *link) send(frame []byte) {
 	s := session{id: l.firstID + 1 + rsm.ClientID(len(l.sessions))}
 	if len(l.sessions) > 0 && l.now() >= l.sessions[0].usedAt+reuseAfter*l.config.TryTimeout {
@@ -75,10 +79,13 @@ func (l *link) send(frame []byte) {
 
 func (l *link) probing() bool { return l.prober.Busy() }
 
-// silent reports whether the server may be gone. Earlier messages may have been under way when it crashed.
+// silent reports whether the server has been quiet for long enough that it may be down. The
+// threshold is only half a timeout, because its last messages may have been in flight when it
+// crashed.
 func (l *link) silent() bool { return l.now()-l.heardAt > l.config.TryTimeout/2 }
 
-// probe sends a frame until a server answers. It may begin with another server than the last one.
+// probe sends a frame and retries until a server responds. If elsewhere is true, it starts with a
+// different server from the current one.
 func (l *link) probe(frame []byte, elsewhere bool) {
 	if !l.redirected {
 		l.prober.Server = l.server
@@ -98,7 +105,8 @@ func (l *link) perform(next rsm.Step) {
 	l.probeRetryAt = l.now() + next.Wait
 }
 
-// receive reports whether a reply is for this link, and whether it takes a probe to find the leader.
+// receive handles a reply. It reports whether the reply belongs to this link, and whether the
+// client must send a probe to find the leader.
 func (l *link) receive(from node.ID, r rsm.Reply) (ours, redirected bool) {
 	if r.Client < l.firstID || r.Client > l.firstID+rsm.ClientID(len(l.sessions)) {
 		return false, false
@@ -118,7 +126,8 @@ func (l *link) receive(from node.ID, r rsm.Reply) (ours, redirected bool) {
 	return true, redirected
 }
 
-// follow notes that a server leads. It reports whether earlier frames may have missed it.
+// follow records that the given server is the leader. It reports whether earlier frames may have
+// failed to reach that leader.
 func (l *link) follow(leader node.ID) (changed bool) {
 	changed = leader != l.server || l.redirected
 	l.server = leader
@@ -128,13 +137,14 @@ func (l *link) follow(leader node.ID) (changed bool) {
 	return changed
 }
 
-// shouldReconnect reports whether the client has waited long enough to open a new channel.
+// shouldReconnect reports whether a probe has gone without a response for long enough that the
+// client should open a new channel.
 func (l *link) shouldReconnect() bool {
 	return l.reconnectAfter > 0 && l.probing() && l.now()-max(l.probedSince, l.heardAt) >= l.reconnectAfter
 }
 
-// abandon ends the probe of a channel that is closed. The next channel waits twice as long. Otherwise a
-// client would never get an answer from a service that is slower than its patience.
+// abandon cancels the probe of a closed channel and doubles the reconnect timeout. Without the
+// doubling, a service that is slower than the timeout could never respond in time.
 func (l *link) abandon() {
 	l.reconnectAfter *= 2
 	if l.probing() {
@@ -143,7 +153,7 @@ func (l *link) abandon() {
 	}
 }
 
-// wake makes sure that the timer expires by a time, and in time for the probe.
+// wake ensures that the timer fires no later than at, or earlier if a probe needs to be retried.
 func (l *link) wake(at time.Duration) {
 	if l.probing() {
 		at = min(at, l.probeRetryAt)
@@ -154,9 +164,9 @@ func (l *link) wake(at time.Duration) {
 	}
 }
 
-// expire handles the timer, and returns the time.
+// expire handles the timer, retrying the probe if it is due, and returns the current time.
 func (l *link) expire() time.Duration {
-	l.elapsed = max(l.now(), l.timerAt) // a fault can make the timer expire early
+	l.elapsed = max(l.now(), l.timerAt) // a fault can make the timer fire early
 	l.timerAt = never
 	if l.probing() && l.elapsed >= l.probeRetryAt {
 		l.perform(l.prober.Timeout())

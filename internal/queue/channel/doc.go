@@ -1,12 +1,15 @@
-// Package channel connects the simulated clients of a message queue as AMQP's channels do. A client sends
-// commands without waiting for answers, and a consumer gets messages without asking.
+// Package channel connects simulated clients to a message queue in the style of AMQP channels. A
+// client pipelines commands without waiting for responses, and the service pushes messages to
+// consumers without being polled.
 //
-// A channel has two ordered streams. Commands go to the service, and answers and deliveries come back. Both
-// are numbered, and are repeated until the other side confirms them. The [Client] is one end. The other is the
-// [Machine], which wraps the state machine of each replica. Its state is replicated, so a channel outlasts a
-// change of the leader, and it works with any protocol.
+// A channel consists of two ordered streams: commands flow to the service, and responses and
+// deliveries flow back. Both streams use sequence numbers and are retransmitted until the other
+// side acknowledges them. One endpoint is the [Client]. The other is the [Machine], which wraps
+// each replica's state machine. Because the channel state is replicated, a channel survives leader
+// changes and works with any protocol.
 //
-// A consumer grants credit for the messages that it has room for. The command that makes a message ready, or
-// brings the credit, also leases the message, and the leader sends it at once. So a delivery needs no round of
-// consensus of its own. The wrapped machine sees an ordinary mq.Receive, and so do the checks.
+// A consumer grants credit for as many messages as it can accept. The command that makes a message
+// ready, or that grants the credit, also leases the message, and the leader pushes it immediately.
+// A delivery therefore needs no extra round of consensus. The wrapped machine and the checkers see
+// an ordinary mq.Receive command.
 package channel

@@ -8,8 +8,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// A reader of a log follows partitions. Like a consumer's credit, that lets the leader send each record as soon
-// as it is stored. Both ends keep a cursor for each partition: the mq.Fetch for the records that may still be sent.
+// cursors tracks the partitions that a log reader follows. Like a consumer's credit, following lets
+// the leader push each record as soon as it is stored. Both endpoints keep one cursor per
+// partition, in the form of an mq.Fetch for the records that may still be pushed.
 
 type cursors []mq.Fetch
 
@@ -17,7 +18,8 @@ func (cs cursors) find(c mq.Fetch) int {
 	return slices.IndexFunc(cs, func(other mq.Fetch) bool { return other.Log == c.Log && other.Partition == c.Partition })
 }
 
-// extend adds a cursor, or lets the one of its partition read up to the same offset.
+// extend adds c as a new cursor or, if its partition already has a cursor, extends that cursor to
+// cover c's end offset.
 func (cs *cursors) extend(c mq.Fetch) {
 	i := cs.find(c)
 	if i < 0 {
@@ -28,7 +30,8 @@ func (cs *cursors) extend(c mq.Fetch) {
 	old.Max = max(old.Max, int(c.Offset)+c.Max-int(old.Offset))
 }
 
-// advance moves a cursor behind the records of an answer. After an error it gets no more.
+// advance decodes a fetch response and moves the cursor past its records. After an error, the
+// cursor accepts no more records.
 func advance(c *mq.Fetch, response []byte) (mq.Fetched, error) {
 	fetched, err := c.Result(response)
 	c.Offset += uint64(len(fetched.Records))
@@ -39,24 +42,26 @@ func advance(c *mq.Fetch, response []byte) (mq.Fetched, error) {
 	return fetched, err
 }
 
-// Follow asks for the records of a partition before Offset+Max, as they are stored. The first call for a
-// partition says where to begin, and later ones move the end.
+// Follow asks the service to push a partition's records as they are stored, up to but not including
+// offset Offset+Max. The first call for a partition sets the starting offset, and later calls only
+// extend the end.
 func (c *Client) Follow(records mq.Fetch) {
 	c.cursors.extend(records)
 	c.add(follow, records)
 }
 
-// Unfollow forgets all partitions. The next Follow has to wait for the answer to a later command, because
-// records may still be under way.
+// Unfollow stops following all partitions. Records may still be in flight, so the caller must wait
+// for the response to a later command before calling Follow again.
 func (c *Client) Unfollow() {
 	c.cursors = nil
 	c.add(unfollow, nil)
 }
 
-// isWaiting reports whether the service may push something.
+// isWaiting reports whether the client is expecting pushes, because it has unused credit or follows
+// a partition.
 func (c *Client) isWaiting() bool { return c.consumer.Max > 0 || len(c.cursors) > 0 }
 
-// receiveRecords passes on the records of a push.
+// receiveRecords decodes a push of log records and passes them to the owner.
 func (c *Client) receiveRecords(push []byte) {
 	d := rsm.NewDecoder(push)
 	request, _ := decode(d.Bytes()).(mq.Fetch)
@@ -68,7 +73,7 @@ func (c *Client) receiveRecords(push []byte) {
 	}
 }
 
-// pushRecords sends the readers of logs what they wait for.
+// pushRecords emits any new records in the partitions that clients are following.
 func (m *Machine) pushRecords() {
 	for _, e := range m.endpoints {
 		for i := range e.cursors {
@@ -77,13 +82,13 @@ func (m *Machine) pushRecords() {
 				request.Max = min(request.Max, mq.MaxBatch)
 				response := m.applyInner(encode(request))
 				e.emit(0, appendBytes(appendNumbers(appendBytes(nil, encode(request)), uint64(m.queue.Now())), response))
-				_, _ = advance(c, response) // the reader gets the error
+				_, _ = advance(c, response) // the client receives the error in the response
 			}
 		}
 	}
 }
 
-// canFetch reports whether a fetch would return a record or an error.
+// canFetch reports whether executing c would return at least one record or an error.
 func (m *Machine) canFetch(c mq.Fetch) bool {
 	c.Max = 1
 	fetched, err := c.Result(m.queue.Read(mq.Encode(c)))

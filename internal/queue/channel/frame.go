@@ -8,40 +8,41 @@ import (
 	"quorumlab/rsm"
 )
 
-// A frame is a command for the log. Like one of package mq, it begins with room for the leader's timestamp.
-// No command of that package has the kind frameKind.
+// A frame is proposed as a command in the replicated log. Like an mq command, it starts with space
+// for the leader's timestamp, followed by a kind byte. No mq command uses frameKind.
 const (
 	stampBytes = 16
 	frameKind  = 0xff
 )
 
-// action says what the service does with a command of a channel.
+// action specifies how the service handles a command on a channel.
 type action uint64
 
 const (
-	missing       action = iota // the command has not arrived
-	apply                       // applies it
-	applyBlocking               // the same, but the channel is blocked while the queue is full
-	grant                       // adds the Max of this mq.Receive to the consumer's credit
-	heartbeat                   // lets time pass; a consumer with credit gets the answer to an mq.Receive
-	follow                      // lets the service push the records of this mq.Fetch
-	unfollow                    // ends that for all partitions
+	missing       action = iota // placeholder for a command that has not arrived yet
+	apply                       // apply the command
+	applyBlocking               // like apply, but block the channel while the queue is full
+	grant                       // add the Max of this mq.Receive to the consumer's credit
+	heartbeat                   // advance the clock, and run an mq.Receive if the consumer has credit
+	follow                      // start pushing the records selected by this mq.Fetch
+	unfollow                    // stop pushing records from all partitions
 )
 
-// command is a part of a client's stream.
+// command is one element of the client-to-service stream.
 type command struct {
 	action  action
-	encoded []byte // a command of package mq, without the timestamp
+	encoded []byte // encoded mq command, without the timestamp
 }
 
-// frame carries consecutive commands of a channel.
+// frame carries consecutive commands from a client to the service.
 type frame struct {
-	client  uint64 // the ID of its machine
-	channel uint64 // a higher number closes the client's earlier channel
-	// These say what the client knows: how many of its commands the service has, and how many events it has.
+	client  uint64 // node ID of the client's machine
+	channel uint64 // a higher number supersedes the client's earlier channel
+	// accepted is the number of commands that the client knows the service has accepted, and
+	// received is the number of events that the client has received.
 	accepted, received uint64
-	repeat             bool   // asks for all later events
-	first              uint64 // the number of commands before these
+	repeat             bool   // asks the service to resend all unacknowledged events
+	first              uint64 // number of commands that precede this frame
 	commands           []command
 }
 
@@ -77,23 +78,23 @@ func decodeCommand(d *rsm.Decoder) command {
 	return c
 }
 
-// event is a part of the service's stream: an answer, or a delivery.
+// event is one element of the service-to-client stream: either a response or a delivery.
 type event struct {
-	command  uint64 // the number of the command that it answers, from 1; zero for a delivery
-	response []byte // for a delivery, that of an mq.Receive, or records; see pushRecords
+	command  uint64 // 1-based number of the command being responded to; zero for a delivery
+	response []byte // for a delivery: an mq.Receive response, or records as encoded by pushRecords
 }
 
 func (e event) appendTo(b []byte) []byte { return appendBytes(appendNumbers(b, e.command), e.response) }
 
 func decodeEvent(d *rsm.Decoder) event { return event{d.Number(), d.Bytes()} }
 
-// update carries consecutive events of a channel, in a reply or in a [Push].
+// update carries consecutive events from the service to a client, in a reply or a [Push].
 type update struct {
 	channel  uint64
-	accepted uint64        // the number of commands that the service has
-	broken   bool          // the service has forgotten a part of the channel
-	wake     time.Duration // if it is not zero, something expires after this time, and needs a heartbeat
-	first    uint64        // the number of events before these
+	accepted uint64        // number of commands that the service has accepted
+	broken   bool          // the service has lost or discarded the channel's state
+	wake     time.Duration // if non-zero, send a heartbeat after this delay to trigger an expiry
+	first    uint64        // number of events that precede this update
 	events   []event
 }
 
@@ -114,7 +115,7 @@ func decodeUpdate(b []byte) (u update, ok bool) {
 	return u, d.Done()
 }
 
-// Push is a message that the leader sends to a client without being asked.
+// Push is an unsolicited message from the leader to a client.
 type Push struct{ update []byte }
 
 // Size implements node.Sizer.

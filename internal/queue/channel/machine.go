@@ -10,7 +10,7 @@ import (
 	"quorumlab/rsm"
 )
 
-// Queue is what a [Machine] reads of an mq.Machine.
+// Queue is the subset of mq.Machine's methods that a [Machine] calls directly.
 type Queue interface {
 	rsm.Stamper
 	Read(command []byte) []byte
@@ -18,62 +18,67 @@ type Queue interface {
 	Due() (at time.Duration, ok bool)
 }
 
-// Replica is the server that a [Machine] belongs to.
+// Replica connects a [Machine] to the server that runs it.
 type Replica struct {
-	// Leads reports whether this server sends the pushes. It does no harm if several do.
+	// Leads reports whether this server is the leader and should send pushes. It is harmless if
+	// multiple servers do so.
 	Leads func() bool
 	Send  func(to node.ID, m node.Message)
-	// Leased and Blocked report the moments that no client may see, in the time of the queue. Only the
-	// leader calls them.
+	// Leased and Blocked report events that clients may not be able to observe: messages being
+	// leased, and a command having waited for queue space. Times are on the state machine's clock.
+	// Only the leader calls these functions.
 	Leased  func(queue string, r mq.Received)
 	Blocked func(c mq.Command, waited time.Duration)
 }
 
-// Machine is a state machine that adds channels to a message queue. Commands other than frames pass through.
+// Machine is a state machine that adds channels to a message queue. Commands other than frames are
+// passed through unchanged.
 type Machine struct {
-	rsm.StateMachine       // gets all commands; it may check them on their way to the queue
-	queue            Queue // the same machine, without those checks
+	rsm.StateMachine       // receives all commands, and may check them before they reach the queue
+	queue            Queue // the underlying queue, without those checks
 	heartbeat        time.Duration
 	replica          Replica
 
-	endpoints []*endpoint // sorted by client
-	turns     uint64      // the number of deliveries so far
+	endpoints []*endpoint // sorted by client ID
+	turns     uint64      // number of deliveries so far
 
-	// Not part of the state:
-	stamp        []byte            // of the current command
-	announced    time.Duration     // the last expiry for which a consumer was woken
-	statsQueries map[string][]byte // the encoded mq.Statistics of each queue, which every command needs
+	// The remaining fields are not part of the replicated state.
+	stamp        []byte            // timestamp of the current command
+	announced    time.Duration     // last expiry time for which a heartbeat was requested
+	statsQueries map[string][]byte // cached encoding of each queue's mq.Statistics query, which runs for every command
 }
 
-// endpoint is the service's end of a channel.
+// endpoint is the service's side of a channel.
 type endpoint struct {
 	client, channel uint64
 	lastHeard       time.Duration
 
-	applied  uint64    // the number of commands that are answered
-	accepted uint64    // the number of commands that have arrived, without gaps
-	waiting  []arrival // the commands after those that are answered
-	blocked  uint64    // the commands up to this number have waited for room in a queue
-	acked    uint64    // the number of events that the client has
-	events   []event   // the later ones
+	applied  uint64    // number of commands that have been applied
+	accepted uint64    // number of commands received without gaps
+	waiting  []arrival // commands that have not been applied yet
+	blocked  uint64    // commands up to this number have been delayed by a full queue
+	acked    uint64    // number of events that the client has acknowledged
+	events   []event   // unacknowledged events
 
-	consumer mq.Receive // whose Max is the credit
-	turn     uint64     // of its last delivery
+	consumer mq.Receive // Max is the consumer's remaining credit
+	turn     uint64     // value of Machine.turns at the consumer's last delivery
 	cursors  cursors
 
-	fresh int // how many of the events the current command has added; not part of the state
+	fresh int // number of events added by the current command; not replicated
 }
 
-// arrival is a command that waits for its turn.
+// arrival is a command that is waiting to be applied, and the time at which it arrived.
 type arrival struct {
 	command
 	at time.Duration
 }
 
-// missedHeartbeats is the number after which a consumer gets no more messages, until it is heard again.
+// missedHeartbeats is the number of heartbeat intervals of silence after which we stop delivering
+// to a consumer, until we hear from it again.
 const missedHeartbeats = 3
 
-// NewMachine wraps a state machine. All replicas and clients need the same time between heartbeats.
+// NewMachine wraps a state machine to add channel support. All replicas and clients must use the
+// same heartbeat interval.
 func NewMachine(inner rsm.StateMachine, queue Queue, heartbeat time.Duration, replica Replica) rsm.StateMachine {
 	m := &Machine{StateMachine: inner, queue: queue, heartbeat: heartbeat, replica: replica, statsQueries: make(map[string][]byte)}
 	if stored, ok := inner.(storable); ok {
@@ -105,7 +110,7 @@ func (m *Machine) Apply(command []byte) (response []byte) {
 	return response
 }
 
-// applyFrame returns the update for the client that has sent a frame.
+// applyFrame applies a client's frame and returns the encoded update to send in reply.
 func (m *Machine) applyFrame(encoded []byte) []byte {
 	f, ok := decodeFrame(encoded)
 	if !ok {
@@ -127,7 +132,7 @@ func (m *Machine) applyFrame(encoded []byte) []byte {
 	return e.takeUpdate().encode()
 }
 
-// tick only lets time pass.
+// tick is an empty command that only advances the queue's clock.
 var tick = encode(mq.Batch{})
 
 func encode(c mq.Command) []byte { return mq.Encode(c)[stampBytes:] }
@@ -137,12 +142,13 @@ func decode(encoded []byte) mq.Command {
 	return c
 }
 
-// applyInner gives the queue a command with the timestamp of the current one.
+// applyInner applies a command to the wrapped machine, using the current command's timestamp.
 func (m *Machine) applyInner(encoded []byte) []byte {
-	return m.StateMachine.Apply(slices.Concat(m.stamp, encoded)) // the reference keeps its commands
+	return m.StateMachine.Apply(slices.Concat(m.stamp, encoded)) // copy, because the reference model retains its commands
 }
 
-// endpointFor returns the end of the newest channel of a frame's client.
+// endpointFor returns the endpoint of the newest channel of f's client, creating it if f opens a
+// new channel.
 func (m *Machine) endpointFor(f frame) *endpoint {
 	i, found := slices.BinarySearchFunc(m.endpoints, f.client, func(e *endpoint, client uint64) int { return cmp.Compare(e.client, client) })
 	if !found {
@@ -159,14 +165,16 @@ func (e *endpoint) emit(command uint64, response []byte) {
 	e.fresh++
 }
 
-// takeUpdate returns the events that the current command has added.
+// takeUpdate returns an update containing the events that the current command added, and marks them
+// as sent.
 func (e *endpoint) takeUpdate() update {
 	old := len(e.events) - e.fresh
 	e.fresh = 0
 	return update{channel: e.channel, accepted: e.accepted, first: e.acked + uint64(old), events: e.events[old:]}
 }
 
-// push sends the new events of the clients that get no reply.
+// push sends new events to the clients that will not receive them in the reply to the current
+// command.
 func (m *Machine) push() {
 	leads := m.replica.Leads()
 	for _, e := range m.endpoints {
@@ -180,8 +188,9 @@ func (m *Machine) push() {
 	}
 }
 
-// announceExpiry asks a waiting consumer for a heartbeat at the moment when a lease ends. The queue's time
-// advances only with commands, so the message would otherwise wait for the next regular heartbeat.
+// announceExpiry asks a waiting consumer to send a heartbeat when the next lease expires. The
+// queue's clock advances only when a command is applied, so redelivery would otherwise have to wait
+// for the next regular heartbeat.
 func (m *Machine) announceExpiry() {
 	due, ok := m.queue.Due()
 	wake := due - m.queue.Now()
@@ -202,7 +211,7 @@ func (m *Machine) announceExpiry() {
 	}
 }
 
-// String summarises the queues, for observers.
+// String returns the wrapped machine's summary of its queues.
 func (m *Machine) String() string {
 	if s, ok := m.StateMachine.(interface{ String() string }); ok {
 		return s.String()
@@ -215,10 +224,11 @@ func (m *Machine) DescribeCommand(command []byte) string {
 	return Describer{m.queue}.DescribeCommand(command)
 }
 
-// Describer describes the commands in the log of a queue. The queue itself doesn't know the frames among them.
+// Describer describes the commands in a queue's replicated log, including frames, which the queue
+// itself does not recognise.
 type Describer struct{ Queue Queue }
 
-// DescribeCommand implements rsm.CommandDescriber. It names the first command of a frame.
+// DescribeCommand implements rsm.CommandDescriber. A frame is described by its first command.
 func (d Describer) DescribeCommand(command []byte) string {
 	if isFrame(command) {
 		f, _ := decodeFrame(command)

@@ -2,10 +2,12 @@ package channel
 
 import "quorumlab/mq"
 
-// unknownTime is the time of an arrival before the queue has seen its timestamp.
+// unknownTime is a placeholder for a command's arrival time, used until the queue has processed the
+// frame's timestamp.
 const unknownTime = -1
 
-// accept adds the commands of a frame to those that wait. It also brings the queue's time up to date.
+// accept adds a frame's commands to the endpoint's waiting list, and advances the queue's clock to
+// the frame's timestamp.
 func (m *Machine) accept(e *endpoint, f frame) {
 	for i, c := range f.commands {
 		number := f.first + uint64(i)
@@ -34,8 +36,8 @@ func (m *Machine) accept(e *endpoint, f frame) {
 	}
 }
 
-// drain applies commands and delivers messages until nothing is left to do. A delivery may make room for
-// a blocked publisher.
+// drain applies waiting commands and delivers messages until no more progress is possible. It loops
+// because a delivery may free up space for a blocked publisher.
 func (m *Machine) drain() {
 	for more := true; more; {
 		for _, e := range m.endpoints {
@@ -47,7 +49,8 @@ func (m *Machine) drain() {
 	m.pushRecords()
 }
 
-// applyNext answers the oldest command of a channel, unless that has to wait for room in a queue.
+// applyNext applies the oldest waiting command on a channel and emits its response. It returns
+// false if the command is blocked by a full queue.
 func (m *Machine) applyNext(e *endpoint) bool {
 	next := e.waiting[0]
 	var response []byte
@@ -70,7 +73,7 @@ func (m *Machine) applyNext(e *endpoint) bool {
 		return false
 	}
 	if len(e.waiting) == 1 {
-		e.waiting = e.waiting[:0] // the next command takes its memory
+		e.waiting = e.waiting[:0] // reuse the backing array for the next command
 	} else {
 		e.waiting = e.waiting[1:]
 	}
@@ -89,10 +92,11 @@ func (e *endpoint) addCredit(encoded []byte) {
 	}
 }
 
-// handleHeartbeat shows a consumer with credit that its queue is empty, or gone. So the checks can
-// tell that no message was withheld.
+// handleHeartbeat performs a Receive on behalf of a consumer that has credit, which shows the
+// consumer that its queue is empty or has been deleted. This lets the checkers verify that no
+// message was withheld.
 func (m *Machine) handleHeartbeat(e *endpoint) []byte {
-	for m.deliver() { // a delivery may let the next message expire, and become a dead letter
+	for m.deliver() { // loop, because a delivery may expose an expired message that becomes a dead letter
 	}
 	if e.consumer.Max == 0 {
 		return nil

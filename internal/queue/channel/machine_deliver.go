@@ -6,9 +6,10 @@ import (
 	"quorumlab/mq"
 )
 
-// deliver leases the ready messages to consumers with credit, and reports whether there were any.
+// deliver leases ready messages to the consumers that have credit, and reports whether it delivered
+// any.
 func (m *Machine) deliver() (delivered bool) {
-	var done []string // queues
+	var done []string // names of the queues already handled
 	for _, e := range m.endpoints {
 		if name := e.consumer.Queue; m.canReceive(e) && !slices.Contains(done, name) {
 			done = append(done, name)
@@ -18,12 +19,12 @@ func (m *Machine) deliver() (delivered bool) {
 	return delivered
 }
 
-// canReceive reports whether a consumer waits for messages.
+// canReceive reports whether e's consumer has credit and has been heard from recently.
 func (m *Machine) canReceive(e *endpoint) bool {
 	return e.consumer.Max > 0 && m.queue.Now()-e.lastHeard <= missedHeartbeats*m.heartbeat
 }
 
-// deliverFrom gives the consumers of a queue equal shares of its ready messages, in turn.
+// deliverFrom distributes a queue's ready messages among its consumers in round-robin order.
 func (m *Machine) deliverFrom(queue string) (delivered bool) {
 	for {
 		next, consumers := m.nextConsumer(queue)
@@ -36,14 +37,14 @@ func (m *Machine) deliverFrom(queue string) (delivered bool) {
 		}
 		response, count := m.receive(next, max(1, ready/consumers))
 		if count == 0 {
-			return delivered // the consumer learns why with its next heartbeat
+			return delivered // the consumer learns the reason from its next heartbeat
 		}
 		next.emit(0, response)
 		delivered = true
 	}
 }
 
-// ready returns the number of messages that wait in a queue.
+// ready returns the number of messages in a queue that are ready for delivery.
 func (m *Machine) ready(queue string) int {
 	query := mq.Statistics{Queue: queue}
 	encoded, known := m.statsQueries[queue]
@@ -55,7 +56,8 @@ func (m *Machine) ready(queue string) int {
 	return int(statistics.Ready)
 }
 
-// nextConsumer returns the consumer whose turn it is, and the number of all that wait at a queue.
+// nextConsumer returns the queue's least recently served consumer that can receive messages, and
+// the total number of consumers that can.
 func (m *Machine) nextConsumer(queue string) (next *endpoint, consumers int) {
 	for _, e := range m.endpoints {
 		if e.consumer.Queue != queue || !m.canReceive(e) {
@@ -69,7 +71,7 @@ func (m *Machine) nextConsumer(queue string) (next *endpoint, consumers int) {
 	return next, consumers
 }
 
-// receive asks the queue for some messages for a consumer, and uses up its credit.
+// receive leases up to limit messages to e's consumer and deducts them from its credit.
 func (m *Machine) receive(e *endpoint, limit int) (response []byte, count int) {
 	c := e.consumer
 	c.Max = min(c.Max, limit)

@@ -10,7 +10,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// A snapshot has the channels with their length, and then the snapshot of the wrapped machine.
+// A snapshot consists of the length-prefixed channel state, followed by the wrapped machine's
+// snapshot.
 
 // Snapshot implements rsm.StateMachine.
 func (m *Machine) Snapshot() []byte { return rsm.Pieces(m.SnapshotPieces()).Whole() }
@@ -30,7 +31,7 @@ func (m *Machine) Restore(snapshot []byte) error {
 
 var errSnapshot = errors.New("snapshot: the channels are malformed")
 
-// restore reads the channels, and passes the rest of a snapshot to inner.
+// restore decodes the channel state and passes the rest of the snapshot to inner.
 func (m *Machine) restore(snapshot blob.List, inner func(blob.List) error) error {
 	var encoded []byte
 	rest, ok := snapshot.Cut(func(prefix []byte) (int, bool) {
@@ -106,13 +107,14 @@ func decodeEnd(d *rsm.Decoder) *endpoint {
 	return e
 }
 
-// storable is a state machine that can live in the files of its snapshot.
+// storable is implemented by state machines that can keep their data in snapshot files instead of
+// in memory.
 type storable interface {
 	SnapshotBlobs() blob.List
 	RestoreBlobs(blob.List) error
 }
 
-// storedMachine is a Machine that is storable.
+// storedMachine is a Machine that implements storable by delegating to the wrapped machine.
 type storedMachine struct {
 	*Machine
 	inner storable

@@ -2,14 +2,16 @@ package channel
 
 import "time"
 
-// Offer tells the clients of a run what they need to decide for or against channels.
+// Offer contains the run settings that clients need in order to choose between channels and
+// polling.
 type Offer struct {
 	Push bool
-	// FixedClients are those of links and replays from before release 0.6 without terms=equal. They
-	// neither keep their rate, nor wait for consumers, nor adapt their timeouts.
+	// FixedClients selects the legacy client behaviour, for links and replays created before
+	// release 0.6 without terms=equal. Such clients do not maintain their request rate, wait for
+	// consumers or adapt their timeouts.
 	FixedClients bool
-	// BuiltIn means that the clients are those of a named scenario. Their options that rule out a channel
-	// only serve runs in which they poll.
+	// BuiltIn reports whether the clients belong to a built-in scenario. Any of their options that
+	// are incompatible with channels then apply only to runs in which they poll.
 	BuiltIn   bool
 	Heartbeat time.Duration
 }

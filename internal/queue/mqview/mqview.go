@@ -1,4 +1,4 @@
-// Package mqview describes the content of an mq.Machine, for pictures.
+// Package mqview describes the contents of an mq.Machine for use in diagrams.
 package mqview
 
 import (
@@ -7,7 +7,7 @@ import (
 	"quorumlab/internal/blob"
 )
 
-// State is the content of a machine. Its lists are sorted by name.
+// State is the contents of a machine at one point in time. Each list is sorted by name.
 type State struct {
 	Now       time.Duration
 	Exchanges []Exchange
@@ -15,19 +15,19 @@ type State struct {
 	Logs      []Log
 }
 
-// Exchange is an exchange with its bindings.
+// Exchange describes an exchange and its bindings.
 type Exchange struct {
 	Name, Type string
 	Bindings   []Binding
 }
 
-// Binding leads to a queue, a log or an exchange.
+// Binding describes a route from an exchange to a queue, a log or another exchange.
 type Binding struct {
 	Pattern, To string
 	ToExchange  bool
 }
 
-// Queue is a queue with its messages, sorted by place.
+// Queue describes a queue and its messages, which are sorted by position.
 type Queue struct {
 	Name, DeadLetters string
 	Messages          []Message
@@ -40,20 +40,22 @@ type Message struct {
 	Deliveries      uint32
 	Leased          bool
 	Holder          uint64
-	Since, Deadline time.Duration // of the lease
-	// A dead letter comes from a place of another queue.
+	Since, Deadline time.Duration // start and expiry of the current lease
+	// For a dead letter, DiedIn is the source queue, Reason is why the message was dead-lettered,
+	// and DiedAt is its position in the source queue.
 	DiedIn, Reason string
 	DiedAt         uint64
 }
 
-// Log is a log with its consumer groups.
+// Log describes a log's partitions and consumer groups.
 type Log struct {
 	Name       string
 	Partitions []Partition
 	Groups     []Group
 }
 
-// Partition has the offsets from Start up to End. Body reads a record until the machine changes.
+// Partition describes a partition that holds the offsets [Start, End). Body returns the body of a
+// record, and is valid only until the machine next changes.
 type Partition struct {
 	Start, End uint64
 	Body       func(offset uint64) []byte
@@ -63,6 +65,6 @@ type Partition struct {
 type Group struct {
 	Name       string
 	Generation uint64
-	Owners     []uint64 // by partition; zero if the group has no members
-	Committed  []uint64 // by partition
+	Owners     []uint64 // owner of each partition; zero if the group has no members
+	Committed  []uint64 // committed offset for each partition
 }

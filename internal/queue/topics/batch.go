@@ -6,31 +6,32 @@ import (
 	"iter"
 )
 
-// Batch is a record batch in Kafka's format 2 (KIP-98; kafka.apache.org/documentation/#recordbatch).
-// A batch has the same bytes in the producer's request, in the log and in the consumer's answer, apart
-// from a few fields of its header. So the state machine reads only the header, and never decompresses the
-// records. Its clients do that, in record.go. Call Check before any other method.
+// Batch is an encoded record batch in Kafka's message format v2 (KIP-98;
+// kafka.apache.org/documentation/#recordbatch). Apart from a few header fields, a batch has the
+// same bytes in the produce request, in the log and in the fetch response. The state machine
+// therefore reads only the header, and leaves decompression to its clients (see record.go). Call
+// Check before any other method.
 type Batch []byte
 
-// Where the fields of the header begin. All are big-endian.
+// Byte offsets of the header fields. All fields are big-endian.
 const (
-	atOffset         = 0  // int64: of the first record
-	atLength         = 8  // int32: of the rest of the batch
+	atOffset         = 0  // int64: offset of the first record
+	atLength         = 8  // int32: length of the rest of the batch
 	atLeaderEpoch    = 12 // int32
-	atMagic          = 16 // int8: the version of the format
+	atMagic          = 16 // int8: format version
 	atChecksum       = 17 // uint32: CRC-32C of the rest of the batch
 	atAttributes     = 21 // int16
-	atLastDelta      = 23 // int32: the offset of the last record, minus that of the first
+	atLastDelta      = 23 // int32: last record's offset minus first record's offset
 	atFirstTimestamp = 27 // int64
 	atMaxTimestamp   = 35 // int64
 	atProducer       = 43 // int64
 	atEpoch          = 51 // int16
-	atSequence       = 53 // int32: of the first record
+	atSequence       = 53 // int32: sequence number of the first record
 	atCount          = 57 // int32
 	headerBytes      = 61
 )
 
-// Bits of the attributes.
+// Bits in the attributes field of the header.
 const (
 	compressionBits  = 0x07
 	logAppendTimeBit = 0x08
@@ -41,7 +42,7 @@ const (
 const (
 	formatVersion = 2
 	lastCodec     = 4  // none, gzip, snappy, lz4, zstd
-	noSequence    = -1 // of a batch whose repetitions are not detected
+	noSequence    = -1 // sequence number of a batch that is not deduplicated
 )
 
 var (
@@ -59,10 +60,10 @@ func (b Batch) putInt64(at int, n int64) { bigEndian.PutUint64(b[at:], uint64(n)
 
 func (b Batch) hasAttribute(bit int16) bool { return b.int16At(atAttributes)&bit != 0 }
 
-// setAttribute sets a bit. The checksum is wrong until SetMaxTimestamp is called.
+// setAttribute sets an attribute bit. The checksum is stale until SetMaxTimestamp is called.
 func (b Batch) setAttribute(bit int16) { b.putInt16(atAttributes, b.int16At(atAttributes)|bit) }
 
-// declaredBytes returns the length of the whole batch according to its header.
+// declaredBytes returns the total length of the batch according to its header.
 func (b Batch) declaredBytes() int64 { return atLeaderEpoch + int64(b.int32At(atLength)) }
 
 // sequence returns the producer's sequence number for the first record.
@@ -71,24 +72,24 @@ func (b Batch) sequence() int32 { return b.int32At(atSequence) }
 // Offset returns the offset of the first record.
 func (b Batch) Offset() int64 { return b.int64At(atOffset) }
 
-// End returns the offset after the last record that the batch had when it was written. Compaction may have
-// dropped that record.
+// End returns the offset that follows the batch's original last record, even if compaction has
+// since removed that record.
 func (b Batch) End() int64 { return b.Offset() + int64(b.int32At(atLastDelta)) + 1 }
 
-// Count returns the number of records.
+// Count returns the number of records in the batch.
 func (b Batch) Count() int32 { return b.int32At(atCount) }
 
-// Compression returns the number of the codec, or zero.
+// Compression returns the batch's compression codec ID, or zero if it is uncompressed.
 func (b Batch) Compression() int { return int(b.int16At(atAttributes) & compressionBits) }
 
-// Payload returns the records, which may be compressed.
+// Payload returns the encoded records, which may be compressed.
 func (b Batch) Payload() []byte { return b[headerBytes:] }
 
-// MaxTimestamp returns the latest timestamp of a record.
+// MaxTimestamp returns the highest timestamp of any record in the batch.
 func (b Batch) MaxTimestamp() int64 { return b.int64At(atMaxTimestamp) }
 
-// Timestamp returns the timestamp of a record, given its field timestampDelta. With LogAppendTime, the
-// server has changed only the header, and that time counts for all records.
+// Timestamp returns a record's timestamp, given its timestampDelta field. With LogAppendTime, the
+// server updates only the batch header, and the header's timestamp applies to every record.
 func (b Batch) Timestamp(delta int64) int64 {
 	if b.LogAppendTime() {
 		return b.MaxTimestamp()
@@ -96,7 +97,8 @@ func (b Batch) Timestamp(delta int64) int64 {
 	return b.int64At(atFirstTimestamp) + delta
 }
 
-// Producer returns the sender. Its ID is negative if it isn't idempotent.
+// Producer returns the producer that wrote the batch. The ID is negative if the producer is not
+// idempotent.
 func (b Batch) Producer() Producer {
 	return Producer{ID: b.int64At(atProducer), Epoch: b.int16At(atEpoch)}
 }
@@ -104,15 +106,17 @@ func (b Batch) Producer() Producer {
 // Transactional reports whether the batch belongs to a transaction.
 func (b Batch) Transactional() bool { return b.hasAttribute(transactionalBit) }
 
-// LogAppendTime reports whether the timestamps are the server's.
+// LogAppendTime reports whether the timestamps were assigned by the server rather than the
+// producer.
 func (b Batch) LogAppendTime() bool { return b.hasAttribute(logAppendTimeBit) }
 
-// Control reports whether the batch is the marker at the end of a transaction.
+// Control reports whether b is a control batch, which marks the end of a transaction.
 func (b Batch) Control() bool { return b.hasAttribute(controlBit) }
 
-// Check checks the header of a batch from a client.
+// Check validates the header of a batch received from a client.
 func (b Batch) Check() Status {
-	// Older formats have their version at the same place, but may be shorter than this header.
+	// Check the version first: older formats store it at the same offset, but may be shorter than a
+	// v2 header.
 	if len(b) > atMagic && b[atMagic] != formatVersion {
 		return Refuse(UnsupportedForMessageFormat,
 			"the records have format %d; set the client's Kafka version to 0.11 or later", b[atMagic])
@@ -136,7 +140,7 @@ func (b Batch) Check() Status {
 	return Status{}
 }
 
-// complete reports whether b begins with a whole batch.
+// complete reports whether b starts with a complete batch.
 func (b Batch) complete() bool {
 	if len(b) < headerBytes {
 		return false
@@ -144,7 +148,8 @@ func (b Batch) complete() bool {
 	return headerBytes <= b.declaredBytes() && b.declaredBytes() <= int64(len(b))
 }
 
-// missingProducerFields reports whether a field is missing that idempotence or a transaction needs.
+// missingProducerFields reports whether the batch is missing a header field that an idempotent or
+// transactional producer must set.
 func (b Batch) missingProducerFields() bool {
 	sender := b.Producer()
 	if !sender.idempotent() {
@@ -153,21 +158,21 @@ func (b Batch) missingProducerFields() bool {
 	return sender.Epoch < 0 || b.sequence() < 0
 }
 
-// checksum computes the checksum. It doesn't cover the offset and the leader's epoch, so that a server can
-// set those without reading the whole batch.
+// checksum computes the batch's CRC-32C. The checksum excludes the base offset and leader epoch, so
+// that a server can set those fields without reading the whole batch.
 func (b Batch) checksum() uint32 { return crc32.Checksum(b[atAttributes:], castagnoli) }
 
-// Intact reports whether the checksum is right.
+// Intact reports whether the stored checksum matches the batch's contents.
 func (b Batch) Intact() bool { return bigEndian.Uint32(b[atChecksum:]) == b.checksum() }
 
-// SetMaxTimestamp changes the header and its checksum.
+// SetMaxTimestamp sets the header's maximum timestamp and recomputes the checksum.
 func (b Batch) SetMaxTimestamp(t int64) {
 	b.putInt64(atMaxTimestamp, t)
 	bigEndian.PutUint32(b[atChecksum:], b.checksum())
 }
 
-// Batches returns the batches that follow each other in b. It stops at one that is incomplete. The
-// batches have no spare capacity, so appending to one doesn't overwrite the next.
+// Batches iterates over the concatenated batches in b, stopping at the first incomplete batch. Each
+// batch's capacity is limited to its length, so appending to it cannot overwrite the next batch.
 func Batches(b []byte) iter.Seq[Batch] {
 	return func(yield func(Batch) bool) {
 		rest := Batch(b)
@@ -181,20 +186,20 @@ func Batches(b []byte) iter.Seq[Batch] {
 	}
 }
 
-// Record is the content of a record. A nil key or value is null.
+// Record is the content of a Kafka record. A nil Key or Value is encoded as null.
 type Record struct {
 	Key     []byte
 	Value   []byte
 	Headers []Header
 }
 
-// Header is a header of a record.
+// Header is a name-value pair attached to a record.
 type Header struct {
 	Name  string
 	Value string
 }
 
-// NewBatch returns an uncompressed batch, in which all records have one timestamp.
+// NewBatch returns an uncompressed batch in which all records have the same timestamp.
 func NewBatch(p Producer, sequence int32, transactional bool, timestamp int64, records ...Record) Batch {
 	b := make(Batch, headerBytes)
 	for i, r := range records {
@@ -211,13 +216,14 @@ func NewBatch(p Producer, sequence int32, transactional bool, timestamp int64, r
 	b.putInt16(atEpoch, p.Epoch)
 	b.putInt32(atSequence, sequence)
 	b.putInt32(atCount, int32(len(records)))
-	b.SetMaxTimestamp(timestamp) // last, because it computes the checksum
+	b.SetMaxTimestamp(timestamp) // must come last, because it computes the checksum
 	return b
 }
 
-// encode returns the bytes of a record without its length. The delta is its index in the batch.
+// encode returns the encoded record without its length prefix. offsetDelta is the record's index in
+// the batch.
 func (r Record) encode(offsetDelta int) []byte {
-	b := []byte{0, 0} // the attributes and the timestamp's delta
+	b := []byte{0, 0} // attributes and timestamp delta
 	b = binary.AppendVarint(b, int64(offsetDelta))
 	b = appendNullable(b, r.Key)
 	b = appendNullable(b, r.Value)
@@ -229,7 +235,7 @@ func (r Record) encode(offsetDelta int) []byte {
 	return b
 }
 
-// appendNullable appends a field behind its length. The length -1 means null.
+// appendNullable appends a length-prefixed field. A nil field is encoded as null, with length -1.
 func appendNullable(b, field []byte) []byte {
 	if field == nil {
 		return binary.AppendVarint(b, -1)
@@ -238,12 +244,12 @@ func appendNullable(b, field []byte) []byte {
 	return append(b, field...)
 }
 
-// newMarker returns the control batch that ends a transaction in a partition (KIP-98). It takes up an
-// offset, but consumers don't pass it on to the application.
+// newMarker returns the control batch that ends a transaction in a partition (KIP-98). The marker
+// occupies an offset, but consumers do not return it to the application.
 func newMarker(p Producer, commit bool, timestamp int64) Batch {
 	marker := Record{
 		Key:   []byte{0, 0, 0, 0},       // int16 version, int16 type: 0 is abort, 1 is commit
-		Value: []byte{0, 0, 0, 0, 0, 0}, // int16 version, int32 epoch of the coordinator
+		Value: []byte{0, 0, 0, 0, 0, 0}, // int16 version, int32 coordinator epoch
 	}
 	if commit {
 		marker.Key[3] = 1

@@ -6,16 +6,18 @@ import (
 )
 
 const (
-	// cleaningStepBytes is how much a cleaner reads at once. That limits the work of one Compact.
+	// cleaningStepBytes is how much a cleaner reads per fetch, which bounds the work done by one
+	// Compact command.
 	cleaningStepBytes = 256 << 10
-	// maxIndexBytes limits the memory for keys. If there are more, a cleaning ends earlier than planned, and the
-	// next one goes on from there.
+	// maxIndexBytes limits the memory used by the key index. If the index fills up, the cleaning
+	// pass covers fewer offsets than planned, and the next pass continues from there.
 	maxIndexBytes = 16 << 20
-	// indexEntryBytes is about what a key takes in a map, apart from its own bytes.
+	// indexEntryBytes is the approximate map overhead per key, excluding the key's own bytes.
 	indexEntryBytes = 48
 )
 
-// Cleaner carries out one [Plan]. It is not a part of the state machine, but a client of it:
+// Cleaner performs the log compaction described by a [Plan]. It runs outside the state machine, as
+// a client:
 //
 //	for !cleaner.Done() {
 //		fetched := ask(cleaner.Next())
@@ -23,43 +25,46 @@ const (
 //		// Stop after an error. Unless compact is nil, send it, and stop if it isn't done.
 //	}
 //
-// Like Kafka's cleaner, it reads twice. First it notes the latest offset of each key among the new records.
-// Then it goes through the partition from its start, and drops what those have replaced.
+// Like Kafka's log cleaner, it makes two passes. The first pass records the latest offset of each
+// key among the records that have not been cleaned yet. The second pass scans the partition from
+// the start and drops the records that have been superseded.
 type Cleaner struct {
 	plan  Plan
 	codec Codec
-	next  int64 // the offset to read
+	next  int64 // next offset to read
 	done  bool
 
-	latest     map[string]int64 // by key
+	latest     map[string]int64 // latest offset of each key
 	indexBytes int
-	indexed    bool // the first reading is over
+	indexed    bool // whether the first pass has finished
 
-	// hasRecords has the producers whose current transaction has kept a record. Its marker must stay too.
+	// hasRecords contains the producers whose current transaction has at least one surviving
+	// record, in which case the transaction marker must be kept too.
 	hasRecords map[int64]bool
-	tombstones bool // see Compact
+	tombstones bool // see Compact.Tombstones
 }
 
-// NewCleaner returns a cleaner for a plan.
+// NewCleaner returns a cleaner that executes plan, using codec for compressed batches.
 func NewCleaner(plan Plan, codec Codec) *Cleaner {
 	return &Cleaner{plan: plan, codec: codec, next: plan.Clean, latest: map[string]int64{}, hasRecords: map[int64]bool{}}
 }
 
-// Done reports whether the cleaning is over.
+// Done reports whether the cleaner has finished.
 func (c *Cleaner) Done() bool { return c.done }
 
-// Next returns what the cleaner has to read.
+// Next returns the next Fetch command that the cleaner needs to have executed.
 func (c *Cleaner) Next() Fetch {
 	from := Position{Partition: c.plan.Partition, Offset: c.next, MaxBytes: cleaningStepBytes}
 	return Fetch{Committed: true, MaxBytes: cleaningStepBytes, From: []Position{from}}
 }
 
-// Take takes the answer to Next, and returns the command to send, or nil. An error means that the partition has
-// a batch which can't be compacted.
+// Take processes the response to the command from Next, and returns a Compact command to send, or
+// nil if there is none. It returns an error if the partition contains a batch that cannot be
+// compacted.
 func (c *Cleaner) Take(f Fetched) (*Compact, error) {
 	switch {
 	case f.Code == OffsetOutOfRange && c.next < f.Start && f.Start < c.plan.End:
-		c.next = f.Start // retention has overtaken the cleaner
+		c.next = f.Start // retention has deleted the records that we were about to read
 		return nil, nil
 	case f.Code != noError || len(f.Batches) == 0:
 		c.done = true // the records or the topic were deleted
@@ -70,7 +75,8 @@ func (c *Cleaner) Take(f Fetched) (*Compact, error) {
 	return c.sweep(f)
 }
 
-// index notes the keys of some batches.
+// index performs one step of the first pass, recording the latest offset of each key in the fetched
+// batches.
 func (c *Cleaner) index(f Fetched) error {
 	for b, aborted := range WithOutcomes(f.Batches, f.Aborted) {
 		if b.Offset() >= c.plan.End {
@@ -79,7 +85,7 @@ func (c *Cleaner) index(f Fetched) error {
 		}
 		c.next = b.End()
 		if b.Control() || aborted {
-			continue // an aborted record replaces nothing
+			continue // aborted records do not supersede anything
 		}
 		if err := b.EachRecord(c.codec, c.noteKey); err != nil {
 			return unreadable(b, err)
@@ -103,7 +109,8 @@ func (c *Cleaner) noteKey(r StoredRecord) {
 	c.latest[string(r.Key)] = r.Offset
 }
 
-// sweep decides what remains of some batches.
+// sweep performs one step of the second pass. It returns a command that drops the superseded
+// records from the fetched batches.
 func (c *Cleaner) sweep(f Fetched) (*Compact, error) {
 	command := &Compact{Partition: c.plan.Partition, TopicID: c.plan.TopicID, Version: c.plan.Version, From: c.next}
 	for b, aborted := range WithOutcomes(f.Batches, f.Aborted) {
@@ -131,7 +138,8 @@ func (c *Cleaner) sweep(f Fetched) (*Compact, error) {
 	return command, nil
 }
 
-// clean returns what remains of a batch, or nil.
+// clean filters the records in b. If changed is true, rest is the replacement batch, or nil if the
+// whole batch should be dropped.
 func (c *Cleaner) clean(b Batch, aborted bool) (rest Batch, changed bool, err error) {
 	if b.Control() {
 		return nil, !c.keepsMarker(b), nil
@@ -164,7 +172,7 @@ func (c *Cleaner) clean(b Batch, aborted bool) (rest Batch, changed bool, err er
 func (c *Cleaner) keepsRecord(r StoredRecord) bool {
 	switch {
 	case r.Key == nil:
-		return true // it was written before the topic was compacted, or by an exchange; nothing replaces it
+		return true // keyless records (from before compaction was enabled, or from an exchange) are never superseded
 	case c.latest[string(r.Key)] > r.Offset:
 		return false
 	case r.Value == nil:
@@ -173,9 +181,10 @@ func (c *Cleaner) keepsRecord(r StoredRecord) bool {
 	return true
 }
 
-// keepsMarker treats the marker of a transaction without records like a tombstone. A consumer may have read an
-// aborted record just before it was dropped. Without the marker, it would take the producer's next records for
-// aborted too.
+// keepsMarker reports whether to keep a transaction marker. The marker of a transaction with no
+// remaining records is retained like a tombstone, because a consumer may have read an aborted
+// record just before it was dropped. Without the marker, that consumer would treat the producer's
+// later records as aborted too.
 func (c *Cleaner) keepsMarker(marker Batch) bool {
 	producerID := marker.Producer().ID
 	hasRecords := c.hasRecords[producerID]

@@ -6,14 +6,16 @@ import (
 	"time"
 )
 
-// A replicated state machine can't have timers, because they would fire between different commands on
-// different servers. So everything that expires stores a deadline in the replicated time. The leader
-// asks Due for the next deadline and advances the time through the log. Then each server calls Expire.
+// A replicated state machine cannot use timers, because they would fire between different commands
+// on different servers. Instead, everything that can expire stores a deadline in replicated time.
+// The leader calls Due to find the next deadline and advances the clock through the log, and each
+// server then calls Expire.
 
 // never is later than any deadline.
 const never = time.Duration(math.MaxInt64)
 
-// Due returns when Expire has to be called next. The time may be earlier than necessary.
+// Due returns the time by which Expire must next be called. The result may be earlier than
+// necessary.
 func (m *Machine) Due() time.Duration {
 	if m.Unused() {
 		return never
@@ -21,12 +23,13 @@ func (m *Machine) Due() time.Duration {
 	return m.due
 }
 
-// Expire ends what is due: transactions, then members and groups, then records and producers.
+// Expire processes all deadlines that have passed: first transactions, then group members and
+// groups, and finally records and producers.
 func (m *Machine) Expire() {
 	if !m.passed(m.Due()) {
 		return
 	}
-	m.due = never // each step below schedules the deadlines that remain
+	m.due = never // each step below reschedules its remaining deadlines
 	m.expireTransactions()
 	m.expireGroups()
 	for _, t := range m.Topics {
@@ -38,9 +41,9 @@ func (m *Machine) Expire() {
 	}
 }
 
-// Excuse extends the sessions of groups by a time in which clients could not reach the service.
-// Otherwise, a long election would remove all members. Kafka restarts the sessions when the
-// coordinator changes.
+// Excuse extends all group and member deadlines by the length of an outage during which clients
+// could not reach the service. Otherwise, a long leader election would evict every member. Kafka
+// similarly restarts the sessions when the group coordinator changes.
 func (m *Machine) Excuse(outage time.Duration) {
 	for _, g := range m.Groups {
 		g.Deadline += outage
@@ -50,26 +53,27 @@ func (m *Machine) Excuse(outage time.Duration) {
 	}
 }
 
-// passed reports whether the replicated time has reached a deadline.
+// passed reports whether the replicated clock has reached deadline.
 func (m *Machine) passed(deadline time.Duration) bool { return deadline <= m.Env.Now() }
 
-// schedule makes sure that Expire runs at a deadline.
+// schedule ensures that Expire runs no later than deadline.
 func (m *Machine) schedule(deadline time.Duration) { m.due = min(m.due, deadline) }
 
-// newDeadline schedules the end of a timeout that begins now, and returns it.
+// newDeadline returns the deadline for a timeout that starts now, and schedules it.
 func (m *Machine) newDeadline(timeout time.Duration) time.Duration {
 	deadline := m.Env.Now() + timeout
 	m.schedule(deadline)
 	return deadline
 }
 
-// setWallClock notes the wall clock that a server has put into a command, in Unix milliseconds. Zero
-// means unknown. Records need real dates, and the state machine may not read a clock itself.
+// setWallClock records the wall-clock time that a server included in a command, in Unix
+// milliseconds. Zero means unknown and is ignored. Records need real timestamps, but the state
+// machine must not read a clock itself.
 func (m *Machine) setWallClock(unixMilli int64) {
 	if unixMilli > 0 {
 		m.Origin = unixMilli - m.Env.Now().Milliseconds()
 	}
 }
 
-// timestamp returns the time for a record, in Unix milliseconds.
+// timestamp returns the estimated wall-clock time in Unix milliseconds, for use in records.
 func (m *Machine) timestamp() int64 { return m.Origin + m.Env.Now().Milliseconds() }

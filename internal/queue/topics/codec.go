@@ -6,7 +6,7 @@ import (
 	"reflect"
 )
 
-// Commands, answers and the state share one encoding:
+// Commands, responses and the state all use the same encoding:
 //
 //	bool            one byte, 0 or 1
 //	integer         a signed varint
@@ -14,25 +14,26 @@ import (
 //	struct          the exported fields, in order
 //	pointer         what it points to; it is never nil
 //
-// Each value has exactly one encoding, and the decoder refuses all others. So two states are equal
-// if and only if their bytes are.
+// The encoding is canonical: each value has exactly one encoding, and the decoder rejects any
+// other. Two states are therefore equal if and only if their encodings are equal.
 
-// format says which fields are encoded.
+// format selects which struct fields are encoded.
 type format bool
 
 const (
-	basic    format = false // those of release 0.3
-	extended format = true  // also those with the tag topics:"added"; see Upgrade
+	basic    format = false // only the fields that existed in release 0.3
+	extended format = true  // also the fields tagged topics:"added"; see Upgrade
 )
 
-// fieldsOf has the indexes of a struct's fields that each format encodes.
+// fieldsOf lists the indexes of the struct fields that each format encodes.
 type fieldsOf struct{ basic, extended []int }
 
-// structs has every struct in the state, a command or an answer. Reading a field's tag is too slow to do it for
-// each value. This map doesn't change after the initialization of the package.
+// structs caches the field indexes of every struct type used in the state, a command or a response,
+// because reading struct tags for each value would be too slow. The map is read-only after package
+// initialization.
 var structs = map[reflect.Type]fieldsOf{}
 
-// register adds the structs in a type to structs.
+// register adds t and all struct types reachable from it to structs.
 func register(t reflect.Type) {
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice:
@@ -102,8 +103,8 @@ func isBytes(slice reflect.Value) bool { return slice.Type().Elem().Kind() == re
 
 var errMalformed = errors.New("malformed encoding")
 
-// decode fills what a pointer points to. It fails unless b is exactly one encoded value. Slices of
-// bytes share the memory of b.
+// decode decodes b into the value that pointer points to. It fails unless b contains exactly one
+// encoded value. Decoded byte slices alias b.
 func (f format) decode(b []byte, pointer any) error {
 	d := decoder{format: f, rest: b}
 	d.readValue(reflect.ValueOf(pointer).Elem())
@@ -113,8 +114,8 @@ func (f format) decode(b []byte, pointer any) error {
 	return nil
 }
 
-// decoder reads values from bytes. After an error it returns only zeros, so that its caller needs to
-// check only once, at the end.
+// decoder reads encoded values from a byte slice. After the first error it returns zero values, so
+// the caller needs to check for failure only once, at the end.
 type decoder struct {
 	format format
 	rest   []byte
@@ -145,7 +146,7 @@ func (d *decoder) readBytes(length int64) []byte {
 	if length == 0 {
 		return nil
 	}
-	b := d.rest[:length:length] // without spare capacity, an append can't overwrite the rest
+	b := d.rest[:length:length] // limit the capacity so that an append cannot overwrite the rest
 	d.rest = d.rest[length:]
 	return b
 }
@@ -159,7 +160,7 @@ func (d *decoder) readBool() bool {
 	return b[0] == 1
 }
 
-// readValue is the reverse of appendValue.
+// readValue decodes into v. It is the inverse of appendValue.
 func (d *decoder) readValue(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Bool:
@@ -196,7 +197,7 @@ func (d *decoder) readSlice(v reflect.Value) {
 		v.SetBytes(d.readBytes(length))
 		return
 	}
-	// The slice grows one element at a time, so that a false length can't allocate much memory.
+	// Grow the slice one element at a time, so that a bogus length cannot force a large allocation.
 	for i := 0; int64(i) < length && !d.failed; i++ {
 		v.Grow(1)
 		v.SetLen(i + 1)

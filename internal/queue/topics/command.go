@@ -6,22 +6,23 @@ import (
 	"slices"
 )
 
-// Command is a request to the [Machine] with an answer of type R.
+// Command is a request to the [Machine] whose response has type R.
 type Command[R any] interface{ apply(m *Machine) R }
 
-// query is embedded in commands that change nothing. A server can answer them without writing to the log.
+// query is embedded in read-only commands, which a server can evaluate without writing to the log.
 type query struct{}
 
 func (query) readOnly() {}
 
-// kind describes a type of command. It hides the type of the answer, so that one list can have all commands.
+// kind describes a command type. It erases the response type so that all commands can be listed in
+// one slice.
 type kind struct {
 	command  reflect.Type
 	readOnly bool
 	apply    func(m *Machine, command any) (response any)
 }
 
-// kindOf returns the kind of the command C.
+// kindOf registers the command type C and its response type R with the codec, and returns C's kind.
 func kindOf[C Command[R], R any]() kind {
 	var example C
 	register(reflect.TypeFor[C]())
@@ -34,7 +35,8 @@ func kindOf[C Command[R], R any]() kind {
 	}
 }
 
-// kinds has all commands. The index of each is the first byte of its encoding, so add new ones at the end.
+// kinds lists all command types. A command's index is the first byte of its encoding, so new
+// commands must be added at the end.
 var kinds = []kind{
 	0:  kindOf[CreateTopic](),
 	1:  kindOf[DeleteTopic](),
@@ -68,10 +70,12 @@ var kinds = []kind{
 	29: kindOf[MeasureGroups](),
 }
 
-// extendedBit is set in the first byte of a command whose format is extended. Its answer then has that format too.
+// extendedBit is set in the first byte of a command that uses the extended format. The response
+// then uses the extended format too.
 const extendedBit = 0x80
 
-// formatOf returns the basic format, unless a command uses a field that this lacks.
+// formatOf returns the extended format if the command sets a field that the basic format omits, and
+// the basic format otherwise.
 func formatOf(command reflect.Value) format {
 	old := basic.fields(command.Type())
 	for _, i := range extended.fields(command.Type()) {
@@ -86,7 +90,7 @@ func formatOf(command reflect.Value) format {
 
 func formatOfEncoded(b []byte) format { return b[0]&extendedBit != 0 }
 
-// kindOfEncoded returns the kind that the first byte of a command names.
+// kindOfEncoded returns the kind identified by the first byte of an encoded command.
 func kindOfEncoded(b []byte) (k kind, known bool) {
 	if len(b) == 0 {
 		return kind{}, false
@@ -98,7 +102,7 @@ func kindOfEncoded(b []byte) (k kind, known bool) {
 	return kinds[number], true
 }
 
-// Encode returns the bytes of a [Command].
+// Encode returns the encoding of a [Command]. It panics if command is not a known command type.
 func Encode(command any) []byte {
 	v := reflect.ValueOf(command)
 	number := slices.IndexFunc(kinds, func(k kind) bool { return k.command == v.Type() })
@@ -114,7 +118,7 @@ func Encode(command any) []byte {
 	return f.appendValue(b, v)
 }
 
-// Decode returns the command that Encode has encoded, or nil. It shares the memory of b.
+// Decode is the inverse of [Encode]. It returns nil if b is malformed. The result may alias b.
 func Decode(b []byte) any {
 	k, known := kindOfEncoded(b)
 	if !known {
@@ -128,18 +132,19 @@ func Decode(b []byte) any {
 	return command.Elem().Interface()
 }
 
-// ReadOnly reports whether an encoded command changes nothing.
+// ReadOnly reports whether an encoded command leaves the state unchanged.
 func ReadOnly(b []byte) bool {
 	k, known := kindOfEncoded(b)
 	return known && k.readOnly
 }
 
-// AppendAnswer appends an answer as Apply does, for tests that refuse commands. It must have no added fields.
+// AppendAnswer appends an encoded response to b, as [Machine.Apply] does. Tests use it to fake
+// error responses. It uses the basic format, so the response must not set any field tagged "added".
 func AppendAnswer(b []byte, response any) []byte {
 	return basic.appendValue(b, reflect.ValueOf(response))
 }
 
-// Result decodes the answer to a command. It shares the memory of the answer.
+// Result decodes the response to command c. The result may alias response.
 func Result[R any](c Command[R], response []byte) (R, error) {
 	var result R
 	if err := formatOf(reflect.ValueOf(c)).decode(response, &result); err != nil {

@@ -6,34 +6,37 @@ import (
 	"time"
 )
 
-// Compact applies what a [Cleaner] has decided for a few batches. The commands of a cleaning go through the
-// partition from its start. So a cleaning that stops halfway has never dropped a tombstone before the value
-// that it deletes.
+// Compact applies a [Cleaner]'s changes to a range of batches. The commands of one cleaning work
+// through the partition from the start, so an interrupted cleaning never drops a tombstone while
+// keeping the value that it deletes.
 type Compact struct {
 	Partition
 	TopicID string
-	Version int64 // see cleaningState
-	// The cleaner has read the offsets from From up to To.
+	Version int64 // must equal cleaningState.Version
+	// From and To delimit the half-open range of offsets that the cleaner examined.
 	From    int64
 	To      int64
-	Changes []Change // in the order of their offsets
+	Changes []Change // sorted by offset
 
-	// The other fields are set in the last command of a cleaning.
+	// Last marks the final command of a cleaning. The fields below are set only in that command.
 	Last    bool
-	Expired int64 // see Plan
-	// Tombstones says that the newly cleaned records include a tombstone or a marker, which expire later.
+	Expired int64 // see Plan.Expired
+	// Tombstones reports whether the newly cleaned range contains a tombstone or transaction marker
+	// that will need to be removed later.
 	Tombstones bool
 }
 
-// Change replaces the batch at an offset by one with fewer records. An empty Batch drops it.
+// Change replaces the batch at Offset with a batch that contains fewer records. If Batch is empty,
+// the batch is dropped.
 type Change struct {
 	Offset int64
 	Batch  Batch
 }
 
-// Compacted is the answer to Compact.
+// Compacted is the response to [Compact].
 type Compacted struct {
-	// Done is false if the partition has changed since the cleaning was planned. Then nothing has happened.
+	// Done reports whether the command was applied. It is false if the partition has changed since
+	// the cleaning was planned, in which case the command had no effect.
 	Done bool
 }
 
@@ -60,7 +63,8 @@ func (c Compact) apply(m *Machine) Compacted {
 	return Compacted{Done: true}
 }
 
-// wellFormed reports whether the changes are in order and in range, and have whole batches.
+// wellFormed reports whether the changes are sorted, are within range, and contain only complete
+// batches.
 func (c Compact) wellFormed() bool {
 	for i, change := range c.Changes {
 		inOrder := i == 0 || c.Changes[i-1].Offset < change.Offset
@@ -75,7 +79,7 @@ func (c Compact) wellFormed() bool {
 	return c.Expired <= c.To
 }
 
-// drops reports whether the command drops the batch at an offset.
+// drops reports whether c removes the entire batch at the given offset.
 func (c Compact) drops(offset int64) bool {
 	change, found := findChange(c.Changes, offset)
 	return found && len(change.Batch) == 0
@@ -91,10 +95,11 @@ func findChange(changes []Change, offset int64) (change Change, found bool) {
 	return changes[i], true
 }
 
-// rewriteSegments applies changes to the segments from index first to last. Neighbours that have become small
-// are joined. Otherwise, a table with few keys would have more and more segments.
+// rewriteSegments applies changes to the segments with indexes first to last inclusive, merging
+// adjacent segments that have become small. Without merging, a compacted topic with few keys would
+// accumulate segments indefinitely.
 func (p *partition) rewriteSegments(o options, first, last int, changes []Change) {
-	from := max(first-1, 0) // the segment before can take in the first
+	from := max(first-1, 0) // include the preceding segment, which may absorb the first
 	rewritten := slices.Clone(p.Segments[from:first])
 	for _, s := range p.Segments[first : last+1] {
 		p.Bytes -= int64(s.Bytes)
@@ -111,10 +116,10 @@ func (p *partition) rewriteSegments(o options, first, last int, changes []Change
 	p.Segments = slices.Replace(p.Segments, from, last+1, rewritten...)
 }
 
-// rewrite applies the changes that concern a segment, and returns those for later segments.
+// rewrite applies the changes that fall within s, and returns the changes for later segments.
 func (s *segment) rewrite(changes []Change) (later []Change) {
 	if len(changes) == 0 || changes[0].Offset >= s.End {
-		return changes // it keeps its blob, and need not be read or written
+		return changes // unchanged, so the blob does not need to be read or rewritten
 	}
 	var kept []byte
 	s.MaxTimestamp = -1
@@ -139,12 +144,12 @@ func (s *segment) rewrite(changes []Change) (later []Change) {
 	return changes
 }
 
-// canMerge reports whether a segment and the next one may become one.
+// canMerge reports whether s and next together are within the size and age limits for one segment.
 func (s *segment) canMerge(next *segment, o options) bool {
 	return o.allowsSegment(int64(s.Bytes)+int64(next.Bytes), next.Grown-s.Opened)
 }
 
-// merge appends the batches of the next segment.
+// merge appends the batches of the following segment to s.
 func (s *segment) merge(next *segment) {
 	if s.fresh == nil {
 		s.freshStart = s.End
@@ -157,7 +162,7 @@ func (s *segment) merge(next *segment) {
 	s.hash = 0
 }
 
-// finish notes the end of a cleaning.
+// finish updates the cleaning state after the last command of a cleaning.
 func (s *cleaningState) finish(last Compact, now, tombstoneRetention time.Duration) {
 	if last.Tombstones && last.To > s.Clean {
 		s.addHorizon(last.To, now, tombstoneRetention)
@@ -167,7 +172,9 @@ func (s *cleaningState) finish(last Compact, now, tombstoneRetention time.Durati
 	s.Horizons = slices.DeleteFunc(s.Horizons, func(h horizon) bool { return h.End <= s.Expired })
 }
 
-// addHorizon rounds the time up to a quarter of a tombstone's life, so that a partition has only a few horizons.
+// addHorizon records that the tombstones before offset end have now been cleaned. It rounds the
+// time up to a multiple of a quarter of the tombstone retention period, so that a partition needs
+// only a few horizons.
 func (s *cleaningState) addHorizon(end int64, now, tombstoneRetention time.Duration) {
 	step := max(tombstoneRetention/4, 1)
 	since := (now + step - 1) / step * step

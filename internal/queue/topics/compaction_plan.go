@@ -6,31 +6,36 @@ import (
 	"time"
 )
 
-// A compacted topic is a table: it keeps the latest record of each key for ever, and may drop the earlier ones.
-// A record without a value, a tombstone, deletes its key. The records that remain keep their offsets.
+// A compacted topic acts as a table: it keeps the latest record for each key forever, and may drop
+// earlier records. A record with a null value is a tombstone, which deletes its key. Surviving
+// records keep their offsets.
 //
-// Finding the latest records takes much time and memory, and they may be compressed. A command that did this
-// would hold up all servers. So the work has three parts:
+// Finding the latest record for each key takes a lot of time and memory, and may require
+// decompression. Doing that inside a command would stall every server, so compaction is split into
+// three steps:
 //
-//   - This file decides which offsets of which partitions are due.
-//   - A [Cleaner] on one server reads them like a consumer, and decides what to drop (cleaner.go).
-//   - Its results go through the log in small commands, so all servers drop the same records at the same
-//     point of the log (compact.go).
+//   - This file decides which offsets of which partitions are due for cleaning.
+//   - A [Cleaner] on one server reads those offsets like a consumer and decides which records to
+//     drop (cleaner.go).
+//   - The cleaner sends its decisions through the log in small commands, so that all servers drop
+//     the same records at the same log position (compact.go).
 
 // compactionOptions are the settings of a compacted topic.
 type compactionOptions struct {
-	minLag             time.Duration // for so long, every record stays (KIP-58)
-	maxLag             time.Duration // a record this old is due, whatever the ratio (KIP-354)
-	dirtyRatio         float64       // the share of bytes that no cleaning has seen, at which one is due
+	minLag             time.Duration // records younger than this are never compacted (KIP-58)
+	maxLag             time.Duration // records this old are due regardless of dirtyRatio (KIP-354)
+	dirtyRatio         float64       // fraction of uncleaned bytes that triggers a cleaning
 	tombstoneRetention time.Duration
 
-	// Kafka never compacts its newest segment, so a consumer that keeps up sees every record. Our segments
-	// are far smaller. To behave alike, the newest bytes stay until they are as old as a segment can get.
+	// Kafka never compacts its active segment, so a consumer that keeps up sees every record. Our
+	// segments are much smaller, so we emulate this by leaving the last newestBytes of a partition
+	// uncompacted until they are rollAge old.
 	rollAge     time.Duration
 	newestBytes int64
 }
 
-// maxNewestBytes limits newestBytes. With Kafka's default of 1 GiB, few topics here would ever be compacted.
+// maxNewestBytes caps newestBytes. With Kafka's default segment size of 1 GiB, few of our topics
+// would ever be compacted.
 const maxNewestBytes = 16 << 20
 
 func (s Settings) compactionOptions() compactionOptions {
@@ -46,45 +51,47 @@ func (s Settings) compactionOptions() compactionOptions {
 	}
 }
 
-// cleaningState is what a partition remembers of its cleanings.
+// cleaningState is a partition's compaction progress.
 type cleaningState struct {
-	// Version counts the commands that have changed old records. A command that was made from another version
-	// is refused, because it could bring back a record that is gone.
+	// Version counts the Compact commands applied to the partition. A command based on a different
+	// version is rejected, because it could resurrect a deleted record.
 	Version int64
-	// Clean is the offset before which each key has only one record.
+	// Clean is the offset below which each key has only one record.
 	Clean int64
-	// Expired is the offset before which there are no tombstones.
+	// Expired is the offset below which all tombstones have been removed.
 	Expired  int64
-	Horizons []horizon // in the order of their offsets
+	Horizons []horizon // sorted by offset
 }
 
-// horizon says since when the tombstones before an offset are the only records of their keys. They must stay
-// for some time after that. A consumer may just have read the earlier value of a key, and would keep it for
-// ever if it missed the tombstone (KIP-534).
+// horizon records that the tombstones below offset End have been the only records for their keys
+// since time Since. They must be retained for a while after that, because a consumer may just have
+// read a key's earlier value and would keep it forever if it missed the tombstone (KIP-534).
 type horizon struct {
 	End   int64
 	Since time.Duration
 }
 
-// Plan describes a cleaning of a partition.
+// Plan describes one compaction pass over a partition.
 type Plan struct {
 	Partition
 	TopicID string
 	Version int64
-	// Start <= Clean <= End. A record between Clean and End replaces the earlier ones of its key, from Start on.
+	// Start <= Clean <= End. Each record in [Clean, End) supersedes all earlier records with the
+	// same key, back to Start.
 	Start int64
 	Clean int64
 	End   int64
-	// Expired is the offset before which tombstones have stayed long enough.
+	// Expired is the offset below which tombstones have outlived their retention period and can be
+	// dropped.
 	Expired int64
 }
 
-// PlanCleanings asks for the cleanings that are due.
+// PlanCleanings returns a [Plan] for each partition that is due for compaction.
 type PlanCleanings struct{ query }
 
-// DueCleanings is the answer to PlanCleanings.
+// DueCleanings is the response to [PlanCleanings].
 type DueCleanings struct {
-	AnyCompacted bool // there is a compacted topic
+	AnyCompacted bool // whether any topic has compaction enabled
 	Plans        []Plan
 }
 
@@ -124,15 +131,17 @@ func (m *Machine) planCleaning(t *topic, index int) (plan Plan, due bool) {
 	return plan, plan.Expired > p.Cleaning.Expired || m.dirtyEnough(t, p, cleanable)
 }
 
-// settledSegments returns the segments before the one that has the last stable batch. So the fate of all their
-// transactions is known. And a consumer always finds a batch that brings it to the end of what it may read.
+// settledSegments returns the segments that precede the segment containing the last stable batch.
+// The outcome of every transaction in them is known. Leaving that last segment alone also
+// guarantees that a consumer always finds a batch that advances it to the last stable offset.
 func (p *partition) settledSegments() []*segment {
 	stable := p.lastStableOffset()
 	count := sort.Search(len(p.Segments), func(i int) bool { return p.Segments[i].End >= stable })
 	return p.Segments[:count]
 }
 
-// cleanableSegments returns the segments that a cleaning may change, and when the next one will be old enough.
+// cleanableSegments returns the segments that are old enough to be compacted, and the time at which
+// the next segment will be.
 func (m *Machine) cleanableSegments(t *topic, p *partition) (cleanable []*segment, next time.Duration) {
 	settled := p.settledSegments()
 	laterBytes := p.Bytes
@@ -149,7 +158,8 @@ func (m *Machine) cleanableSegments(t *topic, p *partition) (cleanable []*segmen
 	return settled, never
 }
 
-// expiredTombstones returns the offset before which tombstones may be dropped, and when that will grow.
+// expiredTombstones returns the offset below which tombstones may be dropped, and the time at which
+// that offset will next advance.
 func (m *Machine) expiredTombstones(t *topic, p *partition) (end int64, next time.Duration) {
 	end = p.Cleaning.Expired
 	for _, h := range p.Cleaning.Horizons {
@@ -162,8 +172,9 @@ func (m *Machine) expiredTombstones(t *topic, p *partition) (end int64, next tim
 	return end, never
 }
 
-// dirtyEnough reports whether the ripe segments have enough new records, or old enough ones. A cleaning reads
-// all of these segments, so it should not run for every new record.
+// dirtyEnough reports whether the cleanable segments contain enough uncleaned data, or old enough
+// uncleaned data, to justify a cleaning. A cleaning reads all of these segments, so it should not
+// run for every new record.
 func (m *Machine) dirtyEnough(t *topic, p *partition, cleanable []*segment) bool {
 	var total, dirty int64
 	for _, s := range cleanable {
@@ -178,7 +189,7 @@ func (m *Machine) dirtyEnough(t *topic, p *partition, cleanable []*segment) bool
 	return m.passed(p.overdueAt(t)) || float64(dirty)/float64(total) >= t.compaction.dirtyRatio
 }
 
-// overdueAt returns when the oldest record that no cleaning has seen reaches max.compaction.lag.ms.
+// overdueAt returns the time at which the oldest uncleaned record reaches max.compaction.lag.ms.
 func (p *partition) overdueAt(t *topic) time.Duration {
 	dirty := p.segmentsAfter(p.Cleaning.Clean)
 	if len(dirty) == 0 {
@@ -187,8 +198,8 @@ func (p *partition) overdueAt(t *topic) time.Duration {
 	return dirty[0].Opened + t.compaction.maxLag
 }
 
-// scheduleCleaning makes the replicated time advance when a cleaning may become due. It would stand still in a
-// cluster without clients.
+// scheduleCleaning schedules a deadline for the next time at which a cleaning may become due.
+// Without it, the replicated clock would not advance in a cluster that has no clients.
 func (m *Machine) scheduleCleaning(t *topic, p *partition) {
 	if !t.compacted {
 		return

@@ -2,13 +2,13 @@ package topics
 
 import "fmt"
 
-// Code is an error code of Kafka's protocol. Zero means success.
+// Code is a Kafka protocol error code. Zero means success.
 type Code int16
 
 // noError is the code that Kafka calls NONE.
 const noError Code = 0
 
-// The codes, with Kafka's names.
+// Error codes, named as in Kafka.
 const (
 	OffsetOutOfRange            Code = 1
 	CorruptMessage              Code = 2
@@ -60,7 +60,7 @@ const (
 	UnsupportedEndpointType     Code = 115
 )
 
-// Status is a code with a text for people. The zero value means success.
+// Status is an error code with a human-readable message. The zero value means success.
 type Status struct {
 	Code    Code
 	Message string
@@ -68,18 +68,18 @@ type Status struct {
 
 func (s Status) failed() bool { return s.Code != noError }
 
-// Refuse returns the status of an error.
+// Refuse returns an error Status with the given code and a formatted message.
 func Refuse(code Code, format string, arguments ...any) Status {
 	return Status{Code: code, Message: fmt.Sprintf(format, arguments...)}
 }
 
-// Codes has the outcome of a command that concerns several partitions.
+// Codes is the result of a command that affects multiple partitions.
 type Codes struct {
-	Code Code   // for all partitions
-	Each []Code // for each partition, if Code is zero
+	Code Code   // error that applies to all partitions
+	Each []Code // per-partition codes, if Code is zero
 }
 
-// At returns the code for the partition with an index in the command.
+// At returns the code for the command's i-th partition.
 func (c Codes) At(i int) Code {
 	if i < len(c.Each) {
 		return c.Each[i]

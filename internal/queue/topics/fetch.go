@@ -2,31 +2,32 @@ package topics
 
 import "sort"
 
-// Fetch reads batches. The first batch of the answer may exceed the limits, so that a consumer
-// always makes progress (KIP-74).
+// Fetch reads record batches from one or more partitions. The first batch in the response may
+// exceed the size limits, so that a consumer can always make progress (KIP-74).
 type Fetch struct {
 	query
-	Committed bool  // read_committed: only up to the last stable offset
-	MaxBytes  int32 // for all partitions together
+	Committed bool  // read_committed: stop at the last stable offset
+	MaxBytes  int32 // size limit for all partitions combined
 	From      []Position
 }
 
-// Position is where to read a partition.
+// Position specifies the offset at which to start reading a partition, and the maximum number of
+// bytes to read.
 type Position struct {
 	Partition
 	Offset   int64
 	MaxBytes int32
 }
 
-// Fetched is the answer for one Position.
+// Fetched is the result of a [Fetch] for one [Position].
 type Fetched struct {
 	Code Code
 	Bounds
-	More bool // the limits have left something out
-	// Aborted is set with read_committed. The records of aborted transactions stay in the log, and the
-	// consumer has to skip them (KIP-98).
+	More bool // whether the size limits excluded some available batches
+	// Aborted lists the aborted transactions in the fetched range, and is set only for
+	// read_committed. Aborted records stay in the log, so the consumer must skip them (KIP-98).
 	Aborted []Span
-	// Batches are whole, so the first may begin before the offset.
+	// Batches contains complete batches, so the first may start before the requested offset.
 	Batches []byte
 }
 
@@ -40,8 +41,8 @@ func (c Fetch) apply(m *Machine) []Fetched {
 		responses[i] = response
 
 		if response.More && budget <= int(from.MaxBytes) {
-			// The limit of the whole answer was reached. With the few bytes that are left, each
-			// further partition would read a segment from the disk in vain.
+			// The response has reached its overall size limit. Discard the few bytes of budget that
+			// are left, or each remaining partition would read a segment from disk for nothing.
 			budget = 0
 		}
 		budget -= len(response.Batches)
@@ -70,14 +71,14 @@ func (c Fetch) fetchPartition(m *Machine, from Position, buffer *batchBuffer) Fe
 	return response
 }
 
-// batchBuffer collects the batches of one partition for a fetch.
+// batchBuffer collects the batches that a fetch returns for one partition.
 type batchBuffer struct {
 	batches    []byte
-	budget     int  // the limit for len(batches)
-	atLeastOne bool // the first batch fits, whatever its size
+	budget     int  // maximum for len(batches)
+	atLeastOne bool // accept the first batch even if it exceeds the budget
 }
 
-// fits reports whether the buffer can take a batch of a size.
+// fits reports whether the buffer has space for a batch of the given size.
 func (b *batchBuffer) fits(bytes int) bool {
 	if b.atLeastOne && b.batches == nil {
 		return true
@@ -85,7 +86,7 @@ func (b *batchBuffer) fits(bytes int) bool {
 	return len(b.batches)+bytes <= b.budget
 }
 
-// add adds a batch from [Batches]. A single batch is not copied.
+// add appends a batch returned by [Batches]. The first batch is referenced rather than copied.
 func (b *batchBuffer) add(batch Batch) {
 	if b.batches == nil {
 		b.batches = batch
@@ -94,12 +95,12 @@ func (b *batchBuffer) add(batch Batch) {
 	}
 }
 
-// read adds the batches from an offset up to end to a buffer, as long as they fit. It returns the offset
-// after them.
+// read adds the batches in the range [offset, end) to buffer until it is full. It returns the
+// offset that follows the last batch added.
 func (p *partition) read(offset, end int64, buffer *batchBuffer) (next int64) {
 	next = offset
 	for _, s := range p.segmentsAfter(offset) {
-		// The segment may be on the disk, so don't open it if no batch of it can fit.
+		// The segment may be on disk, so avoid reading it if none of its batches can fit.
 		if next >= end || !buffer.fits(s.minBatchBytes()) {
 			return next
 		}
@@ -117,8 +118,9 @@ func (p *partition) read(offset, end int64, buffer *batchBuffer) (next int64) {
 	return next
 }
 
-// abortedIn returns the aborted transactions that overlap the offsets from begin up to end. That includes
-// those that began earlier, because a consumer may start to read in the middle of a transaction.
+// abortedIn returns the aborted transactions that overlap the offset range [begin, end). This
+// includes transactions that started before begin, because a consumer may start reading in the
+// middle of a transaction.
 func (p *partition) abortedIn(begin, end int64) []Span {
 	first := sort.Search(len(p.Aborted), func(i int) bool { return p.Aborted[i].Marker >= begin })
 	var spans []Span
@@ -127,30 +129,31 @@ func (p *partition) abortedIn(begin, end int64) []Span {
 			spans = append(spans, aborted.Span)
 		}
 		if aborted.Stable >= end {
-			break // no transaction that began before end was still open, so no later one overlaps
+			break // every transaction that started before end had finished, so no later entry overlaps
 		}
 	}
 	return spans
 }
 
-// FindOffset asks for the bounds of a partition. Unless Timestamp is negative, it also asks for the
-// first batch that ends after From and has a record of that time or later. The caller finds the record
-// in the batch, because that may need decompression. Together they answer Kafka's ListOffsets (KIP-79).
+// FindOffset implements the state machine's half of Kafka's ListOffsets request (KIP-79). It
+// returns a partition's bounds and, unless Timestamp is negative, the first batch that ends after
+// From and contains a record at or after Timestamp. The caller must locate the record within the
+// batch, because that may require decompression.
 type FindOffset struct {
 	query
 	Partition
 	Committed bool // read_committed
 	Timestamp int64
 	From      int64
-	// Highest asks for the first batch with the highest timestamp instead (KIP-734).
+	// Highest requests the first batch with the highest timestamp, ignoring Timestamp (KIP-734).
 	Highest bool `topics:"added"`
 }
 
-// FoundOffset is the answer to FindOffset.
+// FoundOffset is the response to [FindOffset].
 type FoundOffset struct {
 	Code Code
 	Bounds
-	Batch Batch // nil if there is none
+	Batch Batch // nil if no batch matches
 }
 
 func (c FindOffset) apply(m *Machine) FoundOffset {
@@ -179,7 +182,7 @@ func (p *partition) highestTimestamp() int64 {
 	if len(p.Segments) == 0 {
 		return highest
 	}
-	for b := range Batches(p.Segments[0].bytesFrom(p.Start)) { // it may have batches that are deleted
+	for b := range Batches(p.Segments[0].bytesFrom(p.Start)) { // the first segment may still contain deleted batches
 		if b.End() > p.Start {
 			highest = max(highest, b.MaxTimestamp())
 		}
@@ -190,8 +193,9 @@ func (p *partition) highestTimestamp() int64 {
 	return highest
 }
 
-// findByTimestamp returns the first batch that ends after an offset and has a record of a time or later, or
-// nil. Producers choose their timestamps, so these are not sorted, and a binary search would be wrong.
+// findByTimestamp returns the first batch that ends after offset and contains a record at or after
+// timestamp, or nil if there is none. Timestamps are chosen by producers and need not be sorted, so
+// we cannot use binary search.
 func (p *partition) findByTimestamp(timestamp, offset int64) Batch {
 	for _, s := range p.segmentsAfter(offset) {
 		if s.MaxTimestamp < timestamp {

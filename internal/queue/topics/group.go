@@ -5,60 +5,62 @@ import (
 	"time"
 )
 
-// The consumers of a group share the partitions of their topics, so that each partition has one reader.
-// This package implements Kafka's classic protocol for that. The server doesn't assign partitions itself.
-// It only decides which consumers are members, and lets one of them, the leader, make the assignment.
+// The consumers in a group divide up the partitions of their topics so that each partition has one
+// reader. This package implements Kafka's classic group protocol, in which the server does not
+// assign partitions itself. It only tracks the membership, and one member, the group leader,
+// computes the assignment.
 //
-// Each change of the members causes a rebalance:
+// Every membership change triggers a rebalance:
 //
 //	Empty or Stable
 //	      | a member joins, leaves or times out
 //	      v
-//	PreparingRebalance       members learn of it from Heartbeat, and send JoinGroup
-//	      | all have joined, or the time is over; the next generation begins
+//	PreparingRebalance       members find out through Heartbeat and send JoinGroup
+//	      | all members have joined, or the timeout expires; the next generation starts
 //	      v
 //	CompletingRebalance      members send SyncGroup
-//	      | the leader's SyncGroup brings the assignment
+//	      | the leader's SyncGroup delivers the assignment
 //	      v
 //	Stable
 //
-// If no member is left at the end of PreparingRebalance, the group becomes Empty. Requests carry the number
-// of their generation. That fences a member which has missed a rebalance, and may have lost its partitions.
+// If no members remain at the end of PreparingRebalance, the group becomes Empty. Each request
+// carries a generation number, which fences any member that has missed a rebalance and may have
+// lost its partitions.
 
-// Phase is the state of a group in the classic protocol.
+// Phase is the state of a consumer group in Kafka's classic group protocol.
 type Phase int8
 
-// The phases, with Kafka's names.
+// Group phases, named as in Kafka.
 const (
-	Empty               Phase = iota // the group has no members, but may have offsets
-	PreparingRebalance               // it waits for its members to join again
-	CompletingRebalance              // it waits for the leader's assignment
-	Stable                           // its members have their partitions
-	Dead                             // there is no such group
+	Empty               Phase = iota // no members, but the group may have committed offsets
+	PreparingRebalance               // waiting for the members to rejoin
+	CompletingRebalance              // waiting for the leader's assignment
+	Stable                           // partitions are assigned
+	Dead                             // the group does not exist
 )
 
 var phaseNames = [...]string{"Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Dead"}
 
 func (p Phase) String() string { return phaseNames[p] }
 
-// groupLifetime is how long a group without members and commits keeps its offsets. A group with members
-// keeps them for ever, even if it commits nothing (KIP-211).
+// groupLifetime is how long an empty group keeps its offsets if nothing is committed. A group with
+// members keeps its offsets indefinitely, even without commits (KIP-211).
 const groupLifetime = 7 * 24 * time.Hour
 
 // group is a consumer group.
 type group struct {
 	Name         string
-	ProtocolType string // such as "consumer"; all members must have the same
+	ProtocolType string // such as "consumer"; must be the same for all members
 	Phase        Phase
-	Deadline     time.Duration // for joining, for syncing, or when an empty group is forgotten
+	Deadline     time.Duration // end of the join or sync phase, or expiry of an empty group
 
 	Generation int32
-	Protocol   string // of the generation, such as "range"
-	Leader     string // the member that makes the generation's assignment
-	Assigned   bool   // the leader has sent it
+	Protocol   string // assignment protocol for this generation, such as "range"
+	Leader     string // ID of the member that computes this generation's assignment
+	Assigned   bool   // whether the leader has sent the assignment
 
-	Members []*groupMember // in the order of their arrival
-	Invited []*groupMember // these have got an ID, and will join with it (KIP-394)
+	Members []*groupMember // in join order
+	Invited []*groupMember // consumers that have been issued an ID but have not yet joined (KIP-394)
 
 	Offsets offsets
 	Pending []*pendingOffsets
@@ -68,32 +70,32 @@ func (g *group) name() string { return g.Name }
 
 // groupMember is a consumer in a group.
 type groupMember struct {
-	// ID is chosen by the server, and differs after each restart of the consumer.
+	// ID is assigned by the server, and changes each time the consumer restarts.
 	ID string
-	// Instance is chosen by the user, and stays the same. A member that has one is static: it can
-	// restart without losing its partitions (KIP-345).
+	// Instance is the user-chosen group.instance.id, which survives restarts. A member that sets it
+	// is static, and can restart without losing its partitions (KIP-345).
 	Instance string
 	Profile
 	Assignment string
-	Deadline   time.Duration // of the session
+	Deadline   time.Duration // when the session expires
 
-	New      bool // it has not been in a generation yet
-	Joining  bool // it waits for the next generation
-	Syncing  bool // it waits for the assignment
-	Unsynced bool // it has not asked for the assignment of the generation
+	New      bool // has not yet been part of a generation
+	Joining  bool // is waiting for the next generation
+	Syncing  bool // is waiting for its assignment
+	Unsynced bool // has not yet sent SyncGroup in this generation
 }
 
 func (member *groupMember) static() bool { return member.Instance != "" }
 
-// waiting reports whether the server owes the member an answer.
+// waiting reports whether the member is blocked in a JoinGroup or SyncGroup request.
 func (member *groupMember) waiting() bool { return member.Joining || member.Syncing }
 
-// hasID returns a test for the member with an ID.
+// hasID returns a predicate that matches the member with the given ID.
 func hasID(id string) func(*groupMember) bool {
 	return func(member *groupMember) bool { return member.ID == id }
 }
 
-// memberByID returns a member, or nil.
+// memberByID returns the member with the given ID, or nil if there is none.
 func (g *group) memberByID(id string) *groupMember {
 	for _, member := range g.Members {
 		if member.ID == id {
@@ -103,7 +105,7 @@ func (g *group) memberByID(id string) *groupMember {
 	return nil
 }
 
-// memberByInstance returns a static member, or nil.
+// memberByInstance returns the static member with the given instance ID, or nil if there is none.
 func (g *group) memberByInstance(instance string) *groupMember {
 	for _, member := range g.Members {
 		if member.static() && member.Instance == instance {
@@ -115,16 +117,16 @@ func (g *group) memberByInstance(instance string) *groupMember {
 
 func (g *group) hasInvited(id string) bool { return slices.ContainsFunc(g.Invited, hasID(id)) }
 
-// Membership is how a member names itself.
+// Membership identifies the group member that sent a request.
 type Membership struct {
 	Group      string
 	Member     string
-	Instance   string // of a static member (KIP-345)
+	Instance   string // instance ID of a static member (KIP-345)
 	Generation int32
 }
 
-// findMember returns the member that a request comes from, whatever its generation. It returns the group
-// even with an error, if it exists.
+// findMember returns the member that sent a request, without checking its generation. If the group
+// exists, it is returned even on error.
 func (m *Machine) findMember(sender Membership) (*group, *groupMember, Code) {
 	if sender.Group == "" {
 		return nil, nil, InvalidGroupID
@@ -145,12 +147,13 @@ func (m *Machine) findMember(sender Membership) (*group, *groupMember, Code) {
 		return g, nil, UnknownMemberID
 	}
 	if member.ID != sender.Member {
-		return g, nil, FencedInstanceID // a newer process has taken the instance's place
+		return g, nil, FencedInstanceID // a newer process has taken over the instance ID
 	}
 	return g, member, noError
 }
 
-// findCurrentMember is like findMember, but also requires the group's generation.
+// findCurrentMember is like findMember, but also checks that the sender is in the group's current
+// generation.
 func (m *Machine) findCurrentMember(sender Membership) (*group, *groupMember, Code) {
 	g, member, code := m.findMember(sender)
 	if code == noError && sender.Generation != g.Generation {
@@ -159,12 +162,13 @@ func (m *Machine) findCurrentMember(sender Membership) (*group, *groupMember, Co
 	return g, member, code
 }
 
-// openGroup returns a group for a join or a commit. Kafka has no request to create a group, so this
-// creates it if necessary.
+// openGroup returns the named group for a join or an offset commit, creating it if necessary. Kafka
+// has no explicit request to create a group.
 func (m *Machine) openGroup(name string) (*group, Code) {
 	g := m.Groups.get(name)
 	if g == nil {
-		// A consumer that is no member may commit for the empty name. A join never gets here with it.
+		// A consumer outside any group may commit offsets under the empty group name. JoinGroup
+		// rejects the empty name before it gets here.
 		if name == "" && !m.Upgraded || len(name) > maxIDBytes {
 			return nil, InvalidGroupID
 		}
@@ -180,7 +184,7 @@ func (m *Machine) openGroup(name string) (*group, Code) {
 	return g, noError
 }
 
-// DeleteGroup deletes a group without members, and its offsets.
+// DeleteGroup deletes an empty consumer group and its committed offsets.
 type DeleteGroup struct{ Group string }
 
 func (c DeleteGroup) apply(m *Machine) Code {
@@ -196,7 +200,7 @@ func (c DeleteGroup) apply(m *Machine) Code {
 	return noError
 }
 
-// GroupState describes a group.
+// GroupState describes a consumer group.
 type GroupState struct {
 	Name         string
 	ProtocolType string
@@ -205,18 +209,18 @@ type GroupState struct {
 	Members      []MemberState
 }
 
-// MemberState describes a member.
+// MemberState describes a member of a consumer group.
 type MemberState struct {
 	ID       string
 	Instance string
 	Client   string
 	Host     string
-	// Metadata and Assignment are bytes that only clients understand.
+	// Metadata and Assignment are opaque to the server and interpreted only by clients.
 	Metadata   string
 	Assignment string
 }
 
-// ListGroups asks for all groups, without their members.
+// ListGroups returns all consumer groups, omitting their members.
 type ListGroups struct{ query }
 
 func (ListGroups) apply(m *Machine) []GroupState {
@@ -227,7 +231,8 @@ func (ListGroups) apply(m *Machine) []GroupState {
 	return all
 }
 
-// DescribeGroup asks for a group. Only a stable one has a protocol, metadata and assignments.
+// DescribeGroup returns the state of a consumer group. The protocol, member metadata and
+// assignments are included only if the group is Stable.
 type DescribeGroup struct {
 	query
 	Group string

@@ -2,17 +2,18 @@ package topics
 
 import "slices"
 
-// MeasureGroups asks how many bytes clients have stored in groups. A server asks only its own replica,
-// because releases before 0.5 don't know this query.
+// MeasureGroups returns the number of bytes of member metadata and assignments stored in consumer
+// groups. Releases before 0.5 do not support this query, so a server must send it only to its own
+// replica.
 type MeasureGroups struct {
 	query
-	Groups []string // none means all
-	// Except names the member whose metadata doesn't count, and the group whose assignments don't,
-	// because a request will replace them.
+	Groups []string // if empty, all groups are measured
+	// Except identifies a member whose metadata is excluded and a group whose assignments are
+	// excluded, because the pending request will replace them.
 	Except Membership
 }
 
-// GroupBytes is the answer to MeasureGroups.
+// GroupBytes is the response to [MeasureGroups].
 type GroupBytes struct{ Metadata, Assignments int64 }
 
 func (c MeasureGroups) apply(m *Machine) (sum GroupBytes) {
@@ -37,13 +38,14 @@ func (c MeasureGroups) apply(m *Machine) (sum GroupBytes) {
 	return sum
 }
 
-// identifies reports whether a sender is a member, or the next incarnation of a static one.
+// identifies reports whether m refers to the given member of g, either by member ID or as a new
+// incarnation of a static member.
 func (m Membership) identifies(g *group, member *groupMember) bool {
 	sameInstance := member.static() && member.Instance == m.Instance
 	return g.Name == m.Group && (member.ID == m.Member || sameInstance)
 }
 
-// MetadataBytes returns the length of a member's protocols.
+// MetadataBytes returns the total size of the names and metadata of the member's protocols.
 func (p Profile) MetadataBytes() (bytes int64) {
 	for _, offered := range p.Protocols {
 		bytes += int64(len(offered.Name) + len(offered.Metadata))

@@ -2,19 +2,22 @@ package topics
 
 import "time"
 
-// InitProducer gives a producer its ID and epoch. With a transactional ID, it aborts the ongoing
-// transaction, and fences the producer that had the ID. That producer may have crashed, or may only be cut
-// off and return later (KIP-98).
+// InitProducer assigns a producer its ID and epoch. If a transactional ID is given, it also aborts
+// any ongoing transaction and fences the previous producer with that ID, which may have crashed or
+// may only be partitioned and return later (KIP-98).
 type InitProducer struct {
-	Transaction string        // empty for a producer that is only idempotent
-	Timeout     time.Duration // of each transaction
-	Current     Producer      // of a producer that recovers from an error (KIP-360), or else NoProducer
-	// Floor is below all new IDs. Servers pass their clock, because a client may have outlived an
-	// earlier data folder. If a new producer got its ID, their batches would count as repetitions.
+	Transaction string        // transactional ID; empty for a producer that is only idempotent
+	Timeout     time.Duration // timeout for each transaction
+	// Current is the existing ID and epoch of a producer that is recovering from an error
+	// (KIP-360), or NoProducer.
+	Current Producer
+	// Floor is a lower bound for new producer IDs. Servers pass their wall-clock time, because a
+	// client may still be using an ID issued from an earlier data directory. If a new producer
+	// received the same ID, the two producers' batches would be mistaken for duplicates.
 	Floor int64
 }
 
-// Granted is the ID and epoch with which a producer goes on.
+// Granted is the ID and epoch that a producer must use from now on, or an error code.
 type Granted struct {
 	Code Code
 	Producer
@@ -42,10 +45,12 @@ func (c InitProducer) apply(m *Machine) Granted {
 		txn = &transaction{Name: c.Transaction, Producer: m.newProducer()}
 		m.Transactions.add(txn)
 	case txn.isPrevious(c.Current):
-		// The producer has missed an answer, or its transaction has timed out. Its epoch is raised already.
+		// The epoch has already been bumped, either because this is a retry of a request whose
+		// response was lost or because the transaction timed out.
 		return Granted{Producer: txn.Producer}
 	case c.Current != NoProducer && c.Current != txn.Producer:
-		// A fenced producer must not recover, or it would fence its successor in turn (KIP-360).
+		// A fenced producer must not be allowed to recover, or it would in turn fence its successor
+		// (KIP-360).
 		return notGranted(ProducerFenced)
 	default:
 		m.endTransaction(txn, ending{commit: false, fence: true})
@@ -57,7 +62,7 @@ func (c InitProducer) apply(m *Machine) Granted {
 	return Granted{Producer: txn.Producer}
 }
 
-// newProducer returns an ID that was never used, with epoch zero.
+// newProducer returns a producer with a fresh ID and epoch zero.
 func (m *Machine) newProducer() Producer {
 	m.LastProducer++
 	return Producer{ID: m.LastProducer}

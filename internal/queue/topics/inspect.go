@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Limits returns the limits of groups, producers and transactions, as settings of a Kafka broker.
+// Limits returns the limits on groups, producers and transactions, expressed as Kafka broker
+// settings.
 func Limits() Settings {
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	return Settings{
@@ -21,26 +22,27 @@ func Limits() Settings {
 	}
 }
 
-// The queries below are for Kafka's tools. They help to find a transaction that holds back consumers (KIP-664).
+// The queries below support Kafka's admin tools, which use them to find a hanging transaction that
+// is blocking consumers (KIP-664).
 
-// DescribeProducers asks for the producers that a partition remembers.
+// DescribeProducers returns the producers for which a partition holds state.
 type DescribeProducers struct {
 	query
 	Partition
 }
 
-// ActiveProducers is the answer to DescribeProducers.
+// ActiveProducers is the response to [DescribeProducers].
 type ActiveProducers struct {
 	Code      Code
 	Producers []ActiveProducer
 }
 
-// ActiveProducer describes a producer in a partition.
+// ActiveProducer describes a producer's state in one partition.
 type ActiveProducer struct {
 	Producer
-	LastSequence  int32 // -1 if it has written nothing in this epoch
-	LastTimestamp int64 // when it last wrote, in Unix milliseconds
-	OpenSince     int64 // the first offset of its ongoing transaction, or -1
+	LastSequence  int32 // -1 if the producer has written nothing in this epoch
+	LastTimestamp int64 // time of the last write, in Unix milliseconds
+	OpenSince     int64 // first offset of the ongoing transaction, or -1
 }
 
 func (c DescribeProducers) apply(m *Machine) ActiveProducers {
@@ -64,26 +66,28 @@ func (c DescribeProducers) apply(m *Machine) ActiveProducers {
 	return response
 }
 
-// DescribeTransactions asks for the named transactional IDs that exist, or for all.
+// DescribeTransactions returns the state of the named transactional IDs, or of all IDs if All is
+// set. Unknown IDs are omitted.
 type DescribeTransactions struct {
 	query
 	All   bool
 	Names []string
 }
 
-// TransactionState describes a transactional ID.
+// TransactionState describes a transactional ID and its latest transaction.
 type TransactionState struct {
 	Name       string
 	Producer   Producer
 	State      string // one of TransactionStates
 	Timeout    time.Duration
-	Began      int64         // of an ongoing transaction, in Unix milliseconds, or -1
-	Age        time.Duration // of an ongoing transaction
+	Began      int64         // start of the ongoing transaction in Unix milliseconds, or -1
+	Age        time.Duration // age of the ongoing transaction
 	Partitions []Partition
 }
 
-// TransactionStates has Kafka's names of the states. The first four are those of transactionState. The others
-// never occur here, because a transaction ends in one step.
+// TransactionStates lists Kafka's names for the transaction states. The first four correspond to
+// the values of transactionState. The others never occur here, because a transaction ends in a
+// single step.
 var TransactionStates = []string{
 	"Empty", "Ongoing", "CompleteCommit", "CompleteAbort", "PrepareCommit", "PrepareAbort", "PrepareEpochFence", "Dead",
 }

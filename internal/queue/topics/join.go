@@ -7,33 +7,36 @@ import (
 	"time"
 )
 
-// The limits of a session, as in Kafka's default configuration, and of a member.
+// Limits for group members. The session timeout limits match Kafka's defaults.
 const (
 	minSessionTimeout   = 6 * time.Second
 	maxSessionTimeout   = 30 * time.Minute
-	maxRebalanceTimeout = 25 * 24 * time.Hour // what the protocol can express
+	maxRebalanceTimeout = 25 * 24 * time.Hour // about the largest value that the protocol can encode
 	maxProtocols        = 32
 )
 
-// Profile is what a member says about itself when it joins.
+// Profile contains the information that a member provides about itself when it joins a group.
 type Profile struct {
 	Client string
 	Host   string
-	// SessionTimeout is how long the member may be silent.
+	// SessionTimeout is how long the member may go without a heartbeat before it is removed.
 	SessionTimeout time.Duration
-	// RebalanceTimeout is how long it may take to join again. It is usually longer, because the
-	// application first has to finish the records that it is processing (KIP-62).
+	// RebalanceTimeout is how long the member may take to rejoin during a rebalance. It is usually
+	// longer than SessionTimeout, because the application must first finish processing its current
+	// records (KIP-62).
 	RebalanceTimeout time.Duration
-	Protocols        []Protocol // the preferred one first
+	Protocols        []Protocol // in order of preference
 }
 
-// Protocol is a way to assign partitions, such as "range", with the member's subscription.
+// Protocol is a partition assignment strategy that a member supports, such as "range", together
+// with the member's subscription.
 type Protocol struct {
 	Name     string
-	Metadata string // bytes that only clients understand
+	Metadata string // opaque to the server
 }
 
-// metadata returns the member's subscription for a protocol.
+// metadata returns the member's subscription metadata for the given protocol, and reports whether
+// the member supports that protocol.
 func (p Profile) metadata(protocol string) (metadata string, supported bool) {
 	for _, offered := range p.Protocols {
 		if offered.Name == protocol {
@@ -43,29 +46,31 @@ func (p Profile) metadata(protocol string) (metadata string, supported bool) {
 	return "", false
 }
 
-// JoinGroup adds a member to a group, or confirms it for the next generation. Member is empty if the
-// consumer has no ID yet. Generation is ignored.
+// JoinGroup adds a consumer to a group, or re-enrols an existing member for the next generation.
+// Member is empty if the consumer does not have an ID yet. Generation is ignored.
 type JoinGroup struct {
 	Membership
 	Profile
 	ProtocolType string
-	// RequireID makes a new member ask twice, so that a lost answer leaves no member behind (KIP-394).
+	// RequireID makes a new member obtain an ID first and then join with a second request, so that
+	// a lost response cannot leave an orphaned member in the group (KIP-394).
 	RequireID bool
-	// CanSkip tells that a static leader can return without making an assignment (KIP-814).
+	// CanSkip indicates that the client supports KIP-814, which lets a static leader rejoin without
+	// computing a new assignment.
 	CanSkip bool
-	Floor   int64 // for the number in a new member's ID, as in InitProducer
+	Floor   int64 // lower bound for the number in a new member ID; see InitProducer.Floor
 }
 
-// Joined is the answer to JoinGroup and AwaitJoin.
+// Joined is the response to [JoinGroup] and [AwaitJoin].
 type Joined struct {
 	Code           Code
 	Member         string
-	Wait           bool // ask again with AwaitJoin
+	Wait           bool // the join is still pending; poll with AwaitJoin
 	Generation     int32
 	ProtocolType   string
 	Protocol       string
 	Leader         string
-	Members        []MemberState // only for the leader, which needs their subscriptions
+	Members        []MemberState // set only for the leader, which needs every member's subscription
 	SkipAssignment bool          // see JoinGroup.CanSkip
 }
 
@@ -87,11 +92,11 @@ func (c JoinGroup) apply(m *Machine) Joined {
 	if member := g.memberByID(c.Member); member != nil {
 		return c.rejoin(m, g, member)
 	}
-	g.Invited = slices.DeleteFunc(g.Invited, hasID(c.Member)) // check has found the invitation
+	g.Invited = slices.DeleteFunc(g.Invited, hasID(c.Member)) // check has verified that the ID was issued
 	return c.addMember(m, g, c.Member)
 }
 
-// check refuses wrong settings, and a member ID that the group doesn't know.
+// check rejects invalid settings and unknown member IDs.
 func (c JoinGroup) check(m *Machine) Code {
 	g, _, code := m.findMember(c.Membership)
 	switch {
@@ -113,8 +118,9 @@ func (c JoinGroup) check(m *Machine) Code {
 	return code
 }
 
-// compatibleWith reports whether the consumer shares a protocol with all members of a group, which may be
-// nil. Because each member passes this test, a rebalance always finds a protocol.
+// compatibleWith reports whether the consumer supports a protocol that all members of g also
+// support. g may be nil. Every member has passed this check, so a rebalance can always find a
+// common protocol.
 func (c JoinGroup) compatibleWith(g *group) bool {
 	if c.ProtocolType == "" || len(c.Protocols) == 0 {
 		return false
@@ -126,7 +132,7 @@ func (c JoinGroup) compatibleWith(g *group) bool {
 	return shared && c.ProtocolType == g.ProtocolType
 }
 
-// joinWithoutID handles a consumer that has just started.
+// joinWithoutID handles a join from a newly started consumer that has no member ID.
 func (c JoinGroup) joinWithoutID(m *Machine, g *group) Joined {
 	if static := g.memberByInstance(c.Instance); static != nil {
 		return c.replaceStatic(m, g, static)
@@ -135,7 +141,7 @@ func (c JoinGroup) joinWithoutID(m *Machine, g *group) Joined {
 		return notJoined(GroupMaxSizeReached, "")
 	}
 	id := c.newMemberID(m)
-	if c.RequireID && c.Instance == "" { // a static member's retry is recognized by its instance ID
+	if c.RequireID && c.Instance == "" { // a retry by a static member is recognised by its instance ID
 		invited := &groupMember{ID: id, Deadline: m.newDeadline(c.SessionTimeout)}
 		g.Invited = append(g.Invited, invited)
 		return notJoined(MemberIDRequired, id)
@@ -143,8 +149,8 @@ func (c JoinGroup) joinWithoutID(m *Machine, g *group) Joined {
 	return c.addMember(m, g, id)
 }
 
-// newMemberID returns an ID that was never used. Kafka appends a random UUID, but here all servers must
-// compute the same ID.
+// newMemberID returns a fresh member ID. Kafka appends a random UUID, but we use a counter because
+// all replicas must compute the same ID.
 func (c JoinGroup) newMemberID(m *Machine) string {
 	m.Counter = max(m.Counter, c.Floor) + 1
 	return fmt.Sprintf("%.200s-%d", cmp.Or(c.Instance, c.Client), m.Counter)
@@ -157,7 +163,7 @@ func (c JoinGroup) addMember(m *Machine, g *group, id string) Joined {
 	return m.joinNextGeneration(g, member)
 }
 
-// rejoin handles a consumer that is a member already.
+// rejoin handles a join from an existing member.
 func (c JoinGroup) rejoin(m *Machine, g *group, member *groupMember) Joined {
 	retry := c.isRetry(g, member)
 	member.Profile = c.Profile
@@ -168,25 +174,27 @@ func (c JoinGroup) rejoin(m *Machine, g *group, member *groupMember) Joined {
 	return m.joinNextGeneration(g, member)
 }
 
-// isRetry reports whether a member has only missed the answer to its last JoinGroup. Then it needs no
-// rebalance.
+// isRetry reports whether c merely repeats the member's last JoinGroup because the response was
+// lost. A retry does not trigger a rebalance.
 func (c JoinGroup) isRetry(g *group, member *groupMember) bool {
 	if !slices.Equal(member.Protocols, c.Protocols) {
-		return false // its subscription has changed
+		return false // the subscription has changed
 	}
 	switch g.Phase {
 	case CompletingRebalance:
 		return true
 	case Stable:
-		// A leader joins again when it wants a new assignment, for example because a topic has grown.
+		// A leader rejoins to request a new assignment, for example because partitions were added
+		// to a topic.
 		return member.ID != g.Leader
 	default:
 		return false
 	}
 }
 
-// replaceStatic gives the place of a static member to its next incarnation. The new member ID fences the
-// old process, which may still run. A stable group needs no rebalance for that (KIP-345).
+// replaceStatic hands a static membership to a restarted consumer with the same instance ID. The
+// new member ID fences the old process, which may still be running. A stable group does not need to
+// rebalance for this (KIP-345).
 func (c JoinGroup) replaceStatic(m *Machine, g *group, member *groupMember) Joined {
 	oldID := member.ID
 	member.ID = c.newMemberID(m)
@@ -200,20 +208,23 @@ func (c JoinGroup) replaceStatic(m *Machine, g *group, member *groupMember) Join
 		return m.joinNextGeneration(g, member)
 	}
 
-	// A leader must not make a new assignment now, because the other members would never ask for it.
+	// If this member is the leader, it must not compute a new assignment now, because the other
+	// members would never fetch it.
 	response := g.joinResponse(member)
 	switch {
 	case leads && c.CanSkip:
 		response.SkipAssignment = true
 	case leads:
-		// A client from before KIP-814 makes an assignment whenever it leads, so it is told that it doesn't.
+		// Clients that predate KIP-814 always compute an assignment when they lead, so we pretend
+		// that another member is the leader.
 		response.Leader = oldID
 		response.Members = nil
 	}
 	return response
 }
 
-// joinNextGeneration begins a rebalance if necessary, and lets a member wait for its end.
+// joinNextGeneration starts a rebalance if none is in progress, and marks the member as waiting for
+// it to complete.
 func (m *Machine) joinNextGeneration(g *group, member *groupMember) Joined {
 	m.prepareRebalance(g)
 	member.Joining = true
@@ -221,8 +232,8 @@ func (m *Machine) joinNextGeneration(g *group, member *groupMember) Joined {
 	return g.joinResponse(member)
 }
 
-// joinResponse returns the answer to a member's latest JoinGroup. The next rebalance may have begun since
-// its generation did. The member then learns that from SyncGroup, as with Kafka.
+// joinResponse returns the response to a member's latest JoinGroup. Another rebalance may have
+// started in the meantime, in which case the member finds out from SyncGroup, as it would in Kafka.
 func (g *group) joinResponse(member *groupMember) Joined {
 	if member.Joining {
 		return Joined{Member: member.ID, Wait: true}
@@ -240,7 +251,8 @@ func (g *group) joinResponse(member *groupMember) Joined {
 	return response
 }
 
-// subscriptions returns the members of the current generation, with their metadata for its protocol.
+// subscriptions returns the members of the current generation, each with its metadata for the
+// selected protocol.
 func (g *group) subscriptions() []MemberState {
 	var all []MemberState
 	for _, member := range g.Members {
@@ -252,7 +264,7 @@ func (g *group) subscriptions() []MemberState {
 	return all
 }
 
-// AwaitJoin asks whether a member still has to wait for its generation.
+// AwaitJoin polls for the result of a [JoinGroup] that had to wait for the rebalance to complete.
 type AwaitJoin struct {
 	query
 	Membership

@@ -5,56 +5,60 @@ import (
 	"time"
 )
 
-// Limits keep clients from filling the memory of all servers.
+// These limits prevent clients from exhausting the servers' memory.
 const (
-	MaxBatchBytes   = 16 << 20 // the highest max.message.bytes
-	MaxPartitions   = 10_000   // of all topics together
+	MaxBatchBytes   = 16 << 20 // upper limit for max.message.bytes
+	MaxPartitions   = 10_000   // across all topics
 	maxGroups       = 100_000
-	maxMembers      = 1000 // of a group
+	maxMembers      = 1000 // per group
 	maxTransactions = 100_000
-	maxProducers    = 10_000 // that a partition remembers
-	maxIDBytes      = 1024   // of a group or a transactional ID
+	maxProducers    = 10_000 // tracked per partition
+	maxIDBytes      = 1024   // length of a group ID or transactional ID
 
 	maxGroupsInTransaction = 1000
 )
 
-// Env is what surrounds a [Machine].
+// Env is the interface through which a [Machine] reads the time and notifies its host.
 type Env interface {
-	// Now returns the replicated time. It is the same on all servers when they apply the same command.
+	// Now returns the replicated time, which is the same on every server when it applies a given
+	// command.
 	Now() time.Duration
-	// Changed is called with a name from TopicWatch or GroupWatch.
+	// Changed is called with a key from TopicWatch or GroupWatch when that topic or group changes.
 	Changed(watch string)
 	// Deleted is called when a topic has been deleted.
 	Deleted(topic string)
 }
 
-// TopicWatch returns the name that changes when a topic gains records or is deleted. No queue has
-// it, because it isn't UTF-8.
+// TopicWatch returns the key that is passed to Env.Changed when a topic receives records or is
+// deleted. The key is not valid UTF-8, so it cannot collide with a queue name.
 func TopicWatch(topic string) string { return "\xfdt" + topic }
 
-// GroupWatch returns the name that changes when members of a group may have stopped waiting.
+// GroupWatch returns the key that is passed to Env.Changed when a group's pending joins or syncs
+// may have completed.
 func GroupWatch(group string) string { return "\xfdg" + group }
 
-// Machine is the state machine. With an Env, the zero value is ready to use.
+// Machine is the state machine for Kafka topics, groups and transactions. The zero value is ready
+// to use once Env is set.
 type Machine struct {
 	Env Env
 	state
 
-	// due is a time before which nothing expires. It only saves work, so a snapshot leaves it out.
+	// due is a lower bound on the next deadline. It is only an optimisation, so it is not included
+	// in snapshots.
 	due time.Duration
 }
 
-// state is what a snapshot contains, apart from the batches.
+// state is the replicated state that is stored in a snapshot, excluding the record batches.
 type state struct {
 	Topics       sorted[*topic]
 	Groups       sorted[*group]
 	Transactions sorted[*transaction]
 
-	// Counter numbers the members of groups, the commits of offsets and the IDs of topics.
+	// Counter is used to generate member IDs and topic IDs, and to order offset commits.
 	Counter int64
-	// LastProducer is the highest producer ID so far.
+	// LastProducer is the highest producer ID issued so far.
 	LastProducer int64
-	// LastAtDeletion is what LastProducer was when a topic was last deleted. See addPartitions.
+	// LastAtDeletion is the value of LastProducer when a topic was last deleted. See addPartitions.
 	LastAtDeletion int64
 	// Origin is the Unix time, in milliseconds, at which the replicated time was zero.
 	Origin int64
@@ -64,8 +68,8 @@ type state struct {
 
 func init() { register(reflect.TypeFor[state]()) }
 
-// Apply applies an encoded command and appends the answer to b. It returns nil if the command is
-// malformed.
+// Apply applies an encoded command and appends the encoded response to b. It returns nil if the
+// command is malformed.
 func (m *Machine) Apply(b, encoded []byte) []byte {
 	command := Decode(encoded)
 	if command == nil {
@@ -76,7 +80,7 @@ func (m *Machine) Apply(b, encoded []byte) []byte {
 	return formatOfEncoded(encoded).appendValue(b, reflect.ValueOf(response))
 }
 
-// Unused reports whether the state is as in the beginning.
+// Unused reports whether the machine is still in its initial state.
 func (m *Machine) Unused() bool {
 	if m.Upgraded || len(m.Topics) > 0 || len(m.Groups) > 0 || len(m.Transactions) > 0 {
 		return false

@@ -2,38 +2,39 @@ package topics
 
 import "slices"
 
-// The server doesn't track which records a group has processed. Its members commit one offset for each
-// partition, and the partition's next owner begins to read there.
+// The server does not track which individual records a group has processed. Instead, members commit
+// one offset per partition, and the partition's next owner resumes reading from that offset.
 
 const maxOffsetMetadata = 4096 // bytes
 
-// Offset is the position of a group in a partition.
+// Offset is a consumer group's position in a partition.
 type Offset struct {
 	Partition
-	Offset      int64  // of the next record to read, not of the last one that was read
-	LeaderEpoch int32  // is only stored for the client
-	Metadata    string // is only stored for the client
+	Offset      int64  // offset of the next record to read, not of the last record read
+	LeaderEpoch int32  // stored for the client; not interpreted
+	Metadata    string // stored for the client; not interpreted
 }
 
 // storedOffset is a committed offset.
 type storedOffset struct {
 	Offset
-	// Order is higher for a later commit. The offsets of a transaction take effect when it ends, but must
-	// not replace those that were committed meanwhile.
+	// Order increases with each commit. Transactional offsets take effect only when the transaction
+	// commits, and must not overwrite offsets that were committed in the meantime.
 	Order int64
 }
 
-// offsets has at most one offset for each partition, and is sorted by partition.
+// offsets is a list of committed offsets, sorted by partition, with at most one entry per
+// partition.
 type offsets []storedOffset
 
-// search returns the index that a partition has, or would have.
+// search returns the index of partition p, or the index at which to insert it.
 func (o offsets) search(p Partition) (index int, found bool) {
 	return slices.BinarySearchFunc(o, p, func(s storedOffset, p Partition) int {
 		return s.Partition.compare(p)
 	})
 }
 
-// put stores an offset, unless its partition has one from a later commit.
+// put stores s and reports true, unless the partition already has an offset from a later commit.
 func (o *offsets) put(s storedOffset) (stored bool) {
 	i, found := o.search(s.Partition)
 	if !found {
@@ -47,7 +48,8 @@ func (o *offsets) put(s storedOffset) (stored bool) {
 	return true
 }
 
-// commitOffset makes an offset the position of a group.
+// commitOffset stores an offset for g and publishes it to OffsetsTopic, unless a later commit has
+// superseded it.
 func (m *Machine) commitOffset(g *group, s storedOffset) {
 	stored := g.Offsets.put(s)
 	if stored {
@@ -55,8 +57,9 @@ func (m *Machine) commitOffset(g *group, s storedOffset) {
 	}
 }
 
-// pendingOffsets are the offsets of an ongoing transaction. They count together with its records, or not at
-// all. That is how a program reads, processes and writes each record exactly once (KIP-98).
+// pendingOffsets holds the offsets committed within an ongoing transaction. They take effect
+// atomically with the transaction's records, which is what lets a consume-transform-produce loop
+// process each record exactly once (KIP-98).
 type pendingOffsets struct {
 	Producer int64
 	Offsets  offsets
@@ -67,7 +70,8 @@ func (g *group) pendingIndex(producerID int64) int {
 	return slices.IndexFunc(g.Pending, func(p *pendingOffsets) bool { return p.Producer == producerID })
 }
 
-// openPending returns the offsets of a producer's transaction, which it creates if necessary.
+// openPending returns the pending offsets of a producer's transaction, creating the entry if
+// necessary.
 func (g *group) openPending(producerID int64) *pendingOffsets {
 	if i := g.pendingIndex(producerID); i >= 0 {
 		return g.Pending[i]
@@ -77,7 +81,7 @@ func (g *group) openPending(producerID int64) *pendingOffsets {
 	return pending
 }
 
-// endPending commits or drops the offsets of a producer's transaction.
+// endPending commits or discards the pending offsets of a producer's transaction.
 func (m *Machine) endPending(g *group, producerID int64, commit bool) {
 	i := g.pendingIndex(producerID)
 	if i < 0 {
@@ -91,7 +95,7 @@ func (m *Machine) endPending(g *group, producerID int64, commit bool) {
 	g.Pending = slices.Delete(g.Pending, i, i+1)
 }
 
-// hasPending reports whether an ongoing transaction has an offset for a partition.
+// hasPending reports whether any ongoing transaction has a pending offset for partition p.
 func (g *group) hasPending(p Partition) bool {
 	for _, pending := range g.Pending {
 		if _, found := pending.Offsets.search(p); found {
@@ -101,15 +105,16 @@ func (g *group) hasPending(p Partition) bool {
 	return false
 }
 
-// CommitOffsets stores the positions of a group. A consumer that is not a member has generation -1.
-// It may commit only while the group is empty, or in a transaction.
+// CommitOffsets stores a consumer group's offsets. A consumer that is not a member uses generation
+// -1, and may commit only while the group is empty or as part of a transaction.
 type CommitOffsets struct {
 	Membership
 	Offsets []Offset
-	// With a transactional ID, the offsets count once the transaction is committed.
+	// Transaction is an optional transactional ID. If it is set, the offsets take effect only when
+	// the transaction commits.
 	Transaction string
 	Producer    Producer
-	Implicit    bool // adds the group to the transaction, without AddToTransaction (KIP-890)
+	Implicit    bool // add the group to the transaction without AddToTransaction (KIP-890)
 }
 
 func (c CommitOffsets) transactional() bool { return c.Transaction != "" }
@@ -138,8 +143,8 @@ func (c CommitOffsets) apply(m *Machine) Codes {
 	return Codes{Each: codes}
 }
 
-// checkTransaction refuses offsets that arrive after the end of their transaction, as Produce does for
-// batches.
+// checkTransaction rejects offsets that arrive after their transaction has ended, as Produce does
+// for batches.
 func (c CommitOffsets) checkTransaction(m *Machine) Code {
 	txn, code := m.findTransaction(c.Transaction, c.Producer)
 	switch {
@@ -153,9 +158,9 @@ func (c CommitOffsets) checkTransaction(m *Machine) Code {
 	return noError
 }
 
-// checkMembership refuses the commit of a zombie: a member that has paused, so that its partitions have gone
-// to another member. This also applies in a transaction, or both members could commit their results for the
-// same records (KIP-447).
+// checkMembership rejects commits from a zombie: a member that stalled for so long that its
+// partitions were reassigned. The check also applies to transactional commits; otherwise, both the
+// old and the new owner could commit results for the same records (KIP-447).
 func (c CommitOffsets) checkMembership(m *Machine) Code {
 	if c.Group == "" && c.transactional() {
 		return InvalidGroupID
@@ -163,10 +168,10 @@ func (c CommitOffsets) checkMembership(m *Machine) Code {
 	g, _, code := m.findCurrentMember(c.Membership)
 	if c.Generation < 0 {
 		if g == nil || g.Phase == Empty {
-			return noError // the consumer chooses its partitions itself, and disturbs no member
+			return noError // a consumer with manually assigned partitions; no member is affected
 		}
 		if c.transactional() && c.Member == "" && c.Instance == "" {
-			return noError // producers from before KIP-447 don't name their consumer
+			return noError // producers that predate KIP-447 do not identify their consumer
 		}
 	}
 	switch {
@@ -177,14 +182,14 @@ func (c CommitOffsets) checkMembership(m *Machine) Code {
 	case code != noError:
 		return code
 	case g.Phase == CompletingRebalance && !c.transactional():
-		// The member doesn't know its new partitions yet. During PreparingRebalance it still has the old
-		// ones, and should commit before it joins.
+		// The member does not know its new partitions yet. During PreparingRebalance, by contrast,
+		// it still owns its old partitions and should commit before rejoining.
 		return RebalanceInProgress
 	}
 	return noError
 }
 
-// checkOffsets returns the offsets that can be stored, and a code for each offset of the command.
+// checkOffsets returns the valid offsets, and an error code for each offset in the command.
 func (c CommitOffsets) checkOffsets(m *Machine) (accepted []storedOffset, codes []Code) {
 	accepted = make([]storedOffset, 0, len(c.Offsets))
 	codes = make([]Code, len(c.Offsets))
@@ -220,18 +225,21 @@ func (c CommitOffsets) commitNow(m *Machine, g *group, accepted []storedOffset) 
 	}
 }
 
-// FetchOffsets asks for the positions of a group in some partitions, or in all that it has one for.
+// FetchOffsets returns a group's committed offsets for the given partitions, or all of its offsets
+// if All is set.
 type FetchOffsets struct {
 	query
 	Group      string
 	All        bool
 	Partitions []Partition
-	// Stable refuses to tell an offset that an ongoing transaction may change. A partition's new owner
-	// would otherwise process records again whose results the old owner is about to commit (KIP-447).
+	// Stable makes the command return UnstableOffsetCommit for any offset that an ongoing
+	// transaction may change. Otherwise, a partition's new owner could reprocess records whose
+	// results the old owner is about to commit (KIP-447).
 	Stable bool
 }
 
-// Committed is the answer for one partition. The offset is -1 if there is none.
+// Committed is the result of [FetchOffsets] for one partition. The offset is -1 if none has been
+// committed.
 type Committed struct {
 	Code Code
 	Offset
@@ -240,7 +248,7 @@ type Committed struct {
 func (c FetchOffsets) apply(m *Machine) []Committed {
 	g := m.Groups.get(c.Group)
 	if g == nil {
-		g = new(group) // a group that doesn't exist is like one without offsets
+		g = new(group) // treat an unknown group as having no offsets
 	}
 	var responses []Committed
 	if c.All {

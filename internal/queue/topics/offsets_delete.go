@@ -4,8 +4,9 @@ import (
 	"slices"
 )
 
-// DeleteOffsets deletes the positions of a group in some partitions (KIP-496). It refuses a topic that a
-// member subscribes to, because that would commit its offsets again.
+// DeleteOffsets deletes a group's committed offsets for the given partitions (KIP-496). It rejects
+// partitions of a topic to which a member is subscribed, because that member would commit the
+// offsets again.
 type DeleteOffsets struct {
 	Group      string
 	Partitions []Partition
@@ -19,7 +20,7 @@ func (c DeleteOffsets) apply(m *Machine) Codes {
 	case g == nil:
 		return Codes{Code: GroupIDNotFound}
 	case g.Phase != Empty && g.ProtocolType != "consumer":
-		return Codes{Code: NonEmptyGroup} // only consumers say what they subscribe to
+		return Codes{Code: NonEmptyGroup} // we can only parse subscriptions in the consumer protocol
 	}
 	subscribed := g.subscribedTopics()
 	codes := make([]Code, len(c.Partitions))
@@ -36,7 +37,8 @@ func (c DeleteOffsets) apply(m *Machine) Codes {
 	return Codes{Each: codes}
 }
 
-// deleteOffsets deletes some offsets of a group, also those of ongoing transactions.
+// deleteOffsets deletes the offsets in g for which match returns true, including pending offsets of
+// ongoing transactions.
 func (m *Machine) deleteOffsets(g *group, match func(storedOffset) bool) {
 	for _, s := range g.Offsets {
 		if match(s) {
@@ -49,7 +51,7 @@ func (m *Machine) deleteOffsets(g *group, match func(storedOffset) bool) {
 	}
 }
 
-// subscribedTopics returns the topics that the members of a group of consumers want to read.
+// subscribedTopics returns the set of topics to which the group's members are subscribed.
 func (g *group) subscribedTopics() map[string]bool {
 	subscribed := map[string]bool{}
 	for _, member := range g.Members {
@@ -62,7 +64,8 @@ func (g *group) subscribedTopics() map[string]bool {
 	return subscribed
 }
 
-// Subscription returns the topics in a consumer's metadata: a version, a count, and strings.
+// Subscription returns the topics listed in a consumer's protocol metadata, which starts with a
+// version, a topic count and the topic names.
 func Subscription(metadata string) (topics []string) {
 	const versionBytes, countBytes, lengthBytes = 2, 4, 2
 	if len(metadata) < versionBytes+countBytes {

@@ -1,10 +1,11 @@
 package topics
 
-// OffsetsTopic is where monitors read the commits of groups. Kafka stores offsets there. We don't
-// need it, so it is written only once it has been created, beginning with the offsets of that moment.
+// OffsetsTopic is the topic from which monitoring tools read the offset commits of consumer groups.
+// Kafka stores its offsets there, but we do not depend on it, so we write to it only if it has been
+// created. It then starts with the offsets that were current at that time.
 const OffsetsTopic = "__consumer_offsets"
 
-// publishOffsets writes committed offsets to OffsetsTopic, if that exists.
+// publishOffsets writes committed offsets to OffsetsTopic, if that topic exists.
 func (m *Machine) publishOffsets(g *group, committed ...storedOffset) {
 	if !m.Has(OffsetsTopic) {
 		return
@@ -17,8 +18,8 @@ func (m *Machine) publishOffsets(g *group, committed ...storedOffset) {
 	}
 }
 
-// publishTombstones tells the readers of OffsetsTopic that offsets are deleted. A tombstone is a record whose
-// value is null.
+// publishTombstones writes a tombstone, which is a record with a null value, to OffsetsTopic for
+// each deleted offset.
 func (m *Machine) publishTombstones(g *group, deleted ...storedOffset) {
 	if !m.Has(OffsetsTopic) {
 		return
@@ -47,7 +48,7 @@ func offsetCommitValue(o Offset, timestamp int64) []byte {
 	return bigEndian.AppendUint64(b, uint64(timestamp))
 }
 
-// appendString appends a string as Kafka's protocol does: behind its length in two bytes.
+// appendString appends a string in Kafka's wire format, with a two-byte length prefix.
 func appendString(b []byte, s string) []byte {
 	b = bigEndian.AppendUint16(b, uint16(len(s)))
 	return append(b, s...)

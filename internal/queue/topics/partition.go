@@ -6,61 +6,64 @@ import (
 	"time"
 )
 
-// partition is a log of batches. Each record has an offset, which never changes. Reading a record doesn't
-// remove it. Retention and DeleteRecords do, from the front, and compaction does anywhere.
+// partition is a log of record batches. Each record has an offset that never changes, and reading a
+// record does not remove it. Retention and DeleteRecords remove records from the start of the log,
+// whereas compaction can remove them anywhere.
 type partition struct {
-	Start    int64 // the offset of the oldest record that is kept
-	End      int64 // the offset that the next record gets
-	Bytes    int64 // of all segments
+	Start    int64 // log start offset
+	End      int64 // offset of the next record to be appended
+	Bytes    int64 // total size of all segments
 	Segments []*segment
 
 	Producers []*producerState // sorted by ID
-	// Forgotten is the highest ID of a producer whose sequence may have been forgotten.
+	// Forgotten is the highest ID of any producer whose sequence state may have been discarded.
 	Forgotten int64
 
-	Open    []Span        // the ongoing transactions, in the order of their first offsets
-	Aborted []abortedSpan // in the order of their markers
+	Open    []Span        // ongoing transactions, sorted by first offset
+	Aborted []abortedSpan // aborted transactions, sorted by marker offset
 
 	Cleaning cleaningState `topics:"added"`
 }
 
-// Span is where the transaction of a producer begins in a partition. It lasts until the producer's next
-// marker, and records of other producers may lie in between.
+// Span identifies the start of a producer's transaction in a partition. The transaction extends to
+// the producer's next marker, and may be interleaved with records from other producers.
 type Span struct {
 	Producer int64
-	First    int64 // the offset of its first record
+	First    int64 // offset of the transaction's first record
 }
 
-// abortedSpan is an entry in the index of aborted transactions (KIP-98). With the index, a consumer learns
-// that a record is aborted before it has read the marker, so it needs no buffer.
+// abortedSpan is an entry in the aborted transaction index (KIP-98). The index tells a consumer
+// that a record is aborted before it reaches the abort marker, so the consumer does not need to
+// buffer records.
 type abortedSpan struct {
 	Span
-	Marker int64 // the offset of the abort marker
-	Stable int64 // the last stable offset after the marker; it tells a search where to stop
+	Marker int64 // offset of the abort marker
+	Stable int64 // last stable offset after the abort; lets abortedIn stop early
 }
 
-// Bounds are the offsets that limit a partition.
+// Bounds contains a partition's log start offset, last stable offset and high watermark.
 type Bounds struct {
 	Start  int64
-	Stable int64 // the last stable offset: no open transaction has records before it
-	End    int64 // the high watermark
+	Stable int64 // last stable offset: no open transaction has records below it
+	End    int64 // high watermark
 }
 
 func (p *partition) bounds() Bounds {
 	return Bounds{Start: p.Start, Stable: p.lastStableOffset(), End: p.End}
 }
 
-// lastStableOffset returns where the oldest open transaction begins. Consumers get records in the order of
-// their offsets, so that transaction also holds back all later records, even committed ones (KIP-98).
+// lastStableOffset returns the first offset of the oldest open transaction, or the end of the log
+// if there is none. Consumers receive records in offset order, so an open transaction also holds
+// back all later records from read_committed consumers, even committed records (KIP-98).
 func (p *partition) lastStableOffset() int64 {
 	if len(p.Open) == 0 {
 		return p.End
 	}
 	oldest := p.Open[0]
-	return max(p.Start, oldest.First) // retention may have deleted its first records
+	return max(p.Start, oldest.First) // retention may have deleted the transaction's first records
 }
 
-// visibleEnd returns the offset up to which a consumer may read.
+// visibleEnd returns the offset up to which a consumer with the given isolation level may read.
 func (b Bounds) visibleEnd(readCommitted bool) int64 {
 	if readCommitted {
 		return b.Stable
@@ -75,13 +78,13 @@ func (p *partition) openIndex(producerID int64) int {
 
 func (p *partition) hasOpenTransaction(producerID int64) bool { return p.openIndex(producerID) >= 0 }
 
-// segmentsAfter returns the segments that end after an offset.
+// segmentsAfter returns the segments that end after the given offset.
 func (p *partition) segmentsAfter(offset int64) []*segment {
 	first := sort.Search(len(p.Segments), func(i int) bool { return p.Segments[i].End > offset })
 	return p.Segments[first:]
 }
 
-// lastSegmentStart returns an offset from which on all batches are in the last segment.
+// lastSegmentStart returns an offset such that all batches at or after it are in the last segment.
 func (p *partition) lastSegmentStart() int64 {
 	if len(p.Segments) < 2 {
 		return p.Start
@@ -89,7 +92,8 @@ func (p *partition) lastSegmentStart() int64 {
 	return p.Segments[len(p.Segments)-2].End
 }
 
-// segmentFor returns the last segment if it has room for a batch. Otherwise, it adds a new one.
+// segmentFor returns the segment to which b should be appended, starting a new segment if b does
+// not fit in the last one.
 func (p *partition) segmentFor(b Batch, o options, now time.Duration) *segment {
 	if len(p.Segments) > 0 {
 		last := p.Segments[len(p.Segments)-1]
@@ -116,15 +120,16 @@ func (m *Machine) appendBatch(t *topic, p *partition, b Batch) (offset int64) {
 	p.Bytes += int64(len(added))
 
 	m.applyRetention(t, p)
-	if int(s.Bytes) == len(added) { // it has begun a segment, so the one before is complete
+	if int(s.Bytes) == len(added) { // the batch started a new segment, so the previous segment is complete
 		m.scheduleCleaning(t, p)
 	}
 	m.Env.Changed(TopicWatch(t.Name))
 	return added.Offset()
 }
 
-// applyRetention deletes the segments that the topic's settings no longer require. Both limits are
-// promises of what is kept at least, so a partition may have up to one segment more.
+// applyRetention deletes the segments that the topic's retention settings no longer require. The
+// size and age limits specify the minimum to keep, so a partition may exceed them by up to one
+// segment.
 func (m *Machine) applyRetention(t *topic, p *partition) {
 	if t.retentionBytes >= 0 {
 		p.retainBytes(t.retentionBytes)
@@ -134,7 +139,8 @@ func (m *Machine) applyRetention(t *topic, p *partition) {
 	}
 }
 
-// retainBytes deletes old segments as long as enough bytes remain without them.
+// retainBytes deletes the oldest segments, as long as the partition would still contain at least
+// the given number of bytes.
 func (p *partition) retainBytes(bytes int64) {
 	for len(p.Segments) > 0 {
 		oldest := p.Segments[0]
@@ -145,7 +151,7 @@ func (p *partition) retainBytes(bytes int64) {
 	}
 }
 
-// retainFor deletes the segments in which even the newest batch has been kept long enough.
+// retainFor deletes the segments whose newest batch is older than the retention period.
 func (m *Machine) retainFor(p *partition, retention time.Duration) {
 	for len(p.Segments) > 0 {
 		oldest := p.Segments[0]
@@ -158,13 +164,13 @@ func (m *Machine) retainFor(p *partition, retention time.Duration) {
 	}
 }
 
-// deleteBefore moves the start of the partition. If that is inside a segment, the segment stays, but
-// consumers can no longer ask for its earlier offsets.
+// deleteBefore advances the log start offset. If the new start falls inside a segment, that segment
+// is kept, but consumers can no longer fetch its earlier offsets.
 func (p *partition) deleteBefore(offset int64) {
 	p.Start = max(p.Start, offset)
 	for len(p.Segments) > 0 && p.Segments[0].End <= offset {
 		p.Bytes -= int64(p.Segments[0].Bytes)
-		p.Segments[0] = nil // or the slice's array would keep the batches in memory
+		p.Segments[0] = nil // let the garbage collector free the segment
 		p.Segments = p.Segments[1:]
 	}
 	for len(p.Aborted) > 0 && p.Aborted[0].Marker < offset {
@@ -172,16 +178,17 @@ func (p *partition) deleteBefore(offset int64) {
 	}
 }
 
-// DeleteRecords deletes the records before an offset, or all if it is -1 (KIP-107).
+// DeleteRecords deletes all records in a partition below the offset Before (KIP-107). If Before is
+// -1, it deletes every record.
 type DeleteRecords struct {
 	Partition
 	Before int64
 }
 
-// Trimmed is the answer to DeleteRecords.
+// Trimmed is the response to [DeleteRecords].
 type Trimmed struct {
 	Code  Code
-	Start int64 // of the partition, or -1 after an error
+	Start int64 // new log start offset, or -1 on error
 }
 
 func (c DeleteRecords) apply(m *Machine) Trimmed {
@@ -190,7 +197,7 @@ func (c DeleteRecords) apply(m *Machine) Trimmed {
 		return Trimmed{Code: UnknownTopicOrPartition, Start: -1}
 	}
 	if t.compacted && !t.deletes {
-		return Trimmed{Code: PolicyViolation, Start: -1} // it has promised to keep a record of each key
+		return Trimmed{Code: PolicyViolation, Start: -1} // a compact-only topic must keep the latest record for each key
 	}
 	before := c.Before
 	if before == -1 {

@@ -1,36 +1,40 @@
 package topics
 
-// Produce appends a batch to a partition. If it repeats one of the producer's last five batches,
-// it gets the same answer and has no effect.
+// Produce appends a batch to a partition. If the batch duplicates one of an idempotent producer's
+// last five batches, the command has no effect and returns the original result.
 type Produce struct {
 	Partition
 	Transaction string // the transactional ID, if the batch belongs to a transaction
-	// Implicit adds the partition to the transaction, without AddToTransaction (KIP-890).
+	// Implicit adds the partition to the transaction automatically, without a prior
+	// AddToTransaction (KIP-890).
 	Implicit bool
-	Time     int64 // the server's clock, in Unix milliseconds
+	Time     int64 // server's wall-clock time, in Unix milliseconds
 	Batch    Batch
-	// Contents tells what the server has found in the batch. Without it, the records are not checked.
+	// Contents summarises the batch's records, as determined by the server. If it is zero, the
+	// records are not validated.
 	Contents Contents `topics:"added"`
 }
 
-// Contents is what the state machine needs to know about the records of a batch, which it doesn't open.
+// Contents is a summary of a batch's records that lets the state machine validate them without
+// decoding the batch.
 type Contents struct {
-	Keyless bool // a record has no key
-	// Timed is false if no record has a timestamp. Otherwise, these are the lowest and the highest.
+	Keyless bool // whether any record has no key
+	// Timed reports whether any record has a timestamp. If so, Earliest and Latest are the lowest
+	// and highest timestamps.
 	Timed    bool
 	Earliest int64
 	Latest   int64
 }
 
-// Produced is the answer to Produce.
+// Produced is the response to [Produce].
 type Produced struct {
 	Status
-	Offset     int64 // of the first record
+	Offset     int64 // offset of the batch's first record
 	AppendTime int64 // -1 unless the topic uses LogAppendTime
-	Start      int64 // of the partition
+	Start      int64 // log start offset of the partition
 }
 
-// NotProduced returns the answer for a refused batch.
+// NotProduced returns the response for a batch that was rejected with status s.
 func NotProduced(s Status) Produced {
 	return Produced{Status: s, Offset: -1, AppendTime: -1, Start: -1}
 }
@@ -50,7 +54,7 @@ func (c Produce) apply(m *Machine) Produced {
 		}
 	}
 
-	// The batch is accepted. Nothing has changed before this line.
+	// The batch has passed all checks. The state must not be modified before this point.
 	if c.Batch.Transactional() {
 		txn := m.Transactions.get(c.Transaction)
 		m.beginTransaction(txn)
@@ -72,7 +76,7 @@ func (c Produce) apply(m *Machine) Produced {
 	return stored.response(p)
 }
 
-// check checks everything except the sequence number.
+// check validates everything about the command except its sequence number.
 func (c Produce) check(m *Machine, t *topic, p *partition) Status {
 	if p == nil {
 		return Refuse(UnknownTopicOrPartition, "there is no partition %d of topic %.300q", c.Index, c.Topic)
@@ -99,7 +103,8 @@ func (c Produce) check(m *Machine, t *topic, p *partition) Status {
 	return Status{}
 }
 
-// checkContents refuses records that don't suit the topic.
+// checkContents rejects records that violate the topic's timestamp limits, and keyless records in a
+// compacted topic.
 func (c Produce) checkContents(t *topic) Status {
 	timed := c.Contents.Timed && !t.logAppendTime
 	switch {
@@ -117,9 +122,9 @@ func (c Produce) checkContents(t *topic) Status {
 	return Status{}
 }
 
-// checkTransaction refuses a batch that arrives after the end of its transaction. Such a batch would open a
-// transaction in the partition that nothing ends. The last stable offset would then never advance, and
-// consumers with read_committed would wait forever. KIP-890 calls that a hanging transaction.
+// checkTransaction rejects a batch that arrives after its transaction has ended. Such a batch would
+// open a transaction in the partition that never ends, which KIP-890 calls a hanging transaction.
+// The last stable offset would stop advancing, and read_committed consumers would wait forever.
 func (c Produce) checkTransaction(m *Machine) Status {
 	txn, code := m.findTransaction(c.Transaction, c.Batch.Producer())
 	switch {

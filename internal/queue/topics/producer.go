@@ -7,39 +7,41 @@ import (
 	"time"
 )
 
-// A producer that gets no answer can't know whether its batch was stored, so it sends the batch again.
-// An idempotent producer numbers its records for each partition, beginning at zero in each epoch. The
-// partition stores a batch only if it has the next sequence number. So a retry causes no duplicate, and no
-// batch overtakes an earlier one (KIP-98).
+// A producer that receives no response cannot know whether its batch was stored, so it retries. An
+// idempotent producer assigns sequence numbers to its records, separately for each partition and
+// starting at zero in each epoch. A partition stores a batch only if it has the next expected
+// sequence number, so retries can neither duplicate nor reorder batches (KIP-98).
 
-// Producer is an incarnation of an idempotent producer. A higher epoch fences the lower ones: their
-// requests are refused from then on.
+// Producer identifies one incarnation of an idempotent producer. A higher epoch fences all lower
+// epochs, whose requests are rejected from then on.
 type Producer struct {
 	ID    int64
 	Epoch int16
 }
 
-// NoProducer stands for a producer that isn't idempotent, or has no ID yet.
+// NoProducer represents a producer that is not idempotent or does not have an ID yet.
 var NoProducer = Producer{ID: -1, Epoch: -1}
 
 func (p Producer) idempotent() bool { return p.ID >= 0 }
 
 const (
-	// recentBatches is how many batches of a producer a partition remembers. Kafka's idempotent
-	// producers have at most five in flight, and may repeat any of them.
+	// recentBatches is the number of batches per producer that a partition tracks for
+	// deduplication. Kafka's idempotent producers have at most five batches in flight, and may
+	// retry any of them.
 	recentBatches = 5
-	// producerLifetime is how long a partition remembers a silent producer.
+	// producerLifetime is how long a partition keeps the state of an idle producer.
 	producerLifetime = 24 * time.Hour
 )
 
-// producerState is what a partition remembers of a producer.
+// producerState is a partition's deduplication state for one producer.
 type producerState struct {
 	Producer
-	Deadline time.Duration // when it is forgotten
-	Recent   []storedBatch // of this epoch, the oldest first
+	Deadline time.Duration // when this state expires
+	Recent   []storedBatch // recent batches in this epoch, oldest first
 }
 
-// storedBatch has enough of a batch to recognize a retry, and to give it the same answer.
+// storedBatch holds enough information about a batch to recognise a retry and return the original
+// response.
 type storedBatch struct {
 	Sequence   int32
 	Count      int32
@@ -58,23 +60,24 @@ func (s *producerState) remember(b storedBatch) {
 	}
 }
 
-// nextSequence returns the sequence number that the next batch of this epoch must have.
+// nextSequence returns the sequence number expected for the next batch in this epoch.
 func (s *producerState) nextSequence() int32 {
 	if len(s.Recent) == 0 {
 		return 0
 	}
 	last := s.Recent[len(s.Recent)-1]
-	return (last.Sequence + last.Count) & math.MaxInt32 // after the highest int32 comes zero
+	return (last.Sequence + last.Count) & math.MaxInt32 // sequence numbers wrap around to zero
 }
 
-// searchProducer returns the index that a producer has in Producers, or would have.
+// searchProducer returns the index of a producer in p.Producers, or the index at which to insert
+// it.
 func (p *partition) searchProducer(id int64) (index int, found bool) {
 	return slices.BinarySearchFunc(p.Producers, id, func(s *producerState, id int64) int {
 		return cmp.Compare(s.ID, id)
 	})
 }
 
-// findProducer returns the state of a producer, or nil.
+// findProducer returns the state of the producer with the given ID, or nil if there is none.
 func (p *partition) findProducer(id int64) *producerState {
 	if i, found := p.searchProducer(id); found {
 		return p.Producers[i]
@@ -82,7 +85,7 @@ func (p *partition) findProducer(id int64) *producerState {
 	return nil
 }
 
-// findOriginal returns the stored batch of which b is a retry.
+// findOriginal reports whether b is a retry of a recent batch, and if so returns that batch.
 func (p *partition) findOriginal(b Batch) (original storedBatch, found bool) {
 	sender := b.Producer()
 	known := p.findProducer(sender.ID)
@@ -97,18 +100,19 @@ func (p *partition) findOriginal(b Batch) (original storedBatch, found bool) {
 	return storedBatch{}, false
 }
 
-// checkSequence refuses a batch unless it is the next one of its producer.
+// checkSequence rejects a batch that has a stale epoch or does not have its producer's next
+// sequence number.
 func (p *partition) checkSequence(b Batch) Status {
 	sender := b.Producer()
 	known := p.findProducer(sender.ID)
 	var next int32
 	switch {
 	case known == nil && sender.ID <= p.Forgotten:
-		// The producer may have written here long ago, so any number may be the right one.
+		// We may have discarded this producer's state, so we must accept any sequence number.
 		return Status{}
 	case known == nil:
-		// Kafka accepts any number here. But if the second batch overtakes the first and is stored,
-		// the first can never be.
+		// Kafka accepts any sequence number from an unknown producer. We require zero, because if
+		// the second batch arrived first and were stored, the first batch could never be stored.
 		next = 0
 	case sender.Epoch < known.Epoch:
 		return Refuse(InvalidProducerEpoch,
@@ -124,8 +128,8 @@ func (p *partition) checkSequence(b Batch) Status {
 	return Status{}
 }
 
-// refreshProducer notes that a partition has stored a batch or a marker of a producer, and returns the
-// producer's state.
+// refreshProducer records that partition p has stored a batch or marker from sender, updating the
+// producer's epoch and expiry time. It returns the producer's state.
 func (m *Machine) refreshProducer(p *partition, sender Producer) *producerState {
 	s := p.findProducer(sender.ID)
 	if s == nil {
@@ -139,7 +143,8 @@ func (m *Machine) refreshProducer(p *partition, sender Producer) *producerState 
 	return s
 }
 
-// addProducer adds a new producer. At the limit, it replaces the one that has been silent for longest.
+// addProducer adds state for a new producer. If the partition already tracks maxProducers
+// producers, it evicts the least recently active.
 func (p *partition) addProducer(sender Producer) *producerState {
 	if len(p.Producers) >= maxProducers {
 		oldest := slices.MinFunc(p.Producers, func(a, b *producerState) int {
@@ -153,8 +158,9 @@ func (p *partition) addProducer(sender Producer) *producerState {
 	return s
 }
 
-// forgetProducers removes the chosen producers. They may return, so checkSequence must be able to tell them
-// from new ones. IDs only grow, so one number is enough for that.
+// forgetProducers discards the state of the producers for which match returns true. These producers
+// may return, so checkSequence must be able to tell them from new producers. Because IDs only
+// increase, it is enough to record the highest discarded ID.
 func (p *partition) forgetProducers(match func(*producerState) bool) {
 	for _, s := range p.Producers {
 		if match(s) {

@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// enterPhase begins a phase, and wakes the requests that wait for the group.
+// enterPhase moves the group to a new phase and wakes any requests that are waiting on the group.
 func (m *Machine) enterPhase(g *group, phase Phase) {
-	// Members that waited for the assignment now get it, or an error. So their sessions count again.
+	// Members that were waiting in SyncGroup now receive their assignment or an error, so restart
+	// their session timeouts.
 	for _, member := range g.Members {
 		if member.Syncing {
 			member.Syncing = false
@@ -21,36 +22,39 @@ func (m *Machine) enterPhase(g *group, phase Phase) {
 	case PreparingRebalance, CompletingRebalance:
 		g.Deadline = m.newDeadline(g.rebalanceTimeout())
 	case Stable:
-		// The deadline stays, because some members may not have sent SyncGroup yet.
+		// Keep the existing deadline, because some members may not have sent SyncGroup yet.
 	}
 	m.Env.Changed(GroupWatch(g.Name))
 }
 
-// rebalanceTimeout returns how long a phase of a rebalance may take: as long as the slowest member needs.
+// rebalanceTimeout returns the time limit for each phase of a rebalance, which is the longest
+// RebalanceTimeout of any member.
 func (g *group) rebalanceTimeout() time.Duration {
-	timeout := time.Second // a phase must never be due at the moment at which it begins
+	timeout := time.Second // a phase must not expire as soon as it starts
 	for _, member := range g.Members {
 		timeout = max(timeout, member.RebalanceTimeout)
 	}
 	return timeout
 }
 
-// prepareRebalance begins a rebalance, unless the group already waits for its members.
+// prepareRebalance starts a rebalance, unless the group is already waiting for its members to
+// rejoin.
 func (m *Machine) prepareRebalance(g *group) {
 	if g.Phase != PreparingRebalance {
 		m.enterPhase(g, PreparingRebalance)
 	}
 }
 
-// maybeCompleteJoin begins the next generation if the group has no consumer left to wait for.
+// maybeCompleteJoin starts the next generation if every expected consumer has joined.
 func (m *Machine) maybeCompleteJoin(g *group) {
 	if g.Phase == PreparingRebalance && g.allJoined() {
 		m.completeJoin(g)
 	}
 }
 
-// allJoined reports whether all members have joined. Invited consumers are about to join too, and waiting
-// for them saves a second rebalance. They alone don't keep a group from becoming empty.
+// allJoined reports whether all members have rejoined. We also wait for consumers that have been
+// issued an ID and are about to join, which avoids a second rebalance, but those consumers alone do
+// not stop the group from becoming empty.
 func (g *group) allJoined() bool {
 	for _, member := range g.Members {
 		if !member.Joining {
@@ -60,8 +64,8 @@ func (g *group) allJoined() bool {
 	return len(g.Invited) == 0 || len(g.Members) == 0
 }
 
-// completeJoin begins the next generation, without the members that have not joined. Static members stay
-// until their sessions end, because they may just be restarting (KIP-345).
+// completeJoin starts the next generation, removing the members that have not rejoined. Static
+// members are kept until their sessions expire, because they may just be restarting (KIP-345).
 func (m *Machine) completeJoin(g *group) {
 	g.Members = slices.DeleteFunc(g.Members, func(member *groupMember) bool {
 		return !member.Joining && !member.static()
@@ -75,7 +79,8 @@ func (m *Machine) completeJoin(g *group) {
 	}
 	leader := g.chooseLeader()
 	if leader == nil {
-		// Only absent static members are left, and none of them can make an assignment. Keep waiting.
+		// The only remaining members are static members that have not rejoined, so nobody can
+		// compute an assignment. Keep waiting.
 		m.enterPhase(g, PreparingRebalance)
 		return
 	}
@@ -96,7 +101,8 @@ func (m *Machine) completeJoin(g *group) {
 	m.enterPhase(g, CompletingRebalance)
 }
 
-// chooseLeader returns the last leader if it has joined, or else the oldest member that has, or nil.
+// chooseLeader returns the previous leader if it has rejoined, and otherwise the oldest member that
+// has rejoined. It returns nil if no member has rejoined.
 func (g *group) chooseLeader() *groupMember {
 	last := g.memberByID(g.Leader)
 	if last != nil && last.Joining {
@@ -110,8 +116,9 @@ func (g *group) chooseLeader() *groupMember {
 	return nil
 }
 
-// electProtocol returns the protocol that most members prefer, among those that all support. So users can
-// change the protocol by restarting one consumer at a time. In a tie, the first to get its votes wins.
+// electProtocol returns the protocol that the most members prefer, among the protocols that all
+// members support. This lets users switch protocols with a rolling restart. A tie goes to the
+// protocol that reached its vote count first.
 func (g *group) electProtocol() string {
 	votes := make(map[string]int)
 	winner := ""
@@ -128,7 +135,7 @@ func (g *group) electProtocol() string {
 	return winner
 }
 
-// firstCommonProtocol returns the first of some protocols that all members support.
+// firstCommonProtocol returns the first protocol in the list that all members support.
 func (g *group) firstCommonProtocol(protocols []Protocol) (name string, found bool) {
 	for _, protocol := range protocols {
 		if g.allSupport(protocol.Name) {

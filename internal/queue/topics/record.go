@@ -7,24 +7,25 @@ import (
 	"slices"
 )
 
-// Codec compresses the records of batches. Package records has all of Kafka's codecs. The numbers are those of
-// [Batch.Compression], and never zero.
+// Codec compresses and decompresses the records in a batch. The number argument is a non-zero codec
+// ID, as returned by [Batch.Compression]. Package records implements all of Kafka's codecs.
 type Codec interface {
 	Compress(number int, records []byte) ([]byte, error)
 	Decompress(number int, payload []byte) ([]byte, error)
 }
 
-// StoredRecord is a record of a batch, whose memory it may share. A nil key or value is null.
+// StoredRecord is a decoded record, which may alias the memory of its batch. A nil Key or Value
+// represents null.
 type StoredRecord struct {
 	Offset    int64
 	Timestamp int64
 	Key       []byte
 	Value     []byte
-	headers   []byte // still encoded, with their number; most callers don't need them
-	encoded   []byte // the whole record, without its length
+	headers   []byte // encoded count and headers; most callers do not need them decoded
+	encoded   []byte // the whole encoded record, without its length prefix
 }
 
-// Headers returns the last value of each header.
+// Headers returns the record's headers. If a name occurs more than once, the last value wins.
 func (r StoredRecord) Headers() map[string]string {
 	headers := map[string]string{}
 	in := reader{rest: r.headers}
@@ -39,7 +40,8 @@ func (r StoredRecord) Headers() map[string]string {
 
 var errRecords = errors.New("their lengths or offsets are wrong")
 
-// EachRecord opens a batch, checks its records and passes them on. It stops at the first wrong one.
+// EachRecord decompresses the batch if necessary and calls do for each record. It stops and returns
+// an error at the first malformed record.
 func (b Batch) EachRecord(codec Codec, do func(StoredRecord)) (err error) {
 	payload := b.Payload()
 	if b.Compression() != 0 {
@@ -52,7 +54,8 @@ func (b Batch) EachRecord(codec Codec, do func(StoredRecord)) (err error) {
 	lowest := b.Offset()
 	for range b.Count() {
 		record, ok := b.parseRecord(in.readField())
-		// Compaction leaves gaps between the offsets. A producer's batch has no room for any; see Check.
+		// Compaction can leave gaps between offsets, so we only require them to increase. Check
+		// ensures that a batch from a producer cannot contain gaps.
 		if !ok || record.Offset < lowest || record.Offset >= b.End() {
 			return errRecords
 		}
@@ -65,12 +68,12 @@ func (b Batch) EachRecord(codec Codec, do func(StoredRecord)) (err error) {
 	return nil
 }
 
-// parseRecord parses a record of a batch (kafka.apache.org/documentation/#record). Its offset and timestamp
-// are stored as differences from those of the batch. So they take few bytes, and a server can give the batch
-// its offset without touching the records.
+// parseRecord decodes one record of the batch (kafka.apache.org/documentation/#record). The offset
+// and timestamp are stored as deltas from the batch header, which keeps them small and lets a
+// server assign the batch's offset without modifying its records.
 func (b Batch) parseRecord(encoded []byte) (r StoredRecord, ok bool) {
 	in := reader{rest: encoded}
-	in.readBytes(1) // the attributes, which are unused
+	in.readBytes(1) // skip the unused attributes byte
 	r.Timestamp = b.Timestamp(in.readNumber())
 	r.Offset = b.Offset() + in.readNumber()
 	r.Key = in.readNullableField()
@@ -81,8 +84,8 @@ func (b Batch) parseRecord(encoded []byte) (r StoredRecord, ok bool) {
 	return r, !in.failed && len(in.rest) == 0
 }
 
-// withRecords returns a batch with only some of its records. The header keeps its range of offsets and its
-// first timestamp, so the bytes of each record stay as they are.
+// withRecords returns a copy of b that contains only the records in kept. The header retains its
+// offset range and base timestamp, so the records do not need to be re-encoded.
 func (b Batch) withRecords(codec Codec, kept []StoredRecord) (rest Batch, err error) {
 	var payload []byte
 	latest := kept[0].Timestamp
@@ -99,14 +102,15 @@ func (b Batch) withRecords(codec Codec, kept []StoredRecord) (rest Batch, err er
 	rest = slices.Concat(b[:headerBytes], payload)
 	rest.putInt32(atLength, int32(len(rest)-atLeaderEpoch))
 	rest.putInt32(atCount, int32(len(kept)))
-	rest.SetMaxTimestamp(latest) // last, because it computes the checksum
+	rest.SetMaxTimestamp(latest) // must come last, because it computes the checksum
 	return rest, nil
 }
 
-// WithOutcomes returns the batches of the answer to a fetch, and for each whether it has aborted records.
+// WithOutcomes iterates over the batches in a fetch response, and reports for each whether it
+// belongs to an aborted transaction.
 func WithOutcomes(batches []byte, aborted []Span) iter.Seq2[Batch, bool] {
 	return func(yield func(Batch, bool) bool) {
-		afterMarker := map[int64]int64{} // by producer ID: the offset after its last marker so far
+		afterMarker := map[int64]int64{} // offset after each producer's most recent marker
 		for b := range Batches(batches) {
 			producerID := b.Producer().ID
 			if b.Control() {
@@ -119,8 +123,9 @@ func WithOutcomes(batches []byte, aborted []Span) iter.Seq2[Batch, bool] {
 	}
 }
 
-// isAborted reports whether a batch belongs to an aborted transaction. A fetch tells only where each of those
-// begins. It lasts until its producer's next marker (KIP-98), so one that began before afterMarker is over.
+// isAborted reports whether a batch belongs to an aborted transaction. A fetch response lists only
+// where each aborted transaction starts. The transaction extends to its producer's next marker
+// (KIP-98), so any transaction that started before afterMarker has already ended.
 func isAborted(b Batch, aborted []Span, afterMarker int64) bool {
 	if !b.Transactional() {
 		return false
@@ -133,7 +138,8 @@ func isAborted(b Batch, aborted []Span, afterMarker int64) bool {
 	return false
 }
 
-// reader reads the fields of records. It remembers an error, so that its caller needs to check only once.
+// reader decodes the fields of a record. Errors are sticky, so the caller needs to check for
+// failure only once.
 type reader struct {
 	rest   []byte
 	failed bool
@@ -159,13 +165,13 @@ func (r *reader) readBytes(length int64) []byte {
 	return b
 }
 
-// readField reads bytes behind their length.
+// readField reads a length-prefixed byte slice.
 func (r *reader) readField() []byte {
 	length := r.readNumber()
 	return r.readBytes(length)
 }
 
-// readNullableField is like readField, but the length -1 means null.
+// readNullableField is like readField, but returns nil for a null field, which has length -1.
 func (r *reader) readNullableField() []byte {
 	length := r.readNumber()
 	if length == -1 {
@@ -180,7 +186,7 @@ func (r *reader) skipHeaders() {
 		r.failed = true
 	}
 	for i := int64(0); i < count && !r.failed; i++ {
-		r.readField()         // the name
-		r.readNullableField() // the value
+		r.readField()         // header name
+		r.readNullableField() // header value
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"math"
 )
 
-// Append adds a record to a topic, which must exist. The key chooses the partition, as in Kafka's
-// Java client.
+// Append adds a record to a topic, which must exist. The partition is chosen by hashing the key, as
+// in Kafka's Java client.
 func (m *Machine) Append(topic string, r Record) {
 	t := m.Topics.get(topic)
 	index := PartitionOf(r.Key, len(t.Partitions))
@@ -43,7 +43,7 @@ func murmur2(data []byte) uint32 {
 		}
 		hash *= factor
 	}
-	// This mixes the last bytes into all bits.
+	// Mix the final bytes into all bits of the hash.
 	hash ^= hash >> 13
 	hash *= factor
 	hash ^= hash >> 15

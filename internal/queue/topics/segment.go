@@ -6,39 +6,42 @@ import (
 	"quorumlab/internal/blob"
 )
 
-// segmentBytes is the longest segment with several batches. It is far smaller than in Kafka, because a
-// segment is read as a whole, and written again if it has grown since the last snapshot.
+// segmentBytes is the maximum size of a segment that contains more than one batch. It is much
+// smaller than in Kafka, because we always read a whole segment, and rewrite it if it has grown
+// since the last snapshot.
 const segmentBytes = 128 << 10
 
-// segment has consecutive batches of a partition. It is the unit of retention. It is also a blob of the
-// snapshot, which the protocol may move to the disk, so a topic can be larger than the memory.
+// segment holds consecutive batches of a partition, and is the unit of retention. Each segment is
+// also a separate snapshot blob that the protocol may move to disk, so a topic can be larger than
+// memory.
 type segment struct {
-	End          int64 // the offset after its last batch
+	End          int64 // offset that follows the last batch
 	Bytes        int32
-	MaxTimestamp int64         // lets a search by time skip the segment
-	Opened       time.Duration // when it got its first batch
-	Grown        time.Duration // when it got its last batch
+	MaxTimestamp int64         // lets a timestamp search skip the segment
+	Opened       time.Duration // when the first batch was added
+	Grown        time.Duration // when the last batch was added
 
-	// Servers take their snapshots at different times, so these fields differ between them.
-	stored     *blob.Blob // the batches at the last snapshot; nil if there were none
-	fresh      []byte     // the later batches
-	freshStart int64      // the offset at which those begin
-	hash       uint32     // for Summary; zero if unknown
+	// The remaining fields differ between replicas, because servers take snapshots at different
+	// times.
+	stored     *blob.Blob // batches as of the last snapshot, or nil if there were none
+	fresh      []byte     // batches added since the last snapshot
+	freshStart int64      // offset at which fresh starts
+	hash       uint32     // cached hash for Summary, or zero if not yet computed
 }
 
-// hasCapacity reports whether the last segment of a partition may grow by a batch.
+// hasCapacity reports whether b can be appended to s, the last segment of its partition.
 func (s *segment) hasCapacity(b Batch, o options, now time.Duration) bool {
 	bytes := int64(s.Bytes) + int64(len(b))
 	age := now - s.Opened
 	if o.compacted && (age > o.compaction.rollAge || bytes > o.compaction.newestBytes) {
-		return false // the last segment is never compacted, so it has to end
+		return false // roll the segment, because the last segment is never compacted
 	}
 	return o.allowsSegment(bytes, age)
 }
 
-// allowsSegment reports whether a segment may have so many bytes, from so long a time. Retention deletes whole
-// segments, so each covers at most a quarter of the topic's limits. Otherwise, a steady trickle of new records
-// would keep the old ones of their segment alive.
+// allowsSegment reports whether a segment may have the given size and time span. Retention deletes
+// whole segments, so we limit each segment to a quarter of the topic's retention limits. Otherwise,
+// a steady trickle of new records would keep the old records in the same segment alive.
 func (o options) allowsSegment(bytes int64, span time.Duration) bool {
 	switch {
 	case bytes > segmentBytes:
@@ -51,7 +54,7 @@ func (o options) allowsSegment(bytes int64, span time.Duration) bool {
 	return true
 }
 
-// add appends a copy of a batch with a new offset, and returns the copy.
+// add appends a copy of b, assigns it the given base offset, and returns the copy.
 func (s *segment) add(b Batch, offset int64, now time.Duration) Batch {
 	if s.fresh == nil {
 		s.freshStart = offset
@@ -59,7 +62,7 @@ func (s *segment) add(b Batch, offset int64, now time.Duration) Batch {
 	s.fresh = append(s.fresh, b...)
 	added := Batch(s.fresh[len(s.fresh)-len(b):])
 	added.putInt64(atOffset, offset)
-	added.putInt32(atLeaderEpoch, 0) // partitions have no leaders of their own here
+	added.putInt32(atLeaderEpoch, 0) // partitions do not have individual leaders, so the epoch is always 0
 
 	s.End = added.End()
 	s.Bytes += int32(len(added))
@@ -68,29 +71,31 @@ func (s *segment) add(b Batch, offset int64, now time.Duration) Batch {
 	return added
 }
 
-// minBatchBytes returns a lower bound for the size of each batch, without reading them.
+// minBatchBytes returns a lower bound on the size of every batch in the segment, without reading
+// the batches.
 func (s *segment) minBatchBytes() int {
 	if s.Bytes > segmentBytes {
-		return int(s.Bytes) // it is a single batch
+		return int(s.Bytes) // an oversized segment contains a single batch
 	}
 	return headerBytes
 }
 
-// bytesFrom returns batches of the segment, among them all that end after an offset.
+// bytesFrom returns encoded batches from the segment, including at least all those that end after
+// offset.
 func (s *segment) bytesFrom(offset int64) []byte {
 	if s.fresh == nil {
 		return s.stored.Bytes()
 	}
 	if s.stored == nil || offset >= s.freshStart {
-		return s.fresh // a consumer at the end of the partition needs no disk
+		return s.fresh // a consumer at the tail of the partition needs no disk read
 	}
 	all := make([]byte, 0, s.Bytes)
 	all = s.stored.AppendTo(all)
 	return append(all, s.fresh...)
 }
 
-// snapshot moves the fresh batches into the segment's blob, and returns that. A segment that has not grown
-// keeps its blob, so it need not be written again.
+// snapshot moves the newly added batches into the segment's blob and returns the blob. A segment
+// that has not grown keeps its existing blob, which does not need to be written again.
 func (s *segment) snapshot() *blob.Blob {
 	switch {
 	case s.stored == nil:

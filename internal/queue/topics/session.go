@@ -2,15 +2,16 @@ package topics
 
 import "slices"
 
-// The server can't tell a crashed consumer from a slow one. So each member has a session, which its
-// requests extend. When the session ends, the other members get its partitions.
+// The server cannot tell a crashed consumer from a slow consumer, so each member has a session that
+// its requests renew. When the session expires, the member's partitions are reassigned to the other
+// members.
 
 func (m *Machine) extendSession(member *groupMember) {
 	member.Deadline = m.newDeadline(member.SessionTimeout)
 }
 
-// Heartbeat extends a session. The server can't call a client, so the answer RebalanceInProgress is how
-// a member learns that it has to join again.
+// Heartbeat renews a member's session. The server cannot contact clients directly, so a
+// RebalanceInProgress response is how a member learns that it must rejoin.
 type Heartbeat struct{ Membership }
 
 func (c Heartbeat) apply(m *Machine) Code {
@@ -25,8 +26,9 @@ func (c Heartbeat) apply(m *Machine) Code {
 	return noError
 }
 
-// LeaveGroup removes a member, so that the others need not wait for the end of its session. For a static
-// member, the instance ID is enough, because that is all that an administrator knows (KIP-345).
+// LeaveGroup removes a member immediately, so that the group does not have to wait for its session
+// to expire. A static member can be identified by its instance ID alone, because that is all an
+// administrator knows (KIP-345).
 type LeaveGroup struct{ Membership }
 
 func (c LeaveGroup) apply(m *Machine) Code {
@@ -45,7 +47,8 @@ func (c LeaveGroup) apply(m *Machine) Code {
 	return noError
 }
 
-// removeMembers removes the chosen members and invitations, and lets the others go on without them.
+// removeMembers removes the members and invited consumers for which match returns true, and starts
+// a rebalance if any member was removed.
 func (m *Machine) removeMembers(g *group, match func(*groupMember) bool) {
 	before := len(g.Members)
 	g.Invited = slices.DeleteFunc(g.Invited, match)
@@ -53,10 +56,11 @@ func (m *Machine) removeMembers(g *group, match func(*groupMember) bool) {
 	if len(g.Members) < before {
 		m.prepareRebalance(g)
 	}
-	m.maybeCompleteJoin(g) // the group may have waited only for these
+	m.maybeCompleteJoin(g) // the group may have been waiting only for the removed consumers
 }
 
-// expireGroups ends the sessions and phases whose time is over, and forgets unused groups.
+// expireGroups handles expired sessions and rebalance phases, and deletes groups that have been
+// empty for too long.
 func (m *Machine) expireGroups() {
 	for _, g := range m.Groups {
 		m.expireSessions(g)
@@ -67,8 +71,8 @@ func (m *Machine) expireGroups() {
 	})
 }
 
-// expireSessions removes silent members. A member that waits for an answer sends no heartbeats, so its
-// session doesn't end meanwhile.
+// expireSessions removes the members whose sessions have expired. A member that is blocked in
+// JoinGroup or SyncGroup sends no heartbeats, so its session cannot expire during that time.
 func (m *Machine) expireSessions(g *group) {
 	for _, member := range slices.Concat(g.Invited, g.Members) {
 		if !member.waiting() && !m.passed(member.Deadline) {
@@ -80,7 +84,8 @@ func (m *Machine) expireSessions(g *group) {
 	})
 }
 
-// expirePhase goes on without the members that have not done their part of a rebalance in time.
+// expirePhase handles the expiry of the group's deadline. During a rebalance, it continues without
+// the members that did not join or sync in time.
 func (m *Machine) expirePhase(g *group) {
 	if !m.passed(g.Deadline) {
 		m.schedule(g.Deadline)
@@ -90,10 +95,10 @@ func (m *Machine) expirePhase(g *group) {
 	case PreparingRebalance:
 		m.completeJoin(g)
 	case CompletingRebalance, Stable:
-		// A member that sends heartbeats but no SyncGroup would keep partitions that it doesn't know of.
-		// If it is the leader, the whole group would be stuck (KAFKA-12890).
+		// A member that sends heartbeats but never sends SyncGroup would hold partitions without
+		// knowing it. If that member is the leader, the whole group would be stuck (KAFKA-12890).
 		m.removeMembers(g, func(member *groupMember) bool { return member.Unsynced })
 	case Empty:
-		m.publishTombstones(g, g.Offsets...) // expireGroups deletes it
+		m.publishTombstones(g, g.Offsets...) // expireGroups is about to delete the group
 	}
 }

@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// Setting is an entry in the configuration of a topic.
+// Setting is one entry in a topic's configuration.
 type Setting struct {
 	Name  string
 	Value string
 }
 
-// Settings are the settings that were given for a topic.
+// Settings lists the settings that were explicitly configured for a topic.
 type Settings []Setting
 
-// Defaults returns every setting with its default.
+// Defaults returns every supported topic setting with its default value.
 func Defaults() Settings {
 	var all Settings
 	for _, r := range rules {
@@ -25,7 +25,8 @@ func Defaults() Settings {
 	return all
 }
 
-// Get returns the value of a setting, and whether it was given. If not, the value is the default.
+// Get returns the value of a setting, and reports whether it was set explicitly. If it was not, Get
+// returns the default value.
 func (s Settings) Get(name string) (value string, given bool) {
 	for _, setting := range s {
 		if setting.Name == name {
@@ -41,13 +42,14 @@ func (s Settings) has(name string) bool {
 	return given
 }
 
-// with returns the settings with another value for one of them.
+// with returns a copy of s in which the named setting has the given value.
 func (s Settings) with(name, value string) Settings {
 	others := slices.DeleteFunc(slices.Clone(s), func(old Setting) bool { return old.Name == name })
 	return append(others, Setting{Name: name, Value: value})
 }
 
-// appended returns the settings with more elements in a list.
+// appended returns a copy of s with the elements of more added to the list-valued setting of the
+// same name.
 func (s Settings) appended(more Setting) Settings {
 	value, _ := s.Get(more.Name)
 	list := elements(value)
@@ -59,7 +61,8 @@ func (s Settings) appended(more Setting) Settings {
 	return s.with(more.Name, strings.Join(list, ","))
 }
 
-// subtracted returns the settings with fewer elements in a list.
+// subtracted returns a copy of s with the elements of less removed from the list-valued setting of
+// the same name.
 func (s Settings) subtracted(less Setting) Settings {
 	value, _ := s.Get(less.Name)
 	unwanted := elements(less.Value)
@@ -67,7 +70,7 @@ func (s Settings) subtracted(less Setting) Settings {
 	return s.with(less.Name, strings.Join(list, ","))
 }
 
-// check refuses wrong settings, and those that contradict each other.
+// check rejects invalid or mutually inconsistent settings.
 func (s Settings) check() Status {
 	if status := s.checkEach(rules); status.failed() {
 		return status
@@ -78,7 +81,7 @@ func (s Settings) check() Status {
 	return Status{}
 }
 
-// checkEach refuses unknown, repeated and wrong settings.
+// checkEach rejects unknown, duplicate and invalid settings.
 func (s Settings) checkEach(rules []rule) Status {
 	for i, setting := range s {
 		r, known := findRule(rules, setting.Name)
@@ -94,22 +97,23 @@ func (s Settings) checkEach(rules []rule) Status {
 	return Status{}
 }
 
-// options are the settings that have an effect. They are parsed once, because every batch needs them.
+// options holds the parsed form of the settings that affect behaviour. They are parsed in advance
+// because every batch needs them.
 type options struct {
 	maxBatchBytes  int64
-	deletes        bool          // cleanup.policy has delete
+	deletes        bool          // cleanup.policy includes "delete"
 	retentionBytes int64         // negative means no limit
 	retention      time.Duration // negative means no limit
 
-	logAppendTime bool  // the server sets the timestamps of records, not the producer (KIP-32)
-	maxEarly      int64 // by how many milliseconds a timestamp may be before the server's clock (KIP-937)
-	maxLate       int64 // and after it
+	logAppendTime bool  // timestamps are set by the server instead of the producer (KIP-32)
+	maxEarly      int64 // maximum milliseconds by which a timestamp may precede the server's clock (KIP-937)
+	maxLate       int64 // maximum milliseconds by which a timestamp may be ahead of the server's clock
 
-	compacted  bool // cleanup.policy has compact
+	compacted  bool // cleanup.policy includes "compact"
 	compaction compactionOptions
 }
 
-// options parses settings that have passed check.
+// options parses the settings, which must already have passed check.
 func (s Settings) options() options {
 	timestampType, _ := s.Get("message.timestamp.type")
 	policy, _ := s.Get("cleanup.policy")
@@ -139,7 +143,7 @@ func (s Settings) number(name string) int64 {
 	return n
 }
 
-// forever is the longest duration of a setting. It keeps deadlines from overflowing.
+// forever caps duration settings, so that deadlines cannot overflow.
 const forever = 50 * 365 * 24 * time.Hour
 
 func (s Settings) duration(name string) time.Duration {

@@ -9,22 +9,23 @@ import (
 	"strings"
 )
 
-// rule describes a setting of a topic.
+// rule specifies the name, default and valid values of a topic setting.
 type rule struct {
 	name         string
 	defaultValue string
 	accepts      values
 }
 
-// values are the values that a setting may have.
+// values is the set of valid values for a setting.
 type values struct {
-	want string // describes them in an error
+	want string // description of the valid values, for error messages
 	has  func(value string) bool
 }
 
 const maxLong = "9223372036854775807"
 
-// rules has the settings of Kafka 4.2, with its defaults and ranges (LogConfig).
+// rules lists the topic settings of Kafka 4.2, with the defaults and ranges from its LogConfig
+// class.
 var rules = []rule{
 	{"cleanup.policy", "delete", listOf("compact", "delete")},
 	{"delete.retention.ms", "86400000", longFrom(0)},
@@ -37,11 +38,11 @@ var rules = []rule{
 	{"min.compaction.lag.ms", "0", longFrom(0)},
 	{"retention.bytes", "-1", longFrom(math.MinInt64)},
 	{"retention.ms", "604800000", longFrom(-1)},
-	{"segment.bytes", "1073741824", intFrom(14)}, // Kafka 3's minimum; topics of release 0.3 may have it
+	{"segment.bytes", "1073741824", intFrom(14)}, // Kafka 3's minimum, which topics from release 0.3 may use
 	{"segment.ms", "604800000", longFrom(1)},
 
-	// These concern how Kafka stores and replicates records, and have no effect here. They are accepted so
-	// that programs which set them can create their topics.
+	// The remaining settings control how Kafka stores and replicates records, and have no effect
+	// here. We accept them so that programs that set them can still create their topics.
 	{"compression.gzip.level", "-1", gzipLevel},
 	{"compression.lz4.level", "9", between(1, 17)},
 	{"compression.type", "producer", compressionType},
@@ -73,15 +74,17 @@ func findRule(rules []rule, name string) (r rule, known bool) {
 	return rule{}, false
 }
 
-// maxListBytes limits the value of a list, because appending takes quadratic time.
+// maxListBytes limits the length of a list-valued setting, because appending to a list takes
+// quadratic time.
 const maxListBytes = 8 << 10
 
-// isList reports whether a setting has elements, which can be appended and subtracted (KIP-339).
+// isList reports whether a setting is a list, which supports the APPEND and SUBTRACT operations
+// (KIP-339).
 func isList(name string) bool {
 	return name == "cleanup.policy" || strings.HasSuffix(name, ".throttled.replicas")
 }
 
-// elements splits the value of a list.
+// elements splits a comma-separated list and trims the space around each element.
 func elements(list string) []string {
 	if strings.TrimSpace(list) == "" {
 		return nil

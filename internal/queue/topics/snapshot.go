@@ -11,22 +11,22 @@ import (
 	"quorumlab/internal/blob"
 )
 
-// A snapshot has these parts:
+// A snapshot has the following layout:
 //
-//	1 byte    the version: 1 with the basic format, and 2 with the extended one
+//	1 byte    the version: 1 for the basic format, 2 for the extended format
 //	4 bytes   the length of the state
 //	the state, encoded as in codec.go
 //	the batches of all segments, in the order of state.segments
 //
-// The batches are most of the data, and they never change. So each segment is a blob of its own, and a
-// new snapshot encodes only the state and the segments that have grown.
+// The batches make up most of the data and rarely change. Each segment is therefore a separate
+// blob, and a new snapshot encodes only the state and the segments that have changed.
 const (
 	basicVersion    = 1
 	extendedVersion = 2
 	prefixBytes     = 5
 )
 
-// encodeState returns the beginning of a snapshot, up to the batches.
+// encodeState returns the first part of a snapshot: everything except the batches.
 func (m *Machine) encodeState() []byte {
 	b := make([]byte, prefixBytes)
 	f := basic
@@ -40,14 +40,15 @@ func (m *Machine) encodeState() []byte {
 	return b
 }
 
-// segments returns all segments in the order in which they were completed, and then those that may still
-// grow. So a snapshot changes only near its end. That saves writes: neighbours share a file, which is
-// written again if one of them changes or a new one comes between them.
+// segments iterates over all segments in the order in which they were completed, followed by the
+// segments that may still grow. With this order, successive snapshots differ only near the end.
+// That saves writes, because adjacent segments share a file that must be rewritten if any of them
+// changes or a new segment is inserted between them.
 func (s *state) segments() iter.Seq[*segment] {
 	type entry struct {
 		segment   *segment
 		completed time.Duration
-		index     int // decides ties, so that all servers choose the same order
+		index     int // breaks ties, so that all servers use the same order
 	}
 	var entries []entry
 	for _, t := range s.Topics {
@@ -69,7 +70,8 @@ func (s *state) segments() iter.Seq[*segment] {
 	}
 }
 
-// completedAt returns since when the segment with an index can't grow any more, or never.
+// completedAt returns the time at which the i-th segment stopped accepting batches, or never if it
+// can still grow.
 func (p *partition) completedAt(i int) time.Duration {
 	if p.Segments[i].Bytes >= segmentBytes {
 		return p.Segments[i].Grown
@@ -80,7 +82,7 @@ func (p *partition) completedAt(i int) time.Duration {
 	return never
 }
 
-// AppendSnapshot appends the state to a list of blobs.
+// AppendSnapshot appends a snapshot of the machine to list and returns the extended list.
 func (m *Machine) AppendSnapshot(list blob.List) blob.List {
 	list = append(list, blob.New(m.encodeState()))
 	for s := range m.segments() {
@@ -89,13 +91,14 @@ func (m *Machine) AppendSnapshot(list blob.List) blob.List {
 	return list
 }
 
-// Summary returns bytes that equal states share and different ones almost certainly don't. They are
-// much shorter than a snapshot.
+// Summary returns a fingerprint of the state that is much shorter than a snapshot. Equal states
+// have equal summaries, and different states almost certainly have different summaries.
 func (m *Machine) Summary() []byte {
 	b := m.encodeState()
 	for s := range m.segments() {
 		if s.hash == 0 {
-			// This must not be CRC-32C. Each batch contains its own CRC-32C, and the two would cancel out.
+			// Do not use CRC-32C here. Each batch contains its own CRC-32C, and the two checksums
+			// would cancel out.
 			s.hash = crc32.ChecksumIEEE(s.bytesFrom(0))
 		}
 		b = bigEndian.AppendUint32(b, s.hash)
@@ -103,8 +106,8 @@ func (m *Machine) Summary() []byte {
 	return b
 }
 
-// Restore reads a snapshot and reports whether it is valid. If not, the machine stays as it was. Batches
-// in files stay there.
+// Restore replaces the state with a snapshot and reports whether the snapshot was valid. If it was
+// not, the machine is unchanged. File-backed batches are left on disk.
 func (m *Machine) Restore(r *blob.Reader) bool {
 	restored, ok := readState(r)
 	if !ok {
@@ -120,11 +123,11 @@ func (m *Machine) Restore(r *blob.Reader) bool {
 		t.options = t.Settings.options()
 	}
 	m.state = restored
-	m.due = 0 // the next call of Expire finds all deadlines
+	m.due = 0 // make the next call to Expire recompute all deadlines
 	return true
 }
 
-// readState is the reverse of encodeState.
+// readState is the inverse of encodeState.
 func readState(r *blob.Reader) (s state, ok bool) {
 	if r.Len() < prefixBytes {
 		return state{}, false
@@ -143,7 +146,8 @@ func readState(r *blob.Reader) (s state, ok bool) {
 	return s, s.valid()
 }
 
-// valid checks what the code relies on to find things and not to panic.
+// valid reports whether a restored state satisfies the invariants that lookups rely on, so that a
+// corrupt snapshot cannot cause a panic later.
 func (s *state) valid() bool {
 	for _, t := range s.Topics {
 		if !t.valid() {
@@ -172,7 +176,8 @@ func (t *topic) valid() bool {
 	return len(t.Partitions) > 0 && !t.Settings.check().failed()
 }
 
-// valid reports whether the segments are in order, and agree with the partition's offsets and size.
+// valid reports whether the segments are in order and consistent with the partition's offsets and
+// size.
 func (p *partition) valid() bool {
 	end := p.Start
 	var bytes int64

@@ -5,18 +5,18 @@ import (
 	"slices"
 )
 
-// sorted is a list in the order of its elements' names. It takes the place of a map, because all
-// servers must go through the elements in the same order, and Go's maps have a random one.
+// sorted is a list of elements sorted by name. We use it instead of a map because all servers must
+// iterate over the elements in the same order, and Go's map order is random.
 type sorted[T interface{ name() string }] []T
 
-// search returns the index that a name has, or would have.
+// search returns the index of the element with the given name, or the index at which to insert it.
 func (s sorted[T]) search(name string) (index int, found bool) {
 	return slices.BinarySearchFunc(s, name, func(element T, name string) int {
 		return cmp.Compare(element.name(), name)
 	})
 }
 
-// get returns the element with a name, or nil.
+// get returns the element with the given name, or nil if there is none.
 func (s sorted[T]) get(name string) T {
 	if i, found := s.search(name); found {
 		return s[i]
@@ -25,7 +25,7 @@ func (s sorted[T]) get(name string) T {
 	return none
 }
 
-// add adds an element whose name is not in use.
+// add inserts element, whose name must not already be in use.
 func (s *sorted[T]) add(element T) {
 	i, _ := s.search(element.name())
 	*s = slices.Insert(*s, i, element)
@@ -37,7 +37,7 @@ func (s *sorted[T]) remove(name string) {
 	}
 }
 
-// valid reports whether the names are in order and differ.
+// valid reports whether the names are sorted and unique.
 func (s sorted[T]) valid() bool {
 	for i := 1; i < len(s); i++ {
 		if s[i-1].name() >= s[i].name() {

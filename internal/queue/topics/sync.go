@@ -1,24 +1,25 @@
 package topics
 
-// SyncGroup is the second half of a rebalance. It asks for a member's assignment. The leader also sends
-// those of all members, and the others wait until it has.
+// SyncGroup is the second phase of a rebalance, in which each member requests its assignment. The
+// leader's request also carries the assignments for all members, and the other members wait until
+// it arrives.
 type SyncGroup struct {
 	Membership
-	ProtocolType string // is checked unless it is empty
-	Protocol     string // is checked unless it is empty
+	ProtocolType string // if non-empty, must match the group's protocol type
+	Protocol     string // if non-empty, must match the group's protocol
 	Assignments  []Assignment
 }
 
-// Assignment has the partitions of a member.
+// Assignment is the set of partitions that the leader assigns to one member.
 type Assignment struct {
 	Member     string
-	Assignment string // bytes that only clients understand
+	Assignment string // opaque to the server
 }
 
-// Synced is the answer to SyncGroup and AwaitSync.
+// Synced is the response to [SyncGroup] and [AwaitSync].
 type Synced struct {
 	Code         Code
-	Wait         bool // ask again with AwaitSync
+	Wait         bool // the assignment is still pending; poll with AwaitSync
 	ProtocolType string
 	Protocol     string
 	Assignment   string
@@ -40,7 +41,8 @@ func (c SyncGroup) apply(m *Machine) Synced {
 	member.Unsynced = false
 	member.Syncing = g.Phase == CompletingRebalance
 
-	// A generation has only one assignment. In a stable group, some members may already use it.
+	// Accept only one assignment per generation, because once the group is stable some members may
+	// already be using it.
 	if g.Phase == CompletingRebalance && member.ID == g.Leader {
 		g.assign(c.Assignments)
 		m.enterPhase(g, Stable)
@@ -48,7 +50,7 @@ func (c SyncGroup) apply(m *Machine) Synced {
 	return g.syncResponse(member, c.Generation)
 }
 
-// assign stores the leader's assignment. A member that it leaves out gets no partitions.
+// assign stores the leader's assignments. A member that is not listed receives no partitions.
 func (g *group) assign(assignments []Assignment) {
 	for _, a := range assignments {
 		if member := g.memberByID(a.Member); member != nil {
@@ -58,8 +60,8 @@ func (g *group) assign(assignments []Assignment) {
 	g.Assigned = true
 }
 
-// syncResponse returns the answer to a member's SyncGroup. It looks at Assigned, and not at the phase Stable,
-// because the next rebalance may begin before a waiting member's server asks again.
+// syncResponse returns the response to a member's SyncGroup. It checks g.Assigned rather than the
+// Stable phase, because the next rebalance may start before a waiting member's server polls again.
 func (g *group) syncResponse(member *groupMember, generation int32) Synced {
 	switch {
 	case generation != g.Generation:
@@ -73,7 +75,7 @@ func (g *group) syncResponse(member *groupMember, generation int32) Synced {
 	}
 }
 
-// AwaitSync asks whether a member still has to wait for its assignment.
+// AwaitSync polls for the result of a [SyncGroup] that had to wait for the leader's assignment.
 type AwaitSync struct {
 	query
 	Membership

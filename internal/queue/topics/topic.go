@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// topic is a named set of partitions. Records have an order only within a partition, so that several
-// consumers can read a topic in parallel.
+// topic is a named set of partitions. Records are ordered only within a partition, which lets
+// multiple consumers read a topic in parallel.
 type topic struct {
 	Name       string
 	Settings   Settings
 	Partitions []*partition
 	ID         string `topics:"added"` // see newTopicID
-	options           // parsed from Settings; not in the snapshot
+	options           // parsed from Settings; not stored in snapshots
 }
 
 func (t *topic) name() string { return t.Name }
 
-// Partition names a partition of a topic.
+// Partition identifies a partition by its topic and index.
 type Partition struct {
 	Topic string
 	Index int32
@@ -29,7 +29,8 @@ func (p Partition) compare(other Partition) int {
 	return cmp.Or(cmp.Compare(p.Topic, other.Topic), cmp.Compare(p.Index, other.Index))
 }
 
-// findPartition returns a partition with its topic. Both are nil if the partition doesn't exist.
+// findPartition returns the named partition and its topic, or nil, nil if the partition does not
+// exist.
 func (m *Machine) findPartition(name Partition) (*topic, *partition) {
 	t := m.Topics.get(name.Topic)
 	if t == nil || name.Index < 0 || int(name.Index) >= len(t.Partitions) {
@@ -46,7 +47,8 @@ func (m *Machine) hasPartition(name Partition) bool {
 // Has reports whether a topic exists.
 func (m *Machine) Has(topic string) bool { return m.Topics.get(topic) != nil }
 
-// validTopicName applies Kafka's rule for names. Kafka needs it because they become names of folders.
+// validTopicName reports whether name satisfies Kafka's rules for topic names. Kafka has these
+// rules because it uses topic names as directory names.
 func validTopicName(name string) bool {
 	const (
 		maxBytes = 249
@@ -67,7 +69,8 @@ func unknownTopic(name string) Status {
 	return Refuse(UnknownTopicOrPartition, "there is no topic %.300q", name)
 }
 
-// checkPartitionLimit refuses new partitions beyond the limit.
+// checkPartitionLimit returns an error if adding the given number of partitions would exceed
+// MaxPartitions.
 func (m *Machine) checkPartitionLimit(more int32) Status {
 	total := int64(more)
 	for _, t := range m.Topics {
@@ -80,8 +83,9 @@ func (m *Machine) checkPartitionLimit(more int32) Status {
 	return Status{}
 }
 
-// addPartitions adds empty partitions to a topic. A deleted topic may have had the same name. Its producers
-// then continue their sequence numbers, so the new partitions treat them as forgotten, and not as new.
+// addPartitions adds empty partitions to a topic. A deleted topic may have had the same name, and
+// its producers would continue with their old sequence numbers. The new partitions therefore treat
+// every producer that predates the last deletion as expired rather than new.
 func (m *Machine) addPartitions(t *topic, count int32) {
 	for range count {
 		t.Partitions = append(t.Partitions, &partition{Forgotten: m.LastAtDeletion})
@@ -93,8 +97,8 @@ type CreateTopic struct {
 	Topic        string
 	Partitions   int32
 	Settings     Settings
-	ValidateOnly bool  // gives the same answer, but changes nothing
-	Time         int64 // the server's clock, in Unix milliseconds
+	ValidateOnly bool  // validate the request without creating the topic
+	Time         int64 // server's wall-clock time, in Unix milliseconds
 }
 
 func (c CreateTopic) apply(m *Machine) Status {
@@ -135,8 +139,8 @@ func (c CreateTopic) check(m *Machine) Status {
 	return m.checkPartitionLimit(c.Partitions)
 }
 
-// checkCollision refuses a name that differs from another only in dots and underscores. Kafka does, because the
-// names of its metrics would be the same.
+// checkCollision rejects a name that differs from an existing topic's only by swapping dots and
+// underscores. Kafka does the same, because the two topics would have identical metric names.
 func (m *Machine) checkCollision(name string) Status {
 	if !m.Upgraded || !strings.ContainsAny(name, "._") {
 		return Status{}
@@ -150,10 +154,11 @@ func (m *Machine) checkCollision(name string) Status {
 	return Status{}
 }
 
-// DeleteTopic deletes a topic with its records, and the offsets that groups have committed for it.
+// DeleteTopic deletes a topic along with its records and all offsets that groups have committed for
+// it.
 type DeleteTopic struct {
 	Topic string
-	ID    string `topics:"added"` // if it is given, the topic must have it
+	ID    string `topics:"added"` // if non-empty, must match the topic's ID
 }
 
 func (c DeleteTopic) apply(m *Machine) Status {
@@ -167,7 +172,8 @@ func (c DeleteTopic) apply(m *Machine) Status {
 	m.Topics.remove(c.Topic)
 	m.LastAtDeletion = m.LastProducer
 	for _, g := range m.Groups {
-		// They would make the group skip the first records of a new topic with the same name.
+		// Stale offsets would make the group skip the first records of a new topic with the same
+		// name.
 		m.deleteOffsets(g, func(s storedOffset) bool { return s.Topic == c.Topic })
 	}
 	m.Env.Deleted(c.Topic)
@@ -175,11 +181,11 @@ func (c DeleteTopic) apply(m *Machine) Status {
 	return Status{}
 }
 
-// GrowTopic raises the number of a topic's partitions. No record moves, so the later records of a key may
-// be in another partition than its earlier ones.
+// GrowTopic increases the number of partitions in a topic. Existing records are not moved, so later
+// records with a given key may go to a different partition than earlier records.
 type GrowTopic struct {
 	Topic        string
-	Partitions   int32 // the new total
+	Partitions   int32 // new total number of partitions
 	ValidateOnly bool
 }
 
@@ -204,11 +210,11 @@ func (c GrowTopic) apply(m *Machine) Status {
 type ConfigureTopic struct {
 	Topic        string
 	Set          Settings
-	Reset        []string // these get their defaults
-	ResetAll     bool     // all that are not in Set get their defaults
+	Reset        []string // settings to reset to their defaults
+	ResetAll     bool     // reset every setting that is not in Set
 	ValidateOnly bool
 
-	// These change the elements of lists.
+	// Append and Subtract add elements to and remove elements from list-valued settings.
 	Append   Settings `topics:"added"`
 	Subtract Settings `topics:"added"`
 }
@@ -234,7 +240,7 @@ func (c ConfigureTopic) apply(m *Machine) Status {
 	return Status{}
 }
 
-// result returns the settings after the command.
+// result returns the settings that result from applying c to old.
 func (c ConfigureTopic) result(old Settings) (Settings, Status) {
 	for _, list := range slices.Concat(c.Append, c.Subtract) {
 		if !isList(list.Name) {
@@ -255,17 +261,18 @@ func (c ConfigureTopic) result(old Settings) (Settings, Status) {
 	return settings, Status{}
 }
 
-// replaces reports whether the command sets or resets a setting.
+// replaces reports whether c sets or resets the given setting.
 func (c ConfigureTopic) replaces(old Setting) bool {
 	return c.ResetAll || c.Set.has(old.Name) || slices.Contains(c.Reset, old.Name)
 }
 
-// DescribeTopics asks for the named topics, or for all. The answer has each once, sorted by name.
+// DescribeTopics describes the named topics, or all topics if All is set. The response is sorted by
+// name and lists each topic once.
 type DescribeTopics struct {
 	query
 	All     bool
 	Topics  []string
-	Details bool `topics:"added"` // asks for the added fields of the answer
+	Details bool `topics:"added"` // include the response fields tagged "added"
 }
 
 // TopicState describes a topic.
@@ -276,7 +283,7 @@ type TopicState struct {
 	Partitions []Bounds
 
 	ID    string  `topics:"added"`
-	Bytes []int64 `topics:"added"` // by partition
+	Bytes []int64 `topics:"added"` // size of each partition
 }
 
 func (c DescribeTopics) apply(m *Machine) []TopicState {

@@ -6,54 +6,58 @@ import (
 	"time"
 )
 
-// A transaction makes records in several partitions, and offsets of groups, count together or not at all
-// (KIP-98). Its records are appended at once, like all others. At its end, each of its partitions gets a
-// marker that says commit or abort. Kafka needs a two-phase commit for that. Here it is one command.
+// A transaction atomically commits records in multiple partitions together with consumer group
+// offsets (KIP-98). Its records are appended immediately, like any others. When the transaction
+// ends, a commit or abort marker is written to each of its partitions. Kafka needs a two-phase
+// commit for this, but here it is a single command.
 //
-// There are two versions of the protocol, and the client chooses:
+// The client chooses between two versions of the protocol:
 //
-//   - In KIP-98, the producer announces each partition with AddToTransaction. All its transactions have
-//     the same epoch, so the server can't tell to which one a late request belongs.
-//   - In KIP-890, the first batch adds its partition, and the end of each transaction raises the epoch.
-//     A late request then has an old epoch, and is refused.
+//   - In KIP-98, the producer registers each partition with AddToTransaction. All of its
+//     transactions use the same epoch, so the server cannot tell which transaction a delayed
+//     request belongs to.
+//   - In KIP-890, the first batch implicitly adds its partition, and the epoch is bumped at the end
+//     of every transaction. A delayed request then has a stale epoch and is rejected.
 
 const (
 	maxTransactionTimeout = 15 * time.Minute
-	// transactionLifetime is how long an unused transactional ID is remembered.
+	// transactionLifetime is how long the state of an unused transactional ID is kept.
 	transactionLifetime = 7 * 24 * time.Hour
 )
 
-// transactionState says what has become of the latest transaction of a transactional ID. The outcome is
-// kept, because the producer may miss the answer and ask again.
+// transactionState is the state of a transactional ID's latest transaction. We keep the outcome
+// after the transaction ends, because the producer may miss the response and retry.
 type transactionState int8
 
 const (
-	noTransaction transactionState = iota // there has been none since InitProducer
+	noTransaction transactionState = iota // no transaction has started since InitProducer
 	ongoing
 	wasCommitted
 	wasAborted
 )
 
-// transaction is the state of a transactional ID. The user chooses that name, and a producer keeps it when
-// it restarts. It has one transaction at a time.
+// transaction is the state of a transactional ID, a user-chosen name that a producer keeps across
+// restarts. Each transactional ID has at most one ongoing transaction.
 type transaction struct {
 	Name     string
-	Producer Producer // the only one that may use the name now
-	// Previous is the producer before its epoch was last raised, for requests that it repeats. It is
-	// NoProducer if another producer has taken over.
+	Producer Producer // the only producer that may currently use this transactional ID
+	// Previous is the producer's ID and epoch before the last epoch bump, used to recognise
+	// retries. It is NoProducer if another producer has taken over.
 	Previous Producer
 	State    transactionState
 	Timeout  time.Duration
-	Deadline time.Duration // when an ongoing transaction is aborted; otherwise, when the ID is forgotten
+	Deadline time.Duration // when the ongoing transaction times out or, if there is none, when the ID expires
 
-	// These need to hear of the end of the ongoing transaction.
+	// Partitions and Groups are the participants in the ongoing transaction, which must be updated
+	// when it ends.
 	Partitions []Partition // sorted
 	Groups     []string
 }
 
 func (txn *transaction) name() string { return txn.Name }
 
-// isPrevious reports whether p is the current producer, but has not learned of its new epoch.
+// isPrevious reports whether p is the current producer, still using its epoch from before the last
+// bump.
 func (txn *transaction) isPrevious(p Producer) bool { return p == txn.Previous && p != NoProducer }
 
 func (txn *transaction) hasEnded() bool { return txn.State == wasCommitted || txn.State == wasAborted }
@@ -76,8 +80,8 @@ func (txn *transaction) addGroup(name string) {
 	}
 }
 
-// findTransaction returns the state of a transactional ID, and an error unless p is its current producer.
-// It returns the state even with an error, if it exists.
+// findTransaction returns the state of a transactional ID, with an error code unless p is its
+// current producer. If the state exists, it is returned even on error.
 func (m *Machine) findTransaction(name string, p Producer) (*transaction, Code) {
 	txn := m.Transactions.get(name)
 	switch {
@@ -87,15 +91,15 @@ func (m *Machine) findTransaction(name string, p Producer) (*transaction, Code) 
 		return txn, noError
 	case p.ID == txn.Producer.ID:
 		return txn, ProducerFenced
-	case txn.isPrevious(p): // its ID had run out of epochs, see raiseEpoch
+	case txn.isPrevious(p): // the producer ran out of epochs and has a new ID; see raiseEpoch
 		return txn, ProducerFenced
 	default:
 		return txn, InvalidProducerIDMapping
 	}
 }
 
-// beginTransaction begins a transaction, unless it is ongoing. The protocol has no request for that: the
-// first partition or group begins it.
+// beginTransaction starts a transaction unless one is already ongoing. The protocol has no explicit
+// begin request; adding the first partition or group starts the transaction.
 func (m *Machine) beginTransaction(txn *transaction) {
 	if txn.State != ongoing {
 		txn.State = ongoing
@@ -103,15 +107,16 @@ func (m *Machine) beginTransaction(txn *transaction) {
 	}
 }
 
-// ending says how a transaction ends.
+// ending specifies how to end a transaction.
 type ending struct {
 	commit bool
-	// fence raises the epoch, so that late requests of this transaction can't become a part of the next.
+	// fence bumps the epoch, so that delayed requests from this transaction cannot become part of
+	// the next transaction.
 	fence bool
 }
 
-// endTransaction ends a transaction in all its partitions and groups. Those that were deleted meanwhile are
-// skipped.
+// endTransaction commits or aborts a transaction in all of its partitions and groups, skipping any
+// that have been deleted in the meantime.
 func (m *Machine) endTransaction(txn *transaction, end ending) {
 	marked := txn.Producer
 	if end.fence {
@@ -138,9 +143,9 @@ func (m *Machine) endTransaction(txn *transaction, end ending) {
 	txn.Groups = nil
 }
 
-// raiseEpoch fences the current producer of a transactional ID. It returns the old ID with the next epoch,
-// for the markers. An epoch has only 16 bits, so the highest is kept for markers, and the producer then
-// goes on with a new ID.
+// raiseEpoch fences the current producer of a transactional ID, and returns the old producer ID
+// with the next epoch for use in markers. Epochs have only 16 bits. The highest epoch is reserved
+// for markers, so a producer that reaches it continues with a new ID.
 func (m *Machine) raiseEpoch(txn *transaction) (raised Producer) {
 	raised = Producer{ID: txn.Producer.ID, Epoch: txn.Producer.Epoch + 1}
 	txn.Previous = txn.Producer
@@ -152,51 +157,53 @@ func (m *Machine) raiseEpoch(txn *transaction) (raised Producer) {
 	return raised
 }
 
-// writeMarker ends a transaction in a partition.
+// writeMarker appends a commit or abort marker to a partition and closes the producer's open
+// transaction there.
 func (m *Machine) writeMarker(t *topic, p *partition, producer Producer, commit bool) {
 	marker := newMarker(producer, commit, m.timestamp())
 	offset := m.appendBatch(t, p, marker)
-	m.refreshProducer(p, producer) // the partition learns the new epoch
+	m.refreshProducer(p, producer) // record the new epoch in the partition
 
 	i := p.openIndex(producer.ID)
 	if i < 0 {
-		return // the partition was added to the transaction, but got no batch
+		return // the partition was added to the transaction but received no batches
 	}
 	span := p.Open[i]
 	p.Open = slices.Delete(p.Open, i, i+1)
 	if i == 0 && span.First < p.lastSegmentStart() {
-		m.scheduleCleaning(t, p) // it has held back whole segments
+		m.scheduleCleaning(t, p) // the transaction was blocking the compaction of whole segments
 	}
 	if !commit {
 		p.Aborted = append(p.Aborted, abortedSpan{Span: span, Marker: offset, Stable: p.lastStableOffset()})
 	}
 }
 
-// expireTransactions aborts transactions after their timeout, and forgets unused transactional IDs. Without
-// a timeout, a crashed producer would hold back all consumers with read_committed.
+// expireTransactions aborts transactions that have timed out, and deletes unused transactional IDs.
+// Without the timeout, a crashed producer would block all read_committed consumers.
 func (m *Machine) expireTransactions() {
 	for _, txn := range m.Transactions {
 		switch {
 		case !m.passed(txn.Deadline):
 			m.schedule(txn.Deadline)
 		case txn.State == ongoing:
-			// The producer may only be slow. If it weren't fenced, its next batch would begin another
-			// transaction, and it would commit the second half of its work without the first.
+			// The producer may only be slow. If we did not fence it, its next batch would start a
+			// new transaction, and it would commit the second half of its work without the first.
 			m.endTransaction(txn, ending{commit: false, fence: true})
 		}
 	}
-	// The aborted ones have a new deadline, and stay.
+	// The transactions that were just aborted have a new deadline, so they are not deleted here.
 	m.Transactions = slices.DeleteFunc(m.Transactions, func(txn *transaction) bool {
 		return m.passed(txn.Deadline)
 	})
 }
 
-// AddToTransaction adds partitions or a group to a transaction, and begins it if necessary.
+// AddToTransaction adds partitions or a consumer group to a transaction, starting the transaction
+// if necessary.
 type AddToTransaction struct {
 	Transaction string
 	Producer    Producer
 	Partitions  []Partition
-	Group       string // may be empty
+	Group       string // optional
 }
 
 func (c AddToTransaction) apply(m *Machine) Codes {
@@ -220,7 +227,8 @@ func (c AddToTransaction) apply(m *Machine) Codes {
 	return Codes{}
 }
 
-// checkPartitions reports whether all partitions exist. If not, none is added, and each has an error code.
+// checkPartitions reports whether all of the partitions exist. If they do not, none is added, and
+// codes holds the error to return for each partition.
 func (c AddToTransaction) checkPartitions(m *Machine) (codes []Code, ok bool) {
 	codes = make([]Code, len(c.Partitions))
 	for i, name := range c.Partitions {
@@ -238,8 +246,8 @@ type EndTransaction struct {
 	Transaction string
 	Producer    Producer
 	Commit      bool
-	// Fence gives the next transaction a new epoch (KIP-890). Without it, a late copy of this command
-	// ends the next transaction (KAFKA-17754).
+	// Fence bumps the epoch for the next transaction (KIP-890). Without it, a delayed copy of this
+	// command could end the next transaction (KAFKA-17754).
 	Fence bool
 }
 
@@ -247,15 +255,16 @@ func (c EndTransaction) apply(m *Machine) Granted {
 	txn, code := m.findTransaction(c.Transaction, c.Producer)
 	if c.isRetry(txn, code) {
 		if c.Commit != (txn.State == wasCommitted) {
-			return notGranted(InvalidTxnState) // it has ended the other way
+			return notGranted(InvalidTxnState) // the transaction ended with the opposite outcome
 		}
 		return Granted{Producer: txn.Producer}
 	}
 	if code != noError {
 		return notGranted(code)
 	}
-	// With KIP-890, the first batch begins a transaction. A producer can't know whether that batch has
-	// arrived, so it may abort a transaction that has not begun. The new epoch then fences the batch.
+	// With KIP-890, the first batch starts the transaction. A producer cannot know whether that
+	// batch arrived, so it may abort a transaction that has not started yet. The new epoch then
+	// fences the delayed batch.
 	abortsEarly := c.Fence && !c.Commit
 	if txn.State != ongoing && !abortsEarly {
 		return notGranted(InvalidTxnState)
@@ -264,14 +273,14 @@ func (c EndTransaction) apply(m *Machine) Granted {
 	return Granted{Producer: txn.Producer}
 }
 
-// isRetry reports whether the command is about a transaction that has ended already. It takes the results
-// of findTransaction.
+// isRetry reports whether c refers to a transaction that has already ended. The arguments are the
+// results of findTransaction.
 func (c EndTransaction) isRetry(txn *transaction, code Code) bool {
 	if txn == nil || !txn.hasEnded() {
 		return false
 	}
 	if c.Fence {
-		return code == ProducerFenced && txn.isPrevious(c.Producer) // the end has raised the epoch
+		return code == ProducerFenced && txn.isPrevious(c.Producer) // ending the transaction bumped the epoch
 	}
 	return code == noError
 }

@@ -5,15 +5,16 @@ import (
 	"fmt"
 )
 
-// All servers must give the same answer to a command, also a server of release 0.3 during a rolling upgrade,
-// and also a newer one that replays an old log. So a machine follows the rules of release 0.3, and writes its
-// snapshots, until the log itself says otherwise.
+// All servers must return the same response to a command. That includes a release 0.3 server during
+// a rolling upgrade, and a newer server that is replaying an old log. A machine therefore keeps the
+// behaviour and snapshot format of release 0.3 until it applies an Upgrade command from the log.
 
-// Upgrade switches to the current rules: topics have IDs, accept all of Kafka's settings, and can be
-// compacted. Send it only when every server knows it. Only then may a command have a field with the tag
-// "added", or come after Upgrade in the list of kinds. A repetition has no effect.
+// Upgrade enables the features added after release 0.3: topic IDs, the full set of Kafka's topic
+// settings, and compaction. Send it only once every server supports it. Until then, commands must
+// not set fields tagged "added", and the commands listed after Upgrade in kinds must not be used.
+// Upgrade is idempotent.
 type Upgrade struct {
-	Time int64 // the server's clock, in Unix milliseconds
+	Time int64 // server's wall-clock time, in Unix milliseconds
 }
 
 func (c Upgrade) apply(m *Machine) Code {
@@ -28,19 +29,20 @@ func (c Upgrade) apply(m *Machine) Code {
 	return noError
 }
 
-// topicIDBytes is the length of a topic's ID, which is a UUID on the wire.
+// topicIDBytes is the length of a topic ID, which is sent as a UUID on the wire.
 const topicIDBytes = 16
 
-// newTopicID returns an ID that tells a topic from an earlier one with its name (KIP-516). Kafka draws it at
-// random. Here, the counter makes it unique in the cluster, and the time among clusters.
+// newTopicID returns an ID that distinguishes a topic from earlier topics with the same name
+// (KIP-516). Kafka generates the ID at random, but we must be deterministic: the counter makes it
+// unique within the cluster, and the timestamp makes it unique across clusters.
 func (m *Machine) newTopicID(name string) string {
 	m.Counter++
 	hash := sha256.Sum256(fmt.Append(nil, m.Counter, m.timestamp(), " ", name))
-	hash[0] &= 0x7f // in Base64, Kafka's tools would take an ID with a leading hyphen for a flag
+	hash[0] &= 0x7f // avoid a leading hyphen in Base64, which Kafka's tools would parse as a flag
 	return string(hash[:topicIDBytes])
 }
 
-// rulesOfRelease03 has the settings that a topic accepts before Upgrade.
+// rulesOfRelease03 lists the topic settings that are accepted before Upgrade.
 var rulesOfRelease03 = []rule{
 	{name: "cleanup.policy", accepts: oneOf("delete")},
 	{name: "compression.type", accepts: compressionType},
@@ -59,7 +61,8 @@ var rulesOfRelease03 = []rule{
 	{name: "unclean.leader.election.enable", accepts: oneOf("true", "false")},
 }
 
-// checkSettings refuses settings that the current rules don't allow.
+// checkSettings validates topic settings against the rules in force, which depend on whether the
+// machine has been upgraded.
 func (m *Machine) checkSettings(s Settings) Status {
 	if m.Upgraded {
 		return s.check()

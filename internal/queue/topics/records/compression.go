@@ -12,7 +12,7 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// The codecs, by their numbers in the attributes of a batch. Zero means no compression.
+// Codec IDs, as stored in a batch's attributes. Zero means no compression.
 const (
 	codecGzip   = 1
 	codecSnappy = 2
@@ -20,14 +20,17 @@ const (
 	codecZstd   = 4
 )
 
-// Codecs implements topics.Codec. A producer compresses the records of a batch together, not one by one.
+// Codecs implements topics.Codec for all of Kafka's compression formats. The records in a batch are
+// compressed together rather than individually.
 type Codecs struct {
-	// Reserve, unless it is nil, is called with the memory that Decompress is about to allocate. The memory of
-	// the previous call is no longer in use by then. It may wait, and its error ends Decompress.
+	// Reserve, if non-nil, is called with the number of bytes that Decompress is about to allocate.
+	// By then, the memory from the previous call is no longer in use. Reserve may block. If it
+	// returns an error, Decompress fails with that error.
 	Reserve func(bytes int) error
 }
 
-// A new encoder of zstd costs more than a usual batch, so all goroutines share one.
+// Creating a zstd encoder costs more than compressing a typical batch, so all goroutines share one
+// encoder.
 var zstdEncoder = sync.OnceValues(func() (*zstd.Encoder, error) {
 	return zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true))
 })

@@ -14,23 +14,26 @@ import (
 )
 
 const (
-	// maxDecompressedBytes limits the records of a batch after decompression. Without a limit, a small batch could
-	// fill the memory.
+	// maxDecompressedBytes limits the decompressed size of a batch. Without a limit, a small
+	// compressed batch could exhaust memory.
 	maxDecompressedBytes = 64 << 20
-	// typicalRatio is by how much compression shrinks most batches at best.
+	// typicalRatio is a compression ratio that few batches exceed. It is used to estimate the
+	// decompressed size.
 	typicalRatio = 4
-	// maxZstdWindow is the window of zstd's highest level, which a producer announces also for a short batch.
-	// It costs no memory here, because the whole result is in one buffer.
+	// maxZstdWindow is the window size of zstd's highest compression level, which a producer may
+	// declare even for a small batch. Allowing it costs no memory, because we decompress into a
+	// single buffer.
 	maxZstdWindow = 128 << 20
 )
 
-// A new decoder of zstd costs more than a usual batch, so all goroutines share one.
+// Creating a zstd decoder costs more than decompressing a typical batch, so all goroutines share
+// one decoder.
 var zstdDecoder = sync.OnceValues(func() (*zstd.Decoder, error) {
 	return zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxZstdWindow), zstd.WithDecodeAllCapLimit(true))
 })
 
-// Decompress implements topics.Codec. Only decompression tells the true length of the records, so it begins
-// again with a larger buffer if they don't fit.
+// Decompress implements topics.Codec. The true size of the records is unknown until they are
+// decompressed, so it starts with an estimate and retries with a larger buffer if they do not fit.
 func (c Codecs) Decompress(codec int, payload []byte) ([]byte, error) {
 	for size := int(min(estimateLength(codec, payload), maxDecompressedBytes)); ; size = nextSize(size) {
 		if c.Reserve != nil {
@@ -48,7 +51,8 @@ func (c Codecs) Decompress(codec int, payload []byte) ([]byte, error) {
 	}
 }
 
-// nextSize lets a short buffer grow fast, to save time, and a long one slowly, to save memory.
+// nextSize returns the buffer size for the next attempt. Small buffers grow quickly to save time,
+// and large buffers grow slowly to save memory.
 func nextSize(size int) int {
 	if size < 1<<20 {
 		return 4 * (size + 1)
@@ -56,7 +60,8 @@ func nextSize(size int) int {
 	return min(2*size, maxDecompressedBytes)
 }
 
-// estimateLength returns the length of the records that a payload announces, or else a guess.
+// estimateLength returns the decompressed size declared in the payload, or an estimate if the
+// payload does not declare it.
 func estimateLength(codec int, payload []byte) uint64 {
 	const trailer = 4 // ISIZE in RFC 1952
 	if codec == codecGzip && len(payload) >= trailer {
@@ -71,21 +76,22 @@ func estimateLength(codec int, payload []byte) uint64 {
 	return typicalRatio * uint64(len(payload))
 }
 
-// decoderBytes returns about the memory that the decoder itself needs.
+// decoderBytes returns the approximate amount of memory that the decoder itself needs.
 func decoderBytes(codec int, payload []byte) int {
-	const atBlockSize = 5 // in the descriptor of an LZ4 frame
+	const atBlockSize = 5 // offset of the block size field in an LZ4 frame
 	switch {
 	case codec == codecGzip:
 		return 48 << 10
 	case codec == codecLZ4 && len(payload) > atBlockSize:
 		code := payload[atBlockSize] >> 4 & 7
 		block := 256 << (2 * code)
-		return 2 * block // before and after decompression
+		return 2 * block // one compressed and one decompressed block
 	}
 	return 0
 }
 
-// decompress returns the records if they have at most so many bytes.
+// decompress decompresses payload into a buffer of the given size, and fails if the result does not
+// fit.
 func decompress(codec int, payload []byte, size int) ([]byte, error) {
 	switch codec {
 	case codecGzip:
@@ -94,7 +100,7 @@ func decompress(codec int, payload []byte, size int) ([]byte, error) {
 			return nil, err
 		}
 		return readAtMost(r, size)
-	case codecSnappy: // with the Java client's framing, or plain
+	case codecSnappy: // handles both the Java client's framing and plain Snappy
 		return xerial.DecodeCapped(make([]byte, 0, size), payload)
 	case codecLZ4:
 		r := lz4.NewReader(bytes.NewReader(payload))
@@ -114,7 +120,7 @@ func decompressZstd(payload []byte, size int) ([]byte, error) {
 		return nil, err
 	}
 	records, err := decoder.DecodeAll(payload, make([]byte, 0, size))
-	if err != nil && len(records)+2*maxBlock >= size { // the library may take a block without room for a damaged one
+	if err != nil && len(records)+2*maxBlock >= size { // the library may report a block that does not fit as corrupt
 		return nil, io.ErrShortBuffer
 	}
 	return records, err
@@ -124,8 +130,9 @@ func isShortBuffer(err error) bool {
 	return errors.Is(err, io.ErrShortBuffer) || errors.Is(err, xerial.ErrDstTooSmall) || errors.Is(err, zstd.ErrDecoderSizeExceeded)
 }
 
-// readAtMost reads everything, or fails with io.ErrShortBuffer. With io.ReadFull, a payload that ends too early
-// would look like a short one.
+// readAtMost reads r to the end, and fails with io.ErrShortBuffer if there are more than size
+// bytes. We avoid io.ReadFull because it cannot distinguish a truncated payload from a complete
+// payload that is shorter than the buffer.
 func readAtMost(r io.Reader, size int) (b []byte, err error) {
 	b = make([]byte, 0, size+1)
 	for err == nil {

@@ -1,20 +1,22 @@
-// Package records opens the batches of Kafka, with any compression. It does the work of a consumer, and
-// lets a server check a batch before that enters the log. The state machine in package topics reads only
-// the headers of batches, so it doesn't need this package or its libraries.
+// Package records decodes Kafka record batches in any compression format. Servers use it to read
+// records as a consumer would, and to validate a batch before it enters the log. The state machine
+// in package topics reads only batch headers, so it does not depend on this package or on the
+// compression libraries.
 package records
 
 import "quorumlab/internal/queue/topics"
 
-// Record is a record of a batch.
+// Record is a decoded record from a batch.
 type Record = topics.StoredRecord
 
-// Visible opens the answer to a fetch, and passes on the records from an offset on. It leaves out markers,
-// aborted transactions, and what can't be read. It returns the offset after the last batch.
+// Visible decodes the batches in a fetch response and calls do for each record at or after the
+// offset from. It skips transaction markers, aborted transactions and unreadable records. It
+// returns the offset that follows the last batch.
 func Visible(batches []byte, aborted []topics.Span, from int64, do func(Record)) (next int64) {
 	return Codecs{}.Visible(batches, aborted, from, do)
 }
 
-// Visible is like the function, with these codecs.
+// Visible is like the package-level function [Visible], but decompresses with c.
 func (c Codecs) Visible(batches []byte, aborted []topics.Span, from int64, do func(Record)) (next int64) {
 	next = from
 	for b, isAborted := range topics.WithOutcomes(batches, aborted) {
@@ -23,7 +25,7 @@ func (c Codecs) Visible(batches []byte, aborted []topics.Span, from int64, do fu
 			continue
 		}
 		_ = b.EachRecord(c, func(r Record) {
-			if r.Offset >= from { // the first batch may begin earlier
+			if r.Offset >= from { // the first batch may start before the requested offset
 				do(r)
 			}
 		})
