@@ -128,7 +128,7 @@ func (p Push) Explain() string {
 	if u, _ := decodeUpdate(p.update); len(u.events) == 0 {
 		return "a request for a heartbeat"
 	}
-	return "messages or answers that the client waits for"
+	return "a push of deliveries or responses"
 }
 
 func appendNumbers(b []byte, numbers ...uint64) []byte {

@@ -29,7 +29,7 @@ func (m *Machine) Restore(snapshot []byte) error {
 	return m.restore(blob.Of(snapshot), func(rest blob.List) error { return m.StateMachine.Restore(rest.Whole()) })
 }
 
-var errSnapshot = errors.New("snapshot: the channels are malformed")
+var errSnapshot = errors.New("snapshot: malformed channel state")
 
 // restore decodes the channel state and passes the rest of the snapshot to inner.
 func (m *Machine) restore(snapshot blob.List, inner func(blob.List) error) error {

@@ -164,7 +164,7 @@ func (c *Cleaner) clean(b Batch, aborted bool) (rest Batch, changed bool, err er
 	}
 	rest, err = b.withRecords(c.codec, kept)
 	if len(rest) > MaxBatchBytes {
-		return nil, false, errors.New("they are too long after compression")
+		return nil, false, errors.New("the recompressed batch is too large")
 	}
 	return rest, true, err
 }

@@ -149,7 +149,7 @@ func Result[R any](c Command[R], response []byte) (R, error) {
 	var result R
 	if err := formatOf(reflect.ValueOf(c)).decode(response, &result); err != nil {
 		var none R
-		return none, errors.New("topics: malformed answer")
+		return none, errors.New("topics: malformed response")
 	}
 	return result, nil
 }
