@@ -33,7 +33,7 @@ func (f Action) String() string { return fmt.Sprintf("%s, %v", f.Label(), f.Inst
 
 func (f Action) validate() error {
 	if f.Do == "" {
-		return names.Errorf("do", "missing; type a verb and its values, such as publish+topic+order.new")
+		return names.Errorf("do", "missing; want a verb and its arguments, such as publish+topic+order.new")
 	}
 	return allValid(f.Instant.validate(), f.Target.validate("target"))
 }

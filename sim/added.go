@@ -37,7 +37,7 @@ func (w *World) InjectMore(schedule Schedule) {
 			continue
 		}
 		if start, _ := f.Window(); int64(start) <= w.now {
-			panic(fmt.Sprintf("sim: %v is past: it is %v", f, w.Now()))
+			panic(fmt.Sprintf("sim: fault %q must begin after the current time, %v", f, w.Now()))
 		}
 		w.plan(f)
 	}

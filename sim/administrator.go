@@ -30,12 +30,12 @@ func (f Transfer) traits() Traits { return Traits{Successor: f.Target} }
 func (f Transfer) Label() string { return fmt.Sprintf("transfer to %s", f.Target) }
 
 func (f Transfer) String() string {
-	return fmt.Sprintf("leadership transfer to %s, %v", f.Target, f.Instant)
+	return fmt.Sprintf("leadership transfer to %s, %v", f.Target.phrase(), f.Instant)
 }
 
 func (f Transfer) validate() error {
 	if id, named := f.Target.machine(); (!named || id >= firstClient) && f.Target != Follower && f.Target != AnyOne && !f.Target.isReference() {
-		return names.Errorf("target", "%.40q is not one server; want a name such as S2, or %s or %s", f.Target, Follower, AnyOne)
+		return names.Errorf("target", "%.40q is not a single server; want a name such as S2, %s or %s", f.Target, Follower, AnyOne)
 	}
 	return f.Instant.validate()
 }
@@ -73,14 +73,14 @@ func (f Membership) traits() Traits { return Traits{Members: f.Members} }
 func (f Membership) Label() string { return fmt.Sprintf("members %s", f.Members) }
 
 func (f Membership) String() string {
-	return fmt.Sprintf("change of the members to %s, %v", f.Members, f.Instant)
+	return fmt.Sprintf("membership change to %s, %v", f.Members, f.Instant)
 }
 
 func (f Membership) validate() error {
 	members, named := f.Members.Machines()
 	slices.Sort(members)
 	if !named || members[len(members)-1] > maxMember || len(slices.Compact(members)) < len(members) {
-		return names.Errorf("members", "%.40q is not a list of different servers from S1 to S%d, such as S1+S2+S4", f.Members, maxMember)
+		return names.Errorf("members", "%.40q is not a list of distinct servers from S1 to S%d, such as S1+S2+S4", f.Members, maxMember)
 	}
 	return f.Instant.validate()
 }

@@ -27,10 +27,10 @@ func (Bandwidth) Kind() string { return "bandwidth" }
 func (Bandwidth) traits() Traits { return Traits{Affects: PartLinks} }
 
 // Label implements Fault.
-func (Bandwidth) Label() string { return "little bandwidth" }
+func (Bandwidth) Label() string { return "limited bandwidth" }
 
 func (f Bandwidth) String() string {
-	return fmt.Sprintf("%d bytes per second on %s, %v", f.BytesPerSecond, f.Target.links(), f.Span)
+	return fmt.Sprintf("bandwidth limited to %d bytes/s on %s, %v", f.BytesPerSecond, f.Target.links(), f.Span)
 }
 
 func (f Bandwidth) validate() error {

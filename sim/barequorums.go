@@ -42,16 +42,16 @@ func (BareQuorums) Label() string { return "bare quorums" }
 func (f BareQuorums) String() string {
 	what := "broadcasts"
 	if f.Types != "" {
-		what += " of " + f.Types
+		what = f.Types + " broadcasts"
 	}
 	if f.Within > 0 {
-		what += fmt.Sprintf(", sent within %v,", f.Within)
+		what += fmt.Sprintf(" (sent within %v)", f.Within)
 	}
 	reached := "a bare majority"
 	if f.Quorum > 0 {
 		reached = names.Count(f.Quorum-1, "other server")
 	}
-	return fmt.Sprintf("%s reach %s with probability %g, %v", what, reached, f.Probability, f.Span)
+	return fmt.Sprintf("%s reach only %s with probability %g, %v", what, reached, f.Probability, f.Span)
 }
 
 func (f BareQuorums) validate() error {

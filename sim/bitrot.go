@@ -27,11 +27,11 @@ func (f BitRot) traits() Traits {
 func (f BitRot) Label() string { return fmt.Sprintf("bit rot on %s", f.Target) }
 
 func (f BitRot) String() string {
-	what := "the disk"
+	file := ""
 	if f.File != "" {
-		what = "file " + f.File
+		file = " in file " + f.File
 	}
-	return fmt.Sprintf("bit rot on %s of %s%v, %v", what, f.Target, onlySettled(f.Settled), f.Instant)
+	return fmt.Sprintf("bit rot%s on %s%s, %v", file, f.Target.phrase(), onlySettled(f.Settled), f.Instant)
 }
 
 func (f BitRot) validate() error {

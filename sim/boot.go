@@ -61,7 +61,7 @@ func (w *World) start(m *machine) {
 	w.calling = m
 	m.handler = m.factory(m)
 	if m.handler == nil {
-		panic("its factory made no handler")
+		panic("the factory returned a nil handler")
 	}
 	m.handler.Start()
 	if !m.up { // the process exited during Start, so there is no state to check

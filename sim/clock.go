@@ -120,10 +120,10 @@ func (ClockSkew) Kind() string { return "clock-skew" }
 func (ClockSkew) traits() Traits { return Traits{Affects: PartClock} }
 
 // Label implements Fault.
-func (f ClockSkew) Label() string { return fmt.Sprintf("clock of %s off", f.Target) }
+func (f ClockSkew) Label() string { return fmt.Sprintf("clock skew on %s", f.Target) }
 
 func (f ClockSkew) String() string {
-	return fmt.Sprintf("clock of %s off by %v, %v", f.Target, f.By, f.Span)
+	return fmt.Sprintf("clock skew of %v on %s, %v", f.By, f.Target.phrase(), f.Span)
 }
 
 func (f ClockSkew) validate() error {
@@ -136,7 +136,7 @@ func validateClockOffset(by Duration) error {
 	const year = Duration(365 * 24 * time.Hour)
 	switch {
 	case by == 0:
-		return names.Errorf("by", "missing, or zero")
+		return names.Errorf("by", "missing or zero")
 	case by < -year || by > year:
 		return names.Errorf("by", "%v is more than a year", by)
 	}
@@ -163,10 +163,10 @@ func (ClockDrift) Kind() string { return "clock-drift" }
 func (ClockDrift) traits() Traits { return Traits{Affects: PartClock} }
 
 // Label implements Fault.
-func (f ClockDrift) Label() string { return fmt.Sprintf("clock of %s drifts", f.Target) }
+func (f ClockDrift) Label() string { return fmt.Sprintf("clock drift on %s", f.Target) }
 
 func (f ClockDrift) String() string {
-	return fmt.Sprintf("clock of %s gains %g s/s, %v", f.Target, f.Rate, f.Span)
+	return fmt.Sprintf("clock drift of %g s/s on %s, %v", f.Rate, f.Target.phrase(), f.Span)
 }
 
 func (f ClockDrift) validate() error {
@@ -175,7 +175,7 @@ func (f ClockDrift) validate() error {
 	case err != nil:
 		return err
 	case f.Rate == 0:
-		return names.Errorf("rate", "missing, or zero")
+		return names.Errorf("rate", "missing or zero")
 	case !(f.Rate >= -0.9 && f.Rate <= 10):
 		return names.Errorf("rate", "%v is not between -0.9 and 10", f.Rate)
 	}
@@ -205,10 +205,10 @@ func (ClockJump) Kind() string { return "clock-jump" }
 func (ClockJump) traits() Traits { return Traits{Affects: PartClock} }
 
 // Label implements Fault.
-func (f ClockJump) Label() string { return fmt.Sprintf("clock of %s jumps", f.Target) }
+func (f ClockJump) Label() string { return fmt.Sprintf("clock jump on %s", f.Target) }
 
 func (f ClockJump) String() string {
-	return fmt.Sprintf("clock of %s jumps by %v, %v", f.Target, f.By, f.Instant)
+	return fmt.Sprintf("clock jump of %v on %s, %v", f.By, f.Target.phrase(), f.Instant)
 }
 
 func (f ClockJump) validate() error {
@@ -241,10 +241,10 @@ func (ClockStrobe) Kind() string { return "clock-strobe" }
 func (ClockStrobe) traits() Traits { return Traits{Affects: PartClock} }
 
 // Label implements Fault.
-func (f ClockStrobe) Label() string { return fmt.Sprintf("clock of %s strobes", f.Target) }
+func (f ClockStrobe) Label() string { return fmt.Sprintf("clock strobe on %s", f.Target) }
 
 func (f ClockStrobe) String() string {
-	return fmt.Sprintf("clock of %s strobes by %v every %v, %v", f.Target, f.By, f.Every, f.Span)
+	return fmt.Sprintf("clock on %s jumps back and forth by %v every %v, %v", f.Target.phrase(), f.By, f.Every, f.Span)
 }
 
 func (f ClockStrobe) validate() error {

@@ -20,7 +20,7 @@ func (Clog) traits() Traits { return Traits{Affects: PartLinks} }
 func (f Clog) Label() string { return fmt.Sprintf("%s to %s clogged", f.From, f.To) }
 
 func (f Clog) String() string {
-	return fmt.Sprintf("messages from %s to %s held back, %v", f.From, f.To, f.Span)
+	return fmt.Sprintf("messages from %s to %s held back, %v", f.From.phrase(), f.To.phrase(), f.Span)
 }
 
 func (f Clog) validate() error {

@@ -33,7 +33,7 @@ func (ConstrainedElection) traits() Traits { return Traits{Affects: PartLinks, A
 func (ConstrainedElection) Label() string { return "constrained election" }
 
 func (f ConstrainedElection) String() string {
-	return fmt.Sprintf("constrained election%s, one server lagging for %v, %v", alsoClients(f.Clients), f.Lag, f.Span)
+	return fmt.Sprintf("constrained election%s with one server lagging for %v, %v", alsoClients(f.Clients), f.Lag, f.Span)
 }
 
 func (f ConstrainedElection) validate() error {
@@ -43,7 +43,7 @@ func (f ConstrainedElection) validate() error {
 	case f.Lag <= 0:
 		err = names.Errorf("lag", "%v is not positive", f.Lag)
 	case f.End != 0 && f.Lag >= f.End-f.Start:
-		err = names.Errorf("lag", "%v is not shorter than the fault, %v", f.Lag, f.Span)
+		err = names.Errorf("lag", "%v is not shorter than the fault's span, %v", f.Lag, f.Span)
 	}
 	return err
 }

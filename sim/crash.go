@@ -17,7 +17,7 @@ func (f Crash) traits() Traits { return Traits{Affects: PartPower, Stops: f.Targ
 // Label implements Fault.
 func (f Crash) Label() string { return fmt.Sprintf("%s down", f.Target) }
 
-func (f Crash) String() string { return fmt.Sprintf("crash of %s, %v", f.Target, f.Span) }
+func (f Crash) String() string { return fmt.Sprintf("crash of %s, %v", f.Target.phrase(), f.Span) }
 
 func (f Crash) validate() error {
 	return allValid(f.Span.validate(), f.Target.validate("target"))

@@ -54,9 +54,14 @@ const (
 	ByLongPause  Interruption = "pause"      // a consumer with a handler is suspended, as by [Pause]
 )
 
+// interruptions maps each valid Interruption to the words that precede the target in a description.
 var interruptions = map[Interruption]string{
-	"": "crash", ByKill: "kill", ByPower: "power failure", ByTotalLoss: "loss of power and unsynced data", ByDisconnect: "broken connections",
-	ByLongPause: "pause",
+	"":           "crash of",
+	ByKill:       "kill of",
+	ByPower:      "power failure on",
+	ByTotalLoss:  "power failure with loss of all unsynced data on",
+	ByDisconnect: "connection reset on",
+	ByLongPause:  "pause of",
 }
 
 // Kind implements Fault.
@@ -73,7 +78,7 @@ func (f CrashPoint) traits() Traits {
 }
 
 // Label implements Fault.
-func (f CrashPoint) Label() string { return fmt.Sprintf("%s of %s", interruptions[f.By], f.Target) }
+func (f CrashPoint) Label() string { return fmt.Sprintf("%s %s", interruptions[f.By], f.Target) }
 
 func (f CrashPoint) String() string {
 	where := fmt.Sprintf("call %d", max(f.Call, 1))
@@ -81,17 +86,17 @@ func (f CrashPoint) String() string {
 	case f.Site > 0:
 		where += fmt.Sprintf(" from site %d", f.Site)
 	case f.After != "" && f.Call > 1:
-		where = fmt.Sprintf("%s (its %s)", f.After, where)
+		where = fmt.Sprintf("%s (%s)", f.After, where)
 	case f.After != "":
 		where = f.After
 	}
 	if f.Starting {
-		where += " once it has started again"
+		where += " in a newly started process"
 	}
 	if f.By != ByDisconnect {
 		where += fmt.Sprintf(", for %v", f.Length)
 	}
-	return fmt.Sprintf("%s after %s, %v", f.Label(), where, f.Span)
+	return fmt.Sprintf("%s %s after %s, %v", interruptions[f.By], f.Target.phrase(), where, f.Span)
 }
 
 var lineOfSource = regexp.MustCompile(`^[^\x00-\x1f]+:[1-9]\d*$`)
@@ -101,9 +106,9 @@ func (f CrashPoint) validate() error {
 	case err != nil:
 		return err
 	case f.After != "" && !lineOfSource.MatchString(f.After):
-		return names.Errorf("after", "%q is not a line of source such as orders.go:96", f.After)
+		return names.Errorf("after", "%q is not a source location such as orders.go:96", f.After)
 	case f.After != "" && f.Site != 0:
-		return names.Errorf("site", "leave it out, or after")
+		return names.Errorf("site", `cannot be combined with "after"; remove one of them`)
 	case f.Site < 0:
 		return names.Errorf("site", "%d is negative", f.Site)
 	case f.Call < 0:

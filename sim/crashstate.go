@@ -30,7 +30,7 @@ func (w *World) CrashStates(id node.ID) iter.Seq[map[string][]byte] {
 		explore(func(choose func() bool) bool {
 			tried++
 			if tried > maxCrashStates {
-				panic(fmt.Sprintf("sim: there are more than %d ways in which %s may crash", maxCrashStates, Name(id)))
+				panic(fmt.Sprintf("sim: more than %d possible crash states for %s", maxCrashStates, Name(id)))
 			}
 			d := m.disk.clone()
 			d.lose(choose)

@@ -21,10 +21,11 @@ func (DiskErrors) Kind() string { return "disk-errors" }
 func (DiskErrors) traits() Traits { return Traits{Affects: PartDisk} }
 
 // Label implements Fault.
-func (f DiskErrors) Label() string { return fmt.Sprintf("disk of %s fails", f.Target) }
+func (f DiskErrors) Label() string { return fmt.Sprintf("disk errors on %s", f.Target) }
 
 func (f DiskErrors) String() string {
-	return fmt.Sprintf("disk of %s fails %g of reads, %g of writes, %g of syncs, %v", f.Target, f.Read, f.Write, f.Sync, f.Span)
+	return fmt.Sprintf("disk errors on %s with probability %g per read, %g per write and %g per sync, %v",
+		f.Target.phrase(), f.Read, f.Write, f.Sync, f.Span)
 }
 
 func (f DiskErrors) validate() error {

@@ -73,7 +73,7 @@ func Pareto(minimum time.Duration, alpha float64) Distribution {
 // times slower than the rest. Mixture panics if body or tail is itself a mixture.
 func Mixture(body Distribution, share float64, tail Distribution) Distribution {
 	if body.share != 0 || tail.share != 0 {
-		panic("sim: a mixture of a mixture")
+		panic("sim: mixtures cannot be nested")
 	}
 	if share == 0 {
 		return body
@@ -173,15 +173,15 @@ func (d Distribution) Validate() error {
 	if err := allValid(d.body.validate(), d.tail.validate()); err != nil {
 		return err
 	}
-	return probability("share of the tail", d.share)
+	return probability("tail probability", d.share)
 }
 
 func (f form) validate() error {
 	switch {
 	case !(f.a >= 0 && f.b >= 0) || math.IsInf(f.b, 1):
-		return fmt.Errorf("%v: parameters must be finite and not negative", f)
+		return fmt.Errorf("%v: parameters must be finite and non-negative", f)
 	case f.shape == uniform && f.b < f.a:
-		return fmt.Errorf("%v: the upper end is below the lower end", f)
+		return fmt.Errorf("%v: the upper bound is less than the lower bound", f)
 	case f.shape == pareto && (f.a == 0 || f.b == 0):
 		return fmt.Errorf("%v: minimum and alpha must be positive", f)
 	}

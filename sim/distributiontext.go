@@ -55,7 +55,7 @@ func (d *Distribution) UnmarshalText(text []byte) error {
 		return err
 	}
 	if max(parsed.body.maxDuration(), parsed.tail.maxDuration()) > float64(maxFieldDuration) {
-		return fmt.Errorf("%.80q has a time of more than ten years", text)
+		return fmt.Errorf("%.80q contains a duration of more than ten years", text)
 	}
 	*d = parsed
 	return d.Validate()
@@ -137,7 +137,7 @@ func parseSimple(text string) (Distribution, error) {
 	parts, want := strings.Split(rest, ","), parameters(name)
 	if len(parts) != len(want) {
 		return Distribution{}, fmt.Errorf("%q is not a distribution; want constant(d), uniform(d,d), normal(d,d), lognormal(d,x), exponential(d), pareto(d,x) "+
-			"or mixture(m,x,m), with durations d, numbers x and other distributions m", text)
+			"or mixture(m,x,m), where d is a duration, x a number and m a distribution", text)
 	}
 	var durations [2]time.Duration
 	var number float64

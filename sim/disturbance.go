@@ -24,14 +24,14 @@ func (f Disturbance) traits() Traits {
 }
 
 // Label implements Fault.
-func (Disturbance) Label() string { return "bad network" }
+func (Disturbance) Label() string { return "unreliable network" }
 
 func (f Disturbance) String() string {
 	corruption := ""
 	if f.Corruption != 0 {
 		corruption = fmt.Sprintf(", corruption %g", f.Corruption)
 	}
-	return fmt.Sprintf("loss %g, duplication %g, reordering %g%s on %s, %v",
+	return fmt.Sprintf("message loss %g, duplication %g, reordering %g%s on %s, %v",
 		f.Loss, f.Duplication, f.Reordering, corruption, f.Target.links(), f.Span)
 }
 

@@ -52,7 +52,7 @@ func (f Downfall) traits() Traits {
 }
 
 // Label implements Fault.
-func (Downfall) Label() string { return "leaders fall" }
+func (Downfall) Label() string { return "new leaders fail" }
 
 func (f Downfall) String() string {
 	what := "crashes"
@@ -60,9 +60,9 @@ func (f Downfall) String() string {
 	case ByPause:
 		what = "pauses"
 	case ByIsolation:
-		what = "is cut off"
+		what = "is isolated"
 		if f.Spared > 0 {
-			what += fmt.Sprintf(" from all but %d", f.Spared)
+			what += " from all but " + names.Count(f.Spared, "server")
 		}
 		if f.Direction != BothWays {
 			what += fmt.Sprintf(" (%s)", f.Direction)
@@ -81,9 +81,9 @@ func (f Downfall) validate() error {
 	case f.Spared < 0:
 		err = names.Errorf("spared", "%d is negative", f.Spared)
 	case !isolation && f.Direction != BothWays:
-		err = names.Errorf("direction", "only %q has one", ByIsolation)
+		err = names.Errorf("direction", "valid only if by is %q", ByIsolation)
 	case !isolation && f.Spared > 0:
-		err = names.Errorf("spared", "only %q spares any", ByIsolation)
+		err = names.Errorf("spared", "valid only if by is %q", ByIsolation)
 	}
 	return err
 }

@@ -21,10 +21,10 @@ func (Echo) Kind() string { return "echo" }
 func (Echo) traits() Traits { return Traits{Affects: PartLinks, Duplicates: true, DrawsMessages: true} }
 
 // Label implements Fault.
-func (Echo) Label() string { return "late copies" }
+func (Echo) Label() string { return "delayed duplicates" }
 
 func (f Echo) String() string {
-	return fmt.Sprintf("messages on %s are delivered twice with probability %g, the second time %v later, %v", f.Target.links(), f.Probability, f.Delay, f.Span)
+	return fmt.Sprintf("messages on %s are duplicated with probability %g, and the copy arrives %v later, %v", f.Target.links(), f.Probability, f.Delay, f.Span)
 }
 
 func (f Echo) validate() error {

@@ -21,7 +21,7 @@ func (m *machine) Send(to node.ID, message node.Message) {
 	w := m.world
 	peer := w.machine(to)
 	if peer == nil { // panic here, where the faulty handler is on the stack
-		panic(fmt.Sprintf("%s sends to machine %d, which does not exist", Name(m.id), to))
+		panic(fmt.Sprintf("%s sent a message to machine %d, which does not exist", Name(m.id), to))
 	}
 	switch l := m.links[peer.index]; {
 	case !m.up:

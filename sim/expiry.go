@@ -26,14 +26,14 @@ func (f Expiry) Label() string {
 	if f.sendsRequest() {
 		return fmt.Sprintf("%s sends a request", f.Target)
 	}
-	return fmt.Sprintf("%s of %s expires", f.what(), f.Target)
+	return fmt.Sprintf("%s on %s expires", f.what(), f.Target)
 }
 
 func (f Expiry) String() string {
 	if f.sendsRequest() {
 		return fmt.Sprintf("%v, %v", f.Label(), f.Instant)
 	}
-	return fmt.Sprintf("%s of %s expires early, %v", f.what(), f.Target, f.Instant)
+	return fmt.Sprintf("%s on %s expires early, %v", f.what(), f.Target.phrase(), f.Instant)
 }
 
 // sendsRequest reports whether the fault makes a client send a request, which is what happens when

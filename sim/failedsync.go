@@ -21,10 +21,10 @@ func (FailedSync) Kind() string { return "failed-sync" }
 func (FailedSync) traits() Traits { return Traits{Affects: PartDisk} }
 
 // Label implements Fault.
-func (f FailedSync) Label() string { return fmt.Sprintf("syncs of %s fail", f.Target) }
+func (f FailedSync) Label() string { return fmt.Sprintf("failed syncs on %s", f.Target) }
 
 func (f FailedSync) String() string {
-	return fmt.Sprintf("syncs of %s fail and lose their data, %v", f.Target, f.Span)
+	return fmt.Sprintf("syncs on %s fail and lose their data, %v", f.Target.phrase(), f.Span)
 }
 
 func (f FailedSync) validate() error {

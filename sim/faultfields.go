@@ -73,7 +73,7 @@ func decodeFields(fields []strictjson.Member, fault any) error {
 	}
 	for _, m := range fields {
 		if !slices.Contains(names, m.Name) {
-			return strictjson.Errorf(m.At, "%q is unknown; want %s", m.Name, strings.Join(names, ", "))
+			return strictjson.Errorf(m.At, "unknown field %q; want %s", m.Name, strings.Join(names, ", "))
 		}
 		if err := decodeField(m, fault); err != nil {
 			return strictjson.Errorf(m.At, "%s: %w", m.Name, err)

@@ -90,9 +90,9 @@ func ParseFault(text string) (Fault, error) {
 		i := slices.IndexFunc(fields, func(f faultField) bool { return f.name == name })
 		switch {
 		case !found || err != nil || i >= 0 && given[i]:
-			return nil, fmt.Errorf("%s: %q is not of the form name=value, with each name once", kind, field)
+			return nil, fmt.Errorf("%s: %q is repeated or not of the form name=value", kind, field)
 		case i < 0:
-			return nil, fmt.Errorf("%s: %q is unknown; want %s", kind, name, strings.Join(fieldNames(fields), ", "))
+			return nil, fmt.Errorf("%s: unknown field %q; want %s", kind, name, strings.Join(fieldNames(fields), ", "))
 		}
 		given[i] = true
 		if err := setField(fault.FieldByIndex(fields[i].index), value); err != nil {
@@ -115,9 +115,9 @@ func ParseFault(text string) (Fault, error) {
 func exampleOf(field reflect.Value) string {
 	switch field.Interface().(type) {
 	case Duration:
-		return "500ms or another time"
+		return "500ms or another duration"
 	case Distribution:
-		return "10ms or another time"
+		return "10ms or another duration"
 	case Target:
 		return "leader or another target"
 	}
@@ -149,7 +149,7 @@ func setField(field reflect.Value, text string) error {
 	default:
 		number, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
-			return fmt.Errorf("%.40q is not a whole number", text)
+			return fmt.Errorf("%.40q is not an integer", text)
 		}
 		field.SetInt(number)
 	}

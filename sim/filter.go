@@ -48,10 +48,10 @@ func (f Filter) messages() string {
 func (f Filter) String() string {
 	path := ""
 	if f.From != "" {
-		path += fmt.Sprintf(" from %s", f.From)
+		path += fmt.Sprintf(" from %s", f.From.phrase())
 	}
 	if f.To != "" {
-		path += fmt.Sprintf(" to %s", f.To)
+		path += fmt.Sprintf(" to %s", f.To.phrase())
 	}
 	return fmt.Sprintf("%s%s %s, %v", f.messages(), path, f.action(), f.Span)
 }
@@ -64,7 +64,7 @@ func (f Filter) action() string {
 	case f.Drop == 0:
 		return fmt.Sprintf("delayed by %v", f.Delay)
 	}
-	return fmt.Sprintf("dropped with probability %g, else delayed by %v", f.Drop, f.Delay)
+	return fmt.Sprintf("dropped with probability %g, otherwise delayed by %v", f.Drop, f.Delay)
 }
 
 func (f Filter) validate() error {
@@ -77,7 +77,7 @@ func (f Filter) validate() error {
 func validTypes(types string) error {
 	for name := range strings.SplitSeq(types, "+") {
 		if types != "" && (name == "" || strings.ContainsAny(name, ".* ")) {
-			return names.Errorf("types", "%q is not the name of a type without its package, such as RequestVote, or a purpose, such as replicate", name)
+			return names.Errorf("types", "%q is not an unqualified type name, such as RequestVote, or a purpose, such as replicate", name)
 		}
 	}
 	return nil

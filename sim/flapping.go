@@ -21,7 +21,7 @@ func (Flapping) traits() Traits { return Traits{Affects: PartLinks} }
 func (f Flapping) Label() string { return fmt.Sprintf("%s flapping", f.Side) }
 
 func (f Flapping) String() string {
-	return fmt.Sprintf("%v, on and off with a period of %v", f.Partition, f.Period)
+	return fmt.Sprintf("%s, flapping with a period of %v, %v", f.describe(), f.Period, f.Span)
 }
 
 func (f Flapping) validate() error {

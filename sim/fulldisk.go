@@ -16,9 +16,19 @@ func (FullDisk) Kind() string { return "full-disk" }
 func (FullDisk) traits() Traits { return Traits{Affects: PartDisk} }
 
 // Label implements Fault.
-func (f FullDisk) Label() string { return fmt.Sprintf("disk of %s full", f.Target) }
+func (f FullDisk) Label() string { return diskLabel(f.Target, "full") }
 
-func (f FullDisk) String() string { return fmt.Sprintf("disk of %s full, %v", f.Target, f.Span) }
+// diskLabel returns the label of a fault that puts the target's disks into a state such as "full".
+func diskLabel(t Target, state string) string {
+	if t == All {
+		return "all disks " + state
+	}
+	return fmt.Sprintf("%s disk on %s", state, t)
+}
+
+func (f FullDisk) String() string {
+	return fmt.Sprintf("full disk on %s, %v", f.Target.phrase(), f.Span)
+}
 
 func (f FullDisk) validate() error {
 	return allValid(f.Span.validate(), f.Target.validate("target"))

@@ -25,7 +25,7 @@ func (f Heal) traits() Traits { return Traits{Heals: f.Target} }
 // Label implements Fault.
 func (f Heal) Label() string { return fmt.Sprintf("%s healed", f.Target) }
 
-func (f Heal) String() string { return fmt.Sprintf("%s healed, %v", f.Target, f.Instant) }
+func (f Heal) String() string { return fmt.Sprintf("%s healed, %v", f.Target.phrase(), f.Instant) }
 
 func (f Heal) validate() error {
 	return allValid(f.Instant.validate(), f.Target.validate("target"))

@@ -56,7 +56,7 @@ func (w *windows) validate(limit int) error {
 	slices.Sort(w.ends)
 	for i := limit; i < len(w.starts); i++ {
 		if w.starts[i] < w.ends[i-limit] {
-			return fmt.Errorf("at %v, more than %d last at once; want fewer or shorter faults", w.starts[i], limit)
+			return fmt.Errorf("at %v, more than %d faults are active at the same time; use fewer or shorter faults", w.starts[i], limit)
 		}
 	}
 	return nil
@@ -73,7 +73,7 @@ func validateLimits(f Fault, lasts time.Duration, switches *float64) error {
 	alternates := func(field string, every Duration) error {
 		*switches += float64(lasts) / float64(every)
 		if *switches > maxSwitches {
-			return fmt.Errorf("%s: %v is too short for %v; faults may switch %d times in a run", field, every, lasts, maxSwitches)
+			return fmt.Errorf("%s: %v is too short for a fault that lasts %v; faults may toggle at most %d times per run", field, every, lasts, maxSwitches)
 		}
 		return nil
 	}
@@ -84,7 +84,7 @@ func validateLimits(f Fault, lasts time.Duration, switches *float64) error {
 		return alternates("every", f.Every)
 	case BareQuorums:
 		if f.Quorum >= firstClient {
-			return fmt.Errorf("quorum: %d is more than any cluster has; want fewer than the servers, or 0 for a majority", f.Quorum)
+			return fmt.Errorf("quorum: %d exceeds the maximum cluster size; want less than the number of servers, or 0 for a majority", f.Quorum)
 		}
 	case Restart:
 		if f.likelyCrashes(lasts) > maxRestarts {

@@ -32,10 +32,11 @@ func (f LostWrite) traits() Traits {
 }
 
 // Label implements Fault.
-func (f LostWrite) Label() string { return fmt.Sprintf("disk of %s loses writes", f.Target) }
+func (f LostWrite) Label() string { return fmt.Sprintf("lost writes on %s", f.Target) }
 
 func (f LostWrite) String() string {
-	return fmt.Sprintf("disk of %s loses %g of sectors%v, %v", f.Target, f.Probability, onlySettled(f.Settled), f.Span)
+	return fmt.Sprintf("lost writes on %s with probability %g per sector%s, %v",
+		f.Target.phrase(), f.Probability, onlySettled(f.Settled), f.Span)
 }
 
 func (f LostWrite) validate() error {

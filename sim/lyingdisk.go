@@ -20,10 +20,10 @@ func (LyingDisk) Kind() string { return "lying-disk" }
 func (LyingDisk) traits() Traits { return Traits{Affects: PartDisk, Lies: true} }
 
 // Label implements Fault.
-func (f LyingDisk) Label() string { return fmt.Sprintf("disk of %s lies", f.Target) }
+func (f LyingDisk) Label() string { return fmt.Sprintf("lying disk on %s", f.Target) }
 
 func (f LyingDisk) String() string {
-	return fmt.Sprintf("disk of %s lies about syncs, %v", f.Target, f.Span)
+	return fmt.Sprintf("syncs on %s report success without writing, %v", f.Target.phrase(), f.Span)
 }
 
 func (f LyingDisk) validate() error {

@@ -27,11 +27,12 @@ func (f MisdirectedWrite) traits() Traits {
 
 // Label implements Fault.
 func (f MisdirectedWrite) Label() string {
-	return fmt.Sprintf("disk of %s misdirects writes", f.Target)
+	return fmt.Sprintf("misdirected writes on %s", f.Target)
 }
 
 func (f MisdirectedWrite) String() string {
-	return fmt.Sprintf("disk of %s misdirects %g of sectors%v, %v", f.Target, f.Probability, onlySettled(f.Settled), f.Span)
+	return fmt.Sprintf("misdirected writes on %s with probability %g per sector%s, %v",
+		f.Target.phrase(), f.Probability, onlySettled(f.Settled), f.Span)
 }
 
 func (f MisdirectedWrite) validate() error {

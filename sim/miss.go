@@ -6,38 +6,38 @@ import "strings"
 // and suggests a fix.
 func (w *World) whyMissed(a *activeFault) string {
 	if len(a.down)+len(a.machines) > 0 && len(w.runningTargets(a)) == 0 {
-		return "Its servers were already down. Choose another target or another time."
+		return "The targeted servers were already down. Choose a different target or time."
 	}
 	if len(a.idleLinks) > 0 && !w.reachesRunningMachines(a) {
-		return "It affected only messages from or to machines that were down. Choose another target or another time."
+		return "It affected only messages to or from machines that were down. Choose a different target or time."
 	}
 	switch a.fault.(type) {
 	case Bandwidth:
-		return "It delayed no message. Choose fewer bytes per second, a longer span, or machines that talk to each other."
+		return "It did not delay any messages. Lower the limit, extend the fault, or target machines that communicate with each other."
 	case Downfall:
-		return "No new leader was elected in its span. Let it begin at 0, or add a crash of the leader within its span."
+		return "No new leader was elected while it was active. Start it at time 0, or crash the leader while it is active."
 	case Expiry:
-		return "The timer was not running at that time. Choose another timer, target or time."
+		return "The timer was not running at that time. Choose a different timer, target or time."
 	case Drop:
-		return "No such message was under way at that time. Use one-message, which waits for the next one."
+		return "No matching message was in flight at that time. Use a one-message fault, which waits for the next matching message."
 	case Request, Action:
-		return "No running machine of its target takes it. Choose another target or another time."
+		return "None of the targeted machines was running and able to handle it. Choose a different target or time."
 	case Recovery:
-		return "No fault held its machines at that time. A role means the server that has it by then, so use sim.HitBy, or give the earlier fault an end."
+		return "No fault was affecting the targeted machines at that time. Roles are resolved when the recovery begins, so use sim.HitBy, or give the earlier fault an end time."
 	case CrashPoint:
-		return "No program reached that place in its span. If the source has changed, correct the line. Otherwise choose a longer span."
+		return "No program reached the crash point while the fault was active. Update the line number if the source has changed, or extend the fault."
 	case BitRot:
-		return "The disk had no such data yet. Let it happen later."
+		return "The disk did not contain any matching data yet. Schedule the fault later."
 	case StaleFile:
-		return "No file was replaced in its span. Choose a span with an election or a snapshot."
+		return "The file was not replaced while the fault was active. Choose a time span that includes an election or a snapshot."
 	}
 	switch {
 	case a.fault.traits().Affects == PartDisk:
-		return "It changed no operation of the disks. Choose a longer span in which clients write, or a higher probability."
+		return "It did not affect any disk operations. Extend the fault to cover client writes, or raise its probability."
 	case a.rule != nil && a.rule.types != nil:
-		return "It affected no message of its types. " + a.rule.types.advice()
+		return "It did not affect any messages of the selected types. " + a.rule.types.advice()
 	}
-	return "It affected no message. Choose machines that talk to each other, a longer span, or a higher probability."
+	return "It did not affect any messages. Target machines that communicate with each other, extend the fault, or raise its probability."
 }
 
 // advice suggests how to make a fault encounter messages of these types, some of which a healthy
@@ -46,11 +46,11 @@ func (t *typeSet) advice() string {
 	names := strings.ToLower(strings.Join(t.names, "+"))
 	switch {
 	case strings.Contains(names, "snapshot"):
-		return "A server needs a snapshot only if it has missed much. Let it be down for longer, or lower SnapshotEvery in the Settings."
+		return "A server needs a snapshot only if it has fallen far behind. Keep a server down for longer, or lower Settings.SnapshotEvery."
 	case strings.Contains(names, "timeoutnow"), strings.Contains(names, "handover"):
-		return "Servers send them only in a transfer. Add a transfer within its span."
+		return "Servers send these messages only during a leadership transfer. Add a transfer while the fault is active."
 	case strings.Contains(names, "vote"), strings.Contains(names, "prepare"), strings.Contains(names, "promise"):
-		return "Servers send them only in an election. Add a crash of the leader within its span."
+		return "Servers send these messages only during an election. Crash the leader while the fault is active."
 	}
-	return "Choose other types, other links, a longer span, or a higher probability."
+	return "Select different types or links, extend the fault, or raise its probability."
 }

@@ -20,19 +20,19 @@ func (w *World) obstacleInFault(a *activeFault) string {
 	lasts := (a.effect.machine != nil || a.effect.link != nil) && !traits.Triggered
 	switch {
 	case a.noMachine && slices.ContainsFunc(rolesOf(a.fault), Target.isReference):
-		return "Its target refers to no earlier fault that has hit a server. Name such a fault in sim.HitBy."
+		return "Its target does not refer to an earlier fault that affected a server. Pass such a fault to sim.HitBy."
 	case traits.Affects == "":
 		return ""
 	case traits.OnlyPrograms && w.driver == nil && !w.allowsTraps:
-		return "It affects only the programs of package programs, and consumers with a handler. Leave it out."
+		return "It affects only programs run by package programs, and consumers with a handler. Remove the fault."
 	case a.noMachine:
-		return "Its target selects no machine in a cluster of this size. Choose another target, or add servers."
+		return "Its target selects no machines in a cluster of this size. Choose a different target, or add servers."
 	case a.shielded:
-		return "A heal before it protects the machines for the rest of the run. Use a recovery instead of the heal."
+		return "An earlier heal protects the targeted machines for the rest of the run. Replace the heal with a recovery."
 	case isNoOp(a.fault), lasts && !a.changes && a.effect.link == nil:
-		return "Its probabilities and amounts change nothing. Set one of them."
+		return "Its probabilities and amounts are all zero or neutral. Set at least one of them."
 	case lasts && !a.changes && (len(w.servers) == 1 || !endsMayDiffer(a.fault)):
-		return "It selects no link between two machines. Choose targets that leave a machine on each side."
+		return "It does not select any link between two machines. Choose targets that put at least one machine on each side."
 	case w.needsAllServers(a.fault):
 		return "Its quorum includes every server. Choose a smaller quorum, or add servers."
 	}
@@ -113,15 +113,15 @@ func (w *World) obstacleInServers(a *activeFault, types []string) string {
 	switch f := a.fault.(type) {
 	case Downfall:
 		if w.noHandlerIs(implements[node.Leader]) {
-			return "The servers don't say which of them leads. Implement node.Leader, or use a crash."
+			return "The servers don't report which of them is the leader. Implement node.Leader, or use a crash fault."
 		}
 	case Expiry:
 		if f.Timer != "" && w.noHandlerIs(func(m *machine) bool { return m.hasTimer(f.Timer) }) {
-			return fmt.Sprintf("No machine has the timer %q. Use a name from the trace.", f.Timer)
+			return fmt.Sprintf("No machine has a timer named %q. Use a timer name from the trace.", f.Timer)
 		}
 	case Action:
 		if w.noHandlerIs(implements[interface{ TakesActions() }]) {
-			return "No machine of this scenario takes actions. Leave it out."
+			return "No machine in this scenario accepts actions. Remove the fault."
 		}
 	}
 	return ""
@@ -164,13 +164,13 @@ func (w *World) obstacleInMessages(a *activeFault, types []string) string {
 	case mayStillSend, allDown && a.rule.types.purposes != nil:
 		return ""
 	case selected == 0 && a.rule.types.purposes != nil:
-		return "The servers don't say what their messages are for. Implement node.PurposeLister, or name types."
+		return "The servers don't declare the purposes of their messages. Implement node.PurposeLister, or specify message types."
 	case selected == 0:
 		known = slices.DeleteFunc(known, func(name string) bool { return name == "" })
 		slices.Sort(known)
-		return fmt.Sprintf("No message had one of its types. Choose from: %s.", strings.Join(slices.Compact(known), ", "))
+		return fmt.Sprintf("No message matched the selected types. Choose from: %s.", strings.Join(slices.Compact(known), ", "))
 	case a.effect.link != nil && !w.isOnRouteOf(a, selected):
-		return "Messages of its types don't travel between such machines. Change its sender or its receiver."
+		return "Messages of the selected types are never sent between these kinds of machines. Change the sender or the receiver."
 	}
 	return ""
 }
@@ -234,9 +234,9 @@ func (w *World) obstacleInDisks(a *activeFault) string {
 	})
 	switch file := fileOf(a.fault); {
 	case !used:
-		return "The machines don't use their disks. Leave it out."
+		return "The targeted machines don't use their disks. Remove the fault."
 	case file != "" && !a.fileExists && !w.hasFile(file):
-		return fmt.Sprintf("No server has the file %q. Choose from: %s.", file, strings.Join(w.servers[0].disk.names(), ", "))
+		return fmt.Sprintf("No server has a file named %q. Choose from: %s.", file, strings.Join(w.servers[0].disk.names(), ", "))
 	}
 	return ""
 }

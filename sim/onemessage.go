@@ -61,9 +61,9 @@ func (f OneMessage) String() string {
 	}
 	switch f.Is {
 	case Late:
-		return fmt.Sprintf("%s is late and takes %v, %v", what, f.After, f.Span)
+		return fmt.Sprintf("%s is delayed and arrives after %v, %v", what, f.After, f.Span)
 	case Repeated:
-		return fmt.Sprintf("%s arrives again after %v, %v", what, f.After, f.Span)
+		return fmt.Sprintf("%s is duplicated, and the copy arrives after %v, %v", what, f.After, f.Span)
 	}
 	return fmt.Sprintf("%s is lost, %v", what, f.Span)
 }
@@ -76,9 +76,9 @@ func (f OneMessage) validate() error {
 	case !slices.Contains([]Fate{Lost, Late, Repeated}, f.Is):
 		err = names.Errorf("is", "%q is not one of %q, %q, %q", string(f.Is), Lost, Late, Repeated)
 	case f.Is == Lost && f.After != 0:
-		err = names.Errorf("after", "a lost message never arrives; leave it out")
+		err = names.Errorf("after", "not allowed for a lost message, which never arrives")
 	case f.Is != Lost && f.After == 0:
-		err = names.Errorf("after", "missing; a %s message needs a time, such as 100ms", f.Is)
+		err = names.Errorf("after", "missing; a %s message needs a delay, such as 100ms", f.Is)
 	}
 	return err
 }

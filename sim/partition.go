@@ -40,23 +40,26 @@ func (f Partition) traits() Traits {
 // Label implements Fault.
 func (f Partition) Label() string {
 	if f.Other != "" && !f.Other.Includes(All) { // Side can still reach some servers
-		return fmt.Sprintf("%s cut off from %s", f.Side, f.Other)
+		return fmt.Sprintf("%s partitioned from %s", f.Side, f.Other)
 	}
-	return fmt.Sprintf("%s cut off", f.Side)
+	return fmt.Sprintf("%s isolated", f.Side)
 }
 
-func (f Partition) String() string {
-	other := "the other servers"
+func (f Partition) String() string { return fmt.Sprintf("%s, %v", f.describe(), f.Span) }
+
+// describe returns the partition's description without its span.
+func (f Partition) describe() string {
+	side, other := f.Side.phrase(), "the other servers"
 	if f.Other != "" {
-		other = string(f.Other)
+		other = f.Other.phrase()
 	}
 	switch f.Direction {
 	case Outward:
-		return fmt.Sprintf("nothing passes from %s to %s, %v", f.Side, other, f.Span)
+		return fmt.Sprintf("one-way partition blocking messages from %s to %s", side, other)
 	case Inward:
-		return fmt.Sprintf("nothing passes from %s to %s, %v", other, f.Side, f.Span)
+		return fmt.Sprintf("one-way partition blocking messages from %s to %s", other, side)
 	}
-	return fmt.Sprintf("%s cut off from %s, %v", f.Side, other, f.Span)
+	return fmt.Sprintf("%s partitioned from %s", side, other)
 }
 
 func (f Partition) validate() error {
@@ -68,7 +71,7 @@ func (d Direction) validate() error {
 	case BothWays, Outward, Inward:
 		return nil
 	}
-	return names.Errorf("direction", "%q is neither empty nor %q nor %q", string(d), Outward, Inward)
+	return names.Errorf("direction", "invalid value %q; want %q, %q, or empty for both directions", string(d), Outward, Inward)
 }
 
 func (f Partition) begin(w *World, s *stream) effect {

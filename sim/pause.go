@@ -25,7 +25,7 @@ func (Pause) traits() Traits { return Traits{Affects: PartPower, Delays: true, P
 // Label implements Fault.
 func (f Pause) Label() string { return fmt.Sprintf("%s paused", f.Target) }
 
-func (f Pause) String() string { return fmt.Sprintf("pause of %s, %v", f.Target, f.Span) }
+func (f Pause) String() string { return fmt.Sprintf("pause of %s, %v", f.Target.phrase(), f.Span) }
 
 func (f Pause) validate() error {
 	return allValid(f.Span.validate(), f.Target.validate("target"))

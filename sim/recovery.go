@@ -43,15 +43,19 @@ func (f Recovery) Label() string {
 	case f.To != "":
 		return fmt.Sprintf("%s→%s healed", f.Target, f.To)
 	}
-	return fmt.Sprintf("%s of %s repaired", f.Of, f.Target)
+	return fmt.Sprintf("%s repaired on %s", f.Of, f.Target)
 }
 
 func (f Recovery) String() string {
-	to := ""
-	if f.To != "" {
-		to = fmt.Sprintf(" to %s", f.To)
+	switch {
+	case f.To != "":
+		return fmt.Sprintf("links from %s to %s restored, %v", f.Target.phrase(), f.To.phrase(), f.Instant)
+	case f.Of == PartLinks:
+		return fmt.Sprintf("%s restored, %v", f.Target.links(), f.Instant)
+	case f.Of == PartPower:
+		return fmt.Sprintf("recovery of %s, %v", f.Target.phrase(), f.Instant)
 	}
-	return fmt.Sprintf("recovery of %s of %s%s, %v", f.Of, f.Target, to, f.Instant)
+	return fmt.Sprintf("%s repaired on %s, %v", f.Of, f.Target.phrase(), f.Instant)
 }
 
 func (f Recovery) validate() error {
@@ -61,7 +65,7 @@ func (f Recovery) validate() error {
 	case !slices.Contains([]Part{PartPower, PartDisk, PartClock, PartLinks}, f.Of):
 		err = names.Errorf("of", "%q is not one of %q, %q, %q, %q", string(f.Of), PartPower, PartDisk, PartClock, PartLinks)
 	case f.Of != PartLinks && f.To != "":
-		err = names.Errorf("to", "only %q have one", PartLinks)
+		err = names.Errorf("to", "valid only for a recovery of %q", PartLinks)
 	}
 	return err
 }

@@ -36,7 +36,7 @@ func (r Regions) validate() error {
 		}
 		for _, earlier := range r.RoundTrips[:i] {
 			if earlier.joins(trip.A, trip.B) {
-				return fmt.Errorf("round trip between %s and %s: given twice", trip.A, trip.B)
+				return fmt.Errorf("round trip between %s and %s: specified twice", trip.A, trip.B)
 			}
 		}
 	}
@@ -47,7 +47,7 @@ func (r Regions) validate() error {
 	for _, a := range names {
 		for _, b := range names {
 			if _, known := r.roundTrip(a, b); !known {
-				return fmt.Errorf("no round trip between %s and %s", a, b)
+				return fmt.Errorf("missing round-trip time between %s and %s", a, b)
 			}
 		}
 	}

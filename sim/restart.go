@@ -40,7 +40,7 @@ func (f Restart) traits() Traits {
 func (Restart) Label() string { return "restarts" }
 
 func (f Restart) String() string {
-	what := "message"
+	what := "a message"
 	if f.Types != "" {
 		what = f.Types
 	}
@@ -48,9 +48,9 @@ func (f Restart) String() string {
 	if !f.After.isZero() {
 		after = fmt.Sprintf(" %v", f.After)
 	}
-	text := fmt.Sprintf("crash of %s%s after it sent a %s, with probability %g, for %v", f.Target, after, what, f.Probability, f.Length)
+	text := fmt.Sprintf("crash of %s%s after sending %s, with probability %g, for %v", f.Target.phrase(), after, what, f.Probability, f.Length)
 	if f.Rest > 0 {
-		text += fmt.Sprintf(" and at least %v apart", f.Rest)
+		text += fmt.Sprintf(", with at least %v between crashes", f.Rest)
 	}
 	return fmt.Sprintf("%s, %v", text, f.Span)
 }

@@ -60,7 +60,7 @@ func parseSchedule(source []byte) (Schedule, error) {
 		case "faults":
 			faults = &file[i]
 		default:
-			return nil, strictjson.Errorf(m.At, "%q is unknown; want version, faults", m.Name)
+			return nil, strictjson.Errorf(m.At, "unknown field %q; want version, faults", m.Name)
 		}
 	}
 	if err := checkVersion(version); err != nil {
@@ -78,7 +78,7 @@ func checkVersion(m *strictjson.Member) error {
 	}
 	var version int
 	if err := json.Unmarshal(m.Value.Text, &version); err != nil {
-		return strictjson.Errorf(m.At, "version: %.40s is not a whole number", m.Value.Text)
+		return strictjson.Errorf(m.At, "version: %.40s is not an integer", m.Value.Text)
 	}
 	if version != scheduleVersion {
 		return strictjson.Errorf(m.At, "version: %d is not supported; want %d", version, scheduleVersion)
@@ -132,7 +132,7 @@ func splitKind(fields []strictjson.Member) (kind string, own []strictjson.Member
 			continue
 		}
 		if json.Unmarshal(m.Value.Text, &kind) != nil || kind == "" {
-			return "", nil, strictjson.Errorf(m.At, "kind: %.40s is not the name of a kind", m.Value.Text)
+			return "", nil, strictjson.Errorf(m.At, "kind: %.40s is not the name of a fault kind", m.Value.Text)
 		}
 		kind = strings.ToLower(kind)
 		if kinds[kind] == nil {

@@ -89,7 +89,7 @@ func (d *disk) settledSectors(but sector) (all []sector) {
 // is affected, or "" if only is false.
 func onlySettled(only bool) string {
 	if only {
-		return ", where it is settled"
+		return " (settled data only)"
 	}
 	return ""
 }

@@ -55,12 +55,12 @@ func (f Shape) traits() Traits {
 func (f Shape) Label() string { return string(f.Name) }
 
 func (f Shape) String() string {
-	return fmt.Sprintf("partition %s%s, %v", f.Name, alsoClients(f.Clients), f.Span)
+	return fmt.Sprintf("%s partition%s, %v", f.Name, alsoClients(f.Clients), f.Span)
 }
 
 func alsoClients(clients bool) string {
 	if clients {
-		return " with clients"
+		return " (including clients)"
 	}
 	return ""
 }

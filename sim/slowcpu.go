@@ -23,13 +23,13 @@ func (SlowCPU) traits() Traits { return Traits{Affects: PartPower, Delays: true}
 func (f SlowCPU) Label() string { return fmt.Sprintf("%s slow", f.Target) }
 
 func (f SlowCPU) String() string {
-	return fmt.Sprintf("each message costs %s %v more, %v", f.Target, f.PerMessage, f.Span)
+	return fmt.Sprintf("each message takes %v of extra CPU time on %s, %v", f.PerMessage, f.Target.phrase(), f.Span)
 }
 
 func (f SlowCPU) validate() error {
 	err := allValid(f.Span.validate(), f.Target.validate("target"), named("perMessage", f.PerMessage.Validate()))
 	if err == nil && f.PerMessage.isZero() {
-		err = names.Errorf("perMessage", "missing, or zero")
+		err = names.Errorf("perMessage", "missing or zero")
 	}
 	return err
 }

@@ -24,7 +24,7 @@ func (SlowDisk) Kind() string { return "slow-disk" }
 func (SlowDisk) traits() Traits { return Traits{Affects: PartDisk} }
 
 // Label implements Fault.
-func (f SlowDisk) Label() string { return fmt.Sprintf("disk of %s slow", f.Target) }
+func (f SlowDisk) Label() string { return diskLabel(f.Target, "slow") }
 
 func (f SlowDisk) String() string {
 	slowdown := fmt.Sprintf("%g times as long", f.factor())
@@ -35,7 +35,7 @@ func (f SlowDisk) String() string {
 	default:
 		slowdown += fmt.Sprintf(" plus %v", f.PerSync)
 	}
-	return fmt.Sprintf("syncs of %s take %s, %v", f.Target, slowdown, f.Span)
+	return fmt.Sprintf("syncs on %s take %s, %v", f.Target.phrase(), slowdown, f.Span)
 }
 
 func (f SlowDisk) factor() float64 {

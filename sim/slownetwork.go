@@ -21,7 +21,7 @@ func (SlowNetwork) traits() Traits { return Traits{Affects: PartLinks} }
 func (SlowNetwork) Label() string { return "slow network" }
 
 func (f SlowNetwork) String() string {
-	return fmt.Sprintf("each message takes %v longer on %s, %v", f.Latency, f.Target.links(), f.Span)
+	return fmt.Sprintf("extra latency of %v on %s, %v", f.Latency, f.Target.links(), f.Span)
 }
 
 func (f SlowNetwork) validate() error {

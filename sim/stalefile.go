@@ -25,10 +25,10 @@ func (StaleFile) Kind() string { return "stale-file" }
 func (StaleFile) traits() Traits { return Traits{Affects: PartDisk, Damages: true} }
 
 // Label implements Fault.
-func (f StaleFile) Label() string { return fmt.Sprintf("disk of %s keeps an old file", f.Target) }
+func (f StaleFile) Label() string { return fmt.Sprintf("stale file on %s", f.Target) }
 
 func (f StaleFile) String() string {
-	return fmt.Sprintf("disk of %s keeps the old version of file %s, %v", f.Target, f.File, f.Span)
+	return fmt.Sprintf("updates to file %s on %s are silently lost, %v", f.File, f.Target.phrase(), f.Span)
 }
 
 func (f StaleFile) validate() error {

@@ -33,20 +33,20 @@ func (Stragglers) traits() Traits {
 }
 
 // Label implements Fault.
-func (Stragglers) Label() string { return "old messages" }
+func (Stragglers) Label() string { return "stale messages" }
 
 func (f Stragglers) String() string {
 	old := "an old message"
 	if f.Among > 0 {
-		old += fmt.Sprintf(" (up to %d back)", f.Among)
+		old += fmt.Sprintf(" (one of the last %d)", f.Among)
 	}
-	kind := "its"
+	kind := "the same"
 	if f.AnyType {
 		kind = "any"
 	}
-	text := fmt.Sprintf("%s arrives next to a new one of %s type with probability %g", old, kind, f.Probability)
+	text := fmt.Sprintf("%s of %s type is replayed alongside a new message with probability %g", old, kind, f.Probability)
 	if f.Limit > 0 {
-		text += fmt.Sprintf(", at most %d in all", f.Limit)
+		text += fmt.Sprintf(", up to a limit of %d", f.Limit)
 	}
 	return fmt.Sprintf("%s, %v", text, f.Span)
 }

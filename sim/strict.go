@@ -41,7 +41,7 @@ func (w *World) changed(m *machine, e *event) bool {
 	}
 	w.fail(m, &node.Violation{
 		Invariant: Unchanged,
-		Detail: fmt.Sprintf("%T from %s to %s was changed after it was sent: %.300s",
+		Detail: fmt.Sprintf("%T from %s to %s was modified after it was sent: %.300s",
 			e.message, Name(e.link.from.id), Name(m.id), describe(e.message)),
 	}, nil)
 	return true

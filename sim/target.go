@@ -124,12 +124,12 @@ func (t Target) validate(field string) error {
 		if _, ok := part.machine(); !ok && !isRegion && !slices.Contains(roles, part) && !part.isReference() {
 			advice := "for a region, write region:NAME"
 			if strings.Contains(string(part), "@") {
-				advice = "for the servers of an earlier fault, write its kind and its start, as in crash@1s"
+				advice = "for the servers affected by an earlier fault, write its kind and start time, such as crash@1s"
 			}
 			if joined := t.joinedByPlus(); joined != t && joined.validate(field) == nil {
-				advice = "for several, write " + string(joined)
+				advice = "to combine targets, write " + string(joined)
 			}
-			return names.Errorf(field, "%q is neither a machine such as S1 or C1 nor one of %v; %s", part, roles, advice)
+			return names.Errorf(field, "%q is not a machine such as S1 or C1, or one of %v; %s", part, roles, advice)
 		}
 	}
 	return nil
@@ -159,7 +159,19 @@ func (t Target) links() string {
 	if t == "" {
 		return "all links"
 	}
-	return "the links of " + string(t)
+	return "links to and from " + t.phrase()
+}
+
+// phrase returns the target as it appears in a fault's description. It spells out the roles whose
+// names would be unclear on their own.
+func (t Target) phrase() string {
+	switch t {
+	case All:
+		return "all servers"
+	case AnyOne:
+		return "one server"
+	}
+	return string(t)
 }
 
 // exists returns an error if a syntactically valid target refers to a machine or region that does
@@ -170,13 +182,13 @@ func (t Target) exists(servers, clients int) error {
 		region, isRegion := part.region()
 		switch {
 		case isRegion:
-			return fmt.Errorf("no server is in a region %.40q; name one that the setting regions has, a machine such as S1, or one of %v", region, roles)
+			return fmt.Errorf("no server is in region %.40q; want a region from the regions setting, a machine such as S1, or one of %v", region, roles)
 		case named && id < firstClient && int(id) > servers:
 			return fmt.Errorf("there is no %s; there are %d servers", part, servers)
 		case named && id > firstClient+node.ID(clients)-1:
 			return fmt.Errorf("there is no %s; there are %d clients", part, clients)
 		case !named && servers == 0 && part != All && part != Clients:
-			return fmt.Errorf("%s is none of 0 servers", part)
+			return fmt.Errorf("%s selects nothing, because there are no servers", part)
 		}
 	}
 	return nil

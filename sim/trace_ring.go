@@ -19,7 +19,7 @@ type Ring struct {
 // positive.
 func NewRing(size int) *Ring {
 	if size <= 0 {
-		panic(fmt.Sprintf("sim: a ring of %d events", size))
+		panic(fmt.Sprintf("sim: ring size %d is not positive", size))
 	}
 	return &Ring{size: size}
 }

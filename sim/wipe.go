@@ -20,7 +20,9 @@ func (f Wipe) traits() Traits { return Traits{Affects: PartPower, Stops: f.Targe
 // Label implements Fault.
 func (f Wipe) Label() string { return fmt.Sprintf("%s wiped", f.Target) }
 
-func (f Wipe) String() string { return fmt.Sprintf("disk of %s wiped, down %v", f.Target, f.Span) }
+func (f Wipe) String() string {
+	return fmt.Sprintf("crash and disk wipe of %s, %v", f.Target.phrase(), f.Span)
+}
 
 func (f Wipe) validate() error {
 	return allValid(f.Span.validate(), f.Target.validate("target"))

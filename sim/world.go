@@ -196,7 +196,7 @@ func (w *World) Watch(check func(id node.ID, h node.Handler) error) { w.watch = 
 // a handler, the function may control the world.
 func (w *World) At(at time.Duration, do func()) {
 	if int64(at) < w.now {
-		panic(fmt.Sprintf("sim: At(%v) is past: it is %v", at, w.Now()))
+		panic(fmt.Sprintf("sim: At(%v) is in the past; the current time is %v", at, w.Now()))
 	}
 	w.queue.schedule(w.now, int64(at), event{kind: script, message: do})
 }
