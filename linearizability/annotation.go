@@ -6,20 +6,20 @@ import (
 	"io"
 )
 
-// Annotation is something that a picture shows besides the operations, such as a fault
-// or a change of leader.
+// Annotation is an event, such as a fault or a leader change, that [Report.WriteHTML] draws
+// alongside the operations.
 type Annotation struct {
-	// Lane is the row in the picture, such as "faults". Annotations with the same lane
-	// share a row.
+	// Lane names the row of the diagram in which the annotation appears, such as "faults".
+	// Annotations with the same Lane share a row.
 	Lane string
-	// Description is the text shown.
+	// Description is the label shown in the diagram.
 	Description string
-	// Start and End are in the time of the history. If End is before Start, for example
-	// zero, the annotation marks a moment.
+	// Start and End use the same clock as the history. If End is before Start (for example, if it
+	// is left zero), the annotation marks a single point in time.
 	Start, End int64
 }
 
-// annotationLine is a line of an annotation file.
+// annotationLine is the JSON form of one line in an annotation file.
 type annotationLine struct {
 	Lane        string `json:"lane"`
 	Description string `json:"description"`
@@ -29,12 +29,12 @@ type annotationLine struct {
 
 var annotationNames = []string{"lane", "description", "start", "end"}
 
-// ReadAnnotations reads an annotation file, with one JSON object per line:
+// ReadAnnotations reads an annotation file, which contains one JSON object per line:
 //
 //	{"lane":"faults","description":"S1 is down","start":4,"end":9}
 //
-// Without an end, the annotation marks a moment. Errors contain the line, counted from
-// 1, and the field.
+// If "end" is omitted, the annotation marks a single point in time. Errors identify the 1-based
+// line number and the invalid field.
 func ReadAnnotations(r io.Reader) ([]Annotation, error) {
 	var all []Annotation
 	err := readLines(r, true, func(line []byte) error {

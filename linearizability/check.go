@@ -8,22 +8,22 @@ import (
 	"time"
 )
 
-// Check checks whether a history is linearizable according to a model. The timeout
-// limits the search for a verdict, and separately the explanation of a violation. Zero
-// means no limit. If a search runs out of time, the verdict is VerdictUnknown.
+// Check reports whether history h is linearizable with respect to model m. The timeout limits the
+// search for a verdict and, separately, the time spent shrinking and explaining a violation. A
+// timeout of zero means no limit. If the search times out, the verdict is VerdictUnknown.
 //
-// An error means that the history is invalid. It contains the position of the
-// operation, counted from 1, and the field.
+// Check returns an error if the history is invalid. The error identifies the 1-based position of
+// the operation and the invalid field.
 //
-// The model's monitor decides most histories in O(n log n). The others need a search,
-// see the package documentation. Without a time limit, equal histories give equal
-// reports, unless a search needs more than MaxSearchMemory. In that case the verdict is
-// also VerdictUnknown.
+// Most histories are decided in O(n log n) time by the model's monitor, a specialised checking
+// algorithm. The rest require a search; see the package documentation. Without a timeout, the
+// report is deterministic, unless a search needs more than [MaxSearchMemory], in which case the
+// verdict is also VerdictUnknown.
 func Check(m Model, h History, timeout time.Duration) (Report, error) {
 	return CheckerFast.Check(m, h, timeout)
 }
 
-// check is Check for a valid history of the model.
+// check implements [Check] for a history that has already been validated against the model.
 func (m Model) check(h operations, timeout time.Duration) (Report, error) {
 	clock := startBudget(timeout)
 	var unsettled []searched
@@ -65,7 +65,7 @@ func (m Model) checkArguments(h History, timeout time.Duration) error {
 	return m.acceptsAll(h)
 }
 
-// searchAll uses Porcupine for the parts that no monitor can decide.
+// searchAll runs Porcupine on the objects that no monitor has decided, shortest history first.
 func (m Model) searchAll(objects []searched, clock budget, timeout time.Duration) Report {
 	slices.SortStableFunc(objects, func(a, b searched) int { return cmp.Compare(len(a.history), len(b.history)) })
 	verdict, blamed := decideAll(objects, clock, m.decide)
@@ -82,13 +82,13 @@ func (m Model) searchAll(objects []searched, clock budget, timeout time.Duration
 	return report
 }
 
-// searched is a part that needs a search, with its relevant operations.
+// searched is an object that requires a search, together with its normalised history.
 type searched struct {
 	part
 	history History
 }
 
-// history returns a copy of the operations of a part.
+// history returns a copy of the part's operations.
 func (p part) history() History {
 	h := make(History, p.len())
 	for i := range h {
@@ -97,14 +97,12 @@ func (p part) history() History {
 	return h
 }
 
-// decideAll calls decide for each object until it finds a violation, and returns that
-// object. decide takes a time limit. If time runs out, decideAll returns the first
-// undecided object.
+// decideAll calls decide, with a time limit, on each pending object, and returns the first object
+// that has a violation. If time runs out, it returns VerdictUnknown and the first undecided object.
 //
-// Each object gets an equal share of the remaining time, so that a hard one doesn't use
-// the time of the others. Time that is left over is used for another round with the
-// undecided objects. If a round decides none of them, the time is used up, because the
-// last object may use everything that is left.
+// Each object receives an equal share of the remaining time, so that one hard object cannot starve
+// the others. Any time left over is spent on another round over the undecided objects. The loop
+// terminates because the last object of a round may use all of the remaining time.
 func decideAll(
 	pending []searched, clock budget, decide func(History, time.Duration) Verdict,
 ) (Verdict, searched) {
@@ -126,7 +124,7 @@ func decideAll(
 	return VerdictOK, searched{}
 }
 
-// budget is a time limit that starts when it is created, or no limit.
+// budget is an optional deadline. The zero value means no time limit.
 type budget struct {
 	limited bool
 	end     time.Time
@@ -136,7 +134,7 @@ func startBudget(timeout time.Duration) budget {
 	return budget{limited: timeout > 0, end: time.Now().Add(timeout)}
 }
 
-// half returns a budget with half of the remaining time.
+// half returns a budget that expires after half of the remaining time.
 func (b budget) half() budget {
 	if b.limited {
 		b.end = time.Now().Add(time.Until(b.end) / 2)
@@ -144,11 +142,11 @@ func (b budget) half() budget {
 	return b
 }
 
-// spent reports whether the time is over.
+// spent reports whether the deadline has passed.
 func (b budget) spent() bool { return b.limited && !time.Now().Before(b.end) }
 
-// share returns one n-th of the remaining time as a limit for Porcupine. Zero means no
-// limit, so if the time is over, share returns the shortest possible limit.
+// share returns 1/n of the remaining time, for use as a Porcupine timeout, or zero if the budget is
+// unlimited. Because Porcupine treats zero as no limit, an expired budget returns 1 ns.
 func (b budget) share(n int) time.Duration {
 	if !b.limited {
 		return 0

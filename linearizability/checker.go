@@ -11,21 +11,23 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// Checker chooses which checkers examine a history. The zero value means CheckerFast.
+// Checker selects the algorithm that checks a history. The zero value is equivalent to CheckerFast.
 type Checker string
 
 const (
-	// CheckerFast is [Check]: a monitor decides if it can, and Porcupine otherwise.
+	// CheckerFast behaves like [Check]: it uses the model's monitor where possible, and falls back
+	// to Porcupine otherwise.
 	CheckerFast Checker = "fast"
-	// CheckerPorcupine lets Porcupine decide alone, within the time limit.
+	// CheckerPorcupine uses only Porcupine, subject to the timeout.
 	CheckerPorcupine Checker = "porcupine"
-	// CheckerBoth asks Porcupine too. If the verdicts differ, the error is [ErrCertificate].
-	// Porcupine has a budget in steps, so equal histories give equal reports on any machine.
-	// Beyond that budget the monitor decides alone, see Report.OverBudget.
+	// CheckerBoth runs the fast checker and cross-checks its verdict with Porcupine, returning
+	// [ErrCertificate] if they disagree. The cross-check is limited by a step count rather than by
+	// time, so that its result is the same on every machine. If Porcupine exceeds that limit, the
+	// fast checker's verdict stands and Report.OverBudget is set.
 	CheckerBoth Checker = "both"
 )
 
-// Validate returns an error if there is no such checker.
+// Validate returns an error if c is neither empty nor one of the Checker constants.
 func (c Checker) Validate() error {
 	all := []string{string(CheckerFast), string(CheckerPorcupine), string(CheckerBoth)}
 	if c == "" || slices.Contains(all, string(c)) {
@@ -34,7 +36,7 @@ func (c Checker) Validate() error {
 	return fmt.Errorf("checker: %q is unknown; %s", string(c), names.Suggest(string(c), all))
 }
 
-// Check is the function [Check] with this checker.
+// Check is like the package-level [Check] function, but uses checker c.
 func (c Checker) Check(m Model, h History, timeout time.Duration) (Report, error) {
 	if err := c.Validate(); err != nil {
 		return Report{}, err
@@ -57,17 +59,20 @@ func (c Checker) Check(m Model, h History, timeout time.Duration) (Report, error
 	return m.crossCheck(expanded, report, porcupineSteps)
 }
 
-// porcupineSteps is Porcupine's budget for one history with CheckerBoth.
+// porcupineSteps is the maximum number of steps that Porcupine may take to cross-check one history
+// under CheckerBoth.
 const porcupineSteps = 1_000_000
 
-// operationsPerStep makes the steps in long histories count several times. In each step, Porcupine
-// may store one bit for each operation. So the budget also limits the memory.
+// operationsPerStep scales the cost of a search step with the history length: a step costs one
+// extra unit for this many operations. Porcupine may store one bit per operation at each step, so
+// this makes the step budget bound memory use too.
 const operationsPerStep = 1024
 
-// bytesPerStep does the same for long states, such as the content of a queue, which each step copies.
+// bytesPerStep scales the cost of a search step with the size of the state, such as a queue's
+// contents, which every step copies. A step costs one extra unit for this many bytes.
 const bytesPerStep = 64
 
-// bytes returns the length of a state that is a text, and otherwise zero.
+// bytes returns the length of the state if it is a string, and zero otherwise.
 func (s state) bytes() int {
 	if value := reflect.ValueOf(s.value); value.Kind() == reflect.String {
 		return value.Len()
@@ -75,11 +80,12 @@ func (s state) bytes() int {
 	return 0
 }
 
-// crossCheck compares a report with Porcupine's verdict.
+// crossCheck verifies the verdict in report by running Porcupine for at most the given number of
+// steps. It returns [ErrCertificate] if the verdicts differ.
 func (m Model) crossCheck(h operations, report Report, steps int) (Report, error) {
 	fast := report.Judge == JudgeMonitor
 	if !fast && (m.Searched() || report.Verdict != VerdictOK) {
-		return report, nil // there is no other verdict than Porcupine's
+		return report, nil // Porcupine produced this verdict, so there is nothing to compare
 	}
 	parts := []part{report.whole}
 	if report.Verdict == VerdictOK {
@@ -103,7 +109,8 @@ func (m Model) crossCheck(h operations, report Report, steps int) (Report, error
 	return report, nil
 }
 
-// decideInSteps is decide with a budget of steps. It also returns how many are left.
+// decideInSteps is like decide, but limits the number of search steps instead of the time. It also
+// returns the number of unused steps.
 func (m Model) decideInSteps(h History, steps int) (verdict Verdict, left int) {
 	cost := 1 + len(h)/operationsPerStep
 	if len(h) > steps/cost {
@@ -114,7 +121,7 @@ func (m Model) decideInSteps(h History, steps int) (verdict Verdict, left int) {
 	model.Step = func(s, input, output any) (bool, any) {
 		steps -= cost + s.(state).bytes()/bytesPerStep
 		if steps < 0 {
-			return false, s // Porcupine ends when no step is possible
+			return false, s // rejecting every step forces Porcupine to stop
 		}
 		return step(s, input, output)
 	}

@@ -12,9 +12,9 @@ import (
 	"quorumlab/internal/history/position"
 )
 
-// Compact is a history in memory of its own, which needs 32 bytes for each operation and
-// has each text only once. It is meant for millions of operations: a [History] needs four
-// times as much, and the garbage collector has to look into it.
+// Compact is a memory-efficient representation of a history with millions of operations. It uses 32
+// bytes per operation and stores each distinct string once. A [History] needs four times as much
+// memory, all of which the garbage collector must scan.
 type Compact struct {
 	operations   list[packed]
 	texts        textTable
@@ -23,17 +23,17 @@ type Compact struct {
 	unknown      int
 }
 
-// packed is an operation.
+// packed is the pointer-free, 32-byte encoding of an Operation.
 type packed struct {
 	call, ret    int64
 	key, in, out packedValue
 	tag          tag
 }
 
-// tag packs the client, the index in inputs and the outcome of an operation.
+// tag packs an operation's client number, its index in Compact.inputs and its outcome into 32 bits.
 type tag uint32
 
-// maxClients is the number of clients that fit into a tag.
+// maxClients is the number of distinct client numbers that a tag can represent.
 const maxClients = 1 << 24
 
 func newTag(client int, input uint8, o Outcome) tag { return tag(client)<<8 | tag(input)<<2 | tag(o) }
@@ -42,28 +42,29 @@ func (t tag) client() int      { return int(t >> 8) }
 func (t tag) input() uint8     { return uint8(t) >> 2 }
 func (t tag) outcome() Outcome { return Outcome(t & 3) }
 
-// packedInput is a kind of input. Either none or one of the constructors is set.
+// packedInput describes one type of input. At most one of fixed and ofText is set.
 type packedInput struct {
 	name   string
-	fixed  Input                   // an input without an argument
-	ofText func(text string) Input // an input with a text
+	fixed  Input                   // the input itself, if it takes no argument
+	ofText func(text string) Input // constructor for an input that takes a string
 }
 
-// packedValue is nil if it is zero, a small integer if it is negative, and otherwise the
-// number of a text plus one.
+// packedValue encodes a value in 32 bits. Zero represents nil, a negative number v represents the
+// integer -1-v, and a positive number v refers to entry v-1 of the string table.
 type packedValue int32
 
-// Owners of texts that are not strings.
+// These constants serve as owners in the string table, and record the type of the value that each
+// entry encodes.
 const (
 	ownsString int32 = iota
 	ownsInteger
 	ownsBool
-	ownsPair // the two values of a CompareAndSwap, of four bytes each
+	ownsPair // the old and new values of a CompareAndSwap, four bytes each
 )
 
-// ReadCompact reads a history like [ReadHistory]. It returns nil for histories that need a
-// History, which may be invalid: if operations are not in the order of their calls, and if
-// there is a Consume.
+// ReadCompact is like [ReadHistory], but returns the compact representation. It returns nil if the
+// input is empty or invalid, or cannot be represented compactly, for example because the operations
+// are not sorted by call time or include a Consume. In that case, use ReadHistory instead.
 func ReadCompact(r io.Reader) *Compact {
 	c := &Compact{orderTracker: newOrderTracker(), texts: newTextTable()}
 	var p lineParser
@@ -85,11 +86,12 @@ func ReadCompact(r io.Reader) *Compact {
 	if err != nil || c.operations.len == 0 {
 		return nil
 	}
-	c.texts.slots = nil // no more texts will come
+	c.texts.slots = nil // free the hash table, since no more strings will be added
 	return c
 }
 
-// add adds a valid operation. It returns false if there is no room for it here.
+// add appends a valid operation. It returns false if the compact form cannot represent the
+// operation.
 func (c *Compact) add(op Operation) bool {
 	input, argument, fits := c.packInput(op.Input)
 	if !fits || isWide(op.Output) || op.Client >= maxClients || !c.orderTracker.take(op.Client, op.Call, op.Return, op.Outcome != OutcomeUnknown) {
@@ -111,9 +113,10 @@ func (c *Compact) append(key string, o packed) {
 	c.operations.add(o)
 }
 
-// addFrequent adds an answered operation that sends or returns a text, or nothing. Most long histories
-// consist of these, and creating them first would take twice as long. It returns false for all others, valid
-// or not, and for the first of each kind.
+// addFrequent is a fast path for successful operations that send or return at most one string.
+// These make up most long histories, and building an Operation for each would double the parsing
+// time. addFrequent returns false for any other line, valid or not, and for the first operation of
+// each input type.
 func (c *Compact) addFrequent(f *fields) bool {
 	kind := c.kind(f.op)
 	if kind == len(c.inputs) || f.outcome != "ok" || !f.hasClient || !f.hasCall || !f.hasReturn || f.ret < f.call ||
@@ -140,7 +143,8 @@ func (c *Compact) addFrequent(f *fields) bool {
 	return true
 }
 
-// kind returns the index of a kind of input, or the length of the list.
+// kind returns the index of the named input type in c.inputs, or len(c.inputs) if it is not
+// present.
 func (c *Compact) kind(name string) int {
 	for i := range c.inputs {
 		if c.inputs[i].name == name {
@@ -201,7 +205,7 @@ func (c *Compact) input(o *packed) Input {
 	panic(fmt.Sprintf("linearizability: unexpected input %q", kind.name))
 }
 
-// pack returns a value of a valid operation as a number.
+// pack encodes an input or output value of a valid operation.
 func (c *Compact) pack(value any) packedValue {
 	var digits [20]byte
 	switch v := value.(type) {
@@ -223,7 +227,7 @@ func (c *Compact) number(owner int32, text []byte) packedValue {
 	return packedValue(i + 1)
 }
 
-// owner returns the type of a value.
+// owner returns the type of v as one of the owns constants, or none if v is nil.
 func (c *Compact) owner(v packedValue) int32 {
 	switch {
 	case v == 0:
@@ -279,7 +283,7 @@ func (c *Compact) key(i int32) string {
 	return ""
 }
 
-// textOf returns the number of the text that an operation sends or returns.
+// textOf returns the string table index of the string that operation i sends or returns.
 func (c *Compact) textOf(i int32) int32 {
 	o := c.packed(i)
 	if c.inputs[o.tag.input()].ofText != nil {
@@ -293,13 +297,13 @@ func (c *Compact) len() int { return c.operations.len }
 // Len returns the number of operations.
 func (c *Compact) Len() int { return c.len() }
 
-// Unknown returns the number of operations with unknown outcome.
+// Unknown returns the number of operations whose outcome is unknown.
 func (c *Compact) Unknown() int { return c.unknown }
 
-// Has reports whether there are operations with a name, such as "read".
+// Has reports whether the history contains an operation with the given name, such as "read".
 func (c *Compact) Has(name string) bool { return c.kind(name) < len(c.inputs) }
 
-// All returns the operations in their order.
+// All returns an iterator over the operations, in file order.
 func (c *Compact) All() iter.Seq[Operation] {
 	return func(yield func(Operation) bool) {
 		for i := range c.len() {
@@ -310,12 +314,13 @@ func (c *Compact) All() iter.Seq[Operation] {
 	}
 }
 
-// Check is like the function [Check]. An operation that the model doesn't have is an error.
+// Check is like the package-level [Check] function. It returns an error if the history contains an
+// operation that the model does not support.
 func (c *Compact) Check(m Model, timeout time.Duration) (Report, error) {
 	if err := m.checkArguments(nil, timeout); err != nil {
 		return Report{}, err
 	}
-	accepted := make(map[[4]int32]bool) // a model accepts operations by their types
+	accepted := make(map[[4]int32]bool) // whether a model accepts an operation depends only on these types
 	for i := range int32(c.len()) {
 		o := c.packed(i)
 		types := [4]int32{int32(o.tag.input()), int32(o.tag.outcome()), c.owner(o.in), c.owner(o.out)}

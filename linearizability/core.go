@@ -2,36 +2,34 @@ package linearizability
 
 import "slices"
 
-// shrinkAttempts limits each step of shrinking to this fraction of the remaining time.
-// A smaller history can be harder to check, and one hard step must not use the time of
-// all others.
+// shrinkAttempts limits each shrinking attempt to 1/shrinkAttempts of the remaining time. A smaller
+// history can be harder to check, and one hard attempt must not starve all the others.
 const shrinkAttempts = 8
 
-// shrink finds a core of a violation. It removes operations as long as the rest is still
-// a violation. The result is sorted by call.
+// shrink reduces a non-linearizable history to a core, by removing operations as long as the
+// remainder is still a violation. The result is sorted by call time.
 //
-// Each step that removes something must be sound, which means that it turns linearizable
-// histories into linearizable histories. It would not be sound to remove a write but not
-// the read that saw it. The sound steps are:
+// Every reduction must be sound: it must turn a linearizable history into a linearizable history.
+// For example, removing a write while keeping the read that observed it would be unsound. The sound
+// reductions are:
 //
-//   - Keep only the past. If a history is linearizable, so is everything that clients
-//     had seen by a time t. The proof is at History.until.
-//   - Remove an operation that changes nothing: a read, or a compare-and-swap that
-//     didn't swap. The order of the others still explains their answers.
-//   - Remove a write whose value no remaining operation can have noticed. The proof is
-//     at removableFromRegister.
-//   - Remove a value of a queue with all operations that show it. The proof is at
-//     unitsOfQueue.
+//   - Truncate the history. If a history is linearizable, so is the prefix that clients had
+//     observed by any time t. See History.until for the proof.
+//   - Remove an operation that leaves the state unchanged: a read, or a compare-and-swap that did
+//     not swap. The order of the remaining operations still explains their responses.
+//   - Remove a write whose value no remaining operation can have observed. See
+//     removableFromRegister for the proof.
+//   - Remove a queue value along with every operation that mentions it. See unitsOfQueue for the
+//     proof.
 //
-// Monitors start with a core that contains only a few values, for the same reasons. For
-// counters and logs there is one more step: remove an addition or a send, and reduce
-// all later counts by one. The report then says that it is renumbered.
+// Monitors rely on the same arguments to produce an initial core with only a few values. Counters
+// and logs allow one more reduction: remove an addition or a send, and decrement all later counts.
+// The report is then marked as renumbered.
 //
-// Removing a value completely, first its reads and then its write, is a chain of such
-// steps. Because every step is sound, a history that stops being a violation after one
-// step can't become one again by further steps. A greedy search therefore never needs
-// to go back. The result can't be reduced further by these steps, unless time runs out,
-// but a smaller core may exist.
+// Removing a value completely, first its reads and then its write, is a sequence of these
+// reductions. Because each is sound, a history that has become linearizable stays linearizable
+// under further reductions, so the greedy search never has to backtrack. Unless time runs out, the
+// result is minimal with respect to these reductions, although a smaller core may exist.
 func (m Model) shrink(h History, clock budget) History {
 	violates := func(h History) bool {
 		return !clock.spent() && m.decide(m.normalize(h), clock.share(shrinkAttempts)) == VerdictViolation
@@ -41,9 +39,9 @@ func (m Model) shrink(h History, clock budget) History {
 	return m.removeUnits(h, violates)
 }
 
-// shortestPrefix finds the moment when the violation was complete, and returns what
-// clients had seen by then. If a past is a violation, so is every longer one, so a
-// binary search finds the shortest.
+// shortestPrefix returns the shortest prefix of h that is still a violation, where a prefix is the
+// history that clients had observed by some time. Every extension of a violating prefix is also a
+// violation, so we can use binary search.
 func shortestPrefix(h History, violates func(History) bool) History {
 	var returns []int64
 	for _, op := range h {
@@ -53,8 +51,8 @@ func shortestPrefix(h History, violates func(History) bool) History {
 	}
 	slices.Sort(returns)
 	returns = slices.Compact(returns)
-	// The past at returns[high] is assumed to be a violation. At the last return, it is
-	// equivalent to the whole history.
+	// Invariant: the prefix that ends at returns[high] is a violation. This holds initially,
+	// because the prefix that ends at the last return is equivalent to the whole history.
 	low, high := 0, len(returns)-1
 	for low < high {
 		middle := (low + high) / 2
@@ -67,19 +65,17 @@ func shortestPrefix(h History, violates func(History) bool) History {
 	return h.until(returns[high])
 }
 
-// until returns what clients had seen at time t. It leaves out later calls, and
-// operations that had not returned have no answer.
+// until returns the prefix of h that clients had observed at time t. Operations called after t are
+// omitted, and operations still pending at t are given an unknown outcome.
 //
-// If a history is linearizable, so is its past. Proof: take a linearization and cut it
-// after the last operation that had returned by t. It contains only operations that had
-// been called by t, because an operation that was called later can't come before one
-// that had returned by t. Operations without an answer at t may or may not be in it, as
-// is right for unknown outcomes.
+// Every such prefix of a linearizable history is linearizable. Proof: take a linearization and
+// truncate it after the last operation that had returned by t. The result contains only operations
+// called by t, because an operation called later cannot precede an operation that had returned by
+// t. Operations pending at t may or may not be included, which is what an unknown outcome allows.
 //
-// Operations that are only acknowledged, such as Write and Enqueue, have no answer to
-// remove. If one had not returned at t, it keeps its outcome and its return. These say
-// no more than that it was called by t: its return is after all calls, and if the cut
-// removed the operation, it can be added at the end.
+// Operations that return only an acknowledgement, such as Write and Enqueue, keep their outcome and
+// return time even if they were pending at t. This adds no constraint: the return time is later
+// than every call, so if truncation removed the operation, it can be appended to the linearization.
 func (h History) until(t int64) History {
 	past := make(History, 0, len(h))
 	for _, op := range h {
@@ -96,11 +92,11 @@ func (h History) until(t int64) History {
 	return past
 }
 
-// removeUnits removes units by delta debugging (Zeller and Hildebrandt, "Simplifying and
-// Isolating Failure-Inducing Input", 2002): first in large chunks, then in smaller
-// ones, and finally one at a time. Removing one unit can make others removable, for
-// example a write after its read. It therefore stops only when a whole round with
-// single units has changed nothing.
+// removeUnits shrinks h by delta debugging (Zeller and Hildebrandt, "Simplifying and Isolating
+// Failure-Inducing Input", 2002). It tries to remove units (see Model.units) in large chunks, then
+// in smaller chunks, and finally one at a time. Removing one unit can make another removable, as
+// when a write loses its last read, so we stop only after a full pass over single units makes no
+// change.
 func (m Model) removeUnits(h History, violates func(History) bool) History {
 	units := m.units(h)
 	for size := max(len(h)/2, 1); ; size = max(size/2, 1) {

@@ -5,9 +5,9 @@ import (
 	"math/big"
 )
 
-// Counter is a model of an integer that starts at zero, with the inputs Read and Add.
-// It never wraps around: an answer that has wrapped is wrong. Additions
-// with unknown outcome are harder to check if they have many different deltas.
+// Counter returns a model of an integer counter that starts at zero and supports Read and Add. The
+// counter never wraps around, so a response that has overflowed is a violation. Additions with
+// unknown outcomes are more expensive to check if they use many different deltas.
 func Counter() Model {
 	return Model{
 		name:            "counter",
@@ -32,16 +32,17 @@ func applyToCounter(count any, in Input) (next, answer any) {
 	panic(fmt.Sprintf("counter: unexpected input %T", in))
 }
 
-// wide is a count that doesn't fit an int64: low + laps * 2^64.
+// wide is a counter value that overflows an int64. It represents low + wraps*2^64.
 type wide struct{ low, wraps int64 }
 
-// String returns the decimal digits.
+// String returns the value in decimal.
 func (w wide) String() string {
 	n := big.NewInt(w.wraps)
 	return n.Lsh(n, 64).Add(n, big.NewInt(w.low)).String()
 }
 
-// plus adds to an int64 or a wide.
+// plus returns count + delta without overflow. Both count and the result are either an int64 or a
+// wide.
 func plus(count any, delta int64) any {
 	w, overflowed := count.(wide)
 	if !overflowed {
@@ -59,7 +60,8 @@ func plus(count any, delta int64) any {
 	return wide{sum, w.wraps}
 }
 
-// minus returns the count before an addition. It is a wide if the answer of an incr has wrapped around.
+// minus returns count - delta, the counter's value before an addition. The result is a wide if the
+// subtraction overflows, which means that the response to an incr had wrapped around.
 func minus(count, delta int64) any {
 	if w, overflowed := plus(count-delta, delta).(wide); overflowed {
 		return wide{count - delta, -w.wraps}
@@ -88,9 +90,9 @@ func acceptedByCounter(op Operation) error {
 	return nil
 }
 
-// removableReads marks the reads. They change nothing, so an order of all
-// operations is still valid without them. A read with unknown outcome has no answer, so
-// it fits anywhere. An addition or append can't be removed, because it affects all later answers.
+// removableReads marks every read as removable. Reads leave the state unchanged, so a linearization
+// remains valid without them, and a read with an unknown outcome fits anywhere. Additions and
+// appends cannot be removed, because they affect all later responses.
 func removableReads(h History) []bool {
 	removable := make([]bool, len(h))
 	for i, op := range h {

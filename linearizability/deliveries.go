@@ -6,33 +6,34 @@ import (
 	"strings"
 )
 
-// DeliveryRules are the promises of a leased queue.
+// DeliveryRules specifies the lease and redelivery guarantees that [CheckDeliveries] verifies.
 type DeliveryRules struct {
-	// Lease is the minimum duration of a lease, in the time of the history.
+	// Lease is the minimum lease duration, in the history's time unit.
 	Lease int64
-	// Limit is the maximum number of deliveries of a message; 0 means no limit.
+	// Limit is the maximum number of times that a message may be delivered. If zero, there is no
+	// limit.
 	Limit int
-	// DeadLetters is the key of the queue that receives messages after their last
-	// permitted delivery. It is empty if there is none.
+	// DeadLetters is the key of the dead-letter queue, which receives messages that have reached
+	// the delivery limit. It is empty if there is no dead-letter queue.
 	DeadLetters string
 }
 
-// Deliveries lists violations of leases and redelivery rules.
+// Deliveries lists the lease and redelivery violations found by [CheckDeliveries].
 type Deliveries struct {
-	// HeldByTwo contains pairs of deliveries of the same message that were certainly
-	// less than a lease apart, although nothing had ended the first lease.
+	// HeldByTwo lists pairs of deliveries of the same message that were definitely less than one
+	// lease duration apart, although no operation had ended the first lease.
 	HeldByTwo [][2]Operation
-	// Revived contains successful acknowledgements, each with a delivery of the same
-	// message that was called later.
+	// Revived lists messages that were redelivered after being acknowledged. Each pair holds the
+	// successful Acknowledge and a Receive that was called after it returned.
 	Revived [][2]Operation
-	// TooOften contains messages that were delivered more often than the limit allows.
+	// TooOften lists messages that exceeded the delivery limit.
 	TooOften []Message
-	// DeadTooEarly contains dead letters that can't have reached the delivery limit by
-	// the time they were received.
+	// DeadTooEarly lists messages that were received from the dead-letter queue before they could
+	// have reached the delivery limit.
 	DeadTooEarly []Message
 }
 
-// Verdict returns VerdictViolation if any of the lists has an entry.
+// Verdict returns VerdictViolation if any list is non-empty, and VerdictOK otherwise.
 func (d Deliveries) Verdict() Verdict {
 	if len(d.HeldByTwo) == 0 && len(d.Revived) == 0 && len(d.TooOften) == 0 && len(d.DeadTooEarly) == 0 {
 		return VerdictOK
@@ -40,7 +41,7 @@ func (d Deliveries) Verdict() Verdict {
 	return VerdictViolation
 }
 
-// String returns the verdict and the violations.
+// String returns the verdict, the number of violations of each kind, and the first few examples.
 func (d Deliveries) String() string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "%v: held by two consumers: %d, delivered after acknowledgement: %d, delivered too often: %d, dead letters too early: %d\n",
@@ -54,15 +55,16 @@ func (d Deliveries) String() string {
 	return text.String()
 }
 
-// CheckDeliveries checks the leases and redeliveries in a history of a [LeasedQueue],
-// as far as clients can see them. A message was delivered at some moment between the
-// call and the return of its Receive. Two deliveries are a violation only if they are
-// less than a lease apart whatever these moments were. An Acknowledge, or an Expire by
-// a client that returned the message, permits a delivery after its call, unless the
-// answer was that no consumer held the message. Values must not be enqueued twice. Dead
-// letters are matched by value only, because they come from another queue.
+// CheckDeliveries checks the leases and redeliveries in a [LeasedQueue] history, as far as clients
+// can observe them. Each value must be enqueued at most once.
 //
-// An error means that the history is invalid, as with [Check].
+// A delivery takes effect at some point between the call and the return of its Receive, so two
+// deliveries are reported only if they are less than one lease duration apart for every choice of
+// those points. An Acknowledge, or an Expire by a client that gives up the message, permits a
+// redelivery after its call, unless its response shows that no consumer held the message. Dead
+// letters come from a different queue, so they are matched by value alone.
+//
+// Like [Check], CheckDeliveries returns an error if the history is invalid.
 func CheckDeliveries(h History, rules DeliveryRules) (Deliveries, error) {
 	if err := h.validate(); err != nil {
 		return Deliveries{}, err
@@ -97,20 +99,21 @@ func CheckDeliveries(h History, rules DeliveryRules) (Deliveries, error) {
 
 func (r DeliveryRules) isDead(key string) bool { return r.DeadLetters != "" && key == r.DeadLetters }
 
-// ledger contains the operations on each message, sorted by call.
+// ledger groups the operations of a history by message. Each list of operations is sorted by call
+// time.
 type ledger struct {
 	messages []Message
 	received map[Message][]Operation
 	ended    map[Message][]Operation
-	alive    map[string][]Operation // deliveries of a value, except as a dead letter
-	unknown  []Operation            // receives that may have delivered a message
+	alive    map[string][]Operation // deliveries of each value, excluding the dead-letter queue
+	unknown  []Operation            // receives with unknown outcomes, which may have delivered any message
 }
 
 func (l *ledger) enter(op Operation, rules DeliveryRules) {
 	if op.Outcome == OutcomeFailed {
 		return
 	}
-	ends := op.Outcome == OutcomeUnknown || op.Output == true // if the answer is false, no consumer held the message
+	ends := op.Outcome == OutcomeUnknown || op.Output == true // a false response means that no consumer held the message
 	switch in := op.Input.(type) {
 	case Receive:
 		value, isValue := op.Output.(string)
@@ -136,15 +139,15 @@ func (l *ledger) enter(op Operation, rules DeliveryRules) {
 	}
 }
 
-// end stores an operation that may have ended a lease.
+// end records op as an operation that may have ended a lease on m, if ends is true.
 func (l *ledger) end(ends bool, m Message, op Operation) {
 	if ends {
 		l.ended[m] = append(l.ended[m], op)
 	}
 }
 
-// deliveriesBefore counts how often a value may have been delivered by time t, except
-// as a dead letter.
+// deliveriesBefore returns an upper bound on the number of times that value was delivered by time
+// t, excluding deliveries from the dead-letter queue.
 func (l *ledger) deliveriesBefore(value string, t int64) int {
 	n := 0
 	for _, list := range [][]Operation{l.alive[value], l.unknown} {
@@ -157,7 +160,8 @@ func (l *ledger) deliveriesBefore(value string, t int64) int {
 	return n
 }
 
-// revived finds the first delivery after each successful acknowledgement.
+// revived pairs each successful acknowledgement with the first delivery that was called after it
+// returned, if any.
 func revived(received, ended []Operation) [][2]Operation {
 	var pairs [][2]Operation
 	for _, end := range ended {
@@ -174,8 +178,8 @@ func revived(received, ended []Operation) [][2]Operation {
 	return pairs
 }
 
-// heldByTwo compares each delivery with the later ones that were called before its
-// lease can have ended.
+// heldByTwo returns the pairs of deliveries whose leases must have overlapped. It compares each
+// delivery with the later deliveries that were called before its lease could have expired.
 func heldByTwo(received, ended []Operation, lease int64) [][2]Operation {
 	var pairs [][2]Operation
 	for i, a := range received {
@@ -183,7 +187,7 @@ func heldByTwo(received, ended []Operation, lease int64) [][2]Operation {
 			if b.Call-a.Call >= lease {
 				break
 			}
-			apart := max(b.Return-a.Call, a.Return-b.Call) // the maximum
+			apart := max(b.Return-a.Call, a.Return-b.Call) // upper bound on the time between the deliveries
 			excused := slices.ContainsFunc(ended, func(end Operation) bool {
 				return end.Call <= max(a.Return, b.Return) &&
 					(end.Outcome == OutcomeUnknown || end.Return >= min(a.Call, b.Call))

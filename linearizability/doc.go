@@ -1,5 +1,5 @@
-// Package linearizability checks the results that clients got from a service.
-// Here, a client reads a value that had already been overwritten:
+// Package linearizability checks whether the responses that clients received from a service are
+// linearizable. In this example, a client reads a value that has already been overwritten:
 //
 //	func Example() {
 //		const ok = linearizability.OutcomeOK
@@ -13,101 +13,98 @@
 //		// Output: violation <nil>
 //	}
 //
-// To do this, see that:
+// Common tasks:
 //
-//   - record an operation, also one without an answer: [Operation], [OutcomeUnknown]
-//   - check a history, and show why it is wrong: [Check], [Report], [Report.WriteHTML]
-//   - check a service for which there is no model yet: [Own]
-//   - read and write files: [ReadHistory], [WriteHistory], [quorumlab/linearizability/histories]
-//   - check a queue or log that promises less: [CheckTotalQueue], [CheckDeliveries], [CheckLog]
+//   - record an operation, with or without a response: [Operation], [OutcomeUnknown]
+//   - check a history and explain a violation: [Check], [Report], [Report.WriteHTML]
+//   - define a custom model: [Own]
+//   - read and write history files: [ReadHistory], [WriteHistory],
+//     [quorumlab/linearizability/histories]
+//   - check a queue or log with weaker guarantees: [CheckTotalQueue], [CheckDeliveries], [CheckLog]
 //   - check sequential consistency: [CheckSequential]
 //
 // # Histories and models
 //
-// A [History] lists the operations of the clients, with the times of call and return
-// and the answers. The history is linearizable if all operations can be put into one
-// order that explains every answer and never puts an operation before one that had
-// returned earlier (Herlihy and Wing, "Linearizability: A Correctness Condition for
-// Concurrent Objects", 1990). A [Model] defines the correct answers. It is a simple
-// sequential program: [Register], [KeyValue], [Text], [Counter], [Queue], [Log],
-// [LeasedQueue], [Set], [Lock], or your own function with [Own]. The package shares no
-// code with the service, so it can't share its bugs.
+// A [History] lists the clients' operations with their call times, return times and responses. It
+// is linearizable if the operations can be arranged in a single order that explains every response
+// and respects real time, so that no operation precedes an operation that returned before it was
+// called (Herlihy and Wing, "Linearizability: A Correctness Condition for Concurrent Objects",
+// 1990). A [Model] is a sequential specification that defines the correct responses: [Register],
+// [KeyValue], [Text], [Counter], [Queue], [Log], [LeasedQueue], [Set], [Lock], or a custom model
+// created with [Own]. The package shares no code with the service under test, so it cannot inherit
+// the service's bugs.
 //
-// There are two kinds of checker. A monitor uses a theorem about its model and decides
-// a history of a million operations within a second. Porcupine can check any model: it
-// searches for an order, as described by Wing and Gong (1993) and Lowe (2017). [Check]
-// validates the history and asks the monitor. If the monitor can't decide, Porcupine
-// searches within a time limit. Finally, Check explains a violation. A [Checker] can ask
-// Porcupine alone, or both.
+// There are two kinds of checker. A monitor is an algorithm specialised for one model, and decides
+// a history of a million operations within a second. Porcupine supports any model, by searching for
+// a valid order as described by Wing and Gong (1993) and Lowe (2017). [Check] validates the history
+// and runs the monitor, then falls back to a time-limited Porcupine search if the monitor cannot
+// decide. Use a [Checker] to run only Porcupine, or to run both.
 //
-// Monitors decide registers, keys, queues and logs if no value is written, enqueued or
-// sent twice, and counters to which only 1 is added. So use unique values if you can.
-// With those, a monitor also decides most histories of a leased queue.
+// Monitors decide register, key-value, queue and log histories in which no value is written,
+// enqueued or sent twice, and counter histories in which every addition is 1. They also decide most
+// leased queue histories with unique values. For fast checks, use unique values wherever possible.
 //
 // # Time
 //
-// Times are int64 numbers in any unit, such as the event numbers of a simulation or
-// nanoseconds. Intervals are closed: a precedes b only if a.Return < b.Call. Two
-// operations that share a single instant are therefore concurrent. Porcupine uses the
-// same rule. Unique times, such as event numbers, make the check strictest. A client
-// may call again at the instant at which it got its answer. The two operations are then
-// concurrent too, except for sequential consistency.
+// Times are int64 values in any unit, such as nanoseconds or a simulator's event numbers. Intervals
+// are closed, as in Porcupine: a precedes b only if a.Return < b.Call, so two operations that share
+// a single instant are concurrent. Unique times, such as event numbers, therefore give the
+// strictest check. A client may start an operation at the instant its previous operation returns.
+// The two operations are then concurrent too, except when checking sequential consistency.
 //
 // # Outcomes
 //
-// A client without an answer doesn't know whether its operation happened. Such an
-// operation has [OutcomeUnknown]: it may take effect at any time after its call, or
-// never. For the search, it returns at the end of time, and any answer is correct.
-// "Never" is then the same as "after everything else", because every operation of these
-// models is possible in every state. The client may continue, under the same number or
-// a new one, while the operation is still in progress.
+// A client that receives no response cannot know whether its operation took effect. Such an
+// operation has [OutcomeUnknown], and may take effect at any time after its call, or never. The
+// search treats it as returning at infinity with an arbitrary response. This also covers "never",
+// which is equivalent to taking effect last, because the models accept every operation in every
+// state. The client may continue, under the same client number or a new one, while the operation is
+// still pending.
 //
-// [OutcomeFailed] is only for operations that certainly had no effect and never will.
-// Don't record a timeout as failed, and don't leave it out of the history. The checker
-// would report violations that don't exist, because later answers may show its effect.
+// Use [OutcomeFailed] only for operations that definitely had no effect and never will. Do not
+// record a timeout as a failure or omit it from the history. Later responses may reveal its effect,
+// and the checker would then report a spurious violation.
 //
 // # Verdicts
 //
-// There are three verdicts: ok, violation and unknown. Unknown never passes. Checking
-// linearizability is NP-hard in general (Gibbons and Korach 1997), so a search may run
-// out of time or memory. [MaxSearchMemory] limits the memory.
+// The verdict is ok, violation or unknown, and unknown never counts as a pass. Checking
+// linearizability is NP-hard in general (Gibbons and Korach 1997), so a search may run out of time
+// or exceed [MaxSearchMemory].
 //
 // # Certificates
 //
-// A monitor must prove its verdict. For ok, it returns a linearization, which is
-// checked by a few lines of independent code. For a violation, it
-// returns a core: a small history that Porcupine must also reject. If this fails, the
-// package has a bug, and Check returns [ErrCertificate] instead of a verdict. Some
-// cores are too large for Porcupine. In that case the report says that the violation is
-// unconfirmed. For example, showing that a message is lost while a thousand dequeues
-// have unknown outcomes takes a thousand and one messages.
+// A monitor must prove its verdict. For ok, it returns a linearization, which a few lines of
+// independent code verify. For a violation, it returns a core: a small history that Porcupine must
+// also reject. If verification fails, this package has a bug, and Check returns [ErrCertificate]
+// instead of a verdict. If a core is too large for Porcupine, the report marks the violation as
+// unconfirmed. For example, proving that a message was lost when a thousand dequeues have unknown
+// outcomes requires a core with a thousand and one messages.
 //
 // # Weaker checks
 //
-// A linearizable history may have lost messages to dequeues with unknown outcome, and
-// many queues deliberately promise less than linearizability. There are separate checks
-// for such promises. [CheckTotalQueue] accounts for every message and decides whether
-// delivery was at least, at most or exactly once. [CheckProducerOrder] checks the order
-// of each producer's messages. [CheckDeliveries] checks leases and redelivery.
-// [CheckLog] finds the known errors of logs, as Jepsen does for Kafka.
+// A linearizable history can still lose messages to dequeues with unknown outcomes, and many queues
+// deliberately guarantee less than linearizability. Separate checks cover these cases.
+// [CheckTotalQueue] accounts for every message, and determines whether delivery was at-least-once,
+// at-most-once or exactly-once. [CheckProducerOrder] checks the order of each producer's messages.
+// [CheckDeliveries] checks leases and redelivery. [CheckLog] detects the log anomalies that Jepsen
+// tests Kafka for.
 //
-// Sequential consistency (Lamport 1979) is stronger than these and weaker than
-// linearizability, see [CheckSequential]. It is much harder to check: keys can't be
-// checked separately, and the problem is NP-complete even where monitors decide
-// linearizability.
+// Sequential consistency (Lamport 1979) is stronger than these guarantees but weaker than
+// linearizability; see [CheckSequential]. It is much harder to check, because keys cannot be
+// checked independently, and the problem is NP-complete even for histories whose linearizability a
+// monitor can decide.
 //
 // # Cores
 //
-// A violation in a long history is hard to understand. The report therefore contains a
-// core: a few operations that are a violation by themselves. If the core is a violation,
-// so is the whole history. A smaller core may exist.
+// A violation in a long history is hard to understand, so the report contains a core: a few
+// operations that form a violation by themselves. If the core is a violation, so is the whole
+// history. The core is not guaranteed to be the smallest possible.
 //
-// A report shows the core as a table with times. [Report.WriteHTML] draws it with
-// Porcupine, together with faults and leaders if they are given. For stale reads of a
-// register, the report says by how many writes and how much time they are behind, see
+// A report prints the core as a table with call and return times. [Report.WriteHTML] renders it
+// with Porcupine's visualiser, optionally annotated with faults and leader changes. For stale
+// register reads, the report states how far behind each read is, in writes and in time; see
 // [StaleReads].
 //
-// If an operation had not returned when the violation was complete, its answer is not
-// part of the violation. It appears in the core with OutcomeUnknown. All other
-// operations appear as they were recorded.
+// If an operation was still pending when the violation became evident, its response is irrelevant,
+// and it appears in the core with OutcomeUnknown. All other operations appear as recorded.
 package linearizability

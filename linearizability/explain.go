@@ -8,44 +8,46 @@ import (
 	"time"
 )
 
-// Explanation says which answer of a violation is wrong, and why.
+// Explanation identifies the incorrect response in a violation, and the reason that it is
+// incorrect.
 type Explanation struct {
-	// Wrong is the operation with the wrong answer. Its outcome is 0 if there is no
-	// explanation.
+	// Wrong is the operation whose response is incorrect. Wrong.Outcome is zero if no explanation
+	// was found.
 	Wrong Operation
-	// Instead contains the answers that would have been right, as in history files.
+	// Instead lists the responses that would have been correct, formatted as in history files.
 	Instead []string
-	// Because contains up to two operations that had returned before Wrong was called.
-	// Without them, or if they had been later, the answer could have been right.
+	// Because lists up to two operations that returned before Wrong was called and that rule out
+	// its response. Had they been absent or returned later, the response could have been correct.
 	Because []Operation
-	// Unseen means that no operation gave the service the value of the answer.
+	// Unseen reports whether Wrong returned a value that no operation ever wrote.
 	Unseen bool
-	// Failed is an operation that accounts for the answer, although its client was told
-	// that it had no effect. Its outcome is 0 if there is none.
+	// Failed is an operation that would explain the response if it had taken effect, but that was
+	// reported to its client as having no effect. Failed.Outcome is zero if there is no such
+	// operation.
 	Failed Operation
-	// OfCore means that the explanation counts only the operations of the core. It may not
-	// be true of the whole history.
+	// OfCore reports whether the explanation considers only the operations in the core, in which
+	// case it may not hold for the whole history.
 	OfCore bool
 
 	report     *Report
-	otherRead  *Operation // see disagreeingRead
-	unwritten  bool       // the value of the answer was written only later, or by operations that failed
-	incomplete bool       // there may be more right answers
+	otherRead  *Operation // a concurrent read that contradicts Wrong; see disagreeingRead
+	unwritten  bool       // the returned value was written only later, or only by failed operations
+	incomplete bool       // Instead may omit some correct responses
 }
 
-// Limits for an explanation. Each candidate needs a search of the core. In a large core,
-// only the last answer and the last operations before it are considered, because this
-// answer completed the violation.
+// These limits bound the cost of an explanation, which searches the core once per candidate
+// response. In a core with more than largeCore operations, we consider only the last response,
+// which completed the violation, and the operations just before it.
 const (
 	largeCore      = 30
 	maxCandidates  = 20
 	explainingTime = 2 * time.Second
 )
 
-// Explain finds the wrong answer in the core of a violation. Of the answers that can't
-// follow the Order, it is the last that would make the core correct if it were another one.
-// There is no explanation if finding it takes too long. What it says is true of the whole
-// history, unless its text says that it counts only the core.
+// Explain identifies the incorrect response in the core of a violation. Among the operations that
+// cannot extend r.Order, it picks the last for which a different response would make the core
+// valid. It returns the zero Explanation if it finds no such operation within its time limit. The
+// explanation holds for the whole history unless [Explanation.OfCore] is set.
 func (r *Report) Explain() Explanation {
 	e := r.explainCore()
 	if e.Wrong.Outcome == 0 || r.whole.len() == 0 {
@@ -56,7 +58,7 @@ func (r *Report) Explain() Explanation {
 	return e
 }
 
-// isPossible reports whether an operation has an answer of the right type.
+// isPossible reports whether op's output has a type that the model could return for its input.
 func (r *Report) isPossible(op Operation) bool {
 	return isWide(op.Output) || !op.isAckOnly() && op.validate() == nil && r.model.accepts(op) == nil
 }
@@ -79,7 +81,7 @@ func (r *Report) explainCore() Explanation {
 		return explains(h)
 	}
 	answered := r.responsesLatestFirst()
-	if r.Order != nil { // blame only what the table blames, or the report would contradict itself
+	if r.Order != nil { // blame only operations that the table also blames, to keep the report consistent
 		blamed := r.afterOrder()
 		answered = slices.DeleteFunc(answered, func(i int) bool { return !slices.Contains(blamed, i) })
 	}
@@ -109,7 +111,7 @@ func (r *Report) explainCore() Explanation {
 				e.Because = append(e.Because, r.Core[i])
 			}
 		}
-		for _, i := range earlier { // if the order doesn't matter, the operation itself does
+		for _, i := range earlier { // if no operation's timing explains the response, look for one whose presence does
 			if len(e.Because) == 0 && explains(r.Core.without(func(j int) bool { return j == i })) {
 				e.Because = append(e.Because, r.Core[i])
 			}
@@ -119,7 +121,8 @@ func (r *Report) explainCore() Explanation {
 	return Explanation{}
 }
 
-// responsesLatestFirst returns the operations of the core that have an answer, the latest first.
+// responsesLatestFirst returns the indexes of the core's operations that returned a result, sorted
+// by descending return time.
 func (r *Report) responsesLatestFirst() []int {
 	var answered []int
 	for i := range r.Core {
@@ -131,8 +134,8 @@ func (r *Report) responsesLatestFirst() []int {
 	return answered
 }
 
-// before returns the last answered operations of the core that must come before another
-// one, the latest first. In sequential consistency, only the order of one client counts.
+// before returns the indexes of up to largeCore completed operations in the core that must precede
+// op, latest first. Under sequential consistency, only operations by the same client qualify.
 func (r *Report) before(op *Operation) []int {
 	var all []int
 	for i := range r.Core {
@@ -145,8 +148,8 @@ func (r *Report) before(op *Operation) []int {
 	return all[:min(len(all), largeCore)]
 }
 
-// candidates returns possible answers: the values in the core, and what the model
-// answers after the operations that could be ordered.
+// candidates returns alternative responses to try: the values that occur in the core, and the
+// model's responses in each state along r.Order.
 func (r *Report) candidates() []any {
 	all := []any{nil, false, true}
 	add := func(answer any) {
@@ -160,7 +163,7 @@ func (r *Report) candidates() []any {
 			add(in.Value)
 		case CompareAndSwap:
 			add(in.New)
-		case Append: // a read returns all of them
+		case Append: // a read returns the concatenation, not a single appended value
 		default:
 			if value, has := text(in); has {
 				add(value)
@@ -172,7 +175,7 @@ func (r *Report) candidates() []any {
 		state, _ := r.model.apply(states[len(states)-1], r.Core[i].Input)
 		states = append(states, state)
 	}
-	for _, state := range slices.Backward(states) { // the answers of the last one are the likeliest
+	for _, state := range slices.Backward(states) { // the final state is the most likely to yield the correct response
 		for i := range r.Core {
 			_, answer := r.model.apply(state, r.Core[i].Input)
 			add(answer)
@@ -181,19 +184,19 @@ func (r *Report) candidates() []any {
 	return all
 }
 
-// unseen reports whether no operation of the core has a text or a register's value as
-// its input.
+// unseen reports whether value is a string or register value that no operation in the core wrote.
 func (r *Report) unseen(value any) bool {
 	_, isText := value.(string)
 	_, isNumber := value.(int64)
-	_, isCommand := r.Core[0].Input.(Command) // Its answers are not values that were written.
+	_, isCommand := r.Core[0].Input.(Command) // a custom model's responses need not be written values
 	if !isText && !(isNumber && r.model.registers) || value == r.model.initial || isCommand {
 		return false
 	}
 	return !slices.ContainsFunc(r.Core, func(op Operation) bool { return op.writesValue(value) })
 }
 
-// writesValue reports whether a value is the input of an operation.
+// writesValue reports whether o's input supplies value. For an Append, it reports whether value
+// contains the appended string.
 func (o *Operation) writesValue(value any) bool {
 	switch in := o.Input.(type) {
 	case Write:
@@ -208,8 +211,7 @@ func (o *Operation) writesValue(value any) bool {
 	return has && text == value
 }
 
-// String returns the explanation in a few sentences, or an empty string if there
-// is none.
+// String returns the explanation as a few sentences, or "" if no explanation was found.
 func (e Explanation) String() string {
 	if e.Wrong.Outcome == 0 {
 		return ""

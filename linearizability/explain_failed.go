@@ -5,11 +5,13 @@ import (
 	"slices"
 )
 
-// maxFailures limits how many failed operations are tried as the cause of a wrong answer.
+// maxFailures is the maximum number of failed operations to try as the cause of an incorrect
+// response.
 const maxFailures = 5
 
-// failedSource returns the last operation that wrote the answer of a read before its
-// return, if all such operations failed. Otherwise the outcome of the result is 0.
+// failedSource considers the operations that tried to write the value returned by read before read
+// returned. If all of them were rejected, it returns the last. Otherwise it returns the zero
+// Operation.
 func (p part) failedSource(read *Operation) (source Operation) {
 	for i := range p.len() {
 		op := p.at(i)
@@ -24,15 +26,15 @@ func (p part) failedSource(read *Operation) (source Operation) {
 	return source
 }
 
-// isRejected reports whether the client was told that an operation had no effect.
+// isRejected reports whether the client was told that o had no effect.
 func (o *Operation) isRejected() bool {
 	_, swaps := o.Input.(CompareAndSwap)
 	return o.Outcome == OutcomeFailed || swaps && o.Output == false
 }
 
-// failedCause returns a failed operation that would make a wrong answer right by taking
-// effect. If it finds none, the outcome of the result is 0. The history has no failed
-// operations, and ends with the wrong answer.
+// failedCause returns a failed operation that would have made the response of wrong correct by
+// taking effect, or the zero Operation if it finds none. The history h must exclude failed
+// operations and end with the incorrect response.
 func (r *Report) failedCause(h History, wrong *Operation) Operation {
 	var suspects History
 	for i := range r.whole.len() {
@@ -51,7 +53,7 @@ func (r *Report) failedCause(h History, wrong *Operation) Operation {
 	return Operation{}
 }
 
-// mayCause reports whether the answer of another operation may come from this one.
+// mayCause reports whether o's effect could account for the response of other.
 func (o *Operation) mayCause(other *Operation) bool {
 	switch o.Input.(type) {
 	case Add, Send:
@@ -60,7 +62,8 @@ func (o *Operation) mayCause(other *Operation) bool {
 	if swap, swaps := other.Input.(CompareAndSwap); swaps {
 		return other.Output == true && o.writesValue(swap.Old)
 	}
-	if value, has := text(other.Input); has && o.writesValue(value) { // such as an element of a set
+	// for example, an Insert and a Contains of the same element
+	if value, has := text(other.Input); has && o.writesValue(value) {
 		return true
 	}
 	return o.writesValue(other.Output)

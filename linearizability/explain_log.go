@@ -1,8 +1,8 @@
 package linearizability
 
-// InLog explains the wrong answer of a log with the offsets of the whole history, which
-// a core renumbers. It returns e if no single operation proves that another value is at
-// the offset.
+// InLog restates the explanation of an incorrect poll using the original offsets in h, rather than
+// the renumbered offsets in the core. It returns e unchanged unless a single operation in h proves
+// that the offset holds a different value.
 func (e Explanation) InLog(h History) Explanation {
 	h = h.expandConsumes()
 	for i := range h {

@@ -2,8 +2,9 @@ package linearizability
 
 import "slices"
 
-// disagreeingRead returns a read that overlaps the wrong one and must have had the same answer, or nil.
-// Either answer alone would be right, so an explanation has to name both reads.
+// disagreeingRead returns a read that is concurrent with e.Wrong and returned a different value
+// although the register cannot have changed, or nil if there is no such read. Either response would
+// be valid alone, so the explanation must mention both reads.
 func (r *Report) disagreeingRead(e *Explanation) *Operation {
 	if !r.model.registers || r.Sequential || e.Wrong.Input != (Read{}) || e.Unseen || e.unwritten {
 		return nil
@@ -19,7 +20,8 @@ func (r *Report) disagreeingRead(e *Explanation) *Operation {
 	return nil
 }
 
-// mayChange reports whether an operation may have changed a register between two times.
+// mayChange reports whether any operation may have modified the register between the times from and
+// to.
 func (p part) mayChange(from, to int64) bool {
 	for i := range p.len() {
 		op := p.at(i)

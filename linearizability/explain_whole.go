@@ -5,15 +5,16 @@ import (
 	"slices"
 )
 
-// Limits for carrying an explanation over to the whole history.
+// These limits bound the cost of extending an explanation from the core to the whole history.
 const (
-	maxWhole    = 100_000 // operations
-	maxReplayed = 5_000   // operations of a model whose steps copy its state
+	maxWhole    = 100_000 // maximum number of operations in the history
+	maxReplayed = 5_000   // maximum number of operations to replay or search, since each step may copy the state
 )
 
-// inWhole returns an explanation that is true of the whole history, and not only of its core. An
-// omitted write may have replaced the value that the core expects, or have written the one that it
-// doesn't know. If the whole history can't confirm any answer, the text says that it is about the core.
+// inWhole revises e, which was derived from the core, so that it holds for the whole history. This
+// is necessary because a write omitted from the core may have overwritten the expected value, or
+// written a value that appears unwritten. If no alternative response can be confirmed against the
+// whole history, inWhole returns the core's explanation with OfCore set.
 func (r *Report) inWhole(e Explanation) Explanation {
 	if int(r.whole.len()) == len(r.Core) && !r.Renumbered {
 		return e
@@ -54,7 +55,7 @@ func (r *Report) inWhole(e Explanation) Explanation {
 		}
 		return whole
 	}
-	for _, op := range h { // the last one that a right answer comes from
+	for _, op := range h { // find the last operation that accounts for a correct response
 		if op.Outcome == OutcomeOK && op.Return < whole.Wrong.Call && !r.Sequential && whole.comesFrom(op) &&
 			(whole.Because == nil || op.Return > whole.Because[0].Return) {
 			whole.Because = []Operation{op}
@@ -63,7 +64,8 @@ func (r *Report) inWhole(e Explanation) Explanation {
 	return whole
 }
 
-// comesFrom reports whether an operation has a right answer as its input, or is counted by it.
+// comesFrom reports whether op accounts for one of the correct responses, either by writing that
+// value or by contributing to a count.
 func (e *Explanation) comesFrom(op Operation) bool {
 	_, polls := e.Wrong.Input.(Poll)
 	switch op.Input.(type) {
@@ -79,8 +81,9 @@ func (e *Explanation) comesFrom(op Operation) bool {
 	return gives && slices.Contains(e.Instead, formatValue(value))
 }
 
-// isUnwritten reports whether no operation of its key has the answer of a read as its input, or else whether
-// all that do have failed or were called after its return.
+// isUnwritten examines the writes of the value that read returned. The always result is true if no
+// operation on the key writes that value. The until result is true if such writes exist, but all
+// were rejected or were called after read returned.
 func (p part) isUnwritten(read *Operation) (always, until bool) {
 	always = true
 	for i := range p.len() {
@@ -94,7 +97,8 @@ func (p part) isUnwritten(read *Operation) (always, until bool) {
 	return always, !always
 }
 
-// original returns the index of an operation of a core, which may be renumbered, or -1.
+// original returns the index in h of the core operation op, whose offsets or counts may have been
+// renumbered. It returns -1 if there is no match.
 func (h History) original(op *Operation) int {
 	_, polls := op.Input.(Poll)
 	return slices.IndexFunc(h, func(o Operation) bool {
@@ -102,8 +106,8 @@ func (h History) original(op *Operation) int {
 	})
 }
 
-// validResponses returns answers of one operation with which a history is correct, and whether there
-// may be others.
+// validResponses returns the responses to h[wrong] that would make h valid, and reports whether the
+// list may be incomplete.
 func (r *Report) validResponses(h History, wrong int) (answers []string, incomplete bool) {
 	clock := startBudget(explainingTime)
 	op := h[wrong]
@@ -127,8 +131,9 @@ func (r *Report) validResponses(h History, wrong int) (answers []string, incompl
 	return answers, incomplete
 }
 
-// candidatesIn returns possible answers of an operation, and whether it left any out: those from the
-// core, the latest values, and the answers in the last states if operations take effect as they return.
+// candidatesIn returns alternative responses to try for h[wrong], and reports whether it omitted
+// any. The candidates are those from the core, the most recently written values, and the model's
+// responses in the last few states when operations are applied in return order.
 func (r *Report) candidatesIn(h History, wrong int) (all []any, incomplete bool) {
 	all = r.candidates()
 	add := func(answer any) {
@@ -151,7 +156,8 @@ func (r *Report) candidatesIn(h History, wrong int) (all []any, incomplete bool)
 			if next != state && (op.Outcome != OutcomeOK || op.Return >= h[wrong].Call) {
 				_, answer := r.model.apply(state, h[wrong].Input)
 				add(answer)
-				incomplete = incomplete || !r.model.registers // The order of overlapping operations matters.
+				// another order of the concurrent operations may give another response
+				incomplete = incomplete || !r.model.registers
 			}
 			state = next
 		}
@@ -171,7 +177,7 @@ func (r *Report) candidatesIn(h History, wrong int) (all []any, incomplete bool)
 	return all, incomplete
 }
 
-// verdictOn checks a history without explaining anything.
+// verdictOn checks h and returns only the verdict, without computing a core or an explanation.
 func (r *Report) verdictOn(h History, clock budget) Verdict {
 	m := r.model
 	if r.Sequential {

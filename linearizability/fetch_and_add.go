@@ -2,12 +2,13 @@ package linearizability
 
 import "math"
 
-// counterMonitor is the monitor of a counter to which only 1 is added. The answer to an
-// addition is its position, if it has one. For the algorithm see positions.
+// counterMonitor checks a counter history in which every addition is 1. The response to an
+// addition, if it includes a value, is the position of that addition in the linearization. See
+// positions for the algorithm.
 //
-// In a core, the answers are renumbered. Removing the addition at position k reduces
-// all later answers by 1, and the rest of a linearization is still a linearization. A
-// core therefore needs only the few additions that matter, and only the first few gaps.
+// Responses in the core are renumbered: removing the addition at position k and decrementing all
+// later responses preserves linearizability. The core therefore needs only the few relevant
+// additions and the first few gaps.
 func counterMonitor(p part) finding {
 	s, found := collectAdditions(p)
 	if s == nil {
@@ -23,8 +24,9 @@ func counterMonitor(p part) finding {
 	return finding{verdict: VerdictOK, order: s.order(points)}
 }
 
-// collectAdditions adds all operations to the positions. It returns a finding instead
-// if there is an obvious violation, or if the monitor can't decide.
+// collectAdditions builds the positions for the operations in p. If it detects an obvious
+// violation, or if the monitor cannot decide the history, it returns nil and the corresponding
+// finding.
 func collectAdditions(p part) (*positions, finding) {
 	additions, ackOnly, ones := countAdditions(p)
 	if !ones {
@@ -63,8 +65,8 @@ func collectAdditions(p part) (*positions, finding) {
 	return s, finding{}
 }
 
-// countAdditions returns how many additions may have happened, how many of them
-// happened without returning a value, and whether all deltas are 1.
+// countAdditions returns the number of additions that may have taken effect, the number that were
+// acknowledged without a value, and whether every delta is 1.
 func countAdditions(p part) (additions, ackOnly int64, ones bool) {
 	for i := range p.len() {
 		op := p.at(i)
@@ -83,10 +85,10 @@ func countAdditions(p part) (additions, ackOnly int64, ones bool) {
 	return additions, ackOnly, true
 }
 
-// neededAdditions returns the minimum number of additions that the answers require. It
-// is negative if an answer is impossible, or too high for this monitor.
+// neededAdditions returns the minimum number of additions that the responses imply. If a response
+// is impossible, or too large for this monitor, it returns -1 and the corresponding finding.
 func neededAdditions(p part, additions int64) (needed int64, wrong finding) {
-	highest := none // the operation with the highest count
+	highest := none // the operation that observed the highest count
 	for i := range p.len() {
 		op := p.at(i)
 		if op.Outcome != OutcomeOK || op.Output == nil {
@@ -112,11 +114,11 @@ func neededAdditions(p part, additions int64) (needed int64, wrong finding) {
 	return needed, finding{}
 }
 
-// coreOfExcess returns the core for an answer that counts more additions than were
-// called. It omits all other additions whose position is known.
+// coreOfExcess returns the core for a response that implies more additions than were called. The
+// core omits all other additions whose position is known.
 func coreOfExcess(p part, highest int32, needed int64) History {
 	known := make(map[int64]bool)
-	var unknown []int32 // includes additions that were only acknowledged
+	var unknown []int32 // also includes additions that were acknowledged without a value
 	for i := range p.len() {
 		op := p.at(i)
 		if _, isAdd := op.Input.(Add); !isAdd || op.Outcome == OutcomeFailed || i == highest {
@@ -130,7 +132,7 @@ func coreOfExcess(p part, highest int32, needed int64) History {
 	}
 	gaps := needed - int64(len(known))
 	if _, isAdd := p.at(highest).Input.(Add); isAdd {
-		gaps-- // its own position, or that of its duplicate
+		gaps-- // the addition's own position is not a gap
 		if known[needed-1] {
 			gaps++
 		}
@@ -138,26 +140,26 @@ func coreOfExcess(p part, highest int32, needed int64) History {
 	return p.renumber([]placed{{highest, gaps}}, unknown)
 }
 
-// coreOfCounter returns the core of a clash. See counterMonitor for the renumbered
-// answers.
+// coreOfCounter returns the core for a conflict in a counter history. The responses are renumbered
+// as described at counterMonitor.
 func (p *positions) coreOfCounter(why conflict) History {
 	_, earlyAdds := p.at(why.early).Input.(Add)
 	if why.short {
-		// Only the gaps up to low remain, and there are more of them than operations
-		// that had been called.
+		// Keep only the gaps up to why.low. They outnumber the operations that had been called in
+		// time to fill them.
 		gaps := p.gapsUpTo(why.low)
 		return p.renumber([]placed{{why.early, gaps}}, p.calledBy(why.early))
 	}
 	_, lateAdds := p.at(why.late).Input.(Add)
 	switch {
 	case lateAdds:
-		// late is the first addition, so the operation that counts it is later.
+		// In the core, late becomes the first addition, and early is the operation that counted it.
 		return p.renumber([]placed{{why.late, 0}, {why.early, 1}}, nil)
 	case earlyAdds:
 		return p.renumber([]placed{{why.late, 0}, {why.early, 0}}, nil)
 	}
-	// Two reads, of which the later one is lower. There must be an addition between
-	// them.
+	// Both operations are reads, and the later read returned the lower count. The core needs an
+	// addition that separates the two counts.
 	reads := []placed{{why.late, 0}, {why.early, 1}}
 	for k := why.low; k <= why.high; k++ {
 		if i := p.taker[k]; i != none {
@@ -167,10 +169,10 @@ func (p *positions) coreOfCounter(why conflict) History {
 	return p.renumber(reads, p.calledBy(why.early))
 }
 
-// missed returns the finding for a clash in which too many operations had been
-// acknowledged. If there are more of them than gaps before low, they form a core
-// together with the late operation and the evidence that it happened. Otherwise other
-// operations were needed to fill some gaps, and the core is the whole history.
+// missed returns the finding for a conflict in which too many operations had already been
+// acknowledged. If those operations outnumber the gaps before why.low, the core consists of them,
+// the late operation, and the operations in shown, which prove that the late operation took effect.
+// Otherwise, other operations were needed to fill some gaps, and the core is the whole history.
 func (p *positions) missed(why conflict, shown []int32) finding {
 	gaps := p.gapsUpTo(why.low-1) + max(int64(why.low)-int64(len(p.upper)), 0)
 	var early []int32

@@ -6,56 +6,52 @@ import (
 	"slices"
 )
 
-// queueMonitor is the monitor of a queue in which no value is enqueued twice.
+// queueMonitor checks a queue history in which no value is enqueued twice.
 //
-// Each value is enqueued within an interval put and dequeued within an interval take. A
-// value is enqueued before it is dequeued, so we can assume that put ends no later than
-// take, and that take begins no earlier than put. Some violations are obvious: a value
-// is dequeued twice, without having been enqueued, or before it was enqueued.
+// Each value is enqueued within an interval called put, and dequeued within an interval called
+// take. Because a value is enqueued before it is dequeued, we can assume that put ends no later
+// than take ends, and that take begins no earlier than put begins. A value that is dequeued twice,
+// is never enqueued, or is dequeued before it is enqueued is an immediate violation.
 //
-// Order. Values leave a queue in the order in which they entered it, so a linearization
-// gives one order of the values for both. Value a must come before b if a.put ends
-// before b.put begins, or if a.take ends before b.take begins. An order that respects
-// this is sufficient: enqueue each value at the latest beginning of a put so far, and
-// dequeue it at the latest beginning of a take so far. These moments are within its
-// intervals, and the take is never before the put.
+// Order. Values leave a queue in the order in which they entered, so a linearization induces the
+// same order of values for enqueues and dequeues. Value a must precede b if a.put ends before b.put
+// begins, or if a.take ends before b.take begins. Any order that respects these constraints is
+// sufficient: enqueue each value at the latest start of any put so far, and dequeue it at the
+// latest start of any take so far. Both points lie within the value's intervals, and the dequeue
+// never precedes the enqueue.
 //
-// To find such an order, always choose a value whose put begins no later than the
-// earliest end of a remaining put, and whose take begins no later than the earliest end
-// of a remaining take. Suppose there is none. Let a be the value whose put ends first.
-// Its put satisfies the condition, so its take doesn't: it begins after the first take
-// ends, which belongs to a value b. The take of b satisfies the condition, so its put
-// doesn't: it begins after a.put ends. Then a must come before b because a.put ends
-// before b.put begins, and b before a because b.take ends before a.take begins. These
-// two values alone are a violation (Henzinger, Sezgin and Vafeiadis, "Aspect-Oriented
-// Linearizability Proofs", 2013).
+// To find such an order, repeatedly choose a value whose put begins no later than the earliest end
+// of any remaining put, and whose take begins no later than the earliest end of any remaining take.
+// Suppose that no such value exists. Let a be the value whose put ends first, and b the value whose
+// take ends first. The put of a satisfies the condition, so a.take must begin after b.take ends.
+// Likewise, the take of b satisfies the condition, so b.put must begin after a.put ends. Each value
+// must therefore precede the other, and these two values alone form a violation (Henzinger, Sezgin
+// and Vafeiadis, "Aspect-Oriented Linearizability Proofs", 2013).
 //
-// Empty answers. In every order, a value is in the queue between the end of its put and
-// the beginning of its take, if that is later. It blocks this open interval. An empty
-// answer needs a moment p in its own interval that is not blocked. Any such moment is
-// suitable: treat the answer as an entry that is put and taken at p. It contradicts no
-// value. A value that had to come both before and after it would be put before p and
-// taken after p, and so block p, or would be taken before it is put. So there is an
-// order with this entry, in which all earlier values are put and taken by p, and all
-// later ones at p or later.
+// Empty responses. In every linearization, a value is in the queue from the end of its put to the
+// start of its take, if that is later. We say that the value blocks this open interval. A dequeue
+// that returns empty needs an unblocked point p within its own interval, and any such point will
+// do. Treat the empty response as an entry that is put and taken at p. This entry conflicts with no
+// value: a value that had to both precede and follow it would either be put before p and taken
+// after p, and so block p, or be taken before it is put. There is therefore an order that includes
+// the entry, in which all earlier values are put and taken by p, and all later values at or after
+// p.
 //
-// Unknown outcomes. If an enqueue has an unknown outcome and its value was not
-// dequeued, it never happened, see unitsOfQueue. If its value was dequeued, put ends
-// when take does. This leaves the values that were certainly enqueued but not known to
-// be dequeued. Dequeues with unknown outcome may have taken some of them. If such a
-// dequeue, called at t, takes value v, then v.take begins at t and never ends. If no
-// dequeue takes v, then t is the end of time. So v blocks the interval from the end of
-// v.put, r, to t. It contradicts b if and only if b.put and b.take are inside this
-// interval, since v.take ends before nothing. A larger interval can only make things
-// worse, so the dequeues that were called first are the best choice.
+// Unknown outcomes. If an enqueue has an unknown outcome and its value was not dequeued, we assume
+// that it never took effect; see unitsOfQueue. If its value was dequeued, put ends when take ends.
+// This leaves the values that were definitely enqueued but are not known to have been dequeued,
+// some of which may have been taken by dequeues with unknown outcomes. If such a dequeue is called
+// at time t and takes value v, then v.take begins at t and never ends. If no dequeue takes v, then
+// t is infinite. Thus v blocks the interval from r, the end of v.put, to t. Since v.take never
+// ends, v conflicts with b if and only if both b.put and b.take lie inside this interval. A larger
+// interval can only add conflicts, so it is best to use the dequeues that were called first.
 //
-// Which dequeue takes which value? Let r(a) ≤ r(b) but t(a) > t(b). After an exchange,
-// the intervals are from r(a) to t(b) and from r(b) to t(a). Both are parts of the old
-// interval from r(a) to t(a), so nothing gets worse. The i-th value by r is therefore
-// assigned to the i-th dequeue by call. Remaining values stay in the queue, and
-// remaining dequeues never happen. (If a value that stays comes before one that such a
-// dequeue takes, the dequeue gets the former instead, because no client saw which value
-// it was.)
+// It remains to match dequeues to values. Suppose that r(a) ≤ r(b) but t(a) > t(b). Exchanging the
+// two dequeues gives the intervals from r(a) to t(b) and from r(b) to t(a). Both lie within the old
+// interval from r(a) to t(a), so the exchange adds no conflicts. We therefore match the i-th value
+// in order of r to the i-th dequeue in order of call time. Unmatched values stay in the queue, and
+// unmatched dequeues never take effect. (If an unmatched value precedes a matched value, the
+// dequeue takes the unmatched value instead, which is valid because no client saw its response.)
 func queueMonitor(p part) finding {
 	q := fifo{part: p}
 	steps := []func() Verdict{q.collectEnqueues, q.collectDequeues, q.matchOpen, q.placeEmpty, q.sort}
@@ -70,38 +66,40 @@ func queueMonitor(p part) finding {
 	return finding{verdict: VerdictOK, order: q.order()}
 }
 
-// entry is a value of the queue, or an empty answer, which is put and taken at the same
-// moment.
+// entry represents either a value in the queue or an empty response, which is modelled as being put
+// and taken at the same instant.
 type entry struct {
-	enqueue, dequeue int32 // operations, or none
+	enqueue, dequeue int32 // operation indexes, or none
 	put, take        span
 }
 
-// span is a closed interval.
+// span is a closed time interval.
 type span struct{ from, to int64 }
 
-// isEmptyAnswer reports whether the entry is an empty answer rather than a value.
+// isEmptyAnswer reports whether e represents a dequeue that found the queue empty.
 func (e entry) isEmptyAnswer() bool { return e.enqueue == none }
 
-// blocks reports whether the value is certainly in the queue for some time.
+// blocks reports whether there is an interval during which the value must be in the queue.
 func (e entry) blocks() bool { return e.put.to < e.take.from }
 
-// forever is the end of time.
+// forever represents an infinitely late time.
 const forever = math.MaxInt64
 
-// fifo is the state of the algorithm. Its steps return VerdictOK to continue.
+// fifo holds the state of queueMonitor. Each step of the algorithm returns VerdictOK if the next
+// step should run.
 type fifo struct {
 	part
 	byValue textIndex
 	entries []entry
-	empties []int32 // dequeues with an empty answer
-	open    []int32 // dequeues with unknown outcome, sorted by call
-	kept    []int32 // entries that are not known to be dequeued, sorted by the end of put
-	sorted  []int32 // entries
-	core    []int32 // the core of the violation
+	empties []int32 // dequeues that found the queue empty
+	open    []int32 // dequeues with unknown outcomes, sorted by call time
+	kept    []int32 // entries not known to have been dequeued, sorted by put.to
+	sorted  []int32 // entry indexes in queue order
+	core    []int32 // operations that prove the violation
 }
 
-// collectEnqueues creates an entry for each value.
+// collectEnqueues creates an entry for each enqueued value. It returns VerdictUnknown if a value is
+// enqueued twice.
 func (f *fifo) collectEnqueues() Verdict {
 	values, empties := 0, 0
 	for i := range f.len() {
@@ -116,7 +114,7 @@ func (f *fifo) collectEnqueues() Verdict {
 	f.empties = make([]int32, 0, empties)
 	for i := range f.len() {
 		op := f.when(i)
-		// The end of time is reserved.
+		// The algorithm uses forever as a sentinel, so it cannot handle operations at that time.
 		if op.Call == forever || op.Outcome == OutcomeOK && op.Return == forever {
 			return VerdictUnknown
 		}
@@ -136,7 +134,7 @@ func (f *fifo) collectEnqueues() Verdict {
 	return VerdictOK
 }
 
-// collectDequeues sets the takes of the entries.
+// collectDequeues matches each successful dequeue to its entry and sets the entry's take interval.
 func (f *fifo) collectDequeues() Verdict {
 	for i := range f.len() {
 		op := f.when(i)
@@ -173,13 +171,14 @@ func (f *fifo) collectDequeues() Verdict {
 	return VerdictOK
 }
 
-// matchOpen assigns values that are not known to be dequeued to the dequeues with
-// unknown outcome. It removes values that were never in the queue.
+// matchOpen matches the values that are not known to have been dequeued to the dequeues with
+// unknown outcomes. It first discards values for which there is no evidence that they were ever
+// enqueued.
 func (f *fifo) matchOpen() Verdict {
 	f.entries = slices.DeleteFunc(f.entries, func(e entry) bool {
 		return e.dequeue == none && f.when(e.enqueue).Outcome == OutcomeUnknown
 	})
-	f.byValue = textIndex{} // the indices have changed
+	f.byValue = textIndex{} // the entry indexes are no longer valid
 	for v, e := range f.entries {
 		if e.dequeue == none {
 			f.kept = append(f.kept, int32(v))
@@ -195,7 +194,7 @@ func (f *fifo) matchOpen() Verdict {
 	return VerdictOK
 }
 
-// sort finds an order of the entries, or two that contradict each other.
+// sort arranges the entries in a valid queue order, or finds two entries that conflict.
 func (f *fifo) sort() Verdict {
 	n := len(f.entries)
 	var times byTime
@@ -205,7 +204,7 @@ func (f *fifo) sort() Verdict {
 	takeEnds := times.sort(n, func(v int32) int64 { return f.entries[v].take.to })
 
 	f.sorted = make([]int32, 0, n)
-	obstacles := make([]uint8, n) // initially 2: put and take
+	obstacles := make([]uint8, n) // number of unmet conditions: one for put, one for take
 	for v := range obstacles {
 		obstacles[v] = 2
 	}
@@ -246,12 +245,12 @@ func (f *fifo) sort() Verdict {
 	return VerdictOK
 }
 
-// order returns the order of the operations: enqueues at the latest beginning of a put
-// so far, dequeues at the latest beginning of a take so far. An empty answer waits
-// until all earlier values are gone.
+// order returns the linearization. Each enqueue takes effect at the latest start of any put so far,
+// and each dequeue at the latest start of any take so far. An empty response is placed after all
+// earlier values have been dequeued.
 func (f *fifo) order() []int32 {
 	order := make([]int32, 0, f.len())
-	next := 0 // index of the next value to be put
+	next := 0 // index in f.sorted of the next value to enqueue
 	put := int64(math.MinInt64)
 	take := int64(math.MinInt64)
 	for out, v := range f.sorted {

@@ -2,14 +2,14 @@ package linearizability
 
 import "slices"
 
-// For each of its values, the core of a queue contains all operations that show it, and
-// the dequeues with unknown outcome that may have taken it. Removing the other values
-// is then sound.
+// For each value that it includes, a queue's core contains every operation that mentions the value,
+// and the dequeues with unknown outcomes that may have taken it. This makes it sound to omit all
+// other values.
 
-// present returns the operations which show that a value was in the queue from the end
-// of its put to the beginning of its take, as far as this matters at a given time. If
-// the value is not known to be dequeued, there were too few dequeues to take it and all
-// such values that were enqueued no later.
+// present returns the operations that prove that entry v stayed in the queue from the end of its
+// put to the start of its take, considering only calls up to the time until. If v is not known to
+// have been dequeued, the proof is a counting argument: too few dequeues had been called to remove
+// both v and all such values that were enqueued no later than v.
 func (f *fifo) present(v int32, until int64) []int32 {
 	e := f.entries[v]
 	rank := slices.Index(f.kept, v)
@@ -23,8 +23,8 @@ func (f *fifo) present(v int32, until int64) []int32 {
 	return append(core, f.open[:f.calledBy(until)]...)
 }
 
-// calledBy returns the number of dequeues with unknown outcome that had been called by
-// time t.
+// calledBy returns the number of dequeues with unknown outcomes that were called at or before time
+// t.
 func (f *fifo) calledBy(t int64) int {
 	called, _ := slices.BinarySearchFunc(f.open, t, func(i int32, t int64) int {
 		if f.when(i).Call <= t {
@@ -35,11 +35,10 @@ func (f *fifo) calledBy(t int64) int {
 	return called
 }
 
-// coreOfOrder returns the core for a value a that must come before b because of their
-// puts, and after b because of their takes. The pair that sort has found is sufficient.
-// If a is not known to be dequeued, another pair may need fewer operations: a pair of
-// dequeued values, or one whose b was dequeued so early that fewer dequeues may have
-// taken a.
+// coreOfOrder returns the core for two entries whose puts require a to precede b, but whose takes
+// require b to precede a. The pair found by sort always suffices. However, if a is not known to
+// have been dequeued, another pair may give a smaller core: either two values that were both
+// dequeued, or a pair whose b was dequeued so early that fewer dequeues could have taken a.
 func (f *fifo) coreOfOrder(a, b int32) []int32 {
 	if slices.Contains(f.kept, a) {
 		if x, y, found := f.dequeuedPair(); found {
@@ -52,7 +51,7 @@ func (f *fifo) coreOfOrder(a, b int32) []int32 {
 	return append(f.present(a, e.take.to), e.enqueue, e.dequeue)
 }
 
-// dequeuedPair finds a contradicting pair of values that were both certainly dequeued.
+// dequeuedPair looks for two conflicting values that were both definitely dequeued.
 func (f *fifo) dequeuedPair() (a, b int32, found bool) {
 	var answered []int32
 	for v, e := range f.entries {
@@ -63,7 +62,7 @@ func (f *fifo) dequeuedPair() (a, b int32, found bool) {
 	var times byTime
 	puts := times.sort(len(answered), func(k int32) int64 { return f.entries[answered[k]].put.from })
 	ends := times.sort(len(answered), func(k int32) int64 { return f.entries[answered[k]].put.to })
-	first := none // of the values with a later put, the one that is dequeued first
+	first := none // among the values enqueued after a, the first to be dequeued
 	for k := len(ends) - 1; k >= 0; k-- {
 		a := answered[ends[k]]
 		for len(puts) > 0 {
@@ -83,8 +82,8 @@ func (f *fifo) dequeuedPair() (a, b int32, found bool) {
 	return none, none, false
 }
 
-// smallerPair finds a contradicting pair with the smallest number of values that are
-// not known to be dequeued. b must belong to a contradicting pair.
+// smallerPair returns the conflicting pair whose core needs the fewest values that are not known to
+// have been dequeued. Entry b must belong to some conflicting pair.
 func (f *fifo) smallerPair(b int32) (int32, int32) {
 	minCalled := f.calledBy(f.entries[b].take.to)
 	a := f.kept[minCalled]

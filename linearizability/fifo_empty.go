@@ -6,8 +6,8 @@ import (
 	"sort"
 )
 
-// placeEmpty finds an unblocked moment for each empty answer and creates an entry for
-// it.
+// placeEmpty finds, for each empty response, a point in time at which the queue may have been
+// empty, and creates an entry at that point.
 func (f *fifo) placeEmpty() Verdict {
 	if len(f.empties) == 0 {
 		return VerdictOK
@@ -31,8 +31,9 @@ func (f *fifo) placeEmpty() Verdict {
 	return VerdictOK
 }
 
-// blocked returns the open intervals in which a value is certainly in the queue, sorted
-// and merged. If two only touch, there is a free moment between them.
+// blocked returns the open intervals during which the queue must be non-empty, sorted and merged.
+// Intervals that only touch are not merged, because the queue may be empty at the instant between
+// them.
 func (f *fifo) blocked() []span {
 	blockers := 0
 	for _, e := range f.entries {
@@ -58,9 +59,9 @@ func (f *fifo) blocked() []span {
 	return merged
 }
 
-// coreOfEmpty returns the core for an empty answer that was given although the queue
-// was never empty. It contains a chain of values from before the call to after the
-// return. Each value was enqueued before the previous one was dequeued.
+// coreOfEmpty returns the core for dequeue i, which returned empty although the queue was never
+// empty during the call. The core contains a chain of values that spans the whole call, in which
+// each value was enqueued before the previous value was dequeued.
 func (f *fifo) coreOfEmpty(i int32, values int) []int32 {
 	op := f.at(i)
 	var chain []int32
@@ -71,8 +72,8 @@ func (f *fifo) coreOfEmpty(i int32, values int) []int32 {
 		}
 	}
 	slices.SortFunc(blockers, func(a, b int32) int { return cmp.Compare(f.entries[a].put.to, f.entries[b].put.to) })
-	// To get the shortest chain, choose among the possible next values the one that
-	// stays in the queue longest, or the first one that stays long enough.
+	// Build the shortest chain greedily: choose the candidate that stays in the queue longest, or
+	// the first candidate that stays until the dequeue returns.
 	reached := op.Call
 	for reached <= op.Return {
 		best := none

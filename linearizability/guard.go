@@ -8,19 +8,20 @@ import (
 	"quorumlab/internal/system/watchdog"
 )
 
-// MaxSearchMemory is the number of bytes, including garbage, that a search may add to
-// the heap. If a search needs more, the verdict is VerdictUnknown.
+// MaxSearchMemory is the maximum number of bytes, including uncollected garbage, by which a search
+// may grow the heap. If a search needs more, the verdict is VerdictUnknown.
 const MaxSearchMemory = 2 << 30
 
-// guard ends a search that uses too much memory. Porcupine remembers every state that
-// it has seen and can't be stopped, but it ends when no further step is possible.
+// guard aborts a search that uses too much memory. Porcupine caches every state that it visits and
+// cannot be cancelled, so the guard stops it by rejecting every further step.
 type guard struct {
 	limit, before uint64
 	steps         int
-	full          atomic.Bool // atomic, because it is read after a timeout while the search may still run
+	full          atomic.Bool // atomic because the search may still be running when this is read after a timeout
 }
 
-// guarded returns a model that behaves like m until the memory is used up.
+// guarded returns a model that behaves like m until the heap has grown by more than limit bytes,
+// and then rejects every step.
 func guarded(m porcupine.Model, limit uint64) (porcupine.Model, *guard) {
 	g := &guard{limit: limit, before: watchdog.HeapBytes()}
 	step := m.Step
@@ -33,7 +34,7 @@ func guarded(m porcupine.Model, limit uint64) (porcupine.Model, *guard) {
 	return m, g
 }
 
-// heapCheckInterval is the number of steps between two checks of the heap.
+// heapCheckInterval is the number of search steps between checks of the heap size.
 const heapCheckInterval = 1 << 10
 
 func (g *guard) exceeded() bool {

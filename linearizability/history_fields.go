@@ -11,8 +11,8 @@ import (
 	"quorumlab/internal/text/strictjson"
 )
 
-// fields are the fields of a line. Raw messages are nil if they are absent. They share
-// the memory of the line.
+// fields holds the parsed fields of one line in a history file. The in and out fields are nil if
+// absent, and may alias the line's buffer.
 type fields struct {
 	hasClient, hasCall, hasReturn bool
 	client                        int
@@ -21,11 +21,11 @@ type fields struct {
 	in, out                       json.RawMessage
 }
 
-// fieldNames are the names of the fields of a record, in the order in which [WriteHistory]
+// fieldNames lists the JSON field names of an operation, in the order in which [WriteHistory]
 // writes them.
 var fieldNames = [...]string{"client", "op", "key", "in", "out", "call", "return", "outcome"}
 
-// Indices of fieldNames.
+// Indexes into fieldNames.
 const (
 	fieldClient = iota
 	fieldOp
@@ -47,7 +47,7 @@ func (p *lineParser) parseFields(line []byte) (fields, error) {
 	return f, err
 }
 
-// parseAnyFields is parseFields without the fast path.
+// parseAnyFields is like parseFields, but always uses the general JSON decoder.
 func parseAnyFields(line []byte) (fields, error) {
 	var r record
 	if err := decodeObject(line, fieldNames[:], &r); err != nil {
@@ -66,8 +66,8 @@ func parseAnyFields(line []byte) (fields, error) {
 	return f, nil
 }
 
-// decodeObject decodes a line that must contain exactly one JSON object, with no other names than
-// the given ones. Like encoding/json, it ignores upper and lower case.
+// decodeObject decodes a line that must contain exactly one JSON object, and rejects any field that
+// is not listed in names. Like encoding/json, it matches field names case-insensitively.
 func decodeObject(line []byte, names []string, into any) error {
 	object, err := strictjson.Parse(line)
 	switch {
@@ -94,7 +94,8 @@ func decodeObject(line []byte, names []string, into any) error {
 	return err
 }
 
-// checkNames rejects unknown and duplicate names, and values that decoding would change.
+// checkNames rejects unknown and duplicate field names, and strings with unpaired surrogates, which
+// decoding would silently alter.
 func checkNames(object strictjson.Value, names []string) error {
 	members, err := object.Members()
 	var seen [len(fieldNames)]bool

@@ -11,9 +11,9 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// nullaryInputs and stringInputs contain the constructors of inputs, by the names of
-// their operations. The others are write, delete, cas, add, incr
-// and poll.
+// nullaryInputs maps operation names to the inputs that take no argument, and stringInputs maps
+// them to constructors for the inputs that take a string. The remaining operations (write, delete,
+// cas, add, incr and poll) are parsed individually.
 var (
 	nullaryInputs = map[string]Input{"read": Read{}, "dequeue": Dequeue{}, "receive": Receive{}}
 	stringInputs  = map[string]func(string) Input{
@@ -91,7 +91,7 @@ func (p *lineParser) input(r fields) (Input, error) {
 	return nil, names.UnknownOperation{Name: r.op, Known: opNames()}
 }
 
-// opNames returns the names of all operations, sorted.
+// opNames returns the sorted names of all supported operations.
 func opNames() []string {
 	names := []string{"write", "delete", "cas", "add", "incr", "poll"}
 	names = slices.AppendSeq(names, maps.Keys(nullaryInputs))
@@ -100,7 +100,7 @@ func opNames() []string {
 	return names
 }
 
-// swapNames are the accepted names for the two values of a cas.
+// swapNames lists the accepted JSON field names for the old and new values of a cas.
 var swapNames = [][2]string{{"old", "new"}, {"from", "to"}}
 
 func parseCompareAndSwap(in json.RawMessage) (Input, error) {

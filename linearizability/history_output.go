@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// output decodes the answer. A missing answer must not be treated like null, which
-// means that there was no value.
+// output decodes an operation's response. It distinguishes a missing "out" field from null, which
+// means that the service returned no value.
 func (p *lineParser) output(r fields, op *Operation) (any, error) {
 	if op.Outcome != OutcomeOK {
 		if isNull(r.out) || op.Outcome == OutcomeFailed && string(r.out) == "false" {
@@ -59,7 +59,7 @@ func (p *lineParser) output(r fields, op *Operation) (any, error) {
 	return parseScalar("out", r.out)
 }
 
-// expectedOutput describes the answer of an operation that must have one.
+// expectedOutput describes the required response to in, for use in error messages.
 func expectedOutput(in Input) string {
 	switch in.(type) {
 	case Read, Dequeue, Poll, Receive:
@@ -70,7 +70,7 @@ func expectedOutput(in Input) string {
 	return "true or false"
 }
 
-// records decodes [offset, value], or a list of such pairs.
+// records decodes either a single [offset, value] pair or a list of such pairs.
 func (p *lineParser) records(raw json.RawMessage) (Records, error) {
 	if isNull(raw) {
 		return "", nil

@@ -8,10 +8,9 @@ import (
 	"strconv"
 )
 
-// parsePlainFields is a fast path for simple lines: objects with our fields, each at
-// most once, without escape sequences and nested objects. It returns false for all
-// other lines, valid or not. Most lines are simple, and the JSON decoder takes ten
-// times as long.
+// parsePlainFields is a fast path for simple lines: objects that contain only known fields, each at
+// most once, with no escape sequences or nested objects. It returns false for any other line, valid
+// or not. Most lines are simple, and the general JSON decoder is ten times slower.
 func (p *lineParser) parsePlainFields(line []byte) (f fields, plain bool) {
 	at := spaces(line, 0)
 	if at == len(line) || line[at] != '{' {
@@ -42,8 +41,9 @@ func (p *lineParser) parsePlainFields(line []byte) (f fields, plain bool) {
 	}
 }
 
-// set stores the value of a field, which begins at a position, and returns its end. It returns -1 if
-// the value is not simple or has the wrong type.
+// set parses the value that starts at offset at, stores it in the given field of f, and returns the
+// offset just past it. It returns -1 if the value has the wrong type or requires the general
+// decoder.
 func (p *lineParser) set(f *fields, field int, line []byte, at int) (end int) {
 	switch field {
 	case fieldClient:
@@ -87,7 +87,8 @@ func (p *lineParser) set(f *fields, field int, line []byte, at int) (end int) {
 	return end
 }
 
-// These functions read one token of a line at a position, and return the position behind it, or -1.
+// The following functions each scan one token, starting at the given offset in line. They return
+// the offset just past the token, or -1 if there is no valid token.
 
 func spaces(line []byte, at int) int {
 	for at < len(line) && line[at] <= ' ' && (line[at] == ' ' || line[at] == '\t' || line[at] == '\r' || line[at] == '\n') {
@@ -96,10 +97,11 @@ func spaces(line []byte, at int) int {
 	return at
 }
 
-// word is a text of up to eight bytes as a number, so that it can be compared at once.
+// word packs a string of up to eight bytes into an integer, so that it can be matched with a single
+// comparison.
 type word struct{ text, mask uint64 }
 
-// fieldWords are the fieldNames, each with the quote behind it.
+// fieldWords holds the packed form of each entry in fieldNames, including the closing quote.
 var fieldWords = func() (words [len(fieldNames)]word) {
 	for i, name := range fieldNames {
 		n := len(name) + 1
@@ -108,7 +110,8 @@ var fieldWords = func() (words [len(fieldNames)]word) {
 	return words
 }()
 
-// wordAt returns the next eight bytes, with zeros after the end of the line.
+// wordAt returns the eight bytes at offset at as a little-endian integer, padded with zeros past
+// the end of the line.
 func wordAt(line []byte, at int) uint64 {
 	if at+8 <= len(line) {
 		return binary.LittleEndian.Uint64(line[at:])
@@ -118,7 +121,8 @@ func wordAt(line []byte, at int) uint64 {
 	return binary.LittleEndian.Uint64(end[:])
 }
 
-// fieldAt reads the name of a field with the colon, and returns its index. It tries next first.
+// fieldAt scans a field name and the colon after it, and returns the field's index in fieldNames.
+// It tries the index next first, because fields usually appear in order.
 func fieldAt(line []byte, at, next int) (field, end int) {
 	if at == len(line) || line[at] != '"' {
 		return 0, -1
@@ -138,7 +142,7 @@ func fieldAt(line []byte, at, next int) (field, end int) {
 	return 0, -1
 }
 
-// textAt reads a text in quotes.
+// textAt scans a quoted string that contains no escape sequences.
 func textAt(line []byte, at int) (end int) {
 	if at >= len(line) || line[at] != '"' {
 		return -1
@@ -151,9 +155,9 @@ func textAt(line []byte, at int) (end int) {
 	return -1
 }
 
-// integerAt reads an integer of 64 bits.
+// integerAt scans and parses a 64-bit integer.
 func integerAt(line []byte, at int) (n int64, end int) {
-	const maxDigits = 19 // digits that fit into 64 bits without a sign
+	const maxDigits = 19 // any 19-digit number fits in a uint64
 	positive := uint64(0)
 	for end = at; end < len(line) && line[end]-'0' <= 9; end++ {
 		positive = 10*positive + uint64(line[end]-'0')
@@ -172,7 +176,7 @@ func integerAt(line []byte, at int) (n int64, end int) {
 	return n, end
 }
 
-// numberAt reads an integer of any length.
+// numberAt scans an integer of any length.
 func numberAt(line []byte, at int) (end int) {
 	if at < len(line) && line[at] == '-' {
 		at++
@@ -185,7 +189,7 @@ func numberAt(line []byte, at int) (end int) {
 	return -1
 }
 
-// valueAt reads a text in quotes, an integer, a list without objects, null, true or false.
+// valueAt scans a string, an integer, an array that contains no objects, null, true or false.
 func valueAt(line []byte, at int) (end int) {
 	if at == len(line) {
 		return -1
@@ -206,7 +210,7 @@ func valueAt(line []byte, at int) (end int) {
 	return -1
 }
 
-// listAt reads a list without objects and escape sequences.
+// listAt scans an array that contains no objects or escape sequences.
 func listAt(line []byte, start int) (end int) {
 	line = line[:len(line):len(line)]
 	if i := bytes.IndexAny(line[start:], "{\\"); i >= 0 {

@@ -15,34 +15,35 @@ import (
 // maxLineBytes is the maximum length of a line in a history file.
 const maxLineBytes = 1 << 18
 
-// ReadHistory reads a history file. It accepts the output of [WriteHistory] and these
-// variants:
+// ReadHistory reads a history in JSON Lines format. It accepts the output of [WriteHistory], along
+// with the following variations:
 //
-//   - The value of a register or a key is a string or an integer, and 1 is different
-//     from "1". For other objects, integers are read as strings. A file that contains
-//     both 1 and "1" is ambiguous and rejected.
-//   - in may be null if the operation needs none, and out if the outcome is not ok. in
-//     may be missing for an add, which then adds 1.
-//   - in of a cas is [old, new], or an object with old and new, or with from and to.
-//     out may be missing with outcome ok if the file records a cas that doesn't swap as
-//     failed; it is then true. The same holds for an acquire and a release.
-//   - out of a write or an enqueue may be null, true, "ok", the same value again, or
-//     missing.
-//   - out of an add is the value before it, and out of a send its offset. Both may be
-//     null or missing if the service only acknowledges.
-//   - An incr is an add that returns the value after it, like INCR in Redis.
+//   - Register and key values are strings or integers, and 1 differs from "1". Other models read
+//     integers as strings, so a file that contains both 1 and "1" for them is rejected as
+//     ambiguous.
+//   - "in" may be null if the operation takes no input, and "out" may be null if the outcome is not
+//     ok. An add without "in" adds 1.
+//   - For a cas, "in" is [old, new], or an object with the fields "old" and "new", or "from" and
+//     "to". If the outcome is ok and "out" is missing, it defaults to true, which suits files that
+//     record an unsuccessful cas as failed. The same default applies to acquire and release.
+//   - For a write or an enqueue, "out" may be missing, null, true, "ok", or a copy of the input.
+//   - For an add, "out" is the previous value, and for a send it is the offset. Either may be null
+//     or missing if the service returns only an acknowledgement.
+//   - An incr is an add that returns the new value, like INCR in Redis.
 //   - A delete is a write of null.
-//   - out of an insert is null if the service doesn't say whether the value was new.
-//   - out of an append is the text before it, or null if the service only acknowledges.
-//   - in of a poll is the offset, and out is the value there or null. Alternatively, in
-//     is missing, and out is one record, [offset, value], or a list of records. The
-//     poll then says nothing about other offsets.
-//   - in and out of a command, for a model of your own, are text.
-//   - A failed operation may have no return. An operation with unknown outcome has
-//     none, and its client may continue.
-//   - The lines may be in any order, and there may be empty lines at the end.
+//   - For an insert, "out" is null if the service does not report whether the value was new.
+//   - For an append, "out" is the previous string, or null if the service returns only an
+//     acknowledgement.
+//   - For a poll, "in" is the offset, and "out" is the value at that offset or null. Alternatively,
+//     "in" may be omitted, and "out" is then an [offset, value] record or a list of records. Such a
+//     poll implies nothing about other offsets.
+//   - For a command of a custom model, "in" and "out" are strings.
+//   - "return" is optional for a failed operation. It must be omitted if the outcome is unknown,
+//     and the client may then issue further operations.
+//   - Lines may appear in any order, and trailing blank lines are ignored.
 //
-// Everything else is an error, which contains the line, counted from 1, and the field.
+// Any other input is rejected with an error that identifies the 1-based line number and the invalid
+// field.
 func ReadHistory(r io.Reader) (History, error) {
 	var h History
 	var p lineParser
@@ -58,16 +59,15 @@ func ReadHistory(r io.Reader) (History, error) {
 	if len(h) == 0 {
 		return nil, userfile.Errorf(1, "missing, the file is empty")
 	}
-	// One line is one operation, so the position in the history is the line number.
+	// Each line holds exactly one operation, so positions in the history are also line numbers.
 	if err := h.validateClients("line"); err != nil {
 		return nil, err
 	}
 	return h, nil
 }
 
-// readLines calls parse for each line of a JSON Lines file. It skips empty lines;
-// unless gaps is true, they are allowed only at the end. Errors contain the line,
-// counted from 1.
+// readLines calls parse for each non-blank line of a JSON Lines file. Unless gaps is true, blank
+// lines are allowed only at the end of the file. Errors include the 1-based line number.
 func readLines(r io.Reader, gaps bool, parse func(line []byte) error) error {
 	lines := bufio.NewScanner(userfile.NewReader(r))
 	lines.Buffer(nil, maxLineBytes)
@@ -102,17 +102,17 @@ func readLines(r io.Reader, gaps bool, parse func(line []byte) error) error {
 	return nil
 }
 
-// lineParser parses the lines of a file.
+// lineParser holds the state needed to parse the lines of a history file.
 type lineParser struct {
 	line int
-	// number and digits are the first line with an integer instead of a text, and the
-	// first line with a text that looks like an integer.
+	// number is the first line on which an integer was given in place of a string, and digits is
+	// the first line with a string that looks like an integer. A file that has both is ambiguous.
 	number, digits int
-	texts          map[string]string // see shared
-	recent         [256]string       // some of them
+	texts          map[string]string // interned strings; see shared
+	recent         [256]string       // direct-mapped cache in front of texts
 }
 
-// parse decodes one operation and validates it.
+// parse decodes and validates the operation on one line.
 func (p *lineParser) parse(line []byte) (Operation, error) {
 	r, err := p.parseFields(line)
 	if err != nil {
@@ -121,7 +121,7 @@ func (p *lineParser) parse(line []byte) (Operation, error) {
 	return p.valid(r)
 }
 
-// valid converts the fields of a line to a valid operation.
+// valid converts a line's fields to an Operation and validates it.
 func (p *lineParser) valid(r fields) (Operation, error) {
 	op, err := p.operation(r)
 	if err != nil {
@@ -130,7 +130,7 @@ func (p *lineParser) valid(r fields) (Operation, error) {
 	return op, op.validate()
 }
 
-// operation converts the fields of a line to an operation, which may still be invalid.
+// operation converts a line's fields to an Operation, without fully validating it.
 func (p *lineParser) operation(r fields) (Operation, error) {
 	op := Operation{Key: r.key}
 	switch {
@@ -161,11 +161,11 @@ func (p *lineParser) operation(r fields) (Operation, error) {
 	return op, err
 }
 
-// maxShared is the maximum number of texts that share memory.
+// maxShared is the maximum number of strings that a lineParser interns.
 const maxShared = 1 << 16
 
-// shared returns the same string for equal texts, such as keys and the names of
-// operations, so that it is in memory only once.
+// shared returns an interned copy of text, so that repeated strings, such as keys and operation
+// names, are stored only once.
 func (p *lineParser) shared(text []byte) string {
 	if len(text) == 0 {
 		return ""

@@ -12,8 +12,8 @@ import (
 // isNull reports whether a field is absent or null.
 func isNull(raw json.RawMessage) bool { return raw == nil || raw[0] == 'n' }
 
-// isPlainText reports whether a field is a string without escape sequences that can't be mistaken for an
-// integer.
+// isPlainText reports whether raw is a JSON string that has no escape sequences and cannot be
+// mistaken for an integer.
 func isPlainText(raw json.RawMessage) bool {
 	return len(raw) > 1 && raw[0] == '"' && (raw[1] > '9' || raw[1] == '"') && bytes.IndexByte(raw, '\\') < 0
 }
@@ -24,7 +24,7 @@ func isEmptyList(raw json.RawMessage) bool {
 	return isList(raw) && len(bytes.TrimSpace(raw[1:len(raw)-1])) == 0
 }
 
-// text decodes a string, or an integer as a string of digits.
+// text decodes a JSON string, or converts a JSON integer to its decimal string.
 func (p *lineParser) text(field string, raw json.RawMessage) (string, error) {
 	value, err := parseScalar(field, raw)
 	if err != nil {
@@ -52,7 +52,7 @@ func (p *lineParser) text(field string, raw json.RawMessage) (string, error) {
 	return text, nil
 }
 
-// isInteger reports whether a text is an integer in decimal digits.
+// isInteger reports whether text is the canonical decimal form of an int64.
 func isInteger(text string) bool {
 	if text == "" || text[0] != '-' && (text[0] < '0' || text[0] > '9') {
 		return false
@@ -73,8 +73,8 @@ func parseInteger(field string, raw json.RawMessage) (int64, error) {
 	return n, nil
 }
 
-// parseScalar decodes null, a boolean, a string or an integer as nil, bool, string or
-// int64.
+// parseScalar decodes a JSON null, boolean, string or integer into nil, a bool, a string or an
+// int64, respectively.
 func parseScalar(field string, raw json.RawMessage) (any, error) {
 	switch raw[0] {
 	case 'n':

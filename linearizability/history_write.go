@@ -6,7 +6,8 @@ import (
 	"io"
 )
 
-// record is a line of a history file. Nil pointers and raw messages are absent fields.
+// record is the JSON form of one line in a history file. A nil pointer or raw message represents an
+// absent field.
 type record struct {
 	Client  *int            `json:"client"`
 	Op      string          `json:"op"`
@@ -18,15 +19,17 @@ type record struct {
 	Outcome string          `json:"outcome"`
 }
 
-// WriteHistory writes a history as JSON Lines, with one object per operation:
+// WriteHistory writes a history in JSON Lines format, with one object per operation:
 //
 //	{"client":1,"op":"cas","key":"x","in":["a","b"],"out":true,"call":4,"return":9,"outcome":"ok"}
 //
-// The fields in, out, call and return correspond to Input, Output, Call and Return of
-// an [Operation]. A read or a dequeue has no in. A cas has the old and the new value, a
-// poll the offset. null means no value or an empty answer. out exists only with outcome
-// ok, and there is no return with outcome unknown. If the history is invalid,
-// WriteHistory writes nothing, and the error contains the operation and the field.
+// The "in", "out", "call" and "return" fields correspond to the Input, Output, Call and Return
+// fields of [Operation]. For a cas, "in" holds the old and new values, and for a poll it holds the
+// offset; reads and dequeues omit it. A null stands for a missing value or an empty response. "out"
+// is written only if the outcome is ok, and "return" is omitted if the outcome is unknown.
+//
+// If the history is invalid, WriteHistory writes nothing and returns an error that identifies the
+// operation and the field.
 func WriteHistory(w io.Writer, h History) error {
 	if err := h.validate(); err != nil {
 		return err
@@ -45,9 +48,9 @@ func WriteHistory(w io.Writer, h History) error {
 	return out.Flush()
 }
 
-// Lines returns valid operations as lines of a history file, without line breaks. The
-// lines can be read as a separate history. Check splits a poll of several records into
-// several operations; Lines combines them into one line again.
+// Lines encodes valid operations as the lines of a history file, without trailing newlines. The
+// result can be read back as a standalone history. [Check] splits a poll that returned multiple
+// records into one operation per record, so Lines merges such operations back into a single line.
 func Lines(h History) ([]json.RawMessage, error) {
 	var lines []json.RawMessage
 	for i := 0; i < len(h); i++ {
@@ -75,7 +78,7 @@ func Lines(h History) ([]json.RawMessage, error) {
 	return lines, nil
 }
 
-// polled returns the record of a poll that returned a value.
+// polled returns the record that o read, if o is a successful Poll that returned a value.
 func (o *Operation) polled() (records []Record, isPoll bool) {
 	in, isPoll := o.Input.(Poll)
 	value, isValue := o.Output.(string)
@@ -85,9 +88,9 @@ func (o *Operation) polled() (records []Record, isPoll bool) {
 	return []Record{{in.Offset, value}}, true
 }
 
-// recordOf converts a valid operation to a line.
+// recordOf converts a valid operation to its JSON form.
 func recordOf(op Operation) (record, error) {
-	if add, adds := op.Input.(Add); adds && isWide(op.Output) { // Only the new value fits 64 bits.
+	if add, adds := op.Input.(Add); adds && isWide(op.Output) { // only the new value fits in 64 bits, so write an incr
 		op.Input, op.Output = increment{add.Delta}, plus(op.Output, add.Delta)
 	}
 	r := record{

@@ -7,13 +7,13 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// WriteHTML draws the core of a violation as a self-contained HTML page, with the
-// orders that were tried. The picture numbers clients from zero; the descriptions of
-// the operations contain the numbers from the history. Times are drawn in order, not to
+// WriteHTML renders the core of a violation as a self-contained HTML page that shows the partial
+// linearizations that were tried. The diagram renumbers the clients from zero, but each operation's
+// description includes the original client number. The time axis preserves order but is not to
 // scale.
 //
-// It returns an error if there is no violation, if the report has no Order, or if an
-// annotation has no lane.
+// WriteHTML returns an error if the verdict is not a violation, if the report has no Order, or if
+// an annotation has no lane.
 func (r Report) WriteHTML(w io.Writer, annotations ...Annotation) error {
 	if r.Verdict != VerdictViolation {
 		return fmt.Errorf("the verdict is %v: there is no violation to draw", r.Verdict)
@@ -29,7 +29,7 @@ func (r Report) WriteHTML(w io.Writer, annotations ...Annotation) error {
 		}
 		lanes[i] = porcupine.Annotation{Tag: a.Lane, Description: a.Description, Start: a.Start, End: a.End}
 	}
-	// Use a copy, so that the annotations don't appear in the next picture.
+	// Work on a copy, so that these annotations do not leak into later calls.
 	info := r.visualization.info
 	info.AddAnnotations(lanes)
 	return porcupine.Visualize(r.visualization.model, info, w)

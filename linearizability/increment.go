@@ -5,15 +5,18 @@ import (
 	"strconv"
 )
 
-// increment is how texts show an Add whose answer is the new value.
+// increment is the display form of an Add whose response is the new value rather than the old
+// value.
 type increment struct{ delta int64 }
 
 func (increment) op() string       { return "incr" }
 func (i increment) String() string { return "incr(" + strconv.FormatInt(i.delta, 10) + ")" }
 
-// WithIncrements returns a report on a counter, its explanation and its history as a file with incr
-// has them. [ReadHistory] turns an incr, which returns the new value, into an [Add], which returns the
-// old one; is tells which they are. The results can be shown, but not checked or explained again.
+// WithIncrements converts a counter's report, explanation and history for display, so that they
+// match a file that uses incr operations. [ReadHistory] turns each incr, which returns the new
+// value, into an [Add], which returns the old value. WithIncrements reverses this for every
+// operation for which is returns true. The results can be printed, but cannot be checked or
+// explained again.
 func (r Report) WithIncrements(e Explanation, h History, is func(Operation) bool) (Report, Explanation, History) {
 	convert := func(op Operation) Operation {
 		if add, adds := op.Input.(Add); adds && is(op) {

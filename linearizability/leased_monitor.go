@@ -5,11 +5,12 @@ import (
 	"slices"
 )
 
-// leasedMonitor decides most histories of a leased queue in which no value is enqueued twice.
+// leasedMonitor decides most leased queue histories in which no value is enqueued twice.
 //
-// Unlike the other monitors it has no theorem, so it proves each verdict in another way. It builds an
-// order greedily, see leasedOrder, and the model has to accept that order. If it gets stuck, Porcupine has
-// to reject the history of the few values that were in the way. Otherwise there is no verdict.
+// Unlike the other monitors, it is a heuristic, so it verifies each verdict independently. It
+// builds a linearization greedily (see leasedOrder) and replays it against the model. If the
+// construction gets stuck, it extracts the operations on the few values involved, and reports a
+// violation only if Porcupine rejects them. Otherwise it leaves the history undecided.
 func leasedMonitor(p part) finding {
 	m := LeasedQueue()
 	h := p.history()
@@ -26,7 +27,7 @@ func leasedMonitor(p part) finding {
 			stuck = append(stuck, o)
 		}
 	}
-	for _, blockers := range []int{0, 1, maxBlockers} { // small cores first
+	for _, blockers := range []int{0, 1, maxBlockers} { // try the smallest cores first
 		for _, o := range stuck {
 			core := p.pick(o.suspects(blockers))
 			if verdict, _ := m.decideInSteps(core, suspectSteps); verdict == VerdictViolation {
@@ -38,18 +39,23 @@ func leasedMonitor(p part) finding {
 }
 
 const (
-	// maxBlockers is the most values in a core, besides that of the operation that is stuck.
+	// maxBlockers is the maximum number of values in a core, not counting the value of the stuck
+	// operation.
 	maxBlockers = 6
-	// suspectSteps is Porcupine's budget for such a core.
+	// suspectSteps is the maximum number of steps that Porcupine may take to confirm a suspected
+	// core.
 	suspectSteps = 50_000
 )
 
-// leasedGuess has the choices that a leasedOrder never takes back.
+// leasedGuess holds the heuristic choices for one attempt to build a leasedOrder, which never
+// backtracks.
 type leasedGuess struct {
-	// time sorts the operations on a value. If it is nil, the history is taken as a hint: it lists these
-	// operations in their order, and the enqueues in the order of the queue.
+	// time returns the sort key that orders the operations on each value. If it is nil, the
+	// history's own order serves as a hint: we assume that it lists the operations on each value in
+	// effect order, and the enqueues in queue order.
 	time func(op *Operation) int64
-	// patient means that a value is not given to an unanswered receive while an answered one may take it.
+	// patient prevents a receive with an unknown outcome from taking a value that a completed
+	// receive may still take.
 	patient bool
 }
 
@@ -60,18 +66,20 @@ var leasedGuesses = []leasedGuess{
 	{time: func(op *Operation) int64 { return op.Call }},
 }
 
-// leasedValue is a value with its operations, as indices of the history.
+// leasedValue tracks one queue value and the operations on it, which are stored as indexes into the
+// history.
 type leasedValue struct {
 	all      []int32
-	enqueue  int32   // or none
-	answered []int32 // those not yet placed, in the guessed order, without the enqueue
-	// expiries and acknowledgements have unknown outcomes. They are sorted by call.
+	enqueue  int32   // index of the enqueue, or none
+	answered []int32 // completed operations not yet placed, in guessed order, excluding the enqueue
+	// expiries and acknowledgements list the Expire and Acknowledge operations with unknown
+	// outcomes, sorted by call time.
 	expiries, acknowledgements []int32
-	// spare counts the expiries that the answered receives don't need.
+	// spare is the number of expiries beyond those needed to explain the completed receives.
 	spare int
 
 	status   leasedStatus
-	position int // in the queue, once it has been received
+	position int // position in the queue, assigned on the first receive
 }
 
 type leasedStatus uint8
@@ -83,7 +91,7 @@ const (
 	isRemoved
 )
 
-// leasedValueOf returns the value that an operation shows.
+// leasedValueOf returns the queue value that appears in op's input or output, if any.
 func leasedValueOf(op *Operation) (value string, has bool) {
 	switch in := op.Input.(type) {
 	case Enqueue:
@@ -97,7 +105,7 @@ func leasedValueOf(op *Operation) (value string, has bool) {
 	return value, has && op.Outcome == OutcomeOK
 }
 
-// add adds an operation. It returns false for a second enqueue.
+// add records operation i for this value. It returns false if the value is enqueued a second time.
 func (v *leasedValue) add(i int32, op *Operation) bool {
 	v.all = append(v.all, i)
 	switch {
@@ -115,7 +123,7 @@ func (v *leasedValue) add(i int32, op *Operation) bool {
 	return true
 }
 
-// arrange guesses the order of the value's operations.
+// arrange sorts the value's operations into the order in which they are assumed to take effect.
 func (v *leasedValue) arrange(h History, g leasedGuess) {
 	h.sortIndices(v.expiries)
 	h.sortIndices(v.acknowledgements)
@@ -124,7 +132,8 @@ func (v *leasedValue) arrange(h History, g leasedGuess) {
 	}
 	for k := 1; k < len(v.answered); k++ {
 		before, op := &h[v.answered[k-1]], &h[v.answered[k]]
-		if hasInput[Acknowledge](before) && before.Output == true && op.Output != false { // nothing succeeds after it
+		// no operation can succeed after a successful acknowledgement
+		if hasInput[Acknowledge](before) && before.Output == true && op.Output != false {
 			v.answered[k-1], v.answered[k] = v.answered[k], v.answered[k-1]
 		}
 	}
@@ -141,16 +150,17 @@ func hasInput[In Input](op *Operation) bool {
 	return has
 }
 
-// sortIndices sorts indices of operations by call.
+// sortIndices sorts a slice of operation indexes by call time.
 func (h History) sortIndices(indices []int32) {
 	slices.SortStableFunc(indices, func(a, b int32) int { return cmp.Compare(h[a].Call, h[b].Call) })
 }
 
-// suspects returns the operation that is stuck, and all operations on its value and on the last values
-// that were in its way.
+// suspects returns a candidate core: the stuck operation, all operations on its value, and all
+// operations on the most recent values that blocked it, up to the given number of blockers.
 //
-// Leaving out the other values is sound, as for unitsOfQueue. An unanswered receive can take a value only
-// once after each enqueue or expiry, and the one that was called first can replace any other.
+// Omitting the other values is sound, by the argument at unitsOfQueue. Receives with unknown
+// outcomes can take a value only once per enqueue or expiry, and the earliest such receive can
+// substitute for any other, so we include only as many as could be needed.
 func (o *leasedOrder) suspects(blockers int) []int32 {
 	inTheWay := o.blockers[o.stuck]
 	values := slices.Clone(inTheWay[max(0, len(inTheWay)-blockers):])

@@ -6,46 +6,49 @@ import (
 	"slices"
 )
 
-// leasedOrder builds a linearization of a leased queue in one pass through time.
+// leasedOrder greedily builds a linearization of a leased queue history in a single chronological
+// pass.
 //
-// Only a free value can be in the way of another operation. So receives and acknowledgements take effect
-// as early as possible, and expiries as late as possible. An enqueue gets its moment in hindsight, when its
-// value is first received. An operation without an answer happens only if another one needs it.
+// Only a free (unleased) value can block another operation, so receives and acknowledgements take
+// effect as early as possible, and expiries as late as possible. An enqueue is placed
+// retroactively, when its value is first received. An operation with an unknown outcome takes
+// effect only if another operation requires it.
 type leasedOrder struct {
 	leasedGuess
 	h          History
-	values     []*leasedValue // by operation; nil for a receive without a value
-	unanswered []int32        // receives, by call
-	taken      int            // how many of them have been placed
+	values     []*leasedValue // indexed by operation; nil for a receive that returned no value
+	unanswered []int32        // receives with unknown outcomes, sorted by call time
+	taken      int            // number of receives in unanswered that have been placed
 
-	confirmed []*leasedValue // by the return of their enqueues
-	hinted    []*leasedValue // in the order of the queue, if the guess has one
-	returned  []*leasedValue // those that are free again, by place
+	confirmed []*leasedValue // values with a successful enqueue, sorted by its return time
+	hinted    []*leasedValue // values in the hinted queue order, if the guess uses hints
+	returned  []*leasedValue // values whose leases have expired, sorted by queue position
 	positions int
 
 	now     int64
-	floor   int64   // the earliest moment for the next enqueue
-	pending []int32 // answered operations that have been called, and not placed
+	floor   int64   // earliest time at which the next enqueue may take effect
+	pending []int32 // successful operations that have been called but not yet placed
 	placed  []bool
 	points  []leasedPoint
-	work    int // how many more operations may be tried
+	work    int // remaining budget of placement attempts
 
-	stuck    int32                    // the operation that found no place, or none
-	blockers map[int32][]*leasedValue // the last values that were in the way of each pending operation
+	stuck    int32                    // the operation that could not be placed, or none
+	blockers map[int32][]*leasedValue // the most recent values that blocked each pending operation
 }
 
-// leasedPoint is when an operation takes effect.
+// leasedPoint is an operation's linearization point: the time at which it takes effect.
 type leasedPoint struct {
 	op int32
 	at int64
 }
 
-// newLeasedOrder returns false if a value is enqueued twice.
+// newLeasedOrder prepares to linearize h using guess g. It returns false if a value is enqueued
+// twice.
 func newLeasedOrder(h History, g leasedGuess) (*leasedOrder, bool) {
 	o := &leasedOrder{
 		leasedGuess: g, h: h, values: make([]*leasedValue, len(h)), placed: make([]bool, len(h)),
 		floor: math.MinInt64, stuck: none, blockers: make(map[int32][]*leasedValue),
-		work: 2_000_000 + 200*len(h), // only thousands of concurrent operations need more
+		work: 2_000_000 + 200*len(h), // enough unless thousands of operations are concurrent
 	}
 	byText := make(map[string]*leasedValue)
 	for i := range int32(len(h)) {
@@ -82,7 +85,7 @@ func newLeasedOrder(h History, g leasedGuess) (*leasedOrder, bool) {
 	return o, true
 }
 
-// build returns an order, or false if it finds none.
+// build attempts to construct a linearization, and reports whether it succeeded.
 func (o *leasedOrder) build() (order []int32, found bool) {
 	var times []int64
 	var answered []int32
@@ -118,15 +121,17 @@ func (o *leasedOrder) build() (order []int32, found bool) {
 	return order, true
 }
 
-// isCalled reports whether a list has a first operation, and that has been called.
+// isCalled reports whether list is non-empty and its first operation was called at or before o.now.
 func (o *leasedOrder) isCalled(list []int32) bool { return len(list) > 0 && o.h[list[0]].Call <= o.now }
 
-// isNeeded reports whether a remaining answer shows that a value is received.
+// isNeeded reports whether the response to any unplaced operation implies that v must still be
+// received.
 func (o *leasedOrder) isNeeded(v *leasedValue) bool {
 	return slices.ContainsFunc(v.answered, func(i int32) bool { return o.h[i].Output != false })
 }
 
-// placePending places what can be placed now. It returns false if an operation returns without a place.
+// placePending places as many pending operations as possible at the current time. It returns false
+// if an operation reaches its return time without being placed, or if the work budget runs out.
 func (o *leasedOrder) placePending() bool {
 	for o.work > 0 {
 		if o.tryAll(o.placeIfHarmless) || o.tryAll(o.clearTheWay) || o.tryAll(o.endLeaseIfDue) {
@@ -142,7 +147,7 @@ func (o *leasedOrder) placePending() bool {
 
 func (o *leasedOrder) isDue(i int32) bool { return o.h[i].Return <= o.now }
 
-// tryAll tries a move for each pending operation, and reports whether anything was placed.
+// tryAll applies move to each pending operation, and reports whether any operation was placed.
 func (o *leasedOrder) tryAll(move func(i int32)) bool {
 	before := len(o.points)
 	o.work -= len(o.pending)
@@ -155,7 +160,8 @@ func (o *leasedOrder) tryAll(move func(i int32)) bool {
 	return len(o.points) > before
 }
 
-// placeIfHarmless places an operation if that explains its answer, and leaves no other value free.
+// placeIfHarmless places operation i now, if doing so explains its response and does not free any
+// other value.
 func (o *leasedOrder) placeIfHarmless(i int32) {
 	op, v := &o.h[i], o.values[i]
 	switch {
@@ -181,8 +187,8 @@ func (o *leasedOrder) placeIfHarmless(i int32) {
 	}
 }
 
-// readyFor reports whether a receive can be the next operation on its value. If a lease has to end first,
-// it returns the list that begins with that expiry.
+// readyFor reports whether receive can be the next operation on v. If v's current lease must expire
+// first, it also returns the list whose first element is that expiry.
 func (o *leasedOrder) readyFor(v *leasedValue, receive int32) (expiry *[]int32, ready bool) {
 	switch next := &o.h[v.answered[0]]; {
 	case v.status != isHeld:
@@ -194,12 +200,13 @@ func (o *leasedOrder) readyFor(v *leasedValue, receive int32) (expiry *[]int32, 
 	}
 }
 
-// isFree reports whether a value can be in the queue now, without a lease.
+// isFree reports whether v can be in the queue and unleased at the current time.
 func (o *leasedOrder) isFree(v *leasedValue) bool {
 	return v.status == isReturned || v.status == neverReceived && v.enqueue != none && o.h[v.enqueue].Call <= o.now
 }
 
-// clearTheWay lets an unanswered receive take a value, if an operation needs that.
+// clearTheWay lets a receive with an unknown outcome take a value, if that is needed to place
+// operation i.
 func (o *leasedOrder) clearTheWay(i int32) {
 	op, v := &o.h[i], o.values[i]
 	if !hasInput[Receive](op) {
@@ -218,9 +225,10 @@ func (o *leasedOrder) clearTheWay(i int32) {
 	}
 }
 
-// take gives a value, or the first one before it, to an unanswered receive.
+// take assigns v, or the value that blocks v, to a receive with an unknown outcome, so that the
+// waiting operation can be placed.
 func (o *leasedOrder) take(v *leasedValue, waiting int32) {
-	for range 3 { // blockerOf has three rules. A wrong hint may make them go round in circles.
+	for range 3 { // one pass per rule in blockerOf; bounded because a bad hint can create a cycle
 		o.noteBlocker(waiting, v)
 		if o.isFree(v) {
 			v = cmp.Or(o.blockerOf(v), v)
@@ -247,7 +255,8 @@ func (o *leasedOrder) noteBlocker(waiting int32, v *leasedValue) {
 	}
 }
 
-// endLeaseIfDue ends the lease of a value, if an operation on it can't wait any longer.
+// endLeaseIfDue ends the lease on operation i's value if i has reached its return time and must be
+// placed now.
 func (o *leasedOrder) endLeaseIfDue(i int32) {
 	v := o.values[i]
 	if !o.isDue(i) || v == nil || v.status != isHeld || !o.isCalled(v.answered) {
@@ -267,8 +276,8 @@ func (o *leasedOrder) endLeaseIfDue(i int32) {
 	}
 }
 
-// blockerOf returns a free value that a receive would get instead of v, or nil. For v == nil, it returns
-// one that keeps the queue from being empty.
+// blockerOf returns a free value that a receive would return in preference to v, or nil if v is
+// next. If v is nil, it returns a value that prevents the queue from being empty.
 func (o *leasedOrder) blockerOf(v *leasedValue) *leasedValue {
 	isNew := v == nil || v.status == neverReceived
 	if len(o.returned) > 0 && (isNew || o.returned[0].position < v.position) {
@@ -290,7 +299,8 @@ func (o *leasedOrder) blockerOf(v *leasedValue) *leasedValue {
 	return nil
 }
 
-// firstNew returns the first value of a list that was never received, and drops those before it.
+// firstNew returns the first value in list that has never been received, and removes the preceding
+// values from list.
 func firstNew(list *[]*leasedValue) *leasedValue {
 	for len(*list) > 0 {
 		if first := (*list)[0]; first.status == neverReceived {
@@ -301,10 +311,12 @@ func firstNew(list *[]*leasedValue) *leasedValue {
 	return nil
 }
 
-// enqueuedAt returns the earliest moment for the enqueue of a value that was never received.
+// enqueuedAt returns the earliest time at which the enqueue of v can take effect. The value must
+// not have been received yet.
 func (o *leasedOrder) enqueuedAt(v *leasedValue) int64 { return max(o.h[v.enqueue].Call, o.floor) }
 
-// hold is called just before a receive takes a value that has no blocker.
+// hold marks v as leased. It must be called just before placing a receive of v, when no other value
+// blocks v.
 func (o *leasedOrder) hold(v *leasedValue) {
 	switch v.status {
 	case neverReceived:
@@ -318,7 +330,7 @@ func (o *leasedOrder) hold(v *leasedValue) {
 	v.status = isHeld
 }
 
-// release returns a value to its place.
+// release returns v to its original position in the queue.
 func (o *leasedOrder) release(v *leasedValue) {
 	at, _ := slices.BinarySearchFunc(o.returned, v, func(a, b *leasedValue) int { return cmp.Compare(a.position, b.position) })
 	o.returned = slices.Insert(o.returned, at, v)
@@ -331,7 +343,7 @@ func (o *leasedOrder) place(i int32) {
 	delete(o.blockers, i)
 }
 
-// placeFirst places the first operation of a list, and removes it.
+// placeFirst places the first operation in list and removes it from the list.
 func (o *leasedOrder) placeFirst(list *[]int32) {
 	o.place((*list)[0])
 	*list = (*list)[1:]

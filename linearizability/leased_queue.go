@@ -5,17 +5,17 @@ import (
 	"slices"
 )
 
-// LeasedQueue is a model of an initially empty queue whose values are received, held
-// under a lease, and acknowledged. Its inputs are Enqueue, Receive, Acknowledge and
-// Expire. A value whose lease expires returns to its old place. No value is in the
-// queue twice: enqueuing a value that is already there changes nothing. Each key is a
-// separate queue.
+// LeasedQueue returns a model of an initially empty queue in which a received value is held under a
+// lease until it is acknowledged. It supports Enqueue, Receive, Acknowledge and Expire. When a
+// lease expires, the value returns to its original position. Enqueuing a value that is already in
+// the queue has no effect. Each key is a separate queue.
 //
-// A history must contain an Expire for each delivery whose lease may have expired.
-// [CheckDeliveries] checks the duration of leases.
+// The history must contain an Expire for each delivery whose lease may have expired. Use
+// [CheckDeliveries] to check lease durations.
 //
-// If no value is enqueued twice, most histories need no search. It helps if the history lists the
-// enqueues in the order of the queue, and the operations on each value in the order of their effects.
+// If no value is enqueued twice, most histories can be checked without a search. This works best if
+// the history lists the enqueues in queue order, and the operations on each value in the order in
+// which they took effect.
 func LeasedQueue() Model {
 	return Model{
 		name:            "leased queue",
@@ -29,11 +29,12 @@ func LeasedQueue() Model {
 	}
 }
 
-// noUnits is for models in which the only sound reduction is to keep only the past.
+// noUnits marks no operation as removable. It is for models whose histories can be shrunk only by
+// truncation.
 func noUnits(h History) []int32 { return make([]int32, len(h)) }
 
-// leased is the state: the values in the order of their places, each after a mark that
-// says whether it is held.
+// leased is the state of a leased queue: its values in queue order, each prefixed with markFree or
+// markHeld.
 type leased texts
 
 const (
@@ -41,7 +42,7 @@ const (
 	markHeld = "+"
 )
 
-// String returns the state for people to read. Held values are marked with "+".
+// String returns the state in human-readable form. Held values are prefixed with "+".
 func (l leased) String() string { return texts(l).String() }
 
 func applyToLeasedQueue(state any, in Input) (next, answer any) {
@@ -82,7 +83,7 @@ func (l leased) has(entry string) bool {
 	return false
 }
 
-// replace replaces an entry, or removes it if by is empty.
+// replace returns the queue with entry replaced by the string by, or removed if by is empty.
 func (l leased) replace(entry, by string) leased {
 	for rest := texts(l); rest != ""; {
 		before := texts(l[:len(l)-len(rest)])
@@ -99,10 +100,11 @@ func (l leased) replace(entry, by string) leased {
 	return l
 }
 
-// leasedMachine is a mutable leased queue. The immutable texts would be copied at each step.
+// leasedMachine returns a mutable implementation of the leased queue, which avoids copying the
+// immutable state at each step.
 func leasedMachine() func(Input) any {
-	var values []string // by place
-	var free []int      // positions, sorted
+	var values []string // indexed by queue position
+	var free []int      // sorted positions of the unleased values
 	positions := make(map[string]int)
 	held := make(map[string]bool)
 	return func(in Input) any {

@@ -1,13 +1,14 @@
 package linearizability
 
-// list is a list that grows in blocks. Unlike a slice, it is never copied, so that millions of
-// elements need half of the memory.
+// list is an append-only sequence stored in fixed-size blocks. Unlike a slice, it does not copy its
+// contents as it grows, which halves the memory needed for millions of elements.
 type list[T any] struct {
 	blocks [][]T
 	len    int
 }
 
-// blockSize is the number of elements that are allocated together, except for the first ones.
+// blockSize is the number of elements per block. The first block grows on demand, and later blocks
+// are allocated at full size.
 const blockSize = 1 << 16
 
 func (l *list[T]) add(v T) {

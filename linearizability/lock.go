@@ -2,9 +2,8 @@ package linearizability
 
 import "fmt"
 
-// Lock is a model of an initially free lock, with the inputs Acquire and Release. If a
-// client waits for a lock, its Acquire takes a long time to return. Each key is a
-// separate lock.
+// Lock returns a model of an initially free lock that supports Acquire and Release. Record a client
+// that waits for the lock as a single long-running Acquire. Each key is a separate lock.
 func Lock() Model {
 	return Model{
 		name:            "lock",
@@ -16,7 +15,8 @@ func Lock() Model {
 	}
 }
 
-// applyToLock has the owner as its state, or nil.
+// applyToLock applies an input to a lock, whose state is the current owner, or nil if the lock is
+// free.
 func applyToLock(owner any, in Input) (next, answer any) {
 	switch in := in.(type) {
 	case Acquire:
@@ -41,7 +41,7 @@ func acceptedByLock(op Operation) error {
 	return fmt.Errorf("op: a lock has no %s", op.Input.op())
 }
 
-// removableFromLock marks operations whose answer shows that they changed nothing.
+// removableFromLock marks the operations that returned false, since they left the lock unchanged.
 func removableFromLock(h History) []bool {
 	removable := make([]bool, len(h))
 	for i, op := range h {

@@ -2,8 +2,8 @@ package linearizability
 
 import "fmt"
 
-// Log is a model of a log that only grows, with the inputs Send and Poll. Each key is a
-// separate log, such as a partition. If no value is sent twice, the check needs no
+// Log returns a model of an append-only log that supports Send and Poll. Each key is a separate
+// log, such as a Kafka partition. If no value is sent twice, the history can be checked without a
 // search.
 func Log() Model {
 	return Model{
@@ -23,7 +23,7 @@ type logState struct {
 	values texts
 }
 
-// String returns the state for people to read.
+// String returns the state in human-readable form.
 func (s logState) String() string { return s.values.String() }
 
 func applyToLog(state any, in Input) (next, answer any) {
@@ -44,9 +44,10 @@ func applyToLog(state any, in Input) (next, answer any) {
 	panic(fmt.Sprintf("log: unexpected input %T", in))
 }
 
-// logMachine is a mutable log. The immutable texts would be copied at each step.
+// logMachine returns a mutable implementation of the log, which avoids copying the immutable state
+// at each step.
 func logMachine() func(Input) any {
-	// In chunks, because a long slice would be copied again and again as it grows.
+	// Store the values in chunks, because a single slice would be copied repeatedly as it grew.
 	const chunk = 1 << 10
 	var chunks [][]string
 	length := int64(0)
@@ -77,8 +78,8 @@ func acceptedByLog(op Operation) error {
 	return fmt.Errorf("op: a log has no %s", op.Input.op())
 }
 
-// removableFromLog marks the polls, which change nothing. A send affects all later
-// offsets.
+// removableFromLog marks every poll as removable, since polls leave the log unchanged. Sends cannot
+// be removed, because they affect all later offsets.
 func removableFromLog(h History) []bool {
 	removable := make([]bool, len(h))
 	for i, op := range h {

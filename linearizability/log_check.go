@@ -6,48 +6,50 @@ import (
 	"strings"
 )
 
-// LogCheck lists the errors of a log, with the names that Jepsen uses for Kafka. They
-// are weaker than linearizability, and some belong to separate promises, such as that
-// every record is polled, or polled in order. Each list contains the operations that
-// show the error, sorted by call. A poll of several records appears as one poll per
-// record. A send that skips offsets is not an error, because other producers may have
-// used them.
+// LogCheck lists the anomalies that [CheckLog] found, using the categories of Jepsen's Kafka
+// workload. These checks are weaker than linearizability, although some cover additional
+// guarantees, such as that every record is polled, or is polled in order.
+//
+// Each list contains the operations that exhibit the anomaly, sorted by call time. A poll that
+// returned multiple records appears as one poll per record. Gaps between a producer's offsets are
+// not anomalies, because other producers may have used those offsets.
 type LogCheck struct {
-	// Inconsistent contains operations that show a different value at an offset than an
-	// earlier one.
+	// Inconsistent lists operations that disagree with an earlier operation about the value at an
+	// offset.
 	Inconsistent []Operation
-	// Duplicates contains operations that show a value at a different offset than an
-	// earlier one.
+	// Duplicates lists operations that observed a value at a different offset than an earlier
+	// operation did.
 	Duplicates []Operation
-	// Lost contains acknowledged sends whose value was never polled, although a higher
-	// offset was.
+	// Lost lists acknowledged sends whose value was never polled, even though a higher offset was
+	// polled.
 	Lost []Operation
-	// Aborted contains polls that returned a value whose send certainly failed.
+	// Aborted lists polls that returned a value whose send definitely failed.
 	Aborted []Operation
-	// Unexpected contains polls that returned a value that was never sent to their log.
+	// Unexpected lists polls that returned a value that was never sent to that log.
 	Unexpected []Operation
-	// NonMonotonicPolls contains polls that did not advance from the client's previous
+	// NonMonotonicPolls lists polls whose offset is not higher than that of the client's previous
 	// poll.
 	NonMonotonicPolls []Operation
-	// SkippedPolls contains polls that advanced by more than one.
+	// SkippedPolls lists polls whose offset is more than one beyond that of the client's previous
+	// poll.
 	SkippedPolls []Operation
-	// NonMonotonicSends contains sends whose offset is not higher than that of the
-	// client's previous send.
+	// NonMonotonicSends lists sends whose offset is not higher than that of the client's previous
+	// send.
 	NonMonotonicSends []Operation
-	// Unseen is the number of acknowledged sends whose value was not polled, and whose
-	// offset is unknown or higher than all polled ones. This is not necessarily an
-	// error.
+	// Unseen is the number of acknowledged sends whose value was never polled and whose offset is
+	// either unknown or beyond the highest polled offset. Unseen sends are not considered a
+	// violation.
 	Unseen int
 }
 
-// LogError is a kind of error with its operations.
+// LogError is one kind of log anomaly, together with the operations that exhibit it.
 type LogError struct {
-	// Name is the name in Jepsen's kafka workload, such as "lost-write".
+	// Name is the anomaly's name in Jepsen's Kafka workload, such as "lost-write".
 	Name       string
 	Operations []Operation
 }
 
-// Errors returns the errors that occurred, sorted by name.
+// Errors returns the kinds of anomaly that were found, sorted by name.
 func (c LogCheck) Errors() []LogError {
 	all := []LogError{
 		{"aborted-read", c.Aborted},
@@ -62,7 +64,7 @@ func (c LogCheck) Errors() []LogError {
 	return slices.DeleteFunc(all, func(e LogError) bool { return len(e.Operations) == 0 })
 }
 
-// Verdict returns VerdictViolation if there is any error.
+// Verdict returns VerdictViolation if any anomaly was found, and VerdictOK otherwise.
 func (c LogCheck) Verdict() Verdict {
 	if len(c.Errors()) == 0 {
 		return VerdictOK
@@ -70,7 +72,7 @@ func (c LogCheck) Verdict() Verdict {
 	return VerdictViolation
 }
 
-// String returns the verdict and the errors.
+// String returns the verdict, followed by the first few operations for each anomaly.
 func (c LogCheck) String() string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "%v: %d acknowledged sends have not been polled yet\n", c.Verdict(), c.Unseen)
@@ -86,12 +88,13 @@ func (c LogCheck) String() string {
 	return text.String()
 }
 
-// CheckLog looks for the known errors of logs in a history of Send and Poll. Each key
-// is a separate log. The history must contain all sends, also those without an answer.
-// Only polls that returned a value count. If a consumer is moved to another offset, for
-// example after a rebalance, give it a new client number; otherwise the check reports
-// that it has skipped records. An error means that the history is invalid, as with
-// [Check].
+// CheckLog looks for common log anomalies in a history of Send and Poll operations. Each key is a
+// separate log. The history must include every send, including sends that received no response.
+// Polls that returned no value are ignored.
+//
+// If a consumer moves to another offset, for example after a rebalance, give it a new client
+// number; otherwise CheckLog reports skipped records. Like [Check], CheckLog returns an error if
+// the history is invalid.
 func CheckLog(h History) (LogCheck, error) {
 	if err := h.validate(); err != nil {
 		return LogCheck{}, err
@@ -123,7 +126,7 @@ func CheckLog(h History) (LogCheck, error) {
 		case OutcomeOK:
 			l.enter(op)
 		case OutcomeUnknown:
-			// If it was a poll, the client's next offset is unknown.
+			// If this operation was a poll, the client's next offset is now unknown.
 			delete(l.lastPoll, logClient{op.Client, op.Key})
 		}
 	}
@@ -141,14 +144,14 @@ type logClient struct {
 	key    string
 }
 
-// logChecker contains what the operations so far have shown.
+// logChecker accumulates the state of [CheckLog] as it processes the operations in call order.
 type logChecker struct {
 	LogCheck
 	valueAt            map[logPosition]string
 	offsetOf           map[Message]int64
 	polled             map[Message]bool
-	failed             map[Message]bool // of each sent value: whether all its sends failed
-	highest            map[string]int64 // the highest polled offset, by key
+	failed             map[Message]bool // for each value sent, whether all of its sends failed
+	highest            map[string]int64 // highest polled offset for each key
 	lastPoll, lastSend map[logClient]int64
 }
 
@@ -190,7 +193,8 @@ func (l *logChecker) enter(op Operation) {
 	}
 }
 
-// recordOffset stores that a value is at an offset.
+// recordOffset records that op observed message m at offset, and reports any conflict with earlier
+// observations.
 func (l *logChecker) recordOffset(op Operation, m Message, offset int64) {
 	place := logPosition{op.Key, offset}
 	if value, known := l.valueAt[place]; known && value != m.Value {
@@ -205,14 +209,14 @@ func (l *logChecker) recordOffset(op Operation, m Message, offset int64) {
 	}
 }
 
-// account checks what happened to the acknowledged sends.
+// account classifies each acknowledged send that was never polled as either lost or unseen.
 func (l *logChecker) account(h History) {
 	for _, op := range h {
 		in, isSend := op.Input.(Send)
 		if !isSend || op.Outcome != OutcomeOK || l.polled[Message{op.Key, in.Value}] {
 			continue
 		}
-		// The offset of a send that was only acknowledged is unknown.
+		// The offset is unknown if the service acknowledged the send without returning it.
 		offset, known := op.Output.(int64)
 		if highest, any := l.highest[op.Key]; known && any && offset <= highest {
 			l.Lost = append(l.Lost, op)

@@ -1,10 +1,11 @@
 package linearizability
 
-// missing is the key of the value nil.
+// missing stands in for nil as a map key.
 type missing struct{}
 
-// mapKey returns a value as the key of a map. It is never nil: with Go 1.26, programs for WebAssembly crash
-// if a map of more than 896 elements is asked for a nil interface.
+// mapKey converts value to a map key that is never nil. This works around a Go 1.26 bug in which
+// WebAssembly programs crash when they look up a nil interface in a map with more than 896
+// elements.
 func mapKey(value any) any {
 	if value == nil {
 		return missing{}

@@ -2,54 +2,56 @@ package linearizability
 
 import "quorumlab/internal/history/position"
 
-// Model defines the correct answers to operations, as a sequential program of the
-// service. The zero Model is invalid.
+// Model is a sequential specification of a service, which defines the correct response to each
+// operation. The zero Model is invalid.
 //
-// The key of an operation identifies an object and may be empty. Each object is checked
-// separately. This gives the same verdict as checking them together, because
-// linearizability is local (Herlihy and Wing 1990).
+// An operation's key, which may be empty, identifies the object that it acts on. Each object is
+// checked separately. Because linearizability is a local property (Herlihy and Wing 1990), this
+// gives the same verdict as checking all objects together.
 type Model struct {
 	name string
-	// objects returns the name of the object that an input concerns, in models that
-	// have several objects per key. Otherwise it is nil.
+	// objects returns the name of the object that an input acts on. It is nil unless the model has
+	// multiple objects per key.
 	objects func(in Input) string
 	// initial is the initial state of an object. States must be comparable with ==.
 	initial any
-	// apply applies an input to a state. It must accept every input in every state,
-	// because unknown outcomes rely on this, see the package documentation.
+	// apply returns the next state and the response for an input. It must accept every input in
+	// every state, because the handling of unknown outcomes depends on this; see the package
+	// documentation.
 	apply func(state any, in Input) (next, answer any)
-	// monitor decides one object without a search. It may be nil.
+	// monitor, if non-nil, checks the history of one object without a search.
 	monitor monitor
-	// machine returns the service as a mutable program, if that is much faster than
-	// apply. Otherwise it is nil.
+	// machine, if non-nil, returns a mutable implementation of the model that is much faster than
+	// apply.
 	machine func() func(Input) any
-	// accepts checks whether a valid operation belongs to this model and has an answer
-	// of the right type. Errors begin with the name of the field.
+	// accepts returns an error unless the model supports op and op's output has the correct type.
+	// The operation must already be valid. Errors begin with the field name.
 	accepts func(op Operation) error
-	// units numbers the operations of one object that can be removed, starting with 1.
-	// Operations that can't be removed get 0. Operations with the same number must be
-	// removed together. Removing any units keeps a linearizable history linearizable.
-	// Removing units that contain only unknown outcomes never changes the verdict.
+	// units groups the operations on one object into units that can be removed when shrinking. It
+	// returns a unit number for each operation: 0 if the operation cannot be removed, and otherwise
+	// a positive number shared by all operations that must be removed together. Removing any set of
+	// units must preserve linearizability, and removing a unit whose operations all have unknown
+	// outcomes must not change the verdict.
 	units func(h History) []int32
-	// registers is set if objects can have stale reads.
+	// registers reports whether the objects are registers, for which stale reads can be identified.
 	registers bool
-	// canonicalInputs returns, for each operation of one object, an input that can replace its
-	// own because no answer in the history distinguishes the two. The more inputs
-	// become equal, the smaller the search.
+	// canonicalInputs returns a replacement input for each operation on one object, chosen so that
+	// no response in the history can distinguish it from the original. The more inputs become
+	// equal, the smaller the search space.
 	canonicalInputs func(h History) []Input
-	// userDefined means that apply calls code of the user, which may panic.
+	// userDefined reports whether apply calls user code, which may panic.
 	userDefined bool
 }
 
 // String returns the name of the model.
 func (m Model) String() string { return m.name }
 
-// Searched reports whether histories of this model always need a search. Such histories
-// must have few operations that are concurrent or have unknown outcomes.
+// Searched reports whether the model lacks a monitor, so that checking it always requires a search.
+// Histories for such a model should contain few concurrent operations and few unknown outcomes.
 func (m Model) Searched() bool { return m.monitor == nil }
 
-// acceptsAll checks whether a valid history belongs to the model. Errors contain the
-// position of the operation, counted from 1, and the field.
+// acceptsAll returns an error unless the model supports every operation in the valid history h. The
+// error identifies the 1-based position of the operation and the invalid field.
 func (m Model) acceptsAll(h History) error {
 	for i, op := range h {
 		if err := m.accepts(op); err != nil {
@@ -59,24 +61,22 @@ func (m Model) acceptsAll(h History) error {
 	return nil
 }
 
-// normalize removes operations that can't change the verdict on one object.
+// normalize removes the operations that cannot affect the verdict for one object.
 //
-// Operations with unknown outcome make the search exponentially harder, because each
-// may happen at any place or not at all. Many of them can be removed in advance: failed
-// operations, which had no effect; reads with unknown outcome, which have neither an
-// effect nor an answer; and writes with unknown outcome, if nothing in the history can
-// have noticed them (see removableFromRegister). For the others, the search tries only
-// places that can make a difference (see placeUnknown), and treats values as equal if
-// nothing can distinguish them (see canonicalRegisterInputs). Each rule is proved in its
-// comment and never changes the verdict.
+// Operations with unknown outcomes make the search exponentially harder, because each may take
+// effect at any point or not at all. Many operations can be removed in advance: failed operations,
+// which had no effect; reads with unknown outcomes, which have neither an effect nor a response;
+// and writes with unknown outcomes that no operation can have observed (see removableFromRegister).
+// For the rest, the search tries only the positions that can matter (see placeUnknown), and treats
+// indistinguishable values as equal (see canonicalRegisterInputs). Each rule preserves the verdict,
+// as proved in its comment.
 //
-// A write with unknown outcome must have happened before the first read of its value
-// returned. This needs no rule, because the search can't place the read before the
-// write.
+// A write with an unknown outcome must take effect before the first read of its value returns. This
+// needs no special rule, because the search cannot place the read before the write.
 func (m Model) normalize(h History) History {
 	h = h.without(func(i int) bool { return h[i].Outcome == OutcomeFailed })
 	units := m.units(h)
-	seen := make([]bool, len(h)+1) // by unit: whether it contains an operation with outcome ok
+	seen := make([]bool, len(h)+1) // for each unit, whether it contains a successful operation
 	seen[0] = true
 	for i, op := range h {
 		seen[units[i]] = seen[units[i]] || op.Outcome == OutcomeOK
@@ -84,7 +84,8 @@ func (m Model) normalize(h History) History {
 	return h.without(func(i int) bool { return !seen[units[i]] })
 }
 
-// separateUnits makes each marked operation a separate unit.
+// separateUnits returns a Model.units function that puts each operation marked by removable in a
+// separate unit.
 func separateUnits(removable func(h History) []bool) func(h History) []int32 {
 	return func(h History) []int32 {
 		units := make([]int32, len(h))
@@ -97,7 +98,7 @@ func separateUnits(removable func(h History) []bool) func(h History) []int32 {
 	}
 }
 
-// without returns a copy of the history without the marked operations.
+// without returns a copy of h that omits every operation for which marked returns true.
 func (h History) without(marked func(i int) bool) History {
 	rest := make(History, 0, len(h))
 	for i, op := range h {

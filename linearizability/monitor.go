@@ -7,62 +7,60 @@ import (
 	"slices"
 )
 
-// ErrCertificate is the error of [Check] if a monitor's proof fails. It means that this
-// package has a bug, so there is no verdict on the history.
+// ErrCertificate is returned by [Check] when a monitor's verdict fails independent verification. It
+// indicates a bug in this package, and implies nothing about the history.
 var ErrCertificate = errors.New("internal error: a certificate failed")
 
-// monitor decides one object in O(n log n) with a theorem about the model instead of a
-// search. It may not be able to decide all histories.
+// monitor checks the history of one object in O(n log n) time, using properties of a specific model
+// instead of a search. A monitor may leave some histories undecided.
 //
-// The general problem is hard because a checker doesn't know which operation an answer
-// comes from. If no value is written, enqueued or sent twice, it does, and the problem
-// can be solved in O(n log n):
+// The general problem is hard because the checker does not know which operation produced the value
+// in a response. If no value is written, enqueued or sent twice, the source is unambiguous, and the
+// problem can be solved in O(n log n) time:
 //
-//   - Registers and keys: the operations on a value form a zone, and no two zones may
-//     contradict each other. See registerMonitor. The monitor also handles
-//     compare-and-swaps, unless it finds no place for one that failed, or the value nil
-//     is written.
-//   - Counters to which only 1 is added, and logs: operations take positions, and the
-//     moments when positions are taken must not decrease. Operations that are only
-//     acknowledged don't tell their position; they are scheduled by their deadlines.
-//     See positions.
-//   - Queues: values leave in the order in which they came, and an empty answer needs a
-//     moment at which no value must be in the queue. See queueMonitor. For queues with leases,
-//     see leasedMonitor.
+//   - Registers and keys: the operations on each value form a zone, and no two zones may conflict.
+//     See registerMonitor. It also handles compare-and-swap operations, but gives up if it cannot
+//     place an unsuccessful one, or if nil is written.
+//   - Logs, and counters in which every addition is 1: operations occupy consecutive positions,
+//     which must be taken in time order. Operations that return only an acknowledgement do not
+//     reveal their position, and are scheduled earliest deadline first. See positions.
+//   - Queues: values leave in the order in which they arrived, and an empty response requires an
+//     instant at which the queue may be empty. See queueMonitor, and leasedMonitor for queues with
+//     leases.
 //
-// The proof of each algorithm is in its comment. The treatment of unknown outcomes is
-// our own. The rest is known: Gibbons and Korach, "Testing Shared Memories" (1997) for
-// registers; Henzinger, Sezgin and Vafeiadis, "Aspect-Oriented Linearizability Proofs"
-// (2013), Bouajjani, Emmi, Enea and Hamza, "On Reducing Linearizability to State
-// Reachability" (2015), Lee and Mathur (2025) and Abdulla and others (2025) for queues.
+// Each algorithm is proved in its comment. The treatment of unknown outcomes is our own, and the
+// rest is published: Gibbons and Korach, "Testing Shared Memories" (1997) for registers; Henzinger,
+// Sezgin and Vafeiadis, "Aspect-Oriented Linearizability Proofs" (2013), Bouajjani, Emmi, Enea and
+// Hamza, "On Reducing Linearizability to State Reachability" (2015), Lee and Mathur (2025) and
+// Abdulla and others (2025) for queues.
 //
-// Porcupine checks all other histories: those in which a value is written twice or a
-// counter adds something other than 1, and those of the other models. It needs memory
-// that grows with the square of the length. Long histories are therefore first searched
-// in the order of time, which works well for few clients but can only return ok. See
-// sweep.
+// Porcupine checks everything else: histories with duplicate values or with additions other than 1,
+// and models without a monitor. Its memory use is quadratic in the history length, so long
+// histories first go through a chronological search, which works well for few clients but can only
+// prove ok. See sweep.
 type monitor func(part) finding
 
-// finding is a monitor's verdict with its proof. The zero finding means that the
-// monitor can't decide this kind of history.
+// finding is a monitor's verdict together with its proof. The zero value means that the monitor
+// could not decide the history.
 type finding struct {
 	verdict Verdict
-	// order is the linearization for VerdictOK, as indices of operations in the part.
-	// Operations with unknown outcome that are not in it never happen.
+	// order is the linearization that proves VerdictOK, as indexes into the part. Operations with
+	// unknown outcomes that it omits never take effect.
 	order []int32
-	// core is the proof for VerdictViolation: a history that is a violation by itself,
-	// and that would be linearizable if the object's history were.
+	// core is the proof of VerdictViolation: a non-linearizable history that would be linearizable
+	// if the object's full history were.
 	core History
-	// renumbered means that positions in the core don't count removed operations.
+	// renumbered reports whether the counts and offsets in core were adjusted to exclude the
+	// omitted operations.
 	renumbered bool
 }
 
-// part contains the operations of a history that concern one object. They are numbered
-// from 0 and not copied, because a history may be large.
+// part is a view of the operations in a history that act on one object, indexed from 0. It does not
+// copy the operations, because histories can be large.
 type part struct {
 	key     string
 	whole   operations
-	indexes []int32 // indices in the whole history
+	indexes []int32 // indexes into whole
 }
 
 func (p part) at(i int32) Operation { return p.whole.at(p.indexes[i]) }
@@ -71,7 +69,8 @@ func (p part) len() int32           { return int32(len(p.indexes)) }
 
 func (p part) shape(i int32) (sends, returned bool) { return p.whole.shape(p.indexes[i]) }
 
-// contains reports whether all operations of a small core are in the part unchanged.
+// contains reports whether every operation in core appears unmodified in p. It returns false if
+// core has more than largeCore operations.
 func (p part) contains(core History) bool {
 	left := len(core)
 	for i := int32(0); i < p.len() && left > 0 && len(core) <= largeCore; i++ {
@@ -82,7 +81,7 @@ func (p part) contains(core History) bool {
 	return left == 0
 }
 
-// pick copies the chosen operations, each of them once, sorted by call.
+// pick returns a copy of the chosen operations, without duplicates and sorted by call time.
 func (p part) pick(chosen []int32) History {
 	chosen = slices.Clone(chosen)
 	slices.SortFunc(chosen, cmp.Compare)
@@ -100,7 +99,7 @@ func (h History) sortByCall() {
 	})
 }
 
-// object identifies the object that an operation concerns.
+// object identifies the independently checked object that an operation acts on.
 type object struct{ key, name string }
 
 func (m Model) objectOf(op *Operation) object {
@@ -110,20 +109,20 @@ func (m Model) objectOf(op *Operation) object {
 	return object{op.Key, m.objects(op.Input)}
 }
 
-// parts splits a history by object, the smallest part first. It needs two numbers per
-// operation.
+// parts splits a history by object, and returns the parts sorted by increasing size. It allocates
+// only two integers per operation.
 func (m Model) parts(h operations) []part {
 	numbers := make(map[object]int32)
 	var objects []object
 	var sizes []int32
-	of := make([]int32, h.len()) // by operation: the number of its object
+	of := make([]int32, h.len()) // object number of each operation
 	for i := range of {
 		o := object{key: h.key(int32(i))}
 		if m.objects != nil {
 			op := h.at(int32(i))
 			o = m.objectOf(&op)
 		}
-		if i > 0 && o == objects[of[i-1]] { // as in most histories
+		if i > 0 && o == objects[of[i-1]] { // fast path: same object as the previous operation
 			of[i] = of[i-1]
 			sizes[of[i]]++
 			continue
@@ -148,14 +147,15 @@ func (m Model) parts(h operations) []part {
 	for i, number := range of {
 		parts[number].indexes = append(parts[number].indexes, int32(i))
 	}
-	// Objects with the same key stay in the order in which they appear.
+	// The sort is stable, so objects with the same size and key stay in order of first appearance.
 	slices.SortStableFunc(parts, func(a, b part) int {
 		return cmp.Or(cmp.Compare(a.len(), b.len()), cmp.Compare(a.key, b.key))
 	})
 	return parts
 }
 
-// runMonitor calls the model's monitor, if there is one, and checks the proof of VerdictOK.
+// runMonitor runs the model's monitor, if it has one, and verifies the linearization if the verdict
+// is VerdictOK.
 func (m Model) runMonitor(p part) (finding, error) {
 	if m.monitor == nil {
 		return finding{}, nil
@@ -169,10 +169,10 @@ func (m Model) runMonitor(p part) (finding, error) {
 	return found, nil
 }
 
-// replay checks that an order is a linearization, using only the definition. The order
-// must contain every operation with outcome ok, no failed operation, and none twice. No
-// operation may come after one that was called after its return. A sequential run must
-// give the same answers. It shares no code with the monitors.
+// replay verifies that order is a linearization of p, directly from the definition. The order must
+// contain every successful operation, no failed operation and no duplicates. It must respect real
+// time, and executing it sequentially must reproduce the recorded responses. replay shares no code
+// with the monitors, so that it is an independent check.
 func (m Model) replay(p part, order []int32) error {
 	seen := make([]bool, p.len())
 	machine := m.start()
@@ -201,7 +201,7 @@ func (m Model) replay(p part, order []int32) error {
 	return nil
 }
 
-// latestCall is the latest call so far.
+// latestCall tracks the maximum call time seen so far.
 type latestCall struct {
 	call int64
 	any  bool
@@ -215,7 +215,8 @@ func (l *latestCall) see(call int64) {
 	}
 }
 
-// start returns the model as a mutable program.
+// start returns a function that applies inputs to a fresh instance of the model and returns the
+// responses.
 func (m Model) start() func(Input) any {
 	if m.machine != nil {
 		return m.machine()
@@ -227,12 +228,12 @@ func (m Model) start() func(Input) any {
 	}
 }
 
-// maxUnknown is the maximum number of operations with unknown outcome in a core that
-// Porcupine must confirm. Porcupine remembers all ways to place them, without a memory
-// limit.
+// maxUnknown is the maximum number of operations with unknown outcomes in a core that we ask
+// Porcupine to confirm. Porcupine caches every way of placing these operations, so its memory use
+// grows rapidly with their number.
 const maxUnknown = 100
 
-// unknown returns the number of operations with unknown outcome.
+// unknown returns the number of operations whose outcome is unknown.
 func (h History) unknown() int {
 	count := 0
 	for i := range h {
@@ -243,8 +244,8 @@ func (h History) unknown() int {
 	return count
 }
 
-// violationReport creates the report for a monitor's violation. Porcupine must also reject the
-// core.
+// violationReport builds the report for a violation found by a monitor. Unless the core is too
+// large, it confirms with Porcupine that the core is not linearizable.
 func (m Model) violationReport(p part, found finding, clock budget) (Report, error) {
 	core := found.core
 	report := Report{

@@ -7,23 +7,24 @@ import (
 	"sort"
 )
 
-// observations describe what the operations on one register reveal about its writes. A
-// write is every operation that may have set a value: a Write, or a CompareAndSwap
-// unless it returned false.
+// observations summarises what the operations on one register reveal about its writes. Here, a
+// write is any operation that may have set the value: a Write, or a CompareAndSwap that did not
+// return false.
 type observations struct {
-	// observed contains the values that reads returned, and the old values of every
-	// CompareAndSwap that swapped or may have swapped.
+	// observed contains the values returned by reads, and the old value of every CompareAndSwap
+	// that swapped or may have swapped.
 	observed map[any]bool
-	// misses are the CompareAndSwaps that returned false.
+	// misses holds the intervals of the CompareAndSwap operations that returned false.
 	misses intervals
-	// settled are the writes with outcome ok.
+	// settled holds the intervals of the successful writes.
 	settled intervals
 }
 
-// intervals are pairs of call and return.
+// intervals is a list of [call, return] time pairs.
 type intervals [][2]int64
 
-// written returns the value that an operation may have set.
+// written returns the value that op may have stored in the register, and reports whether op is such
+// a write.
 func written(op Operation) (value any, isWrite bool) {
 	switch in := op.Input.(type) {
 	case Write:
@@ -34,7 +35,7 @@ func written(op Operation) (value any, isWrite bool) {
 	return nil, false
 }
 
-// observe collects observations. None of the operations may have failed.
+// observe collects the observations for h, which must not contain failed operations.
 func observe(h History) observations {
 	seen := observations{observed: make(map[any]bool)}
 	for _, op := range h {
@@ -58,33 +59,34 @@ func observe(h History) observations {
 	return seen
 }
 
-// removableFromRegister marks the reads and misses (a miss is a CompareAndSwap that
-// returned false), and every write that nothing in the history can have noticed. A
-// write w of value v is marked if
+// removableFromRegister marks all reads, all misses (CompareAndSwap operations that returned
+// false), and every write that no operation can have observed. A write w of value v is marked if
+// both of these conditions hold:
 //
-// 1. no read returned v, and no CompareAndSwap that swapped, or may have swapped, has v
-// as its old value, and 2. each miss either returned before w's call, or there is a
-// write x with outcome ok, w.Return < x.Call and x.Return < the miss's Call.
+//  1. No read returned v, and v is not the old value of any CompareAndSwap that swapped or may have
+//     swapped.
+//  2. For each miss, either the miss returned before w was called, or there is a successful write x
+//     with w.Return < x.Call that returned before the miss was called.
 //
-// Removing one marked operation is sound. Let S be a linearization. A read or a miss
-// doesn't change the state, so S is valid without it. Now take a write w. If it didn't
-// set v in S, S is also valid without it. Otherwise consider the operations after w in
-// S up to the next one that sets a value. They all run in the state v:
+// Removing one marked operation is sound. Let S be a linearization. Reads and misses do not change
+// the state, so S remains valid without them. Now consider a write w. If w did not set v in S, then
+// S is also valid without w. Otherwise, consider the operations between w and the next operation in
+// S that sets a value. They all execute in state v:
 //
-//   - A read with an answer would have returned v, which contradicts 1.
-//   - A miss contradicts 2: in the first case it comes before w, in the second x comes
-//     between them, but there is no write between w and this miss.
-//   - An operation with unknown outcome that changes nothing can be removed from S.
+//   - A read with a response would have returned v, which contradicts condition 1.
+//   - A miss contradicts condition 2, which requires that the miss precede w, or that a write x lie
+//     between them.
+//   - An operation with an unknown outcome that changes nothing can be removed from S.
 //
-// So the next operation after w, if any, sets a value. By 1, it is not a swap of v. It
-// is therefore a Write, which doesn't depend on the state, and S is valid without w.
+// Thus the operation after w, if any, sets a value. By condition 1 it is not a swap from v, so it
+// is a Write, which does not depend on the state, and S is valid without w.
 //
-// Removing all marked operations is sound. Remove them in the order of their calls.
-// Each is still marked when its turn comes, because fewer operations can't add
-// conditions, and x is still there because it was called after w.
+// Removing all marked operations is also sound. Remove them in call order. Each is still marked
+// when its turn comes, because removing operations adds no conditions, and x is still present
+// because it was called after w.
 //
-// If w has an unknown outcome, the converse also holds: a linearization without w is
-// also one of the history with w, in which w never happens.
+// If w has an unknown outcome, the converse holds too: a linearization without w is also a
+// linearization of the history with w, in which w never takes effect.
 func removableFromRegister(h History) []bool {
 	seen := observe(h)
 	firstMissAfter := seen.misses.minCallFinder()
@@ -99,8 +101,8 @@ func removableFromRegister(h History) []bool {
 		if seen.observed[mapKey(value)] {
 			continue
 		}
-		// Of the misses that did not return before w's call, the one that was called
-		// first leaves the least room for x.
+		// Among the misses that had not returned when w was called, the earliest call leaves the
+		// least time for the intervening write x, so it is the only miss that we need to check.
 		miss, missed := firstMissAfter(op.Call)
 		overwritten := op.Outcome == OutcomeOK && op.Return < lastWriteBefore(miss)
 		removable[i] = !missed || overwritten
@@ -108,8 +110,8 @@ func removableFromRegister(h History) []bool {
 	return removable
 }
 
-// minCallFinder returns a function that finds the earliest call of all intervals that
-// return at a given time or later, if there are any.
+// minCallFinder returns a function that finds the earliest call time among the intervals that
+// return at or after a given time, and reports whether any such interval exists.
 func (iv intervals) minCallFinder() func(from int64) (call int64, any bool) {
 	iv.sortByReturn()
 	minCall := make([]int64, len(iv)+1)
@@ -123,8 +125,8 @@ func (iv intervals) minCallFinder() func(from int64) (call int64, any bool) {
 	}
 }
 
-// maxCallFinder returns a function that finds the latest call of all intervals
-// that return before a given time, or the smallest number if there are none.
+// maxCallFinder returns a function that finds the latest call time among the intervals that return
+// before a given time, or math.MinInt64 if there is no such interval.
 func (iv intervals) maxCallFinder() func(before int64) int64 {
 	iv.sortByReturn()
 	maxCall := make([]int64, len(iv)+1)
@@ -141,13 +143,14 @@ func (iv intervals) sortByReturn() {
 	slices.SortFunc(iv, func(a, b [2]int64) int { return cmp.Compare(a[1], b[1]) })
 }
 
-// unobserved represents all values that no operation in a history can distinguish.
+// unobserved is a placeholder for all written values that no operation in the history can tell
+// apart.
 type unobserved struct{}
 
-// canonicalRegisterInputs replaces all written values that no read returned and no
-// CompareAndSwap expects by one value. The same orders explain the answers before and
-// after: a read can't follow such a write without another write between them, and a
-// CompareAndSwap that follows it fails in both cases.
+// canonicalRegisterInputs replaces every written value that no read returned and no CompareAndSwap
+// expects with a single placeholder. This preserves the set of valid linearizations: a read cannot
+// follow such a write without an intervening write, and a CompareAndSwap that follows it fails
+// either way.
 func canonicalRegisterInputs(h History) []Input {
 	observed := make(map[any]bool)
 	for _, op := range h {

@@ -2,13 +2,13 @@ package linearizability
 
 import "slices"
 
-// logMonitor is the monitor of a log to which no value is sent twice. Offsets are then
-// positions, and a poll with an answer shows where its value is. For the algorithm see
-// positions. If a send has an unknown outcome but its value was polled, it is known to
-// have happened, and at which offset.
+// logMonitor checks a log history in which no value is sent twice. Each offset is a position, and a
+// poll that returns a value reveals the value's position; see positions for the algorithm. If a
+// send has an unknown outcome but its value was polled, we know both that it took effect and at
+// which offset.
 //
-// In a core, the offsets are renumbered. Removing the value at offset k reduces all
-// higher offsets by 1, both in answers and in polls.
+// Offsets in the core are renumbered: removing the value at offset k decrements all higher offsets,
+// both in send responses and in polls.
 func logMonitor(p part) finding {
 	l := log{part: p}
 	for _, step := range []func() Verdict{l.collectSends, l.collectPolls, l.enter} {
@@ -35,20 +35,21 @@ func logMonitor(p part) finding {
 	return finding{verdict: VerdictOK, order: l.positions.order(points)}
 }
 
-// sent is a value of the log.
+// sent describes a value that was sent to the log.
 type sent struct {
-	send   int32 // index of the operation
+	send   int32 // index of the Send operation
 	poll   int32 // the first poll that returned the value, or none
-	offset int64 // or none
+	offset int64 // the value's offset, or none if unknown
 }
 
-// log is the state of the algorithm. Its steps return VerdictOK to continue.
+// log holds the state of logMonitor. Each step of the algorithm returns VerdictOK if the next step
+// should run.
 type log struct {
 	part
 	byValue   textIndex
 	values    []sent
-	needed    int64 // the minimum length of the log
-	highest   int32 // the value that requires this length
+	needed    int64 // minimum log length implied by the responses
+	highest   int32 // index of the value with the highest known offset
 	positions *positions
 	core      History
 }
@@ -92,8 +93,8 @@ func (l *log) place(v int32, offset int64) {
 	}
 }
 
-// collectPolls finds the offset of each value. It is a violation if a value was never
-// sent or is at two offsets.
+// collectPolls determines the offset of each polled value. It reports a violation if a value was
+// never sent or appears at two offsets.
 func (l *log) collectPolls() Verdict {
 	for i := range l.len() {
 		op := l.at(i)
@@ -121,8 +122,8 @@ func (l *log) collectPolls() Verdict {
 	return VerdictOK
 }
 
-// enter adds all operations to the positions. It is a violation if two values are at
-// the same offset, or if the log is longer than the number of sends allows.
+// enter builds l.positions from the operations. It reports a violation if two values share an
+// offset, or if the offsets imply more records than were sent.
 func (l *log) enter() Verdict {
 	if l.needed > int64(len(l.values)) {
 		l.core = l.coreOfExcess()
@@ -170,8 +171,8 @@ func (l *log) valueOf(send int32) int32 {
 	return v
 }
 
-// evidence returns the operations that show that a value is at an offset: its send and,
-// if that has no answer, a poll.
+// evidence returns the operations that prove the offset of value v, renumbered to the given offset:
+// the send, plus a poll if the send did not return an offset.
 func (l *log) evidence(v int32, offset int64) []placed {
 	value := l.values[v]
 	if op := l.at(value.send); op.Outcome == OutcomeOK && op.Output != nil {
@@ -180,9 +181,9 @@ func (l *log) evidence(v int32, offset int64) []placed {
 	return []placed{{value.send, offset}, {value.poll, offset}}
 }
 
-// twoOffsets returns the core for a value that a poll found at another offset. The lower
-// offset belongs to another value if that is known. Without it, the higher offset would be
-// wrong by itself, and the core would be reduced to an answer that may be right.
+// twoOffsets returns the core for value v, which poll found at a second offset. If another value is
+// known to occupy the lower offset, the core includes it. Otherwise the higher offset would be
+// impossible on its own, and shrinking could blame a response that may be correct.
 func (l *log) twoOffsets(v int32, poll int32) History {
 	was, is := int64(0), int64(1)
 	core := []placed{{poll, is}}
@@ -196,8 +197,8 @@ func (l *log) twoOffsets(v int32, poll int32) History {
 	return l.renumber(append(core, l.evidence(v, was)...), nil)
 }
 
-// coreOfExcess returns the core for a log that is longer than the number of sends. It
-// omits all values with a known offset except the last.
+// coreOfExcess returns the core for a log whose offsets imply more records than were sent. Of the
+// values with known offsets, it keeps only the last.
 func (l *log) coreOfExcess() History {
 	var unknown []int32
 	taken := make(map[int64]bool)
@@ -211,8 +212,9 @@ func (l *log) coreOfExcess() History {
 	return l.renumber(l.evidence(l.highest, l.needed-int64(len(taken))), unknown)
 }
 
-// coreOfConflict returns the core of a clash. The late operation sent the value at low or
-// found no value there. The early one sent the value at high or polled it.
+// coreOfConflict returns the core for a conflict in a log history. The late operation either sent
+// the value at offset why.low or found that offset empty. The early operation either sent or polled
+// the value at offset why.high.
 func (l *log) coreOfConflict(why conflict) History {
 	high := l.valueOf(l.positions.taker[why.high])
 	if why.short {

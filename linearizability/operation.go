@@ -8,41 +8,42 @@ import (
 // History is a list of operations, in any order.
 type History []Operation
 
-// Operation is one operation as its client saw it.
+// Operation records one request and its result, as observed by the client.
 type Operation struct {
-	// Client is the number of the client, 0 or more. A client has only one operation in
-	// progress at a time, except that it may continue after an operation without an
-	// answer.
+	// Client is the client's non-negative number. A client may have only one operation in progress
+	// at a time, but it may continue after an operation with an unknown outcome.
 	Client int
-	// Key identifies the object, in models with several objects. Otherwise it is empty.
+	// Key identifies the object that the operation acts on. It may be empty if there is only one
+	// object.
 	Key string
 	// Input is the request.
 	Input Input
-	// Output is the answer. Its type depends on the input, see there. It is ignored
-	// unless the outcome is OutcomeOK.
+	// Output is the response, whose type is documented with each input type. It is ignored unless
+	// Outcome is OutcomeOK.
 	Output any
-	// Call and Return are the times when the client called and when it learned the
-	// outcome. Return must not be before Call; it is ignored with OutcomeUnknown.
+	// Call is the time at which the client invoked the operation, and Return is the time at which
+	// it learned the outcome. Return must not precede Call, and is ignored if Outcome is
+	// OutcomeUnknown.
 	Call, Return int64
 	Outcome      Outcome
 }
 
-// Outcome is what a client knows about the result of its operation. The zero Outcome is
-// invalid, so that it can't be forgotten.
+// Outcome indicates whether an operation took effect, as far as its client knows. The zero value is
+// invalid, so that an unset outcome is detected.
 type Outcome uint8
 
 const (
-	// OutcomeOK: the operation happened between Call and Return, and the client got the
-	// answer.
+	// OutcomeOK means that the operation took effect between Call and Return, and that the client
+	// received the response.
 	OutcomeOK Outcome = iota + 1
-	// OutcomeFailed: the operation did not happen and never will.
+	// OutcomeFailed means that the operation did not take effect and never will.
 	OutcomeFailed
-	// OutcomeUnknown: the operation happened at some time after Call, will happen, or
-	// will never happen. Use it for timeouts and lost connections.
+	// OutcomeUnknown means that the operation may take effect at any time after Call, or never. Use
+	// it for timeouts and lost connections.
 	OutcomeUnknown
 )
 
-// String returns the name that is used in history files.
+// String returns the outcome's name as it appears in history files.
 func (o Outcome) String() string {
 	switch o {
 	case OutcomeOK:
@@ -55,84 +56,87 @@ func (o Outcome) String() string {
 	return fmt.Sprintf("Outcome(%d)", uint8(o))
 }
 
-// Input is the request of an operation: one of the types in this package, as a plain
-// value that can be compared with ==.
+// Input is an operation's request. It must be a non-pointer value of one of the input types in this
+// package, all of which are comparable with ==.
 type Input interface {
-	// String returns the input for people to read.
+	// String returns the input in human-readable form.
 	String() string
-	// op returns the name that is used in history files.
+	// op returns the operation's name as it appears in history files.
 	op() string
 }
 
-// Read returns the current value. For a register or key it is a string, an int64 or, if
-// there is no value, nil. For a counter it is an int64.
+// Read requests the current value. For a register or key, the response is a string, an int64, or
+// nil if no value is set. For a counter, it is an int64.
 type Read struct{}
 
-// Write sets the value of a register or key to a string or an int64, or removes it if
-// Value is nil. It has no answer: Output is nil.
+// Write sets a register or key to Value, which is a string or an int64, or deletes it if Value is
+// nil. The operation's Output must be nil.
 type Write struct{ Value any }
 
-// CompareAndSwap sets the value of a register or key to New if it is Old. Both are
-// strings, int64 or, for no value, nil. The answer is a bool: whether the value was
-// Old.
+// CompareAndSwap sets a register or key to New if its current value is Old. Each of these is a
+// string, an int64, or nil for no value. The response is a bool that reports whether the swap took
+// place.
 type CompareAndSwap struct{ Old, New any }
 
-// Append adds a text to the end of that of a key. The answer is a string, the text before,
-// or nil if the service only acknowledges.
+// Append appends Value to the string stored under a key. The response is the previous string, or
+// nil if the service returns only an acknowledgement.
 type Append struct{ Value string }
 
-// Add adds Delta to a counter. The answer is an int64, the value before, or nil if the
-// service only acknowledges.
+// Add adds Delta to a counter. The response is the previous value as an int64, or nil if the
+// service returns only an acknowledgement.
 type Add struct{ Delta int64 }
 
-// Enqueue adds a value to the end of a queue. It has no answer: Output is nil.
+// Enqueue adds Value to the tail of a queue. The operation's Output must be nil.
 type Enqueue struct{ Value string }
 
-// Dequeue removes the first value of a queue. The answer is a string, or nil if the
-// queue was empty.
+// Dequeue removes the value at the head of a queue. The response is that value as a string, or nil
+// if the queue was empty.
 type Dequeue struct{}
 
-// Send adds a value to the end of a log. The answer is an int64, its offset, which is
-// the number of values before it. It is nil if the service only acknowledges.
+// Send appends Value to a log. The response is the value's zero-based offset as an int64, or nil if
+// the service returns only an acknowledgement.
 type Send struct{ Value string }
 
-// Poll reads the value at an offset of a log, 0 or more. The answer is a string, or nil
-// if the log is not that long.
+// Poll reads the value at a non-negative offset in a log. The response is a string, or nil if the
+// offset is past the end of the log.
 type Poll struct{ Offset int64 }
 
-// Consume reads the next records of a log, wherever the consumer is. The answer is of
-// type [Records]: offsets with their values.
+// Consume reads the next records from the consumer's current position in a log. The response is a
+// [Records] value, which lists the offsets and their values.
 type Consume struct{}
 
-// Receive takes the first value of a leased queue that no consumer holds. The answer is
-// a string, or nil if there is none. The consumer holds the value until it is
-// acknowledged or the lease expires.
+// Receive leases the first value in a leased queue that no consumer currently holds. The response
+// is that value as a string, or nil if no value is available. The consumer holds the value until it
+// is acknowledged or the lease expires.
 type Receive struct{}
 
-// Acknowledge removes a held value from a leased queue. The answer is a bool: whether a
-// consumer held the value.
+// Acknowledge removes a held value from a leased queue. The response is a bool that reports whether
+// a consumer held the value.
 type Acknowledge struct{ Value string }
 
-// Expire ends the lease of a value, which returns to its old place. The answer is a
-// bool: whether a consumer held the value. Clients aren't told when a lease expires.
-// Histories therefore contain Expire with OutcomeUnknown, and with the earliest time of
-// expiry as its call.
+// Expire ends the lease on a value, which returns to its original position in the queue. The
+// response is a bool that reports whether a consumer held the value. Because clients are not
+// notified when a lease expires, record each possible expiry as an Expire with OutcomeUnknown,
+// whose Call is the earliest time at which the lease could expire.
 type Expire struct{ Value string }
 
-// Insert adds a value to a set. The answer is a bool: whether it was new. It is nil if
-// the service only acknowledges.
+// Insert adds Value to a set. The response is a bool that reports whether the value was new, or nil
+// if the service returns only an acknowledgement.
 type Insert struct{ Value string }
 
-// Remove removes a value from a set. The answer is a bool: whether it was there.
+// Remove removes Value from a set. The response is a bool that reports whether the value was
+// present.
 type Remove struct{ Value string }
 
-// Contains checks whether a value is in a set. The answer is a bool.
+// Contains tests for membership in a set. The response is a bool that reports whether Value is
+// present.
 type Contains struct{ Value string }
 
-// Acquire takes a lock if it is free. The answer is a bool: whether Owner got the lock.
+// Acquire takes a lock if it is free. The response is a bool that reports whether Owner acquired
+// the lock.
 type Acquire struct{ Owner string }
 
-// Release releases a lock. The answer is a bool: whether Owner held it.
+// Release releases a lock. The response is a bool that reports whether Owner held the lock.
 type Release struct{ Owner string }
 
 func (Read) op() string           { return "read" }
@@ -186,10 +190,10 @@ func (c CompareAndSwap) String() string {
 	return "cas(" + formatValue(c.Old) + ", " + formatValue(c.New) + ")"
 }
 
-// String returns the operation on one line.
+// String returns a one-line description of the operation.
 func (o Operation) String() string { return o.textFor(strconv.Itoa(o.Client)) }
 
-// textFor describes the operation with a name of its client.
+// textFor is like String, but uses the given display name for the client.
 func (o *Operation) textFor(client string) string {
 	key := ""
 	if o.Key != "" {
@@ -198,7 +202,8 @@ func (o *Operation) textFor(client string) string {
 	return fmt.Sprintf("client %s%s: %v → %s", client, key, o.Input, o.Answer())
 }
 
-// Answer returns the client's result for people to read.
+// Answer returns the operation's result in human-readable form: the response, "ok" for a bare
+// acknowledgement, "failed", or "?" if the outcome is unknown.
 func (o *Operation) Answer() string {
 	switch {
 	case o.Outcome == OutcomeUnknown:
@@ -212,7 +217,8 @@ func (o *Operation) Answer() string {
 	return formatValue(o.Output)
 }
 
-// text returns the string of an input that consists only of a string.
+// text returns the argument of in, and reports whether in is a type whose only argument is a
+// string.
 func text(in Input) (text string, has bool) {
 	switch in := in.(type) {
 	case Append:
@@ -241,8 +247,8 @@ func text(in Input) (text string, has bool) {
 	return "", false
 }
 
-// isAckOnly reports whether an operation is only acknowledged. Its answer can't be
-// wrong.
+// isAckOnly reports whether the response to o is a bare acknowledgement, which carries no value
+// that could be wrong.
 func (o *Operation) isAckOnly() bool {
 	switch o.Input.(type) {
 	case Write, Enqueue:
@@ -253,12 +259,13 @@ func (o *Operation) isAckOnly() bool {
 	return false
 }
 
-// matchesOutput reports whether the model's answer agrees with the client's.
+// matchesOutput reports whether the model's response is consistent with the response that the
+// client received.
 func (o *Operation) matchesOutput(answer any) bool {
 	return answer == o.Output || o.Output == nil && o.isAckOnly()
 }
 
-// formatValue formats a value as in history files.
+// formatValue formats v as it would appear in a history file.
 func formatValue(v any) string {
 	switch v := v.(type) {
 	case nil:

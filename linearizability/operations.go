@@ -2,24 +2,25 @@ package linearizability
 
 import "math"
 
-// operations is a history as monitors read it: a [History] or a [Compact].
+// operations is the read-only view of a history that monitors use. Both [History] and [Compact]
+// implement it.
 type operations interface {
 	len() int
 	at(i int32) Operation
-	// when and key return only a part of an operation, in less time.
+	// when and key are cheaper alternatives to at that return only some of the operation's fields.
 	when(i int32) times
 	key(i int32) string
-	// shape reports whether an operation sends a text, and whether it returned anything.
+	// shape reports whether operation i has a string argument, and whether its output is non-nil.
 	shape(i int32) (sends, returned bool)
 }
 
-// times are the times of an operation. Return is undefined unless the client got an answer.
+// times holds an operation's timing and outcome. Return is undefined if the outcome is unknown.
 type times struct {
 	Call, Return int64
 	Outcome      Outcome
 }
 
-// end returns when the client got its answer, or the end of time if it never did.
+// end returns the operation's return time, or math.MaxInt64 if its outcome is unknown.
 func (t times) end() int64 {
 	if t.Outcome == OutcomeUnknown {
 		return math.MaxInt64

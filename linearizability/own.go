@@ -2,26 +2,24 @@ package linearizability
 
 import "fmt"
 
-// Command is an input for a model of your own: the request as text. The answer is a
-// string. See [Own].
+// Command is the input type for custom models; see [Own]. Text holds the request, and the response
+// is a string.
 type Command struct{ Text string }
 
 func (Command) op() string       { return "command" }
 func (c Command) String() string { return c.Text }
 
-// Own returns a model of your own service as a sequential program. It needs the initial
-// state and a function that returns the next state and the answer to a command. Each
-// key is a separate object.
+// Own returns a custom model, defined by an initial state and a transition function that returns
+// the next state and the response to a command. Each key is a separate object.
 //
-// The function apply is called in any order and repeatedly. Its result must depend only
-// on its arguments. It must accept every command in every state: if a command is
-// impossible, the answer says so, and the state doesn't change. reads reports whether a
-// command never changes the state, so that irrelevant operations can be removed from
-// the core of a violation. It may be nil.
+// The checker calls apply repeatedly and in any order, so it must be a pure function. It must also
+// accept every command in every state: for an impossible command, return an error response and
+// leave the state unchanged. The optional reads function reports whether a command is read-only,
+// which allows irrelevant operations to be removed from the core of a violation.
 //
-// Porcupine checks these histories with a search. It may take very long if many
-// operations are concurrent or have unknown outcomes. A few clients that wait for their
-// answers are enough to show a bug.
+// Custom models are checked by a Porcupine search, which can be very slow if many operations are
+// concurrent or have unknown outcomes. A few clients that wait for their responses are enough to
+// expose a bug.
 func Own[S comparable](name string, initial S, apply func(state S, command string) (next S, answer string), reads func(command string) bool) Model {
 	return Model{
 		name:        name,

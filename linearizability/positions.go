@@ -6,66 +6,66 @@ import (
 	"slices"
 )
 
-// positions checks objects whose operations take numbered positions, in order, starting
-// with 0: additions of 1 to a counter, whose answer is their position, and sends to a
-// log. Other operations observe positions: a read of v comes after position v-1 is
-// taken and before position v is.
+// positions checks objects whose updates take consecutive positions, starting at 0. This covers
+// additions of 1 to a counter, whose response is their position, and sends to a log. All other
+// operations only observe positions: for example, a read that returns v takes effect after position
+// v-1 is taken and before position v is taken.
 //
-// Position k is taken at some moment t(k), which operations bound. Lower bounds are the
-// call of the operation that took k, and the call of each operation that found k free.
-// Upper bounds are the return of the operation that took k, and the return of each
-// operation that found k taken. The moments must not decrease. They therefore exist if
-// and only if no lower bound at a position j exceeds an upper bound at a position k ≥
-// j. In that case, let t(k) be the greatest lower bound up to k. Every observing
-// operation then has a suitable moment in its interval: its call if it found k free,
-// and otherwise the later of t(k) and its call.
+// Position k is taken at some time t(k), which the operations constrain. The lower bounds are the
+// call times of the operation that took k and of every operation that found k free. The upper
+// bounds are the return times of the operation that took k and of every operation that found k
+// taken. Since t must be non-decreasing, a solution exists if and only if no lower bound at
+// position j exceeds an upper bound at any position k ≥ j. In that case, let t(k) be the greatest
+// lower bound up to k. Every observer then has a valid linearization point within its interval: its
+// call time if it found k free, and otherwise the later of t(k) and its call time.
 //
-// Gaps are positions that must have been taken, because a later one was, but not by a
-// known operation. They are filled by operations with unknown outcome and by those that
-// were only acknowledged. Operation i fits into gap k if and only if i.Call ≤ h(k), the
-// least upper bound from k on, and i.Return ≥ l(k), the greatest lower bound up to k.
-// Both h and l only grow with k.
+// A gap is a position that must have been taken, because a later position was, but whose operation
+// is unknown. Gaps are filled by operations with unknown outcomes and by operations that returned
+// only an acknowledgement. Operation i fits gap k if and only if i.Call ≤ h(k) and i.Return ≥ l(k),
+// where h(k) is the least upper bound from k onwards and l(k) is the greatest lower bound up to k.
+// Both h and l are non-decreasing.
 //
-// Of the operations called by h(k), gap k can always take the one that returns first.
-// Proof: take a solution in which gap k takes b, although a returns first. If a is in a
-// later gap m, exchange them: b.Call ≤ h(k) ≤ h(m), b.Return ≥ a.Return ≥ l(m), and
-// a.Return ≥ l(m) ≥ l(k). If a is in no gap, it need not be in one, so it never
-// returned. Then b never returned either, and need not be in a gap. The moment of gap k
-// is the maximum of l(k) and the calls of all fillers so far. None of these calls is
-// after the filler's own return: otherwise the filler would have been called by an
-// earlier h and returned first.
+// Among the operations called by h(k), gap k can always take the one that returns first. Proof:
+// consider a solution in which gap k takes b, although a returns first. If a fills a later gap m,
+// we can exchange them, since b.Call ≤ h(k) ≤ h(m), b.Return ≥ a.Return ≥ l(m), and a.Return ≥ l(m)
+// ≥ l(k). If a fills no gap, then it is optional, so it never returned. In that case b never
+// returned either, and is also optional. The time of gap k is the maximum of l(k) and the call
+// times of all fillers so far. None of those calls is later than the return of gap k's filler,
+// because otherwise that filler would have been available for an earlier gap, and would have been
+// chosen for returning first.
 //
-// Acknowledged operations that are in no gap take positions after all known ones. These
-// have no upper bounds, and the operation that returns first goes first. Remaining
-// operations with unknown outcome never happen, because no answer counts them.
+// Acknowledged operations that fill no gap take the positions after all known positions, in order
+// of return time, since those positions have no upper bounds. The remaining operations with unknown
+// outcomes never take effect, because no response depends on them.
 type positions struct {
 	part
-	taker     []int32 // by position: the operation that is known to have taken it, or none
-	lower     []bound // also of positions after the known ones
+	taker     []int32 // for each position, the operation known to have taken it, or none
+	lower     []bound // lower bounds, including those for positions beyond taker
 	upper     []bound
-	waiting   []int32 // operations that may fill any gap: with unknown outcome, or only acknowledged
-	fillers   []int32 // by gap: the operation that fills it
-	gaps      []int32 // positions
+	waiting   []int32 // candidates for filling gaps: operations with an unknown outcome or a bare acknowledgement
+	fillers   []int32 // the operation that fills each gap
+	gaps      []int32 // positions that have no known taker
 	observers []observer
 }
 
-// bound is a moment with the operation that causes it, or none.
+// bound is a limit on the time at which a position was taken. The op field identifies the operation
+// that imposes the limit, or is none if there is no limit.
 type bound struct {
 	at int64
 	op int32
 }
 
-// observer is an operation that only observes. It happens at its call or when position
-// after is taken, whichever is later. Ties are broken by slot: position k has slot
-// 2k+1.
+// observer is a read-only operation. It takes effect at its call time or when the position in the
+// after field is taken, whichever is later. Ties are broken by slot; the operation that takes
+// position k has slot 2k+1.
 type observer struct {
 	op    int32
-	after int32 // a position, or none
+	after int32 // position that must already be taken, or none
 	slot  int64
 }
 
-// newPositions returns the state for n positions that are known to be taken, and up to
-// behind further ones.
+// newPositions returns the state for n positions that are known to be taken, followed by up to
+// ackOnly additional positions.
 func newPositions(p part, n, ackOnly int64) *positions {
 	s := &positions{part: p, taker: make([]int32, n), lower: make([]bound, n+ackOnly), upper: make([]bound, n)}
 	for k := range s.lower {
@@ -77,15 +77,15 @@ func newPositions(p part, n, ackOnly int64) *positions {
 	return s
 }
 
-// notBefore stores that position k was not taken before an operation's call. Positions
-// beyond the last can't be taken.
+// notBefore records that position k was still free when operation i was called. It ignores
+// positions that are too high for any operation to take.
 func (p *positions) notBefore(k int64, i int32) {
 	if k < int64(len(p.lower)) && (p.lower[k].op == none || p.when(i).Call > p.lower[k].at) {
 		p.lower[k] = bound{p.when(i).Call, i}
 	}
 }
 
-// notAfter stores that position k had been taken when an operation returned.
+// notAfter records that position k had already been taken when operation i returned.
 func (p *positions) notAfter(k int64, i int32) {
 	op := p.when(i)
 	if op.Outcome == OutcomeOK && (p.upper[k].op == none || op.Return < p.upper[k].at) {
@@ -93,26 +93,28 @@ func (p *positions) notAfter(k int64, i int32) {
 	}
 }
 
-// take stores which operation took position k.
+// take records that operation i took position k.
 func (p *positions) take(k int64, i int32) {
 	p.taker[k] = i
 	p.notBefore(k, i)
 	p.notAfter(k, i)
 }
 
-// conflict proves that the moments don't exist: the late operation, which bounds position
-// low, was called after the early operation, which bounds position high, had returned.
-// If short is true, too few operations were called before the early one returned to
-// fill the gaps up to low. If missed is true, too many operations had been acknowledged
-// when the late one was called, so that it could not find position low free.
+// conflict proves that no valid linearization points exist: operation late, which bounds position
+// low, was called after operation early, which bounds position high, had returned.
+//
+// There are two variants. If short is true, too few operations had been called when early returned
+// to fill the gaps up to low. If missed is true, so many operations had been acknowledged when late
+// was called that position low cannot have been free.
 type conflict struct {
-	low, high   int32 // positions
-	late, early int32 // operations
+	low, high   int32 // conflicting positions
+	late, early int32 // operation indexes
 	short       bool
 	missed      bool
 }
 
-// solve finds the moments, or the reason why there are none.
+// solve returns the time at which each position is taken, or a conflict that proves that no valid
+// times exist.
 func (p *positions) solve() (points []int64, why *conflict) {
 	for k, i := range p.taker {
 		if i == none {
@@ -143,8 +145,8 @@ func (p *positions) solve() (points []int64, why *conflict) {
 	return t.end()
 }
 
-// earliestUppers returns, for each position, the position with the earliest upper bound
-// from there on.
+// earliestUppers returns, for each position k, the position at or after k that has the earliest
+// upper bound.
 func (p *positions) earliestUppers() []int32 {
 	earliest := make([]int32, len(p.upper)+1)
 	earliest[len(p.upper)] = none
@@ -157,17 +159,18 @@ func (p *positions) earliestUppers() []int32 {
 	return earliest
 }
 
-// timing assigns a moment to one position after another.
+// timing assigns linearization points to the positions in increasing order.
 type timing struct {
 	*positions
 	points []int64
-	point  int64      // of the previous position
-	latest int        // position of the greatest lower bound so far; negative if there is none
-	called returnHeap // waiting operations that have been called
-	next   int        // index of the first waiting operation that has not been called
+	point  int64      // linearization point of the previous position
+	latest int        // position with the greatest lower bound so far, or -1
+	called returnHeap // waiting operations that have already been called
+	next   int        // index of the first waiting operation not yet in called
 }
 
-// later moves the current moment to a position's lower bound if that is later.
+// later advances the current linearization point to position k's lower bound, if that bound is
+// later.
 func (t *timing) later(k int) {
 	if t.lower[k].op != none && (t.latest < 0 || t.lower[k].at > t.lower[t.latest].at) {
 		t.latest = k
@@ -175,8 +178,8 @@ func (t *timing) later(k int) {
 	}
 }
 
-// callUntil adds waiting operations that were called by the upper bound of position
-// high, so that they may fill the current gap.
+// callUntil adds to t.called every waiting operation that was called no later than the upper bound
+// of position high, making it a candidate for the current gap.
 func (t *timing) callUntil(high int32) {
 	for t.next < len(t.waiting) && (high == none || t.when(t.waiting[t.next]).Call <= t.upper[high].at) {
 		t.called.push(t.waiting[t.next])
@@ -184,7 +187,8 @@ func (t *timing) callUntil(high int32) {
 	}
 }
 
-// fill assigns the next position to the called operation that returns first.
+// fill assigns the next position to the candidate operation that returns first. It returns a
+// conflict if that operation returned too early to take the position.
 func (t *timing) fill() *conflict {
 	i := t.called.pop()
 	if t.latest >= 0 && t.when(i).end() < t.lower[t.latest].at {
@@ -195,8 +199,8 @@ func (t *timing) fill() *conflict {
 	return nil
 }
 
-// end assigns positions at the end to operations that returned but filled no gap.
-// Operations that don't return come last and never happen.
+// end appends positions for the acknowledged operations that filled no gap. Operations with unknown
+// outcomes sort last, and never take effect.
 func (t *timing) end() (points []int64, why *conflict) {
 	t.callUntil(none)
 	for !t.called.empty() && t.when(t.called.heap[0]).Outcome == OutcomeOK {
@@ -209,7 +213,8 @@ func (t *timing) end() (points []int64, why *conflict) {
 	return t.points, nil
 }
 
-// order merges the observing operations with those that take a position.
+// order returns the linearization, by merging the observers into the sequence of operations that
+// take positions.
 func (p *positions) order(points []int64) []int32 {
 	when := func(v observer) int64 {
 		if v.after == none {
@@ -239,7 +244,7 @@ func (p *positions) order(points []int64) []int32 {
 	return order
 }
 
-// calledBy returns the waiting operations that had been called when another one
+// calledBy returns the waiting operations that had been called by the time operation early
 // returned.
 func (p *positions) calledBy(early int32) []int32 {
 	var called []int32
@@ -251,7 +256,7 @@ func (p *positions) calledBy(early int32) []int32 {
 	return called
 }
 
-// gapsUpTo returns the number of gaps up to a position.
+// gapsUpTo returns the number of gaps at or before position k.
 func (p *positions) gapsUpTo(k int32) int64 {
 	n, found := slices.BinarySearch(p.gaps, k)
 	if found {
@@ -260,14 +265,14 @@ func (p *positions) gapsUpTo(k int32) int64 {
 	return int64(n)
 }
 
-// placed is an operation with its position in a core.
+// placed pairs an operation with its renumbered position in a core.
 type placed struct {
 	op       int32
 	position int64
 }
 
-// renumber creates a core from operations with new positions and from unchanged ones.
-// The list moved may contain an operation twice.
+// renumber builds a core from the operations in moved, whose positions it rewrites, and the
+// operations in same, which it copies unchanged. Duplicates in moved are ignored.
 func (p part) renumber(moved []placed, same []int32) History {
 	h := p.pick(same)
 	seen := make(map[int32]bool)

@@ -5,18 +5,18 @@ import (
 	"slices"
 )
 
-// CheckProducerOrder finds values that one client enqueued in order and that were
-// dequeued in the wrong order: the later value had been dequeued before any dequeue of
-// the earlier one was called. It returns pairs of dequeues, the one of the later value
-// first, and at most one pair per value. A correct queue has none. This is weaker than
-// linearizability, because values of different clients may be in any order. Values that
-// are enqueued twice are ignored.
+// CheckProducerOrder finds values from the same producer that were dequeued out of order: the later
+// value was dequeued before any dequeue of the earlier value was called. It returns pairs of
+// dequeues, with the dequeue of the later value first, and at most one pair per value. The result
+// is empty for a correct queue. This check is weaker than linearizability, because it allows values
+// from different producers to interleave arbitrarily. Values that are enqueued more than once are
+// ignored.
 //
-// For a [LeasedQueue] it compares the first deliveries. If the answer to a Receive is
-// lost, its values are delivered again later. It therefore reports no pair if a Receive
-// with unknown outcome on that queue may have taken the earlier value in time.
+// For a [LeasedQueue], only the first delivery of each value is compared. If the response to a
+// Receive is lost, its value is redelivered later, so no pair is reported if a Receive with an
+// unknown outcome on that queue may have taken the earlier value in time.
 //
-// An error means that the history is invalid, as with [Check].
+// Like [Check], CheckProducerOrder returns an error if the history is invalid.
 func CheckProducerOrder(h History) ([][2]Operation, error) {
 	if err := h.validate(); err != nil {
 		return nil, err
@@ -43,25 +43,25 @@ func CheckProducerOrder(h History) ([][2]Operation, error) {
 	return wrong, nil
 }
 
-// producer is a client that enqueues values for one key.
+// producer identifies a client that enqueues values under a particular key.
 type producer struct {
 	client int
 	key    string
 }
 
-// producerOrder is the state of CheckProducerOrder.
+// producerOrder holds the state of [CheckProducerOrder].
 type producerOrder struct {
 	dequeues map[Message]*Operation // the first dequeue of each value
 	enqueues map[Message]int
-	lost     map[string]int64 // the first call of a Receive with unknown outcome, by key
-	byClient []*Operation     // the enqueues
+	lost     map[string]int64 // for each key, the earliest call time of a Receive with an unknown outcome
+	byClient []*Operation     // all enqueues, which are later sorted by client and call time
 
-	// latest contains, for each producer, the dequeue with the latest call among its
-	// values so far.
+	// latest maps each producer to the most recently called dequeue of any of its values processed
+	// so far.
 	latest map[producer]*Operation
 }
 
-// note stores an operation.
+// note adds op to the enqueue and dequeue indexes.
 func (p *producerOrder) note(op *Operation) {
 	switch in := op.Input.(type) {
 	case Enqueue:
@@ -82,8 +82,8 @@ func (p *producerOrder) note(op *Operation) {
 	}
 }
 
-// compare handles a client's next enqueue. It reports whether its value had been
-// dequeued before the dequeue of an earlier value was called.
+// compare processes a producer's next enqueue. It reports whether the enqueued value was dequeued
+// before the dequeue of one of the producer's earlier values was called.
 func (p *producerOrder) compare(op *Operation) (early, late *Operation, overtaken bool) {
 	m := Message{op.Key, op.Input.(Enqueue).Value}
 	dequeue, dequeued := p.dequeues[m]
@@ -96,8 +96,8 @@ func (p *producerOrder) compare(op *Operation) (early, late *Operation, overtake
 		call, any := p.lost[op.Key]
 		overtaken = !any || call > dequeue.Return
 	}
-	// If the enqueue has no answer, its client may have continued before it took
-	// effect.
+	// An enqueue with an unknown outcome may take effect after the client's later enqueues, so it
+	// does not constrain their order.
 	if op.Outcome != OutcomeUnknown && (before == nil || dequeue.Call > before.Call) {
 		p.latest[by] = dequeue
 	}

@@ -2,9 +2,9 @@ package linearizability
 
 import "fmt"
 
-// Queue is a model of an initially empty first-in-first-out queue, with the inputs
-// Enqueue and Dequeue. Each key is a separate queue. If no value is enqueued twice, the
-// check needs no search.
+// Queue returns a model of an initially empty FIFO queue that supports Enqueue and Dequeue. Each
+// key is a separate queue. If no value is enqueued twice, the history can be checked without a
+// search.
 func Queue() Model {
 	return Model{
 		name:            "queue",
@@ -33,7 +33,8 @@ func applyToQueue(state any, in Input) (next, answer any) {
 	panic(fmt.Sprintf("queue: unexpected input %T", in))
 }
 
-// queueMachine is a mutable queue. The immutable texts would be copied at each step.
+// queueMachine returns a mutable implementation of the queue, which avoids copying the immutable
+// state at each step.
 func queueMachine() func(Input) any {
 	var values []string
 	return func(in Input) any {
@@ -59,20 +60,21 @@ func acceptedByQueue(op Operation) error {
 	return fmt.Errorf("op: a queue has no %s", op.Input.op())
 }
 
-// unitsOfQueue creates a unit for each value with all operations that show it, for each
-// empty answer, and for each unnecessary dequeue with unknown outcome.
+// unitsOfQueue implements Model.units for queues. It creates one unit for all the operations on
+// each value, one for each empty response, and one for each redundant dequeue with an unknown
+// outcome.
 //
-// Removing values is sound. Without some of its values, a queue returns the others in
-// the same order, and is empty whenever it was empty before. A dequeue with unknown
-// outcome that took a removed value never happens. At most as many of these dequeues
-// happen as there are remaining values that are not known to be dequeued. No client saw
-// their answers, so we can assume that the first ones by call happen, and all later
-// ones can be removed. A unit that contains only unknown outcomes may never have
-// happened, so a linearization without it is also one with it.
+// Removing a value is sound, because the queue still returns the other values in the same order,
+// and is still empty whenever it was empty before. A dequeue with an unknown outcome that took the
+// removed value simply never takes effect. The number of such dequeues that take effect is at most
+// the number of remaining values not known to have been dequeued. No client saw their responses, so
+// we can assume that the earliest dequeues take effect, and remove the rest. Finally, a unit that
+// contains only unknown outcomes may never have taken effect, so a linearization without the unit
+// is also valid with it.
 func unitsOfQueue(h History) []int32 {
 	units := make([]int32, len(h))
 	ofValue := make(map[string]int32)
-	left := make(map[string]int) // how often a value was enqueued but not known to be dequeued
+	left := make(map[string]int) // for each value, the number of enqueues minus the number of known dequeues
 	var open []int
 	for i, op := range h {
 		var value string

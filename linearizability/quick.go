@@ -11,17 +11,18 @@ import (
 type Quick struct {
 	Linearizable bool
 	Operations   int
-	Unknown      int  // operations of unknown outcome
-	Keyed        bool // whether the first write has a key
+	Unknown      int  // number of operations with unknown outcomes
+	Keyed        bool // whether the first write has a non-empty key
 }
 
-// QuickCheck checks a long history of registers or keys while it reads it. It needs a
-// small part of the time and memory of [ReadHistory] and [Check], because it keeps a few
-// numbers for each value and no operations.
+// QuickCheck checks a long register or key-value history in a single streaming pass. It stores only
+// a few integers per value, so it needs a fraction of the time and memory of [ReadHistory] and
+// [Check].
 //
-// It decides only histories that are linearizable and consist of simple lines with reads
-// and writes, in the order of their calls, in which no value is written twice. For all
-// others, valid or not, Linearizable is false, and only Check can tell.
+// QuickCheck can only confirm that a history is linearizable. The history must consist of simple
+// lines (no escape sequences or nested objects) that contain only reads and writes, sorted by call
+// time, with no value written twice. For any other input, valid or not, Linearizable is false, and
+// the caller must use Check to obtain a verdict.
 func QuickCheck(r io.Reader) Quick {
 	s := stream{orderTracker: newOrderTracker(), values: newTextTable()}
 	if err := readLines(r, false, s.add); err != nil || s.writes == 0 {
@@ -31,32 +32,33 @@ func QuickCheck(r io.Reader) Quick {
 	return s.Quick
 }
 
-// errNotSimple ends a quick check.
+// errNotSimple aborts a fast path when the history requires the general reader and checker.
 var errNotSimple = errors.New("only Check can check this history")
 
-// stream is the state of a quick check. It uses the theorem at registerMonitor, with one
-// block per value.
+// stream holds the state of [QuickCheck]. It applies the zone algorithm of registerMonitor, with
+// one block per value.
 type stream struct {
 	Quick
 	parser       lineParser
 	orderTracker orderTracker
-	values       textTable // keys with their values
+	values       textTable // interns each key and the values written to it
 	written      list[writtenValue]
 	writes       int
-	numbers      bool // some values are integers
-	digits       bool // some values are texts that begin like an integer
+	numbers      bool // whether any value is a JSON integer
+	digits       bool // whether any value is a string that starts like an integer
 }
 
-// writtenValue is what the operations on one value say about their order.
+// writtenValue summarises the timing constraints imposed by all operations on one value.
 type writtenValue struct {
 	key      int32
-	wrote    bool  // whether its write was found
-	happened bool  // whether its write happened, as an answer shows
-	call     int64 // of the write
-	f, s     int64 // the earliest return and the latest call, as in zone
+	wrote    bool  // whether the history contains a write of the value
+	happened bool  // whether a response proves that the write took effect
+	call     int64 // call time of the write
+	f, s     int64 // earliest return time and latest call time, as in zone
 }
 
-// add adds the operation in a line.
+// add parses one line and records its operation. It returns errNotSimple if the line is
+// unsupported.
 func (s *stream) add(line []byte) error {
 	op, plain := s.parser.parsePlainFields(line)
 	if !plain || !s.isInOrder(op) {
@@ -99,18 +101,19 @@ func (s *stream) add(line []byte) error {
 	return errNotSimple
 }
 
-// isInOrder reports whether an operation has valid times and comes after the earlier ones of
-// its client.
+// isInOrder reports whether op has valid times, is in call order, and does not overlap the same
+// client's previous operation.
 func (s *stream) isInOrder(op fields) bool {
 	answered := op.outcome == "ok" || op.outcome == "failed" && op.hasReturn
 	valid := answered && op.hasReturn && op.ret >= op.call || !answered && !op.hasReturn && (op.outcome == "failed" || op.outcome == "unknown")
 	return valid && op.hasClient && op.hasCall && op.client >= 0 && s.orderTracker.take(op.client, op.call, op.ret, answered)
 }
 
-// isValue reports whether a field is a value that can be compared as text. Histories with
-// both 1 and "1" are left to ReadHistory.
+// isValue reports whether raw is a string or integer that can be compared byte by byte. It returns
+// false once the history contains both integers and strings that look like integers, leaving that
+// case to ReadHistory.
 func (s *stream) isValue(raw []byte) bool {
-	const maxDigits = 18 // digits
+	const maxDigits = 18 // any 18-digit number fits in an int64
 	switch {
 	case len(raw) == 0:
 		return false
@@ -127,14 +130,14 @@ func (s *stream) isValue(raw []byte) bool {
 	return !s.numbers || !s.digits
 }
 
-// value returns what is known of a value of a key. The number of a key is that of its
-// initial value.
+// value returns the record for a key and value, creating it if necessary. Each key is identified by
+// the index of the record for its initial value.
 func (s *stream) value(key string, raw []byte) *writtenValue {
 	initial := s.number(none, []byte(key))
 	if string(raw) == "null" {
 		return s.written.at(initial)
 	}
-	if raw[0] == '"' { // see isValue
+	if raw[0] == '"' { // isValue guarantees that stripping the quotes is unambiguous
 		raw = raw[1 : len(raw)-1]
 	}
 	return s.written.at(s.number(initial, raw))
@@ -148,10 +151,10 @@ func (s *stream) number(key int32, text []byte) int32 {
 	return i
 }
 
-// ordered reports whether an order of the values explains all reads, as in
+// ordered reports whether some order of the values explains all reads. It uses the same test as
 // zones.sortBlocks.
 func (s *stream) ordered() bool {
-	blocks := make([]int32, 0, s.written.len) // backward zones first
+	blocks := make([]int32, 0, s.written.len) // backward zones come first, so that they win ties in the stable sort
 	for _, forward := range []bool{false, true} {
 		for i := range int32(s.written.len) {
 			v := s.written.at(i)
@@ -167,7 +170,7 @@ func (s *stream) ordered() bool {
 	at := func(i int32) int64 { return min(s.written.at(blocks[i]).f, s.written.at(blocks[i]).s) }
 	for _, i := range new(byTime).sort(len(blocks), at) {
 		v := s.written.at(blocks[i])
-		before := s.written.at(v.key) // its s is now the latest call of all earlier blocks of the key
+		before := s.written.at(v.key) // the key's record; its s field tracks the latest call in all earlier blocks
 		if v.f < before.s {
 			return false
 		}

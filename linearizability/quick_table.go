@@ -5,38 +5,40 @@ import (
 	"strings"
 )
 
-// textTable numbers texts that belong to an owner, from 0. For millions of texts, it needs a
-// quarter of the memory of a map, and the garbage collector doesn't look into it.
+// textTable interns (owner, string) pairs and numbers them from 0. For millions of strings, it uses
+// a quarter of the memory of a map, and the garbage collector does not need to scan it.
 type textTable struct {
-	slots []textSlot      // the length is a power of two
-	texts strings.Builder // all texts, one after the other
+	slots []textSlot      // open-addressing hash table; the length is a power of two
+	texts strings.Builder // all strings, concatenated
 	rows  list[textRow]
 	seed  maphash.Seed
-	found int32 // the latest result of recall
+	found int32 // the most recent result of recall
 }
 
 func newTextTable() textTable {
 	return textTable{slots: make([]textSlot, 1<<10), seed: maphash.MakeSeed()}
 }
 
-// textSlot has the hash beside the number, because each row that is looked at costs a cache miss.
+// textSlot is a hash table entry. It caches the hash, because comparing against a row costs a cache
+// miss.
 type textSlot struct {
 	hash   uint32
-	number int32 // of the text plus one, or zero
+	number int32 // row index plus one, or zero if the slot is empty
 }
 
 type textRow struct {
 	owner int32
-	end   int // of its text
+	end   int // end offset of the row's string in textTable.texts
 }
 
-// number returns the number of a text, and whether it is new.
+// number returns the index of the given owner and string, adding them if necessary, and reports
+// whether they were added.
 func (t *textTable) number(owner int32, text []byte) (number int32, fresh bool) {
 	at, hash := t.find(owner, text)
 	if n := t.slots[at].number; n != 0 {
 		return n - 1, false
 	}
-	t.texts.Grow(len(text)) // doubles the memory when it is full, so that less is copied
+	t.texts.Grow(len(text)) // Grow doubles the capacity when it is exhausted, which reduces copying
 	t.texts.Write(text)
 	t.rows.add(textRow{owner, t.texts.Len()})
 	t.slots[at] = textSlot{hash, int32(t.rows.len)}
@@ -46,8 +48,9 @@ func (t *textTable) number(owner int32, text []byte) (number int32, fresh bool) 
 	return int32(t.rows.len - 1), true
 }
 
-// recall is like number for a text that a service returns. Queues and logs return texts in about the order in
-// which they got them, so it first looks at those after the latest one. They are in the processor's cache.
+// recall is like number, but is optimised for strings in responses. Queues and logs return values
+// in roughly the order in which they received them, so recall first checks the rows just after its
+// previous result, which are likely to be in the CPU cache.
 func (t *textTable) recall(owner int32, text []byte) int32 {
 	const near = 8
 	for i := t.found + 1; i <= t.found+near && int(i) < t.rows.len; i++ {
@@ -60,20 +63,21 @@ func (t *textTable) recall(owner int32, text []byte) int32 {
 	return t.found
 }
 
-// find returns the slot of a text, or the free slot where it belongs, and its hash. Only the first
-// owner of a text has it where hash puts it.
+// find returns the slot that holds the given owner and string, or the empty slot where they belong,
+// along with the hash. The first owner of a string uses the string's plain hash, and other owners
+// mix their number into the hash.
 func (t *textTable) find(owner int32, text []byte) (at int, hash uint32) {
 	hash = t.hash(text)
 	at = t.probe(hash, text)
 	if n := t.slots[at].number; n != 0 && t.rows.at(n-1).owner != owner {
-		hash ^= uint32(owner+2) * 0x9e3779b1 // never unchanged, because owners begin at none
+		hash ^= uint32(owner+2) * 0x9e3779b1 // the multiplier is never zero, because the smallest owner is none (-1)
 		at = t.probe(hash, text)
 	}
 	return at, hash
 }
 
-// hash puts texts that differ only in their last character beside each other. Recorders number the
-// values, so consecutive ones are usually in the processor's cache.
+// hash maps strings that differ only in their last byte to adjacent slots. Recorded values are
+// usually numbered sequentially, so consecutive lookups tend to hit the CPU cache.
 func (t *textTable) hash(text []byte) uint32 {
 	if len(text) == 0 {
 		return 0
@@ -82,7 +86,7 @@ func (t *textTable) hash(text []byte) uint32 {
 	return uint32(maphash.Bytes(t.seed, text[:last])) + uint32(text[last])
 }
 
-// probe returns the slot with a hash and a text, or the free slot where it belongs.
+// probe returns the slot that matches both hash and text, or the empty slot where they belong.
 func (t *textTable) probe(hash uint32, text []byte) int {
 	at := int(hash) & (len(t.slots) - 1)
 	for t.slots[at].number != 0 {

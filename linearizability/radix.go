@@ -5,25 +5,25 @@ import (
 	"slices"
 )
 
-// timed is an index with a time for sorting.
+// timed pairs an index with the time by which it is sorted.
 type timed struct {
 	at     int64
 	number int32
 }
 
-// byTime sorts indices by time. It reuses its memory.
+// byTime sorts indexes by time, reusing its buffers between calls.
 type byTime struct{ items, spare []timed }
 
-// sort returns the numbers from 0 to n-1, sorted by time. Equal times keep their order.
-// It is a radix sort, because monitors check histories of a million operations, and
-// sorting would take most of the time.
+// sort returns the integers from 0 to n-1, stably sorted by the times that at returns. It uses a
+// radix sort, because a comparison sort would dominate the running time on histories with a million
+// operations.
 func (b *byTime) sort(n int, at func(number int32) int64) []int32 {
 	if cap(b.items) < n {
 		b.items, b.spare = make([]timed, n), make([]timed, n)
 	}
 	items, spare := b.items[:n], b.spare[:n]
-	differs := int64(0) // bits in which times differ
-	sorted := true      // most histories are in the order of their calls
+	differs := int64(0) // mask of the bits that are not the same in all times
+	sorted := true      // most histories are already sorted by call time
 	for i := range items {
 		items[i] = timed{at(int32(i)), int32(i)}
 		differs |= items[i].at ^ items[0].at
@@ -39,7 +39,7 @@ func (b *byTime) sort(n int, at func(number int32) int64) []int32 {
 		for shift := 0; shift < 64; shift += bits {
 			if differs>>shift&(1<<bits-1) != 0 {
 				countingSort(items, spare, func(at int64) uint64 {
-					// Negative numbers come first.
+					// Flip the sign bit so that negative times sort first.
 					return (uint64(at) ^ 1<<63) >> shift & (1<<bits - 1)
 				})
 				items, spare = spare, items
@@ -53,7 +53,7 @@ func (b *byTime) sort(n int, at func(number int32) int64) []int32 {
 	return numbers
 }
 
-// countingSort sorts items by one digit of their time.
+// countingSort stably sorts items into sorted by a single radix digit of their times.
 func countingSort(items, sorted []timed, digit func(at int64) uint64) {
 	var ends [1 << 11]int32
 	for _, item := range items {

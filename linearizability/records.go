@@ -8,16 +8,17 @@ import (
 	"strings"
 )
 
-// Record is a value of a log with its offset.
+// Record is a value in a log, together with its offset.
 type Record struct {
 	Offset int64
 	Value  string
 }
 
-// Records is a list of records that can be compared with ==. The zero Records is empty.
+// Records is a list of records, encoded so that it is comparable with ==. The zero value is an
+// empty list.
 type Records string
 
-// NewRecords returns a list of records. Offsets must not be negative.
+// NewRecords encodes the given records, whose offsets must be non-negative.
 func NewRecords(list ...Record) Records {
 	var l texts
 	for _, r := range list {
@@ -26,7 +27,7 @@ func NewRecords(list ...Record) Records {
 	return Records(l)
 }
 
-// List returns the records.
+// List decodes r into a slice of records.
 func (r Records) List() []Record {
 	var list []Record
 	for rest := texts(r); rest != ""; {
@@ -40,21 +41,20 @@ func (r Records) List() []Record {
 	return list
 }
 
-// String returns the records as in history files.
+// String formats the records as they appear in history files.
 func (r Records) String() string {
 	var pairs []string
 	for _, record := range r.List() {
-		value, _ := json.Marshal(record.Value) // text can always be written
+		value, _ := json.Marshal(record.Value) // marshalling a string cannot fail
 		pairs = append(pairs, fmt.Sprintf("[%d,%s]", record.Offset, value))
 	}
 	return "[" + strings.Join(pairs, ",") + "]"
 }
 
-// expandConsumes replaces each Consume by one Poll for each record in its answer, with
-// the same client and times. This doesn't change the verdict: a log only grows, so if
-// each record was there at some moment of the interval, all were there at the latest of
-// these moments. A Consume with an empty answer doesn't name an offset and says
-// nothing; the same holds for one with unknown outcome.
+// expandConsumes replaces each Consume with one Poll per returned record, using the same client and
+// times. This preserves the verdict: the log is append-only, so if each record was present at some
+// point during the call, all were present at the latest of those points. A Consume with an empty
+// response or an unknown outcome reveals nothing about any offset, and is dropped.
 func (h History) expandConsumes() History {
 	isConsume := func(op Operation) bool { _, is := op.Input.(Consume); return is }
 	if !slices.ContainsFunc(h, isConsume) {

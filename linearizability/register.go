@@ -2,7 +2,7 @@ package linearizability
 
 import "fmt"
 
-// Register is a model of one value, initially nil, with the inputs Read, Write and
+// Register returns a model of a single value, initially nil, that supports Read, Write and
 // CompareAndSwap. Each key is a separate register.
 func Register() Model {
 	return Model{
@@ -17,8 +17,8 @@ func Register() Model {
 	}
 }
 
-// KeyValue is a model with one register per key. Each operation concerns one key, and
-// each key is checked separately.
+// KeyValue returns a model of a key-value store, with one register per key. Each operation acts on
+// a single key, and each key is checked separately.
 func KeyValue() Model {
 	m := Register()
 	m.name = "key-value store"

@@ -9,15 +9,16 @@ import (
 	"quorumlab/internal/system/watchdog"
 )
 
-// relayPanics calls a function that searches with Porcupine. Porcupine calls the model in goroutines of its own.
-// There, a panic of a user's model would end the process, and t.FailNow would leave the search waiting. So
-// relayPanics abandons the search, and repeats either in the calling goroutine.
+// relayPanics calls search, and propagates any panic or runtime.Goexit in a user-defined model to
+// the calling goroutine. Porcupine runs the model on separate goroutines, where a panic would crash
+// the process and t.FailNow would make the search hang. If either occurs, relayPanics abandons the
+// search.
 func (m Model) relayPanics(model porcupine.Model, search func(porcupine.Model)) {
-	if !m.userDefined { // watching each step costs time
+	if !m.userDefined { // built-in models skip the overhead of guarding every step
 		search(model)
 		return
 	}
-	ended := make(chan watchdog.Ending, 2) // for the model and for the search
+	ended := make(chan watchdog.Ending, 2) // buffered, since both the model and the search may send
 	abandon := func(e watchdog.Ending) {
 		if !e.Returned {
 			ended <- e
@@ -29,7 +30,7 @@ func (m Model) relayPanics(model porcupine.Model, search func(porcupine.Model)) 
 		watchdog.Observe(func() { ok, next = step(state, input, output) }, abandon)
 		return ok, next
 	}
-	model.Hash = func(state any) (sum uint64) { // it panics if an interface in the state holds a slice or a map
+	model.Hash = func(state any) (sum uint64) { // hashing panics if an interface in the state holds a slice or map
 		watchdog.Observe(func() { sum = hash(state) }, abandon)
 		return sum
 	}
@@ -38,13 +39,14 @@ func (m Model) relayPanics(model porcupine.Model, search func(porcupine.Model)) 
 	ending.Repeat()
 }
 
-// checkOperations is Porcupine's check. A limit of zero means no limit.
+// checkOperations runs Porcupine with the given time limit. A limit of zero means no limit.
 func (m Model) checkOperations(model porcupine.Model, operations []porcupine.Operation, limit time.Duration) (verdict porcupine.CheckResult) {
 	m.relayPanics(model, func(model porcupine.Model) { verdict = porcupine.CheckOperationsTimeout(model, operations, limit) })
 	return verdict
 }
 
-// checkOperationsVerbose also returns the longest orders that the search has found.
+// checkOperationsVerbose is like checkOperations, but also returns the longest partial
+// linearizations that the search found.
 func (m Model) checkOperationsVerbose(model porcupine.Model, operations []porcupine.Operation, limit time.Duration) (verdict porcupine.CheckResult, found porcupine.LinearizationInfo) {
 	m.relayPanics(model, func(model porcupine.Model) {
 		verdict, found = porcupine.CheckOperationsVerbose(model, operations, limit)

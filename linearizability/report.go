@@ -7,16 +7,17 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Verdict is the result of a check. The zero Verdict is VerdictUnknown, so that nothing
-// passes by accident.
+// Verdict is the result of a check. The zero value is VerdictUnknown, so that an unset verdict
+// never counts as a pass.
 type Verdict uint8
 
 const (
-	// VerdictUnknown: the check ran out of time or memory. It never passes.
+	// VerdictUnknown means that the check was inconclusive, for example because it ran out of time
+	// or memory. It never counts as a pass.
 	VerdictUnknown Verdict = iota
-	// VerdictOK: the history is linearizable.
+	// VerdictOK means that the history satisfies the checked property, such as linearizability.
 	VerdictOK
-	// VerdictViolation: the history is not linearizable.
+	// VerdictViolation means that the history violates the checked property.
 	VerdictViolation
 )
 
@@ -33,16 +34,17 @@ func (v Verdict) String() string {
 	return fmt.Sprintf("Verdict(%d)", uint8(v))
 }
 
-// Judge is the kind of checker that found the verdict.
+// Judge identifies the kind of checker that produced a verdict.
 type Judge uint8
 
 const (
-	// JudgePorcupine searched for an order.
+	// JudgePorcupine means that Porcupine searched for a linearization.
 	JudgePorcupine Judge = iota
-	// JudgeMonitor used a theorem about the model, or found an order of a long history
-	// without Porcupine. Its verdicts are proved.
+	// JudgeMonitor means that the verdict came from a model-specific algorithm, or from a
+	// chronological search of a long history, rather than from Porcupine. Such verdicts come with a
+	// proof.
 	JudgeMonitor
-	// JudgeSearch searched for a sequentially consistent order.
+	// JudgeSearch means that the verdict came from a search for a sequentially consistent order.
 	JudgeSearch
 )
 
@@ -59,70 +61,72 @@ func (j Judge) String() string {
 	return fmt.Sprintf("Judge(%d)", uint8(j))
 }
 
-// Report is the verdict on a history with its reasons.
+// Report contains the verdict on a history and the evidence for it.
 type Report struct {
 	Verdict Verdict
-	// Sequential means that the check was for sequential consistency instead of
-	// linearizability, see [CheckSequential].
+	// Sequential reports whether the history was checked for sequential consistency rather than
+	// linearizability; see [CheckSequential].
 	Sequential bool
-	// Judge is the checker that decided: JudgePorcupine if any key needed it, or if
-	// Porcupine has confirmed the verdict.
+	// Judge identifies the checker that produced the verdict. It is JudgePorcupine if any key
+	// required Porcupine, or if [CheckerBoth] confirmed the verdict with Porcupine.
 	Judge Judge
-	// Agreed means that both a monitor and Porcupine gave the verdict. OverBudget means that
-	// Porcupine ran out of steps. Only [CheckerBoth] sets them.
+	// Agreed reports whether a monitor and Porcupine both reached the verdict. OverBudget reports
+	// whether Porcupine exceeded its step limit before it could confirm the verdict. Only
+	// [CheckerBoth] sets these fields.
 	Agreed, OverBudget bool
-	// Unconfirmed means that a monitor found the violation, but that its core was too
-	// large for Porcupine. Otherwise Porcupine has confirmed the violation.
+	// Unconfirmed reports whether a monitor found a violation whose core was too large for
+	// Porcupine to confirm. Porcupine confirms all other linearizability violations.
 	Unconfirmed bool
-	// Key is the key with the violation, or the first key without a verdict. It is
-	// empty with VerdictOK and for models without keys.
+	// Key is the key on which the violation occurred, or the first key that could not be decided.
+	// It is empty if the verdict is VerdictOK or the history has no keys.
 	Key string
-	// Core contains a few operations that are a violation by themselves, sorted by
-	// call. It is set only with VerdictViolation. A smaller core may exist.
+	// Core is a small set of operations that form a violation by themselves, sorted by call time.
+	// It is set only for VerdictViolation, and is not necessarily the smallest such set.
 	Core History
-	// Renumbered means that counter values and log offsets in the core count only the
-	// operations of the core.
+	// Renumbered reports whether the counter values or log offsets in Core were adjusted as if the
+	// omitted operations had not happened.
 	Renumbered bool
-	// Stale contains all stale reads of the key with the violation, sorted by call. It
-	// is set only for registers and keys, and may be empty.
+	// Stale lists all stale reads of the violating key, sorted by call time. It is set only for
+	// register and key-value models, and may be empty even for a violation.
 	Stale []StaleRead
-	// Order is the longest order of operations in the core that explains their answers,
-	// as indices of Core. If possible, it leaves out the last answer, which completed the
-	// violation. No further operation fits at its end. It is nil if the core
-	// has more than 3,000 operations or the time ran out.
+	// Order is the longest sequence of core operations that is consistent with their responses, as
+	// indexes into Core. No remaining operation can extend it. Where possible, it excludes the last
+	// response, which completed the violation. Order is nil if the core has more than 3,000
+	// operations or the search timed out.
 	Order []int
-	// Names contains additional names of clients, by number. Texts and pictures show
-	// them as "3 (NAME)". The caller may set it.
+	// Names optionally maps client numbers to display names, which the report prints as "3 (NAME)".
+	// The caller may set it.
 	Names map[int]string
-	// Times contains calls and returns as the caller wants them in texts, such as
-	// "2.5s". The caller may set it.
+	// Times optionally maps call and return times to the labels that the report prints for them,
+	// such as "2.5s". The caller may set it.
 	Times map[int64]string
 
 	model         Model
-	recorded      int  // number of the clients' operations on the key
-	whole         part // those operations, with a violation
+	recorded      int  // number of operations on the key in the original history
+	whole         part // the key's full history; set only for a violation
 	visualization *drawing
 }
 
-// drawing is the input for Porcupine's picture of a core.
+// drawing holds the data that Porcupine needs to visualise a core.
 type drawing struct {
 	model porcupine.Model
 	info  porcupine.LinearizationInfo
 }
 
-// maxExplained is the maximum size of a core for which an order and a picture are
-// created. Porcupine needs memory for them that grows with the square of the size.
+// maxExplained is the size of the largest core for which a report includes an order and a
+// visualisation. The memory that Porcupine needs for these is quadratic in the core size.
 const maxExplained = 3000
 
-// explain fills in the order and the picture, by searching the core.
+// explain runs Porcupine on the core to fill in r.Order and r.visualization.
 func (r *Report) explain(clock budget) {
 	if len(r.Core) > maxExplained {
 		return
 	}
-	// The picture shows the original inputs, not their replacements.
+	// Use the original inputs rather than the canonical ones, because they appear in the
+	// visualisation.
 	model, operations := r.model.search(r.Core, r.Core.inputs())
-	// A picture has a row for each client number up to the highest. Clients may get new
-	// numbers after unknown outcomes, which would leave most rows empty.
+	// Porcupine draws a row for every client number up to the maximum. Clients may switch to a new
+	// number after an unknown outcome, which would leave most rows empty, so renumber them densely.
 	var clients []int
 	for _, op := range r.Core {
 		clients = append(clients, op.Client)
@@ -142,8 +146,9 @@ func (r *Report) explain(clock budget) {
 	r.endOrderAtLastAnswer(search, operations, clock)
 }
 
-// endOrderAtLastAnswer prefers an equally long order that ends where the last answer doesn't fit.
-// That answer completed the violation, so it is the best one to blame.
+// endOrderAtLastAnswer replaces r.Order, if possible, with an equally long order that excludes the
+// last operation to return. That operation's response completed the violation, so it is the most
+// natural one to blame.
 func (r *Report) endOrderAtLastAnswer(model porcupine.Model, operations []porcupine.Operation, clock budget) {
 	answered := r.responsesLatestFirst()
 	if len(answered) == 0 || !slices.Contains(r.Order, answered[0]) {
@@ -171,13 +176,13 @@ func (r *Report) endOrderAtLastAnswer(model porcupine.Model, operations []porcup
 	}
 }
 
-// longestOrder returns the longest order that Porcupine has found.
+// longestOrder returns the longest partial linearization that Porcupine found.
 func longestOrder(found porcupine.LinearizationInfo) []int {
 	longest := []int{}
 	for _, order := range found.PartialLinearizations()[0] {
 		longer := len(order) - len(longest)
-		// Porcupine returns the orders in random order, but reports must be
-		// reproducible.
+		// Porcupine returns the partial linearizations in random order, so break ties
+		// lexicographically to keep reports reproducible.
 		if longer > 0 || longer == 0 && slices.Compare(order, longest) < 0 {
 			longest = order
 		}

@@ -11,18 +11,18 @@ import (
 	"quorumlab/internal/text/table"
 )
 
-// maxRows is the maximum number of rows in the table of a core. It shows the last ones,
-// because the last return completed the violation.
+// maxRows is the maximum number of operations shown in the table of a core. The table keeps the
+// last operations, because the last return completed the violation.
 const maxRows = 40
 
-// String returns the verdict and, for a violation, the core as a table. The column
-// "order" numbers the operations in the longest order that explains them. The text
-// below the table says why no other operation can follow.
+// String returns the verdict and, for a violation, a table of the operations in the core. The
+// "order" column shows each operation's position in the longest valid order, and the text below the
+// table explains why no other operation can extend that order.
 func (r Report) String() string {
 	return joinText(r.Verdict, r.Summary(), r.Details())
 }
 
-// joinText puts the parts of a report together.
+// joinText formats a report from its verdict, optional summary and details.
 func joinText(v Verdict, summary, details string) string {
 	if summary == "" {
 		return v.String() + "\n" + details
@@ -30,7 +30,7 @@ func joinText(v Verdict, summary, details string) string {
 	return v.String() + ": " + summary + "\n" + details
 }
 
-// Summary returns the reason of the verdict in one line. It is empty for VerdictOK.
+// Summary returns a one-line reason for the verdict, or "" for VerdictOK.
 func (r Report) Summary() string {
 	key, keeps := "", ""
 	if r.Key != "" {
@@ -50,7 +50,8 @@ func (r Report) Summary() string {
 	return fmt.Sprintf("%sno order of these %d operations%s explains their answers (reduced from %d)", key, len(r.Core), keeps, r.recorded)
 }
 
-// Details returns the lines below the summary of a violation. It is empty for other verdicts.
+// Details returns the multi-line description of a violation that follows the summary. It returns ""
+// for other verdicts.
 func (r Report) Details() string {
 	if r.Verdict != VerdictViolation {
 		return ""
@@ -65,10 +66,10 @@ func (r Report) Details() string {
 	return text.String()
 }
 
-// maxStale is the maximum number of stale reads in a text.
+// maxStale is the maximum number of stale reads that a report prints.
 const maxStale = 5
 
-// writeStale lists the stalest reads, those in the core first.
+// writeStale lists the stalest reads, giving priority to reads that are in the core.
 func (r Report) writeStale(text *strings.Builder) {
 	if len(r.Stale) == 0 {
 		return
@@ -119,8 +120,8 @@ func (r Report) writeTable(text *strings.Builder) {
 	text.WriteString(rows.String())
 }
 
-// writeReason explains why the order ends: it lists the possible next operations and
-// the answers that they would get.
+// writeReason explains why r.Order cannot be extended, by listing each operation that could come
+// next along with the response that the model would give it.
 func (r Report) writeReason(text *strings.Builder) {
 	if r.Order == nil {
 		return
@@ -136,7 +137,7 @@ func (r Report) writeReason(text *strings.Builder) {
 		op := &r.Core[i]
 		states[r.model.objectOf(op)], _ = r.model.apply(state(op), op.Input)
 	}
-	if len(r.Core) < r.recorded { // The omitted ones may have changed the value.
+	if len(r.Core) < r.recorded { // the omitted operations may have changed the value
 		text.WriteString("If only the operations in the table are counted:\n")
 	}
 	text.WriteString("No operation can follow those numbered under \"order\"")
@@ -151,7 +152,8 @@ func (r Report) writeReason(text *strings.Builder) {
 	}
 }
 
-// afterOrder returns the operations that could follow the order, if they had other answers.
+// afterOrder returns the indexes of the operations that could extend r.Order if their responses
+// were different.
 func (r Report) afterOrder() []int {
 	placed := make([]bool, len(r.Core))
 	for _, i := range r.Order {
@@ -163,7 +165,8 @@ func (r Report) afterOrder() []int {
 	return r.nextInTime(placed)
 }
 
-// subject describes an operation of the core, with its key if there are several.
+// subject describes a core operation's client and input. It includes the key under sequential
+// consistency, where a core can span multiple keys.
 func (r Report) subject(op *Operation) string {
 	if r.Sequential && op.Key != "" {
 		return fmt.Sprintf("client %s: key %q %v", r.Client(op.Client), op.Key, op.Input)
@@ -171,7 +174,7 @@ func (r Report) subject(op *Operation) string {
 	return fmt.Sprintf("client %s: %v", r.Client(op.Client), op.Input)
 }
 
-// Time returns a call or return as texts show it.
+// Time formats a call or return time for display, using its label in r.Times if there is one.
 func (r Report) Time(of int64) string {
 	if text := r.Times[of]; text != "" {
 		return text
@@ -179,7 +182,7 @@ func (r Report) Time(of int64) string {
 	return strconv.FormatInt(of, 10)
 }
 
-// Client returns the number of a client, with its name if it has one.
+// Client formats a client number for display, followed by its name in r.Names if there is one.
 func (r Report) Client(number int) string {
 	if name := r.Names[number]; name != "" {
 		return fmt.Sprintf("%d (%s)", number, name)
@@ -193,8 +196,8 @@ func (r Report) hasManyObjects() bool {
 	})
 }
 
-// nextInTime returns the operations with outcome ok that are not in the order and were
-// called before any of them returned.
+// nextInTime returns the successful, unplaced operations that real-time order allows to come next:
+// those called before any unplaced successful operation returned.
 func (r Report) nextInTime(placed []bool) []int {
 	firstReturn := int64(math.MaxInt64)
 	for i, op := range r.Core {
@@ -211,7 +214,7 @@ func (r Report) nextInTime(placed []bool) []int {
 	return next
 }
 
-// nextOfClients returns the first operation of each client that is not in the order.
+// nextOfClients returns each client's first unplaced operation, if that operation succeeded.
 func (r Report) nextOfClients(placed []bool) []int {
 	var next []int
 	for _, operations := range r.Core.byClient() {

@@ -12,29 +12,29 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// step is an operation in the search, and the input of a porcupine.Operation. It also
-// contains the answer, for descriptions; Porcupine's own outputs are not used.
+// step is the Input of a porcupine.Operation. It refers to the whole operation, including the
+// response, so Porcupine's Output field is not used.
 type step struct {
 	op *Operation
-	// input is the input of the operation, or one that can replace it.
+	// input is the operation's input, or an equivalent canonical input.
 	input Input
-	// class is the same for all operations with unknown outcome and equal inputs. It
-	// starts with 1; 0 means none. The search uses them in the order of rank, which is
-	// the order of their calls.
+	// class groups the operations that have unknown outcomes and equal inputs. Classes are numbered
+	// from 1, and 0 means that the operation has no class. Within a class, rank orders the
+	// operations by call time, and the search places them in that order.
 	class, rank int
 }
 
-// state is the state of the object, with counts of the operations that the search has
-// placed. States are equal if their values are. Porcupine also compares the sets of
-// placed operations, which determine the counts.
+// state is the object's value during a search, plus counts of the operations placed so far. State
+// equality compares only the value, because Porcupine also compares the sets of placed operations,
+// and these determine the counts.
 type state struct {
 	value    any
-	answered int   // number of operations with outcome ok
-	ofClass  []int // by class - 1; missing classes count as zero
+	answered int   // number of successful operations placed
+	ofClass  []int // number placed per class, indexed by class-1; missing entries are zero
 }
 
-// decide checks one object with Porcupine. Its history must be normalised. A limit of
-// zero means no limit.
+// decide checks the normalised history of one object with Porcupine. A limit of zero means no time
+// limit.
 func (m Model) decide(h History, limit time.Duration) Verdict {
 	return m.decideWithin(h, limit, MaxSearchMemory)
 }
@@ -56,13 +56,13 @@ func (m Model) decideWithin(h History, limit time.Duration, memory uint64) Verdi
 	}
 }
 
-// hashSeed is random in each process. Hashes only speed up the lookup of states and
-// don't influence the search.
+// hashSeed differs in each process. This does not affect the result, because hashes only speed up
+// state lookups.
 var hashSeed = maphash.MakeSeed()
 
-// search returns Porcupine's model and operations for one object. None of the
-// operations may have failed. Operation i gets the i-th input. The model has no
-// partitions, because Porcupine's verdict doesn't say which partition is wrong; Check
+// search converts the history of one object, which must not contain failed operations, into a
+// Porcupine model and operations. Operation i uses inputs[i] as its input. We do not use
+// Porcupine's partitioning, because its verdict does not identify the partition that failed; Check
 // splits the history instead.
 func (m Model) search(h History, inputs []Input) (porcupine.Model, []porcupine.Operation) {
 	end := h.end()
@@ -88,7 +88,7 @@ func (m Model) search(h History, inputs []Input) (porcupine.Model, []porcupine.O
 				fits, after = m.placeCompleted(s.(state), next)
 			}
 			if !fits {
-				return false, s // most steps end here, and a new state would be allocated
+				return false, s // returning s avoids allocating a new state in this common case
 			}
 			return true, after
 		},
@@ -98,15 +98,16 @@ func (m Model) search(h History, inputs []Input) (porcupine.Model, []porcupine.O
 			op := input.(step).op
 			return fmt.Sprintf("client %d: %v → %s", op.Client, op.Input, op.Answer())
 		},
-		// Porcupine inserts this into its page as HTML, unlike the description of an
-		// operation.
+		// Porcupine inserts state descriptions into the page as raw HTML, unlike operation
+		// descriptions, so we must escape them.
 		DescribeState: func(s any) string { return asHTML.Replace(formatValue(s.(state).value)) },
 	}, operations
 }
 
 var asHTML = strings.NewReplacer("&", "&amp;", "<", "&lt;")
 
-// placeCompleted puts an operation next in the order if this explains its answer.
+// placeCompleted applies a successful operation to s. It reports whether the model's response
+// matches the recorded response, and returns the new state.
 func (m Model) placeCompleted(s state, next step) (bool, state) {
 	value, answer := m.apply(s.value, next.input)
 	s.value = value
@@ -114,22 +115,20 @@ func (m Model) placeCompleted(s state, next step) (bool, state) {
 	return next.op.matchesOutput(answer), s
 }
 
-// placeUnknown puts an operation with unknown outcome next in the order, unless this is
-// unnecessary. Such operations multiply the search, so three rules limit it. They skip
-// only linearizations for which there is an equivalent one:
+// placeUnknown applies an operation with an unknown outcome to s, unless placing it next is
+// redundant. Such operations multiply the search space, so three rules prune it. Each rule skips
+// only linearizations that are equivalent to one that is still explored:
 //
-//   - When all answers are explained, the remaining operations need not happen.
-//   - Before that, an operation that would change nothing is not placed. If a
-//     linearization contains it, it can be moved to the end: nothing must come after
-//     it, and nothing depends on it.
-//   - Operations of the same class are placed in the order of their calls. There are
-//     then n+1 ways to place some of n operations instead of 2 to the power of n.
-//     Proof: let a and b be two of them with a.Call ≤ b.Call, and take a linearization
-//     with b in which a comes later or not at all. Exchange them. All answers stay the
-//     same, because the inputs are equal and no client saw the answers to a and b. The
-//     order in time is also respected. Nothing must come after a or b, which never
-//     returned. Everything that had returned before a.Call had also returned before
-//     b.Call, so it comes before both places. Repeated exchanges sort the operations.
+//   - Once all responses have been explained, the remaining operations need not take effect.
+//   - Until then, an operation that would leave the state unchanged is not placed. It can always be
+//     moved to the end of a linearization, because no operation has to follow it or depends on it.
+//   - Operations in the same class are placed in call order, which leaves n+1 ways to choose among
+//     n operations instead of 2^n. Proof: let a and b be in the same class with a.Call ≤ b.Call,
+//     and take a linearization that contains b, in which a comes later or not at all. Exchanging a
+//     and b preserves all responses, because their inputs are equal and no client saw their
+//     responses. It also respects real time: neither operation returned, so no operation has to
+//     follow them, and any operation that returned before a.Call also returned before b.Call, so it
+//     precedes both positions. Repeated exchanges sort the class.
 func (m Model) placeUnknown(s state, next step, answers int) (bool, state) {
 	if s.answered == answers {
 		return true, s
@@ -154,8 +153,8 @@ func (m Model) placeUnknown(s state, next step, answers int) (bool, state) {
 	return true, s
 }
 
-// steps prepares operations for the search. Operations with unknown outcome and equal
-// inputs get the same class and are ranked by call.
+// steps prepares the operations in h for the search. Operations with unknown outcomes and equal
+// inputs are assigned the same class, and are ranked by call time.
 func steps(h History, inputs []Input) []step {
 	steps := make([]step, len(h))
 	members := make(map[Input][]int)
@@ -168,7 +167,8 @@ func steps(h History, inputs []Input) []step {
 	classes := 0
 	for i := range h {
 		class := members[inputs[i]]
-		// The first member numbers the class. A single member needs no rank.
+		// Number each class when we reach its first member. A class with only one member needs no
+		// ranking.
 		if len(class) < 2 || class[0] != i {
 			continue
 		}
@@ -182,7 +182,7 @@ func steps(h History, inputs []Input) []step {
 	return steps
 }
 
-// inputs returns the unchanged inputs.
+// inputs returns the original input of each operation.
 func (h History) inputs() []Input {
 	inputs := make([]Input, len(h))
 	for i, op := range h {
@@ -191,9 +191,9 @@ func (h History) inputs() []Input {
 	return inputs
 }
 
-// end returns a time after all times in the history, which represents infinity in
-// pictures. At the end of the number range, it returns the latest time itself. This is
-// also correct, because with closed intervals nothing is called after it.
+// end returns a time later than every time in h, which serves as the return time of operations with
+// unknown outcomes. If that would overflow, it returns math.MaxInt64. This is still correct,
+// because intervals are closed and no operation can be called later.
 func (h History) end() int64 {
 	end := int64(math.MinInt64)
 	for _, op := range h {
@@ -205,7 +205,7 @@ func (h History) end() int64 {
 	return min(end, math.MaxInt64-1) + 1
 }
 
-// sortIndexesByCall sorts indices of operations by call.
+// sortIndexesByCall sorts a slice of operation indexes by call time.
 func (h History) sortIndexesByCall(indexes []int) {
 	slices.SortStableFunc(indexes, func(a, b int) int { return cmp.Compare(h[a].Call, h[b].Call) })
 }

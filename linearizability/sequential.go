@@ -6,24 +6,21 @@ import (
 	"time"
 )
 
-// CheckSequential checks whether a history is sequentially consistent (Lamport, "How to
-// Make a Multiprocessor Computer That Correctly Executes Multiprocess Programs", 1979):
-// whether all operations can be put into one order that explains every answer and keeps
-// the order of each client. Unlike linearizability, it ignores the order in time
-// between different clients. A service may therefore return old values, as long as each
-// client sees time go forward. Every linearizable history is sequentially consistent.
-// The arguments, errors and report are the same as for [Check].
+// CheckSequential checks whether a history is sequentially consistent (Lamport, "How to Make a
+// Multiprocessor Computer That Correctly Executes Multiprocess Programs", 1979): whether the
+// operations can be arranged in a single order that explains every response and preserves each
+// client's program order. Unlike linearizability, this ignores real-time order between clients, so
+// a service may return stale values as long as no client sees time go backwards. Every linearizable
+// history is sequentially consistent. The arguments, errors and report are the same as for [Check].
 //
-// This check is much more expensive. Sequential consistency is not local: even if each
-// key is sequentially consistent, all keys together may not be, so they must be checked
-// together. The problem is NP-complete even for one register to which no value is
-// written twice (Gibbons and Korach 1997), and no monitor is known.
+// This check is much more expensive than Check. Sequential consistency is not a local property, so
+// all keys must be checked together. The problem is NP-complete even for a single register with
+// unique values (Gibbons and Korach 1997), and no monitor is known.
 //
-// If monitors prove that a history is linearizable, the check takes O(n log n), with
-// JudgeMonitor. Otherwise it needs a depth-first search, with JudgeSearch. The search
-// remembers all states to avoid visiting one twice. For k clients with n operations
-// each, there may be (n+1)^k of them, times the number of states of the service. Use a
-// time limit.
+// If the monitors prove that the history is linearizable, the check takes O(n log n) time and
+// reports JudgeMonitor. Otherwise it runs a memoised depth-first search and reports JudgeSearch.
+// For k clients with n operations each, the search may visit (n+1)^k states for every state of the
+// model, so always set a timeout.
 func CheckSequential(m Model, h History, timeout time.Duration) (Report, error) {
 	if err := m.checkArguments(h, timeout); err != nil {
 		return Report{}, err
@@ -60,9 +57,9 @@ func CheckSequential(m Model, h History, timeout time.Duration) (Report, error) 
 	return report, nil
 }
 
-// provedLinearizable reports whether monitors find linearizations of all objects that
-// keep the order of each client. They do, unless two operations of a client share an
-// instant.
+// provedLinearizable reports whether the monitors prove every object linearizable in a way that
+// implies sequential consistency. A linearization preserves each client's program order unless two
+// operations by the same client share an instant.
 func (m Model) provedLinearizable(h History) (bool, error) {
 	if m.monitor == nil || h.clientsTouch() {
 		return false, nil
@@ -75,7 +72,8 @@ func (m Model) provedLinearizable(h History) (bool, error) {
 	return true, nil
 }
 
-// clientsTouch reports whether a client calls at the instant of its previous return.
+// clientsTouch reports whether any client starts an operation at the same instant that its previous
+// operation returns.
 func (h History) clientsTouch() bool {
 	for _, operations := range h.byClient() {
 		for k := 1; k < len(operations); k++ {
@@ -87,11 +85,10 @@ func (h History) clientsTouch() bool {
 	return false
 }
 
-// byClient returns the operations of each client in order. If a client called two at
-// the same instant, the one that let it continue first comes first; further ties keep
-// the order of the history. If a client continued after an operation without an answer,
-// that operation may take effect after the client's next ones, so it is listed
-// separately.
+// byClient returns the indexes of each client's operations in program order. Operations with the
+// same call time are ordered by earliestNextCall, and then by their position in the history. If a
+// client continued after an operation with an unknown outcome, that operation may take effect after
+// the client's later operations, so it is listed as if it belonged to a separate client.
 func (h History) byClient() [][]int {
 	numbers := make(map[int]int)
 	var clients [][]int
@@ -122,7 +119,7 @@ func (h History) byClient() [][]int {
 	return clients
 }
 
-// isReadOnly reports whether an operation never changes anything.
+// isReadOnly reports whether o's input can never change the state.
 func (o *Operation) isReadOnly() bool {
 	switch o.Input.(type) {
 	case Read, Poll, Contains:
@@ -131,7 +128,7 @@ func (o *Operation) isReadOnly() bool {
 	return false
 }
 
-// changedNothing reports whether an operation's answer shows that it changed nothing.
+// changedNothing reports whether o's input or response shows that it left the state unchanged.
 func (o *Operation) changedNothing() bool {
 	switch o.Input.(type) {
 	case Dequeue, Receive:
@@ -140,9 +137,9 @@ func (o *Operation) changedNothing() bool {
 	return o.isReadOnly() || o.Output == false
 }
 
-// shrinkSequential removes operations that can be removed whatever the order in time
-// is. These are the units of Model.units, or, if those depend on the order in time,
-// only operations that changed nothing.
+// shrinkSequential reduces a sequential consistency violation to a core, using only reductions that
+// do not depend on real-time order. It uses Model.units where that is safe, and otherwise removes
+// only operations that left the state unchanged.
 func (m Model) shrinkSequential(h History, clock budget) History {
 	violates := func(h History) bool {
 		part := budget{limited: true, end: time.Now().Add(max(clock.share(shrinkAttempts), 1))}

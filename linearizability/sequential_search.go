@@ -8,34 +8,34 @@ import (
 	"quorumlab/internal/system/watchdog"
 )
 
-// sequential is a search for an order that keeps the order of each client.
+// sequential holds the state of a depth-first search for a sequentially consistent order.
 type sequential struct {
 	Model
 	h        History
 	clients  [][]int
-	objects  []int // by operation
-	next     []int // by client: the number of its operations in the order
-	values   []any // by object
-	left     int   // number of answered operations that are not in the order
+	objects  []int // object number of each operation
+	next     []int // for each client, the number of operations already placed
+	values   []any // current value of each object
+	left     int   // number of successful operations not yet placed
 	order    []int
 	longest  []int
 	seen     map[string]struct{}
-	numbers  map[any]uint32 // of values
+	numbers  map[any]uint32 // interns values for use in the keys of seen
 	clock    budget
 	steps    int
-	before   uint64 // size of the heap at the beginning
+	before   uint64 // heap size when the search started
 	gaveUp   bool
 	undoable []undo
 }
 
-// undo is the value of an object before an operation of a client.
+// undo records an object's value before a client's operation, so that the search can backtrack.
 type undo struct {
 	client, object int
 	value          any
 }
 
-// searchSequential searches for an order. For a violation, it returns the longest order
-// that it has found.
+// searchSequential searches for a sequentially consistent order of h. If there is none, it returns
+// VerdictViolation and the longest partial order that it found.
 func (m Model) searchSequential(h History, clock budget) (Verdict, []int) {
 	s := &sequential{
 		Model: m, h: h, clients: h.byClient(), clock: clock, longest: []int{},
@@ -55,8 +55,8 @@ func (m Model) searchSequential(h History, clock budget) (Verdict, []int) {
 			s.left++
 		}
 	}
-	// Clients that called early are tried first, because most services almost keep the
-	// order in time.
+	// The search tries the client with the earliest call first, because most services stay close to
+	// real-time order.
 	found := s.extend()
 	switch {
 	case found:
@@ -67,9 +67,9 @@ func (m Model) searchSequential(h History, clock budget) (Verdict, []int) {
 	return VerdictViolation, s.longest
 }
 
-// extend tries to complete the order. Operations that changed nothing are added as soon
-// as their answers fit, without trying alternatives: wherever one appears in a complete
-// order, it can be moved to the front.
+// extend tries to complete the current order, and reports whether it succeeded. Operations that
+// left the state unchanged are placed greedily as soon as their responses match. This is safe
+// because, in any complete order, such an operation can be moved forward to this point.
 func (s *sequential) extend() bool {
 	mark := len(s.order)
 	for progress := true; progress; {
@@ -106,7 +106,7 @@ func (s *sequential) extend() bool {
 	return false
 }
 
-// head returns the next operation of a client, or nil.
+// head returns client c's next unplaced operation, or nil if all have been placed.
 func (s *sequential) head(c int) *Operation {
 	if s.next[c] == len(s.clients[c]) {
 		return nil
@@ -114,7 +114,8 @@ func (s *sequential) head(c int) *Operation {
 	return &s.h[s.clients[c][s.next[c]]]
 }
 
-// byCall returns the clients with remaining operations, sorted by their next call.
+// byCall returns the clients that have unplaced operations, sorted by the call time of their next
+// operation.
 func (s *sequential) byCall() []int {
 	var clients []int
 	for c := range s.clients {
@@ -126,8 +127,9 @@ func (s *sequential) byCall() []int {
 	return clients
 }
 
-// place adds a client's next operation to the order if its answer fits. An operation
-// with unknown outcome that would change nothing need not be added.
+// place appends client c's next operation to the order, and reports whether it did. It declines if
+// the response does not match the model, or if the operation has an unknown outcome and would leave
+// the state unchanged.
 func (s *sequential) place(c int) bool {
 	op := s.head(c)
 	i := s.clients[c][s.next[c]]
@@ -158,8 +160,8 @@ func (s *sequential) backtrack() {
 	s.order = s.order[:last]
 }
 
-// isNew reports whether the search reaches this state for the first time. A state
-// consists of the remaining operations and the values of the objects.
+// isNew marks the current search state as visited, and reports whether this is the first visit. A
+// search state consists of each client's progress and each object's value.
 func (s *sequential) isNew() bool {
 	here := make([]byte, 0, 4*(len(s.next)+len(s.values)))
 	for _, n := range s.next {
@@ -180,7 +182,7 @@ func (s *sequential) isNew() bool {
 	return true
 }
 
-// exhausted reports whether the time or memory is used up.
+// exhausted reports whether the search has exceeded its time or memory limit.
 func (s *sequential) exhausted() bool {
 	s.steps++
 	if s.steps%64 == 0 {

@@ -2,9 +2,9 @@ package linearizability
 
 import "fmt"
 
-// Set is a model of an initially empty set of strings, with the inputs Insert, Remove
-// and Contains. Each key is a separate set. Each value is checked separately, because
-// no operation concerns two values.
+// Set returns a model of an initially empty set of strings that supports Insert, Remove and
+// Contains. Each key is a separate set. Because every operation involves a single element, each
+// element is checked separately.
 func Set() Model {
 	return Model{
 		name:            "set",
@@ -17,7 +17,8 @@ func Set() Model {
 	}
 }
 
-// applyToSet has as its state whether one value is in the set.
+// applyToSet applies an input to a single element, whose state is a bool that indicates whether it
+// is in the set.
 func applyToSet(state any, in Input) (next, answer any) {
 	there := state.(bool)
 	switch in.(type) {
@@ -39,8 +40,8 @@ func acceptedBySet(op Operation) error {
 	return fmt.Errorf("op: a set has no %s", op.Input.op())
 }
 
-// removableFromSet marks Contains and all operations whose answer shows that they
-// changed nothing.
+// removableFromSet marks every Contains, and every operation that returned false, since these leave
+// the set unchanged.
 func removableFromSet(h History) []bool {
 	removable := make([]bool, len(h))
 	for i, op := range h {

@@ -1,7 +1,7 @@
 package linearizability
 
-// returnHeap is a heap of operations with the earliest return on top. Operations that
-// never return are sorted by call.
+// returnHeap is a min-heap of operation indexes, ordered by return time and then by call time.
+// Operations that never return sort last.
 type returnHeap struct {
 	part
 	heap []int32

@@ -7,24 +7,24 @@ import (
 	"slices"
 )
 
-// StaleRead is a read of a register or key that returned a value which had certainly
-// been overwritten when the read was called.
+// StaleRead describes a read that returned a value that had definitely been overwritten before the
+// read was called.
 type StaleRead struct {
-	// Read is the operation that returned the old value.
+	// Read is the operation that returned the stale value.
 	Read Operation
-	// Behind is the number of writes that certainly followed the write of this value
-	// and had been acknowledged when the read was called.
+	// Behind is the number of writes that definitely followed the write of the stale value and were
+	// acknowledged before the read was called.
 	Behind int
-	// Newer is the first of these writes to be acknowledged.
+	// Newer is the first of the writes counted in Behind to be acknowledged.
 	Newer Operation
-	// Late is the time between that acknowledgement and the call of the read.
+	// Late is the time from the acknowledgement of Newer to the call of Read.
 	Late int64
 }
 
-// String describes on one line how stale the read is.
+// String returns a one-line description of the read and how stale it is.
 func (s StaleRead) String() string { return s.text(Report{}) }
 
-// text describes the read with the names and times of a report.
+// text is like String, but uses the client names and time labels from r.
 func (s StaleRead) text(r Report) string {
 	writes := "writes"
 	if s.Behind == 1 {
@@ -34,16 +34,17 @@ func (s StaleRead) text(r Report) string {
 		s.Read.textFor(r.Client(s.Read.Client)), r.Time(s.Read.Call), s.Behind, writes, s.Newer.Input, r.Time(s.Newer.Return))
 }
 
-// StaleReads finds the stale reads in a history of Read, Write and CompareAndSwap,
-// sorted by call, in O(n log n). A write certainly followed another if it was called
-// after the other had returned. The initial value comes before all writes. If a value
-// was written more than once, the write that makes the read least stale counts. A write
-// with unknown outcome is never known to be old. A read of a value that was never
-// written is wrong, but not stale. An error means that the history is invalid, as with
-// [Check].
+// StaleReads returns the stale reads in a history of Read, Write and CompareAndSwap operations,
+// sorted by call time. It runs in O(n log n) time. Like [Check], it returns an error if the history
+// is invalid.
 //
-// Histories may violate linearizability without a stale read, for example if two reads
-// disagree on the order of two writes.
+// One write definitely follows another if it was called after the other returned, and the initial
+// value precedes all writes. If a value was written more than once, StaleReads uses the write that
+// makes the read least stale. A value written with an unknown outcome is never considered stale. A
+// read of a value that was never written is incorrect, but is not reported as stale.
+//
+// A history can violate linearizability without any stale read, for example if two reads disagree
+// about the order of two writes.
 func StaleReads(h History) ([]StaleRead, error) {
 	m := KeyValue()
 	if err := m.checkArguments(h, 0); err != nil {
@@ -57,21 +58,21 @@ func StaleReads(h History) ([]StaleRead, error) {
 	return stale, nil
 }
 
-// query is a question about a read: how many writes were called after one time and had
-// returned before another?
+// query asks, on behalf of one read, how many writes were called later than after and returned
+// earlier than before.
 type query struct {
 	read          int32
 	after, before int64
 }
 
-// writer is a write of a value. end is the latest return of this write and of those
-// that were called before it.
+// writer holds the call and return times of a write. After writersOf.prepare, end is the latest
+// return time among this write and all writes of the value that were called earlier.
 type writer struct{ call, end int64 }
 
-// writersOf contains the writes of one value.
+// writersOf lists the writes of a single value.
 type writersOf []writer
 
-// prepare sorts the writes by call and sets the latest end so far.
+// prepare sorts the writes by call time and replaces each end time with the running maximum.
 func (w writersOf) prepare() {
 	slices.SortFunc(w, func(a, b writer) int { return cmp.Compare(a.call, b.call) })
 	for i := 1; i < len(w); i++ {
@@ -79,8 +80,8 @@ func (w writersOf) prepare() {
 	}
 }
 
-// latest returns the latest end of the writes that were called by a given time. If
-// there are none, it returns the end of the initial value.
+// latest returns the latest return time among the writes called at or before the given time. If
+// there is no such write, it returns math.MinInt64, which represents the initial value, and false.
 func (w writersOf) latest(by int64) (end int64, any bool) {
 	n, _ := slices.BinarySearchFunc(w, by, func(w writer, by int64) int {
 		if w.call <= by {
@@ -96,7 +97,7 @@ func (w writersOf) latest(by int64) (end int64, any bool) {
 
 func (p part) staleReads() []StaleRead {
 	writers := make(map[any]writersOf)
-	var writes []int32 // acknowledged ones
+	var writes []int32 // successful writes
 	for i := range p.len() {
 		op := p.at(i)
 		value, isWrite := written(op)
@@ -126,9 +127,9 @@ func (p part) staleReads() []StaleRead {
 	return p.evaluateQueries(queries, writes)
 }
 
-// evaluateQueries goes through the events in the order of time. Of the writes that have returned
-// so far, it counts those that were called after a given time, and finds the first of
-// them to return.
+// evaluateQueries processes the queries in time order and returns the stale reads. Among the writes
+// that have returned so far, it counts those called after the query's lower bound, and identifies
+// the first of them to return.
 func (p part) evaluateQueries(queries []query, writes []int32) []StaleRead {
 	slices.SortFunc(writes, func(a, b int32) int { return cmp.Compare(p.when(a).Return, p.when(b).Return) })
 	slices.SortFunc(queries, func(a, b query) int { return cmp.Compare(a.before, b.before) })
@@ -146,7 +147,8 @@ func (p part) evaluateQueries(queries []query, writes []int32) []StaleRead {
 			returned.add(len(calls)-rank, int32(next+1))
 			next++
 		}
-		// Calls are counted from the end.
+		// The Fenwick tree indexes call times in descending order, so a prefix holds the latest
+		// calls.
 		rank, _ := slices.BinarySearchFunc(calls, q.after, func(call, after int64) int {
 			if call <= after {
 				return -1
@@ -161,11 +163,11 @@ func (p part) evaluateQueries(queries []query, writes []int32) []StaleRead {
 	return stale
 }
 
-// fenwick returns the count and the smallest number of the entries up to a place
+// fenwick is a Fenwick tree that computes both the count and the minimum of the entries in a prefix
 // (Fenwick, "A New Data Structure for Cumulative Frequency Tables", 1994).
 type fenwick struct {
 	counts []int32
-	firsts []int32 // the smallest number, or 0
+	firsts []int32 // minimum entry in each node's range, or 0 if the range is empty
 }
 
 func (f fenwick) add(place int, number int32) {

@@ -6,57 +6,57 @@ import (
 	"slices"
 )
 
-// sweep searches for a linearization of one object, event by event in the order of
-// time, as in "just-in-time linearization" (Lowe, "Testing for Linearizability", 2017,
-// §4). It keeps all possible situations of the object: its value, and which of the
-// operations in progress have already taken effect. An operation takes effect at its
-// return at the latest, and others in progress may take effect just before. The number
-// of situations depends on how many operations are in progress at once, not on the
-// length of the history. Porcupine needs memory that grows with the square of the
-// length.
+// sweep searches for a linearization of one object by processing calls and returns in time order,
+// as in "just-in-time linearization" (Lowe, "Testing for Linearizability", 2017, §4). It maintains
+// every possible configuration, which consists of the object's value and the set of in-flight
+// operations that have already taken effect. An operation must take effect by its return, and other
+// in-flight operations may take effect just before it. The number of configurations depends on the
+// degree of concurrency rather than on the history length, whereas Porcupine's memory use is
+// quadratic in the length.
 //
-// A sweep is for long histories that no monitor can decide. It can only return ok, with
-// an order that is checked like that of a monitor. It gives up if there are too many
-// situations. If it finds no order, Porcupine checks the history, and only its
-// rejection counts.
+// We use a sweep for long histories that no monitor can decide. It can only prove VerdictOK, and
+// its linearization is verified in the same way as a monitor's. If it finds no linearization, or
+// there are too many configurations, Porcupine decides instead.
 type sweep struct {
 	Model
-	h        History // normalised
+	h        History // the normalised history
 	slots    [maxInFlight]int32
-	readOnly [maxInFlight]bool // operations that change nothing
+	readOnly [maxInFlight]bool // for each slot, whether its operation left the state unchanged
 	now      []configuration
 	values   []any
 	numbers  map[any]uint32
 	steps    []orderStep
-	limit    int // maximum number of steps
+	limit    int // maximum length of steps
 }
 
 const (
-	// maxInFlight is the maximum number of concurrent operations.
+	// maxInFlight is the maximum number of concurrent operations that a sweep can track.
 	maxInFlight = 64
-	// maxConfigurations is the maximum number of situations.
+	// maxConfigurations is the number of configurations beyond which a sweep gives up.
 	maxConfigurations = 1 << 14
-	// minSweepLength is the minimum length of a history for a sweep.
+	// minSweepLength is the length of the shortest history for which we attempt a sweep.
 	minSweepLength = 2000
 )
 
-// sweepState is a possible state of the object: the number of its value, and a bit for
-// each slot whose operation has taken effect.
+// sweepState is one possible state of the object. It holds the index of the object's value, and a
+// bitmask of the slots whose operations have taken effect.
 type sweepState struct {
 	value uint32
 	done  uint64
 }
 
-// configuration is a possible state with the last step of an order that leads to it.
+// configuration is a sweepState together with the last step of a partial linearization that reaches
+// it.
 type configuration struct {
 	sweepState
 	step int32
 }
 
-// orderStep is an operation in an order, with the index of the previous step.
+// orderStep is a node in a partial linearization, which is stored as a linked list. It holds an
+// operation and the index of the previous step.
 type orderStep struct{ before, op int32 }
 
-// sweep searches for an order of a normalised history.
+// sweep searches for a linearization of the normalised history h.
 func (m Model) sweep(h History, clock budget) (order []int32, found bool) {
 	s := &sweep{
 		Model: m, h: h, now: []configuration{{step: none}}, values: []any{m.initial},
@@ -80,8 +80,8 @@ func (m Model) sweep(h History, clock budget) (order []int32, found bool) {
 	return order, true
 }
 
-// isSwept reports whether the history is long enough for a sweep and the sweep finds a
-// valid order.
+// isSwept reports whether a sweep proves that h is linearizable. It returns false without searching
+// if h is too short or too long for a sweep.
 func (m Model) isSwept(h History, clock budget) bool {
 	if len(h) < minSweepLength || len(h) > math.MaxInt32/128 {
 		return false
@@ -93,7 +93,7 @@ func (m Model) isSwept(h History, clock budget) bool {
 	return m.replay(m.whole(h), order) == nil
 }
 
-// whole returns a part with all operations of a history.
+// whole returns a part that contains every operation in h.
 func (m Model) whole(h History) part {
 	indexes := make([]int32, len(h))
 	for i := range indexes {
@@ -102,15 +102,15 @@ func (m Model) whole(h History) part {
 	return part{whole: h, indexes: indexes}
 }
 
-// event is a call or a return.
+// event is the call or return of an operation.
 type event struct {
 	at       int64
 	isReturn bool
 	op       int32
 }
 
-// events returns all events in the order of time. At the same instant, calls come
-// before returns.
+// events returns all calls and returns in time order. Calls precede returns that occur at the same
+// instant.
 func (s *sweep) events() []event {
 	events := make([]event, 0, 2*len(s.h))
 	for i := range s.h {
@@ -131,7 +131,7 @@ func (s *sweep) events() []event {
 	return events
 }
 
-// begin assigns a free slot to an operation. It returns false if there is none.
+// begin assigns operation i to a free slot. It returns false if all slots are in use.
 func (s *sweep) begin(i int32) bool {
 	k := slices.Index(s.slots[:], none)
 	if k < 0 {
@@ -147,8 +147,9 @@ func (s *sweep) begin(i int32) bool {
 	return true
 }
 
-// settle makes an operation take effect before it returns, in every possible way, and
-// frees its slot.
+// settle handles the return of operation i. It computes every configuration in which i has taken
+// effect, and then frees i's slot. It returns false if there is no such configuration, or if a
+// limit is exceeded.
 func (s *sweep) settle(i int32) bool {
 	slot := slices.Index(s.slots[:], i)
 	bit := uint64(1) << slot
@@ -184,8 +185,9 @@ func (s *sweep) settle(i int32) bool {
 	return len(settled) > 0
 }
 
-// take makes the operation in a slot take effect, if its answer fits. An operation with
-// unknown outcome that would change nothing is skipped.
+// take applies the operation in the given slot, and reports whether its response matches the model.
+// It also returns false if the operation has an unknown outcome and would leave the state
+// unchanged.
 func (s *sweep) take(at configuration, slot int) (next configuration, fits bool) {
 	op := &s.h[s.slots[slot]]
 	value, answer := s.apply(s.values[at.value], op.Input)
@@ -204,8 +206,8 @@ func (s *sweep) take(at configuration, slot int) (next configuration, fits bool)
 	return s.applyReadOnly(configuration{sweepState{number, at.done | 1<<slot}, int32(len(s.steps) - 1)}), true
 }
 
-// applyReadOnly makes all operations that change nothing take effect if their answers fit.
-// This can do no harm.
+// applyReadOnly applies every in-flight read-only operation whose response matches the current
+// value. Applying such operations eagerly never rules out a linearization.
 func (s *sweep) applyReadOnly(at configuration) configuration {
 	for k, i := range s.slots {
 		if i == none || at.done&(1<<k) != 0 || !s.readOnly[k] {

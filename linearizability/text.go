@@ -2,9 +2,9 @@ package linearizability
 
 import "fmt"
 
-// Text is a model of one text, initially empty, with the inputs Read, Write and Append.
-// Each key is a separate text. Many courses use such a service, in which a key that was
-// never written is the same as an empty text.
+// Text returns a model of an initially empty string that supports Read, Write and Append. Each key
+// is a separate string. This matches the key-value service used in many courses, in which a key
+// that was never written reads as "".
 func Text() Model {
 	return Model{
 		name:            "text",

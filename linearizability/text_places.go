@@ -1,14 +1,14 @@
 package linearizability
 
-// textIndex stores a place for each text that operations of a part send or return, such as the
-// value of an Enqueue and of the Dequeue that returns it. An operation has at most one text.
+// textIndex maps the string that an operation sends or returns to an index. For example, it links a
+// Dequeue to the Enqueue of the value that it returned. Each operation has at most one such string.
 type textIndex struct {
 	numbers *Compact
-	dense   []int32 // by number of the text in numbers: the place plus one, or zero
+	dense   []int32 // for each entry in the Compact's string table, the index plus one, or zero if unset
 	indexes map[string]int32
 }
 
-// newTextIndex returns an empty textIndex with room for a number of texts.
+// newTextIndex returns an empty textIndex with capacity for size strings.
 func (p part) newTextIndex(size int) textIndex {
 	if c, is := p.whole.(*Compact); is && c.texts.rows.len < 16*size {
 		return textIndex{numbers: c, dense: make([]int32, c.texts.rows.len)}
@@ -16,7 +16,7 @@ func (p part) newTextIndex(size int) textIndex {
 	return textIndex{indexes: make(map[string]int32, size)}
 }
 
-// of returns the place of the text of operation i, if it has one.
+// of returns the index stored for operation i's string, and reports whether there is one.
 func (t *textIndex) of(p part, i int32) (place int32, known bool) {
 	if t.numbers == nil {
 		place, known = t.indexes[textOf(p.at(i))]
@@ -34,7 +34,7 @@ func (t *textIndex) put(p part, i int32, place int32) {
 	t.dense[t.numbers.textOf(p.indexes[i])] = place + 1
 }
 
-// textOf returns the text that an operation sends or returns.
+// textOf returns the string that op sends or returns, or "" if there is none.
 func textOf(op Operation) string {
 	if sent, sends := text(op.Input); sends {
 		return sent

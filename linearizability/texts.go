@@ -5,16 +5,15 @@ import (
 	"strings"
 )
 
-// texts is a list of strings in the form of one string, in which each element follows
-// its length. States that contain lists can therefore be compared with == and hashed,
-// as the search requires.
+// texts encodes a list of strings as a single string of length-prefixed elements. This makes states
+// that contain lists comparable and hashable, as the search requires.
 type texts string
 
 func (t texts) append(text string) texts {
 	return t + texts(strconv.Itoa(len(text))) + ":" + texts(text)
 }
 
-// first returns the first string of a non-empty list and the rest.
+// first splits a non-empty list into its first element and the remainder.
 func (t texts) first() (text string, rest texts) {
 	length, rest, _ := cutTexts(t)
 	return string(rest[:length]), rest[length:]
@@ -26,7 +25,7 @@ func cutTexts(l texts) (length int, rest texts, found bool) {
 	return length, texts(after), found
 }
 
-// String returns the strings for people to read.
+// String returns the list in human-readable form.
 func (t texts) String() string {
 	quoted := []string{}
 	for t != "" {

@@ -10,36 +10,35 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// TotalQueue accounts for the values of a queue, whatever their order. Jepsen calls
-// this check total-queue. It is weaker than linearizability, but also finds lost
-// messages in linearizable histories, where a dequeue with unknown outcome may have
-// taken them.
+// TotalQueue is the result of [CheckTotalQueue], which accounts for every value in a queue
+// regardless of order, like Jepsen's total-queue checker. The check is weaker than linearizability
+// in general, but it also detects messages that a linearizable history loses to dequeues with
+// unknown outcomes.
 //
-// The result is meaningful only if the queue was emptied at the end. The lists are
-// multisets, as in Jepsen: a value that was lost twice appears twice. Values with
-// different keys are different.
+// The result is meaningful only if the queue was drained at the end of the history. As in Jepsen,
+// the lists are multisets, so a value that was lost twice appears twice. Equal values under
+// different keys are distinct.
 type TotalQueue struct {
-	// Attempted is the number of enqueues that did not certainly fail, Acknowledged the
-	// number of enqueues with outcome ok, and Dequeued the number of dequeues that
-	// returned a value.
+	// Attempted counts the enqueues that did not definitely fail, Acknowledged counts the
+	// successful enqueues, and Dequeued counts the dequeues that returned a value.
 	Attempted, Acknowledged, Dequeued int
-	// Lost values were acknowledged but never dequeued.
+	// Lost lists the values that were acknowledged but never dequeued.
 	Lost []Message
-	// Unexpected values were dequeued but never enqueued, except by operations that
-	// certainly failed.
+	// Unexpected lists the values that were dequeued, although they were never enqueued or all of
+	// their enqueues definitely failed.
 	Unexpected []Message
-	// Duplicated values were dequeued more often than enqueued. Each appears once for
-	// every extra dequeue.
+	// Duplicated lists the values that were dequeued more often than they were enqueued, with one
+	// entry per extra dequeue.
 	Duplicated []Message
-	// Recovered values were dequeued although their enqueue has an unknown outcome.
-	// This is not an error.
+	// Recovered lists the values that were dequeued although their enqueue had an unknown outcome.
+	// Recovered values are not a violation.
 	Recovered []Message
 }
 
-// Message is a value in the queue with the given key.
+// Message identifies a queue value. Key names the queue that holds it.
 type Message struct{ Key, Value string }
 
-// String returns the value, after its key if there is one.
+// String returns the quoted value, prefixed with the key if the key is non-empty.
 func (m Message) String() string {
 	if m.Key == "" {
 		return fmt.Sprintf("%q", m.Value)
@@ -47,11 +46,10 @@ func (m Message) String() string {
 	return fmt.Sprintf("%s/%q", m.Key, m.Value)
 }
 
-// CheckTotalQueue accounts for all values in a history of Enqueue and Dequeue, or of a
-// [LeasedQueue]. Time and memory grow linearly with the number of operations. In a
-// leased queue, each delivery counts as a dequeue, because a queue that promises
-// at-most-once delivery must not deliver a message again when its lease expires. An
-// error means that the history is invalid, as with [Check].
+// CheckTotalQueue accounts for every value in a [Queue] or [LeasedQueue] history, in linear time
+// and space. For a leased queue, each delivery counts as a dequeue, because an at-most-once queue
+// must not redeliver a message when its lease expires. Like [Check], CheckTotalQueue returns an
+// error if the history is invalid.
 func CheckTotalQueue(h History) (TotalQueue, error) {
 	if err := h.validate(); err != nil {
 		return TotalQueue{}, err
@@ -78,10 +76,10 @@ func CheckTotalQueue(h History) (TotalQueue, error) {
 	return total, nil
 }
 
-// account counts how often a value was enqueued and dequeued.
+// account counts the enqueues and dequeues of one value.
 type account struct{ attempted, acknowledged, dequeued int }
 
-// count sets the totals and returns the counts for each value.
+// count adds the operations in h to t's totals, and returns the counts for each value.
 func (t *TotalQueue) count(h History) map[Message]account {
 	accounts := make(map[Message]account)
 	for _, op := range h {
@@ -118,7 +116,7 @@ func compareMessages(a, b Message) int {
 	return cmp.Or(strings.Compare(a.Key, b.Key), strings.Compare(a.Value, b.Value))
 }
 
-// acceptedAsQueue checks that all operations belong to a queue, leased or not.
+// acceptedAsQueue returns an error unless h is a history of either a Queue or a LeasedQueue.
 func acceptedAsQueue(h History) error {
 	if slices.ContainsFunc(h, func(op Operation) bool { _, leased := op.Input.(Receive); return leased }) {
 		return LeasedQueue().acceptsAll(h)
@@ -126,28 +124,28 @@ func acceptedAsQueue(h History) error {
 	return Queue().acceptsAll(h)
 }
 
-// AtLeastOnce reports whether there are no lost and no unexpected values.
+// AtLeastOnce reports whether no values were lost or unexpected.
 func (t TotalQueue) AtLeastOnce() bool { return len(t.Lost) == 0 && len(t.Unexpected) == 0 }
 
-// AtMostOnce reports whether there are no duplicated values.
+// AtMostOnce reports whether no values were duplicated.
 func (t TotalQueue) AtMostOnce() bool { return len(t.Duplicated) == 0 }
 
 // ExactlyOnce reports whether both AtLeastOnce and AtMostOnce are true.
 func (t TotalQueue) ExactlyOnce() bool { return t.AtLeastOnce() && t.AtMostOnce() }
 
-// Delivery is a queue's promise about the delivery of each message.
+// Delivery is the delivery guarantee that a queue provides.
 type Delivery uint8
 
 const (
-	// DeliverAtLeastOnce: no values are lost or unexpected.
+	// DeliverAtLeastOnce requires that no values are lost or unexpected.
 	DeliverAtLeastOnce Delivery = iota
-	// DeliverAtMostOnce: no values are duplicated.
+	// DeliverAtMostOnce requires that no values are duplicated.
 	DeliverAtMostOnce
-	// DeliverExactlyOnce: both.
+	// DeliverExactlyOnce requires that no values are lost, unexpected or duplicated.
 	DeliverExactlyOnce
 )
 
-// String returns the usual name, such as "at-least-once".
+// String returns the guarantee's conventional name, such as "at-least-once".
 func (d Delivery) String() string {
 	switch d {
 	case DeliverAtLeastOnce:
@@ -160,7 +158,8 @@ func (d Delivery) String() string {
 	return fmt.Sprintf("Delivery(%d)", uint8(d))
 }
 
-// Keeps returns VerdictOK if the queue kept a promise, and otherwise VerdictViolation.
+// Keeps returns VerdictOK if the queue satisfied the given delivery guarantee, and VerdictViolation
+// otherwise.
 func (t TotalQueue) Keeps(promise Delivery) Verdict {
 	kept := t.ExactlyOnce()
 	switch promise {
@@ -175,22 +174,22 @@ func (t TotalQueue) Keeps(promise Delivery) Verdict {
 	return VerdictViolation
 }
 
-// Verdict returns the verdict on at-least-once delivery, as in Jepsen. Use Keeps for
-// other promises.
+// Verdict returns the verdict for at-least-once delivery, as Jepsen does. Use [TotalQueue.Keeps] to
+// check other guarantees.
 func (t TotalQueue) Verdict() Verdict { return t.Keeps(DeliverAtLeastOnce) }
 
-// maxListed is the maximum number of messages of each kind in a text.
+// maxListed is the maximum number of examples of each kind that a report prints.
 const maxListed = 10
 
-// String returns the verdict and the counts.
+// String returns the verdict, followed by the summary and the details.
 func (t TotalQueue) String() string { return joinText(t.Verdict(), t.Summary(), t.Details()) }
 
-// Summary returns the numbers of operations in one line.
+// Summary returns a one-line summary of the enqueue and dequeue counts.
 func (t TotalQueue) Summary() string {
 	return fmt.Sprintf("%s attempted, %d acknowledged, %d dequeued", names.Count(t.Attempted, "enqueue"), t.Acknowledged, t.Dequeued)
 }
 
-// Details returns a line for each kind of message.
+// Details returns one line each for the duplicated, lost, recovered and unexpected messages.
 func (t TotalQueue) Details() string {
 	var text strings.Builder
 	kinds := map[string][]Message{

@@ -2,12 +2,12 @@ package linearizability
 
 import "math"
 
-// orderTracker notices in one pass that clients take turns and that operations are in the order of
-// their calls, as recorders write them.
+// orderTracker verifies in a single pass that operations are sorted by call time and that no client
+// has overlapping operations. Recorded histories usually have both properties.
 type orderTracker struct {
-	latest   int64         // call
-	returned map[int]int64 // by client: its latest answer
-	first    [64]int64     // the same for the first clients
+	latest   int64         // call time of the previous operation
+	returned map[int]int64 // latest return time of each client not covered by first
+	first    [64]int64     // latest return times of clients 0 to 63, to avoid map lookups
 }
 
 func newOrderTracker() orderTracker {
@@ -18,8 +18,8 @@ func newOrderTracker() orderTracker {
 	return t
 }
 
-// take adds an operation. It returns false if the operation is out of order, or was called
-// before its client had the previous answer.
+// take records the next operation. It returns false if the operation is out of call order, or was
+// called before the client's previous operation returned.
 func (t *orderTracker) take(client int, call, ret int64, answered bool) bool {
 	if call < t.latest {
 		return false

@@ -10,9 +10,9 @@ import (
 	"quorumlab/internal/history/position"
 )
 
-// validate checks the conditions that hold for every model: each operation must be well
-// formed, and a client may have only one operation in progress. Errors contain the
-// position of the operation, counted from 1, and the field.
+// validate checks the requirements that apply to every model: each operation must be well formed,
+// and a client may have only one operation in progress at a time. Errors identify the 1-based
+// position of the operation and the invalid field.
 func (h History) validate() error {
 	for i, op := range h {
 		if err := op.validate(); err != nil {
@@ -22,7 +22,7 @@ func (h History) validate() error {
 	return h.validateClients("operation")
 }
 
-// validate checks a single operation. Errors begin with the name of the field.
+// validate checks that a single operation is well formed. Errors begin with the field name.
 func (o Operation) validate() error {
 	if o.Client < 0 {
 		return fmt.Errorf("client: %d is negative", o.Client)
@@ -73,8 +73,8 @@ func validateInput(in Input) error {
 	return fmt.Errorf("op: %T is not an input of this package", in)
 }
 
-// validateOutput checks the type of an answer as far as the input determines it. The
-// answer to a read depends on the model, see Model.accepts.
+// validateOutput checks that out has a valid type for the input. The type of a read's response also
+// depends on the model, so Model.accepts checks it further.
 func validateOutput(in Input, out any) error {
 	var fits bool
 	var want string
@@ -118,8 +118,8 @@ func validateOutput(in Input, out any) error {
 	return nil
 }
 
-// validateValue checks a value of a register or key. Text must be UTF-8, because
-// history files can't store anything else.
+// validateValue checks that v is a valid register value: nil, an int64 or a string. Strings must be
+// valid UTF-8, because history files cannot represent anything else.
 func validateValue(field string, v any) error {
 	switch v := v.(type) {
 	case nil, int64:
@@ -137,11 +137,10 @@ func validateText(field, text string) error {
 	return nil
 }
 
-// validateClients checks that the answered operations of each client don't overlap. An
-// operation may be called at the instant at which the previous one returned; because
-// intervals are closed, the two are then concurrent. After an operation without an
-// answer, the client may continue. place is the word for a position in errors,
-// "operation" or "line".
+// validateClients checks that no client calls an operation before its previous operation has
+// returned, unless the previous outcome is unknown. A call may occur at the same instant as the
+// previous return; because intervals are closed, the two operations are then concurrent. The place
+// argument is the noun that errors use for a position, either "operation" or "line".
 func (h History) validateClients(place string) error {
 	if h.clientsAreSequential() {
 		return nil
@@ -153,7 +152,7 @@ func (h History) validateClients(place string) error {
 	slices.SortStableFunc(order, func(a, b int) int {
 		return cmp.Or(cmp.Compare(h[a].Client, h[b].Client), cmp.Compare(h[a].Call, h[b].Call), cmp.Compare(h[a].earliestNextCall(), h[b].earliestNextCall()))
 	})
-	before := -1 // the client's previous answered operation
+	before := -1 // the client's previous operation with a known outcome
 	for _, after := range order {
 		if before >= 0 && h[before].Client != h[after].Client {
 			before = -1
@@ -169,9 +168,10 @@ func (h History) validateClients(place string) error {
 	return nil
 }
 
-// earliestNextCall returns the earliest time at which the client can have called again. It orders
-// operations that a client called at the same instant: one without an answer comes
-// first, because the client would have had to wait for the answer to the other.
+// earliestNextCall returns the earliest time at which o's client could issue another operation. It
+// breaks ties between operations that a client called at the same instant: an operation with an
+// unknown outcome sorts first, because the client would have had to wait for the other operation's
+// response.
 func (o *Operation) earliestNextCall() int64 {
 	if o.Outcome == OutcomeUnknown {
 		return o.Call
@@ -179,7 +179,8 @@ func (o *Operation) earliestNextCall() int64 {
 	return o.Return
 }
 
-// clientsAreSequential is a fast sufficient check for histories that are sorted by call.
+// clientsAreSequential is a fast path for validateClients. It reports whether h is sorted by call
+// time and no client has overlapping operations.
 func (h History) clientsAreSequential() bool {
 	t := newOrderTracker()
 	for i := range h {

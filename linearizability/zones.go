@@ -6,42 +6,40 @@ import (
 	"slices"
 )
 
-// none means no operation, cluster or position.
+// none is the index that represents a missing operation, cluster or position.
 const none int32 = -1
 
-// registerMonitor is the monitor of a register to which no value is written twice, so
-// that each read shows which write it saw. It uses the algorithm of zones (Gibbons and
-// Korach, "Testing Shared Memories", 1997, §4) with two additions of our own: swaps
-// connect zones, and misses are added afterwards.
+// registerMonitor checks a register history in which no value is written twice, so that each read
+// identifies the write that it observed. It uses the zone algorithm (Gibbons and Korach, "Testing
+// Shared Memories", 1997, §4) with two extensions of our own: swaps link zones together, and misses
+// are inserted afterwards. A swap is a CompareAndSwap that returned true, and a miss is one that
+// returned false.
 //
-// A cluster is a value with the operation that wrote it and all reads of it. The
-// initial value is a cluster without a write. In a linearization, clusters don't
-// overlap, because a value never returns. A swap (a CompareAndSwap that returned true)
-// puts the cluster of its new value directly after that of its old value. Clusters that
-// are connected in this way form a block with a fixed internal order. Most blocks
-// consist of a single cluster. It remains to find an order of the blocks.
+// A cluster consists of a value's write and all of its reads. The initial value forms a cluster
+// without a write. Clusters cannot interleave in a linearization, because an overwritten value
+// never reappears. A swap places the cluster of its new value immediately after the cluster of its
+// old value. Clusters linked in this way form a block with a fixed internal order, although most
+// blocks contain a single cluster. It remains to order the blocks.
 //
-// Let f be the earliest return of a block's operations, and s the latest call. Block A
-// must come before B if and only if an operation of A returned before one of B was
-// called, that is, f(A) < s(B). An order therefore exists if and only if these
-// constraints have no cycle. This is the case if and only if there are no two blocks
-// with f(A) < s(B) and f(B) < s(A). Proof: on a shortest cycle, let M be the block with
-// the smallest f, and P the block before it. Each block N of the cycle has a
-// predecessor Q with f(Q) < s(N), so f(M) ≤ f(Q) < s(N). M must therefore come before
-// all of them, including P, and P before M.
+// Let f be the earliest return time of a block's operations, and s the latest call time. Block A
+// must precede block B if and only if some operation in A returned before some operation in B was
+// called, that is, if f(A) < s(B). An order exists if and only if these constraints are acyclic,
+// which holds if and only if no two blocks have both f(A) < s(B) and f(B) < s(A). Proof: on a
+// shortest cycle, let M be the block with the smallest f, and P its predecessor. Every block N on
+// the cycle has a predecessor Q with f(Q) < s(N), so f(M) ≤ f(Q) < s(N). Thus M must precede every
+// block on the cycle, including P, while P must precede M.
 //
-// Call [f, s] a forward zone if f < s, and [s, f] a backward zone otherwise. Two blocks
-// contradict each other if and only if they are overlapping forward zones, or a
-// backward zone is strictly inside a forward one. Sort the blocks by min(f, s), with
-// backward zones first on ties. Then a block B contradicts an earlier one if and only
-// if f(B) < s(A) for some earlier A. If there is no such pair, the sorted order is
-// valid, because f(B) < s(A) never holds for A before B.
+// Call [f, s] a forward zone if f < s, and [s, f] a backward zone otherwise. Two blocks conflict if
+// and only if they are overlapping forward zones, or one is a backward zone strictly inside the
+// other's forward zone. Sort the blocks by min(f, s), with backward zones first on ties. Block B
+// then conflicts with an earlier block if and only if f(B) < s(A) for some earlier A. If there is
+// no such pair, the sorted order satisfies every constraint.
 //
-// Unknown outcomes: a write whose value was seen did happen, and returned at the end of
-// time. A write whose value was not seen never happens. If there are no misses, this
-// doesn't change the verdict, by the proof at removableFromRegister. A miss is put into
-// a suitable gap of the order. If there is none, another order might have one, and
-// Porcupine must search for it.
+// Unknown outcomes: a write whose value was observed took effect, and is treated as returning at
+// infinity. A write whose value was not observed is assumed never to take effect. If there are no
+// misses, this preserves the verdict, by the proof at removableFromRegister. Each miss is inserted
+// into a suitable gap in the order. If no gap is suitable, a different order might still work, so
+// the monitor leaves the history to Porcupine.
 func registerMonitor(p part) finding {
 	z := zones{part: p}
 	steps := []func() Verdict{z.collectWrites, z.collectReads, z.linkSwaps, z.formBlocks, z.sortBlocks}
@@ -64,25 +62,26 @@ func registerMonitor(p part) finding {
 	return finding{verdict: VerdictOK, order: order}
 }
 
-// cluster is a value with the operations that wrote and read it.
+// cluster groups the write of a value with the reads that returned it.
 type cluster struct {
-	writer   int32 // none for the initial value
-	next     int32 // the cluster directly after this one because of a swap, or none
-	linked   bool  // whether a swap puts it directly after another cluster
+	writer   int32 // the operation that wrote the value, or none for the initial value
+	next     int32 // the cluster that a swap links immediately after this cluster, or none
+	linked   bool  // whether a swap links this cluster to a predecessor
 	happened bool
 	reads    zone
 	count    int32 // number of reads
 }
 
-// zone describes what the times of some operations say about their order.
+// zone summarises the real-time ordering constraints on a group of operations.
 type zone struct {
-	f, s           int64 // the earliest return and the latest call
-	returns, calls int32 // the operations with these times, or none
+	f, s           int64 // earliest return time and latest call time
+	returns, calls int32 // the operations that determine f and s, or none
 }
 
 var emptyZone = zone{f: math.MaxInt64, s: math.MinInt64, returns: none, calls: none}
 
-// add adds an operation. An operation without a return can't have the earliest one.
+// add extends the zone with operation i. An operation that never returned affects only the latest
+// call time.
 func (z *zone) add(i int32, op times) {
 	if op.Outcome == OutcomeOK && (z.returns == none || op.Return < z.f) {
 		z.f, z.returns = op.Return, i
@@ -101,27 +100,29 @@ func (z *zone) join(other zone) {
 	}
 }
 
-// block is a chain of connected clusters.
+// block is a chain of clusters that are linked by swaps.
 type block struct {
 	zone
-	first int32 // the first cluster
+	first int32 // index of the first cluster in the chain
 }
 
-// zones is the state of the algorithm. Its steps return VerdictOK to continue.
+// zones holds the state of registerMonitor. Each step of the algorithm returns VerdictOK if the
+// next step should run.
 type zones struct {
 	part
 	byValue  map[any]int32
 	clusters []cluster
-	readOf   []int32 // by operation: the cluster that it read, or none
+	readOf   []int32 // for each operation, the cluster whose value it read, or none
 	misses   []int32
 	blocks   []block
-	core     []int32 // the core of the violation
+	core     []int32 // operations that prove the violation
 }
 
-// initial is the cluster of the initial value.
+// initial is the index of the initial value's cluster.
 const initial int32 = 0
 
-// collectWrites creates a cluster for each value.
+// collectWrites creates a cluster for each written value. It returns VerdictUnknown if a value is
+// written twice.
 func (z *zones) collectWrites() Verdict {
 	writes := 1
 	for i := range z.len() {
@@ -156,7 +157,7 @@ func (z *zones) collectWrites() Verdict {
 	return VerdictOK
 }
 
-// addCluster creates a cluster. It returns false if the value already has one.
+// addCluster creates the cluster for value. It returns false if that cluster already exists.
 func (z *zones) addCluster(value any, writer int32) bool {
 	if _, known := z.byValue[mapKey(value)]; known {
 		return false
@@ -166,8 +167,8 @@ func (z *zones) addCluster(value any, writer int32) bool {
 	return true
 }
 
-// collectReads adds each read to the cluster of its value. It is a violation if the
-// value was never written.
+// collectReads adds each successful read to the cluster of the value that it returned. It reports a
+// violation if that value was never written.
 func (z *zones) collectReads() Verdict {
 	z.readOf = make([]int32, z.len())
 	for i := range z.len() {
@@ -188,15 +189,16 @@ func (z *zones) collectReads() Verdict {
 	return VerdictOK
 }
 
-// linkSwaps finds the clusters that happened. It connects clusters that were written by a
-// swap to the cluster of the old value. Two swaps of the same value are a violation.
+// linkSwaps determines which clusters took effect, and links each cluster written by a swap to the
+// cluster of the swap's old value. It reports a violation if the old value was never written, or if
+// two swaps replaced the same value.
 func (z *zones) linkSwaps() Verdict {
 	for c := range z.clusters {
 		happened := c != int(initial) && (z.clusters[c].count > 0 || z.when(z.clusters[c].writer).Outcome == OutcomeOK)
 		if !happened {
 			continue
 		}
-		// A swapped value must have existed, even if its write has an unknown outcome.
+		// A swap's old value must have been written, even if that write has an unknown outcome.
 		for at := int32(c); at != none && !z.clusters[at].happened; {
 			z.clusters[at].happened = true
 			swap, isSwap := z.at(z.clusters[at].writer).Input.(CompareAndSwap)
@@ -220,10 +222,9 @@ func (z *zones) linkSwaps() Verdict {
 	return VerdictOK
 }
 
-// formBlocks follows the connections. The order inside a block is fixed: each write is
-// followed by the reads of its value, and these by the next write. It is a violation if
-// an operation returned before an earlier one in this order was called, or if a chain
-// of swaps has no beginning.
+// formBlocks follows the links between clusters to build the blocks. The order within a block is
+// fixed: each write is followed by the reads of its value, and then by the next write. formBlocks
+// reports a violation if this order contradicts real time, or if the swaps form a cycle.
 func (z *zones) formBlocks() Verdict {
 	formed := make([]bool, len(z.clusters))
 	z.blocks = make([]block, 0, len(z.clusters))
@@ -258,8 +259,8 @@ func (z *zones) formBlocks() Verdict {
 	return VerdictOK
 }
 
-// sortBlocks sorts the blocks, or finds two that contradict each other. The block of
-// the initial value comes first, because that value existed before all writes.
+// sortBlocks sorts the blocks into a valid order, or finds two blocks that conflict. The initial
+// value's block always comes first, because that value precedes all writes.
 func (z *zones) sortBlocks() Verdict {
 	slices.SortFunc(z.blocks[1:], func(a, b block) int {
 		return cmp.Or(cmp.Compare(min(a.f, a.s), min(b.f, b.s)), cmp.Compare(a.forward(), b.forward()))
@@ -278,7 +279,7 @@ func (z *zones) sortBlocks() Verdict {
 	return VerdictOK
 }
 
-// forward returns 1 for a forward zone, otherwise 0.
+// forward returns 1 if b is a forward zone and 0 otherwise, for use as a sort key.
 func (b block) forward() int {
 	if b.f < b.s {
 		return 1

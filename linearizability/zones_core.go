@@ -1,11 +1,11 @@
 package linearizability
 
-// The core of a register is a set of values, each with its write. Removing other values
-// completely, with their reads, is sound if no remaining swap expects them. If a swap
-// wrote a value, the swap's old value must also be in the core, and so on up to the
-// beginning of the chain.
+// A register's core consists of a set of values, each with its write. It is sound to remove any
+// other value along with its reads, provided that no remaining swap expects that value. Thus, if a
+// swap wrote a value in the core, the core must also include the swap's old value, and so on back
+// to the start of the chain.
 
-// chainTo returns the writers of a cluster and of all clusters before it in its chain.
+// chainTo returns the writes of cluster c and of all its predecessors in the chain of swaps.
 func (z *zones) chainTo(c int32) []int32 {
 	var writers []int32
 	for range z.clusters {
@@ -27,9 +27,9 @@ func (z *zones) chainTo(c int32) []int32 {
 	return writers
 }
 
-// evidence returns operations that show that a cluster happened: its writer and, if
-// that has an unknown outcome, a read or the evidence for the next cluster in the
-// chain.
+// evidence returns the operations that prove that cluster c took effect. These are its write and,
+// if the write has an unknown outcome, either a read of its value or the evidence for the next
+// cluster in the chain.
 func (z *zones) evidence(c int32) []int32 {
 	var shown []int32
 	for ; c != none; c = z.clusters[c].next {
@@ -49,7 +49,8 @@ func (z *zones) evidence(c int32) []int32 {
 	return shown
 }
 
-// cycleOf returns a cycle of swaps with the evidence for each.
+// cycleOf returns the swaps in the cycle that contains cluster c, with the evidence that each took
+// effect.
 func (z *zones) cycleOf(c int32) []int32 {
 	shown := z.evidence(c)
 	for at := z.clusters[c].next; at != c; at = z.clusters[at].next {
@@ -58,8 +59,8 @@ func (z *zones) cycleOf(c int32) []int32 {
 	return shown
 }
 
-// witnesses returns the operations that determine the zone of a block: those with the
-// earliest return and the latest call, and the writers of the chain up to them.
+// witnesses returns the operations that determine block b's zone: the operations with the earliest
+// return and the latest call, and the chain of writes that leads to them.
 func (z *zones) witnesses(b block) []int32 {
 	shown := []int32{b.returns, b.calls}
 	last := b.first

@@ -7,17 +7,17 @@ import (
 	"sort"
 )
 
-// fitMisses inserts the misses into an order of the other operations, each into the
-// first suitable gap. It returns false if one of them has none.
+// fitMisses inserts each miss (a CompareAndSwap that returned false) into the first suitable gap in
+// order. It returns false if some miss has no suitable gap.
 //
-// Gap p is before the p-th operation. A miss that was called at c and returned at r
-// fits there if and only if all later operations returned at c or later, all earlier
-// operations were called at r or earlier, the same holds for the other misses, and the
-// value there is not the one that the miss expected. For a given order, the first
-// suitable gap is best, because a later one could only restrict the following misses.
+// Gap p lies just before operation p. A miss with call time c and return time r fits there if and
+// only if all later operations returned at or after c, all earlier operations were called at or
+// before r, the same holds for the other misses, and the register's value at the gap differs from
+// the value that the miss expected. For a fixed order, the first suitable gap is optimal, because a
+// later gap could only constrain the subsequent misses further.
 func (z *zones) fitMisses(order []int32) ([]int32, bool) {
 	n := len(order)
-	minReturn := make([]int64, n+1) // of the operations from p on
+	minReturn := make([]int64, n+1) // minReturn[p] is the earliest return time in order[p:]
 	minReturn[n] = math.MaxInt64
 	for p := n - 1; p >= 0; p-- {
 		minReturn[p] = minReturn[p+1]
@@ -25,7 +25,7 @@ func (z *zones) fitMisses(order []int32) ([]int32, bool) {
 			minReturn[p] = min(minReturn[p], op.Return)
 		}
 	}
-	maxCall := make([]int64, n+1) // of the operations before p
+	maxCall := make([]int64, n+1) // maxCall[p] is the latest call time in order[:p]
 	maxCall[0] = math.MinInt64
 	for p, i := range order {
 		maxCall[p+1] = max(maxCall[p], z.when(i).Call)
@@ -36,7 +36,7 @@ func (z *zones) fitMisses(order []int32) ([]int32, bool) {
 	slices.SortStableFunc(byCall, func(a, b int32) int { return cmp.Compare(z.when(a).Call, z.when(b).Call) })
 	slices.SortStableFunc(byReturn, func(a, b int32) int { return cmp.Compare(z.when(a).Return, z.when(b).Return) })
 	gapOf := make(map[int32]int, len(z.misses))
-	earliest := 0 // no gap before that of a miss that had already returned
+	earliest := 0 // a miss cannot precede any miss that returned before it was called
 	for _, i := range byCall {
 		miss := z.at(i)
 		for len(byReturn) > 0 && z.when(byReturn[0]).Return < miss.Call {
@@ -68,8 +68,8 @@ func (z *zones) fitMisses(order []int32) ([]int32, bool) {
 	return merged, true
 }
 
-// gapsByCluster returns the first and last gap at which each cluster is the current
-// value. If a cluster never happened, the last gap is before the first.
+// gapsByCluster returns, for each cluster, the first and last gaps at which the register holds the
+// cluster's value. The range is empty if the cluster never took effect.
 func (z *zones) gapsByCluster(order []int32) [][2]int32 {
 	held := make([][2]int32, len(z.clusters))
 	for c := range held {

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// order returns the operations except the misses: sorted by block, then by cluster,
-// with the write before the reads, and the reads sorted by call.
+// order returns the linearization without the misses. Operations are grouped by block and then by
+// cluster, and each cluster's write is followed by its reads in call order.
 func (z *zones) order() []int32 {
 	reads := z.readsByCluster()
 	order := make([]int32, 0, z.len())
@@ -21,8 +21,7 @@ func (z *zones) order() []int32 {
 	return order
 }
 
-// readsByCluster returns a function that returns the reads of a cluster, sorted by
-// call.
+// readsByCluster returns a function that lists a cluster's reads in call order.
 func (z *zones) readsByCluster() func(c int32) []int32 {
 	ends := make([]int32, len(z.clusters))
 	end := int32(0)
