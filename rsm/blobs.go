@@ -13,25 +13,25 @@ type storable interface {
 
 // SnapshotBlobs returns the same as Snapshot, for the protocols of this module. If onDisk is true,
 // the blobs will be moved to files.
-func (x *Executor) SnapshotBlobs(onDisk bool) blob.List {
-	s := x.sessions
+func (e *Executor) SnapshotBlobs(onDisk bool) blob.List {
+	s := e.sessions
 	if machine, ok := s.machine.(storable); ok && onDisk {
-		return append(blob.List{blob.New(s.encodeAnswers())}, machine.SnapshotBlobs()...)
+		return append(blob.List{blob.New(s.encodeResults())}, machine.SnapshotBlobs()...)
 	}
 	return blob.Of(s.SnapshotPieces()...)
 }
 
 // RestoreBlobs is like Restore, for the protocols of this module.
-func (x *Executor) RestoreBlobs(snapshot blob.List) error {
-	s := x.sessions
+func (e *Executor) RestoreBlobs(snapshot blob.List) error {
+	s := e.sessions
 	machine, ok := s.machine.(storable)
 	if !ok || snapshot.Single() {
 		return s.Restore(snapshot.Whole())
 	}
-	var newest map[ClientID]*answer
+	var newest map[ClientID]*cachedResult
 	state, ok := snapshot.Cut(func(prefix []byte) (left int, ok bool) {
 		d := NewDecoder(prefix)
-		newest = decodeAnswers(d)
+		newest = decodeResults(d)
 		return len(d.Rest()), !d.Failed()
 	})
 	if !ok {
@@ -40,6 +40,6 @@ func (x *Executor) RestoreBlobs(snapshot blob.List) error {
 	if err := machine.RestoreBlobs(state); err != nil {
 		return err
 	}
-	s.restoreAnswers(newest)
+	s.restoreResults(newest)
 	return nil
 }

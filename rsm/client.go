@@ -37,10 +37,10 @@ type Client struct {
 type clientState uint8
 
 const (
-	idle    clientState = iota
-	asking              // Server has the request
-	pausing             // Server knows no leader
-	turned              // Server is the next one, and has not been asked
+	idle       clientState = iota
+	awaiting               // Server has the request
+	backingOff             // Server knows no leader
+	rotated                // Server is the next one, and has not been asked
 )
 
 // Step is what a client does next. It sends the request to a server unless To is zero, and calls
@@ -63,11 +63,11 @@ func (c *Client) Begin(r Request) Step {
 	c.Request = r
 	c.redirects = 0
 	c.pause = c.config.Pause
-	return c.ask()
+	return c.send()
 }
 
-func (c *Client) ask() Step {
-	c.state = asking
+func (c *Client) send() Step {
+	c.state = awaiting
 	return Step{c.Server, c.config.Timeout}
 }
 
@@ -77,7 +77,7 @@ func (c *Client) ask() Step {
 // caused another request, a network that duplicates messages would multiply them.
 func (c *Client) Awaits(from node.ID, r Reply) bool {
 	return c.Busy() && r.Client == c.Request.Client && r.Sequence == c.Request.Sequence &&
-		(r.Status != NotLeader || c.state == asking && from == c.Server)
+		(r.Status != NotLeader || c.state == awaiting && from == c.Server)
 }
 
 // Receive takes a reply that the client awaits. Unless the reply ends the request, it returns the
@@ -94,23 +94,23 @@ func (c *Client) Receive(from node.ID, r Reply) (next Step, ended bool) {
 	circle := c.redirects%len(c.config.Servers) == 0 // servers with stale views may name each other
 	if r.Leader != 0 && r.Leader != from && !circle {
 		c.Server = r.Leader
-		return c.ask(), false
+		return c.send(), false
 	}
 	next.Wait = c.pause
-	c.state, c.pause = pausing, max(c.pause, min(2*c.pause, c.config.MaxPause))
+	c.state, c.pause = backingOff, max(c.pause, min(2*c.pause, c.config.MaxPause))
 	return next, false
 }
 
 // Timeout asks the next server. The client must be busy.
 func (c *Client) Timeout() Step {
 	c.Turn()
-	return c.ask()
+	return c.send()
 }
 
 // Turn changes Server to the one that Timeout will ask. The order doesn't depend on redirects: two
 // servers that have left the cluster may redirect clients to each other forever.
 func (c *Client) Turn() {
-	if c.state == turned {
+	if c.state == rotated {
 		return
 	}
 	servers := c.config.Servers
@@ -118,5 +118,5 @@ func (c *Client) Turn() {
 	if servers[c.turn] == c.Server && !c.config.AskAgain {
 		c.turn = (c.turn + 1) % len(servers)
 	}
-	c.state, c.Server = turned, servers[c.turn]
+	c.state, c.Server = rotated, servers[c.turn]
 }

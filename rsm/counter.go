@@ -24,8 +24,8 @@ const (
 	operationAdd
 )
 
-// answerCounted is the first byte of a valid answer. The value follows.
-const answerCounted byte = 1
+// resultCounted is the first byte of a valid answer. The value follows.
+const resultCounted byte = 1
 
 var errCounter = errors.New("counter: malformed snapshot")
 
@@ -38,16 +38,16 @@ func Add(delta int64) []byte { return binary.AppendVarint([]byte{operationAdd}, 
 
 // DecodeCounterResult decodes the answer to a command of Counter. It returns
 // ErrMalformed if the state machine could not decode the command.
-func DecodeCounterResult(answer []byte) (CounterResult, error) {
-	if len(answer) == 1 && answer[0] == answerMalformed {
+func DecodeCounterResult(encoded []byte) (CounterResult, error) {
+	if len(encoded) == 1 && encoded[0] == resultMalformed {
 		return CounterResult{}, ErrMalformed
 	}
-	if len(answer) == 0 || answer[0] != answerCounted {
-		return CounterResult{}, errAnswer
+	if len(encoded) == 0 || encoded[0] != resultCounted {
+		return CounterResult{}, errResult
 	}
-	value, ok := decodeInteger(answer[1:])
+	value, ok := decodeInteger(encoded[1:])
 	if !ok {
-		return CounterResult{}, errAnswer
+		return CounterResult{}, errResult
 	}
 	return CounterResult{Value: value}, nil
 }
@@ -72,7 +72,7 @@ func (c *Counter) Apply(command []byte) []byte {
 		return malformed
 	}
 	c.value += delta
-	return binary.AppendVarint([]byte{answerCounted}, before)
+	return binary.AppendVarint([]byte{resultCounted}, before)
 }
 
 // Read implements StateMachine.

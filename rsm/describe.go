@@ -12,7 +12,7 @@ type CommandDescriber interface {
 }
 
 // DescribeCommand implements CommandDescriber.
-func (s *KeyValue) DescribeCommand(command []byte) string {
+func (kv *KeyValue) DescribeCommand(command []byte) string {
 	c, ok := decodeKeyValueCommand(command)
 	switch {
 	case !ok:

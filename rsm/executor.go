@@ -16,7 +16,7 @@ type Executor struct {
 	sessions *Sessions
 	stamper  Stamper // nil if the state machine doesn't use time
 	waiting  map[ClientID]*waiter
-	underWay int    // number of waiters with an outstanding request
+	inFlight int    // number of waiters with an outstanding request
 	term     uint64 // of the last Submit
 }
 
@@ -45,15 +45,15 @@ func NewExecutor(env node.Env, machine StateMachine) *Executor {
 // earlier term, because another leader may have removed their requests from the log. Their next try is new again.
 //
 // Submit is Admit followed by Stamp. A protocol without terms passes the same number each time.
-func (x *Executor) Submit(from node.ID, r Request, term uint64) (entry Request, isNew bool) {
-	if term != x.term {
-		x.term = term
-		x.forgetWaiters()
+func (e *Executor) Submit(from node.ID, r Request, term uint64) (entry Request, isNew bool) {
+	if term != e.term {
+		e.term = term
+		e.forgetWaiters()
 	}
-	if !x.Admit(from, r) {
+	if !e.Admit(from, r) {
 		return Request{}, false
 	}
-	return x.Stamp(r, term), true
+	return e.Stamp(r, term), true
 }
 
 // Admit is the first half of Submit, for a protocol that stamps its requests later. Such a protocol
@@ -63,30 +63,30 @@ func (x *Executor) Submit(from node.ID, r Request, term uint64) (entry Request, 
 // to the log. If the request has already been applied, Admit sends the answer. If it is
 // already in progress, the answer will go to the sender of the newest copy. A request
 // without a session is refused, because its copies could not be recognised.
-func (x *Executor) Admit(from node.ID, r Request) bool {
+func (e *Executor) Admit(from node.ID, r Request) bool {
 	if r.Client == 0 || r.Sequence == 0 {
-		x.env.Send(from, Reply{Client: r.Client, Sequence: r.Sequence, Status: Refused})
+		e.env.Send(from, Reply{Client: r.Client, Sequence: r.Sequence, Status: Refused})
 		return false
 	}
-	newest := x.sessions.newest[r.Client]
+	newest := e.sessions.newest[r.Client]
 	if reply, ok := newest.reply(r); ok {
-		x.env.Send(from, reply)
+		e.env.Send(from, reply)
 		return false
 	}
 	if newest.stale(r) {
 		return false // the client already has an answer to a later request
 	}
-	w := x.waiting[r.Client]
+	w := e.waiting[r.Client]
 	if w == nil {
 		w = new(waiter)
-		x.waiting[r.Client] = w
+		e.waiting[r.Client] = w
 	}
 	before := w.sequence
 	if before > r.Sequence {
 		return false // an old copy: a later request of the client is in progress
 	}
 	if before == 0 {
-		x.underWay++
+		e.inFlight++
 	}
 	*w = waiter{sequence: r.Sequence, address: from}
 	return before != r.Sequence
@@ -96,75 +96,75 @@ func (x *Executor) Admit(from node.ID, r Request) bool {
 // is a Stamper, Stamp adds the term in which this server leads and the time of its
 // clock. A server must not stamp requests while it is still a candidate, because
 // another server may lead at that time. Requests without a client are unchanged.
-func (x *Executor) Stamp(r Request, term uint64) Request {
-	if x.stamper != nil && r.Client != 0 {
-		r.Command = x.stamper.Stamp(r.Command, term, x.env.Now())
+func (e *Executor) Stamp(r Request, term uint64) Request {
+	if e.stamper != nil && r.Client != 0 {
+		r.Command = e.stamper.Stamp(r.Command, term, e.env.Now())
 	}
 	return r
 }
 
 // Apply applies a committed request. If the client waits for an answer from this
 // server, Apply sends it. Requests without a client (no-ops) change nothing.
-func (x *Executor) Apply(r Request) {
+func (e *Executor) Apply(r Request) {
 	if r.Client == 0 {
 		return
 	}
-	newest := x.sessions.apply(r)
-	if x.underWay == 0 {
+	newest := e.sessions.apply(r)
+	if e.inFlight == 0 {
 		return // most replicas are followers without waiting clients
 	}
-	if w := x.waiting[r.Client]; w != nil && w.sequence == r.Sequence {
+	if w := e.waiting[r.Client]; w != nil && w.sequence == r.Sequence {
 		if reply, ok := newest.reply(r); ok {
 			w.sequence = 0
-			x.underWay--
-			x.env.Send(w.address, reply)
+			e.inFlight--
+			e.env.Send(w.address, reply)
 		}
 	}
 }
 
 // Read answers a read-only request from the current state. The protocol must make sure
 // that this state is recent enough.
-func (x *Executor) Read(from node.ID, r Request) { x.env.Send(from, x.sessions.Read(r)) }
+func (e *Executor) Read(from node.ID, r Request) { e.env.Send(from, e.sessions.Read(r)) }
 
 // Redirect tells the client to send its request to the leader.
-func (x *Executor) Redirect(from node.ID, r Request, leader node.ID) {
-	x.env.Send(from, Reply{Client: r.Client, Sequence: r.Sequence, Status: NotLeader, Leader: leader})
+func (e *Executor) Redirect(from node.ID, r Request, leader node.ID) {
+	e.env.Send(from, Reply{Client: r.Client, Sequence: r.Sequence, Status: NotLeader, Leader: leader})
 }
 
 // TooLong reports whether a request's command has more bytes than the limit. If so, it
 // refuses the request.
-func (x *Executor) TooLong(from node.ID, r Request, limit int) bool {
+func (e *Executor) TooLong(from node.ID, r Request, limit int) bool {
 	if len(r.Command) <= limit {
 		return false
 	}
 	why := fmt.Appendf(nil, "a command may have %d bytes: this one has %d", limit, len(r.Command))
-	x.env.Send(from, Reply{Client: r.Client, Sequence: r.Sequence, Status: Refused, Result: why})
+	e.env.Send(from, Reply{Client: r.Client, Sequence: r.Sequence, Status: Refused, Result: why})
 	return true
 }
 
 // Abandon is called when this server stops leading. It tells all waiting clients to ask
 // the new leader. Their requests may still be applied. With Submit, this call is optional:
 // it only saves the clients the wait for their next try.
-func (x *Executor) Abandon(leader node.ID) {
-	for _, client := range slices.Sorted(maps.Keys(x.waiting)) {
-		if w := x.waiting[client]; w.sequence > 0 {
-			x.Redirect(w.address, Request{Client: client, Sequence: w.sequence}, leader)
+func (e *Executor) Abandon(leader node.ID) {
+	for _, client := range slices.Sorted(maps.Keys(e.waiting)) {
+		if w := e.waiting[client]; w.sequence > 0 {
+			e.Redirect(w.address, Request{Client: client, Sequence: w.sequence}, leader)
 		}
 	}
-	x.forgetWaiters()
+	e.forgetWaiters()
 }
 
-func (x *Executor) forgetWaiters() {
-	clear(x.waiting)
-	x.underWay = 0
+func (e *Executor) forgetWaiters() {
+	clear(e.waiting)
+	e.inFlight = 0
 }
 
 // Snapshot returns the replicated state: the sessions and the state machine. Waiting
 // clients are not part of it.
-func (x *Executor) Snapshot() []byte { return x.sessions.Snapshot() }
+func (e *Executor) Snapshot() []byte { return e.sessions.Snapshot() }
 
 // SnapshotPieces returns the same as Snapshot in pieces; see Sessions.SnapshotPieces.
-func (x *Executor) SnapshotPieces() Pieces { return x.sessions.SnapshotPieces() }
+func (e *Executor) SnapshotPieces() Pieces { return e.sessions.SnapshotPieces() }
 
 // Restore replaces the replicated state with a snapshot. On an error, nothing changes.
-func (x *Executor) Restore(snapshot []byte) error { return x.sessions.Restore(snapshot) }
+func (e *Executor) Restore(snapshot []byte) error { return e.sessions.Restore(snapshot) }

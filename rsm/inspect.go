@@ -7,25 +7,25 @@ import (
 	"strconv"
 )
 
-// shownKeys is the maximum number of keys that String shows.
-const shownKeys = 20
+// maxShownKeys is the maximum number of keys that String shows.
+const maxShownKeys = 20
 
 // String shows keys and values, sorted by key.
-func (s *KeyValue) String() string {
-	if len(s.cells) == 0 {
+func (kv *KeyValue) String() string {
+	if len(kv.cells) == 0 {
 		return "empty"
 	}
-	var room [2 * shownKeys]string // recordings call String after every command
-	keys := slices.AppendSeq(room[:0], maps.Keys(s.cells))
+	var buffer [2 * maxShownKeys]string // recordings call String after every command
+	keys := slices.AppendSeq(buffer[:0], maps.Keys(kv.cells))
 	slices.Sort(keys)
 	text := make([]byte, 0, 256)
 	for i, key := range keys {
-		if i == shownKeys {
-			text = fmt.Appendf(text, "and %d more ", len(keys)-shownKeys)
+		if i == maxShownKeys {
+			text = fmt.Appendf(text, "and %d more ", len(keys)-maxShownKeys)
 			break
 		}
 		text = append(append(text, key...), '=')
-		text = append(append(text, s.cells[key].value()...), ' ')
+		text = append(append(text, kv.cells[key].value()...), ' ')
 	}
 	return string(text[:len(text)-1])
 }

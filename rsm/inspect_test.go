@@ -13,7 +13,7 @@ func TestMachinesTellWhatTheyHold(t *testing.T) {
 	s.Apply(Put("b", "2"))
 	s.Apply(Put("a", "1"))
 	assert.Equal(t, "a=1 b=2", s.String())
-	for i := range shownKeys + 1 {
+	for i := range maxShownKeys + 1 {
 		s.Apply(Put(fmt.Sprintf("k%02d", i), "x"))
 	}
 	assert.Contains(t, s.String(), "and 3 more")

@@ -11,7 +11,7 @@ import (
 var ErrMalformed = errors.New("malformed command")
 
 var (
-	errAnswer   = errors.New("malformed answer")
+	errResult   = errors.New("malformed answer")
 	errKeyValue = errors.New("key-value store: malformed snapshot")
 )
 
@@ -19,7 +19,7 @@ var (
 type KeyValue struct {
 	cells map[string]*cell
 	list  []*cell // the same cells; Snapshot sorts them
-	room  []byte  // free space for new answers
+	arena []byte  // free space for new answers
 }
 
 // NewKeyValue returns an empty store.
@@ -29,30 +29,30 @@ func NewKeyValue() *KeyValue { return &KeyValue{cells: make(map[string]*cell)} }
 // nothing. A write replaces the slice rather than its content, because the old answer
 // may still be on its way to a client.
 type cell struct {
-	key    string
-	answer []byte // answerFound, then the value
+	key     string
+	encoded []byte // resultFound, then the value
 }
 
-// newAnswer returns the answer of a cell. It allocates answers in blocks of up to roomBytes,
+// newResult returns the answer of a cell. It allocates answers in blocks of up to maxArenaBytes,
 // because one allocation per answer would cost more than the rest of a Put. The
 // disadvantage is that a long-lived answer keeps its whole block in memory.
-func (s *KeyValue) newAnswer(value []byte) []byte {
+func (kv *KeyValue) newResult(value []byte) []byte {
 	size := 1 + len(value)
-	if size > cap(s.room)-len(s.room) {
-		s.room = make([]byte, 0, max(size, min(2*cap(s.room)+firstRoomBytes, roomBytes)))
+	if size > cap(kv.arena)-len(kv.arena) {
+		kv.arena = make([]byte, 0, max(size, min(2*cap(kv.arena)+minArenaBytes, maxArenaBytes)))
 	}
-	begin := len(s.room)
-	s.room = append(append(s.room, answerFound), value...)
-	return s.room[begin:len(s.room):len(s.room)]
+	begin := len(kv.arena)
+	kv.arena = append(append(kv.arena, resultFound), value...)
+	return kv.arena[begin:len(kv.arena):len(kv.arena)]
 }
 
 // The first blocks are small, because most simulated stores get only a few values.
 const (
-	firstRoomBytes = 128
-	roomBytes      = 4096
+	minArenaBytes = 128
+	maxArenaBytes = 4096
 )
 
-func (c *cell) value() []byte { return c.answer[1:] }
+func (c *cell) value() []byte { return c.encoded[1:] }
 
 // KeyValueResult is the decoded answer to a command of KeyValue. Fields that don't
 // apply to the command are zero.
@@ -71,23 +71,23 @@ const (
 	operationCompareAndSet
 )
 
-// An answer starts with one of these bytes. After answerFound comes the value.
+// An answer starts with one of these bytes. After resultFound comes the value.
 const (
-	answerMalformed byte = iota
-	answerWritten
-	answerKept
-	answerSwapped
-	answerAbsent
-	answerFound
+	resultMalformed byte = iota
+	resultWritten
+	resultKept
+	resultSwapped
+	resultAbsent
+	resultFound
 )
 
 // Answers without a value are shared, because answers are immutable.
 var (
-	malformed = []byte{answerMalformed}
-	written   = []byte{answerWritten}
-	kept      = []byte{answerKept}
-	swapped   = []byte{answerSwapped}
-	absent    = []byte{answerAbsent}
+	malformed = []byte{resultMalformed}
+	written   = []byte{resultWritten}
+	kept      = []byte{resultKept}
+	swapped   = []byte{resultSwapped}
+	absent    = []byte{resultAbsent}
 )
 
 // Get returns the command that reads the value of a key.
@@ -121,89 +121,89 @@ func encodeKeyValueCommand(operation byte, arguments ...string) []byte {
 
 // DecodeKeyValueResult decodes the answer to a command of KeyValue. It returns
 // ErrMalformed if the state machine could not decode the command.
-func DecodeKeyValueResult(answer []byte) (KeyValueResult, error) {
-	if len(answer) == 0 {
-		return KeyValueResult{}, errAnswer
+func DecodeKeyValueResult(encoded []byte) (KeyValueResult, error) {
+	if len(encoded) == 0 {
+		return KeyValueResult{}, errResult
 	}
-	if answer[0] == answerFound {
-		return KeyValueResult{Found: true, Value: string(answer[1:])}, nil
+	if encoded[0] == resultFound {
+		return KeyValueResult{Found: true, Value: string(encoded[1:])}, nil
 	}
-	if len(answer) > 1 {
-		return KeyValueResult{}, errAnswer
+	if len(encoded) > 1 {
+		return KeyValueResult{}, errResult
 	}
-	switch answer[0] {
-	case answerWritten, answerKept, answerAbsent:
+	switch encoded[0] {
+	case resultWritten, resultKept, resultAbsent:
 		return KeyValueResult{}, nil
-	case answerSwapped:
+	case resultSwapped:
 		return KeyValueResult{Swapped: true}, nil
-	case answerMalformed:
+	case resultMalformed:
 		return KeyValueResult{}, ErrMalformed
 	}
-	return KeyValueResult{}, errAnswer
+	return KeyValueResult{}, errResult
 }
 
 // Apply implements StateMachine.
-func (s *KeyValue) Apply(command []byte) []byte {
+func (kv *KeyValue) Apply(command []byte) []byte {
 	c, ok := decodeKeyValueCommand(command)
 	if !ok {
 		return malformed
 	}
-	return s.apply(c)
+	return kv.apply(c)
 }
 
 // Read implements StateMachine.
-func (s *KeyValue) Read(command []byte) []byte {
+func (kv *KeyValue) Read(command []byte) []byte {
 	c, ok := decodeKeyValueCommand(command)
 	if !ok || c.operation != operationGet {
 		return malformed
 	}
-	return s.apply(c)
+	return kv.apply(c)
 }
 
-func (s *KeyValue) apply(c keyValueCommand) []byte {
-	held := s.cells[string(c.key)]
+func (kv *KeyValue) apply(c keyValueCommand) []byte {
+	held := kv.cells[string(c.key)]
 	switch c.operation {
 	case operationGet:
 		if held == nil {
 			return absent
 		}
-		return held.answer
+		return held.encoded
 	case operationPutIfAbsent:
 		if held != nil {
 			return kept
 		}
-		s.set(c.key, held, c.value)
+		kv.set(c.key, held, c.value)
 		return swapped
 	case operationCompareAndSet:
 		if held == nil || string(held.value()) != string(c.old) {
 			return kept
 		}
-		s.set(c.key, held, c.value)
+		kv.set(c.key, held, c.value)
 		return swapped
 	default: // operationPut
-		s.set(c.key, held, c.value)
+		kv.set(c.key, held, c.value)
 		return written
 	}
 }
 
 // set sets the value of a key. held is the cell of the key, or nil if it has none.
-func (s *KeyValue) set(key []byte, held *cell, value []byte) {
+func (kv *KeyValue) set(key []byte, held *cell, value []byte) {
 	if held != nil {
-		held.answer = s.newAnswer(value)
+		held.encoded = kv.newResult(value)
 		return
 	}
-	c := &cell{key: string(key), answer: s.newAnswer(value)}
-	s.cells[c.key] = c
-	s.list = append(s.list, c)
+	c := &cell{key: string(key), encoded: kv.newResult(value)}
+	kv.cells[c.key] = c
+	kv.list = append(kv.list, c)
 }
 
 // Snapshot implements StateMachine. It encodes the number of keys and then each key
 // with its value, sorted by key.
-func (s *KeyValue) Snapshot() []byte {
+func (kv *KeyValue) Snapshot() []byte {
 	// Sorting takes little time if few keys are new.
-	slices.SortFunc(s.list, func(a, b *cell) int { return strings.Compare(a.key, b.key) })
-	b := binary.AppendUvarint(make([]byte, 0, 16*len(s.list)), uint64(len(s.list)))
-	for _, c := range s.list {
+	slices.SortFunc(kv.list, func(a, b *cell) int { return strings.Compare(a.key, b.key) })
+	b := binary.AppendUvarint(make([]byte, 0, 16*len(kv.list)), uint64(len(kv.list)))
+	for _, c := range kv.list {
 		b = appendString(b, c.key)
 		b = appendString(b, c.value())
 	}
@@ -211,7 +211,7 @@ func (s *KeyValue) Snapshot() []byte {
 }
 
 // Restore implements StateMachine.
-func (s *KeyValue) Restore(snapshot []byte) error {
+func (kv *KeyValue) Restore(snapshot []byte) error {
 	count, width := binary.Uvarint(snapshot)
 	if width <= 0 {
 		return errKeyValue
@@ -227,7 +227,7 @@ func (s *KeyValue) Restore(snapshot []byte) error {
 			return errKeyValue
 		}
 		previous = string(key)
-		c := &cell{key: previous, answer: s.newAnswer(value)}
+		c := &cell{key: previous, encoded: kv.newResult(value)}
 		cells[c.key] = c
 		list = append(list, c)
 		rest = afterValue
@@ -235,7 +235,7 @@ func (s *KeyValue) Restore(snapshot []byte) error {
 	if len(rest) > 0 {
 		return errKeyValue
 	}
-	s.cells, s.list = cells, list
+	kv.cells, kv.list = cells, list
 	return nil
 }
 

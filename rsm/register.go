@@ -37,8 +37,8 @@ func CompareAndSetRegister(old, new string) []byte {
 
 // DecodeRegisterResult decodes the answer to a command of Register. It returns
 // ErrMalformed if the state machine could not decode the command.
-func DecodeRegisterResult(answer []byte) (RegisterResult, error) {
-	result, err := DecodeKeyValueResult(answer)
+func DecodeRegisterResult(encoded []byte) (RegisterResult, error) {
+	result, err := DecodeKeyValueResult(encoded)
 	return RegisterResult(result), err
 }
 

@@ -12,19 +12,19 @@ import (
 // same repeated requests (Ongaro's dissertation, §6.3).
 type Sessions struct {
 	machine StateMachine
-	newest  map[ClientID]*answer
+	newest  map[ClientID]*cachedResult
 	clients []ClientID // the keys of newest; each snapshot sorts them
 }
 
-// answer is the answer to the newest applied request of a client.
-type answer struct {
+// encoded is the answer to the newest applied request of a client.
+type cachedResult struct {
 	sequence uint64
 	result   []byte
 }
 
 // NewSessions returns an empty set of sessions for a state machine.
 func NewSessions(machine StateMachine) *Sessions {
-	return &Sessions{machine: machine, newest: make(map[ClientID]*answer)}
+	return &Sessions{machine: machine, newest: make(map[ClientID]*cachedResult)}
 }
 
 // Apply applies a committed request. If the request was applied before, Apply returns
@@ -33,13 +33,13 @@ func NewSessions(machine StateMachine) *Sessions {
 func (s *Sessions) Apply(r Request) (Reply, bool) { return s.apply(r).reply(r) }
 
 // apply applies a request if it is new, and returns the client's newest answer.
-func (s *Sessions) apply(r Request) *answer {
+func (s *Sessions) apply(r Request) *cachedResult {
 	last := s.newest[r.Client]
 	if last == nil {
 		if r.Sequence == 0 {
 			return nil
 		}
-		last = new(answer)
+		last = new(cachedResult)
 		s.newest[r.Client] = last
 		s.clients = append(s.clients, r.Client)
 	}
@@ -55,13 +55,13 @@ func (s *Sessions) Read(r Request) Reply {
 	return Reply{Client: r.Client, Sequence: r.Sequence, Status: OK, Result: s.machine.Read(r.Command)}
 }
 
-func (a *answer) stale(r Request) bool { return a != nil && r.Sequence < a.sequence }
+func (c *cachedResult) stale(r Request) bool { return c != nil && r.Sequence < c.sequence }
 
-func (a *answer) reply(r Request) (Reply, bool) {
-	if a == nil || r.Sequence != a.sequence {
+func (c *cachedResult) reply(r Request) (Reply, bool) {
+	if c == nil || r.Sequence != c.sequence {
 		return Reply{}, false
 	}
-	return Reply{Client: r.Client, Sequence: r.Sequence, Status: OK, Result: a.result}, true
+	return Reply{Client: r.Client, Sequence: r.Sequence, Status: OK, Result: c.result}, true
 }
 
 var errSnapshot = errors.New("sessions: malformed snapshot")
@@ -73,14 +73,14 @@ func (s *Sessions) Snapshot() []byte { return s.SnapshotPieces().Whole() }
 // SnapshotPieces returns the same bytes as Snapshot: in several pieces if the state
 // machine is Piecewise, otherwise in one.
 func (s *Sessions) SnapshotPieces() Pieces {
-	b := s.encodeAnswers()
+	b := s.encodeResults()
 	if machine, ok := s.machine.(Piecewise); ok {
 		return append(Pieces{b}, machine.SnapshotPieces()...)
 	}
 	return Pieces{append(b, s.machine.Snapshot()...)}
 }
 
-func (s *Sessions) encodeAnswers() []byte {
+func (s *Sessions) encodeResults() []byte {
 	slices.Sort(s.clients)                      // which takes little time if few are new
 	b := make([]byte, 0, 16*(len(s.clients)+1)) // enough for short answers
 	b = binary.AppendUvarint(b, uint64(len(s.clients)))
@@ -98,26 +98,26 @@ func (s *Sessions) encodeAnswers() []byte {
 // nothing changes.
 func (s *Sessions) Restore(snapshot []byte) error {
 	d := NewDecoder(snapshot)
-	newest := decodeAnswers(d)
+	newest := decodeResults(d)
 	if d.Failed() {
 		return errSnapshot
 	}
 	if err := s.machine.Restore(d.Rest()); err != nil {
 		return err
 	}
-	s.restoreAnswers(newest)
+	s.restoreResults(newest)
 	return nil
 }
 
-func decodeAnswers(d *Decoder) map[ClientID]*answer {
-	newest := make(map[ClientID]*answer)
+func decodeResults(d *Decoder) map[ClientID]*cachedResult {
+	newest := make(map[ClientID]*cachedResult)
 	for count := d.Number(); count > 0 && !d.Failed(); count-- {
 		r := d.Request() // an answer has the same encoding
-		newest[r.Client] = &answer{sequence: r.Sequence, result: slices.Clone(r.Command)}
+		newest[r.Client] = &cachedResult{sequence: r.Sequence, result: slices.Clone(r.Command)}
 	}
 	return newest
 }
 
-func (s *Sessions) restoreAnswers(newest map[ClientID]*answer) {
+func (s *Sessions) restoreResults(newest map[ClientID]*cachedResult) {
 	s.newest, s.clients = newest, slices.Sorted(maps.Keys(newest))
 }
