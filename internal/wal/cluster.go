@@ -77,13 +77,13 @@ func SameCluster(a, b string) bool {
 }
 
 // resolves reports whether a server that others know as typed can have listened on an address.
-func resolves(typed, listened string) bool {
-	id, typed, _ := strings.Cut(typed, "=")
+func resolves(advertised, listened string) bool {
+	id, advertised, _ := strings.Cut(advertised, "=")
 	listened, sameID := strings.CutPrefix(listened, id+"=")
 	address, err := netip.ParseAddrPort(listened)
-	if !sameID || err != nil || !strings.HasSuffix(typed, fmt.Sprint(":", address.Port())) {
+	if !sameID || err != nil || !strings.HasSuffix(advertised, fmt.Sprint(":", address.Port())) {
 		return false
 	}
-	_, err = netip.ParseAddrPort(typed)
+	_, err = netip.ParseAddrPort(advertised)
 	return err != nil || address.Addr().IsUnspecified()
 }

@@ -34,7 +34,7 @@ type End struct {
 // FindEnd reads a log without changing it.
 func FindEnd(disk node.Disk, log string) (End, error) {
 	r, _, err := readSegments(disk, log)
-	return End{r.last(), max(r.durable(), r.noted)}, err
+	return End{r.last(), max(r.durable(), r.recordedEnd)}, err
 }
 
 // LostFile is an empty file in the folder of a server of the queue. It says that the server has
@@ -72,14 +72,14 @@ func readLoss(disk node.Disk, log string) (*Loss, error) {
 }
 
 // CheckCopies returns the copies of a file that are damaged, and those that are missing.
-func CheckCopies(disk node.Disk, name string) (damaged, missing []string) {
+func CheckCopies(disk node.Disk, name string) (corrupt, missing []string) {
 	for _, file := range copyFiles(name) {
 		switch _, err := readCopy(disk, file); {
 		case errors.Is(err, ErrCorrupt):
-			damaged = append(damaged, file)
+			corrupt = append(corrupt, file)
 		case errors.Is(err, fs.ErrNotExist):
 			missing = append(missing, file)
 		}
 	}
-	return damaged, missing
+	return corrupt, missing
 }

@@ -38,31 +38,31 @@ type Parts struct {
 	next    uint64        // number of the next file of parts
 	first   uint64        // number of the first new file in coming
 	pending []byte        // what Commit will write: the list, or the content of a single part
-	coming  []*partsFile  // the files in pending
+	staged  []*partsFile  // the files in pending
 	rest    blob.List     // the parts that follow them
 	list    []*partsFile  // the files of the last committed version
 	written filesByPart   // the same
 	fresh   filesByPart   // the new files in coming
 	uses    map[*byte]int // how often each part occurs in the new version, if parts live on the disk
 
-	garbage []uint64 // files that may be in no list
-	after   uint64   // remove them once this much is durable
-	untidy  bool     // Tidy has to look at them
-	unused  []uint64 // files that Tidy is removing
+	garbage   []uint64 // files that may be in no list
+	after     uint64   // remove them once this much is durable
+	needsTidy bool     // Tidy has to look at them
+	unused    []uint64 // files that Tidy is removing
 }
 
 // filesByPart holds files by the ID of their first part.
 type filesByPart map[*byte][]*partsFile
 
-func (m filesByPart) add(f *partsFile) {
-	if id := f.parts[0].ID(); !slices.Contains(m[id], f) {
-		m[id] = append(m[id], f)
+func (fp filesByPart) add(f *partsFile) {
+	if id := f.parts[0].ID(); !slices.Contains(fp[id], f) {
+		fp[id] = append(fp[id], f)
 	}
 }
 
 // find returns a file that holds the first of these parts.
-func (m filesByPart) find(parts blob.List) *partsFile {
-	for _, f := range m[parts[0].ID()] {
+func (fp filesByPart) find(parts blob.List) *partsFile {
+	for _, f := range fp[parts[0].ID()] {
 		if f.starts(parts) {
 			return f
 		}
@@ -73,12 +73,12 @@ func (m filesByPart) find(parts blob.List) *partsFile {
 const (
 	// maxParts is the number of parts that can share a file.
 	maxParts = 8
-	// filesPerCall is how many files a call writes at most if parts live on the disk, and
+	// maxFilesPerCall is how many files a call writes at most if parts live on the disk, and
 	// otherwise one. New records need memory until the version is complete, so it must keep up
 	// with them.
-	filesPerCall = 4
-	// removalsPerSync keeps a sync short after a long version has shrunk.
-	removalsPerSync = 32
+	maxFilesPerCall = 4
+	// maxRemovalsPerSync keeps a sync short after a long version has shrunk.
+	maxRemovalsPerSync = 32
 )
 
 // NewParts returns a file to Read, and to replace after Start. If fileBytes isn't zero, parts live
@@ -193,8 +193,8 @@ func (p *Parts) Write(parts blob.List) error {
 		}
 		p.garbage = nil
 	}
-	p.drop(p.coming) // of a version that was never committed
-	p.coming = nil
+	p.drop(p.staged) // of a version that was never committed
+	p.staged = nil
 	p.rest = nil
 	p.first = p.next
 	if parts.Single() {
@@ -225,7 +225,7 @@ func (p *Parts) repeats(part *blob.Blob) bool { return p.uses[part.ID()] > 1 }
 // writeNext writes the next new parts. It returns false if there are no more.
 func (p *Parts) writeNext() (written bool, err error) {
 	files, bytes := 0, 0
-	for len(p.rest) > 0 && (files == 0 || files < filesPerCall && bytes < filesPerCall*p.fileBytes) {
+	for len(p.rest) > 0 && (files == 0 || files < maxFilesPerCall && bytes < maxFilesPerCall*p.fileBytes) {
 		f := p.known(p.rest)
 		if f == nil {
 			f = p.newFile(p.group(p.rest))
@@ -236,7 +236,7 @@ func (p *Parts) writeNext() (written bool, err error) {
 			}
 			files, bytes = files+1, bytes+f.length
 		}
-		p.coming = append(p.coming, f)
+		p.staged = append(p.staged, f)
 		p.pending = appendToList(p.pending, f)
 		p.rest = p.rest[len(f.parts):]
 	}
@@ -274,7 +274,7 @@ func (p *Parts) newFile(parts blob.List) *partsFile {
 // withdraw removes the new files of a version that can't be written, for example
 // because the disk is full. They are in no list.
 func (p *Parts) withdraw() {
-	for _, f := range p.coming {
+	for _, f := range p.staged {
 		if f.number >= p.first {
 			_ = p.env.Disk().Remove(f.name()) // the log is already unusable
 		}
@@ -310,9 +310,9 @@ func (p *Parts) Commit() (done bool, err error) {
 		return false, err
 	}
 	before := p.list
-	p.list = p.coming
+	p.list = p.staged
 	p.pending = nil
-	p.coming = nil
+	p.staged = nil
 	p.rest = nil
 	p.fresh = nil
 	p.uses = nil
@@ -321,7 +321,7 @@ func (p *Parts) Commit() (done bool, err error) {
 		p.written.add(f)
 	}
 	p.drop(before)
-	p.after, p.untidy = p.log.Written(), true
+	p.after, p.needsTidy = p.log.Written(), true
 	return true, nil
 }
 
@@ -331,14 +331,14 @@ func (p *Parts) Tidy(inUse func() []blob.List) error {
 	if !p.OnDisk() {
 		return nil
 	}
-	if p.untidy && p.log.Covers(p.after) { // no crash brings back an older list
-		p.untidy = false
+	if p.needsTidy && p.log.Covers(p.after) { // no crash brings back an older list
+		p.needsTidy = false
 		p.findUnused(inUse())
 	}
 	if len(p.unused) == 0 {
 		return nil
 	}
-	now := p.unused[:min(len(p.unused), removalsPerSync)]
+	now := p.unused[:min(len(p.unused), maxRemovalsPerSync)]
 	p.unused = p.unused[len(now):]
 	p.log.written.writes++ // another sync follows, which frees the space
 	return p.remove(now)
@@ -346,7 +346,7 @@ func (p *Parts) Tidy(inUse func() []blob.List) error {
 
 // findUnused moves the files that nothing needs from garbage to unused.
 func (p *Parts) findUnused(inUse []blob.List) {
-	listed, used := numbersIn(p.list), numbersIn(p.coming)
+	listed, used := numbersIn(p.list), numbersIn(p.staged)
 	for _, parts := range inUse {
 		parts.EachFile(func(f blob.File) { used[f.(*partsFile).number] = true })
 	}

@@ -10,8 +10,8 @@ import (
 // the checksum of its file follows each number. That reveals a file which is intact, but has been swapped
 // with another one. Release 0.3 reads only plain lists, so the disk says when checked ones are allowed.
 var (
-	listMark        = []byte("\x00\xffparts of a file\x00")
-	checkedListMark = []byte("\x00\xffparts with sums\x00")
+	listMagic        = []byte("\x00\xffparts of a file\x00")
+	checkedListMagic = []byte("\x00\xffparts with sums\x00")
 )
 
 // listEntry is a file in a list.
@@ -24,27 +24,27 @@ type listEntry struct {
 // newList returns a list without files.
 func (p *Parts) newList() []byte {
 	if disk, ok := p.env.Disk().(interface{ CheckedLists() bool }); ok && disk.CheckedLists() {
-		return bytes.Clone(checkedListMark)
+		return bytes.Clone(checkedListMagic)
 	}
-	return bytes.Clone(listMark)
+	return bytes.Clone(listMagic)
 }
 
 func appendToList(list []byte, f *partsFile) []byte {
 	list = binary.AppendUvarint(list, f.number)
-	if bytes.HasPrefix(list, checkedListMark) {
+	if bytes.HasPrefix(list, checkedListMagic) {
 		list = binary.AppendUvarint(list, uint64(f.checksum))
 	}
 	return list
 }
 
 func isList(content []byte) bool {
-	return bytes.HasPrefix(content, listMark) || bytes.HasPrefix(content, checkedListMark)
+	return bytes.HasPrefix(content, listMagic) || bytes.HasPrefix(content, checkedListMagic)
 }
 
 func decodeList(name string, list []byte) (entries []listEntry, err error) {
-	rest, checked := bytes.CutPrefix(list, checkedListMark)
+	rest, checked := bytes.CutPrefix(list, checkedListMagic)
 	if !checked {
-		rest = list[len(listMark):]
+		rest = list[len(listMagic):]
 	}
 	r := bytes.NewReader(rest)
 	for r.Len() > 0 {

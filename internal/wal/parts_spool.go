@@ -30,7 +30,7 @@ func (p *Parts) Collect(s *Spool, chunk []byte, last bool) error {
 		return nil
 	}
 	if len(s.files) == 0 {
-		p.untidy = true // an earlier spool may have been given up
+		p.needsTidy = true // an earlier spool may have been given up
 	}
 	part := blob.New(s.tail)
 	f := p.newFile(blob.List{part})

@@ -121,7 +121,7 @@ func TestEachProtectionOfFiles(t *testing.T) {
 		env := newFakeEnv()
 		l, _ := open(t, env)
 		for _, rest := range [][]byte{{0x80}, slices.Repeat([]byte{0xff}, 11)} {
-			require.NoError(t, l.ReplaceFile("file", append(slices.Clone(listMark), rest...)))
+			require.NoError(t, l.ReplaceFile("file", append(slices.Clone(listMagic), rest...)))
 			_, err := readParts(env.disk, "file")
 			require.ErrorIs(t, err, ErrCorrupt)
 		}

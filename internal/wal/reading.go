@@ -29,15 +29,15 @@ func (e *CorruptError) Error() string {
 
 func (e *CorruptError) Unwrap() error { return ErrCorrupt }
 
-// reading assembles a log from its segments.
-type reading struct {
-	segments []segment
-	frames   []frame // the consecutive records of the log
-	strays   []frame // all other readable records
-	dropped  uint64  // all records below this number have been dropped
-	gaps     []gap
-	noted    uint64 // the last durable record according to Numbers
-	loss     *Loss  // see MarkLoss
+// recovery assembles a log from its segments.
+type recovery struct {
+	segments    []segment
+	frames      []frame // the consecutive records of the log
+	strays      []frame // all other readable records
+	dropped     uint64  // all records below this number have been dropped
+	gaps        []gap
+	recordedEnd uint64 // the last durable record according to Numbers
+	loss        *Loss  // see MarkLoss
 }
 
 // gap is an unreadable part of a segment that later frames of the same segment mark as
@@ -66,7 +66,7 @@ func findGaps(segment int, strays []frame) (gaps []gap) {
 }
 
 // read reads the segments, oldest first.
-func read(files []string, contents [][]byte) (r reading) {
+func read(files []string, contents [][]byte) (r recovery) {
 	chains := make([][]frame, len(files))
 	for i, content := range contents {
 		chain, end := readChain(content)
@@ -89,15 +89,15 @@ func read(files []string, contents [][]byte) (r reading) {
 
 // kept returns the records that were not dropped. A crash may bring back some of the
 // dropped ones without their predecessors, and then they can't be used.
-func (r *reading) kept() []frame {
-	given := 0
-	for given < len(r.frames) && r.frames[given].number < r.dropped {
-		given++
+func (r *recovery) kept() []frame {
+	skipped := 0
+	for skipped < len(r.frames) && r.frames[skipped].number < r.dropped {
+		skipped++
 	}
-	return r.frames[given:]
+	return r.frames[skipped:]
 }
 
-func (r *reading) last() uint64 {
+func (r *recovery) last() uint64 {
 	if len(r.frames) == 0 {
 		return 0
 	}
@@ -108,9 +108,9 @@ func (r *reading) last() uint64 {
 // log. It replaces all later records. If the segment doesn't continue the log, its
 // records are strays: the records before them are damaged, or were lost and then
 // written again in a later segment.
-func (r *reading) add(file string, chain []frame) {
+func (r *recovery) add(file string, chain []frame) {
 	if len(chain) == 0 {
-		r.segments = append(r.segments, segment{file: file, void: true})
+		r.segments = append(r.segments, segment{file: file, superseded: true})
 		return
 	}
 	head := chain[0]
@@ -126,21 +126,21 @@ func (r *reading) add(file string, chain []frame) {
 		r.supersede(0)
 	default:
 		r.strays = append(r.strays, chain...)
-		r.segments = append(r.segments, segment{file: file, void: true})
+		r.segments = append(r.segments, segment{file: file, superseded: true})
 		return
 	}
 	r.segments = append(r.segments, segment{file: file, first: head.number})
 }
 
 // supersede marks what the next segment replaces.
-func (r *reading) supersede(first uint64) {
+func (r *recovery) supersede(first uint64) {
 	supersede(r.segments, first)
 	next := len(r.segments)
 	r.gaps = slices.DeleteFunc(r.gaps, func(g gap) bool { return g.segment < next && g.last >= first })
 }
 
 // continues reports whether a frame follows a record of the log.
-func (r *reading) continues(f frame) bool {
+func (r *recovery) continues(f frame) bool {
 	if len(r.frames) == 0 || f.number < r.frames[0].number || f.number > r.last()+1 {
 		return false
 	}
@@ -152,10 +152,10 @@ func (r *reading) continues(f frame) bool {
 
 // check reports damage. The end of the log is no torn tail if a stray frame marks later
 // records as durable, or if a segment in use has a gap.
-func (r *reading) check(name string) error {
-	damaged := slices.ContainsFunc(r.strays, func(f frame) bool { return f.mark > r.last() })
+func (r *recovery) check(name string) error {
+	corrupt := slices.ContainsFunc(r.strays, func(f frame) bool { return f.mark > r.last() })
 	gap := slices.ContainsFunc(r.gaps, func(g gap) bool { return g.last >= r.dropped })
-	if !damaged && !gap && r.noted <= r.last() && r.loss == nil {
+	if !corrupt && !gap && r.recordedEnd <= r.last() && r.loss == nil {
 		return nil
 	}
 	e := &CorruptError{Name: name, Before: payloads(r.kept()), After: payloads(r.strays), Loss: r.loss}
@@ -166,7 +166,7 @@ func (r *reading) check(name string) error {
 }
 
 // durable returns the highest record that is marked as durable.
-func (r *reading) durable() uint64 {
+func (r *recovery) durable() uint64 {
 	var mark uint64
 	for _, f := range r.frames {
 		mark = max(mark, f.mark)
@@ -175,8 +175,8 @@ func (r *reading) durable() uint64 {
 }
 
 // highest returns the highest record number that was used. No mark exceeds it.
-func (r *reading) highest() uint64 {
-	highest := max(r.last(), r.noted)
+func (r *recovery) highest() uint64 {
+	highest := max(r.last(), r.recordedEnd)
 	if r.loss != nil {
 		highest = max(highest, r.loss.Records)
 	}

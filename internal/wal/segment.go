@@ -11,15 +11,15 @@ import (
 
 // segment is one of the files of a log.
 type segment struct {
-	file  string
-	first uint64 // number of its first record
-	void  bool   // later segments have replaced all its records
+	file       string
+	first      uint64 // number of its first record
+	superseded bool   // later segments have replaced all its records
 }
 
 // supersede marks the segments that are replaced by a segment with this first record.
 func supersede(segments []segment, first uint64) {
 	for i := range segments {
-		segments[i].void = segments[i].void || segments[i].first >= first
+		segments[i].superseded = segments[i].superseded || segments[i].first >= first
 	}
 }
 
@@ -44,10 +44,10 @@ func segmentNumber(name, file string) (uint64, bool) {
 
 // readSegments reads the segments of a log. It also returns the number of the newest
 // one, or zero if there is none.
-func readSegments(disk node.Disk, name string) (r reading, newest uint64, err error) {
+func readSegments(disk node.Disk, name string) (r recovery, newest uint64, err error) {
 	files, err := disk.List()
 	if err != nil {
-		return reading{}, 0, err
+		return recovery{}, 0, err
 	}
 	var numbers []uint64
 	for _, file := range files {
@@ -60,13 +60,13 @@ func readSegments(disk node.Disk, name string) (r reading, newest uint64, err er
 	for i, number := range numbers {
 		names[i] = segmentFile(name, number)
 		if contents[i], err = disk.Read(names[i]); err != nil {
-			return reading{}, 0, fmt.Errorf("%s: %w", names[i], err)
+			return recovery{}, 0, fmt.Errorf("%s: %w", names[i], err)
 		}
 		newest = number
 	}
 	r = read(names, contents)
 	if kept, ok := disk.(Numbers); ok {
-		r.noted = kept.Number(EndName(name))
+		r.recordedEnd = kept.Number(EndName(name))
 	}
 	if slices.Contains(files, lossFile(name)) {
 		r.loss, err = readLoss(disk, name)
@@ -111,10 +111,10 @@ func (l *Log) removeSegments() {
 	if len(l.segments) < 2 || l.durable.writes < l.dropAfter {
 		return
 	}
-	next := segment{void: true} // the oldest segment in use after i
+	next := segment{superseded: true} // the oldest segment in use after i
 	for i := len(l.segments) - 1; i >= 0; i-- {
 		s := l.segments[i]
-		if !next.void && l.durable.mark >= next.first && (s.void || next.first <= l.durable.dropped) {
+		if !next.superseded && l.durable.mark >= next.first && (s.superseded || next.first <= l.durable.dropped) {
 			if err := l.env.Disk().Remove(s.file); err != nil {
 				l.fail(err)
 				return
@@ -122,7 +122,7 @@ func (l *Log) removeSegments() {
 			l.segments = slices.Delete(l.segments, i, i+1)
 			l.written.writes++
 		}
-		if !s.void {
+		if !s.superseded {
 			next = s
 		}
 	}
