@@ -288,8 +288,8 @@ func (d *disk) start() node.Sync {
 	return job.number
 }
 
-// shut makes everything durable and closes the folder.
-func (d *disk) shut() error {
+// shutdown makes everything durable and closes the folder.
+func (d *disk) shutdown() error {
 	d.start()
 	close(d.signal)
 	<-d.ended

@@ -2,9 +2,9 @@ package host
 
 import "quorumlab/internal/system/resources"
 
-// ordinarySnapshot is how much a snapshot usually adds at most. Messages that go to many queues can
+// typicalSnapshotBytes is how much a snapshot usually adds at most. Messages that go to many queues can
 // make it a thousand times as long as the log.
-const ordinarySnapshot = 64 << 20
+const typicalSnapshotBytes = 64 << 20
 
 var diskSpace = resources.DiskSpace // tests replace it
 
@@ -12,7 +12,7 @@ var diskSpace = resources.DiskSpace // tests replace it
 // the same snapshot of other servers on this disk.
 func (d *disk) HasRoom(bytes int64) bool {
 	free, capacity := diskSpace(d.dir)
-	d.lacksRoom = capacity > 0 && bytes > max(free/4, min(free/2, ordinarySnapshot))
+	d.lacksRoom = capacity > 0 && bytes > max(free/4, min(free/2, typicalSnapshotBytes))
 	return !d.lacksRoom
 }
 

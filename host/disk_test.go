@@ -96,10 +96,10 @@ func TestDisk(t *testing.T) {
 		}
 	}
 	want := contents(t, d)
-	require.NoError(t, d.shut())
+	require.NoError(t, d.shutdown())
 	d, _ = testDisk(t, dir)
 	assert.Equal(t, want, contents(t, d), "shutting down keeps everything")
-	require.NoError(t, d.shut())
+	require.NoError(t, d.shutdown())
 }
 
 // afterKill returns what a process that is killed now leaves of the files, and "-" for
@@ -130,7 +130,7 @@ func TestSyncsAreGrouped(t *testing.T) {
 	for i := range 50 {
 		require.Equal(t, result{node.Sync(i + 1), nil}, <-results)
 	}
-	require.NoError(t, d.shut())
+	require.NoError(t, d.shutdown())
 }
 
 // TestFailedSync: after an error, no later sync may claim to have succeeded.
@@ -143,7 +143,7 @@ func TestFailedSync(t *testing.T) {
 		d.begin()
 		assert.ErrorIs(t, (<-results).err, node.ErrIO)
 	}
-	assert.ErrorIs(t, d.shut(), node.ErrIO)
+	assert.ErrorIs(t, d.shutdown(), node.ErrIO)
 }
 
 func TestFolderOfAnotherServer(t *testing.T) {
@@ -151,11 +151,11 @@ func TestFolderOfAnotherServer(t *testing.T) {
 	d, _ := testDisk(t, dir)
 	_, err := openDisk(dir, 1, nil)
 	assert.ErrorContains(t, err, "another server uses the folder")
-	require.NoError(t, d.shut())
+	require.NoError(t, d.shutdown())
 	_, err = openDisk(dir, 2, nil)
 	assert.ErrorContains(t, err, "belongs to server 1, this is server 2; use its own folder")
 	d, _ = testDisk(t, dir)
-	require.NoError(t, d.shut())
+	require.NoError(t, d.shutdown())
 }
 
 func TestFileNames(t *testing.T) {
@@ -170,5 +170,5 @@ func TestFileNames(t *testing.T) {
 	got, err := d.Read("big")
 	require.NoError(t, err)
 	assert.True(t, bytes.Equal(big, got))
-	require.NoError(t, d.shut())
+	require.NoError(t, d.shutdown())
 }

@@ -78,8 +78,8 @@ func TestFilesInUseDuringSyncs(t *testing.T) {
 	for range rounds {
 		require.NoError(t, (<-results).err)
 	}
-	require.NoError(t, d.shut())
+	require.NoError(t, d.shutdown())
 	d, _ = testDisk(t, dir)
 	require.Equal(t, map[string]string{"log.19": "abc", "part.19": "blob", "snapshot": "part.19"}, contents(t, d))
-	require.NoError(t, d.shut())
+	require.NoError(t, d.shutdown())
 }

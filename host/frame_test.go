@@ -74,15 +74,15 @@ func sign(frame []byte) {
 func FuzzReadFrame(f *testing.F) {
 	types, err := newMessageTypes(Config{})
 	require.NoError(f, err)
-	numbers := slices.Sorted(maps.Keys(known))
+	numbers := slices.Sorted(maps.Keys(builtInMessages))
 	for i, number := range numbers {
-		m := known[number]
+		m := builtInMessages[number]
 		f.Add(uint8(i), encoded(f, types, m)[headerLength:])
 	}
 	f.Add(uint8(9), encoded(f, types, appendEntries)[headerLength:])
 	w := newWire(f)
 	f.Fuzz(func(t *testing.T, kind uint8, payload []byte) {
-		sent := encoded(t, types, known[numbers[int(kind)%len(numbers)]])[:headerLength]
+		sent := encoded(t, types, builtInMessages[numbers[int(kind)%len(numbers)]])[:headerLength]
 		binary.LittleEndian.PutUint32(sent[8:], uint32(len(payload)))
 		sent = append(sent, payload...)
 		sign(sent)

@@ -121,10 +121,10 @@ func (s *Server) run(c Config) {
 	m.run(s.stop)
 	c.Neighbours.leave(m)
 	m.inbox.close()
-	m.network.shut()
+	m.network.shutdown()
 	s.err = m.reason
 	if m.disk != nil {
-		s.err = errors.Join(m.reason, m.disk.shut())
+		s.err = errors.Join(m.reason, m.disk.shutdown())
 	}
 	close(s.done)
 }

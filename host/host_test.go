@@ -120,7 +120,7 @@ func TestExit(t *testing.T) {
 	require.Equal(t, `"farewell" from 1`, <-peer.calls)
 	d, _ := testDisk(t, dir)
 	assert.Equal(t, map[string]string{"file": "kept"}, contents(t, d))
-	require.NoError(t, d.shut())
+	require.NoError(t, d.shutdown())
 	assert.Empty(t, peer.calls)
 }
 

@@ -8,15 +8,15 @@ import (
 
 // event is something for the handler's goroutine to do.
 type event struct {
-	kind     eventKind
-	from     node.ID
-	message  node.Message
-	greeting string // of the sender
-	timer    node.Timer
-	setting  uint64 // the setting of the timer that has expired
-	sync     node.Sync
-	err      error
-	do       func(node.Handler)
+	kind       eventKind
+	from       node.ID
+	message    node.Message
+	greeting   string // of the sender
+	timer      node.Timer
+	generation uint64 // the setting of the timer that has expired
+	sync       node.Sync
+	err        error
+	do         func(node.Handler)
 }
 
 type eventKind uint8
@@ -54,55 +54,55 @@ func newInbox() *inbox {
 }
 
 // put adds an event. It never blocks, and reports whether the inbox is still open.
-func (q *inbox) put(e event) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.add(e)
+func (in *inbox) put(e event) bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.add(e)
 }
 
 // putReceived adds a message from the network, once there is space.
-func (q *inbox) putReceived(f frame) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for !q.closed && (q.messages >= maxInboxMessages || q.bytes >= maxInboxBytes) {
-		q.space.Wait()
+func (in *inbox) putReceived(f frame) bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for !in.closed && (in.messages >= maxInboxMessages || in.bytes >= maxInboxBytes) {
+		in.space.Wait()
 	}
-	q.messages++
-	q.bytes += f.size
-	return q.add(event{kind: received, from: f.from, message: f.message, greeting: f.greeting})
+	in.messages++
+	in.bytes += f.size
+	return in.add(event{kind: received, from: f.from, message: f.message, greeting: f.greeting})
 }
 
-func (q *inbox) add(e event) bool {
-	if q.closed {
+func (in *inbox) add(e event) bool {
+	if in.closed {
 		return false
 	}
-	q.events = append(q.events, e)
+	in.events = append(in.events, e)
 	return true
 }
 
-func (q *inbox) empty() bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return len(q.events) == 0
+func (in *inbox) empty() bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return len(in.events) == 0
 }
 
 // take returns all waiting events. Their memory replaces that of the last ones.
-func (q *inbox) take(last []event) []event {
+func (in *inbox) take(last []event) []event {
 	clear(last)
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	events := q.events
-	q.events = last[:0]
-	q.messages = 0
-	q.bytes = 0
-	q.space.Broadcast()
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	events := in.events
+	in.events = last[:0]
+	in.messages = 0
+	in.bytes = 0
+	in.space.Broadcast()
 	return events
 }
 
 // close refuses further events.
-func (q *inbox) close() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.closed = true
-	q.space.Broadcast()
+func (in *inbox) close() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.closed = true
+	in.space.Broadcast()
 }

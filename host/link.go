@@ -19,10 +19,10 @@ const (
 )
 
 // A connection whose peer takes no more bytes is closed after writeTimeout, and after
-// shutTimeout if the server is stopping.
+// shutdownTimeout if the server is stopping.
 const (
-	writeTimeout = 10 * time.Second
-	shutTimeout  = time.Second
+	writeTimeout    = 10 * time.Second
+	shutdownTimeout = time.Second
 )
 
 // maxDirectBytes is how much the handler's goroutine writes by itself.
@@ -30,12 +30,12 @@ const maxDirectBytes = 32 << 10
 
 // link holds the messages that wait for one peer, and writes them to its connection.
 type link struct {
-	from, to node.ID
-	types    *messageTypes
-	log      *slog.Logger
-	greeting func() string // returns the current one
-	signal   chan struct{} // has an element if write has something to do
-	heard    atomic.Bool   // the peer has opened a connection, too, and its messages come there
+	from, to   node.ID
+	types      *messageTypes
+	log        *slog.Logger
+	greeting   func() string // returns the current one
+	signal     chan struct{} // has an element if write has something to do
+	hasInbound atomic.Bool   // the peer has opened a connection, too, and its messages come there
 
 	mu      sync.Mutex
 	waiting []node.Message
@@ -119,13 +119,13 @@ func (l *link) send() error {
 func (l *link) write(ctx context.Context, conn net.Conn) error {
 	l.connect(conn)
 	defer l.disconnect()
-	defer context.AfterFunc(ctx, func() { _ = conn.SetWriteDeadline(time.Now().Add(shutTimeout)) })()
+	defer context.AfterFunc(ctx, func() { _ = conn.SetWriteDeadline(time.Now().Add(shutdownTimeout)) })()
 	for last := false; !last; {
 		timeout := writeTimeout
 		select {
 		case <-l.signal:
 		case <-ctx.Done():
-			last, timeout = true, shutTimeout
+			last, timeout = true, shutdownTimeout
 		}
 		if err := l.writeWaiting(time.Now().Add(timeout)); err != nil {
 			return err

@@ -54,10 +54,10 @@ const longCall = 50 * time.Millisecond
 
 // timer is one of the handler's timers.
 type timer struct {
-	armed    bool
-	waiting  bool // it has expired, and its event is in the inbox
-	deadline time.Duration
-	setting  uint64 // number of times that it was set. The events of earlier settings are ignored
+	armed      bool
+	waiting    bool // it has expired, and its event is in the inbox
+	deadline   time.Duration
+	generation uint64 // number of times that it was set. The events of earlier settings are ignored
 }
 
 // never is later than any deadline.
@@ -186,7 +186,7 @@ func (m *machine) expire() (next time.Duration) {
 func (m *machine) enqueue(name node.Timer) {
 	t := &m.timers[name]
 	t.waiting = true
-	m.inbox.put(event{kind: expired, timer: name, setting: t.setting})
+	m.inbox.put(event{kind: expired, timer: name, generation: t.generation})
 }
 
 func (m *machine) call(e *event) {
@@ -208,7 +208,7 @@ func (m *machine) call(e *event) {
 	case invoked:
 		e.do(m.handler)
 	case expired:
-		if t := &m.timers[e.timer]; t.armed && t.setting == e.setting {
+		if t := &m.timers[e.timer]; t.armed && t.generation == e.generation {
 			t.armed = false
 			m.handler.Timeout(e.timer)
 		}
@@ -239,7 +239,7 @@ func (m *machine) SetTimer(name node.Timer, after time.Duration) {
 	}
 	t := &m.timers[name]
 	now := m.Now()
-	*t = timer{armed: true, setting: t.setting + 1, deadline: now + min(max(after, 0), never-now)}
+	*t = timer{armed: true, generation: t.generation + 1, deadline: now + min(max(after, 0), never-now)}
 	if after <= 0 {
 		m.enqueue(name)
 	}

@@ -13,10 +13,10 @@ import (
 	"quorumlab/rsm"
 )
 
-// known are the messages of this package, of clients, and of Raft and Paxos, by their numbers
+// builtInMessages are the messages of this package, of clients, and of Raft and Paxos, by their numbers
 // on the wire. Released servers use these numbers, so they never change. A new message takes
 // any unused number.
-var known = map[uint32]node.Message{
+var builtInMessages = map[uint32]node.Message{
 	helloNumber: hello{},
 
 	0x9fbc02a9: rsm.Request{},
@@ -73,7 +73,7 @@ func newMessageTypes(c Config) (*messageTypes, error) {
 	t := &messageTypes{numbers: make(map[reflect.Type]uint32), types: make(map[uint32]reflect.Type)}
 	t.cbor.StructToArray = true
 	t.sharing.StructToArray, t.sharing.ZeroCopy = true, true
-	for number, m := range known {
+	for number, m := range builtInMessages {
 		if err := t.add(number, reflect.TypeOf(m)); err != nil {
 			return nil, err
 		}

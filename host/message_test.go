@@ -78,7 +78,7 @@ func TestRunsSurviveEncoding(t *testing.T) {
 func TestEachMessageSurvivesEncoding(t *testing.T) {
 	w := newWire(t)
 	random := rand.New(rand.NewSource(1))
-	for _, m := range known {
+	for _, m := range builtInMessages {
 		for range 50 {
 			value, ok := quick.Value(reflect.TypeOf(m), random)
 			require.True(t, ok)
@@ -91,7 +91,7 @@ func TestEachMessageSurvivesEncoding(t *testing.T) {
 // TestKnownMessages: a new message of a protocol must not be forgotten here.
 func TestKnownMessages(t *testing.T) {
 	names := make(map[string]bool)
-	for _, m := range known {
+	for _, m := range builtInMessages {
 		names[reflect.TypeOf(m).Name()] = true
 	}
 	for _, p := range []lab.Protocol{lab.Raft, lab.Paxos} {

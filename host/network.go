@@ -34,10 +34,10 @@ type network struct {
 	greeted  chan struct{} // closed when connections may be used
 
 	mu      sync.RWMutex
-	callers map[node.ID]*link // to peers without an address
-	// calling has all connections of each caller, the newest last. One that the caller has closed may be
+	inbound map[node.ID]*link // to peers without an address
+	// allInbound has all connections of each caller, the newest last. One that the caller has closed may be
 	// accepted after the one that it still uses.
-	calling map[node.ID][]*link
+	allInbound map[node.ID][]*link
 
 	neighbours *Neighbours
 
@@ -53,8 +53,8 @@ type network struct {
 // start accepts connections and opens those to the peers.
 func (n *network) start(addresses map[node.ID]string) {
 	n.stopped, n.stop = context.WithCancel(context.Background())
-	n.peers, n.callers = make(map[node.ID]*link), make(map[node.ID]*link)
-	n.calling = make(map[node.ID][]*link)
+	n.peers, n.inbound = make(map[node.ID]*link), make(map[node.ID]*link)
+	n.allInbound = make(map[node.ID][]*link)
 	for id, address := range addresses {
 		if id != n.id {
 			l := n.newLink(id)
@@ -88,7 +88,7 @@ func (n *network) reportBusy() {
 			last, intervals = calls, 0
 		} else if intervals <= maxBusyIntervals {
 			n.mu.RLock()
-			for _, links := range []map[node.ID]*link{n.peers, n.callers} {
+			for _, links := range []map[node.ID]*link{n.peers, n.inbound} {
 				for _, l := range links {
 					l.put(hello{})
 					l.flush()
@@ -99,8 +99,8 @@ func (n *network) reportBusy() {
 	}
 }
 
-// shut sends what is waiting, and closes all connections.
-func (n *network) shut() {
+// shutdown sends what is waiting, and closes all connections.
+func (n *network) shutdown() {
 	n.stop()
 	if n.listener != nil {
 		_ = n.listener.Close()
@@ -110,17 +110,17 @@ func (n *network) shut() {
 
 // send sends a message, or loses it.
 func (n *network) send(to node.ID, m node.Message) {
-	if near := n.neighbours.find(to); near != nil {
-		near.inbox.put(event{kind: received, from: n.id, message: m, greeting: n.currentGreeting()})
-		if !slices.Contains(n.waiting, near) {
-			n.waiting = append(n.waiting, near)
+	if neighbour := n.neighbours.find(to); neighbour != nil {
+		neighbour.inbox.put(event{kind: received, from: n.id, message: m, greeting: n.currentGreeting()})
+		if !slices.Contains(n.waiting, neighbour) {
+			n.waiting = append(n.waiting, neighbour)
 		}
 		return
 	}
 	l := n.peers[to]
 	if l == nil {
 		n.mu.RLock()
-		l = n.callers[to]
+		l = n.inbound[to]
 		n.mu.RUnlock()
 	}
 	if l == nil {
@@ -139,8 +139,8 @@ func (n *network) flush() {
 	}
 	clear(n.unsent)
 	n.unsent = n.unsent[:0]
-	for _, near := range n.waiting {
-		near.work()
+	for _, neighbour := range n.waiting {
+		neighbour.work()
 	}
 	clear(n.waiting)
 	n.waiting = n.waiting[:0]
@@ -163,8 +163,8 @@ func (n *network) connect(l *link, address string) {
 			l.put(hello{})
 			l.flush()
 			r := n.types.newFrameReader(conn)
-			n.converse(conn, l, func() error { return n.read(r, l.to) })
-			if !l.heard.Load() {
+			n.runConnection(conn, l, func() error { return n.read(r, l.to) })
+			if !l.hasInbound.Load() {
 				n.lost(l.to, r.greeting)
 			}
 		}
@@ -223,9 +223,9 @@ func (n *network) serve(conn net.Conn) {
 		if err == nil {
 			peer := n.peers[first.from]
 			n.greetBack(conn, first.from)
-			peer.heard.Store(true)
+			peer.hasInbound.Store(true)
 			err = read()
-			peer.heard.Store(false)
+			peer.hasInbound.Store(false)
 			n.lost(first.from, r.greeting)
 		}
 		n.report(conn, err)
@@ -234,35 +234,35 @@ func (n *network) serve(conn net.Conn) {
 	}
 	l := n.newLink(first.from)
 	l.flush() // the greeting
-	n.addCaller(l)
-	defer n.removeCaller(l)
-	n.converse(conn, l, read)
+	n.addInbound(l)
+	defer n.removeInbound(l)
+	n.runConnection(conn, l, read)
 }
 
-func (n *network) addCaller(l *link) {
+func (n *network) addInbound(l *link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.callers[l.to] = l
-	n.calling[l.to] = append(n.calling[l.to], l)
+	n.inbound[l.to] = l
+	n.allInbound[l.to] = append(n.allInbound[l.to], l)
 }
 
-// removeCaller lets messages take the newest connection that remains.
-func (n *network) removeCaller(l *link) {
+// removeInbound lets messages take the newest connection that remains.
+func (n *network) removeInbound(l *link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	remaining := slices.DeleteFunc(n.calling[l.to], func(other *link) bool { return other == l })
+	remaining := slices.DeleteFunc(n.allInbound[l.to], func(other *link) bool { return other == l })
 	if len(remaining) == 0 {
-		delete(n.callers, l.to)
-		delete(n.calling, l.to)
+		delete(n.inbound, l.to)
+		delete(n.allInbound, l.to)
 		return
 	}
-	n.calling[l.to] = remaining
-	n.callers[l.to] = remaining[len(remaining)-1]
+	n.allInbound[l.to] = remaining
+	n.inbound[l.to] = remaining[len(remaining)-1]
 }
 
-// converse writes to a connection and reads from it until one of the two fails. Then it
+// runConnection writes to a connection and reads from it until one of the two fails. Then it
 // closes the connection.
-func (n *network) converse(conn net.Conn, l *link, read func() error) {
+func (n *network) runConnection(conn net.Conn, l *link, read func() error) {
 	limitSilence(conn, writeTimeout)
 	ctx, cancel := context.WithCancel(n.stopped)
 	var reading sync.WaitGroup

@@ -15,13 +15,13 @@ func MutualTLS(certificate tls.Certificate, authority *x509.CertPool) *tls.Confi
 	return &tls.Config{
 		Certificates: []tls.Certificate{certificate}, MinVersion: tls.VersionTLS13,
 		RootCAs: authority, ClientCAs: authority, ClientAuth: tls.RequireAndVerifyClientCert,
-		VerifyConnection: refuseClientOnly,
+		VerifyConnection: rejectClientOnly,
 	}
 }
 
-// refuseClientOnly refuses a certificate that its authority has limited to clients. Its owner could
+// rejectClientOnly refuses a certificate that its authority has limited to clients. Its owner could
 // otherwise vote, and change the members.
-func refuseClientOnly(c tls.ConnectionState) error {
+func rejectClientOnly(c tls.ConnectionState) error {
 	uses := c.PeerCertificates[0].ExtKeyUsage // both sides have presented one
 	if len(uses) > 0 && !slices.Contains(uses, x509.ExtKeyUsageServerAuth) && !slices.Contains(uses, x509.ExtKeyUsageAny) {
 		return errors.New("the peer's certificate is only for clients; give it the extended key usages serverAuth and clientAuth")
