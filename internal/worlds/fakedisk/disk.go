@@ -120,29 +120,29 @@ func (d *Disk) Crash() {
 // EachCrash calls do with each disk that a crash could leave now. Each file that has
 // changed since the last sync has its old content, its new content, or part of the
 // appended data. The disk itself doesn't change.
-func (d *Disk) EachCrash(do func(left *Disk)) {
+func (d *Disk) EachCrash(do func(state *Disk)) {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(d.files)), maps.Keys(d.durable))
 	slices.Sort(names)
 	d.eachCrash(slices.Compact(names), make(map[string][]byte), do)
 }
 
-func (d *Disk) eachCrash(names []string, left map[string][]byte, do func(left *Disk)) {
+func (d *Disk) eachCrash(names []string, state map[string][]byte, do func(state *Disk)) {
 	if len(names) == 0 {
-		do(&Disk{files: maps.Clone(left), durable: maps.Clone(left)})
+		do(&Disk{files: maps.Clone(state), durable: maps.Clone(state)})
 		return
 	}
 	name := names[0]
 	before, existed := d.durable[name]
 	now, exists := d.files[name]
 	with := func(content []byte) {
-		left[name] = slices.Clone(content)
-		d.eachCrash(names[1:], left, do)
-		delete(left, name)
+		state[name] = slices.Clone(content)
+		d.eachCrash(names[1:], state, do)
+		delete(state, name)
 	}
 	if existed {
 		with(before)
 	} else {
-		d.eachCrash(names[1:], left, do)
+		d.eachCrash(names[1:], state, do)
 	}
 	switch {
 	case existed && exists && bytes.Equal(before, now):
@@ -152,7 +152,7 @@ func (d *Disk) eachCrash(names []string, left map[string][]byte, do func(left *D
 			with(now[:(len(before)+len(now))/2])
 		}
 	case existed: // the file was removed
-		d.eachCrash(names[1:], left, do)
+		d.eachCrash(names[1:], state, do)
 	}
 }
 

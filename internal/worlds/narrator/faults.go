@@ -55,8 +55,8 @@ func (n *Narrator) NoteLinks(now time.Duration, connected func(from, to node.ID)
 		return
 	}
 	n.cut = cut
-	if last := len(n.moments) - 1; n.mayBeCut && !cutsClients && n.moments[last].kind == Fault && n.moments[last].at == now {
-		n.moments = n.moments[:last]
+	if last := len(n.items) - 1; n.mayBeCut && !cutsClients && n.items[last].kind == Fault && n.items[last].at == now {
+		n.items = n.items[:last]
 	}
 	n.mayBeCut = false
 	n.add(Fault, 0, "%s", n.describeCut())

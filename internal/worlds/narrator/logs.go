@@ -11,14 +11,14 @@ import (
 	"quorumlab/sim"
 )
 
-// comparedEntries limits how many entries that are not committed are compared after each call.
-const comparedEntries = 64
+// maxComparedEntries limits how many entries that are not committed are compared after each call.
+const maxComparedEntries = 64
 
 // noteLog records what a call has changed in a server's log.
 func (n *Narrator) noteLog(s *server, log node.LogReporter) {
 	before, after := s.step.before, s.status
 	first := max(after.First, 1)
-	from := max(first, min(before.Committed, after.Committed, before.Last), before.Last-min(before.Last, comparedEntries))
+	from := max(first, min(before.Committed, after.Committed, before.Last), before.Last-min(before.Last, maxComparedEntries))
 	for from > first && from <= after.Last && log.LogEntry(from) != s.log[from] {
 		from--
 	}

@@ -44,11 +44,11 @@ type Narrator struct {
 	marker   *Marker
 	servers  []*server // from S1 on
 	clients  []node.ID
-	moments  []*moment
-	notes    []*moment // the last ones
+	items    []*item
+	notes    []*item // the last ones
 	now      time.Duration
 	event    uint64             // the number of the current one
-	underWay map[uint64]sending // by the ID of the message
+	inFlight map[uint64]sending // by the ID of the message
 	delays   []time.Duration    // of the first messages
 	cut      []link             // between servers
 	mayBeCut bool               // the last fault affects links
@@ -61,8 +61,8 @@ type Narrator struct {
 	atFailure []server                 // nil until then
 }
 
-// moment is a sentence that a story may have.
-type moment struct {
+// item is a sentence that a story may have.
+type item struct {
 	at     time.Duration
 	event  uint64 // its number, which orders the moments of one time
 	kind   Kind
@@ -71,19 +71,19 @@ type moment struct {
 	plural string // what several machines do, if the sentence can be about all that do it at once
 	term   uint64
 	index  uint64    // of the entry that it is about
-	cause  *moment   // the late message that has led to it, or nil
+	cause  *item     // the late message that has led to it, or nil
 	ballot *election // of a candidacy
 }
 
 // Stories have these kinds besides those of marks.
 const (
-	abdication Kind = "abdication"
-	storing    Kind = "storing"
-	loss       Kind = "loss"
-	lateness   Kind = "lateness"
-	call       Kind = "call"
-	answer     Kind = "answer"
-	wrongStep  Kind = "step"
+	stepDown      Kind = "abdication"
+	storing       Kind = "storing"
+	loss          Kind = "loss"
+	lateness      Kind = "lateness"
+	call          Kind = "call"
+	response      Kind = "answer"
+	violatingStep Kind = "step"
 )
 
 type sending struct {
@@ -93,7 +93,7 @@ type sending struct {
 
 // New returns the narrator of a run that has not begun.
 func New(c Case) *Narrator {
-	n := &Narrator{Case: c, marker: NewMarker(c.Names), underWay: make(map[uint64]sending), committed: make(map[uint64]node.LogEntry)}
+	n := &Narrator{Case: c, marker: NewMarker(c.Names), inFlight: make(map[uint64]sending), committed: make(map[uint64]node.LogEntry)}
 	n.Until = max(c.Until, c.At)
 	for i := range c.Servers {
 		n.servers = append(n.servers, &server{id: node.ID(i + 1), log: make(map[uint64]node.LogEntry)})
@@ -109,9 +109,9 @@ func (n *Narrator) server(id node.ID) *server {
 	return n.servers[id-1]
 }
 
-func (n *Narrator) add(kind Kind, server node.ID, format string, arguments ...any) *moment {
-	m := &moment{at: n.now, event: n.event, kind: kind, server: server, text: fmt.Sprintf(format, arguments...)}
-	n.moments = append(n.moments, m)
+func (n *Narrator) add(kind Kind, server node.ID, format string, arguments ...any) *item {
+	m := &item{at: n.now, event: n.event, kind: kind, server: server, text: fmt.Sprintf(format, arguments...)}
+	n.items = append(n.items, m)
 	return m
 }
 
@@ -157,13 +157,13 @@ func (n *Narrator) note(e *sim.Event) {
 	case isFault:
 		n.add(Fault, e.Machine, "%s", sentence)
 	case sentence != "":
-		n.notes = append(n.notes, &moment{at: n.now, event: n.event, kind: Note, server: e.Machine, text: shortened(sentence, 200)})
-		n.notes = n.notes[max(0, len(n.notes)-mostNotes):]
+		n.notes = append(n.notes, &item{at: n.now, event: n.event, kind: Note, server: e.Machine, text: shortened(sentence, 200)})
+		n.notes = n.notes[max(0, len(n.notes)-maxNotes):]
 	}
 }
 
-// mostNotes keeps a talkative program from filling the story.
-const mostNotes = 4
+// maxNotes keeps a talkative program from filling the story.
+const maxNotes = 4
 
 func (n *Narrator) start(s *server, e *sim.Event, mark Mark) {
 	switch {
@@ -189,7 +189,7 @@ func (n *Narrator) send(s *server, e *sim.Event, mark Mark) {
 			s.step.vote = mark.Text
 		}
 	}
-	n.underWay[e.MessageID] = sent
+	n.inFlight[e.MessageID] = sent
 }
 
 // lose tells the messages of an election that the network loses. Cuts and crashes are told once, as faults.
@@ -203,9 +203,9 @@ func (n *Narrator) lose(e *sim.Event) {
 func isLoss(r sim.Reason) bool { return r != sim.Cut && r != sim.MachineDown }
 
 // lateness returns a moment for a delivered message that is a copy, or has taken far longer than others.
-func (n *Narrator) lateness(s *server, e *sim.Event) *moment {
-	const sampled, factor, least = 25, 10, 5 * time.Millisecond
-	sent, known := n.underWay[e.MessageID]
+func (n *Narrator) lateness(s *server, e *sim.Event) *item {
+	const sampled, factor, minDelay = 25, 10, 5 * time.Millisecond
+	sent, known := n.inFlight[e.MessageID]
 	if !known {
 		return nil
 	}
@@ -214,8 +214,8 @@ func (n *Narrator) lateness(s *server, e *sim.Event) *moment {
 		n.delays = append(n.delays, delay)
 		slices.Sort(n.delays)
 	}
-	usual := n.delays[len(n.delays)/2]
-	if !e.Duplicate && delay <= max(factor*usual, least) && sent.at >= s.startedAt {
+	median := n.delays[len(n.delays)/2]
+	if !e.Duplicate && delay <= max(factor*median, minDelay) && sent.at >= s.startedAt {
 		return nil
 	}
 	what := n.message(e.Message)
@@ -223,5 +223,5 @@ func (n *Narrator) lateness(s *server, e *sim.Event) *moment {
 		what = "a copy of " + what
 	}
 	text := fmt.Sprintf("%s receives %s, which %s has sent at %s.", n.name(s.id), what, n.name(e.Peer), clock(sent.at))
-	return &moment{at: e.At, event: e.Number, kind: lateness, server: s.id, text: text}
+	return &item{at: e.At, event: e.Number, kind: lateness, server: s.id, text: text}
 }

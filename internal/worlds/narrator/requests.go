@@ -29,15 +29,15 @@ type exchange struct {
 	request     rsm.Request
 	began       time.Duration
 	first, last uint64                // the numbers of its first event, and of that of its answer
-	asked       []node.ID             // in the order of their first try
-	tries       int                   // in all
+	contacted   []node.ID             // in the order of their first try
+	attempts    int                   // in all
 	replies     map[node.ID]rsm.Reply // the last one of each server
-	unanswered  map[node.ID]int       // the tries since that reply
+	retries     map[node.ID]int       // the tries since that reply
 	lost        map[node.ID]bool      // the network has lost the request or the reply
 	index       uint64                // of its entry, if it is a write
 
-	endedAt  time.Duration
-	answerer *step
+	endedAt   time.Duration
+	responder *step
 }
 
 func (n *Narrator) exchangeOf(client node.ID, session rsm.ClientID, sequence uint64) *exchange {
@@ -53,7 +53,7 @@ func (n *Narrator) followRequests(e *sim.Event) {
 	switch m := e.Message.(type) {
 	case rsm.Request:
 		if e.Kind == sim.Sent {
-			n.noteTry(e, m)
+			n.noteAttempt(e, m)
 		}
 		if x := n.exchangeOf(e.Machine, m.Client, m.Sequence); x != nil && e.Kind == sim.Dropped && isLoss(e.Reason) {
 			x.lost[e.Peer] = true
@@ -62,19 +62,19 @@ func (n *Narrator) followRequests(e *sim.Event) {
 		if x := n.exchangeOf(e.Peer, m.Client, m.Sequence); x != nil && e.Kind == sim.Dropped && isLoss(e.Reason) {
 			x.lost[e.Machine] = true
 		}
-		if x := n.exchangeOf(e.Machine, m.Client, m.Sequence); x != nil && e.Kind == sim.Delivered && x.answerer == nil {
+		if x := n.exchangeOf(e.Machine, m.Client, m.Sequence); x != nil && e.Kind == sim.Delivered && x.responder == nil {
 			x.replies[e.Peer] = m
-			x.unanswered[e.Peer] = 0
+			x.retries[e.Peer] = 0
 			if m.Status != rsm.NotLeader {
 				x.endedAt = e.At
 				x.last = e.Number
-				x.answerer = n.underWay[e.MessageID].step
+				x.responder = n.inFlight[e.MessageID].step
 			}
 		}
 	}
 }
 
-func (n *Narrator) noteTry(e *sim.Event, m rsm.Request) {
+func (n *Narrator) noteAttempt(e *sim.Event, m rsm.Request) {
 	x := n.exchangeOf(e.Machine, m.Client, m.Sequence)
 	if x == nil {
 		if e.Peer == e.Machine { // the client of a program hands the request to a part of itself
@@ -85,14 +85,14 @@ func (n *Narrator) noteTry(e *sim.Event, m rsm.Request) {
 		}
 		x = &exchange{
 			client: e.Machine, request: m, began: e.At, first: e.Number,
-			replies: make(map[node.ID]rsm.Reply), unanswered: make(map[node.ID]int), lost: make(map[node.ID]bool),
+			replies: make(map[node.ID]rsm.Reply), retries: make(map[node.ID]int), lost: make(map[node.ID]bool),
 		}
 		n.exchanges = append(n.exchanges, x)
 	}
-	x.tries++
-	x.unanswered[e.Peer]++
-	if !slices.Contains(x.asked, e.Peer) {
-		x.asked = append(x.asked, e.Peer)
+	x.attempts++
+	x.retries[e.Peer]++
+	if !slices.Contains(x.contacted, e.Peer) {
+		x.contacted = append(x.contacted, e.Peer)
 	}
 }
 
@@ -120,32 +120,32 @@ func (n *Narrator) exchangeFor(r Request) *exchange {
 	return candidates[0]
 }
 
-// momentsOf returns the call of a request, and its end.
-func (n *Narrator) momentsOf(r Request) (called, ended *moment) {
+// itemsOf returns the call of a request, and its end.
+func (n *Narrator) itemsOf(r Request) (called, ended *item) {
 	client, x := n.name(r.Client), n.exchangeFor(r)
-	called = &moment{at: r.Called, kind: call}
-	ended = &moment{at: r.Ended, event: math.MaxUint64, kind: answer}
-	asked, answerer, tries := "", "", ""
+	called = &item{at: r.Called, kind: call}
+	ended = &item{at: r.Ended, event: math.MaxUint64, kind: response}
+	contacted, responder, attempts := "", "", ""
 	if x != nil {
 		called.event = x.first
-		asked = " " + n.name(x.asked[0])
-		tries = n.describeTries(x)
+		contacted = " " + n.name(x.contacted[0])
+		attempts = n.describeAttempts(x)
 	}
-	if x != nil && x.answerer != nil && x.endedAt == r.Ended {
+	if x != nil && x.responder != nil && x.endedAt == r.Ended {
 		ended.event = x.last
-		answerer = " from " + n.describeAnswerer(x.answerer)
+		responder = " from " + n.describeResponder(x.responder)
 	}
-	called.text = fmt.Sprintf("%s asks%s for %s.", client, asked, r.What)
+	called.text = fmt.Sprintf("%s asks%s for %s.", client, contacted, r.What)
 	waited := length(r.Ended - r.Called)
 	if r.Answer == "" {
-		ended.text = fmt.Sprintf("%s has no answer to %s after %s.%s", client, r.What, waited, tries)
+		ended.text = fmt.Sprintf("%s has no answer to %s after %s.%s", client, r.What, waited, attempts)
 	} else {
-		ended.text = fmt.Sprintf("%s gets the answer %s%s, after %s.", client, r.Answer, answerer, waited)
+		ended.text = fmt.Sprintf("%s gets the answer %s%s, after %s.", client, r.Answer, responder, waited)
 	}
 	return called, ended
 }
 
-func (n *Narrator) describeAnswerer(s *step) string {
+func (n *Narrator) describeResponder(s *step) string {
 	name := n.name(s.cause.Machine)
 	if s.after.Role == node.NoRole || n.Topic != Safety {
 		return name
@@ -153,11 +153,11 @@ func (n *Narrator) describeAnswerer(s *step) string {
 	return fmt.Sprintf("%s (%s%s)", name, RoleOf(s.after), inTerm(s.after))
 }
 
-// describeTries returns a line that says what the servers have replied.
-func (n *Narrator) describeTries(x *exchange) string {
+// describeAttempts returns a line that says what the servers have replied.
+func (n *Narrator) describeAttempts(x *exchange) string {
 	var texts []string
 	servers := make(map[string][]node.ID)
-	for _, id := range slices.Sorted(slices.Values(x.asked)) {
+	for _, id := range slices.Sorted(slices.Values(x.contacted)) {
 		text := n.describeReply(x, id)
 		if servers[text] == nil {
 			texts = append(texts, text)
@@ -167,7 +167,7 @@ func (n *Narrator) describeTries(x *exchange) string {
 	for i, text := range texts {
 		texts[i] = n.list(servers[text]) + " " + text
 	}
-	return fmt.Sprintf("\nIt has asked %s: %s.", names.Count(x.tries, "time"), strings.Join(texts, "; "))
+	return fmt.Sprintf("\nIt has asked %s: %s.", names.Count(x.attempts, "time"), strings.Join(texts, "; "))
 }
 
 func (n *Narrator) describeReply(x *exchange, id node.ID) string {
@@ -176,8 +176,8 @@ func (n *Narrator) describeReply(x *exchange, id node.ID) string {
 		return "did not reply, or the network lost it"
 	case !replied:
 		return "did not reply"
-	case reply.Status == rsm.NotLeader && x.unanswered[id] > 1: // one may still be under way
-		return fmt.Sprintf("did not reply to the last %d tries", x.unanswered[id])
+	case reply.Status == rsm.NotLeader && x.retries[id] > 1: // one may still be under way
+		return fmt.Sprintf("did not reply to the last %d tries", x.retries[id])
 	case reply.Status != rsm.NotLeader:
 		return "answered too late"
 	case reply.Leader == 0:

@@ -22,7 +22,7 @@ type server struct {
 	hasLog    bool
 
 	step      *step         // its current or last call
-	restart   *moment       // until the call that follows it
+	restart   *item         // until the call that follows it
 	startedAt time.Duration // of its process
 	heardAt   time.Duration // when a message of a leader last arrived, or zero
 	ballot    *election     // its last candidacy, or nil
@@ -31,7 +31,7 @@ type server struct {
 // step is a call of a server's handler.
 type step struct {
 	cause         sim.Event
-	late          *moment // if the cause is a late message
+	late          *item // if the cause is a late message
 	before, after node.Status
 	sent          []sim.Event
 	vote          string   // that it has given
@@ -41,9 +41,9 @@ type step struct {
 
 // election has the answers that a candidate has got.
 type election struct {
-	voters, refusers []node.ID
-	late             *moment
-	won              bool
+	voters, rejecters []node.ID
+	late              *item
+	won               bool
 }
 
 func (n *Narrator) beginStep(s *server, e *sim.Event) {
@@ -65,7 +65,7 @@ func (n *Narrator) beginStep(s *server, e *sim.Event) {
 }
 
 func (n *Narrator) receive(s *server, e *sim.Event) {
-	if sender := n.underWay[e.MessageID].step; sender != nil && sender.after.Role == node.LeaderRole {
+	if sender := n.inFlight[e.MessageID].step; sender != nil && sender.after.Role == node.LeaderRole {
 		s.heardAt = e.At
 	}
 	voter, isVoter := e.Message.(node.Voter)
@@ -76,7 +76,7 @@ func (n *Narrator) receive(s *server, e *sim.Event) {
 		b.voters = withServer(b.voters, e.Peer)
 		b.late = cmp.Or(s.step.late, b.late)
 	case isVoter && !voter.Votes() && !content.PreVote, content.Rejection:
-		b.refusers = withServer(b.refusers, e.Peer)
+		b.rejecters = withServer(b.rejecters, e.Peer)
 	}
 }
 
@@ -102,7 +102,7 @@ func (n *Narrator) AfterCall(id node.ID, h node.Handler) {
 	if s == nil || !s.up || s.step == nil || n.now > n.Until {
 		return
 	}
-	first := len(n.moments)
+	first := len(n.items)
 	_, s.hasStatus = h.(node.StatusReporter)
 	s.status = StatusOf(h)
 	s.step.after = s.status
@@ -118,8 +118,8 @@ func (n *Narrator) AfterCall(id node.ID, h node.Handler) {
 		n.noteForgotten(s)
 		s.restart = nil
 	}
-	for _, m := range n.moments[first:] {
-		if m.kind != abdication || n.Topic == Safety { // any message of the new leader would have done that
+	for _, m := range n.items[first:] {
+		if m.kind != stepDown || n.Topic == Safety { // any message of the new leader would have done that
 			m.cause = cmp.Or(m.cause, s.step.late)
 		}
 	}
@@ -140,7 +140,7 @@ func (n *Narrator) noteRole(s *server) {
 	case after.Role == node.CandidateRole && after.Term != before.Term && (after.RoleName == before.RoleName || s.ballot == nil):
 		n.beginElection(s, "%s runs for election again", name)
 	case before.Role == node.LeaderRole && after.Role != node.LeaderRole && s.restart == nil:
-		n.add(abdication, s.id, "%s steps down.", name)
+		n.add(stepDown, s.id, "%s steps down.", name)
 	}
 }
 

@@ -22,8 +22,8 @@ type Story struct {
 	IsCut     bool // at its end, a link between two servers doesn't work
 }
 
-// mostMoments keeps a report on one screen.
-const mostMoments = 14
+// maxItems keeps a report on one screen.
+const maxItems = 14
 
 // Tell returns the story. The run must have ended.
 func (n *Narrator) Tell() Story {
@@ -32,21 +32,21 @@ func (n *Narrator) Tell() Story {
 	if n.Topic == Safety && len(n.servers) > 0 {
 		index = n.entryConcerned()
 	}
-	moments := n.withoutRepetitions(n.withRequests(append(n.joined(n.choose(index)), n.notes...)))
-	moments, leftOut := n.limited(withCauses(moments))
-	story := Story{Logs: n.tellLogs(index), Lacks: n.lackingMethods(), IsCut: len(n.cut) > 0}
-	story.HasLeader = slices.ContainsFunc(n.moments, func(m *moment) bool { return m.kind == Election })
+	items := n.withoutRepetitions(n.withRequests(append(n.joined(n.choose(index)), n.notes...)))
+	items, omitted := n.limited(withCauses(items))
+	story := Story{Logs: n.formatLogs(index), Lacks: n.missingMethods(), IsCut: len(n.cut) > 0}
+	story.HasLeader = slices.ContainsFunc(n.items, func(m *item) bool { return m.kind == Election })
 	if n.IsStep && n.last != nil {
 		story.LastStep = n.describeStep(n.last)
-		moments = append(moments, &moment{at: n.last.cause.At, kind: wrongStep, text: story.LastStep})
+		items = append(items, &item{at: n.last.cause.At, kind: violatingStep, text: story.LastStep})
 	}
-	if leftOut > 0 {
-		story.Lines = append(story.Lines, fmt.Sprintf("(%s left out.)", names.Count(leftOut, "other event")))
+	if omitted > 0 {
+		story.Lines = append(story.Lines, fmt.Sprintf("(%s left out.)", names.Count(omitted, "other event")))
 	}
-	for _, m := range moments {
-		first, rest, goesOn := strings.Cut(n.sentence(m), "\n")
+	for _, m := range items {
+		first, rest, continues := strings.Cut(n.sentence(m), "\n")
 		story.Lines = append(story.Lines, Line(m.at, first))
-		if goesOn {
+		if continues {
 			story.Lines = append(story.Lines, strings.Repeat(" ", len(Line(m.at, "")))+rest)
 		}
 	}
@@ -54,12 +54,12 @@ func (n *Narrator) Tell() Story {
 }
 
 // choose returns the moments that can matter for the failure.
-func (n *Narrator) choose(index uint64) (chosen []*moment) {
-	moments := n.moments
+func (n *Narrator) choose(index uint64) (chosen []*item) {
+	items := n.items
 	if n.Topic != Safety {
-		moments = withoutStart(moments)
+		items = withoutStart(items)
 	}
-	for _, m := range moments {
+	for _, m := range items {
 		if n.matters(m, index) {
 			chosen = append(chosen, m)
 		}
@@ -71,38 +71,38 @@ func (n *Narrator) choose(index uint64) (chosen []*moment) {
 }
 
 // withoutStart leaves out the first election if it was over before any fault.
-func withoutStart(moments []*moment) []*moment {
-	elected := slices.IndexFunc(moments, func(m *moment) bool { return m.kind == Election })
-	fault := slices.IndexFunc(moments, func(m *moment) bool { return m.kind == Fault || m.kind == Crash })
+func withoutStart(items []*item) []*item {
+	elected := slices.IndexFunc(items, func(m *item) bool { return m.kind == Election })
+	fault := slices.IndexFunc(items, func(m *item) bool { return m.kind == Fault || m.kind == Crash })
 	if elected < 0 || fault < elected {
-		return moments
+		return items
 	}
-	return moments[elected+1:]
+	return items[elected+1:]
 }
 
-func (n *Narrator) matters(m *moment, index uint64) bool {
-	inWrongStep := n.IsStep && n.last != nil && m.server == n.last.cause.Machine && m.at == n.last.cause.At
+func (n *Narrator) matters(m *item, index uint64) bool {
+	inViolatingStep := n.IsStep && n.last != nil && m.server == n.last.cause.Machine && m.at == n.last.cause.At
 	switch m.kind {
 	case storing, Commit:
-		return m.index == index && (!inWrongStep || m.kind == Commit)
+		return m.index == index && (!inViolatingStep || m.kind == Commit)
 	case Vote: // those of an election that the wrong step belongs to
-		return n.IsStep && n.last != nil && m.term == n.last.after.Term && index == 0 && !inWrongStep
+		return n.IsStep && n.last != nil && m.term == n.last.after.Term && index == 0 && !inViolatingStep
 	case Candidacy, loss:
 		return n.Topic != Safety
-	case abdication:
-		return !inWrongStep
+	case stepDown:
+		return !inViolatingStep
 	}
 	return true
 }
 
-func inOrder(a, b *moment) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.event, b.event)) }
+func inOrder(a, b *item) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.event, b.event)) }
 
 // joined makes one sentence of machines that do the same at the same time.
-func (n *Narrator) joined(moments []*moment) (all []*moment) {
-	for len(moments) > 0 {
-		first := moments[0]
+func (n *Narrator) joined(items []*item) (all []*item) {
+	for len(items) > 0 {
+		first := items[0]
 		machines := []node.ID{first.server}
-		for _, m := range moments[1:] {
+		for _, m := range items[1:] {
 			if first.plural == "" || m.plural != first.plural || m.at != first.at {
 				break
 			}
@@ -112,51 +112,51 @@ func (n *Narrator) joined(moments []*moment) (all []*moment) {
 			first.text = fmt.Sprintf("%s %s.", n.list(machines), first.plural)
 		}
 		all = append(all, first)
-		moments = moments[len(machines):]
+		items = items[len(machines):]
 	}
 	return all
 }
 
 // withRequests adds the calls and the answers.
-func (n *Narrator) withRequests(moments []*moment) []*moment {
+func (n *Narrator) withRequests(items []*item) []*item {
 	for _, r := range n.Requests {
-		called, ended := n.momentsOf(r)
-		moments = append(moments, called, ended)
+		called, ended := n.itemsOf(r)
+		items = append(items, called, ended)
 	}
-	slices.SortStableFunc(moments, inOrder)
-	return moments
+	slices.SortStableFunc(items, inOrder)
+	return items
 }
 
 // withoutRepetitions counts a long series of failed elections.
-func (n *Narrator) withoutRepetitions(moments []*moment) (kept []*moment) {
-	const told = 2
-	for len(moments) > 0 {
-		end := slices.IndexFunc(moments, func(m *moment) bool { return m.kind != Candidacy && m.kind != loss })
+func (n *Narrator) withoutRepetitions(items []*item) (kept []*item) {
+	const shown = 2
+	for len(items) > 0 {
+		end := slices.IndexFunc(items, func(m *item) bool { return m.kind != Candidacy && m.kind != loss })
 		if end < 0 {
-			end = len(moments)
+			end = len(items)
 		}
-		series := moments[:max(end, 1)]
-		moments = moments[len(series):]
-		candidacies := slices.DeleteFunc(slices.Clone(series), func(m *moment) bool { return m.kind != Candidacy })
-		if len(candidacies) <= told+2 {
+		series := items[:max(end, 1)]
+		items = items[len(series):]
+		candidacies := slices.DeleteFunc(slices.Clone(series), func(m *item) bool { return m.kind != Candidacy })
+		if len(candidacies) <= shown+2 {
 			kept = append(kept, series...)
 			continue
 		}
-		between := candidacies[told : len(candidacies)-1]
+		between := candidacies[shown : len(candidacies)-1]
 		var candidates []node.ID
 		for _, m := range between {
 			candidates = withServer(candidates, m.server)
 		}
 		text := fmt.Sprintf("%s %s for election %d more times", n.list(candidates), byNumber(candidates, "runs", "run"), len(between))
-		kept = append(kept, candidacies[:told]...)
-		kept = append(kept, &moment{at: between[0].at, event: between[0].event, kind: Candidacy, text: text, ballot: new(election)}, candidacies[len(candidacies)-1])
+		kept = append(kept, candidacies[:shown]...)
+		kept = append(kept, &item{at: between[0].at, event: between[0].event, kind: Candidacy, text: text, ballot: new(election)}, candidacies[len(candidacies)-1])
 	}
 	return kept
 }
 
 // withCauses puts each late message before the first moment that it has led to.
-func withCauses(moments []*moment) (all []*moment) {
-	for _, m := range moments {
+func withCauses(items []*item) (all []*item) {
+	for _, m := range items {
 		if m.cause != nil && !slices.Contains(all, m.cause) {
 			all = append(all, m.cause)
 		}
@@ -167,22 +167,22 @@ func withCauses(moments []*moment) (all []*moment) {
 }
 
 // limited leaves out the least important moments, and among equal ones the oldest.
-func (n *Narrator) limited(moments []*moment) (kept []*moment, leftOut int) {
+func (n *Narrator) limited(items []*item) (kept []*item, omitted int) {
 	if n.IsStep && n.last != nil { // the step itself names its late message
-		moments = slices.DeleteFunc(moments, func(m *moment) bool { return m == n.last.late })
+		items = slices.DeleteFunc(items, func(m *item) bool { return m == n.last.late })
 	}
-	leftOut = max(0, len(moments)-mostMoments)
-	ranked := slices.SortedStableFunc(slices.Values(moments), func(a, b *moment) int { return cmp.Compare(n.importance(a), n.importance(b)) })
-	isKept := make(map[*moment]bool)
-	for _, m := range ranked[leftOut:] {
+	omitted = max(0, len(items)-maxItems)
+	ranked := slices.SortedStableFunc(slices.Values(items), func(a, b *item) int { return cmp.Compare(n.importance(a), n.importance(b)) })
+	isKept := make(map[*item]bool)
+	for _, m := range ranked[omitted:] {
 		isKept[m] = true
 	}
-	return slices.DeleteFunc(moments, func(m *moment) bool { return !isKept[m] }), leftOut
+	return slices.DeleteFunc(items, func(m *item) bool { return !isKept[m] }), omitted
 }
 
-func (n *Narrator) importance(m *moment) int {
+func (n *Narrator) importance(m *item) int {
 	switch m.kind {
-	case call, answer:
+	case call, response:
 		return 4
 	case storing, Commit, Note:
 		return 3
@@ -200,18 +200,18 @@ func (n *Narrator) importance(m *moment) int {
 }
 
 // sentence completes that of a candidacy, whose outcome is known only now.
-func (n *Narrator) sentence(m *moment) string {
+func (n *Narrator) sentence(m *item) string {
 	switch b := m.ballot; {
 	case b == nil:
 		return m.text
-	case b.won || len(b.refusers) == 0:
+	case b.won || len(b.rejecters) == 0:
 		return m.text + "."
 	default:
-		return fmt.Sprintf("%s. %s %s.", m.text, n.list(b.refusers), byNumber(b.refusers, "refuses", "refuse"))
+		return fmt.Sprintf("%s. %s %s.", m.text, n.list(b.rejecters), byNumber(b.rejecters, "refuses", "refuse"))
 	}
 }
 
-func (n *Narrator) tellLogs(index uint64) string {
+func (n *Narrator) formatLogs(index uint64) string {
 	hasEntries := slices.ContainsFunc(n.atFailure, func(s server) bool { return s.hasLog && s.status.Last > 0 })
 	if n.Topic == Waiting || !hasEntries {
 		return ""
@@ -219,7 +219,7 @@ func (n *Narrator) tellLogs(index uint64) string {
 	return fmt.Sprintf("The logs at %s, with * for committed:\n%s", clock(n.At), n.describeLogs(index))
 }
 
-func (n *Narrator) lackingMethods() string {
+func (n *Narrator) missingMethods() string {
 	some := func(has func(*server) bool) bool { return slices.ContainsFunc(n.servers, has) }
 	switch {
 	case !some(func(s *server) bool { return s.hasStatus }) && n.Topic == Waiting:

@@ -77,20 +77,20 @@ func and(words []string) string {
 }
 
 // byNumber chooses the form of a word for one thing, or for several.
-func byNumber[T any](things []T, one, several string) string {
+func byNumber[T any](things []T, singular, plural string) string {
 	if len(things) == 1 {
-		return one
+		return singular
 	}
-	return several
+	return plural
 }
 
 // shortened returns a single line of at most so many characters.
-func shortened(text string, most int) string {
-	letters := []rune(strings.Join(strings.Fields(text), " "))
-	if len(letters) > most {
-		letters = append(letters[:most-1], '…')
+func shortened(text string, limit int) string {
+	runes := []rune(strings.Join(strings.Fields(text), " "))
+	if len(runes) > limit {
+		runes = append(runes[:limit-1], '…')
 	}
-	return string(letters)
+	return string(runes)
 }
 
 func (n *Narrator) name(id node.ID) string { return n.Names.Of(id) }
@@ -113,18 +113,18 @@ func (n *Narrator) subject(id node.ID) string {
 
 // message describes a message with its content.
 func (n *Narrator) message(m node.Message) string {
-	const most = 110
+	const maxLength = 110
 	command := func(c []byte) string { return n.Describe(node.LogEntry{Command: string(c)}) }
 	switch m := m.(type) {
 	case rsm.Request:
-		return "the request " + shortened(command(m.Command), most)
+		return "the request " + shortened(command(m.Command), maxLength)
 	case rsm.Reply:
 		return "its answer"
 	case fmt.Stringer:
-		return shortened(m.String(), most)
+		return shortened(m.String(), maxLength)
 	}
 	fields := strings.ReplaceAll(strings.TrimSpace(describe.Fields(m, command)), "\n", ", ")
-	return describe.Type(m) + "(" + shortened(fields, most) + ")"
+	return describe.Type(m) + "(" + shortened(fields, maxLength) + ")"
 }
 
 func contentOf(m node.Message) node.Content {

@@ -65,10 +65,10 @@ func Fault(at time.Duration, target sim.Target, words []string) sim.Fault {
 type Verbs map[sim.Target][]*Verb
 
 // Check returns an error for the first action that its target can't do.
-func (all Verbs) Check(faults sim.Schedule) error {
+func (vs Verbs) Check(faults sim.Schedule) error {
 	for i, f := range faults {
 		if a := sim.TraitsOf(f); a.Does != "" {
-			if _, _, err := parse(a, all[a.Doer]); err != nil {
+			if _, _, err := parse(a, vs[a.Doer]); err != nil {
 				return fmt.Errorf("fault %d (action): %w", i+1, err)
 			}
 		}
@@ -78,12 +78,12 @@ func (all Verbs) Check(faults sim.Schedule) error {
 
 // Read returns the verb and the values of a message to a client. The verb is nil unless the message
 // is an action that this client can do.
-func (all Verbs) Read(client node.ID, m node.Message) (*Verb, []string) {
+func (vs Verbs) Read(client node.ID, m node.Message) (*Verb, []string) {
 	f, ok := m.(sim.Fault)
 	if !ok {
 		return nil, nil
 	}
-	v, values, _ := parse(sim.TraitsOf(f), all[sim.Machine(client)])
+	v, values, _ := parse(sim.TraitsOf(f), vs[sim.Machine(client)])
 	return v, values
 }
 

@@ -92,8 +92,8 @@ func (b *Board) Say(s Step) {
 	}
 }
 
-// ready is when the servers of a playground have a leader.
-const ready = 900 * time.Millisecond
+// readyTime is when the servers of a playground have a leader.
+const readyTime = 900 * time.Millisecond
 
 // Invite begins a playground. Its start takes a single step, which ends with the invitation.
 func (b *Board) Invite(text string) {
@@ -122,8 +122,8 @@ func (b *Board) Control(id node.ID) {
 // Up reports whether a machine is neither down nor paused.
 func (b *Board) Up(id node.ID) bool { return b.states[id] == "" }
 
-// shownDone is the number of processed messages that a box shows.
-const shownDone = 6
+// maxShownDone is the number of processed messages that a box shows.
+const maxShownDone = 6
 
 // Process adds the step in which a box has processed a message. It counts as a repetition if the
 // message was processed before in the same scope, such as a queue.
@@ -131,7 +131,7 @@ func (b *Board) Process(box, scope, message string) {
 	b.done[box]++
 	b.done[scope+"\x00"+message]++
 	place, count := b.done[box], b.done[scope+"\x00"+message]
-	b.Show(fmt.Sprint("done ", box, place%shownDone), Item{Box: box, Message: message, Place: int64(place), Count: count, Done: true})
+	b.Show(fmt.Sprint("done ", box, place%maxShownDone), Item{Box: box, Message: message, Place: int64(place), Count: count, Done: true})
 	switch s := Via(Processed, message, box); count {
 	case 1:
 		b.Say(s.Says("%s has processed %s.", box, message))
@@ -149,7 +149,7 @@ func (b *Board) Observe(e *sim.Event) {
 		b.notePauses()
 	}
 	b.event, b.at = e.Number, e.At
-	if text := b.invitation; text != "" && (e.At >= ready || e.Kind == sim.FaultBegan) {
+	if text := b.invitation; text != "" && (e.At >= readyTime || e.Kind == sim.FaultBegan) {
 		b.invitation = ""
 		b.Say(Step{Text: text})
 	}
