@@ -12,9 +12,9 @@ import (
 // A server that can't start, or can't go on, says why and what the operator can do.
 
 const (
-	// A server explains a wait once it has lasted stallPatience, and again after each stallInterval.
-	stallPatience = 5 * time.Second
-	stallInterval = time.Minute
+	// A server explains a wait once it has lasted stallThreshold, and again after each stallInterval.
+	stallThreshold = 5 * time.Second
+	stallInterval  = time.Minute
 )
 
 // copyAdvice is the short form of "If only one folder is left" in docs/server/repairs.md.
@@ -27,7 +27,7 @@ type advice struct {
 	starting     bool // the protocol is reading the folder
 	exited       bool
 	checkedAt    time.Duration
-	workedAt     time.Duration // the last check that found nothing wrong
+	healthyAt    time.Duration // the last check that found nothing wrong
 	explainedAt  time.Duration
 	explained    string
 	damagedPeers map[node.ID]bool
@@ -71,15 +71,15 @@ func (m *member) adviseOnStart(err error) error {
 // explainStall logs why this server gets no work done, if that lasts.
 func (m *member) explainStall() {
 	now := m.env.Now()
-	if now-m.checkedAt >= silence { // the process was paused, so it can't have heard from the others
-		m.workedAt = now
+	if now-m.checkedAt >= peerTimeout { // the process was paused, so it can't have heard from the others
+		m.healthyAt = now
 	}
 	m.checkedAt = now
 	problem, servers := m.findStall()
 	switch explanation := fmt.Sprint(problem, servers); {
 	case problem == "":
-		m.workedAt, m.explained = now, ""
-	case now-m.workedAt < stallPatience:
+		m.healthyAt, m.explained = now, ""
+	case now-m.healthyAt < stallThreshold:
 	case explanation != m.explained || now-m.explainedAt >= stallInterval:
 		m.explained, m.explainedAt = explanation, now
 		m.log.Error(problem, "servers", servers)
@@ -92,9 +92,9 @@ func (m *member) findStall() (problem string, servers []node.ID) {
 		return "this server was removed from the cluster; stop it, and send its clients to these servers", successors
 	}
 	members, diverged := m.expectedMembers(), m.divergedMembers()
-	var damaged, silent, deaf []node.ID
+	var damaged, silent, unreached []node.ID
 	for _, id := range members {
-		_, answered := m.answers[id]
+		_, responded := m.responses[id]
 		switch {
 		case id == m.env.ID():
 			if m.damaged {
@@ -102,15 +102,15 @@ func (m *member) findStall() (problem string, servers []node.ID) {
 			}
 		case !m.isRunning(id):
 			silent = append(silent, id)
-		case !answered:
-			deaf = append(deaf, id)
+		case !responded:
+			unreached = append(unreached, id)
 		case m.damagedPeers[id]:
 			damaged = append(damaged, id)
 		}
 	}
 	switch {
-	case len(deaf) > 0:
-		return "these servers reach this one, but don't get its messages; check their addresses in --peers", deaf
+	case len(unreached) > 0:
+		return "these servers reach this one, but don't get its messages; check their addresses in --peers", unreached
 	case m.leader != 0 && !m.awaitsLeader() && !m.isDisputed():
 		return "", nil
 	case len(diverged) > 0:

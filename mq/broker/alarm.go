@@ -47,25 +47,25 @@ type alarm struct{ Reason string }
 const (
 	alarmInterval = 500 * time.Millisecond // between two messages
 	alarmLifetime = 5 * time.Second        // without another message
-	// freeInterval is the longest time between snapshots of a backlog. The commands that remove
+	// reclaimInterval is the longest time between snapshots of a backlog. The commands that remove
 	// messages are short, so they would hardly cause one, and the files would stay.
-	freeInterval = 30 * time.Second
+	reclaimInterval = 30 * time.Second
 )
 
 // alarms is the part of a member that decides whether publishers are blocked.
 type alarms struct {
-	pressure Pressure
-	others   map[node.ID]heardAlarm // of all servers that it knows
-	blocked  atomic.Pointer[block]  // nil if publishers are not
+	pressure     Pressure
+	knownServers map[node.ID]receivedAlarm // of all servers that it knows
+	blocked      atomic.Pointer[block]     // nil if publishers are not
 
-	snapshotAt time.Duration // when the member last asked for a snapshot
-	received   int           // of a snapshot from another server, at the last check
-	length     int           // of the server's snapshot when that began
-	receivedAt time.Duration // when received last changed
-	chasing    bool          // it has just received another snapshot, which was not enough
+	snapshotAt       time.Duration // when the member last asked for a snapshot
+	received         int           // of a snapshot from another server, at the last check
+	length           int           // of the server's snapshot when that began
+	receivedAt       time.Duration // when received last changed
+	repeatedTransfer bool          // it has just received another snapshot, which was not enough
 }
 
-type heardAlarm struct {
+type receivedAlarm struct {
 	reason string
 	at     time.Duration
 }
@@ -82,8 +82,8 @@ func (m *member) checkAlarms() {
 		m.snapshotAt = now
 		m.TakeSnapshot()
 	}
-	own := alarm{m.ownAlarm()}
-	for _, id := range slices.Sorted(maps.Keys(m.others)) {
+	own := alarm{m.localAlarm()}
+	for _, id := range slices.Sorted(maps.Keys(m.knownServers)) {
 		if id != m.env.ID() {
 			m.env.Send(id, watching{Alarm: &own, Records: m.reportFor(id), Clock: m.machine.read(), Damaged: m.damaged})
 		}
@@ -94,36 +94,38 @@ func (m *member) checkAlarms() {
 
 // wantsSnapshot reports whether a snapshot would free memory or disk space, so long after the last one.
 func (m *member) wantsSnapshot(since time.Duration) bool {
-	if !m.pressure.High && !m.lacksRoom() {
+	if !m.pressure.High && !m.snapshotNeedsSpace() {
 		length, _ := m.SnapshotState()
-		return length > snapshotBytes && since >= freeInterval
+		return length > snapshotBytes && since >= reclaimInterval
 	}
 	// The session keeps its answer until its next request. A snapshot would make two more copies of it.
-	if m.machine.answerBytes > 2*mq.MaxBatchAnswer {
-		return since >= freeInterval
+	if m.machine.responseBytes > 2*mq.MaxBatchAnswer {
+		return since >= reclaimInterval
 	}
 	return since >= alarmInterval
 }
 
-// lacksRoom reports whether a snapshot waits because it would fill the disk.
-func (m *member) lacksRoom() bool { return m.env.Disk().(interface{ LacksRoom() bool }).LacksRoom() }
+// snapshotNeedsSpace reports whether a snapshot waits because it would fill the disk.
+func (m *member) snapshotNeedsSpace() bool {
+	return m.env.Disk().(interface{ LacksRoom() bool }).LacksRoom()
+}
 
-// ownAlarm returns why this server needs publishers to wait.
-func (m *member) ownAlarm() string {
+// localAlarm returns why this server needs publishers to wait.
+func (m *member) localAlarm() string {
 	length, received := m.SnapshotState()
 	now := m.env.Now()
 	if received != m.received {
 		if m.received == 0 || received > 0 && length != m.length {
-			m.chasing, m.length = m.receivedAt > 0 && now-m.receivedAt < alarmLifetime, length
+			m.repeatedTransfer, m.length = m.receivedAt > 0 && now-m.receivedAt < alarmLifetime, length
 		}
 		m.received, m.receivedAt = received, now
 	}
 	switch catchingUp := received > 0 && now-m.receivedAt < alarmLifetime; {
 	case m.pressure.Block != "":
 		return m.pressure.Block
-	case m.lacksRoom():
+	case m.snapshotNeedsSpace():
 		return "low on disk space"
-	case catchingUp && (m.chasing || m.pressure.High):
+	case catchingUp && (m.repeatedTransfer || m.pressure.High):
 		// Publishers write more during a transfer than the leader's log, or this server, can hold.
 		return "a server is catching up"
 	case length > math.MaxInt/4*3: // only with 32 bits
@@ -134,11 +136,11 @@ func (m *member) ownAlarm() string {
 
 func (m *member) receiveAlarm(from node.ID, a alarm) {
 	now := m.env.Now()
-	m.others[from] = heardAlarm{a.Reason, now}
+	m.knownServers[from] = receivedAlarm{a.Reason, now}
 	var reason string
 	var server node.ID
-	for _, id := range slices.Sorted(maps.Keys(m.others)) {
-		if heard := m.others[id]; reason == "" && now-heard.at < alarmLifetime {
+	for _, id := range slices.Sorted(maps.Keys(m.knownServers)) {
+		if heard := m.knownServers[id]; reason == "" && now-heard.at < alarmLifetime {
 			reason, server = heard.reason, id
 		}
 	}

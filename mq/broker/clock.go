@@ -36,7 +36,7 @@ type reading struct {
 // peerClock is what a server knows about the clock of another one.
 type peerClock struct {
 	reading
-	heardAt time.Duration // by Env.Now
+	lastSeen time.Duration // by Env.Now
 	// confirmed is the timestamp up to which this clock agrees, if the server leads. It is valid in term.
 	confirmed time.Duration
 	term      uint64
@@ -51,8 +51,8 @@ type timedMachine struct {
 	peers   map[node.ID]*peerClock
 	// reported means that all members report their readings.
 	reported bool
-	// answerBytes is the length of the newest answer; see wantsSnapshot.
-	answerBytes int
+	// responseBytes is the length of the newest answer; see wantsSnapshot.
+	responseBytes int
 	// unsavedBytes is the length of the commands since the last snapshot; see pace.go.
 	unsavedBytes int
 
@@ -98,13 +98,13 @@ func (m *timedMachine) receive(from node.ID, r *reading) {
 		m.logDisagreement(from, r.Estimate)
 	}
 	m.raiseLimit(now)
-	if p.term == m.term && r.Uptime >= p.Uptime && p.heardAt > 0 {
+	if p.term == m.term && r.Uptime >= p.Uptime && p.lastSeen > 0 {
 		// A clock that has stood still continues from where the majority is.
 		p.confirmed = max(p.confirmed+r.Uptime-p.Uptime, m.limit-maxLead)
 	} else { // this is the first report in the term, or the peer has started again
 		p.term, p.confirmed = m.term, min(now+m.shift, m.limit)
 	}
-	p.reading, p.heardAt = *r, now
+	p.reading, p.lastSeen = *r, now
 	if m.heldBack > 0 {
 		m.settleHeldBack(now)
 	}
@@ -133,7 +133,7 @@ func (m *timedMachine) beginTerm(term uint64, now time.Duration) {
 	m.shift, m.ignored = 0, 0
 	m.heldBack = 0
 	m.agreed = m.reachedByMajority(m.read().Estimate, func(p *peerClock) time.Duration {
-		age := now - p.heardAt
+		age := now - p.lastSeen
 		if p.Estimate == 0 || age > maxLead { // this server's clock would count that age alone
 			return 0
 		}
@@ -145,8 +145,8 @@ func (m *timedMachine) beginTerm(term uint64, now time.Duration) {
 	}
 	m.limit = now + m.shift + maxLead
 	for _, p := range m.peers {
-		if now-p.heardAt <= maxLead { // so a pause before its next report counts too
-			p.term, p.confirmed = term, p.heardAt+m.shift
+		if now-p.lastSeen <= maxLead { // so a pause before its next report counts too
+			p.term, p.confirmed = term, p.lastSeen+m.shift
 		}
 	}
 }
@@ -212,8 +212,8 @@ func (m *timedMachine) reachedByMajority(own time.Duration, timeOf func(*peerClo
 // Apply implements rsm.StateMachine. It logs if the first command of this leader makes the time jump.
 func (m *timedMachine) Apply(command []byte) []byte {
 	before := m.Now()
-	answer := m.Machine.Apply(command)
-	m.answerBytes = len(answer)
+	response := m.Machine.Apply(command)
+	m.responseBytes = len(response)
 	m.unsavedBytes += len(command)
 	if m.agreed > 0 && m.Now() >= m.agreed {
 		m.agreed = 0
@@ -221,7 +221,7 @@ func (m *timedMachine) Apply(command []byte) []byte {
 			m.log.Warn("the queue was down, and this time counts for the expiry of messages and sessions", "downtime", jump.Round(time.Second))
 		}
 	}
-	return answer
+	return response
 }
 
 // follow corrects the estimate when the state machine's time has advanced. Just after a pause, that time

@@ -20,8 +20,8 @@ const (
 	// clockSlack is added to that reading, so that the file need not follow every small delay. Any
 	// error makes things expire later.
 	clockSlack = 100 * time.Millisecond
-	// clockPause is the time between two writes of the file that make things expire a little sooner.
-	clockPause = time.Second
+	// clockSaveInterval is the time between two writes of the file that make things expire a little sooner.
+	clockSaveInterval = time.Second
 )
 
 // clockFileState is what a timedMachine knows about its file.
@@ -66,10 +66,10 @@ func (m *timedMachine) save() {
 	now := m.env.Now()
 	zero := time.Now().Round(0).Add(clockSlack - m.seen)
 	late := m.saved.Sub(zero) // by how much the file would make things expire later
-	if late.Abs() <= clockSlack || late > 0 && late < clockPause && now < m.nextSave {
+	if late.Abs() <= clockSlack || late > 0 && late < clockSaveInterval && now < m.nextSave {
 		return
 	}
 	if m.env.Disk().Replace(clockFile, encodeClock(zero)) == nil {
-		m.saved, m.nextSave = zero, now+clockPause
+		m.saved, m.nextSave = zero, now+clockSaveInterval
 	}
 }

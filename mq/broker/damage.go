@@ -9,8 +9,8 @@ import (
 // The protocols repair a damaged log or snapshot, and a damaged copy of a small file. The member logs
 // that, and finds the losses that they can't repair alone (witness.go).
 
-// damage is the part of a member that logs damage and repairs.
-type damage struct {
+// corruption is the part of a member that logs damage and repairs.
+type corruption struct {
 	damaged bool     // as the protocol reported after the last call
 	copies  []string // that were damaged; the first sync repairs them
 }
@@ -71,8 +71,8 @@ func (m *member) logRepairedCopies() {
 	m.copies = nil
 }
 
-// logDamage logs when a repair by the other servers begins and ends, and tells the peers.
-func (m *member) logDamage() {
+// logCorruption logs when a repair by the other servers begins and ends, and tells the peers.
+func (m *member) logCorruption() {
 	damaged := m.Damaged()
 	if damaged == m.damaged {
 		return

@@ -106,10 +106,10 @@ func (m *member) saveHistory() {
 	m.greet()
 }
 
-// lacksCommitted reports whether a message is from a candidate of Raft whose log is shorter than the
+// missesCommitted reports whether a message is from a candidate of Raft whose log is shorter than the
 // committed one. Raft itself refuses it, unless its last entries are from before a restore and have a
 // higher term. No history shows those entries if they were never applied.
-func (m *member) lacksCommitted(message node.Message) bool {
+func (m *member) missesCommitted(message node.Message) bool {
 	var last raft.Index
 	switch request := message.(type) {
 	case raft.PreVote:
@@ -129,8 +129,8 @@ const otherHistory = "it has another history; one of the two folders is from bef
 // divergedMembers returns the running members whose histories contradict that of this server.
 func (m *member) divergedMembers() []node.ID {
 	return slices.DeleteFunc(m.expectedMembers(), func(id node.ID) bool {
-		p := m.strangers[id]
-		return p == nil || !p.diverged || m.env.Now()-p.heardAt > silence
+		p := m.incompatible[id]
+		return p == nil || !p.diverged || m.env.Now()-p.lastSeen > peerTimeout
 	})
 }
 
@@ -151,7 +151,7 @@ func (m *member) expectedMembers() []node.ID {
 // got its history from a single peer, and it couldn't help to repair this server.
 func (m *member) checkDivergence(other history) {
 	sharing := slices.DeleteFunc(m.divergedMembers(), func(id node.ID) bool {
-		p := m.strangers[id]
+		p := m.incompatible[id]
 		return p.Damaged || other.contradicts(p.History)
 	})
 	if len(sharing) > len(m.expectedMembers())/2 {

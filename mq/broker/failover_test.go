@@ -56,7 +56,7 @@ func failoverTime(t *testing.T, protocol string, seed uint64, loss float64, faul
 		Network: sim.Network{Latency: sim.Uniform(time.Millisecond, 3*time.Millisecond), Loss: loss},
 		Disk:    sim.DiskTiming{Sync: sim.Uniform(time.Millisecond, 3*time.Millisecond)},
 	})
-	config := protocolConfig{servers: []node.ID{1, 2, 3}, cluster: "test", logBytes: defaultMemory / logPart}
+	config := protocolConfig{servers: []node.ID{1, 2, 3}, cluster: "test", logBytes: defaultMemory / logDivisor}
 	for range config.servers {
 		w.AddServer(func(env node.Env) node.Handler { return protocols[protocol](env, config, mq.New()) })
 	}

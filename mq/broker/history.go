@@ -40,8 +40,8 @@ type history struct {
 	Term    uint64       `json:"term"` // in the timestamp of the last command
 }
 
-// keptLeaders limits the length of a history.
-const keptLeaders = 256
+// maxCheckpoints limits the length of a history.
+const maxCheckpoints = 256
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -53,7 +53,7 @@ func (h *history) add(term uint64, command []byte, now time.Duration) {
 	h.End.Commands++
 	h.End.Hash = rsm.HashWord(h.End.Hash, uint64(crc32.Checksum(command, castagnoli))) // the processor has an instruction for it
 	if term != h.Term || h.isEmpty() {
-		kept := h.Leaders[max(0, len(h.Leaders)+1-keptLeaders):]
+		kept := h.Leaders[max(0, len(h.Leaders)+1-maxCheckpoints):]
 		h.Leaders = append(slices.Clip(kept), h.End)
 		h.Term = term
 	}

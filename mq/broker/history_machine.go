@@ -36,8 +36,8 @@ func firstCommand(clusterID string) []byte {
 const historyFilter = "cluster-history"
 
 func isFirstCommand(command []byte) bool {
-	const longest = 128 // so that long batches aren't decoded twice
-	if len(command) > longest {
+	const maxLength = 128 // so that long batches aren't decoded twice
+	if len(command) > maxLength {
 		return false
 	}
 	decoded, _ := mq.Decode(command)
@@ -54,16 +54,16 @@ func termOf(command []byte) uint64 {
 }
 
 func (m *hashedMachine) Apply(command []byte) []byte {
-	answer := m.queueMachine.Apply(command)
+	response := m.queueMachine.Apply(command)
 	if !m.history.isEmpty() || isFirstCommand(command) {
 		m.history.add(termOf(command), command, m.Now())
 	}
-	return answer
+	return response
 }
 
-// historyMark begins a snapshot with a history. The length of the history follows, then the history, and
+// historyMarker begins a snapshot with a history. The length of the history follows, then the history, and
 // the queue's snapshot. That one begins with its version, which is never zero.
-const historyMark = 0
+const historyMarker = 0
 
 func (m *hashedMachine) SnapshotBlobs() blob.List {
 	queue := m.queueMachine.SnapshotBlobs()
@@ -71,13 +71,13 @@ func (m *hashedMachine) SnapshotBlobs() blob.List {
 		return queue
 	}
 	text, _ := json.Marshal(m.history) // it fails only for other types
-	head := binary.AppendUvarint([]byte{historyMark}, uint64(len(text)))
+	head := binary.AppendUvarint([]byte{historyMarker}, uint64(len(text)))
 	return append(blob.List{blob.New(append(head, text...))}, queue...)
 }
 
 func (m *hashedMachine) RestoreBlobs(snapshot blob.List) error {
 	var restored history
-	if snapshot.Len() > 0 && snapshot.Slice(0, 1)[0] == historyMark {
+	if snapshot.Len() > 0 && snapshot.Slice(0, 1)[0] == historyMarker {
 		queue, ok := snapshot.Cut(func(prefix []byte) (left int, ok bool) {
 			d := rsm.NewDecoder(prefix[1:])
 			err := json.Unmarshal(d.Bytes(), &restored)

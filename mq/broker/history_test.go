@@ -50,16 +50,16 @@ func TestContradictsMeansNoPrefix(t *testing.T) {
 func TestLongHistory(t *testing.T) {
 	var h history
 	var earlier []history
-	for command := range uint64(4 * keptLeaders) {
+	for command := range uint64(4 * maxCheckpoints) {
 		earlier = append(earlier, h)
 		h.add(command/2, nil, time.Duration(command/3))
 	}
-	require.Len(t, h.Leaders, keptLeaders)
+	require.Len(t, h.Leaders, maxCheckpoints)
 	for _, e := range earlier {
 		require.False(t, h.contradicts(e) || e.contradicts(h), "after %d commands", e.End.Commands)
 		undone, restored := e, e
 		undone.add(e.Term+1, []byte("before a restore"), e.End.Time)
-		require.Equal(t, undone.End.Commands > 2*keptLeaders, h.contradicts(undone), "after %d commands", e.End.Commands)
+		require.Equal(t, undone.End.Commands > 2*maxCheckpoints, h.contradicts(undone), "after %d commands", e.End.Commands)
 		restored.add(e.Term+1, []byte("after a restore"), h.End.Time)
 		require.True(t, h.contradicts(restored) && restored.contradicts(h), "after %d commands", e.End.Commands)
 	}
@@ -166,16 +166,16 @@ func (e *exitRecorder) Exit(reason error)  { e.reason = reason }
 func TestDamagedServerMakesNoMajority(t *testing.T) {
 	env := new(exitRecorder)
 	m := &member{env: env, protocol: suspended{}, config: Config{Peers: map[node.ID]string{1: "", 2: "", 3: ""}}}
-	m.strangers = make(map[node.ID]*peer)
+	m.incompatible = make(map[node.ID]*peer)
 	m.saved.add(1, []byte("Wednesday"), 0)
 	var intact greeting
 	intact.History.add(1, []byte("Tuesday"), 0)
 	damaged := intact
 	damaged.Damaged = true
 
-	m.meet(2, damaged.String())
-	m.meet(3, intact.String())
+	m.classifyPeer(2, damaged.String())
+	m.classifyPeer(3, intact.String())
 	require.NoError(t, env.reason)
-	m.meet(2, intact.String())
+	m.classifyPeer(2, intact.String())
 	require.ErrorContains(t, env.reason, "another history than the servers [2 3]")
 }

@@ -167,7 +167,7 @@ func (m *member) updateCredentials(c credentials) {
 // for the disk. The surrounding folder gets a new format first, because it is what older releases check.
 // It gets the ID last, because loadCredentials then expects the files.
 func (m *member) saveCredentials(c credentials) error {
-	if err := m.recordInFolder(c.Format, ""); err != nil {
+	if err := m.recordInDataDir(c.Format, ""); err != nil {
 		return err
 	}
 	content, err := json.Marshal(savedIdentity{c, slices.Concat(m.writers, m.formerWriters)})
@@ -183,7 +183,7 @@ func (m *member) saveCredentials(c credentials) error {
 	return nil
 }
 
-func (m *member) recordInFolder(format upgrade.Level, id string) error {
+func (m *member) recordInDataDir(format upgrade.Level, id string) error {
 	if m.config.Folder == nil {
 		return nil
 	}
@@ -210,14 +210,14 @@ func (m *member) recordID() {
 		return
 	}
 	m.idRecorded = true
-	if err := m.recordInFolder(m.credentials.Format, m.credentials.ID); err != nil {
+	if err := m.recordInDataDir(m.credentials.Format, m.credentials.ID); err != nil {
 		m.env.Exit(err)
 	}
 }
 
-// founder is the session in which leaders propose an ID. All use it with the same sequence number. So only
+// clusterIDSession is the session in which leaders propose an ID. All use it with the same sequence number. So only
 // the first proposal is applied, and every other one gets its answer. The sessions of members are odd.
-const founder rsm.ClientID = 2
+const clusterIDSession rsm.ClientID = 2
 
 // idValue is the name of a value that exists only during that proposal.
 const idValue = "cluster-id"
@@ -228,7 +228,7 @@ func (m *member) proposeID() {
 	if c.ID != "" || m.leader != m.env.ID() || c.Legacy && c.Level < upgrade.Release04 {
 		return
 	}
-	m.env.Send(m.leader, rsm.Request{Client: founder, Sequence: 1, Command: mq.Encode(idProposal(rand.Text()))})
+	m.env.Send(m.leader, rsm.Request{Client: clusterIDSession, Sequence: 1, Command: mq.Encode(idProposal(rand.Text()))})
 }
 
 // idProposal returns commands that leave the queue as it is. The second one is answered with the ID.
@@ -245,9 +245,9 @@ func (m *member) receiveID(r rsm.Reply) {
 		return
 	}
 	var found mq.FoundValues
-	answers, err := idProposal("").Result(r.Result)
-	if err == nil && len(answers) > 1 {
-		found, err = mq.FindValues{}.Result(answers[1])
+	responses, err := idProposal("").Result(r.Result)
+	if err == nil && len(responses) > 1 {
+		found, err = mq.FindValues{}.Result(responses[1])
 	}
 	if err != nil || len(found.Values) != 1 {
 		m.env.Exit(errors.Join(errors.New("the proposal of the cluster's ID has a wrong answer"), err))

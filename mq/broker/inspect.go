@@ -12,8 +12,8 @@ import (
 // that are Running, and the index of the last log entry that it has Applied.
 type Status = local.Status
 
-// silence is the time without a message after which a member doesn't count as running.
-const silence = 6 * alarmInterval
+// peerTimeout is the time without a message after which a member doesn't count as running.
+const peerTimeout = 6 * alarmInterval
 
 // Inspect calls read with this server's replica, which may be behind the leader's. The server waits
 // meanwhile. read must not change or keep the machine. Inspect returns ErrStopped after a stop. It returns
@@ -47,6 +47,6 @@ func (m *member) status() Status {
 
 // isRunning reports whether another server was heard lately.
 func (m *member) isRunning(id node.ID) bool {
-	at := m.others[id].at
-	return at > 0 && m.env.Now()-at < silence
+	at := m.knownServers[id].at
+	return at > 0 && m.env.Now()-at < peerTimeout
 }

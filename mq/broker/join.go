@@ -33,27 +33,27 @@ type identity struct {
 
 // Identify asks servers for the identity of their cluster, until one answers.
 func Identify(ctx context.Context, client node.ID, servers map[node.ID]string, tls *tls.Config) (Identity, error) {
-	found, err := askIdentity(ctx, host.Config{ID: client, Peers: servers, TLS: tls})
+	found, err := queryIdentity(ctx, host.Config{ID: client, Peers: servers, TLS: tls})
 	return Identity{found.Cluster, found.Protocol, found.Highest}, err
 }
 
-func askIdentity(ctx context.Context, c host.Config) (found identity, err error) {
-	err = administer(ctx, c, "", identify{}, func(_ node.ID, answer node.Message) (done bool, err error) {
-		found, done = answer.(identity)
+func queryIdentity(ctx context.Context, c host.Config) (found identity, err error) {
+	err = administer(ctx, c, "", identify{}, func(_ node.ID, response node.Message) (done bool, err error) {
+		found, done = response.(identity)
 		return done, nil
 	})
 	return found, err
 }
 
-// maxRefusals is how often Join tries again. A change may be refused because another one has
+// maxRejections is how often Join tries again. A change may be refused because another one has
 // not ended.
-const maxRefusals = 10
+const maxRejections = 10
 
 // Join makes the given servers the members of the cluster. The new one has to run, and its ID
 // must be higher than those of all earlier ones. A leader that is not among them hands over first.
 // Join may be repeated.
 func Join(ctx context.Context, client, added node.ID, servers map[node.ID]string, tls *tls.Config) error {
-	newcomer, err := askIdentity(ctx, host.Config{ID: client, Peers: map[node.ID]string{added: servers[added]}, TLS: tls})
+	newcomer, err := queryIdentity(ctx, host.Config{ID: client, Peers: map[node.ID]string{added: servers[added]}, TLS: tls})
 	if err != nil {
 		return err
 	}
@@ -66,39 +66,39 @@ func Join(ctx context.Context, client, added node.ID, servers map[node.ID]string
 	introduction := greeting{Cluster: newcomer.Cluster, Protocol: newcomer.Protocol, Release: upgrade.Current, Empty: true}
 	introduction.Format = upgrade.Current
 	c.Peers = servers
-	refusals := 0
-	handOver := handOverWatch{servers: servers, answers: make(map[node.ID]int)}
+	rejections := 0
+	transfer := transferWatch{servers: servers, responses: make(map[node.ID]int)}
 	change := rsm.ChangeMembership{ID: uint64(added), Servers: slices.Sorted(maps.Keys(servers))}
-	return administer(ctx, c, introduction.String(), change, func(from node.ID, answer node.Message) (done bool, err error) {
-		reply, _ := answer.(rsm.AdminReply)
+	return administer(ctx, c, introduction.String(), change, func(from node.ID, response node.Message) (done bool, err error) {
+		reply, _ := response.(rsm.AdminReply)
 		if reply.Status == rsm.Refused {
-			refusals++
-			if refusals == maxRefusals {
+			rejections++
+			if rejections == maxRejections {
 				return false, fmt.Errorf("the cluster refuses server %d: %s", added, reply.Reason)
 			}
 		}
-		return reply.ID == change.ID && reply.Status == rsm.OK, handOver.check(from, reply)
+		return reply.ID == change.ID && reply.Status == rsm.OK, transfer.check(from, reply)
 	})
 }
 
-// handOverPatience is how long Join waits for a leader that is to be removed. It allows for several attempts.
-const handOverPatience = 15 * time.Second
+// transferTimeout is how long Join waits for a leader that is to be removed. It allows for several attempts.
+const transferTimeout = 15 * time.Second
 
-// handOverWatch notices a leader that is to be removed and doesn't hand over. Followers of older releases
+// transferWatch notices a leader that is to be removed and doesn't hand over. Followers of older releases
 // don't ask it to (removal.go).
-type handOverWatch struct {
-	servers map[node.ID]string // the future members
-	answers map[node.ID]int    // how many answers of each server in a row have named another leader than those
+type transferWatch struct {
+	servers   map[node.ID]string // the future members
+	responses map[node.ID]int    // how many answers of each server in a row have named another leader than those
 }
 
 // check returns an error if a server has followed such a leader for too long.
-func (w handOverWatch) check(from node.ID, reply rsm.AdminReply) error {
+func (w transferWatch) check(from node.ID, reply rsm.AdminReply) error {
 	if reply.Leader == 0 || w.servers[reply.Leader] != "" {
-		delete(w.answers, from)
+		delete(w.responses, from)
 		return nil
 	}
-	w.answers[from]++
-	if w.answers[from] < int(handOverPatience/administratorPause) {
+	w.responses[from]++
+	if w.responses[from] < int(transferTimeout/adminRetryInterval) {
 		return nil
 	}
 	return fmt.Errorf("server %d still follows the leader %d, which is not in --peers; "+
@@ -108,7 +108,7 @@ func (w handOverWatch) check(from node.ID, reply rsm.AdminReply) error {
 // checkRemovals returns an error if the servers that remain are too few. An operator who has forgotten
 // some addresses would otherwise remove half of the cluster.
 func checkRemovals(ctx context.Context, remaining host.Config, added node.ID) error {
-	found, err := askIdentity(ctx, remaining)
+	found, err := queryIdentity(ctx, remaining)
 	if err != nil || found.Testimony == nil || slices.Contains(found.Testimony.Members, added) {
 		return err
 	}
@@ -122,7 +122,7 @@ func checkRemovals(ctx context.Context, remaining host.Config, added node.ID) er
 
 // administer sends a message to all servers, again and again, until check accepts an answer or
 // returns an error.
-func administer(ctx context.Context, c host.Config, greeting string, m node.Message, check answerCheck) error {
+func administer(ctx context.Context, c host.Config, greeting string, m node.Message, check responseCheck) error {
 	c.Messages = messages
 	c.Handler = func(env node.Env) node.Handler {
 		setGreeting(env, greeting)
@@ -143,27 +143,27 @@ func administer(ctx context.Context, c host.Config, greeting string, m node.Mess
 	return nil
 }
 
-// answerCheck reports whether an answer is the one that the administrator waits for.
-type answerCheck func(from node.ID, answer node.Message) (done bool, err error)
+// responseCheck reports whether an answer is the one that the administrator waits for.
+type responseCheck func(from node.ID, response node.Message) (done bool, err error)
 
 // administrator is the handler of a client that wants one answer.
 type administrator struct {
 	env     node.Env
 	servers []node.ID
 	message node.Message
-	check   answerCheck
+	check   responseCheck
 }
 
 var errDone = errors.New("done")
 
-// administratorPause is the time between two attempts.
-const administratorPause = 500 * time.Millisecond
+// adminRetryInterval is the time between two attempts.
+const adminRetryInterval = 500 * time.Millisecond
 
 // Start waits for the connections.
-func (a *administrator) Start() { a.env.SetTimer(askTimer, redirectPause) }
+func (a *administrator) Start() { a.env.SetTimer(retryTimer, redirectDelay) }
 
-func (a *administrator) Receive(from node.ID, answer node.Message) {
-	done, err := a.check(from, answer)
+func (a *administrator) Receive(from node.ID, response node.Message) {
+	done, err := a.check(from, response)
 	if done {
 		err = errDone
 	}
@@ -176,7 +176,7 @@ func (a *administrator) Timeout(node.Timer) {
 	for _, id := range a.servers {
 		a.env.Send(id, a.message)
 	}
-	a.env.SetTimer(askTimer, administratorPause)
+	a.env.SetTimer(retryTimer, adminRetryInterval)
 }
 
 func (a *administrator) Synced(node.Sync, error) {}

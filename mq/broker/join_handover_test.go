@@ -10,8 +10,8 @@ import (
 )
 
 func TestJoinNamesALeaderThatDoesNotHandOver(t *testing.T) {
-	w := handOverWatch{servers: map[node.ID]string{1: ":7001", 2: ":7002", 4: ":7004"}, answers: make(map[node.ID]int)}
-	const patientRounds = int(handOverPatience/administratorPause) - 1
+	w := transferWatch{servers: map[node.ID]string{1: ":7001", 2: ":7002", 4: ":7004"}, responses: make(map[node.ID]int)}
+	const patientRounds = int(transferTimeout/adminRetryInterval) - 1
 	follow := func(leader node.ID, rounds int) {
 		for range rounds {
 			require.NoError(t, w.check(1, rsm.AdminReply{Status: rsm.NotLeader, Leader: leader}))

@@ -25,14 +25,14 @@ type incarnation uint64
 // unlabelled stands for all incarnations before upgrade.Release05.
 const unlabelled incarnation = 0
 
-// A label has labelMark, the incarnation, and a checksum of both.
+// A label has labelMagic, the incarnation, and a checksum of both.
 const (
-	labelMark   = "QLAB"
-	labelLength = len(labelMark) + 8 + 4
+	labelMagic  = "QLAB"
+	labelLength = len(labelMagic) + 8 + 4
 )
 
 func (i incarnation) label() []byte {
-	b := binary.LittleEndian.AppendUint64([]byte(labelMark), uint64(i))
+	b := binary.LittleEndian.AppendUint64([]byte(labelMagic), uint64(i))
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
@@ -41,7 +41,7 @@ func cutLabel(file []byte) (writer incarnation, content []byte) {
 	if len(file) < labelLength {
 		return unlabelled, file
 	}
-	writer = incarnation(binary.LittleEndian.Uint64(file[len(labelMark):]))
+	writer = incarnation(binary.LittleEndian.Uint64(file[len(labelMagic):]))
 	content, ok := bytes.CutPrefix(file, writer.label())
 	if !ok {
 		return unlabelled, file

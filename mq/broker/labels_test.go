@@ -41,9 +41,9 @@ func TestMissingFileCanBePutBack(t *testing.T) {
 	for range 2 { // the first segment is then the only file of its incarnation
 		s := startAlone(t, "raft", dir)
 		awaitHistory(t, s)
-		answered := make(chan error)
-		s.Do(mq.DescribeProducer{}, func(_ []byte, err error) { answered <- err })
-		require.NoError(t, <-answered)
+		responded := make(chan error)
+		s.Do(mq.DescribeProducer{}, func(_ []byte, err error) { responded <- err })
+		require.NoError(t, <-responded)
 		require.NoError(t, s.Stop())
 	}
 	path, elsewhere := filepath.Join(dir, "raft.000001"), filepath.Join(t.TempDir(), "file")
@@ -62,7 +62,7 @@ func TestDamagedLabelIsRepaired(t *testing.T) {
 	path := filepath.Join(dir, "raft-vote-1")
 	file, err := os.ReadFile(path)
 	require.NoError(t, err)
-	file[len(labelMark)]++
+	file[len(labelMagic)]++
 	require.NoError(t, os.WriteFile(path, file, 0o600))
 
 	s = startAlone(t, "raft", dir)

@@ -17,9 +17,9 @@ const (
 
 // linger is the part of a member that decides when a batch is proposed.
 type linger struct {
-	chances  int // the number of batches that may still linger in vain
-	ticks    int // that the waiting batch has begun; zero if none lingers
-	commands int // that it had at the beginning of the tick
+	lingerCredits int // the number of batches that may still linger in vain
+	ticks         int // that the waiting batch has begun; zero if none lingers
+	commands      int // that it had at the beginning of the tick
 }
 
 // next proposes the next batch, unless one is under way.
@@ -31,11 +31,11 @@ func (m *member) next() {
 	if m.paused {
 		return
 	}
-	least := 1
-	if m.chances > 0 {
-		least = fullBatch
+	minCommands := 1
+	if m.lingerCredits > 0 {
+		minCommands = fullBatch
 	}
-	if commands := m.proposeIf(least); commands > 0 && m.ticks == 0 {
+	if commands := m.proposeIf(minCommands); commands > 0 && m.ticks == 0 {
 		m.beginTick(commands)
 	}
 }
@@ -51,20 +51,20 @@ func (m *member) endTick() {
 	case commands > m.commands && m.ticks < maxTicks:
 		m.beginTick(commands)
 	default:
-		m.chances--
+		m.lingerCredits--
 		m.proposeIf(1)
 	}
 }
 
 // proposeIf proposes the next batch if it has at least so many commands. Otherwise it returns how
 // many are waiting.
-func (m *member) proposeIf(least int) (waiting int) {
-	m.batch, waiting = m.outbox.take(least)
+func (m *member) proposeIf(minCommands int) (waiting int) {
+	m.batch, waiting = m.outbox.take(minCommands)
 	if m.batch == nil {
 		return waiting
 	}
 	if len(m.batch.done) >= fullBatch {
-		m.chances = maxShortBatches
+		m.lingerCredits = maxShortBatches
 	}
 	m.ticks = 0
 	m.env.StopTimer(lingerTimer)

@@ -46,8 +46,8 @@ func (l *lingering) tick() {
 	l.Timeout(lingerTimer)
 }
 
-// answer answers the batch that is under way, and returns the number of its commands.
-func (l *lingering) answer() int {
+// response answers the batch that is under way, and returns the number of its commands.
+func (l *lingering) respond() int {
 	if l.batch == nil {
 		return 0
 	}
@@ -60,28 +60,28 @@ func (l *lingering) answer() int {
 // stream has a batch of so many commands answered.
 func (l *lingering) stream(commands int) {
 	l.add(1 + commands)
-	require.Equal(l.t, []int{1, commands}, []int{l.answer(), l.answer()})
+	require.Equal(l.t, []int{1, commands}, []int{l.respond(), l.respond()})
 }
 
 func TestShortBatchesDontLinger(t *testing.T) {
 	l := newLingering(t)
 	l.stream(fullBatch - 1)
 	l.add(1)
-	require.Equal(t, 1, l.answer())
+	require.Equal(t, 1, l.respond())
 }
 
 func TestBatchLingersUntilItIsFull(t *testing.T) {
 	l := newLingering(t)
 	l.stream(fullBatch)
 	l.add(fullBatch - 1)
-	require.Zero(t, l.answer())
+	require.Zero(t, l.respond())
 	l.add(1)
 	require.False(t, l.armed)
-	require.Equal(t, fullBatch, l.answer())
+	require.Equal(t, fullBatch, l.respond())
 
 	l.outbox.add(mq.SetValue{Value: make([]byte, maxBatchBytes)}, ignore, nil)
 	l.next()
-	require.Equal(t, 1, l.answer(), "it is full of bytes")
+	require.Equal(t, 1, l.respond(), "it is full of bytes")
 }
 
 func TestLingeringEnds(t *testing.T) {
@@ -89,18 +89,18 @@ func TestLingeringEnds(t *testing.T) {
 	l.stream(fullBatch)
 	l.add(1)
 	for range maxTicks {
-		require.Zero(t, l.answer())
+		require.Zero(t, l.respond())
 		l.add(1)
 		l.tick()
 	}
-	require.Equal(t, 1+maxTicks, l.answer(), "although it still grows")
+	require.Equal(t, 1+maxTicks, l.respond(), "although it still grows")
 	for range maxShortBatches - 1 {
 		l.add(1)
 		l.tick()
-		require.Equal(t, 1, l.answer(), "it has not grown")
+		require.Equal(t, 1, l.respond(), "it has not grown")
 	}
 	l.add(1)
-	require.Equal(t, 1, l.answer(), "the stream has ended")
+	require.Equal(t, 1, l.respond(), "the stream has ended")
 }
 
 func TestTickIsNotRestarted(t *testing.T) {
@@ -117,16 +117,16 @@ func TestKeepAliveDoesntLinger(t *testing.T) {
 	l.add(1)
 	l.outbox.add(mq.KeepAlive{Gateway: 1, Timeout: time.Second}, ignore, nil)
 	l.tick()
-	require.Equal(t, maxShortBatches, l.chances)
-	require.Equal(t, 1, l.answer())
+	require.Equal(t, maxShortBatches, l.lingerCredits)
+	require.Equal(t, 1, l.respond())
 }
 
 func TestFirstCommandAfterAPauseBeginsATick(t *testing.T) {
 	l := newLingering(t)
 	l.stream(fullBatch)
 	l.add(fullBatch)
-	require.Equal(t, fullBatch, l.answer())
+	require.Equal(t, fullBatch, l.respond())
 	l.add(1)
 	l.tick()
-	require.Equal(t, 1, l.answer())
+	require.Equal(t, 1, l.respond())
 }

@@ -34,7 +34,7 @@ type member struct {
 	batch    *batch // under way; nil if there is none
 	request  rsm.Request
 	timeout  time.Duration // for the next copy of the request
-	asked    node.ID       // the server that has the request; zero if there is none
+	sentTo   node.ID       // the server that has the request; zero if there is none
 	leader   node.ID       // as far as the protocol knew after the last call
 	leads    atomic.Bool   // whether it is this server
 	known    atomic.Int64  // the leader, for other goroutines
@@ -45,10 +45,10 @@ type member struct {
 	due time.Duration // when dueTimer expires, in the time of the state machine
 	linger
 	pace
-	news
+	notifications
 	alarms
 	upgrades
-	damage
+	corruption
 	witnesses
 	peering
 	histories
@@ -57,7 +57,7 @@ type member struct {
 
 // The member's timers, which no protocol uses.
 const (
-	askTimer     node.Timer = iota + 16 // repeats a request
+	retryTimer   node.Timer = iota + 16 // repeats a request
 	dueTimer                            // something in the queue expires, such as a lease
 	startTimer                          // the other servers should be there
 	alarmTimer                          // the other servers are told whether publishers have to wait
@@ -65,17 +65,17 @@ const (
 	lingerTimer                         // a batch waits for more commands
 )
 
-// startPause is how long a server waits for the others before it may run for leader. If there
+// startDelay is how long a server waits for the others before it may run for leader. If there
 // is a leader, the others refuse.
-const startPause = 100 * time.Millisecond
+const startDelay = 100 * time.Millisecond
 
 const (
-	// answerTimeout is when a request is repeated because a message may have been lost.
-	answerTimeout = 500 * time.Millisecond
-	// redirectPause is when it is repeated if the server that was asked doesn't lead.
-	redirectPause = 10 * time.Millisecond
-	// maxAnswerTimeout is how far answerTimeout doubles. Each copy of a request may get a long answer.
-	maxAnswerTimeout = 2 * time.Second
+	// responseTimeout is when a request is repeated because a message may have been lost.
+	responseTimeout = 500 * time.Millisecond
+	// redirectDelay is when it is repeated if the server that was asked doesn't lead.
+	redirectDelay = 10 * time.Millisecond
+	// maxResponseTimeout is how far responseTimeout doubles. Each copy of a request may get a long answer.
+	maxResponseTimeout = 2 * time.Second
 	// timePerMiB is added to these times for a long request. Copies would only delay the first one.
 	timePerMiB = 250 * time.Millisecond
 )
@@ -95,10 +95,10 @@ func (m *member) Start() {
 	default:
 		m.startProtocol()
 	}
-	m.env.SetTimer(startTimer, startPause)
+	m.env.SetTimer(startTimer, startDelay)
 	m.env.SetTimer(alarmTimer, alarmInterval)
 	m.env.SetTimer(upgradeTimer, 0)
-	m.askWitnesses()
+	m.queryWitnesses()
 	m.observe()
 }
 
@@ -120,10 +120,10 @@ func (m *member) startProtocol() {
 func (m *member) Receive(from node.ID, message node.Message) {
 	switch message := message.(type) {
 	case rsm.Reply:
-		if message.Client == founder {
+		if message.Client == clusterIDSession {
 			m.receiveID(message)
 		} else {
-			m.answered(from, message)
+			m.handleReply(from, message)
 		}
 	case watching:
 		m.receiveWatching(from, message)
@@ -135,13 +135,13 @@ func (m *member) Receive(from node.ID, message node.Message) {
 	case identity:
 		m.receiveIdentity(from, message)
 	case rsm.ChangeMembership:
-		m.askForHandOver(message)
+		m.requestTransfer(message)
 		m.protocol.Receive(from, message)
-	case rsm.AdminReply: // to askForHandOver, which asks again if the administrator does
+	case rsm.AdminReply: // to requestTransfer, which asks again if the administrator does
 	case rsm.Request, rsm.TransferLeadership:
 		m.protocol.Receive(from, message)
 	default:
-		if m.trusts(from) && !m.lacksCommitted(message) {
+		if m.trusts(from) && !m.missesCommitted(message) {
 			m.protocol.Receive(from, message)
 		}
 	}
@@ -151,27 +151,27 @@ func (m *member) Receive(from node.ID, message node.Message) {
 
 func (m *member) Timeout(t node.Timer) {
 	switch t {
-	case askTimer:
-		if m.asked != 0 {
-			m.timeout = min(2*m.timeout, maxAnswerTimeout)
+	case retryTimer:
+		if m.sentTo != 0 {
+			m.timeout = min(2*m.timeout, maxResponseTimeout)
 		}
-		m.ask()
+		m.sendRequest()
 	case dueTimer:
 		m.due = 0
-		m.letTimePass()
+		m.advanceTime()
 	case alarmTimer:
 		m.checkAlarms()
 		m.countLeases()
-		m.askWitnesses()
+		m.queryWitnesses()
 	case lingerTimer:
 		m.endTick()
 	case upgradeTimer:
-		m.askUpgrade()
+		m.probeUpgrade()
 		m.proposeID()
 		m.proposeHistory()
 		m.saveHistory()
 		m.forgetFormerWriters()
-		m.checkStrangers()
+		m.checkIncompatiblePeers()
 		m.explainStall()
 	case startTimer:
 		m.protocol.Disconnected(0) // from a leader before the start
@@ -215,7 +215,7 @@ func (m *member) LeaderTimer() node.Timer { return electionTimer }
 
 // observe reacts to what the protocol has done.
 func (m *member) observe() {
-	m.logDamage()
+	m.logCorruption()
 	m.machine.follow(m.credentials.Level >= upgrade.Release03)
 	if leader := m.Leader(); leader != m.leader {
 		m.leader = leader
@@ -223,14 +223,14 @@ func (m *member) observe() {
 		m.known.Store(int64(leader))
 		m.caughtUp = false
 		m.subscribers = nil
-		m.tellLeader(watching{Queues: m.watches.All(), On: true})
+		m.notifyLeader(watching{Queues: m.watches.All(), On: true})
 		m.proposeID()
 		m.proposeHistory()
-		m.ask()
+		m.sendRequest()
 	}
 	m.recordID()
 	m.observeHistory()
-	m.sendNews()
+	m.sendNotifications()
 	if m.paused && !m.snapshotIsLate() {
 		m.next()
 	}
@@ -242,13 +242,13 @@ func (m *member) observe() {
 
 func ignore([]byte, error) {}
 
-// longAnswer is the length from which an answer is replaced by a short one. The replicated
+// largeResponseBytes is the length from which an answer is replaced by a short one. The replicated
 // state keeps the newest answer to each session, even when its server has stopped.
-const longAnswer = 64 << 10
+const largeResponseBytes = 64 << 10
 
-// letTimePass has the leader send a command without effect, unless others are coming. Without
+// advanceTime has the leader send a command without effect, unless others are coming. Without
 // any, nothing in the queue would expire.
-func (m *member) letTimePass() {
+func (m *member) advanceTime() {
 	if m.leader == m.env.ID() && m.outbox.addIfEmpty(local.TimePasses, ignore, m.callbacks) {
 		m.next()
 	}
@@ -256,20 +256,20 @@ func (m *member) letTimePass() {
 
 func (m *member) propose() {
 	m.request.Sequence++
-	m.timeout = answerTimeout
+	m.timeout = responseTimeout
 	m.request.Command = m.batch.encode(m.machine.Limit(m.batch.Batch, m.config.shareCopies()))
-	m.ask()
+	m.sendRequest()
 }
 
-// ask sends the request to the leader. If there is none, the request waits for one.
-func (m *member) ask() {
-	m.asked = 0
+// sendRequest sends the request to the leader. If there is none, the request waits for one.
+func (m *member) sendRequest() {
+	m.sentTo = 0
 	if m.batch == nil || m.leader == 0 {
 		return
 	}
-	m.asked = m.leader
+	m.sentTo = m.leader
 	m.env.Send(m.leader, m.request)
-	m.env.SetTimer(askTimer, m.timeout+m.transferTime())
+	m.env.SetTimer(retryTimer, m.timeout+m.transferTime())
 }
 
 // transferTime returns how long a slow machine may need for the bytes of the request.
@@ -277,37 +277,37 @@ func (m *member) transferTime() time.Duration {
 	return time.Duration(len(m.request.Command)>>20) * timePerMiB
 }
 
-func (m *member) answered(from node.ID, r rsm.Reply) {
+func (m *member) handleReply(from node.ID, reply rsm.Reply) {
 	switch {
-	case m.batch == nil || r.Client != m.request.Client || r.Sequence != m.request.Sequence:
+	case m.batch == nil || reply.Client != m.request.Client || reply.Sequence != m.request.Sequence:
 		return // another copy
-	case r.Status == rsm.NotLeader:
-		if from == m.asked {
-			m.asked = 0
-			m.env.SetTimer(askTimer, redirectPause+m.transferTime()/8)
+	case reply.Status == rsm.NotLeader:
+		if from == m.sentTo {
+			m.sentTo = 0
+			m.env.SetTimer(retryTimer, redirectDelay+m.transferTime()/8)
 		}
 		return
-	case r.Status == rsm.Refused:
+	case reply.Status == rsm.Refused:
 		b := m.batch
-		m.callbacks.Add(func() { b.fail(errors.New(string(r.Result))) })
+		m.callbacks.Add(func() { b.fail(errors.New(string(reply.Result))) })
 	default:
-		answers, err := m.batch.Result(r.Result)
+		responses, err := m.batch.Result(reply.Result)
 		if err != nil {
 			m.env.Exit(err) // the servers run different programs
 			return
 		}
 		m.machine.current, m.caughtUp = true, from == m.env.ID() && m.leader == from
-		detach(answers, len(r.Result))
-		if m.batch.answer(answers, m.callbacksFor(m.batch)) {
+		detach(responses, len(reply.Result))
+		if m.batch.complete(responses, m.callbacksFor(m.batch)) {
 			m.outbox.putBack(m.batch)
 		}
-		if len(r.Result) > longAnswer {
+		if len(reply.Result) > largeResponseBytes {
 			m.outbox.addIfEmpty(local.TimePasses, ignore, m.callbacks)
 		}
 	}
 	m.outbox.finish()
 	m.batch, m.request.Command = nil, nil
-	m.env.StopTimer(askTimer)
+	m.env.StopTimer(retryTimer)
 	m.next()
 }
 
@@ -322,10 +322,10 @@ func (m *member) callbacksFor(b *batch) *local.Callbacks {
 
 // detach copies the answers that are small parts of a long result. Otherwise, a slow client would keep
 // all of the result in memory, while the budget counts only its part.
-func detach(answers [][]byte, resultBytes int) {
-	for i, answer := range answers {
-		if resultBytes > longAnswer && len(answer) < resultBytes/2 {
-			answers[i] = slices.Clone(answer)
+func detach(responses [][]byte, resultBytes int) {
+	for i, response := range responses {
+		if resultBytes > largeResponseBytes && len(response) < resultBytes/2 {
+			responses[i] = slices.Clone(response)
 		}
 	}
 }

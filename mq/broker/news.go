@@ -27,8 +27,8 @@ type watching struct {
 // gained tells a follower that queues have gained messages.
 type gained struct{ Queues []string }
 
-// news is the part of a member that passes on which queues have gained messages.
-type news struct {
+// notifications is the part of a member that passes on which queues have gained messages.
+type notifications struct {
 	subscribers map[string][]node.ID // leader: the followers that watch each queue
 	unsent      map[node.ID][]string // leader: the queues that they have to be told of
 	noted       map[string]bool      // leader: the queues in unsent
@@ -36,10 +36,10 @@ type news struct {
 
 // subscribe tells the leader whether consumers of this process watch a queue.
 func (m *member) subscribe(queue string) {
-	m.tellLeader(watching{Queues: []string{queue}, On: m.watches.Has(queue)})
+	m.notifyLeader(watching{Queues: []string{queue}, On: m.watches.Has(queue)})
 }
 
-func (m *member) tellLeader(w watching) {
+func (m *member) notifyLeader(w watching) {
 	if m.leader != 0 && m.leader != m.env.ID() && len(w.Queues) > 0 {
 		m.env.Send(m.leader, w)
 	}
@@ -51,7 +51,7 @@ func (m *member) receiveWatching(from node.ID, w watching) {
 	if w.Alarm != nil {
 		m.damagedPeers[from] = w.Damaged
 		m.receiveAlarm(from, *w.Alarm)
-		m.tellIfRemoved(from) // every server that runs sends alarms
+		m.notifyIfRemoved(from) // every server that runs sends alarms
 	}
 	if m.subscribers == nil {
 		m.subscribers = make(map[string][]node.ID)
@@ -83,7 +83,7 @@ func (m *member) noteGained(queue string) {
 	}
 }
 
-func (m *member) sendNews() {
+func (m *member) sendNotifications() {
 	for id, queues := range m.unsent {
 		m.env.Send(id, gained{queues})
 		for _, queue := range queues {

@@ -20,7 +20,7 @@ const (
 // batch is a log entry with the commands of several callers.
 type batch struct {
 	mq.Batch
-	done   []func(answer []byte, err error)
+	done   []func(response []byte, err error)
 	urgent bool // it has overtaken the others
 }
 
@@ -43,7 +43,7 @@ type outbox struct {
 func (o *outbox) init() { o.space.L, o.idle = &o.mu, true }
 
 // add adds a command once there is space. It reports whether the member waits for it.
-func (o *outbox) add(c mq.Command, done func(answer []byte, err error), calls *local.Callbacks) (wake bool) {
+func (o *outbox) add(c mq.Command, done func(response []byte, err error), calls *local.Callbacks) (wake bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if renews(c) && !o.closed {
@@ -71,7 +71,7 @@ func renews(c mq.Command) bool {
 }
 
 // putFirst adds a command before all that are waiting.
-func (o *outbox) putFirst(c mq.Command, done func(answer []byte, err error)) (wake bool) {
+func (o *outbox) putFirst(c mq.Command, done func(response []byte, err error)) (wake bool) {
 	if !o.hasUrgent() {
 		o.waiting = slices.Insert(o.waiting, 0, &batch{urgent: true})
 	}
@@ -93,23 +93,23 @@ func (o *outbox) awaitUrgent() bool {
 func (o *outbox) putBack(rest *batch) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	place := 0
+	index := 0
 	if o.hasUrgent() {
-		place = 1
+		index = 1
 	}
-	o.waiting = slices.Insert(o.waiting, place, rest)
+	o.waiting = slices.Insert(o.waiting, index, rest)
 	o.bytes += rest.Size()
 }
 
 // addIfEmpty adds a command unless others are waiting. So it never waits for space, which the
 // member itself has to make.
-func (o *outbox) addIfEmpty(c mq.Command, done func(answer []byte, err error), calls *local.Callbacks) (wake bool) {
+func (o *outbox) addIfEmpty(c mq.Command, done func(response []byte, err error), calls *local.Callbacks) (wake bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return len(o.waiting) == 0 && o.put(c, done, calls)
 }
 
-func (o *outbox) put(c mq.Command, done func(answer []byte, err error), calls *local.Callbacks) (wake bool) {
+func (o *outbox) put(c mq.Command, done func(response []byte, err error), calls *local.Callbacks) (wake bool) {
 	if o.closed {
 		calls.Add(func() { done(nil, ErrStopped) })
 		return false
@@ -120,7 +120,7 @@ func (o *outbox) put(c mq.Command, done func(answer []byte, err error), calls *l
 	return o.addTo(o.waiting[len(o.waiting)-1], c, done)
 }
 
-func (o *outbox) addTo(b *batch, c mq.Command, done func(answer []byte, err error)) (wake bool) {
+func (o *outbox) addTo(b *batch, c mq.Command, done func(response []byte, err error)) (wake bool) {
 	before := b.Size()
 	b.Add(c)
 	b.done = append(b.done, done)
@@ -132,7 +132,7 @@ func (o *outbox) addTo(b *batch, c mq.Command, done func(answer []byte, err erro
 
 // take returns the oldest batch if it has at least so many commands. Otherwise it returns how many
 // are waiting, and add reports when there is a first one, or when there are enough.
-func (o *outbox) take(least int) (b *batch, waiting int) {
+func (o *outbox) take(minCommands int) (b *batch, waiting int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if len(o.waiting) == 0 {
@@ -140,8 +140,8 @@ func (o *outbox) take(least int) (b *batch, waiting int) {
 		return nil, 0
 	}
 	b = o.waiting[0]
-	o.idle = !o.has(least)
-	o.wanted = least
+	o.idle = !o.has(minCommands)
+	o.wanted = minCommands
 	if o.idle {
 		return nil, len(b.done)
 	}
@@ -190,15 +190,15 @@ func (b *batch) encode(first mq.Batch) []byte {
 	return encoded
 }
 
-// answer passes the answers to the callers of the first commands, and removes these. It
+// response passes the answers to the callers of the first commands, and removes these. It
 // reports whether some are left.
-func (b *batch) answer(answers [][]byte, calls *local.Callbacks) (more bool) {
-	done := b.done[:len(answers)]
-	b.done = b.done[len(answers):]
-	b.Skip(len(answers))
+func (b *batch) complete(responses [][]byte, calls *local.Callbacks) (more bool) {
+	done := b.done[:len(responses)]
+	b.done = b.done[len(responses):]
+	b.Skip(len(responses))
 	calls.Add(func() {
 		for i, f := range done {
-			f(answers[i], nil)
+			f(responses[i], nil)
 		}
 	})
 	return len(b.done) > 0

@@ -13,8 +13,8 @@ import (
 // at a time, and lets commands wait while its snapshot is late.
 
 const (
-	copyBytes = 160 // the memory of a message in a queue, without its content
-	sharePart = 32  // a share is one part in so many of the memory
+	copyBytes    = 160 // the memory of a message in a queue, without its content
+	shareDivisor = 32  // a share is one part in so many of the memory
 	// A snapshot is due after one share, and late after these.
 	lateShares = 3
 	// Unacknowledged messages are many, or too many, if they take more than these.
@@ -37,7 +37,7 @@ func (s *Server) LeasePressure() (many, tooMany bool) {
 
 // shareCopies returns the number of copies in a share.
 func (c *Config) shareCopies() int {
-	return int(cmp.Or(c.Memory, defaultMemory)/sharePart/copyBytes) + 1
+	return int(cmp.Or(c.Memory, defaultMemory)/shareDivisor/copyBytes) + 1
 }
 
 // unsavedShares returns how much memory the next snapshot would free.

@@ -86,23 +86,23 @@ type peer struct {
 	mismatch string
 	diverged bool // the mismatch is in the history
 	since    time.Duration
-	heardAt  time.Duration // only of a stranger
+	lastSeen time.Duration // only of a stranger
 	logged   bool          // the mismatch
 }
 
 // peering is the part of a member that tells members from strangers.
 type peering struct {
-	credentials credentials
-	idRecorded  bool
-	greeting    greeting
-	greeted     string // the same as text
+	credentials  credentials
+	idRecorded   bool
+	greeting     greeting
+	greetingText string // the same as text
 
 	incarnation   incarnation
 	writers       []incarnation // of the files in the folder
 	formerWriters []incarnation // those without files at the start
 
-	peers     map[node.ID]*peer
-	strangers map[node.ID]*peer
+	peers        map[node.ID]*peer
+	incompatible map[node.ID]*peer
 }
 
 // greet updates the greeting of this server.
@@ -117,8 +117,8 @@ func (m *member) greet() {
 		Damaged:     m.damaged,
 		History:     m.saved.history,
 	}
-	m.greeted = m.greeting.String()
-	setGreeting(m.env, m.greeted)
+	m.greetingText = m.greeting.String()
+	setGreeting(m.env, m.greetingText)
 }
 
 func setGreeting(env node.Env, text string) { env.(interface{ Greet(string) }).Greet(text) }
@@ -129,19 +129,19 @@ func (m *member) isEmpty() bool { return m.records == 0 && m.durable() == 0 }
 // Admits is called by package host before anything from another machine reaches the member.
 func (m *member) Admits(from node.ID, text string, message node.Message) bool {
 	p := m.peers[from]
-	if p == nil || p.text != text || p.own != m.greeted {
+	if p == nil || p.text != text || p.own != m.greetingText {
 		if message == nil { // the connection may be older than the peer's current greeting
 			return text == "" || m.compare(text).mismatch == ""
 		}
-		if _, known := m.others[from]; text == "" && !known && isClientMessage(message) {
+		if _, known := m.knownServers[from]; text == "" && !known && isClientMessage(message) {
 			return true
 		}
-		p = m.meet(from, text)
+		p = m.classifyPeer(from, text)
 	}
 	if p.mismatch != "" {
 		return false
 	}
-	if _, answered := m.answers[from]; answered && !m.lost() {
+	if _, responded := m.responses[from]; responded && !m.lost() {
 		m.adopt(from)
 	}
 	return true
@@ -161,7 +161,7 @@ func isClientMessage(message node.Message) bool {
 
 // compare decodes a greeting, and compares it with that of this server.
 func (m *member) compare(text string) *peer {
-	p := &peer{text: text, own: m.greeted, since: m.env.Now(), heardAt: m.env.Now()}
+	p := &peer{text: text, own: m.greetingText, since: m.env.Now(), lastSeen: m.env.Now()}
 	if text == "" {
 		p.greeting = oldGreeting
 	} else if json.Unmarshal([]byte(text), &p.greeting) != nil {
@@ -175,39 +175,39 @@ func (m *member) compare(text string) *peer {
 	return p
 }
 
-// meet files a machine as a peer or as a stranger. A stranger never replaces the peer with its number.
-func (m *member) meet(from node.ID, text string) *peer {
-	known := m.strangers[from]
-	if known != nil && known.text == text && known.own == m.greeted {
-		known.heardAt = m.env.Now()
+// classifyPeer files a machine as a peer or as a stranger. A stranger never replaces the peer with its number.
+func (m *member) classifyPeer(from node.ID, text string) *peer {
+	known := m.incompatible[from]
+	if known != nil && known.text == text && known.own == m.greetingText {
+		known.lastSeen = m.env.Now()
 		return known
 	}
 	p := m.compare(text)
 	if p.mismatch == "" {
 		m.peers[from] = p
-		delete(m.strangers, from)
+		delete(m.incompatible, from)
 		return p
 	}
 	if known != nil && known.mismatch == p.mismatch { // greetings change whenever a history grows
 		p.since, p.logged = known.since, known.logged
 	}
-	m.strangers[from] = p
+	m.incompatible[from] = p
 	if p.diverged {
 		m.checkDivergence(p.History)
 	}
 	return p
 }
 
-// strangerPatience is how long a mismatch must last. The news of an upgrade can overtake a greeting.
-const strangerPatience = time.Second
+// mismatchGracePeriod is how long a mismatch must last. The news of an upgrade can overtake a greeting.
+const mismatchGracePeriod = time.Second
 
-// checkStrangers logs the strangers. If this server has met only strangers, and they are the majority of
+// checkIncompatiblePeers logs the strangers. If this server has met only strangers, and they are the majority of
 // a cluster, it is the stranger itself, and exits.
-func (m *member) checkStrangers() {
+func (m *member) checkIncompatiblePeers() {
 	sizes := make(map[string]int) // by cluster
-	for _, id := range slices.Sorted(maps.Keys(m.strangers)) {
-		p := m.strangers[id]
-		if m.env.Now()-p.since < strangerPatience {
+	for _, id := range slices.Sorted(maps.Keys(m.incompatible)) {
+		p := m.incompatible[id]
+		if m.env.Now()-p.since < mismatchGracePeriod {
 			continue
 		}
 		if !p.logged {
@@ -219,13 +219,13 @@ func (m *member) checkStrangers() {
 		}
 		cluster := p.ID + p.Cluster
 		sizes[cluster]++
-		if p.Release > 0 && len(m.answers) == 0 && sizes[cluster] > max(1, p.Servers/2) {
-			m.env.Exit(m.strangerError(id, p))
+		if p.Release > 0 && len(m.responses) == 0 && sizes[cluster] > max(1, p.Servers/2) {
+			m.env.Exit(m.wrongClusterError(id, p))
 		}
 	}
 }
 
-func (m *member) strangerError(id node.ID, p *peer) error {
+func (m *member) wrongClusterError(id node.ID, p *peer) error {
 	problem := fmt.Sprintf("server %d doesn't belong to the cluster at --peers, because server %d differs from it: %s; ", m.env.ID(), id, p.mismatch)
 	switch {
 	case m.isEmpty() && p.Protocol != m.config.Protocol:

@@ -34,10 +34,10 @@ const maxCommandBytes = maxBatchBytes + mq.MaxMessageBytes + mq.MaxPropertyBytes
 const snapshotBytes = 2 << 20
 
 // The log that a server keeps for followers that are behind has at most keptCommands, and one part in
-// logPart of its memory.
+// logDivisor of its memory.
 const (
 	keptCommands  = 50_000
-	logPart       = 8
+	logDivisor    = 8
 	defaultMemory = 1 << 30
 )
 
@@ -137,7 +137,7 @@ func newProtocol(c Config) (func(node.Env, rsm.StateMachine) protocol, error) {
 	p := protocolConfig{
 		servers:   c.Members,
 		cluster:   c.Cluster,
-		logBytes:  int(min(cmp.Or(c.Memory, defaultMemory)/logPart, 1<<30)),
+		logBytes:  int(min(cmp.Or(c.Memory, defaultMemory)/logDivisor, 1<<30)),
 		heartbeat: c.Heartbeat,
 	}
 	if p.servers == nil {

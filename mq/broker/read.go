@@ -9,17 +9,17 @@ import (
 // ReadAtLeader answers a read-only command from this server's own state, without consensus. It
 // returns nil unless this server leads. The state is always a committed one. But a leader that is
 // cut off doesn't know of newer commands until it steps down.
-func (s *Server) ReadAtLeader(c mq.Command) (answer []byte) {
+func (s *Server) ReadAtLeader(c mq.Command) (response []byte) {
 	if !s.Leads() {
 		return nil
 	}
 	command := mq.Encode(c)
 	s.read(func() {
 		if s.member.caughtUp {
-			answer = s.member.machine.Read(command)
+			response = s.member.machine.Read(command)
 		}
 	})
-	return answer
+	return response
 }
 
 // read calls f between two calls of the member, unless the server has stopped. Readers take turns, so

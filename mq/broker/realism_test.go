@@ -136,7 +136,7 @@ func simulated(b *testing.B, config sim.Config, protocol string, clients int) *t
 	w := sim.New(config)
 	for range trialServers {
 		w.AddServer(func(env node.Env) node.Handler {
-			return protocols[protocol](env, protocolConfig{servers: trialServers, logBytes: defaultMemory / logPart}, mq.New())
+			return protocols[protocol](env, protocolConfig{servers: trialServers, logBytes: defaultMemory / logDivisor}, mq.New())
 		})
 	}
 	t, done := newTrial(clients, b.N), false
@@ -161,7 +161,7 @@ func onHost(b *testing.B, protocol string, clients int) *trial {
 		s, err := host.Start(host.Config{
 			ID: id, Dir: filepath.Join(dir, fmt.Sprint(id)), Listener: listeners[id], Peers: peers, Log: quiet,
 			Handler: func(env node.Env) node.Handler {
-				return protocols[protocol](env, protocolConfig{servers: trialServers, logBytes: defaultMemory / logPart}, mq.New())
+				return protocols[protocol](env, protocolConfig{servers: trialServers, logBytes: defaultMemory / logDivisor}, mq.New())
 			},
 		})
 		require.NoError(b, err)

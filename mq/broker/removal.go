@@ -11,12 +11,12 @@ import (
 // A server may still run while another one takes its place. The members help with both ends of that: a
 // leader that is to be removed hands over first, and a server that was removed is told so.
 
-// askForHandOver lets a follower ask for the leadership if a change would remove the leader. That leader
+// requestTransfer lets a follower ask for the leadership if a change would remove the leader. That leader
 // can't make the change, because it and the new server don't have each other's addresses.
 //
 // The follower names itself, because the leader might choose a server that is down, or is to be removed too.
 // Raft's leader accepts no commands during a transfer, so a follower doesn't ask unless it can lead soon.
-func (m *member) askForHandOver(change rsm.ChangeMembership) {
+func (m *member) requestTransfer(change rsm.ChangeMembership) {
 	id := m.env.ID()
 	leaderLeaves := m.leader != 0 && !slices.Contains(change.Servers, m.leader)
 	stays := slices.Contains(change.Servers, id) && slices.Contains(m.members(), id)
@@ -26,9 +26,9 @@ func (m *member) askForHandOver(change rsm.ChangeMembership) {
 	}
 }
 
-// tellIfRemoved sends the members to a server that is no longer among them. Raft's leader stops sending
+// notifyIfRemoved sends the members to a server that is no longer among them. Raft's leader stops sending
 // to a server as soon as it appends the entry that removes it, so that server never gets the entry.
-func (m *member) tellIfRemoved(id node.ID) {
+func (m *member) notifyIfRemoved(id node.ID) {
 	if wasRemoved(id, m.members()) {
 		m.testify(id)
 	}
@@ -38,8 +38,8 @@ func (m *member) tellIfRemoved(id node.ID) {
 // may never get that entry of the log, so the answers of the others count too.
 func (m *member) replacedBy() []node.ID {
 	known := [][]node.ID{m.members()}
-	for _, id := range slices.Sorted(maps.Keys(m.answers)) {
-		if t := m.answers[id].Testimony; t != nil && slices.Contains(t.Members, id) { // a server that joins has only its flags
+	for _, id := range slices.Sorted(maps.Keys(m.responses)) {
+		if t := m.responses[id].Testimony; t != nil && slices.Contains(t.Members, id) { // a server that joins has only its flags
 			known = append(known, t.Members)
 		}
 	}

@@ -109,13 +109,13 @@ func (s *Server) newMember(c Config, env node.Env, newProtocol func(node.Env, rs
 	m.machine = &timedMachine{Machine: mq.New(), env: env, log: m.log, members: m.members, peers: make(map[node.ID]*peerClock)}
 	m.disk = &labelledDisk{hostDisk: env.Disk().(hostDisk), protocol: c.Protocol}
 	m.reached = make(chan struct{})
-	m.answers = make(map[node.ID]identity)
+	m.responses = make(map[node.ID]identity)
 	m.peers = make(map[node.ID]*peer)
-	m.strangers = make(map[node.ID]*peer)
+	m.incompatible = make(map[node.ID]*peer)
 	m.damagedPeers = make(map[node.ID]bool)
-	m.others = map[node.ID]heardAlarm{c.ID: {}}
+	m.knownServers = map[node.ID]receivedAlarm{c.ID: {}}
 	for id := range c.Peers {
-		m.others[id] = heardAlarm{}
+		m.knownServers[id] = receivedAlarm{}
 	}
 	return m
 }
@@ -123,7 +123,7 @@ func (s *Server) newMember(c Config, env node.Env, newProtocol func(node.Env, rs
 // Do proposes a command. It calls done once: with the answer, or with an error if the
 // outcome is unknown. The commands of one caller are applied in the order of its calls. Do
 // never waits for consensus, but it waits while too many commands have no answer yet.
-func (s *Server) Do(c mq.Command, done func(answer []byte, err error)) {
+func (s *Server) Do(c mq.Command, done func(response []byte, err error)) {
 	if !s.outbox.add(c, done, &s.callbacks) {
 		return
 	}

@@ -23,9 +23,9 @@ import (
 // connection after an unknown message. The question and the answer are therefore requests to stop
 // watching queues that can't exist, which it ignores.
 const (
-	upgradeQuestion = "\xffupgraded?"
-	upgradeAnswer   = "\xffupgraded"
-	upgradePause    = time.Second // between two rounds of questions
+	upgradeProbe      = "\xffupgraded?"
+	upgradeProbeReply = "\xffupgraded"
+	upgradeInterval   = time.Second // between two rounds of questions
 )
 
 // upgrades is the part of a member that knows the level of the cluster.
@@ -87,20 +87,20 @@ func (m *member) checkUpgrade() (unknown []node.ID) {
 	return unknown
 }
 
-func (m *member) askUpgrade() {
+func (m *member) probeUpgrade() {
 	for _, id := range m.checkUpgrade() {
-		m.env.Send(id, watching{Queues: []string{upgradeQuestion}})
+		m.env.Send(id, watching{Queues: []string{upgradeProbe}})
 	}
-	m.env.SetTimer(upgradeTimer, upgradePause)
+	m.env.SetTimer(upgradeTimer, upgradeInterval)
 }
 
 func (m *member) receiveUpgrade(from node.ID, w watching) {
-	question := slices.Contains(w.Queues, upgradeQuestion)
-	if w.On || !question && !slices.Contains(w.Queues, upgradeAnswer) {
+	isProbe := slices.Contains(w.Queues, upgradeProbe)
+	if w.On || !isProbe && !slices.Contains(w.Queues, upgradeProbeReply) {
 		return
 	}
-	if question {
-		m.env.Send(from, watching{Queues: []string{upgradeAnswer}})
+	if isProbe {
+		m.env.Send(from, watching{Queues: []string{upgradeProbeReply}})
 	}
 	if !slices.Contains(m.newer, from) {
 		m.newer = append(m.newer, from)

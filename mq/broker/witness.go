@@ -33,9 +33,9 @@ type testimony struct {
 
 // witnesses is the part of a member that learns from the others whether it has lost data.
 type witnesses struct {
-	records uint64               // of the log when the server started
-	answers map[node.ID]identity // the newest of each server
-	awaited []node.ID            // those that the recovery last waited for
+	records   uint64               // of the log when the server started
+	responses map[node.ID]identity // the newest of each server
+	awaited   []node.ID            // those that the recovery last waited for
 }
 
 // seenName is the name of the number of records that a server has reported.
@@ -47,7 +47,7 @@ func seenName(id node.ID) string { return fmt.Sprint("seen-", id) }
 // A damaged server reports nothing until the cluster works. The operator may still put the right folder
 // back, which would otherwise look too short.
 func (m *member) reportFor(id node.ID) uint64 {
-	if _, answered := m.answers[id]; !answered || m.awaitsLeader() {
+	if _, responded := m.responses[id]; !responded || m.awaitsLeader() {
 		return 0
 	}
 	return m.durable()
@@ -82,10 +82,10 @@ func (m *member) testify(to node.ID) {
 	m.env.Send(to, identity{m.config.Cluster, m.config.Protocol, slices.Max(append(m.members(), 0)), t})
 }
 
-// askWitnesses asks the servers whose answer is needed.
-func (m *member) askWitnesses() {
-	for _, id := range slices.Sorted(maps.Keys(m.others)) {
-		if _, answered := m.answers[id]; id != m.env.ID() && (!answered || m.lost()) {
+// queryWitnesses asks the servers whose answer is needed.
+func (m *member) queryWitnesses() {
+	for _, id := range slices.Sorted(maps.Keys(m.knownServers)) {
+		if _, responded := m.responses[id]; id != m.env.ID() && (!responded || m.lost()) {
 			m.env.Send(id, identify{})
 		}
 	}
@@ -93,20 +93,20 @@ func (m *member) askWitnesses() {
 
 // trusts reports whether the protocol may get the messages of a server. Otherwise it asks that server.
 func (m *member) trusts(id node.ID) bool {
-	if _, answered := m.answers[id]; answered || id == m.env.ID() {
+	if _, responded := m.responses[id]; responded || id == m.env.ID() {
 		return true
 	}
 	m.env.Send(id, identify{})
 	return false
 }
 
-func (m *member) receiveIdentity(from node.ID, answer identity) {
-	_, again := m.answers[from]
-	m.answers[from] = answer
-	if answer.Testimony != nil {
-		m.machine.receive(from, answer.Testimony.Clock)
+func (m *member) receiveIdentity(from node.ID, response identity) {
+	_, again := m.responses[from]
+	m.responses[from] = response
+	if response.Testimony != nil {
+		m.machine.receive(from, response.Testimony.Clock)
 	}
-	if t := answer.Testimony; !again && t != nil && t.Loss.Records > m.records {
+	if t := response.Testimony; !again && t != nil && t.Loss.Records > m.records {
 		m.log.Error("another server remembers a longer log of this one", "server", from, "records", m.records, "expected", t.Loss.Records)
 		m.beginRecovery()
 	}
@@ -114,8 +114,8 @@ func (m *member) receiveIdentity(from node.ID, answer identity) {
 	case !m.lost():
 		m.adopt(from)
 		m.env.Send(from, watching{Records: m.reportFor(from)})
-	case m.sentNoGreeting(from) && (answer.Protocol != m.config.Protocol || !wal.SameCluster(answer.Cluster, m.config.Cluster)):
-		m.env.Exit(fmt.Errorf("this server has lost its data, and server %d belongs to the %s cluster %q; %s", from, answer.Protocol, answer.Cluster, replaceAdvice))
+	case m.sentNoGreeting(from) && (response.Protocol != m.config.Protocol || !wal.SameCluster(response.Cluster, m.config.Cluster)):
+		m.env.Exit(fmt.Errorf("this server has lost its data, and server %d belongs to the %s cluster %q; %s", from, response.Protocol, response.Cluster, replaceAdvice))
 	default:
 		m.continueRecovery()
 	}
@@ -125,12 +125,12 @@ const replaceAdvice = "replace this server with one that has a new number and an
 
 // beginRecovery stops the protocol.
 func (m *member) beginRecovery() {
-	if len(m.others) < 2 {
+	if len(m.knownServers) < 2 {
 		m.env.Exit(errors.New("this server has lost its data, and there is no other one to bring it back; restore a backup"))
 		return
 	}
 	m.protocol = suspended{}
-	for t := range askTimer {
+	for t := range retryTimer {
 		m.env.StopTimer(t)
 	}
 	if err := m.env.Disk().Replace(wal.LostFile, nil); err != nil { // after a restart, the witness may be down
@@ -149,18 +149,18 @@ func (m *member) continueRecovery() {
 	}
 	var loss wal.Loss
 	var members []node.ID
-	for _, answer := range m.answers {
-		if t := answer.Testimony; t != nil {
+	for _, response := range m.responses {
+		if t := response.Testimony; t != nil {
 			loss = wal.Loss{Round: max(loss.Round, t.Loss.Round), Slot: max(loss.Slot, t.Loss.Slot), Records: max(loss.Records, t.Loss.Records)}
 			members = append(members, t.Members...)
 		}
 	}
 	if len(members) == 0 { // no server that has answered can help
-		members = slices.Collect(maps.Keys(m.others))
+		members = slices.Collect(maps.Keys(m.knownServers))
 	}
 	slices.Sort(members)
 	awaited := slices.DeleteFunc(slices.Compact(members), func(id node.ID) bool {
-		t := m.answers[id].Testimony
+		t := m.responses[id].Testimony
 		return id == m.env.ID() || t != nil && !t.Lost
 	})
 	if len(awaited) > 0 {
@@ -180,7 +180,7 @@ func (m *member) continueRecovery() {
 // allAreNew reports whether no server has ever had data or an ID.
 func (m *member) allAreNew() bool {
 	isNew := func(g greeting) bool { return g.Empty && g.ID == "" && !g.Legacy }
-	for id := range m.others {
+	for id := range m.knownServers {
 		if p := m.peers[id]; id != m.env.ID() && (p == nil || !isNew(p.greeting)) {
 			return false
 		}

@@ -21,8 +21,8 @@ type Door[G comparable] struct {
 // ErrClosed is what Serve returns after Close.
 var ErrClosed = errors.New("server closed")
 
-// acceptPause is how long the server waits for other connections to end if it has too many.
-const acceptPause = 100 * time.Millisecond
+// acceptRetryDelay is how long the server waits for other connections to end if it has too many.
+const acceptRetryDelay = 100 * time.Millisecond
 
 // Serve accepts connections until the listener fails or the door is closed. The first call
 // opens a gateway.
@@ -38,7 +38,7 @@ func (d *Door[G]) Serve(l net.Listener, log *slog.Logger, open func() G, serve f
 		}
 		if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, syscall.ECONNABORTED) {
 			log.Warn("can't accept a connection", "error", err)
-			time.Sleep(acceptPause)
+			time.Sleep(acceptRetryDelay)
 			continue
 		}
 		d.mu.Lock()

@@ -76,9 +76,9 @@ func (g *Gateway) Run(prepare func() error, stuck func(bool)) error {
 // first, the gateway may have expired already. Its first clients would be disconnected.
 func (g *Gateway) open() (mq.KeptAlive, error) {
 	for {
-		asked := time.Now()
+		start := time.Now()
 		opened, err := Ask(g.Queue, mq.KeepAlive{Timeout: GatewayTimeout})
-		if err == nil && time.Since(asked) > keepAliveInterval {
+		if err == nil && time.Since(start) > keepAliveInterval {
 			_, err = Ask(g.Queue, mq.KeepAlive{Gateway: opened.Gateway, Timeout: GatewayTimeout})
 		}
 		if !errors.Is(err, mq.ErrUnknownGateway) {
@@ -89,13 +89,13 @@ func (g *Gateway) open() (mq.KeptAlive, error) {
 
 // keepAlive reports to the queue that the server is alive.
 func (g *Gateway) keepAlive() error {
-	wait, answered := Begin(g.Queue, mq.KeepAlive{Gateway: g.ID, Timeout: GatewayTimeout}), make(chan error, 1)
+	wait, responded := Begin(g.Queue, mq.KeepAlive{Gateway: g.ID, Timeout: GatewayTimeout}), make(chan error, 1)
 	go func() {
 		_, err := wait()
-		answered <- err
+		responded <- err
 	}()
 	select {
-	case err := <-answered:
+	case err := <-responded:
 		return err
 	case <-time.After(GatewayTimeout - keepAliveInterval): // the last report was earlier by the interval
 		return mq.ErrUnknownGateway

@@ -9,7 +9,7 @@ type Queue interface {
 	// of the calls. All functions that are passed to a Queue are called one after the other
 	// and may use it. The exception is an [mq.KeepAlive] that renews a gateway: it may overtake
 	// other commands, and its answer may come while another function runs.
-	Do(c mq.Command, done func(answer []byte, err error))
+	Do(c mq.Command, done func(response []byte, err error))
 	// Watch calls ready whenever the queue may have gained messages, until stop is called.
 	Watch(queue string, ready func()) (stop func())
 }
@@ -17,7 +17,7 @@ type Queue interface {
 // Question is a command with its result.
 type Question[R any] interface {
 	mq.Command
-	Result(answer []byte) (R, error)
+	Result(response []byte) (R, error)
 }
 
 // Ask applies a command and waits for its result.
@@ -28,10 +28,10 @@ func Begin[R any](q Queue, c Question[R]) func() (R, error) {
 	var result R
 	var err error
 	done := make(chan struct{})
-	q.Do(c, func(answer []byte, failed error) {
+	q.Do(c, func(response []byte, doErr error) {
 		defer close(done)
-		if err = failed; err == nil {
-			result, err = c.Result(answer)
+		if err = doErr; err == nil {
+			result, err = c.Result(response)
 		}
 	})
 	return func() (R, error) {
@@ -43,12 +43,12 @@ func Begin[R any](q Queue, c Question[R]) func() (R, error) {
 // Tell is like Ask, for commands without a result.
 func Tell(q Queue, c interface {
 	mq.Command
-	Result(answer []byte) error
+	Result(response []byte) error
 }) error {
 	done := make(chan error, 1)
-	q.Do(c, func(answer []byte, err error) {
+	q.Do(c, func(response []byte, err error) {
 		if err == nil {
-			err = c.Result(answer)
+			err = c.Result(response)
 		}
 		done <- err
 	})

@@ -17,7 +17,7 @@ import (
 
 // Connection is a client's connection. Any goroutine may call its methods, which don't wait.
 type Connection interface {
-	End(why Reason)
+	End(reason Reason)
 	// SetBlocked tells the client whether it should stop publishing.
 	SetBlocked(blocked bool)
 }
@@ -87,12 +87,12 @@ func (g *Gateway) Unregister(c Connection) {
 func (g *Gateway) NewConsumer() mq.ConsumerID { return g.ID.Consumer(g.consumers.Add(1)) }
 
 // Submit is like Do, but the command counts as pending. done may be nil.
-func (g *Gateway) Submit(c mq.Command, done func(answer []byte, err error)) {
+func (g *Gateway) Submit(c mq.Command, done func(response []byte, err error)) {
 	g.Pending.Add(1)
-	g.Do(c, func(answer []byte, err error) {
+	g.Do(c, func(response []byte, err error) {
 		defer g.Pending.Done()
 		if done != nil {
-			done(answer, err)
+			done(response, err)
 		}
 	})
 }
@@ -110,14 +110,14 @@ func (g *Gateway) oldestFirst() []Connection {
 	return slices.SortedFunc(maps.Keys(g.connections), func(a, b Connection) int { return cmp.Compare(g.connections[a], g.connections[b]) })
 }
 
-func (g *Gateway) endConnections(why Reason) {
+func (g *Gateway) endConnections(reason Reason) {
 	g.mu.Lock()
 	g.ended = true
 	g.Stop()
 	all := g.oldestFirst()
 	g.mu.Unlock()
 	for _, c := range all {
-		c.End(why)
+		c.End(reason)
 	}
 }
 

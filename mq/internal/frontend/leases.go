@@ -20,7 +20,7 @@ const (
 	turnLeases = mq.MaxBatch
 	maxTurns   = 8
 	// A turn ends with an acknowledgement, or after this time without a new message.
-	turnPatience = 3 * time.Second
+	turnIdleTimeout = 3 * time.Second
 	// turnInterval is the time between two looks at the consumers that wait.
 	turnInterval = 250 * time.Millisecond
 )
@@ -48,9 +48,9 @@ type Leases struct {
 	hadTurn atomic.Bool // since the last call of EndTurn
 
 	// Guarded by the mutex of the turns:
-	held    int
-	grownAt time.Time
-	waits   bool
+	held      int
+	grownAt   time.Time
+	isWaiting bool
 }
 
 // NewLeases returns the limit of a consumer. If Room has returned zero, another goroutine calls wake when
@@ -73,8 +73,8 @@ func (l *Leases) Room(held int) int {
 	if slices.Contains(t.current, l) {
 		limit = turnLeases
 	}
-	if held >= limit && !l.waits {
-		l.waits = true
+	if held >= limit && !l.isWaiting {
+		l.isWaiting = true
 		t.waiting = append(t.waiting, l)
 		g.beginTurns()
 	}
@@ -111,7 +111,7 @@ func (l *Leases) removeFrom(list []*Leases) []*Leases {
 func (g *Gateway) beginTurns() {
 	t := &g.turns
 	many, tooMany := g.LeasePressure()
-	t.current = slices.DeleteFunc(t.current, func(l *Leases) bool { return time.Since(l.grownAt) > turnPatience })
+	t.current = slices.DeleteFunc(t.current, func(l *Leases) bool { return time.Since(l.grownAt) > turnIdleTimeout })
 	t.waiting = slices.DeleteFunc(t.waiting, func(l *Leases) bool {
 		switch {
 		case !many || l.held < FewLeases:
@@ -122,7 +122,7 @@ func (g *Gateway) beginTurns() {
 			l.hadTurn.Store(true)
 			t.current = append(t.current, l)
 		}
-		l.waits = false
+		l.isWaiting = false
 		go l.wake()
 		return true
 	})

@@ -40,12 +40,12 @@ func (g *Gateway) Admit(c mq.Command) error {
 	if !ok {
 		return nil
 	}
-	q, refusal := &g.quotas.bindings, budget.LimitError{Things: "bindings", Limit: g.Budget.Bindings}
+	q, limitErr := &g.quotas.bindings, budget.LimitError{Things: "bindings", Limit: g.Budget.Bindings}
 	switch c.(type) {
 	case mq.DeclareQueue:
-		q, refusal = &g.quotas.queues, budget.LimitError{Things: "queues", Limit: g.Budget.Queues}
+		q, limitErr = &g.quotas.queues, budget.LimitError{Things: "queues", Limit: g.Budget.Queues}
 	case mq.DeclareExchange:
-		q, refusal = &g.quotas.exchanges, budget.LimitError{Things: "exchanges", Limit: g.Budget.Exchanges}
+		q, limitErr = &g.quotas.exchanges, budget.LimitError{Things: "exchanges", Limit: g.Budget.Exchanges}
 	}
 	q.turn <- struct{}{}
 	defer func() { <-q.turn }()
@@ -59,13 +59,13 @@ func (g *Gateway) Admit(c mq.Command) error {
 		_ = replica.Inspect(func(m *mq.Machine, _ local.Status) { adds, existing = m.Adds(c) })
 	}
 	inspect()
-	if existing > refusal.Limit/2 { // near the limit, the commands that are under way count too
+	if existing > limitErr.Limit/2 { // near the limit, the commands that are under way count too
 		_, _ = front.Ask(g, mq.DescribeProducer{})
 		inspect()
 	}
-	if adds && existing >= refusal.Limit {
-		return &refusal
+	if adds && existing >= limitErr.Limit {
+		return &limitErr
 	}
-	q.credit = min((refusal.Limit-existing)/16, maxCredit)
+	q.credit = min((limitErr.Limit-existing)/16, maxCredit)
 	return nil
 }

@@ -6,8 +6,8 @@ import (
 	"quorumlab/mq/front"
 )
 
-// fullAnswer has room for an answer of mq.MaxAnswerBytes, and for a message with a body of that length.
-const fullAnswer = mq.MaxAnswerBytes + 64<<10
+// maxResponseBytes has room for an answer of mq.MaxAnswerBytes, and for a message with a body of that length.
+const maxResponseBytes = mq.MaxAnswerBytes + 64<<10
 
 // Receive is an mq.ReceiveWithin, or an mq.Receive while a server has release 0.4.
 type Receive = front.Question[mq.Received]
@@ -16,9 +16,9 @@ type Receive = front.Question[mq.Received]
 // [Wanted] has returned for the last answer from that queue, or zero.
 func (g *Gateway) AnswerBytes(wanted int) int {
 	if !g.Reached(upgrade.Release05) {
-		return fullAnswer
+		return maxResponseBytes
 	}
-	return max(wanted, g.Budget.FirstAnswer(fullAnswer))
+	return max(wanted, g.Budget.FirstAnswer(maxResponseBytes))
 }
 
 // leaseBytes is about the memory for the lease of a message, in three replicas and a connection.
@@ -26,7 +26,7 @@ const leaseBytes = 1 << 10
 
 // MessagesWithin returns how many messages a server may ask for, if it has taken so many bytes.
 func (g *Gateway) MessagesWithin(taken int) int {
-	if taken >= fullAnswer {
+	if taken >= maxResponseBytes {
 		return mq.MaxBatch
 	}
 	// Many consumers are asking, and their connections need memory too.
@@ -43,12 +43,12 @@ func (g *Gateway) LimitReceive(c mq.Receive, taken int) Receive {
 }
 
 // Wanted returns the bytes for the messages that had no room in an answer, or zero if there were none.
-func Wanted(c Receive, answer []byte) int {
+func Wanted(c Receive, response []byte) int {
 	if limited, ok := c.(mq.ReceiveWithin); ok {
-		return limited.Wanted(answer)
+		return limited.Wanted(response)
 	}
-	if len(answer) >= mq.MaxAnswerBytes {
-		return fullAnswer
+	if len(response) >= mq.MaxAnswerBytes {
+		return maxResponseBytes
 	}
 	return 0
 }

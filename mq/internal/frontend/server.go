@@ -37,7 +37,7 @@ type Protocol[H Handler] struct {
 }
 
 // Server accepts connections, and replaces its gateway whenever that expires.
-type Server[H Handler] struct{ door front.Door[H] }
+type Server[H Handler] struct{ acceptor front.Door[H] }
 
 // Serve accepts connections until the listener fails or the server is shut down. They use the budget
 // that is attached to the listener.
@@ -50,7 +50,7 @@ func (s *Server[H]) Serve(l net.Listener, p Protocol[H]) error {
 			p.Serve(h, conn, share)
 		}
 	}
-	err := s.door.Serve(l, p.Log, func() H { return s.open(p, b) }, serve)
+	err := s.acceptor.Serve(l, p.Log, func() H { return s.open(p, b) }, serve)
 	if errors.Is(err, front.ErrClosed) {
 		return p.ErrClosed
 	}
@@ -64,7 +64,7 @@ func (s *Server[H]) open(p Protocol[H], b *budget.Budget) H {
 		switch err := g.Run(h.Prepare, g.setStuck); {
 		case errors.Is(err, mq.ErrUnknownGateway):
 			p.Log.Warn(p.Name + ": the queue has not heard from this server for too long; closing all connections")
-			s.door.Replace(h, func() H { return s.open(p, b) })
+			s.acceptor.Replace(h, func() H { return s.open(p, b) })
 			g.endConnections(CutOff)
 		case err != nil:
 			p.Log.Error(p.Name+": no clients can be served", "error", err)
@@ -74,12 +74,12 @@ func (s *Server[H]) open(p Protocol[H], b *budget.Budget) H {
 }
 
 // Current returns the current gateway, or the zero value after Shutdown or Close.
-func (s *Server[H]) Current() H { return s.door.Gateway() }
+func (s *Server[H]) Current() H { return s.acceptor.Gateway() }
 
 // Shutdown ends all connections, waits for their last commands, and leaves the queue. If
 // the context ends before, Shutdown returns its error.
 func (s *Server[H]) Shutdown(ctx context.Context) error {
-	h, err := s.door.Close()
+	h, err := s.acceptor.Close()
 	if h == *new(H) {
 		return err
 	}
@@ -101,7 +101,7 @@ func (s *Server[H]) Shutdown(ctx context.Context) error {
 
 // Close ends all connections without waiting for them.
 func (s *Server[H]) Close() error {
-	h, err := s.door.Close()
+	h, err := s.acceptor.Close()
 	if h != *new(H) {
 		h.Base().endConnections(Closed)
 	}
