@@ -10,16 +10,17 @@ import (
 	"quorumlab/linearizability"
 )
 
-// CheckBank checks reads of all accounts of a bank, between which clients transfer money.
-// Their total must always be the same, and no balance may be negative. The names of the
-// anomalies are those of Jepsen's bank test. If total is nil, it is the total of most
-// reads. Only steps of kind Read count; without one, the verdict is unknown.
+// CheckBank checks a bank workload, in which clients transfer money between accounts and read all
+// of the balances. Every read must return the same total, and no balance may be negative. If total
+// is nil, the expected total is the most common total among the reads. Anomalies are named as in
+// Jepsen's bank test. The history should contain only Read steps; if there is no successful read,
+// the verdict is unknown.
 func CheckBank(h History, total *int64) (Report, error) {
 	x := &index{h: h}
 	report := Report{Verdict: linearizability.VerdictOK, Level: Level{name: "a bank with a constant total"}, history: h}
-	totals, reads := make(map[string]int), make(map[int]string) // in digits, so that they can't wrap around
+	totals, reads := make(map[string]int), make(map[int]string) // totals are decimal strings, so that they cannot overflow
 	expected := ""
-	var first []Step // of the first read, for the names of the accounts
+	var first []Step // steps of the first read, which define the expected accounts
 	for t := range h {
 		if err := h[t].validate(); err != nil {
 			return report, position.Errorf("%v: %w", position.Transaction(t), err)

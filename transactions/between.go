@@ -7,19 +7,20 @@ import (
 	"quorumlab/linearizability"
 )
 
-// between is a level without a checker of its own. A history that violates the weaker
-// level violates it, and one that satisfies the stronger level satisfies it too. Of the
-// anomalies between the two, some are known to violate it.
+// between describes a consistency level that has no dedicated checker, by bounding it with a weaker
+// and a stronger level. A history that violates the weaker level also violates this level, and a
+// history that satisfies the stronger level also satisfies it. For histories in between, we rely on
+// a list of anomalies that the level is known to forbid.
 type between struct {
 	weaker, stronger string
-	forbids          []string // names of anomalies
-	// all means that it forbids nothing else between the two. For lists, whose order is
-	// certain, this decides.
+	forbids          []string // names of the anomalies that the level forbids
+	// all reports whether forbids is exhaustive. If so, it decides list histories, whose version
+	// order is known.
 	all bool
 }
 
-// Anomalies that rare levels forbid. Cursor stability allows a second read of a key to
-// differ from the first, which is one kind of internal anomaly.
+// These are the sets of anomalies that the levels in rare forbid. Cursor stability does not forbid
+// "internal" anomalies, because it allows two reads of the same key to differ.
 var (
 	contradictions = []string{"internal"}
 	lostUpdates    = []string{"lost-update"}
@@ -27,7 +28,7 @@ var (
 	skews          = []string{"internal", "lost-update", "G-single"}
 )
 
-// rare are the other levels of Elle for transactions.
+// rare lists Elle's remaining transactional consistency levels, which have no dedicated checker.
 var rare = map[string]between{
 	"consistent-view":             {"read-committed", "snapshot-isolation", skews, true},
 	"forward-consistent-view":     {"read-committed", "snapshot-isolation", skews, true},
@@ -43,8 +44,8 @@ var rare = map[string]between{
 	"monotonic-view":              {"read-committed", "snapshot-isolation", nil, false},
 }
 
-// check checks a history with the two levels around one. If that doesn't decide, the
-// verdict is unknown.
+// check checks h against level l, using the weaker and stronger levels that bound it. The verdict
+// is unknown if those results do not settle the question.
 func (b between) check(h History, l Level, timeout time.Duration) (Report, error) {
 	report, err := Check(h, levelOf(b.weaker), timeout)
 	if err == nil && report.Verdict == linearizability.VerdictOK {
@@ -57,7 +58,8 @@ func (b between) check(h History, l Level, timeout time.Duration) (Report, error
 	return report, err
 }
 
-// narrow keeps only the anomalies of the stronger level that the level forbids too.
+// narrow takes a report for the stronger level, keeps only the anomalies that b also forbids, and
+// updates the verdict accordingly.
 func (b between) narrow(r *Report) {
 	r.Anomalies = slices.DeleteFunc(r.Anomalies, func(a Anomaly) bool { return a.chosen || !slices.Contains(b.forbids, a.Name) })
 	switch {

@@ -2,15 +2,17 @@ package transactions
 
 import "slices"
 
-// class is a kind of cycle.
+// class describes a category of dependency cycle, such as G1c.
 type class struct {
-	// start is an edge that every such cycle has. The rest of the cycle follows rest.
+	// start is the kind of edge that every cycle in the class contains. The remaining edges must
+	// satisfy rest.
 	start dependency
 	rest  walk
 }
 
-// classes are the kinds of cycles without the order of time, from bad to less bad. A
-// kind excludes those before it only because they are searched first.
+// classes lists the cycle classes, ignoring process and real-time edges, from most to least severe.
+// The classes overlap: a class excludes the more severe classes only because those are searched
+// first.
 var classes = []class{
 	{ww, walk{kinds: ww}},                              // G0
 	{wr, walk{kinds: ww | wr}},                         // G1c
@@ -19,7 +21,7 @@ var classes = []class{
 	{rw, walk{kinds: ww | wr | rw}},                    // G2-item
 }
 
-// forbidden returns the cycles that a level forbids.
+// forbidden returns the cycle classes that l forbids.
 func (l Level) forbidden() []class {
 	switch {
 	case l.dirty:
@@ -32,7 +34,7 @@ func (l Level) forbidden() []class {
 	return classes
 }
 
-// walk returns the paths that must not lead back to their start at a level.
+// walk returns the constraints on a path that would violate l if it formed a cycle.
 func (l Level) walk() walk {
 	all := l.forbidden()
 	w := all[len(all)-1].rest
@@ -44,8 +46,8 @@ func (l Level) walk() walk {
 // transactions depend on each other.
 const maxSteps = 100_000_000
 
-// cycles returns the shortest cycle of each class that a level forbids. It leaves out a
-// class if a worse cycle implies it.
+// cycles returns the shortest cycle in each class that the level forbids. It skips a class if a
+// more severe cycle that was already found also belongs to that class.
 func (ix *index) cycles(g *graph) [][]edge {
 	l := ix.level
 	if _, cyclic := g.components(l.walk()); !cyclic {
@@ -53,7 +55,7 @@ func (ix *index) cycles(g *graph) [][]edge {
 	}
 	finder := newFinder(g, ix.isAhead)
 	var found [][]edge
-	var levels []int // of the found ones
+	var levels []int // class index of each cycle in found
 	for _, extra := range []dependency{0, ahead} {
 		for i, c := range l.forbidden() {
 			implied := slices.ContainsFunc(levels, func(before int) bool { return before <= i && (before > 1) == (i > 1) })
@@ -66,19 +68,19 @@ func (ix *index) cycles(g *graph) [][]edge {
 			}
 		}
 	}
-	if found == nil { // the search was too long
+	if found == nil { // the search for a shortest cycle exceeded maxSteps
 		found = append(found, finder.any(l.walk()))
 	}
 	return found
 }
 
-// finder searches for cycles with breadth-first searches, which share their memory.
+// finder finds cycles by repeated breadth-first searches, reusing its buffers between searches.
 type finder struct {
 	*graph
-	earlier func(a, b int32) bool // whether a is ahead of b in time
-	from    []int32               // by state: the edge that led there
-	before  []int32               // by state: the state before
-	visited []int32               // by state: the last search that came there
+	earlier func(a, b int32) bool // reports whether a precedes b in the level's process or real-time order
+	from    []int32               // for each state, the edge by which it was reached
+	before  []int32               // for each state, its predecessor
+	visited []int32               // for each state, the last search that visited it
 	search  int32
 	steps   int
 }
@@ -87,8 +89,8 @@ func newFinder(g *graph, earlier func(a, b int32) bool) *finder {
 	return &finder{graph: g, earlier: earlier, from: make([]int32, 2*g.nodes), before: make([]int32, 2*g.nodes), visited: make([]int32, 2*g.nodes)}
 }
 
-// shortest returns the shortest cycle of a class, or nil. It tries short ones first,
-// because they take little time.
+// shortest returns the shortest cycle in class c, or nil if it finds none. It uses iterative
+// deepening, because searches for short cycles are cheap.
 func (f *finder) shortest(c class) []edge {
 	whole := c.rest
 	whole.kinds |= c.start
@@ -119,8 +121,8 @@ func (f *finder) shortest(c class) []edge {
 	return nil
 }
 
-// closeCycle returns the shortest cycle of at most a number of edges that begins with an edge
-// and follows a walk. Edges that pass don't count.
+// closeCycle returns the shortest cycle that starts with the edge first, follows w and has at most
+// maxLength edges. Edges of kind pass do not count towards the length.
 func (f *finder) closeCycle(first, start int32, w walk, maxLength int) (cycle []edge) {
 	origin := f.edges[first].from
 	f.search++
@@ -129,7 +131,7 @@ func (f *finder) closeCycle(first, start int32, w walk, maxLength int) (cycle []
 	f.before[start] = -1
 	now, next := []int32{start}, []int32(nil)
 	for length := 1; len(now) > 0 && length <= maxLength && cycle == nil; length++ {
-		for i := 0; i < len(now); i++ { // now grows
+		for i := 0; i < len(now); i++ { // now may grow during the loop
 			state := now[i]
 			if state == 2*origin {
 				return f.path(state)
@@ -159,7 +161,7 @@ func (f *finder) closeCycle(first, start int32, w walk, maxLength int) (cycle []
 	return cycle
 }
 
-// path returns the edges to a state. Those that pass become part of the edge before.
+// path returns the edges that lead to state, merging each pass edge into the preceding edge.
 func (f *finder) path(state int32) []edge {
 	var edges []edge
 	to := int32(-1)
@@ -178,7 +180,7 @@ func (f *finder) path(state int32) []edge {
 	return edges
 }
 
-// any returns some cycle of a graph that has one.
+// any returns an arbitrary cycle that follows w, or nil if there is none.
 func (f *finder) any(w walk) []edge {
 	component, _ := f.components(w)
 	for i := range f.edges {
@@ -193,8 +195,8 @@ func (f *finder) any(w walk) []edge {
 	return nil
 }
 
-// cycleName returns Adya's name for a cycle, with the suffix that Elle adds if the order
-// of time is a part of it.
+// cycleName returns Adya's name for a cycle. As in Elle, it appends "-process" or "-realtime" if
+// the cycle depends on that order.
 func (l Level) cycleName(cycle []edge) string {
 	var kinds dependency
 	antis, adjacent := 0, false

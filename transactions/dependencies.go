@@ -7,8 +7,8 @@ import (
 	"quorumlab/linearizability"
 )
 
-// dependencies returns the graph of the committed transactions, as far as the order of
-// the versions is certain.
+// dependencies builds the dependency graph of the committed transactions, including only the edges
+// that follow from the known version order.
 func (ix *index) dependencies() *graph {
 	l := ix.level
 	g := &graph{transactions: int32(len(ix.h)), nodes: int32(len(ix.h))}
@@ -50,12 +50,13 @@ func (ix *index) dependencies() *graph {
 	return g
 }
 
-// groups lists items by number.
+// groups stores numbered lists of items contiguously, in compressed sparse row form.
 type groups struct{ first, items []int32 }
 
 func (g groups) of(i int32) []int32 { return g.items[g.first[i]:g.first[i+1]] }
 
-// group puts n items into groups. It skips those with the number none.
+// group distributes n items into groups. The of function returns each item and its group number;
+// items whose number is none are skipped.
 func group(n, numbers int, of func(i int) (number, item int32)) groups {
 	g := groups{first: make([]int32, numbers+2)}
 	for i := range n {
@@ -76,15 +77,15 @@ func group(n, numbers int, of func(i int) (number, item int32)) groups {
 	return g
 }
 
-// readers returns the readers of each version.
+// readers returns the transactions that read each version.
 func (ix *index) readers() groups {
 	return group(len(ix.observations), len(ix.versions), func(i int) (int32, int32) { return ix.observations[i].version, ix.observations[i].reader })
 }
 
-// addList adds the dependencies of a list. Reads show the order of its versions, except
-// for those after the last one that was read.
+// addList adds the dependencies for list key k. Reads reveal the order of the list's versions, up
+// to the last version that any transaction read.
 func (ix *index) addList(g *graph, k int32, readers groups) {
-	var waiting []int32 // versions that the next writer replaces
+	var waiting []int32 // versions that the next committed writer overwrites
 	replace := func(before, writer int32) {
 		if w := ix.versions[before].writer; w != none && ix.committed[w] {
 			g.add(w, writer, ww, before)
@@ -118,8 +119,8 @@ func (ix *index) addList(g *graph, k int32, readers groups) {
 	}
 }
 
-// writers returns the committed writers of a key, or only those of versions that no read
-// of the list shows.
+// writers returns the committed transactions that wrote key k. If unseen is true, it returns only
+// the writers whose appends no read observed.
 func (ix *index) writers(k int32, unseen bool) []int32 {
 	var all []int32
 	for _, v := range ix.byKey.of(k) {
@@ -130,13 +131,13 @@ func (ix *index) writers(k int32, unseen bool) []int32 {
 	return all
 }
 
-// fan connects transactions with all of a group except themselves, with a number of
-// edges that grows only with the number of transactions. One path leads down from each
-// member to those before it, another up to those after it.
+// fan adds edges from a transaction to every other member of a group, using a linear rather than
+// quadratic number of edges in total. It builds two chains of helper nodes: the down chain leads
+// from each member to all earlier members, and the up chain to all later members.
 type fan struct {
 	*graph
 	member   map[int32]int
-	down, up []int32 // helper nodes
+	down, up []int32 // helper nodes, one per member in each chain
 }
 
 func newFan(g *graph, group []int32) fan {
@@ -168,7 +169,7 @@ func (f fan) add(from int32, kind dependency, version int32) {
 	}
 }
 
-// addClients adds the order of each client's transactions.
+// addClients adds process edges, which order the transactions of each client.
 func (ix *index) addClients(g *graph) {
 	last := make(map[int]int32)
 	for _, t := range ix.byCall() {
@@ -195,7 +196,8 @@ func (ix *index) byCall() []int32 {
 	return all
 }
 
-// isAhead reports whether the level's order has a before b.
+// isAhead reports whether transaction a precedes b in the process or real-time order that the level
+// requires.
 func (ix *index) isAhead(a, b int32) bool {
 	from, to := &ix.h[a], &ix.h[b]
 	if a == b || from.Outcome != linearizability.OutcomeOK {
@@ -210,8 +212,8 @@ func (ix *index) isAhead(a, b int32) bool {
 	return false
 }
 
-// addTime adds the order of transactions that don't overlap. A chain of helper nodes
-// stands for the time.
+// addTime adds real-time edges between transactions that do not overlap. To keep the number of
+// edges linear, it routes them through a chain of helper nodes that represent points in time.
 func (ix *index) addTime(g *graph) {
 	calls := ix.byCall()
 	var returns []int32

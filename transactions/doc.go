@@ -1,51 +1,55 @@
-// Package transactions checks what clients of a database saw: whether their transactions
-// satisfy a consistency model, from read uncommitted to strict serializability.
+// Package transactions checks whether the transactions that a database's clients observed satisfy a
+// consistency level, from read uncommitted to strict serializability.
 //
-// A [History] lists the transactions of the clients with what they read. [Check] names
-// the anomalies in it and gives the shortest example of each. [CheckBank] checks a
-// simpler workload: reads of all accounts between which money is transferred.
+// A [History] lists the clients' transactions and the values that they read. [Check] identifies the
+// anomalies in a history, and reports the shortest example of each. [CheckBank] checks a simpler
+// workload, in which clients transfer money between accounts and read all of the balances.
 //
 // # Method
 //
-// The method is that of Elle (Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies
-// from Experimental Observations", 2020). Every value is written only once to a key, so a
-// read tells which transaction it depends on. There are three kinds of dependencies (Adya
-// 1999): T2 replaced what T1 wrote (ww), T2 read it (wr), or T2 replaced what T1 read
-// (rw). Two more edges stand for the order of each client's transactions (process) and of
-// transactions that don't overlap (realtime). A level is violated if certain cycles exist:
+// The checker follows Elle (Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from
+// Experimental Observations", 2020). Each value is written to a key at most once, so a read
+// identifies the transaction that it depends on. There are three kinds of dependency (Adya 1999):
+// T2 overwrote a value that T1 wrote (ww), T2 read a value that T1 wrote (wr), or T2 overwrote a
+// value that T1 read (rw). Two more kinds of edge represent the order of each client's transactions
+// (process) and the order of transactions that do not overlap (realtime). Each level forbids
+// certain cycles:
 //
-//	G0             ww                            read uncommitted
-//	G1c            ww, wr                        read committed
-//	G-single       ww, wr, one rw                snapshot isolation
-//	G-nonadjacent  ww, wr, rw, never two in row  snapshot isolation
-//	G2-item        ww, wr, rw                    repeatable read, serializable
+//	anomaly        edges in the cycle             weakest level violated
+//	G0             ww                             read uncommitted
+//	G1c            ww, wr                         read committed
+//	G-single       ww, wr, exactly one rw         snapshot isolation
+//	G-nonadjacent  ww, wr, rw, no adjacent rw     snapshot isolation
+//	G2-item        ww, wr, rw                     repeatable read, serializable
 //
-// With process edges, these violate the levels called strong session, and with realtime
-// edges, the strong levels and strict serializability. There are no predicates here, so
-// repeatable read is the same as serializable. A single read can also be an anomaly, for
-// example if it returns what an aborted transaction wrote (G1a). See index.read.
+// Cycles that include process edges violate the "strong session" variants of these levels. Cycles
+// that include realtime edges violate the "strong" variants and strict serializability. Predicate
+// reads are not supported, so repeatable read is equivalent to serializable. A single read can also
+// be an anomaly, for example if it returns a value written by an aborted transaction (G1a). See
+// index.read.
 //
 // # Lists and registers
 //
-// If keys are lists to which transactions append, a read shows the order of all writes
-// before it, and the graph decides the history in linear time. Reads of registers don't
-// show an order. Elle then reports only what follows from the reads directly. Check goes
-// further: it searches for an order that explains all reads, so its verdict is exact
-// unless it runs out of time. See scheduler.
+// If the keys hold append-only lists, each read reveals the order of all earlier writes, and the
+// dependency graph decides the history in linear time. Register reads do not reveal the write
+// order, so Elle reports only the anomalies that follow directly from the reads. Check goes further
+// and searches for an order that explains all reads, so its verdict is exact unless it times out.
+// See scheduler.
 //
-// Read committed and weaker levels allow reads of any old version, so almost every order
-// explains the reads. There, Check assumes that a transaction that reads a register and
-// then writes it creates a newer version (Elle's wfr-keys, which Maelstrom sets). A write
-// cycle among other writes can't be seen, and [Report.Unexamined] says so.
+// Read committed and weaker levels allow a read to return any old version, so almost any order
+// explains the reads. At these levels, Check assumes that a transaction that reads a register and
+// then writes it creates a newer version (Elle's wfr-keys option, which Maelstrom enables). Write
+// cycles among other writes cannot be detected, and [Report.Unexamined] reports this limitation.
 //
-// The tests compare the verdicts with a program that tries all orders of a few
+// The tests compare the verdicts with a brute-force checker that tries every order of a few
 // transactions:
 //
 //	go test ./transactions -run AgreesWithAllOrders -histories 100000
 //
 // # Unknown outcomes
 //
-// A transaction of unknown outcome counts only if another one has read what it wrote.
-// Otherwise it may never have happened, and nothing depends on it. At read uncommitted,
-// even such a read is no proof, so a cycle through it makes the verdict unknown.
+// A transaction with an unknown outcome is treated as committed only if another transaction read
+// one of its writes. Otherwise it may never have happened, and nothing depends on it. Under read
+// uncommitted, even such a read does not prove a commit, so a cycle through the transaction makes
+// the verdict unknown.
 package transactions

@@ -1,33 +1,38 @@
 package transactions
 
-// dependency is the kind of an edge: why one transaction comes before another.
+// dependency is the kind of an edge, which gives the reason that one transaction must precede
+// another.
 type dependency uint8
 
 const (
-	ww    dependency = 1 << iota // it wrote a version that the other replaced
-	wr                           // it wrote a version that the other read
-	rw                           // it read a version that the other replaced
-	ahead                        // it was earlier, in the order that the level keeps
-	pass                         // continues the edge before it
+	ww    dependency = 1 << iota // the target overwrote a version that the source wrote
+	wr                           // the target read a version that the source wrote
+	rw                           // the target overwrote a version that the source read (an anti-dependency)
+	ahead                        // the source precedes the target in process or real-time order
+	pass                         // continues the previous edge through a helper node
 )
 
-// edge leads from one transaction to another, or through helper nodes, which save edges:
-// a single path through them can connect a thousand transactions with a thousand others.
+// edge connects two nodes, each of which is a transaction or a helper node. Helper nodes reduce the
+// number of edges: a single path through them can connect a thousand transactions to a thousand
+// others.
 type edge struct {
 	from, to int32
-	version  int32 // the one that was written or read first
+	version  int32 // the version that the source transaction wrote or read
 	kind     dependency
-	// timed means that the dependency follows from the order that the level keeps, which
-	// shows that one version is newer than another.
+	// timed reports whether the dependency relies on process or real-time order to establish which
+	// of two versions is newer.
 	timed bool
 }
 
-// graph is a directed graph. The first nodes are the transactions.
+// graph is a directed dependency graph. The transactions are numbered first, followed by the helper
+// nodes.
 type graph struct {
 	transactions, nodes int32
-	edges               []edge   // sorted by from
-	added               [][]edge // since finish, in blocks, because a growing slice needs much more memory
-	first               []int32
+	edges               []edge // sorted by source node
+	// edges added since the last finish, stored in blocks to avoid the memory cost of growing one
+	// slice
+	added [][]edge
+	first []int32
 }
 
 func (g *graph) add(from, to int32, kind dependency, version int32) {
@@ -36,7 +41,7 @@ func (g *graph) add(from, to int32, kind dependency, version int32) {
 	}
 }
 
-// addTimed adds a dependency that follows from the order of time.
+// addTimed adds a dependency that was inferred from real-time order.
 func (g *graph) addTimed(from, to int32, kind dependency, version int32) {
 	if from != to {
 		g.push(edge{from, to, version, kind, true})
@@ -51,13 +56,13 @@ func (g *graph) push(e edge) {
 	*block = append(*block, e)
 }
 
-// node adds a helper node.
+// node adds a helper node and returns its index.
 func (g *graph) node() int32 {
 	g.nodes++
 	return g.nodes - 1
 }
 
-// finish sorts the edges by their first node.
+// finish merges the newly added edges into g.edges, sorted by source node.
 func (g *graph) finish() {
 	g.first = make([]int32, g.nodes+2)
 	blocks := append([][]edge{g.edges}, g.added...)
@@ -80,14 +85,15 @@ func (g *graph) finish() {
 
 func (g *graph) out(node int32) []edge { return g.edges[g.first[node]:g.first[node+1]] }
 
-// walk says which paths are followed.
+// walk specifies which edges a path through the graph may follow.
 type walk struct {
 	kinds dependency
-	// nonadjacent forbids two anti-dependencies in a row.
+	// nonadjacent forbids two consecutive anti-dependency (rw) edges.
 	nonadjacent bool
 }
 
-// A state is a node, and whether the last edge to it was an anti-dependency.
+// stateOf encodes a search state, which consists of a node and whether it was reached by an
+// anti-dependency edge.
 func stateOf(node int32, anti bool) int32 {
 	if anti {
 		return 2*node + 1
@@ -95,7 +101,7 @@ func stateOf(node int32, anti bool) int32 {
 	return 2 * node
 }
 
-// step returns the state after an edge, or false if the walk must not follow it.
+// step returns the search state reached by following e, and reports whether w allows that edge.
 func (w walk) step(state int32, e *edge) (next int32, follows bool) {
 	switch {
 	case e.kind&(w.kinds|pass) == 0 || e.timed && w.kinds&ahead == 0:
@@ -108,11 +114,12 @@ func (w walk) step(state int32, e *edge) (next int32, follows bool) {
 	return stateOf(e.to, e.kind == rw), e.kind != rw || state&1 == 0
 }
 
-// components numbers the strongly connected components of the states, with the algorithm
-// of Tarjan (1972). States that aren't on a cycle get 0.
+// components numbers the strongly connected components of the search states, using Tarjan's
+// algorithm (1972), and reports whether there is a cycle. States that are not on a cycle have a
+// component number of zero or less.
 func (g *graph) components(w walk) (component []int32, cyclic bool) {
 	component = make([]int32, 2*g.nodes)
-	number := make([]int32, 2*g.nodes) // in the order of discovery; 0 is new
+	number := make([]int32, 2*g.nodes) // discovery order; 0 means not yet visited
 	low := make([]int32, 2*g.nodes)
 	type frame struct{ state, next int32 }
 	var stack []int32

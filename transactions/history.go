@@ -11,47 +11,46 @@ import (
 // History is a list of transactions, in any order.
 type History []Transaction
 
-// Transaction is a transaction as its client saw it.
+// Transaction records one transaction, as observed by its client.
 type Transaction struct {
-	// Client is the number of the client, which has one transaction at a time.
+	// Client is the number of the client, which runs one transaction at a time.
 	Client int
 	Steps  []Step
-	// Call and Return are as in [linearizability.Operation]: Return is ignored with
-	// OutcomeUnknown, and a precedes b only if a.Return < b.Call.
+	// Call and Return have the same meaning as in [linearizability.Operation]. Return is ignored if
+	// the outcome is unknown, and transaction a precedes b only if a.Return < b.Call.
 	Call, Return int64
 	Outcome      linearizability.Outcome
-	// Initial marks the transaction that writes the initial state. It comes before all
-	// others at every level.
+	// Initial marks the transaction that writes the initial state. At every consistency level, it
+	// precedes all other transactions.
 	Initial bool
 }
 
-// Step is an operation within a transaction. Values are text, in any notation in which
-// different values differ. Each value is written only once to a key.
+// Step is a single operation within a transaction. Values are strings in any notation that
+// represents distinct values differently. Each value may be written to a given key only once.
 type Step struct {
 	Kind Kind
 	Key  string
-	// Value is the value that is written or appended.
+	// Value is the value that a Write or Append step stores.
 	Value string
-	// Seen is the answer to a read: the elements of a list, or the value of a register.
-	// It is empty if there is none, or if the outcome is unknown and the client got no
-	// answer.
+	// Seen is the result of a read: the elements of a list, or a register's value as a single
+	// element. It is empty if the key had no value, or if the client received no response.
 	Seen []string
 }
 
-// Kind is the kind of a step. A key is either a register or a list.
+// Kind is the type of a step. Each key must be used consistently as either a register or a list.
 type Kind uint8
 
 const (
 	Read     Kind = iota + 1 // read a register
 	Write                    // write a register
 	ReadList                 // read a whole list
-	Append                   // add an element to the end of a list
+	Append                   // append an element to a list
 )
 
 func (k Kind) writes() bool { return k == Write || k == Append }
 func (k Kind) lists() bool  { return k == ReadList || k == Append }
 
-// String returns the step with its answer, such as "read x = 1". It shortens long lists.
+// String formats the step and its result, such as "read x = 1". Long lists are abbreviated.
 func (s Step) String() string {
 	switch s.Kind {
 	case Write:
@@ -67,7 +66,7 @@ func (s Step) String() string {
 	return "read " + s.Key + " = " + s.Seen[0]
 }
 
-// String returns the steps.
+// String returns the transaction's steps, separated by commas.
 func (t *Transaction) String() string {
 	steps := make([]string, len(t.Steps))
 	for i, s := range t.Steps {
@@ -79,8 +78,8 @@ func (t *Transaction) String() string {
 	return strings.Join(steps, ", ")
 }
 
-// validate checks what doesn't depend on other transactions. Errors begin with the name
-// of the field.
+// validate checks that t is well formed, independently of other transactions. Errors begin with the
+// field name.
 func (t *Transaction) validate() error {
 	switch {
 	case t.Client < 0:

@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// addInitial puts the initial state of each key before all other writes. Most levels
-// don't keep the order of time, so an early return wouldn't do that.
+// addInitial adds edges that order each key's initial value before all other writes. Giving the
+// initial transaction an early return time is not enough, because most levels ignore real-time
+// order.
 func (ix *index) addInitial(g *graph, readers groups) {
 	for k, first := range ix.given {
 		if first == none {
@@ -25,7 +26,7 @@ func (ix *index) addInitial(g *graph, readers groups) {
 	}
 }
 
-// checkInitial checks that a read doesn't show a key as it was before its initial state.
+// checkInitial reports an anomaly if read s found no value in a key that has an initial value.
 func (ix *index) checkInitial(t, k int32, s *Step) {
 	if first := ix.given[k]; first != none && len(s.Seen) == 0 {
 		ix.report("garbage-read", fmt.Sprintf("T1 read nothing in key %s, but the key had a value from the start", s.Key), t, ix.versions[first].writer)

@@ -9,36 +9,38 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// Level is a consistency model for transactions.
+// Level is a transactional consistency level, such as snapshot isolation. Use [ParseLevel] to
+// obtain one.
 type Level struct {
 	name string
-	// dirty allows reads of what other transactions have aborted or not finished.
+	// dirty allows reads of aborted or intermediate writes.
 	dirty bool
-	// skew says which cycles with anti-dependencies are allowed.
+	// skew specifies which cycles with anti-dependencies the level allows.
 	skew skew
-	// order is the order of transactions that must be kept.
+	// order specifies whether the level must respect process or real-time order.
 	order order
-	// rare means that the level has no checker of its own, see between.
+	// rare reports whether the level lacks a dedicated checker; see between.
 	rare bool
 }
 
 type skew uint8
 
 const (
-	skewAny      skew = iota // read committed and weaker: all
-	skewAdjacent             // snapshot isolation: those with two in a row
-	skewNone                 // serializable
+	skewAny      skew = iota // allow all such cycles (read committed and weaker)
+	skewAdjacent             // allow only cycles with two consecutive anti-dependencies (snapshot isolation)
+	skewNone                 // allow no cycles (serializable)
 )
 
 type order uint8
 
 const (
 	orderNone     order = iota
-	orderProcess        // of each client
-	orderRealtime       // of transactions that don't overlap
+	orderProcess        // each client's transactions take effect in order
+	orderRealtime       // transactions that do not overlap take effect in order
 )
 
-// levels has the names that Jepsen uses, from weak to strong.
+// levels lists the levels that have a dedicated checker, using Jepsen's names, roughly from weakest
+// to strongest.
 var levels = []Level{
 	{"read-uncommitted", true, skewAny, orderNone, false},
 	{"read-committed", false, skewAny, orderNone, false},
@@ -55,9 +57,10 @@ var levels = []Level{
 	{"strict-serializable", false, skewNone, orderRealtime, false},
 }
 
-// aliases are other names of levels. Transactions on all data are operations on one
-// object, so two conditions for operations are levels too. "View" and "one-copy" mean that
-// only the reads count, which is all that clients see.
+// aliases maps alternative level names to their canonical names. "linearizable" and "sequential"
+// are included because a transaction can be viewed as a single operation on the whole database.
+// View and one-copy serializability constrain only the results of reads, which is all that clients
+// can observe, so they are checked as serializable.
 var aliases = map[string]string{
 	"pl-1": "read-uncommitted", "pl-2": "read-committed", "pl-si": "snapshot-isolation", "pl-2.99": "repeatable-read",
 	"pl-3": "serializable", "conflict-serializable": "serializable", "view-serializable": "serializable", "1sr": "serializable",
@@ -69,11 +72,12 @@ var aliases = map[string]string{
 	"pl-2l": "monotonic-view", "pl-msr": "monotonic-snapshot-read",
 }
 
-// singleOperationModels are conditions for single operations, which forbid no anomaly of
-// transactions.
+// singleOperationModels lists consistency models that apply to individual operations. They forbid
+// no transactional anomaly, so ParseLevel rejects them.
 var singleOperationModels = []string{"causal", "pram", "monotonic-reads", "monotonic-writes", "read-your-writes", "writes-follow-reads"}
 
-// ParseLevel returns the level with one of Jepsen's names, such as "snapshot-isolation".
+// ParseLevel returns the level with the given Jepsen name, such as "snapshot-isolation". The name
+// is case-insensitive. ParseLevel returns an error if the name is not a known transactional level.
 func ParseLevel(name string) (Level, error) {
 	folded := strings.TrimPrefix(strings.ReplaceAll(strings.ToLower(name), "_", "-"), ":")
 	if full, known := aliases[folded]; known {
@@ -97,7 +101,7 @@ func ParseLevel(name string) (Level, error) {
 	return Level{}, fmt.Errorf("%q is unknown; %s", name, names.Suggest(name, all))
 }
 
-// levelOf returns the level with a checker of its own that has a name, or the zero Level.
+// levelOf returns the entry in levels that has the given name, or the zero Level if there is none.
 func levelOf(name string) Level {
 	i := slices.IndexFunc(levels, func(l Level) bool { return l.name == name })
 	if i < 0 {
@@ -106,5 +110,5 @@ func levelOf(name string) Level {
 	return levels[i]
 }
 
-// String returns Jepsen's name.
+// String returns Jepsen's name for the level.
 func (l Level) String() string { return l.name }

@@ -1,10 +1,11 @@
 package transactions
 
-// lookup finds the version with a key and a value. Most keys get a few writes within a short time. So
-// following a chain through these is quicker than a map of millions, in which each search misses the cache.
+// lookup finds a version by its key and value. Most keys receive only a few writes, close together
+// in time, so following a short per-key chain is faster than using a map with millions of entries,
+// where every lookup is a cache miss.
 type lookup struct {
-	chains []chain              // by key
-	others map[versionKey]int32 // the versions for which a chain has no room
+	chains []chain              // indexed by key
+	others map[versionKey]int32 // overflow for keys whose chain is full
 }
 
 type chain struct{ last, length int32 }
@@ -16,7 +17,7 @@ type versionKey struct {
 	value string
 }
 
-// addVersion adds a version that isn't an initial state, and returns its number.
+// addVersion adds a version other than a key's initial version, and returns its index.
 func (ix *index) addVersion(v version) int32 {
 	number := int32(len(ix.versions))
 	if c := &ix.lookup.chains[v.key]; c.length < maxChainLength {
@@ -28,7 +29,8 @@ func (ix *index) addVersion(v version) int32 {
 	return number
 }
 
-// find returns the number of a version that was entered.
+// find returns the index of the version that has the given key and value, and reports whether there
+// is one.
 func (ix *index) find(key int32, value string) (number int32, found bool) {
 	c := ix.lookup.chains[key]
 	if c.length == maxChainLength {

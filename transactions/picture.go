@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// SVG draws a cycle: a box for each transaction, and an arrow to the next one with the
-// reason why it comes later.
+// SVG renders the cycle in anomaly a as an SVG diagram. Each transaction is a box, with an arrow to
+// the next transaction that is labelled with the reason for the dependency.
 func (r Report) SVG(a Anomaly) string {
 	const (
 		width, left = 900, 90
 		box, gap    = 44, 40
-		charWidth   = 6.7 // width of a letter
+		charWidth   = 6.7 // approximate width of a character, in pixels
 	)
 	rows := a.Transactions[:min(len(a.Transactions), maxRows)]
 	height := 50 + len(rows)*(box+gap)

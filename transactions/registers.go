@@ -7,13 +7,14 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Reads of registers don't show the order of their versions. These rules find a part of
-// it. They hold for snapshot isolation and stronger levels.
+// Register reads do not reveal the version order directly. The rules in this file infer part of
+// that order, and are valid for snapshot isolation and stronger levels.
 
-// addUpdates uses transactions that read a key and then wrote it: their version directly
-// follows the one that they read. If two follow the same version, an update was lost.
+// addUpdates adds the dependencies implied by read-modify-write transactions, whose version must
+// immediately follow the version that they read. If two such transactions read the same version, it
+// reports a lost update.
 func (ix *index) addUpdates(g *graph, readers groups) {
-	next := make([]int32, len(ix.versions)) // the transaction that replaced a version, plus 1
+	next := make([]int32, len(ix.versions)) // for each version, the transaction that overwrote it, plus 1
 	for _, s := range ix.observations {
 		if !ix.updates(s) {
 			continue
@@ -40,8 +41,8 @@ func (ix *index) addUpdates(g *graph, readers groups) {
 	}
 }
 
-// updates reports whether a transaction read a version in its first step on a key, and
-// then wrote the key.
+// updates reports whether s is part of a read-modify-write: the reader's first step on the key read
+// this version, and a later step wrote the key.
 func (ix *index) updates(s observation) bool {
 	v := &ix.versions[s.version]
 	steps, hasRead := ix.h[s.reader].Steps, false
@@ -60,7 +61,7 @@ func (ix *index) updates(s observation) bool {
 	return false
 }
 
-// shows reports whether a read returned a version.
+// shows reports whether the given read returned the given version.
 func (ix *index) shows(read *Step, version int32) bool {
 	v := &ix.versions[version]
 	if version == ix.initial[v.key] {
@@ -69,12 +70,12 @@ func (ix *index) shows(read *Step, version int32) bool {
 	return len(read.Seen) > 0 && read.Seen[len(read.Seen)-1] == v.value
 }
 
-// addRealtimeVersionOrder uses the order of time. If a version was written before another one, the
-// transactions that read it come before the writer of the other. If two were written at
-// the same time, and then one of them is read, the other one is older.
+// addRealtimeVersionOrder infers version order from real time. If one version was written strictly
+// before another, the readers of the first precede the writer of the second. If two versions were
+// written concurrently and a later read returns one of them, the other version must be older.
 //
-// Only the writers that are closest in time need an edge. The others come before or
-// after these, which the graph contains already.
+// Only the writers that are closest in time need an edge, because the graph already orders the
+// other writers relative to them.
 func (ix *index) addRealtimeVersionOrder(g *graph) {
 	byCall, byReturn := make([][]int32, len(ix.initial)), make([][]int32, len(ix.initial))
 	for k := range ix.initial {
@@ -121,7 +122,8 @@ func (ix *index) addRealtimeVersionOrder(g *graph) {
 	}
 }
 
-// written returns the version that a transaction finally wrote to a key.
+// written returns the last version of key that transaction t wrote, or the key's initial version if
+// t did not write it.
 func (ix *index) written(t, key int32) int32 {
 	steps := ix.h[t].Steps
 	for i := len(steps) - 1; i >= 0; i-- {

@@ -11,48 +11,53 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Anomaly is something that transactions at a level must not show.
+// Anomaly describes a violation of a consistency level, with the transactions that demonstrate it.
 type Anomaly struct {
-	// Name is the name that Adya and Elle use, such as "G1c" or "G-single-realtime".
+	// Name is the anomaly's name in Adya's and Elle's terminology, such as "G1c" or
+	// "G-single-realtime".
 	Name string
-	// Also is a more common name, such as "write skew", or empty.
+	// Also is the anomaly's common name, such as "write skew", or a qualifying remark. It may be
+	// empty.
 	Also string
-	// Transactions are positions in the history, counted from 0. If they form a cycle,
-	// each comes before the next one, and the last one before the first.
+	// Transactions lists the transactions involved, as indexes into the history. If they form a
+	// cycle, each must precede the next, and the last must precede the first.
 	Transactions []int
-	// Reasons are sentences in which T1 is the first transaction, and so on. A cycle has
-	// one for each transaction, which says why it comes before the next one.
+	// Reasons explains the anomaly in sentences that refer to the entries of Transactions as T1, T2
+	// and so on. A cycle has one sentence per transaction, which explains why it must precede the
+	// next.
 	Reasons []string
-	// Edges are the kinds of dependencies in a cycle: ww, wr, rw, process or realtime.
+	// Edges lists the kind of each dependency in a cycle: "ww", "wr", "rw", "process" or
+	// "realtime".
 	Edges []string
 
-	// chosen means that the cycle is in one order of the writes that the search chose.
-	// Other orders may have cycles of other kinds.
+	// chosen reports whether the cycle depends on an arbitrarily chosen write order. Other orders
+	// may produce different kinds of cycle.
 	chosen bool
 }
 
-// Report is the verdict on a history.
+// Report contains the verdict on a transaction history and the anomalies that were found.
 type Report struct {
 	Verdict linearizability.Verdict
 	Level   Level
-	// Anomalies has one example of each kind that was found.
+	// Anomalies holds one example of each kind of anomaly that was found.
 	Anomalies []Anomaly
-	// Unexamined says which anomalies the reads can't show, although the verdict is ok.
-	// It may be empty.
+	// Unexamined qualifies an ok verdict by describing any anomalies that the history's reads could
+	// not have revealed. It is empty if there is no such caveat.
 	Unexamined string
-	// Lines are the lines of the transactions in their file, or 0 for an initial state.
-	// The caller may set them.
+	// Lines optionally holds each transaction's line number in its source file, or 0 for the
+	// initial state. The caller may set it.
 	Lines []int
-	// Names are the names of clients, by number, that texts show instead. The caller may set them.
+	// Names optionally maps client numbers to the names that the report prints in their place. The
+	// caller may set it.
 	Names map[int]string
 
 	history History
-	unread  bool    // no read of a bank was answered
-	doubt   string  // the reason of an unknown verdict, or empty
-	between between // the levels around that of an unknown verdict, or the zero value
+	unread  bool    // whether a bank history had no successful reads
+	doubt   string  // reason for an unknown verdict, or ""
+	between between // the bounding levels, if they left the verdict unknown
 }
 
-// allows reports whether an anomaly of a single read is no violation at a level.
+// allows reports whether l permits the named single-read anomaly.
 func (l Level) allows(anomaly string) bool {
 	switch anomaly {
 	case "G1a", "G1b", "future-read", "incompatible-order":
@@ -63,9 +68,9 @@ func (l Level) allows(anomaly string) bool {
 	return false
 }
 
-// Check checks whether a history satisfies a level. An error means that the history is
-// invalid; it contains the position of the transaction, counted from 1, and the field.
-// The timeout limits the search that some histories of registers need.
+// Check checks whether history h satisfies level l. The timeout limits the search that some
+// histories require. If the history is invalid, Check returns an error that identifies the 1-based
+// position of the transaction and the invalid field.
 func Check(h History, l Level, timeout time.Duration) (Report, error) {
 	if l.rare {
 		return rare[l.name].check(h, l, timeout)
@@ -101,8 +106,9 @@ func Check(h History, l Level, timeout time.Duration) (Report, error) {
 	return report, nil
 }
 
-// hasRealtimeOrder reports whether an order that keeps the order of time is found quickly. Most
-// databases keep it, also if the level doesn't require it. The graph has no cycle.
+// hasRealtimeOrder reports whether a brief search finds a valid schedule that respects real time.
+// This is a useful shortcut, because most databases respect real time even if the level does not
+// require it. The graph g must be acyclic.
 func (ix *index) hasRealtimeOrder(g *graph) bool {
 	realtime := *ix
 	if ix.level.order != orderRealtime {
@@ -115,7 +121,7 @@ func (ix *index) hasRealtimeOrder(g *graph) bool {
 	return realtime.schedule(g, 20*len(ix.h)+1000, time.Now().Add(time.Hour)) == linearizability.VerdictOK
 }
 
-// search decides a history in which the order of some versions is open.
+// search decides a history whose version order is not fully determined by its reads.
 func (ix *index) search(g *graph, end time.Time) (verdict linearizability.Verdict, found [][]edge, also string) {
 	for _, extra := range []dependency{0, ahead} {
 		ix.saturate(g, walk{kinds: ww | wr | extra})
@@ -124,7 +130,7 @@ func (ix *index) search(g *graph, end time.Time) (verdict linearizability.Verdic
 			return linearizability.VerdictViolation, found, ""
 		}
 	}
-	all := *g // finish doesn't change the slices that it finds
+	all := *g // a shallow copy suffices, because finish replaces the slices instead of modifying them
 	ix.saturate(&all, ix.level.walk())
 	if _, cyclic := all.components(ix.level.walk()); !cyclic {
 		verdict = ix.schedule(&all, math.MaxInt, end)
@@ -136,14 +142,14 @@ func (ix *index) search(g *graph, end time.Time) (verdict linearizability.Verdic
 	return linearizability.VerdictViolation, ix.cycles(g), "in one order of the writes; every other order has a cycle too"
 }
 
-// isOpen reports whether a graph without a cycle is no proof: if the order of some
-// versions is unknown, and matters at the level.
+// isOpen reports whether an acyclic graph is insufficient to prove the history valid, because the
+// order of some versions is unknown and matters at this level.
 func (ix *index) isOpen() bool {
 	skew := ix.level.skew
 	return skew == skewAdjacent || skew == skewNone && slices.Contains(ix.lists, false)
 }
 
-// explain turns a cycle into an anomaly.
+// explain converts a cycle into an Anomaly.
 func (ix *index) explain(cycle []edge) Anomaly {
 	a := Anomaly{Name: ix.level.cycleName(cycle)}
 	keys := make(map[int32]bool)
@@ -169,7 +175,7 @@ func (ix *index) explain(cycle []edge) Anomaly {
 	return a
 }
 
-// reason returns the name of a dependency, and a sentence that proves it.
+// reason returns the name of e's dependency kind, and a sentence that justifies the dependency.
 func (ix *index) reason(e *edge, this, next string) (kind, sentence string) {
 	from, to := &ix.h[e.from], &ix.h[e.to]
 	switch {

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// saturate adds the dependencies that follow from paths of the graph, until there are no
-// more. For a version v of a register, its writer w, its reader r and another writer b:
-// if b comes before r, it comes before w. If w comes before b, then r does too.
+// saturate adds the dependencies implied by paths in the graph, until it reaches a fixed point. Let
+// w and r be the writer and a reader of a register version, and let b be another writer of that
+// register. If b precedes r, then b must precede w. If w precedes b, then r must also precede b.
 //
-// This takes time that grows with the square of the history, so it stops early if there
-// are thousands of transactions.
+// The running time is quadratic in the history size, so saturate stops early on histories with
+// thousands of transactions.
 func (ix *index) saturate(g *graph, w walk) {
-	reached := make([]int32, 2*g.nodes) // by state: the last writer from which a path led there
+	reached := make([]int32, 2*g.nodes) // for each state, the last writer from which it was reached, plus 1
 	readers := ix.readers()
 	steps, timed := 0, w.kinds&ahead != 0
 	for more := true; more; {
@@ -35,7 +35,7 @@ func (ix *index) saturate(g *graph, w walk) {
 					}
 					v := ix.written(other, int32(k))
 					before := comes(other) || w.nonadjacent && reached[2*other+1] == b+1
-					for _, r := range readers.of(v) { // b comes before a reader of v
+					for _, r := range readers.of(v) { // check whether b precedes a reader of v
 						before = before || r != b && comes(r)
 					}
 					if !before {
@@ -60,7 +60,8 @@ func (ix *index) saturate(g *graph, w walk) {
 	}
 }
 
-// complete orders all versions whose order is open, without contradicting the graph.
+// complete picks a total version order that is consistent with the graph, and adds the resulting
+// dependencies.
 func (ix *index) complete(g *graph) {
 	position := g.topological(walk{kinds: ww | wr | ahead})
 	readers := ix.readers()
@@ -84,8 +85,8 @@ func (ix *index) complete(g *graph) {
 	g.finish()
 }
 
-// topological returns the place of each node in an order that follows a walk, which must
-// have no cycles.
+// topological returns each node's position in a topological order of the edges that w allows. Those
+// edges must not form a cycle.
 func (g *graph) topological(w walk) []int32 {
 	missing := make([]int32, g.nodes)
 	eachSuccessor := func(node int32, see func(to int32)) {
@@ -117,7 +118,8 @@ func (g *graph) topological(w walk) []int32 {
 	return position
 }
 
-// has reports whether a finished graph has an edge.
+// has reports whether g contains an edge with the same endpoints and kind as e. It ignores edges
+// added since the last call to finish.
 func (g *graph) has(e edge) bool {
 	for _, known := range g.out(e.from) {
 		if known.to == e.to && known.kind == e.kind {
@@ -127,8 +129,8 @@ func (g *graph) has(e edge) bool {
 	return false
 }
 
-// reach marks the states after the commit of a transaction, and returns how many edges
-// it followed.
+// reach marks every search state that is reachable from the commit of the given transaction, and
+// returns the number of edges that it examined.
 func (g *graph) reach(from int32, w walk, reached []int32) (steps int) {
 	start := stateOf(from, w.nonadjacent)
 	work := []int32{start}

@@ -8,46 +8,46 @@ import (
 	"quorumlab/linearizability"
 )
 
-// scheduler searches for an order of the transactions that explains what they read. It
-// is needed where reads don't show the order of all versions.
+// scheduler searches for an order of the transactions that explains their reads. It is needed when
+// the reads do not determine the order of all versions.
 //
-// With snapshot isolation, a transaction has two events: a start, when it reads, and a
-// commit, when it writes. Transactions that write the same key don't overlap. With
-// serializability, both are one event.
+// Under snapshot isolation, each transaction has two events: a start, at which it reads, and a
+// commit, at which it writes. Transactions that write the same key must not overlap. Under
+// serializability, the start and the commit are a single event.
 //
-// Two rules make the search small. A version isn't replaced before all its readers have
-// started. And an event that can't hinder any other takes place at once: only a
-// transaction that writes a key without having read it may come too early.
+// Two rules prune the search. First, a version cannot be overwritten until all of its readers have
+// started. Second, an event that cannot block any other event is scheduled immediately, so the
+// search branches only on transactions that write a key without reading it first.
 type scheduler struct {
 	*index
 	*graph
-	split    bool     // whether start and commit are two events
-	access   []access // by transaction
-	blocked  []int32  // by event: how many of those that must come before are missing
-	current  []int32  // by key: the version
-	waiting  []int32  // by version: how many of its readers have not started
-	writers  []int32  // by key: how many have not started
-	locked   []bool   // by key: whether a writer has started and not committed
-	next     []int32  // by event: the next one that hasn't happened, in the order of trying
-	previous []int32  // by event
-	replaced []int32  // the versions that the commits so far have replaced
-	passed   []int    // by key: the last scan of the list that passed a writer
+	split    bool     // whether start and commit are separate events
+	access   []access // indexed by transaction
+	blocked  []int32  // for each event, the number of predecessors not yet scheduled
+	current  []int32  // current version of each key
+	waiting  []int32  // for each version, the number of readers that have not started
+	writers  []int32  // for each key, the number of writers that have not started
+	locked   []bool   // for each key, whether a writer has started but not committed
+	next     []int32  // forward links in the list of unscheduled events, in the order they are tried
+	previous []int32  // backward links in the same list
+	replaced []int32  // stack of overwritten versions, used for backtracking
+	passed   []int    // for each key, the last scan of the event list that passed one of its writers
 	scans    int
-	ready    int32  // how many events in the list are not blocked
-	state    uint64 // a hash of the events so far and the current versions
+	ready    int32  // number of unscheduled events that are not blocked
+	state    uint64 // hash of the scheduled events and the current versions
 	failed   map[uint64]bool
 }
 
-// access contains the versions that a transaction reads and writes.
+// access lists the versions that one transaction reads and writes.
 type access struct{ reads, writes []int32 }
 
 const (
-	maxFailed = 5_000_000 // limits the memory of a search
-	maxAhead  = 256       // how far it looks for an event that can't hinder others
+	maxFailed = 5_000_000 // maximum number of memoised dead ends, which bounds memory use
+	maxAhead  = 256       // how many events to scan for one that cannot block others
 )
 
-// schedule reports whether there is an order. It returns VerdictUnknown after a number of
-// events or a time.
+// schedule searches for a valid order of the transactions. It returns VerdictUnknown if it exceeds
+// maxEvents steps, the deadline or the memory limit.
 func (ix *index) schedule(g *graph, maxEvents int, end time.Time) linearizability.Verdict {
 	s := &scheduler{index: ix, graph: g, split: ix.level.skew == skewAdjacent, failed: make(map[uint64]bool), passed: make([]int, len(ix.initial))}
 	s.prepare()
@@ -67,7 +67,7 @@ func (ix *index) schedule(g *graph, maxEvents int, end time.Time) linearizabilit
 			}
 			s.undo(now.event)
 		}
-		for now.event == 0 || now.forced { // go back to the last choice
+		for now.event == 0 || now.forced { // backtrack to the last real choice
 			s.failed[s.state] = true
 			if len(done) == 0 {
 				return linearizability.VerdictViolation
@@ -80,20 +80,21 @@ func (ix *index) schedule(g *graph, maxEvents int, end time.Time) linearizabilit
 	return linearizability.VerdictOK
 }
 
-// choice is an event that was chosen, and what else to try instead.
+// choice records the event chosen at one step of the search, and where to resume looking for
+// alternatives.
 type choice struct {
 	event  int32
-	forced bool  // whether no other event needs to be tried
+	forced bool  // whether the event is safe, so that no alternatives need to be tried
 	first  int32 // the event that was tried first
-	after  int32 // where the list of the other ones continues
-	tried  int32 // how many events before that place are not blocked
+	after  int32 // position in the event list at which to resume the scan
+	tried  int32 // number of unblocked events already scanned
 }
 
-// The events of the node n are 2n+2, its start, and 2n+3, its commit. Event 0 is both ends
-// of the list of events. Of a helper node, the first event continues a commit, the
-// second one a start.
+// Node n has two events: 2n+2 is its start, and 2n+3 is its commit. Event 0 is the sentinel at both
+// ends of the event list. For a helper node, the first event relays edges that leave a commit, and
+// the second relays edges that leave a start.
 
-// after calls a function for each event that must come after another.
+// after calls visit for each event that directly depends on the given event.
 func (s *scheduler) after(event int32, visit func(later int32)) {
 	node, second := event/2-1, event&1
 	if s.split && node < s.transactions && second == 0 {
@@ -133,7 +134,7 @@ func (s *scheduler) prepare() {
 			s.writers[v.key]++
 		}
 	}
-	var free []int32 // events of helper nodes that nothing must precede
+	var free []int32 // helper node events that have no predecessors
 	step := int32(2)
 	if s.split {
 		step = 1
@@ -160,8 +161,8 @@ func (s *scheduler) prepare() {
 	}
 }
 
-// byTime returns the events of the committed transactions in the order in which they are
-// tried. The nearer it is to a right order, the shorter is the search.
+// byTime returns the events of the committed transactions in time order, which is the order in
+// which the search tries them. The closer this is to a valid order, the faster the search.
 func (s *scheduler) byTime() []int32 {
 	var all []int32
 	for t := range s.h {
@@ -183,12 +184,13 @@ func (s *scheduler) byTime() []int32 {
 	return all
 }
 
-// choose returns the next event to try after a choice that failed, or at first an event
-// that can't hinder others. If there is none nearby, it prefers one that doesn't overtake
-// another writer of the same key.
+// choose returns the next event to try at this step, or a choice whose event is 0 if none remains.
+// On the first attempt, it looks for an event that cannot block any other. If there is no such
+// event nearby, it prefers an event that does not jump ahead of an earlier writer of the same key.
 func (s *scheduler) choose(c choice) choice {
 	if c.first != 0 {
-		for c.tried < s.ready && c.after != 0 { // The rest of the list is blocked, and may be long.
+		// stop after the last unblocked event, since the rest of the list may be long
+		for c.tried < s.ready && c.after != 0 {
 			c.event = c.after
 			c.after = s.next[c.after]
 			if s.blocked[c.event] == 0 {
@@ -231,8 +233,9 @@ func (s *scheduler) isHelper(event int32) bool { return event >= 2*s.transaction
 func (s *scheduler) starts(event int32) bool   { return event&1 == 0 }
 func (s *scheduler) commits(event int32) bool  { return event&1 == 1 || !s.split }
 
-// fits reports whether a transaction reads the current versions, and whether no other
-// transaction still has to read those that it replaces.
+// fits reports whether event can be scheduled next. Its transaction must read only current
+// versions, must not overlap another writer of the same key, and must not overwrite a version that
+// another transaction has yet to read.
 func (s *scheduler) fits(event int32) bool {
 	a := &s.access[event/2-1]
 	if s.starts(event) {
@@ -260,8 +263,8 @@ func (s *scheduler) fits(event int32) bool {
 	return true
 }
 
-// isHarmless reports whether an event that fits can be the next one in every order that
-// continues the events so far.
+// isHarmless reports whether scheduling event next cannot rule out any valid order. The event must
+// already satisfy fits.
 func (s *scheduler) isHarmless(event int32) bool {
 	if !s.starts(event) {
 		return true
@@ -301,7 +304,7 @@ func (s *scheduler) do(event int32) {
 	s.release(event)
 }
 
-// undo is the reverse of do, for the last event.
+// undo reverses do. The event must be the most recently scheduled event.
 func (s *scheduler) undo(event int32) {
 	s.retract(event)
 	s.ready++
@@ -328,8 +331,8 @@ func (s *scheduler) undo(event int32) {
 	}
 }
 
-// release lets the events happen that only waited for this one. Those of helper nodes
-// happen at once.
+// release unblocks the events that depend on the given event. Unblocked helper node events are
+// processed immediately.
 func (s *scheduler) release(event int32) {
 	for work := []int32{event}; len(work) > 0; {
 		event, work = work[len(work)-1], work[:len(work)-1]
@@ -362,7 +365,7 @@ func (s *scheduler) retract(event int32) {
 	}
 }
 
-// mix scatters the bits of a number, like SplitMix64.
+// mix hashes n with the SplitMix64 mixing function.
 func mix(n uint64) uint64 {
 	n += 0x9e3779b97f4a7c15
 	n = (n ^ n>>30) * 0xbf58476d1ce4e5b9

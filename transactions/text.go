@@ -9,10 +9,10 @@ import (
 	"quorumlab/linearizability"
 )
 
-// maxRows limits how many transactions of a cycle a text shows.
+// maxRows is the maximum number of a cycle's transactions that a report shows.
 const maxRows = 40
 
-// String returns the verdict and the anomalies.
+// String returns the verdict, followed by a description of each anomaly.
 func (r Report) String() string {
 	switch r.Verdict {
 	case linearizability.VerdictOK:
@@ -29,7 +29,7 @@ func (r Report) String() string {
 	return fmt.Sprintf("violation: not %v\n", r.Level) + r.Details()
 }
 
-// Reason says why the verdict is unknown. It returns "" for other verdicts.
+// Reason explains why the verdict is unknown. It returns "" for other verdicts.
 func (r Report) Reason() string {
 	switch b := r.between; {
 	case r.Verdict != linearizability.VerdictUnknown:
@@ -44,7 +44,7 @@ func (r Report) Reason() string {
 	return fmt.Sprintf("no verdict on %v before time or memory ran out", r.Level)
 }
 
-// Details describes all anomalies, with an empty line before each.
+// Details returns a description of each anomaly, preceded by a blank line.
 func (r Report) Details() string {
 	var text strings.Builder
 	for _, a := range r.Anomalies {
@@ -53,7 +53,7 @@ func (r Report) Details() string {
 	return text.String()
 }
 
-// Describe returns the name of an anomaly, its transactions and the reasons.
+// Describe formats an anomaly as its name, the transactions involved and an explanation.
 func (r Report) Describe(a Anomaly) string {
 	var text strings.Builder
 	text.WriteString(a.Name)
@@ -82,7 +82,7 @@ func (r Report) Describe(a Anomaly) string {
 	return text.String()
 }
 
-// Row describes a transaction of the history in one line.
+// Row returns a one-line description of the transaction at index t in the history.
 func (r Report) Row(t int) string {
 	tx := &r.history[t]
 	if len(r.Lines) > 0 && r.Lines[t] == 0 {

@@ -8,53 +8,53 @@ import (
 	"quorumlab/linearizability"
 )
 
-// version is a value that a key had, or the initial state of a key.
+// version is one value written to a key, or the key's initial empty state.
 type version struct {
 	key      int32
-	before   int32 // the version of the key that was entered before, see lookup
+	before   int32 // previous version in the key's lookup chain
 	value    string
-	writer   int32 // a transaction, or none
-	step     int32 // of the writer
-	last     bool  // whether it is the writer's last write to the key
-	position int32 // in the list, counted from 1, if a read shows it
+	writer   int32 // the transaction that wrote this version, or none
+	step     int32 // index of the write among the writer's steps
+	last     bool  // whether this is the writer's final write to the key
+	position int32 // 1-based position in the list, or 0 if no read observed it
 }
 
-// none is the writer of an initial state, and of a value that no transaction has written.
+// none is the writer recorded for an initial version, or for a value that no transaction wrote.
 const none = -1
 
-// observation is a version that a committed transaction has read from others.
+// observation records that a committed transaction read a version that it did not write itself.
 type observation struct{ reader, version int32 }
 
-// index tells which transactions wrote and read each version of each key.
+// index records which transactions wrote and read each version of each key.
 type index struct {
 	h        History
 	level    Level
 	keys     map[string]int32
-	names    []string // of the keys
-	initial  []int32  // by key: its initial version
-	given    []int32  // by key: the version that an Initial transaction wrote, or none
-	lists    []bool   // by key: whether it is a list
-	forked   []bool   // by key: whether reads of the list contradict each other
+	names    []string // name of each key
+	initial  []int32  // initial version of each key
+	given    []int32  // for each key, the version written by the Initial transaction, or none
+	lists    []bool   // whether each key is a list
+	forked   []bool   // for each list key, whether its reads disagree about the order
 	byKey    groups   // the versions of each key
 	versions []version
 	lookup   lookup
-	// order contains the versions of a list without the initial one, as far as reads
-	// show them.
+	// order holds, for each list key, the sequence of versions that reads have revealed, excluding
+	// the initial version.
 	order [][]int32
-	// committed are the transactions that must have happened: those with outcome ok, and
-	// those of unknown outcome with a write that one of these has read. If the level
-	// allows to read what was aborted, this is no proof.
+	// committed marks the transactions that must have committed: those with outcome ok, and those
+	// with an unknown outcome whose write a committed transaction read. At levels that allow dirty
+	// reads, such a read does not prove a commit.
 	committed []bool
-	// presumes means that such a read counts as proof anyway. Otherwise readsUnknown says
-	// whether there was one.
+	// presumes treats a read of a transaction's write as proof of its commit even at levels that
+	// allow dirty reads. If presumes is false, readsUnknown records whether any such read occurred.
 	presumes, readsUnknown bool
 
 	observations []observation
 	anomalies    []Anomaly
 }
 
-// newIndex reads a history. An error contains the position of the transaction, counted
-// from 1, and the field.
+// newIndex validates and indexes a history. Errors identify the 1-based position of the transaction
+// and the invalid field.
 func newIndex(h History, l Level, presumes bool) (*index, error) {
 	steps, writes := 0, 0
 	for t := range h {
@@ -67,7 +67,8 @@ func newIndex(h History, l Level, presumes bool) (*index, error) {
 	}
 	x := &index{
 		h: h, level: l, presumes: presumes, keys: make(map[string]int32), committed: make([]bool, len(h)), observations: make([]observation, 0, steps-writes),
-		lookup: lookup{others: make(map[versionKey]int32)}, versions: make([]version, 0, writes+writes/8), // some are initial states
+		// leave room for each key's initial version
+		lookup: lookup{others: make(map[versionKey]int32)}, versions: make([]version, 0, writes+writes/8),
 	}
 	for t := range h {
 		if err := h[t].validate(); err != nil {
@@ -85,7 +86,7 @@ func newIndex(h History, l Level, presumes bool) (*index, error) {
 			pending = append(pending, int32(t))
 		}
 	}
-	for i := 0; i < len(pending); i++ { // read appends those that turn out to be committed
+	for i := 0; i < len(pending); i++ { // read appends any transactions that it proves to have committed
 		pending = x.read(pending[i], pending)
 	}
 	if l.dirty {
@@ -95,7 +96,8 @@ func newIndex(h History, l Level, presumes bool) (*index, error) {
 	return x, nil
 }
 
-// key returns the number of the key of a step.
+// key returns the index of s's key, registering the key if it is new. It returns an error if the
+// key is used as both a list and a register.
 func (ix *index) key(s *Step) (int32, error) {
 	k, known := ix.keys[s.Key]
 	if !known {
@@ -114,7 +116,7 @@ func (ix *index) key(s *Step) (int32, error) {
 	return k, nil
 }
 
-// write enters what a transaction writes.
+// write records the versions that transaction t writes.
 func (ix *index) write(t int32) error {
 	steps := ix.h[t].Steps
 	for i := range steps {
@@ -138,14 +140,15 @@ func (ix *index) write(t int32) error {
 	return nil
 }
 
-// isLast reports whether a transaction doesn't write a key again after a step.
+// isLast reports whether the given step is transaction t's final write to that step's key.
 func (ix *index) isLast(t int32, step int) bool {
 	steps := ix.h[t].Steps
 	return !slices.ContainsFunc(steps[step+1:], func(s Step) bool { return s.Kind.writes() && s.Key == steps[step].Key })
 }
 
-// read enters what a committed transaction has read, and finds the anomalies that a
-// single read shows. It appends the transactions that must be committed too.
+// read records the versions that committed transaction t read, and reports the anomalies that a
+// single read can reveal. It returns pending, extended with any transactions that these reads prove
+// to have committed.
 func (ix *index) read(t int32, pending []int32) []int32 {
 	steps, first := ix.h[t].Steps, len(ix.observations)
 	for i := range steps {
@@ -169,7 +172,7 @@ func (ix *index) read(t int32, pending []int32) []int32 {
 		}
 		if n, order := len(s.Seen), ix.order[k]; ix.lists[k] && n > 0 {
 			if n <= len(order) && ix.versions[order[n-1]].value == s.Seen[n-1] {
-				seen = order[n-1] // as usual, and quicker than a search
+				seen = order[n-1] // common case, which avoids a lookup
 			} else if last, known := ix.find(k, s.Seen[n-1]); known {
 				seen = last
 			}
@@ -186,12 +189,13 @@ func (ix *index) read(t int32, pending []int32) []int32 {
 	return pending
 }
 
-// lacksResponse reports whether a step is a read whose answer the client didn't get.
+// lacksResponse reports whether s is a read whose result the client never received.
 func (ix *index) lacksResponse(t int32, s *Step) bool {
 	return !s.Kind.writes() && len(s.Seen) == 0 && ix.h[t].Outcome == linearizability.OutcomeUnknown
 }
 
-// seen returns the versions that a read shows and no earlier read has shown.
+// seen returns the versions that read s observed. For a list, it omits the prefix that earlier
+// reads have already established, and extends the known version order.
 func (ix *index) seen(t, k int32, s *Step) []int32 {
 	order := ix.order[k]
 	same := 0
@@ -206,7 +210,8 @@ func (ix *index) seen(t, k int32, s *Step) []int32 {
 		v, known := ix.find(k, value)
 		if !known {
 			ix.report("garbage-read", fmt.Sprintf("T1 read %s in key %s, but no transaction has written it", value, s.Key), t)
-			// Enter it, so that the next reads of the list still fit.
+			// Record the unwritten value, so that later reads of the list remain consistent with
+			// this one.
 			v = ix.addVersion(version{key: k, value: value, writer: none, last: true})
 		} else if w := ix.versions[v].writer; w != none && ix.h[w].Outcome == linearizability.OutcomeFailed {
 			ix.report("G1a", fmt.Sprintf("T1 read %s in key %s, but T2, which wrote it, was aborted", value, s.Key), t, w)
@@ -237,8 +242,8 @@ func (ix *index) seen(t, k int32, s *Step) []int32 {
 	return fresh
 }
 
-// duplicate returns a value that a read of a list contains twice. The read begins with a
-// number of versions in the known order, and continues with fresh ones.
+// duplicate returns a value that appears twice in a list read, if there is one. The read consists
+// of the first known versions in the established order, followed by the versions in fresh.
 func (ix *index) duplicate(fresh []int32, known int) (value string, found bool) {
 	sorted := fresh
 	if len(fresh) > 1 {
@@ -254,8 +259,8 @@ func (ix *index) duplicate(fresh []int32, known int) (value string, found bool) 
 	return "", false
 }
 
-// missingAppend returns what the writer of a version appended just before it, if that is not yet in
-// the order of the list.
+// missingAppend returns the value that v's writer appended to the same list just before v, and
+// reports whether that value is missing from the list's known order.
 func (ix *index) missingAppend(v int32) (value string, missing bool) {
 	version := &ix.versions[v]
 	if version.writer == none {
@@ -270,12 +275,12 @@ func (ix *index) missingAppend(v int32) (value string, missing bool) {
 	return "", false
 }
 
-// checkOwn checks that a read agrees with the earlier steps of its transaction on the
-// same key, and doesn't show a later one.
+// checkOwn checks that a read is consistent with its own transaction's earlier steps on the same
+// key, and does not observe the transaction's later writes.
 func (ix *index) checkOwn(t int32, step int) {
 	steps := ix.h[t].Steps
 	s := &steps[step]
-	var own []string // what the transaction has written since its last read
+	var own []string // values that the transaction has written since it last read the key
 	before := step - 1
 	for ; before >= 0; before-- {
 		b := &steps[before]
@@ -293,7 +298,7 @@ func (ix *index) checkOwn(t int32, step int) {
 	slices.Reverse(own)
 	fits := true
 	switch {
-	case before < 0: // only appends
+	case before < 0: // the earlier steps on this key, if any, are all appends
 		fits = len(own) <= len(s.Seen) && slices.Equal(own, s.Seen[len(s.Seen)-len(own):])
 	case steps[before].Kind == Write:
 		fits = slices.Equal(s.Seen, own)
@@ -311,7 +316,8 @@ func (ix *index) checkOwn(t int32, step int) {
 	}
 }
 
-// report notes an anomaly, unless the level allows it or there is one with the same name.
+// report records an anomaly, unless the level allows it or an anomaly with the same name has
+// already been recorded.
 func (ix *index) report(name, reason string, transactions ...int32) {
 	if ix.level.allows(name) || slices.ContainsFunc(ix.anomalies, func(a Anomaly) bool { return a.Name == name }) {
 		return
@@ -323,7 +329,7 @@ func (ix *index) report(name, reason string, transactions ...int32) {
 	ix.anomalies = append(ix.anomalies, a)
 }
 
-// short joins the last elements of a list.
+// short joins values with spaces, keeping only the last few elements of a long list.
 func short(values []string) string {
 	const maxElements = 10
 	text := ""

@@ -8,12 +8,12 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Read committed and weaker levels allow a read to return any old version. So reads show
-// less of the order of the writes, and a write cycle can stay hidden.
+// Read committed and weaker levels allow a read to return any old version. Reads therefore reveal
+// less about the write order, and a write cycle can go undetected.
 
-// addOverwrites assumes that writes follow reads, like Elle's option wfr-keys: if a
-// transaction reads a register and then writes it, its version is newer than the one that
-// it read. Stronger levels have addUpdates instead.
+// addOverwrites adds ww edges on the assumption that writes follow reads, like Elle's wfr-keys
+// option: if a transaction reads a register and then writes it, its version is newer than the
+// version that it read. Stronger levels use addUpdates instead.
 func (ix *index) addOverwrites(g *graph) {
 	for _, s := range ix.observations {
 		v := &ix.versions[s.version]
@@ -23,8 +23,8 @@ func (ix *index) addOverwrites(g *graph) {
 	}
 }
 
-// followLongestReads takes the order of each list whose reads contradict each other from
-// its longest read, as Elle does. Only read uncommitted allows such reads.
+// followLongestReads resolves conflicting reads of a list by taking the version order from the
+// longest read, as Elle does. Only read uncommitted allows such conflicts.
 func (ix *index) followLongestReads() {
 	if !slices.Contains(ix.forked, true) {
 		return
@@ -55,9 +55,10 @@ func (ix *index) followLongestReads() {
 	}
 }
 
-// doubt returns why a history without a cycle still gets no verdict, or "". Read
-// uncommitted allows reads of aborted writes. So a read doesn't prove that a transaction of
-// unknown outcome has committed, and a cycle through it is only possible.
+// doubt returns the reason why an acyclic history is still inconclusive, or "" if it is not. Read
+// uncommitted allows reads of aborted writes, so a read does not prove that a transaction with an
+// unknown outcome committed. A cycle through such a transaction is therefore possible but not
+// certain.
 func (ix *index) doubt() (string, error) {
 	if !ix.readsUnknown {
 		return "", nil
@@ -73,7 +74,8 @@ func (ix *index) doubt() (string, error) {
 	return fmt.Sprintf("there is a write cycle (%s) if the transactions of unknown outcome have committed", ix.level.cycleName(found[0])), nil
 }
 
-// unexamined says where a history without a cycle can hide one, or returns "".
+// unexamined describes where an apparently acyclic history could hide a cycle. It returns "" if no
+// cycle can be hidden.
 func (ix *index) unexamined() string {
 	if ix.level.skew != skewAny {
 		return ""
@@ -94,8 +96,8 @@ func (ix *index) unexamined() string {
 	return strings.Join(gaps, "; ")
 }
 
-// countUnordered returns the number of registers whose writes don't form a single chain,
-// in which each transaction has read the version of the one before.
+// countUnordered returns the number of registers whose write order is not fully known. The order is
+// known if the writes form a single chain in which each transaction read the previous version.
 func (ix *index) countUnordered() int {
 	replaced := make([]bool, len(ix.versions))
 	for _, s := range ix.observations {
@@ -117,7 +119,7 @@ func (ix *index) countUnordered() int {
 	return unordered
 }
 
-// count returns a number with a noun.
+// count formats n followed by the singular or plural form of noun.
 func count(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun

@@ -10,26 +10,26 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Report is the verdict on a history.
+// Report is the result of [History.Check].
 type Report struct {
 	Verdict linearizability.Verdict
-	// Reason says which response is wrong, and why. With VerdictUnknown, it says what could not
-	// be checked, and with VerdictOK where the history begins if the store was not empty.
+	// Reason explains the verdict. For a violation, it identifies the incorrect response. For
+	// VerdictUnknown, it describes what could not be checked. For VerdictOK, it is empty unless the
+	// store already held data, in which case it gives the starting revision.
 	Reason string
 }
 
-// maxTries limits the search for the writers of revisions.
+// maxTries is the maximum number of steps in the search for the operation that wrote each revision.
 const maxTries = 20_000_000
 
-// Check checks whether a history is linearizable. Each response has the revision of the
-// store, so the order of the writes is known. Check carries them out in this order, and
+// Check checks whether the history is linearizable. Every etcd response includes the store's
+// revision, which determines the order of the writes. Check replays the writes in that order and
 // compares each response with the state at its revision.
 //
-// The writes of some revisions are missing if their clients got no response. Each of
-// these revisions must belong to a write of unknown outcome. If several fit, Check tries
-// them. The verdict is unknown if that takes too long.
-// It is also unknown if a request has options that this package doesn't know, or if there is no
-// response to check.
+// If a client received no response to a write, the writer of that revision is not known. Each such
+// revision must be explained by a write with an unknown outcome, and Check backtracks over the
+// candidates. The verdict is unknown if this search takes too many steps, if a request uses options
+// that this package does not support, or if the history has no responses to check.
 func (h *History) Check() Report {
 	if h.dropped != "" {
 		return Report{linearizability.VerdictUnknown, h.dropped}
@@ -50,22 +50,23 @@ func (h *History) Check() Report {
 
 type checker struct {
 	*state
-	known []int32 // operations with a revision, sorted by it
-	first []int32 // by place in known: the one from there on that returned first
-	stale []int32 // reads of an old revision, sorted by it
-	lost  []int32 // writes of unknown outcome, sorted by call
-	used  []bool  // by place in lost
-	// writers are the operations that must have written a revision, and revokers the
-	// revocations of leases that were chosen to have written one.
+	known []int32 // operations whose response includes a revision, sorted by revision
+	first []int32 // first[i] is the operation in known[i:] that returned earliest
+	stale []int32 // reads of a past revision, sorted by that revision
+	lost  []int32 // writes with unknown outcomes ("lost" writes), sorted by call time
+	used  []bool  // whether each write in lost has been assigned to a revision
+	// writers maps each revision to the operation that is known to have written it. revokers maps a
+	// revision to the lease revocation that the search has chosen as its writer.
 	writers, revokers map[int64]int32
-	// writer is the last operation that was executed, and began the length of undo before
-	// it. observed are the events of all watches, sorted by revision.
+	// writer is the most recently applied write, and began is the length of the undo log before
+	// that write. observed holds the events from all watches, sorted by revision.
 	writer   int32
 	began    int
 	observed []observation
-	// culprit is the last operation with a wrong response. It is refuted if no other choice
-	// of writers can help, which facts tell. verdicts are those on earlier ones. certain
-	// means the same for a wrong event.
+	// culprit is the most recent operation found to have an incorrect response. If facts shows that
+	// no other choice of writers can fix the response, the culprit is refuted and the search ends;
+	// verdicts caches these results. certain means that an incorrect watch event is similarly
+	// conclusive.
 	culprit  int32
 	certain  bool
 	facts    facts
@@ -74,7 +75,7 @@ type checker struct {
 	tries    int
 }
 
-// sort sorts the operations by what is known about them.
+// sort classifies the operations into the known, stale and lost lists, and sorts each list.
 func (c *checker) sort() {
 	for i := range c.operations {
 		o := &c.operations[i]
@@ -106,7 +107,7 @@ func (c *checker) sort() {
 	}
 }
 
-// returned returns when an operation had returned, or the end of time.
+// returned returns the return time of operation i, or math.MaxInt64 if its outcome is unknown.
 func (c *checker) returned(i int32) int64 {
 	if c.operations[i].unknown {
 		return math.MaxInt64
@@ -114,14 +115,15 @@ func (c *checker) returned(i int32) int64 {
 	return c.operations[i].ret
 }
 
-// mayWrite reports whether an operation can change the store.
+// mayWrite reports whether o's request could modify the store.
 func (c *checker) mayWrite(o *operation) bool {
 	writes := func(s step) bool { return s.kind != get }
 	return o.kind == revoke || slices.ContainsFunc(c.steps[o.then.first:o.then.end], writes) ||
 		slices.ContainsFunc(c.steps[o.otherwise.first:o.otherwise.end], writes)
 }
 
-// wrote reports whether the response to an operation shows that it changed the store.
+// wrote reports whether o's response shows that it modified the store. If the response is unknown,
+// wrote reports whether o could have modified the store.
 func (c *checker) wrote(o *operation) bool {
 	if o.kind != txn || o.unknown {
 		return o.unknown && c.mayWrite(o)
@@ -139,13 +141,14 @@ func (c *checker) wrote(o *operation) bool {
 	return false
 }
 
-// from returns the place in known of the first operation with a revision or a later one.
+// from returns the index in c.known of the first operation at or after the given revision.
 func (c *checker) from(revision int64) int {
 	index, _ := slices.BinarySearchFunc(c.known, revision, func(i int32, r int64) int { return cmp.Compare(c.operations[i].revision, r) })
 	return index
 }
 
-// tooLate returns an operation that showed a revision before another one was called.
+// tooLate reports whether the store had already reached the given revision before o was called. If
+// so, it also returns the operation whose response proves this.
 func (c *checker) tooLate(o *operation, revision int64) (other int32, late bool) {
 	index := c.from(revision)
 	if index == len(c.known) {
@@ -155,7 +158,8 @@ func (c *checker) tooLate(o *operation, revision int64) (other int32, late bool)
 	return other, c.returned(other) < o.call
 }
 
-// checkTime finds the writers of the revisions, and checks that revisions don't decrease.
+// checkTime records the known writer of each revision, and checks that revisions never decrease in
+// real time. It returns a description of the first violation, or "".
 func (c *checker) checkTime() string {
 	for _, i := range c.known {
 		o := &c.operations[i]
@@ -204,7 +208,7 @@ func (c *checker) search() Report {
 	}
 	c.culprit = none
 	var gaps []gap
-	retry := false // whether the last gap needs another writer
+	retry := false // whether to try another writer for the last gap
 	for c.revision < last || retry {
 		c.tries++
 		if c.tries > maxTries {
@@ -258,7 +262,8 @@ func (c *checker) search() Report {
 	return c.reportUnexamined(start)
 }
 
-// reportUnexamined returns the report on a history in which the search found nothing wrong.
+// reportUnexamined returns the report for a history in which the search found no violation. The
+// verdict is unknown if the search could not examine some operations or events.
 func (c *checker) reportUnexamined(start int64) Report {
 	unknown := func(format string, values ...any) Report {
 		return Report{linearizability.VerdictUnknown, fmt.Sprintf(format, values...)}
@@ -283,9 +288,9 @@ func (c *checker) reportUnexamined(start int64) Report {
 	return Report{Verdict: linearizability.VerdictOK}
 }
 
-// start returns the revision from which on the history is complete. A new store has
-// revision 1. If more revisions are missing than there are operations that may have
-// written them, the history begins later.
+// start returns the revision at which the history begins. This is 1, the revision of an empty
+// store, unless the history has too few potential writers to explain the earliest observed
+// revision, in which case the store must already have held data.
 func (c *checker) start() int64 {
 	start, writers := c.operations[c.known[0]].revision, len(c.lost)
 	if _, written := c.writers[start]; written {
@@ -299,7 +304,7 @@ func (c *checker) start() int64 {
 	return start
 }
 
-// mayExpire reports whether an operation revokes a lease to which lost writes may have
+// mayExpire reports whether o revokes a lease to which a write with an unknown outcome may have
 // attached a key.
 func (c *checker) mayExpire(o *operation) bool {
 	return o.kind == revoke && slices.ContainsFunc(c.lost, func(i int32) bool {
@@ -310,7 +315,7 @@ func (c *checker) mayExpire(o *operation) bool {
 	})
 }
 
-// missing says that a revision has no writer.
+// missing returns the violation message for a revision that no operation can have written.
 func (c *checker) missing(revision int64) string {
 	shown := ""
 	if index := c.from(revision); index < len(c.known) {
@@ -331,8 +336,8 @@ func (c *checker) missing(revision int64) string {
 
 func lower(sentence string) string { return "t" + strings.TrimPrefix(sentence, "T") }
 
-// write applies an operation that must change the store, and compares the change with the
-// events that clients got.
+// write applies operation i, which must modify the store, and compares the resulting changes with
+// the watch events that clients received. It returns a description of any mismatch, or "".
 func (c *checker) write(i int32) string {
 	c.writer, c.began = i, len(c.undo)
 	changed, wrong := c.run(&c.operations[i])
@@ -355,7 +360,8 @@ func (c *checker) blame(i int32, wrong string) string {
 	return fmt.Sprintf("%s got a wrong response: %s.", c.name(i), wrong)
 }
 
-// readers checks the responses of clients that saw a revision and didn't write it.
+// readers checks the responses of the operations that observed the given revision without writing
+// it. It returns a description of the first mismatch, or "".
 func (c *checker) readers(revision int64) string {
 	writer, written := c.writers[revision]
 	for index := c.from(revision); index < len(c.known) && c.operations[c.known[index]].revision == revision; index++ {
@@ -383,7 +389,7 @@ func (c *checker) readers(revision int64) string {
 	return ""
 }
 
-// name describes an operation with its place.
+// name describes operation i and its location in the input, for use at the start of a sentence.
 func (c *checker) name(i int32) string {
 	o := &c.operations[i]
 	return fmt.Sprintf("The %s of client %d in %s", c.describe(o), o.client, c.location(o.line, o.file))

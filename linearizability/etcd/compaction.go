@@ -8,13 +8,15 @@ import (
 	"sort"
 )
 
-// floor says that the store had been compacted up to a revision when an operation returned.
+// floor records that the store had been compacted up to a revision by the time a particular
+// operation returned.
 type floor struct {
 	by       int32
 	revision int64
 }
 
-// floorOf returns the revision up to which a response shows that the store is compacted.
+// floorOf returns the compaction revision that o's response implies, and reports whether it implies
+// one.
 func floorOf(o *operation) (revision int64, shows bool) {
 	switch {
 	case o.unknown:
@@ -26,11 +28,12 @@ func floorOf(o *operation) (revision int64, shows bool) {
 	return 0, false
 }
 
-// checkOldRevisions checks the requests that name a revision. It must exist, and must not have been
-// compacted. A refusal must be true.
+// checkOldRevisions checks the reads and compactions that specify a revision. If such a request
+// succeeded, the revision must have existed and not been compacted. If the request was rejected,
+// the stated reason must have been true.
 func (c *checker) checkOldRevisions() string {
 	var floors []floor
-	var compactions []*operation // that may have succeeded
+	var compactions []*operation // compactions that may have succeeded
 	for i := range c.operations {
 		o := &c.operations[i]
 		if revision, shows := floorOf(o); shows {
@@ -41,7 +44,7 @@ func (c *checker) checkOldRevisions() string {
 		}
 	}
 	slices.SortStableFunc(floors, func(a, b floor) int { return cmp.Compare(c.returned(a.by), c.returned(b.by)) })
-	highest := slices.Clone(floors) // of those that had returned by then
+	highest := slices.Clone(floors) // highest[i] is the highest floor in floors[:i+1]
 	for i := 1; i < len(highest); i++ {
 		if highest[i].revision <= highest[i-1].revision {
 			highest[i] = highest[i-1]
@@ -80,7 +83,7 @@ func (c *checker) checkOldRevisions() string {
 	return ""
 }
 
-// latestBy returns a revision that the store had not passed when an operation returned.
+// latestBy returns an upper bound on the store's revision at the time o returned.
 func (c *checker) latestBy(o *operation) int64 {
 	if o.revision > 0 {
 		return o.revision

@@ -1,17 +1,17 @@
-// Package etcd checks the histories in the robustness reports of etcd. They contain
-// ranges, transactions, leases and deletions, with the revision of the store in each
-// response.
+// Package etcd checks the histories in etcd's robustness test reports. These histories contain
+// range reads, transactions, leases and deletions, and every response includes the store's
+// revision.
 //
-// A general search for an order needs memory that grows with the number of operations
-// that overlap, and more for each write of unknown outcome. The revisions make it
-// unnecessary: they tell the order of all writes, so [History.Check] carries them out
-// once and compares the responses. A million operations take a few seconds and some
+// A general linearizability search needs memory that grows with the number of concurrent
+// operations, and with every write whose outcome is unknown. The revisions make such a search
+// unnecessary, because they determine the order of all writes. [History.Check] therefore replays
+// the writes once and compares the responses. A million operations take a few seconds and a few
 // hundred megabytes.
 //
-// Clients may also watch keys. Check compares their events with the changes at each
-// revision, and with what etcd guarantees: events come in order, once and complete.
+// Clients may also watch keys. Check compares their events with the changes at each revision, and
+// verifies etcd's watch guarantees: events are ordered, unique and complete.
 //
-// What remains open are the revisions of writes whose clients got no response. Reads
-// usually tell which key was written: they show its revision, and its version, which
-// counts its writes. See checker.plan.
+// The only remaining uncertainty is the revision of each write that received no response. Reads
+// usually resolve it, because they return each key's modification revision and its version, which
+// counts the writes to the key. See checker.plan.
 package etcd

@@ -5,47 +5,50 @@ import (
 	"slices"
 )
 
-// gap is a revision whose writer is unknown and has to be chosen.
+// gap is a revision with no known writer, for which the search must choose one.
 type gap struct {
 	revision int64
-	tried    int // how many writers
-	changes  int // before it
-	chosen   int // the place in lost, or none
+	tried    int // number of candidate writers tried so far
+	changes  int // length of the undo log before this revision
+	chosen   int // index of the chosen writer in checker.lost, or none
 }
 
 const none = -1
 
-// clues are what the responses tell about the revisions without a known writer.
+// clues holds the information that responses and watch events reveal about the revisions with no
+// known writer.
 type clues struct {
-	// proofs are keys that were written at these revisions, and puts the places in lost of
-	// the writes that may have done it, by key and value.
+	// proofs maps such a revision to a key-value pair that was observed to be written at it. puts
+	// maps each key and value to the lost writes that could have stored them, as indexes into
+	// checker.lost.
 	proofs map[int64]pair
 	puts   map[[2]int32][]int32
-	// removals are keys that were deleted at these revisions. removers are the places in
-	// lost of the operations that may have done it, by key, and revokers those of the
-	// revocations of leases, which may have deleted any.
+	// removals maps such a revision to a key that was deleted at it. removers maps each key to the
+	// lost operations that could have deleted it, and revokers lists the lost lease revocations,
+	// which could have deleted any key. Both hold indexes into checker.lost.
 	removals map[int64]int32
 	removers map[int32][]int32
 	revokers []int32
-	// epochs are the known versions of the keys that lost writes change.
+	// epochs lists the known versions of each key that a lost write may have modified.
 	epochs map[int32][]epoch
-	// reserved are the places in lost of writes that a read shows at another revision.
+	// reserved marks each write in checker.lost that a read has already tied to a specific
+	// revision.
 	reserved []bool
-	// plan contains keys that must have been written at a gap or near it, and spare the
-	// places in lost of the writes that can have done it, by key.
+	// plan maps a gap to the key that was most likely written there. spare maps each key to the
+	// unreserved writes of that key, as indexes into checker.lost.
 	plan  map[int64]int32
 	spare map[int32][]int32
 }
 
-// epoch begins with a known write of a key.
+// epoch is the range of revisions from one known write of a key up to the next.
 type epoch struct {
 	revision       int64
-	unchangedUntil int64 // the last revision at which a read showed the same version
-	version        int64 // or 0 if no read showed it
-	open           bool  // whether no later version is known, so that there may be more writes
+	unchangedUntil int64 // last revision at which a read still observed this version
+	version        int64 // the key's version, or 0 if no read observed it
+	open           bool  // whether no later version is known, so that more writes may follow
 }
 
-// prepare collects the clues.
+// prepare computes c.clues for the revisions from start to last.
 func (c *checker) prepare(start, last int64) {
 	if len(c.lost) == 0 {
 		return
@@ -97,7 +100,8 @@ func (c *checker) prepare(start, last int64) {
 	c.plan(gaps)
 }
 
-// findEpochs finds the known writes of the keys.
+// findEpochs starts a new epoch at each known write of a key that lost writes may also have
+// modified.
 func (c *checker) findEpochs(start int64) {
 	add := func(key int32, revision int64) {
 		if epochs, lost := c.clues.epochs[key]; lost {
@@ -125,7 +129,8 @@ func (c *checker) findEpochs(start int64) {
 	})
 }
 
-// findVersions notes what reads show about the eras.
+// findVersions records the version that reads observed in each epoch, and the last revision at
+// which they observed it.
 func (c *checker) findVersions() {
 	c.eachPair(func(revision int64, p pair) {
 		epochs := c.clues.epochs[p.key]
@@ -136,8 +141,8 @@ func (c *checker) findVersions() {
 	})
 }
 
-// eachPair visits the keys in the responses and events, with the revision at which they
-// were read.
+// eachPair calls visit for every key-value pair in a response or watch event, along with the
+// revision at which the pair was observed.
 func (c *checker) eachPair(visit func(revision int64, p pair)) {
 	for _, o := range c.observed {
 		if !o.removed {
@@ -150,7 +155,7 @@ func (c *checker) eachPair(visit func(revision int64, p pair)) {
 		if o.kind == read && o.argument != 0 {
 			revision = o.argument
 		} else if o.kind == txn {
-			revision-- // it may have changed the key itself
+			revision-- // the transaction may have modified the key after reading it
 		}
 		for _, r := range c.results[o.results.first:o.results.end] {
 			for _, p := range c.pairs[r.pairs.first:r.pairs.end] {
@@ -160,8 +165,8 @@ func (c *checker) eachPair(visit func(revision int64, p pair)) {
 	}
 }
 
-// fit says how well a lost write fits a gap. The lower, the better. It returns false if
-// the write is impossible there, because a read shows that nothing changed the key.
+// fit scores a lost write as a candidate for the gap at the given revision; lower scores are
+// better. It returns false if a read proves that the key was not modified at that revision.
 func (c *checker) fit(index int, revision int64) (fit int, possible bool) {
 	o := &c.operations[c.lost[index]]
 	if o.kind != txn || o.conditions.first != o.conditions.end || o.then.end-o.then.first != 1 || c.steps[o.then.first].kind != put {
@@ -186,7 +191,7 @@ func (c *checker) fit(index int, revision int64) (fit int, possible bool) {
 	return 2, true
 }
 
-// free forgets the writer of a gap.
+// free releases the writer that was chosen for g, so that it can be used for another gap.
 func (c *checker) free(g *gap) {
 	delete(c.revokers, g.revision)
 	if g.chosen != none {
@@ -194,9 +199,10 @@ func (c *checker) free(g *gap) {
 	}
 }
 
-// candidate returns the next operation that may have written a revision: a revocation of
-// a lease, whose response doesn't tell whether it deleted keys, or a lost write. If a read
-// shows a key of the revision, the write must fit.
+// candidate returns the next untried operation that could have written g's revision. This is either
+// a lease revocation, whose response does not reveal whether it deleted any keys, or a lost write.
+// If a read or watch event reveals what changed at the revision, only matching writes are
+// considered.
 func (c *checker) candidate(g *gap) (writer int32, found bool) {
 	skip := g.tried
 	g.tried++
@@ -212,7 +218,8 @@ func (c *checker) candidate(g *gap) (writer int32, found bool) {
 		skip--
 	}
 	proof, proved := c.clues.proofs[g.revision]
-	if key, planned := c.clues.plan[g.revision]; planned && skip == 0 { // the best option, which is usually right
+	// try the planned key first, since it is usually correct
+	if key, planned := c.clues.plan[g.revision]; planned && skip == 0 {
 		for _, index := range c.clues.spare[key] {
 			if _, late := c.tooLate(&c.operations[c.lost[index]], g.revision); late {
 				break
@@ -227,7 +234,7 @@ func (c *checker) candidate(g *gap) (writer int32, found bool) {
 	var options []option
 	consider := func(index int) bool {
 		if _, late := c.tooLate(&c.operations[c.lost[index]], g.revision); late {
-			return false // like all that were called later
+			return false // lost is sorted by call time, so all later writes are too late as well
 		}
 		if fit, possible := c.fit(index, g.revision); possible && !c.used[index] {
 			options = append(options, option{index, fit})

@@ -1,7 +1,8 @@
 package etcd
 
-// History contains the operations of the clients of an etcd cluster. It is compact, so
-// that a million operations fit into memory: texts have numbers, and lists share arrays.
+// History holds the client operations recorded against an etcd cluster. Strings are interned and
+// lists share backing arrays, so that a million operations fit in memory. The zero value is an
+// empty history.
 type History struct {
 	operations     []operation
 	steps          []step
@@ -11,28 +12,28 @@ type History struct {
 	watches        []watch
 	watchResponses []watchResponse
 	events         []event
-	hasIsCreate    bool     // whether events tell that a key is new, which old reports don't
-	texts          []string // keys, ends of ranges, and values
+	hasIsCreate    bool     // whether watch events include IsCreate, which older reports omit
+	texts          []string // interned keys, range ends and values
 	files          []string
-	dropped        string // the first thing that was not read, although it could change the verdict
-	line           int    // that is being read
+	dropped        string // first unsupported input that could affect the verdict, or ""
+	line           int    // line number of the record being parsed
 	ids            map[string]int32
 }
 
-// operation is a request with its response.
+// operation is a request together with its response.
 type operation struct {
 	call, ret int64
-	revision  int64 // of the response, or 0 if there is none
-	argument  int64 // the revision of a range or a compaction, or the number of a lease
+	revision  int64 // revision in the response, or 0 if there is none
+	argument  int64 // requested revision of a range or compaction, or the lease ID
 	line      int32
 	client    int32
 	file      int32
 	kind      kind
-	failed    bool // whether a transaction took its second branch
+	failed    bool // whether a transaction took its failure branch
 	rejection rejection
 	unknown   bool // whether the response is unknown
-	persisted bool // whether it took effect nevertheless
-	// These are parts of the arrays of the history.
+	persisted bool // whether the request is known to have taken effect despite an unknown response
+	// These spans index into the History's shared conditions, steps and results arrays.
 	conditions, then, otherwise, results span
 }
 
@@ -41,15 +42,15 @@ type span struct{ first, end int32 }
 type kind uint8
 
 const (
-	other kind = iota // has no effect on keys
-	read              // a range, as the only step
+	other kind = iota // a request that does not affect any key
+	read              // a standalone range request
 	txn
 	grant
 	revoke
 	compact
 )
 
-// rejection is a definite error, after which a request has no effect.
+// rejection classifies a definite error response, which means that the request had no effect.
 type rejection uint8
 
 const (
@@ -59,11 +60,11 @@ const (
 	otherRejection
 )
 
-// step is an operation within a transaction.
+// step is a single range, put or delete within a transaction.
 type step struct {
 	kind       stepKind
 	keysOnly   bool
-	key, value int32 // value is the end of a range, or 0
+	key, value int32 // for a range, value is the range end, or 0 for a single key
 	limit      int32
 	lease      int64
 }
@@ -76,21 +77,22 @@ const (
 	remove
 )
 
-// condition compares a key's version if that is set, and otherwise its revision.
+// condition is a transaction's comparison on one key. It compares the key's version if version is
+// non-zero, and its modification revision otherwise.
 type condition struct {
 	key               int32
 	revision, version int64
 }
 
-// result is the response to a step.
+// result is the response to one step of a transaction.
 type result struct {
 	pairs    span
 	count    int64
 	deleted  bool
-	multiple bool // more than one key was deleted
+	multiple bool // whether more than one key was deleted
 }
 
-// pair is a key with its value in a response. Version is 0 in old reports.
+// pair is a key-value pair in a response. The version is 0 in older reports, which omit it.
 type pair struct {
 	key, value        int32
 	revision, version int64
@@ -99,7 +101,7 @@ type pair struct {
 // Len returns the number of operations.
 func (h *History) Len() int { return len(h.operations) }
 
-// Unknown returns the number of operations of unknown outcome.
+// Unknown returns the number of operations whose outcome is unknown.
 func (h *History) Unknown() int {
 	count := 0
 	for i := range h.operations {

@@ -5,10 +5,12 @@ import (
 	"slices"
 )
 
-// lease has the operations that may have granted a lease, and those that certainly revoked it.
+// lease lists the operations that may have granted a lease, and the operations that definitely
+// revoked it.
 type lease struct{ grants, revocations []int32 }
 
-// revocation is a lost request that was chosen to have written a revision.
+// revocation pairs a lease revocation with the revision at which it took effect. If its response
+// was lost, the search chooses that revision.
 type revocation struct {
 	operation *operation
 	revision  int64
@@ -30,9 +32,9 @@ func (h *History) findLeases() map[int64]lease {
 	return leases
 }
 
-// checkLease returns why a write can't attach a key to a lease at the current revision, or an empty
-// text. Grants and most revocations write no revision, so among those of one revision only time
-// gives an order.
+// checkLease returns the reason why put cannot attach a key to lease id at the current revision, or
+// "" if it can. Grants and most revocations do not advance the revision, so operations at the same
+// revision can be ordered only by real time.
 func (s *state) checkLease(put *operation, id int64) string {
 	l := s.leases[id]
 	revocations := slices.DeleteFunc(slices.Clone(s.revoked), func(r revocation) bool { return r.operation.argument != id })
@@ -42,7 +44,7 @@ func (s *state) checkLease(put *operation, id int64) string {
 		}
 	}
 	if s.open && len(revocations) == 0 {
-		return "" // It may be older than the history.
+		return "" // the lease may have been granted before the history began
 	}
 	granted := false
 	for _, i := range l.grants {

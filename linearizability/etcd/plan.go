@@ -2,14 +2,15 @@ package etcd
 
 import "slices"
 
-// demand is a write of a key that must be at one of several gaps: the key's version grows
-// by one with each write, so reads show how many are missing.
+// demand represents a missing write of a key, which must have occurred at one of the listed gaps.
+// Each write increments the key's version, so the versions that reads return reveal how many writes
+// are missing.
 type demand struct {
 	key  int32
 	gaps []int32
 }
 
-// plan finds a gap for each demand. This is a bipartite matching, which is found by
+// plan assigns a gap to each demand. This is a bipartite matching problem, which we solve with
 // augmenting paths (Kuhn 1955).
 func (c *checker) plan(gaps []int64) {
 	spare := c.clues.spare
@@ -27,7 +28,8 @@ func (c *checker) plan(gaps []int64) {
 			if n >= len(spare[key]) {
 				break
 			}
-			// The first n writes of the key must have been called before.
+			// Skip the gaps that the store had already reached before the key's n-th spare write
+			// was called.
 			for len(d.gaps) > 0 {
 				if _, late := c.tooLate(&c.operations[c.lost[spare[key][n]]], gaps[d.gaps[0]]); !late {
 					break
@@ -37,8 +39,8 @@ func (c *checker) plan(gaps []int64) {
 			demands = append(demands, d)
 		}
 	}
-	matched := make([]int32, len(gaps)) // the demand at a gap, plus 1
-	visited := make([]int32, len(gaps)) // the last search that came there
+	matched := make([]int32, len(gaps)) // index of the demand matched to each gap, plus 1
+	visited := make([]int32, len(gaps)) // the last augmenting search that visited each gap
 	var index func(d, search int32) bool
 	index = func(d, search int32) bool {
 		for _, g := range demands[d].gaps {
@@ -72,11 +74,11 @@ func sorted(epochs map[int32][]epoch) []int32 {
 	return keys
 }
 
-// demandsOf returns the missing writes of a key, and marks the eras in which there may be
-// more.
+// demandsOf returns a demand for each missing write of key. It also marks as open the epochs that
+// may contain additional writes.
 func demandsOf(key int32, epochs []epoch, gaps []int64) (all []demand) {
 	var possible []int32
-	last := 0 // the last era with a known version
+	last := 0 // index of the last epoch with a known version
 	for i := range epochs {
 		if version := epochs[i].version; version > 0 {
 			missing := version - epochs[last].version - int64(i-last)

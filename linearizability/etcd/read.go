@@ -12,12 +12,12 @@ import (
 	"quorumlab/internal/history/notation"
 )
 
-// maxOperations limits a history.
+// maxOperations is the maximum number of operations and watches in a history.
 const maxOperations = 50_000_000
 
-// Add reads a file operations.json or watch.json in a robustness report of etcd, and adds
-// its operations to the history. Errors contain the line. A report has these files for
-// each client.
+// Add reads an operations.json or watch.json file from an etcd robustness report, and appends its
+// contents to the history. A report contains these files for each client. The name identifies the
+// file in violation messages. Errors include the line number.
 func (h *History) Add(r io.Reader, name string) error {
 	h.files = append(h.files, name)
 	if h.ids == nil {
@@ -53,7 +53,7 @@ func (h *History) Add(r io.Reader, name string) error {
 	return objects.Err()
 }
 
-// noteUnchecked notes responses that Check can't compare with anything.
+// noteUnchecked marks the history as inconclusive if Check cannot verify o's response.
 func (h *History) noteUnchecked(o *operation) {
 	switch {
 	case o.rejection == otherRejection || o.rejection != accepted && o.kind != read && o.kind != compact:
@@ -66,24 +66,26 @@ func (h *History) noteUnchecked(o *operation) {
 	}
 }
 
-// drop notes that something could change the verdict, but is not checked.
+// drop records that the current line contains something that is not checked but could affect the
+// verdict. Only the first such message is kept.
 func (h *History) drop(format string, values ...any) {
 	if h.dropped == "" {
 		h.dropped = h.location(int32(h.line), int32(len(h.files)-1)) + ": " + fmt.Sprintf(format, values...)
 	}
 }
 
-// emptyValue matches what Go writes for an option that is not used.
+// emptyValue matches the JSON encoding of a Go zero value, which indicates an unused option.
 var emptyValue = regexp.MustCompile(`^(null|false|0|""|\[\s*\]|\{\s*\})$`)
 
-// skip skips a field of a request that this package doesn't know.
+// skip skips an unsupported request field. If the field has a non-zero value, the verdict becomes
+// unknown.
 func (h *History) skip(s *notation.Scanner, name []byte) {
 	if value := s.Raw(); !emptyValue.Match(value) {
 		h.drop("the field %q is not checked", notation.Excerpt(name))
 	}
 }
 
-// read reads an operation or a watch.
+// read parses one record into o if it is an operation, or into w if it is a watch.
 func (h *History) read(s *notation.Scanner, o *operation, w *watch) (isWatch bool) {
 	known := 0
 	s.Object(func(name []byte) {
@@ -116,17 +118,17 @@ func (h *History) read(s *notation.Scanner, o *operation, w *watch) (isWatch boo
 	return isWatch
 }
 
-// maxValue is the length from which reports contain a hash of a value instead.
+// maxValue is the length at which etcd's reports replace a value with its hash.
 const maxValue = 20
 
-// value reads a value or its hash.
+// value parses a value or its hash, and returns the interned string's ID.
 func (h *History) value(s *notation.Scanner) int32 {
 	var id int32
 	s.Object(func(name []byte) {
 		switch string(name) {
 		case "Value":
 			text := s.Word()
-			if len(text) >= maxValue { // requests may contain the whole value
+			if len(text) >= maxValue { // requests may contain the full value, so hash it to match the responses
 				sum := fnv.New32a()
 				sum.Write(text)
 				text = hashed(int64(sum.Sum32()))
@@ -151,7 +153,7 @@ func hashed(hash int64) []byte {
 
 func (h *History) text(s *notation.Scanner) int32 { return h.id(s.Word()) }
 
-// id returns the number of a text.
+// id interns text and returns its index in h.texts.
 func (h *History) id(text []byte) int32 {
 	if id, known := h.ids[string(text)]; known {
 		return id

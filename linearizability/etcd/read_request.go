@@ -9,7 +9,7 @@ import (
 )
 
 func (h *History) request(s *notation.Scanner, o *operation) {
-	typed := false // other programs have the same fields around their inputs
+	typed := false // Type distinguishes etcd's records from other formats that also have an Input field
 	defer func() {
 		if !typed && s.Err == nil {
 			s.Err = errors.New("the field Input has no Type, so this is not an operation of etcd")
@@ -68,7 +68,7 @@ func (h *History) request(s *notation.Scanner, o *operation) {
 	})
 }
 
-// options reads the options of a range, and returns nil for null.
+// options parses the options of a range request. It returns nil if the JSON value is null.
 func (h *History) options(s *notation.Scanner, revision *int64) *step {
 	var found *step
 	s.Object(func(name []byte) {
@@ -113,7 +113,7 @@ func (h *History) condition(s *notation.Scanner) {
 func (h *History) branch(s *notation.Scanner) span {
 	first := int32(len(h.steps))
 	s.List(func() {
-		var parts [3]step // by kind; only one of them is used
+		var parts [3]step // indexed by stepKind; the Type field selects one
 		used := get
 		s.Object(func(name []byte) {
 			switch string(name) {
@@ -149,7 +149,7 @@ func (h *History) branch(s *notation.Scanner) span {
 	return span{first, int32(len(h.steps))}
 }
 
-// fields reads the options of a put or a delete.
+// fields parses the options of a put or delete request.
 func (h *History) fields(s *notation.Scanner, into *step) {
 	s.Object(func(name []byte) {
 		switch string(name) {

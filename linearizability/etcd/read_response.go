@@ -20,7 +20,7 @@ func (h *History) response(s *notation.Scanner, o *operation) {
 		case "Persisted", "PartialResponse":
 			o.persisted = string(s.Raw()) == "true" || o.persisted
 			o.unknown = o.unknown || o.persisted
-		case "ClientError": // a definite answer, without an effect
+		case "ClientError": // a definite error: the request had no effect
 			switch text := string(s.Word()); {
 			case strings.Contains(text, "compacted"):
 				o.rejection = compacted

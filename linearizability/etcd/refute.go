@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// facts are what is certain about the keys, whichever lost writes took effect: the
-// revisions at which they were changed, sorted.
+// facts maps each key to the changes that definitely happened, regardless of which lost writes took
+// effect. Each list is sorted by revision.
 type facts map[int32][]fact
 
-// fact is a change of a key by a known writer. Its value is 0 for a deletion.
+// fact is a change to a key made by a known writer. For a deletion, value is 0.
 type fact struct {
 	revision int64
 	value    int32
@@ -41,7 +41,7 @@ func (c *checker) findFacts() facts {
 	return all
 }
 
-// last returns the last certain change of a key up to a revision.
+// last returns the last definite change to key at or before the given revision.
 func (f facts) last(key int32, revision int64) (last fact, found bool) {
 	for _, change := range f[key] {
 		if change.revision > revision {
@@ -52,8 +52,8 @@ func (f facts) last(key int32, revision int64) (last fact, found bool) {
 	return last, found
 }
 
-// refuted reports whether a response is wrong whichever lost writes took effect. The
-// search for them can then end.
+// refuted reports whether operation i's response is incorrect no matter which lost writes took
+// effect, in which case the search can stop.
 func (c *checker) refuted(i int32) bool {
 	if known, any := c.verdicts[i]; any {
 		return known
@@ -77,7 +77,7 @@ func (c *checker) refute(o *operation) bool {
 		branch = o.otherwise
 	}
 	if c.wrote(o) {
-		at-- // its conditions and reads came before its own writes
+		at-- // the transaction's conditions and reads precede its own writes
 	}
 	if o.kind == txn && !o.failed {
 		for _, condition := range c.conditions[o.conditions.first:o.conditions.end] {
@@ -105,8 +105,8 @@ func (c *checker) refute(o *operation) bool {
 	return false
 }
 
-// canBe reports whether the last change of a key up to some revision can have been at an
-// earlier one, or whether the key can have been missing if that is 0.
+// canBe reports whether key could have had the given modification revision when the store was at
+// revision at. A modification revision of 0 means that the key does not exist.
 func (c *checker) canBe(key int32, revision, at int64) bool {
 	last, changed := c.facts.last(key, at)
 	if revision == 0 {
@@ -118,13 +118,14 @@ func (c *checker) canBe(key int32, revision, at int64) bool {
 	return !c.isKnown(revision) || changed && last.revision == revision && !last.removed
 }
 
-// isKnown reports whether it is certain what a revision changed.
+// isKnown reports whether the given revision was written by an operation with a known response, so
+// that its changes are certain.
 func (c *checker) isKnown(revision int64) bool {
 	i, found := c.writers[revision]
 	return found && !c.operations[i].unknown
 }
 
-// canHold reports whether a value can have been written at its revision.
+// canHold reports whether p's value could have been written at p's modification revision.
 func (c *checker) canHold(p pair) bool {
 	if c.isKnown(p.revision) {
 		last, _ := c.facts.last(p.key, p.revision)
@@ -133,8 +134,9 @@ func (c *checker) canHold(p pair) bool {
 	return c.open || len(c.clues.puts[[2]int32{p.key, p.value}]) > 0
 }
 
-// countWriters checks that there are enough writers for the revisions up to the last one.
-// The later a revision was first shown, the more lost writes can have written it.
+// countWriters checks that there are enough candidate writers for all the gaps up to revision last.
+// A lost write is a candidate for a revision only if it was called before that revision was first
+// observed.
 func (c *checker) countWriters(start, last int64) string {
 	writers := 0
 	for _, i := range c.known {

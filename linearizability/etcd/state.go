@@ -8,25 +8,25 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// entry is the state of a key. Its revision is 0 if the key doesn't exist.
+// entry is the state of one key. Its revision is 0 if the key does not exist.
 type entry struct {
 	value                    int32
 	revision, version, lease int64
-	// unknown means that the history begins with data, and that nothing has shown the key
-	// yet.
+	// unknown means that the store held data before the history began, and that no response has
+	// revealed this key's state yet.
 	unknown bool
-	hidden  bool // only ranges without values have shown it
+	hidden  bool // whether only keys-only ranges have returned the key, so its value is unknown
 }
 
-// state is what an etcd cluster contains at a revision.
+// state models the contents of an etcd store at one revision.
 type state struct {
 	*History
 	revision int64
-	keys     []entry // by text
-	sorted   []int32 // all texts, in order
-	rank     []int32 // by text: its place in sorted
-	live     []int32 // the ranks of the keys that exist
-	open     bool    // whether the history begins with data
+	keys     []entry // indexed by string ID
+	sorted   []int32 // all string IDs, in lexicographic order
+	rank     []int32 // index of each string ID in sorted
+	live     []int32 // sorted ranks of the keys that currently exist
+	open     bool    // whether the store held data before the history began
 	undo     []change
 	leases   map[int64]lease
 	revoked  []revocation
@@ -67,7 +67,7 @@ func (s *state) replace(key int32, after entry) {
 	s.keys[key] = after
 }
 
-// rollback returns to an earlier state, which had a number of changes.
+// rollback restores an earlier revision by undoing changes until the undo log has the given length.
 func (s *state) rollback(changes int, revision int64) {
 	for len(s.undo) > changes {
 		last := s.undo[len(s.undo)-1]
@@ -80,8 +80,8 @@ func (s *state) rollback(changes int, revision int64) {
 	}
 }
 
-// run applies an operation. If its response is known, it returns what is wrong with
-// it, or an empty text.
+// run applies o to the state and reports whether it modified the store. If o's response is known
+// and does not match the state, run also returns a description of the mismatch.
 func (s *state) run(o *operation) (changed bool, wrong string) {
 	switch o.kind {
 	case revoke:
@@ -122,7 +122,8 @@ func holds(yes bool) string {
 	return "did not hold"
 }
 
-// fails reports whether a condition of a transaction doesn't hold, if that is certain.
+// fails reports whether any of transaction o's conditions is false. The result is not certain if a
+// condition refers to a key whose state is unknown.
 func (s *state) fails(o *operation) (failed, certain bool) {
 	certain = true
 	for _, c := range s.conditions[o.conditions.first:o.conditions.end] {
@@ -135,7 +136,7 @@ func (s *state) fails(o *operation) (failed, certain bool) {
 	return false, certain
 }
 
-// follow applies the steps of an operation, and compares their results.
+// follow executes the steps in one branch of o, and compares their results with o's response.
 func (s *state) follow(o *operation, branch span) (changed bool, wrong string) {
 	answers := s.results[o.results.first:o.results.end]
 	if !o.unknown && len(answers) != int(branch.end-branch.first) {
@@ -192,7 +193,8 @@ func (s *state) follow(o *operation, branch span) (changed bool, wrong string) {
 	return changed, ""
 }
 
-// compare returns the difference between a range and its response.
+// compare checks the response to a range request against the current state. It returns a
+// description of the first difference, or "".
 func (s *state) compare(step *step, answer *result) string {
 	pairs := s.pairs[answer.pairs.first:answer.pairs.end]
 	if s.open {
@@ -202,7 +204,7 @@ func (s *state) compare(step *step, answer *result) string {
 	end := first
 	if step.value != 0 {
 		end = len(s.live)
-		if s.texts[step.value] != "\x00" { // which means all keys that follow
+		if s.texts[step.value] != "\x00" { // a range end of "\x00" selects all subsequent keys
 			end, _ = slices.BinarySearch(s.live, s.rank[step.value])
 		}
 		end = max(first, end)
@@ -245,7 +247,7 @@ func (s *state) compare(step *step, answer *result) string {
 	return ""
 }
 
-// learn enters what a range shows about the keys from before the history.
+// learn uses the response to a range request to fill in the state of keys that predate the history.
 func (s *state) learn(step *step, pairs []pair) {
 	for _, p := range pairs {
 		if s.keys[p.key].unknown && p.revision <= s.first {

@@ -9,33 +9,33 @@ import (
 	"quorumlab/internal/history/notation"
 )
 
-// watch is a request to be told of all changes of a key, or of keys with a prefix.
+// watch is a subscription to changes to a key, or to all keys with a given prefix.
 type watch struct {
 	line, file  int32
 	key         int32
 	prefix      bool
-	revision    int64 // the first that is wanted, or 0 for the next
+	revision    int64 // requested start revision, or 0 to start at the next revision
 	responses   span
-	first, last int64 // between these revisions, no event may be missing
+	first, last int64 // range of revisions in which no event may be missing
 }
 
-// watchResponse is a response to a watch.
+// watchResponse is one message in a watch's response stream.
 type watchResponse struct {
 	events   span
 	revision int64
 	time     int64
-	progress bool // it only says that there are no other events up to its revision
+	progress bool // whether this is a progress notification: all events up to revision have been sent
 }
 
-// event is a change of a key.
+// event is a watch event, which reports a put or delete of one key.
 type event struct {
 	key, value        int32
 	revision          int64
 	removed, isCreate bool
-	before            int32 // the place of the value before in pairs, plus 1, or 0
+	before            int32 // index of the previous value in History.pairs plus 1, or 0 if absent
 }
 
-// request reads a watch, without its responses.
+// request parses the request that created the watch.
 func (w *watch) request(h *History, s *notation.Scanner) {
 	s.Object(func(name []byte) {
 		switch string(name) {
@@ -45,7 +45,7 @@ func (w *watch) request(h *History, s *notation.Scanner) {
 			w.revision = s.Int()
 		case "WithPrefix":
 			w.prefix = string(s.Raw()) == "true"
-		case "WithProgressNotify", "WithPrevKV": // Both are checked wherever they appear.
+		case "WithProgressNotify", "WithPrevKV": // progress notifications and previous values are always checked if present
 			s.Raw()
 		default:
 			h.skip(s, name)
@@ -109,14 +109,14 @@ func (h *History) event(s *notation.Scanner) (e event) {
 	return e
 }
 
-// wants reports whether a watch is told of a key.
+// wants reports whether watch w covers the given key.
 func (h *History) wants(w *watch, key int32) bool {
 	return w.key == key || w.prefix && strings.HasPrefix(h.texts[key], h.texts[w.key])
 }
 
-// checkWatches checks what etcd guarantees about each watch alone: its events are those
-// that were asked for, in the order of revisions, none twice, all of a revision together,
-// and none that a progress notification has excluded.
+// checkWatches verifies the guarantees that apply to each watch in isolation. Events must match the
+// request, arrive in revision order and not be duplicated. All events of one revision must arrive
+// in the same response, and no event may follow a progress notification that covers its revision.
 func (c *checker) checkWatches() string {
 	for i := range c.watches {
 		w := &c.watches[i]
@@ -124,7 +124,7 @@ func (c *checker) checkWatches() string {
 			return c.watchName(w) + " " + fmt.Sprintf(format, values...) + "."
 		}
 		latest, progress := int64(0), int64(0)
-		keys := make(map[int32]bool) // those of the latest revision
+		keys := make(map[int32]bool) // keys already seen at the latest revision
 		w.first = w.revision
 		for _, n := range c.watchResponses[w.responses.first:w.responses.end] {
 			if n.progress {
@@ -185,14 +185,14 @@ func (c *checker) watchName(w *watch) string {
 	return fmt.Sprintf("The watch of %s in %s", keys, c.location(w.line, w.file))
 }
 
-// observation is an event with its watch.
+// observation is an event together with the watch that received it.
 type observation struct {
 	event
 	watch int32
-	time  int64 // when the client got it
+	time  int64 // time at which the client received the event
 }
 
-// observe sorts the events of all watches by revision.
+// observe collects the events from all watches into c.observed, sorted by revision.
 func (c *checker) observe() {
 	for i := range c.watches {
 		for _, n := range c.watchResponses[c.watches[i].responses.first:c.watches[i].responses.end] {
@@ -204,7 +204,7 @@ func (c *checker) observe() {
 	slices.SortStableFunc(c.observed, func(a, b observation) int { return cmp.Compare(a.revision, b.revision) })
 }
 
-// observedAt returns the events of a revision.
+// observedAt returns the watch events for the given revision.
 func (c *checker) observedAt(revision int64) []observation {
 	first, _ := slices.BinarySearchFunc(c.observed, revision, func(o observation, r int64) int { return cmp.Compare(o.revision, r) })
 	end := first
@@ -214,8 +214,9 @@ func (c *checker) observedAt(revision int64) []observation {
 	return c.observed[first:end]
 }
 
-// watchers compares the changes of a revision with the events that clients got. If one is
-// wrong, guessed means that this may depend on the writers that were chosen before.
+// watchers compares the changes made at a revision with the watch events that clients received, and
+// describes the first mismatch. The guessed result reports whether the mismatch may depend on the
+// writers that the search chose for earlier gaps.
 func (c *checker) watchers(revision int64) (wrong string, guessed bool) {
 	if len(c.watches) == 0 {
 		return "", false

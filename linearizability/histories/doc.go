@@ -1,14 +1,15 @@
-// Package histories reads histories that other programs have recorded, and finds out
-// their format by itself:
+// Package histories reads histories recorded by other programs. It detects the following formats
+// automatically:
 //
-//	JSON Lines           the format of package linearizability
-//	JSON                 the same objects in an array or over several lines
-//	call and return      one record for the call, another for the return, with a kind
-//	CSV                  with a header
+//	JSON Lines           the native format of package linearizability
+//	JSON                 the same objects, in an array or spread over multiple lines
+//	call and return      separate records for each call and return, with a kind field
+//	CSV                  with a header row
 //	Jepsen, Maelstrom    history.edn, history.txt, or the same maps as JSON
-//	Porcupine            operations or events as JSON, with an input and an output, or
-//	                     a page with a picture
+//	Porcupine            operations or events as JSON, with input and output fields,
+//	                     or an HTML visualisation
 //
-// All of them may be compressed with gzip. Values are never converted: 1 and "1" are
-// different. If a file says more than its history can contain, [File.Unchecked] says so.
+// Any of these may be compressed with gzip. Values are never coerced, so 1 and "1" are different.
+// If a file contains relevant information that the history cannot represent, [File.Unchecked]
+// describes it.
 package histories

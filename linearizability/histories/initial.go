@@ -14,8 +14,9 @@ import (
 	"quorumlab/linearizability"
 )
 
-// ParseInitial reads an initial state as users type it: a JSON value for all keys, or an
-// object with a state for each key. Text that is not JSON stands for itself.
+// ParseInitial parses a user-specified initial state: either a single JSON value that applies to
+// all keys, or a JSON object that maps each key to its state. Text that is not valid JSON is
+// treated as a string, unless it starts with a brace, bracket or quote.
 func ParseInitial(text string) ([]Initial, error) {
 	if !json.Valid([]byte(text)) {
 		if strings.HasPrefix(text, "{") || strings.HasPrefix(text, "[") || strings.HasPrefix(text, `"`) {
@@ -39,10 +40,10 @@ func ParseInitial(text string) ([]Initial, error) {
 	return all, nil
 }
 
-// Begin puts the initial states into the history, for a model of package
-// linearizability: as operations of a client of their own before all others or, for a
-// log, whose state is its first offset, by counting from there. It returns the number of
-// these operations, which are at the end of the history.
+// Begin adds the initial states to f.History for the named linearizability model. For most models,
+// it adds operations by a separate client that precede all other operations in time. For a log,
+// whose initial state is its first offset, it subtracts that offset from all offsets instead. Begin
+// returns the number of operations that it appended to f.History.
 func (f *File) Begin(model string, states []Initial) (int, error) {
 	byKey := make(map[string]any)
 	first, client := int64(math.MaxInt64), 0
@@ -98,7 +99,8 @@ func (f *File) Begin(model string, states []Initial) (int, error) {
 	return len(before), mixedInitial(f.History, len(before))
 }
 
-// mixedInitial says if the initial state has another type than the values of the file.
+// mixedInitial returns an error if the initial state is an integer and the file's values are
+// strings of digits, or vice versa.
 func mixedInitial(h linearizability.History, before int) error {
 	write, writes := h[len(h)-before].Input.(linearizability.Write)
 	if !writes || !historyfile.IsMixed(slices.Values(h)) || historyfile.IsMixed(slices.Values(h[:len(h)-before])) {
@@ -111,7 +113,7 @@ func mixedInitial(h linearizability.History, before int) error {
 	return fmt.Errorf("%v is an integer, but the values in the file are texts; type '\"%v\"'", value, value)
 }
 
-// inputsOf returns the operations that produce a state.
+// inputsOf returns the inputs that bring a new object of the named model into the given state.
 func inputsOf(model string, state any) ([]linearizability.Input, error) {
 	if state == nil {
 		return nil, nil
@@ -160,7 +162,7 @@ func inputsOf(model string, state any) ([]linearizability.Input, error) {
 	return inputs, nil
 }
 
-// shift subtracts the first offset of each log from all others.
+// shift rebases each log so that its first offset, given in byKey, becomes zero.
 func (f *File) shift(byKey map[string]any) error {
 	first := make(map[string]int64)
 	for key, state := range byKey {

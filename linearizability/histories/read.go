@@ -12,41 +12,42 @@ import (
 	"quorumlab/transactions"
 )
 
-// File is a history with what else its file contains.
+// File holds a history and the metadata read from the same file.
 type File struct {
 	History linearizability.History
-	// Transactions is the history if the file was read by [ReadTransactions].
+	// Transactions holds the history instead of History if the file was read by [ReadTransactions].
 	Transactions transactions.History
-	// Lines are the lines of the operations in the file, counted from 1. nil means that
-	// each line is one operation.
+	// Lines holds the 1-based line number of each operation in the file. If it is nil, operation i
+	// is on line i+1.
 	Lines []int
-	// Annotations are the faults that the file mentions.
+	// Annotations lists the faults recorded in the file.
 	Annotations []linearizability.Annotation
-	// Initial are the initial states in the file, as JSON.
+	// Initial lists the initial states declared in the file.
 	Initial []Initial
-	// Names are the names of clients that have no number.
+	// Names maps client numbers to display names, for clients that the file identifies differently.
 	Names map[int]string
-	// Unchecked names something in the file that could change the verdict, but that the history
-	// doesn't contain. Unless it is empty, a check of the history is no verdict on the file.
+	// Unchecked describes information in the file that could affect the verdict but is not
+	// represented in the history. If it is non-empty, a verdict on the history does not necessarily
+	// apply to the file.
 	Unchecked string
 }
 
 // Initial is the state of an object before the first operation.
 type Initial struct {
 	Key     string
-	AllKeys bool // for all keys without a state of their own
-	State   any  // nil, a string, an integer as json.Number, or a list of these
+	AllKeys bool // whether State is the default for all keys that have no specific initial state
+	State   any  // nil, a string, an integer as a json.Number, or a slice of these
 }
 
-// Options decide what a file leaves open.
+// Options resolves ambiguities in a history file.
 type Options struct {
-	// Operations contains the names or numbers of operations in the file, with the name
-	// that package linearizability uses.
+	// Operations maps the operation names or numeric codes in the file to the names that package
+	// linearizability uses, such as "read".
 	Operations map[string]string
 }
 
-// Read reads a history in any format of this package. Errors contain the line, counted
-// from 1, and the field.
+// Read reads a history in any supported format. Errors identify the 1-based line number and the
+// invalid field.
 func Read(r io.Reader, o Options) (File, error) {
 	f, err := historyfile.Read(r, o.Operations)
 	if err != nil {
@@ -73,7 +74,7 @@ func Read(r io.Reader, o Options) (File, error) {
 	return file, nil
 }
 
-// fileOf returns what a file contains besides its history.
+// fileOf returns a File that holds f's metadata but no history.
 func fileOf(f *historyfile.File) File {
 	file := File{Annotations: f.Annotations, Unchecked: f.Dropped}
 	for _, state := range f.Initial {
@@ -82,7 +83,7 @@ func fileOf(f *historyfile.File) File {
 	return file
 }
 
-// QuickCheck is [linearizability.QuickCheck] for a file that may be compressed.
+// QuickCheck is like [linearizability.QuickCheck], but also accepts gzip-compressed input.
 func QuickCheck(r io.Reader) linearizability.Quick {
 	in, err := historyfile.Unpack(r)
 	if err != nil {
@@ -91,7 +92,8 @@ func QuickCheck(r io.Reader) linearizability.Quick {
 	return linearizability.QuickCheck(in)
 }
 
-// ReadCompact is [linearizability.ReadCompact] for a file that may be compressed.
+// ReadCompact is like [linearizability.ReadCompact], but also accepts gzip-compressed input. It
+// returns nil if register values mix integers with strings of digits.
 func ReadCompact(r io.Reader) *linearizability.Compact {
 	in, err := historyfile.Unpack(r)
 	if err != nil {
@@ -104,11 +106,11 @@ func ReadCompact(r io.Reader) *linearizability.Compact {
 	return c
 }
 
-// AtLine returns an error of [linearizability.Check] or [transactions.Check] with the
-// lines instead of the positions of operations.
+// AtLine rewrites an error from [linearizability.Check] or [transactions.Check] so that it refers
+// to line numbers in the file instead of positions in the history.
 func (f File) AtLine(err error) error { return position.InFile(err, f.Lines) }
 
-// AddEtcd adds the operations of a file of an etcd robustness report to a history.
+// AddEtcd is like [etcd.History.Add], but also accepts gzip-compressed input.
 func AddEtcd(h *etcd.History, r io.Reader, name string) error {
 	in, err := historyfile.Unpack(r)
 	if err != nil {

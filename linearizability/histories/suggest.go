@@ -7,18 +7,18 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Suggestion is another way to read a file, which its user may have meant.
+// Suggestion is an alternative interpretation of a history file that the user may have intended.
 type Suggestion struct {
 	History linearizability.History
-	// If is the condition, as a clause in the past tense.
+	// If states the assumption as a past-tense clause that can follow the word "if".
 	If string
-	// Flag are the arguments of quorumlab check that read the file in this way.
+	// Flag holds the "quorumlab check" arguments that select this interpretation.
 	Flag []string
 }
 
-// Suggestions returns other ways to read a history that is a violation: with an initial
-// state, or with additions that return the new value. If one of them is correct, the
-// violation may only be a misunderstanding.
+// Suggestions returns alternative interpretations of a history that failed its check: with a
+// guessed initial state, or with additions that return the new value instead of the old value. If
+// one of these passes, the violation may be due to a misread file rather than a bug in the service.
 func (f File) Suggestions(model string) []Suggestion {
 	switch model {
 	case "counter":
@@ -31,16 +31,16 @@ func (f File) Suggestions(model string) []Suggestion {
 	return nil
 }
 
-// withInitial returns the history with the initial states that a function guesses. If they are all
-// equal, it also tries that state for the other keys, unless operations account for the first values
-// of at least as many keys.
+// withInitial returns suggestions that use the initial states returned by guess. If the guessed
+// states are all equal, it also suggests that state for every key, provided that the guessed keys
+// outnumber the keys whose first values are explained by operations.
 func (f File) withInitial(model, condition string, guess func() (states map[string]any, accounted int)) (all []Suggestion) {
 	states, accounted := guess()
 	if len(states) == 0 {
 		return nil
 	}
 	var initial []Initial
-	same := true // as with missing keys that are read as ""
+	same := true // typical of stores that return "" for missing keys
 	for key, state := range states {
 		initial = append(initial, Initial{Key: key, State: state})
 		same = same && state == initial[0].State
@@ -69,13 +69,15 @@ func (f File) withInitial(model, condition string, guess func() (states map[stri
 	return all
 }
 
-// newValues reads the answers of additions as the value after them.
+// newValues returns the suggestion that each addition responds with the counter's new value rather
+// than its old value.
 func (f File) newValues() []Suggestion {
 	h := slices.Clone(f.History)
 	for i, op := range h {
 		add, adds := op.Input.(linearizability.Add)
 		after, known := op.Output.(int64)
-		if before := after - add.Delta; adds && known && (before < after) == (add.Delta > 0) { // It must not wrap around.
+		// skip responses for which the subtraction would overflow
+		if before := after - add.Delta; adds && known && (before < after) == (add.Delta > 0) {
 			h[i].Output = before
 		}
 	}

@@ -9,21 +9,21 @@ import (
 	"quorumlab/linearizability"
 )
 
-// These functions guess initial states. They leave out a state that operations of the history
-// can account for, such as a failed write that took effect or an addition that counted twice.
-// That would be a bug of the service, and an initial state would hide it.
+// The functions in this file guess initial states. They never suggest a state that the history's
+// own operations could explain, for example through a failed write that took effect or an addition
+// that was applied twice. Those are bugs in the service, and an initial state would hide them.
 
-// keyValue is a value of a key.
+// keyValue is a key together with one of its values.
 type keyValue struct {
 	key   string
 	value any
 }
 
-// writes has the first call of the operations that write each value.
+// writes indexes the call times of the operations that write each value.
 type writes struct {
-	possible map[keyValue]int64 // those that may have taken effect
-	rejected map[keyValue]int64 // those that the service said had not
-	byValue  map[any][]int64    // all calls, on any key
+	possible map[keyValue]int64 // earliest call among the writes that may have taken effect
+	rejected map[keyValue]int64 // earliest call among the writes that the service rejected
+	byValue  map[any][]int64    // call times of all writes of each value, across all keys
 }
 
 func (f File) writes() writes {
@@ -50,9 +50,10 @@ func (f File) writes() writes {
 	return w
 }
 
-// accountFor reports whether a value that was seen at a time may come from a write. A write
-// to another key counts only if no other write has that value. So does a later write to the same
-// key, unless the value is one with which stores usually begin.
+// accountFor reports whether some write could explain why the key and value in p were observed at
+// time seen. A write to a different key qualifies only if it is the only write of that value. The
+// same applies to a later write to the same key, which also must not be a typical default such as 0
+// or "".
 func (w writes) accountFor(p keyValue, seen int64) bool {
 	possible, isPossible := w.possible[p]
 	rejected, isRejected := w.rejected[p]
@@ -67,7 +68,7 @@ func isZero(value any) bool {
 	return slices.Contains([]any{int64(0), "0", "", false}, value)
 }
 
-// seenValue returns the value that an operation found in a register, or nil.
+// seenValue returns the register value that op observed, or nil if it observed none.
 func seenValue(op linearizability.Operation) any {
 	if op.Outcome != linearizability.OutcomeOK {
 		return nil
@@ -83,9 +84,9 @@ func seenValue(op linearizability.Operation) any {
 	return nil
 }
 
-// unwritten returns for each key the first value that was seen before any write of it was
-// called. It also returns the number of keys where a failed write, an overlapping one or one to
-// another key accounts for that value.
+// unwritten returns, for each key, the first value that was observed before any write of that value
+// was called. It omits the keys for which a failed write, a concurrent write or a write to another
+// key explains the value, and returns the number of those keys.
 func (f File) unwritten() (states map[string]any, accounted int) {
 	w := f.writes()
 	first := make(map[string]linearizability.Operation)
@@ -115,13 +116,13 @@ func (f File) unwritten() (states map[string]any, accounted int) {
 
 func number(n int64) json.Number { return json.Number(strconv.FormatInt(n, 10)) }
 
-// start is the first count of a counter, or the lowest offset of a log.
+// start is the first observed value of a counter, or the lowest observed offset of a log.
 type start struct {
 	value     int64
-	operation int // that returned it
+	operation int // index of the operation that observed the value
 }
 
-// firstCounts returns the answer that each counter gave first, like unwritten.
+// firstCounts is like unwritten, but returns the first value that each counter reported.
 func (f File) firstCounts() (states map[string]any, accounted int) {
 	starts := make(map[string]start)
 	for i, op := range f.History {
@@ -136,7 +137,7 @@ func (f File) firstCounts() (states map[string]any, accounted int) {
 	})
 }
 
-// firstOffsets returns the lowest offset of each log, like unwritten.
+// firstOffsets is like unwritten, but returns the lowest offset of each log.
 func (f File) firstOffsets() (states map[string]any, accounted int) {
 	starts := make(map[string]start)
 	for i, op := range f.History {
@@ -154,7 +155,7 @@ func (f File) firstOffsets() (states map[string]any, accounted int) {
 	})
 }
 
-// offsetsOf returns the offsets in an answered operation on a log.
+// offsetsOf returns the log offsets that appear in op, or nil if op did not succeed.
 func offsetsOf(op linearizability.Operation) (offsets []int64) {
 	if op.Outcome != linearizability.OutcomeOK {
 		return nil
@@ -174,8 +175,9 @@ func offsetsOf(op linearizability.Operation) (offsets []int64) {
 	return offsets
 }
 
-// unaccounted returns the starts that the operations before them can't reach from 0, not even if
-// each has its effect twice. It counts the others, except those that are 0.
+// unaccounted returns the starting values that the preceding operations could not have reached from
+// 0, even if each operation took effect twice. It also returns the number of non-zero starting
+// values that they could have reached.
 func (f File) unaccounted(starts map[string]start, effect func(linearizability.Operation) float64) (states map[string]any, accounted int) {
 	reach := make(map[string]float64)
 	for i, op := range f.History {

@@ -7,8 +7,9 @@ import (
 	"quorumlab/linearizability"
 )
 
-// ToText prepares a history of keys for [linearizability.Text]. There, a key without a
-// value has an empty text, and integers are text, as in all models but registers.
+// ToText converts a key-value history for use with the [linearizability.Text] model. Missing values
+// become empty strings, and integers become decimal strings, as they do in all models other than
+// registers.
 func (f *File) ToText() {
 	f.History = slices.Clone(f.History)
 	for i := range f.History {

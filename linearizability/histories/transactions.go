@@ -14,10 +14,10 @@ import (
 	"quorumlab/transactions"
 )
 
-// ReadTransactions reads a history of transactions in the formats of [Read]. The value of
-// an operation is a list of steps: [:append x 1], [:w x 1], or [:r x nil], which becomes
-// [:r x [1]] in the answer. The model is list-append, rw-register, or bank, whose reads
-// return an object with the balance of each account.
+// ReadTransactions reads a transaction history in any format that [Read] supports. Each operation's
+// value is a list of steps, such as [:append x 1], [:w x 1] or [:r x nil]; in the response, a read
+// includes its result, as in [:r x [1]]. The model must be "list-append", "rw-register" or "bank".
+// In the bank model, a read returns an object that maps each account to its balance.
 func ReadTransactions(r io.Reader, model string) (File, error) {
 	f, err := historyfile.Read(r, nil)
 	if err != nil {
@@ -34,8 +34,8 @@ func ReadTransactions(r io.Reader, model string) (File, error) {
 	return file, nil
 }
 
-// TransactionModel returns the model that fits the transactions of a file, as
-// [ReadTransactions] takes it, or "" if the file has none.
+// TransactionModel detects which model the transactions in r use, and returns its name for use with
+// [ReadTransactions]. It returns "" if r contains no transactions or cannot be read.
 func TransactionModel(r io.Reader) string {
 	f, err := historyfile.Read(r, nil)
 	if err != nil {
@@ -44,7 +44,8 @@ func TransactionModel(r io.Reader) string {
 	return f.TransactionModel()
 }
 
-// BeginTransactions adds a transaction before all others that writes the initial states.
+// BeginTransactions adds a transaction that writes the initial states and precedes all other
+// transactions.
 func (f *File) BeginTransactions(states []Initial) error {
 	if len(states) == 0 {
 		return nil
@@ -88,14 +89,14 @@ func (f *File) BeginTransactions(states []Initial) error {
 	return nil
 }
 
-// UnwrittenValues returns the values of registers that were read, but never written, as
-// the initial state that they may be, and as JSON. It returns none if a key has several,
-// or if a value was written to another key before, because the database may have mixed up
-// the keys.
+// UnwrittenValues guesses an initial state from the register values that were read but never
+// written, and returns it both parsed and as JSON. It makes no guess if a key has more than one
+// such value, or if the value had been written to a different key, since the database may have
+// confused the keys.
 func (f *File) UnwrittenValues() (states []Initial, text string) {
 	type keyValue struct{ key, value string }
 	written, found := make(map[keyValue]bool), make(map[string]json.RawMessage)
-	firstCall := make(map[string]int64) // by value
+	firstCall := make(map[string]int64) // earliest call time of a transaction that writes each value
 	for _, t := range f.Transactions {
 		for _, s := range t.Steps {
 			if s.Kind != transactions.Write {
@@ -129,8 +130,8 @@ func (f *File) UnwrittenValues() (states []Initial, text string) {
 	return states, text
 }
 
-// Total returns the money in a bank: the initial state is the total or the balance of
-// each account. It returns nil if there is none.
+// Total returns the total amount of money in a bank, given initial states that specify either the
+// total or each account's balance. It returns nil if states is empty.
 func Total(states []Initial) (*int64, error) {
 	if len(states) == 0 {
 		return nil, nil

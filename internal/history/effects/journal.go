@@ -1,5 +1,5 @@
-// Package effects records what the handlers of a queue's consumers do outside their machines, and tells the
-// story of each message.
+// Package effects records the external side effects of a queue's message handlers, and builds a
+// timeline for each message.
 package effects
 
 import (
@@ -9,48 +9,56 @@ import (
 	"time"
 )
 
-// Journal has the life of each message of a producer, by its text. What happens to a message that a handler
-// publishes belongs to the life of the message that it was handling.
+// Journal maps the body of each produced message to its lifecycle. If a handler publishes a
+// follow-up message, the events for that message are recorded under the message that the handler
+// was processing.
 type Journal map[string]*Life
 
-// Life is what has happened to a message, and to those that follow from it.
+// Life records the lifecycle of a message and of any follow-up messages published while handling
+// it.
 type Life struct {
-	// Effects has the times of its effects, by name.
+	// Effects maps the name of each side effect to the times at which it occurred.
 	Effects map[string][]time.Duration
-	// Disturbed means that a consumer has crashed while it held the message, or that a queue has repeated it or
-	// given it up.
+	// Disturbed reports whether normal processing was disrupted: a fault interrupted the consumer
+	// that held the message, or a queue redelivered, duplicated or discarded the message.
 	Disturbed bool
-	// Struck means that the story has a crash or a pause of a consumer.
+	// Struck reports whether a consumer crashed or was paused while handling the message.
 	Struck bool
-	// Excused means that a queue gave the message up because a consumer was paused at a place. The test chooses
-	// the length of such a pause, and no limit of a queue can outlast every length.
+	// Excused reports whether a queue discarded the message because the test paused a consumer at a
+	// crash point. This is not the handler's fault: the test chooses the pause duration, which can
+	// exceed any limit of the queue.
 	Excused bool
-	// BadEnd is nil unless the handlers have failed to finish the message.
+	// BadEnd describes why the handlers failed to finish processing the message, or is nil if they
+	// did not fail.
 	BadEnd *BadEnd
-	// Panicked means that a handler has ended the run with a panic.
+	// Panicked reports whether a handler panicked while processing the message, which ends the run.
 	Panicked bool
-	// ReadTime means that a handler has asked for the time.
+	// ReadTime reports whether a handler read the clock while processing the message.
 	ReadTime bool
-	// SawOthers means that a handler has seen what the job of another message did to the database or to a key.
+	// SawOthers reports whether a handler observed a database write or an idempotency key from
+	// another message's job.
 	SawOthers bool
 
-	keys  map[string]*keys // by the name of the effect
+	keys  map[string]*keys // idempotency keys, indexed by effect name
 	steps []step
 }
 
-// BadEnd says why a message was neither acknowledged nor rejected.
+// BadEnd describes why a message was neither acknowledged nor rejected.
 type BadEnd struct {
 	At   time.Duration
-	Text string // words that can follow "but"
-	// Endless means that a handler would have gone on for ever, so all of them were stopped.
+	Text string // a clause that can follow the word "but"
+	// Endless reports whether a handler would have run forever, in which case all handlers were
+	// stopped.
 	Endless bool
 }
 
-// ErrOutsideState is the error of a run that differs when it is repeated.
+// ErrOutsideState indicates that repeating a run produced a different result, which means that a
+// handler is not deterministic.
 var ErrOutsideState = errors.New("the run differs when it is repeated. A handler must keep nothing between two jobs in a variable, " +
 	"and must not use the real time or random numbers. To remember something, use the database of its Job: Get, Set and CompareAndSet")
 
-// Of returns the life of a message. It is empty if nothing has happened.
+// Of returns the lifecycle of the given message, or an empty Life if the journal has no entry for
+// it.
 func (j Journal) Of(message string) *Life {
 	if life := j[message]; life != nil {
 		return life
@@ -58,7 +66,7 @@ func (j Journal) Of(message string) *Life {
 	return &Life{Effects: make(map[string][]time.Duration)}
 }
 
-// Names returns those of all effects, sorted.
+// Names returns the sorted names of all side effects in the journal.
 func (j Journal) Names() []string {
 	seen := make(map[string]bool)
 	for _, life := range j {
@@ -69,7 +77,7 @@ func (j Journal) Names() []string {
 	return slices.Sorted(maps.Keys(seen))
 }
 
-// Endless returns the message whose handlers would have gone on for ever, if there is one.
+// Endless returns the message whose handlers would have run forever, if there is one.
 func (j Journal) Endless() (message string, found bool) {
 	for message, life := range j {
 		if life.BadEnd != nil && life.BadEnd.Endless {
@@ -79,7 +87,7 @@ func (j Journal) Endless() (message string, found bool) {
 	return "", false
 }
 
-// Panicked returns the message whose handler has panicked, if there is one.
+// Panicked returns the message whose handler panicked, if there is one.
 func (j Journal) Panicked() (message string, found bool) {
 	for message, life := range j {
 		if life.Panicked {
@@ -89,12 +97,12 @@ func (j Journal) Panicked() (message string, found bool) {
 	return "", false
 }
 
-// SameStories reports whether two runs have done the same to each message.
+// SameStories reports whether both journals contain identical timelines for every message.
 func (j Journal) SameStories(other Journal) bool {
 	return maps.EqualFunc(j, other, func(a, b *Life) bool { return slices.Equal(a.steps, b.steps) })
 }
 
-// Start returns the time of the first sentence, or zero.
+// Start returns the time of the first timeline entry, or zero if the timeline is empty.
 func (l *Life) Start() time.Duration {
 	if len(l.steps) == 0 {
 		return 0
@@ -102,7 +110,7 @@ func (l *Life) Start() time.Duration {
 	return l.steps[0].at
 }
 
-// End returns the time of the last sentence, or zero.
+// End returns the time of the last timeline entry, or zero if the timeline is empty.
 func (l *Life) End() time.Duration {
 	if len(l.steps) == 0 {
 		return 0
@@ -110,7 +118,8 @@ func (l *Life) End() time.Duration {
 	return l.steps[len(l.steps)-1].at
 }
 
-// Repetitions returns how often the most frequent effect has happened again.
+// Repetitions returns the largest number of times that any one side effect occurred beyond its
+// allowed count.
 func (l *Life) Repetitions() (maxRepeats int) {
 	for name, times := range l.Effects {
 		maxRepeats = max(maxRepeats, len(times)-l.Due(name))

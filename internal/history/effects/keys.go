@@ -2,29 +2,31 @@ package effects
 
 import "slices"
 
-// Each idempotency key is an effect of its own, such as the charge for one item of an order. But a key that changes
-// with each attempt is a mistake. Only the number of keys tells the two apart: a message may have as many as one job
-// names, or as its first deliveries name in a run without faults.
+// Each idempotency key identifies a separate side effect, such as the charge for one item in an
+// order. However, a key that changes on every attempt is a bug. The only way to tell these cases
+// apart is to count keys: a message may use as many keys as a single job uses, or as its first
+// deliveries use in a fault-free run.
 
-// keys are those of one effect of a message.
+// keys tracks the idempotency keys that one message used for one side effect.
 type keys struct {
-	used    []string // each has had the effect
-	first   []string // named by first deliveries
+	used    []string // keys for which the side effect occurred
+	first   []string // distinct keys used during first deliveries
 	due     int
-	missing []string // see Journal.CompareKeys
+	missing []string // keys that took effect only in the fault-free run; see Journal.CompareKeys
 }
 
-// KeyUse is a call of a handler with an idempotency key.
+// KeyUse describes a handler's request for a side effect with an idempotency key.
 type KeyUse struct {
 	Effect, Key string
 	HadEffect   bool
-	// InJob is the number of different keys that the job has named for this effect.
+	// InJob is the number of distinct keys that the current job has used for this side effect.
 	InJob int
-	// FirstDelivery means that neither the job's message nor one that led to it was repeated.
+	// FirstDelivery reports whether the job's message, and every message that led to it, was being
+	// delivered for the first time.
 	FirstDelivery bool
 }
 
-// AddKey records a use of a key.
+// AddKey records one use of an idempotency key.
 func (l *Life) AddKey(use KeyUse) {
 	if l.keys == nil {
 		l.keys = make(map[string]*keys)
@@ -42,7 +44,7 @@ func (l *Life) AddKey(use KeyUse) {
 	k.due = max(k.due, use.InJob, len(k.first))
 }
 
-// Due returns how often the message may have an effect.
+// Due returns the number of times that the message is allowed to cause the named side effect.
 func (l *Life) Due(effect string) int {
 	if k := l.keys[effect]; k != nil {
 		return k.due
@@ -50,7 +52,8 @@ func (l *Life) Due(effect string) int {
 	return 1
 }
 
-// UsedKeys returns those with which the message has had an effect, in order.
+// UsedKeys returns the idempotency keys with which the message caused the named side effect, in
+// order of use.
 func (l *Life) UsedKeys(effect string) []string {
 	if k := l.keys[effect]; k != nil {
 		return k.used
@@ -58,7 +61,8 @@ func (l *Life) UsedKeys(effect string) []string {
 	return nil
 }
 
-// MissingKeys returns those with which the message has an effect only in the run without faults.
+// MissingKeys returns the idempotency keys with which the message caused the named side effect in
+// the fault-free run but not in this run.
 func (l *Life) MissingKeys(effect string) []string {
 	if k := l.keys[effect]; k != nil {
 		return k.missing
@@ -66,7 +70,8 @@ func (l *Life) MissingKeys(effect string) []string {
 	return nil
 }
 
-// HasSeveralKeys reports whether some message has more than one key for an effect.
+// HasSeveralKeys reports whether any message has more than one idempotency key for the same side
+// effect.
 func (j Journal) HasSeveralKeys() bool {
 	for _, life := range j {
 		for _, k := range life.keys {
@@ -78,12 +83,14 @@ func (j Journal) HasSeveralKeys() bool {
 	return false
 }
 
-// dependsOnTiming reports whether a fault may rightly lead the message's handlers into another branch, as when
-// another order gets the last coupon.
+// dependsOnTiming reports whether a fault could legitimately make the message's handlers take a
+// different branch, for example because another order claims the last coupon first.
 func (l *Life) dependsOnTiming() bool { return l.ReadTime || l.SawOthers }
 
-// CompareKeys takes the number of each message's keys from the same run without faults. A message that can't be
-// compared with itself there misses no key, and may have as many as any message.
+// CompareKeys uses the journal of the corresponding fault-free run to set the number of idempotency
+// keys that each message may use, and to find missing keys. If a message is absent from that run or
+// its handling depends on timing, it may use as many keys as any message did, and none are
+// considered missing.
 func (j Journal) CompareKeys(withoutFaults Journal) {
 	type effectKey struct{ effect, key string }
 	used := make(map[effectKey]bool)
@@ -103,7 +110,7 @@ func (j Journal) CompareKeys(withoutFaults Journal) {
 	for message, life := range j {
 		baseline := withoutFaults[message]
 		for effect, k := range life.keys {
-			isNew := baseline == nil // a fault has changed how many messages the producer makes
+			isNew := baseline == nil // a fault changed the number of messages that the producer sent
 			if isNew || baseline.dependsOnTiming() || life.dependsOnTiming() {
 				k.due = max(k.due, maxKeys[effect])
 				continue

@@ -11,14 +11,15 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// Kind says whether a long story needs a step.
+// Kind classifies a timeline entry, and determines whether the entry is kept when a long timeline
+// is abridged.
 type Kind int
 
-// The kinds of steps.
+// Kinds of timeline entry.
 const (
 	Routine Kind = iota
 	Effect
-	Removal // a queue gives the message up
+	Removal // a queue discards the message
 	Fault   // a consumer crashes or pauses
 )
 
@@ -28,15 +29,16 @@ type step struct {
 	kind     Kind
 }
 
-// Add adds a sentence to the story.
+// Add appends a routine entry to the message's timeline.
 func (l *Life) Add(at time.Duration, sentence string) {
 	l.steps = append(l.steps, step{at: at, sentence: sentence})
 }
 
-// MarkLast sets the kind of the sentence that was added last.
+// MarkLast sets the kind of the most recently added timeline entry.
 func (l *Life) MarkLast(kind Kind) { l.steps[len(l.steps)-1].kind = kind }
 
-// Story returns a line for each sentence. A long story leaves out routine steps in its middle.
+// Story formats the message's timeline with one line per entry. If the timeline is long, routine
+// entries in the middle are omitted.
 func (l *Life) Story() string {
 	var lines []string
 	shown := l.shownSteps()
@@ -51,8 +53,9 @@ func (l *Life) Story() string {
 	return strings.Join(lines, "\n")
 }
 
-// shownSteps chooses the beginning, the end, and the steps that aren't routine. The first effects keep the steps that
-// led to them. The limits are for handlers that loop.
+// shownSteps selects the timeline entries to print: the first and last few, those that are not
+// routine, and those leading up to the first side effects. The per-kind limits keep the output
+// short if a handler loops.
 func (l *Life) shownSteps() []bool {
 	const maxUnabridged, first, last = 30, 12, 4
 	const explainedEffects, stepsBeforeEffect = 2, 5
@@ -86,8 +89,9 @@ func describeGap(hidden []step) string {
 
 var messageIDPattern = regexp.MustCompile(`C\d+-\d+`)
 
-// Suspect returns the message that best explains a failed check: one that a fault has struck or disturbed, or else
-// one that the check's complaint names. The earliest of equals is the one that a consumer was working on.
+// Suspect returns the message that most likely caused a failed check. It prefers messages whose
+// consumer crashed or paused, then otherwise disrupted messages, and then messages mentioned in the
+// failure text. Ties go to the earliest message, which is the one that a consumer was processing.
 func (j Journal) Suspect(failure string) (message string, found bool) {
 	named := messageIDPattern.FindAllString(failure, -1)
 	best := 0

@@ -1,7 +1,8 @@
-// Package evidence decides whether runs without a violation have tested anything.
+// Package evidence decides whether a set of runs with no violations actually tested anything.
 //
-// A checker accepts an empty history, and a cluster survives a fault that hits nothing. So each run
-// records its [Evidence], and tests, scripts, runs, sweeps and studies pass only if [Judge] accepts the sum.
+// A checker accepts an empty history, and any cluster survives a fault that never takes effect. To
+// rule out such vacuous passes, each run records its [Evidence]. Tests, scripts, runs, sweeps and
+// studies pass only if [Judge] accepts the combined evidence.
 package evidence
 
 import (
@@ -9,54 +10,61 @@ import (
 	"slices"
 )
 
-// Evidence is what some runs of one protocol did and checked. Its JSON is in files of results, so fields
-// are never renamed.
+// Evidence summarises what one or more runs of a protocol exercised and checked. It is stored as
+// JSON in result files, so its JSON field names must never change.
 type Evidence struct {
 	Protocol string `json:"protocol,omitempty"`
 	Runs     int    `json:"runs"`
-	// Waived means that the user allows a pass without evidence.
+	// Waived reports whether the user allows the runs to pass without sufficient evidence.
 	Waived bool `json:"waived,omitempty"`
 
 	Operations
-	// OwnClients means that the workload has its own clients. They must record some operation.
+	// OwnClients reports whether the workload uses custom clients, which must record at least one
+	// operation.
 	OwnClients bool `json:"ownClients,omitempty"`
-	// NothingPublished means that these are the clients of a queue or log, and that in some run they sent no message.
+	// NothingPublished reports whether the clients of a queue or log published no messages in at
+	// least one run.
 	NothingPublished bool `json:"nothingPublished,omitempty"`
-	// NothingCalled means that some run ended before its clients had made an operation.
+	// NothingCalled reports whether at least one run ended before its clients issued any operation.
 	NothingCalled bool `json:"nothingCalled,omitempty"`
 
-	// Hits counts what faults did, by a constant such as LeaderCrashed, or else by the kind of fault.
+	// Hits counts how often faults took effect. Each key is either a constant such as LeaderCrashed
+	// or a fault kind.
 	Hits map[string]int `json:"hits,omitempty"`
-	// HitRuns counts the runs in which each of those happened.
+	// HitRuns counts, for each key in Hits, the runs in which such a fault took effect.
 	HitRuns map[string]int `json:"hitRuns,omitempty"`
-	// Faults are sorted by name. Those that a swarm has drawn are only in Hits.
+	// Faults holds per-fault statistics, sorted by name. Faults that a swarm generated are counted
+	// only in Hits.
 	Faults []Fault `json:"faults,omitempty"`
 
-	// Linearizable counts answered operations by the checkers that accepted them, such as "Porcupine".
+	// Linearizable counts the completed operations that were verified to be linearizable, keyed by
+	// checker name, such as "Porcupine".
 	Linearizable map[string]int `json:"linearizable,omitempty"`
-	// Invariants are the sorted names of those that were checked.
+	// Invariants lists the names of the invariants that were checked, in sorted order.
 	Invariants []string `json:"invariants,omitempty"`
-	// Expectations are sorted by their claims.
+	// Expectations holds statistics for the user's expectations, sorted by claim.
 	Expectations []Expectation `json:"expectations,omitempty"`
-	// Resumed counts the runs in which service was due after the last fault, and clients got it.
+	// Resumed counts the runs in which the cluster was required to be available after the last
+	// fault, and did serve its clients.
 	Resumed int `json:"resumed"`
-	// Notes has sentences about what a pass doesn't show, each with its number of runs.
+	// Notes maps each caveat about a passing result to the number of runs to which it applies.
 	Notes map[string]int `json:"notes,omitempty"`
-	// Ignored has sentences about what the user has written and the runs have not done, counted in the same way.
+	// Ignored maps each message about user configuration that had no effect to the number of runs
+	// to which it applies.
 	Ignored map[string]int `json:"ignored,omitempty"`
 }
 
-// Operations counts what clients did. A refusal is not an answer.
+// Operations counts client operations. A rejected operation does not count as answered.
 type Operations struct {
 	Called   int `json:"called"`
 	Answered int `json:"answered"`
 
 	Writes          int `json:"writes"`
 	WritesConfirmed int `json:"writesConfirmed"`
-	// WritesRead counts the confirmed writes whose key was read afterwards.
+	// WritesRead counts the acknowledged writes whose key was subsequently read.
 	WritesRead int `json:"writesRead"`
 
-	// Reads includes those at the end of a run, unlike Called.
+	// Reads counts all reads. Unlike Called, it includes the final reads at the end of a run.
 	Reads         int `json:"reads"`
 	ReadsAnswered int `json:"readsAnswered"`
 }
@@ -64,46 +72,55 @@ type Operations struct {
 // Keys of [Evidence.Hits].
 const (
 	LeaderCrashed = "leader-crashed"
-	ServerCrashed = "server-crashed" // one that was not the leader
+	ServerCrashed = "server-crashed" // a server other than the leader crashed
 )
 
-// Fault is what one fault did. Faults that differ between seeds are counted together, by their kind.
+// Fault holds the statistics for one fault. Faults whose parameters vary between seeds are
+// aggregated by kind.
 type Fault struct {
 	Name string `json:"name"`
-	// Listed means that the user has listed it, so it must do its job in some run.
+	// Listed reports whether the user specified the fault explicitly, in which case it must take
+	// effect in at least one run.
 	Listed bool `json:"listed,omitempty"`
-	// Planned is how often it was in a schedule. Each time it has hit, was prevented, was impossible, or missed.
+	// Planned is the number of times that the fault was scheduled. Each time, the fault either took
+	// effect, was prevented, was impossible or had no effect.
 	Planned int `json:"planned"`
 	Hit     int `json:"hit"`
-	// Prevented counts the transfers and changes that have failed because of another fault. The user may expect that.
+	// Prevented counts the leadership transfers and membership changes that failed because of
+	// another fault, which may be what the user intended.
 	Prevented  int `json:"prevented,omitempty"`
 	Impossible int `json:"impossible,omitempty"`
-	// Miss says why it has missed, and what to type.
+	// Miss explains why the fault had no effect, and suggests a fix.
 	Miss string `json:"miss,omitempty"`
-	// Machines counts the hits by machine.
+	// Machines counts how often the fault took effect on each machine.
 	Machines map[string]int `json:"machines,omitempty"`
-	// Obstacle is what made it impossible. Why explains that, and says what to type.
+	// Obstacle classifies the reason that the fault was impossible. Why explains the reason and
+	// suggests a fix.
 	Obstacle Obstacle `json:"obstacle,omitempty"`
 	Why      string   `json:"why,omitempty"`
-	// Specific means that the fault names something that only some protocols have, such as a message type.
+	// Specific reports whether the fault targets something that only some protocols have, such as a
+	// particular message type.
 	Specific bool `json:"specific,omitempty"`
-	// UnknownTypes counts how often the servers didn't know a type of message that it names.
+	// UnknownTypes counts, for each message type that the fault targets, how often the servers did
+	// not recognise that type.
 	UnknownTypes map[string]int `json:"unknownTypes,omitempty"`
 }
 
-// Obstacle is what keeps a fault from hitting anything.
+// Obstacle is a reason why a fault cannot take effect.
 type Obstacle string
 
-// The obstacles.
+// Reasons why a fault cannot take effect.
 const (
-	InSchedule   Obstacle = "schedule"   // the fault would hit no protocol
-	InProtocol   Obstacle = "protocol"   // this protocol lacks what the fault is aimed at
-	InGuarantees Obstacle = "guarantees" // the protocol doesn't promise to survive it, so it was left out
-	// InNamedScenario is any of these, for a fault that the user hasn't written.
+	InSchedule   Obstacle = "schedule"   // the fault cannot affect any protocol as scheduled
+	InProtocol   Obstacle = "protocol"   // this protocol does not have the fault's target
+	InGuarantees Obstacle = "guarantees" // the fault was skipped because the protocol is not designed to tolerate it
+	// InNamedScenario replaces the other obstacles for a fault that comes from a built-in scenario
+	// rather than from the user.
 	InNamedScenario Obstacle = "named-scenario"
 )
 
-// Add adds the evidence of other runs. The sum doesn't depend on their order.
+// Add merges the evidence from other runs into e. The result does not depend on the order of the
+// merges.
 func (e *Evidence) Add(other Evidence) {
 	e.Protocol = cmp.Or(e.Protocol, other.Protocol)
 	e.Runs += other.Runs
@@ -129,7 +146,7 @@ func (e *Evidence) Add(other Evidence) {
 	e.Ignored = addCounts(e.Ignored, other.Ignored)
 }
 
-// Add adds other operations.
+// Add adds the counts in other to o.
 func (o *Operations) Add(other Operations) {
 	o.Called += other.Called
 	o.Answered += other.Answered
@@ -140,7 +157,7 @@ func (o *Operations) Add(other Operations) {
 	o.ReadsAnswered += other.ReadsAnswered
 }
 
-// AddFault adds a fault's counts to those with the same name.
+// AddFault merges f's counts into the entry with the same name, creating the entry if necessary.
 func (e *Evidence) AddFault(f Fault) {
 	i, known := slices.BinarySearchFunc(e.Faults, f, func(a, b Fault) int { return cmp.Compare(a.Name, b.Name) })
 	if !known {
@@ -151,7 +168,7 @@ func (e *Evidence) AddFault(f Fault) {
 	sum.Listed = sum.Listed || f.Listed
 	sum.Hit += f.Hit
 	sum.Prevented += f.Prevented
-	sum.Miss = max(sum.Miss, f.Miss) // any choice will do that doesn't depend on the order
+	sum.Miss = max(sum.Miss, f.Miss) // max is an arbitrary but order-independent choice
 	sum.Impossible += f.Impossible
 	sum.Machines = addCounts(sum.Machines, f.Machines)
 	sum.UnknownTypes = addCounts(sum.UnknownTypes, f.UnknownTypes)
@@ -162,14 +179,15 @@ func (e *Evidence) AddFault(f Fault) {
 	}
 }
 
-// AddInvariant records that an invariant was checked.
+// AddInvariant records that the named invariant was checked.
 func (e *Evidence) AddInvariant(name string) {
 	if i, known := slices.BinarySearch(e.Invariants, name); !known {
 		e.Invariants = slices.Insert(e.Invariants, i, name)
 	}
 }
 
-// AddHit counts what a fault did in the one run that the evidence is about.
+// AddHit records that a fault took effect the given number of times. It must be called only on the
+// evidence of a single run.
 func (e *Evidence) AddHit(what string, times int) {
 	if e.Hits[what] == 0 {
 		e.HitRuns = addCount(e.HitRuns, what, min(times, 1))
@@ -177,17 +195,19 @@ func (e *Evidence) AddHit(what string, times int) {
 	e.Hits = addCount(e.Hits, what, times)
 }
 
-// AddLinearizable records that a checker has accepted a history with some answered operations. If several
-// checkers have, name them in one call.
+// AddLinearizable records that a checker accepted a history with the given number of completed
+// operations. If multiple checkers accepted the same history, name them all in one call to avoid
+// double counting.
 func (e *Evidence) AddLinearizable(checker string, operations int) {
 	e.Linearizable = addCount(e.Linearizable, checker, operations)
 }
 
-// AddNote records a sentence about one run. Equal sentences are counted together, so it should not contain
-// anything that differs between seeds.
+// AddNote records a caveat about one run. Identical notes are aggregated across runs, so the
+// sentence should not contain details that vary between seeds.
 func (e *Evidence) AddNote(sentence string) { e.Notes = addCount(e.Notes, sentence, 1) }
 
-// AddIgnored is AddNote for a sentence which means that the run didn't do what the user wrote. It says what to change.
+// AddIgnored is like AddNote, but records that the run ignored part of the user's configuration.
+// The sentence should suggest a fix.
 func (e *Evidence) AddIgnored(sentence string) {
 	if e.Ignored[sentence] == 0 {
 		e.Ignored = addCount(e.Ignored, sentence, 1)
@@ -212,5 +232,5 @@ func addCount(sum map[string]int, key string, n int) map[string]int {
 	return sum
 }
 
-// UnfinishedClients is the note of a run that has no verdict, because its clients were not done.
+// UnfinishedClients is the note for a run that has no verdict because its clients did not finish.
 const UnfinishedClients = "The clients could not finish, so it is unknown whether something was lost. Let the faults end, and check that the servers answer."

@@ -6,21 +6,23 @@ import (
 	"slices"
 )
 
-// Expectation counts the runs that have not broken an expectation of the user's.
+// Expectation counts the runs that met a user-defined expectation, and the runs that did not test
+// it.
 type Expectation struct {
 	Claim    string `json:"claim"`
 	Met      int    `json:"met"`
 	Untested int    `json:"untested,omitempty"`
-	// Why says why a run has not tested it, and what to type.
+	// Why explains why a run did not test the expectation, and suggests a fix.
 	Why string `json:"why,omitempty"`
 }
 
-// WhyUnchecked returns the reason for no verdict.
+// WhyUnchecked returns a message that explains why the expectation was not checked.
 func (e Expectation) WhyUnchecked() string {
 	return fmt.Sprintf("The expectation %q was not checked. %s", e.Claim, e.Why)
 }
 
-// AddExpectation adds an expectation's counts to those with the same claim.
+// AddExpectation merges x's counts into the entry with the same claim, creating the entry if
+// necessary.
 func (e *Evidence) AddExpectation(x Expectation) {
 	i, known := slices.BinarySearchFunc(e.Expectations, x, func(a, b Expectation) int { return cmp.Compare(a.Claim, b.Claim) })
 	if !known {
@@ -29,10 +31,10 @@ func (e *Evidence) AddExpectation(x Expectation) {
 	sum := &e.Expectations[i]
 	sum.Met += x.Met
 	sum.Untested += x.Untested
-	sum.Why = max(sum.Why, x.Why) // any choice will do that doesn't depend on the order
+	sum.Why = max(sum.Why, x.Why) // max is an arbitrary but order-independent choice
 }
 
-// judgeExpectations requires that some run has put each expectation to the test.
+// judgeExpectations requires each expectation to have been tested in at least one run.
 func (e Evidence) judgeExpectations(j *Judgement) {
 	for _, x := range e.Expectations {
 		if x.Met == 0 {

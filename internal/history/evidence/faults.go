@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// judgeFault applies the rule for faults: one that the user has listed must do its job in some run. Of random faults,
-// it is enough that some of each kind could.
+// judgeFault checks the evidence for one fault. A fault that the user specified must take effect in
+// at least one run. For random faults, it is enough that each kind was able to take effect.
 func (e Evidence) judgeFault(j *Judgement, f Fault, o Options) {
 	required := f.Listed && f.Planned >= e.Runs && !o.MayMiss && !o.Study
 	report := func(isFatal bool, format string, arguments ...any) {
@@ -41,15 +41,16 @@ func (e Evidence) judgeFault(j *Judgement, f Fault, o Options) {
 
 func (f Fault) possible() bool { return f.Impossible < f.Planned }
 
-// isExempt reports whether a protocol needn't be hit by a fault, because its guarantees exclude it, or because it is
-// written for another protocol of the test. Something of the test's faults has to remain.
+// isExempt reports whether it is acceptable that f cannot affect this protocol, either because f is
+// outside the protocol's fault model or because it targets another protocol in the same test. The
+// test must still include some fault that can take effect.
 func (e Evidence) isExempt(f Fault, o Options) bool {
 	fitsAnother := o.Partial || fitsAny(f, o.Others)
 	hasOwn := slices.ContainsFunc(e.Faults, func(own Fault) bool {
 		return own.possible() && (own.Specific || !f.Specific || f.Obstacle == InGuarantees)
 	})
 	switch {
-	case o.Study && !hasOwn: // its numbers would be compared with those of a protocol that was hit
+	case o.Study && !hasOwn: // a study would compare this fault-free protocol with one that suffered faults
 		return false
 	case f.Obstacle == InGuarantees:
 		return fitsAnother || hasOwn
@@ -59,7 +60,8 @@ func (e Evidence) isExempt(f Fault, o Options) bool {
 	return false
 }
 
-// typesUnknownTo returns the types of messages that a fault has named in vain in each run, also of other protocols.
+// typesUnknownTo returns the message types targeted by f that were not recognised in any run,
+// either by this protocol or by the others.
 func (f Fault) typesUnknownTo(others []Evidence) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(f.UnknownTypes)), func(name string) bool {
 		knows := func(same Fault) bool {
@@ -69,7 +71,7 @@ func (f Fault) typesUnknownTo(others []Evidence) []string {
 	})
 }
 
-// fitsAny reports whether a fault can hit one of some protocols.
+// fitsAny reports whether f can take effect in at least one of the given protocols.
 func fitsAny(f Fault, protocols []Evidence) bool {
 	return slices.ContainsFunc(protocols, func(e Evidence) bool {
 		return slices.ContainsFunc(e.Faults, func(same Fault) bool { return same.Name == f.Name && same.possible() })

@@ -9,44 +9,52 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// Options say how the rules apply to an entry point.
+// Options adapts the rules of [Judge] to the caller, such as a test, a sweep or a study.
 type Options struct {
-	// Unit is what one run is called, such as "seed". If it is empty, the summary doesn't count the runs.
+	// Unit is the noun that the summary uses for one run, such as "seed". If it is empty, the
+	// summary omits the run count.
 	Unit string
-	// Waiver is what the user types to allow a pass without evidence: InGo or InCommand.
+	// Waiver tells the user how to allow a pass without evidence. It is InGo, InCommand or empty.
 	Waiver string
-	// OutageExpected means that clients need no answer: a script has expected none, or a study measures it.
+	// OutageExpected allows a pass even if clients received no responses, because a script expects
+	// an outage or a study measures one.
 	OutageExpected bool
-	// Others has the evidence of the other protocols in the same test. It may include the judged one.
+	// Others holds the evidence for the other protocols in the same test. It may also include the
+	// protocol being evaluated.
 	Others []Evidence
-	// Partial means that some protocols of the test have not run. A fault may be meant for one of those.
+	// Partial reports whether some of the test's protocols did not run. A fault that had no effect
+	// may have been intended for one of them.
 	Partial bool
-	// MayMiss means that no fault has to do its job: the command line has left out seeds, or the user didn't write the test.
+	// MayMiss allows faults to have no effect. It is set if the command line excluded some seeds,
+	// or if the user did not write the test.
 	MayMiss bool
-	// Study means that the runs are measurements. A fault that misses gets a warning then.
+	// Study reports whether the runs are measurements for a study, in which case a fault that had
+	// no effect produces only a warning.
 	Study bool
 }
 
-// The option that allows a pass without evidence.
+// Values for Options.Waiver.
 const (
 	InGo      = "set AllowNoEvidence in the Scenario"
 	InCommand = "add --allow-no-evidence"
 )
 
-// Judgement says whether runs without a violation pass.
+// Judgement is the decision on whether a set of runs with no violations counts as a pass.
 type Judgement struct {
-	// Summary says in a line what the runs did and checked.
+	// Summary briefly describes what the runs exercised and checked.
 	Summary string `json:"summary"`
-	// Missing has the reasons why there is no verdict, each with what to type. It is empty for a pass.
+	// Missing lists the reasons that there is no verdict, each with a suggested fix. It is empty if
+	// the runs pass.
 	Missing []string `json:"missing,omitempty"`
-	// Notes say what a pass doesn't show.
+	// Notes lists caveats about what a pass does not demonstrate.
 	Notes []string `json:"notes,omitempty"`
 }
 
-// Passes reports whether the evidence is enough.
+// Passes reports whether the evidence is sufficient for a pass.
 func (j Judgement) Passes() bool { return len(j.Missing) == 0 }
 
-// String returns the summary of a pass, or the reasons against it, and then the notes. Each has a line.
+// String returns the summary if the runs pass, and otherwise the reasons that there is no verdict.
+// Each reason and each note is on a separate line.
 func (j Judgement) String() string {
 	var lines []string
 	if j.Passes() {
@@ -61,7 +69,8 @@ func (j Judgement) String() string {
 	return strings.Join(lines, "\n")
 }
 
-// Judge decides whether the runs of one protocol pass, given that no checker has objected.
+// Judge decides whether one protocol's runs provide enough evidence to pass, assuming that no
+// checker reported a violation.
 func Judge(e Evidence, o Options) Judgement {
 	j := Judgement{Summary: e.summary(o.Unit)}
 	if reason := e.missingResponses(); reason != "" && !o.OutageExpected {
@@ -88,14 +97,16 @@ func Judge(e Evidence, o Options) Judgement {
 	return j
 }
 
-// Idle reports whether clients got too few answers to test anything. Such a run says nothing about how often
-// a protocol fails.
+// Idle reports whether the clients received too few responses to test anything. Such runs provide
+// no information about a protocol's failure rate.
 func (e Evidence) Idle() bool { return e.missingResponses() != "" }
 
-// significantReads reads say something about a service. One or two may have been unlucky.
+// significantReads is the number of reads that must all go without a response before we withhold a
+// verdict. One or two could just be bad luck.
 const significantReads = 3
 
-// missingResponses returns why the clients' results show nothing, or an empty text.
+// missingResponses explains why the clients' results are insufficient evidence, or returns "" if
+// they are sufficient.
 func (e Evidence) missingResponses() string {
 	const advice = " Check that the servers reply, or use milder faults."
 	switch {
@@ -115,8 +126,8 @@ func (e Evidence) missingResponses() string {
 	return ""
 }
 
-// judgeIgnored requires that some run has done each thing that the user wrote. A field may be meant for another
-// protocol of the test.
+// judgeIgnored requires each part of the user's configuration to have been applied in at least one
+// run. A setting that another protocol in the same test applied produces only a note.
 func (e Evidence) judgeIgnored(j *Judgement, o Options) {
 	for _, sentence := range slices.Sorted(maps.Keys(e.Ignored)) {
 		applied := func(other Evidence) bool { return other.Ignored[sentence] < other.Runs }
@@ -128,7 +139,8 @@ func (e Evidence) judgeIgnored(j *Judgement, o Options) {
 	}
 }
 
-// runCountSuffix says how many of the runs a note is about, unless it is about all.
+// runCountSuffix returns a suffix such as " (2 of 5 runs)" for a note, or "" if the note applies to
+// all runs.
 func (e Evidence) runCountSuffix(runs int) string {
 	if runs >= e.Runs {
 		return ""

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// summary says in a line what the runs did and checked.
+// summary returns a one-line description of what the runs exercised and checked.
 func (e Evidence) summary(unit string) string {
 	parts := append(e.describeHits(unit), e.describeResponses())
 	if e.WritesRead > 0 {
@@ -31,7 +31,8 @@ func (e Evidence) summary(unit string) string {
 	return count(e.Runs, unit) + ": " + line
 }
 
-// maxKindsShown is the most kinds of fault that a summary names, besides crashes.
+// maxKindsShown is the maximum number of fault kinds, other than crashes, that a summary lists
+// individually.
 const maxKindsShown = 3
 
 func (e Evidence) describeHits(unit string) (parts []string) {
@@ -58,8 +59,9 @@ func (e Evidence) describeHits(unit string) (parts []string) {
 	return append(parts, kinds...)
 }
 
-// describeHit says how often something happened: "6 leaders crashed". If the user's faults have done it only in some
-// runs, it counts those instead: "the leader crashed in 2 of 3 seeds".
+// describeHit describes how often a fault took effect, as in "6 leaders crashed". If the user's
+// faults took effect in only some runs, it counts the runs instead, as in "the leader crashed in 2
+// of 3 seeds".
 func (e Evidence) describeHit(key, article, noun, verb, unit string) string {
 	hasListed := slices.ContainsFunc(e.Faults, func(f Fault) bool { return f.Listed })
 	if runs := e.HitRuns[key]; hasListed && 0 < runs && runs < e.Runs {
@@ -97,7 +99,8 @@ func (e Evidence) describeService() string {
 	return what + " in " + count(e.Resumed, "run")
 }
 
-// count returns a number with a noun: "1 seed", "41,200 operations".
+// count formats n followed by the singular or plural form of noun, as in "1 seed" or "41,200
+// operations".
 func count(n int, noun string) string {
 	if n != 1 {
 		noun += "s"
@@ -105,7 +108,7 @@ func count(n int, noun string) string {
 	return grouped(n) + " " + noun
 }
 
-// grouped returns a number with commas between the thousands.
+// grouped formats n with commas as thousands separators.
 func grouped(n int) string {
 	if n < 1000 {
 		return strconv.Itoa(n)

@@ -14,17 +14,18 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// isInteger reports whether a text is an integer in its usual form.
+// isInteger reports whether text is a decimal integer with no leading zeros or plus sign.
 func isInteger(text string) bool {
 	digits := strings.TrimPrefix(text, "-")
 	return text == "0" || digits != "" && digits[0] != '0' && !strings.ContainsFunc(digits, func(r rune) bool { return r < '0' || r > '9' })
 }
 
-// maxTitle is the maximum number of lines before the header.
+// maxTitle is the maximum number of lines to search for the CSV header.
 const maxTitle = 20
 
-// header finds the first line that names a client and an operation, and returns how many
-// bytes and lines are before it. Spreadsheets often have a title above the header.
+// header finds the CSV header, which is the first line with columns for both the client and the
+// operation. It returns the number of bytes and lines that precede the header, and the field
+// separator. Spreadsheets often have a title above the header.
 func header(text []byte) (start, lines int, comma rune, err error) {
 	for line := range bytes.Lines(text) {
 		for _, comma := range []rune{',', ';', '\t', '|'} {
@@ -58,13 +59,13 @@ func (f *File) splitCSV() ([]row, error) {
 	cells := csv.NewReader(bytes.NewReader(text[start:]))
 	cells.Comma, cells.FieldsPerRecord = comma, -1
 	titles, _, _ := bytes.Cut(text[start:], []byte("\n"))
-	cells.TrimLeadingSpace = bytes.Contains(titles, []byte(string(comma)+" ")) // it is written "a, b"
+	cells.TrimLeadingSpace = bytes.Contains(titles, []byte(string(comma)+" ")) // the file puts a space after each separator
 	names, err := cells.Read()
 	if err != nil {
 		return nil, csvError(err, before)
 	}
 	var rows []row
-	keys := make(map[string]string) // as they were last written, by their text without spaces
+	keys := make(map[string]string) // maps each trimmed key to its most recent untrimmed spelling
 	for {
 		values, err := cells.Read()
 		if errors.Is(err, io.EOF) {
@@ -76,7 +77,7 @@ func (f *File) splitCSV() ([]row, error) {
 		line, _ := cells.FieldPos(0)
 		line += before
 		if strings.TrimSpace(strings.Join(values, "")) == "" {
-			continue // an empty row
+			continue // skip empty rows
 		}
 		if len(values) != len(names) {
 			return nil, userfile.Errorf(line, "the header has %d columns, but this line has %d", len(names), len(values))
@@ -121,12 +122,14 @@ func (f *File) splitCSV() ([]row, error) {
 
 var (
 	thousands = regexp.MustCompile(`^-?[1-9]\d{0,2}(\.\d{3})+$`)
-	// rounded is how spreadsheets save numbers of more than 11 digits, unless the column has a format.
+	// rounded matches the scientific notation in which spreadsheets save numbers with more than 11
+	// digits by default.
 	rounded = regexp.MustCompile(`^-?[1-9]([.,]\d{1,5})?E\+(1[1-9]|[2-9]\d)$`)
 )
 
-// checkPoints rejects times whose points may separate thousands, as they do where spreadsheets
-// don't put commas between cells. One time that can only be a fraction settles the question.
+// checkPoints rejects times such as 1.234, in which the dot could be a thousands separator. This is
+// common in locales where spreadsheets do not separate cells with commas. If any time in the file
+// can only be a decimal fraction, there is no ambiguity.
 func checkPoints(rows []row) (err error) {
 	for _, r := range rows {
 		for _, field := range []string{"call", "return", "time"} {
@@ -152,9 +155,10 @@ func csvError(err error, before int) error {
 	return err
 }
 
-// cell returns the value of a cell. Cells have no types, so all whole numbers are
-// integers, and the rest is text. Some programs write 1.0 for an integer if the column has
-// empty cells. It is a number too, and no value.
+// cell converts the text of a CSV cell to a value. Cells are untyped, so it recognises integers,
+// booleans and JSON arrays, and treats anything else as a string. Some programs write the integer 1
+// as 1.0 in columns that have empty cells, so that form is also treated as a number rather than a
+// string.
 func cell(text string) (any, error) {
 	switch {
 	case isInteger(text) || strings.HasSuffix(text, ".0") && isInteger(text[:len(text)-2]):

@@ -1,11 +1,11 @@
-// Package historyfile reads the files with histories that other programs write. Package
-// linearizability/histories lists the formats, and is the part of this package that users call.
+// Package historyfile parses history files written by other programs. Package
+// linearizability/histories provides the public API and lists the supported formats.
 //
-// Each format has a file that splits the text into rows. Calls and returns are then joined to
-// operations, whose names and values are not yet understood. A method of [File] converts them
-// for each kind of checker: [File.Objects], [File.Transactions], [File.Sets], [File.Counters],
-// [File.Requests] and [File.Logs].
+// Parsing has three stages. A format-specific parser splits the text into rows. Calls are then
+// paired with their returns to form operations, without yet interpreting their names or values.
+// Finally, a method of [File] converts the operations for a particular checker: [File.Objects],
+// [File.Transactions], [File.Sets], [File.Counters], [File.Requests] or [File.Logs].
 //
-// No conversion may drop what could change a verdict without saying so in [File.Dropped] or
-// [Objects.Weakened].
+// If a conversion discards information that could affect the verdict, it must report this in
+// [File.Dropped] or [Objects.Weakened].
 package historyfile

@@ -10,28 +10,28 @@ import (
 	"quorumlab/linearizability"
 )
 
-// operation is an operation of a file, before its names and values are understood.
+// operation is an operation as read from a file, before its name and values have been interpreted.
 type operation struct {
 	line, returnLine       int
 	client, key, op        any
-	name                   string // op as package linearizability calls it, if it is clear
+	name                   string // canonical name of op in package linearizability, if it can be determined
 	in, out                any
 	hasIn, hasOut, hasKey  bool
-	value, answer          any // if there is one field for both in and out
+	value, answer          any // call and return values, for formats that use one field for both input and output
 	hasValue               bool
 	call, ret              any
-	from, to               int64 // call and ret as integers
+	from, to               int64 // call and ret, converted to integers
 	hasReturn, jepsen, csv bool
 	outcome                string
-	packed                 bool // the input was an object
-	swapped                any  // whether a packed cas has swapped
-	doubtful               bool // its answer may mean that there was none
-	final, rewinds         bool // marks of Jepsen
+	packed                 bool // whether the input was a Porcupine-style object
+	swapped                any  // the "ok" field of a Porcupine-style output: whether a cas succeeded
+	doubtful               bool // whether an empty response may actually indicate a timeout
+	final, rewinds         bool // Jepsen's :final? and :seek-to-beginning? flags
 	rebalanced             bool
-	drain                  int // the number of the drain that it is a part of, or 0
+	drain                  int // 1-based number of the drain that this dequeue belongs to, or 0
 }
 
-// decode decodes the input and the answer.
+// decode decodes any input and output values that are still raw text.
 func (o *operation) decode() (err error) {
 	for _, field := range []*any{&o.in, &o.out, &o.value, &o.answer} {
 		if *field, err = decoded(*field); err != nil {
@@ -41,7 +41,7 @@ func (o *operation) decode() (err error) {
 	return nil
 }
 
-// argument returns the input, whichever field has it.
+// argument returns the operation's input, from either the "in" or the "value" field.
 func (o *operation) argument() any {
 	if o.hasIn {
 		return o.in
@@ -49,7 +49,7 @@ func (o *operation) argument() any {
 	return o.value
 }
 
-// result returns the answer, whichever field has it.
+// result returns the operation's response, from either the "out" or the "value" field.
 func (o *operation) result() any {
 	if o.hasOut {
 		return o.out
@@ -57,14 +57,14 @@ func (o *operation) result() any {
 	return o.answer
 }
 
-// mark notes what else a row says about its operation.
+// mark copies the final, rewind and rebalanced flags from r to o.
 func (o *operation) mark(r *row) {
 	o.final = o.final || r.isSet("final")
 	o.rewinds = o.rewinds || r.isSet("rewind")
 	o.rebalanced = o.rebalanced || r.isSet("rebalanced")
 }
 
-// setOutcome sets the outcome from a row, or to another one if the row doesn't name it.
+// setOutcome sets o's outcome from r's outcome field, or to otherwise if r has no such field.
 func (f *File) setOutcome(o *operation, r *row, otherwise string) error {
 	name, isText := r.fields["outcome"].(string)
 	switch {
@@ -82,8 +82,8 @@ func (f *File) setOutcome(o *operation, r *row, otherwise string) error {
 	return nil
 }
 
-// kinds contains the names of the two records of an operation. The second has the name
-// of its outcome.
+// kinds maps the record types used by various tools to "call" for an invocation, or to the outcome
+// for a completion.
 var kinds = map[string]string{
 	"invoke": "call", "invocation": "call", "call": "call", "request": "call", "false": "call",
 	"ok": "ok", "return": "ok", "response": "ok", "complete": "ok", "true": "ok",
@@ -105,21 +105,22 @@ func (r *row) kind() string {
 	return kinds[fold(name)]
 }
 
-// isFault reports whether a row is an event of Jepsen's nemesis, which has a name instead of a number.
-// Clients with names make calls.
+// isFault reports whether r is an event from Jepsen's nemesis, whose process is a name rather than
+// a number. A named client is distinguished from the nemesis by having a pending call.
 func (r *row) isFault(hasCalled bool) bool {
 	name, isText := r.fields["client"].(string)
 	return r.jepsen && isText && !isInteger(name) && (strings.Contains(fold(name), "nemesis") || r.kind() == "unknown" && !hasCalled)
 }
 
-// operations joins the calls and returns of the rows, in the order of the calls.
+// operations pairs each call row with its return row, and returns the resulting operations in call
+// order.
 func (f *File) operations(rows []row) ([]operation, error) {
 	all := make([]operation, 0, len(rows)/2)
-	open := make(map[string]int) // by client or id: the operation without a return
+	open := make(map[string]int) // index of the pending operation for each client or ID
 	times := f.timesOf(rows)
 	for i := range rows {
 		r, at, kind := &rows[i], times[i], rows[i].kind()
-		if r.jepsen && !r.has("client") { // Elle needs no processes
+		if r.jepsen && !r.has("client") { // Elle histories may omit the process
 			r.fields["client"] = json.Number("0")
 		}
 		who := "client " + KeyText(r.fields["client"])
@@ -162,7 +163,7 @@ func (f *File) operations(rows []row) ([]operation, error) {
 	return all, nil
 }
 
-// called returns the operation that begins in a row.
+// called returns a new pending operation for the call in r.
 func (r *row) called(at any) operation {
 	o := operation{line: r.line, client: r.fields["client"], op: r.fields["op"], call: at, outcome: "unknown", jepsen: r.jepsen, csv: r.table}
 	o.key, o.hasKey = r.fields["key"]
@@ -172,7 +173,7 @@ func (r *row) called(at any) operation {
 	return o
 }
 
-// setReturn adds the row with its return to an operation.
+// setReturn completes operation o with the return recorded in r.
 func (f *File) setReturn(o *operation, r *row, at any) error {
 	err := f.setOutcome(o, r, r.kind())
 	o.returnLine = r.line
@@ -191,7 +192,7 @@ func (f *File) setReturn(o *operation, r *row, at any) error {
 	return err
 }
 
-// setWhole sets an operation from a row that contains its call and its return.
+// setWhole initialises o from a row that contains both the call and the return.
 func (f *File) setWhole(o *operation, r *row) error {
 	*o = r.called(r.fields["call"])
 	o.returnLine = r.line
@@ -222,13 +223,14 @@ func (f *File) setWhole(o *operation, r *row) error {
 	return nil
 }
 
-// fault is an event of the nemesis, with its time.
+// fault is a Jepsen nemesis event and its time.
 type fault struct {
 	text string
 	at   any
 }
 
-// fault notes an event of the nemesis. It appears twice, before and after.
+// fault records a nemesis event. Jepsen logs each event twice, when it begins and when it
+// completes.
 func (f *File) fault(r *row, at any) {
 	text := strings.TrimPrefix(fmt.Sprint(r.fields["op"]), ":")
 	if value, _ := decoded(r.fields["value"]); value != nil {
@@ -237,8 +239,8 @@ func (f *File) fault(r *row, at any) {
 	f.faults = append(f.faults, fault{text, at})
 }
 
-// annotations returns the faults. One that has an opposite, such as start and stop,
-// lasts until then.
+// annotations converts nemesis events to diagram annotations. A "start" event lasts until the
+// matching "stop" event.
 func annotations(faults []fault, times []int64) []linearizability.Annotation {
 	all := make([]linearizability.Annotation, 0, len(faults))
 	begun := make(map[string]int)
@@ -253,7 +255,7 @@ func annotations(faults []fault, times []int64) []linearizability.Annotation {
 		}
 		if start, isStart := strings.CutPrefix(name, "start"); isStart {
 			if _, again := begun[start]; again {
-				continue // the second record of the same event
+				continue // this is the completion record of the same event
 			}
 			begun[start] = len(all)
 		} else if len(all) > 0 && i > 0 && strings.HasPrefix(faults[i-1].text, name) && all[len(all)-1].End == times[i-1] {
@@ -265,7 +267,8 @@ func annotations(faults []fault, times []int64) []linearizability.Annotation {
 	return all
 }
 
-// KeyText returns a text as it is, and other values as JSON.
+// KeyText formats a key: strings are returned unchanged, nil becomes "", and other values are
+// encoded as JSON.
 func KeyText(key any) string {
 	switch key := key.(type) {
 	case nil:

@@ -12,22 +12,23 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// maxExpanded limits how many operations those of a file may stand for.
+// maxExpanded is the maximum number of operations to which a file's set reads may expand.
 const maxExpanded = 5_000_000
 
-// expander replaces operations of Jepsen that concern many values by one for each value.
-// They overlap, so each gets a client of its own.
+// expander replaces each Jepsen operation that involves multiple values with one operation per
+// value. The new operations overlap in time, so each is assigned to a separate synthetic client.
 type expander struct {
 	all      []operation
-	next     int            // the number of the next client
-	clients  map[string]int // by client and key
-	names    map[int]string // of the new clients
-	named    bool           // whether clients have names instead of numbers
+	next     int            // next unused client number
+	clients  map[string]int // synthetic client number for each original client and key
+	names    map[int]string // display names of the synthetic clients
+	named    bool           // whether the file identifies clients by name rather than by number
 	drains   int
 	weakened string
 }
 
-// expand converts decoded operations. If an element is given, it keeps only that one of each set.
+// expand splits the multi-value operations in all, which must already be decoded. If element is
+// non-nil, only set operations on that element are kept.
 func expand(all []operation, element *string) (*expander, error) {
 	e := &expander{all: make([]operation, 0, len(all)), clients: make(map[string]int), names: make(map[int]string)}
 	for i := range all {
@@ -45,7 +46,7 @@ func expand(all []operation, element *string) (*expander, error) {
 			err = e.drain(o)
 		case elements != nil && isAddition(o.name):
 			if element == nil || Show(o.argument()) == *element {
-				argument, wasNew := o.argument(), o.wasNew() // they read the fields that change here
+				argument, wasNew := o.argument(), o.wasNew() // read these first, because the fields are overwritten below
 				o.op = "insert"
 				o.in, o.hasIn = argument, true
 				o.out, o.hasOut = wasNew, true
@@ -68,7 +69,8 @@ func expand(all []operation, element *string) (*expander, error) {
 	return e, nil
 }
 
-// drain adds a dequeue for each message, and one that finds the queue empty.
+// drain expands a drain operation into one dequeue per message, plus a final dequeue that finds the
+// queue empty.
 func (e *expander) drain(o operation) error {
 	taken, isList := o.result().([]any)
 	switch {
@@ -90,7 +92,7 @@ func (e *expander) drain(o operation) error {
 	return nil
 }
 
-// readSet adds a question for each element of a set.
+// readSet expands a read of a whole set into one "contains" operation per possible element.
 func (e *expander) readSet(o operation, set map[string]any) error {
 	if o.outcome != "ok" {
 		return nil
@@ -122,8 +124,9 @@ func first(list []any) any {
 	return list[0]
 }
 
-// add adds an operation on a value. Those with the same part of the same client get the
-// same new client.
+// add appends a single-value operation derived from o. Operations with the same original client and
+// the same non-empty part share a synthetic client. If part is empty, the operation is given a new
+// client.
 func (e *expander) add(o operation, name string, key, in, out any, part string) {
 	who := KeyText(o.client) + " " + part
 	if part == "" {
@@ -150,8 +153,8 @@ func (e *expander) add(o operation, name string, key, in, out any, part string) 
 	e.all = append(e.all, o)
 }
 
-// separateKeys takes the keys of several sets or counters out of the values, which are pairs like
-// [key value] then.
+// separateKeys handles histories with multiple sets or counters, in which every value is a [key
+// value] pair. It moves the key out of each pair and into the operation's key field.
 func separateKeys(all []operation) {
 	var keyed []*operation
 	for i := range all {
@@ -178,7 +181,8 @@ func separateKeys(all []operation) {
 	}
 }
 
-// isKeyed reports whether a read returned a key with its value, and not a set of two pairs.
+// isKeyed reports whether a read's response is a [key value] pair, as opposed to a set with two
+// elements.
 func isKeyed(read *operation) bool {
 	if !isPair(read.answer) {
 		return false
@@ -192,7 +196,8 @@ func isPair(value any) bool {
 	return len(list) == 2
 }
 
-// elementsOf returns the values of each set, by key and text, if clients read whole sets.
+// elementsOf returns all the elements that appear in each set, indexed by key and then by JSON
+// encoding. It returns nil unless the history reads whole sets.
 func elementsOf(all []operation, only *string) map[string]map[string]any {
 	if !readsSets(all) {
 		return nil
@@ -218,7 +223,7 @@ func elementsOf(all []operation, only *string) map[string]map[string]any {
 	return elements
 }
 
-// kafka adds the steps of an operation of Jepsen's kafka workload.
+// kafka expands an operation from Jepsen's Kafka workload into its individual sends and polls.
 func (e *expander) kafka(o operation) error {
 	steps, err := o.kafkaSteps()
 	for i, s := range steps {

@@ -11,34 +11,35 @@ import (
 	"quorumlab/linearizability"
 )
 
-// File is a history file. Its conversions add to its fields.
+// File is a parsed history file. The conversion methods may update its exported fields.
 type File struct {
-	// Initial are the initial states in the file.
+	// Initial lists the initial states declared in the file.
 	Initial []Initial
-	// ZeroValue is what keys without a value hold in the model of a page of Porcupine, or nil.
-	// The value is as in Initial.
+	// ZeroValue is the value that unset keys appear to have in a Porcupine visualisation, or nil if
+	// there is none. It uses the same representation as Initial.State.
 	ZeroValue any
-	// Annotations are the faults that the file mentions.
+	// Annotations lists the faults recorded in the file.
 	Annotations []linearizability.Annotation
-	// Dropped is the first thing that was left out, although it could change the verdict either
-	// way, or empty.
+	// Dropped describes the first piece of information that was discarded even though it could
+	// change the verdict in either direction. It is empty if nothing was discarded.
 	Dropped string
-	// Unit is that of durations between the times of the converted histories.
+	// Unit is the unit in which to display durations from the converted histories.
 	Unit Unit
 
-	names       map[string]string // of operations, as the user has given them
+	names       map[string]string // user-specified mapping of operation names
 	text        []byte
-	plain       *Objects // if the file has the format of package linearizability
+	plain       *Objects // set if the file is in the native format of package linearizability
 	translated  *Objects
-	regular     *regular // instead of everything else, see ReadRegularTransactions
+	regular     *regular // set only by ReadRegularTransactions, which bypasses the general parser
 	all         []operation
 	faults      []fault
 	values      mixture
-	ignored     map[string]bool // fields of Jepsen's operations
-	ordered     bool            // the order of the lines says more than their times
-	isLog       bool            // history.txt, which has no marks such as :final?
-	isVersioned bool            // a page with the operations of promise.VersionedKV
-	// Some write of Porcupine has the field ok, and the one in the line refused doesn't.
+	ignored     map[string]bool // names of Jepsen fields that were ignored
+	ordered     bool            // whether line order is more precise than the timestamps
+	isLog       bool            // whether the file is a history.txt, which lacks flags such as :final?
+	isVersioned bool            // whether the file is a Porcupine visualisation of promise.VersionedKV operations
+	// acknowledged reports whether any Porcupine write has ok set to true, and rejectedLine is the
+	// first line on which a write has ok set to false.
 	acknowledged bool
 	rejectedLine int
 }
@@ -46,20 +47,21 @@ type File struct {
 // Initial is the state of an object before the first operation.
 type Initial struct {
 	Key     string
-	AllKeys bool // for all keys without a state of their own
-	State   any  // as from JSON, with numbers as json.Number
+	AllKeys bool // whether State is the default for all keys that have no specific initial state
+	State   any  // decoded JSON, with numbers as json.Number
 }
 
-// Unit is a unit of time for people.
+// Unit is a time unit for display.
 type Unit struct {
-	Name  string  // "ms", or empty for the unit of the file
-	Ticks float64 // in one unit, or 0 if the times give only an order
+	Name  string  // "ms", or empty to use the file's own unit
+	Ticks float64 // history ticks per unit, or 0 if the times indicate only order
 }
 
-var milliseconds = Unit{"ms", 1e6} // for times in nanoseconds
+var milliseconds = Unit{"ms", 1e6} // for histories whose times are in nanoseconds
 
-// Read reads a file in any format. names has other names of operations, with what they mean.
-// Errors contain the line, counted from 1, and the field.
+// Read reads a history file in any supported format. The names argument maps custom operation names
+// in the file to their canonical names. Errors identify the 1-based line number and the invalid
+// field.
 func Read(r io.Reader, names map[string]string) (*File, error) {
 	in, err := Unpack(r)
 	if err != nil {
@@ -92,7 +94,8 @@ func Read(r io.Reader, names map[string]string) (*File, error) {
 	return f, f.preferPlain(f.parse())
 }
 
-// parse finds the operations, unless it has done so before.
+// parse extracts the operations from the file's text. It does nothing if the file has already been
+// parsed.
 func (f *File) parse() error {
 	switch {
 	case f.all != nil:
@@ -117,7 +120,7 @@ func (f *File) parse() error {
 		return userfile.Errorf(1, "the file has no operations")
 	}
 	for i := range all {
-		all[i].name, _ = f.name(all[i].op) // Objects reports errors, once it has unpacked inputs
+		all[i].name, _ = f.name(all[i].op) // Objects reports any error later, after it has unpacked the inputs
 	}
 	if err := f.setTimes(all); err != nil {
 		return err
@@ -126,7 +129,7 @@ func (f *File) parse() error {
 	return nil
 }
 
-// split finds out the format of the text and splits it into rows.
+// split detects the file's format and splits its text into rows.
 func (f *File) split() ([]row, error) {
 	start := bytes.TrimSpace(f.text)
 	switch {
@@ -138,7 +141,7 @@ func (f *File) split() ([]row, error) {
 		return f.splitObjects(true)
 	case start[0] == '{' || start[0] == '[':
 		return f.splitObjects(false)
-	case bytes.Count(start, []byte("\n")) > maxRecords: // before the rows fill the memory
+	case bytes.Count(start, []byte("\n")) > maxRecords: // reject the file before its rows exhaust memory
 		return nil, errTooManyRecords
 	case isLog(start):
 		f.isLog = true
@@ -147,14 +150,15 @@ func (f *File) split() ([]row, error) {
 	return f.splitCSV()
 }
 
-// drop notes that something was left out that could change the verdict.
+// drop records that information on the given line was discarded even though it could affect the
+// verdict. Only the first such message is kept.
 func (f *File) drop(line int, format string, values ...any) {
 	if f.Dropped == "" {
 		f.Dropped = fmt.Sprintf("line %d: ", line) + fmt.Sprintf(format, values...)
 	}
 }
 
-// unifyLineEnds replaces all kinds of line ends by line feeds.
+// unifyLineEnds converts CRLF and CR line endings to LF.
 func unifyLineEnds(text []byte) []byte {
 	if bytes.IndexByte(text, '\r') < 0 {
 		return text
@@ -168,7 +172,8 @@ var (
 	etcdWatch = regexp.MustCompile(`(?s)"Request"\s*:\s*\{.*"Responses"\s*:`)
 )
 
-// IsEtcd reports whether a text begins like a file in a robustness report of etcd.
+// IsEtcd reports whether the input looks like a file from an etcd robustness report. It does not
+// consume any input.
 func IsEtcd(in *bufio.Reader) bool {
 	start, _ := in.Peek(in.Size())
 	return etcdInput.Match(start) || etcdWatch.Match(start)

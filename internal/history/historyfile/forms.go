@@ -12,17 +12,17 @@ import (
 
 var ednStart = regexp.MustCompile(`^[\s,\[(]*(;[^\n]*\s*)*[\s,\[(]*(#[\w.$/-]+\s*)?\{\s*:`)
 
-// isEDN reports whether a text begins with a map whose first name is a keyword.
+// isEDN reports whether start begins with an EDN map whose first key is a keyword.
 func isEDN(start []byte) bool { return ednStart.Match(start[:min(len(start), 1<<12)]) }
 
-// raw is the text of a value that has not been decoded. Lists and objects stay so until they are
-// needed: those of errors never are, and transactions have a faster reader of their own.
+// raw is the undecoded text of a value. Lists and objects are decoded lazily, because error values
+// are never needed and transactions have their own faster parser.
 type raw struct {
 	text []byte
 	edn  bool
 }
 
-// decoded decodes a value if it is raw.
+// decoded decodes value if it is a raw, and otherwise returns it unchanged.
 func decoded(value any) (any, error) {
 	r, isRaw := value.(raw)
 	switch {
@@ -36,18 +36,19 @@ func decoded(value any) (any, error) {
 	return value, scanner.Err
 }
 
-// lazily decodes a value, unless it has brackets.
+// lazily decodes scalar values immediately, and returns composite values as a raw for later
+// decoding.
 func lazily(text []byte, edn bool) (any, error) {
 	switch c := text[0]; {
 	case c == '[' || c == '(' || c == '{' || c == '#':
 		return raw{text, edn}, nil
-	case !edn && (c == '-' || c >= '0' && c <= '9'): // The whole object is valid.
+	case !edn && (c == '-' || c >= '0' && c <= '9'): // the enclosing JSON object has already been validated
 		return json.Number(text), nil
 	}
 	return decoded(raw{text, edn})
 }
 
-// eachObject visits the outermost objects of a text.
+// eachObject calls visit for each top-level object in text.
 func eachObject(text []byte, edn bool, visit func(line int, object []byte) error) error {
 	splitter := notation.Splitter{EDN: edn}
 	for {
@@ -62,7 +63,7 @@ func eachObject(text []byte, edn bool, visit func(line int, object []byte) error
 	}
 }
 
-// splitObjects reads JSON or EDN.
+// splitObjects converts each top-level JSON or EDN object in the file to a row.
 func (f *File) splitObjects(edn bool) ([]row, error) {
 	count := 0
 	err := eachObject(f.text, edn, func(int, []byte) error {
@@ -93,7 +94,7 @@ func (f *File) splitObjects(edn bool) ([]row, error) {
 	return rows, err
 }
 
-// fieldsOf splits an object into its fields.
+// fieldsOf parses a JSON or EDN object into a map of its fields.
 func fieldsOf(text []byte, edn bool) (map[string]any, error) {
 	fields := make(map[string]any, 8)
 	scanner := notation.Scanner{Text: text}

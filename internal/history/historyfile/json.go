@@ -13,7 +13,7 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// JSONValue decodes a value, with numbers as json.Number.
+// JSONValue decodes a JSON value, representing numbers as json.Number.
 func JSONValue(text []byte) (any, error) {
 	value, err := strictjson.Parse(text)
 	if err == nil {
@@ -25,12 +25,13 @@ func JSONValue(text []byte) (any, error) {
 	return value.Any()
 }
 
-// syntaxError says that an object is not valid JSON.
+// syntaxError marks an error as being caused by invalid JSON.
 type syntaxError struct{ error }
 
 func (e syntaxError) Unwrap() error { return e.error }
 
-// invalidJSON returns the error for an object that begins in a line.
+// invalidJSON returns a syntax error for an object that starts on the given line. The error points
+// to the line on which parsing failed.
 func invalidJSON(line int, object []byte) error {
 	at := 0
 	if syntax, is := errors.AsType[*json.SyntaxError](json.Unmarshal(object, new(json.RawMessage))); is {
@@ -41,14 +42,14 @@ func invalidJSON(line int, object []byte) error {
 		notation.Excerpt(object[at:]))}
 }
 
-// relaxJSON replaces comments, and commas that no value follows, by spaces. It leaves other formats
-// unchanged.
+// relaxJSON overwrites comments and trailing commas with spaces, so that the text parses as strict
+// JSON. It leaves other formats unchanged.
 func relaxJSON(text []byte) {
 	start := bytes.TrimSpace(text)
 	if !jsonStart.Match(start[:min(len(start), 1<<12)]) || isEDN(start) {
 		return
 	}
-	comma := -1 // the last one, if only spaces have followed
+	comma := -1 // index of the last comma, if only whitespace has followed it
 	for i := 0; i < len(text); i++ {
 		c := text[i]
 		if c == '#' || c == '/' {
@@ -77,13 +78,14 @@ func relaxJSON(text []byte) {
 
 var jsonStart = regexp.MustCompile(`^((//|#)[^\n]*\n\s*|(?s:/\*.*?\*/)\s*)*(\{|\[\s*[{/#])`)
 
-// blankComment replaces the comment with which a text begins, and returns the index of its last byte.
+// blankComment overwrites the comment at the start of text with spaces, and returns the index of
+// the comment's last byte.
 func blankComment(text []byte) int {
 	length := 0
 	if bytes.HasPrefix(text, []byte("/*")) {
 		length = bytes.Index(text[2:], []byte("*/")) + 4
 		if length < 4 {
-			return len(text) // It has no end, so the file is invalid.
+			return len(text) // unterminated comment; the parser will reject the file
 		}
 	} else if text[0] == '#' || bytes.HasPrefix(text, []byte("//")) {
 		line, _, _ := bytes.Cut(text, []byte("\n"))
@@ -97,9 +99,9 @@ func blankComment(text []byte) int {
 	return max(length-1, 0)
 }
 
-// Show returns a value as JSON, for errors and for lines of package linearizability.
+// Show formats a value as JSON, for use in error messages and in the native history format.
 func Show(value any) string {
-	if number, isNumber := value.(json.Number); isNumber { // most values
+	if number, isNumber := value.(json.Number); isNumber { // fast path for the most common case
 		return string(number)
 	}
 	var b strings.Builder

@@ -10,15 +10,16 @@ import (
 	"quorumlab/internal/history/promise"
 )
 
-// kafkaStep is a send, or what a poll returned for one key.
+// kafkaStep is either a send, or the records that a poll returned for one key.
 type kafkaStep struct {
 	sends         bool
 	key           string
 	value, offset any
-	records       []any // pairs of offset and value
+	records       []any // [offset, value] pairs
 }
 
-// hasKafkaSteps reports whether an operation has the form of Jepsen's kafka workload.
+// hasKafkaSteps reports whether o's value is a list of send or poll steps, as in Jepsen's Kafka
+// workload.
 func (o *operation) hasKafkaSteps() (has bool) {
 	if o.name == "send" || o.name == "poll" || o.name == "txn" {
 		eachStepName(o.argument(), func(name string) { has = has || name == "send" || name == "poll" })
@@ -26,8 +27,9 @@ func (o *operation) hasKafkaSteps() (has bool) {
 	return has
 }
 
-// kafkaSteps reads the steps [:send k v], which becomes [:send k [offset v]] in the answer, and
-// [:poll], which becomes [:poll {k [[offset v]]}].
+// kafkaSteps parses the steps of a Jepsen Kafka operation. A send is [:send k v] in the call and
+// [:send k [offset v]] in the response. A poll is [:poll] in the call and [:poll {k [[offset v]]}]
+// in the response.
 func (o *operation) kafkaSteps() (steps []kafkaStep, err error) {
 	calls, _ := o.argument().([]any)
 	answers, _ := o.result().([]any)
@@ -53,7 +55,7 @@ func (o *operation) kafkaSteps() (steps []kafkaStep, err error) {
 			}
 			steps = append(steps, s)
 		case name == "poll" && (len(answer) == 1 || len(answer) == 2 && answer[1] == nil):
-			if o.outcome != "ok" || len(answer) == 2 { // Some releases of Maelstrom record no answer for their final polls.
+			if o.outcome != "ok" || len(answer) == 2 { // some Maelstrom releases record no response for final polls
 				steps = append(steps, kafkaStep{})
 			}
 		case name == "poll" && len(answer) == 2:
@@ -78,8 +80,8 @@ func (o *operation) kafkaSteps() (steps []kafkaStep, err error) {
 
 func kafkaKey(key any) string { return strings.TrimPrefix(KeyText(key), ":") }
 
-// recordsOf returns the records of an answer, which is null, one record or a list of them. With an
-// error, it still returns what it found.
+// recordsOf normalises a poll's response, which may be null, a single record or a list of records,
+// to a list. It returns the items that it found even if it also returns an error.
 func recordsOf(answer any) ([]any, error) {
 	records, isList := answer.([]any)
 	if _, nested := first(records).([]any); len(records) > 0 && !nested {
@@ -91,8 +93,8 @@ func recordsOf(answer any) ([]any, error) {
 	return slices.Clone(records), nil
 }
 
-// plainStep reads a send or a poll with the fields of package linearizability. It also returns the
-// offset at which a poll asked to begin, or nil.
+// plainStep parses a send or poll in the native format of package linearizability. For a poll, it
+// also returns the requested start offset, or nil if there is none.
 func (o *operation) plainStep(key string) (s kafkaStep, from any, err error) {
 	s = kafkaStep{sends: o.name == "send", key: key}
 	answer := o.result()
@@ -116,7 +118,7 @@ func (o *operation) plainStep(key string) (s kafkaStep, from any, err error) {
 	return s, from, err
 }
 
-// Logs converts the file for [promise.Kafka]. Values are JSON.
+// Logs converts the file to a history for [promise.Kafka]. Record values are encoded as JSON.
 func (f *File) Logs() ([]promise.LogOperation, error) {
 	return convert(f, func(o *operation, common promise.Operation, key string) (op promise.LogOperation, err error) {
 		op = promise.LogOperation{Operation: common, Rebalanced: o.rebalanced}
@@ -133,7 +135,7 @@ func (f *File) Logs() ([]promise.LogOperation, error) {
 		case o.name == "assign" || o.name == "subscribe":
 			return op, o.setMove(&op)
 		case o.name == "crash":
-			op.Move = promise.Assign // of no keys
+			op.Move = promise.Assign // a crash is equivalent to assigning no keys
 			return op, nil
 		case o.name == "debug-topic-partitions" || o.name == "txn" && Show(o.argument()) == "[]":
 			return op, nil
@@ -147,7 +149,7 @@ func (f *File) Logs() ([]promise.LogOperation, error) {
 	})
 }
 
-// setMove reads an assign or a subscribe.
+// setMove fills in op from an assign or subscribe operation.
 func (o *operation) setMove(op *promise.LogOperation) error {
 	keys, isList := o.argument().([]any)
 	if !isList && o.argument() != nil {
@@ -167,7 +169,7 @@ func (o *operation) setMove(op *promise.LogOperation) error {
 	return nil
 }
 
-// addStep adds the records of a step to its operation.
+// addStep appends the records in s to op's sends or polls.
 func (f *File) addStep(op *promise.LogOperation, s kafkaStep) (err error) {
 	add := func(records *[]promise.Record, offset, value any) {
 		r := promise.Record{Key: s.key, Offset: promise.NoOffset, Value: Show(value)}
@@ -195,5 +197,6 @@ func offsetOf(value any) (int64, error) {
 	return n, nil
 }
 
-// HasMarks reports whether the format can mark final reads and polls. history.txt can't.
+// HasMarks reports whether the file's format can flag final reads and polls, which Jepsen's
+// history.txt cannot.
 func (f *File) HasMarks() bool { return !f.isLog }

@@ -10,13 +10,14 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// Limits of a file. Sizes are in bytes, after unpacking.
+// Limits on history files. Sizes are in bytes after decompression.
 const (
 	maxBytes      = 1 << 30
-	maxPlainBytes = 16 << 30 // of the formats that are read in pieces
+	maxPlainBytes = 16 << 30 // limit for the formats that are streamed rather than loaded whole
 	maxRecords    = 10_000_000
-	// A gzip file may expand by maxExpansion, beyond freeExpansion bytes. Histories expand by 10
-	// to 100, and no file by more than 1,032.
+	// To guard against decompression bombs, a gzip file may expand to at most freeExpansion bytes
+	// plus maxExpansion times its compressed size. Real histories expand by a factor of 10 to 100,
+	// and gzip's maximum is 1,032.
 	maxExpansion  = 500
 	freeExpansion = 16 << 20
 )
@@ -26,7 +27,8 @@ var (
 	errTooManyRecords = fmt.Errorf("more than %d records; check a part of the file", maxRecords)
 )
 
-// Unpack removes gzip and unusual encodings. The result fails beyond the limits of a file.
+// Unpack returns a reader that decompresses gzip input and converts other text encodings to UTF-8.
+// The reader returns an error if the input exceeds the size limits.
 func Unpack(r io.Reader) (*bufio.Reader, error) {
 	const size = 1 << 16
 	file := &counted{Reader: r}
@@ -42,15 +44,17 @@ func Unpack(r io.Reader) (*bufio.Reader, error) {
 	return bufio.NewReaderSize(userfile.NewReader(text), size), nil
 }
 
-// readPieces reads a text up to maxBytes. It doesn't join the pieces, so that a text that is too large
-// needs its memory only once.
+// readPieces reads the input in chunks, stopping once it exceeds maxBytes, and reports whether it
+// reached the end. It does not concatenate the chunks, so that an oversized input is not held in
+// memory twice.
 func readPieces(in io.Reader) (pieces [][]byte, complete bool, err error) {
 	for size := 0; size <= maxBytes; {
 		var piece bytes.Buffer
 		length := min(max(size, 1<<20), 1<<25)
 		piece.Grow(min(size, length) + bytes.MinRead)
 		n, err := piece.ReadFrom(io.LimitReader(in, int64(length)))
-		if size == 0 && err == nil && bytes.IndexByte(piece.Bytes(), 0) >= 0 { // It is no text, however long it is.
+		// a NUL byte indicates a binary file, so fail early
+		if size == 0 && err == nil && bytes.IndexByte(piece.Bytes(), 0) >= 0 {
 			err = userfile.CheckLines(piece.Bytes())
 		}
 		pieces, size = append(pieces, piece.Bytes()), size+int(n)
@@ -61,7 +65,7 @@ func readPieces(in io.Reader) (pieces [][]byte, complete bool, err error) {
 	return pieces, false, nil
 }
 
-// counted counts the bytes of a reader.
+// counted is a reader that counts the bytes read through it.
 type counted struct {
 	io.Reader
 	bytes int64
@@ -73,7 +77,7 @@ func (c *counted) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// limited is the text of a file.
+// limited is a reader that enforces the size and expansion limits on a file's decompressed text.
 type limited struct {
 	counted
 	file *counted

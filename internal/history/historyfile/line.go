@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// synonyms are other names of the operations of package linearizability.
+// synonyms maps common alternative operation names to the names that package linearizability uses.
 var synonyms = map[string]string{
 	"get": "read", "r": "read", "put": "write", "w": "write", "set": "write",
 	"compareandset": "cas", "compareandswap": "cas", "del": "delete",
 	"push": "enqueue", "pop": "dequeue", "increment": "incr", "inc": "incr",
 }
 
-// name returns the name of an operation in package linearizability.
+// name returns the canonical name that package linearizability uses for op.
 func (f *File) name(op any) (string, error) {
 	if op == nil || op == "" {
 		return "", errors.New("op: missing")
@@ -66,7 +66,7 @@ func (f *File) line(o *operation) (line, error) {
 	if o.packed && (name == "write" || name == "enqueue") && o.outcome == "ok" {
 		f.seeAcknowledgement(o)
 	}
-	if o.packed { // Go writes unused fields with their zero values
+	if o.packed { // ignore unused fields, which Go encodes as zero values
 		switch name {
 		case "read", "dequeue":
 			o.in, o.hasIn = nil, false
@@ -83,7 +83,7 @@ func (f *File) line(o *operation) (line, error) {
 		}
 	}
 	l := line{Op: name, Key: KeyText(o.key), Outcome: o.outcome}
-	if o.jepsen { // :x and x are the same key
+	if o.jepsen { // treat :x and x as the same key
 		l.Key = strings.TrimPrefix(l.Key, ":")
 	}
 	if o.hasIn && o.in == nil {
@@ -103,8 +103,9 @@ func (f *File) line(o *operation) (line, error) {
 	return l, nil
 }
 
-// seeAcknowledgement notices if the field ok of writes means something. Often it is only for a cas, and
-// false in all of them.
+// seeAcknowledgement detects whether the "ok" field of Porcupine writes is meaningful. Many models
+// use it only for cas, so that it is false in every write. If writes have both values, the history
+// cannot be checked reliably.
 func (f *File) seeAcknowledgement(o *operation) {
 	if ok, given := o.swapped.(bool); given && ok {
 		f.acknowledged = true
@@ -116,20 +117,20 @@ func (f *File) seeAcknowledgement(o *operation) {
 	}
 }
 
-// isZero reports whether a value is what Go writes for a field that was never set.
+// isZero reports whether value is the JSON encoding of an unset Go field.
 func isZero(value any) bool {
 	return value == nil || value == "" || value == false || value == json.Number("0")
 }
 
-// acknowledges reports whether an answer says no more than that the operation succeeded.
+// acknowledges reports whether a response is a bare acknowledgement, such as true or "ok".
 func acknowledges(answer any) bool {
 	text, _ := answer.(string)
 	return answer == true || slices.Contains([]string{"ok", "success", "done", "true"}, fold(text))
 }
 
-// separate splits the field value of a call and of its return into the input and the
-// answer. The value of a keyed operation is [key, value], and a transaction must have
-// only one operation.
+// separate derives o's key, input and output from the "value" fields of its call and return, and
+// returns the operation's name. A keyed operation has a [key, value] pair as its value, and a
+// transaction must consist of a single step.
 func (f *File) separate(o *operation, name string) (string, error) {
 	if name == "txn" {
 		steps, isList := o.value.([]any)
@@ -180,7 +181,7 @@ func (f *File) separate(o *operation, name string) (string, error) {
 		}
 		o.out, o.hasOut = o.result(), true
 		return name, nil
-	case "acquire", "release": // without an owner, it is a mutex that any client may release
+	case "acquire", "release": // without an owner, the lock is a mutex that any client may release
 		o.in = o.argument()
 		if o.in == nil {
 			o.in = ""
@@ -193,8 +194,8 @@ func (f *File) separate(o *operation, name string) (string, error) {
 	return name, nil
 }
 
-// takeAnswer handles the value in the return of an operation that has an input. Usually it repeats
-// the input.
+// takeAnswer interprets the "value" field in the return of an operation that takes an input. The
+// field usually just echoes the input, but may hold a real response.
 func (f *File) takeAnswer(o *operation, name string) {
 	if o.outcome != "ok" || o.hasOut || o.answer == nil {
 		return
@@ -210,8 +211,8 @@ func (f *File) takeAnswer(o *operation, name string) {
 	}
 }
 
-// unpack takes the operation from the input and the output of Porcupine, which are
-// objects with fields of the user's model.
+// unpack fills in o from a Porcupine operation's input and output, which are objects whose fields
+// are defined by the user's model.
 func (f *File) unpack(o *operation, input map[string]any) error {
 	var old, new any
 	swaps := false

@@ -9,21 +9,23 @@ import (
 )
 
 var (
-	// logLine is the beginning of a line of history.txt: process, type and operation, separated by
-	// tabs or spaces. The value and an error follow. Jepsen's own log has a prefix before it.
+	// logLine matches the start of a line in Jepsen's history.txt: the process, type and operation,
+	// separated by tabs or spaces. The value and an optional error follow. Lines from Jepsen's own
+	// log have an additional prefix.
 	logLine = regexp.MustCompile(`^(?:.*\bjepsen\.util\s+-\s+)?\s*:?([\w-]+)\s+:(invoke|ok|fail|info)\s+:?([\w./?!*+-]+)(?:\s+|$)`)
-	// malformedLine may have been an operation, so it is never taken for a part of an error.
+	// malformedLine matches a line that looks like a corrupted operation. Such a line is never
+	// treated as the continuation of a multi-line error.
 	malformedLine = regexp.MustCompile(`^\d+\s+:?(invoke|ok|fail|info|:)|^:(invoke|ok|fail|info)\s`)
 )
 
-// logStart is the number of bytes of a line that come before its value, at most.
+// logStart is the maximum number of bytes that may precede the value on a line.
 const logStart = 200
 
 func isLog(start []byte) bool { return logLine.Match(firstLine(start[:min(len(start), logStart)])) }
 
 func (f *File) splitLog() ([]row, error) {
 	var rows []row
-	number, inError := 0, false // An error may have several lines.
+	number, inError := 0, false // an error message may span multiple lines
 	for line := range bytes.Lines(f.text) {
 		number++
 		line = bytes.TrimSpace(line)
@@ -38,7 +40,7 @@ func (f *File) splitLog() ([]row, error) {
 		kind := string(found[2])
 		value, rest, err := logValue(written)
 		switch unanswered := kind == "info" || kind == "fail"; {
-		case unanswered && (err != nil || !isInteger(string(found[1]))): // such as a sentence of the nemesis
+		case unanswered && (err != nil || !isInteger(string(found[1]))): // for example, a free-form message from the nemesis
 			inError = true
 			if err != nil || rest {
 				value = string(written)
@@ -57,7 +59,7 @@ func (f *File) splitLog() ([]row, error) {
 	return rows, nil
 }
 
-// logValue returns the first value of a text, and whether anything follows.
+// logValue parses the first EDN value in text, and reports whether more text follows it.
 func logValue(text []byte) (value any, rest bool, err error) {
 	scanner := notation.Scanner{Text: text}
 	if scanner.AtEnd() {

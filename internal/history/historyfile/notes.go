@@ -11,9 +11,9 @@ import (
 	"quorumlab/linearizability"
 )
 
-// mixture notices if some values are integers and others are texts of digits. Such histories
-// usually come from a program that converts only one side.
-type mixture struct{ number, digits int } // the first line with each
+// mixture detects histories in which some values are integers and others are strings of digits.
+// This usually means that the recording program converted only its inputs or only its outputs.
+type mixture struct{ number, digits int } // first line with each kind of value, or 0
 
 func (m *mixture) see(line int, value any) {
 	switch value := value.(type) {
@@ -34,7 +34,7 @@ func (m *mixture) see(line int, value any) {
 
 func (m *mixture) found() bool { return m.number > 0 && m.digits > 0 }
 
-// seeRegister notes the values of an operation on a register.
+// seeRegister passes the values in a register operation to m.see.
 func (m *mixture) seeRegister(line int, op *linearizability.Operation) {
 	switch in := op.Input.(type) {
 	case linearizability.Write:
@@ -47,7 +47,7 @@ func (m *mixture) seeRegister(line int, op *linearizability.Operation) {
 	}
 }
 
-// IsMixed reports whether some values of registers are integers, and others texts of digits.
+// IsMixed reports whether the register values in h include both integers and strings of digits.
 func IsMixed(h iter.Seq[linearizability.Operation]) bool {
 	var m mixture
 	for op := range h {
@@ -56,10 +56,10 @@ func IsMixed(h iter.Seq[linearizability.Operation]) bool {
 	return m.found()
 }
 
-// harmless are the fields of Jepsen's operations that are known to say nothing about the result.
+// harmless lists the fields of Jepsen operations that are known not to affect the verdict.
 var harmless = []string{"index", "error", "exception", "node", "pollms", "debug", "latency"}
 
-// Notes returns sentences about the file that help to understand a verdict.
+// Notes returns remarks about the file that may help the user to interpret a verdict.
 func (f *File) Notes() (notes []string) {
 	if m := f.values; m.found() {
 		notes = append(notes, fmt.Sprintf(`The operation in line %d has an integer as a value, and the one in line %d a string of digits. 1 and "1" are different values.`, m.number, m.digits))

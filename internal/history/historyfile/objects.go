@@ -13,27 +13,31 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Objects is a history for package linearizability.
+// Objects is a history converted for package linearizability, with metadata about the conversion.
 type Objects struct {
 	History linearizability.History
-	// Lines are the lines of the operations in the file. nil means that each line is one.
+	// Lines holds the line number of each operation in the file. If it is nil, operation i is on
+	// line i+1.
 	Lines []int
-	// Names are the names of clients that have another number or name in the file.
+	// Names maps client numbers to display names, for clients that the file identifies differently.
 	Names map[int]string
-	// Split says that some operations of the file have become several, each with a client of its own.
+	// Split reports whether any operation in the file was expanded into multiple operations with
+	// synthetic clients.
 	Split bool
-	// Drains has the indices of the dequeues that each drain stands for, in the order of its answer.
-	// History doesn't contain that order.
+	// Drains lists, for each drain operation, the indexes of the dequeues that replace it, in
+	// response order. History does not enforce that order.
 	Drains [][]int
-	// Doubtful are the indices of operations whose answer may mean that there was none.
+	// Doubtful lists the indexes of operations whose empty response may actually indicate a
+	// timeout.
 	Doubtful []int
-	// Weakened says what else is missing from History, or is empty. A violation is one nevertheless.
+	// Weakened describes any other constraint that History omits, or is empty. A violation in
+	// History is still a violation in the file.
 	Weakened string
 
-	text []byte // in the format of package linearizability
+	text []byte // the history in the native format of package linearizability
 }
 
-// line is a line of package linearizability.
+// line is the JSON form of one operation in the native format of package linearizability.
 type line struct {
 	Client  int    `json:"client"`
 	Op      string `json:"op"`
@@ -45,10 +49,10 @@ type line struct {
 	Outcome string `json:"outcome"`
 }
 
-// null is a value that is there and null, unlike nil.
+// null encodes an explicit JSON null, whereas a nil value would be omitted.
 var null = json.RawMessage("null")
 
-// Objects converts the file for package linearizability.
+// Objects converts the file to a history for package linearizability.
 func (f *File) Objects() (*Objects, error) {
 	objects := cmp.Or(f.plain, f.translated)
 	if objects == nil {
@@ -57,7 +61,7 @@ func (f *File) Objects() (*Objects, error) {
 			return nil, f.preferPlain(err)
 		}
 		if len(f.names) == 0 && isPlain(f.text) && !objects.Split && len(f.Initial) == 0 && !f.values.found() {
-			// What begins in our own format must keep to it.
+			// A file that starts in the native format must follow that format throughout.
 			if _, err := readPlain(f.text, nil); err != nil && !isMistyped(err) {
 				return nil, err
 			}
@@ -74,12 +78,12 @@ func (f *File) Objects() (*Objects, error) {
 	return objects, nil
 }
 
-// ObjectsOfElement is Objects for the additions and reads of one element of a set, given as in
-// [File.Sets].
+// ObjectsOfElement is like Objects, but keeps only the additions and reads of one set element. The
+// element is encoded as JSON, as in [File.Sets].
 func (f *File) ObjectsOfElement(element string) (*Objects, error) { return f.translate(&element) }
 
-// translate turns the operations into lines of package linearizability, whose strict reader checks
-// them.
+// translate encodes the operations in the native format of package linearizability, and parses the
+// result with that package's strict reader, which validates them.
 func (f *File) translate(element *string) (*Objects, error) {
 	if err := f.decode(); err != nil {
 		return nil, err
@@ -146,7 +150,7 @@ func (f *File) translate(element *string) (*Objects, error) {
 	return objects, nil
 }
 
-// decode decodes all inputs and answers.
+// decode parses the file and decodes the input and output of every operation.
 func (f *File) decode() error {
 	if err := f.parse(); err != nil {
 		return err
@@ -160,7 +164,8 @@ func (f *File) decode() error {
 	return nil
 }
 
-// separateMixture keeps 1 and "1" apart in the models whose values are all texts.
+// separateMixture keeps 1 and "1" distinct in models whose values are all strings, by adding a
+// suffix to the integers if the file contains both forms.
 func (f *File) separateMixture(lines []line, numbers []int) {
 	each := func(visit func(line int, value *any)) {
 		for i := range lines {
@@ -198,7 +203,8 @@ func (f *File) separateMixture(lines []line, numbers []int) {
 	})
 }
 
-// clientsOf returns the numbers of the clients. If no client has a number, they get one.
+// clientsOf returns the client number of each operation. If the file identifies clients by name, it
+// assigns numbers and also returns the names. It is an error to mix names and numbers.
 func clientsOf(all []operation) (numbers []int, names map[int]string, err error) {
 	numbers = make([]int, len(all))
 	var named, numbered []int
@@ -231,8 +237,9 @@ func clientsOf(all []operation) (numbers []int, names map[int]string, err error)
 	return numbers, names, nil
 }
 
-// separateClients gives each operation a client of its own if all have the number 0, but
-// overlap: Porcupine needs no numbers, and Go writes 0 for those that were never set.
+// separateClients assigns each operation to a separate client if all operations have client 0 and
+// some of them overlap. Porcupine does not require client IDs, so they are often left at Go's zero
+// value.
 func separateClients(clients []int, all []operation) (overlap bool) {
 	last := int64(math.MinInt64)
 	for i, client := range clients {

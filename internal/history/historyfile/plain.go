@@ -11,21 +11,22 @@ import (
 	"quorumlab/linearizability"
 )
 
-// firstLine returns the first line that isn't blank.
+// firstLine returns the first non-blank line of text, with surrounding whitespace removed.
 func firstLine(text []byte) []byte {
 	line, _, _ := bytes.Cut(bytes.TrimSpace(text), []byte("\n"))
 	return bytes.TrimSpace(line)
 }
 
-// isPlain reports whether a text begins with an operation in the format of package
-// linearizability, whose reader is faster and stricter.
+// isPlain reports whether text starts with an operation in the native format of package
+// linearizability, whose reader is faster and stricter than the general parser.
 func isPlain(text []byte) bool {
 	_, err := linearizability.ReadHistory(bytes.NewReader(firstLine(text)))
 	return err == nil
 }
 
-// readPlain reads a text in the format of package linearizability. lines are those of its
-// operations in the file. If they are nil, the text is the file, and may have blank lines.
+// readPlain parses text in the native format of package linearizability. The lines argument gives
+// each operation's line number in the original file. If it is nil, text is the original file, and
+// may contain blank lines.
 func readPlain(text []byte, lines []int) (*Objects, error) {
 	if lines == nil {
 		number, blank := 0, false
@@ -53,16 +54,16 @@ var (
 	incrLine   = regexp.MustCompile(`(?i)"op"\s*:\s*"incr"`)
 )
 
-// preferPlain returns the error of the strict reader instead of another one if the text is meant
-// for it: JSON Lines whose first line has its fields.
+// preferPlain replaces err with the strict reader's error if the file appears to be intended for
+// that reader, that is, if it is JSON Lines and its first line has the native fields.
 func (f *File) preferPlain(err error) error {
 	line := firstLine(f.text)
 	_, unknown := errors.AsType[unknownFieldError](err)
 	if err == nil || len(f.names) > 0 || !bytes.HasPrefix(line, []byte("{")) || !bytes.HasSuffix(line, []byte("}")) || !plainLine.Match(line) && !unknown {
 		return err
 	}
-	// Other types are accepted here, for times and clients, so the strict reader doesn't know what
-	// is wrong with them. It also stops early at the operations of other workloads.
+	// Keep err if the strict reader's error would be misleading. That reader rejects time and
+	// client types that this package accepts, and stops early at operations from other workloads.
 	_, strict := readPlain(f.text, nil)
 	if _, invalid := errors.AsType[syntaxError](err); invalid && len(line) < 1<<18 && userfile.LineOf(strict) == userfile.LineOf(err) {
 		return err
@@ -73,11 +74,11 @@ func (f *File) preferPlain(err error) error {
 	return strict
 }
 
-// isMistyped reports whether the strict reader has only refused the type of a value.
+// isMistyped reports whether err means that the strict reader rejected the JSON type of a field.
 func isMistyped(err error) bool { return errors.Is(err, strictjson.ErrMistyped) }
 
-// Increments returns a function that tells whether an Add is an incr in the file, where its answer
-// is the new value.
+// Increments returns a function that reports whether an Add operation appeared in the file as an
+// incr, which returns the new value rather than the old value.
 func (o *Objects) Increments() func(linearizability.Operation) bool {
 	found, i := make(map[[2]int64]bool), 0
 	for line := range bytes.Lines(o.text) {

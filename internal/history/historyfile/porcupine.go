@@ -14,16 +14,18 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// pageData finds the line with the data in a page of Porcupine.
+// pageData matches the line that embeds the JSON data in a Porcupine HTML visualisation.
 var pageData = regexp.MustCompile(`(?m)^\s*const data = (.+?);?\s*$`)
 
-// partition is an object in a page, with the orders that Porcupine has found.
+// partition holds one object's operations in a Porcupine visualisation, and the partial
+// linearizations that Porcupine found.
 type partition struct {
 	History               []pageOperation
 	PartialLinearizations [][]struct{}
 }
 
-// pageOperation is an operation in a page. Old pages have only the changed times.
+// pageOperation is an operation in a Porcupine visualisation. Older versions of Porcupine record
+// only the adjusted times, not the originals.
 type pageOperation struct {
 	ClientId                                int
 	Start, End                              int64
@@ -34,8 +36,8 @@ func isPage(start []byte) bool {
 	return start[0] == '<' || bytes.HasPrefix(start, []byte(`{"Partitions":`)) || bytes.HasPrefix(start, []byte(`[{"History":`))
 }
 
-// splitPage reads the operations in a page of Porcupine, or only its data. Inputs and
-// answers are there as the user's model describes them.
+// splitPage extracts the operations from a Porcupine HTML visualisation, or from its JSON data
+// alone. Inputs and outputs are available only as the descriptions that the user's model produced.
 func (f *File) splitPage() ([]row, error) {
 	text, line := f.text, 1
 	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("<")) {
@@ -71,7 +73,8 @@ func (f *File) splitPage() ([]row, error) {
 			}
 			fields["client"] = json.Number(strconv.Itoa(o.ClientId))
 			fields["call"], fields["return"] = timeOf(o.OriginalStart, o.Start), timeOf(o.OriginalEnd, o.End)
-			// Many models describe a read without an answer like one of no value.
+			// Many models describe a read that timed out in the same way as a read that found no
+			// value.
 			answer, answers := fields["out"]
 			fields["doubtful"] = ordered && answers && answer == nil
 			if fields["outcome"] == "unknown" || o.OriginalEnd == never {
@@ -87,9 +90,10 @@ func (f *File) splitPage() ([]row, error) {
 	return rows, nil
 }
 
-// zeroValue returns what the reads of a page show for a key without a value, unless that is nil.
-// Models in Go, such as that of MIT's labs, usually begin with the zero value of their state. A 0
-// counts only if Porcupine has found the page valid, because it may also be a wrong answer.
+// zeroValue infers from the reads in a visualisation which value an unset key has, and returns nil
+// if it has none. Go models, such as the one in MIT's labs, usually start from the zero value of
+// their state. We accept 0 only if Porcupine found the history valid, because it could otherwise be
+// an incorrect response.
 func zeroValue(rows []row, isValid bool) (zero any) {
 	for _, r := range rows {
 		answer, answers := r.fields["out"]
@@ -106,10 +110,10 @@ func zeroValue(rows []row, isValid bool) (zero any) {
 	return zero
 }
 
-// never is the return of an operation without an answer in many programs.
+// never is the return time that many programs record for an operation that received no response.
 var never = strconv.FormatInt(math.MaxInt64, 10)
 
-// ordered reports whether Porcupine has found an order of all operations.
+// ordered reports whether Porcupine found a linearization of all the operations in p.
 func (p *partition) ordered() bool {
 	return slices.ContainsFunc(p.PartialLinearizations, func(order []struct{}) bool { return len(order) == len(p.History) })
 }
@@ -123,15 +127,15 @@ func timeOf(original string, changed int64) json.Number {
 
 var callName = regexp.MustCompile(`^\s*(\w+)\s*\(`)
 
-// argumentCounts are the numbers of arguments that operations have besides a key.
+// argumentCounts gives the number of arguments that each operation takes, not counting the key.
 var argumentCounts = map[string]int{
 	"put": 1, "write": 1, "set": 1, "append": 1, "cas": 2, "add": 1, "incr": 1, "enqueue": 1, "push": 1, "send": 1,
 	"insert": 1, "remove": 1, "contains": 1, "acquire": 1, "release": 1,
 }
 
-// described reads a description such as put('x', '1') or get('x') -> '1'. The first
-// argument is a key if there is one more than the operation needs.
-// It also returns a part of the answer that it doesn't understand.
+// described parses an operation description such as put('x', '1') or get('x') -> '1'. If there is
+// one more argument than the operation takes, the first argument is the key. Any part of the
+// response that cannot be interpreted is returned in unread.
 func described(text string) (fields map[string]any, unread string, err error) {
 	if fields := versionedFields(text); fields != nil {
 		return fields, "", nil
@@ -186,13 +190,14 @@ func described(text string) (fields map[string]any, unread string, err error) {
 	return fields, unread, nil
 }
 
-// These are the descriptions in the labs of MIT 6.5840.
+// These patterns match the operation descriptions used in the MIT 6.5840 labs.
 var (
 	versionedGet = regexp.MustCompile(`(?s)^get\('(.*?)'\) -> \(('.*'), '(\d+)', '(\w*)'\)$`)
 	versionedPut = regexp.MustCompile(`(?s)^put\('(.*?)', ('.*'), '(\d+)'\) -> \('(\w*)'\)$`)
 )
 
-// versionedFields returns a command of [promise.VersionedKV], or nil for other descriptions.
+// versionedFields converts an MIT 6.5840 operation description to the fields of a
+// [promise.VersionedKV] command. It returns nil for any other description.
 func versionedFields(text string) map[string]any {
 	get, parts := true, versionedGet.FindStringSubmatch(text)
 	if parts == nil {
@@ -216,14 +221,14 @@ func versionedFields(text string) map[string]any {
 			fields["out"] = answer
 		}
 	}
-	if !slices.Contains(answers, answer) { // such as ErrWrongLeader
+	if !slices.Contains(answers, answer) { // for example, ErrWrongLeader
 		fields["outcome"] = "unknown"
 	}
 	return fields
 }
 
-// argument reads a value in quotes or a word, up to the next comma or bracket. A quote
-// within a text is followed by something else.
+// argument parses a quoted string or bare word that ends at the next comma or closing parenthesis.
+// A quote character ends the string only if one of those delimiters follows it.
 func argument(text string) (value any, rest string, found bool) {
 	if text == "" {
 		return nil, "", false

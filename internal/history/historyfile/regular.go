@@ -17,9 +17,10 @@ import (
 	"quorumlab/transactions"
 )
 
-// ReadRegularTransactions reads Jepsen's transactions, in EDN or JSON, without keeping the text. It
-// returns nil for a file with anything unusual or wrong, which [Read] accepts or explains. The
-// result has only [File.Transactions] for the returned model, and [File.Times].
+// ReadRegularTransactions is a streaming fast path for Jepsen transaction histories in EDN or JSON.
+// It returns nil if the file contains anything unusual or invalid, in which case the caller should
+// fall back to [Read]. The resulting File supports only [File.Times], and [File.Transactions] with
+// the returned model.
 func ReadRegularTransactions(file io.Reader) (f *File, model string) {
 	in, err := Unpack(file)
 	if err != nil {
@@ -43,13 +44,13 @@ func ReadRegularTransactions(file io.Reader) (f *File, model string) {
 	return f, model
 }
 
-// regular is a history that was read in one pass.
+// regular is a transaction history read by ReadRegularTransactions.
 type regular struct {
 	Transactions
 	returnLines []int32
 }
 
-// times is [File.Times] where only the order of the lines counts.
+// times implements [File.Times] for files that are ordered by line rather than by timestamp.
 func (r *regular) times() map[int64]string {
 	texts := make(map[int64]string)
 	for i, t := range r.History {
@@ -61,27 +62,27 @@ func (r *regular) times() map[int64]string {
 	return texts
 }
 
-// regularReader joins calls and returns as [File.operations] does. Its methods report whether the
-// file is regular so far.
+// regularReader pairs calls with returns like [File.operations], but in a single streaming pass.
+// Its methods return false as soon as the file turns out to need the general parser.
 type regularReader struct {
 	*stepReader
 	edn           bool
-	open          map[int]*openCall // by client
+	open          map[int]*openCall // indexed by client
 	records       int
-	written, last int64 // the time of the last record in the file, and in the history
+	written, last int64 // time of the last record, as written in the file and as adjusted for the history
 	timed         bool
-	// isTypical says that a transaction has committed a write and another step. Otherwise the file
-	// may fit another model.
+	// isTypical reports whether some committed transaction has multiple steps, including a write.
+	// If not, the file may be intended for a different model.
 	isTypical bool
 }
 
-// openCall is the last call of a client.
+// openCall is a client's most recent call.
 type openCall struct {
-	index int // in the history, or -1 after its return
+	index int // index in the history, or -1 once the call has returned
 	steps []byte
 }
 
-// event is a record, with the texts of its fields.
+// event holds the raw text of the fields in one Jepsen record.
 type event struct{ kind, op, client, time, value []byte }
 
 var errIrregular = errors.New("the file is not regular")
@@ -110,7 +111,8 @@ func (r *regularReader) readAll(in io.Reader) bool {
 	return objects.Err() == nil
 }
 
-// split finds the fields of a record.
+// split extracts the fields of a record. It returns false if the record is malformed or has an
+// unexpected field.
 func (r *regularReader) split(object []byte) (e event, ok bool) {
 	ok = r.edn || json.Valid(object)
 	scanner := notation.Scanner{Text: object}
@@ -137,7 +139,8 @@ func (r *regularReader) split(object []byte) (e event, ok bool) {
 	return e, ok && scanner.Err == nil
 }
 
-// setTime moves equal times apart, as [File.timesOf] does.
+// setTime parses a record's time and makes it strictly greater than the previous time, as
+// [File.timesOf] does.
 func (r *regularReader) setTime(text []byte) bool {
 	r.records++
 	if r.records == 1 {
@@ -153,13 +156,14 @@ func (r *regularReader) setTime(text []byte) bool {
 	return ok
 }
 
-// natural parses a number that has only one spelling.
+// natural parses a non-negative decimal integer that has no sign or leading zeros.
 func natural(text []byte) (int64, bool) {
 	n, err := strconv.ParseUint(string(text), 10, 63)
 	return int64(n), err == nil && (text[0] != '0' || len(text) == 1)
 }
 
-// symbol returns a name that is written as usual in the notation, or nil.
+// symbol returns the name in an EDN keyword or a JSON string, depending on the file's format. It
+// returns nil for any other value.
 func (r *regularReader) symbol(text []byte) []byte {
 	switch {
 	case r.edn && len(text) > 0 && text[0] == ':':
@@ -194,7 +198,8 @@ func (r *regularReader) add(e *event, line int) bool {
 	}
 	h := r.regular
 	c.index, c.steps = len(h.History), append(c.steps[:0], e.value...)
-	if len(h.History) == cap(h.History) { // append would copy it four times as often
+	// double the capacity, since append's smaller growth factor would copy four times as often
+	if len(h.History) == cap(h.History) {
 		h.History = slices.Grow(h.History, len(h.History))
 	}
 	h.History = append(h.History, transactions.Transaction{Client: int(client), Call: r.last, Return: r.last})
@@ -202,7 +207,7 @@ func (r *regularReader) add(e *event, line int) bool {
 	return true
 }
 
-// finish completes the transaction of a call.
+// finish completes the transaction that c started, using the given outcome and response.
 func (r *regularReader) finish(c *openCall, outcome linearizability.Outcome, answer any, line int) bool {
 	h := r.regular
 	steps, err := r.read(&operation{line: h.Lines[c.index], hasIn: true, in: raw{c.steps, r.edn}, answer: answer}, outcome)

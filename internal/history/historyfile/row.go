@@ -8,18 +8,18 @@ import (
 	"strings"
 )
 
-// row is a record of a file: an operation, the call or return of one, or an initial
-// state.
+// row is one record in a history file. It describes a whole operation, a call, a return or an
+// initial state.
 type row struct {
 	line   int
-	fields map[string]any // by the names in fieldNames
+	fields map[string]any // keyed by the canonical names in fieldNames
 	jepsen bool
-	table  bool // from CSV, where an empty cell is a field without a value
+	table  bool // whether the row came from CSV, where an empty cell means that there is no value
 }
 
 func (r *row) has(name string) bool { _, has := r.fields[name]; return has }
 
-// fieldNames contains the names that programs use for a field.
+// fieldNames maps the field names used by various programs to their canonical names.
 var fieldNames = map[string]string{
 	"client": "client", "clientid": "client", "process": "client", "thread": "client", "worker": "client",
 	"op": "op", "f": "op", "operation": "op", "function": "op",
@@ -34,30 +34,31 @@ var fieldNames = map[string]string{
 	"time": "time", "timestamp": "time", "ts": "time",
 	"id": "id", "initial": "initial", "error": "error",
 	"final": "final", "final?": "final", "seektobeginning": "rewind", "seektobeginning?": "rewind", "rebalancelog": "rebalanced",
-	// These say nothing about the result.
+	// These fields do not affect the verdict, and are ignored.
 	"index": "", "metadata": "", "node": "", "comment": "", "comments": "", "remark": "", "remarks": "", "note": "", "notes": "",
 }
 
-// unknownFieldError is a field that no program is known to use. It might be a misspelt
-// one, so it isn't ignored.
+// unknownFieldError reports an unrecognised field name. We do not ignore such fields, because they
+// may be misspellings of relevant fields.
 type unknownFieldError string
 
 func (e unknownFieldError) Error() string {
 	return fmt.Sprintf("unknown field %q; want client, op, key, in, out, call, return and outcome", string(e))
 }
 
-// fold removes what differs between spellings of a name.
+// fold normalises a name by converting it to lower case and removing separators and any leading
+// colon.
 func fold(name string) string {
 	if !strings.ContainsFunc(name, func(r rune) bool { return r < 'a' || r > 'z' }) {
-		return name // most names, and there are millions
+		return name // fast path: most of the millions of names in a file are already normalised
 	}
 	return separators.Replace(strings.ToLower(strings.TrimPrefix(strings.TrimSpace(name), ":")))
 }
 
 var separators = strings.NewReplacer("_", "", "-", "", " ", "")
 
-// isJepsen reports whether a record has the fields of Jepsen's operations. Histories of
-// Elle have only some of them.
+// isJepsen reports whether a record looks like a Jepsen operation. It does not require all of
+// Jepsen's fields, because Elle histories omit some.
 func isJepsen(fields map[string]any) bool {
 	found, typed := 0, false
 	for name := range fields {
@@ -73,7 +74,7 @@ func isJepsen(fields map[string]any) bool {
 	return typed && found > 0
 }
 
-// newRow gives the fields of a record their usual names.
+// newRow builds a row from a record's fields, converting their names to canonical form.
 func (f *File) newRow(line int, fields map[string]any) (r row, err error) {
 	if len(fields) == 0 {
 		return r, errors.New("the record is empty")
@@ -104,7 +105,8 @@ func (f *File) newRow(line int, fields map[string]any) (r row, err error) {
 	return r, nil
 }
 
-// keepsJepsenField reports whether a field of Jepsen's operations is needed. They may have any others.
+// keepsJepsenField reports whether the named field of a Jepsen operation is needed. Jepsen
+// operations may carry arbitrary extra fields, so the others are skipped rather than rejected.
 func (f *File) keepsJepsenField(line int, name string, value any) bool {
 	folded := fold(name)
 	switch known := fieldNames[folded]; {
@@ -122,7 +124,7 @@ func (f *File) keepsJepsenField(line int, name string, value any) bool {
 	return false
 }
 
-// isSet reports whether a row has a field with anything but an empty value.
+// isSet reports whether the named field is present and is not null, false, zero or empty.
 func (r *row) isSet(name string) bool {
 	switch value := r.fields[name].(type) {
 	case nil:

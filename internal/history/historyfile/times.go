@@ -14,14 +14,15 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// rawTime is a time as a file has it.
+// rawTime is a timestamp as written in the file, along with its location for error messages.
 type rawTime struct {
 	line  int
 	field string
 	value any
 }
 
-// number matches a number that is short enough to calculate with.
+// These are the supported time formats. The number pattern limits the digits and the exponent, to
+// keep exact arithmetic cheap.
 var (
 	number  = regexp.MustCompile(`^[+-]?\d{1,25}(\.\d{0,25})?([eE][+-]?\d{1,2})?$`)
 	spelled = regexp.MustCompile(`^([+-]?[\d.]+)\s*(ns|us|µs|μs|ms|s|sec|min|h)$`)
@@ -31,8 +32,9 @@ var (
 	dates = []string{time.RFC3339Nano, "2006-01-02 15:04:05.999999999Z07:00", "2006-01-02 15:04:05.999999999", "2006-01-02T15:04:05.999999999"}
 )
 
-// timesOf returns the times of rows that are calls or returns. Without a clock, they are their
-// indices. Jepsen's histories are in order, also where the clock is coarse, so equal times move apart.
+// timesOf returns the time of each call or return row. If the file has no timestamps, row indexes
+// are used instead. Jepsen writes its histories in order even if its clock is coarse, so equal
+// timestamps are adjusted to be strictly increasing.
 func (f *File) timesOf(rows []row) []any {
 	times := make([]any, len(rows))
 	timed, sorted, tied, integers := false, true, false, true
@@ -67,7 +69,7 @@ func (f *File) timesOf(rows []row) []any {
 	return times
 }
 
-// setTimes converts the times of operations and faults to integers.
+// setTimes converts the times of all operations and faults to integers.
 func (f *File) setTimes(all []operation) error {
 	rawTimes := make([]rawTime, 0, 2*len(all)+len(f.faults))
 	for i := range all {
@@ -97,8 +99,9 @@ func (f *File) setTimes(all []operation) error {
 	return nil
 }
 
-// Times returns the calls and returns that the file doesn't write as these integers, as it does.
-// Where only the order of the lines counts, it names the line.
+// Times maps each converted call or return time to its original spelling in the file, if that
+// differs. If the file is ordered by line rather than by timestamp, it maps each time to a line
+// number instead.
 func (f *File) Times() map[int64]string {
 	if f.regular != nil && f.ordered {
 		return f.regular.times()
@@ -121,9 +124,9 @@ func (f *File) Times() map[int64]string {
 	return texts
 }
 
-// toIntegers converts the times of a file to integers. Only their order matters, so numbers
-// with a decimal point become multiples of the smallest power of ten that fits all.
-// Times with a unit and dates become nanoseconds. The factor is that power of ten.
+// toIntegers converts a file's times to integers while preserving their order. Durations and dates
+// become nanoseconds. If any time is fractional, all times are multiplied by the smallest power of
+// ten that makes them integers, which is returned as factor.
 func toIntegers(all []rawTime) (result []int64, factor float64, err error) {
 	result = make([]int64, len(all))
 	var exact []*big.Rat
@@ -171,7 +174,7 @@ func toIntegers(all []rawTime) (result []int64, factor float64, err error) {
 	return scaled(exact, all)
 }
 
-// timeForm is a way to write a time.
+// timeForm identifies the notation of a time: a number, a duration or a date.
 type timeForm string
 
 const (
@@ -180,8 +183,8 @@ const (
 	asDate     timeForm = "a date"
 )
 
-// parseTime returns the form of a time and its value, in nanoseconds unless it is a
-// plain number.
+// parseTime returns the notation and the value of a time. Durations and dates are converted to
+// nanoseconds.
 func parseTime(text string) (form timeForm, value *big.Rat, err error) {
 	if number.MatchString(text) {
 		value, valid := new(big.Rat).SetString(text)
@@ -204,7 +207,8 @@ func parseTime(text string) (form timeForm, value *big.Rat, err error) {
 	return "", nil, fmt.Errorf("%q is not a time; want a number, a duration like 1.5ms, or a date like 2006-01-02T15:04:05.123Z", text)
 }
 
-// scaled multiplies all times by the smallest power of ten that makes them integers.
+// scaled multiplies all times by the smallest power of ten that makes them integers, and also
+// returns that factor.
 func scaled(exact []*big.Rat, all []rawTime) ([]int64, float64, error) {
 	factor := big.NewInt(1)
 	for _, value := range exact {

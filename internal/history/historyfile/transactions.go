@@ -16,14 +16,15 @@ import (
 	"quorumlab/transactions"
 )
 
-// Transactions is a history for package transactions.
+// Transactions is a history converted for package transactions.
 type Transactions struct {
 	History transactions.History
 	Lines   []int
-	Names   map[int]string // of clients that have no number
+	Names   map[int]string // display names of clients that the file identifies by name
 }
 
-// Transactions converts the file for the model list-append, rw-register or bank.
+// Transactions converts the file to a transaction history. The model must be "list-append",
+// "rw-register" or "bank".
 func (f *File) Transactions(model string) (*Transactions, error) {
 	if f.regular != nil {
 		return &f.regular.Transactions, nil
@@ -56,12 +57,13 @@ func (f *File) Transactions(model string) (*Transactions, error) {
 	return read, nil
 }
 
-// TransactionModel returns the model that fits the transactions of the file, or "" if it has none.
+// TransactionModel returns the name of the model that the file's transactions use, or "" if the
+// file has no transactions.
 func (f *File) TransactionModel() string {
 	if f.plain != nil && !slices.ContainsFunc(f.plain.History, isCommand) || f.parse() != nil {
 		return ""
 	}
-	names := make(map[string]bool) // of operations and steps
+	names := make(map[string]bool) // operation and step names that occur in the file
 	for i := range f.all {
 		o := &f.all[i]
 		names[o.name] = true
@@ -77,7 +79,7 @@ func (f *File) TransactionModel() string {
 		return "list-append"
 	case names["step w"] || names["step write"] || names["step r"] || names["step read"]:
 		return "rw-register"
-	case names["transfer"] || names["read object"]: // the balance of each account
+	case names["transfer"] || names["read object"]: // a read that returns each account's balance
 		return "bank"
 	}
 	return ""
@@ -88,7 +90,8 @@ func isCommand(op linearizability.Operation) bool {
 	return is
 }
 
-// eachStepName visits the names of the steps, if a value is a list of them.
+// eachStepName calls visit with the name of each step in value. It does nothing unless value is a
+// list of steps.
 func eachStepName(value any, visit func(name string)) {
 	scanner := notation.Scanner{Text: stepsText(value)}
 	scanner.List(func() {
@@ -103,8 +106,9 @@ func eachStepName(value any, visit func(name string)) {
 	})
 }
 
-// onlyReturns returns the operations of a file of Elle that has no calls, or nil if there
-// are any. They may have been called at any time before their return.
+// onlyReturns handles Elle histories that record only completions. It returns their operations,
+// treating each as if it could have been called at any earlier time. It returns nil for any other
+// kind of file.
 func onlyReturns(rows []row) (all []operation) {
 	for i, r := range rows {
 		kind := r.kind()
@@ -134,13 +138,13 @@ func outcomeOf(name string) (linearizability.Outcome, error) {
 	return 0, fmt.Errorf("outcome: %q is not one of ok, failed, unknown", name)
 }
 
-// stepReader reads the steps of transactions.
+// stepReader parses the steps of transactions.
 type stepReader struct {
 	*File
 	model    string
 	line     int
-	lists    map[string]*list  // by key
-	keys     map[string]string // so that steps share their memory
+	lists    map[string]*list  // longest list read so far for each key
+	keys     map[string]string // interned keys, so that steps share their strings
 	returned []transactions.Step
 	called   []transactions.Step
 }
@@ -149,12 +153,12 @@ func newStepReader(f *File, model string) *stepReader {
 	return &stepReader{File: f, model: model, lists: make(map[string]*list), keys: make(map[string]string)}
 }
 
-// list is the longest answer to a read of a key. Most answers begin in the same way, so
-// they share its memory, and only what is new is decoded.
+// list caches the longest list that any read of a key has returned. Most reads share a prefix with
+// it, so they can reuse its memory and decode only the new elements.
 type list struct {
-	text   []byte // without brackets
+	text   []byte // the list's text, without the enclosing brackets
 	values []string
-	ends   []int // of the values in the text
+	ends   []int // end offset of each value in text
 }
 
 var (
@@ -177,7 +181,7 @@ func (s *stepReader) read(o *operation, outcome linearizability.Outcome) ([]tran
 	if err != nil || !answered || o.argument() == nil || o.returnLine == o.line && !o.hasIn {
 		return steps, err
 	}
-	// Only the answer is checked, so it must repeat the call.
+	// Only the steps in the response are checked, so they must match the steps in the call.
 	s.called, err = s.steps(s.called[:0], o.argument())
 	sameStep := func(a, b transactions.Step) bool { return a.Kind == b.Kind && a.Key == b.Key && a.Value == b.Value }
 	if err != nil || !slices.EqualFunc(s.called, steps, sameStep) {
@@ -188,7 +192,7 @@ func (s *stepReader) read(o *operation, outcome linearizability.Outcome) ([]tran
 
 func isList(text []byte) bool { return len(text) > 0 && (text[0] == '[' || text[0] == '(') }
 
-// steps appends the steps in a value.
+// steps parses the list of steps in value and appends them to steps.
 func (s *stepReader) steps(steps []transactions.Step, value any) (_ []transactions.Step, err error) {
 	text := stepsText(value)
 	if !isList(text) {
@@ -214,13 +218,13 @@ func stepsText(value any) []byte {
 	switch value := value.(type) {
 	case raw:
 		return value.text
-	case string: // the command of a state machine
+	case string: // a state machine command that contains the steps as text
 		return []byte(value)
 	}
 	return []byte(Show(value))
 }
 
-// step reads the next step.
+// step parses the next [operation, key, value] step from scanner.
 func (s *stepReader) step(scanner *notation.Scanner) (step transactions.Step, err error) {
 	var parts [3][]byte
 	count, before := 0, *scanner
@@ -274,13 +278,14 @@ func (s *stepReader) step(scanner *notation.Scanner) (step transactions.Step, er
 	return step, err
 }
 
-// word returns the text of a name or key.
+// word returns an operation name or key without its quotes or leading colon.
 func word(text []byte) []byte {
 	scanner := notation.Scanner{Text: text}
 	return bytes.TrimPrefix(scanner.Word(), []byte(":"))
 }
 
-// see notices a mixture of integers and texts of digits.
+// see records whether text is an integer or a string of digits, in order to detect files that mix
+// the two.
 func (s *stepReader) see(text []byte) {
 	switch c := text[0]; {
 	case c == '"' && s.values.digits == 0:
@@ -322,11 +327,12 @@ func (s *stepReader) list(key string, text []byte) ([]string, error) {
 		s.see(value)
 		into.values, into.ends = append(into.values, string(value)), append(into.ends, start+scanner.Offset())
 	}
-	into.text = append(into.text, text[start:]...) // a copy, because a reader may reuse its buffer
+	into.text = append(into.text, text[start:]...) // copy the text, because the caller may reuse its buffer
 	return slices.Clip(into.values), nil
 }
 
-// balances returns a read of a bank as steps. A transfer has none.
+// balances converts a read in the bank workload to one Read step per account. It returns no steps
+// for a transfer.
 func balances(o *operation, value any) ([]transactions.Step, error) {
 	switch o.name {
 	case "transfer":
@@ -342,7 +348,8 @@ func balances(o *operation, value any) ([]transactions.Step, error) {
 		}
 		return nil, fmt.Errorf("value: %s is not an object with the balance of each account", Show(value))
 	}
-	if len(accounts) == 0 && o.outcome == "ok" { // Without steps, it would be a transfer.
+	// add a placeholder step, since a transaction with no steps represents a transfer
+	if len(accounts) == 0 && o.outcome == "ok" {
 		return []transactions.Step{{Kind: transactions.Read, Key: "any"}}, nil
 	}
 	var steps []transactions.Step

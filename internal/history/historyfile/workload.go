@@ -14,21 +14,22 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Workload is what the operations of a file show about the program that wrote it.
+// Workload identifies the kind of test that produced a file, as inferred from its operations.
 type Workload uint8
 
 const (
 	Other       Workload = iota
-	Sets                 // additions, and reads of whole sets
-	FinalSets            // the same, from a workload that promises only eventual consistency
-	FinalCounts          // additions to counters, with final reads
+	Sets                 // additions to sets, and reads of whole sets
+	FinalSets            // like Sets, but the workload guarantees only eventual consistency
+	FinalCounts          // additions to counters, followed by final reads
 	IDs
 	Echoes
 	Kafka
-	Versioned // the operations of promise.VersionedKV
+	Versioned // operations on promise.VersionedKV
 )
 
-// Workload returns the workload that the file shows.
+// Workload infers the workload from the file's operations. It returns Other if it does not
+// recognise one.
 func (f *File) Workload() Workload {
 	has := func(is func(o *operation) bool) bool {
 		for i := range f.all {
@@ -42,7 +43,7 @@ func (f *File) Workload() Workload {
 		return has(func(o *operation) bool { return slices.Contains(names, o.name) })
 	}
 	switch {
-	case f.plain != nil: // It can have none of the others.
+	case f.plain != nil: // the native format cannot express the other workloads
 		return Other
 	case f.isVersioned:
 		return Versioned
@@ -69,7 +70,8 @@ func (f *File) Workload() Workload {
 	return Other
 }
 
-// OnlyAddsAndReads reports whether the file fits [File.Sets], and no addition says whether its element
+// OnlyAddsAndReads reports whether the file can be converted by [File.Sets] without losing
+// information: it contains only additions and reads, and no addition reports whether its element
 // was new.
 func (f *File) OnlyAddsAndReads() bool {
 	if f.plain != nil {
@@ -84,8 +86,8 @@ func (f *File) OnlyAddsAndReads() bool {
 
 func isAddition(name string) bool { return name == "add" || name == "broadcast" }
 
-// wasNew returns whether an addition to a set said that its element was new, or nil. Those of
-// Jepsen don't.
+// wasNew returns the boolean with which a set addition reported whether its element was new. It
+// returns nil if there is no such response, as in Jepsen's histories.
 func (o *operation) wasNew() any {
 	if _, says := o.result().(bool); says && isAddition(o.name) && o.result() != o.argument() {
 		return o.result()
@@ -93,7 +95,8 @@ func (o *operation) wasNew() any {
 	return nil
 }
 
-// readsSets reports whether decoded operations add to sets and read them, and not to counters.
+// readsSets reports whether the decoded add and read operations act on sets rather than on
+// counters.
 func readsSets(all []operation) bool {
 	adds, empty, counts, lists := false, false, false, false
 	for i := range all {
@@ -113,7 +116,8 @@ func readsSets(all []operation) bool {
 	return lists && (adds || onlyReads) || adds && empty && !counts
 }
 
-// elements returns the answer to a read of a set. Go and Clojure write an empty one as null.
+// elements returns the elements that a set read returned. It accepts null, which is how Go and
+// Clojure encode an empty set.
 func (o *operation) elements() ([]any, error) {
 	list, isList := o.result().([]any)
 	if !isList && o.result() != nil {
@@ -122,7 +126,8 @@ func (o *operation) elements() ([]any, error) {
 	return list, nil
 }
 
-// convert calls a function for each operation, with the fields that all promises share.
+// convert builds a history for package promise. It validates each operation and passes it to one,
+// along with the fields that all of that package's operation types share.
 func convert[T any](f *File, one func(o *operation, common promise.Operation, key string) (T, error)) ([]T, error) {
 	if err := f.decode(); err != nil {
 		return nil, err
@@ -150,26 +155,29 @@ func convert[T any](f *File, one func(o *operation, common promise.Operation, ke
 	return h, nil
 }
 
-// lacksResponse reports whether an answer is missing, which is not the same as an empty one. In a table,
-// the empty cell of a read or a poll is an empty answer.
+// lacksResponse reports whether a successful operation omits a required response, as opposed to
+// having an empty response. In a CSV file, an empty cell for a read or poll counts as an empty
+// response.
 func (o *operation) lacksResponse() bool {
 	asks := o.name == "generate" || o.name == "echo" || !o.csv && (o.name == "read" || o.name == "poll")
 	return asks && o.outcome == "ok" && !o.hasOut && !o.hasValue
 }
 
-// unsupportedOpError returns the error for an operation that a model doesn't have.
+// unsupportedOpError returns the error for an operation that the selected model does not support.
 func (o *operation) unsupportedOpError(want string) error {
 	return fmt.Errorf("op: %.40q is not %s; if it is, type --operations %.40[1]s=NAME", nameOf(o.op), want)
 }
 
-// checkRepeated notes if the answer to an addition is more than its input again.
+// checkRepeated records in f.Dropped that information was discarded if the response to an addition
+// is anything other than an acknowledgement or an echo of its input.
 func (f *File) checkRepeated(o *operation) {
 	if answer := o.result(); o.outcome == "ok" && answer != nil && !acknowledges(answer) && (o.hasOut || Show(answer) != Show(o.argument())) {
 		f.drop(o.returnLine, "the answer %.80s to an addition is not part of this model", Show(answer))
 	}
 }
 
-// Sets converts the file for the checkers of sets. Elements are JSON.
+// Sets converts the file to a history for the set checkers in package promise. Elements are encoded
+// as JSON.
 func (f *File) Sets() ([]promise.SetOperation, error) {
 	return convert(f, func(o *operation, common promise.Operation, key string) (promise.SetOperation, error) {
 		op := promise.SetOperation{Operation: common, Key: key, Read: o.name == "read", Final: o.final}
@@ -193,7 +201,7 @@ func (f *File) Sets() ([]promise.SetOperation, error) {
 	})
 }
 
-// Counters converts the file for [promise.EventualCounter].
+// Counters converts the file to a history for [promise.EventualCounter].
 func (f *File) Counters() ([]promise.CounterOperation, error) {
 	return convert(f, func(o *operation, common promise.Operation, key string) (op promise.CounterOperation, err error) {
 		op = promise.CounterOperation{Operation: common, Key: key, Read: o.name == "read", Final: o.final}
@@ -222,12 +230,13 @@ func integer(value any) (int64, error) {
 	return n, nil
 }
 
-// Requests converts a file whose operations all have one name: generate or echo. Values are JSON.
+// Requests converts a file in which every operation has the given name, either "generate" or
+// "echo". Inputs and responses are encoded as JSON.
 func (f *File) Requests(name string) ([]promise.Request, error) {
 	return convert(f, func(o *operation, common promise.Operation, key string) (promise.Request, error) {
 		answer := o.result()
 		if body, isObject := answer.(map[string]any); isObject && name == "echo" && Show(body) != Show(o.argument()) {
-			answer = body["echo"] // Maelstrom records the whole message.
+			answer = body["echo"] // Maelstrom records the whole response body
 		}
 		request := promise.Request{Operation: common, Key: key, Input: Show(o.argument()), Answer: Show(answer)}
 		if o.name != name {
@@ -237,7 +246,8 @@ func (f *File) Requests(name string) ([]promise.Request, error) {
 	})
 }
 
-// AddInitial puts additions before all operations, which give sets or counters their initial states.
+// AddInitial establishes the initial states of sets or counters, by inserting additions that
+// precede all other operations.
 func (f *File) AddInitial(states []Initial, ofSets bool) error {
 	if len(states) == 0 {
 		return nil
@@ -279,7 +289,7 @@ func (f *File) AddInitial(states []Initial, ofSets bool) error {
 	return nil
 }
 
-// Count returns the number of operations, and of those with an unknown outcome.
+// Count returns the total number of operations, and the number whose outcome is unknown.
 func (f *File) Count() (operations, unknown int, err error) {
 	err = f.parse()
 	for i := range f.all {
@@ -290,12 +300,14 @@ func (f *File) Count() (operations, unknown int, err error) {
 	return len(f.all), unknown, err
 }
 
-// HasAnswer reports whether an operation that Count has counted was answered.
+// HasAnswer reports whether any operation in the file succeeded. It must be called after Count, and
+// ignores the additions made by AddInitial.
 func (f *File) HasAnswer() bool {
 	return slices.ContainsFunc(f.all, func(o operation) bool { return o.outcome == "ok" && o.line > 0 })
 }
 
-// Record returns an operation of Sets, Counters, Requests or Logs as JSON, with its line.
+// Record returns the line number and JSON encoding of the operation at the given index in a history
+// returned by Sets, Counters, Requests or Logs.
 func (f *File) Record(index int) (int, json.RawMessage) {
 	o := &f.all[index]
 	record := struct {

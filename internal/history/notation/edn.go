@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// EDN decodes the next value of EDN, or of what else Clojure prints, to the types of package json
-// with numbers as json.Number. Tags are dropped. Keywords keep their colon, so that :a and "a"
-// differ, except as names in a map. A set becomes a sorted list. Symbols, characters and ratios
-// become their text.
+// EDN decodes the next EDN value, or other Clojure printed form, into the types that encoding/json
+// uses, with numbers as json.Number. Tags are dropped. Keywords keep their leading colon, so that
+// :a differs from "a", except when they are map keys. Sets become sorted lists, and symbols,
+// characters and ratios become strings.
 func (s *Scanner) EDN() any { return s.decode(0) }
 
 func (s *Scanner) decode(depth int) any {
@@ -42,7 +42,8 @@ func (s *Scanner) decode(depth int) any {
 	return scalar(s.Raw())
 }
 
-// items decodes the values between two brackets.
+// items decodes the values up to the next closing bracket. The scanner must be positioned at the
+// opening bracket.
 func (s *Scanner) items(depth int) []any {
 	list := []any{}
 	for s.at++; s.Err == nil; list = append(list, s.decode(depth+1)) {
@@ -70,7 +71,7 @@ func (s *Scanner) pairs(depth int) map[string]any {
 	return object
 }
 
-// nameOf returns a decoded value as text.
+// nameOf formats a decoded value as a string, for use as a map key or sort key.
 func nameOf(value any) string {
 	switch value := value.(type) {
 	case string:
@@ -78,16 +79,16 @@ func nameOf(value any) string {
 	case json.Number:
 		return string(value)
 	}
-	text, _ := json.Marshal(value) // decoded values can be encoded
+	text, _ := json.Marshal(value) // a decoded value can always be encoded
 	return string(text)
 }
 
 var (
 	ednNumber = regexp.MustCompile(`^(?:\+|(-))?((?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)[NM]?$`)
-	controls  = strings.NewReplacer("\n", `\n`, "\t", `\t`, "\r", `\r`) // JSON has only their escapes
+	controls  = strings.NewReplacer("\n", `\n`, "\t", `\t`, "\r", `\r`) // JSON requires these characters to be escaped
 )
 
-// scalar decodes a value without brackets.
+// scalar decodes an EDN value that is not a collection.
 func scalar(text []byte) any {
 	word := string(text)
 	switch {
@@ -104,7 +105,7 @@ func scalar(text []byte) any {
 	case word[0] == ':':
 		return word
 	case (word[0] != '0' || len(word) == 1) && !strings.ContainsFunc(word, func(r rune) bool { return r < '0' || r > '9' }):
-		return json.Number(word) // most values
+		return json.Number(word) // fast path for plain integers, the most common case
 	}
 	if parts := ednNumber.FindStringSubmatch(word); parts != nil {
 		return json.Number(parts[1] + parts[2])
@@ -112,8 +113,8 @@ func scalar(text []byte) any {
 	return word
 }
 
-// isTag reports whether a text begins with a tag, which belongs to the next value. Clojure also
-// prints ##Inf, #'name and #<Object>, which are values.
+// isTag reports whether text starts with an EDN tag, which applies to the following value.
+// Clojure's ##Inf, #'name and #<Object> forms also start with "#", but are values rather than tags.
 func isTag(text []byte) bool {
 	return len(text) > 1 && text[0] == '#' && text[1] != '#' && text[1] != '\'' && text[1] != '<'
 }

@@ -7,8 +7,8 @@ import (
 	"strconv"
 )
 
-// Scanner walks over an object without decoding what isn't needed. The first error ends
-// the walk; later calls then return zero values.
+// Scanner reads JSON or EDN values from Text, decoding only the values that the caller requests.
+// The first error is stored in Err and ends the scan, after which methods return zero values.
 type Scanner struct {
 	Text []byte
 	Err  error
@@ -22,13 +22,13 @@ func (s *Scanner) fail(want string) {
 	}
 }
 
-// next skips what separates values, and returns the next byte, or 0 at the end. In EDN,
-// commas are spaces.
+// next skips whitespace, commas and comments, and returns the next byte without consuming it, or 0
+// at the end of the text. EDN treats commas as whitespace.
 func (s *Scanner) next() byte {
 	for ; s.at < len(s.Text); s.at++ {
 		switch c := s.Text[s.at]; c {
 		case ' ', '\t', '\n', '\r', ',':
-		case ';': // a comment of EDN
+		case ';': // an EDN comment extends to the end of the line
 			end := bytes.IndexByte(s.Text[s.at:], '\n')
 			if end < 0 {
 				end = len(s.Text) - s.at - 1
@@ -41,7 +41,8 @@ func (s *Scanner) next() byte {
 	return 0
 }
 
-// Object calls a function for each field, which must read the value. It accepts null.
+// Object reads an object and calls field with each field name. The callback must consume the
+// field's value. Null is treated as an empty object.
 func (s *Scanner) Object(field func(name []byte)) {
 	if s.null() {
 		return
@@ -70,7 +71,8 @@ func (s *Scanner) Object(field func(name []byte)) {
 	}
 }
 
-// List calls a function for each item, which must read it. It accepts null.
+// List reads a list and calls item for each element. The callback must consume the element. Null is
+// treated as an empty list.
 func (s *Scanner) List(item func()) {
 	if s.null() {
 		return
@@ -88,10 +90,10 @@ func (s *Scanner) List(item func()) {
 	}
 }
 
-// AtEnd reports whether there are no more values.
+// AtEnd reports whether the scanner has reached the end of the text or encountered an error.
 func (s *Scanner) AtEnd() bool { return s.next() == 0 || s.Err != nil }
 
-// Offset returns where the last value ended.
+// Offset returns the scanner's current byte offset in Text.
 func (s *Scanner) Offset() int { return s.at }
 
 func (s *Scanner) null() bool {
@@ -106,7 +108,7 @@ func (s *Scanner) null() bool {
 	return false
 }
 
-// Raw returns the text of the next value, which may be a whole object.
+// Raw consumes the next value, which may be a list or an object, and returns its undecoded text.
 func (s *Scanner) Raw() []byte {
 	s.next()
 	start, depth, tags := s.at, 0, 0
@@ -131,7 +133,7 @@ func (s *Scanner) Raw() []byte {
 			}
 			depth--
 			s.at++
-		case '#': // a tag of EDN, a set, or a notation of Clojure
+		case '#': // an EDN tag, a set, or a Clojure-specific form
 			rest := s.Text[s.at:]
 			tags++
 			if tags > MaxDepth {
@@ -162,13 +164,14 @@ func (s *Scanner) Raw() []byte {
 
 var inIntegers = [256]bool{' ': true, ',': true, '0': true, '1': true, '2': true, '3': true, '4': true, '5': true, '6': true, '7': true, '8': true, '9': true}
 
-// skipIntegers skips whole integers and the spaces after them. They are most of a long history.
+// skipIntegers quickly skips a run of complete integers and their separators, which make up most of
+// a long history.
 func (s *Scanner) skipIntegers() {
 	end := s.at
 	for end < len(s.Text) && inIntegers[s.Text[end]] {
 		end++
 	}
-	for end > s.at && s.Text[end-1] >= '0' { // The last digits may begin a longer word.
+	for end > s.at && s.Text[end-1] >= '0' { // back up, because the trailing digits may start a longer token
 		end--
 	}
 	s.at = end
@@ -187,9 +190,9 @@ func (s *Scanner) skipText() {
 	s.fail("a complete text")
 }
 
-// skipWord skips a number, a keyword or a name.
+// skipWord skips an unquoted token, such as a number, keyword or symbol.
 func (s *Scanner) skipWord() {
-	if s.Text[s.at] == '\\' && s.at+1 < len(s.Text) { // a character of EDN
+	if s.Text[s.at] == '\\' && s.at+1 < len(s.Text) { // an EDN character literal
 		s.at++
 	}
 	for s.at++; s.at < len(s.Text); s.at++ {
@@ -200,7 +203,7 @@ func (s *Scanner) skipWord() {
 	}
 }
 
-// Int reads an integer, and 0 for null.
+// Int reads a 64-bit integer. It returns 0 for null.
 func (s *Scanner) Int() int64 {
 	raw := s.Raw()
 	if len(raw) == 4 && string(raw) == "null" || s.Err != nil {
@@ -213,8 +216,8 @@ func (s *Scanner) Int() int64 {
 	return n
 }
 
-// Word returns a text without its quotes, or a keyword without its colon. The result may
-// share the memory of the scanner's text.
+// Word reads a string or keyword, and returns it without the quotes or leading colon. The result
+// may alias s.Text.
 func (s *Scanner) Word() []byte {
 	raw := s.Raw()
 	if len(raw) < 2 || raw[0] != '"' {

@@ -1,5 +1,5 @@
-// Package notation reads JSON and EDN in pieces, for histories that are too long to
-// decode as a whole.
+// Package notation parses JSON and EDN incrementally, for histories that are too large to decode in
+// one piece.
 package notation
 
 import (
@@ -9,10 +9,10 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// Limits of an object or a value.
+// Limits on a single object or value.
 const (
-	MaxDepth = 100      // of brackets, and of tags
-	MaxBytes = 64 << 20 // of its text
+	MaxDepth = 100      // maximum nesting depth of brackets or tags
+	MaxBytes = 64 << 20 // maximum size of the encoded text
 )
 
 var (
@@ -20,27 +20,28 @@ var (
 	errTooLong = fmt.Errorf("the record that begins here is larger than %d MiB", MaxBytes>>20)
 )
 
-// Splitter finds the outermost objects of a text, which may be in a list. In EDN, an
-// object may have a tag, which is skipped, and there are comments and characters.
+// Splitter splits a stream into its top-level objects, which may be enclosed in a list. If EDN is
+// true, it also handles comments and character literals, and skips any tag before an object.
 type Splitter struct {
 	EDN bool
-	// Line is the line in which the last object began, counted from 1.
+	// Line is the 1-based line number on which the most recent object starts.
 	Line int
 
-	passed int // line feeds before the rest of the text
-	lists  int // lists around the objects that have no end yet
+	passed int // number of newlines consumed so far
+	lists  int // number of enclosing lists that are still open
 }
 
-// significant are the bytes that matter for finding the end of an object.
+// significant marks the bytes that Split must examine to find the end of an object.
 var significant = [256]bool{'\n': true, '\\': true, '"': true, ';': true, '{': true, '[': true, '(': true, '}': true, ']': true, ')': true}
 
-// Split is a bufio.SplitFunc whose tokens are the objects. Errors contain the line.
+// Split is a [bufio.SplitFunc] that returns each top-level object as a token. Errors include the
+// line number.
 func (s *Splitter) Split(text []byte, atEnd bool) (advance int, object []byte, err error) {
 	line, begin, start, depth := s.passed+1, 0, 0, 0
 	inText, inComment := false, false
 	lists := s.lists
 	for i := 0; i < len(text); i++ {
-		if depth > 0 { // skip what changes nothing
+		if depth > 0 { // fast path: skip bytes that cannot affect nesting
 			for i+1 < len(text) && !significant[text[i]] {
 				i++
 			}
@@ -66,7 +67,7 @@ func (s *Splitter) Split(text []byte, atEnd bool) (advance int, object []byte, e
 			begin = line
 			start = i
 			depth = 1
-		case depth == 0 && s.EDN && c == '#': // a tag
+		case depth == 0 && s.EDN && c == '#': // skip an EDN tag
 			for i+1 < len(text) && text[i+1] != '{' && text[i+1] != '\n' {
 				i++
 			}
@@ -103,7 +104,7 @@ func (s *Splitter) Split(text []byte, atEnd bool) (advance int, object []byte, e
 	}
 	switch {
 	case !atEnd:
-		return 0, nil, nil // wait for the rest
+		return 0, nil, nil // request more data
 	case depth > 0:
 		return 0, nil, userfile.Errorf(begin, "the object that begins here has no end; is the file complete?")
 	case lists > 0:
@@ -114,7 +115,7 @@ func (s *Splitter) Split(text []byte, atEnd bool) (advance int, object []byte, e
 	return len(text), nil, nil
 }
 
-// Excerpt returns the first word of a text, for errors.
+// Excerpt returns up to 20 characters from the first line of text, for use in error messages.
 func Excerpt(text []byte) string {
 	word, _, _ := bytes.Cut(text, []byte("\n"))
 	runes := []rune(string(word[:min(len(word), 80)]))

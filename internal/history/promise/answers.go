@@ -2,14 +2,15 @@ package promise
 
 import "quorumlab/linearizability"
 
-// Request is an operation whose answer doesn't depend on a state.
+// Request is an operation that is checked without a state model, such as an echo or a request for a
+// unique ID.
 type Request struct {
 	Operation
 	Key           string
 	Input, Answer string
 }
 
-// UniqueIDs checks that no two answers of a key are equal.
+// UniqueIDs checks that no two successful requests for the same key returned the same ID.
 func UniqueIDs(h []Request) Report {
 	first := make(map[[2]string]int)
 	return checkAnswers(h, func(r *Report, i int) {
@@ -22,7 +23,7 @@ func UniqueIDs(h []Request) Report {
 	})
 }
 
-// Echo checks that each answer is equal to its input.
+// Echo checks that every successful request returned its own input.
 func Echo(h []Request) Report {
 	return checkAnswers(h, func(r *Report, i int) {
 		if o := &h[i]; o.Answer != o.Input {
@@ -31,7 +32,8 @@ func Echo(h []Request) Report {
 	})
 }
 
-// checkAnswers calls a function for each request that has an answer.
+// checkAnswers calls check for each successful request. The verdict is unknown if no request
+// succeeded.
 func checkAnswers(h []Request, check func(r *Report, i int)) Report {
 	r := Report{Verdict: linearizability.VerdictOK}
 	answers := 0

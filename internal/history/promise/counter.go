@@ -10,22 +10,24 @@ import (
 	"quorumlab/linearizability"
 )
 
-// CounterOperation adds a number to a counter that begins at 0, or reads it.
+// CounterOperation is an addition to, or a read of, a counter that starts at 0.
 type CounterOperation struct {
 	Operation
 	Key   string
 	Read  bool
-	Value int64 // that was added or returned
-	// Final marks a read for which the workload has ended all faults, and waited.
+	Value int64 // the amount added, or the value read
+	// Final marks a read that the workload issued after healing all faults and waiting for the
+	// system to converge.
 	Final bool
 }
 
-// EventualCounter checks that each final read returns the sum of all acknowledged additions and
-// of any that may have happened, as Maelstrom does. If no read is marked, the last operation of
-// each client is final if it is a read that was called after all additions.
+// EventualCounter checks an eventually consistent counter, as Maelstrom does. Each final read must
+// return the sum of all acknowledged additions plus some subset of the additions that may have
+// taken effect. If no read is marked Final, a client's last operation counts as a final read if it
+// is a read that was called after all additions.
 //
-// Other reads may be stale. They must only lie between the sum of the negative and the sum of
-// the positive additions that had been called. Sums never wrap around.
+// Other reads may be stale. They need only lie between the sum of the negative additions and the
+// sum of the positive additions called so far. Sums never wrap around.
 func EventualCounter(h []CounterOperation) Report {
 	r := Report{Verdict: linearizability.VerdictOK}
 	marked := slices.ContainsFunc(h, func(o CounterOperation) bool { return o.Final })
@@ -63,23 +65,25 @@ func EventualCounter(h []CounterOperation) Report {
 	return r
 }
 
-// maxFinalSteps limits the product of final reads and additions.
+// maxFinalSteps is the maximum product of the number of final reads and the number of additions.
+// Beyond it, the verdict is unknown.
 const maxFinalSteps = 1e9
 
-// counter is the history of one key.
+// counter holds the state for checking one key's counter.
 type counter struct {
 	h      []CounterOperation
 	report *Report
-	adds   []int // that did not fail, sorted by call
-	failed []int // the other additions
-	// sums are the sums of the subsets of optional. Most final reads have the same.
+	adds   []int // additions that did not fail, sorted by call time
+	failed []int // additions that failed
+	// sums caches the subset sums of optional, the additions that may or may not have taken effect.
+	// Most final reads share the same optional additions.
 	optional []int64
 	sums     []span
 }
 
-// finalReads returns the final reads that have an answer.
+// finalReads returns the successful final reads among operations.
 func (c *counter) finalReads(operations []int, marked bool) (reads []int) {
-	var last *CounterOperation // the addition that ended last, as far as is known
+	var last *CounterOperation // the addition that is known to have finished last
 	ended := func(o *CounterOperation) int64 {
 		if o.ok() {
 			return o.Return
@@ -103,7 +107,7 @@ func (c *counter) finalReads(operations []int, marked bool) (reads []int) {
 	return reads
 }
 
-// checkFinal checks the answer of a final read.
+// checkFinal checks the value returned by final read i.
 func (c *counter) checkFinal(i int) {
 	read := &c.h[i]
 	var certain, number big.Int
@@ -138,8 +142,8 @@ func (c *counter) checkFinal(i int) {
 	}
 }
 
-// nameFailures adds to a wrong final read the failed additions that account for it. Rest is its
-// answer without the additions that had been acknowledged.
+// nameFailures extends the anomaly for an incorrect final read with any failed additions that would
+// explain its value. The rest argument is the value read, minus the acknowledged additions.
 func (c *counter) nameFailures(a *Anomaly, read *CounterOperation, rest *big.Int) {
 	var values []int64
 	for _, i := range c.failed {
@@ -159,7 +163,8 @@ func (c *counter) nameFailures(a *Anomaly, read *CounterOperation, rest *big.Int
 	}
 }
 
-// checkBounds reports reads that are too large or too small for any of the additions so far.
+// checkBounds reports reads whose value lies outside the range that the additions called so far
+// could produce.
 func (c *counter) checkBounds(operations []int) {
 	minSums, maxSums := make([]big.Int, len(c.adds)+1), make([]big.Int, len(c.adds)+1)
 	for n, i := range c.adds {
@@ -179,20 +184,22 @@ func (c *counter) checkBounds(operations []int) {
 	}
 }
 
-// span contains the integers from low to high.
+// span is the inclusive range of integers from low to high.
 type span struct{ low, high int64 }
 
 func contains(spans []span, n *big.Int) bool {
 	return n.IsInt64() && slices.ContainsFunc(spans, func(s span) bool { return s.low <= n.Int64() && n.Int64() <= s.high })
 }
 
-// Limits of subsetSums. Small additions soon fill all gaps, and leave a few spans.
+// Limits for subsetSums. They are rarely reached, because the sums of small additions quickly merge
+// into a few spans.
 const (
 	maxSum   = 1 << 61
-	maxSpans = 1 << 22 // of all steps together
+	maxSpans = 1 << 22 // total number of spans processed across all steps
 )
 
-// subsetSums returns the sums of all subsets of some numbers, or nil beyond the limits.
+// subsetSums returns the sums of all subsets of numbers, as sorted, disjoint spans. It returns nil
+// if the computation would exceed maxSum or maxSpans.
 func subsetSums(numbers []int64) []span {
 	sums, work := []span{{0, 0}}, 0
 	for _, n := range numbers {

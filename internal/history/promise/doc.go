@@ -1,17 +1,17 @@
-// Package promise checks what services promise if it is not the linearizability of single
-// values. The promises are those of the workloads of Jepsen and Maelstrom:
+// Package promise checks consistency guarantees other than single-value linearizability. Each
+// checker corresponds to one or more Jepsen and Maelstrom workloads:
 //
 //	EventualSet      broadcast, g-set, set-full
-//	LinearizableSet  the same operations, if reads must be up to date
+//	LinearizableSet  the same operations, when reads must not be stale
 //	EventualCounter  g-counter, pn-counter
 //	UniqueIDs        unique-ids
 //	Echo             echo
 //	Kafka            kafka
 //
-// The checkers take histories in memory, in any order, and need no search. They know no file
-// format, and see only what clients saw. Times are closed intervals, as in package
-// linearizability. Each key is a separate object. Values are compared as text, and shown as
-// they are, so pass them as JSON if 1 and "1" differ.
+// The checkers take in-memory histories of client operations, in any order, and do not need a
+// search. As in package linearizability, time intervals are closed and each key is a separate
+// object. Values are compared and printed as plain strings, so encode them as JSON if 1 and "1"
+// must differ.
 //
-// A history that shows nothing about the promise has the verdict unknown.
+// If a history provides no evidence about the guarantee, the verdict is unknown.
 package promise

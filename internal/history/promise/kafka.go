@@ -7,54 +7,58 @@ import (
 	"quorumlab/linearizability"
 )
 
-// LogOperation is an operation on logs like the partitions of Kafka: a send, a poll, a
-// transaction with several of them, or a change of what its client consumes.
+// LogOperation is an operation on a set of Kafka-style logs: a send, a poll, a transaction that
+// combines sends and polls, or a change to the client's assigned keys.
 type LogOperation struct {
 	Operation
 	Sends []Record
-	Polls []Record // that it returned, in their order
-	// Polled says that it polled, also if there was no record.
+	Polls []Record // records that the operation polled, in the order returned
+	// Polled reports whether the operation included a poll, even if the poll returned no records.
 	Polled bool
-	// From has the offsets at which a poll asked to begin, by key. For other keys, it continues
-	// at the position of its client.
+	// From maps keys to the start offsets that the poll explicitly requested. For other keys, the
+	// poll continues from the client's current position.
 	From map[string]int64
-	// Move says how the client changes its keys to Keys.
+	// Move, if non-zero, specifies how the client's assignment changes to Keys.
 	Move Move
 	Keys []string
-	// Rebalanced says that the service changed the keys of the client during the operation.
+	// Rebalanced reports whether the service reassigned the client's keys during the operation.
 	Rebalanced bool
 }
 
-// Record is a value in a log.
+// Record is a value in the log identified by Key.
 type Record struct {
 	Key    string
-	Offset int64 // or NoOffset
+	Offset int64 // NoOffset if unknown
 	Value  string
 }
 
-// NoOffset is the offset of a send whose client didn't learn it.
+// NoOffset is the Offset of a sent record whose offset the client never learned.
 const NoOffset = -1
 
-// Move is a change of what a client consumes.
+// Move is a kind of change to the set of keys that a client consumes.
 type Move uint8
 
 const (
-	// Assign keeps the client's positions in the keys that it already has.
+	// Assign assigns keys to the client, which keeps its position in any key that it was already
+	// assigned.
 	Assign Move = iota + 1
-	// Rewind assigns keys and goes to their beginning, as the final polls of a workload do.
+	// Rewind assigns keys to the client and seeks to the start of each, as a workload does before
+	// its final polls.
 	Rewind
-	// Subscribe lets the service choose and change the keys and positions.
+	// Subscribe lets the service choose the client's keys and positions, and change them at any
+	// time.
 	Subscribe
 )
 
-// Kafka checks logs whose offsets may have gaps, and whose polls may be stale. The anomalies have
-// the names of Jepsen's kafka workload. Each offset has one value, and each value one offset for
-// each time that it was sent. Polls return only what was sent and did not fail. The offsets of
-// a producer grow. A consumer gets the records of a key in order, and skips none.
+// Kafka checks a history of Kafka-style logs, in which offsets may have gaps and polls may be
+// stale. Anomalies are named as in Jepsen's Kafka workload. Each offset must hold one value, and a
+// value may appear at no more offsets than the number of times it was sent. Polls may return only
+// values from sends that did not fail. Each producer's offsets must increase, and each consumer
+// must receive a key's records in order, without skipping any.
 //
-// An acknowledged record is lost if no poll returned it, but one returned a higher offset. At the
-// end of a log, it is an error only if a consumer rewound after the acknowledgement, and polled
-// until it got nothing more.
+// An acknowledged record is lost if no poll returned it although some poll returned a higher
+// offset. A record that is missing from the end of a log is an anomaly only if a consumer rewound
+// after the record was acknowledged, and then polled until no records remained.
 func Kafka(h []LogOperation) Report {
 	l := logs{
 		h: h, report: Report{Verdict: linearizability.VerdictOK}, order: sortedBy(h, func(o *LogOperation) int64 { return o.Call }),
@@ -72,29 +76,30 @@ func Kafka(h []LogOperation) Report {
 	return l.report
 }
 
-// logs is what a history shows about its logs. Its integers are indices of h.
+// logs holds the state of the [Kafka] checker. Operations are identified by their indexes in h.
 type logs struct {
 	h       []LogOperation
-	order   []int // sorted by call
+	order   []int // all operations, sorted by call time
 	report  Report
 	values  map[message]*value
-	cells   map[string]map[int64]sighting // by key and offset
-	offsets map[string][]int64            // that have a record, sorted
-	highest map[string]sighting           // the last record that a consumer reached by itself
+	cells   map[string]map[int64]sighting // the record first observed at each key and offset
+	offsets map[string][]int64            // for each key, the sorted offsets known to hold a record
+	// for each key, the highest record that a poll reached without requesting an offset
+	highest map[string]sighting
 }
 
-// message is a value of a key.
+// message identifies a value sent to a particular key.
 type message struct{ key, value string }
 
-// value is what is known about a message.
+// value holds the sends and observations of one message.
 type value struct {
-	sends      []int // that did not fail
-	failedSend int   // or none
+	sends      []int // sends that did not fail
+	failedSend int   // a send that failed, or none
 	polled     bool
-	offsets    []sighting // one for each offset, up to one too many
+	offsets    []sighting // one sighting per distinct offset, up to the first duplicate
 }
 
-// sighting is a record, with an operation that shows it.
+// sighting is a record together with an operation that observed it.
 type sighting struct {
 	Record
 	by int
@@ -121,7 +126,7 @@ func (l *logs) enterSends() {
 	}
 }
 
-// checkPolledValues checks that each value had been sent.
+// checkPolledValues checks that every polled value had been sent by an operation that did not fail.
 func (l *logs) checkPolledValues() {
 	for _, i := range l.order {
 		o := &l.h[i]
@@ -142,15 +147,15 @@ func (l *logs) checkPolledValues() {
 	}
 }
 
-// committed reports whether the sends of an operation certainly took effect. A transaction
-// without an answer did if one of its values was polled.
+// committed reports whether o's sends definitely took effect. A transaction with an unknown outcome
+// is considered committed if a poll returned a value that only it sent.
 func (l *logs) committed(o *LogOperation) bool {
 	return o.ok() || !o.failed() && slices.ContainsFunc(o.Sends, func(r Record) bool { return l.value(r).polled && len(l.value(r).sends) == 1 })
 }
 
-// checkOffsets checks that all operations agree on the records.
+// checkOffsets checks that all operations agree on which value is at each offset.
 func (l *logs) checkOffsets() {
-	sent := make(map[Record]int) // Equal values need offsets of their own too.
+	sent := make(map[Record]int) // two sends of the same value must still receive different offsets
 	for _, i := range l.order {
 		o := &l.h[i]
 		if l.committed(o) {
@@ -174,7 +179,8 @@ func (l *logs) checkOffsets() {
 	}
 }
 
-// enter adds a record to its log.
+// enter records a sighting, and reports any conflicting value at its offset or duplicate of its
+// value.
 func (l *logs) enter(s sighting) {
 	if s.Offset == NoOffset {
 		return
@@ -205,7 +211,7 @@ func (l *logs) enter(s sighting) {
 	}
 }
 
-// checkLosses looks for records that no poll returned.
+// checkLosses reports committed records that no poll returned.
 func (l *logs) checkLosses(ends map[string]logEnd) {
 	polled := make(map[Record]bool)
 	for i := range l.h {
@@ -246,7 +252,8 @@ func (l *logs) checkLosses(ends map[string]logEnd) {
 	}
 }
 
-// checkCycles looks for transactions that polled each other's records (G1c).
+// checkCycles detects cycles of transactions that polled each other's records, which is Adya's G1c
+// anomaly.
 func (l *logs) checkCycles() {
 	const visiting, done = 1, 2
 	states := make([]uint8, len(l.h))

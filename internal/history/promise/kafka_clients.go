@@ -8,31 +8,31 @@ import (
 	"quorumlab/linearizability"
 )
 
-// logClient is the state of a producer and consumer.
+// logClient tracks one client, which may act as both a producer and a consumer.
 type logClient struct {
 	*logs
-	sent       map[string]sighting // the last send, by key
-	positions  map[string]position // by key, as far as they are known
+	sent       map[string]sighting // the client's last send to each key
+	positions  map[string]position // the client's position in each key, where known
 	subscribed bool
-	rewound    map[string]logEnd // the keys that it has kept since it rewound
+	rewound    map[string]logEnd // progress in each key that has stayed assigned since the last rewind
 }
 
-// position is where a consumer continues.
+// position is the point in a log from which a consumer's next poll continues.
 type position struct {
-	next int64 // the lowest offset that it may get
-	by   int   // the operation that put it there
-	seek bool  // whether it chose the offset
+	next int64 // lowest offset that the next poll may return
+	by   int   // the operation that set this position
+	seek bool  // whether the client requested this offset explicitly
 }
 
-// logEnd says how far a consumer came that read a key from its beginning.
+// logEnd records how far a consumer progressed after rewinding to the start of a log.
 type logEnd struct {
-	tried        bool // it polled, or got no answer
-	reached      bool // its last poll got no record of the key
+	tried        bool // whether the consumer polled afterwards, or its rewind did not succeed
+	reached      bool // whether its last successful poll returned no records for the key
 	rewind, poll int
 }
 
-// checkClients checks the order of each client's sends and polls. It returns for each key the
-// consumer that says most about the end of its log.
+// checkClients checks the order of each client's sends and polls. For each key, it returns the
+// progress of the consumer that provides the best evidence about the end of the log.
 func (l *logs) checkClients() map[string]logEnd {
 	ends := make(map[string]logEnd)
 	for _, operations := range groupBy(l.order, func(i int) string { return l.h[i].Client }) {
@@ -63,7 +63,7 @@ func (c *logClient) step(i int) {
 		c.checkSends(i)
 		c.checkPolls(i)
 	case o.Outcome == linearizability.OutcomeUnknown && (o.Polled || len(o.Sends) == 0):
-		clear(c.positions) // It may have moved.
+		clear(c.positions) // the operation may have advanced the consumer
 	}
 	if o.Polled && len(o.From) == 0 {
 		for key, end := range c.rewound {
@@ -77,7 +77,7 @@ func (c *logClient) step(i int) {
 	}
 }
 
-// move changes the keys of the consumer.
+// move applies the assignment change in operation i to the consumer.
 func (c *logClient) move(i int) {
 	o := &c.h[i]
 	if o.Move == Rewind {
@@ -116,7 +116,8 @@ func (c *logClient) checkSends(i int) {
 	}
 }
 
-// internal returns Jepsen's prefix for an anomaly within one operation.
+// internal returns the "int-" prefix that Jepsen uses for an anomaly within a single operation, or
+// "" if is is false.
 func internal(is bool) string {
 	if is {
 		return "int-"
@@ -140,7 +141,8 @@ func (c *logClient) checkPolls(i int) {
 	}
 }
 
-// checkNext checks that a polled record is the first one from a position on.
+// checkNext checks that polled record r is the first known record at or after the consumer's
+// position.
 func (c *logClient) checkNext(i int, at position, r Record) {
 	offsets := c.offsets[r.Key]
 	index, _ := slices.BinarySearch(offsets, at.next)

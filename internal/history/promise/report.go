@@ -10,19 +10,21 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Operation is what the operations of all promises have in common.
+// Operation holds the fields that are common to all operation types in this package.
 type Operation struct {
 	Client       string
 	Call, Return int64 // Return is ignored if the outcome is unknown
 	Outcome      linearizability.Outcome
-	// Line is the line of the call in a file. If it is 0, texts give the time of the call.
+	// Line is the line number of the call in the source file. If it is 0, messages identify the
+	// operation by its call time instead.
 	Line int
 }
 
 func (o *Operation) ok() bool     { return o.Outcome == linearizability.OutcomeOK }
 func (o *Operation) failed() bool { return o.Outcome == linearizability.OutcomeFailed }
 
-// end returns when the operation had certainly taken effect, or the end of time.
+// end returns the time by which o had definitely taken effect, or math.MaxInt64 if it did not
+// succeed.
 func (o *Operation) end() int64 {
 	if !o.ok() {
 		return math.MaxInt64
@@ -30,7 +32,7 @@ func (o *Operation) end() int64 {
 	return o.Return
 }
 
-// origin identifies an operation in a sentence, such as "of client 1 (called in line 3)".
+// origin returns a phrase that identifies o in a message, such as "by client 1 (called on line 3)".
 func (o *Operation) origin() string {
 	if o.Line == 0 {
 		return fmt.Sprintf("of client %s (called at %d)", o.Client, o.Call)
@@ -38,37 +40,41 @@ func (o *Operation) origin() string {
 	return fmt.Sprintf("of client %s (called in line %d)", o.Client, o.Line)
 }
 
-// Report is the verdict on a history.
+// Report contains the verdict on a history and the anomalies that were found.
 type Report struct {
 	Verdict linearizability.Verdict
-	// Unexamined says what the history doesn't show. With VerdictUnknown, it is the reason.
+	// Unexamined describes what the history could not verify. If the verdict is VerdictUnknown, it
+	// gives the reason.
 	Unexamined string
-	// Anomalies has one example of each kind.
+	// Anomalies holds one example of each kind of anomaly that was found.
 	Anomalies []Anomaly
-	// Counts describe the history. They are no errors.
+	// Counts holds informational statistics about the history.
 	Counts []Count
-	// StableLatencies has, for each element of an eventual set that was not lost, the time
-	// from its acknowledgement or first appearance until no read missed it. It is sorted.
+	// StableLatencies is set by [EventualSet]. For each element that was read and not lost, it
+	// holds the time from the element's acknowledgement or first appearance until the last read
+	// that missed it. The slice is sorted.
 	StableLatencies []int64
 }
 
-// Count is a number with its name.
+// Count is a named statistic.
 type Count struct {
 	Name   string
 	Number int
 }
 
-// Anomaly is a kind of error, with its first example.
+// Anomaly describes one kind of violation, with the number of occurrences and the first example.
 type Anomaly struct {
-	Name  string // as in Jepsen, if it has one there
+	Name  string // Jepsen's name for the anomaly, if it has one
 	Count int
 	Text  string
-	// Operations are the indices of the operations that Text mentions.
+	// Operations lists the history indexes of the operations that Text mentions.
 	Operations []int
-	Element    string // of a set, if the error concerns only one
+	Element    string // the affected set element, if the anomaly involves only one
 }
 
-// add notes an error. Only the first of its kind is described, and the caller may complete it.
+// add records an anomaly and returns it, so that the caller can add details. Only the first
+// occurrence of each kind is described; for later occurrences, add increments the count and returns
+// a dummy value.
 func (r *Report) add(name string, operations []int, format string, values ...any) *Anomaly {
 	r.Verdict = linearizability.VerdictViolation
 	if i := slices.IndexFunc(r.Anomalies, func(a Anomaly) bool { return a.Name == name }); i >= 0 {
@@ -79,21 +85,23 @@ func (r *Report) add(name string, operations []int, format string, values ...any
 	return &r.Anomalies[len(r.Anomalies)-1]
 }
 
-// undecided notes why the verdict can't be ok. A violation remains one.
+// undecided changes an ok verdict to unknown and records the reason. It leaves other verdicts
+// unchanged.
 func (r *Report) undecided(format string, values ...any) {
 	if r.Verdict == linearizability.VerdictOK {
 		r.Verdict, r.Unexamined = linearizability.VerdictUnknown, fmt.Sprintf(format, values...)
 	}
 }
 
-// qualify notes what an ok leaves open.
+// qualify attaches a caveat to an ok verdict.
 func (r *Report) qualify(text string) {
 	if r.Verdict == linearizability.VerdictOK {
 		r.Unexamined = strings.TrimPrefix(r.Unexamined+"; "+text, "; ")
 	}
 }
 
-// qualifyFinalReads notes the final reads without an answer, whose servers may never have caught up.
+// qualifyFinalReads adds a caveat if any final reads received no response, since their servers may
+// never have caught up.
 func qualifyFinalReads[T any](r *Report, h []T, isUnanswered func(*T) bool) {
 	n := 0
 	for i := range h {
@@ -106,7 +114,7 @@ func qualifyFinalReads[T any](r *Report, h []T, isUnanswered func(*T) bool) {
 	}
 }
 
-// sortedBy returns the indices of a list in the order of a time.
+// sortedBy returns the indexes of list, stably sorted by the given time function.
 func sortedBy[T any](list []T, time func(*T) int64) []int {
 	order := make([]int, len(list))
 	for i := range order {
@@ -116,7 +124,7 @@ func sortedBy[T any](list []T, time func(*T) int64) []int {
 	return order
 }
 
-// groupBy splits indices by a key. The groups are in the order of their first members.
+// groupBy groups the indexes in order by key. The groups are returned in order of first appearance.
 func groupBy(order []int, key func(i int) string) (groups [][]int) {
 	indexes := make(map[string]int)
 	for _, i := range order {
@@ -130,7 +138,7 @@ func groupBy(order []int, key func(i int) string) (groups [][]int) {
 	return groups
 }
 
-// inKey returns the words that name a key, if there is one.
+// inKey returns a phrase that names key in a message, or "" if the key is empty.
 func inKey(key string) string {
 	if key == "" {
 		return ""
@@ -138,7 +146,7 @@ func inKey(key string) string {
 	return fmt.Sprintf(" in key %q", key)
 }
 
-// sprintCount returns a number with the words that fit it.
+// sprintCount formats n followed by the singular or plural phrase, as appropriate.
 func sprintCount(n int, one, many string) string {
 	if n == 1 {
 		return "1 " + one

@@ -7,38 +7,41 @@ import (
 	"quorumlab/linearizability"
 )
 
-// SetOperation adds an element to a set that only grows, or reads the whole set.
+// SetOperation is an addition to a grow-only set, or a read of the whole set.
 type SetOperation struct {
 	Operation
 	Key      string
 	Read     bool
-	Element  string   // of an addition
-	Elements []string // that a read returned
-	// Final marks a read for which the workload has ended all faults, and waited.
+	Element  string   // the element to add
+	Elements []string // the elements that a read returned
+	// Final marks a read that the workload issued after healing all faults and waiting for the
+	// system to converge.
 	Final bool
 }
 
-// set is the history of one key. Its numbers are indices of h, unless stated otherwise.
+// set holds the state for checking one key's set. Unless noted otherwise, operations are identified
+// by their indexes in h.
 type set struct {
 	h        []SetOperation
-	reads    []int   // with an answer, sorted by call
-	contents [][]int // by place in reads: indices of elements, sorted and without repetitions
+	reads    []int   // successful reads, sorted by call time
+	contents [][]int // for each entry in reads, the sorted, distinct indexes into elements
 	elements []element
-	repeats  int // reads that contain an element twice
+	repeats  int // number of reads that returned duplicate elements
 }
 
-// element is what is known about the additions of a value.
+// element tracks the additions and observations of one set element.
 type element struct {
 	value  string
 	first  int // the first addition that did not fail, or none
 	failed int // the first addition that failed, or none
-	acked  int // the addition that was acknowledged first, or none
-	seen   int // the read with the value that returned first, or none
+	acked  int // the first addition to be acknowledged, or none
+	seen   int // the earliest-returning read that contained the element, or none
 }
 
 const none = -1
 
-// setsOf splits a history by key. It reports elements that no addition explains.
+// setsOf splits a history by key. It also reports an anomaly for each element that was read without
+// a valid addition.
 func setsOf(h []SetOperation, r *Report) (sets []*set) {
 	for _, operations := range groupBy(sortedBy(h, func(o *SetOperation) int64 { return o.Call }), func(i int) string { return h[i].Key }) {
 		s := &set{h: h}
@@ -63,7 +66,7 @@ func setsOf(h []SetOperation, r *Report) (sets []*set) {
 	return sets
 }
 
-// enter adds operations, which are sorted by call.
+// enter indexes the given operations, which must be sorted by call time.
 func (s *set) enter(operations []int) {
 	numbers := make(map[string]int)
 	number := func(value string) int {
@@ -111,13 +114,13 @@ func (s *set) enter(operations []int) {
 	}
 }
 
-// has reports whether the read at a place contains an element.
+// has reports whether the read at the given index in s.reads returned the given element.
 func (s *set) has(index, element int) bool {
 	_, found := slices.BinarySearch(s.contents[index], element)
 	return found
 }
 
-// known returns the operation that first proved that an element is in the set, or none.
+// known returns the earliest acknowledgement or read that proves that e is in the set, or none.
 func (s *set) known(e *element) int {
 	if e.acked == none || e.seen != none && s.h[e.seen].Return < s.h[e.acked].Return {
 		return e.seen
@@ -125,7 +128,7 @@ func (s *set) known(e *element) int {
 	return e.acked
 }
 
-// proof describes an operation that shows that an element is in the set.
+// proof returns a clause that explains how operation i proves that an element is in the set.
 func (s *set) proof(i int) string {
 	if s.h[i].Read {
 		return "the read " + s.h[i].origin() + " had returned it"
@@ -133,11 +136,12 @@ func (s *set) proof(i int) string {
 	return "the addition " + s.h[i].origin() + " had been acknowledged"
 }
 
-// lastReads returns for each element the places of the last read with it and of the last one
-// without it, or none. It needs time in proportion to the size of the reads.
+// lastReads returns, for each element, the indexes in s.reads of the last read that contained it
+// and the last read that did not, or none. It runs in time proportional to the total size of the
+// reads.
 func (s *set) lastReads() (with, without []int) {
 	with, without = slices.Repeat([]int{none}, len(s.elements)), slices.Repeat([]int{none}, len(s.elements))
-	always := make([]int, len(s.elements)) // the elements that all later reads contain
+	always := make([]int, len(s.elements)) // elements present in every read processed so far
 	for n := range always {
 		always[n] = n
 	}
@@ -156,7 +160,8 @@ func (s *set) lastReads() (with, without []int) {
 	return with, without
 }
 
-// lastOfClients returns the place of each client's last read, if it fits a condition.
+// lastOfClients returns the index in s.reads of each client's last read, omitting reads that do not
+// satisfy fits.
 func (s *set) lastOfClients(fits func(*SetOperation) bool) (indexes []int) {
 	later := make(map[string]bool)
 	for index, i := range slices.Backward(s.reads) {
@@ -168,12 +173,13 @@ func (s *set) lastOfClients(fits func(*SetOperation) bool) (indexes []int) {
 	return indexes
 }
 
-// EventualSet checks that no element is lost or made up. Reads may be stale.
+// EventualSet checks that an eventually consistent, grow-only set never loses or invents an
+// element. Reads may be stale.
 //
-// An element is known once it was acknowledged or read. As in Jepsen's set-full, it is lost if
-// the read that was called last misses it, although it was known before that call. Unlike
-// there, the final read of every client must contain it too, and so a server that never gets it
-// can't hide behind another one.
+// An element is known once it has been acknowledged or read. As in Jepsen's set-full checker, the
+// element is lost if it was known before the last read was called but is missing from that read.
+// Unlike Jepsen, EventualSet also requires the element in every client's final read, so that an
+// up-to-date server cannot mask a server that never receives the element.
 func EventualSet(h []SetOperation) Report {
 	r := Report{Verdict: linearizability.VerdictOK}
 	stale, unread, repeats, behind := 0, 0, 0, 0
@@ -187,7 +193,7 @@ func EventualSet(h []SetOperation) Report {
 	for _, s := range setsOf(h, &r) {
 		repeats += s.repeats
 		with, without := s.lastReads()
-		// Without marks, the reads after all additions may be the final ones.
+		// If no read is marked Final, treat the reads after all additions as potentially final.
 		finals := s.lastOfClients(func(o *SetOperation) bool { return o.Final || !marked && o.Call > lastAddition })
 		for n := range s.elements {
 			e := &s.elements[n]

@@ -8,14 +8,14 @@ import (
 	"quorumlab/linearizability"
 )
 
-// LinearizableSet checks that a set that only grows is linearizable, with reads that return
-// all elements at one instant.
+// LinearizableSet checks that a grow-only set is linearizable, where each read returns an atomic
+// snapshot of all elements.
 //
-// Sorted by size, each read must contain the one before it. That fixes the order of all
-// operations, except among neighbours whose order doesn't matter: an element is added between
-// the last read without it and the first read with it. The history is linearizable if nothing
-// in this order returned before something earlier was called. Of several additions of an
-// element, the first call and the first acknowledgement count.
+// When the reads are sorted by size, each must be a superset of the previous read. Each element is
+// added between the last read without it and the first read with it, which fixes the order of all
+// operations, apart from neighbours that commute. The history is linearizable if this order
+// respects real time. If an element is added more than once, the earliest call and the earliest
+// acknowledgement are used.
 func LinearizableSet(h []SetOperation) Report {
 	r := Report{Verdict: linearizability.VerdictOK}
 	for _, s := range setsOf(h, &r) {
@@ -29,11 +29,12 @@ func LinearizableSet(h []SetOperation) Report {
 	return r
 }
 
-// checkOrder reports the first contradiction in the order of the reads.
+// checkOrder reports an anomaly if the reads cannot be arranged in a valid linearization.
 func (s *set) checkOrder(r *Report) {
 	h := s.h
 	bySize := sortedBy(s.contents, func(content *[]int) int64 { return int64(len(*content)) })
-	// missing returns an element that the read at one place has, and the one at another doesn't.
+	// missing returns an element that is present in the read at index in but absent from the read
+	// at index notIn, or none.
 	missing := func(in, notIn int) int {
 		if i := slices.IndexFunc(s.contents[in], func(n int) bool { return !s.has(notIn, n) }); i >= 0 {
 			return s.contents[in][i]
@@ -56,7 +57,8 @@ func (s *set) checkOrder(r *Report) {
 				h[read].origin(), s.elements[n].value, inKey(h[read].Key), s.proof(known)).Element = s.elements[n].value
 		}
 	}
-	// What remains is the order of two additions: a read with the later one must have the earlier.
+	// Finally, check the real-time order of additions: a read that contains an element must also
+	// contain every element that was acknowledged before that element's addition was called.
 	acknowledged := func(e *element) int64 {
 		if e.acked == none {
 			return math.MaxInt64

@@ -8,7 +8,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// The answers of a put in VersionedKV.
+// Possible responses to a put in [VersionedKV].
 const (
 	PutOK           = "OK"
 	PutWrongVersion = "ErrVersion"
@@ -16,13 +16,15 @@ const (
 	PutMaybe        = "ErrMaybe"
 )
 
-// VersionedGet is the command that reads a key of VersionedKV.
+// VersionedGet is the [VersionedKV] command that reads a key.
 const VersionedGet = "get()"
 
-// resent marks a put whose client can't tell whether it succeeded.
+// resent is the command prefix for a retransmitted put, whose client cannot tell whether it
+// succeeded.
 const resent = "resent "
 
-// VersionedPut returns the command that writes a value if the key has a version.
+// VersionedPut returns the [VersionedKV] command that writes value if the key has the given
+// version. If the recorded response is PutMaybe, the command is marked as retransmitted.
 func VersionedPut(value string, version uint64, answer string) string {
 	command := fmt.Sprintf("put(%s, %d)", value, version)
 	if answer == PutMaybe {
@@ -31,7 +33,7 @@ func VersionedPut(value string, version uint64, answer string) string {
 	return command
 }
 
-// VersionedValue returns the answer of VersionedGet.
+// VersionedValue formats the response to a VersionedGet command.
 func VersionedValue(value string, version uint64) string {
 	return fmt.Sprintf("%s, version %d", value, version)
 }
@@ -41,14 +43,15 @@ type versioned struct {
 	version uint64
 }
 
-// String returns the state for people to read.
+// String returns the state in human-readable form.
 func (v versioned) String() string { return VersionedValue(v.value, v.version) }
 
-// VersionedKV is the model of the key-value server in the labs of MIT 6.5840. A put succeeds if
-// it names the version of the key, which begins at 0, and then increments it. A put that returns
-// PutMaybe has been executed, with or without success. missingKey is the answer to a put with a
-// wrong version if the key doesn't exist: the handout says PutNoKey, but the labs' own checker
-// wants PutWrongVersion.
+// VersionedKV returns a model of the key-value server in the MIT 6.5840 labs. Each key has a
+// version that starts at 0. A put succeeds if it specifies the current version, and then increments
+// the version. A put that returns PutMaybe was executed, but may or may not have succeeded.
+//
+// The missingKey argument is the response to a put with a non-zero version on a key that does not
+// exist. The lab handout specifies PutNoKey, but the labs' own checker expects PutWrongVersion.
 func VersionedKV(missingKey string) linearizability.Model {
 	apply := func(state versioned, command string) (next versioned, answer string) {
 		command, unsure := strings.CutPrefix(command, resent)
