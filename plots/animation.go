@@ -17,12 +17,12 @@ import (
 // are the servers.
 type Animation Diagram
 
-// Times in the picture. A millisecond takes slowdown, but never more than longestWait passes without
+// Times in the picture. A millisecond takes slowdown, but never more than maxIdle passes without
 // an event.
 const (
-	slowdown    = 350 * time.Millisecond
-	longestWait = 900 * time.Millisecond
-	restAtEnd   = 2500 * time.Millisecond
+	slowdown   = 350 * time.Millisecond
+	maxIdle    = 900 * time.Millisecond
+	finalPause = 2500 * time.Millisecond
 )
 
 // animationWidth is the width of the picture; other lengths are relative to it.
@@ -36,15 +36,15 @@ const (
 // roleColours are the fills of servers, by Part.
 var roleColours = [...]string{"#d9dee4", "#d9dee4", "#f0b429", "#4cc38a", "#f0a58a"}
 
-// moving draws an Animation.
-type moving struct {
+// animationPainter draws an Animation.
+type animationPainter struct {
 	Animation
 	strings.Builder
-	instants []time.Duration // at which something happens
-	shown    []time.Duration // the same in the picture
-	length   time.Duration
-	allTypes []string // of messages, in the order of their colours
-	refusals bool     // one was drawn
+	instants  []time.Duration // at which something happens
+	playTimes []time.Duration // the same in the picture
+	length    time.Duration
+	allTypes  []string // of messages, in the order of their colours
+	refusals  bool     // one was drawn
 }
 
 // Save writes the picture to an SVG file.
@@ -57,130 +57,130 @@ func (a Animation) Save(path string) error {
 
 // SVG draws the picture. It repeats for ever.
 func (a Animation) SVG() []byte {
-	m := &moving{Animation: a, allTypes: (*Diagram)(&a).types()}
-	m.setTimes()
-	fmt.Fprintf(m, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %g %g" role="img"><title>%s</title>
+	p := &animationPainter{Animation: a, allTypes: (*Diagram)(&a).types()}
+	p.setTimes()
+	fmt.Fprintf(p, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %g %g" role="img"><title>%s</title>
 <style>.paper{fill:#fff}text{font:16px "Liberation Sans",Arial,Helvetica,sans-serif;text-anchor:middle;fill:#1b1b1b}.role{font-size:14px;paint-order:stroke;stroke:#fff;stroke-width:4px}.says{font-size:20px;font-weight:bold}.link{stroke:#cfd4da}.server{stroke:#59636e;stroke-width:2}.name{font-weight:bold}@media(prefers-color-scheme:dark){.paper{fill:#0d1117}.role{stroke:#0d1117}text{fill:#e8eaed}.name{fill:#101418}.link{stroke:#3a4149}.server{stroke:#98a2ad}}</style>
 <rect class="paper" width="100%%" height="100%%" rx="8"/>
 `, animationWidth, animationHeight, html.EscapeString(a.Title))
 	for i := range a.Lifelines {
 		for j := range i {
-			x1, y1 := m.place(i)
-			x2, y2 := m.place(j)
-			fmt.Fprintf(m, `<path class="link" d="M%.0f %.0fL%.0f %.0f"/>`, x1, y1, x2, y2)
+			x1, y1 := p.position(i)
+			x2, y2 := p.position(j)
+			fmt.Fprintf(p, `<path class="link" d="M%.0f %.0fL%.0f %.0f"/>`, x1, y1, x2, y2)
 		}
 	}
-	m.WriteString("\n")
-	types := m.messages()
+	p.WriteString("\n")
+	types := p.messages()
 	for i := range a.Lifelines {
-		m.server(i)
+		p.server(i)
 	}
-	m.captions()
-	m.legend(types)
-	m.WriteString("</svg>\n")
-	return []byte(m.String())
+	p.captions()
+	p.legend(types)
+	p.WriteString("</svg>\n")
+	return []byte(p.String())
 }
 
 // legend draws the types of messages, and the mark of a refusal if there is one.
-func (m *moving) legend(types []string) {
-	if m.refusals {
+func (p *animationPainter) legend(types []string) {
+	if p.refusals {
 		types = append(types, "refusal")
 	}
 	for i, name := range types {
 		x := animationWidth * (float64(i) + 0.5) / float64(len(types))
-		if m.refusals && i == len(types)-1 {
-			m.WriteString(refusalAt(x, animationHeight-32, refusalScale))
+		if p.refusals && i == len(types)-1 {
+			p.WriteString(refusalAt(x, animationHeight-32, refusalScale))
 		}
 		for j, typ := range []string{name, name + "Reply"} {
-			if slices.Contains(m.allTypes, typ) {
-				fmt.Fprintf(m, `<circle cx="%.0f" cy="%g" r="7" %s/>`, x+20*float64(j)-10, animationHeight-32, m.messagePaint(typ))
+			if slices.Contains(p.allTypes, typ) {
+				fmt.Fprintf(p, `<circle cx="%.0f" cy="%g" r="7" %s/>`, x+20*float64(j)-10, animationHeight-32, p.messagePaint(typ))
 			}
 		}
-		fmt.Fprintf(m, `<text class="role" x="%.0f" y="%g">%s</text>`+"\n", x, animationHeight-8, html.EscapeString(name))
+		fmt.Fprintf(p, `<text class="role" x="%.0f" y="%g">%s</text>`+"\n", x, animationHeight-8, html.EscapeString(name))
 	}
 }
 
 // setTimes decides when each event happens in the picture.
-func (m *moving) setTimes() {
-	m.instants = []time.Duration{m.Start, m.End}
-	for _, a := range m.Arrows {
-		m.instants = append(m.instants, a.Sent, a.Arrived)
+func (p *animationPainter) setTimes() {
+	p.instants = []time.Duration{p.Start, p.End}
+	for _, a := range p.Arrows {
+		p.instants = append(p.instants, a.Sent, a.Arrived)
 	}
-	for _, l := range m.Lifelines {
+	for _, l := range p.Lifelines {
 		for _, s := range l.Stretches {
-			m.instants = append(m.instants, s.Start)
+			p.instants = append(p.instants, s.Start)
 		}
 	}
-	m.instants = slices.DeleteFunc(m.instants, func(t time.Duration) bool { return t < m.Start || t > m.End })
-	slices.Sort(m.instants)
-	m.instants = slices.Compact(m.instants)
-	for i, t := range m.instants {
+	p.instants = slices.DeleteFunc(p.instants, func(t time.Duration) bool { return t < p.Start || t > p.End })
+	slices.Sort(p.instants)
+	p.instants = slices.Compact(p.instants)
+	for i, t := range p.instants {
 		if i > 0 {
-			wait := float64(t-m.instants[i-1]) / float64(time.Millisecond) * float64(slowdown)
-			m.length += time.Duration(min(wait, float64(longestWait)))
+			wait := float64(t-p.instants[i-1]) / float64(time.Millisecond) * float64(slowdown)
+			p.length += time.Duration(min(wait, float64(maxIdle)))
 		}
-		m.shown = append(m.shown, m.length)
+		p.playTimes = append(p.playTimes, p.length)
 	}
-	m.length += restAtEnd
+	p.length += finalPause
 }
 
 // at returns when an event happens, as a part of the whole animation.
-func (m *moving) at(t time.Duration) float64 {
-	i, _ := slices.BinarySearch(m.instants, min(max(t, m.Start), m.End))
-	return m.shown[i].Seconds() / m.length.Seconds()
+func (p *animationPainter) at(t time.Duration) float64 {
+	i, _ := slices.BinarySearch(p.instants, min(max(t, p.Start), p.End))
+	return p.playTimes[i].Seconds() / p.length.Seconds()
 }
 
-// place returns the centre of a server.
-func (m *moving) place(server int) (x, y float64) {
-	angle := 2 * math.Pi * float64(server) / float64(len(m.Lifelines))
+// position returns the centre of a server.
+func (p *animationPainter) position(server int) (x, y float64) {
+	angle := 2 * math.Pi * float64(server) / float64(len(p.Lifelines))
 	return animationWidth/2 + 215*math.Sin(angle), 190 - 110*math.Cos(angle)
 }
 
 // beginAnimation writes the beginning of an animated attribute.
-func (m *moving) beginAnimation(attribute string) string {
-	return fmt.Sprintf(`<animate attributeName="%s" dur="%.2fs" repeatCount="indefinite" calcMode="discrete"`, attribute, m.length.Seconds())
+func (p *animationPainter) beginAnimation(attribute string) string {
+	return fmt.Sprintf(`<animate attributeName="%s" dur="%.2fs" repeatCount="indefinite" calcMode="discrete"`, attribute, p.length.Seconds())
 }
 
 // showBetween shows an element from a time on, until another.
-func (m *moving) showBetween(start, end time.Duration) string {
-	from, to := m.at(start), m.at(end)
-	if end >= m.End {
+func (p *animationPainter) showBetween(start, end time.Duration) string {
+	from, to := p.at(start), p.at(end)
+	if end >= p.End {
 		to = 1
 	}
 	if from == 0 {
-		return fmt.Sprintf(`%s values="1;0" keyTimes="0;%.4f"/>`, m.beginAnimation("opacity"), to)
+		return fmt.Sprintf(`%s values="1;0" keyTimes="0;%.4f"/>`, p.beginAnimation("opacity"), to)
 	}
-	return fmt.Sprintf(`%s values="0;1;0" keyTimes="0;%.4f;%.4f"/>`, m.beginAnimation("opacity"), from, to)
+	return fmt.Sprintf(`%s values="0;1;0" keyTimes="0;%.4f;%.4f"/>`, p.beginAnimation("opacity"), from, to)
 }
 
 // messages draws the messages, and returns their types. A reply has no entry of its own.
-func (m *moving) messages() (types []string) {
-	for _, a := range m.Arrows {
-		from, to := m.at(a.Sent), m.at(a.Arrived)
-		if a.From == a.To || from >= to || a.Sent < m.Start {
+func (p *animationPainter) messages() (types []string) {
+	for _, a := range p.Arrows {
+		from, to := p.at(a.Sent), p.at(a.Arrived)
+		if a.From == a.To || from >= to || a.Sent < p.Start {
 			continue
 		}
 		name := strings.TrimSuffix(a.Type, "Reply")
 		if !a.Refusal && !slices.Contains(types, name) {
 			types = append(types, name)
 		}
-		x1, y1 := m.place(a.From)
-		x2, y2 := m.place(a.To)
+		x1, y1 := p.position(a.From)
+		x2, y2 := p.position(a.To)
 		motion := fmt.Sprintf(`<animateMotion dur="%.2fs" repeatCount="indefinite" calcMode="linear" path="M%.0f %.0fL%.0f %.0f" keyPoints="0;0;1;1" keyTimes="0;%.4f;%.4f;1"/>%s`,
-			m.length.Seconds(), x1, y1, x2, y2, from, to, m.showBetween(a.Sent, a.Arrived))
+			p.length.Seconds(), x1, y1, x2, y2, from, to, p.showBetween(a.Sent, a.Arrived))
 		if a.Refusal {
-			m.refusals = true
-			fmt.Fprintf(m, `<g opacity="0">%s%s</g>`+"\n", refusalAt(0, 0, refusalScale), motion)
+			p.refusals = true
+			fmt.Fprintf(p, `<g opacity="0">%s%s</g>`+"\n", refusalAt(0, 0, refusalScale), motion)
 			continue
 		}
-		fmt.Fprintf(m, `<circle r="7" %s opacity="0">%s</circle>`+"\n", m.messagePaint(a.Type), motion)
+		fmt.Fprintf(p, `<circle r="7" %s opacity="0">%s</circle>`+"\n", p.messagePaint(a.Type), motion)
 	}
 	return types
 }
 
 // messagePaint returns the attributes of a message. It has its colour of the diagrams and the player. Replies are hollow.
-func (m *moving) messagePaint(typ string) string {
-	colour := hex(seriesColours[slices.Index(m.allTypes, typ)%len(seriesColours)])
+func (p *animationPainter) messagePaint(typ string) string {
+	colour := hex(seriesColours[slices.Index(p.allTypes, typ)%len(seriesColours)])
 	if strings.HasSuffix(typ, "Reply") {
 		return `fill="none" stroke-width="3" stroke="` + colour + `"`
 	}
@@ -188,49 +188,49 @@ func (m *moving) messagePaint(typ string) string {
 }
 
 // server draws a server. Where nothing moves, it shows the last role.
-func (m *moving) server(i int) {
-	x, y := m.place(i)
+func (p *animationPainter) server(i int) {
+	x, y := p.position(i)
 	var roles strings.Builder
-	fills, times, last := []string{}, []string{}, ""
-	for _, s := range m.Lifelines[i].Stretches {
-		if s.End <= m.Start || s.Start >= m.End {
+	fills, timeRanks, last := []string{}, []string{}, ""
+	for _, s := range p.Lifelines[i].Stretches {
+		if s.End <= p.Start || s.Start >= p.End {
 			continue
 		}
 		last = roleColours[min(int(s.Part), len(roleColours)-1)]
-		fills, times = append(fills, last), append(times, fmt.Sprintf("%.4f", m.at(s.Start)))
+		fills, timeRanks = append(fills, last), append(timeRanks, fmt.Sprintf("%.4f", p.at(s.Start)))
 		visible := 0
-		if s.End >= m.End {
+		if s.End >= p.End {
 			visible = 1
 		}
-		fmt.Fprintf(&roles, `<text class="role" x="%.0f" y="%.0f" opacity="%d">%s%s</text>`, x, y+serverRadius+18, visible, html.EscapeString(s.Label), m.showBetween(s.Start, s.End))
+		fmt.Fprintf(&roles, `<text class="role" x="%.0f" y="%.0f" opacity="%d">%s%s</text>`, x, y+serverRadius+18, visible, html.EscapeString(s.Label), p.showBetween(s.Start, s.End))
 	}
-	fmt.Fprintf(m, `<circle class="server" cx="%.0f" cy="%.0f" r="%g" fill="%s">%s values="%s" keyTimes="%s"/></circle><text class="name" x="%.0f" y="%.0f">%s</text>%s`+"\n",
-		x, y, serverRadius, last, m.beginAnimation("fill"), strings.Join(fills, ";"), strings.Join(times, ";"), x, y+6, html.EscapeString(m.Lifelines[i].Name), roles.String())
+	fmt.Fprintf(p, `<circle class="server" cx="%.0f" cy="%.0f" r="%g" fill="%s">%s values="%s" keyTimes="%s"/></circle><text class="name" x="%.0f" y="%.0f">%s</text>%s`+"\n",
+		x, y, serverRadius, last, p.beginAnimation("fill"), strings.Join(fills, ";"), strings.Join(timeRanks, ";"), x, y+6, html.EscapeString(p.Lifelines[i].Name), roles.String())
 }
 
 // captions says what happens: crashes, candidates and leaders.
-func (m *moving) captions() {
+func (p *animationPainter) captions() {
 	type caption struct {
 		at   time.Duration
 		text string
 	}
 	var all []caption
 	var crash time.Duration
-	for _, l := range m.Lifelines {
+	for _, l := range p.Lifelines {
 		for _, s := range l.Stretches {
-			if s.Part == Down && s.Start > m.Start && s.Start < m.End {
+			if s.Part == Down && s.Start > p.Start && s.Start < p.End {
 				crash = s.Start
 			}
 		}
 	}
-	for _, l := range m.Lifelines {
+	for _, l := range p.Lifelines {
 		for i, s := range l.Stretches {
 			later := fmt.Sprintf("%d ms later, ", (s.Start - crash).Round(time.Millisecond).Milliseconds())
 			switch {
-			case s.Start >= m.End || s.End <= m.Start:
-			case s.Start <= m.Start && s.Part == Leading:
-				all = append(all, caption{m.Start, l.Name + " is the leader"})
-			case s.Start <= m.Start:
+			case s.Start >= p.End || s.End <= p.Start:
+			case s.Start <= p.Start && s.Part == Leading:
+				all = append(all, caption{p.Start, l.Name + " is the leader"})
+			case s.Start <= p.Start:
 			case s.Part == Down:
 				all = append(all, caption{s.Start, l.Name + " crashes"})
 			case s.Part == Standing && l.Stretches[i-1].Part != Standing:
@@ -242,10 +242,10 @@ func (m *moving) captions() {
 	}
 	slices.SortStableFunc(all, func(a, b caption) int { return int(a.at - b.at) })
 	for i, c := range all {
-		end, visible := m.End, 1
+		end, visible := p.End, 1
 		if i+1 < len(all) {
 			end, visible = all[i+1].at, 0
 		}
-		fmt.Fprintf(m, `<text class="says" x="%g" y="28" opacity="%d">%s%s</text>`+"\n", animationWidth/2, visible, html.EscapeString(c.text), m.showBetween(c.at, end))
+		fmt.Fprintf(p, `<text class="says" x="%g" y="28" opacity="%d">%s%s</text>`+"\n", animationWidth/2, visible, html.EscapeString(c.text), p.showBetween(c.at, end))
 	}
 }

@@ -45,12 +45,12 @@ func TestAnimation(t *testing.T) {
 	assert.NotContains(t, svg, ">RequestVoteReply<", "it has the colour of its request")
 
 	// A browser ignores an animation whose times don't ascend from 0 to 1.
-	for _, times := range regexp.MustCompile(`keyTimes="([^"]*)"`).FindAllStringSubmatch(svg, -1) {
+	for _, timeRanks := range regexp.MustCompile(`keyTimes="([^"]*)"`).FindAllStringSubmatch(svg, -1) {
 		last := 0.0
-		for i, text := range strings.Split(times[1], ";") {
+		for i, text := range strings.Split(timeRanks[1], ";") {
 			at, err := strconv.ParseFloat(text, 64)
 			require.NoError(t, err)
-			assert.True(t, at >= last && at <= 1 && (i > 0 || at == 0), times[1])
+			assert.True(t, at >= last && at <= 1 && (i > 0 || at == 0), timeRanks[1])
 			last = at
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"gonum.org/v1/plot"
 )
 
-// ladder yields the round numbers 1, 2, 5, 10, 20, 50, ..., starting at 1e-9.
-func ladder() iter.Seq[float64] {
+// roundNumbers yields the round numbers 1, 2, 5, 10, 20, 50, ..., starting at 1e-9.
+func roundNumbers() iter.Seq[float64] {
 	return func(yield func(float64) bool) {
 		for exponent := -9; ; exponent++ {
 			for _, digit := range []float64{1, 2, 5} {
@@ -24,9 +24,9 @@ func ladder() iter.Seq[float64] {
 
 // roundUp returns the smallest round number that is at least x.
 func roundUp(x float64) float64 {
-	for rung := range ladder() {
-		if rung >= x {
-			return rung
+	for round := range roundNumbers() {
+		if round >= x {
+			return round
 		}
 	}
 	panic("unreachable: the ladder has no end")
@@ -35,11 +35,11 @@ func roundUp(x float64) float64 {
 // roundDown returns the largest round number that is at most x, or 1e-9.
 func roundDown(x float64) float64 {
 	last := 1e-9
-	for rung := range ladder() {
-		if rung > x {
+	for round := range roundNumbers() {
+		if round > x {
 			break
 		}
-		last = rung
+		last = round
 	}
 	return last
 }
@@ -99,7 +99,7 @@ func linearTicks(low, high float64, count int) []plot.Tick {
 	var ticks []plot.Tick
 	for i := math.Ceil(low / step); i*step <= high*(1+1e-9); i++ {
 		value := i*step + 0 // a negative zero becomes a plain one
-		ticks = append(ticks, plot.Tick{Value: value, Label: plain(value, exponentOf(step))})
+		ticks = append(ticks, plot.Tick{Value: value, Label: formatDecimal(value, exponentOf(step))})
 	}
 	return ticks
 }
@@ -117,7 +117,7 @@ func logTicks(low, high float64) []plot.Tick {
 			}
 			tick := plot.Tick{Value: math.Log10(value)}
 			if digit == 1 || short && (digit == 2 || digit == 5) {
-				tick.Label = plain(value, exponent)
+				tick.Label = formatDecimal(value, exponent)
 			}
 			ticks = append(ticks, tick)
 		}
@@ -131,8 +131,8 @@ func exponentOf(x float64) int {
 	return int(math.Floor(math.Log10(x) + 1e-9))
 }
 
-// plain formats a number without an exponent, down to the given power of ten.
-func plain(x float64, exponent int) string {
+// formatDecimal formats a number without an exponent, down to the given power of ten.
+func formatDecimal(x float64, exponent int) string {
 	return strconv.FormatFloat(x, 'f', max(0, -exponent), 64)
 }
 
@@ -142,5 +142,5 @@ func threeDigits(x float64) string {
 	if x == 0 {
 		return "0"
 	}
-	return plain(x, exponentOf(x)-2)
+	return formatDecimal(x, exponentOf(x)-2)
 }

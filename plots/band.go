@@ -80,8 +80,8 @@ func (leaderChanges) Thumbnail(c *draw.Canvas) {
 // maxLanes limits the room for faults above a panel.
 const maxLanes = 6
 
-// smallestLabel is how far a label may shrink to fit into its bar.
-const smallestLabel = 0.8
+// minLabelScale is how far a label may shrink to fit into its bar.
+const minLabelScale = 0.8
 
 // bar is a labelled fault in the lanes above a panel.
 type bar struct {
@@ -97,12 +97,12 @@ type bar struct {
 // arrange puts faults into a limited number of lanes so that no labels collide. Successive faults with
 // the same name share a lane, and a label if there is no room for each. It also returns the number
 // of lanes and the number of faults without a place.
-func arrange(faults []Band, c *draw.Canvas, p *plot.Plot, most int) (bars []bar, lanes, homeless int) {
-	return arrangeAtLeast(smallestLabel, faults, c, p, most)
+func arrange(faults []Band, c *draw.Canvas, p *plot.Plot, laneLimit int) (bars []bar, lanes, unlabelled int) {
+	return arrangeWithMinScale(minLabelScale, faults, c, p, laneLimit)
 }
 
-// arrangeAtLeast is arrange with a limit on how far labels shrink.
-func arrangeAtLeast(smallest vg.Length, faults []Band, c *draw.Canvas, p *plot.Plot, most int) (bars []bar, lanes, homeless int) {
+// arrangeWithMinScale is arrange with a limit on how far labels shrink.
+func arrangeWithMinScale(minScale vg.Length, faults []Band, c *draw.Canvas, p *plot.Plot, laneLimit int) (bars []bar, lanes, unlabelled int) {
 	type lane struct {
 		label           string
 		barEnd, textEnd vg.Length
@@ -112,12 +112,12 @@ func arrangeAtLeast(smallest vg.Length, faults []Band, c *draw.Canvas, p *plot.P
 	slices.SortStableFunc(faults, func(a, b Band) int { return cmp.Compare(a.Start, b.Start) })
 	for _, fault := range faults {
 		left, right := edges(fault, c, p)
-		widest := max((right-left-2*padding)/smallest, c.Max.X-right-2*padding, left-c.Min.X-2*padding)
+		widest := max((right-left-2*padding)/minScale, c.Max.X-right-2*padding, left-c.Min.X-2*padding)
 		label := shorten(clean(fault.Label), laneText, widest)
 		width := laneText.Width(label)
 		scale := vg.Length(1)
-		if room := right - left - 2*padding; room < width && room >= smallest*width {
-			scale, width = room/width, room
+		if available := right - left - 2*padding; available < width && available >= minScale*width {
+			scale, width = available/width, available
 		}
 		text := labelStart(left, right, width, c)
 		start := min(left, text-padding)
@@ -126,8 +126,8 @@ func arrangeAtLeast(smallest vg.Length, faults []Band, c *draw.Canvas, p *plot.P
 		shares := func(l lane) bool { return l.label == label && left >= l.barEnd }
 		i := slices.IndexFunc(open, func(l lane) bool { return fits(l) || shares(l) })
 		if i < 0 {
-			if len(open) == most {
-				homeless++
+			if len(open) == laneLimit {
+				unlabelled++
 				continue
 			}
 			i = len(open)
@@ -143,7 +143,7 @@ func arrangeAtLeast(smallest vg.Length, faults []Band, c *draw.Canvas, p *plot.P
 		open[i].label, open[i].barEnd = label, right
 		bars = append(bars, placed)
 	}
-	return bars, len(open), homeless
+	return bars, len(open), unlabelled
 }
 
 // labelStart puts a label into its bar, or else beside it.

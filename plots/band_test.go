@@ -41,8 +41,8 @@ func TestArrange(t *testing.T) {
 	canvas, p := tenSeconds()
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			bars, _, homeless := arrange(test.faults, canvas, p, maxLanes)
-			require.Zero(t, homeless)
+			bars, _, unlabelled := arrange(test.faults, canvas, p, maxLanes)
+			require.Zero(t, unlabelled)
 			var lanes []int
 			var labels []string
 			for _, bar := range bars {
@@ -68,10 +68,10 @@ func TestNoLabelCollides(t *testing.T) {
 				Label: rapid.SampledFrom([]string{"a", "crash leader", "partition n1 n2 | n3 n4 n5", "flap"}).Draw(t, "label"),
 			}
 		}), 0, 30).Draw(t, "faults")
-		bars, lanes, homeless := arrange(faults, canvas, p, maxLanes)
-		require.Equal(t, len(faults), len(bars)+homeless)
+		bars, lanes, unlabelled := arrange(faults, canvas, p, maxLanes)
+		require.Equal(t, len(faults), len(bars)+unlabelled)
 		require.LessOrEqual(t, lanes, maxLanes)
-		require.True(t, homeless == 0 || lanes == maxLanes)
+		require.True(t, unlabelled == 0 || lanes == maxLanes)
 
 		names := make([]string, len(bars)) // an unlabelled bar is named by the one before it
 		inLane := make(map[int]string)

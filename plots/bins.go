@@ -16,11 +16,11 @@ type bins struct {
 // binWidth returns a round width for the bins of a run. Bins are narrow enough to show detail, but
 // wide enough to have several operations each.
 func binWidth(length time.Duration, operations int) time.Duration {
-	const mostBins, fewestBins, operationsPerBin = 120, 10, 5
+	const maxBins, minBins, operationsPerBin = 120, 10, 5
 	if length <= 0 {
 		return time.Second
 	}
-	count := min(max(operations/operationsPerBin, fewestBins), mostBins)
+	count := min(max(operations/operationsPerBin, minBins), maxBins)
 	return time.Duration(max(roundUp(float64(length)/float64(count)), 1))
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // arrow points upwards, with one head for a lower bound, and with two for an overloaded point.
-type arrow struct{ heads int }
+type arrow struct{ headers int }
 
 const arrowLength = 19 * point
 
@@ -19,7 +19,7 @@ func (a arrow) draw(c draw.Canvas, l look, from vg.Point, length vg.Length) {
 	const arm = 4 * point
 	style := draw.LineStyle{Color: l.colour, Width: 1.6}
 	c.StrokeLine2(style, from.X, from.Y, from.X, from.Y+length)
-	for i := range a.heads {
+	for i := range a.headers {
 		tip := from.Y + length - vg.Length(i)*(arm+1)
 		c.StrokeLines(style, []vg.Point{{X: from.X - arm, Y: tip - arm}, {X: from.X, Y: tip}, {X: from.X + arm, Y: tip - arm}})
 	}
@@ -51,9 +51,9 @@ func (d *drawing) plotBounds(c draw.Canvas, p *plot.Plot) {
 		for _, bound := range points {
 			from := d.at(c, p, bound.X, bound.Y)
 			if math.IsNaN(bound.Y) {
-				from = vg.Point{X: from.X + d.aside, Y: c.Max.Y - arrowLength}
+				from = vg.Point{X: from.X + d.arrowOffset, Y: c.Max.Y - arrowLength}
 			}
-			arrow{heads: i + 1}.draw(c, d.look, from, arrowLength)
+			arrow{headers: i + 1}.draw(c, d.look, from, arrowLength)
 		}
 	}
 }
@@ -62,18 +62,18 @@ func (d *drawing) plotBounds(c draw.Canvas, p *plot.Plot) {
 func spreadArrows(drawings []*drawing) {
 	drawings = slices.DeleteFunc(slices.Clone(drawings), func(d *drawing) bool { return len(d.overloaded) == 0 })
 	for i, d := range drawings {
-		d.aside = 10 * point * (vg.Length(i) - vg.Length(len(drawings)-1)/2)
+		d.arrowOffset = 10 * point * (vg.Length(i) - vg.Length(len(drawings)-1)/2)
 	}
 }
 
 func (c Curve) isOverloaded() bool { return len(c.Overloaded) > 0 }
 
-// explainBounds adds the arrows of some curves to the legend.
-func (f *Figure) explainBounds(curves []Curve) {
+// addBoundsLegend adds the arrows of some curves to the legend.
+func (f *Figure) addBoundsLegend(curves []Curve) {
 	if slices.ContainsFunc(curves, func(c Curve) bool { return len(c.AtLeast) > 0 }) {
-		f.explain(arrow{heads: 1}, "at least")
+		f.addLegend(arrow{headers: 1}, "at least")
 	}
 	if slices.ContainsFunc(curves, Curve.isOverloaded) {
-		f.explain(arrow{heads: 2}, "overloaded")
+		f.addLegend(arrow{headers: 2}, "overloaded")
 	}
 }

@@ -28,7 +28,7 @@ func Charts(title string, charts ...Chart) *Figure {
 	figure := lineCharts(slices.DeleteFunc(slices.Clone(charts), Chart.isStacked))
 	figure.Title = title
 	figure.numbers = numbersOf(charts)
-	figure.parts = explainParts(charts)
+	figure.parts = partLegend(charts)
 	for _, c := range charts {
 		if c.isStacked() {
 			figure.stacks = append(figure.stacks, c.stack())
@@ -43,26 +43,26 @@ func lineCharts(charts []Chart) *Figure {
 		curves = append(curves, c.Curves...)
 	}
 	figure := &Figure{columns: columnsFor(charts, curves)}
-	charts = figure.withLetters(charts)
+	charts = figure.abbreviateNames(charts)
 	looks := looksOf(curves)
-	explained := make(map[string]bool)
-	beyond := 0
+	inLegend := make(map[string]bool)
+	outOfRange := 0
 	for _, c := range charts {
 		part, drawings := c.panel(looks[:len(c.Curves)], chartHeight(len(charts), figure.columns))
 		looks = looks[len(c.Curves):]
 		for i, curve := range c.Curves {
 			part.curves = append(part.curves, curve.Name)
-			beyond += drawings[i].beyond
-			if curve.Name != "" && !explained[curve.Name] {
-				explained[curve.Name] = true
-				figure.explain(drawings[i], "%s", curve.Name)
+			outOfRange += drawings[i].outOfRange
+			if curve.Name != "" && !inLegend[curve.Name] {
+				inLegend[curve.Name] = true
+				figure.addLegend(drawings[i], "%s", curve.Name)
 			}
 		}
 		figure.panels = append(figure.panels, part)
 	}
-	figure.explainBounds(curves)
+	figure.addBoundsLegend(curves)
 	if slices.ContainsFunc(charts, func(c Chart) bool { return len(c.Faults) > 0 }) {
-		figure.explain(shade(nil), "fault")
+		figure.addLegend(shade(nil), "fault")
 	}
 	for i := figure.columns; i < len(charts); i++ {
 		if slices.Equal(charts[i].Faults, charts[i-figure.columns].Faults) { // the panel above has their labels
@@ -70,8 +70,8 @@ func lineCharts(charts []Chart) *Figure {
 		}
 	}
 	alignColumns(figure.panels, figure.columns)
-	if beyond > 0 {
-		figure.note("%s points beyond the axes are not shown.", thousands(beyond))
+	if outOfRange > 0 {
+		figure.note("%s points beyond the axes are not shown.", thousands(outOfRange))
 	}
 	return figure
 }
@@ -129,20 +129,20 @@ func (c Chart) panel(looks []look, height vg.Length) (panel, []*drawing) {
 			axis.Tick.Label.Font = gridText.Font
 		}
 	}
-	p.Y.Label.Text = wrapLabel(c.Y.Label, p.Y.Label.TextStyle, height-tickRoom/2)
+	p.Y.Label.Text = wrapLabel(c.Y.Label, p.Y.Label.TextStyle, height-tickHeight/2)
 	xs, ys := c.values()
 	c.X = c.X.aroundTicks(xs)
 	c.X.apply(&p.X, xs, 10)
 	c.Y.apply(&p.Y, ys, 6)
 	if len(c.Y.Names) == 0 {
-		spaceLabels(&p.Y, height-tickRoom, func(string) vg.Length { return 0.7 * tickText.Font.Size })
+		spaceLabels(&p.Y, height-tickHeight, func(string) vg.Length { return 0.7 * tickText.Font.Size })
 	}
 	drawings := make([]*drawing, len(c.Curves))
 	for i, curve := range c.Curves {
 		drawings[i] = curve.drawing(looks[i], c.X, c.Y, p)
 	}
 	if len(c.X.Names) > 0 {
-		moveApart(drawings)
+		dodge(drawings)
 	} else {
 		spreadArrows(drawings)
 	}

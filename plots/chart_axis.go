@@ -47,8 +47,8 @@ func (a Axis) aroundTicks(values []float64) Axis {
 		factor := math.Pow(max(high/low, 2), spare)
 		a.Min, a.Max = low/factor, high*factor
 	case low == high:
-		room := max(math.Abs(low)/2, 1)
-		a.Min, a.Max = low-room, high+room
+		pad := max(math.Abs(low)/2, 1)
+		a.Min, a.Max = low-pad, high+pad
 	default:
 		a.Min, a.Max = low-spare*(high-low), high+spare*(high-low)
 	}
@@ -146,11 +146,11 @@ func (a Axis) name(value float64) string {
 	if i := slices.Index(a.Ticks, value); i >= 0 && i < len(a.Labels) {
 		return clean(a.Labels[i])
 	}
-	return shortest(value)
+	return formatNumber(value)
 }
 
-// shortest formats a number without an exponent, and without the noise of floating-point arithmetic.
-func shortest(x float64) string {
+// formatNumber formats a number without an exponent, and without the noise of floating-point arithmetic.
+func formatNumber(x float64) string {
 	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(x, 'g', 9, 64), 64)
 	return strconv.FormatFloat(rounded+0, 'f', -1, 64)
 }

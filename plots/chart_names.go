@@ -11,26 +11,26 @@ import (
 
 // The limits for the names on an x axis. Small letters are better than a broken word.
 const (
-	smallestName  = 9 * point
-	mostNameLines = 4
+	minNameSize  = 9 * point
+	maxNameLines = 4
 )
 
 // fitNames returns the largest style in which names fit into a width each, and whether they do at all.
-func fitNames(names []string, style text.Style, room vg.Length) (text.Style, bool) {
+func fitNames(names []string, style text.Style, available vg.Length) (text.Style, bool) {
 	fits := func(name string) bool {
 		for word := range strings.FieldsFuncSeq(name, func(r rune) bool { return strings.ContainsRune(" "+wordBreaks, r) }) {
-			if style.Width(word+"=") > room && style.Width(name) > room {
+			if style.Width(word+"=") > available && style.Width(name) > available {
 				return false
 			}
 		}
-		return len(wrapToFit(name, style, room)) <= mostNameLines
+		return len(wrapToFit(name, style, available)) <= maxNameLines
 	}
-	for ; style.Font.Size >= smallestName; style.Font.Size-- {
+	for ; style.Font.Size >= minNameSize; style.Font.Size-- {
 		if !slices.ContainsFunc(names, func(name string) bool { return !fits(name) }) {
 			return style, true
 		}
 	}
-	style.Font.Size = smallestName
+	style.Font.Size = minNameSize
 	return style, false
 }
 
@@ -41,22 +41,22 @@ func wrapNames(axis *plot.Axis, length vg.Length) {
 	for _, tick := range ticks {
 		names = append(names, tick.Label)
 	}
-	room := length/vg.Length(len(ticks)) - padding
-	style, _ := fitNames(names, axis.Tick.Label, room)
+	available := length/vg.Length(len(ticks)) - padding
+	style, _ := fitNames(names, axis.Tick.Label, available)
 	axis.Tick.Label.Font = style.Font
 	for i := range ticks {
-		ticks[i].Label = strings.Join(wrapToFit(ticks[i].Label, style, room), "\n")
+		ticks[i].Label = strings.Join(wrapToFit(ticks[i].Label, style, available), "\n")
 	}
 	axis.Tick.Marker = plot.ConstantTicks(ticks)
-	if room < style.Width("W") {
+	if available < style.Width("W") {
 		spaceLabels(axis, length, axis.Tick.Label.Width)
 	}
 }
 
-// withLetters replaces names that have no room on their x axis by letters, which a note explains.
-func (f *Figure) withLetters(charts []Chart) []Chart {
-	const besideAxis = 85 * point // the most that a y axis takes
-	length := slideWidth/vg.Length(f.columns) - besideAxis
+// abbreviateNames replaces names that have no room on their x axis by letters, which a note explains.
+func (f *Figure) abbreviateNames(charts []Chart) []Chart {
+	const maxYAxisWidth = 85 * point // the most that a y axis takes
+	length := slideWidth/vg.Length(f.columns) - maxYAxisWidth
 	charts = slices.Clone(charts)
 	var all []string
 	for i, c := range charts {

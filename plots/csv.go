@@ -37,7 +37,7 @@ func numberCell(x float64) string {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return ""
 	}
-	return shortest(x)
+	return formatNumber(x)
 }
 
 // numbersOf returns a table with a row for each point of some charts.

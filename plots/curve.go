@@ -76,18 +76,18 @@ func Distribution(sorted []float64) []Point {
 
 // drawing is a curve in the coordinates of its plot. It is also the curve's sample in the legend.
 type drawing struct {
-	look   look
-	style  CurveStyle
-	pieces []plotter.XYs // between the gaps
-	bands  [][]Range     // between the gaps
-	joined bool          // by a line
-	bars   bool          // instead of a band
-	beyond int           // points that are not on the axes
-	shift  float64       // along the x axis
-	width  float64       // of a bar, along the x axis
+	look       look
+	style      CurveStyle
+	pieces     []plotter.XYs // between the gaps
+	bands      [][]Range     // between the gaps
+	joined     bool          // by a line
+	bars       bool          // instead of a band
+	outOfRange int           // points that are not on the axes
+	shift      float64       // along the x axis
+	width      float64       // of a bar, along the x axis
 
 	atLeast, overloaded plotter.XYs
-	aside               vg.Length // moves the arrows at the top of the panel
+	arrowOffset         vg.Length // moves the arrows at the top of the panel
 }
 
 // drawing places a curve on the axes of a plot.
@@ -108,7 +108,7 @@ func (c Curve) drawing(l look, x, y Axis, p *plot.Plot) *drawing {
 		case okX && okY:
 			d.pieces[last] = append(d.pieces[last], plotter.XY{X: px, Y: py})
 		default:
-			d.beyond++
+			d.outOfRange++
 		}
 	}
 	for _, r := range c.Band {
@@ -140,8 +140,8 @@ func (c Curve) hasGap(x Axis, from, to float64) bool {
 	})
 }
 
-// moveApart puts markers and error bars next to each other, on an axis with Names.
-func moveApart(drawings []*drawing) {
+// dodge puts markers and error bars next to each other, on an axis with Names.
+func dodge(drawings []*drawing) {
 	drawings = slices.DeleteFunc(slices.Clone(drawings), func(d *drawing) bool { return d.style != Marked && d.style != Bars && len(d.bands) == 0 })
 	step := min(0.26, 0.75/float64(len(drawings)))
 	for i, d := range drawings {

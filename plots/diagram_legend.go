@@ -9,11 +9,11 @@ import (
 
 // diagramSample is an entry in the legend of a diagram.
 type diagramSample struct {
-	words string
+	label string
 	draw  func(p *diagramPainter, x, y float64) // in an area of 30 by 12 pixels; y is its middle
 }
 
-func (s diagramSample) width() float64 { return 36 + labelWidth(s.words) + 6 }
+func (s diagramSample) width() float64 { return 36 + labelWidth(s.label) + 6 }
 
 // samples returns the legend in rows. It has only what occurs in the picture.
 func (p *diagramPainter) samples() (rows [][]diagramSample) {
@@ -30,8 +30,8 @@ func (p *diagramPainter) samples() (rows [][]diagramSample) {
 
 // arrowSamples returns the entries for messages.
 func (p *diagramPainter) arrowSamples() (all []diagramSample) {
-	line := func(words, class string, length float64) {
-		all = append(all, diagramSample{words, func(p *diagramPainter, x, y float64) {
+	line := func(label, class string, length float64) {
+		all = append(all, diagramSample{label, func(p *diagramPainter, x, y float64) {
 			p.element("line", "class", class, "x1", x, "y1", y, "x2", x+length, "y2", y)
 		}})
 	}
@@ -54,9 +54,9 @@ func (p *diagramPainter) arrowSamples() (all []diagramSample) {
 // lifelineSamples returns the entries for lifelines and faults.
 func (p *diagramPainter) lifelineSamples() (all []diagramSample) {
 	seen := p.onLifelines()
-	box := func(words, class string, seen bool) {
+	box := func(label, class string, seen bool) {
 		if seen {
-			all = append(all, diagramSample{words, func(p *diagramPainter, x, y float64) {
+			all = append(all, diagramSample{label, func(p *diagramPainter, x, y float64) {
 				p.element("rect", "class", class, "x", x+4, "y", y-5, "width", 22, "height", 10)
 			}})
 		}
@@ -67,7 +67,7 @@ func (p *diagramPainter) lifelineSamples() (all []diagramSample) {
 	box("down", "stretch down", seen.parts[Down])
 	for kind, shape := range incidentShapes {
 		if seen.kinds[IncidentKind(kind)] {
-			all = append(all, diagramSample{shape.words, func(p *diagramPainter, x, y float64) {
+			all = append(all, diagramSample{shape.label, func(p *diagramPainter, x, y float64) {
 				p.element("path", "class", "i "+shape.class, "transform", fmt.Sprintf("translate(%s %s)", tenths(x+18), tenths(y)), "d", shape.path)
 			}})
 		}
@@ -114,7 +114,7 @@ func (p *diagramPainter) paintLegend() {
 		for _, s := range row {
 			p.begin("g", "class", "sample", "transform", fmt.Sprintf("translate(%s %s)", tenths(x), tenths(y)), "data-w", s.width())
 			s.draw(p, 0, 0)
-			p.text(s.words, 36, 4, "class", "word")
+			p.text(s.label, 36, 4, "class", "word")
 			p.end()
 			x += s.width()
 		}
@@ -138,8 +138,8 @@ func (p *diagramPainter) defs() {
 	p.end()
 }
 
-// onPaper has the colours that are replaced by lighter ones in dark mode.
-var onPaper = map[color.Color]string{black: "var(--ink)", blue: "var(--blue)", skyBlue: "var(--sky)"}
+// themeColours has the colours that are replaced by lighter ones in dark mode.
+var themeColours = map[color.Color]string{black: "var(--ink)", blue: "var(--blue)", skyBlue: "var(--sky)"}
 
 // typeStyles returns the style sheet for the colours and dashes of message types.
 func (p *diagramPainter) typeStyles() string {
@@ -154,7 +154,7 @@ func (p *diagramPainter) typeStyles() string {
 		for _, d := range line.Dashes {
 			dashes = append(dashes, tenths(float64(d)))
 		}
-		ink, replaced := onPaper[line.Color]
+		ink, replaced := themeColours[line.Color]
 		if !replaced {
 			ink = hex(line.Color)
 		}

@@ -31,11 +31,11 @@ func (p *diagramPainter) paintFaults() {
 		for k, f := range l {
 			left, y := p.scale.at(f.Start), p.top+float64(i)*faultHeight
 			p.titled(f.Label, "rect", "class", "lane", "x", left, "y", y+1, "width", max(p.scale.at(f.End)-left, 1.5), "height", faultHeight-2)
-			room := p.scale.left + p.scale.wide
+			labelEnd := p.scale.left + p.scale.wide
 			if k+1 < len(l) {
-				room = p.scale.at(l[k+1].Start)
+				labelEnd = p.scale.at(l[k+1].Start)
 			}
-			p.label(f.Label, left, room, p.scale.at(f.End), y+12.5)
+			p.label(f.Label, left, labelEnd, p.scale.at(f.End), y+12.5)
 		}
 	}
 	p.end()
@@ -45,7 +45,7 @@ func (p *diagramPainter) paintFaults() {
 func (p *diagramPainter) paintAxis() {
 	p.begin("g", "class", "axis")
 	span := (p.End - p.Start).Seconds()
-	step := roundUp(span * tickApart / p.scale.wide)
+	step := roundUp(span * tickSpacing / p.scale.wide)
 	for _, tick := range linearTicks(p.Start.Seconds(), p.End.Seconds(), max(int(span/step), 1)) {
 		x := p.scale.at(time.Duration(tick.Value * float64(time.Second)))
 		p.element("line", "class", "tick", "x1", x, "y1", p.axis+4, "x2", x, "y2", p.bottom)
@@ -136,7 +136,7 @@ func (p *diagramPainter) paintArrow(a Arrow) {
 	if a.From == a.To {
 		y1, y2 = y1-2*arrowInset, y2-arrowInset
 	}
-	x1, x2 := p.place(a.Sent), p.place(a.Arrived)
+	x1, x2 := p.unclampedX(a.Sent), p.unclampedX(a.Arrived)
 	switch {
 	case a.Fate == Lost && a.Arrived <= a.Sent:
 		y2 = y1 + 0.35*(y2-y1)
@@ -177,8 +177,8 @@ func (p *diagramPainter) paintArrow(a Arrow) {
 	}
 }
 
-// place returns the x coordinate of a time, even outside the window.
-func (p *diagramPainter) place(t time.Duration) float64 {
+// index returns the x coordinate of a time, even outside the window.
+func (p *diagramPainter) unclampedX(t time.Duration) float64 {
 	return p.scale.left + p.scale.wide*float64(t-p.Start)/float64(max(p.End-p.Start, 1))
 }
 
@@ -201,7 +201,7 @@ func clip(x1, y1, x2, y2, left, right float64) (_, _, _, _ float64, seen bool) {
 }
 
 // incidentShapes has the shapes of incidents, centred at the origin.
-var incidentShapes = [...]struct{ class, path, words string }{
+var incidentShapes = [...]struct{ class, path, label string }{
 	TimerExpired: {"timer", "M-3.5 0a3.5 3.5 0 1 0 7 0a3.5 3.5 0 1 0 -7 0M0 -2.6V0L2 1.2", "timeout"},
 	SyncEnded:    {"sync", "M-3 -3h6v6h-6z", "disk sync"},
 	SyncFailed:   {"syncfailed", "M-3 -3h6v6h-6zM-5 -5L5 5M-5 5L5 -5", "failed disk sync"},

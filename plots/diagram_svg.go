@@ -20,8 +20,8 @@ const (
 	maxCallRows    = 6    // of one client
 	bandHeight     = 14.0 // of a stretch
 	faultHeight    = 17.0
-	tickApart      = 90.0
-	letterWidth    = 6.3 // average of small letters
+	tickSpacing    = 90.0
+	charWidth      = 6.3 // average of small letters
 	arrowInset     = 9.0 // between a lifeline and the ends of its arrows
 )
 
@@ -59,15 +59,15 @@ type diagramPainter struct {
 	scale scale
 	names []string // of types
 
-	legend   [][]diagramSample // in rows
-	top      float64           // of the area with faults
-	lanes    []lane
-	hidden   int       // calls without a row
-	homeless int       // faults without a lane
-	axis     float64   // of the tick labels
-	middle   []float64 // of each lifeline
-	calls    [][]placedCall
-	bottom   float64 // of the last lifeline
+	legend     [][]diagramSample // in rows
+	top        float64           // of the area with faults
+	lanes      []lane
+	hidden     int       // calls without a row
+	unlabelled int       // faults without a lane
+	axis       float64   // of the tick labels
+	middle     []float64 // of each lifeline
+	calls      [][]placedCall
+	bottom     float64 // of the last lifeline
 }
 
 // lane is a row of faults that do not overlap.
@@ -84,7 +84,7 @@ func (p *diagramPainter) layout() {
 	p.legend = p.samples()
 	y := diagramMargin + 24 + float64(len(p.legend))*18
 	p.top = y + 6
-	p.lanes, p.homeless = faultLanes(p.Faults, p.scale)
+	p.lanes, p.unlabelled = faultLanes(p.Faults, p.scale)
 	y = p.top + float64(len(p.lanes))*faultHeight
 	p.axis = y + 16
 	y = p.axis + 10
@@ -99,7 +99,7 @@ func (p *diagramPainter) layout() {
 }
 
 // faultLanes puts faults into lanes so that they and their labels don't overlap.
-func faultLanes(faults []Band, s scale) (lanes []lane, homeless int) {
+func faultLanes(faults []Band, s scale) (lanes []lane, unlabelled int) {
 	var ends []float64
 next:
 	for _, f := range faults {
@@ -115,12 +115,12 @@ next:
 			}
 		}
 		if len(lanes) == maxLanes {
-			homeless++
+			unlabelled++
 			continue
 		}
 		lanes, ends = append(lanes, lane{f}), append(ends, right)
 	}
-	return lanes, homeless
+	return lanes, unlabelled
 }
 
 // callRows puts calls into rows so that they don't overlap.
@@ -144,7 +144,7 @@ next:
 	return placed, rows, hidden
 }
 
-func labelWidth(text string) float64 { return letterWidth*float64(len([]rune(text))) + 8 }
+func labelWidth(text string) float64 { return charWidth*float64(len([]rune(text))) + 8 }
 
 // paint draws from back to front.
 func (p *diagramPainter) paint() {
@@ -194,7 +194,7 @@ func (p *diagramPainter) footnotes() []string {
 	var notes []string
 	add := func(text string) {
 		for _, line := range strings.Split(text, "\n") {
-			notes = append(notes, wrap.Lines(line, int((p.scale.left+min(p.scale.wide, diagramWidth))/letterWidth))...)
+			notes = append(notes, wrap.Lines(line, int((p.scale.left+min(p.scale.wide, diagramWidth))/charWidth))...)
 		}
 	}
 	for _, n := range p.Notes {
@@ -203,8 +203,8 @@ func (p *diagramPainter) footnotes() []string {
 	if p.hidden > 0 {
 		add(fmt.Sprintf("%s operations are not shown because a client has more than %d at a time.", thousands(p.hidden), maxCallRows))
 	}
-	if p.homeless > 0 {
-		add(fmt.Sprintf("%s more faults are shaded but have no label.", thousands(p.homeless)))
+	if p.unlabelled > 0 {
+		add(fmt.Sprintf("%s more faults are shaded but have no label.", thousands(p.unlabelled)))
 	}
 	if p.Caption != "" {
 		add(p.Caption)

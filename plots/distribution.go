@@ -18,58 +18,58 @@ import (
 // A curve ends where fewer than five operations are beyond it. Operations without an answer are the slowest:
 // the curve leaves the picture where they begin. Failed operations are left out, and the picture says so.
 func LatencyDistribution(runs ...Run) *Figure {
-	of := subjectOf(runs...)
-	p := newPlot("percentile", of.axis)
+	kind := latencyKindOf(runs...)
+	p := newPlot("percentile", kind.axis)
 	figure := &Figure{Title: titled("Latency distribution", runs...)}
-	figure.numbers = [][]string{{"run", "percentile", of.axis}}
-	of.noteEarly(figure, runs...)
+	figure.numbers = [][]string{{"run", "percentile", kind.axis}}
+	kind.noteEarly(figure, runs...)
 
 	var names []string
 	var samples []latency.Sample
 	var shown []Operation
-	most := 0
+	maxCount := 0
 	for _, run := range runs {
-		operations, _ := of.measured(run)
+		operations, _ := kind.measured(run)
 		s := sampleOf(operations)
 		names = append(names, run.Name)
 		samples = append(samples, s)
-		most = max(most, s.All())
+		maxCount = max(maxCount, s.All())
 		for _, step := range tailSteps(s) {
 			shown = append(shown, Operation{Latency: step.latency})
 			figure.numbers = append(figure.numbers, []string{textCell(nameOf(run)), numberCell(100 * step.fraction), numberCell(milliseconds(step.latency))})
 		}
 		if s.Unanswered > 0 {
 			figure.note("%s: %s of %s %s. The curve leaves the picture if it reaches them.",
-				nameOf(run), thousands(s.Unanswered), of.count(s.All()), of.unanswered)
+				nameOf(run), thousands(s.Unanswered), kind.count(s.All()), kind.unanswered)
 		}
 		if failed := len(operations) - s.All(); failed > 0 {
-			figure.note("%s: leaves out %s (%s).", nameOf(run), of.count(failed), of.outcomes[Failed])
+			figure.note("%s: leaves out %s (%s).", nameOf(run), kind.count(failed), kind.outcomes[Failed])
 		}
 	}
-	percentileAxis(&p.X, latency.Highest(most))
+	percentileAxis(&p.X, latency.Highest(maxCount))
 	latencyAxis(&p.Y, shown)
 	layer(p, grid())
 	var lines []*plotter.Line
 	for i, look := range looksOfNames(names) {
 		line := &plotter.Line{XYs: tailLine(samples[i], p.Y), LineStyle: look.line()}
 		lines = append(lines, line)
-		figure.explain(line, "%s: %s", nameOf(runs[i]), percentilesOf(samples[i]))
+		figure.addLegend(line, "%s: %s", nameOf(runs[i]), percentilesOf(samples[i]))
 	}
 	slices.SortStableFunc(lines, func(a, b *plotter.Line) int { return len(a.Dashes) - len(b.Dashes) }) // solid ones below
 	for _, line := range lines {
 		layer(p, line)
 	}
 	switch {
-	case most == 0:
+	case maxCount == 0:
 		layer(p, message("no operations"))
 	case !slices.ContainsFunc(samples, func(s latency.Sample) bool { return s.Answered > 0 }):
 		layer(p, message("no operation ended ok"))
 	case len(shown) == 0:
-		layer(p, message("too few "+of.thing+"s"))
+		layer(p, message("too few "+kind.noun+"s"))
 	default:
-		figure.note("A curve ends where fewer than five %ss are slower.", of.thing)
+		figure.note("A curve ends where fewer than five %ss are slower.", kind.noun)
 	}
-	if instant(shown) > 0 {
+	if countZeroLatency(shown) > 0 {
 		figure.note("Latencies that are too short to measure are drawn on the lower edge.")
 	}
 	figure.panels = []panel{{plot: p, height: soloHeight, right: margin}}
@@ -105,7 +105,7 @@ func percentileAxis(axis *plot.Axis, highest float64) {
 	ticks := []plot.Tick{{Value: 0, Label: "0"}, {Value: nines(0.5), Label: "50"}}
 	end := max(math.Ceil(nines(highest)-1e-9), 1)
 	for n := 1.0; n <= end; n++ {
-		ticks = append(ticks, plot.Tick{Value: n, Label: shortest(100 - 100/math.Pow(10, n))})
+		ticks = append(ticks, plot.Tick{Value: n, Label: formatNumber(100 - 100/math.Pow(10, n))})
 	}
 	axis.Min, axis.Max = 0, end
 	axis.Tick.Marker = plot.ConstantTicks(ticks)
@@ -128,11 +128,11 @@ func tailSteps(s latency.Sample) (steps []step) {
 	}
 	count := float64(s.All())
 	last := min(int(math.Round(latency.Highest(s.All())*count)), s.Answered)
-	least := nines(float64(last)/count) / maxSteps
+	minSpacing := nines(float64(last)/count) / maxSteps
 	steps = []step{{s.Sorted[0], 0}}
 	for rank := 1; rank <= last; rank++ {
 		fraction := float64(rank) / count
-		if rank == last || nines(fraction)-nines(steps[len(steps)-1].fraction) >= least {
+		if rank == last || nines(fraction)-nines(steps[len(steps)-1].fraction) >= minSpacing {
 			steps = append(steps, step{s.Sorted[rank-1], fraction})
 		}
 	}

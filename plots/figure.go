@@ -37,8 +37,8 @@ type Figure struct {
 	numbers [][]string
 	listed  func() [][]string
 
-	columns   int       // of panels; zero means one
-	mostPitch vg.Length // of stacked bars; zero means widestPitch
+	columns  int       // of panels; zero means one
+	maxPitch vg.Length // of stacked bars; zero means defaultMaxPitch
 }
 
 // titled returns the title of a picture of runs.
@@ -55,23 +55,23 @@ func titled(subject string, runs ...Run) string {
 	return subject + ": " + strings.Join(names, ", ")
 }
 
-// explain adds an entry to the legend.
-func (f *Figure) explain(sample plot.Thumbnailer, format string, arguments ...any) {
+// addLegend adds an entry to the legend.
+func (f *Figure) addLegend(sample plot.Thumbnailer, format string, arguments ...any) {
 	f.legend = append(f.legend, legendEntry{sample, fmt.Sprintf(format, arguments...)})
 }
 
-// explainBackdrop adds faults and leader changes to the legend if there are any.
-func (f *Figure) explainBackdrop(runs ...Run) {
+// addBackdropLegend adds faults and leader changes to the legend if there are any.
+func (f *Figure) addBackdropLegend(runs ...Run) {
 	faults, changes := 0, 0
 	for _, run := range runs {
 		faults += len(run.Faults)
 		changes += len(run.LeaderChanges)
 	}
 	if changes > 0 {
-		f.explain(leaderChanges(nil), "leader change")
+		f.addLegend(leaderChanges(nil), "leader change")
 	}
 	if faults > 0 {
-		f.explain(shade(nil), "fault")
+		f.addLegend(shade(nil), "fault")
 	}
 }
 
@@ -112,26 +112,26 @@ func (f *Figure) blocks(width vg.Length) []block {
 	if f.Finding != "" {
 		stack = append(stack, textBlock(f.Finding, findingText, width), space(panelGap))
 	}
-	stack = append(append(stack, stackBlocks(f.stacks, f.parts, width, f.mostPitch)...), legendBlock(f.legend, width))
+	stack = append(append(stack, stackBlocks(f.stacks, f.parts, width, f.maxPitch)...), legendBlock(f.legend, width))
 	notes := f.notes
-	add := func(parts []block, homeless int) {
+	add := func(parts []block, unlabelled int) {
 		stack = append(append(stack, space(panelGap)), parts...)
-		if homeless > 0 {
+		if unlabelled > 0 {
 			notes = append(notes[:len(notes):len(notes)],
-				fmt.Sprintf("%s more faults are shaded but have no label.", thousands(homeless)))
+				fmt.Sprintf("%s more faults are shaded but have no label.", thousands(unlabelled)))
 		}
 	}
 	if f.columns > 1 {
 		for panels := range slices.Chunk(f.panels, f.columns) {
-			row, homeless := sideBySide(panels, width/vg.Length(f.columns))
-			add([]block{row}, homeless)
+			row, unlabelled := sideBySide(panels, width/vg.Length(f.columns))
+			add([]block{row}, unlabelled)
 		}
 	} else {
 		for _, panel := range f.panels {
 			add(panel.blocks(margin, width))
 		}
 	}
-	names := nameRoom(f.tables, width)
+	names := rowNameWidth(f.tables, width)
 	for _, table := range f.tables {
 		stack = append(append(stack, space(panelGap)), table.blocks(names, width)...)
 	}

@@ -51,14 +51,14 @@ func leaderCrash(name string, count int) Run {
 }
 
 // generatedOperations draws operations of a run of ten seconds.
-func generatedOperations(t *rapid.T, least, most int) []Operation {
+func generatedOperations(t *rapid.T, minCount, maxCount int) []Operation {
 	return rapid.SliceOfN(rapid.Custom(func(t *rapid.T) Operation {
 		return Operation{
 			Call:    time.Duration(rapid.Int64Range(0, int64(9*time.Second)).Draw(t, "call")),
 			Latency: time.Duration(rapid.Int64Range(0, int64(time.Second)).Draw(t, "latency")),
 			Outcome: rapid.SampledFrom(outcomes[:]).Draw(t, "outcome"),
 		}
-	}), least, most).Draw(t, "operations")
+	}), minCount, maxCount).Draw(t, "operations")
 }
 
 // texts draws a figure as SVG, which must be well-formed, and returns its texts, one per line.

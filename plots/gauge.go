@@ -37,9 +37,9 @@ func Gauges(title string, run Run, gauges ...Gauge) *Figure {
 	names := seriesNames(gauges)
 	looks := looksOfNames(names)
 	for i, name := range names {
-		figure.explain(&plotter.Line{LineStyle: looks[i].line()}, "%s", name)
+		figure.addLegend(&plotter.Line{LineStyle: looks[i].line()}, "%s", name)
 	}
-	figure.explainBackdrop(run)
+	figure.addBackdropLegend(run)
 	thinned := 0
 	for i, g := range gauges {
 		p := newPlot("", g.Label)
@@ -119,9 +119,9 @@ func thinReadings(readings []Reading, end time.Duration, limit int) []Reading {
 			}
 			to++
 		}
-		places := []int{from, low, high, to - 1}
-		slices.Sort(places)
-		for _, i := range slices.Compact(places) {
+		indexes := []int{from, low, high, to - 1}
+		slices.Sort(indexes)
+		for _, i := range slices.Compact(indexes) {
 			kept = append(kept, readings[i])
 		}
 		from = to

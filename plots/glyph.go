@@ -53,13 +53,13 @@ func (ring) DrawGlyph(c *draw.Canvas, style draw.GlyphStyle, at vg.Point) {
 
 // polygon is the outline of a regular polygon. It is hollow, so that a marker below it stays visible.
 type polygon struct {
-	corners int
-	turn    float64 // of the first corner from the top, in degrees
+	corners  int
+	rotation float64 // of the first corner from the top, in degrees
 }
 
 func (p polygon) DrawGlyph(c *draw.Canvas, style draw.GlyphStyle, at vg.Point) {
 	corner := func(i int) vg.Point {
-		sin, cos := math.Sincos(p.turn*math.Pi/180 + 2*math.Pi*float64(i)/float64(p.corners))
+		sin, cos := math.Sincos(p.rotation*math.Pi/180 + 2*math.Pi*float64(i)/float64(p.corners))
 		return at.Add(vg.Point{X: vg.Length(sin), Y: vg.Length(cos)}.Scale(style.Radius))
 	}
 	var path vg.Path

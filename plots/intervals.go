@@ -46,7 +46,7 @@ type Span struct {
 const (
 	rowHeight        = 20 * point
 	maxIntervalRows  = 40
-	leastLabel       = 24 * point // labels with less room are left out
+	minLabelWidth    = 24 * point // labels with less room are left out
 	intervalTicks    = 8
 	intervalBarInset = 2 * point
 )
@@ -76,7 +76,7 @@ func Intervals(t Timeline) *Figure {
 	}
 	moments := make([]int64, len(t.Moments))
 	copy(moments, t.Moments)
-	layer(p, bands, momentLines{ranks, moments})
+	layer(p, bands, leaderChangeLines{ranks, moments})
 	drawn := intervalBars{ranks: ranks, rows: rows}
 	blamed := 0
 	for _, i := range t.Intervals {
@@ -92,16 +92,16 @@ func Intervals(t Timeline) *Figure {
 	if len(drawn.intervals) == 0 {
 		layer(p, message("no operations"))
 	}
-	figure.explain(barSample{true}, "part of the violation: %s", thousands(blamed))
-	figure.explain(barSample{false}, "others: %s", thousands(len(drawn.intervals)-blamed))
+	figure.addLegend(barSample{true}, "part of the violation: %s", thousands(blamed))
+	figure.addLegend(barSample{false}, "others: %s", thousands(len(drawn.intervals)-blamed))
 	if len(t.Moments) > 0 {
-		figure.explain(leaderChanges(nil), "leader change")
+		figure.addLegend(leaderChanges(nil), "leader change")
 	}
 	if len(t.Spans) > 0 {
-		figure.explain(shade(nil), "fault")
+		figure.addLegend(shade(nil), "fault")
 	}
 	height := vg.Length(max(len(rows), 2))*rowHeight + 40*point
-	figure.panels = []panel{{plot: p, faults: bands, height: height, right: labelRoom}}
+	figure.panels = []panel{{plot: p, faults: bands, height: height, right: labelOverhang}}
 	return figure
 }
 
@@ -127,11 +127,11 @@ func (t Timeline) rows() []string {
 	return rows
 }
 
-// times is a sorted list without duplicates.
-type times []int64
+// timeRanks is a sorted list without duplicates.
+type timeRanks []int64
 
-func (t Timeline) ranks(rows []string) times {
-	var all times
+func (t Timeline) ranks(rows []string) timeRanks {
+	var all timeRanks
 	for _, i := range t.Intervals {
 		if !slices.Contains(rows, i.Row) {
 			continue
@@ -146,7 +146,7 @@ func (t Timeline) ranks(rows []string) times {
 }
 
 // rank returns the index of a time, or a value halfway between two indices.
-func (r times) rank(t int64) float64 {
+func (r timeRanks) rank(t int64) float64 {
 	i, found := slices.BinarySearch(r, t)
 	if found {
 		return float64(i)
@@ -155,12 +155,12 @@ func (r times) rank(t int64) float64 {
 }
 
 // at returns the rank as a time for a Band.
-func (r times) at(t int64) time.Duration {
+func (r timeRanks) at(t int64) time.Duration {
 	return time.Duration(r.rank(t) * float64(time.Second))
 }
 
 // ticks returns ticks for some of the times.
-func (r times) ticks() plot.ConstantTicks {
+func (r timeRanks) ticks() plot.ConstantTicks {
 	var ticks plot.ConstantTicks
 	step := max((len(r)+intervalTicks-1)/intervalTicks, 1)
 	for i := 0; i < len(r); i += step {
@@ -177,22 +177,22 @@ func rowTicks(rows []string) plot.ConstantTicks {
 	return ticks
 }
 
-// momentLines draws moments as dashed lines.
-type momentLines struct {
-	times   times
-	moments []int64
+// leaderChangeLines draws moments as dashed lines.
+type leaderChangeLines struct {
+	timeRanks timeRanks
+	moments   []int64
 }
 
-func (m momentLines) Plot(c draw.Canvas, p *plot.Plot) {
-	for _, t := range m.moments {
-		x := c.X(p.X.Norm(m.times.rank(t)))
+func (l leaderChangeLines) Plot(c draw.Canvas, p *plot.Plot) {
+	for _, t := range l.moments {
+		x := c.X(p.X.Norm(l.timeRanks.rank(t)))
 		c.StrokeLine2(leaderLine, x, c.Min.Y, x, c.Max.Y)
 	}
 }
 
 // intervalBars draws intervals, which are sorted by their start.
 type intervalBars struct {
-	ranks     times
+	ranks     timeRanks
 	rows      []string
 	intervals []Interval
 }
@@ -202,11 +202,11 @@ func (b intervalBars) Plot(c draw.Canvas, p *plot.Plot) {
 	next := make(map[string]vg.Length)          // by row, where the next interval starts
 	for k := len(b.intervals) - 1; k >= 0; k-- {
 		i := b.intervals[k]
-		room, any := next[i.Row]
+		available, any := next[i.Row]
 		if !any {
-			room = c.Max.X
+			available = c.Max.X
 		}
-		ends[k] = room
+		ends[k] = available
 		next[i.Row] = c.X(p.X.Norm(b.ranks.rank(i.Start)))
 	}
 	for k, i := range b.intervals {
@@ -216,8 +216,8 @@ func (b intervalBars) Plot(c draw.Canvas, p *plot.Plot) {
 			right = max(c.X(p.X.Norm(b.ranks.rank(i.End))), left+2*instantWidth)
 		}
 		drawBar(&c, i.Blamed, i.Open, left, middle-rowHeight/2+intervalBarInset, right, middle+rowHeight/2-intervalBarInset)
-		if room := ends[k] - left - 2*padding; room >= leastLabel {
-			label := shorten(clean(i.Label), laneText, room)
+		if available := ends[k] - left - 2*padding; available >= minLabelWidth {
+			label := shorten(clean(i.Label), laneText, available)
 			write(c, laneText, vg.Point{X: left + padding, Y: middle - 4}, label)
 		}
 	}

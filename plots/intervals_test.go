@@ -30,13 +30,13 @@ func stale() Timeline {
 func TestIntervals(t *testing.T) {
 	testflags.OnlySlow(t)
 	figure := Intervals(stale())
-	picture, err := figure.svg()
+	img, err := figure.svg()
 	require.NoError(t, err)
 	again, err := Intervals(stale()).svg()
 	require.NoError(t, err)
-	require.Equal(t, string(picture), string(again))
+	require.Equal(t, string(img), string(again))
 	for _, text := range []string{"a stale read", "isolate S1", "crash S2", "part of the violation: 3", "others: 2", "leader change", "7000", "read()"} {
-		require.Contains(t, string(picture), text)
+		require.Contains(t, string(img), text)
 	}
 	require.NoError(t, figure.Save(filepath.Join(t.TempDir(), "intervals.png")))
 }
@@ -45,7 +45,7 @@ func TestIntervalsAreInOrder(t *testing.T) {
 	timeline := stale()
 	require.Equal(t, []string{"1", "2", "3"}, timeline.rows())
 	ranks := timeline.ranks(timeline.rows())
-	require.Equal(t, times{1, 2, 3, 5, 20, 40, 7000, 8000}, ranks)
+	require.Equal(t, timeRanks{1, 2, 3, 5, 20, 40, 7000, 8000}, ranks)
 	require.EqualValues(t, 6, ranks.rank(7000))
 	require.EqualValues(t, 5.5, ranks.rank(41))
 	require.EqualValues(t, -0.5, ranks.rank(-3))
@@ -53,14 +53,14 @@ func TestIntervalsAreInOrder(t *testing.T) {
 }
 
 func TestIntervalsOfNothingAndOfTooMuch(t *testing.T) {
-	picture, err := Intervals(Timeline{}).svg()
+	img, err := Intervals(Timeline{}).svg()
 	require.NoError(t, err)
-	require.Contains(t, string(picture), "no operations")
+	require.Contains(t, string(img), "no operations")
 	var many Timeline
 	for i := range 100 {
 		many.Intervals = append(many.Intervals, Interval{Row: fmt.Sprint(i), Start: int64(i), End: int64(i + 1), Label: strings.Repeat("long ", 50)})
 	}
-	picture, err = Intervals(many).svg()
+	img, err = Intervals(many).svg()
 	require.NoError(t, err)
-	require.Contains(t, string(picture), "60 more clients are not shown.")
+	require.Contains(t, string(img), "60 more clients are not shown.")
 }

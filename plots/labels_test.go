@@ -67,31 +67,31 @@ func (g generator) label() string {
 		"p99.9 time from publish to acknowledgement, for the consumers in the furthest region (ms)")
 }
 
-func (g generator) xAxis() (x Axis, places []float64) {
+func (g generator) xAxis() (x Axis, positions []float64) {
 	x.Label = g.label()
 	kind, factor := g.IntN(3), math.Pow10(g.IntN(7)-3)
 	for i := range 1 + g.IntN(12) {
 		switch kind {
 		case 0:
 			x.Names = append(x.Names, g.name())
-			places = append(places, float64(i))
+			positions = append(positions, float64(i))
 		case 1:
-			places = append(places, factor*float64(i+1))
+			positions = append(positions, factor*float64(i+1))
 		case 2:
 			x.Log = true
-			places = append(places, factor*math.Pow(2.5, float64(i)))
+			positions = append(positions, factor*math.Pow(2.5, float64(i)))
 		}
 	}
 	if kind > 0 {
-		x.Ticks = places
+		x.Ticks = positions
 	}
-	return x, places
+	return x, positions
 }
 
-func (g generator) curve(name string, places []float64, scale, growth float64, parts int) Curve {
+func (g generator) curve(name string, positions []float64, scale, growth float64, parts int) Curve {
 	c := Curve{Name: name, Style: Marked, Parts: make([]Curve, parts)}
-	for i, x := range places {
-		y := scale * math.Pow(growth, float64(i)/float64(len(places))) * (1 + g.Float64())
+	for i, x := range positions {
+		y := scale * math.Pow(growth, float64(i)/float64(len(positions))) * (1 + g.Float64())
 		band := Range{x, 0.9 * y, y * (1 + g.Float64()/2)}
 		switch g.IntN(12) {
 		case 0:
@@ -118,12 +118,12 @@ func (g generator) curve(name string, places []float64, scale, growth float64, p
 }
 
 func (g generator) figure() *Figure {
-	x, places := g.xAxis()
+	x, positions := g.xAxis()
 	protocols := []string{"Raft", "Paxos", g.name(), "etcd"}[:1+g.IntN(4)]
 	var faults []Band
 	if g.IntN(4) == 0 && len(x.Names) == 0 {
 		x = Axis{Label: x.Label, Min: -0.5, Max: 3}
-		places = []float64{-0.2, 1, 2}
+		positions = []float64{-0.2, 1, 2}
 		faults = []Band{
 			{End: time.Duration(g.IntN(3000)) * time.Millisecond, Label: g.name()},
 			{Start: time.Second, End: 2 * time.Second, Label: g.name()},
@@ -140,7 +140,7 @@ func (g generator) figure() *Figure {
 				chart.Heading = "faults=" + g.name()
 			}
 			for _, name := range protocols {
-				chart.Curves = append(chart.Curves, g.curve(name, places, scale, growth, parts))
+				chart.Curves = append(chart.Curves, g.curve(name, positions, scale, growth, parts))
 			}
 			charts = append(charts, chart)
 		}

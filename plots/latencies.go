@@ -7,45 +7,45 @@ import (
 	"quorumlab/internal/text/latency"
 )
 
-// subject has the words for what the latencies of a picture are of.
-type subject struct {
-	thing, axis, end string
-	early            string // what happened too early
-	backlog          string // what else is left out
-	unanswered       string
-	outcomes         map[Outcome]string
-	drawsAllFailed   bool // even if there are too many marks
+// latencyKind has the words for what the latencies of a picture are of.
+type latencyKind struct {
+	noun, axis, end string
+	early           string // what happened too early
+	backlog         string // what else is left out
+	unanswered      string
+	outcomes        map[Outcome]string
+	drawsAllFailed  bool // even if there are too many marks
 }
 
 var (
-	ofOperations = subject{
-		thing: "operation", axis: "latency (ms)", end: endOfOperation, early: "called", unanswered: "got no answer",
+	operationLatency = latencyKind{
+		noun: "operation", axis: "latency (ms)", end: endOfOperation, early: "called", unanswered: "got no answer",
 		outcomes: map[Outcome]string{OK: "ok", Failed: "failed", Unknown: "unknown"},
 	}
-	ofMessages = subject{
-		thing: "message", axis: "publish to acknowledgement (ms)", end: "time of the acknowledgement (s)",
+	messageLatency = latencyKind{
+		noun: "message", axis: "publish to acknowledgement (ms)", end: "time of the acknowledgement (s)",
 		early: "published", backlog: ", or behind that backlog", unanswered: "had no acknowledgement by the end",
 		outcomes: map[Outcome]string{OK: "acknowledged", Failed: "dead letter", Unknown: "not acknowledged"},
 	}
-	ofConfirmations = subject{
-		thing: "publication", axis: "publish to confirmation (ms)", end: "time of the confirmation (s)", early: "published",
+	confirmLatency = latencyKind{
+		noun: "publication", axis: "publish to confirmation (ms)", end: "time of the confirmation (s)", early: "published",
 		outcomes:       map[Outcome]string{OK: "confirmed", Failed: "confirmed but lost", Unknown: "not confirmed"},
 		drawsAllFailed: true,
 	}
 )
 
-// subjectOf returns ofMessages if all runs have messages.
-func subjectOf(runs ...Run) subject {
+// latencyKindOf returns messageLatency if all runs have messages.
+func latencyKindOf(runs ...Run) latencyKind {
 	if len(runs) == 0 || slices.ContainsFunc(runs, func(r Run) bool { return len(r.Messages) == 0 }) {
-		return ofOperations
+		return operationLatency
 	}
-	return ofMessages
+	return messageLatency
 }
 
 // measured returns the operations or messages of a run whose latencies count, and the number of the others.
-func (s subject) measured(run Run) (counted []Operation, early int) {
+func (k latencyKind) measured(run Run) (counted []Operation, early int) {
 	all, from := run.Operations, run.FirstLeader
-	if s.thing == ofMessages.thing {
+	if k.noun == messageLatency.noun {
 		all, from = run.Messages, endOfBacklog(run)
 	}
 	counted = slices.DeleteFunc(slices.Clone(all), func(o Operation) bool { return from > 0 && o.Call < from })
@@ -66,26 +66,26 @@ func endOfBacklog(run Run) time.Duration {
 }
 
 // count returns a number with its noun: "1 operation", "2,000 messages".
-func (s subject) count(n int) string {
+func (k latencyKind) count(n int) string {
 	if n == 1 {
-		return "1 " + s.thing
+		return "1 " + k.noun
 	}
-	return thousands(n) + " " + s.thing + "s"
+	return thousands(n) + " " + k.noun + "s"
 }
 
 // noteEarly says what a figure of some runs leaves out, if anything.
-func (s subject) noteEarly(f *Figure, runs ...Run) {
+func (k latencyKind) noteEarly(f *Figure, runs ...Run) {
 	for _, run := range runs {
-		_, early := s.measured(run)
+		_, early := k.measured(run)
 		if early > 0 {
 			f.note("%sleaves out %s %s before the first leader existed, at %.0f ms%s.",
-				possessive(run, len(runs)), s.count(early), s.early, milliseconds(run.FirstLeader), s.backlog)
+				noteSubject(run, len(runs)), k.count(early), k.early, milliseconds(run.FirstLeader), k.backlog)
 		}
 	}
 }
 
-// possessive begins a sentence about the part of a picture that shows a run.
-func possessive(run Run, runs int) string {
+// noteSubject begins a sentence about the part of a picture that shows a run.
+func noteSubject(run Run, runs int) string {
 	if runs == 1 {
 		return "The picture "
 	}

@@ -65,10 +65,10 @@ func TestLatenciesLeaveOutEarlyOperations(t *testing.T) {
 
 func TestMessagesBehindTheFirstBacklogAreLeftOut(t *testing.T) {
 	run := Run{FirstLeader: 100, Messages: []Operation{{Call: 50, Latency: 100}, {Call: 120}, {Call: 160}, {Call: 210}}}
-	_, early := ofMessages.measured(run)
+	_, early := messageLatency.measured(run)
 	assert.Equal(t, 2, early)
 	run.Messages[0].Latency = time.Hour
-	_, early = ofMessages.measured(run)
+	_, early = messageLatency.measured(run)
 	assert.Equal(t, 3, early, "one lost message hides no more than the start")
 }
 

@@ -20,16 +20,16 @@ func LatencyOverTime(run Run) *Figure { return LatenciesOverTime(run)[0] }
 // LatenciesOverTime draws a figure for each run, as LatencyOverTime does. All of them have the same
 // axes.
 func LatenciesOverTime(runs ...Run) (figures []*Figure) {
-	of := subjectOf(runs...)
+	kind := latencyKindOf(runs...)
 	var all []Operation
-	end := longest(runs)
+	end := latestEnd(runs)
 	for _, run := range runs {
-		operations, _ := of.measured(run)
+		operations, _ := kind.measured(run)
 		all = append(all, operations...)
 		end = max(end, endOfRun(Run{Operations: operations}))
 	}
 	for _, run := range runs {
-		figures = append(figures, latencyOverTime(run, of, end, all))
+		figures = append(figures, latencyOverTime(run, kind, end, all))
 	}
 	return figures
 }
@@ -37,23 +37,23 @@ func LatenciesOverTime(runs ...Run) (figures []*Figure) {
 // ConfirmationsOverTime is LatencyOverTime for the publishers of a broker. Each operation publishes a message.
 // Failed means that the broker confirmed the message and then lost it. Every lost message is drawn.
 func ConfirmationsOverTime(run Run) *Figure {
-	return latencyOverTime(run, ofConfirmations, endOfRun(run), run.Operations)
+	return latencyOverTime(run, confirmLatency, endOfRun(run), run.Operations)
 }
 
 // latencyOverTime draws a run on axes with room for some operations up to an end.
-func latencyOverTime(run Run, of subject, end time.Duration, room []Operation) *Figure {
-	p := newPlot(of.end, of.axis)
+func latencyOverTime(run Run, kind latencyKind, end time.Duration, fitTo []Operation) *Figure {
+	p := newPlot(kind.end, kind.axis)
 	timeAxis(&p.X, end)
-	latencyAxis(&p.Y, room)
+	latencyAxis(&p.Y, fitTo)
 	figure := &Figure{Title: titled("Latency over time", run)}
 	backdrop(p, run)
 
-	operations, _ := of.measured(run)
-	figure.listed = func() [][]string { return of.list(operations) }
+	operations, _ := kind.measured(run)
+	figure.listed = func() [][]string { return kind.list(operations) }
 	drawn := thin(operations, end, maxMarks)
 	all, marks := split(operations), split(drawn)
 	shown := len(drawn)
-	if of.drawsAllFailed {
+	if kind.drawsAllFailed {
 		shown += len(all[Failed]) - len(marks[Failed])
 		marks[Failed] = all[Failed]
 	}
@@ -66,38 +66,38 @@ func latencyOverTime(run Run, of subject, end time.Duration, room []Operation) *
 			})
 		}
 		layer(p, marked(scatter))
-		figure.explain(scatter, "%s: %s", of.outcomes[outcome], thousands(len(all[outcome])))
+		figure.addLegend(scatter, "%s: %s", kind.outcomes[outcome], thousands(len(all[outcome])))
 	}
 	if len(operations) == 0 {
 		layer(p, message("no operations"))
 	}
-	figure.explainBackdrop(run)
-	of.noteEarly(figure, run)
+	figure.addBackdropLegend(run)
+	kind.noteEarly(figure, run)
 	if shown < len(operations) {
 		figure.note("%s of %s are shown: the fastest and slowest in each short interval, and a sample of the others.",
-			thousands(shown), of.count(len(operations)))
+			thousands(shown), kind.count(len(operations)))
 	}
-	if count := instant(operations); count > 0 {
-		figure.note("%s %ss without measurable latency are drawn on the lower edge.", thousands(count), of.thing)
+	if count := countZeroLatency(operations); count > 0 {
+		figure.note("%s %ss without measurable latency are drawn on the lower edge.", thousands(count), kind.noun)
 	}
 	figure.panels = []panel{{plot: p, faults: slices.Clone(run.Faults), height: soloHeight}}
 	return figure
 }
 
 // list returns a table with a row for each operation.
-func (s subject) list(operations []Operation) [][]string {
-	rows := [][]string{{s.early + " (s)", "ended (s)", s.axis, "outcome"}}
+func (k latencyKind) list(operations []Operation) [][]string {
+	rows := [][]string{{k.early + " (s)", "ended (s)", k.axis, "outcome"}}
 	for _, o := range operations {
 		rows = append(rows, []string{
 			numberCell(o.Call.Seconds()), numberCell(endOf(o).Seconds()),
-			numberCell(milliseconds(o.Latency)), s.outcomes[validOutcome(o.Outcome)],
+			numberCell(milliseconds(o.Latency)), k.outcomes[validOutcome(o.Outcome)],
 		})
 	}
 	return rows
 }
 
-// instant counts the operations without latency, which a logarithmic axis can't show.
-func instant(operations []Operation) int {
+// countZeroLatency counts the operations without latency, which a logarithmic axis can't show.
+func countZeroLatency(operations []Operation) int {
 	count := 0
 	for _, operation := range operations {
 		if operation.Latency <= 0 {

@@ -8,41 +8,41 @@ import (
 // LatencyOfRuns draws several runs on one [Slide], below each other and on the same axes. Each has a point for each
 // operation, as in [LatencyOverTime].
 func LatencyOfRuns(runs ...Run) *Figure {
-	of := subjectOf(runs...)
-	end := longest(runs)
+	kind := latencyKindOf(runs...)
+	end := latestEnd(runs)
 	var all []Operation
 	for _, run := range runs {
-		operations, _ := of.measured(run)
+		operations, _ := kind.measured(run)
 		all = append(all, operations...)
 		end = max(end, endOfRun(Run{Operations: operations}))
 	}
-	x := Axis{Label: of.end, Max: cmp.Or(end.Seconds(), 1)}
-	y := Axis{Label: of.axis, Log: true}
+	x := Axis{Label: kind.end, Max: cmp.Or(end.Seconds(), 1)}
+	y := Axis{Label: kind.axis, Log: true}
 	y.Min, y.Max = latencyRange(all)
 
 	var charts []Chart
 	shown := 0
 	for _, run := range runs {
-		operations, _ := of.measured(run)
+		operations, _ := kind.measured(run)
 		operations = thin(operations, end, maxMarks/len(runs))
 		shown += len(operations)
-		charts = append(charts, Chart{X: x, Y: y, Faults: run.Faults, Curves: of.dotsOf(run.Name, operations, y.Min)})
+		charts = append(charts, Chart{X: x, Y: y, Faults: run.Faults, Curves: kind.dotsOf(run.Name, operations, y.Min)})
 	}
 	f := Slide(titled("Latency over time", runs...), charts...)
 	for i, run := range runs {
 		f.slide.charts[i].leaderChanges = slices.Clone(run.LeaderChanges)
 	}
 	if shown < len(all) {
-		f.note("%s of %s are shown, with the fastest and slowest in each short interval.", thousands(shown), of.count(len(all)))
+		f.note("%s of %s are shown, with the fastest and slowest in each short interval.", thousands(shown), kind.count(len(all)))
 	}
 	return f
 }
 
 // dotsOf returns a curve for each outcome that some operation has. Latencies below the lowest are drawn there.
-func (s subject) dotsOf(name string, operations []Operation, lowest float64) (curves []Curve) {
+func (k latencyKind) dotsOf(name string, operations []Operation, lowest float64) (curves []Curve) {
 	byOutcome := split(operations)
 	for _, outcome := range outcomes {
-		curve := Curve{Name: s.outcomes[outcome], Style: Rings}
+		curve := Curve{Name: k.outcomes[outcome], Style: Rings}
 		if outcome == OK {
 			curve = Curve{Name: name, Style: Dots}
 		}

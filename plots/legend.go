@@ -14,26 +14,26 @@ type legendEntry struct {
 	text   string
 }
 
-// sampleRoom returns the width of the sample.
-func (e legendEntry) sampleRoom() vg.Length {
+// nameSampleWidth returns the width of the sample.
+func (e legendEntry) sampleWidth() vg.Length {
 	switch sample := e.sample.(type) {
 	case nil:
 		return 0
 	case *plotter.Line:
-		return lineRoom
+		return lineSampleWidth
 	case *drawing:
 		if sample.joined && sample.hasMarkers() {
-			return lineRoom + markRoom
+			return lineSampleWidth + markSampleWidth
 		}
 		if sample.joined {
-			return lineRoom
+			return lineSampleWidth
 		}
 	}
-	return markRoom
+	return markSampleWidth
 }
 
 func (e legendEntry) width(style text.Style) vg.Length {
-	return e.sampleRoom() + padding + style.Width(e.text)
+	return e.sampleWidth() + padding + style.Width(e.text)
 }
 
 // legendBlock arranges the legend in rows.
@@ -45,7 +45,7 @@ func legendBlockIn(style text.Style, entries []legendEntry, width vg.Length) blo
 	var rows [][]legendEntry
 	var used vg.Length
 	for _, entry := range entries {
-		entry.text = shorten(clean(entry.text), style, width-entry.sampleRoom()-padding)
+		entry.text = shorten(clean(entry.text), style, width-entry.sampleWidth()-padding)
 		if len(rows) == 0 || used+entry.width(style) > width {
 			rows, used = append(rows, nil), 0
 		}
@@ -61,10 +61,10 @@ func legendBlockIn(style text.Style, entries []legendEntry, width vg.Length) blo
 					if entry.sample != nil {
 						entry.sample.Thumbnail(&draw.Canvas{Canvas: c, Rectangle: vg.Rectangle{
 							Min: vg.Point{X: x, Y: baseline - 2},
-							Max: vg.Point{X: x + entry.sampleRoom(), Y: baseline + 11},
+							Max: vg.Point{X: x + entry.sampleWidth(), Y: baseline + 11},
 						}})
 					}
-					write(c, style, vg.Point{X: x + entry.sampleRoom() + padding, Y: baseline}, entry.text)
+					write(c, style, vg.Point{X: x + entry.sampleWidth() + padding, Y: baseline}, entry.text)
 					x += entry.width(style) + legendGap
 				}
 			}

@@ -13,21 +13,21 @@ import (
 // MissingLetters returns the characters of the figure that its font lacks, such as Chinese ones. PNG and PDF show
 // boxes in their place. An SVG file has the text itself, so a browser finds another font.
 func (f *Figure) MissingLetters() string {
-	var c letterCanvas
+	var c glyphCanvas
 	f.render(func(_, _ vg.Length) vg.CanvasWriterTo { return &c })
 	return string(c.missing)
 }
 
-// letterCanvas only looks at the texts of a drawing.
-type letterCanvas struct {
+// glyphCanvas only looks at the texts of a drawing.
+type glyphCanvas struct {
 	recorder.Canvas
 	missing []rune
 }
 
-func (c *letterCanvas) Size() (width, height vg.Length)  { return figureWidth, pageHeight }
-func (c *letterCanvas) WriteTo(io.Writer) (int64, error) { return 0, nil }
+func (c *glyphCanvas) Size() (width, height vg.Length)  { return figureWidth, pageHeight }
+func (c *glyphCanvas) WriteTo(io.Writer) (int64, error) { return 0, nil }
 
-func (c *letterCanvas) FillString(face font.Face, _ vg.Point, text string) {
+func (c *glyphCanvas) FillString(face font.Face, _ vg.Point, text string) {
 	for _, r := range text {
 		if r <= unicode.MaxASCII || slices.Contains(c.missing, r) {
 			continue

@@ -47,13 +47,13 @@ func looksOfNames(names []string) []look {
 
 // looksOf returns the look of each curve of a figure, by the rules at [Curve.Series].
 func looksOf(curves []Curve) []look {
-	groups, places := groupCurves(curves)
+	groups, indexes := groupCurves(curves)
 	ofGroup := looksOfGroups(groups)
 	looks := make([]look, len(curves))
 	var formulas []string
 	for i, curve := range curves {
-		if places[i] >= 0 {
-			looks[i] = ofGroup[places[i]]
+		if indexes[i] >= 0 {
+			looks[i] = ofGroup[indexes[i]]
 		} else {
 			looks[i].colour = formulaGrey
 		}
@@ -62,7 +62,7 @@ func looksOf(curves []Curve) []look {
 		}
 		// Formulas of one colour differ in their dots.
 		looks[i].pattern = 0
-		if places[i] < 0 && curve.Name != "" {
+		if indexes[i] < 0 && curve.Name != "" {
 			if !slices.Contains(formulas, curve.Name) {
 				formulas = append(formulas, curve.Name)
 			}
@@ -81,16 +81,16 @@ type group struct {
 
 // groupCurves returns the groups of a figure, and for each curve the index of its group. A formula without a
 // colour has the index -1.
-func groupCurves(curves []Curve) (groups []group, places []int) {
+func groupCurves(curves []Curve) (groups []group, indexes []int) {
 	numbered := slices.ContainsFunc(curves, func(c Curve) bool { return c.Series != 0 })
-	places = make([]int, len(curves))
-	place := func(i int, belongs func(group) bool) {
+	indexes = make([]int, len(curves))
+	assign := func(i int, belongs func(group) bool) {
 		curve := curves[i]
-		places[i] = slices.IndexFunc(groups, belongs)
-		if places[i] >= 0 {
+		indexes[i] = slices.IndexFunc(groups, belongs)
+		if indexes[i] >= 0 {
 			return
 		}
-		places[i] = len(groups)
+		indexes[i] = len(groups)
 		next := group{protocol: protocolOf(curve.Name), number: max(curve.Series, -1)}
 		if slices.ContainsFunc(groups, func(g group) bool { return g.number == next.number }) {
 			next.number = -1
@@ -98,27 +98,27 @@ func groupCurves(curves []Curve) (groups []group, places []int) {
 		groups = append(groups, next)
 	}
 	// Protocols come first and curves without a name last, so that each finds the group that it joins.
-	for _, turn := range []func(Curve) bool{
+	for _, inPass := range []func(Curve) bool{
 		func(c Curve) bool { return protocolOf(c.Name) >= 0 },
 		func(c Curve) bool { return protocolOf(c.Name) < 0 && c.Name != "" },
 		func(c Curve) bool { return c.Name == "" },
 	} {
 		for i, curve := range curves {
 			switch {
-			case !turn(curve):
+			case !inPass(curve):
 			case curve.Style == Dotted && curve.Series == 0 && protocolOf(curve.Name) < 0:
-				places[i] = -1
+				indexes[i] = -1
 			case curve.Name != "":
-				place(i, func(g group) bool { return g.admits(curve, numbered) })
-				groups[places[i]].named = append(groups[places[i]].named, curve)
-			case !numbered && i > 0 && places[i-1] >= 0:
-				places[i] = places[i-1]
+				assign(i, func(g group) bool { return g.admits(curve, numbered) })
+				groups[indexes[i]].named = append(groups[indexes[i]].named, curve)
+			case !numbered && i > 0 && indexes[i-1] >= 0:
+				indexes[i] = indexes[i-1]
 			default:
-				place(i, func(g group) bool { return g.number == curve.Series })
+				assign(i, func(g group) bool { return g.number == curve.Series })
 			}
 		}
 	}
-	return groups, places
+	return groups, indexes
 }
 
 // admits reports whether a named curve belongs to the group. Numbered says whether any curve of the figure

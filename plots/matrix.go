@@ -73,9 +73,9 @@ func Matrices(title string, matrices ...Matrix) *Figure {
 	return figure
 }
 
-// nameRoom returns the width for the names of rows. It is the same for all matrices of a figure, so
+// rowNameWidth returns the width for the names of rows. It is the same for all matrices of a figure, so
 // that their columns are aligned.
-func nameRoom(matrices []Matrix, width vg.Length) vg.Length {
+func rowNameWidth(matrices []Matrix, width vg.Length) vg.Length {
 	widest := vg.Length(0)
 	for _, m := range matrices {
 		for _, row := range m.Rows {
@@ -92,7 +92,7 @@ func (m Matrix) blocks(names, width vg.Length) []block {
 	if m.Heading != "" {
 		blocks = append(blocks, textBlock(m.Heading, headingText, width), space(3))
 	}
-	blocks = append(blocks, m.heads(names, cell))
+	blocks = append(blocks, m.headers(names, cell))
 	for _, row := range m.Rows {
 		blocks = append(blocks, block{cellHeight, func(c draw.Canvas) {
 			write(c, tickText, vg.Point{X: c.Min.X, Y: c.Min.Y + 5}, shorten(clean(row.Name), tickText, names-padding))
@@ -108,16 +108,16 @@ func (m Matrix) blocks(names, width vg.Length) []block {
 	return blocks
 }
 
-// heads returns the block with the names of the columns. Long names are wrapped.
-func (m Matrix) heads(names, cell vg.Length) block {
+// headers returns the block with the names of the columns. Long names are wrapped.
+func (m Matrix) headers(names, cell vg.Length) block {
 	const lineHeight = 15 * point
-	heads, most := make([][]string, len(m.Columns)), 1
+	headers, maxLines := make([][]string, len(m.Columns)), 1
 	for i, column := range m.Columns {
-		heads[i] = breakHead(column, cell-2*point)
-		most = max(most, len(heads[i]))
+		headers[i] = wrapHeader(column, cell-2*point)
+		maxLines = max(maxLines, len(headers[i]))
 	}
-	return block{cellHeight + vg.Length(most-1)*lineHeight, func(c draw.Canvas) {
-		for i, lines := range heads {
+	return block{cellHeight + vg.Length(maxLines-1)*lineHeight, func(c draw.Canvas) {
+		for i, lines := range headers {
 			for j, line := range lines {
 				centred(c, line, c.Min.X+names+vg.Length(i)*cell, c.Min.Y+vg.Length(len(lines)-1-j)*lineHeight, cell)
 			}
@@ -125,8 +125,8 @@ func (m Matrix) heads(names, cell vg.Length) block {
 	}}
 }
 
-// breakHead wraps the name of a column at spaces and after hyphens.
-func breakHead(name string, width vg.Length) []string {
+// wrapHeader wraps the name of a column at spaces and after hyphens.
+func wrapHeader(name string, width vg.Length) []string {
 	name = clean(name)
 	if tickText.Width(name) <= width {
 		return []string{name}

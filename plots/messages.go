@@ -23,16 +23,16 @@ func MessageCounts(run Run, counts ...MessageCount) *Figure {
 		return cmp.Or(cmp.Compare(b.Sent, a.Sent), cmp.Compare(a.Type, b.Type))
 	})
 	p := newPlot("messages sent", "")
-	most := 1
+	maxSent := 1
 	var names []string
 	all, lost := 0, 0
 	for _, c := range sorted {
-		most = max(most, c.Sent)
+		maxSent = max(maxSent, c.Sent)
 		names = append(names, c.Type)
 		all, lost = all+c.Sent, lost+c.Lost
 	}
 	// Leave room for a number next to the longest bar.
-	p.X.Min, p.X.Max = 0, 1.18*float64(most)
+	p.X.Min, p.X.Max = 0, 1.18*float64(maxSent)
 	p.X.Tick.Marker = plot.TickerFunc(func(low, high float64) []plot.Tick { return linearTicks(low, high, 8) })
 	p.Y.Min, p.Y.Max = 0.5-float64(max(len(names), 1)), 0.5
 	p.Y.Tick.Marker = typeTicks(names)
@@ -40,8 +40,8 @@ func MessageCounts(run Run, counts ...MessageCount) *Figure {
 	if len(sorted) == 0 {
 		layer(p, message("no messages"))
 	}
-	figure.explain(messageSample(false), "sent: %s", thousands(all))
-	figure.explain(messageSample(true), "lost: %s", thousands(lost))
+	figure.addLegend(messageSample(false), "sent: %s", thousands(all))
+	figure.addLegend(messageSample(true), "lost: %s", thousands(lost))
 	figure.panels = []panel{{plot: p, height: vg.Length(max(len(names), 2))*rowHeight + 40*point}}
 	return figure
 }

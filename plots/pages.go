@@ -17,11 +17,11 @@ func (f *Figure) Pages() (pages []*Figure) {
 	if f.slide != nil {
 		return f.slidePages()
 	}
-	if whole, fits := f.lowered(); fits || len(f.stacks)+len(f.panels) == 0 {
+	if whole, fits := f.shrunk(); fits || len(f.stacks)+len(f.panels) == 0 {
 		return []*Figure{whole}
 	}
-	b := book{whole: f}
-	b.turnPage()
+	b := paginator{whole: f}
+	b.newPage()
 	for _, s := range f.stacks {
 		b.addStack(s)
 	}
@@ -37,8 +37,8 @@ func (f *Figure) Pages() (pages []*Figure) {
 		if len(b.pages) > 1 {
 			page.Title += fmt.Sprintf(" (%d of %d)", i+1, len(b.pages))
 		}
-		lowered, _ := page.lowered()
-		pages = append(pages, lowered)
+		shrunk, _ := page.shrunk()
+		pages = append(pages, shrunk)
 	}
 	return pages
 }
@@ -51,13 +51,13 @@ func (f *Figure) legendFor(panels []panel) []legendEntry {
 	})
 }
 
-// lowered returns the figure with bars and panels that are just low enough for a page, or else as low as is legible.
-func (f *Figure) lowered() (_ *Figure, fits bool) {
+// shrunk returns the figure with bars and panels that are just low enough for a page, or else as low as is legible.
+func (f *Figure) shrunk() (_ *Figure, fits bool) {
 	low := *f
 	low.panels = slices.Clone(f.panels)
-	for pitch := widestPitch; low.height() > pageHeight && pitch >= tightPitch; pitch -= 2 {
-		low.mostPitch = pitch
-		share := (pitch - tightPitch) / (widestPitch - tightPitch)
+	for pitch := defaultMaxPitch; low.height() > pageHeight && pitch >= minStackPitch; pitch -= 2 {
+		low.maxPitch = pitch
+		share := (pitch - minStackPitch) / (defaultMaxPitch - minStackPitch)
 		for i, p := range f.panels {
 			low.panels[i] = p.withHeight(min(p.height, gridHeight+share*(p.height-gridHeight)))
 		}
@@ -68,74 +68,74 @@ func (f *Figure) lowered() (_ *Figure, fits bool) {
 
 func (p panel) withHeight(height vg.Length) panel {
 	own := *p.plot
-	own.Y.Label.Text = wrapLabel(own.Y.Label.Text, own.Y.Label.TextStyle, height-tickRoom/2)
+	own.Y.Label.Text = wrapLabel(own.Y.Label.Text, own.Y.Label.TextStyle, height-tickHeight/2)
 	p.plot = &own
 	p.height = height
 	return p
 }
 
-// book collects the pages of a figure.
-type book struct {
+// paginator collects the pages of a figure.
+type paginator struct {
 	whole *Figure
 	pages []Figure
 }
 
-func (b *book) turnPage() {
-	f := b.whole
+func (p *paginator) newPage() {
+	f := p.whole
 	page := Figure{Title: f.Title + " (10 of 10)", Caption: f.Caption, notes: f.notes, columns: f.columns, parts: f.parts, numbers: f.numbers}
 	page.Description = f.Description
-	if len(b.pages) == 0 {
+	if len(p.pages) == 0 {
 		page.Finding = f.Finding
 	}
-	b.pages = append(b.pages, page)
+	p.pages = append(p.pages, page)
 }
 
-func (b *book) last() *Figure { return &b.pages[len(b.pages)-1] }
+func (p *paginator) last() *Figure { return &p.pages[len(p.pages)-1] }
 
 // tryToAdd changes the last page if it has room for that.
-func (b *book) tryToAdd(change func(page *Figure)) bool {
-	page := *b.last()
+func (p *paginator) tryToAdd(change func(page *Figure)) bool {
+	page := *p.last()
 	change(&page)
-	_, fits := page.lowered()
+	_, fits := page.shrunk()
 	if fits {
-		*b.last() = page
+		*p.last() = page
 	}
 	return fits
 }
 
-func (b *book) needEmptyPage() {
-	if len(b.last().stacks)+len(b.last().panels) > 0 {
-		b.turnPage()
+func (p *paginator) needEmptyPage() {
+	if len(p.last().stacks)+len(p.last().panels) > 0 {
+		p.newPage()
 	}
 }
 
 // add puts something on the last page, or else on a new one.
-func (b *book) add(change func(page *Figure)) {
-	if !b.tryToAdd(change) {
-		b.needEmptyPage()
-		change(b.last())
+func (p *paginator) add(change func(page *Figure)) {
+	if !p.tryToAdd(change) {
+		p.needEmptyPage()
+		change(p.last())
 	}
 }
 
 // addStack divides a stack only if it is too high for an empty page.
-func (b *book) addStack(s stack) {
+func (p *paginator) addStack(s stack) {
 	adding := func(groups []barGroup) func(*Figure) {
 		part := s
 		part.groups = groups
 		return func(page *Figure) { page.stacks = append(slices.Clip(page.stacks), part) }
 	}
-	if b.tryToAdd(adding(s.groups)) {
+	if p.tryToAdd(adding(s.groups)) {
 		return
 	}
-	const mostGroups = int(pageHeight / tightPitch)
+	const maxGroups = int(pageHeight / minStackPitch)
 	for rest := s.groups; len(rest) > 0; {
-		b.needEmptyPage()
-		n := min(len(rest), mostGroups)
-		for n > 1 && !b.tryToAdd(adding(rest[:n])) {
+		p.needEmptyPage()
+		n := min(len(rest), maxGroups)
+		for n > 1 && !p.tryToAdd(adding(rest[:n])) {
 			n--
 		}
 		if n == 1 {
-			b.add(adding(rest[:1]))
+			p.add(adding(rest[:1]))
 		}
 		rest = rest[n:]
 	}

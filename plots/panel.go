@@ -42,13 +42,13 @@ func alignColumns(panels []panel, columns int) {
 // align gives the data of all panels the same left edge, so that their time axes are aligned.
 func align(panels []panel) {
 	edges := make([]vg.Length, len(panels))
-	most := vg.Length(0)
+	maxEdge := vg.Length(0)
 	for i, p := range panels {
 		edges[i] = p.plot.DataCanvas(draw.Canvas{Rectangle: vg.Rectangle{Max: vg.Point{X: figureWidth, Y: p.height}}}).Min.X
-		most = max(most, edges[i])
+		maxEdge = max(maxEdge, edges[i])
 	}
 	for i := range panels {
-		panels[i].left = most - edges[i]
+		panels[i].left = maxEdge - edges[i]
 	}
 }
 
@@ -100,7 +100,7 @@ func (m message) Plot(c draw.Canvas, _ *plot.Plot) {
 }
 
 // blocks returns the parts of a panel and the number of faults without a label.
-func (p panel) blocks(left, width vg.Length) (parts []block, homeless int) {
+func (p panel) blocks(left, width vg.Length) (parts []block, unlabelled int) {
 	var indent vg.Length // of the heading
 	if p.fit != nil {
 		fitted := *p.plot
@@ -124,7 +124,7 @@ func (p panel) blocks(left, width vg.Length) (parts []block, homeless int) {
 		Min: vg.Point{X: left + p.left},
 		Max: vg.Point{X: left + width - p.right, Y: height},
 	}})
-	bars, lanes, homeless := arrange(p.faults, &data, p.plot, cmp.Or(p.lanes, maxLanes))
+	bars, lanes, unlabelled := arrange(p.faults, &data, p.plot, cmp.Or(p.lanes, maxLanes))
 	if lanes > 0 {
 		parts = append(parts, block{
 			height: vg.Length(lanes) * laneHeight,
@@ -134,7 +134,7 @@ func (p panel) blocks(left, width vg.Length) (parts []block, homeless int) {
 	return append(parts, block{
 		height: height,
 		draw:   func(c draw.Canvas) { p.plot.Draw(draw.Crop(c, p.left, -p.right, 0, 0)) },
-	}), homeless
+	}), unlabelled
 }
 
 func fillRectangle(c *draw.Canvas, ink color.Color, left, bottom, right, top vg.Length) {

@@ -12,7 +12,7 @@ import (
 	"sync"
 
 	"git.sr.ht/~sbinet/gg"
-	letters "golang.org/x/image/font"
+	imagefont "golang.org/x/image/font"
 	"golang.org/x/image/math/fixed"
 	"gonum.org/v1/plot/font"
 	"gonum.org/v1/plot/vg"
@@ -23,7 +23,7 @@ import (
 // fifth of the time.
 type pngCanvas struct {
 	*vgimg.Canvas
-	picture *image.RGBA
+	img     *image.RGBA
 	context *gg.Context // of Canvas
 	ink     color.Color
 }
@@ -40,11 +40,11 @@ func newPNG(width, height vg.Length) *pngCanvas {
 		memory = (*old)[:0]
 	}
 	length := 4 * size.Dx() * size.Dy()
-	picture := &image.RGBA{Pix: slices.Grow(memory, length)[:length], Stride: 4 * size.Dx(), Rect: size}
-	context := gg.NewContextForRGBA(picture)
+	img := &image.RGBA{Pix: slices.Grow(memory, length)[:length], Stride: 4 * size.Dx(), Rect: size}
+	context := gg.NewContextForRGBA(img)
 	context.SetLineCapButt()
 	context.InvertY()
-	return &pngCanvas{vgimg.NewWith(vgimg.UseImageWithContext(picture, context), vgimg.UseDPI(dotsPerInch)), picture, context, black}
+	return &pngCanvas{vgimg.NewWith(vgimg.UseImageWithContext(img, context), vgimg.UseDPI(dotsPerInch)), img, context, black}
 }
 
 // SetColor implements vg.Canvas.
@@ -71,7 +71,7 @@ func (c *pngCanvas) Fill(path vg.Path) {
 // fillDisc draws a disc whose edge fades out over one pixel.
 func (c *pngCanvas) fillDisc(centre vg.Point, radius float64) {
 	x, y := c.context.TransformPoint(centre.X.Dots(dotsPerInch), centre.Y.Dots(dotsPerInch))
-	area := image.Rect(int(x-radius), int(y-radius), int(x+radius)+1, int(y+radius)+1).Intersect(c.picture.Rect)
+	area := image.Rect(int(x-radius), int(y-radius), int(x+radius)+1, int(y+radius)+1).Intersect(c.img.Rect)
 	red, green, blue, alpha := c.ink.RGBA()
 	for row := area.Min.Y; row < area.Max.Y; row++ {
 		for column := area.Min.X; column < area.Max.X; column++ {
@@ -81,7 +81,7 @@ func (c *pngCanvas) fillDisc(centre vg.Point, radius float64) {
 				continue
 			}
 			part := uint32(256 * min(cover, 1))
-			pixel := c.picture.Pix[c.picture.PixOffset(column, row):]
+			pixel := c.img.Pix[c.img.PixOffset(column, row):]
 			binary.LittleEndian.PutUint32(pixel, blend(red*part>>8, green*part>>8, blue*part>>8, alpha*part>>8, binary.LittleEndian.Uint32(pixel)))
 		}
 	}
@@ -99,11 +99,11 @@ func (c *pngCanvas) fillRectangle(path vg.Path) {
 		x, y := c.context.TransformPoint(at.X.Dots(dotsPerInch), at.Y.Dots(dotsPerInch))
 		return image.Pt(int(math.Round(x)), int(math.Round(y)))
 	}
-	area := image.Rectangle{Min: corner(path[0].Pos), Max: corner(path[2].Pos)}.Canon().Intersect(c.picture.Rect)
+	area := image.Rectangle{Min: corner(path[0].Pos), Max: corner(path[2].Pos)}.Canon().Intersect(c.img.Rect)
 	red, green, blue, alpha := c.ink.RGBA()
 	var before, after uint32 // colours of the previous pixel
 	for y := area.Min.Y; y < area.Max.Y; y++ {
-		row := c.picture.Pix[c.picture.PixOffset(area.Min.X, y):][:4*area.Dx()]
+		row := c.img.Pix[c.img.PixOffset(area.Min.X, y):][:4*area.Dx()]
 		for ; len(row) > 0; row = row[4:] {
 			if below := binary.LittleEndian.Uint32(row); below != before {
 				before, after = below, blend(red, green, blue, alpha, below)
@@ -134,14 +134,14 @@ func (c *pngCanvas) FillString(f font.Face, at vg.Point, line string) {
 	face := f.FontFace(dotsPerInch)
 	defer face.Close()
 	pen := fixed.Point26_6{X: fixed.Int26_6(64 * left), Y: fixed.Int26_6(64 * baseline)}
-	(&letters.Drawer{Dst: c.picture, Src: image.NewUniform(c.ink), Face: face, Dot: pen}).DrawString(line)
+	(&imagefont.Drawer{Dst: c.img, Src: image.NewUniform(c.ink), Face: face, Dot: pen}).DrawString(line)
 }
 
 // WriteTo implements io.WriterTo. The canvas can't be used any more after it.
 func (c *pngCanvas) WriteTo(w io.Writer) (int64, error) {
-	defer pixelPool.Put(&c.picture.Pix)
+	defer pixelPool.Put(&c.img.Pix)
 	var file bytes.Buffer
-	if err := (&png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: &encoders}).Encode(&file, paletted(c.picture)); err != nil {
+	if err := (&png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: &encoders}).Encode(&file, paletted(c.img)); err != nil {
 		return 0, err
 	}
 	return file.WriteTo(w)

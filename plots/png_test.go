@@ -17,8 +17,8 @@ import (
 func TestPalette(t *testing.T) {
 	testflags.OnlySlow(t)
 	canvas := LatencyOverTime(leaderCrash("Raft", 300)).render(func(width, height vg.Length) vg.CanvasWriterTo { return newPNG(width, height) })
-	drawn := canvas.(*pngCanvas).picture
-	inks, _ := inksOf(drawn.Pix)
+	drawn := canvas.(*pngCanvas).img
+	inks, _ := scanColours(drawn.Pix)
 	require.Greater(t, len(inks), 500)
 	reduced := paletted(&image.RGBA{Pix: slices.Clone(drawn.Pix), Stride: drawn.Stride, Rect: drawn.Rect})
 	require.Len(t, reduced.Palette, 256)
@@ -45,10 +45,10 @@ func TestDiscs(t *testing.T) {
 			page.DrawGlyph(outcomeStyles[OK].mark, at)
 		}
 	}
-	inks, _ := inksOf(ours.picture.Pix)
+	inks, _ := scanColours(ours.img.Pix)
 	require.Greater(t, len(inks), 10, "the edges are smooth")
-	for i := 0; i < len(ours.picture.Pix); i += 4 {
-		a, b := ours.picture.Pix[i:i+4], gonums.picture.Pix[i:i+4]
+	for i := 0; i < len(ours.img.Pix); i += 4 {
+		a, b := ours.img.Pix[i:i+4], gonums.img.Pix[i:i+4]
 		require.Less(t, distance(binary.LittleEndian.Uint32(a), binary.LittleEndian.Uint32(b)), 50*50, "pixel %d: %v and %v", i/4, a, b)
 	}
 }

@@ -23,9 +23,9 @@ var overTime = []struct {
 // operations beyond it. Operations without an answer are the slowest, and count with the time that their clients
 // waited. Faults are shaded, and leader changes are dashed lines.
 func LatencyQuantiles(run Run) *Figure {
-	of := subjectOf(run)
-	p := newPlot(of.end, of.axis)
-	operations, _ := of.measured(run)
+	total := latencyKindOf(run)
+	p := newPlot(total.end, total.axis)
+	operations, _ := total.measured(run)
 	operations = slices.DeleteFunc(operations, func(o Operation) bool { return o.Outcome == Failed })
 	end := max(endOfRun(run), endOfRun(Run{Operations: operations}))
 	timeAxis(&p.X, end)
@@ -52,7 +52,7 @@ func LatencyQuantiles(run Run) *Figure {
 			layer(p, &plotter.Line{XYs: outline, LineStyle: style})
 		}
 		if len(outlines) > 0 {
-			figure.explain(&plotter.Line{LineStyle: style}, "%s", q.name)
+			figure.addLegend(&plotter.Line{LineStyle: style}, "%s", q.name)
 		}
 	}
 	switch {
@@ -61,12 +61,12 @@ func LatencyQuantiles(run Run) *Figure {
 	case len(operations) == 0:
 		layer(p, message("no operation ended ok"))
 	}
-	figure.explainBackdrop(run)
-	figure.note("Quantiles in intervals of %v, where at least five %ss are beyond them.", width, of.thing)
+	figure.addBackdropLegend(run)
+	figure.note("Quantiles in intervals of %v, where at least five %ss are beyond them.", width, total.noun)
 	if unanswered := len(split(operations)[Unknown]); unanswered > 0 {
-		figure.note("%s %s. Each counts as the slowest of its interval.", of.count(unanswered), of.unanswered)
+		figure.note("%s %s. Each counts as the slowest of its interval.", total.count(unanswered), total.unanswered)
 	}
-	of.noteEarly(figure, run)
+	total.noteEarly(figure, run)
 	figure.panels = []panel{{plot: p, faults: slices.Clone(run.Faults), height: soloHeight}}
 	return figure
 }
@@ -151,7 +151,7 @@ func Spreads(title string, x, y Axis, style SpreadStyle, spreads ...Spread) *Fig
 		} else {
 			layer(p, spreadBoxes{s, looks[i], x, y, i, len(spreads)})
 		}
-		figure.explain(&plotter.Line{LineStyle: looks[i].line()}, "%s", s.Name)
+		figure.addLegend(&plotter.Line{LineStyle: looks[i].line()}, "%s", s.Name)
 	}
 	if len(xs) == 0 {
 		layer(p, message("no data"))
@@ -213,16 +213,16 @@ func faded(ink color.Color, alpha uint8) color.Color {
 // spreadBoxes draws a spread as boxes, next to those of the other spreads.
 type spreadBoxes struct {
 	Spread
-	look      look
-	x, y      Axis
-	place, of int
+	look         look
+	x, y         Axis
+	index, total int
 }
 
 func (s spreadBoxes) Plot(c draw.Canvas, p *plot.Plot) {
-	const room = 14 * point // for a box and its margins
+	const slotWidth = 14 * point // for a box and its margins
 	style := s.look.line()
 	style.Dashes = nil
-	shift := (vg.Length(s.place) - vg.Length(s.of-1)/2) * room
+	shift := (vg.Length(s.index) - vg.Length(s.total-1)/2) * slotWidth
 	for _, sample := range s.Samples {
 		px, ok := s.x.on(sample.X)
 		if !ok || len(sample.Sorted) == 0 {
@@ -236,7 +236,7 @@ func (s spreadBoxes) Plot(c draw.Canvas, p *plot.Plot) {
 			}
 			return min(max(c.Y(p.Y.Norm(y)), c.Min.Y), c.Max.Y)
 		}
-		left, right := middle-room/2+2, middle+room/2-2
+		left, right := middle-slotWidth/2+2, middle+slotWidth/2-2
 		thin := style
 		thin.Width = lineWidth / 2
 		c.StrokeLine2(thin, middle, at(5), middle, at(25))

@@ -28,9 +28,9 @@ type LogSample struct {
 // and other entries. The last panel shows how far each log is behind the longest one.
 func LogReplication(run Run, logs ...Log) *Figure {
 	figure := &Figure{Title: titled("Log replication", run)}
-	figure.explain(logSample(0), "committed")
-	figure.explain(logSample(1), "not committed yet")
-	figure.explain(logSample(2), "in snapshot")
+	figure.addLegend(logSample(0), "committed")
+	figure.addLegend(logSample(1), "not committed yet")
+	figure.addLegend(logSample(2), "in snapshot")
 	end := endOfRun(run)
 	highest := uint64(1)
 	for _, l := range logs {
@@ -53,7 +53,7 @@ func LogReplication(run Run, logs ...Log) *Figure {
 	figure.panels = append(figure.panels, lagPanel(figure, run, logs))
 	align(figure.panels)
 	if len(run.Faults) > 0 {
-		figure.explain(shade(nil), "fault")
+		figure.addLegend(shade(nil), "fault")
 	}
 	figure.note("Committed means that the server itself knows it. Even a single uncommitted entry is drawn as a visible line.")
 	return figure
@@ -70,10 +70,10 @@ func lagPanel(figure *Figure, run Run, logs []Log) panel {
 			longest[s.At] = max(longest[s.At], s.Last)
 		}
 	}
-	most := 1.0
+	maxLag := 1.0
 	for i, l := range logs {
 		line := plotter.Line{LineStyle: seriesLine(i), StepStyle: plotter.PostStep}
-		figure.explain(&plotter.Line{LineStyle: line.LineStyle}, "%s", l.Name)
+		figure.addLegend(&plotter.Line{LineStyle: line.LineStyle}, "%s", l.Name)
 		for _, s := range append(slices.Clone(l.Samples), LogSample{}) {
 			if s.First == 0 { // the machine is down, or this is the end
 				layer(p, &plotter.Line{LineStyle: line.LineStyle, StepStyle: line.StepStyle, XYs: line.XYs})
@@ -81,14 +81,14 @@ func lagPanel(figure *Figure, run Run, logs []Log) panel {
 				continue
 			}
 			y := float64(longest[s.At] - s.Last)
-			most = max(most, y)
+			maxLag = max(maxLag, y)
 			line.XYs = append(line.XYs, plotter.XY{X: s.At.Seconds(), Y: y})
 		}
 	}
 	if len(logs) == 0 {
 		layer(p, message("no logs"))
 	}
-	p.Y.Min, p.Y.Max = 0, 1.05*most
+	p.Y.Min, p.Y.Max = 0, 1.05*maxLag
 	p.Y.Tick.Marker = plot.TickerFunc(func(low, high float64) []plot.Tick { return linearTicks(low, high, 4) })
 	return panel{heading: "Entries behind the longest log", plot: p, height: 1.7 * vg.Inch}
 }
@@ -109,7 +109,7 @@ func (l logCells) Plot(c draw.Canvas, p *plot.Plot) {
 			until = l.samples[i+1].At
 		}
 		left, right := c.X(p.X.Norm(s.At.Seconds())), c.X(p.X.Norm(min(until, l.end).Seconds()))+0.4
-		at := func(place uint64) vg.Length { return c.Y(p.Y.Norm(float64(place))) }
+		at := func(index uint64) vg.Length { return c.Y(p.Y.Norm(float64(index))) }
 		first := max(s.First, 1) - 1
 		committed := min(max(s.Committed, first), s.Last)
 		drawCells(&c, 2, left, at(0), right, at(first))

@@ -36,14 +36,14 @@ func Roles(run Run, machines ...Lifeline) *Figure {
 	}
 	for _, k := range []struct {
 		part  Part
-		words string
+		label string
 	}{{Leading, "leader"}, {Standing, "candidate"}, {Following, "follower"}, {Down, "down"}} {
 		if kinds[k.part] {
-			figure.explain(roleSample(k.part), "%s", k.words)
+			figure.addLegend(roleSample(k.part), "%s", k.label)
 		}
 	}
 	if len(run.Faults) > 0 {
-		figure.explain(shade(nil), "fault")
+		figure.addLegend(shade(nil), "fault")
 	}
 	figure.note("The shade changes with each term or ballot.")
 	height := vg.Length(max(len(machines), 2))*1.4*rowHeight + 40*point

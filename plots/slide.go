@@ -14,11 +14,11 @@ const (
 	slideWidth  = figureWidth - 2*margin // without the margins
 	slideLanes  = 3                      // of faults above a panel
 	// A slide grows rather than show less than this, for example below a very long caption.
-	leastPanelHeight = 1.5 * vg.Inch
-	leastRows        = 3
+	minPanelHeight = 1.5 * vg.Inch
+	minRows        = 3
 
-	leastBody = slideHeight * 2 / 3 // of the charts of [Slide]
-	slideGap  = 18 * point          // between its curves and its bars
+	minBodyHeight = slideHeight * 2 / 3 // of the charts of [Slide]
+	slideGap      = 18 * point          // between its curves and its bars
 )
 
 // Slides lays the figure out for 16:9 slides, without making its letters smaller. Stacked panels
@@ -51,12 +51,12 @@ func (f *Figure) Slides() []*Figure {
 		p.height = 0
 		p.lanes = slideLanes
 	}
-	height := max((slideHeight-slide.height())/vg.Length(rows), leastPanelHeight)
+	height := max((slideHeight-slide.height())/vg.Length(rows), minPanelHeight)
 	for i := range slide.panels {
 		p := &slide.panels[i]
 		p.height = height
 		if label := &p.plot.Y.Label; p.fit != nil {
-			label.Text = wrapLabel(label.Text, label.TextStyle, height-tickRoom)
+			label.Text = wrapLabel(label.Text, label.TextStyle, height-tickHeight)
 		}
 	}
 	if rows > 1 {
@@ -96,29 +96,29 @@ func thinTicks(axis *plot.Axis, width vg.Length) {
 
 // sideBySide returns one block with a row of panels of a width, whose plots are level, and the number of faults
 // without a label.
-func sideBySide(panels []panel, each vg.Length) (row block, homeless int) {
+func sideBySide(panels []panel, each vg.Length) (row block, unlabelled int) {
 	stacks := make([][]block, len(panels))
 	above := func(stack []block) vg.Length { return heightOf(stack[:len(stack)-1]) }
-	var heads, plots vg.Length
+	var headerHeight, plots vg.Length
 	for i, p := range panels {
 		if p.fit != nil {
 			p.right = padding
 		}
 		var n int
 		stacks[i], n = p.blocks(margin+vg.Length(i)*each, each-panelGap)
-		homeless += n
-		heads = max(heads, above(stacks[i]))
+		unlabelled += n
+		headerHeight = max(headerHeight, above(stacks[i]))
 		plots = max(plots, stacks[i][len(stacks[i])-1].height)
 	}
-	row.height = heads + plots
+	row.height = headerHeight + plots
 	row.draw = func(c draw.Canvas) {
 		for i, stack := range stacks {
 			left := c.Min.X + vg.Length(i)*each
-			level := slices.Insert(slices.Clone(stack), len(stack)-1, space(heads-above(stack)))
+			level := slices.Insert(slices.Clone(stack), len(stack)-1, space(headerHeight-above(stack)))
 			drawStack(c, level, left, left+each-panelGap)
 		}
 	}
-	return row, homeless
+	return row, unlabelled
 }
 
 // pages spreads the matrices over slides. It splits only a matrix that is longer than a slide, and
@@ -137,8 +137,8 @@ func (f *Figure) pages() (pages []*Figure) {
 				continue
 			}
 		}
-		room := max(int((slideHeight-page(m).height())/cellHeight+vg.Length(len(m.Rows))), leastRows)
-		parts := max((len(m.Rows)+room-1)/room, 1)
+		rowsPerSlide := max(int((slideHeight-page(m).height())/cellHeight+vg.Length(len(m.Rows))), minRows)
+		parts := max((len(m.Rows)+rowsPerSlide-1)/rowsPerSlide, 1)
 		for i := range parts {
 			part := m
 			part.Rows = m.Rows[i*len(m.Rows)/parts : (i+1)*len(m.Rows)/parts]

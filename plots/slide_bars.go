@@ -36,23 +36,23 @@ type barRow struct {
 
 // The sizes of the bars of a slide.
 const (
-	leastPitch   = 10 * point // the height of the smallest letters
-	easyPitch    = 13 * point // leaves room for an axis
-	thickestBar  = 48 * point
-	rowGap       = 0.3 // of the pitch
-	leastBarRoom = 100 * point
-	axisRoom     = 20 * point
-	mostShared   = 20 // bars in a chart that has another beside it
+	minPitch         = 10 * point // the height of the smallest letters
+	comfortablePitch = 13 * point // leaves room for an axis
+	maxBarThickness  = 48 * point
+	rowGap           = 0.3 // of the pitch
+	minBarsWidth     = 100 * point
+	axisHeight       = 20 * point
+	maxSharedBars    = 20 // bars in a chart that has another beside it
 )
 
-// sharedReach returns the ends of the axis for the bars of a chart. All charts of a measure have the same.
-func sharedReach(charts []Chart, own Chart) (low, high float64) {
+// sharedRange returns the ends of the axis for the bars of a chart. All charts of a measure have the same.
+func sharedRange(charts []Chart, own Chart) (low, high float64) {
 	for _, c := range charts {
 		if !c.hasBars() || c.Y.Label != own.Y.Label {
 			continue
 		}
 		for _, g := range c.stack().groups {
-			high = max(high, g.reach())
+			high = max(high, g.extent())
 			for _, b := range g.bars {
 				if b.total < 0 {
 					low = min(low, b.total)
@@ -174,13 +174,13 @@ func (t *barTable) arrangeLike(named []barRow, width, height vg.Length) {
 		if label := wrapAtMost(t.charts[0].X.Label, t.text, t.indent()-padding, 3); vg.Length(len(label))*lineHeightOf(t.text) > heightOf(t.head) {
 			t.head = append(t.head, space(vg.Length(len(label))*lineHeightOf(t.text)-heightOf(t.head)))
 		}
-		room := height - heightOf(t.head)
-		t.hasAxis = (room-axisRoom)/vg.Length(units) >= easyPitch-1
+		available := height - heightOf(t.head)
+		t.hasAxis = (available-axisHeight)/vg.Length(units) >= comfortablePitch-1
 		if t.hasAxis {
-			room -= axisRoom
+			available -= axisHeight
 		}
-		t.pitch = room / vg.Length(max(units, 1))
-		if t.pitch >= 1.3*t.text.Font.Size && t.each >= 1.5*leastBarRoom {
+		t.pitch = available / vg.Length(max(units, 1))
+		if t.pitch >= 1.3*t.text.Font.Size && t.each >= 1.5*minBarsWidth {
 			return
 		}
 	}
@@ -203,11 +203,11 @@ func (t *barTable) measureNames(rows []barRow) {
 		t.groups = max(t.groups, t.text.Width(word)-t.names)
 	}
 	t.names = min(t.names, t.width/4)
-	most := max(t.width/3-t.names/2, t.width/5)
+	maxWidth := max(t.width/3-t.names/2, t.width/5)
 	if len(rows) <= 5 && len(names) > 1 { // the rows are high enough for several lines
-		most = max(t.width/5, 80*point)
+		maxWidth = max(t.width/5, 80*point)
 	}
-	t.groups = min(t.groups, most)
+	t.groups = min(t.groups, maxWidth)
 }
 
 func (t *barTable) indent() vg.Length { return t.groups + t.names + columnGap + padding }
@@ -217,7 +217,7 @@ func (t *barTable) fits() bool {
 	for _, r := range t.rows {
 		bars += len(r.bars)
 	}
-	return t.pitch >= leastPitch && t.each >= leastBarRoom && (len(t.charts) == 1 || bars <= mostShared)
+	return t.pitch >= minPitch && t.each >= minBarsWidth && (len(t.charts) == 1 || bars <= maxSharedBars)
 }
 
 func (t *barTable) heightOf(r barRow) vg.Length { return (vg.Length(len(r.bars)) + rowGap) * t.pitch }
@@ -312,7 +312,7 @@ func (t *barTable) verdictText(chart slideChart, verdict Label) string {
 	if chart.hasSeveralPairs() {
 		against = " vs. " + clean(chart.Curves[0].Name)
 	}
-	if words := clean(verdict.Text) + against; t.each >= 2.2*leastBarRoom && t.text.Width(words) <= t.each/3 {
+	if words := clean(verdict.Text) + against; t.each >= 2.2*minBarsWidth && t.text.Width(words) <= t.each/3 {
 		return words
 	}
 	return shorten(verdict.sign()+against, t.text, t.each/3)
@@ -343,7 +343,7 @@ func (t *barTable) drawBar(c draw.Canvas, scale barScale, b stackedBar, middle v
 	if math.IsNaN(b.total) {
 		return
 	}
-	half := min(0.48*t.pitch-t.lift(), thickestBar/2)
+	half := min(0.48*t.pitch-t.lift(), maxBarThickness/2)
 	if len(b.segments) == 0 {
 		colour := t.content.looks[b.name].colour
 		if len(t.content.fills) > 0 { // the colours are those of the parts
@@ -393,12 +393,12 @@ func (t *barTable) drawNumber(c draw.Canvas, scale barScale, chart slideChart, b
 	case b.hasInterval() && t.pitch < 1.15*t.text.Font.Size:
 		end = max(end, scale.at(b.high))
 	}
-	room := c.Max.X - end - padding
+	available := c.Max.X - end - padding
 	const shortBar = 12 * point // whose parts can't be seen
-	if part := b.mainPart(); part != "" && scale.at(b.total)-scale.at(0) < shortBar && t.text.Width(label+", mostly "+part) <= room {
+	if part := b.mainPart(); part != "" && scale.at(b.total)-scale.at(0) < shortBar && t.text.Width(label+", mostly "+part) <= available {
 		label += ", mostly " + part
 	}
-	writeAround(c, t.text, end+padding, middle, shorten(label, t.text, room))
+	writeAround(c, t.text, end+padding, middle, shorten(label, t.text, available))
 }
 
 // mainPart returns the name of the part that is more than half of the bar, if there is one.

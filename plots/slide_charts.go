@@ -25,19 +25,19 @@ func Slide(title string, charts ...Chart) *Figure {
 	f := &Figure{Title: title, numbers: numbersOf(charts)}
 	charts = withFewParts(charts)
 	f.slide = &slideContent{looks: slideLooks(charts), fills: slideFills(charts)}
-	beyond := 0
+	outOfRange := 0
 	for _, c := range charts {
 		own := newSlideChart(c)
 		if own.hasBars {
-			own.low, own.high = sharedReach(charts, c)
+			own.low, own.high = sharedRange(charts, c)
 			own.digits = sharedDigits(charts, c)
 		} else {
-			beyond += own.pointsBeyond()
+			outOfRange += own.countOutOfRange()
 		}
 		f.slide.charts = append(f.slide.charts, own)
 	}
-	if beyond > 0 {
-		f.note("%s points beyond the axes are not shown.", thousands(beyond))
+	if outOfRange > 0 {
+		f.note("%s points beyond the axes are not shown.", thousands(outOfRange))
 	}
 	return f
 }
@@ -127,18 +127,18 @@ func (f *Figure) frame() (above, below []block, left vg.Length) {
 		caption += "\n" + note
 	}
 	const inside = slideHeight - 2*margin
-	room := inside - leastBody - heightOf(above) - padding
-	lines := wrapAtMost(caption, captionText, slideWidth, int(room/lineHeightOf(captionText)))
+	available := inside - minBodyHeight - heightOf(above) - padding
+	lines := wrapAtMost(caption, captionText, slideWidth, int(available/lineHeightOf(captionText)))
 	below = []block{space(padding), linesBlock(lines, captionText)}
 	return above, below, inside - heightOf(above) - heightOf(below)
 }
 
 // headline returns a text on one line if slightly smaller letters allow that, and else on two.
-func headline(s string, style text.Style, smallest vg.Length) block {
-	for style.Font.Size > smallest && style.Width(clean(s)) > slideWidth {
+func headline(s string, style text.Style, minSize vg.Length) block {
+	for style.Font.Size > minSize && style.Width(clean(s)) > slideWidth {
 		style.Font.Size -= 0.5
 	}
-	for style.Font.Size > smallest*0.88 && len(wrapToFit(s, style, slideWidth)) > 2 {
+	for style.Font.Size > minSize*0.88 && len(wrapToFit(s, style, slideWidth)) > 2 {
 		style.Font.Size -= 0.5
 	}
 	width := slideWidth
@@ -151,17 +151,17 @@ func headline(s string, style text.Style, smallest vg.Length) block {
 func lineHeightOf(style text.Style) vg.Length { return 1.2 * style.Font.Size }
 
 // wrapAtMost is wrap with a limit on the lines. An ellipsis shows that some are missing.
-func wrapAtMost(s string, style text.Style, width vg.Length, most int) []string {
+func wrapAtMost(s string, style text.Style, width vg.Length, maxLines int) []string {
 	lines := wrapToFit(s, style, width)
-	most = max(most, 1)
-	if len(lines) <= most {
+	maxLines = max(maxLines, 1)
+	if len(lines) <= maxLines {
 		return lines
 	}
-	lines[most-1] = shorten(lines[most-1]+" "+lines[most], style, width-style.Width("…"))
-	if last := []rune(lines[most-1]); last[len(last)-1] != '…' {
-		lines[most-1] += "…"
+	lines[maxLines-1] = shorten(lines[maxLines-1]+" "+lines[maxLines], style, width-style.Width("…"))
+	if last := []rune(lines[maxLines-1]); last[len(last)-1] != '…' {
+		lines[maxLines-1] += "…"
 	}
-	return lines[:most]
+	return lines[:maxLines]
 }
 
 func linesBlock(lines []string, style text.Style) block {
@@ -196,7 +196,7 @@ func (f *Figure) slidePages() (pages []*Figure) {
 // divide returns the charts of each slide. It keeps those of a measure together if it can.
 func (s *slideContent) divide(height vg.Length) (pages [][]slideChart) {
 	for rest := s.charts; len(rest) > 0; {
-		n := min(len(rest), mostLineCharts)
+		n := min(len(rest), maxLineCharts)
 		for n > 0 && !s.layOut(rest[:n], height).fits {
 			n--
 		}
@@ -244,7 +244,7 @@ func (s *slideContent) layOut(charts []slideChart, height vg.Length) slideBody {
 	unit := (slideWidth - gaps) / max(weight, 0.1)
 	grid.setWidth(unit * grid.weight())
 
-	body := slideBody{legend: slideLegend(slices.Concat(grid.legend(), s.explainFills(charts)))}
+	body := slideBody{legend: slideLegend(slices.Concat(grid.legend(), s.fillLegend(charts)))}
 	if body.legend.height > 0 {
 		body.legend.height += padding
 	}
@@ -256,7 +256,7 @@ func (s *slideContent) layOut(charts []slideChart, height vg.Length) slideBody {
 	for i := range tables {
 		tables[i].arrange(unit*tables[i].weight(), height)
 	}
-	if len(charts) == 1 && len(tables) == 1 && tables[0].pitch < easyPitch && len(charts[0].groups) > 1 {
+	if len(charts) == 1 && len(tables) == 1 && tables[0].pitch < comfortablePitch && len(charts[0].groups) > 1 {
 		tables = s.halves(charts[0], height)
 	}
 	for _, t := range tables {
@@ -268,11 +268,11 @@ func (s *slideContent) layOut(charts []slideChart, height vg.Length) slideBody {
 
 // slideLegend has smaller letters if these save a row.
 func slideLegend(entries []legendEntry) block {
-	usual, small := legendBlockIn(slideText, entries, slideWidth), legendBlockIn(slideSmallText, entries, slideWidth)
-	if small.height < usual.height {
+	normal, small := legendBlockIn(slideText, entries, slideWidth), legendBlockIn(slideSmallText, entries, slideWidth)
+	if small.height < normal.height {
 		return small
 	}
-	return usual
+	return normal
 }
 
 func (b slideBody) draw(c draw.Canvas) {
@@ -291,7 +291,7 @@ func area(c draw.Canvas, left, bottom, right, top vg.Length) draw.Canvas {
 
 // spanning returns a row with a text for each of some columns. Neighbours with the same text share it.
 func spanning(texts []string, style text.Style, each vg.Length, centred bool) block {
-	const mostLines = 3
+	const maxLines = 3
 	type span struct {
 		first, count int
 		lines        []string
@@ -303,7 +303,7 @@ func spanning(texts []string, style text.Style, each vg.Length, centred bool) bl
 		for first+count < len(texts) && texts[first+count] == texts[first] {
 			count++
 		}
-		lines := wrapAtMost(texts[first], style, vg.Length(count)*each-2*padding, mostLines)
+		lines := wrapAtMost(texts[first], style, vg.Length(count)*each-2*padding, maxLines)
 		spans = append(spans, span{first, count, lines})
 		height = max(height, vg.Length(len(lines))*lineHeightOf(style))
 		first += count
@@ -341,11 +341,11 @@ func (c slideChart) measure() string {
 
 // flowing returns the figure of a slide's charts in the layout of [Charts], which can be narrower.
 func (s *slideContent) flowing() *Figure {
-	const mostUpright = 6
+	const maxVerticalBars = 6
 	var charts []Chart
 	for _, c := range s.charts {
 		chart := c.clone()
-		if len(c.groups) > mostUpright && !chart.isStacked() { // only horizontal bars have room for so many names
+		if len(c.groups) > maxVerticalBars && !chart.isStacked() { // only horizontal bars have room for so many names
 			chart.Curves[0].Parts = []Curve{{}}
 		}
 		charts = append(charts, chart)

@@ -39,7 +39,7 @@ func checkSlide(t *testing.T, name string, page *Figure) {
 
 // slide returns a figure with bars for names, and with curves for numbers.
 func (g generator) slide() *Figure {
-	x, places := g.xAxis()
+	x, positions := g.xAxis()
 	protocols := []string{"Raft", "Paxos", g.name()}[:1+g.IntN(3)]
 	var charts []Chart
 	by := 1 + g.IntN(3)
@@ -52,7 +52,7 @@ func (g generator) slide() *Figure {
 				chart.Heading = fmt.Sprint(g.name(), value)
 			}
 			for _, name := range protocols {
-				curve := g.curve(name, places, scale, 10, parts)
+				curve := g.curve(name, positions, scale, 10, parts)
 				if len(x.Names) > 0 {
 					curve.Style = Bars
 				}

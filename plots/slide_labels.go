@@ -36,8 +36,8 @@ func (a Axis) onSlide() string {
 	return strings.TrimSpace(a.Label + " (log scale)")
 }
 
-// roomyLogTicks returns as many round ticks of a logarithmic axis as have room for labels of a size.
-func roomyLogTicks(axis plot.Axis, length, label vg.Length) (ticks []plot.Tick) {
+// spacedLogTicks returns as many round ticks of a logarithmic axis as have room for labels of a size.
+func spacedLogTicks(axis plot.Axis, length, label vg.Length) (ticks []plot.Tick) {
 	digits := []float64{1}
 	switch decade := length / vg.Length(axis.Max-axis.Min); {
 	case decade*0.3 >= label:
@@ -49,7 +49,7 @@ func roomyLogTicks(axis plot.Axis, length, label vg.Length) (ticks []plot.Tick) 
 		for _, digit := range digits {
 			value := digit * math.Pow10(exponent)
 			if at := math.Log10(value); axis.Min-1e-9 <= at && at <= axis.Max+1e-9 {
-				ticks = append(ticks, plot.Tick{Value: at, Label: plain(value, exponent)})
+				ticks = append(ticks, plot.Tick{Value: at, Label: formatDecimal(value, exponent)})
 			}
 		}
 	}
@@ -61,16 +61,16 @@ func (a Axis) hasRoundLogTicks(placed plot.Axis) bool {
 	return a.Log && len(a.Ticks) == 0 && placed.Max-placed.Min >= 1
 }
 
-// labelledPlaces returns where the labelled points of a chart are on its x axis.
-func (c slideChart) labelledPlaces() (places []float64) {
+// labelledPositions returns where the labelled points of a chart are on its x axis.
+func (c slideChart) labelledPositions() (positions []float64) {
 	for _, curve := range c.Curves {
 		for _, l := range curve.Labels {
 			if x, ok := c.X.on(l.X); ok {
-				places = append(places, x)
+				positions = append(positions, x)
 			}
 		}
 	}
-	return places
+	return positions
 }
 
 // placedLabel is a label on a canvas.
@@ -95,13 +95,13 @@ func drawLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*drawi
 
 // readable darkens a colour that is too light for letters.
 func readable(colour color.Color) color.Color {
-	const lightest = 130 // of 255
+	const maxBrightness = 130 // of 255
 	grey := int(color.GrayModel.Convert(colour).(color.Gray).Y)
-	if grey <= lightest {
+	if grey <= maxBrightness {
 		return colour
 	}
 	light := color.NRGBAModel.Convert(colour).(color.NRGBA)
-	darken := func(channel uint8) uint8 { return uint8(int(channel) * lightest / grey) }
+	darken := func(channel uint8) uint8 { return uint8(int(channel) * maxBrightness / grey) }
 	return color.NRGBA{R: darken(light.R), G: darken(light.G), B: darken(light.B), A: light.A}
 }
 
@@ -125,14 +125,14 @@ func placeLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*draw
 	for _, d := range drawings {
 		inks = append(inks, d.ink(c, p))
 	}
-	room := c.Rectangle
-	room.Max.X += 2 * padding
+	bounds := c.Rectangle
+	bounds.Max.X += 2 * padding
 	for _, l := range labels {
-		away := 4 * point
+		offset := 4 * point
 		if drawings[l.curve].hasMarkers() {
-			away = 8 * point
+			offset = 8 * point
 		}
-		boxes := boxesAround(l.at, vg.Point{X: style.Width(l.text) + 2, Y: style.Font.Size}, away, room)
+		boxes := boxesAround(l.at, vg.Point{X: style.Width(l.text) + 2, Y: style.Font.Size}, offset, bounds)
 		boxes = slices.DeleteFunc(boxes, func(box vg.Rectangle) bool {
 			covers := func(other placedLabel) bool { return intersect(box, other.box) }
 			isNearer := func(other placedLabel) bool { return gap(centreOf(box), other.at) < gap(centreOf(box), l.at) }
@@ -140,7 +140,7 @@ func placeLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*draw
 		})
 		if len(boxes) > 0 {
 			l.box = slices.MinFunc(boxes, func(a, b vg.Rectangle) int {
-				return cmp.Compare(l.confusion(a, inks), l.confusion(b, inks))
+				return cmp.Compare(l.penalty(a, inks), l.penalty(b, inks))
 			})
 			placed = append(placed, l)
 		}
@@ -149,16 +149,16 @@ func placeLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*draw
 }
 
 // boxesAround returns the places for a label of a size in some room, the best first.
-func boxesAround(at, size vg.Point, away vg.Length, room vg.Rectangle) (boxes []vg.Rectangle) {
-	left, centre, right := at.X-away-size.X, at.X-size.X/2, at.X+away
-	above, level, below := at.Y+away-2, at.Y-size.Y/2, at.Y-away+2-size.Y
-	clearance := vg.Point{X: away / 2, Y: away / 2}
+func boxesAround(at, size vg.Point, offset vg.Length, bounds vg.Rectangle) (boxes []vg.Rectangle) {
+	left, centre, right := at.X-offset-size.X, at.X-size.X/2, at.X+offset
+	above, level, below := at.Y+offset-2, at.Y-size.Y/2, at.Y-offset+2-size.Y
+	clearance := vg.Point{X: offset / 2, Y: offset / 2}
 	for _, corner := range []vg.Point{
 		{X: centre, Y: above + 2}, {X: left, Y: above}, {X: right, Y: below}, {X: right, Y: above},
 		{X: left, Y: level}, {X: right, Y: level}, {X: centre, Y: below - 2}, {X: left, Y: below},
 	} {
-		corner.X = max(min(corner.X, room.Max.X-size.X), room.Min.X)
-		corner.Y = max(min(corner.Y, room.Max.Y-size.Y), room.Min.Y)
+		corner.X = max(min(corner.X, bounds.Max.X-size.X), bounds.Min.X)
+		corner.Y = max(min(corner.Y, bounds.Max.Y-size.Y), bounds.Min.Y)
 		if box := (vg.Rectangle{Min: corner, Max: corner.Add(size)}); !intersect(box, vg.Rectangle{Min: at.Sub(clearance), Max: at.Add(clearance)}) {
 			boxes = append(boxes, box)
 		}
@@ -174,21 +174,21 @@ func intersect(a, b vg.Rectangle) bool {
 	return a.Min.X < b.Max.X && b.Min.X < a.Max.X && a.Min.Y < b.Max.Y && b.Min.Y < a.Max.Y
 }
 
-// confusion counts the ink in a box for the label. It adds some if another curve is about as near as its own, unless
+// penalty counts the ink in a box for the label. It adds some if another curve is about as near as its own, unless
 // that curve goes through the same point.
-func (l placedLabel) confusion(box vg.Rectangle, inks [][]vg.Point) (count float64) {
+func (l placedLabel) penalty(box vg.Rectangle, inks [][]vg.Point) (count float64) {
 	const clearlyFurther = 6 // points
 	inside := draw.Canvas{Rectangle: box}
 	toOwn, toOthers := math.Inf(1), math.Inf(1)
 	for curve, ink := range inks {
-		isRival := !slices.ContainsFunc(ink, func(dot vg.Point) bool { return gap(dot, l.at) < 1.5 })
+		isDistinct := !slices.ContainsFunc(ink, func(dot vg.Point) bool { return gap(dot, l.at) < 1.5 })
 		for _, dot := range ink {
 			if inside.Contains(dot) {
 				count += 2
 			}
 			if curve == l.curve {
 				toOwn = min(toOwn, gap(centreOf(box), dot))
-			} else if isRival {
+			} else if isDistinct {
 				toOthers = min(toOthers, gap(centreOf(box), dot))
 			}
 		}
@@ -250,13 +250,13 @@ func (c slideChart) pairOf(curve Curve) string {
 // verdicts returns the lines above a row of charts that have the verdicts of their points. The name of a pair stands
 // after its verdicts if there is room, and else above them.
 func (g *lineGrid) verdicts(row []slideChart, indent vg.Length) block {
-	judged := func(c slideChart) []Curve {
+	withVerdicts := func(c slideChart) []Curve {
 		return slices.DeleteFunc(slices.Clone(c.Curves), func(c Curve) bool { return len(c.Verdicts) == 0 })
 	}
 	pairs, linesEach := 0, 1
 	for _, chart := range row {
-		pairs = max(pairs, len(judged(chart)))
-		for _, curve := range judged(chart) {
+		pairs = max(pairs, len(withVerdicts(chart)))
+		for _, curve := range withVerdicts(chart) {
 			if pair := chart.pairOf(curve); pair != "" && g.text.Width(pair) > g.names-2*padding {
 				linesEach = 2
 			}
@@ -266,7 +266,7 @@ func (g *lineGrid) verdicts(row []slideChart, indent vg.Length) block {
 	return block{vg.Length(pairs*linesEach) * step, func(c draw.Canvas) {
 		for column, chart := range row {
 			data := g.dataArea(c, column, indent)
-			for i, curve := range judged(chart) {
+			for i, curve := range withVerdicts(chart) {
 				style := g.text
 				style.Color = captionGrey
 				if chart.hasSeveralPairs() {

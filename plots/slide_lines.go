@@ -27,12 +27,12 @@ type lineGrid struct {
 
 // The limits of a grid.
 const (
-	mostLineCharts = 9
-	mostBesideBars = 4
-	mostColumns    = 4
-	mostRows       = 3
-	leastPlot      = 30 * point
-	sampleRoom     = 22 * point // before the name of a curve
+	maxLineCharts   = 9
+	maxBesideBars   = 4
+	maxColumns      = 4
+	maxRows         = 3
+	minPlotHeight   = 30 * point
+	nameSampleWidth = 22 * point // before the name of a curve
 )
 
 func (s *slideContent) newLineGrid(charts []slideChart) *lineGrid {
@@ -58,14 +58,14 @@ func (g *lineGrid) chooseColumns() int {
 	case n == 0:
 		return 0
 	case g.besideBars:
-		return (n + mostRows - 1) / mostRows
+		return (n + maxRows - 1) / maxRows
 	case isOverTime && (n == 2 || n == 3 && ofFirstMeasure == 1):
 		return 1
-	case ofFirstMeasure > 1 && ofFirstMeasure < n && ofFirstMeasure <= mostColumns && n%ofFirstMeasure == 0 && n/ofFirstMeasure <= mostRows:
+	case ofFirstMeasure > 1 && ofFirstMeasure < n && ofFirstMeasure <= maxColumns && n%ofFirstMeasure == 0 && n/ofFirstMeasure <= maxRows:
 		return ofFirstMeasure
 	case n <= 3:
 		return n
-	case n <= 2*mostColumns:
+	case n <= 2*maxColumns:
 		return (n + 1) / 2
 	}
 	return 3
@@ -79,14 +79,14 @@ func (g *lineGrid) weight() vg.Length {
 }
 
 func (g *lineGrid) fits(height vg.Length) bool {
-	if len(g.charts) > mostLineCharts || g.besideBars && len(g.charts) > mostBesideBars {
+	if len(g.charts) > maxLineCharts || g.besideBars && len(g.charts) > maxBesideBars {
 		return false
 	}
 	if !slices.ContainsFunc(g.charts, slideChart.namesPairs) {
 		return true
 	}
 	stack, plots := g.blocks() // the names of pairs take height from the plots
-	return len(plots) < 2 || height-heightOf(stack) >= vg.Length(len(plots))*leastPlot
+	return len(plots) < 2 || height-heightOf(stack) >= vg.Length(len(plots))*minPlotHeight
 }
 
 // setWidth also decides whether the names have room beside the curves.
@@ -96,15 +96,15 @@ func (g *lineGrid) setWidth(width vg.Length) {
 		return
 	}
 	rows := (len(g.charts) + g.columns - 1) / g.columns
-	mostNames := []int{12, 4, 3}[min(rows, mostRows)-1]
+	maxNames := []int{12, 4, 3}[min(rows, maxRows)-1]
 	for i, c := range g.charts {
 		names := c.namesInPlace()
 		for _, name := range names {
-			g.names = max(g.names, sampleRoom+2*padding+g.text.Width(name))
+			g.names = max(g.names, nameSampleWidth+2*padding+g.text.Width(name))
 		}
 		g.names = max(g.names, 2*padding+g.text.Width(clean(c.Key)))
 		differsInRow := i%g.columns > 0 && !slices.Equal(names, g.charts[i-1].namesInPlace())
-		if len(names) > mostNames || g.names > 0.3*width || differsInRow {
+		if len(names) > maxNames || g.names > 0.3*width || differsInRow {
 			g.names = 0
 			return
 		}
@@ -129,7 +129,7 @@ func (c Curve) isNamedInPlace() bool { return c.Name != "" && c.Style != Dotted 
 func (g *lineGrid) legend() []legendEntry {
 	var f Figure
 	var curves []Curve
-	var explained []string
+	var inLegend []string
 	hasLeaders := false
 	if len(g.charts) > 0 && g.charts[0].Key != "" && g.names == 0 {
 		f.legend = append(f.legend, legendEntry{text: g.charts[0].Key + ":"})
@@ -137,20 +137,20 @@ func (g *lineGrid) legend() []legendEntry {
 	for _, c := range g.charts {
 		_, drawings := c.place(g.content.looks)
 		for i, curve := range c.Curves {
-			if curve.Name != "" && (g.names == 0 || !curve.isNamedInPlace()) && !slices.Contains(explained, curve.Name) {
-				explained = append(explained, curve.Name)
-				f.explain(drawings[i], "%s", curve.Name)
+			if curve.Name != "" && (g.names == 0 || !curve.isNamedInPlace()) && !slices.Contains(inLegend, curve.Name) {
+				inLegend = append(inLegend, curve.Name)
+				f.addLegend(drawings[i], "%s", curve.Name)
 			}
 		}
 		curves = append(curves, c.Curves...)
 		hasLeaders = hasLeaders || len(c.leaderChanges) > 0
 	}
-	f.explainBounds(curves)
+	f.addBoundsLegend(curves)
 	if hasLeaders {
-		f.explain(leaderChanges(nil), "new leader")
+		f.addLegend(leaderChanges(nil), "new leader")
 	}
 	if slices.ContainsFunc(g.charts, func(c slideChart) bool { return len(c.Faults) > 0 }) {
-		f.explain(slideShade(nil), "fault")
+		f.addLegend(slideShade(nil), "fault")
 	}
 	return f.legend
 }
@@ -169,19 +169,19 @@ func (c slideChart) place(looks map[string]look) (*plot.Plot, []*drawing) {
 		drawings = append(drawings, d)
 	}
 	if len(c.X.Names) > 0 {
-		moveApart(drawings)
+		dodge(drawings)
 	} else {
 		spreadArrows(drawings)
 	}
 	return p, drawings
 }
 
-func (c slideChart) pointsBeyond() (beyond int) {
+func (c slideChart) countOutOfRange() (outOfRange int) {
 	_, drawings := c.place(nil)
 	for _, d := range drawings {
-		beyond += d.beyond
+		outOfRange += d.outOfRange
 	}
-	return beyond
+	return outOfRange
 }
 
 // blocks returns the rows of the grid, and the places of the plots among them. These have no height yet.
@@ -203,7 +203,7 @@ func (g *lineGrid) blocks() (stack []block, plots []int) {
 			for i, chart := range row {
 				g.drawChart(g.dataArea(c, i, indent), chart, i == len(row)-1)
 			}
-		}}, space(axisRoom))
+		}}, space(axisHeight))
 		if len(below) == 0 || !repeats(row, below, func(c slideChart) string { return c.X.Label }) {
 			stack = append(stack, g.xLabels(row))
 		}
@@ -254,25 +254,25 @@ func (g *lineGrid) dataArea(row draw.Canvas, column int, indent vg.Length) draw.
 
 // lanes returns the labels of the faults of a row, unless the row above or a heading has them.
 func (g *lineGrid) lanes(first int, row []slideChart, indent vg.Length) block {
-	const mostLanes = 2
+	const laneLimit = 2
 	arranged := func(c draw.Canvas, i int) (bars []bar, lanes int) {
 		if first > 0 && slices.Equal(row[i].Faults, g.charts[first+i-g.columns].Faults) {
 			return nil, 0
 		}
 		p, _ := row[i].place(nil)
 		data := g.dataArea(c, i, indent)
-		bars, lanes, _ = arrangeAtLeast(1, row[i].Faults, &data, p, mostLanes)
+		bars, lanes, _ = arrangeWithMinScale(1, row[i].Faults, &data, p, laneLimit)
 		if row[i].Heading != "" && len(row[i].Faults) == 1 && strings.Contains(row[i].Heading, row[i].Faults[0].Label) {
 			return nil, 0
 		}
 		return bars, lanes
 	}
-	most := 0
+	maxUsed := 0
 	for i := range row {
 		_, lanes := arranged(draw.Canvas{}, i)
-		most = max(most, lanes)
+		maxUsed = max(maxUsed, lanes)
 	}
-	return block{vg.Length(most) * laneHeight, func(c draw.Canvas) {
+	return block{vg.Length(maxUsed) * laneHeight, func(c draw.Canvas) {
 		for i := range row {
 			bars, _ := arranged(c, i)
 			drawLanes(c, bars)
@@ -283,7 +283,7 @@ func (g *lineGrid) lanes(first int, row []slideChart, indent vg.Length) block {
 func (g *lineGrid) drawChart(c draw.Canvas, chart slideChart, endsRow bool) {
 	p, drawings := chart.place(g.content.looks)
 	if chart.Y.hasRoundLogTicks(p.Y) {
-		p.Y.Tick.Marker = plot.ConstantTicks(roomyLogTicks(p.Y, c.Size().Y, g.text.Font.Size+padding))
+		p.Y.Tick.Marker = plot.ConstantTicks(spacedLogTicks(p.Y, c.Size().Y, g.text.Font.Size+padding))
 	}
 	spaceLabels(&p.Y, c.Size().Y, func(string) vg.Length { return g.text.Font.Size })
 	for _, tick := range ticksOf(p.Y) {
@@ -300,9 +300,9 @@ func (g *lineGrid) drawChart(c draw.Canvas, chart slideChart, endsRow bool) {
 		ticks = densestTicks(p.X, c.Size().X)
 	}
 	if chart.X.hasRoundLogTicks(p.X) {
-		ticks = roomyLogTicks(p.X, c.Size().X, g.text.Width(shortest(roundUp(math.Pow(10, p.X.Max))))+2*padding)
+		ticks = spacedLogTicks(p.X, c.Size().X, g.text.Width(formatNumber(roundUp(math.Pow(10, p.X.Max))))+2*padding)
 	}
-	drawXAxis(c, p.X, ticks, chart.labelledPlaces(), g.text)
+	drawXAxis(c, p.X, ticks, chart.labelledPositions(), g.text)
 
 	var others []*drawing
 	for _, d := range drawings {
@@ -404,8 +404,8 @@ func (g *lineGrid) drawNames(c draw.Canvas, p *plot.Plot, chart slideChart, draw
 			writeAround(c, style, left, l.y, l.text)
 			continue
 		}
-		sample := area(c, left, l.y, left+sampleRoom, l.y)
+		sample := area(c, left, l.y, left+nameSampleWidth, l.y)
 		l.drawing.Thumbnail(&sample)
-		writeAround(c, g.text, left+sampleRoom+padding, l.y, l.text)
+		writeAround(c, g.text, left+nameSampleWidth+padding, l.y, l.text)
 	}
 }

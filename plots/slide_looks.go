@@ -57,36 +57,36 @@ func appendNew(names []string, name string) []string {
 // slideFills chooses the fills of the parts. A part has the colour of its Series in every figure, unless a larger part
 // has the same Series. Only its pattern changes, if it would look like another part in grey.
 func slideFills(charts []Chart) map[string]fill {
-	usual, sizes := make(map[string]fill), make(map[string]float64)
+	defaults, sizes := make(map[string]fill), make(map[string]float64)
 	for _, c := range charts {
-		_, reach := sharedReach(charts, c)
+		_, extent := sharedRange(charts, c)
 		for _, curve := range c.Curves {
 			for _, part := range curve.Parts {
 				name := clean(part.Name)
-				usual[name] = fillOf(part.Series)
+				defaults[name] = fillOf(part.Series)
 				for _, p := range part.Points {
 					if p.Y > 0 {
-						sizes[name] += p.Y / reach
+						sizes[name] += p.Y / extent
 					}
 				}
 			}
 		}
 	}
 	plainAndLargeFirst := func(a, b string) int {
-		return cmp.Or(cmp.Compare(usual[a].pattern, usual[b].pattern), cmp.Compare(sizes[b], sizes[a]), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(defaults[a].pattern, defaults[b].pattern), cmp.Compare(sizes[b], sizes[a]), cmp.Compare(a, b))
 	}
 	fills := make(map[string]fill)
 	var taken, wanted []fill
-	if grey, ok := usual[otherParts]; ok { // it must not look like a part that has a name
+	if grey, ok := defaults[otherParts]; ok { // it must not look like a part that has a name
 		fills[otherParts] = fill{grey.colour, dottedFill}
-		delete(usual, otherParts)
+		delete(defaults, otherParts)
 	}
-	for _, name := range slices.SortedFunc(maps.Keys(usual), plainAndLargeFirst) {
-		own := usual[name]
+	for _, name := range slices.SortedFunc(maps.Keys(defaults), plainAndLargeFirst) {
+		own := defaults[name]
 		if slices.Contains(wanted, own) {
-			own.colour = freeColour(own.colour, slices.Concat(taken, slices.Collect(maps.Values(usual))))
+			own.colour = freeColour(own.colour, slices.Concat(taken, slices.Collect(maps.Values(defaults))))
 		}
-		wanted = append(wanted, usual[name])
+		wanted = append(wanted, defaults[name])
 		fills[name] = own.unlike(taken)
 		taken = append(taken, fills[name])
 	}
@@ -94,13 +94,13 @@ func slideFills(charts []Chart) map[string]fill {
 }
 
 // freeColour returns a colour that none of some fills has, or else the usual one.
-func freeColour(usual color.NRGBA, used []fill) color.NRGBA {
+func freeColour(fallback color.NRGBA, used []fill) color.NRGBA {
 	for _, colour := range partColours {
 		if !slices.ContainsFunc(used, func(f fill) bool { return f.colour == colour }) {
 			return colour
 		}
 	}
-	return usual
+	return fallback
 }
 
 // unlike returns the fill with a pattern by which it can be told apart from those that are taken.
@@ -122,17 +122,17 @@ func (f fill) unlike(taken []fill) fill {
 
 // resembles reports whether two fills look alike in grey.
 func (f fill) resembles(other fill) bool {
-	leastContrast := 24         // of 255
+	minContrast := 24           // of 255
 	if f.pattern != plainFill { // the white of a pattern brings two greys closer
-		leastContrast = 48
+		minContrast = 48
 	}
 	grey := func(f fill) int { return int(color.GrayModel.Convert(f.colour).(color.Gray).Y) }
 	contrast := max(grey(f)-grey(other), grey(other)-grey(f))
-	return f.pattern == other.pattern && contrast < leastContrast
+	return f.pattern == other.pattern && contrast < minContrast
 }
 
-// explainFills returns a legend entry for each part that is wide enough to be seen in some bar.
-func (s *slideContent) explainFills(charts []slideChart) []legendEntry {
+// fillLegend returns a legend entry for each part that is wide enough to be seen in some bar.
+func (s *slideContent) fillLegend(charts []slideChart) []legendEntry {
 	var plain []Chart
 	visible := make(map[string]bool)
 	for _, c := range charts {
@@ -140,13 +140,13 @@ func (s *slideContent) explainFills(charts []slideChart) []legendEntry {
 		for _, g := range c.groups {
 			for _, b := range g.bars {
 				for _, part := range b.segments {
-					visible[part.name] = visible[part.name] || part.value > leastVisible*c.high
+					visible[part.name] = visible[part.name] || part.value > minVisible*c.high
 				}
 			}
 		}
 	}
 	var entries []legendEntry
-	for _, e := range explainParts(plain) {
+	for _, e := range partLegend(plain) {
 		if name := clean(e.text); visible[name] {
 			entries = append(entries, legendEntry{s.fills[name], name})
 		}

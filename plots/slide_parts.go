@@ -8,9 +8,9 @@ import (
 
 const (
 	otherParts   = "other"
-	mostParts    = 6    // in the legend of a slide
-	leastPart    = 0.03 // of the axis; a part that is never wider is a sliver
-	leastVisible = 0.004
+	maxParts     = 6    // in the legend of a slide
+	minPartWidth = 0.03 // of the axis; a part that is never wider is a sliver
+	minVisible   = 0.004
 )
 
 // withFewParts returns copies of some charts, in which the slivers and the parts beyond the largest are one part.
@@ -31,12 +31,12 @@ func withFewParts(charts []Chart) (copies []Chart) {
 func smallParts(charts []Chart) []string {
 	widths := make(map[string]float64)
 	for _, c := range charts {
-		_, reach := sharedReach(charts, c)
+		_, extent := sharedRange(charts, c)
 		for _, curve := range c.Curves {
 			for _, part := range curve.Parts {
 				for _, p := range part.Points {
 					if p.Y > 0 {
-						widths[part.Name] = max(widths[part.Name], p.Y/reach)
+						widths[part.Name] = max(widths[part.Name], p.Y/extent)
 					}
 				}
 			}
@@ -44,12 +44,12 @@ func smallParts(charts []Chart) []string {
 	}
 	names := slices.SortedFunc(maps.Keys(widths), func(a, b string) int { return cmp.Or(cmp.Compare(widths[b], widths[a]), cmp.Compare(a, b)) })
 	kept := 0
-	for kept < min(len(names), mostParts-1) && widths[names[kept]] >= leastPart {
+	for kept < min(len(names), maxParts-1) && widths[names[kept]] >= minPartWidth {
 		kept++
 	}
 	rest := names[kept:]
-	isOnlyOne := len(rest) < 2 || widths[rest[1]] < leastVisible
-	if len(rest) == 0 || isOnlyOne && (kept < mostParts/2 || widths[rest[0]] >= leastPart) {
+	isOnlyOne := len(rest) < 2 || widths[rest[1]] < minVisible
+	if len(rest) == 0 || isOnlyOne && (kept < maxParts/2 || widths[rest[0]] >= minPartWidth) {
 		return nil
 	}
 	return rest

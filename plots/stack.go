@@ -91,82 +91,82 @@ func (c Curve) valueAt(x float64) float64 {
 	return c.Points[i].Y
 }
 
-// reach returns how far the bars and their intervals go. One wide interval must not shrink all bars.
-func (g barGroup) reach() (reach float64) {
+// extent returns how far the bars and their intervals go. One wide interval must not shrink all bars.
+func (g barGroup) extent() (extent float64) {
 	for _, b := range g.bars {
 		if b.total > 0 {
-			reach = max(reach, b.total)
+			extent = max(extent, b.total)
 		}
 		if b.high > b.total {
-			reach = max(reach, min(b.high, 2*b.total))
+			extent = max(extent, min(b.high, 2*b.total))
 		}
 	}
-	return reach
+	return extent
 }
 
 // section is a run of groups that share an axis.
 type section struct {
 	groups []barGroup
-	reach  float64
+	extent float64
 }
 
-// widestSpan is the factor between two groups from which the parts of the shorter one can't be read.
-const widestSpan = 30
+// maxScaleRatio is the factor between two groups from which the parts of the shorter one can't be read.
+const maxScaleRatio = 30
 
 // sections divides the groups. Parts add up only on a linear axis, so groups of very different sizes get axes of
 // their own.
 func (s stack) sections() (all []section) {
-	var shortest float64 // of the last section
+	var minExtent float64 // of the last section
 	for _, g := range s.groups {
-		reach, last := g.reach(), len(all)-1
+		extent, last := g.extent(), len(all)-1
 		hasParts := slices.ContainsFunc(g.bars, func(b stackedBar) bool { return len(b.segments) > 0 })
-		if !hasParts && last >= 0 && reach < all[last].reach { // it has nothing to read but its length
-			reach = 0
+		if !hasParts && last >= 0 && extent < all[last].extent { // it has nothing to read but its length
+			extent = 0
 		}
-		if last < 0 || reach > 0 && max(all[last].reach, reach) > widestSpan*min(shortest, reach) {
+		if last < 0 || extent > 0 && max(all[last].extent, extent) > maxScaleRatio*min(minExtent, extent) {
 			all = append(all, section{})
 			last++
-			shortest = math.Inf(1)
+			minExtent = math.Inf(1)
 		}
 		all[last].groups = append(all[last].groups, g)
-		all[last].reach = max(all[last].reach, reach)
-		if reach > 0 {
-			shortest = min(shortest, reach)
+		all[last].extent = max(all[last].extent, extent)
+		if extent > 0 {
+			minExtent = min(minExtent, extent)
 		}
 	}
-	if len(all) == 1 && s.sharedScale <= widestSpan*shortest { // the same as in the chart's neighbours
-		all[0].reach = max(all[0].reach, s.sharedScale)
+	if len(all) == 1 && s.sharedScale <= maxScaleRatio*minExtent { // the same as in the chart's neighbours
+		all[0].extent = max(all[0].extent, s.sharedScale)
 	}
 	return all
 }
 
 // stackLayout has the sizes that all stacks of a figure share.
 type stackLayout struct {
-	columns     int
-	pitch       vg.Length // from one bar to the next
-	text        text.Style
-	groups      vg.Length // the width for the names of groups
-	names       vg.Length // and for those of bars
-	mostGroups  vg.Length // longer names of groups are wrapped
-	columnWidth vg.Length
+	columns       int
+	pitch         vg.Length // from one bar to the next
+	text          text.Style
+	groups        vg.Length // the width for the names of groups
+	names         vg.Length // and for those of bars
+	maxGroupWidth vg.Length // longer names of groups are wrapped
+	columnWidth   vg.Length
 }
 
 // The sizes of stacked bars.
 const (
-	barsHeight  = 3.4 * vg.Inch // that all bars of a figure should fit into
-	widestPitch = 36 * point
-	tightPitch  = 20 * point // a lower bar has no room for the numbers of its parts
-	totalRoom   = 44 * point // right of the axis, for the number at the end of a bar
-	columnGap   = 10 * point
+	barsHeight      = 3.4 * vg.Inch // that all bars of a figure should fit into
+	defaultMaxPitch = 36 * point
+	minStackPitch   = 20 * point // a lower bar has no room for the numbers of its parts
+	totalLabelWidth = 44 * point // right of the axis, for the number at the end of a bar
+	columnGap       = 10 * point
 )
 
-func layOutStacks(stacks []stack, width, mostPitch vg.Length) stackLayout {
-	l := stackLayout{columns: 1, text: tickText, mostGroups: width / 5}
-	if len(stacks) > 1 && mostPitch == tightPitch { // a second column may save a page
-		l.mostGroups = width / 8
+func layOutStacks(stacks []stack, width, maxPitch vg.Length) stackLayout {
+	l := stackLayout{columns: 1, text: tickText, maxGroupWidth: width / 5}
+	if len(stacks) > 1 && maxPitch == minStackPitch { // a second column may save a page
+		l.maxGroupWidth = width / 8
 	}
 	l.measureNames(stacks, width)
-	if len(stacks) > 1 && l.groups+l.names+totalRoom < width/4 {
+	if len(stacks) > 1 && l.groups+l.names+totalLabelWidth < width/4 {
 		l.columns = 2
 	}
 	bars := 0.0
@@ -175,8 +175,8 @@ func layOutStacks(stacks []stack, width, mostPitch vg.Length) stackLayout {
 			bars += float64(len(g.bars)) + 0.4
 		}
 	}
-	l.pitch = min(max(barsHeight/vg.Length(bars), tightPitch), cmp.Or(mostPitch, widestPitch))
-	if l.pitch == tightPitch {
+	l.pitch = min(max(barsHeight/vg.Length(bars), minStackPitch), cmp.Or(maxPitch, defaultMaxPitch))
+	if l.pitch == minStackPitch {
 		l.text = gridText
 		l.measureNames(stacks, width)
 	}
@@ -188,7 +188,7 @@ func (l *stackLayout) measureNames(stacks []stack, width vg.Length) {
 	l.groups, l.names = 0, 0
 	for _, s := range stacks {
 		for _, g := range s.groups {
-			l.groups = max(l.groups, min(l.text.Width(g.name), l.mostGroups))
+			l.groups = max(l.groups, min(l.text.Width(g.name), l.maxGroupWidth))
 			for _, b := range g.bars {
 				l.names = max(l.names, min(l.text.Width(b.name), width/4))
 			}
@@ -197,11 +197,11 @@ func (l *stackLayout) measureNames(stacks []stack, width vg.Length) {
 }
 
 // stackBlocks returns the legend of the parts, and the rows of stacks.
-func stackBlocks(stacks []stack, parts []legendEntry, width, mostPitch vg.Length) []block {
+func stackBlocks(stacks []stack, parts []legendEntry, width, maxPitch vg.Length) []block {
 	if len(stacks) == 0 {
 		return nil
 	}
-	l := layOutStacks(stacks, width, mostPitch)
+	l := layOutStacks(stacks, width, maxPitch)
 	blocks := []block{legendBlock(parts, width)}
 	for row := range slices.Chunk(stacks, l.columns) {
 		var columns [][]block
@@ -241,18 +241,18 @@ func (l stackLayout) blocks(s stack) []block {
 		p := newPlot("", "")
 		p.HideY()
 		p.Y.Min, p.Y.Max = 0, 1
-		p.X.Min, p.X.Max = 0, section.reach
-		if section.reach == 0 {
+		p.X.Min, p.X.Max = 0, section.extent
+		if section.extent == 0 {
 			p.X.Max = 1
 		}
 		p.X.Label.TextStyle.Font, p.X.Tick.Label.Font = l.text.Font, l.text.Font
-		length := l.columnWidth - l.indent() - totalRoom
+		length := l.columnWidth - l.indent() - totalLabelWidth
 		p.X.Tick.Marker = plot.ConstantTicks(densestTicks(p.X, length))
 		spaceLabels(&p.X, length, p.X.Tick.Label.Width)
 		if i == len(sections)-1 {
 			p.X.Label.Text = wrapLabel(s.y, p.X.Label.TextStyle, length-padding)
 		}
-		height := tickRoom
+		height := tickHeight
 		if label := p.X.Label; label.Text != "" {
 			height += label.TextStyle.Height(label.Text) + label.Padding
 		}
@@ -262,7 +262,7 @@ func (l stackLayout) blocks(s stack) []block {
 		blocks = append(blocks, block{height, func(c draw.Canvas) {
 			own := *p // each drawing adds its plotters
 			layer(&own, verticalGrid(), plotterFunc(func(data draw.Canvas, p *plot.Plot) { l.drawGroups(data, p, c.Min.X, section.groups) }))
-			own.Draw(draw.Crop(c, l.indent(), -totalRoom, 0, 0))
+			own.Draw(draw.Crop(c, l.indent(), -totalLabelWidth, 0, 0))
 		}})
 	}
 	return blocks
@@ -331,7 +331,7 @@ func (l stackLayout) drawBar(c draw.Canvas, p *plot.Plot, b stackedBar, middle v
 		drawInterval(c, at(b.low), at(b.high), middle-max(half-3, 7), isCut)
 	}
 	style := l.text
-	for style.Font.Size > 8 && end+padding+style.Width(total) > c.Max.X+totalRoom {
+	for style.Font.Size > 8 && end+padding+style.Width(total) > c.Max.X+totalLabelWidth {
 		style.Font.Size--
 	}
 	writeAround(c, style, end+padding, middle+1, total)
@@ -375,12 +375,12 @@ func roundedText(value float64) string { return digits.Two.Text(value, false) }
 
 func (b stackedBar) isLowerBound() bool { return b.atLeast || b.overloaded }
 
-// explainParts returns a legend entry for each part that some bar shows, in the order of the stacks.
-func explainParts(charts []Chart) (entries []legendEntry) {
-	const leastVisible = 0.003 // of a bar
+// partLegend returns a legend entry for each part that some bar shows, in the order of the stacks.
+func partLegend(charts []Chart) (entries []legendEntry) {
+	const minVisible = 0.003 // of a bar
 	for _, chart := range charts {
 		for _, curve := range chart.Curves {
-			isVisible := func(p Point) bool { return p.Y > leastVisible*curve.valueAt(p.X) }
+			isVisible := func(p Point) bool { return p.Y > minVisible*curve.valueAt(p.X) }
 			next := len(entries) // where a new part goes: before those that follow it in this curve
 			for _, part := range slices.Backward(curve.Parts) {
 				if i := slices.IndexFunc(entries, func(e legendEntry) bool { return e.text == part.Name }); i >= 0 {

@@ -20,19 +20,19 @@ const (
 	margin      = 14 * point
 	dotsPerInch = 144
 
-	soloHeight   = 3.7 * vg.Inch // of a panel alone in its figure
-	stackHeight  = 2.4 * vg.Inch // of a panel among several
-	besideHeight = 3.3 * vg.Inch // of a panel in the only row
-	gridHeight   = 1.9 * vg.Inch // of a panel in one of several rows
-	tickRoom     = 24 * point    // of a panel's height, for the ticks of the x axis
-	panelGap     = 8 * point
-	labelRoom    = 30 * point // right of a panel, for the last label of its x axis
+	soloHeight    = 3.7 * vg.Inch // of a panel alone in its figure
+	stackHeight   = 2.4 * vg.Inch // of a panel among several
+	besideHeight  = 3.3 * vg.Inch // of a panel in the only row
+	gridHeight    = 1.9 * vg.Inch // of a panel in one of several rows
+	tickHeight    = 24 * point    // of a panel's height, for the ticks of the x axis
+	panelGap      = 8 * point
+	labelOverhang = 30 * point // right of a panel, for the last label of its x axis
 
-	legendHeight = 19 * point // of one row
-	legendGap    = 18 * point // between two entries
-	markRoom     = 14 * point // for a mark
-	lineRoom     = 28 * point // for a line, dashes and all
-	padding      = 4 * point  // between a text and what it belongs to
+	legendHeight    = 19 * point // of one row
+	legendGap       = 18 * point // between two entries
+	markSampleWidth = 14 * point // for a mark
+	lineSampleWidth = 28 * point // for a line, dashes and all
+	padding         = 4 * point  // between a text and what it belongs to
 
 	laneHeight   = 16 * point
 	laneGap      = 6 * point   // between two bars, or a bar and the label of another

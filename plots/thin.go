@@ -18,10 +18,10 @@ func thin(operations []Operation, end time.Duration, limit int) []Operation {
 	for _, i := range extremes(operations, end, columns) {
 		keep[i] = true
 	}
-	room, others := limit, len(operations)
+	budget, others := limit, len(operations)
 	for _, kept := range keep {
 		if kept {
-			room--
+			budget--
 			others--
 		}
 	}
@@ -30,7 +30,7 @@ func thin(operations []Operation, end time.Duration, limit int) []Operation {
 	for i, operation := range operations {
 		if !keep[i] {
 			// Of the first n others, n*room/others are drawn.
-			keep[i] = (seen+1)*room/others > seen*room/others
+			keep[i] = (seen+1)*budget/others > seen*budget/others
 			seen++
 		}
 		if keep[i] {

@@ -18,8 +18,8 @@ func ThroughputOverTime(runs ...Run) *Figure {
 	}
 	figure := &Figure{Title: titled("Throughput over time", runs...)}
 	figure.numbers = [][]string{{"run", "from (s)", "to (s)", "outcome", "operations per second"}}
-	figure.explainOutcomes(runs)
-	figure.explainBackdrop(runs...)
+	figure.addOutcomeLegend(runs)
+	figure.addBackdropLegend(runs...)
 
 	width := commonBinWidth(runs)
 	highest := 0.0
@@ -49,24 +49,24 @@ func ThroughputOverTime(runs ...Run) *Figure {
 		highest = 1
 	}
 	for _, part := range figure.panels {
-		timeAxis(&part.plot.X, longest(runs))
+		timeAxis(&part.plot.X, latestEnd(runs))
 		part.plot.Y.Min, part.plot.Y.Max = 0, 1.05*highest
 	}
 	figure.note("Counted in intervals of %v.", width)
 	return figure
 }
 
-// explainOutcomes adds the lines of some runs to the legend.
-func (f *Figure) explainOutcomes(runs []Run) {
+// addOutcomeLegend adds the lines of some runs to the legend.
+func (f *Figure) addOutcomeLegend(runs []Run) {
 	differ := slices.ContainsFunc(runs, func(r Run) bool { return styleOf(OK, r).mark != styleOf(OK, runs[0]).mark })
 	if differ {
 		for _, run := range runs {
-			f.explain(&plotter.Line{LineStyle: styleOf(OK, run).line()}, "ok, %s", nameOf(run))
+			f.addLegend(&plotter.Line{LineStyle: styleOf(OK, run).line()}, "ok, %s", nameOf(run))
 		}
 	}
 	for _, outcome := range outcomes {
 		if outcome != OK || !differ {
-			f.explain(&plotter.Line{LineStyle: styleOf(outcome, runs[0]).line()}, "%v", outcome)
+			f.addLegend(&plotter.Line{LineStyle: styleOf(outcome, runs[0]).line()}, "%v", outcome)
 		}
 	}
 }
@@ -82,7 +82,7 @@ func (b bins) list(run Run, outcome Outcome) (rows [][]string) {
 	return rows
 }
 
-func longest(runs []Run) time.Duration {
+func latestEnd(runs []Run) time.Duration {
 	var end time.Duration
 	for _, run := range runs {
 		end = max(end, endOfRun(run))
@@ -92,25 +92,25 @@ func longest(runs []Run) time.Duration {
 
 // commonBinWidth returns one width for all runs, because rates in wider bins vary less.
 func commonBinWidth(runs []Run) time.Duration {
-	most := 0
+	maxCount := 0
 	for _, run := range runs {
-		most = max(most, len(run.Operations))
+		maxCount = max(maxCount, len(run.Operations))
 	}
-	width := binWidth(longest(runs), most)
+	width := binWidth(latestEnd(runs), maxCount)
 	// The rate falls to zero only if an outage contains a whole bin. Bins that are so narrow must not be
 	// empty by chance, and a panel has room for only so many.
-	const mostBins, operationsPerBin = 500, 8
-	narrowest := longest(runs) / time.Duration(min(max(most/operationsPerBin, 1), mostBins))
+	const maxBins, operationsPerBin = 500, 8
+	minWidth := latestEnd(runs) / time.Duration(min(max(maxCount/operationsPerBin, 1), maxBins))
 	for _, run := range runs {
-		if fits := time.Duration(roundDown(float64(longestPause(run) / 2))); fits > 0 && fits >= narrowest {
+		if fits := time.Duration(roundDown(float64(longestResponseGap(run) / 2))); fits > 0 && fits >= minWidth {
 			width = min(width, fits)
 		}
 	}
 	return width
 }
 
-// longestPause returns the longest time between two answers.
-func longestPause(run Run) (pause time.Duration) {
+// longestResponseGap returns the longest time between two answers.
+func longestResponseGap(run Run) (pause time.Duration) {
 	var ends []time.Duration
 	for _, o := range run.Operations {
 		if o.Outcome == OK {
