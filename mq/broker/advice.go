@@ -9,32 +9,34 @@ import (
 	"quorumlab/node"
 )
 
-// A server that can't start, or can't go on, says why and what the operator can do.
+// When a server cannot start or make progress, it reports the cause and tells the operator how to
+// fix it.
 
 const (
-	// A server explains a wait once it has lasted stallThreshold, and again after each stallInterval.
+	// A stall is logged once it has lasted for stallThreshold, and again every stallInterval.
 	stallThreshold = 5 * time.Second
 	stallInterval  = time.Minute
 )
 
-// copyAdvice is the short form of "If only one folder is left" in docs/server/repairs.md.
+// copyAdvice summarises the procedure in docs/server/repairs.md for restoring a cluster from a
+// single intact data directory.
 const copyAdvice = "stop all servers, and give each a copy of that --dir: " +
 	"rename the folder in it to that server's number, and remove the files there whose names begin with a dot. " +
 	"If one process runs all servers, replace the other numbered folders with copies of that one, and remove these files in all"
 
-// advice is the part of a member that explains why it doesn't work.
+// advice holds the state that a member needs to diagnose startup failures and stalls.
 type advice struct {
-	starting     bool // the protocol is reading the folder
+	starting     bool // the protocol is loading its state from disk
 	exited       bool
 	checkedAt    time.Duration
-	healthyAt    time.Duration // the last check that found nothing wrong
+	healthyAt    time.Duration // time of the last check that found no problem
 	explainedAt  time.Duration
 	explained    string
 	damagedPeers map[node.ID]bool
 }
 
-// protocolEnv is the Env of the protocol. It adds labels to its files, and advice to the reason why it
-// can't start.
+// protocolEnv is the Env passed to the consensus protocol. It labels the protocol's files and adds
+// recovery advice to startup errors.
 type protocolEnv struct {
 	node.Env
 	member *member
@@ -68,10 +70,11 @@ func (m *member) adviseOnStart(err error) error {
 	return fmt.Errorf("%s can't be used: %w; %s", dir, err, remedy)
 }
 
-// explainStall logs why this server gets no work done, if that lasts.
+// explainStall logs the cause of a stall if this server has been unable to make progress for
+// stallThreshold.
 func (m *member) explainStall() {
 	now := m.env.Now()
-	if now-m.checkedAt >= peerTimeout { // the process was paused, so it can't have heard from the others
+	if now-m.checkedAt >= peerTimeout { // the process was paused, so its peers only appear to be silent
 		m.healthyAt = now
 	}
 	m.checkedAt = now
@@ -86,7 +89,8 @@ func (m *member) explainStall() {
 	}
 }
 
-// findStall returns what keeps this server from working, and the servers that it concerns.
+// findStall describes the problem that prevents this server from making progress, and lists the
+// servers involved. It returns an empty string if there is no known problem.
 func (m *member) findStall() (problem string, servers []node.ID) {
 	if successors := m.replacedBy(); successors != nil {
 		return "this server was removed from the cluster; stop it, and send its clients to these servers", successors

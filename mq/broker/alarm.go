@@ -11,20 +11,21 @@ import (
 	"quorumlab/node"
 )
 
-// Every server stores every message. So if one is short of memory or disk space, the publishers of
-// all are blocked, as with RabbitMQ's alarms. Servers tell each other regularly. The alarm of a
-// server that has stopped ends by itself.
+// Every server stores every message, so when any server runs low on memory or disk space,
+// publishers are blocked on all servers, as with RabbitMQ's resource alarms. Servers broadcast
+// their alarm state periodically, and an alarm expires if the server that raised it stops.
 
-// Pressure is how short of memory or disk space a server's machine is.
+// Pressure describes a shortage of memory or disk space on a server's machine.
 type Pressure struct {
-	// High makes the server take snapshots more often. They move messages from memory to the disk,
-	// and free the space of those that are gone.
+	// High causes the server to take snapshots more often. A snapshot moves messages from memory to
+	// disk, and frees the space used by deleted messages.
 	High bool
-	// Block is why publishers have to wait, such as "low on memory". It is empty if they don't.
+	// Block is the reason for blocking publishers, such as "low on memory". If it is empty, this
+	// server does not ask for publishers to be blocked.
 	Block string
 }
 
-// SetPressure tells the server how short its machine is of memory or disk space.
+// SetPressure informs the server of the current memory and disk pressure on its machine.
 func (s *Server) SetPressure(p Pressure) {
 	s.host.Post(func(node.Handler) {
 		s.member.pressure = p
@@ -32,8 +33,9 @@ func (s *Server) SetPressure(p Pressure) {
 	})
 }
 
-// Blocked returns why publishers have to wait, and a channel that is closed when this changes. The
-// channel is nil if they don't have to. Do itself accepts all commands.
+// Blocked returns the reason why publishers are blocked, and a channel that is closed when the
+// reason changes. The channel is nil if publishers are not blocked. The caller must enforce the
+// block, because Do accepts all commands regardless.
 func (s *Server) Blocked() (reason string, changed <-chan struct{}) {
 	if b := s.member.blocked.Load(); b != nil {
 		return b.reason, b.changed
@@ -41,28 +43,30 @@ func (s *Server) Blocked() (reason string, changed <-chan struct{}) {
 	return "", nil
 }
 
-// alarm tells another server why publishers have to wait. The reason is empty if they don't.
+// alarm tells another server why publishers must be blocked. An empty Reason clears the sender's
+// alarm.
 type alarm struct{ Reason string }
 
 const (
-	alarmInterval = 500 * time.Millisecond // between two messages
-	alarmLifetime = 5 * time.Second        // without another message
-	// reclaimInterval is the longest time between snapshots of a backlog. The commands that remove
-	// messages are short, so they would hardly cause one, and the files would stay.
+	alarmInterval = 500 * time.Millisecond // how often a server broadcasts its alarm state
+	alarmLifetime = 5 * time.Second        // how long an alarm lasts unless it is renewed
+	// reclaimInterval is the maximum interval between snapshots while there is a backlog. Commands
+	// that remove messages are so small that they rarely trigger a snapshot, so the disk space
+	// would otherwise not be reclaimed.
 	reclaimInterval = 30 * time.Second
 )
 
-// alarms is the part of a member that decides whether publishers are blocked.
+// alarms holds the state that a member uses to decide whether publishers are blocked.
 type alarms struct {
 	pressure     Pressure
-	knownServers map[node.ID]receivedAlarm // of all servers that it knows
-	blocked      atomic.Pointer[block]     // nil if publishers are not
+	knownServers map[node.ID]receivedAlarm // latest alarm from each server, including this one
+	blocked      atomic.Pointer[block]     // nil unless publishers are blocked
 
-	snapshotAt       time.Duration // when the member last asked for a snapshot
-	received         int           // of a snapshot from another server, at the last check
-	length           int           // of the server's snapshot when that began
-	receivedAt       time.Duration // when received last changed
-	repeatedTransfer bool          // it has just received another snapshot, which was not enough
+	snapshotAt       time.Duration // when the member last requested a snapshot
+	received         int           // bytes of an incoming snapshot received as of the last check
+	length           int           // size of the local snapshot when that transfer began
+	receivedAt       time.Duration // when the received field last changed
+	repeatedTransfer bool          // the previous snapshot transfer was not enough to catch up
 }
 
 type receivedAlarm struct {
@@ -75,7 +79,8 @@ type block struct {
 	changed chan struct{}
 }
 
-// checkAlarms relieves the pressure, and tells the others about it.
+// checkAlarms takes a snapshot if that would relieve resource pressure, and broadcasts this
+// server's alarm state.
 func (m *member) checkAlarms() {
 	now := m.env.Now()
 	if m.wantsSnapshot(now - m.snapshotAt) {
@@ -92,25 +97,27 @@ func (m *member) checkAlarms() {
 	m.env.SetTimer(alarmTimer, alarmInterval)
 }
 
-// wantsSnapshot reports whether a snapshot would free memory or disk space, so long after the last one.
+// wantsSnapshot reports whether to take a snapshot in order to free memory or disk space, given the
+// time since the last snapshot.
 func (m *member) wantsSnapshot(since time.Duration) bool {
 	if !m.pressure.High && !m.snapshotNeedsSpace() {
 		length, _ := m.SnapshotState()
 		return length > snapshotBytes && since >= reclaimInterval
 	}
-	// The session keeps its answer until its next request. A snapshot would make two more copies of it.
+	// A session caches its last response until the next request, and a snapshot would create two
+	// more copies of that large response.
 	if m.machine.responseBytes > 2*mq.MaxBatchAnswer {
 		return since >= reclaimInterval
 	}
 	return since >= alarmInterval
 }
 
-// snapshotNeedsSpace reports whether a snapshot waits because it would fill the disk.
+// snapshotNeedsSpace reports whether a snapshot has been postponed because it would fill the disk.
 func (m *member) snapshotNeedsSpace() bool {
 	return m.env.Disk().(interface{ LacksRoom() bool }).LacksRoom()
 }
 
-// localAlarm returns why this server needs publishers to wait.
+// localAlarm returns this server's reason for blocking publishers, or "" if there is none.
 func (m *member) localAlarm() string {
 	length, received := m.SnapshotState()
 	now := m.env.Now()
@@ -126,9 +133,10 @@ func (m *member) localAlarm() string {
 	case m.snapshotNeedsSpace():
 		return "low on disk space"
 	case catchingUp && (m.repeatedTransfer || m.pressure.High):
-		// Publishers write more during a transfer than the leader's log, or this server, can hold.
+		// During a snapshot transfer, publishers are writing more than the leader's log or this
+		// server can hold.
 		return "a server is catching up"
-	case length > math.MaxInt/4*3: // only with 32 bits
+	case length > math.MaxInt/4*3: // possible only on 32-bit systems
 		return "the backlog is too long for a 32-bit system"
 	}
 	return ""

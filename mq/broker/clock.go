@@ -10,73 +10,77 @@ import (
 	"quorumlab/node"
 )
 
-// The queue counts only the time between two commands of one leader. To let time pass without a leader
-// too, each server estimates the queue's time with its own clock. While it runs, it uses the monotonic
-// clock. The wall clock only measures how long it was down (clock_file.go).
+// The queue's logical clock advances only between commands from the same leader. So that time also
+// passes while there is no leader, each server estimates the queue's time from its local clock. A
+// running server uses the monotonic clock, and the wall clock is used only to measure downtime (see
+// clock_file.go).
 //
-// Time makes data expire, so no single clock may advance it. Servers tell each other their readings. A new
-// leader sets the queue to the latest time that a majority has reached (mq.KnownTime). Without such a
-// majority, the time since the last leader isn't counted. During its term, the leader lets no more time
-// pass than a majority has seen pass. It holds back the rest until the others have reported again, because
-// they may all have been paused, and a command may come before their reports.
+// Because data expires as time passes, no single clock is trusted to advance the queue's time.
+// Servers exchange clock readings, and a new leader sets the queue's clock to the latest time that
+// a majority has reached (see mq.KnownTime). If no majority has an estimate, the time since the
+// previous leader is not counted. During its term, the leader advances the clock only as far as a
+// majority's reports allow. Any excess is held back until the followers report again, because all
+// servers may have been paused, and a command may arrive before their next reports.
 
 const (
-	// maxLead is how far a leader's clock may run ahead of the reports of a majority.
+	// maxLead is how far the leader's clock may run ahead of the time reported by a majority.
 	maxLead = 5 * time.Second
-	// largeJump is the difference of times from which it is logged.
+	// largeJump is the threshold above which clock skew or a clock jump is logged.
 	largeJump = time.Minute
 )
 
-// reading is what a server's clocks show.
+// reading is a sample of a server's clocks.
 type reading struct {
-	Uptime   time.Duration // Env.Now
-	Estimate time.Duration // of the queue's time; zero if the server has none
+	Uptime   time.Duration // the value of Env.Now
+	Estimate time.Duration // estimate of the queue's time, or zero if unknown
 }
 
-// peerClock is what a server knows about the clock of another one.
+// peerClock tracks the clock of another server.
 type peerClock struct {
 	reading
-	lastSeen time.Duration // by Env.Now
-	// confirmed is the timestamp up to which this clock agrees, if the server leads. It is valid in term.
+	lastSeen time.Duration // local time, as returned by Env.Now
+	// confirmed is the latest leader timestamp that the peer's clock supports. It is valid only
+	// while this server is the leader for the term stored in the term field.
 	confirmed time.Duration
 	term      uint64
 }
 
-// timedMachine is the state machine, with a server's estimate of its time.
+// timedMachine wraps the queue's state machine with this server's estimate of the queue's time.
 type timedMachine struct {
 	*mq.Machine
 	env     node.Env
 	log     *slog.Logger
 	members func() []node.ID
 	peers   map[node.ID]*peerClock
-	// reported means that all members report their readings.
+	// reported is true if all members run a release that sends clock readings.
 	reported bool
-	// responseBytes is the length of the newest answer; see wantsSnapshot.
+	// responseBytes is the size of the most recent response; see wantsSnapshot.
 	responseBytes int
-	// unsavedBytes is the length of the commands since the last snapshot; see pace.go.
+	// unsavedBytes is the total size of the commands applied since the last snapshot; see pace.go.
 	unsavedBytes int
 
-	known  bool          // there is an estimate, and all members understand it
+	known  bool          // an estimate exists, and all members support mq.KnownTime
 	offset time.Duration // the estimate minus Env.Now
-	// current is set by the first answer to this server. Before it, the state machine only replays
-	// the past.
+	// current is set when this server receives its first response to a command. Until then, the
+	// state machine may only be replaying old log entries.
 	current bool
-	seen    time.Duration // the state machine's time at the last estimate
-	// By Env.Now: the last call of follow, and until when it keeps the estimate after a pause.
+	seen    time.Duration // the state machine's time when the estimate was last updated
+	// followedAt is the time of the last call to follow. After a process pause, follow leaves the
+	// estimate unchanged until keptUntil. Both are measured by Env.Now.
 	followedAt, keptUntil time.Duration
 	clockFileState
 
-	// The last term in which this server has led:
+	// The following fields describe the most recent term in which this server was the leader.
 	term     uint64
-	shift    time.Duration // of its timestamps
-	limit    time.Duration // for timestamps, according to the majority
-	agreed   time.Duration // the queue's time at the beginning; zero once the state machine has it
-	ignored  time.Duration // the time that only this server's clock has seen pass
-	heldBack time.Duration // the time that the others may still confirm
-	heldAt   time.Duration // when that began, by Env.Now
+	shift    time.Duration // offset added to the leader's timestamps
+	limit    time.Duration // highest timestamp that the majority's reports allow
+	agreed   time.Duration // the queue's time at the start of the term; reset to zero once applied
+	ignored  time.Duration // elapsed time that was discarded because no majority confirmed it
+	heldBack time.Duration // elapsed time that a majority has not confirmed yet
+	heldAt   time.Duration // when heldBack became non-zero, as measured by Env.Now
 }
 
-// read returns the reading to tell the others.
+// read returns the clock reading to send to other servers.
 func (m *timedMachine) read() *reading {
 	r := &reading{Uptime: m.env.Now()}
 	if m.known {
@@ -85,7 +89,8 @@ func (m *timedMachine) read() *reading {
 	return r
 }
 
-// receive notes the reading of another server. Older releases send none.
+// receive records a clock reading from another server. The reading is nil if the sender runs an
+// older release.
 func (m *timedMachine) receive(from node.ID, r *reading) {
 	if r == nil {
 		return
@@ -99,9 +104,9 @@ func (m *timedMachine) receive(from node.ID, r *reading) {
 	}
 	m.raiseLimit(now)
 	if p.term == m.term && r.Uptime >= p.Uptime && p.lastSeen > 0 {
-		// A clock that has stood still continues from where the majority is.
+		// If the peer's clock has stalled, it resumes from the majority's time.
 		p.confirmed = max(p.confirmed+r.Uptime-p.Uptime, m.limit-maxLead)
-	} else { // this is the first report in the term, or the peer has started again
+	} else { // this is the peer's first report in the term, or the peer has restarted
 		p.term, p.confirmed = m.term, min(now+m.shift, m.limit)
 	}
 	p.reading, p.lastSeen = *r, now
@@ -134,7 +139,7 @@ func (m *timedMachine) beginTerm(term uint64, now time.Duration) {
 	m.heldBack = 0
 	m.agreed = m.reachedByMajority(m.read().Estimate, func(p *peerClock) time.Duration {
 		age := now - p.lastSeen
-		if p.Estimate == 0 || age > maxLead { // this server's clock would count that age alone
+		if p.Estimate == 0 || age > maxLead { // extrapolating an old reading would rely on the local clock alone
 			return 0
 		}
 		return p.Estimate + age
@@ -145,18 +150,18 @@ func (m *timedMachine) beginTerm(term uint64, now time.Duration) {
 	}
 	m.limit = now + m.shift + maxLead
 	for _, p := range m.peers {
-		if now-p.lastSeen <= maxLead { // so a pause before its next report counts too
+		if now-p.lastSeen <= maxLead { // ensures that a pause before the peer's next report is also counted
 			p.term, p.confirmed = term, p.lastSeen+m.shift
 		}
 	}
 }
 
-// raiseLimit raises the limit as far as the reports allow.
+// raiseLimit raises the timestamp limit as far as the peers' clock readings allow.
 func (m *timedMachine) raiseLimit(now time.Duration) {
 	m.limit = max(m.limit, m.confirmedByMajority(now)+maxLead)
 }
 
-// confirmedByMajority returns the timestamp up to which the clocks of a majority agree.
+// confirmedByMajority returns the latest timestamp that the clocks of a majority support.
 func (m *timedMachine) confirmedByMajority(now time.Duration) time.Duration {
 	return m.reachedByMajority(now+m.shift+m.heldBack, func(p *peerClock) time.Duration {
 		if p.term != m.term {
@@ -166,7 +171,7 @@ func (m *timedMachine) confirmedByMajority(now time.Duration) time.Duration {
 	})
 }
 
-// enforceLimit holds back the time beyond the limit.
+// enforceLimit holds back any elapsed time that would push the leader's timestamps past the limit.
 func (m *timedMachine) enforceLimit(now time.Duration) {
 	m.raiseLimit(now)
 	if m.heldBack == 0 {
@@ -177,8 +182,8 @@ func (m *timedMachine) enforceLimit(now time.Duration) {
 	m.heldBack += excess
 }
 
-// settleHeldBack counts the time that a majority has confirmed by now. It drops the rest once they have
-// had enough time to report it.
+// settleHeldBack releases the held-back time that a majority has now confirmed. The remainder is
+// discarded once the peers have had enough time to report.
 func (m *timedMachine) settleHeldBack(now time.Duration) {
 	if reached := m.confirmedByMajority(now); reached > now+m.shift {
 		confirmed := min(reached-now-m.shift, m.heldBack)
@@ -209,7 +214,8 @@ func (m *timedMachine) reachedByMajority(own time.Duration, timeOf func(*peerClo
 	return times[(len(times)-1)/2]
 }
 
-// Apply implements rsm.StateMachine. It logs if the first command of this leader makes the time jump.
+// Apply implements rsm.StateMachine. It logs a warning if the queue's time jumps forward at the
+// start of this server's term as leader.
 func (m *timedMachine) Apply(command []byte) []byte {
 	before := m.Now()
 	response := m.Machine.Apply(command)
@@ -224,8 +230,9 @@ func (m *timedMachine) Apply(command []byte) []byte {
 	return response
 }
 
-// follow corrects the estimate when the state machine's time has advanced. Just after a pause, that time
-// may still lack the pause, and a new leader would need the estimate.
+// follow updates the estimate whenever the state machine's time advances. The estimate is left
+// unchanged just after a process pause, because the state machine's time may not include the pause
+// yet, and a new leader would need the estimate to account for it.
 func (m *timedMachine) follow(upgraded bool) {
 	now := m.env.Now()
 	if m.current && now-m.followedAt > maxLead {

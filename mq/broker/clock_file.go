@@ -13,21 +13,22 @@ import (
 )
 
 const (
-	// clockFile has the wall clock's reading, in Unix nanoseconds, at which the queue's time was zero. A
-	// second line has a checksum; release 0.3 neither writes nor reads it. The file exists only if all
-	// members understand mq.KnownTime.
+	// clockFile stores the wall clock time, in Unix nanoseconds, at which the queue's time was
+	// zero. The second line is a checksum, which release 0.3 neither writes nor reads. The file
+	// exists only if all members support mq.KnownTime.
 	clockFile = "clock"
-	// clockSlack is added to that reading, so that the file need not follow every small delay. Any
-	// error makes things expire later.
+	// clockSlack is added to the stored time so that the file need not be rewritten after every
+	// small delay. The resulting error can only make data expire later.
 	clockSlack = 100 * time.Millisecond
-	// clockSaveInterval is the time between two writes of the file that make things expire a little sooner.
+	// clockSaveInterval rate-limits small corrections to the clock file that make data expire
+	// sooner.
 	clockSaveInterval = time.Second
 )
 
-// clockFileState is what a timedMachine knows about its file.
+// clockFileState tracks the contents of the clock file and when it may next be rewritten.
 type clockFileState struct {
 	saved    time.Time
-	nextSave time.Duration // by Env.Now
+	nextSave time.Duration // local time, as returned by Env.Now
 }
 
 func encodeClock(zero time.Time) []byte {
@@ -42,7 +43,8 @@ func decodeClock(content []byte) (zero time.Time, ok bool) {
 	return zero, err == nil && complete && (checksum == "" || string(encodeClock(zero)) == string(content))
 }
 
-// load makes the first estimate after a start. Without a valid file, this server has none.
+// load initialises the estimate of the queue's time from the clock file. If the file is missing or
+// corrupt, the server starts without an estimate.
 func (m *timedMachine) load() {
 	content, err := m.env.Disk().Read(clockFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -61,11 +63,11 @@ func (m *timedMachine) load() {
 	m.offset = min(max(1, estimate), mq.KnownTime/2) - m.env.Now()
 }
 
-// save writes the file if it differs too much from the state machine's time.
+// save rewrites the clock file if it has drifted too far from the state machine's time.
 func (m *timedMachine) save() {
 	now := m.env.Now()
 	zero := time.Now().Round(0).Add(clockSlack - m.seen)
-	late := m.saved.Sub(zero) // by how much the file would make things expire later
+	late := m.saved.Sub(zero) // how much the current file would delay expiry
 	if late.Abs() <= clockSlack || late > 0 && late < clockSaveInterval && now < m.nextSave {
 		return
 	}

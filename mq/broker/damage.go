@@ -6,19 +6,20 @@ import (
 	"quorumlab/internal/wal"
 )
 
-// The protocols repair a damaged log or snapshot, and a damaged copy of a small file. The member logs
-// that, and finds the losses that they can't repair alone (witness.go).
+// The consensus protocols repair a corrupt log, a corrupt snapshot, or one corrupt copy of a small
+// file. The member logs these repairs, and detects data loss that the protocols cannot repair by
+// themselves (see witness.go).
 
-// corruption is the part of a member that logs damage and repairs.
+// corruption holds the state that a member needs to log disk corruption and its repair.
 type corruption struct {
-	damaged bool     // as the protocol reported after the last call
-	copies  []string // that were damaged; the first sync repairs them
+	damaged bool     // the protocol's most recent result from Damaged
+	copies  []string // corrupt or missing copies, which the first sync repairs
 }
 
-// inspect logs what is wrong with the folder before the protocol opens it. It reports whether the
-// server has forgotten votes.
+// inspect checks the server's directory before the protocol opens it, and logs any corruption. It
+// reports whether the server has lost its record of past votes.
 func (m *member) inspect() (lost bool, err error) {
-	disk, log := m.disk, m.config.Protocol // the log has the name of the protocol
+	disk, log := m.disk, m.config.Protocol // the log is named after the protocol
 	files, err := disk.List()
 	if err != nil {
 		return false, err
@@ -38,7 +39,7 @@ func (m *member) inspect() (lost bool, err error) {
 	lost = slices.Contains(files, wal.LostFile)
 	for _, name := range []string{voteFiles[log], log + "-cluster"} {
 		damaged, missing := wal.CheckCopies(disk, name)
-		if end.Durable > 0 { // before that, a crash can leave none
+		if end.Durable > 0 { // until a record is durable, a crash can legitimately leave no copies
 			damaged = append(damaged, missing...)
 		}
 		switch {
@@ -53,8 +54,8 @@ func (m *member) inspect() (lost bool, err error) {
 	return lost, nil
 }
 
-// checkSnapshot logs if the protocol has started without its snapshot. It may not need a repair,
-// because the log can still have all commands.
+// checkSnapshot logs an error if the protocol could not load its snapshot. A repair is not always
+// needed, because the log may still contain every command.
 func (m *member) checkSnapshot() {
 	files, _ := m.env.Disk().List()
 	name := m.config.Protocol + "-snapshot"
@@ -63,7 +64,7 @@ func (m *member) checkSnapshot() {
 	}
 }
 
-// logRepairedCopies is called after a successful sync.
+// logRepairedCopies logs the copies that have been repaired. It is called after a successful sync.
 func (m *member) logRepairedCopies() {
 	for _, file := range m.copies {
 		m.log.Info("the copy is repaired", "file", file)
@@ -71,7 +72,8 @@ func (m *member) logRepairedCopies() {
 	m.copies = nil
 }
 
-// logCorruption logs when a repair by the other servers begins and ends, and tells the peers.
+// logCorruption logs the start and end of a repair from other servers, and updates the greeting so
+// that peers learn of the change.
 func (m *member) logCorruption() {
 	damaged := m.Damaged()
 	if damaged == m.damaged {

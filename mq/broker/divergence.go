@@ -16,15 +16,17 @@ import (
 	"quorumlab/rsm"
 )
 
-// A server's greeting has its history (history.go). Servers whose histories contradict each other are
-// strangers (peers.go), so they exchange no votes, entries, snapshots or testimonies. A server that a
-// majority contradicts exits. It doesn't repair itself, because it may have the only copy of the right data.
+// Each server includes its command history in its greeting (see history.go). Servers whose
+// histories conflict treat each other as incompatible (see peers.go), and exchange no votes, log
+// entries, snapshots or recovery information. A server whose history conflicts with a majority
+// exits instead of repairing itself, because it may hold the only copy of the correct data.
 //
-// Histories have only committed commands. So those of a healthy cluster never contradict each other,
-// however old they are.
+// Histories contain only committed commands, so histories from a healthy cluster never conflict, no
+// matter how stale they are.
 
-// historyFiles are two copies of savedHistory. A server needs them for its first greeting, because it
-// applies its log only when it learns what is committed.
+// historyFiles names the two copies of savedHistory. The history must be stored because the server
+// needs it for its first greeting, and cannot apply its log until it learns which entries are
+// committed.
 var historyFiles = []string{"history-1", "history-2"}
 
 type savedHistory struct {
@@ -34,14 +36,14 @@ type savedHistory struct {
 
 func (s *savedHistory) isValid() bool { return !s.isEmpty() }
 
-// histories is the part of a member that knows which commands its data comes from.
+// histories tracks the sequence of commands that produced a member's data.
 type histories struct {
 	applied hashedMachine
 	saved   savedHistory
-	checked checkpoint // the last leader in applied when that was compared with saved
+	checked checkpoint // the last leader checkpoint in applied that was compared with saved
 }
 
-// history returns the longest history that this server has had.
+// history returns the applied history or the saved history, whichever is longer.
 func (m *member) history() *history {
 	if m.applied.history.End.Commands > m.saved.End.Commands {
 		return &m.applied.history
@@ -49,10 +51,12 @@ func (m *member) history() *history {
 	return &m.saved.history
 }
 
-// historySession is the session of firstCommand. As with founder, only the first proposal is applied.
+// historySession is the session in which leaders propose firstCommand. As with clusterIDSession,
+// only the first proposal is applied.
 const historySession rsm.ClientID = 4
 
-// proposeHistory lets a leader begin the history, once all members understand it.
+// proposeHistory proposes the command that starts the history, if this server is the leader and all
+// members support histories.
 func (m *member) proposeHistory() {
 	c := m.credentials
 	if m.history().isEmpty() && m.leader == m.env.ID() && c.ID != "" && c.Level >= upgrade.Release05 {
@@ -60,7 +64,8 @@ func (m *member) proposeHistory() {
 	}
 }
 
-// loadHistory reads the longer copy. The next saveHistory repairs a damaged one.
+// loadHistory loads the longer of the two saved histories. A corrupt copy is repaired the next time
+// the history is saved.
 func (m *member) loadHistory(files []string) {
 	for _, file := range historyFiles {
 		var found savedHistory
@@ -70,7 +75,8 @@ func (m *member) loadHistory(files []string) {
 	}
 }
 
-// observeHistory saves the history at once if it has a new leader. Otherwise that can wait for a timer.
+// observeHistory saves the history immediately if it contains a new leader. Other changes are saved
+// periodically by a timer.
 func (m *member) observeHistory() {
 	leader := m.applied.history.lastLeader()
 	if leader == m.checked {
@@ -78,12 +84,12 @@ func (m *member) observeHistory() {
 	}
 	m.checked = leader
 	if m.upgrading && m.saved.isEmpty() {
-		m.TakeSnapshot() // it replaces the files that have no label
+		m.TakeSnapshot() // the snapshot replaces the unlabelled files
 	}
 	m.saveHistory()
 }
 
-// saveHistory stores the history if it has grown, and tells the peers.
+// saveHistory writes the history to disk if it has grown, and updates the greeting sent to peers.
 func (m *member) saveHistory() {
 	applied := m.applied.history
 	if applied.contradicts(m.saved.history) {
@@ -98,17 +104,19 @@ func (m *member) saveHistory() {
 	if p, ok := m.protocol.(*raft.Server); ok {
 		m.saved.Committed = p.CommitIndex()
 	}
-	content, _ := json.Marshal(m.saved) // it fails only for other types
+	content, _ := json.Marshal(m.saved) // marshalling this type cannot fail
 	for _, file := range historyFiles {
-		_ = m.disk.Replace(file, wal.WithChecksum(content)) // a shorter history is still true, and the log reports a failing disk
+		// an older history is still valid, and the log will report a failing disk
+		_ = m.disk.Replace(file, wal.WithChecksum(content))
 	}
 	m.disk.Sync()
 	m.greet()
 }
 
-// missesCommitted reports whether a message is from a candidate of Raft whose log is shorter than the
-// committed one. Raft itself refuses it, unless its last entries are from before a restore and have a
-// higher term. No history shows those entries if they were never applied.
+// missesCommitted reports whether message is a vote request from a Raft candidate whose log is
+// shorter than the committed log. Raft normally rejects such a candidate, but not if its last
+// entries predate a restore from backup and have a higher term. Comparing histories does not detect
+// those entries if they were never applied.
 func (m *member) missesCommitted(message node.Message) bool {
 	var last raft.Index
 	switch request := message.(type) {
@@ -123,10 +131,10 @@ func (m *member) missesCommitted(message node.Message) bool {
 	return ok && last < min(max(m.saved.Committed, p.CommitIndex()), p.LastIndex())
 }
 
-// otherHistory is the mismatch of a peer that has diverged.
+// otherHistory is the mismatch reason for a peer whose history has diverged.
 const otherHistory = "it has another history; one of the two folders is from before a restore"
 
-// divergedMembers returns the running members whose histories contradict that of this server.
+// divergedMembers returns the running members whose histories conflict with this server's history.
 func (m *member) divergedMembers() []node.ID {
 	return slices.DeleteFunc(m.expectedMembers(), func(id node.ID) bool {
 		p := m.incompatible[id]
@@ -134,12 +142,14 @@ func (m *member) divergedMembers() []node.ID {
 	})
 }
 
-// isDisputed reports whether a member has another history, and no majority has worked with that of this server.
+// isDisputed reports whether some member's history conflicts with this server's, and no majority
+// has yet confirmed this server's history by committing one of its commands.
 func (m *member) isDisputed() bool { return !m.machine.current && len(m.divergedMembers()) > 0 }
 
 var errDisputed = errors.New("the servers have different histories, and no majority has confirmed that of this one; see its log")
 
-// expectedMembers returns the members in order. A server that has lost its data has only its flags.
+// expectedMembers returns the sorted member IDs. A server that has lost its data does not know the
+// membership, so it uses the configured peers instead.
 func (m *member) expectedMembers() []node.ID {
 	if m.lost() {
 		return slices.Sorted(maps.Keys(m.config.Peers))
@@ -147,8 +157,9 @@ func (m *member) expectedMembers() []node.ID {
 	return slices.Compact(slices.Sorted(slices.Values(m.members())))
 }
 
-// checkDivergence exits if a majority shares another history. A damaged server doesn't count: it may have
-// got its history from a single peer, and it couldn't help to repair this server.
+// checkDivergence stops the server if a majority shares a conflicting history. Servers with corrupt
+// data are excluded from that majority, because they may have copied their history from a single
+// peer and could not help to repair this server.
 func (m *member) checkDivergence(other history) {
 	sharing := slices.DeleteFunc(m.divergedMembers(), func(id node.ID) bool {
 		p := m.incompatible[id]
@@ -160,7 +171,8 @@ func (m *member) checkDivergence(other history) {
 	}
 }
 
-// moveAsideAdvice chooses a name that is free, because mv would move the folder into an existing one.
+// moveAsideAdvice tells the operator how to move dir out of the way. It suggests an unused name,
+// because mv would move dir inside an existing directory.
 func moveAsideAdvice(dir string) string {
 	aside := dir + ".old"
 	for n := 2; exists(aside); n++ {

@@ -1,21 +1,21 @@
-// Package broker offers the message queue of package mq to other goroutines: to the
-// servers that speak AMQP, MQTT or Kafka's protocol with real clients. [Start] starts one
-// server of a replicated queue. [Memory] is a queue in the memory of one process, for tests.
+// Package broker makes the message queue in package mq available to goroutines, such as the servers
+// that speak AMQP, MQTT or the Kafka protocol to real clients. [Start] starts one server of a
+// replicated queue, and [Memory] is an unreplicated in-memory queue for tests.
 //
-// Do proposes commands and Watch tells when to ask for messages:
+// Use Do to propose commands, and Watch to learn when messages may be available:
 //
 //	stop := b.Watch("tasks", wake)
 //	b.Do(mq.Receive{Queue: "tasks", Consumer: 1, Max: 10}, func(answer []byte, err error) {
 //		...
 //	})
 //
-// Call Watch first. Then no message can come unnoticed between the answer, which may
-// contain none, and Watch.
+// Call Watch before Do. Otherwise, a message that arrives between an empty response and the call to
+// Watch would go unnoticed.
 //
-// Commands that arrive while others are being replicated travel together, as one entry of
-// the log ([mq.Batch]). So throughput grows with the load. Only when hundreds arrive
-// together, a batch waits a few milliseconds for more.
+// Commands that arrive while earlier commands are being replicated are combined into a single log
+// entry ([mq.Batch]), so throughput increases with load. When hundreds of commands arrive together,
+// a batch may wait a few milliseconds to fill up.
 //
-// All functions that are passed to a broker are called one after the other, on a goroutine
-// that has no other work. They may use the broker.
+// All callbacks passed to a broker run sequentially on a dedicated goroutine, and may call the
+// broker's methods.
 package broker

@@ -8,50 +8,55 @@ import (
 	"quorumlab/rsm"
 )
 
-// Raft and Paxos assume that a term and a position in the log name one command for ever. A restore breaks
-// that: the cluster goes back, and uses the same terms and positions for other commands. So replicas keep a
-// running hash of the commands that they have applied, and compare it (divergence.go).
+// Raft and Paxos assume that a term and a log index identify one command forever. Restoring from a
+// backup breaks this assumption, because the cluster rolls back and reuses the same terms and
+// indexes for different commands. Replicas therefore keep a running hash of the commands that they
+// have applied, and compare their hashes (see divergence.go).
 //
-// Two replicas are seldom at the same position. But histories part only where a leader begins, because a
-// restore ends the leader's process. So it is enough to keep the hash after each leader's first command.
-// That command has a timestamp in nanoseconds, so it differs even if clients do the same again.
+// Two replicas are rarely at the same index, but histories can diverge only at the start of a
+// leader's term, because a restore terminates the leader's process. It is therefore enough to keep
+// the hash after each leader's first command. That command contains a nanosecond timestamp, so its
+// hash differs even if clients repeat the same operations.
 
-// checkpoint is the hash of the first commands of a history.
+// checkpoint is the hash of a prefix of a history.
 type checkpoint struct {
 	Commands uint64        `json:"commands"`
 	Hash     uint64        `json:"hash"`
-	Time     time.Duration `json:"time"` // of the queue, after these commands
+	Time     time.Duration `json:"time"` // the queue's time after these commands
 }
 
 func (c checkpoint) hasSameCommands(other checkpoint) bool {
 	return c.Commands == other.Commands && c.Hash == other.Hash
 }
 
-// isShorterButLater is never true within one history, because the queue's time never goes back. It is true
-// after a restore, because that time includes the age of the backup.
+// isShorterButLater reports whether c has fewer commands than other but a later time. This is
+// impossible within one history, because the queue's time never decreases. It happens after a
+// restore, because the restored queue's time includes the age of the backup.
 func (c checkpoint) isShorterButLater(other checkpoint) bool {
 	return c.Commands < other.Commands && c.Time > other.Time
 }
 
-// history summarises a sequence of committed commands. It is stored and sent in JSON. A copy never changes.
+// history summarises a sequence of committed commands. It is stored and transmitted as JSON. Adding
+// commands to a history does not affect earlier copies of it.
 type history struct {
-	Leaders []checkpoint `json:"leaders"` // after the first command of each, oldest first
+	Leaders []checkpoint `json:"leaders"` // checkpoint after each leader's first command, oldest first
 	End     checkpoint   `json:"end"`
-	Term    uint64       `json:"term"` // in the timestamp of the last command
+	Term    uint64       `json:"term"` // term in the last command's timestamp
 }
 
-// maxCheckpoints limits the length of a history.
+// maxCheckpoints is the maximum number of leader checkpoints that a history retains.
 const maxCheckpoints = 256
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func (h *history) isEmpty() bool { return len(h.Leaders) == 0 }
 
-// add appends a command of the leader of a term. The queue has applied it at the time now.
+// add appends a command that was proposed in the given term. The now argument is the queue's time
+// after applying the command.
 func (h *history) add(term uint64, command []byte, now time.Duration) {
 	h.End.Time = now
 	h.End.Commands++
-	h.End.Hash = rsm.HashWord(h.End.Hash, uint64(crc32.Checksum(command, castagnoli))) // the processor has an instruction for it
+	h.End.Hash = rsm.HashWord(h.End.Hash, uint64(crc32.Checksum(command, castagnoli))) // CRC-32C is hardware accelerated
 	if term != h.Term || h.isEmpty() {
 		kept := h.Leaders[max(0, len(h.Leaders)+1-maxCheckpoints):]
 		h.Leaders = append(slices.Clip(kept), h.End)
@@ -59,7 +64,8 @@ func (h *history) add(term uint64, command []byte, now time.Duration) {
 	}
 }
 
-// lastLeader returns zero for an empty history.
+// lastLeader returns the most recent leader's checkpoint, or the zero value if the history is
+// empty.
 func (h *history) lastLeader() checkpoint {
 	if h.isEmpty() {
 		return checkpoint{}
@@ -67,8 +73,9 @@ func (h *history) lastLeader() checkpoint {
 	return h.Leaders[len(h.Leaders)-1]
 }
 
-// contradicts reports whether neither history can be the beginning of the other. If one ends before the
-// oldest checkpoint that the other has kept, only their times can show that.
+// contradicts reports whether the two histories conflict, meaning that neither can be a prefix of
+// the other. If one history ends before the other's oldest retained checkpoint, a conflict can be
+// detected only by comparing their times.
 func (h *history) contradicts(other history) bool {
 	if h.isEmpty() || other.isEmpty() {
 		return false

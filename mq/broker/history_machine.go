@@ -11,7 +11,7 @@ import (
 	"quorumlab/rsm"
 )
 
-// queueMachine is what the protocols use of the queue's state machine.
+// queueMachine is the subset of the queue's state machine that the consensus protocols use.
 type queueMachine interface {
 	rsm.StateMachine
 	rsm.Stamper
@@ -20,15 +20,16 @@ type queueMachine interface {
 	RestoreBlobs(blob.List) error
 }
 
-// hashedMachine adds the history to the replicated state. All replicas must begin it at the same command,
-// so it stays empty until they apply firstCommand. Until then, snapshots are those of older releases.
+// hashedMachine adds the command history to the replicated state. All replicas must start the
+// history at the same command, so it stays empty until they apply firstCommand. Until then,
+// snapshots use the format of older releases.
 type hashedMachine struct {
 	queueMachine
 	history history
 }
 
-// firstCommand begins the history of a cluster, and leaves the queue as it is. No client can send it,
-// because members wrap their commands in a batch.
+// firstCommand returns the command that starts a cluster's history. The command does not modify the
+// queue. Clients cannot forge it, because members wrap all client commands in a batch.
 func firstCommand(clusterID string) []byte {
 	return mq.Encode(mq.FindValues{Filter: historyFilter, After: clusterID})
 }
@@ -36,7 +37,7 @@ func firstCommand(clusterID string) []byte {
 const historyFilter = "cluster-history"
 
 func isFirstCommand(command []byte) bool {
-	const maxLength = 128 // so that long batches aren't decoded twice
+	const maxLength = 128 // avoids decoding large batches twice
 	if len(command) > maxLength {
 		return false
 	}
@@ -45,7 +46,8 @@ func isFirstCommand(command []byte) bool {
 	return ok && find.Filter == historyFilter
 }
 
-// termOf returns the term with which the timestamp of a command begins, or zero if it is malformed.
+// termOf returns the term from the timestamp at the start of a command, or zero if the command is
+// malformed.
 func termOf(command []byte) uint64 {
 	if len(command) < 8 {
 		return 0
@@ -61,8 +63,9 @@ func (m *hashedMachine) Apply(command []byte) []byte {
 	return response
 }
 
-// historyMarker begins a snapshot with a history. The length of the history follows, then the history, and
-// the queue's snapshot. That one begins with its version, which is never zero.
+// historyMarker is the first byte of a snapshot that includes a history. It is followed by the
+// history's length, the history, and the queue's snapshot. The marker is unambiguous because a
+// queue snapshot starts with a non-zero version.
 const historyMarker = 0
 
 func (m *hashedMachine) SnapshotBlobs() blob.List {
@@ -70,7 +73,7 @@ func (m *hashedMachine) SnapshotBlobs() blob.List {
 	if m.history.isEmpty() {
 		return queue
 	}
-	text, _ := json.Marshal(m.history) // it fails only for other types
+	text, _ := json.Marshal(m.history) // marshalling this type cannot fail
 	head := binary.AppendUvarint([]byte{historyMarker}, uint64(len(text)))
 	return append(blob.List{blob.New(append(head, text...))}, queue...)
 }

@@ -16,25 +16,29 @@ import (
 	"quorumlab/rsm"
 )
 
-// The name of a cluster comes from its addresses, so an earlier cluster may have had the same. Its ID is
-// random. The first leader draws it, and the others adopt it from their peers' greetings (peers.go). A
-// cluster of an older release gets its ID once it has reached upgrade.Release04.
+// A cluster's name is derived from its addresses, so an earlier cluster may have had the same name.
+// Each cluster therefore also has a random ID. The first leader generates the ID, and the other
+// servers learn it from their peers' greetings (see peers.go). A cluster created by an older
+// release is assigned an ID when it reaches upgrade.Release04.
 
-// credentials say to which cluster a server's data belongs.
+// credentials identifies the cluster that a server's data belongs to, and records its upgrade
+// state.
 type credentials struct {
-	ID string `json:"id,omitempty"` // of the cluster; empty until the server has learned it
-	// Format is the level of the server's folder. No older release opens it any more.
+	ID string `json:"id,omitempty"` // cluster ID; empty until the server has learned it
+	// Format is the upgrade level of the server's directory. Older releases refuse to open the
+	// directory.
 	Format upgrade.Level `json:"format"`
-	// Level is the Format that all members have reached.
+	// Level is the highest Format that all members are known to have reached.
 	Level upgrade.Level `json:"level"`
-	// Legacy means that a member of the cluster has had release 0.2 or 0.3.
+	// Legacy is true if any member of the cluster has ever run release 0.2 or 0.3.
 	Legacy bool `json:"legacy,omitempty"`
 }
 
-// isCurrent reports whether the cluster needs no upgrade.
+// isCurrent reports whether the cluster has an ID and is fully upgraded.
 func (c credentials) isCurrent() bool { return c.ID != "" && c.Level == upgrade.Current }
 
-// savedIdentity says to which cluster a folder belongs, and which files belong to it.
+// savedIdentity records which cluster a server's directory belongs to, and which incarnations wrote
+// the files in it.
 type savedIdentity struct {
 	credentials
 	Writers []incarnation `json:"writers,omitempty"` // see labels.go
@@ -42,10 +46,11 @@ type savedIdentity struct {
 
 func (s *savedIdentity) isValid() bool { return s.Format > 0 }
 
-// identityFiles are two copies of savedIdentity. Releases 0.2 and 0.3 ignore them.
+// identityFiles names the two copies of savedIdentity. Releases 0.2 and 0.3 ignore these files.
 var identityFiles = []string{"identity-1", "identity-2"}
 
-// loadCredentials reads the credentials, or makes those of a new folder or of an older release.
+// loadCredentials reads the credentials from the identity files. If there are none, it creates
+// credentials for a new directory or for data written by an older release.
 func (m *member) loadCredentials(files []string) error {
 	var recordedID string
 	if m.config.Folder != nil {
@@ -56,7 +61,7 @@ func (m *member) loadCredentials(files []string) error {
 	case recordedID != "" && i >= 0:
 		m.credentials = copies[i].credentials
 	case len(copies) > 0:
-		m.credentials = copies[0].credentials // it is written first
+		m.credentials = copies[0].credentials // the first copy is written first, so it is never older
 	case m.isEmpty() && m.config.Folder == nil:
 		m.credentials = credentials{Format: upgrade.Current}
 	case m.isEmpty() && m.config.Folder.Format() >= upgrade.Release04:
@@ -68,7 +73,7 @@ func (m *member) loadCredentials(files []string) error {
 	if recordedID != "" && c.Format < upgrade.Release04 && !m.isEmpty() {
 		return fmt.Errorf("the files %s are lost, or the data is from an older release or another cluster", identityFiles)
 	}
-	if m.config.Folder != nil { // it is raised first
+	if m.config.Folder != nil { // the data directory's format is raised first, so it may be ahead
 		c.Format = max(c.Format, m.config.Folder.Format())
 	}
 	if c.ID == "" && recordedID != "" {
@@ -84,7 +89,8 @@ func (m *member) loadCredentials(files []string) error {
 	return m.saveCredentials(c)
 }
 
-// beginIncarnation checks that the files belong to the folder, and lets this process add more.
+// beginIncarnation verifies that the existing files belong in this directory, and registers the
+// current process as a writer.
 func (m *member) beginIncarnation(files []string, copies []savedIdentity, format upgrade.Level) error {
 	var known []incarnation
 	for _, c := range copies {
@@ -93,7 +99,8 @@ func (m *member) beginIncarnation(files []string, copies []savedIdentity, format
 		}
 	}
 	if f := m.config.Folder; f != nil && m.credentials.Level >= upgrade.Release05 && f.Format() < upgrade.Release05 {
-		// A backup of release 0.2 or 0.3 was copied over the folder. It has no identity files to replace these.
+		// A backup from release 0.2 or 0.3 was copied over the directory. Such a backup contains no
+		// identity files, so the newer identity files were left in place.
 		known = slices.DeleteFunc(known, func(i incarnation) bool { return i == unlabelled })
 	}
 	writers, err := m.disk.checkLabels(files, known)
@@ -110,22 +117,24 @@ func (m *member) beginIncarnation(files []string, copies []savedIdentity, format
 	return nil
 }
 
-// forgetFormerWriters waits until the server works. Before that, the operator may put missing files back.
+// forgetFormerWriters removes the incarnations that no longer have any files. It waits until the
+// server is healthy, because until then the operator may still restore missing files.
 func (m *member) forgetFormerWriters() {
 	if len(m.formerWriters) > 0 && !m.Damaged() && m.machine.current {
 		m.formerWriters = nil
-		_ = m.saveCredentials(m.credentials) // the old files stay valid, and the log reports a failing disk
+		_ = m.saveCredentials(m.credentials) // the old identity files remain valid, and the log will report a failing disk
 	}
 }
 
-// readIdentities returns the copies that can be read.
+// readIdentities returns the contents of the identity files, skipping any that are missing or
+// corrupt.
 func (m *member) readIdentities(files []string) (copies []savedIdentity) {
 	for _, file := range identityFiles {
 		var c savedIdentity
 		if !m.readCopy(files, file, &c) {
 			continue
 		}
-		if c.Writers == nil { // release 0.4 has written it
+		if c.Writers == nil { // the file was written by release 0.4
 			c.Writers = []incarnation{unlabelled}
 		}
 		copies = append(copies, c)
@@ -133,7 +142,8 @@ func (m *member) readIdentities(files []string) (copies []savedIdentity) {
 	return copies
 }
 
-// readCopy decodes a file in JSON, and logs if it is damaged or has the fields of another file.
+// readCopy decodes a JSON file into value and reports whether it succeeded. It logs an error if the
+// file exists but is corrupt or lacks the expected fields.
 func (m *member) readCopy(files []string, file string, value interface{ isValid() bool }) (ok bool) {
 	content, err := wal.ReadFile(m.disk, file)
 	ok = err == nil && json.Unmarshal(content, value) == nil && value.isValid()
@@ -143,7 +153,7 @@ func (m *member) readCopy(files []string, file string, value interface{ isValid(
 	return ok
 }
 
-// updateCredentials changes the credentials. If it can't save them, the server exits.
+// updateCredentials saves and adopts new credentials. The server exits if they cannot be saved.
 func (m *member) updateCredentials(c credentials) {
 	if c == m.credentials || m.exited {
 		return
@@ -163,9 +173,10 @@ func (m *member) updateCredentials(c credentials) {
 	m.proposeHistory()
 }
 
-// saveCredentials makes credentials durable before any peer hears of them. That is rare, so it may wait
-// for the disk. The surrounding folder gets a new format first, because it is what older releases check.
-// It gets the ID last, because loadCredentials then expects the files.
+// saveCredentials makes the credentials durable before any peer learns of them. Credentials rarely
+// change, so blocking on the disk is acceptable. The new format is recorded in the enclosing data
+// directory first, because that is what older releases check. The cluster ID is recorded there last
+// (see recordID), because loadCredentials then expects the identity files to exist.
 func (m *member) saveCredentials(c credentials) error {
 	if err := m.recordInDataDir(c.Format, ""); err != nil {
 		return err
@@ -203,8 +214,8 @@ func (m *member) useCredentials(c credentials) {
 	m.greet()
 }
 
-// recordID writes the cluster's ID into the surrounding folder, once the server has met a leader. Before
-// that, its own folder may be the wrong one.
+// recordID writes the cluster ID to the enclosing data directory. It waits until the server has
+// seen a leader, because until then the server might be using the wrong directory.
 func (m *member) recordID() {
 	if m.idRecorded || m.credentials.ID == "" || m.leader == 0 {
 		return
@@ -215,14 +226,16 @@ func (m *member) recordID() {
 	}
 }
 
-// clusterIDSession is the session in which leaders propose an ID. All use it with the same sequence number. So only
-// the first proposal is applied, and every other one gets its answer. The sessions of members are odd.
+// clusterIDSession is the session in which leaders propose a cluster ID. All leaders use the same
+// sequence number, so only the first proposal is applied, and later proposals receive its cached
+// response. Members use odd session IDs, so they cannot collide with this session.
 const clusterIDSession rsm.ClientID = 2
 
-// idValue is the name of a value that exists only during that proposal.
+// idValue is the name of the temporary value that holds the cluster ID while its proposal is
+// applied.
 const idValue = "cluster-id"
 
-// proposeID lets a leader propose an ID if the cluster needs one.
+// proposeID proposes a random cluster ID if this server is the leader and the cluster needs an ID.
 func (m *member) proposeID() {
 	c := m.credentials
 	if c.ID != "" || m.leader != m.env.ID() || c.Legacy && c.Level < upgrade.Release04 {
@@ -231,7 +244,8 @@ func (m *member) proposeID() {
 	m.env.Send(m.leader, rsm.Request{Client: clusterIDSession, Sequence: 1, Command: mq.Encode(idProposal(rand.Text()))})
 }
 
-// idProposal returns commands that leave the queue as it is. The second one is answered with the ID.
+// idProposal returns a batch that sets, reads and deletes a temporary value. The batch leaves the
+// queue unchanged, and the response to its second command contains the ID.
 func idProposal(id string) (commands mq.Batch) {
 	commands.Add(mq.SetValue{Name: idValue, Value: []byte(id)})
 	commands.Add(mq.FindValues{Filter: idValue})
@@ -239,7 +253,7 @@ func idProposal(id string) (commands mq.Batch) {
 	return commands
 }
 
-// receiveID handles the answer to proposeID.
+// receiveID handles the response to the request sent by proposeID.
 func (m *member) receiveID(r rsm.Reply) {
 	if r.Status != rsm.OK || m.credentials.ID != "" {
 		return
@@ -261,16 +275,17 @@ func (m *member) receiveID(r rsm.Reply) {
 	m.updateCredentials(c)
 }
 
-// foundersFormat returns the lowest format of the servers that have come to a new cluster so far.
+// foundersFormat returns the lowest format among the servers that have connected to a new cluster
+// so far.
 func (m *member) foundersFormat() upgrade.Level {
 	format := m.credentials.Format
 	for _, p := range m.peers {
 		format = min(format, p.Format)
 	}
-	return max(format, upgrade.Release04) // which an ID needs
+	return max(format, upgrade.Release04) // the minimum level for a cluster ID
 }
 
-// adopt takes over what a peer of the same cluster knows about it.
+// adopt merges a peer's cluster ID and upgrade state into this server's credentials.
 func (m *member) adopt(id node.ID) {
 	p := m.peers[id]
 	if p == nil || p.adopted {

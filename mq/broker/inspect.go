@@ -8,16 +8,19 @@ import (
 	"quorumlab/node"
 )
 
-// Status is what a server knows about its cluster: its ID, the Leader, the Protocol, the Members, those
-// that are Running, and the index of the last log entry that it has Applied.
+// Status is a server's view of its cluster. It contains the server's ID, the current Leader, the
+// Protocol, the Members, the members that are Running, and the index of the last log entry that the
+// server has Applied.
 type Status = local.Status
 
-// peerTimeout is the time without a message after which a member doesn't count as running.
+// peerTimeout is how long a member may be silent before it is no longer considered to be running.
 const peerTimeout = 6 * alarmInterval
 
-// Inspect calls read with this server's replica, which may be behind the leader's. The server waits
-// meanwhile. read must not change or keep the machine. Inspect returns ErrStopped after a stop. It returns
-// another error while the servers have different histories, unless a majority has answered a command of this one.
+// Inspect calls read with this server's replica, which may lag behind the leader's. The server is
+// blocked during the call, and read must not modify or retain the machine.
+//
+// Inspect returns [ErrStopped] if the server has stopped. It also returns an error while the
+// servers have conflicting histories, unless a majority has committed a command from this server.
 func (s *Server) Inspect(read func(*mq.Machine, Status)) error {
 	err := ErrStopped
 	s.read(func() {
@@ -45,7 +48,7 @@ func (m *member) status() Status {
 	return s
 }
 
-// isRunning reports whether another server was heard lately.
+// isRunning reports whether the given server has been heard from within peerTimeout.
 func (m *member) isRunning(id node.ID) bool {
 	at := m.knownServers[id].at
 	return at > 0 && m.env.Now()-at < peerTimeout

@@ -15,23 +15,24 @@ import (
 	"quorumlab/rsm"
 )
 
-// Identity is what all servers of a cluster have in common.
+// Identity describes the properties that all servers in a cluster share.
 type Identity struct {
 	Cluster, Protocol string
-	Highest           node.ID // the highest ID of a member; zero from older releases
+	Highest           node.ID // highest member ID; zero if the server runs an older release
 }
 
-// identify asks a server for its identity.
+// identify requests a server's identity.
 type identify struct{}
 
-// identity is the answer.
+// identity is the response to an identify message.
 type identity struct {
 	Cluster, Protocol string
 	Highest           node.ID
 	Testimony         *testimony
 }
 
-// Identify asks servers for the identity of their cluster, until one answers.
+// Identify queries the given servers for their cluster's identity, retrying until one of them
+// responds or ctx is done.
 func Identify(ctx context.Context, client node.ID, servers map[node.ID]string, tls *tls.Config) (Identity, error) {
 	found, err := queryIdentity(ctx, host.Config{ID: client, Peers: servers, TLS: tls})
 	return Identity{found.Cluster, found.Protocol, found.Highest}, err
@@ -45,13 +46,13 @@ func queryIdentity(ctx context.Context, c host.Config) (found identity, err erro
 	return found, err
 }
 
-// maxRejections is how often Join tries again. A change may be refused because another one has
-// not ended.
+// maxRejections is the number of rejections after which Join gives up. A membership change may be
+// rejected temporarily because another change is still in progress.
 const maxRejections = 10
 
-// Join makes the given servers the members of the cluster. The new one has to run, and its ID
-// must be higher than those of all earlier ones. A leader that is not among them hands over first.
-// Join may be repeated.
+// Join changes the cluster's membership to the given servers. The added server must be running, and
+// its ID must be higher than that of any current or former member. If the change removes the
+// current leader, leadership is transferred first. It is safe to retry Join.
 func Join(ctx context.Context, client, added node.ID, servers map[node.ID]string, tls *tls.Config) error {
 	newcomer, err := queryIdentity(ctx, host.Config{ID: client, Peers: map[node.ID]string{added: servers[added]}, TLS: tls})
 	if err != nil {
@@ -62,7 +63,7 @@ func Join(ctx context.Context, client, added node.ID, servers map[node.ID]string
 	if err := checkRemovals(ctx, c, added); err != nil {
 		return err
 	}
-	// The servers of another cluster ignore a request with this greeting.
+	// Servers that belong to a different cluster ignore requests sent with this greeting.
 	introduction := greeting{Cluster: newcomer.Cluster, Protocol: newcomer.Protocol, Release: upgrade.Current, Empty: true}
 	introduction.Format = upgrade.Current
 	c.Peers = servers
@@ -81,17 +82,19 @@ func Join(ctx context.Context, client, added node.ID, servers map[node.ID]string
 	})
 }
 
-// transferTimeout is how long Join waits for a leader that is to be removed. It allows for several attempts.
+// transferTimeout is how long Join waits for an outgoing leader to transfer its leadership. It is
+// long enough for multiple attempts.
 const transferTimeout = 15 * time.Second
 
-// transferWatch notices a leader that is to be removed and doesn't hand over. Followers of older releases
-// don't ask it to (removal.go).
+// transferWatch detects an outgoing leader that fails to transfer its leadership. This can happen
+// because followers that run older releases do not request a transfer (see removal.go).
 type transferWatch struct {
-	servers   map[node.ID]string // the future members
-	responses map[node.ID]int    // how many answers of each server in a row have named another leader than those
+	servers   map[node.ID]string // members of the new configuration
+	responses map[node.ID]int    // for each server, consecutive responses that named an outgoing leader
 }
 
-// check returns an error if a server has followed such a leader for too long.
+// check returns an error if a server has been following an outgoing leader for longer than
+// transferTimeout.
 func (w transferWatch) check(from node.ID, reply rsm.AdminReply) error {
 	if reply.Leader == 0 || w.servers[reply.Leader] != "" {
 		delete(w.responses, from)
@@ -105,8 +108,8 @@ func (w transferWatch) check(from node.ID, reply rsm.AdminReply) error {
 		"start all servers in --peers, stop server %[2]d, and try again", from, reply.Leader)
 }
 
-// checkRemovals returns an error if the servers that remain are too few. An operator who has forgotten
-// some addresses would otherwise remove half of the cluster.
+// checkRemovals returns an error if the change would remove multiple servers that make up at least
+// half of the cluster. This protects an operator who has accidentally omitted some addresses.
 func checkRemovals(ctx context.Context, remaining host.Config, added node.ID) error {
 	found, err := queryIdentity(ctx, remaining)
 	if err != nil || found.Testimony == nil || slices.Contains(found.Testimony.Members, added) {
@@ -120,8 +123,8 @@ func checkRemovals(ctx context.Context, remaining host.Config, added node.ID) er
 	return nil
 }
 
-// administer sends a message to all servers, again and again, until check accepts an answer or
-// returns an error.
+// administer repeatedly sends a message to all servers until check accepts a response or returns an
+// error.
 func administer(ctx context.Context, c host.Config, greeting string, m node.Message, check responseCheck) error {
 	c.Messages = messages
 	c.Handler = func(env node.Env) node.Handler {
@@ -143,10 +146,11 @@ func administer(ctx context.Context, c host.Config, greeting string, m node.Mess
 	return nil
 }
 
-// responseCheck reports whether an answer is the one that the administrator waits for.
+// responseCheck reports whether a response completes the administrator's request.
 type responseCheck func(from node.ID, response node.Message) (done bool, err error)
 
-// administrator is the handler of a client that wants one answer.
+// administrator is a client handler that retries a single request until it receives an acceptable
+// response.
 type administrator struct {
 	env     node.Env
 	servers []node.ID
@@ -156,10 +160,10 @@ type administrator struct {
 
 var errDone = errors.New("done")
 
-// adminRetryInterval is the time between two attempts.
+// adminRetryInterval is how often the administrator resends its request.
 const adminRetryInterval = 500 * time.Millisecond
 
-// Start waits for the connections.
+// Start delays the first request briefly so that the connections can be established.
 func (a *administrator) Start() { a.env.SetTimer(retryTimer, redirectDelay) }
 
 func (a *administrator) Receive(from node.ID, response node.Message) {

@@ -12,20 +12,21 @@ import (
 	"quorumlab/node"
 )
 
-// A checksum shows that a file is intact, but not that it belongs to the files beside it. So each start of a
-// server draws a random number, its incarnation, and adds it to the identity files. Each file that the
-// process then creates begins with a label that has this number. A file with an unknown incarnation is from
-// another cluster or server, or was left over when a backup was copied into the folder.
+// A checksum proves that a file is intact, but not that it belongs with the other files in its
+// directory. Each time a server starts, it therefore generates a random incarnation number and adds
+// it to the identity files. The files that the process then creates begin with a label containing
+// that number. A file with an unknown incarnation comes from another cluster or server, or was left
+// behind when a backup was copied over the directory.
 //
-// The parts of a snapshot need no label, because the snapshot lists their checksums.
+// Snapshot parts need no label, because the snapshot lists their checksums.
 
-// incarnation identifies one start of one server.
+// incarnation identifies one execution of a server, from startup to exit.
 type incarnation uint64
 
-// unlabelled stands for all incarnations before upgrade.Release05.
+// unlabelled represents all incarnations before upgrade.Release05, which wrote no labels.
 const unlabelled incarnation = 0
 
-// A label has labelMagic, the incarnation, and a checksum of both.
+// A label consists of labelMagic, the incarnation number, and a checksum of both.
 const (
 	labelMagic  = "QLAB"
 	labelLength = len(labelMagic) + 8 + 4
@@ -36,7 +37,8 @@ func (i incarnation) label() []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// cutLabel splits a file. A damaged label stays in the content, where package wal finds the damage.
+// cutLabel splits a file into the incarnation that wrote it and its content. A corrupt label is
+// returned as part of the content, so that package wal detects the corruption.
 func cutLabel(file []byte) (writer incarnation, content []byte) {
 	if len(file) < labelLength {
 		return unlabelled, file
@@ -49,25 +51,27 @@ func cutLabel(file []byte) (writer incarnation, content []byte) {
 	return writer, content
 }
 
-// hostDisk is the disk of package host, with the methods that package wal looks for.
+// hostDisk is the disk provided by package host, including the optional methods that package wal
+// uses.
 type hostDisk interface {
 	node.Disk
 	wal.Numbers
-	ReadAt(name string, b []byte, offset int64) (int, error) // only for the parts of snapshots
+	ReadAt(name string, b []byte, offset int64) (int, error) // used only for snapshot parts
 	HasRoom(bytes int64) bool
 	UseCheckedLists()
 	CheckedLists() bool
 }
 
-// labelledDisk adds the labels, and hides them from the protocol.
+// labelledDisk adds labels to files as they are written and strips them on reading, so that the
+// protocol never sees them.
 type labelledDisk struct {
 	hostDisk
 	protocol string
-	writer   incarnation // of new files
-	appended string      // a file that is known to exist
+	writer   incarnation // incarnation used to label new files
+	appended string      // the file most recently appended to, which is known to exist
 }
 
-// needsLabel reports whether a file is a segment of the log, the snapshot, the vote or the history.
+// needsLabel reports whether the named file is a log segment, snapshot, vote file or history file.
 func (d *labelledDisk) needsLabel(name string) bool {
 	switch strings.TrimRight(name, "0123456789") {
 	case d.protocol + ".", d.protocol + "-snapshot", voteFiles[d.protocol] + "-":
@@ -119,8 +123,9 @@ func (d *labelledDisk) Remove(name string) error {
 	return d.hostDisk.Remove(name)
 }
 
-// checkLabels returns the incarnations that have written the files. It returns a foreignFilesError if some
-// are not among the known ones. If none are known, it has nothing to compare with.
+// checkLabels returns the incarnations that wrote the files. It returns a foreignFilesError if any
+// file was written by an incarnation that is not in known. If known is empty, all files are
+// accepted.
 func (d *labelledDisk) checkLabels(files []string, known []incarnation) (writers []incarnation, err error) {
 	var foreign foreignFilesError
 	for _, name := range files {
@@ -134,7 +139,7 @@ func (d *labelledDisk) checkLabels(files []string, known []incarnation) (writers
 		switch writer, _ := cutLabel(file); {
 		case len(known) == 0 || slices.Contains(known, writer):
 			writers = append(writers, writer)
-		case writer != unlabelled || wal.BeginsIntact(file): // otherwise it is damaged, and will be repaired
+		case writer != unlabelled || wal.BeginsIntact(file): // otherwise the file is corrupt and will be repaired
 			foreign = append(foreign, name)
 		}
 	}
@@ -145,7 +150,7 @@ func (d *labelledDisk) checkLabels(files []string, known []incarnation) (writers
 	return slices.Compact(writers), nil
 }
 
-// foreignFilesError lists the files that don't belong to a folder.
+// foreignFilesError lists files that do not belong in the server's directory.
 type foreignFilesError []string
 
 func (e foreignFilesError) Error() string {

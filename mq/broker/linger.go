@@ -2,27 +2,29 @@ package broker
 
 import "time"
 
-// A batch costs the cluster as much processor time as a hundred short commands. If each were
-// proposed as soon as the last one is answered, a stream of commands would travel in short batches,
-// which take the processor from its client. So after a full batch, the next ones linger until they
-// are full too. Clients that wait for their answers never fill a batch, unless there are hundreds.
+// Replicating a batch costs the cluster as much CPU time as a hundred small commands. If each batch
+// were proposed as soon as the previous batch completed, a stream of commands would be split into
+// many small batches, taking CPU time away from the client. After a full batch, subsequent batches
+// therefore linger until they are full too. Synchronous clients never fill a batch, and so are not
+// delayed, unless there are hundreds of them.
 const (
-	fullBatch = 256 // commands
-	// A batch lingers for at most maxTicks, and only as long as it grows in each.
+	fullBatch = 256 // number of commands in a full batch
+	// A batch lingers for at most maxTicks ticks, and only as long as it grows during each tick.
 	lingerTick = time.Millisecond
 	maxTicks   = 5
-	// After so many batches in a row that have not become full, the stream has ended.
+	// After maxShortBatches consecutive batches fail to fill up, the stream is assumed to have
+	// ended.
 	maxShortBatches = 3
 )
 
-// linger is the part of a member that decides when a batch is proposed.
+// linger holds the state that a member uses to decide when to propose a batch.
 type linger struct {
-	lingerCredits int // the number of batches that may still linger in vain
-	ticks         int // that the waiting batch has begun; zero if none lingers
-	commands      int // that it had at the beginning of the tick
+	lingerCredits int // how many more batches may linger without filling up
+	ticks         int // ticks started for the lingering batch; zero if no batch is lingering
+	commands      int // size of the lingering batch at the start of the current tick
 }
 
-// next proposes the next batch, unless one is under way.
+// next proposes the next batch, unless a batch is already in flight.
 func (m *member) next() {
 	if m.batch != nil {
 		return
@@ -56,8 +58,8 @@ func (m *member) endTick() {
 	}
 }
 
-// proposeIf proposes the next batch if it has at least so many commands. Otherwise it returns how
-// many are waiting.
+// proposeIf proposes the next batch if it contains at least minCommands commands or cannot grow any
+// further. Otherwise, it returns the number of commands waiting.
 func (m *member) proposeIf(minCommands int) (waiting int) {
 	m.batch, waiting = m.outbox.take(minCommands)
 	if m.batch == nil {

@@ -14,9 +14,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// member is the handler of a server. It is the protocol, and also a client of the service,
-// for the commands of this process. It has one batch under way at a time, in one session.
-// This keeps the commands in order and makes it safe to repeat a batch.
+// member is a server's node.Handler. It wraps the consensus protocol, and also acts as a client of
+// the replicated service on behalf of this process. It uses a single session with at most one batch
+// in flight, which keeps commands in order and makes retries safe.
 type member struct {
 	protocol
 	newProtocol func(node.Env, rsm.StateMachine) protocol
@@ -31,18 +31,18 @@ type member struct {
 	config    Config
 	log       *slog.Logger
 
-	batch    *batch // under way; nil if there is none
+	batch    *batch // the batch in flight, or nil
 	request  rsm.Request
-	timeout  time.Duration // for the next copy of the request
-	sentTo   node.ID       // the server that has the request; zero if there is none
-	leader   node.ID       // as far as the protocol knew after the last call
-	leads    atomic.Bool   // whether it is this server
-	known    atomic.Int64  // the leader, for other goroutines
-	caughtUp bool          // this server leads, and has applied a command of its own since it began to
+	timeout  time.Duration // delay before the request is next retransmitted
+	sentTo   node.ID       // server that the request was sent to, or zero
+	leader   node.ID       // the leader most recently reported by the protocol
+	leads    atomic.Bool   // whether this server is the leader
+	known    atomic.Int64  // copy of leader that other goroutines may read
+	caughtUp bool          // this server is the leader and has applied one of its own commands since taking over
 
 	lastExit atomic.Pointer[time.Time] // see Server.ExitedWithin
 
-	due time.Duration // when dueTimer expires, in the time of the state machine
+	due time.Duration // when dueTimer expires, on the state machine's clock
 	linger
 	pace
 	notifications
@@ -55,35 +55,38 @@ type member struct {
 	advice
 }
 
-// The member's timers, which no protocol uses.
+// These timers belong to the member. Their numbers do not overlap with any protocol's timers.
 const (
-	retryTimer   node.Timer = iota + 16 // repeats a request
-	dueTimer                            // something in the queue expires, such as a lease
-	startTimer                          // the other servers should be there
-	alarmTimer                          // the other servers are told whether publishers have to wait
-	upgradeTimer                        // checks the level, the ID, the history and the peers of the cluster
-	lingerTimer                         // a batch waits for more commands
+	retryTimer   node.Timer = iota + 16 // retransmits the pending request
+	dueTimer                            // fires when something in the queue, such as a lease, expires
+	startTimer                          // ends the initial wait for other servers to connect
+	alarmTimer                          // broadcasts this server's alarm state
+	upgradeTimer                        // checks the upgrade level, cluster ID, history and peers
+	lingerTimer                         // ends a tick in which a batch waits for more commands
 )
 
-// startDelay is how long a server waits for the others before it may run for leader. If there
-// is a leader, the others refuse.
+// startDelay is how long a newly started server waits for its peers before it may start an
+// election. If the cluster already has a leader, the peers reject the attempt.
 const startDelay = 100 * time.Millisecond
 
 const (
-	// responseTimeout is when a request is repeated because a message may have been lost.
+	// responseTimeout is how long the member waits for a response before it retransmits a request.
 	responseTimeout = 500 * time.Millisecond
-	// redirectDelay is when it is repeated if the server that was asked doesn't lead.
+	// redirectDelay is how long the member waits before retrying a request that reached a server
+	// other than the leader.
 	redirectDelay = 10 * time.Millisecond
-	// maxResponseTimeout is how far responseTimeout doubles. Each copy of a request may get a long answer.
+	// maxResponseTimeout caps the exponential backoff of responseTimeout. The backoff is needed
+	// because every retransmission may trigger a large response.
 	maxResponseTimeout = 2 * time.Second
-	// timePerMiB is added to these times for a long request. Copies would only delay the first one.
+	// timePerMiB extends the retry delays in proportion to the size of the request, because
+	// retransmitting a large request too early would only slow down the original.
 	timePerMiB = 250 * time.Millisecond
 )
 
 func (m *member) Start() {
 	m.request.Client = rsm.ClientID(m.env.Rand().Uint64() | 1)
 	m.machine.load()
-	if m.machine.known { // this server has run before
+	if m.machine.known { // this is a restart
 		m.noteExit()
 	}
 	switch lost, err := m.inspect(); {
@@ -102,7 +105,8 @@ func (m *member) Start() {
 	m.observe()
 }
 
-// startProtocol starts the protocol with what is on the disk. If that fails, the server exits.
+// startProtocol starts the consensus protocol from the state on disk. If that fails, the server
+// exits.
 func (m *member) startProtocol() {
 	m.machine.Machine, m.due = mq.New(), 0
 	m.machine.unsavedBytes = 0
@@ -112,7 +116,7 @@ func (m *member) startProtocol() {
 	m.starting = true
 	m.protocol.Start()
 	m.starting = false
-	if !m.exited { // otherwise it may not have come to the snapshot
+	if !m.exited { // after an early exit, the protocol may not have tried to load the snapshot
 		m.checkSnapshot()
 	}
 }
@@ -137,7 +141,7 @@ func (m *member) Receive(from node.ID, message node.Message) {
 	case rsm.ChangeMembership:
 		m.requestTransfer(message)
 		m.protocol.Receive(from, message)
-	case rsm.AdminReply: // to requestTransfer, which asks again if the administrator does
+	case rsm.AdminReply: // reply to requestTransfer, which is repeated whenever the administrator retries
 	case rsm.Request, rsm.TransferLeadership:
 		m.protocol.Receive(from, message)
 	default:
@@ -174,7 +178,7 @@ func (m *member) Timeout(t node.Timer) {
 		m.checkIncompatiblePeers()
 		m.explainStall()
 	case startTimer:
-		m.protocol.Disconnected(0) // from a leader before the start
+		m.protocol.Disconnected(0) // behave as if the connection to a previous leader had closed
 	default:
 		m.protocol.Timeout(t)
 	}
@@ -188,7 +192,7 @@ func (m *member) Synced(sync node.Sync, err error) {
 	}
 	if m.greeting.Empty && !m.isEmpty() {
 		m.greet()
-		m.checkAlarms() // the others must know at once that this server isn't new any more
+		m.checkAlarms() // peers must learn immediately that this server is no longer empty
 	}
 	m.saveMessages()
 	m.observe()
@@ -196,24 +200,27 @@ func (m *member) Synced(sync node.Sync, err error) {
 
 func (m *member) Disconnected(peer node.ID) {
 	m.noteExit()
-	delete(m.peers, peer) // it may return with another release
+	delete(m.peers, peer) // the peer may come back running a different release
 	m.protocol.Disconnected(peer)
 	m.observe()
 }
 
 func (m *member) noteExit() { m.lastExit.Store(new(time.Now())) }
 
-// Alive is called by package host if a peer is alive although its heartbeats are late.
+// Alive is called by package host when a peer is known to be alive even though its heartbeats are
+// late.
 func (m *member) Alive(peer node.ID) {
 	if peer == m.leader {
 		m.env.SetTimer(electionTimer, maxLeaderTimeout)
 	}
 }
 
-// LeaderTimer tells package host which timer must not count the time of long calls.
+// LeaderTimer identifies the election timer to package host, which excludes the time spent in long
+// handler calls from that timer.
 func (m *member) LeaderTimer() node.Timer { return electionTimer }
 
-// observe reacts to what the protocol has done.
+// observe reacts to changes in the protocol's state, such as a new leader. It runs after each
+// event.
 func (m *member) observe() {
 	m.logCorruption()
 	m.machine.follow(m.credentials.Level >= upgrade.Release03)
@@ -236,18 +243,21 @@ func (m *member) observe() {
 	}
 	if due, ok := m.machine.Due(); ok && due != m.due && m.leader == m.env.ID() {
 		m.due = due
-		m.env.SetTimer(dueTimer, max(due-m.machine.Now(), time.Millisecond)) // It stays due until a command is applied.
+		// The deadline remains pending until a command is applied.
+		m.env.SetTimer(dueTimer, max(due-m.machine.Now(), time.Millisecond))
 	}
 }
 
 func ignore([]byte, error) {}
 
-// largeResponseBytes is the length from which an answer is replaced by a short one. The replicated
-// state keeps the newest answer to each session, even when its server has stopped.
+// largeResponseBytes is the size above which a response is displaced by sending a no-op command.
+// The replicated state caches each session's latest response, even after the session's server has
+// stopped.
 const largeResponseBytes = 64 << 10
 
-// advanceTime has the leader send a command without effect, unless others are coming. Without
-// any, nothing in the queue would expire.
+// advanceTime proposes a no-op command if this server is the leader and no other commands are
+// waiting. The queue's clock advances only when a command is applied, so nothing would expire in an
+// idle queue.
 func (m *member) advanceTime() {
 	if m.leader == m.env.ID() && m.outbox.addIfEmpty(local.TimePasses, ignore, m.callbacks) {
 		m.next()
@@ -261,7 +271,8 @@ func (m *member) propose() {
 	m.sendRequest()
 }
 
-// sendRequest sends the request to the leader. If there is none, the request waits for one.
+// sendRequest sends the pending request to the leader. If no leader is known, the request is sent
+// when one is elected.
 func (m *member) sendRequest() {
 	m.sentTo = 0
 	if m.batch == nil || m.leader == 0 {
@@ -272,7 +283,7 @@ func (m *member) sendRequest() {
 	m.env.SetTimer(retryTimer, m.timeout+m.transferTime())
 }
 
-// transferTime returns how long a slow machine may need for the bytes of the request.
+// transferTime estimates how long a slow machine may take to transfer the pending request.
 func (m *member) transferTime() time.Duration {
 	return time.Duration(len(m.request.Command)>>20) * timePerMiB
 }
@@ -280,7 +291,7 @@ func (m *member) transferTime() time.Duration {
 func (m *member) handleReply(from node.ID, reply rsm.Reply) {
 	switch {
 	case m.batch == nil || reply.Client != m.request.Client || reply.Sequence != m.request.Sequence:
-		return // another copy
+		return // duplicate response
 	case reply.Status == rsm.NotLeader:
 		if from == m.sentTo {
 			m.sentTo = 0
@@ -293,7 +304,7 @@ func (m *member) handleReply(from node.ID, reply rsm.Reply) {
 	default:
 		responses, err := m.batch.Result(reply.Result)
 		if err != nil {
-			m.env.Exit(err) // the servers run different programs
+			m.env.Exit(err) // the servers are running incompatible programs
 			return
 		}
 		m.machine.current, m.caughtUp = true, from == m.env.ID() && m.leader == from
@@ -311,8 +322,8 @@ func (m *member) handleReply(from node.ID, reply rsm.Reply) {
 	m.next()
 }
 
-// callbacksFor keeps the answers to keep-alives apart. The callbacks of clients may wait for space in
-// the outbox.
+// callbacksFor returns the callback queue for a batch. Keep-alives use a separate queue, because
+// client callbacks may block while they wait for space in the outbox.
 func (m *member) callbacksFor(b *batch) *local.Callbacks {
 	if b.urgent {
 		return &m.renewals
@@ -320,8 +331,8 @@ func (m *member) callbacksFor(b *batch) *local.Callbacks {
 	return m.callbacks
 }
 
-// detach copies the answers that are small parts of a long result. Otherwise, a slow client would keep
-// all of the result in memory, while the budget counts only its part.
+// detach copies each response that is a small slice of a large result. Otherwise, a slow client
+// would keep the entire result in memory while being charged only for its own slice.
 func detach(responses [][]byte, resultBytes int) {
 	for i, response := range responses {
 		if resultBytes > largeResponseBytes && len(response) < resultBytes/2 {

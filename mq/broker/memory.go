@@ -2,9 +2,10 @@ package broker
 
 import "quorumlab/internal/server/local"
 
-// Memory is a queue in memory, without replication. Create it with [NewMemory]. Its methods Do, Watch,
-// Inspect and Upgraded are like those of [Server], and never fail. Advance(d) sets its clock forward.
+// Memory is an unreplicated in-memory queue. Create one with [NewMemory]. Its Do, Watch, Inspect
+// and Upgraded methods behave like those of [Server], but never fail. Its Advance method moves the
+// queue's clock forward.
 type Memory = local.Memory
 
-// NewMemory returns an empty queue.
+// NewMemory returns an empty in-memory queue.
 func NewMemory() *Memory { return local.NewMemory() }

@@ -6,35 +6,37 @@ import (
 	"quorumlab/node"
 )
 
-// The leader is the first to know that a queue has gained messages. A follower's own copy of
-// the queue may learn it only with the next heartbeat. So followers tell the leader which
-// queues are watched, and it sends them the news. If these messages are lost, consumers
-// wait a little longer.
+// The leader is the first to know when a queue receives new messages, whereas a follower's replica
+// may not find out until the next heartbeat. Followers therefore tell the leader which queues they
+// are watching, and the leader notifies them directly. A lost notification only delays consumers
+// slightly.
 
-// watching tells the leader that queues are watched, or not any more.
+// watching tells the leader that the sender has started or stopped watching the listed queues.
 type watching struct {
 	Queues []string
 	On     bool
-	// Alarm is about something else (alarm.go). It travels here because servers of release 0.2
-	// ignore a new field, but close the connection after a new type of message.
+	// Alarm is unrelated to watching (see alarm.go). It is piggybacked on this message because
+	// release 0.2 ignores unknown fields, but closes the connection if it receives an unknown
+	// message type.
 	Alarm *alarm
-	// Records is the number of durable records in the sender's log (witness.go), or zero.
+	// Records is the number of durable records in the sender's log, or zero if not reported (see
+	// witness.go).
 	Records uint64
 	Clock   *reading // see clock.go
-	Damaged bool     // the sender waits for a repair (advice.go)
+	Damaged bool     // the sender is waiting to be repaired (see advice.go)
 }
 
-// gained tells a follower that queues have gained messages.
+// gained notifies a follower that the listed queues have new messages.
 type gained struct{ Queues []string }
 
-// notifications is the part of a member that passes on which queues have gained messages.
+// notifications holds the state that the leader uses to notify followers of new messages.
 type notifications struct {
-	subscribers map[string][]node.ID // leader: the followers that watch each queue
-	unsent      map[node.ID][]string // leader: the queues that they have to be told of
-	noted       map[string]bool      // leader: the queues in unsent
+	subscribers map[string][]node.ID // followers that are watching each queue
+	unsent      map[node.ID][]string // queues with pending notifications, by follower
+	noted       map[string]bool      // set of queues that appear in unsent
 }
 
-// subscribe tells the leader whether consumers of this process watch a queue.
+// subscribe tells the leader whether any consumer in this process is watching the queue.
 func (m *member) subscribe(queue string) {
 	m.notifyLeader(watching{Queues: []string{queue}, On: m.watches.Has(queue)})
 }
@@ -51,7 +53,7 @@ func (m *member) receiveWatching(from node.ID, w watching) {
 	if w.Alarm != nil {
 		m.damagedPeers[from] = w.Damaged
 		m.receiveAlarm(from, *w.Alarm)
-		m.notifyIfRemoved(from) // every server that runs sends alarms
+		m.notifyIfRemoved(from) // every running server sends alarm messages
 	}
 	if m.subscribers == nil {
 		m.subscribers = make(map[string][]node.ID)
@@ -68,7 +70,8 @@ func (m *member) receiveWatching(from node.ID, w watching) {
 	}
 }
 
-// noteGained is called while the protocol applies commands.
+// noteGained records that a queue has new messages. The state machine calls it while applying a
+// command.
 func (m *member) noteGained(queue string) {
 	m.watches.Notify(queue, m.callbacks)
 	if m.leader != m.env.ID() || len(m.subscribers[queue]) == 0 || m.noted[queue] {
@@ -87,7 +90,7 @@ func (m *member) sendNotifications() {
 	for id, queues := range m.unsent {
 		m.env.Send(id, gained{queues})
 		for _, queue := range queues {
-			delete(m.noted, queue) // clear would cost as much as the map has ever held
+			delete(m.noted, queue) // clear would take time proportional to the map's peak size
 		}
 	}
 	clear(m.unsent)

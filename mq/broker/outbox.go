@@ -9,40 +9,43 @@ import (
 )
 
 const (
-	// maxBatchBytes is the length after which a batch takes no more commands.
+	// maxBatchBytes is the size at which a batch stops accepting commands.
 	maxBatchBytes = 1 << 20
-	// maxWaitingBytes is how much may wait or be under way before Do waits too.
+	// maxWaitingBytes is the total size of queued and in-flight commands at which Do blocks.
 	maxWaitingBytes = 8 << 20
-	// minWaitingCommands is how many commands may wait, however little memory there is.
+	// minWaitingCommands is the number of commands that the outbox can hold no matter how low the
+	// memory limit is.
 	minWaitingCommands = 2000
 )
 
-// batch is a log entry with the commands of several callers.
+// batch combines the commands of multiple callers into one log entry.
 type batch struct {
 	mq.Batch
 	done   []func(response []byte, err error)
-	urgent bool // it has overtaken the others
+	urgent bool // contains keep-alives, which go to the front of the outbox
 }
 
-// outbox holds the commands that this process has not proposed yet. They are collected in
-// batches, because a batch costs little more than one command.
+// outbox holds the commands that this process has not yet proposed. It groups them into batches,
+// because replicating a batch costs little more than replicating one command.
 type outbox struct {
 	mu      sync.Mutex
 	space   sync.Cond
 	waiting []*batch // oldest first
 	bytes   int
-	taken   int  // bytes of the batch that is under way
-	idle    bool // the member has asked for a batch and got none
-	wanted  int  // and waits for this many commands
+	taken   int  // size of the batch in flight
+	idle    bool // the member is waiting for a batch
+	wanted  int  // number of commands that the idle member is waiting for
 	closed  bool
 
-	// maxCommands also limits what waits, because the callback of a short command is far larger than it.
+	// maxCommands limits the number of queued commands. A byte limit is not enough, because a small
+	// command's callback uses far more memory than the command itself.
 	maxCommands int
 }
 
 func (o *outbox) init() { o.space.L, o.idle = &o.mu, true }
 
-// add adds a command once there is space. It reports whether the member waits for it.
+// add queues a command, blocking while the outbox is full. It reports whether the caller must wake
+// the member.
 func (o *outbox) add(c mq.Command, done func(response []byte, err error), calls *local.Callbacks) (wake bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -63,14 +66,15 @@ func (o *outbox) isFull() bool {
 	return o.bytes+o.taken >= maxWaitingBytes || commands >= max(o.maxCommands, minWaitingCommands)
 }
 
-// renews reports whether a command only says that a gateway is still alive. It may overtake
-// others. Behind the long messages of many clients, it would come too late.
+// renews reports whether c is a keep-alive that only renews an existing gateway. Such a command may
+// skip the queue, because it would arrive too late if it had to wait behind large messages from
+// many clients.
 func renews(c mq.Command) bool {
 	alive, ok := c.(mq.KeepAlive)
 	return ok && alive.Gateway != 0 && alive.Timeout > 0
 }
 
-// putFirst adds a command before all that are waiting.
+// putFirst queues a command ahead of all non-urgent commands.
 func (o *outbox) putFirst(c mq.Command, done func(response []byte, err error)) (wake bool) {
 	if !o.hasUrgent() {
 		o.waiting = slices.Insert(o.waiting, 0, &batch{urgent: true})
@@ -80,7 +84,8 @@ func (o *outbox) putFirst(c mq.Command, done func(response []byte, err error)) (
 
 func (o *outbox) hasUrgent() bool { return len(o.waiting) > 0 && o.waiting[0].urgent }
 
-// awaitUrgent reports whether no keep-alive is waiting. Then add reports the next command.
+// awaitUrgent reports whether the outbox contains no keep-alives. If so, the next call to add will
+// ask for the member to be woken.
 func (o *outbox) awaitUrgent() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -88,8 +93,9 @@ func (o *outbox) awaitUrgent() bool {
 	return o.idle
 }
 
-// putBack returns the commands of a batch that were not applied, because of long answers or many
-// copies. They may need many more rounds, so only keep-alives come before them.
+// putBack requeues the commands that were not applied because their batch produced too much output
+// or too many message copies. They may need many more rounds, so they go ahead of everything except
+// keep-alives.
 func (o *outbox) putBack(rest *batch) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -101,8 +107,8 @@ func (o *outbox) putBack(rest *batch) {
 	o.bytes += rest.Size()
 }
 
-// addIfEmpty adds a command unless others are waiting. So it never waits for space, which the
-// member itself has to make.
+// addIfEmpty queues a command only if the outbox is empty. Unlike add, it never blocks, so the
+// member can call it without deadlocking on space that only the member can free.
 func (o *outbox) addIfEmpty(c mq.Command, done func(response []byte, err error), calls *local.Callbacks) (wake bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -130,8 +136,9 @@ func (o *outbox) addTo(b *batch, c mq.Command, done func(response []byte, err er
 	return wake
 }
 
-// take returns the oldest batch if it has at least so many commands. Otherwise it returns how many
-// are waiting, and add reports when there is a first one, or when there are enough.
+// take removes and returns the oldest batch if it contains at least minCommands commands or cannot
+// grow any further. Otherwise, it returns the number of commands waiting, and add will ask for the
+// member to be woken when enough have arrived, or when a command arrives in an empty outbox.
 func (o *outbox) take(minCommands int) (b *batch, waiting int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -152,7 +159,7 @@ func (o *outbox) take(minCommands int) (b *batch, waiting int) {
 	return b, 0
 }
 
-// finish makes space, because the batch that was taken last has its answer.
+// finish releases the space used by the in-flight batch after its response has arrived.
 func (o *outbox) finish() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -160,12 +167,13 @@ func (o *outbox) finish() {
 	o.space.Broadcast()
 }
 
-// has reports whether the oldest batch has so many commands, or will get no more.
+// has reports whether the oldest batch contains at least the given number of commands or cannot
+// grow any further.
 func (o *outbox) has(commands int) bool {
 	return len(o.waiting) > 1 || len(o.waiting[0].done) >= commands || o.waiting[0].isComplete()
 }
 
-// close refuses what waits and what comes.
+// close fails all queued and future commands with ErrStopped.
 func (o *outbox) close(calls *local.Callbacks) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -177,10 +185,11 @@ func (o *outbox) close(calls *local.Callbacks) {
 	o.waiting = nil
 }
 
-// isComplete reports whether a batch takes no more commands of clients.
+// isComplete reports whether the batch is closed to further client commands.
 func (b *batch) isComplete() bool { return b.urgent || b.Size() >= maxBatchBytes }
 
-// encode returns the request for the first commands. A long batch then shares its memory.
+// encode encodes first, which must be a prefix of b. If first is the whole of a large batch, b is
+// changed to share memory with the encoded request, so that only one copy is kept.
 func (b *batch) encode(first mq.Batch) []byte {
 	encoded := mq.Encode(first)
 	if first.Size() == b.Size() && b.Size() >= maxWaitingBytes {
@@ -190,8 +199,8 @@ func (b *batch) encode(first mq.Batch) []byte {
 	return encoded
 }
 
-// response passes the answers to the callers of the first commands, and removes these. It
-// reports whether some are left.
+// complete passes the responses to the callbacks of the first len(responses) commands, and removes
+// those commands from the batch. It reports whether any commands remain.
 func (b *batch) complete(responses [][]byte, calls *local.Callbacks) (more bool) {
 	done := b.done[:len(responses)]
 	b.done = b.done[len(responses):]

@@ -8,39 +8,43 @@ import (
 	"quorumlab/internal/system/resources"
 )
 
-// Messages stay in memory until the next snapshot, and can fill it before any alarm. A few long ones are
-// enough, or a few hundred that go to thousands of queues. So a member proposes only a share of copies
-// at a time, and lets commands wait while its snapshot is late.
+// Messages stay in memory until the next snapshot, and can exhaust memory before an alarm is
+// raised. A few large messages are enough, as are a few hundred that are routed to thousands of
+// queues. A member therefore limits each proposal to the message copies that fit in a fixed
+// fraction of its memory, called a share, and holds back commands while a snapshot is overdue.
 
 const (
-	copyBytes    = 160 // the memory of a message in a queue, without its content
-	shareDivisor = 32  // a share is one part in so many of the memory
-	// A snapshot is due after one share, and late after these.
+	copyBytes    = 160 // memory overhead of one queued message, excluding its content
+	shareDivisor = 32  // a share is the memory limit divided by this number
+	// A snapshot is due when unsaved messages occupy one share of memory, and overdue at
+	// lateShares.
 	lateShares = 3
-	// Unacknowledged messages are many, or too many, if they take more than these.
+	// These are the thresholds, in shares of memory used by unacknowledged messages, for the two
+	// results of LeasePressure.
 	manyLeasedShares    = 4
 	tooManyLeasedShares = 8
 )
 
-// pace is the part of a member that keeps messages from filling the memory.
+// pace holds the flow control state that stops messages from exhausting a member's memory.
 type pace struct {
-	paused        bool // the next batch waits for a snapshot
+	paused        bool // the next batch is waiting for a snapshot
 	manyLeases    atomic.Bool
 	tooManyLeases atomic.Bool
 }
 
-// LeasePressure reports whether the unacknowledged messages of all servers' consumers take much memory, or
-// too much. Do itself accepts all commands.
+// LeasePressure reports whether the memory used by unacknowledged messages across the cluster
+// exceeds a soft limit (many) or a hard limit (tooMany). The caller must throttle its consumers,
+// because Do accepts all commands regardless.
 func (s *Server) LeasePressure() (many, tooMany bool) {
 	return s.member.manyLeases.Load(), s.member.tooManyLeases.Load()
 }
 
-// shareCopies returns the number of copies in a share.
+// shareCopies returns the number of message copies that fit in one share of memory.
 func (c *Config) shareCopies() int {
 	return int(cmp.Or(c.Memory, defaultMemory)/shareDivisor/copyBytes) + 1
 }
 
-// unsavedShares returns how much memory the next snapshot would free.
+// unsavedShares returns the amount of memory, in shares, that the next snapshot would free.
 func (m *member) unsavedShares() int {
 	byCopies := m.machine.Unsaved() / m.config.shareCopies()
 	byBytes := m.machine.unsavedBytes / max(m.config.shareCopies()*copyBytes, snapshotBytes)
@@ -61,10 +65,11 @@ func (m *timedMachine) RestoreBlobs(snapshot blob.List) error {
 
 func (m *member) snapshotIsLate() bool { return m.unsavedShares() >= lateShares }
 
-// saveMessages starts a snapshot if one is due. The protocol ignores that while it writes another, so
-// call it again after each sync.
+// saveMessages starts a snapshot if one is due. The protocol ignores the request while it is
+// writing another snapshot, so saveMessages must be called again after each sync.
 func (m *member) saveMessages() {
-	if m.machine.Unsaved() >= m.config.shareCopies() || m.snapshotIsLate() { // the protocol counts the bytes itself
+	// the protocol applies its own threshold for bytes
+	if m.machine.Unsaved() >= m.config.shareCopies() || m.snapshotIsLate() {
 		m.countLeases()
 		m.TakeSnapshot()
 	}

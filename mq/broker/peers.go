@@ -15,31 +15,32 @@ import (
 	"quorumlab/rsm"
 )
 
-// Every connection begins with a greeting (package host). A server believes nothing that comes over a
-// connection unless the greeting fits its own. Both sides apply the same rule, so strangers ignore each
-// other.
+// Every connection starts with a handshake message called a greeting (see package host). A server
+// ignores all messages on a connection unless the peer's greeting is compatible with its own. Both
+// sides apply the same rule, so incompatible servers ignore each other.
 
-// greeting is how a server introduces itself, in JSON.
+// greeting is the JSON handshake message in which a server identifies itself to its peers.
 type greeting struct {
 	credentials
 	Cluster  string        `json:"cluster"`
 	Protocol string        `json:"protocol"`
 	Release  upgrade.Level `json:"release"`
-	Servers  int           `json:"servers"`         // how many it has addresses for
-	Empty    bool          `json:"empty,omitempty"` // its log has never had a record
+	Servers  int           `json:"servers"`         // number of configured server addresses
+	Empty    bool          `json:"empty,omitempty"` // the server's log has never contained a record
 	Damaged  bool          `json:"damaged,omitempty"`
 	History  history       `json:"history,omitzero"`
 }
 
-// oldGreeting stands for releases 0.2 and 0.3, which send none.
+// oldGreeting is the greeting assumed for releases 0.2 and 0.3, which do not send one.
 var oldGreeting = greeting{credentials: credentials{Format: upgrade.Release03, Legacy: true}}
 
 func (g greeting) String() string {
-	text, _ := json.Marshal(g) // it fails only for other types
+	text, _ := json.Marshal(g) // marshalling this type cannot fail
 	return string(text)
 }
 
-// mismatch returns why another server can't be of the same cluster, or nothing.
+// mismatch returns the reason why the sender of other cannot belong to the same cluster, or "" if
+// the greetings are compatible.
 func (g greeting) mismatch(other greeting) string {
 	switch old := other.Release == 0; {
 	case max(other.Release, other.Format) < g.Level:
@@ -57,13 +58,15 @@ func (g greeting) mismatch(other greeting) string {
 	case g.ID != "" && other.ID != "":
 		return ""
 	case (g.Empty || other.Empty) && !wal.SameCluster(g.Cluster, other.Cluster):
-		// Names are compared only here, because older releases have let servers with different ones work together.
+		// Cluster names are compared only in this case, because older releases allowed servers with
+		// different cluster names to work together.
 		return fmt.Sprintf("its cluster was founded %s, not %s", other.founders(), g.founders())
 	}
 	return ""
 }
 
-// founders describes the first servers of the cluster. A cluster that began in one process has a random name.
+// founders describes how the cluster was created, for use in error messages. A cluster that was
+// created by a single process has a random name instead of a list of addresses.
 func (g greeting) founders() string {
 	if !strings.Contains(g.Cluster, "=") {
 		return "by a single process"
@@ -71,41 +74,42 @@ func (g greeting) founders() string {
 	return "with --peers " + g.Cluster
 }
 
-// hasFounder reports whether a server was among the first of the cluster.
+// hasFounder reports whether the given server was one of the cluster's initial members.
 func (g greeting) hasFounder(id node.ID) bool {
 	return strings.Contains(","+g.Cluster, fmt.Sprintf(",%d=", id))
 }
 
-// peer is what another machine has last said about itself.
+// peer holds the latest greeting from another machine, and the result of checking it.
 type peer struct {
 	greeting
-	text    string // of the greeting
-	own     string // this server's greeting when they were compared
+	text    string // the peer's greeting as received
+	own     string // this server's greeting at the time of the comparison
 	adopted bool   // see member.adopt
 
 	mismatch string
-	diverged bool // the mismatch is in the history
+	diverged bool // the mismatch is a conflicting history
 	since    time.Duration
-	lastSeen time.Duration // only of a stranger
-	logged   bool          // the mismatch
+	lastSeen time.Duration // updated only for incompatible peers
+	logged   bool          // the mismatch has been logged
 }
 
-// peering is the part of a member that tells members from strangers.
+// peering holds the state that a member uses to distinguish compatible peers from incompatible
+// servers.
 type peering struct {
 	credentials  credentials
 	idRecorded   bool
 	greeting     greeting
-	greetingText string // the same as text
+	greetingText string // greeting, encoded as JSON
 
 	incarnation   incarnation
-	writers       []incarnation // of the files in the folder
-	formerWriters []incarnation // those without files at the start
+	writers       []incarnation // incarnations that wrote the files in the directory
+	formerWriters []incarnation // known incarnations that had no files at startup
 
 	peers        map[node.ID]*peer
 	incompatible map[node.ID]*peer
 }
 
-// greet updates the greeting of this server.
+// greet rebuilds the greeting that this server sends to its peers.
 func (m *member) greet() {
 	m.greeting = greeting{
 		credentials: m.credentials,
@@ -123,14 +127,15 @@ func (m *member) greet() {
 
 func setGreeting(env node.Env, text string) { env.(interface{ Greet(string) }).Greet(text) }
 
-// isEmpty reports whether the log has never had a durable record.
+// isEmpty reports whether this server's log has never contained a durable record.
 func (m *member) isEmpty() bool { return m.records == 0 && m.durable() == 0 }
 
-// Admits is called by package host before anything from another machine reaches the member.
+// Admits reports whether to accept a connection or message from a machine with the given greeting.
+// Package host calls it before passing anything from that machine to the member.
 func (m *member) Admits(from node.ID, text string, message node.Message) bool {
 	p := m.peers[from]
 	if p == nil || p.text != text || p.own != m.greetingText {
-		if message == nil { // the connection may be older than the peer's current greeting
+		if message == nil { // the connection may predate the peer's current greeting
 			return text == "" || m.compare(text).mismatch == ""
 		}
 		if _, known := m.knownServers[from]; text == "" && !known && isClientMessage(message) {
@@ -147,10 +152,12 @@ func (m *member) Admits(from node.ID, text string, message node.Message) bool {
 	return true
 }
 
-// sentNoGreeting reports whether a peer has an older release, so that Admits couldn't check its cluster.
+// sentNoGreeting reports whether a peer runs a release that sends no greeting, in which case Admits
+// could not check its cluster.
 func (m *member) sentNoGreeting(id node.ID) bool { return m.peers[id] == nil || m.peers[id].text == "" }
 
-// isClientMessage reports whether a machine without a greeting may send a message in any case.
+// isClientMessage reports whether message is a client request, which may be sent without a
+// greeting.
 func isClientMessage(message node.Message) bool {
 	switch message.(type) {
 	case identify, rsm.Request, rsm.TransferLeadership:
@@ -159,7 +166,7 @@ func isClientMessage(message node.Message) bool {
 	return false
 }
 
-// compare decodes a greeting, and compares it with that of this server.
+// compare decodes a peer's greeting and checks that it is compatible with this server's greeting.
 func (m *member) compare(text string) *peer {
 	p := &peer{text: text, own: m.greetingText, since: m.env.Now(), lastSeen: m.env.Now()}
 	if text == "" {
@@ -175,7 +182,8 @@ func (m *member) compare(text string) *peer {
 	return p
 }
 
-// classifyPeer files a machine as a peer or as a stranger. A stranger never replaces the peer with its number.
+// classifyPeer records a machine as either compatible or incompatible. An incompatible machine
+// never displaces a compatible peer with the same ID.
 func (m *member) classifyPeer(from node.ID, text string) *peer {
 	known := m.incompatible[from]
 	if known != nil && known.text == text && known.own == m.greetingText {
@@ -188,7 +196,7 @@ func (m *member) classifyPeer(from node.ID, text string) *peer {
 		delete(m.incompatible, from)
 		return p
 	}
-	if known != nil && known.mismatch == p.mismatch { // greetings change whenever a history grows
+	if known != nil && known.mismatch == p.mismatch { // the greeting changes whenever the peer's history grows
 		p.since, p.logged = known.since, known.logged
 	}
 	m.incompatible[from] = p
@@ -198,13 +206,15 @@ func (m *member) classifyPeer(from node.ID, text string) *peer {
 	return p
 }
 
-// mismatchGracePeriod is how long a mismatch must last. The news of an upgrade can overtake a greeting.
+// mismatchGracePeriod is how long a mismatch must persist before the server acts on it. A brief
+// mismatch is normal, because news of an upgrade can arrive before a peer's updated greeting.
 const mismatchGracePeriod = time.Second
 
-// checkIncompatiblePeers logs the strangers. If this server has met only strangers, and they are the majority of
-// a cluster, it is the stranger itself, and exits.
+// checkIncompatiblePeers logs each incompatible peer. If no compatible peer has responded and the
+// incompatible peers form a majority of some cluster, this server must be the misconfigured one, so
+// it exits.
 func (m *member) checkIncompatiblePeers() {
-	sizes := make(map[string]int) // by cluster
+	sizes := make(map[string]int) // number of incompatible peers in each cluster
 	for _, id := range slices.Sorted(maps.Keys(m.incompatible)) {
 		p := m.incompatible[id]
 		if m.env.Now()-p.since < mismatchGracePeriod {

@@ -15,65 +15,67 @@ import (
 	"quorumlab/rsm"
 )
 
-// protocol replicates the commands.
+// protocol is the consensus protocol that replicates the queue's commands.
 type protocol interface {
 	node.Handler
 	node.Leader
 	node.DisconnectHandler
 	node.DamageReporter
-	Leader() node.ID // as far as this server knows
+	Leader() node.ID // returns the current leader, as far as this server knows
 	TakeSnapshot()
 	SnapshotState() (length, received int)
 }
 
-// maxCommandBytes is the longest command that the protocols accept. It holds a batch of
-// maxBatchBytes and one more command.
+// maxCommandBytes is the maximum command size that the protocols accept. It allows for a batch of
+// maxBatchBytes plus one more command.
 const maxCommandBytes = maxBatchBytes + mq.MaxMessageBytes + mq.MaxPropertyBytes + 1<<20
 
-// snapshotBytes is the length of the commands after which a server takes a snapshot.
+// snapshotBytes is the total size of applied commands that triggers a snapshot.
 const snapshotBytes = 2 << 20
 
-// The log that a server keeps for followers that are behind has at most keptCommands, and one part in
-// logDivisor of its memory.
+// The log that a server retains for lagging followers is limited to keptCommands entries, and to
+// the server's memory limit divided by logDivisor.
 const (
 	keptCommands  = 50_000
 	logDivisor    = 8
 	defaultMemory = 1 << 30
 )
 
-// snapshotFileBytes is the usual length of the files of a snapshot, and of its chunks.
+// snapshotFileBytes is the target size of snapshot files, and of the chunks in which a snapshot is
+// transferred.
 const snapshotFileBytes = 1 << 20
 
-// A server that hears nothing from the leader for a time between these two replaces it. A
-// busy disk or a long message can easily silence a leader for longer than the protocols'
-// default. The end of the leader's process is noticed at once, because its connections close.
+// The election timeout is chosen between these two bounds. They are higher than the protocols'
+// defaults, because a busy disk or a large message can easily silence a leader for longer than
+// that. If the leader's process exits, followers notice immediately because its connections close.
 const (
 	minLeaderTimeout = time.Second
 	maxLeaderTimeout = 2 * time.Second
 )
 
-// quorumTimeout is how long a leader stays without answers from a majority. Followers answer when
-// their disks hold what they got, which may be several of the longest messages.
+// quorumTimeout is how long a leader waits for responses from a majority before it steps down.
+// Followers respond only after syncing what they received, which may be multiple messages of the
+// maximum size.
 const quorumTimeout = 6 * time.Second
 
-// thriftyDelay is how long Raft's leader waits for the fastest majority before it sends the entries
-// to all. It is a few times as long as a commit on a fast disk.
+// thriftyDelay is how long the Raft leader waits for the fastest majority before it sends entries
+// to all followers. It is a few times the commit latency on a fast disk.
 const thriftyDelay = 2 * time.Millisecond
 
-// electionTimer expires when a server has not heard from the leader, in both protocols.
+// electionTimer is the timer that both protocols use to detect a silent leader.
 const electionTimer = raft.ElectionTimer
 
-var _ = [1]int{paxos.LeaderTimer - electionTimer: 0} // they are equal
+var _ = [1]int{paxos.LeaderTimer - electionTimer: 0} // compile-time check that the two timers are equal
 
-// protocolConfig has the settings that differ between clusters.
+// protocolConfig contains the protocol settings that vary between clusters.
 type protocolConfig struct {
 	servers   []node.ID
 	cluster   string
 	logBytes  int
-	heartbeat time.Duration // zero means the protocol's default
+	heartbeat time.Duration // if zero, the protocol's default is used
 }
 
-// protocols make a server of a cluster.
+// protocols maps each protocol name to its constructor.
 var protocols = map[string]func(env node.Env, p protocolConfig, machine rsm.StateMachine) protocol{
 	"raft": func(env node.Env, p protocolConfig, machine rsm.StateMachine) protocol {
 		c := raft.DefaultConfig(p.servers)
@@ -82,7 +84,7 @@ var protocols = map[string]func(env node.Env, p protocolConfig, machine rsm.Stat
 		c.MaxCommandBytes = maxCommandBytes
 		c.SnapshotBytes = snapshotBytes
 		c.CandidateTimeoutMin, c.CandidateTimeoutMax = c.ElectionTimeoutMin, c.ElectionTimeoutMax
-		c.CandidateBackoff = true // otherwise no vote arrives in time if the disks are slow
+		c.CandidateBackoff = true // without backoff, slow disks would make every election time out
 		c.ElectionTimeoutMin, c.ElectionTimeoutMax = minLeaderTimeout, maxLeaderTimeout
 		c.QuorumTimeout, c.ThriftyDelay = quorumTimeout, thriftyDelay
 		c.SnapshotFileBytes = snapshotFileBytes
@@ -107,10 +109,11 @@ var protocols = map[string]func(env node.Env, p protocolConfig, machine rsm.Stat
 	},
 }
 
-// voteFiles are the files in which the protocols keep their votes.
+// voteFiles maps each protocol to the name of the file in which it stores its vote or promise.
 var voteFiles = map[string]string{"raft": "raft-vote", "paxos": "paxos-promise"}
 
-// members returns the servers of the current configurations, some of them twice.
+// members returns the servers in all active configurations. The result may contain duplicates
+// during a membership change.
 func (m *member) members() (members []node.ID) {
 	switch p := m.protocol.(type) {
 	case *raft.Server:
@@ -123,7 +126,7 @@ func (m *member) members() (members []node.ID) {
 	return members
 }
 
-// Protocols returns the values for Config.Protocol.
+// Protocols returns the valid values of Config.Protocol, in sorted order.
 func Protocols() []string { return slices.Sorted(maps.Keys(protocols)) }
 
 func newProtocol(c Config) (func(node.Env, rsm.StateMachine) protocol, error) {

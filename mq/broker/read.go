@@ -6,9 +6,10 @@ import (
 	"quorumlab/node"
 )
 
-// ReadAtLeader answers a read-only command from this server's own state, without consensus. It
-// returns nil unless this server leads. The state is always a committed one. But a leader that is
-// cut off doesn't know of newer commands until it steps down.
+// ReadAtLeader executes a read-only command against this server's local state, bypassing consensus.
+// It returns nil unless this server is the leader and has caught up. The result always reflects
+// committed state, but may be stale if the leader is partitioned from the majority and has not yet
+// stepped down.
 func (s *Server) ReadAtLeader(c mq.Command) (response []byte) {
 	if !s.Leads() {
 		return nil
@@ -22,8 +23,8 @@ func (s *Server) ReadAtLeader(c mq.Command) (response []byte) {
 	return response
 }
 
-// read calls f between two calls of the member, unless the server has stopped. Readers take turns, so
-// heartbeats and keep-alives find at most one read before them in the event loop.
+// read runs f on the member's event loop, unless the server has stopped. Readers are serialised, so
+// a heartbeat or keep-alive never waits behind more than one read.
 func (s *Server) read(f func()) {
 	s.reading <- struct{}{}
 	defer func() { <-s.reading }()
@@ -33,7 +34,8 @@ func (s *Server) read(f func()) {
 	})
 }
 
-// Leader returns the ID of this server, and that of the leader, or zero if it knows of none.
+// Leader returns this server's ID and the current leader's ID. The leader's ID is zero if no leader
+// is known.
 func (s *Server) Leader() (self, leader node.ID) {
 	return s.member.env.ID(), node.ID(s.member.known.Load())
 }

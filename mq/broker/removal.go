@@ -8,14 +8,17 @@ import (
 	"quorumlab/rsm"
 )
 
-// A server may still run while another one takes its place. The members help with both ends of that: a
-// leader that is to be removed hands over first, and a server that was removed is told so.
+// A server may still be running when it is replaced. The members handle this in two ways: a leader
+// that is about to be removed transfers its leadership first, and a server that has been removed is
+// notified.
 
-// requestTransfer lets a follower ask for the leadership if a change would remove the leader. That leader
-// can't make the change, because it and the new server don't have each other's addresses.
+// requestTransfer asks for leadership to be transferred to this follower if a membership change
+// would remove the current leader. The outgoing leader cannot perform the change, because it and
+// the new server do not know each other's addresses.
 //
-// The follower names itself, because the leader might choose a server that is down, or is to be removed too.
-// Raft's leader accepts no commands during a transfer, so a follower doesn't ask unless it can lead soon.
+// The follower nominates itself, because the leader might otherwise choose a server that is down or
+// is also being removed. A Raft leader accepts no commands during a transfer, so the follower asks
+// only if it can take over quickly.
 func (m *member) requestTransfer(change rsm.ChangeMembership) {
 	id := m.env.ID()
 	leaderLeaves := m.leader != 0 && !slices.Contains(change.Servers, m.leader)
@@ -26,20 +29,23 @@ func (m *member) requestTransfer(change rsm.ChangeMembership) {
 	}
 }
 
-// notifyIfRemoved sends the members to a server that is no longer among them. Raft's leader stops sending
-// to a server as soon as it appends the entry that removes it, so that server never gets the entry.
+// notifyIfRemoved sends the current membership to a server that has been removed. A Raft leader
+// stops replicating to a server as soon as it appends the entry that removes that server, so the
+// removed server never receives the entry.
 func (m *member) notifyIfRemoved(id node.ID) {
 	if wasRemoved(id, m.members()) {
 		m.testify(id)
 	}
 }
 
-// replacedBy returns the members of the cluster if this server has been removed from it. A removed server
-// may never get that entry of the log, so the answers of the others count too.
+// replacedBy returns the cluster's members if this server has been removed, and nil otherwise. A
+// removed server may never receive the log entry that removes it, so the memberships reported by
+// peers are also consulted.
 func (m *member) replacedBy() []node.ID {
 	known := [][]node.ID{m.members()}
 	for _, id := range slices.Sorted(maps.Keys(m.responses)) {
-		if t := m.responses[id].Testimony; t != nil && slices.Contains(t.Members, id) { // a server that joins has only its flags
+		// a server that is still joining knows only its configured peers
+		if t := m.responses[id].Testimony; t != nil && slices.Contains(t.Members, id) {
 			known = append(known, t.Members)
 		}
 	}
@@ -51,7 +57,8 @@ func (m *member) replacedBy() []node.ID {
 	return nil
 }
 
-// wasRemoved reports whether a server has left the members. One that has yet to join has a higher number than all.
+// wasRemoved reports whether id has been removed from members. A server that has not joined yet is
+// distinguishable because its ID is higher than every member's.
 func wasRemoved(id node.ID, members []node.ID) bool {
 	return len(members) > 0 && !slices.Contains(members, id) && id < slices.Max(members)
 }

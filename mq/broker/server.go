@@ -16,45 +16,48 @@ import (
 	"quorumlab/rsm"
 )
 
-// Config describes one server of a replicated queue.
+// Config configures one server of a replicated queue.
 type Config struct {
 	ID       node.ID
-	Dir      string             // the folder of its disk
-	Listener net.Listener       // for the other servers; see host.Listen
-	Peers    map[node.ID]string // the addresses of all servers, by ID
-	// Members are the first servers of the cluster; the default is all Peers. They never change,
-	// see Join.
+	Dir      string             // directory in which the server stores its files
+	Listener net.Listener       // accepts connections from other servers; see host.Listen
+	Peers    map[node.ID]string // addresses of all servers, by ID
+	// Members lists the cluster's initial members, and must stay the same after membership changes
+	// (see [Join]). If nil, it defaults to all Peers.
 	Members  []node.ID
-	Protocol string // one of Protocols
-	// Cluster is the name of the cluster. Its servers also draw a random ID, and ignore servers
-	// with another one.
+	Protocol string // one of the names returned by [Protocols]
+	// Cluster is the cluster's name. The cluster also generates a random ID, and its servers ignore
+	// any server with a different ID.
 	Cluster string
-	TLS     *tls.Config // between the servers; see host.Config
-	// Neighbours are the servers in this process; see host.Config.
+	TLS     *tls.Config // secures connections between servers; see host.Config
+	// Neighbours connects servers that run in the same process; see host.Config.
 	Neighbours *host.Neighbours
-	Log        *slog.Logger // the default is slog.Default()
-	// Memory is how many bytes the server may use; the default is 1 GiB. It limits the log. The
-	// server doesn't measure its memory: see SetPressure.
+	Log        *slog.Logger // if nil, slog.Default() is used
+	// Memory is the server's memory limit in bytes, which bounds the size of the log. If zero, it
+	// defaults to 1 GiB. The server does not measure its memory usage; see [Server.SetPressure].
 	Memory int64
-	// Heartbeat is the longest time that a leader stays silent, at most 500 ms. The default is 50 ms. With a
-	// longer time, an idle cluster does less work, and needs longer to replace a leader or a lost message.
+	// Heartbeat is the leader's heartbeat interval, which must not exceed 500 ms. If zero, it
+	// defaults to 50 ms. A longer interval reduces the work that an idle cluster does, but slows
+	// recovery from a leader failure or a lost message.
 	Heartbeat time.Duration
-	// Folder is the folder around Dir. Only quorumlab serve has one.
+	// Folder is the data directory that contains Dir. It is set only by "quorumlab serve", and may
+	// be nil.
 	Folder upgrade.Folder
 }
 
-// Server is one server of a replicated queue. Commands of this process go to the leader,
-// which may be another server. So all servers offer the same queue.
+// Server is one server of a replicated queue. It forwards commands to the current leader, so every
+// server provides access to the same queue.
 type Server struct {
 	host      *host.Server
 	member    *member
 	outbox    outbox
 	callbacks local.Callbacks
 	watches   local.Watches
-	reading   chan struct{} // has an element during a call of read
+	reading   chan struct{} // semaphore that serialises calls to read
 }
 
-// messages are those that only this package uses. Their numbers on the wire never change.
+// messages lists the message types that are private to this package. Their wire numbers must never
+// change.
 var messages = []node.Message{watching{}, gained{}, identify{}, identity{}}
 
 func (watching) MessageNumber() uint32 { return 0x7f0832bd }
@@ -62,10 +65,11 @@ func (gained) MessageNumber() uint32   { return 0xe59a8a27 }
 func (identify) MessageNumber() uint32 { return 0x5c0274c0 }
 func (identity) MessageNumber() uint32 { return 0xdd806645 }
 
-// ErrStopped means that the server has stopped. The command may have been applied.
+// ErrStopped indicates that the server has stopped. A command that fails with this error may still
+// have been applied.
 var ErrStopped = errors.New("the server has stopped")
 
-// Start starts a server. It then owns the listener, also if there is an error.
+// Start starts a server. It takes ownership of c.Listener, even if it returns an error.
 func Start(c Config) (*Server, error) {
 	s := &Server{reading: make(chan struct{}, 1)}
 	s.outbox.init()
@@ -120,23 +124,22 @@ func (s *Server) newMember(c Config, env node.Env, newProtocol func(node.Env, rs
 	return m
 }
 
-// Do proposes a command. It calls done once: with the answer, or with an error if the
-// outcome is unknown. The commands of one caller are applied in the order of its calls. Do
-// never waits for consensus, but it waits while too many commands have no answer yet.
+// Do proposes a command and calls done exactly once, with the response or with an error if the
+// outcome is unknown. Each caller's commands are applied in the order in which they were submitted.
+// Do does not wait for consensus, but it blocks while too many commands are pending.
 func (s *Server) Do(c mq.Command, done func(response []byte, err error)) {
 	if !s.outbox.add(c, done, &s.callbacks) {
 		return
 	}
 	next := func(node.Handler) { s.member.next() }
 	if _, ok := c.(mq.Acknowledge); ok {
-		go s.host.Post(next) // a consumer is about to ask for more, which can then share the batch
+		go s.host.Post(next) // the consumer's next receive is imminent and can then join the same batch
 	} else {
 		s.host.Post(next)
 	}
 }
 
-// Watch calls ready whenever the queue may have gained messages for a consumer, until stop
-// is called.
+// Watch calls ready whenever new messages may be available in the queue, until stop is called.
 func (s *Server) Watch(queue string, ready func()) (stop func()) {
 	remove := s.watches.Add(queue, ready)
 	subscribe := func(node.Handler) { s.member.subscribe(queue) }
@@ -147,24 +150,27 @@ func (s *Server) Watch(queue string, ready func()) (stop func()) {
 	}
 }
 
-// Leads reports whether this server leads. Commands then take one step less.
+// Leads reports whether this server is the leader. Commands submitted to the leader save one
+// network hop.
 func (s *Server) Leads() bool { return s.member.leads.Load() }
 
-// ExitedWithin reports whether the process of a server may have ended within this time: a connection
-// from another server has closed, or this one has started again. A slow server causes neither.
+// ExitedWithin reports whether a server process may have exited within the last d, meaning that a
+// connection from another server closed or this server restarted. A server that is merely slow
+// causes neither event.
 func (s *Server) ExitedWithin(d time.Duration) bool {
 	last := s.member.lastExit.Load()
 	return last != nil && time.Since(*last) < d
 }
 
-// Stop stops the server. Commands without an answer get ErrStopped.
+// Stop stops the server. Pending commands fail with [ErrStopped].
 func (s *Server) Stop() error {
-	s.host.Do(func(node.Handler) { s.member.saveHistory() }) // a backup may follow
+	s.host.Do(func(node.Handler) { s.member.saveHistory() }) // the operator may take a backup next
 	return s.host.Stop()
 }
 
-// Done is closed when the server has stopped, because of Stop or an error.
+// Done returns a channel that is closed when the server stops, whether because of Stop or an error.
 func (s *Server) Done() <-chan struct{} { return s.host.Done() }
 
-// Err returns the reason why the server has stopped by itself. Call it after Done.
+// Err returns the error that caused the server to stop, if any. Call it only after the Done channel
+// is closed.
 func (s *Server) Err() error { return s.host.Err() }

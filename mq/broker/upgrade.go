@@ -10,43 +10,45 @@ import (
 	"quorumlab/node"
 )
 
-// A cluster reaches a level in two steps, and a crash may come between any two writes:
+// A cluster moves to a new upgrade level in two steps, and must tolerate a crash between any two
+// writes:
 //
-//  1. When all members run a release with that level, each raises the format of its folder. Older
-//     releases refuse it from then on.
-//  2. When all members have done that, the level is reached. Servers store it, and tell each other.
+//  1. Once all members run a release that supports the level, each member raises its directory's
+//     format. Older releases refuse to open the directory from then on.
+//  2. Once all members have raised their format, the cluster has reached the level. Servers persist
+//     the level and announce it to their peers.
 //
-// So no older release ever gets a command that it lacks, not even if it is started again by mistake.
-// Greetings carry the release, the format and the level (peers.go).
+// An older release therefore never receives a command that it does not support, even if it is
+// restarted by mistake. Greetings carry each server's release, format and level (see peers.go).
 
-// Releases 0.2 and 0.3 send no greeting, so a question tells them apart. Release 0.2 closes the
-// connection after an unknown message. The question and the answer are therefore requests to stop
-// watching queues that can't exist, which it ignores.
+// Releases 0.2 and 0.3 send no greeting, so we distinguish them with a probe. Release 0.2 closes
+// the connection if it receives an unknown message type. The probe and its reply are therefore
+// encoded as requests to stop watching queues with impossible names, which release 0.2 ignores.
 const (
 	upgradeProbe      = "\xffupgraded?"
 	upgradeProbeReply = "\xffupgraded"
-	upgradeInterval   = time.Second // between two rounds of questions
+	upgradeInterval   = time.Second // interval between rounds of probes
 )
 
-// upgrades is the part of a member that knows the level of the cluster.
+// upgrades tracks the cluster's upgrade level for a member.
 type upgrades struct {
-	newer   []node.ID     // the servers that are newer than release 0.2
-	level   atomic.Uint32 // of the credentials, for other goroutines
-	reached chan struct{} // closed at upgrade.Release03
+	newer   []node.ID     // servers known to be newer than release 0.2
+	level   atomic.Uint32 // copy of credentials.Level that other goroutines may read
+	reached chan struct{} // closed when the cluster reaches upgrade.Release03
 	closing sync.Once
 
-	upgrading bool // the server has started with data of a lower level
+	upgrading bool // the server started with data from an older level
 }
 
-// Upgraded reports whether every member of the cluster is known to be newer than release 0.2.
-// Until then, no command that this release lacks may be used, such as [mq.Fenced].
+// Upgraded reports whether every member of the cluster is known to be newer than release 0.2. Until
+// then, callers must not use commands that release 0.2 does not support, such as [mq.Fenced].
 func (s *Server) Upgraded() bool { return s.Reached(upgrade.Release03) }
 
 // WhenUpgraded returns a channel that is closed when Upgraded first becomes true.
 func (s *Server) WhenUpgraded() <-chan struct{} { return s.member.reached }
 
-// Reached reports whether every member of the cluster has reached a level. It is for the packages of
-// this module.
+// Reached reports whether every member of the cluster has reached the given upgrade level. It is
+// intended for use by Quorumlab's own packages.
 func (s *Server) Reached(level upgrade.Level) bool {
 	return upgrade.Level(s.member.level.Load()) >= level
 }
@@ -58,13 +60,15 @@ func (m *member) publishLevel(level upgrade.Level) {
 	}
 }
 
-// checkUpgrade takes the steps that are possible. It returns the members that may have release 0.2.
+// checkUpgrade advances the directory format and cluster level as far as the other members allow.
+// It returns the members that may still be running release 0.2.
 func (m *member) checkUpgrade() (unknown []node.ID) {
 	members := m.members()
-	if m.credentials.Level == upgrade.Current || !slices.Contains(members, m.env.ID()) { // a server that joins may not know the members yet
+	// a joining server may not know the membership yet
+	if m.credentials.Level == upgrade.Current || !slices.Contains(members, m.env.ID()) {
 		return nil
 	}
-	release, format := upgrade.Current, upgrade.Current // the lowest of the others
+	release, format := upgrade.Current, upgrade.Current // minimum over the other members
 	for _, id := range members {
 		switch p := m.peers[id]; {
 		case id == m.env.ID():

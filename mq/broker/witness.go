@@ -12,40 +12,44 @@ import (
 	"quorumlab/raft"
 )
 
-// A server whose folder is gone, or is an old backup, can't see that by itself. So servers tell each
-// other how many records of their logs are durable, and remember it. After a start, a server ignores
-// the protocol's messages of another one until that one has said what it remembers. If that is more than
-// the log has, the server has lost data. In a new cluster, no server remembers anything.
+// A server cannot tell by itself that its directory was wiped or replaced with an old backup.
+// Servers therefore report the number of durable records in their logs to their peers, which act as
+// witnesses by remembering it. After starting, a server ignores protocol messages from each peer
+// until that peer has reported the count it remembers. If the count exceeds the length of the local
+// log, the server has lost data. In a new cluster, all counts are zero.
 //
-// The server may also have forgotten its votes. It stops its protocol and asks all other members, as in
-// the recovery of Viewstamped Replication (Liskov and Cowling, "Viewstamped Replication Revisited",
-// 2012, §4.3). Each vote was for a candidate that is among them, and each value that counts is with
-// one of them. So the highest term, ballot and slot of their answers cover all it has forgotten. The
-// protocol starts again with these, and repairs its log as after other damage.
+// A server that has lost data may also have forgotten its votes. It suspends the protocol and
+// queries all other members, as in the recovery protocol of Viewstamped Replication (Liskov and
+// Cowling, "Viewstamped Replication Revisited", 2012, §4.3). Every forgotten vote was for one of
+// those members, and every value that matters is stored on at least one of them, so the highest
+// term, ballot and slot in their responses bound everything that the server has forgotten. The
+// protocol restarts with these bounds and repairs its log as it would after any other corruption.
 
-// testimony is what a server adds to its identity. Servers of release 0.2 add none.
+// testimony is the recovery information that a server includes in its identity response. Release
+// 0.2 does not send it.
 type testimony struct {
-	Loss    wal.Loss // the most that the asking server can have forgotten, as far as this one knows
+	Loss    wal.Loss // upper bound on what the requester may have forgotten, as far as the sender knows
 	Members []node.ID
-	Lost    bool     // this server has forgotten its own votes, so only Loss.Records is valid
-	Clock   *reading // a candidate has it before it gets a vote
+	Lost    bool     // the sender has lost its own votes, so only Loss.Records is valid
+	Clock   *reading // ensures that a candidate knows a voter's clock before it receives the vote
 }
 
-// witnesses is the part of a member that learns from the others whether it has lost data.
+// witnesses holds the state that a member uses to learn from its peers whether it has lost data.
 type witnesses struct {
-	records   uint64               // of the log when the server started
-	responses map[node.ID]identity // the newest of each server
-	awaited   []node.ID            // those that the recovery last waited for
+	records   uint64               // number of log records at startup
+	responses map[node.ID]identity // latest identity response from each server
+	awaited   []node.ID            // servers that recovery was last waiting for
 }
 
-// seenName is the name of the number of records that a server has reported.
+// seenName returns the name of the on-disk counter that stores the log length reported by the given
+// server.
 func seenName(id node.ID) string { return fmt.Sprint("seen-", id) }
 
-// reportFor returns the number of durable records to tell a server. That one must first have said what
-// it remembers from before the start.
+// reportFor returns the number of durable records to report to a peer. It returns zero until the
+// peer has reported the count that it remembers from before this server started.
 //
-// A damaged server reports nothing until the cluster works. The operator may still put the right folder
-// back, which would otherwise look too short.
+// A server with corrupt data also reports zero until the cluster is working. The operator may yet
+// restore the correct directory, whose log would otherwise appear too short.
 func (m *member) reportFor(id node.ID) uint64 {
 	if _, responded := m.responses[id]; !responded || m.awaitsLeader() {
 		return 0
@@ -53,28 +57,29 @@ func (m *member) reportFor(id node.ID) uint64 {
 	return m.durable()
 }
 
-// awaitsLeader reports whether this server is damaged, and no leader has answered it yet. A leader's
-// number doesn't show that, because in Paxos it may be only a guess.
+// awaitsLeader reports whether this server has corrupt data and has not yet received a response
+// from a leader. Knowing the leader's ID is not sufficient, because in Paxos that ID may be only a
+// guess.
 func (m *member) awaitsLeader() bool { return m.damaged && !m.machine.current }
 
 func (m *member) durable() uint64 { return m.disk.Number(wal.EndName(m.config.Protocol)) }
 
-// noteRecords remembers the length of a peer's log. A server that has yet to adopt the peer's ID doesn't,
-// because it may end up in another cluster.
+// noteRecords stores the length of a peer's log. It does nothing while this server has yet to adopt
+// the peer's cluster ID, because this server may end up in a different cluster.
 func (m *member) noteRecords(from node.ID, records uint64) {
 	if p := m.peers[from]; p == nil || p.ID == "" || m.credentials.ID != "" {
 		m.disk.Raise(seenName(from), records)
 	}
 }
 
-// testify answers identify.
+// testify sends this server's identity and recovery information in response to an identify message.
 func (m *member) testify(to node.ID) {
 	t := &testimony{Loss: wal.Loss{Records: m.disk.Number(seenName(to))}, Members: m.members(), Clock: m.machine.read()}
 	switch p := m.protocol.(type) {
 	case *raft.Server:
 		t.Loss.Round = uint64(p.Term())
 	case *paxos.Server:
-		s := p.State() // a proposer's own ballot is not among its promises until phase 1 ends
+		s := p.State() // a proposer's own ballot is not recorded as a promise until phase 1 ends
 		t.Loss.Round, t.Loss.Slot = uint64(max(s.Promised, s.Ballot)), uint64(max(s.Last, s.Chosen, s.RepairThrough))
 	default:
 		t.Lost = true
@@ -82,7 +87,8 @@ func (m *member) testify(to node.ID) {
 	m.env.Send(to, identity{m.config.Cluster, m.config.Protocol, slices.Max(append(m.members(), 0)), t})
 }
 
-// queryWitnesses asks the servers whose answer is needed.
+// queryWitnesses sends an identify message to each peer that has not responded yet, or to all peers
+// during recovery.
 func (m *member) queryWitnesses() {
 	for _, id := range slices.Sorted(maps.Keys(m.knownServers)) {
 		if _, responded := m.responses[id]; id != m.env.ID() && (!responded || m.lost()) {
@@ -91,7 +97,8 @@ func (m *member) queryWitnesses() {
 	}
 }
 
-// trusts reports whether the protocol may get the messages of a server. Otherwise it asks that server.
+// trusts reports whether messages from the given server may be passed to the protocol. If the
+// server has not responded to an identify message yet, trusts sends another and returns false.
 func (m *member) trusts(id node.ID) bool {
 	if _, responded := m.responses[id]; responded || id == m.env.ID() {
 		return true
@@ -123,7 +130,7 @@ func (m *member) receiveIdentity(from node.ID, response identity) {
 
 const replaceAdvice = "replace this server with one that has a new number and an empty folder"
 
-// beginRecovery stops the protocol.
+// beginRecovery suspends the protocol and records on disk that this server has lost data.
 func (m *member) beginRecovery() {
 	if len(m.knownServers) < 2 {
 		m.env.Exit(errors.New("this server has lost its data, and there is no other one to bring it back; restore a backup"))
@@ -133,17 +140,18 @@ func (m *member) beginRecovery() {
 	for t := range retryTimer {
 		m.env.StopTimer(t)
 	}
-	if err := m.env.Disk().Replace(wal.LostFile, nil); err != nil { // after a restart, the witness may be down
+	// persist the loss, because the witness may be down after a restart
+	if err := m.env.Disk().Replace(wal.LostFile, nil); err != nil {
 		m.env.Exit(err)
 	}
 	m.env.Disk().Sync()
 }
 
-// continueRecovery starts the protocol again if all other members have answered.
+// continueRecovery restarts the protocol once all other members have responded.
 func (m *member) continueRecovery() {
-	if m.allAreNew() { // the witness had the folder of an earlier cluster, which has been removed since
+	if m.allAreNew() { // the witness was using an earlier cluster's directory, which has since been removed
 		m.startProtocol()
-		_ = m.env.Disk().Remove(wal.LostFile) // it fails only if the protocol has exited
+		_ = m.env.Disk().Remove(wal.LostFile) // fails only if the protocol has exited
 		m.env.Disk().Sync()
 		return
 	}
@@ -155,7 +163,7 @@ func (m *member) continueRecovery() {
 			members = append(members, t.Members...)
 		}
 	}
-	if len(members) == 0 { // no server that has answered can help
+	if len(members) == 0 { // none of the responses so far lists any members
 		members = slices.Collect(maps.Keys(m.knownServers))
 	}
 	slices.Sort(members)
@@ -177,7 +185,8 @@ func (m *member) continueRecovery() {
 	}
 }
 
-// allAreNew reports whether no server has ever had data or an ID.
+// allAreNew reports whether every server is new, meaning that none has ever stored data or a
+// cluster ID.
 func (m *member) allAreNew() bool {
 	isNew := func(g greeting) bool { return g.Empty && g.ID == "" && !g.Legacy }
 	for id := range m.knownServers {
@@ -188,8 +197,8 @@ func (m *member) allAreNew() bool {
 	return isNew(m.greeting)
 }
 
-// endRecovery starts the protocol with a loss. The changes of the disk become durable in their order,
-// so LostFile stays until the protocol has saved its new vote.
+// endRecovery records the extent of the loss and restarts the protocol. Disk writes become durable
+// in order, so LostFile remains until the protocol has saved its new vote.
 func (m *member) endRecovery(loss wal.Loss) error {
 	disk, log := m.disk, m.config.Protocol
 	damaged, _ := wal.CheckCopies(disk, voteFiles[log])
@@ -202,15 +211,15 @@ func (m *member) endRecovery(loss wal.Loss) error {
 		return err
 	}
 	m.startProtocol()
-	_ = disk.Remove(wal.LostFile) // it fails only if the protocol has exited
+	_ = disk.Remove(wal.LostFile) // fails only if the protocol has exited
 	disk.Sync()
 	return nil
 }
 
-// lost reports whether the server waits for the answers of the others.
+// lost reports whether the server has lost data and is waiting for its peers to respond.
 func (m *member) lost() bool { return m.protocol == suspended{} }
 
-// suspended takes the place of the protocol meanwhile.
+// suspended is a no-op protocol that stands in for the real protocol during recovery.
 type suspended struct{}
 
 func (suspended) Start()                        {}

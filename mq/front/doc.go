@@ -1,3 +1,4 @@
-// Package front has what the servers for AMQP, MQTT and Kafka share: a [Door], which accepts
-// the connections of clients, and a [Gateway], which keeps the server known to the queue.
+// Package front contains the code shared by the AMQP, MQTT and Kafka servers. A [Door] accepts
+// client connections, and a [Gateway] keeps the server registered with the queue by sending
+// keep-alives.
 package front

@@ -9,23 +9,25 @@ import (
 	"time"
 )
 
-// Door accepts the connections of clients and passes them to the current gateway of a server.
-// G is the server's own type for it.
+// Door accepts client connections from one or more listeners and passes each connection to the
+// server's current gateway. G is the server's gateway type.
 type Door[G comparable] struct {
 	mu        sync.Mutex
 	listeners map[net.Listener]bool
-	gateway   G // the zero value before the first listener
+	gateway   G // zero until the first call to Serve
 	closed    bool
 }
 
-// ErrClosed is what Serve returns after Close.
+// ErrClosed is returned by [Door.Serve] after a call to Close.
 var ErrClosed = errors.New("server closed")
 
-// acceptRetryDelay is how long the server waits for other connections to end if it has too many.
+// acceptRetryDelay is how long Serve waits after a temporary error, such as running out of file
+// descriptors, before it calls Accept again.
 const acceptRetryDelay = 100 * time.Millisecond
 
-// Serve accepts connections until the listener fails or the door is closed. The first call
-// opens a gateway.
+// Serve accepts connections on l and calls serve for each connection in a new goroutine. It returns
+// when the listener fails, or with [ErrClosed] after Close. The first call to Serve calls open to
+// create the gateway.
 func (d *Door[G]) Serve(l net.Listener, log *slog.Logger, open func() G, serve func(g G, client net.Conn)) error {
 	if !d.listen(l, open) {
 		return errors.Join(ErrClosed, l.Close())
@@ -71,7 +73,8 @@ func (d *Door[G]) Gateway() G {
 	return d.gateway
 }
 
-// Replace opens a new gateway after the old one has expired.
+// Replace calls open to create a successor for the expired gateway old. It does nothing if old has
+// already been replaced or the Door is closed.
 func (d *Door[G]) Replace(old G, open func() G) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -80,8 +83,8 @@ func (d *Door[G]) Replace(old G, open func() G) {
 	}
 }
 
-// Close closes the listeners. It returns the gateway if this is the first call and there is
-// one.
+// Close closes all listeners and returns the current gateway. It returns the zero value of G if
+// Serve was never called or the Door is already closed.
 func (d *Door[G]) Close() (last G, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -10,35 +10,39 @@ import (
 )
 
 const (
-	// GatewayTimeout is the time after which the messages of a dead server's clients return to
-	// their queues.
+	// GatewayTimeout is how long the queue waits for a keep-alive before it considers a server dead
+	// and requeues the messages held by that server's clients.
 	GatewayTimeout = 10 * time.Second
-	// keepAliveInterval is the time between two reports to the queue that the server is alive.
+	// keepAliveInterval is how often a gateway sends a keep-alive to the queue.
 	keepAliveInterval = 2 * time.Second
-	// stuckAfter is the time without an answer after which the queue counts as stuck.
+	// stuckAfter is how long a keep-alive may go without a response before the queue is considered
+	// stuck.
 	stuckAfter = 3 * time.Second
 )
 
-// Gateway is a server as the queue sees it. If the queue has not heard from it for too long,
-// it gives the messages of its clients to others. Then all connections have to be closed, and
-// a new gateway begins.
+// Gateway represents a server's session with the queue. If the queue receives no keep-alive for
+// [GatewayTimeout], the session expires and the messages held by the server's clients are
+// redelivered to other consumers. The server must then close all client connections and create a
+// new gateway.
 type Gateway struct {
 	Queue
 	ID      mq.GatewayID  // valid once Started is closed
-	Started chan struct{} // closed when clients can be served
+	Started chan struct{} // closed when the gateway is ready to serve clients
 	Stopped chan struct{} // closed by Stop
 	stop    sync.Once
 }
 
-// NewGateway returns a gateway. Run starts it.
+// NewGateway returns a gateway for q. Call [Gateway.Run] to start it.
 func NewGateway(q Queue) *Gateway {
 	return &Gateway{Queue: q, Started: make(chan struct{}), Stopped: make(chan struct{})}
 }
 
-// Run keeps the gateway alive until it is stopped. It calls prepare before clients are served,
-// and stuck whenever the queue stops answering or answers again. The error is
-// mq.ErrUnknownGateway if the queue has given the messages of its clients to others, or must
-// have done so, because it no longer answers this server.
+// Run registers the gateway with the queue and sends keep-alives until Stop is called. It calls
+// prepare before any clients are served. It calls stuck(true) when a keep-alive is overdue, and
+// stuck(false) after each response.
+//
+// Run returns mq.ErrUnknownGateway if the gateway has expired, or if the queue has been
+// unresponsive for so long that the gateway must be assumed to have expired.
 func (g *Gateway) Run(prepare func() error, stuck func(bool)) error {
 	opened, err := g.open()
 	select {
@@ -72,8 +76,10 @@ func (g *Gateway) Run(prepare func() error, stuck func(bool)) error {
 	}
 }
 
-// open begins the gateway. If the answer comes late, for example because a majority had to catch up
-// first, the gateway may have expired already. Its first clients would be disconnected.
+// open registers a new gateway with the queue. If the response is slow, for example because a
+// majority had to catch up first, the gateway may already have expired, which would disconnect its
+// first clients. In that case open verifies that the gateway still exists, and retries if it does
+// not.
 func (g *Gateway) open() (mq.KeptAlive, error) {
 	for {
 		start := time.Now()
@@ -87,7 +93,7 @@ func (g *Gateway) open() (mq.KeptAlive, error) {
 	}
 }
 
-// keepAlive reports to the queue that the server is alive.
+// keepAlive renews the gateway and waits for the queue's response.
 func (g *Gateway) keepAlive() error {
 	wait, responded := Begin(g.Queue, mq.KeepAlive{Gateway: g.ID, Timeout: GatewayTimeout}), make(chan error, 1)
 	go func() {
@@ -97,13 +103,13 @@ func (g *Gateway) keepAlive() error {
 	select {
 	case err := <-responded:
 		return err
-	case <-time.After(GatewayTimeout - keepAliveInterval): // the last report was earlier by the interval
+	case <-time.After(GatewayTimeout - keepAliveInterval): // the previous keep-alive was sent one interval ago
 		return mq.ErrUnknownGateway
 	}
 }
 
-// Await waits until clients can be served. It returns false if that takes too long, so that a
-// client tries another server.
+// Await blocks until the gateway is ready to serve clients. It returns false if the gateway is
+// stopped or is not ready within [GatewayTimeout], so that the client can try another server.
 func (g *Gateway) Await() bool {
 	select {
 	case <-g.Started:
@@ -114,11 +120,11 @@ func (g *Gateway) Await() bool {
 	return false
 }
 
-// Stop ends Run.
+// Stop causes Run to return. It is safe to call more than once.
 func (g *Gateway) Stop() { g.stop.Do(func() { close(g.Stopped) }) }
 
-// Leave returns the messages of all clients to their queues. Otherwise, the queue does so when
-// it has not heard from the gateway for some time.
+// Leave unregisters the gateway, which immediately requeues the messages held by its clients.
+// Without a call to Leave, the messages are requeued only after [GatewayTimeout].
 func (g *Gateway) Leave() {
 	select {
 	case <-g.Started:

@@ -2,28 +2,31 @@ package front
 
 import "quorumlab/mq"
 
-// Queue is the message queue that a server offers. Package broker has one.
+// Queue is the message queue that a server exposes to its clients. Package broker provides
+// implementations.
 type Queue interface {
-	// Do applies a command and passes the answer to done, or an error if the outcome is
-	// unknown. It encodes the command before it returns. Commands are applied in the order
-	// of the calls. All functions that are passed to a Queue are called one after the other
-	// and may use it. The exception is an [mq.KeepAlive] that renews a gateway: it may overtake
-	// other commands, and its answer may come while another function runs.
+	// Do submits a command and calls done with the response, or with an error if the outcome is
+	// unknown. The command is encoded before Do returns, and commands are applied in the order in
+	// which they were submitted.
+	//
+	// All callbacks passed to a Queue run sequentially and may call the Queue's methods. The
+	// exception is an [mq.KeepAlive] that renews a gateway: it may be applied ahead of earlier
+	// commands, and its callback may run concurrently with other callbacks.
 	Do(c mq.Command, done func(response []byte, err error))
-	// Watch calls ready whenever the queue may have gained messages, until stop is called.
+	// Watch calls ready whenever new messages may be available in the queue, until stop is called.
 	Watch(queue string, ready func()) (stop func())
 }
 
-// Question is a command with its result.
+// Question is a command whose response can be decoded into a result of type R.
 type Question[R any] interface {
 	mq.Command
 	Result(response []byte) (R, error)
 }
 
-// Ask applies a command and waits for its result.
+// Ask submits a command and waits for its result.
 func Ask[R any](q Queue, c Question[R]) (R, error) { return Begin(q, c)() }
 
-// Begin applies a command. The returned function waits for its result.
+// Begin submits a command and returns a function that waits for the result.
 func Begin[R any](q Queue, c Question[R]) func() (R, error) {
 	var result R
 	var err error
@@ -40,7 +43,7 @@ func Begin[R any](q Queue, c Question[R]) func() (R, error) {
 	}
 }
 
-// Tell is like Ask, for commands without a result.
+// Tell is like [Ask], but for commands that return only an error.
 func Tell(q Queue, c interface {
 	mq.Command
 	Result(response []byte) error

@@ -1,12 +1,12 @@
 package frontend
 
-// blocker is implemented by a queue that may be short of memory or disk space.
+// blocker is implemented by queues that block publishers when memory or disk space runs low.
 type blocker interface {
 	Blocked() (reason string, changed <-chan struct{})
 }
 
-// Blocked returns why publishers have to wait, and a channel that is closed when this changes. The
-// channel is nil if they don't have to.
+// Blocked returns the reason why publishers are blocked, and a channel that is closed when the
+// reason changes. The channel is nil if publishers are not blocked.
 func (g *Gateway) Blocked() (reason string, changed <-chan struct{}) {
 	if q, ok := g.Queue.(blocker); ok {
 		return q.Blocked()

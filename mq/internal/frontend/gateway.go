@@ -15,29 +15,30 @@ import (
 	"quorumlab/mq/front"
 )
 
-// Connection is a client's connection. Any goroutine may call its methods, which don't wait.
+// Connection is a client connection. Its methods must be safe for concurrent use and must not
+// block.
 type Connection interface {
 	End(reason Reason)
 	// SetBlocked tells the client whether it should stop publishing.
 	SetBlocked(blocked bool)
 }
 
-// Reason is why a server ends all connections.
+// Reason indicates why a server is closing all of its connections.
 type Reason int
 
 const (
 	ShuttingDown Reason = iota
-	CutOff              // the gateway has expired; clients should connect again
-	Closed              // clients are not told
+	CutOff              // the gateway has expired; clients should reconnect
+	Closed              // close without notifying clients
 )
 
-// Gateway is a [front.Gateway] with the connections of its clients.
+// Gateway extends [front.Gateway] with the set of client connections that use it.
 type Gateway struct {
 	*front.Gateway
 	Log      *slog.Logger
-	Refusals refusals.Log // for warnings that any client can cause
+	Refusals refusals.Log // logs warnings that any client can trigger
 	Budget   *budget.Budget
-	Pending  sync.WaitGroup // commands without an answer, for which Shutdown waits
+	Pending  sync.WaitGroup // counts in-flight commands, which Shutdown waits for
 
 	consumers  atomic.Uint32
 	registered sync.WaitGroup
@@ -45,25 +46,25 @@ type Gateway struct {
 	turns      turns
 
 	mu          sync.Mutex
-	connections map[Connection]uint64 // with the number of their arrival
+	connections map[Connection]uint64 // maps each connection to its order of arrival
 	arrivals    uint64
-	stuck       bool // the queue does not answer
+	stuck       bool // the queue is not responding
 	ended       bool
 }
 
-// Base returns the gateway that a protocol's own gateway embeds.
+// Base returns g. It provides access to the Gateway embedded in a protocol-specific gateway.
 func (g *Gateway) Base() *Gateway { return g }
 
-// Upgraded reports whether no server of the cluster has release 0.2.
+// Upgraded reports whether every server in the cluster is known to be newer than release 0.2.
 func (g *Gateway) Upgraded() bool {
 	q, ok := g.Queue.(interface{ Upgraded() bool })
 	return ok && q.Upgraded()
 }
 
-// Reached reports whether every server of the cluster has reached a level.
+// Reached reports whether every server in the cluster has reached the given upgrade level.
 func (g *Gateway) Reached(level upgrade.Level) bool { return upgrade.Reached(g.Queue, level) }
 
-// Register adds a connection, unless the gateway has ended.
+// Register adds a connection to the gateway. It returns false if the gateway has already ended.
 func (g *Gateway) Register(c Connection) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -75,7 +76,8 @@ func (g *Gateway) Register(c Connection) bool {
 	return !g.ended
 }
 
-// Unregister removes a registered connection that has nothing left to do.
+// Unregister removes a registered connection. Call it after the connection has finished its
+// cleanup.
 func (g *Gateway) Unregister(c Connection) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -83,10 +85,12 @@ func (g *Gateway) Unregister(c Connection) {
 	g.registered.Done()
 }
 
-// NewConsumer returns a new ID. It is never ID.Consumer(0), which is the server's own.
+// NewConsumer allocates a consumer ID. It never returns ID.Consumer(0), which is reserved for the
+// server itself.
 func (g *Gateway) NewConsumer() mq.ConsumerID { return g.ID.Consumer(g.consumers.Add(1)) }
 
-// Submit is like Do, but the command counts as pending. done may be nil.
+// Submit is like Do, but tracks the command in Pending so that Shutdown waits for it. The done
+// callback may be nil.
 func (g *Gateway) Submit(c mq.Command, done func(response []byte, err error)) {
 	g.Pending.Add(1)
 	g.Do(c, func(response []byte, err error) {
@@ -104,8 +108,8 @@ func (g *Gateway) Connections() []Connection {
 	return g.oldestFirst()
 }
 
-// oldestFirst returns the connections. The order of the map depends on addresses, so simulated runs
-// of the server couldn't be repeated with it.
+// oldestFirst returns the connections in order of arrival. Map iteration order depends on pointer
+// values, so using it would make simulated runs of the server nondeterministic.
 func (g *Gateway) oldestFirst() []Connection {
 	return slices.SortedFunc(maps.Keys(g.connections), func(a, b Connection) int { return cmp.Compare(g.connections[a], g.connections[b]) })
 }

@@ -10,22 +10,27 @@ import (
 	"quorumlab/mq"
 )
 
-// While unacknowledged messages take much memory, each consumer may hold only a few. But some consumers
-// acknowledge nothing until they have a full batch. So they take turns at holding more.
+// When unacknowledged messages use a lot of memory, each consumer is limited to a few of them. Some
+// consumers acknowledge nothing until they have received a full batch, however, so consumers take
+// turns at a higher limit.
 
 const (
-	// FewLeases is what each consumer may hold, however many the others do.
+	// FewLeases is the number of unacknowledged messages that a consumer may always hold, even
+	// under memory pressure.
 	FewLeases = 4
-	// turnLeases is what a consumer may hold during its turn, and maxTurns how many have one at a time.
+	// turnLeases is the number of messages that a consumer may hold during its turn, and maxTurns
+	// is the maximum number of concurrent turns.
 	turnLeases = mq.MaxBatch
 	maxTurns   = 8
-	// A turn ends with an acknowledgement, or after this time without a new message.
+	// A turn ends when the consumer settles a message, or receives no new message for
+	// turnIdleTimeout.
 	turnIdleTimeout = 3 * time.Second
-	// turnInterval is the time between two looks at the consumers that wait.
+	// turnInterval is how often the gateway checks whether a waiting consumer can proceed.
 	turnInterval = 250 * time.Millisecond
 )
 
-// LeasePressure reports whether unacknowledged messages take much memory, or too much for any more turns.
+// LeasePressure reports whether unacknowledged messages use enough memory that consumers must be
+// limited (many), and whether they use so much that no new turns may start (tooMany).
 func (g *Gateway) LeasePressure() (many, tooMany bool) {
 	if q, ok := g.Queue.(interface{ LeasePressure() (bool, bool) }); ok {
 		return q.LeasePressure()
@@ -33,7 +38,7 @@ func (g *Gateway) LeasePressure() (many, tooMany bool) {
 	return false, false
 }
 
-// turns has the consumers of a gateway that want more than FewLeases.
+// turns tracks the consumers that want to hold more than FewLeases messages.
 type turns struct {
 	mu      sync.Mutex
 	current []*Leases
@@ -41,23 +46,24 @@ type turns struct {
 	ticking bool
 }
 
-// Leases limits the messages that one consumer holds.
+// Leases limits the number of unacknowledged messages that one consumer may hold.
 type Leases struct {
 	gateway *Gateway
 	wake    func()
-	hadTurn atomic.Bool // since the last call of EndTurn
+	hadTurn atomic.Bool // a turn has started since the last call to EndTurn
 
-	// Guarded by the mutex of the turns:
+	// The following fields are guarded by gateway.turns.mu.
 	held      int
 	grownAt   time.Time
 	isWaiting bool
 }
 
-// NewLeases returns the limit of a consumer. If Room has returned zero, another goroutine calls wake when
-// that may have changed.
+// NewLeases returns a limiter for one consumer. After Room returns zero, wake is called from
+// another goroutine when capacity may be available again.
 func (g *Gateway) NewLeases(wake func()) *Leases { return &Leases{gateway: g, wake: wake} }
 
-// Room returns how many more messages the consumer may get, if it holds so many.
+// Room returns the number of additional messages that the consumer may receive, given that it
+// currently holds held unacknowledged messages.
 func (l *Leases) Room(held int) int {
 	g, t := l.gateway, &l.gateway.turns
 	if many, _ := g.LeasePressure(); !many {
@@ -81,7 +87,8 @@ func (l *Leases) Room(held int) int {
 	return max(limit-held, 0)
 }
 
-// EndTurn passes the turn on, if the consumer has one. Call it when the consumer has settled a message.
+// EndTurn ends the consumer's turn, if any, so that a waiting consumer can proceed. Call it
+// whenever the consumer settles a message.
 func (l *Leases) EndTurn() {
 	if !l.hadTurn.Load() {
 		return
@@ -94,7 +101,7 @@ func (l *Leases) EndTurn() {
 	l.gateway.beginTurns()
 }
 
-// Close gives up the turn of a consumer that has ended, or its place among those that wait.
+// Close releases the consumer's turn and removes the consumer from the wait list.
 func (l *Leases) Close() {
 	t := &l.gateway.turns
 	t.mu.Lock()
@@ -107,7 +114,8 @@ func (l *Leases) removeFrom(list []*Leases) []*Leases {
 	return slices.DeleteFunc(list, func(other *Leases) bool { return other == l })
 }
 
-// beginTurns wakes the consumers that need not wait any longer. The caller has locked the turns.
+// beginTurns ends idle turns and wakes the waiting consumers that can now proceed. The caller must
+// hold g.turns.mu.
 func (g *Gateway) beginTurns() {
 	t := &g.turns
 	many, tooMany := g.LeasePressure()

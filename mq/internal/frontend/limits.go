@@ -7,19 +7,20 @@ import (
 	"quorumlab/mq/front"
 )
 
-// Each server checks the limits of queues, exchanges and bindings against its own replica. They are
-// no rule of the replicated queue. So servers with different limits or releases agree on every
-// command, and stored data above a limit still opens.
+// Each server enforces the limits on the number of queues, exchanges and bindings by checking its
+// local replica. The limits are not part of the replicated state machine, so servers with different
+// limits or releases still agree on the result of every command, and stored data that exceeds a
+// limit can still be loaded.
 
-// inspector is a queue with a replica in this process.
+// inspector is implemented by queues that have a replica in this process.
 type inspector interface {
 	Inspect(read func(*mq.Machine, local.Status)) error
 }
 
-// quota is the state of one limit.
+// quota holds the state needed to enforce one limit.
 type quota struct {
-	turn   chan struct{} // has an element while a goroutine uses credit
-	credit int           // declarations that are admitted without a look at the replica
+	turn   chan struct{} // semaphore that guards credit
+	credit int           // declarations that may be admitted without checking the replica
 }
 
 // quotas has one quota for each limit.
@@ -30,11 +31,13 @@ func newQuotas() quotas {
 	return quotas{one(), one(), one()}
 }
 
-// maxCredit keeps a server from missing too much of what the others declare.
+// maxCredit caps a quota's credit, so that a server soon notices declarations made through other
+// servers.
 const maxCredit = 256
 
-// Admit returns a *budget.LimitError if a DeclareQueue, DeclareExchange or Bind would exceed its
-// limit. What exists may always be declared again. Admit may wait for the queue.
+// Admit returns a *budget.LimitError if a DeclareQueue, DeclareExchange or Bind command would
+// exceed the corresponding limit. Redeclaring an existing object is always allowed. Admit may block
+// while it waits for the queue.
 func (g *Gateway) Admit(c mq.Command) error {
 	replica, ok := g.Queue.(inspector)
 	if !ok {
@@ -55,11 +58,11 @@ func (g *Gateway) Admit(c mq.Command) error {
 	}
 	var adds bool
 	var existing int
-	inspect := func() { // after an error, the command fails too
+	inspect := func() { // if Inspect fails, the command will fail too
 		_ = replica.Inspect(func(m *mq.Machine, _ local.Status) { adds, existing = m.Adds(c) })
 	}
 	inspect()
-	if existing > limitErr.Limit/2 { // near the limit, the commands that are under way count too
+	if existing > limitErr.Limit/2 { // near the limit, wait for in-flight commands so that they are counted
 		_, _ = front.Ask(g, mq.DescribeProducer{})
 		inspect()
 	}

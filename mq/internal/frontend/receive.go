@@ -6,14 +6,17 @@ import (
 	"quorumlab/mq/front"
 )
 
-// maxResponseBytes has room for an answer of mq.MaxAnswerBytes, and for a message with a body of that length.
+// maxResponseBytes is large enough for a response of mq.MaxAnswerBytes, or for a single message
+// with a body of that size.
 const maxResponseBytes = mq.MaxAnswerBytes + 64<<10
 
-// Receive is an mq.ReceiveWithin, or an mq.Receive while a server has release 0.4.
+// Receive is an mq.ReceiveWithin command, or a plain mq.Receive until every server has been
+// upgraded to release 0.5.
 type Receive = front.Question[mq.Received]
 
-// AnswerBytes returns how many bytes to take from the budget before asking for messages. wanted is what
-// [Wanted] has returned for the last answer from that queue, or zero.
+// AnswerBytes returns the number of bytes to reserve from the memory budget before requesting
+// messages. The wanted argument is the result of [Wanted] for the previous response from the same
+// queue, or zero.
 func (g *Gateway) AnswerBytes(wanted int) int {
 	if !g.Reached(upgrade.Release05) {
 		return maxResponseBytes
@@ -21,20 +24,23 @@ func (g *Gateway) AnswerBytes(wanted int) int {
 	return max(wanted, g.Budget.FirstAnswer(maxResponseBytes))
 }
 
-// leaseBytes is about the memory for the lease of a message, in three replicas and a connection.
+// leaseBytes is the approximate memory cost of one message lease, summed over three replicas and a
+// connection.
 const leaseBytes = 1 << 10
 
-// MessagesWithin returns how many messages a server may ask for, if it has taken so many bytes.
+// MessagesWithin returns the maximum number of messages that the server may request after reserving
+// taken bytes from the memory budget.
 func (g *Gateway) MessagesWithin(taken int) int {
 	if taken >= maxResponseBytes {
 		return mq.MaxBatch
 	}
-	// Many consumers are asking, and their connections need memory too.
+	// Many consumers are requesting messages, and their connections need memory too.
 	bytes := min(taken, g.Budget.ConnectionShare())
 	return min(max(bytes/leaseBytes, 1), mq.MaxBatch)
 }
 
-// LimitReceive returns a command that asks only for messages that fit into the bytes that were taken.
+// LimitReceive limits c to the messages that fit in the taken bytes reserved for the response. It
+// returns c unchanged until every server has been upgraded to release 0.5.
 func (g *Gateway) LimitReceive(c mq.Receive, taken int) Receive {
 	if !g.Reached(upgrade.Release05) {
 		return c
@@ -42,7 +48,8 @@ func (g *Gateway) LimitReceive(c mq.Receive, taken int) Receive {
 	return mq.ReceiveWithin{Receive: c, Bytes: taken}
 }
 
-// Wanted returns the bytes for the messages that had no room in an answer, or zero if there were none.
+// Wanted returns the number of bytes to reserve for messages that did not fit in the response, or
+// zero if all messages fit.
 func Wanted(c Receive, response []byte) int {
 	if limited, ok := c.(mq.ReceiveWithin); ok {
 		return limited.Wanted(response)

@@ -1,8 +1,8 @@
-// Package frontend is a server for a wire protocol, apart from the protocol itself. It
-// puts the parts of package front together, and keeps track of the connections.
+// Package frontend implements the protocol-independent parts of a wire protocol server. It combines
+// the types in package front and tracks client connections.
 //
-// A protocol has a type that embeds [*Gateway], a type that implements [Connection], and a
-// [Server] that it starts with a [Protocol]. Package mqtt is the shorter example.
+// To add a protocol, define a type that embeds [*Gateway] and a type that implements [Connection],
+// then start a [Server] with a [Protocol]. See package mqtt for an example.
 package frontend
 
 import (
@@ -17,30 +17,32 @@ import (
 	"quorumlab/mq/front"
 )
 
-// Handler is a protocol's type that embeds [*Gateway].
+// Handler is implemented by protocol-specific gateways, which embed [*Gateway].
 type Handler interface {
 	comparable
-	// Prepare declares what the protocol needs in the queue, before clients are served.
+	// Prepare declares the queues and exchanges that the protocol needs. It is called before any
+	// clients are served.
 	Prepare() error
 	Base() *Gateway
 }
 
-// Protocol is what a [Server] needs to know.
+// Protocol describes a wire protocol to a [Server].
 type Protocol[H Handler] struct {
-	Name      string // for the log
+	Name      string // prefix for log messages
 	Queue     front.Queue
-	Log       *slog.Logger // the default is slog.Default()
-	ErrClosed error        // what Serve returns after Shutdown or Close
+	Log       *slog.Logger // if nil, slog.Default() is used
+	ErrClosed error        // returned by Server.Serve after Shutdown or Close
 	New       func(*Gateway) H
-	// Serve returns when the connection has ended.
+	// Serve handles one client connection and returns when the connection is closed.
 	Serve func(h H, conn net.Conn, share *budget.Client)
 }
 
-// Server accepts connections, and replaces its gateway whenever that expires.
+// Server accepts client connections, and creates a new gateway whenever the current gateway
+// expires.
 type Server[H Handler] struct{ acceptor front.Door[H] }
 
-// Serve accepts connections until the listener fails or the server is shut down. They use the budget
-// that is attached to the listener.
+// Serve accepts connections until the listener fails or the server is shut down. Connections are
+// charged to the budget that is attached to the listener.
 func (s *Server[H]) Serve(l net.Listener, p Protocol[H]) error {
 	p.Log = cmp.Or(p.Log, slog.Default())
 	b := budget.Of(l)
@@ -76,8 +78,8 @@ func (s *Server[H]) open(p Protocol[H], b *budget.Budget) H {
 // Current returns the current gateway, or the zero value after Shutdown or Close.
 func (s *Server[H]) Current() H { return s.acceptor.Gateway() }
 
-// Shutdown ends all connections, waits for their last commands, and leaves the queue. If
-// the context ends before, Shutdown returns its error.
+// Shutdown closes all connections, waits for their pending commands, and unregisters the gateway
+// from the queue. If the context expires first, Shutdown returns the context's error.
 func (s *Server[H]) Shutdown(ctx context.Context) error {
 	h, err := s.acceptor.Close()
 	if h == *new(H) {
@@ -99,7 +101,7 @@ func (s *Server[H]) Shutdown(ctx context.Context) error {
 	}
 }
 
-// Close ends all connections without waiting for them.
+// Close closes all connections without waiting for their pending commands.
 func (s *Server[H]) Close() error {
 	h, err := s.acceptor.Close()
 	if h != *new(H) {

@@ -1,11 +1,12 @@
-// Package servertest has only tests. They run the complete queue server on simulated machines (package
-// programs), with client libraries that others have written, and check what these clients saw:
+// Package servertest contains end-to-end tests of the queue server. The tests run the complete
+// server on simulated machines (see package programs), connect to it with third-party client
+// libraries, and check the results that the clients observe:
 //
 //	QUORUMLAB_SLOW=1 go test ./mq/internal/servertest -seeds 20
 //
-// TestServer has crashes and faults of the network and the disks. In TestOperator, an operator makes
-// mistakes. TestMigration cuts the power during an upgrade. QUORUMLAB_SLOW=all adds more seeds, both
-// protocols, and every harm to every kind of file.
+// TestServer injects crashes, network faults and disk faults. TestOperator simulates operator
+// mistakes, and TestMigration cuts the power during an upgrade. Setting QUORUMLAB_SLOW=all runs
+// more seeds, covers both protocols, and applies every kind of corruption to every kind of file.
 //
-// The folder scenarios/planted/server has bugs that these tests must find.
+// The scenarios/planted/server directory contains planted bugs that these tests must detect.
 package servertest
