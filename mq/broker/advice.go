@@ -20,9 +20,9 @@ const (
 
 // copyAdvice summarises the procedure in docs/server/repairs.md for restoring a cluster from a
 // single intact data directory.
-const copyAdvice = "stop all servers, and give each a copy of that --dir: " +
-	"rename the folder in it to that server's number, and remove the files there whose names begin with a dot. " +
-	"If one process runs all servers, replace the other numbered folders with copies of that one, and remove these files in all"
+const copyAdvice = "stop all servers and copy that --dir to each of them. " +
+	"In each copy, rename the numbered subdirectory to that server's ID and delete the dotfiles in it. " +
+	"If one process runs all servers, replace the other numbered subdirectories with copies of the chosen one, and delete the dotfiles in all of them"
 
 // advice holds the state that a member needs to diagnose startup failures and stalls.
 type advice struct {
@@ -56,18 +56,18 @@ func (m *member) adviseOnStart(err error) error {
 	dir := m.config.Dir
 	switch {
 	case errors.Is(err, node.ErrNoSpace), errors.Is(err, syscall.ENOSPC):
-		return fmt.Errorf("the disk of %s is full; free some space, and start again: %w", dir, err)
+		return fmt.Errorf("the disk that holds %s is full; free some space and restart the server: %w", dir, err)
 	case errors.Is(err, node.ErrIO), errors.As(err, new(syscall.Errno)):
-		return fmt.Errorf("check the disk and the permissions of %s: %w", dir, err)
+		return fmt.Errorf("cannot access %s; check the disk and the permissions: %w", dir, err)
 	}
-	remedy := "put the right files back, or move that folder away and start again; the others then repair this server"
+	remedy := "restore the correct files, or move the directory aside and restart so that the other servers repair this one"
 	if len(m.config.Peers) < 2 {
-		remedy = "restore a backup"
+		remedy = "restore from a backup"
 	}
 	if errors.As(err, new(foreignFilesError)) {
-		remedy = "move the whole --dir away before you copy a backup to its place. If you weren't doing that, " + remedy
+		remedy = "move the entire --dir aside before copying a backup into its place. If you were not restoring a backup, " + remedy
 	}
-	return fmt.Errorf("%s can't be used: %w; %s", dir, err, remedy)
+	return fmt.Errorf("cannot use %s: %w; %s", dir, err, remedy)
 }
 
 // explainStall logs the cause of a stall if this server has been unable to make progress for
@@ -93,7 +93,7 @@ func (m *member) explainStall() {
 // servers involved. It returns an empty string if there is no known problem.
 func (m *member) findStall() (problem string, servers []node.ID) {
 	if successors := m.replacedBy(); successors != nil {
-		return "this server was removed from the cluster; stop it, and send its clients to these servers", successors
+		return "this server was removed from the cluster; stop it and point its clients at the listed servers", successors
 	}
 	members, diverged := m.expectedMembers(), m.divergedMembers()
 	var damaged, silent, unreached []node.ID
@@ -114,17 +114,17 @@ func (m *member) findStall() (problem string, servers []node.ID) {
 	}
 	switch {
 	case len(unreached) > 0:
-		return "these servers reach this one, but don't get its messages; check their addresses in --peers", unreached
+		return "the listed servers can reach this server but are not receiving its messages; check their addresses in --peers", unreached
 	case m.leader != 0 && !m.awaitsLeader() && !m.isDisputed():
 		return "", nil
 	case len(diverged) > 0:
-		return "these servers have another history than this one; start all servers, so that the majority decides. " +
-			"If all are running, choose the right folder, " + copyAdvice, diverged
+		return "this server's history conflicts with that of the listed servers; start all servers so that the majority can decide. " +
+			"If they are already running, choose the correct data directory, " + copyAdvice, diverged
 	case 2*len(damaged) >= len(members) && len(damaged) > 1:
-		return "too many servers have lost data to repair each other; put their own folders back. " +
-			"If those are gone, choose the newest intact one, " + copyAdvice, damaged
+		return "too many servers have lost data for an automatic repair; restore their original data directories. " +
+			"If those are lost, choose the newest intact directory, " + copyAdvice, damaged
 	case len(silent) > 0:
-		return "the queue waits for these servers; start them, or check --peers, --dir and their logs", silent
+		return "the queue is waiting for the listed servers; start them, or check their --peers, --dir and logs", silent
 	}
 	return "", nil
 }

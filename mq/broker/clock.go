@@ -118,7 +118,7 @@ func (m *timedMachine) receive(from node.ID, r *reading) {
 func (m *timedMachine) logDisagreement(peer node.ID, estimate time.Duration) {
 	own := m.read().Estimate
 	if ahead := own - estimate; own > 0 && estimate > 0 && ahead.Abs() > largeJump {
-		m.log.Warn("two servers disagree about the time, so the majority decides; check the clocks", "server", peer, "ahead", ahead.Round(time.Second))
+		m.log.Warn("clock skew detected between this server and a peer, so the majority's time is used; check the system clocks", "server", peer, "ahead", ahead.Round(time.Second))
 	}
 }
 
@@ -194,7 +194,7 @@ func (m *timedMachine) settleHeldBack(now time.Duration) {
 		return
 	}
 	if m.ignored <= largeJump && m.ignored+m.heldBack > largeJump {
-		m.log.Warn("the clock of this server runs ahead of the others, so the queue doesn't follow it", "ahead", (m.ignored + m.heldBack).Round(time.Second))
+		m.log.Warn("this server's clock is running ahead of the majority, so the queue is ignoring the extra time", "ahead", (m.ignored + m.heldBack).Round(time.Second))
 	}
 	m.ignored += m.heldBack
 	m.heldBack = 0
@@ -224,7 +224,7 @@ func (m *timedMachine) Apply(command []byte) []byte {
 	if m.agreed > 0 && m.Now() >= m.agreed {
 		m.agreed = 0
 		if jump := m.Now() - before; jump > largeJump {
-			m.log.Warn("the queue was down, and this time counts for the expiry of messages and sessions", "downtime", jump.Round(time.Second))
+			m.log.Warn("the queue was down, and the downtime counts towards the expiry of messages and sessions", "downtime", jump.Round(time.Second))
 		}
 	}
 	return response

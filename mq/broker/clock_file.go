@@ -52,12 +52,12 @@ func (m *timedMachine) load() {
 	}
 	zero, ok := decodeClock(content)
 	if !ok {
-		m.log.Error("a file is damaged, so this server doesn't know its downtime", "file", clockFile)
+		m.log.Error("the clock file is corrupt, so this server cannot determine its downtime", "file", clockFile)
 		return
 	}
 	estimate := time.Since(zero)
 	if estimate < -largeJump {
-		m.log.Warn("the clock of this server was set back, so it doesn't know its downtime; check the clocks")
+		m.log.Warn("the system clock moved backwards, so this server cannot determine its downtime; check the system clocks")
 	}
 	m.known, m.saved = true, zero
 	m.offset = min(max(1, estimate), mq.KnownTime/2) - m.env.Now()

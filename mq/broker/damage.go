@@ -34,7 +34,7 @@ func (m *member) inspect() (lost bool, err error) {
 		return false, err
 	}
 	if end.Last < end.Durable {
-		m.log.Error("records of the log are damaged or missing", "lastRecord", end.Last, "expected", end.Durable)
+		m.log.Error("log records are corrupt or missing", "lastRecord", end.Last, "expected", end.Durable)
 	}
 	lost = slices.Contains(files, wal.LostFile)
 	for _, name := range []string{voteFiles[log], log + "-cluster"} {
@@ -44,10 +44,10 @@ func (m *member) inspect() (lost bool, err error) {
 		}
 		switch {
 		case len(damaged) == 1:
-			m.log.Error("one of two copies is damaged or missing", "file", damaged[0])
+			m.log.Error("one of a file's two copies is corrupt or missing", "file", damaged[0])
 			m.copies = append(m.copies, damaged[0])
 		case len(damaged) == 2 && name == voteFiles[log]:
-			m.log.Error("both copies of the vote are damaged or missing", "files", damaged)
+			m.log.Error("both copies of the vote file are corrupt or missing", "files", damaged)
 			lost = true
 		}
 	}
@@ -60,14 +60,14 @@ func (m *member) checkSnapshot() {
 	files, _ := m.env.Disk().List()
 	name := m.config.Protocol + "-snapshot"
 	if length, _ := m.SnapshotState(); length == 0 && slices.Contains(files, name) {
-		m.log.Error("the snapshot can't be used", "file", name)
+		m.log.Error("cannot load the snapshot", "file", name)
 	}
 }
 
 // logRepairedCopies logs the copies that have been repaired. It is called after a successful sync.
 func (m *member) logRepairedCopies() {
 	for _, file := range m.copies {
-		m.log.Info("the copy is repaired", "file", file)
+		m.log.Info("repaired a corrupt or missing copy", "file", file)
 	}
 	m.copies = nil
 }
@@ -80,9 +80,9 @@ func (m *member) logCorruption() {
 		return
 	}
 	if damaged {
-		m.log.Error("data is damaged or lost; this server doesn't vote until the others have repaired it")
+		m.log.Error("data is corrupt or missing; this server will not vote until its peers have repaired it")
 	} else {
-		m.log.Info("the data is repaired; this server votes again")
+		m.log.Info("repair complete; this server is voting again")
 	}
 	m.damaged = damaged
 	m.greet()

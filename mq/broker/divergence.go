@@ -93,8 +93,8 @@ func (m *member) observeHistory() {
 func (m *member) saveHistory() {
 	applied := m.applied.history
 	if applied.contradicts(m.saved.history) {
-		m.env.Exit(fmt.Errorf("the log of server %d differs from the commands that it has applied before; %s. "+
-			"If all servers say this, remove their files %s instead", m.env.ID(), moveAsideAdvice(m.config.Dir), historyFiles))
+		m.env.Exit(fmt.Errorf("server %d's log conflicts with the commands that it applied earlier; %s. "+
+			"If every server reports this error, delete the files %s on each server instead", m.env.ID(), moveAsideAdvice(m.config.Dir), historyFiles))
 		return
 	}
 	if applied.End.Commands <= m.saved.End.Commands {
@@ -132,7 +132,7 @@ func (m *member) missesCommitted(message node.Message) bool {
 }
 
 // otherHistory is the mismatch reason for a peer whose history has diverged.
-const otherHistory = "it has another history; one of the two folders is from before a restore"
+const otherHistory = "it has a conflicting history; one of the two data directories predates a restore from backup"
 
 // divergedMembers returns the running members whose histories conflict with this server's history.
 func (m *member) divergedMembers() []node.ID {
@@ -166,8 +166,8 @@ func (m *member) checkDivergence(other history) {
 		return p.Damaged || other.contradicts(p.History)
 	})
 	if len(sharing) > len(m.expectedMembers())/2 {
-		m.env.Exit(fmt.Errorf("server %d has another history than the servers %v, because its folder or theirs are from before a restore; "+
-			"%s. If its data is the right one, %s", m.env.ID(), sharing, moveAsideAdvice(m.config.Dir), copyAdvice))
+		m.env.Exit(fmt.Errorf("server %d's history conflicts with that of servers %v, because one side's data predates a restore from backup; "+
+			"%s. If this server has the correct data, %s", m.env.ID(), sharing, moveAsideAdvice(m.config.Dir), copyAdvice))
 	}
 }
 
@@ -178,7 +178,7 @@ func moveAsideAdvice(dir string) string {
 	for n := 2; exists(aside); n++ {
 		aside = fmt.Sprint(dir, ".old", n)
 	}
-	return fmt.Sprintf("move its folder away, as with \"%s\", and start again; it then gets the data of the others", shell.Line("mv", dir, aside))
+	return fmt.Sprintf("move this server's directory aside, for example with \"%s\", and restart so that it copies the data from its peers", shell.Line("mv", dir, aside))
 }
 
 func exists(path string) bool {

@@ -87,7 +87,7 @@ func (m *hashedMachine) RestoreBlobs(snapshot blob.List) error {
 			return len(d.Rest()), err == nil
 		})
 		if !ok {
-			return errors.New("the history in the snapshot is malformed")
+			return errors.New("malformed command history in snapshot")
 		}
 		snapshot = queue
 	}

@@ -71,7 +71,7 @@ func (m *member) loadCredentials(files []string) error {
 	}
 	c := m.credentials
 	if recordedID != "" && c.Format < upgrade.Release04 && !m.isEmpty() {
-		return fmt.Errorf("the files %s are lost, or the data is from an older release or another cluster", identityFiles)
+		return fmt.Errorf("the identity files %s are missing, or the data belongs to an older release or another cluster", identityFiles)
 	}
 	if m.config.Folder != nil { // the data directory's format is raised first, so it may be ahead
 		c.Format = max(c.Format, m.config.Folder.Format())
@@ -148,7 +148,7 @@ func (m *member) readCopy(files []string, file string, value interface{ isValid(
 	content, err := wal.ReadFile(m.disk, file)
 	ok = err == nil && json.Unmarshal(content, value) == nil && value.isValid()
 	if !ok && slices.Contains(files, file) {
-		m.log.Error("one of two copies is damaged or missing", "file", file)
+		m.log.Error("one of a file's two copies is corrupt or missing", "file", file)
 	}
 	return ok
 }
@@ -264,7 +264,7 @@ func (m *member) receiveID(r rsm.Reply) {
 		found, err = mq.FindValues{}.Result(responses[1])
 	}
 	if err != nil || len(found.Values) != 1 {
-		m.env.Exit(errors.Join(errors.New("the proposal of the cluster's ID has a wrong answer"), err))
+		m.env.Exit(errors.Join(errors.New("unexpected response to the cluster ID proposal"), err))
 		return
 	}
 	c := m.credentials

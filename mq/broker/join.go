@@ -75,7 +75,7 @@ func Join(ctx context.Context, client, added node.ID, servers map[node.ID]string
 		if reply.Status == rsm.Refused {
 			rejections++
 			if rejections == maxRejections {
-				return false, fmt.Errorf("the cluster refuses server %d: %s", added, reply.Reason)
+				return false, fmt.Errorf("the cluster rejected the request to add server %d: %s", added, reply.Reason)
 			}
 		}
 		return reply.ID == change.ID && reply.Status == rsm.OK, transfer.check(from, reply)
@@ -104,7 +104,7 @@ func (w transferWatch) check(from node.ID, reply rsm.AdminReply) error {
 	if w.responses[from] < int(transferTimeout/adminRetryInterval) {
 		return nil
 	}
-	return fmt.Errorf("server %d still follows the leader %d, which is not in --peers; "+
+	return fmt.Errorf("server %d is still following leader %d, which is not listed in --peers; "+
 		"start all servers in --peers, stop server %[2]d, and try again", from, reply.Leader)
 }
 
@@ -118,7 +118,7 @@ func checkRemovals(ctx context.Context, remaining host.Config, added node.ID) er
 	members := slices.Compact(slices.Sorted(slices.Values(found.Testimony.Members)))
 	removed := slices.DeleteFunc(slices.Clone(members), func(id node.ID) bool { return remaining.Peers[id] != "" })
 	if len(removed) > 1 && 2*len(removed) >= len(members) {
-		return fmt.Errorf("this would remove the servers %v of %v; add those that still exist to --peers", removed, members)
+		return fmt.Errorf("this change would remove servers %v from the membership %v; add any that still exist to --peers", removed, members)
 	}
 	return nil
 }

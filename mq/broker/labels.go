@@ -154,5 +154,5 @@ func (d *labelledDisk) checkLabels(files []string, known []incarnation) (writers
 type foreignFilesError []string
 
 func (e foreignFilesError) Error() string {
-	return "it has files from another cluster, server or backup: " + strings.Join(e, ", ")
+	return "it contains files from another cluster, server or backup: " + strings.Join(e, ", ")
 }

@@ -84,6 +84,6 @@ func (m *member) countLeases() {
 	}
 	many := leased > shares*m.config.shareCopies()
 	if was := m.manyLeases.Swap(many); many && !was {
-		m.log.Warn("consumers get fewer messages until they acknowledge some; lower their prefetch, or raise --memory", "unacknowledged", leased)
+		m.log.Warn("throttling consumers because too many messages are unacknowledged; lower their prefetch limit or raise --memory", "unacknowledged", leased)
 	}
 }

@@ -44,23 +44,23 @@ func (g greeting) String() string {
 func (g greeting) mismatch(other greeting) string {
 	switch old := other.Release == 0; {
 	case max(other.Release, other.Format) < g.Level:
-		return "it runs an older release, which the cluster no longer allows"
+		return "it runs an older release that the cluster no longer supports"
 	case old:
 		return ""
 	case g.Protocol != other.Protocol:
 		return fmt.Sprintf("it uses %s, not %s", other.Protocol, g.Protocol)
 	case g.ID != "" && other.ID != "" && g.ID != other.ID:
-		return fmt.Sprintf("it belongs to the cluster with the ID %s, not %s", other.ID, g.ID)
+		return fmt.Sprintf("its cluster ID is %s, not %s", other.ID, g.ID)
 	case other.Format < g.Level:
-		return "its folder is of another cluster, or from before the cluster's upgrade"
+		return "its data directory belongs to another cluster or predates this cluster's upgrade"
 	case g.Format < other.Level:
-		return "its cluster has been upgraded without this server's folder"
+		return "its cluster has been upgraded, but this server's data directory has not"
 	case g.ID != "" && other.ID != "":
 		return ""
 	case (g.Empty || other.Empty) && !wal.SameCluster(g.Cluster, other.Cluster):
 		// Cluster names are compared only in this case, because older releases allowed servers with
 		// different cluster names to work together.
-		return fmt.Sprintf("its cluster was founded %s, not %s", other.founders(), g.founders())
+		return fmt.Sprintf("its cluster was created %s, not %s", other.founders(), g.founders())
 	}
 	return ""
 }
@@ -172,7 +172,7 @@ func (m *member) compare(text string) *peer {
 	if text == "" {
 		p.greeting = oldGreeting
 	} else if json.Unmarshal([]byte(text), &p.greeting) != nil {
-		p.mismatch = "its greeting is malformed"
+		p.mismatch = "its handshake is malformed"
 		return p
 	}
 	p.mismatch = m.greeting.mismatch(p.greeting)
@@ -222,7 +222,7 @@ func (m *member) checkIncompatiblePeers() {
 		}
 		if !p.logged {
 			p.logged = true
-			m.log.Error("a server is ignored; check --dir, --peers and the release of both", "server", id, "reason", p.mismatch)
+			m.log.Error("ignoring an incompatible server; check --dir, --peers and the release on both servers", "server", id, "reason", p.mismatch)
 		}
 		if p.diverged {
 			continue // see checkDivergence
@@ -236,20 +236,20 @@ func (m *member) checkIncompatiblePeers() {
 }
 
 func (m *member) wrongClusterError(id node.ID, p *peer) error {
-	problem := fmt.Sprintf("server %d doesn't belong to the cluster at --peers, because server %d differs from it: %s; ", m.env.ID(), id, p.mismatch)
+	problem := fmt.Sprintf("server %d does not belong to the cluster at --peers, because server %d is incompatible: %s; ", m.env.ID(), id, p.mismatch)
 	switch {
 	case m.isEmpty() && p.Protocol != m.config.Protocol:
 		return errors.New(problem + "add --protocol " + p.Protocol)
 	case m.isEmpty() && m.credentials.ID == "" && !p.hasFounder(m.env.ID()):
-		return errors.New(problem + "add --join to become a new member. If this --id was used before, correct --dir, or choose a higher --id")
+		return errors.New(problem + "add --join to join as a new member. If this --id has been used before, correct --dir or choose a higher --id")
 	case m.isEmpty() && m.credentials.ID == "":
-		return errors.New(problem + "use --peers " + p.Cluster + ", or add --join and a new --id to become a new member. " +
-			"If the cluster has moved to new addresses, empty --dir, and copy only quorumlab.json of another server into it")
+		return errors.New(problem + "use --peers " + p.Cluster + ", or add --join and a new --id to join as a new member. " +
+			"If the cluster has moved to new addresses, empty --dir and copy only quorumlab.json into it from another server")
 	}
 	dir := m.config.Dir
 	if m.config.Folder != nil {
 		dir = m.config.Folder.Dir()
 	}
-	return fmt.Errorf("%scorrect --peers or --dir, here or on the others. If this server's folder is the wrong one, and the right one is lost, "+
-		"move %s away and start again; it then gets the data of the others", problem, dir)
+	return fmt.Errorf("%scorrect --peers or --dir on this server or its peers. If this server has the wrong data directory and the correct one is lost, "+
+		"move %s aside and restart so that it copies the data from its peers", problem, dir)
 }

@@ -135,7 +135,7 @@ func newProtocol(c Config) (func(node.Env, rsm.StateMachine) protocol, error) {
 		return nil, fmt.Errorf("unknown protocol %q: choose %s", c.Protocol, strings.Join(Protocols(), " or "))
 	}
 	if c.Heartbeat < 0 || c.Heartbeat > minLeaderTimeout/2 {
-		return nil, fmt.Errorf("the field Heartbeat is %v; want at most %v, or 0 for the default", c.Heartbeat, minLeaderTimeout/2)
+		return nil, fmt.Errorf("invalid Heartbeat %v; want a positive duration of at most %v, or 0 for the default", c.Heartbeat, minLeaderTimeout/2)
 	}
 	p := protocolConfig{
 		servers:   c.Members,

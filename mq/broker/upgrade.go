@@ -85,7 +85,7 @@ func (m *member) checkUpgrade() (unknown []node.ID) {
 	c.Format = max(c.Format, release)
 	c.Level = max(c.Level, min(format, c.Format))
 	if c.Format > m.credentials.Format {
-		m.log.Info("all servers are upgraded; older releases no longer open this folder")
+		m.log.Info("all servers have been upgraded; older releases can no longer open this data directory")
 	}
 	m.updateCredentials(c)
 	return unknown

@@ -114,7 +114,7 @@ func (m *member) receiveIdentity(from node.ID, response identity) {
 		m.machine.receive(from, response.Testimony.Clock)
 	}
 	if t := response.Testimony; !again && t != nil && t.Loss.Records > m.records {
-		m.log.Error("another server remembers a longer log of this one", "server", from, "records", m.records, "expected", t.Loss.Records)
+		m.log.Error("this server's log is shorter than a peer remembers", "server", from, "records", m.records, "expected", t.Loss.Records)
 		m.beginRecovery()
 	}
 	switch {
@@ -122,18 +122,18 @@ func (m *member) receiveIdentity(from node.ID, response identity) {
 		m.adopt(from)
 		m.env.Send(from, watching{Records: m.reportFor(from)})
 	case m.sentNoGreeting(from) && (response.Protocol != m.config.Protocol || !wal.SameCluster(response.Cluster, m.config.Cluster)):
-		m.env.Exit(fmt.Errorf("this server has lost its data, and server %d belongs to the %s cluster %q; %s", from, response.Protocol, response.Cluster, replaceAdvice))
+		m.env.Exit(fmt.Errorf("this server has lost its data, and server %d belongs to a different cluster (protocol %s, name %q); %s", from, response.Protocol, response.Cluster, replaceAdvice))
 	default:
 		m.continueRecovery()
 	}
 }
 
-const replaceAdvice = "replace this server with one that has a new number and an empty folder"
+const replaceAdvice = "replace this server with one that has a new ID and an empty data directory"
 
 // beginRecovery suspends the protocol and records on disk that this server has lost data.
 func (m *member) beginRecovery() {
 	if len(m.knownServers) < 2 {
-		m.env.Exit(errors.New("this server has lost its data, and there is no other one to bring it back; restore a backup"))
+		m.env.Exit(errors.New("this server has lost its data and has no peers to recover it from; restore from a backup"))
 		return
 	}
 	m.protocol = suspended{}
@@ -173,7 +173,7 @@ func (m *member) continueRecovery() {
 	})
 	if len(awaited) > 0 {
 		if !slices.Equal(awaited, m.awaited) {
-			m.log.Warn("the repair waits for servers that have their data and this release", "servers", awaited)
+			m.log.Warn("recovery is waiting for the listed servers, which must have intact data and run this release", "servers", awaited)
 		}
 		m.awaited = awaited
 		return

@@ -39,7 +39,7 @@ func (d *Door[G]) Serve(l net.Listener, log *slog.Logger, open func() G, serve f
 			continue
 		}
 		if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, syscall.ECONNABORTED) {
-			log.Warn("can't accept a connection", "error", err)
+			log.Warn("cannot accept a connection", "error", err)
 			time.Sleep(acceptRetryDelay)
 			continue
 		}

@@ -51,7 +51,7 @@ func (g *Gateway) Run(prepare func() error, stuck func(bool)) error {
 	default:
 	}
 	if err != nil {
-		return fmt.Errorf("the queue refuses the server: %w", err)
+		return fmt.Errorf("cannot register this server with the queue: %w", err)
 	}
 	g.ID = opened.Gateway
 	if err := prepare(); err != nil {

@@ -65,11 +65,11 @@ func (s *Server[H]) open(p Protocol[H], b *budget.Budget) H {
 	go func() {
 		switch err := g.Run(h.Prepare, g.setStuck); {
 		case errors.Is(err, mq.ErrUnknownGateway):
-			p.Log.Warn(p.Name + ": the queue has not heard from this server for too long; closing all connections")
+			p.Log.Warn(p.Name + ": this server's session with the queue has expired; closing all client connections")
 			s.acceptor.Replace(h, func() H { return s.open(p, b) })
 			g.endConnections(CutOff)
 		case err != nil:
-			p.Log.Error(p.Name+": no clients can be served", "error", err)
+			p.Log.Error(p.Name+": cannot serve clients", "error", err)
 		}
 	}()
 	return h
