@@ -17,11 +17,11 @@ type Broker struct {
 	high        int64 // the high watermark, as far as this broker knows it
 
 	// These fields are for leaders.
-	begins    int64 // where its log ended when it became leader; everything before may be committed
-	followers []follower
-	candidate []node.ID // replicas that it has proposed for the set, and that may be in sync by now
-	waiting   []waiting // producers waiting for their records to be stored or committed
-	polls     []heldPoll
+	epochStart int64 // where its log ended when it became leader; everything before may be committed
+	followers  []follower
+	candidate  []node.ID // replicas that it has proposed for the set, and that may be in sync by now
+	waiting    []waiting // producers waiting for their records to be stored or committed
+	polls      []heldPoll
 }
 
 // follower is what a leader knows about another broker.
@@ -143,7 +143,7 @@ func (b *Broker) receivePartition(m Partition) {
 		b.waiting = nil
 		b.followers = nil
 		b.polls = nil
-		b.begins = b.log.end()
+		b.epochStart = b.log.end()
 		for _, id := range b.config.Brokers {
 			if id != b.env.ID() {
 				b.followers = append(b.followers, follower{id: id, end: -1, caughtUp: b.env.Now()})
@@ -201,21 +201,21 @@ func (b *Broker) retain(start int64) {
 }
 
 func (b *Broker) receivePoll(from node.ID, m Poll) {
-	answer := Polled{Attempt: m.Attempt, Leader: b.partition.Leader, Epoch: b.partition.Epoch, Start: b.log.start, High: b.high}
+	response := Polled{Attempt: m.Attempt, Leader: b.partition.Leader, Epoch: b.partition.Epoch, Start: b.log.start, High: b.high}
 	switch {
 	case !b.leads(), m.Epoch > b.partition.Epoch:
-		answer.Status = NotLeader
+		response.Status = NotLeader
 	case m.Offset < b.log.start || m.Offset > b.log.end():
-		answer.Status = OutOfRange
+		response.Status = OutOfRange
 	case b.config.LongPoll && m.Offset >= b.high:
 		b.holdPoll(from, m)
 		return
 	default:
 		for _, r := range b.log.from(m.Offset, b.high, b.maxRecords()) {
-			answer.Values = append(answer.Values, r.Value)
+			response.Values = append(response.Values, r.Value)
 		}
 	}
-	b.env.Send(from, answer)
+	b.env.Send(from, response)
 }
 
 // maxRecords returns the most records in a message. Kafka's limit of 1 MB allows about 10,000 short ones.

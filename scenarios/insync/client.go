@@ -19,7 +19,7 @@ type ClientConfig struct {
 type caller struct {
 	env     node.Env
 	config  ClientConfig
-	asks    int // index of that broker
+	target  int // index of that broker
 	attempt uint64
 }
 
@@ -28,16 +28,16 @@ func (*caller) Synced(node.Sync, error) {}
 
 // next turns to the named leader, or to the next broker if none is named.
 func (c *caller) next(leader node.ID) {
-	c.asks = (c.asks + 1) % len(c.config.Brokers)
+	c.target = (c.target + 1) % len(c.config.Brokers)
 	if i := slices.Index(c.config.Brokers, leader); i >= 0 {
-		c.asks = i
+		c.target = i
 	}
 }
 
 func (c *caller) send(m node.Message) {
-	c.env.Send(c.config.Brokers[c.asks], m)
+	c.env.Send(c.config.Brokers[c.target], m)
 	c.env.SetTimer(0, c.config.Patience)
 }
 
-// rest sets the timer for the next operation.
-func (c *caller) rest() { c.env.SetTimer(0, c.config.Every) }
+// scheduleNext sets the timer for the next operation.
+func (c *caller) scheduleNext() { c.env.SetTimer(0, c.config.Every) }

@@ -57,26 +57,26 @@ func (c *Consumer) Timeout(node.Timer) {
 
 // Receive implements node.Handler.
 func (c *Consumer) Receive(_ node.ID, m node.Message) {
-	answer, ok := m.(Polled)
-	if !ok || !c.polling || answer.Attempt != c.attempt {
+	response, ok := m.(Polled)
+	if !ok || !c.polling || response.Attempt != c.attempt {
 		return
 	}
-	c.epoch = max(c.epoch, answer.Epoch)
+	c.epoch = max(c.epoch, response.Epoch)
 	c.polling = false
-	if answer.Status == OK {
-		c.events.Polled(c.position, answer)
-		c.position += int64(len(answer.Values))
+	if response.Status == OK {
+		c.events.Polled(c.position, response)
+		c.position += int64(len(response.Values))
 	} else {
-		c.events.Failed(c.position, answer)
+		c.events.Failed(c.position, response)
 	}
-	switch answer.Status {
+	switch response.Status {
 	case NotLeader:
-		c.next(answer.Leader)
+		c.next(response.Leader)
 	case OutOfRange:
-		c.position = answer.Start
+		c.position = response.Start
 		if c.config.Latest {
-			c.position = answer.High
+			c.position = response.High
 		}
 	}
-	c.rest()
+	c.scheduleNext()
 }

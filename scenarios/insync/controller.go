@@ -13,21 +13,21 @@ type Controller struct {
 	env       node.Env
 	config    Config
 	partition Partition
-	brokers   []life
+	brokers   []brokerSession
 	unclean   int
 }
 
-// life is what the controller knows about a broker.
-type life struct {
-	incarnation uint64 // zero if it is dead
-	last        uint64 // the last one known
-	heard       time.Duration
+// brokerSession is what the controller knows about a broker.
+type brokerSession struct {
+	incarnation   uint64 // zero if it is dead
+	last          uint64 // the last one known
+	lastHeartbeat time.Duration
 }
 
 // NewController makes the controller. At first all brokers are in sync, because the log is empty.
 func NewController(env node.Env, config Config) *Controller {
 	return &Controller{
-		env: env, config: config, brokers: make([]life, len(config.Brokers)),
+		env: env, config: config, brokers: make([]brokerSession, len(config.Brokers)),
 		partition: Partition{InSync: slices.Clone(config.Brokers)},
 	}
 }
@@ -47,7 +47,7 @@ func (*Controller) Synced(node.Sync, error) {}
 // Timeout implements node.Handler.
 func (c *Controller) Timeout(node.Timer) {
 	for i, id := range c.config.Brokers {
-		if l := c.brokers[i]; l.incarnation != 0 && c.env.Now()-l.heard > c.config.SessionTimeout {
+		if l := c.brokers[i]; l.incarnation != 0 && c.env.Now()-l.lastHeartbeat > c.config.SessionTimeout {
 			c.died(id)
 		}
 	}
@@ -66,9 +66,9 @@ func (c *Controller) Receive(from node.ID, m node.Message) {
 		if old := c.brokers[i].incarnation; old != 0 && old != m.Incarnation {
 			c.died(from) // it has restarted since, and may have lost records
 		}
-		c.brokers[i] = life{m.Incarnation, m.Incarnation, c.env.Now()}
+		c.brokers[i] = brokerSession{m.Incarnation, m.Incarnation, c.env.Now()}
 		c.elect()
-		c.tell(i)
+		c.sendDecision(i)
 	case ChangeInSync:
 		c.change(from, m)
 	}
@@ -136,11 +136,11 @@ func (c *Controller) change(from node.ID, m ChangeInSync) {
 func (c *Controller) publish() {
 	c.partition.Version++
 	for i := range c.config.Brokers {
-		c.tell(i)
+		c.sendDecision(i)
 	}
 }
 
-// tell sends the decision to a broker, even to one that is considered dead.
-func (c *Controller) tell(i int) {
+// sendDecision sends the decision to a broker, even to one that is considered dead.
+func (c *Controller) sendDecision(i int) {
 	c.env.Send(c.config.Brokers[i], Decided{c.brokers[i].last, c.partition})
 }

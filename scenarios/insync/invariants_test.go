@@ -46,7 +46,7 @@ func TestInvariants(t *testing.T) {
 			require.NoError(p.t, p.broker(2).log.truncate(2))
 			p.broker(2).high, p.broker(2).partition.Leader, p.broker(2).partition.Epoch = 2, 2, 9
 		}},
-		{sameLife, func(p *partition) { p.controller.brokers[1].incarnation++; p.controller.partition.Version++ }},
+		{sameIncarnation, func(p *partition) { p.controller.brokers[1].incarnation++; p.controller.partition.Version++ }},
 		{joinsComplete, func(p *partition) {
 			p.controller.partition.InSync = []node.ID{1, 2}
 			p.controller.partition.Version++

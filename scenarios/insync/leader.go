@@ -8,21 +8,21 @@ import (
 
 // receiveProduce stores a record, unless it is already stored.
 func (b *Broker) receiveProduce(from node.ID, m Produce) {
-	answer := Produced{Attempt: m.Attempt}
+	response := Produced{Attempt: m.Attempt}
 	switch {
 	case !b.leads():
-		answer.Status, answer.Leader = NotLeader, b.partition.Leader
+		response.Status, response.Leader = NotLeader, b.partition.Leader
 	case m.Acks == AcksAll && len(b.partition.InSync) < b.config.MinInSync:
-		answer.Status = TooFew
+		response.Status = TooFew
 	default:
-		offset, known, inOrder := b.place(m)
+		offset, known, inOrder := b.locate(m)
 		if !inOrder {
 			return // the producer sends it again, behind the missing one
 		}
 		if !known {
 			offset = b.log.end()
 			b.must(b.log.append(Record{b.partition.Epoch, m.Producer, m.Number, m.Value}))
-			b.answerHeldFetches()
+			b.completeHeldFetches()
 		}
 		if m.Acks != AcksNone {
 			b.waiting = append(b.waiting, waiting{from, m.Attempt, m.Acks, offset})
@@ -30,14 +30,14 @@ func (b *Broker) receiveProduce(from node.ID, m Produce) {
 		b.advance()
 		return
 	}
-	if m.Acks != AcksNone || answer.Status == NotLeader {
-		b.env.Send(from, answer)
+	if m.Acks != AcksNone || response.Status == NotLeader {
+		b.env.Send(from, response)
 	}
 }
 
-// place returns the offset of a record if the log has it. A record is not in order if it has overtaken
+// locate returns the offset of a record if the log has it. A record is not in order if it has overtaken
 // one that its producer still waits for, or if it comes after a later one.
-func (b *Broker) place(m Produce) (offset int64, known, inOrder bool) {
+func (b *Broker) locate(m Produce) (offset int64, known, inOrder bool) {
 	switch offset, known = b.log.find(m.Producer, m.Number); {
 	case m.Oldest == 0 || m.Producer == 0:
 		return offset, known, true
@@ -82,10 +82,10 @@ func (b *Broker) receiveFetch(from node.ID, m Fetch) {
 		f.held = &m
 		return
 	}
-	b.answerFetch(from, m)
+	b.replyToFetch(from, m)
 }
 
-func (b *Broker) answerFetch(to node.ID, m Fetch) {
+func (b *Broker) replyToFetch(to node.ID, m Fetch) {
 	b.env.Send(to, Fetched{
 		Epoch: m.Epoch, Asked: m.End, Offset: m.Offset, Records: b.log.from(m.Offset, b.log.end(), b.maxRecords()), High: b.high, Start: b.log.start,
 	})
@@ -96,24 +96,24 @@ func (b *Broker) answerFetch(to node.ID, m Fetch) {
 // as in Kafka since 4.0 (KIP-966).
 func (b *Broker) advance() {
 	stored := b.stored()
-	least := stored
+	minOffset := stored
 	for _, f := range b.followers {
 		if b.inSync(f.id) || slices.Contains(b.candidate, f.id) {
-			least = min(least, f.end)
+			minOffset = min(minOffset, f.end)
 		}
 	}
 	if len(b.partition.InSync) >= b.config.MinInSync {
-		b.high = max(b.high, least)
+		b.high = max(b.high, minOffset)
 	}
 	b.waiting = slices.DeleteFunc(b.waiting, func(w waiting) bool {
-		answer := Produced{Attempt: w.attempt, Offset: w.offset}
+		response := Produced{Attempt: w.attempt, Offset: w.offset}
 		if w.acks == AcksAll && w.offset >= b.high || w.offset >= stored {
 			return false
 		}
-		b.env.Send(w.from, answer)
+		b.env.Send(w.from, response)
 		return true
 	})
-	b.answerHeldPolls()
+	b.completeHeldPolls()
 	if b.config.Retain > 0 {
 		b.retain(b.high - int64(b.config.Retain)) // uncommitted records may still be lost, which would leave too few
 	}
@@ -122,7 +122,7 @@ func (b *Broker) advance() {
 // holdsCommitted reports whether a follower has everything that may be committed. The leader's
 // high watermark is not enough: it may be behind that of the previous leader, which has already
 // answered producers (KAFKA-7128).
-func (b *Broker) holdsCommitted(f follower) bool { return f.end >= max(b.high, b.begins) }
+func (b *Broker) holdsCommitted(f follower) bool { return f.end >= max(b.high, b.epochStart) }
 
 // propose proposes a new set of in-sync replicas to the controller, if it differs.
 func (b *Broker) propose() {

@@ -30,9 +30,9 @@ type sync struct {
 }
 
 const (
-	logFile      = "log"
-	prefixBytes  = 8
-	headingBytes = 8
+	logFile     = "log"
+	prefixBytes = 8
+	headerBytes = 8
 )
 
 // openLog reads a log after a crash, up to the first incomplete record.
@@ -69,14 +69,14 @@ func encodeRecord(r Record) []byte {
 }
 
 func decodeRecord(b []byte) (r Record, size int, whole bool) {
-	if len(b) < headingBytes {
+	if len(b) < headerBytes {
 		return r, 0, false
 	}
 	length := int(binary.BigEndian.Uint32(b))
-	if length > len(b)-headingBytes {
+	if length > len(b)-headerBytes {
 		return r, 0, false
 	}
-	body := b[headingBytes : headingBytes+length]
+	body := b[headerBytes : headerBytes+length]
 	if crc32.ChecksumIEEE(body) != binary.BigEndian.Uint32(b[4:]) {
 		return r, 0, false
 	}
@@ -88,7 +88,7 @@ func decodeRecord(b []byte) (r Record, size int, whole bool) {
 		*field, body = value, body[n:]
 	}
 	r.Value = string(body)
-	return r, headingBytes + length, true
+	return r, headerBytes + length, true
 }
 
 // end is the offset of the next record.
@@ -96,8 +96,8 @@ func (l *log) end() int64 { return l.start + int64(len(l.records)) }
 
 // from returns the records between two offsets, up to a maximum number. The caller must not
 // change them.
-func (l *log) from(offset, until int64, most int) []Record {
-	until = min(until, offset+int64(most))
+func (l *log) from(offset, until int64, limit int) []Record {
+	until = min(until, offset+int64(limit))
 	if offset < l.start || offset >= until {
 		return nil
 	}

@@ -25,8 +25,8 @@ func (b *Broker) holdPoll(from node.ID, m Poll) {
 	}
 }
 
-// answerHeldPolls is called when the high watermark may have risen.
-func (b *Broker) answerHeldPolls() {
+// completeHeldPolls is called when the high watermark may have risen.
+func (b *Broker) completeHeldPolls() {
 	b.polls = slices.DeleteFunc(b.polls, func(p heldPoll) bool {
 		if p.Offset >= b.high {
 			return false
@@ -36,11 +36,11 @@ func (b *Broker) answerHeldPolls() {
 	})
 }
 
-// answerHeldFetches is called when the log has grown.
-func (b *Broker) answerHeldFetches() {
+// completeHeldFetches is called when the log has grown.
+func (b *Broker) completeHeldFetches() {
 	for i := range b.followers {
 		if f := &b.followers[i]; f.held != nil {
-			b.answerFetch(f.id, *f.held)
+			b.replyToFetch(f.id, *f.held)
 			f.held = nil
 		}
 	}

@@ -19,22 +19,22 @@ type ProducerConfig struct {
 
 // ProducerEvents reports what a producer sees. All functions are required.
 type ProducerEvents struct {
-	Sent    func(value string)            // a record was sent for the first time
-	Stored  func(offset int64, told bool) // it was acknowledged; told says whether the offset is known
-	Refused func()                        // it was certainly not stored
-	GaveUp  func()                        // it may be stored, now or later
+	Sent    func(value string)                   // a record was sent for the first time
+	Stored  func(offset int64, offsetKnown bool) // it was acknowledged; told says whether the offset is known
+	Refused func()                               // it was certainly not stored
+	GaveUp  func()                               // it may be stored, now or later
 }
 
 // Producer sends one record after the other. It tries each until the outcome is known, or gives
 // up.
 type Producer struct {
 	caller
-	config  ProducerConfig
-	events  ProducerEvents
-	number  uint64
-	sending bool
-	since   time.Duration // when the current record was first sent
-	perhaps bool          // an attempt without an answer may have stored it
+	config      ProducerConfig
+	events      ProducerEvents
+	number      uint64
+	sending     bool
+	since       time.Duration // when the current record was first sent
+	maybeStored bool          // an attempt without an answer may have stored it
 }
 
 // NewProducer makes a producer.
@@ -43,7 +43,7 @@ func NewProducer(env node.Env, config ProducerConfig, events ProducerEvents) *Pr
 }
 
 // Start implements node.Handler.
-func (p *Producer) Start() { p.rest() }
+func (p *Producer) Start() { p.scheduleNext() }
 
 // Idle reports whether nothing is under way.
 func (p *Producer) Idle() bool { return !p.sending }
@@ -51,7 +51,7 @@ func (p *Producer) Idle() bool { return !p.sending }
 // Timeout implements node.Handler. It is time for the next record, or an answer is overdue.
 func (p *Producer) Timeout(node.Timer) {
 	if p.sending && p.env.Now()-p.since < p.config.DeliveryTimeout {
-		p.perhaps = true
+		p.maybeStored = true
 		p.next(0)
 		p.try()
 		return
@@ -65,7 +65,7 @@ func (p *Producer) Timeout(node.Timer) {
 	}
 	p.number++
 	p.sending = true
-	p.perhaps = false
+	p.maybeStored = false
 	p.since = p.env.Now()
 	p.events.Sent(p.config.Value(p.number))
 	p.try()
@@ -85,29 +85,29 @@ func (p *Producer) try() {
 }
 
 // done ends the current record.
-func (p *Producer) done(tell func()) {
+func (p *Producer) done(notify func()) {
 	p.sending = false
-	tell()
-	p.rest()
+	notify()
+	p.scheduleNext()
 }
 
 // Receive implements node.Handler.
 func (p *Producer) Receive(_ node.ID, m node.Message) {
-	answer, ok := m.(Produced)
+	response, ok := m.(Produced)
 	switch {
 	case !ok:
-	case !p.sending && answer.Status == NotLeader: // sent without a request for an answer
-		p.next(answer.Leader)
-	case !p.sending || answer.Attempt != p.attempt:
+	case !p.sending && response.Status == NotLeader: // sent without a request for an answer
+		p.next(response.Leader)
+	case !p.sending || response.Attempt != p.attempt:
 		// The answer is late.
-	case answer.Status == OK:
-		p.done(func() { p.events.Stored(answer.Offset, true) })
-	case answer.Status == TooFew && !p.perhaps:
+	case response.Status == OK:
+		p.done(func() { p.events.Stored(response.Offset, true) })
+	case response.Status == TooFew && !p.maybeStored:
 		p.done(p.events.Refused)
-	case answer.Status == NotLeader, answer.Status == Deposed:
-		p.perhaps = p.perhaps || answer.Status == Deposed
-		p.next(answer.Leader)
-		if answer.Leader != 0 {
+	case response.Status == NotLeader, response.Status == Deposed:
+		p.maybeStored = p.maybeStored || response.Status == Deposed
+		p.next(response.Leader)
+		if response.Leader != 0 {
 			p.try()
 		}
 	}

@@ -13,7 +13,7 @@ const resendTimer node.Timer = 0
 // published and subscribed.
 type Broker struct {
 	env         node.Env
-	patience    time.Duration
+	timeout     time.Duration
 	publisher   *Receiver
 	from        node.ID
 	subscribers []subscriber
@@ -26,9 +26,9 @@ type subscriber struct {
 }
 
 // NewBroker makes a broker with one publisher. All subscribers have the same level.
-func NewBroker(env node.Env, publisher node.ID, subscribers []node.ID, qos QoS, patience time.Duration) *Broker {
-	b := &Broker{env: env, patience: patience, from: publisher}
-	b.publisher = NewReceiver(env, publisher, b.handOn)
+func NewBroker(env node.Env, publisher node.ID, subscribers []node.ID, qos QoS, timeout time.Duration) *Broker {
+	b := &Broker{env: env, timeout: timeout, from: publisher}
+	b.publisher = NewReceiver(env, publisher, b.forward)
 	for _, id := range subscribers {
 		b.Subscribe(id, qos)
 	}
@@ -37,10 +37,10 @@ func NewBroker(env node.Env, publisher node.ID, subscribers []node.ID, qos QoS, 
 
 // Subscribe adds a subscriber, which gets messages up to a level.
 func (b *Broker) Subscribe(id node.ID, qos QoS) {
-	b.subscribers = append(b.subscribers, subscriber{id, qos, NewSender(b.env, id, b.patience)})
+	b.subscribers = append(b.subscribers, subscriber{id, qos, NewSender(b.env, id, b.timeout)})
 }
 
-func (b *Broker) handOn(p Publish) {
+func (b *Broker) forward(p Publish) {
 	for _, s := range b.subscribers {
 		s.hop.Publish(p.Payload, min(p.QoS, s.qos))
 	}
@@ -51,11 +51,11 @@ func (b *Broker) String() string {
 	for _, s := range b.subscribers {
 		sending += s.hop.InFlight()
 	}
-	return fmt.Sprintf("subscribers %d, unacknowledged %d, awaiting PUBREL %d", len(b.subscribers), sending, len(b.publisher.kept))
+	return fmt.Sprintf("subscribers %d, unacknowledged %d, awaiting PUBREL %d", len(b.subscribers), sending, len(b.publisher.awaitingRelease))
 }
 
 // Start implements node.Handler.
-func (b *Broker) Start() { b.env.SetTimer(resendTimer, b.patience) }
+func (b *Broker) Start() { b.env.SetTimer(resendTimer, b.timeout) }
 
 // Receive implements node.Handler.
 func (b *Broker) Receive(from node.ID, m node.Message) {
@@ -75,7 +75,7 @@ func (b *Broker) Timeout(node.Timer) {
 	for _, s := range b.subscribers {
 		s.hop.Resend()
 	}
-	b.env.SetTimer(resendTimer, b.patience)
+	b.env.SetTimer(resendTimer, b.timeout)
 }
 
 // Synced implements node.Handler.

@@ -11,13 +11,13 @@ import (
 // Sender is the sending end of a hop to one receiver. It is part of a handler, which passes
 // answers to it and calls Resend regularly.
 type Sender struct {
-	env      node.Env
-	to       node.ID
-	patience time.Duration // how long to wait for an answer
-	packet   uint16        // the last packet identifier
-	used     map[uint16]bool
-	flights  []flight
-	waiting  []Publish // messages waiting for a free packet identifier
+	env     node.Env
+	to      node.ID
+	timeout time.Duration // how long to wait for an answer
+	packet  uint16        // the last packet identifier
+	used    map[uint16]bool
+	flights []flight
+	waiting []Publish // messages waiting for a free packet identifier
 }
 
 // flight is a message without its last answer.
@@ -28,8 +28,8 @@ type flight struct {
 }
 
 // NewSender makes the sending end.
-func NewSender(env node.Env, to node.ID, patience time.Duration) *Sender {
-	return &Sender{env: env, to: to, patience: patience, used: make(map[uint16]bool)}
+func NewSender(env node.Env, to node.ID, timeout time.Duration) *Sender {
+	return &Sender{env: env, to: to, timeout: timeout, used: make(map[uint16]bool)}
 }
 
 // Publish sends a message.
@@ -59,14 +59,14 @@ func (s *Sender) send(p Publish) {
 func (s *Sender) Receive(m node.Message) {
 	switch m := m.(type) {
 	case Puback:
-		s.landed(m.Packet)
+		s.complete(m.Packet)
 	case Pubrec:
 		if i := s.find(m.Packet); i >= 0 {
 			s.flights[i].received, s.flights[i].sent = true, s.env.Now()
 		}
 		s.env.Send(s.to, Pubrel(m)) // even if the sender has forgotten it: the receiver still waits
 	case Pubcomp:
-		s.landed(m.Packet)
+		s.complete(m.Packet)
 	}
 }
 
@@ -74,7 +74,7 @@ func (s *Sender) find(packet uint16) int {
 	return slices.IndexFunc(s.flights, func(f flight) bool { return f.Packet == packet })
 }
 
-func (s *Sender) landed(packet uint16) {
+func (s *Sender) complete(packet uint16) {
 	if i := s.find(packet); i >= 0 {
 		s.flights = slices.Delete(s.flights, i, i+1)
 		delete(s.used, packet)
@@ -90,7 +90,7 @@ func (s *Sender) landed(packet uint16) {
 func (s *Sender) Resend() {
 	for i := range s.flights {
 		f := &s.flights[i]
-		if s.env.Now()-f.sent < s.patience {
+		if s.env.Now()-f.sent < s.timeout {
 			continue
 		}
 		f.sent = s.env.Now()
@@ -108,10 +108,10 @@ func (s *Sender) InFlight() int { return len(s.flights) + len(s.waiting) }
 
 // Receiver is the receiving end of a hop from one sender.
 type Receiver struct {
-	env     node.Env
-	from    node.ID
-	deliver func(p Publish)
-	kept    []uint16 // QoS 2 packet numbers before PUBREL
+	env             node.Env
+	from            node.ID
+	deliver         func(p Publish)
+	awaitingRelease []uint16 // QoS 2 packet numbers before PUBREL
 }
 
 // NewReceiver makes the receiving end. It delivers each new message.
@@ -130,14 +130,14 @@ func (r *Receiver) Receive(m node.Message) {
 			r.deliver(m)
 			r.env.Send(r.from, Puback{m.Packet})
 		case 2:
-			if !slices.Contains(r.kept, m.Packet) {
-				r.kept = append(r.kept, m.Packet)
+			if !slices.Contains(r.awaitingRelease, m.Packet) {
+				r.awaitingRelease = append(r.awaitingRelease, m.Packet)
 				r.deliver(m)
 			}
 			r.env.Send(r.from, Pubrec{m.Packet})
 		}
 	case Pubrel:
-		r.kept = slices.DeleteFunc(r.kept, func(packet uint16) bool { return packet == m.Packet })
+		r.awaitingRelease = slices.DeleteFunc(r.awaitingRelease, func(packet uint16) bool { return packet == m.Packet })
 		r.env.Send(r.from, Pubcomp(m))
 	}
 }
