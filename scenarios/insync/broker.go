@@ -7,35 +7,35 @@ import (
 	"quorumlab/node"
 )
 
-// Broker is one replica.
+// Broker is a server that hosts one replica of the partition.
 type Broker struct {
 	env         node.Env
 	config      Config
 	incarnation uint64
 	log         *log
 	partition   Partition
-	high        int64 // the high watermark, as far as this broker knows it
+	high        int64 // high watermark, as known to this broker
 
-	// These fields are for leaders.
-	epochStart int64 // where its log ended when it became leader; everything before may be committed
+	// The remaining fields are used only by the leader.
+	epochStart int64 // log end offset on becoming leader; any earlier record may be committed
 	followers  []follower
-	candidate  []node.ID // replicas that it has proposed for the set, and that may be in sync by now
+	candidate  []node.ID // replicas proposed for the ISR, which the controller may already have added
 	waiting    []waiting // producers waiting for their records to be stored or committed
 	polls      []heldPoll
 }
 
-// follower is what a leader knows about another broker.
+// follower is the leader's view of another broker's replication progress.
 type follower struct {
 	id          node.ID
 	incarnation uint64
-	end         int64         // it has everything before this offset; -1 if it has not fetched in this epoch
-	caughtUp    time.Duration // when it last had everything
-	fetched     time.Duration // its last fetch, when the log ended at fetchedEnd
+	end         int64         // offset up to which it has stored records; -1 if it has not fetched in this epoch
+	caughtUp    time.Duration // last time at which it was fully caught up
+	fetched     time.Duration // time of its last fetch, when the leader's log ended at fetchedEnd
 	fetchedEnd  int64
-	held        *Fetch // waits for new records, or is nil
+	held        *Fetch // long-polling fetch that is waiting for new records, or nil
 }
 
-// waiting is a producer that waits for an answer.
+// waiting is a produce request that is waiting for its record to be stored or committed.
 type waiting struct {
 	from    node.ID
 	attempt uint64
@@ -43,10 +43,10 @@ type waiting struct {
 	offset  int64
 }
 
-// NewBroker makes a broker.
+// NewBroker returns a new broker, which recovers its log from disk when it starts.
 func NewBroker(env node.Env, config Config) *Broker { return &Broker{env: env, config: config} }
 
-// Leads implements node.Leader; the term is the epoch.
+// Leads implements node.Leader, using the leader epoch as the term.
 func (b *Broker) Leads() (term uint64, leads bool) { return b.partition.Epoch, b.leads() }
 
 func (b *Broker) leads() bool { return b.partition.Leader == b.env.ID() }
@@ -82,8 +82,8 @@ func (b *Broker) heartbeat() {
 	b.env.SetTimer(HeartbeatTimer, b.config.HeartbeatInterval)
 }
 
-// Synced implements node.Handler. A broker that cannot write must stop, even if no client waits for
-// the disk.
+// Synced implements node.Handler. A broker must stop after a failed sync, even if Config.Flush is
+// off and no client is waiting for it.
 func (b *Broker) Synced(s node.Sync, err error) {
 	b.must(err)
 	b.log.synced(s)
@@ -93,11 +93,12 @@ func (b *Broker) Synced(s node.Sync, err error) {
 	if b.leads() {
 		b.advance()
 	} else {
-		b.fetch() // the leader waits for this fetch
+		b.fetch() // tell the leader that the records are now durable
 	}
 }
 
-// stored returns the offset up to which this broker's records count.
+// stored returns the offset up to which this broker's records count as stored. With Config.Flush,
+// only synced records count.
 func (b *Broker) stored() int64 {
 	if b.config.Flush {
 		return b.log.durable
@@ -129,7 +130,7 @@ func (b *Broker) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// receivePartition takes the controller's decision.
+// receivePartition adopts the partition state sent by the controller, unless it is out of date.
 func (b *Broker) receivePartition(m Partition) {
 	if m.Version <= b.partition.Version {
 		return
@@ -156,7 +157,8 @@ func (b *Broker) receivePartition(m Partition) {
 	}
 }
 
-// fetch asks the leader for the next records. If the answer is lost, the timer asks again.
+// fetch requests the next records from the leader. If the response is lost, FetchTimer retries the
+// request.
 func (b *Broker) fetch() {
 	if !b.leads() && b.partition.Leader != 0 {
 		b.env.Send(b.partition.Leader, Fetch{b.partition.Epoch, b.incarnation, b.log.last(), b.stored()})
@@ -166,10 +168,10 @@ func (b *Broker) fetch() {
 
 func (b *Broker) receiveFetched(m Fetched) {
 	if m.Epoch != b.partition.Epoch || b.leads() {
-		return // from an earlier leader
+		return // stale response from an earlier leader
 	}
 	if m.Asked != b.log.last() {
-		return // the answer to an earlier fetch; truncating the log now would remove newer records
+		return // stale response to an earlier fetch; acting on it could truncate newer records
 	}
 	switch {
 	case m.Diverges:
@@ -193,7 +195,8 @@ func (b *Broker) receiveFetched(m Fetched) {
 	}
 }
 
-// retain removes the records before an offset, many at a time.
+// retain deletes the records before offset start. Deletion rewrites the log file, so we wait until
+// there are enough records to delete.
 func (b *Broker) retain(start int64) {
 	if start-b.log.start > int64(b.config.Retain)/4 {
 		b.must(b.log.drop(start))
@@ -218,7 +221,8 @@ func (b *Broker) receivePoll(from node.ID, m Poll) {
 	b.env.Send(from, response)
 }
 
-// maxRecords returns the most records in a message. Kafka's limit of 1 MB allows about 10,000 short ones.
+// maxRecords returns the maximum number of records per response. Kafka's 1 MB limit allows about
+// 10,000 short records.
 func (b *Broker) maxRecords() int {
 	if b.config.LongPoll {
 		return 10_000
@@ -226,5 +230,5 @@ func (b *Broker) maxRecords() int {
 	return 100
 }
 
-// inSync reports whether a broker is in sync, according to the controller.
+// inSync reports whether a broker is in the ISR, according to the latest state from the controller.
 func (b *Broker) inSync(id node.ID) bool { return slices.Contains(b.partition.InSync, id) }

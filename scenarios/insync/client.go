@@ -7,26 +7,26 @@ import (
 	"quorumlab/node"
 )
 
-// ClientConfig has the common settings of producers and consumers.
+// ClientConfig contains the settings shared by producers and consumers.
 type ClientConfig struct {
 	Brokers []node.ID
-	// Patience is how long a client waits for an answer before it asks another broker.
+	// Patience is the request timeout, after which a client tries another broker.
 	Patience time.Duration
-	Every    time.Duration // the pause after an operation
+	Every    time.Duration // pause between operations
 }
 
-// caller sends requests to the broker that is probably the leader.
+// caller sends requests to the broker that it believes to be the leader.
 type caller struct {
 	env     node.Env
 	config  ClientConfig
-	target  int // index of that broker
+	target  int // index in config.Brokers of the presumed leader
 	attempt uint64
 }
 
 // Synced implements node.Handler.
 func (*caller) Synced(node.Sync, error) {}
 
-// next turns to the named leader, or to the next broker if none is named.
+// next switches to the given leader, or to the next broker in the list if leader is zero.
 func (c *caller) next(leader node.ID) {
 	c.target = (c.target + 1) % len(c.config.Brokers)
 	if i := slices.Index(c.config.Brokers, leader); i >= 0 {

@@ -6,36 +6,39 @@ import (
 	"quorumlab/node"
 )
 
-// Config is the same on all machines of a partition.
+// Config configures a partition. All of its brokers and its controller must use the same Config.
 type Config struct {
 	Brokers    []node.ID
 	Controller node.ID
-	// MinInSync is the number of replicas, including the leader, that must be in sync to accept a
-	// record with AcksAll (min.insync.replicas).
+	// MinInSync is the minimum number of in-sync replicas, including the leader, required to accept
+	// a record with AcksAll. It corresponds to min.insync.replicas in Kafka.
 	MinInSync int
-	// Unclean lets a replica lead that is not in sync, if no in-sync replica is alive
-	// (unclean.leader.election.enable).
+	// Unclean allows an out-of-sync replica to become leader if no in-sync replica is alive. It
+	// corresponds to unclean.leader.election.enable in Kafka.
 	Unclean bool
-	// Flush makes records count only when they are on disk (flush.messages = 1). By default,
-	// Kafka relies on the other copies.
+	// Flush makes a record count as stored only once it has been synced to disk, like
+	// flush.messages=1 in Kafka. By default, Kafka relies on replication for durability instead.
 	Flush bool
-	// Retain is the number of records to keep at least. Zero means all.
+	// Retain is the minimum number of records to keep. If zero, all records are kept.
 	Retain int
-	// FetchInterval is how often a follower asks for new records when it has everything.
+	// FetchInterval is how often a follower that has caught up polls the leader for new records.
 	FetchInterval time.Duration
-	// LongPoll makes the leader hold a Fetch or a Poll until it has records for it, as Kafka does
-	// (replica.fetch.wait.max.ms, fetch.max.wait.ms). An answer may then have many more records, too.
+	// LongPoll makes the leader hold a Fetch or Poll request until it has records to return, as
+	// Kafka does (replica.fetch.wait.max.ms and fetch.max.wait.ms). It also raises the limit on the
+	// number of records per response.
 	LongPoll bool
-	// MaxLag is how long a replica may lag behind and still be in sync (replica.lag.time.max.ms).
+	// MaxLag is how long a follower may lag behind the leader before it is removed from the ISR. It
+	// corresponds to replica.lag.time.max.ms in Kafka.
 	MaxLag time.Duration
-	// Brokers send a heartbeat to the controller every HeartbeatInterval. After a SessionTimeout
-	// without one, the controller considers a broker dead.
+	// Brokers send a heartbeat to the controller every HeartbeatInterval. The controller considers
+	// a broker dead if it receives no heartbeat for SessionTimeout.
 	HeartbeatInterval time.Duration
 	SessionTimeout    time.Duration
 }
 
-// DefaultConfig has the proportions of Kafka's defaults. Its times are about a hundred times
-// shorter, so that a run of seconds shows what otherwise takes minutes.
+// DefaultConfig returns a configuration with the same proportions as Kafka's defaults. All
+// durations are about a hundred times shorter, so that a run of a few seconds shows behaviour that
+// would otherwise take minutes.
 func DefaultConfig(brokers []node.ID, controller node.ID) Config {
 	return Config{
 		Brokers: brokers, Controller: controller, MinInSync: 1,
@@ -44,12 +47,13 @@ func DefaultConfig(brokers []node.ID, controller node.ID) Config {
 	}
 }
 
-// The timers.
+// Timers used by the brokers and the controller.
 const (
-	// HeartbeatTimer runs on a broker. A leader then also checks which replicas are in sync.
+	// HeartbeatTimer makes a broker send a heartbeat. On the leader, it also triggers a check of
+	// which replicas are in sync.
 	HeartbeatTimer node.Timer = iota
-	// FetchTimer runs on a follower.
+	// FetchTimer makes a follower send its next fetch.
 	FetchTimer
-	// SessionTimer runs on the controller, which then looks for dead brokers.
+	// SessionTimer makes the controller check for brokers whose sessions have expired.
 	SessionTimer
 )

@@ -6,33 +6,35 @@ import (
 	"quorumlab/node"
 )
 
-// ConsumerConfig has the settings of a consumer.
+// ConsumerConfig configures a [Consumer].
 type ConsumerConfig struct {
 	ClientConfig
-	Start time.Duration // when to begin
-	// Latest makes the consumer continue at the end of the log if its next record is gone.
-	// Otherwise it continues at the beginning (auto.offset.reset).
+	Start time.Duration // additional delay before the first poll
+	// Latest makes the consumer skip to the end of the log if its position is out of range. By
+	// default, it restarts from the beginning of the log. This corresponds to auto.offset.reset in
+	// Kafka.
 	Latest bool
 }
 
-// ConsumerEvents reports what a consumer sees. All functions are required.
+// ConsumerEvents contains the callbacks through which a [Consumer] reports its operations. All of
+// them must be non-nil.
 type ConsumerEvents struct {
-	Asked  func()                       // it asked for records
-	Polled func(offset int64, p Polled) // it got records, from an offset on
-	Failed func(offset int64, p Polled) // it got no answer, or another status
+	Asked  func()                       // a poll was sent
+	Polled func(offset int64, p Polled) // a poll starting at offset succeeded
+	Failed func(offset int64, p Polled) // a poll timed out or returned an error status
 }
 
-// Consumer reads a partition from the beginning.
+// Consumer is a client that reads the partition from the beginning.
 type Consumer struct {
 	caller
 	config   ConsumerConfig
 	events   ConsumerEvents
 	position int64
-	epoch    uint64 // of the latest leader that it knows
+	epoch    uint64 // highest leader epoch seen
 	polling  bool
 }
 
-// NewConsumer makes a consumer.
+// NewConsumer returns a consumer that starts at offset zero.
 func NewConsumer(env node.Env, config ConsumerConfig, events ConsumerEvents) *Consumer {
 	return &Consumer{caller: caller{env: env, config: config.ClientConfig}, config: config, events: events}
 }
@@ -40,10 +42,11 @@ func NewConsumer(env node.Env, config ConsumerConfig, events ConsumerEvents) *Co
 // Start implements node.Handler.
 func (c *Consumer) Start() { c.env.SetTimer(0, c.config.Start+c.config.Every) }
 
-// Position returns the offset of the next record.
+// Position returns the offset of the next record that the consumer will read.
 func (c *Consumer) Position() int64 { return c.position }
 
-// Timeout implements node.Handler. It is time for the next poll, or an answer is overdue.
+// Timeout implements node.Handler. It sends the next poll, switching to another broker if the
+// previous poll timed out.
 func (c *Consumer) Timeout(node.Timer) {
 	if c.polling {
 		c.events.Failed(c.position, Polled{})

@@ -7,8 +7,8 @@ import (
 	"quorumlab/node"
 )
 
-// Controller decides which broker leads and which are in sync. It keeps its state in memory, and
-// must not crash.
+// Controller elects the partition leader and maintains the set of in-sync replicas. It keeps its
+// state only in memory, so it must not crash.
 type Controller struct {
 	env       node.Env
 	config    Config
@@ -17,14 +17,14 @@ type Controller struct {
 	unclean   int
 }
 
-// brokerSession is what the controller knows about a broker.
+// brokerSession is the controller's record of a broker's liveness.
 type brokerSession struct {
-	incarnation   uint64 // zero if it is dead
-	last          uint64 // the last one known
+	incarnation   uint64 // current incarnation, or zero if the broker is considered dead
+	last          uint64 // most recent incarnation seen, even if it is dead
 	lastHeartbeat time.Duration
 }
 
-// NewController makes the controller. At first all brokers are in sync, because the log is empty.
+// NewController returns a new controller. All brokers start in the ISR, because the log is empty.
 func NewController(env node.Env, config Config) *Controller {
 	return &Controller{
 		env: env, config: config, brokers: make([]brokerSession, len(config.Brokers)),
@@ -32,10 +32,10 @@ func NewController(env node.Env, config Config) *Controller {
 	}
 }
 
-// Unclean returns how often a broker became leader without being in sync.
+// Unclean returns the number of unclean leader elections so far.
 func (c *Controller) Unclean() int { return c.unclean }
 
-// Partition returns the current decision.
+// Partition returns the current leader, epoch and in-sync replicas.
 func (c *Controller) Partition() Partition { return c.partition }
 
 // Start implements node.Handler.
@@ -64,7 +64,7 @@ func (c *Controller) Receive(from node.ID, m node.Message) {
 	switch m := m.(type) {
 	case Heartbeat:
 		if old := c.brokers[i].incarnation; old != 0 && old != m.Incarnation {
-			c.died(from) // it has restarted since, and may have lost records
+			c.died(from) // the broker has restarted and may have lost records
 		}
 		c.brokers[i] = brokerSession{m.Incarnation, m.Incarnation, c.env.Now()}
 		c.elect()
@@ -74,8 +74,8 @@ func (c *Controller) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// died removes a broker from the in-sync replicas, unless it is the last one: no other broker has
-// all of its records.
+// died marks a broker as dead and removes it from the ISR. The last member of the ISR is never
+// removed, because no other broker is known to have all of its records.
 func (c *Controller) died(id node.ID) {
 	c.brokers[slices.Index(c.config.Brokers, id)].incarnation = 0
 	if len(c.partition.InSync) > 1 && slices.Contains(c.partition.InSync, id) {
@@ -89,7 +89,7 @@ func (c *Controller) died(id node.ID) {
 	}
 }
 
-// elect chooses a leader if there is none.
+// elect chooses a new leader if the partition does not have one.
 func (c *Controller) elect() {
 	if c.partition.Leader != 0 {
 		return
@@ -118,7 +118,8 @@ func (c *Controller) firstAlive(brokers []node.ID) node.ID {
 	return 0
 }
 
-// change makes the leader's proposed change, if it is based on the current state.
+// change applies an ISR change proposed by the leader, provided that the proposal is based on the
+// current partition state and broker incarnations.
 func (c *Controller) change(from node.ID, m ChangeInSync) {
 	if from != c.partition.Leader || m.Version != c.partition.Version {
 		return
@@ -140,7 +141,8 @@ func (c *Controller) publish() {
 	}
 }
 
-// sendDecision sends the decision to a broker, even to one that is considered dead.
+// sendDecision sends the current partition state to the i-th broker, even if that broker is
+// considered dead.
 func (c *Controller) sendDecision(i int) {
 	c.env.Send(c.config.Brokers[i], Decided{c.brokers[i].last, c.partition})
 }

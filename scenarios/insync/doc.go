@@ -1,58 +1,65 @@
-// Package insync is one partition of a replicated log as in Kafka: a leader, followers that
-// fetch from it, and a set of in-sync replicas (ISR). Each replica in the set may become leader.
-// The brokers don't reach consensus themselves. A controller decides which broker leads and
-// which are in sync. It stands for ZooKeeper or a Raft quorum, and never fails here.
+// Package insync models Kafka's replication protocol for a single partition: a leader, followers
+// that fetch from it, and a set of in-sync replicas (ISR), any of which may become leader. The
+// brokers do not run a consensus protocol themselves. Instead, a controller chooses the leader and
+// maintains the ISR. The controller stands in for ZooKeeper or a Raft quorum, and never fails in
+// this model.
 //
-// The package shows what Kafka's settings mean. A record is committed when all in-sync replicas
-// have it. Producers can ask for less:
+// The package demonstrates what Kafka's durability settings mean. A record is committed once all
+// in-sync replicas have stored it. Producers choose how much of that to wait for:
 //
-//   - acks=0: the producer doesn't wait for an answer.
-//   - acks=1: the leader has the record. If it crashes before a follower has fetched the
-//     record, an in-sync replica without the record takes over, and the record is lost.
-//   - acks=all: every in-sync replica has the record, so every possible leader has it. But the
-//     leader may be the only one in sync. A minimum prevents that: with fewer replicas in sync,
-//     the leader refuses such records ([TooFew]). It then commits nothing else either, so
-//     consumers don't see records sent with acks=1 (Kafka since 4.0, KIP-966).
+//   - With acks=0, the producer does not wait for a response.
+//   - With acks=1, the producer waits only for the leader. If the leader crashes before a follower
+//     fetches the record, an in-sync replica that does not have the record takes over, and the
+//     record is lost.
+//   - With acks=all, the producer waits for every in-sync replica, and therefore for every possible
+//     leader. The ISR may have shrunk to just the leader, however. [Config.MinInSync] guards
+//     against this: if too few replicas are in sync, the leader rejects acks=all records
+//     ([TooFew]). It also stops committing, so consumers do not see records sent with acks=1 either
+//     (Kafka 4.0 and later, KIP-966).
 //
-// If no in-sync replica is alive, the partition waits for one. With [Config.Unclean], any other
-// replica may lead instead, and the records that it lacks are lost.
+// If no in-sync replica is alive, the partition is unavailable until one returns. With
+// [Config.Unclean], another replica may become leader instead, and any records that it is missing
+// are lost.
 //
 // # How a replica gets in sync
 //
-// Followers fetch. A fetch from an offset says that the follower has everything before it. The
-// leader's high watermark is the lowest offset that it and all in-sync replicas have reached.
-// Consumers read up to there. A follower that has not caught up for MaxLag leaves the set. It
-// joins again when it reaches the high watermark, and has everything that the leader had at the
-// beginning of its epoch: the watermark may still be behind that of the previous leader
-// (KAFKA-7128). The leader proposes changes of the set, and the controller decides. Until then,
-// the leader counts with the larger set (KIP-497).
+// Followers pull records from the leader, and a fetch at a given offset tells the leader that the
+// follower has all earlier records. The high watermark is the lowest offset reached by the leader
+// and all in-sync replicas, and consumers can read only up to it. A follower that has not caught up
+// within MaxLag is removed from the ISR. It rejoins once it has reached both the high watermark and
+// the start of the leader's epoch; the second condition is needed because a new leader's watermark
+// may lag behind its predecessor's (KAFKA-7128). The leader proposes ISR changes and the controller
+// approves them. While a change is pending, the leader uses the larger of the two sets (KIP-497).
 //
-// A new leader's log is correct by definition. If a follower's last record has another epoch
-// than the leader's record at that offset, the follower truncates its log to where the two
-// diverged (KIP-101, KIP-595). It doesn't truncate to its high watermark, which it learns too late.
+// A new leader's log is authoritative. If a follower's last record has a different epoch from the
+// leader's record at that offset, the follower truncates its log to the point of divergence
+// (KIP-101, KIP-595). It does not truncate to its high watermark, because a follower's watermark
+// lags behind the leader's.
 //
-// Brokers write records to disk without waiting for the sync, as Kafka does, because there are
-// other copies. A crash loses unsynced records. So a broker that restarts may have less than
-// before, and is no longer in sync. Each restart has a new incarnation, which tells it apart
-// (KIP-903, KIP-966). The broker ignores decisions that were meant for an earlier one (KIP-380).
+// Like Kafka, brokers do not wait for disk syncs by default, and rely on replication for
+// durability. A crash loses unsynced records, so a restarted broker may have a shorter log than
+// before and is no longer considered in sync. Each restart has a new incarnation number, which lets
+// the controller detect it (KIP-903, KIP-966). A broker ignores controller messages that were meant
+// for an earlier incarnation (KIP-380).
 //
-// With [Config.LongPoll], the leader holds a fetch until it has records for it. Otherwise followers
-// and consumers ask again after a pause.
+// With [Config.LongPoll], the leader holds a fetch until it has records to return. Otherwise,
+// followers and consumers poll at regular intervals.
 //
-// # Left out
+// # Limitations
 //
-// There is only one partition, and there are no batches, transactions, groups or controller
-// faults. Also missing are eligible leader replicas, the other half of KIP-966: replicas that
-// left the set when it was at its minimum, and may still lead because nothing was committed
-// without them.
+// The model has a single partition, and no batches, transactions, consumer groups or controller
+// failures. It also omits eligible leader replicas, the other half of KIP-966. Those are replicas
+// that left the ISR when it was at its minimum size, and that can still safely become leader
+// because nothing was committed without them.
 //
-// Messages may be lost, duplicated and reordered, which Kafka's connections prevent. So the
-// answer to a fetch repeats the request, and a late answer doesn't truncate newer records.
+// The simulated network may lose, duplicate and reorder messages, which Kafka's TCP connections
+// prevent. A fetch response therefore echoes its request, so that a delayed response cannot cause
+// newer records to be truncated.
 //
 // # Checks
 //
-// [Invariants] examines brokers and controller after every event. [Producer] and [Consumer]
-// report what they see. The scenario insync-swarm adds random faults.
+// [Invariants] checks the brokers and the controller after every event. [Producer] and [Consumer]
+// report the outcomes of their operations. The insync-swarm scenario adds random faults.
 //
 // Sources: Kafka documentation, "Design", 4.7 Replication; the KIPs named above.
 package insync

@@ -7,7 +7,7 @@ import (
 	"quorumlab/node"
 )
 
-// The invariants.
+// Invariant names, as reported in node.Violation.
 const (
 	oneLeader       = "One Leader per Epoch"
 	leaderInSync    = "Leaders Are in Sync"
@@ -23,42 +23,43 @@ const (
 	uncleanIsChosen = "Unclean Leaders Are Permitted"
 )
 
-// Invariants checks a partition from inside. After every event it looks at the broker that has
-// just run, and at the controller.
+// Invariants checks the internal state of a partition's servers. After every event, it examines the
+// broker that has just run, and the controller.
 //
-// Committed records must stay, with two exceptions: an unclean leader may lose them, and so may a
-// crash if no client waits for the disk. After that, the records concerned are no longer checked.
+// Committed records must never be lost, with two exceptions: after an unclean leader election, and
+// after a crash when Config.Flush is off. Once either has happened, the checks on committed records
+// are skipped for the rest of the run.
 type Invariants struct {
 	config       Config
 	controller   *Controller
-	brokers      []*brokerRecord // in the order of the configuration
+	brokers      []*brokerRecord // in the same order as config.Brokers
 	leaders      map[uint64]node.ID
 	known        map[recordID]Record
-	committed    []Record // from offset zero; a zero Record was removed at once
-	since        []uint64 // the epochs in which they were committed
+	committed    []Record // indexed by offset; a zero Record was deleted before we could see it
+	since        []uint64 // epoch in which each record was committed
 	inSync       []node.ID
-	version      uint64 // of the controller's partition at the last check
+	version      uint64 // controller's partition version at the last check
 	lossPossible bool
 }
 
-// brokerRecord is what the checker remembers about a broker.
+// brokerRecord is the checker's state for one broker.
 type brokerRecord struct {
 	id     node.ID
-	broker *Broker // the current or last incarnation
-	seen   int64   // its log is checked up to this offset
-	last   uint64  // the epoch of the record before it
-	held   int64   // it has stored everything before this offset
-	high   int64   // its high watermark
-	joined uint64  // the incarnation that was accepted as in sync
+	broker *Broker // current or most recent incarnation
+	seen   int64   // the log has been checked up to this offset
+	last   uint64  // epoch of the last record checked
+	held   int64   // the broker has stored all records below this offset
+	high   int64   // high watermark at the last check
+	joined uint64  // incarnation that was admitted to the ISR
 }
 
-// recordID is where a leader has stored a record.
+// recordID identifies a record by its offset and the epoch of the leader that stored it.
 type recordID struct {
 	offset int64
 	epoch  uint64
 }
 
-// NewInvariants makes the invariants of a partition.
+// NewInvariants returns an invariant checker for a partition with the given configuration.
 func NewInvariants(config Config) *Invariants {
 	i := &Invariants{config: config, leaders: map[uint64]node.ID{}, known: map[recordID]Record{}}
 	for _, id := range config.Brokers {
@@ -67,21 +68,22 @@ func NewInvariants(config Config) *Invariants {
 	return i
 }
 
-// Watch adds the controller.
+// Watch registers the partition's controller, so that its decisions are checked too.
 func (i *Invariants) Watch(c *Controller) { i.controller = c }
 
 func violation(invariant, format string, arguments ...any) error {
 	return &node.Violation{Invariant: invariant, Detail: fmt.Sprintf(format, arguments...)}
 }
 
-// CheckAll implements the check at the end of a run. Everything has been checked already.
+// CheckAll is called at the end of a run. It always returns nil, because Check has already examined
+// every state.
 func (i *Invariants) CheckAll() error { return nil }
 
-// Check checks a broker that has just run.
+// Check checks the invariants after broker b has handled an event, and returns the first violation.
 func (i *Invariants) Check(id node.ID, b *Broker) error {
 	s := i.brokers[slices.Index(i.config.Brokers, id)]
 	if b.log == nil {
-		return nil // its disk has failed
+		return nil // the broker could not open its log
 	}
 	if s.broker != b {
 		i.lossPossible = i.lossPossible || s.broker != nil && !i.config.Flush
@@ -98,11 +100,11 @@ func (i *Invariants) Check(id node.ID, b *Broker) error {
 	return nil
 }
 
-// checkRecords checks the records that a broker has added or removed.
+// checkRecords checks the records that b has added or replaced since the last check.
 func (i *Invariants) checkRecords(s *brokerRecord, b *Broker) error {
 	l := b.log
 	if s.seen > l.end() || s.seen > l.start && l.records[s.seen-1-l.start].Epoch != s.last {
-		s.seen = l.start // it was truncated
+		s.seen = l.start // the log was truncated, so check it again from the start
 	}
 	for at := max(s.seen, l.start); at < l.end(); at++ {
 		r := l.records[at-l.start]
@@ -119,7 +121,8 @@ func (i *Invariants) checkRecords(s *brokerRecord, b *Broker) error {
 	return nil
 }
 
-// checkOrder checks a record against the one before it in the log.
+// checkOrder checks that epochs never decrease along the log, and that each producer's sequence
+// numbers increase.
 func (i *Invariants) checkOrder(s *brokerRecord, l *log, at int64) error {
 	r := l.records[at-l.start]
 	if at > l.start && l.records[at-1-l.start].Epoch > r.Epoch {
@@ -138,8 +141,8 @@ func (i *Invariants) checkOrder(s *brokerRecord, l *log, at int64) error {
 	return nil
 }
 
-// checkCommits checks a broker's high watermark. Brokers must agree on committed records. A leader may
-// only commit a record that all replicas have that are in sync, or may be.
+// checkCommits checks b's high watermark. All brokers must agree on the committed records, and a
+// leader may commit a record only if it is stored on every replica that is or may be in the ISR.
 func (i *Invariants) checkCommits(s *brokerRecord, b *Broker) error {
 	if i.lossPossible || b.high <= s.high {
 		s.high = min(s.high, b.high)
@@ -167,7 +170,8 @@ func (i *Invariants) checkCommits(s *brokerRecord, b *Broker) error {
 	return nil
 }
 
-// differs reports whether another record is known to be committed at an offset.
+// differs reports whether a record other than r is known to be committed at the given offset. If
+// the committed record is not yet known, it records r.
 func (i *Invariants) differs(at int64, r Record) bool {
 	if i.committed[at] == (Record{}) {
 		i.committed[at] = r
@@ -175,7 +179,8 @@ func (i *Invariants) differs(at int64, r Record) bool {
 	return r != (Record{}) && i.committed[at] != r
 }
 
-// checkStored checks that a newly committed record is stored where it has to be.
+// checkStored checks that a record that the leader has just committed is stored on all required
+// replicas.
 func (i *Invariants) checkStored(s *brokerRecord, b *Broker, at int64) error {
 	if n := len(b.partition.InSync); b.leads() && n < i.config.MinInSync {
 		return violation(highWatermark, "S%d takes offset %d for committed with %d in sync, of at least %d", s.id, at, n, i.config.MinInSync)
@@ -189,7 +194,8 @@ func (i *Invariants) checkStored(s *brokerRecord, b *Broker, at int64) error {
 	return nil
 }
 
-// checkLeader checks a leader.
+// checkLeader checks that each epoch has only one leader, and that a new leader has all previously
+// committed records.
 func (i *Invariants) checkLeader(s *brokerRecord, b *Broker) error {
 	epoch, leads := b.Leads()
 	if !leads {
@@ -203,7 +209,8 @@ func (i *Invariants) checkLeader(s *brokerRecord, b *Broker) error {
 	if i.lossPossible || !first {
 		return nil
 	}
-	// It may learn late that it leads, after later leaders have committed more.
+	// A broker may learn that it is leader only after later leaders have committed more records, so
+	// check only the records committed in earlier epochs.
 	for at := b.log.start; at < int64(len(i.committed)) && i.since[at] < epoch; at++ {
 		if at >= b.log.end() || i.differs(at, b.log.records[at-b.log.start]) {
 			return violation(leaderComplete, "S%d leads in epoch %d and lacks %v, committed at offset %d", s.id, epoch, i.committed[at], at)

@@ -6,7 +6,7 @@ import (
 	"quorumlab/node"
 )
 
-// checkController checks what the controller has decided since the last check.
+// checkController checks the controller's partition state if it has changed since the last check.
 func (i *Invariants) checkController(*brokerRecord, *Broker) error {
 	c := i.controller
 	if c == nil || c.partition.Version == i.version {
@@ -35,14 +35,16 @@ func (i *Invariants) checkController(*brokerRecord, *Broker) error {
 	return nil
 }
 
-// checkInSync checks an in-sync broker, in the incarnation that the controller knows. Zero means
-// that the broker is dead. The last in-sync replica may return with a new incarnation.
+// checkInSync checks a member of the ISR. incarnation is the broker's incarnation as known to the
+// controller, or zero if the controller considers it dead. Only the last remaining member of the
+// ISR may stay in the set across a restart.
 func (i *Invariants) checkInSync(s *brokerRecord, incarnation uint64) error {
 	stays := slices.Contains(i.inSync, s.id)
 	switch {
 	case stays && incarnation != 0 && s.joined != 0 && incarnation != s.joined && len(i.controller.partition.InSync) > 1:
 		return violation(sameIncarnation, "S%d is in sync, and has crashed since it was found to be", s.id)
-	case s.broker != nil && s.broker.incarnation != incarnation: // it has crashed since, and the controller doesn't know yet
+	// the broker has crashed, but the controller has not noticed yet
+	case s.broker != nil && s.broker.incarnation != incarnation:
 	case !stays && i.leader() != nil:
 		leader := i.leader()
 		if s.held < leader.high && leader.partition.Epoch == i.controller.partition.Epoch {
@@ -55,7 +57,7 @@ func (i *Invariants) checkInSync(s *brokerRecord, incarnation uint64) error {
 	return nil
 }
 
-// leader returns the broker that the controller has made leader, or nil.
+// leader returns the broker that the controller has elected, or nil if there is no leader.
 func (i *Invariants) leader() *Broker {
 	n := slices.Index(i.config.Brokers, i.controller.partition.Leader)
 	if n < 0 {
@@ -64,7 +66,8 @@ func (i *Invariants) leader() *Broker {
 	return i.brokers[n].broker
 }
 
-// Acknowledged checks an answer to a producer with AcksAll.
+// Acknowledged checks that a record that was acknowledged with AcksAll is stored on at least
+// Config.MinInSync brokers.
 func (i *Invariants) Acknowledged(offset int64) error {
 	if i.lossPossible {
 		return nil
@@ -81,7 +84,7 @@ func (i *Invariants) Acknowledged(offset int64) error {
 	return nil
 }
 
-// Polled checks the records that a consumer received.
+// Polled checks that the records returned to a consumer are the records committed at those offsets.
 func (i *Invariants) Polled(by node.ID, offset int64, values []string) error {
 	for n, value := range values {
 		at := offset + int64(n)

@@ -6,7 +6,7 @@ import (
 	"quorumlab/node"
 )
 
-// receiveProduce stores a record, unless it is already stored.
+// receiveProduce appends a producer's record to the log, unless it is a duplicate.
 func (b *Broker) receiveProduce(from node.ID, m Produce) {
 	response := Produced{Attempt: m.Attempt}
 	switch {
@@ -17,7 +17,7 @@ func (b *Broker) receiveProduce(from node.ID, m Produce) {
 	default:
 		offset, known, inOrder := b.locate(m)
 		if !inOrder {
-			return // the producer sends it again, behind the missing one
+			return // drop the record; the producer will resend it after the missing one
 		}
 		if !known {
 			offset = b.log.end()
@@ -35,8 +35,9 @@ func (b *Broker) receiveProduce(from node.ID, m Produce) {
 	}
 }
 
-// locate returns the offset of a record if the log has it. A record is not in order if it has overtaken
-// one that its producer still waits for, or if it comes after a later one.
+// locate reports whether the log already contains m's record, and if so returns its offset. For a
+// pipelining producer, inOrder is false if the record has arrived before an earlier record that the
+// producer is still waiting for, or after a later record was stored.
 func (b *Broker) locate(m Produce) (offset int64, known, inOrder bool) {
 	switch offset, known = b.log.find(m.Producer, m.Number); {
 	case m.Oldest == 0 || m.Producer == 0:
@@ -49,11 +50,11 @@ func (b *Broker) locate(m Produce) (offset int64, known, inOrder bool) {
 	return 0, false, follows || m.Number == m.Oldest
 }
 
-// receiveFetch answers a follower, and learns which records it has.
+// receiveFetch updates a follower's replication progress and sends it the next records.
 func (b *Broker) receiveFetch(from node.ID, m Fetch) {
 	i := slices.IndexFunc(b.followers, func(f follower) bool { return f.id == from })
 	if !b.leads() || m.Epoch != b.partition.Epoch || i < 0 {
-		return // one of the two doesn't know the current leader yet
+		return // the two brokers disagree about the current leader or epoch
 	}
 	if !b.log.agrees(m.Offset, m.LastEpoch) {
 		end, epoch := b.log.endOf(m.LastEpoch)
@@ -65,10 +66,10 @@ func (b *Broker) receiveFetch(from node.ID, m Fetch) {
 	case m.Offset >= b.log.end():
 		f.caughtUp = now
 	case m.Offset >= f.fetchedEnd && f.fetched > 0:
-		f.caughtUp = max(f.caughtUp, f.fetched) // it has everything that existed at its last fetch
+		f.caughtUp = max(f.caughtUp, f.fetched) // the follower has every record that existed at its previous fetch
 	}
 	if b.config.LongPoll && f.incarnation == m.Incarnation {
-		m.Stored = max(m.Stored, f.end) // a later fetch has overtaken this one, and no other follows soon
+		m.Stored = max(m.Stored, f.end) // this fetch may be older than one already seen, and no other will follow soon
 	}
 	f.incarnation = m.Incarnation
 	f.end = m.Stored
@@ -91,9 +92,9 @@ func (b *Broker) replyToFetch(to node.ID, m Fetch) {
 	})
 }
 
-// advance raises the high watermark to what all replicas have that are in sync or may be. It
-// answers the producers that waited for that. With too few replicas in sync, the watermark stays,
-// as in Kafka since 4.0 (KIP-966).
+// advance raises the high watermark to the lowest offset stored by any replica that is or may be in
+// the ISR, and responds to the producers whose records are now sufficiently replicated. If too few
+// replicas are in sync, the watermark does not advance, as in Kafka 4.0 and later (KIP-966).
 func (b *Broker) advance() {
 	stored := b.stored()
 	minOffset := stored
@@ -115,16 +116,17 @@ func (b *Broker) advance() {
 	})
 	b.completeHeldPolls()
 	if b.config.Retain > 0 {
-		b.retain(b.high - int64(b.config.Retain)) // uncommitted records may still be lost, which would leave too few
+		b.retain(b.high - int64(b.config.Retain)) // count only committed records, because the rest may still be lost
 	}
 }
 
-// holdsCommitted reports whether a follower has everything that may be committed. The leader's
-// high watermark is not enough: it may be behind that of the previous leader, which has already
-// answered producers (KAFKA-7128).
+// holdsCommitted reports whether a follower has every record that may have been committed. Reaching
+// the leader's high watermark is not enough, because the previous leader may have had a higher
+// watermark and already acknowledged those records (KAFKA-7128).
 func (b *Broker) holdsCommitted(f follower) bool { return f.end >= max(b.high, b.epochStart) }
 
-// propose proposes a new set of in-sync replicas to the controller, if it differs.
+// propose recomputes the set of in-sync replicas and, if it has changed, proposes it to the
+// controller.
 func (b *Broker) propose() {
 	m := ChangeInSync{Version: b.partition.Version}
 	for _, id := range b.config.Brokers {

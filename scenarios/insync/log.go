@@ -11,19 +11,19 @@ import (
 	"quorumlab/node"
 )
 
-// log is a log that starts at an offset, and its file. The file has that offset, and then the
-// length, checksum and contents of each record.
+// log is a broker's record log, kept both in memory and in a file. The file contains the start
+// offset, followed by the length, checksum and contents of each record.
 type log struct {
 	disk    node.Disk
 	start   int64
 	records []Record
-	ends    []int // where each record ends in the file
+	ends    []int // file offset of the end of each record
 
-	durable int64  // everything before this offset is on disk
-	syncs   []sync // syncs under way
+	durable int64  // all records below this offset have been synced
+	syncs   []sync // syncs in flight
 }
 
-// sync makes everything before an offset durable.
+// sync is an in-flight disk sync that will make all records below offset end durable.
 type sync struct {
 	number node.Sync
 	end    int64
@@ -35,10 +35,11 @@ const (
 	headerBytes = 8
 )
 
-// openLog reads a log after a crash, up to the first incomplete record.
+// openLog recovers a log from disk, discarding everything from the first incomplete or corrupt
+// record onwards.
 func openLog(disk node.Disk) (*log, error) {
 	l := &log{disk: disk}
-	defer func() { l.sync() }() // the records read may only be in memory
+	defer func() { l.sync() }() // the records that we read may not be durable yet
 	content, err := disk.Read(logFile)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(content) < prefixBytes {
 		return l, l.reset(0)
@@ -91,11 +92,11 @@ func decodeRecord(b []byte) (r Record, size int, whole bool) {
 	return r, headerBytes + length, true
 }
 
-// end is the offset of the next record.
+// end returns the offset of the next record to be appended.
 func (l *log) end() int64 { return l.start + int64(len(l.records)) }
 
-// from returns the records between two offsets, up to a maximum number. The caller must not
-// change them.
+// from returns up to limit records in the offset range [offset, until). The caller must not modify
+// them.
 func (l *log) from(offset, until int64, limit int) []Record {
 	until = min(until, offset+int64(limit))
 	if offset < l.start || offset >= until {
@@ -104,10 +105,10 @@ func (l *log) from(offset, until int64, limit int) []Record {
 	return l.records[offset-l.start : until-l.start : until-l.start]
 }
 
-// last returns where the log ends.
+// last returns the log's end offset and the epoch of its last record.
 func (l *log) last() End { return End{l.end(), l.lastEpoch()} }
 
-// lastEpoch returns the epoch of the last record, or zero.
+// lastEpoch returns the epoch of the last record, or zero if the log is empty.
 func (l *log) lastEpoch() uint64 {
 	if len(l.records) == 0 {
 		return 0
@@ -115,13 +116,14 @@ func (l *log) lastEpoch() uint64 {
 	return l.records[len(l.records)-1].Epoch
 }
 
-// agrees reports whether the record right before an offset has the given epoch.
+// agrees reports whether the record just before offset has the given epoch. It also returns true if
+// that record precedes the start of the log.
 func (l *log) agrees(offset int64, epoch uint64) bool {
 	return offset <= l.start || offset <= l.end() && l.records[offset-1-l.start].Epoch == epoch
 }
 
-// endOf returns where the records of epochs up to the given one end, and the last of these
-// epochs.
+// endOf finds the last record whose epoch is at most the given epoch. It returns the offset that
+// follows that record, and the record's epoch.
 func (l *log) endOf(epoch uint64) (int64, uint64) {
 	n := sort.Search(len(l.records), func(i int) bool { return l.records[i].Epoch > epoch })
 	if n == 0 {
@@ -130,8 +132,9 @@ func (l *log) endOf(epoch uint64) (int64, uint64) {
 	return l.start + int64(n), l.records[n-1].Epoch
 }
 
-// find returns the offset of a record by its producer's number. It doesn't look for numbers
-// before the producer's last: those records are stored, and no client waits for them.
+// find reports whether the log contains the given sequence number from a producer, and returns the
+// offset of that producer's latest record. It does not search for lower numbers: those records must
+// already be stored, and no client is waiting for their offsets.
 func (l *log) find(producer, number uint64) (offset int64, found bool) {
 	for i := len(l.records) - 1; i >= 0 && producer != 0; i-- {
 		if r := l.records[i]; r.Producer == producer {
@@ -141,7 +144,7 @@ func (l *log) find(producer, number uint64) (offset int64, found bool) {
 	return 0, false
 }
 
-// offsetOf returns the offset of the record with exactly this number.
+// offsetOf returns the offset of the producer's record with exactly the given sequence number.
 func (l *log) offsetOf(producer, number uint64) (offset int64, found bool) {
 	for i, r := range slices.Backward(l.records) {
 		if r.Producer == producer && r.Number <= number {
@@ -163,10 +166,10 @@ func (l *log) append(records ...Record) error {
 	return nil
 }
 
-// sync starts to make all records durable.
+// sync starts a disk sync that covers all records appended so far.
 func (l *log) sync() { l.syncs = append(l.syncs, sync{l.disk.Sync(), l.end()}) }
 
-// synced takes the end of a sync.
+// synced advances the durable offset when sync n completes.
 func (l *log) synced(n node.Sync) {
 	for len(l.syncs) > 0 && l.syncs[0].number <= n {
 		l.durable = l.syncs[0].end
@@ -174,7 +177,7 @@ func (l *log) synced(n node.Sync) {
 	}
 }
 
-// size returns the size of the file.
+// size returns the size of the log file in bytes.
 func (l *log) size() int {
 	if len(l.ends) == 0 {
 		return prefixBytes
@@ -182,13 +185,14 @@ func (l *log) size() int {
 	return l.ends[len(l.ends)-1]
 }
 
-// truncate removes the records from an offset on. If the log starts after that offset, it starts
-// there again. Otherwise a follower could never get back to where its leader's log agrees.
+// truncate removes all records at or after offset. If offset precedes the start of the log, the log
+// is reset to start there. Otherwise, a follower could never back up to a point at which its log
+// matches the leader's.
 func (l *log) truncate(offset int64) error {
 	if offset >= l.end() {
 		return nil
 	}
-	// Earlier syncs don't cover the records that replace them.
+	// Earlier syncs do not cover the records that will replace the truncated records.
 	l.durable = min(l.durable, offset)
 	for i := range l.syncs {
 		l.syncs[i].end = min(l.syncs[i].end, offset)
@@ -203,7 +207,7 @@ func (l *log) truncate(offset int64) error {
 	return err
 }
 
-// drop removes the records before an offset.
+// drop removes all records before offset.
 func (l *log) drop(offset int64) error {
 	if offset <= l.start {
 		return nil
@@ -211,10 +215,10 @@ func (l *log) drop(offset int64) error {
 	return l.rewrite(offset, l.from(min(offset, l.end()), l.end(), len(l.records)))
 }
 
-// reset makes an empty log that starts at an offset.
+// reset empties the log and sets its start offset.
 func (l *log) reset(offset int64) error { return l.rewrite(offset, nil) }
 
-// rewrite replaces all records.
+// rewrite atomically replaces the log with the given start offset and records.
 func (l *log) rewrite(start int64, records []Record) error {
 	content := binary.BigEndian.AppendUint64(nil, uint64(start))
 	var ends []int

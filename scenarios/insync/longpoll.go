@@ -6,16 +6,18 @@ import (
 	"quorumlab/node"
 )
 
-// With Config.LongPoll, a leader gives no empty answers. It holds the request instead. Followers and
-// consumers repeat theirs from time to time, because it may be lost.
+// With Config.LongPoll, the leader holds a request until it has records to return instead of
+// sending an empty response. Followers and consumers still resend their requests periodically, in
+// case a request was lost.
 
-// heldPoll is a consumer's request that waits for the high watermark.
+// heldPoll is a consumer's request that is waiting for the high watermark to advance.
 type heldPoll struct {
 	from node.ID
 	Poll
 }
 
-// holdPoll keeps a consumer's request, instead of an earlier one that it may have overtaken.
+// holdPoll parks a consumer's request. Requests may arrive out of order, so it keeps only the
+// consumer's latest attempt.
 func (b *Broker) holdPoll(from node.ID, m Poll) {
 	i := slices.IndexFunc(b.polls, func(p heldPoll) bool { return p.from == from })
 	if i < 0 {
@@ -25,7 +27,7 @@ func (b *Broker) holdPoll(from node.ID, m Poll) {
 	}
 }
 
-// completeHeldPolls is called when the high watermark may have risen.
+// completeHeldPolls responds to the parked polls that the high watermark has now passed.
 func (b *Broker) completeHeldPolls() {
 	b.polls = slices.DeleteFunc(b.polls, func(p heldPoll) bool {
 		if p.Offset >= b.high {
@@ -36,7 +38,8 @@ func (b *Broker) completeHeldPolls() {
 	})
 }
 
-// completeHeldFetches is called when the log has grown.
+// completeHeldFetches responds to all parked follower fetches. It is called after a record is
+// appended.
 func (b *Broker) completeHeldFetches() {
 	for i := range b.followers {
 		if f := &b.followers[i]; f.held != nil {

@@ -2,126 +2,135 @@ package insync
 
 import "quorumlab/node"
 
-// Acks says when a producer considers a record stored.
+// Acks specifies how far a record must be replicated before the producer considers it stored.
 type Acks uint8
 
-// The levels, with Kafka's names.
+// Acknowledgement levels, corresponding to Kafka's acks setting.
 const (
-	AcksNone   Acks = iota // acks=0: when it is sent; there is no answer
-	AcksLeader             // acks=1: when the leader has it
-	AcksAll                // acks=all: when every in-sync replica has it
+	AcksNone   Acks = iota // acks=0: do not wait for a response
+	AcksLeader             // acks=1: wait until the leader has stored the record
+	AcksAll                // acks=all: wait until every in-sync replica has stored the record
 )
 
-// Status is the result of a request.
+// Status is the outcome of a client request.
 type Status uint8
 
-// The results.
+// Possible outcomes of a client request.
 const (
 	OK        Status = iota
-	NotLeader        // nothing was stored; ask another broker
-	Deposed          // the record was stored, but may be lost; another broker leads now
-	TooFew           // fewer in-sync replicas than the minimum; nothing was stored
-	// TooFewNow was the answer when a record was committed by fewer than the minimum.
+	NotLeader        // the broker is not the leader and stored nothing; try another broker
+	Deposed          // the broker stored the record but then lost leadership, so it may be lost
+	TooFew           // too few replicas are in sync, so nothing was stored
+	// TooFewNow used to indicate that a record was committed by fewer than Config.MinInSync
+	// replicas.
 	//
-	// Deprecated: such a record is no longer committed, and no broker answers this.
+	// Deprecated: such records are no longer committed, so brokers never return this status.
 	TooFewNow
-	OutOfRange // the offset is not in the log, or no longer
+	OutOfRange // the offset has been deleted or is past the end of the log
 )
 
-// Record is an entry of the log.
+// Record is an entry in the partition's log.
 type Record struct {
-	Epoch    uint64 // the leader's epoch
-	Producer uint64 // zero if the record has no number, and may be stored twice
+	Epoch    uint64 // epoch of the leader that appended the record
+	Producer uint64 // zero if the record has no sequence number, in which case it may be stored twice
 	Number   uint64
 	Value    string
 }
 
-// These are the requests of clients, and the answers.
+// Client requests and their responses.
 type (
-	// Produce asks a leader to store a record.
+	// Produce asks the leader to append a record.
 	Produce struct {
 		Acks     Acks
-		Attempt  uint64 // repeated in the answer
+		Attempt  uint64 // echoed in the response
 		Producer uint64
 		Number   uint64
 		Value    string
-		// Oldest is for a producer that sends records before earlier ones are answered: the lowest
-		// number for which it still waits. The leader stores its numbered records in order.
+		// Oldest is set by a producer that pipelines its requests. It is the lowest sequence number
+		// for which the producer is still awaiting a response, and lets the leader store the
+		// producer's records in order.
 		Oldest uint64
 	}
-	// Produced answers Produce. With AcksNone, only NotLeader is sent.
+	// Produced is the response to Produce. With AcksNone, a response is sent only if the status is
+	// NotLeader.
 	Produced struct {
 		Attempt uint64
 		Status  Status
-		Leader  node.ID // with NotLeader and Deposed: the leader, or zero if it is not known
-		Offset  int64   // with OK
+		Leader  node.ID // for NotLeader and Deposed: the current leader, or zero if unknown
+		Offset  int64   // for OK: the record's offset
 	}
-	// Poll asks a leader for the committed records from an offset on.
+	// Poll asks the leader for the committed records starting at Offset.
 	Poll struct {
 		Attempt uint64
-		Epoch   uint64 // the latest that the consumer knows; an older leader must not answer (KIP-320)
+		Epoch   uint64 // highest epoch known to the consumer; an older leader must reject the poll (KIP-320)
 		Offset  int64
 	}
-	// Polled answers Poll.
+	// Polled is the response to Poll.
 	Polled struct {
 		Attempt uint64
 		Status  Status
 		Leader  node.ID
 		Epoch   uint64
-		Values  []string // from the requested offset on; empty if there is nothing new
-		// With OutOfRange, Start is the first offset in the log, and High the next to be
-		// committed.
+		Values  []string // records starting at the requested offset; empty if there are no new records
+		// Start is the log start offset and High is the high watermark. A consumer uses them to
+		// reset its position after OutOfRange.
 		Start, High int64
 	}
 )
 
-// Brokers and the controller send these messages to each other.
+// Messages exchanged between the brokers and the controller.
 type (
-	// Heartbeat says that a broker is alive. Each restart has a new incarnation.
+	// Heartbeat tells the controller that a broker is alive. Incarnation changes each time the
+	// broker restarts.
 	Heartbeat struct{ Incarnation uint64 }
-	// Decided tells a broker the controller's decision. It names the incarnation that the
-	// controller knows. A broker that has restarted unnoticed must ignore decisions for the
-	// previous one (KIP-380).
+	// Decided sends the controller's partition state to a broker. Incarnation is the broker's
+	// incarnation as known to the controller. A broker that has restarted without the controller
+	// noticing must ignore messages meant for its previous incarnation (KIP-380).
 	Decided struct {
 		Incarnation uint64
 		Partition
 	}
-	// Partition is the controller's decision. A higher version is newer.
+	// Partition is the partition state maintained by the controller. Version increases with every
+	// change.
 	Partition struct {
 		Version uint64
-		Epoch   uint64 // the number of leaders so far
+		Epoch   uint64 // leader epoch; increases whenever a leader is elected or lost
 		Leader  node.ID
 		InSync  []node.ID
 	}
-	// ChangeInSync is a leader's proposal for the in-sync replicas.
+	// ChangeInSync is a leader's proposal for a new set of in-sync replicas.
 	ChangeInSync struct {
-		Version      uint64 // the version that it is based on; a newer one makes it void
-		InSync       []node.ID
-		Incarnations []uint64 // of these replicas, as the leader knows them; zero for the leader itself
+		Version uint64 // partition version that the proposal is based on; it is ignored if stale
+		InSync  []node.ID
+		// Incarnations contains the incarnation of each replica in InSync, as known to the leader.
+		// It is zero for followers that are already in the ISR.
+		Incarnations []uint64
 	}
-	// Fetch asks the leader of an epoch for the records from an offset on. It also says which
-	// epoch the follower's last record has, and up to where its records count as stored.
+	// Fetch is a follower's request to the leader of Epoch for the records that follow End, the end
+	// of the follower's log. Stored is the offset up to which the follower's records count as
+	// stored.
 	Fetch struct {
 		Epoch       uint64
 		Incarnation uint64
 		End
 		Stored int64
 	}
-	// End is the end of a log: the offset of the next record, and the epoch of the last.
+	// End describes the end of a log: the offset of the next record, and the epoch of the last
+	// record.
 	End struct {
 		Offset    int64
 		LastEpoch uint64
 	}
-	// Fetched answers Fetch.
+	// Fetched is the response to Fetch.
 	Fetched struct {
 		Epoch   uint64
-		Asked   End   // the end of the follower's log when it asked
-		Offset  int64 // of the first record
+		Asked   End   // the follower's log end, echoed from the request
+		Offset  int64 // offset of the first record
 		Records []Record
 		High    int64
 		Start   int64
-		// Diverges says that the logs differ before the requested offset. The leader's records of
-		// epochs up to LastEpoch end at Offset.
+		// Diverges reports that the follower's log differs from the leader's before the requested
+		// offset. Offset is then the end of the leader's records with epochs up to LastEpoch.
 		Diverges  bool
 		LastEpoch uint64
 	}

@@ -6,27 +6,31 @@ import (
 	"quorumlab/node"
 )
 
-// ProducerConfig has the settings of a producer.
+// ProducerConfig configures a [Producer].
 type ProducerConfig struct {
 	ClientConfig
-	Acks     Acks
-	Numbered bool // records have the producer's name and a number, so that none is stored twice
-	// DeliveryTimeout is how long the producer tries to send a record (delivery.timeout.ms).
+	Acks Acks
+	// Numbered makes the producer idempotent: each record carries the producer's ID and a sequence
+	// number, so that it is stored at most once.
+	Numbered bool
+	// DeliveryTimeout is how long the producer retries a record before giving up. It corresponds to
+	// delivery.timeout.ms in Kafka.
 	DeliveryTimeout time.Duration
-	Value           func(number uint64) string // the contents of the record with a number: 1, 2, 3, ...
+	Value           func(number uint64) string // returns the value of each record, numbered from 1
 	More            func() bool                // reports whether there is another record to send
 }
 
-// ProducerEvents reports what a producer sees. All functions are required.
+// ProducerEvents contains the callbacks through which a [Producer] reports its operations. All of
+// them must be non-nil.
 type ProducerEvents struct {
 	Sent    func(value string)                   // a record was sent for the first time
-	Stored  func(offset int64, offsetKnown bool) // it was acknowledged; told says whether the offset is known
-	Refused func()                               // it was certainly not stored
-	GaveUp  func()                               // it may be stored, now or later
+	Stored  func(offset int64, offsetKnown bool) // the record is considered stored, possibly at an unknown offset
+	Refused func()                               // the record was definitely not stored
+	GaveUp  func()                               // the outcome is unknown; the record may be stored now or later
 }
 
-// Producer sends one record after the other. It tries each until the outcome is known, or gives
-// up.
+// Producer is a client that sends one record at a time. It retries each record until the outcome is
+// known or DeliveryTimeout expires.
 type Producer struct {
 	caller
 	config      ProducerConfig
@@ -34,10 +38,10 @@ type Producer struct {
 	number      uint64
 	sending     bool
 	since       time.Duration // when the current record was first sent
-	maybeStored bool          // an attempt without an answer may have stored it
+	maybeStored bool          // whether an earlier attempt may have stored the record
 }
 
-// NewProducer makes a producer.
+// NewProducer returns a new producer.
 func NewProducer(env node.Env, config ProducerConfig, events ProducerEvents) *Producer {
 	return &Producer{caller: caller{env: env, config: config.ClientConfig}, config: config, events: events}
 }
@@ -45,10 +49,11 @@ func NewProducer(env node.Env, config ProducerConfig, events ProducerEvents) *Pr
 // Start implements node.Handler.
 func (p *Producer) Start() { p.scheduleNext() }
 
-// Idle reports whether nothing is under way.
+// Idle reports whether the producer has no record in flight.
 func (p *Producer) Idle() bool { return !p.sending }
 
-// Timeout implements node.Handler. It is time for the next record, or an answer is overdue.
+// Timeout implements node.Handler. It retries the current record if its request timed out, and
+// otherwise starts the next record.
 func (p *Producer) Timeout(node.Timer) {
 	if p.sending && p.env.Now()-p.since < p.config.DeliveryTimeout {
 		p.maybeStored = true
@@ -71,7 +76,7 @@ func (p *Producer) Timeout(node.Timer) {
 	p.try()
 }
 
-// try sends the current record.
+// try makes one attempt to send the current record.
 func (p *Producer) try() {
 	p.attempt++
 	m := Produce{Acks: p.config.Acks, Attempt: p.attempt, Value: p.config.Value(p.number)}
@@ -84,7 +89,7 @@ func (p *Producer) try() {
 	}
 }
 
-// done ends the current record.
+// done completes the current record, calls notify and schedules the next record.
 func (p *Producer) done(notify func()) {
 	p.sending = false
 	notify()
@@ -96,10 +101,10 @@ func (p *Producer) Receive(_ node.ID, m node.Message) {
 	response, ok := m.(Produced)
 	switch {
 	case !ok:
-	case !p.sending && response.Status == NotLeader: // sent without a request for an answer
+	case !p.sending && response.Status == NotLeader: // an acks=0 record went to the wrong broker
 		p.next(response.Leader)
 	case !p.sending || response.Attempt != p.attempt:
-		// The answer is late.
+		// Ignore a late response to an earlier attempt.
 	case response.Status == OK:
 		p.done(func() { p.events.Stored(response.Offset, true) })
 	case response.Status == TooFew && !p.maybeStored:

@@ -2,14 +2,14 @@ package insync
 
 import "fmt"
 
-// Replica is what a broker has and knows, for observers.
+// Replica is a read-only view of a broker's log and partition state.
 type Replica struct {
 	Partition
 	Start, High int64
-	Records     []Record // from Start on; they never change
+	Records     []Record // records starting at offset Start; must not be modified
 }
 
-// Replica returns the state of the broker.
+// Replica returns the broker's current state.
 func (b *Broker) Replica() Replica {
 	if b.log == nil {
 		return Replica{}

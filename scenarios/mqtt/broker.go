@@ -9,8 +9,8 @@ import (
 
 const resendTimer node.Timer = 0
 
-// Broker forwards published messages to all subscribers. It uses the lower of the two levels,
-// published and subscribed.
+// Broker forwards each published message to all subscribers, at the lower of the message's QoS
+// level and the subscription's QoS level.
 type Broker struct {
 	env         node.Env
 	timeout     time.Duration
@@ -25,7 +25,8 @@ type subscriber struct {
 	hop *Sender
 }
 
-// NewBroker makes a broker with one publisher. All subscribers have the same level.
+// NewBroker returns a broker with a single publisher and the given subscribers, all at the same QoS
+// level. Unacknowledged packets are resent after timeout.
 func NewBroker(env node.Env, publisher node.ID, subscribers []node.ID, qos QoS, timeout time.Duration) *Broker {
 	b := &Broker{env: env, timeout: timeout, from: publisher}
 	b.publisher = NewReceiver(env, publisher, b.forward)
@@ -35,7 +36,7 @@ func NewBroker(env node.Env, publisher node.ID, subscribers []node.ID, qos QoS, 
 	return b
 }
 
-// Subscribe adds a subscriber, which gets messages up to a level.
+// Subscribe adds a subscriber that receives messages at a QoS level of at most qos.
 func (b *Broker) Subscribe(id node.ID, qos QoS) {
 	b.subscribers = append(b.subscribers, subscriber{id, qos, NewSender(b.env, id, b.timeout)})
 }

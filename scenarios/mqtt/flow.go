@@ -8,37 +8,39 @@ import (
 	"quorumlab/node"
 )
 
-// Sender is the sending end of a hop to one receiver. It is part of a handler, which passes
-// answers to it and calls Resend regularly.
+// Sender is the sending side of a hop to one receiver. The handler that owns it must pass the
+// receiver's packets to [Sender.Receive] and call [Sender.Resend] periodically.
 type Sender struct {
 	env     node.Env
 	to      node.ID
-	timeout time.Duration // how long to wait for an answer
-	packet  uint16        // the last packet identifier
+	timeout time.Duration // how long to wait for an acknowledgement before resending
+	packet  uint16        // most recently assigned packet identifier
 	used    map[uint16]bool
 	flights []flight
 	waiting []Publish // messages waiting for a free packet identifier
 }
 
-// flight is a message without its last answer.
+// flight is a message that is waiting for its final acknowledgement.
 type flight struct {
 	Publish
-	received bool          // PUBREC has arrived
-	sent     time.Duration // when it was last sent
+	received bool          // whether PUBREC has arrived
+	sent     time.Duration // when the latest PUBLISH or PUBREL was sent
 }
 
-// NewSender makes the sending end.
+// NewSender returns a Sender that sends to the given node and resends unacknowledged packets after
+// timeout.
 func NewSender(env node.Env, to node.ID, timeout time.Duration) *Sender {
 	return &Sender{env: env, to: to, timeout: timeout, used: make(map[uint16]bool)}
 }
 
-// Publish sends a message.
+// Publish sends a message at the given QoS level.
 func (s *Sender) Publish(payload string, qos QoS) {
 	s.send(Publish{QoS: qos, Payload: payload})
 }
 
-// send sends a message for the first time. QoS 1 and 2 need a packet identifier that is not zero
-// and not in use (MQTT 5.0 §2.2.1). If all are in use, the message waits.
+// send sends a message for the first time. QoS 1 and 2 require an unused, non-zero packet
+// identifier (MQTT 5.0 §2.2.1). If all identifiers are in use, the message is queued until one is
+// free.
 func (s *Sender) send(p Publish) {
 	if p.QoS > 0 {
 		if len(s.flights) == math.MaxUint16 {
@@ -55,7 +57,7 @@ func (s *Sender) send(p Publish) {
 	s.env.Send(s.to, p)
 }
 
-// Receive takes an answer from the receiver.
+// Receive handles a PUBACK, PUBREC or PUBCOMP packet from the receiver.
 func (s *Sender) Receive(m node.Message) {
 	switch m := m.(type) {
 	case Puback:
@@ -64,7 +66,7 @@ func (s *Sender) Receive(m node.Message) {
 		if i := s.find(m.Packet); i >= 0 {
 			s.flights[i].received, s.flights[i].sent = true, s.env.Now()
 		}
-		s.env.Send(s.to, Pubrel(m)) // even if the sender has forgotten it: the receiver still waits
+		s.env.Send(s.to, Pubrel(m)) // reply even for an unknown packet, because the receiver is still waiting
 	case Pubcomp:
 		s.complete(m.Packet)
 	}
@@ -86,7 +88,7 @@ func (s *Sender) complete(packet uint16) {
 	}
 }
 
-// Resend repeats packets that have had no answer for too long.
+// Resend retransmits the packets that have not been acknowledged within the timeout.
 func (s *Sender) Resend() {
 	for i := range s.flights {
 		f := &s.flights[i]
@@ -103,23 +105,25 @@ func (s *Sender) Resend() {
 	}
 }
 
-// InFlight returns the number of messages without their last answer.
+// InFlight returns the number of messages that have not been fully acknowledged, including those
+// that are still waiting to be sent.
 func (s *Sender) InFlight() int { return len(s.flights) + len(s.waiting) }
 
-// Receiver is the receiving end of a hop from one sender.
+// Receiver is the receiving side of a hop from one sender.
 type Receiver struct {
 	env             node.Env
 	from            node.ID
 	deliver         func(p Publish)
-	awaitingRelease []uint16 // QoS 2 packet numbers before PUBREL
+	awaitingRelease []uint16 // identifiers of QoS 2 messages that are awaiting PUBREL
 }
 
-// NewReceiver makes the receiving end. It delivers each new message.
+// NewReceiver returns a Receiver that calls deliver for each message from the given node.
+// Duplicates are suppressed only at QoS 2.
 func NewReceiver(env node.Env, from node.ID, deliver func(p Publish)) *Receiver {
 	return &Receiver{env: env, from: from, deliver: deliver}
 }
 
-// Receive takes a packet from the sender.
+// Receive handles a PUBLISH or PUBREL packet from the sender.
 func (r *Receiver) Receive(m node.Message) {
 	switch m := m.(type) {
 	case Publish:

@@ -1,19 +1,20 @@
 package mqtt
 
-// QoS is a level of quality of service: 0, 1 or 2.
+// QoS is an MQTT quality of service level: 0, 1 or 2.
 type QoS uint8
 
-// The packets, with the names of the standard.
+// MQTT control packets, named as in the specification.
 type (
-	// Publish carries a message. Packet is the sender's number for it, or zero with QoS 0.
+	// Publish carries an application message. Packet is the packet identifier chosen by the sender,
+	// or zero for QoS 0.
 	Publish struct {
 		Packet  uint16
 		QoS     QoS
-		Dup     bool // it was sent before
+		Dup     bool // whether this is a retransmission
 		Payload string
 	}
-	Puback  struct{ Packet uint16 } // QoS 1: the message has arrived
-	Pubrec  struct{ Packet uint16 } // QoS 2: the message has arrived, and the receiver remembers its number
-	Pubrel  struct{ Packet uint16 } // QoS 2: it will not be sent again
-	Pubcomp struct{ Packet uint16 } // QoS 2: the receiver has forgotten the number
+	Puback  struct{ Packet uint16 } // QoS 1: the message was received
+	Pubrec  struct{ Packet uint16 } // QoS 2: the receiver has the message and has stored its identifier
+	Pubrel  struct{ Packet uint16 } // QoS 2: the sender will not resend the message
+	Pubcomp struct{ Packet uint16 } // QoS 2: the receiver has released the identifier
 )
