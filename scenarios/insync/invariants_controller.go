@@ -43,7 +43,7 @@ func (i *Invariants) checkInSync(s *brokerRecord, incarnation uint64) error {
 	switch {
 	case stays && incarnation != 0 && s.joined != 0 && incarnation != s.joined && len(i.controller.partition.InSync) > 1:
 		return violation(sameIncarnation, "S%d is still in the ISR, although it has crashed since it joined", s.id)
-	// the broker has crashed, but the controller has not noticed yet
+	// Skip a broker that has crashed if the controller has not noticed yet.
 	case s.broker != nil && s.broker.incarnation != incarnation:
 	case !stays && i.leader() != nil:
 		leader := i.leader()
