@@ -30,16 +30,16 @@ type Batch struct {
 	Program string
 }
 
-// mostSeeds limits a batch, because it keeps a few numbers per seed in memory.
-const mostSeeds = 10_000_000
+// maxSeeds limits a batch, because it keeps a few numbers per seed in memory.
+const maxSeeds = 10_000_000
 
 // Validate returns an error for the first invalid field.
 func (b Batch) Validate() error {
 	switch {
 	case b.Count < 1:
 		return fmt.Errorf("seeds: %d is not positive", b.Count)
-	case b.Count > mostSeeds:
-		return fmt.Errorf("seeds: %d are more than %d; run them in several batches", b.Count, mostSeeds)
+	case b.Count > maxSeeds:
+		return fmt.Errorf("seeds: %d are more than %d; run them in several batches", b.Count, maxSeeds)
 	case b.Shards < 0 || b.Shard < 0 || b.Shard > b.Shards || b.Shards > 0 && b.Shard == 0:
 		return fmt.Errorf("shard: %d/%d is not between 1/%d and %d/%d", b.Shard, b.Shards, b.Shards, b.Shards, b.Shards)
 	}
@@ -82,7 +82,7 @@ func RunBatch(ctx context.Context, s Scenario, p Protocol, b Batch, progress fun
 		timed, stop := context.WithTimeout(ctx, b.For)
 		defer stop()
 		ctx = timed
-		defer func() { sweep.asked = min(sweep.asked, sweep.Seeds) }()
+		defer func() { sweep.requested = min(sweep.requested, sweep.Seeds) }()
 	}
 	if b.Results == "" {
 		return sweep, sweep.run(ctx, s, p, b.seeds, nil, progress)

@@ -22,7 +22,7 @@ func (s Summary) evidence() evidence.Evidence {
 
 // checkedForBites returns the result without a verdict if it doesn't satisfy the user's Bites.
 func (r *Result) checkedForBites(s Scenario) *Result {
-	if r.Verdict != linearizability.VerdictOK || s.ownBites() == nil {
+	if r.Verdict != linearizability.VerdictOK || s.userBites() == nil {
 		return r
 	}
 	if err := r.bites(); err != nil {
@@ -48,28 +48,28 @@ func judgePromises(j *evidence.Judgement, promised []string, marks map[string]in
 
 // judge decides whether the sweep has enough evidence. If not, none of its seeds is ok. It may be called again
 // after more runs.
-func (w *Sweep) judge() {
-	w.OK += w.unproven
-	w.Unknown -= w.unproven
-	w.unproven = 0
-	w.Judgement = nil
-	if w.Seeds == 0 || w.OK < w.Seeds {
+func (s *Sweep) judge() {
+	s.OK += s.unproven
+	s.Unknown -= s.unproven
+	s.unproven = 0
+	s.Judgement = nil
+	if s.Seeds == 0 || s.OK < s.Seeds {
 		return
 	}
-	w.Judgement = new(evidence.Judge(w.Evidence, evidence.Options{Waiver: evidence.InCommand, Others: w.others}))
-	judgePromises(w.Judgement, w.promised, w.Marks, w.Seeds >= EnoughRuns)
-	if !w.Judgement.Passes() {
-		w.unproven = w.OK
-		w.Unknown = w.OK
-		w.OK = 0
+	s.Judgement = new(evidence.Judge(s.Evidence, evidence.Options{Waiver: evidence.InCommand, Others: s.others}))
+	judgePromises(s.Judgement, s.promised, s.Marks, s.Seeds >= EnoughRuns)
+	if !s.Judgement.Passes() {
+		s.unproven = s.OK
+		s.Unknown = s.OK
+		s.OK = 0
 	}
 }
 
 // FailureRate returns how often a seed fails. Seeds that have tested nothing don't count.
-func (w *Sweep) FailureRate() Rate { return RateOf(len(w.FailedSeeds), w.tested()) }
+func (s *Sweep) FailureRate() Rate { return RateOf(len(s.FailedSeeds), s.tested()) }
 
 // tested returns the number of seeds that have tested something.
-func (w *Sweep) tested() int { return w.Seeds - max(w.Idle, w.unproven) }
+func (s *Sweep) tested() int { return s.Seeds - max(s.Idle, s.unproven) }
 
 // AllowNoEvidence lets the runs pass as [Scenario.AllowNoEvidence] would have.
 func (m *Merged) AllowNoEvidence() {
@@ -77,8 +77,8 @@ func (m *Merged) AllowNoEvidence() {
 	m.finish()
 }
 
-// evidenceBeside returns the evidence of each protocol that has run the same scenario as a sweep.
-func (m *Merger) evidenceBeside(sweep *Merged) (all []evidence.Evidence) {
+// evidenceForScenario returns the evidence of each protocol that has run the same scenario as a sweep.
+func (m *Merger) evidenceForScenario(sweep *Merged) (all []evidence.Evidence) {
 	for _, other := range m.all {
 		if other.Scenario == sweep.Scenario && shell.SameWords(other.Flags, sweep.Flags) && other.schedule == sweep.schedule {
 			all = append(all, other.Evidence)

@@ -131,7 +131,7 @@ func (m *Merger) add(r io.Reader, path string) (mixed bool, err error) {
 // Sweeps returns what the files say so far.
 func (m *Merger) Sweeps() []*Merged {
 	for _, sweep := range m.all {
-		sweep.others = m.evidenceBeside(sweep)
+		sweep.others = m.evidenceForScenario(sweep)
 		sweep.finish()
 	}
 	return m.all

@@ -65,8 +65,8 @@ func (o OpenFailure) sameKind(other OpenFailure) bool {
 // isOf reports whether a program is the one that showed the failure.
 func (o OpenFailure) isOf(program string) bool { return program != "" && o.Program == program }
 
-// swept is what a sweep says about open failures.
-type swept struct {
+// sweepOutcome is what a sweep says about open failures.
+type sweepOutcome struct {
 	runs        OpenFailure // the fields that describe the runs
 	kinds       []FailureKind
 	first, last uint64 // seeds; if both are zero, the caller counts the clean ones
@@ -74,7 +74,7 @@ type swept struct {
 }
 
 // beyond is the number of seeds above one that has counted.
-func (s swept) beyond(highest uint64) int {
+func (s sweepOutcome) beyond(highest uint64) int {
 	switch {
 	case s.first > highest:
 		return s.count
@@ -85,12 +85,12 @@ func (s swept) beyond(highest uint64) int {
 }
 
 // isKnownViolation reports whether an earlier sweep has found this violation in the same program.
-func (s swept) isKnownViolation(o OpenFailure) bool {
+func (s sweepOutcome) isKnownViolation(o OpenFailure) bool {
 	return o.sameRuns(s.runs) && o.isOf(s.runs.Program) && o.Verdict == linearizability.VerdictViolation.String()
 }
 
 // update brings the open failures up to date.
-func (s swept) update(open []OpenFailure) []OpenFailure {
+func (s sweepOutcome) update(open []OpenFailure) []OpenFailure {
 	seen := make([]OpenFailure, len(s.kinds))
 	for i, k := range s.kinds {
 		seen[i] = s.runs
@@ -152,7 +152,7 @@ func UpdateOpenFailures(path string, sweeps []*Merged) (open, fixed []OpenFailur
 	}
 	// Failures come last and reset the counts, because the files don't say which program is the newest.
 	for _, m := range sweeps {
-		open = swept{runs: m.runs(), kinds: m.Kinds, count: m.tested()}.update(open)
+		open = sweepOutcome{runs: m.runs(), kinds: m.Kinds, count: m.tested()}.update(open)
 	}
 	return writeOpen(path, open, OpenFailure.IsFixed)
 }
@@ -230,7 +230,7 @@ var sinceLock sync.Mutex
 
 // since updates the file with a sweep. It returns the earlier failures of the same runs that did not happen
 // again. Without a cache folder, there are none.
-func (s swept) since() ([]OpenFailure, error) {
+func (s sweepOutcome) since() ([]OpenFailure, error) {
 	path, err := sincePath()
 	if err != nil {
 		return nil, nil
@@ -256,7 +256,7 @@ func (s swept) since() ([]OpenFailure, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return nil, err
 	}
-	_, _, err = writeOpen(path, open, func(o OpenFailure) bool { return o.Clean >= o.CleanFor(certain) })
+	_, _, err = writeOpen(path, open, func(o OpenFailure) bool { return o.Clean >= o.CleanFor(resolvedConfidence) })
 	return passed, err
 }
 
@@ -270,8 +270,8 @@ func sincePath() (string, error) {
 	return filepath.Join(cache, "quorumlab", "failures", fmt.Sprintf("%x.jsonl", sha256.Sum256([]byte(here)))), err
 }
 
-// certain is how sure one has to be of a fix to forget the failure.
-const certain = 0.99
+// resolvedConfidence is how sure one has to be of a fix to forget the failure.
+const resolvedConfidence = 0.99
 
 // Progress says how sure one can be that the failure is fixed, and how many more seeds are needed.
 func (o OpenFailure) Progress() string {
@@ -281,11 +281,11 @@ func (o OpenFailure) Progress() string {
 	}
 	confidence, more := o.Fixed(o.Clean)
 	text := fmt.Sprintf("%s: %d of %d seeds failed before, and none of %d since. It is fixed with %s %% confidence", o.Kind(), o.Times, o.Runs, o.Clean, formatConfidence(confidence))
-	switch most := o.CleanFor(certain) - o.Clean; {
+	switch remaining := o.CleanFor(resolvedConfidence) - o.Clean; {
 	case more > 0:
-		return fmt.Sprintf("%s. From seed %d on, %d more seeds give 95 %%, and %d give 99 %%", text, o.Highest+1, more, most)
-	case most > 0:
-		return fmt.Sprintf("%s. From seed %d on, %d more seeds give 99 %%", text, o.Highest+1, most)
+		return fmt.Sprintf("%s. From seed %d on, %d more seeds give 95 %%, and %d give 99 %%", text, o.Highest+1, more, remaining)
+	case remaining > 0:
+		return fmt.Sprintf("%s. From seed %d on, %d more seeds give 99 %%", text, o.Highest+1, remaining)
 	}
 	return text
 }
@@ -301,17 +301,17 @@ func formatConfidence(confidence float64) string {
 // SinceFailures is [Sweep.SinceFailures] for runs outside the simulator. Runs has the fields that describe
 // them, and their Program. Of the seeds from first to last, count have run.
 func SinceFailures(runs OpenFailure, kinds []FailureKind, first, last uint64, count int) ([]OpenFailure, error) {
-	return swept{runs: runs, kinds: kinds, first: first, last: last, count: count}.since()
+	return sweepOutcome{runs: runs, kinds: kinds, first: first, last: last, count: count}.since()
 }
 
 // SinceFailures returns the earlier failures of the same runs that did not happen again in this sweep. The
 // program identifies the code, see [Batch].
-func (w *Sweep) SinceFailures(s Scenario, program string) ([]OpenFailure, error) {
-	if w.tested() == 0 {
+func (s *Sweep) SinceFailures(scenario Scenario, program string) ([]OpenFailure, error) {
+	if s.tested() == 0 {
 		return nil, nil
 	}
-	return swept{
-		runs:  OpenFailure{Scenario: w.Scenario, Protocol: w.Protocol, Flags: s.Flags, Commit: commit(), Program: program},
-		kinds: w.kinds, first: w.FirstSeed, last: w.last, count: w.tested(),
+	return sweepOutcome{
+		runs:  OpenFailure{Scenario: s.Scenario, Protocol: s.Protocol, Flags: scenario.Flags, Commit: commit(), Program: program},
+		kinds: s.kinds, first: s.FirstSeed, last: s.last, count: s.tested(),
 	}.since()
 }

@@ -26,7 +26,7 @@ func (b Batch) plan() batchPlan {
 }
 
 func (p batchPlan) validate() error {
-	if p.Count < 1 || p.Count > mostSeeds || !(shard.Shard{Number: p.Shard, Count: p.Shards}).Valid() {
+	if p.Count < 1 || p.Count > maxSeeds || !(shard.Shard{Number: p.Shard, Count: p.Shards}).Valid() {
 		return errors.New("plan: its seeds or shards are out of range")
 	}
 	return nil
@@ -95,19 +95,19 @@ func (m *Merged) missingPartsOf(job []plannedFile, files shard.Files, resumable 
 		}
 	}
 	for part.Shard = 1; part.Shard <= part.Shards; part.Shard++ {
-		lacking := m.lacking(part)
-		if lacking == 0 || ended[part.Shard] && lacking < part.Size() {
+		count := m.countMissing(part)
+		if count == 0 || ended[part.Shard] && count < part.Size() {
 			continue
 		}
 		name := shard.Shard{Number: part.Shard, Count: part.Shards}
 		command := m.command(part, name, files.Choose(part.Shard))
-		missing = append(missing, MissingPart{Shard: name.String(), Seeds: lacking, Command: command, Timed: part.For > 0})
+		missing = append(missing, MissingPart{Shard: name.String(), Seeds: count, Command: command, Timed: part.For > 0})
 	}
 	return missing
 }
 
-// lacking returns how many seeds of a shard have no result.
-func (m *Merged) lacking(part Batch) (count int) {
+// countMissing returns how many seeds of a shard have no result.
+func (m *Merged) countMissing(part Batch) (count int) {
 	for seed := range part.seeds {
 		if !m.Has(seed) {
 			count++
@@ -120,7 +120,7 @@ func (m *Merged) lacking(part Batch) (count int) {
 func (m *Merged) command(part Batch, name shard.Shard, path string) string {
 	line := shell.Quorumlab("run", m.Scenario, "--protocol", m.Protocol) + m.Flags
 	arguments := []string{"--seed", strconv.FormatUint(part.First, 10)}
-	if part.For == 0 || part.Count != mostSeeds { // --for alone plans the most seeds
+	if part.For == 0 || part.Count != maxSeeds { // --for alone plans the most seeds
 		arguments = append(arguments, "--seeds", strconv.Itoa(part.Count))
 	}
 	if part.For > 0 {

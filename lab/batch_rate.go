@@ -52,13 +52,13 @@ func percent(rate float64) string {
 	return fmt.Sprintf("%.*f", digits, value)
 }
 
-// fixedAt is how sure one has to be to call a failure fixed.
-const fixedAt = 0.95
+// fixedConfidence is how sure one has to be to call a failure fixed.
+const fixedConfidence = 0.95
 
 // Fixed returns how sure one can be that a failure with this rate no longer happens, after this number of seeds
 // without it, and how many more such seeds are needed for 95 %. All rates are equally likely beforehand.
 func (r Rate) Fixed(clean int) (confidence float64, more int) {
-	return r.surprise(clean), max(0, r.CleanFor(fixedAt)-clean)
+	return r.surprise(clean), max(0, r.CleanFor(fixedConfidence)-clean)
 }
 
 // CleanFor returns how many seeds without the failure are needed to be this sure that it no longer happens.

@@ -33,10 +33,10 @@ func decodeSeeds(text string) (seeds []uint64, err error) {
 	if text == "" {
 		return nil, nil
 	}
-	const most = 10 * mostSeeds // bytes
+	const maxBytes = 10 * maxSeeds // bytes
 	unpacked := flate.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(text)))
-	differences, err := io.ReadAll(io.LimitReader(unpacked, most))
-	if err != nil || len(differences) == most {
+	differences, err := io.ReadAll(io.LimitReader(unpacked, maxBytes))
+	if err != nil || len(differences) == maxBytes {
 		return nil, errNoSeeds
 	}
 	for last := uint64(0); len(differences) > 0; {

@@ -19,28 +19,28 @@ type scatter [6][]float64
 // scattered names the numbers that a sweep collects from its runs.
 var scattered = []string{"p50", "p95", "p99", "slowest operation", "longest gap", "first leader"}
 
-func (x *scatter) add(s Summary) {
-	if s.Operations.OK > 0 || s.GapAtLeast {
-		x[4] = append(x[4], s.gapMs())
+func (s *scatter) add(summary Summary) {
+	if summary.Operations.OK > 0 || summary.GapAtLeast {
+		s[4] = append(s[4], summary.gapMs())
 	}
-	if s.Operations.OK == 0 {
+	if summary.Operations.OK == 0 {
 		return // it has no latencies
 	}
-	l, counts := s.LatencyMs, s.latencyCounts()
+	l, counts := summary.LatencyMs, summary.latencyCounts()
 	values := []float64{l.P50, l.P95, l.P99, l.Max}
 	for i, percent := range []int{50, 95, 99, 100} {
 		if counts.Enough(percent) {
-			x[i] = append(x[i], values[i])
+			s[i] = append(s[i], values[i])
 		}
 	}
-	if s.FirstLeaderMs != nil {
-		x[5] = append(x[5], *s.FirstLeaderMs)
+	if summary.FirstLeaderMs != nil {
+		s[5] = append(s[5], *summary.FirstLeaderMs)
 	}
 }
 
 // sort makes the values independent of the order in which runs were added.
-func (x *scatter) sort() {
-	for _, values := range x {
+func (s *scatter) sort() {
+	for _, values := range s {
 		slices.Sort(values)
 	}
 }
@@ -53,11 +53,11 @@ type Spread struct {
 
 // Spreads are the latencies of all runs, their longest gaps without an answer, and their times until the first
 // leader. A percentile leaves out the runs that have too few operations for it.
-func (w *Sweep) Spreads() []Spread {
-	w.scatter.sort()
+func (s *Sweep) Spreads() []Spread {
+	s.scatter.sort()
 	all := make([]Spread, len(scattered))
 	for i, name := range scattered {
-		all[i] = Spread{name, w.scatter[i]}
+		all[i] = Spread{name, s.scatter[i]}
 	}
 	return all
 }
@@ -73,13 +73,13 @@ func DrawSweepsWith(f func(w *Sweep, s Scenario, p Protocol, command string) []A
 // WritePictures draws the sweep as PNG, SVG and PDF in an existing folder, and returns the paths. If the
 // folder has pictures of another command with these names, a number follows. It needs
 // import _ "quorumlab/report", and otherwise returns an error that says so.
-func (w *Sweep) WritePictures(dir string, s Scenario, p Protocol) (written []string, err error) {
+func (s *Sweep) WritePictures(dir string, scenario Scenario, p Protocol) (written []string, err error) {
 	if drawSweep == nil {
 		return nil, errNoDrawing
 	}
-	command := runCommand(s, p, "--seed", strconv.FormatUint(w.FirstSeed, 10), "--seeds", strconv.Itoa(w.asked))
-	name, mark := fmt.Sprintf("%s-%s-%d-", s.Name, p.Name, w.asked), commandMark(command)
-	pictures := drawSweep(w, s, p, command)
+	command := runCommand(scenario, p, "--seed", strconv.FormatUint(s.FirstSeed, 10), "--seeds", strconv.Itoa(s.requested))
+	name, mark := fmt.Sprintf("%s-%s-%d-", scenario.Name, p.Name, s.requested), commandMark(command)
+	pictures := drawSweep(s, scenario, p, command)
 	for _, a := range pictures {
 		if old, err := os.ReadFile(filepath.Join(dir, name+a.Name)); err == nil && isSVG(a) && !bytes.Contains(old, []byte(mark)) {
 			name += mark + "-"

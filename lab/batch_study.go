@@ -12,7 +12,7 @@ func (s Scenario) ForStudy() (Scenario, error) {
 	if s.purpose == forStudy {
 		return s, nil
 	}
-	if s.ownPromises() != nil {
+	if s.userPromises() != nil {
 		return s, errors.New("a study doesn't check Promises; use lab.Test, or measure a mark with MeasureFunc")
 	}
 	s.purpose = forStudy

@@ -60,13 +60,13 @@ type Sweep struct {
 	// Idle counts the seeds that have not failed, but had no answer or no confirmed write.
 	Idle int `json:"idle"`
 
-	promised []string            // the marks in the user's Promises
-	unproven int                 // seeds that count as Unknown for lack of evidence
-	others   []evidence.Evidence // of other protocols in the same scenario
-	asked    int                 // seeds
-	last     uint64
-	kinds    failureKinds
-	scatter  scatter
+	promised  []string            // the marks in the user's Promises
+	unproven  int                 // seeds that count as Unknown for lack of evidence
+	others    []evidence.Evidence // of other protocols in the same scenario
+	requested int                 // seeds
+	last      uint64
+	kinds     failureKinds
+	scatter   scatter
 }
 
 // maxFailures limits the failures that a sweep describes.
@@ -82,17 +82,17 @@ func RunSeeds(ctx context.Context, s Scenario, p Protocol, first uint64, count i
 	return sweep
 }
 
-func newSweep(s Scenario, p Protocol, first uint64, asked int) *Sweep {
+func newSweep(s Scenario, p Protocol, first uint64, requested int) *Sweep {
 	return &Sweep{
-		Scenario: s.Name, Protocol: p.Name, FirstSeed: first, asked: asked,
+		Scenario: s.Name, Protocol: p.Name, FirstSeed: first, requested: requested,
 		FailedSeeds: []uint64{}, Failures: []Summary{}, Marks: map[string]int{}, Artifacts: []string{},
 		Evidence: evidence.Evidence{Waived: s.AllowNoEvidence},
-		promised: s.ownPromises()[p.Name],
+		promised: s.userPromises()[p.Name],
 	}
 }
 
 // run runs the scenario with some seeds and adds the results. It saves each result before adding it.
-func (w *Sweep) run(ctx context.Context, s Scenario, p Protocol, seeds iter.Seq[uint64], keep func(Summary) error, progress func(*Sweep)) error {
+func (s *Sweep) run(ctx context.Context, scenario Scenario, p Protocol, seeds iter.Seq[uint64], keep func(Summary) error, progress func(*Sweep)) error {
 	var lock sync.Mutex // of the sweep, the file and err
 	var err error
 	ctx, stop := context.WithCancel(ctx)
@@ -101,7 +101,7 @@ func (w *Sweep) run(ctx context.Context, s Scenario, p Protocol, seeds iter.Seq[
 		seeds(func(seed uint64) bool { return ctx.Err() == nil && yield(seed) })
 	}
 	parallel.Each(0, untilStopped, func(seed uint64) {
-		summary := runInBatch(s, p, seed).checkedForBites(s).Summary()
+		summary := runInBatch(scenario, p, seed).checkedForBites(scenario).Summary()
 		lock.Lock()
 		defer lock.Unlock()
 		if keep != nil && err == nil {
@@ -111,64 +111,64 @@ func (w *Sweep) run(ctx context.Context, s Scenario, p Protocol, seeds iter.Seq[
 			stop()
 			return
 		}
-		w.add(summary)
+		s.add(summary)
 		if progress != nil {
-			progress(w)
+			progress(s)
 		}
 	})
-	w.scatter.sort()
-	w.judge()
+	s.scatter.sort()
+	s.judge()
 	return err
 }
 
 // add adds a run. The sweep must not depend on the order of runs.
-func (w *Sweep) add(s Summary) {
-	w.Seeds++
-	w.last = max(w.last, s.Seed)
-	switch s.Verdict {
+func (s *Sweep) add(summary Summary) {
+	s.Seeds++
+	s.last = max(s.last, summary.Seed)
+	switch summary.Verdict {
 	case linearizability.VerdictOK.String():
-		w.OK++
+		s.OK++
 	case linearizability.VerdictViolation.String():
-		w.Violations++
+		s.Violations++
 	default:
-		w.Unknown++
+		s.Unknown++
 	}
-	if s.failed() {
-		w.kinds.add(s)
-		w.FailedSeeds = insertSorted(w.FailedSeeds, s.Seed)
-		w.Failures = append(w.Failures, s)
-		slices.SortFunc(w.Failures, func(a, b Summary) int { return cmp.Compare(a.Seed, b.Seed) })
-		w.Failures = w.Failures[:min(len(w.Failures), maxFailures)]
+	if summary.failed() {
+		s.kinds.add(summary)
+		s.FailedSeeds = insertSorted(s.FailedSeeds, summary.Seed)
+		s.Failures = append(s.Failures, summary)
+		slices.SortFunc(s.Failures, func(a, b Summary) int { return cmp.Compare(a.Seed, b.Seed) })
+		s.Failures = s.Failures[:min(len(s.Failures), maxFailures)]
 	}
-	shown := s.evidence()
-	w.Evidence.Add(shown)
-	w.Idle += oneIf(!s.failed() && shown.Idle())
-	w.scatter.add(s)
-	for mark, n := range s.Marks {
-		w.Marks[mark] += n
+	shown := summary.evidence()
+	s.Evidence.Add(shown)
+	s.Idle += oneIf(!summary.failed() && shown.Idle())
+	s.scatter.add(summary)
+	for mark, n := range summary.Marks {
+		s.Marks[mark] += n
 	}
-	w.VirtualSeconds = math.Round((w.VirtualSeconds+s.VirtualSeconds)*1e9) / 1e9 // rounded, so that the order does not matter
-	w.Operations.OK += s.Operations.OK
-	w.Operations.Failed += s.Operations.Failed
-	w.Operations.Unknown += s.Operations.Unknown
-	w.LeaderChanges += s.LeaderChanges
-	w.Messages.Sent += s.Messages.Sent
-	w.Messages.Delivered += s.Messages.Delivered
-	w.Messages.Dropped += s.Messages.Dropped
-	w.Messages.Duplicated += s.Messages.Duplicated
-	w.Crashes += s.Crashes
-	w.Exits += s.Exits
-	w.Retried += s.Retried
-	if s.TooSlow != "" {
-		w.TooSlow++
+	s.VirtualSeconds = math.Round((s.VirtualSeconds+summary.VirtualSeconds)*1e9) / 1e9 // rounded, so that the order does not matter
+	s.Operations.OK += summary.Operations.OK
+	s.Operations.Failed += summary.Operations.Failed
+	s.Operations.Unknown += summary.Operations.Unknown
+	s.LeaderChanges += summary.LeaderChanges
+	s.Messages.Sent += summary.Messages.Sent
+	s.Messages.Delivered += summary.Messages.Delivered
+	s.Messages.Dropped += summary.Messages.Dropped
+	s.Messages.Duplicated += summary.Messages.Duplicated
+	s.Crashes += summary.Crashes
+	s.Exits += summary.Exits
+	s.Retried += summary.Retried
+	if summary.TooSlow != "" {
+		s.TooSlow++
 	}
-	w.Queue = w.Queue.plus(s.Queue)
-	w.UnsyncedBytesLost += s.UnsyncedBytesLost
-	w.LongestGapMs = max(w.LongestGapMs, s.LongestGapMs)
-	if s.GapMs != nil && (w.GapMs == nil || *s.GapMs > *w.GapMs) {
-		w.GapMs = new(*s.GapMs)
+	s.Queue = s.Queue.plus(summary.Queue)
+	s.UnsyncedBytesLost += summary.UnsyncedBytesLost
+	s.LongestGapMs = max(s.LongestGapMs, summary.LongestGapMs)
+	if summary.GapMs != nil && (s.GapMs == nil || *summary.GapMs > *s.GapMs) {
+		s.GapMs = new(*summary.GapMs)
 	}
-	w.GapAtLeast = w.GapAtLeast || s.GapAtLeast
+	s.GapAtLeast = s.GapAtLeast || summary.GapAtLeast
 }
 
 func (s Summary) failed() bool { return s.Verdict != linearizability.VerdictOK.String() }
@@ -180,11 +180,11 @@ func insertSorted(seeds []uint64, seed uint64) []uint64 {
 }
 
 // Verdict is the worst verdict of all runs. It is unknown if they lack evidence.
-func (w *Sweep) Verdict() linearizability.Verdict {
+func (s *Sweep) Verdict() linearizability.Verdict {
 	switch {
-	case w.Violations > 0:
+	case s.Violations > 0:
 		return linearizability.VerdictViolation
-	case w.Unknown > 0:
+	case s.Unknown > 0:
 		return linearizability.VerdictUnknown
 	}
 	return linearizability.VerdictOK
@@ -212,20 +212,20 @@ func (k FailureKind) String() string {
 type failureKinds []FailureKind
 
 // add adds a failed run to its kind.
-func (all *failureKinds) add(s Summary) {
+func (k *failureKinds) add(s Summary) {
 	kind := FailureKind{Verdict: s.Verdict, Class: Class{Judge: Judge(s.Judge), Invariant: s.Invariant}, Smallest: s}
-	i, known := slices.BinarySearchFunc(*all, kind, func(a, b FailureKind) int {
+	i, known := slices.BinarySearchFunc(*k, kind, func(a, b FailureKind) int {
 		return cmp.Or(cmp.Compare(a.Verdict, b.Verdict), cmp.Compare(a.Judge, b.Judge), cmp.Compare(a.Invariant, b.Invariant))
 	})
 	if !known {
-		*all = slices.Insert(*all, i, kind)
+		*k = slices.Insert(*k, i, kind)
 	}
-	k := &(*all)[i]
-	k.Times++
-	k.Seeds = insertSorted(k.Seeds, s.Seed)
-	k.Seeds = k.Seeds[:min(len(k.Seeds), maxFailures)]
-	if cmp.Or(cmp.Compare(len(s.Faults), len(k.Smallest.Faults)), cmp.Compare(s.VirtualSeconds, k.Smallest.VirtualSeconds), cmp.Compare(s.Seed, k.Smallest.Seed)) < 0 {
-		k.Smallest = s
+	entry := &(*k)[i]
+	entry.Times++
+	entry.Seeds = insertSorted(entry.Seeds, s.Seed)
+	entry.Seeds = entry.Seeds[:min(len(entry.Seeds), maxFailures)]
+	if cmp.Or(cmp.Compare(len(s.Faults), len(entry.Smallest.Faults)), cmp.Compare(s.VirtualSeconds, entry.Smallest.VirtualSeconds), cmp.Compare(s.Seed, entry.Smallest.Seed)) < 0 {
+		entry.Smallest = s
 	}
 }
 
@@ -234,7 +234,7 @@ func (all *failureKinds) add(s Summary) {
 func runInBatch(s Scenario, p Protocol, seed uint64) *Result {
 	if err := s.Check(seed); err != nil {
 		planned, _ := resolve(s, p, seed)
-		return planned.refused(err)
+		return planned.invalidResult(err)
 	}
 	g := s.guard
 	if g == nil {

@@ -50,7 +50,7 @@ func leaderCrash() Scenario {
 		`The leader loses its memory, and whatever it had not synced to disk. No other server knows at once: clients wait until a follower's election timeout ends and it becomes leader. Compare the longest gap with the election timeout. Everything acknowledged before the crash is still there afterwards.`)
 	s.Workload = KeyValueWorkload(16, true)
 	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
-		first, second := moment(r, 2*time.Second), moment(r, 5*time.Second)
+		first, second := randomTimeAfter(r, 2*time.Second), randomTimeAfter(r, 5*time.Second)
 		return sim.Schedule{
 			sim.Crash{Span: sim.Between(first, first+2*time.Second), Target: sim.Leader},
 			sim.Crash{Span: sim.Between(second, second+2*time.Second), Target: sim.Leader},
@@ -69,7 +69,7 @@ func minorityPartition() Scenario {
 	s := base("minority-partition", "A random minority is cut off, then the leader with a minority",
 		`A minority cannot agree on anything, so a leader in it must not answer. The majority goes on under a new leader. Clients reach both sides. Watch how many operations clients had to repeat because the first server could not answer, and what the old leader does when the network heals.`)
 	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
-		first, second := moment(r, 2*time.Second), moment(r, 5*time.Second)
+		first, second := randomTimeAfter(r, 2*time.Second), randomTimeAfter(r, 5*time.Second)
 		return sim.Schedule{
 			sim.Partition{Span: sim.Between(first, first+2*time.Second), Side: sim.Minority},
 			sim.Partition{Span: sim.Between(second, second+2*time.Second), Side: sim.LeaderMinority},
@@ -88,7 +88,7 @@ func majorityPartition() Scenario {
 	s := base("majority-partition", "Clients can reach only a minority until the network heals",
 		`The clients and the leader's minority are on one side, the majority on the other. The majority elects a new leader, but no client can reach it. The old leader cannot commit anything, so the only safe thing is not to answer. Watch operations end as unknown, not as failed, because their requests are in a log. The service comes back by itself when the network heals.`)
 	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
-		start := moment(r, 2*time.Second)
+		start := randomTimeAfter(r, 2*time.Second)
 		return sim.Schedule{sim.Partition{
 			Span: sim.Between(start, start+4*time.Second),
 			Side: sim.LeaderMinority + "+" + sim.Clients, Other: sim.All,
@@ -109,7 +109,7 @@ func deafLeader() Scenario {
 		`The leader is cut off, and the others elect another. Then it can send again but not receive, so it never learns about the new leader and still acts as leader. CheckQuorum, which would make it step down, is off. Now the new leader crashes. Watch the others elect a third leader although they keep receiving heartbeats from the old one: they ignore heartbeats of an old term or ballot. Question: would they notice the problem if they had not elected another leader before?`)
 	s.Settings.NoCheckQuorum = true
 	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
-		start := moment(r, 2*time.Second)
+		start := randomTimeAfter(r, 2*time.Second)
 		crash := start + 2*time.Second
 		return sim.Schedule{
 			sim.Partition{Span: sim.Between(start, crash-500*time.Millisecond), Side: sim.Leader},
@@ -152,7 +152,7 @@ func rollingRestart() Scenario {
 	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
 		var schedule sim.Schedule
 		for i, server := range r.Perm(servers) {
-			start := moment(r, time.Duration(i+1)*1500*time.Millisecond)
+			start := randomTimeAfter(r, time.Duration(i+1)*1500*time.Millisecond)
 			schedule = append(schedule, sim.Crash{
 				Span:   sim.Between(start, start+500*time.Millisecond),
 				Target: sim.Machine(node.ID(server + 1)),
@@ -170,9 +170,9 @@ func rollingRestart() Scenario {
 	return s
 }
 
-// moment returns a random time up to half a second after the given one. Over many seeds, a
+// instant returns a random time up to half a second after the given one. Over many seeds, a
 // fault then happens in every phase of the protocol.
-func moment(r *rand.Rand, around time.Duration) time.Duration {
+func randomTimeAfter(r *rand.Rand, around time.Duration) time.Duration {
 	return around + time.Duration(r.Int64N(int64(500*time.Millisecond))).Round(time.Microsecond)
 }
 

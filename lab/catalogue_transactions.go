@@ -23,7 +23,7 @@ func Transactions() Scenario {
 	s.Workload = TransactionWorkload(4)
 	s.Clients = slices.Repeat([]Load{{Sessions: 1, Think: 30 * time.Millisecond}}, 3)
 	s.Faults = func(r *rand.Rand, _ int) sim.Schedule {
-		start := moment(r, 2*time.Second)
+		start := randomTimeAfter(r, 2*time.Second)
 		return sim.Schedule{sim.Crash{Span: sim.Between(start, start+time.Second), Target: sim.Leader}}
 	}
 	s.Duration = 9 * time.Second

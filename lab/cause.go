@@ -56,19 +56,19 @@ type CausePoint struct {
 	Rate
 }
 
-// mostEach and leastEach limit the runs for each moment. They depend on the runs for the whole search.
+// maxRunsPerPoint and minRunsPerPoint limit the runs for each moment. They depend on the runs for the whole search.
 const (
-	mostEach  = 24
-	leastEach = 10
+	maxRunsPerPoint = 24
+	minRunsPerPoint = 10
 )
 
 // LeastCauseRuns is the fewest runs with which [FindCause] can find anything.
-const LeastCauseRuns = 3*leastEach + 2*(2*leastEach)
+const LeastCauseRuns = 3*minRunsPerPoint + 2*(2*minRunsPerPoint)
 
 // From the failure rate anyway on, no moment is to blame. Up to the rate unlikely, a failure needs a cause.
 const (
-	anyway   = 0.75
-	unlikely = 0.25
+	inevitableRate = 0.75
+	unlikelyRate   = 0.25
 )
 
 // FindCause finds out when a failing run went wrong. It repeats the run up to a moment, and draws everything
@@ -86,10 +86,10 @@ func FindCause(ctx context.Context, f Replay, base Scenario, p Protocol, runs in
 	case f.Failure != (Class{}) && r.Failure != f.Failure:
 		return nil, fmt.Errorf("the run fails as %v, not as %v", r.Failure, f.Failure)
 	}
-	s := &causeSearch{alternatives: alternativesOf(r, base), ctx: ctx, timeline: timelineOf(r), left: runs, least: leastRise, known: -1}
-	s.each = min(max(runs/25, leastEach), mostEach)
+	s := &causeSearch{alternatives: alternativesOf(r, base), ctx: ctx, timeline: timelineOf(r), left: runs, riseThreshold: minRise, known: -1}
+	s.each = min(max(runs/25, minRunsPerPoint), maxRunsPerPoint)
 	s.begin()
-	if s.points[0].rate() > anyway {
+	if s.points[0].rate() > inevitableRate {
 		jump := CauseJump{Before: s.rateOf(s.points[0]), After: s.rateOf(s.points[1])}
 		return &Cause{Finding: FailsAnyway, CauseJump: jump, Curve: s.curve(), Runs: s.tried}, nil
 	}
@@ -111,13 +111,13 @@ func FindCause(ctx context.Context, f Replay, base Scenario, p Protocol, runs in
 type causeSearch struct {
 	alternatives
 	timeline
-	ctx    context.Context
-	each   int // runs for each moment
-	left   int // runs
-	points []causePoint
-	tried  int
-	least  float64 // the least rise that is worth a closer look
-	known  int     // where the jump begins that is already proved, or -1
+	ctx           context.Context
+	each          int // runs for each moment
+	left          int // runs
+	points        []causePoint
+	tried         int
+	riseThreshold float64 // the least rise that is worth a closer look
+	known         int     // where the jump begins that is already proved, or -1
 }
 
 // causePoint is a moment with its failure rate. The moment is a number of instants: the run stays the same
@@ -142,19 +142,19 @@ func (s *causeSearch) measure(kept, first, count int) causePoint {
 // faults. Then the failure is less likely before its cause.
 func (s *causeSearch) begin() {
 	var first causePoint
-	for _, s.share = range []float64{0.5, 0.1, 0} {
-		if first = s.measure(0, 0, s.each); first.rate() <= unlikely {
+	for _, s.fraction = range []float64{0.5, 0.1, 0} {
+		if first = s.measure(0, 0, s.each); first.rate() <= unlikelyRate {
 			break
 		}
 	}
 	s.points = []causePoint{first, {len(s.instants), 1, 1}}
 }
 
-// leastRise is the least rise of the failure rate that may be a jump. A second jump has at least the share
+// minRise is the least rise of the failure rate that may be a jump. A second jump has at least the share
 // similar of the largest one.
 const (
-	leastRise = 0.2
-	similar   = 0.5
+	minRise = 0.2
+	similar = 0.5
 )
 
 // narrow measures a moment in the middle of the largest rise. It returns false when nothing is left between
@@ -162,7 +162,7 @@ const (
 func (s *causeSearch) narrow() bool {
 	i := s.steepest()
 	middle, ok := s.between(s.points[i].kept, s.points[i+1].kept)
-	if !ok || s.rise(i) < s.least || s.left < s.each+2*s.proofRuns() || s.ctx.Err() != nil {
+	if !ok || s.rise(i) < s.riseThreshold || s.left < s.each+2*s.proofRuns() || s.ctx.Err() != nil {
 		return false
 	}
 	s.points = slices.Insert(s.points, i+1, s.measure(middle, 0, s.each))
@@ -179,7 +179,7 @@ func (s *causeSearch) steepest() int {
 		if s.points[i].kept == s.known {
 			continue
 		}
-		if s.rise(i) > s.rise(best) || s.isFailure(best) && s.rise(i) >= leastRise || s.points[best].kept == s.known {
+		if s.rise(i) > s.rise(best) || s.isFailure(best) && s.rise(i) >= minRise || s.points[best].kept == s.known {
 			best = i
 		}
 	}
@@ -215,7 +215,7 @@ func (s *causeSearch) cause(r *Result, i int) *Cause {
 	case c.mayBeChance():
 	case !s.isFailure(i):
 		c.Finding = CauseFound
-	case s.points[i].rate() <= unlikely:
+	case s.points[i].rate() <= unlikelyRate:
 		c.Finding = HardlyAgain
 	}
 	return c
@@ -223,14 +223,14 @@ func (s *causeSearch) cause(r *Result, i int) *Cause {
 
 // secondJump looks for a jump that is about as large as the largest one, with the runs that are left.
 func (s *causeSearch) secondJump(r *Result, largest int) *CauseJump {
-	s.known, s.least = s.points[largest].kept, max(similar*s.rise(largest), leastRise)
+	s.known, s.riseThreshold = s.points[largest].kept, max(similar*s.rise(largest), minRise)
 	for s.narrow() {
 	}
 	i := s.steepest()
-	if s.points[i].kept == s.known || s.isFailure(i) || s.rise(i) < s.least || s.left < 2*s.proofRuns() {
+	if s.points[i].kept == s.known || s.isFailure(i) || s.rise(i) < s.riseThreshold || s.left < 2*s.proofRuns() {
 		return nil
 	}
-	if j := s.prove(r, i); !j.mayBeChance() && s.rise(i) >= s.least {
+	if j := s.prove(r, i); !j.mayBeChance() && s.rise(i) >= s.riseThreshold {
 		return &j
 	}
 	return nil

@@ -143,15 +143,15 @@ func (t timeline) describe(r *Result, low, high int) (from, until time.Duration,
 	slices.SortStableFunc(all, func(a, b happened) int { return cmp.Compare(b.weight, a.weight) })
 	for _, h := range all {
 		text := r.Protocol.hosts().Replace(h.text)
-		if h.weight >= all[0].weight-1 && len(what) < mostHappenings && !slices.Contains(what, text) {
+		if h.weight >= all[0].weight-1 && len(what) < maxNotableEvents && !slices.Contains(what, text) {
 			what = append(what, text)
 		}
 	}
 	return from, until, what
 }
 
-// mostHappenings limits the description of a moment.
-const mostHappenings = 4
+// maxNotableEvents limits the description of a moment.
+const maxNotableEvents = 4
 
 // notableWeight is the least weight of events that are worth looking at first.
 const notableWeight = 3

@@ -51,8 +51,8 @@ func (r *Result) Evidence() evidence.Evidence {
 }
 
 // addIgnored records something that the run has not done, although its scenario asks for it.
-func (s *plan) addIgnored(e *evidence.Evidence, sentence string) {
-	if s.excusesIgnored {
+func (p *plan) addIgnored(e *evidence.Evidence, sentence string) {
+	if p.excusesIgnored {
 		e.AddNote(sentence)
 	} else {
 		e.AddIgnored(sentence)
@@ -86,7 +86,7 @@ func (r *Result) countOperations() evidence.Operations {
 
 // delivers reports whether an operation has read something that was written.
 func (r *Result) delivers(o Operation) bool {
-	return isAnswered(&o) && r.commands.accessOf(o.Input) == readAccess && o.Output != nil && !reflect.ValueOf(o.Output).IsZero()
+	return isCompleted(&o) && r.commands.accessOf(o.Input) == readAccess && o.Output != nil && !reflect.ValueOf(o.Output).IsZero()
 }
 
 // access is what an operation does to the state of a service.
@@ -137,7 +137,7 @@ func (k commandKinds) lastReads(histories ...[]Operation) map[string]int64 {
 	last := make(map[string]int64)
 	for _, operations := range histories {
 		for i := range operations {
-			if o := &operations[i]; isAnswered(o) && k.accessOf(o.Input) == readAccess {
+			if o := &operations[i]; isCompleted(o) && k.accessOf(o.Input) == readAccess {
 				last[o.Key] = max(last[o.Key], o.Call)
 			}
 		}
@@ -150,7 +150,7 @@ func (k commandKinds) count(operations, finalReads []Operation) evidence.Operati
 	lastRead := k.lastReads(operations, finalReads)
 	for i := range operations {
 		o := &operations[i]
-		answered := oneIf(isAnswered(o))
+		answered := oneIf(isCompleted(o))
 		counts.Answered += answered
 		switch k.accessOf(o.Input) {
 		case readAccess:
@@ -159,16 +159,16 @@ func (k commandKinds) count(operations, finalReads []Operation) evidence.Operati
 		case writeAccess:
 			counts.Writes++
 			counts.WritesConfirmed += answered
-			counts.WritesRead += oneIf(isAnswered(o) && o.Return < lastRead[o.Key])
+			counts.WritesRead += oneIf(isCompleted(o) && o.Return < lastRead[o.Key])
 		}
 	}
 	for i := range finalReads {
-		counts.ReadsAnswered += oneIf(isAnswered(&finalReads[i]))
+		counts.ReadsAnswered += oneIf(isCompleted(&finalReads[i]))
 	}
 	return counts
 }
 
-func isAnswered(o *Operation) bool { return o.Outcome == linearizability.OutcomeOK }
+func isCompleted(o *Operation) bool { return o.Outcome == linearizability.OutcomeOK }
 
 func oneIf(condition bool) int {
 	if condition {

@@ -17,7 +17,7 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 	for _, h := range r.hits {
 		e.AddHit(evidence.LeaderCrashed, h.LeaderCrashes)
 		e.AddHit(evidence.ServerCrashed, h.Crashes-h.LeaderCrashes)
-		if h.Crashes == 0 && !isRepair(h.Fault) && r.hasDoneItsJob(h) {
+		if h.Crashes == 0 && !isRepair(h.Fault) && r.hadIntendedEffect(h) {
 			e.AddHit(h.Fault.Kind(), 1)
 		}
 	}
@@ -28,8 +28,8 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 	if s.spotChecks && len(s.listedFaults) == 0 {
 		return
 	}
-	asked := s.faultsOf(r.Seed)
-	fixed := s.fixedFaults(asked)
+	requested := s.faultsOf(r.Seed)
+	fixed := s.fixedFaults(requested)
 	builtIn := setOf(s.namedFaults)
 	due := setOf(s.dueFaults)
 	begun := make(map[sim.Fault]sim.Hit)
@@ -38,7 +38,7 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 		if isRepair(f) && !(record.Listed && restartsMachines(f)) || s.spotChecks && !fixed[f] {
 			return
 		}
-		record.Name = visible(r.Protocol.hosts().Replace(faultName(f, fixed[f] && len(fixed) <= mostNamedFaults))) + suffix
+		record.Name = visible(r.Protocol.hosts().Replace(faultName(f, fixed[f] && len(fixed) <= maxNamedFaults))) + suffix
 		record.Why = visible(record.Why)
 		record.Planned = 1
 		record.Impossible = oneIf(record.Obstacle != "")
@@ -57,8 +57,8 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 		first, isCopy := begun[f]
 		begun[f] = h
 		switch {
-		case !isCopy || !fixed[f] || builtIn[f] || !isFutileCopy(h, first):
-			add(f, "", r.withJob(h, r.recordOfHit(h)))
+		case !isCopy || !fixed[f] || builtIn[f] || !isRedundantCopy(h, first):
+			add(f, "", r.withIntendedEffect(h, r.recordOfHit(h)))
 		case due[f]:
 			add(f, " (repeated)", evidence.Fault{Miss: "No other server was left for it. Leave it out, or add servers."})
 		default:
@@ -72,9 +72,9 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 		}
 	}
 	injected := setOf(s.schedule)
-	for _, f := range asked {
+	for _, f := range requested {
 		if !injected[f] {
-			add(f, "", evidence.Fault{Obstacle: evidence.InGuarantees, Why: r.Protocol.Promises().whyLeftOut(f)})
+			add(f, "", evidence.Fault{Obstacle: evidence.InGuarantees, Why: r.Protocol.Promises().whyExcluded(f)})
 		}
 	}
 }
@@ -90,17 +90,17 @@ func (r *Result) writtenFaults() map[sim.Fault]sim.Fault {
 	return written
 }
 
-// isFutileCopy reports whether a fault with a random target adds nothing to an equal one. Others may add up, as jumps of a
+// isRedundantCopy reports whether a fault with a random target adds nothing to an equal one. Others may add up, as jumps of a
 // clock do.
-func isFutileCopy(h, first sim.Hit) bool {
+func isRedundantCopy(h, first sim.Hit) bool {
 	t := sim.TraitsOf(h.Fault)
 	addsUp := t.Triggered || t.Stops == "" && t.Cuts == "" && !t.Pauses
 	isSame := len(h.Machines) == 0 || slices.Equal(h.Machines, first.Machines)
 	return isSame && !addsUp && schedules.HasRandomTarget(h.Fault)
 }
 
-// hasDoneItsJob reports whether a fault has had the effect that its user meant.
-func (r *Result) hasDoneItsJob(h sim.Hit) bool {
+// hadIntendedEffect reports whether a fault has had the effect that its user meant.
+func (r *Result) hadIntendedEffect(h sim.Hit) bool {
 	return len(h.Machines) > 0 && !r.missedLeader(h) && (!isRequest(h.Fault) || r.whyNotGranted(h) == "")
 }
 
@@ -109,10 +109,10 @@ func (r *Result) missedLeader(h sim.Hit) bool {
 	return h.MissedLeader && !r.Protocol.Promises().NoLeader
 }
 
-// withJob returns the evidence of a fault that has begun, without a hit if that was not the one that its user meant.
-func (r *Result) withJob(h sim.Hit, record evidence.Fault) evidence.Fault {
+// withIntendedEffect returns the evidence of a fault that has begun, without a hit if that was not the one that its user meant.
+func (r *Result) withIntendedEffect(h sim.Hit, record evidence.Fault) evidence.Fault {
 	switch {
-	case record.Obstacle != "", r.hasDoneItsJob(h):
+	case record.Obstacle != "", r.hadIntendedEffect(h):
 		return record
 	case r.missedLeader(h):
 		record.Miss = r.whyNoLeader(h.Fault)
@@ -149,8 +149,8 @@ func isSpecific(f sim.Fault) bool {
 	})
 }
 
-// mostNamedFaults limits the faults that the evidence lists one by one. Files of results have it for each seed.
-const mostNamedFaults = 100
+// maxNamedFaults limits the faults that the evidence lists one by one. Files of results have it for each seed.
+const maxNamedFaults = 100
 
 // earliestEnd is long before a cluster has done anything. A fault that is over by then has times without a unit.
 const earliestEnd = 100 * time.Microsecond
@@ -185,19 +185,19 @@ func recordOf(h sim.Hit) evidence.Fault {
 
 // fixedFaults returns those of a run's faults that every seed has. Each of them must be able to hit. Of random
 // faults, it is enough that some of each kind are.
-func (s *plan) fixedFaults(asked sim.Schedule) map[sim.Fault]bool {
-	if !s.comparesSeeds {
-		return setOf(s.listedFaults)
+func (p *plan) fixedFaults(requested sim.Schedule) map[sim.Fault]bool {
+	if !p.comparesSeeds {
+		return setOf(p.listedFaults)
 	}
 	const comparedSeeds = 30 // a coin is unlikely to fall the same way so often
-	asked = slices.Clone(asked)
-	for seed := uint64(1); seed <= comparedSeeds && len(asked) > 0; seed++ {
-		if drawn := s.faultsOf(seed); !slices.Equal(drawn, asked) {
+	requested = slices.Clone(requested)
+	for seed := uint64(1); seed <= comparedSeeds && len(requested) > 0; seed++ {
+		if drawn := p.faultsOf(seed); !slices.Equal(drawn, requested) {
 			other := setOf(drawn)
-			asked = slices.DeleteFunc(asked, func(f sim.Fault) bool { return !other[f] })
+			requested = slices.DeleteFunc(requested, func(f sim.Fault) bool { return !other[f] })
 		}
 	}
-	return setOf(asked)
+	return setOf(requested)
 }
 
 // faultName returns the name under which the evidence of all seeds counts a fault.
@@ -228,8 +228,8 @@ func isRepair(f sim.Fault) bool {
 // restartsMachines reports whether an entry of a schedule lets machines run again.
 func restartsMachines(f sim.Fault) bool { return sim.TraitsOf(f).Repairs == sim.PartPower }
 
-// whyLeftOut explains why keepGuarantees has removed or changed a fault.
-func (g Guarantees) whyLeftOut(f sim.Fault) string {
+// whyExcluded explains why keepGuarantees has removed or changed a fault.
+func (g Guarantees) whyExcluded(f sim.Fault) string {
 	switch t := sim.TraitsOf(f); {
 	case t.Successor != "":
 		return "It was left out, because the Guarantees have NoLeader. Remove one of the two."

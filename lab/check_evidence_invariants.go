@@ -52,8 +52,8 @@ func (r *Result) addInvariants(e *evidence.Evidence) {
 		all = append(all, i.Name)
 	}
 	for _, name := range all {
-		switchedOff := s.only != "" && !strings.EqualFold(name, s.only) && slices.Contains(inside, name)
-		if !switchedOff && !slices.Contains([]string{"Linearizability", "Liveness", undrained}, name) {
+		disablesFault := s.only != "" && !strings.EqualFold(name, s.only) && slices.Contains(inside, name)
+		if !disablesFault && !slices.Contains([]string{"Linearizability", "Liveness", undrained}, name) {
 			e.AddInvariant(name)
 		}
 	}
@@ -78,7 +78,7 @@ func (s Scenario) validateOnly(protocols []Protocol) error {
 			known = append(known, i.Name)
 		}
 	}
-	if containsFold(known, s.only) || slices.Contains(known, unnamedInvariants) || s.draft(1).bringsServers() {
+	if containsFold(known, s.only) || slices.Contains(known, unnamedInvariants) || s.draft(1).driverCreatesServers() {
 		return nil
 	}
 	slices.Sort(known)

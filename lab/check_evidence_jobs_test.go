@@ -120,9 +120,9 @@ type alteredRaft struct {
 	takes func(from node.ID, m node.Message) bool
 }
 
-func (s alteredRaft) Receive(from node.ID, m node.Message) {
-	if !s.takes(from, m) {
-		s.Handler.Receive(from, m)
+func (a alteredRaft) Receive(from node.ID, m node.Message) {
+	if !a.takes(from, m) {
+		a.Handler.Receive(from, m)
 	}
 }
 

@@ -48,8 +48,8 @@ func (r *Result) whyNotGranted(h sim.Hit) string {
 	start, _ := h.Fault.Window()
 	granted := slices.Contains(r.requests.granted, h.Fault)
 	if members := sim.TraitsOf(h.Fault).Members; members != "" {
-		switch asked, _ := members.Machines(); {
-		case schedules.Differences(asked, r.membersBefore(start)) == 0 && r.plan.Changes.Every == 0:
+		switch requested, _ := members.Machines(); {
+		case schedules.Differences(requested, r.membersBefore(start)) == 0 && r.plan.Changes.Every == 0:
 			return sameMembers
 		case !granted:
 			return noChange
@@ -68,9 +68,9 @@ func (r *Result) whyNotGranted(h sim.Hit) string {
 }
 
 // leadsNext reports whether one of some servers is the first new leader after a request, while that is still repeated.
-func (r *Result) leadsNext(servers []node.ID, asked time.Duration) bool {
-	next := slices.IndexFunc(r.Leaders, func(l Leadership) bool { return l.At >= asked })
-	return next >= 0 && r.Leaders[next].At < asked+requestTime && slices.Contains(servers, r.Leaders[next].Leader)
+func (r *Result) leadsNext(servers []node.ID, requested time.Duration) bool {
+	next := slices.IndexFunc(r.Leaders, func(l Leadership) bool { return l.At >= requested })
+	return next >= 0 && r.Leaders[next].At < requested+requestTime && slices.Contains(servers, r.Leaders[next].Leader)
 }
 
 // changesBefore returns the changes of members that were asked for before a time, and granted.

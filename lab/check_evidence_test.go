@@ -109,9 +109,9 @@ type readOnlyLater struct {
 	env node.Env
 }
 
-func (s readOnlyLater) Receive(from node.ID, m node.Message) {
-	if r, ok := m.(rsm.Request); !ok || r.ReadOnly || s.env.Now() < 2*time.Second {
-		s.Handler.Receive(from, m)
+func (r readOnlyLater) Receive(from node.ID, m node.Message) {
+	if request, ok := m.(rsm.Request); !ok || request.ReadOnly || r.env.Now() < 2*time.Second {
+		r.Handler.Receive(from, m)
 	}
 }
 
@@ -258,12 +258,12 @@ type lateRefuser struct {
 	reads bool
 }
 
-func (s lateRefuser) Receive(from node.ID, m node.Message) {
-	if r, ok := m.(rsm.Request); ok && r.ReadOnly == s.reads && s.env.Now() >= 2*time.Second {
-		s.env.Send(from, rsm.Reply{Client: r.Client, Sequence: r.Sequence, Status: rsm.Refused})
+func (l lateRefuser) Receive(from node.ID, m node.Message) {
+	if r, ok := m.(rsm.Request); ok && r.ReadOnly == l.reads && l.env.Now() >= 2*time.Second {
+		l.env.Send(from, rsm.Reply{Client: r.Client, Sequence: r.Sequence, Status: rsm.Refused})
 		return
 	}
-	s.Handler.Receive(from, m)
+	l.Handler.Receive(from, m)
 }
 
 func refusingLater(reads bool) Protocol {

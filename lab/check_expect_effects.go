@@ -82,26 +82,26 @@ func (c effectClaim) check(r *Result) expect.Outcome {
 
 func (c effectClaim) checkMessage(r *Result, m mqjudge.Trace) expect.Outcome {
 	journal := r.Messages.Journal
-	life := journal.Of(m.Value)
-	times, due := life.Effects[c.effect], life.Due(c.effect)
-	needed := c.needed && r.Messages.Drained && m.Confirmed > 0 && !m.Poison && !life.Excused
-	switch missing := life.MissingKeys(c.effect); {
+	lifecycle := journal.Of(m.Value)
+	times, due := lifecycle.Effects[c.effect], lifecycle.Due(c.effect)
+	needed := c.needed && r.Messages.Drained && m.Confirmed > 0 && !m.Poison && !lifecycle.Excused
+	switch missing := lifecycle.MissingKeys(c.effect); {
 	case c.unique && len(times) > due:
 		text := fmt.Sprintf("%q had it %d times", m.Value, len(times))
 		if due > 1 {
 			text += fmt.Sprintf(" instead of %d", due)
 		}
-		if len(life.UsedKeys(c.effect)) > due {
+		if len(lifecycle.UsedKeys(c.effect)) > due {
 			text += ", because a repeated job used a new key"
 		}
 		return r.brokenBy(m.Value, times[due], text, fmt.Sprintf("%q had %q %d times", m.Value, c.effect, len(times)))
 	case needed && len(times) == 0:
 		text := fmt.Sprintf("%q never had it%s", m.Value, c.spellingHint(journal))
-		return r.brokenBy(m.Value, life.End(), text, fmt.Sprintf("%q never had %q", m.Value, c.effect))
+		return r.brokenBy(m.Value, lifecycle.End(), text, fmt.Sprintf("%q never had %q", m.Value, c.effect))
 	case needed && len(missing) > 0:
 		text := fmt.Sprintf("%q never had it with the key %q, which it has without faults", m.Value, missing[0])
-		return r.brokenBy(m.Value, life.End(), text, fmt.Sprintf("%q lacks a %q", m.Value, c.effect))
-	case c.needed && life.BadEnd != nil:
+		return r.brokenBy(m.Value, lifecycle.End(), text, fmt.Sprintf("%q lacks a %q", m.Value, c.effect))
+	case c.needed && lifecycle.BadEnd != nil:
 		return r.badEnd(m.Value)
 	}
 	return expect.Outcome{Status: expect.Met}
@@ -114,32 +114,32 @@ func (r *Result) badEnd(message string) expect.Outcome {
 
 // brokenBy adds the story of a message to a text. The subject is its label in a plot.
 func (r *Result) brokenBy(message string, at time.Duration, text, subject string) expect.Outcome {
-	life := r.Messages.Journal.Of(message)
-	return expect.Outcome{Status: expect.Broken, At: at, Text: text + ":\n" + r.storyOf(life), Subject: subject, Since: life.Start()}
+	lifecycle := r.Messages.Journal.Of(message)
+	return expect.Outcome{Status: expect.Broken, At: at, Text: text + ":\n" + r.timelineOf(lifecycle), Subject: subject, Since: lifecycle.Start()}
 }
 
-// storyOf adds the faults during the life of a message. A pause, for example, explains why a lease has ended. A crash
+// timelineOf adds the faults during the life of a message. A pause, for example, explains why a lease has ended. A crash
 // in an earlier job may explain what the database has.
-func (r *Result) storyOf(life *effects.Life) string {
+func (r *Result) timelineOf(lifecycle *effects.Life) string {
 	const mostFaults = 3
 	var faults []string
 	for _, h := range r.hits {
 		start, end := h.Fault.Window()
-		matters := end == 0 || end > life.Start()
+		matters := end == 0 || end > lifecycle.Start()
 		if isCrashPoint(h.Fault) {
-			matters = !life.Struck
+			matters = !lifecycle.Struck
 		}
-		if matters && start <= life.End() && len(h.Machines) > 0 && !isRepair(h.Fault) {
+		if matters && start <= lifecycle.End() && len(h.Machines) > 0 && !isRepair(h.Fault) {
 			faults = append(faults, h.Fault.String())
 		}
 	}
 	if len(faults) == 0 {
-		return life.Story()
+		return lifecycle.Story()
 	}
 	if len(faults) > mostFaults {
 		faults = append(faults[:mostFaults], fmt.Sprintf("and %d more", len(faults)-mostFaults))
 	}
-	return life.Story() + "\n   Faults in that time: " + strings.Join(faults, "; ") + "."
+	return lifecycle.Story() + "\n   Faults in that time: " + strings.Join(faults, "; ") + "."
 }
 
 // spellingHint names a similar effect if no message has had this one.

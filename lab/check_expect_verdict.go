@@ -17,28 +17,28 @@ import (
 )
 
 // recordForExpectations begins to follow the run, if an expectation is about a span of time.
-func (e *simulation) recordForExpectations() {
-	p := e.plan
+func (s *simulation) recordForExpectations() {
+	p := s.plan
 	if !slices.ContainsFunc(p.expectations, Expectation.isTimed) {
 		return
 	}
-	var moments []time.Duration
+	var times []time.Duration
 	for _, x := range p.expectations {
 		if _, end := x.span.Window(); x.needsLag {
-			moments = append(moments, p.lagBefore(end), end)
+			times = append(times, p.lagBefore(end), end)
 		}
 	}
-	e.seen = expect.NewRecorder(e.world, schedules.Servers(p.Servers+p.Spares), moments)
+	s.seen = expect.NewRecorder(s.world, schedules.Servers(p.Servers+p.Spares), times)
 }
 
 // checkExpectations is called once the other checkers have seen a run, whose clients have called until a time. The
 // longer runs of further checks are not what the user has described, so they have no expectations.
-func (e *simulation) checkExpectations(r *Result, until time.Duration) {
-	if len(e.plan.expectations) == 0 || r.Err != nil {
+func (s *simulation) checkExpectations(r *Result, until time.Duration) {
+	if len(s.plan.expectations) == 0 || r.Err != nil {
 		return
 	}
-	seen := e.seenIn(r, until)
-	for _, x := range e.plan.expectations {
+	seen := s.seenIn(r, until)
+	for _, x := range s.plan.expectations {
 		r.expectations = append(r.expectations, checkedExpectation{x, x.check(r, seen)})
 	}
 	for _, x := range r.brokenExpectations() {
@@ -52,17 +52,17 @@ func (e *simulation) checkExpectations(r *Result, until time.Duration) {
 	}
 }
 
-func (e *simulation) seenIn(r *Result, until time.Duration) *expect.Run {
-	answerTime, _ := e.plan.answerTimes()
+func (s *simulation) seenIn(r *Result, until time.Duration) *expect.Run {
+	answerTime, _ := s.plan.responseTimes()
 	return &expect.Run{
 		AnswerTime: answerTime,
-		StartTime:  e.plan.firstElection,
-		Timeout:    e.plan.decisiveTimeout(),
-		Recorder:   e.seen,
+		StartTime:  s.plan.firstElection,
+		Timeout:    s.plan.decisiveTimeout(),
+		Recorder:   s.seen,
 		Duration:   min(until, r.Length),
 		Length:     r.Length,
 		Requests:   r.awaitedRequests(),
-		Describe:   e.plan.describeCommand,
+		Describe:   s.plan.describeCommand,
 	}
 }
 
@@ -81,8 +81,8 @@ type checkedExpectation struct {
 	expect.Outcome
 }
 
-func (x checkedExpectation) violation() string {
-	return visible(fmt.Sprintf("expected %s, but %s", x.text, x.Text))
+func (e checkedExpectation) violation() string {
+	return visible(fmt.Sprintf("expected %s, but %s", e.text, e.Text))
 }
 
 // brokenExpectations returns them in the order in which they broke.
@@ -109,19 +109,19 @@ func (r *Result) BrokenSpans() (bands []data.Band) {
 // awaitedRequests returns the operations that are owed an answer. A consumer may wait for ever, so those of a queue are
 // its messages, each from when it was made until its first confirmation.
 func (r *Result) awaitedRequests() (all []expect.Request) {
-	places := make(map[linearizability.Input]int) // of messages
+	indexes := make(map[linearizability.Input]int) // of messages
 	for _, o := range r.Operations {
 		q := expect.Request{Client: workload.ClientID(o.Machine), Key: o.Key, Input: o.Input, Called: o.Called, Ended: o.Ended, Outcome: o.Outcome}
 		q.ReadOnly = r.commands.accessOf(o.Input) == readAccess
-		if r.Messages == nil || !r.plan.owesAnswers {
+		if r.Messages == nil || !r.plan.mustRespond {
 			all = append(all, q)
 			continue
 		}
 		if r.commands.accessOf(o.Input) != writeAccess {
 			continue
 		}
-		if i, repeated := places[o.Input]; !repeated {
-			places[o.Input] = len(all)
+		if i, repeated := indexes[o.Input]; !repeated {
+			indexes[o.Input] = len(all)
 			q.Called = cmp.Or(o.Made, o.Called)
 			all = append(all, q)
 		} else if all[i].Outcome != linearizability.OutcomeOK {
@@ -150,9 +150,9 @@ func (r *Result) addExpectations(e *evidence.Evidence) {
 	}
 }
 
-func (x checkedExpectation) evidence() evidence.Expectation {
-	met := x.Status == expect.Met
-	return evidence.Expectation{Claim: visible(x.text), Met: oneIf(met), Untested: oneIf(!met), Why: visible(x.Text)}
+func (e checkedExpectation) evidence() evidence.Expectation {
+	met := e.Status == expect.Met
+	return evidence.Expectation{Claim: visible(e.text), Met: oneIf(met), Untested: oneIf(!met), Why: visible(e.Text)}
 }
 
 // requireTestedExpectations takes the verdict from a run that says nothing about an expectation. In a test or a study, it

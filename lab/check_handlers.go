@@ -22,8 +22,8 @@ func (r *Result) isAboutHandlers(x checkedExpectation) bool {
 	return x.check(&without, nil).Text != x.Text
 }
 
-// violationTellsMessage reports whether the violation goes on with the story of a message in the hands of handlers.
-func (r *Result) violationTellsMessage() bool {
+// violationHasMessageTimeline reports whether the violation goes on with the story of a message in the hands of handlers.
+func (r *Result) violationHasMessageTimeline() bool {
 	if r.handlers == nil || r.Messages == nil {
 		return false
 	}

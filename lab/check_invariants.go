@@ -36,21 +36,21 @@ const (
 	RightAnswer = replicas.RightAnswer
 )
 
-// checkInside sets up the invariants of a run, and returns the constructor of the replicated
+// setUpInvariants sets up the invariants of a run, and returns the constructor of the replicated
 // state machines. Some invariants watch those machines.
-func (e *simulation) checkInside(p Protocol, machine func() rsm.StateMachine) func() rsm.StateMachine {
-	s := e.plan
-	if inner := machine; e.revealed != nil && s.followsReplicas(p) {
-		machine = func() rsm.StateMachine { return e.revealed.Follow(inner()) }
+func (s *simulation) setUpInvariants(protocol Protocol, machine func() rsm.StateMachine) func() rsm.StateMachine {
+	p := s.plan
+	if inner := machine; s.revealed != nil && p.followsReplicas(protocol) {
+		machine = func() rsm.StateMachine { return s.revealed.Follow(inner()) }
 	}
-	if s.outsideOnly {
+	if p.outsideOnly {
 		return machine
 	}
 	var all allInvariants
-	if p.Invariants != nil {
-		all = append(all, p.newInvariants())
+	if protocol.Invariants != nil {
+		all = append(all, protocol.newInvariants())
 	}
-	if w := s.Workload; w.Reference != nil && !p.Promises().MayForget {
+	if w := p.Workload; w.Reference != nil && !protocol.Promises().MayForget {
 		r := replicas.New(w.Reference(), w.HashEvery)
 		all = append(all, r)
 		inner := machine
@@ -60,33 +60,33 @@ func (e *simulation) checkInside(p Protocol, machine func() rsm.StateMachine) fu
 	case 0:
 		return machine
 	case 1:
-		e.invariants = all[0]
+		s.invariants = all[0]
 	default:
-		e.invariants = all
+		s.invariants = all
 	}
-	if s.only != "" {
-		e.invariants = singleInvariant{e.invariants, s.only}
+	if p.only != "" {
+		s.invariants = singleInvariant{s.invariants, p.only}
 	}
 	return machine
 }
 
 // followsReplicas reports whether runs check ReplicasAgree.
-func (s *plan) followsReplicas(p Protocol) bool {
-	return s.needsReplicasCompared(p) && s.whyNotCompared(p) == ""
+func (p *plan) followsReplicas(protocol Protocol) bool {
+	return p.needsReplicasCompared(protocol) && p.whyNotCompared(protocol) == ""
 }
 
 // needsReplicasCompared reports whether replicas must agree, and no stricter invariant of ours checks that.
 // Only machines of the usual clients are wrapped: others may have methods beyond rsm.StateMachine, which
 // a wrapper would hide.
-func (s *plan) needsReplicasCompared(p Protocol) bool {
-	g := p.Promises()
-	if g.NoLeader || g.MayForget || s.Workload.Driver != nil || p.Programs != nil {
+func (p *plan) needsReplicasCompared(protocol Protocol) bool {
+	g := protocol.Promises()
+	if g.NoLeader || g.MayForget || p.Workload.Driver != nil || protocol.Programs != nil {
 		return false
 	}
-	if s.Servers+s.Spares == 1 { // it may apply a command before its disk holds it, as long as the answer waits
+	if p.Servers+p.Spares == 1 { // it may apply a command before its disk holds it, as long as the answer waits
 		return false
 	}
-	return s.outsideOnly || p.Invariants == nil || !comparesLogs(p.Invariants())
+	return p.outsideOnly || protocol.Invariants == nil || !comparesLogs(protocol.Invariants())
 }
 
 // comparesLogs reports whether a checker is that of our Raft or Paxos, or contains one of them.
@@ -101,11 +101,11 @@ func comparesLogs(checker Invariants) bool {
 }
 
 // whyNotCompared says why the state machines can't be watched, or nothing.
-func (s *plan) whyNotCompared(p Protocol) string {
+func (p *plan) whyNotCompared(protocol Protocol) string {
 	switch {
-	case p.fixed || s.Workload.Machine == nil:
+	case protocol.fixed || p.Workload.Machine == nil:
 		return "Replicas were not compared, because Server makes its own state machine. Use a Protocol, whose Server gets one."
-	case p.Invariants != nil && !s.outsideOnly && !s.mayWrapMachine && !isOnlyRaftRules(p.Invariants()):
+	case protocol.Invariants != nil && !p.outsideOnly && !p.mayWrapMachine && !isOnlyRaftRules(protocol.Invariants()):
 		return "Replicas were not compared, because your Invariants may need the Workload's Machine as it is. Run a test with OutsideOnly too."
 	}
 	return ""
@@ -150,7 +150,7 @@ func (r *Result) CheckedInvariants() []node.Invariant {
 	s, p := r.planned(), r.Protocol
 	var all []node.Invariant
 	if s.outsideOnly {
-		return append([]node.Invariant{{Name: NoPanic, Text: "The program of a server never panics."}}, s.outsideInvariants()...)
+		return append([]node.Invariant{{Name: NoPanic, Text: "The program of a server never panics."}}, s.historyInvariants()...)
 	}
 	if p.Invariants != nil {
 		if lister, ok := p.newInvariants().(node.InvariantLister); ok {
@@ -173,28 +173,28 @@ func (r *Result) CheckedInvariants() []node.Invariant {
 		}
 	}
 	if s.Workload.Driver != nil { // the service is what the run is about
-		return append(s.outsideInvariants(), all...)
+		return append(s.historyInvariants(), all...)
 	}
-	return append(all, s.outsideInvariants()...)
+	return append(all, s.historyInvariants()...)
 }
 
-// outsideInvariants lists what is checked of what clients see.
-func (s *plan) outsideInvariants() []node.Invariant {
+// historyInvariants lists what is checked of what clients see.
+func (p *plan) historyInvariants() []node.Invariant {
 	safety := []node.Invariant{{Name: "Linearizability", Text: "Clients see the operations as if each happened at one moment between its call and its answer."}}
 	liveness := node.Invariant{Name: "Liveness", Text: "Once the faults are over, every operation is answered."}
-	if s.Workload.Driver != nil {
-		safety, liveness = slices.Clone(s.Workload.Promises), node.Invariant{Name: undrained, Text: "Once the faults are over, the clients finish their work."}
+	if p.Workload.Driver != nil {
+		safety, liveness = slices.Clone(p.Workload.Promises), node.Invariant{Name: undrained, Text: "Once the faults are over, the clients finish their work."}
 	}
-	if s.SafetyOnly {
+	if p.SafetyOnly {
 		return safety
 	}
 	return append(safety, liveness)
 }
 
 // hasTerms reports whether the servers report terms and leaders, so that OneLeaderPerTerm is checked.
-func (e *simulation) hasTerms() bool {
-	for i := range e.plan.Servers {
-		h := e.world.Handler(node.ID(i + 1))
+func (s *simulation) hasTerms() bool {
+	for i := range s.plan.Servers {
+		h := s.world.Handler(node.ID(i + 1))
 		_, leads := h.(node.Leader)
 		if _, reports := h.(node.StatusReporter); leads && reports {
 			return true
@@ -217,27 +217,27 @@ type singleInvariant struct {
 }
 
 // Check implements Invariants.
-func (o singleInvariant) Check(id node.ID, server node.Handler) error {
-	return o.among(o.all.Check(id, server))
+func (s singleInvariant) Check(id node.ID, server node.Handler) error {
+	return s.among(s.all.Check(id, server))
 }
 
 // CheckAll implements Invariants.
-func (o singleInvariant) CheckAll() error { return o.among(o.all.CheckAll()) }
+func (s singleInvariant) CheckAll() error { return s.among(s.all.CheckAll()) }
 
 // joinedErrors is the result of errors.Join.
 type joinedErrors interface{ Unwrap() []error }
 
 // among finds the invariant's violation in an error, which may join several.
-func (o singleInvariant) among(err error) error {
+func (s singleInvariant) among(err error) error {
 	if several, ok := err.(joinedErrors); ok {
 		for _, e := range several.Unwrap() {
-			if found := o.among(e); found != nil {
+			if found := s.among(e); found != nil {
 				return found
 			}
 		}
 		return nil
 	}
-	if v, ok := errors.AsType[*node.Violation](err); ok && !strings.EqualFold(v.Invariant, o.invariant) {
+	if v, ok := errors.AsType[*node.Violation](err); ok && !strings.EqualFold(v.Invariant, s.invariant) {
 		return nil
 	}
 	return err

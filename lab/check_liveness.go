@@ -27,7 +27,7 @@ func (r *Result) forLiveness() *liveness.Run {
 		Limits:     p.limits(),
 		Rules:      p.liveness,
 	}
-	run.NeedsUnknown = run.NeedsUnknown || r.ownServers
+	run.NeedsUnknown = run.NeedsUnknown || r.driverServers
 	for _, members := range r.requests.members {
 		run.Changes = append(run.Changes, liveness.Members{Servers: members, Needed: p.neededOf(len(members))})
 	}
@@ -44,8 +44,8 @@ func (k commandKinds) kindOf(input linearizability.Input) liveness.Kind {
 	return ""
 }
 
-// serviceDue returns the time from which every operation of the run needed an answer, or false if there is none.
-func (r *Result) serviceDue() (from time.Duration, due bool) { return r.forLiveness().DueFrom() }
+// livenessDeadline returns the time from which every operation of the run needed an answer, or false if there is none.
+func (r *Result) livenessDeadline() (from time.Duration, due bool) { return r.forLiveness().DueFrom() }
 
 // isExcusedAtEnd reports whether a correct protocol might not serve at the end of the run.
 func (r *Result) isExcusedAtEnd() bool {
@@ -55,7 +55,7 @@ func (r *Result) isExcusedAtEnd() bool {
 // judgeLiveness returns what a run without a violation shows about liveness.
 func (r *Result) judgeLiveness() liveness.Finding {
 	switch {
-	case r.Violation != "" || r.Err != nil || !r.plan.owesAnswers:
+	case r.Violation != "" || r.Err != nil || !r.plan.mustRespond:
 	case !r.plan.SafetyOnly:
 		return r.forLiveness().Judge()
 	case len(r.Operations) > 0:
@@ -118,10 +118,10 @@ func (r *Result) excuse(s slowness) {
 // checkServers reports a membership change that does not complete, or a server that does not
 // catch up, although all faults ended long enough ago. Under an endless fault, it may only be slow.
 func (r *Result) checkServers() {
-	if r.Violation != "" || !r.plan.owesAnswers {
+	if r.Violation != "" || !r.plan.mustRespond {
 		return
 	}
-	_, due := r.serviceDue()
+	_, due := r.livenessDeadline()
 	if _, ends := r.plan.limits().AfterFaults(r.Faults); !ends {
 		if r.behind != "" && !r.isExcusedAtEnd() {
 			r.excuse(slowness{class: Class{Live, "Left Behind"}, text: r.behind, until: r.Length})

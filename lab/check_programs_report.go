@@ -21,8 +21,8 @@ type programsReporter interface {
 }
 
 // reporter returns the programs of the run, if they have a part in its report.
-func (e *simulation) reporter() programsReporter {
-	p, _ := e.programs.(programsReporter)
+func (s *simulation) reporter() programsReporter {
+	p, _ := s.programs.(programsReporter)
 	return p
 }
 

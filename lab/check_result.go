@@ -39,18 +39,18 @@ type Result struct {
 	// Unanswered is the operation that a violation of liveness names, or nil.
 	Unanswered *Operation
 
-	plan        plan
-	recovery    *Result   // of the longer run that has shown it, or nil
-	slow        *slowness // behind TooSlow, or nil
-	requests    requestLog
-	checks      evidence.Evidence // what the checkers add to Evidence
-	hits        []sim.Hit
-	periods     []sim.Period
-	commands    commandKinds
-	finalReads  []Operation // unless they are among Operations
-	ownServers  bool        // the workload's driver has made the servers
-	endedCalm   bool        // see untilCalm
-	serverCalls int
+	plan          plan
+	recovery      *Result   // of the longer run that has shown it, or nil
+	slow          *slowness // behind TooSlow, or nil
+	requests      requestLog
+	checks        evidence.Evidence // what the checkers add to Evidence
+	hits          []sim.Hit
+	periods       []sim.Period
+	commands      commandKinds
+	finalReads    []Operation // unless they are among Operations
+	driverServers bool        // the workload's driver has made the servers
+	endedCalm     bool        // see untilCalm
+	serverCalls   int
 
 	expectations []checkedExpectation
 
@@ -161,7 +161,7 @@ type observed interface {
 	Affected(f sim.Fault) (machines []node.ID, links [][2]node.ID)
 }
 
-// refused returns the result of a run that can't happen.
-func (p *plan) refused(err error) *Result {
+// invalidResult returns the result of a run that can't happen.
+func (p *plan) invalidResult(err error) *Result {
 	return &Result{Scenario: p.scenario, Protocol: p.protocol, Seed: p.seed, Verdict: linearizability.VerdictUnknown, Err: err, plan: *p}
 }

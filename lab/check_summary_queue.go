@@ -63,11 +63,11 @@ func queueCounts(m *mqjudge.Record) *QueueCounts {
 	return c
 }
 
-func highest(all []mqjudge.Series) (most int) {
+func highest(all []mqjudge.Series) (result int) {
 	for _, s := range all {
-		most = max(most, slices.Max(s.To))
+		result = max(result, slices.Max(s.To))
 	}
-	return most
+	return result
 }
 
 // plus adds the counts of another run. Either may be nil.

@@ -43,7 +43,7 @@ func classOf(failure error) Class {
 		c.Invariant = v.Invariant
 	}
 	switch c.Invariant {
-	case wellFormedAnswer, ReplicasAgree, OneLeaderPerTerm, DamageHasACause:
+	case wellFormedResponse, ReplicasAgree, OneLeaderPerTerm, DamageHasACause:
 		c.Judge = Outside
 	case endless:
 		c.Judge = Live
@@ -52,8 +52,8 @@ func classOf(failure error) Class {
 }
 
 const (
-	wellFormedAnswer = "Well-Formed Answer"
-	endless          = "Messages Without End"
+	wellFormedResponse = "Well-Formed Answer"
+	endless            = "Messages Without End"
 )
 
 // validate returns an error for classes that no checker reports.
@@ -95,7 +95,7 @@ func (r *Result) checkLinearizability() linearizability.Verdict {
 	}
 	answered := 0
 	for i := range r.Operations {
-		answered += oneIf(isAnswered(&r.Operations[i]))
+		answered += oneIf(isCompleted(&r.Operations[i]))
 	}
 	r.recordChecker(report, answered)
 	return report.Verdict

@@ -92,13 +92,13 @@ type draft struct {
 	overridden overrides // the fields of written that the user has specified
 
 	provenance
-	purpose     purpose
-	legacy      legacyDefaults
-	hasPrograms bool
-	replayed    bool // a replay fixes the machines, the faults and the length
-	ownDuration bool // the user has set it
-	ownFaults   bool // they are no longer those of a named scenario
-	unchanged   bool // all values are those of a named scenario
+	purpose      purpose
+	legacy       legacyDefaults
+	hasPrograms  bool
+	replayed     bool // a replay fixes the machines, the faults and the length
+	userDuration bool // the user has set it
+	userFaults   bool // they are no longer those of a named scenario
+	unchanged    bool // all values are those of a named scenario
 
 	stretch   time.Duration // the factor of a named scenario's times
 	edited    Settings      // before resolveOptions
@@ -170,8 +170,8 @@ func (d *draft) readOrigin(p Protocol) {
 	d.isSwarm = s.isSwarm || s.varied && d.hasPrograms // package programs draws its faults with Vary
 	d.chooseLegacyDefaults()
 	d.overridden = s.overrides()
-	d.ownDuration = d.overridden.duration
-	d.ownFaults = d.overridden.faults
+	d.userDuration = d.overridden.duration
+	d.userFaults = d.overridden.faults
 	if p.Switches != nil && s.edits.replay == nil {
 		d.switches = p.Switches(d.seed)
 	}
@@ -186,8 +186,8 @@ func (d *draft) finishWorld() {
 	}
 }
 
-// refuse makes the plan invalid, unless the error is nil. The first error counts.
-func (d *draft) refuse(err error) { d.invalid = cmp.Or(d.invalid, err) }
+// reject makes the plan invalid, unless the error is nil. The first error counts.
+func (d *draft) reject(err error) { d.invalid = cmp.Or(d.invalid, err) }
 
 // withoutChecks returns the plan of the same events, which takes less time.
 func (p plan) withoutChecks() *plan {

@@ -112,7 +112,7 @@ func applyAssignment[T Scenario | plan](target *T, e edit) {
 // named marks a scenario as one of ours. Its Faults, Duration, Due, Bites and Promises then follow
 // what the user changes, as long as the user leaves them alone.
 func named(s Scenario) Scenario {
-	s.usualDuration = s.Duration
+	s.initialDuration = s.Duration
 	origin := s
 	origin.Clients = slices.Clone(s.Clients)
 	s.origin = &origin
@@ -165,7 +165,7 @@ func (s *Scenario) overrides() overrides {
 		vary:        differs("Vary"),
 		workload:    differs("Workload"),
 		requests:    differs("Transfers") || differs("Changes.Every"),
-		duration:    s.Duration != 0 && s.Duration != s.usualDuration,
+		duration:    s.Duration != 0 && s.Duration != s.initialDuration,
 		settle:      s.Settle != 0 && differs("Settle"),
 		due:         s.Due > 0 && differs("Due"),
 		drawnFields: slices.DeleteFunc(slices.Clone(drawnFields), func(field string) bool { return !differs(field) }),

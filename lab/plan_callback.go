@@ -74,11 +74,11 @@ func frames(stack []byte) (lines []string) {
 		if len(lines) == maxFrames {
 			return append(lines, "and more")
 		}
-		place, _, _ := strings.Cut(strings.TrimSpace(in.Text()), " +0x")
-		if near, err := filepath.Rel(here, place); err == nil && filepath.IsLocal(near) {
-			place = near
+		location, _, _ := strings.Cut(strings.TrimSpace(in.Text()), " +0x")
+		if near, err := filepath.Rel(here, location); err == nil && filepath.IsLocal(near) {
+			location = near
 		}
-		lines = append(lines, fmt.Sprintf("%s  %s", function, place))
+		lines = append(lines, fmt.Sprintf("%s  %s", function, location))
 	}
 	return lines
 }

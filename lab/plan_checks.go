@@ -17,11 +17,11 @@ type checkRules struct {
 	ordersLeases      bool // see mqjudge.Case
 
 	mayWrapMachine bool // no Invariants of the user depend on the type of the state machine
-	neverRefused   bool // the commands give a server no reason to refuse them, as those of a bounded buffer do
+	neverRejected  bool // the commands give a server no reason to refuse them, as those of a bounded buffer do
 	trustsServers  bool // their messages are known to end
 	callLimit      int  // of the servers' handlers; zero means that it follows from the length
 
-	owesAnswers   bool           // to all requests, or to all messages of a queue; a script says itself which it expects
+	mustRespond   bool           // to all requests, or to all messages of a queue; a script says itself which it expects
 	checksServers bool           // once the faults are over, each has to catch up, and the members can change
 	mayBeSlow     bool           // see plan_slowness.go
 	liveness      liveness.Rules // when and how service is required
@@ -31,12 +31,12 @@ type checkRules struct {
 func (d *draft) chooseChecks() {
 	d.chooseChecker()
 	d.mayWrapMachine = hasBuiltInMachine(d.Workload)
-	d.neverRefused = d.mayWrapMachine || hasBuiltInClient(d.Workload)
+	d.neverRejected = d.mayWrapMachine || hasBuiltInClient(d.Workload)
 	d.trustsServers = d.protocol.isBuiltIn()
 	if d.Config != nil {
 		d.callLimit = maxCalls
 	}
-	d.owesAnswers = d.purpose != forScript
+	d.mustRespond = d.purpose != forScript
 	d.checksServers = !d.legacy.dueSkipsCatchUp || d.Due == 0
 	d.resolveSlowness()
 	d.chooseLiveness()
@@ -47,12 +47,12 @@ func (d *draft) chooseChecks() {
 const porcupineInterval = 25
 
 func (d *draft) chooseChecker() {
-	usual := linearizability.CheckerBoth
+	fallback := linearizability.CheckerBoth
 	if d.hasOnlyDrawnFaults() && d.seed%porcupineInterval != 1 {
-		usual = linearizability.CheckerFast
+		fallback = linearizability.CheckerFast
 	}
 	chosen := d.written.chosenChecker
-	d.checker = cmp.Or(chosen, usual)
+	d.checker = cmp.Or(chosen, fallback)
 	d.requiresPorcupine = chosen != "" && chosen != linearizability.CheckerFast
 	d.ordersLeases = !d.isSwarm || d.written.needsLeases || d.checker != linearizability.CheckerFast
 }
@@ -64,7 +64,7 @@ func (d *draft) chooseLiveness() {
 	measures := d.purpose == forStudy
 	d.liveness = liveness.Rules{
 		TrustsSchedule: d.replaysOldOutage() || d.isSwarm && d.listedFaults == nil,
-		ForbidsRefusal: d.neverRefused && !measures && d.protocol.Programs == nil,
+		ForbidsRefusal: d.neverRejected && !measures && d.protocol.Programs == nil,
 		NeedsLateCalls: !measures,
 	}
 	switch {
@@ -79,11 +79,11 @@ func (d *draft) chooseLiveness() {
 
 // furtherChecks say which checks may continue a run that has passed, or make another one.
 type furtherChecks struct {
-	mayAddClients    bool // for the final reads, and to ask each server; a replay has all its clients
-	mayLengthen      bool // a longer run may end the endless faults
-	checksRecovery   bool // a longer run shows that the service recovers, if this one is too short for that
-	checksStandstill bool // a run that may only be slow goes on without load
-	isOwnControl     bool // a service that Raft can't replicate must work again if it has worked before
+	mayAddClients  bool // for the final reads, and to ask each server; a replay has all its clients
+	mayLengthen    bool // a longer run may end the endless faults
+	checksRecovery bool // a longer run shows that the service recovers, if this one is too short for that
+	checksStall    bool // a run that may only be slow goes on without load
+	isOwnControl   bool // a service that Raft can't replicate must work again if it has worked before
 }
 
 // chooseFurtherChecks leaves out those that would cost too much: in a swarm, in a study, and for programs.
@@ -92,7 +92,7 @@ func (d *draft) chooseFurtherChecks() {
 	d.mayAddClients = !d.replayed
 	d.mayLengthen = !measures && !d.replayed && !d.hasPrograms && !d.interactive
 	d.checksRecovery = d.mayLengthen && (!d.isSwarm || d.Workload.Driver == nil)
-	d.checksStandstill = !measures && d.protocol.Programs == nil
+	d.checksStall = !measures && d.protocol.Programs == nil
 	d.isOwnControl = d.runsOn == ""
 }
 

@@ -61,7 +61,7 @@ func (d *draft) resolveClients() {
 		d.clientsWait = d.isSet("rate")
 		return
 	}
-	d.shufflesServers = d.tellsServersApart() && !d.legacy.orderedServers
+	d.shufflesServers = d.distinguishesServers() && !d.legacy.orderedServers
 	// Early requests would pile up, and could overload a cluster that can bear the rate itself.
 	d.clientsWait = !d.Settings.EarlyRequests && !d.interactive
 	if !d.isSwarm && d.rescalesBuiltInWorkload() {
@@ -69,7 +69,7 @@ func (d *draft) resolveClients() {
 	}
 }
 
-func (p *plan) tellsServersApart() bool {
+func (p *plan) distinguishesServers() bool {
 	return p.firstLeader != 0 || len(p.World.Network.Regions.Servers) > 0
 }
 
@@ -103,36 +103,36 @@ func (d *draft) timeOfFirstElection() time.Duration {
 }
 
 // clientHeartbeat is the time after which an idle consumer makes sure that it has missed nothing.
-func (s *plan) clientHeartbeat() time.Duration {
-	election, _ := options.Timeouts(s.Settings)
-	return max(election, 3*s.times.try/2)
+func (p *plan) clientHeartbeat() time.Duration {
+	election, _ := options.Timeouts(p.Settings)
+	return max(election, 3*p.times.try/2)
 }
 
-// slowestAnswer limits what clients allow for. With a very long tail of delays, a run would wait for days.
-const slowestAnswer = 5 * time.Minute
+// maxResponseTime limits what clients allow for. With a very long tail of delays, a run would wait for days.
+const maxResponseTime = 5 * time.Minute
 
 // clientTimes returns the times of the clients. They follow from the other
 // times of the scenario. With the defaults, that gives the same as the constants.
-func (s *draft) clientTimes() clientTimes {
+func (d *draft) clientTimes() clientTimes {
 	t := clientTimes{try: tryTimeout, pause: redirectPause, patience: patience}
-	if s.followsLeader {
-		election, _ := options.Timeouts(s.Settings)
-		usual, slow := s.answerTimes()
+	if d.followsLeader {
+		election, _ := options.Timeouts(d.Settings)
+		typical, slow := d.responseTimes()
 		// A client asks again before an election is over, and sooner on a very fast network. But it
 		// always leaves a working cluster enough time.
-		t.try = min(2*election/3, max(20*usual, election/50))
-		t.pause = max(t.try, usual) / 5
-		t.try = max(t.try, 3*min(slow, slowestAnswer)/2)
+		t.try = min(2*election/3, max(20*typical, election/50))
+		t.pause = max(t.try, typical) / 5
+		t.try = max(t.try, 3*min(slow, maxResponseTime)/2)
 		t.patience = max(patience, 40*election/3, 10*t.try)
-		t.adapts = s.clients.timeout == 0
+		t.adapts = d.clients.timeout == 0
 	}
-	t.try = cmp.Or(s.clients.timeout, t.try)
-	t.backoff = s.clients.backoff
-	t.tries = s.clients.tries
-	t.patience = cmp.Or(s.written.Timeout, max(t.patience, t.timeOfTries()))
-	if replay := s.written.edits.replay; replay != nil {
+	t.try = cmp.Or(d.clients.timeout, t.try)
+	t.backoff = d.clients.backoff
+	t.tries = d.clients.tries
+	t.patience = cmp.Or(d.written.Timeout, max(t.patience, t.timeOfTries()))
+	if replay := d.written.edits.replay; replay != nil {
 		t.expected = replay.timeout
-	} else if limit := s.written.longestExpectedWait(); limit > t.patience && s.written.Timeout == 0 {
+	} else if limit := d.written.maxExpectedWait(); limit > t.patience && d.written.Timeout == 0 {
 		t.expected = limit + t.try // so that the report can tell a late answer from none
 	}
 	t.patience = max(t.patience, t.expected)
@@ -155,44 +155,44 @@ func (t clientTimes) timeOfTries() time.Duration {
 
 // meanBackoff returns the mean pause before a retry. The first one has number 1.
 func (t clientTimes) meanBackoff(retry int) time.Duration {
-	const mostDoublings = 5
-	return t.backoff << min(retry-1, mostDoublings)
+	const maxDoublings = 5
+	return t.backoff << min(retry-1, maxDoublings)
 }
 
 func (t clientTimes) config(servers []node.ID, maxPause time.Duration) rsm.ClientConfig {
 	return rsm.ClientConfig{Servers: servers, Timeout: t.try, Pause: t.pause, MaxPause: maxPause}
 }
 
-// answerTimes estimates how long the furthest client usually waits for an idle cluster, and how long
+// responseTimes estimates how long the furthest client usually waits for an idle cluster, and how long
 // it waits if each step is slow and has to wait for an earlier command.
-func (s *plan) answerTimes() (usual, slow time.Duration) {
+func (p *plan) responseTimes() (typical, slow time.Duration) {
 	var distance time.Duration
-	for _, trip := range s.World.Network.Regions.RoundTrips {
+	for _, trip := range p.World.Network.Regions.RoundTrips {
 		distance = max(distance, trip.Time/2)
 	}
-	latency, slowLatency := s.World.Network.Latency.Typical()
-	sync, slowSync := s.World.Disk.Sync.Typical()
-	if s.ignoresDisks {
+	latency, slowLatency := p.World.Network.Latency.Typical()
+	sync, slowSync := p.World.Disk.Sync.Typical()
+	if p.ignoresDisks {
 		sync, slowSync = 0, 0
 	}
-	cpu, slowCPU := s.World.CPU.PerMessage.Typical()
-	handled := time.Duration(s.Servers + 2)
-	usual = 4*(distance+latency) + sync + handled*cpu
+	cpu, slowCPU := p.World.CPU.PerMessage.Typical()
+	handled := time.Duration(p.Servers + 2)
+	typical = 4*(distance+latency) + sync + handled*cpu
 	slow = 4*(distance+slowLatency) + 2*slowSync + handled*slowCPU
-	if s.Settings.Plain || s.Settings.NoPipelining {
+	if p.Settings.Plain || p.Settings.NoPipelining {
 		slow += 2 * (distance + slowLatency + slowSync)
 	}
-	return usual, slow
+	return typical, slow
 }
 
 // hasClients reports whether some client makes operations.
-func (s *plan) hasClients() bool {
-	return slices.ContainsFunc(s.Clients, func(l Load) bool { return !l.Silent() })
+func (p *plan) hasClients() bool {
+	return slices.ContainsFunc(p.Clients, func(l Load) bool { return !l.Silent() })
 }
 
 // timeout is how long a client tries.
-func (s *plan) timeout() time.Duration { return s.times.patience }
+func (p *plan) timeout() time.Duration { return p.times.patience }
 
 // drain is how long a run goes on after the last operation is called. Each operation is then
 // answered or given up.
-func (s *plan) drain() time.Duration { return s.timeout() + 100*time.Millisecond }
+func (p *plan) drain() time.Duration { return p.timeout() + 100*time.Millisecond }

@@ -101,8 +101,8 @@ func localNetwork() sim.Config {
 // isEmptyWorkload reports whether there is no workload.
 func isEmptyWorkload(w Workload) bool { return w.Client == nil && w.Driver == nil && w.Machine == nil }
 
-// leaveOutLoad removes everything that would send requests beside those of a script.
-func (d *draft) leaveOutLoad() {
+// removeLoad removes everything that would send requests beside those of a script.
+func (d *draft) removeLoad() {
 	d.Clients = nil
 	d.Roam = false
 	d.Transfers = 0
@@ -117,17 +117,17 @@ func (d *draft) leaveOutLoad() {
 }
 
 // replicatesQueue reports whether the state machine is that of package mq.
-func (s *plan) replicatesQueue() bool {
-	if s.Workload.Machine == nil {
+func (p *plan) replicatesQueue() bool {
+	if p.Workload.Machine == nil {
 		return false
 	}
-	_, is := s.Workload.Machine().(*mq.Machine)
+	_, is := p.Workload.Machine().(*mq.Machine)
 	return is
 }
 
 // mixedClients returns four closed-loop clients, which wait for each answer, and one open-loop
 // client, which sends requests at a constant rate.
 func mixedClients() []Load {
-	closed := Load{Sessions: 1, Think: usualThink}
+	closed := Load{Sessions: 1, Think: defaultThinkTime}
 	return []Load{closed, closed, closed, closed, {Rate: 50}}
 }

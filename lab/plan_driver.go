@@ -16,33 +16,33 @@ import (
 )
 
 // driverContext returns what a plug-in knows of a run. A branch changes the seed during the run.
-func (s *plan) driverContext(servers []node.ID, seed *uint64, now func() time.Duration) workload.Context {
+func (p *plan) driverContext(servers []node.ID, seed *uint64, now func() time.Duration) workload.Context {
 	return workload.Context{
-		Servers: servers, Loads: s.Clients, Until: s.Duration, Now: now,
-		TryTimeout: cmp.Or(s.times.try, tryTimeout), Pause: cmp.Or(s.times.pause, redirectPause),
+		Servers: servers, Loads: p.Clients, Until: p.Duration, Now: now,
+		TryTimeout: cmp.Or(p.times.try, tryTimeout), Pause: cmp.Or(p.times.pause, redirectPause),
 		Rand: func(purpose string) *rand.Rand { return draws.Stream(*seed, purpose) },
 	}
 }
 
 // serversOfClients returns all servers, in the order in which clients try them. A workload of the user, or one with its
 // own servers, may give a meaning to that order.
-func (s *plan) serversOfClients() []node.ID {
-	servers, _ := s.machines()
-	if s.shufflesServers && (s.Workload.Driver == nil || s.replicatesQueue()) {
-		draws.Stream(s.seed, "servers of clients").Shuffle(len(servers), reflect.Swapper(servers))
+func (p *plan) serversOfClients() []node.ID {
+	servers, _ := p.machines()
+	if p.shufflesServers && (p.Workload.Driver == nil || p.replicatesQueue()) {
+		draws.Stream(p.seed, "servers of clients").Shuffle(len(servers), reflect.Swapper(servers))
 	}
 	return servers
 }
 
-// bringsServers reports whether the workload's driver makes the servers too.
-func (s *plan) bringsServers() bool { return driverIs[workload.Service](s) }
+// driverCreatesServers reports whether the workload's driver makes the servers too.
+func (p *plan) driverCreatesServers() bool { return driverIs[workload.Service](p) }
 
-func driverIs[T any](s *plan) bool {
-	if s.Workload.Driver == nil {
+func driverIs[T any](p *plan) bool {
+	if p.Workload.Driver == nil {
 		return false
 	}
-	ctx := s.driverContext(schedules.Servers(s.Servers), new(uint64), func() time.Duration { return 0 })
-	_, ok := s.Workload.Driver(ctx).(T)
+	ctx := p.driverContext(schedules.Servers(p.Servers), new(uint64), func() time.Duration { return 0 })
+	_, ok := p.Workload.Driver(ctx).(T)
 	return ok
 }
 
@@ -67,12 +67,12 @@ func handlersOf(d workload.Driver) handlerDriver {
 }
 
 // handlerMachines returns the clients that have a handler.
-func (p *draft) handlerMachines() (machines []node.ID) {
-	if p.Workload.Driver == nil || p.hasPrograms {
+func (d *draft) handlerMachines() (machines []node.ID) {
+	if d.Workload.Driver == nil || d.hasPrograms {
 		return nil
 	}
-	ctx := p.driverContext(schedules.Servers(p.Servers), new(uint64), func() time.Duration { return 0 })
-	if h := handlersOf(p.Workload.Driver(ctx)); h != nil {
+	ctx := d.driverContext(schedules.Servers(d.Servers), new(uint64), func() time.Duration { return 0 })
+	if h := handlersOf(d.Workload.Driver(ctx)); h != nil {
 		for _, number := range h.HandlerClients() {
 			machines = append(machines, workload.ClientID(number))
 		}
@@ -81,13 +81,13 @@ func (p *draft) handlerMachines() (machines []node.ID) {
 }
 
 // validateCrashPoints returns an error for one that can't strike, in a scenario with handlers.
-func (p *draft) validateCrashPoints() error {
-	for i, f := range p.schedule {
+func (d *draft) validateCrashPoints() error {
+	for i, f := range d.schedule {
 		traits := sim.TraitsOf(f)
 		if !traits.OnlyPrograms {
 			continue
 		}
-		handlers := p.handlerMachines()
+		handlers := d.handlerMachines()
 		isTarget := func(id node.ID) bool { return sim.TargetOf(f).Includes(sim.Machine(id)) }
 		switch {
 		case handlers == nil:

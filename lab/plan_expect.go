@@ -48,11 +48,11 @@ const (
 )
 
 // String returns the claim, such as "no answers from S1 or S2 between 1 s and 4 s".
-func (x Expectation) String() string { return x.text }
+func (e Expectation) String() string { return e.text }
 
-func (x Expectation) class() Class { return Class{Expected, visible(x.text)} }
+func (e Expectation) class() Class { return Class{Expected, visible(e.text)} }
 
-func (x Expectation) isTimed() bool { return x.scope == thisSpan }
+func (e Expectation) isTimed() bool { return e.scope == thisSpan }
 
 // AnswersWithin expects that each request that is made in a span gets its answer within a limit, including its
 // retries. A refusal is no answer. The requests of a queue or log are the messages that wait for a confirmation.
@@ -113,25 +113,25 @@ func LeaderStays(span sim.Span) Expectation {
 // CaughtUpBy expects that at a moment, some servers run and have caught up. Under load, followers always lag a little. So
 // they need only have applied what any server had applied one election timeout and one request earlier. The servers
 // must report Applied in their [node.Status].
-func CaughtUpBy(moment time.Duration, servers sim.Target) Expectation {
+func CaughtUpBy(deadline time.Duration, servers sim.Target) Expectation {
 	return Expectation{
-		text:     fmt.Sprintf("%s to have caught up by %s", expect.Target(servers, "and"), expect.Time(moment)),
+		text:     fmt.Sprintf("%s to have caught up by %s", expect.Target(servers, "and"), expect.Time(deadline)),
 		scope:    thisSpan,
-		span:     sim.Between(moment, moment),
+		span:     sim.Between(deadline, deadline),
 		servers:  servers,
-		invalid:  cmp.Or(validatePositive("the moment", moment), validateServers(servers)),
+		invalid:  cmp.Or(validatePositive("the moment", deadline), validateServers(servers)),
 		needsLag: true,
 		check: func(r *Result, seen *expect.Run) expect.Outcome {
-			return seen.CaughtUp(r.plan.lagBefore(moment), moment, servers)
+			return seen.CaughtUp(r.plan.lagBefore(deadline), deadline, servers)
 		},
 	}
 }
 
 // lagBefore returns the time whose entries a healthy follower has applied by a moment.
-func (p *plan) lagBefore(moment time.Duration) time.Duration {
+func (p *plan) lagBefore(deadline time.Duration) time.Duration {
 	timeout, _ := options.Timeouts(p.Settings)
-	answer, _ := p.answerTimes()
-	return max(0, moment-timeout-answer).Truncate(time.Millisecond)
+	answer, _ := p.responseTimes()
+	return max(0, deadline-timeout-answer).Truncate(time.Millisecond)
 }
 
 func validateSpan(span sim.Span) error {

@@ -12,7 +12,7 @@ import (
 // resolveFaults chooses the faults, and makes the run long enough for them.
 func (d *draft) resolveFaults() {
 	e := &d.written.edits
-	if !d.ownFaults && !d.isSwarm {
+	if !d.userFaults && !d.isSwarm {
 		d.adaptNamedFaults()
 	}
 	d.resolveDue()
@@ -23,17 +23,17 @@ func (d *draft) resolveFaults() {
 	if e.replay != nil {
 		d.follow(e.replay)
 	}
-	d.outlastOwnFaults()
+	d.outlastUserFaults()
 	for _, added := range e.added {
 		d.addFaults(added)
 		if !d.legacy.ignoresAddedFaults {
-			d.outlastOwnFaults()
+			d.outlastUserFaults()
 		}
 	}
 	if e.lengthen {
 		d.outlast(false)
 	}
-	d.unchanged = d.unchanged && !d.ownFaults
+	d.unchanged = d.unchanged && !d.userFaults
 	d.locateFaults()
 }
 
@@ -61,7 +61,7 @@ func (d *draft) resolveDue() {
 	e := &d.written.edits
 	switch {
 	case d.overridden.due:
-	case d.ownFaults, e.faults != nil, e.added != nil, len(d.written.Schedule) > 0, d.Settings.WriteQuorum > 0:
+	case d.userFaults, e.faults != nil, e.added != nil, len(d.written.Schedule) > 0, d.Settings.WriteQuorum > 0:
 		d.Due = 0
 	default:
 		d.Due *= d.stretch
@@ -117,7 +117,7 @@ func (d *draft) addFaults(added addedFaults) {
 func (d *draft) listFaults(all func(*rand.Rand, int) sim.Schedule, listed sim.Schedule) {
 	d.Faults = all
 	d.listedFaults = listed
-	d.ownFaults = true
+	d.userFaults = true
 	d.Config = swarm.WithOtherFaults(d.Config)
 }
 

@@ -107,27 +107,27 @@ func (s Scenario) validateVaried() error {
 }
 
 // unusedBy returns a note for each field that has no effect on a protocol. It may have one on others.
-func (s *draft) unusedBy(p Protocol) (notes []string) {
-	if s.ignored != "" {
-		notes = append(notes, s.ignored)
+func (d *draft) unusedBy(p Protocol) (notes []string) {
+	if d.ignored != "" {
+		notes = append(notes, d.ignored)
 	}
 	g := p.Promises()
-	hasChanges := s.Changes.Every > 0 || !s.isSwarm && (s.Spares > 0 || !reflect.ValueOf(s.Changes).IsZero())
-	if !g.ChangesMembers && hasChanges && s.isChosen("changes") {
+	hasChanges := d.Changes.Every > 0 || !d.isSwarm && (d.Spares > 0 || !reflect.ValueOf(d.Changes).IsZero())
+	if !g.ChangesMembers && hasChanges && d.isChosen("changes") {
 		notes = append(notes, "Changes and Spares had no effect. Set ChangesMembers in the Guarantees.")
 	}
-	if g.NoLeader && s.Transfers > 0 && s.isChosen("transfers") {
+	if g.NoLeader && d.Transfers > 0 && d.isChosen("transfers") {
 		notes = append(notes, "Transfers had no effect, because the Guarantees have NoLeader.")
 	}
-	if s.isSwarm {
+	if d.isSwarm {
 		return notes
 	}
-	if p.fixed && s.choosesProtocolOptions() {
+	if p.fixed && d.choosesProtocolOptions() {
 		notes = append(notes, "Settings had no effect on Server. Use a Protocol, whose Server gets them.")
 	}
-	if s.Workload.Driver != nil && s.hasClients() && p.Programs == nil {
+	if d.Workload.Driver != nil && d.hasClients() && p.Programs == nil {
 		for _, field := range []string{"Roam", "Timeout"} {
-			if s.written.has(field) {
+			if d.written.has(field) {
 				notes = append(notes, field+" had no effect on the clients, because the Workload's Driver makes them. Leave it out.")
 			}
 		}

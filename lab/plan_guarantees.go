@@ -57,17 +57,17 @@ func (p Protocol) Promises() Guarantees {
 
 // MostDown returns how many servers of a cluster may be down at once.
 func (g Guarantees) MostDown(servers int) int {
-	most := servers
+	maxDown := servers
 	switch {
 	case g.MaxDown == NoServer:
 		return 0
 	case g.MaxDown == Minority || g.NoDisk:
-		most = (servers - 1) / 2
+		maxDown = (servers - 1) / 2
 	}
 	if g.MaxDown > 0 {
-		most = min(most, g.MaxDown)
+		maxDown = min(maxDown, g.MaxDown)
 	}
-	return most
+	return maxDown
 }
 
 // keepGuarantees draws the schedule, and leaves out what the protocol doesn't promise.
@@ -77,7 +77,7 @@ func (d *draft) keepGuarantees() {
 	d.schedule = d.Faults(r, d.Servers)
 	d.SafetyOnly = d.SafetyOnly || g.SafetyOnly
 	if d.purpose == forScript { // it checks each of its faults itself
-		d.leaveOutLoad()
+		d.removeLoad()
 		return
 	}
 	if !d.mirrors { // otherwise the faults are already those of a run
@@ -106,8 +106,8 @@ func (g Guarantees) limit(schedule sim.Schedule, servers, spares int, r *rand.Ra
 	if g.NoDisk {
 		schedule = slices.DeleteFunc(schedule, schedules.IsDiskFault)
 	}
-	if most := g.MostDown(servers); most < servers {
-		schedule = schedules.HealAll(schedules.LimitDown(schedule, most, servers, r), max(servers+spares, schedule.Servers()))
+	if maxDown := g.MostDown(servers); maxDown < servers {
+		schedule = schedules.HealAll(schedules.LimitDown(schedule, maxDown, servers, r), max(servers+spares, schedule.Servers()))
 	}
 	return schedule
 }

@@ -71,7 +71,7 @@ var legacyTable = [...]legacyDefaults{
 }
 
 func (e *edits) legacy() legacyDefaults { return legacyTable[e.version] }
-func (f Replay) legacy() legacyDefaults { return legacyTable[f.version] }
+func (r Replay) legacy() legacyDefaults { return legacyTable[r.version] }
 
 // chooseLegacyDefaults selects the defaults of the run. Programs keep the run defaults of version 1, because they
 // bring their own clients and timeouts, for which the later defaults were not designed.

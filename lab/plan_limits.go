@@ -16,13 +16,13 @@ import (
 // have none. Most runs beyond them are refused before they begin. How much a cluster has to do depends
 // on the protocol too, so the others end when they have become too large.
 const (
-	longestRun  = 3 * time.Hour
-	maxArrivals = 2_000_000 // operations that don't wait for answers, and requests for transfers
-	maxSessions = 10_000
-	maxEvents   = 40_000_000
-	maxRecorded = 5_000_000 // events of a Tape, which stay in memory
-	maxPending  = 2_000_000 // events at once
-	maxBoots    = 20_000
+	maxRunDuration = 3 * time.Hour
+	maxArrivals    = 2_000_000 // operations that don't wait for answers, and requests for transfers
+	maxSessions    = 10_000
+	maxEvents      = 40_000_000
+	maxRecorded    = 5_000_000 // events of a Tape, which stay in memory
+	maxPending     = 2_000_000 // events at once
+	maxBoots       = 20_000
 )
 
 // errTooLarge ends a run without a verdict.
@@ -58,26 +58,26 @@ func (s *Scenario) validateSigns() error {
 }
 
 // validateLimits returns an error if a run with valid faults is beyond the limits.
-func (s *plan) validateLimits(faults sim.Schedule) error {
-	if err := faults.ValidateLimits(min(s.length(), longestRun)); err != nil {
+func (p *plan) validateLimits(faults sim.Schedule) error {
+	if err := faults.ValidateLimits(min(p.length(), maxRunDuration)); err != nil {
 		return err
 	}
-	if s.Duration > longestRun {
-		return fmt.Errorf("faults: the run would last %v; want faults that end within %v", s.Duration, longestRun)
+	if p.Duration > maxRunDuration {
+		return fmt.Errorf("faults: the run would last %v; want faults that end within %v", p.Duration, maxRunDuration)
 	}
 	rate, sessions := 0.0, 0
-	for _, load := range s.Clients {
+	for _, load := range p.Clients {
 		if sessions += load.Sessions; load.Sessions == 0 {
 			rate += load.Rate
 		}
 	}
-	switch seconds := s.Duration.Seconds(); {
+	switch seconds := p.Duration.Seconds(); {
 	case sessions > maxSessions:
 		return fmt.Errorf("clients: %d sessions are more than %d", sessions, maxSessions)
 	case rate*seconds > maxArrivals:
-		return fmt.Errorf("clients: a rate of %g for %v makes more than %d operations; want a lower rate or a shorter run", rate, s.Duration, maxArrivals)
-	case s.Transfers > 0 && int(s.Duration/s.Transfers) > maxArrivals/10: // each goes to all servers
-		return fmt.Errorf("transfers: every %v is too often; want at least %v in a run of %v", s.Transfers, s.Duration/(maxArrivals/10), s.Duration)
+		return fmt.Errorf("clients: a rate of %g for %v makes more than %d operations; want a lower rate or a shorter run", rate, p.Duration, maxArrivals)
+	case p.Transfers > 0 && int(p.Duration/p.Transfers) > maxArrivals/10: // each goes to all servers
+		return fmt.Errorf("transfers: every %v is too often; want at least %v in a run of %v", p.Transfers, p.Duration/(maxArrivals/10), p.Duration)
 	}
 	return nil
 }
@@ -90,9 +90,9 @@ func (d *draft) validateService() error {
 	isOtherScenario := p.isBuiltIn() && isBuiltIn && builtIn.name != p.Scenario
 	switch {
 	case cmp.Or(p.original, &p).Name == d.runsOn || p.Programs != nil:
-	case p.Scenario != "" && (isOtherScenario || p.Server == nil && !d.bringsServers()):
+	case p.Scenario != "" && (isOtherScenario || p.Server == nil && !d.driverCreatesServers()):
 		return names.Errorf("protocol", "%s needs its own clients; use the scenario %s, or another protocol", p.Name, p.Scenario)
-	case p.isBuiltIn() && d.runsOn != "" && d.bringsServers():
+	case p.isBuiltIn() && d.runsOn != "" && d.driverCreatesServers():
 		return names.Errorf("protocol", "the scenario has its own servers; run it on %s, not on %s", d.runsOn, p.Name)
 	}
 	return nil

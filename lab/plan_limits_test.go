@@ -35,7 +35,7 @@ func assertTooLarge(t *testing.T, r *Result, reason string) {
 func TestTooManyEvents(t *testing.T) {
 	for _, s := range []Scenario{withLimits(t), lightlyLoaded()} {
 		e := setUp(s, Raft, 1)
-		e.mostEvents = 100
+		e.eventLimit = 100
 		if r := e.judge(e.run()); s.limited {
 			assertTooLarge(t, r, "more than 100 events")
 		} else {

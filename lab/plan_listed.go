@@ -41,7 +41,7 @@ func (d *draft) chooseListedRules() {
 		}
 	}
 	d.dueFaults = own
-	d.fixedAreDue = s.hasOwnFaults() && e.faults == nil && e.added == nil && !d.varied
+	d.fixedAreDue = s.hasUserFaults() && e.faults == nil && e.added == nil && !d.varied
 	d.requestsDue = d.isSwarm || d.overridden.requests
 	if d.purpose == forTest && d.Workload.Driver == nil && !d.hasPrograms && d.hasClients() {
 		d.probedFaults = own
@@ -69,8 +69,8 @@ func (d *draft) replacingFaults() sim.Schedule {
 	return slices.DeleteFunc(slices.Clone(s.edits.faults.schedule), func(f sim.Fault) bool { return builtIn[f] })
 }
 
-// longestExpectedWait returns the highest limit of the expectations about answers, or zero.
-func (s *Scenario) longestExpectedWait() (longest time.Duration) {
+// maxExpectedWait returns the highest limit of the expectations about answers, or zero.
+func (s *Scenario) maxExpectedWait() (longest time.Duration) {
 	for _, x := range s.Expect {
 		longest = max(longest, x.limit)
 	}

@@ -13,10 +13,10 @@ import (
 	"quorumlab/sim"
 )
 
-// withOwnMessages replaces the message types of Raft and Paxos in a schedule with those of the
+// withProtocolMessages replaces the message types of Raft and Paxos in a schedule with those of the
 // protocol that have the same purpose. If the protocol doesn't say what its messages are for, the seed
 // decides which of them are affected together.
-func (p Protocol) withOwnMessages(schedule sim.Schedule, seed uint64) sim.Schedule {
+func (p Protocol) withProtocolMessages(schedule sim.Schedule, seed uint64) sim.Schedule {
 	if len(p.Messages) == 0 {
 		return schedule
 	}
@@ -81,12 +81,12 @@ func MessageName(m node.Message) string { return describe.Type(m) }
 // MessageText returns the type and the fields of a message, up to a limit.
 func MessageText(m node.Message) string {
 	text := describe.Value(m)
-	most := 300
+	maxLength := 300
 	if _, whole := m.(node.TypeNamer); whole { // its text is all that a reader can learn about it
-		most = 2000
+		maxLength = 2000
 	}
-	if runes := []rune(text); len(runes) > most {
-		text = string(runes[:most-1]) + "…"
+	if runes := []rune(text); len(runes) > maxLength {
+		text = string(runes[:maxLength-1]) + "…"
 	}
 	return text
 }

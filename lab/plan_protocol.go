@@ -57,10 +57,10 @@ type Protocol struct {
 	// Deprecated: use Guarantees.MayForget.
 	Forgets bool
 
-	original *Protocol             // the built-in protocol that this one was copied from, or nil
-	fixed    bool                  // Server ignores the members that it is given
-	least    int                   // the fewest servers that it runs with: one for each role
-	purposes [node.Purposes]string // of Messages, see node.PurposeLister
+	original   *Protocol             // the built-in protocol that this one was copied from, or nil
+	fixed      bool                  // Server ignores the members that it is given
+	minServers int                   // the fewest servers that it runs with: one for each role
+	purposes   [node.Purposes]string // of Messages, see node.PurposeLister
 	// rareMessages are types that a run may not send, besides those with a purpose. A filter may name them.
 	rareMessages []string
 }

@@ -14,9 +14,9 @@ import (
 
 // validateMessaging returns an error if the clients of a queue could never finish, whatever the servers do.
 // The run would otherwise blame the servers for that.
-func (s *draft) validateMessaging() error {
-	m, ok := s.messaging()
-	if !ok || s.replayed || s.purpose == forScript || len(m.Roles) == 0 {
+func (d *draft) validateMessaging() error {
+	m, ok := d.messaging()
+	if !ok || d.replayed || d.purpose == forScript || len(m.Roles) == 0 {
 		return nil
 	}
 	declared := declaredNames{options: make(map[string]mq.QueueOptions)}
@@ -43,7 +43,7 @@ func (s *draft) validateMessaging() error {
 			return fmt.Errorf("client C%d: %w", i+1, err)
 		}
 	}
-	if removes || s.SafetyOnly {
+	if removes || d.SafetyOnly {
 		return nil
 	}
 	return declared.validateReceivers(m)

@@ -25,33 +25,33 @@ func quorumSize(text string) (settingValue, error) {
 }
 
 // setWriteQuorum changes the quorums.
-func (s *draft) setWriteQuorum(v settingValue) {
-	s.Settings.WriteQuorum = 0
+func (d *draft) setWriteQuorum(v settingValue) {
+	d.Settings.WriteQuorum = 0
 	if math.IsNaN(v.number) {
 		return
 	}
-	s.Settings.WriteQuorum = int(v.number)
+	d.Settings.WriteQuorum = int(v.number)
 }
 
 // validateWriteQuorum returns an error unless the quorum fits the cluster for the whole run.
-func (s *draft) validateWriteQuorum(faults sim.Schedule) error {
-	switch quorum := s.Settings.WriteQuorum; {
+func (d *draft) validateWriteQuorum(faults sim.Schedule) error {
+	switch quorum := d.Settings.WriteQuorum; {
 	case quorum == 0:
-	case quorum < 0 || quorum > s.Servers:
-		return fmt.Errorf("write-quorum: %d does not fit %s; want 1 to %d, or more servers", quorum, names.Count(s.Servers, "server"), s.Servers)
-	case s.Changes.Every > 0 || slices.ContainsFunc(faults, schedules.ChangesMembers):
+	case quorum < 0 || quorum > d.Servers:
+		return fmt.Errorf("write-quorum: %d does not fit %s; want 1 to %d, or more servers", quorum, names.Count(d.Servers, "server"), d.Servers)
+	case d.Changes.Every > 0 || slices.ContainsFunc(faults, schedules.ChangesMembers):
 		return errors.New("write-quorum: needs members that stay the same; leave out the changes of the membership")
 	}
 	return nil
 }
 
 // validateOptions returns an error if a protocol lacks what the scenario's settings change.
-func (s *draft) validateOptions(p Protocol) error {
+func (d *draft) validateOptions(p Protocol) error {
 	name := cmp.Or(p.Family, p.Name)
 	switch {
-	case s.Settings.WriteQuorum != 0 && !p.TakesWriteQuorum:
+	case d.Settings.WriteQuorum != 0 && !p.TakesWriteQuorum:
 		return names.Errorf("protocol", "%s has no option for write-quorum; choose paxos, or leave out the setting", name)
-	case s.firstLeader != 0 && p.Promises().NoLeader:
+	case d.firstLeader != 0 && p.Promises().NoLeader:
 		return names.Errorf("protocol", "%s has no leader; choose another protocol, or leave out the setting leader", name)
 	}
 	return nil

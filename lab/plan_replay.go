@@ -76,12 +76,12 @@ func (d *draft) follow(f *Replay) {
 
 // expectationsAmong returns those that a replay checks. The replay of a failure may have been shrunk, and then still
 // suits only the expectation that it broke. If that one has been edited since, all count.
-func (f Replay) expectationsAmong(all []Expectation) []Expectation {
-	if f.Failure == (Class{}) {
+func (r Replay) expectationsAmong(all []Expectation) []Expectation {
+	if r.Failure == (Class{}) {
 		return all
 	}
-	broken := slices.DeleteFunc(slices.Clone(all), func(x Expectation) bool { return x.class() != f.Failure })
-	if len(broken) == 0 && f.Failure.Judge == Expected {
+	broken := slices.DeleteFunc(slices.Clone(all), func(x Expectation) bool { return x.class() != r.Failure })
+	if len(broken) == 0 && r.Failure.Judge == Expected {
 		return all
 	}
 	return broken

@@ -106,22 +106,22 @@ type Scenario struct {
 
 // provenance says where a scenario came from. Only resolve reads it, and translates it into values of the plan.
 type provenance struct {
-	invalid        error             // why it can't run, or nil
-	swarm          *swarmKind        // how Vary draws a configuration whose fields can be fixed, or nil
-	varied         bool              // Vary has returned it
-	ignored        string            // a note about a field that this Vary leaves without effect
-	usualDuration  time.Duration     // what its constructor has put into Duration
-	isSwarm        bool              // we have drawn its faults, and not the user; many of them hit nothing
-	fixedFields    map[string]string // of that swarm, by the user's settings
-	slowedByUser   bool              // it is a swarm whose settings may make any cluster slow
-	alwaysEqual    bool              // it has equal terms in scripts and in version 1 too
-	stretches      bool              // its times grow if elections are slow
-	runsOn         string            // the only protocol that suits it
-	interactive    bool              // its clients act only when the user asks
-	builtInClients bool              // see channel.Offer
-	showsPolling   bool              // its consumers poll as their roles say, although they are built in
-	neverCrashes   bool              // its machines have no code for a restart
-	inSyncEdits    appliers          // those of a run of insync-swarm
+	invalid         error             // why it can't run, or nil
+	swarm           *swarmKind        // how Vary draws a configuration whose fields can be fixed, or nil
+	varied          bool              // Vary has returned it
+	ignored         string            // a note about a field that this Vary leaves without effect
+	initialDuration time.Duration     // what its constructor has put into Duration
+	isSwarm         bool              // we have drawn its faults, and not the user; many of them hit nothing
+	fixedFields     map[string]string // of that swarm, by the user's settings
+	slowedByUser    bool              // it is a swarm whose settings may make any cluster slow
+	alwaysEqual     bool              // it has equal terms in scripts and in version 1 too
+	stretches       bool              // its times grow if elections are slow
+	runsOn          string            // the only protocol that suits it
+	interactive     bool              // its clients act only when the user asks
+	builtInClients  bool              // see channel.Offer
+	showsPolling    bool              // its consumers poll as their roles say, although they are built in
+	neverCrashes    bool              // its machines have no code for a restart
+	inSyncEdits     appliers          // those of a run of insync-swarm
 }
 
 // extras are the values of our own scenarios for which users have no field. They go into the plan as they are.

@@ -49,7 +49,7 @@ func (s Scenario) drawnFor(seed uint64) Scenario {
 	var drawn Scenario
 	switch f := s.edits.replay; {
 	case f != nil && f.Config != nil:
-		drawn = s.withOwnLoad(scenarioOf(f.Config, seed))
+		drawn = s.withUserLoad(scenarioOf(f.Config, seed))
 	case s.Vary == nil:
 		return s
 	case s.hasFields():
@@ -80,8 +80,8 @@ func (s Scenario) onlyVaries() bool {
 	return s.Vary != nil && !slices.ContainsFunc(drawnFields, s.has)
 }
 
-// ignoredBeside returns a note about a field that has no effect, because it is on the wrong side of Vary.
-func (s Scenario) ignoredBeside(drawn *Scenario) string {
+// ignoredFieldNote returns a note about a field that has no effect, because it is on the wrong side of Vary.
+func (s Scenario) ignoredFieldNote(drawn *Scenario) string {
 	if s.edits.replay != nil || s.hasPrograms() {
 		return ""
 	}
@@ -96,17 +96,17 @@ func (s Scenario) ignoredBeside(drawn *Scenario) string {
 			return "Invariants had no effect in the scenario that Vary returns. Set them beside Vary."
 		}
 	}
-	if s.hasOwnFaults() && !s.sharedWith(drawn).faults {
+	if s.hasUserFaults() && !s.sharedWith(drawn).faults {
 		return "The Faults that Vary returns have replaced those beside it. To keep those, use WithFaults."
 	}
 	return drawn.ignored
 }
 
-// hasOwnFaults reports whether the user has set the field Faults.
-func (s Scenario) hasOwnFaults() bool { return s.Faults != nil && s.overrides().faults }
+// hasUserFaults reports whether the user has set the field Faults.
+func (s Scenario) hasUserFaults() bool { return s.Faults != nil && s.overrides().faults }
 
-// withOwnLoad returns a run of a swarm with the workload and the clients of this scenario, if it has any.
-func (s Scenario) withOwnLoad(drawn Scenario) Scenario {
+// withUserLoad returns a run of a swarm with the workload and the clients of this scenario, if it has any.
+func (s Scenario) withUserLoad(drawn Scenario) Scenario {
 	if !isEmptyWorkload(s.Workload) {
 		drawn.Workload = s.Workload
 	}
@@ -118,7 +118,7 @@ func (s Scenario) withOwnLoad(drawn Scenario) Scenario {
 
 // passOn returns a drawn scenario with the parts of this one that hold for every seed.
 func (s Scenario) passOn(drawn Scenario) Scenario {
-	drawn.ignored = s.ignoredBeside(&drawn)
+	drawn.ignored = s.ignoredFieldNote(&drawn)
 	drawn.Name = s.Name
 	drawn.Title = s.Title
 	drawn.Story = s.Story
@@ -130,8 +130,8 @@ func (s Scenario) passOn(drawn Scenario) Scenario {
 	drawn.Guarantees = s.Guarantees
 	drawn.SafetyOnly = drawn.SafetyOnly || s.SafetyOnly
 	drawn.AllowNoEvidence = drawn.AllowNoEvidence || s.AllowNoEvidence
-	if own := s.ownBites(); own != nil && !s.sharedWith(&drawn).bites {
-		drawn.Bites = allBites(own, drawn.ownBites())
+	if own := s.userBites(); own != nil && !s.sharedWith(&drawn).bites {
+		drawn.Bites = allBites(own, drawn.userBites())
 	}
 	if s.edits.faults != nil {
 		drawn.Schedule = nil

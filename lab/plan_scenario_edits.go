@@ -117,8 +117,8 @@ func allNamed(all ...Scenario) []Scenario {
 	return all
 }
 
-// ownBites returns the user-specified Bites, or nil.
-func (s Scenario) ownBites() func(*Result) error {
+// userBites returns the user-specified Bites, or nil.
+func (s Scenario) userBites() func(*Result) error {
 	s = s.asWritten()
 	if !s.overrides().bites {
 		return nil
@@ -126,8 +126,8 @@ func (s Scenario) ownBites() func(*Result) error {
 	return s.Bites
 }
 
-// ownPromises returns the user-specified Promises, or nil.
-func (s Scenario) ownPromises() map[string][]string {
+// userPromises returns the user-specified Promises, or nil.
+func (s Scenario) userPromises() map[string][]string {
 	if !s.overrides().promises {
 		return nil
 	}

@@ -95,11 +95,11 @@ func (s Scenario) Check(seed uint64) error {
 }
 
 // validateTargets returns an error if faults name machines or actions that the run doesn't have.
-func (p *draft) validateTargets(faults sim.Schedule) error {
-	if err := p.located(faults, len(p.Clients)).ValidateFor(p.Servers+p.Spares, len(p.Clients)); err != nil || p.hasPrograms {
+func (d *draft) validateTargets(faults sim.Schedule) error {
+	if err := d.located(faults, len(d.Clients)).ValidateFor(d.Servers+d.Spares, len(d.Clients)); err != nil || d.hasPrograms {
 		return err
 	}
-	return p.verbs.Check(faults)
+	return d.verbs.Check(faults)
 }
 
 // validateSchedule returns an error for an entry that is no fault, although it compiles, or for an ambiguous sim.HitBy.

@@ -29,7 +29,7 @@ type Setting struct {
 
 	kind  valueKind
 	needs need
-	apply func(s *draft, v settingValue)
+	apply func(d *draft, v settingValue)
 }
 
 // need is what a scenario must have for a setting to make sense.
@@ -52,15 +52,15 @@ var settingsTable = slices.Concat(clusterSettings, []Setting{faultsSetting, regi
 
 // Parse checks a value. It returns the value as links have it, and as a number in the setting's Unit.
 // The number is NaN for a value such as "on".
-func (t Setting) Parse(value string) (text string, number float64, err error) {
-	v, err := t.parse(value)
+func (s Setting) Parse(value string) (text string, number float64, err error) {
+	v, err := s.parse(value)
 	return v.text, v.number, err
 }
 
-func (t Setting) parse(value string) (settingValue, error) {
-	v, err := t.kind(strings.TrimSpace(value))
+func (s Setting) parse(value string) (settingValue, error) {
+	v, err := s.kind(strings.TrimSpace(value))
 	if err != nil {
-		return v, fmt.Errorf("%s: %w", t.Name, err)
+		return v, fmt.Errorf("%s: %w", s.Name, err)
 	}
 	return v, nil
 }
@@ -76,23 +76,23 @@ func (s Scenario) Settable() []Setting {
 }
 
 // suits returns an error if a scenario lacks what the setting changes.
-func (t Setting) suits(s *draft) error {
-	if decided, err := t.suitsLog(s); decided {
+func (s Setting) suits(d *draft) error {
+	if decided, err := s.suitsLog(d); decided {
 		return err
 	}
 	switch {
-	case t.needs == needsConsensus && s.bringsOwnServers():
-		return fmt.Errorf("%s: this scenario has servers of its own; choose a scenario of Raft and Paxos, such as steady", t.Name)
-	case t.needs == needsCommands && s.Workload.Driver != nil:
-		return fmt.Errorf("%s: this scenario has clients of its own; for a queue, set publish-rate or consumers", t.Name)
-	case t.needs == needsQueue && !s.hasWorkQueue():
-		return fmt.Errorf("%s: this scenario has no publishers and consumers of a queue; choose one such as queue-simple", t.Name)
+	case s.needs == needsConsensus && d.hasCustomServers():
+		return fmt.Errorf("%s: this scenario has servers of its own; choose a scenario of Raft and Paxos, such as steady", s.Name)
+	case s.needs == needsCommands && d.Workload.Driver != nil:
+		return fmt.Errorf("%s: this scenario has clients of its own; for a queue, set publish-rate or consumers", s.Name)
+	case s.needs == needsQueue && !d.hasWorkQueue():
+		return fmt.Errorf("%s: this scenario has no publishers and consumers of a queue; choose one such as queue-simple", s.Name)
 	}
 	return nil
 }
 
-// bringsOwnServers reports whether the scenario is that of one of the Services, or of a plug-in with servers.
-func (s *draft) bringsOwnServers() bool { return s.runsOn != "" || s.bringsServers() }
+// hasCustomServers reports whether the scenario is that of one of the Services, or of a plug-in with servers.
+func (d *draft) hasCustomServers() bool { return d.runsOn != "" || d.driverCreatesServers() }
 
 // With returns a copy of the scenario with the given settings applied. Each has the form name=value:
 //
@@ -188,7 +188,7 @@ func (s Scenario) parseSetting(setting string) (change, error) {
 		return field, nil
 	case err != nil && (!s.hasFaults() || s.purpose == forScript):
 		exists, invalid := checkSwarmField(name, value)
-		if invalid == nil || exists && placeOf(name) < 0 {
+		if invalid == nil || exists && settingIndex(name) < 0 {
 			return field, invalid
 		}
 	}
@@ -286,13 +286,13 @@ func (s Scenario) Changed() (settings []string, stretch int) {
 	return d.set, int(d.stretch)
 }
 
-// placeOf returns the place of a setting in AllSettings, or -1.
-func placeOf(name string) int {
+// settingIndex returns the place of a setting in AllSettings, or -1.
+func settingIndex(name string) int {
 	return slices.IndexFunc(settingsTable, func(t Setting) bool { return t.Name == name })
 }
 
 func parseChange(name, value string) (change, error) {
-	i := placeOf(name)
+	i := settingIndex(name)
 	if i < 0 {
 		var known []string
 		for _, t := range settingsTable {

@@ -23,7 +23,7 @@ func (d *draft) applyEdits() {
 		}
 		c, err := parseChange(e.name, e.value)
 		if err != nil {
-			d.refuse(err)
+			d.reject(err)
 			continue
 		}
 		d.set = append(d.set, c.String())
@@ -35,8 +35,8 @@ func (d *draft) applyEdits() {
 		pending = append(pending, c)
 	}
 	d.apply(pending...)
-	d.refuse(d.placeLeader())
-	d.refuse(d.checkConflicts())
+	d.reject(d.resolveLeader())
+	d.reject(d.checkConflicts())
 }
 
 // applyBefore applies the settings that come before the assignment of a field, and returns the others.
@@ -55,10 +55,10 @@ func (d *draft) applyBefore(path string, pending []change) (waiting []change) {
 }
 
 func (d *draft) apply(changes ...change) {
-	slices.SortFunc(changes, func(a, b change) int { return placeOf(a.Name) - placeOf(b.Name) })
+	slices.SortFunc(changes, func(a, b change) int { return settingIndex(a.Name) - settingIndex(b.Name) })
 	for _, c := range changes {
 		if err := c.suits(d); err != nil {
-			d.refuse(err)
+			d.reject(err)
 		} else if apply := c.applierFor(d); apply != nil {
 			apply(d, c.value)
 		}
@@ -70,14 +70,14 @@ func (d *draft) isSet(name string) bool { return d.valueOf(name) != "" }
 
 // valueOf returns the last value of a setting so far, or nothing.
 func (d *draft) valueOf(name string) string {
-	if i := d.lastPlaceOf(name); i >= 0 {
+	if i := d.lastEditIndex(name); i >= 0 {
 		return d.set[i][len(name)+1:]
 	}
 	return ""
 }
 
-// lastPlaceOf returns where the user has last given a setting, or -1.
-func (d *draft) lastPlaceOf(name string) int {
+// lastEditIndex returns where the user has last given a setting, or -1.
+func (d *draft) lastEditIndex(name string) int {
 	for i, setting := range slices.Backward(d.set) {
 		if strings.HasPrefix(setting, name+"=") {
 			return i
@@ -87,19 +87,19 @@ func (d *draft) lastPlaceOf(name string) int {
 }
 
 // checkConflicts returns an error for settings that are valid only one at a time.
-func (s *draft) checkConflicts() error {
-	timeout, heartbeat := options.Timeouts(s.Settings)
+func (d *draft) checkConflicts() error {
+	timeout, heartbeat := options.Timeouts(d.Settings)
 	switch {
 	case heartbeat >= timeout:
 		return fmt.Errorf("heartbeat: %v is too long; want less than the election-timeout, %v", heartbeat, timeout)
-	case s.Settings.Reads == ReadLease && (s.Settings.NoPreVote || s.Settings.NoCheckQuorum) && s.set != nil:
+	case d.Settings.Reads == ReadLease && (d.Settings.NoPreVote || d.Settings.NoCheckQuorum) && d.set != nil:
 		return errors.New("reads: a lease is safe only with pre-vote=on and check-quorum=on")
-	case s.isSet("rate") && (s.isSet("clients") || s.isSet("think")):
+	case d.isSet("rate") && (d.isSet("clients") || d.isSet("think")):
 		return errors.New("rate: replaces the clients that wait for answers; leave out clients and think")
-	case s.followsLeader && s.burst.client > 0 && s.Duration < burstStart+burstLength:
-		return fmt.Errorf("duration: %v ends before the burst does; want at least %v", s.Duration, burstStart+burstLength)
-	case s.isSet("overflow") && !s.isSet("queue-limit"):
+	case d.followsLeader && d.burst.client > 0 && d.Duration < burstStart+burstLength:
+		return fmt.Errorf("duration: %v ends before the burst does; want at least %v", d.Duration, burstStart+burstLength)
+	case d.isSet("overflow") && !d.isSet("queue-limit"):
 		return errors.New("overflow: needs a queue that can be full; also set queue-limit, such as queue-limit=20")
 	}
-	return cmp.Or(s.checkLogConflicts(), s.checkSetFaults())
+	return cmp.Or(d.checkLogConflicts(), d.checkSetFaults())
 }

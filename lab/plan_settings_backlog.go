@@ -39,8 +39,8 @@ const (
 func isBurst(l Load) bool { return len(l.Calls) > 0 && l.Calls[0].At == burstStart }
 
 // setBurst adds a copy of the first publisher. A run that would end too early gets longer.
-func setBurst(s *draft, m *queue.Messaging, v settingValue) {
-	removeBurst(s, m)
+func setBurst(d *draft, m *queue.Messaging, v settingValue) {
+	removeBurst(d, m)
 	count := int(v.number)
 	if count == 0 {
 		return
@@ -55,11 +55,11 @@ func setBurst(s *draft, m *queue.Messaging, v settingValue) {
 		publisher.Producer = unusedProducer(*m)
 	}
 	m.Roles = append(m.Roles, publisher)
-	s.Clients = append(s.Clients, load)
-	s.burst = addedBurst{client: len(s.Clients)}
-	if s.lastPlaceOf("burst") > s.lastPlaceOf("duration") { // a later duration is meant as it is
-		s.burst.extension = max(0, burstStart+burstLength-s.Duration)
-		s.Duration += s.burst.extension
+	d.Clients = append(d.Clients, load)
+	d.burst = addedBurst{client: len(d.Clients)}
+	if d.lastEditIndex("burst") > d.lastEditIndex("duration") { // a later duration is meant as it is
+		d.burst.extension = max(0, burstStart+burstLength-d.Duration)
+		d.Duration += d.burst.extension
 	}
 }
 
@@ -70,12 +70,12 @@ type addedBurst struct {
 }
 
 // removeBurst undoes an earlier setBurst.
-func removeBurst(s *draft, m *queue.Messaging) {
-	if s.burst.client > 0 && s.burst.client <= len(s.Clients) {
-		s.removeClients(m, []int{s.burst.client - 1})
+func removeBurst(d *draft, m *queue.Messaging) {
+	if d.burst.client > 0 && d.burst.client <= len(d.Clients) {
+		d.removeClients(m, []int{d.burst.client - 1})
 	}
-	s.Duration -= s.burst.extension
-	s.burst = addedBurst{}
+	d.Duration -= d.burst.extension
+	d.burst = addedBurst{}
 }
 
 func unusedProducer(m queue.Messaging) mq.ProducerID {

@@ -15,7 +15,7 @@ import (
 // anyLeader is the value of the setting "leader" that leaves the first election to chance.
 const anyLeader = "any"
 
-// leaderSetting is applied after all others, see placeLeader.
+// leaderSetting is applied after all others, see resolveLeader.
 var leaderSetting = Setting{
 	Name: "leader", About: "the server that leads first, or its region",
 	Label: "first leader", Examples: []string{"S1", "S2", "S3"},
@@ -38,27 +38,27 @@ func serverNumber(name string) (int, bool) {
 	return int(n), err == nil
 }
 
-// placeLeader finds the server that the setting "leader" means. That depends on other settings.
-func (s *draft) placeLeader() error {
-	name := s.valueOf("leader")
+// resolveLeader finds the server that the setting "leader" means. That depends on other settings.
+func (d *draft) resolveLeader() error {
+	name := d.valueOf("leader")
 	if name == "" || name == anyLeader {
 		return nil
 	}
-	regions := s.World.Network.Regions.Servers
-	regions = regions[:min(len(regions), s.Servers)]
+	regions := d.World.Network.Regions.Servers
+	regions = regions[:min(len(regions), d.Servers)]
 	number, isServer := serverNumber(name)
 	switch {
 	case isServer:
 	case slices.Contains(regions, name):
 		number = slices.Index(regions, name) + 1
 	case len(regions) == 0:
-		return fmt.Errorf("leader: %s is not a server, and there are no regions; want S1 to S%d, or set regions too", name, s.Servers)
+		return fmt.Errorf("leader: %s is not a server, and there are no regions; want S1 to S%d, or set regions too", name, d.Servers)
 	default:
-		return fmt.Errorf("leader: no server is in %s; want S1 to S%d, or one of %s", name, s.Servers, strings.Join(regions, ", "))
+		return fmt.Errorf("leader: no server is in %s; want S1 to S%d, or one of %s", name, d.Servers, strings.Join(regions, ", "))
 	}
-	s.firstLeader = node.ID(number)
-	if int(s.firstLeader) > s.Servers {
-		return fmt.Errorf("leader: there is no S%d; want S1 to S%d, or more servers", s.firstLeader, s.Servers)
+	d.firstLeader = node.ID(number)
+	if int(d.firstLeader) > d.Servers {
+		return fmt.Errorf("leader: there is no S%d; want S1 to S%d, or more servers", d.firstLeader, d.Servers)
 	}
 	return nil
 }

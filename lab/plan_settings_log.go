@@ -56,48 +56,48 @@ func acksLevel(text string) (settingValue, error) {
 }
 
 // appliers has the functions that apply settings, by their names.
-type appliers map[string]func(s *draft, v settingValue)
+type appliers map[string]func(d *draft, v settingValue)
 
 // logEdits returns the settings that a scenario takes because it has a log. Some, such as consumers, are
 // also those of a work queue.
-func (s *draft) logEdits() appliers {
-	if _, ok := s.topic(); ok {
+func (d *draft) logEdits() appliers {
+	if _, ok := d.topic(); ok {
 		return topicEdits()
 	}
-	if s.hasReplicatedLog() {
-		return s.replicatedLogEdits()
+	if d.hasReplicatedLog() {
+		return d.replicatedLogEdits()
 	}
-	return s.inSyncEdits
+	return d.inSyncEdits
 }
 
 // applierFor returns the function that applies a setting to a scenario that it suits.
-func (t Setting) applierFor(s *draft) func(*draft, settingValue) {
-	if edit := s.logEdits()[t.Name]; edit != nil {
+func (s Setting) applierFor(d *draft) func(*draft, settingValue) {
+	if edit := d.logEdits()[s.Name]; edit != nil {
 		return edit
 	}
-	return t.apply
+	return s.apply
 }
 
 // suitsLog reports whether a setting and a scenario have to do with logs, and if so, whether they fit.
-func (t Setting) suitsLog(s *draft) (decided bool, err error) {
-	own := s.logEdits()
+func (s Setting) suitsLog(d *draft) (decided bool, err error) {
+	own := d.logEdits()
 	switch {
-	case own[t.Name] != nil:
+	case own[s.Name] != nil:
 		return true, nil
-	case t.needs == needsInSync:
-		return true, fmt.Errorf("%s: this scenario has no log with in-sync replicas; choose insync-simple", t.Name)
-	case own != nil && (t.needs == needsLog || t.needs == needsQueue && !s.hasWorkQueue()):
-		return true, fmt.Errorf("%s: this scenario's log has no such setting; want one of %s", t.Name, strings.Join(slices.Sorted(maps.Keys(own)), ", "))
-	case t.needs == needsLog:
-		return true, fmt.Errorf("%s: this scenario has no log with a consumer group; choose log-simple or insync-simple", t.Name)
+	case s.needs == needsInSync:
+		return true, fmt.Errorf("%s: this scenario has no log with in-sync replicas; choose insync-simple", s.Name)
+	case own != nil && (s.needs == needsLog || s.needs == needsQueue && !d.hasWorkQueue()):
+		return true, fmt.Errorf("%s: this scenario's log has no such setting; want one of %s", s.Name, strings.Join(slices.Sorted(maps.Keys(own)), ", "))
+	case s.needs == needsLog:
+		return true, fmt.Errorf("%s: this scenario has no log with a consumer group; choose log-simple or insync-simple", s.Name)
 	}
 	return false, nil
 }
 
 // checkLogConflicts returns an error for settings of a log that are valid only one at a time.
-func (s *draft) checkLogConflicts() error {
-	if topic, ok := s.topic(); ok && s.isSet("min-insync") && topic.MinInSync > s.Servers {
-		return fmt.Errorf("min-insync: %d is more than the %d servers, so nothing could be committed; lower it, or set servers", topic.MinInSync, s.Servers)
+func (d *draft) checkLogConflicts() error {
+	if topic, ok := d.topic(); ok && d.isSet("min-insync") && topic.MinInSync > d.Servers {
+		return fmt.Errorf("min-insync: %d is more than the %d servers, so nothing could be committed; lower it, or set servers", topic.MinInSync, d.Servers)
 	}
 	return nil
 }
@@ -106,12 +106,12 @@ func (s *draft) checkLogConflicts() error {
 type topicDriver interface{ Configuration() insyncload.Topic }
 
 // topic returns the configuration of a scenario such as insync-simple.
-func (s *plan) topic() (t insyncload.Topic, ok bool) {
-	if s.Workload.Driver == nil || len(s.Clients) <= topicConsumer {
+func (p *plan) topic() (t insyncload.Topic, ok bool) {
+	if p.Workload.Driver == nil || len(p.Clients) <= topicConsumer {
 		return t, false
 	}
-	ctx := s.driverContext(schedules.Servers(max(1, s.Servers)), new(uint64), func() time.Duration { return 0 })
-	d, ok := s.Workload.Driver(ctx).(topicDriver)
+	ctx := p.driverContext(schedules.Servers(max(1, p.Servers)), new(uint64), func() time.Duration { return 0 })
+	d, ok := p.Workload.Driver(ctx).(topicDriver)
 	if !ok {
 		return t, false
 	}
@@ -123,16 +123,16 @@ const topicProducer, topicConsumer = 1, 2
 
 func topicEdits() appliers {
 	onTopic := func(edit func(t *insyncload.Topic, v settingValue)) func(*draft, settingValue) {
-		return func(s *draft, v settingValue) {
-			t, _ := s.topic()
+		return func(d *draft, v settingValue) {
+			t, _ := d.topic()
 			edit(&t, v)
-			s.Workload = t.Workload()
+			d.Workload = t.Workload()
 		}
 	}
 	onLoads := func(edit func(l *Load, v settingValue)) func(*draft, settingValue) {
-		return func(s *draft, v settingValue) {
-			for i := topicConsumer; i < len(s.Clients); i++ {
-				edit(&s.Clients[i], v)
+		return func(d *draft, v settingValue) {
+			for i := topicConsumer; i < len(d.Clients); i++ {
+				edit(&d.Clients[i], v)
 			}
 		}
 	}
@@ -141,16 +141,16 @@ func topicEdits() appliers {
 		"commit-interval": onTopic(func(t *insyncload.Topic, v settingValue) { t.CommitEvery = v.duration }),
 		"acks":            onTopic(func(t *insyncload.Topic, v settingValue) { t.Acks = acksLevels[v.text] }),
 		"min-insync":      onTopic(func(t *insyncload.Topic, v settingValue) { t.MinInSync = int(v.number) }),
-		"flush": func(s *draft, v settingValue) {
-			onTopic(func(t *insyncload.Topic, v settingValue) { t.Flush = v.on })(s, v)
-			s.ignoresDisks = !v.on
+		"flush": func(d *draft, v settingValue) {
+			onTopic(func(t *insyncload.Topic, v settingValue) { t.Flush = v.on })(d, v)
+			d.ignoresDisks = !v.on
 		},
 		"work-time":    onLoads(func(l *Load, v settingValue) { l.Think = v.duration }),
 		"prefetch":     onLoads(func(l *Load, v settingValue) { l.Sessions = int(v.number) }),
-		"servers":      func(s *draft, v settingValue) { s.Servers = int(v.number) },
-		"publish-rate": func(s *draft, v settingValue) { s.Clients[topicProducer] = Load{Rate: v.number} },
-		"consumers": func(s *draft, v settingValue) {
-			s.Clients = slices.Concat(s.Clients[:topicConsumer], slices.Repeat(s.Clients[topicConsumer:][:1], int(v.number)))
+		"servers":      func(d *draft, v settingValue) { d.Servers = int(v.number) },
+		"publish-rate": func(d *draft, v settingValue) { d.Clients[topicProducer] = Load{Rate: v.number} },
+		"consumers": func(d *draft, v settingValue) {
+			d.Clients = slices.Concat(d.Clients[:topicConsumer], slices.Repeat(d.Clients[topicConsumer:][:1], int(v.number)))
 		},
 	}
 }

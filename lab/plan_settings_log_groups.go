@@ -10,9 +10,9 @@ import (
 // This file applies settings to the logs of package mq.
 
 // hasReplicatedLog reports whether the scenario has publishers and a group that reads a log, with a load for each.
-func (s *draft) hasReplicatedLog() bool {
-	m, _ := s.messaging()
-	return len(m.Roles) == len(s.Clients) && len(clientsWith[queue.Publisher](m)) > 0 && len(membersOf(m)) > 0
+func (d *draft) hasReplicatedLog() bool {
+	m, _ := d.messaging()
+	return len(m.Roles) == len(d.Clients) && len(clientsWith[queue.Publisher](m)) > 0 && len(membersOf(m)) > 0
 }
 
 // membersOf returns the positions of the members of the first group. Other readers keep their settings.
@@ -30,30 +30,30 @@ func membersOf(m queue.Messaging) (members []int) {
 	return members
 }
 
-func (s *draft) replicatedLogEdits() appliers {
+func (d *draft) replicatedLogEdits() appliers {
 	all := appliers{"partitions": onQueue(setPartitions)}
-	if m, _ := s.messaging(); !m.Roles[membersOf(m)[0]].(queue.Follower).CommitFirst {
+	if m, _ := d.messaging(); !m.Roles[membersOf(m)[0]].(queue.Follower).CommitFirst {
 		all["commit-interval"] = onQueue(setCommitInterval)
 	}
-	if s.hasWorkQueue() { // the other settings are about that
+	if d.hasWorkQueue() { // the other settings are about that
 		return all
 	}
 	all["publish-rate"] = onQueue(setPublishRate)
 	all["burst"] = onQueue(setBurst)
 	all["work-time"] = onMembers(func(_ *queue.Follower, l *Load, v settingValue) { l.Think = v.duration })
 	all["prefetch"] = onMembers(func(f *queue.Follower, _ *Load, v settingValue) { f.Max = int(v.number) })
-	all["consumers"] = onQueue(func(s *draft, m *queue.Messaging, v settingValue) {
-		s.resizeConsumers(m, membersOf(*m), int(v.number))
+	all["consumers"] = onQueue(func(d *draft, m *queue.Messaging, v settingValue) {
+		d.resizeConsumers(m, membersOf(*m), int(v.number))
 	})
 	return all
 }
 
 // onMembers returns the function of a setting that edits each member of the group.
 func onMembers(edit func(f *queue.Follower, load *Load, v settingValue)) func(*draft, settingValue) {
-	return onQueue(func(s *draft, m *queue.Messaging, v settingValue) {
+	return onQueue(func(d *draft, m *queue.Messaging, v settingValue) {
 		for _, i := range membersOf(*m) {
 			f := m.Roles[i].(queue.Follower)
-			edit(&f, &s.Clients[i], v)
+			edit(&f, &d.Clients[i], v)
 			m.Roles[i] = f
 		}
 	})

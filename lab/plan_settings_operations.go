@@ -70,7 +70,7 @@ const largestValue = 65_536
 // setValueSize makes each value that a client writes at least so many bytes long.
 func (d *draft) setValueSize(size int) {
 	if builtin.Of(&d.Workload).Kind != builtin.KeyValue {
-		d.refuse(errors.New("value-size: this scenario has no key-value store; choose one such as steady"))
+		d.reject(errors.New("value-size: this scenario has no key-value store; choose one such as steady"))
 	}
 	d.valueSize = size
 }

@@ -51,7 +51,7 @@ var queueSettings = []Setting{
 		Name: "push", About: "the leader pushes messages to consumers, which otherwise ask for them",
 		Label: "push", Examples: []string{"off", "on"},
 		kind: onOrOff, needs: needsQueue,
-		apply: func(s *draft, v settingValue) { s.Settings.Polling = !v.on },
+		apply: func(d *draft, v settingValue) { d.Settings.Polling = !v.on },
 	},
 }
 
@@ -59,12 +59,12 @@ var queueSettings = []Setting{
 type messagingDriver interface{ Configuration() queue.Messaging }
 
 // messaging returns the roles and declarations of a queue's clients, if the scenario has them.
-func (s *plan) messaging() (m queue.Messaging, ok bool) {
-	if s.Workload.Driver == nil || len(s.verbs) > 0 { // the clients of a playground do only what the user asks for
+func (p *plan) messaging() (m queue.Messaging, ok bool) {
+	if p.Workload.Driver == nil || len(p.verbs) > 0 { // the clients of a playground do only what the user asks for
 		return m, false
 	}
-	ctx := s.driverContext(schedules.Servers(s.Servers), new(uint64), func() time.Duration { return 0 })
-	d, ok := s.Workload.Driver(ctx).(messagingDriver)
+	ctx := p.driverContext(schedules.Servers(p.Servers), new(uint64), func() time.Duration { return 0 })
+	d, ok := p.Workload.Driver(ctx).(messagingDriver)
 	if !ok {
 		return m, false
 	}
@@ -72,9 +72,9 @@ func (s *plan) messaging() (m queue.Messaging, ok bool) {
 }
 
 // hasWorkQueue reports whether the scenario has publishers and receivers, with a load for each.
-func (s *plan) hasWorkQueue() bool {
-	m, _ := s.messaging()
-	return len(m.Roles) == len(s.Clients) && len(clientsWith[queue.Publisher](m)) > 0 && len(clientsWith[queue.Receiver](m)) > 0
+func (p *plan) hasWorkQueue() bool {
+	m, _ := p.messaging()
+	return len(m.Roles) == len(p.Clients) && len(clientsWith[queue.Publisher](m)) > 0 && len(clientsWith[queue.Receiver](m)) > 0
 }
 
 // clientsWith returns the positions of the clients that have a role.
@@ -99,39 +99,39 @@ func consumersOf(m queue.Messaging) []int {
 const overloadedDrain = 10 * time.Minute
 
 // onQueue returns the function of a setting that edits the roles of a queue's clients.
-func onQueue(edit func(s *draft, m *queue.Messaging, v settingValue)) func(*draft, settingValue) {
-	return func(s *draft, v settingValue) {
-		before, _ := s.messaging()
+func onQueue(edit func(d *draft, m *queue.Messaging, v settingValue)) func(*draft, settingValue) {
+	return func(d *draft, v settingValue) {
+		before, _ := d.messaging()
 		m := before
 		m.Roles = slices.Clone(m.Roles)
-		loads := slices.Clone(s.Clients)
-		edit(s, &m, v)
+		loads := slices.Clone(d.Clients)
+		edit(d, &m, v)
 		restated := reflect.DeepEqual(m.Roles, before.Roles) && reflect.DeepEqual(m.Declarations, before.Declarations)
-		if restated && reflect.DeepEqual(loads, s.Clients) && !s.legacy.restatingChanges {
+		if restated && reflect.DeepEqual(loads, d.Clients) && !d.legacy.restatingChanges {
 			return
 		}
 		m.Drain = max(m.Drain, overloadedDrain)
 		m.HashEvery = max(m.HashEvery, 100) // hashing a long backlog after each command takes quadratic time
-		s.Workload = m.Workload()
+		d.Workload = m.Workload()
 	}
 }
 
 // onConsumers returns the function of a setting that edits each consumer.
 func onConsumers(edit func(r *queue.Receiver, load *Load, v settingValue)) func(*draft, settingValue) {
-	return onQueue(func(s *draft, m *queue.Messaging, v settingValue) {
+	return onQueue(func(d *draft, m *queue.Messaging, v settingValue) {
 		for _, i := range consumersOf(*m) {
 			r := m.Roles[i].(queue.Receiver)
-			edit(&r, &s.Clients[i], v)
+			edit(&r, &d.Clients[i], v)
 			m.Roles[i] = r
 		}
 	})
 }
 
 // setLease changes the lease where the scenario has it: in a consumer, or else in the options of its queue.
-func setLease(s *draft, m *queue.Messaging, v settingValue) {
+func setLease(d *draft, m *queue.Messaging, v settingValue) {
 	for _, i := range consumersOf(*m) {
 		r := m.Roles[i].(queue.Receiver)
-		if r.Lease == 0 && !s.legacy.leaseOnConsumers {
+		if r.Lease == 0 && !d.legacy.leaseOnConsumers {
 			editQueue(m, func(o *mq.QueueOptions) { o.Lease = v.duration })
 			continue
 		}
@@ -140,35 +140,35 @@ func setLease(s *draft, m *queue.Messaging, v settingValue) {
 	}
 }
 
-func setPublishRate(s *draft, m *queue.Messaging, v settingValue) {
-	publishers := slices.DeleteFunc(clientsWith[queue.Publisher](*m), func(i int) bool { return isBurst(s.Clients[i]) })
+func setPublishRate(d *draft, m *queue.Messaging, v settingValue) {
+	publishers := slices.DeleteFunc(clientsWith[queue.Publisher](*m), func(i int) bool { return isBurst(d.Clients[i]) })
 	for _, i := range publishers {
-		s.Clients[i] = Load{Rate: v.number / float64(len(publishers))}
+		d.Clients[i] = Load{Rate: v.number / float64(len(publishers))}
 	}
 }
 
 // setConsumers adds copies of the first consumer, or removes the last ones. The other clients keep
 // their numbers, because faults may name them.
-func setConsumers(s *draft, m *queue.Messaging, v settingValue) {
-	s.resizeConsumers(m, consumersOf(*m), int(v.number))
+func setConsumers(d *draft, m *queue.Messaging, v settingValue) {
+	d.resizeConsumers(m, consumersOf(*m), int(v.number))
 }
 
-func (s *draft) resizeConsumers(m *queue.Messaging, consumers []int, wanted int) {
+func (d *draft) resizeConsumers(m *queue.Messaging, consumers []int, wanted int) {
 	for range wanted - len(consumers) {
 		m.Roles = append(m.Roles, m.Roles[consumers[0]])
-		s.Clients = append(s.Clients, s.Clients[consumers[0]])
+		d.Clients = append(d.Clients, d.Clients[consumers[0]])
 	}
-	s.removeClients(m, consumers[min(wanted, len(consumers)):])
+	d.removeClients(m, consumers[min(wanted, len(consumers)):])
 }
 
-func (s *draft) removeClients(m *queue.Messaging, positions []int) {
+func (d *draft) removeClients(m *queue.Messaging, positions []int) {
 	for _, i := range slices.Backward(positions) {
 		if i == len(m.Roles)-1 {
 			m.Roles = m.Roles[:i]
-			s.Clients = s.Clients[:i]
+			d.Clients = d.Clients[:i]
 			continue
 		}
 		m.Roles[i] = queue.Operator{} // a client without a load does nothing, whatever its role
-		s.Clients[i] = Load{}
+		d.Clients[i] = Load{}
 	}
 }

@@ -18,7 +18,7 @@ var regionsSetting = Setting{
 	Name: "regions", About: "where the servers are, and after a / the clients; cloud is VA+CA+OR+IR+JP",
 	Label: "regions", Examples: []string{"none", "CA+OR+VA", "cloud", "cloud/JP", "A+B+C:40ms"},
 	kind: regionList, needs: needsConsensus,
-	apply: func(s *draft, v settingValue) { s.setRegions(v.regions) },
+	apply: func(d *draft, v settingValue) { d.setRegions(v.regions) },
 }
 
 // regionList reads SERVERS/CLIENTS:TRIP:TRIP, of which only the servers are needed. A trip is the time of
@@ -56,8 +56,8 @@ func regionList(text string) (settingValue, error) {
 
 var regionName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_]{0,19}$`)
 
-// mostRegions is the length of a list of regions with one for each server of the largest cluster.
-const mostRegions = 15
+// maxRegions is the length of a list of regions with one for each server of the largest cluster.
+const maxRegions = 15
 
 // readRegionNames reads a list of regions, and returns it in the spelling of links too.
 func readRegionNames(text string) (names []string, spelled string, err error) {
@@ -72,8 +72,8 @@ func readRegionNames(text string) (names []string, spelled string, err error) {
 		}
 		names = append(names, name)
 	}
-	if len(names) > mostRegions {
-		return nil, "", fmt.Errorf("a list of %d regions is too long; want at most %d", len(names), mostRegions)
+	if len(names) > maxRegions {
+		return nil, "", fmt.Errorf("a list of %d regions is too long; want at most %d", len(names), maxRegions)
 	}
 	return names, strings.Join(names, "+"), nil
 }
@@ -102,7 +102,7 @@ func readRoundTrips(texts, regions []string) (trips []sim.RoundTrip, err error) 
 			}
 			text = length
 		}
-		v, err := timeSpan(0, longestDelay, time.Millisecond)(text)
+		v, err := timeSpan(0, maxDelay, time.Millisecond)(text)
 		if err != nil {
 			return nil, fmt.Errorf("round trip: %w", err)
 		}
@@ -152,33 +152,33 @@ func roundTripsBetween(regions []string, given []sim.RoundTrip) (trips []sim.Rou
 }
 
 // setRegions places the machines. In version 1, the load may have been set before, and is spread again.
-func (s *draft) setRegions(regions sim.Regions) {
-	s.World.Network.Regions = regions
-	if !s.legacy.settingsInOrder || s.clientMachines() == len(s.Clients) {
+func (d *draft) setRegions(regions sim.Regions) {
+	d.World.Network.Regions = regions
+	if !d.legacy.settingsInOrder || d.clientMachines() == len(d.Clients) {
 		return
 	}
-	sessions, rate := totalLoad(s.Clients)
+	sessions, rate := totalLoad(d.Clients)
 	switch {
-	case s.isSet("rate"):
-		s.spreadRate(rate)
-	case s.isSet("clients"):
-		s.spreadSessions(sessions)
+	case d.isSet("rate"):
+		d.spreadRate(rate)
+	case d.isSet("clients"):
+		d.spreadSessions(sessions)
 	}
 }
 
 // clientMachines returns how many machines share a load that the user sets. Those of the scenario stay,
 // because faults may name them, and each region gets equally many.
-func (s *draft) clientMachines() int {
-	regions := s.World.Network.Regions
-	places := len(regions.Clients)
-	if places == 0 {
-		places = len(regions.Servers)
+func (d *draft) clientMachines() int {
+	regions := d.World.Network.Regions
+	indexes := len(regions.Clients)
+	if indexes == 0 {
+		indexes = len(regions.Servers)
 	}
-	machines := max(1, len(s.Clients))
-	if places == 0 || s.legacy.settingsInOrder && !s.isSet("regions") {
+	machines := max(1, len(d.Clients))
+	if indexes == 0 || d.legacy.settingsInOrder && !d.isSet("regions") {
 		return machines
 	}
-	return (machines + places - 1) / places * places
+	return (machines + indexes - 1) / indexes * indexes
 }
 
 // locateFaults replaces the regions in targets with their machines, so that no check has to know regions.

@@ -15,41 +15,41 @@ var clusterSettings = []Setting{
 		Name: "servers", About: "the number of servers",
 		Label: "servers", Examples: []string{"3", "5", "7", "9"},
 		kind: wholeNumber(1, 15), needs: needsConsensus,
-		apply: func(s *draft, v settingValue) { s.Servers = int(v.number) },
+		apply: func(d *draft, v settingValue) { d.Servers = int(v.number) },
 	},
 	{
 		Name: "duration", About: "the time in which clients start operations",
 		Label: "duration", Unit: "s", Examples: []string{"10s", "20s", "40s"},
 		kind: timeSpan(100*time.Millisecond, time.Hour, time.Second),
-		apply: func(s *draft, v settingValue) {
-			s.Duration = v.duration
-			s.ownDuration = true
-			s.burst.extension = 0
+		apply: func(d *draft, v settingValue) {
+			d.Duration = v.duration
+			d.userDuration = true
+			d.burst.extension = 0
 		},
 	},
 	{
 		Name: "latency", About: "the time that a message takes in one direction",
 		Label: "latency of the network", Unit: "ms", Examples: []string{"1ms", "2ms", "5ms", "10ms", "20ms"},
 		kind:  timeOrDistribution,
-		apply: func(s *draft, v settingValue) { s.World.Network.Latency = v.distribution },
+		apply: func(d *draft, v settingValue) { d.World.Network.Latency = v.distribution },
 	},
 	{
 		Name: "loss", About: "the share of messages that the network loses",
 		Label: "messages lost", Unit: "%", Examples: []string{"0", "0.01", "0.02", "0.05", "0.1"},
 		kind:  fraction,
-		apply: func(s *draft, v settingValue) { s.World.Network.Loss = v.number / 100 },
+		apply: func(d *draft, v settingValue) { d.World.Network.Loss = v.number / 100 },
 	},
 	{
 		Name: "sync", About: "the time that a disk takes for a sync",
 		Label: "time of a sync", Unit: "ms", Examples: []string{"1ms", "2ms", "5ms", "10ms"},
 		kind:  timeOrDistribution,
-		apply: func(s *draft, v settingValue) { s.World.Disk.Sync = v.distribution },
+		apply: func(d *draft, v settingValue) { d.World.Disk.Sync = v.distribution },
 	},
 	{
 		Name: "cpu", About: "the time that a machine takes to handle a message",
 		Label: "time to handle a message", Unit: "ms", Examples: []string{"0s", "100us", "200us", "400us"},
 		kind:  timeOrDistribution,
-		apply: func(s *draft, v settingValue) { s.World.CPU.PerMessage = v.distribution },
+		apply: func(d *draft, v settingValue) { d.World.CPU.PerMessage = v.distribution },
 	},
 }
 
@@ -58,16 +58,16 @@ var loadSettings = []Setting{
 		Name: "clients", About: "the number of clients, if all of them wait for each answer",
 		Label: "clients", Examples: []string{"1", "2", "4", "8", "16"},
 		kind: wholeNumber(1, 1000), needs: needsCommands,
-		apply: func(s *draft, v settingValue) { s.setSessions(int(v.number)) },
+		apply: func(d *draft, v settingValue) { d.setSessions(int(v.number)) },
 	},
 	{
 		Name: "think", About: "the mean pause of such a client after an answer",
 		Label: "pause after an answer", Unit: "ms", Examples: []string{"5ms", "10ms", "20ms", "40ms"},
 		kind: timeSpan(0, time.Minute, time.Millisecond), needs: needsCommands,
-		apply: func(s *draft, v settingValue) {
-			for i, load := range s.Clients {
-				if load.Sessions > 0 || s.legacy.thinkOnAllLoads {
-					s.Clients[i].Think = v.duration
+		apply: func(d *draft, v settingValue) {
+			for i, load := range d.Clients {
+				if load.Sessions > 0 || d.legacy.thinkOnAllLoads {
+					d.Clients[i].Think = v.duration
 				}
 			}
 		},
@@ -76,37 +76,37 @@ var loadSettings = []Setting{
 		Name: "rate", About: "the requests per second, if no client waits for answers",
 		Label: "requests per second", Examples: []string{"100", "200", "400", "800"},
 		kind: perSecond(0.1, 10_000), needs: needsCommands,
-		apply: func(s *draft, v settingValue) { s.setRate(v.number) },
+		apply: func(d *draft, v settingValue) { d.setRate(v.number) },
 	},
 	{
 		Name: "read-share", About: "the share of operations that only read",
 		Label: "share of reads", Unit: "%", Examples: []string{"0", "0.5", "0.9", "1"},
 		kind: fraction, needs: needsCommands,
-		apply: func(s *draft, v settingValue) { s.setReadShare(v.number / 100) },
+		apply: func(d *draft, v settingValue) { d.setReadShare(v.number / 100) },
 	},
 	{
 		Name: "value-size", About: "the bytes of each value that a client writes; they take time only if the bandwidth is limited",
 		Label: "size of a value (bytes)", Examples: []string{"16", "128", "1024", "8192"},
 		kind: wholeNumber(8, largestValue), needs: needsCommands,
-		apply: func(s *draft, v settingValue) { s.setValueSize(int(v.number)) },
+		apply: func(d *draft, v settingValue) { d.setValueSize(int(v.number)) },
 	},
 	{
 		Name: "client-timeout", About: "the time after which a client asks again; otherwise it fits the network",
 		Label: "timeout of the clients", Unit: "ms", Examples: []string{"25ms", "50ms", "100ms", "400ms"},
 		kind: timeSpan(time.Millisecond, time.Minute, time.Millisecond), needs: needsConsensus,
-		apply: func(s *draft, v settingValue) { s.clients.timeout = v.duration },
+		apply: func(d *draft, v settingValue) { d.clients.timeout = v.duration },
 	},
 	{
 		Name: "retries", About: "how often a client asks again after a timeout, before it gives up",
 		Label: "retries", Examples: []string{"0", "1", "2", "4"},
 		kind: wholeNumber(0, 100), needs: needsCommands,
-		apply: func(s *draft, v settingValue) { s.clients.tries = int(v.number) + 1 },
+		apply: func(d *draft, v settingValue) { d.clients.tries = int(v.number) + 1 },
 	},
 	{
 		Name: "client-backoff", About: "the mean pause of a client before its first retry; it doubles with each further one",
 		Label: "pause before the first retry", Unit: "ms", Examples: []string{"0s", "50ms", "200ms", "800ms"},
 		kind: timeSpan(0, 10*time.Second, time.Millisecond), needs: needsCommands,
-		apply: func(s *draft, v settingValue) { s.clients.backoff = v.duration },
+		apply: func(d *draft, v settingValue) { d.clients.backoff = v.duration },
 	},
 }
 
@@ -115,21 +115,21 @@ var protocolSettings = []Setting{
 		Name: "election-timeout", About: "the shortest election timeout; the longest is twice as long",
 		Label: "shortest election timeout", Unit: "ms", Examples: []string{"25ms", "50ms", "150ms", "300ms", "600ms"},
 		kind: timeSpan(time.Millisecond, time.Minute, time.Millisecond), needs: needsConsensus,
-		apply: func(s *draft, v settingValue) { s.Settings.ElectionTimeout = v.duration },
+		apply: func(d *draft, v settingValue) { d.Settings.ElectionTimeout = v.duration },
 	},
 	{
 		Name: "heartbeat", About: "the time between heartbeats; otherwise a third of the election timeout",
 		Label: "time between heartbeats", Unit: "ms", Examples: []string{"10ms", "25ms", "50ms", "100ms"},
 		kind: timeSpan(100*time.Microsecond, time.Minute, time.Millisecond), needs: needsConsensus,
-		apply: func(s *draft, v settingValue) { s.Settings.Heartbeat = v.duration },
+		apply: func(d *draft, v settingValue) { d.Settings.Heartbeat = v.duration },
 	},
 	{
 		Name: "reads", About: "how the leader answers reads: log, quorum or lease",
 		Label: "read method", Examples: []string{"log", "quorum", "lease"},
 		kind: word(string(ReadLog), string(ReadQuorum), string(ReadLease)), needs: needsConsensus,
-		apply: func(s *draft, v settingValue) {
-			if reads := Reads(v.text); reads != cmp.Or(s.Settings.Reads, ReadLog) || s.legacy.restatingChanges {
-				s.Settings.Reads = reads
+		apply: func(d *draft, v settingValue) {
+			if reads := Reads(v.text); reads != cmp.Or(d.Settings.Reads, ReadLog) || d.legacy.restatingChanges {
+				d.Settings.Reads = reads
 			}
 		},
 	},
@@ -165,7 +165,7 @@ var protocolSettings = []Setting{
 		Name: "additions", About: "pipelining, pre-vote, check-quorum, backoff, reorder-buffer and parallel writes; the papers have none",
 		Label: "additions", Examples: []string{"off", "on"},
 		kind: onOrOff, needs: needsConsensus,
-		apply: func(s *draft, v settingValue) { s.setAdditions(v.on) },
+		apply: func(d *draft, v settingValue) { d.setAdditions(v.on) },
 	},
 	termsSetting,
 }
@@ -185,40 +185,40 @@ func option(name, about string, set func(s *Settings, on bool)) Setting {
 		Name: name, About: about,
 		Label: name, Examples: []string{"off", "on"},
 		kind: onOrOff, needs: needsConsensus,
-		apply: func(s *draft, v settingValue) {
-			options.SplitPlain(&s.Settings)
-			set(&s.Settings, v.on)
+		apply: func(d *draft, v settingValue) {
+			options.SplitPlain(&d.Settings)
+			set(&d.Settings, v.on)
 		},
 	}
 }
 
 // setAdditions switches all additions, except for those that have been set one by one.
-func (s *draft) setAdditions(on bool) {
-	options.SplitPlain(&s.Settings)
-	s.Settings.NoParallelWrite = !on
+func (d *draft) setAdditions(on bool) {
+	options.SplitPlain(&d.Settings)
+	d.Settings.NoParallelWrite = !on
 	set := func(name string, off *bool) {
-		if !s.isSet(name) {
+		if !d.isSet(name) {
 			*off = !on
 		}
 	}
-	if !s.Settings.EqualTerms { // otherwise batching is no addition
-		set("batching", &s.Settings.NoBatching)
-	} else if !s.isSet("backoff") {
-		s.Settings.CandidateBackoff = on
-		s.Settings.NoBackoff = !on
+	if !d.Settings.EqualTerms { // otherwise batching is no addition
+		set("batching", &d.Settings.NoBatching)
+	} else if !d.isSet("backoff") {
+		d.Settings.CandidateBackoff = on
+		d.Settings.NoBackoff = !on
 	}
-	set("reorder-buffer", &s.Settings.NoReorderBuffer)
-	set("pipelining", &s.Settings.NoPipelining)
-	set("pre-vote", &s.Settings.NoPreVote)
-	set("check-quorum", &s.Settings.NoCheckQuorum)
+	set("reorder-buffer", &d.Settings.NoReorderBuffer)
+	set("pipelining", &d.Settings.NoPipelining)
+	set("pre-vote", &d.Settings.NoPreVote)
+	set("check-quorum", &d.Settings.NoCheckQuorum)
 }
 
 // setSessions replaces the load by closed-loop sessions.
-func (s *draft) setSessions(n int) {
-	if !s.hasLoad(n, 0) {
-		s.spreadSessions(n)
+func (d *draft) setSessions(n int) {
+	if !d.hasLoad(n, 0) {
+		d.spreadSessions(n)
 	}
-	s.noteOldLoad()
+	d.noteOldLoad()
 }
 
 // totalLoad returns the sessions of all closed loops, and the rate of all open ones.
@@ -236,38 +236,38 @@ func totalLoad(clients []Load) (sessions int, rate float64) {
 }
 
 // hasLoad reports whether a setting only restates the load. The user's machines then keep their shares.
-func (s *draft) hasLoad(sessions int, rate float64) bool {
-	hasSessions, hasRate := totalLoad(s.Clients)
-	hasCalls := slices.ContainsFunc(s.Clients, func(l Load) bool { return l.Calls != nil })
-	return hasSessions == sessions && hasRate == rate && !hasCalls && s.clientMachines() == len(s.Clients) && !s.legacy.restatingChanges
+func (d *draft) hasLoad(sessions int, rate float64) bool {
+	hasSessions, hasRate := totalLoad(d.Clients)
+	hasCalls := slices.ContainsFunc(d.Clients, func(l Load) bool { return l.Calls != nil })
+	return hasSessions == sessions && hasRate == rate && !hasCalls && d.clientMachines() == len(d.Clients) && !d.legacy.restatingChanges
 }
 
-func (s *draft) spreadSessions(n int) {
-	think := usualThink
-	if i := slices.IndexFunc(s.Clients, func(l Load) bool { return l.Sessions > 0 || s.legacy.thinkOnAllLoads && s.isSet("think") }); i >= 0 {
-		think = s.Clients[i].Think
+func (d *draft) spreadSessions(n int) {
+	think := defaultThinkTime
+	if i := slices.IndexFunc(d.Clients, func(l Load) bool { return l.Sessions > 0 || d.legacy.thinkOnAllLoads && d.isSet("think") }); i >= 0 {
+		think = d.Clients[i].Think
 	}
-	s.Clients = make([]Load, s.clientMachines())
-	for i := range s.Clients {
-		s.Clients[i].Think = think
+	d.Clients = make([]Load, d.clientMachines())
+	for i := range d.Clients {
+		d.Clients[i].Think = think
 	}
 	for session := range n {
-		s.Clients[session%len(s.Clients)].Sessions++
+		d.Clients[session%len(d.Clients)].Sessions++
 	}
 }
 
 // setRate replaces the load by open-loop clients.
-func (s *draft) setRate(rate float64) {
-	if !s.hasLoad(0, rate) {
-		s.spreadRate(rate)
+func (d *draft) setRate(rate float64) {
+	if !d.hasLoad(0, rate) {
+		d.spreadRate(rate)
 	}
-	s.noteOldLoad()
+	d.noteOldLoad()
 }
 
-func (s *draft) spreadRate(rate float64) {
-	machines := s.clientMachines()
-	s.Clients = slices.Repeat([]Load{{Rate: rate / float64(machines)}}, machines)
+func (d *draft) spreadRate(rate float64) {
+	machines := d.clientMachines()
+	d.Clients = slices.Repeat([]Load{{Rate: rate / float64(machines)}}, machines)
 }
 
-// usualThink is the mean pause of a closed-loop client after an answer.
-const usualThink = 20 * time.Millisecond
+// defaultThinkTime is the mean pause of a closed-loop client after an answer.
+const defaultThinkTime = 20 * time.Millisecond

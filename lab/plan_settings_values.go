@@ -29,22 +29,22 @@ type settingValue struct {
 type valueKind func(text string) (settingValue, error)
 
 // wholeNumber reads a count.
-func wholeNumber(least, most int) valueKind {
+func wholeNumber(low, high int) valueKind {
 	return func(text string) (settingValue, error) {
 		n, err := strconv.Atoi(text)
-		if err != nil || n < least || n > most {
-			return settingValue{}, fmt.Errorf("%.40q does not fit; want a whole number from %d to %d", text, least, most)
+		if err != nil || n < low || n > high {
+			return settingValue{}, fmt.Errorf("%.40q does not fit; want a whole number from %d to %d", text, low, high)
 		}
 		return settingValue{text: strconv.Itoa(n), number: float64(n)}, nil
 	}
 }
 
 // perSecond reads a rate, such as 50 or 50/s.
-func perSecond(least, most float64) valueKind {
+func perSecond(low, high float64) valueKind {
 	return func(text string) (settingValue, error) {
 		rate, err := strconv.ParseFloat(strings.TrimSuffix(text, "/s"), 64)
-		if err != nil || !(rate >= least && rate <= most) {
-			return settingValue{}, fmt.Errorf("%.40q does not fit; want a number from %v to %v", text, least, most)
+		if err != nil || !(rate >= low && rate <= high) {
+			return settingValue{}, fmt.Errorf("%.40q does not fit; want a number from %v to %v", text, low, high)
 		}
 		return settingValue{text: strconv.FormatFloat(rate, 'f', -1, 64), number: rate}, nil
 	}
@@ -58,11 +58,11 @@ func fraction(text string) (settingValue, error) {
 }
 
 // timeSpan reads a duration. The number is in multiples of a unit.
-func timeSpan(least, most, unit time.Duration) valueKind {
+func timeSpan(low, high, unit time.Duration) valueKind {
 	return func(text string) (settingValue, error) {
 		d, err := time.ParseDuration(text)
-		if err != nil || d < least || d > most {
-			return settingValue{}, fmt.Errorf("%.40q does not fit; want a time with its unit, from %s to %s", text, durationText(least), durationText(most))
+		if err != nil || d < low || d > high {
+			return settingValue{}, fmt.Errorf("%.40q does not fit; want a time with its unit, from %s to %s", text, durationText(low), durationText(high))
 		}
 		return settingValue{text: durationText(d), number: float64(d) / float64(unit), duration: d}, nil
 	}
@@ -71,13 +71,13 @@ func timeSpan(least, most, unit time.Duration) valueKind {
 // durationText spells a duration in ASCII, which needs no escapes in an address or a shell.
 func durationText(d time.Duration) string { return strings.ReplaceAll(d.String(), "µ", "u") }
 
-// longestDelay limits the constant times of messages and syncs.
-const longestDelay = time.Minute
+// maxDelay limits the constant times of messages and syncs.
+const maxDelay = time.Minute
 
 // timeOrDistribution reads a constant time, or a distribution of times.
 func timeOrDistribution(text string) (settingValue, error) {
 	if !strings.Contains(text, "(") {
-		v, err := timeSpan(0, longestDelay, time.Millisecond)(text)
+		v, err := timeSpan(0, maxDelay, time.Millisecond)(text)
 		if err != nil {
 			return v, fmt.Errorf("%w, or a distribution such as lognormal(1ms,0.3)", err)
 		}

@@ -14,8 +14,8 @@ func (d *draft) showFaults(s *Scenario) {
 	s.Due = d.Due
 	s.Config = d.Config
 	if !d.unchanged || d.purpose == forStudy { // those of a named scenario describe its original values
-		s.Bites = s.ownBites()
-		s.Promises = s.ownPromises()
+		s.Bites = s.userBites()
+		s.Promises = s.userPromises()
 	}
 	s.Bites = allBites((*Result).checkFirstLeader, s.Bites)
 }

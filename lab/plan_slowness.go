@@ -51,7 +51,7 @@ func (d *draft) hasWeakNetwork() bool {
 // hasSlowElections reports whether a cluster may need many attempts to elect a leader, or lose one for no reason.
 func (d *draft) hasSlowElections() bool {
 	election, heartbeat := options.Timeouts(d.Settings)
-	_, slow := d.answerTimes()
+	_, slow := d.responseTimes()
 	longTimeouts := d.electionTime() > plannedElection && d.Settle < 4*d.electionTime()
 	backsOffInVain := d.Settings.NoPreVote && d.Settings.CandidateBackoff // during each outage
 	return max(slow, heartbeat) > election/2 || longTimeouts || backsOffInVain
@@ -59,7 +59,7 @@ func (d *draft) hasSlowElections() bool {
 
 // hasImpatientClients reports whether clients may give up before they have found the leader.
 func (d *draft) hasImpatientClients() bool {
-	_, slow := d.answerTimes()
+	_, slow := d.responseTimes()
 	t := d.times
 	return t.tries > 0 || t.backoff > 0 || t.try < slow || t.patience < 10*slow || d.clients.timeout > 0 && t.patience < 20*t.try
 }
@@ -70,18 +70,18 @@ func (d *draft) mayOverloadServers() bool {
 	const messageBytes = 100
 	chosen := d.Settings
 	options.SplitPlain(&chosen)
-	usual, _ := d.answerTimes()
+	typical, _ := d.responseTimes()
 	_, cpu := d.World.CPU.PerMessage.Typical()
 	_, sync := d.World.Disk.Sync.Typical()
 	perRequest := time.Duration(2*d.Servers) * (cpu + messageBytes*d.World.CPU.PerByte)
 	switch {
 	case chosen.NoBatching && chosen.NoPipelining:
-		perRequest += usual + sync
+		perRequest += typical + sync
 	case chosen.NoBatching:
 		perRequest += sync
 	}
 	if chosen.InFlight > 0 {
-		perRequest += usual / time.Duration(chosen.InFlight)
+		perRequest += typical / time.Duration(chosen.InFlight)
 	}
 	sessions, rate := totalLoad(d.Clients)
 	_, heartbeat := options.Timeouts(chosen)
@@ -104,7 +104,7 @@ func (d *draft) mayOverloadConsumers() bool {
 	if !isQueue || len(m.Roles) != len(d.Clients) {
 		return false
 	}
-	_, slow := d.answerTimes()
+	_, slow := d.responseTimes()
 	_, rate := totalLoad(d.Clients)
 	messages := rate*d.Duration.Seconds() + float64(countCalls(d.Clients))
 	for i, role := range m.Roles {

@@ -47,7 +47,7 @@ func swarmScenario(c Swarm, seed uint64) Scenario {
 		Clients:  run.Clients,
 		Faults:   run.Faults,
 		Due:      run.Due,
-		Changes:  Changes{Every: time.Duration(c.Changes), Frail: run.Frail, Insist: true, hasty: run.Hasty, moves: run.Moves},
+		Changes:  Changes{Every: time.Duration(c.Changes), Frail: run.Frail, Insist: true, aggressive: run.Hasty, moves: run.Moves},
 		Settle:   time.Duration(c.Recovery),
 		Duration: run.Duration,
 		Bites:    alwaysBites,

@@ -13,10 +13,10 @@ import (
 const (
 	// DefaultSettle and the named scenarios are written for a cluster that elects a leader in this time.
 	plannedElection = 750 * time.Millisecond
-	// mostStretch keeps the longest scenario within the limits of a run.
-	mostStretch = 200
-	// timeToShow is how long clients go on after service is due, to show that it has resumed.
-	timeToShow = 2 * time.Second
+	// maxStretch keeps the longest scenario within the limits of a run.
+	maxStretch = 200
+	// recoveryMargin is how long clients go on after service is due, to show that it has resumed.
+	recoveryMargin = 2 * time.Second
 )
 
 // stretchTimes multiplies the times that the user has not set, if elections are slow.
@@ -24,13 +24,13 @@ func (d *draft) stretchTimes() {
 	d.stretch = 1
 	d.endsPromptly = d.isSwarm || d.legacy.fixedTimes
 	d.Settle = cmp.Or(d.Settle, DefaultSettle)
-	if origin, ok := d.written.builtInValues(); ok && !d.ownDuration && !d.isSwarm {
+	if origin, ok := d.written.builtInValues(); ok && !d.userDuration && !d.isSwarm {
 		d.Duration += timeForServers(origin, d.Servers)
 	}
 	if d.legacy.fixedTimes && !d.stretchedInVersion1() {
 		return
 	}
-	factor := min(1+d.electionTime()/plannedElection, mostStretch)
+	factor := min(1+d.electionTime()/plannedElection, maxStretch)
 	if d.stretches {
 		d.stretchNamed(factor)
 	}
@@ -58,7 +58,7 @@ func timeForServers(origin builtInValues, servers int) time.Duration {
 
 // stretchNamed multiplies the length of a named scenario. If the user has set it, the faults have to fit.
 func (d *draft) stretchNamed(factor time.Duration) {
-	if d.ownDuration {
+	if d.userDuration {
 		origin, _ := d.written.builtInValues()
 		last := schedules.LastChange(origin.faults(faultStream(0), max(d.Servers, 1)))
 		d.stretch = max(1, min(factor, d.Duration/cmp.Or(last, d.Duration)))
@@ -68,9 +68,9 @@ func (d *draft) stretchNamed(factor time.Duration) {
 	d.Duration *= factor
 }
 
-// outlastOwnFaults lengthens a Duration that the user has not set.
-func (d *draft) outlastOwnFaults() {
-	if d.ownFaults && !d.ownDuration && !d.replayed && d.purpose != forScript {
+// outlastUserFaults lengthens a Duration that the user has not set.
+func (d *draft) outlastUserFaults() {
+	if d.userFaults && !d.userDuration && !d.replayed && d.purpose != forScript {
 		d.outlast(!d.expectsEndlessFaults())
 	}
 }
@@ -94,8 +94,8 @@ func (d *draft) outlastExpectations() {
 		}
 		d.calm = calm{} // or a swarm's run could end early
 		start, end := x.span.Window()
-		if !d.ownDuration && !d.replayed {
-			d.Duration = max(d.Duration, cmp.Or(end, start+timeToShow))
+		if !d.userDuration && !d.replayed {
+			d.Duration = max(d.Duration, cmp.Or(end, start+recoveryMargin))
 		}
 	}
 }
@@ -109,7 +109,7 @@ func (d *draft) outlast(all bool) {
 		from = schedules.LastChange(faults) + d.Settle
 	}
 	if ends || all {
-		d.Duration = max(d.Duration, max(from, d.Due)+timeToShow)
+		d.Duration = max(d.Duration, max(from, d.Due)+recoveryMargin)
 	}
 }
 
@@ -126,9 +126,9 @@ func (p *plan) length() time.Duration {
 }
 
 // electionTime estimates how long it takes to notice that there is no leader, and to elect one.
-func (s *plan) electionTime() time.Duration {
-	timeout, _ := options.Timeouts(s.Settings)
-	answer, _ := s.answerTimes()
+func (p *plan) electionTime() time.Duration {
+	timeout, _ := options.Timeouts(p.Settings)
+	answer, _ := p.responseTimes()
 	if answer > 2*timeout { // the first attempts time out
 		return 2*timeout + 6*answer
 	}
@@ -156,20 +156,20 @@ func (p *plan) withTimeToRecover() *plan {
 	from, _ := p.recoveryFrom()
 	wait := timeToCall(p.Clients)
 	switch {
-	case wait < longestWaitForCall:
+	case wait < maxWaitForCall:
 		if sessions, _ := totalLoad(p.Clients); sessions > 0 && p.Workload.Driver == nil {
-			wait += max(0, p.timeout()-timeToShow/2) // a session calls again only when it has given up
+			wait += max(0, p.timeout()-recoveryMargin/2) // a session calls again only when it has given up
 		}
 		return p.variant(p.schedule, max(p.Duration, from+wait))
 	case p.Workload.Driver != nil:
-		return p.variant(p.schedule, max(p.Duration, from+timeToShow))
+		return p.variant(p.schedule, max(p.Duration, from+recoveryMargin))
 	}
 	from = max(from, p.Duration)
 	var added Load
 	for i := range expectedCalls {
-		added.Calls = append(added.Calls, Call{At: from + timeToShow*time.Duration(i)/expectedCalls, Number: i + 1})
+		added.Calls = append(added.Calls, Call{At: from + recoveryMargin*time.Duration(i)/expectedCalls, Number: i + 1})
 	}
-	return p.variant(p.schedule, from+timeToShow, added)
+	return p.variant(p.schedule, from+recoveryMargin, added)
 }
 
 // lengthenForPrograms gives a test of programs the time to recover at once. Their runs are too expensive to repeat.
@@ -177,15 +177,15 @@ func (d *draft) lengthenForPrograms() {
 	if from, ends := d.recoveryFrom(); ends && d.hasPrograms && d.purpose == forTest && !d.replayed {
 		wait := timeToCall(d.Clients)
 		if sessions, rate := totalLoad(d.Clients); sessions == 0 && rate == 0 {
-			wait = timeToShow
+			wait = recoveryMargin
 		}
 		d.Duration = max(d.Duration, from+wait+max(d.timeout()-patience, 0))
 	}
 }
 
 const (
-	expectedCalls      = 20 // then no client calls in one of e^20 runs
-	longestWaitForCall = 10 * time.Minute
+	expectedCalls  = 20 // then no client calls in one of e^20 runs
+	maxWaitForCall = 10 * time.Minute
 )
 
 // timeToCall returns how long it may take until some client calls.
@@ -196,6 +196,6 @@ func timeToCall(clients []Load) time.Duration {
 			rate += l.Rate + float64(l.Sessions)/max(l.Think, time.Millisecond).Seconds()
 		}
 	}
-	seconds := min(expectedCalls/rate, longestWaitForCall.Seconds())
-	return max(timeToShow, time.Duration(seconds*float64(time.Second)))
+	seconds := min(expectedCalls/rate, maxWaitForCall.Seconds())
+	return max(recoveryMargin, time.Duration(seconds*float64(time.Second)))
 }

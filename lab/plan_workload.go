@@ -190,30 +190,30 @@ type inPieces struct {
 const pieceBytes = 16
 
 // SnapshotPieces implements rsm.Piecewise. Unchanged pieces share their memory.
-func (m *inPieces) SnapshotPieces() [][]byte {
-	whole := slices.Clone(m.StateMachine.Snapshot())
+func (p *inPieces) SnapshotPieces() [][]byte {
+	whole := slices.Clone(p.StateMachine.Snapshot())
 	pieces := make([][]byte, 0, len(whole)/pieceBytes+1)
 	for piece := range slices.Chunk(whole, pieceBytes) {
-		if i := len(pieces); i < len(m.last) && bytes.Equal(m.last[i], piece) {
-			piece = m.last[i]
+		if i := len(pieces); i < len(p.last) && bytes.Equal(p.last[i], piece) {
+			piece = p.last[i]
 		}
 		pieces = append(pieces, piece)
 	}
-	m.last = pieces
+	p.last = pieces
 	return pieces
 }
 
 // String implements fmt.Stringer.
-func (m *inPieces) String() string {
-	if s, ok := m.StateMachine.(fmt.Stringer); ok {
+func (p *inPieces) String() string {
+	if s, ok := p.StateMachine.(fmt.Stringer); ok {
 		return s.String()
 	}
 	return ""
 }
 
 // DescribeCommand implements rsm.CommandDescriber.
-func (m *inPieces) DescribeCommand(command []byte) string {
-	if d, ok := m.StateMachine.(rsm.CommandDescriber); ok {
+func (p *inPieces) DescribeCommand(command []byte) string {
+	if d, ok := p.StateMachine.(rsm.CommandDescriber); ok {
 		return d.DescribeCommand(command)
 	}
 	return ""

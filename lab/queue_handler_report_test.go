@@ -100,7 +100,7 @@ func TestStoryNamesOnlyTheTrueCause(t *testing.T) {
 	queues := Queues{"orders": {Lease: 300 * ms, DeliveryLimit: 4}}
 	charges := Consumer{Queue: "orders"}.Handle(chargeThenAcknowledge)
 	neverAcknowledges := Consumer{Queue: "orders"}.Handle(func(j *Job) { j.Effect("charge") })
-	storyOf := func(s Scenario, faults ...sim.Fault) string {
+	timelineOf := func(s Scenario, faults ...sim.Fault) string {
 		s.Servers = 1
 		s.Duration = 2 * time.Second
 		s.Schedule = faults
@@ -109,16 +109,16 @@ func TestStoryNamesOnlyTheTrueCause(t *testing.T) {
 	}
 	span := sim.Between(500*ms, 1500*ms)
 
-	late := storyOf(queues.Scenario(Producer{Queue: "orders", Rate: 8}, charges, charges), sim.Pause{Span: span, Target: "C2"})
+	late := timelineOf(queues.Scenario(Producer{Queue: "orders", Rate: 8}, charges, charges), sim.Pause{Span: span, Target: "C2"})
 	assert.Contains(t, late, "(attempt 1, which arrived late)")
 	assert.Contains(t, late, "C2, still in attempt 1, was too late to acknowledge it, because the message was already gone")
 	assert.NotContains(t, late, "producer")
 
 	noConfirmations := sim.Partition{Span: span, Side: "C1", Direction: sim.Inward}
-	resent := storyOf(queues.Scenario(Producer{Queue: "orders", Rate: 8, Reconnect: 200 * ms}, charges), noConfirmations)
+	resent := timelineOf(queues.Scenario(Producer{Queue: "orders", Rate: 8, Reconnect: 200 * ms}, charges), noConfirmations)
 	assert.Contains(t, resent, "The producer had sent it again")
 
-	returned := storyOf(queues.Scenario(Producer{Queue: "orders", Rate: 2, Poison: 1}, neverAcknowledges, Consumer{Queue: "orders"}))
+	returned := timelineOf(queues.Scenario(Producer{Queue: "orders", Rate: 2, Poison: 1}, neverAcknowledges, Consumer{Queue: "orders"}))
 	assert.Contains(t, returned, "C3 had returned it")
 }
 

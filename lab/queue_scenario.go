@@ -100,8 +100,8 @@ func (q Queues) Scenario(clients ...QueueClient) Scenario {
 		provenance: provenance{alwaysEqual: true},
 		Faults:     unchosenFaults,
 	}
-	s.usualDuration = s.Duration
-	m := Messaging{Declarations: q.declarations(), Push: true, Drain: overloadedDrain + 2*q.longestLease(), HashEvery: 100}
+	s.initialDuration = s.Duration
+	m := Messaging{Declarations: q.declarations(), Push: true, Drain: overloadedDrain + 2*q.maxLease(), HashEvery: 100}
 	for i, client := range append(slices.Clip(clients), q.deadLetterConsumers(clients)...) {
 		c, err := clientRoleOf(client, i+1, q)
 		if err != nil && s.invalid == nil {
@@ -162,9 +162,9 @@ func validateQueueTimes(queue string, o mq.QueueOptions) error {
 	return nil
 }
 
-// longestScenarioLease limits the cost of a run. It goes on until the leases of a crashed consumer have ended,
+// maxScenarioLease limits the cost of a run. It goes on until the leases of a crashed consumer have ended,
 // and simulates every heartbeat until then.
-const longestScenarioLease = 5 * time.Minute
+const maxScenarioLease = 5 * time.Minute
 
 // validateForScenario returns an error for options that producers and consumers can't test.
 func (q Queues) validateForScenario() error {
@@ -172,9 +172,9 @@ func (q Queues) validateForScenario() error {
 	for _, name := range sortedKeys(q) {
 		var option, advice string
 		switch o := q[name]; {
-		case o.Lease > longestScenarioLease:
+		case o.Lease > maxScenarioLease:
 			option = "Lease"
-			advice = fmt.Sprintf("%v is too long, because a run waits until its leases end; want at most %v", o.Lease, longestScenarioLease)
+			advice = fmt.Sprintf("%v is too long, because a run waits until its leases end; want at most %v", o.Lease, maxScenarioLease)
 		case o.DeadLetterExchange != "":
 			option, advice = "DeadLetterExchange", "a scenario has no exchanges; name a queue in DeadLetters, or write a script"
 		case o.SingleActive:
@@ -211,7 +211,7 @@ func (q Queues) declarations() (all []mq.Command) {
 	return all
 }
 
-func (q Queues) longestLease() (longest time.Duration) {
+func (q Queues) maxLease() (longest time.Duration) {
 	for _, options := range q {
 		longest = max(longest, cmp.Or(options.Lease, mq.DefaultLease))
 	}

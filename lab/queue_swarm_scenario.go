@@ -12,12 +12,12 @@ func queueSwarm() Scenario {
 
 // QueueSwarmScenario is the scenario queue-swarm: random faults for a message queue and its
 // clients. The typed fields and settings replace drawn values.
-func QueueSwarmScenario(typed map[string]string) (Scenario, error) {
-	return queueSwarm().With(settingsOf(typed)...)
+func QueueSwarmScenario(specified map[string]string) (Scenario, error) {
+	return queueSwarm().With(settingsOf(specified)...)
 }
 
-func drawQueueRun(seed uint64, typed swarm.FieldValues, legacy legacyDefaults) (Scenario, error) {
-	set, err := fieldsFor(&QueueSwarm{}, typed, queueAliases)
+func drawQueueRun(seed uint64, specified swarm.FieldValues, legacy legacyDefaults) (Scenario, error) {
+	set, err := fieldsFor(&QueueSwarm{}, specified, queueAliases)
 	if err != nil {
 		return Scenario{}, err
 	}

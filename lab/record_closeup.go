@@ -145,12 +145,12 @@ func (c *CloseUp) Observe(e *sim.Event) {
 	if !c.based {
 		c.takeBase()
 	}
-	c.Events = append(withRoom(c, c.Events), *e)
+	c.Events = append(withCapacity(c, c.Events), *e)
 	name := ""
 	if e.Kind == sim.Expired {
 		name = describe.Timer(c.world.Handler(e.Machine), e.Timer)
 	}
-	c.Timers = append(withRoom(c, c.Timers), name)
+	c.Timers = append(withCapacity(c, c.Timers), name)
 	if e.Machine == 0 || int(e.Machine) > c.Servers {
 		return
 	}
@@ -179,9 +179,9 @@ func (c *CloseUp) noteFaults(e *sim.Event) {
 	}
 }
 
-// withRoom returns a list with room for another element. It guesses how long the list will be from the
+// withCapacity returns a list with room for another element. It guesses how long the list will be from the
 // share of the run that is over, because copying long lists costs more than the rest of a recording.
-func withRoom[E any](c *CloseUp, list []E) []E {
+func withCapacity[E any](c *CloseUp, list []E) []E {
 	if len(list) < cap(list) {
 		return list
 	}
@@ -247,7 +247,7 @@ func (c *CloseUp) add(id node.ID, h node.Handler) {
 		c.compare(i, h, v, max(v.First, from, v.Last+1-min(v.Last, 1024)), event)
 	}
 	if changed {
-		c.States = append(withRoom(c, c.States), ServerState{Event: event, Server: i, View: v, Text: text, Extra: extra})
+		c.States = append(withCapacity(c, c.States), ServerState{Event: event, Server: i, View: v, Text: text, Extra: extra})
 	}
 	c.before[i] = v
 	c.texts[i] = text
@@ -262,24 +262,24 @@ func (c *CloseUp) compare(server int, h node.Handler, v View, from uint64, event
 	if from > v.Last {
 		return
 	}
-	for place := from; place >= max(v.First, 1) && c.compareEntry(server, h, place, event); {
-		place--
+	for index := from; index >= max(v.First, 1) && c.compareEntry(server, h, index, event); {
+		index--
 	}
-	for place := from + 1; place <= v.Last; place++ {
-		c.compareEntry(server, h, place, event)
+	for index := from + 1; index <= v.Last; index++ {
+		c.compareEntry(server, h, index, event)
 	}
 }
 
 // compareEntry reports whether it has found another entry than before in the same place.
-func (c *CloseUp) compareEntry(server int, h node.Handler, place uint64, event int) (replaced bool) {
-	entry := logEntryOf(h, place)
-	old, any := c.known[server][place]
+func (c *CloseUp) compareEntry(server int, h node.Handler, index uint64, event int) (replaced bool) {
+	entry := logEntryOf(h, index)
+	old, any := c.known[server][index]
 	if old == entry {
 		return false
 	}
-	c.known[server][place] = entry
-	c.disks[server].Stored = min(c.disks[server].Stored, place-1)
-	c.Entries = append(withRoom(c, c.Entries), EntryChange{event, server, place, c.describe(entry)})
+	c.known[server][index] = entry
+	c.disks[server].Stored = min(c.disks[server].Stored, index-1)
+	c.Entries = append(withCapacity(c, c.Entries), EntryChange{event, server, index, c.describe(entry)})
 	return any
 }
 

@@ -56,7 +56,7 @@ func (c *CloseUp) addInsight(server int, h node.Handler, v View, event int) {
 		}
 	}
 	if before, known := c.insights[server]; !known || !now.looksLike(before) {
-		c.Insights = append(withRoom(c, c.Insights), now)
+		c.Insights = append(withCapacity(c, c.Insights), now)
 		c.insights[server] = now
 	}
 }
@@ -66,7 +66,7 @@ type timerWorld interface {
 	Deadline(id node.ID, t node.Timer) time.Duration
 }
 
-func (a InsightChange) looksLike(b InsightChange) bool {
-	return a.Deadline == b.Deadline && a.Disk == b.Disk && a.Role == b.Role && a.Summary == b.Summary && a.Needed == b.Needed &&
-		a.Vote == b.Vote && slices.Equal(a.Votes, b.Votes) && slices.Equal(a.Followers, b.Followers)
+func (c InsightChange) looksLike(b InsightChange) bool {
+	return c.Deadline == b.Deadline && c.Disk == b.Disk && c.Role == b.Role && c.Summary == b.Summary && c.Needed == b.Needed &&
+		c.Vote == b.Vote && slices.Equal(c.Votes, b.Votes) && slices.Equal(c.Followers, b.Followers)
 }

@@ -24,7 +24,7 @@ func (r *Result) Plot() data.Run {
 		})
 	}
 	for _, f := range r.Faults {
-		if start, end := r.FaultSpan(f); !r.strikesHandlers(f) {
+		if start, end := r.FaultSpan(f); !r.targetsHandlers(f) {
 			run.Faults = append(run.Faults, data.Band{Start: start, End: end, Label: r.FaultLabel(f)})
 		}
 	}

@@ -43,7 +43,7 @@ func RunWithOverview(s Scenario, p Protocol, seed uint64) (*Result, *Overview) {
 	planned, err := resolve(s, p, seed)
 	o := newOverview(planned.scenario, planned.length())
 	if err != nil {
-		return planned.refused(err), o
+		return planned.invalidResult(err), o
 	}
 	e := planned.setUp()
 	e.observe(o, &machineTap{})

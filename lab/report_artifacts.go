@@ -143,8 +143,8 @@ func (r *Result) artifactName() string {
 	return fmt.Sprintf("%s-%s-%d", r.artifactPrefix(), names.File(r.Protocol.Name, "-"), r.Seed)
 }
 
-// unusedFolder returns the folder of a test, or a new one in it if another run of that test has files of the same names.
-func (r *Result) unusedFolder(dir string) (string, error) {
+// unusedDir returns the folder of a test, or a new one in it if another run of that test has files of the same names.
+func (r *Result) unusedDir(dir string) (string, error) {
 	dir = outfile.FolderWithout(dir, r.artifactName()+"-history.jsonl")
 	return dir, os.MkdirAll(dir, 0o755)
 }

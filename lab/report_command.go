@@ -18,7 +18,7 @@ func (r *Result) Command() string {
 	if r.Scenario.command != "" {
 		return r.Scenario.command
 	}
-	drawsOtherwise := r.plan.tellsServersApart() || slices.ContainsFunc(r.plan.dueFaults, schedules.HasRandomTarget)
+	drawsOtherwise := r.plan.distinguishesServers() || slices.ContainsFunc(r.plan.dueFaults, schedules.HasRandomTarget)
 	v := r.Scenario.edits.version
 	isOld := v == version1 || v == version2 && drawsOtherwise
 	if isOld && r.Link() != "" { // the command run has other defaults
@@ -67,16 +67,16 @@ func (r *Result) Link() string {
 	if s, err = s.With(set...); err != nil {
 		return ""
 	}
-	usual, own := linkedRun(s, p, r.Seed)
+	standard, own := linkedRun(s, p, r.Seed)
 	if len(r.Faults) > len(own) && slices.Equal(texts(own), texts(r.Faults[:len(own)])) {
 		added := slices.DeleteFunc(slices.Clone(r.Faults[len(own):]), func(f sim.Fault) bool { return sim.TraitsOf(f).Marker })
 		if s, err = s.WithMoreFaults(r.Seed, added); err != nil {
 			return ""
 		}
-		usual, own = linkedRun(s, p, r.Seed)
+		standard, own = linkedRun(s, p, r.Seed)
 		parameters = append(parameters, "faults="+LinkFaults(added))
 	}
-	if !slices.Equal(texts(own), texts(r.Faults)) || !reflect.DeepEqual(linkedParts(usual), linkedParts(&r.plan)) {
+	if !slices.Equal(texts(own), texts(r.Faults)) || !reflect.DeepEqual(linkedParts(standard), linkedParts(&r.plan)) {
 		return ""
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%s/%s/%d?%s", s.Name, p.Name, r.Seed, strings.Join(parameters, "&")), "?")
@@ -85,13 +85,13 @@ func (r *Result) Link() string {
 // linkedRun returns the plan and the faults of the run that a link would open.
 func linkedRun(s Scenario, p Protocol, seed uint64) (*plan, sim.Schedule) {
 	planned, _ := resolve(s, p, seed) // an invalid plan differs from that of any run
-	return planned, p.withOwnMessages(planned.schedule, seed)
+	return planned, p.withProtocolMessages(planned.schedule, seed)
 }
 
 // linkedParts returns the parts of a plan that a link determines, without the faults.
-func linkedParts(s *plan) []any {
-	config, _ := json.Marshal(s.Config) // without what the user has switched off, which shows in the faults
-	return []any{s.Servers, s.Spares, s.World, s.Clients, s.Roam, s.times, s.Settings, s.Duration, s.Transfers, s.Changes, s.readsAtEnd, s.shufflesServers, config}
+func linkedParts(p *plan) []any {
+	config, _ := json.Marshal(p.Config) // without what the user has switched off, which shows in the faults
+	return []any{p.Servers, p.Spares, p.World, p.Clients, p.Roam, p.times, p.Settings, p.Duration, p.Transfers, p.Changes, p.readsAtEnd, p.shufflesServers, config}
 }
 
 // PlayCommand is the command line that opens this run in the player, or nothing, see Link.

@@ -138,12 +138,12 @@ func describeLoad(l Load) string {
 
 // describeCalls leaves out their numbers, which only a replay needs.
 func describeCalls(calls []Call) string {
-	const most = 20
+	const maxParts = 20
 	var times []string
-	for _, c := range calls[:min(len(calls), most)] {
+	for _, c := range calls[:min(len(calls), maxParts)] {
 		times = append(times, c.At.String())
 	}
-	if len(calls) > most {
+	if len(calls) > maxParts {
 		times = append(times, "…")
 	}
 	return names.Count(len(calls), "operation") + " at " + strings.Join(times, ", ")
@@ -193,8 +193,8 @@ func phrase(value any) string {
 	for i := range parts {
 		parts[i] = strings.Replace(strings.TrimPrefix(parts[i], ": "), ": ", " ", 1)
 	}
-	if most := 20; len(parts) > most {
-		parts = append(parts[:most], "…")
+	if maxParts := 20; len(parts) > maxParts {
+		parts = append(parts[:maxParts], "…")
 	}
 	return strings.Join(parts, ", ")
 }
@@ -204,7 +204,7 @@ func lowerFirst(name string) string {
 	if len(name) > 1 && name == strings.ToUpper(name) {
 		return name
 	}
-	letters := []rune(name)
-	letters[0] = unicode.ToLower(letters[0])
-	return string(letters)
+	runes := []rune(name)
+	runes[0] = unicode.ToLower(runes[0])
+	return string(runes)
 }

@@ -52,12 +52,12 @@ func (a account) String() string {
 func (r *Result) account() account {
 	a := account{command: cmp.Or(r.Scenario.command, r.PlayCommand(), r.Command())}
 	more := r.moreOfViolation()
-	if (r.violationTellsMessage() || r.followsMessages()) && len(more) > 0 {
+	if (r.violationHasMessageTimeline() || r.followsMessages()) && len(more) > 0 {
 		a.what = r.headline()
 		a.story.Lines = unindented(more)
 	} else {
 		a.what = strings.Join(append([]string{r.headline()}, abridged(unindented(more))...), "\n")
-		a.story.Lines = r.storyOfSuspect()
+		a.story.Lines = r.suspectTimeline()
 	}
 	if r.followsMessages() { // its reader has written some programs, and knows nothing of the broker's servers
 		a.facts = append(a.facts, "The faults:\n"+indent(cmp.Or(strings.Join(r.describeFaults(), "\n"), "none")))
@@ -68,14 +68,14 @@ func (r *Result) account() account {
 	return a
 }
 
-// hasOwnStory reports whether the story is that of a message, and not of the servers.
-func (r *Result) hasOwnStory() bool { return r.blamesHandler() || r.followsMessages() }
+// hasCustomTimeline reports whether the story is that of a message, and not of the servers.
+func (r *Result) hasCustomTimeline() bool { return r.blamesHandler() || r.followsMessages() }
 
 // headline says in one sentence what is wrong.
 func (r *Result) headline() string {
 	first, _, _ := strings.Cut(r.withoutLocation(), "\n")
 	if r.Report.Verdict == linearizability.VerdictViolation && r.Failure.Invariant == linearizable {
-		first = cmp.Or(r.describeWrongAnswer(), first)
+		first = cmp.Or(r.describeWrongResponse(), first)
 	}
 	if r.Failure.Invariant == "panic" && !strings.Contains(first, "panic") {
 		first = "panic: " + first
@@ -94,15 +94,15 @@ func (r *Result) withoutLocation() string {
 	return strings.Replace(r.Violation, r.location, "", 1)
 }
 
-// describeWrongAnswer returns nothing if no single answer is to blame.
-func (r *Result) describeWrongAnswer() string {
+// describeWrongResponse returns nothing if no single answer is to blame.
+func (r *Result) describeWrongResponse() string {
 	why := r.Report.Explain()
 	wrong := r.operationOf(why.Wrong)
 	switch {
 	case why.Wrong.Outcome == 0:
 		return ""
 	case why.OfCore && len(r.operationsInViolation()) > 0: // its answers may be those of a history without the others
-		return linearizable + ": no order explains that " + describeAnswers(r.operationsInViolation())
+		return linearizable + ": no order explains that " + describeResponses(r.operationsInViolation())
 	case wrong == nil || why.OfCore || why.Unseen || why.Failed.Outcome != 0 || len(why.Because) == 0:
 		return linearizable + ": " + lowerFirst(why.String())
 	}
@@ -110,7 +110,7 @@ func (r *Result) describeWrongAnswer() string {
 	return fmt.Sprintf("%s: %s got the answer %s to %s, but %s would have been correct", linearizable, client, wrong.Answer(), describeOperation(wrong), why.Instead[0])
 }
 
-func describeAnswers(operations []*Operation) string {
+func describeResponses(operations []*Operation) string {
 	var all []string
 	for _, o := range operations {
 		answer := "no answer"
@@ -135,7 +135,7 @@ func (r *Result) moreOfViolation() []string {
 func (r *Result) facts(story narrator.Story) []string {
 	const shownCalls = 3
 	var all []string
-	if calls := r.PanicCalls(); len(calls) > 0 && (r.raisedAt() != "" || !r.Protocol.isBuiltIn()) && r.Failure.Invariant != wellFormedAnswer {
+	if calls := r.PanicCalls(); len(calls) > 0 && (r.raisedAt() != "" || !r.Protocol.isBuiltIn()) && r.Failure.Invariant != wellFormedResponse {
 		all = append(all, "Where in the source, the innermost call first:\n"+indent(strings.Join(calls[:min(len(calls), shownCalls)], "\n")))
 	}
 	if r.Failure.Judge == Live && story.Logs == "" && !r.followsMessages() {
@@ -158,7 +158,7 @@ func (r *Result) adviseOnQuorumCheck(story narrator.Story) string {
 // adviseOnMethods is for a user's protocol with a leader.
 func (r *Result) adviseOnMethods(story narrator.Story) string {
 	p := r.Protocol
-	if story.Lacks == "" || p.isBuiltIn() || p.Programs != nil || r.ownServers || p.Promises().NoLeader || r.Scenario.Servers == 1 {
+	if story.Lacks == "" || p.isBuiltIn() || p.Programs != nil || r.driverServers || p.Promises().NoLeader || r.Scenario.Servers == 1 {
 		return ""
 	}
 	return fmt.Sprintf("For a fuller story, give your server %s. See go doc quorumlab/node Status.", story.Lacks)
@@ -166,11 +166,11 @@ func (r *Result) adviseOnMethods(story narrator.Story) string {
 
 // sentence gives a text its capital letter and its full stop.
 func sentence(text string) string {
-	letters := []rune(strings.TrimRight(text, " :."))
-	if len(letters) > 0 {
-		letters[0] = unicode.ToUpper(letters[0])
+	runes := []rune(strings.TrimRight(text, " :."))
+	if len(runes) > 0 {
+		runes[0] = unicode.ToUpper(runes[0])
 	}
-	return string(letters) + "."
+	return string(runes) + "."
 }
 
 // unindented removes the spaces with which all lines begin.
@@ -202,8 +202,8 @@ func abridged(lines []string) (all []string) {
 
 // lastLines limits a list of events.
 func lastLines(lines []string) []string {
-	const most = 20
-	if earlier := len(lines) - most; earlier > 0 {
+	const maxLines = 20
+	if earlier := len(lines) - maxLines; earlier > 0 {
 		return append([]string{fmt.Sprintf("(%s before)", names.Count(earlier, "step"))}, lines[earlier:]...)
 	}
 	return lines

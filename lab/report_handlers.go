@@ -2,8 +2,8 @@ package lab
 
 import "strings"
 
-// storyOfSuspect returns the story of the message behind a handler's panic or a failed Check, or nil.
-func (r *Result) storyOfSuspect() []string {
+// suspectTimeline returns the story of the message behind a handler's panic or a failed Check, or nil.
+func (r *Result) suspectTimeline() []string {
 	message, found := r.panickedMessage()
 	if r.checkBlamesHandler {
 		message, found = r.Messages.Journal.Suspect(r.Violation)
@@ -11,5 +11,5 @@ func (r *Result) storyOfSuspect() []string {
 	if !found {
 		return nil
 	}
-	return unindented(strings.Split(r.storyOf(r.Messages.Journal[message]), "\n"))
+	return unindented(strings.Split(r.timelineOf(r.Messages.Journal[message]), "\n"))
 }

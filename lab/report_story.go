@@ -24,13 +24,13 @@ func (r *Result) story() narrator.Story {
 // narrating is the watcher of a narrator.
 type narrating struct{ *narrator.Narrator }
 
-func (w *narrating) begin(world observed, _ func(node.ID) string) {
+func (n *narrating) begin(world observed, _ func(node.ID) string) {
 	if timed, ok := world.(*sim.World); ok { // an exploration tells its cuts as steps
-		timed.WatchLinks(func(connected func(from, to node.ID) bool) { w.NoteLinks(timed.Now(), connected) })
+		timed.WatchLinks(func(connected func(from, to node.ID) bool) { n.NoteLinks(timed.Now(), connected) })
 	}
 }
 
-func (w *narrating) afterCall(id node.ID, h node.Handler) { w.AfterCall(id, h) }
+func (n *narrating) afterCall(id node.ID, h node.Handler) { n.AfterCall(id, h) }
 
 // noteDescriber is implemented by Programs whose notes belong into a story. See [narrator.Case].
 type noteDescriber interface {
@@ -44,7 +44,7 @@ func (r *Result) describeCase() narrator.Case {
 		Servers:  r.Scenario.Servers + r.Scenario.Spares,
 		Names:    r.Protocol.hosts(),
 		Describe: entryDescriber(r.plan.Workload),
-		Fault:    r.faultTeller(),
+		Fault:    r.newFaultDescriber(),
 	}
 	if describer, ok := r.reporter.(noteDescriber); ok {
 		c.Note = describer.DescribeNote
@@ -113,15 +113,15 @@ func (r *Result) operationsOf(client node.ID, called time.Duration) (found []*Op
 
 // operationsInViolation returns the few that no order explains, in the order of their calls.
 func (r *Result) operationsInViolation() (all []*Operation) {
-	const most = 4
+	const maxOperations = 4
 	if r.Report.Verdict != linearizability.VerdictViolation {
 		return nil
 	}
 	core := r.Report.Core
-	if why := r.Report.Explain(); len(core) > most && why.Wrong.Outcome != 0 {
+	if why := r.Report.Explain(); len(core) > maxOperations && why.Wrong.Outcome != 0 {
 		core = append(slices.Clone(why.Because), why.Wrong)
 	}
-	for _, inCore := range core[max(0, len(core)-most):] {
+	for _, inCore := range core[max(0, len(core)-maxOperations):] {
 		if o := r.operationOf(inCore); o != nil {
 			all = append(all, o)
 		}
@@ -138,8 +138,8 @@ func (r *Result) operationOf(named linearizability.Operation) *Operation {
 	return &r.Operations[i]
 }
 
-// faultTeller returns a function that describes each fault as it begins, with the machines that it has hit.
-func (r *Result) faultTeller() func(sim.Fault) (string, []node.ID) {
+// newFaultDescriber returns a function that describes each fault as it begins, with the machines that it has hit.
+func (r *Result) newFaultDescriber() func(sim.Fault) (string, []node.ID) {
 	hits := slices.Clone(r.hits)
 	return func(f sim.Fault) (sentence string, hit []node.ID) {
 		i := slices.IndexFunc(hits, func(h sim.Hit) bool { return h.Fault == f })

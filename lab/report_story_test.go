@@ -282,7 +282,7 @@ func withoutDisk(p Protocol) Protocol {
 
 func TestStoriesAreTrue(t *testing.T) {
 	met := make(map[string]int)
-	told := 0
+	reported := 0
 	for seed := range uint64(testflags.Amount(4, 60)) {
 		p := Protocols()[seed%2]
 		short, err := SwarmScenario(map[string]string{"duration": "2s", "think": "50ms", "openRate": "5"})
@@ -303,11 +303,11 @@ func TestStoriesAreTrue(t *testing.T) {
 			Run(stalled, p, seed),
 		} {
 			if r.Violation != "" {
-				told++
+				reported++
 				checkStory(t, r, met)
 			}
 		}
 	}
-	t.Log(told, met)
+	t.Log(reported, met)
 	assert.GreaterOrEqual(t, len(met), testflags.Amount(10, len(claims)-2), "the runs must show most forms of sentences")
 }

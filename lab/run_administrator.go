@@ -17,7 +17,7 @@ import (
 // repeated, because clients wait during each attempt.
 type administrator struct {
 	workload.Idle
-	e        *simulation
+	sim      *simulation
 	env      node.Env // nil until the first request
 	requests [2]adminRequest
 }
@@ -37,22 +37,22 @@ const (
 
 // Observe takes the request of a fault that begins.
 func (a *administrator) Observe(event *sim.Event) {
-	w, f := a.e.world, event.Note.(sim.Fault)
+	w, f := a.sim.world, event.Note.(sim.Fault)
 	switch t := sim.TraitsOf(f); {
 	case t.Successor != "":
 		for _, to := range w.Targets(f, t.Successor) {
-			a.ask(f, transferRequest, rsm.TransferLeadership{To: to})
+			a.startRequest(f, transferRequest, rsm.TransferLeadership{To: to})
 		}
 	case t.Members != "":
 		members, _ := t.Members.Machines()
-		a.ask(f, changeRequest, a.e.requests.newChange(members))
+		a.startRequest(f, changeRequest, a.sim.requests.newChange(members))
 	}
 }
 
-// ask begins to send a request. The first one adds the machine, so that the run is the same until
+// startRequest begins to send a request. The first one adds the machine, so that the run is the same until
 // then as without requests.
-func (a *administrator) ask(f sim.Fault, kind node.Timer, message node.Message) {
-	w, first := a.e.world, a.requests[transferRequest].until == 0 && a.requests[changeRequest].until == 0
+func (a *administrator) startRequest(f sim.Fault, kind node.Timer, message node.Message) {
+	w, first := a.sim.world, a.requests[transferRequest].until == 0 && a.requests[changeRequest].until == 0
 	a.requests[kind] = adminRequest{f, message, w.Now() + requestTime}
 	switch {
 	case first:
@@ -73,10 +73,10 @@ func (a *administrator) Start() {
 
 // Timeout implements node.Handler.
 func (a *administrator) Timeout(kind node.Timer) {
-	if a.e.world.Now() >= a.requests[kind].until {
+	if a.sim.world.Now() >= a.requests[kind].until {
 		return
 	}
-	for _, id := range schedules.Servers(a.e.plan.Servers + a.e.plan.Spares) {
+	for _, id := range schedules.Servers(a.sim.plan.Servers + a.sim.plan.Spares) {
 		a.env.Send(id, a.requests[kind].message)
 	}
 	a.env.SetTimer(kind, requestInterval)
@@ -97,14 +97,14 @@ func (a *administrator) Receive(_ node.ID, m node.Message) {
 
 // finish stops repeating a request.
 func (a *administrator) finish(kind node.Timer, reply rsm.AdminReply) {
-	request, log, now := &a.requests[kind], &a.e.requests, a.e.world.Now()
+	request, log, now := &a.requests[kind], &a.sim.requests, a.sim.world.Now()
 	request.until = now
-	asked, _ := request.fault.Window()
-	timeout, _ := options.Timeouts(a.e.plan.Settings)
+	requestedAt, _ := request.fault.Window()
+	timeout, _ := options.Timeouts(a.sim.plan.Settings)
 	switch {
 	case reply.Status == rsm.OK:
 		log.granted = append(log.granted, request.fault)
-	case now >= asked+timeout:
+	case now >= requestedAt+timeout:
 		log.timedOut = append(log.timedOut, request.fault)
 	}
 }

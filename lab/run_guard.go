@@ -202,8 +202,8 @@ func (g *guard) checkLimits(now activity, still time.Duration) error {
 		return &node.Violation{Invariant: handlersReturn, Detail: fmt.Sprintf("a call of a handler took more than %v of real time%s", g.limits.call, whereIs(now.caller))}
 	}
 	// Checkers may need memory for their searches.
-	most := g.limits.memory + uint64(max(0, checking.Load()))*linearizability.MaxSearchMemory
-	if g.full.Load() == nil && watchdog.HeapExceeds(most) {
+	limit := g.limits.memory + uint64(max(0, checking.Load()))*linearizability.MaxSearchMemory
+	if g.full.Load() == nil && watchdog.HeapExceeds(limit) {
 		g.full.Store(&node.Violation{Invariant: memoryIsBounded, Detail: fmt.Sprintf("the runs of this process use more than %d MiB", g.limits.memory>>20)})
 	}
 	if v := g.full.Load(); v != nil && still > looksBeforeExit*g.interval() {
@@ -268,24 +268,24 @@ func whereIs(name string) string {
 // These limits end a run in which messages cause more messages, or timers more timers, and
 // virtual time hardly passes. They are far above what any correct run needs.
 const (
-	maxCalls          = 5_000_000 // in a whole run of a swarm
-	maxCallsPerSecond = 500_000   // by an unknown implementation
-	maxCallsAtOnce    = 500_000   // at one moment
+	maxCalls           = 5_000_000 // in a whole run of a swarm
+	maxCallsPerSecond  = 500_000   // by an unknown implementation
+	maxCallsPerInstant = 500_000   // at one moment
 )
 
 // callLimit counts the calls of the servers' handlers.
 type callLimit struct {
-	most   int
-	total  int
-	moment time.Duration // of the last call
-	atOnce int           // calls at that moment
+	limit     int
+	total     int
+	instant   time.Duration // of the last call
+	inInstant int           // calls at that moment
 }
 
-// mostCalls is the limit for the whole run.
-func (e *simulation) mostCalls() int {
-	p := e.plan
-	switch _, service := e.pluggedIn().(workload.Service); {
-	case !p.owesAnswers:
+// callBudget is the limit for the whole run.
+func (s *simulation) callBudget() int {
+	p := s.plan
+	switch _, service := s.pluggedIn().(workload.Service); {
+	case !p.mustRespond:
 		return math.MaxInt
 	case service && p.trustsServers:
 		return maxCalls / 10 // its runs are short
@@ -299,16 +299,16 @@ func (e *simulation) mostCalls() int {
 
 // count counts a call, and returns an error if there are too many.
 func (l *callLimit) count(now time.Duration) error {
-	if now != l.moment {
-		l.moment, l.atOnce = now, 0
+	if now != l.instant {
+		l.instant, l.inInstant = now, 0
 	}
 	l.total++
-	l.atOnce++
+	l.inInstant++
 	switch {
-	case l.atOnce > maxCallsAtOnce:
-		return &node.Violation{Invariant: endless, Detail: fmt.Sprintf("servers were called %d times at the same virtual time: time does not pass", maxCallsAtOnce)}
-	case l.total > l.most:
-		return &node.Violation{Invariant: endless, Detail: fmt.Sprintf("servers were called %d times: messages cause ever more messages", l.most)}
+	case l.inInstant > maxCallsPerInstant:
+		return &node.Violation{Invariant: endless, Detail: fmt.Sprintf("servers were called %d times at the same virtual time: time does not pass", maxCallsPerInstant)}
+	case l.total > l.limit:
+		return &node.Violation{Invariant: endless, Detail: fmt.Sprintf("servers were called %d times: messages cause ever more messages", l.limit)}
 	}
 	return nil
 }

@@ -15,8 +15,8 @@ type handledRun struct {
 	journal     effects.Journal
 }
 
-func (a handledRun) equals(b handledRun) bool {
-	return a.fingerprint == b.fingerprint && a.journal.SameStories(b.journal)
+func (h handledRun) equals(b handledRun) bool {
+	return h.fingerprint == b.fingerprint && h.journal.SameStories(b.journal)
 }
 
 // simulateHandlers makes a run with handlers, without checks.
@@ -40,13 +40,13 @@ func (r *Result) checkHandlers() {
 	}
 	message, endless := journal.Endless()
 	if endless && !slices.ContainsFunc(r.plan.expectations, func(x Expectation) bool { return x.needsGoodEnd }) {
-		life := journal[message]
-		r.fail(Class{Judge: Inside, Invariant: handlersReturn}, handlersReturn+": "+life.BadEnd.Text+":\n"+r.storyOf(life))
+		lifecycle := journal[message]
+		r.fail(Class{Judge: Inside, Invariant: handlersReturn}, handlersReturn+": "+lifecycle.BadEnd.Text+":\n"+r.timelineOf(lifecycle))
 	}
 }
 
 // downtimeRecorder is a driver that knows when its consumers were down, if the schedule doesn't say so.
 type downtimeRecorder interface{ Downtimes() []data.Band }
 
-// strikesHandlers reports whether a fault waits for a place in a handler. Its span is longer than what it does.
-func (r *Result) strikesHandlers(f sim.Fault) bool { return r.handlers != nil && isCrashPoint(f) }
+// targetsHandlers reports whether a fault waits for a place in a handler. Its span is longer than what it does.
+func (r *Result) targetsHandlers(f sim.Fault) bool { return r.handlers != nil && isCrashPoint(f) }

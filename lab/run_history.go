@@ -30,14 +30,14 @@ func newRecorder(now func() time.Duration) *recorder {
 
 // expectedOperations returns a number that the calls of the open loops rarely exceed.
 func (p *plan) expectedOperations() int {
-	const most = 20_000 // a run may fail long before its end
+	const maxOperations = 20_000 // a run may fail long before its end
 	length := p.Duration
 	if p.calm.lasts > 0 {
 		length = p.calm.after + 2*p.calm.lasts
 	}
 	_, rate := totalLoad(p.Clients)
 	mean := rate * length.Seconds()
-	return int(min(mean+3*math.Sqrt(mean), most))
+	return int(min(mean+3*math.Sqrt(mean), maxOperations))
 }
 
 // process returns a new client number for the history. A client needs one after an operation of
@@ -78,8 +78,8 @@ func (r *recorder) call(process int, i Invocation, called time.Duration) int {
 	return len(r.operations) - 1
 }
 
-func (r *recorder) end(place int, outcome linearizability.Outcome, output any) {
-	o := &r.operations[place]
+func (r *recorder) end(index int, outcome linearizability.Outcome, output any) {
+	o := &r.operations[index]
 	o.Outcome = outcome
 	o.Output = output
 	o.Return = r.tick()

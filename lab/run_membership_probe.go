@@ -46,7 +46,7 @@ func (r *reconfigurer) sendProbe() {
 	if !r.probe.begun {
 		r.probe.begun = true
 		r.requests = 0
-		r.asked = r.machines
+		r.recipients = r.machines
 	}
 	r.probe.watch(r.now())
 	if r.requests == 0 {
@@ -101,8 +101,8 @@ func (r *reconfigurer) step() []node.ID {
 	return steps[r.env.Rand().IntN(len(steps))]
 }
 
-// probeAnswered takes the answer to a probe.
-func (r *reconfigurer) probeAnswered(reply rsm.AdminReply) {
+// probeCompleted takes the answer to a probe.
+func (r *reconfigurer) probeCompleted(reply rsm.AdminReply) {
 	switch reply.Status {
 	case rsm.OK:
 		r.probe.done = true
@@ -116,27 +116,27 @@ func (r *reconfigurer) probeAnswered(reply rsm.AdminReply) {
 
 // recoveryWindow returns when the faults are over, and by when a membership change must have
 // succeeded: when service is due, plus the time for two clients that wait one after the other.
-func (s *plan) recoveryWindow(faults sim.Schedule) (from, until time.Duration, judged bool) {
-	due, judged := s.limits().AfterFaults(faults)
-	from = max(due, s.Due) - s.Settle
-	return from, from + s.Settle + 2*s.timeout(), judged && !s.SafetyOnly && s.checksServers
+func (p *plan) recoveryWindow(faults sim.Schedule) (from, until time.Duration, judged bool) {
+	due, judged := p.limits().AfterFaults(faults)
+	from = max(due, p.Due) - p.Settle
+	return from, from + p.Settle + 2*p.timeout(), judged && !p.SafetyOnly && p.checksServers
 }
 
 // membershipStuck describes why a membership change is overdue, or is empty.
-func (e *simulation) membershipStuck() string {
-	p := &e.probe
-	_, until, judged := e.plan.recoveryWindow(e.faults)
-	if !judged || p.from == 0 || p.done || e.world.Now() < until {
+func (s *simulation) membershipStuck() string {
+	p := &s.probe
+	_, until, judged := s.plan.recoveryWindow(s.faults)
+	if !judged || p.from == 0 || p.done || s.world.Now() < until {
 		return ""
 	}
-	if now := e.world.Now(); now >= until+catchUpLimit && now < p.learnt+time.Second {
+	if now := s.world.Now(); now >= until+catchUpLimit && now < p.learnt+time.Second {
 		return "" // a new server is still catching up, long after the clients have stopped
 	}
-	for _, id := range schedules.Servers(e.plan.Servers + e.plan.Spares) {
-		if _, lost := schedules.LostMachines(e.faults)[id]; !lost && !e.world.Healed(id) {
+	for _, id := range schedules.Servers(s.plan.Servers + s.plan.Spares) {
+		if _, lost := schedules.LostMachines(s.faults)[id]; !lost && !s.world.Healed(id) {
 			return "" // a broken machine may be a member
 		}
 	}
 	return fmt.Sprintf("Administrator: membership changes were requested from %v on, and none had succeeded by %v; the last answer was %q",
-		p.from, e.world.Now(), p.last)
+		p.from, s.world.Now(), p.last)
 }

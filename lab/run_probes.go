@@ -22,8 +22,8 @@ import (
 const (
 	// probeRounds is how often it asks each server during a span.
 	probeRounds = 16
-	// mostFaultRounds limits those of all faults together, as long as each fault gets one.
-	mostFaultRounds = 8 * probeRounds
+	// maxFaultRounds limits those of all faults together, as long as each fault gets one.
+	maxFaultRounds = 8 * probeRounds
 	// These are the lowest Numbers of its operations. Like those of a survey, they ask one server after the other.
 	firstReadProbe  = draws.FirstSurvey + 1<<27
 	firstWriteProbe = draws.FirstSurvey + 1<<28
@@ -72,16 +72,16 @@ func (r *Result) simulateProbes() *Result {
 
 // withProbes returns the plan of that run. It is nil if none is needed, or if only a driver knows the requests.
 func (p *plan) withProbes() *plan {
-	moments, faultMoments := p.probeMoments(), p.faultMoments()
+	times, faultTimes := p.probeTimes(), p.faultTimes()
 	var probing *plan
 	switch {
-	case len(moments)+len(faultMoments) == 0:
+	case len(times)+len(faultTimes) == 0:
 		return nil
 	case p.Workload.Driver == nil:
-		probing = p.variant(p.schedule, p.Duration, p.probeLoad(moments, faultMoments))
+		probing = p.variant(p.schedule, p.Duration, p.probeLoad(times, faultTimes))
 	case p.replicatesQueue():
 		probing = p.variant(p.schedule, p.Duration)
-		probing.queueProbes = moments
+		probing.queueProbes = times
 	default:
 		return nil
 	}
@@ -89,8 +89,8 @@ func (p *plan) withProbes() *plan {
 	return probing
 }
 
-// probeMoments returns when the expectations need each server to be asked.
-func (p *plan) probeMoments() []time.Duration { return momentsIn(p.silentSpans(), probeRounds) }
+// probeTimes returns when the expectations need each server to be asked.
+func (p *plan) probeTimes() []time.Duration { return timesIn(p.silentSpans(), probeRounds) }
 
 func (p *plan) silentSpans() (spans []sim.Span) {
 	for _, x := range p.expectations {
@@ -101,11 +101,11 @@ func (p *plan) silentSpans() (spans []sim.Span) {
 	return spans
 }
 
-// faultMoments returns when the faults need each server to be asked.
-func (p *plan) faultMoments() []time.Duration {
+// faultTimes returns when the faults need each server to be asked.
+func (p *plan) faultTimes() []time.Duration {
 	spans := p.faultSpans()
-	rounds := min(probeRounds, mostFaultRounds/max(1, len(spans)))
-	return momentsIn(spans, max(1, rounds))
+	rounds := min(probeRounds, maxFaultRounds/max(1, len(spans)))
+	return timesIn(spans, max(1, rounds))
 }
 
 // faultSpans returns the different spans of the probed faults, while clients call. One without an end counts until the
@@ -126,16 +126,16 @@ func (p *plan) faultSpans() (spans []sim.Span) {
 	return spans
 }
 
-// momentsIn spreads some moments evenly over each span.
-func momentsIn(spans []sim.Span, rounds int) (moments []time.Duration) {
+// timesIn spreads some moments evenly over each span.
+func timesIn(spans []sim.Span, rounds int) (times []time.Duration) {
 	for _, span := range spans {
 		start, end := span.Window()
 		for round := range time.Duration(rounds) {
-			moments = append(moments, start+(end-start)/time.Duration(rounds)*round)
+			times = append(times, start+(end-start)/time.Duration(rounds)*round)
 		}
 	}
-	slices.Sort(moments)
-	return slices.Compact(moments)
+	slices.Sort(times)
+	return slices.Compact(times)
 }
 
 // endOfProbes returns when the further run has shown what it can: once the last requests have had time for an answer.
@@ -148,12 +148,12 @@ func (p *plan) endOfProbes() (last time.Duration) {
 
 // probeLoad returns a client that sends a read and a write to each server at the moments of expectations and of faults. A
 // model that needs a search gets only reads during faults. Writes that wait together would make that search too long.
-func (p *plan) probeLoad(moments, faultMoments []time.Duration) (load Load) {
-	all := slices.Concat(moments, faultMoments)
+func (p *plan) probeLoad(times, faultTimes []time.Duration) (load Load) {
+	all := slices.Concat(times, faultTimes)
 	slices.Sort(all)
 	servers := p.Servers + p.Spares
 	for round, at := range slices.Compact(all) {
-		writes := !p.Workload.Model.Searched() || slices.Contains(moments, at)
+		writes := !p.Workload.Model.Searched() || slices.Contains(times, at)
 		for i := round * servers; i < (round+1)*servers; i++ {
 			load.Calls = append(load.Calls, Call{At: at, Number: firstReadProbe + i})
 			if writes {
@@ -181,7 +181,7 @@ type queueProber struct {
 	env      node.Env
 	now      func() time.Duration
 	servers  []node.ID
-	moments  []time.Duration
+	times    []time.Duration
 	sessions uint64
 }
 
@@ -192,8 +192,8 @@ func (q *queueProber) boot(env node.Env) node.Handler {
 
 // Start implements node.Handler.
 func (q *queueProber) Start() {
-	if len(q.moments) > 0 {
-		q.env.SetTimer(arrivalTimer, max(0, q.moments[0]-q.now()))
+	if len(q.times) > 0 {
+		q.env.SetTimer(arrivalTimer, max(0, q.times[0]-q.now()))
 	}
 }
 
@@ -202,10 +202,10 @@ func (q *queueProber) Timeout(node.Timer) {
 	for _, server := range q.servers {
 		for _, readOnly := range []bool{true, false} {
 			q.sessions++
-			question := Invocation{Command: mq.Encode(mq.DescribeProducer{Producer: 1}), ReadOnly: readOnly}
-			q.env.Send(server, requestOf(&question, sessionID(q.env.ID(), q.sessions), 1))
+			query := Invocation{Command: mq.Encode(mq.DescribeProducer{Producer: 1}), ReadOnly: readOnly}
+			q.env.Send(server, requestOf(&query, sessionID(q.env.ID(), q.sessions), 1))
 		}
 	}
-	q.moments = q.moments[1:]
+	q.times = q.times[1:]
 	q.Start()
 }

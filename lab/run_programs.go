@@ -32,14 +32,14 @@ type Switches struct {
 }
 
 // validate returns an error for the first invalid field.
-func (w Switches) validate() error {
+func (s Switches) validate() error {
 	switch {
-	case w == Switches{}:
+	case s == Switches{}:
 		return nil
-	case w.By != "random" && w.By != "pct":
-		return fmt.Errorf("by: %.40q is unknown; want random or pct", w.By)
-	case w.Every < 2:
-		return fmt.Errorf("every: %d is less than 2", w.Every)
+	case s.By != "random" && s.By != "pct":
+		return fmt.Errorf("by: %.40q is unknown; want random or pct", s.By)
+	case s.Every < 2:
+		return fmt.Errorf("every: %d is less than 2", s.Every)
 	}
 	return nil
 }
@@ -63,19 +63,19 @@ func (p Protocol) performs(action string) bool {
 }
 
 // withPrograms returns the factory of a client machine.
-func (e *simulation) withPrograms(client node.Factory) node.Factory {
-	if e.programs == nil {
+func (s *simulation) withPrograms(client node.Factory) node.Factory {
+	if s.programs == nil {
 		return client
 	}
-	return func(env node.Env) node.Handler { return e.programs.Client(env, client) }
+	return func(env node.Env) node.Handler { return s.programs.Client(env, client) }
 }
 
 // finalChecker is implemented by Programs that have a check of their own at the end.
 type finalChecker interface{ Checking() bool }
 
 // programsCheck starts the final check of the programs, if they have one, and reports whether it goes on.
-func (e *simulation) programsCheck() bool {
-	p, ok := e.programs.(finalChecker)
+func (s *simulation) programsCheck() bool {
+	p, ok := s.programs.(finalChecker)
 	return ok && p.Checking()
 }
 
@@ -83,34 +83,34 @@ func (e *simulation) programsCheck() bool {
 type logKeeper interface{ Logs() map[string][]byte }
 
 // programsLogs returns what the programs have printed, if they keep that.
-func (e *simulation) programsLogs() map[string][]byte {
-	if p, ok := e.programs.(logKeeper); ok {
+func (s *simulation) programsLogs() map[string][]byte {
+	if p, ok := s.programs.(logKeeper); ok {
 		return p.Logs()
 	}
 	return nil
 }
 
 // close ends the programs and the handlers of the run.
-func (e *simulation) close() {
-	if h := handlersOf(e.pluggedIn()); h != nil {
+func (s *simulation) close() {
+	if h := handlersOf(s.pluggedIn()); h != nil {
 		h.StopHandlers()
 	}
-	if e.programs != nil {
-		e.programs.Close()
+	if s.programs != nil {
+		s.programs.Close()
 	}
 }
 
 // startPrograms starts the programs of the run, if the protocol has any.
-func (e *simulation) startPrograms(p Protocol) Protocol {
-	if p.Programs == nil {
-		return p
+func (s *simulation) startPrograms(protocol Protocol) Protocol {
+	if protocol.Programs == nil {
+		return protocol
 	}
-	s := e.plan
-	e.programs = p.Programs(e.world, Replay{
-		Scenario: s.scenario.Name, Protocol: p.Name, Seed: e.plan.seed, Servers: s.Servers, Clients: s.Clients, Duration: s.Duration,
-		Schedule: e.planned, OutsideOnly: s.outsideOnly, branch: s.branch, Switches: s.switches,
-		Failure: s.expected, choices: s.choices,
+	p := s.plan
+	s.programs = protocol.Programs(s.world, Replay{
+		Scenario: p.scenario.Name, Protocol: protocol.Name, Seed: s.plan.seed, Servers: p.Servers, Clients: p.Clients, Duration: p.Duration,
+		Schedule: s.planned, OutsideOnly: p.outsideOnly, branch: p.branch, Switches: p.switches,
+		Failure: p.expected, choices: p.choices,
 	})
-	p.Server = func([]node.ID, func() rsm.StateMachine, Settings) node.Factory { return e.programs.Server }
-	return p
+	protocol.Server = func([]node.ID, func() rsm.StateMachine, Settings) node.Factory { return s.programs.Server }
+	return protocol
 }

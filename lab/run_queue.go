@@ -18,27 +18,27 @@ type pacedDriver interface {
 type crashWatcher interface{ WatchCrashes(*sim.World) }
 
 // prepareConsumers is called before the clients boot.
-func (e *simulation) prepareConsumers() {
-	p := e.plan
-	if h := handlersOf(e.pluggedIn()); h != nil {
-		h.StartHandlers(e.world)
+func (s *simulation) prepareConsumers() {
+	p := s.plan
+	if h := handlersOf(s.pluggedIn()); h != nil {
+		h.StartHandlers(s.world)
 	}
-	paced, ok := e.pluggedIn().(pacedDriver)
+	paced, ok := s.pluggedIn().(pacedDriver)
 	if !ok || !p.keepsPace {
 		return
 	}
 	if driver, ok := paced.(crashWatcher); ok {
-		driver.WatchCrashes(e.world)
+		driver.WatchCrashes(s.world)
 	}
-	e.overtime = paced.KeepPace(p.Duration) - p.Duration + p.extraDrain
+	s.overtime = paced.KeepPace(p.Duration) - p.Duration + p.extraDrain
 }
 
 // movementWatcher is a driver that needs to know which messages a queue gives up.
 type movementWatcher interface{ Moved(mq.Movement) }
 
 // withMovements returns state machines that tell a queue's driver which messages they give up.
-func (e *simulation) withMovements(machine func() rsm.StateMachine) func() rsm.StateMachine {
-	driver, ok := e.pluggedIn().(movementWatcher)
+func (s *simulation) withMovements(machine func() rsm.StateMachine) func() rsm.StateMachine {
+	driver, ok := s.pluggedIn().(movementWatcher)
 	if !ok || machine == nil {
 		return machine
 	}

@@ -42,7 +42,7 @@ func (r *Result) simulateRelief() *Result {
 		return r
 	}
 	p := &longest.plan
-	planned := p.variant(liveness.Relieved(p.schedule, p.Duration), p.Duration+p.Settle+timeToShow)
+	planned := p.variant(liveness.Relieved(p.schedule, p.Duration), p.Duration+p.Settle+recoveryMargin)
 	planned.Faults = always(planned.schedule)
 	relieved := planned.withTimeToRecover().simulateLonger()
 	if relieved.Failure.Judge != Live {
@@ -65,7 +65,7 @@ func (r *Result) needsRelief() bool {
 func (p *plan) simulateLonger() *Result {
 	e := p.setUp()
 	failure := e.run()
-	return e.simulateAftermath(e.judge(failure))
+	return e.simulatePostRunChecks(e.judge(failure))
 }
 
 // needsRecovery reports whether a run has passed without enough calls after service was due.

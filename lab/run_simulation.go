@@ -38,7 +38,7 @@ type simulation struct {
 	fresh       string // the state of a machine that has applied nothing, if it is known
 	calls       callLimit
 	clientCalls int
-	mostEvents  uint64 // if the scenario is limited
+	eventLimit  uint64 // if the scenario is limited
 	guard       *guard // or nil
 	programs    Programs
 	requests    requestLog
@@ -55,181 +55,181 @@ type simulation struct {
 const restartAfter = 500 * time.Millisecond
 
 // addServers boots the members and the spare servers.
-func (e *simulation) addServers() {
-	p := e.plan.protocol
-	if service, ok := e.pluggedIn().(workload.Service); ok {
+func (s *simulation) addServers() {
+	p := s.plan.protocol
+	if service, ok := s.pluggedIn().(workload.Service); ok {
 		p = p.withService(service)
 	}
-	p = e.startPrograms(p)
-	servers, members := e.plan.machines()
+	p = s.startPrograms(p)
+	servers, members := s.plan.machines()
 	if p.Server == nil {
 		panic(fmt.Sprintf("lab: the protocol %q has no Server", p.Name))
 	}
-	server := e.withChannels(p, members, e.checkInside(p, e.withMovements(e.plan.Workload.Machine)))
-	server = withRaftRules(e.invariants, server, len(members), len(servers), e.plan.Workload)
+	server := s.withChannels(p, members, s.setUpInvariants(p, s.withMovements(s.plan.Workload.Machine)))
+	server = withRaftRules(s.invariants, server, len(members), len(servers), s.plan.Workload)
 	for range servers {
-		e.world.AddServer(e.headStart.server(server))
+		s.world.AddServer(s.headStart.server(server))
 	}
 }
 
 // addClients boots the driver's clients, and those that move the leadership, change the members or probe a queue.
-func (e *simulation) addClients() {
-	s := e.plan
-	servers, members := s.machines()
-	for i, load := range s.Clients {
-		client := e.withPrograms(e.driver.Client(i+1, load))
-		id := e.world.AddClient(e.headStart.client(client, s.Settings))
+func (s *simulation) addClients() {
+	p := s.plan
+	servers, members := p.machines()
+	for i, load := range p.Clients {
+		client := s.withPrograms(s.driver.Client(i+1, load))
+		id := s.world.AddClient(s.headStart.client(client, p.Settings))
 		if isProbeLoad(load) {
-			e.world.Colocate(id, workload.ClientID(1))
+			s.world.Colocate(id, workload.ClientID(1))
 		}
 	}
-	if a, ok := e.pluggedIn().(workload.Auditor); ok {
-		e.world.AddClient(a.Auditor)
+	if a, ok := s.pluggedIn().(workload.Auditor); ok {
+		s.world.AddClient(a.Auditor)
 	}
-	if s.Transfers > 0 {
-		until := s.Duration
-		if s.TransfersUntil > 0 {
-			until = s.TransfersUntil
+	if p.Transfers > 0 {
+		until := p.Duration
+		if p.TransfersUntil > 0 {
+			until = p.TransfersUntil
 		}
-		e.world.AddClient(func(env node.Env) node.Handler {
-			return &transferClient{env: env, servers: servers, every: s.Transfers, until: until, now: e.world.Now, log: &e.requests}
+		s.world.AddClient(func(env node.Env) node.Handler {
+			return &transferClient{env: env, servers: servers, every: p.Transfers, until: until, now: s.world.Now, log: &s.requests}
 		})
 	}
-	if s.Changes.Every > 0 {
-		e.world.AddClient(e.reconfigurer(servers, members))
+	if p.Changes.Every > 0 {
+		s.world.AddClient(s.reconfigurer(servers, members))
 	}
-	if s.queueProbes != nil {
-		prober := &queueProber{now: e.world.Now, servers: servers, moments: s.queueProbes}
-		e.world.Colocate(e.world.AddClient(prober.boot), workload.ClientID(1))
+	if p.queueProbes != nil {
+		prober := &queueProber{now: s.world.Now, servers: servers, times: p.queueProbes}
+		s.world.Colocate(s.world.AddClient(prober.boot), workload.ClientID(1))
 	}
 }
 
 // watch is called after each call of a machine's handler. An error ends the run.
-func (e *simulation) watch(id node.ID, h node.Handler) error {
-	if err := e.guard.called(); err != nil {
+func (s *simulation) watch(id node.ID, h node.Handler) error {
+	if err := s.guard.called(); err != nil {
 		return err
 	}
-	if e.plan.limited {
-		if err := e.checkSize(); err != nil {
+	if s.plan.limited {
+		if err := s.checkSize(); err != nil {
 			return err
 		}
 	}
-	if int(id) > e.plan.Servers+e.plan.Spares {
-		e.clientCalls++
-		if _, usual := h.(*client); !usual && e.starvation != nil {
-			e.starvation.ExpectRequests()
+	if int(id) > s.plan.Servers+s.plan.Spares {
+		s.clientCalls++
+		if _, builtIn := h.(*client); !builtIn && s.starvation != nil {
+			s.starvation.ExpectRequests()
 		}
 		return nil
 	}
-	e.leaders.afterCall(e.world.Now(), id, h)
-	if e.seen != nil {
-		e.seen.AfterCall(id, h)
+	s.leaders.afterCall(s.world.Now(), id, h)
+	if s.seen != nil {
+		s.seen.AfterCall(id, h)
 	}
-	if e.revealed != nil {
-		e.revealed.AfterCall(id, h)
+	if s.revealed != nil {
+		s.revealed.AfterCall(id, h)
 	}
-	if e.starvation != nil {
-		e.starvation.AfterCall()
+	if s.starvation != nil {
+		s.starvation.AfterCall()
 	}
-	e.noteProgress()
-	if err := e.calls.count(e.world.Now()); err != nil {
-		return e.blameLoad(err)
+	s.noteProgress()
+	if err := s.calls.count(s.world.Now()); err != nil {
+		return s.blameLoad(err)
 	}
-	if e.calls.total == e.plan.giveUpAfter {
+	if s.calls.total == s.plan.giveUpAfter {
 		return errGivenUp
 	}
-	if e.invariants == nil {
+	if s.invariants == nil {
 		return nil
 	}
-	return e.invariants.Check(id, h)
+	return s.invariants.Check(id, h)
 }
 
 // foundViolation reports whether a check that does not stop the run has found a violation.
-func (e *simulation) foundViolation() bool {
-	return e.revealed != nil && e.revealed.Broken != nil || e.starvation != nil && e.starvation.Broken != nil || e.world.Panicked() != nil
+func (s *simulation) foundViolation() bool {
+	return s.revealed != nil && s.revealed.Broken != nil || s.starvation != nil && s.starvation.Broken != nil || s.world.Panicked() != nil
 }
 
 // result describes a run that has ended. It has no verdict yet.
-func (e *simulation) result() *Result {
-	_, ownServers := e.pluggedIn().(workload.Service)
-	ran := *e.plan
-	ran.readsAtEnd = e.readsAtEnd
-	choices, corrected := e.world.Choices()
+func (s *simulation) result() *Result {
+	_, driverServers := s.pluggedIn().(workload.Service)
+	ran := *s.plan
+	ran.readsAtEnd = s.readsAtEnd
+	choices, corrected := s.world.Choices()
 	return &Result{
-		Scenario:        e.plan.scenario,
-		Protocol:        e.plan.protocol,
-		Seed:            e.plan.seed,
-		Fingerprint:     e.world.Fingerprint(),
-		Length:          e.world.Now(),
-		Operations:      e.recorder.operations,
-		Leaders:         e.leaders.changes,
-		Faults:          e.world.Aimed(e.faults),
-		Stats:           e.world.Stats(),
-		Marks:           e.world.Marks(),
-		States:          e.states(),
-		membershipStuck: e.membershipStuck(),
-		behind:          e.notCaughtUp(),
-		logs:            e.programsLogs(),
-		reporter:        e.reporter(),
-		victims:         e.victims.all,
+		Scenario:        s.plan.scenario,
+		Protocol:        s.plan.protocol,
+		Seed:            s.plan.seed,
+		Fingerprint:     s.world.Fingerprint(),
+		Length:          s.world.Now(),
+		Operations:      s.recorder.operations,
+		Leaders:         s.leaders.changes,
+		Faults:          s.world.Aimed(s.faults),
+		Stats:           s.world.Stats(),
+		Marks:           s.world.Marks(),
+		States:          s.states(),
+		membershipStuck: s.membershipStuck(),
+		behind:          s.notCaughtUp(),
+		logs:            s.programsLogs(),
+		reporter:        s.reporter(),
+		victims:         s.victims.all,
 		choices:         choices,
 		correctedRoles:  corrected,
-		hasTerms:        e.hasTerms(),
-		hits:            e.world.Hits(slices.Concat(e.plan.protocol.Messages, e.plan.protocol.rareMessages)...),
-		periods:         e.world.Periods(),
-		commands:        e.recorder.commands,
-		ownServers:      ownServers,
-		endedCalm:       e.endedCalm,
-		serverCalls:     e.calls.total,
-		requests:        e.requests,
+		hasTerms:        s.hasTerms(),
+		hits:            s.world.Hits(slices.Concat(s.plan.protocol.Messages, s.plan.protocol.rareMessages)...),
+		periods:         s.world.Periods(),
+		commands:        s.recorder.commands,
+		driverServers:   driverServers,
+		endedCalm:       s.endedCalm,
+		serverCalls:     s.calls.total,
+		requests:        s.requests,
 		plan:            ran,
 	}
 }
 
 // states describes each server at the end of a run.
-func (e *simulation) states() []string {
-	if p := e.reporter(); p != nil {
+func (s *simulation) states() []string {
+	if p := s.reporter(); p != nil {
 		return p.States()
 	}
 	var all []string
-	for i := range e.plan.Servers + e.plan.Spares {
+	for i := range s.plan.Servers + s.plan.Spares {
 		id := node.ID(i + 1)
 		state := "down"
-		if h := e.world.Handler(id); h != nil {
+		if h := s.world.Handler(id); h != nil {
 			state = peek.State(h)
-		} else if e.programs != nil {
-			state = e.programs.Down(id)
+		} else if s.programs != nil {
+			state = s.programs.Down(id)
 		}
-		all = append(all, e.plan.protocol.hosts().Of(id)+": "+state)
+		all = append(all, s.plan.protocol.hosts().Of(id)+": "+state)
 	}
 	return all
 }
 
 // unfinished returns the result of a run that was stopped without a verdict.
-func (e *simulation) unfinished(why error) *Result {
+func (s *simulation) unfinished(why error) *Result {
 	if errors.Is(why, errGivenUp) {
-		return &Result{Protocol: e.plan.protocol, Stats: e.world.Stats(), Verdict: linearizability.VerdictUnknown, Err: why}
+		return &Result{Protocol: s.plan.protocol, Stats: s.world.Stats(), Verdict: linearizability.VerdictUnknown, Err: why}
 	}
-	e.recorder.close()
-	r := e.result()
+	s.recorder.close()
+	r := s.result()
 	r.Verdict = linearizability.VerdictUnknown
 	r.Err = errors.Unwrap(why) // without the machine that was running
 	return r
 }
 
 // recordNoticed records the first violation of the checks that let the run go on.
-func (e *simulation) recordNoticed(r *Result) {
-	switch panicked := e.world.Panicked(); {
+func (s *simulation) recordNoticed(r *Result) {
+	switch panicked := s.world.Panicked(); {
 	case r.Violation != "":
-	case e.revealed != nil && e.revealed.Broken != nil:
-		r.noticedAt = e.revealed.At
-		r.violate(classOf(e.revealed.Broken), e.revealed.Broken.Error())
+	case s.revealed != nil && s.revealed.Broken != nil:
+		r.noticedAt = s.revealed.At
+		r.violate(classOf(s.revealed.Broken), s.revealed.Broken.Error())
 	case panicked != nil:
 		r.stack = panicked.Stack
 		r.noticedAt = panicked.At
 		r.violate(Class{Judge: Outside, Invariant: NoPanic}, panicked.Error())
-	case e.starvation != nil && e.starvation.Broken != nil:
-		r.noticedAt = e.starvation.At
-		r.violate(Class{Judge: Live, Invariant: e.starvation.Broken.Invariant}, e.starvation.Broken.Error())
+	case s.starvation != nil && s.starvation.Broken != nil:
+		r.noticedAt = s.starvation.At
+		r.violate(Class{Judge: Live, Invariant: s.starvation.Broken.Invariant}, s.starvation.Broken.Error())
 	}
 }

@@ -18,8 +18,8 @@ import (
 // our Raft and Paxos show whether a quorum could work under the same conditions.
 
 const (
-	shortestWait = time.Minute
-	longestWait  = 50 * time.Minute // less than forever
+	minStallWait = time.Minute
+	maxStallWait = 50 * time.Minute // less than forever
 	// A protocol may take this many times as long as Raft and Paxos.
 	slowerThanControl = 10
 	// waitEvents limits the cost of waiting.
@@ -27,21 +27,21 @@ const (
 )
 
 // simulateStandstill turns a missed time limit into a violation if the service has stopped for good.
-func (e *simulation) simulateStandstill(r *Result) {
-	if r.slow == nil || r.Violation != "" || r.Err != nil || !e.plan.checksStandstill {
+func (s *simulation) simulateStandstill(r *Result) {
+	if r.slow == nil || r.Violation != "" || r.Err != nil || !s.plan.checksStall {
 		return
 	}
 	r.detachOperations()
-	w := &waiter{e: e}
-	if r.slow.until < r.Length || e.plan.Workload.Driver != nil { // a driver can check only once
-		frozen := liveness.Frozen(e.plan.schedule, r.slow.until)
-		w = e.plan.variant(frozen, min(e.plan.Duration, r.slow.until)).simulateAndWait()
+	w := &waiter{sim: s}
+	if r.slow.until < r.Length || s.plan.Workload.Driver != nil { // a driver can check only once
+		frozen := liveness.Frozen(s.plan.schedule, r.slow.until)
+		w = s.plan.variant(frozen, min(s.plan.Duration, r.slow.until)).simulateAndWait()
 	}
-	first := min(max(shortestWait, 100*e.plan.electionTime()), longestWait)
+	first := min(max(minStallWait, 100*s.plan.electionTime()), maxStallWait)
 	if w.recoversWithin(first) {
 		return
 	}
-	needed, possible := w.e.plan.simulateControls(r)
+	needed, possible := w.sim.plan.simulateControls(r)
 	if possible && w.recoversWithin(slowerThanControl*needed) || w.progresses() {
 		return
 	}
@@ -50,7 +50,7 @@ func (e *simulation) simulateStandstill(r *Result) {
 		r.checks.AddNote("The service may have stood still. A longer run could not tell, because no protocol is known to work with these values.")
 		return
 	}
-	if w.e.plan.simulateWithoutDelays(first) {
+	if w.sim.plan.simulateWithoutDelays(first) {
 		r.TooSlow += ". It recovered only when messages and disks were made fast"
 		r.checks.AddNote("The service stood still until messages and disks were made fast. Its timeouts may be too short for these delays.")
 		return
@@ -75,7 +75,7 @@ func (p *plan) simulateControls(r *Result) (longest time.Duration, possible bool
 			control.Workload = KeyValueWorkload(defaultKeys, false)
 		}
 		w := control.simulateAndWait()
-		if !w.recoversWithin(longestWait/slowerThanControl) && !(p.Workload.Driver != nil && w.progresses()) {
+		if !w.recoversWithin(maxStallWait/slowerThanControl) && !(p.Workload.Driver != nil && w.progresses()) {
 			return 0, false
 		}
 		longest = max(longest, w.waited())
@@ -87,13 +87,13 @@ func (p *plan) simulateControls(r *Result) (longest time.Duration, possible bool
 // but a correct protocol may have fixed ones.
 func (p *plan) simulateWithoutDelays(limit time.Duration) bool {
 	w := p.simulateAndWait()
-	w.e.world.EndDelays()
+	w.sim.world.EndDelays()
 	return w.recoversWithin(limit)
 }
 
 // waiter continues a simulation after its clients have stopped.
 type waiter struct {
-	e           *simulation
+	sim         *simulation
 	from        time.Duration // zero until it begins
 	first       int           // the place in the history of its client's first operation
 	interrupted bool          // by a failure, or by waitEvents
@@ -101,42 +101,42 @@ type waiter struct {
 
 // simulateAndWait makes a run without checks, and returns its waiter.
 func (p *plan) simulateAndWait() *waiter {
-	e := p.withoutChecks().setUp()
-	return &waiter{e: e, interrupted: e.run() != nil}
+	s := p.withoutChecks().setUp()
+	return &waiter{sim: s, interrupted: s.run() != nil}
 }
 
 func (w *waiter) begin() {
-	e := w.e
-	w.from = e.world.Now()
-	w.first = len(e.recorder.operations)
-	most := e.world.Events() + waitEvents
-	e.world.Watch(func(node.ID, node.Handler) error {
-		if e.world.Events() > most {
+	s := w.sim
+	w.from = s.world.Now()
+	w.first = len(s.recorder.operations)
+	eventLimit := s.world.Events() + waitEvents
+	s.world.Watch(func(node.ID, node.Handler) error {
+		if s.world.Events() > eventLimit {
 			return errTooLarge
 		}
-		return e.guard.called()
+		return s.guard.called()
 	})
-	if usual, ok := e.driver.(*commandDriver); ok {
-		patient := *usual
-		patient.plan = e.plan.withPatientClients()
+	if commands, ok := s.driver.(*commandDriver); ok {
+		patient := *commands
+		patient.plan = s.plan.withPatientClients()
 		patient.until = never
 		patient.patient = true
-		e.addClient(&patient, Load{Sessions: 1, Think: doneInterval})
+		s.addClient(&patient, Load{Sessions: 1, Think: doneInterval})
 	}
 }
 
 // withPatientClients returns the plan with clients that leave the servers enough time, and ask any number of times.
 func (p plan) withPatientClients() *plan {
-	_, slow := p.answerTimes()
-	p.times = clientTimes{try: max(tryTimeout, 2*slow), pause: p.times.pause, patience: longestWait, adapts: true}
+	_, slow := p.responseTimes()
+	p.times = clientTimes{try: max(tryTimeout, 2*slow), pause: p.times.pause, patience: maxStallWait, adapts: true}
 	return &p
 }
 
-func (w *waiter) waited() time.Duration { return (w.e.world.Now() - w.from).Round(time.Second) }
+func (w *waiter) waited() time.Duration { return (w.sim.world.Now() - w.from).Round(time.Second) }
 
 // recoversWithin waits until the service has recovered, or until it has waited for a time in all.
 func (w *waiter) recoversWithin(limit time.Duration) bool {
-	defer w.e.guard.runs()()
+	defer w.sim.guard.runs()()
 	if w.from == 0 {
 		w.begin()
 	}
@@ -144,25 +144,25 @@ func (w *waiter) recoversWithin(limit time.Duration) bool {
 		if w.hasRecovered() {
 			return true
 		}
-		w.interrupted = w.e.world.Run(w.e.world.Now()+time.Second) != nil
+		w.interrupted = w.sim.world.Run(w.sim.world.Now()+time.Second) != nil
 	}
 	return false
 }
 
 // hasRecovered reports whether the clients are served, and no server is left behind.
 func (w *waiter) hasRecovered() bool {
-	return w.isServed() && !w.e.catchingUp()
+	return w.isServed() && !w.sim.catchingUp()
 }
 
 // isServed reports whether a driver's clients are done, or enough operations in a row were answered to
 // include both reads and writes.
 func (w *waiter) isServed() bool {
-	if w.e.pluggedIn() != nil {
-		return w.e.driver.Done()
+	if w.sim.pluggedIn() != nil {
+		return w.sim.driver.Done()
 	}
 	inRow := 0
-	for _, o := range w.e.recorder.operations[w.first:] {
-		if !isAnswered(&o) {
+	for _, o := range w.sim.recorder.operations[w.first:] {
+		if !isCompleted(&o) {
 			inRow = 0
 			continue
 		}
@@ -180,19 +180,19 @@ func (w *waiter) progresses() bool {
 	if w.isServed() {
 		return false // a server is left behind
 	}
-	operations := w.e.recorder.operations
-	if driver := w.e.pluggedIn(); driver != nil {
-		operations = driver.Check(workload.End{Faults: w.e.faults, Failed: true}).Operations
+	operations := w.sim.recorder.operations
+	if driver := w.sim.pluggedIn(); driver != nil {
+		operations = driver.Check(workload.End{Faults: w.sim.faults, Failed: true}).Operations
 	}
 	half := w.from + w.waited()/2
 	served := make(map[access]bool)
 	for _, o := range operations {
 		kind := otherAccess
-		if w.e.plan.neverRefused {
-			kind = w.e.recorder.commands.accessOf(o.Input)
+		if w.sim.plan.neverRejected {
+			kind = w.sim.recorder.commands.accessOf(o.Input)
 		}
 		if o.Ended > half && o.Outcome != linearizability.OutcomeUnknown {
-			served[kind] = served[kind] || isAnswered(&o)
+			served[kind] = served[kind] || isCompleted(&o)
 		}
 	}
 	return len(served) > 0 && !slices.Contains(slices.Collect(maps.Values(served)), false)

@@ -29,8 +29,8 @@ func (s Scenario) controlFor(f Replay, p Protocol) *control {
 }
 
 // Passes reports whether a protocol passes the replay.
-func (f Replay) Passes(base Scenario, p Protocol) bool {
-	return f.Run(base, p).Verdict == linearizability.VerdictOK
+func (r Replay) Passes(base Scenario, p Protocol) bool {
+	return r.Run(base, p).Verdict == linearizability.VerdictOK
 }
 
 // trigger returns the kind of event that broke an invariant, such as a type of message. If two

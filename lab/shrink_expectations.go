@@ -40,15 +40,15 @@ func (r *Result) premise(controlled bool) premise {
 }
 
 // isKept is the precondition that a run has the premise.
-func (s premise) isKept(p *plan, faults sim.Schedule) bool {
-	if s.scope == anyRun {
+func (p premise) isKept(candidate *plan, faults sim.Schedule) bool {
+	if p.scope == anyRun {
 		return true
 	}
-	sameCluster := p.Servers == s.plan.Servers && reflect.DeepEqual(p.Config, s.plan.Config)
-	if s.scope == thisRun && (p.Duration != s.until || !reflect.DeepEqual(p.Clients, s.plan.Clients)) {
+	sameCluster := candidate.Servers == p.plan.Servers && reflect.DeepEqual(candidate.Config, p.plan.Config)
+	if p.scope == thisRun && (candidate.Duration != p.until || !reflect.DeepEqual(candidate.Clients, p.plan.Clients)) {
 		return false
 	}
-	return sameCluster && p.Duration >= s.until && containsAll(faults, s.faults)
+	return sameCluster && candidate.Duration >= p.until && containsAll(faults, p.faults)
 }
 
 func containsAll(faults, some sim.Schedule) bool {
@@ -59,7 +59,7 @@ func containsAll(faults, some sim.Schedule) bool {
 // control then: it runs the same handlers, and passes only by the luck of its timing.
 func (r *Result) blamesHandler() bool {
 	_, panicked := r.panickedMessage()
-	return panicked || r.checkBlamesHandler || r.violationTellsMessage()
+	return panicked || r.checkBlamesHandler || r.violationHasMessageTimeline()
 }
 
 // keepsHandlers returns the precondition that each consumer with a handler stays. Without it, a message may expire or

@@ -108,8 +108,8 @@ func faultStarts(faults sim.Schedule) (starts []time.Duration) {
 }
 
 // dropCalls removes some of the fixed operations.
-func (f *Replay) dropCalls(drop func(Call) bool) {
-	for i, load := range f.Clients {
-		f.Clients[i].Calls = slices.DeleteFunc(slices.Clone(load.Calls), drop)
+func (r *Replay) dropCalls(drop func(Call) bool) {
+	for i, load := range r.Clients {
+		r.Clients[i].Calls = slices.DeleteFunc(slices.Clone(load.Calls), drop)
 	}
 }

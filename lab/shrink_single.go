@@ -15,15 +15,15 @@ import (
 // faults by the few messages that the failure needs.
 
 const (
-	// mostTriedMessages is the number of affected messages beyond which a search would take too long.
-	mostTriedMessages = 1000
-	// mostNamedMessages is the length of a list that still explains more than a random fault.
-	mostNamedMessages = 12
+	// maxTriedMessages is the number of affected messages beyond which a search would take too long.
+	maxTriedMessages = 1000
+	// maxNamedMessages is the length of a list that still explains more than a random fault.
+	maxNamedMessages = 12
 	// manySeeds is the number of seeds to try for a change after which faults draw other messages.
 	manySeeds = 80
-	// fewBesideMessages is the most faults of a run whose messages are named. With more, it is better to
+	// maxFaultsWithNamedMessages is the most faults of a run whose messages are named. With more, it is better to
 	// remove some, and that needs other seeds.
-	fewBesideMessages = 6
+	maxFaultsWithNamedMessages = 6
 )
 
 func drawsMessages(f sim.Fault) bool { return sim.TraitsOf(f).DrawsMessages }
@@ -36,8 +36,8 @@ func restartsAtMessages(f sim.Fault) bool {
 }
 
 // namedMessages counts the faults of single messages.
-func (f Replay) namedMessages() (count int) {
-	for _, fault := range f.Schedule {
+func (r Replay) namedMessages() (count int) {
+	for _, fault := range r.Schedule {
 		count += oneIf(namesMessage(fault))
 	}
 	return count
@@ -45,10 +45,10 @@ func (f Replay) namedMessages() (count int) {
 
 // faultsToRead estimates how hard the faults of a run are to understand. Two named messages count as one
 // fault, and any list of them is better than the random fault that it replaces.
-func (f Replay) faultsToRead(p Protocol) int {
-	count := len(f.Schedule) - f.namedMessages()/2
-	if p.Programs == nil && slices.ContainsFunc(f.Schedule, drawsMessages) {
-		count += mostNamedMessages / 2
+func (r Replay) faultsToRead(p Protocol) int {
+	count := len(r.Schedule) - r.namedMessages()/2
+	if p.Programs == nil && slices.ContainsFunc(r.Schedule, drawsMessages) {
+		count += maxNamedMessages / 2
 	}
 	return count
 }
@@ -58,7 +58,7 @@ func (f Replay) faultsToRead(p Protocol) int {
 func (s *shrinker) mayNameMessages() bool {
 	loose, _ := s.removableFaults()
 	keepsMeaning := s.class.Judge != Live || slices.ContainsFunc(s.best.Schedule, schedules.IsHeal)
-	return s.protocol.Programs == nil && keepsMeaning && len(loose) <= fewBesideMessages && slices.ContainsFunc(loose, drawsMessages)
+	return s.protocol.Programs == nil && keepsMeaning && len(loose) <= maxFaultsWithNamedMessages && slices.ContainsFunc(loose, drawsMessages)
 }
 
 // fewerMessages looks for a seed with which random faults cause the failure sooner, and so affect fewer
@@ -92,12 +92,12 @@ func medianOf(d sim.Distribution) sim.Distribution {
 }
 
 // endRandomFaults ends the operations, and the faults that draw their messages, at a time.
-func (f *Replay) endRandomFaults(at time.Duration) {
-	f.Duration = at
-	f.dropCalls(func(c Call) bool { return c.At >= at })
-	for i, fault := range f.Schedule {
+func (r *Replay) endRandomFaults(at time.Duration) {
+	r.Duration = at
+	r.dropCalls(func(c Call) bool { return c.At >= at })
+	for i, fault := range r.Schedule {
 		if start, end := fault.Window(); drawsMessages(fault) && start < at && (end == 0 || end > at) {
-			f.Schedule[i] = schedules.Moved(fault, start, at)
+			r.Schedule[i] = schedules.Moved(fault, start, at)
 		}
 	}
 }
@@ -141,7 +141,7 @@ func (s *shrinker) nameMessages() bool {
 		s.operations()
 		s.patience = 0
 	}
-	few := len(s.best.Schedule) < len(random.Schedule)+mostNamedMessages
+	few := len(s.best.Schedule) < len(random.Schedule)+maxNamedMessages
 	if !few {
 		s.best, s.last = random, result
 		s.passes = passes
@@ -193,16 +193,16 @@ func (s *shrinker) withSingleMessages() (candidates []Replay) {
 	}
 	loose, pinned := s.removableFaults()
 	loose = slices.DeleteFunc(loose, func(f sim.Fault) bool { return drawsMessages(f) || namesMessage(f) })
-	usual, high := s.last.plan.World.Network.Latency.Typical()
+	typical, high := s.last.plan.World.Network.Latency.Typical()
 	for _, isLate := range []func(time.Duration) bool{
 		func(delay time.Duration) bool { return delay > 2*high },
-		func(delay time.Duration) bool { return delay != usual },
+		func(delay time.Duration) bool { return delay != typical },
 	} {
 		single := slices.DeleteFunc(log.Faults(until, isLate), func(f sim.Fault) bool {
 			// A replay can't name the extra clients, such as the administrator.
 			return sim.Schedule{f}.ValidateFor(s.last.plan.Servers+s.last.plan.Spares, len(s.best.Clients)) != nil
 		})
-		if len(single) > mostTriedMessages {
+		if len(single) > maxTriedMessages {
 			continue
 		}
 		if slices.ContainsFunc(loose, restartsAtMessages) { // it would strike elsewhere after each change

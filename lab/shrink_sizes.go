@@ -13,7 +13,7 @@ import (
 // run would show that instead of the bug.
 func (s *shrinker) worksWith(servers int) bool {
 	p := s.protocol
-	if p.isBuiltIn() || p.Server == nil || p.Programs != nil || s.last.ownServers {
+	if p.isBuiltIn() || p.Server == nil || p.Programs != nil || s.last.driverServers {
 		return true
 	}
 	works, known := s.workingSizes[servers]

@@ -23,8 +23,8 @@ func SwarmScenario(set map[string]string) (Scenario, error) {
 
 // drawingSwarm returns how to draw a run of the swarm, given how to draw its fields and its profile.
 func drawingSwarm(drawFields func(seed uint64) Swarm) func(uint64, swarm.FieldValues, legacyDefaults) (Scenario, error) {
-	return func(seed uint64, typed swarm.FieldValues, legacy legacyDefaults) (Scenario, error) {
-		set, err := fieldsFor(&Swarm{}, typed, commandAliases)
+	return func(seed uint64, specified swarm.FieldValues, legacy legacyDefaults) (Scenario, error) {
+		set, err := fieldsFor(&Swarm{}, specified, commandAliases)
 		if err != nil {
 			return Scenario{}, err
 		}

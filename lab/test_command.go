@@ -38,10 +38,10 @@ func cacheReplay(f Replay) (path string, err error) {
 	if err != nil {
 		return "", err
 	}
-	folder := filepath.Join(cache, "quorumlab", "replays")
-	if err := os.MkdirAll(folder, 0o755); err != nil {
+	dir := filepath.Join(cache, "quorumlab", "replays")
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
-	path = filepath.Join(folder, fmt.Sprintf("%.8x.json", sha256.Sum256([]byte(oneLine(f)))))
+	path = filepath.Join(dir, fmt.Sprintf("%.8x.json", sha256.Sum256([]byte(oneLine(f)))))
 	return path, outfile.Save(path, f.WriteFile)
 }

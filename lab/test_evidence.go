@@ -28,7 +28,7 @@ func (s Scenario) judge(t *testing.T, all []*findings, replay *Replay) {
 		options.MayMiss = f.runs < s.Seeds || testflags.Given("seed") && !testflags.Given("seeds")
 		j := evidence.Judge(f.evidence, options)
 		required := f.runs >= EnoughRuns || !options.MayMiss && !f.evidence.Waived
-		judgePromises(&j, s.ownPromises()[f.evidence.Protocol], f.marks, required)
+		judgePromises(&j, s.userPromises()[f.evidence.Protocol], f.marks, required)
 		reportJudgement(t, f.evidence.Protocol+": ", j)
 	}
 }
@@ -45,7 +45,7 @@ func reportJudgement(t testing.TB, prefix string, j evidence.Judgement) {
 
 // validatePromises returns an error if no protocol of a test has the user's Promises.
 func (s Scenario) validatePromises() error {
-	promises := s.ownPromises()
+	promises := s.userPromises()
 	if len(promises) == 0 || slices.ContainsFunc(s.Protocols, func(p Protocol) bool { return promises[p.Name] != nil }) {
 		return nil
 	}

@@ -17,13 +17,13 @@ import (
 func (s Scenario) validateExplored() error {
 	const why = "has no effect, because an exploration has its own clients and no time: leave it out, or use Test"
 	switch {
-	case s.ownBites() != nil:
+	case s.userBites() != nil:
 		return fmt.Errorf("the function Bites %s", why)
 	case len(s.Expect) > 0:
 		return fmt.Errorf("the field Expect %s", why)
 	case s.Schedule != nil:
 		return fmt.Errorf("the field Schedule %s", why)
-	case s.ownPromises() != nil:
+	case s.userPromises() != nil:
 		return fmt.Errorf("the field Promises %s", why)
 	case s.Vary != nil && !s.hasFields():
 		return fmt.Errorf("the function Vary %s", why)

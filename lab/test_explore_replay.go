@@ -146,31 +146,31 @@ type replayed struct {
 }
 
 // Observe implements sim.Observer.
-func (w *replayed) Observe(e *sim.Event) {
-	w.now = e.At
+func (r *replayed) Observe(e *sim.Event) {
+	r.now = e.At
 	if e.Kind == sim.Crashed || e.Kind == sim.Exited {
-		w.handlers[e.Machine-1] = nil
+		r.handlers[e.Machine-1] = nil
 	}
-	for i, o := range w.run.history {
-		if o.Call > 0 && w.called[i] == 0 {
-			w.called[i] = e.At
+	for i, o := range r.run.history {
+		if o.Call > 0 && r.called[i] == 0 {
+			r.called[i] = e.At
 		}
-		if o.Return > 0 && w.ended[i] == 0 {
-			w.ended[i] = e.At
+		if o.Return > 0 && r.ended[i] == 0 {
+			r.ended[i] = e.At
 		}
 	}
-	w.watcher.Observe(e)
+	r.watcher.Observe(e)
 }
 
 // operations returns what clients saw, in the order of their calls.
-func (w *replayed) operations() (all []Operation) {
-	for i, o := range w.run.history {
+func (r *replayed) operations() (all []Operation) {
+	for i, o := range r.run.history {
 		if o.Call == 0 {
 			continue
 		}
-		one := Operation{Operation: o, Called: w.called[i], Made: w.called[i], Ended: w.ended[i], Machine: o.Client}
+		one := Operation{Operation: o, Called: r.called[i], Made: r.called[i], Ended: r.ended[i], Machine: o.Client}
 		if o.Return == 0 {
-			one.Ended = w.now
+			one.Ended = r.now
 		}
 		all = append(all, one)
 	}
@@ -179,23 +179,23 @@ func (w *replayed) operations() (all []Operation) {
 }
 
 // Now implements observed.
-func (w *replayed) Now() time.Duration { return w.now }
+func (r *replayed) Now() time.Duration { return r.now }
 
 // Handler implements observed.
-func (w *replayed) Handler(id node.ID) node.Handler { return w.handlers[id-1] }
+func (r *replayed) Handler(id node.ID) node.Handler { return r.handlers[id-1] }
 
 // ClockError implements observed.
-func (w *replayed) ClockError(node.ID) time.Duration { return 0 }
+func (r *replayed) ClockError(node.ID) time.Duration { return 0 }
 
 // Affected implements observed. A crash affects a machine, and a partition its links to the others.
-func (w *replayed) Affected(f sim.Fault) (machines []node.ID, links [][2]node.ID) {
+func (r *replayed) Affected(f sim.Fault) (machines []node.ID, links [][2]node.ID) {
 	side := sim.TraitsOf(f).Cuts
 	if side == "" {
 		machines, _ = sim.TargetOf(f).Machines()
 		return machines, nil
 	}
 	alone, _ := side.Machines()
-	for _, id := range schedules.Servers(len(w.handlers)) {
+	for _, id := range schedules.Servers(len(r.handlers)) {
 		if id != alone[0] {
 			links = append(links, [2]node.ID{alone[0], id}, [2]node.ID{id, alone[0]})
 		}

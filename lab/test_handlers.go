@@ -55,7 +55,7 @@ func (w *handlerWatch) requireNoState(s Scenario, p Protocol, seed uint64) (err 
 		return nil // the seed reports it
 	}
 	faults := planned.schedule
-	if s.triesPlaces(seed) {
+	if s.triesCrashPoints(seed) {
 		servers := schedules.Servers(planned.Servers)
 		driver := planned.Workload.Driver(planned.driverContext(servers, new(uint64), func() time.Duration { return 0 }))
 		faults = slices.Concat(faults, handlersOf(driver).CrashesAtStart(restartAfter))
@@ -86,14 +86,14 @@ func (w *handlerWatch) simulateSeed(s Scenario, p Protocol, seed uint64, replay 
 	}
 	first := r
 	if !first.repeatsExactly() {
-		return w.refuse(r)
+		return w.reject(r)
 	}
 	if replay == nil {
 		r = w.withCrashPoints(s, first)
 	}
 	switch {
 	case r != first && !r.repeatsExactly():
-		return w.refuse(r)
+		return w.reject(r)
 	case r.Verdict == linearizability.VerdictViolation && r.passesCrashes:
 		w.failsByPause.Add(1)
 	case r.Verdict != linearizability.VerdictOK:
@@ -128,10 +128,10 @@ func (w *handlerWatch) watching(run suspect, simulate func()) {
 	run.returned = true
 }
 
-// refuse returns the result of a run that was not the same when it was repeated.
-func (w *handlerWatch) refuse(r *Result) *Result {
+// reject returns the result of a run that was not the same when it was repeated.
+func (w *handlerWatch) reject(r *Result) *Result {
 	w.differs.Store(true)
-	return r.plan.refused(effects.ErrOutsideState)
+	return r.plan.invalidResult(effects.ErrOutsideState)
 }
 
 // report adds what the failures of a test have in common. It reports whether a handler has failed the test itself.

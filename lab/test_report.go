@@ -25,30 +25,30 @@ func (pt *protocolTest) report(t *testing.T) {
 	}
 	first := pt.failures[0]
 	var parts []string
-	if pt.hasTold || pt.told[first.Failure] {
+	if pt.hasReported || pt.reported[first.Failure] {
 		parts = append(parts, pt.mention(first))
 		pt.writeFiles(t, first, first)
 	} else {
-		parts = append(parts, pt.tell(t))
+		parts = append(parts, pt.fullReport(t))
 	}
 	for _, other := range pt.examples {
 		if other.Failure != first.Failure {
 			parts = append(parts, pt.mention(other))
 		}
 	}
-	t.Error(strings.Join(parts[:min(len(parts), mostKinds)], "\n"))
+	t.Error(strings.Join(parts[:min(len(parts), maxKinds)], "\n"))
 }
 
-// mostKinds limits the kinds of failure that a test names for a protocol. One bug often breaks many checks.
-const mostKinds = 3
+// maxKinds limits the kinds of failure that a test names for a protocol. One bug often breaks many checks.
+const maxKinds = 3
 
 // mention describes a failure without its story.
 func (pt *protocolTest) mention(r *Result) string {
 	how := "in another way"
 	switch {
-	case pt.told[r.Failure]:
+	case pt.reported[r.Failure]:
 		how = "in the same way"
-	case len(pt.examples) == 1 && !pt.hasTold:
+	case len(pt.examples) == 1 && !pt.hasReported:
 		how = "too"
 	}
 	const text = "%s %s. In seed %d:\n%s\nTo watch it: %s"
@@ -71,8 +71,8 @@ func (pt *protocolTest) countSeeds(c Class) string {
 	}
 }
 
-// tell returns the full report of the first kind of failure.
-func (pt *protocolTest) tell(t *testing.T) string {
+// fullReport returns the full report of the first kind of failure.
+func (pt *protocolTest) fullReport(t *testing.T) string {
 	t.Helper()
 	var a account
 	var original, shown *Result
@@ -86,7 +86,7 @@ func (pt *protocolTest) tell(t *testing.T) string {
 			"real time, its own random numbers, the order of a map, or state that another run left behind (%v)"
 		return fmt.Sprintf(text, original.headline(), original.Seed, err)
 	}
-	pt.told[shown.Failure] = true
+	pt.reported[shown.Failure] = true
 	pt.writeFiles(t, original, shown)
 	return a.String()
 }
@@ -146,7 +146,7 @@ func describeSize(r *Result) string {
 	if len(r.Faults) > 0 {
 		faults = names.Count(len(r.Faults), "fault")
 	}
-	if r.hasOwnStory() { // its servers don't matter
+	if r.hasCustomTimeline() { // its servers don't matter
 		return ", shrunk to " + faults
 	}
 	return fmt.Sprintf(", shrunk to %s and %s", names.Count(r.Scenario.Servers, "server"), faults)
@@ -201,8 +201,8 @@ func (pt *protocolTest) compareSettings() []string {
 }
 
 // missingIn returns the settings that the configuration of a swarm's run doesn't have.
-func (all *edits) missingIn(c swarm.Configuration) (missing []string) {
-	for _, e := range all.list {
+func (e *edits) missingIn(c swarm.Configuration) (missing []string) {
+	for _, e := range e.list {
 		fields, err := fieldsFor(c, swarm.FieldValues{e.name: e.value}, commandAliases)
 		if !e.isAssignment() && err == nil && !swarm.Has(c, fields) {
 			missing = append(missing, e.name+"="+e.value)

@@ -40,7 +40,7 @@ type T interface {
 type Script struct {
 	t        T
 	plan     *plan // without what records the state machines
-	e        *simulation
+	sim      *simulation
 	servers  []node.ID
 	clients  []*ScriptClient
 	changes  uint64 // of the membership
@@ -54,10 +54,10 @@ type Script struct {
 
 	keepsTime, hasTimekeeper bool // see timekeeper
 
-	faults  []scriptFault
-	outages []*outage   // faults that can end for some machines only
-	ends    []func()    // end the other faults
-	aimless []sim.Fault // were not begun, because they have no machines
+	faults     []scriptFault
+	outages    []*outage   // faults that can end for some machines only
+	ends       []func()    // end the other faults
+	untargeted []sim.Fault // were not begun, because they have no machines
 
 	endings []ending // the calls of Restart, Resume and Reconnect
 
@@ -110,15 +110,15 @@ func placeholderScript(t T) *Script {
 // scheduled returns the faults of the scenario that the script can have.
 func (s *Script) scheduled() sim.Schedule {
 	s.t.Helper()
-	faults := slices.DeleteFunc(slices.Clone(s.plan.schedule), func(f sim.Fault) bool { return s.leavesOut(f) || !s.accepts(f) })
+	faults := slices.DeleteFunc(slices.Clone(s.plan.schedule), func(f sim.Fault) bool { return s.skipsFault(f) || !s.accepts(f) })
 	for _, f := range faults {
 		s.note(0, "scheduled: %v", f)
 	}
 	return faults
 }
 
-// leavesOut reports whether a fault of the scenario needs clients that only other entry points have, and notes that.
-func (s *Script) leavesOut(f sim.Fault) bool {
+// skipsFault reports whether a fault of the scenario needs clients that only other entry points have, and notes that.
+func (s *Script) skipsFault(f sim.Fault) bool {
 	valid := func(clients int) bool { return sim.Schedule{f}.ValidateFor(len(s.servers), clients) == nil }
 	traits := sim.TraitsOf(f)
 	if !valid(math.MaxInt16) || valid(0) && traits.Successor == "" && traits.Members == "" {
@@ -130,8 +130,8 @@ func (s *Script) leavesOut(f sim.Fault) bool {
 
 // plannedEnd returns until when the scenario's Duration and Faults need the run to go on.
 func (s *Script) plannedEnd() time.Duration {
-	soon := slices.DeleteFunc(slices.Clone(s.e.planned), schedules.BeginsAfter(longestFinalWait))
-	return max(s.plan.Duration, min(schedules.LastChange(soon), longestFinalWait))
+	soon := slices.DeleteFunc(slices.Clone(s.sim.planned), schedules.BeginsAfter(maxFinalWait))
+	return max(s.plan.Duration, min(schedules.LastChange(soon), maxFinalWait))
 }
 
 // newScript returns a script whose cluster has not started yet.
@@ -145,11 +145,11 @@ func (p *plan) newScript(t T) *Script {
 
 // start sets up the cluster as in any other run, with the script as its driver. A repetition has a tapped plan.
 func (s *Script) start(p *plan, faults sim.Schedule) {
-	s.e = s.withRecordedMachines(*p).newSimulation()
-	s.e.start(scriptDriver{s}, faults)
-	s.e.plan = p
+	s.sim = s.withRecordedMachines(*p).newSimulation()
+	s.sim.start(scriptDriver{s}, faults)
+	s.sim.plan = p
 	if s.plan.replicatesQueue() {
-		s.transcript = mqjudge.NewTranscript(s.e.world.Now)
+		s.transcript = mqjudge.NewTranscript(s.sim.world.Now)
 	}
 }
 
@@ -160,7 +160,7 @@ func (s *Script) pass(what func()) {
 		return // this T continues after Fatalf
 	}
 	err := s.plan.scenario.guarded(s.limits, func(under Scenario) {
-		s.e.guard = under.guard
+		s.sim.guard = under.guard
 		defer under.guard.runs()()
 		what()
 	})
@@ -180,15 +180,15 @@ func (s *Script) Wait(d time.Duration) {
 }
 
 // waitUntil lets time pass until a condition holds, up to a limit, and reports whether it holds.
-func (s *Script) waitUntil(most time.Duration, holds func() bool) bool {
+func (s *Script) waitUntil(limit time.Duration, holds func() bool) bool {
 	s.t.Helper()
-	end := s.Now() + most
+	end := s.Now() + limit
 	s.stepWhile(func() bool { return !holds() && s.Now() < end })
 	return !s.hangs && holds()
 }
 
 // Now is the virtual time.
-func (s *Script) Now() time.Duration { return s.e.world.Now() }
+func (s *Script) Now() time.Duration { return s.sim.world.Now() }
 
 // note records a step of the script for the failure report.
 func (s *Script) note(at time.Duration, format string, arguments ...any) {
@@ -228,9 +228,9 @@ func (s *Script) Do(command []byte) []byte {
 }
 
 // Read sends a read-only command and returns the answer. The test fails if no server answers.
-func (s *Script) Read(question []byte) []byte {
+func (s *Script) Read(query []byte) []byte {
 	s.t.Helper()
-	return s.Client().Read(question)
+	return s.Client().Read(query)
 }
 
 // Start sends a command and does not wait for the answer.
@@ -242,7 +242,7 @@ func (s *Script) Start(command []byte) *Request {
 // Asker is a [Script] or one of its clients.
 type Asker interface {
 	Do(command []byte) []byte
-	Read(question []byte) []byte
+	Read(query []byte) []byte
 }
 
 // Ask sends a command to a message queue and returns the result, for example

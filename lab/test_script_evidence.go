@@ -18,9 +18,9 @@ import (
 type scriptEvidence struct {
 	mu sync.Mutex
 	evidence.Evidence
-	// owesAnswers means that the final reads failed although no fault was left. The script's own requests
+	// mustRespond means that the final reads failed although no fault was left. The script's own requests
 	// are different: Put and Get fail the test at once, and TryPut and TryGet may expect no answer.
-	owesAnswers bool
+	mustRespond bool
 }
 
 // add adds a run without a violation.
@@ -28,8 +28,8 @@ func (sum *scriptEvidence) add(s *Script, r *Result) {
 	sum.mu.Lock()
 	defer sum.mu.Unlock()
 	sum.Add(r.Evidence())
-	safetyOnly := s.e.plan.SafetyOnly || s.e.plan.protocol.Promises().SafetyOnly
-	sum.owesAnswers = sum.owesAnswers || s.unread && s.endsHealthy(r) && !safetyOnly
+	safetyOnly := s.sim.plan.SafetyOnly || s.sim.plan.protocol.Promises().SafetyOnly
+	sum.mustRespond = sum.mustRespond || s.unread && s.endsHealthy(r) && !safetyOnly
 }
 
 // endsHealthy reports whether no fault can excuse an outage at the end of the script.
@@ -38,7 +38,7 @@ func (s *Script) endsHealthy(r *Result) bool {
 		return true
 	}
 	last := r.periods[len(r.periods)-1]
-	expectsOutage := len(r.Operations) > 0 && !isAnswered(&r.Operations[len(r.Operations)-1])
+	expectsOutage := len(r.Operations) > 0 && !isCompleted(&r.Operations[len(r.Operations)-1])
 	return !expectsOutage && len(last.Healthy) == len(s.servers) && !r.isExcusedAtEnd()
 }
 
@@ -46,7 +46,7 @@ func (s *Script) endsHealthy(r *Result) bool {
 func (sum *scriptEvidence) judge(t T, prefix string, options evidence.Options) {
 	t.Helper()
 	options.Waiver = evidence.InGo
-	options.OutageExpected = !sum.owesAnswers
+	options.OutageExpected = !sum.mustRespond
 	if sum.Runs > 1 {
 		options.Unit = "seed"
 	}
@@ -87,16 +87,16 @@ func (s *Script) faultRecords(r *Result, hits []scriptHit) (all []evidence.Fault
 		all = append(all, record)
 	}
 	for _, h := range hits {
-		record := r.withJob(h.Hit, recordOf(h.Hit))
+		record := r.withIntendedEffect(h.Hit, recordOf(h.Hit))
 		if h.written != nil && r.missedLeader(h.Hit) {
 			record.Miss = "No server was leader when it began, so it hit a random one. Call WaitForLeader before it, or name a server."
 		}
 		add(cmp.Or(h.written, h.Fault), record)
 	}
-	for _, f := range s.aimless {
+	for _, f := range s.untargeted {
 		add(f, evidence.Fault{Obstacle: evidence.InSchedule, Why: "One of its targets has no machine. Choose other targets."})
 	}
-	for _, f := range s.e.planned {
+	for _, f := range s.sim.planned {
 		if start, _ := f.Window(); start > r.Length {
 			add(f, evidence.Fault{Obstacle: evidence.InSchedule, Why: "It begins after the end of the script. Call Wait, or set a Duration."})
 		}
@@ -112,13 +112,13 @@ type scriptHit struct {
 
 // hits returns what the faults did. The rest of an outage that has ended for some machines is no new fault.
 func (s *Script) hits() (all []scriptHit) {
-	p := s.e.plan.protocol
+	p := s.sim.plan.protocol
 	filters := slices.ContainsFunc(s.schedule(), func(f sim.Fault) bool { return typesOf(f) != "" })
 	if filters && p.rareMessages == nil && s.transcript == nil {
-		p.rareMessages = p.WithMessages(Scenario{Servers: s.e.plan.Servers}).Messages
+		p.rareMessages = p.WithMessages(Scenario{Servers: s.sim.plan.Servers}).Messages
 	}
 	own := s.faults
-	for _, h := range s.e.world.Hits(slices.Concat(p.Messages, p.rareMessages)...) {
+	for _, h := range s.sim.world.Hits(slices.Concat(p.Messages, p.rareMessages)...) {
 		hit := scriptHit{Hit: h}
 		isRest := false
 		if len(own) > 0 && own[0].fault == h.Fault {
@@ -147,19 +147,19 @@ func (s *Script) readAtEnd() bool {
 	}
 	c := s.Client()
 	for _, read := range reads {
-		if c.insist(read) == nil {
+		if c.retryUntilRecovered(read) == nil {
 			return false
 		}
 	}
 	return true
 }
 
-// insist repeats a request after the end of the script, until the cluster has had time to recover. It
+// retryUntilRecovered repeats a request after the end of the script, until the cluster has had time to recover. It
 // returns nil if there was no answer.
-func (c *ScriptClient) insist(i Invocation) *Request {
+func (c *ScriptClient) retryUntilRecovered(i Invocation) *Request {
 	s := c.script
 	s.t.Helper()
-	due := s.Now() + s.e.plan.Settle
+	due := s.Now() + s.sim.plan.Settle
 	for try := 0; try < finalTries || s.Now() < due; try++ {
 		r := c.start(i)
 		r.await()
@@ -167,7 +167,7 @@ func (c *ScriptClient) insist(i Invocation) *Request {
 			break
 		}
 		if r.Answered() {
-			s.note(s.e.recorder.operations[r.place].Called, "after the script: %s", r.text())
+			s.note(s.sim.recorder.operations[r.index].Called, "after the script: %s", r.text())
 			return r
 		}
 		if s.runUntil(r.giveUpAt) != nil { // a refusal comes at once
@@ -179,18 +179,18 @@ func (c *ScriptClient) insist(i Invocation) *Request {
 
 // finalReads returns a read for each key that was not read after both its last confirmed write and the last fault.
 func (s *Script) finalReads() (reads []Invocation) {
-	w := s.e.plan.Workload
+	w := s.sim.plan.Workload
 	isStore := s.replicatesStore() || !s.raw
 	written, read := make(map[string]int64), make(map[string]int64)
 	since := schedules.LastStart(s.schedule(), s.Now())
-	for i, o := range s.e.recorder.operations {
+	for i, o := range s.sim.recorder.operations {
 		request, key := s.requests[i].request, ""
 		if isStore {
 			key = keyOf(request.Command)
 		}
-		if isAnswered(&o) && request.ReadOnly && o.Called >= since {
+		if isCompleted(&o) && request.ReadOnly && o.Called >= since {
 			read[key] = o.Call
-		} else if isAnswered(&o) && !request.ReadOnly {
+		} else if isCompleted(&o) && !request.ReadOnly {
 			written[key] = max(written[key], o.Return)
 		}
 	}

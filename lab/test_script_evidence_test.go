@@ -31,11 +31,11 @@ func playScript(s Scenario, play func(*Script)) (r *Result, complaint string) {
 			return nil
 		}
 	}
-	var told complaints
-	script := s.Script(&told)
+	var reported complaints
+	script := s.Script(&reported)
 	play(script)
 	script.check()
-	return r, strings.Join(told, "\n")
+	return r, strings.Join(reported, "\n")
 }
 
 func TestScriptEndsTheFaultOfARole(t *testing.T) {
@@ -79,9 +79,9 @@ func TestScriptRestartsTheLatestLeaderFirst(t *testing.T) {
 
 type ignoresReads struct{ node.Handler }
 
-func (h ignoresReads) Receive(from node.ID, m node.Message) {
+func (i ignoresReads) Receive(from node.ID, m node.Message) {
 	if r, _ := m.(rsm.Request); !r.ReadOnly {
-		h.Handler.Receive(from, m)
+		i.Handler.Receive(from, m)
 	}
 }
 
@@ -117,7 +117,7 @@ func TestRunScriptTakesAFilterForEachProtocol(t *testing.T) {
 		s.Begin(sim.Filter{Types: "AppendEntries", Drop: 1})
 		s.Begin(sim.Filter{Types: "Accept", Drop: 1})
 		assert.False(t, s.TryPut("x", "1"))
-		runs[s.e.world.Fingerprint()] = true
+		runs[s.sim.world.Fingerprint()] = true
 	})
 	assert.Len(t, runs, 4)
 }
@@ -205,7 +205,7 @@ func TestScriptUsesOrRefusesEachField(t *testing.T) {
 func TestScriptRepeats(t *testing.T) {
 	first := sim.NewRing(reportedEvents)
 	r, complaint := playScript(Scenario{Spares: 1, World: localNetwork()}, func(s *Script) {
-		s.e.world.Observe(first)
+		s.sim.world.Observe(first)
 		c := s.Client()
 		c.Put("x", "1")
 		c.Repeat()

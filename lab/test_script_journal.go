@@ -26,8 +26,8 @@ func (c *ScriptClient) act(action func(c *ScriptClient)) {
 // runUntil lets time pass, and returns the failure that has ended the simulation, if any.
 func (s *Script) runUntil(end time.Duration) (failure error) {
 	s.t.Helper()
-	s.pass(func() { failure = s.e.world.Run(end) })
-	s.journal = append(s.journal, func(s *Script) { _ = s.e.world.Run(end) }) // the result has the failure
+	s.pass(func() { failure = s.sim.world.Run(end) })
+	s.journal = append(s.journal, func(s *Script) { _ = s.sim.world.Run(end) }) // the result has the failure
 	return failure
 }
 
@@ -36,13 +36,13 @@ func (s *Script) stepWhile(holds func() bool) {
 	s.t.Helper()
 	steps := 0
 	s.pass(func() {
-		for holds() && s.e.world.Step() {
+		for holds() && s.sim.world.Step() {
 			steps++
 		}
 	})
 	s.journal = append(s.journal, func(s *Script) {
 		for range steps {
-			s.e.world.Step()
+			s.sim.world.Step()
 		}
 	})
 }
@@ -51,9 +51,9 @@ func (s *Script) stepWhile(holds func() bool) {
 func (s *Script) repeat(w watcher) {
 	machines := &machineTap{}
 	again := s.plan.newScript(s.t)
-	again.start(machines.tapped(*s.plan), s.e.planned)
-	s.addPicture(again)
-	again.e.observe(w, machines)
+	again.start(machines.tapped(*s.plan), s.sim.planned)
+	s.addFigure(again)
+	again.sim.observe(w, machines)
 	for _, action := range s.journal {
 		action(again)
 	}
@@ -87,7 +87,7 @@ type scriptFault struct {
 func (s *Script) inject(f sim.Fault, isRest bool) (end func()) {
 	index := len(s.faults)
 	s.act(func(s *Script) {
-		s.faults = append(s.faults, scriptFault{fault: f, written: f, span: sim.Between(s.Now(), 0), isRest: isRest, end: s.e.world.Begin(f)})
+		s.faults = append(s.faults, scriptFault{fault: f, written: f, span: sim.Between(s.Now(), 0), isRest: isRest, end: s.sim.world.Begin(f)})
 	})
 	return func() {
 		s.act(func(s *Script) { s.faults[index].endAt(s.Now()) })
@@ -105,7 +105,7 @@ func (f *scriptFault) endAt(now time.Duration) {
 
 // schedule returns all faults so far, with the times at which they happened.
 func (s *Script) schedule() (all sim.Schedule) {
-	all = append(all, s.e.planned...)
+	all = append(all, s.sim.planned...)
 	for _, f := range s.faults {
 		all = append(all, schedules.WithField(f.fault, "Span", f.span))
 	}

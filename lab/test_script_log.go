@@ -55,7 +55,7 @@ func (l *ScriptLog) Join(group string) *ScriptMember {
 // join learns the member's partitions. In a new generation, it continues at the committed offsets.
 func (m *ScriptMember) join() {
 	m.client.script.t.Helper()
-	joined := mustAsk(m.client, mq.Join{Log: m.log, Group: m.group, Member: m.client.consumerID()})
+	joined := mustQuery(m.client, mq.Join{Log: m.log, Group: m.group, Member: m.client.consumerID()})
 	if joined.Generation == m.generation {
 		return
 	}
@@ -88,12 +88,12 @@ func (m *ScriptMember) fetch(partition uint32) mq.Fetched {
 	s := m.client.script
 	s.t.Helper()
 	if o := s.topology().Logs[m.log]; o.RetainAge > 0 || o.RetainCount > 0 {
-		state := mustAsk(m.client, mq.DescribeLog{Log: m.log})
+		state := mustQuery(m.client, mq.DescribeLog{Log: m.log})
 		if int(partition) < len(state.Partitions) {
 			m.positions[partition] = max(m.positions[partition], state.Partitions[partition].Start)
 		}
 	}
-	return mustAsk(m.client, mq.Fetch{Log: m.log, Partition: partition, Offset: m.positions[partition], Max: mq.MaxBatch})
+	return mustQuery(m.client, mq.Fetch{Log: m.log, Partition: partition, Offset: m.positions[partition], Max: mq.MaxBatch})
 }
 
 // Commit tells the group that the member has processed all records that it has polled.

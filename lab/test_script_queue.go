@@ -193,20 +193,20 @@ func (s *Script) Exchange(name string, kind mq.ExchangeType) *ScriptExchange {
 	s.t.Helper()
 	x := &ScriptExchange{name: name, producer: s.queueClient()}
 	x.producer.must(mq.DeclareExchange{Exchange: name, Type: kind})
-	x.requireNoLostLetters()
+	x.requireNoLostDeadLetters()
 	return x
 }
 
 // Bind routes messages to a queue if their key matches a pattern.
-func (x *ScriptExchange) Bind(q *ScriptQueue, pattern string) {
-	x.producer.script.t.Helper()
-	x.producer.must(mq.Bind{Exchange: x.name, Queue: q.name, Pattern: pattern})
+func (e *ScriptExchange) Bind(q *ScriptQueue, pattern string) {
+	e.producer.script.t.Helper()
+	e.producer.must(mq.Bind{Exchange: e.name, Queue: q.name, Pattern: pattern})
 }
 
 // Publish publishes a message with a routing key. The exchange drops it if no binding matches.
-func (x *ScriptExchange) Publish(key, text string) {
-	x.producer.script.t.Helper()
-	x.producer.mustPublish(publication(x.name, key, text))
+func (e *ScriptExchange) Publish(key, text string) {
+	e.producer.script.t.Helper()
+	e.producer.mustPublish(publication(e.name, key, text))
 }
 
 func publication(exchange, key, text string) mq.Publish {

@@ -22,8 +22,8 @@ type drainer struct {
 const (
 	// drainRounds leaves room for leases that end, and for the dead letters that follow from them.
 	drainRounds = 6
-	// longestLeaseWait is how long a round waits for leases to end.
-	longestLeaseWait = 5 * time.Minute
+	// maxLeaseWait is how long a round waits for leases to end.
+	maxLeaseWait = 5 * time.Minute
 )
 
 // drain reads everything that the script has left in the queues and logs.
@@ -56,18 +56,18 @@ func (d *drainer) send(command mq.Command) (answer []byte) {
 	if d.err != nil {
 		return nil
 	}
-	r := d.client.insist(rawInvocation(mq.Encode(command), command.ReadOnly()))
+	r := d.client.retryUntilRecovered(rawInvocation(mq.Encode(command), command.ReadOnly()))
 	if r == nil {
 		d.err = ErrNoAnswer
 		return nil
 	}
-	d.err = refusalIn(r.answer)
+	d.err = responseError(r.answer)
 	return r.answer
 }
 
-// askToDrain returns the zero result after an error.
-func askToDrain[R any](d *drainer, question queueQuestion[R]) R {
-	result, _ := question.Result(d.send(question)) // send has kept the error
+// drainQuery returns the zero result after an error.
+func drainQuery[R any](d *drainer, query queueQuery[R]) R {
+	result, _ := query.Result(d.send(query)) // send has kept the error
 	return result
 }
 
@@ -80,7 +80,7 @@ func (d *drainer) round() {
 	empty := true
 	var lease time.Duration
 	for _, name := range sortedKeys(topology.Queues) {
-		q := askToDrain(d, mq.Statistics{Queue: name})
+		q := drainQuery(d, mq.Statistics{Queue: name})
 		d.audit.Queues[name] = q
 		empty = empty && q.Ready+q.Leased == 0
 		d.receive(name, int(q.Ready))
@@ -98,7 +98,7 @@ func (d *drainer) round() {
 		d.audit = mqjudge.Audit{}
 	}
 	if d.err == nil {
-		d.err = s.runUntil(s.Now() + min(lease, longestLeaseWait))
+		d.err = s.runUntil(s.Now() + min(lease, maxLeaseWait))
 	}
 }
 
@@ -106,7 +106,7 @@ func (d *drainer) round() {
 func (d *drainer) receive(queue string, count int) {
 	consumer := d.client.consumerID()
 	for count > 0 {
-		received := askToDrain(d, mq.Receive{Queue: queue, Consumer: consumer, Max: min(count, mq.MaxBatch)})
+		received := drainQuery(d, mq.Receive{Queue: queue, Consumer: consumer, Max: min(count, mq.MaxBatch)})
 		var leases []mq.Lease
 		for _, delivery := range received.Deliveries {
 			leases = append(leases, delivery.Lease)
@@ -123,10 +123,10 @@ func (d *drainer) receive(queue string, count int) {
 
 // read reads all records of a log.
 func (d *drainer) read(log string) {
-	d.audit.Logs[log] = askToDrain(d, mq.DescribeLog{Log: log})
+	d.audit.Logs[log] = drainQuery(d, mq.DescribeLog{Log: log})
 	for partition, r := range d.audit.Logs[log].Partitions {
 		for offset := r.Start; offset < r.End; {
-			fetched := askToDrain(d, mq.Fetch{Log: log, Partition: uint32(partition), Offset: offset, Max: mq.MaxBatch})
+			fetched := drainQuery(d, mq.Fetch{Log: log, Partition: uint32(partition), Offset: offset, Max: mq.MaxBatch})
 			if len(fetched.Records) == 0 {
 				break
 			}

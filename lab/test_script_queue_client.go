@@ -15,12 +15,12 @@ import (
 const notAQueue = "the servers of this script replicate no message queue: use NewQueueScript, or set the Workload to lab.Messaging{}.Workload()"
 
 // scriptMessaging returns what the workload was made from, if that was a Messaging.
-func (s *plan) scriptMessaging() Messaging {
-	if s.Workload.Driver == nil {
+func (p *plan) scriptMessaging() Messaging {
+	if p.Workload.Driver == nil {
 		return Messaging{}
 	}
-	ctx := s.driverContext(schedules.Servers(s.Servers), new(uint64), func() time.Duration { return 0 })
-	if d, ok := s.Workload.Driver(ctx).(messagingDriver); ok {
+	ctx := p.driverContext(schedules.Servers(p.Servers), new(uint64), func() time.Duration { return 0 })
+	if d, ok := p.Workload.Driver(ctx).(messagingDriver); ok {
 		return d.Configuration()
 	}
 	return Messaging{}
@@ -47,7 +47,7 @@ func (s *Script) declarations() (all []mq.Command) {
 	for _, a := range s.transcript.Asked {
 		switch a.Command.(type) {
 		case mq.DeclareQueue, mq.DeclareLog, mq.DeclareExchange, mq.Bind:
-			if a.End == 0 || refusalIn(a.Answer) == nil {
+			if a.End == 0 || responseError(a.Answer) == nil {
 				all = append(all, a.Command)
 			}
 		}
@@ -69,8 +69,8 @@ func (s *Script) queueClient() *ScriptClient {
 
 func (c *ScriptClient) consumerID() mq.ConsumerID { return mq.ConsumerID(c.number) }
 
-// refusalIn returns the error in the answer to any command, or nil.
-func refusalIn(answer []byte) error {
+// responseError returns the error in the answer to any command, or nil.
+func responseError(answer []byte) error {
 	if len(answer) > 0 && answer[0] == 0 {
 		return nil
 	}
@@ -84,7 +84,7 @@ func (c *ScriptClient) try(command mq.Command) (answer []byte, err error) {
 	if !r.Wait() {
 		return nil, ErrNoAnswer
 	}
-	return r.answer, refusalIn(r.answer)
+	return r.answer, responseError(r.answer)
 }
 
 // must is try for a command that has to succeed.
@@ -142,16 +142,16 @@ func (s *Script) needsNumber(p mq.Publish) bool {
 	return false
 }
 
-// queueQuestion is a command whose answer has a result.
-type queueQuestion[R any] interface {
+// queueQuery is a command whose answer has a result.
+type queueQuery[R any] interface {
 	mq.Command
 	Result(answer []byte) (R, error)
 }
 
-// mustAsk is must with the result.
-func mustAsk[R any](c *ScriptClient, question queueQuestion[R]) R {
+// mustQuery is must with the result.
+func mustQuery[R any](c *ScriptClient, query queueQuery[R]) R {
 	c.script.t.Helper()
-	result, _ := question.Result(c.must(question)) // must has reported the error
+	result, _ := query.Result(c.must(query)) // must has reported the error
 	return result
 }
 
@@ -178,30 +178,30 @@ func (s *Script) startTimekeeper() {
 		times := s.plan.times
 		config := mq.ClientConfig{Servers: s.servers, TryTimeout: times.try, Pause: times.pause}
 		s.clients = append(s.clients, nil) // it takes a number
-		s.e.world.AddClient(func(env node.Env) node.Handler {
+		s.sim.world.AddClient(func(env node.Env) node.Handler {
 			return &timekeeper{env: env, session: mq.NewSession(env, config, sessionTimer)}
 		})
 	})
 }
 
 // Start implements node.Handler.
-func (k *timekeeper) Start() { k.session.Ask(mq.Batch{}) }
+func (t *timekeeper) Start() { t.session.Ask(mq.Batch{}) }
 
 // Receive implements node.Handler.
-func (k *timekeeper) Receive(from node.ID, m node.Message) {
+func (t *timekeeper) Receive(from node.ID, m node.Message) {
 	if reply, ok := m.(rsm.Reply); ok {
-		if _, ok := k.session.Receive(from, reply); ok {
-			k.env.SetTimer(tickTimer, tickInterval)
+		if _, ok := t.session.Receive(from, reply); ok {
+			t.env.SetTimer(tickTimer, tickInterval)
 		}
 	}
 }
 
 // Timeout implements node.Handler.
-func (k *timekeeper) Timeout(t node.Timer) {
-	if t == tickTimer {
-		k.Start()
+func (t *timekeeper) Timeout(timer node.Timer) {
+	if timer == tickTimer {
+		t.Start()
 	} else {
-		k.session.Timeout()
+		t.session.Timeout()
 	}
 }
 
@@ -210,8 +210,8 @@ type transcriber interface {
 	Transcript() (*mqjudge.Transcript, []Role)
 }
 
-// addPicture gives the repetition of a script the driver that draws the queue.
-func (s *Script) addPicture(again *Script) {
+// addFigure gives the repetition of a script the driver that draws the queue.
+func (s *Script) addFigure(again *Script) {
 	declared := s.declarations()
 	if len(declared) == 0 {
 		return
@@ -220,6 +220,6 @@ func (s *Script) addPicture(again *Script) {
 	declared = append(declared, declared[0])
 	ctx := workload.Context{Servers: s.servers, Loads: make([]Load, len(s.clients)), Now: again.Now}
 	driver := Messaging{Declarations: declared}.Workload().Driver(ctx)
-	again.e.driver = plugIn{driver}
+	again.sim.driver = plugIn{driver}
 	again.transcript, _ = driver.(transcriber).Transcript()
 }

@@ -33,7 +33,7 @@ func (s *Script) reviewQueues() {
 // commandsOf returns the commands of one type that a script has sent, unless they were refused.
 func commandsOf[C mq.Command](s *Script) (all []C) {
 	for _, a := range s.transcript.Asked {
-		if c, ok := a.Command.(C); ok && (a.End == 0 || refusalIn(a.Answer) == nil) {
+		if c, ok := a.Command.(C); ok && (a.End == 0 || responseError(a.Answer) == nil) {
 			all = append(all, c)
 		}
 	}
@@ -83,22 +83,22 @@ func (s *Script) validateDeadLetterExchange(queue string) error {
 	return nil
 }
 
-// requireNoLostLetters fails the test if a queue has needed a new exchange for its dead letters before.
-func (x *ScriptExchange) requireNoLostLetters() {
-	s := x.producer.script
+// requireNoLostDeadLetters fails the test if a queue has needed a new exchange for its dead letters before.
+func (e *ScriptExchange) requireNoLostDeadLetters() {
+	s := e.producer.script
 	s.t.Helper()
-	same := slices.DeleteFunc(commandsOf[mq.DeclareExchange](s), func(d mq.DeclareExchange) bool { return d.Exchange != x.name })
+	same := slices.DeleteFunc(commandsOf[mq.DeclareExchange](s), func(d mq.DeclareExchange) bool { return d.Exchange != e.name })
 	if len(same) > 1 || len(commandsOf[mq.Publish](s)) == 0 {
 		return
 	}
 	queues := s.topology().Queues
 	for _, name := range sortedKeys(queues) {
-		if queues[name].DeadLetterExchange != x.name {
+		if queues[name].DeadLetterExchange != e.name {
 			continue
 		}
-		if lost := mustAsk(x.producer, mq.Statistics{Queue: name}).Discarded; lost > 0 {
+		if lost := mustQuery(e.producer, mq.Statistics{Queue: name}).Discarded; lost > 0 {
 			s.t.Fatalf("DeadLetterExchange of queue %q: the queue has discarded %s, because the exchange %q was not declared yet; declare it earlier",
-				name, names.Count(int(lost), "dead letter"), x.name)
+				name, names.Count(int(lost), "dead letter"), e.name)
 		}
 	}
 }

@@ -15,7 +15,7 @@ func (r *Request) queueText() string {
 	command, _ := mq.Decode(r.request.Command) // start has checked it
 	answer := "no answer"
 	if r.Answered() {
-		answer = describeAnswer(command, r.answer)
+		answer = describeResponse(command, r.answer)
 	}
 	return fmt.Sprintf("C%d: %s → %s", r.client.number, r.client.script.describeCommand(command), answer)
 }
@@ -69,9 +69,9 @@ func (s *Script) describeCommand(command mq.Command) string {
 	return reference.Text(command)
 }
 
-// describeAnswer returns the answer to a command in words.
-func describeAnswer(command mq.Command, answer []byte) string {
-	if err := refusalIn(answer); err != nil {
+// describeResponse returns the answer to a command in words.
+func describeResponse(command mq.Command, answer []byte) string {
+	if err := responseError(answer); err != nil {
 		return "refused: " + err.Error()
 	}
 	switch result := reference.Result(command, answer).(type) {
@@ -125,16 +125,16 @@ func (s *Script) describeLeases(queue string, leases []mq.Lease) string {
 
 // describeEach describes the first few elements of a list.
 func describeEach[E any](all []E, describe func(E) string) string {
-	const most = 5
+	const maxItems = 5
 	if len(all) == 0 {
 		return "nothing"
 	}
 	var texts []string
-	for _, e := range all[:min(len(all), most)] {
+	for _, e := range all[:min(len(all), maxItems)] {
 		texts = append(texts, describe(e))
 	}
-	if len(all) > most {
-		texts = append(texts, fmt.Sprintf("and %d more", len(all)-most))
+	if len(all) > maxItems {
+		texts = append(texts, fmt.Sprintf("and %d more", len(all)-maxItems))
 	}
 	return strings.Join(texts, ", ")
 }
@@ -153,9 +153,9 @@ func describeQueueOptions(o mq.QueueOptions) string {
 }
 
 func describeBody(body []byte) string {
-	const most = 60
-	if len(body) > most {
-		return fmt.Sprintf("%.*q… (%d bytes)", most/2, body, len(body))
+	const maxLength = 60
+	if len(body) > maxLength {
+		return fmt.Sprintf("%.*q… (%d bytes)", maxLength/2, body, len(body))
 	}
 	return fmt.Sprintf("%q", body)
 }

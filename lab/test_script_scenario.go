@@ -135,7 +135,7 @@ func (s Scenario) withoutUnscripted() (_ Scenario, notes []string) {
 	}
 	for _, e := range s.edits.list {
 		_, err := parseChange(e.name, e.value)
-		switch i := placeOf(e.name); {
+		switch i := settingIndex(e.name); {
 		case e.isAssignment():
 			continue
 		case err != nil:
@@ -202,7 +202,7 @@ func (s Scenario) scriptSeeds() ([]uint64, error) {
 
 // validateScriptFields returns an error for the first field that a script refuses.
 func (s Scenario) validateScriptFields() error {
-	if len(s.ownPromises()) > 0 {
+	if len(s.userPromises()) > 0 {
 		return errors.New("a script doesn't check Promises: leave them out, and look at Result.Marks in Bites")
 	}
 	for _, field := range []string{"Servers", "Spares", "Seeds", "Duration", "Settle", "Timeout"} {

@@ -75,11 +75,11 @@ func (s *Script) recording(m rsm.StateMachine) rsm.StateMachine {
 
 // Leader is the server that considers itself leader, or zero. If there are several, it is the one with
 // the highest term.
-func (s *Script) Leader() node.ID { return s.e.world.Leader() }
+func (s *Script) Leader() node.ID { return s.sim.world.Leader() }
 
 // Followers are the servers that are up and are not the leader.
 func (s *Script) Followers() []node.ID {
-	return slices.DeleteFunc(slices.Clone(s.servers), func(id node.ID) bool { return id == s.Leader() || s.e.world.Handler(id) == nil })
+	return slices.DeleteFunc(slices.Clone(s.servers), func(id node.ID) bool { return id == s.Leader() || s.sim.world.Handler(id) == nil })
 }
 
 // leaderWithin is how long a script waits for a leader, or for a leader to do something.
@@ -87,9 +87,9 @@ const leaderWithin = 10 * time.Second
 
 // WaitForLeader lets time pass until a server other than the given ones is leader, and returns it. The
 // test fails after ten seconds. Servers must implement [node.Leader].
-func (s *Script) WaitForLeader(besides ...node.ID) node.ID {
+func (s *Script) WaitForLeader(except ...node.ID) node.ID {
 	s.t.Helper()
-	leads := func() bool { return s.Leader() != 0 && !slices.Contains(besides, s.Leader()) }
+	leads := func() bool { return s.Leader() != 0 && !slices.Contains(except, s.Leader()) }
 	if !s.waitUntil(leaderWithin, leads) && !s.hangs {
 		s.t.Fatalf("no server became leader within %v (at %v); servers must implement node.Leader", leaderWithin, s.Now())
 	}
@@ -99,7 +99,7 @@ func (s *Script) WaitForLeader(besides ...node.ID) node.ID {
 // State describes the state machine of a server, with its String method if it has one. For a server
 // that made its own state machine, it describes the server. It is empty while the server is down.
 func (s *Script) State(server node.ID) string {
-	h := s.e.world.Handler(server)
+	h := s.sim.world.Handler(server)
 	if h == nil {
 		return ""
 	}
@@ -116,7 +116,7 @@ func (s *Script) State(server node.ID) string {
 // Applied returns the commands that a server has applied since it booted, in order. It doesn't include
 // commands from a snapshot.
 func (s *Script) Applied(server node.ID) [][]byte {
-	if r := s.replicas[server]; r != nil && s.e.world.Handler(server) != nil {
+	if r := s.replicas[server]; r != nil && s.sim.world.Handler(server) != nil {
 		return slices.Clone(r.applied)
 	}
 	return nil
@@ -131,7 +131,7 @@ func (s *Script) WaitForSameState(servers ...node.ID) {
 	}
 	same := func() bool {
 		return !slices.ContainsFunc(servers, func(id node.ID) bool {
-			return s.e.world.Handler(id) == nil || s.State(id) != s.State(servers[0])
+			return s.sim.world.Handler(id) == nil || s.State(id) != s.State(servers[0])
 		})
 	}
 	if s.waitUntil(leaderWithin, same) || s.hangs {
@@ -171,8 +171,8 @@ func (s *Script) administer(admin node.Message, done func(c *ScriptClient) bool)
 	c.act(func(c *ScriptClient) { c.admin = nil })
 }
 
-// askAll asks all servers, because only the leader acts.
-func (c *ScriptClient) askAll() {
+// sendToAll asks all servers, because only the leader acts.
+func (c *ScriptClient) sendToAll() {
 	for _, server := range c.servers {
 		c.env.Send(server, c.admin)
 	}

@@ -27,9 +27,9 @@ func (c *complaints) Fatalf(format string, arguments ...any) { c.Errorf(format, 
 // TestScriptDoesNotPassUnjudged: a script without a verdict fails.
 func TestScriptDoesNotPassUnjudged(t *testing.T) {
 	for verdict, want := range map[linearizability.Verdict]int{linearizability.VerdictOK: 0, linearizability.VerdictUnknown: 1} {
-		var told complaints
-		NewScript(&told, Raft, 1).report(&Result{Verdict: verdict})
-		assert.Len(t, told, want, "%v: %v", verdict, told)
+		var reported complaints
+		NewScript(&reported, Raft, 1).report(&Result{Verdict: verdict})
+		assert.Len(t, reported, want, "%v: %v", verdict, reported)
 	}
 }
 
@@ -38,27 +38,27 @@ func TestScriptHangs(t *testing.T) {
 	testflags.OnlySlow(t)
 	never := make(chan int)
 	defer close(never)
-	var told complaints
-	s := NewScript(&told, Protocol{Name: "stuck", Server: func([]node.ID, func() rsm.StateMachine, Settings) node.Factory {
+	var reported complaints
+	s := NewScript(&reported, Protocol{Name: "stuck", Server: func([]node.ID, func() rsm.StateMachine, Settings) node.Factory {
 		return func(env node.Env) node.Handler {
 			return &unruly{env: env, misdeed: func(*unruly, node.ID, rsm.Request) { <-never }}
 		}
 	}}, 1)
 	s.limits.call = hangs
 	s.Wait(time.Second)
-	assert.Empty(t, told)
+	assert.Empty(t, reported)
 	s.TryPut("k", "v")
 	s.Wait(time.Second)
 	s.check()
-	require.Len(t, told, 1)
-	assert.Contains(t, told[0], "a call of a handler took more than 1s of real time: chan receive")
-	assert.Contains(t, told[0], "TestScriptHangs")
+	require.Len(t, reported, 1)
+	assert.Contains(t, reported[0], "a call of a handler took more than 1s of real time: chan receive")
+	assert.Contains(t, reported[0], "TestScriptHangs")
 }
 
 // TestScriptRejectsGarbage: an answer that can't be decoded fails the test at once.
 func TestScriptRejectsGarbage(t *testing.T) {
-	var told complaints
-	s := NewScript(&told, Protocol{Name: "garbled", Server: func([]node.ID, func() rsm.StateMachine, Settings) node.Factory {
+	var reported complaints
+	s := NewScript(&reported, Protocol{Name: "garbled", Server: func([]node.ID, func() rsm.StateMachine, Settings) node.Factory {
 		return func(env node.Env) node.Handler {
 			return &unruly{env: env, misdeed: func(_ *unruly, from node.ID, r rsm.Request) {
 				env.Send(from, rsm.Reply{Client: r.Client, Sequence: r.Sequence, Status: rsm.OK, Result: []byte("garbage")})
@@ -66,6 +66,6 @@ func TestScriptRejectsGarbage(t *testing.T) {
 		}
 	}}, 1)
 	assert.False(t, s.TryPut("k", "v"))
-	require.Len(t, told, 1)
-	assert.Contains(t, told[0], `C1 got from S1 "garbage", which is not an answer to write("v")`)
+	require.Len(t, reported, 1)
+	assert.Contains(t, reported[0], `C1 got from S1 "garbage", which is not an answer to write("v")`)
 }
