@@ -33,7 +33,7 @@ func (c Checker) Validate() error {
 	if c == "" || slices.Contains(all, string(c)) {
 		return nil
 	}
-	return fmt.Errorf("checker: %q is unknown; %s", string(c), names.Suggest(string(c), all))
+	return fmt.Errorf("checker: unknown value %q; %s", string(c), names.Suggest(string(c), all))
 }
 
 // Check is like the package-level [Check] function, but uses checker c.
@@ -99,7 +99,7 @@ func (m Model) crossCheck(h operations, report Report, steps int) (Report, error
 			return report, nil
 		}
 		if verdict != report.Verdict {
-			return Report{}, fmt.Errorf("%w: the checkers disagree on the %d operations of key %q: the fast checker says %v, and Porcupine says %v",
+			return Report{}, fmt.Errorf("%w: the checkers disagree on the %d operations on key %q: the fast checker reports %v, but Porcupine reports %v",
 				ErrCertificate, p.len(), p.key, report.Verdict, verdict)
 		}
 	}

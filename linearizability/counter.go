@@ -82,10 +82,10 @@ func acceptedByCounter(op Operation) error {
 			return nil
 		}
 	default:
-		return fmt.Errorf("op: a counter has no %s", op.Input.op())
+		return fmt.Errorf("op: the counter model does not support %s", op.Input.op())
 	}
 	if _, isCount := op.Output.(int64); op.Outcome == OutcomeOK && !isCount {
-		return fmt.Errorf("out: a counter returns an integer, not %s", formatValue(op.Output))
+		return fmt.Errorf("out: a counter must return an integer, not %s", formatValue(op.Output))
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func (d Deliveries) Verdict() Verdict {
 // String returns the verdict, the number of violations of each kind, and the first few examples.
 func (d Deliveries) String() string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "%v: held by two consumers: %d, delivered after acknowledgement: %d, delivered too often: %d, dead letters too early: %d\n",
+	fmt.Fprintf(&text, "%v: overlapping leases: %d, redelivered after acknowledgement: %d, over the delivery limit: %d, dead-lettered too early: %d\n",
 		d.Verdict(), len(d.HeldByTwo), len(d.Revived), len(d.TooOften), len(d.DeadTooEarly))
 	for _, pair := range slices.Concat(d.HeldByTwo, d.Revived)[:min(len(d.HeldByTwo)+len(d.Revived), maxListed)] {
 		fmt.Fprintf(&text, "  %d %d %v\n  %d %d %v\n", pair[0].Call, pair[0].Return, pair[0], pair[1].Call, pair[1].Return, pair[1])

@@ -217,12 +217,12 @@ func (e Explanation) String() string {
 		return ""
 	}
 	name := func(op *Operation) string {
-		return fmt.Sprintf("%v of client %s", op.Input, e.report.Client(op.Client))
+		return fmt.Sprintf("%v by client %s", op.Input, e.report.Client(op.Client))
 	}
 	var text strings.Builder
 	the := "The"
 	if e.OfCore {
-		the = "If only the operations below are counted, the"
+		the = "Considering only the operations below, the"
 	}
 	fmt.Fprintf(&text, "%s %s, called at %s, returned %s. ", the, name(&e.Wrong), e.report.Time(e.Wrong.Call), e.Wrong.Answer())
 	there := ""
@@ -234,15 +234,15 @@ func (e Explanation) String() string {
 	}
 	switch {
 	case e.unwritten && e.Failed.Outcome != 0:
-		fmt.Fprintf(&text, "The %s had that value, but was reported as failed at %s. ", name(&e.Failed), e.report.Time(e.Failed.Return))
+		fmt.Fprintf(&text, "The %s tried to write that value, but was reported as failed at %s. ", name(&e.Failed), e.report.Time(e.Failed.Return))
 	case e.unwritten:
-		fmt.Fprintf(&text, "That value had not been written%s by then. ", there)
+		fmt.Fprintf(&text, "That value had not yet been written%s. ", there)
 	}
 	fmt.Fprintf(&text, "It should have returned %s", strings.Join(e.Instead, " or "))
 	because := e.Because
 	if e.otherRead != nil {
 		because = nil
-		fmt.Fprintf(&text, ", as the %s did. The writes had ended before both reads began, so the reads must agree", name(e.otherRead))
+		fmt.Fprintf(&text, ", as the %s did. The two reads must agree, because all earlier writes had completed before either read began", name(e.otherRead))
 	} else if e.incomplete && !e.OfCore {
 		text.WriteString(", for example")
 	}
@@ -256,7 +256,7 @@ func (e Explanation) String() string {
 	}
 	text.WriteString(".")
 	if !e.unwritten && e.Failed.Outcome != 0 {
-		fmt.Fprintf(&text, " The answer would be right if the %s had taken effect, but that was reported as failed at %s.",
+		fmt.Fprintf(&text, " The response would be correct if the %s had taken effect, but that operation was reported as failed at %s.",
 			name(&e.Failed), e.report.Time(e.Failed.Return))
 	}
 	return text.String()

@@ -74,9 +74,9 @@ func decodeObject(line []byte, names []string, into any) error {
 	case len(bytes.TrimSpace(line)) == 0:
 		return errors.New("empty")
 	case errors.Is(err, strictjson.ErrTruncated):
-		return errors.New("the JSON object must end on the same line")
+		return errors.New("incomplete JSON object; each object must be on a single line")
 	case errors.Is(err, strictjson.ErrTrailing):
-		return errors.New("more than one JSON object; write one per line")
+		return errors.New("multiple JSON objects on one line; write one object per line")
 	case err != nil:
 		return err
 	case object.Text[0] == '{':
@@ -87,7 +87,7 @@ func decodeObject(line []byte, names []string, into any) error {
 	err = json.Unmarshal(line, into)
 	switch mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); {
 	case ok && mistyped.Field == "":
-		return fmt.Errorf("a JSON %s is not an object", mistyped.Value)
+		return fmt.Errorf("got a JSON %s; want an object", mistyped.Value)
 	case ok:
 		return fmt.Errorf("%s: a JSON %s %w; want %s", mistyped.Field, mistyped.Value, strictjson.ErrMistyped, strictjson.Wanted(mistyped.Type))
 	}
@@ -105,7 +105,7 @@ func checkNames(object strictjson.Value, names []string) error {
 		case field < 0:
 			return fmt.Errorf("unknown field %q", m.Name)
 		case seen[field]:
-			return fmt.Errorf("%s: given twice", m.Name)
+			return fmt.Errorf("%s: duplicate field", m.Name)
 		}
 		seen[field] = true
 		if err := m.Value.CheckSurrogates(); err != nil {

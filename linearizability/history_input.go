@@ -45,9 +45,9 @@ func (p *lineParser) input(r fields) (Input, error) {
 	if ofText, known := stringInputs[r.op]; known {
 		if r.in == nil {
 			if r.op == "acquire" || r.op == "release" {
-				return nil, fmt.Errorf("in: missing with op %s; want the owner", r.op)
+				return nil, fmt.Errorf("in: missing for op %s; want the lock owner", r.op)
 			}
-			return nil, fmt.Errorf("in: missing with op %s", r.op)
+			return nil, fmt.Errorf("in: missing for op %s", r.op)
 		}
 		text, err := p.text("in", r.in)
 		return ofText(text), err
@@ -73,18 +73,18 @@ func (p *lineParser) input(r fields) (Input, error) {
 		return Add{delta}, err
 	case "delete":
 		if !isNull(r.in) {
-			return nil, errors.New("in: delete takes no input; the key is in the field key")
+			return nil, errors.New(`in: delete takes no input; put the key in the "key" field`)
 		}
 		return Write{nil}, nil
 	case "write":
 		if r.in == nil {
-			return nil, errors.New("in: missing with op write")
+			return nil, errors.New("in: missing for op write")
 		}
 		value, err := parseScalar("in", r.in)
 		return Write{value}, err
 	case "cas":
 		if r.in == nil {
-			return nil, errors.New("in: missing with op cas")
+			return nil, errors.New("in: missing for op cas")
 		}
 		return parseCompareAndSwap(r.in)
 	}

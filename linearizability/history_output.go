@@ -35,7 +35,7 @@ func (p *lineParser) output(r fields, op *Operation) (any, error) {
 		if isNull(r.out) || bytes.Equal(r.out, r.in) || string(r.out) == "true" || string(r.out) == `"ok"` {
 			return nil, nil
 		}
-		return nil, fmt.Errorf("out: %s returns null, not %s", in.op(), r.out)
+		return nil, fmt.Errorf("out: %s must return null, not %s", in.op(), r.out)
 	case Command:
 		if r.out != nil {
 			return p.text("out", r.out)
@@ -65,7 +65,7 @@ func expectedOutput(in Input) string {
 	case Read, Dequeue, Poll, Receive:
 		return "the value, or null if there was none"
 	case Command:
-		return "the answer as text"
+		return "the response as a string"
 	}
 	return "true or false"
 }
@@ -77,7 +77,7 @@ func (p *lineParser) records(raw json.RawMessage) (Records, error) {
 	}
 	var list []json.RawMessage
 	if err := json.Unmarshal(raw, &list); err != nil {
-		return "", fmt.Errorf("out: a poll without in returns [offset, value] or a list of such pairs, not %s", raw)
+		return "", fmt.Errorf(`out: a poll without "in" must return [offset, value] or a list of such pairs, not %s`, raw)
 	}
 	if len(list) > 0 && list[0][0] != '[' {
 		list = []json.RawMessage{raw}
@@ -86,7 +86,7 @@ func (p *lineParser) records(raw json.RawMessage) (Records, error) {
 	for _, item := range list {
 		var pair []json.RawMessage
 		if err := json.Unmarshal(item, &pair); err != nil || len(pair) != 2 {
-			return "", fmt.Errorf("out: %s is not [offset, value]", item)
+			return "", fmt.Errorf("out: %s is not an [offset, value] pair", item)
 		}
 		offset, err := parseInteger("out", pair[0])
 		if err == nil && offset < 0 {

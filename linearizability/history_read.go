@@ -57,7 +57,7 @@ func ReadHistory(r io.Reader) (History, error) {
 		return nil, err
 	}
 	if len(h) == 0 {
-		return nil, userfile.Errorf(1, "missing, the file is empty")
+		return nil, userfile.Errorf(1, "the file is empty")
 	}
 	// Each line holds exactly one operation, so positions in the history are also line numbers.
 	if err := h.validateClients("line"); err != nil {
@@ -84,7 +84,7 @@ func readLines(r io.Reader, gaps bool, parse func(line []byte) error) error {
 		case empty:
 			continue
 		case gap > 0 && !gaps:
-			return userfile.Errorf(gap, "empty")
+			return userfile.Errorf(gap, "unexpected empty line")
 		}
 		err := userfile.Check(line)
 		if err == nil {

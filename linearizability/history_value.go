@@ -46,7 +46,7 @@ func (p *lineParser) text(field string, raw json.RawMessage) (string, error) {
 		return "", fmt.Errorf("%s: %s is neither a string nor an integer", field, raw)
 	}
 	if p.number > 0 && p.digits > 0 {
-		return "", position.Errorf("%s: %s: values are integers in %v, but strings of digits in %v; use only one type",
+		return "", position.Errorf("%s: %s: the file has an integer value on %v but a string of digits on %v; use a single type",
 			field, string(raw), position.Line(p.number), position.Line(p.digits))
 	}
 	return text, nil
@@ -89,11 +89,11 @@ func parseScalar(field string, raw json.RawMessage) (any, error) {
 		err := json.Unmarshal(raw, &s)
 		return s, err
 	case '[', '{':
-		return nil, fmt.Errorf("%s: %s is not a plain value", field, raw)
+		return nil, fmt.Errorf("%s: %s is not a scalar value", field, raw)
 	}
 	n, err := strconv.ParseInt(string(raw), 10, 64)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %s is not an integer of 64 bits", field, raw)
+		return nil, fmt.Errorf("%s: %s is not a 64-bit integer", field, raw)
 	}
 	return n, nil
 }

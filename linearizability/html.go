@@ -16,10 +16,10 @@ import (
 // an annotation has no lane.
 func (r Report) WriteHTML(w io.Writer, annotations ...Annotation) error {
 	if r.Verdict != VerdictViolation {
-		return fmt.Errorf("the verdict is %v: there is no violation to draw", r.Verdict)
+		return fmt.Errorf("no violation to visualise: the verdict is %v", r.Verdict)
 	}
 	if r.visualization == nil {
-		return fmt.Errorf("a core of %d operations is too large to draw: the limit is %d, or the time ran out",
+		return fmt.Errorf("cannot visualise a core of %d operations: it exceeds the limit of %d, or the search timed out",
 			len(r.Core), maxExplained)
 	}
 	lanes := make([]porcupine.Annotation, len(annotations))

@@ -147,5 +147,5 @@ func acceptedByLeasedQueue(op Operation) error {
 	case Enqueue, Receive, Acknowledge, Expire:
 		return nil
 	}
-	return fmt.Errorf("op: a leased queue has no %s", op.Input.op())
+	return fmt.Errorf("op: the leased queue model does not support %s", op.Input.op())
 }

@@ -38,7 +38,7 @@ func acceptedByLock(op Operation) error {
 	case Acquire, Release:
 		return nil
 	}
-	return fmt.Errorf("op: a lock has no %s", op.Input.op())
+	return fmt.Errorf("op: the lock model does not support %s", op.Input.op())
 }
 
 // removableFromLock marks the operations that returned false, since they left the lock unchanged.

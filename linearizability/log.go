@@ -75,7 +75,7 @@ func acceptedByLog(op Operation) error {
 	case Send, Poll, Consume:
 		return nil
 	}
-	return fmt.Errorf("op: a log has no %s", op.Input.op())
+	return fmt.Errorf("op: the log model does not support %s", op.Input.op())
 }
 
 // removableFromLog marks every poll as removable, since polls leave the log unchanged. Sends cannot

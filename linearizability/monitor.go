@@ -163,7 +163,7 @@ func (m Model) runMonitor(p part) (finding, error) {
 	found := m.monitor(p)
 	if found.verdict == VerdictOK {
 		if err := m.replay(p, found.order); err != nil {
-			return finding{}, fmt.Errorf("%w: the order found for %d operations: %w", ErrCertificate, p.len(), err)
+			return finding{}, fmt.Errorf("%w: invalid linearization of %d operations: %w", ErrCertificate, p.len(), err)
 		}
 	}
 	return found, nil
@@ -183,9 +183,9 @@ func (m Model) replay(p part, order []int32) error {
 		case seen[i]:
 			return fmt.Errorf("%v appears twice", op)
 		case op.Outcome == OutcomeFailed:
-			return fmt.Errorf("%v has failed but appears", op)
+			return fmt.Errorf("%v is included although it failed", op)
 		case op.Outcome == OutcomeOK && latest.after(op.Return):
-			return fmt.Errorf("%v comes after an operation that was called after its return", op)
+			return fmt.Errorf("%v is ordered after an operation that was called after it returned", op)
 		}
 		seen[i] = true
 		latest.see(op.Call)

@@ -30,7 +30,7 @@ func Own[S comparable](name string, initial S, apply func(state S, command strin
 		},
 		accepts: func(op Operation) error {
 			if _, isCommand := op.Input.(Command); !isCommand {
-				return fmt.Errorf("op: a %s accepts only commands, not %s", name, op.Input.op())
+				return fmt.Errorf("op: the %s model accepts only commands, not %s", name, op.Input.op())
 			}
 			return nil
 		},

@@ -57,7 +57,7 @@ func acceptedByQueue(op Operation) error {
 	case Enqueue, Dequeue:
 		return nil
 	}
-	return fmt.Errorf("op: a queue has no %s", op.Input.op())
+	return fmt.Errorf("op: the queue model does not support %s", op.Input.op())
 }
 
 // unitsOfQueue implements Model.units for queues. It creates one unit for all the operations on

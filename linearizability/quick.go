@@ -33,7 +33,7 @@ func QuickCheck(r io.Reader) Quick {
 }
 
 // errNotSimple aborts a fast path when the history requires the general reader and checker.
-var errNotSimple = errors.New("only Check can check this history")
+var errNotSimple = errors.New("the history requires the general checker")
 
 // stream holds the state of [QuickCheck]. It applies the zone algorithm of registerMonitor, with
 // one block per value.

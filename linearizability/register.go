@@ -50,5 +50,5 @@ func acceptedByRegister(op Operation) error {
 		}
 		return validateValue("out", op.Output)
 	}
-	return fmt.Errorf("op: a register has no %s", op.Input.op())
+	return fmt.Errorf("op: the register model does not support %s", op.Input.op())
 }

@@ -37,17 +37,17 @@ func (r Report) Summary() string {
 		key = fmt.Sprintf("key %q: ", r.Key)
 	}
 	if r.Sequential {
-		keeps = " that keeps the order of each client"
+		keeps = " that preserves each client's order"
 	}
 	switch {
 	case r.Verdict == VerdictUnknown:
-		return fmt.Sprintf("%sno verdict on %d operations before time or memory ran out", key, r.recorded)
+		return fmt.Sprintf("%sran out of time or memory while checking %d operations", key, r.recorded)
 	case r.Verdict != VerdictViolation:
 		return ""
 	case len(r.Core) == 1:
-		return fmt.Sprintf("%sthe answer of this operation is impossible (reduced from %d)", key, r.recorded)
+		return fmt.Sprintf("%sthis operation's response is impossible (reduced from %d)", key, r.recorded)
 	}
-	return fmt.Sprintf("%sno order of these %d operations%s explains their answers (reduced from %d)", key, len(r.Core), keeps, r.recorded)
+	return fmt.Sprintf("%sno ordering of these %d operations%s explains their responses (reduced from %d)", key, len(r.Core), keeps, r.recorded)
 }
 
 // Details returns the multi-line description of a violation that follows the summary. It returns ""
@@ -58,7 +58,7 @@ func (r Report) Details() string {
 	}
 	var text strings.Builder
 	if r.Renumbered {
-		text.WriteString("(answers are renumbered as if the omitted operations had not happened)\n")
+		text.WriteString("(responses are renumbered as if the omitted operations had not happened)\n")
 	}
 	r.writeTable(&text)
 	r.writeReason(&text)
@@ -101,7 +101,7 @@ func (r Report) writeTable(text *strings.Builder) {
 	for i, op := range r.Order {
 		place[op] = strconv.Itoa(i + 1)
 	}
-	rows := table.New("call", "return", "client", "operation", "answer", "order")
+	rows := table.New("call", "return", "client", "operation", "response", "order")
 	first := max(len(r.Core)-maxRows, 0)
 	if first > 0 {
 		rows.Add("...", "", "", fmt.Sprintf("%d more", first))
@@ -138,9 +138,9 @@ func (r Report) writeReason(text *strings.Builder) {
 		states[r.model.objectOf(op)], _ = r.model.apply(state(op), op.Input)
 	}
 	if len(r.Core) < r.recorded { // the omitted operations may have changed the value
-		text.WriteString("If only the operations in the table are counted:\n")
+		text.WriteString("Considering only the operations in the table:\n")
 	}
-	text.WriteString("No operation can follow those numbered under \"order\"")
+	text.WriteString("No operation can extend the sequence in the \"order\" column")
 	if len(r.Core) > 0 && !r.hasManyObjects() {
 		fmt.Fprintf(text, ", after which the value is %s", formatValue(state(&r.Core[0])))
 	}

@@ -37,7 +37,7 @@ func acceptedBySet(op Operation) error {
 	case Insert, Remove, Contains:
 		return nil
 	}
-	return fmt.Errorf("op: a set has no %s", op.Input.op())
+	return fmt.Errorf("op: the set model does not support %s", op.Input.op())
 }
 
 // removableFromSet marks every Contains, and every operation that returned false, since these leave

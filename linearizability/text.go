@@ -43,10 +43,10 @@ func acceptedByText(op Operation) error {
 	case Write:
 		field, value = "in", in.Value
 	default:
-		return fmt.Errorf("op: a text has no %s", op.Input.op())
+		return fmt.Errorf("op: the text model does not support %s", op.Input.op())
 	}
 	if _, isText := value.(string); !isText {
-		return fmt.Errorf(`%s: %s is not a text; if there is none, write ""`, field, formatValue(value))
+		return fmt.Errorf(`%s: %s is not a string; use "" for a missing value`, field, formatValue(value))
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func validateInput(in Input) error {
 		}
 		return validateValue("in (new)", in.New)
 	}
-	return fmt.Errorf("op: %T is not an input of this package", in)
+	return fmt.Errorf("op: unsupported input type %T", in)
 }
 
 // validateOutput checks that out has a valid type for the input. The type of a read's response also
@@ -113,7 +113,7 @@ func validateOutput(in Input, out any) error {
 		fits = fits || out == nil || isWide(out)
 	}
 	if !fits {
-		return fmt.Errorf("out: %s returns %s, not %#v", in.op(), want, out)
+		return fmt.Errorf("out: %s must return %s, not %#v", in.op(), want, out)
 	}
 	return nil
 }
@@ -158,7 +158,7 @@ func (h History) validateClients(place string) error {
 			before = -1
 		}
 		if before >= 0 && h[after].Call < h[before].Return {
-			return position.Errorf("%v: call: %d is before return %d of %v of the same client %d",
+			return position.Errorf("%v: call: %d is before return %d of %v; operations by client %d must not overlap",
 				position.Of{Noun: place, Number: after + 1}, h[after].Call, h[before].Return, position.Of{Noun: place, Number: before + 1}, h[after].Client)
 		}
 		if h[after].Outcome != OutcomeUnknown {

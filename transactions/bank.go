@@ -33,25 +33,25 @@ func CheckBank(h History, total *int64) (Report, error) {
 			first = steps
 		}
 		if len(steps) != len(first) {
-			x.report("unexpected-key", fmt.Sprintf("T1 read %s, but the first read has %d", count(len(steps), "account"), len(first)), int32(t))
+			x.report("unexpected-key", fmt.Sprintf("T1 read %s, but the first read returned %d", count(len(steps), "account"), len(first)), int32(t))
 			continue
 		}
 		sum, complete := new(big.Int), true
 		for i, s := range steps {
 			if s.Key != first[i].Key && !slices.ContainsFunc(first, func(other Step) bool { return other.Key == s.Key }) {
-				x.report("unexpected-key", fmt.Sprintf("T1 read account %s, which the first read doesn't have", s.Key), int32(t))
+				x.report("unexpected-key", fmt.Sprintf("T1 read account %s, which the first read did not return", s.Key), int32(t))
 			}
 			if len(s.Seen) == 0 {
-				x.report("nil-balance", fmt.Sprintf("T1 read no balance of account %s", s.Key), int32(t))
+				x.report("nil-balance", fmt.Sprintf("T1 read no balance for account %s", s.Key), int32(t))
 				complete = false
 				continue
 			}
 			balance, err := strconv.ParseInt(s.Seen[0], 10, 64)
 			if err != nil {
-				return report, position.Errorf("%v: balance: %s of account %s is not an integer", position.Transaction(t), s.Seen[0], s.Key)
+				return report, position.Errorf("%v: balance: %s for account %s is not an integer", position.Transaction(t), s.Seen[0], s.Key)
 			}
 			if balance < 0 {
-				x.report("negative-value", fmt.Sprintf("T1 read that account %s has %d", s.Key, balance), int32(t))
+				x.report("negative-value", fmt.Sprintf("T1 read a negative balance for account %s: %d", s.Key, balance), int32(t))
 			}
 			sum.Add(sum, big.NewInt(balance))
 		}

@@ -94,7 +94,7 @@ func (t *Transaction) validate() error {
 		case s.Kind < Read || s.Kind > Append:
 			return errors.New("steps: a step has no kind")
 		case s.Kind == Read && len(s.Seen) > 1:
-			return fmt.Errorf("steps: a read of the register %s returned %d values", s.Key, len(s.Seen))
+			return fmt.Errorf("steps: a read of register %s returned %d values", s.Key, len(s.Seen))
 		}
 	}
 	return nil

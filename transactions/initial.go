@@ -29,6 +29,6 @@ func (ix *index) addInitial(g *graph, readers groups) {
 // checkInitial reports an anomaly if read s found no value in a key that has an initial value.
 func (ix *index) checkInitial(t, k int32, s *Step) {
 	if first := ix.given[k]; first != none && len(s.Seen) == 0 {
-		ix.report("garbage-read", fmt.Sprintf("T1 read nothing in key %s, but the key had a value from the start", s.Key), t, ix.versions[first].writer)
+		ix.report("garbage-read", fmt.Sprintf("T1 found key %s empty, but the key has an initial value", s.Key), t, ix.versions[first].writer)
 	}
 }

@@ -87,7 +87,7 @@ func ParseLevel(name string) (Level, error) {
 		return Level{name: folded, rare: true}, nil
 	}
 	if slices.Contains(singleOperationModels, folded) {
-		return Level{}, fmt.Errorf("%s is a condition for single operations; for transactions, type causal-cerone or strong-session-serializable", folded)
+		return Level{}, fmt.Errorf("%s applies only to single operations; for transactions, use causal-cerone or strong-session-serializable", folded)
 	}
 	if l := levelOf(folded); l.name != "" {
 		return l, nil
@@ -98,7 +98,7 @@ func ParseLevel(name string) (Level, error) {
 	}
 	all = slices.AppendSeq(all, maps.Keys(rare))
 	slices.Sort(all[len(levels):])
-	return Level{}, fmt.Errorf("%q is unknown; %s", name, names.Suggest(name, all))
+	return Level{}, fmt.Errorf("unknown level %q; %s", name, names.Suggest(name, all))
 }
 
 // levelOf returns the entry in levels that has the given name, or the zero Level if there is none.

@@ -21,7 +21,7 @@ func (ix *index) addUpdates(g *graph, readers groups) {
 		}
 		if before := next[s.version] - 1; before >= 0 {
 			key := ix.names[ix.versions[s.version].key]
-			ix.report("lost-update", "T1 and T2 read the same state of key "+key+" and then changed it, so one of them didn't see the other's update", before, s.reader)
+			ix.report("lost-update", "T1 and T2 both read the same version of key "+key+" and then modified it, so one of them missed the other's update", before, s.reader)
 			continue
 		}
 		next[s.version] = s.reader + 1

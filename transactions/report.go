@@ -139,7 +139,7 @@ func (ix *index) search(g *graph, end time.Time) (verdict linearizability.Verdic
 		}
 	}
 	ix.complete(g)
-	return linearizability.VerdictViolation, ix.cycles(g), "in one order of the writes; every other order has a cycle too"
+	return linearizability.VerdictViolation, ix.cycles(g), "for one possible write order; every other order also has a cycle"
 }
 
 // isOpen reports whether an acyclic graph is insufficient to prove the history valid, because the
@@ -190,20 +190,20 @@ func (ix *index) reason(e *edge, this, next string) (kind, sentence string) {
 		wrote = "appended"
 	}
 	if e.kind == wr {
-		return "wr", fmt.Sprintf("%s read the %s that %s %s to key %s", next, v.value, this, wrote, key)
+		return "wr", fmt.Sprintf("%s read the value %s that %s %s to key %s", next, v.value, this, wrote, key)
 	}
 	later := ix.versions[ix.written(e.to, v.key)].value
 	switch {
 	case e.kind == ww && e.timed:
-		return "ww", fmt.Sprintf("%s wrote %s to key %s before %s wrote %s, because later reads show %s", this, v.value, key, next, later, later)
+		return "ww", fmt.Sprintf("%s wrote %s to key %s before %s wrote %s, because later reads returned %s", this, v.value, key, next, later, later)
 	case e.kind == ww && !ix.lists[v.key] && ix.updates(observation{e.to, e.version}):
-		return "ww", fmt.Sprintf("%s read the %s that %s wrote to key %s, and then replaced it by %s", next, v.value, this, key, later)
+		return "ww", fmt.Sprintf("%s read the value %s that %s wrote to key %s, and then overwrote it with %s", next, v.value, this, key, later)
 	case e.kind == ww:
 		return "ww", fmt.Sprintf("%s %s %s to key %s before %s %s %s", this, wrote, v.value, key, next, wrote, later)
 	case ix.lists[v.key]:
-		return "rw", fmt.Sprintf("%s read key %s without the %s that %s appended", this, key, later, next)
+		return "rw", fmt.Sprintf("%s read key %s and did not see the value %s that %s appended", this, key, later, next)
 	case v.writer == none:
-		return "rw", fmt.Sprintf("%s read no value of key %s, to which %s wrote %s", this, key, next, later)
+		return "rw", fmt.Sprintf("%s found key %s empty, so it did not see %s's write of %s", this, key, next, later)
 	}
-	return "rw", fmt.Sprintf("%s read key %s = %s, which %s replaced by %s", this, key, v.value, next, later)
+	return "rw", fmt.Sprintf("%s read key %s = %s, which %s overwrote with %s", this, key, v.value, next, later)
 }

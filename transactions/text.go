@@ -17,7 +17,7 @@ func (r Report) String() string {
 	switch r.Verdict {
 	case linearizability.VerdictOK:
 		if r.Unexamined != "" {
-			return fmt.Sprintf("ok: %v, as far as clients looked; %s\n", r.Level, r.Unexamined)
+			return fmt.Sprintf("ok: %v, as far as clients could observe; %s\n", r.Level, r.Unexamined)
 		}
 		return fmt.Sprintf("ok: %v\n", r.Level)
 	case linearizability.VerdictUnknown:
@@ -35,13 +35,13 @@ func (r Report) Reason() string {
 	case r.Verdict != linearizability.VerdictUnknown:
 		return ""
 	case r.unread:
-		return "no read was answered"
+		return "no read received a response"
 	case r.doubt != "":
 		return r.doubt
 	case b.weaker != "":
-		return fmt.Sprintf("the history is %s, but not %s; %v is between them, so this doesn't decide", b.weaker, b.stronger, r.Level)
+		return fmt.Sprintf("the history satisfies %s but not %s, which is inconclusive because %v lies between them", b.weaker, b.stronger, r.Level)
 	}
-	return fmt.Sprintf("no verdict on %v before time or memory ran out", r.Level)
+	return fmt.Sprintf("ran out of time or memory while checking %v", r.Level)
 }
 
 // Details returns a description of each anomaly, preceded by a blank line.
@@ -75,9 +75,9 @@ func (r Report) Describe(a Anomaly) string {
 		fmt.Fprintf(&text, "  %s.\n", reason)
 	}
 	if n := len(a.Edges); n == 2 {
-		text.WriteString("  So each of the two must come before the other. No order can explain what they read.\n")
+		text.WriteString("  Each transaction must therefore precede the other, so no order can explain their reads.\n")
 	} else if n > 2 {
-		fmt.Fprintf(&text, "  So each must come before the next one, and T%d before T1. No order can explain what they read.\n", n)
+		fmt.Fprintf(&text, "  Each transaction must therefore precede the next, and T%d must precede T1, so no order can explain their reads.\n", n)
 	}
 	return text.String()
 }

@@ -111,7 +111,7 @@ func (ix *index) key(s *Step) (int32, error) {
 		ix.lists = append(ix.lists, s.Kind.lists())
 	}
 	if ix.lists[k] != s.Kind.lists() {
-		return 0, fmt.Errorf("steps: %s is used as a list and as a register", s.Key)
+		return 0, fmt.Errorf("steps: key %s is used as both a list and a register", s.Key)
 	}
 	return k, nil
 }
@@ -129,7 +129,7 @@ func (ix *index) write(t int32) error {
 			continue
 		}
 		if before, twice := ix.find(k, s.Value); twice {
-			return position.Errorf("steps: %s is written to %s twice, first in %v; it isn't clear which of them a read shows, so write different values",
+			return position.Errorf("steps: value %s is written to key %s twice, first in %v; use unique values so that each read identifies its write",
 				s.Value, s.Key, position.Transaction(int(ix.versions[before].writer)))
 		}
 		v := ix.addVersion(version{key: k, value: s.Value, writer: t, step: int32(i), last: ix.isLast(t, i)})
@@ -182,7 +182,7 @@ func (ix *index) read(t int32, pending []int32) []int32 {
 		if v := ix.versions[seen]; v.writer != t && !slices.Contains(ix.observations[first:], observation{t, seen}) {
 			ix.observations = append(ix.observations, observation{t, seen})
 			if !v.last && ix.committed[v.writer] {
-				ix.report("G1b", fmt.Sprintf("T1 read the %s that T2 wrote to key %s, but T2 then changed the key again", v.value, s.Key), t, v.writer)
+				ix.report("G1b", fmt.Sprintf("T1 read the intermediate value %s that T2 wrote to key %s before modifying the key again", v.value, s.Key), t, v.writer)
 			}
 		}
 	}
@@ -209,12 +209,12 @@ func (ix *index) seen(t, k int32, s *Step) []int32 {
 	for _, value := range s.Seen[same:] {
 		v, known := ix.find(k, value)
 		if !known {
-			ix.report("garbage-read", fmt.Sprintf("T1 read %s in key %s, but no transaction has written it", value, s.Key), t)
+			ix.report("garbage-read", fmt.Sprintf("T1 read %s from key %s, but no transaction wrote that value", value, s.Key), t)
 			// Record the unwritten value, so that later reads of the list remain consistent with
 			// this one.
 			v = ix.addVersion(version{key: k, value: value, writer: none, last: true})
 		} else if w := ix.versions[v].writer; w != none && ix.h[w].Outcome == linearizability.OutcomeFailed {
-			ix.report("G1a", fmt.Sprintf("T1 read %s in key %s, but T2, which wrote it, was aborted", value, s.Key), t, w)
+			ix.report("G1a", fmt.Sprintf("T1 read %s from key %s, but T2, which wrote that value, aborted", value, s.Key), t, w)
 		}
 		fresh = append(fresh, v)
 	}
@@ -311,7 +311,7 @@ func (ix *index) checkOwn(t int32, step int) {
 	}
 	for i := step + 1; i < len(steps); i++ {
 		if steps[i].Kind.writes() && steps[i].Key == s.Key && slices.Contains(s.Seen, steps[i].Value) {
-			ix.report("future-read", fmt.Sprintf("T1 read %s in key %s before it wrote it", steps[i].Value, s.Key), t)
+			ix.report("future-read", fmt.Sprintf("T1 read %s from key %s before writing that value itself", steps[i].Value, s.Key), t)
 		}
 	}
 }

@@ -71,7 +71,7 @@ func (ix *index) doubt() (string, error) {
 	if len(found) == 0 {
 		return "", nil
 	}
-	return fmt.Sprintf("there is a write cycle (%s) if the transactions of unknown outcome have committed", ix.level.cycleName(found[0])), nil
+	return fmt.Sprintf("there is a write cycle (%s) if the transactions with unknown outcomes committed", ix.level.cycleName(found[0])), nil
 }
 
 // unexamined describes where an apparently acyclic history could hide a cycle. It returns "" if no
@@ -82,7 +82,7 @@ func (ix *index) unexamined() string {
 	}
 	var gaps []string
 	if n := ix.countUnordered(); n > 0 {
-		gaps = append(gaps, fmt.Sprintf("no read shows the order of the writes to %s, so a write cycle (G0) can be hidden there", count(n, "register")))
+		gaps = append(gaps, fmt.Sprintf("no read reveals the write order of %s, so a write cycle (G0) could go undetected", count(n, "register")))
 	}
 	forks := 0
 	for _, forked := range ix.forked {
@@ -91,7 +91,7 @@ func (ix *index) unexamined() string {
 		}
 	}
 	if forks > 0 {
-		gaps = append(gaps, fmt.Sprintf("the reads of %s contradict each other, and only the longest one was used", count(forks, "list")))
+		gaps = append(gaps, fmt.Sprintf("reads of %s disagree about the order, so only the longest read was used", count(forks, "list")))
 	}
 	return strings.Join(gaps, "; ")
 }

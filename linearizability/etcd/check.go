@@ -43,7 +43,7 @@ func (h *History) Check() Report {
 	}
 	c.observe()
 	if len(c.known) == 0 && len(c.stale) == 0 && (len(c.lost) == 0 || len(c.observed) == 0) {
-		return Report{linearizability.VerdictUnknown, "no operation on keys was answered; if the report has a folder for each client, check the folder that contains them"}
+		return Report{linearizability.VerdictUnknown, "no key-value operation received a response; if the report has a directory for each client, check their parent directory"}
 	}
 	return c.search()
 }
@@ -166,7 +166,7 @@ func (c *checker) checkTime() string {
 		next := o.revision + 1
 		if c.wrote(o) {
 			if o.revision == 1 {
-				return fmt.Sprintf("%s got revision 1, but this is the revision of an empty store.", c.name(i))
+				return fmt.Sprintf("%s returned revision 1, which is the revision of an empty store.", c.name(i))
 			}
 			if before, twice := c.writers[o.revision]; twice {
 				return fmt.Sprintf("%s and %s both wrote revision %d.", c.name(before), lower(c.name(i)), o.revision)
@@ -175,7 +175,7 @@ func (c *checker) checkTime() string {
 			next = o.revision
 		}
 		if other, late := c.tooLate(o, next); late {
-			return fmt.Sprintf("%s got revision %d, but %s had returned revision %d before the call.", c.name(i), o.revision, lower(c.name(other)), c.operations[other].revision)
+			return fmt.Sprintf("%s returned revision %d, but %s had already returned revision %d before it was called.", c.name(i), o.revision, lower(c.name(other)), c.operations[other].revision)
 		}
 	}
 	return ""
@@ -212,7 +212,7 @@ func (c *checker) search() Report {
 	for c.revision < last || retry {
 		c.tries++
 		if c.tries > maxTries {
-			return Report{linearizability.VerdictUnknown, "too many writes without a response fit the missing revisions"}
+			return Report{linearizability.VerdictUnknown, "too many writes with unknown outcomes could explain the missing revisions"}
 		}
 		if !retry {
 			next := c.revision + 1
@@ -269,21 +269,21 @@ func (c *checker) reportUnexamined(start int64) Report {
 		return Report{linearizability.VerdictUnknown, fmt.Sprintf(format, values...)}
 	}
 	if len(c.stale) > 0 && c.operations[c.stale[0]].argument < start {
-		return unknown("%s read a revision from before the history, which begins at revision %d", lower(c.name(c.stale[0])), start)
+		return unknown("%s read a revision that predates the history, which starts at revision %d", lower(c.name(c.stale[0])), start)
 	}
 	if len(c.observed) > 0 && c.observed[0].revision <= start {
 		if start == 1 {
-			return Report{linearizability.VerdictViolation, fmt.Sprintf("%s got an event of revision %d, but the first write has revision 2.", c.watchName(&c.watches[c.observed[0].watch]), c.observed[0].revision)}
+			return Report{linearizability.VerdictViolation, fmt.Sprintf("%s received an event for revision %d, but the first write to a store has revision 2.", c.watchName(&c.watches[c.observed[0].watch]), c.observed[0].revision)}
 		}
-		return unknown("%s got an event from before the history, which begins at revision %d", lower(c.watchName(&c.watches[c.observed[0].watch])), start)
+		return unknown("%s received an event that predates the history, which starts at revision %d", lower(c.watchName(&c.watches[c.observed[0].watch])), start)
 	}
 	for index, i := range c.lost {
 		if c.operations[i].persisted && !c.used[index] {
-			return unknown("%s was persisted, but no response shows where", lower(c.name(i)))
+			return unknown("%s was persisted, but no response reveals its revision", lower(c.name(i)))
 		}
 	}
 	if start > 1 {
-		return Report{linearizability.VerdictOK, fmt.Sprintf("the history begins with data, at revision %d", start)}
+		return Report{linearizability.VerdictOK, fmt.Sprintf("the store already held data when the history started at revision %d", start)}
 	}
 	return Report{Verdict: linearizability.VerdictOK}
 }
@@ -325,13 +325,13 @@ func (c *checker) missing(revision int64) string {
 		shown = fmt.Sprintf("%s read revision %d", lower(c.name(c.stale[index])), c.operations[c.stale[index]].argument)
 	} else {
 		w := slices.MaxFunc(c.watches, func(a, b watch) int { return cmp.Compare(a.last, b.last) })
-		shown = fmt.Sprintf("%s got revision %d", lower(c.watchName(&w)), w.last)
+		shown = fmt.Sprintf("%s received revision %d", lower(c.watchName(&w)), w.last)
 	}
 	advice := ""
 	if len(c.files) == 1 {
-		advice = " If the report has a folder for each client, check the folder that contains them."
+		advice = " If the report has a directory for each client, check their parent directory."
 	}
-	return fmt.Sprintf("No operation can have written revision %d, but %s.%s", revision, shown, advice)
+	return fmt.Sprintf("No operation could have written revision %d, but %s.%s", revision, shown, advice)
 }
 
 func lower(sentence string) string { return "t" + strings.TrimPrefix(sentence, "T") }
@@ -342,7 +342,7 @@ func (c *checker) write(i int32) string {
 	c.writer, c.began = i, len(c.undo)
 	changed, wrong := c.run(&c.operations[i])
 	if wrong == "" && !changed {
-		wrong = fmt.Sprintf("it got revision %d, but changed nothing", c.operations[i].revision)
+		wrong = fmt.Sprintf("it created revision %d without changing any key", c.operations[i].revision)
 	}
 	if wrong != "" {
 		return c.blame(i, wrong)
@@ -357,7 +357,7 @@ func (c *checker) blame(i int32, wrong string) string {
 		return ""
 	}
 	c.culprit = i
-	return fmt.Sprintf("%s got a wrong response: %s.", c.name(i), wrong)
+	return fmt.Sprintf("%s received an incorrect response: %s.", c.name(i), wrong)
 }
 
 // readers checks the responses of the operations that observed the given revision without writing
@@ -373,7 +373,7 @@ func (c *checker) readers(revision int64) string {
 		changed, wrong := c.run(&c.operations[i])
 		if changed {
 			c.rollback(changes, revision)
-			wrong = fmt.Sprintf("it changed keys, but revision %d had been written before", revision)
+			wrong = fmt.Sprintf("it modified keys, but revision %d had already been written", revision)
 		}
 		if wrong != "" {
 			return c.blame(i, wrong)
@@ -392,7 +392,7 @@ func (c *checker) readers(revision int64) string {
 // name describes operation i and its location in the input, for use at the start of a sentence.
 func (c *checker) name(i int32) string {
 	o := &c.operations[i]
-	return fmt.Sprintf("The %s of client %d in %s", c.describe(o), o.client, c.location(o.line, o.file))
+	return fmt.Sprintf("The %s by client %d on %s", c.describe(o), o.client, c.location(o.line, o.file))
 }
 
 func (h *History) location(line, file int32) string {

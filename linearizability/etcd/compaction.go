@@ -65,12 +65,12 @@ func (c *checker) checkOldRevisions() string {
 		wrong := ""
 		switch other, exists := c.tooLate(o, o.argument); {
 		case o.rejection == future && exists:
-			wrong = fmt.Sprintf("it called revision %d a future one, but %s had returned revision %d", o.argument, lower(c.name(other)), c.operations[other].revision)
+			wrong = fmt.Sprintf("it reported revision %d as a future revision, but %s had already returned revision %d", o.argument, lower(c.name(other)), c.operations[other].revision)
 		case o.rejection == compacted && (o.kind == read && o.argument == 0 || complete && !slices.ContainsFunc(compactions, explains)):
-			wrong = fmt.Sprintf("it called revision %d compacted, but no compaction that had been called explains that", o.argument)
+			wrong = fmt.Sprintf("it reported revision %d as compacted, but no such compaction had been requested", o.argument)
 		case o.rejection != accepted:
 		case o.argument < before.revision || o.kind == compact && o.argument == before.revision:
-			wrong = fmt.Sprintf("it succeeded for revision %d, but %s had shown a compaction up to revision %d", o.argument, lower(c.name(before.by)), before.revision)
+			wrong = fmt.Sprintf("it succeeded for revision %d, but %s had already shown that the store was compacted up to revision %d", o.argument, lower(c.name(before.by)), before.revision)
 		case o.kind == read && o.revision > 0 && o.argument > o.revision:
 			wrong = fmt.Sprintf("it read revision %d, but the store was only at revision %d", o.argument, o.revision)
 		case o.argument > c.latestBy(o):

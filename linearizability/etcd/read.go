@@ -33,12 +33,12 @@ func (h *History) Add(r io.Reader, name string) error {
 		o := operation{line: int32(splitter.Line), file: int32(len(h.files) - 1)}
 		h.line = splitter.Line
 		if len(h.operations)+len(h.watches) == maxOperations {
-			return fmt.Errorf("line %d: more than %d operations; check a part of the report", h.line, maxOperations)
+			return fmt.Errorf("line %d: more than %d operations; check a smaller portion of the report", h.line, maxOperations)
 		}
 		w := watch{line: o.line, file: o.file}
 		isWatch := h.read(&s, &o, &w)
 		if s.Err == nil && o.ret < o.call && !o.unknown {
-			s.Err = fmt.Errorf("the field Return: %d is before call %d", o.ret, o.call)
+			s.Err = fmt.Errorf("field Return: %d is before call %d", o.ret, o.call)
 		}
 		if s.Err != nil {
 			return fmt.Errorf("line %d: %w", splitter.Line, s.Err)
@@ -57,12 +57,12 @@ func (h *History) Add(r io.Reader, name string) error {
 func (h *History) noteUnchecked(o *operation) {
 	switch {
 	case o.rejection == otherRejection || o.rejection != accepted && o.kind != read && o.kind != compact:
-		h.drop("it is not checked whether the ClientError is right")
+		h.drop("this ClientError cannot be checked")
 	case o.rejection != accepted || o.kind == other || o.kind == compact:
 	case !o.unknown && o.revision <= 0 && (o.kind != read || o.argument <= 0):
 		h.drop("the response has no revision")
 	case o.kind == read && o.argument < 0:
-		h.drop("a range of a negative revision is not checked")
+		h.drop("range requests with a negative revision cannot be checked")
 	}
 }
 
@@ -81,7 +81,7 @@ var emptyValue = regexp.MustCompile(`^(null|false|0|""|\[\s*\]|\{\s*\})$`)
 // unknown.
 func (h *History) skip(s *notation.Scanner, name []byte) {
 	if value := s.Raw(); !emptyValue.Match(value) {
-		h.drop("the field %q is not checked", notation.Excerpt(name))
+		h.drop("unsupported field %q cannot be checked", notation.Excerpt(name))
 	}
 }
 
@@ -113,7 +113,7 @@ func (h *History) read(s *notation.Scanner, o *operation, w *watch) (isWatch boo
 		}
 	})
 	if known < 3 && !isWatch && s.Err == nil {
-		s.Err = errors.New("an operation of etcd needs Input, Call and Output, and a watch needs Request")
+		s.Err = errors.New("an etcd operation requires the Input, Call and Output fields, and a watch requires the Request field")
 	}
 	return isWatch
 }

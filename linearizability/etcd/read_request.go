@@ -12,7 +12,7 @@ func (h *History) request(s *notation.Scanner, o *operation) {
 	typed := false // Type distinguishes etcd's records from other formats that also have an Input field
 	defer func() {
 		if !typed && s.Err == nil {
-			s.Err = errors.New("the field Input has no Type, so this is not an operation of etcd")
+			s.Err = errors.New("not an etcd operation: the Input field has no Type")
 		}
 	}()
 	s.Object(func(name []byte) {
@@ -32,7 +32,7 @@ func (h *History) request(s *notation.Scanner, o *operation) {
 				o.kind = compact
 			case "defragment":
 			default:
-				s.Err = fmt.Errorf("the field Type: %q is not one of range, txn, leaseGrant, leaseRevoke, defragment and compact", name)
+				s.Err = fmt.Errorf("field Type: invalid value %q; want range, txn, leaseGrant, leaseRevoke, defragment or compact", name)
 			}
 		case "LeaseGrant", "LeaseRevoke", "Compact":
 			s.Object(func(name []byte) {
@@ -125,7 +125,7 @@ func (h *History) branch(s *notation.Scanner) span {
 				case "delete-operation":
 					used = remove
 				default:
-					s.Err = fmt.Errorf("the field Type: %q is not one of range-operation, put-operation and delete-operation", name)
+					s.Err = fmt.Errorf("field Type: invalid value %q; want range-operation, put-operation or delete-operation", name)
 				}
 			case "Range":
 				var revision int64
@@ -133,7 +133,7 @@ func (h *History) branch(s *notation.Scanner) span {
 					parts[get] = *options
 				}
 				if revision != 0 {
-					h.drop("a range of an old revision within a transaction is not checked")
+					h.drop("reads of a past revision inside a transaction cannot be checked")
 				}
 			case "Put":
 				h.fields(s, &parts[put])

@@ -97,7 +97,7 @@ func (s *state) run(o *operation) (changed bool, wrong string) {
 	case txn:
 		failed, certain := s.fails(o)
 		if !o.unknown && failed != o.failed && certain {
-			return false, fmt.Sprintf("its conditions %s, but they %s at revision %d", holds(!o.failed), holds(!failed), s.revision)
+			return false, fmt.Sprintf("it reported that its conditions %s, but they %s at revision %d", holds(!o.failed), holds(!failed), s.revision)
 		}
 		branch := o.then
 		if !o.unknown && o.failed || o.unknown && failed {
@@ -140,14 +140,14 @@ func (s *state) fails(o *operation) (failed, certain bool) {
 func (s *state) follow(o *operation, branch span) (changed bool, wrong string) {
 	answers := s.results[o.results.first:o.results.end]
 	if !o.unknown && len(answers) != int(branch.end-branch.first) {
-		return false, fmt.Sprintf("it has %s for %s", names.Count(len(answers), "result"), names.Count(int(branch.end-branch.first), "step"))
+		return false, fmt.Sprintf("it contains %s for %s", names.Count(len(answers), "result"), names.Count(int(branch.end-branch.first), "step"))
 	}
 	for i, step := range s.steps[branch.first:branch.end] {
 		var answer *result
 		if !o.unknown {
 			answer = &answers[i]
 			if answer.multiple || step.kind != remove && answer.deleted || step.kind != get && (answer.count != 0 || answer.pairs.first != answer.pairs.end) {
-				return changed, fmt.Sprintf("its result for key %s doesn't fit the step", s.texts[step.key])
+				return changed, fmt.Sprintf("its result for key %s does not match the requested operation", s.texts[step.key])
 			}
 		}
 		e := s.keys[step.key]
@@ -218,28 +218,28 @@ func (s *state) compare(step *step, answer *result) string {
 	for i, p := range pairs {
 		if i >= len(expected) || s.sorted[expected[i]] != p.key {
 			if e := &s.keys[p.key]; e.revision == 0 {
-				return fmt.Sprintf("it returned %s = %s of revision %d, but the key did not exist at revision %d", s.texts[p.key], s.texts[p.value], p.revision, s.revision)
+				return fmt.Sprintf("it returned %s = %s from revision %d, but the key did not exist at revision %d", s.texts[p.key], s.texts[p.value], p.revision, s.revision)
 			}
 			if i >= len(expected) {
-				return fmt.Sprintf("it returned %s, which it had not asked for", s.texts[p.key])
+				return fmt.Sprintf("it returned %s, which was not requested", s.texts[p.key])
 			}
-			return fmt.Sprintf("it returned %s without %s, which comes first", s.texts[p.key], s.texts[s.sorted[expected[i]]])
+			return fmt.Sprintf("it returned %s but omitted %s, which sorts first", s.texts[p.key], s.texts[s.sorted[expected[i]]])
 		}
 		e := &s.keys[p.key]
 		if step.keysOnly && step.value != 0 && p.value != 0 {
-			return fmt.Sprintf("it returned the value of %s, but had asked only for keys", s.texts[p.key])
+			return fmt.Sprintf("it returned the value of %s in a keys-only request", s.texts[p.key])
 		}
 		if e.revision != p.revision || e.value != p.value && !step.keysOnly || p.version > 0 && e.version > 0 && e.version != p.version {
 			if e.revision == p.revision && e.value == p.value {
 				return fmt.Sprintf("it returned version %d of %s instead of %d", p.version, s.texts[p.key], e.version)
 			}
-			return fmt.Sprintf("it returned %s = %s of revision %d, but at revision %d it was %s of revision %d",
+			return fmt.Sprintf("it returned %s = %s from revision %d, but at revision %d the value was %s from revision %d",
 				s.texts[p.key], s.texts[p.value], p.revision, s.revision, s.texts[e.value], e.revision)
 		}
 	}
 	if len(pairs) < len(expected) {
 		key := s.sorted[expected[len(pairs)]]
-		return fmt.Sprintf("it did not return %s, which was %s at revision %d", s.texts[key], s.texts[s.keys[key].value], s.revision)
+		return fmt.Sprintf("it omitted %s, whose value was %s at revision %d", s.texts[key], s.texts[s.keys[key].value], s.revision)
 	}
 	if cut := s.open && step.limit > 0 && len(pairs) == int(step.limit); answer.count < int64(end-first) || answer.count > int64(end-first) && !cut {
 		return fmt.Sprintf("it counted %s instead of %d", names.Count(int(answer.count), "key"), end-first)

@@ -86,7 +86,7 @@ func (h *History) event(s *notation.Scanner) (e event) {
 			case "delete-operation":
 				e.removed = true
 			default:
-				s.Err = fmt.Errorf("the field Type: %q is neither put-operation nor delete-operation", kind)
+				s.Err = fmt.Errorf("field Type: invalid value %q; want put-operation or delete-operation", kind)
 			}
 		case "Key":
 			e.key = h.text(s)
@@ -129,7 +129,7 @@ func (c *checker) checkWatches() string {
 		for _, n := range c.watchResponses[w.responses.first:w.responses.end] {
 			if n.progress {
 				if n.revision < max(latest, progress) {
-					return blame("was told that it is complete up to revision %d, after it had got revision %d", n.revision, max(latest, progress))
+					return blame("received a progress notification for revision %d after it had already reached revision %d", n.revision, max(latest, progress))
 				}
 				progress = n.revision
 				if w.first == 0 {
@@ -142,17 +142,17 @@ func (c *checker) checkWatches() string {
 				what := c.change(&e)
 				switch {
 				case !c.wants(w, e.key):
-					return blame("got the %s at revision %d, which it had not asked for", what, e.revision)
+					return blame("received the %s at revision %d, which is outside the watched keys", what, e.revision)
 				case e.revision < w.revision:
-					return blame("got the %s at revision %d, but it had asked for revision %d and later", what, e.revision, w.revision)
+					return blame("received the %s at revision %d, although it started at revision %d", what, e.revision, w.revision)
 				case e.revision <= progress:
-					return blame("got the %s at revision %d, after it had been told that it is complete up to revision %d", what, e.revision, progress)
+					return blame("received the %s at revision %d after a progress notification for revision %d", what, e.revision, progress)
 				case e.revision < latest:
-					return blame("got the %s at revision %d after revision %d; events must come in the order of revisions", what, e.revision, latest)
+					return blame("received the %s at revision %d after revision %d; events must arrive in revision order", what, e.revision, latest)
 				case e.revision == latest && keys[e.key]:
-					return blame("got the change of %s at revision %d twice", c.texts[e.key], e.revision)
+					return blame("received the change to %s at revision %d twice", c.texts[e.key], e.revision)
 				case e.revision == before:
-					return blame("got the %s at revision %d in another response than the rest of this revision; they must come together", what, e.revision)
+					return blame("received the %s at revision %d in a separate response; all events of one revision must arrive together", what, e.revision)
 				case e.revision > latest:
 					clear(keys)
 				}
@@ -177,12 +177,12 @@ func (c *checker) change(e *event) string {
 func (c *checker) watchName(w *watch) string {
 	keys := c.texts[w.key]
 	if w.prefix {
-		keys = "keys that begin with " + keys
+		keys = "keys with prefix " + keys
 		if w.key == 0 {
 			keys = "all keys"
 		}
 	}
-	return fmt.Sprintf("The watch of %s in %s", keys, c.location(w.line, w.file))
+	return fmt.Sprintf("The watch for %s on %s", keys, c.location(w.line, w.file))
 }
 
 // observation is an event together with the watch that received it.
@@ -225,29 +225,29 @@ func (c *checker) watchers(revision int64) (wrong string, guessed bool) {
 	changes := c.undo[c.began:]
 	for _, e := range events {
 		blame := func(format string, values ...any) string {
-			return fmt.Sprintf("%s got the %s at revision %d, but ", c.watchName(&c.watches[e.watch]), c.change(&e.event), revision) + fmt.Sprintf(format, values...) + "."
+			return fmt.Sprintf("%s received the %s at revision %d, but ", c.watchName(&c.watches[e.watch]), c.change(&e.event), revision) + fmt.Sprintf(format, values...) + "."
 		}
 		i := slices.IndexFunc(changes, func(change change) bool { return change.key == e.key })
 		if i < 0 {
-			return blame("%s wrote this revision, and did not change this key", lower(c.name(c.writer))), false
+			return blame("%s wrote that revision and did not change the key", lower(c.name(c.writer))), false
 		}
 		before, after := &changes[i].before, &c.keys[e.key]
 		switch {
 		case e.removed != (after.revision == 0) || !e.removed && e.value != after.value:
-			return blame("%s wrote this revision", lower(c.name(c.writer))), false
+			return blame("%s wrote that revision", lower(c.name(c.writer))), false
 		case e.time > 0 && e.time < c.operations[c.writer].call:
-			return blame("%s was called later", lower(c.name(c.writer))), false
+			return blame("%s had not been called yet", lower(c.name(c.writer))), false
 		case before.unknown:
 		case c.hasIsCreate && !e.removed && e.isCreate != (before.revision == 0):
 			if before.revision > 0 {
-				return blame("with a wrong IsCreate: the key existed before"), true
+				return blame("IsCreate was true although the key already existed"), true
 			}
-			return blame("with a wrong IsCreate: the key did not exist before"), true
+			return blame("IsCreate was false although the key did not exist"), true
 		case e.before > 0 && (c.pairs[e.before-1].revision != before.revision || c.pairs[e.before-1].value != before.value):
 			p := c.pairs[e.before-1]
-			return blame("with %s of revision %d as the value before, which was %s of revision %d", c.texts[p.value], p.revision, c.texts[before.value], before.revision), true
+			return blame("the event's previous value was %s from revision %d instead of %s from revision %d", c.texts[p.value], p.revision, c.texts[before.value], before.revision), true
 		case e.before > 0 && c.pairs[e.before-1].version > 0 && before.version > 0 && c.pairs[e.before-1].version != before.version:
-			return blame("with version %d of the value before, which had version %d", c.pairs[e.before-1].version, before.version), true
+			return blame("the event's previous value had version %d instead of %d", c.pairs[e.before-1].version, before.version), true
 		}
 	}
 	for _, change := range changes {
@@ -258,7 +258,7 @@ func (c *checker) watchers(revision int64) (wrong string, guessed bool) {
 			w := &c.watches[i]
 			if revision >= w.first && revision <= w.last && c.wants(w, change.key) &&
 				!slices.ContainsFunc(events, func(e observation) bool { return e.watch == int32(i) && e.key == change.key }) {
-				return fmt.Sprintf("%s missed revision %d, at which %s changed %s. It got later ones.", c.watchName(w), revision, lower(c.name(c.writer)), c.texts[change.key]), false
+				return fmt.Sprintf("%s received later revisions but missed revision %d, at which %s changed %s.", c.watchName(w), revision, lower(c.name(c.writer)), c.texts[change.key]), false
 			}
 		}
 	}

@@ -85,7 +85,7 @@ func (f *File) Begin(model string, states []Initial) (int, error) {
 		return 0, nil
 	}
 	if first < math.MinInt64+2*int64(len(before)) {
-		return 0, errors.New("there is no time before the first call; use larger times")
+		return 0, errors.New("cannot insert the initial state before the first call; use larger timestamps")
 	}
 	for i := range before {
 		before[i].Call = first - 2*int64(len(before)-i)
@@ -108,9 +108,9 @@ func mixedInitial(h linearizability.History, before int) error {
 	}
 	value := write.Value
 	if text, isText := value.(string); isText {
-		return fmt.Errorf("%q is a text, but the values in the file are integers; type %s", text, text)
+		return fmt.Errorf("%q is a string, but the values in the file are integers; use %s", text, text)
 	}
-	return fmt.Errorf("%v is an integer, but the values in the file are texts; type '\"%v\"'", value, value)
+	return fmt.Errorf("%v is an integer, but the values in the file are strings; use '\"%v\"'", value, value)
 }
 
 // inputsOf returns the inputs that bring a new object of the named model into the given state.
@@ -123,7 +123,7 @@ func inputsOf(model string, state any) ([]linearizability.Input, error) {
 	list, isList := state.([]any)
 	n, err := number.Int64()
 	if isNumber && err != nil {
-		return nil, fmt.Errorf("%s is not an integer of 64 bits", number)
+		return nil, fmt.Errorf("%s is not a 64-bit integer", number)
 	}
 	switch model {
 	case "text":
@@ -135,7 +135,7 @@ func inputsOf(model string, state any) ([]linearizability.Input, error) {
 		if isText {
 			return []linearizability.Input{linearizability.Write{Value: text}}, nil
 		}
-		return nil, fmt.Errorf("%s is not a text or an integer", historyfile.Show(state))
+		return nil, fmt.Errorf("%s is not a string or an integer", historyfile.Show(state))
 	case "counter":
 		if !isNumber {
 			return nil, fmt.Errorf("%s is not an integer", historyfile.Show(state))
@@ -143,7 +143,7 @@ func inputsOf(model string, state any) ([]linearizability.Input, error) {
 		return []linearizability.Input{linearizability.Add{Delta: n}}, nil
 	case "lock":
 		if !isText && !isNumber {
-			return nil, fmt.Errorf("%s is not the owner of a lock", historyfile.Show(state))
+			return nil, fmt.Errorf("%s is not a valid lock owner; want a string or an integer", historyfile.Show(state))
 		}
 		return []linearizability.Input{linearizability.Acquire{Owner: historyfile.KeyText(state)}}, nil
 	}
@@ -169,7 +169,7 @@ func (f *File) shift(byKey map[string]any) error {
 		number, isNumber := state.(json.Number)
 		n, err := number.Int64()
 		if state != nil && (!isNumber || err != nil || n < 0) {
-			return fmt.Errorf("%s is not the first offset of a log", historyfile.Show(state))
+			return fmt.Errorf("%s is not a valid first offset; want a non-negative integer", historyfile.Show(state))
 		}
 		first[key] = n
 	}
@@ -179,7 +179,7 @@ func (f *File) shift(byKey map[string]any) error {
 		start := first[op.Key]
 		lower := func(offset int64) (int64, error) {
 			if offset < start {
-				return 0, f.AtLine(position.Errorf("%v: offset %d is before the first one, %d", position.Operation(i), offset, start))
+				return 0, f.AtLine(position.Errorf("%v: offset %d is before the log's first offset, %d", position.Operation(i), offset, start))
 			}
 			return offset - start, nil
 		}

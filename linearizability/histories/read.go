@@ -64,12 +64,12 @@ func Read(r io.Reader, o Options) (File, error) {
 	file.Unchecked = cmp.Or(file.Unchecked, objects.Weakened)
 	for _, drain := range objects.Drains {
 		if len(drain) > 1 {
-			file.Unchecked = cmp.Or(file.Unchecked, fmt.Sprintf("line %d: the order of the drained messages", file.Lines[drain[0]]))
+			file.Unchecked = cmp.Or(file.Unchecked, fmt.Sprintf("line %d: the order of the drained messages is not checked", file.Lines[drain[0]]))
 		}
 	}
 	for _, i := range objects.Doubtful {
 		file.History[i].Outcome, file.History[i].Output = linearizability.OutcomeUnknown, nil
-		file.Unchecked = cmp.Or(file.Unchecked, fmt.Sprintf("line %d: answers without a value, which may be timeouts", file.Lines[i]))
+		file.Unchecked = cmp.Or(file.Unchecked, fmt.Sprintf("line %d: empty responses may actually be timeouts", file.Lines[i]))
 	}
 	return file, nil
 }

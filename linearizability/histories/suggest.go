@@ -22,11 +22,11 @@ type Suggestion struct {
 func (f File) Suggestions(model string) []Suggestion {
 	switch model {
 	case "counter":
-		return append(f.newValues(), f.withInitial(model, "the counter began at this value", f.firstCounts)...)
+		return append(f.newValues(), f.withInitial(model, "the counter started at this value", f.firstCounts)...)
 	case "register", "kv":
-		return f.withInitial(model, "the store held these values before", f.unwritten)
+		return f.withInitial(model, "the store initially held these values", f.unwritten)
 	case "log":
-		return f.withInitial(model, "the log began at this offset", f.firstOffsets)
+		return f.withInitial(model, "the log started at this offset", f.firstOffsets)
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func (f *File) BeginTransactions(states []Initial) error {
 		}
 	}
 	if first.Call < math.MinInt64+2 {
-		return errors.New("there is no time before the first call; use larger times")
+		return errors.New("cannot insert the initial state before the first call; use larger timestamps")
 	}
 	first.Call -= 2
 	first.Return = first.Call + 1
@@ -144,7 +144,7 @@ func Total(states []Initial) (*int64, error) {
 			return nil, fmt.Errorf("initial state: %s is not an integer; want the total, such as 100", historyfile.Show(s.State))
 		}
 		if sum := total + n; sum > total != (n > 0) {
-			return nil, errors.New("initial state: the total doesn't fit an integer of 64 bits")
+			return nil, errors.New("initial state: the total overflows a 64-bit integer")
 		}
 		total += n
 	}

@@ -84,7 +84,7 @@ func describeGap(hidden []step) string {
 	if effects == 0 {
 		return fmt.Sprintf("%12s(%d more steps)", "", len(hidden))
 	}
-	return fmt.Sprintf("%12s(%d more steps, with %s)", "", len(hidden), names.Count(effects, "effect"))
+	return fmt.Sprintf("%12s(%d more steps, including %s)", "", len(hidden), names.Count(effects, "effect"))
 }
 
 var messageIDPattern = regexp.MustCompile(`C\d+-\d+`)

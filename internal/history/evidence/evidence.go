@@ -233,4 +233,4 @@ func addCount(sum map[string]int, key string, n int) map[string]int {
 }
 
 // UnfinishedClients is the note for a run that has no verdict because its clients did not finish.
-const UnfinishedClients = "The clients could not finish, so it is unknown whether something was lost. Let the faults end, and check that the servers answer."
+const UnfinishedClients = "The clients did not finish, so data loss could not be checked. Make sure that the faults end and that the servers respond."

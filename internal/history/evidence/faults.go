@@ -18,24 +18,24 @@ func (e Evidence) judgeFault(j *Judgement, f Fault, o Options) {
 		}
 	}
 	for _, name := range f.typesUnknownTo(o.Others) {
-		report(required && !o.Partial, "No message has the type %q of the fault %q. Correct its spelling, or leave it out.", name, f.Name)
+		report(required && !o.Partial, "Unknown message type %q in the fault %q. Correct the spelling or remove the type.", name, f.Name)
 	}
 	switch worked := f.Hit + f.Prevented; {
 	case worked > 0 && worked < f.Planned && o.Study && f.Miss != "":
-		report(false, "The fault %q did its job only %d of %d times. %s", f.Name, worked, f.Planned, f.Miss)
+		report(false, "The fault %q took effect only %d of %d times. %s", f.Name, worked, f.Planned, f.Miss)
 	case f.Hit == 0 && f.Prevented > 0:
-		report(false, "The fault %q never took place, because another fault prevented it.", f.Name)
+		report(false, "The fault %q never took effect, because another fault prevented it.", f.Name)
 	case worked > 0:
 	case f.possible() && f.Miss != "":
-		report(required, "The fault %q never did its job. %s", f.Name, f.Miss)
+		report(required, "The fault %q never took effect. %s", f.Name, f.Miss)
 	case f.possible():
 		report(false, "The fault %q had no effect.", f.Name)
 	case f.Obstacle == InNamedScenario:
 		report(false, "The fault %q had no effect. %s", f.Name, f.Why)
 	case !e.isExempt(f, o):
-		report(true, "The fault %q can't hit anything. %s", f.Name, f.Why)
+		report(true, "The fault %q cannot take effect. %s", f.Name, f.Why)
 	case f.Obstacle == InGuarantees:
-		report(false, "The fault %q goes beyond the protocol's promises. %s", f.Name, f.Why)
+		report(false, "The fault %q is outside the protocol's fault model. %s", f.Name, f.Why)
 	}
 }
 

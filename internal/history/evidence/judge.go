@@ -108,20 +108,20 @@ const significantReads = 3
 // missingResponses explains why the clients' results are insufficient evidence, or returns "" if
 // they are sufficient.
 func (e Evidence) missingResponses() string {
-	const advice = " Check that the servers reply, or use milder faults."
+	const advice = " Check that the servers respond, or use milder faults."
 	switch {
 	case e.Called == 0 && e.NothingPublished:
-		return "No message was published. Raise the producer's rate, or use milder faults: a producer begins when it and its consumers have reached the leader."
+		return "No message was published. A producer starts only after it and its consumers have reached the leader, so use milder faults or raise the producer's rate."
 	case e.Called == 0 && e.OwnClients:
-		return "No operation was answered, because the workload's clients recorded none. Return them in Findings.Operations."
+		return "No operation completed, because the workload's clients did not record any. Return their operations in Findings.Operations."
 	case e.Called == 0 && e.NothingCalled:
-		return "No operation was answered, because the clients made none. Set a longer duration, or use milder faults."
+		return "No operation completed, because the clients did not issue any. Set a longer duration, or use milder faults."
 	case e.Called > 0 && e.Answered == 0:
-		return fmt.Sprintf("No operation was answered: %s timed out or got a refusal.", count(e.Called, "operation")) + advice
+		return fmt.Sprintf("No operation completed: %s failed with a timeout or rejection.", count(e.Called, "operation")) + advice
 	case e.Writes > 0 && e.WritesConfirmed == 0:
-		return fmt.Sprintf("No write was confirmed: %s timed out or got a refusal.", count(e.Writes, "write")) + advice
+		return fmt.Sprintf("No write was acknowledged: %s failed with a timeout or rejection.", count(e.Writes, "write")) + advice
 	case e.Reads >= significantReads && e.ReadsAnswered == 0:
-		return fmt.Sprintf("No read was answered: %s timed out or got a refusal.", count(e.Reads, "read")) + advice
+		return fmt.Sprintf("No read completed: %s failed with a timeout or rejection.", count(e.Reads, "read")) + advice
 	}
 	return ""
 }

@@ -13,7 +13,7 @@ import (
 func (e Evidence) summary(unit string) string {
 	parts := append(e.describeHits(unit), e.describeResponses())
 	if e.WritesRead > 0 {
-		parts = append(parts, count(e.WritesRead, "confirmed write")+" followed by a read")
+		parts = append(parts, count(e.WritesRead, "acknowledged write")+" followed by a read")
 	}
 	if len(e.Invariants) > 0 {
 		parts = append(parts, count(len(e.Invariants), "invariant")+" held")
@@ -49,12 +49,12 @@ func (e Evidence) describeHits(unit string) (parts []string) {
 	total := 0
 	for _, kind := range slices.Sorted(maps.Keys(e.Hits)) {
 		if kind != LeaderCrashed && kind != ServerCrashed {
-			kinds = append(kinds, e.describeHit(kind, "the", kind+" fault", "hit", unit))
+			kinds = append(kinds, e.describeHit(kind, "the", kind+" fault", "took effect", unit))
 			total += e.Hits[kind]
 		}
 	}
 	if len(kinds) > maxKindsShown {
-		return append(parts, fmt.Sprintf("%s of %d kinds hit", count(total, other+"fault"), len(kinds)))
+		return append(parts, fmt.Sprintf("%s of %d kinds took effect", count(total, other+"fault"), len(kinds)))
 	}
 	return append(parts, kinds...)
 }
@@ -73,7 +73,7 @@ func (e Evidence) describeHit(key, article, noun, verb, unit string) string {
 func (e Evidence) describeResponses() string {
 	checkers := slices.Sorted(maps.Keys(e.Linearizable))
 	if len(checkers) == 0 {
-		return count(e.Answered, "operation") + " answered"
+		return count(e.Answered, "operation") + " completed"
 	}
 	total := 0
 	for i, checker := range checkers {
@@ -88,7 +88,7 @@ func (e Evidence) describeResponses() string {
 func (e Evidence) describeService() string {
 	what := "service resumed"
 	if len(e.Hits) == 0 {
-		what = "service went on"
+		what = "service stayed available"
 	}
 	switch {
 	case e.Runs == 1:

@@ -46,7 +46,7 @@ func header(text []byte) (start, lines int, comma rune, err error) {
 			break
 		}
 	}
-	return 0, 0, 0, userfile.Errorf(1, "%q is neither JSON, EDN nor the header of a CSV file, such as client,op,key,in,out,call,return,outcome",
+	return 0, 0, 0, userfile.Errorf(1, "unrecognised format at %q; want JSON, EDN, or CSV with a header such as client,op,key,in,out,call,return,outcome",
 		notation.Excerpt(text))
 }
 
@@ -88,7 +88,7 @@ func (f *File) splitCSV() ([]row, error) {
 				continue
 			}
 			if _, twice := fields[name]; twice {
-				return nil, userfile.Errorf(before+1, "column %q is there twice", name)
+				return nil, userfile.Errorf(before+1, "duplicate column %q", name)
 			}
 			if fields[name], err = cell(values[i]); err != nil {
 				return nil, userfile.Errorf(line, "%s: %w", name, err)
@@ -102,7 +102,7 @@ func (f *File) splitCSV() ([]row, error) {
 		rows = append(rows, r)
 		key := KeyText(r.fields["key"])
 		if other, known := keys[strings.TrimSpace(key)]; known && other != key {
-			f.drop(line, "the keys %.40q and %.40q differ only in spaces; remove them, or rename one key", other, key)
+			f.drop(line, "the keys %.40q and %.40q differ only in whitespace; remove the whitespace or rename one key", other, key)
 		}
 		keys[strings.TrimSpace(key)] = key
 		for _, name := range []string{"call", "return", "time", "key", "in", "out", "value"} {
@@ -112,7 +112,7 @@ func (f *File) splitCSV() ([]row, error) {
 		}
 	}
 	if len(rows) == 0 {
-		return nil, userfile.Errorf(before+2, "missing, the file has only a header")
+		return nil, userfile.Errorf(before+2, "the file has a header but no operations")
 	}
 	if comma != ',' {
 		return rows, checkPoints(rows)
@@ -139,7 +139,7 @@ func checkPoints(rows []row) (err error) {
 					return nil
 				}
 			case err == nil:
-				err = userfile.Errorf(r.line, "%s: %s is ambiguous, because the point may separate thousands; write %s, or add a unit such as ms to all times",
+				err = userfile.Errorf(r.line, "%s: %s is ambiguous, because the dot may be a thousands separator; write %s, or add a unit such as ms to all times",
 					field, text, strings.ReplaceAll(text, ".", ""))
 			}
 		}
@@ -164,7 +164,7 @@ func cell(text string) (any, error) {
 	case isInteger(text) || strings.HasSuffix(text, ".0") && isInteger(text[:len(text)-2]):
 		return json.Number(text), nil
 	case strings.EqualFold(text, "null") || strings.EqualFold(text, "nil"):
-		return nil, fmt.Errorf("%s could be a text or no value; leave the cell empty for no value", text)
+		return nil, fmt.Errorf("%s is ambiguous, because it could be a string or a missing value; leave the cell empty for a missing value", text)
 	case strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") && json.Valid([]byte(text)):
 		return JSONValue([]byte(text))
 	case strings.EqualFold(text, "true") || strings.EqualFold(text, "false"):

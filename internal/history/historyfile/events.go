@@ -76,7 +76,7 @@ func (f *File) setOutcome(o *operation, r *row, otherwise string) error {
 	default:
 		o.outcome = otherwise
 		if otherwise == "ok" && r.isSet("error") {
-			f.drop(r.line, "the operation has an error, but no outcome; add the outcome ok, failed or unknown")
+			f.drop(r.line, "the operation has an error but no outcome; set the outcome to ok, failed or unknown")
 		}
 	}
 	return nil
@@ -134,24 +134,24 @@ func (f *File) operations(rows []row) ([]operation, error) {
 			key, hasKey := r.fields["key"]
 			f.Initial = append(f.Initial, Initial{Key: KeyText(key), AllKeys: !hasKey, State: r.fields["initial"]})
 			if r.has("op") {
-				f.drop(r.line, "the operation beside the initial state is not checked; give each a line")
+				f.drop(r.line, "an operation on the same line as an initial state is not checked; put them on separate lines")
 			}
 		case kind == "":
 			all = append(all, operation{})
 			err = f.setWhole(&all[len(all)-1], r)
 		case at == nil:
-			err = userfile.Errorf(r.line, "time: missing, but other lines have it")
+			err = userfile.Errorf(r.line, "time: missing, although other lines have a time")
 		case r.isFault(isOpen):
 			f.fault(r, at)
 		case !r.has("id") && !r.has("client"):
 			err = userfile.Errorf(r.line, "client: missing")
 		case kind == "call" && isOpen:
-			err = userfile.Errorf(r.line, "%s calls again, but its call in line %d has no return", who, all[place].line)
+			err = userfile.Errorf(r.line, "%s starts a new operation while its call on line %d is still pending", who, all[place].line)
 		case kind == "call":
 			open[who] = len(all)
 			all = append(all, r.called(at))
 		case !isOpen:
-			err = userfile.Errorf(r.line, "%s returns, but has not called", who)
+			err = userfile.Errorf(r.line, "%s has a return without a matching call", who)
 		default:
 			delete(open, who)
 			err = f.setReturn(&all[place], r, at)
@@ -184,7 +184,7 @@ func (f *File) setReturn(o *operation, r *row, at any) error {
 	o.mark(r)
 	compare := func(field string, called any) {
 		if returned := r.fields[field]; returned != nil && o.outcome == "ok" && KeyText(returned) != KeyText(called) {
-			f.drop(r.line, "%s is %s, but %s in the call", field, Show(returned), Show(called))
+			f.drop(r.line, "%s is %s in the return but %s in the call", field, Show(returned), Show(called))
 		}
 	}
 	compare("op", o.op)
@@ -218,7 +218,7 @@ func (f *File) setWhole(o *operation, r *row) error {
 	case !r.has("client"):
 		return userfile.Errorf(r.line, "client: missing")
 	case o.call == nil:
-		return userfile.Errorf(r.line, "call: missing; want the time of the call, or a kind (call or return) and a time")
+		return userfile.Errorf(r.line, `call: missing; want the call time, or both a "kind" (call or return) and a "time"`)
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ func expand(all []operation, element *string) (*expander, error) {
 		case o.hasKafkaSteps():
 			err = e.kafka(o)
 		case o.name == "assign" || o.name == "subscribe" || o.name == "crash" || o.name == "debug-topic-partitions":
-			e.weakened = cmp.Or(e.weakened, fmt.Sprintf("line %d: the positions of consumers are not part of this model; type --model kafka", o.line))
+			e.weakened = cmp.Or(e.weakened, fmt.Sprintf("line %d: this model does not check consumer positions; use --model kafka", o.line))
 		default:
 			e.all = append(e.all, o)
 		}
@@ -77,7 +77,7 @@ func (e *expander) drain(o operation) error {
 	case o.outcome == "failed":
 		return nil
 	case o.outcome != "ok":
-		return errors.New("a drain without an answer may have taken any message; leave it out only if it took none")
+		return errors.New("a drain without a response may have removed any message; omit it only if it removed no messages")
 	case !isList && o.result() != nil:
 		return fmt.Errorf("value: %.80s is not a list of messages", Show(o.result()))
 	}
@@ -102,10 +102,10 @@ func (e *expander) readSet(o operation, set map[string]any) error {
 		return err
 	}
 	if len(e.all)+len(set) > maxExpanded {
-		return fmt.Errorf("the reads of the set have more than %d values together; check a part of the file", maxExpanded)
+		return fmt.Errorf("the set reads contain more than %d values in total; check a smaller portion of the file", maxExpanded)
 	}
 	if len(set) > 1 {
-		e.weakened = cmp.Or(e.weakened, fmt.Sprintf("line %d: the read was checked for each element separately, and not as one step", o.line))
+		e.weakened = cmp.Or(e.weakened, fmt.Sprintf("line %d: the read was checked one element at a time, not as an atomic snapshot", o.line))
 	}
 	there := make(map[string]bool, len(seen))
 	for _, value := range seen {

@@ -134,7 +134,7 @@ func (f *File) split() ([]row, error) {
 	start := bytes.TrimSpace(f.text)
 	switch {
 	case len(start) == 0:
-		return nil, userfile.Errorf(1, "missing, the file is empty")
+		return nil, userfile.Errorf(1, "the file is empty")
 	case isPage(start):
 		return f.splitPage()
 	case isEDN(start):

@@ -105,7 +105,7 @@ func fieldsOf(text []byte, edn bool) (map[string]any, error) {
 			return
 		}
 		if _, twice := fields[string(name)]; twice {
-			problem = fmt.Errorf("%s: given twice", name)
+			problem = fmt.Errorf("%s: duplicate field", name)
 		} else if fields[string(name)], problem = lazily(value, edn); problem != nil {
 			problem = fmt.Errorf("%s: %w", name, problem)
 		}

@@ -38,7 +38,7 @@ func invalidJSON(line int, object []byte) error {
 		at = max(int(syntax.Offset)-1, 0)
 	}
 	line += bytes.Count(object[:at], []byte("\n"))
-	return syntaxError{userfile.Errorf(line, "not valid JSON at %q; names and texts need double quotes, and commas between them",
+	return syntaxError{userfile.Errorf(line, "invalid JSON at %q; check for missing commas, and use double quotes around field names and strings",
 		notation.Excerpt(object[at:]))}
 }
 

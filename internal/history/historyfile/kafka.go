@@ -34,7 +34,7 @@ func (o *operation) kafkaSteps() (steps []kafkaStep, err error) {
 	calls, _ := o.argument().([]any)
 	answers, _ := o.result().([]any)
 	if o.outcome == "ok" && len(answers) != len(calls) {
-		return nil, fmt.Errorf("value: the answer has %d steps, but the call has %d", len(answers), len(calls))
+		return nil, fmt.Errorf("value: the response has %d steps, but the call has %d", len(answers), len(calls))
 	}
 	for i, step := range calls {
 		call, _ := step.([]any)
@@ -44,14 +44,14 @@ func (o *operation) kafkaSteps() (steps []kafkaStep, err error) {
 		}
 		switch name := nameOf(first(call)); {
 		case name != nameOf(first(answer)):
-			return nil, fmt.Errorf("value: the step %.80s has the answer %.80s", Show(call), Show(answer))
+			return nil, fmt.Errorf("value: step %.80s does not match its response %.80s", Show(call), Show(answer))
 		case name == "send" && len(call) == 3 && len(answer) == 3 && KeyText(call[1]) == KeyText(answer[1]):
 			s := kafkaStep{sends: true, key: kafkaKey(call[1]), value: answer[2]}
 			if isPair(answer[2]) && (o.outcome == "ok" || Show(answer[2]) != Show(call[2])) {
 				s.offset, s.value = answer[2].([]any)[0], answer[2].([]any)[1]
 			}
 			if Show(s.value) != Show(call[2]) && Show(answer) != Show(call) {
-				return nil, fmt.Errorf("value: the step %.80s has the answer %.80s", Show(call), Show(answer))
+				return nil, fmt.Errorf("value: step %.80s does not match its response %.80s", Show(call), Show(answer))
 			}
 			steps = append(steps, s)
 		case name == "poll" && (len(answer) == 1 || len(answer) == 2 && answer[1] == nil):
@@ -88,7 +88,7 @@ func recordsOf(answer any) ([]any, error) {
 		records = []any{answer}
 	}
 	if !isList && answer != nil || slices.ContainsFunc(records, func(record any) bool { return !isPair(record) }) {
-		return slices.Clone(records), fmt.Errorf("value: %.80s is not a list of records like [offset, value]", Show(answer))
+		return slices.Clone(records), fmt.Errorf("value: %.80s is not a list of [offset, value] records", Show(answer))
 	}
 	return slices.Clone(records), nil
 }
@@ -192,7 +192,7 @@ func (f *File) addStep(op *promise.LogOperation, s kafkaStep) (err error) {
 func offsetOf(value any) (int64, error) {
 	n, err := integer(value)
 	if err != nil || n < 0 || n == math.MaxInt64 {
-		return 0, fmt.Errorf("value: %.80s is not an offset; want an integer from 0", Show(value))
+		return 0, fmt.Errorf("value: invalid offset %.80s; want a non-negative integer", Show(value))
 	}
 	return n, nil
 }

@@ -23,8 +23,8 @@ const (
 )
 
 var (
-	errTooLarge       = fmt.Errorf("larger than %d GiB; check a part of the file", maxBytes>>30)
-	errTooManyRecords = fmt.Errorf("more than %d records; check a part of the file", maxRecords)
+	errTooLarge       = fmt.Errorf("larger than %d GiB; check a smaller portion of the file", maxBytes>>30)
+	errTooManyRecords = fmt.Errorf("more than %d records; check a smaller portion of the file", maxRecords)
 )
 
 // Unpack returns a reader that decompresses gzip input and converts other text encodings to UTF-8.
@@ -37,7 +37,7 @@ func Unpack(r io.Reader) (*bufio.Reader, error) {
 	if start, _ := in.Peek(2); bytes.Equal(start, []byte{0x1f, 0x8b}) {
 		unpacked, err := gzip.NewReader(in)
 		if err != nil {
-			return nil, fmt.Errorf("not valid gzip: %w", err)
+			return nil, fmt.Errorf("invalid gzip data: %w", err)
 		}
 		text.Reader = unpacked
 	}
@@ -86,9 +86,9 @@ type limited struct {
 func (l *limited) Read(p []byte) (int, error) {
 	switch {
 	case l.bytes > maxPlainBytes:
-		return 0, fmt.Errorf("larger than %d GiB; check a part of the file", maxPlainBytes>>30)
+		return 0, fmt.Errorf("larger than %d GiB; check a smaller portion of the file", maxPlainBytes>>30)
 	case l.bytes > freeExpansion+maxExpansion*l.file.bytes:
-		return 0, fmt.Errorf("expands to more than %d times its size; if it is a history, unpack it with gunzip", maxExpansion)
+		return 0, fmt.Errorf("expands to more than %d times its compressed size; if it is a valid history, decompress it with gunzip first", maxExpansion)
 	}
 	return l.counted.Read(p)
 }

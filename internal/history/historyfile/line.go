@@ -32,7 +32,7 @@ func (f *File) name(op any) (string, error) {
 		}
 	}
 	if !isText || isInteger(name) {
-		return "", fmt.Errorf("op: %s could be any operation; say which, for example --operations 0=read,1=write", name)
+		return "", fmt.Errorf("op: unknown operation code %s; map each code to a name, for example with --operations 0=read,1=write", name)
 	}
 	if other, known := synonyms[fold(name)]; known {
 		return other, nil
@@ -74,7 +74,7 @@ func (f *File) line(o *operation) (line, error) {
 			o.out, o.hasOut = o.swapped, o.swapped != nil
 		case "write", "enqueue", "delete":
 			if !isZero(o.out) && !reflect.DeepEqual(o.out, o.in) && !acknowledges(o.out) && o.outcome == "ok" {
-				f.drop(o.line, "the answer %s of a %s is not checked", Show(o.out), name)
+				f.drop(o.line, "the response %s to the %s is not checked", Show(o.out), name)
 			}
 			o.out, o.hasOut = nil, false
 		}
@@ -113,7 +113,7 @@ func (f *File) seeAcknowledgement(o *operation) {
 		f.rejectedLine = o.line
 	}
 	if f.acknowledged && f.rejectedLine > 0 {
-		f.drop(f.rejectedLine, "ok is false; give the outcome failed or unknown instead")
+		f.drop(f.rejectedLine, "ok is false; set the outcome to failed or unknown instead")
 	}
 }
 
@@ -135,7 +135,7 @@ func (f *File) separate(o *operation, name string) (string, error) {
 	if name == "txn" {
 		steps, isList := o.value.([]any)
 		if !isList || len(steps) != 1 {
-			return "", errors.New("value: not a single step, such as [[:r x 1]]; for transactions, type --model rw-register or list-append")
+			return "", errors.New("value: want a single step, such as [[:r x 1]]; for transactions, use --model rw-register or list-append")
 		}
 		step, isList := steps[0].([]any)
 		if !isList || len(step) != 3 {
@@ -155,7 +155,7 @@ func (f *File) separate(o *operation, name string) (string, error) {
 		case "w", ":w":
 			name = "write"
 		default:
-			return "", fmt.Errorf("value: the step %s needs --model list-append", Show(step[0]))
+			return "", fmt.Errorf("value: step %s requires --model list-append", Show(step[0]))
 		}
 	} else if pair, isPair := o.value.([]any); !o.hasKey && isPair && len(pair) == 2 {
 		_, nested := pair[1].([]any)
@@ -166,7 +166,7 @@ func (f *File) separate(o *operation, name string) (string, error) {
 			if answer, isPair := o.answer.([]any); isPair && len(answer) == 2 {
 				o.answer = answer[1]
 				if o.outcome == "ok" && KeyText(answer[0]) != KeyText(pair[0]) {
-					f.drop(o.returnLine, "the key is %s, but %s in the call", Show(answer[0]), Show(pair[0]))
+					f.drop(o.returnLine, "the key is %s in the return but %s in the call", Show(answer[0]), Show(pair[0]))
 				}
 			}
 		}
@@ -174,7 +174,7 @@ func (f *File) separate(o *operation, name string) (string, error) {
 	switch name {
 	case "read", "dequeue", "receive", "poll":
 		if _, isList := o.result().([]any); isList && o.outcome == "ok" && name != "poll" {
-			return "", fmt.Errorf("value: %s returned a list, which no model does; check returns of single values", name)
+			return "", fmt.Errorf("value: %s returned a list; this model supports only single values", name)
 		}
 		if name == "poll" && !o.hasIn && o.returnLine != o.line {
 			o.in = o.value
@@ -207,7 +207,7 @@ func (f *File) takeAnswer(o *operation, name string) {
 		isNumber && name == "incr" && o.value == nil:
 		o.out, o.hasOut = o.answer, true
 	case !reflect.DeepEqual(o.answer, o.in) && !acknowledges(o.answer):
-		f.drop(o.returnLine, "the %s returned the value %.80s, but was called with %.80s; if it is an answer, put it into the field out", name, Show(o.answer), Show(o.in))
+		f.drop(o.returnLine, `the %s was called with %.80s but returned %.80s; if that is its response, put it in the "out" field`, name, Show(o.in), Show(o.answer))
 	}
 }
 

@@ -62,7 +62,7 @@ var harmless = []string{"index", "error", "exception", "node", "pollms", "debug"
 // Notes returns remarks about the file that may help the user to interpret a verdict.
 func (f *File) Notes() (notes []string) {
 	if m := f.values; m.found() {
-		notes = append(notes, fmt.Sprintf(`The operation in line %d has an integer as a value, and the one in line %d a string of digits. 1 and "1" are different values.`, m.number, m.digits))
+		notes = append(notes, fmt.Sprintf(`The operation on line %d has an integer value, but the operation on line %d has a string of digits. Note that 1 and "1" are different values.`, m.number, m.digits))
 	}
 	answered := make(map[string]bool)
 	for i := range f.all {
@@ -72,7 +72,7 @@ func (f *File) Notes() (notes []string) {
 	}
 	maps.DeleteFunc(answered, func(_ string, ok bool) bool { return ok })
 	if len(answered) > 0 {
-		notes = append(notes, fmt.Sprintf("No %s succeeded. Maelstrom rejects such a run, whatever its workload's checker says.", strings.Join(slices.Sorted(maps.Keys(answered)), " and no ")))
+		notes = append(notes, fmt.Sprintf("No %s succeeded. Maelstrom rejects such a run regardless of the workload checker's verdict.", strings.Join(slices.Sorted(maps.Keys(answered)), " and no ")))
 	}
 	if len(f.ignored) > 0 {
 		notes = append(notes, fmt.Sprintf("These fields are not part of any model, and were ignored: %.200q.", slices.Sorted(maps.Keys(f.ignored))))

@@ -94,7 +94,7 @@ func (f *File) translate(element *string) (*Objects, error) {
 	}
 	all := e.all
 	if len(all) == 0 {
-		return nil, userfile.Errorf(1, "no operation in the file fits this model")
+		return nil, userfile.Errorf(1, "the file has no operations for this model")
 	}
 	clients, names, err := clientsOf(all)
 	if err != nil {
@@ -232,7 +232,7 @@ func clientsOf(all []operation) (numbers []int, names map[int]string, err error)
 		if len(named) > len(numbered) {
 			odd, typical = typical, odd
 		}
-		return nil, nil, userfile.Errorf(odd.line, "client: %s, but in line %d it is %s; use only numbers or only names", Show(odd.client), typical.line, Show(typical.client))
+		return nil, nil, userfile.Errorf(odd.line, "client: got %s, but line %d has %s; identify clients either by number or by name, not both", Show(odd.client), typical.line, Show(typical.client))
 	}
 	return numbers, names, nil
 }

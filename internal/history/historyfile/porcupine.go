@@ -43,7 +43,7 @@ func (f *File) splitPage() ([]row, error) {
 	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("<")) {
 		found := pageData.FindSubmatchIndex(text)
 		if found == nil {
-			return nil, userfile.Errorf(1, "this page has no history; only those of Porcupine do")
+			return nil, userfile.Errorf(1, "the HTML page contains no history; only Porcupine visualisations are supported")
 		}
 		line += bytes.Count(text[:found[2]], []byte("\n"))
 		text = text[found[2]:found[3]]
@@ -56,7 +56,7 @@ func (f *File) splitPage() ([]row, error) {
 		err = json.Unmarshal(text, &data)
 	}
 	if err != nil {
-		return nil, userfile.Errorf(line, "the data of Porcupine is not valid: %w", err)
+		return nil, userfile.Errorf(line, "invalid Porcupine data: %w", err)
 	}
 	var rows []row
 	isValid := true
@@ -140,7 +140,7 @@ func described(text string) (fields map[string]any, unread string, err error) {
 	if fields := versionedFields(text); fields != nil {
 		return fields, "", nil
 	}
-	problem := fmt.Errorf("%q is not of the form get('key') -> 'value'; save the operations of Porcupine as JSON instead", text)
+	problem := fmt.Errorf("%q is not of the form get('key') -> 'value'; save the Porcupine operations as JSON instead", text)
 	name := callName.FindStringSubmatch(text)
 	if name == nil {
 		return nil, "", problem

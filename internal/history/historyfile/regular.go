@@ -85,7 +85,7 @@ type openCall struct {
 // event holds the raw text of the fields in one Jepsen record.
 type event struct{ kind, op, client, time, value []byte }
 
-var errIrregular = errors.New("the file is not regular")
+var errIrregular = errors.New("the file requires the general parser")
 
 func (r *regularReader) readAll(in io.Reader) bool {
 	splitter := notation.Splitter{EDN: r.edn}

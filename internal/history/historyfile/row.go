@@ -94,7 +94,7 @@ func (f *File) newRow(line int, fields map[string]any) (r row, err error) {
 			continue
 		case twice:
 			first, second := min(name, before), max(name, before)
-			return row{}, fmt.Errorf("%s: given twice, as %q and %q", known, first, second)
+			return row{}, fmt.Errorf("%s: specified twice, as %q and %q", known, first, second)
 		case known != "value" && known != "in" && known != "out" && known != "error":
 			if value, err = decoded(value); err != nil {
 				return row{}, fmt.Errorf("%s: %w", name, err)
@@ -114,7 +114,7 @@ func (f *File) keepsJepsenField(line int, name string, value any) bool {
 		return true
 	case value == nil || slices.Contains(harmless, folded):
 	case known == "in" || known == "out" || known == "outcome":
-		f.drop(line, "the field %s is not checked; put inputs and answers into value, and the outcome into type", name)
+		f.drop(line, `the %s field is not checked; put inputs and responses in "value", and the outcome in "type"`, name)
 	case len(f.ignored) < 10:
 		if f.ignored == nil {
 			f.ignored = make(map[string]bool)

@@ -163,7 +163,7 @@ func toIntegers(all []rawTime) (result []int64, factor float64, err error) {
 			form, first = found, m
 		}
 		if found != form {
-			return nil, 0, userfile.Errorf(m.line, "%s: %s is %s, but %s in line %d is %s; use one form", m.field, Show(m.value),
+			return nil, 0, userfile.Errorf(m.line, "%s: %s is %s, but %s on line %d is %s; use the same format for all times", m.field, Show(m.value),
 				found, Show(first.value), first.line, form)
 		}
 		exact[i] = value
@@ -224,7 +224,7 @@ func scaled(exact []*big.Rat, all []rawTime) ([]int64, float64, error) {
 		product := new(big.Rat).Mul(value, new(big.Rat).SetInt(factor))
 		if !product.IsInt() || !product.Num().IsInt64() {
 			return nil, 0, userfile.Errorf(all[i].line, "%s: %w", all[i].field,
-				errors.New(Show(all[i].value)+" has too many digits for an integer of 64 bits; use nanoseconds"))
+				errors.New(Show(all[i].value)+" has too many digits for a 64-bit integer; use nanoseconds"))
 		}
 		result[i] = product.Num().Int64()
 	}

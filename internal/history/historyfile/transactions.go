@@ -185,7 +185,7 @@ func (s *stepReader) read(o *operation, outcome linearizability.Outcome) ([]tran
 	s.called, err = s.steps(s.called[:0], o.argument())
 	sameStep := func(a, b transactions.Step) bool { return a.Kind == b.Kind && a.Key == b.Key && a.Value == b.Value }
 	if err != nil || !slices.EqualFunc(s.called, steps, sameStep) {
-		s.drop(o.line, "the answer has other steps than the call")
+		s.drop(o.line, "the steps in the response differ from the steps in the call")
 	}
 	return steps, nil
 }
@@ -252,7 +252,7 @@ func (s *stepReader) step(scanner *notation.Scanner) (step transactions.Step, er
 	}
 	switch {
 	case step.Kind == 0 && others[string(name)] != 0:
-		return step, fmt.Errorf("value: %s needs --model %s", name, model)
+		return step, fmt.Errorf("value: %s requires --model %s", name, model)
 	case step.Kind == 0:
 		return step, fmt.Errorf("value: %s is not one of r, w, append", parts[0])
 	}
@@ -267,7 +267,7 @@ func (s *stepReader) step(scanner *notation.Scanner) (step transactions.Step, er
 	case step.Kind == transactions.ReadList && !isNull:
 		step.Seen, err = s.list(step.Key, parts[2])
 	case isNull && (step.Kind == transactions.Append || step.Kind == transactions.Write):
-		err = errors.New("value: a step writes null; write something else, because null is the initial value")
+		err = errors.New("value: a step writes null, which is reserved for the initial value; write a different value")
 	case step.Kind == transactions.Read && !isNull:
 		step.Seen = []string{string(parts[2])}
 		s.see(parts[2])
@@ -297,7 +297,7 @@ func (s *stepReader) see(text []byte) {
 
 func (s *stepReader) list(key string, text []byte) ([]string, error) {
 	if !isList(text) {
-		return nil, fmt.Errorf("value: %s is not a list, but the answer to a read must be; or use --model rw-register", text)
+		return nil, fmt.Errorf("value: a read returned %s instead of a list; for registers, use --model rw-register", text)
 	}
 	text = bytes.TrimSpace(text[1 : len(text)-1])
 	longest := s.lists[key]

@@ -121,7 +121,7 @@ func readsSets(all []operation) bool {
 func (o *operation) elements() ([]any, error) {
 	list, isList := o.result().([]any)
 	if !isList && o.result() != nil {
-		return nil, fmt.Errorf("value: %.80s is not a list, but the answer to a read of a set must be", Show(o.result()))
+		return nil, fmt.Errorf("value: a set read must return a list, not %.80s", Show(o.result()))
 	}
 	return list, nil
 }
@@ -141,7 +141,7 @@ func convert[T any](f *File, one func(o *operation, common promise.Operation, ke
 		case o.outcome == "ok" && !o.hasReturn:
 			err = errors.New("return: missing with outcome ok")
 		case o.lacksResponse():
-			err = errors.New("out: missing with outcome ok; want the answer, or null if it was empty")
+			err = errors.New("out: missing with outcome ok; want the response, or null if it was empty")
 		case o.to < o.from:
 			err = fmt.Errorf("return: %s is before call %s", Show(o.ret), Show(o.call))
 		default:
@@ -165,14 +165,14 @@ func (o *operation) lacksResponse() bool {
 
 // unsupportedOpError returns the error for an operation that the selected model does not support.
 func (o *operation) unsupportedOpError(want string) error {
-	return fmt.Errorf("op: %.40q is not %s; if it is, type --operations %.40[1]s=NAME", nameOf(o.op), want)
+	return fmt.Errorf("op: unsupported operation %.40q; want %s, or map the name with --operations %.40[1]s=NAME", nameOf(o.op), want)
 }
 
 // checkRepeated records in f.Dropped that information was discarded if the response to an addition
 // is anything other than an acknowledgement or an echo of its input.
 func (f *File) checkRepeated(o *operation) {
 	if answer := o.result(); o.outcome == "ok" && answer != nil && !acknowledges(answer) && (o.hasOut || Show(answer) != Show(o.argument())) {
-		f.drop(o.returnLine, "the answer %.80s to an addition is not part of this model", Show(answer))
+		f.drop(o.returnLine, "this model does not check the response %.80s to an addition", Show(answer))
 	}
 }
 
@@ -225,7 +225,7 @@ func integer(value any) (int64, error) {
 	number, _ := value.(json.Number)
 	n, err := number.Int64()
 	if err != nil {
-		return 0, fmt.Errorf("value: %.80s is not an integer of 64 bits", Show(value))
+		return 0, fmt.Errorf("value: %.80s is not a 64-bit integer", Show(value))
 	}
 	return n, nil
 }
@@ -257,7 +257,7 @@ func (f *File) AddInitial(states []Initial, ofSets bool) error {
 	}
 	first := slices.MinFunc(f.all, func(a, b operation) int { return cmp.Compare(a.from, b.from) }).from
 	if first == math.MinInt64 {
-		return errors.New("there is no time before the first call; use larger times")
+		return errors.New("cannot insert the initial state before the first call; use larger timestamps")
 	}
 	done := make(map[string]bool)
 	for _, o := range f.all {

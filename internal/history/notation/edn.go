@@ -58,13 +58,13 @@ func (s *Scanner) items(depth int) []any {
 func (s *Scanner) pairs(depth int) map[string]any {
 	list := s.items(depth)
 	if len(list)%2 != 0 && s.Err == nil {
-		s.Err = fmt.Errorf("the name %s in a map has no value", Excerpt([]byte(nameOf(list[len(list)-1]))))
+		s.Err = fmt.Errorf("map key %s has no value", Excerpt([]byte(nameOf(list[len(list)-1]))))
 	}
 	object := make(map[string]any, len(list)/2)
 	for i := 0; i+1 < len(list); i += 2 {
 		name := strings.TrimPrefix(nameOf(list[i]), ":")
 		if _, twice := object[name]; twice && s.Err == nil {
-			s.Err = fmt.Errorf("the name %s is in a map twice", Excerpt([]byte(name)))
+			s.Err = fmt.Errorf("duplicate map key %s", Excerpt([]byte(name)))
 		}
 		object[name] = list[i+1]
 	}

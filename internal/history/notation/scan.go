@@ -60,7 +60,7 @@ func (s *Scanner) Object(field func(name []byte)) {
 		if len(name) > 1 && name[0] == '"' {
 			name = name[1 : len(name)-1]
 			if s.next() != ':' {
-				s.fail("a colon after a name")
+				s.fail("a colon, which must follow a field name")
 				return
 			}
 			s.at++
@@ -187,7 +187,7 @@ func (s *Scanner) skipText() {
 			return
 		}
 	}
-	s.fail("a complete text")
+	s.fail("a complete string")
 }
 
 // skipWord skips an unquoted token, such as a number, keyword or symbol.
@@ -211,7 +211,7 @@ func (s *Scanner) Int() int64 {
 	}
 	n, err := strconv.ParseInt(string(raw), 10, 64)
 	if err != nil {
-		s.Err = fmt.Errorf("%s is not an integer of 64 bits", Excerpt(raw))
+		s.Err = fmt.Errorf("%s is not a 64-bit integer", Excerpt(raw))
 	}
 	return n
 }
@@ -228,7 +228,7 @@ func (s *Scanner) Word() []byte {
 	}
 	var text string
 	if err := json.Unmarshal(raw, &text); err != nil {
-		s.Err = fmt.Errorf("%s is not a valid text", Excerpt(raw))
+		s.Err = fmt.Errorf("%s is not a valid string", Excerpt(raw))
 	}
 	return []byte(text)
 }

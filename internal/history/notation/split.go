@@ -16,7 +16,7 @@ const (
 )
 
 var (
-	errTooDeep = fmt.Errorf("more than %d brackets or tags are open", MaxDepth)
+	errTooDeep = fmt.Errorf("brackets or tags are nested more than %d levels deep", MaxDepth)
 	errTooLong = fmt.Errorf("the record that begins here is larger than %d MiB", MaxBytes>>20)
 )
 
@@ -82,7 +82,7 @@ func (s *Splitter) Split(text []byte, atEnd bool) (advance int, object []byte, e
 			lists--
 		case depth == 0 && bytes.IndexByte([]byte(" \t\r,"), c) >= 0:
 		case depth == 0:
-			return 0, nil, userfile.Errorf(line, "%q is outside of an object; want { ... }", Excerpt(text[i:]))
+			return 0, nil, userfile.Errorf(line, "unexpected %q outside an object; want { ... }", Excerpt(text[i:]))
 		case s.EDN && c == '\\':
 			i++
 		case c == '"':
@@ -90,7 +90,7 @@ func (s *Splitter) Split(text []byte, atEnd bool) (advance int, object []byte, e
 		case c == '{' || c == '[' || c == '(':
 			depth++
 			if depth > MaxDepth {
-				return 0, nil, userfile.Errorf(line, "more than %d brackets are open", MaxDepth)
+				return 0, nil, userfile.Errorf(line, "brackets are nested more than %d levels deep", MaxDepth)
 			}
 		case c == '}' || c == ']' || c == ')':
 			depth--
@@ -106,9 +106,9 @@ func (s *Splitter) Split(text []byte, atEnd bool) (advance int, object []byte, e
 	case !atEnd:
 		return 0, nil, nil // request more data
 	case depth > 0:
-		return 0, nil, userfile.Errorf(begin, "the object that begins here has no end; is the file complete?")
+		return 0, nil, userfile.Errorf(begin, "unterminated object; the file may be truncated")
 	case lists > 0:
-		return 0, nil, userfile.Errorf(line, "the list has no end; is the file complete?")
+		return 0, nil, userfile.Errorf(line, "unterminated list; the file may be truncated")
 	case s.Line == 0:
 		return 0, nil, userfile.Errorf(1, "the file has no operations")
 	}

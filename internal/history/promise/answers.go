@@ -16,7 +16,7 @@ func UniqueIDs(h []Request) Report {
 	return checkAnswers(h, func(r *Report, i int) {
 		o := &h[i]
 		if before, twice := first[[2]string{o.Key, o.Answer}]; twice {
-			r.add("duplicate", []int{before, i}, "The request %s and the one %s both got the ID %s%s.", h[before].origin(), o.origin(), o.Answer, inKey(o.Key))
+			r.add("duplicate", []int{before, i}, "The request %s and the request %s both received the ID %s%s.", h[before].origin(), o.origin(), o.Answer, inKey(o.Key))
 		} else {
 			first[[2]string{o.Key, o.Answer}] = i
 		}
@@ -27,7 +27,7 @@ func UniqueIDs(h []Request) Report {
 func Echo(h []Request) Report {
 	return checkAnswers(h, func(r *Report, i int) {
 		if o := &h[i]; o.Answer != o.Input {
-			r.add("wrong-echo", []int{i}, "The request %s sent %s, but got %s.", o.origin(), o.Input, o.Answer)
+			r.add("wrong-echo", []int{i}, "The request %s sent %s, but received %s.", o.origin(), o.Input, o.Answer)
 		}
 	})
 }
@@ -45,7 +45,7 @@ func checkAnswers(h []Request, check func(r *Report, i int)) Report {
 	}
 	r.Counts = []Count{{"answers", answers}}
 	if answers == 0 {
-		r.undecided("no operation was answered")
+		r.undecided("no operation received a response")
 	}
 	return r
 }

@@ -46,7 +46,7 @@ func EventualCounter(h []CounterOperation) Report {
 		reads := c.finalReads(operations, marked)
 		for n, i := range reads {
 			if int64(n)*int64(len(c.adds)) > maxFinalSteps || n > 0 && c.sums == nil {
-				r.undecided("%d final reads of %d additions are too many", len(reads), len(c.adds))
+				r.undecided("too many final reads (%d) and additions (%d) to check", len(reads), len(c.adds))
 				break
 			}
 			c.checkFinal(i)
@@ -54,12 +54,12 @@ func EventualCounter(h []CounterOperation) Report {
 		c.checkBounds(operations)
 		finals += len(reads)
 		if len(reads) == 0 {
-			r.undecided("no final read%s was answered", inKey(h[operations[0]].Key))
+			r.undecided("no final read%s received a response", inKey(h[operations[0]].Key))
 		}
 	}
 	r.Counts = []Count{{"final reads", finals}}
 	if finals == 0 {
-		r.undecided("no final read was answered")
+		r.undecided("no final read received a response")
 	}
 	qualifyFinalReads(&r, h, func(o *CounterOperation) bool { return o.Read && o.Final && !o.ok() })
 	return r
@@ -124,7 +124,7 @@ func (c *counter) checkFinal(i int) {
 		c.optional, c.sums = optional, subsetSums(optional)
 	}
 	if c.sums == nil {
-		c.report.undecided("the %d additions without an answer have too many or too large sums", len(optional))
+		c.report.undecided("the possible sums of the %d additions with unknown outcomes are too numerous or too large to check", len(optional))
 		return
 	}
 	rest := number.Sub(number.SetInt64(read.Value), &certain)
@@ -133,9 +133,9 @@ func (c *counter) checkFinal(i int) {
 	}
 	others := ""
 	if len(optional) > 0 {
-		others = fmt.Sprintf(" No choice among the %s makes up the difference.", sprintCount(len(optional), "other addition", "other additions"))
+		others = fmt.Sprintf(" No subset of the %s accounts for the difference.", sprintCount(len(optional), "other addition", "other additions"))
 	}
-	a := c.report.add("wrong-final-read", []int{i}, "The final read %s returned %d%s, but the additions that had been acknowledged add up to %v.%s",
+	a := c.report.add("wrong-final-read", []int{i}, "The final read %s returned %d%s, but the acknowledged additions sum to %v.%s",
 		read.origin(), read.Value, inKey(read.Key), &certain, others)
 	if a.Count == 1 {
 		c.nameFailures(a, read, rest)
@@ -152,14 +152,14 @@ func (c *counter) nameFailures(a *Anomaly, read *CounterOperation, rest *big.Int
 			break
 		}
 		if contains(c.sums, new(big.Int).Sub(rest, big.NewInt(add.Value))) {
-			a.Text += fmt.Sprintf(" The answer would be right if the addition %s had taken effect, but that failed.", add.origin())
+			a.Text += fmt.Sprintf(" The response would be correct if the addition %s had taken effect, but that addition failed.", add.origin())
 			a.Operations = append(a.Operations, i)
 			return
 		}
 		values = append(values, add.Value)
 	}
 	if contains(subsetSums(slices.Concat(c.optional, values)), rest) {
-		a.Text += fmt.Sprintf(" The answer would be right if %s had taken effect.", describeFailed(len(values)))
+		a.Text += fmt.Sprintf(" The response would be correct if %s had taken effect.", describeFailed(len(values)))
 	}
 }
 
@@ -178,7 +178,7 @@ func (c *counter) checkBounds(operations []int) {
 		}
 		n := sort.Search(len(c.adds), func(n int) bool { return c.h[c.adds[n]].Call > read.Return })
 		if value := big.NewInt(read.Value); value.Cmp(&minSums[n]) < 0 || value.Cmp(&maxSums[n]) > 0 {
-			c.report.add("impossible-read", []int{i}, "The read %s returned %d%s, but the additions that may have happened by then give at least %v and at most %v.",
+			c.report.add("impossible-read", []int{i}, "The read %s returned %d%s, but the additions called by then allow only values from %v to %v.",
 				read.origin(), read.Value, inKey(read.Key), &minSums[n], &maxSums[n])
 		}
 	}

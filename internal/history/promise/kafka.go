@@ -161,7 +161,7 @@ func (l *logs) checkOffsets() {
 		if l.committed(o) {
 			for _, r := range o.Sends {
 				if before, twice := sent[r]; twice && r.Offset != NoOffset {
-					l.report.add("inconsistent-offsets", []int{before, i}, "The send %s and the one %s both got offset %d%s.", l.h[before].origin(), o.origin(), r.Offset, inKey(r.Key))
+					l.report.add("inconsistent-offsets", []int{before, i}, "The send %s and the send %s were both assigned offset %d%s.", l.h[before].origin(), o.origin(), r.Offset, inKey(r.Key))
 				}
 				sent[r] = i
 				l.enter(sighting{r, i})
@@ -195,7 +195,7 @@ func (l *logs) enter(s sighting) {
 	case before.Value == s.Value:
 		return
 	default:
-		l.report.add("inconsistent-offsets", []int{before.by, s.by}, "Offset %d%s has the value %s for the operation %s, but %s for the one %s.",
+		l.report.add("inconsistent-offsets", []int{before.by, s.by}, "Offset %d%s holds %s according to the operation %s, but %s according to the operation %s.",
 			s.Offset, inKey(s.Key), before.Value, l.h[before.by].origin(), s.Value, l.h[s.by].origin())
 	}
 	v := l.value(s.Record)
@@ -206,7 +206,7 @@ func (l *logs) enter(s sighting) {
 	v.offsets = append(v.offsets, s)
 	if len(v.offsets) > allowed {
 		first := v.offsets[0]
-		l.report.add("duplicate", []int{first.by, s.by}, "The value %s%s has more offsets than sends: %d for the operation %s, and %d for the one %s.",
+		l.report.add("duplicate", []int{first.by, s.by}, "The value %s%s appears more often than it was sent: at offset %d according to the operation %s, and at offset %d according to the operation %s.",
 			s.Value, inKey(s.Key), first.Offset, l.h[first.by].origin(), s.Offset, l.h[s.by].origin())
 	}
 }
@@ -231,10 +231,10 @@ func (l *logs) checkLosses(ends map[string]logEnd) {
 			switch {
 			case polled[r] || r.Offset == NoOffset && l.value(r).polled:
 			case r.Offset != NoOffset && r.Offset < highest.Offset:
-				l.report.add("lost-write", []int{i, highest.by}, "The send %s put %s at offset %d%s, but no poll returned that record. The poll %s returned the higher offset %d.",
+				l.report.add("lost-write", []int{i, highest.by}, "The send %s stored %s at offset %d%s, but no poll returned that record, although the poll %s returned the higher offset %d.",
 					o.origin(), r.Value, r.Offset, inKey(r.Key), l.h[highest.by].origin(), highest.Offset)
 			case end.reached && l.h[end.rewind].Call > o.end():
-				l.report.add("unseen", []int{i, end.rewind, end.poll}, "The send %s of %s%s was acknowledged, but no poll returned that record. A consumer rewound afterwards, and the last poll %s got no more records.",
+				l.report.add("unseen", []int{i, end.rewind, end.poll}, "The send %s of %s%s was acknowledged, but no poll returned that record. A consumer later rewound to the start of the log, and the last poll %s returned no more records.",
 					o.origin(), r.Value, inKey(r.Key), l.h[end.poll].origin())
 			case end.tried && l.h[end.rewind].Call > o.end():
 				awaited++
@@ -272,7 +272,7 @@ func (l *logs) checkCycles() {
 			switch sends := l.value(r).sends; {
 			case len(sends) != 1 || sends[0] == top.operation:
 			case states[sends[0]] == visiting:
-				l.report.add("G1c", []int{sends[0], top.operation}, "The transaction %s polled %s%s from the one %s, which in turn depends on records of the first.",
+				l.report.add("G1c", []int{sends[0], top.operation}, "The transaction %s polled %s%s from the transaction %s, which in turn depends on the first transaction's records.",
 					o.origin(), r.Value, inKey(r.Key), l.h[sends[0]].origin())
 			default:
 				path = append(path, frame{sends[0], 0})

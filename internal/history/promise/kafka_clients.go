@@ -109,7 +109,7 @@ func (c *logClient) checkSends(i int) {
 			continue
 		}
 		if before, any := c.sent[r.Key]; any && r.Offset <= before.Offset {
-			c.report.add(internal(before.by == i)+"nonmonotonic-send", []int{before.by, i}, "The send of %s %s got offset %d%s, but its earlier send of %s had got offset %d.",
+			c.report.add(internal(before.by == i)+"nonmonotonic-send", []int{before.by, i}, "The send of %s %s was assigned offset %d%s, but the same client's earlier send of %s was assigned offset %d.",
 				r.Value, c.h[i].origin(), r.Offset, inKey(r.Key), before.Value, before.Offset)
 		}
 		c.sent[r.Key] = sighting{r, i}
@@ -152,19 +152,19 @@ func (c *logClient) checkNext(i int, at position, r Record) {
 	prefix, since := internal(at.by == i && !at.seek), ""
 	switch {
 	case at.seek && at.by == i:
-		since = fmt.Sprintf("when it asked for offset %d", at.next)
+		since = fmt.Sprintf("after requesting offset %d", at.next)
 	case at.seek:
-		since = "first after its client had rewound"
+		since = "as the first record after a rewind"
 	case at.by == i:
-		since = fmt.Sprintf("straight after offset %d", at.next-1)
+		since = fmt.Sprintf("immediately after offset %d", at.next-1)
 	default:
-		since = fmt.Sprintf("after the previous poll %s had ended with offset %d", c.h[at.by].origin(), at.next-1)
+		since = fmt.Sprintf("after the previous poll %s had ended at offset %d", c.h[at.by].origin(), at.next-1)
 	}
 	if r.Offset < at.next {
 		c.report.add(prefix+"nonmonotonic-poll", []int{at.by, i}, "The poll %s returned offset %d%s %s.", c.h[i].origin(), r.Offset, inKey(r.Key), since)
 		return
 	}
 	skipped := c.cells[r.Key][offsets[index]]
-	c.report.add(prefix+"poll-skip", []int{skipped.by, at.by, i}, "The poll %s returned offset %d%s %s. It skipped %s at offset %d, which the operation %s shows.",
+	c.report.add(prefix+"poll-skip", []int{skipped.by, at.by, i}, "The poll %s returned offset %d%s %s. It skipped %s at offset %d, which the operation %s observed.",
 		c.h[i].origin(), r.Offset, inKey(r.Key), since, skipped.Value, skipped.Offset, c.h[skipped.by].origin())
 }

@@ -35,9 +35,9 @@ func (o *Operation) end() int64 {
 // origin returns a phrase that identifies o in a message, such as "by client 1 (called on line 3)".
 func (o *Operation) origin() string {
 	if o.Line == 0 {
-		return fmt.Sprintf("of client %s (called at %d)", o.Client, o.Call)
+		return fmt.Sprintf("by client %s (called at %d)", o.Client, o.Call)
 	}
-	return fmt.Sprintf("of client %s (called in line %d)", o.Client, o.Line)
+	return fmt.Sprintf("by client %s (called on line %d)", o.Client, o.Line)
 }
 
 // Report contains the verdict on a history and the anomalies that were found.
@@ -110,7 +110,7 @@ func qualifyFinalReads[T any](r *Report, h []T, isUnanswered func(*T) bool) {
 		}
 	}
 	if n > 0 {
-		r.qualify(sprintCount(n, "final read", "final reads") + " had no answer")
+		r.qualify(sprintCount(n, "final read", "final reads") + " received no response")
 	}
 }
 
@@ -143,7 +143,7 @@ func inKey(key string) string {
 	if key == "" {
 		return ""
 	}
-	return fmt.Sprintf(" in key %q", key)
+	return fmt.Sprintf(" for key %q", key)
 }
 
 // sprintCount formats n followed by the singular or plural phrase, as appropriate.

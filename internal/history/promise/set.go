@@ -52,7 +52,7 @@ func setsOf(h []SetOperation, r *Report) (sets []*set) {
 			}
 			switch read := &h[e.seen]; {
 			case e.first == none && e.failed != none:
-				r.add("unexpected", []int{e.seen, e.failed}, "The read %s returned %s%s, but its addition %s failed.",
+				r.add("unexpected", []int{e.seen, e.failed}, "The read %s returned %s%s, but the addition of that element %s failed.",
 					read.origin(), e.value, inKey(read.Key), h[e.failed].origin()).Element = e.value
 			case e.first == none:
 				r.add("unexpected", []int{e.seen}, "The read %s returned %s%s, but no operation added it.", read.origin(), e.value, inKey(read.Key)).Element = e.value
@@ -131,9 +131,9 @@ func (s *set) known(e *element) int {
 // proof returns a clause that explains how operation i proves that an element is in the set.
 func (s *set) proof(i int) string {
 	if s.h[i].Read {
-		return "the read " + s.h[i].origin() + " had returned it"
+		return "the read " + s.h[i].origin() + " had already returned it"
 	}
-	return "the addition " + s.h[i].origin() + " had been acknowledged"
+	return "the addition " + s.h[i].origin() + " had already been acknowledged"
 }
 
 // lastReads returns, for each element, the indexes in s.reads of the last read that contained it
@@ -218,7 +218,7 @@ func EventualSet(h []SetOperation) Report {
 			}
 			switch {
 			case lost != none:
-				r.add("lost", []int{known, s.reads[lost]}, "The %s read %s did not return %s%s, although %s before.",
+				r.add("lost", []int{known, s.reads[lost]}, "The %s read %s did not return %s%s, although %s.",
 					which, h[s.reads[lost]].origin(), e.value, inKey(h[known].Key), s.proof(known)).Element = e.value
 			case e.seen == none:
 				unread++
@@ -234,14 +234,14 @@ func EventualSet(h []SetOperation) Report {
 	r.Counts = []Count{{"stable", len(r.StableLatencies)}, {"stale", stale}, {"never-read", unread}, {"reads with repetitions", repeats}}
 	switch {
 	case len(r.StableLatencies) == 0:
-		r.undecided("no read returned an element that was added")
+		r.undecided("no read returned any of the added elements")
 	case unread > 0 && marked:
-		r.undecided("no final read was answered after %d of the acknowledged additions", unread)
+		r.undecided("no final read completed after %d of the acknowledged additions", unread)
 	case unread > 0:
 		r.qualify(sprintCount(unread, "element was", "elements were") + " acknowledged, but the set was not read afterwards")
 	}
 	if behind > 0 {
-		r.qualify("no read is marked as final, and " + sprintCount(behind, "element is", "elements are") + " missing from the last read of a client")
+		r.qualify("no read is marked as final, and " + sprintCount(behind, "element is", "elements are") + " missing from a client's last read")
 	}
 	qualifyFinalReads(&r, h, func(o *SetOperation) bool { return o.Read && o.Final && !o.ok() })
 	return r

@@ -24,7 +24,7 @@ func LinearizableSet(h []SetOperation) Report {
 		}
 	}
 	if !slices.ContainsFunc(h, func(o SetOperation) bool { return o.ok() }) {
-		r.undecided("no operation was answered")
+		r.undecided("no operation received a response")
 	}
 	return r
 }
@@ -53,7 +53,7 @@ func (s *set) checkOrder(r *Report) {
 	for n := range s.elements {
 		if known := s.known(&s.elements[n]); known != none && without[n] != none && h[known].Return < h[s.reads[without[n]]].Call {
 			read := s.reads[without[n]]
-			r.add("stale-read", []int{known, read}, "The read %s did not return %s%s, although %s before.",
+			r.add("stale-read", []int{known, read}, "The read %s did not return %s%s, although %s.",
 				h[read].origin(), s.elements[n].value, inKey(h[read].Key), s.proof(known)).Element = s.elements[n].value
 		}
 	}
@@ -76,7 +76,7 @@ func (s *set) checkOrder(r *Report) {
 				break
 			}
 			if e, read := &s.elements[n], s.reads[index]; !s.has(index, n) {
-				r.add("incomplete-read", []int{e.acked, newest.first, read}, "The read %s returned %s without %s%s, although %s before the addition of %[2]s %[6]s was called.",
+				r.add("incomplete-read", []int{e.acked, newest.first, read}, "The read %s returned %s without %s%s, although %s when the addition of %[2]s %[6]s was called.",
 					h[read].origin(), newest.value, e.value, inKey(h[read].Key), s.proof(e.acked), h[newest.first].origin())
 				return
 			}
