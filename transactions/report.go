@@ -69,8 +69,9 @@ func (l Level) allows(anomaly string) bool {
 }
 
 // Check checks whether history h satisfies level l. The timeout limits the search that some
-// histories require. If the history is invalid, Check returns an error that identifies the 1-based
-// position of the transaction and the invalid field.
+// histories require; unlike in [linearizability.Check], zero does not mean unlimited. If the history
+// is invalid, Check returns an error that identifies the 1-based position of the transaction and the
+// invalid field.
 func Check(h History, l Level, timeout time.Duration) (Report, error) {
 	if l.rare {
 		return rare[l.name].check(h, l, timeout)
