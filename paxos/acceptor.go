@@ -5,35 +5,36 @@ import (
 	"quorumlab/rsm"
 )
 
-// acceptor is the acceptor's part of a server. All of it is on the disk. An acceptor
-// must remember it "even if it fails and then restarts" (Paxos Made Simple §2.2), so it
-// answers only once its disk holds what the answer says.
+// acceptor holds a server's acceptor state, all of which is persistent. An acceptor must remember
+// this state "even if it fails and then restarts" (Paxos Made Simple §2.2), so it responds only
+// once the state that the response reports is durable.
 type acceptor struct {
-	promised Ballot // it accepts nothing in lower ballots
-	ceiling  Slot   // it has accepted nothing in higher slots; see repair.go
-	slots    slots  // the last accepted value of each slot
+	promised Ballot // highest ballot promised; proposals in lower ballots are rejected
+	ceiling  Slot   // upper bound on the slots in which a value has been accepted; see repair.go
+	slots    slots  // the most recently accepted value in each slot
 }
 
-// receivePrepare is phase 1b (Paxos Made Simple §2.2): "If an acceptor receives a
-// prepare request with number n greater than that of any prepare request to which it
-// has already responded, then it responds to the request with a promise not to accept
-// any more proposals numbered less than n and with the highest-numbered proposal (if
-// any) that it has accepted". Here this covers all slots. A repeated Prepare is
-// answered again, because the first answer may have been lost.
+// receivePrepare implements phase 1b (Paxos Made Simple §2.2): "If an acceptor receives a prepare
+// request with number n greater than that of any prepare request to which it has already responded,
+// then it responds to the request with a promise not to accept any more proposals numbered less
+// than n and with the highest-numbered proposal (if any) that it has accepted". A single promise
+// covers all slots. The acceptor also responds to a retransmitted Prepare, because its first
+// response may have been lost.
 func (s *Server) receivePrepare(from node.ID, m Prepare) {
 	handled := s.interceptPrepare(from, m)
 	if handled {
 		return
 	}
 
-	// Refuse a lower ballot.
+	// Reject a ballot that is lower than the promised ballot.
 	if m.Ballot < s.promised {
 		s.refuse(from, m.Ballot)
 		return
 	}
 
-	// Promise a higher one. A repeated request doesn't reset the timer. Otherwise, a proposer that
-	// receives no answers would keep all other servers from running.
+	// Promise a higher ballot. A retransmitted Prepare must not reset the timer. Otherwise, a
+	// proposer that can send but not receive would prevent all other servers from starting an
+	// election.
 	if m.Ballot > s.promised {
 		if !s.promiseIfHigher(from, m.Ballot) {
 			return
@@ -41,15 +42,15 @@ func (s *Server) receivePrepare(from node.ID, m Prepare) {
 		s.expect(from)
 	}
 
-	// Respond with the promise, and the accepted proposals.
+	// Respond with the promise and the accepted proposals.
 	s.sendPromise(from, m)
 }
 
-// interceptPrepare has the additions to phase 1b. It reports whether one of them has handled the
-// request.
+// interceptPrepare applies the extensions to phase 1b, and reports whether one of them has handled
+// the request.
 func (s *Server) interceptPrepare(from node.ID, m Prepare) bool {
 	switch {
-	case s.damaged: // it may have forgotten what it must report: see repair.go
+	case s.damaged: // the acceptor may have lost values that a promise must report; see repair.go
 	case s.protectsLeader(from, m), s.outbids(m): // keepleader.go, withdraw.go
 		s.refuseRival(from, m)
 	case m.Trial:
@@ -60,10 +61,10 @@ func (s *Server) interceptPrepare(from node.ID, m Prepare) bool {
 	return true
 }
 
-// sendPromise answers a Prepare whose ballot the server has promised.
+// sendPromise responds to a Prepare whose ballot the server has promised.
 func (s *Server) sendPromise(proposer node.ID, m Prepare) {
 	if m.First <= s.chosen {
-		s.sendChosen(proposer, m.First) // the promise reports only later slots
+		s.sendChosen(proposer, m.First) // the promise itself omits the chosen slots
 	}
 	promise := s.ownReport(m.Ballot)
 	if !s.repeatsLong(proposer, longPromise, uint64(m.Ballot), promise.Size()) { // long.go
@@ -71,26 +72,26 @@ func (s *Server) sendPromise(proposer node.ID, m Prepare) {
 	}
 }
 
-// ownReport returns what the acceptor reports with a promise.
+// ownReport returns this acceptor's promise for ballot b, including the values that it has accepted
+// in slots not known to be chosen.
 func (s *Server) ownReport(b Ballot) Promise {
 	return Promise{Ballot: b, Chosen: s.chosen, Accepted: s.slots.after(s.chosen), Since: s.since()}
 }
 
-// receiveAccept is phase 2b: an acceptor "accepts the proposal unless it has already
-// responded to a prepare request having a number greater than n" (Paxos Made Simple
-// §2.2).
+// receiveAccept implements phase 2b: an acceptor "accepts the proposal unless it has already
+// responded to a prepare request having a number greater than n" (Paxos Made Simple §2.2).
 func (s *Server) receiveAccept(from node.ID, m Accept) {
-	// Refuse a ballot below the promise (P1a).
+	// Reject a ballot that is lower than the promised ballot (P1a).
 	if m.Ballot < s.promised {
 		s.refuse(from, m.Ballot)
 		return
 	}
 
-	// A higher ballot raises the promise, as its Prepare would have.
+	// An Accept for a higher ballot raises the promise, just as a Prepare would.
 	if !s.follow(from, m.Ballot) {
 		return
 	}
-	if m.Round != 0 { // it replaces a heartbeat
+	if m.Round != 0 { // this Accept doubles as a heartbeat
 		s.askForRepair(from) // repair.go
 	}
 	if !s.matchConfiguration(from, m) { // stop.go
@@ -109,12 +110,13 @@ func (s *Server) receiveAccept(from node.ID, m Accept) {
 // last returns the slot of the last request.
 func (m Accept) last() Slot { return m.First + Slot(len(m.Requests)) - 1 }
 
-// acceptNew accepts the proposals that need a write. It returns false if the disk fails.
+// acceptNew accepts and writes the proposals in m, skipping slots that need no write. It returns
+// false if the disk fails.
 //
-// Values that are known to be chosen don't change. The proposal may be from an old
-// leader and have another value, if this acceptor learned the chosen value without
-// promising the ballot in which it was chosen. A later proposer learns that the
-// slot is chosen, not what was accepted there. So nothing has to be written.
+// Slots that are known to be chosen are never overwritten. A stale leader may propose a different
+// value for such a slot, if this acceptor learned the chosen value without promising the ballot
+// that chose it. Skipping the write is safe, because later proposers are told that the slot is
+// chosen, not what was accepted in it.
 func (s *Server) acceptNew(m Accept) bool {
 	first := min(max(m.First, s.chosen+1), m.last()+1)
 	if s.holds(m.Ballot, first, m.last()) {
@@ -123,8 +125,9 @@ func (s *Server) acceptNew(m Accept) bool {
 	return s.accept(m.Ballot, first, m.Requests[first-m.First:])
 }
 
-// promiseIfHigher promises another server's ballot. Every message of a ballot counts like
-// its Prepare, so accepting a value also raises the promise. It returns false if the disk fails.
+// promiseIfHigher promises another server's ballot if it exceeds the current promise. Every message
+// in a ballot acts as an implicit Prepare, so accepting a value also raises the promise. It returns
+// false if the disk fails.
 func (s *Server) promiseIfHigher(proposer node.ID, b Ballot) bool {
 	if b <= s.promised {
 		return true
@@ -136,14 +139,15 @@ func (s *Server) promiseIfHigher(proposer node.ID, b Ballot) bool {
 	return true
 }
 
-// refuse tells a proposer of the ballot that is in its way, so that it can abandon its own (end
-// of Paxos Made Simple §2.2).
+// refuse sends a Nack with the ballot that blocks the proposer, so that the proposer can abandon
+// its own ballot (end of Paxos Made Simple §2.2).
 func (s *Server) refuse(proposer node.ID, b Ballot) {
 	m := Nack{Ballot: b, Promised: s.promised}
 	s.env.Send(proposer, s.withOwnBallot(m)) // withdraw.go
 }
 
-// promise raises the promise. It returns false if the disk fails.
+// promise raises the promised ballot to b and writes it to disk. It returns false if the disk
+// fails.
 func (s *Server) promise(b Ballot) bool {
 	if !s.savePromise(b, s.ceiling) {
 		return false
@@ -168,8 +172,8 @@ func (s *Server) accept(b Ballot, first Slot, requests []rsm.Request) bool {
 	return true
 }
 
-// holds reports whether the server has already accepted values of this ballot in all
-// these slots. A repeated Accept then needs no write.
+// holds reports whether the server has accepted a value in ballot b in every slot from first
+// through last. If so, a retransmitted Accept needs no write.
 func (s *Server) holds(b Ballot, first, last Slot) bool {
 	for slot := first; slot <= last; slot++ {
 		if s.slots.at(slot).Ballot != b {

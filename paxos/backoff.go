@@ -2,15 +2,15 @@ package paxos
 
 import "time"
 
-// Back-off (Chandra and Toueg, "Unreliable Failure Detectors for Reliable Distributed Systems",
-// JACM 1996): if the network is slower than the timeouts, each election is interrupted by the next
-// one. So servers wait longer after each attempt. Acceptors do so too. Otherwise they would time
-// out before they hear from the winner.
+// Election backoff (Chandra and Toueg, "Unreliable Failure Detectors for Reliable Distributed
+// Systems", JACM 1996): if network latency exceeds the leader timeout, each election is interrupted
+// by the next. Servers therefore increase their timeouts after each failed election. Acceptors must
+// back off too, or they would time out before hearing from the winner.
 
-// backoff counts attempts to elect a leader.
+// backoff counts election attempts, which determine how much the timeouts are increased.
 type backoff struct {
-	attempts int // the elections that the server has joined since it last knew a leader
-	wonAfter int // leader: the attempts until it was elected
+	attempts int // number of elections joined since the server last knew of a leader
+	wonAfter int // leader only: the value of attempts when the server was elected
 }
 
 func (b *backoff) countAttempt() { b.attempts++ }
@@ -19,9 +19,10 @@ func (b *backoff) reset() { *b = backoff{} }
 
 func (b *backoff) win() { *b = backoff{wonAfter: b.attempts} }
 
-// backedOff doubles a timeout for each attempt to elect a leader after the first.
+// backedOff returns timeout, doubled for each attempt after the first, up to a factor of
+// Config.MaxPatience.
 func (s *Server) backedOff(timeout time.Duration, attempts int) time.Duration {
-	const enough = 10 // doublings to exceed any valid MaxPatience
+	const enough = 10 // 1<<10 exceeds any valid MaxPatience
 	factor := 1 << min(max(attempts-1, 0), enough)
 	return timeout * time.Duration(min(factor, s.config.MaxPatience))
 }

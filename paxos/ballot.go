@@ -6,14 +6,14 @@ import (
 	"quorumlab/node"
 )
 
-// Slot is a position in the sequence of commands. Each slot is a separate instance of
-// consensus. The first slot is 1; zero means none.
+// Slot is a position in the sequence of commands. Each slot is a separate instance of consensus.
+// Slots are numbered from 1, and zero means no slot.
 type Slot uint64
 
-// Ballot numbers the attempts to have values chosen. Ballots are totally ordered. Each
-// belongs to one server, because "different proposers choose their numbers from
-// disjoint sets of numbers" (Paxos Made Simple §2.5): the remainder of a ballot divided
-// by 1000 is the ID of its server. Zero means none, and is lower than any other.
+// Ballot is a proposal number, which identifies one attempt to get values chosen. Ballots are
+// totally ordered. Because "different proposers choose their numbers from disjoint sets of numbers"
+// (Paxos Made Simple §2.5), each ballot belongs to one server, whose ID is the ballot modulo 1000.
+// Zero means no ballot, and is lower than all other ballots.
 type Ballot uint64
 
 // ballotsPerRound is one more than the highest ID that a server may have.
@@ -24,14 +24,15 @@ func nextBallot(b Ballot, server node.ID) Ballot {
 	return Ballot((b.Round()+1)*ballotsPerRound + uint64(server))
 }
 
-// Round returns the more significant part of the ballot, which counts the attempts.
-// With [Config.TieOrder], an attempt takes several rounds.
+// Round returns the high-order part of the ballot, which increases with each attempt. If
+// [Config.TieOrder] is set, each attempt spans multiple rounds.
 func (b Ballot) Round() uint64 { return uint64(b) / ballotsPerRound }
 
 // Server returns the server to which the ballot belongs.
 func (b Ballot) Server() node.ID { return node.ID(b % ballotsPerRound) }
 
-// String returns round and server, such as 3.2. For a ballot of no server, it returns only the round.
+// String formats the ballot as round.server, such as "3.2". If a nonzero ballot belongs to no
+// server, String returns only the round.
 func (b Ballot) String() string { return string(b.append(make([]byte, 0, 24))) }
 
 func (b Ballot) append(text []byte) []byte {

@@ -6,21 +6,22 @@ import (
 	"quorumlab/rsm"
 )
 
-// Batching: requests that arrive at the same instant, or while the server is busy, share one write
-// to the log and one message to each acceptor. Each still has its own slot.
+// Batching: requests that arrive simultaneously, or while the server is busy, share a single log
+// write and a single message to each acceptor. Each request still occupies a separate slot.
 
-// enqueue has a request proposed as soon as possible.
+// enqueue queues a request to be proposed as soon as possible.
 func (s *Server) enqueue(r rsm.Request) {
 	if len(s.waiting) == cap(s.waiting) {
-		s.waiting = slices.Grow(s.waiting, min(16+len(s.slots.proposals), batchRequests)) // most leaders get few requests
+		// start small, because most leaders receive few requests
+		s.waiting = slices.Grow(s.waiting, min(16+len(s.slots.proposals), batchRequests))
 	}
-	// The array is shared with earlier Accepts, but only the part after theirs is
-	// written.
+	// Earlier Accepts share this backing array, but append writes only beyond their elements.
 	s.waiting = append(s.waiting, r)
 	s.proposeWaiting()
 }
 
-// proposeWaiting has a leader propose the waiting requests, now or with the next batch.
+// proposeWaiting proposes the pending requests, either immediately or with the next batch. It does
+// nothing unless the server is the leader.
 func (s *Server) proposeWaiting() {
 	switch {
 	case s.role != leading:
@@ -31,8 +32,8 @@ func (s *Server) proposeWaiting() {
 	}
 }
 
-// scheduleFlush proposes the waiting requests after all messages in the inbox have been
-// handled. So requests that arrived together share one message and one write.
+// scheduleFlush arranges for flushBatch to run after the messages already in the inbox, so that
+// requests that arrived together share one message and one write.
 func (s *Server) scheduleFlush() {
 	if !s.flushing {
 		s.flushing = true
@@ -40,14 +41,14 @@ func (s *Server) scheduleFlush() {
 	}
 }
 
-// resumeBatch continues with the values that have waited until earlier slots were chosen.
+// resumeBatch schedules a flush if any values were waiting for earlier slots to be chosen.
 func (s *Server) resumeBatch() {
 	if len(s.waiting) > 0 || len(s.inherited) > 0 || s.next() <= s.fillTo {
 		s.scheduleFlush()
 	}
 }
 
-// flushBatch proposes the waiting values, as far as there is room.
+// flushBatch proposes as many pending values as the window allows.
 func (s *Server) flushBatch() {
 	s.flushing = false
 	s.startReads() // reads.go
@@ -59,22 +60,22 @@ func (s *Server) flushBatch() {
 	}
 }
 
-// takeBatch returns at most n new values: waiting requests, and then no-ops if slots must be
-// filled. No value follows a stop.
+// takeBatch returns up to n new values to propose: pending requests first, then no-ops for any
+// slots that must be filled. A stop command always ends the batch.
 func (s *Server) takeBatch(n int) []rsm.Request {
 	if len(s.waiting) == 0 {
 		return s.noOps(s.next(), n)
 	}
 	values := s.takeWaiting(n)
 	if !s.config.Pipelining && s.stopIn <= s.chosen {
-		// The next proposal follows only after a round trip, and requests may be waiting
-		// again by then. The no-ops would never have their turn.
+		// Without pipelining, the next proposal is a round trip away, and more requests may have
+		// arrived by then. Add the no-ops now, so that they are not starved.
 		values = append(values, s.noOps(s.next()+Slot(len(values)), n-len(values))...)
 	}
 	return values
 }
 
-// takeWaiting returns at most n waiting requests, stamped for the next slots.
+// takeWaiting dequeues up to n pending requests and stamps them for the next slots.
 func (s *Server) takeWaiting(n int) (values []rsm.Request) {
 	n = s.untilStop(s.waiting[:min(n, len(s.waiting))])
 	if !s.config.Batching {
@@ -85,23 +86,25 @@ func (s *Server) takeWaiting(n int) (values []rsm.Request) {
 		values[i] = s.executor.Stamp(values[i], s.epoch(s.next()+Slot(i)))
 	}
 	if len(s.waiting) < batchRequests && sizeOf(values) > sharedBytes {
-		s.waiting = append([]rsm.Request(nil), s.waiting...) // the array would keep these commands until it is full
+		// otherwise the old array would keep these large commands alive until it filled up
+		s.waiting = append([]rsm.Request(nil), s.waiting...)
 	}
 	return values
 }
 
-// sharedBytes is the length up to which proposals share their array with later requests.
+// sharedBytes is the size limit up to which a batch of proposals may share its backing array with
+// later requests.
 const sharedBytes = 16 << 10
 
-// noOps returns at most n no-ops for the slots from first on, as far as these must be filled.
+// noOps returns up to n no-ops for the slots from first through s.fillTo.
 func (s *Server) noOps(first Slot, n int) []rsm.Request {
 	return make([]rsm.Request, max(0, min(n, int(s.fillTo)+1-int(first))))
 }
 
-// epoch returns the number of the leader's term in office, which is stamped on the commands of a
-// slot: first the slot's membership, then the ballot. The ballot alone is not enough.
-// The leader of a new membership may have a lower ballot than earlier leaders, if its
-// acceptors never heard of those.
+// epoch returns a number that increases with each new leader, and is stamped on the command
+// proposed in slot. It is ordered by the slot's membership first and by ballot second. The ballot
+// alone is not enough, because the leader of a new membership may have a lower ballot than earlier
+// leaders if its acceptors never heard from them.
 func (s *Server) epoch(slot Slot) uint64 {
 	return uint64(s.governing(slot).From)<<32 + uint64(s.ballot)
 }

@@ -8,23 +8,23 @@ import (
 	"quorumlab/rsm"
 )
 
-// membershipChange is a membership change for which an administrator waits.
+// membershipChange tracks a membership change whose administrator is waiting for a response.
 type membershipChange struct {
-	from node.ID // the administrator; zero if none waits
+	from node.ID // the administrator, or zero if no change is pending
 	id   uint64
 	learning
 }
 
-// receiveChangeMembership proposes new members. Only one change is in progress at a
-// time, and it lasts until its administrator has an answer.
+// receiveChangeMembership handles a membership change request. Only one change can be in progress
+// at a time, and it remains in progress until the administrator has been sent a response.
 func (s *Server) receiveChangeMembership(from node.ID, m rsm.ChangeMembership) {
 	if s.role != leading {
 		s.env.Send(from, rsm.AdminReply{ID: m.ID, Status: rsm.NotLeader, Leader: s.expected})
 		return
 	}
 	if m.ID != 0 && s.memberships[0].ID == m.ID {
-		if s.change.id < m.ID { // none waits, or only an earlier one
-			s.checkChange() // answers the earlier one
+		if s.change.id < m.ID { // no change is pending, or only an earlier change
+			s.checkChange() // respond to the earlier change first
 			s.change = membershipChange{from: from, id: m.ID}
 			s.checkChange()
 		}
@@ -47,14 +47,16 @@ func (s *Server) receiveChangeMembership(from node.ID, m rsm.ChangeMembership) {
 	s.learn(m)
 }
 
-// validateChange returns the reason why a membership change must be refused, or nil.
+// validateChange returns the reason for rejecting a membership change, or nil if the change is
+// allowed. The reason is sent in an AdminReply, so rewording it changes message sizes and saved
+// traces.
 func (s *Server) validateChange(m rsm.ChangeMembership, underWay bool) error {
 	switch {
 	case s.change.proposal != nil:
 		return errors.New("paxos: new servers are still learning for another change")
 	case m.ID == 0:
 		return errors.New("paxos: ID is 0: a change has to have a number")
-	case m.ID < s.memberships[0].ID: // an old copy, which would undo later changes
+	case m.ID < s.memberships[0].ID: // a delayed duplicate, which would undo later changes
 		return fmt.Errorf("paxos: a later change, number %d, was made already", s.memberships[0].ID)
 	case underWay || s.confirming():
 		return errors.New("paxos: another change is under way")
@@ -74,8 +76,8 @@ func (s *Server) validateChange(m rsm.ChangeMembership, underWay bool) error {
 	return nil
 }
 
-// changeUnderWay looks for a change that is not in force yet: chosen, proposed,
-// inherited or waiting.
+// changeUnderWay returns the ID of a membership change that has not taken effect yet, whether it is
+// chosen, proposed, inherited or still queued.
 func (s *Server) changeUnderWay() (id uint64, found bool) {
 	if n := len(s.memberships); n > 1 {
 		return s.memberships[n-1].ID, true
@@ -97,18 +99,19 @@ func (s *Server) changeUnderWay() (id uint64, found bool) {
 	return id, found
 }
 
-// confirming reports whether a change is in force, but its administrator still waits.
+// confirming reports whether a membership change has taken effect but has not yet been acknowledged
+// to its administrator.
 func (s *Server) confirming() bool {
 	return s.change.from != 0 && s.change.id == s.memberships[0].ID
 }
 
-// checkChange reports a change as done once the new members can continue without the
-// old ones. For that, they must know that they are the members, because no other server
-// could tell them what was chosen. The disks of a majority must hold this, so that
-// every quorum has a server that knows it.
+// checkChange acknowledges a membership change once the new members can continue without the old
+// members. This requires that they know about the change, because nobody else could tell them which
+// values were chosen. A majority of the new members must have stored the change durably, so that
+// every quorum includes a server that knows about it.
 func (s *Server) checkChange() {
 	m := &s.memberships[0]
-	if s.change.from != 0 && s.change.id < m.ID { // inherited from another leader
+	if s.change.from != 0 && s.change.id < m.ID { // superseded by a change inherited from another leader
 		s.giveUpChange(fmt.Sprintf("a later change, number %d, was made already", m.ID))
 	}
 	if !s.confirming() {
@@ -125,7 +128,8 @@ func (s *Server) checkChange() {
 	}
 }
 
-// endChange answers the administrator once the disk holds what the answer says.
+// endChange sends reply to the administrator once all earlier writes are durable, and clears the
+// pending change.
 func (s *Server) endChange(reply rsm.AdminReply) {
 	if s.change.from != 0 {
 		reply.ID = s.change.id

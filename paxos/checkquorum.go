@@ -2,11 +2,13 @@ package paxos
 
 import "cmp"
 
-// CheckQuorum: a leader that does not hear from a quorum for an election timeout steps down
-// (Ongaro's dissertation §6.2). It can't get anything chosen, so its clients would wait in vain, and
-// its heartbeats might keep some followers from electing a better leader.
+// CheckQuorum: a leader steps down if it does not hear from a quorum within a leader timeout
+// (Ongaro's dissertation §6.2). Such a leader cannot get any value chosen, so its clients would
+// wait indefinitely, and its heartbeats might prevent some followers from electing a
+// better-connected leader.
 
-// startQuorumChecks begins the checks of a new leader. For the first one, its election counts.
+// startQuorumChecks starts a new leader's periodic quorum checks. The first check always passes,
+// because the election counts as contact with a quorum.
 func (s *Server) startQuorumChecks() {
 	if s.config.CheckQuorum {
 		s.resetQuorumTimer()

@@ -16,7 +16,7 @@ func (s *Server) receiveRequest(from node.ID, r rsm.Request) {
 	case s.executor.TooLong(from, r, s.config.MaxCommandBytes):
 	case s.bypassesLog(r):
 		s.receiveRead(from, r) // reads.go
-	case s.executor.Admit(from, r): // unless the client has sent it before
-		s.enqueue(r) // propose follows, with the next batch
+	case s.executor.Admit(from, r): // false for a duplicate request
+		s.enqueue(r) // the next flush calls propose
 	}
 }

@@ -9,166 +9,174 @@ import (
 	"quorumlab/node"
 )
 
-// Config lists the servers and sets how they behave. All servers must have the same
-// configuration.
+// Config specifies the members of a cluster and their behaviour. All servers must use the same
+// configuration. Start from [DefaultConfig], because the zero value is not valid.
 type Config struct {
-	// Servers are the initial members of the cluster, without duplicates, with IDs from
-	// 1 to 999. A server that is not in the list takes part once a membership change
-	// adds it.
+	// Servers lists the initial members of the cluster, which must have distinct IDs between 1 and
+	// 999. A server that is not listed stays idle until a membership change adds it.
 	Servers []node.ID
-	// A server that hears from no leader for a random time between LeaderTimeoutMin and
-	// LeaderTimeoutMax tries to become leader. It waits as long again after another
-	// server has used a higher ballot, so a wider range ends duels sooner.
+	// LeaderTimeoutMin and LeaderTimeoutMax bound the random leader timeout. A server that does not
+	// hear from a leader within the timeout tries to become leader. A proposer that is pre-empted
+	// by a higher ballot waits for another timeout, so a wider range resolves duels between
+	// proposers sooner.
 	LeaderTimeoutMin time.Duration
 	LeaderTimeoutMax time.Duration
-	// HeartbeatInterval is the longest time that a leader stays silent. It must be less
-	// than LeaderTimeoutMin. Make it several times less, so that a lost message does no
-	// harm.
+	// HeartbeatInterval is the maximum time between the leader's messages to a follower. It must be
+	// less than LeaderTimeoutMin, and should be several times smaller so that one lost message does
+	// not trigger an election.
 	HeartbeatInterval time.Duration
-	// TieOrder lists servers, each preferred to those before it. Of rivals in an election, the
-	// preferred one has the higher ballot. A leader also prefers it as its successor, among
-	// members that are equally fit. Without a list, the rival with the highest ID wins.
+	// TieOrder lists servers in increasing order of preference. When proposers compete in the same
+	// election, the preferred server uses the higher ballot. A leader also uses this order to break
+	// ties when it chooses its successor. If TieOrder is empty, the proposer with the highest ID
+	// wins.
 	TieOrder []node.ID
-	// MaxPatience limits how many times its timeout a server waits. Proposers and acceptors
-	// double their timeouts after each election without a winner. So a cluster finds a leader
-	// even if its network is slower than its timeouts. With 1, they never wait longer.
+	// MaxPatience is the maximum backoff factor. Proposers and acceptors double their timeouts
+	// after each failed election, up to this factor, which lets a cluster elect a leader even if
+	// network latency exceeds the configured timeouts. A value of 1 disables backoff.
 	MaxPatience int
-	// KeepLeader makes acceptors that hear from a leader refuse promises to other
-	// servers. A server that can't hear the leader then can't replace it.
+	// KeepLeader makes an acceptor reject other servers' Prepare requests while it hears from a
+	// leader. This prevents a server that is partitioned from the leader from deposing it.
 	KeepLeader bool
-	// PreVote makes a server ask whether a quorum would promise before it asks for the
-	// promises. Otherwise, a server that was cut off returns with a higher ballot, and the
-	// leader has to give way. This trial costs one more round trip per election.
+	// PreVote makes a server run a trial round, which checks that a quorum would promise its
+	// ballot, before it requests real promises. This prevents a partitioned server from rejoining
+	// with a higher ballot and deposing the leader, at the cost of one extra round trip per
+	// election.
 	PreVote bool
-	// AskFirst switches PreVote on as long as KeepLeader is on.
+	// AskFirst enables PreVote if KeepLeader is also enabled.
 	AskFirst bool
-	// PromiseFirst makes a proposer store its own promise before it asks the others, as a
-	// candidate of Raft stores its vote. Without it, the proposer promises last, and can
+	// PromiseFirst makes a proposer persist its own promise before it sends Prepare, just as a Raft
+	// candidate persists its vote. If false, the proposer makes its own promise last, and can
 	// withdraw its ballot until then.
 	PromiseFirst bool
-	// RedirectUntilElected keeps clients away from a server until it leads, as in Raft. Without
-	// it, a server takes requests during phase 1, and the first request to a new cluster
-	// starts that phase.
+	// RedirectUntilElected makes a server redirect clients until it has become leader, as in Raft.
+	// If false, the server queues requests during phase 1, and the first request to a new cluster
+	// starts phase 1.
 	RedirectUntilElected bool
-	// CheckQuorum makes a leader step down if it has not heard from a quorum between
-	// two checks. Otherwise, a leader that can send but not receive would block
-	// the cluster forever.
+	// CheckQuorum makes a leader step down if it does not hear from a quorum within QuorumTimeout.
+	// Otherwise, a leader that can send but not receive would block the cluster forever.
 	CheckQuorum bool
-	// QuorumTimeout is the time between these checks. Zero means LeaderTimeoutMax.
-	// Acceptors answer only when their disks hold the values, so long commands may need more.
+	// QuorumTimeout is the interval between the leader's quorum checks if CheckQuorum is enabled.
+	// If zero, it defaults to LeaderTimeoutMax. Large commands may require a longer timeout,
+	// because acceptors respond only after syncing the values.
 	QuorumTimeout time.Duration
-	// Reads sets how read-only requests are answered. Later modes cost less.
+	// Reads specifies how the leader serves read-only requests. The default is [ReadLog].
 	Reads ReadMode
-	// ClockDriftBound is how many times faster than another one server's clock may run.
-	// ReadLease is linearizable only if the clocks keep this bound. No other setting
-	// depends on it.
+	// ClockDriftBound is the maximum ratio between the clock rates of any two servers; for example,
+	// 1.1 allows one clock to run 10% faster than another. [ReadLease] is linearizable only if the
+	// clocks stay within this bound. No other feature depends on it.
 	ClockDriftBound float64
-	// Phase1Quorum and Phase2Quorum are the numbers of acceptors that must promise and
-	// accept. Zero means a majority. The two must add up to more than the number of
-	// servers, so that every phase 1 quorum shares an acceptor with every phase 2
-	// quorum. With a smaller Phase2Quorum, clients get answers sooner, and the leader
-	// can continue with more servers down. With the larger Phase1Quorum that this
-	// requires, fewer servers may be down when a new leader is needed (Flexible Paxos,
-	// OPODIS 2016).
+	// Phase1Quorum and Phase2Quorum are the numbers of acceptors that must promise a ballot and
+	// accept a value, respectively. If zero, each defaults to a majority. Their sum must exceed the
+	// number of servers, so that every phase 1 quorum intersects every phase 2 quorum. A smaller
+	// Phase2Quorum reduces latency and lets an established leader tolerate more failures, but
+	// requires a larger Phase1Quorum, so elections tolerate fewer failures (Flexible Paxos, OPODIS
+	// 2016).
 	Phase1Quorum, Phase2Quorum int
-	// Window is the maximum number of open slots. It limits how much a new leader must
-	// ask about and propose again. It must be large enough to keep the links busy. With
-	// ByWindow, it is also the number of slots until a membership change takes effect.
+	// Window is the maximum number of slots that can be proposed but not yet chosen. It bounds the
+	// number of values that a new leader must recover and propose again, and must be large enough
+	// to keep the network links busy. With [ByWindow], it is also the number of slots after which a
+	// membership change takes effect.
 	Window int
-	// EagerCommit makes a leader announce chosen values at once, instead of with its
-	// next Accept or Heartbeat. It costs one message to each other server.
+	// EagerCommit makes the leader announce chosen slots immediately, instead of piggybacking the
+	// announcement on its next Accept or Heartbeat. This costs one extra message per follower.
 	EagerCommit bool
-	// SnapshotSlots is the number of slots after which a server replaces the commands
-	// so far by a snapshot. With a smaller value, the log is shorter and restarts are
-	// faster, but servers that are behind need a whole snapshot sooner. Zero means
-	// never.
+	// SnapshotSlots is the number of slots between snapshots. A smaller value keeps the log shorter
+	// and speeds up restarts, but lagging servers need a snapshot transfer sooner. If zero, the
+	// number of slots never triggers a snapshot.
 	SnapshotSlots int
-	// SnapshotKeep is the number of slots before a snapshot that stay in memory. A
-	// server that is only a little behind then doesn't need the whole snapshot.
+	// SnapshotKeep is the number of slots that remain in memory although the snapshot covers them.
+	// They let a server that is only slightly behind catch up without a snapshot transfer.
 	SnapshotKeep int
-	// SnapshotBytes bounds memory if commands are long. A server also takes a snapshot
-	// after applying this many bytes of commands, or an eighth of the last snapshot's length
-	// if that is more; some servers take it later, but before twice as many. It keeps at most
-	// this many before the snapshot. Zero means no limit.
+	// SnapshotBytes bounds memory usage when commands are large. A server takes a snapshot after
+	// applying this many bytes of commands, even if SnapshotSlots has not been reached, and keeps
+	// at most this many bytes of commands in the log behind the snapshot. Both limits grow with the
+	// snapshot size; see MaxLogBytes. If zero, there is no byte limit.
 	SnapshotBytes int
-	// MaxLogBytes limits that eighth, and the commands between two snapshots to a quarter of it.
-	// Zero means no limit.
+	// MaxLogBytes caps the two limits that grow with the size of the last snapshot. If zero, there
+	// is no cap. It has no effect unless SnapshotBytes is set.
+	//
+	//	bytes kept in the log behind a snapshot:  max(SnapshotBytes, min(size/8, MaxLogBytes))
+	//	bytes applied before the next snapshot:   max(SnapshotBytes, min(size/8, MaxLogBytes/4))
+	//
+	// Some servers wait up to two thirds longer, so that the servers do not all take a snapshot at
+	// the same time.
 	MaxLogBytes int
-	// SnapshotFileBytes makes a snapshot live on the disk, in files of about this length. The
-	// server neither reads nor receives it as a whole, and the queue of package mq keeps its
-	// messages there. Zero means that the snapshot is in memory too.
+	// SnapshotFileBytes, if positive, keeps the snapshot on disk in files of roughly this size. The
+	// server then never loads the whole snapshot into memory, even while receiving it, and package
+	// mq stores its queued messages in these files. If zero, the snapshot is also held in memory.
 	SnapshotFileBytes int
-	// SnapshotChunkBytes is the most that one message carries of a snapshot. Larger
-	// chunks need fewer round trips; smaller ones delay other messages less.
+	// SnapshotChunkBytes is the maximum amount of snapshot data in one message. Larger chunks need
+	// fewer round trips, while smaller chunks cause less delay for other messages.
 	SnapshotChunkBytes int
 
-	// Batching proposes together all requests that arrive at the same instant, or while
-	// the server is busy: one write, and one message to each acceptor, for any number
-	// of slots. It adds no delay. Without it, each request is proposed alone.
+	// Batching combines all requests that arrive simultaneously, or while the server is busy, into
+	// one log write and one message per acceptor. The leader never waits for a batch to fill. If
+	// false, each request is proposed separately.
 	Batching bool
-	// NoGroupCommit gives each write to the log its own sync. Otherwise, one sync covers
-	// everything that was written while the previous one was under way.
+	// NoGroupCommit syncs each log write separately. By default, one sync covers everything that
+	// was written while the previous sync was in progress.
 	NoGroupCommit bool
-	// Pipelining lets a leader propose values in further slots before earlier ones are
-	// chosen, up to Window. A slow network then costs latency but not throughput.
-	// Without it, new requests wait and are proposed together.
+	// Pipelining lets the leader propose values in up to Window slots before the earlier slots are
+	// chosen, so that network latency does not limit throughput. If false, new requests wait until
+	// all earlier proposals are chosen.
 	Pipelining bool
-	// FastRetransmit repairs the loss of a message with the next ones, as Raft and TCP do. An
-	// answer then covers earlier slots too, and an acceptor reports gaps. Without it, the
-	// leader asks about a slot after a heartbeat interval.
+	// FastRetransmit uses subsequent messages to recover from a lost message, as Raft and TCP do:
+	// acknowledgements are cumulative, and acceptors report gaps on their own. If false, the leader
+	// asks about an unacknowledged slot only after a heartbeat interval.
 	FastRetransmit bool
-	// ParallelWrite sends Accepts while the leader is still writing the values to its
-	// own disk. This saves the time of one disk write per command. Without it, the
-	// leader writes first.
+	// ParallelWrite lets the leader send Accepts while it is still writing the values to its own
+	// disk, which removes one disk write from the commit latency. If false, the leader syncs the
+	// values before sending them.
 	ParallelWrite bool
-	// MaxInFlightSlots limits how far a leader's Accepts may run ahead of an acceptor's
-	// last answer. A slow or crashed acceptor is not flooded; it later learns what it
-	// missed at its own pace. It must be at least Window, so that acceptors that answer
-	// are not held up.
+	// MaxInFlightSlots limits how many slots the leader's Accepts may run ahead of an acceptor's
+	// last response. This avoids flooding a slow or crashed acceptor, which catches up later at its
+	// own pace. The limit must be at least Window, so that responsive acceptors are never
+	// throttled.
 	MaxInFlightSlots int
-	// MaxCommandBytes limits the length of a command. Requests with longer ones are
-	// refused. It bounds how long a heartbeat waits behind an Accept on the same link.
+	// MaxCommandBytes is the maximum size of a command; larger requests are rejected. The limit
+	// bounds how long a heartbeat can be queued behind an Accept on the same link.
 	MaxCommandBytes int
 
-	// Reconfiguration sets when a membership change takes effect.
+	// Reconfiguration specifies when a membership change takes effect. The default is [ByWindow].
 	Reconfiguration Reconfiguration
-	// LearningRounds is the number of rounds in which new servers may catch up before
-	// the change that adds them is proposed. In a round, they learn what was chosen
-	// before it began. After a short round, the change continues. So the cluster never
-	// waits for an acceptor that still has everything to learn. With zero, they become
-	// members at once.
+	// LearningRounds is the maximum number of catch-up rounds for new servers before the change
+	// that adds them is proposed. In each round, the new servers learn all values that were chosen
+	// before the round started, and the change proceeds as soon as a round completes quickly. This
+	// ensures that the cluster never waits for an acceptor with an empty log. If zero, the change
+	// is proposed immediately.
 	LearningRounds int
-	// NoHandOver makes a leader that was removed from the cluster just step down. The members
-	// then wait for a leader timeout. Otherwise it tells one of them to take over at once.
+	// NoHandOver makes a leader simply step down once it has been removed from the cluster, so the
+	// remaining members must wait for a leader timeout. By default, the leader transfers leadership
+	// to one of the members.
 	NoHandOver bool
 
-	// EqualTerms switches PromiseFirst, RedirectUntilElected and FastRetransmit on. With AskFirst
-	// it also switches PreVote on, and without Batching, NoGroupCommit.
+	// EqualTerms enables PromiseFirst, RedirectUntilElected and FastRetransmit. It also enables
+	// PreVote if AskFirst is set, and NoGroupCommit if Batching is disabled.
 	//
 	// Deprecated: set those options.
 	EqualTerms bool
 
-	// Cluster is the name of the cluster. A server refuses to start on the disk of a
-	// cluster with another name, or to install its snapshot.
+	// Cluster is the name of the cluster. A server does not start from a disk, or install a
+	// snapshot, that belongs to a cluster with a different name; see [ClusterError].
 	Cluster string
 }
 
-// Reconfiguration is a way to change the members.
+// Reconfiguration selects the algorithm for membership changes.
 type Reconfiguration uint8
 
 const (
-	// ByWindow: a change chosen in slot i takes effect in slot i+Window. Commands
-	// continue meanwhile (Paxos Made Simple §3).
+	// ByWindow makes a membership change that is chosen in slot i take effect in slot i+Window. The
+	// cluster continues to process commands in the meantime (Paxos Made Simple §3).
 	ByWindow Reconfiguration = iota
-	// ByStop: a change chosen in slot i takes effect in slot i+1. It is the last
-	// command of its configuration, and nothing is proposed after it until it is
-	// chosen. So it takes effect sooner, but commands have to wait (Lamport, Malkhi and
-	// Zhou, "Stoppable Paxos", 2008).
+	// ByStop makes a membership change that is chosen in slot i take effect in slot i+1. The change
+	// is the last command of its configuration, and nothing is proposed after it until it is
+	// chosen. It takes effect sooner than with ByWindow, but blocks other commands in the meantime
+	// (Lamport, Malkhi and Zhou, "Stoppable Paxos", 2008).
 	ByStop
 )
 
-// DefaultConfig returns a configuration with leader timeouts of 150 to 300 ms, a
-// heartbeat every 50 ms, and KeepLeader, AskFirst and CheckQuorum.
+// DefaultConfig returns a configuration for the given servers with leader timeouts of 150 to 300 ms
+// and a heartbeat interval of 50 ms. KeepLeader, AskFirst and CheckQuorum are enabled.
 func DefaultConfig(servers []node.ID) Config {
 	return Config{
 		Servers:           slices.Clone(servers),
@@ -197,7 +205,8 @@ func DefaultConfig(servers []node.ID) Config {
 	}
 }
 
-// translated replaces AskFirst and the deprecated field by the options that they stand for.
+// translated returns a copy of c with the options implied by AskFirst and the deprecated EqualTerms
+// enabled.
 func (c Config) translated() Config {
 	c.PreVote = c.PreVote || c.AskFirst && c.KeepLeader
 	if c.EqualTerms {
@@ -210,10 +219,10 @@ func (c Config) translated() Config {
 	return c
 }
 
-// ConfigError reports an invalid setting.
+// ConfigError describes an invalid field in a [Config].
 type ConfigError struct {
-	Field   string // of Config
-	Problem string // its value, and what is allowed
+	Field   string // name of the invalid field
+	Problem string // description of the field's value and of the allowed values
 }
 
 func (e *ConfigError) Error() string { return "paxos: " + e.Field + " " + e.Problem }
@@ -265,8 +274,7 @@ func (c Config) validateReads() error {
 	return nil
 }
 
-// maxCommand is the longest command that surely fits into a record of the write-ahead
-// log.
+// maxCommand is the largest command size that is guaranteed to fit in a write-ahead log record.
 const maxCommand = wal.MaxRecordBytes / 2
 
 func (c Config) validateLimits() error {
@@ -303,7 +311,9 @@ func (c Config) validateSnapshots() error {
 	return nil
 }
 
-// validateServers checks a list of members.
+// validateServers checks that a member list is valid and compatible with the quorum sizes. Its
+// errors are also sent in AdminReply.Reason, so rewording them changes message sizes and saved
+// traces.
 func (c Config) validateServers(servers []node.ID) error {
 	n := len(servers)
 	if n == 0 {

@@ -6,11 +6,11 @@ import (
 	"quorumlab/node"
 )
 
-// Disconnected implements node.DisconnectHandler. If the leader's process has probably
-// ended, this server neither waits for the leader timeout nor refuses a promise to others.
-// The delay is random, because the other servers notice it at the same time. If the leader
-// is alive, the others still hear from it and refuse their promises. A leader with leases
-// relies on the timeouts, so this server then ignores the hint.
+// Disconnected implements node.DisconnectHandler. A closed connection to the leader suggests that
+// its process has exited, so the follower cuts its leader timeout short and stops rejecting other
+// proposers. The remaining delay is random, because all followers notice the disconnection at the
+// same time. If the leader is in fact alive, the other followers still hear from it and withhold
+// their promises. With [ReadLease], the hint is ignored, because leases depend on the full timeout.
 func (s *Server) Disconnected(peer node.ID) {
 	if s.role != follower || peer != s.expected || s.config.Reads == ReadLease {
 		return

@@ -2,8 +2,8 @@ package paxos
 
 import "quorumlab/node"
 
-// With Config.EagerCommit, followers learn at once which slots are chosen. Otherwise that travels
-// with the next Accept or Heartbeat.
+// announceCommit tells all followers which slots are chosen if Config.EagerCommit is enabled.
+// Otherwise, followers find out from the next Accept or Heartbeat.
 
 func (s *Server) announceCommit() {
 	if s.config.EagerCommit {
@@ -11,7 +11,7 @@ func (s *Server) announceCommit() {
 	}
 }
 
-// receiveDecision handles a leader's message that slots are chosen.
+// receiveDecision handles the leader's announcement of newly chosen slots.
 func (s *Server) receiveDecision(from node.ID, m Decision) {
 	if m.Ballot < s.promised {
 		s.refuse(from, m.Ballot)

@@ -6,33 +6,33 @@ import (
 	"quorumlab/node"
 )
 
-// detector is the part of a server that guesses which server is the leader. Progress
-// depends on its guesses, but "safety is ensured regardless of the success or failure
-// of the election" (Paxos Made Simple §2.4).
+// detector holds the state of a server's failure detector, which guesses which server is the
+// leader. Liveness depends on these guesses, but "safety is ensured regardless of the success or
+// failure of the election" (Paxos Made Simple §2.4).
 type detector struct {
-	expected    node.ID       // the server that is, or will soon be, the leader; zero if unknown or if it is this server
-	highest     Ballot        // the highest ballot in any Nack
-	heardLeader bool          // whether it has heard from the leader of the promised ballot
-	heardAt     time.Duration // when it last did, on its own clock
-	following   node.ID       // that leader, once the server has heard from it since its own start
+	expected    node.ID       // presumed current or next leader; zero if unknown or if it is this server
+	highest     Ballot        // highest ballot seen in any Nack
+	heardLeader bool          // whether the server has heard from the leader of the promised ballot
+	heardAt     time.Duration // when the server last heard from that leader, on its own clock
+	following   node.ID       // ID of that leader; zero until the server has heard from it since starting
 }
 
-// resetElectionTimer restarts the leader timer. The time is random, so that of two servers
-// that want to become leader, one is first and finishes before the other tries (Paxos
-// Made Simple §2.4: the election "must use either randomness or real time").
+// resetElectionTimer restarts the leader timer. The timeout is random, so that one proposer usually
+// completes phase 1 before another starts (Paxos Made Simple §2.4: the election "must use either
+// randomness or real time").
 func (s *Server) resetElectionTimer() {
 	spread := s.config.LeaderTimeoutMax - s.config.LeaderTimeoutMin
 	wait := s.config.LeaderTimeoutMin + time.Duration(s.env.Rand().Int64N(int64(spread)+1))
-	if s.expected == 0 || s.isMember(s.expected) { // otherwise that server can't become leader
+	if s.expected == 0 || s.isMember(s.expected) { // do not back off for a non-member, which cannot become leader
 		wait = s.backedOff(wait, s.backoff.attempts)
 	}
 	s.env.SetTimer(LeaderTimer, wait)
 }
 
-// electionTimeout makes a server that has heard from no leader prepare a ballot. So does a proposer
-// that has neither won nor lost.
+// electionTimeout prepares a new ballot when the server has not heard from a leader in time, or
+// when its previous ballot has neither won nor lost.
 func (s *Server) electionTimeout() {
-	s.handedOver = 0 // a leader's offer holds only for the first attempt
+	s.handedOver = 0 // a leadership transfer applies only to the first attempt
 	s.startElection()
 }
 
@@ -45,14 +45,15 @@ func (s *Server) startElection() {
 	}
 }
 
-// follow handles any message from the leader of a ballot that is not below the promise. If the
-// server was about to replace that leader, it stops. It returns false if the disk fails.
+// follow handles any message from the leader of ballot b, which must be at least the promised
+// ballot. If this server was trying to replace that leader, it abandons the attempt. It returns
+// false if the disk fails.
 func (s *Server) follow(leader node.ID, b Ballot) bool {
 	if !s.promiseIfHigher(leader, b) {
 		return false
 	}
 	if s.handedOver != 0 {
-		return true // the leader has asked it to take over
+		return true // keep preparing, because the leader is transferring leadership to this server
 	}
 	s.following = leader
 	s.heardLeader = true
@@ -63,13 +64,14 @@ func (s *Server) follow(leader node.ID, b Ballot) bool {
 	return true
 }
 
-// forgetLeader is called after a new promise, whose ballot may not have a leader yet.
+// forgetLeader clears the known leader after a new promise, because the new ballot may not have a
+// leader yet.
 func (s *Server) forgetLeader() {
 	s.following = 0
 	s.heardLeader = false
 }
 
-// expect assumes for some time that a server is the leader.
+// expect assumes that the given server is the leader until the leader timer next fires.
 func (s *Server) expect(server node.ID) {
 	s.expected = server
 	s.resetElectionTimer()

@@ -2,14 +2,15 @@ package paxos
 
 import "slices"
 
-// In the paper, any server may run for election. Here, damaged and removed servers may not.
+// The paper lets any server run for election. This implementation excludes servers that have a
+// corrupted disk or have been removed from the cluster.
 
 // mayRunForElection reports whether the server may prepare a ballot.
 func (s *Server) mayRunForElection() bool { return !s.damaged && s.isMember(s.env.ID()) }
 
-// skipElection handles the election timeout of a server that may not run.
+// skipElection handles a leader timeout on a server that is not eligible to become leader.
 func (s *Server) skipElection() {
-	if s.role == preparing { // it has learned of its removal meanwhile
+	if s.role == preparing { // the server learned of its removal while preparing
 		s.becomeFollower(0)
 	}
 	s.handedOver = 0
@@ -17,17 +18,18 @@ func (s *Server) skipElection() {
 	s.announce()
 }
 
-// mayBeRemoved reports whether a proposer is about to learn of its own removal. The removed servers
-// may be a quorum of the old members, and would depose the leader of the new ones for nothing. A proposer
-// that may withdraw does so when that leader refuses.
+// mayBeRemoved reports whether a proposer is still catching up on a membership change that removes
+// it. Such a proposer must not become leader: the removed servers may form a quorum of the old
+// membership, and would needlessly depose the leader of the new membership. A proposer that can
+// withdraw is exempt, because it withdraws when that leader rejects its ballot.
 func (s *Server) mayBeRemoved() bool {
 	newest := s.memberships[len(s.memberships)-1]
 	return s.catchingUp && !slices.Contains(newest.Servers, s.env.ID()) && !s.mayWithdraw()
 }
 
-// isOutbidByRemoved reports whether a leader is refused because of a removed server's ballot. That
-// ballot will have no leader. So this one prepares an even higher ballot at once, because the
-// acceptor needs it to take part again.
+// isOutbidByRemoved reports whether an acceptor rejected the leader because it has promised a
+// removed server's ballot. That ballot will never have a leader, so the current leader immediately
+// prepares a higher ballot, which lets the acceptor participate again.
 func (s *Server) isOutbidByRemoved(m Nack) bool {
 	return s.role == leading && m.Promised > s.ballot && !s.isMember(m.Promised.Server())
 }

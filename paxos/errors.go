@@ -6,12 +6,13 @@ import (
 	"quorumlab/internal/wal"
 )
 
-// ClusterError means that the disk or a snapshot belongs to another cluster. The server
-// stops.
+// ClusterError indicates that the disk or a snapshot belongs to a different cluster (see
+// Config.Cluster). The server exits with this error.
 type ClusterError = wal.ClusterError
 
-// ErrCorrupt means that the server can't read its promise, so it stops. It also stops
-// after other damage if there are no other servers to repair it.
+// ErrCorrupt indicates disk corruption that the other servers cannot repair, such as an unreadable
+// promise, or any corruption in a single-server cluster. The server exits with an error that wraps
+// ErrCorrupt.
 var ErrCorrupt = wal.ErrCorrupt
 
 var errAlone = fmt.Errorf("paxos: a part of the log or the snapshot is lost, and there is no other server to bring it back: %w", ErrCorrupt)

@@ -7,21 +7,21 @@ import (
 	"quorumlab/node"
 )
 
-// heartbeats is how a leader knows that it still has a quorum. It numbers its heartbeats,
-// and sometimes an Accept, which replaces a heartbeat while the leader is busy. An
-// acceptor that answers had not promised a higher ballot when it received the message.
-// So when a quorum has answered a round, no higher ballot had a leader when that round
-// was sent: such a leader needs a promise from at least one of these acceptors.
+// heartbeats holds the state with which a leader confirms that it still has a quorum. Each
+// heartbeat carries a round number, as do the Accepts that replace heartbeats while the leader is
+// busy. An acceptor that acknowledges a round had not promised a higher ballot when it received the
+// message. If a quorum acknowledges a round, no higher ballot can have had a leader when the round
+// was sent, because such a leader needs a promise from at least one of those acceptors.
 type heartbeats struct {
-	round     uint64          // of the last heartbeat, or of the Accept that replaced it
-	begunAt   time.Duration   // when that was sent
+	round     uint64          // latest round, sent in a Heartbeat or an Accept
+	begunAt   time.Duration   // when the latest round was sent
 	spokeAt   time.Duration   // when the last Accept or Heartbeat was sent
-	sentAt    []time.Duration // when the rounds after confirmed were sent, on the leader's clock
-	answered  []uint64        // by position in the roster: the newest round that the server has answered
-	confirmed uint64          // the newest round that a quorum has answered
-	at        time.Duration   // when that round was sent, or when the ballot began
-	leased    bool            // acceptors refuse promises to others for a while after that time
-	offered   bool            // the leader has asked another server to take over, so it has no lease
+	sentAt    []time.Duration // send times of the unconfirmed rounds, on the leader's clock
+	answered  []uint64        // latest round acknowledged by each server, by roster position
+	confirmed uint64          // latest round acknowledged by a quorum
+	at        time.Duration   // when the confirmed round was sent; initially, when the server became leader
+	leased    bool            // whether the leader has a lease that started at that time
+	offered   bool            // whether the leader has started a transfer, which rules out leases
 }
 
 // startHeartbeats resets the rounds for a new ballot.
@@ -29,7 +29,8 @@ func (s *Server) startHeartbeats() {
 	s.heartbeats = heartbeats{answered: make([]uint64, len(s.roster)), at: s.env.Now()}
 }
 
-// heartbeatTimeout makes a proposer or a leader repeat itself.
+// heartbeatTimeout makes a proposer retransmit its Prepare, or a leader send a heartbeat if one is
+// due.
 func (s *Server) heartbeatTimeout() {
 	if s.role == preparing {
 		s.requestPromisesAgain()
@@ -40,29 +41,29 @@ func (s *Server) heartbeatTimeout() {
 		return
 	}
 	if s.preparedTo != allSlots {
-		s.sendPrepare() // to new members
+		s.sendPrepare() // request promises from the new members
 	}
 	next := s.config.HeartbeatInterval
 	silent := s.env.Now() - s.heartbeats.spokeAt
-	due := silent < 0 || silent >= next-next/10 // a timer may fire a little early on this clock
+	due := silent < 0 || silent >= next-next/10 // allow for a timer that fires slightly early on this clock
 	s.updateOverdue(due)
 	if due || s.overdue > s.chosen || s.withheld || s.change.from != 0 {
 		s.sendHeartbeat(s.overdue)
-		s.checkLearners() // the only member may get no answers at all
+		s.checkLearners() // a single-member cluster may never receive a response that triggers these checks
 		s.checkChange()
 	} else {
-		next -= silent // the last message has replaced a heartbeat
+		next -= silent // a recent Accept served as the heartbeat
 	}
 	s.offerAgain() // transfer.go
 	s.overdue = s.next() - 1
 	s.env.SetTimer(HeartbeatTimer, next)
 }
 
-// sendHeartbeat tells the others that the leader is alive and what is chosen. It also
-// asks about proposals that were already open at the previous heartbeat. The leader
-// doesn't simply send these again: a slow answer would look like a lost message, and a
-// busy leader would send the most duplicates. Heartbeats for reads don't ask, because
-// there may be thousands of them, and each would be answered for every gap.
+// sendHeartbeat tells the other servers that the leader is alive and which slots are chosen. It
+// also asks about the open proposals up to slot overdue. The leader does not simply retransmit
+// those proposals, because a slow response would look like a lost message, and the busiest leaders
+// would send the most duplicates. Heartbeats for reads pass zero for overdue, because there may be
+// thousands of them, and each would trigger a response for every gap.
 func (s *Server) sendHeartbeat(overdue Slot) {
 	s.beginRound()
 	s.withheld = false
@@ -74,7 +75,7 @@ func (s *Server) sendHeartbeat(overdue Slot) {
 	s.broadcast(m)
 }
 
-// beginRound numbers a heartbeat.
+// beginRound starts a new heartbeat round.
 func (s *Server) beginRound() {
 	now := s.env.Now()
 	s.heartbeats.round++
@@ -83,8 +84,8 @@ func (s *Server) beginRound() {
 	s.receiveRound(self, s.heartbeats.round)
 }
 
-// isRoundDue reports whether the next Accept begins a round. Each command renews a lease, unless
-// the last round began at the same instant.
+// isRoundDue reports whether the next Accept should start a new round. With ReadLease, every Accept
+// does so in order to renew the lease, unless the previous round started at the same instant.
 func (s *Server) isRoundDue() bool {
 	since := s.env.Now() - s.heartbeats.begunAt
 	if s.config.Reads == ReadLease {
@@ -93,8 +94,8 @@ func (s *Server) isRoundDue() bool {
 	return since < 0 || since >= s.config.HeartbeatInterval/2
 }
 
-// roundIfDue returns a round number if the next Accept should replace a heartbeat.
-// Otherwise it returns zero.
+// roundIfDue starts a round and returns its number if the next Accept should double as a heartbeat.
+// Otherwise, it returns zero.
 func (s *Server) roundIfDue() uint64 {
 	if s.acceptsLeaveAtOnce() {
 		s.heartbeats.spokeAt = s.env.Now()
@@ -120,7 +121,7 @@ func (s *Server) receiveHeartbeat(from node.ID, m Heartbeat) {
 	s.answerHeartbeat(from, m) // retransmit.go
 }
 
-// receiveHeartbeatReply handles an acceptor's answer.
+// receiveHeartbeatReply records an acceptor's response to a heartbeat.
 func (s *Server) receiveHeartbeatReply(from node.ID, m HeartbeatReply) {
 	if s.role != leading || m.Ballot != s.ballot {
 		return
@@ -134,7 +135,8 @@ func (s *Server) receiveHeartbeatReply(from node.ID, m HeartbeatReply) {
 	}
 }
 
-// noteAnswer records that an Accepted also answers a round, and how far its sender has come.
+// noteAnswer records the highest slot that the sender of an Accepted has reached, and the heartbeat
+// round that the message acknowledges, if any.
 func (s *Server) noteAnswer(position int, m Accepted) {
 	s.reached[position] = max(s.reached[position], m.Last)
 	if m.Round != 0 {
@@ -142,7 +144,8 @@ func (s *Server) noteAnswer(position int, m Accepted) {
 	}
 }
 
-// receiveRound records the newest round that a server has answered.
+// receiveRound records that a server has acknowledged a round. If this confirms a new round, it
+// renews the lease and serves the pending reads.
 func (s *Server) receiveRound(position int, round uint64) {
 	p := &s.heartbeats
 	p.answered[position] = max(p.answered[position], round)

@@ -6,59 +6,59 @@ import (
 	"quorumlab/node"
 )
 
-// The invariants. Paxos Made Simple §2.2 has P1a (an acceptor keeps its promise) and
-// P2b (a chosen value stays chosen). The others follow from the rules that ensure these
-// two, and reveal a bug earlier.
+// Invariant names. Paxos Made Simple §2.2 states P1a (an acceptor keeps its promise) and P2b (a
+// chosen value stays chosen). The other invariants follow from the rules that guarantee these two,
+// and detect bugs earlier.
 const (
-	// An acceptor's promise never goes down, and a durable one survives a restart.
+	// An acceptor's promised ballot never decreases, and a durable promise survives a restart.
 	promiseNeverDown = "Promise Never Goes Down"
-	// An acceptor accepts nothing in a ballot below its promise (P1a), nor above it,
-	// because accepting a value raises the promise.
+	// An acceptor never accepts a ballot below its promise (P1a). Nor does it hold a value with a
+	// ballot above its promise, because accepting a value raises the promise.
 	acceptedBelow = "Accepted Below Promise"
-	// An acceptor accepts nothing in slots that it would consider empty after damage.
+	// An acceptor never accepts a value in a slot above its ceiling, because recovery from
+	// corruption assumes that those slots are empty.
 	acceptedAbove = "Accepted Above Ceiling"
-	// An acceptor keeps each durably accepted value until it knows which value was
-	// chosen. It may only lose one to damage that it notices, and is then repaired only
-	// when the loss can't matter any more.
+	// An acceptor keeps each durably accepted value until it learns the slot's chosen value. It may
+	// lose a value only to corruption that it detects, and must not finish its repair while the
+	// lost value could still matter.
 	acceptanceStands = "Acceptance Stands"
-	// Each ballot has at most one leader, the server to which it belongs, and that
-	// server leads it only once.
+	// Only the server that owns a ballot can be its leader, and it leads that ballot at most once.
 	oneLeader = "One Leader per Ballot"
-	// A server becomes leader of a ballot only with the durable promises of a quorum.
+	// A server becomes leader only after a quorum has durably promised its ballot.
 	preparedByQuorum = "Prepared by a Quorum"
-	// The acceptors that have promised a ballot, and those that have chosen an earlier
-	// value, share at least one server (Flexible Paxos).
+	// The acceptors that promised a ballot intersect the acceptors that chose any earlier value
+	// (Flexible Paxos).
 	quorumsMeet = "Quorums Meet"
-	// A leader proposes the value with the highest lower ballot that the promises of a
-	// quorum report (P2c).
+	// A leader proposes the value with the highest ballot among those reported in a quorum's
+	// promises (P2c).
 	adoptsHighest = "Adopts the Highest"
-	// No server proposes in a slot before it knows its acceptors.
+	// No server proposes in a slot before it knows that slot's acceptors.
 	beyondWindow = "Proposed Beyond the Window"
-	// Nothing is proposed after a stop until the stop is chosen, or while it may still
-	// be chosen. No stop is proposed before a value that may still be chosen. Nothing
-	// after a stop is chosen by the members of the stopped configuration (Stoppable
-	// Paxos).
+	// No value is proposed after a stop command that is not yet chosen but still could be. No stop
+	// command is proposed before a value that could still be chosen. The members of a stopped
+	// configuration never choose a value after the stop command (Stoppable Paxos).
 	beyondStop = "Nothing After a Stop"
-	// In slots whose chosen value it doesn't know, an acceptor holds only values that
-	// it has accepted in the current configuration (stop.go).
+	// In slots that are not known to be chosen, an acceptor holds only values that it accepted in
+	// the current configuration (stop.go).
 	heldInForce = "Acceptances Are of the Configuration in Force"
-	// In one slot and ballot, all servers accept the same value.
+	// All servers accept the same value for a given slot and ballot.
 	oneValue = "One Value per Ballot"
-	// Once a quorum has durably accepted a value in one ballot, it is chosen, even if
-	// no server knows it. No higher ballot has another value (P2b).
+	// A value is chosen once a quorum has durably accepted it in the same ballot, even if no server
+	// knows this yet. No higher ballot proposes a different value (P2b).
 	chosenStands = "Chosen Value Stands"
-	// No server considers a value chosen that is not.
+	// A server considers a value chosen only if it really has been chosen.
 	chosenByQuorum = "Chosen by a Quorum"
-	// No server considers another value chosen than the chosen one, or applies it.
+	// A server never learns or applies a value that differs from the chosen value.
 	agreement = "Agreement"
-	// Commands are applied in the order of the slots.
+	// Commands are applied in slot order, without skipping any slot.
 	noHole = "No Hole Applied Over"
 	// Snapshots of the same slot are equal on all servers.
 	snapshotsAgree = "Snapshots Agree"
-	// Between crashes, a server's chosen and applied slots never go down.
+	// A server's chosen and applied slots never decrease, except in a crash.
 	chosenNeverDown  = "Chosen Never Goes Down"
 	appliedNeverDown = "Applied Never Goes Down"
-	// Leases and reads without the log rely on these (Config.KeepLeader, reads.go).
+	// Leases and reads that bypass the log depend on these invariants (Config.KeepLeader,
+	// reads.go).
 	keeps         = "Acceptors Stand by Their Leader"
 	readsOwnRound = "Reads Wait for a Round That Began After Them"
 	readsFresh    = "Reads See What Was Carried Out Before Them"
@@ -66,66 +66,66 @@ const (
 	leaseAlone    = "Nobody Comes to Lead During a Lease"
 )
 
-// Invariants checks a cluster from the inside. After every event, it looks at the
-// server that ran. It keeps its own records of what was promised, accepted and chosen,
-// by the paper's definitions, and doesn't rely on the servers' opinion. The cost of a
-// check depends on what has changed.
+// Invariants checks the internal state of a Paxos cluster. After every event, it examines the
+// server that handled the event. It independently tracks which values have been promised, accepted
+// and chosen according to the paper's definitions, instead of trusting the servers' own view. The
+// cost of a check is proportional to the amount of state that changed.
 //
-// A promise or an accepted value counts once it is durable, because the protocol must
-// not tell any server before, and a crash may remove it. If a disk loses data that a
-// sync covered, this breaks the invariants, because Paxos can't survive that.
+// A promise or accepted value is counted only once it is durable, because a crash may lose it and
+// the protocol must not reveal it before then. A disk that loses synced data causes a violation,
+// because Paxos is not designed to tolerate such a loss.
 type Invariants struct {
 	machines []*machine // in the order in which they were first seen
 	history  []slotHistory
 	leaders  map[Ballot]node.ID
 
-	electorates []electorate // up to the last one, which is the current one
-	stops       []Proposal   // proposed stops in slots that are not known to be chosen
-	prefix      Slot         // all slots up to here are chosen
-	total       uint64       // digest of these values
-	totals      []uint64     // digests of all values up to each slot, by slot - 1
+	electorates []electorate // all memberships chosen so far, oldest first
+	stops       []Proposal   // stop commands proposed in slots that are not known to be chosen
+	prefix      Slot         // highest slot up to which all slots are chosen
+	total       uint64       // digest of the chosen values up to prefix
+	totals      []uint64     // totals[i] is the digest of the chosen values up to slot i+1
 	snapshots   map[Slot]uint64
-	offered     Ballot // the highest ballot whose leader has asked another server to take over
+	offered     Ballot // highest ballot whose leader has started a leadership transfer
 }
 
-// machine is what Invariants has recorded of a machine.
+// machine holds the state of one server as of its last check, along with its relevant history.
 type machine struct {
 	id       node.ID
 	position int
-	server   *Server // a new one after each restart
-	boots    bool    // the server has just started, and has accepted its values earlier
-	damaged  bool    // it may have lost accepted values
-	since    Slot    // the first slot of the configuration that it considered current
+	server   *Server // replaced at each restart
+	boots    bool    // whether the values being checked were recovered at startup
+	damaged  bool    // whether the server may have lost accepted values
+	since    Slot    // first slot of the server's current configuration
 
-	promised Ballot   // after its last event
-	before   Ballot   // before its last event
-	held     []Ballot // by slot - 1: the ballot in which it accepted a value last
+	promised Ballot   // promised ballot after the last event
+	before   Ballot   // promised ballot before the last event
+	held     []Ballot // held[i] is the ballot of the value last accepted in slot i+1
 	leads    Ballot
 	chosen   Slot
 	applied  Slot
 	snapshot Slot
 
-	durablePromise Ballot   // also from before a restart
+	durablePromise Ballot   // highest durable promise; kept across restarts
 	pending        []change // changes that are not durable yet, oldest first
 
 	authority authority
 }
 
-// change is a promise, which has no slot, or an accepted value.
+// change is a pending write of either a promise (if slot is zero) or an accepted value.
 type change struct {
-	written uint64 // it is durable once this much is
+	written uint64 // write position at which the change is durable
 	ballot  Ballot
 	slot    Slot
 }
 
-// NewInvariants returns invariants for one run of one cluster.
+// NewInvariants returns an invariant checker for a single run of a cluster.
 func NewInvariants() *Invariants {
 	return &Invariants{leaders: make(map[Ballot]node.ID), snapshots: make(map[Slot]uint64)}
 }
 
-// Check must be called after each call of a handler method of server id, which is s,
-// unless the server has stopped in that call. It returns a *node.Violation if an
-// invariant is broken. Don't use the Invariants any more after that.
+// Check checks server s, whose ID is id. It must be called after every call to one of the server's
+// handler methods, unless the server exited during that call. If an invariant is violated, Check
+// returns a *node.Violation, and the checker must not be used again.
 func (inv *Invariants) Check(id node.ID, s *Server) error {
 	m := inv.machine(id)
 	if m == nil {
@@ -145,11 +145,11 @@ func (inv *Invariants) Check(id node.ID, s *Server) error {
 	return nil
 }
 
-// checks run in this order after every event. Later ones use the records that earlier
-// ones have updated.
+// checks lists the checks that run after every event. The order matters, because later checks use
+// records that earlier checks have updated.
 var checks = [...]func(v *Invariants, m *machine) error{
 	(*Invariants).checkPromise,
-	(*Invariants).checkDurable, // from earlier events
+	(*Invariants).checkDurable, // writes from earlier events
 	(*Invariants).checkTouched,
 	(*Invariants).checkDurable,
 	(*Invariants).checkRepaired,
@@ -162,9 +162,9 @@ var checks = [...]func(v *Invariants, m *machine) error{
 	(*Invariants).checkReads,
 }
 
-// CheckAll compares everything that the servers hold with the records. Check looks only
-// at what an event has changed. Call CheckAll at the end of a run to find other
-// changes.
+// CheckAll compares the complete state of every server with the recorded history. Check examines
+// only the slots that an event has written, so call CheckAll at the end of a run to detect changes
+// elsewhere.
 func (inv *Invariants) CheckAll() error {
 	for _, m := range inv.machines {
 		again := &machine{id: m.id, server: m.server}
@@ -183,7 +183,8 @@ func (inv *Invariants) CheckAll() error {
 	return nil
 }
 
-// machine returns the record of a machine, or nil if it is new.
+// machine returns the record for the server with the given ID, or nil if that server has not been
+// seen yet.
 func (inv *Invariants) machine(id node.ID) *machine {
 	for _, m := range inv.machines {
 		if m.id == id {
@@ -193,7 +194,8 @@ func (inv *Invariants) machine(id node.ID) *machine {
 	return nil
 }
 
-// checkRestart updates the record of a machine that has restarted.
+// checkRestart resets the record of a restarted server, and checks that the server has recovered
+// its durable state.
 func (inv *Invariants) checkRestart(m *machine, s *Server) error {
 	heardAt := m.authority.heardAt
 	*m = machine{id: m.id, position: m.position, server: s, durablePromise: m.durablePromise}
@@ -221,7 +223,8 @@ func (inv *Invariants) checkRestart(m *machine, s *Server) error {
 	return nil
 }
 
-// checkLeader checks a new leader.
+// checkLeader checks that a new leader owns its ballot, leads it for the first time, and has
+// promises from a quorum.
 func (inv *Invariants) checkLeader(m *machine) error {
 	term, leads := m.server.Leads()
 	ballot := Ballot(term)
@@ -245,7 +248,7 @@ func (inv *Invariants) checkLeader(m *machine) error {
 	return inv.checkMeeting(m, ballot)
 }
 
-// quorum returns the size of a quorum of n servers, given its setting.
+// quorum returns the configured quorum size, or a majority of n if setting is zero.
 func quorum(setting, n int) int {
 	if setting == 0 {
 		return n/2 + 1

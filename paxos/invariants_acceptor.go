@@ -2,7 +2,8 @@ package paxos
 
 import "slices"
 
-// checkPromise checks the server's promise.
+// checkPromise checks that the server's promised ballot has not decreased, and records a new
+// promise.
 func (inv *Invariants) checkPromise(m *machine) error {
 	promised := m.server.Promised()
 	if promised < m.promised {
@@ -15,7 +16,7 @@ func (inv *Invariants) checkPromise(m *machine) error {
 	return nil
 }
 
-// checkTouched checks the accepted values that have changed.
+// checkTouched checks the slots that the server wrote during the last event.
 func (inv *Invariants) checkTouched(m *machine) error {
 	first, last := m.server.slots.touchedFirst, m.server.slots.touchedLast
 	if first == 0 {
@@ -29,7 +30,7 @@ func (inv *Invariants) checkTouched(m *machine) error {
 	return nil
 }
 
-// checkHeld checks what an acceptor holds in one slot.
+// checkHeld checks the proposal that an acceptor holds in one slot.
 func (inv *Invariants) checkHeld(m *machine, slot Slot) error {
 	p := m.server.At(slot)
 	for slot > Slot(len(m.held)) {
@@ -47,16 +48,16 @@ func (inv *Invariants) checkHeld(m *machine, slot Slot) error {
 		return err
 	}
 	if !m.boots && slot <= m.chosen {
-		// Even if the values are equal, this is only by chance: the new ballot's
-		// proposer did not check which value was chosen.
+		// This is a violation even if the values are equal. They could match only by chance,
+		// because the new ballot's proposer did not check which value was chosen.
 		return violation(agreement, m, "%v is written over what it knows to be chosen there", p)
 	}
 	if p.Ballot < m.before || p.Ballot > m.server.Promised() {
 		return violation(acceptedBelow, m, "slot %d is accepted in %v: promised was %v, and is %v",
 			slot, p.Ballot, m.before, m.server.Promised())
 	}
-	// The ceiling is raised before a value above it is accepted. After a restart, the
-	// records determine it.
+	// The ceiling must be raised before a value is accepted above it. After a restart, the ceiling
+	// is also derived from the log records.
 	if ceiling := m.server.ceiling; slot > ceiling {
 		return violation(acceptedAbove, m, "slot %d is accepted in %v, and the ceiling is %d", slot, p.Ballot, ceiling)
 	}
@@ -69,18 +70,18 @@ func (inv *Invariants) checkHeld(m *machine, slot Slot) error {
 
 // await records a change that is not known to be durable yet.
 func (m *machine) await(c change) {
-	if log := m.server.log; log != nil { // otherwise the server can't read its disk, and stops
+	if log := m.server.log; log != nil { // log is nil if the server failed to read its disk and is exiting
 		c.written = log.Written()
 	}
 	m.pending = append(m.pending, c)
 }
 
-// holds reports whether the disk holds this much of the written data.
+// holds reports whether the server's disk is durable up to the given write position.
 func (m *machine) holds(written uint64) bool {
 	return m.server.log == nil || m.server.log.Covers(written)
 }
 
-// checkDurable records what has become durable.
+// checkDurable records the pending promises and acceptances that have become durable.
 func (inv *Invariants) checkDurable(m *machine) error {
 	n := 0
 	for ; n < len(m.pending) && m.holds(m.pending[n].written); n++ {

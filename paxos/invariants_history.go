@@ -2,28 +2,28 @@ package paxos
 
 import "quorumlab/rsm"
 
-// slotHistory is the record of one slot.
+// slotHistory records all proposals for one slot, and the slot's chosen value.
 type slotHistory struct {
 	proposals []proposed // one per ballot in which a server has accepted a value
 
-	// Whether a quorum has accepted a value in one ballot, which value, and in which
-	// ballot first.
+	// chosen is set once a quorum has accepted a value in the same ballot. value is then the digest
+	// of that value, and ballot is the lowest ballot in which it was chosen.
 	chosen bool
 	value  uint64
 	ballot Ballot
 }
 
-// proposed is the value of a ballot.
+// proposed records the value proposed for a slot in one ballot.
 type proposed struct {
 	ballot    Ballot
 	request   rsm.Request
-	value     uint64    // of the value
-	durableAt serverSet // the servers that have durably accepted it
-	forgotBy  serverSet // those of them that have lost it since to damage that they noticed; see lost
-	since     Slot      // the configuration in which it was accepted, if that matters
+	value     uint64    // digest of request
+	durableAt serverSet // servers that have durably accepted the value
+	forgotBy  serverSet // subset of durableAt that has since lost the value to detected corruption; see lost
+	since     Slot      // ByStop only: first slot of the configuration in which the value was accepted
 }
 
-// at returns the record of a slot.
+// at returns the history of a slot, creating it if necessary.
 func (inv *Invariants) at(slot Slot) *slotHistory {
 	for slot > Slot(len(inv.history)) {
 		inv.history = append(inv.history, slotHistory{})
@@ -31,9 +31,9 @@ func (inv *Invariants) at(slot Slot) *slotHistory {
 	return &inv.history[slot-1]
 }
 
-// compare checks an acceptor's proposal against the value of its ballot and the chosen
-// value. A proposal without a ballot was not accepted here; it is checked when the
-// server considers it chosen.
+// compare checks that an accepted proposal is consistent with other proposals in the same ballot
+// and with the chosen value. A proposal with a zero ballot was learned from another server, and is
+// checked by checkChosen instead.
 func (inv *Invariants) compare(m *machine, p Proposal) error {
 	if p.Ballot == 0 {
 		return nil
@@ -91,13 +91,13 @@ func (inv *Invariants) void(slot Slot, p *proposed) bool {
 	return p.since < inv.electorates[inv.electorateOf(slot)].From
 }
 
-// lost checks what a server has lost in a restart. It may have lost accepted values if
-// it knows that its disk is damaged (repair.go).
+// lost checks that a restarted server still has every value that it had durably accepted. It may
+// have lost values only if it has detected disk corruption (repair.go).
 //
-// The loss is recorded, because a repair doesn't restore the accepted value itself.
-// Where the server has learned the chosen value, it isn't needed. Elsewhere it stays
-// lost, so later checks must not expect it. This is harmless if the lost value can't
-// help to choose anything any more, which is checked when the server is repaired.
+// Such a loss is recorded, because a repair does not restore the accepted value itself. If the
+// server has learned the slot's chosen value, the accepted value is no longer needed. Otherwise it
+// remains lost, and later checks must not expect it. This is harmless provided that the lost value
+// can no longer be chosen, which checkForgotten verifies when the repair ends.
 func (inv *Invariants) lost(m *machine) error {
 	for i := range inv.history {
 		slot := Slot(i + 1)
@@ -120,7 +120,7 @@ func (inv *Invariants) lost(m *machine) error {
 	return nil
 }
 
-// checkRepaired checks a server when it is repaired.
+// checkRepaired calls checkForgotten if the server has just finished a repair.
 func (inv *Invariants) checkRepaired(m *machine) error {
 	was := m.damaged
 	m.damaged = m.server.Damaged()
@@ -130,11 +130,11 @@ func (inv *Invariants) checkRepaired(m *machine) error {
 	return inv.checkForgotten(m)
 }
 
-// checkForgotten checks a server that considers itself repaired. In slots whose chosen
-// value it doesn't know, its lost values must not matter any more. Either it has accepted
-// another in the same or a higher ballot, which is what it reports from now on. Or too few
-// servers have accepted the value or still can, because the others have promised a higher
-// ballot. This stays true, because promises never go down.
+// checkForgotten checks that the values lost by a server that considers itself repaired no longer
+// matter. For each slot that the server does not know to be chosen, one of two conditions must
+// hold. Either the server has since accepted a value in the same or a higher ballot, which it will
+// report instead, or the lost value can no longer reach a quorum, because too many servers have
+// promised a higher ballot. The latter remains true forever, because promises never decrease.
 func (inv *Invariants) checkForgotten(m *machine) error {
 	for i := int(m.server.Chosen()); i < len(inv.history); i++ {
 		slot := Slot(i + 1)
@@ -150,7 +150,7 @@ func (inv *Invariants) checkForgotten(m *machine) error {
 	return nil
 }
 
-// open reports whether a value may have been chosen in a ballot, or still can be.
+// open reports whether proposal p may have been chosen, or could still be chosen, in its ballot.
 func (inv *Invariants) open(m *machine, slot Slot, p *proposed) bool {
 	e := inv.governing(m, slot)
 	able := len(e.Servers)
@@ -162,7 +162,7 @@ func (inv *Invariants) open(m *machine, slot Slot, p *proposed) bool {
 	return able >= quorum(m.server.config.Phase2Quorum, len(e.Servers))
 }
 
-// find returns the proposal of a ballot, or nil. It searches the newest first.
+// find returns the proposal with ballot b, or nil. It searches the most recent proposals first.
 func (h *slotHistory) find(b Ballot) *proposed {
 	for i := len(h.proposals) - 1; i >= 0; i-- {
 		if h.proposals[i].ballot == b {

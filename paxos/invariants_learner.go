@@ -11,7 +11,7 @@ func (inv *Invariants) checkChosen(m *machine) error {
 	for m.chosen < chosen {
 		m.chosen++
 		if m.chosen < m.server.First() {
-			continue // it is in a snapshot
+			continue // the slot has been compacted into a snapshot
 		}
 		p := m.server.At(m.chosen)
 		if p.Slot == 0 {
@@ -26,7 +26,7 @@ func (inv *Invariants) checkChosen(m *machine) error {
 	return nil
 }
 
-// checkApplied checks what a server has applied.
+// checkApplied checks that a server has applied exactly the chosen values, in slot order.
 func (inv *Invariants) checkApplied(m *machine) error {
 	applied, total := m.server.Applied()
 	if applied < m.applied {
@@ -42,9 +42,10 @@ func (inv *Invariants) checkApplied(m *machine) error {
 	return nil
 }
 
-// checkSnapshot checks a server's new snapshot.
+// checkSnapshot checks that a server's new snapshot equals all other snapshots of the same slot.
 func (inv *Invariants) checkSnapshot(m *machine) error {
-	if m.server.snapshotAt == m.snapshot || m.server.config.SnapshotFileBytes > 0 { // only the server may read its disk
+	// an on-disk snapshot may be read only by the server itself
+	if m.server.snapshotAt == m.snapshot || m.server.config.SnapshotFileBytes > 0 {
 		return nil
 	}
 	at, content := m.server.Snapshot()

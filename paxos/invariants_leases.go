@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// authority records when a machine heard from a leader, also before a restart, and
-// which rounds of heartbeats it began as a leader.
+// authority records when a server last heard from a leader, even across restarts, and which
+// heartbeat rounds it started while it was leader.
 type authority struct {
-	boots   bool          // it has just started
-	heard   bool          // whether it has heard from the leader of the promised ballot
-	heardAt time.Duration // when, on its own clock
-	says    heard         // the same, according to the server itself
+	boots   bool          // whether the server has just started
+	heard   bool          // whether the server has heard from the leader of the promised ballot
+	heardAt time.Duration // when the server last heard from that leader, on its own clock
+	says    heard         // last seen values of Server.heardLeader and Server.heardAt
 	led     bool
 
-	ballot Ballot // of the rounds
-	round  uint64 // the newest round after its last event
+	ballot Ballot // ballot to which the rounds belong
+	round  uint64 // latest round at the last check
 	begun  []begunRound
-	since  Slot   // the first slot of the membership at that time
-	floors []Slot // for each waiting read: the highest slot applied by any server when it arrived
+	since  Slot   // first slot of the membership at the last check
+	floors []Slot // for each pending read, the highest slot that any server had applied when it arrived
 }
 
 type heard struct {
@@ -31,10 +31,10 @@ type begunRound struct {
 	at     time.Duration
 }
 
-// checkKeeps: an acceptor that is a leader, or has heard from one recently, refuses
-// promises to other servers for the time on which leases rely. Only that leader or a
-// later one can allow it, by asking another server to take over. A restart doesn't
-// shorten the time.
+// checkKeeps checks that an acceptor makes no promise to another server while it is the leader, or
+// within the minimum leader timeout of hearing from a leader, even across a restart. Read leases
+// depend on this. The only exception is a leadership transfer started by that leader or a later
+// one.
 func (inv *Invariants) checkKeeps(m *machine) error {
 	s, own := m.server, &m.authority
 	if s.role == leading && s.heartbeats.offered {
@@ -53,23 +53,25 @@ func (inv *Invariants) checkKeeps(m *machine) error {
 	if says != before.says {
 		own.heard, own.heardAt = says.leader, says.at
 	}
-	// An acceptor that has not heard from the ballot's leader has answered a Prepare.
+	// If the acceptor has not heard from the new ballot's leader, the promise must have been a
+	// response to a Prepare.
 	owner := m.promised.Server()
 	answered := m.promised > m.before && owner != m.id && owner != m.before.Server() && !s.heardLeader
 	if !answered || !s.config.KeepLeader || inv.offered >= m.before && inv.offered != 0 {
 		return nil
 	}
-	since := max(0, s.env.Now()-before.heardAt) // if the clock was set back, the time is unknown
+	since := max(0, s.env.Now()-before.heardAt) // the clock may have jumped backwards
 	if before.led || before.heard && since < s.config.LeaderTimeoutMin {
 		return violation(keeps, m, "it promises %v, though it heard the leader of %v %v before", m.promised, m.before, since)
 	}
 	return nil
 }
 
-// checkReads: a read waits for a round that begins after the read arrived, and after
-// the current membership took effect. The answer must contain everything that any
-// server had applied when the read arrived. A lease begins with a round that a quorum
-// has answered, and lasts at most for the shortest leader timeout on the slowest clock.
+// checkReads checks that each read waits for a round that started after the read arrived and after
+// the current membership took effect. The result must reflect every command that any server had
+// applied when the read arrived. checkReads also checks that a lease starts with a round that a
+// quorum has acknowledged, and lasts no longer than the minimum leader timeout, adjusted for clock
+// drift.
 func (inv *Invariants) checkReads(m *machine) error {
 	s, own := m.server, &m.authority
 	if s.role != leading || s.config.Reads == ReadLog {
@@ -85,7 +87,7 @@ func (inv *Invariants) checkReads(m *machine) error {
 	if err := inv.checkAnswered(m); err != nil {
 		return err
 	}
-	old := len(own.floors) // the number of reads that were already waiting before this event
+	old := len(own.floors) // number of reads that were already pending before this event
 	if since := s.memberships[0].From; since != own.since {
 		own.since, old = since, 0
 	}
@@ -106,8 +108,9 @@ func (inv *Invariants) checkReads(m *machine) error {
 	return nil
 }
 
-// checkAnswered checks the reads that no longer wait. They were answered, because an
-// event either adds reads or ends some.
+// checkAnswered checks that the reads served during the last event were not stale. It identifies
+// them by the decrease in pending reads, because an event either adds reads or serves them, but not
+// both.
 func (inv *Invariants) checkAnswered(m *machine) error {
 	s, own := m.server, &m.authority
 	for len(own.floors) > len(s.reads) {
@@ -156,9 +159,9 @@ func (inv *Invariants) checkLease(m *machine) error {
 	return nil
 }
 
-// checkUnleased: no server becomes leader while another one holds a lease. There is one
-// exception: a server that doesn't know that its configuration has ended may become its
-// leader, because it can't get any value chosen.
+// checkUnleased checks that no server becomes leader while an earlier leader still holds a read
+// lease. As an exception, a server that does not know that its configuration has ended may become
+// leader of that configuration, because it cannot get any value chosen.
 func (inv *Invariants) checkUnleased(m *machine, ballot Ballot) error {
 	for _, other := range inv.machines {
 		o := other.server

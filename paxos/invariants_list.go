@@ -2,7 +2,7 @@ package paxos
 
 import "quorumlab/node"
 
-// Invariants implements node.InvariantLister. What the papers prove comes first.
+// Invariants implements node.InvariantLister. The properties proved in the papers come first.
 func (inv *Invariants) Invariants() []node.Invariant {
 	return []node.Invariant{
 		{Name: agreement, Text: "No two servers learn different values for the same slot."},

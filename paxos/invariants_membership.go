@@ -6,14 +6,13 @@ import (
 	"quorumlab/rsm"
 )
 
-// electorate is the record of a membership.
+// electorate is the checker's record of a membership.
 type electorate struct {
 	Membership
-	members serverSet // by position among the recorded machines
+	members serverSet // indexed by position in Invariants.machines
 }
 
-// governing returns the acceptors of a slot, as far as the chosen values determine
-// them.
+// governing returns the membership that applies to a slot, according to the values chosen so far.
 func (inv *Invariants) governing(m *machine, slot Slot) *electorate {
 	if len(inv.electorates) == 0 {
 		first := Membership{From: 1, Servers: m.server.config.Servers}
@@ -22,7 +21,7 @@ func (inv *Invariants) governing(m *machine, slot Slot) *electorate {
 	return &inv.electorates[inv.electorateOf(slot)]
 }
 
-// electorateOf finds the electorate of a slot.
+// electorateOf returns the index in electorates of the membership that applies to a slot.
 func (inv *Invariants) electorateOf(slot Slot) int {
 	i := len(inv.electorates) - 1
 	for i > 0 && inv.electorates[i].From > slot {
@@ -31,7 +30,7 @@ func (inv *Invariants) electorateOf(slot Slot) int {
 	return i
 }
 
-// positions returns the machines in a membership.
+// positions returns the set of known machines that belong to a membership.
 func (inv *Invariants) positions(of Membership) (set serverSet) {
 	for i, m := range inv.machines {
 		if slices.Contains(of.Servers, m.id) {
@@ -41,7 +40,7 @@ func (inv *Invariants) positions(of Membership) (set serverSet) {
 	return set
 }
 
-// meet adds a machine to the records.
+// meet registers a machine that the checker is seeing for the first time.
 func (inv *Invariants) meet(m *machine) {
 	inv.machines = append(inv.machines, m)
 	for i := range inv.electorates {
@@ -49,7 +48,8 @@ func (inv *Invariants) meet(m *machine) {
 	}
 }
 
-// advance moves the prefix over chosen slots, up to the first gap.
+// advance extends the prefix of chosen slots up to the first slot that is not chosen, and records
+// any membership changes in the new slots.
 func (inv *Invariants) advance(m *machine) error {
 	for inv.prefix < Slot(len(inv.history)) && inv.history[inv.prefix].chosen {
 		h := &inv.history[inv.prefix]
@@ -83,9 +83,9 @@ func (inv *Invariants) totalAt(slot Slot) (total uint64, ok bool) {
 	return inv.totals[slot-1], true
 }
 
-// checkProposal checks a value that a proposer has accepted itself. A proposer may
-// propose in a slot only when it knows the slot's acceptors, that is, when all values
-// up to one window before it are chosen. It also needs the promises of these acceptors.
+// checkProposal checks a value that a proposer has accepted in its own ballot. A proposer may
+// propose in a slot only if it knows the slot's acceptors, which requires that all slots at least
+// one window earlier are chosen. It also needs promises from a quorum of those acceptors.
 func (inv *Invariants) checkProposal(m *machine, p Proposal) error {
 	if p.Slot > inv.prefix+Slot(m.server.config.Window) {
 		return violation(beyondWindow, m, "slot %d is proposed, and chosen are those up to %d", p.Slot, inv.prefix)
@@ -94,12 +94,11 @@ func (inv *Invariants) checkProposal(m *machine, p Proposal) error {
 		return err
 	}
 	if known := inv.at(p.Slot).find(p.Ballot); inv.void(p.Slot, known) {
-		// The proposer may not know that its configuration was stopped before this
-		// slot. That is allowed: the other servers know it, and accept nothing from the
-		// old configuration (stop.go). So this value is never chosen, and no later
-		// proposer uses it. P2c doesn't apply. The slot's real acceptors have promised
-		// nothing to a proposer that doesn't know them, so it needs the promises of the
-		// old ones.
+		// The proposer may not know that its configuration was stopped before this slot. This is
+		// allowed, because the other servers know and reject proposals from the old configuration
+		// (stop.go). The value is therefore never chosen or adopted, and P2c does not apply. The
+		// proposer does not know the slot's real acceptors, so check the promises of the old
+		// acceptors instead.
 		return inv.checkPrepared(m, &inv.electorates[inv.electorateOf(known.since)], p.Ballot, p.Slot)
 	}
 	if err := inv.checkOpenStops(m, p); err != nil {
@@ -135,10 +134,9 @@ func (inv *Invariants) promised(e *electorate, ballot Ballot) (set serverSet) {
 	return set
 }
 
-// checkMeeting checks, for each chosen value that a new leader doesn't know, that at
-// least one of the acceptors that promised its ballot can have reported it. Slots with
-// other acceptors are checked later, because the leader still has to ask them for
-// promises.
+// checkMeeting checks that, for each chosen value unknown to a new leader, at least one acceptor
+// that promised the leader's ballot could have reported that value. Slots in later memberships are
+// checked separately, because the leader has not yet asked their acceptors for promises.
 func (inv *Invariants) checkMeeting(m *machine, ballot Ballot) error {
 	e := inv.governing(m, m.server.Chosen()+1)
 	promised := inv.promised(e, ballot)
@@ -155,8 +153,8 @@ func (inv *Invariants) checkMeeting(m *machine, ballot Ballot) error {
 	return nil
 }
 
-// checkAdopted is P2c of Paxos Made Simple §2.2. It can't see which promises the
-// proposer has used. So it checks that there is a quorum whose reports allow the value.
+// checkAdopted checks P2c from Paxos Made Simple §2.2. The checker cannot see which promises the
+// proposer used, so it checks that some quorum exists whose reports would allow the proposed value.
 func (inv *Invariants) checkAdopted(m *machine, p Proposal) error {
 	h, e := inv.at(p.Slot), inv.governing(m, p.Slot)
 	value := digest(0, 0, p.Request)
@@ -164,12 +162,12 @@ func (inv *Invariants) checkAdopted(m *machine, p Proposal) error {
 		return violation(adoptsHighest, m, "%v is proposed where the proposer must inherit, but no acceptor had accepted it there, and it is no no-op", p)
 	}
 	if h.chosen || len(h.proposals) == 1 {
-		return nil // the first ballot's value is checked with the others; here it is the only one
+		return nil // the slot is already chosen, or there is no other proposal to conflict with
 	}
 	promised := inv.promised(e, p.Ballot)
 	needed := quorum(m.server.config.Phase1Quorum, len(e.Servers))
 	if inv.upTo(promised, p, 0) >= needed {
-		return nil // no promise had to report a value
+		return nil // there is a quorum that had no value to report
 	}
 	for i := range h.proposals {
 		other := &h.proposals[i]
@@ -180,9 +178,9 @@ func (inv *Invariants) checkAdopted(m *machine, p Proposal) error {
 	return violation(adoptsHighest, m, "%v is proposed, though others were accepted in lower ballots", p)
 }
 
-// inherits reports whether a new leader may propose a value in an inherited slot. An
-// acceptor must have accepted it there in a lower ballot of a valid configuration, or
-// it must be a no-op, which fills a hole.
+// inherits reports whether a new leader may propose value in an inherited slot. The value must
+// either be a no-op, which fills a hole, or have been accepted in that slot in a lower ballot of a
+// valid configuration.
 func (inv *Invariants) inherits(value uint64, p Proposal) bool {
 	if value == noOp {
 		return true
@@ -199,8 +197,8 @@ func (inv *Invariants) inherits(value uint64, p Proposal) bool {
 // noOp is the digest of a no-op.
 var noOp = digest(0, 0, rsm.Request{})
 
-// mayFollow reports whether a value may be proposed because of an earlier proposal: it
-// is the same value, or a no-op that replaces a stop.
+// mayFollow reports whether adopting the earlier proposal p justifies proposing value. The value
+// must be either p's value or a no-op that replaces a stop command.
 func (inv *Invariants) mayFollow(value uint64, p *proposed) bool {
 	if p.value == value {
 		return true
@@ -209,8 +207,8 @@ func (inv *Invariants) mayFollow(value uint64, p *proposed) bool {
 	return stop && p.since != 0 && value == noOp
 }
 
-// upTo counts the members of a set that had accepted, in this slot and in ballots below
-// the proposal's, nothing above the given ballot.
+// upTo counts the servers in set whose accepted ballot in p's slot is at most ballot. Accepted
+// values with p's ballot or a higher one, or from a stopped configuration, are ignored.
 func (inv *Invariants) upTo(set serverSet, p Proposal, ballot Ballot) (n int) {
 	h := inv.at(p.Slot)
 	for i, other := range inv.machines {

@@ -1,9 +1,10 @@
 package paxos
 
-// Checks for membership changes that stop their configuration. stop.go explains the
-// rules.
+// This file contains the invariant checks for membership changes that stop their configuration
+// (ByStop). The rules are explained in stop.go.
 
-// checkStopped checks that no value was chosen after the stop at the end of the prefix.
+// checkStopped checks that no value has been chosen after the stop command that ends the chosen
+// prefix.
 func (inv *Invariants) checkStopped(m *machine) error {
 	if m.server.config.Reconfiguration != ByStop {
 		return nil
@@ -16,8 +17,8 @@ func (inv *Invariants) checkStopped(m *machine) error {
 	return nil
 }
 
-// checkStops checks that a proposer proposes nothing after its own stop until that is
-// chosen.
+// checkStops checks that a proposer proposes nothing after its own stop command until that command
+// is chosen.
 func (inv *Invariants) checkStops(m *machine, p Proposal) error {
 	for _, stop := range inv.stops {
 		if stop.Ballot == p.Ballot && stop.Slot < p.Slot && stop.Slot > inv.prefix {
@@ -30,9 +31,10 @@ func (inv *Invariants) checkStops(m *machine, p Proposal) error {
 	return nil
 }
 
-// checkOpenStops checks that a stop and a value in a later slot can't both be chosen.
-// While a stop with a lower ballot may still be chosen, nothing is proposed after it.
-// While a value with a lower ballot may still be chosen, no stop is proposed before it.
+// checkOpenStops checks that a stop command and a value in a later slot cannot both be chosen. No
+// value may be proposed after a stop command from a lower ballot that could still be chosen.
+// Conversely, no stop command may be proposed before a value from a lower ballot that could still
+// be chosen.
 func (inv *Invariants) checkOpenStops(m *machine, p Proposal) error {
 	if m.server.config.Reconfiguration != ByStop || inv.at(p.Slot).chosen {
 		return nil
@@ -67,10 +69,10 @@ func isStop(p Proposal) bool {
 	return stop
 }
 
-// checkVoided checks an acceptor that has restarted or learned of a new configuration.
-// In the slots of that configuration, it must hold no values that it accepted in an
-// earlier one. Nor may it hold values from a configuration that it doesn't know,
-// because leaders would ignore them.
+// checkVoided checks an acceptor that has restarted or learned of a new configuration. In that
+// configuration's slots, the acceptor must not hold values that it accepted in an earlier
+// configuration. Nor may it hold values from a configuration that it does not know about, because
+// leaders would ignore them.
 func (inv *Invariants) checkVoided(m *machine) error {
 	s := m.server
 	if s.since() == m.since {

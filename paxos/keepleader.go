@@ -2,54 +2,56 @@ package paxos
 
 import "quorumlab/node"
 
-// KeepLeader (Ongaro's dissertation §4.2.3): a server that hears from a leader promises nothing to
-// others. Otherwise, a server that can't hear the leader could depose it again and again for no
-// reason. Leases rely on this too (reads.go).
+// KeepLeader (Ongaro's dissertation §4.2.3): a server that has recently heard from a leader makes
+// no promises to other proposers. Otherwise, a server that is partitioned from the leader could
+// depose it repeatedly. Read leases also depend on this rule (reads.go).
 
-// protectsLeader reports whether the server must refuse a proposer, because it hears from a leader
-// that has not agreed to the election.
+// protectsLeader reports whether the server must reject a Prepare because the current leader is
+// still active and did not ask for the election.
 func (s *Server) protectsLeader(from node.ID, m Prepare) bool {
-	// The leader that this server follows must have agreed. The leader of a higher ballot can't
-	// speak for it: after a membership change, a quorum may only know the lower ballot, and this
-	// server may support its lease.
+	// The transfer must come from the leader that this server follows. Consent from the leader of a
+	// higher ballot is not enough: after a membership change, a quorum may know only the lower
+	// ballot, and the lease of that ballot's leader may depend on this server.
 	agreed := m.HandedOver != 0 && m.HandedOver == s.promised
 	return !agreed && s.keepsLeader(from)
 }
 
-// keepsLeader is protectsLeader for a ballot to which no leader has agreed.
+// keepsLeader is like protectsLeader, but for a ballot that is not part of a leadership transfer.
 func (s *Server) keepsLeader(proposer node.ID) bool {
 	return s.config.KeepLeader && s.hearsOtherLeader(proposer)
 }
 
-// hearsOtherLeader reports whether the server hears from a leader that is not this proposer. A
-// leader needs no protection from itself.
+// hearsOtherLeader reports whether the server has recently heard from a leader other than proposer.
+// A leader is allowed to replace its own ballot.
 func (s *Server) hearsOtherLeader(proposer node.ID) bool {
 	return proposer != s.promised.Server() && s.hearsLeader()
 }
 
-// hearsLeader reports whether the server has recently heard from a leader, or is one.
+// hearsLeader reports whether the server is the leader or has recently heard from a leader.
 func (s *Server) hearsLeader() bool {
 	if s.role == leading {
-		return true // CheckQuorum ends this if the leader has no quorum
+		return true // with CheckQuorum, a leader that has lost its quorum steps down
 	}
 	now := s.env.Now()
 	if now < s.heardAt {
-		s.heardAt = now // the clock was set back
+		s.heardAt = now // the clock has jumped backwards
 	}
 	return s.heardLeader && now-s.heardAt < s.config.LeaderTimeoutMin
 }
 
-// protectFormerLeader is called at the start. The server may have heard from a leader just before
-// it crashed, unless it has never promised anything. As in Raft, a former leader waits too.
+// protectFormerLeader makes a starting server behave as if it had just heard from a leader, since
+// it may have done so right before it crashed. A server that has never promised a ballot is exempt.
+// As in Raft, the rule also applies to a restarted leader.
 func (s *Server) protectFormerLeader() {
 	s.heardLeader = s.promised != 0
 	s.heardAt = s.env.Now()
 	if owner := s.promised.Server(); owner != s.env.ID() {
-		s.expected = owner // it may still be alive
+		s.expected = owner // that leader may still be alive
 	}
 }
 
-// refuseRival refuses a Prepare although its ballot may be higher than the promise.
+// refuseRival rejects a Prepare from a competing proposer, even if its ballot is higher than the
+// promised ballot.
 func (s *Server) refuseRival(from node.ID, m Prepare) {
 	s.refuse(from, m.Ballot)
 	if m.First <= s.chosen { // the proposer may not know that it was removed from the cluster

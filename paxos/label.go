@@ -6,10 +6,10 @@ import (
 	"quorumlab/rsm"
 )
 
-// Label returns the ballot, for pictures.
+// Label returns the ballot, for display in diagrams.
 func (m Prepare) Label(func([]byte) string) string { return fmt.Sprint(m.Ballot) }
 
-// Label returns the ballot and the first reported value, for pictures.
+// Label returns the ballot and the first reported value, for display in diagrams.
 func (m Promise) Label(command func([]byte) string) string {
 	if len(m.Accepted) == 0 {
 		return fmt.Sprint(m.Ballot)
@@ -18,7 +18,7 @@ func (m Promise) Label(command func([]byte) string) string {
 	return fmt.Sprintf("%v (%v: %s)", m.Ballot, first.Ballot, valueLabel(first.Request, len(m.Accepted), command))
 }
 
-// Label returns the ballot and the first value, for pictures.
+// Label returns the ballot and the first value, for display in diagrams.
 func (m Accept) Label(command func([]byte) string) string {
 	if len(m.Requests) == 0 {
 		return fmt.Sprint(m.Ballot)
@@ -26,13 +26,13 @@ func (m Accept) Label(command func([]byte) string) string {
 	return fmt.Sprintf("%v: %s", m.Ballot, valueLabel(m.Requests[0], len(m.Requests), command))
 }
 
-// Label returns the ballot, for pictures.
+// Label returns the ballot, for display in diagrams.
 func (m Accepted) Label(func([]byte) string) string { return fmt.Sprint(m.Ballot) }
 
-// Label returns the refused ballot, for pictures.
+// Label returns the rejected ballot, for display in diagrams.
 func (m Nack) Label(func([]byte) string) string { return fmt.Sprint(m.Ballot) }
 
-// Label returns the first value, for pictures.
+// Label returns the first value, for display in diagrams.
 func (m CatchUp) Label(command func([]byte) string) string {
 	if len(m.Requests) == 0 {
 		return ""
@@ -40,7 +40,7 @@ func (m CatchUp) Label(command func([]byte) string) string {
 	return valueLabel(m.Requests[0], len(m.Requests), command)
 }
 
-// valueLabel describes the first of a number of values, and counts the others.
+// valueLabel formats the first of count values, followed by the number of remaining values.
 func valueLabel(first rsm.Request, count int, command func([]byte) string) string {
 	label := "no-op"
 	if len(first.Command) > 0 {

@@ -5,16 +5,16 @@ import (
 	"quorumlab/rsm"
 )
 
-// learner is the part of a server that learns chosen values and applies them. A value
-// is chosen once a quorum has accepted it in one ballot (Paxos Made Simple §2.2). The
-// leader notices this and tells the others.
+// learner holds the state with which a server learns and applies chosen values. A value is chosen
+// once a quorum has accepted it in the same ballot (Paxos Made Simple §2.2). The leader detects
+// this and informs the other servers.
 type learner struct {
-	chosen     Slot    // the server knows the chosen values of all slots up to here
-	applied    Slot    // it has applied them up to here
+	chosen     Slot    // highest slot up to which the server knows all chosen values
+	applied    Slot    // highest slot applied to the state machine
 	digest     uint64  // digest of the applied commands
-	saidChosen Slot    // a leader of the promised ballot, or of a lower one, has said that all slots up to here are chosen
-	catchingUp bool    // whether a request for chosen values is under way
-	asked      node.ID // the server that was asked
+	saidChosen Slot    // highest chosen slot announced by a leader of the promised ballot or a lower one
+	catchingUp bool    // whether a catch-up request is in flight
+	asked      node.ID // recipient of the last catch-up request
 }
 
 // hearChosen records which slots are chosen, according to the leader of the promised
@@ -27,11 +27,11 @@ func (s *Server) hearChosen(leader node.ID, chosen Slot) {
 	}
 }
 
-// learnAccepted marks values that the server has accepted as chosen. It isn't enough to
-// know that the slot is chosen: the server may hold a value from an older ballot, and
-// another one may have been chosen. But a value accepted in the ballot of the leader
-// that says so, or in a higher one, is the chosen one. From the ballot in which a value
-// is chosen, all higher ballots have the same value (P2b in Paxos Made Simple §2.2).
+// learnAccepted marks locally accepted values as chosen where it is safe to do so. Knowing that a
+// slot is chosen is not enough, because the server may hold a value from an older ballot that
+// differs from the chosen value. However, a value accepted in the announcing leader's ballot, or in
+// a higher ballot, must be the chosen value: once a value is chosen, all higher ballots propose the
+// same value (P2b in Paxos Made Simple §2.2).
 func (s *Server) learnAccepted() {
 	for s.chosen < s.saidChosen && s.slots.at(s.chosen+1).Ballot == s.promised {
 		s.chosen++
@@ -39,8 +39,8 @@ func (s *Server) learnAccepted() {
 	s.apply()
 }
 
-// apply applies chosen values in the order of the slots. It stops at the first unknown
-// value, because all servers must apply the commands in the same order.
+// apply applies the chosen values in slot order. It stops at the first slot whose value is unknown,
+// because all servers must apply the commands in the same order.
 func (s *Server) apply() {
 	for s.applied < s.chosen {
 		p := s.slots.at(s.applied + 1)
@@ -53,8 +53,8 @@ func (s *Server) apply() {
 	s.checkRepaired() // repair.go
 }
 
-// digest adds a request applied in a slot to the digest of the earlier ones (FNV-1a,
-// with eight bytes at a time for numbers).
+// digest mixes a slot number and its request into the running digest d. It uses FNV-1a, but
+// processes integers eight bytes at a time.
 func digest(d uint64, slot Slot, r rsm.Request) uint64 {
 	const prime = 0x100000001b3
 	d = (d ^ uint64(slot)) * prime
@@ -66,8 +66,8 @@ func digest(d uint64, slot Slot, r rsm.Request) uint64 {
 	return d ^ d>>32
 }
 
-// askCatchUp requests missing chosen values from a server, or the rest of its snapshot.
-// Only one such request is under way at a time.
+// askCatchUp asks another server for the missing chosen values, or for the rest of a partly
+// received snapshot. At most one such request is in flight at a time.
 func (s *Server) askCatchUp(from node.ID) {
 	if s.catchingUp {
 		return
@@ -81,9 +81,9 @@ func (s *Server) askCatchUp(from node.ID) {
 	s.env.Send(from, CatchUpRequest{First: s.chosen + 1})
 }
 
-// catchUpTimeout handles a request that was probably lost. It repeats a request for the
-// rest of a snapshot at once, because few servers may have that snapshot. Otherwise,
-// the next server that turns out to be ahead is asked.
+// catchUpTimeout handles a catch-up request that was probably lost. A request for the rest of a
+// snapshot is retried once with the same server, because few other servers may have that snapshot.
+// Otherwise, the next request goes to whichever server is next found to be ahead.
 func (s *Server) catchUpTimeout() {
 	s.catchingUp = false
 	if s.incoming.at > s.chosen && !s.incoming.again {
@@ -92,16 +92,16 @@ func (s *Server) catchUpTimeout() {
 	}
 }
 
-// receiveCatchUpRequest sends chosen values. It never sends values that are merely
-// accepted, because another value may still be chosen.
+// receiveCatchUpRequest responds with chosen values. It never sends values that have merely been
+// accepted, because a different value could still be chosen.
 func (s *Server) receiveCatchUpRequest(from node.ID, m CatchUpRequest) {
 	if m.First <= s.chosen {
 		s.sendChosen(from, m.First)
 	}
 }
 
-// sendChosen sends the chosen values from a slot on, or a snapshot if the server no
-// longer has them.
+// sendChosen sends the chosen values starting at slot first, or the first chunk of a snapshot if
+// those slots have been compacted.
 func (s *Server) sendChosen(to node.ID, first Slot) {
 	if first <= s.slots.base {
 		s.sendChunk(to, s.snapshotOf(s.snapshotAt), 0)
@@ -117,12 +117,12 @@ func (s *Server) sendChosen(to node.ID, first Slot) {
 func (s *Server) receiveCatchUp(from node.ID, m CatchUp) {
 	next := s.chosen + 1
 	if m.First > next || m.First+Slot(len(m.Requests)) <= next {
-		return // it would leave a hole, or has nothing new
+		return // the values would leave a hole, or are all known already
 	}
 	requests := m.Requests[next-m.First:]
 	if s.role == leading {
 		if !s.stopped(requests) {
-			return // a leader counts the acceptors in its ballot, and inherits other values
+			return // a leader learns chosen values only by counting acceptances in its own ballot
 		}
 		s.becomeFollower(0)
 	}
@@ -135,7 +135,7 @@ func (s *Server) receiveCatchUp(from node.ID, m CatchUp) {
 	s.caughtUp(from, m.Chosen)
 }
 
-// caughtUp continues after the server has learned chosen values.
+// caughtUp applies newly learned values, and requests more if the server is still behind.
 func (s *Server) caughtUp(from node.ID, chosen Slot) {
 	s.learnAccepted()
 	s.catchingUp = false
@@ -144,6 +144,6 @@ func (s *Server) caughtUp(from node.ID, chosen Slot) {
 		s.askCatchUp(from)
 	}
 	if s.role == preparing {
-		s.countPromises() // more promises may count now
+		s.countPromises() // catching up may have made more promises usable
 	}
 }

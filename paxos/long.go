@@ -6,11 +6,12 @@ import (
 	"quorumlab/node"
 )
 
-// A server repeats a question until it has the answer, often with every heartbeat. An answer with
-// long commands is still under way then. If each copy of the question got another one, these would
-// fill the link, and no heartbeat would get through.
+// A server retransmits a request until it receives a response, often with every heartbeat. A
+// response that contains large commands may still be in flight at that point. Responding to every
+// retransmission would saturate the link and block heartbeats, so this file rate-limits large
+// responses.
 
-// longSent holds the last long answer of each kind to each server.
+// longSent tracks the last large response of each kind that was sent to each server.
 type longSent map[longKey]longAnswer
 
 type longKey struct {
@@ -26,8 +27,9 @@ const (
 	longAccept
 )
 
-// budget is the number of bytes after which the copies of an answer pause. That of promises is small:
-// late values are still of use, but a promise that waits behind old copies misses its ballot.
+// budget returns the number of bytes of duplicate responses after which sending pauses. The budget
+// for promises is small, because late values are still useful, whereas a promise that is queued
+// behind old duplicates arrives too late for its ballot.
 func (k longKind) budget() int {
 	if k == longPromise {
 		return 64 << 10
@@ -36,15 +38,15 @@ func (k longKind) budget() int {
 }
 
 type longAnswer struct {
-	subject uint64        // its ballot or first slot
+	subject uint64        // ballot or first slot that identifies the response
 	at      time.Duration // when the first copy was sent
-	bytes   int           // of all copies since
+	bytes   int           // total size of all copies sent since then
 }
 
-// repeatsLong reports whether the recent copies of an answer have used up their budget. Otherwise, the
-// caller sends it now.
+// repeatsLong reports whether recent copies of a response have exhausted their byte budget. If it
+// returns false, the caller must send the response, which has been charged to the budget.
 func (s *Server) repeatsLong(to node.ID, kind longKind, subject uint64, bytes int) bool {
-	const mostCopies = 16 // more than the heartbeats of a usual timeout
+	const mostCopies = 16 // more than the number of heartbeats in a typical leader timeout
 	if bytes <= kind.budget()/mostCopies {
 		return false
 	}

@@ -8,35 +8,35 @@ import (
 	"quorumlab/rsm"
 )
 
-// Membership is the set of acceptors from a slot on.
+// Membership is a set of acceptors, together with the slot in which it takes effect.
 type Membership struct {
-	From    Slot      `json:"from"` // the first slot to which it applies
-	ID      uint64    `json:"id"`   // of the membership change that created it; zero for the initial members
+	From    Slot      `json:"from"` // first slot to which the membership applies
+	ID      uint64    `json:"id"`   // ID of the change that created the membership; zero for the initial members
 	Servers []node.ID `json:"servers"`
 }
 
-// membership is a Membership with the positions of its servers.
+// membership extends Membership with the roster positions of its servers.
 type membership struct {
 	Membership
-	members serverSet // by position in the roster
+	members serverSet // indexed by roster position
 }
 
-// members is the part of a server that knows the members of the cluster.
+// members holds a server's view of the cluster membership.
 //
-// The members for each slot are part of the replicated state: a change chosen in slot i
-// takes effect in slot i+α (Paxos Made Simple §3). A server may propose in a slot only
-// if it knows the values chosen up to α slots before. So it knows the slot's members. α
-// is Config.Window, or 1 if a change stops its configuration (stop.go).
+// Each slot's membership is part of the replicated state: a change chosen in slot i takes effect in
+// slot i+α (Paxos Made Simple §3). A server may propose in a slot only if it knows all values
+// chosen at least α slots earlier, so it always knows that slot's members. α is Config.Window, or 1
+// if a change stops its configuration (stop.go).
 type members struct {
-	memberships []membership // the membership of the next slot to be chosen, and all later ones
+	memberships []membership // membership for the next slot to be chosen, then all later memberships
 	roster      roster
-	peers       []node.ID // the other servers of all memberships
-	relieved    Slot      // other servers know the chosen values up to here too
+	peers       []node.ID // all other servers in these memberships, and any learners
+	relieved    Slot      // chosen slot that another server has confirmed it knows; see announce
 }
 
 const allSlots = math.MaxUint64
 
-// governing returns the membership of a slot that is not known to be chosen.
+// governing returns the membership that applies to a slot, which must not be known to be chosen.
 func (s *Server) governing(slot Slot) *membership {
 	for i := len(s.memberships) - 1; i > 0; i-- {
 		if s.memberships[i].From <= slot {
@@ -51,8 +51,8 @@ func (s *Server) isMember(id node.ID) bool {
 	return slices.ContainsFunc(s.memberships, func(m membership) bool { return slices.Contains(m.Servers, id) })
 }
 
-// enroll gives every server in the memberships a position in the roster. Existing
-// positions don't change.
+// enroll assigns a roster position to every member and learner, and rebuilds the peer list.
+// Existing positions do not change.
 func (s *Server) enroll() {
 	s.peers = nil // a caller may still be using the old slice
 	for i := range s.memberships {
@@ -74,22 +74,22 @@ func (s *Server) enrollAll(servers []node.ID) {
 	}
 }
 
-// enrollAnew removes positions that are no longer needed. The server must not be
-// preparing or leading a ballot.
+// enrollAnew rebuilds the roster from scratch, dropping servers that are no longer members.
+// Positions may change, so it must not be called while a ballot is in progress.
 func (s *Server) enrollAnew() {
 	s.roster = roster{s.env.ID()}
 	s.enroll()
 }
 
-// startMemberships makes a new leader continue the changes that are already chosen.
+// startMemberships makes a new leader complete any membership changes that are already chosen.
 func (s *Server) startMemberships() {
 	s.fillTo = s.memberships[len(s.memberships)-1].From - 1
 	s.knows = make([]Slot, len(s.roster))
 	s.updatePrepared()
 }
 
-// updatePrepared finds out up to which slot phase 1 is complete. A promise covers all
-// slots, but each slot needs the promises of a quorum of its own acceptors.
+// updatePrepared computes the highest slot for which phase 1 is complete. A promise covers all
+// slots, but each slot needs promises from a quorum of its own acceptors.
 func (s *Server) updatePrepared() {
 	for i := range s.memberships {
 		if m := &s.memberships[i]; s.missing(m) > 0 {
@@ -108,7 +108,7 @@ func (s *Server) applyMembership(slot Slot, r rsm.Request) {
 	since := s.since()
 	s.forgetMemberships()
 	if s.since() != since {
-		s.voidStopped() // before a snapshot suggests that the value was accepted in the new configuration
+		s.voidStopped() // must precede any snapshot, which would attribute these values to the new configuration
 	}
 }
 
@@ -121,7 +121,7 @@ func (s *Server) learnMembership(chosenIn Slot, r rsm.Request) {
 	s.memberships = append(s.memberships, membership{Membership: Membership{
 		From: chosenIn + s.config.lead(), ID: r.Sequence, Servers: servers,
 	}})
-	if s.config.Reconfiguration == ByWindow { // otherwise it takes effect at once
+	if s.config.Reconfiguration == ByWindow { // with ByStop, the change takes effect immediately, in forgetMemberships
 		s.membershipsChanged()
 	}
 }
@@ -136,16 +136,17 @@ func (s *Server) forgetMemberships() {
 		if s.role == leading {
 			s.renewReads()
 			if s.change.from != 0 {
-				s.env.SetTimer(HeartbeatTimer, 0) // to tell the new members
+				s.env.SetTimer(HeartbeatTimer, 0) // notify the new members immediately
 			}
 		}
-		s.write(appendLearned(s.record[:0], s.applied+1, nil)) // so that a restart doesn't forget it: see checkChange
+		s.write(appendLearned(s.record[:0], s.applied+1, nil)) // persist the change across restarts; see checkChange
 	}
 }
 
-// membershipsChanged makes a leader ask the new acceptors for promises, because they
-// may know of proposals in their slots. The leader also fills the slots before the next
-// membership with no-ops, after the requests that are waiting.
+// membershipsChanged updates the roster after a membership change. A leader also asks the new
+// acceptors for promises, because they may have accepted proposals in their slots. Once it has
+// proposed its pending requests, the leader fills the remaining slots before the next membership
+// with no-ops.
 func (s *Server) membershipsChanged() {
 	s.enrollMore()
 	if s.role == follower && s.expected != 0 && !s.isMember(s.expected) {
@@ -163,14 +164,14 @@ func (s *Server) membershipsChanged() {
 	s.scheduleFlush()
 }
 
-// inheritAnew finds out again what to propose from the next slot on, after a new
-// promise, or when an existing one begins to count.
+// inheritAnew recomputes the values that the leader must propose from the next slot onwards. It is
+// called when a new promise arrives or an existing promise becomes usable.
 func (s *Server) inheritAnew() {
 	s.inherited = s.inherit(s.next())
 	s.inheritedTo = max(s.inheritedTo, s.next()-1+Slot(len(s.inherited)))
 }
 
-// enrollMore adds new servers to the roster and all records.
+// enrollMore adds new servers to the roster, and extends the per-server state to match.
 func (s *Server) enrollMore() {
 	s.enroll()
 	if s.role == follower {
@@ -189,15 +190,14 @@ func (s *Server) enrollMore() {
 	}
 }
 
-// receiveLatePromise handles the promise of an acceptor that the leader asked during
-// its ballot, because of a membership change. It doesn't affect slots in which the
-// leader has already proposed a value, because a ballot has one value per slot. Other
-// late promises are ignored.
+// receiveLatePromise handles a promise that the leader requested from a new acceptor after a
+// membership change. The promise does not affect slots in which the leader has already proposed a
+// value, because a ballot has only one value per slot. All other late promises are ignored.
 func (s *Server) receiveLatePromise(i int, m Promise) {
 	if s.preparedTo == allSlots || s.counts(s.promises[i]) {
 		return
 	}
-	if m.Chosen > s.chosen { // under other leaders that this one doesn't know
+	if m.Chosen > s.chosen { // another leader has chosen values that this leader does not know about
 		s.becomeFollower(0)
 		return
 	}
@@ -208,8 +208,8 @@ func (s *Server) receiveLatePromise(i int, m Promise) {
 	s.flushBatch()
 }
 
-// membershipRequest returns the command that changes the members. It has no client, so
-// the state machine doesn't apply it. Unlike a no-op, it has content.
+// membershipRequest returns the command for a membership change. The command has no client, so it
+// is not passed to the state machine. It differs from a no-op in having a non-empty body.
 func membershipRequest(id uint64, servers []node.ID) rsm.Request {
 	var d []byte
 	for _, server := range servers {
@@ -230,27 +230,27 @@ func membershipOf(r rsm.Request) (servers []node.ID, ok bool) {
 	return servers, true
 }
 
-// announce tells the members up to which slot this server, which was removed, knows the
-// chosen values. It may be the only one that knows the new members: if the last leader
-// crashed just after they took effect, they may not know it themselves.
+// announce makes a removed server tell the members how many slots it knows to be chosen. It may be
+// the only server that knows the new membership: if the last leader crashed just after the change
+// took effect, the new members may not have learned of it.
 func (s *Server) announce() {
 	if s.chosen > s.relieved {
 		s.broadcast(Known{Chosen: s.chosen})
 	}
 }
 
-// receiveKnown handles a message about chosen values. If the other server is ahead,
-// this one asks it to catch up. If the other is behind, this one tells it so: it may
-// not know the members, or may have lost values since it answered. A member also
-// answers a server that was removed, which then no longer needs to announce what it
-// knows.
+// receiveKnown handles another server's report of how many slots it knows to be chosen. If the
+// sender is ahead, this server requests the missing values. If the sender is behind, this server
+// tells it so, because the sender may not know the current membership or may have lost values. A
+// member also responds to a removed server, so that the removed server can stop announcing.
 func (s *Server) receiveKnown(from node.ID, m Known) {
 	if m.Chosen > s.chosen {
 		s.askCatchUp(from)
 		return
 	}
 	if !m.Answered && (m.Chosen < s.chosen || s.isMember(s.env.ID()) && !s.isMember(from)) {
-		s.sendWhenDurable(from, Known{Chosen: s.chosen, Answered: true}) // the other server will rely on it
+		// the other server relies on these values being durable
+		s.sendWhenDurable(from, Known{Chosen: s.chosen, Answered: true})
 	}
 	if m.Chosen == s.chosen {
 		s.relieved = m.Chosen

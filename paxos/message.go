@@ -5,153 +5,157 @@ import (
 	"quorumlab/rsm"
 )
 
-// The messages have the names from Paxos Made Simple §2.2, where it has them. They have
-// no sender field, because node.Handler.Receive gets the sender. 1a, 1b, 2a and 2b are
-// the usual numbers of the messages of the two phases.
+// Messages are named as in Paxos Made Simple §2.2 where possible, and 1a, 1b, 2a and 2b are the
+// conventional labels for the messages of the two phases. There are no sender fields, because the
+// sender is passed to node.Handler.Receive.
 
 // Proposal is a value proposed for a slot in a ballot.
 type Proposal struct {
 	Slot    Slot
 	Ballot  Ballot
-	Request rsm.Request // a no-op has no client
+	Request rsm.Request // Request.Client is zero for a no-op or a membership change
 }
 
-// Prepare (1a) asks an acceptor to promise that it accepts nothing in lower ballots. It
-// covers all slots from First on, which makes this Multi-Paxos (Paxos Made Simple §3).
+// Prepare (1a) asks an acceptor to promise not to accept any proposal with a lower ballot. A single
+// Prepare covers all slots from First onwards, which is the key optimisation of Multi-Paxos (Paxos
+// Made Simple §3).
 type Prepare struct {
 	Ballot Ballot
 	First  Slot // the proposer knows the chosen values of all earlier slots
-	// HandedOver is a ballot whose leader has asked the proposer to take over.
-	// Acceptors then don't protect that leader or earlier ones. Zero means none.
+	// HandedOver, if nonzero, is the ballot of the leader that is transferring leadership to the
+	// proposer. Acceptors that have promised that ballot then grant the Prepare despite
+	// Config.KeepLeader.
 	HandedOver Ballot
-	// Trial means that the proposer only asks whether the acceptor would promise
-	// (Config.PreVote).
+	// Trial marks a pre-vote, which only asks whether the acceptor would promise (see
+	// Config.PreVote).
 	Trial bool
 }
 
-// Promise (1b) gives the promise. It is sent once the acceptor's disk holds it.
+// Promise (1b) is the positive response to [Prepare]. It is sent once the promise is durable on the
+// acceptor.
 type Promise struct {
 	Ballot Ballot
-	// Chosen is the highest slot up to which the acceptor knows all chosen values. The
-	// proposer must know them too before it counts this promise.
+	// Chosen is the highest slot up to which the acceptor knows all chosen values. The proposer
+	// must learn these values before it can count the promise.
 	Chosen Slot
-	// Accepted holds the proposal that the acceptor accepted last in each slot after
-	// Chosen.
+	// Accepted contains the acceptor's most recently accepted proposal in each slot after Chosen.
 	Accepted []Proposal
-	// Since is the first slot of the configuration in which the acceptor accepted them.
-	// It is only used if membership changes stop their configuration (ByStop).
+	// Since is the first slot of the configuration in which the proposals were accepted. It is used
+	// only with [ByStop].
 	Since Slot
-	// Trial means that the acceptor would promise, but has not.
+	// Trial marks a response to a pre-vote: the acceptor would promise the ballot, but has not done
+	// so.
 	Trial bool
 }
 
-// Accept (2a) asks an acceptor to accept values in one or more consecutive slots. It
-// also says which slots are chosen, which saves a message.
+// Accept (2a) asks an acceptor to accept values in one or more consecutive slots. It also announces
+// which slots are chosen, which saves a separate message.
 type Accept struct {
 	Ballot   Ballot
 	First    Slot          // the slot of the first request
-	Requests []rsm.Request // at least one
-	Chosen   Slot          // all slots up to here are chosen, according to the leader
+	Requests []rsm.Request // values for consecutive slots; never empty
+	Chosen   Slot          // highest slot up to which the leader knows all slots to be chosen
 	Since    Slot          // the first slot of the leader's configuration, as in Promise
-	Round    uint64        // if not zero, the message replaces the heartbeat with this number
+	Round    uint64        // if nonzero, the message also serves as the heartbeat for this round
 }
 
-// Accepted (2b) says that the acceptor has accepted the values in the slots from First
-// to Last in this ballot. It is sent once the acceptor's disk holds them.
+// Accepted (2b) reports that the acceptor has accepted the values in slots First through Last in
+// the given ballot. It is sent once the values are durable on the acceptor.
 type Accepted struct {
 	Ballot      Ballot
 	First, Last Slot
-	Round       uint64 // of the Accept that this answers; may be zero
+	Round       uint64 // heartbeat round being acknowledged, or zero
 }
 
-// Nack tells a proposer that the acceptor has promised a higher ballot. Paxos is
-// correct without it, but the proposer would wait in vain (end of Paxos Made Simple
+// Nack tells a proposer that the acceptor has promised a higher ballot. Paxos is correct without
+// this message, but it saves the proposer from waiting for a timeout (end of Paxos Made Simple
 // §2.2).
 //
-// An acceptor that hears from a leader also refuses promises to other servers
-// (Config.KeepLeader). Promised is then that leader's ballot, which may be the lower
-// one.
+// With Config.KeepLeader, an acceptor also sends a Nack to other proposers while it hears from a
+// leader. Promised is then that leader's ballot, which may be lower than Ballot.
 type Nack struct {
-	Ballot   Ballot // the refused ballot
+	Ballot   Ballot // the rejected ballot
 	Promised Ballot // the ballot that the acceptor has promised instead
-	// Trial means that the acceptor has not promised that ballot, but is asking itself
-	// whether others would. Only a proposer that is no further gives up because of
-	// that.
+	// Trial indicates that the acceptor has not promised the ballot in Promised, but is running its
+	// own pre-vote for that ballot. Such a Nack affects only a proposer that is also still in its
+	// pre-vote.
 	Trial bool
 }
 
-// Heartbeat says that a leader is alive, and which slots are chosen.
+// Heartbeat announces that the leader is alive, and which slots are chosen.
 type Heartbeat struct {
 	Ballot Ballot
-	Chosen Slot // all slots up to here are chosen
-	// Overdue, if not zero, asks about the slots after Chosen up to this one, which
-	// were proposed some time ago. The acceptor answers with Accepted for those that it
-	// has accepted, and with Missing for the others.
+	Chosen Slot // highest slot up to which all slots are chosen
+	// Overdue, if nonzero, asks about slots Chosen+1 through Overdue, which have been open for some
+	// time. The acceptor responds with Accepted for the slots that it has accepted, and with
+	// Missing for the rest.
 	Overdue Slot
-	// Round numbers the heartbeats of a ballot. The reply has the same number.
+	// Round is the sequence number of the heartbeat within its ballot, and is echoed in the reply.
 	Round uint64
 }
 
-// HeartbeatReply says that the acceptor is alive and has promised no higher ballot.
+// HeartbeatReply confirms that the acceptor is alive and has not promised a higher ballot.
 type HeartbeatReply struct {
 	Ballot Ballot
 	Round  uint64
-	Chosen Slot // the acceptor knows all chosen values up to here
+	Chosen Slot // highest slot up to which the acceptor knows all chosen values
 }
 
-// Missing asks the leader to repeat its proposals in the slots from First to Last.
+// Missing asks the leader to retransmit its proposals for slots First through Last.
 type Missing struct {
 	Ballot      Ballot
 	First, Last Slot
 }
 
-// Decision says which slots are chosen (Config.EagerCommit).
+// Decision announces which slots are chosen. It is sent only if Config.EagerCommit is enabled.
 type Decision struct {
 	Ballot Ballot
-	Chosen Slot // all slots up to here are chosen
+	Chosen Slot // highest slot up to which all slots are chosen
 }
 
-// HandOver asks a server to take over from the leader of a ballot.
+// HandOver transfers leadership: the leader of Ballot asks the receiver to prepare a higher ballot
+// immediately.
 type HandOver struct {
 	Ballot Ballot
 }
 
-// Known says up to which slot the sender knows all chosen values.
+// Known reports the highest slot up to which the sender knows all chosen values.
 type Known struct {
 	Chosen   Slot
-	Answered bool // this is an answer, and gets none, so that two servers don't answer each other forever
+	Answered bool // set in a response, which is not responded to, so that the exchange terminates
 }
 
-// CatchUpRequest asks for the values chosen from First on.
+// CatchUpRequest asks for the chosen values starting at slot First.
 type CatchUpRequest struct {
 	First Slot
 }
 
-// CatchUp holds chosen values. Unlike accepted ones, they are valid in every ballot.
+// CatchUp carries chosen values to a lagging server. Unlike accepted values, chosen values are
+// valid regardless of ballot.
 type CatchUp struct {
 	First    Slot          // the slot of the first request
-	Requests []rsm.Request // chosen in consecutive slots
-	Chosen   Slot          // the sender knows all chosen values up to here
+	Requests []rsm.Request // values chosen in consecutive slots
+	Chosen   Slot          // highest slot up to which the sender knows all chosen values
 }
 
-// SnapshotChunk is a part of a snapshot. It replaces chosen values that the sender no
-// longer has.
+// SnapshotChunk carries part of a snapshot. It is sent in place of chosen values that the sender
+// has already compacted.
 type SnapshotChunk struct {
 	At     Slot // the last slot in the snapshot
-	Offset int  // position of the chunk in the snapshot
+	Offset int  // byte offset of the chunk within the snapshot
 	Data   []byte
 	Total  int // length of the whole snapshot
 }
 
-// SnapshotRequest asks for the part of a snapshot from an offset on.
+// SnapshotRequest asks for the chunk at Offset in the snapshot whose last slot is At.
 type SnapshotRequest struct {
-	First  Slot // as in CatchUpRequest
+	First  Slot // first slot that the sender needs, used if the receiver no longer has that snapshot
 	At     Slot
 	Offset int
 }
 
-// FillRequest asks the leader to have a value chosen in every slot up to the given one.
-// The sender is an acceptor that has lost what it accepted there.
+// FillRequest asks the leader to get a value chosen in every slot up to Through. It is sent by an
+// acceptor that may have lost the values that it accepted in those slots.
 type FillRequest struct {
 	Through Slot
 }

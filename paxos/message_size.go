@@ -2,7 +2,7 @@ package paxos
 
 import "quorumlab/rsm"
 
-// The encoded length of the messages, in bytes.
+// Encoded sizes of message fields, in bytes.
 
 const (
 	ballotSize = 8
@@ -68,7 +68,7 @@ func (m FillRequest) Size() int { return slotSize }
 func sizeOf(requests []rsm.Request) int {
 	size := lengthSize
 	for i := range requests {
-		size += rsm.RequestOverhead + len(requests[i].Command) // calling Size would copy it
+		size += rsm.RequestOverhead + len(requests[i].Command) // calling Size would copy the request
 	}
 	return size
 }

@@ -6,7 +6,7 @@ import (
 	"quorumlab/rsm"
 )
 
-// The text of messages in a trace.
+// These String methods define how messages appear in traces.
 
 func (p Proposal) String() string {
 	return fmt.Sprintf("%d=%v@%v", p.Slot, value(p.Request), p.Ballot)
@@ -79,7 +79,7 @@ func (m SnapshotRequest) String() string {
 
 func (m FillRequest) String() string { return fmt.Sprintf("FillRequest(through %d)", m.Through) }
 
-// value returns a request's client and sequence number as text.
+// value formats a request as "client/sequence", as "no-op", or as a member list.
 func value(r rsm.Request) string {
 	if servers, ok := membershipOf(r); ok {
 		return fmt.Sprintf("members %v", servers)
@@ -90,7 +90,7 @@ func value(r rsm.Request) string {
 	return fmt.Sprintf("%d/%d", r.Client, r.Sequence)
 }
 
-// span returns one slot or a range of slots as text.
+// span formats a single slot or a range of slots.
 func span(first, last Slot) string {
 	if first == last {
 		return fmt.Sprint(first)
@@ -98,8 +98,8 @@ func span(first, last Slot) string {
 	return fmt.Sprintf("%d-%d", first, last)
 }
 
-// longestList is the maximum number of values that a message lists, so that a trace has
-// one line per message.
+// longestList is the maximum number of values shown for a message, so that each message fits on one
+// line of a trace.
 const longestList = 4
 
 func values(first Slot, requests []rsm.Request) string {

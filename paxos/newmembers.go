@@ -8,24 +8,26 @@ import (
 	"quorumlab/rsm"
 )
 
-// New servers catch up before they become members. Otherwise, the cluster might have to
-// wait for servers that still have everything to learn (for Raft, see dissertation
-// §4.2.1). A round ends when they know everything that was chosen when it began. A
-// short round shows that they can keep up.
+// New servers catch up before they become members. Otherwise, the cluster might stall while waiting
+// for servers with empty logs (for Raft, see dissertation §4.2.1). A catch-up round ends when the
+// new servers have learned every value that was chosen when the round started. A short round shows
+// that they can keep up.
 
-// learning is the progress of new servers. The zero value means none.
+// learning tracks the catch-up progress of new servers. The zero value means that no server is
+// catching up.
 type learning struct {
 	proposal *rsm.Request // the membership change to propose afterwards
 	learners []node.ID
 	round    int
-	target   Slot          // the new servers must know all chosen values up to here
-	began    time.Duration // when the round began, on the leader's clock
+	target   Slot          // slot up to which the new servers must learn in the current round
+	began    time.Duration // start of the current round, on the leader's clock
 }
 
-// learningTimeouts is the maximum duration of a round, in leader timeouts.
+// learningTimeouts is the maximum duration of a catch-up round, in leader timeouts.
 const learningTimeouts = 10
 
-// learn lets the new servers of a change catch up. The change is proposed afterwards.
+// learn starts bringing the new servers in a membership change up to date. The change is proposed
+// once they have caught up.
 func (s *Server) learn(m rsm.ChangeMembership) {
 	r := membershipRequest(m.ID, m.Servers)
 	s.change.proposal = &r
@@ -43,14 +45,14 @@ func (s *Server) learn(m rsm.ChangeMembership) {
 	s.sendHeartbeat(0)
 }
 
-// startLearning begins a round.
+// startLearning starts a catch-up round.
 func (s *Server) startLearning() {
 	s.change.round++
 	s.change.target, s.change.began = s.chosen, s.env.Now()
 }
 
-// checkLearners ends a round when the new servers have caught up, and gives up if they
-// are too slow.
+// checkLearners ends the current round once the new servers have caught up, or aborts the
+// membership change if they are too slow.
 func (s *Server) checkLearners() {
 	if len(s.change.learners) == 0 {
 		return
@@ -73,8 +75,8 @@ func (s *Server) checkLearners() {
 	}
 }
 
-// endLearning proposes the change before the waiting requests, of which an overloaded
-// leader has any number.
+// endLearning proposes the membership change ahead of the pending requests, because an overloaded
+// leader may have an unbounded backlog.
 func (s *Server) endLearning() {
 	r := *s.change.proposal
 	s.change.learning = learning{}
@@ -83,7 +85,7 @@ func (s *Server) endLearning() {
 	s.proposeWaiting()
 }
 
-// giveUpChange gives up a change.
+// giveUpChange aborts the pending membership change and reports the reason to its administrator.
 func (s *Server) giveUpChange(why string) {
 	s.endChange(rsm.AdminReply{Status: rsm.Refused, Reason: "paxos: " + why})
 	s.enroll()

@@ -6,7 +6,7 @@ import (
 	"quorumlab/node"
 )
 
-// Marks for rare situations that a batch of runs should reach.
+// Coverage points for rare events that a sweep should exercise.
 const (
 	Duel              node.Mark = "paxos: a candidate is overtaken by another"
 	QuorumLost        node.Mark = "paxos: a leader steps down without a quorum"
@@ -20,26 +20,27 @@ const (
 	Repaired          node.Mark = "paxos: an acceptor is repaired after damage"
 )
 
-// Notes for observers of a run (node.Env.Note). Executing a command emits none, to keep
-// it fast.
+// These types are the notes that a server emits for observers of a run (see node.Env.Note). For
+// performance, executing a command emits no notes.
 
-// Preparing says that a server has begun phase 1.
+// Preparing is emitted when a server starts phase 1.
 type Preparing struct{ Ballot Ballot }
 
-// BecameLeader says that a server has completed phase 1 with the promises of a quorum.
+// BecameLeader is emitted when a server completes phase 1 with promises from a quorum.
 type BecameLeader struct{ Ballot Ballot }
 
-// Preempted says that a server gave up the ballot that it was preparing or leading.
+// Preempted is emitted when a server abandons the ballot that it was preparing or leading because
+// of another server's ballot.
 type Preempted struct {
 	Ballot Ballot // the server's own ballot
-	By     Ballot // a higher ballot, or that of a working leader
+	By     Ballot // a higher ballot, or the ballot of an active leader
 }
 
-// SteppedDown says that a leader gave up its ballot because it had not heard from a
-// quorum for too long.
+// SteppedDown is emitted when a leader abandons its ballot because it has lost contact with a
+// quorum.
 type SteppedDown struct{ Ballot Ballot }
 
-// MembershipChanged says that a membership has taken effect.
+// MembershipChanged is emitted when a new membership takes effect.
 type MembershipChanged struct{ Membership Membership }
 
 func (n MembershipChanged) String() string {

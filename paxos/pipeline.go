@@ -6,9 +6,11 @@ import (
 	"quorumlab/node"
 )
 
-// Pipelining and parallel writes: the leader waits neither for answers nor for its own disk.
+// Pipelining and parallel writes: the leader sends new proposals without waiting for responses or
+// for its own disk.
 
-// startPipeline assumes that all acceptors keep up. Otherwise they would be sent nothing.
+// startPipeline optimistically assumes that all acceptors are up to date. Otherwise, the in-flight
+// limit could prevent a new leader from sending them anything.
 func (s *Server) startPipeline() { s.reached = slices.Repeat([]Slot{s.chosen}, len(s.roster)) }
 
 // room returns how many values the leader may propose now: "a leader can get α commands ahead"
@@ -36,7 +38,8 @@ func (s *Server) sendAccept(m Accept) {
 	}
 }
 
-// sendProposal sends an Accept to one server.
+// sendProposal sends an Accept to one server, first waiting for the leader's own write unless
+// Config.ParallelWrite is set.
 func (s *Server) sendProposal(to node.ID, m node.Message) {
 	if s.acceptsLeaveAtOnce() {
 		s.env.Send(to, m)
@@ -45,6 +48,7 @@ func (s *Server) sendProposal(to node.ID, m node.Message) {
 	}
 }
 
-// acceptsLeaveAtOnce reports whether Accepts leave while the leader's disk is still writing. They
-// may, because they promise nothing about that disk. Only then can they replace heartbeats.
+// acceptsLeaveAtOnce reports whether Accepts are sent while the leader is still writing to its
+// disk. This is safe, because an Accept implies nothing about the leader's durable state. Accepts
+// can replace heartbeats only if they are not delayed by the disk.
 func (s *Server) acceptsLeaveAtOnce() bool { return s.config.ParallelWrite }

@@ -2,16 +2,17 @@ package paxos
 
 import "quorumlab/node"
 
-// PreVote (Ongaro's dissertation §9.6): phase 1 begins with a trial, which changes nothing on the
-// acceptors. Otherwise, a server that was cut off would return with the highest ballot and depose a
-// working leader.
+// PreVote (Ongaro's dissertation §9.6): phase 1 starts with a trial round, which does not change
+// the acceptors' state. Without it, a partitioned server would rejoin with the highest ballot and
+// depose a healthy leader.
 
-// needsPreVote reports whether a ballot begins with a trial. It needs none if the leader has asked
-// this server to take over.
+// needsPreVote reports whether a new ballot must start with a pre-vote. A leadership transfer skips
+// the pre-vote.
 func (s *Server) needsPreVote() bool { return s.config.PreVote && s.handedOver == 0 }
 
-// receivePreVote says whether this server would promise a ballot. It would not while it hears
-// from another leader, or if the election of that ballot is already under way.
+// receivePreVote tells the sender whether this server would promise ballot b. The pre-vote is
+// denied if this server has recently heard from another leader, or if the election to which b
+// belongs has already started.
 func (s *Server) receivePreVote(from node.ID, b Ballot) {
 	if b < s.promised || s.hearsOtherLeader(from) || s.hasBegun(b, s.promised) {
 		s.refuse(from, b)
@@ -20,14 +21,16 @@ func (s *Server) receivePreVote(from node.ID, b Ballot) {
 	s.env.Send(from, Promise{Ballot: b, Trial: true})
 }
 
-// hasBegun reports whether a promise shows that a proposer is bound to the election of a trial, or to a
-// later one. Raft also refuses a pre-vote for a term that has begun. A proposer that promises last
-// is not bound: see withdraw.go.
+// hasBegun reports whether the promised ballot shows that another proposer has already started the
+// election to which the trial ballot belongs, or a later election. Raft similarly denies a pre-vote
+// for a term that has already started. Without Config.PromiseFirst, hasBegun returns false, because
+// the other proposer may still withdraw; see withdraw.go.
 func (s *Server) hasBegun(trial, promised Ballot) bool {
 	return s.config.PromiseFirst && s.electionOf(promised) >= s.electionOf(trial)
 }
 
-// countPreVotes ends the trial if a quorum would promise.
+// countPreVotes ends the pre-vote and requests real promises once a quorum has indicated that it
+// would promise.
 func (s *Server) countPreVotes() {
 	if s.needsNoOthers() {
 		s.trial = false
@@ -35,14 +38,16 @@ func (s *Server) countPreVotes() {
 	}
 }
 
-// endsPreVote reports whether a refusal shows that the server's trial comes too late.
+// endsPreVote reports whether a Nack shows that another proposer has already started the election
+// for which this server is requesting pre-votes.
 func (s *Server) endsPreVote(m Nack) bool {
 	return s.role == preparing && s.trial && s.hasBegun(s.ballot, m.Promised)
 }
 
-// joinRound promises the ballot that has ended the trial, as Raft adopts the term. So the server
-// backs off with the others. This is a promise like any other, and must not depose a leader that
-// the server protects. It does protect one if its clock was set back during the trial.
+// joinRound promises the ballot that ended this server's pre-vote, just as a Raft server adopts a
+// higher term, so that the server backs off in step with the others. Like any promise, it must not
+// depose a leader that the server is protecting, which can be the case if the clock jumped
+// backwards during the pre-vote.
 func (s *Server) joinRound(b Ballot) {
 	if !s.keepsLeader(b.Server()) {
 		s.promiseIfHigher(b.Server(), b)

@@ -5,21 +5,20 @@ import (
 	"quorumlab/rsm"
 )
 
-// proposer is the part of a server that runs phase 1, once for all open slots (Paxos
-// Made Simple §3).
+// proposer holds the state for phase 1, which runs once for all open slots (Paxos Made Simple §3).
 type proposer struct {
 	role       role
-	handedOver Ballot    // the ballot whose leader has asked this server to take over; zero for none
-	ballot     Ballot    // the server's own ballot, which it is preparing or leading, or the last one
-	trial      bool      // it only asks whether acceptors would promise
-	beats      int       // the number of heartbeat intervals since it was last a follower
-	ownPromise uint64    // how much was written when it made its own promise; zero before that
-	promises   []Promise // by position in the roster; promises for other ballots don't count
+	handedOver Ballot    // ballot of the leader that is transferring leadership to this server, or zero
+	ballot     Ballot    // the server's own current or most recent ballot
+	trial      bool      // whether the server is still in its pre-vote
+	beats      int       // number of heartbeat intervals spent in phase 1 since last being a follower
+	ownPromise uint64    // write position of the server's own promise; zero until it has promised
+	promises   []Promise // indexed by roster position; promises for other ballots are ignored
 }
 
-// prepare is phase 1a: "A proposer selects a proposal number n and sends a prepare request with
-// number n to a majority of acceptors" (Paxos Made Simple §2.2). The number is higher than any
-// that the server has promised, or that a refusal has named.
+// prepare implements phase 1a: "A proposer selects a proposal number n and sends a prepare request
+// with number n to a majority of acceptors" (Paxos Made Simple §2.2). The new ballot is higher than
+// any ballot that the server has promised or has seen in a Nack.
 func (s *Server) prepare() {
 	s.role = preparing
 	s.ballot = nextBallot(max(s.promised, s.highest), s.env.ID())
@@ -31,8 +30,8 @@ func (s *Server) prepare() {
 	s.requestPromises()
 }
 
-// requestPromises begins to collect promises. If the election timer fires before there are
-// enough, the server tries again.
+// requestPromises starts collecting promises. If the leader timer fires before a quorum has
+// promised, the server retries with a new ballot.
 func (s *Server) requestPromises() {
 	s.promises = make([]Promise, len(s.roster))
 	s.ownPromise = 0
@@ -47,21 +46,21 @@ func (s *Server) requestPromises() {
 	}
 	s.env.SetTimer(HeartbeatTimer, s.config.HeartbeatInterval)
 	s.sendPrepare()
-	s.countPromises() // for a cluster of one server
+	s.countPromises() // a single-server cluster needs no responses
 }
 
-// promiseOwnBallot makes the server's own promise. So it also "remembers (in stable storage) the
-// highest-numbered proposal it has tried to issue" (Paxos Made Simple §2.5).
+// promiseOwnBallot makes the server promise its own ballot. In doing so, it also "remembers (in
+// stable storage) the highest-numbered proposal it has tried to issue" (Paxos Made Simple §2.5).
 func (s *Server) promiseOwnBallot() {
 	if s.promise(s.ballot) {
 		s.ownPromise = s.log.Written()
 	}
 }
 
-// savesOwnPromise reports whether the server's own promise is on its way to the disk.
+// savesOwnPromise reports whether the server's own promise has been written but is not yet durable.
 func (s *Server) savesOwnPromise() bool { return s.ownPromise != 0 && !s.log.Covers(s.ownPromise) }
 
-// sendPrepare sends a Prepare to the acceptors whose promises don't count yet.
+// sendPrepare sends a Prepare to each acceptor from which the server has no usable promise yet.
 func (s *Server) sendPrepare() {
 	var m node.Message = Prepare{Ballot: s.ballot, First: s.chosen + 1, HandedOver: s.handedOver, Trial: s.trial}
 	for _, peer := range s.peers {
@@ -75,11 +74,11 @@ func (s *Server) sendPrepare() {
 	}
 }
 
-// requestPromisesAgain repeats the requests as often as a leader sends heartbeats, because one of
-// them may have been lost.
+// requestPromisesAgain retransmits the outstanding Prepare requests once per heartbeat interval, in
+// case a message was lost.
 func (s *Server) requestPromisesAgain() {
 	s.expireEarlyRequests()   // waiting.go
-	if !s.savesOwnPromise() { // otherwise the first requests have not left yet
+	if !s.savesOwnPromise() { // otherwise the original requests are still waiting for the sync
 		s.sendPrepare()
 	}
 	s.countPromises() // members may have been removed since, so the promises may be enough now
@@ -103,7 +102,7 @@ func (s *Server) receivePromise(from node.ID, m Promise) {
 	s.countPromises()
 }
 
-// countOwnPromise counts the server's own promise once its disk holds it.
+// countOwnPromise counts the server's own promise once it is durable.
 func (s *Server) countOwnPromise() {
 	if s.ownPromise != 0 && s.log.Covers(s.ownPromise) {
 		s.promises[self] = s.ownReport(s.ballot)
@@ -111,15 +110,16 @@ func (s *Server) countOwnPromise() {
 	}
 }
 
-// counts reports whether a promise counts in phase 1. It must be for this ballot. The
-// server must also know all values that the acceptor knew to be chosen, because the
-// acceptor reports accepted values only for later slots.
+// counts reports whether a promise can be counted in phase 1. The promise must be for the current
+// ballot, and this server must know every value that the acceptor knew to be chosen, because the
+// promise reports accepted values only for later slots.
 func (s *Server) counts(p Promise) bool {
 	return p.Ballot == s.ballot && p.Trial == s.trial && p.Chosen <= s.chosen
 }
 
-// countPromises ends phase 1 when the proposer has "a response to its prepare requests (numbered
-// n) from a majority of acceptors" (Paxos Made Simple §2.2). Its own must be one of them.
+// countPromises ends phase 1 when the proposer has "a response to its prepare requests (numbered n)
+// from a majority of acceptors" (Paxos Made Simple §2.2). The proposer's own promise is always
+// required.
 func (s *Server) countPromises() {
 	switch {
 	case s.trial:
@@ -141,7 +141,7 @@ func (s *Server) needsNoOthers() bool {
 	return s.missing(m) <= 0
 }
 
-// missing returns how many promises a membership still needs.
+// missing returns the number of additional promises needed for a phase 1 quorum of membership m.
 func (s *Server) missing(m *membership) int {
 	missing := s.config.phase1Quorum(len(m.Servers))
 	for i, p := range s.promises {
@@ -152,10 +152,9 @@ func (s *Server) missing(m *membership) int {
 	return missing
 }
 
-// inherit returns the values that must be proposed from a slot on, according to the
-// promises. It also uses promises that don't count yet. Their reports are true, and
-// they will count once the server has learned the chosen values that these acceptors
-// know.
+// inherit returns the values that the promises require the leader to propose, starting at slot
+// first. It also uses promises that cannot be counted yet. Their reports are accurate, and they
+// will be counted once this server has caught up with their senders.
 func (s *Server) inherit(first Slot) []Proposal {
 	var promises []Promise
 	for _, p := range s.promises {
@@ -182,7 +181,8 @@ func adopt(first Slot, promises []Promise) []Proposal {
 	return highest
 }
 
-// noOpProposal stands for a slot that no acceptor has reported. Its request changes nothing.
+// noOpProposal is the placeholder for a slot in which no acceptor reported a value. Its request is
+// a no-op.
 var noOpProposal Proposal
 
 // merge merges an acceptor's report into the highest-numbered proposals so far.
@@ -203,12 +203,12 @@ func merge(highest []Proposal, first Slot, reported []Proposal) []Proposal {
 }
 
 // receiveNack abandons a ballot "if some proposer has begun trying to issue a higher-numbered one"
-// (Paxos Made Simple §2.2). An acceptor may also refuse because it protects the leader of a lower
-// ballot. The other acceptors can still be a quorum then.
+// (Paxos Made Simple §2.2). An acceptor may also send a Nack because it is protecting the leader of
+// a lower ballot, in which case the remaining acceptors may still form a quorum.
 func (s *Server) receiveNack(m Nack) {
 	s.highest = max(s.highest, m.Promised)
 	switch {
-	case m.Ballot != s.ballot || m.Trial && !s.trial: // an answer to an earlier request
+	case m.Ballot != s.ballot || m.Trial && !s.trial: // stale response to an earlier request
 	case s.isOutbidByRemoved(m): // eligible.go
 		s.giveUp(m.Promised, 0)
 		s.startElection()
@@ -221,9 +221,9 @@ func (s *Server) receiveNack(m Nack) {
 	}
 }
 
-// giveUp makes the server a follower because of another ballot. It waits for a random
-// time before it tries again, so that two servers don't interrupt each other forever
-// (Paxos Made Simple §2.4).
+// giveUp abandons the server's ballot because it was pre-empted by another ballot. The server
+// becomes a follower and waits for a random time before retrying, so that two proposers do not
+// pre-empt each other forever (Paxos Made Simple §2.4).
 func (s *Server) giveUp(by Ballot, to node.ID) {
 	if s.role == follower {
 		return
@@ -235,7 +235,8 @@ func (s *Server) giveUp(by Ballot, to node.ID) {
 	s.becomeFollower(to)
 }
 
-// becomeFollower makes the server a follower of another server, or of none that it knows.
+// becomeFollower discards the proposer and leader state, and makes the server a follower of to,
+// which is zero if the leader is unknown.
 func (s *Server) becomeFollower(to node.ID) {
 	s.abandonReads(to)
 	s.finishTransfer(to)

@@ -7,14 +7,14 @@ import (
 	"quorumlab/node"
 )
 
-// majority returns how many of n servers are a majority. Any two majorities share a
-// server; Paxos rests on that. A proposer with the promises of a majority learns of
-// every value that a majority has accepted. In a cluster of four, two servers are not
-// enough, because two pairs may share none.
+// majority returns the size of the smallest majority of n servers. Paxos depends on the fact that
+// any two majorities intersect, so a proposer with promises from a majority learns of every value
+// that a majority has accepted. In a cluster of four, for example, two servers are not enough,
+// because two pairs may be disjoint.
 func majority(n int) int { return n/2 + 1 }
 
-// More exactly, every phase 1 quorum must share a server with every phase 2 quorum. Two
-// quorums of the same phase need not (Howard, Malkhi and Spiegelman, "Flexible Paxos:
+// Strictly speaking, Paxos requires only that every phase 1 quorum intersects every phase 2 quorum.
+// Two quorums of the same phase may be disjoint (Howard, Malkhi and Spiegelman, "Flexible Paxos:
 // Quorum Intersection Revisited", OPODIS 2016).
 
 // phase1Quorum returns how many of n acceptors must promise.
@@ -30,12 +30,12 @@ func orMajority(size, n int) int {
 	return size
 }
 
-// serverSet is a set of servers, by position in the roster. Adding a server twice
-// changes nothing, so a duplicated message counts once.
+// serverSet is a bit set of servers, indexed by roster position. Adding a server is idempotent, so
+// duplicate messages are counted only once.
 type serverSet uint64
 
-// maximumServers is the maximum number of members. A serverSet has room for them and
-// for a leader that is no member.
+// maximumServers is the maximum cluster size. It leaves one bit of a serverSet free for a leader
+// that is not a member.
 const maximumServers = 63
 
 func (s serverSet) with(position int) serverSet { return s | 1<<position }
@@ -46,8 +46,8 @@ func (s serverSet) size() int { return bits.OnesCount64(uint64(s)) }
 
 func (s serverSet) has(position int) bool { return s&(1<<position) != 0 }
 
-// roster gives each relevant server a position that doesn't change during a ballot. The
-// server itself is first.
+// roster assigns each known server a position that stays fixed during a ballot. The local server is
+// always at position 0.
 type roster []node.ID
 
 // position returns a server's position, or -1.

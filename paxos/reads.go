@@ -8,39 +8,40 @@ import (
 	"quorumlab/rsm"
 )
 
-// ReadMode is a way to answer read-only requests.
+// ReadMode specifies how the leader serves read-only requests.
 type ReadMode uint8
 
 // The read modes, from most to least expensive. All are linearizable.
 const (
 	// ReadLog sends reads through the log, like every other request.
 	ReadLog ReadMode = iota
-	// ReadQuorum makes the leader ask a quorum whether its ballot is still the highest.
-	// This takes a round of heartbeats and no writes. (It corresponds to Raft's
-	// ReadIndex; dissertation §6.4.)
+	// ReadQuorum makes the leader confirm with a quorum that its ballot is still the highest before
+	// it serves a read. This takes one round of heartbeats and no disk writes, and corresponds to
+	// Raft's ReadIndex (Ongaro's dissertation §6.4).
 	ReadQuorum
-	// ReadLease lets the leader answer at once. After a quorum has answered it, these
-	// acceptors refuse promises to others for a while (Config.KeepLeader), so there can
-	// be no other leader. This relies on Config.ClockDriftBound.
+	// ReadLease lets the leader serve reads immediately while it holds a lease. Acceptors that
+	// acknowledge a heartbeat make no promises to other proposers for some time
+	// (Config.KeepLeader), so no other leader can be elected during that time. Safety depends on
+	// Config.ClockDriftBound.
 	ReadLease
 )
 
-// read is a waiting read-only request.
+// read is a pending read-only request.
 type read struct {
 	from    node.ID
 	request rsm.Request
-	slot    Slot   // all slots up to here must be applied first
-	round   uint64 // a quorum must have answered this round of heartbeats first
+	slot    Slot   // slot that must be applied before the read is served
+	round   uint64 // heartbeat round that a quorum must acknowledge before the read is served
 }
 
-// bypassesLog reports whether the server answers a request without a slot.
+// bypassesLog reports whether the server can serve r without proposing it in a slot.
 func (s *Server) bypassesLog(r rsm.Request) bool {
 	return r.ReadOnly && s.role == leading && s.config.Reads != ReadLog
 }
 
-// receiveRead answers a read-only request on the leader, at once or later. Everything
-// chosen before the request arrived is in slots that the leader knows to be chosen, or
-// has inherited. No client has been told of a later one.
+// receiveRead handles a read-only request on the leader, either serving it immediately or queueing
+// it. Every value chosen before the request arrived is in a slot that the leader either knows to be
+// chosen or has inherited. No client can have observed a later slot.
 func (s *Server) receiveRead(from node.ID, r rsm.Request) {
 	slot := max(s.chosen, s.inheritedTo)
 	if s.config.Reads == ReadLease && s.applied >= slot {
@@ -50,22 +51,23 @@ func (s *Server) receiveRead(from node.ID, r rsm.Request) {
 		}
 		s.env.Note(LeaseExpired)
 	}
-	// Acceptors may have answered the current round before the request arrived.
+	// Wait for the next round, because acceptors may have acknowledged the current round before the
+	// request arrived.
 	s.reads = append(s.reads, read{from: from, request: r, slot: slot, round: s.heartbeats.round + 1})
 	s.scheduleFlush()
 }
 
-// startReads begins a round of heartbeats if a read is waiting for it.
+// startReads starts a heartbeat round if a pending read is waiting for one.
 func (s *Server) startReads() {
 	if n := len(s.reads); n > 0 && s.reads[n-1].round > s.heartbeats.round {
 		s.sendHeartbeat(0)
 	}
 }
 
-// renewReads makes all waiting reads start again after a membership change. The leader
-// may only now learn of changes that it had missed. The acceptors that it has asked so
-// far may have been replaced long ago. They knew of no higher ballot, while another
-// server was leader of a lower one among the new members.
+// renewReads drops the lease and makes all pending reads wait for a new round after a membership
+// change. The leader may only now be learning of changes that it missed, so the acceptors that
+// confirmed its earlier rounds may have been replaced long ago. They knew of no higher ballot, but
+// another server may have been leading the new members with a lower ballot.
 func (s *Server) renewReads() {
 	s.heartbeats.leased = false
 	for i := range s.reads {
@@ -75,10 +77,10 @@ func (s *Server) renewReads() {
 	s.scheduleFlush()
 }
 
-// answerReads answers the reads that no longer have to wait, oldest first.
+// answerReads serves the pending reads that are ready, oldest first.
 func (s *Server) answerReads() {
 	if s.preparedTo != allSlots {
-		return // some inherited values are not proposed yet
+		return // phase 1 is incomplete for a later membership, so there may be more values to inherit
 	}
 	n := 0
 	for n < len(s.reads) && s.reads[n].round <= s.heartbeats.confirmed && s.reads[n].slot <= s.applied {
@@ -88,17 +90,17 @@ func (s *Server) answerReads() {
 	s.reads = s.reads[n:]
 }
 
-// abandonReads redirects the clients of waiting reads.
+// abandonReads redirects the clients of all pending reads to the given leader.
 func (s *Server) abandonReads(leader node.ID) {
 	for _, r := range s.reads {
 		s.executor.Redirect(r.from, r.request, leader)
 	}
 }
 
-// holdsLease reports whether the lease rules out a leader with a higher ballot.
-// Acceptors that have answered a round received it after it was sent. From then on,
-// they refuse promises to others for LeaderTimeoutMin on their own clocks, which may be
-// less on the leader's clock.
+// holdsLease reports whether the leader holds a valid lease, which guarantees that no higher ballot
+// has a leader. An acceptor receives a heartbeat only after it was sent, and then makes no promises
+// to other proposers for LeaderTimeoutMin. That interval is measured on the acceptor's clock, so
+// the lease is shortened to allow for clock drift.
 func (s *Server) holdsLease() bool {
 	lasts := time.Duration(math.Floor(float64(s.config.LeaderTimeoutMin) / s.config.ClockDriftBound))
 	since := s.env.Now() - s.heartbeats.at

@@ -7,26 +7,24 @@ import (
 	"quorumlab/rsm"
 )
 
-// The records of the write-ahead log. Together, from oldest to newest, they hold what
-// the acceptor has accepted, which it must not forget, and chosen values that the
-// learner would otherwise have to request from other servers:
+// Record kinds in the write-ahead log. Replayed in order, the records restore the acceptor's
+// accepted values, which it must never forget, and the chosen values that the learner would
+// otherwise have to fetch from other servers:
 //
-//   - accepted: values accepted in consecutive slots in one ballot. Later records
-//     replace earlier ones, slot by slot. The record also says up to which slot the
-//     server knew all chosen values. This saves a separate record, and after a
-//     restart the server is only a little behind. It also holds the configuration, if
-//     that matters (stop.go).
-//   - learned: chosen values of consecutive slots, from another server. All earlier
-//     slots are then chosen too. Without values, the record says only that.
-//   - begins: a new segment begins here, after a snapshot of all slots up to the
-//     given one. The disk may only have an older snapshot, or none. Then either the
-//     earlier records are missing, with the values accepted there. Or they exist, but
-//     their values in these slots may not be the chosen ones, because the snapshot
-//     may have come from another server.
-//   - resumed: the server restarted without that snapshot. Later records say again
-//     what is chosen.
-//   - damaged: records before this one are missing, in slots up to the given one
-//     (repair.go).
+//   - accepted: values accepted in consecutive slots in one ballot. Later records override earlier
+//     records, slot by slot. The record also stores the server's chosen slot, which saves a
+//     separate record and leaves the server only slightly behind after a restart. With ByStop, it
+//     also identifies the configuration (stop.go).
+//   - learned: chosen values for consecutive slots, received from another server. The record
+//     implies that all earlier slots are chosen too, and may be written without any values just to
+//     state this.
+//   - begins: a new segment starts here, after a snapshot that covers all slots up to the given
+//     slot. If the disk has only an older snapshot, or none, then either the earlier records and
+//     their accepted values are missing, or they exist but may not contain the chosen values,
+//     because the snapshot may have come from another server.
+//   - resumed: the server restarted without that snapshot. Later records can again be trusted to
+//     report which slots are chosen.
+//   - damaged: earlier records are missing, for slots up to the given slot (repair.go).
 //   - repaired: the missing records no longer matter.
 const (
 	acceptedKind byte = 1 + iota
@@ -50,7 +48,7 @@ type learnedRecord struct {
 	requests []rsm.Request
 }
 
-// damageRecord says that records are missing, or no longer matter.
+// damageRecord is a decoded damaged or repaired record.
 type damageRecord repair
 
 type resumedRecord struct{}
@@ -92,7 +90,7 @@ func appendRequests(b []byte, first Slot, requests []rsm.Request) []byte {
 
 var errRecord = fmt.Errorf("paxos: %w: malformed record", ErrCorrupt)
 
-// decodeRecord decodes one of the records above. The commands share b's memory.
+// decodeRecord decodes a write-ahead log record. The decoded commands share memory with b.
 func decodeRecord(b []byte) (any, error) {
 	if len(b) == 0 {
 		return nil, errRecord

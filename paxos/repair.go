@@ -2,24 +2,24 @@ package paxos
 
 import "quorumlab/node"
 
-// If a part of the log can't be read, an acceptor may have lost values that it had
-// accepted. It must not answer a Prepare as if it had accepted nothing, because a value
-// may be chosen only thanks to its acceptance. But it can be repaired (Alagappan et
-// al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018). Until then,
-// it makes no promises and doesn't try to become leader. It continues to accept values,
-// which can do no harm, and catches up.
+// repair holds the state of an acceptor that is recovering from disk corruption (Alagappan et al.,
+// "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018).
 //
-// It is repaired once it knows the chosen value of every slot in which it may have
-// accepted one. No other server can tell how far these slots go. A leader only knows
-// the ballots of its own configuration, and the damage may have affected a later one.
-// So the acceptor saves a ceiling together with its promise, also in two copies: it has
-// accepted nothing in higher slots. It raises the ceiling by a whole window at a time,
-// so that this rarely costs an extra write. As a result, some slots below the ceiling
-// may be empty. On request, the leader fills them with no-ops, at most two windows of
-// them.
+// If part of its log is unreadable, an acceptor may have lost values that it had accepted. It must
+// not respond to a Prepare as if it had accepted nothing, because a value may have been chosen only
+// thanks to its acceptance. Until it is repaired, the acceptor therefore makes no promises and does
+// not try to become leader. It continues to accept values, which is always safe, and to catch up.
+//
+// The acceptor is repaired once it knows the chosen value of every slot in which it may have
+// accepted a value. No other server can tell how far those slots extend, because a leader knows
+// only the ballots of its own configuration, and the corruption may have affected a later
+// configuration. The acceptor therefore stores a ceiling, an upper bound on its accepted slots,
+// alongside both copies of its promise. It raises the ceiling by a whole window at a time, so that
+// extra writes are rare. As a result, some slots below the ceiling may be empty. On request, the
+// leader fills them with at most two windows of no-ops.
 type repair struct {
-	damaged bool // accepted values may be missing
-	through Slot // in slots up to here, the ceiling when the damage was found
+	damaged bool // whether accepted values may be missing
+	through Slot // highest slot that may be affected: the ceiling when the corruption was detected
 }
 
 // raiseCeiling raises the ceiling if necessary, before a value is accepted in a slot.
@@ -36,14 +36,15 @@ func (s *Server) raiseCeiling(slot Slot) bool {
 	return true
 }
 
-// askForRepair asks the leader to have all slots chosen that a damaged acceptor must learn.
+// askForRepair makes a corrupted acceptor ask the leader to get a value chosen in every slot that
+// the acceptor may have lost.
 func (s *Server) askForRepair(leader node.ID) {
 	if s.damaged {
 		s.env.Send(leader, FillRequest{Through: s.through})
 	}
 }
 
-// receiveFillRequest proposes no-ops up to a slot.
+// receiveFillRequest makes the leader fill all unused slots up to m.Through with no-ops.
 func (s *Server) receiveFillRequest(m FillRequest) {
 	if s.role == leading && s.next() <= m.Through {
 		s.fillTo = max(s.fillTo, m.Through)

@@ -6,18 +6,19 @@ import (
 	"quorumlab/node"
 )
 
-// A leader retransmits what gets no answer (Paxos Made Simple §3). For that, a heartbeat lists the
-// overdue slots, and each acceptor answers which of them it has accepted and which it lacks. With
-// Config.FastRetransmit, an acceptor doesn't wait for that question.
+// The leader retransmits proposals that have not been acknowledged (Paxos Made Simple §3). Its
+// heartbeats list the overdue slots, and each acceptor reports which of them it has accepted and
+// which it is missing. With Config.FastRetransmit, an acceptor also reports gaps without being
+// asked.
 
-// gaps is what an acceptor knows of lost and late Accepts.
+// gaps holds the state with which an acceptor detects lost or delayed Accepts.
 type gaps struct {
 	held  heldSlots
-	early int           // the number of Accepts that have arrived behind a gap
-	since time.Duration // when the first of them arrived
+	early int           // number of Accepts received beyond the current gap
+	since time.Duration // arrival time of the first such Accept
 }
 
-// heldSlots are consecutive slots in which an acceptor has accepted the values of one ballot, in one
+// heldSlots is a range of consecutive slots that an acceptor has accepted in a single ballot and
 // configuration.
 type heldSlots struct {
 	ballot      Ballot
@@ -25,11 +26,13 @@ type heldSlots struct {
 	first, last Slot
 }
 
-// fewEarly Accepts may overtake another one without suggesting that it was lost.
+// fewEarly is the number of Accepts that may arrive out of order before the missing Accept is
+// suspected to be lost.
 const fewEarly = 2
 
-// acknowledgeFrom returns the first slot that the answer to an Accept covers. If that includes
-// earlier slots, it replaces answers that were lost.
+// acknowledgeFrom returns the first slot that the response to m should acknowledge. With
+// Config.FastRetransmit, the acknowledgement is cumulative, which makes up for earlier responses
+// that were lost.
 func (s *Server) acknowledgeFrom(leader node.ID, m Accept) Slot {
 	if !s.config.FastRetransmit {
 		return m.First
@@ -49,7 +52,8 @@ func (s *Server) acknowledgeFrom(leader node.ID, m Accept) Slot {
 	return min(m.First, max(held.first, m.Chosen+1))
 }
 
-// reportLastingGap asks for the slots before an Accept, unless they may still be under way.
+// reportLastingGap asks the leader to retransmit the missing slots before m, once the gap has
+// persisted for too long to be explained by reordering.
 func (s *Server) reportLastingGap(leader node.ID, m Accept) {
 	if s.gaps.early == 0 {
 		s.gaps.since = s.env.Now()
@@ -61,11 +65,12 @@ func (s *Server) reportLastingGap(leader node.ID, m Accept) {
 	}
 }
 
-// updateOverdue decides which proposals the next heartbeat asks about. A silent leader asks about
-// all. A busy one asks only if it is stuck, because acceptors report gaps by themselves.
+// updateOverdue decides which proposals the next heartbeat asks about. An idle leader asks about
+// all open proposals. A busy leader asks only if it has stopped making progress, because the
+// acceptors report gaps on their own.
 func (s *Server) updateOverdue(silent bool) {
 	if !s.config.FastRetransmit {
-		return // it asks about all that were open at the previous heartbeat
+		return // ask about all proposals that were open at the previous heartbeat
 	}
 	now := s.env.Now()
 	if s.chosen > s.chosenAtBeat || s.overdue <= s.chosen || now < s.progressAt {
@@ -73,16 +78,17 @@ func (s *Server) updateOverdue(silent bool) {
 		s.progressAt = now
 	}
 	switch {
-	case silent && s.change.from == 0: // a membership change needs the usual answers to heartbeats
+	case silent && s.change.from == 0: // a membership change needs ordinary HeartbeatReply messages
 		s.overdue = s.next() - 1
 	case now-s.progressAt < s.config.LeaderTimeoutMax:
 		s.overdue = 0
 	}
 }
 
-// answerHeartbeat confirms a heartbeat's round, and reports on its overdue slots.
+// answerHeartbeat acknowledges a heartbeat's round, and reports the status of its overdue slots.
 func (s *Server) answerHeartbeat(leader node.ID, m Heartbeat) {
-	if s.config.FastRetransmit && m.Overdue > m.Chosen && s.holds(m.Ballot, m.Chosen+1, m.Overdue) { // one answer says it all
+	// a single Accepted covers both the round and the slots
+	if s.config.FastRetransmit && m.Overdue > m.Chosen && s.holds(m.Ballot, m.Chosen+1, m.Overdue) {
 		s.sendWhenDurable(leader, Accepted{Ballot: m.Ballot, First: m.Chosen + 1, Last: m.Overdue, Round: m.Round})
 		return
 	}
@@ -90,8 +96,9 @@ func (s *Server) answerHeartbeat(leader node.ID, m Heartbeat) {
 	s.reportOverdue(leader, m)
 }
 
-// reportOverdue answers the leader's question about overdue proposals: which of them this
-// acceptor has accepted, because an Accepted may have been lost, and which it lacks.
+// reportOverdue responds to the leader's query about overdue proposals. It sends Accepted for the
+// slots that this acceptor has accepted, in case the original response was lost, and Missing for
+// the rest.
 func (s *Server) reportOverdue(leader node.ID, m Heartbeat) {
 	for first := m.Chosen + 1; first <= m.Overdue; {
 		has := s.holds(m.Ballot, first, first)
@@ -108,8 +115,8 @@ func (s *Server) reportOverdue(leader node.ID, m Heartbeat) {
 	}
 }
 
-// receiveMissing sends an acceptor the proposals that it lacks. If they are chosen by
-// now, the acceptor learns that with the next heartbeat.
+// receiveMissing retransmits the proposals that an acceptor is missing. It skips slots that have
+// been chosen in the meantime, which the acceptor learns about from the next heartbeat.
 func (s *Server) receiveMissing(from node.ID, m Missing) {
 	if s.role != leading || m.Ballot != s.ballot {
 		return

@@ -9,42 +9,46 @@ import (
 	"quorumlab/rsm"
 )
 
-// Timers of a Server.
+// The timers that a server uses. [Server.TimerName] returns their display names.
 const (
-	// LeaderTimer fires when the server has heard from no leader for too long, or has not won its own ballot.
+	// LeaderTimer fires when the server has not heard from a leader, or has not completed phase 1,
+	// within the leader timeout.
 	LeaderTimer node.Timer = iota
-	// HeartbeatTimer fires when a leader, or a server that is preparing, has to repeat
-	// its messages.
+	// HeartbeatTimer fires when a leader should send a heartbeat, or a proposer should retransmit
+	// its Prepare.
 	HeartbeatTimer
-	// FlushTimer has no delay. It fires after all waiting messages have been handled.
+	// FlushTimer is a zero-delay timer that makes the leader propose its pending requests after
+	// handling the messages already in its inbox.
 	FlushTimer
-	// CatchUpTimer fires when a request to catch up was probably lost.
+	// CatchUpTimer fires when a catch-up request has timed out.
 	CatchUpTimer
 	// TransferTimer fires when a leadership transfer takes too long.
 	TransferTimer
-	// QuorumTimer fires when a leader checks whether it still hears from a quorum.
+	// QuorumTimer fires periodically on the leader, which then checks that it is still in contact
+	// with a quorum.
 	QuorumTimer
 )
 
-// role is a server's role as a proposer. It is always an acceptor and a learner too.
+// role is a server's state as a proposer. In every role, the server is also an acceptor and a
+// learner.
 type role uint8
 
 const (
-	follower  role = iota // another server may be the leader
-	preparing             // it is in phase 1 of its ballot
-	leading               // it is in phase 2 of its ballot
+	follower  role = iota // not proposing; another server may be the leader
+	preparing             // running phase 1 of its ballot
+	leading               // running phase 2 of its ballot
 )
 
 func (r role) String() string { return [...]string{"follower", "preparing", "leader"}[r] }
 
-// Server is one replica: proposer, acceptor and learner in one, as in Paxos Made Simple
-// §2.5. It implements node.Handler and node.Leader.
+// Server is a replica that combines the proposer, acceptor and learner roles, as in Paxos Made
+// Simple §2.5. It implements node.Handler and node.Leader.
 type Server struct {
 	env      node.Env
 	config   Config
 	log      *wal.Log
 	executor *rsm.Executor
-	record   []byte // the last record; its memory is used again
+	record   []byte // reusable buffer for encoding records
 
 	members
 	acceptor
@@ -58,14 +62,15 @@ type Server struct {
 	backoff  backoff
 	gaps     gaps
 
-	// Only while the server starts: the configuration in which the value of each slot
-	// was accepted, and whether the snapshot lacks values that the records call chosen.
+	// These fields are used only during startup. recorded maps each slot to the configuration in
+	// which its value was accepted. unsure is set while the snapshot is missing values that the log
+	// records report as chosen.
 	recorded map[Slot]Slot
 	unsure   bool
 }
 
-// New returns a server that applies chosen commands to machine, which must be new. It
-// panics if the configuration is invalid. Check user input with Config.Validate first.
+// New returns a server that applies chosen commands to machine, which must be in its initial state.
+// It panics if the configuration is invalid, so check user input with [Config.Validate] first.
 func New(env node.Env, config Config, machine rsm.StateMachine) *Server {
 	if err := config.Validate(); err != nil {
 		panic(err)
@@ -180,8 +185,8 @@ func (s *Server) Timeout(t node.Timer) {
 	s.log.Flush()
 }
 
-// Synced implements node.Handler. The server's own promises and acceptances count from
-// now on. The log sends the waiting messages to others.
+// Synced implements node.Handler. Once a sync completes, the server can count its own promise and
+// acceptances towards a quorum, and the messages that were waiting for the sync are sent.
 func (s *Server) Synced(sync node.Sync, err error) {
 	if s.config.SnapshotFileBytes > 0 {
 		defer wal.ExitIfUnreadable(s.env)
@@ -201,8 +206,9 @@ func (s *Server) Synced(sync node.Sync, err error) {
 	s.log.Flush()
 }
 
-// sendWhenDurable sends a message once the disk holds everything saved so far: "An acceptor records
-// its intended response in stable storage before actually sending the response" (Paxos Made Simple §2.5).
+// sendWhenDurable sends a message once all earlier writes are durable: "An acceptor records its
+// intended response in stable storage before actually sending the response" (Paxos Made Simple
+// §2.5).
 func (s *Server) sendWhenDurable(to node.ID, m node.Message) { s.log.Send(to, m) }
 
 // broadcast sends a message to all other servers.
@@ -217,9 +223,9 @@ func (s *Server) Leads() (term uint64, leads bool) {
 	return uint64(s.ballot), s.role == leading
 }
 
-// String returns the state on one line.
+// String returns a one-line summary of the server's state.
 func (s *Server) String() string {
-	var room [128]byte // recordings call String after every event
+	var room [128]byte // avoid allocations, because recording a run calls String after every event
 	text := room[:0]
 	switch {
 	case s.role == preparing:

@@ -6,15 +6,15 @@ import (
 	"quorumlab/rsm"
 )
 
-// slots holds a server's proposals for consecutive slots. Some slots may be holes,
-// without a proposal. A proposal with a ballot was accepted by this server. One without
-// a ballot is a chosen value that it learned from another server.
+// slots stores a server's proposals for a range of consecutive slots, some of which may be holes. A
+// proposal with a nonzero ballot was accepted by this server. A proposal with a zero ballot is a
+// chosen value that was learned from another server.
 type slots struct {
-	base      Slot // slots up to here are in a snapshot
+	base      Slot // last slot that has been compacted into a snapshot
 	proposals []Proposal
 
-	// The slots written in the current or last call of the handler, so that Invariants
-	// doesn't have to check all slots after every event.
+	// touchedFirst and touchedLast delimit the slots written during the current or most recent
+	// handler call, so that Invariants does not have to check every slot after every event.
 	touchedFirst, touchedLast Slot
 }
 
@@ -29,7 +29,7 @@ func (s *slots) at(slot Slot) Proposal {
 // last returns the last slot with a proposal.
 func (s *slots) last() Slot { return s.base + Slot(len(s.proposals)) }
 
-// set stores a proposal in its slot, unless that is in a snapshot.
+// set stores a proposal in its slot, unless that slot has been compacted.
 func (s *slots) set(p Proposal) {
 	if p.Slot <= s.base {
 		return
@@ -68,7 +68,7 @@ func (s *slots) discard(through Slot) {
 	clear(s.proposals[n:]) // release the memory of the commands
 	s.base, s.proposals = through, s.proposals[:n]
 	if n < cap(s.proposals)/8 {
-		s.proposals = slices.Clip(slices.Clone(s.proposals)) // the array was unusually large
+		s.proposals = slices.Clip(slices.Clone(s.proposals)) // shrink an oversized array
 	}
 }
 
@@ -98,7 +98,7 @@ func (s *slots) after(slot Slot) []Proposal {
 	return held
 }
 
-// bytes returns the length of the commands from slot first to last.
+// bytes returns the total size of the commands in slots first through last.
 func (s *slots) bytes(first, last Slot) (bytes int) {
 	for slot := first; slot <= last; slot++ {
 		bytes += len(s.at(slot).Request.Command)
@@ -106,14 +106,15 @@ func (s *slots) bytes(first, last Slot) (bytes int) {
 	return bytes
 }
 
-// Limits of one message. After a longer one, heartbeats on the same link could be so
-// late that the leader seems to have crashed.
+// These constants limit the size of a single message. A larger message could delay heartbeats on
+// the same link for so long that the leader would appear to have crashed.
 const (
 	batchRequests = 512
 	batchBytes    = 1 << 20
 )
 
-// batch returns how many of the requests fit into one message. It is at least one.
+// batch returns how many leading requests fit in one message. The result is at least one unless
+// requests is empty.
 func batch(requests []rsm.Request) int {
 	size := 0
 	for i := range requests {
@@ -125,8 +126,8 @@ func batch(requests []rsm.Request) int {
 	return len(requests)
 }
 
-// requests returns a copy of the requests from slot first to last, but no more than fit
-// into one message. None of the slots may be a hole.
+// requests returns a copy of the requests in slots first through last, limited to what fits in one
+// message. The range must not contain holes.
 func (s *slots) requests(first, last Slot) []rsm.Request {
 	requests := make([]rsm.Request, 0, min(last+1-first, batchRequests))
 	for slot := first; slot <= last && len(requests) < batchRequests; slot++ {

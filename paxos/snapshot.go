@@ -14,63 +14,63 @@ import (
 	"quorumlab/rsm"
 )
 
-// A snapshot replaces the commands before it. Servers don't have to keep these commands
-// or apply them again after a restart, and a server that is far behind receives the
-// snapshot instead. It holds the state machine, the client sessions, and the members
-// for the following slots.
+// A snapshot replaces all commands up to a given slot. Servers then do not have to store those
+// commands or reapply them after a restart, and a server that is far behind receives the snapshot
+// instead. A snapshot contains the state machine, the client sessions, and the memberships for the
+// following slots.
 
-// snapshots is the part of a server that takes snapshots and sends them.
+// snapshots holds the state for taking, sending and receiving snapshots.
 type snapshots struct {
 	snapshot blob.List  // the newest snapshot, encoded; nil if there is none
-	length   int        // of snapshot
-	parts    *wal.Parts // the file that holds it
-	received bool       // it came from another server
+	length   int        // size of snapshot, in bytes
+	parts    *wal.Parts // the snapshot's files
+	received bool       // whether the snapshot came from another server
 
-	partsWritten uint64 // commit the snapshot once this much is durable; zero if it is committed
-	snapshotAt   Slot   // the last slot in it
-	unsaved      int    // length of the commands applied since the last snapshot was taken
+	partsWritten uint64 // write position that must be durable before the snapshot is committed; zero afterwards
+	snapshotAt   Slot   // last slot covered by the snapshot
+	unsaved      int    // total size of the commands applied since the last snapshot
 	handed       []handed
 	incoming     incoming
 }
 
-// handed is a snapshot that is being sent. The server keeps it while another server
-// requests chunks of it, even if there is a newer one. Otherwise, a server that is
-// behind would have to start again with each new snapshot, and might never receive a
-// complete one from a busy cluster.
+// handed is a snapshot that is being sent to another server. It is retained for as long as its
+// chunks are being requested, even if a newer snapshot exists. Otherwise, a lagging server would
+// have to start over with each new snapshot, and might never complete a transfer from a busy
+// cluster.
 type handed struct {
 	at       Slot
 	snapshot blob.List
 	sentAt   time.Duration // when the last chunk was sent, on the server's clock
 }
 
-// handedTimeouts is how long the server keeps it without a request, in leader timeouts.
-// A server that still needs it sends several requests in one timeout.
+// handedTimeouts is the number of leader timeouts for which an outgoing snapshot is retained after
+// its last request. A server that still needs the snapshot sends multiple requests per timeout.
 const handedTimeouts = 10
 
 // incoming is a snapshot that is being received.
 type incoming struct {
 	at Slot
 	wal.Spool
-	again   bool    // the next chunk was requested again
-	written uint64  // it is complete, and durable once this much is; zero before that
-	from    node.ID // the server that has completed it
+	again   bool    // whether the request for the next chunk has already been retried
+	written uint64  // write position at which the complete snapshot is durable; zero while incomplete
+	from    node.ID // server that sent the most recent chunk
 }
 
 // considerSnapshot takes a snapshot if one is due after an applied request.
 func (s *Server) considerSnapshot(applied rsm.Request) {
 	s.unsaved += len(applied.Command)
 	every, bytes := Slot(s.config.SnapshotSlots), s.config.SnapshotBytes
-	// Each snapshot writes all later slots again. A server that applies a long backlog at once would
-	// need quadratic time, so it takes only the last snapshot that is due in it.
+	// Each snapshot rewrites all later slots to the log, so taking every snapshot that falls due in
+	// a long backlog would need quadratic time. Take only the last one.
 	lastDue := every > 0 && s.applied%every == 0 && s.chosen < s.applied+every
 	if lastDue || bytes > 0 && s.unsaved >= s.enough() {
 		s.takeSnapshot()
 	}
 }
 
-// takeSnapshot takes a snapshot of the applied state. Some of the commands before it
-// stay in memory, for servers that are only a little behind. While the parts of the
-// previous snapshot are being written, no new one is taken.
+// takeSnapshot takes a snapshot of the applied state. Some of the commands that it covers stay in
+// memory, for servers that are only slightly behind. takeSnapshot does nothing while the previous
+// snapshot is still being written.
 func (s *Server) takeSnapshot() {
 	if s.partsWritten > 0 {
 		return
@@ -78,7 +78,7 @@ func (s *Server) takeSnapshot() {
 	snapshot := s.encodeSnapshot()
 	s.unsaved = 0
 	if !s.parts.HasRoom(snapshot) {
-		return // the log keeps the commands
+		return // not enough disk space, so keep the commands in the log
 	}
 	s.snapshot, s.snapshotAt = snapshot, s.applied
 	s.length, s.received = s.snapshot.Len(), false
@@ -88,8 +88,8 @@ func (s *Server) takeSnapshot() {
 	}
 }
 
-// TakeSnapshot starts a snapshot although none is due, to free memory or the disk. Call it within
-// a call of the handler that this server is part of.
+// TakeSnapshot takes a snapshot even if none is due, in order to free memory or disk space. It must
+// be called from within a method of the node.Handler that wraps this server.
 func (s *Server) TakeSnapshot() {
 	defer wal.ExitIfUnreadable(s.env)
 	if s.applied > s.snapshotAt {
@@ -98,8 +98,8 @@ func (s *Server) TakeSnapshot() {
 	}
 }
 
-// SnapshotState returns the length of the server's snapshot, and how much of another one it has
-// received so far.
+// SnapshotState returns the size of the server's snapshot and the number of bytes received so far
+// of an incoming snapshot, which is zero if no transfer is in progress.
 func (s *Server) SnapshotState() (length, received int) {
 	if s.incoming.at <= s.chosen {
 		return s.length, 0
@@ -119,23 +119,26 @@ func (s *Server) snapshotsInUse() []blob.List {
 	return lists
 }
 
-// keptPart is the part of the snapshot's length that commands in the slots may have.
+// keptPart sets the log's byte limit relative to the snapshot: the commands in the log may total
+// 1/keptPart of the snapshot's size.
 const keptPart = 8
 
-// longest returns the length that these commands may have, before and after a snapshot, if
-// SnapshotBytes limits it. It grows with the state: a large one should be sent to few servers.
+// longest returns the maximum total size of the commands that the log keeps on either side of a
+// snapshot, if Config.SnapshotBytes is set. The limit grows with the snapshot's size, so that a
+// large snapshot rarely has to be sent to another server.
 func (s *Server) longest() int {
 	return max(s.config.SnapshotBytes, min(s.length/keptPart, cmp.Or(s.config.MaxLogBytes, math.MaxInt)))
 }
 
-// enough returns the length of the applied commands after which this server takes a snapshot. It
-// differs between servers: if all wrote theirs at the same time, clients would have to wait.
+// enough returns the total size of applied commands that triggers a snapshot. The threshold differs
+// between servers, because clients would stall if all servers wrote their snapshots at the same
+// time.
 func (s *Server) enough() int {
 	bytes := min(s.longest(), max(s.config.SnapshotBytes, cmp.Or(s.config.MaxLogBytes, math.MaxInt)/4))
 	return bytes * (3 + int(s.env.ID()-1)%3) / 3
 }
 
-// kept returns how many slots up to the snapshot stay in memory.
+// kept returns the number of slots that stay in memory although the snapshot covers them.
 func (s *Server) kept() Slot {
 	keep := min(s.snapshotAt, Slot(s.config.SnapshotKeep))
 	if s.config.SnapshotBytes == 0 {
@@ -150,8 +153,9 @@ func (s *Server) kept() Slot {
 	return keep
 }
 
-// saveSnapshot writes the snapshot. If it has several parts, it is committed once they
-// are durable. Those of a received one already are.
+// saveSnapshot writes the snapshot to disk, and returns false if the disk fails. A local snapshot
+// with multiple parts is committed later, once the parts are durable. The parts of a received
+// snapshot are already durable.
 func (s *Server) saveSnapshot() bool {
 	if !s.written(s.parts.Write(s.snapshot)) {
 		return false
@@ -177,10 +181,10 @@ func (s *Server) partsDurable() {
 	s.written(s.parts.Tidy(s.snapshotsInUse))
 }
 
-// commitSnapshot makes the new snapshot the valid one. It starts a new segment of the
-// log with everything that is not in the snapshot, and drops the older segments.
-// Package wal removes them when both are durable. If the snapshot still has parts to write, it
-// writes some of them instead.
+// commitSnapshot makes the new snapshot the current one on disk. It starts a new log segment with
+// everything that the snapshot does not cover, and drops the older segments, which package wal
+// deletes once the snapshot and the new segment are durable. If the snapshot still has unwritten
+// parts, commitSnapshot writes more of them instead.
 func (s *Server) commitSnapshot() bool {
 	done, err := s.parts.Commit()
 	if !s.written(err) {
@@ -191,7 +195,8 @@ func (s *Server) commitSnapshot() bool {
 		return true
 	}
 	s.partsWritten = 0
-	// The log must say where a received snapshot begins. For the server's own, it has all values.
+	// The log must always record a received snapshot. For a local snapshot, the rewrite is
+	// optional, because the log already contains all the values.
 	if !s.received && s.config.SnapshotBytes > 0 && !s.log.WorthCompacting(s.slots.bytes(s.snapshotAt+1, s.slots.last())) {
 		return true
 	}
@@ -207,7 +212,7 @@ func (s *Server) commitSnapshot() bool {
 		record := appendAccepted(s.record[:0], p.Ballot, s.acceptedIn(p.Slot), s.chosen, p.Slot, []rsm.Request{p.Request})
 		if p.Ballot == 0 {
 			if p.Slot > s.chosen {
-				continue // a learned value after a slot that was lost since; it can be learned again
+				continue // a learned value that follows a lost slot; it can be learned again
 			}
 			record = appendLearned(s.record[:0], p.Slot, []rsm.Request{p.Request})
 		}
@@ -250,7 +255,7 @@ func readServers(d *rsm.Decoder) (servers []node.ID) {
 
 var errSnapshot = fmt.Errorf("paxos: %w: malformed snapshot", ErrCorrupt)
 
-// snapshotHead is what a snapshot holds before the state.
+// snapshotHead is the snapshot header, which precedes the state machine's data.
 type snapshotHead struct {
 	cluster     string
 	at          Slot
@@ -270,7 +275,7 @@ func (s *Server) decodeHead(d *rsm.Decoder) snapshotHead {
 	return h
 }
 
-// restore replaces the server's state by that of a snapshot.
+// restore replaces the server's state with the contents of a snapshot.
 func (s *Server) restore(encoded blob.List) error {
 	var h snapshotHead
 	state, ok := encoded.Cut(func(prefix []byte) (left int, ok bool) {
@@ -298,7 +303,7 @@ func (s *Server) restore(encoded blob.List) error {
 	return nil
 }
 
-// forgetHanded drops snapshots that no server requests any more.
+// forgetHanded drops the outgoing snapshots that have not been requested recently.
 func (s *Server) forgetHanded() {
 	s.handed = slices.DeleteFunc(s.handed, func(h handed) bool {
 		since := s.env.Now() - h.sentAt
@@ -306,8 +311,8 @@ func (s *Server) forgetHanded() {
 	})
 }
 
-// snapshotOf returns the snapshot of all slots up to the given one, to send it. It
-// returns nil if the server doesn't have it.
+// snapshotOf returns the outgoing snapshot whose last slot is at, or nil if the server does not
+// have that snapshot.
 func (s *Server) snapshotOf(at Slot) *handed {
 	i := slices.IndexFunc(s.handed, func(h handed) bool { return h.at == at })
 	if i < 0 {
@@ -320,7 +325,7 @@ func (s *Server) snapshotOf(at Slot) *handed {
 	return &s.handed[i]
 }
 
-// sendChunk sends the part of a snapshot from an offset on.
+// sendChunk sends the snapshot chunk that starts at offset.
 func (s *Server) sendChunk(to node.ID, h *handed, offset int) {
 	h.sentAt = s.env.Now()
 	end := min(offset+s.config.SnapshotChunkBytes, h.snapshot.Len())
@@ -329,8 +334,8 @@ func (s *Server) sendChunk(to node.ID, h *handed, offset int) {
 	}
 }
 
-// receiveSnapshotRequest sends the next chunk. If this server doesn't have that
-// snapshot, it sends something else that helps.
+// receiveSnapshotRequest sends the requested chunk. If this server does not have that snapshot, it
+// treats the message as a CatchUpRequest instead.
 func (s *Server) receiveSnapshotRequest(from node.ID, m SnapshotRequest) {
 	h := s.snapshotOf(m.At)
 	if h == nil {
@@ -340,23 +345,23 @@ func (s *Server) receiveSnapshotRequest(from node.ID, m SnapshotRequest) {
 	s.sendChunk(from, h, m.Offset)
 }
 
-// receiveSnapshotChunk assembles a snapshot. The receiver requests one chunk after the
-// other, so that it doesn't overload a slow link. While it waits for a chunk, it
-// ignores other snapshots. Otherwise, two servers that repeat their offers could keep
-// either snapshot from being completed.
+// receiveSnapshotChunk adds a chunk to the incoming snapshot. The receiver requests one chunk at a
+// time, so as not to overload a slow link. It ignores other snapshots while it waits for a chunk;
+// otherwise, two servers that kept offering different snapshots could prevent either transfer from
+// completing.
 func (s *Server) receiveSnapshotChunk(from node.ID, m SnapshotChunk) {
 	if m.At <= s.chosen || s.role == leading && s.config.Reconfiguration == ByWindow {
 		return
 	}
 	if s.role == leading {
-		s.becomeFollower(0) // its configuration may have ended: see stopped
+		s.becomeFollower(0) // the leader's configuration may have ended; see stopped
 	}
 	underWay := s.catchingUp && s.asked != from && s.incoming.at > s.chosen
 	if m.At != s.incoming.at && m.Offset == 0 && !underWay {
 		s.incoming = incoming{at: m.At}
 	}
 	if m.At != s.incoming.at || m.Offset != s.incoming.Len() {
-		return // a duplicate
+		return // duplicate chunk, or a chunk of another snapshot
 	}
 	s.incoming.again, s.incoming.from = false, from
 	last := m.Offset+len(m.Data) >= m.Total
@@ -372,7 +377,8 @@ func (s *Server) receiveSnapshotChunk(from node.ID, m SnapshotChunk) {
 		s.finishIncoming()
 		return
 	}
-	// The log must say at once that the snapshot is used, and then one sync must make both durable.
+	// Install the snapshot only once its parts are durable. Installing it adds a log record
+	// immediately, and a single sync must then make both the record and the snapshot durable.
 	s.incoming.written = s.log.Written()
 }
 
@@ -384,11 +390,11 @@ func (s *Server) finishIncoming() {
 	s.caughtUp(in.from, in.at)
 }
 
-// install replaces the state by that of a received snapshot.
+// install replaces the server's state with a received snapshot, and saves that snapshot.
 func (s *Server) install(encoded blob.List) {
 	since := s.since()
 	if err := s.restore(encoded); err != nil {
-		s.env.Exit(err) // the network doesn't change messages, so the cluster is misconfigured
+		s.env.Exit(err) // the network never corrupts messages, so the cluster must be misconfigured
 		return
 	}
 	s.received = true

@@ -9,45 +9,48 @@ import (
 	"quorumlab/node"
 )
 
-// State is a copy of a server's state at one moment, to print as text or JSON. It
+// State is a point-in-time copy of a server's state, suitable for printing as text or JSON. It
 // shares no memory with the server.
 type State struct {
 	Server   node.ID `json:"server"`
 	Role     string  `json:"role"`     // "follower", "preparing" or "leader"
-	Ballot   Ballot  `json:"ballot"`   // the server's own ballot, which it is preparing or leading, or the last one
-	Promised Ballot  `json:"promised"` // it accepts nothing in lower ballots
-	Expected node.ID `json:"expected"` // the server that it considers the leader, or soon to be; zero for itself or none
+	Ballot   Ballot  `json:"ballot"`   // the server's own current or most recent ballot
+	Promised Ballot  `json:"promised"` // highest ballot promised
+	Expected node.ID `json:"expected"` // presumed current or next leader; zero if unknown or if it is this server
 
-	First    Slot `json:"first"` // the first slot that can have a proposal; earlier ones are in the snapshot
+	First    Slot `json:"first"` // first slot in the log; earlier slots are in the snapshot
 	Last     Slot `json:"last"`  // the last slot with a proposal
 	Chosen   Slot `json:"chosen"`
 	Applied  Slot `json:"applied"`
 	Snapshot Slot `json:"snapshot"` // the last slot in the snapshot; zero if there is none
-	// Damaged means that the server may have lost accepted values. It makes no promises
-	// until it has learned the chosen values up to RepairThrough.
+	// Damaged reports whether the server may have lost accepted values to disk corruption. If so,
+	// it makes no promises until it has learned the chosen values up to RepairThrough.
 	Damaged       bool `json:"damaged"`
 	RepairThrough Slot `json:"repairThrough,omitempty"`
 
-	Memberships []Membership `json:"memberships"` // the current one, and later ones
+	Memberships []Membership `json:"memberships"` // current membership, then any later memberships
 
-	PreparedTo Slot        `json:"preparedTo,omitempty"` // leader: phase 1 is complete only up to here; zero: for all slots
-	Open       int         `json:"open,omitempty"`       // leader: the number of slots that are proposed but not chosen
-	Inherited  int         `json:"inherited,omitempty"`  // leader: the number of values to propose because they may have been chosen
-	Waiting    int         `json:"waiting,omitempty"`    // the number of requests that are not proposed yet
-	Reads      int         `json:"reads,omitempty"`      // leader: the number of waiting reads
-	TransferTo node.ID     `json:"transferTo,omitempty"` // leader: the server to which it transfers leadership
-	Peers      []PeerState `json:"peers,omitempty"`      // only while preparing or leading
+	// The following fields describe a leader's pending work. PreparedTo is the highest slot for
+	// which phase 1 is complete, or zero if it is complete for all slots.
+	PreparedTo Slot        `json:"preparedTo,omitempty"`
+	Open       int         `json:"open,omitempty"`       // number of slots proposed but not yet chosen
+	Inherited  int         `json:"inherited,omitempty"`  // number of values adopted in phase 1 and not yet proposed
+	Waiting    int         `json:"waiting,omitempty"`    // number of requests not yet proposed
+	Reads      int         `json:"reads,omitempty"`      // number of pending reads
+	TransferTo node.ID     `json:"transferTo,omitempty"` // target of a leadership transfer
+	Peers      []PeerState `json:"peers,omitempty"`      // the other servers; empty on a follower
 
-	// Unconfirmed is how long ago a leader sent the newest heartbeat that a quorum has answered.
+	// Unconfirmed is the time since the leader sent the latest heartbeat that a quorum has
+	// acknowledged.
 	Unconfirmed time.Duration `json:"-"`
 }
 
-// PeerState is what a server that is preparing or leading knows of another one.
+// PeerState is a proposer's or leader's view of another server.
 type PeerState struct {
 	Server   node.ID `json:"server"`
-	Member   bool    `json:"member"`   // whether it is an acceptor of the next slot
-	Promised bool    `json:"promised"` // whether its promise counts
-	Reached  Slot    `json:"reached"`  // leader: the highest slot for which it has answered
+	Member   bool    `json:"member"`   // whether the peer is an acceptor for the next slot
+	Promised bool    `json:"promised"` // whether the peer's promise has been counted
+	Reached  Slot    `json:"reached"`  // leader only: highest slot that the peer has acknowledged
 }
 
 // State returns a copy of the server's current state.

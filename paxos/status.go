@@ -44,7 +44,7 @@ func (s *Server) LogEntry(place uint64) node.LogEntry {
 		e.Text = "no-op"
 		e.Name = "no-op"
 	default:
-		var room [64]byte // recordings describe every entry
+		var room [64]byte // avoid allocations, because recording a run formats every entry
 		text := p.Ballot.append(room[:0])
 		ballot := len(text)
 		text = append(strconv.AppendUint(text, uint64(p.Request.Client), 10), '.')
@@ -97,7 +97,7 @@ func (s *Server) Legend() node.Legend {
 	}
 }
 
-// FaultTargets names the messages and files that faults can single out.
+// FaultTargets returns the message types and files that faults can target individually.
 func FaultTargets() node.FaultTargets {
 	return node.FaultTargets{
 		Messages: [node.Purposes]string{

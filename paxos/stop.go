@@ -7,38 +7,35 @@ import (
 	"quorumlab/rsm"
 )
 
-// Membership changes that stop the configuration (Lamport, Malkhi and Zhou, "Stoppable
-// Paxos", 2008, and "Reconfiguring a State Machine", SIGACT News 2010). The command
-// with the new members, the stop, is the last one of its configuration. The old
-// acceptors choose it in slot i, and the new ones choose the values from slot i+1 on.
+// This file implements membership changes that stop the configuration (Lamport, Malkhi and Zhou,
+// "Stoppable Paxos", 2008, and "Reconfiguring a State Machine", SIGACT News 2010). The command that
+// names the new members, called a stop command, is the last command of its configuration. The old
+// acceptors choose it in slot i, and the new acceptors choose the values from slot i+1 onwards.
 //
-// With a window, no server proposes in a slot whose acceptors it doesn't know. Here, an
-// old leader may have proposed values in slots after the stop. These values must never
-// be chosen, nor affect the ones that are. Four rules ensure this:
+// With ByWindow, no server proposes in a slot whose acceptors it does not know. With ByStop, an old
+// leader may have proposed values in slots after the stop command. Those values must never be
+// chosen or affect the values that are. Four rules guarantee this:
 //
-//   - A leader that has proposed a stop proposes nothing after it until the stop is
-//     chosen.
-//   - The promises may report a stop to a new leader, and also proposals in later
-//     slots. They can't both have been chosen, and the one with the higher ballot
-//     wins. Suppose that the later slots have the higher ballot. Its leader had the
-//     promises of a quorum. If the stop had been chosen before, one of them would
-//     have reported it, and the leader would have proposed nothing after it. Now
-//     suppose that the stop has the higher ballot. Its leader proposed it after every
-//     value that could have been chosen. So the new leader either replaces the stop
-//     by a no-op, or drops what follows (settleStops).
-//   - This argument only holds within one configuration, because the acceptors of
-//     another one may not have been asked. So an acceptor accepts only proposals of
-//     the configuration that it considers current (Accept.Since). When that
-//     configuration stops, it drops the values that it had accepted in later slots
-//     (voidStopped).
-//   - A leader ignores the reports of acceptors that don't know the configuration yet
+//   - A leader that has proposed a stop command proposes nothing after it until it is chosen.
+//   - A new leader's promises may report both a stop command and proposals in later slots. They
+//     cannot both have been chosen, and the higher ballot wins. Suppose that a later slot has the
+//     higher ballot. That ballot's leader had promises from a quorum, so if the stop command had
+//     already been chosen, one of them would have reported it, and the leader would have proposed
+//     nothing after it. Now suppose that the stop command has the higher ballot. Its leader then
+//     proposed it after every value that could have been chosen. The new leader therefore either
+//     replaces the stop command with a no-op, or drops the proposals that follow it (settleStops).
+//   - This argument holds only within one configuration, because the acceptors of other
+//     configurations may not have been asked. An acceptor therefore accepts proposals only from the
+//     configuration that it considers current (Accept.Since). When that configuration stops, the
+//     acceptor drops the values that it had accepted in later slots (voidStopped).
+//   - A leader ignores the reports of acceptors that do not yet know about its configuration
 //     (Promise.Since).
 //
-// A fifth rule ensures progress. A leader may not know that its configuration has
-// ended, if the stop was chosen in another server's ballot. It proposes the stop again.
-// The acceptors are already in the next configuration and accept nothing, but they
-// still hear from their leader, so they elect no other. So they tell the leader, and it
-// gives up its ballot (stopped).
+// A fifth rule guarantees progress. If the stop command was chosen in another server's ballot, a
+// leader may not know that its configuration has ended, and proposes the stop command again. The
+// acceptors have moved on to the next configuration and accept nothing from this leader, yet they
+// still hear from it and do not elect another. They therefore notify the leader, which abandons its
+// ballot (stopped).
 
 // lead returns the number of slots after which a chosen membership change takes effect.
 func (c Config) lead() Slot {
@@ -48,8 +45,8 @@ func (c Config) lead() Slot {
 	return Slot(c.Window)
 }
 
-// since returns the first slot of the configuration that the server considers current,
-// or zero if changes don't stop their configuration.
+// since returns the first slot of the configuration that the server considers current. It returns
+// zero with ByWindow, which does not need to track configurations.
 func (s *Server) since() Slot {
 	if s.config.Reconfiguration == ByWindow {
 		return 0
@@ -57,8 +54,8 @@ func (s *Server) since() Slot {
 	return s.memberships[0].From
 }
 
-// untilStop returns how many of the values may be proposed at once from the next slot
-// on: all up to the first stop.
+// untilStop returns how many of the values may be proposed together, which is all values up to and
+// including the first stop command. It records that command's slot in s.stopIn.
 func (s *Server) untilStop(values []rsm.Request) int {
 	if s.config.Reconfiguration == ByWindow {
 		return len(values)
@@ -72,8 +69,8 @@ func (s *Server) untilStop(values []rsm.Request) int {
 	return len(values)
 }
 
-// stopped reports whether a leader's configuration has ended: the chosen values include
-// a stop in a slot that the leader doesn't know to be chosen.
+// stopped reports whether the leader's configuration has ended, given chosen values that the leader
+// did not know about. This is the case if they include a stop command.
 func (s *Server) stopped(chosen []rsm.Request) bool {
 	return s.config.Reconfiguration == ByStop && slices.ContainsFunc(chosen, func(r rsm.Request) bool {
 		_, stop := membershipOf(r)
@@ -81,8 +78,8 @@ func (s *Server) stopped(chosen []rsm.Request) bool {
 	})
 }
 
-// settleStops decides between stops and proposals in later slots. If a stop remains, it
-// is the last value.
+// settleStops resolves conflicts between inherited stop commands and proposals in later slots. If a
+// stop command survives, it is the last value in the result.
 func settleStops(inherited []Proposal) []Proposal {
 	for i, stop := range inherited {
 		if _, ok := membershipOf(stop.Request); !ok {
@@ -91,12 +88,13 @@ func settleStops(inherited []Proposal) []Proposal {
 		if !overtaken(stop, inherited[i+1:]) {
 			return inherited[:i+1]
 		}
-		inherited[i] = Proposal{} // a hole, because no value was chosen there
+		inherited[i] = Proposal{} // treat the slot as a hole, because the stop command cannot have been chosen
 	}
 	return inherited
 }
 
-// overtaken reports whether a value after a stop was proposed in a higher ballot.
+// overtaken reports whether any proposal after a stop command has a higher ballot than that
+// command.
 func overtaken(stop Proposal, after []Proposal) bool {
 	for i := range after {
 		if after[i].Ballot > stop.Ballot {
@@ -106,7 +104,7 @@ func overtaken(stop Proposal, after []Proposal) bool {
 	return false
 }
 
-// voidStopped drops values that were accepted in later slots before the current
+// voidStopped drops the values in unchosen slots that were accepted before the current
 // configuration took effect.
 func (s *Server) voidStopped() {
 	if s.config.Reconfiguration == ByWindow {
@@ -119,9 +117,9 @@ func (s *Server) voidStopped() {
 	}
 }
 
-// acceptedIn returns the configuration in which the value of a slot was accepted. This
-// is the current one, because older values were dropped. While the server starts, the
-// log record says it.
+// acceptedIn returns the first slot of the configuration in which a slot's value was accepted.
+// Normally this is the current configuration, because older values have been dropped. During
+// startup, the result comes from the log records.
 func (s *Server) acceptedIn(slot Slot) Slot {
 	if s.recorded != nil {
 		return s.recorded[slot]
@@ -129,11 +127,10 @@ func (s *Server) acceptedIn(slot Slot) Slot {
 	return s.since()
 }
 
-// forgetUnknown runs when the server starts. It drops values that were accepted in a
-// configuration that the server no longer knows, because the snapshot with that
-// configuration is missing. If a crash removed the snapshot, the values were written
-// later, so no server was told of them. If the snapshot is damaged, the server makes no
-// promises until it has caught up.
+// forgetUnknown runs at startup, and drops values that were accepted in a configuration that the
+// server no longer knows because its snapshot is missing. This is safe in both possible cases. If a
+// crash lost the snapshot, the values were written after it, so they were never acknowledged. If
+// the snapshot is corrupt, the server makes no promises until it has caught up.
 func (s *Server) forgetUnknown() {
 	for slot := s.chosen + 1; slot <= s.slots.last(); slot++ {
 		if s.recorded[slot] > s.since() {
@@ -142,13 +139,14 @@ func (s *Server) forgetUnknown() {
 	}
 }
 
-// matchConfiguration reports whether an acceptor is in the configuration of an Accept. Otherwise it
-// helps the one of the two servers that is behind.
+// matchConfiguration reports whether this acceptor is in the same configuration as the sender of m.
+// If not, it first tries to bring whichever of the two is behind up to date.
 func (s *Server) matchConfiguration(leader node.ID, m Accept) bool {
 	if s.since() == m.Since {
 		return true
 	}
-	s.hearChosen(leader, m.Chosen) // if that isn't enough, the leader will notice that the proposals are missing
+	// if this is not enough, the leader will find that the proposals are missing and resend them
+	s.hearChosen(leader, m.Chosen)
 	if s.since() > m.Since {
 		s.env.Send(leader, Known{Chosen: s.chosen}) // the leader may not know that its configuration has ended
 	}

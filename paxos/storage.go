@@ -10,28 +10,28 @@ import (
 	"quorumlab/internal/wal"
 )
 
-// A server's disk holds
+// Base names of a server's files, which contain:
 //
-//   - its promise and its ceiling, above which it has accepted nothing, in two
-//     copies. No other server knows them, and without them an acceptor must never
-//     accept or promise anything again. So a server that can read neither copy stops;
+//   - two copies of the promise and the ceiling, an upper bound on the accepted slots. No other
+//     server can restore these values, and without them an acceptor must never accept or promise
+//     anything again, so a server exits if it can read neither copy;
 //   - a snapshot of the applied state (snapshot.go);
-//   - a log of the values accepted and learned since. Other servers can repair damage
-//     to it (repair.go).
+//   - a log of the values accepted and learned since the snapshot. Other servers can repair
+//     corruption in this log (repair.go).
 const (
 	logName      = "paxos"
 	promiseName  = "paxos-promise"
 	snapshotName = "paxos-snapshot"
 )
 
-// write writes a record to the log. If the disk fails, it returns false, and the server
-// stops, because it can no longer keep a promise.
+// write appends a record to the log. If the disk fails, write returns false and the server exits,
+// because it can no longer keep its promises.
 func (s *Server) write(record []byte) bool {
-	s.record = wal.Reusable(record) // the next record uses the same memory
+	s.record = wal.Reusable(record) // reuse the buffer for the next record
 	return s.written(s.log.Append(record))
 }
 
-// written stops the server if a write has failed.
+// written reports whether err is nil. If not, it makes the server exit.
 func (s *Server) written(err error) bool {
 	if err != nil {
 		s.env.Exit(err)
@@ -52,7 +52,7 @@ func (s *Server) load() error {
 	}
 	log, records, err := wal.Open(s.env, logName)
 	if damage, ok := errors.AsType[*wal.CorruptError](err); ok {
-		if loss := damage.Loss; loss != nil { // the promise may be lost too
+		if loss := damage.Loss; loss != nil { // the promise may have been lost too
 			s.promised, s.ceiling = max(s.promised, Ballot(loss.Round)), max(s.ceiling, Slot(loss.Slot))
 		}
 		records = slices.Concat([][]byte{appendBegins(nil, s.snapshotAt)}, damage.Before, [][]byte{appendDamaged(nil, s.ceiling)})
@@ -72,7 +72,7 @@ func (s *Server) load() error {
 		return err
 	}
 	s.recorded = make(map[Slot]Slot)
-	var lost repair // with the snapshot
+	var lost repair // set if the snapshot was lost
 	for i, b := range records {
 		record, err := decodeRecord(b)
 		if err != nil {
@@ -84,9 +84,9 @@ func (s *Server) load() error {
 		}
 	}
 	if lost.damaged {
-		s.repair = lost // a repair that is on record may be of earlier damage
+		s.repair = lost // a repaired record in the log may refer to earlier corruption
 	}
-	if s.damaged { // in slots that don't depend on the ceiling at the next start
+	if s.damaged { // record the affected slots, because the ceiling may be higher at the next start
 		if err := s.log.Append(appendDamaged(nil, s.through)); err != nil {
 			return err
 		}
@@ -99,9 +99,9 @@ func (s *Server) load() error {
 	if s.promised == 0 {
 		return nil
 	}
-	// Everything that was read must be written again. The promise may also come from a
-	// log record. A crash may have kept that record but not the promise written before
-	// it, and a snapshot will replace the record.
+	// Rewrite everything that was read, so that the first sync makes it durable. The promise may
+	// also have come from a log record: a crash may have preserved that record but lost the promise
+	// written before it, and a snapshot will eventually replace the record.
 	return s.log.ReplaceCopies(promiseName, appendPromise(nil, s.promised, s.ceiling))
 }
 
@@ -120,8 +120,8 @@ func (s *Server) loadPromise() error {
 	return nil
 }
 
-// loadSnapshot restores the snapshot, if there is a readable one. The log shows whether
-// it lacks something.
+// loadSnapshot restores the snapshot if there is a readable one. A missing or corrupt snapshot is
+// not an error here, because replaying the log detects the loss.
 func (s *Server) loadSnapshot() error {
 	encoded, err := s.parts.Read()
 	switch {
@@ -133,7 +133,8 @@ func (s *Server) loadSnapshot() error {
 	return s.restore(encoded)
 }
 
-// rewriteSnapshot writes the snapshot again, like everything that was read.
+// rewriteSnapshot writes the recovered snapshot back to disk, so that the first sync makes it
+// durable.
 func (s *Server) rewriteSnapshot() error {
 	if err := s.parts.Start(s.log); err != nil || s.snapshot == nil {
 		return err
@@ -141,12 +142,12 @@ func (s *Server) rewriteSnapshot() error {
 	if err := s.parts.Write(s.snapshot); err != nil {
 		return err
 	}
-	_, err := s.parts.Commit() // it has no new parts
+	_, err := s.parts.Commit() // completes in one call, because there are no new part files
 	return err
 }
 
-// replay applies a record to the state. First says whether it is the first one in the
-// log.
+// replay applies a log record to the server's state. first indicates whether it is the first record
+// in the log.
 func (s *Server) replay(record any, first bool) {
 	switch r := record.(type) {
 	case acceptedRecord:
@@ -161,12 +162,12 @@ func (s *Server) replay(record any, first bool) {
 		s.replayChosen(r.chosen)
 	case learnedRecord:
 		if s.unsure {
-			return // it can be learned again, but accepted values must be reported
+			return // skipping is safe, because learned values, unlike accepted values, can be fetched again
 		}
 		s.slots.setAll(0, r.first, r.requests)
 		s.replayChosen(r.first + Slot(len(r.requests)) - 1)
 	case beginsRecord:
-		switch { // if the known chosen values end before it, a crash or damage has removed the snapshot
+		switch { // if s.chosen < r.after, the snapshot was lost to a crash or corruption
 		case s.chosen >= r.after:
 		case first:
 			s.repair = repair{damaged: true, through: s.ceiling}
@@ -182,8 +183,8 @@ func (s *Server) replay(record any, first bool) {
 	}
 }
 
-// replayChosen advances over the slots that were known to be chosen, as far as their
-// values are still there.
+// replayChosen advances s.chosen towards the chosen slot from a log record, stopping at the first
+// slot whose value is missing.
 func (s *Server) replayChosen(chosen Slot) {
 	for !s.unsure && s.chosen < chosen && s.slots.at(s.chosen+1).Slot != 0 {
 		s.chosen++

@@ -6,14 +6,17 @@ import (
 	"quorumlab/node"
 )
 
-// TieOrder: rivals in an election choose the same round, so the one with the highest ID has the
-// highest ballot. To let another one win, an election gets one round for each server in the list.
-// With three servers, the first election has the rounds 1 to 3, and the second one has 4 to 6.
+// TieOrder: competing proposers in an election normally choose the same round, so the server with
+// the highest ID has the highest ballot. To let a different server win, each election is given one
+// round per server in Config.TieOrder. With three servers, for example, the first election uses
+// rounds 1 to 3, and the second uses rounds 4 to 6.
 
-// roundsPerElection is 1 without a TieOrder.
+// roundsPerElection returns the number of rounds in each election, which is 1 if Config.TieOrder is
+// empty.
 func (s *Server) roundsPerElection() uint64 { return uint64(max(len(s.config.TieOrder), 1)) }
 
-// rank is higher for the server that wins a tie.
+// rank returns a server's position in Config.TieOrder, or zero if it is not listed. The higher rank
+// wins a tie.
 func (s *Server) rank(server node.ID) uint64 {
 	return uint64(max(slices.Index(s.config.TieOrder, server), 0))
 }
@@ -23,8 +26,8 @@ func (s *Server) electionOf(b Ballot) uint64 {
 	return (b.Round() + s.roundsPerElection() - 1) / s.roundsPerElection()
 }
 
-// skipRounds moves the server's new ballot to its own round in a new election. A proposer may
-// choose any higher ballot.
+// skipRounds raises the server's new ballot to the round reserved for this server in the next
+// election. This is safe, because a proposer may choose any higher ballot.
 func (s *Server) skipRounds() {
 	outbid := s.ballot - ballotsPerRound
 	round := s.electionOf(outbid)*s.roundsPerElection() + 1 + s.rank(s.env.ID())

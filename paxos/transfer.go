@@ -8,19 +8,19 @@ import (
 	"quorumlab/rsm"
 )
 
-// Leadership transfer: the leader tells another server to prepare a higher ballot at
-// once. Acceptors don't protect the old leader, because it has agreed. The new leader
-// needs nothing in advance, because phase 1 brings it what it lacks. Meanwhile, the old
-// leader continues, and repeats its offer with each heartbeat. If the other server has not
-// taken over after a leader timeout, the administrator is told so. The old leader then
-// remains, but uses no leases for the rest of its ballot, because the other server may still
-// take over.
+// Leadership transfer: the leader tells the target to prepare a higher ballot immediately.
+// Acceptors do not protect the old leader, because it has consented. The target does not need to
+// catch up first, because phase 1 supplies any values that it is missing. In the meantime, the old
+// leader continues to serve requests, and repeats its HandOver with each heartbeat. If the target
+// has not taken over within a leader timeout, the transfer is reported as failed. The old leader
+// then stays in place, but does not use leases for the rest of its ballot, because the target may
+// still take over.
 
-// transfer is a leadership transfer for which administrators wait. The zero value means
-// none.
+// transfer describes a leadership transfer in progress. The zero value means that there is no
+// transfer.
 type transfer struct {
 	to   node.ID
-	from []node.ID // the administrators
+	from []node.ID // the administrators that are waiting for the result
 }
 
 // receiveTransferLeadership starts a leadership transfer for an administrator.
@@ -51,13 +51,14 @@ func (s *Server) receiveTransferLeadership(from node.ID, m rsm.TransferLeadershi
 		if !slices.Contains(t.from, from) {
 			t.from = append(t.from, from)
 		}
-		s.offer(to) // repeated for each request, because the first one may have been lost
-		return      // the answer follows when the transfer has succeeded or timed out
+		s.offer(to) // resend on every request, in case the first HandOver was lost
+		return      // respond when the transfer succeeds or times out
 	}
 	s.env.Send(from, reply)
 }
 
-// fittest returns the other member that has answered most recently, or zero.
+// fittest returns the other member that has acknowledged the latest heartbeat round, or zero if
+// there is no other member.
 func (s *Server) fittest() (fittest node.ID) {
 	var newest uint64
 	for _, id := range s.memberships[len(s.memberships)-1].Servers {
@@ -73,31 +74,33 @@ func (s *Server) fittest() (fittest node.ID) {
 	return fittest
 }
 
-// offer tells a server to take over.
+// offer gives up the lease and tells a server to take over as leader.
 func (s *Server) offer(to node.ID) {
 	s.heartbeats.leased, s.heartbeats.offered = false, true
 	s.env.Send(to, HandOver{Ballot: s.ballot})
 }
 
-// offerAgain is called at each heartbeat.
+// offerAgain is called at each heartbeat, and resends HandOver if a transfer is in progress or this
+// leader has been removed.
 func (s *Server) offerAgain() {
 	switch {
 	case s.transfer.to != 0:
-		s.offer(s.transfer.to) // it ignores an offer until it has joined this ballot and knows that it is a member
+		s.offer(s.transfer.to) // the target ignores offers until it has promised this ballot and knows that it is a member
 	case !s.isMember(s.env.ID()) && !s.config.NoHandOver:
 		s.offer(s.fittest()) // this server was removed from the cluster
 	}
 }
 
-// mustResign reports whether a leader that doesn't hand over was removed, and has told the administrator so.
+// mustResign reports whether a removed leader should step down without transferring leadership,
+// which it does with Config.NoHandOver once it has responded to the administrator.
 func (s *Server) mustResign() bool {
 	return s.config.NoHandOver && !s.isMember(s.env.ID()) && s.change.from == 0
 }
 
-// receiveHandOver takes over from the leader of the promised ballot.
+// receiveHandOver starts an election at the request of the leader of the promised ballot.
 func (s *Server) receiveHandOver(m HandOver) {
 	if m.Ballot != s.promised || s.role != follower {
-		return // that server is no longer the leader
+		return // the offer is stale, or this server is already preparing or leading
 	}
 	s.handedOver = m.Ballot
 	if s.mayRunForElection() {

@@ -6,11 +6,11 @@ import (
 	"quorumlab/node"
 )
 
-// A request may wait at a server for the end of its phase 1. Config.RedirectUntilElected switches
-// that off.
+// A server can queue client requests while it runs phase 1, instead of redirecting them.
+// Config.RedirectUntilElected disables this.
 
-// admitEarly reports whether a request may wait here. If there has never been a leader, the request
-// makes this server prepare a ballot.
+// admitEarly reports whether a request may be queued although this server is not yet the leader. If
+// the server has never seen a leader or a ballot, the request makes it start phase 1.
 func (s *Server) admitEarly() bool {
 	if s.config.RedirectUntilElected {
 		return false
@@ -21,9 +21,10 @@ func (s *Server) admitEarly() bool {
 	return s.role == preparing && !s.hasPreparedTooLong()
 }
 
-// expireEarlyRequests is called after each heartbeat interval of phase 1. After a whole timeout, the
-// server redirects its clients, like a leader without a quorum. Otherwise, after its return, it
-// would first execute old requests for which no client waits any more.
+// expireEarlyRequests is called once per heartbeat interval during phase 1. After a full leader
+// timeout, the server drops the queued requests and redirects their clients, like a leader that has
+// lost its quorum. Otherwise, once it was reconnected, it would first execute stale requests that
+// no client was still waiting for.
 func (s *Server) expireEarlyRequests() {
 	s.beats++
 	if s.hasPreparedTooLong() {

@@ -1,29 +1,34 @@
 package paxos
 
-// Without Config.PromiseFirst, a proposer makes its own promise last. Until all others that it
-// needs have arrived, it continues to accept values from a leader. It withdraws its ballot when it
-// hears from one, or when any acceptor refuses. So it needs no timeout.
+// Without Config.PromiseFirst, a proposer makes its own promise last. Until it has all the other
+// promises that it needs, it continues to accept values from the current leader. It withdraws its
+// ballot as soon as it hears from a leader or any acceptor rejects the ballot, so it needs no
+// timeout.
 //
-// Its ballot is not on its disk meanwhile, so it may prepare the same one again after a crash. That
-// is safe, because it proposes nothing in a ballot before its disk holds its own promise.
+// The ballot is not on disk during this time, so the proposer may prepare the same ballot again
+// after a crash. This is safe, because it never proposes in a ballot before its own promise is
+// durable.
 
-// mayWithdraw reports whether the server is such a proposer.
+// mayWithdraw reports whether the server is preparing a ballot without Config.PromiseFirst, and can
+// therefore withdraw it.
 func (s *Server) mayWithdraw() bool { return s.role == preparing && !s.config.PromiseFirst }
 
-// promiseLast makes the server's own promise if no other one is missing.
+// promiseLast makes the server promise its own ballot if that promise would complete a quorum.
 func (s *Server) promiseLast() {
 	if s.needsNoOthers() {
 		s.promiseOwnBallot()
 	}
 }
 
-// outbids reports whether the server refuses a lower ballot than its own, as if it had promised
-// that. A server that is still in its trial gives way to one that has finished it.
+// outbids reports whether the server should reject m because it is preparing a higher ballot, even
+// though it has not promised that ballot yet. A server that is still in its pre-vote yields to a
+// proposer that has completed its pre-vote.
 func (s *Server) outbids(m Prepare) bool {
 	return s.mayWithdraw() && m.Ballot < s.ballot && (m.Trial || !s.trial)
 }
 
-// withOwnBallot returns a refusal that names the ballot that the server has yet to promise.
+// withOwnBallot returns m with Promised set to the ballot that the server is preparing, if it has
+// not promised that ballot yet.
 func (s *Server) withOwnBallot(m Nack) Nack {
 	if s.mayWithdraw() && s.ballot > s.promised {
 		m.Promised = s.ballot

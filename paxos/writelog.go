@@ -10,25 +10,25 @@ import (
 	"quorumlab/rsm"
 )
 
-// WriteLog writes accepted proposals to an empty disk, and up to which slot they are
-// known to be chosen. It is for experiments that don't begin with an empty cluster,
-// such as the example of Howard and Mortier. Call it before the server starts, for
-// example in a node.Factory. When the server boots again, the disk has a log, and
-// WriteLog does nothing.
+// WriteLog initialises an empty disk with the given accepted proposals, of which those up to slot
+// chosen are known to be chosen. Use it to start an experiment from a state other than an empty
+// cluster, as in the example by Howard and Mortier. Call it before the server starts, for example
+// in a node.Factory. It does nothing if the disk already contains a log, as it does after a
+// restart.
 //
-// Sort the proposals by slot, leave out holes, and give each a ballot. The server has
-// then promised the highest of these ballots. Its cluster has no name, and is in its
-// first configuration. The written data becomes durable with the server's first sync.
-// Invariants records these proposals when they become durable, but can't know what was
-// chosen before. So if you use Invariants, chosen must be zero.
+// The proposals must be sorted by slot and have nonzero ballots; omit any holes. The server starts
+// out having promised the highest of these ballots, in the first configuration of an unnamed
+// cluster. The data becomes durable with the server's first sync. [Invariants] records the
+// proposals at that point, but cannot know which values were chosen earlier, so chosen must be zero
+// if the run uses Invariants.
 //
-// The error names the invalid proposal, or comes from the disk.
+// WriteLog returns an error if the arguments are invalid or the disk fails.
 func WriteLog(env node.Env, chosen Slot, accepted ...Proposal) error {
 	return WriteLogAndPromise(env, 0, chosen, accepted...)
 }
 
-// WriteLogAndPromise is like WriteLog, for a server that may have promised a higher ballot than
-// it has accepted.
+// WriteLogAndPromise is like [WriteLog], but also records a promise, which may be higher than the
+// ballot of any accepted proposal.
 func WriteLogAndPromise(env node.Env, promised Ballot, chosen Slot, accepted ...Proposal) error {
 	var before Slot
 	for i, p := range accepted {

@@ -6,10 +6,11 @@ import (
 	"quorumlab/node"
 )
 
-// A server stops rather than act against a property of Figure 3. Unlike Invariants, these checks
-// also run on real machines.
+// These assertions stop a server before it violates a safety property from Figure 3 of the paper.
+// Unlike Invariants, they also run outside the simulator.
 
-// assertNotLeader is called for a message from the leader of currentTerm.
+// assertNotLeader panics if this server is the leader. It is called when a message arrives from
+// another leader of currentTerm.
 func (s *Server) assertNotLeader(leader node.ID) {
 	if s.role == Leader {
 		panic(&node.Violation{
@@ -19,7 +20,7 @@ func (s *Server) assertNotLeader(leader node.ID) {
 	}
 }
 
-// assertUncommitted is called before the entry at an index is replaced.
+// assertUncommitted panics if the entry at index, which is about to be replaced, is committed.
 func (s *Server) assertUncommitted(index Index, replacement Entry) {
 	if index <= s.commitIndex {
 		panic(&node.Violation{

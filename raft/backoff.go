@@ -2,20 +2,20 @@ package raft
 
 import "time"
 
-// Back-off (Howard et al., "Raft Refloated", 2015): if the network is slower than the timeouts,
-// each election is interrupted by the next one. So servers wait longer after each attempt. Voters
-// do so too. Otherwise they would time out before they hear from the winner.
+// Election backoff (Howard et al., "Raft Refloated", 2015): if network latency exceeds the election
+// timeout, each election is interrupted by the next. Servers therefore increase their timeouts
+// after each failed election. Voters must back off too, or they would time out before hearing from
+// the winner.
 
-// maxDoublings limits the back-off. When a partition heals after many failed elections, the
-// servers should not wait for long before one of them runs again. Eight times the timeout is
-// also the default limit in package paxos.
+// maxDoublings caps the backoff, so that a new election starts soon after a long network partition
+// heals. The resulting factor of eight matches the default limit in package paxos.
 const maxDoublings = 3
 
-// backoff counts attempts to elect a leader.
+// backoff counts election attempts, which determine how much the timeouts are increased.
 type backoff struct {
-	attempts int  // the terms that the server has entered since it last knew a leader
-	ran      bool // it was a candidate in one of them
-	wonAfter int  // leader: the attempts until it was elected
+	attempts int  // number of terms entered since the server last knew of a leader
+	ran      bool // whether the server was a candidate in any of those terms
+	wonAfter int  // leader only: the value of attempts when the server was elected
 }
 
 func (b *backoff) countAttempt() { b.attempts++ }
@@ -24,7 +24,8 @@ func (b *backoff) reset() { *b = backoff{} }
 
 func (b *backoff) win() { *b = backoff{wonAfter: b.attempts} }
 
-// backedOff doubles a timeout for each attempt after the first.
+// backedOff returns timeout, doubled for each attempt after the first, up to maxDoublings times. It
+// returns timeout unchanged if Config.CandidateBackoff is disabled.
 func (s *Server) backedOff(timeout time.Duration, attempts int) time.Duration {
 	if !s.config.CandidateBackoff {
 		return timeout
@@ -32,7 +33,8 @@ func (s *Server) backedOff(timeout time.Duration, attempts int) time.Duration {
 	return timeout << min(max(attempts-1, 0), maxDoublings)
 }
 
-// resetCandidateTimer is resetElectionTimer for a candidate, which may have a range of its own.
+// resetCandidateTimer is like resetElectionTimer, but uses the separate candidate timeout range, if
+// one is configured, once the server has been a candidate.
 func (s *Server) resetCandidateTimer() {
 	s.backoff.ran = s.backoff.ran || s.role == Candidate
 	if !s.backoff.ran || s.config.CandidateTimeoutMax == 0 {

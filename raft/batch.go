@@ -2,10 +2,10 @@ package raft
 
 import "quorumlab/rsm"
 
-// Batching (dissertation §10.2.2): requests that arrive at the same instant, or while the server
-// is busy, share one write to the journal and one message to each follower.
+// Batching (dissertation §10.2.2): requests that arrive simultaneously, or while the server is
+// busy, share a single journal write and a single message to each follower.
 
-// enqueue has a request appended as soon as possible.
+// enqueue adds a request to the current batch, which is appended to the log as soon as possible.
 func (s *Server) enqueue(r rsm.Request) {
 	s.batch = append(s.batch, Entry{Term: s.currentTerm, Request: s.executor.Stamp(r, uint64(s.currentTerm))})
 	if s.config.Batching {
@@ -15,9 +15,10 @@ func (s *Server) enqueue(r rsm.Request) {
 	}
 }
 
-// scheduleFlush has flushBatch called after the messages that are already waiting. Setting
-// the timer again would move it behind later messages too. A busy leader would then hold
-// back the whole batch until it is idle, and be idle while the batch is replicated.
+// scheduleFlush arranges for flushBatch to run after the messages already in the inbox. It must not
+// reset a pending timer, because that would postpone the flush behind later messages too. A busy
+// leader would then hold the whole batch until its inbox was empty, and sit idle while the batch
+// was replicated.
 func (s *Server) scheduleFlush() {
 	if !s.flushing {
 		s.flushing = true
@@ -25,18 +26,18 @@ func (s *Server) scheduleFlush() {
 	}
 }
 
-// resumeBatch continues with the requests that have waited for a commit.
+// resumeBatch schedules a flush if a commit has unblocked any pending requests.
 func (s *Server) resumeBatch() {
 	if s.batchSize() > 0 {
 		s.scheduleFlush()
 	}
 }
 
-// flushBatch appends the waiting requests, as far as there is room. Waiting reads share their
-// messages.
+// flushBatch appends as many pending requests to the log as the in-flight limit allows. The
+// resulting messages also carry the confirmation round for any pending reads.
 func (s *Server) flushBatch() {
 	if s.role != Leader {
-		return // it stepped down in between
+		return // the server stepped down after the flush was scheduled
 	}
 	readsWait := s.beginReads()
 	for i := range s.peers {
@@ -47,11 +48,12 @@ func (s *Server) flushBatch() {
 		s.dropFromBatch(n)
 	}
 	s.replaceHeartbeat(readsWait)
-	s.answerReads() // for a cluster of one server
+	s.answerReads() // a single-server cluster needs no responses
 }
 
-// replaceHeartbeat postpones the next heartbeat if the flush has sent each peer a message. If
-// reads wait for a round, the peers that got no entries get a heartbeat now.
+// replaceHeartbeat postpones the next heartbeat if the flush sent a message to every peer. If
+// readsWait is set, it immediately sends a heartbeat to each peer that was sent no entries, so that
+// the pending reads can be confirmed.
 func (s *Server) replaceHeartbeat(readsWait bool) {
 	for i := range s.peers {
 		switch p := &s.peers[i]; {
@@ -65,7 +67,7 @@ func (s *Server) replaceHeartbeat(readsWait bool) {
 	s.env.SetTimer(HeartbeatTimer, s.config.HeartbeatInterval)
 }
 
-// batchSize returns how many of the waiting requests the next message may carry.
+// batchSize returns the number of pending requests that the next message may carry.
 func (s *Server) batchSize() int {
 	switch {
 	case len(s.batch) == 0:
@@ -76,11 +78,11 @@ func (s *Server) batchSize() int {
 	return min(1, s.room())
 }
 
-// dropFromBatch removes the oldest waiting requests.
+// dropFromBatch removes the n oldest pending requests.
 func (s *Server) dropFromBatch(n int) {
 	clear(s.batch[:n])
 	if n == len(s.batch) {
-		s.batch = s.batch[:0] // its memory is used again
+		s.batch = s.batch[:0] // reuse the backing array
 		return
 	}
 	s.batch = s.batch[n:]

@@ -1,20 +1,21 @@
 package raft
 
-// blockList is a list that grows at its end and shrinks at its beginning, like a log. It
-// consists of blocks. A single array would have to be copied whenever it is full, and
-// would keep the memory of removed elements. Elements never change, so slices of it can be shared.
+// blockList is a list that grows at the back and shrinks at the front, like a log. It stores its
+// elements in fixed-size blocks, because a single array would have to be copied whenever it filled
+// up and would retain the memory of removed elements. Elements are immutable, so slices of the list
+// can be shared.
 type blockList[T any] struct {
 	blocks [][]T // all but the last have blockLength elements
-	gone   int   // number of elements removed from the first block
+	gone   int   // number of elements removed from the front of the first block
 	length int
 
-	lent  int   // number of blocks, from the first, whose memory others may share
-	spare [][]T // empty blocks to use again
+	lent  int   // number of leading blocks that callers may still reference
+	spare [][]T // empty blocks available for reuse
 }
 
 const (
 	blockLength = 1024
-	maxSpare    = 100 // blocks
+	maxSpare    = 100 // maximum number of blocks kept for reuse
 )
 
 func (l *blockList[T]) at(i int) *T {
@@ -45,8 +46,8 @@ func (l *blockList[T]) add(elements []T) {
 	}
 }
 
-// open returns the last block, which has room. The first block starts small, because
-// many lists stay short.
+// open returns the last block, after ensuring that it has capacity for another element. The first
+// block starts small, because many lists stay short.
 func (l *blockList[T]) open() *[]T {
 	n := len(l.blocks)
 	if n == 0 || len(l.blocks[n-1]) == blockLength {
@@ -67,8 +68,8 @@ func (l *blockList[T]) open() *[]T {
 	return b
 }
 
-// slice returns the elements from i to j-1, to be shared. It copies only elements from
-// several blocks. Appending to the result never changes the list.
+// slice returns elements i through j-1 as a slice that the caller may retain. The elements are
+// copied only if they span multiple blocks. Appending to the result never modifies the list.
 func (l *blockList[T]) slice(i, j int) []T {
 	if i < j {
 		l.lent = max(l.lent, (j-1+l.gone)/blockLength+1)
@@ -93,8 +94,8 @@ func (l *blockList[T]) peek(i, j int) []T {
 	return append(copied, l.blocks[last][:(j-1)%blockLength+1]...)
 }
 
-// cut keeps the first n elements. It also gives up the memory of the others, because
-// slices may still share it.
+// cut truncates the list to its first n elements. The memory of the removed elements is not reused,
+// because slices returned earlier may still reference it.
 func (l *blockList[T]) cut(n int) {
 	if n >= l.length {
 		return
@@ -128,8 +129,9 @@ func (l *blockList[T]) drop(n int) {
 	}
 }
 
-// moveToFront moves a short list to the beginning of a block. Removed elements keep their memory as
-// long as they are in a block, and a command may have many megabytes.
+// moveToFront moves the elements of a short list to the start of a block. This lets the garbage
+// collector free removed elements, which the block would otherwise keep alive, and whose commands
+// may be many megabytes long.
 func (l *blockList[T]) moveToFront() {
 	left, old := l.peek(0, l.length), l.blocks[0]
 	shared := l.lent > 0
@@ -137,7 +139,7 @@ func (l *blockList[T]) moveToFront() {
 	switch {
 	case len(left) == 0:
 	case shared || len(old) < len(left):
-		room := max(len(old), len(left)) // the list will probably grow as long again
+		room := max(len(old), len(left)) // the list will probably grow to its old length again
 		l.blocks = [][]T{append(make([]T, 0, room), left...)}
 	default:
 		n := copy(old, left)
@@ -146,7 +148,7 @@ func (l *blockList[T]) moveToFront() {
 	}
 }
 
-// keep empties blocks, to use them again.
+// keep clears the given blocks and saves them for reuse.
 func (l *blockList[T]) keep(blocks [][]T) {
 	for _, b := range blocks {
 		if cap(b) == blockLength && len(l.spare) < maxSpare {

@@ -2,13 +2,14 @@ package raft
 
 import "cmp"
 
-// CheckQuorum: a leader that does not hear from a majority for an election timeout
-// steps down (dissertation §6.2). It can't commit anything, so its clients would wait
-// in vain, and its heartbeats might keep some followers from electing a better leader.
-// In return, servers that hear from a leader ignore the candidates of other servers
+// CheckQuorum: a leader steps down if it does not hear from a majority within an election timeout
+// (dissertation §6.2). Such a leader cannot commit anything, so its clients would wait
+// indefinitely, and its heartbeats might prevent some followers from electing a better-connected
+// leader. In turn, servers that have recently heard from a leader ignore vote requests
 // (dissertation §4.2.3).
 
-// startQuorumChecks begins the checks of a new leader. For the first one, its election counts.
+// startQuorumChecks starts a new leader's periodic quorum checks. The first check always passes,
+// because the election counts as contact with a majority.
 func (s *Server) startQuorumChecks() {
 	for i := range s.peers {
 		s.peers[i].active = true
@@ -44,27 +45,28 @@ func (s *Server) checkQuorum() {
 	s.resetQuorumTimer()
 }
 
-// heardLeader reports whether the server has heard from a leader within the shortest
-// election timeout. No other server that hears from the leader can have timed out yet.
-// If the clock was set back, the time since then is unknown. It is then counted from
-// now, because a leader may rely on it for its lease (reads.go).
+// heardLeader reports whether the server has heard from a leader within the minimum election
+// timeout. If so, no other follower that hears from that leader can have timed out yet. If the
+// clock has jumped backwards, the elapsed time is unknown, so the interval restarts now, because
+// the leader's read lease may depend on it (see reads.go).
 func (s *Server) heardLeader() bool {
 	now := s.env.Now()
 	s.heardAt = min(s.heardAt, now)
 	return now-s.heardAt < s.config.ElectionTimeoutMin
 }
 
-// hearsLeader reports whether the server has recently heard from a leader, or is one.
+// hearsLeader reports whether the server is the leader or has recently heard from a leader.
 func (s *Server) hearsLeader() bool { return s.role == Leader || s.heardLeader() }
 
-// protectsLeader reports whether the server must ignore a candidate, because it hears from a
-// leader that has not agreed to the election.
+// protectsLeader reports whether the server must ignore a vote request because the current leader
+// is still active and did not ask for the election.
 func (s *Server) protectsLeader(m RequestVote) bool {
 	return s.config.CheckQuorum && s.hearsLeader() && !m.Transfer
 }
 
-// protectFormerLeader is called at the start. The server may have heard from a leader just before
-// it crashed, unless it has never been in a term.
+// protectFormerLeader makes a starting server behave as if it had just heard from a leader, since
+// it may have done so right before it crashed. A server that is still in term 0 has never had a
+// leader, and is exempt.
 func (s *Server) protectFormerLeader() {
 	s.heardAt = s.env.Now()
 	if s.currentTerm == 0 {

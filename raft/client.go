@@ -14,13 +14,13 @@ func (s *Server) receiveRequest(from node.ID, r rsm.Request) {
 		s.executor.Redirect(from, r, s.leader)
 	case s.bypassesLog(r):
 		s.receiveRead(from, r) // reads.go
-	case s.executor.Admit(from, r): // unless the client has sent it before
-		s.enqueue(r) // appendCommands follows, with the next batch
+	case s.executor.Admit(from, r): // false for a duplicate request
+		s.enqueue(r) // the next flush calls appendCommands
 	}
 }
 
-// appendCommands is the rule: if a command is received from a client, append an entry to the local
-// log (Figure 2, Leaders). The executor responds after the entry is applied: see commit.
+// appendCommands implements the leader rule "If command received from client: append entry to local
+// log" (Figure 2). The executor responds to the client once the entry is applied; see commit.
 func (s *Server) appendCommands(entries []Entry) {
 	s.appendToLog(s.log.lastIndex()+1, entries)
 	s.replicateAll()

@@ -1,17 +1,17 @@
 package raft
 
-// advanceCommitIndex is the leader's rule for commitment (§5.3, §5.4.2, last rule of
-// Figure 2): an entry of the leader's own term is committed once a majority stores it.
-// The leader counts itself only up to where its own disk holds the log, which may be
-// less than what followers already store.
+// advanceCommitIndex implements the leader's commit rule (§5.3, §5.4.2, and the last rule of Figure
+// 2): an entry from the leader's current term is committed once a majority stores it. The leader
+// counts itself only for entries that are durable on its own disk, which may lag behind the
+// followers.
 //
-// An entry of an earlier term can be on a majority and still be overwritten: a later
-// leader may lack it and win because its last entry has a higher term (Figure 8). Once
-// an entry of the current term is on a majority, no such leader can be elected. All
-// entries before it are then committed too.
+// An entry from an earlier term can be stored on a majority and still be overwritten, because a
+// server without that entry can win an election if its last entry has a higher term (Figure 8).
+// Once an entry from the current term is on a majority, no such server can be elected, so all
+// preceding entries are committed too.
 func (s *Server) advanceCommitIndex() {
 	if !s.moreReached(s.commitIndex, s.journal.durable) {
-		return // a shortcut, as after most messages and syncs
+		return // fast path, taken after most messages and syncs
 	}
 	// If there is an N > commitIndex with a majority of matchIndex[i] ≥ N, and
 	// log[N].term == currentTerm, set commitIndex = N.
@@ -33,16 +33,16 @@ func (s *Server) majorityMatchIndex() Index {
 	return Index(s.reached(uint64(s.journal.durable), func(p *peer) uint64 { return uint64(p.matchIndex) }))
 }
 
-// appendNoOp begins a term with an empty entry (§8). A leader doesn't know which entries of
-// earlier terms are committed until it has committed one of its own.
+// appendNoOp appends an empty entry at the start of the leader's term (§8). A leader does not know
+// which entries from earlier terms are committed until it has committed an entry from its own term.
 func (s *Server) appendNoOp() {
 	if !s.config.SkipNoOp {
 		s.appendToLog(s.log.lastIndex()+1, []Entry{{Term: s.currentTerm}})
 	}
 }
 
-// committedOwnEntry reports whether an entry of the leader's own term is committed.
-// Before that, the leader doesn't know which entries are committed (§5.4.2).
+// committedOwnEntry reports whether the leader has committed an entry from its current term. Until
+// then, its commitIndex may be out of date (§5.4.2).
 func (s *Server) committedOwnEntry() bool { return s.log.term(s.commitIndex) == s.currentTerm }
 
 // commit raises commitIndex, and then follows the rule for all servers: if commitIndex >
@@ -52,8 +52,9 @@ func (s *Server) commit(index Index) {
 	for s.lastApplied < s.commitIndex {
 		s.lastApplied++
 		entry := s.log.at(s.lastApplied)
-		s.appliedHash = chainHash(s.appliedHash, entry) // first, because a state machine exits if it can't read its files
-		s.executor.Apply(entry.Request)                 // on the leader, this also responds to the client
+		// must precede Apply, which exits if the state machine's files are unreadable
+		s.appliedHash = chainHash(s.appliedHash, entry)
+		s.executor.Apply(entry.Request) // on the leader, this also responds to the client
 		s.unsaved += len(entry.Request.Command)
 	}
 	s.considerSnapshot() // snapshot.go

@@ -10,159 +10,167 @@ import (
 	"quorumlab/node"
 )
 
-// Config lists the servers and sets how they behave. All servers must have the same
-// configuration.
+// Config specifies the members of a cluster and their behaviour. All servers must use the same
+// configuration. Start from [DefaultConfig], because the zero value is not valid.
 type Config struct {
-	// Servers are the initial members of the cluster, without duplicates. A server that
-	// is not in the list waits until it is added.
+	// Servers lists the initial members of the cluster, without duplicates. A server that is not
+	// listed stays idle until a membership change adds it.
 	Servers []node.ID
-	// A server that hears from no leader for a random time between ElectionTimeoutMin
-	// and ElectionTimeoutMax becomes a candidate (§5.2). A wider range makes split
-	// votes rarer.
+	// ElectionTimeoutMin and ElectionTimeoutMax bound the random election timeout. A follower that
+	// does not hear from a leader within the timeout becomes a candidate (§5.2). A wider range
+	// makes split votes less likely.
 	ElectionTimeoutMin time.Duration
 	ElectionTimeoutMax time.Duration
-	// HeartbeatInterval is the longest time that a leader stays silent. It must be less
-	// than ElectionTimeoutMin. Make it several times less, so that a lost message
-	// doesn't start an election.
+	// HeartbeatInterval is the maximum time between the leader's messages to a follower. It must be
+	// less than ElectionTimeoutMin, and should be several times smaller so that one lost message
+	// does not trigger an election.
 	HeartbeatInterval time.Duration
 
-	// PreVote makes a server ask whether it could win before it becomes a candidate. A
-	// server that was cut off then can't depose a working leader when it returns
+	// PreVote makes a server check that it could win an election before it increments its term.
+	// This prevents a partitioned server from deposing a healthy leader when it rejoins the cluster
 	// (dissertation §9.6).
 	PreVote bool
-	// CheckQuorum makes a leader step down if it doesn't hear from a majority. Servers
-	// that hear from a leader ignore candidates. This replaces a leader that can't
-	// commit, and protects one that can (dissertation §6.2, §4.2.3).
+	// CheckQuorum makes a leader step down if it loses contact with a majority, and makes servers
+	// ignore vote requests while they hear from a leader. As a result, a leader that cannot commit
+	// is replaced, and a healthy leader is not disrupted (dissertation §6.2, §4.2.3).
 	CheckQuorum bool
-	// QuorumTimeout is how long that leader waits for a majority. Zero means
-	// ElectionTimeoutMax. Followers answer only when their disks hold the entries, so long
-	// commands may need more.
+	// QuorumTimeout is the interval within which the leader must hear from a majority if
+	// CheckQuorum is enabled. If zero, it defaults to ElectionTimeoutMax. Large commands may
+	// require a longer timeout, because followers respond only after syncing the entries.
 	QuorumTimeout time.Duration
-	// A candidate that did not win tries again after a random time from this range.
-	// Zero means the range of the election timeout. A shorter range resolves split
-	// votes sooner (Howard et al., "Raft Refloated", 2015).
+	// CandidateTimeoutMin and CandidateTimeoutMax bound the random time after which an unsuccessful
+	// candidate starts another election. If both are zero, the election timeout applies. Shorter
+	// timeouts resolve split votes sooner (Howard et al., "Raft Refloated", 2015).
 	CandidateTimeoutMin time.Duration
 	CandidateTimeoutMax time.Duration
-	// CandidateBackoff doubles the timeouts of candidates and voters after each election
-	// without a winner, up to eight times. So a cluster finds a leader even if its network is
-	// slower than its timeouts (ibid.).
+	// CandidateBackoff doubles the timeouts of candidates and voters after each failed election, up
+	// to a factor of eight. This lets a cluster elect a leader even if network latency exceeds the
+	// configured timeouts (Howard et al., "Raft Refloated", 2015).
 	CandidateBackoff bool
-	// TieOrder lists servers, each preferred to those before it. A leader that chooses its
-	// successor takes the preferred one of those whose logs are equally complete.
+	// TieOrder lists servers in increasing order of preference. When a leader chooses its
+	// successor, it uses this order to break ties between followers whose logs are equally up to
+	// date.
 	TieOrder []node.ID
 
-	// Reads sets how read-only requests are answered.
+	// Reads specifies how the leader serves read-only requests. The default is [ReadLog].
 	Reads ReadMode
-	// ClockDriftBound is how many times faster than another one server's clock may run.
-	// Lease reads are linearizable only if the clocks keep this bound (dissertation
-	// §6.4.1).
+	// ClockDriftBound is the maximum ratio between the clock rates of any two servers; for example,
+	// 1.1 allows one clock to run 10% faster than another. [ReadLease] is linearizable only if the
+	// clocks stay within this bound (dissertation §6.4.1).
 	ClockDriftBound float64
 
-	// SnapshotEntries is the number of applied entries after which a server takes a
-	// snapshot and compacts its log. Zero means never. It bounds disk use and the time
-	// to restart (dissertation §5.1).
+	// SnapshotEntries is the number of applied entries after which a server takes a snapshot and
+	// compacts its log, which bounds disk usage and restart time (dissertation §5.1). If zero, the
+	// number of entries never triggers a snapshot.
 	SnapshotEntries int
-	// SnapshotKeep is the number of entries before the snapshot that stay in the log. A
-	// follower that is only a little behind then doesn't need the whole snapshot.
+	// SnapshotKeep is the number of entries that remain in the log although the snapshot covers
+	// them. They let a follower that is only slightly behind catch up without a snapshot transfer.
 	SnapshotKeep int
-	// SnapshotBytes bounds memory if commands are long. A server also takes a snapshot
-	// after applying this many bytes of commands, or an eighth of the last snapshot's length
-	// if that is more; some servers take it later, but before twice as many. It keeps at most
-	// this many before the snapshot. Zero means no limit.
+	// SnapshotBytes bounds memory usage when commands are large. A server takes a snapshot after
+	// applying this many bytes of commands, even if SnapshotEntries has not been reached, and keeps
+	// at most this many bytes of commands in the log behind the snapshot. Both limits grow with the
+	// snapshot size; see MaxLogBytes. If zero, there is no byte limit.
 	SnapshotBytes int
-	// MaxLogBytes limits that eighth, and the commands between two snapshots to a quarter of it.
-	// Zero means no limit.
+	// MaxLogBytes caps the two limits that grow with the size of the last snapshot. If zero, there
+	// is no cap. It has no effect unless SnapshotBytes is set.
+	//
+	//	bytes kept in the log behind a snapshot:  max(SnapshotBytes, min(size/8, MaxLogBytes))
+	//	bytes applied before the next snapshot:   max(SnapshotBytes, min(size/8, MaxLogBytes/4))
+	//
+	// Some servers wait up to two thirds longer, so that the servers do not all take a snapshot at
+	// the same time.
 	MaxLogBytes int
-	// SnapshotFileBytes makes a snapshot live on the disk, in files of about this length. The
-	// server neither reads nor receives it as a whole, and the queue of package mq keeps its
-	// messages there. Zero means that the snapshot is in memory too.
+	// SnapshotFileBytes, if positive, keeps the snapshot on disk in files of roughly this size. The
+	// server then never loads the whole snapshot into memory, even while receiving it, and package
+	// mq stores its queued messages in these files. If zero, the snapshot is also held in memory.
 	SnapshotFileBytes int
-	// SnapshotChunkBytes is the most that one message carries of a snapshot, so that
-	// messages behind it on the same link don't wait for long.
+	// SnapshotChunkBytes is the maximum amount of snapshot data in one message. Smaller chunks
+	// cause less delay for other messages on the same link.
 	SnapshotChunkBytes int
 
-	// Batching replicates together all requests that arrive at the same instant, or
-	// while the server is busy: one write, and one message to each follower. It adds no
-	// delay. Without it, each request is replicated alone.
+	// Batching combines all requests that arrive simultaneously, or while the server is busy, into
+	// one log write and one message per follower. The leader never waits for a batch to fill. If
+	// false, each request is replicated separately.
 	Batching bool
-	// NoGroupCommit gives each write to the log its own sync. Otherwise, one sync covers
-	// everything that was written while the previous one was under way.
+	// NoGroupCommit syncs each log write separately. By default, one sync covers everything that
+	// was written while the previous sync was in progress.
 	NoGroupCommit bool
-	// Pipelining lets the leader send entries before the previous ones are acknowledged
-	// (dissertation §10.2.2). A slow network then costs latency but not throughput.
-	// Without it, requests wait until the earlier ones are committed.
+	// Pipelining lets the leader send new entries before the previous ones are acknowledged
+	// (dissertation §10.2.2), so that network latency does not limit throughput. If false, new
+	// requests wait until all earlier requests are committed.
 	Pipelining bool
-	// SkipProbes makes the leader assume that a follower's log matches its own, until the
-	// follower reports a conflict. This saves a round trip after an election, and after a lost
-	// message. Without it, the leader first sends a single entry and waits for the answer.
+	// SkipProbes makes the leader assume that a follower's log matches its own until the follower
+	// reports a conflict. This saves a round trip after an election or a lost message. If false,
+	// the leader first sends a single entry as a probe and waits for the response.
 	SkipProbes bool
-	// NoReorderBuffer makes a follower reject entries that have overtaken earlier ones, as in
-	// the paper. Otherwise it keeps them for a moment, until the earlier ones arrive.
+	// NoReorderBuffer makes a follower reject entries that arrive out of order, as in the paper. By
+	// default, the follower buffers them briefly until the preceding entries arrive.
 	NoReorderBuffer bool
-	// ParallelWrite sends entries to the followers while the leader is still writing
-	// them to its own disk (dissertation §10.2.1). This saves the time of one disk
-	// write per command. Without it, the leader writes first.
+	// ParallelWrite lets the leader send entries to the followers while it is still writing them to
+	// its own disk (dissertation §10.2.1), which removes one disk write from the commit latency. If
+	// false, the leader syncs the entries before sending them.
 	ParallelWrite bool
-	// FastBackup lets the leader skip a whole term of conflicting entries in a
-	// follower's log at once (end of §5.3). Repairing a follower's log then takes one
-	// exchange per term. Without it, the leader moves nextIndex back one entry at a
-	// time.
+	// FastBackup lets the leader skip all of a follower's conflicting entries from one term in a
+	// single step (end of §5.3), so that repairing a log takes one round trip per term. If false,
+	// the leader decrements nextIndex one entry at a time.
 	FastBackup bool
-	// SkipNoOp makes a leader begin its term without a no-op entry, as in Figure 2 of
-	// the paper (the no-op comes in §8). Such a leader commits no entries of earlier
-	// terms until a client sends it a request.
+	// SkipNoOp stops a new leader from appending a no-op entry, which matches Figure 2 of the paper
+	// (the no-op is introduced in §8). The leader then cannot commit entries from earlier terms
+	// until a client sends it a request.
 	SkipNoOp bool
-	// EagerCommit makes the leader send a new commit index at once, instead of with the
-	// next message. Followers apply entries sooner, at the cost of n-1 more messages.
+	// EagerCommit makes the leader broadcast each new commit index immediately, instead of
+	// piggybacking it on the next AppendEntries. Followers apply entries sooner, at the cost of one
+	// extra message per follower.
 	EagerCommit bool
-	// ThriftyDelay makes the leader collect entries for the followers that its last commit
-	// didn't need, until it has 16 or has committed nothing for this long. These followers then
-	// sync less often, which helps if servers share a disk or a processor. When another server
-	// fails, one commit waits this much longer. Zero means that nothing is collected.
+	// ThriftyDelay, if positive, makes the leader hold back entries from the followers that were
+	// not needed for its last commit. It sends the entries once 16 have accumulated, or once
+	// nothing has been committed for this long. Those followers then sync less often, which helps
+	// if the servers share a disk or a CPU. In exchange, one commit is delayed by ThriftyDelay when
+	// a server in the majority fails.
 	ThriftyDelay time.Duration
-	// MaxInFlightEntries limits the uncommitted entries of the leader, and those sent to a
-	// follower that it hasn't acknowledged. A slow or crashed follower is not flooded with
-	// entries that have to be sent again anyway.
+	// MaxInFlightEntries limits both the number of uncommitted entries in the leader's log and the
+	// number of unacknowledged entries sent to each follower. This avoids flooding a slow or
+	// crashed follower with entries that would have to be retransmitted.
 	MaxInFlightEntries int
-	// MaxCommandBytes limits the length of a command. Requests with longer ones are
-	// refused. It bounds how long a heartbeat waits behind an entry on the same link.
+	// MaxCommandBytes is the maximum size of a command; larger requests are rejected. The limit
+	// bounds how long a heartbeat can be queued behind an entry on the same link.
 	MaxCommandBytes int
 
 	// JointConsensus allows membership changes of more than one server at a time
 	// (dissertation §4.3).
 	JointConsensus bool
-	// LearningRounds is the number of rounds in which a new server may catch up before
-	// it becomes a voter, so that the cluster never waits for an empty server
-	// (dissertation §4.2.1). With zero, it is a voter at once.
+	// LearningRounds is the maximum number of catch-up rounds for a new server before it becomes a
+	// voter. Catching up first means that commits never wait for a server with an empty log
+	// (dissertation §4.2.1). If zero, a new server becomes a voter immediately.
 	LearningRounds int
-	// NoHandOver makes a leader just step down when its removal is committed, as in the paper
-	// (§6). The members then wait for an election timeout. Otherwise it first tells the most
-	// up-to-date one to run for election at once (dissertation §3.10, §4.2.2).
+	// NoHandOver makes a leader simply step down once its own removal is committed, as in the paper
+	// (§6), so the remaining members must wait for an election timeout. By default, the leader
+	// first transfers leadership to the most up-to-date member (dissertation §3.10, §4.2.2).
 	NoHandOver bool
 
-	// EqualTerms switches SkipProbes on. Without Batching, it also switches NoGroupCommit on.
+	// EqualTerms enables SkipProbes and, if Batching is disabled, NoGroupCommit.
 	//
 	// Deprecated: set those options.
 	EqualTerms bool
 
-	// Cluster is the name of the cluster. A server refuses to start on the disk of a
-	// cluster with another name, or to install its snapshot.
+	// Cluster is the name of the cluster. A server does not start from a disk, or install a
+	// snapshot, that belongs to a cluster with a different name; see [ClusterError].
 	Cluster string
 }
 
-// ReadMode is a way to answer read-only requests.
+// ReadMode specifies how the leader serves read-only requests.
 type ReadMode uint8
 
 // The read modes, from most to least expensive. All are linearizable.
 const (
-	ReadLog   ReadMode = iota // through the log, like every other request
-	ReadIndex                 // one round of heartbeats, nothing written (dissertation §6.4)
-	ReadLease                 // at once, relying on clocks (dissertation §6.4.1)
+	ReadLog   ReadMode = iota // replicate each read through the log, like a write
+	ReadIndex                 // confirm leadership with a round of heartbeats, without writing (dissertation §6.4)
+	ReadLease                 // respond immediately under a clock-based lease (dissertation §6.4.1)
 )
 
-// DefaultConfig returns the configuration that the paper recommends (§9.3): election
-// timeouts of 150 to 300 ms. PreVote and CheckQuorum are on, and nothing relies on
-// clocks.
+// DefaultConfig returns a configuration for the given servers with election timeouts of 150 to 300
+// ms, as the paper recommends (§9.3). PreVote and CheckQuorum are enabled, and safety does not
+// depend on clocks.
 func DefaultConfig(servers []node.ID) Config {
 	return Config{
 		Servers:            slices.Clone(servers),
@@ -187,7 +195,7 @@ func DefaultConfig(servers []node.ID) Config {
 	}
 }
 
-// translated replaces the deprecated field by the options that it stands for.
+// translated returns a copy of c with the options implied by the deprecated EqualTerms enabled.
 func (c Config) translated() Config {
 	if c.EqualTerms {
 		c.SkipProbes = true
@@ -196,10 +204,10 @@ func (c Config) translated() Config {
 	return c
 }
 
-// ConfigError reports an invalid setting.
+// ConfigError describes an invalid field in a [Config].
 type ConfigError struct {
-	Field   string // of Config
-	Problem string // its value, and what is allowed
+	Field   string // name of the invalid field
+	Problem string // description of the field's value and of the allowed values
 }
 
 func (e *ConfigError) Error() string { return "raft: " + e.Field + " " + e.Problem }
@@ -221,7 +229,9 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// validateServers checks a list of members.
+// validateServers checks that a member list is not empty and contains only distinct, positive IDs.
+// Its errors are also sent in AdminReply.Reason, so rewording them changes message sizes and saved
+// traces.
 func validateServers(servers []node.ID) error {
 	if len(servers) == 0 {
 		return errors.New("there has to be at least one")
@@ -297,8 +307,7 @@ func (c Config) validateSnapshots() error {
 	return nil
 }
 
-// maxCommand is the longest command that surely fits into a record of the write-ahead
-// log.
+// maxCommand is the largest command size that is guaranteed to fit in a write-ahead log record.
 const maxCommand = wal.MaxRecordBytes / 2
 
 func (c Config) validateLimits() error {

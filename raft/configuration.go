@@ -7,17 +7,18 @@ import (
 	"quorumlab/node"
 )
 
-// Configuration is the set of voters: they elect leaders, and their copies make an
-// entry committed. It is immutable. A server uses the newest configuration in its log,
-// committed or not (dissertation §4.1).
+// Configuration is an immutable set of voters: the servers that elect leaders and count towards
+// committing an entry. A server always uses the latest configuration in its log, whether or not it
+// is committed (dissertation §4.1).
 type Configuration struct {
 	Voters []node.ID
-	// Old is set during joint consensus. Every decision then needs a majority of Voters
-	// and a majority of Old (dissertation §4.3).
+	// Old lists the previous voters during joint consensus, and is empty otherwise. While it is
+	// set, every decision needs both a majority of Voters and a majority of Old (dissertation
+	// §4.3).
 	Old []node.ID
 }
 
-// Joint reports whether the configuration is a joint one.
+// Joint reports whether c is a joint configuration.
 func (c *Configuration) Joint() bool { return len(c.Old) > 0 }
 
 func (c *Configuration) has(id node.ID) bool {
@@ -35,18 +36,18 @@ func (c *Configuration) String() string {
 	return fmt.Sprint(c.Voters)
 }
 
-// configured is a configuration and the index of the entry that holds it.
+// configured pairs a configuration with the index of the log entry that contains it.
 type configured struct {
 	index  Index  // zero for the initial configuration
-	change uint64 // the number of the membership change that created it; zero if it has none
+	change uint64 // ID of the membership change that created the configuration, or zero
 	*Configuration
 }
 
 // configuration returns the newest configuration in the log.
 func (s *Server) configuration() configured { return s.configurations[len(s.configurations)-1] }
 
-// adoptConfigurations starts to use the configurations in new entries of the log, which
-// begin at index first.
+// adoptConfigurations puts into effect any configurations in entries, which have just been appended
+// to the log at index first.
 func (s *Server) adoptConfigurations(first Index, entries []Entry) {
 	for i := range entries {
 		if c := entries[i].Configuration; c != nil {
@@ -56,8 +57,8 @@ func (s *Server) adoptConfigurations(first Index, entries []Entry) {
 	}
 }
 
-// rollBackConfigurations returns to the configuration before index first, when the
-// entries from there on have been removed from the log (dissertation §4.1).
+// rollBackConfigurations reverts to the last configuration before index first, after the log has
+// been truncated at that index (dissertation §4.1).
 func (s *Server) rollBackConfigurations(first Index) {
 	before := len(s.configurations)
 	for s.configuration().index >= first {
@@ -69,7 +70,7 @@ func (s *Server) rollBackConfigurations(first Index) {
 	}
 }
 
-// configurationAt returns the configuration at an applied index.
+// configurationAt returns the configuration that was in effect at an applied index.
 func (s *Server) configurationAt(index Index) configured {
 	i := len(s.configurations) - 1
 	for s.configurations[i].index > index {
@@ -78,8 +79,8 @@ func (s *Server) configurationAt(index Index) configured {
 	return s.configurations[i]
 }
 
-// updatePeers updates the list of peers when the configuration or the learners change.
-// It keeps what is known of the remaining peers.
+// updatePeers rebuilds the peer list after the configuration or the learners have changed. Peers
+// that remain keep their replication state.
 func (s *Server) updatePeers() {
 	c := s.configuration()
 	var peers []peer

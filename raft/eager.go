@@ -2,8 +2,8 @@ package raft
 
 import "quorumlab/node"
 
-// With Config.EagerCommit, followers learn a new commit index at once. Otherwise it travels with
-// the next AppendEntries.
+// announceCommit sends the new commit index to all followers if Config.EagerCommit is enabled.
+// Otherwise, followers learn the index from the next AppendEntries.
 
 func (s *Server) announceCommit() {
 	if !s.config.EagerCommit || s.role != Leader {
@@ -15,12 +15,12 @@ func (s *Server) announceCommit() {
 	}
 }
 
-// receiveCommitted advances the commit index to the leader's, if the log holds the same
-// entry there. By Log Matching, all entries before it are the same too.
+// receiveCommitted advances commitIndex to the leader's value if the local log has the same entry
+// at that index. By the Log Matching property, all preceding entries then match too.
 func (s *Server) receiveCommitted(from node.ID, m Committed) {
 	s.observeTerm(m.Term, from)
 	if m.Term < s.currentTerm {
-		return // from a leader of an earlier term
+		return // stale message from an earlier leader
 	}
 	s.follow(from)
 	if m.Index > s.commitIndex && s.log.matches(m.Index, m.IndexTerm) {

@@ -7,41 +7,41 @@ import (
 	"quorumlab/node"
 )
 
-// The reorder buffer is not in the paper, and Config.NoReorderBuffer switches it off.
+// The reorder buffer is an extension to the paper, and is disabled by Config.NoReorderBuffer.
 //
-// With pipelining, several AppendEntries are under way to a follower and can overtake
-// one another. If the follower rejected one whose predecessor is still under way, the
-// leader would send again what is about to arrive. So the follower keeps such messages
-// until the gap before them is closed. If the gap outlasts both fewEarly messages and a
-// tenth of the heartbeat interval, something was probably lost, and the next message is
-// rejected. A count alone would not do: the busier the leader, the more messages overtake
-// a slow one. TCP also waits for three duplicate acknowledgements (RFC 5681 §3.2), or for
-// some time (RFC 8985). A heartbeat that arrives early is always rejected.
+// With pipelining, multiple AppendEntries messages are in flight to a follower and may arrive out
+// of order. If the follower rejected a message whose predecessor was still in flight, the leader
+// would retransmit entries that were about to arrive. The follower therefore buffers such messages
+// until the gap is filled. If the gap persists for both fewEarly messages and a tenth of the
+// heartbeat interval, a message was probably lost, and the follower rejects the next one. A count
+// alone would not be enough, because the busier the leader is, the more messages arrive ahead of a
+// delayed one. TCP similarly waits for three duplicate acknowledgements (RFC 5681 §3.2) or for a
+// timeout (RFC 8985). An out-of-order heartbeat is always rejected.
 //
-// This is only safe if the follower's log has a gap and no conflict. That is certain if
-// the follower's last entry is of the leader's term: then its log equals the leader's
-// up to there (Log Matching).
+// Buffering is safe only if the follower's log is missing entries but has no conflicting ones. This
+// is guaranteed if its last entry is from the leader's term, because the two logs are then
+// identical up to that entry (Log Matching).
 
 const (
 	fewEarly = 2
-	maxEarly = 64 // bounds the memory
+	maxEarly = 64 // bounds the buffer's memory usage
 )
 
 // earlyMessage is a message that arrived before its predecessor.
 type earlyMessage struct {
 	from node.ID
-	at   time.Duration // on the follower's clock
+	at   time.Duration // arrival time, on the follower's clock
 	AppendEntries
 }
 
-// bufferIfEarly keeps a message that begins behind the end of the log, if it has only
-// arrived too early. It reports whether it kept it.
+// bufferIfEarly buffers a message whose entries start beyond the end of the log, provided that it
+// appears to be merely out of order. It reports whether the message was buffered.
 func (s *Server) bufferIfEarly(from node.ID, m AppendEntries) bool {
 	if m.PrevLogIndex <= s.log.lastIndex() || s.config.NoReorderBuffer {
 		return false
 	}
 	if s.leader != from {
-		return false // the server was away, and the missing entries are not under way
+		return false // the server has been out of contact, so the missing entries are not in flight
 	}
 	gap := s.log.lastTerm() == m.Term && !s.loss.any()
 	if !gap || len(m.Entries) == 0 || s.gapIsLoss() {
@@ -51,7 +51,7 @@ func (s *Server) bufferIfEarly(from node.ID, m AppendEntries) bool {
 	return true
 }
 
-// gapIsLoss reports whether the follower has waited long enough for the missing message.
+// gapIsLoss reports whether the missing message is so late that it should be considered lost.
 func (s *Server) gapIsLoss() bool {
 	if len(s.early) < fewEarly {
 		return false
@@ -60,16 +60,16 @@ func (s *Server) gapIsLoss() bool {
 	return len(s.early) == maxEarly || waited < 0 || waited > s.config.HeartbeatInterval/10
 }
 
-// receiveBuffered handles the kept messages that now follow the end of the log.
+// receiveBuffered processes the buffered messages whose preceding entries have now arrived.
 func (s *Server) receiveBuffered() {
 	for i := 0; i < len(s.early); i++ {
 		if e := s.early[i]; e.PrevLogIndex <= s.log.lastIndex() {
 			s.early = slices.Delete(s.early, i, i+1)
 			s.receiveAppendEntries(e.from, e.AppendEntries)
-			i = -1 // the slice has changed, and this message may have closed the gap for others
+			i = -1 // restart the scan, because this message may have filled the gap for others
 		}
 	}
 }
 
-// dropBuffered forgets the messages of a term that has ended.
+// dropBuffered discards the buffered messages when the term changes.
 func (s *Server) dropBuffered() { s.early = nil }

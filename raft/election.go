@@ -6,7 +6,7 @@ import (
 	"quorumlab/node"
 )
 
-// Leader election (§5.2), in the order in which it happens.
+// This file implements leader election (§5.2). The functions appear in the order in which they run.
 
 // resetElectionTimer restarts the election timer. Each timeout is random, so that
 // servers seldom become candidates at the same time (§5.2).
@@ -15,13 +15,14 @@ func (s *Server) resetElectionTimer() {
 	s.env.SetTimer(ElectionTimer, s.backedOff(timeout, s.backoff.attempts))
 }
 
-// draw returns a random time from a range.
+// draw returns a uniformly random duration between shortest and longest, inclusive.
 func (s *Server) draw(shortest, longest time.Duration) time.Duration {
 	return shortest + time.Duration(s.env.Rand().Int64N(int64(longest-shortest)+1))
 }
 
-// electionTimeout converts a follower that has heard from no leader to a candidate. A candidate
-// that has neither won nor lost starts a new election (Figure 2, Followers and Candidates).
+// electionTimeout converts a follower that has not heard from a leader into a candidate. A
+// candidate that has neither won nor lost starts a new election (Figure 2, Followers and
+// Candidates).
 func (s *Server) electionTimeout() {
 	switch {
 	case !s.mayRunForElection():
@@ -33,9 +34,9 @@ func (s *Server) electionTimeout() {
 	}
 }
 
-// startElection is the conversion to candidate: increment currentTerm, vote for self, reset the
-// election timer, and send RequestVote to all other servers (Figure 2, Candidates). With handedOver,
-// the leader has asked this server to take over (transfer.go).
+// startElection converts the server to a candidate: increment currentTerm, vote for self, reset the
+// election timer, and send RequestVote to all other servers (Figure 2, Candidates). handedOver
+// indicates that the election is part of a leadership transfer (transfer.go).
 func (s *Server) startElection(handedOver bool) {
 	s.becomeCandidate(Candidate)
 	s.handedOver = handedOver
@@ -45,7 +46,7 @@ func (s *Server) startElection(handedOver bool) {
 	s.requestVotes()
 }
 
-// becomeCandidate makes the server a candidate or pre-candidate without any votes.
+// becomeCandidate switches to the Candidate or PreCandidate role and clears the votes received.
 func (s *Server) becomeCandidate(role Role) {
 	if s.role == Candidate {
 		s.env.Note(MarkSplitVote)
@@ -58,7 +59,8 @@ func (s *Server) becomeCandidate(role Role) {
 	s.env.SetTimer(SolicitTimer, s.config.HeartbeatInterval)
 }
 
-// saveTermAndVote sets and saves currentTerm and votedFor, which is zero for no vote.
+// saveTermAndVote sets currentTerm and votedFor, and writes them to disk. A votedFor of zero means
+// that the server has not voted.
 func (s *Server) saveTermAndVote(t Term, votedFor node.ID) {
 	if t > s.currentTerm {
 		s.dropBuffered() // early.go
@@ -79,25 +81,26 @@ func (s *Server) requestVotes() {
 	})
 	for i := range s.peers {
 		if p := &s.peers[i]; !p.granted {
-			// A candidate has voted for itself, so its disk must hold that vote first.
+			// The candidate's vote for itself must be durable before it requests other votes.
 			s.sendWhenDurable(p.id, request)
 		}
 	}
 }
 
-// requestVotesAgain repeats the requests as often as a leader sends heartbeats. One of them may
-// have been lost, and this may be the only server that can win (§5.1: servers retry RPCs).
+// requestVotesAgain retransmits the outstanding vote requests once per heartbeat interval (§5.1:
+// servers retry RPCs). A request may have been lost, and this server may be the only one that can
+// win.
 func (s *Server) requestVotesAgain() {
 	switch {
 	case s.role == PreCandidate:
 		s.requestPreVotes()
-	case s.journal.voteDurable(): // otherwise the first requests have not left yet
+	case s.journal.voteDurable(): // otherwise the original requests are still waiting for the sync
 		s.requestVotes()
 	}
 	s.env.SetTimer(SolicitTimer, s.config.HeartbeatInterval)
 }
 
-// receiveRequestVote is the receiver implementation of RequestVote (Figure 2).
+// receiveRequestVote implements the RequestVote receiver (Figure 2).
 func (s *Server) receiveRequestVote(from node.ID, m RequestVote) {
 	if s.protectsLeader(m) { // checkquorum.go
 		return
@@ -105,8 +108,8 @@ func (s *Server) receiveRequestVote(from node.ID, m RequestVote) {
 	s.noteSuccessor(from, m) // transfer.go
 	s.observeTerm(m.Term, 0)
 	granted := s.grantsVote(from, m)
-	// A repeated request doesn't reset the timer. Otherwise, a candidate that receives no
-	// answers would keep all other servers from running.
+	// A retransmitted request must not reset the timer. Otherwise, a candidate that can send but
+	// not receive would prevent all other servers from starting an election.
 	if granted && s.votedFor != from {
 		s.saveTermAndVote(s.currentTerm, from)
 		s.resetElectionTimer()
@@ -114,8 +117,9 @@ func (s *Server) receiveRequestVote(from node.ID, m RequestVote) {
 	s.sendWhenDurable(from, RequestVoteReply{Term: s.currentTerm, Granted: granted})
 }
 
-// grantsVote decides whether to vote for a candidate. A majority stores each committed entry,
-// so a candidate that lacks one is refused by at least one server of every majority.
+// grantsVote reports whether this server should vote for the candidate. Every committed entry is
+// stored on a majority, so a candidate that is missing a committed entry is rejected by at least
+// one server in any majority.
 func (s *Server) grantsVote(candidate node.ID, m RequestVote) bool {
 	// 1. Reply false if term < currentTerm (§5.1).
 	if m.Term < s.currentTerm {
@@ -132,22 +136,23 @@ func (s *Server) receiveRequestVoteReply(from node.ID, m RequestVoteReply) {
 	s.observeTerm(m.Term, 0)
 	p := s.peer(from)
 	if p == nil || s.role != Candidate || m.Term != s.currentTerm || !m.Granted {
-		return // refused, or an answer from an earlier election
+		return // vote denied, or stale response from an earlier election
 	}
 	p.granted = true
 	s.countVotes()
 }
 
-// countVotes makes the candidate leader if a majority has voted for it. Its own vote
-// counts once its disk holds it.
+// countVotes makes the candidate the leader if a majority has voted for it. The candidate's own
+// vote is counted only once it is durable.
 func (s *Server) countVotes() {
 	if s.majorityGranted(s.journal.voteDurable()) {
 		s.becomeLeader()
 	}
 }
 
-// becomeLeader initializes nextIndex and matchIndex, and sends the initial AppendEntries to each
-// server (Figure 2, State and Leaders). It is empty only with Config.SkipNoOp.
+// becomeLeader initialises nextIndex and matchIndex, and sends the initial AppendEntries to each
+// server (Figure 2, State and Leaders). That message carries the no-op entry, unless
+// Config.SkipNoOp is set.
 func (s *Server) becomeLeader() {
 	s.role = Leader
 	s.leader = s.env.ID()
@@ -177,9 +182,9 @@ func (s *Server) becomeLeader() {
 	}
 }
 
-// observeTerm is a rule for all servers: if a request or response contains a term T > currentTerm,
-// set currentTerm = T and convert to follower (Figure 2). The leader is zero if the message
-// doesn't tell it.
+// observeTerm implements a rule for all servers: if a request or response contains a term T >
+// currentTerm, set currentTerm = T and convert to follower (Figure 2). leader is zero if the
+// message does not identify the leader.
 func (s *Server) observeTerm(t Term, leader node.ID) {
 	if t <= s.currentTerm {
 		return
@@ -202,7 +207,8 @@ func (s *Server) follow(leader node.ID) {
 	s.askForRepair() // repair.go
 }
 
-// becomeFollower ends any other role. Was is the term in which the server had that role.
+// becomeFollower converts the server to a follower. was is the term in which the server held its
+// previous role.
 func (s *Server) becomeFollower(was Term) {
 	role := s.role
 	s.role = Follower
@@ -210,7 +216,8 @@ func (s *Server) becomeFollower(was Term) {
 	case Leader:
 		s.resign()
 	case Candidate, PreCandidate:
-		// The election timer continues: only a vote or a message from the leader resets it.
+		// Leave the election timer running: only granting a vote or hearing from the leader resets
+		// it.
 		s.env.StopTimer(SolicitTimer)
 	case Follower:
 		return
@@ -218,11 +225,11 @@ func (s *Server) becomeFollower(was Term) {
 	s.env.Note(SteppedDown{Role: role, Term: was, For: s.currentTerm})
 }
 
-// resign ends everything that only a leader does.
+// resign stops the leader's timers and abandons its pending requests and operations.
 func (s *Server) resign() {
 	s.env.StopTimer(HeartbeatTimer)
 	s.env.StopTimer(QuorumTimer)
-	s.resetElectionTimer() // a leader has no election timer running
+	s.resetElectionTimer() // the election timer is stopped while the server is leader
 	s.batch = nil
 	s.executor.Abandon(s.leader)
 	s.abandonReads()

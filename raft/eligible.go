@@ -1,16 +1,16 @@
 package raft
 
-// In the paper, any server may run for election. Here, damaged and removed servers may not.
+// The paper lets any server run for election. This implementation excludes servers that have a
+// corrupted disk or have been removed from the cluster.
 
-// mayRunForElection reports whether the server may become a candidate. A server that may have
-// lost entries must not. A server that was removed should not, unless its removal is
-// not yet committed: then it may be the only one that has the entry (dissertation
-// §4.2.2).
+// mayRunForElection reports whether the server may become a candidate. A server that may have lost
+// entries must never run. A removed server runs only while its removal is uncommitted, because it
+// may then be the only server that has the configuration entry (dissertation §4.2.2).
 func (s *Server) mayRunForElection() bool {
 	return !s.loss.any() && (s.votes.any() || s.configuration().index > s.commitIndex)
 }
 
-// skipElection handles the election timeout of a server that may not run.
+// skipElection handles an election timeout on a server that is not eligible to become a candidate.
 func (s *Server) skipElection() {
 	s.leader = 0
 	s.resetElectionTimer()

@@ -8,25 +8,28 @@ import (
 	"quorumlab/rsm"
 )
 
-// Term numbers the terms. It is Raft's logical clock (§5.1). Zero is before the first
-// election.
+// Term is a term number, which serves as Raft's logical clock (§5.1). The term is zero before the
+// first election.
 type Term uint64
 
-// Index is a position in the log. The first entry has index 1. Zero is before it.
+// Index is a position in the log. The first entry has index 1, and zero denotes the position before
+// the first entry.
 type Index uint64
 
-// Entry is one entry of the log. It holds a client's request, a configuration, or
-// neither: then it is the no-op with which a leader begins its term (§8).
+// Entry is a log entry. It contains either a client request or a configuration. An entry with
+// neither is the no-op that a leader appends at the start of its term (§8).
 type Entry struct {
-	Term          Term           // of the leader that created the entry
-	Request       rsm.Request    // for a configuration, Sequence is the number of the membership change, and the rest is empty
-	Configuration *Configuration // nil in most entries; immutable
+	Term Term // term in which the leader created the entry
+	// Request is the client request. In a configuration entry, only Request.Sequence is set, and it
+	// holds the ID of the membership change.
+	Request       rsm.Request
+	Configuration *Configuration // nil except in configuration entries; must not be modified
 }
 
 // Size returns the encoded length in bytes.
 func (e Entry) Size() int { return e.size() }
 
-// size is Size without copying the entry, which would take most of the time.
+// size is like Size, but avoids copying the entry, which would dominate the cost.
 func (e *Entry) size() int {
 	size := 8 + rsm.RequestOverhead + len(e.Request.Command)
 	if c := e.Configuration; c != nil {
@@ -42,22 +45,22 @@ func (e Entry) String() string {
 	case e.Request.Client == 0:
 		return fmt.Sprintf("%d:no-op", e.Term)
 	}
-	var room [64]byte // recordings describe every entry
+	var room [64]byte // avoid allocations, because recording a run formats every entry
 	text := append(strconv.AppendUint(room[:0], uint64(e.Term), 10), ':')
 	text = append(strconv.AppendUint(text, uint64(e.Request.Client), 10), '.')
 	return string(strconv.AppendUint(text, e.Request.Sequence, 10))
 }
 
-// Limits of one message or journal record, whichever is reached first. They are large
-// enough to make the fixed cost per message small, and small enough that a heartbeat
-// behind it on the link doesn't wait for long.
+// These constants limit the size of a single message or journal record. They are large enough to
+// amortise the per-message overhead, but small enough that a heartbeat queued behind such a message
+// is not delayed for long.
 const (
 	maxChunkEntries = 1024
 	maxChunkBytes   = 1 << 20
 )
 
-// chunk returns how many of the entries go into one message or record. It is at least
-// one.
+// chunk returns how many leading entries fit in one message or record. The result is at least one
+// unless entries is empty.
 func chunk(entries []Entry) int {
 	if len(entries) <= 1 {
 		return len(entries)
@@ -72,9 +75,8 @@ func chunk(entries []Entry) int {
 	return len(entries)
 }
 
-// chainHash returns the hash of a log that ends in e, given the hash of the log before
-// it (zero for the empty log). Logs with equal hashes are equal, apart from collisions
-// too rare to matter.
+// chainHash returns the hash of a log that ends with e, given the hash of the preceding entries
+// (zero for an empty log). Barring a hash collision, logs with equal hashes are identical.
 func chainHash(before uint64, e *Entry) uint64 {
 	h := rsm.HashWord(before, uint64(e.Term))
 	h = rsm.HashWord(h, uint64(e.Request.Client))

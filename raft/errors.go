@@ -2,15 +2,15 @@ package raft
 
 import "quorumlab/internal/wal"
 
-// A server stops with one of these errors, or with the error of its disk
-// (node.Env.Exit). Use errors.Is and errors.As, because they may be wrapped.
+// A server that cannot continue passes one of these errors, or a disk error, to node.Env.Exit. The
+// errors may be wrapped, so test for them with errors.Is and errors.As.
 
-// ErrDamaged means that durable data can't be read and the other servers can't restore
-// it: the term and vote, malformed records, or anything if there are no other servers.
-// The disk is left unchanged. The server must not rejoin the cluster under the same ID,
-// because it could vote twice.
+// ErrDamaged indicates disk corruption that the other servers cannot repair: an unreadable term and
+// vote, a malformed record, or any corruption in a single-server cluster. The disk is left
+// unchanged. The server must not rejoin the cluster under the same ID, because it could then vote
+// twice in a term.
 var ErrDamaged = wal.ErrCorrupt
 
-// ClusterError means that the disk or a snapshot belongs to another cluster
-// (Config.Cluster). The server has changed neither.
+// ClusterError indicates that the disk or a snapshot belongs to a different cluster (see
+// Config.Cluster). The server does not modify the disk or install the snapshot.
 type ClusterError = wal.ClusterError

@@ -22,7 +22,7 @@ func (s *Server) Insight() node.Insight {
 			in.Followers[i] = node.Progress{Server: p.id, Match: uint64(p.matchIndex), Next: uint64(p.nextIndex)}
 		}
 	case Candidate, PreCandidate:
-		if c := s.configuration(); !c.Joint() { // joint consensus needs two majorities, not a number
+		if c := s.configuration(); !c.Joint() { // joint consensus needs two majorities, so there is no single threshold
 			in.Needed = majority(len(c.Voters))
 		}
 		if s.role == PreCandidate {
@@ -93,5 +93,6 @@ func (m PreVoteReply) Refuses() bool { return !m.Granted }
 // Refuses implements node.Refuser.
 func (m AppendEntriesReply) Refuses() bool { return !m.Success }
 
-// Refuses implements node.Refuser. The follower has taken nothing of the snapshot.
+// Refuses implements node.Refuser. It reports whether the follower has accepted none of the
+// snapshot.
 func (m InstallSnapshotReply) Refuses() bool { return !m.Installed && m.Received == 0 }

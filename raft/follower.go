@@ -2,9 +2,10 @@ package raft
 
 import "quorumlab/node"
 
-// Log replication (§5.3), as a follower sees it. The leader's side is in replication.go.
+// This file implements the follower's side of log replication (§5.3). The leader's side is in
+// replication.go.
 
-// receiveAppendEntries is the receiver implementation of AppendEntries (Figure 2).
+// receiveAppendEntries implements the AppendEntries receiver (Figure 2).
 func (s *Server) receiveAppendEntries(from node.ID, m AppendEntries) {
 	s.observeTerm(m.Term, from)
 
@@ -43,10 +44,10 @@ func (s *Server) receiveAppendEntries(from node.ID, m AppendEntries) {
 	s.sendWhenDurable(from, reply)
 }
 
-// mergeEntries makes the log hold the leader's entries, which begin at index first.
+// mergeEntries merges the leader's entries, which start at index first, into the local log.
 func (s *Server) mergeEntries(first Index, entries []Entry) {
-	// Entries that the log has already are no conflict. A message that arrives late must not
-	// remove later ones.
+	// Skip entries that are already in the log. They do not conflict, and a delayed message must
+	// not truncate the entries that follow them.
 	for len(entries) > 0 && s.log.matches(first, entries[0].Term) {
 		first++
 		entries = entries[1:]

@@ -5,9 +5,10 @@ import (
 	"quorumlab/rsm"
 )
 
-// ForceMembership handles a membership change like Receive, but the leader doesn't check
-// whether it is allowed, and new servers count at once. It is for examples of what the rules
-// prevent. Invariants ignores this step, as if the server had read its log from its disk.
+// ForceMembership is like Receive for a membership change, but the leader skips its safety checks,
+// and new servers become voters immediately. It exists to demonstrate the failures that those
+// checks prevent. [Invariants] does not check this step, and treats the resulting log as if the
+// server had read it from disk.
 func (s *Server) ForceMembership(from node.ID, m rsm.ChangeMembership) {
 	if s.role != Leader {
 		s.Receive(from, m)

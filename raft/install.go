@@ -9,31 +9,33 @@ import (
 	"quorumlab/node"
 )
 
-// The leader sends a snapshot to a follower in chunks. Each answer requests the next
-// chunk. A lost chunk is sent again with a heartbeat.
+// The leader sends a snapshot to a follower one chunk at a time, and each response requests the
+// next chunk. A lost chunk is retransmitted in place of a heartbeat.
 
-// sending is the progress of sending a snapshot to a peer. The zero value means none.
+// sending tracks the progress of a snapshot transfer to a peer. The zero value means that no
+// transfer is in progress.
 type sending struct {
-	index  Index // of the last entry in the snapshot
+	index  Index // index of the last entry covered by the snapshot
 	term   Term
 	bytes  blob.List
-	offset int           // of the chunk under way
+	offset int           // byte offset of the chunk in flight
 	at     time.Duration // when the chunk was sent, on the leader's clock
 
-	answered bool // the peer has answered a chunk
-	repeats  int  // since its last answer
+	answered bool // whether the peer has responded to any chunk
+	repeats  int  // number of retransmissions since the peer's last response
 }
 
 func (p *peer) getsSnapshot() bool { return p.sending.index > 0 }
 
-// incoming is the part of a snapshot that a follower has received.
+// incoming holds the part of a snapshot that a follower has received so far.
 type incoming struct {
 	index Index
 	term  Term
 	wal.Spool
 }
 
-// startSnapshot begins to send the newest snapshot to a peer.
+// startSnapshot starts sending the latest snapshot to a peer, unless a transfer is already in
+// progress.
 func (s *Server) startSnapshot(p *peer) {
 	if p.getsSnapshot() {
 		return
@@ -57,16 +59,17 @@ func (s *Server) sendChunk(p *peer) {
 	})
 }
 
-// maxRepeats is how often a chunk is repeated before a newer snapshot may be sent instead.
+// maxRepeats is the number of times that a chunk is retransmitted before the leader may restart the
+// transfer with a newer snapshot.
 const maxRepeats = 60
 
-// continueSnapshot takes the place of a heartbeat while a snapshot is sent. It repeats
-// the chunk if there was no answer for too long.
+// continueSnapshot is called instead of sending a heartbeat during a snapshot transfer. It
+// retransmits the current chunk if the peer has not responded within the minimum election timeout.
 func (s *Server) continueSnapshot(p *peer) {
 	if since := s.env.Now() - p.sending.at; since < 0 || since >= s.config.ElectionTimeoutMin {
 		p.sending.repeats++
 		if s.journal.parts.OnDisk() && (!p.sending.answered || p.sending.repeats > maxRepeats) {
-			p.sending = sending{} // a peer that is down must not keep the files of an old snapshot
+			p.sending = sending{} // a peer that is down must not pin the files of an old snapshot
 			s.startSnapshot(p)
 			return
 		}
@@ -102,9 +105,9 @@ func (s *Server) receiveInstallSnapshot(from node.ID, m InstallSnapshot) {
 	}
 }
 
-// finishIncoming saves a completely received snapshot. If another snapshot is still
-// being saved, the leader has to send this one again. A malformed snapshot, or one of
-// another cluster, is ignored.
+// finishIncoming starts saving a fully received snapshot. If another snapshot is still being saved,
+// the new one is discarded and the leader must resend it. A snapshot that is malformed or belongs
+// to another cluster is ignored.
 func (s *Server) finishIncoming(leader node.ID) {
 	encoded := s.incoming.List()
 	s.incoming = incoming{}
@@ -127,7 +130,7 @@ func (s *Server) receiveInstallSnapshotReply(from node.ID, m InstallSnapshotRepl
 	s.observeTerm(m.Term, 0)
 	p := s.peer(from)
 	if p == nil || s.role != Leader || m.Term != s.currentTerm {
-		return // an answer to the leader of an earlier term
+		return // stale response from an earlier term
 	}
 	p.active = true
 	if m.LastIndex == p.sending.index {
@@ -135,7 +138,7 @@ func (s *Server) receiveInstallSnapshotReply(from node.ID, m InstallSnapshotRepl
 	}
 	switch {
 	case m.LastIndex != p.sending.index:
-		// This is about an earlier snapshot, which has already arrived.
+		// The response refers to an earlier snapshot transfer, so ignore it.
 	case m.Installed:
 		p.matched(max(p.matchIndex, p.sending.index), s.reads.round)
 		p.nextIndex = p.matchIndex + 1

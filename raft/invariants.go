@@ -7,8 +7,8 @@ import (
 	"quorumlab/node"
 )
 
-// The invariants: the five properties of the paper's Figure 3, and others that follow
-// from Figure 2 and the dissertation and reveal a bug earlier.
+// Invariant names. The first five are the properties from Figure 3 of the paper. The rest follow
+// from Figure 2 and the dissertation, and detect bugs earlier.
 const (
 	electionSafety     = "Election Safety"
 	leaderAppendOnly   = "Leader Append-Only"
@@ -40,85 +40,87 @@ const (
 	quorumHeard   = "Leaders That Hear No Majority Resign"
 )
 
-// Invariants checks a cluster from the inside. After every event, it compares the
-// server that ran with what it has recorded of this server and all others since the
-// beginning of the run. It keeps its own records and trusts only the state of the
-// servers. The cost of a check depends on what has changed.
+// Invariants checks the internal state of a Raft cluster. After every event, it compares the server
+// that handled the event with the recorded history of all servers since the start of the run. It
+// builds that history itself, from the servers' state alone. The cost of a check is proportional to
+// the amount of state that changed.
 //
-// The record of a crashed server stays as it was until the server runs again. Losing
-// state that was not synced is no violation. Losing state that the cluster relies on is
-// one at once, before it does any harm. The cause can be a bug in the protocol, or a
-// disk that lies or was wiped, which Raft doesn't promise to survive.
+// The record of a crashed server is kept unchanged until the server restarts. Losing unsynced state
+// is not a violation. Losing state that the cluster depends on is reported immediately, even before
+// it causes any harm. The cause may be a protocol bug, or a disk that ignored a sync or was wiped,
+// which Raft is not designed to tolerate.
 type Invariants struct {
 	servers   []*recorded               // in the order in which they were first seen
-	ids       []node.ID                 // the IDs of servers, in the same order
+	ids       []node.ID                 // IDs of the servers, in the same order
 	leaders   map[Term]leaderRecord     // the leader of each term
-	known     entryTable                // every entry that was ever in any log
-	committed blockList[committedEntry] // starts at index 1
+	known     entryTable                // every entry that has ever appeared in any log
+	committed blockList[committedEntry] // committed entries, starting at index 1
 	members   []configured              // the committed configurations, oldest first
 	quorum    *Configuration            // the configuration that committed the last entry
 	states    map[Index]uint64          // hash of the state in each snapshot
-	offers    map[offer]bool            // all offers that leaders have made
+	offers    map[offer]bool            // all leadership transfers that leaders have authorised
 	newest    Term                      // the highest term of any server
-	looks     uint64                    // the number of checks
+	looks     uint64                    // number of checks so far, used as a logical clock
 }
 
-// recorded is what Invariants has recorded of a server.
+// recorded holds the state of one server as of its last check, along with its relevant history.
 type recorded struct {
 	id             node.ID
-	server         *Server // a new one after each restart
-	forced         int     // the server's own count
-	calls          int     // the number of calls of its handler
+	server         *Server // replaced at each restart
+	forced         int     // last seen value of Server.forced
+	calls          int     // number of handler calls so far
 	role           Role
 	term           Term
 	votedFor       node.ID
-	pledged        voteRecord // the newest of its votes that elected a leader
-	base           Index      // of the entry before the first one in the log
-	durable        Index      // its disk holds the log up to here
-	writing        []extent   // parts of the log that are being written, and when they will be durable
-	diskVote       voteRecord // the newest vote that its disk holds
-	votes          []vote     // votes that are being written, oldest first
+	pledged        voteRecord // the server's latest vote that helped to elect a leader
+	base           Index      // index of the entry preceding the first one in the log
+	durable        Index      // highest log index that is durable on disk
+	writing        []extent   // log writes that are not yet durable
+	diskVote       voteRecord // latest durable vote
+	votes          []vote     // votes that are not yet durable, oldest first
 	log            blockList[recordedEntry]
 	newest         Entry // the last entry in the log
-	agrees         Index // up to here, its log holds the committed entries
+	agrees         Index // the log is known to match the committed entries up to this index
 	commitIndex    Index
 	lastApplied    Index
 	appliedHash    uint64
-	configuration  *Configuration // that it used after its last event
-	configurations []configured   // in its log, oldest first
-	snapshot       Index          // index of its newest snapshot
+	configuration  *Configuration // configuration in use after the last event
+	configurations []configured   // configurations in the log, oldest first
+	snapshot       Index          // last index covered by the latest snapshot
 	saving         beingSaved
-	match          []matched // matchIndex of its peers, while it is leader
-	damaged        bool      // whether its disk was ever damaged
-	repairing      bool      // whether its disk still lacks what the damage took
-	repaired       uint64    // the repair is complete once the disk has written this much; zero while entries are missing
-	lost           loss      // what the damage may have taken
-	said           loss      // what the server itself says of that
-	held           []holding // what its disk held before each damage
-	candidacy      candidacy
-	authority      authority
-	contacts       []contact // which peers the leader has heard from
+	match          []matched // leader only: matchIndex for each peer
+	damaged        bool      // whether the disk has ever been corrupted
+	repairing      bool      // whether the disk is still missing data lost to corruption
+	// repaired is the write position that must be durable for the repair to be complete. It is zero
+	// while entries are still missing.
+	repaired  uint64
+	lost      loss      // extent of the data that may have been lost to corruption
+	said      loss      // extent of the loss according to the server
+	held      []holding // durable log contents before each corruption
+	candidacy candidacy
+	authority authority
+	contacts  []contact // which peers the leader has heard from
 }
 
-// NewInvariants returns invariants for one run of one cluster.
+// NewInvariants returns an invariant checker for a single run of a cluster.
 func NewInvariants() *Invariants {
 	return &Invariants{leaders: make(map[Term]leaderRecord), known: newEntryTable(), states: make(map[Index]uint64), offers: make(map[offer]bool)}
 }
 
-// Check must be called after each call of a handler method of server id, which is s,
-// unless the server has stopped in that call. It returns a *node.Violation if an
-// invariant is broken. Don't use the Invariants any more after that.
+// Check checks server s, whose ID is id. It must be called after every call to one of the server's
+// handler methods, unless the server exited during that call. If an invariant is violated, Check
+// returns a *node.Violation, and the checker must not be used again.
 func (inv *Invariants) Check(id node.ID, s *Server) error {
 	h := inv.recorded(id)
 	h.calls++
 	inv.looks++
-	sameProcess := h.server == s // a forced change counts as a restart, but is no election
+	sameProcess := h.server == s // a forced change is treated as a restart, but not as a new election
 	if h.forced != s.forced {
 		h.voteOnDisk()
 		h.server, h.forced = nil, s.forced
 	}
 	restarted := h.server != s
-	// Most events change little, and what passed after the last event would pass again.
+	// Most events change very little, so skip the checks whose inputs are unchanged.
 	office := restarted || !h.sameOffice(s)
 	if office {
 		if err := inv.checkOffice(h, s, restarted); err != nil {
@@ -160,8 +162,8 @@ func (inv *Invariants) Check(id node.ID, s *Server) error {
 	return nil
 }
 
-// sameOffice reports whether a server that did not restart has the same role, term and
-// vote as after its last event. It is false while a server is being repaired.
+// sameOffice reports whether the server's role, term and vote are unchanged since the last check.
+// It returns false during a repair. The server must not have restarted in between.
 func (rec *recorded) sameOffice(s *Server) bool {
 	return s.role == rec.role && s.currentTerm == rec.term && s.votedFor == rec.votedFor && !rec.repairing && !s.Repairing() &&
 		(s.role != Leader || rec.pledged == voteRecord{s.currentTerm, rec.id})
@@ -190,17 +192,17 @@ func (inv *Invariants) checkOffice(h *recorded, s *Server, restarted bool) error
 	return inv.checkLeader(h, s)
 }
 
-// sameContent reports whether the log and the state of a server that did not restart are
-// the same as after its last event. It is false while a snapshot is being saved or the
-// membership changes.
+// sameContent reports whether the server's log and applied state are unchanged since the last
+// check. It returns false while a snapshot is being saved or a membership change is in progress.
+// The server must not have restarted in between.
 func (rec *recorded) sameContent(s *Server) bool {
 	return s.LastIndex() == rec.last() && s.commitIndex == rec.commitIndex && s.lastApplied == rec.lastApplied && s.appliedHash == rec.appliedHash &&
 		s.snapshot.index == rec.snapshot && s.saving == nil && rec.saving == beingSaved{} &&
 		s.change == nil && s.configuration().Configuration == rec.configuration && rec.continues(s)
 }
 
-// checkContent checks the log and the state. The order matters: later checks use the
-// records that earlier ones have updated.
+// checkContent checks the log and the applied state. The order of the checks matters, because later
+// checks use records that earlier checks have updated.
 func (inv *Invariants) checkContent(h *recorded, s *Server, restarted bool) error {
 	if err := inv.checkLog(h, s, restarted); err != nil {
 		return err
@@ -217,7 +219,8 @@ func (inv *Invariants) checkContent(h *recorded, s *Server, restarted bool) erro
 	return inv.checkSnapshot(h, s, restarted)
 }
 
-// checkService checks whether the server may answer reads, vote and run for election.
+// checkService checks that the server serves reads, votes and runs for election only when it is
+// allowed to.
 func (inv *Invariants) checkService(h *recorded, s *Server, restarted, office bool) error {
 	if err := inv.checkSuccession(h, s); err != nil {
 		return err
@@ -243,13 +246,13 @@ func (inv *Invariants) checkService(h *recorded, s *Server, restarted, office bo
 	return nil
 }
 
-// CheckAll compares the complete logs of all servers. Check looks only at the ends of
-// logs, where they normally change. Call CheckAll at the end of a run to find changes
-// anywhere else.
+// CheckAll compares the complete log of every server with its recorded history. Check examines only
+// the ends of a log, where changes normally occur, so call CheckAll at the end of a run to detect
+// changes elsewhere.
 func (inv *Invariants) CheckAll() error {
 	for _, h := range inv.servers {
 		if h.server == nil {
-			continue // it has never run; others only know its vote
+			continue // the server has never run; only its vote has been recorded
 		}
 		if h.server.LastIndex() != h.last() || h.server.FirstIndex() != h.base+1 {
 			return violation(leaderAppendOnly, "server %d: its log changed without an event", h.id)

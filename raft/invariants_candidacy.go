@@ -6,16 +6,17 @@ import (
 	"quorumlab/node"
 )
 
-// candidacy records when a server became a pre-candidate, in numbers of checks.
+// candidacy records when a server requested, or could have granted, pre-votes. Times are values of
+// the logical clock Invariants.looks.
 type candidacy struct {
-	asked   Term   // the highest term in which it was a pre-candidate, also before a restart
-	askedAt uint64 // when it first was a pre-candidate in that term
-	willing uint64 // when it last ran without hearing from a leader or being one
+	asked   Term   // highest term in which the server was a pre-candidate; kept across restarts
+	askedAt uint64 // when the server first became a pre-candidate in that term
+	willing uint64 // when the server last handled an event while it could have granted a pre-vote
 }
 
-// checkCandidacy: "each term begins with an election" (§5.1). So a new highest term
-// begins with a candidate that votes for itself. Asking for pre-votes and granting them
-// doesn't raise a term (dissertation §9.6).
+// checkCandidacy checks that "each term begins with an election" (§5.1): the first server to reach
+// a new term must be a candidate that has voted for itself. Requesting or granting a pre-vote must
+// not increase any term (dissertation §9.6).
 func (inv *Invariants) checkCandidacy(h *recorded, s *Server, restarted bool) error {
 	if s.currentTerm > inv.newest && !restarted && s.votedFor != h.id {
 		return violation(termsBegin, "server %d is in term %d, for which no server was a candidate: before that, no server was beyond term %d",
@@ -31,13 +32,13 @@ func (inv *Invariants) checkCandidacy(h *recorded, s *Server, restarted bool) er
 	return nil
 }
 
-// checkPreVotes: before a server becomes a candidate, a majority grants its pre-vote,
-// in each group of a joint configuration. A leader grants none, nor does a server that
-// has heard from a leader within the shortest election timeout (dissertation §9.6).
-// Granting a pre-vote changes no state, so this checks whether enough servers ran after
-// the question and could have granted it. An answer can be to an earlier question in
-// the same term, even from before a restart. No pre-votes are needed if the leader has
-// transferred its leadership.
+// checkPreVotes checks that a new candidate could have received pre-votes from a majority, in both
+// halves of a joint configuration. A server must not grant a pre-vote if it is the leader or has
+// heard from a leader within the minimum election timeout (dissertation §9.6).
+//
+// Granting a pre-vote changes no state, so we can only check that enough servers were able to grant
+// one after it was first requested. A response may belong to an earlier request in the same term,
+// even from before a restart. A leadership transfer needs no pre-votes.
 func (inv *Invariants) checkPreVotes(h *recorded, s *Server, restarted bool) error {
 	stands := s.role == Candidate && s.votedFor == h.id && s.currentTerm == h.term+1
 	if restarted || !stands || !s.config.PreVote || inv.offers[offer{h.term, h.id}] || h.candidacy.asked > h.term {

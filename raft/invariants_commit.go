@@ -8,9 +8,9 @@ import (
 
 // committedEntry is an entry that a server has committed.
 type committedEntry struct {
-	hash uint64 // of the log up to and including this entry
-	term Term   // in which it was committed, not the entry's own
-	of   Term   // the entry's own term
+	hash uint64 // hash of the log up to and including this entry
+	term Term   // term in which the entry was committed
+	of   Term   // term in which the entry was created
 }
 
 // holdsCommitted reports whether a server's log holds the committed entry at index i.
@@ -18,7 +18,7 @@ func (inv *Invariants) holdsCommitted(h *recorded, i Index) bool {
 	return i <= inv.lastCommitted() && i <= h.last() && inv.hash(h, i) == inv.commitment(i).hash
 }
 
-// checkCommit checks a server's commit index. What is committed never changes, on any
+// checkCommit checks a server's commitIndex, and that a committed entry never changes on any
 // server.
 func (inv *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error {
 	index := s.CommitIndex()
@@ -34,7 +34,7 @@ func (inv *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error
 	case s.role != Leader && h.role != Leader: // a leader may have stepped down in the event in which it committed
 		return violation(stateMachineSafety, "server %d, which is no leader, commits index %d before any leader does", h.id, index)
 	case s.log.term(index) != s.currentTerm:
-		// Figure 8: a later leader may lack the entry.
+		// A later leader might not have this entry (Figure 8).
 		return violation(stateMachineSafety, "server %d commits index %d in term %d, though the entry is of term %d and may yet be replaced",
 			h.id, index, s.currentTerm, s.log.term(index))
 	}
@@ -77,15 +77,16 @@ func (inv *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error
 	return nil
 }
 
-// holdMajority reports whether the disks of a majority hold all committed entries
-// (§5.3). This must be true when an entry is committed, and still after a restart,
-// because a server must keep what it has acknowledged.
+// holdMajority reports whether a majority of c stores all committed entries durably (§5.3). This
+// must hold when an entry is committed, and must still hold after a restart, because a server must
+// never lose an entry that it has acknowledged.
 func (inv *Invariants) holdMajority(c *Configuration) bool {
 	last := inv.lastCommitted()
 	for _, group := range [][]node.ID{c.Voters, c.Old} {
 		holders := 0
 		for _, other := range inv.servers {
-			// A server with a damaged disk counts, because it once held the entries.
+			// Count a server that is being repaired, because it stored the entries before the
+			// corruption.
 			if slices.Contains(group, other.id) && (inv.holdsCommitted(other, last) && other.onDisk() >= last || other.repairing) {
 				holders++
 			}
@@ -97,9 +98,9 @@ func (inv *Invariants) holdMajority(c *Configuration) bool {
 	return true
 }
 
-// checkApplied: "if a server has applied a log entry at a given index to its state
-// machine, no other server will ever apply a different log entry for the same index"
-// (Figure 3). So a server may only apply committed entries.
+// checkApplied checks State Machine Safety: "if a server has applied a log entry at a given index
+// to its state machine, no other server will ever apply a different log entry for the same index"
+// (Figure 3). It does so by checking that the server has applied only committed entries.
 func (inv *Invariants) checkApplied(h *recorded, s *Server, restarted bool) error {
 	index := s.LastApplied()
 	switch {

@@ -7,11 +7,11 @@ import (
 	"quorumlab/rsm"
 )
 
-// Checks of configurations and snapshots.
+// This file contains the invariant checks for configurations and snapshots.
 
-// checkConfiguration: "a server always uses the latest configuration in its log,
-// regardless of whether the entry is committed" (§6). So it uses none that has been
-// removed from its log.
+// checkConfiguration checks that "a server always uses the latest configuration in its log,
+// regardless of whether the entry is committed" (§6). In particular, the server must not use a
+// configuration that has been truncated from its log.
 func (rec *recorded) checkConfiguration(s *Server) error {
 	index := s.configuration().index
 	switch {
@@ -22,8 +22,8 @@ func (rec *recorded) checkConfiguration(s *Server) error {
 		return violation(configurationInLog, "server %d uses the configuration at index %d, though the newest in its log is at %d",
 			rec.id, index, rec.configured())
 	case s.change != nil && len(s.change.learners) == 0 && s.configuration().change != s.change.request.ID:
-		// The change would end together with another one, and its administrator would
-		// be told that it succeeded.
+		// The pending change would complete when a different change is committed, and the
+		// administrator would wrongly be told that it had succeeded.
 		return violation(configurationChange, "server %d has membership change %d under way, which has no learners and is not in the log",
 			rec.id, s.change.request.ID)
 	}
@@ -44,14 +44,13 @@ func (rec *recorded) forgetConfigurations() {
 	rec.configurations = slices.DeleteFunc(rec.configurations, func(c configured) bool { return c.index <= rec.base || c.index > rec.last() })
 }
 
-// checkChange: a leader changes the configuration only after the previous one is
-// committed (dissertation §4.1), and also an entry of its own term. Otherwise, two
-// majorities could exist without a common server, and applied entries could be
-// overwritten (Ongaro, raft-dev, 2015).
+// checkChange checks that a leader appends a configuration only after committing both the previous
+// configuration (dissertation §4.1) and an entry from its own term. Otherwise, two disjoint
+// majorities could form and overwrite applied entries (Ongaro, raft-dev, 2015).
 func (rec *recorded) checkChange(s *Server, i Index) error {
 	leads := s.role == Leader || rec.role == Leader && rec.term == s.currentTerm // a leader may have stepped down in the same event
 	if rec.server != s || !leads {
-		return nil // the entry is from its disk, or from the leader
+		return nil // the entry was read from disk or received from the leader
 	}
 	if s.log.term(s.commitIndex) != s.currentTerm {
 		return violation(stateMachineSafety, "server %d changes the configuration at index %d before an entry of its term %d is committed",
@@ -64,11 +63,11 @@ func (rec *recorded) checkChange(s *Server, i Index) error {
 	return nil
 }
 
-// checkStep: a configuration differs from the previous one in at most one server
-// (dissertation §4.1), or there is a joint configuration between them (§4.3).
+// checkStep checks that consecutive configurations either differ by at most one server
+// (dissertation §4.1) or are linked by a joint configuration (§4.3).
 func (rec *recorded) checkStep(i Index, next *Configuration) error {
 	if rec.configured() == 0 {
-		return nil // it is the first one, or the previous one is only in a snapshot
+		return nil // there is no previous configuration in the log to compare with
 	}
 	before, ok := rec.configurations[len(rec.configurations)-1].Configuration, false
 	switch {
@@ -85,8 +84,9 @@ func (rec *recorded) checkStep(i Index, next *Configuration) error {
 	return nil
 }
 
-// checkAlone: of two leaders, only the newer one can commit anything. The majority that
-// elected it no longer accepts entries from the older one.
+// checkAlone checks that, if two servers consider themselves leader, the one with the older term
+// cannot commit. The majority that elected the newer leader must no longer accept entries from the
+// older leader.
 func (inv *Invariants) checkAlone(h *recorded, s *Server) error {
 	for _, other := range inv.servers {
 		if other == h || other.server == nil || other.server.role != Leader || other.role != Leader {
@@ -122,8 +122,8 @@ func (inv *Invariants) followed(leader *recorded) bool {
 	return true
 }
 
-// checkSnapshot: a snapshot holds exactly the committed entries up to its index. All
-// servers have the same state there.
+// checkSnapshot checks that a snapshot reflects exactly the committed entries up to its index, and
+// that all snapshots at the same index contain the same state.
 func (inv *Invariants) checkSnapshot(h *recorded, s *Server, restarted bool) error {
 	if err := h.checkSaved(s, restarted); err != nil {
 		return err
@@ -144,7 +144,7 @@ func (inv *Invariants) checkSnapshot(h *recorded, s *Server, restarted bool) err
 		return err
 	}
 	if s.config.SnapshotFileBytes > 0 {
-		return nil // only the server may read its disk
+		return nil // the state is on disk, which only the server itself may read
 	}
 	hash := rsm.HashBytes(0, snap.state.Whole())
 	if known, found := inv.states[snap.index]; found && known != hash {
@@ -154,7 +154,7 @@ func (inv *Invariants) checkSnapshot(h *recorded, s *Server, restarted bool) err
 	return nil
 }
 
-// checkMembers: a snapshot carries "the latest configuration in the log as of last
+// checkMembers checks that a snapshot contains "the latest configuration in the log as of last
 // included index" (§7).
 func (inv *Invariants) checkMembers(h *recorded, snap *snapshot) error {
 	index := Index(0)

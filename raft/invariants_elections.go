@@ -6,20 +6,22 @@ import (
 	"quorumlab/node"
 )
 
-// vote is a vote that is being written, and how much must be durable before it is.
+// vote is a vote that is being written to disk. It is durable once the journal has been synced up
+// to the position in written.
 type vote struct {
 	written uint64
 	voteRecord
 }
 
-// leaderRecord is the leader of a term.
+// leaderRecord identifies the leader of a term, including which incarnation of that server was
+// elected.
 type leaderRecord struct {
 	leader node.ID
 	server *Server
 }
 
-// checkTerm: the current term "increases monotonically" (Figure 2). Only a crash can
-// take back a term that was not yet synced.
+// checkTerm checks that currentTerm "increases monotonically" (Figure 2). The only exception is a
+// crash, which may lose a term that was not yet synced.
 func (rec *recorded) checkTerm(s *Server, restarted bool) error {
 	if !restarted && s.currentTerm < rec.term {
 		return violation(termsNeverGoDown, "server %d went from term %d to %d", rec.id, rec.term, s.currentTerm)
@@ -27,8 +29,8 @@ func (rec *recorded) checkTerm(s *Server, restarted bool) error {
 	return nil
 }
 
-// checkVote: a server votes for at most one candidate in a term (§5.2). A vote that
-// elected a leader must survive a restart.
+// checkVote checks that a server votes for at most one candidate per term (§5.2), and that a vote
+// that helped to elect a leader survives a restart.
 func (rec *recorded) checkVote(s *Server, restarted bool) error {
 	before := voteRecord{rec.term, rec.votedFor}
 	if restarted {
@@ -41,9 +43,9 @@ func (rec *recorded) checkVote(s *Server, restarted bool) error {
 		rec.id, s.currentTerm, s.votedFor, before.votedFor, before.term)
 }
 
-// checkLeader: "at most one leader can be elected in a given term" (Figure 3). A server
-// that is elected again in the same term after a restart counts as a second leader: it
-// doesn't know what it sent before.
+// checkLeader checks that "at most one leader can be elected in a given term" (Figure 3). A server
+// that restarts and is re-elected in the same term is treated as a second leader, because it no
+// longer knows which entries it has sent.
 func (inv *Invariants) checkLeader(h *recorded, s *Server) error {
 	own := voteRecord{s.currentTerm, h.id}
 	if s.role != Leader || h.server == s && h.pledged == own {
@@ -65,7 +67,7 @@ func (inv *Invariants) checkLeader(h *recorded, s *Server) error {
 	return nil
 }
 
-// voteOnDisk returns the newest vote that a server's disk holds.
+// voteOnDisk returns the server's latest durable term and vote.
 func (rec *recorded) voteOnDisk() voteRecord {
 	done := 0
 	for ; rec.server != nil && done < len(rec.votes) && rec.server.journal.covers(rec.votes[done].written); done++ {
@@ -84,9 +86,9 @@ func (rec *recorded) pledge(vote voteRecord) {
 	}
 }
 
-// checkElected: "if a log entry is committed in a given term, then that entry
-// will be present in the logs of the leaders for all higher-numbered terms"
-// (Figure 3).
+// checkElected checks a newly elected leader, in particular for Leader Completeness: "if a log
+// entry is committed in a given term, then that entry will be present in the logs of the leaders
+// for all higher-numbered terms" (Figure 3).
 func (inv *Invariants) checkElected(h *recorded, s *Server) error {
 	if err := inv.checkVotes(h, s); err != nil {
 		return err
@@ -105,10 +107,10 @@ func (inv *Invariants) checkElected(h *recorded, s *Server) error {
 	return inv.checkAlone(h, s)
 }
 
-// checkVotes: a candidate wins if a majority of the servers "in the full cluster" votes
-// for it "for the same term" (§5.2), in each group of a joint configuration. A vote
-// counts once the disk holds it. A voter that is now in a later term may have voted for
-// the candidate before, so it counts too.
+// checkVotes checks that a new leader received votes "for the same term" from a majority of the
+// servers "in the full cluster" (§5.2), in both halves of a joint configuration. Only durable votes
+// are counted. A voter that has moved on to a later term is also counted, because it may have voted
+// for this leader first.
 func (inv *Invariants) checkVotes(h *recorded, s *Server) error {
 	c := s.configuration().Configuration
 	for _, group := range [][]node.ID{c.Voters, c.Old} {
@@ -127,8 +129,8 @@ func (inv *Invariants) checkVotes(h *recorded, s *Server) error {
 	return nil
 }
 
-// checkComplete checks that a leader's log has the committed entry at index i. Its hash
-// covers all entries before it too.
+// checkComplete checks that a leader's log contains the committed entry at index i. The comparison
+// uses a chained hash, so it covers all preceding entries too.
 func (inv *Invariants) checkComplete(h *recorded, t Term, i Index) error {
 	if inv.holdsCommitted(h, i) {
 		return nil
@@ -137,8 +139,8 @@ func (inv *Invariants) checkComplete(h *recorded, t Term, i Index) error {
 		h.id, t, i, inv.commitment(i).term)
 }
 
-// checkOtherLeaders checks Leader Completeness for leaders that were already elected
-// when an entry was committed in an earlier term.
+// checkOtherLeaders checks Leader Completeness for the current leaders of terms after t, which were
+// elected before the latest entry was committed in term t.
 func (inv *Invariants) checkOtherLeaders(h *recorded, t Term) error {
 	for _, other := range inv.servers {
 		if other != h && other.role == Leader && other.term > t {

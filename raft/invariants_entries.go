@@ -1,13 +1,13 @@
 package raft
 
-// recordedEntry is what Invariants has recorded of an entry in a server's log.
+// recordedEntry is the checker's summary of an entry in a server's log.
 type recordedEntry struct {
 	term Term
-	hash uint64 // of the log up to and including this entry
+	hash uint64 // hash of the log up to and including this entry
 }
 
-// entryTable records the hash of every entry that was ever in any log, by index and
-// term. Most indexes only ever have entries of one term.
+// entryTable records the hash of every entry that has appeared in any log, keyed by index and term.
+// It is optimised for the common case, in which only one term is ever seen at an index.
 type entryTable struct {
 	first blockList[recordedEntry] // the entry first seen at each index
 	more  map[position]uint64

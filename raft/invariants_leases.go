@@ -6,18 +6,18 @@ import (
 	"quorumlab/node"
 )
 
-// authority records when a server heard from a leader, and which rounds it began as a
-// leader.
+// authority records when a server last heard from a leader, and which read rounds it started while
+// it was leader.
 type authority struct {
-	heardAt   time.Duration   // when it last heard from a leader, also before a restart, on its own clock
-	says      time.Duration   // when it last heard from one, according to itself
-	round     uint64          // the newest round that it had begun at the last check
-	acked     uint64          // the newest round checked after a majority had answered it
-	confirmed uint64          // the newest round that it considers answered by a majority
-	begun     []roundStart    // only with leases: from the newest answered round on
-	calls     map[node.ID]int // of each peer's handler, when the newest round began
-	assigned  int             // the number of reads that waited for a round that had begun
-	first     waitingRead     // the oldest of these reads; its round is zero if there was none
+	heardAt   time.Duration   // last contact with a leader, on the server's clock; kept across restarts
+	says      time.Duration   // last seen value of Server.heardAt
+	round     uint64          // latest round that had started at the last check
+	acked     uint64          // latest round whose acknowledgements have been checked
+	confirmed uint64          // latest round that the leader considers acknowledged by a majority
+	begun     []roundStart    // leases only: start times from the latest acknowledged round onwards
+	calls     map[node.ID]int // each peer's handler call count when the latest round started
+	assigned  int             // number of pending reads that had been assigned a round
+	first     waitingRead     // oldest of those reads; its round is zero if there were none
 }
 
 // noteOffer records which server a leader has asked to run for election.
@@ -26,7 +26,7 @@ func (inv *Invariants) noteOffer(made offer) {
 	inv.offers[offer{made.term, 0}] = true
 }
 
-// checkSuccession: without a request of an administrator, a leader hands over only when its own
+// checkSuccession checks that a leader initiates a leadership transfer on its own only once its
 // removal is committed (dissertation §4.2.2).
 func (inv *Invariants) checkSuccession(h *recorded, s *Server) error {
 	made := s.succession
@@ -49,7 +49,7 @@ func (inv *Invariants) listen(h *recorded, s *Server, restarted bool) {
 	}
 	own := &h.authority
 	switch {
-	case restarted && s.currentTerm == 0: // it has never followed a leader
+	case restarted && s.currentTerm == 0: // the server has never followed a leader
 		own.heardAt, own.says = s.heardAt, s.heardAt
 	case restarted:
 		own.heardAt, own.says = min(max(own.heardAt, s.heardAt), s.env.Now()), s.heardAt
@@ -64,11 +64,10 @@ func (inv *Invariants) listen(h *recorded, s *Server, restarted bool) {
 	}
 }
 
-// checkSticks: a leader, or a server that has heard from one within the shortest
-// election timeout, votes for no other candidate. Leases rely on this (dissertation
-// §4.2.3, §6.4.1). Only the leader itself can allow it, to transfer its leadership. A
-// restart doesn't shorten the time. Heard is when the server had heard from a leader
-// before this event.
+// checkSticks checks that a server does not vote for another candidate while it is the leader, or
+// within the minimum election timeout of hearing from a leader, even across a restart. Read leases
+// depend on this (dissertation §4.2.3, §6.4.1). The only exception is a leadership transfer. heard
+// is the time at which the server last heard from a leader before this event.
 func (inv *Invariants) checkSticks(h *recorded, s *Server, restarted bool, heard time.Duration) error {
 	voted := s.votedFor != h.votedFor || s.currentTerm != h.term
 	if !voted || restarted || s.votedFor == 0 || s.votedFor == h.id {
@@ -84,7 +83,7 @@ func (inv *Invariants) checkSticks(h *recorded, s *Server, restarted bool, heard
 	if !s.config.CheckQuorum || inv.offers[offer{s.currentTerm - 1, s.votedFor}] {
 		return nil
 	}
-	since := max(0, s.env.Now()-heard) // if the clock was set back, the time is unknown
+	since := max(0, s.env.Now()-heard) // the clock may have jumped backwards
 	if h.role == Leader || since < s.config.ElectionTimeoutMin {
 		return violation(sticks, "server %d votes for %d in term %d, though it heard from the leader of term %d only %v before",
 			h.id, s.votedFor, s.currentTerm, h.term, since)
@@ -92,9 +91,10 @@ func (inv *Invariants) checkSticks(h *recorded, s *Server, restarted bool, heard
 	return nil
 }
 
-// checkReads: a read waits for a round that began after the read arrived (dissertation
-// §6.4). A lease begins with a round that a majority has answered, and lasts at most
-// for the shortest election timeout on the slowest clock (§6.4.1).
+// checkReads checks that each read waits for a round that started after the read arrived
+// (dissertation §6.4). It also checks that a lease starts with a round that a majority has
+// acknowledged, and lasts no longer than the minimum election timeout, adjusted for clock drift
+// (§6.4.1).
 func (inv *Invariants) checkReads(h *recorded, s *Server, restarted bool) error {
 	own := &h.authority
 	if s.config.Reads == ReadLog {
@@ -136,15 +136,16 @@ func (inv *Invariants) checkReads(h *recorded, s *Server, restarted bool) error 
 	return inv.checkAnswered(h, s)
 }
 
-// checkConfirmed: a round is answered when a majority of the voters has answered it, in
-// each group of a joint configuration (dissertation §4.3, §6.4). Learners don't count.
+// checkConfirmed checks that the leader considers a round confirmed only if a majority of the
+// voters has acknowledged it, in both halves of a joint configuration (dissertation §4.3, §6.4).
+// Learners are not counted.
 func (inv *Invariants) checkConfirmed(h *recorded, s *Server) error {
 	own, acked, c := &h.authority, s.reads.acked, s.configuration().Configuration
 	if acked == own.confirmed {
 		return nil
 	}
 	own.confirmed = acked
-	if c != h.configuration { // the answers of removed servers are no longer known
+	if c != h.configuration { // the responses of removed servers are no longer tracked
 		return nil
 	}
 	for _, group := range [][]node.ID{c.Voters, c.Old} {
@@ -161,8 +162,9 @@ func (inv *Invariants) checkConfirmed(h *recorded, s *Server) error {
 	return nil
 }
 
-// checkAnswered: a server that has answered the newest round must have run since the
-// round began. An answer to an earlier message doesn't count.
+// checkAnswered checks that every peer credited with acknowledging the latest round has handled an
+// event since that round started. This detects a leader that counts a response to an earlier
+// message.
 func (inv *Invariants) checkAnswered(h *recorded, s *Server) error {
 	own := &h.authority
 	if s.reads.round == own.round {
@@ -218,7 +220,7 @@ func (inv *Invariants) checkLease(h *recorded, s *Server) error {
 	return nil
 }
 
-// checkUnleased: no server is elected while another one holds a lease.
+// checkUnleased checks that no server is elected while an earlier leader still holds a read lease.
 func (inv *Invariants) checkUnleased(h *recorded, s *Server) error {
 	for _, other := range inv.servers {
 		if o := other.server; other != h && o != nil && o.role == Leader && o.currentTerm < s.currentTerm && o.config.Reads == ReadLease && o.holdsLease() {

@@ -2,16 +2,16 @@ package raft
 
 import "quorumlab/node"
 
-// Checks of logs. The hash of an entry covers the entry and all before it. If two such
-// hashes are equal, the logs are equal up to there.
+// This file contains the invariant checks for logs. Each entry's hash covers that entry and all
+// preceding entries, so equal hashes imply identical log prefixes.
 
 // last returns the index of the last entry in the recorded log.
 func (rec *recorded) last() Index { return rec.base + Index(rec.log.length) }
 
 func (rec *recorded) at(i Index) *recordedEntry { return rec.log.at(int(i - rec.base - 1)) }
 
-// hash returns the hash of the recorded log up to index i. Before the first entry, that
-// is the hash of the committed entries.
+// hash returns the hash of the recorded log up to index i. For an index that has been compacted, it
+// returns the hash of the committed entries.
 func (inv *Invariants) hash(h *recorded, i Index) uint64 {
 	switch {
 	case i > h.base:
@@ -28,14 +28,14 @@ func (inv *Invariants) lastCommitted() Index { return Index(inv.committed.length
 // commitment returns the record of the committed entry at an index.
 func (inv *Invariants) commitment(i Index) *committedEntry { return inv.committed.at(int(i - 1)) }
 
-// holds reports whether the recorded entry at index i is e, if all entries before it
+// holds reports whether the recorded entry at index i equals e, assuming that all preceding entries
 // are unchanged.
 func (inv *Invariants) holds(h *recorded, i Index, e Entry) bool {
 	known := h.at(i)
 	return known.term == e.Term && known.hash == chainHash(inv.hash(h, i-1), &e)
 }
 
-// checkLog updates the record of a server's log.
+// checkLog checks the changes to a server's log and updates the recorded copy.
 func (inv *Invariants) checkLog(h *recorded, s *Server, restarted bool) error {
 	if restarted || !h.continues(s) {
 		if err := inv.reconsider(h, s, restarted); err != nil {
@@ -65,10 +65,9 @@ func (inv *Invariants) checkLog(h *recorded, s *Server, restarted bool) error {
 	return nil
 }
 
-// settle updates how much of the log is on the disk. It relies on what was written
-// when, not on what the server believes. The entries that a server has read after a
-// restart are durable, though the server itself may only rely on them after another
-// sync.
+// settle updates the record of how much of the log is durable. It relies on when each entry was
+// written, not on the server's own bookkeeping. Entries read back after a restart are considered
+// durable, although the server itself may rely on them only after its next sync.
 func (rec *recorded) settle(j *journal) {
 	done := 0
 	for ; done < len(rec.writing) && j.covers(rec.writing[done].records); done++ {
@@ -79,8 +78,8 @@ func (rec *recorded) settle(j *journal) {
 	}
 }
 
-// onDisk returns up to which index a server's disk holds its log. It looks again,
-// because a server that has stopped may have synced more in its last event, which was
+// onDisk returns the highest index up to which the server's log is durable. It refreshes the record
+// first, because a server that has exited may have completed a sync in its final event, which was
 // not checked.
 func (rec *recorded) onDisk() Index {
 	if rec.server != nil && len(rec.writing) > 0 {
@@ -89,9 +88,9 @@ func (rec *recorded) onDisk() Index {
 	return rec.durable
 }
 
-// checkDurable: a server considers no entry durable that its disk doesn't hold. As leader, it would
-// count itself for such an entry. That does harm only after several coincidences, so the belief itself
-// is checked.
+// checkDurable checks that a server does not consider an entry durable before it has been synced. A
+// leader would count its own replica of such an entry too early. That mistake loses data only under
+// rare conditions, so we check the server's bookkeeping directly.
 func (rec *recorded) checkDurable(s *Server) error {
 	believed := s.journal.durable
 	if believed <= rec.durable {
@@ -104,7 +103,7 @@ func (rec *recorded) checkDurable(s *Server) error {
 	return nil
 }
 
-// cut notes that entries behind an index are neither on the disk nor being written.
+// cut records that the entries after index are neither durable nor being written.
 func (rec *recorded) cut(index Index) {
 	rec.durable = min(rec.durable, index)
 	for i := range rec.writing {
@@ -112,13 +111,12 @@ func (rec *recorded) cut(index Index) {
 	}
 }
 
-// checkSource checks where a new entry at the end of a server's log comes from. The
-// leader itself adds entries of its own term. A follower adds only entries that the
-// leader of its term holds.
+// checkSource checks the origin of a newly appended entry. A leader may append only entries from
+// its current term, and a follower may append only entries that are in its leader's log.
 func (inv *Invariants) checkSource(h *recorded, s *Server, i Index, restarted bool) error {
 	switch {
 	case restarted:
-		return nil // read from its disk
+		return nil // the entry was read from disk
 	case s.role == Leader:
 		if s.log.term(i) != s.currentTerm {
 			return violation(followersFollow, "server %d, leader of term %d, added an entry of term %d at index %d", h.id, s.currentTerm, s.log.term(i), i)
@@ -145,15 +143,13 @@ func (inv *Invariants) leading(id node.ID, term Term) *recorded {
 	return nil
 }
 
-// continues reports whether a server's log is unchanged or has only grown. This is
-// nearly always so. It compares where the log begins, and whether the former last entry
-// is still the same.
+// continues reports whether a server's log is unchanged or has only been appended to, which is by
+// far the most common case. It compares only the start of the log and the previous last entry.
 func (rec *recorded) continues(s *Server) bool {
 	return s.log.base == rec.base && s.LastIndex() >= rec.last() && (rec.log.length == 0 || sameEntry(&rec.newest, s.log.at(rec.last())))
 }
 
-// sameEntry reports whether two entries are the same, including the memory of the
-// command.
+// sameEntry reports whether two entries are equal and their commands share the same backing array.
 func sameEntry(a, b *Entry) bool {
 	return a.Term == b.Term && a.Configuration == b.Configuration &&
 		a.Request.Client == b.Request.Client && a.Request.Sequence == b.Request.Sequence &&
@@ -161,7 +157,8 @@ func sameEntry(a, b *Entry) bool {
 		(len(a.Request.Command) == 0 || &a.Request.Command[0] == &b.Request.Command[0])
 }
 
-// reconsider finds out how much of a log's record is still valid, and removes the rest.
+// reconsider determines how much of the recorded log is still valid after a restart, truncation or
+// compaction, and discards the rest.
 func (inv *Invariants) reconsider(h *recorded, s *Server, restarted bool) error {
 	base := s.FirstIndex() - 1
 	if base > inv.lastCommitted() {
@@ -172,7 +169,7 @@ func (inv *Invariants) reconsider(h *recorded, s *Server, restarted bool) error 
 		return violation(logMatching, "server %d: its log begins after an entry of term %d at index %d, where one of term %d was committed",
 			h.id, s.log.baseTerm, base, inv.commitment(base).of)
 	}
-	if restarted || base < h.base { // the log of a restarted server is read from the beginning
+	if restarted || base < h.base { // reread the whole log
 		h.base = base
 		h.log = blockList[recordedEntry]{}
 		h.agrees = 0
@@ -192,9 +189,9 @@ func (inv *Invariants) reconsider(h *recorded, s *Server, restarted bool) error 
 		if base > h.base { // the log was compacted, or replaced by a snapshot
 			h.log.drop(min(int(base-h.base), h.log.length))
 			h.base = base
-			// The snapshot is on the disk. The disk must also record that the log
-			// begins after it. Otherwise, if the snapshot is damaged later, nothing
-			// shows that there was one.
+			// The snapshot is durable, but the journal must also record that the log starts after
+			// it. Otherwise, if the snapshot were corrupted later, there would be no evidence that
+			// it had existed.
 			h.writing = append(h.writing, extent{s.journal.wal.Written(), base})
 		}
 	}
@@ -205,16 +202,15 @@ func (inv *Invariants) reconsider(h *recorded, s *Server, restarted bool) error 
 	return nil
 }
 
-// checkRemoved checks that the server was allowed to remove its entries from index
-// first on. "A leader never overwrites or deletes entries in its log" (Figure 3). A
-// follower removes only entries that conflict with its leader's log (§5.3). So it never
-// removes a committed entry, because its leader has that too.
+// checkRemoved checks that the server was allowed to truncate its log at index first. "A leader
+// never overwrites or deletes entries in its log" (Figure 3). A follower removes only entries that
+// conflict with its leader's log (§5.3), so it never removes a committed entry, which the leader
+// also has.
 //
-// There is one exception, because only leaders of "higher-numbered terms" than the one
-// in which the entry was committed must have it (Leader Completeness). A server that
-// was down in that term may receive messages from the leader of an earlier term, and
-// has to follow it. This is harmless: the servers that committed the entry are already
-// in the later term and ignore the earlier leader.
+// There is one exception. Leader Completeness applies only to leaders of "higher-numbered terms"
+// than the term in which the entry was committed. A server that was down during that term may still
+// receive messages from an earlier leader, and must obey them. This is harmless, because the
+// servers that committed the entry are already in the later term and ignore the earlier leader.
 func (inv *Invariants) checkRemoved(h *recorded, s *Server, first Index) error {
 	if first > h.last() {
 		return nil
@@ -234,9 +230,9 @@ func (inv *Invariants) checkRemoved(h *recorded, s *Server, first Index) error {
 	return nil
 }
 
-// checkAdded records the next entry, at index i. "If two logs contain an entry with the
-// same index and term, then the logs are identical in all entries up through the given
-// index" (Figure 3).
+// checkAdded records the new entry at index i and checks Log Matching: "If two logs contain an
+// entry with the same index and term, then the logs are identical in all entries up through the
+// given index" (Figure 3).
 func (inv *Invariants) checkAdded(h *recorded, s *Server, i Index) error {
 	e := s.log.at(i)
 	hash := chainHash(inv.hash(h, i-1), e)

@@ -6,15 +6,15 @@ import (
 	"quorumlab/node"
 )
 
-// matched is a leader's matchIndex of a peer.
+// matched records the leader's matchIndex for a peer.
 type matched struct {
 	peer  node.ID
 	index Index
 }
 
-// checkMatch: matchIndex is the highest log entry "known to be replicated" on the peer,
-// and "increases monotonically" while a server is leader (Figure 2). It may only
-// decrease after damage to the peer's disk.
+// checkMatch checks that matchIndex is an index "known to be replicated" on the peer, and that it
+// "increases monotonically" during the leader's term (Figure 2). It may decrease only if the peer
+// has lost entries from its disk.
 func (inv *Invariants) checkMatch(h *recorded, s *Server, elected bool) error {
 	if elected {
 		h.match = h.match[:0]
@@ -22,7 +22,7 @@ func (inv *Invariants) checkMatch(h *recorded, s *Server, elected bool) error {
 	for i := range s.peers {
 		p := &s.peers[i]
 		if i < len(h.match) && h.match[i].index == p.matchIndex && h.match[i].peer == p.id {
-			continue // nearly always
+			continue // common case: unchanged
 		}
 		before := h.matched(i, p.id)
 		if p.matchIndex == before.index {
@@ -40,9 +40,9 @@ func (inv *Invariants) checkMatch(h *recorded, s *Server, elected bool) error {
 	return nil
 }
 
-// checkReplicated checks that a peer's disk holds the log up to a new matchIndex. The
-// answer may be old: if the peer is already in a later term, its log may have changed
-// since.
+// checkReplicated checks that a peer durably stores the log up to its new matchIndex. It skips a
+// peer that has moved on to a later term, because that peer's log may have changed since it
+// responded.
 func (inv *Invariants) checkReplicated(h *recorded, s *Server, p *peer) error {
 	other := inv.recorded(p.id)
 	if other.term > s.currentTerm || other.damaged || p.matchIndex == 0 {
@@ -59,8 +59,8 @@ func (inv *Invariants) checkReplicated(h *recorded, s *Server, p *peer) error {
 	return nil
 }
 
-// matched returns the recorded matchIndex of a peer, which is most likely at position
-// i.
+// matched returns the record of a peer's matchIndex, creating it if necessary. i is a hint for the
+// record's position in the list.
 func (rec *recorded) matched(i int, peer node.ID) *matched {
 	if i < len(rec.match) && rec.match[i].peer == peer {
 		return &rec.match[i]

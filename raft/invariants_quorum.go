@@ -2,17 +2,16 @@ package raft
 
 import "quorumlab/node"
 
-// contact records whether a leader has heard from a peer since its last check of the
-// quorum.
+// contact records whether the leader has heard from a peer since its last quorum check.
 type contact struct {
 	peer   node.ID
 	active bool
 }
 
-// checkHeard: a leader that doesn't hear from a majority for an election timeout steps
-// down (dissertation §6.2). So when a leader starts a new interval, it must have heard
-// from a majority in the last one, in each group of its configuration. Learners don't
-// count.
+// checkHeard checks that a leader steps down if it does not hear from a majority within an election
+// timeout (dissertation §6.2). Whenever the leader starts a new quorum check interval, it must have
+// heard from a majority during the previous interval, in both halves of a joint configuration.
+// Learners are not counted.
 func (rec *recorded) checkHeard(s *Server, restarted bool) error {
 	if !s.config.CheckQuorum || rec.sameContacts(s) {
 		return nil
@@ -29,8 +28,8 @@ func (rec *recorded) checkHeard(s *Server, restarted bool) error {
 	return nil
 }
 
-// sameContacts reports whether the leader has heard from the same peers as after its last
-// event.
+// sameContacts reports whether the set of peers that the leader has heard from is unchanged since
+// the last event.
 func (rec *recorded) sameContacts(s *Server) bool {
 	if len(rec.contacts) != len(s.peers) {
 		return false
@@ -43,7 +42,8 @@ func (rec *recorded) sameContacts(s *Server) bool {
 	return true
 }
 
-// countsAnew reports whether the leader has started a new interval.
+// countsAnew reports whether the leader has started a new quorum check interval, which clears the
+// active flags of all peers.
 func (rec *recorded) countsAnew(s *Server) bool {
 	if len(rec.contacts) != len(s.peers) {
 		return false

@@ -1,26 +1,25 @@
 package raft
 
-// holding is a log that a disk held before it was damaged, and the newest term on that
-// disk. Entries committed in later terms did not depend on this disk.
+// holding records the durable log and term of a server just before its disk was corrupted. Entries
+// committed in later terms did not depend on this disk.
 type holding struct {
 	base Index
 	log  []recordedEntry
 	term Term
 }
 
-// checkRepairing records what damage may have taken, and checks that a repaired server
-// has it all back. The repair counts once the disk holds it: after an earlier crash,
-// the server finds the damage again, and until then it sends no message that depends on
-// the repair.
+// checkRepairing records which entries a server may have lost to corruption, and checks that it has
+// recovered all of them when it considers itself repaired. The repair is complete only once it is
+// durable. Until then, the server sends no message that depends on the repair, and a crash makes it
+// detect the corruption again.
 //
-// A server is repaired once everything that it may have stored is committed in its log,
-// or once its log has an entry from a leader of a later term than any in which it voted
-// or acknowledged entries (repair.go). The server doesn't always know what it had
-// stored, but Invariants does.
+// A server is repaired once its commitIndex covers every entry that it may have stored, or once its
+// log contains an entry from a term later than any in which it voted or acknowledged entries
+// (repair.go). Unlike the server, the checker always knows exactly which entries were stored.
 func (inv *Invariants) checkRepairing(h *recorded, s *Server, restarted bool) error {
 	switch {
 	case s.Repairing():
-		if restarted && s.loss != h.said { // otherwise it is the damage that it had found before
+		if restarted && s.loss != h.said { // otherwise the server has already reported this corruption
 			h.lost, h.said = loss{s.loss.index, max(s.loss.term, h.voteOnDisk().term)}, s.loss
 		}
 		if restarted {
@@ -30,8 +29,9 @@ func (inv *Invariants) checkRepairing(h *recorded, s *Server, restarted bool) er
 		h.repaired = 0
 		h.damaged = true
 	case restarted:
-		// The damage may be gone without a repair, as when a bit flips back. What the log
-		// has now of its former entries then counts again. checkLog sees how much that is.
+		// The corruption may have disappeared without a repair, for example if a bit flipped back.
+		// Any former entries that are in the log again are then durable, and checkLog determines
+		// how many there are.
 		h.durable = max(h.onDisk(), inv.needed(h))
 		h.repairing = false
 		h.said = loss{}
@@ -46,7 +46,8 @@ func (inv *Invariants) checkRepairing(h *recorded, s *Server, restarted bool) er
 			return violation(repairedTruly, "server %d considers itself repaired, but lacks the committed entry at index %d, which its disk had held: its log ends at %d, and its commitIndex is %d",
 				h.id, i, s.LastIndex(), s.CommitIndex())
 		}
-	case h.repairing && s.journal.covers(h.repaired): // not in the event of the repair, whose write may have failed
+	// checked in a later event, because the write that records the repair may fail
+	case h.repairing && s.journal.covers(h.repaired):
 		h.repairing = false
 		h.repaired = 0
 		h.lost = loss{}
@@ -56,14 +57,15 @@ func (inv *Invariants) checkRepairing(h *recorded, s *Server, restarted bool) er
 	return nil
 }
 
-// holding returns what the server's disk held before a restart.
+// holding returns the server's durable log and term as of the last check before a restart.
 func (rec *recorded) holding() holding {
 	n := max(min(rec.onDisk(), rec.last()), rec.base) - rec.base
 	return holding{rec.base, rec.log.slice(0, int(n)), rec.voteOnDisk().term}
 }
 
-// needed returns the highest committed index that a server's disk had held before it was
-// damaged. These entries may be committed only because the server acknowledged them.
+// needed returns the highest committed index that the server stored durably before its disk was
+// corrupted. The entries up to that index may have been committed only because this server
+// acknowledged them.
 func (inv *Invariants) needed(h *recorded) (last Index) {
 	for _, held := range h.held {
 		i := min(held.base+Index(len(held.log)), inv.lastCommitted())

@@ -1,15 +1,16 @@
 package raft
 
-// beingSaved records a snapshot that is being written. The zero value means none.
+// beingSaved describes a snapshot that is being written to disk. The zero value means that there is
+// no such snapshot.
 type beingSaved struct {
 	index   Index
-	parts   bool   // whether its parts are being written; the file that lists them follows when they are durable
+	parts   bool   // whether the part files are being written; the file that lists them is written afterwards
 	step    uint64 // changes when the server writes more of the snapshot
-	written uint64 // how much must be durable before the snapshot, or its parts, are
+	written uint64 // write position that must be durable for the snapshot, or its part files, to be durable
 }
 
-// checkSaved: a snapshot replaces the previous one, and the log up to its index, only
-// once the disk holds it (snapshot.go). Otherwise, a crash could lose both.
+// checkSaved checks that a snapshot replaces the previous snapshot and the log prefix only once it
+// is durable (snapshot.go). Otherwise, a crash could lose both the old and the new state.
 func (rec *recorded) checkSaved(s *Server, restarted bool) error {
 	before := rec.saving
 	rec.saving = beingSaved{}

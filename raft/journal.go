@@ -10,28 +10,29 @@ import (
 	"quorumlab/node"
 )
 
-// The files of a server: the segments of its write-ahead log, two copies of its term
-// and vote, and its snapshot.
+// Base names of a server's files: the write-ahead log segments, the two copies of the term and
+// vote, and the snapshot.
 const (
 	journalName  = "raft"
 	voteName     = "raft-vote"
 	snapshotName = "raft-snapshot"
 )
 
-// journal saves the "persistent state" of Figure 2. Every change of the log in memory
-// is written to the journal at once. If the disk fails, the journal stops the server.
+// journal stores the "persistent state" of Figure 2. Every change to the in-memory log is written
+// to the journal immediately. If the disk fails, the journal makes the server exit.
 type journal struct {
 	env     node.Env
 	wal     *wal.Log
-	scratch []byte     // the encoded record; its memory is used again
-	parts   *wal.Parts // of the snapshot
+	scratch []byte     // reusable buffer for encoding records
+	parts   *wal.Parts // the snapshot's files
 
-	durable Index    // the log is synced to the disk up to here
-	writing []extent // written entry records that are not yet synced, oldest first; last never decreases
-	vote    uint64   // the vote is durable once this much is
+	durable Index    // highest log index that has been synced to disk
+	writing []extent // unsynced entry records, oldest first, in non-decreasing order of last
+	vote    uint64   // write position at which the latest vote is durable
 }
 
-// extent says that the log is durable up to index last once this many records are.
+// extent describes a pending log write: once the given number of records has been synced, the log
+// is durable up to index last.
 type extent struct {
 	records uint64
 	last    Index
@@ -46,8 +47,9 @@ type persistent struct {
 	snapshot snapshot
 }
 
-// openJournal reads the state from the disk, which must belong to a server of the same
-// cluster. None of it counts as durable before the journal's first sync: see wal.Open.
+// openJournal initialises j and returns the persistent state from the disk, which must belong to
+// the configured cluster. The recovered state is not considered durable until the journal's first
+// sync; see wal.Open.
 func openJournal(env node.Env, j *journal, config Config) (state persistent, err error) {
 	cluster := config.Cluster
 	if err := wal.CheckCluster(env.Disk(), journalName, cluster); err != nil {
@@ -65,12 +67,12 @@ func openJournal(env node.Env, j *journal, config Config) (state persistent, err
 			return state, err
 		}
 	}
-	votes := found.found || w.Durable() > 0 // the server may have made promises before
+	votes := found.found || w.Durable() > 0 // if the log was ever written, the vote file should exist
 	if err := state.readVote(env, votes && found.loss == nil); err != nil {
 		return state, err
 	}
 	if found.loss != nil && Term(found.loss.Round) >= state.term {
-		state.term, state.votedFor = Term(found.loss.Round), env.ID() // it may have voted in this term
+		state.term, state.votedFor = Term(found.loss.Round), env.ID() // the server may already have voted in this term
 	}
 	parts := wal.NewParts(env, snapshotName, config.SnapshotFileBytes)
 	if err := state.readSnapshot(parts, cluster); err != nil {
@@ -100,12 +102,13 @@ func openJournal(env node.Env, j *journal, config Config) (state persistent, err
 	j.saveVote(state.term, state.votedFor)
 	if state.snapshot.index > 0 {
 		j.exitOn(parts.Write(state.snapshot.encoded))
-		j.commitSnapshot() // it has no new parts
+		j.commitSnapshot() // completes in one call, because there are no new part files
 	}
 	return state, nil
 }
 
-// readVote reads the term and vote. No other server can restore them if they are lost.
+// readVote reads currentTerm and votedFor. Losing them is fatal, because no other server can
+// restore them. A missing file is an error only if expected is set.
 func (p *persistent) readVote(env node.Env, expected bool) error {
 	content, err := wal.ReadCopies(env.Disk(), voteName)
 	switch {
@@ -122,13 +125,15 @@ func (p *persistent) readVote(env node.Env, expected bool) error {
 		p.term, p.votedFor = vote.term, vote.votedFor
 	}
 	if t := max(p.log.lastTerm(), p.log.baseTerm); t > p.term {
-		p.term, p.votedFor = t, 0 // the entry survived a crash, but the term did not, so the server has promised nothing in it
+		// the entry survived a crash but the term did not, so the server has sent no response in
+		// that term
+		p.term, p.votedFor = t, 0
 	}
 	return nil
 }
 
-// readSnapshot reads the snapshot. If the file is damaged or missing, the log shows
-// whether there was one: it then begins after the snapshot.
+// readSnapshot reads the snapshot. A corrupt or missing file is not an error here: the caller
+// detects a lost snapshot from the index at which the log starts.
 func (p *persistent) readSnapshot(parts *wal.Parts, cluster string) error {
 	content, err := parts.Read()
 	switch {
@@ -151,17 +156,17 @@ func (p *persistent) readSnapshot(parts *wal.Parts, cluster string) error {
 	return nil
 }
 
-// saveVote saves the current term and the vote in it, zero for none.
+// saveVote writes currentTerm and votedFor, which is zero if the server has not voted.
 func (j *journal) saveVote(t Term, votedFor node.ID) {
 	j.exitOn(j.wal.ReplaceCopies(voteName, voteRecord{t, votedFor}.encode(nil)))
 	j.vote = j.wal.Written()
 }
 
-// saveEntries records that the log now ends in these entries, which begin at index
-// first.
+// saveEntries writes entries to the journal, replacing any existing entries from index first
+// onwards.
 func (j *journal) saveEntries(first Index, entries []Entry) {
-	// A sync that is under way may cover entries that were removed here. It says
-	// nothing about the new ones.
+	// A sync in progress may cover the entries that are being replaced, and must not mark their
+	// replacements as durable.
 	j.cut(first - 1)
 	for len(entries) > 0 {
 		n := chunk(entries)
@@ -172,7 +177,7 @@ func (j *journal) saveEntries(first Index, entries []Entry) {
 	}
 }
 
-// cut notes that no entry behind an index counts as durable.
+// cut marks all entries after index as not durable.
 func (j *journal) cut(index Index) {
 	j.durable = min(j.durable, index)
 	for i := len(j.writing) - 1; i >= 0 && j.writing[i].last > index; i-- {
@@ -180,11 +185,13 @@ func (j *journal) cut(index Index) {
 	}
 }
 
-// saveLoss saves what damage may have taken, or that it has been repaired.
+// saveLoss records which entries may have been lost to corruption. A zero loss records that the
+// repair is complete.
 func (j *journal) saveLoss(l loss) { j.append(lossRecord(l).encode(j.scratch[:0])) }
 
-// saveSnapshot begins to write the newest snapshot. It returns how much must be durable before
-// the snapshot is, or before commitSnapshot is called if the snapshot has several parts.
+// saveSnapshot starts writing a snapshot, and returns the write position at which it will be
+// durable. If the snapshot consists of multiple parts, the caller must call commitSnapshot once
+// that position is durable.
 func (j *journal) saveSnapshot(encoded blob.List) (written uint64) {
 	j.exitOn(j.parts.Write(encoded))
 	if encoded.Single() {
@@ -194,19 +201,20 @@ func (j *journal) saveSnapshot(encoded blob.List) (written uint64) {
 	return j.wal.Written()
 }
 
-// commitSnapshot replaces the previous snapshot by the new one. It returns false if it has
-// written more parts instead. When these are durable, it must be called again.
+// commitSnapshot replaces the previous snapshot with the new one. If there are parts left to write,
+// it writes more of them and returns done == false; the caller must then call it again once they
+// are durable.
 func (j *journal) commitSnapshot() (written uint64, done bool) {
 	done, err := j.parts.Commit()
 	j.exitOn(err)
 	return j.wal.Written(), done
 }
 
-// rewrite writes the whole log to a new segment and drops the older ones. After
-// compaction, the log is short.
+// rewrite writes the whole log to a new segment and drops the older segments. This is cheap,
+// because the log is short after compaction.
 func (j *journal) rewrite(l *log, lost loss) { j.rewriteAfter(l.base, l, lost) }
 
-// rewriteAfter does the same with the part of the log after an index.
+// rewriteAfter is like rewrite, but writes only the entries after index.
 func (j *journal) rewriteAfter(index Index, l *log, lost loss) {
 	j.wal.Cut()
 	first := j.wal.Appended() + 1
@@ -215,8 +223,8 @@ func (j *journal) rewriteAfter(index Index, l *log, lost loss) {
 	j.wal.Drop(first)
 }
 
-// replaced notes that a durable snapshot has replaced the log up to index, and that the
-// log now ends at last.
+// replaced records that a durable snapshot now covers the log up to index, and that the log ends at
+// last.
 func (j *journal) replaced(index, last Index) {
 	j.cut(last)
 	j.durable = max(j.durable, index)
@@ -233,14 +241,14 @@ func (j *journal) exitOn(err error) {
 	}
 }
 
-// flush starts a sync of what was saved. If a sync is already under way, the next one
-// follows it.
+// flush starts a sync of all pending writes. If a sync is already in progress, the new sync starts
+// when it completes.
 func (j *journal) flush() { j.wal.Flush() }
 
-// synced handles the end of a sync. Messages that waited for it are sent.
+// synced handles the completion of a sync, and sends the messages that were waiting for it.
 func (j *journal) synced(sync node.Sync, err error) {
-	// The error may come from starting the next sync. This one has still succeeded, and
-	// its messages have been sent.
+	// An error may come from starting the next sync. In that case, the current sync has still
+	// succeeded and its messages have been sent, so update durable before exiting.
 	err = j.wal.Synced(sync, err)
 	done := 0
 	for done < len(j.writing) && j.writing[done].records <= j.wal.Durable() {
@@ -251,8 +259,8 @@ func (j *journal) synced(sync node.Sync, err error) {
 	j.exitOn(err) // never retry: see the package documentation
 }
 
-// voteDurable reports whether the disk holds the newest term and vote.
+// voteDurable reports whether the latest term and vote have been synced to disk.
 func (j *journal) voteDurable() bool { return j.wal.Covers(j.vote) }
 
-// covers reports whether this much is durable.
+// covers reports whether everything up to the given write position is durable.
 func (j *journal) covers(written uint64) bool { return j.wal.Covers(written) }

@@ -1,19 +1,18 @@
 package raft
 
-// log is a server's copy of the replicated log, in memory. Entries before its beginning
-// are in a snapshot.
+// log is a server's in-memory copy of the replicated log. Entries up to base have been compacted
+// into a snapshot.
 //
-// Terms never decrease along the log. Entries never change, because messages share
-// their memory.
+// Terms never decrease along the log. Entries are immutable, because messages share their memory.
 type log struct {
 	base     Index // index of the entry before the first; zero if nothing was compacted
-	baseTerm Term  // of that entry
+	baseTerm Term  // term of the entry at base
 	entries  blockList[Entry]
 	lent     lent
 }
 
-// lent is the most recently shared part of the log. The leader usually sends the same
-// part to the next follower.
+// lent caches the range of entries that was last returned by log.from, because the leader usually
+// sends the same range to every follower.
 type lent struct {
 	first, last Index
 	entries     []Entry
@@ -35,8 +34,8 @@ func (l *log) term(i Index) Term {
 // at returns the entry at index i, which must be in the log.
 func (l *log) at(i Index) *Entry { return l.entries.at(int(i - l.base - 1)) }
 
-// from returns the entries from index first to last, but no more than fit into one
-// message. They share the log's memory.
+// from returns the entries from index first through last, limited to what fits in one message. The
+// result shares memory with the log.
 func (l *log) from(first, last Index) []Entry {
 	if l.lent.first != first || l.lent.last != last {
 		entries := l.entries.slice(l.places(first, last))
@@ -52,13 +51,14 @@ func (l *log) peek(first, last Index) []Entry {
 	return entries[:chunk(entries)]
 }
 
-// places returns where the entries from index first to last are, up to the limit of a message.
+// places converts the log indexes first through last to a half-open range of positions in
+// l.entries, limited to the maximum number of entries in a message.
 func (l *log) places(first, last Index) (begin, end int) {
 	begin = int(first - l.base - 1)
 	return begin, min(int(last-l.base), begin+maxChunkEntries)
 }
 
-// bytesAfter returns the length of the commands after an index.
+// bytesAfter returns the total size of the commands after index.
 func (l *log) bytesAfter(index Index) (bytes int) {
 	for i := index + 1; i <= l.lastIndex(); i++ {
 		bytes += len(l.at(i).Request.Command)
@@ -68,13 +68,13 @@ func (l *log) bytesAfter(index Index) (bytes int) {
 
 func (l *log) append(entries ...Entry) { l.entries.add(entries) }
 
-// truncate removes the entries from index first on.
+// truncate removes the entry at index first and all entries that follow it.
 func (l *log) truncate(first Index) {
 	l.entries.cut(int(first - l.base - 1))
 	l.lent = lent{}
 }
 
-// compact removes the entries up to an index in the log.
+// compact discards the entries up to and including index.
 func (l *log) compact(index Index) {
 	if index <= l.base {
 		return
@@ -85,17 +85,17 @@ func (l *log) compact(index Index) {
 	l.lent = lent{}
 }
 
-// reset makes the log empty, with its next entry after an index.
+// reset empties the log, so that the next entry follows the given index and term.
 func (l *log) reset(index Index, term Term) { *l = log{base: index, baseTerm: term} }
 
-// matches reports whether the log has an entry with this index and term. If so, it
-// equals the log of that term's leader up to there (Log Matching, §5.3).
+// matches reports whether the log has an entry with index i and term t. If so, the log is identical
+// up to that entry to the log of the leader of term t (Log Matching, §5.3).
 func (l *log) matches(i Index, t Term) bool {
 	return i >= l.base && i <= l.lastIndex() && l.term(i) == t
 }
 
-// conflictIndex returns where the leader should continue if its entry at index prev
-// doesn't match (end of §5.3).
+// conflictIndex returns the index from which the leader should retry after a mismatch at index prev
+// (end of §5.3).
 func (l *log) conflictIndex(prev Index) Index {
 	if prev > l.lastIndex() {
 		return l.lastIndex() + 1

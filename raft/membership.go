@@ -9,43 +9,43 @@ import (
 	"quorumlab/rsm"
 )
 
-// Membership changes (dissertation Chapter 4) have four steps.
+// A membership change (dissertation Chapter 4) has four steps.
 //
-// First, the change has to wait until the current configuration is committed, and also
-// an entry of the leader's own term. Without the second condition, an earlier leader's
-// configuration that no server here has seen could take effect beside the new one.
-// Their majorities might not share a server (Ongaro, "bug in single-server membership
-// changes", raft-dev, 2015).
+// First, the leader must have committed both the current configuration and an entry from its own
+// term. Without the second condition, an uncommitted configuration from an earlier leader could
+// take effect alongside the new one, and their majorities might not intersect (Ongaro, "bug in
+// single-server membership changes", raft-dev, 2015).
 //
-// Second, new servers catch up as learners: they receive the log but don't count in
-// majorities (§4.2.1). Otherwise, the cluster might have to wait for them.
+// Second, new servers catch up as learners, which receive the log but do not count towards
+// majorities (§4.2.1). Otherwise, commits might stall until the new servers had caught up.
 //
-// Third, the leader appends the new configuration to the log. A server uses it as soon
-// as it is in its log, and its own majority commits it. If it differs from the old one
-// in a single server, their majorities share a server (§4.1). If not, the leader first
-// appends a joint configuration, in which both majorities must agree (§4.3). The new
-// one follows when the joint one is committed, even if there is another leader by then.
+// Third, the leader appends the new configuration to the log. Each server uses the configuration as
+// soon as it receives the entry, and the entry is committed by a majority of the new configuration.
+// If the old and new configurations differ by a single server, their majorities intersect (§4.1).
+// If not, the leader first appends a joint configuration, which requires both majorities to agree
+// (§4.3). The new configuration is appended once the joint configuration is committed, even if the
+// leader has changed by then.
 //
-// Fourth, a leader that is not in the new configuration steps down once that is
-// committed. Until then it leads without counting itself (§4.2.2).
+// Fourth, a leader that is not in the new configuration steps down once that configuration is
+// committed. Until then, it continues to lead without counting itself (§4.2.2).
 
 // membership is a membership change in progress.
 type membership struct {
-	admin    node.ID // the client that requested it
+	admin    node.ID // the client that requested the change
 	request  rsm.ChangeMembership
-	learners []node.ID // the new servers, until the change is in the log
+	learners []node.ID // new servers that are catching up; cleared when the change is appended
 
-	rounds  int           // the number of rounds so far
-	goal    Index         // the last index when this round began
-	started time.Duration // when this round began, on the leader's clock
+	rounds  int           // number of catch-up rounds so far
+	goal    Index         // last log index when the current round started
+	started time.Duration // start of the current round, on the leader's clock
 }
 
-// maxLearningTimeouts is the longest duration of a round, in election timeouts. In a
-// round, the learners receive all entries that were in the log when it began. Once a
-// round is short, they are nearly up to date.
+// maxLearningTimeouts is the maximum duration of a catch-up round, in election timeouts. In each
+// round, the learners must receive all entries that were in the log when the round started. A short
+// round shows that the learners are nearly up to date.
 const maxLearningTimeouts = 10
 
-// learners returns the servers that receive the log but don't count in majorities.
+// learners returns the servers that receive the log but do not count towards majorities.
 func (s *Server) learners() []node.ID {
 	if s.change == nil {
 		return nil
@@ -59,7 +59,7 @@ func (s *Server) receiveChangeMembership(from node.ID, m rsm.ChangeMembership) {
 		return
 	}
 	if s.change != nil && s.change.request.ID == m.ID && s.change.admin == from {
-		return // a copy of the current request
+		return // duplicate of the request in progress
 	}
 	now := s.configuration()
 	switch reason := s.validateChange(m); {
@@ -79,7 +79,9 @@ func (s *Server) receiveChangeMembership(from node.ID, m rsm.ChangeMembership) {
 	}
 }
 
-// validateChange returns the reason why a change must be refused, or "".
+// validateChange returns the reason for rejecting a membership change, or "" if the change is
+// allowed. The reason is sent in an AdminReply, so rewording it changes message sizes and saved
+// traces.
 func (s *Server) validateChange(m rsm.ChangeMembership) string {
 	now := s.configuration()
 	if err := validateServers(m.Servers); err != nil {
@@ -87,7 +89,7 @@ func (s *Server) validateChange(m rsm.ChangeMembership) string {
 	}
 	switch {
 	case m.ID != 0 && m.ID < now.change:
-		// This is an old copy, which would undo later changes.
+		// This is a delayed duplicate, and applying it would undo later changes.
 		return fmt.Sprintf("a later change, number %d, was made already", now.change)
 	case s.change != nil || now.index > s.commitIndex || now.Joint():
 		return "another change is under way"
@@ -103,7 +105,7 @@ func (s *Server) refuseChange(admin node.ID, m rsm.ChangeMembership, reason stri
 	s.env.Send(admin, rsm.AdminReply{ID: m.ID, Status: rsm.Refused, Leader: s.env.ID(), Reason: reason})
 }
 
-// difference returns the number of servers that are only in one of the lists.
+// difference returns the number of servers that appear in exactly one of the two lists.
 func difference(a, b []node.ID) (count int) {
 	for _, id := range a {
 		if !slices.Contains(b, id) {
@@ -120,7 +122,7 @@ func difference(a, b []node.ID) (count int) {
 
 func sameServers(a, b []node.ID) bool { return difference(a, b) == 0 }
 
-// startLearning begins a round of catching up.
+// startLearning starts a catch-up round, or proposes the change if there are no learners.
 func (s *Server) startLearning() {
 	if len(s.change.learners) == 0 {
 		s.propose()
@@ -136,8 +138,8 @@ func (s *Server) startLearning() {
 	}
 }
 
-// checkLearners continues the change once the learners have caught up, and gives up if
-// they are too slow.
+// checkLearners proceeds with the membership change once the learners have caught up, or aborts it
+// if they are too slow.
 func (s *Server) checkLearners() {
 	if len(s.learners()) == 0 {
 		return
@@ -168,7 +170,8 @@ func (s *Server) giveUpChange(reason string) {
 	s.updatePeers()
 }
 
-// propose appends the new configuration to the log, or first a joint one.
+// propose appends the new configuration to the log, or a joint configuration if more than one
+// server changes.
 func (s *Server) propose() {
 	next := &Configuration{Voters: s.change.request.Servers}
 	if now := s.configuration().Voters; difference(next.Voters, now) > 1 {
@@ -178,15 +181,15 @@ func (s *Server) propose() {
 	s.appendConfiguration(next, s.change.request.ID)
 }
 
-// appendConfiguration appends a configuration to the log and sends it to all members.
-// Its entry holds the number of the change.
+// appendConfiguration appends a configuration entry to the log and replicates it. The entry also
+// stores the ID of the membership change.
 func (s *Server) appendConfiguration(c *Configuration, change uint64) {
 	s.appendToLog(s.log.lastIndex()+1, []Entry{{Term: s.currentTerm, Request: rsm.Request{Sequence: change}, Configuration: c}})
 	s.replicateAll()
 }
 
-// continueChange takes the next step when the newest configuration is committed, even
-// if an earlier leader appended it.
+// continueChange performs the next step of a membership change once the latest configuration is
+// committed, even if an earlier leader appended that configuration.
 func (s *Server) continueChange() {
 	c := s.configuration()
 	if c.index > s.commitIndex || len(s.learners()) > 0 {

@@ -2,118 +2,121 @@ package raft
 
 import "fmt"
 
-// The messages of Figure 2 and of the dissertation. The papers use remote procedure
-// calls, whose caller knows which call is answered. Here, requests and replies are
-// separate messages, and a reply may arrive late. So it says what it answers. There is
-// no candidateId or leaderId, because node.Handler.Receive gets the sender.
+// This file defines the messages from Figure 2 and the dissertation. The papers use remote
+// procedure calls, which match each response to its request. Here, requests and replies are
+// separate messages and a reply may be delayed, so each reply identifies its request. There are no
+// candidateId or leaderId fields, because the sender is passed to node.Handler.Receive.
 
-// PreVote asks whether the receiver would grant its vote (dissertation §9.6). It
-// changes nothing there.
+// PreVote asks whether the receiver would vote for the sender (dissertation §9.6). It does not
+// change the receiver's term or vote.
 type PreVote struct {
-	Term         Term  // in which the sender would be a candidate
-	LastLogIndex Index // of its last entry
-	LastLogTerm  Term  // of its last entry
+	Term         Term  // term in which the sender would run for election
+	LastLogIndex Index // index of the sender's last log entry
+	LastLogTerm  Term  // term of the sender's last log entry
 }
 
-// PreVoteReply answers PreVote.
+// PreVoteReply is the response to [PreVote].
 type PreVoteReply struct {
-	Term      Term // of the PreVote
+	Term      Term // term from the PreVote request
 	Granted   bool
-	VoterTerm Term // the voter's own term, for the sender to update itself
+	VoterTerm Term // voter's currentTerm, for the sender to update itself
 }
 
-// RequestVote requests a vote (§5.2).
+// RequestVote is sent by a candidate to gather votes (§5.2).
 type RequestVote struct {
-	Term         Term  // the candidate's
-	LastLogIndex Index // of the candidate's last entry
-	LastLogTerm  Term  // of the candidate's last entry
-	Transfer     bool  // the leader has asked for this election (dissertation §3.10)
+	Term         Term  // candidate's term
+	LastLogIndex Index // index of the candidate's last log entry
+	LastLogTerm  Term  // term of the candidate's last log entry
+	Transfer     bool  // whether the election is part of a leadership transfer (dissertation §3.10)
 }
 
-// RequestVoteReply answers RequestVote. It is sent once the voter's disk holds its term
-// and vote.
+// RequestVoteReply is the response to [RequestVote]. It is sent once the voter's term and vote are
+// durable.
 type RequestVoteReply struct {
-	Term    Term // the voter's, for the candidate to update itself
-	Granted bool // true means that the candidate has the vote in Term
+	Term    Term // voter's currentTerm, for the candidate to update itself
+	Granted bool // whether the candidate received the vote
 }
 
-// AppendEntries replicates log entries (§5.3). Without entries it is a heartbeat
-// (§5.2), which also checks that the follower has received the previous ones.
+// AppendEntries is sent by the leader to replicate log entries (§5.3). A message without entries
+// serves as a heartbeat (§5.2), and also checks that the follower has received all earlier entries.
 type AppendEntries struct {
-	Term         Term    // the leader's
-	PrevLogIndex Index   // of the entry immediately preceding Entries
-	PrevLogTerm  Term    // of that entry
-	Entries      []Entry // part of the leader's log; never changed
+	Term         Term    // leader's term
+	PrevLogIndex Index   // index of the entry immediately preceding Entries
+	PrevLogTerm  Term    // term of the entry at PrevLogIndex
+	Entries      []Entry // shares memory with the leader's log; must not be modified
 	LeaderCommit Index   // the leader's commit index
-	Round        uint64  // copied into the reply: see reads.go
+	Round        uint64  // round number for confirming reads, echoed in the reply; see reads.go
 }
 
-// AppendEntriesReply answers AppendEntries. It is sent once the follower's disk holds
-// the entries.
+// AppendEntriesReply is the response to [AppendEntries]. It is sent once the entries are durable on
+// the follower.
 type AppendEntriesReply struct {
-	Term         Term   // the follower's, for the leader to update itself
-	PrevLogIndex Index  // of the message that this answers
-	Round        uint64 // of the message that this answers
+	Term         Term   // follower's currentTerm, for the leader to update itself
+	PrevLogIndex Index  // copied from the request
+	Round        uint64 // copied from the request
 
-	// If Success is true: the follower's log equals the leader's up to here.
+	// MatchIndex is the index up to which the follower's log matches the leader's. It is set only
+	// if Success is true.
 	MatchIndex Index
-	// If Success is false: where the leader should continue. This is the end of a log
-	// that is too short. Otherwise it is the first entry of the conflicting term, so
-	// that one exchange skips a whole term (end of §5.3).
+	// ConflictIndex is the index from which the leader should retry if Success is false. If the
+	// follower's log is too short, it is the index after the last entry. Otherwise, it is the first
+	// index of the conflicting term, so that the leader can skip that term in one round trip (end
+	// of §5.3).
 	ConflictIndex Index
 
-	Success bool // the follower has the entry before the new ones
-	// If Success is false: the follower may have lost entries that it had acknowledged
-	// (repair.go).
+	Success bool // whether the follower had an entry matching PrevLogIndex and PrevLogTerm
+	// Lost indicates that the follower may have lost entries that it had acknowledged (see
+	// repair.go). It is set only if Success is false.
 	Lost bool
 }
 
-// Committed tells a follower the new commit index at once (Config.EagerCommit). It has
-// no reply. If it is lost, or arrives before the entries, the follower learns the
-// commit index from the next AppendEntries.
+// Committed notifies a follower of a new commit index immediately (see Config.EagerCommit), and has
+// no reply. If the message is lost or arrives before the entries, the follower learns the commit
+// index from the next AppendEntries.
 type Committed struct {
-	Term      Term  // the leader's
+	Term      Term  // leader's term
 	Index     Index // the leader's commit index
-	IndexTerm Term  // of the entry at Index
+	IndexTerm Term  // term of the entry at Index
 }
 
-// InstallSnapshot sends a chunk of a snapshot to a follower that needs entries which
-// the leader has removed (dissertation §5.1). The chunks are sent one after the other.
+// InstallSnapshot carries one chunk of a snapshot to a follower that needs entries that the leader
+// has already compacted (dissertation §5.1). Chunks are sent in order, one at a time.
 type InstallSnapshot struct {
-	Term      Term   // the leader's
-	LastIndex Index  // of the last entry in the snapshot
-	LastTerm  Term   // of that entry
-	Offset    int    // position of the chunk, in bytes
-	Data      []byte // never changed
-	Done      bool   // this is the last chunk
+	Term      Term   // leader's term
+	LastIndex Index  // index of the last entry covered by the snapshot
+	LastTerm  Term   // term of the entry at LastIndex
+	Offset    int    // byte offset of the chunk within the snapshot
+	Data      []byte // contents of the chunk; must not be modified
+	Done      bool   // whether this is the last chunk
 }
 
-// InstallSnapshotReply answers InstallSnapshot.
+// InstallSnapshotReply is the response to [InstallSnapshot].
 type InstallSnapshotReply struct {
-	Term      Term  // the follower's, for the leader to update itself
-	LastIndex Index // of the snapshot
-	Received  int   // number of bytes received so far: where to continue
-	Installed bool  // the follower has this state, and needs no more chunks
+	Term      Term  // follower's currentTerm, for the leader to update itself
+	LastIndex Index // copied from the request, to identify the snapshot
+	Received  int   // number of bytes received so far, which is the offset of the next chunk
+	Installed bool  // whether the follower has applied everything up to LastIndex and needs no more chunks
 }
 
-// TimeoutNow tells a follower to run for election at once (dissertation §3.10).
+// TimeoutNow tells a follower to start an election immediately, as part of a leadership transfer
+// (dissertation §3.10).
 type TimeoutNow struct {
-	Term Term // the leader's
+	Term Term // leader's term
 }
 
-// BoundRequest asks the leader for the end of its log. The sender has a damaged disk
-// and may have stored entries up to there (repair.go).
+// BoundRequest asks the leader for its last log index. A server with a corrupted disk uses that
+// index as an upper bound on the entries that it may have lost (see repair.go).
 type BoundRequest struct {
-	Term     Term   // the leader's
-	Question uint64 // copied into the reply
+	Term     Term   // leader's term
+	Question uint64 // random nonce, echoed in the reply
 }
 
-// Bound answers BoundRequest. Without a request, it tells a server that it has lost
-// entries that it had acknowledged.
+// Bound is the response to [BoundRequest]. The leader also sends it unsolicited, to notify a
+// follower that it has lost entries that it had acknowledged.
 type Bound struct {
-	Term      Term   // the leader's
-	Question  uint64 // of the BoundRequest; zero if there was none
-	LastIndex Index  // of the leader's last entry
+	Term      Term   // leader's term
+	Question  uint64 // nonce from the BoundRequest, or zero if the message is unsolicited
+	LastIndex Index  // index of the leader's last log entry
 }
 
 // Size implements node.Sizer.
@@ -183,8 +186,8 @@ func (m AppendEntries) String() string {
 		m.Term, m.PrevLogIndex, m.PrevLogTerm, summary(m.Entries), m.LeaderCommit)
 }
 
-// summary lists the entries of a message, or only their number if there are many, so
-// that a trace has one line per message.
+// summary formats the entries of a message. It abbreviates a long list to the first entry, the last
+// entry and a count, so that each message fits on one line of a trace.
 func summary(entries []Entry) string {
 	if len(entries) > 4 {
 		return fmt.Sprintf("[%v ... %v, %d entries]", entries[0], entries[len(entries)-1], len(entries))

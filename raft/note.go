@@ -6,26 +6,26 @@ import (
 	"quorumlab/node"
 )
 
-// Notes for observers of a run (node.Env.Note). Executing a command emits none, to keep
-// it fast.
+// These types are the notes that a server emits for observers of a run (see node.Env.Note). For
+// performance, executing a command emits no notes.
 
-// BecameCandidate says that a server became a candidate.
+// BecameCandidate is emitted when a server becomes a candidate.
 type BecameCandidate struct{ Term Term }
 
-// BecameLeader says that a server became leader.
+// BecameLeader is emitted when a server wins an election.
 type BecameLeader struct{ Term Term }
 
-// SteppedDown says that a candidate or leader became a follower.
+// SteppedDown is emitted when a candidate or leader reverts to follower.
 type SteppedDown struct {
-	Role Role // the role that it had
-	Term Term // the term in which it had that role
-	For  Term // its term now
+	Role Role // the server's previous role
+	Term Term // term in which the server held that role
+	For  Term // the server's term after stepping down
 }
 
-// SnapshotRefused says that a server did not install a snapshot that it received.
+// SnapshotRefused is emitted when a server rejects a snapshot that it has received.
 type SnapshotRefused struct {
 	From   node.ID
-	Reason error // a *ClusterError, or one that wraps ErrDamaged
+	Reason error // a *ClusterError, or an error that wraps ErrDamaged
 }
 
 func (n BecameCandidate) String() string { return fmt.Sprintf("became candidate of term %d", n.Term) }
@@ -36,7 +36,7 @@ func (n SteppedDown) String() string {
 	return fmt.Sprintf("stepped down as %v of term %d for term %d", n.Role, n.Term, n.For)
 }
 
-// Marks for rare situations that a batch of runs should reach.
+// Coverage points for rare events that a sweep should exercise.
 const (
 	MarkSplitVote               node.Mark = "raft: split vote"
 	MarkTruncation              node.Mark = "raft: entries replaced"

@@ -6,17 +6,17 @@ import (
 	"quorumlab/node"
 )
 
-// Pipelining and parallel writes (dissertation §10.2): the leader waits neither for answers nor
-// for its own disk. It increases nextIndex with each message, as if the entries had arrived. If
-// they have not, the follower rejects a later message. Until then each entry is sent only once,
-// so heartbeats stay small.
+// Pipelining and parallel writes (dissertation §10.2): the leader waits neither for responses nor
+// for its own disk. It advances nextIndex optimistically as it sends each message. If a message is
+// lost, the follower rejects a later one. Entries are retransmitted only after such a rejection, so
+// heartbeats stay small.
 
-// room returns how many entries the leader may append now. A leader that is transferring its
-// leadership appends none, until the transfer has succeeded or failed (dissertation §3.10).
+// room returns the number of entries that the leader may append now. It returns zero during a
+// leadership transfer, until the transfer succeeds or fails (dissertation §3.10).
 func (s *Server) room() int {
 	open := int(s.log.lastIndex() - s.commitIndex)
 	if s.log.lastTerm() != s.currentTerm {
-		open = 0 // only an entry of this term can commit the older ones
+		open = 0 // older entries can be committed only by appending an entry from this term
 	}
 	if s.transfer.underWay() || open > 0 && !s.config.Pipelining {
 		return 0
@@ -24,13 +24,13 @@ func (s *Server) room() int {
 	return max(0, s.config.MaxInFlightEntries-open)
 }
 
-// lastToSend returns the last entry that a peer gets now. If it is before nextIndex, there is
-// nothing to send.
+// lastToSend returns the index of the last entry that may be sent to a peer now. A result below the
+// peer's nextIndex means that there is nothing to send.
 func (s *Server) lastToSend(p *peer) Index {
 	if p.probing {
 		return 0
 	}
-	stored := cmp.Or(p.matchIndex, s.inherited) // a guess, until the peer has answered
+	stored := cmp.Or(p.matchIndex, s.inherited) // estimated until the peer responds
 	last := min(s.sendable(), stored+Index(s.config.MaxInFlightEntries))
 	if p.spare {
 		return min(last, s.holdBack()) // thrifty.go
@@ -38,7 +38,8 @@ func (s *Server) lastToSend(p *peer) Index {
 	return last
 }
 
-// sendable returns the last entry that the leader may send.
+// sendable returns the index of the last entry that the leader may send. Without
+// Config.ParallelWrite, only durable entries may be sent.
 func (s *Server) sendable() Index {
 	if s.config.ParallelWrite {
 		return s.log.lastIndex()
@@ -46,14 +47,15 @@ func (s *Server) sendable() Index {
 	return s.journal.durable
 }
 
-// replicateWritten sends the entries that have waited for the leader's disk.
+// replicateWritten sends the entries that were waiting for the leader's disk sync.
 func (s *Server) replicateWritten() {
 	if !s.config.ParallelWrite && s.role == Leader {
 		s.replicateAll()
 	}
 }
 
-// shared returns a message that peers with the same nextIndex share, which saves an allocation.
+// shared returns m as a node.Message. If m equals the previous message, as it does for peers with
+// the same nextIndex, shared reuses that message to save an allocation.
 func (s *Server) shared(m AppendEntries) node.Message {
 	if last, ok := s.sent.(AppendEntries); !ok || !last.same(m) {
 		s.sent = m
@@ -61,8 +63,8 @@ func (s *Server) shared(m AppendEntries) node.Message {
 	return s.sent
 }
 
-// same reports whether two messages of this leader are equal. Entries at the same
-// indexes of its log are.
+// same reports whether two messages from the same leader are equal. It does not need to compare the
+// entries, because a leader never changes the entry at an index.
 func (m AppendEntries) same(other AppendEntries) bool {
 	return m.Term == other.Term && m.PrevLogIndex == other.PrevLogIndex && len(m.Entries) == len(other.Entries) &&
 		m.LeaderCommit == other.LeaderCommit && m.Round == other.Round

@@ -2,17 +2,17 @@ package raft
 
 import "quorumlab/node"
 
-// PreVote (dissertation §9.6): a server that can't win doesn't start a new term.
-// Otherwise, a server that was cut off would return with the highest term and depose a
-// working leader.
+// PreVote (dissertation §9.6): a server starts a new term only if it could win the election.
+// Without this check, a partitioned server would rejoin with the highest term and depose a healthy
+// leader.
 
-// startPreVote asks the others whether they would vote for this server. It doesn't
-// change the term or vote, so nothing must be durable first.
+// startPreVote asks the other servers whether they would vote for this server. It changes neither
+// the term nor the vote, so there is no need to wait for a sync.
 func (s *Server) startPreVote() {
 	s.becomeCandidate(PreCandidate)
 	s.resetCandidateTimer()
 	s.requestPreVotes()
-	s.countPreVotes() // for a cluster of one server
+	s.countPreVotes() // a single-server cluster needs no responses
 }
 
 func (s *Server) requestPreVotes() {
@@ -24,8 +24,8 @@ func (s *Server) requestPreVotes() {
 	}
 }
 
-// receivePreVote reports whether this server would vote for the sender. It would not
-// while it hears from a leader.
+// receivePreVote tells the sender whether this server would vote for it. The pre-vote is denied if
+// this server has recently heard from a leader.
 func (s *Server) receivePreVote(from node.ID, m PreVote) {
 	granted := m.Term > s.currentTerm && s.log.candidateIsUpToDate(m.LastLogIndex, m.LastLogTerm) && !s.loss.any() &&
 		!s.hearsLeader()
@@ -38,7 +38,7 @@ func (s *Server) receivePreVoteReply(from node.ID, m PreVoteReply) {
 	}
 	p := s.peer(from)
 	if p == nil || s.role != PreCandidate || m.Term != s.currentTerm+1 || !m.Granted {
-		return // refused, or an answer to an earlier question
+		return // pre-vote denied, or stale response to an earlier request
 	}
 	p.granted = true
 	s.countPreVotes()

@@ -1,10 +1,11 @@
 package raft
 
-// Probes: while nextIndex is only a guess, the leader sends one small message at a time. A
-// rejection moves nextIndex back, and a success ends the probing. If a probe is lost, the next
-// heartbeat repeats it. With Config.SkipProbes, the leader probes only if the logs may conflict.
+// Probing: while nextIndex is only a guess, the leader sends one small message at a time. A
+// rejection decreases nextIndex, and a success ends the probing. A lost probe is retransmitted with
+// the next heartbeat. With Config.SkipProbes, the leader probes only if the logs may conflict.
 
-// startProbes decides whether a new leader waits for the first answers.
+// startProbes puts all peers of a new leader into the probing state, unless Config.SkipProbes is
+// set.
 func (s *Server) startProbes() {
 	s.inherited = s.log.lastIndex()
 	for i := range s.peers {
@@ -12,9 +13,9 @@ func (s *Server) startProbes() {
 	}
 }
 
-// probe checks whether the peer's log matches the leader's before nextIndex. The
-// message holds at most one entry, because the peer may well reject it. It holds no
-// long entry, because every heartbeat repeats it.
+// probe checks whether the peer's log matches the leader's log before nextIndex. The message
+// carries at most one entry, because the peer may well reject it. A very large entry is omitted,
+// because the probe is retransmitted with every heartbeat.
 func (s *Server) probe(p *peer) {
 	switch {
 	case p.nextIndex <= s.log.base:
@@ -26,16 +27,17 @@ func (s *Server) probe(p *peer) {
 	}
 }
 
-// isGap reports whether a rejection needs no probe. If the peer's log matches up to an entry of
-// this term, it can't conflict after that. So a message was lost.
+// isGap reports whether a rejection must be due to a lost message, so that no probing is needed. If
+// the peer's log matches up to an entry from the current term, it cannot contain any conflicting
+// entries after that entry.
 func (s *Server) isGap(p *peer, m AppendEntriesReply) bool {
 	return s.config.SkipProbes && p.matchIndex > s.inherited && !p.probing && !m.Lost
 }
 
-// resend sends all entries from a gap on.
+// resend retransmits all entries from the start of the gap that a rejection reports.
 func (s *Server) resend(p *peer, m AppendEntriesReply) {
 	if m.PrevLogIndex < p.resentTo {
-		return // the rejected message was sent before the last repetition
+		return // the rejected message predates the last retransmission
 	}
 	p.nextIndex = max(m.ConflictIndex, p.matchIndex+1)
 	s.replicate(p)

@@ -1,15 +1,15 @@
 package raft
 
-// majority returns how many servers are a majority. Any two majorities share a server;
-// Raft's safety rests on that.
+// majority returns the size of the smallest majority of the given number of servers. Raft's safety
+// depends on the fact that any two majorities intersect.
 func majority(servers int) int { return servers/2 + 1 }
 
-// member says in which groups of a configuration a server votes.
+// member records whether a server belongs to a configuration's Voters, its Old voters, or both.
 type member struct{ voters, old bool }
 
 func (m member) any() bool { return m.voters || m.old }
 
-// in reports whether the server votes in Old, or in Voters.
+// in reports whether the server is in Old (if old is true) or in Voters (otherwise).
 func (m member) in(old bool) bool {
 	if old {
 		return m.old
@@ -17,7 +17,8 @@ func (m member) in(old bool) bool {
 	return m.voters
 }
 
-// moreReached reports whether a majority of the voters has reached more than a value.
+// moreReached reports whether a majority of Voters has a matchIndex greater than value. own is the
+// corresponding index for this server.
 func (s *Server) moreReached(value, own Index) bool {
 	count := 0
 	if s.votes.voters && own > value {
@@ -31,8 +32,9 @@ func (s *Server) moreReached(value, own Index) bool {
 	return count >= majority(len(s.configuration().Voters))
 }
 
-// reached returns the highest value that a majority has reached, in each group of the
-// configuration. Own is this server's value, and of returns a peer's.
+// reached returns the highest value that a majority has reached, taking both halves of a joint
+// configuration into account. own is this server's value, and the function of returns the value for
+// a peer.
 func (s *Server) reached(own uint64, of func(p *peer) uint64) uint64 {
 	c := s.configuration()
 	value := s.reachedBy(len(c.Voters), own, of, false)
@@ -42,7 +44,8 @@ func (s *Server) reached(own uint64, of func(p *peer) uint64) uint64 {
 	return value
 }
 
-// reachedBy does the same for one group of the given size: Old or Voters.
+// reachedBy is like reached, but considers only Old (if old is true) or Voters, whose length is
+// size.
 func (s *Server) reachedBy(size int, own uint64, of func(p *peer) uint64, old bool) uint64 {
 	values := s.values[:0]
 	if s.votes.in(old) {
@@ -57,8 +60,8 @@ func (s *Server) reachedBy(size int, own uint64, of func(p *peer) uint64, old bo
 	return values[len(values)-majority(size)]
 }
 
-// insertSorted adds a value to a sorted slice. For so few values, this is faster than
-// sorting them afterwards.
+// insertSorted inserts a value into a sorted slice. For slices this short, insertion is faster than
+// sorting afterwards.
 func insertSorted(values []uint64, value uint64) []uint64 {
 	i := len(values)
 	values = append(values, value)
@@ -69,8 +72,8 @@ func insertSorted(values []uint64, value uint64) []uint64 {
 	return values
 }
 
-// majorityGranted reports whether a majority has granted its vote. Own says whether this server
-// votes too.
+// majorityGranted reports whether a majority has granted its vote. own specifies whether to count
+// this server's vote.
 func (s *Server) majorityGranted(own bool) bool {
 	vote := uint64(0)
 	if own {

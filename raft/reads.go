@@ -7,29 +7,31 @@ import (
 	"quorumlab/rsm"
 )
 
-// Reads that don't go through the log. A leader may answer a read if, at some moment
-// after the read arrived, it was still the leader and knew all committed entries.
+// reads holds the leader's state for serving reads without going through the log. The leader may
+// serve a read if, at some point after the read arrived, it was still the leader and knew of all
+// committed entries.
 //
-// The leader knows them once an entry of its own term is committed (§5.4.2). There are
-// two ways to make sure that it is still the leader:
+// The leader knows of all committed entries once it has committed an entry from its own term
+// (§5.4.2). It can confirm that it is still the leader in two ways:
 //
-//   - ReadIndex (dissertation §6.4): every AppendEntries carries the number of a
-//     round. Once a majority has answered a round that began after the read arrived,
-//     no other leader had been elected by then.
-//   - ReadLease (dissertation §6.4.1): a server that answers a round has heard from
-//     the leader since the round began. It votes for no other candidate for the
-//     shortest election timeout (checkquorum.go). So no other server can become
-//     leader for that long, measured on the slowest clock allowed.
+//   - ReadIndex (dissertation §6.4): every AppendEntries carries a round number. Once a majority
+//     has acknowledged a round that started after the read arrived, no other leader can have been
+//     elected before that round started.
+//   - ReadLease (dissertation §6.4.1): a server that acknowledges a round has heard from the leader
+//     since the round started, and does not vote for another candidate for the minimum election
+//     timeout (checkquorum.go). No other server can become leader during that time, which is
+//     shortened to allow for clock drift.
 //
-// Here, committed entries are applied at once, so a read doesn't have to wait for that.
+// This implementation applies entries as soon as they are committed, so a read never has to wait
+// for the state machine to catch up.
 type reads struct {
-	round   uint64       // the newest round; round numbers are never used again
-	acked   uint64       // the newest round that a majority has answered
-	begun   []roundStart // rounds that no majority has answered yet, oldest first
+	round   uint64       // latest round; round numbers are never reused
+	acked   uint64       // latest round acknowledged by a majority
+	begun   []roundStart // rounds not yet acknowledged by a majority, oldest first
 	waiting []waitingRead
 
-	leaseFrom, leaseUntil time.Duration // on the leader's clock
-	noLease               bool          // another server was told to run for election: see transfer.go
+	leaseFrom, leaseUntil time.Duration // validity period of the lease, on the leader's clock
+	noLease               bool          // set once a leadership transfer has invalidated the lease; see transfer.go
 }
 
 type roundStart struct {
@@ -37,21 +39,22 @@ type roundStart struct {
 	at    time.Duration
 }
 
-// waitingRead is a read and the round that must be answered first. The round is zero if
-// it has not begun.
+// waitingRead is a pending read, together with the round that a majority must acknowledge before
+// the read is served. round is zero until that round starts.
 type waitingRead struct {
 	round   uint64
 	from    node.ID
 	request rsm.Request
 }
 
-// resetReads forgets the lease and the unanswered rounds of an earlier term.
+// resetReads discards the lease and the unacknowledged rounds from an earlier term.
 func (s *Server) resetReads() { s.reads = reads{acked: s.reads.round, round: s.reads.round} }
 
-// bypassesLog reports whether the leader answers a request without an entry.
+// bypassesLog reports whether the leader can serve r without appending a log entry.
 func (s *Server) bypassesLog(r rsm.Request) bool { return r.ReadOnly && s.config.Reads != ReadLog }
 
-// receiveRead answers a read-only request on the leader, at once or after a round.
+// receiveRead handles a read-only request on the leader. It serves the request immediately if the
+// leader holds a lease, and otherwise queues it for the next round.
 func (s *Server) receiveRead(from node.ID, r rsm.Request) {
 	if s.config.Reads == ReadLease && s.committedOwnEntry() {
 		if s.holdsLease() {
@@ -64,21 +67,23 @@ func (s *Server) receiveRead(from node.ID, r rsm.Request) {
 	s.startReads()
 }
 
-// holdsLease reports whether the lease rules out another leader.
+// holdsLease reports whether the leader holds a valid lease, which guarantees that no other leader
+// has been elected.
 func (s *Server) holdsLease() bool {
 	now := s.env.Now()
 	return !s.reads.noLease && now >= s.reads.leaseFrom && now < s.reads.leaseUntil
 }
 
-// startReads starts a round for all reads that arrived at the same instant.
+// startReads schedules a flush, which starts a single round for all reads that arrived together.
 func (s *Server) startReads() {
 	if len(s.reads.waiting) > 0 && s.committedOwnEntry() {
 		s.scheduleFlush()
 	}
 }
 
-// beginReads begins a round if reads are waiting for one, or for the lease. It reports
-// whether the round must reach the peers at once.
+// beginReads starts a new round if a pending read needs one, or in order to renew the lease. It
+// reports whether reads are waiting for the new round, in which case it must be sent to the peers
+// immediately.
 func (s *Server) beginReads() bool {
 	if !s.committedOwnEntry() {
 		return false
@@ -86,7 +91,7 @@ func (s *Server) beginReads() bool {
 	last := len(s.reads.waiting) - 1 // reads without a round are at the end
 	if last < 0 || s.reads.waiting[last].round != 0 {
 		if s.config.Reads == ReadLease {
-			s.beginRound() // the next entries to be sent carry it
+			s.beginRound() // piggyback the round on the next entries
 		}
 		return false
 	}
@@ -97,7 +102,7 @@ func (s *Server) beginReads() bool {
 	return true
 }
 
-// beginRound begins a round. All messages sent from now on belong to it.
+// beginRound starts a new round, whose number is included in every subsequent AppendEntries.
 func (s *Server) beginRound() {
 	s.reads.round++
 	if s.config.Reads == ReadLease {
@@ -105,7 +110,7 @@ func (s *Server) beginRound() {
 	}
 }
 
-// receiveRound records the newest round that a peer has answered.
+// receiveRound records the latest round that a peer has acknowledged.
 func (s *Server) receiveRound(p *peer, round uint64) {
 	if round > p.round {
 		p.round = round
@@ -113,11 +118,11 @@ func (s *Server) receiveRound(p *peer, round uint64) {
 	}
 }
 
-// answerReads answers the reads whose round a majority has answered, and extends the
+// answerReads serves the reads whose round has been acknowledged by a majority, and extends the
 // lease.
 func (s *Server) answerReads() {
 	if s.reads.acked == s.reads.round {
-		return // no read waits for a round
+		return // no round is outstanding
 	}
 	acked := s.reached(s.reads.round, func(p *peer) uint64 { return p.round })
 	if acked <= s.reads.acked {
@@ -138,8 +143,8 @@ func (s *Server) answerReads() {
 	s.reads.waiting = s.reads.waiting[:rest]
 }
 
-// extendLease extends the lease. It lasts from the beginning of the newest round that a
-// majority has answered.
+// extendLease renews the lease, measuring it from the start of the latest round that a majority has
+// acknowledged.
 func (s *Server) extendLease() {
 	done := 0
 	for done < len(s.reads.begun) && s.reads.begun[done].round <= s.reads.acked {
@@ -153,7 +158,7 @@ func (s *Server) extendLease() {
 	}
 }
 
-// abandonReads redirects the clients of waiting reads.
+// abandonReads redirects the clients of all pending reads when the leader steps down.
 func (s *Server) abandonReads() {
 	for _, r := range s.reads.waiting {
 		s.executor.Redirect(r.from, r.request, s.leader)

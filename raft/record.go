@@ -14,52 +14,50 @@ import (
 // The journal has three kinds of records. Integers are unsigned varints.
 //
 //	entries     1, index of the first entry, number of entries, and for each entry
-//	            term, client, sequence, length of the command, command
+//	            term, client, sequence, command length, command
 //	compaction  2, index, term
 //	loss        3, index, term
 //
-// An entries record replaces everything from the index of its first entry on. So
-// truncating the log (§5.3) needs no record of its own: a log is only truncated to
-// append other entries. An entry with a configuration has client 0 and sequence 1. In
-// place of the command it holds the number of the change, the number of voters, the IDs
-// of the voters, and the IDs of the old voters.
+// An entries record replaces the log from its first index onwards. Truncation (§5.3) therefore
+// needs no separate record, because a log is truncated only in order to append other entries. A
+// configuration entry has client 0 and sequence 1. In place of the command, it contains the ID of
+// the membership change, the number of voters, the voters' IDs, and the old voters' IDs.
 //
-// A compaction record says that the log begins after the entry with this index and
-// term, which a snapshot covers. If the log has that entry, the entries after it
-// remain. Otherwise the log becomes empty.
+// A compaction record indicates that a snapshot covers the log up to the entry with the given index
+// and term. If the log contains that entry, the entries after it are kept. Otherwise, the log is
+// emptied.
 //
-// The newest loss record says what damage may have taken (repair.go). Zeros mean that
-// nothing is missing.
+// The latest loss record describes the entries that may have been lost to corruption (repair.go).
+// Zeros mean that nothing is missing.
 //
-// The vote file holds the term and the ID of the server voted for, or 0. The snapshot
-// file holds the length of the cluster's name and the name, index, term and hash, the
-// index of the configuration and the number of its change, the length of the
-// configuration and the configuration, and the state.
+// The vote file contains currentTerm and votedFor, which is 0 for no vote. The snapshot file
+// contains the length-prefixed cluster name; the index, term and hash; the configuration's index
+// and change ID; the length-prefixed configuration; and the state.
 const (
 	entriesKind    = 1
 	compactionKind = 2
 	lossKind       = 3
 )
 
-// voteRecord holds the current term and the vote in it.
+// voteRecord holds currentTerm and votedFor.
 type voteRecord struct {
 	term     Term
 	votedFor node.ID
 }
 
-// entriesRecord replaces the end of the log.
+// entriesRecord replaces the log from index first onwards.
 type entriesRecord struct {
 	first   Index
 	entries []Entry
 }
 
-// compactionRecord says where the log begins.
+// compactionRecord identifies the entry after which the log starts.
 type compactionRecord struct {
 	index Index
 	term  Term
 }
 
-// lossRecord says what damage may have taken.
+// lossRecord describes the entries that may have been lost to corruption.
 type lossRecord loss
 
 // encode appends the content of the vote file to b.
@@ -99,8 +97,8 @@ func (r lossRecord) encode(b []byte) []byte {
 	return binary.AppendUvarint(b, uint64(r.term))
 }
 
-// configurationMark is the sequence number of entries that hold a configuration. They
-// have no client.
+// configurationMark is the sequence number that, together with client 0, identifies a configuration
+// entry in the journal.
 const configurationMark = 1
 
 func encodeConfiguration(c *Configuration) []byte {
@@ -143,7 +141,7 @@ func encodeSnapshot(s snapshot) blob.List {
 	return append(blob.Of(b), s.state...)
 }
 
-// decodeSnapshot decodes a snapshot, which shares the memory and the files of the encoded one.
+// decodeSnapshot decodes a snapshot. The result shares memory and files with encoded.
 func decodeSnapshot(encoded blob.List) (s snapshot, ok bool) {
 	s.encoded, s.length = encoded, encoded.Len()
 	s.state, ok = encoded.Cut(func(prefix []byte) (left int, ok bool) {
@@ -159,9 +157,9 @@ func decodeSnapshot(encoded blob.List) (s snapshot, ok bool) {
 	return s, ok && s.index > 0 && s.configuration.index <= s.index
 }
 
-// replay applies the next record of the journal to the state. The write-ahead log has
-// already checked the checksums, so a malformed record is no torn write, and the state
-// can't be trusted.
+// replay applies the next journal record to p. The write-ahead log has already verified the
+// checksums, so a malformed record cannot be a torn write, and means that the state cannot be
+// trusted.
 func (p *persistent) replay(record []byte) error {
 	decoded, ok := decodeRecord(record)
 	if !ok {
@@ -187,7 +185,7 @@ func (p *persistent) replay(record []byte) error {
 	return nil
 }
 
-// decodeRecord decodes a record of the journal. Commands share b's memory.
+// decodeRecord decodes a journal record. The decoded commands share memory with b.
 func decodeRecord(b []byte) (record any, ok bool) {
 	if len(b) == 0 {
 		return nil, false
@@ -208,7 +206,7 @@ func decodeRecord(b []byte) (record any, ok bool) {
 
 // readEntries decodes the rest of an entries record.
 func readEntries(d *rsm.Decoder) entriesRecord {
-	const shortest = 4 // bytes per entry; limits the memory that a malformed count can allocate
+	const shortest = 4 // minimum bytes per entry; bounds the allocation if count is malformed
 	r := entriesRecord{first: Index(d.Number())}
 	count := d.Number()
 	if r.first == 0 || count == 0 || count > uint64(len(d.Rest()))/shortest {

@@ -7,65 +7,66 @@ import (
 	"quorumlab/node"
 )
 
-// Repair after disk damage (Alagappan et al., "Protocol-Aware Recovery for
-// Consensus-Based Storage", FAST 2018).
+// This file implements recovery from disk corruption (Alagappan et al., "Protocol-Aware Recovery
+// for Consensus-Based Storage", FAST 2018).
 //
-// A server must not simply forget entries that it has acknowledged: they may be
-// committed because of that. But other servers store them too. So the server keeps the
-// undamaged part of its log, and the leader sends it the rest, as to any follower that
-// is behind. Until it has everything back that it may have acknowledged, it neither
-// votes nor becomes a candidate. So its loss can't help to elect a leader that lacks a
-// committed entry. Its copies of new entries count as usual.
+// A server must not simply forget entries that it has acknowledged, because they may have been
+// committed on the strength of that acknowledgement. However, other servers store those entries
+// too. The server therefore keeps the intact prefix of its log, and the leader sends it the rest,
+// as it would to any lagging follower. Until the server has recovered every entry that it may have
+// acknowledged, it neither votes nor becomes a candidate, so it cannot help to elect a leader that
+// is missing a committed entry. Its replicas of new entries count towards a majority as usual.
 //
-// A repair needs a leader, which needs the votes of a majority of undamaged servers. If
-// more servers are damaged at once, a committed entry may be lost everywhere, and no
-// server can tell. The cluster then waits for an administrator. Its servers show the
-// reason (Server.String, MarkUnrepaired).
+// A repair requires a leader, which must be elected by a majority of intact servers. If a majority
+// is not intact, a committed entry may have been lost everywhere, and no server can tell. The
+// cluster then waits for an administrator, and its servers report why (Server.String,
+// MarkUnrepaired).
 //
-// The server's own disk doesn't show how much it had acknowledged, because the damage
-// may have removed the end of the log. So the server asks the leader for its last
-// index. It is repaired once its log is committed up to there. This is enough:
+// The server cannot tell from its own disk how much it had acknowledged, because the corruption may
+// have removed the end of the log. It therefore asks the leader for its last index, and is repaired
+// once its commitIndex reaches that index. This is sufficient, because:
 //
-//   - Before the restart, the server acknowledged entries in terms up to the one on
-//     its disk, so only to this leader or earlier ones.
-//   - What it acknowledged to this leader is in the leader's log, which never
-//     shrinks.
-//   - What it acknowledged to an earlier leader matters only if it was committed, and
-//     then this leader has it too (Leader Completeness).
+//   - Before the restart, the server acknowledged entries only in terms up to the term on its disk,
+//     that is, only to this leader or to earlier leaders.
+//   - Entries acknowledged to this leader are in the leader's log, which never shrinks.
+//   - Entries acknowledged to an earlier leader matter only if they were committed, in which case
+//     this leader has them too (Leader Completeness).
 //
-// The question carries a random number, because an answer to a question from before the
-// restart would not do: the server may have acknowledged more after it. What it
-// acknowledged since the restart is in its log.
+// The request carries a random nonce, because a response to a request from before the restart would
+// be unsafe: the server may have acknowledged more entries after that response was sent. Entries
+// acknowledged since the restart are in its log.
 //
-// If a disk lied about syncs before a crash, or came back empty, the server doesn't
-// notice that something is missing. A leader that is still in office does: the server
-// rejects a message that only needs entries it had acknowledged. The leader then tells
-// the server and sends everything again. The server doesn't vote until it has
-// everything back. This can't help if the server votes before it hears from such a
-// leader. Raft doesn't promise to survive a server that forgets its promises.
+// If a disk ignored syncs before a crash, or was wiped, the server cannot tell that data is
+// missing. A leader that is still in the same term can, because the server rejects a message that
+// depends only on entries that it had acknowledged. The leader then notifies the server and resends
+// everything, and the server does not vote until it has recovered. This does not help if the server
+// votes before it hears from such a leader; Raft is not designed to tolerate a server that silently
+// loses durable state.
 //
-// Term and vote are not in the log but in two copies of a file, because no peer can
-// restore them. A server that can read neither copy stops. So does a damaged server
-// without peers.
+// No peer can restore currentTerm and votedFor, so they are stored outside the log, in two copies.
+// A server exits if it can read neither copy, or if its disk is corrupted and it has no peers.
 
-// loss is what damage may have taken. The zero value means nothing.
+// loss describes the log entries that may have been lost to corruption. The zero value means that
+// nothing was lost.
 type loss struct {
-	index Index // the last entry that the server may have acknowledged, as far as its disk shows
-	term  Term  // the last term in which it may have acknowledged entries
+	index Index // highest index that the server may have acknowledged, judging by its disk
+	term  Term  // highest term in which the server may have acknowledged entries
 }
 
 func (l loss) any() bool { return l != loss{} }
 
-// inquiry is the question to the leader for its last index. The zero value means that
-// it was not yet asked.
+// inquiry tracks a corrupted server's request for the leader's last index. The zero value means
+// that no request has been sent yet.
 type inquiry struct {
-	question uint64 // random, the same until the next restart
+	question uint64 // random nonce, chosen once per restart
 	answered bool
-	bound    Index // the answer: entries beyond it are not committed because of what this server acknowledged before the restart
+	// bound is the leader's last index. No entry beyond it can have been committed because of an
+	// acknowledgement that this server sent before the restart.
+	bound Index
 }
 
-// askForRepair makes a damaged server ask the leader for the end of its log. It repeats the
-// question with each message from the leader until it has the answer.
+// askForRepair makes a corrupted server ask the leader for its last index. The request is repeated
+// after every message from the leader until a response arrives.
 func (s *Server) askForRepair() {
 	if !s.loss.any() || s.inquiry.answered {
 		return
@@ -102,17 +103,17 @@ func (s *Server) receiveBound(m Bound) {
 // everything that it had acknowledged.
 func (s *Server) detectLoss(p *peer, m AppendEntriesReply) {
 	switch {
-	case m.Lost: // it knows that its disk is damaged
+	case m.Lost: // the follower has detected the corruption itself
 		p.matchIndex = min(p.matchIndex, m.ConflictIndex-1)
 	case m.PrevLogIndex <= p.matchIndex && m.Round > p.matchRound:
 		s.reportLoss(p)
 	}
 }
 
-// reportLoss tells a follower that it no longer stores entries that it had
-// acknowledged, and resets matchIndex. The follower has rejected a message that was
-// sent after the acknowledgement arrived and only needs the acknowledged entries. A
-// rejection that is merely late belongs to an earlier round.
+// reportLoss resets a follower's matchIndex and notifies the follower that it has lost acknowledged
+// entries. It is called when the follower rejects a message that depends only on those entries and
+// was sent after the acknowledgement arrived. A rejection that is merely delayed does not qualify,
+// because it belongs to an earlier round.
 func (s *Server) reportLoss(p *peer) {
 	p.matchIndex = 0
 	s.env.Send(p.id, Bound{Term: s.currentTerm, LastIndex: s.log.lastIndex()})
@@ -124,11 +125,11 @@ func (s *Server) restored() bool {
 	return s.inquiry.answered && s.commitIndex >= max(s.inquiry.bound, s.loss.index)
 }
 
-// checkRepaired ends the repair if everything is back. This is so if the log is
-// restored, or if it has an entry of a later term than any in which the server voted or
-// acknowledged entries. The leader of that term was elected without this server's vote,
-// by servers that store all committed entries. Up to that entry, the log equals that
-// leader's.
+// checkRepaired ends the repair once the server has recovered all lost entries. That is the case if
+// restored returns true, or if the log contains an entry from a term later than any in which the
+// server voted or acknowledged entries. The leader of such a term was elected without this server's
+// vote, so it has all committed entries, and this server's log matches the leader's up to that
+// entry.
 func (s *Server) checkRepaired() {
 	if s.loss.any() && (s.restored() || s.log.lastTerm() > s.loss.term) {
 		s.loss = loss{}
@@ -137,8 +138,8 @@ func (s *Server) checkRepaired() {
 	}
 }
 
-// lose sets what damage may have taken: everything in the state that was read, and in
-// the records behind the damage.
+// lose computes an upper bound on the entries that may have been lost to corruption. The bound
+// covers both the recovered state and behind, the readable records that follow the corrupt region.
 func (p *persistent) lose(behind [][]byte) {
 	p.loss.index = max(p.loss.index, p.log.lastIndex(), p.snapshot.index)
 	p.loss.term = max(p.loss.term, p.term)
@@ -154,11 +155,11 @@ func (p *persistent) lose(behind [][]byte) {
 		}
 	}
 	if p.log.base > p.snapshot.index {
-		p.log.reset(0, 0) // the snapshot before the log is lost
+		p.log.reset(0, 0) // the snapshot that preceded the log is lost
 	}
 }
 
-// voters returns the voters, as far as the disk shows them.
+// voters returns the voters of the latest configuration that was recovered from the disk.
 func (p *persistent) voters(config Config) []node.ID {
 	c := &Configuration{Voters: config.Servers}
 	if p.snapshot.index > 0 {
@@ -172,15 +173,15 @@ func (p *persistent) voters(config Config) []node.ID {
 	return slices.Concat(c.Voters, c.Old)
 }
 
-// records returns the journal records for the state.
+// records encodes the log and the loss in p as journal records.
 func (p *persistent) records() [][]byte {
 	var records [][]byte
 	encodeJournal(p.log.base, &p.log, p.loss, nil, func(b []byte) { records = append(records, slices.Clone(b)) })
 	return records
 }
 
-// encodeJournal calls yield for each record of a journal that holds a loss and the log after
-// an index. The records are encoded in a buffer, so each is only valid during its call.
+// encodeJournal encodes lost and the log entries that follow index after, and calls yield with each
+// journal record. The records share a buffer, so each is valid only until yield returns.
 func encodeJournal(after Index, l *log, lost loss, buffer []byte, yield func(record []byte)) {
 	yield(compactionRecord{after, l.term(after)}.encode(buffer[:0]))
 	if lost.any() {
@@ -194,11 +195,11 @@ func encodeJournal(after Index, l *log, lost loss, buffer []byte, yield func(rec
 	}
 }
 
-// damage is what reading a damaged journal has shown.
+// damage describes the corruption that was found while reading the journal.
 type damage struct {
 	found  bool
-	behind [][]byte  // the readable records behind the damage
-	loss   *wal.Loss // not nil if the vote may be lost too
+	behind [][]byte  // readable records that follow the corrupt region
+	loss   *wal.Loss // non-nil if the vote may have been lost too
 }
 
 func damageOf(corrupt *wal.CorruptError) damage {

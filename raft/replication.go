@@ -2,18 +2,18 @@ package raft
 
 import "quorumlab/node"
 
-// Log replication (§5.3), as the leader sees it, in the order of its rules in Figure 2. The
-// follower's side is in follower.go.
+// This file implements the leader's side of log replication (§5.3), in the order of the rules in
+// Figure 2. The follower's side is in follower.go.
 
-// heartbeatTimeout repeats the heartbeats during idle periods (§5.2).
+// heartbeatTimeout sends the periodic heartbeats while the leader is idle (§5.2).
 func (s *Server) heartbeatTimeout() {
 	s.beginRound() // reads.go
 	s.sendHeartbeats()
 	s.checkLearners() // membership.go
 }
 
-// sendHeartbeats sends each follower a heartbeat. It prevents elections and carries the
-// commit index, and its consistency check finds lost messages (§5.2, §5.3).
+// sendHeartbeats sends a heartbeat to each follower. Heartbeats prevent elections and carry the
+// commit index, and their consistency check detects lost messages (§5.2, §5.3).
 func (s *Server) sendHeartbeats() {
 	for i := range s.peers {
 		s.sendHeartbeat(&s.peers[i])
@@ -25,7 +25,7 @@ func (s *Server) sendHeartbeat(p *peer) {
 	switch {
 	case p.getsSnapshot():
 		s.continueSnapshot(p) // install.go
-	case p.nextIndex <= s.log.base: // compacted since the last message to it
+	case p.nextIndex <= s.log.base: // the entries that the peer needs have been compacted
 		s.startSnapshot(p)
 	case p.probing:
 		s.probe(p) // probe.go
@@ -34,8 +34,9 @@ func (s *Server) sendHeartbeat(p *peer) {
 	}
 }
 
-// replicate is the rule: if last log index ≥ nextIndex for a follower, send AppendEntries with the
-// entries starting at nextIndex (Figure 2). It reports whether it has sent any.
+// replicate implements the leader rule: if last log index ≥ nextIndex for a follower, send
+// AppendEntries with the entries starting at nextIndex (Figure 2). It reports whether it sent any
+// entries.
 func (s *Server) replicate(p *peer) (sent bool) {
 	last := s.lastToSend(p) // pipeline.go
 	for last >= p.nextIndex {
@@ -45,7 +46,7 @@ func (s *Server) replicate(p *peer) (sent bool) {
 		}
 		entries := s.log.from(p.nextIndex, last)
 		s.sendAppendEntries(p, entries)
-		p.nextIndex += Index(len(entries)) // without waiting for the answer: see pipeline.go
+		p.nextIndex += Index(len(entries)) // advance without waiting for the response; see pipeline.go
 		sent = true
 	}
 	return sent
@@ -57,7 +58,7 @@ func (s *Server) replicateAll() {
 	}
 }
 
-// replicateOrHeartbeat sends a follower a message now, with entries if there are any.
+// replicateOrHeartbeat sends a follower any new entries, or a heartbeat if there are none.
 func (s *Server) replicateOrHeartbeat(p *peer) {
 	sent := s.replicate(p)
 	if !sent {
@@ -65,7 +66,8 @@ func (s *Server) replicateOrHeartbeat(p *peer) {
 	}
 }
 
-// sendAppendEntries sends entries that begin at the peer's nextIndex, or none.
+// sendAppendEntries sends an AppendEntries message to a peer. entries must start at the peer's
+// nextIndex, and may be empty.
 func (s *Server) sendAppendEntries(p *peer, entries []Entry) {
 	m := AppendEntries{
 		Term:         s.currentTerm,
@@ -82,13 +84,13 @@ func (s *Server) receiveAppendEntriesReply(from node.ID, m AppendEntriesReply) {
 	s.observeTerm(m.Term, 0)
 	p := s.peer(from)
 	if p == nil || s.role != Leader || m.Term != s.currentTerm {
-		return // an answer to the leader of an earlier term
+		return // stale response from an earlier term
 	}
 	p.active = true            // checkquorum.go
 	s.receiveRound(p, m.Round) // reads.go
 	switch {
 	case p.getsSnapshot():
-		// The snapshot has the entries that the follower needs.
+		// Ignore the response, because the snapshot in transit supersedes these entries.
 	case m.Success:
 		s.advanceMatchIndex(p, m)
 	default:
@@ -96,8 +98,8 @@ func (s *Server) receiveAppendEntriesReply(from node.ID, m AppendEntriesReply) {
 	}
 }
 
-// advanceMatchIndex is the rule: if successful, update nextIndex and matchIndex for the follower
-// (Figure 2).
+// advanceMatchIndex implements the leader rule: if successful, update nextIndex and matchIndex for
+// the follower (Figure 2).
 func (s *Server) advanceMatchIndex(p *peer, m AppendEntriesReply) {
 	follower := p.id
 	p.probing = false
@@ -110,13 +112,14 @@ func (s *Server) advanceMatchIndex(p *peer, m AppendEntriesReply) {
 		s.checkLearners() // membership.go
 		s.checkTransfer() // transfer.go
 	}
-	if p := s.peer(follower); p != nil && s.role == Leader { // a committed change may have removed either
+	// committing a membership change may have removed the follower or this leader
+	if p := s.peer(follower); p != nil && s.role == Leader {
 		s.replicate(p)
 	}
 }
 
-// backUp is the rule: if AppendEntries fails because of log inconsistency, decrement nextIndex
-// and retry (Figure 2).
+// backUp implements the leader rule: if AppendEntries fails because of log inconsistency, decrement
+// nextIndex and retry (Figure 2).
 func (s *Server) backUp(p *peer, m AppendEntriesReply) {
 	s.detectLoss(p, m) // repair.go
 	switch {
@@ -129,8 +132,8 @@ func (s *Server) backUp(p *peer, m AppendEntriesReply) {
 	}
 }
 
-// decrementedNextIndex returns the entry that didn't match, which is one before the nextIndex of the
-// rejected message. With FastBackup, it skips the whole conflicting term (end of §5.3).
+// decrementedNextIndex returns the new nextIndex after a rejection, which is the index of the entry
+// that did not match. With Config.FastBackup, it skips the whole conflicting term (end of §5.3).
 func (s *Server) decrementedNextIndex(m AppendEntriesReply) Index {
 	if s.config.FastBackup {
 		return m.ConflictIndex
@@ -138,21 +141,22 @@ func (s *Server) decrementedNextIndex(m AppendEntriesReply) Index {
 	return m.PrevLogIndex
 }
 
-// retry sends one small message from the new nextIndex on, and no more until it is answered.
+// retry sends a probe at the new nextIndex, and pauses replication to the peer until it responds.
 func (s *Server) retry(p *peer) {
 	p.resentTo = 0
 	p.probing = true
 	s.probe(p)
 }
 
-// isStale reports whether a rejection answers an earlier probe, or a message from before the logs
-// matched. Several messages are under way at once, and their answers arrive in any order.
+// isStale reports whether a rejection refers to an earlier probe, or to a message sent before the
+// logs matched. Such rejections are normal, because multiple messages are in flight and their
+// responses may arrive in any order.
 func (p *peer) isStale(m AppendEntriesReply) bool {
 	if p.probing && m.PrevLogIndex != p.nextIndex-1 {
 		return true
 	}
 	if !p.probing && m.ConflictIndex == 0 {
-		return true // the follower has rejected an earlier term of this leader, and not its log
+		return true // the follower rejected the term of an old message from this leader, not its log
 	}
 	return m.PrevLogIndex <= p.matchIndex || m.PrevLogIndex >= p.nextIndex
 }

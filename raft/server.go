@@ -13,10 +13,10 @@ import (
 // Role is a server's current role (Figure 4).
 type Role uint8
 
-// The roles.
+// The roles that a server can have.
 const (
 	Follower     Role = iota // responds to candidates and leaders
-	PreCandidate             // asks whether it could win an election (dissertation §9.6)
+	PreCandidate             // checks whether it could win an election (dissertation §9.6)
 	Candidate                // requests votes to become leader
 	Leader                   // handles client requests
 )
@@ -35,25 +35,27 @@ func (r Role) String() string {
 	return fmt.Sprintf("Role(%d)", uint8(r))
 }
 
-// The timers of a server. Environments may show them, see [Server.TimerName].
+// The timers that a server uses. [Server.TimerName] returns their display names.
 const (
-	// ElectionTimer fires on followers and candidates that have heard from no leader.
+	// ElectionTimer fires on a follower or candidate that has not heard from a leader within the
+	// election timeout.
 	ElectionTimer node.Timer = iota
 	// HeartbeatTimer fires on leaders when the next heartbeat is due.
 	HeartbeatTimer
-	// FlushTimer has no delay. It fires on leaders that have requests to replicate.
+	// FlushTimer is a zero-delay timer that makes the leader replicate its pending requests.
 	FlushTimer
-	// QuorumTimer fires on leaders when they check whether they still hear from a
-	// majority.
+	// QuorumTimer fires periodically on the leader, which then checks that it is still in contact
+	// with a majority.
 	QuorumTimer
 	// TransferTimer fires on leaders when a leadership transfer takes too long.
 	TransferTimer
-	// SnapshotTimer has no delay. It fires when a snapshot is due, after the waiting
-	// messages have been handled.
+	// SnapshotTimer is a zero-delay timer that makes the server take a snapshot after handling the
+	// messages already in its inbox.
 	SnapshotTimer
-	// SolicitTimer fires on candidates, to request the missing votes again.
+	// SolicitTimer fires on a candidate when it is time to retransmit outstanding vote requests.
 	SolicitTimer
-	// ThriftyTimer fires on leaders that have held back entries; see Config.ThriftyDelay.
+	// ThriftyTimer fires on the leader when it is time to send the entries that it has held back;
+	// see Config.ThriftyDelay.
 	ThriftyTimer
 )
 
@@ -67,70 +69,70 @@ type Server struct {
 	// Persistent state on all servers (Figure 2). Each change is saved in the journal
 	// before the server sends a message that depends on it.
 	currentTerm Term
-	votedFor    node.ID // in currentTerm; zero for none
+	votedFor    node.ID // candidate that received this server's vote in currentTerm, or zero
 	log         log
-	loss        loss     // what damage may have taken
-	snapshot    snapshot // the newest; index zero if there is none
+	loss        loss     // entries that may have been lost to corruption
+	snapshot    snapshot // latest snapshot; its index is zero if there is none
 
 	// Volatile state on all servers (Figure 2).
 	role        Role
-	leader      node.ID // of currentTerm; zero if unknown
+	leader      node.ID // leader of currentTerm, or zero if unknown
 	commitIndex Index   // index of the highest entry known to be committed
 	lastApplied Index   // index of the highest entry applied
 
-	// State of the additions.
+	// State used by the extensions to Figure 2.
 	appliedHash    uint64        // hash of the applied entries, for Invariants
-	unsaved        int           // length of the commands applied since the last snapshot was taken
+	unsaved        int           // total size of the commands applied since the last snapshot
 	heardAt        time.Duration // when the server last heard from a leader, on its own clock
-	configurations []configured  // the configuration at the beginning of the log, and all later ones in it
+	configurations []configured  // configuration in effect at the start of the log, then all later ones
 	incoming       incoming      // a snapshot that is being received from the leader
 	saving         *saving       // a snapshot that is being written to the disk
-	rewriteAt      uint64        // finishStart is due once this much is durable; usually zero
-	inquiry        inquiry       // the question of what damage may have taken
+	rewriteAt      uint64        // write position that must be durable before finishStart; usually zero
+	inquiry        inquiry       // request for the leader's last index during a repair
 	backoff        backoff
-	succession     offer          // what it has offered when it was removed as a leader, for Invariants
+	succession     offer          // transfer that this leader initiated on its removal, for Invariants
 	early          []earlyMessage // messages that arrived before their predecessor
 
 	// Volatile state on candidates and leaders.
-	votes      member       // where the server itself votes
+	votes      member       // the sets of voters to which this server belongs
 	peers      []peer       // the other servers
-	sent       node.Message // leader: the newest AppendEntries
+	sent       node.Message // leader: the last AppendEntries sent, cached for reuse
 	values     []uint64
-	handedOver bool        // candidate: the leader has asked it to take over
-	inherited  Index       // leader: its last entry when it was elected
+	handedOver bool        // candidate: whether the election is part of a leadership transfer
+	inherited  Index       // leader: last log index at the time of its election
 	batch      []Entry     // leader: requests that are not yet in the log
-	flushing   bool        // FlushTimer is set
+	flushing   bool        // whether FlushTimer is pending
 	reads      reads       // leader
 	transfer   transfer    // leader
 	thrift     thrift      // leader
 	change     *membership // leader: the membership change in progress
-	forced     int         // the number of calls of ForceMembership
+	forced     int         // number of calls to ForceMembership, for Invariants
 }
 
-// peer is what a candidate or leader knows of another server.
+// peer holds a candidate's or leader's state for another server.
 type peer struct {
 	id    node.ID
 	votes member
 
-	granted bool // candidate: it has granted its vote or pre-vote
+	granted bool // candidate: whether the peer has granted its vote or pre-vote
 
-	matchIndex  Index   // leader: the highest entry known to be replicated on it
+	matchIndex  Index   // leader: highest index known to be replicated on the peer
 	matchRound  uint64  // leader: the round in which matchIndex last changed; see reads.go
-	nextIndex   Index   // leader: the next entry to send to it
+	nextIndex   Index   // leader: index of the next entry to send to the peer
 	flushedFrom Index   // leader: nextIndex before the last flush; see batch.go
-	resentTo    Index   // leader: the last entry that was repeated after a loss; see probe.go
-	probing     bool    // leader: nextIndex is a guess; see probe.go
-	spare       bool    // leader: the last commit didn't need it; see thrifty.go
-	active      bool    // leader: it was heard since the last check of the quorum
-	round       uint64  // leader: the newest round that it has answered; see reads.go
-	sending     sending // leader: a snapshot that is being sent to it
+	resentTo    Index   // leader: last index retransmitted after a lost message; see probe.go
+	probing     bool    // leader: whether nextIndex is still a guess; see probe.go
+	spare       bool    // leader: whether the last commit was made without the peer; see thrifty.go
+	active      bool    // leader: whether the peer has responded since the last quorum check
+	round       uint64  // leader: latest round that the peer has acknowledged; see reads.go
+	sending     sending // leader: snapshot transfer in progress, if any
 }
 
 // matched sets matchIndex after the peer has acknowledged entries.
 func (p *peer) matched(index Index, round uint64) { p.matchIndex, p.matchRound = index, round }
 
-// New returns a server that applies committed commands to machine, which must be new.
-// It panics if the configuration is invalid.
+// New returns a server that applies committed commands to machine, which must be in its initial
+// state. It panics if the configuration is invalid; see [Config.Validate].
 func New(env node.Env, config Config, machine rsm.StateMachine) *Server {
 	if err := config.Validate(); err != nil {
 		panic(err)
@@ -233,8 +235,8 @@ func (s *Server) Timeout(t node.Timer) {
 	s.journal.flush()
 }
 
-// Synced implements node.Handler. The server's own vote, entries and snapshot count
-// once its disk holds them.
+// Synced implements node.Handler. Once a sync completes, the server can count its own vote and
+// entries towards a majority, and start using a new snapshot.
 func (s *Server) Synced(sync node.Sync, err error) {
 	if s.config.SnapshotFileBytes > 0 {
 		defer wal.ExitIfUnreadable(s.env)
@@ -259,11 +261,11 @@ func (s *Server) Synced(sync node.Sync, err error) {
 	s.journal.flush()
 }
 
-// sendWhenDurable sends a message once the disk holds everything saved so far: the persistent
-// state is "updated on stable storage before responding to RPCs" (Figure 2).
+// sendWhenDurable sends a message once all earlier writes are durable, because persistent state
+// must be "updated on stable storage before responding to RPCs" (Figure 2).
 func (s *Server) sendWhenDurable(to node.ID, m node.Message) { s.journal.wal.Send(to, m) }
 
-// peer returns what is known of another server, or nil if it is no peer.
+// peer returns the state for the server with the given ID, or nil if that server is not a peer.
 func (s *Server) peer(id node.ID) *peer {
 	for i := range s.peers {
 		if s.peers[i].id == id {
@@ -273,9 +275,9 @@ func (s *Server) peer(id node.ID) *peer {
 	return nil
 }
 
-// String returns the state on one line.
+// String returns a one-line summary of the server's state.
 func (s *Server) String() string {
-	var room [128]byte // recordings call String after every event
+	var room [128]byte // avoid allocations, because recording a run calls String after every event
 	text := append(room[:0], s.role.String()...)
 	field := func(name string, value uint64) { text = strconv.AppendUint(append(text, name...), value, 10) }
 	field(" term=", uint64(s.currentTerm))

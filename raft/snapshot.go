@@ -8,35 +8,36 @@ import (
 	"quorumlab/node"
 )
 
-// Log compaction (dissertation §5.1): each server takes its own snapshots of the
-// applied state and removes the entries before them from its log. A snapshot also holds
-// the index and term of its last entry, for the consistency check of the next
-// AppendEntries, and the configuration at that index.
+// Log compaction (dissertation §5.1): each server independently takes snapshots of its applied
+// state and discards the log entries that they cover. A snapshot also contains the index and term
+// of its last entry, which the AppendEntries consistency check needs, and the configuration at that
+// index.
 //
-// A snapshot is used only after the disk holds it. Only then is the log compacted, or
-// replaced by a snapshot from the leader. So a crash never loses both.
+// The server compacts its log, or replaces it with a snapshot from the leader, only once the
+// snapshot is durable. A crash can therefore never lose both the snapshot and the entries.
 
-// snapshot is the state at an index of the log. It is immutable.
+// snapshot is an immutable copy of the applied state at a log index.
 type snapshot struct {
 	cluster       string // name of the cluster
-	index         Index  // of the last entry in it
-	term          Term   // of that entry
+	index         Index  // index of the last entry covered by the snapshot
+	term          Term   // term of the entry at index
 	hash          uint64
-	configuration configured // at index
-	state         blob.List  // state of the executor: state machine and sessions
-	encoded       blob.List  // the whole snapshot, as it is saved and sent
-	length        int        // of encoded
+	configuration configured // configuration in effect at index
+	state         blob.List  // executor state: the state machine and the client sessions
+	encoded       blob.List  // encoding of the whole snapshot, as saved and sent
+	length        int        // size of encoded, in bytes
 }
 
 // saving is a snapshot that is being written to the disk.
 type saving struct {
 	snapshot
-	written uint64  // the snapshot, or its parts, are durable once this much is
-	parts   bool    // the parts are being written; they must be committed next
-	leader  node.ID // that sent the snapshot; zero if this server took it
+	written uint64  // write position at which the snapshot, or its current parts, are durable
+	parts   bool    // whether the parts are still being written, so that commitSnapshot must follow
+	leader  node.ID // leader that sent the snapshot, or zero if it was taken locally
 }
 
-// keptPart is the part of the snapshot's length that commands in the log may have.
+// keptPart sets the log's byte limit relative to the snapshot: the commands in the log may total
+// 1/keptPart of the snapshot's size.
 const keptPart = 8
 
 // startFrom restores the state of a starting server from its snapshot and log.
@@ -49,7 +50,7 @@ func (s *Server) startFrom(snap snapshot) error {
 			// The snapshot came from the leader, and the server crashed before it
 			// replaced the log.
 			s.log.reset(snap.index, snap.term)
-			s.journal.cut(snap.index) // the first sync must not make the removed entries count as durable
+			s.journal.cut(snap.index) // the first sync must not mark the discarded entries as durable
 			s.rewriteAt = s.journal.wal.Written()
 		}
 	}
@@ -58,18 +59,19 @@ func (s *Server) startFrom(snap snapshot) error {
 	return nil
 }
 
-// starting reports whether the journal still has the log that startFrom has dropped. If only the
-// process has stopped, the snapshot may have come from the operating system's cache. So the journal
-// must keep that log until the first sync, and can't take entries that follow the snapshot.
+// starting reports whether the journal still contains the log that startFrom discarded. If only the
+// process crashed, the snapshot may have been read from the page cache and may not be durable yet.
+// The journal must therefore keep the old log until the first sync completes, and cannot accept
+// entries that follow the snapshot until then.
 func (s *Server) starting() bool { return s.rewriteAt > 0 }
 
-// finishStart replaces the log in the journal, now that the disk holds the snapshot.
+// finishStart replaces the log in the journal, once the snapshot is known to be durable.
 func (s *Server) finishStart() {
 	s.rewriteAt = 0
 	s.journal.rewrite(&s.log, s.loss)
 }
 
-// restore replaces the server's state by that of a snapshot.
+// restore replaces the server's state with the contents of a snapshot.
 func (s *Server) restore(snap snapshot) error {
 	if err := s.executor.RestoreBlobs(snap.state); err != nil {
 		return err
@@ -88,8 +90,8 @@ func (s *Server) readConfigurations() {
 	s.adoptConfigurations(first, s.log.entries.peek(int(first-s.log.base-1), s.log.entries.length))
 }
 
-// considerSnapshot starts a snapshot if one is due. It is taken after the waiting
-// messages, so that it doesn't delay them.
+// considerSnapshot schedules a snapshot if one is due. The snapshot is taken after the messages
+// already in the inbox have been handled, so that it does not delay them.
 func (s *Server) considerSnapshot() {
 	entries, bytes := Index(s.config.SnapshotEntries), s.config.SnapshotBytes
 	due := entries > 0 && s.lastApplied >= s.snapshot.index+entries || bytes > 0 && s.unsaved >= s.enough()
@@ -98,12 +100,12 @@ func (s *Server) considerSnapshot() {
 	}
 }
 
-// TakeSnapshot starts a snapshot although none is due, to free memory or the disk. Call it within
-// a call of the handler that this server is part of.
+// TakeSnapshot schedules a snapshot even if none is due, in order to free memory or disk space. It
+// must be called from within a method of the node.Handler that wraps this server.
 func (s *Server) TakeSnapshot() { s.env.SetTimer(SnapshotTimer, 0) }
 
-// SnapshotState returns the length of the server's snapshot, and how much of another one it has
-// received so far.
+// SnapshotState returns the size of the server's snapshot and the number of bytes received so far
+// of an incoming snapshot, which is zero if no transfer is in progress.
 func (s *Server) SnapshotState() (length, received int) {
 	if s.incoming.index <= s.lastApplied {
 		return s.snapshot.length, 0
@@ -111,8 +113,9 @@ func (s *Server) SnapshotState() (length, received int) {
 	return s.snapshot.length, s.incoming.Len()
 }
 
-// snapshotsInUse returns the snapshots whose files may still be read. The state machine reads those
-// of s.snapshot, even if the disk has a newer one that came too late to be installed.
+// snapshotsInUse returns the snapshots whose files may still be read. These include s.snapshot,
+// whose files the state machine reads even if the disk contains a newer snapshot that arrived too
+// late to be installed.
 func (s *Server) snapshotsInUse() []blob.List {
 	lists := []blob.List{s.snapshot.encoded, s.incoming.List()}
 	if s.saving != nil {
@@ -134,9 +137,9 @@ func (s *Server) takeSnapshot() {
 	s.unsaved = 0
 	state := s.executor.SnapshotBlobs(s.journal.parts.OnDisk())
 	if !s.journal.parts.HasRoom(state) {
-		return // the log keeps the commands
+		return // not enough disk space, so keep the commands in the log
 	}
-	s.release() // a spare follower would need the snapshot for entries that were held back
+	s.release() // send the held-back entries now, or the spare followers would need the snapshot
 	s.env.Note(MarkSnapshotTaken)
 	s.saveSnapshot(snapshot{
 		cluster:       s.config.Cluster,
@@ -148,7 +151,7 @@ func (s *Server) takeSnapshot() {
 	}, 0)
 }
 
-// saveSnapshot starts to write a snapshot to the disk.
+// saveSnapshot starts writing a snapshot to disk.
 func (s *Server) saveSnapshot(snap snapshot, leader node.ID) {
 	if snap.encoded == nil {
 		snap.encoded = encodeSnapshot(snap)
@@ -157,7 +160,8 @@ func (s *Server) saveSnapshot(snap snapshot, leader node.ID) {
 	s.saving = &saving{snapshot: snap, written: s.journal.saveSnapshot(snap.encoded), leader: leader, parts: !snap.encoded.Single()}
 }
 
-// snapshotSaved uses the snapshot, which the disk now holds, or writes the rest of it.
+// snapshotSaved is called when the pending snapshot writes are durable. It either writes the next
+// parts or, if the snapshot is complete, starts using it.
 func (s *Server) snapshotSaved() {
 	if s.saving.parts {
 		written, done := s.journal.commitSnapshot()
@@ -172,10 +176,11 @@ func (s *Server) snapshotSaved() {
 	}
 	s.snapshot = saved.snapshot
 	if s.incoming.index <= saved.index {
-		s.incoming = incoming{} // the log has brought everything
+		s.incoming = incoming{} // the partly received snapshot is obsolete
 	}
 	if s.config.SnapshotBytes > 0 {
-		// The disk doesn't need the entries that memory keeps for slow followers.
+		// Entries kept for slow followers stay in memory only, and are omitted from the rewritten
+		// journal.
 		s.log.compact(saved.index - s.keptLong(saved.index))
 		s.forgetConfigurations()
 		if s.journal.wal.WorthCompacting(s.log.bytesAfter(saved.index)) {
@@ -190,21 +195,23 @@ func (s *Server) snapshotSaved() {
 	}
 }
 
-// longest returns the length that the commands in the log may have, before and after a
-// snapshot. It grows with the state: a large one should be sent to few followers.
+// longest returns the maximum total size of the commands that the log keeps on either side of a
+// snapshot. The limit grows with the snapshot's size, so that a large snapshot rarely has to be
+// sent to a follower.
 func (s *Server) longest() int {
 	return max(s.config.SnapshotBytes, min(s.snapshot.length/keptPart, cmp.Or(s.config.MaxLogBytes, math.MaxInt)))
 }
 
-// enough returns the length of the applied commands after which this server takes a snapshot. It
-// differs between servers: if all wrote theirs at the same time, clients would have to wait.
+// enough returns the total size of applied commands that triggers a snapshot. The threshold differs
+// between servers, because clients would stall if all servers wrote their snapshots at the same
+// time.
 func (s *Server) enough() int {
 	bytes := min(s.longest(), max(s.config.SnapshotBytes, cmp.Or(s.config.MaxLogBytes, math.MaxInt)/4))
 	return bytes * (3 + int(s.env.ID()-1)%3) / 3
 }
 
-// keptLong returns how many entries up to the index of a snapshot stay in the log if their
-// length is limited.
+// keptLong returns the number of entries up to the snapshot's index that stay in the log when
+// Config.SnapshotBytes limits their total size.
 func (s *Server) keptLong(index Index) Index {
 	room := s.longest()
 	keep := min(Index(s.config.SnapshotKeep), index-s.log.base)
@@ -216,16 +223,16 @@ func (s *Server) keptLong(index Index) Index {
 	return keep
 }
 
-// forgetConfigurations drops configurations that were replaced by another one within
-// the compacted part of the log.
+// forgetConfigurations drops the configurations that were superseded within the compacted part of
+// the log.
 func (s *Server) forgetConfigurations() {
 	for len(s.configurations) > 1 && s.configurations[1].index <= s.log.base {
 		s.configurations = s.configurations[1:]
 	}
 }
 
-// install replaces the state by a snapshot from the leader. Of the log, only entries
-// after the snapshot remain (dissertation Figure 5.3).
+// install replaces the server's state with a snapshot from the leader. Only log entries that follow
+// the snapshot are kept (dissertation Figure 5.3).
 func (s *Server) install(saved saving) {
 	if s.role != Leader && saved.index > s.lastApplied {
 		if err := s.restore(saved.snapshot); err != nil {
@@ -242,20 +249,20 @@ func (s *Server) install(saved saving) {
 		s.journal.replaced(saved.index, s.log.lastIndex())
 		s.journal.rewrite(&s.log, s.loss)
 		if s.incoming.index <= saved.index {
-			s.incoming = incoming{} // another copy
+			s.incoming = incoming{} // discard a duplicate or older transfer
 		}
 		s.env.Note(MarkSnapshotInstalled)
 		s.checkRepaired()
 	}
-	// The journal must record where the log begins. Otherwise, if the snapshot is
-	// damaged later, nothing shows that there was one.
+	// Respond only once the journal durably records where the log starts. Otherwise, if the
+	// snapshot were corrupted later, there would be no evidence that it had existed.
 	s.sendWhenDurable(saved.leader, InstallSnapshotReply{
 		Term: s.currentTerm, LastIndex: saved.index, Received: saved.encoded.Len(), Installed: true,
 	})
 }
 
-// withoutCompacted returns the part of a message behind the entries that the follower has
-// compacted. Those are committed, so they always match (Leader Completeness).
+// withoutCompacted returns m without the entries that the follower has already compacted. Compacted
+// entries are committed, so they always match the leader's (Leader Completeness).
 func (s *Server) withoutCompacted(m AppendEntries) AppendEntries {
 	if m.PrevLogIndex >= s.log.base {
 		return m

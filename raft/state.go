@@ -8,40 +8,40 @@ import (
 	"quorumlab/node"
 )
 
-// State is a copy of a server's state at one moment, to print as text or JSON. It
+// State is a point-in-time copy of a server's state, suitable for printing as text or JSON. It
 // shares no memory with the server.
 type State struct {
 	Server   node.ID `json:"server"`
-	Role     string  `json:"role"` // the name of the Role
+	Role     string  `json:"role"` // result of Role.String
 	Term     Term    `json:"term"`
-	VotedFor node.ID `json:"votedFor"` // in Term; zero for none
-	Leader   node.ID `json:"leader"`   // of Term; zero if unknown
+	VotedFor node.ID `json:"votedFor"` // candidate voted for in Term, or zero
+	Leader   node.ID `json:"leader"`   // leader of Term, or zero if unknown
 
-	FirstIndex    Index `json:"firstIndex"` // of the log; earlier entries are in the snapshot
+	FirstIndex    Index `json:"firstIndex"` // first index in the log; earlier entries are in the snapshot
 	LastIndex     Index `json:"lastIndex"`
 	LastTerm      Term  `json:"lastTerm"`
-	DurableIndex  Index `json:"durableIndex"` // the server knows that its disk holds the log up to here
+	DurableIndex  Index `json:"durableIndex"` // highest index that the server knows to be durable
 	CommitIndex   Index `json:"commitIndex"`
 	LastApplied   Index `json:"lastApplied"`
 	SnapshotIndex Index `json:"snapshotIndex"` // zero if there is no snapshot
-	Repairing     bool  `json:"repairing"`     // whether it is being repaired after damage to its disk; it doesn't vote meanwhile
+	Repairing     bool  `json:"repairing"`     // see Server.Repairing
 
 	Voters []node.ID `json:"voters"`
-	Old    []node.ID `json:"old,omitempty"` // not empty during joint consensus
+	Old    []node.ID `json:"old,omitempty"` // previous voters; set only during joint consensus
 
-	Peers      []PeerState `json:"peers,omitempty"`      // of a candidate: their votes; of a leader: their logs
-	Waiting    int         `json:"waiting,omitempty"`    // leader: the number of reads that wait for a round
-	TransferTo node.ID     `json:"transferTo,omitempty"` // leader: the server to which it transfers leadership
+	Peers      []PeerState `json:"peers,omitempty"`      // the other servers; empty on a follower
+	Waiting    int         `json:"waiting,omitempty"`    // leader only: number of reads awaiting confirmation
+	TransferTo node.ID     `json:"transferTo,omitempty"` // leader only: target of a leadership transfer
 }
 
-// PeerState is what a candidate or leader knows of another server.
+// PeerState is a candidate's or leader's view of another server.
 type PeerState struct {
 	Server  node.ID `json:"server"`
 	Voter   bool    `json:"voter"` // false for a learner
 	Granted bool    `json:"granted"`
 	Match   Index   `json:"match"`
 	Next    Index   `json:"next"`
-	Doing   string  `json:"doing"` // "probe" (Next is a guess), "replicate" or "snapshot"
+	Doing   string  `json:"doing"` // replication state: "probe" (Next is a guess), "replicate" or "snapshot"
 }
 
 // State returns a copy of the server's current state.

@@ -24,7 +24,8 @@ func (s *Server) Status() node.Status {
 	return status
 }
 
-// firstTermNames saves Status an allocation. The lab asks for the status thousands of times in a run.
+// firstTermNames caches the names of the first terms to avoid an allocation in Status, which is
+// called thousands of times in each run.
 var firstTermNames = func() (names [100]string) {
 	for term := range names {
 		names[term] = "term " + strconv.Itoa(term)
@@ -39,8 +40,8 @@ func termName(term Term) string {
 	return "term " + strconv.FormatUint(uint64(term), 10)
 }
 
-// Pace implements node.PaceReporter. Without FastBackup, a follower may apply nothing for any number
-// of round trips, so the server promises nothing.
+// Pace implements node.PaceReporter. It returns the zero Pace if FastBackup is disabled, because a
+// follower may then need any number of round trips before it can apply an entry.
 func (s *Server) Pace() node.Pace {
 	c := &s.config
 	if !c.FastBackup {
@@ -53,7 +54,7 @@ func (s *Server) Pace() node.Pace {
 // LogEntry implements node.LogReporter.
 func (s *Server) LogEntry(place uint64) node.LogEntry {
 	e := s.Entry(Index(place))
-	_, text, _ := strings.Cut(e.String(), ":") // without the term
+	_, text, _ := strings.Cut(e.String(), ":") // strip the term prefix
 	shown := node.LogEntry{Term: uint64(e.Term), Text: text, Command: string(e.Request.Command)}
 	if e.Request.Client == 0 {
 		shown.Name = text
@@ -92,7 +93,7 @@ func (s *Server) MessageTypes() []string {
 	}
 }
 
-// Legend implements node.LegendReporter. It has the names of Figure 2.
+// Legend implements node.LegendReporter, using the variable names from Figure 2.
 func (s *Server) Legend() node.Legend {
 	return node.Legend{
 		Replies: []string{"AppendEntriesReply", "RequestVoteReply", "PreVoteReply", "InstallSnapshotReply"},
@@ -107,7 +108,7 @@ func (s *Server) Legend() node.Legend {
 // MessagePurposes implements node.PurposeLister.
 func (s *Server) MessagePurposes() [node.Purposes]string { return FaultTargets().Messages }
 
-// FaultTargets names the messages and files that faults can single out.
+// FaultTargets returns the message types and files that faults can target individually.
 func FaultTargets() node.FaultTargets {
 	return node.FaultTargets{
 		Messages: [node.Purposes]string{

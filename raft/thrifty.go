@@ -1,26 +1,29 @@
 package raft
 
-// A commit needs only a majority. A thrifty leader sends new entries at once only to the followers
-// that its last commit needed. The others are spare. They get maxHeld entries together, which costs
-// them one message and one sync.
+// Thrifty replication: a commit needs only a majority, so a thrifty leader sends new entries
+// immediately only to the followers that contributed to its last commit. The other followers,
+// called spares, receive entries in batches of maxHeld, at the cost of one message and one sync per
+// batch.
 //
-// They get all entries when nothing was committed for Config.ThriftyDelay. Either the leader is
-// idle then, or a server of the majority is slow or has failed. In that case the next commit needs
-// a spare follower, which takes the place of that server. This includes the leader's own disk.
-// They also get all entries before the leader takes a snapshot or transfers its leadership.
+// The leader sends the spares all outstanding entries if nothing has been committed for
+// Config.ThriftyDelay. At that point, either the leader is idle, or a server in the majority
+// (possibly the leader's own disk) is slow or has failed, and a spare must take its place. The
+// leader also sends all outstanding entries before it takes a snapshot or transfers leadership.
 
-// maxHeld is the number of entries that spare followers get together.
+// maxHeld is the number of entries that the leader accumulates before sending them to the spare
+// followers.
 const maxHeld = 16
 
-// thrift is what a thrifty leader keeps.
+// thrift holds the leader's state for thrifty replication.
 type thrift struct {
-	released Index // the last entry that spare followers may be sent
-	waiting  bool  // ThriftyTimer is set
+	released Index // highest index that may be sent to the spare followers
+	waiting  bool  // whether ThriftyTimer is pending
 }
 
 func (s *Server) resetThrift() { s.thrift = thrift{} }
 
-// chooseSpares is called when the leader has advanced the commit index.
+// chooseSpares marks as spare each follower that had not acknowledged the new commitIndex when the
+// leader advanced it.
 func (s *Server) chooseSpares() {
 	if s.config.ThriftyDelay == 0 {
 		return
@@ -33,8 +36,8 @@ func (s *Server) chooseSpares() {
 	}
 }
 
-// holdBack returns the last entry that a spare follower gets now. It makes sure that the follower
-// gets the others later.
+// holdBack returns the index of the last entry that may be sent to a spare follower now. If it
+// holds any entries back, it sets a timer to send them later.
 func (s *Server) holdBack() Index {
 	switch last := s.sendable(); {
 	case last >= s.thrift.released+maxHeld:
@@ -46,7 +49,7 @@ func (s *Server) holdBack() Index {
 	return s.thrift.released
 }
 
-// release sends the spare followers the entries that are held back.
+// release sends all held-back entries to the spare followers.
 func (s *Server) release() {
 	if s.role == Leader && s.thrift.waiting {
 		s.thrift = thrift{released: s.sendable()}

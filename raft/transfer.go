@@ -8,27 +8,27 @@ import (
 	"quorumlab/rsm"
 )
 
-// Leadership transfer (dissertation §3.10): the leader stops accepting requests, waits
-// until the target has all entries, and tells it to run for election at once. The
-// target will most likely win, because its term is higher and no other server has timed
-// out. If it is not elected within an election timeout, the leader accepts requests
-// again.
+// Leadership transfer (dissertation §3.10): the leader stops appending requests, waits until the
+// target has all its entries, and then tells the target to start an election immediately. The
+// target is very likely to win, because its term is higher and no other server has timed out. If
+// the target is not elected within an election timeout, the leader resumes appending requests.
 
-// transfer is a leadership transfer in progress. The zero value means none.
+// transfer describes a leadership transfer in progress. The zero value means that there is no
+// transfer.
 type transfer struct {
 	to    node.ID
-	admin node.ID // the client that requested it
-	told  bool    // the target was told to run for election
-	taken bool    // the target is running for election
+	admin node.ID // the client that requested the transfer
+	told  bool    // whether TimeoutNow has been sent to the target
+	taken bool    // whether the target has started its election
 }
 
 func (t transfer) underWay() bool { return t.to != 0 }
 
-// offer is a leader's permission for another server to run for election at once, even
-// though others hear from the leader.
+// offer records a leader's permission for another server to start an election immediately, even
+// though the other servers still hear from the leader.
 type offer struct {
 	term Term
-	to   node.ID // zero: any server
+	to   node.ID // zero stands for any server
 }
 
 func (s *Server) receiveTransferLeadership(from node.ID, m rsm.TransferLeadership) {
@@ -44,9 +44,8 @@ func (s *Server) receiveTransferLeadership(from node.ID, m rsm.TransferLeadershi
 	case s.transfer.underWay() && s.transfer.to != to:
 		s.env.Send(from, rsm.AdminReply{Status: rsm.Refused, Leader: s.env.ID(), Reason: "another hand-over is under way"})
 	case s.transfer.underWay():
-		// The transfer is already in progress. Its time limit stays the same, because
-		// requests wait for it. The first TimeoutNow may have been lost, so it is
-		// repeated.
+		// The transfer is already in progress. Do not extend its deadline, because client requests
+		// are blocked until it ends. Resend TimeoutNow in case the first one was lost.
 		s.transfer.admin = from
 		if s.transfer.told {
 			s.env.Send(to, TimeoutNow{Term: s.currentTerm})
@@ -59,8 +58,7 @@ func (s *Server) receiveTransferLeadership(from node.ID, m rsm.TransferLeadershi
 	}
 }
 
-// fittest returns the voter with the most complete log, or zero if there is no other
-// voter.
+// fittest returns the other voter with the highest matchIndex, or zero if there is no other voter.
 func (s *Server) fittest() node.ID {
 	best := peer{}
 	for _, p := range s.peers {
@@ -78,9 +76,9 @@ func (s *Server) isFitter(p, other peer) bool {
 	return slices.Index(s.config.TieOrder, p.id) > slices.Index(s.config.TieOrder, other.id)
 }
 
-// handOver is called before a leader steps down because its removal is committed. It can't wait
-// until its successor has all entries. If the message is lost, or the successor is not elected, the
-// election timeouts find a leader.
+// handOver transfers leadership just before a leader steps down because its removal is committed.
+// The leader cannot wait for its successor to catch up. If the message is lost or the successor is
+// not elected, a normal election timeout elects a new leader.
 func (s *Server) handOver() {
 	if s.config.NoHandOver || s.transfer.told {
 		return
@@ -89,15 +87,16 @@ func (s *Server) handOver() {
 	s.tellToRun(s.succession.to)
 }
 
-// tellToRun tells a server to run for election at once.
+// tellToRun tells a server to start an election immediately.
 func (s *Server) tellToRun(successor node.ID) {
-	// From now on, it may win at any time, no matter how late the message arrives.
+	// Give up the lease, because the successor may now win at any time, however long the message is
+	// delayed.
 	s.reads.noLease = true
 	s.env.Note(MarkTransfer)
 	s.env.Send(successor, TimeoutNow{Term: s.currentTerm})
 }
 
-// checkTransfer tells the target to run for election once it has all entries.
+// checkTransfer tells the transfer target to start an election once its log is up to date.
 func (s *Server) checkTransfer() {
 	p := s.peer(s.transfer.to)
 	if p == nil || s.transfer.told || p.matchIndex < s.log.lastIndex() {
@@ -112,7 +111,7 @@ func (s *Server) noteSuccessor(candidate node.ID, m RequestVote) {
 	s.transfer.taken = s.transfer.told && m.Transfer && candidate == s.transfer.to
 }
 
-// abortTransfer accepts requests again.
+// abortTransfer abandons a leadership transfer that has timed out, and resumes appending requests.
 func (s *Server) abortTransfer() {
 	if s.role != Leader || !s.transfer.underWay() {
 		return
@@ -124,8 +123,8 @@ func (s *Server) abortTransfer() {
 	s.scheduleFlush()
 }
 
-// finishTransfer is called when the leader steps down. The transfer has succeeded if
-// the target caused that.
+// finishTransfer reports the outcome of a leadership transfer when the leader steps down. The
+// transfer succeeded if the target caused the leader to step down.
 func (s *Server) finishTransfer() {
 	if !s.transfer.underWay() {
 		return
@@ -141,7 +140,7 @@ func (s *Server) finishTransfer() {
 
 func (s *Server) receiveTimeoutNow(_ node.ID, m TimeoutNow) {
 	if m.Term != s.currentTerm || s.role == Leader || !s.mayRunForElection() {
-		return // from the leader of an earlier term, or this server may not become a candidate
+		return // the message is stale, or this server is not eligible to become a candidate
 	}
 	s.startElection(true)
 }

@@ -9,18 +9,17 @@ import (
 	"quorumlab/node"
 )
 
-// WriteLog writes a log and a term to an empty disk, without a vote in that term. It is
-// for experiments that don't begin with an empty cluster. Call it before the server
-// starts, for example in a node.Factory. When the server boots again, the disk has a
-// log, and WriteLog does nothing. What it writes becomes durable with the server's
-// first sync.
+// WriteLog initialises an empty disk with the given term and log entries, and no vote. Use it to
+// start an experiment from a state other than an empty cluster. Call it before the server starts,
+// for example in a node.Factory. It does nothing if the disk already contains a log, as it does
+// after a restart. The data becomes durable with the server's first sync.
 //
-// The error names the invalid entry, or comes from the disk.
+// WriteLog returns an error if the terms are out of order or the disk fails.
 func WriteLog(env node.Env, term Term, entries ...Entry) error {
 	return WriteLogAndVote(env, term, 0, entries...)
 }
 
-// WriteLogAndVote is like WriteLog, for a server that has voted in its term.
+// WriteLogAndVote is like [WriteLog], but also records a vote for votedFor in the given term.
 func WriteLogAndVote(env node.Env, term Term, votedFor node.ID, entries ...Entry) error {
 	before := Term(1)
 	for i := range entries {

@@ -7,16 +7,16 @@ import (
 	"quorumlab/node"
 )
 
-// Acceptor accepts proposals. It implements node.Handler. An acceptor must remember its
-// promises and accepted proposals "even if it fails and then restarts" (Paxos Made
-// Simple §2.2). So it answers only once its disk holds them.
+// Acceptor implements the acceptor role as a node.Handler. An acceptor must remember its promises
+// and accepted proposals "even if it fails and then restarts" (Paxos Made Simple §2.2), so it
+// responds only once they are durable.
 type Acceptor struct {
 	env    node.Env
 	config Config
 	log    *wal.Log
 
-	promised Number   // it accepts no proposal with a lower number
-	accepted Proposal // the last one
+	promised Number   // highest number promised; proposals with lower numbers are rejected
+	accepted Proposal // the most recently accepted proposal
 }
 
 // NewAcceptor returns an acceptor. It panics if the configuration is invalid.
@@ -58,7 +58,7 @@ func (a *Acceptor) Receive(from node.ID, m node.Message) {
 	a.log.Flush()
 }
 
-// receivePrepare is phase 1b: "If an acceptor receives a prepare request with
+// receivePrepare implements phase 1b: "If an acceptor receives a prepare request with
 // number n greater than that of any prepare request to which it has already
 // responded, then it responds to the request with a promise not to accept any
 // more proposals numbered less than n and with the highest-numbered proposal (if
@@ -71,14 +71,14 @@ func (a *Acceptor) receivePrepare(from node.ID, m Prepare) {
 	if m.Number > a.promised && !a.write(Proposal{Number: m.Number}) {
 		return
 	}
-	a.promised = m.Number // an equal number is a copy of the same Prepare
+	a.promised = m.Number // an equal number indicates a duplicate Prepare
 	a.log.Send(from, Promise{Number: m.Number, Accepted: a.accepted})
 }
 
-// receiveAccept is phase 2b: an acceptor accepts a proposal "unless it has already
-// responded to a prepare request having a number greater than n" (Paxos Made Simple
-// §2.2). It then also promises not to accept lower numbers. Otherwise, it might accept
-// a lower one later, and no longer report the highest.
+// receiveAccept implements phase 2b: an acceptor accepts a proposal "unless it has already
+// responded to a prepare request having a number greater than n" (Paxos Made Simple §2.2).
+// Accepting a proposal also promises its number. Otherwise, the acceptor might later accept a
+// lower-numbered proposal, and would no longer report the highest.
 func (a *Acceptor) receiveAccept(from node.ID, m Accept) {
 	if m.Proposal.Number < a.promised {
 		a.env.Send(from, Nack{Number: m.Proposal.Number, Promised: a.promised})
@@ -94,7 +94,8 @@ func (a *Acceptor) receiveAccept(from node.ID, m Accept) {
 	}
 }
 
-// write appends a promise, which has no value, or an accepted proposal to the log.
+// write appends an accepted proposal to the log, or a promise if p has no value. It returns false
+// if the disk fails.
 func (a *Acceptor) write(p Proposal) bool {
 	if err := a.log.Append(encodeProposal(p)); err != nil {
 		a.env.Exit(err)

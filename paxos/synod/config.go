@@ -9,18 +9,18 @@ import (
 	"quorumlab/node"
 )
 
-// Config lists the machines of each role and sets their timeouts. All machines must
-// have the same configuration.
+// Config specifies the machines that play each role, and their timeouts. All machines must use the
+// same configuration.
 type Config struct {
-	Proposers []node.ID // with IDs from 1 to 999
+	Proposers []node.ID // IDs must be between 1 and 999
 	Acceptors []node.ID
 	Learners  []node.ID
-	// Patience is how long a proposer waits for an attempt to succeed, and a learner
-	// for messages, before it tries again.
+	// Patience is the timeout after which a proposer retries an unfinished attempt, and a learner
+	// that has not learned the value asks the proposers again. It must be positive.
 	Patience time.Duration
-	// Backoff is the longest random time that a proposer waits after another one has
-	// used a higher number. A few round trips end a duel quickly. With zero, a duel may
-	// never end.
+	// Backoff is the maximum random delay before a proposer retries after being pre-empted by a
+	// higher number. A value of a few round trips resolves duels between proposers quickly. If
+	// Backoff is zero, a duel may never end.
 	Backoff time.Duration
 }
 
@@ -56,8 +56,8 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// majority returns how many acceptors are a majority. Any two majorities share an
-// acceptor; Paxos rests on that.
+// majority returns the size of the smallest majority of the acceptors. Paxos depends on the fact
+// that any two majorities intersect.
 func (c Config) majority() int { return len(c.Acceptors)/2 + 1 }
 
 // must panics if the configuration is invalid.

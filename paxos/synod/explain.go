@@ -52,8 +52,8 @@ func (l *Learner) Insight() node.Insight {
 // Legend implements node.LegendReporter.
 func (p *Proposer) Legend() node.Legend { return Legend() }
 
-// MessageTypes implements node.MessageLister. The order is that of package paxos, so that both have the same
-// colours.
+// MessageTypes implements node.MessageLister. The order matches package paxos, so that diagrams use
+// the same colours for both protocols.
 func (p *Proposer) MessageTypes() []string {
 	return []string{"Accept", "Prepare", "Accepted", "Promise", "Request", "Reply", "Nack", "Ask"}
 }

@@ -7,28 +7,28 @@ import (
 	"quorumlab/node"
 )
 
-// Invariants checks a run by its messages. It sees every message when it is sent, and
-// keeps its own records. It takes an acceptor at its word, whether or not its disk
-// holds what it says. So it detects an acceptor that answers too early and then
-// forgets.
+// Invariants checks a run by observing every message as it is sent. It treats an acceptor's
+// response as binding whether or not the corresponding state is durable, so it detects an acceptor
+// that responds before syncing and then loses the state in a crash.
 type Invariants struct {
 	config Config
-	values []Value // that the proposers propose
+	values []Value // the proposers' own values
 
-	promised map[node.ID]Number   // by acceptor
-	accepted map[node.ID]Proposal // by acceptor, last
+	promised map[node.ID]Number   // highest promise of each acceptor
+	accepted map[node.ID]Proposal // last proposal accepted by each acceptor
 	proposed map[Number]*proposed
-	numbers  []Number // of the proposals, in the order in which they were issued
-	chosen   Proposal // with the lowest number known
+	numbers  []Number // proposal numbers, in the order in which they were issued
+	chosen   Proposal // lowest-numbered proposal known to be chosen
 }
 
-// proposed records one proposal.
+// proposed records a proposal's value and the acceptors that have accepted it.
 type proposed struct {
 	value      Value
 	acceptedBy map[node.ID]bool
 }
 
-// NewInvariants returns invariants for one run, in which these values are proposed.
+// NewInvariants returns an invariant checker for a single run in which the given values are
+// proposed.
 func NewInvariants(config Config, values ...Value) *Invariants {
 	return &Invariants{
 		config:   config,
@@ -39,11 +39,11 @@ func NewInvariants(config Config, values ...Value) *Invariants {
 	}
 }
 
-// Proposes adds a value that is proposed later in the run.
+// Proposes registers an additional value that may be proposed later in the run.
 func (inv *Invariants) Proposes(value Value) { inv.values = append(inv.values, value) }
 
-// Sent must be called for every message that a machine sends. It returns a
-// *node.Violation if an invariant is broken.
+// Sent must be called for every message that a machine sends. It returns a *node.Violation if the
+// message violates an invariant.
 func (inv *Invariants) Sent(from node.ID, m node.Message) error {
 	switch m := m.(type) {
 	case Promise:
@@ -56,8 +56,8 @@ func (inv *Invariants) Sent(from node.ID, m node.Message) error {
 	return nil
 }
 
-// Check must be called after each call of a handler. It returns a *node.Violation if
-// the machine considers a value chosen that is not.
+// Check must be called after every handler call. It returns a *node.Violation if the machine has
+// learned a value that has not been chosen.
 func (inv *Invariants) Check(id node.ID, h node.Handler) error {
 	var believed Value
 	switch h := h.(type) {
@@ -74,8 +74,8 @@ func (inv *Invariants) Check(id node.ID, h node.Handler) error {
 	return nil
 }
 
-// Chosen returns the chosen proposal, which a majority has accepted. The zero Proposal
-// means none.
+// Chosen returns the lowest-numbered proposal that a majority has accepted, or the zero Proposal if
+// no value has been chosen.
 func (inv *Invariants) Chosen() Proposal { return inv.chosen }
 
 func (inv *Invariants) sentPromise(from node.ID, m Promise) error {
@@ -104,8 +104,8 @@ func (inv *Invariants) sentAccept(from node.ID, p Proposal) error {
 	return inv.chosenStands(from, p)
 }
 
-// chosenStands is P2b of Paxos Made Simple §2.2: "If a proposal with value v is
-// chosen, then every higher-numbered proposal issued by any proposer has value v."
+// chosenStands checks P2b from Paxos Made Simple §2.2: "If a proposal with value v is chosen, then
+// every higher-numbered proposal issued by any proposer has value v."
 func (inv *Invariants) chosenStands(from node.ID, p Proposal) error {
 	if inv.chosen.Number != 0 && p.Number > inv.chosen.Number && p.Value != inv.chosen.Value {
 		return violation("Chosen Value Stands", from, "%v is proposed, %v is chosen", p, inv.chosen)

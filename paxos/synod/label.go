@@ -2,10 +2,10 @@ package synod
 
 import "fmt"
 
-// Label returns the number, for pictures.
+// Label returns the proposal number, for display in diagrams.
 func (m Prepare) Label(func([]byte) string) string { return fmt.Sprint(m.Number) }
 
-// Label returns the number and the reported proposal, for pictures.
+// Label returns the proposal number and the reported proposal, for display in diagrams.
 func (m Promise) Label(func([]byte) string) string {
 	if m.Accepted.Number == 0 {
 		return fmt.Sprint(m.Number)
@@ -13,11 +13,11 @@ func (m Promise) Label(func([]byte) string) string {
 	return fmt.Sprintf("%v (%v)", m.Number, m.Accepted)
 }
 
-// Label returns the number and the value, for pictures.
+// Label returns the proposal's number and value, for display in diagrams.
 func (m Accept) Label(func([]byte) string) string { return fmt.Sprint(m.Proposal) }
 
-// Label returns the number and the value, for pictures.
+// Label returns the proposal's number and value, for display in diagrams.
 func (m Accepted) Label(func([]byte) string) string { return fmt.Sprint(m.Proposal) }
 
-// Label returns the refused number and the promised one, for pictures.
+// Label returns the rejected and promised proposal numbers, for display in diagrams.
 func (m Nack) Label(func([]byte) string) string { return fmt.Sprintf("%v < %v", m.Number, m.Promised) }

@@ -6,12 +6,12 @@ import (
 	"quorumlab/node"
 )
 
-// Learner finds out which value was chosen. It implements node.Handler. It stores
-// nothing on its disk, because it can always ask again.
+// Learner implements the learner role as a node.Handler. It has no persistent state, because it can
+// always find out the chosen value again.
 type Learner struct {
 	env      node.Env
 	config   Config
-	accepted map[Proposal]map[node.ID]bool // the acceptors of each proposal
+	accepted map[Proposal]map[node.ID]bool // the acceptors that have accepted each proposal
 	learned  Value
 }
 
@@ -24,9 +24,9 @@ func NewLearner(env node.Env, config Config) *Learner {
 // Start implements node.Handler.
 func (l *Learner) Start() { l.env.SetTimer(AttemptTimer, l.config.Patience) }
 
-// Receive implements node.Handler. It only counts acceptors of the same proposal
-// number. If two halves of a majority accepted a value with different numbers, another
-// value may still be chosen.
+// Receive implements node.Handler. It counts acceptances separately for each proposal number. If a
+// majority has accepted the same value under different numbers, a different value could still be
+// chosen.
 func (l *Learner) Receive(from node.ID, m node.Message) {
 	accepted, ok := m.(Accepted)
 	if !ok || l.learned != "" {
@@ -44,10 +44,10 @@ func (l *Learner) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// Timeout implements node.Handler. Messages may have been lost, or the acceptors may
-// have accepted the value with different numbers: "If a learner needs to know whether a
-// value has been chosen, it can have a proposer issue a proposal" (Paxos Made Simple
-// §2.3).
+// Timeout implements node.Handler. It asks the proposers to propose again, because messages may
+// have been lost, or the acceptors may have accepted the value under different numbers: "If a
+// learner needs to know whether a value has been chosen, it can have a proposer issue a proposal"
+// (Paxos Made Simple §2.3).
 func (l *Learner) Timeout(node.Timer) {
 	for _, proposer := range l.config.Proposers {
 		l.env.Send(proposer, Ask{})

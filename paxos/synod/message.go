@@ -2,15 +2,14 @@ package synod
 
 import "fmt"
 
-// The messages have the names from Paxos Made Simple §2.2. They have no sender field,
-// because node.Handler.Receive gets the sender.
+// Messages are named as in Paxos Made Simple §2.2. There are no sender fields, because the sender
+// is passed to node.Handler.Receive.
 
-// Prepare (phase 1a) asks an acceptor to promise that it accepts no proposal with a
-// lower number.
+// Prepare (phase 1a) asks an acceptor to promise not to accept any proposal with a lower number.
 type Prepare struct{ Number Number }
 
-// Promise (phase 1b) gives that promise. It reports the proposal that the acceptor
-// accepted last, if any.
+// Promise (phase 1b) is the positive response to [Prepare]. It reports the last proposal that the
+// acceptor accepted, if any.
 type Promise struct {
 	Number   Number
 	Accepted Proposal
@@ -23,15 +22,15 @@ type Accept struct{ Proposal Proposal }
 // accepted a proposal.
 type Accepted struct{ Proposal Proposal }
 
-// Nack tells a proposer that the acceptor has promised a higher number. It only makes
-// the proposer give up sooner (end of Paxos Made Simple §2.2).
+// Nack tells a proposer that the acceptor has promised a higher number. It is only an optimisation,
+// which lets the proposer abandon its attempt sooner (end of Paxos Made Simple §2.2).
 type Nack struct {
-	Number   Number // that the proposer used
-	Promised Number // the higher number
+	Number   Number // the rejected proposal number
+	Promised Number // the higher number that the acceptor has promised
 }
 
-// Ask is sent by a learner that lacks messages, so that a proposer proposes the chosen
-// value again (Paxos Made Simple §2.3).
+// Ask is sent by a learner that has timed out, and asks a proposer to propose the chosen value
+// again (Paxos Made Simple §2.3).
 type Ask struct{}
 
 func (m Prepare) String() string { return fmt.Sprintf("Prepare(%v)", m.Number) }

@@ -6,13 +6,12 @@ import (
 	"quorumlab/node"
 )
 
-// Value is a value to be chosen. The empty value means none.
+// Value is a value that can be proposed and chosen. The empty string means no value.
 type Value string
 
-// Number numbers a proposal. No two proposers ever use the same number: "different
-// proposers choose their numbers from disjoint sets of numbers" (Paxos Made Simple
-// §2.5). The remainder of a number divided by 1000 is the ID of its proposer. Zero
-// means none.
+// Number is a proposal number. Because "different proposers choose their numbers from disjoint sets
+// of numbers" (Paxos Made Simple §2.5), each number belongs to one proposer, whose ID is the number
+// modulo 1000. Zero means no number.
 type Number uint64
 
 const numbersPerRound = 1000
@@ -22,12 +21,12 @@ func (n Number) next(proposer node.ID) Number {
 	return (n/numbersPerRound+1)*numbersPerRound + Number(proposer)
 }
 
-// String returns the round and the proposer, such as 3.2.
+// String formats the number as round.proposer, such as "3.2".
 func (n Number) String() string {
 	return fmt.Sprintf("%d.%d", n/numbersPerRound, n%numbersPerRound)
 }
 
-// Proposal is a value with a number. The zero Proposal means none.
+// Proposal is a value together with a proposal number. The zero Proposal means no proposal.
 type Proposal struct {
 	Number Number
 	Value  Value

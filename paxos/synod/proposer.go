@@ -8,22 +8,23 @@ import (
 	"quorumlab/node"
 )
 
-// AttemptTimer is the only timer of proposers and learners. It fires when it is time to
-// try or ask again.
+// AttemptTimer is the only timer that proposers and learners use. It fires when it is time to
+// retry.
 const AttemptTimer node.Timer = 0
 
-// Proposer tries to have a value chosen. It implements node.Handler.
+// Proposer implements the proposer role as a node.Handler. It retries until a value is chosen,
+// which may be its own value or another proposer's.
 type Proposer struct {
 	env    node.Env
 	config Config
 	log    *wal.Log
-	value  Value // its own
+	value  Value // the proposer's own value
 
-	number   Number // of the current or last attempt
-	highest  Number // the highest number in any Nack
+	number   Number // proposal number of the current or most recent attempt
+	highest  Number // highest number seen in any Nack
 	phase    phase
-	promises map[node.ID]Promise // phase 1
-	proposal Proposal            // phase 2
+	promises map[node.ID]Promise // promises received in phase 1
+	proposal Proposal            // proposal sent in phase 2
 	accepted map[node.ID]bool
 }
 
@@ -33,10 +34,10 @@ const (
 	pausing   phase = iota // between two attempts
 	preparing              // phase 1
 	proposing              // phase 2
-	done                   // its proposal is chosen
+	done                   // the proposal has been chosen
 )
 
-// NewProposer returns a proposer of a value, which must not be empty. It panics if the
+// NewProposer returns a proposer for the given value. It panics if the value is empty or the
 // configuration is invalid.
 func NewProposer(env node.Env, config Config, value Value) *Proposer {
 	config.must()
@@ -66,10 +67,10 @@ func (p *Proposer) Start() {
 	p.log.Flush()
 }
 
-// prepare begins an attempt with phase 1a. The disk must hold the number before any
-// acceptor receives it: "Each proposer remembers (in stable storage) the
-// highest-numbered proposal it has tried to issue" (Paxos Made Simple §2.5). Otherwise,
-// the proposer might use the number for another value after a crash.
+// prepare starts a new attempt with phase 1a. The proposal number must be durable before any
+// acceptor receives it: "Each proposer remembers (in stable storage) the highest-numbered proposal
+// it has tried to issue" (Paxos Made Simple §2.5). Otherwise, the proposer might reuse the number
+// for a different value after a crash.
 func (p *Proposer) prepare() {
 	p.number = max(p.number, p.highest).next(p.env.ID())
 	if err := p.log.Append(encodeProposal(Proposal{Number: p.number})); err != nil {
@@ -95,14 +96,14 @@ func (p *Proposer) Receive(from node.ID, m node.Message) {
 		p.receiveNack(m)
 	case Ask:
 		if p.phase == done {
-			p.prepare() // the chosen value is chosen again, so that the learner sees it
+			p.prepare() // get the same value chosen again, so that the learner observes it
 		}
 	}
 	p.log.Flush()
 }
 
-// receivePromise counts promises. A majority ends phase 1. Later promises must not
-// change the proposal, because a number stands for one value.
+// receivePromise counts promises, and starts phase 2 once a majority has promised. Later promises
+// must not change the proposal, because each proposal number must have exactly one value.
 func (p *Proposer) receivePromise(from node.ID, m Promise) {
 	if p.phase != preparing || m.Number != p.number {
 		return
@@ -113,9 +114,8 @@ func (p *Proposer) receivePromise(from node.ID, m Promise) {
 	}
 }
 
-// propose is phase 2a. The value is that "of the highest-numbered proposal among
-// the responses, or is any value if the responses reported no proposals" (Paxos
-// Made Simple §2.2).
+// propose implements phase 2a. The proposed value is that "of the highest-numbered proposal among
+// the responses, or is any value if the responses reported no proposals" (Paxos Made Simple §2.2).
 func (p *Proposer) propose() {
 	var highest Proposal
 	for _, acceptor := range p.config.Acceptors {
@@ -134,8 +134,8 @@ func (p *Proposer) propose() {
 	}
 }
 
-// receiveAccepted counts the acceptors of the proposal. The proposer is done once they
-// are a majority.
+// receiveAccepted counts acceptances of the current proposal. The proposer is done once a majority
+// has accepted it.
 func (p *Proposer) receiveAccepted(from node.ID, m Accepted) {
 	if p.phase != proposing || m.Proposal != p.proposal {
 		return
@@ -147,8 +147,8 @@ func (p *Proposer) receiveAccepted(from node.ID, m Accepted) {
 	}
 }
 
-// receiveNack ends the attempt and pauses for a random time. So one of two competing
-// proposers gets the time to finish (Paxos Made Simple §2.4).
+// receiveNack abandons the current attempt and waits for a random time, which gives a competing
+// proposer a chance to finish (Paxos Made Simple §2.4).
 func (p *Proposer) receiveNack(m Nack) {
 	p.highest = max(p.highest, m.Promised)
 	if m.Number != p.number || p.phase != preparing && p.phase != proposing {
@@ -172,8 +172,8 @@ func (p *Proposer) Synced(s node.Sync, err error) {
 	}
 }
 
-// Done returns the value that the proposer proposed last, and whether it knows it to be
-// chosen.
+// Done returns the value that the proposer most recently proposed, and whether the proposer knows
+// that this value has been chosen.
 func (p *Proposer) Done() (Value, bool) { return p.proposal.Value, p.phase == done }
 
 func (p *Proposer) String() string {

@@ -19,7 +19,7 @@ func timerName(t node.Timer) string {
 	return fmt.Sprintf("timer %d", t)
 }
 
-// Legend explains the names of the messages. All roles have the same.
+// Legend returns the diagram legend, which is the same for all roles.
 func Legend() node.Legend {
 	return node.Legend{
 		Replies: []string{"Promise", "Accepted"},
@@ -27,11 +27,11 @@ func Legend() node.Legend {
 	}
 }
 
-// FaultTargets names the messages that faults can single out.
+// FaultTargets returns the message types that faults can target individually.
 func FaultTargets() node.FaultTargets {
 	return node.FaultTargets{Messages: [node.Purposes]string{
 		node.Replicate: "Accept", node.Replicated: "Accepted",
 		node.AskVote: "Prepare", node.Vote: "Promise",
-		node.CatchUp: "Nack+Ask", // for machines that have missed a higher number or the chosen value
+		node.CatchUp: "Nack+Ask", // these update a machine that has missed a higher number or the chosen value
 	}}
 }

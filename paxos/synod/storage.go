@@ -7,7 +7,8 @@ import (
 
 var errRecord = errors.New("synod: malformed record")
 
-// encodeProposal encodes a proposal, or only its number.
+// encodeProposal encodes a proposal as a log record. A proposal with an empty value encodes just a
+// number.
 func encodeProposal(p Proposal) []byte {
 	return append(binary.AppendUvarint(nil, uint64(p.Number)), p.Value...)
 }

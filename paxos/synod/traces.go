@@ -2,7 +2,7 @@ package synod
 
 import "embed"
 
-// Traces has the examples in testdata/traces, in the language of package trace.
+// Traces contains the example traces from testdata/traces, in the format of package trace.
 //
 //go:embed testdata/traces
 var Traces embed.FS
